@@ -1,13 +1,14 @@
 package scrolls
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"math/big"
+
+	"golem/scrolls/quickjson"
 )
 
 // cidFormat names the encoding that a content id is a hash of. Another encoding has
@@ -21,18 +22,29 @@ func CID(k Kind, g *Glyph) ContentID {
 	if k.Canonical != nil {
 		attrs = k.Canonical(attrs)
 	}
-	attrs = withoutNames(k, attrs)
-	var buf bytes.Buffer
-	buf.WriteString(cidFormat)
-	buf.WriteString(k.Name)
-	buf.WriteByte('\n')
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(canonical(map[string]any(attrs))); err != nil {
+	var value any = map[string]any(attrs)
+	if !attrs.flat() {
+		value = canonical(map[string]any(withoutNames(k, attrs)))
+	}
+	text := append(append(append(make([]byte, 0, 192), cidFormat...), k.Name...), '\n')
+	text, err := quickjson.Append(text, value)
+	if err != nil {
 		panic(fmt.Sprintf("encode %s: %v", g.Key, err)) // Attrs hold only what JSON has
 	}
-	sum := sha256.Sum256(bytes.TrimSuffix(buf.Bytes(), []byte("\n")))
+	sum := sha256.Sum256(text)
 	return ContentID(hex.EncodeToString(sum[:]))
+}
+
+// flat says whether there are attributes, and all are texts and switches. Those have but one spelling.
+func (a Attrs) flat() bool {
+	for _, value := range a {
+		switch value.(type) {
+		case string, bool:
+		default:
+			return false
+		}
+	}
+	return len(a) > 0
 }
 
 // withoutNames leaves out the names that local files were read from: their bytes count.

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strconv"
+
+	"golem/scrolls/quickjson"
 )
 
 // stored is a Glyph as the journal holds it.
@@ -22,14 +25,37 @@ type stored struct {
 
 // MarshalStored returns the glyph as the journal holds it: equal glyphs give equal
 // bytes, whatever leaf or file they are declared in.
-func (g *Glyph) MarshalStored() ([]byte, error) {
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(stored{g.Kind, g.Key, g.Version, g.Attrs, g.Secret, g.Protect, g.OnUndeclare, g.Adopt}); err != nil {
+func (g *Glyph) MarshalStored() ([]byte, error) { return g.AppendStored(nil) }
+
+// AppendStored adds those bytes to others.
+func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
+	b = quickjson.AppendText(append(b, `{"kind":`...), g.Kind)
+	b = quickjson.AppendText(append(b, `,"key":`...), string(g.Key))
+	b = strconv.AppendInt(append(b, `,"version":`...), int64(g.Version), 10)
+	b, err := quickjson.Append(append(b, `,"attrs":`...), map[string]any(g.Attrs))
+	if err != nil {
 		return nil, fmt.Errorf("encode glyph %s: %w", g.Key, err)
 	}
-	return bytes.TrimSuffix(buf.Bytes(), []byte("\n")), nil
+	if len(g.Secret) > 0 {
+		b = quickjson.AppendTexts(append(b, `,"secret":`...), g.Secret)
+	}
+	if g.Protect {
+		b = append(b, `,"protect":true`...)
+	}
+	if g.OnUndeclare != "" {
+		b = quickjson.AppendText(append(b, `,"on_undeclare":`...), g.OnUndeclare)
+	}
+	if g.Adopt {
+		b = append(b, `,"adopt":true`...)
+	}
+	return append(b, '}'), nil
+}
+
+// AsStored returns the glyph with only what the journal holds of it. The two share their attributes.
+func (g *Glyph) AsStored() *Glyph {
+	return &Glyph{
+		Kind: g.Kind, Key: g.Key, Version: g.Version, Attrs: g.Attrs, Secret: g.Secret, Protect: g.Protect, OnUndeclare: g.OnUndeclare, Adopt: g.Adopt,
+	}
 }
 
 // UnmarshalStored turns the journal's bytes back into the glyph.

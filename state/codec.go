@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"golem/scrolls"
+	"golem/scrolls/quickjson"
 )
 
 // A recordBody is a Record as it is stored. Lineages and glyphs are numbers; sort and resource are columns.
@@ -86,15 +87,7 @@ func (t *text) UnmarshalJSON(src []byte) error {
 }
 
 // encode is json.Marshal, but leaves <, > and & as they are.
-func encode(v any) ([]byte, error) {
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSuffix(buf.Bytes(), []byte("\n")), nil
-}
+func encode(v any) ([]byte, error) { return quickjson.Append(nil, v) }
 
 // null is JSON as a column's value; nil is NULL.
 func null(raw json.RawMessage) any {
@@ -131,7 +124,7 @@ func raw(s sql.NullString) json.RawMessage {
 // checkJSON refuses to journal what is not JSON.
 func checkJSON(what string, bodies ...json.RawMessage) error {
 	for _, b := range bodies {
-		if b != nil && !json.Valid(b) {
+		if b != nil && !quickjson.Usual(b) && !json.Valid(b) {
 			return fmt.Errorf("journal %s: it is not JSON", what)
 		}
 	}
@@ -166,6 +159,8 @@ type decoder struct {
 	lineages map[int64]string
 	// likely has glyphs as they are declared now, by key. Most are stored alike, and need not be decoded.
 	likely map[scrolls.Key]*scrolls.Glyph
+	// spelled is room to spell one of them in.
+	spelled []byte
 	// often has short texts that were read. Many records begin with the same words.
 	often map[string]json.RawMessage
 	// written has glyphs that this process wrote, and that will do. numbers has those of all glyphs. Both are nil if nobody asks.
@@ -207,10 +202,7 @@ func (d *decoder) keep(id int64, key scrolls.Key, body []byte) (*scrolls.Glyph, 
 	if g := d.glyphs[id]; g != nil {
 		return g, nil
 	}
-	var g *scrolls.Glyph
-	if likely := d.likely[key]; likely != nil {
-		g = likely.StoredAs(body)
-	}
+	g := d.recognize(key, body)
 	if g == nil {
 		var err error
 		if g, err = scrolls.UnmarshalStored(body); err != nil {
@@ -222,6 +214,20 @@ func (d *decoder) keep(id int64, key scrolls.Key, body []byte) (*scrolls.Glyph, 
 		d.numbers[g] = id
 	}
 	return g, nil
+}
+
+// recognize returns the glyph that stored bytes stand for, if it is the likely one; else nil.
+func (d *decoder) recognize(key scrolls.Key, body []byte) *scrolls.Glyph {
+	likely := d.likely[key]
+	if likely == nil {
+		return nil
+	}
+	var err error
+	// Bytes that are not UTF-8 are all spelled alike, and do not come back as they were.
+	if d.spelled, err = likely.AppendStored(d.spelled[:0]); err != nil || !bytes.Equal(d.spelled, body) || bytes.Contains(body, []byte(`\ufffd`)) {
+		return nil
+	}
+	return likely.AsStored()
 }
 
 // A memory has the glyphs that a process read, and those that it wrote: of these the journal has only a part.
@@ -256,7 +262,7 @@ func (d *decoder) record(sort, resource string, body []byte) (*Record, error) {
 	if body == nil {
 		return nil, nil
 	}
-	b, quick := quickRecord(body, d.likely)
+	b, quick := quickRecord(body)
 	if quick { // its parts are parts of the body, which is somebody else's
 		b.Found, b.After = d.own(b.Found), d.own(b.After)
 	} else {
@@ -280,6 +286,9 @@ func (d *decoder) record(sort, resource string, body []byte) (*Record, error) {
 		}
 		if quick {
 			l.Inverse = d.own(l.Inverse)
+		}
+		if glyph != nil && glyph.Key == l.Key {
+			l.Key = glyph.Key // one text less in memory
 		}
 		r.Layers[i] = Layer{l.Key, lineage, glyph, l.Changed, l.Inverse}
 	}

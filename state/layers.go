@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+
+	"golem/scrolls/quickjson"
 )
 
 // manyLayers is from how many layers on their JSON is remembered. A step on a file that many leaves edit
@@ -106,16 +108,10 @@ func (tx *Tx) encodeLayer(l *Layer) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := encode(l.Key)
-	if err != nil {
-		return nil, err
-	}
 	// This is a layerBody, as encode would spell it.
-	text := append(make([]byte, 0, len(key)+len(inverse)+64), `{"key":`...)
-	text = strconv.AppendInt(append(append(text, key...), `,"lineage":`...), lineage, 10)
-	if glyph != 0 {
-		text = strconv.AppendInt(append(text, `,"glyph":`...), glyph, 10)
-	}
+	text := append(make([]byte, 0, len(l.Key)+len(inverse)+64), `{"key":`...)
+	text = strconv.AppendInt(append(quickjson.AppendText(text, string(l.Key)), `,"lineage":`...), lineage, 10)
+	text = quickjson.AppendField(text, `,"glyph":`, glyph)
 	if l.Changed {
 		text = append(text, `,"changed":true`...)
 	}
@@ -127,8 +123,8 @@ func (tx *Tx) encodeLayer(l *Layer) ([]byte, error) {
 
 // compact returns JSON without spaces; nothing for nothing.
 func compact(raw json.RawMessage) ([]byte, error) {
-	if len(raw) == 0 {
-		return nil, nil
+	if len(raw) == 0 || quickjson.Usual(raw) {
+		return raw, nil
 	}
 	buf := bytes.NewBuffer(make([]byte, 0, len(raw)))
 	err := json.Compact(buf, raw)

@@ -67,7 +67,7 @@ func TestRecordsAreSpelledAsTheirBody(t *testing.T) {
 			if err := json.Unmarshal(want, &slow); err != nil {
 				return err
 			}
-			if quick, ok := quickRecord(want, nil); !ok || !reflect.DeepEqual(quick, slow) {
+			if quick, ok := quickRecord(want); !ok || !reflect.DeepEqual(quick, slow) {
 				t.Fatalf("of %s, golem reads\n%+v (%v)\nand encoding/json\n%+v", want, quick, ok, slow)
 			}
 			return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"golem/scrolls"
+	"golem/scrolls/quickjson"
 )
 
 // orderMeta, with a lineage's number, names the order of its keys in the scroll that was applied last. A
@@ -18,11 +19,7 @@ func (tx *Tx) SetOrder(lineage string, keys []scrolls.Key) error {
 	if err != nil {
 		return err
 	}
-	text, err := encode(keys)
-	if err != nil {
-		return err
-	}
-	return tx.c.setMeta(fmt.Sprint(orderMeta, id), string(text))
+	return tx.c.setMeta(fmt.Sprint(orderMeta, id), string(quickjson.AppendTexts(make([]byte, 0, 32*len(keys)), keys)))
 }
 
 // MergeOrder adds to some keys those that only an earlier order has, each behind what it was behind.
@@ -72,6 +69,9 @@ func (d *decoder) order(lineage int64) (keys []scrolls.Key, err error) {
 	text, err := d.c.meta(fmt.Sprint(orderMeta, lineage))
 	if err != nil || text == "" {
 		return d.declaredOrder(lineage)
+	}
+	if keys, ok := quickKeys([]byte(text)); ok {
+		return keys, nil
 	}
 	if err := json.Unmarshal([]byte(text), &keys); err != nil {
 		return nil, d.c.damaged("the order of keys cannot be decoded", err)

@@ -2,106 +2,54 @@ package state
 
 import (
 	"bytes"
-	"encoding/json"
-	"strconv"
 
 	"golem/scrolls"
+	"golem/scrolls/quickjson"
 )
 
-// A quickReader takes the JSON of a record apart as encodeRecord writes it. Reflection takes ten times as long, and a journal has
-// very many records. Whatever is written in another way is encoding/json's.
-type quickReader struct {
-	rest   []byte
-	ok     bool // all was as expected up to here
-	likely map[scrolls.Key]*scrolls.Glyph
-}
-
-// quickRecord returns what a record says; false if it is not written as usual. The parts are parts of the text.
-func quickRecord(text []byte, likely map[scrolls.Key]*scrolls.Glyph) (b recordBody, ok bool) {
-	if !json.Valid(text) {
-		return b, false
+// quickRecord returns what a record says; false if it is not written as most are. The parts are parts of the text.
+func quickRecord(text []byte) (b recordBody, ok bool) {
+	r := quickjson.Read(text)
+	r.Must("{")
+	comma := ""
+	if r.Passes(`"found":`) {
+		b.Found, comma = r.Value(), ","
 	}
-	r := quickReader{text, true, likely}
-	r.must("{")
-	if r.passes(`"found":`) {
-		b.Found = r.value()
-		r.passes(",")
-	}
-	if r.passes(`"layers":[`) {
-		for more := true; more && r.ok; more = r.passes(",") {
-			b.Layers = append(b.Layers, r.layer())
+	if r.Passes(comma + `"layers":[`) {
+		for more := true; more; more = r.Passes(",") {
+			b.Layers = append(b.Layers, quickLayer(&r))
 		}
-		r.must("]")
-		r.passes(",")
+		r.Must("]")
+		comma = ","
 	}
-	if r.passes(`"after":`) {
-		b.After = r.value()
+	if r.Passes(comma + `"after":`) {
+		b.After = r.Value()
 	}
-	r.must("}")
-	return b, r.ok && len(r.rest) == 0
+	r.Must("}")
+	return b, r.Whole()
 }
 
-func (r *quickReader) layer() (l layerBody) {
-	r.must(`{"key":`)
-	key := r.value()
-	if r.ok = r.ok && len(key) > 1 && key[0] == '"' && bytes.IndexByte(key, '\\') < 0; !r.ok {
-		return l
+func quickLayer(r *quickjson.Reader) (l layerBody) {
+	r.Must(`{"key":`)
+	l.Key = scrolls.Key(r.Text())
+	l.Lineage = r.Field(`,"lineage":`)
+	l.Glyph = r.Field(`,"glyph":`)
+	l.Changed = r.Passes(`,"changed":true`)
+	if r.Passes(`,"inverse":`) {
+		l.Inverse = r.Value()
 	}
-	if g := r.likely[scrolls.Key(key[1:len(key)-1])]; g != nil {
-		l.Key = g.Key // one text less in memory
-	} else {
-		l.Key = scrolls.Key(key[1 : len(key)-1])
-	}
-	r.must(`,"lineage":`)
-	l.Lineage = r.number()
-	if r.passes(`,"glyph":`) {
-		l.Glyph = r.number()
-	}
-	l.Changed = r.passes(`,"changed":true`)
-	if r.passes(`,"inverse":`) {
-		l.Inverse = r.value()
-	}
-	r.must("}")
+	r.Must("}")
 	return l
 }
 
-// passes reads these very bytes, or nothing.
-func (r *quickReader) passes(text string) bool {
-	if len(r.rest) < len(text) || string(r.rest[:len(text)]) != text {
-		return false
+// quickKeys returns a list of keys; false if it is not written as most are.
+func quickKeys(text []byte) ([]scrolls.Key, bool) {
+	keys := make([]scrolls.Key, 0, bytes.Count(text, []byte(","))+1)
+	r := quickjson.Read(text)
+	r.Must("[")
+	for more := true; more; more = r.Passes(",") {
+		keys = append(keys, scrolls.Key(r.Text()))
 	}
-	r.rest = r.rest[len(text):]
-	return true
-}
-
-func (r *quickReader) must(text string) { r.ok = r.passes(text) && r.ok }
-
-func (r *quickReader) number() int64 {
-	n, err := strconv.ParseInt(string(r.value()), 10, 64)
-	r.ok = r.ok && err == nil
-	return n
-}
-
-// value reads one value of valid JSON.
-func (r *quickReader) value() []byte {
-	depth, quoted := 0, false
-	for i := 0; i < len(r.rest); i++ {
-		switch c := r.rest[i]; {
-		case quoted && c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-		case c == '{' || c == '[':
-			depth++
-		case depth > 0 && (c == '}' || c == ']'):
-			depth--
-		case depth == 0 && (c == ',' || c == '}' || c == ']'):
-			value := r.rest[:i]
-			r.rest = r.rest[i:]
-			return value
-		}
-	}
-	r.ok = false
-	return nil
+	r.Must("]")
+	return keys, r.Whole()
 }

@@ -74,14 +74,15 @@ const (
 func (tx *Tx) storeGlyphs(steps []*Step) error {
 	var glyphs []*scrolls.Glyph
 	var rows []any
+	var body []byte
 	for _, s := range steps {
 		for i := range s.Glyphs {
 			g := s.Glyphs[i].New
 			if g == nil || tx.glyphs[g] != 0 {
 				continue
 			}
-			body, err := g.MarshalStored()
-			if err != nil {
+			var err error
+			if body, err = g.AppendStored(body[:0]); err != nil {
 				return fmt.Errorf("journal %s: %w", g.Key, err)
 			}
 			glyphs, rows = append(glyphs, g), append(rows, hashOf(body), string(body))

@@ -1,6 +1,7 @@
 package paths
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,14 +14,6 @@ import (
 	"golem/scrolls"
 	"golem/state"
 )
-
-// An expectation is what a step leaves: the object, the temporary name used beside it, and the
-// parent directories that it makes.
-type expectation struct {
-	Node    host.Node           `json:"node"`
-	Temp    string              `json:"temp"`
-	Parents []swap.ParentRecord `json:"parents,omitempty"` // outermost first
-}
 
 // finish makes the step of what was worked out. There is none if no glyph of this leaf takes part. Prepare writes into it
 // what is there and what it leaves, once it knows the parents.
@@ -62,9 +55,10 @@ func (t *turn) finish() error {
 
 // encodeStep writes into the step what is there now, and what it leaves.
 func encodeStep(t *port.Turn, now host.Node) {
-	if t.Step.Inverse = host.Encode(host.Stored(now)); t.OnlyMeta {
-		t.Step.Inverse = host.Encode(host.Fingerprint(now))
+	if now = host.Stored(now); t.OnlyMeta {
+		now = host.Fingerprint(now)
 	}
+	t.Step.Inverse = now.JSON()
 	want := t.Replacement.To
 	exp := expectation{Node: want, Temp: t.Replacement.Temp}
 	if writesOverEdited(t) {
@@ -73,7 +67,7 @@ func encodeStep(t *port.Turn, now host.Node) {
 	for _, up := range t.Replacement.Parents {
 		exp.Parents = append(exp.Parents, swap.ParentRecord{Path: host.Bytes(up.Path), Node: up.Node})
 	}
-	t.Step.Expect = host.Encode(exp)
+	t.Step.Expect = encodeExpectation(exp)
 }
 
 // record returns the path's record after the turn; nil if no layer is left.
@@ -88,7 +82,7 @@ func (t *turn) record() *state.Record {
 		layer.Changed = layer.Changed || t.surface.base != nil && t.surface.base.Changed || t.baseActs()
 		under := t.beneath
 		t.Beneath = &under
-		layer.Inverse = host.Encode(baseInverse{Beneath: host.Stored(t.beneath), Made: t.made})
+		layer.Inverse = encodeBase(baseInverse{Beneath: host.Stored(t.beneath), Made: t.made})
 		layers = append(layers, layer)
 		made = false
 	}
@@ -96,13 +90,20 @@ func (t *turn) record() *state.Record {
 		layers = append(layers, *t.part)
 	}
 	layers = append(layers, t.edits...)
-	var found host.Node
-	if t.Record == nil {
-		if found = t.foundNow(); !t.OnlyMeta {
-			found = host.Stored(found)
-		}
+	after := encodeAfter(port.PathAfter{Node: host.Fingerprint(t.want), Made: made})
+	return &state.Record{Sort: t.Sort, Resource: t.Resource, Found: t.foundText(), After: after, Layers: layers}
+}
+
+// foundText returns what was at the path before golem, as its record has it.
+func (t *turn) foundText() json.RawMessage {
+	if t.Record != nil {
+		return t.Record.Found
 	}
-	return t.NewRecord(found, port.PathAfter{Node: host.Fingerprint(t.want), Made: made}, layers...)
+	found := t.foundNow()
+	if !t.OnlyMeta {
+		found = host.Stored(found)
+	}
+	return found.JSON()
 }
 
 // foundNow returns what was at the path before golem, if there is no record of it. A parent

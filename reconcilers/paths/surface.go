@@ -46,14 +46,6 @@ func surfaceOf(w *port.World, path string, rec *state.Record, last bool) (*surfa
 	return s, err
 }
 
-const nothingBeneath = `{"beneath":` + port.NothingText + `}`
-
-// A baseInverse is what the journal keeps with a base: what it covers.
-type baseInverse struct {
-	Beneath host.Node `json:"beneath"`
-	Made    bool      `json:"made,omitempty"` // golem's own edits had made what it covers
-}
-
 // readSurface decodes the record of a path. It takes nil for a path that golem never touched.
 func readSurface(path string, rec *state.Record) (*surface, error) {
 	s, err := readLayers(path, rec)
@@ -68,8 +60,8 @@ func (s *surface) readLeft(path string) error {
 	if s.record == nil || len(s.record.After) == 0 || s.left.Type != host.Absent {
 		return nil
 	}
-	var after port.PathAfter
-	if err := json.Unmarshal(s.record.After, &after); err != nil {
+	after, err := decodeAfter(s.record.After)
+	if err != nil {
 		return fmt.Errorf("read what was left at %s: %w", host.Quoted(path), err)
 	}
 	if s.left = after.Node; s.base == nil {
@@ -90,7 +82,7 @@ func readLayers(path string, rec *state.Record) (*surface, error) {
 	}
 	for i := range rec.Layers {
 		kind := kindOf(rec.Layers[i].Glyph)
-		if isLater(&rec.Layers[i]) && bytes.Contains(rec.Layers[i].Inverse, []byte(`"beneath"`)) {
+		if kind == &laterKind && bytes.Contains(rec.Layers[i].Inverse, []byte(`"beneath"`)) {
 			return nil, fmt.Errorf("read the journal's record of %s: this golem does not know the kind %q", host.Quoted(path), rec.Layers[i].Glyph.Kind)
 		}
 		layer := rec.Layers[i]
@@ -104,12 +96,8 @@ func readLayers(path string, rec *state.Record) (*surface, error) {
 			continue
 		}
 		s.base = &layer
-		if string(layer.Inverse) == nothingBeneath {
-			s.under = host.Nothing()
-			continue
-		}
-		var inv baseInverse
-		if err := json.Unmarshal(layer.Inverse, &inv); err != nil {
+		inv, err := decodeBase(layer.Inverse)
+		if err != nil {
 			return nil, fmt.Errorf("read what lies beneath %s: %w", host.Quoted(path), err)
 		}
 		s.under = inv.Beneath.Whole()

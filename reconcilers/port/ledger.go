@@ -108,15 +108,12 @@ type PathAfter struct {
 	Made bool      `json:"made,omitempty"`
 }
 
-// NothingText is how the journal has a path where nothing stood.
-const NothingText = `{"type":"absent","uid":0,"gid":0}`
-
 // FoundAt returns what the record of a path says that golem found there.
 func FoundAt(path string, rec *state.Record) (host.Node, error) {
-	found := host.Nothing()
-	if string(rec.Found) == NothingText { // as for most paths
-		return found, nil
+	if found, ok := host.QuickNode(rec.Found, "", ""); ok {
+		return found.Whole(), nil
 	}
+	found := host.Nothing()
 	if err := json.Unmarshal(rec.Found, &found); err != nil {
 		return found, fmt.Errorf("read what was found at %s: %w", host.Quoted(path), err)
 	}

@@ -1,0 +1,82 @@
+package host
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strconv"
+
+	"golem/scrolls/quickjson"
+)
+
+// A step has several nodes, and nearly all are simple. These functions spell and read those without reflection, just as
+// encoding/json does.
+
+// nothingText is how the journal has a path where nothing stands.
+const nothingText = `{"type":"absent","uid":0,"gid":0}`
+
+// nothingJSON is shared by all steps that have it.
+var nothingJSON = slices.Clip(json.RawMessage(nothingText))
+
+// JSON returns the node as the journal has it.
+func (n *Node) JSON() json.RawMessage {
+	text := n.AppendJSON(make([]byte, 0, NodeRoom))
+	if string(text) == nothingText {
+		return nothingJSON
+	}
+	return bytes.Clone(text)
+}
+
+// NodeRoom is how many bytes are enough for a simple node and a few words around it.
+const NodeRoom = 384
+
+// AppendJSON adds the node as the journal has it.
+func (n *Node) AppendJSON(b []byte) []byte {
+	if n.Target != "" || len(n.Xattrs) > 0 || n.Mount || n.Aside != "" || n.Provenance != nil {
+		return append(b, Encode(*n)...)
+	}
+	b = quickjson.AppendText(append(b, `{"type":`...), string(n.Type))
+	b = quickjson.AppendField(b, `,"mode":`, int64(n.Mode))
+	b = strconv.AppendInt(append(b, `,"uid":`...), int64(n.UID), 10)
+	b = strconv.AppendInt(append(b, `,"gid":`...), int64(n.GID), 10)
+	b = quickjson.AppendField(b, `,"size":`, n.Size)
+	if n.Hash != "" {
+		b = quickjson.AppendText(append(b, `,"hash":`...), n.Hash)
+	}
+	if n.Blob != "" {
+		b = quickjson.AppendText(append(b, `,"blob":`...), n.Blob)
+	}
+	b = quickjson.AppendField(b, `,"flags":`, int64(n.Flags))
+	b = quickjson.AppendField(b, `,"mtime":`, n.Mtime)
+	b = quickjson.AppendField(b, `,"links":`, int64(n.Links))
+	return append(b, '}')
+}
+
+// QuickNode reads a simple node that stands between two texts. It says false for all else, which is for encoding/json.
+func QuickNode(text []byte, before, behind string) (n Node, ok bool) {
+	r := quickjson.Read(text)
+	r.Must(before)
+	r.Must(`{"type":`)
+	if r.Passes(`"absent"`) {
+		n.Type = Absent
+	} else {
+		n.Type = Type(r.Text())
+	}
+	n.Mode = int(r.Field(`,"mode":`))
+	n.UID = int(r.Field(`,"uid":`))
+	n.GID = int(r.Field(`,"gid":`))
+	n.Size = r.Field(`,"size":`)
+	if r.Passes(`,"hash":`) {
+		n.Hash = string(r.Text())
+	}
+	if r.Passes(`,"blob":`) {
+		n.Blob = string(r.Text())
+	}
+	n.Flags = int(r.Field(`,"flags":`))
+	n.Mtime = r.Field(`,"mtime":`)
+	links := r.Field(`,"links":`)
+	n.Links = uint64(links)
+	r.Must("}")
+	r.Must(behind)
+	return n, r.Whole() && links >= 0
+}

@@ -1,0 +1,71 @@
+package paths
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/scrolls/quickjson"
+)
+
+// This file has what the journal keeps of a path, and its JSON. Most of it is one simple node, and needs no reflection.
+
+// A baseInverse is what the journal keeps with a base: what it covers.
+type baseInverse struct {
+	Beneath host.Node `json:"beneath"`
+	Made    bool      `json:"made,omitempty"` // golem's own edits had made what it covers
+}
+
+// An expectation is what a step leaves: the object, the temporary name used beside it, and the
+// parent directories that it makes.
+type expectation struct {
+	Node    host.Node           `json:"node"`
+	Temp    string              `json:"temp"`
+	Parents []swap.ParentRecord `json:"parents,omitempty"` // outermost first
+}
+
+// around spells a node between two texts.
+func around(before string, n *host.Node, behind string) json.RawMessage {
+	return bytes.Clone(append(n.AppendJSON(append(make([]byte, 0, host.NodeRoom), before...)), behind...))
+}
+
+func encodeBase(inv baseInverse) json.RawMessage {
+	if inv.Made {
+		return host.Encode(inv)
+	}
+	return around(`{"beneath":`, &inv.Beneath, "}")
+}
+
+func decodeBase(text json.RawMessage) (baseInverse, error) {
+	if n, ok := host.QuickNode(text, `{"beneath":`, "}"); ok {
+		return baseInverse{Beneath: n}, nil
+	}
+	var inv baseInverse
+	err := json.Unmarshal(text, &inv)
+	return inv, err
+}
+
+func encodeAfter(after port.PathAfter) json.RawMessage {
+	if after.Made {
+		return host.Encode(after)
+	}
+	return around(`{"node":`, &after.Node, "}")
+}
+
+func decodeAfter(text json.RawMessage) (port.PathAfter, error) {
+	if n, ok := host.QuickNode(text, `{"node":`, "}"); ok {
+		return port.PathAfter{Node: n}, nil
+	}
+	var after port.PathAfter
+	err := json.Unmarshal(text, &after)
+	return after, err
+}
+
+func encodeExpectation(exp expectation) json.RawMessage {
+	if len(exp.Parents) > 0 {
+		return host.Encode(exp)
+	}
+	return around(`{"node":`, &exp.Node, `,"temp":`+string(quickjson.AppendText(make([]byte, 0, 32), exp.Temp))+"}")
+}
