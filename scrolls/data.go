@@ -172,6 +172,9 @@ func (l *loader) touchesOpen(expr hcl.Expression, ctx *hcl.EvalContext) bool {
 // keeps the keys that it declares all the same, and says whether there may be more.
 func (l *loader) lacks(leaf *Leaf, since int, unsure bool) {
 	why := slices.Compact(slices.Sorted(slices.Values(l.missed[since:])))
+	if len(why) == 0 {
+		return
+	}
 	for _, g := range leaf.Glyphs {
 		switch {
 		case g.Key != "":
@@ -179,10 +182,6 @@ func (l *loader) lacks(leaf *Leaf, since int, unsure bool) {
 		default:
 			unsure = true
 		}
-	}
-	if len(why) == 0 {
-		leaf.Held = nil
-		return
 	}
 	if l.o.Read == nil { // nobody plans it
 		l.s.Open += len(leaf.Glyphs)

@@ -47,7 +47,7 @@ func (l *loader) changedForm(at hcl.Range) bool {
 		return false
 	}
 	text := at.SliceBytes(file.Bytes)
-	return (!ascii(text) || bytes.IndexByte(text, '\\') >= 0) && !norm.NFC.IsNormal(unescaped(text))
+	return (!ascii(text) || bytes.Contains(text, []byte(`\u`)) || bytes.Contains(text, []byte(`\U`))) && !norm.NFC.IsNormal(unescaped(text))
 }
 
 // escapedRune is a character in a string of HCL that is written as its number.

@@ -10,7 +10,12 @@ import (
 // MakeKey joins a kind and the parts of an identity to a key. In a part, ":", "[", "]", "%" and whatever is not
 // printable UTF-8 are written %XX, so that no two identities share a key.
 func MakeKey(kind string, parts ...string) Key {
+	size := len(kind)
+	for _, part := range parts {
+		size += 1 + len(part)
+	}
 	var b strings.Builder
+	b.Grow(size)
 	b.WriteString(kind)
 	for _, part := range parts {
 		b.WriteByte(':')

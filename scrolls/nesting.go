@@ -45,7 +45,7 @@ func shallow(src []byte, name string, lex func([]byte, string, hcl.Pos) (hclsynt
 
 // bearable refuses source of which the parser would make more than fits into memory.
 func bearable(src []byte) error {
-	if wordsIn(src) > maxWords {
+	if len(src) > maxWords && wordsIn(src) > maxWords {
 		return fmt.Errorf("it has more than %d words and signs; text of this size belongs into a file of its own", maxWords)
 	}
 	return nil

@@ -48,6 +48,8 @@ type plainParser struct {
 	deep  int // how many blocks and templates are open
 	bad   bool
 	read  []hclsyntax.Node // what the library made
+
+	gathered []byte // the text of a template since its last part
 }
 
 // enter opens a block or a template. There may be too many in each other.

@@ -2,6 +2,7 @@ package scrolls
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
 
 	"github.com/hashicorp/hcl/v2"
@@ -58,6 +59,9 @@ func (p *plainParser) library(end int) hclsyntax.Expression {
 }
 
 func ascii(text []byte) bool {
+	for len(text) >= 8 && binary.LittleEndian.Uint64(text)&0x8080808080808080 == 0 {
+		text = text[8:]
+	}
 	for _, c := range text {
 		if c >= 0x80 {
 			return false
@@ -152,6 +156,10 @@ func (p *plainParser) named() hclsyntax.Expression {
 
 // label reads a quoted text in which nothing is put.
 func (p *plainParser) label() string {
+	if n := ordinary(p.src[p.at+1:]); p.peek(n+1) == '"' {
+		p.at += n + 2
+		return string(p.src[p.at-n-1 : p.at-1])
+	}
 	text, ok := p.quoted().(*hclsyntax.TemplateExpr)
 	if p.bad || !ok || len(text.Parts) != 1 {
 		p.bad = true
@@ -169,27 +177,25 @@ func (p *plainParser) label() string {
 type template struct {
 	p     *plainParser
 	parts []hclsyntax.Expression
-	text  []byte  // since the last part
-	from  hcl.Pos // where that begins
+	from  hcl.Pos // where the text since the last part begins
 	any   bool    // there was some, though it may be empty
 	texts int     // how many parts are text
 }
 
 func (t *template) add(text []byte, at hcl.Pos) {
 	if !t.any {
-		t.from, t.any, t.text = at, true, text[:len(text):len(text)] // more of it makes a copy
-		return
+		t.from, t.any, t.p.gathered = at, true, t.p.gathered[:0]
 	}
-	t.text = append(t.text, text...)
+	t.p.gathered = append(t.p.gathered, text...)
 }
 
 // cut ends the text here.
 func (t *template) cut() {
 	if t.any {
-		t.parts = append(t.parts, &hclsyntax.LiteralValueExpr{Val: cty.StringVal(string(t.text)), SrcRange: t.p.span(t.from)})
+		t.parts = append(t.parts, &hclsyntax.LiteralValueExpr{Val: cty.StringVal(string(t.p.gathered)), SrcRange: t.p.span(t.from)})
 		t.texts++
 	}
-	t.text, t.any = nil, false
+	t.any = false
 }
 
 // put reads what is put into the text here: "${" and an expression.
@@ -228,18 +234,26 @@ func (t *template) done(start hcl.Pos) hclsyntax.Expression {
 
 var escapes = [256]byte{'n': '\n', 't': '\t', 'r': '\r', '"': '"', '\\': '\\'}
 
+// special has the characters that may mean something else in quotes.
+var special = [0x80]bool{'"': true, '\\': true, '$': true, '%': true, '\n': true}
+
+// ordinary returns how many bytes at the beginning of a text are ASCII, and stand for themselves in quotes.
+func ordinary(text []byte) int {
+	for i, c := range text {
+		if c >= 0x80 || special[c] {
+			return i
+		}
+	}
+	return len(text)
+}
+
 // quoted reads a text in quotes.
 func (p *plainParser) quoted() hclsyntax.Expression {
 	start := p.pos()
 	p.at++
 	t := &template{p: p}
 	for !p.bad {
-		n := bytes.IndexAny(p.src[p.at:], "\"\\$%\n")
-		if n < 0 || !ascii(p.src[p.at:p.at+n]) {
-			p.bad = true
-			break
-		}
-		if n > 0 {
+		if n := ordinary(p.src[p.at:]); n > 0 {
 			t.add(p.src[p.at:p.at+n], p.pos())
 			p.at += n
 		}

@@ -257,8 +257,7 @@ func (l *loader) addCheck(all []*Glyph, g *Glyph, kind *kindInfo) []*Glyph {
 // checkKeys refuses a key that stands twice, and two glyphs that each want to be the
 // whole object at one path. Identical twins in one leaf are one glyph.
 func (l *loader) checkKeys() {
-	byKey := map[Key]*Glyph{}
-	bases := map[string]*Glyph{}
+	byKey, bases := make(map[Key]*Glyph, l.declared), make(map[string]*Glyph, l.declared)
 	for _, leaf := range l.s.Leaves {
 		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *Glyph) bool {
 			other := byKey[g.Key]

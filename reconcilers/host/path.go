@@ -92,7 +92,7 @@ func CheckPath(attr, p string) []scrolls.Problem {
 	if IsKernels(p) {
 		return one("Path is protected", "\""+p+`" belongs to the kernel or is a device; golem cannot replace or restore it.`)
 	}
-	for _, name := range Elements(Relative(p)) {
+	for name := range strings.SplitSeq(p, "/") {
 		if len(name) > 255 {
 			return one("Path is too long", "A single name in it is longer than 255 bytes.")
 		}
