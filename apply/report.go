@@ -110,6 +110,10 @@ func (r *Report) begin(p *plan.Plan) {
 	for _, leaf := range p.Leaves {
 		l := r.leaf(leaf.Path)
 		l.Unchanged += leaf.Unchanged()
+		l.Glyphs = slices.Grow(l.Glyphs, leaf.CountChanges())
+		if len(l.byKey) == 0 {
+			l.byKey = make(map[scrolls.Key]*GlyphReport, cap(l.Glyphs))
+		}
 		for c := range leaf.EachChange() {
 			l.Glyphs = append(l.Glyphs, GlyphReport{Key: string(c.Key), Op: c.Op, Outcome: NotReached, verb: plan.VerbOf(*c)})
 		}

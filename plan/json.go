@@ -98,9 +98,8 @@ func (p *Plan) Document() Document {
 		LeftOut: p.LeftOut, Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
 		Remains: []Remaining{},
 	}
-	changes := p.Changes()
-	d.Changes = slices.Grow(d.Changes, len(changes))
-	for _, c := range changes {
+	d.Changes = slices.Grow(d.Changes, p.countChanges())
+	for c := range p.eachChange {
 		d.Changes = append(d.Changes, ChangeJSON{
 			Leaf: c.Leaf, Key: string(c.Key), Kind: c.Kind, Op: c.Op, Effect: c.Effect, Reason: valid(reasonInJSON(c)), Detail: valid(c.Detail),
 			Before: c.Before, After: c.After, Diff: valid(c.Diff), Drift: c.Drift, Sensitive: c.Secret,

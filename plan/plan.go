@@ -104,23 +104,31 @@ type Told struct {
 
 // Changes lists the changes of all leaves, in the order of the run.
 func (p *Plan) Changes() []Told {
-	n := 0
-	for _, leaf := range p.Leaves {
-		n += leaf.countChanges()
-	}
-	all := make([]Told, 0, n)
+	return slices.AppendSeq(make([]Told, 0, p.countChanges()), p.eachChange)
+}
+
+func (p *Plan) eachChange(yield func(Told) bool) {
 	for _, leaf := range p.Leaves {
 		for c := range leaf.EachChange() {
-			all = append(all, Told{leaf.Path, *c})
+			if !yield(Told{leaf.Path, *c}) {
+				return
+			}
 		}
 	}
-	return all
+}
+
+func (p *Plan) countChanges() int {
+	n := 0
+	for _, leaf := range p.Leaves {
+		n += leaf.CountChanges()
+	}
+	return n
 }
 
 // Changes lists the leaf's changes.
 func (l *Leaf) Changes() []port.Change {
 	var all []port.Change
-	if n := l.countChanges(); n > 0 {
+	if n := l.CountChanges(); n > 0 {
 		all = make([]port.Change, 0, n)
 	}
 	for _, t := range l.Turns {
@@ -129,7 +137,8 @@ func (l *Leaf) Changes() []port.Change {
 	return all
 }
 
-func (l *Leaf) countChanges() int {
+// CountChanges says how many changes the leaf has.
+func (l *Leaf) CountChanges() int {
 	n := 0
 	for _, t := range l.Turns {
 		n += len(t.Changes)

@@ -23,7 +23,7 @@ type Style struct {
 type Printer struct {
 	w     io.Writer
 	style Style
-	marks map[string]lipgloss.Style
+	marks map[string]func(...string) string
 
 	// These dress a text: for what ended well, what failed, what to see before going on, what stands out,
 	// and what need not be read.
@@ -34,17 +34,24 @@ type Printer struct {
 func NewPrinter(w io.Writer, style Style) *Printer {
 	r := lipgloss.NewRenderer(w)
 	r.SetHasDarkBackground(true) // asked for, it would wait for a terminal that may not answer
-	r.SetColorProfile(termenv.Ascii)
-	if style.Color {
-		r.SetColorProfile(termenv.ANSI)
+	r.SetColorProfile(termenv.ANSI)
+	dressed := func(with lipgloss.Style) func(...string) string {
+		if !style.Color {
+			return undressed
+		}
+		return byLine(with)
 	}
-	color := func(c string) lipgloss.Style { return r.NewStyle().Foreground(lipgloss.Color(c)) }
+	color := func(c string) func(...string) string { return dressed(r.NewStyle().Foreground(lipgloss.Color(c))) }
 	red, green, yellow := color("1"), color("2"), color("3")
 	return &Printer{
-		w: w, style: style, marks: map[string]lipgloss.Style{"+": green, "~": yellow, "!": color("6"), "-": red},
-		Good: byLine(green), Bad: byLine(red), Warn: byLine(yellow),
-		Bold: byLine(r.NewStyle().Bold(style.Color)), Faint: byLine(r.NewStyle().Faint(style.Color)),
+		w: w, style: style, marks: map[string]func(...string) string{"+": green, "~": yellow, "!": color("6"), "-": red},
+		Good: green, Bad: red, Warn: yellow, Bold: dressed(r.NewStyle().Bold(true)), Faint: dressed(r.NewStyle().Faint(true)),
 	}
+}
+
+// undressed lays a text out as a style does, without colours.
+func undressed(texts ...string) string {
+	return strings.ReplaceAll(strings.Join(texts, " "), "\t", "    ")
 }
 
 // byLine dresses each line on its own: a style would fill them up to one width.
@@ -56,6 +63,32 @@ func byLine(style lipgloss.Style) func(...string) string {
 		}
 		return strings.Join(lines, "\n")
 	}
+}
+
+// A page gathers a text that may be very long.
+type page struct {
+	strings.Builder
+	to  io.Writer // nil: the page keeps all of it
+	err error     // of the first write that failed
+}
+
+// pageSize is how much a page gathers before it writes.
+const pageSize = 64 << 10
+
+// turn writes what the page has, if that is much.
+func (p *page) turn() {
+	if p.to != nil && p.Len() >= pageSize {
+		p.flush()
+		p.Grow(pageSize + pageSize/8)
+	}
+}
+
+// flush writes what the page has.
+func (p *page) flush() {
+	if p.err == nil {
+		_, p.err = io.WriteString(p.to, p.String())
+	}
+	p.Reset()
 }
 
 // Printf writes text for people.

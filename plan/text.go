@@ -33,7 +33,7 @@ func (out *Printer) mark(op state.Op) string { return out.dress(Mark(op), Mark(o
 // dress gives a text the colour of a mark.
 func (out *Printer) dress(mark, text string) string {
 	if style, ok := out.marks[mark]; ok {
-		return style.Render(text)
+		return style(text)
 	}
 	return out.Faint(text)
 }
@@ -73,7 +73,7 @@ func (out *Printer) leftOut(b *strings.Builder, l *LeftOut) {
 }
 
 // leaf writes one leaf's changes; a leaf without any is not mentioned.
-func (out *Printer) leaf(b *strings.Builder, leaf LeafView) {
+func (out *Printer) leaf(b *page, leaf LeafView) {
 	if len(leaf.Changes) == 0 {
 		return
 	}
@@ -87,7 +87,8 @@ func (out *Printer) leaf(b *strings.Builder, leaf LeafView) {
 	fmt.Fprintf(b, "\n%s\n", title)
 	width := column(leaf.Changes, func(c port.Change) scrolls.Key { return c.Key })
 	for _, c := range leaf.Changes {
-		out.change(b, c, width)
+		out.change(&b.Builder, c, width)
+		b.turn()
 	}
 }
 
@@ -144,7 +145,12 @@ func (out *Printer) diff(b *strings.Builder, c port.Change) {
 		return
 	}
 	lines := strings.Split(strings.TrimSuffix(c.Diff, "\n"), "\n")
-	hunks := strings.Count("\n"+c.Diff, "\n@@ ")
+	hunks := 0
+	for _, line := range lines {
+		if strings.HasPrefix(line, "@@ ") {
+			hunks++
+		}
+	}
 	for i, line := range lines {
 		if i == maxDiffLines && !out.style.Verbose {
 			fmt.Fprintf(b, "      %s\n", out.Faint("… "+Count(len(lines)-i, "more line; --verbose shows it", "more lines; --verbose shows them all")))
@@ -162,7 +168,11 @@ func (out *Printer) diff(b *strings.Builder, c port.Change) {
 		case strings.HasPrefix(line, "@@"), strings.HasPrefix(line, `\`):
 			line = out.Faint(line)
 		}
-		b.WriteString(strings.TrimRight("      "+line, " ") + "\n")
+		if line = strings.TrimRight(line, " "); line != "" {
+			b.WriteString("      ")
+			b.WriteString(line)
+		}
+		b.WriteByte('\n')
 	}
 }
 

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -81,13 +80,23 @@ func (p *Plan) Text(out *Printer) error { return p.View().Text(out) }
 
 // Text writes the plan as a person reads it.
 func (v *View) Text(out *Printer) error {
-	_, err := io.WriteString(out.w, v.heading(out)+"\n"+v.body(out)+"\n"+v.verdict(out)+"\n")
-	return err
+	p := &page{to: out.w}
+	p.WriteString(v.heading(out) + "\n")
+	v.writeBody(out, p)
+	p.WriteString("\n" + v.verdict(out) + "\n")
+	p.flush()
+	return p.err
 }
 
 // body is all between the heading and the verdict.
 func (v *View) body(out *Printer) string {
-	b := &strings.Builder{}
+	var p page
+	v.writeBody(out, &p)
+	return p.String()
+}
+
+func (v *View) writeBody(out *Printer, p *page) {
+	b := &p.Builder
 	if v.LastSource != "" && !v.Empty {
 		text := fmt.Sprintf("%q was last applied from %s, but this is %s. If they are two scrolls, give this one another name.",
 			v.Name, Printable(v.LastSource), Printable(v.Source))
@@ -107,7 +116,7 @@ func (v *View) body(out *Printer) string {
 	var runs, checks, warnings []string
 	adopted, changed := 0, 0
 	for _, leaf := range v.Leaves {
-		out.leaf(b, leaf)
+		out.leaf(p, leaf)
 		for _, c := range leaf.Changes {
 			for _, no := range c.Irreversible { // told again, where it cannot be overlooked
 				warnings = append(warnings, "  "+out.beside(Printable(string(c.Key)), Printable(no), 2))
@@ -152,7 +161,6 @@ func (v *View) body(out *Printer) string {
 		}
 		b.WriteString(".\n")
 	}
-	return b.String()
 }
 
 // heading is the plan's first line.

@@ -157,26 +157,26 @@ func linesOn(content []byte, at int) int {
 
 // oneSided is the diff of something against nothing.
 func oneSided(old, next []byte) string {
-	var out strings.Builder
-	mark, content, header := "+", next, "@@ -0,0 +1,%d @@\n"
+	mark, content, before, behind := "+", next, "@@ -0,0 +1,", " @@\n"
 	if len(next) == 0 {
-		mark, content, header = "-", old, "@@ -1,%d +0,0 @@\n"
+		mark, content, before, behind = "-", old, "@@ -1,", " +0,0 @@\n"
 	}
-	lines := strings.SplitAfter(string(content), "\n")
-	if lines[len(lines)-1] == "" {
-		lines = lines[:len(lines)-1]
-	}
-	if len(lines) == 0 {
+	if len(content) == 0 {
 		return ""
 	}
-	fmt.Fprintf(&out, header, len(lines))
-	for _, line := range lines {
-		out.WriteString(mark)
-		out.WriteString(line)
-	}
+	lines, end := bytes.Count(content, []byte("\n")), ""
 	if content[len(content)-1] != '\n' {
-		out.WriteString(noNewline)
+		lines, end = lines+1, noNewline
 	}
+	header := before + strconv.Itoa(lines) + behind
+	var out strings.Builder
+	out.Grow(len(header) + lines + len(content) + len(end))
+	out.WriteString(header)
+	for line := range bytes.Lines(content) {
+		out.WriteString(mark)
+		out.Write(line)
+	}
+	out.WriteString(end)
 	return out.String()
 }
 
@@ -184,7 +184,7 @@ func oneSided(old, next []byte) string {
 func printable(s string) string {
 	clean := true
 	for _, r := range s {
-		if r == utf8.RuneError || r != '\n' && r != '\t' && !unicode.IsPrint(r) {
+		if r == utf8.RuneError || (r < ' ' || r > '~') && r != '\n' && r != '\t' && !unicode.IsPrint(r) {
 			clean = false
 			break
 		}
