@@ -292,7 +292,10 @@ func (e *engine) listInForce() {
 
 // approve has the plan seen and agreed to. Updates change nothing on the host, and need no approval.
 func (e *engine) approve(ctx context.Context) error {
-	order := e.plan.Reordered()
+	var order []scrolls.Key
+	if e.plan.Empty() {
+		order = e.plan.Reordered()
+	}
 	switch {
 	case e.plan.Empty() && (e.plan.Pending != nil || len(e.plan.Updates) == 0 && order == nil):
 		return nil // updates wait for the confirmation, too

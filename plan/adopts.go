@@ -13,8 +13,8 @@ import (
 // nothing is there. What is in force already was adopted before.
 func (m *maker) adopts() {
 	named := map[scrolls.Key]*scrolls.Glyph{}
-	for _, g := range m.Scroll.Glyphs() {
-		if _, inForce := m.own[g.Key]; !inForce && g.AdoptAt != nil {
+	for _, g := range m.all {
+		if g.AdoptAt != nil && m.own[g.Key] == nil {
 			named[g.Key] = g
 		}
 	}

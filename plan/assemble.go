@@ -15,7 +15,7 @@ func (m *maker) assemble() {
 	m.plan.Leaves = m.parts()
 	for _, leaf := range m.plan.Leaves {
 		planned := leaf.Turns
-		leaf.Turns = nil
+		leaf.Turns = make([]*port.Turn, 0, len(planned))
 		for len(planned) > 0 {
 			batch := planned[:1]
 			if planned[0].Step != nil {
@@ -69,11 +69,14 @@ func (m *maker) planBatch(batch []*port.Turn) {
 func (m *maker) tellMoves(t *port.Turn) {
 	for i := range t.Changes {
 		c := &t.Changes[i]
+		if c.Op != state.Install || len(m.own) == 0 {
+			continue
+		}
 		was, known := m.own[c.Key]
 		if g := m.plan.inForce[c.Key]; !known && g != nil {
 			was, known = m.own[g.MovedFrom]
 		}
-		if known && c.Op == state.Install && was.Resource != t.Resource {
+		if known && was.Resource != t.Resource {
 			c.Op = state.Replace
 			c.Reason = strings.TrimSuffix(fmt.Sprintf("moves from %s: %s", host.Quoted(was.Resource), c.Reason), ": ")
 		}

@@ -45,7 +45,10 @@ type Due struct {
 // goes belong to the last wave.
 func (m *maker) triggers() {
 	resources := map[string]bool{} // of sorts that fire last
-	for _, g := range m.Scroll.Glyphs() {
+	for _, g := range m.all {
+		if reconcilers.KindOf(g.Kind).Triggers == nil {
+			continue
+		}
 		leaf, resource := g.Leaf, m.spots[g].Resource
 		if was, inForce := m.own[g.Key]; inForce && !m.picks.Has(g.Key) {
 			leaf, resource = was.Leaf, was.Resource
@@ -57,9 +60,8 @@ func (m *maker) triggers() {
 	}
 	for i := range m.snap.Applied {
 		was := &m.snap.Applied[i]
-		_, declared := m.sources[was.Key]
 		switch {
-		case was.Lineage != m.Lineage || declared:
+		case was.Lineage != m.Lineage || m.successors[i] != nil:
 		case !m.picks.Has(was.Key):
 			m.trigger(was.Glyph, was.Leaf, was.Resource)
 		case reconcilers.FiresLast(was.Glyph) && !resources[host.RecordKey(was.Sort, was.Resource)]:

@@ -20,8 +20,12 @@ type resource struct {
 
 // A want is what one leaf wants of one resource.
 type want struct {
-	leaf         int
-	port.Request // Set, Drop, Moves and Via
+	leaf int
+	// These are those of its port.Request.
+	Set   []*scrolls.Glyph
+	Drop  map[scrolls.Key]*scrolls.Glyph
+	Moves map[scrolls.Key]bool
+	Via   map[scrolls.Key][]string
 	// leave has the glyphs that only the journal drops, after all else.
 	leave map[scrolls.Key]*scrolls.Glyph
 	// retires is the glyph whose undo runs with the removes, before another version takes its place; nil for none.
@@ -70,10 +74,11 @@ func move[V any](to *map[scrolls.Key]V, from map[scrolls.Key]V) {
 // gather sorts declared and dropped glyphs by their resource and the leaf in whose turn they are, and
 // tells the world what will be in force when the run is over.
 func (m *maker) gather() {
-	m.plan.inForce, m.plan.claims = map[scrolls.Key]*scrolls.Glyph{}, map[string][]scrolls.Key{}
-	declared, movedTo := map[scrolls.Key]*scrolls.Glyph{}, map[scrolls.Key]*scrolls.Glyph{}
+	n := len(m.glyphs)
+	m.plan.inForce, m.plan.claims, m.plan.needed = make(map[scrolls.Key]*scrolls.Glyph, n), make(map[string][]scrolls.Key, n), make([]string, 0, n)
+	m.resources = make(map[string]*resource, max(n, len(m.own)))
+	movedTo := map[scrolls.Key]*scrolls.Glyph{}
 	for i, g := range m.glyphs {
-		declared[g.Key] = g
 		if g.MovedFrom != "" {
 			movedTo[g.MovedFrom] = g
 		}
@@ -88,14 +93,14 @@ func (m *maker) gather() {
 		}
 		m.occupy(sort, spot.Resource, g)
 	}
-	for _, was := range slices.Backward(m.snap.Applied) { // newest first
+	for i, was := range slices.Backward(m.snap.Applied) { // newest first
 		if was.Lineage != m.Lineage || !m.picks.Has(was.Key) {
 			m.occupy(was.Sort, was.Resource, was.Glyph) // this run leaves it alone
-		} else if g := declared[was.Key]; g == nil || m.spots[g].Resource != was.Resource {
+		} else if g := m.successors[i]; g == nil || m.spots[g].Resource != was.Resource {
 			m.drop(was, g, movedTo[was.Key])
 		}
 	}
-	for _, r := range m.resources {
+	for _, r := range m.order {
 		r.dropWithBase()
 	}
 	m.retire()
@@ -165,6 +170,9 @@ func (r *resource) dropLeaf(was state.Applied, own int) int {
 // dropWithBase lets edits that go in a later turn go with the base that they lie on, if that goes or
 // comes: they may not fit on what is there after it.
 func (r *resource) dropWithBase() {
+	if len(r.wants) == 1 && len(r.wants[0].leave) == 0 {
+		return
+	}
 	var into *want
 	for _, w := range r.wants {
 		if into == nil {
@@ -218,7 +226,7 @@ func (w *want) changesBase(record *state.Record) bool {
 // scroll's order, also those that the run leaves out. What a later turn drops, or the scroll does not
 // declare, stays behind what it was behind.
 func (m *maker) layerOrder(r *resource) []scrolls.Key {
-	if len(r.wants) == 1 && (r.record == nil || len(r.record.Layers) == 1 && len(r.wants[0].Set) == 1 && r.record.Layers[0].Key == r.wants[0].Set[0].Key) {
+	if len(r.wants) == 1 && (r.record == nil || len(r.record.Layers) == 1 && r.wants[0].setsOnly(r.record.Layers[0].Key)) {
 		return nil
 	}
 	var own []scrolls.Key
@@ -257,6 +265,11 @@ func (m *maker) layerOrder(r *resource) []scrolls.Key {
 		}
 	}
 	return slices.Concat(before, own, after)
+}
+
+// setsOnly says whether the leaf declares no other key on the resource.
+func (w *want) setsOnly(key scrolls.Key) bool {
+	return len(w.Set) == 0 || len(w.Set) == 1 && w.Set[0].Key == key
 }
 
 func (m *maker) bySource(a, b scrolls.Key) int { return m.sources[a] - m.sources[b] }

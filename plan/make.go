@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -52,6 +51,7 @@ type maker struct {
 	picks  Picks                          // what the run is about
 	leafAt map[string]int                 // by path; leaves that are gone come first
 
+	all       []*scrolls.Glyph // declared
 	glyphs    []*scrolls.Glyph // declared, of those the run is about
 	spots     map[*scrolls.Glyph]port.Spot
 	sources   map[scrolls.Key]int // place in the scroll, from 0
@@ -61,6 +61,9 @@ type maker struct {
 	order     []*resource     // in order of first mention
 	within    map[string]int  // the first leaf that declares a path in a directory; nil until somebody asks
 	due       map[string]*Due // what is due at this point of the run, by name
+
+	// successors has, for each of snap.Applied, what the scroll declares by its key; nil for nothing.
+	successors []*scrolls.Glyph
 
 	wrong  []scrolls.PlacedProblem
 	failed error // what has no place in the scroll
@@ -93,7 +96,7 @@ func Make(in Input) (*Plan, error) {
 	m := &maker{
 		Input: in, plan: &Plan{Head: head, policies: in.Scroll.Policies, wholes: map[string]bool{}},
 		own: make(map[scrolls.Key]*state.Applied, len(in.Snapshot.Applied)), leafAt: map[string]int{},
-		sources: map[scrolls.Key]int{}, places: map[scrolls.Key]int{}, firstGone: math.MaxInt, resources: map[string]*resource{}, due: map[string]*Due{},
+		all: in.Scroll.Glyphs(), firstGone: math.MaxInt, due: map[string]*Due{},
 	}
 	if err := m.recall(); err != nil {
 		return nil, err
@@ -146,6 +149,7 @@ func (m *maker) recall() error {
 			m.own[a.Key] = a
 		}
 	}
+	m.places = make(map[scrolls.Key]int, len(snap.Order[m.Lineage]))
 	for i, key := range snap.Order[m.Lineage] {
 		m.places[key] = i
 	}
@@ -189,7 +193,7 @@ func (m *maker) listLeaves() {
 		declared[leaf.Path] = true
 	}
 	first := map[string]int{}
-	for _, a := range m.own {
+	for _, a := range m.plan.was {
 		if !declared[a.Leaf] && m.picks.Has(a.Key) {
 			place := m.placeWas(a.Key)
 			if was, listed := first[a.Leaf]; !listed || place < was {
@@ -212,29 +216,30 @@ func (m *maker) listLeaves() {
 
 // listOrder sorts what is in force by the scroll as it was last applied, and lists the declared keys.
 func (m *maker) listOrder() {
-	for _, g := range m.Scroll.Glyphs() {
-		m.plan.declared = append(m.plan.declared, g.Key)
+	m.plan.declared = make([]scrolls.Key, len(m.all))
+	for i, g := range m.all {
+		m.plan.declared[i] = g.Key
+	}
+	order := m.snap.Order[m.Lineage]
+	m.plan.was = make([]*state.Applied, 0, len(m.own))
+	for i, key := range order {
+		if a := m.own[key]; a != nil && (len(m.places) == len(order) || m.places[key] == i) {
+			m.plan.was = append(m.plan.was, a)
+		}
+	}
+	if len(m.plan.was) == len(m.own) {
+		return
 	}
 	var unplaced []*state.Applied // what no scroll had comes last
-	m.plan.was = make([]*state.Applied, 0, len(m.own))
 	for key, a := range m.own {
 		if _, known := m.places[key]; !known {
 			unplaced = append(unplaced, a)
-		}
-	}
-	for i, key := range m.snap.Order[m.Lineage] {
-		if a := m.own[key]; a != nil && m.places[key] == i {
-			m.plan.was = append(m.plan.was, a)
 		}
 	}
 	slices.SortFunc(unplaced, func(a, b *state.Applied) int {
 		return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Position, b.Position), cmp.Compare(a.Key, b.Key))
 	})
 	m.plan.was = append(m.plan.was, unplaced...)
-	m.plan.places = make(map[scrolls.Key]int, len(m.plan.was))
-	for i, a := range m.plan.was {
-		m.plan.places[a.Key] = i
-	}
 }
 
 func (m *maker) addLeaf(leaf *Leaf) {
@@ -250,11 +255,17 @@ func (m *maker) claim() {
 			others[a.Key] = a.Lineage
 		}
 	}
-	glyphs := m.Scroll.Glyphs()
-	for i, g := range glyphs {
+	m.sources = make(map[scrolls.Key]int, len(m.all))
+	for i, g := range m.all {
 		m.sources[g.Key] = i
 	}
-	m.glyphs = m.picks.Of(glyphs)
+	m.successors = make([]*scrolls.Glyph, len(m.snap.Applied))
+	for i := range m.snap.Applied {
+		if at, declared := m.sources[m.snap.Applied[i].Key]; declared {
+			m.successors[i] = m.all[at]
+		}
+	}
+	m.glyphs = m.picks.Of(m.all)
 	for _, g := range m.glyphs {
 		if lineage, taken := others[g.Key]; taken {
 			m.blame(g, scrolls.Problem{
@@ -325,35 +336,6 @@ func (m *maker) mistakes() error {
 		return err // what could not be looked at for that is no mistake
 	}
 	return m.unavailable(errors.Join(m.Scroll.Diagnose(m.wrong...), m.failed))
-}
-
-// updates finds glyphs that hold already, but are written differently than the journal has them.
-func (m *maker) updates() {
-	noop := noops(m.plan.Leaves...)
-	m.plan.unchanged = len(noop)
-	for _, g := range m.glyphs {
-		was, ok := m.own[g.Key]
-		if ok && noop[g.Key] && (was.Leaf != g.Leaf || !sameWritten(was.Glyph, g)) {
-			m.plan.Updates = append(m.plan.Updates, Update{Key: g.Key, Leaf: g.Leaf, Glyph: g})
-		}
-	}
-}
-
-// sameWritten says whether two glyphs of one content id are written alike.
-func sameWritten(a, b *scrolls.Glyph) bool {
-	return a.Protect == b.Protect && a.OnUndeclare == b.OnUndeclare && slices.Equal(a.Secret, b.Secret) &&
-		(port.WrittenAlike(a.Attrs, b.Attrs) || reflect.DeepEqual(withoutSources(a.Attrs), withoutSources(b.Attrs)))
-}
-
-// withoutSources leaves out where a local file's bytes were read from.
-func withoutSources(a scrolls.Attrs) scrolls.Attrs {
-	c := maps.Clone(a)
-	for name, value := range c {
-		if ref, ok := value.(map[string]any); ok && ref["sha256"] != nil {
-			c[name] = ref["sha256"]
-		}
-	}
-	return c
 }
 
 // redact hides what is sensitive in the turns, and notes the secrets that no event may show later.

@@ -86,10 +86,10 @@ func (m *maker) isTraced() bool {
 		kind := reconcilers.KindOf(key.Kind())
 		return kind != nil && kind.Traced
 	}
-	for key := range m.own {
-		if !told(key) {
+	for _, was := range m.plan.was {
+		if !told(was.Key) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(m.Scroll.Glyphs(), func(g *scrolls.Glyph) bool { return !told(g.Key) })
+	return !slices.ContainsFunc(m.all, func(g *scrolls.Glyph) bool { return !told(g.Key) })
 }

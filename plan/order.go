@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"maps"
 	"slices"
 
 	"golem/reconcilers"
@@ -13,6 +12,9 @@ import (
 // not declare stands behind what it stood behind. stays says that a key is in force as before, since its leaf did not
 // settle: such glyphs of a leaf stand to each other as they did, and behind all that their undo may need.
 func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Key {
+	if p.inOrder() {
+		return p.declared
+	}
 	was := make([]scrolls.Key, len(p.was))
 	for i, a := range p.was {
 		was[i] = a.Key
@@ -24,7 +26,9 @@ func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Ke
 		}
 	}
 	if p.Back != 0 { // a revision has its order only leaf by leaf
-		maps.Copy(left, noops(p.Leaves...))
+		for key := range p.noops {
+			left[key] = true
+		}
 	}
 	stay, leafOf := map[string][]scrolls.Key{}, map[scrolls.Key]string{}
 	for _, a := range p.was {
@@ -73,15 +77,32 @@ func inFront(order []scrolls.Key, before []*state.Applied, key scrolls.Key) []sc
 
 // Reordered returns the keys in force in the order of the scroll, if only that has changed; nil if it has not.
 func (p *Plan) Reordered() []scrolls.Key {
-	if p.LeftOut == nil && p.Back == 0 && slices.EqualFunc(p.declared, p.was, func(key scrolls.Key, a *state.Applied) bool { return key == a.Key }) {
+	if p.inOrder() {
 		return nil
 	}
+	places := p.placesWas()
 	order := slices.DeleteFunc(p.Order(func(scrolls.Key, string) bool { return false }), func(key scrolls.Key) bool {
-		_, inForce := p.places[key]
+		_, inForce := places[key]
 		return !inForce
 	})
-	if slices.IsSortedFunc(order, func(a, b scrolls.Key) int { return p.places[a] - p.places[b] }) {
+	if slices.IsSortedFunc(order, func(a, b scrolls.Key) int { return places[a] - places[b] }) {
 		return nil
 	}
 	return order
+}
+
+// inOrder says whether the scroll's order is all there is: nothing was in force, or just these keys in this order.
+func (p *Plan) inOrder() bool {
+	return len(p.was) == 0 || slices.EqualFunc(p.declared, p.was, func(key scrolls.Key, a *state.Applied) bool { return key == a.Key })
+}
+
+// placesWas has the place of each key that was in force, in the scroll as it was last applied.
+func (p *Plan) placesWas() map[scrolls.Key]int {
+	if p.places == nil {
+		p.places = make(map[scrolls.Key]int, len(p.was))
+		for i, a := range p.was {
+			p.places[a.Key] = i
+		}
+	}
+	return p.places
 }

@@ -64,8 +64,8 @@ func (m *maker) parts() []*Leaf {
 // sortTurns sorts the turns of each leaf.
 func (m *maker) sortTurns() []leafTurns {
 	leaves := make([]leafTurns, len(m.plan.Leaves))
-	places := map[*port.Turn]int{}
-	for _, r := range m.order { // in order of first mention
+	sets := make([]*port.Turn, len(m.glyphs)) // by the place of their first glyph
+	for _, r := range m.order {               // in order of first mention
 		for _, w := range r.wants {
 			i := w.leaf
 			leaf := &leaves[i]
@@ -79,13 +79,16 @@ func (m *maker) sortTurns() []leafTurns {
 				case len(w.Set) == 0:
 					leaf.removes = append(leaf.removes, remove{t, i, w.place, len(r.wants) > 1})
 				default:
-					leaf.sets, places[t] = append(leaf.sets, t), w.place
+					sets[w.place] = t
 				}
 			}
 		}
 	}
-	for _, leaf := range leaves {
-		slices.SortStableFunc(leaf.sets, func(a, b *port.Turn) int { return cmp.Compare(places[a], places[b]) })
+	for i, t := range sets {
+		if t != nil {
+			leaf := &leaves[m.leafAt[m.glyphs[i].Leaf]]
+			leaf.sets = append(leaf.sets, t)
+		}
 	}
 	return leaves
 }
@@ -112,6 +115,9 @@ func removesAt(leaves []leafTurns, at int) []remove {
 func postponed(leaves []leafTurns, at int, r remove) bool {
 	if r.Retires {
 		return false // another version runs in its leaf, and works out anew what was derived
+	}
+	if !undoOf(r.Turn).Derives() {
+		return false
 	}
 	for i := len(leaves) - 1; i >= at; i-- {
 		leaf := &leaves[i]

@@ -54,7 +54,7 @@ type Plan struct {
 
 	declared  []scrolls.Key       // in source order
 	was       []*state.Applied    // what was in force of the lineage, in the order of its scroll as that was last applied
-	places    map[scrolls.Key]int // in was
+	places    map[scrolls.Key]int // in was; nil until somebody asks
 	unchanged int
 	traced    bool            // a trace of the host has all that the plan was made of
 	wholes    map[string]bool // leaves that are as the scroll has them after the run
@@ -160,19 +160,25 @@ func (l *Leaf) EachChange() iter.Seq[*port.Change] {
 }
 
 // Unchanged counts the leaf's glyphs that hold already.
-func (l *Leaf) Unchanged() int { return l.holds + len(noops(l)) }
+func (l *Leaf) Unchanged() int {
+	n := l.holds
+	for _, t := range l.Turns {
+		n += len(t.Noops)
+	}
+	return n
+}
 
-// noops has the glyphs of some leaves that hold already.
-func noops(leaves ...*Leaf) map[scrolls.Key]bool {
-	noop := map[scrolls.Key]bool{}
-	for _, leaf := range leaves {
+// noops has the glyphs that hold already.
+func (p *Plan) noops(yield func(scrolls.Key) bool) {
+	for _, leaf := range p.Leaves {
 		for _, t := range leaf.Turns {
 			for _, key := range t.Noops {
-				noop[key] = true
+				if !yield(key) {
+					return
+				}
 			}
 		}
 	}
-	return noop
 }
 
 // A Summary counts glyphs by op.

@@ -1,7 +1,7 @@
 package plan
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 
 	"golem/reconcilers"
@@ -14,7 +14,7 @@ import (
 // turn. They are those that stood behind something that goes, since the old undo may need it, and those whose kind wants
 // it so.
 func (m *maker) retire() {
-	for _, r := range m.resources {
+	for _, r := range m.order {
 		if r.record == nil || len(r.record.Layers) != 1 || r.record.Layers[0].Lineage != m.Lineage {
 			continue
 		}
@@ -36,7 +36,7 @@ func (m *maker) retire() {
 
 // Behind says whether a key stood behind another one in the scroll as it was last applied. Every key stood behind none.
 func (p *Plan) Behind(key, other scrolls.Key) bool {
-	return other == "" || p.places[key] > p.places[other]
+	return other == "" || p.placesWas()[key] > p.placesWas()[other]
 }
 
 // StoodBefore says whether anything that a turn drops stood before a key.
@@ -61,11 +61,12 @@ func (p *Plan) Undeclared() []*state.Applied {
 // tellNeeded says of a path that goes which commands stay that cannot be undone without it.
 func (m *maker) tellNeeded() {
 	var commands []*scrolls.Glyph
-	for _, key := range slices.Sorted(maps.Keys(m.plan.inForce)) {
-		if g := m.plan.inForce[key]; reconcilers.UndoNeeds(g) {
+	for _, g := range m.plan.inForce {
+		if reconcilers.UndoNeeds(g) {
 			commands = append(commands, g)
 		}
 	}
+	slices.SortFunc(commands, func(a, b *scrolls.Glyph) int { return cmp.Compare(a.Key, b.Key) })
 	for _, leaf := range m.plan.Leaves {
 		for _, t := range leaf.Turns {
 			if !t.Removes() || !t.Acts || t.Sort != port.PathSort || len(t.Changes) == 0 {

@@ -23,8 +23,8 @@ func (m *maker) locate() {
 		bySort[sort] = append(bySort[sort], g)
 	}
 	gone := map[string][]port.Gone{}
-	for _, a := range m.snap.Applied {
-		if _, declared := m.sources[a.Key]; a.Lineage == m.Lineage && !declared && m.picks.Has(a.Key) {
+	for i := range m.snap.Applied {
+		if a := &m.snap.Applied[i]; a.Lineage == m.Lineage && m.successors[i] == nil && m.picks.Has(a.Key) {
 			gone[a.Sort] = append(gone[a.Sort], port.Gone{Applied: a, Record: m.snap.Records[host.RecordKey(a.Sort, a.Resource)]})
 		}
 	}
@@ -63,15 +63,19 @@ func (m *maker) work() {
 	var noting sync.Mutex
 	var next atomic.Int64
 	var wait sync.WaitGroup
+	// Of very many, each takes some in a row: neighbours lie in one directory, and near each other in memory.
+	row := 1 + len(m.order)/256
 	for range min(runtime.GOMAXPROCS(0), 8) {
 		wait.Go(func() {
 			w := m.World.Fork()
 			defer w.Close()
-			for i := int(next.Add(1)) - 1; i < len(m.order); i = int(next.Add(1)) - 1 {
-				if r, err := m.turns(w, m.order[i]); err != nil {
-					noting.Lock()
-					failures = append(failures, failure{i, r, err})
-					noting.Unlock()
+			for from := row * int(next.Add(1)-1); from < len(m.order); from = row * int(next.Add(1)-1) {
+				for i := from; i < min(from+row, len(m.order)); i++ {
+					if r, err := m.turns(w, m.order[i]); err != nil {
+						noting.Lock()
+						failures = append(failures, failure{i, r, err})
+						noting.Unlock()
+					}
 				}
 			}
 		})
@@ -94,7 +98,7 @@ func (m *maker) turns(w *port.World, res *resource) (port.Request, error) {
 	var foreseen any
 	var previous *port.Turn
 	for _, want := range res.wants {
-		for _, r := range want.requests() {
+		for _, r := range want.requests(make([]port.Request, 0, 1)) {
 			r.Lineage, r.Leaf, r.Sort, r.Resource = m.Lineage, m.plan.Leaves[want.leaf].Path, res.sort, res.name
 			r.Record, r.Order, r.NoObserve, r.Foreseen = record, order, m.NoObserve, foreseen
 			r.Shares, r.Previous = len(res.wants) > 1 || want.retires != nil, previous
@@ -118,14 +122,13 @@ func (m *maker) turns(w *port.World, res *resource) (port.Request, error) {
 	return port.Request{}, nil
 }
 
-// requests lists what the want asks of the reconciler, one request a turn.
-func (w *want) requests() []port.Request {
-	var all []port.Request
+// requests adds what the want asks of the reconciler, one request a turn.
+func (w *want) requests(all []port.Request) []port.Request {
 	if w.retires != nil {
 		all = append(all, port.Request{Drop: map[scrolls.Key]*scrolls.Glyph{w.retires.Key: w.retires}, Retires: true})
 	}
 	if len(w.Set)+len(w.Drop) > 0 {
-		all = append(all, w.Request)
+		all = append(all, port.Request{Set: w.Set, Drop: w.Drop, Moves: w.Moves, Via: w.Via})
 	}
 	if len(w.leave) > 0 {
 		all = append(all, port.Request{Drop: w.leave, Leave: true})

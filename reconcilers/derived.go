@@ -53,8 +53,12 @@ func SortUndos[T any](all []T, what func(T) Undo) []T {
 
 // Waits says whether an undo has to wait for any of others.
 func (u Undo) Waits(others ...Undo) bool {
-	derives := func(g *scrolls.Glyph) bool { return len(undoOf(g)) > 0 && len(Triggers(g)) > 0 }
-	return slices.ContainsFunc(u.Glyphs, derives) && slices.ContainsFunc(others, u.waitsFor) && !slices.ContainsFunc(others, u.names)
+	return u.Derives() && slices.ContainsFunc(others, u.waitsFor) && !slices.ContainsFunc(others, u.names)
+}
+
+// Derives says whether an undo works out anew what was derived from something. No other one ever waits.
+func (u Undo) Derives() bool {
+	return slices.ContainsFunc(u.Glyphs, func(g *scrolls.Glyph) bool { return len(undoOf(g)) > 0 && len(Triggers(g)) > 0 })
 }
 
 // waitsFor says whether an undo works out anew what was derived from the files of another.

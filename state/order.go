@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"golem/scrolls"
 	"golem/scrolls/quickjson"
@@ -24,7 +25,10 @@ func (tx *Tx) SetOrder(lineage string, keys []scrolls.Key) error {
 
 // MergeOrder adds to some keys those that only an earlier order has, each behind what it was behind.
 func MergeOrder(keys, earlier []scrolls.Key) []scrolls.Key {
-	known := map[scrolls.Key]bool{}
+	if len(keys) == 0 {
+		return slices.Clone(earlier)
+	}
+	known := make(map[scrolls.Key]bool, len(keys))
 	for _, key := range keys {
 		known[key] = true
 	}
@@ -37,7 +41,7 @@ func MergeOrder(keys, earlier []scrolls.Key) []scrolls.Key {
 			behind[previous] = append(behind[previous], key)
 		}
 	}
-	all := behind[""]
+	all := slices.Grow(behind[""], len(keys))
 	for _, key := range keys {
 		all = append(append(all, key), behind[key]...)
 	}

@@ -1,6 +1,10 @@
 package port
 
-import "golem/scrolls"
+import (
+	"reflect"
+
+	"golem/scrolls"
+)
 
 // A Kind is one kind of glyph: what the language has to know of it, and which sort of resource it
 // declares.
@@ -65,8 +69,11 @@ func (k *Kind) SameContent(a, b *scrolls.Glyph) bool {
 	return a == b || k != nil && a != nil && b != nil && WrittenAlike(a.Attrs, b.Attrs) || k.CID(a) == k.CID(b)
 }
 
-// WrittenAlike says whether two glyphs have the same texts and switches, and nothing else.
+// WrittenAlike says whether two glyphs share their attributes, or have the same texts and switches and nothing else.
 func WrittenAlike(a, b scrolls.Attrs) bool {
+	if reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() {
+		return true
+	}
 	if len(a) != len(b) {
 		return false
 	}

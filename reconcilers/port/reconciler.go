@@ -52,7 +52,7 @@ type Reconciler interface {
 
 // A Gone is a glyph in force that the scroll no longer declares, with its record.
 type Gone struct {
-	state.Applied
+	*state.Applied
 	Record *state.Record
 }
 
