@@ -35,6 +35,7 @@ func (g goal) wanted() *scrolls.Scroll {
 
 // goal reads the scroll that a command acts on. To destroy a lineage by its name needs no readable scroll.
 func (s *session) goal(ctx context.Context, command string, destroy bool) (goal, error) {
+	paceCollector()
 	g := goal{command: command, lineage: s.String("name"), destroy: destroy}
 	var err error
 	if destroy && g.lineage != "" {
