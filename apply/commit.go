@@ -28,6 +28,7 @@ func (e *engine) commit() error {
 	if err != nil {
 		return err
 	}
+	e.queue = slices.Insert(e.queue, 0, func(tx *state.Tx) error { return tx.WillCommit(&e.Run) })
 	err = e.do(func(tx *state.Tx) error {
 		if err := errors.Join(e.writeUpdates(tx), e.journalPending(tx)); err != nil {
 			return err
@@ -107,37 +108,38 @@ func commitInForce(tx *state.Tx, rev *state.Revision, rules rules, order []scrol
 	if err != nil {
 		return err
 	}
-	places, leaves := map[scrolls.Key]int{}, map[string]int{}
-	for i, key := range order {
-		places[key] = i - len(order)
-	}
-	for _, a := range applied {
-		leaves[a.Leaf] = min(leaves[a.Leaf], places[a.Key])
-	}
-	for i, a := range applied {
-		if leaves[a.Leaf] == 0 { // the order has none of the leaf
-			leaves[a.Leaf] = i + 1
-		}
-	}
-	inOrder := slices.SortedStableFunc(slices.Values(applied), func(a, b state.InForce) int { return places[a.Key] - places[b.Key] })
-	slices.SortStableFunc(applied, func(a, b state.InForce) int {
-		return cmp.Or(leaves[a.Leaf]-leaves[b.Leaf], places[a.Key]-places[b.Key])
-	})
-	keys := make([]scrolls.Key, len(applied))
-	for i, a := range applied {
-		keys[i] = inOrder[i].Key
-		if n := len(rev.Declared); n == 0 || rev.Declared[n-1].Leaf != a.Leaf {
+	keys, leafAt := make([]scrolls.Key, len(applied)), map[string]int{}
+	for i, a := range sortInForce(applied, order) {
+		keys[i] = a.Key
+		at, listed := leafAt[a.Leaf]
+		if !listed {
 			declared := rules[a.Leaf]
-			declared.Leaf = a.Leaf
-			rev.Declared = append(rev.Declared, declared)
+			declared.Leaf, at = a.Leaf, len(rev.Declared)
+			rev.Declared, leafAt[a.Leaf] = append(rev.Declared, declared), at
 		}
-		last := &rev.Declared[len(rev.Declared)-1]
-		last.Glyphs = append(last.Glyphs, a.Glyph)
+		rev.Declared[at].Glyphs = append(rev.Declared[at].Glyphs, a.Glyph)
 	}
 	if err := tx.SetOrder(rev.Lineage, keys); err != nil {
 		return err
 	}
 	return tx.Commit(rev)
+}
+
+// sortInForce returns glyphs in an order of keys, and behind them those that it lacks, as they stand.
+func sortInForce(applied []state.InForce, order []scrolls.Key) []*state.InForce {
+	places := make(map[scrolls.Key]int, len(order))
+	for i, key := range order {
+		places[key] = i
+	}
+	sorted := make([]*state.InForce, len(order))
+	for i := range applied {
+		if at, placed := places[applied[i].Key]; placed {
+			sorted[at] = &applied[i]
+		} else {
+			sorted = append(sorted, &applied[i])
+		}
+	}
+	return slices.DeleteFunc(sorted, func(a *state.InForce) bool { return a == nil })
 }
 
 // commitUnder is commitInForce in the order that the journal has, under the rules of an earlier revision.

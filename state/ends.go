@@ -19,7 +19,7 @@ func (tx *Tx) Done(steps ...*Step) error {
 		if err == nil {
 			amend, err = tx.amended(s, in)
 		}
-		if err == nil && (amend.Valid || !same.takes(s, in.lineage)) {
+		if err == nil && (amend.Valid || !same.takes(s, in)) {
 			err = tx.endAsIntended(&same)
 			same = asIntended{}
 		}
@@ -28,11 +28,12 @@ func (tx *Tx) Done(steps ...*Step) error {
 		case amend.Valid:
 			err = tx.endOtherwise(s, in.lineage, amend)
 		default:
-			same.add(s, in.lineage)
+			same.add(s, in)
 		}
 		if err != nil {
 			return fmt.Errorf("journal end of step %d: %w", s.ID, err)
 		}
+		tx.j.tally.done(in.run, s)
 	}
 	return wrap(tx.endAsIntended(&same), "journal end of steps")
 }
@@ -40,23 +41,27 @@ func (tx *Tx) Done(steps ...*Step) error {
 // asIntended are steps with numbers in a row that all ended just as they were intended. The journal has everything about
 // them, so a few statements are enough for all. They touch no resource and no key twice: then their order would count.
 type asIntended struct {
-	steps   []*Step
-	lineage int64
-	touched map[[2]string]bool
+	steps        []*Step
+	run, lineage int64
+	touched      map[[2]string]bool
 }
 
+// endedAtOnce bounds them: SQLite keeps in memory what one statement overwrites.
+const endedAtOnce = 1000
+
 // takes says whether a step can be the next one.
-func (a *asIntended) takes(s *Step, lineage int64) bool {
+func (a *asIntended) takes(s *Step, in intent) bool {
 	if len(a.steps) == 0 {
 		return true
 	}
-	return a.lineage == lineage && s.ID == a.steps[len(a.steps)-1].ID+1 && !a.touched[[2]string{s.Sort, s.Resource}] &&
+	return len(a.steps) < endedAtOnce && a.run == in.run && a.lineage == in.lineage && s.ID == a.steps[len(a.steps)-1].ID+1 &&
+		!a.touched[[2]string{s.Sort, s.Resource}] &&
 		!slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return a.touched[[2]string{"", string(g.Key)}] })
 }
 
-func (a *asIntended) add(s *Step, lineage int64) {
+func (a *asIntended) add(s *Step, in intent) {
 	if a.touched == nil {
-		a.lineage, a.touched = lineage, map[[2]string]bool{}
+		a.run, a.lineage, a.touched = in.run, in.lineage, map[[2]string]bool{}
 	}
 	a.steps = append(a.steps, s)
 	a.touched[[2]string{s.Sort, s.Resource}] = true
@@ -76,7 +81,7 @@ const (
 
 	dropApplied = `DELETE FROM applied WHERE lineage = ? AND key IN (SELECT key FROM step_glyphs WHERE step BETWEEN ? AND ? AND new IS NULL)`
 	setApplied  = insertApplied + `
-		SELECT g.key, s.lineage, g.leaf, g.new, s.sort, s.resource, s.id, g.position, 0, g.changed
+		SELECT g.key, s.lineage, g.leaf, g.new, s.sort, s.resource, s.id, g.position, ?, g.changed
 		FROM step_glyphs g CROSS JOIN steps s ON s.id = g.step WHERE g.step BETWEEN ? AND ? AND g.new IS NOT NULL ` + replaceApplied
 )
 
@@ -89,7 +94,7 @@ func (tx *Tx) endAsIntended(a *asIntended) error {
 	_, err2 := tx.c.change(dropRecords, first, last)
 	_, err3 := tx.c.change(setRecords, first, last)
 	_, err4 := tx.c.change(dropApplied, a.lineage, first, last)
-	set, err5 := tx.c.change(setApplied, first, last)
+	set, err5 := tx.c.change(setApplied, tx.becomes[[2]int64{a.run, a.lineage}], first, last)
 	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
 		return err
 	}
@@ -178,18 +183,12 @@ func (tx *Tx) intentOf(s *Step) (intent, error) {
 
 // amended returns what of a step differs from its intent; NULL if nothing does.
 func (tx *Tx) amended(s *Step, in intent) (sql.NullString, error) {
-	after, err1 := in.after, error(nil)
-	if !in.spells(s.After) {
-		after, err1 = tx.encodeRecord(s.After)
-	}
+	record, err1 := tx.amendedRecord(s.After, in)
 	ledger, err2 := encodeLedger(s.Ledger)
 	if err := errors.Join(err1, err2); err != nil {
 		return sql.NullString{}, err
 	}
-	var a amendment
-	if after != in.after {
-		a.Record = json.RawMessage(cmp.Or(after.String, "null"))
-	}
+	a := amendment{Record: record}
 	if ledger != in.ledger {
 		a.Ledger = json.RawMessage(cmp.Or(ledger.String, "null"))
 	}
@@ -204,6 +203,21 @@ func (tx *Tx) amended(s *Step, in intent) (sql.NullString, error) {
 	}
 	body, err := encode(a)
 	return sql.NullString{String: string(body), Valid: true}, err
+}
+
+// amendedRecord spells the record after a step; nil if it is the intended one.
+func (tx *Tx) amendedRecord(r *Record, in intent) (json.RawMessage, error) {
+	if in.leaves(r) {
+		return nil, nil
+	}
+	after, err := tx.encodeRecord(r)
+	if err == nil && in.record != nil {
+		in.after, err = tx.encodeRecord(in.record)
+	}
+	if err != nil || after == in.after {
+		return nil, err
+	}
+	return json.RawMessage(cmp.Or(after.String, "null")), nil
 }
 
 func (tx *Tx) end(step int64, status Status, detail string, amend sql.NullString) error {
@@ -301,6 +315,7 @@ func (tx *Tx) reverse(s *Step, detail string) error {
 		return err
 	}
 	delete(tx.j.intents, s.ID)
+	tx.j.tally = tally{}
 	if err := tx.end(s.ID, Reversed, detail, sql.NullString{}); err != nil {
 		return err
 	}

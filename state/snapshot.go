@@ -54,7 +54,7 @@ func (j *Journal) Snapshot() (*Snapshot, error) {
 		if err = cmp.Or(err, j.c.script("PRAGMA cache_size = "+cacheSize)); err != nil {
 			return nil, err
 		}
-		j.snap = snap
+		j.snap, j.likely = snap, nil // they are known now
 	}
 	own := *j.snap // whoever has it may change it
 	own.Lineages, own.Records, own.Stuck = maps.Clone(own.Lineages), maps.Clone(own.Records), maps.Clone(own.Stuck)
@@ -93,11 +93,14 @@ func (d *decoder) readLineages(snap *Snapshot) error {
 func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 	return func(snap *Snapshot) error {
 		all, unknown := slices.Grow([]Applied(nil), len(s.likely)), []Applied(nil)
+		var row Applied
+		var lineage, glyph, position, revision int64
 		var body sql.RawBytes
+		into := []any{(*string)(&row.Key), &lineage, &row.Leaf, &glyph, &row.Sort, &row.Resource, &row.Step, &position, &revision, &row.Changed, &body}
 		err := d.c.query(func(scan scanner) error {
-			var a Applied
-			var lineage, glyph int64
-			err := scan(&a.Key, &lineage, &a.Leaf, &glyph, &a.Sort, &a.Resource, &a.Step, &a.Position, &a.Revision, &a.Changed, &body)
+			err := scan(into...)
+			a := row
+			a.Position, a.Revision = int(position), int(revision)
 			if err != nil {
 				return err
 			}
@@ -140,25 +143,28 @@ func (tx *Tx) InForce(lineage string) ([]InForce, error) {
 	}
 	d.remember(tx.j.known)
 	d.written = tx.j.known.written
-	var all []InForce
+	all := make([]InForce, 0, len(tx.glyphs))
+	var key, leaf string
+	var glyph int64
+	into := []any{&key, &leaf, &glyph}
 	err := tx.c.query(func(scan scanner) error {
-		var key, leaf string
-		var glyph int64
-		if err := scan(&key, &leaf, &glyph); err != nil || !tx.j.o.knows(key) {
+		if err := scan(into...); err != nil || !tx.j.o.knows(key) {
 			return err
 		}
 		g, err := d.glyph(glyph)
-		all = append(all, InForce{scrolls.Key(key), leaf, g})
+		all = append(all, InForce{scrolls.Key(key), d.word(leaf), g})
 		return err
 	}, "SELECT key, leaf, glyph FROM applied WHERE lineage = ? ORDER BY step, position", id)
 	return all, err
 }
 
 func (d *decoder) readRecords(snap *Snapshot) error {
+	snap.Records = make(map[string]*Record, len(snap.Applied))
+	var sort, resource string
 	var body sql.RawBytes
+	into := []any{&sort, &resource, &body}
 	return d.c.query(func(scan scanner) error {
-		var sort, resource string
-		if err := scan(&sort, &resource, &body); err != nil {
+		if err := scan(into...); err != nil {
 			return err
 		}
 		name := sort + ":" + resource

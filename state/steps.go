@@ -15,12 +15,12 @@ type intent struct {
 	run, lineage  int64
 	after, ledger sql.NullString
 	changed       []bool
-	// record is what after spells; nil for none, or if it has many layers.
+	// record is the one after the step, if it has few layers. It takes less memory than after, which is not set then.
 	record *Record
 }
 
-// spells says whether the intent has a record's text already.
-func (in *intent) spells(r *Record) bool {
+// leaves says whether a record is the intended one, without spelling it.
+func (in *intent) leaves(r *Record) bool {
 	same := func(a, b json.RawMessage) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 	return in.record != nil && r != nil && same(in.record.Found, r.Found) && same(in.record.After, r.After) &&
 		slices.EqualFunc(in.record.Layers, r.Layers, func(a, b Layer) bool {
@@ -99,7 +99,11 @@ func (tx *Tx) spell(s *Step, rows []any) (intent, []any, error) {
 		return intent{}, nil, err
 	}
 	rows = append(rows, s.Run, lineage, s.Leaf, s.Sort, s.Resource, cell(before), cell(after), null(s.Inverse), null(s.Expect), cell(ledger))
-	return intent{s.Run, lineage, after, ledger, changes(s), recordOf(s.After)}, rows, nil
+	in := intent{run: s.Run, lineage: lineage, ledger: ledger, changed: changes(s), record: recordOf(s.After)}
+	if in.record == nil {
+		in.after = after
+	}
+	return in, rows, nil
 }
 
 // spellParts adds the rows of a step's glyphs.
@@ -163,7 +167,11 @@ func checkStep(s *Step) error {
 
 // stepBodies returns every body of a step that a reconciler wrote, those of layers if asked.
 func stepBodies(s *Step, layers bool) []json.RawMessage {
-	bodies := []json.RawMessage{s.Inverse, s.Expect}
+	return appendBodies(make([]json.RawMessage, 0, 8), s, layers)
+}
+
+func appendBodies(bodies []json.RawMessage, s *Step, layers bool) []json.RawMessage {
+	bodies = append(bodies, s.Inverse, s.Expect)
 	for _, r := range []*Record{s.Before, s.After} {
 		if r == nil {
 			continue

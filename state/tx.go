@@ -17,6 +17,8 @@ type Tx struct {
 	numbers  map[string]int64         // of lineages
 	glyphs   map[*scrolls.Glyph]int64 // the journal's: a glyph never changes once it is loaded
 	lineages int64                    // how many there are; 0: not counted
+	// becomes has the revision of a run that this transaction will commit, by the run's ID and its lineage's number.
+	becomes map[[2]int64]int64
 }
 
 // lineage returns the number of a lineage, and makes its row if there is none.
@@ -127,6 +129,7 @@ func (tx *Tx) Begin(run *Run) error {
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		lineage, run.Command, run.Started.UnixNano(), run.UID, run.SudoUser, run.Version, run.BootID,
 		run.Machine, run.PID, run.Source, run.Digest, run.Target)
+	tx.j.tally = tally{run.ID, map[Op]int{}}
 	return wrap(err, "journal run")
 }
 
@@ -235,88 +238,3 @@ func (tx *Tx) SetPending(p *Pending) error {
 
 // SetMeta records a named value about the journal itself.
 func (tx *Tx) SetMeta(name, value string) error { return tx.c.setMeta(name, value) }
-
-// Commit makes a run a revision and ends the run.
-func (tx *Tx) Commit(rev *Revision) error {
-	lineage, err := tx.lineage(rev.Lineage)
-	if err != nil {
-		return err
-	}
-	last, err := tx.c.number("SELECT max(number) FROM revisions WHERE lineage = ?", lineage)
-	if err != nil {
-		return err
-	}
-	rev.Number, rev.Kind = int(last)+1, "reconcile"
-	if last == 0 {
-		rev.Kind = "init"
-	}
-	if rev.At.IsZero() {
-		rev.At = tx.now
-	}
-	if rev.Counts == nil {
-		if rev.Counts, err = countOps(tx.c, rev.Run.ID); err != nil {
-			return err
-		}
-	}
-	if err := tx.writeRevision(lineage, rev); err != nil {
-		return fmt.Errorf("commit %s@%d: %w", rev.Lineage, rev.Number, err)
-	}
-	_, err = tx.c.change(`UPDATE applied SET revision = ?
-		WHERE lineage = ? AND step IN (SELECT id FROM steps WHERE run = ?)`, rev.Number, lineage, rev.Run.ID)
-	if err != nil {
-		return err
-	}
-	return tx.endRun(rev.Run.ID, rev.Outcome)
-}
-
-func (tx *Tx) writeRevision(lineage int64, rev *Revision) error {
-	declared := make([]declaredBody, len(rev.Declared))
-	for i, d := range rev.Declared {
-		declared[i] = declaredBody{Leaf: d.Leaf, Policy: d.Policy, Needs: d.Needs}
-		var err1, err2 error
-		declared[i].Glyphs, err1 = tx.glyphIDs(d.Glyphs)
-		declared[i].Checks, err2 = tx.glyphIDs(d.Checks)
-		if err := errors.Join(err1, err2); err != nil {
-			return err
-		}
-	}
-	leaves, err1 := encode(rev.Leaves)
-	counts, err2 := encode(rev.Counts)
-	body, err3 := encode(declared)
-	if err := errors.Join(err1, err2, err3); err != nil {
-		return err
-	}
-	var err error
-	rev.ID, err = tx.c.exec(`INSERT INTO revisions (lineage, number, kind, run, at, outcome, leaves, counts, declared)
-		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`, lineage, rev.Number, rev.Kind, rev.Run.ID, rev.At.UnixNano(), rev.Outcome,
-		string(leaves), string(counts), string(body))
-	return err
-}
-
-// glyphIDs returns the numbers of glyphs, in their order.
-func (tx *Tx) glyphIDs(glyphs []*scrolls.Glyph) ([]int64, error) {
-	ids := make([]int64, len(glyphs))
-	for i, g := range glyphs {
-		var err error
-		if ids[i], err = tx.glyph(g); err != nil {
-			return nil, err
-		}
-	}
-	return ids, nil
-}
-
-// countOps counts the glyphs of a run's done steps by op.
-func countOps(c *conn, run int64) (map[Op]int, error) {
-	counts := map[Op]int{}
-	err := c.query(func(scan scanner) error {
-		var op Op
-		var n int
-		err := scan(&op, &n)
-		counts[op] = n
-		return err
-	}, `SELECT g.op, count(*) FROM steps s JOIN step_glyphs g ON g.step = s.id WHERE s.run = ?
-		AND EXISTS (SELECT 1 FROM step_ends e WHERE e.step = s.id AND e.status = 'done')
-		AND NOT EXISTS (SELECT 1 FROM step_ends e WHERE e.step = s.id AND e.status = 'reversed')
-		GROUP BY g.op`, run)
-	return counts, err
-}

@@ -5,24 +5,33 @@ import "strings"
 // A Reader takes JSON apart that has no spaces, and whose fields stand in a known order. What it returns are parts of the
 // JSON. They count only if Whole says so at the end.
 type Reader struct {
-	rest   []byte
+	text   []byte
+	at     int
 	failed bool
 }
 
 // Read begins to read JSON.
-func Read(text []byte) Reader { return Reader{rest: text} }
+func Read(text []byte) Reader { return Reader{text: text} }
 
 // Whole says whether everything was read, and was as expected.
-func (r *Reader) Whole() bool { return !r.failed && len(r.rest) == 0 }
+func (r *Reader) Whole() bool { return !r.failed && r.at == len(r.text) }
 
-func (r *Reader) fail() { r.rest, r.failed = nil, true }
+func (r *Reader) fail() { r.at, r.failed = len(r.text), true }
+
+// peek returns the next byte; 0 at the end.
+func (r *Reader) peek() byte {
+	if r.at < len(r.text) {
+		return r.text[r.at]
+	}
+	return 0
+}
 
 // Passes reads these very bytes, or nothing.
 func (r *Reader) Passes(text string) bool {
-	if len(r.rest) < len(text) || string(r.rest[:len(text)]) != text {
+	if rest := r.text[r.at:]; len(rest) < len(text) || string(rest[:len(text)]) != text {
 		return false
 	}
-	r.rest = r.rest[len(text):]
+	r.at += len(text)
 	return true
 }
 
@@ -36,16 +45,16 @@ func (r *Reader) Must(text string) {
 // Number reads a whole number.
 func (r *Reader) Number() int64 {
 	const mostDigits = 19 // which a uint64 always holds
-	negative := r.Passes("-")
-	n, digits := uint64(0), 0
-	for ; digits < len(r.rest) && r.rest[digits]-'0' <= 9; digits++ {
-		n = 10*n + uint64(r.rest[digits]-'0')
+	negative := r.sign('-')
+	n, digits, rest := uint64(0), 0, r.text[r.at:]
+	for ; digits < len(rest) && rest[digits]-'0' <= 9; digits++ {
+		n = 10*n + uint64(rest[digits]-'0')
 	}
-	if digits == 0 || digits > mostDigits || int64(n) < 0 || r.rest[0] == '0' && (digits > 1 || negative) {
+	if digits == 0 || digits > mostDigits || int64(n) < 0 || rest[0] == '0' && (digits > 1 || negative) {
 		r.fail()
 		return 0
 	}
-	if r.rest = r.rest[digits:]; negative {
+	if r.at += digits; negative {
 		return -int64(n)
 	}
 	return int64(n)
@@ -62,8 +71,8 @@ func (r *Reader) Field(name string) int64 {
 // Text reads a text of ASCII without escapes.
 func (r *Reader) Text() []byte {
 	r.Must(`"`)
-	text := r.rest[:plainHead(r.rest)]
-	r.rest = r.rest[len(text):]
+	text := r.text[r.at : r.at+plainHead(r.text[r.at:])]
+	r.at += len(text)
 	r.Must(`"`)
 	return text
 }
@@ -71,9 +80,9 @@ func (r *Reader) Text() []byte {
 // Value reads any value whose numbers are whole, and returns it as it is written.
 func (r *Reader) Value() []byte {
 	const deepest = 64
-	from := r.rest
+	from := r.at
 	r.skip(deepest)
-	return from[:len(from)-len(r.rest)]
+	return r.text[from:r.at]
 }
 
 // skip passes a value that may have so many levels.
@@ -81,42 +90,61 @@ func (r *Reader) skip(levels int) {
 	switch {
 	case levels == 0:
 		r.fail()
-	case r.Passes(`"`):
+	case r.sign('"'):
 		r.skipText()
-	case r.Passes("{}"), r.Passes("[]"), r.Passes("true"), r.Passes("false"), r.Passes("null"):
-	case r.Passes("{"):
-		for more := true; more; more = r.Passes(",") {
-			r.Must(`"`)
-			r.skipText()
-			r.Must(":")
-			r.skip(levels - 1)
-		}
-		r.Must("}")
-	case r.Passes("["):
-		for more := true; more; more = r.Passes(",") {
-			r.skip(levels - 1)
-		}
-		r.Must("]")
-	default:
+	case r.sign('{'):
+		r.skipMembers('}', levels-1)
+	case r.sign('['):
+		r.skipMembers(']', levels-1)
+	case r.peek() <= '9':
 		r.Number()
+	case !r.Passes("true") && !r.Passes("false"):
+		r.Must("null")
+	}
+}
+
+// skipMembers passes the rest of an object or a list, with its closing bracket.
+func (r *Reader) skipMembers(closing byte, levels int) {
+	for first := true; !r.sign(closing) && !r.failed; first = false {
+		if !first {
+			r.mustSign(',')
+		}
+		if closing == '}' {
+			r.mustSign('"')
+			r.skipText()
+			r.mustSign(':')
+		}
+		r.skip(levels)
+	}
+}
+
+// sign is Passes, and mustSign is Must, for one byte.
+func (r *Reader) sign(c byte) bool {
+	if r.peek() != c {
+		return false
+	}
+	r.at++
+	return true
+}
+
+func (r *Reader) mustSign(c byte) {
+	if !r.sign(c) {
+		r.fail()
 	}
 }
 
 // skipText passes the rest of a text, with its closing quote.
 func (r *Reader) skipText() {
 	for {
-		r.rest = r.rest[plainHead(r.rest):]
-		switch {
-		case r.Passes(`"`):
+		r.at += plainHead(r.text[r.at:])
+		if r.sign('"') {
 			return
-		case len(r.rest) > 0 && r.rest[0] >= 0x80:
-			r.rest = r.rest[1:]
-		case len(r.rest) > 1 && r.rest[0] == '\\' && strings.IndexByte(`ntr"\`, r.rest[1]) >= 0:
-			r.rest = r.rest[2:]
-		default:
+		}
+		if r.peek() < 0x80 && !(r.sign('\\') && strings.IndexByte(`ntr"\`, r.peek()) >= 0) {
 			r.fail()
 			return
 		}
+		r.at++
 	}
 }
 

@@ -1,0 +1,91 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+
+	"golem/scrolls"
+)
+
+// WillCommit says that this transaction ends with the Commit of a run. What is done until then gets the number of that
+// revision at once, and is not written a second time.
+func (tx *Tx) WillCommit(run *Run) error {
+	lineage, err := tx.lineage(run.Lineage)
+	if err != nil {
+		return err
+	}
+	last, err := tx.c.number(lastRevision, lineage)
+	tx.becomes = map[[2]int64]int64{{run.ID, lineage}: last + 1}
+	return err
+}
+
+const lastRevision = "SELECT max(number) FROM revisions WHERE lineage = ?"
+
+// Commit makes a run a revision and ends the run.
+func (tx *Tx) Commit(rev *Revision) error {
+	lineage, err := tx.lineage(rev.Lineage)
+	if err != nil {
+		return err
+	}
+	last, err := tx.c.number(lastRevision, lineage)
+	if err != nil {
+		return err
+	}
+	rev.Number, rev.Kind = int(last)+1, "reconcile"
+	if last == 0 {
+		rev.Kind = "init"
+	}
+	if rev.At.IsZero() {
+		rev.At = tx.now
+	}
+	if rev.Counts == nil {
+		if rev.Counts, err = tx.countOps(rev.Run.ID); err != nil {
+			return err
+		}
+	}
+	if err := tx.writeRevision(lineage, rev); err != nil {
+		return fmt.Errorf("commit %s@%d: %w", rev.Lineage, rev.Number, err)
+	}
+	_, err = tx.c.change(`UPDATE applied SET revision = ?
+		WHERE revision = 0 AND lineage = ? AND step IN (SELECT id FROM steps WHERE run = ?)`, rev.Number, lineage, rev.Run.ID)
+	if err != nil {
+		return err
+	}
+	return tx.endRun(rev.Run.ID, rev.Outcome)
+}
+
+func (tx *Tx) writeRevision(lineage int64, rev *Revision) error {
+	declared := make([]declaredBody, len(rev.Declared))
+	for i, d := range rev.Declared {
+		declared[i] = declaredBody{Leaf: d.Leaf, Policy: d.Policy, Needs: d.Needs}
+		var err1, err2 error
+		declared[i].Glyphs, err1 = tx.glyphIDs(d.Glyphs)
+		declared[i].Checks, err2 = tx.glyphIDs(d.Checks)
+		if err := errors.Join(err1, err2); err != nil {
+			return err
+		}
+	}
+	leaves, err1 := encode(rev.Leaves)
+	counts, err2 := encode(rev.Counts)
+	body, err3 := encode(declared)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return err
+	}
+	var err error
+	rev.ID, err = tx.c.exec(`INSERT INTO revisions (lineage, number, kind, run, at, outcome, leaves, counts, declared)
+		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`, lineage, rev.Number, rev.Kind, rev.Run.ID, rev.At.UnixNano(), rev.Outcome,
+		string(leaves), string(counts), string(body))
+	return err
+}
+
+// glyphIDs returns the numbers of glyphs, in their order.
+func (tx *Tx) glyphIDs(glyphs []*scrolls.Glyph) ([]int64, error) {
+	ids := make([]int64, len(glyphs))
+	for i, g := range glyphs {
+		var err error
+		if ids[i], err = tx.glyph(g); err != nil {
+			return nil, err
+		}
+	}
+	return ids, nil
+}

@@ -1,0 +1,36 @@
+package state
+
+import "maps"
+
+// A tally counts by op the glyphs of a run's done steps, while this process does them. The database would have to read
+// them all again.
+type tally struct {
+	run    int64 // 0: only the database knows
+	counts map[Op]int
+}
+
+// done counts a step that is done.
+func (t *tally) done(run int64, s *Step) {
+	for i := 0; run == t.run && i < len(s.Glyphs); i++ {
+		t.counts[s.Glyphs[i].Op]++
+	}
+}
+
+// countOps counts the glyphs of a run's done steps by op.
+func (tx *Tx) countOps(run int64) (map[Op]int, error) {
+	if run == tx.j.tally.run {
+		return maps.Clone(tx.j.tally.counts), nil
+	}
+	counts := map[Op]int{}
+	err := tx.c.query(func(scan scanner) error {
+		var op Op
+		var n int
+		err := scan(&op, &n)
+		counts[op] = n
+		return err
+	}, `SELECT g.op, count(*) FROM steps s JOIN step_glyphs g ON g.step = s.id WHERE s.run = ?
+		AND EXISTS (SELECT 1 FROM step_ends e WHERE e.step = s.id AND e.status = 'done')
+		AND NOT EXISTS (SELECT 1 FROM step_ends e WHERE e.step = s.id AND e.status = 'reversed')
+		GROUP BY g.op`, run)
+	return counts, err
+}
