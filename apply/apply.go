@@ -271,7 +271,7 @@ func (e *engine) needed(path string) bool {
 
 // listInForce lists what is in force, and the paths that it keeps, without what the last wave removes.
 func (e *engine) listInForce() {
-	e.inForce = []string{}
+	e.inForce = make([]string, 0, len(e.w.Records))
 	goes := map[string]bool{}
 	for _, t := range e.plan.Wave {
 		goes[host.RecordKey(t.Sort, t.Resource)] = true

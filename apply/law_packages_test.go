@@ -19,6 +19,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -263,7 +264,7 @@ func runsOf(m *fake.Machine) []string {
 // note remembers what the plan said would stay.
 func (h *pkgHost) note(r *apply.Report) {
 	for _, c := range r.Plan.Changes() {
-		upgrades, _ := c.After["upgrades"].([]string)
+		upgrades, _ := port.Fields(c.After)["upgrades"].([]string)
 		for _, u := range upgrades {
 			id, _, _ := strings.Cut(u, " ")
 			h.stays[id] = true

@@ -36,14 +36,14 @@ const (
 
 // A Report is what a run did: the plan it enacted, and how each leaf ended.
 type Report struct {
-	Type string `json:"type"`
-	plan.Document
-	Leaves    []*LeafReport `json:"leaves"`
-	UnitsDone []UnitReport  `json:"units_done"`
-	Outcome   state.Outcome `json:"outcome"` // settled, partial, rolled_back
-	Elapsed   float64       `json:"elapsed"` // seconds since the plan was approved
-	Recovered *Recovered    `json:"recovered"`
-	Kept      []state.Kept  `json:"-"`
+	Type          string        `json:"type"`
+	plan.Document               // without its changes: see ForJSON
+	Leaves        []*LeafReport `json:"leaves"`
+	UnitsDone     []UnitReport  `json:"units_done"`
+	Outcome       state.Outcome `json:"outcome"` // settled, partial, rolled_back
+	Elapsed       float64       `json:"elapsed"` // seconds since the plan was approved
+	Recovered     *Recovered    `json:"recovered"`
+	Kept          []state.Kept  `json:"-"`
 
 	Plan *plan.Plan `json:"-"`
 
@@ -102,7 +102,7 @@ type Failure struct {
 
 // begin takes the plan into the report.
 func (r *Report) begin(p *plan.Plan) {
-	r.Type, r.Plan, r.Document = "report", p, p.Document()
+	r.Type, r.Plan, r.Document = "report", p, p.Outline()
 	r.Outcome = partial            // until it is on disk that it is not
 	r.Remains = []plan.Remaining{} // until it is known
 	r.Leaves, r.UnitsDone = []*LeafReport{}, []UnitReport{}
@@ -131,6 +131,13 @@ func (r *Report) begin(p *plan.Plan) {
 			l.Outcome = Settled
 		}
 	}
+}
+
+// ForJSON returns the report with the plan's changes.
+func (r *Report) ForJSON() *Report {
+	whole := *r
+	whole.Changes = r.Plan.ChangesJSON()
+	return &whole
 }
 
 // Nothing is the report of a run whose plan had nothing to do.

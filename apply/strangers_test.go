@@ -341,7 +341,7 @@ func TestPlanSeesWhatRecoveryWillLeaveOfAnEditedFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return fmt.Sprintf("%+v", p.Leaves[0].Turns[0].Changes)
+		return string(host.Encode(p.Leaves[0].Turns[0].Changes))
 	}
 	before := tells()
 	if err := h.recovers(nil); err != nil {

@@ -102,7 +102,7 @@ func (s *session) failureReport(failed error) []byte {
 	enc.SetEscapeHTML(false)
 	at := time.Now().UTC().Format(time.RFC3339Nano)
 	if s.report != nil && s.report.Plan != nil {
-		_ = enc.Encode(reportLine{Seq: 1, Time: at, Report: s.report}) // into memory; golem's own types encode
+		_ = enc.Encode(reportLine{Seq: 1, Time: at, Report: s.report.ForJSON()}) // into memory; golem's own types encode
 		return b.Bytes()
 	}
 	_ = enc.Encode(errorLine{FormatVersion: plan.FormatVersion, Type: "error", Time: at, Host: facts.Hostname(s.host), Name: s.String("name"), Message: failed.Error()})

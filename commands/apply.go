@@ -78,6 +78,10 @@ func (s *session) enact(ctx context.Context, g goal) error {
 		return err
 	}
 	defer journal.Close()
+	if g.destroy && g.scroll != nil { // its glyphs only help to read the journal
+		journal.Expect(g.scroll.Glyphs())
+		g.scroll.Leaves, g.scroll.Files = nil, nil
+	}
 	o := apply.Options{
 		Journal: journal, Host: s.host, HostName: facts.Hostname(s.host), Run: s.run(g.command, g.scroll),
 		Scroll: g.wanted(), Policies: g.policies, Lineage: g.lineage, Back: g.back, Confirm: confirm,

@@ -138,7 +138,7 @@ func (s *session) plan(ctx context.Context, g goal) (*plan.Plan, error) {
 		return nil, err
 	}
 	defer journal.Close()
-	if g.wanted() != nil {
+	if g.scroll != nil {
 		journal.Expect(g.scroll.Glyphs())
 	}
 	snap, err := journal.Snapshot()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -59,20 +58,20 @@ func RemainingOf(t *port.Turn) *Remaining {
 
 // ChangeJSON is one glyph's part as JSON.
 type ChangeJSON struct {
-	Leaf         string         `json:"leaf"`
-	Key          string         `json:"key"`
-	Kind         string         `json:"kind"`
-	Op           state.Op       `json:"op"`
-	Effect       port.Effect    `json:"effect"`
-	Reason       string         `json:"reason"`
-	Detail       string         `json:"detail"`
-	Before       map[string]any `json:"before"`
-	After        map[string]any `json:"after"`
-	Diff         string         `json:"diff"`
-	Drift        bool           `json:"drift"`
-	Sensitive    bool           `json:"sensitive"`
-	Irreversible []string       `json:"irreversible"`
-	Adopts       bool           `json:"adopts"`
+	Leaf         string      `json:"leaf"`
+	Key          string      `json:"key"`
+	Kind         string      `json:"kind"`
+	Op           state.Op    `json:"op"`
+	Effect       port.Effect `json:"effect"`
+	Reason       string      `json:"reason"`
+	Detail       string      `json:"detail"`
+	Before       any         `json:"before"`
+	After        any         `json:"after"`
+	Diff         string      `json:"diff"`
+	Drift        bool        `json:"drift"`
+	Sensitive    bool        `json:"sensitive"`
+	Irreversible []string    `json:"irreversible"`
+	Adopts       bool        `json:"adopts"`
 }
 
 // reasonInJSON is a change's reason. Programs read one where people need none, since the verb says it all.
@@ -92,19 +91,31 @@ func reasonInJSON(c Told) string {
 
 // Document is the plan as JSON has it.
 func (p *Plan) Document() Document {
-	d := Document{
-		FormatVersion: FormatVersion, Name: p.Name, Host: p.Host, Revision: p.Revision,
-		Changes: []ChangeJSON{}, Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
-		LeftOut: p.LeftOut, Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
-		Remains: []Remaining{},
-	}
-	d.Changes = slices.Grow(d.Changes, p.countChanges())
+	d := p.Outline()
+	d.Changes = p.ChangesJSON()
+	return d
+}
+
+// ChangesJSON lists the changes as JSON has them.
+func (p *Plan) ChangesJSON() []ChangeJSON {
+	all := make([]ChangeJSON, 0, p.countChanges())
 	for c := range p.eachChange {
-		d.Changes = append(d.Changes, ChangeJSON{
+		all = append(all, ChangeJSON{
 			Leaf: c.Leaf, Key: string(c.Key), Kind: c.Kind, Op: c.Op, Effect: c.Effect, Reason: valid(reasonInJSON(c)), Detail: valid(c.Detail),
 			Before: c.Before, After: c.After, Diff: valid(c.Diff), Drift: c.Drift, Sensitive: c.Secret,
 			Irreversible: append([]string{}, c.Irreversible...), Adopts: c.Adopts,
 		})
+	}
+	return all
+}
+
+// Outline is the Document without its changes, of which there may be very many.
+func (p *Plan) Outline() Document {
+	d := Document{
+		FormatVersion: FormatVersion, Name: p.Name, Host: p.Host, Revision: p.Revision,
+		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
+		LeftOut: p.LeftOut, Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
+		Remains: []Remaining{},
 	}
 	if p.Back != 0 {
 		d.RollbackTo = &p.Back

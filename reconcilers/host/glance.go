@@ -1,8 +1,6 @@
 package host
 
 import (
-	"encoding/hex"
-
 	"golang.org/x/sys/unix"
 )
 
@@ -27,7 +25,7 @@ func (h *Host) Recognize(p string, st *unix.Stat_t) (n Node, ok bool) {
 		return n, false
 	}
 	n = StatNode(st)
-	n.Type, n.Size, n.Hash, n.Xattrs, n.Changed = File, st.Size, hex.EncodeToString(was.Content[:]), map[string][]byte{}, st.Ctim.Nano()
+	n.Type, n.Size, n.Hash, n.Xattrs, n.Changed = File, st.Size, hashText(was.Content), map[string][]byte{}, st.Ctim.Nano()
 	h.Trace.observed(p, n)
 	return n, true
 }

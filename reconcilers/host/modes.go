@@ -1,6 +1,8 @@
 package host
 
 import (
+	"strconv"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -39,3 +41,6 @@ func (h *Host) EvenOut(path string, want, now Node) Node {
 	want.Mode, want.UID, want.GID = now.Mode, now.UID, now.GID
 	return want
 }
+
+// ModeText spells the twelve bits of a mode as four octal digits.
+func ModeText(mode int) string { return strconv.FormatInt(int64(mode|0o10000), 8)[1:] }

@@ -133,11 +133,17 @@ func Nothing() Node { return Node{Type: Absent} }
 
 // FileNode is a wanted file with these bytes. Everything else is left as the system makes it.
 func FileNode(data []byte) Node {
-	sum := sha256.Sum256(data)
 	return Node{
 		Type: File, Mode: Any, UID: Any, GID: Any, Flags: Any,
-		Size: int64(len(data)), Hash: hex.EncodeToString(sum[:]), Data: NonNil(data),
+		Size: int64(len(data)), Hash: hashText(sha256.Sum256(data)), Data: NonNil(data),
 	}
+}
+
+// hashText spells a hash as a Node has it.
+func hashText(sum [sha256.Size]byte) string {
+	var text [2 * sha256.Size]byte
+	hex.Encode(text[:], sum[:])
+	return string(text[:])
 }
 
 // NonNil returns data, and an empty slice for nil: a file without bytes is not one whose bytes are
@@ -239,8 +245,17 @@ func SameNode(a, b Node) bool {
 
 // Same implements port.Sight.
 func (n Node) Same(other any) bool {
-	was, ok := other.(Node)
+	was, ok := NodeIn(other)
 	return !ok || SameNode(n, was)
+}
+
+// NodeIn returns the node that a turn saw or leaves, if that is one. Turns point to a node that they have anyway: it is large.
+func NodeIn(sight any) (Node, bool) {
+	if shared, ok := sight.(*Node); ok {
+		return *shared, true
+	}
+	n, ok := sight.(Node)
+	return n, ok
 }
 
 // PlaceTaken is why an original is kept that cannot go back.

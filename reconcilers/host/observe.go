@@ -203,8 +203,7 @@ func readContent(f io.Reader, n *Node, keep int64) error {
 			return err
 		}
 		data = data[:got]
-		sum := sha256.Sum256(data)
-		n.Data, n.Size, n.Hash = NonNil(data), int64(got), hex.EncodeToString(sum[:])
+		n.Data, n.Size, n.Hash = NonNil(data), int64(got), hashText(sha256.Sum256(data))
 		return nil
 	}
 	hash := sha256.New()

@@ -43,7 +43,7 @@ func Beneath(p, dir string) bool {
 
 // Ancestors returns every directory above p but the root, nearest first.
 func Ancestors(p string) []string {
-	var up []string
+	up := make([]string, 0, strings.Count(p, "/"))
 	for dir, _ := Split(p); dir != "/" && dir != ""; dir, _ = Split(dir) {
 		up = append(up, dir)
 	}

@@ -44,6 +44,9 @@ func (l LinkXattrs) Remove(n string) error { return unix.Lremovexattr(l.Path, n)
 // ReadXattrs returns every extended attribute as the kernel has it, ACLs and capabilities among them. A
 // file system without attributes has none.
 func ReadXattrs(x xattrs) (map[string][]byte, error) {
+	if size, err := x.List(nil); err == nil && size == 0 { // as for most
+		return map[string][]byte{}, nil
+	}
 	names, err := readGrowing(x.List)
 	if errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.EACCES) || errors.Is(err, unix.EPERM) {
 		return map[string][]byte{}, nil

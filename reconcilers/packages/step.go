@@ -180,10 +180,10 @@ func (t *turn) addSideEffects(out *port.Turn) {
 	for _, what := range []string{"installs", "upgrades", "removes", "restores"} {
 		if len(names[what]) > 0 {
 			c.Reason += "; also " + what + " " + strings.Join(names[what], ", ")
-			if c.After == nil {
+			if port.Fields(c.After) == nil {
 				c.After = map[string]any{}
 			}
-			c.After[what] = names[what]
+			port.Fields(c.After)[what] = names[what]
 		}
 	}
 }

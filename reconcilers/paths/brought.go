@@ -21,7 +21,7 @@ func tellBrought(w *port.World, t *port.Turn) {
 		return
 	}
 	for _, g := range t.Set {
-		if isEdit(kindOf(g)) {
+		if edits(g) {
 			continue // there may be thousands
 		}
 		c := changeOf(t, g.Key)
@@ -31,8 +31,11 @@ func tellBrought(w *port.World, t *port.Turn) {
 			}
 			continue
 		}
+		if g.Attrs["mode"] != nil || c == nil {
+			continue
+		}
 		usual := map[*port.Kind]int{&FileKind: host.DefaultFileMode, &DirectoryKind: host.DefaultDirMode}[kindOf(g)]
-		if who := packages.MayBring(w, t.Resource, true); who != "" && usual != 0 && g.Attrs["mode"] == nil && c != nil {
+		if who := packages.MayBring(w, t.Resource, true); who != "" && usual != 0 {
 			c.Reason = strings.TrimPrefix(fmt.Sprintf("%s; mode %04o, or as %s brings it", c.Reason, usual, who), "; ")
 		}
 	}

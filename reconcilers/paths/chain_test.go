@@ -77,7 +77,7 @@ func (c *chained) turns(sets, drops []map[scrolls.Key]*scrolls.Glyph, order map[
 			now = t.Leaves
 		}
 	}
-	if n, ok := now.(host.Node); ok {
+	if n, ok := host.NodeIn(now); ok {
 		c.write(n)
 	}
 }
@@ -88,7 +88,7 @@ func told(t *port.Turn) string {
 	if t.Step != nil {
 		step = fmt.Sprintf("%s %s\n%s", host.Encode(t.Step.After), t.Step.Inverse, host.Encode(t.Step.Glyphs))
 	}
-	leaves, _ := t.Leaves.(host.Node)
+	leaves, _ := host.NodeIn(t.Leaves)
 	return fmt.Sprintf("%s\n%s\n%v %v\n%s\n%d %q", step, host.Encode(t.Changes), t.Noops, t.Acts, host.Encode(t.Displaces), leaves.Mtime, leaves.Data)
 }
 

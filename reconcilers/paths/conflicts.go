@@ -12,8 +12,11 @@ func conflicts(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) []po
 	on := map[string]*fileEdits{}
 	var mistakes []port.Mistake
 	for _, g := range glyphs {
+		if !edits(g) {
+			continue
+		}
 		spot, ok := spots[g]
-		if !ok || kindOf(g).Edit == nil {
+		if !ok {
 			continue
 		}
 		o := on[spot.Resource]

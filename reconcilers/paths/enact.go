@@ -28,8 +28,7 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 		if around[t.Resource] && !t.LastWave {
 			return max(i, 1)
 		}
-		up := host.Ancestors(t.Resource)
-		for _, dir := range up {
+		for dir, _ := host.Split(t.Resource); dir != "/" && dir != ""; dir, _ = host.Split(dir) {
 			if s := changed[dir]; s != nil && !staysDir(s) {
 				return max(i, 1)
 			}
@@ -59,10 +58,13 @@ func (Reconciler) PlanBatch(context.Context, *port.World, []*port.Turn) error { 
 // Capture implements port.Reconciler.
 func (Reconciler) Capture(_ context.Context, w *port.World, store port.Store, turns []*port.Turn) error {
 	for _, t := range turns {
-		if t.Step == nil || t.OnlyMeta {
+		if t.Step == nil {
 			continue
 		}
-		nodes := []host.Node{t.Replacement.From}
+		if encodeStep(t); t.OnlyMeta {
+			continue
+		}
+		nodes := append(make([]host.Node, 0, 2), t.Replacement.From)
 		if t.Beneath != nil {
 			nodes = append(nodes, *t.Beneath)
 		}

@@ -105,7 +105,7 @@ func canonicalFile(a scrolls.Attrs) scrolls.Attrs {
 		}
 	}
 	if mode, ok := place.ModeOf(a); ok {
-		c["mode"] = fmt.Sprintf("%04o", mode)
+		c["mode"] = host.ModeText(mode)
 	}
 	if hasContent(a) {
 		c["sha256"] = wantedFile(&scrolls.Glyph{Attrs: a}).Hash

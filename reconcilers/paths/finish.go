@@ -15,8 +15,8 @@ import (
 	"golem/state"
 )
 
-// finish makes the step of what was worked out. There is none if no glyph of this leaf takes part. Prepare writes into it
-// what is there and what it leaves, once it knows the parents.
+// finish makes the step of what was worked out. There is none if no glyph of this leaf takes part. Capture writes into it
+// what is there and what it leaves.
 func (t *turn) finish() error {
 	t.want.Links, t.want.Mount = 0, false
 	if t.now.Type == host.File && t.want.Type == host.File && (t.now.Links > 1 || t.now.Mount) {
@@ -47,15 +47,20 @@ func (t *turn) finish() error {
 		t.Replacement.Temp += extension(t.Resource) // some programs judge a file by it
 	}
 	t.tellTests(t.Replacement)
-	t.Seen, t.Leaves = t.sight(), want
+	if t.simple() {
+		t.Seen, t.Leaves = &t.Replacement.From, &t.Replacement.To
+	} else {
+		t.Seen, t.Leaves = t.sight(), want
+	}
 	t.Step.After = t.record()
 	t.KeptAsParent = t.keepsDir()
 	return nil
 }
 
 // encodeStep writes into the step what is there now, and what it leaves.
-func encodeStep(t *port.Turn, now host.Node) {
-	if now = host.Stored(now); t.OnlyMeta {
+func encodeStep(t *port.Turn) {
+	now := host.Stored(t.Replacement.From)
+	if t.OnlyMeta {
 		now = host.Fingerprint(now)
 	}
 	t.Step.Inverse = now.JSON()
@@ -80,8 +85,9 @@ func (t *turn) record() *state.Record {
 	if t.base != nil {
 		layer := *t.base
 		layer.Changed = layer.Changed || t.surface.base != nil && t.surface.base.Changed || t.baseActs()
-		under := t.beneath
-		t.Beneath = &under
+		if t.beneath.Type == host.File {
+			t.Beneath = new(t.beneath)
+		}
 		layer.Inverse = encodeBase(baseInverse{Beneath: host.Stored(t.beneath), Made: t.made})
 		layers = append(layers, layer)
 		made = false

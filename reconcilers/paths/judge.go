@@ -158,7 +158,7 @@ func (t *turn) brief(n host.Node, g *scrolls.Glyph) string {
 	case host.File, host.Dir:
 		usual := map[host.Type]int{host.File: host.DefaultFileMode, host.Dir: host.DefaultDirMode}[n.Type]
 		if n.Mode != host.Any && n.Mode != usual {
-			parts = append(parts, "mode "+port.ArgText(g, "mode", fmt.Sprintf("%04o", n.Mode)))
+			parts = append(parts, "mode "+port.ArgText(g, "mode", host.ModeText(n.Mode)))
 		}
 	}
 	if _, ok := g.Attrs["owner"]; ok {
@@ -178,7 +178,7 @@ func (t *turn) detail(g *scrolls.Glyph) string {
 	var parts []string
 	if n := t.unedited; n.Type == host.File || n.Type == host.Dir {
 		if n.Mode != host.Any {
-			parts = append(parts, "mode "+port.ArgText(g, "mode", fmt.Sprintf("%04o", n.Mode)))
+			parts = append(parts, "mode "+port.ArgText(g, "mode", host.ModeText(n.Mode)))
 		}
 		if n.Type == host.File && !port.Secret(g) {
 			parts = append(parts, port.BytesText(n.Size))

@@ -12,14 +12,19 @@ import (
 var kinds = []*port.Kind{&FileKind, &DirectoryKind, &LinkKind, &LineKind, &RegionKind, &EntryKind, &FstabKind}
 
 // kindOf returns the kind of a layer, in the form that its glyph has.
-func kindOf(g *scrolls.Glyph) *port.Kind {
+func kindOf(g *scrolls.Glyph) *port.Kind { return kindNamed(g.Kind).Of(g) }
+
+func kindNamed(name string) *port.Kind {
 	for _, k := range kinds {
-		if k.Name == g.Kind {
-			return k.Of(g)
+		if k.Name == name {
+			return k
 		}
 	}
 	return &laterKind
 }
+
+// edits says whether a glyph edits a file. All forms of a kind agree on that.
+func edits(g *scrolls.Glyph) bool { return isEdit(kindNamed(g.Kind)) }
 
 // laterKind stands for the kinds of edits that only a later golem knows. What they put into a file is left alone, like
 // what others write there.

@@ -16,6 +16,12 @@ import (
 // Locate implements port.Reconciler. It follows links as this run leaves them: a declared link counts as
 // made, and one that goes as gone.
 func (s Reconciler) Locate(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
+	if len(glyphs) == 0 {
+		return map[*scrolls.Glyph]port.Spot{}, nil, nil
+	}
+	seen := make(map[string]*host.Node, len(glyphs)+len(glyphs)/16) // with room for their directories
+	maps.Copy(seen, w.Seen)
+	w.Seen = seen
 	final := after(w, gone)
 	spots := map[*scrolls.Glyph]port.Spot{}
 	var mistakes []port.Mistake
@@ -38,7 +44,7 @@ func (s Reconciler) Locate(_ context.Context, w *port.World, glyphs []*scrolls.G
 			}
 			next[g] = port.Spot{Resource: at.Real, Via: at.Via}
 		}
-		changed := declare(final, next)
+		changed := declare(final, glyphs, next)
 		same := maps.EqualFunc(spots, next, func(a, b port.Spot) bool { return a.Resource == b.Resource })
 		spots = next
 		if same || !changed {
@@ -49,13 +55,12 @@ func (s Reconciler) Locate(_ context.Context, w *port.World, glyphs []*scrolls.G
 	mistakes = append(mistakes, fstabTwins(glyphs)...)
 	mistakes = append(mistakes, twins(w, glyphs, spots)...)
 	// No other path leads through a file. There may be very many, and most are asked for once more, by their turn.
-	w.Glanced = map[string]any{}
-	maps.DeleteFunc(w.Seen, func(p string, n host.Node) bool {
-		if n.Type == host.File && n.Hash != "" {
-			w.Glanced[p] = n
+	w.Glanced, w.Seen = seen, map[string]*host.Node{}
+	for p, n := range seen {
+		if n.Type == host.Dir || n.Type == host.Link {
+			w.Seen[p] = n
 		}
-		return n.Type == host.File
-	})
+	}
 	return spots, mistakes, nil
 }
 
@@ -84,15 +89,16 @@ func locate(w *port.World, ways port.Ways, g *scrolls.Glyph) (port.Place, error)
 	if g.Kind == FstabKind.Name {
 		path = host.Fstab
 	}
-	return ways.Resolve(w, path, follow || isEdit(kindOf(g)))
+	return ways.Resolve(w, path, follow || edits(g))
 }
 
 // declare notes the declared bases in the world. It says whether that may change where other paths lead.
-func declare(w *port.World, spots map[*scrolls.Glyph]port.Spot) bool {
+func declare(w *port.World, glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) bool {
 	changed := false
-	for g, spot := range spots {
+	for _, g := range glyphs {
 		kind := kindOf(g)
-		if !kind.IsBase() {
+		spot, located := spots[g]
+		if !located || !kind.IsBase() {
 			continue
 		}
 		if _, noted := w.Overlay[spot.Resource]; !noted && kind.Base.Type == host.File && kind.Base != nothing {
@@ -112,12 +118,11 @@ func declare(w *port.World, spots map[*scrolls.Glyph]port.Spot) bool {
 
 // doubleBases finds bases that lead to the same real path by different names.
 func doubleBases(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) []port.Mistake {
-	first := map[string]*scrolls.Glyph{}
+	first := make(map[string]*scrolls.Glyph, len(glyphs))
 	var mistakes []port.Mistake
 	for _, g := range glyphs {
-		kind := kindOf(g)
 		spot, ok := spots[g]
-		if isEdit(kind) || !ok {
+		if edits(g) || !ok {
 			continue
 		}
 		other, taken := first[spot.Resource]
@@ -140,8 +145,10 @@ func declared(w *port.World, g *scrolls.Glyph, kind *port.Kind, resource string)
 		return host.Nothing()
 	}
 	n := host.Node{Type: kind.Base.Type, Mode: host.DefaultDirMode, UID: w.Host.UID, GID: w.Host.GID, Flags: host.Any}
-	there, seen := w.Seen[resource]
-	if !seen {
+	var there host.Node
+	if seen := w.Seen[resource]; seen != nil {
+		there = *seen
+	} else {
 		there, _ = w.Lstat(resource) // what is wrong with it, Turn finds out
 	}
 	if there.Type == n.Type {

@@ -44,12 +44,15 @@ func memoOf(t *port.Turn) *memo {
 func (t *turn) lookAgain(keep int64) (host.Node, error) {
 	planned := t.Planned
 	if planned == nil {
+		if n := t.w.Glanced[t.Resource]; n != nil && n.Type == host.Absent {
+			return *n, nil
+		}
 		return t.w.Host.Observe(t.w.Dirs, t.Resource, keep)
 	}
 	if r := planned.Replacement; r != nil && planned.Foreseen == nil && t.w.Host.Unchanged(t.w.Dirs, t.Resource, &r.From) {
 		return r.From, nil
 	}
-	was, ok := planned.Seen.(host.Node)
+	was, ok := host.NodeIn(planned.Seen)
 	if !ok || was.Type != host.File || was.Data == nil || was.Size <= host.InlineSize || was.Size > keep {
 		return t.w.Host.Observe(t.w.Dirs, t.Resource, keep)
 	}
@@ -174,7 +177,7 @@ func (t *turn) planned() *memo {
 	if t.Planned == nil {
 		return nil
 	}
-	was, ok := t.Planned.Seen.(host.Node)
+	was, ok := host.NodeIn(t.Planned.Seen)
 	if !ok || was.Type != t.now.Type || was.Type != host.File && was.Type != host.Absent || was.Hash != t.now.Hash {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 
 // observe looks at the path. It keeps as much of a file's content as the layers need.
 func (t *turn) observe() error {
-	if n, ok := t.Foreseen.(host.Node); ok {
+	if n, ok := host.NodeIn(t.Foreseen); ok {
 		t.now = n
 		return errors.Join(t.moveAside(), t.recall())
 	}

@@ -231,16 +231,11 @@ type partSight host.Node
 
 // Same implements port.Sight.
 func (s partSight) Same(other any) bool {
-	var was host.Node
-	switch other := other.(type) {
-	case partSight:
-		was = host.Node(other)
-	case host.Node:
-		was = other.With(host.Node{})
-	default:
-		return true
+	if was, ok := other.(partSight); ok {
+		return host.SameNode(host.Node(s), host.Node(was))
 	}
-	return host.SameNode(host.Node(s), was)
+	was, ok := host.NodeIn(other)
+	return !ok || host.SameNode(host.Node(s), was.With(host.Node{}))
 }
 
 // Print spells the sight for a saved plan.

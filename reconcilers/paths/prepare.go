@@ -28,11 +28,6 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 		}
 	}
 	sh := t.Replacement
-	defer func() { // the parents are known then
-		if !t.Steady || t.Step.Expect == nil || len(sh.Parents) > 0 {
-			encodeStep(t, sh.From)
-		}
-	}()
 	if t.LastWave && sh.From.Type == host.Dir && sh.To.Type == host.Absent {
 		if gone, err := goneAlready(w, t); err != nil || gone {
 			return err

@@ -40,7 +40,7 @@ func (x *index) of(key scrolls.Key, layers []state.Layer) int {
 
 func isBaseLayer(l state.Layer) bool { return kindOf(l.Glyph).IsBase() }
 
-func isNoEdit(l state.Layer) bool { return kindOf(l.Glyph).Edit == nil }
+func isNoEdit(l state.Layer) bool { return !edits(l.Glyph) }
 
 // editsOf returns the edits among layers, in their order. It copies them only if a base stands
 // behind an edit.
@@ -76,11 +76,11 @@ func (s *surface) stack(r port.Request) (base, part *state.Layer, edits []state.
 	}
 	layersInOrder(layers, r.Order)
 	for _, layer := range layers {
-		if isBaseLayer(layer) && (base == nil || s.base != nil && base.Key == s.base.Key) {
-			base = &layer // one base replaces another under the new key
-		}
-		if isPart(layer.Glyph) {
-			part = &layer
+		switch kind := kindOf(layer.Glyph); {
+		case kind.IsBase() && (base == nil || s.base != nil && base.Key == s.base.Key):
+			base = new(layer) // one base replaces another under the new key
+		case kind == &partOfFile:
+			part = new(layer)
 		}
 	}
 	return base, part, editsOf(layers)

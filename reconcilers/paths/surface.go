@@ -26,8 +26,8 @@ type surface struct {
 
 // surfaceOf is readSurface for a run, which asks about most records a few times. It decodes each once, but for those that take next
 // to nothing. last says that the run will hardly ask again.
-func surfaceOf(w *port.World, path string, rec *state.Record, last bool) (*surface, error) {
-	if rec == nil || len(rec.Layers) == 1 && kindOf(rec.Layers[0].Glyph).IsBase() {
+func surfaceOf(w *port.World, path string, rec *state.Record, last bool) (surface, error) {
+	if rec == nil || len(rec.Layers) == 1 && isBaseLayer(rec.Layers[0]) {
 		return readLayers(path, rec)
 	}
 	known := host.Remember(&w.Host.Cache, "surfaces", func() *sync.Map { return &sync.Map{} })
@@ -35,19 +35,17 @@ func surfaceOf(w *port.World, path string, rec *state.Record, last bool) (*surfa
 		if last {
 			known.Delete(rec)
 		}
-		own := *s.(*surface)
-		return &own, nil
+		return s.(surface), nil
 	}
 	s, err := readSurface(path, rec)
 	if err == nil && !last {
-		own := *s
-		known.Store(rec, &own)
+		known.Store(rec, s)
 	}
 	return s, err
 }
 
 // readSurface decodes the record of a path. It takes nil for a path that golem never touched.
-func readSurface(path string, rec *state.Record) (*surface, error) {
+func readSurface(path string, rec *state.Record) (surface, error) {
 	s, err := readLayers(path, rec)
 	if err == nil {
 		err = s.readLeft(path)
@@ -71,25 +69,25 @@ func (s *surface) readLeft(path string) error {
 }
 
 // readLayers is readSurface without what golem left.
-func readLayers(path string, rec *state.Record) (*surface, error) {
-	s := &surface{record: rec, found: host.Nothing(), left: host.Nothing()}
+func readLayers(path string, rec *state.Record) (surface, error) {
+	s := surface{record: rec, found: host.Nothing(), left: host.Nothing()}
 	if rec == nil {
 		return s, nil
 	}
 	var err error
 	if s.found, err = port.FoundAt(path, rec); err != nil {
-		return nil, err
+		return s, err
 	}
 	for i := range rec.Layers {
 		kind := kindOf(rec.Layers[i].Glyph)
 		if kind == &laterKind && bytes.Contains(rec.Layers[i].Inverse, []byte(`"beneath"`)) {
-			return nil, fmt.Errorf("read the journal's record of %s: this golem does not know the kind %q", host.Quoted(path), rec.Layers[i].Glyph.Kind)
+			return s, fmt.Errorf("read the journal's record of %s: this golem does not know the kind %q", host.Quoted(path), rec.Layers[i].Glyph.Kind)
 		}
 		layer := rec.Layers[i]
 		if kind == &partOfFile {
 			s.part = &layer
 			if s.inPart, err = readPart(path, &layer); err != nil {
-				return nil, err
+				return s, err
 			}
 		}
 		if !kind.IsBase() {
@@ -98,7 +96,7 @@ func readLayers(path string, rec *state.Record) (*surface, error) {
 		s.base = &layer
 		inv, err := decodeBase(layer.Inverse)
 		if err != nil {
-			return nil, fmt.Errorf("read what lies beneath %s: %w", host.Quoted(path), err)
+			return s, fmt.Errorf("read what lies beneath %s: %w", host.Quoted(path), err)
 		}
 		s.under = inv.Beneath.Whole()
 		s.made = inv.Made

@@ -68,7 +68,6 @@ func forgetDirs(w *port.World, dirs []string) (*port.Turn, error) {
 	t := &port.Turn{Request: port.Request{Sort: port.PathSort, LastWave: true, Resource: first}}
 	t.Step = &state.Step{Sort: port.PathSort, Resource: first}
 	t.Replacement = &swap.Replacement{Path: first, From: is, To: is, Temp: swap.TempPrefix + "none"}
-	encodeStep(t, is)
 	for _, dir := range dirs {
 		t.SetLedger(w, dir, nil)
 	}
@@ -111,7 +110,6 @@ func ownerTurn(w *port.World, dir string, body port.LedgerBody) (*port.Turn, err
 	t := &port.Turn{Request: port.Request{Sort: port.PathSort, Resource: dir, LastWave: true}, Acts: true, Seen: now, Leaves: to}
 	t.Step = &state.Step{Sort: port.PathSort, Resource: dir}
 	t.Replacement = &swap.Replacement{Path: dir, From: now, To: to, Temp: swap.TempName()}
-	encodeStep(t, now)
 	body.Node.UID, body.Node.GID = uid, gid
 	t.SetLedger(w, dir, &body)
 	return t, nil
@@ -134,7 +132,6 @@ func sweepTurn(w *port.World, dir string) (*port.Turn, error) {
 	t.Step = &state.Step{Sort: port.PathSort, Resource: dir}
 	t.Replacement = &swap.Replacement{Path: dir, From: now, To: to, Temp: swap.TempName(), MayStay: true}
 	t.Seen, t.Leaves = now, to
-	encodeStep(t, now)
 	t.SetLedger(w, dir, nil)
 	return t, nil // Prepare looks whether it is empty
 }
@@ -195,7 +192,6 @@ func stay(t *port.Turn, reason string) {
 		t.Step.Glyphs[i].Reason = reason
 		t.Step.Glyphs[i].Changed = false
 	}
-	encodeStep(t, t.Replacement.From)
 }
 
 // There implements port.Lasting.

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golem/reconcilers/entry"
 	"golem/reconcilers/host"
@@ -31,15 +29,9 @@ func (t *turn) hide(c *port.Change, g *scrolls.Glyph) {
 	if c.Diff != "" {
 		c.Diff = ""
 	}
-	for _, view := range []map[string]any{c.Before, c.After} {
-		delete(view, "sha256")
-		delete(view, "size")
-		delete(view, "target")
-		delete(view, "target_b64")
-		for _, attr := range []string{"mode", "owner", "group"} {
-			if slices.Contains(g.Secret, attr) {
-				delete(view, attr)
-			}
+	for _, object := range []any{c.Before, c.After} {
+		if v, ok := object.(*nodeView); ok {
+			v.hide(g)
 		}
 	}
 }
@@ -51,49 +43,6 @@ func (t *turn) secretNear(g *scrolls.Glyph) bool {
 		return true
 	}
 	return port.Secret(g) || t.holdsSecret()
-}
-
-// view returns an object as the plan's JSON shows it.
-func (t *turn) view(n host.Node) map[string]any {
-	if t.NoDiff {
-		return nil
-	}
-	v := map[string]any{"type": string(n.Type)}
-	if n.Type == host.Absent {
-		return v
-	}
-	if n.UID != host.Any {
-		v["owner"] = t.w.Host.UserName(n.UID)
-	}
-	if n.GID != host.Any {
-		v["group"] = t.w.Host.GroupName(n.GID)
-	}
-	switch n.Type {
-	case host.Link:
-		v["target"] = strings.ToValidUTF8(string(n.Target), "\uFFFD")
-		if !utf8.ValidString(string(n.Target)) {
-			v["target_b64"] = []byte(n.Target)
-		}
-	case host.File:
-		v["sha256"] = n.Hash
-		if n.Size != unknownSize {
-			v["size"] = n.Size
-		}
-	}
-	if n.Type != host.Link && n.Mode != host.Any {
-		v["mode"] = fmt.Sprintf("%04o", n.Mode)
-	}
-	return v
-}
-
-// pathView returns what the plan's JSON shows for an edit: the path of the file. A path that is not
-// UTF-8 has its bytes beside it.
-func (t *turn) pathView() map[string]any {
-	v := map[string]any{"path": strings.ToValidUTF8(t.Resource, "\uFFFD")}
-	if !utf8.ValidString(t.Resource) {
-		v["path_b64"] = []byte(t.Resource)
-	}
-	return v
 }
 
 func (t *turn) ownerText(n host.Node) string {

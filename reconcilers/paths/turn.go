@@ -29,7 +29,7 @@ type turn struct {
 	*port.Turn
 	ctx     context.Context // many edits of a large file take long: it ends them
 	w       *port.World
-	surface *surface // the path as the journal has it
+	surface surface // the path as the journal has it
 	// previous is the run's turn on the same path before this one; nil for none.
 	previous *port.Turn
 
@@ -60,7 +60,7 @@ type turn struct {
 	// parted says that a glyph leaves for another path.
 	parted bool
 	// glanced is onHost, if that was known before the turn; else nil.
-	glanced any
+	glanced *host.Node
 	// orphan is the file of a package that is gone, if edits lie on it.
 	orphan host.Node
 }
@@ -127,7 +127,7 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 	if glance {
 		return nil, nil
 	}
-	if err := s.readLeft(r.Resource); err != nil {
+	if err := t.surface.readLeft(r.Resource); err != nil {
 		return nil, err
 	}
 	if err := t.build(); err != nil {
@@ -151,9 +151,6 @@ func stands(w *port.World, r *port.Request) bool {
 	if from.Type == host.Absent && to.Type == host.File && to.GID != newGroup(w, r) && !slices.ContainsFunc(r.Set, hasGroup) {
 		return false // the directory is another one than in the plan
 	}
-	if p.Steady = true; len(p.Replacement.Parents) > 0 {
-		p.Step.Expect = nil // it names them
-	}
 	p.Replacement.Parents, p.Step.Ledger = nil, nil
 	return true
 }
@@ -169,29 +166,32 @@ func (t *turn) noops() {
 
 // rest notes what the turn saw, which stays. There are very many such turns, so they keep no content that nobody will ask for.
 func (t *turn) rest() {
-	if t.Shares || len(t.edits) > 0 || t.partAlone() || len(t.grants.Access)+len(t.grants.Default) > 0 {
+	if !t.simple() {
 		t.Seen, t.Leaves = t.sight(), t.onHost
 		return
 	}
-	if t.Seen = t.glanced; t.Seen == nil {
-		seen := t.onHost
+	seen := t.glanced
+	if seen == nil {
+		seen = new(t.onHost)
 		seen.Data = nil
-		t.Seen = seen
 	}
-	t.Leaves = t.Seen
+	t.Seen, t.Leaves = seen, seen
+}
+
+// simple says whether this is the run's only turn on the path, and is about the whole object as it is on the host.
+func (t *turn) simple() bool {
+	return !t.Shares && len(t.edits)+len(t.grants.Access)+len(t.grants.Default) == 0 && !t.partAlone()
 }
 
 // glance looks at the path without a file's bytes.
-func (t *turn) glance() error {
-	t.glanced = t.w.Glanced[t.Resource]
-	n, ok := t.glanced.(host.Node)
-	if !ok {
-		var err error
-		if n, err = t.w.Host.Glance(t.w.Dirs, t.Resource); err != nil {
-			return err
-		}
+func (t *turn) glance() (err error) {
+	if n := t.w.Glanced[t.Resource]; n != nil && n.Hash != "" {
+		t.glanced, t.now = n, *n
+		return nil
 	}
-	t.now = n
+	if t.now, err = t.w.Host.Glance(t.w.Dirs, t.Resource); err != nil {
+		return err
+	}
 	return t.moveAside()
 }
 

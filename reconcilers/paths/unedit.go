@@ -356,14 +356,14 @@ func (e *unedit) rewind(content []byte) (out, lost []byte, err error) {
 func (e *unedit) found() (*surface, []byte, error) {
 	was, err := readSurface(e.step.Resource, e.step.Before)
 	if err != nil || len(was.edits) == 0 {
-		return was, nil, err
+		return &was, nil, err
 	}
 	content, err := e.read(e.before)
 	if err != nil {
 		return nil, nil, err
 	}
 	if leftAt(e.step.Before).SameContent(e.before) {
-		return was, content, nil
+		return &was, content, nil
 	}
 	there := make([]state.Layer, 0, len(was.edits))
 	below := content
@@ -375,5 +375,5 @@ func (e *unedit) found() (*surface, []byte, error) {
 	}
 	slices.Reverse(there)
 	was.edits = there
-	return was, content, nil
+	return &was, content, nil
 }

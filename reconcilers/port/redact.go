@@ -28,8 +28,8 @@ func OmitSecret(c *Change, glyphs ...*scrolls.Glyph) {
 			continue
 		}
 		for _, name := range g.Secret {
-			delete(c.Before, name)
-			delete(c.After, name)
+			delete(Fields(c.Before), name)
+			delete(Fields(c.After), name)
 		}
 	}
 }
@@ -67,8 +67,8 @@ func (t *Turn) Redact() {
 		for i, text := range c.Irreversible {
 			c.Irreversible[i] = scrolls.Redact(text, hidden)
 		}
-		redactAll(c.Before, hidden)
-		redactAll(c.After, hidden)
+		redactAll(Fields(c.Before), hidden)
+		redactAll(Fields(c.After), hidden)
 	}
 }
 

@@ -100,7 +100,7 @@ type Turn struct {
 	// BringerThere says that this package or user is there.
 	BroughtBy    string
 	BringerThere bool
-	Beneath      *host.Node  // what lies beneath the base after the turn
+	Beneath      *host.Node  // the file that lies beneath the base after the turn; nil for none
 	Lost         []host.Node // bytes that go and are no file's: they are kept
 	KeptAsParent bool        // the directory stays for what is in it
 	Tried        bool        // the turn was enacted once
@@ -160,8 +160,9 @@ type Change struct {
 	Detail string
 	// Verb is what a person is told that happens; "" where the effect says it.
 	Verb string
-	// Before and After are the object for JSON; nil where there is none.
-	Before, After map[string]any
+	// Before and After are the object for JSON, or null. Each is a map of its fields (see Fields). Only paths have a struct
+	// instead: there may be very many.
+	Before, After any
 	Diff          string
 	// Drift says that somebody else changed what golem had made.
 	Drift bool
@@ -176,6 +177,12 @@ type Change struct {
 	There bool
 	// Adopts says that an adopt block lets golem take it over.
 	Adopts bool
+}
+
+// Fields returns the fields of a change's Before or After; nil if it is no map.
+func Fields(object any) map[string]any {
+	fields, _ := object.(map[string]any)
+	return fields
 }
 
 // A UnitEffect is what becomes of one systemd unit.

@@ -68,11 +68,13 @@ type World struct {
 	// Timeout bounds one external command.
 	Timeout time.Duration
 
-	// Overlay has what the run will have left at each path, and Seen what was seen there,
-	// without content.
-	Overlay, Seen map[string]host.Node
-	// Glanced has the plain files of the run's glyphs as host.Glance returns them, if one look told all of it.
-	Glanced map[string]any
+	// Overlay has what the run will have left at each path.
+	Overlay map[string]host.Node
+	// Seen has what was seen at each path, without content. Nobody changes these nodes.
+	Seen map[string]*host.Node
+	// Glanced is what Seen had once all paths were located. Forks read it, too. A file with a Hash is as host.Glance
+	// returns it: one look told all of it.
+	Glanced map[string]*host.Node
 	// Cache is the memory of all reconcilers. Use Remember.
 	Cache *host.Cache
 	// Dirs are the directories that this world holds open.
@@ -93,7 +95,7 @@ func NewWorld(h *host.Host, blobs host.Blobs) *World {
 		Claims:     func(string) []scrolls.Key { return nil },
 		InForce:    func(scrolls.Key) *scrolls.Glyph { return nil },
 		Timeout:    scrolls.BuiltinPolicy.Timeout,
-		Overlay:    map[string]host.Node{}, Seen: map[string]host.Node{},
+		Overlay:    map[string]host.Node{}, Seen: map[string]*host.Node{},
 		Cache: &host.Cache{}, Dirs: h.NewDirs(),
 	}
 }
@@ -101,7 +103,7 @@ func NewWorld(h *host.Host, blobs host.Blobs) *World {
 // Fork returns a world that knows the same and can read beside this one. Close it.
 func (w *World) Fork() *World {
 	own := *w
-	own.Seen, own.Dirs = map[string]host.Node{}, w.Host.NewDirs()
+	own.Seen, own.Dirs = map[string]*host.Node{}, w.Host.NewDirs()
 	return &own
 }
 
@@ -134,7 +136,7 @@ func PendingPackages(w *World) []string {
 
 // Predict notes what a turn leaves, for the turns that are worked out after it.
 func (w *World) Predict(t *Turn) {
-	if n, ok := t.Leaves.(host.Node); ok && t.Acts {
+	if n, ok := host.NodeIn(t.Leaves); ok && t.Acts {
 		w.Foresee(t.Resource, n)
 	}
 }
@@ -156,18 +158,25 @@ func (w *World) Look(p string) (host.Node, error) {
 	if n, ok := w.Overlay[p]; ok {
 		return n, nil
 	}
-	if n, ok := w.Seen[p]; ok {
-		return n, nil
+	if n := w.Seen[p]; n != nil {
+		return *n, nil
 	}
 	if w.goneAround(p) {
 		return host.Nothing(), nil
 	}
 	n, err := w.Lstat(p)
-	if err == nil {
-		w.Seen[p] = n
+	switch {
+	case err != nil:
+	case n.Type == host.Absent:
+		w.Seen[p] = &nothing
+	default:
+		w.Seen[p] = new(n)
 	}
 	return n, err
 }
+
+// nothing is seen at very many paths.
+var nothing = host.Nothing()
 
 // goneAround says that the run leaves no directory around a path.
 func (w *World) goneAround(p string) bool {

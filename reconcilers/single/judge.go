@@ -112,7 +112,7 @@ func (r Reconciler[S]) tell(v View[S], target Target[S]) port.Change {
 		Effect: target.Effect, Verb: target.Verb, Reason: target.Reason, Diff: target.Diff, Irreversible: target.Irreversible, Destroys: target.Destroys,
 		Before: r.own.Show(v.Now), After: r.own.Show(target.To),
 	}
-	c.There = c.Before != nil
+	c.There = port.Fields(c.Before) != nil
 	if own, ok := r.own.(presence[S]); ok {
 		c.There = own.There(v)
 	}

@@ -1,0 +1,81 @@
+package paths
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golem/reconcilers/host"
+	"golem/scrolls"
+)
+
+// A nodeView is an object as the plan's JSON shows it. The fields stand in the order of their names: saved plans have a
+// hash of that.
+type nodeView struct {
+	Group  string `json:"group,omitempty"`
+	Mode   string `json:"mode,omitempty"`
+	Owner  string `json:"owner,omitempty"`
+	SHA256 string `json:"sha256,omitempty"`
+	Size   *int64 `json:"size,omitempty"`
+	*linkView
+	Type host.Type `json:"type"`
+}
+
+// A linkView is where a link leads. A target that is not UTF-8 has its bytes beside it.
+type linkView struct {
+	Target string `json:"target"`
+	Bytes  []byte `json:"target_b64,omitempty"`
+}
+
+// view returns a *nodeView; nil if nobody will read it.
+func (t *turn) view(n host.Node) any {
+	if t.NoDiff {
+		return nil
+	}
+	v := &nodeView{Type: n.Type}
+	if n.Type == host.Absent {
+		return v
+	}
+	if n.UID != host.Any {
+		v.Owner = t.w.Host.UserName(n.UID)
+	}
+	if n.GID != host.Any {
+		v.Group = t.w.Host.GroupName(n.GID)
+	}
+	switch n.Type {
+	case host.Link:
+		v.linkView = &linkView{Target: strings.ToValidUTF8(string(n.Target), "\uFFFD")}
+		if !utf8.ValidString(string(n.Target)) {
+			v.Bytes = []byte(n.Target)
+		}
+	case host.File:
+		v.SHA256 = n.Hash
+		if n.Size != unknownSize {
+			v.Size = new(n.Size)
+		}
+	}
+	if n.Type != host.Link && n.Mode != host.Any {
+		v.Mode = host.ModeText(n.Mode)
+	}
+	return v
+}
+
+// hide removes what tells of the content, and the arguments that are secret in a glyph.
+func (v *nodeView) hide(g *scrolls.Glyph) {
+	v.SHA256, v.Size, v.linkView = "", nil, nil
+	for attr, field := range map[string]*string{"mode": &v.Mode, "owner": &v.Owner, "group": &v.Group} {
+		if slices.Contains(g.Secret, attr) {
+			*field = ""
+		}
+	}
+}
+
+// pathView returns what the plan's JSON shows for an edit: the path of the file. A path that is not
+// UTF-8 has its bytes beside it.
+func (t *turn) pathView() map[string]any {
+	v := map[string]any{"path": strings.ToValidUTF8(t.Resource, "\uFFFD")}
+	if !utf8.ValidString(t.Resource) {
+		v["path_b64"] = []byte(t.Resource)
+	}
+	return v
+}
