@@ -216,6 +216,9 @@ func (w *want) changesBase(record *state.Record) bool {
 		if record == nil {
 			return isBase(g)
 		}
+		if reconcilers.KindOf(g.Kind).Edit != nil { // which is a base in no form; a file may have thousands
+			return false
+		}
 		at := slices.IndexFunc(record.Layers, func(l state.Layer) bool { return l.Key == g.Key })
 		return isBase(g) != (at >= 0 && isBase(record.Layers[at].Glyph))
 	})
@@ -245,26 +248,19 @@ func (m *maker) layerOrder(r *resource) []scrolls.Key {
 		}
 	}
 	slices.SortFunc(own, m.bySource)
-	stays := map[scrolls.Key]bool{}
-	for _, key := range own {
-		stays[key] = true
-	}
 	var before, after []scrolls.Key // of other lineages
-	var previous scrolls.Key
+	var was []scrolls.Key
 	for _, layer := range r.record.Layers {
 		switch {
 		case layer.Lineage == m.Lineage:
-			if !stays[layer.Key] {
-				own = slices.Insert(own, slices.Index(own, previous)+1, layer.Key)
-			}
-			previous = layer.Key
-		case previous == "":
+			was = append(was, layer.Key)
+		case len(was) == 0:
 			before = append(before, layer.Key)
 		default:
 			after = append(after, layer.Key)
 		}
 	}
-	return slices.Concat(before, own, after)
+	return slices.Concat(before, state.MergeOrder(own, was), after)
 }
 
 // setsOnly says whether the leaf declares no other key on the resource.

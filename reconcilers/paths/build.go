@@ -139,7 +139,11 @@ func (t *turn) putAll(content []byte) error {
 				return t.placed(layer.Glyph, err)
 			}
 		}
-		if put.Changed && told[layer.Key] {
+		switch {
+		case !put.Changed || !told[layer.Key]:
+		case quickly:
+			t.diffs[layer.Key] = adder.diff(t.diffContext(), content)
+		default:
 			t.diffs[layer.Key] = t.editDiff(content, put.Content)
 		}
 		at.move(layer.Key, content, put.Content)

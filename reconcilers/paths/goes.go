@@ -96,5 +96,8 @@ func (t *turn) peelDiff(layer state.Layer, kind *port.Kind) string {
 	if t.now.Type != host.File || t.now.Data == nil || t.NoDiff {
 		return ""
 	}
+	if diff, ok := t.lines.peelDiff(t.diffContext(), layer, t.now.Data); ok {
+		return diff
+	}
 	return t.editDiff(t.now.Data, t.without(layer, kind).Content)
 }

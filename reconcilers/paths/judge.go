@@ -13,12 +13,16 @@ import (
 
 // judge works out what the turn does for each glyph, and how people are told.
 func (t *turn) judge() {
+	renamed := map[scrolls.Key]bool{}
+	for _, g := range t.Set {
+		renamed[g.MovedFrom] = true
+	}
 	for _, layer := range t.dropped() {
 		kind := kindOf(layer.Glyph)
 		if t.parts(layer) {
 			continue
 		}
-		if slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return g.MovedFrom == layer.Key }) {
+		if renamed[layer.Key] {
 			t.Supersede(kind, layer.Key, layer.Glyph, "another key replaces it")
 			continue
 		}

@@ -141,9 +141,7 @@ type lineInverse struct {
 
 var errUTF16 = errors.New("it is UTF-16 text, which has no lines of bytes; declare the whole file instead")
 
-// where it was.
 // putLine is the Put of port.Edit.
-// insertionPoint it was.
 func putLine(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error) {
 	if isUTF16(content) {
 		return port.PutResult{}, errUTF16
@@ -218,9 +216,18 @@ func lineHolds(g *scrolls.Glyph, content []byte) bool {
 // and a byte order mark do not count. Of several such lines it takes the last one that follows the line
 // with the hash prev, or else the last one.
 func findLine(content, text []byte, prev string) (start, end int) {
+	// Lines are taken off newest first, and most were added at the end.
+	start, end, exact := findLineFrom(content, lastLine(content), text, prev)
+	if !exact {
+		start, end, _ = findLineFrom(content, 0, text, prev)
+	}
+	return start, end
+}
+
+// findLineFrom is findLine behind an offset. exact says that the line follows prev.
+func findLineFrom(content []byte, from int, text []byte, prev string) (start, end int, exact bool) {
 	start, end = -1, -1
-	exact := false
-	for from := 0; from < len(content); {
+	for from < len(content) {
 		i := bytes.Index(content[from:], text)
 		if i < 0 {
 			break
@@ -249,7 +256,7 @@ func findLine(content, text []byte, prev string) (start, end int) {
 			start, end, exact = i, stop, fits
 		}
 	}
-	return start, end
+	return start, end, exact
 }
 
 // bom is UTF-8's byte order mark.

@@ -246,6 +246,9 @@ func (inv lineInverse) cut(content []byte, start, end int) []byte {
 	if end == len(content) && inv.Sep != "" && (lineBefore(content, start) == inv.Prev || inv.Up != "" && lineBefore(content, lastLine(before)) == inv.Up) {
 		before = trimSep(before, inv)
 	}
+	if end == len(content) {
+		return slices.Clip(before)
+	}
 	out := make([]byte, 0, len(before)+len(content)-end)
 	return append(append(out, before...), content[end:]...)
 }

@@ -113,7 +113,7 @@ func (t *turn) holds() bool {
 			return !slices.ContainsFunc(t.edits, func(l state.Layer) bool { return t.misread(l) != "" }) // it is as golem left it; an edit within another one does not show by itself
 		}
 		for _, layer := range t.edits {
-			if !kindOf(layer.Glyph).Edit.Holds(asPut(&layer), t.now.Data) {
+			if !t.editHolds(kindOf(layer.Glyph), asPut(&layer)) {
 				return false
 			}
 		}

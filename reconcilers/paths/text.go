@@ -77,14 +77,16 @@ func (t *turn) atHand(n host.Node) host.Node {
 	return n
 }
 
-// editDiff returns the diff that an edit makes. It leaves out the lines around the change if the file
-// is not readable for everybody and no glyph declares the whole of it: more people read a plan than
-// such a file.
-func (t *turn) editDiff(old, next []byte) string {
+// editDiff returns the diff that an edit makes.
+func (t *turn) editDiff(old, next []byte) string { return port.UnifiedWith(t.diffContext(), old, next) }
+
+// diffContext is how many lines stand around an edit's change. None do if the file is not readable for everybody and no
+// glyph declares the whole of it: more people read a plan than such a file.
+func (t *turn) diffContext() int {
 	if t.base == nil && t.now.Type == host.File && t.now.Mode&0o004 == 0 {
-		return port.UnifiedWith(0, old, next)
+		return 0
 	}
-	return port.Unified(old, next)
+	return port.DiffContext
 }
 
 // editAdds is what an edit says if nothing of it was there before.
@@ -95,7 +97,13 @@ const editGoes = "only this "
 
 // shows says whether an edit can be seen in what stands there.
 func (t *turn) shows(kind *port.Kind, g *scrolls.Glyph) bool {
-	return t.now.Type == host.File && t.now.Data != nil && kind.Edit.Holds(t.spelled(g), t.now.Data)
+	return t.now.Type == host.File && t.now.Data != nil && t.editHolds(kind, t.spelled(g))
+}
+
+// editHolds says whether the bytes that are there are as an edit wants them.
+func (t *turn) editHolds(kind *port.Kind, g *scrolls.Glyph) bool {
+	_, there := t.lines.only(g, t.now.Data)
+	return there || kind.Edit.Holds(g, t.now.Data)
 }
 
 // spelled returns the glyph of an edit as it was spelled when it was put on.

@@ -52,6 +52,7 @@ type turn struct {
 	diffs map[scrolls.Key]string // of the edits that change something and are told
 	was   index                  // of the record's edits
 	is    index                  // of the edits after the turn
+	lines lineIndex              // of now
 	// secrets says whether any edit is secret, before or after the turn; nil until somebody asks.
 	secrets *bool
 	// steady holds the edits that stay, and that have the same edits before them as they had; nil

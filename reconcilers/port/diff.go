@@ -3,6 +3,7 @@ package port
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -48,8 +49,8 @@ func commonTail(a, b []byte) int {
 // maxDiff is the largest content that a diff is made of.
 const maxDiff = 256 << 10
 
-// diffContext is how many unchanged lines stand around a change.
-const diffContext = 2
+// DiffContext is how many unchanged lines stand around a change.
+const DiffContext = 2
 
 // Diffable returns the bytes of a node that a diff can be made of. What is no file has none; of a large file
 // they are not known.
@@ -62,9 +63,9 @@ func Diffable(n host.Node) ([]byte, bool) {
 
 // Unified returns a unified diff without file headers. Every byte of it is printable. There is none of content
 // that is too large, and only a sentence of content that is no text.
-func Unified(old, next []byte) string { return UnifiedWith(diffContext, old, next) }
+func Unified(old, next []byte) string { return UnifiedWith(DiffContext, old, next) }
 
-// UnifiedWith is Unified with so many lines around what differs, at most diffContext.
+// UnifiedWith is Unified with so many lines around what differs, at most DiffContext.
 func UnifiedWith(context int, old, next []byte) string {
 	if len(old) > maxDiff || len(next) > maxDiff {
 		return ""
@@ -72,10 +73,33 @@ func UnifiedWith(context int, old, next []byte) string {
 	if bytes.IndexByte(old, 0) >= 0 || bytes.IndexByte(next, 0) >= 0 {
 		return "binary content differs\n"
 	}
+	return unifiedPart(context, 0, old, next)
+}
+
+// A Splice puts other bytes in the place of some in a text.
+type Splice struct {
+	From, To int
+	Line     int // that From is in, counted from 0
+	With     []byte
+}
+
+// Unified is UnifiedWith for a text without a NUL, and what the splice makes of it. It looks only at the lines around it.
+func (s Splice) Unified(context int, text []byte) string {
+	if max(len(text), len(text)-(s.To-s.From)+len(s.With)) > maxDiff {
+		return ""
+	}
+	from, to := linesBack(text, s.From), linesOn(text, linesOn(text, s.To))
+	above := text[from:s.From]
+	return unifiedPart(context, s.Line-bytes.Count(above, []byte("\n")), text[from:to], slices.Concat(above, s.With, text[s.To:to]))
+}
+
+// unifiedPart is the diff of two parts of texts, above which stand so many lines.
+func unifiedPart(context, above int, old, next []byte) string {
 	if len(old) == 0 || len(next) == 0 {
 		return printable(oneSided(old, next))
 	}
 	from, to, skipped := changedLines(old, next)
+	skipped += above
 	u, err := udiff.ToUnifiedDiff("a", "b", from, udiff.Lines(from, to), context)
 	if err != nil {
 		return "" // edits made of these very strings always fit them
@@ -134,7 +158,7 @@ func changedLines(old, next []byte) (from, to string, skipped int) {
 // linesBack returns the beginning of the line at an offset, or rather of the line as far before it as a diff's
 // context goes.
 func linesBack(content []byte, at int) int {
-	for range diffContext + 1 {
+	for range DiffContext + 1 {
 		if at = bytes.LastIndexByte(content[:at], '\n'); at < 0 {
 			return 0
 		}
@@ -145,7 +169,7 @@ func linesBack(content []byte, at int) int {
 // linesOn returns the end of the line at an offset, or rather of the line as far behind it as a diff's context
 // goes.
 func linesOn(content []byte, at int) int {
-	for range diffContext + 1 {
+	for range DiffContext + 1 {
 		i := bytes.IndexByte(content[at:], '\n')
 		if i < 0 {
 			return len(content)
