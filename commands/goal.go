@@ -35,10 +35,10 @@ func (g goal) wanted() *scrolls.Scroll {
 
 // goal reads the scroll that a command acts on. To destroy a lineage by its name needs no readable scroll.
 func (s *session) goal(ctx context.Context, command string, destroy bool) (goal, error) {
-	paceCollector()
 	g := goal{command: command, lineage: s.String("name"), destroy: destroy}
 	var err error
 	if destroy && g.lineage != "" {
+		collectAt(pace{least: onceLoaded})
 		g.policies, err = scrolls.HostPolicy(s.hostPolicy(), facts.Of(s.host))
 		return g, err
 	}
@@ -46,12 +46,14 @@ func (s *session) goal(ctx context.Context, command string, destroy bool) (goal,
 	if destroy { // what goes needs none
 		load = s.load
 	}
+	collectAt(pace{least: whileLoading})
 	if g.scroll, err = load(ctx); err != nil {
 		if destroy {
 			return g, errors.Join(err, unnamed(command))
 		}
 		return g, s.begin(err)
 	}
+	collectAt(pace{onceLoaded, len(g.scroll.Glyphs())})
 	g.lineage, g.policies = g.scroll.Name, g.scroll.Policies
 	return g, nil
 }
