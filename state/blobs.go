@@ -308,7 +308,7 @@ func (b *blobDir) forgotten() {
 
 // rows writes the rows of waiting blobs that have none.
 func (tx *Tx) rows(blobs map[string]*waiting) error {
-	var rows []any
+	rows := make([]any, 0, 3*len(blobs))
 	for hash, w := range blobs {
 		if w.recorded {
 			continue

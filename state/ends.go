@@ -12,7 +12,7 @@ import (
 // Done journals that steps succeeded, the oldest first. The record of each is After from now on, its ledger
 // changes hold, and its glyphs are in force or gone. After, Ledger and Changed may differ from what was intended.
 func (tx *Tx) Done(steps ...*Step) error {
-	same := asIntended{}
+	same := asIntended{touched: map[[2]string]bool{}}
 	for _, s := range steps {
 		in, err := tx.intentOf(s)
 		var amend sql.NullString
@@ -21,7 +21,8 @@ func (tx *Tx) Done(steps ...*Step) error {
 		}
 		if err == nil && (amend.Valid || !same.takes(s, in)) {
 			err = tx.endAsIntended(&same)
-			same = asIntended{}
+			same.steps = same.steps[:0]
+			clear(same.touched)
 		}
 		switch {
 		case err != nil:
@@ -60,10 +61,7 @@ func (a *asIntended) takes(s *Step, in intent) bool {
 }
 
 func (a *asIntended) add(s *Step, in intent) {
-	if a.touched == nil {
-		a.run, a.lineage, a.touched = in.run, in.lineage, map[[2]string]bool{}
-	}
-	a.steps = append(a.steps, s)
+	a.run, a.lineage, a.steps = in.run, in.lineage, append(a.steps, s)
 	a.touched[[2]string{s.Sort, s.Resource}] = true
 	for i := range s.Glyphs {
 		a.touched[[2]string{"", string(s.Glyphs[i].Key)}] = true
@@ -90,11 +88,17 @@ func (tx *Tx) endAsIntended(a *asIntended) error {
 		return nil
 	}
 	first, last := a.steps[0].ID, a.steps[len(a.steps)-1].ID
+	ifAny := func(needs func(*Step) bool, statement string, args ...any) (int64, error) { // each statement reads all steps
+		if !slices.ContainsFunc(a.steps, needs) {
+			return 0, nil
+		}
+		return tx.c.change(statement, append(args, first, last)...)
+	}
 	_, err1 := tx.c.change(endSteps, tx.now.UnixNano(), first, last)
-	_, err2 := tx.c.change(dropRecords, first, last)
-	_, err3 := tx.c.change(setRecords, first, last)
-	_, err4 := tx.c.change(dropApplied, a.lineage, first, last)
-	set, err5 := tx.c.change(setApplied, tx.becomes[[2]int64{a.run, a.lineage}], first, last)
+	_, err2 := ifAny(func(s *Step) bool { return s.After == nil }, dropRecords)
+	_, err3 := ifAny(func(s *Step) bool { return s.After != nil }, setRecords)
+	_, err4 := ifAny((*Step).removes, dropApplied, a.lineage)
+	set, err5 := ifAny((*Step).declares, setApplied, tx.becomes[[2]int64{a.run, a.lineage}])
 	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
 		return err
 	}
@@ -120,6 +124,15 @@ func (tx *Tx) endAsIntended(a *asIntended) error {
 		}
 	}
 	return nil
+}
+
+// removes says whether a step takes any glyph out of force, and declares whether it puts any in force.
+func (s *Step) removes() bool {
+	return slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return g.New == nil })
+}
+
+func (s *Step) declares() bool {
+	return slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return g.New != nil })
 }
 
 // endOtherwise journals the end of a step that turned out otherwise than intended.
@@ -160,7 +173,7 @@ func (tx *Tx) setLedger(s *Step) error {
 func (tx *Tx) intentOf(s *Step) (intent, error) {
 	if in, ok := tx.j.intents[s.ID]; ok {
 		delete(tx.j.intents, s.ID)
-		return in, nil
+		return *in, nil
 	}
 	var in intent
 	var end sql.NullString

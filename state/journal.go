@@ -70,8 +70,8 @@ type Journal struct {
 	unnamed bool
 
 	blobs   blobDir
-	intents map[int64]intent // steps that this process intended, until they end
-	tally   tally            // of the run that this process began
+	intents map[int64]*intent // steps that this process intended, until they end
+	tally   tally             // of the run that this process began
 	// layers are those of each record that has many, as they were encoded last.
 	layers map[string][]encodedLayer
 	snap   *Snapshot // what the journal holds; nil: it was written since
@@ -96,7 +96,7 @@ func Open(path string, o Options) (*Journal, error) {
 		return nil, explain(path, err)
 	}
 	j := &Journal{
-		lock: l, intents: map[int64]intent{}, layers: map[string][]encodedLayer{},
+		lock: l, intents: map[int64]*intent{}, layers: map[string][]encodedLayer{},
 		blobs: blobDir{dir: path + ".blobs", o: o, waiting: map[string]*waiting{}},
 	}
 	j.store = store{path: path, o: o, known: newMemory(), last: l.last, blob: j.blobs.pending, with: func(fn func(*conn) error) error { return fn(j.c) }}
@@ -142,7 +142,7 @@ const writing = "mode=rw&_pragma=busy_timeout(5000)&_pragma=journal_mode(wal)&_p
 	"&_pragma=cache_size(" + cacheSize + ")&_txlock=immediate" + careful
 
 // cacheSize is how many KiB of the database a writer keeps in memory, as SQLite spells it.
-const cacheSize = "-32768"
+const cacheSize = "-16384"
 
 // bind checks that the journal belongs here, and makes it belong here if it belongs to no machine yet.
 func (j *Journal) bind() error {
@@ -263,7 +263,7 @@ func (j *Journal) Do(fn func(*Tx) error) (err error) {
 		j.open = false
 		if !committed {
 			_ = j.c.script("ROLLBACK")
-			j.intents, j.tally = map[int64]intent{}, tally{}
+			j.intents, j.tally = map[int64]*intent{}, tally{}
 			j.known, j.layers = newMemory(), map[string][]encodedLayer{}
 			j.blobs.forgotten()
 		}

@@ -39,11 +39,7 @@ func (tx *Tx) encodeRecord(r *Record) (sql.NullString, error) {
 	if err := errors.Join(err, err1, err2); err != nil {
 		return sql.NullString{}, fmt.Errorf("journal record of %q: %w", r.Resource, err)
 	}
-	size := len(found) + len(after) + 40
-	for _, l := range layers {
-		size += len(l.text) + 1
-	}
-	text := append(make([]byte, 0, size), '{')
+	text := append(tx.room[:0], '{')
 	field := func(name string, body []byte) {
 		if len(text) > 1 {
 			text = append(text, ',')
@@ -63,13 +59,13 @@ func (tx *Tx) encodeRecord(r *Record) (sql.NullString, error) {
 	if len(r.After) > 0 {
 		field(`"after":`, after)
 	}
-	return sql.NullString{String: string(append(text, '}')), Valid: true}, nil
+	tx.room = append(text, '}')
+	return sql.NullString{String: string(tx.room), Valid: true}, nil
 }
 
 // encodeLayers encodes a record's layers. It takes those that did not change from the last time.
 func (tx *Tx) encodeLayers(r *Record) ([]encodedLayer, error) {
-	name := r.Sort + ":" + r.Resource
-	was, all := tx.j.layers[name], make([]encodedLayer, len(r.Layers))
+	was, all := tx.j.layers[r.Sort+":"+r.Resource], make([]encodedLayer, len(r.Layers))
 	at := 0 // in what was encoded last, which has the same order
 	for i := range r.Layers {
 		l := &r.Layers[i]
@@ -90,7 +86,7 @@ func (tx *Tx) encodeLayers(r *Record) ([]encodedLayer, error) {
 		all[i] = encodedLayer{*l, text}
 	}
 	if len(all) >= manyLayers {
-		tx.j.layers[name] = all
+		tx.j.layers[r.Sort+":"+r.Resource] = all
 	}
 	return all, nil
 }

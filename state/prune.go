@@ -130,8 +130,8 @@ func (j *Journal) swap(f *os.File) error {
 		return errors.Join(err, again)
 	}
 	j.c, j.broken, j.snap = c, nil, nil
-	j.intents, j.layers = map[int64]intent{}, map[string][]encodedLayer{}
-	j.known = newMemory()
+	j.intents, j.layers = map[int64]*intent{}, map[string][]encodedLayer{}
+	j.known, j.tally = newMemory(), tally{}
 	return err
 }
 

@@ -71,7 +71,7 @@ func (tx *Tx) intend(steps []*Step) error {
 	rows = rows[:0]
 	for i, s := range steps {
 		s.ID, s.Status = first+int64(i), Intended
-		tx.j.intents[s.ID] = made[i]
+		tx.j.intents[s.ID] = &made[i]
 		if rows, err = tx.spellParts(s, made[i].lineage, rows); err != nil {
 			return fmt.Errorf("journal step on %q: %w", s.Resource, err)
 		}

@@ -17,6 +17,7 @@ type Tx struct {
 	numbers  map[string]int64         // of lineages
 	glyphs   map[*scrolls.Glyph]int64 // the journal's: a glyph never changes once it is loaded
 	lineages int64                    // how many there are; 0: not counted
+	room     []byte                   // to spell a record in
 	// becomes has the revision of a run that this transaction will commit, by the run's ID and its lineage's number.
 	becomes map[[2]int64]int64
 }
@@ -74,8 +75,7 @@ const (
 
 // storeGlyphs stores together the glyphs that steps declare, and remembers their numbers.
 func (tx *Tx) storeGlyphs(steps []*Step) error {
-	var glyphs []*scrolls.Glyph
-	var rows []any
+	glyphs, rows := make([]*scrolls.Glyph, 0, len(steps)), make([]any, 0, 2*len(steps))
 	var body []byte
 	for _, s := range steps {
 		for i := range s.Glyphs {
