@@ -243,6 +243,7 @@ func (e *engine) runBatch(ctx context.Context, leaf string, planned []*port.Turn
 	for _, t := range b.turns {
 		setRecord(e.w.Records, t.Step, t.Step.After)
 		e.clearRead(t)
+		t.Enacted()
 	}
 	e.reportEnacted(leaf, b.turns)
 	return b.steps, nil, nil

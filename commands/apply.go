@@ -89,6 +89,9 @@ func (s *session) enact(ctx context.Context, g goal) error {
 		Try: g.tries,
 		Approve: func(p *plan.Plan) (bool, error) {
 			s.watch, s.host.Trace = nil, nil // there is something to do, and so nothing to remember
+			if g.scroll != nil {
+				g.scroll.Files = nil // only the mistakes of a plan are shown in them
+			}
 			if unable != nil {
 				return false, unable
 			}

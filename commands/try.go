@@ -168,7 +168,7 @@ func (s *session) loadText(ctx context.Context, text string) (*scrolls.Scroll, e
 
 // checkTried refuses a plan with a tried command that installed packages: it can only be looked at.
 func checkTried(p *plan.Plan) error {
-	for _, c := range p.Changes() {
+	for c := range p.EachChange {
 		if names, ok := port.Fields(c.After)["packages"].([]string); ok {
 			return &capture.PackagesError{Names: names}
 		}

@@ -99,7 +99,7 @@ func (p *Plan) Document() Document {
 // ChangesJSON lists the changes as JSON has them.
 func (p *Plan) ChangesJSON() []ChangeJSON {
 	all := make([]ChangeJSON, 0, p.countChanges())
-	for c := range p.eachChange {
+	for c := range p.EachChange {
 		all = append(all, ChangeJSON{
 			Leaf: c.Leaf, Key: string(c.Key), Kind: c.Kind, Op: c.Op, Effect: c.Effect, Reason: valid(reasonInJSON(c)), Detail: valid(c.Detail),
 			Before: c.Before, After: c.After, Diff: valid(c.Diff), Drift: c.Drift, Sensitive: c.Secret,

@@ -64,6 +64,7 @@ type maker struct {
 
 	// successors has, for each of snap.Applied, what the scroll declares by its key; nil for nothing.
 	successors []*scrolls.Glyph
+	rewritten  map[scrolls.Key]*scrolls.Glyph // those of them that are written differently
 
 	wrong  []scrolls.PlacedProblem
 	failed error // what has no place in the scroll
@@ -106,7 +107,7 @@ func Make(in Input) (*Plan, error) {
 	}
 	// A phase builds on the ones before it, and begins only if they found no mistake.
 	for _, phase := range [][]func(){
-		{m.listOrder, m.listLeaves, m.claim, m.locate, m.displaced},
+		{m.listOrder, m.listLeaves, m.claim, m.compare, m.locate, m.displaced},
 		{m.gather, m.triggers, m.listChecks, m.recallDue, m.work},
 		{m.assemble, m.wave},
 		{m.retell, m.tellNeeded, m.checks, m.stayDue, m.adopts, m.protect},

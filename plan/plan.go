@@ -104,10 +104,11 @@ type Told struct {
 
 // Changes lists the changes of all leaves, in the order of the run.
 func (p *Plan) Changes() []Told {
-	return slices.AppendSeq(make([]Told, 0, p.countChanges()), p.eachChange)
+	return slices.AppendSeq(make([]Told, 0, p.countChanges()), p.EachChange)
 }
 
-func (p *Plan) eachChange(yield func(Told) bool) {
+// EachChange has them without a list: there may be very many.
+func (p *Plan) EachChange(yield func(Told) bool) {
 	for _, leaf := range p.Leaves {
 		for c := range leaf.EachChange() {
 			if !yield(Told{leaf.Path, *c}) {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"errors"
 	"maps"
 	"reflect"
 	"slices"
@@ -9,17 +10,24 @@ import (
 	"golem/scrolls"
 )
 
-// updates finds glyphs that hold already, but are written differently than the journal has them.
-func (m *maker) updates() {
-	rewritten := map[scrolls.Key]*scrolls.Glyph{}
+// compare finds the glyphs that are written differently than the journal has them. A plan with any, or with more or fewer
+// glyphs, has something to do: nobody needs a trace of what it reads.
+func (m *maker) compare() {
 	for i, g := range m.successors {
 		if was := &m.snap.Applied[i]; g != nil && (was.Leaf != g.Leaf || !sameWritten(was.Glyph, g)) {
-			rewritten[g.Key] = g
+			put(&m.rewritten, g.Key, g)
 		}
 	}
+	if len(m.rewritten) > 0 || len(m.all) != len(m.own) {
+		m.World.Host.Trace.Lose(errors.New("the scroll has changed"))
+	}
+}
+
+// updates finds glyphs that hold already, but are written differently than the journal has them.
+func (m *maker) updates() {
 	for key := range m.plan.noops {
 		m.plan.unchanged++
-		if g := rewritten[key]; g != nil {
+		if g := m.rewritten[key]; g != nil {
 			m.plan.Updates = append(m.plan.Updates, Update{Key: key, Leaf: g.Leaf, Glyph: g})
 		}
 	}

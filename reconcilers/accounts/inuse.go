@@ -95,9 +95,9 @@ func inUse(w *port.World, uid, gid int, home string) ([]string, error) {
 		if home != "" && (p == home || host.Beneath(p, home)) {
 			return false
 		}
-		n, foreseen := w.Overlay[p]
+		n, foreseen := w.Foreseen(p)
 		for _, up := range host.Ancestors(p) {
-			if over, ok := w.Overlay[up]; ok && over.Type == host.Absent {
+			if over, ok := w.Foreseen(up); ok && over.Type == host.Absent {
 				return false
 			}
 		}

@@ -392,7 +392,7 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 		w.Foresee(string(p.Path), p.Node)
 	}
 	for _, dir := range after.Made {
-		if _, known := w.Overlay[string(dir)]; !known {
+		if _, known := w.Foreseen(string(dir)); !known {
 			w.Foresee(path.Clean(string(dir)), host.Nothing())
 		}
 	}

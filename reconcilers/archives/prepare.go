@@ -39,7 +39,7 @@ func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
 		return nil
 	}
 	maps.DeleteFunc(seen.Now, func(p string, _ host.Node) bool {
-		_, foreseen := w.Overlay[p]
+		_, foreseen := w.Foreseen(p)
 		return foreseen // it is as an earlier turn leaves it
 	})
 	if t.Step == nil {
@@ -63,7 +63,7 @@ func (t *turn) withoutForeseen() port.Request {
 // moved says whether an earlier turn changes one of the paths.
 func (t *turn) moved() bool {
 	for _, p := range t.order {
-		if n, ok := t.w.Overlay[p.abs]; ok && !host.SameNode(n, p.now) {
+		if n, ok := t.w.Foreseen(p.abs); ok && !host.SameNode(n, p.now) {
 			return true
 		}
 		if p.old != nil && p.old.Found != nil && p.old.Found.Provenance != nil {
@@ -91,7 +91,7 @@ func (t *turn) clashes() error {
 				return t.declaredTwice(p.glyph, holder, p.abs)
 			}
 		}
-		if _, released := t.w.Overlay[p.abs]; holder != "" && (t.w.Applying || !released) {
+		if _, released := t.w.Foreseen(p.abs); holder != "" && (t.w.Applying || !released) {
 			return t.wrong(p, fmt.Errorf("%s is in the archive, and belongs to %s until that goes, later in this run; "+
 				"declare the archive behind it, or apply once without", host.Quoted(p.abs), holder))
 		}

@@ -75,7 +75,7 @@ func (c *comparison) findOthers() error {
 		}
 	}
 	for id, names := range members {
-		if uint64(len(names)) < c.found[names[0]].Before.Links {
+		if uint32(len(names)) < c.found[names[0]].Before.Links {
 			lacks[id.dev] = true
 		} else {
 			delete(members, id)
@@ -91,7 +91,7 @@ func (c *comparison) findOthers() error {
 		}
 	}
 	for _, names := range members {
-		if p := c.found[names[0]]; uint64(len(names)) < p.Before.Links {
+		if p := c.found[names[0]]; uint32(len(names)) < p.Before.Links {
 			return &RefusedError{fmt.Sprintf("%s has %d names (hard links), and golem found %d of them", host.Quoted(names[0]), p.Before.Links, len(names))}
 		}
 	}

@@ -66,7 +66,7 @@ type Node struct {
 	Xattrs map[string][]byte `json:"xattrs,omitempty"` // ACLs and capabilities too; nil: any
 	Flags  int               `json:"flags,omitempty"`  // the inode flags that can be set
 	Mtime  int64             `json:"mtime,omitempty"`  // nanoseconds; 0: any
-	Links  uint64            `json:"links,omitempty"`
+	Links  uint32            `json:"links,omitempty"`
 	Mount  bool              `json:"mount,omitempty"` // something is mounted on it
 	// Aside is the name beside it that a directory is moved to with all that is in it, and back from; "" for one that is
 	// removed or made.

@@ -75,8 +75,8 @@ func QuickNode(text []byte, before, behind string) (n Node, ok bool) {
 	n.Flags = int(r.Field(`,"flags":`))
 	n.Mtime = r.Field(`,"mtime":`)
 	links := r.Field(`,"links":`)
-	n.Links = uint64(links)
+	n.Links = uint32(links)
 	r.Must("}")
 	r.Must(behind)
-	return n, r.Whole() && links >= 0
+	return n, r.Whole() && links == int64(n.Links)
 }

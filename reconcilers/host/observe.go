@@ -76,7 +76,7 @@ func observeStat(dirfd int, name string, keep int64, st *unix.Stat_t, err error)
 func StatNode(st *unix.Stat_t) Node {
 	return Node{
 		Mode: int(st.Mode & 0o7777), UID: int(st.Uid), GID: int(st.Gid),
-		Mtime: st.Mtim.Nano(), Links: uint64(st.Nlink),
+		Mtime: st.Mtim.Nano(), Links: uint32(st.Nlink),
 		Dev: uint64(st.Dev), Ino: st.Ino,
 	}
 }
@@ -136,7 +136,7 @@ func openNode(fd, dirfd int, name string) (Node, int64, error) {
 		return n, st.Size, err
 	}
 	return Node{
-		Mode: int(st.Mode & 0o7777), UID: int(st.Uid), GID: int(st.Gid), Mtime: st.Mtime.Sec*1e9 + int64(st.Mtime.Nsec), Links: uint64(st.Nlink),
+		Mode: int(st.Mode & 0o7777), UID: int(st.Uid), GID: int(st.Gid), Mtime: st.Mtime.Sec*1e9 + int64(st.Mtime.Nsec), Links: st.Nlink,
 		Dev: unix.Mkdev(st.Dev_major, st.Dev_minor), Ino: st.Ino, Mount: st.Attributes_mask&st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0,
 		Changed: settledTime(st.Ctime.Sec*1e9 + int64(st.Ctime.Nsec)),
 	}, int64(st.Size), nil

@@ -140,12 +140,15 @@ func (t *Trace) look(dirfd int, name, p string) {
 func (t *Trace) note(p string, l Look) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.lost != nil {
+		return
+	}
 	if t.looks == nil {
 		t.looks = map[string]Look{}
 	}
 	if was, known := t.looks[p]; known {
 		var same bool
-		if l, same = was.with(l); !same && t.lost == nil {
+		if l, same = was.with(l); !same {
 			t.lost = errMoved
 		}
 	}

@@ -25,7 +25,7 @@ type File struct {
 
 // Look observes the file as the run leaves it by now.
 func Look(w *port.World, path string) (File, error) {
-	n, planned := w.Overlay[path]
+	n, planned := w.Foreseen(path)
 	if !planned {
 		var err error
 		if n, err = w.Host.Observe(w.Dirs, path, host.InlineSize); err != nil {

@@ -26,7 +26,7 @@ func (t *turn) releasedFile() *port.Holder {
 	for _, h := range t.w.HoldersOf(t.Resource) {
 		left := h.Layer.Glyph.OnUndeclare == "leave" && t.w.InForce(h.Layer.Key) == nil
 		if h.Entry.Type != host.Dir && !left {
-			return &h
+			return new(h)
 		}
 	}
 	return nil

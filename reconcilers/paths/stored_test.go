@@ -21,7 +21,7 @@ func nodesToStore(t *testing.T) []host.Node {
 			continue
 		}
 		before := len(all)
-		for _, value := range []any{"word", -7, int64(-7), uint64(7), true, map[string][]byte{"user.a": {1}}, &host.Provenance{Package: "p"}} {
+		for _, value := range []any{"word", -7, int64(-7), uint32(7), true, map[string][]byte{"user.a": {1}}, &host.Provenance{Package: "p"}} {
 			if v := reflect.ValueOf(value); v.Kind() == field.Type.Kind() {
 				n := file
 				reflect.ValueOf(&n).Elem().FieldByIndex(field.Index).Set(v.Convert(field.Type))

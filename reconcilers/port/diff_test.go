@@ -15,7 +15,7 @@ func TestUnifiedIsAUnifiedDiff(t *testing.T) {
 		lines := rapid.SliceOf(rapid.SampledFrom([]string{"a\n", "b\n", "c\n", "\n", "end"}))
 		old := strings.Join(lines.Draw(t, "old"), "")
 		next := strings.Join(lines.Draw(t, "next"), "")
-		context := rapid.IntRange(0, diffContext).Draw(t, "context")
+		context := rapid.IntRange(0, DiffContext).Draw(t, "context")
 		got := UnifiedWith(context, []byte(old), []byte(next))
 		if old == next {
 			if got != "" {

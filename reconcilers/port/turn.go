@@ -115,6 +115,13 @@ func (t *Turn) ByProduct() bool { return len(t.Set) == 0 && len(t.Drop) == 0 }
 // Removes says that the turn undoes glyphs of which nothing stays declared in its leaf.
 func (t *Turn) Removes() bool { return len(t.Set) == 0 && len(t.Drop) > 0 && !t.Leave && !t.Retires }
 
+// Enacted lets go of what only served to change a path: a run keeps all of its turns. The step has what an undo needs.
+func (t *Turn) Enacted() {
+	if t.Sort == PathSort && !t.Shares && !t.LastWave {
+		t.Replacement, t.Beneath, t.Seen, t.Leaves = nil, nil, nil, nil
+	}
+}
+
 // Makes lists the directories that a turn makes on the way to its resource.
 func (t *Turn) Makes() []string {
 	if t.Replacement == nil {

@@ -68,10 +68,9 @@ type World struct {
 	// Timeout bounds one external command.
 	Timeout time.Duration
 
-	// Overlay has what the run will have left at each path.
-	Overlay map[string]host.Node
-	// Seen has what was seen at each path, without content. Nobody changes these nodes.
-	Seen map[string]*host.Node
+	// Overlay has what the run will have left at each path, and Seen what was seen there, without content. Nobody changes
+	// these nodes.
+	Overlay, Seen map[string]*host.Node
 	// Glanced is what Seen had once all paths were located. Forks read it, too. A file with a Hash is as host.Glance
 	// returns it: one look told all of it.
 	Glanced map[string]*host.Node
@@ -95,7 +94,7 @@ func NewWorld(h *host.Host, blobs host.Blobs) *World {
 		Claims:     func(string) []scrolls.Key { return nil },
 		InForce:    func(scrolls.Key) *scrolls.Glyph { return nil },
 		Timeout:    scrolls.BuiltinPolicy.Timeout,
-		Overlay:    map[string]host.Node{}, Seen: map[string]*host.Node{},
+		Overlay:    map[string]*host.Node{}, Seen: map[string]*host.Node{},
 		Cache: &host.Cache{}, Dirs: h.NewDirs(),
 	}
 }
@@ -142,7 +141,15 @@ func (w *World) Predict(t *Turn) {
 }
 
 // Foresee notes what the run will leave at a path.
-func (w *World) Foresee(p string, n host.Node) { w.Overlay[p] = n }
+func (w *World) Foresee(p string, n host.Node) { w.Overlay[p] = &n }
+
+// Foreseen returns what the run will have left at a path by now; false if it does not touch the path.
+func (w *World) Foreseen(p string) (host.Node, bool) {
+	if n := w.Overlay[p]; n != nil {
+		return *n, true
+	}
+	return host.Node{}, false
+}
 
 // Record returns what the journal has of a resource; nil for nothing.
 func (w *World) Record(sort, resource string) *state.Record {
@@ -156,7 +163,7 @@ func (w *World) HasPathRecord(path string) bool { return w.Record(PathSort, path
 // content.
 func (w *World) Look(p string) (host.Node, error) {
 	if n, ok := w.Overlay[p]; ok {
-		return n, nil
+		return *n, nil
 	}
 	if n := w.Seen[p]; n != nil {
 		return *n, nil

@@ -152,7 +152,7 @@ func (process) LookFor(ctx context.Context, w *port.World, v single.View[State])
 	}
 	slices.SortFunc(paths, inOrder)
 	for _, p := range slices.Compact(paths) {
-		n, ok := w.Overlay[p]
+		n, ok := w.Foreseen(p)
 		if !ok {
 			var err error
 			if n, err = w.Host.Observe(w.Dirs, p, host.InlineSize); err != nil {

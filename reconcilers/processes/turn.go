@@ -167,7 +167,7 @@ func (t *turn) refuseTaken(ctx context.Context, w *port.World) error {
 
 // going says whether a recovery removes a path before this run.
 func going(w *port.World, p string) bool {
-	n, ok := w.Overlay[p]
+	n, ok := w.Foreseen(p)
 	return ok && n.Type == host.Absent
 }
 
@@ -189,7 +189,7 @@ func (process) Prepare(w *port.World, p *port.Turn, m single.Change[State]) erro
 	before, after := State{Active: t.before.Active}, State{Active: map[string]string{}}
 	defer func() { p.Replacement = nil }()
 	for _, s := range t.replacements {
-		if n, ok := w.Overlay[s.Path]; ok && !host.SameNode(n, s.From) {
+		if n, ok := w.Foreseen(s.Path); ok && !host.SameNode(n, s.From) {
 			return &port.AttrError{
 				Attr: "name", Summary: "Declared twice",
 				Err: fmt.Errorf("%s belongs to the process, and another glyph of this run makes it too", host.Quoted(s.Path)),
