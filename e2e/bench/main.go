@@ -1,19 +1,23 @@
-// Command bench prints a table in Markdown: what golem costs beside the bare system calls of the same work, and beside other
+// Command bench prints tables in Markdown: what golem costs beside the bare system calls of the same work, and beside other
 // tools that are installed. make bench runs it.
 //
-// Everything is the processor's time of whole processes, and the best of a few runs: so other programs hardly count. Ratios
-// can be compared between machines; milliseconds cannot.
+// Everything is the processor's time of whole processes, and the median of a few runs.
 //
-// workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others.
+// workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others. start.go measures
+// the start, booted.go packages and units. goals.go holds the figures to what golem is meant to reach.
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -58,21 +62,30 @@ type run struct {
 func timed(env []string, argv ...string) (run, error) {
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Env = append(os.Environ(), env...)
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return run{}, fmt.Errorf("%s: %w\n%.2000s", strings.Join(argv, " "), err, out)
+	var said bytes.Buffer // but not a plan: what this program holds counts as the memory of those that it starts
+	cmd.Stdout, cmd.Stderr = io.Discard, &said
+	if err := cmd.Run(); err != nil {
+		return run{}, fmt.Errorf("%s: %w\n%.2000s", strings.Join(argv, " "), err, &said)
 	}
 	most := cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss << 10
 	return run{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), most}, nil
 }
 
-// or returns the shorter of two runs, with the most memory of both.
-func (r run) or(other run) run {
-	if r.cpu == 0 || other.cpu < r.cpu {
-		r.cpu = other.cpu
+// runs are those of the same work.
+type runs []run
+
+// cpu is their median in milliseconds; 0 of none.
+func (all runs) cpu() float64 {
+	if len(all) == 0 {
+		return 0
 	}
-	r.memory = max(r.memory, other.memory)
-	return r
+	sorted := slices.SortedFunc(slices.Values(all), func(a, b run) int { return cmp.Compare(a.cpu, b.cpu) })
+	return sorted[len(all)/2].cpu.Seconds() * 1000
+}
+
+// memory is the most that any of them held, in KiB.
+func (all runs) memory() float64 {
+	return float64(slices.MaxFunc(all, func(a, b run) int { return cmp.Compare(a.memory, b.memory) }).memory) / 1024
 }
 
 func report(golem string) error {
@@ -80,31 +93,26 @@ func report(golem string) error {
 	if err != nil {
 		return err
 	}
-	start, err := startRatio(golem)
-	if err != nil {
-		return err
-	}
 	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
 	if err != nil {
 		return err
 	}
-	fmt.Printf("Linux %s, %d processors, %s, %s.\n", strings.TrimSpace(string(kernel)), runtime.NumCPU(), processor(), time.Now().Format(time.DateOnly))
-	fmt.Printf("`golem version` says its first byte after %.1f times as long as an empty Go program.\n\n", start)
-	tools := installed(golem)
-	rows := map[string]string{}
-	for _, n := range sizes() {
-		if err := measure(n, tools, rows); err != nil {
+	fmt.Printf("Linux %s, %d processors, %s, %s.\n\n", strings.TrimSpace(string(kernel)), runtime.NumCPU(), processor(), time.Now().Format(time.DateOnly))
+	start, err := startGoals(golem)
+	if err != nil {
+		return err
+	}
+	booted, err := bootedGoals()
+	if err != nil {
+		return err
+	}
+	all := table{tools: installed(golem), sizes: sizes(), took: map[cell]runs{}}
+	for _, n := range all.sizes {
+		if err := all.measure(n); err != nil {
 			return err
 		}
 	}
-	fmt.Print("| | N | limit, ms | golem / limit |")
-	for _, t := range tools[1:] {
-		fmt.Printf(" %s / golem |", t.name)
-	}
-	fmt.Printf(" golem's memory |\n|---|---:|---:|---:|%s---:|\n", strings.Repeat("---:|", len(tools)-1))
-	for _, w := range workloads {
-		fmt.Print(rows[w.name])
-	}
+	fmt.Printf("%s\n%s", goalsText(slices.Concat(all.goals(), booted, start)), all.text())
 	return nil
 }
 
@@ -120,51 +128,4 @@ func processor() string {
 		}
 	}
 	return runtime.GOARCH
-}
-
-// startRatio compares the time until golem says its first byte to that of a Go program that does nothing else.
-func startRatio(golem string) (float64, error) {
-	dir, err := os.MkdirTemp("", "golem-bench-")
-	if err != nil {
-		return 0, err
-	}
-	defer os.RemoveAll(dir)
-	source, empty := filepath.Join(dir, "main.go"), filepath.Join(dir, "empty")
-	if err := os.WriteFile(source, []byte("package main\n\nfunc main() { println() }\n"), 0o644); err != nil {
-		return 0, err
-	}
-	if out, err := exec.Command("go", "build", "-o", empty, source).CombinedOutput(); err != nil {
-		return 0, fmt.Errorf("build an empty program: %w\n%s", err, out)
-	}
-	least := [2]time.Duration{time.Hour, time.Hour}
-	for range 100 {
-		for i, argv := range [][]string{{golem, "version"}, {empty}} {
-			took, err := firstByte(argv)
-			if err != nil {
-				return 0, err
-			}
-			least[i] = min(least[i], took)
-		}
-	}
-	return float64(least[0]) / float64(least[1]), nil
-}
-
-func firstByte(argv []string) (time.Duration, error) {
-	r, w, err := os.Pipe()
-	if err != nil {
-		return 0, err
-	}
-	defer r.Close()
-	cmd := exec.Command(argv[0], argv[1:]...)
-	cmd.Stdout, cmd.Stderr = w, w
-	began := time.Now()
-	err = cmd.Start()
-	_ = w.Close()
-	if err != nil {
-		return 0, err
-	}
-	_, err = r.Read(make([]byte, 1))
-	took := time.Since(began)
-	_, _ = r.Read(make([]byte, 1<<10)) // the rest
-	return took, errors.Join(err, cmd.Wait())
 }

@@ -63,6 +63,14 @@ func (b *bench) text(i int) string {
 	return text(i, 1)
 }
 
+// line is what a line is to say.
+func (b *bench) line(i int) string {
+	if i == b.n/2 {
+		return line(i) + strings.Repeat(" alias", b.version)
+	}
+	return line(i)
+}
+
 // texts calls each for every file with its path below the root, and what it is to hold.
 func (b *bench) texts(each func(path, text string)) {
 	for i := range b.n {
@@ -88,7 +96,7 @@ func writeScroll(b *bench) error {
 	err := b.source("main.hcl", func(w *bufio.Writer) {
 		fmt.Fprintln(w, `name = "bench"`)
 		for i := 0; b.lines && i < b.n; i++ {
-			fmt.Fprintf(w, "line \"l%d\" {\n  path = \"/etc/hosts\"\n  line = %q\n}\n", i, line(i))
+			fmt.Fprintf(w, "line \"l%d\" {\n  path = \"/etc/hosts\"\n  line = %q\n}\n", i, b.line(i))
 		}
 	})
 	for from := 0; !b.lines && err == nil && from < b.n; from += fileGlyphs {

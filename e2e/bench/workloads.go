@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -15,16 +14,23 @@ type workload struct {
 	before func(b *bench, t *tool) error
 	golem  string // its command
 	alone  bool   // the other tools have no such thing
+	lines  bool   // it is about lines of one file
+	// goals are how many times the limit golem is meant to take at most, by the number of files.
+	goals map[int]float64
 }
 
+const idlePlan = "plan, nothing to do"
+
 var workloads = []workload{
-	{name: "fresh apply", limit: "write", before: (*bench).clear, golem: "apply"},
+	{name: "fresh apply", limit: "write", before: (*bench).clear, golem: "apply", goals: map[int]float64{1000: 2.5, 10_000: 2.5}},
 	{name: "apply, nothing to do for the first time", limit: "look", before: settle, golem: "apply"},
-	{name: "apply, nothing to do", limit: "look", golem: "apply"},
-	{name: "plan, nothing to do", limit: "look", golem: "plan"},
-	{name: "one of N changed", limit: "one", before: (*bench).changeOne, golem: "apply"},
-	{name: "destroy", limit: "remove", golem: "destroy", alone: true},
-	{name: "N lines in one file", limit: "lines", before: (*bench).clearLines, golem: "apply", alone: true},
+	{name: "apply, nothing to do", limit: "look", golem: "apply", goals: map[int]float64{10_000: 1.5}},
+	{name: idlePlan, limit: "look", golem: "plan", goals: map[int]float64{1: 3, 1000: 2, 10_000: 1.5}},
+	{name: "one of N changed", limit: "one", before: (*bench).changeOne, golem: "apply", goals: map[int]float64{10_000: 3}},
+	{name: "destroy", limit: "remove", golem: "destroy", alone: true, goals: map[int]float64{10_000: 2.5}},
+	{name: "N lines in one file", limit: "lines", before: (*bench).clearLines, golem: "apply", alone: true, lines: true},
+	{name: "one of N lines changed", limit: "lines", before: (*bench).changeOne, golem: "apply", alone: true, lines: true},
+	{name: "N lines undone", limit: "lines", golem: "destroy", alone: true, lines: true},
 }
 
 // mostLines bounds the lines in one file: nobody has more.
@@ -67,81 +73,4 @@ func settle(*bench, *tool) error {
 func (b *bench) changeOne(t *tool) error {
 	b.version++
 	return t.write(b)
-}
-
-// measure does all workloads with n files, some times if they are few, and adds a row for each.
-func measure(n int, tools []tool, rows map[string]string) error {
-	dir, err := os.MkdirTemp("", "golem-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	limits, took := map[string]run{}, make([]map[string]run, len(tools))
-	for round := range max(1, min(7, 3000/n)) {
-		for _, what := range []string{"write", "look", "one", "remove", "lines"} {
-			r, err := timed(nil, self, what, fmt.Sprint(n), filepath.Join(dir, "limit"))
-			if err != nil {
-				return err
-			}
-			limits[what] = limits[what].or(r)
-		}
-		for i := range tools {
-			t := &tools[i]
-			if n > t.most || round > 0 && t.slow {
-				continue
-			}
-			if took[i] == nil {
-				took[i] = map[string]run{}
-			}
-			if err := t.measure(&bench{n: n, dir: filepath.Join(dir, t.name)}, i > 0, took[i]); err != nil {
-				return err
-			}
-		}
-	}
-	for _, w := range workloads {
-		if golem := took[0][w.name]; golem.cpu > 0 {
-			rows[w.name] += row(w, n, limits[w.limit], golem, took[1:])
-		}
-	}
-	return nil
-}
-
-// measure does all workloads once with one tool.
-func (t *tool) measure(b *bench, other bool, took map[string]run) error {
-	for _, w := range workloads {
-		if other && w.alone || w.limit == "lines" && b.n > mostLines {
-			continue
-		}
-		if w.before != nil {
-			if err := w.before(b, t); err != nil {
-				return err
-			}
-		}
-		env, argv := t.argv(b, w.golem)
-		r, err := timed(env, argv...)
-		if err != nil {
-			return err
-		}
-		took[w.name] = took[w.name].or(r)
-	}
-	return nil
-}
-
-func row(w workload, n int, limit, golem run, others []map[string]run) string {
-	text := fmt.Sprintf("| %s | %d | %.1f | %.1f |", w.name, n, float64(limit.cpu.Microseconds())/1000, float64(golem.cpu)/float64(limit.cpu))
-	for _, other := range others {
-		if r := other[w.name]; r.cpu > 0 {
-			text += fmt.Sprintf(" %.1f |", float64(r.cpu)/float64(golem.cpu))
-		} else {
-			text += " – |"
-		}
-	}
-	if n < 10_000 { // most of it is golem itself
-		return text + fmt.Sprintf(" %d MiB |\n", golem.memory>>20)
-	}
-	return text + fmt.Sprintf(" %.1f KiB a glyph |\n", float64(golem.memory)/float64(n)/1024)
 }
