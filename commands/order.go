@@ -20,10 +20,7 @@ func inOrder(root *cli.Command, args []string) []string {
 		if flag == nil {
 			return args // it is told as a mistake
 		}
-		n := 1
-		if !valued && flag.(cli.DocGenerationFlag).TakesValue() {
-			n = min(2, len(rest))
-		}
+		n := min(wordsOf(flag, valued), len(rest))
 		*to, rest = append(*to, rest[:n]...), rest[n:]
 	}
 	words := 0
@@ -49,4 +46,32 @@ func flagOf(c *cli.Command, name string, beneath bool) cli.Flag {
 		}
 	}
 	return nil
+}
+
+// wordsOf is how many words a flag takes of a command line. valued says that the first one has a "=".
+func wordsOf(flag cli.Flag, valued bool) int {
+	if !valued && flag.(cli.DocGenerationFlag).TakesValue() {
+		return 2
+	}
+	return 1
+}
+
+// firstWord is the command that a command line begins with, behind flags that all commands have, if it needs no other; "" for none.
+func firstWord(args []string) string {
+	var common cli.Command
+	for len(args) > 0 && strings.HasPrefix(args[0], "--") {
+		if common.Flags == nil {
+			common.Flags = commonFlags()
+		}
+		name, _, valued := strings.Cut(args[0][2:], "=")
+		flag := flagOf(&common, name, false)
+		if flag == nil {
+			return ""
+		}
+		args = args[min(wordsOf(flag, valued), len(args)):]
+	}
+	if len(args) == 0 || args[0] == "complete" { // which offers the others
+		return ""
+	}
+	return args[0]
 }

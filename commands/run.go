@@ -241,14 +241,6 @@ func (a *app) commands(only string) []*cli.Command {
 	return made
 }
 
-// firstWord is the command that a command line begins with, if it needs no other; "" for none.
-func firstWord(args []string) string {
-	if len(args) == 0 || args[0] == "complete" { // which offers the others
-		return ""
-	}
-	return args[0]
-}
-
 // help is golem help COMMAND, which is golem COMMAND --help.
 func (a *app) help(words []string) error {
 	root := a.command("") // anew: the one that runs has taken in its arguments

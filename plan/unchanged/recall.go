@@ -8,7 +8,6 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
-	"path"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -196,7 +195,7 @@ func sameDir(h *host.Host, dir string, r *reader) bool {
 			}
 			continue
 		}
-		is, err := h.LookAgain(fd, string(name), path.Join(dir, string(name)), was)
+		is, err := h.LookAgain(fd, dir, string(name), was)
 		if err != nil || is.Is != was.Is && (was.Is != host.SawNoDir || is.Is == host.SawDir) {
 			return false
 		}

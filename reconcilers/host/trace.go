@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -285,8 +286,8 @@ func (h *Host) SameAnswer(ctx context.Context, a Asked) bool {
 	return answerOf(out, err) == a.Answer
 }
 
-// LookAgain looks at a name in an open directory as an earlier look did. p is its real path.
-func (h *Host) LookAgain(dirfd int, name, p string, was Look) (Look, error) {
+// LookAgain looks at a name in an open directory as an earlier look did. dir is its real path.
+func (h *Host) LookAgain(dirfd int, dir, name string, was Look) (Look, error) {
 	var st unix.Stat_t
 	err := unix.Fstatat(dirfd, name, &st, unix.AT_SYMLINK_NOFOLLOW)
 	if errors.Is(err, unix.ENOENT) {
@@ -307,7 +308,7 @@ func (h *Host) LookAgain(dirfd int, name, p string, was Look) (Look, error) {
 		l.Attrs = attrsOf(n)
 	}
 	if was.Read&ReadNames != 0 {
-		names, err := h.ReadDir(p)
+		names, err := h.ReadDir(path.Join(dir, name))
 		if err != nil {
 			return Look{}, err
 		}
