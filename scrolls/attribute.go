@@ -169,7 +169,8 @@ func hashFile(path string) (sum string, size int64, err error) {
 	}
 	defer f.Close()
 	hash := sha256.New()
-	if size, err = io.Copy(hash, f); err != nil {
+	buf := make([]byte, min(max(st.Size()+1, 512), 64<<10)) // most files are small; an os.File would bring a large buffer of its own
+	if size, err = io.CopyBuffer(hash, struct{ io.Reader }{f}, buf); err != nil {
 		return "", 0, err
 	}
 	return hex.EncodeToString(hash.Sum(nil)), size, nil

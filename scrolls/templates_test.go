@@ -1,0 +1,29 @@
+package scrolls
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/zclconf/go-cty/cty"
+)
+
+func TestATemplateIsParsedOnceAndFilledEachTime(t *testing.T) {
+	const source = "port ${port}\n"
+	l := newLoader(Options{})
+	first, err := l.parseTemplate(source, "a.tftpl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, port := range []string{"80", "443"} {
+		got, err := l.render(source, "a.tftpl", cty.ObjectVal(map[string]cty.Value{"port": cty.StringVal(port)}), nil)
+		if err != nil || got.AsString() != "port "+port+"\n" {
+			t.Errorf("with %s it makes %#v: %v", port, got, err)
+		}
+	}
+	if _, err := l.render(source, "twin.tftpl", cty.EmptyObjectVal, nil); err == nil || !strings.HasPrefix(err.Error(), "twin.tftpl:1:") {
+		t.Errorf("a mistake in a file with the same text is told as: %v", err)
+	}
+	if again, err := l.parseTemplate(source, "a.tftpl"); err != nil || again != first {
+		t.Errorf("it is parsed again: %v", err)
+	}
+}
