@@ -229,7 +229,7 @@ func (e *engine) makePlan(ctx context.Context, w *port.World, snap *state.Snapsh
 	}
 	e.plan = p
 	e.w = port.NewWorld(e.Host, e.store)
-	e.w.Records = snap.Records
+	e.w.SetRecords(snap.Records)
 	if snap, err = e.Journal.Snapshot(); err != nil { // the plan changed the ledger of the first
 		return err
 	}

@@ -184,14 +184,14 @@ func (e *engine) restoreRecords(steps []*state.Step, undoErrs map[*state.Step]er
 		if stands(undoErrs[s]) {
 			continue
 		}
-		setRecord(e.w.Records, s, s.Before)
+		e.w.SetRecord(s, s.Before)
 		e.blocked[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
 	}
 }
 
 // restoreRecord brings the live record and ledger back to what was before a step.
 func (e *engine) restoreRecord(s *state.Step) {
-	setRecord(e.w.Records, s, s.Before)
+	e.w.SetRecord(s, s.Before)
 	for _, change := range s.Ledger {
 		name := host.RecordKey(change.Sort, change.Resource)
 		if change.Overtaken(e.w.Ledger[name]) {

@@ -241,7 +241,7 @@ func (e *engine) runBatch(ctx context.Context, leaf string, planned []*port.Turn
 		return b.steps, &stepError{culprit(b.turns[at], failure), failure}, nil
 	}
 	for _, t := range b.turns {
-		setRecord(e.w.Records, t.Step, t.Step.After)
+		e.w.SetRecord(t.Step, t.Step.After)
 		e.clearRead(t)
 		t.Enacted()
 	}
@@ -294,16 +294,6 @@ func (e *engine) begin(tx *state.Tx) error {
 		return tx.BindLineage(e.Lineage, e.Scroll.Dir)
 	}
 	return nil
-}
-
-// setRecord brings the live records up to what a resource has before or after a step.
-func setRecord(records map[string]*state.Record, s *state.Step, r *state.Record) {
-	name := host.RecordKey(s.Sort, s.Resource)
-	if r == nil {
-		delete(records, name)
-		return
-	}
-	records[name] = r
 }
 
 // journalEnd journals that steps are done, and how their leaf ended.

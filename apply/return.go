@@ -211,7 +211,8 @@ func (e *engine) prepareUndo(snap *state.Snapshot, lineage string, steps []*stat
 	e.report.at = map[string]*LeafReport{}
 	e.loadDue(snap.Due)
 	e.w = port.NewWorld(e.Host, e.store)
-	e.w.Ledger, e.w.Records = snap.Ledger, snap.Records
+	e.w.Ledger = snap.Ledger
+	e.w.SetRecords(snap.Records)
 	e.beginLeaf("", e.plan.PolicyAt(""))
 }
 

@@ -155,7 +155,8 @@ func (m *maker) recall() error {
 		m.places[key] = i
 	}
 	m.plan.Revision = snap.Revision(m.Lineage)
-	m.World.Ledger, m.World.Records = snap.Ledger, snap.Records
+	m.World.Ledger = snap.Ledger
+	m.World.SetRecords(snap.Records)
 	m.World.LeftTo = LeftTo(&snap, m.Lineage)
 	m.World.ResourceOf = func(key scrolls.Key) string {
 		if a := m.own[key]; a != nil {

@@ -23,16 +23,9 @@ func On(w *port.World, path string) (Grants, error) {
 	}
 	all := port.Remember(w, "grants", func() *index {
 		in := &index{at: map[string]Grants{}}
-		var keys []string
-		for key, rec := range w.Records {
-			if rec.Sort == Sort {
-				keys = append(keys, key)
-			}
-		}
-		slices.Sort(keys) // in one order each time
-		for _, key := range keys {
+		for _, rec := range w.RecordsOf(Sort) {
 			if in.err == nil {
-				in.err = indexGrants(in.at, w.Records[key])
+				in.err = indexGrants(in.at, rec)
 			}
 		}
 		return in

@@ -152,10 +152,10 @@ func isDeclared(w *port.World, resource string) bool {
 // were before that.
 func FilesBefore(w *port.World) iter.Seq2[string, []swap.PathNode] {
 	return func(yield func(string, []swap.PathNode) bool) {
-		for _, r := range w.Records {
+		for _, r := range w.RecordsOf(port.PackageSort) {
 			var found State
 			var left trace
-			if r.Sort == port.PackageSort && json.Unmarshal(r.Found, &found) == nil && json.Unmarshal(r.After, &left) == nil &&
+			if json.Unmarshal(r.Found, &found) == nil && json.Unmarshal(r.After, &left) == nil &&
 				!found.Installed() && !yield(r.Resource, left.Before) {
 				return
 			}

@@ -28,11 +28,9 @@ func Provenances(w *port.World) map[string]*host.Provenance {
 				}
 			}
 		}
-		for _, r := range w.Records {
-			if r.Sort == accounts.UserSort {
-				for _, p := range accounts.SkeletonFiles(w, r) {
-					all[p] = &host.Provenance{User: r.Resource, Before: host.Nothing()}
-				}
+		for _, r := range w.RecordsOf(accounts.UserSort) {
+			for _, p := range accounts.SkeletonFiles(w, r) {
+				all[p] = &host.Provenance{User: r.Resource, Before: host.Nothing()}
 			}
 		}
 		return all

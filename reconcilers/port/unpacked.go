@@ -72,10 +72,7 @@ type Holder struct {
 func (w *World) HoldersOf(p string) []Holder {
 	holders := Remember(w, "archives", func() map[string][]Holder {
 		all := map[string][]Holder{}
-		for _, r := range w.Records {
-			if r.Sort != ArchiveSort {
-				continue
-			}
+		for _, r := range w.RecordsOf(ArchiveSort) {
 			for i := range r.Layers {
 				held, err := ReadHeld(r.Layers[i])
 				if err != nil {

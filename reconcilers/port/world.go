@@ -23,7 +23,7 @@ type World struct {
 	Host  *host.Host
 	Blobs host.Blobs
 	// Records has the journal's records, and Ledger its by-products, by host.RecordKey, as the
-	// run leaves them by now.
+	// run leaves them by now. Only SetRecords and SetRecord change the records.
 	Records map[string]*state.Record
 	Ledger  map[string]*state.Entry
 	// LeftTo has the by-products that another scroll's run could not remove, with that scroll's name. Only its runs
@@ -78,6 +78,8 @@ type World struct {
 	Cache *host.Cache
 	// Dirs are the directories that this world holds open.
 	Dirs *host.Dirs
+
+	bySort *host.Cache // of RecordsOf
 }
 
 // NewWorld makes a world with nothing worked out yet. Close it.
@@ -95,7 +97,7 @@ func NewWorld(h *host.Host, blobs host.Blobs) *World {
 		InForce:    func(scrolls.Key) *scrolls.Glyph { return nil },
 		Timeout:    scrolls.BuiltinPolicy.Timeout,
 		Overlay:    map[string]*host.Node{}, Seen: map[string]*host.Node{},
-		Cache: &host.Cache{}, Dirs: h.NewDirs(),
+		Cache: &host.Cache{}, bySort: &host.Cache{}, Dirs: h.NewDirs(),
 	}
 }
 
@@ -150,14 +152,6 @@ func (w *World) Foreseen(p string) (host.Node, bool) {
 	}
 	return host.Node{}, false
 }
-
-// Record returns what the journal has of a resource; nil for nothing.
-func (w *World) Record(sort, resource string) *state.Record {
-	return w.Records[host.RecordKey(sort, resource)]
-}
-
-// HasPathRecord says whether a path has a record of its own. Its metadata is remembered there then.
-func (w *World) HasPathRecord(path string) bool { return w.Record(PathSort, path) != nil }
 
 // Look returns type, owner and mode of what is at a path by now, and the text of a link, but no
 // content.
