@@ -66,10 +66,7 @@ func (b *Batch) syncDir(dir string) error {
 // syncAll syncs every file system that this batch has met.
 func (b *Batch) syncAll() error {
 	for _, dir := range b.Dirs.Devs {
-		fd, err := b.Dirs.Fd(dir)
-		if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) {
-			fd, err = b.Host.Rootfd, nil // the directory itself went in this batch
-		}
+		fd, err := b.nearest(dir)
 		if err != nil {
 			return fmt.Errorf("open %s: %w", host.Quoted(dir), err)
 		}
@@ -83,4 +80,14 @@ func (b *Batch) syncAll() error {
 		}
 	}
 	return nil
+}
+
+// nearest opens a directory or, if that went in this batch, the nearest one above it. Both are on one file system.
+func (b *Batch) nearest(dir string) (int, error) {
+	fd, err := b.Dirs.Fd(dir)
+	for host.NoDir(err) && dir != "/" {
+		dir, _ = host.Split(dir)
+		fd, err = b.Dirs.Fd(dir)
+	}
+	return fd, err
 }
