@@ -57,9 +57,6 @@ func absentAs(form *port.Kind) func(scrolls.Attrs) *port.Kind {
 	}
 }
 
-// isPart says whether a glyph declares only the mode, owner or group of a file.
-func isPart(g *scrolls.Glyph) bool { return kindOf(g) == &partOfFile }
-
 // isNothing says whether a glyph declares that nothing is at its path.
 func isNothing(g *scrolls.Glyph) bool { return kindOf(g).Base == nothing }
 
