@@ -58,8 +58,8 @@ type loader struct {
 	// bodies are the modules that were read, by directory; shownDir is the outermost's as the user calls it.
 	bodies   map[string]*hclsyntax.Body
 	shownDir string
-	// parsed has templates by their text.
-	parsed map[string]hclsyntax.Expression
+	// parsed has templates by their name and text.
+	parsed map[[2]string]hclsyntax.Expression
 	// unread are the data blocks that could not be read, each with why. missed says for each value that is open for that
 	// which ones it needs, and openAt where a scroll block has such a for_each or when. unsure counts what it leaves open how
 	// many there are of.

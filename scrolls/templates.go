@@ -67,7 +67,7 @@ const mostTemplates = 64
 
 // parseTemplate parses a text once, however many glyphs are made of it.
 func (l *loader) parseTemplate(source, shown string) (hclsyntax.Expression, error) {
-	if expr := l.parsed[source]; expr != nil {
+	if expr := l.parsed[[2]string{shown, source}]; expr != nil {
 		return expr, nil
 	}
 	data := []byte(source)
@@ -80,9 +80,9 @@ func (l *loader) parseTemplate(source, shown string) (hclsyntax.Expression, erro
 	}
 	dividedIn(expr)
 	if len(l.parsed)%mostTemplates == 0 {
-		l.parsed = map[string]hclsyntax.Expression{}
+		l.parsed = map[[2]string]hclsyntax.Expression{}
 	}
-	l.parsed[source] = expr
+	l.parsed[[2]string{shown, source}] = expr
 	return expr, nil
 }
 

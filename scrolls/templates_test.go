@@ -4,23 +4,26 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/hcl/v2/ext/tryfunc"
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/function"
 )
 
 func TestATemplateIsParsedOnceAndFilledEachTime(t *testing.T) {
-	const source = "port ${port}\n"
+	const source = "port ${try(port)}\n"
+	functions := map[string]function.Function{"try": tryfunc.TryFunc}
 	l := newLoader(Options{})
 	first, err := l.parseTemplate(source, "a.tftpl")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, port := range []string{"80", "443"} {
-		got, err := l.render(source, "a.tftpl", cty.ObjectVal(map[string]cty.Value{"port": cty.StringVal(port)}), nil)
+		got, err := l.render(source, "a.tftpl", cty.ObjectVal(map[string]cty.Value{"port": cty.StringVal(port)}), functions)
 		if err != nil || got.AsString() != "port "+port+"\n" {
 			t.Errorf("with %s it makes %#v: %v", port, got, err)
 		}
 	}
-	if _, err := l.render(source, "twin.tftpl", cty.EmptyObjectVal, nil); err == nil || !strings.HasPrefix(err.Error(), "twin.tftpl:1:") {
+	if _, err := l.render(source, "twin.tftpl", cty.EmptyObjectVal, functions); err == nil || !strings.Contains(err.Error(), "(at twin.tftpl:1,") {
 		t.Errorf("a mistake in a file with the same text is told as: %v", err)
 	}
 	if again, err := l.parseTemplate(source, "a.tftpl"); err != nil || again != first {
