@@ -258,7 +258,7 @@ func (e *engine) intend(tx *state.Tx, turns []*port.Turn, steps []*state.Step) e
 	}
 	for _, t := range turns {
 		t.Step.Run = e.Run.ID
-		t.Redact()
+		e.plan.RedactTurn(t)
 	}
 	if err := tx.Intend(steps); err != nil {
 		return err

@@ -67,12 +67,9 @@ func MakeExport(r *state.Reader) (*Export, error) {
 	if err := e.read(r, snap); err != nil {
 		return nil, err
 	}
+	secrets := secretsOf(nil, snap.Applied)
 	for _, a := range snap.Applied {
-		doc, err := ShowKey(snap, a.Key)
-		if err != nil {
-			return nil, err
-		}
-		e.Keys = append(e.Keys, doc)
+		e.Keys = append(e.Keys, keyDoc(snap, a, secrets))
 	}
 	return e, nil
 }

@@ -62,9 +62,18 @@ func ShowKey(snap *state.Snapshot, key scrolls.Key) (*KeyDoc, error) {
 	if !ok {
 		return nil, fmt.Errorf("show %s: golem does not manage it", key)
 	}
+	return keyDoc(snap, a, secretsOf(nil, snap.Applied)), nil
+}
+
+// keyDoc is ShowKey. secrets are those of all glyphs: a link with a sensitive target may have led to the resource.
+func keyDoc(snap *state.Snapshot, a state.Applied, secrets []string) *KeyDoc {
+	resource := a.Resource
+	if !strings.Contains(string(a.Key), resource) {
+		resource = scrolls.Redact(resource, secrets)
+	}
 	d := &KeyDoc{
 		KeyRow: KeyRow{string(a.Key), a.Lineage, a.Leaf, a.Revision, a.Changed},
-		Kind:   a.Glyph.Kind, Resource: valid(a.Resource), Attrs: shown(a.Glyph), Secret: append([]string{}, a.Glyph.Secret...),
+		Kind:   a.Glyph.Kind, Resource: valid(resource), Attrs: shown(a.Glyph), Secret: append([]string{}, a.Glyph.Secret...),
 		Layers: []string{},
 	}
 	if rec := snap.Records[host.RecordKey(a.Sort, a.Resource)]; rec != nil {
@@ -73,7 +82,7 @@ func ShowKey(snap *state.Snapshot, key scrolls.Key) (*KeyDoc, error) {
 			d.Layers = append(d.Layers, string(layer.Key))
 		}
 	}
-	return d, nil
+	return d
 }
 
 // shown returns a glyph's attributes without sensitive values.

@@ -339,26 +339,3 @@ func (m *maker) mistakes() error {
 	}
 	return m.unavailable(errors.Join(m.Scroll.Diagnose(m.wrong...), m.failed))
 }
-
-// redact hides what is sensitive in the turns, and notes the secrets that no event may show later.
-func (m *maker) redact() {
-	for _, leaf := range m.plan.Leaves {
-		for _, t := range leaf.Turns {
-			t.Redact()
-		}
-	}
-	glyphs := slices.Clone(m.glyphs)
-	for _, was := range m.Snapshot.Applied {
-		glyphs = append(glyphs, was.Glyph)
-	}
-	const telling = 6 // shorter ones are common words
-	var secrets []string
-	for _, g := range glyphs {
-		if g != nil {
-			secrets = append(secrets, g.SecretTexts()...)
-		}
-	}
-	secrets = slices.DeleteFunc(secrets, func(text string) bool { return len(text) < telling })
-	slices.SortFunc(secrets, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
-	m.plan.secrets = slices.Compact(secrets)
-}

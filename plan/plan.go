@@ -255,9 +255,6 @@ func (p *Plan) InForce(key scrolls.Key) *scrolls.Glyph { return p.inForce[key] }
 // Claims lists the glyphs that will be layers on a path.
 func (p *Plan) Claims(path string) []scrolls.Key { return p.claims[path] }
 
-// Redact takes every sensitive value of the run's glyphs out of a text, like a program's last words.
-func (p *Plan) Redact(text string) string { return scrolls.Redact(text, p.secrets) }
-
 // Covers says whether a sorted list holds a path or something inside it.
 func Covers(paths []string, path string) bool {
 	i, found := slices.BinarySearch(paths, path)

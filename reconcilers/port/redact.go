@@ -3,6 +3,7 @@ package port
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"golem/scrolls"
 )
@@ -69,6 +70,27 @@ func (t *Turn) Redact() {
 		}
 		redactAll(Fields(c.Before), hidden)
 		redactAll(Fields(c.After), hidden)
+	}
+}
+
+// RedactPlace hides the secrets of other glyphs in the name of the resource, if a key does not spell that name: a link with
+// a sensitive target may have led there.
+func (t *Turn) RedactPlace(secrets []string) {
+	if len(secrets) == 0 || t.Step == nil || !slices.ContainsFunc(t.Changes, func(c Change) bool { return !strings.Contains(string(c.Key), t.Resource) }) {
+		return
+	}
+	secrets = slices.DeleteFunc(slices.Clone(secrets), func(text string) bool { return !strings.Contains(t.Resource, text) })
+	if len(secrets) == 0 {
+		return
+	}
+	for i := range t.Changes {
+		c := &t.Changes[i]
+		c.Reason = scrolls.Redact(c.Reason, secrets)
+		redactAll(Fields(c.Before), secrets)
+		redactAll(Fields(c.After), secrets)
+	}
+	for i := range t.Step.Glyphs {
+		t.Step.Glyphs[i].Reason = scrolls.Redact(t.Step.Glyphs[i].Reason, secrets)
 	}
 }
 
