@@ -86,6 +86,8 @@ func TestAPlanAfterACrashKnowsItsOwnProcess(t *testing.T) {
 func TestAnOverdueRunIsTakenBackByTheNextOne(t *testing.T) {
 	t.Parallel()
 	m := boot(t)
+	// On a busy machine the timer can fire before it is stopped. Then it starts nothing.
+	m.sh(`d=/run/systemd/system/golem-return-.service.d; mkdir -p $d; printf '[Unit]\nConditionPathExists=!/\n' > $d/never.conf`)
 	was := m.print()
 	m.declare(motd("new"))
 	m.apply("--confirm-within", "2s")
