@@ -51,7 +51,7 @@ func (s *session) confirm(ctx context.Context) error {
 	if err := s.checkPending(); err != nil {
 		return err
 	}
-	journal, err := s.write(ctx)
+	journal, err := s.writeAnswer(ctx)
 	if err != nil {
 		return err
 	}
@@ -76,6 +76,22 @@ func (s *session) confirm(ctx context.Context) error {
 		}
 		return out.Printf("Confirmed: revision %d of %s stays.\n", confirmed.Revision, lineage)
 	}))
+}
+
+// answerWait is how long an answer to a run waits for the lock, unless --lock-timeout says.
+const answerWait = 30 * time.Second
+
+// writeAnswer opens the journal to confirm a run, or to roll it back. It waits for the lock, which the run's own unit
+// takes to look at the time. But it does not wait for the run itself, whose rest may cut off whoever confirms it.
+func (s *session) writeAnswer(ctx context.Context) (*state.Journal, error) {
+	snap, err := s.snapshot()
+	if err != nil {
+		return nil, err
+	}
+	if s.IsSet("lock-timeout") || snap.Dead != nil {
+		return s.write(ctx)
+	}
+	return s.writeWithin(ctx, answerWait)
 }
 
 // checkPending is an error if no run waits to be confirmed. It neither makes a journal nor takes its lock.

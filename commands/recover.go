@@ -35,15 +35,19 @@ func (s *session) recover(ctx context.Context) error {
 	if unconfirmed && snap.Pending == nil {
 		return apply.ErrNothingPending
 	}
-	if !snap.Unsettled() && !unconfirmed && !pinned {
+	if unconfirmed {
+		journal, err := s.writeAnswer(ctx)
+		if err != nil {
+			return err
+		}
+		return s.takeBack(ctx, journal, false)
+	}
+	if !snap.Unsettled() && !pinned {
 		return s.tellRecovered(nil)
 	}
 	journal, err := s.write(ctx)
 	if err != nil {
 		return err
-	}
-	if unconfirmed {
-		return s.takeBack(ctx, journal, false)
 	}
 	defer journal.Close()
 	o, done := s.quietOptions(journal, "recover")
