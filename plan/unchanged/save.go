@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -223,44 +224,31 @@ const zfsMagic = 0x2fc12fc1
 const chunk = 512
 
 // looks spells what was read of the host, directory by directory.
-func (w *writer) looks(looks map[string]host.Look) error {
-	names := map[string][]string{}
-	for path, look := range looks {
-		if look.Is == host.SawOther {
-			if err := w.tells(filepath.Join(w.m.Host.Root, path), look.Stat, unix.O_NOFOLLOW); err != nil {
+func (w *writer) looks(looks host.Looks) error {
+	// Large directories first: so all processors end at about the same time.
+	dirs := slices.SortedFunc(maps.Keys(looks), func(a, b string) int { return cmp.Or(len(looks[b])-len(looks[a]), cmp.Compare(a, b)) })
+	for _, dir := range dirs {
+		for part := range slices.Chunk(slices.Sorted(maps.Keys(looks[dir])), chunk) {
+			w.text(dir)
+			if err := w.section(func() error { return w.names(dir, part, looks[dir]) }); err != nil {
 				return err
 			}
 		}
-		dir, name := host.Split(path)
-		if path == "/" {
-			name = "."
-		}
-		names[dir] = append(names[dir], name)
 	}
-	dirs := make([]string, 0, len(names))
-	for dir := range names {
-		dirs = append(dirs, dir)
-	}
-	// Large directories first: so all processors end at about the same time.
-	slices.SortFunc(dirs, func(a, b string) int { return cmp.Or(len(names[b])-len(names[a]), cmp.Compare(a, b)) })
-	var err error
-	for _, dir := range dirs {
-		slices.Sort(names[dir])
-		for part := range slices.Chunk(names[dir], chunk) {
-			w.text(dir)
-			err = errors.Join(err, w.section(func() error { w.names(dir, part, looks); return nil }))
-		}
-	}
-	return err
+	return nil
 }
 
-func (w *writer) names(dir string, names []string, looks map[string]host.Look) {
+func (w *writer) names(dir string, names []string, looks map[string]*host.Look) error {
+	dir = filepath.Join(w.m.Host.Root, dir)
 	for _, name := range names {
-		l := looks[filepath.Join(dir, name)]
+		l := looks[name]
 		w.b = append(w.b, byte(len(name)), byte(len(name)>>8), byte(l.Is), byte(l.Read))
 		w.b = append(w.b, name...)
 		switch l.Is {
 		case host.SawOther:
+			if err := w.tells(dir+"/"+name, l.Stat, unix.O_NOFOLLOW); err != nil {
+				return err
+			}
 			w.stat(l.Stat)
 		case host.SawDir:
 			w.stat(l.Stat)
@@ -271,4 +259,5 @@ func (w *writer) names(dir string, names []string, looks map[string]host.Look) {
 			w.b = append(w.b, l.Content[:]...)
 		}
 	}
+	return nil
 }

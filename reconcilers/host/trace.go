@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -21,9 +22,18 @@ import (
 // A nil Trace notes nothing.
 type Trace struct {
 	mu    sync.Mutex
-	looks map[string]Look
+	looks Looks
 	asked []Asked
 	lost  error
+}
+
+// Looks are those of a Trace, by directory and name.
+type Looks map[string]map[string]*Look
+
+// lookKeys returns where Looks has a real path.
+func lookKeys(p string) (dir, name string) {
+	dir, name = Split(p)
+	return dir, cmp.Or(name, ".")
 }
 
 // A Look is what was read of one real path. Two that are equal saw the same.
@@ -91,7 +101,7 @@ type Asked struct {
 var errMoved = errors.New("it changed while it was looked at")
 
 // Looks returns what was read, and the commands that ran. The error says why that is not everything.
-func (t *Trace) Looks() (map[string]Look, []Asked, error) {
+func (t *Trace) Looks() (Looks, []Asked, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.looks, t.asked, t.lost
@@ -139,21 +149,31 @@ func (t *Trace) look(dirfd int, name, p string) {
 }
 
 func (t *Trace) note(p string, l Look) {
+	dir, name := lookKeys(p)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.lost != nil {
 		return
 	}
+	if was := t.looks[dir][name]; was != nil {
+		t.join(was, l)
+		return
+	}
 	if t.looks == nil {
-		t.looks = map[string]Look{}
+		t.looks = Looks{}
 	}
-	if was, known := t.looks[p]; known {
-		var same bool
-		if l, same = was.with(l); !same {
-			t.lost = errMoved
-		}
+	if t.looks[dir] == nil {
+		t.looks[dir] = map[string]*Look{}
 	}
-	t.looks[p] = l
+	t.looks[dir][name] = new(l)
+}
+
+// join adds a look to an earlier one at the same path. The caller holds the lock.
+func (t *Trace) join(was *Look, l Look) {
+	var same bool
+	if *was, same = was.with(l); !same {
+		t.lost = cmp.Or(t.lost, errMoved)
+	}
 }
 
 // with returns two looks at one path as one, and whether they can have seen the same.
@@ -185,19 +205,18 @@ func (t *Trace) observed(p string, n Node) {
 	if t == nil || n.Type != Dir && !n.plain() {
 		return
 	}
+	l := Look{Is: SawOther, Read: ReadContent}
+	if n.Type == Dir {
+		l = Look{Is: SawDir, Read: ReadAttrs, Attrs: attrsOf(n)}
+	} else if _, err := hex.Decode(l.Content[:], []byte(n.Hash)); err != nil {
+		return
+	}
+	dir, name := lookKeys(p)
 	t.mu.Lock()
-	l, known := t.looks[p]
-	t.mu.Unlock()
-	switch {
-	case !known:
-	case l.Is == SawDir && n.Type == Dir:
-		l.Read, l.Attrs, l.Names = ReadAttrs, attrsOf(n), 0
-		t.note(p, l)
-	case l.Is == SawOther && n.Type == File:
-		if _, err := hex.Decode(l.Content[:], []byte(n.Hash)); err == nil {
-			l.Read = ReadContent
-			t.note(p, l)
-		}
+	defer t.mu.Unlock()
+	if was := t.looks[dir][name]; was != nil && was.Is == l.Is {
+		l.Stat = was.Stat
+		t.join(was, l)
 	}
 }
 
