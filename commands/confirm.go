@@ -84,7 +84,7 @@ const answerWait = 30 * time.Second
 // writeAnswer opens the journal to confirm a run, or to roll it back. It waits for the lock, which the run's own unit
 // takes to look at the time. But it does not wait for the run itself, whose rest may cut off whoever confirms it.
 func (s *session) writeAnswer(ctx context.Context) (*state.Journal, error) {
-	snap, err := s.snapshot()
+	snap, err := s.outline()
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ func (s *session) writeAnswer(ctx context.Context) (*state.Journal, error) {
 // checkPending is an error if no run waits to be confirmed. It neither makes a journal nor takes its lock.
 func (s *session) checkPending() error {
 	return s.reading(func(r *state.Reader) error {
-		snap, err := r.Snapshot()
+		snap, err := r.Outline()
 		if err != nil {
 			return err
 		}

@@ -70,6 +70,9 @@ func (s *session) drift(ctx context.Context, g goal) (*plan.Drift, error) {
 func (s *session) goalInForce(g goal) (goal, error) {
 	inForce := goal{command: "plan", lineage: g.lineage, policies: g.policies, destroy: true}
 	err := s.reading(func(r *state.Reader) error {
+		if g.scroll != nil { // the revision then shares most of its glyphs with the scroll
+			r.Expect(g.scroll.Glyphs())
+		}
 		snap, err := r.Snapshot()
 		if err != nil {
 			return err

@@ -27,7 +27,7 @@ func (s *session) history(r *state.Reader) error {
 	if err != nil {
 		return err
 	}
-	snap, err := r.Snapshot()
+	snap, err := r.Outline()
 	if err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) 
 		return nil, err
 	}
 	if len(all) == 0 {
-		snap, err := r.Snapshot()
+		snap, err := r.Outline()
 		if err == nil {
 			err = knownLineage("show", lineage, snap)
 		}

@@ -24,6 +24,7 @@ func (a *app) rollbackCommand() *cli.Command {
 			&cli.StringFlag{Name: "to", Usage: "roll back to `REV`, as golem history has it: 4, or web@4"},
 		}, runFlags()...),
 		Action: a.heard(func(s *session, ctx context.Context) error {
+			collectAt(pace{least: onceLoaded})
 			g, err := s.rollbackGoal(ctx)
 			if err != nil {
 				return err
@@ -72,7 +73,7 @@ func (s *session) rollbackGoal(ctx context.Context) (goal, error) {
 	if g.lineage != "" {
 		return g, nil
 	}
-	snap, err := s.snapshot()
+	snap, err := s.outline()
 	if err != nil {
 		return g, err
 	}

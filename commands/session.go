@@ -141,6 +141,15 @@ func (s *session) snapshot() (snap *state.Snapshot, err error) {
 	return snap, err
 }
 
+// outline is snapshot without the glyphs.
+func (s *session) outline() (snap *state.Snapshot, err error) {
+	err = s.reading(func(r *state.Reader) error {
+		snap, err = r.Outline()
+		return err
+	})
+	return snap, err
+}
+
 // write opens the journal for a run. It waits for another run to end as long as --lock-timeout says.
 func (s *session) write(ctx context.Context) (*state.Journal, error) {
 	return s.writeWithin(ctx, s.Duration("lock-timeout"))

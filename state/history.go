@@ -81,7 +81,7 @@ func (s *store) Revision(lineage string, number int) (*Revision, error) {
 			return err
 		}, revisionQuery+" WHERE rl.name = ? AND v.number = ?", lineage, number)
 		if err == nil && rev != nil {
-			rev.Declared, err = readDeclared(c, rev.ID)
+			rev.Declared, err = s.readDeclared(c, rev.ID)
 		}
 		return rev, err
 	})
@@ -95,7 +95,7 @@ func (s *store) Revision(lineage string, number int) (*Revision, error) {
 }
 
 // readDeclared reads what a revision declares, leaf by leaf.
-func readDeclared(c *conn, revision int64) ([]Declared, error) {
+func (s *store) readDeclared(c *conn, revision int64) ([]Declared, error) {
 	var text []byte
 	if _, err := c.one([]any{&text}, "SELECT declared FROM revisions WHERE id = ?", revision); err != nil {
 		return nil, err
@@ -108,6 +108,7 @@ func readDeclared(c *conn, revision int64) ([]Declared, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.remember(s.known)
 	declared := make([]Declared, len(bodies))
 	for i, b := range bodies {
 		declared[i].Leaf, declared[i].Policy, declared[i].Needs = b.Leaf, b.Policy, b.Needs
@@ -145,6 +146,7 @@ func (s *store) StepsOf(run int64) ([]*Step, error) {
 		if err != nil {
 			return nil, err
 		}
+		d.remember(s.known)
 		return d.steps("s.run = ?", run)
 	})
 }

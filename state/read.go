@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"golem/scrolls"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -103,6 +105,7 @@ func (r *Reader) moved() bool {
 
 // open opens the journal in place if it has no log, or else a copy of both. If there is no journal, r.c stays nil.
 func (r *Reader) open() error {
+	r.known = &memory{glyphs: map[int64]*scrolls.Glyph{}} // a prune may have freed the numbers of those read before
 	var err error
 	if r.seen, err = look(r.path); err != nil {
 		return err

@@ -12,7 +12,12 @@ import (
 )
 
 // Snapshot reads everything that a plan needs, as it stood at one instant.
-func (s *store) Snapshot() (snap *Snapshot, err error) {
+func (s *store) Snapshot() (*Snapshot, error) { return s.snapshot(true) }
+
+// Outline is a snapshot of lineages and runs, without what grows with a scroll: Applied, Unknown, Order, Records and Ledger.
+func (s *store) Outline() (*Snapshot, error) { return s.snapshot(false) }
+
+func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 	err = s.with(func(c *conn) error {
 		snap = &Snapshot{Lineages: map[string]*Lineage{}, Records: map[string]*Record{}, Ledger: map[string]*Entry{}}
 		if c == nil {
@@ -24,9 +29,11 @@ func (s *store) Snapshot() (snap *Snapshot, err error) {
 			d.remember(s.known)
 			snap.Journal, err = c.meta("id")
 		}
-		for _, read := range []func(*Snapshot) error{
-			d.readLineages, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readStuck, d.readDue, d.readPending, d.readDead, d.readOwed,
-		} {
+		parts := []func(*Snapshot) error{d.readLineages}
+		if whole {
+			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger)
+		}
+		for _, read := range append(parts, d.readStuck, d.readDue, d.readPending, d.readDead, d.readOwed) {
 			if err == nil {
 				err = read(snap)
 			}

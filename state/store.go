@@ -24,7 +24,7 @@ type store struct {
 	blob func(hash string) (io.ReadCloser, int64, bool, error)
 	// likely are the glyphs of Expect.
 	likely map[scrolls.Key]*scrolls.Glyph
-	known  *memory // nil for a Reader
+	known  *memory
 }
 
 // Expect names glyphs that the journal is likely to hold as they are: those of the scroll that it is read for. They are read in
