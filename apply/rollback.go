@@ -10,6 +10,7 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/units"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -23,7 +24,7 @@ type Back struct {
 type Target struct {
 	Revision int
 	Scroll   *scrolls.Scroll // what the revision declares
-	Since    []*state.Step   // the lineage's steps after it, oldest first
+	Since    []*state.Step   // the lineage's steps after it that guide the rollback, oldest first
 }
 
 // Back is the target as the plan needs it; nil for none.
@@ -94,10 +95,21 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 		if err != nil {
 			return nil, err
 		}
-		t.Since = append(t.Since, steps...)
+		t.Since = append(t.Since, slices.DeleteFunc(steps, func(s *state.Step) bool { return !guidesRollback(s) })...)
 	}
 	t.renameBack()
 	return t, nil
+}
+
+// guidesRollback says whether a step tells what no revision declares: that a unit ran, or that a glyph got another label.
+func guidesRollback(s *state.Step) bool {
+	return s.Sort == units.Sort || slices.ContainsFunc(s.Glyphs, func(part state.StepGlyph) bool {
+		if part.New == nil {
+			return false
+		}
+		kind := reconcilers.KindOf(part.New.Kind)
+		return kind != nil && kind.Renames
+	})
 }
 
 // revisions are those of one lineage that are left of pruning, in order. Any number may be missing.

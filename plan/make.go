@@ -36,7 +36,7 @@ type Input struct {
 // Back is where a rollback goes.
 type Back struct {
 	Revision int
-	// Since are the lineage's steps after that revision, oldest first. What they stopped is started.
+	// Since has the lineage's steps on units after that revision, oldest first. What they stopped is started.
 	Since []*state.Step
 }
 

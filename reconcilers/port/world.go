@@ -49,7 +49,7 @@ type World struct {
 	// Located says that all glyphs have their places, so that the functions above can answer.
 	Located bool
 
-	// TakenBack lists the steps that a rollback undoes, oldest first. What ran before them, and
+	// TakenBack has the steps on units that a rollback undoes, oldest first. What ran before them, and
 	// was stopped by them, is started again.
 	TakenBack []*state.Step
 	// Applying says that each turn is enacted as soon as it is worked out: every look is at the
