@@ -70,7 +70,7 @@ func (h *lawHost) save(t tester, s *scrolls.Scroll, lineage string) (*plan.Saved
 		t.Fatal(err)
 	}
 	file, dir := filepath.Join(h.dir, "saved.plan"), filepath.Join(h.dir, "unpacked")
-	head := plan.SavedHead{Lineage: lineage, Journal: snap.Journal, Revision: p.Revision, View: p.View(), Document: []byte("{}")}
+	head := plan.SavedHead{Lineage: lineage, Journal: snap.Journal, Revision: p.Revision, View: p.View(), Document: p.Document()}
 	err = errors.Join(body.Collect(), plan.Save(file, head, body, key), os.MkdirAll(dir, 0o700))
 	if err != nil {
 		t.Fatal(err)

@@ -143,7 +143,7 @@ func (w *eventWriter) plan(p *plan.Plan) error {
 func (w *eventWriter) report(r *apply.Report) error {
 	w.close()
 	if w.asJSON {
-		return w.line(reportLine{Seq: w.seq + 1, Time: time.Now().UTC().Format(time.RFC3339Nano), Report: r.ForJSON()})
+		return plan.WriteJSONLine(w.out, reportLine{Seq: w.seq + 1, Time: time.Now().UTC().Format(time.RFC3339Nano), Report: r.ForJSON()})
 	}
 	if !r.Ran() {
 		if r.Plan.Empty() && !w.quiet {

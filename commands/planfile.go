@@ -78,18 +78,14 @@ func (s *session) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey) 
 			"run golem recover",
 		}
 	}
-	snap, err := s.snapshot()
+	snap, err := s.outline()
 	if err != nil {
 		return err
-	}
-	document, err := json.Marshal(p.Document())
-	if err != nil {
-		return fmt.Errorf("save the plan: %w", err)
 	}
 	o := s.options()
 	head := plan.SavedHead{
 		Golem: version, Made: time.Now().UTC().Format(time.RFC3339), Command: "apply", Lineage: g.lineage, Host: p.Host,
-		Machine: o.Machine, Root: o.Root, Journal: snap.Journal, Revision: p.Revision, View: p.View(), Document: document,
+		Machine: o.Machine, Root: o.Root, Journal: snap.Journal, Revision: p.Revision, View: p.View(), Document: p.Document(),
 	}
 	body := plan.SavedBody{Policies: g.policies, NoObserve: s.Bool("no-observe"), Destroy: g.destroy, Choice: s.choice()}
 	if g.destroy {
@@ -142,7 +138,8 @@ func (s *session) applySaved(ctx context.Context) error {
 			return misuse(s.Command, "--%s is part of the saved plan, and cannot be given anew", name)
 		}
 	}
-	saved, key, why, err := s.openSaved(s.Args().First())
+	collectAt(pace{least: whileLoading})
+	saved, key, why, err := s.openSaved(s.Args().First(), plan.OpenToApply)
 	if err != nil {
 		return err
 	}
@@ -160,6 +157,7 @@ func (s *session) applySaved(ctx context.Context) error {
 	if err := reconcilers.Recall(s.host, saved.Body.Tried, dir); err != nil {
 		return err
 	}
+	collectAt(pace{onceLoaded, len(saved.Body.Prints)})
 	moved := slices.Concat(otherGolem(saved), s.scrollMoved(ctx, saved), s.dataMoved(ctx, saved.Body.Scroll))
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -180,8 +178,8 @@ func otherGolem(saved *plan.Saved) []string {
 
 // openSaved reads a plan file and unseals it with the journal's key. If it was made for another host, root or
 // journal, it stays sealed, and why says so.
-func (s *session) openSaved(file string) (saved *plan.Saved, key plan.SealKey, why []string, err error) {
-	if saved, err = plan.OpenSaved(file); err != nil {
+func (s *session) openSaved(file string, open func(string) (*plan.Saved, error)) (saved *plan.Saved, key plan.SealKey, why []string, err error) {
+	if saved, err = open(file); err != nil {
 		return nil, key, nil, err
 	}
 	r, err := s.readForeign() // the plan tells whose the journal is
@@ -236,13 +234,16 @@ func (g goal) applySaved(o *apply.Options, show func(*plan.Plan) error) {
 	o.NoObserve, o.Choice, o.Unattended = b.NoObserve, b.Choice, false
 	o.Saved = &apply.Saved{Journal: g.saved.Head.Journal, Revision: g.saved.Head.Revision, Prints: b.Prints, Moved: g.moved}
 	o.Run.Source, o.Run.Digest = g.saved.Head.Source, b.Digest
-	o.Approve = func(p *plan.Plan) (bool, error) { return true, show(p) }
+	o.Approve = func(p *plan.Plan) (bool, error) {
+		b.Prints, o.Saved.Prints = nil, nil // they were compared
+		return true, show(p)
+	}
 }
 
 // showSaved is golem show PLANFILE.
 func (s *session) showSaved() error {
 	file := s.Args().First()
-	saved, _, why, err := s.openSaved(file)
+	saved, _, why, err := s.openSaved(file, plan.OpenSaved)
 	if err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@
 //   - adopts.go and protect.go refuse what adopt blocks and protected glyphs do not allow.
 //
 // A plan is told by view.go and text.go to people, and by json.go to programs. prints.go has the hashes
-// that tell whether a saved plan still stands; saved.go and savedopen.go write and read its file. The
-// other files tell what the journal holds: keys, revisions, backups.
+// that tell whether a saved plan still stands; saved.go and savedopen.go write and read its file, and
+// stream.go long JSON. The other files tell what the journal holds: keys, revisions, backups.
 //
 // What always holds:
 //

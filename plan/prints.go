@@ -108,6 +108,9 @@ func hashOf(parts ...any) (string, error) {
 
 // Moved tells how the prints of two plans differ; none if they do not.
 func Moved(was, is []Print) []string {
+	if slices.Equal(was, is) {
+		return nil
+	}
 	key := func(p Print) string { return p.Leaf + "\x00" + p.Name }
 	now := map[string]Print{}
 	for _, p := range is {

@@ -30,18 +30,18 @@ const (
 
 // A SavedHead is what anybody may read of a plan file.
 type SavedHead struct {
-	Golem    string          `json:"golem"` // its version
-	Made     string          `json:"made"`
-	Command  string          `json:"command"`
-	Lineage  string          `json:"lineage"`
-	Source   string          `json:"source"`
-	Host     string          `json:"host"`
-	Machine  string          `json:"machine"`
-	Root     string          `json:"root"`
-	Journal  string          `json:"journal"` // its id
-	Revision int             `json:"revision"`
-	View     *View           `json:"view"`
-	Document json.RawMessage `json:"document"`
+	Golem    string `json:"golem"` // its version
+	Made     string `json:"made"`
+	Command  string `json:"command"`
+	Lineage  string `json:"lineage"`
+	Source   string `json:"source"`
+	Host     string `json:"host"`
+	Machine  string `json:"machine"`
+	Root     string `json:"root"`
+	Journal  string `json:"journal"` // its id
+	Revision int    `json:"revision"`
+	View     *View  `json:"view"`
+	Document any    `json:"document"` // the plan's; OpenSaved keeps it as JSON
 }
 
 // A SavedBody is what applying a saved plan needs.
@@ -189,15 +189,17 @@ func save(file string, head SavedHead, body SavedBody, key SealKey) error {
 }
 
 func writeSaved(f *os.File, head SavedHead, body SavedBody, key SealKey) error {
-	line, err := json.Marshal(head)
-	if err != nil {
+	if _, err := fmt.Fprintf(f, savedFirst, savedMagic, savedVersion, 0); err != nil {
 		return err
 	}
-	sum := sha256.Sum256(line)
-	body.HeadHash, body.Token = hex.EncodeToString(sum[:]), key.Token
-	if _, err := fmt.Fprintf(f, savedFirst+"%s\n", savedMagic, savedVersion, 0, line); err != nil {
+	hash := sha256.New()
+	if err := writeStream(io.MultiWriter(f, hash), head, ""); err != nil {
 		return err
 	}
+	if _, err := f.WriteString("\n"); err != nil {
+		return err
+	}
+	body.HeadHash, body.Token = hex.EncodeToString(hash.Sum(nil)), key.Token
 	if err := seal(f, body, key); err != nil {
 		return err
 	}
@@ -219,11 +221,7 @@ func seal(f io.Writer, body SavedBody, key SealKey) error {
 	if err != nil {
 		return err
 	}
-	line, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	if _, err := w.Write(append(line, '\n')); err != nil {
+	if err := WriteJSONLine(w, body); err != nil {
 		return err
 	}
 	for _, blob := range body.Blobs {

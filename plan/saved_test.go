@@ -35,7 +35,7 @@ func savedFile(t *testing.T) (string, plan.SealKey) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	head := plan.SavedHead{Lineage: "web", Host: "one", Machine: "m1", Root: "/", Journal: "j1", View: &plan.View{Head: plan.Head{Name: "web"}}, Document: []byte("{}")}
+	head := plan.SavedHead{Lineage: "web", Host: "one", Machine: "m1", Root: "/", Journal: "j1", View: &plan.View{Head: plan.Head{Name: "web"}}, Document: plan.Document{}}
 	if err := plan.Save(file, head, body, key); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,11 @@ func sha256Of(t *testing.T, file string) string {
 }
 
 func opened(file string, key plan.SealKey) (*plan.Saved, error) {
-	s, err := plan.OpenSaved(file)
+	return openedBy(plan.OpenSaved, file, key)
+}
+
+func openedBy(open func(string) (*plan.Saved, error), file string, key plan.SealKey) (*plan.Saved, error) {
+	s, err := open(file)
 	if err == nil {
 		err = s.Unseal(key)
 	}
@@ -88,9 +92,10 @@ func TestAPlanFileTellsThatItWasTouched(t *testing.T) {
 		if err := os.WriteFile(touched, data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := opened(touched, key)
-		if says := new(plan.FileError); !errors.As(err, &says) {
-			t.Errorf("%s: %v", what, err)
+		for _, open := range []func(string) (*plan.Saved, error){plan.OpenSaved, plan.OpenToApply} {
+			if _, err := openedBy(open, touched, key); !errors.As(err, new(*plan.FileError)) {
+				t.Errorf("%s: %v", what, err)
+			}
 		}
 	}
 	for i := range whole {

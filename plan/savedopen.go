@@ -2,7 +2,6 @@ package plan
 
 import (
 	"bufio"
-	"bytes"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
@@ -24,12 +23,9 @@ type Saved struct {
 	Body *SavedBody // nil until it is unsealed
 
 	file   string
-	head   []byte // the line of JSON
+	head   string // the hash of the line of JSON
 	sealed int64  // where in the file the sealed part begins
 }
-
-// maxSavedHead bounds the line of JSON.
-const maxSavedHead = 256 << 20
 
 // A FileError says what is wrong with a plan file.
 type FileError struct{ File, Why string }
@@ -60,28 +56,52 @@ const savedChanged = "it was changed since golem wrote it"
 
 // OpenSaved reads what anybody may read of a plan file.
 func OpenSaved(file string) (*Saved, error) {
-	f, err := os.Open(file)
+	s := &Saved{file: file, Head: SavedHead{Document: &json.RawMessage{}}}
+	if err := s.readHead(&s.Head); err != nil {
+		return nil, err
+	}
+	if s.Head.View == nil {
+		return nil, &FileError{file, savedChanged}
+	}
+	return s, nil
+}
+
+// OpenToApply is OpenSaved without the View and the Document, which are large. A run makes its own.
+func OpenToApply(file string) (*Saved, error) {
+	s := &Saved{file: file}
+	head := struct {
+		*SavedHead
+		View     skipped `json:"view"`
+		Document skipped `json:"document"`
+	}{SavedHead: &s.Head}
+	if err := s.readHead(&head); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// readHead checks the first line, and reads the line of JSON.
+func (s *Saved) readHead(into any) error {
+	f, err := os.Open(s.file)
 	if err != nil {
-		return nil, fmt.Errorf("read the plan file: %w", err)
+		return fmt.Errorf("read the plan file: %w", err)
 	}
 	defer f.Close()
 	st, err := f.Stat()
 	if err != nil {
-		return nil, fmt.Errorf("read the plan file: %w", err)
+		return fmt.Errorf("read the plan file: %w", err)
 	}
-	r := bufio.NewReader(io.LimitReader(f, maxSavedHead))
+	r := bufio.NewReader(f)
 	first, err := r.ReadSlice('\n')
 	if why := wrongFirst(string(first), err == nil, st.Size()); why != "" {
-		return nil, &FileError{file, why}
+		return &FileError{s.file, why}
 	}
-	s := &Saved{file: file, sealed: int64(len(first))}
-	line, err := r.ReadBytes('\n')
-	s.sealed += int64(len(line))
-	s.head = bytes.TrimSuffix(line, []byte("\n"))
-	if err != nil || json.Unmarshal(s.head, &s.Head) != nil || s.Head.View == nil {
-		return nil, &FileError{file, savedChanged}
+	line, hash := &lineReader{from: r}, sha256.New()
+	if readStream(io.TeeReader(line, hash), into) != nil {
+		return &FileError{s.file, savedChanged}
 	}
-	return s, nil
+	s.head, s.sealed = hex.EncodeToString(hash.Sum(nil)), int64(len(first))+line.length
+	return nil
 }
 
 // wrongFirst says what is wrong with a plan file, by its first line and its length; "" for nothing.
@@ -118,18 +138,11 @@ func (s *Saved) Unseal(key SealKey) error {
 	}
 	defer r.file.Close()
 	changed := &FileError{s.file, savedChanged}
-	line, err := r.ReadBytes('\n')
-	if err != nil {
-		return changed
-	}
-	dec := json.NewDecoder(bytes.NewReader(line))
-	dec.UseNumber()
 	body := &SavedBody{}
-	if err := dec.Decode(body); err != nil {
+	if err := readStream(&lineReader{from: r.Reader}, body); err != nil {
 		return changed
 	}
-	sum := sha256.Sum256(s.head)
-	if hex.EncodeToString(sum[:]) != body.HeadHash || subtle.ConstantTimeCompare([]byte(body.Token), []byte(key.Token)) != 1 {
+	if s.head != body.HeadHash || subtle.ConstantTimeCompare([]byte(body.Token), []byte(key.Token)) != 1 {
 		return changed
 	}
 	if _, err := io.Copy(io.Discard, r); err != nil {
@@ -175,7 +188,7 @@ func (s *Saved) Unpack(dir string, key SealKey) error {
 		return err
 	}
 	defer r.file.Close()
-	if _, err = r.ReadBytes('\n'); err != nil {
+	if _, err = io.Copy(io.Discard, &lineReader{from: r.Reader}); err != nil {
 		return &FileError{s.file, savedChanged}
 	}
 	for _, blob := range s.Body.Blobs {
