@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -18,15 +19,19 @@ type tool struct {
 	slow bool // it is measured once
 	// write writes the source of all files.
 	write func(b *bench) error
-	// argv is the command that applies it, with its environment. do is golem's word for that.
+	// argv is the command that applies it, with its environment. do is golem's command line for that.
 	argv func(b *bench, do string) (env, argv []string)
 }
 
 // installed lists golem and the other tools that are there.
 func installed(golem string) []tool {
 	tools := []tool{{name: "golem", most: math.MaxInt, write: writeScroll, argv: func(b *bench, do string) (env, argv []string) {
-		argv = []string{golem, "--root", b.path("root"), "--state", b.path("journal/planroom.db"), do, b.path("source")}
-		if do != "plan" {
+		argv = []string{golem, "--root", b.path("root"), "--state", b.path("journal/planroom.db")}
+		paths := map[string]string{"SCROLL": b.path("source"), "PLAN": b.path("saved.plan")}
+		for word := range strings.FieldsSeq(do) {
+			argv = append(argv, cmp.Or(paths[word], word))
+		}
+		if !strings.HasPrefix(do, "plan") {
 			argv = append(argv, "--auto-approve")
 		}
 		return nil, argv

@@ -12,7 +12,7 @@ type workload struct {
 	name, limit string
 	// before is done first, and is not measured.
 	before func(b *bench, t *tool) error
-	golem  string // its command
+	golem  string // its command line; SCROLL and PLAN stand for paths
 	alone  bool   // the other tools have no such thing
 	lines  bool   // it is about lines of one file
 	// goals are how many times the limit golem is meant to take at most, by the number of files.
@@ -22,15 +22,20 @@ type workload struct {
 const idlePlan = "plan, nothing to do"
 
 var workloads = []workload{
-	{name: "fresh apply", limit: "write", before: (*bench).clear, golem: "apply", goals: map[int]float64{1000: 2.5, 10_000: 2.5}},
-	{name: "apply, nothing to do for the first time", limit: "look", before: settle, golem: "apply"},
-	{name: "apply, nothing to do", limit: "look", golem: "apply", goals: map[int]float64{10_000: 1.5}},
-	{name: idlePlan, limit: "look", golem: "plan", goals: map[int]float64{1: 3, 1000: 2, 10_000: 1.5}},
-	{name: "one of N changed", limit: "one", before: (*bench).changeOne, golem: "apply", goals: map[int]float64{10_000: 3}},
-	{name: "destroy", limit: "remove", golem: "destroy", alone: true, goals: map[int]float64{10_000: 2.5}},
-	{name: "N lines in one file", limit: "lines", before: (*bench).clearLines, golem: "apply", alone: true, lines: true},
-	{name: "one of N lines changed", limit: "lines", before: (*bench).changeOne, golem: "apply", alone: true, lines: true},
-	{name: "N lines undone", limit: "lines", golem: "destroy", alone: true, lines: true},
+	{name: "fresh apply", limit: "write", before: (*bench).clear, golem: "apply SCROLL", goals: map[int]float64{1000: 2.5, 10_000: 2.5}},
+	{name: "apply, nothing to do for the first time", limit: "look", before: settle, golem: "apply SCROLL"},
+	{name: "apply, nothing to do", limit: "look", golem: "apply SCROLL", goals: map[int]float64{10_000: 1.5}},
+	{name: idlePlan, limit: "look", golem: "plan SCROLL", goals: map[int]float64{1: 3, 1000: 2, 10_000: 1.5}},
+	{name: "one of N changed", limit: "one", before: (*bench).changeOne, golem: "apply SCROLL", goals: map[int]float64{10_000: 3}},
+	{name: "destroy", limit: "remove", golem: "destroy SCROLL", alone: true, goals: map[int]float64{10_000: 2.5}},
+	{name: "rollback of that destroy", limit: "write", golem: "rollback", alone: true},
+	{name: "`plan --drift`", limit: "look", golem: "plan --drift SCROLL", alone: true},
+	{name: "`destroy --json`", limit: "remove", golem: "destroy --json SCROLL", alone: true},
+	{name: "fresh `plan --json --out`", limit: "look", before: (*bench).clear, golem: "plan --json --out PLAN SCROLL", alone: true},
+	{name: "`apply --json` of that plan", limit: "write", golem: "apply --json PLAN", alone: true},
+	{name: "N lines in one file", limit: "lines", before: (*bench).clearLines, golem: "apply SCROLL", alone: true, lines: true},
+	{name: "one of N lines changed", limit: "lines", before: (*bench).changeOne, golem: "apply SCROLL", alone: true, lines: true},
+	{name: "N lines undone", limit: "lines", golem: "destroy SCROLL", alone: true, lines: true},
 }
 
 // mostLines bounds the lines in one file: nobody has more.
