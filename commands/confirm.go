@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -48,19 +47,12 @@ func (a *app) confirmCommand() *cli.Command {
 }
 
 func (s *session) confirm(ctx context.Context) error {
-	if err := s.checkPending(); err != nil {
-		return err
-	}
 	journal, err := s.writeAnswer(ctx)
 	if err != nil {
 		return err
 	}
 	confirmed, err := apply.ConfirmRun(ctx, apply.Options{Journal: journal, Host: s.host, Run: s.run("confirm", nil)})
-	closed := journal.Close()
-	if errors.Is(err, apply.ErrNothingPending) && closed == nil {
-		return s.checkPending() // it was taken back while this waited
-	}
-	if err = errors.Join(err, closed); err != nil {
+	if err = errors.Join(err, journal.Close()); err != nil {
 		return err
 	}
 	return s.warnUnprinted(s.tell(s.Bool("json"), "confirmed", confirmed, func(out *plan.Printer) error {
@@ -76,54 +68,6 @@ func (s *session) confirm(ctx context.Context) error {
 		}
 		return out.Printf("Confirmed: revision %d of %s stays.\n", confirmed.Revision, lineage)
 	}))
-}
-
-// answerWait is how long an answer to a run waits for the lock, unless --lock-timeout says.
-const answerWait = 30 * time.Second
-
-// writeAnswer opens the journal to confirm a run, or to roll it back. It waits for the lock, which the run's own unit
-// takes to look at the time. But it does not wait for the run itself, whose rest may cut off whoever confirms it.
-func (s *session) writeAnswer(ctx context.Context) (*state.Journal, error) {
-	snap, err := s.outline()
-	if err != nil {
-		return nil, err
-	}
-	if s.IsSet("lock-timeout") || snap.Dead != nil {
-		return s.write(ctx)
-	}
-	return s.writeWithin(ctx, answerWait)
-}
-
-// checkPending is an error if no run waits to be confirmed. It neither makes a journal nor takes its lock.
-func (s *session) checkPending() error {
-	return s.reading(func(r *state.Reader) error {
-		snap, err := r.Outline()
-		if err != nil {
-			return err
-		}
-		p, err := plan.ReadPending(snap.Pending)
-		if err != nil {
-			return err
-		}
-		name := s.String("name")
-		if p != nil && name != "" && name != p.Lineage {
-			return fmt.Errorf("confirm: a run of %s is waiting for confirmation, not one of %s", p.Lineage, name)
-		}
-		if p != nil {
-			return nil
-		}
-		all, err := r.Revisions(name)
-		if err != nil {
-			return err
-		}
-		for _, rev := range slices.Backward(all) {
-			if rev.Run.Command == state.CommandReturn {
-				return fmt.Errorf("%w; the last one was rolled back at %s, as %s@%d", apply.ErrNothingPending,
-					rev.At.UTC().Format("2006-01-02T15:04:05Z"), rev.Lineage, rev.Number)
-			}
-		}
-		return apply.ErrNothingPending
-	})
 }
 
 // returnCommand is what the systemd units of an unconfirmed run call. It waits for the time, and takes the run

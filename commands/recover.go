@@ -22,6 +22,13 @@ func (a *app) recoverCommand() *cli.Command {
 
 // recover takes back what an interrupted run left. If there is nothing to do, it takes no lock.
 func (s *session) recover(ctx context.Context) error {
+	if s.Bool("unconfirmed") {
+		journal, err := s.writeAnswer(ctx)
+		if err != nil {
+			return err
+		}
+		return s.takeBack(ctx, journal, false)
+	}
 	var snap *state.Snapshot
 	pinned := false
 	if err := s.reading(func(r *state.Reader) (err error) {
@@ -30,17 +37,6 @@ func (s *session) recover(ctx context.Context) error {
 		return err
 	}); err != nil {
 		return err
-	}
-	unconfirmed := s.Bool("unconfirmed")
-	if unconfirmed && snap.Pending == nil {
-		return apply.ErrNothingPending
-	}
-	if unconfirmed {
-		journal, err := s.writeAnswer(ctx)
-		if err != nil {
-			return err
-		}
-		return s.takeBack(ctx, journal, false)
 	}
 	if !snap.Unsettled() && !pinned {
 		return s.tellRecovered(nil)
