@@ -34,15 +34,13 @@ var paced atomic.Pointer[pace]
 // collectAt sets the pace from the next collection on. GOGC decides instead, if it is set.
 func collectAt(p pace) {
 	if os.Getenv("GOGC") == "" && paced.Swap(&p) == nil {
-		keepPace(0)
+		keepPace([]metrics.Sample{{Name: "/gc/heap/live:bytes"}})
 	}
 }
 
 // keepPace tells Go when to collect, and does that again after the next collection.
-func keepPace(inUse int64) {
-	debug.SetGCPercent(paced.Load().growth(inUse))
-	runtime.AddCleanup(new(*int), func(live []metrics.Sample) {
-		metrics.Read(live)
-		keepPace(int64(live[0].Value.Uint64()))
-	}, []metrics.Sample{{Name: "/gc/heap/live:bytes"}})
+func keepPace(inUse []metrics.Sample) {
+	metrics.Read(inUse)
+	debug.SetGCPercent(paced.Load().growth(int64(inUse[0].Value.Uint64())))
+	runtime.AddCleanup(new(*int), keepPace, inUse)
 }

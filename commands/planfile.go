@@ -138,7 +138,6 @@ func (s *session) applySaved(ctx context.Context) error {
 			return misuse(s.Command, "--%s is part of the saved plan, and cannot be given anew", name)
 		}
 	}
-	collectAt(pace{least: whileLoading})
 	saved, key, why, err := s.openSaved(s.Args().First(), plan.OpenToApply)
 	if err != nil {
 		return err
