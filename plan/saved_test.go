@@ -137,3 +137,13 @@ func TestAPlanFileIsOfOnePlace(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlanFileWithAnEmptyHeadDoesNotOpen(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "empty.plan")
+	if err := os.WriteFile(file, []byte("golem-plan 1 19\n{}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := plan.OpenToApply(file); err == nil || !strings.HasSuffix(err.Error(), "it was changed since golem wrote it") {
+		t.Errorf("it opens: %v", err)
+	}
+}

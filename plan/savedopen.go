@@ -77,6 +77,9 @@ func OpenToApply(file string) (*Saved, error) {
 	if err := s.readHead(&head); err != nil {
 		return nil, err
 	}
+	if !head.View.there {
+		return nil, &FileError{file, savedChanged}
+	}
 	return s, nil
 }
 

@@ -65,9 +65,12 @@ func readStream(r io.Reader, into any) error {
 }
 
 // A skipped stands for a value that is not kept.
-type skipped struct{}
+type skipped struct{ there bool }
 
-func (*skipped) UnmarshalJSONFrom(dec *jsontext.Decoder) error { return dec.SkipValue() }
+func (s *skipped) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
+	s.there = dec.PeekKind() != 'n'
+	return dec.SkipValue()
+}
 
 // A lineReader reads one line of any length, without its end. It is an error if the end is missing.
 type lineReader struct {

@@ -95,7 +95,7 @@ func TestAPlanFileKeepsEveryValueAsItIs(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := &scrolls.Glyph{Attrs: scrolls.Attrs{"value": drawAttr(3).Draw(t, "value"), "long": strings.Repeat("x", rapid.IntRange(0, 9000).Draw(t, "length"))}}
 		scroll := &scrolls.Scroll{Leaves: []*scrolls.Leaf{{Policy: scrolls.BuiltinPolicy, Glyphs: []*scrolls.Glyph{g}}}}
-		saved, err := savedAndOpened(file, plan.SavedHead{Document: g}, plan.SavedBody{Scroll: scroll})
+		saved, err := savedAndOpened(file, plan.SavedHead{View: &plan.View{}, Document: g}, plan.SavedBody{Scroll: scroll})
 		if err != nil {
 			t.Fatal(err)
 		}
