@@ -158,11 +158,12 @@ func (r revisions) before(interrupted bool) (int, error) {
 		}
 	}
 	for at--; at > 0; at-- {
+		back := r.get(at) // which stands for its source, if that was pruned
 		if at, err = r.source(at); err != nil {
 			return 0, err
 		}
-		if rev := r.get(at); rev != nil && rev.Outcome == Settled {
-			return at, nil
+		if rev := cmp.Or(r.get(at), back); rev != nil && rev.Outcome == Settled {
+			return rev.Number, nil
 		}
 	}
 	return 0, nil

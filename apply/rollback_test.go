@@ -89,6 +89,9 @@ func TestRollbackGoesToTheSettledRevisionBeforeTheCurrentOne(t *testing.T) {
 		{"aaaav2w", false, 1}, // from 2, where all went, a part went to 3
 		{"aaava", false, 4},   // there is nothing else like it to go back to
 		{"aaava4", false, 2},
+		{"xx1a", false, 3}, // the rollback declares what its pruned target did
+		{"xx1a3", false, 0},
+		{"xx1a3a", false, 5},
 		{"aa", true, 2}, // the interrupted run is a revision before the rollback begins
 		{"a", true, 1},
 		{"aaa2", true, 2},
