@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
@@ -36,6 +37,9 @@ func (l *loader) folder(g *Glyph, attr *hclsyntax.Attribute, name string, secret
 		}
 		if !entry.Type().IsRegular() {
 			return fmt.Errorf("%s is not a regular file", strconv.Quote(rel))
+		}
+		if !utf8.ValidString(rel) { // the journal could not name it for its undo
+			return fmt.Errorf("the name %s is not UTF-8; rename that file", strconv.Quote(rel))
 		}
 		if len(found) == maxFolderFiles {
 			return fmt.Errorf("it holds more than %d files", maxFolderFiles)
