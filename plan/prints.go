@@ -56,7 +56,7 @@ func printOf(leaf string, t *port.Turn) (Print, error) {
 		keys = []string{t.Resource}
 	}
 	return Print{
-		Leaf: leaf, What: strings.Join(slices.Compact(keys), ", "), Name: host.RecordKey(t.Sort, t.Resource),
+		Leaf: leaf, What: valid(strings.Join(slices.Compact(keys), ", ")), Name: valid(host.RecordKey(t.Sort, t.Resource)),
 		Seen: seen, Record: record, Does: does,
 	}, errors.Join(err1, err2, err3)
 }

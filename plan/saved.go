@@ -56,6 +56,8 @@ type SavedBody struct {
 	Choice    *Choice                   `json:"choice"`
 	Prints    []Print                   `json:"prints"`
 	Blobs     []SavedBlob               `json:"blobs"`
+	// Exact has the attributes that JSON cannot hold, by their place in glyphsAndChecks.
+	Exact map[int]scrolls.ExactAttrs `json:"exact,omitempty"`
 	// Tried has what commands changed that ran for the plan, by the sort of resource.
 	Tried map[string]json.RawMessage `json:"tried,omitempty"`
 	// Inputs tell whether the scroll has changed since.
@@ -200,6 +202,7 @@ func writeSaved(f *os.File, head SavedHead, body SavedBody, key SealKey) error {
 		return err
 	}
 	body.HeadHash, body.Token = hex.EncodeToString(hash.Sum(nil)), key.Token
+	body.noteExact()
 	if err := seal(f, body, key); err != nil {
 		return err
 	}

@@ -148,7 +148,7 @@ func (s *Saved) Unseal(key SealKey) error {
 	if s.head != body.HeadHash || subtle.ConstantTimeCompare([]byte(body.Token), []byte(key.Token)) != 1 {
 		return changed
 	}
-	if _, err := io.Copy(io.Discard, r); err != nil {
+	if _, err := io.Copy(io.Discard, r); err != nil || body.restoreExact() != nil {
 		return changed
 	}
 	s.Body = body

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"sort"
+	"unicode/utf8"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/zclconf/go-cty/cty"
@@ -111,6 +112,9 @@ func (l *loader) fileSet() function.Function {
 			return cty.NilVal, function.NewArgErrorf(1, "%q is not a pattern", pattern)
 		}
 		names, err := doublestar.Glob(notedFS{os.DirFS(l.abs(dir)), l.abs(dir), l.note}, pattern, doublestar.WithFilesOnly(), doublestar.WithFailOnIOErrors())
+		if at, ok := errors.AsType[*fs.PathError](err); ok && !utf8.ValidString(at.Path) {
+			return cty.NilVal, function.NewArgErrorf(0, "the name %q is not UTF-8; rename it", at.Path)
+		}
 		if err != nil {
 			return cty.NilVal, function.NewArgError(0, bare(err))
 		}

@@ -38,7 +38,7 @@ func (l *loader) folder(g *Glyph, attr *hclsyntax.Attribute, name string, secret
 		if !entry.Type().IsRegular() {
 			return fmt.Errorf("%s is not a regular file", strconv.Quote(rel))
 		}
-		if !utf8.ValidString(rel) { // the journal could not name it for its undo
+		if !utf8.ValidString(rel) { // the record of the files could not name it for its undo
 			return fmt.Errorf("the name %s is not UTF-8; rename that file", strconv.Quote(rel))
 		}
 		if len(found) == maxFolderFiles {

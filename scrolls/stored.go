@@ -15,6 +15,7 @@ type stored struct {
 	Key     Key            `json:"key"`
 	Version int            `json:"version"`
 	Attrs   map[string]any `json:"attrs"`
+	Exact   ExactAttrs     `json:"exact,omitempty"`
 	Secret  []string       `json:"secret,omitempty"`
 	Protect bool           `json:"protect,omitempty"`
 	// OnUndeclare is Glyph.OnUndeclare.
@@ -33,6 +34,9 @@ func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
 	b = quickjson.AppendText(append(b, `,"key":`...), string(g.Key))
 	b = strconv.AppendInt(append(b, `,"version":`...), int64(g.Version), 10)
 	b, err := quickjson.Append(append(b, `,"attrs":`...), map[string]any(g.Attrs))
+	if exact := g.Attrs.Exact(); exact != nil && err == nil {
+		b, err = quickjson.Append(append(b, `,"exact":`...), map[string]any(exact))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("encode glyph %s: %w", g.Key, err)
 	}
@@ -63,7 +67,11 @@ func UnmarshalStored(data []byte) (*Glyph, error) {
 	var s stored
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber()
-	if err := dec.Decode(&s); err != nil {
+	err := dec.Decode(&s)
+	if err == nil && s.Exact != nil {
+		s.Attrs, err = s.Exact.Attrs()
+	}
+	if err != nil {
 		return nil, fmt.Errorf("decode glyph: %w", err)
 	}
 	return &Glyph{

@@ -25,7 +25,7 @@ func TestAGlyphIsStoredAsTheLibrarySpellsIt(t *testing.T) {
 		var want bytes.Buffer
 		enc := json.NewEncoder(&want)
 		enc.SetEscapeHTML(false)
-		if err := enc.Encode(stored{g.Kind, g.Key, g.Version, g.Attrs, g.Secret, g.Protect, g.OnUndeclare, g.Adopt}); err != nil {
+		if err := enc.Encode(stored{g.Kind, g.Key, g.Version, g.Attrs, nil, g.Secret, g.Protect, g.OnUndeclare, g.Adopt}); err != nil {
 			t.Fatal(err)
 		}
 		data, err := g.MarshalStored()
@@ -34,6 +34,21 @@ func TestAGlyphIsStoredAsTheLibrarySpellsIt(t *testing.T) {
 		}
 		if read, err := UnmarshalStored(data); err != nil || !reflect.DeepEqual(read, g.AsStored()) {
 			t.Fatalf("%s is taken for %+v, and says %+v: %v", data, g.AsStored(), read, err)
+		}
+	})
+}
+
+func TestAStoredGlyphKeepsBytesThatAreNotUTF8(t *testing.T) {
+	text := rapid.Map(rapid.SliceOfN(rapid.Byte(), 0, 3), func(b []byte) string { return string(b) })
+	value := rapid.OneOf(text.AsAny(), rapid.Just[any](json.Number("1.50")), rapid.SliceOf(text.AsAny()).AsAny(), rapid.MapOf(text, text.AsAny()).AsAny())
+	rapid.Check(t, func(t *rapid.T) {
+		g := &Glyph{Attrs: Attrs{"value": value.Draw(t, "value"), "other": value.Draw(t, "other")}}
+		data, err := g.MarshalStored()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if read, err := UnmarshalStored(data); err != nil || !reflect.DeepEqual(read, g) {
+			t.Fatalf("%s comes back as %+v: %v", data, read, err)
 		}
 	})
 }

@@ -223,8 +223,7 @@ func (d *decoder) recognize(key scrolls.Key, body []byte) *scrolls.Glyph {
 		return nil
 	}
 	var err error
-	// Bytes that are not UTF-8 are all spelled alike, and do not come back as they were.
-	if d.spelled, err = likely.AppendStored(d.spelled[:0]); err != nil || !bytes.Equal(d.spelled, body) || bytes.Contains(body, []byte(`\ufffd`)) {
+	if d.spelled, err = likely.AppendStored(d.spelled[:0]); err != nil || !bytes.Equal(d.spelled, body) {
 		return nil
 	}
 	return likely.AsStored()
