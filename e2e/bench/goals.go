@@ -33,15 +33,17 @@ func (t *table) goals() []goal {
 			all = append(all, goal{what: what, is: t.ratio(cell{idlePlan, n, peer}, cell{idlePlan, n, "golem"}), least: 2.5, needs: peer + ", and that N"})
 		}
 	}
-	lines := goal{what: "time a line at 10000 / at 1000, the worst", most: 1.2, needs: "both N"}
+	lines := goal{what: "time a line at 10000 / at 1000, the worst", most: 1.2, needs: "that N"}
 	files := goal{what: "time a file at 100000 / at 1000, the worst", most: 1.2, needs: "`BENCH=big`"}
 	memory := goal{what: "KiB of memory a glyph at 100000, the worst", most: 8, needs: files.needs}
 	for _, w := range workloads {
-		growth, n := &files, many
+		worst := &files
 		if w.lines {
-			growth, n = &lines, mostLines
+			worst = &lines
 		}
-		growth.is = max(growth.is, t.ratio(cell{w.name, n, "golem"}, cell{w.name, few, "golem"})*few/float64(n))
+		if grew := slices.Sorted(slices.Values(t.grew[w.name])); len(grew) > 0 {
+			worst.is = max(worst.is, grew[len(grew)/2])
+		}
 		if big := t.took[cell{w.name, many, "golem"}]; len(big) > 0 {
 			memory.is = max(memory.is, big.memory()/many)
 		}

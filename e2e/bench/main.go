@@ -56,6 +56,7 @@ func sizes() []int {
 type run struct {
 	cpu    time.Duration
 	memory int64 // the most that it held, in bytes
+	read   int64 // bytes from the disk, not from the kernel's cache
 }
 
 // timed runs a program.
@@ -67,8 +68,8 @@ func timed(env []string, argv ...string) (run, error) {
 	if err := cmd.Run(); err != nil {
 		return run{}, fmt.Errorf("%s: %w\n%.2000s", strings.Join(argv, " "), err, &said)
 	}
-	most := cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss << 10
-	return run{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), most}, nil
+	used := cmd.ProcessState.SysUsage().(*syscall.Rusage)
+	return run{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), used.Maxrss << 10, used.Inblock * 512}, nil
 }
 
 // runs are those of the same work.
@@ -86,6 +87,11 @@ func (all runs) cpu() float64 {
 // memory is the most that any of them held, in KiB.
 func (all runs) memory() float64 {
 	return float64(slices.MaxFunc(all, func(a, b run) int { return cmp.Compare(a.memory, b.memory) }).memory) / 1024
+}
+
+// read is the most that any of them read from the disk, in MiB.
+func (all runs) read() int64 {
+	return slices.MaxFunc(all, func(a, b run) int { return cmp.Compare(a.read, b.read) }).read >> 20
 }
 
 func report(golem string) error {
@@ -106,13 +112,13 @@ func report(golem string) error {
 	if err != nil {
 		return err
 	}
-	all := table{tools: installed(golem), sizes: sizes(), took: map[cell]runs{}}
+	all := table{tools: installed(golem), sizes: sizes(), took: map[cell]runs{}, grew: map[string][]float64{}}
 	for _, n := range all.sizes {
 		if err := all.measure(n); err != nil {
 			return err
 		}
 	}
-	fmt.Printf("%s\n%s", goalsText(slices.Concat(all.goals(), booted, start)), all.text())
+	fmt.Printf("%s\n%s%s", goalsText(slices.Concat(all.goals(), booted, start)), all.text(), all.growthText())
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -12,6 +13,8 @@ type table struct {
 	tools []tool // golem first
 	sizes []int
 	took  map[cell]runs
+	// grew has, by workload and round, the time of a glyph among very many over that among a few.
+	grew map[string][]float64
 }
 
 // A cell is some work with n files, and who does it.
@@ -32,8 +35,8 @@ func (t *table) ratio(a, b cell) float64 {
 }
 
 // add runs a program for a cell.
-func (t *table) add(c cell, env []string, argv ...string) error {
-	r, err := timed(env, argv...)
+func (t *table) add(c cell, argv ...string) error {
+	r, err := timed(nil, argv...)
 	t.took[c] = append(t.took[c], r)
 	return err
 }
@@ -51,7 +54,7 @@ func (t *table) measure(n int) error {
 	}
 	for round := range max(3, min(9, 50_000/n)) {
 		for _, what := range []string{"write", "look", "one", "remove", "lines"} {
-			if err := t.add(cell{what, n, ""}, nil, self, what, fmt.Sprint(n), filepath.Join(dir, "limit")); err != nil {
+			if err := t.add(cell{what, n, ""}, self, what, fmt.Sprint(n), filepath.Join(dir, "limit")); err != nil {
 				return err
 			}
 		}
@@ -70,21 +73,45 @@ func (t *table) measure(n int) error {
 
 // measureTool does all workloads once with one tool.
 func (t *table) measureTool(tool *tool, b *bench, peer bool) error {
+	beside := besideOf(b)
 	for _, w := range workloads {
 		if peer && w.alone || w.lines && b.n > mostLines {
 			continue
 		}
-		if w.before != nil {
-			if err := w.before(b, tool); err != nil {
+		benches := []*bench{b}
+		if !peer && b.n == w.most() {
+			benches = slices.Insert(slices.Clone(beside), len(beside)/2, b)
+		}
+		var took run
+		var small runs
+		for _, on := range benches {
+			r, err := w.do(on, tool)
+			switch {
+			case err != nil:
 				return err
+			case on == b:
+				took = r
+			default:
+				small = append(small, r)
 			}
 		}
-		env, argv := tool.argv(b, w.golem)
-		if err := t.add(cell{w.name, b.n, tool.name}, env, argv...); err != nil {
-			return err
+		c := cell{w.name, b.n, tool.name}
+		t.took[c] = append(t.took[c], took)
+		if len(small) > 0 {
+			t.grew[w.name] = append(t.grew[w.name], runs{took}.cpu()/float64(b.n)/(small.cpu()/few))
 		}
 	}
 	return nil
+}
+
+// besideOf returns small benches that do a workload just before and after a large one. A virtual machine can be twice as
+// fast a few minutes later.
+func besideOf(b *bench) []*bench {
+	all := make([]*bench, 7)
+	for i := range all {
+		all[i] = &bench{n: few, dir: fmt.Sprint(b.dir, "-", i)}
+	}
+	return all
 }
 
 func (t *table) text() string {
@@ -119,4 +146,18 @@ func (t *table) row(w *workload, n int) string {
 		return text + fmt.Sprintf(" %.0f MiB |\n", t.took[golem].memory()/1024)
 	}
 	return text + fmt.Sprintf(" %.1f KiB a glyph |\n", t.took[golem].memory()/float64(n))
+}
+
+// growthText tells how the time of a glyph grew in each workload; "" if that was not measured.
+func (t *table) growthText() (text string) {
+	for _, w := range workloads {
+		if grew := slices.Sorted(slices.Values(t.grew[w.name])); len(grew) > 0 {
+			text += fmt.Sprintf("| %s | %d | %.2f | %.2f to %.2f | %d MiB |\n",
+				w.name, w.most(), grew[len(grew)/2], grew[0], grew[len(grew)-1], t.took[cell{w.name, w.most(), "golem"}].read())
+		}
+	}
+	if text == "" {
+		return ""
+	}
+	return fmt.Sprintf("\n| | N | time a glyph / at %d | its rounds | read from the disk |\n|---|---:|---:|---:|---:|\n%s", few, text)
 }

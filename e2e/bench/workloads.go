@@ -41,6 +41,25 @@ var workloads = []workload{
 // mostLines bounds the lines in one file: nobody has more.
 const mostLines = 10_000
 
+// most is the largest number of glyphs that a workload is done with.
+func (w *workload) most() int {
+	if w.lines {
+		return mostLines
+	}
+	return many
+}
+
+// do has a tool do the workload once.
+func (w *workload) do(b *bench, t *tool) (run, error) {
+	if w.before != nil {
+		if err := w.before(b, t); err != nil {
+			return run{}, err
+		}
+	}
+	env, argv := t.argv(b, w.golem)
+	return timed(env, argv...)
+}
+
 // A bench is what one tool works on, in a directory of its own.
 type bench struct {
 	n       int
