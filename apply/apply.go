@@ -42,8 +42,10 @@ type Options struct {
 	Approve func(*plan.Plan) (bool, error)
 	Tell    func(Event) // is called for each event as it happens; may be nil
 	Watch   func(Doing) // is called whenever the run begins or ends something; may be nil
-	Run     state.Run   // who runs golem, from where and with what
-	Now     func() time.Time
+	// Loaded gets the scroll that a rollback has read from the journal; nil if nobody asks.
+	Loaded func(*scrolls.Scroll)
+	Run    state.Run // who runs golem, from where and with what
+	Now    func() time.Time
 }
 
 // ErrDeclined says that the plan was shown and not approved.
@@ -180,7 +182,9 @@ func (e *engine) observe(ctx context.Context) error {
 		if e.target, err = FindTarget(e.Journal, e.Lineage, *e.Back, false); err != nil {
 			return err
 		}
-		e.Scroll = e.target.Scroll
+		if e.Scroll = e.target.Scroll; e.Loaded != nil {
+			e.Loaded(e.Scroll)
+		}
 		e.Run.Command, e.Run.Target, e.Run.Source = state.CommandRollback, e.target.Revision, e.Scroll.Source
 	}
 	defer e.progress.begin(Doing{What: "looking at the host"})()

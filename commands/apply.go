@@ -107,7 +107,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 			}
 			return true, nil
 		},
-		Tell: events.tell, Watch: events.watch,
+		Tell: events.tell, Watch: events.watch, Loaded: collectFor,
 	}
 	if g.saved != nil {
 		g.applySaved(&o, events.plan)

@@ -46,17 +46,26 @@ func (s *session) showDrift(ctx context.Context) error {
 
 // drift plans twice: to what is in force, and to the scroll.
 func (s *session) drift(ctx context.Context, g goal) (*plan.Drift, error) {
-	inForce, err := s.goalInForce(g)
+	journal, err := s.read()
 	if err != nil {
 		return nil, err
 	}
-	host, err := s.plan(ctx, inForce)
+	defer journal.Close()
+	snap, err := g.snapshot(journal)
+	if err != nil {
+		return nil, err
+	}
+	inForce, err := goalInForce(g, journal, snap)
+	if err != nil {
+		return nil, err
+	}
+	host, err := s.planOn(ctx, inForce, journal, snap)
 	if err != nil {
 		return nil, err
 	}
 	var wanted *plan.Plan
 	if g.scroll != nil {
-		if wanted, err = s.plan(ctx, g); err != nil {
+		if wanted, err = s.planOn(ctx, g, journal, snap); err != nil {
 			return nil, err
 		}
 	}
@@ -67,28 +76,19 @@ func (s *session) drift(ctx context.Context, g goal) (*plan.Drift, error) {
 }
 
 // goalInForce returns the goal that the newest revision of the lineage had.
-func (s *session) goalInForce(g goal) (goal, error) {
+func goalInForce(g goal, journal *state.Reader, snap *state.Snapshot) (goal, error) {
 	inForce := goal{command: "plan", lineage: g.lineage, policies: g.policies, destroy: true}
-	err := s.reading(func(r *state.Reader) error {
-		if g.scroll != nil { // the revision then shares most of its glyphs with the scroll
-			r.Expect(g.scroll.Glyphs())
-		}
-		snap, err := r.Snapshot()
-		if err != nil {
-			return err
-		}
-		newest := snap.Revision(g.lineage)
-		if newest == 0 && g.scroll == nil {
-			return neverApplied("plan", g.lineage, snap)
-		}
-		if newest == 0 {
-			return nil
-		}
-		t, err := apply.FindTarget(r, g.lineage, apply.Back{To: newest}, false)
-		if err == nil {
-			inForce.scroll, inForce.destroy = t.Scroll, false
-		}
-		return err
-	})
+	newest := snap.Revision(g.lineage)
+	if newest == 0 && g.scroll == nil {
+		return inForce, neverApplied("plan", g.lineage, snap)
+	}
+	if newest == 0 {
+		return inForce, nil
+	}
+	t, err := apply.FindTarget(journal, g.lineage, apply.Back{To: newest}, false)
+	if err == nil {
+		inForce.scroll, inForce.destroy = t.Scroll, false
+		collectFor(t.Scroll)
+	}
 	return inForce, err
 }

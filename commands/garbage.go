@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
+
+	"golem/scrolls"
 )
 
 // Go collects garbage whenever the heap has doubled, from 4 MiB on. Nearly all that a run has stays in use until its end. So
@@ -37,6 +39,9 @@ func collectAt(p pace) {
 		keepPace([]metrics.Sample{{Name: "/gc/heap/live:bytes"}})
 	}
 }
+
+// collectFor sets the pace of a run that has its scroll.
+func collectFor(scroll *scrolls.Scroll) { collectAt(pace{onceLoaded, len(scroll.Glyphs())}) }
 
 // keepPace tells Go when to collect, and does that again after the next collection.
 func keepPace(inUse []metrics.Sample) {

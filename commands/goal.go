@@ -33,6 +33,18 @@ func (g goal) wanted() *scrolls.Scroll {
 	return g.scroll
 }
 
+// snapshot reads the journal for a plan to the goal.
+func (g goal) snapshot(journal *state.Reader) (*state.Snapshot, error) {
+	if g.scroll != nil {
+		journal.Expect(g.scroll.Glyphs())
+	}
+	snap, err := journal.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	return snap, checkName(g.scroll, snap)
+}
+
 // goal reads the scroll that a command acts on. To destroy a lineage by its name needs no readable scroll.
 func (s *session) goal(ctx context.Context, command string, destroy bool) (goal, error) {
 	g := goal{command: command, lineage: s.String("name"), destroy: destroy}
@@ -53,7 +65,7 @@ func (s *session) goal(ctx context.Context, command string, destroy bool) (goal,
 		}
 		return g, s.begin(err)
 	}
-	collectAt(pace{onceLoaded, len(g.scroll.Glyphs())})
+	collectFor(g.scroll)
 	g.lineage, g.policies = g.scroll.Name, g.scroll.Policies
 	return g, nil
 }

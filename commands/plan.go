@@ -11,6 +11,7 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 func (a *app) planCommand() *cli.Command {
@@ -69,6 +70,9 @@ func (s *session) showPlan(ctx context.Context) error {
 	}
 	if err == nil {
 		err = ctx.Err()
+	}
+	if g.destroy && g.scroll != nil { // its glyphs only helped to read the journal
+		g.scroll.Leaves, g.scroll.Files = nil, nil
 	}
 	if err == nil && s.IsSet("out") && len(p.Unplanned) == 0 {
 		err = s.savePlan(s.String("out"), g, p, key)
@@ -138,16 +142,15 @@ func (s *session) plan(ctx context.Context, g goal) (*plan.Plan, error) {
 		return nil, err
 	}
 	defer journal.Close()
-	if g.scroll != nil {
-		journal.Expect(g.scroll.Glyphs())
-	}
-	snap, err := journal.Snapshot()
-	if err == nil {
-		err = checkName(g.scroll, snap)
-	}
+	snap, err := g.snapshot(journal)
 	if err != nil {
 		return nil, err
 	}
+	return s.planOn(ctx, g, journal, snap)
+}
+
+// planOn is plan with a journal that was read.
+func (s *session) planOn(ctx context.Context, g goal, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
 	in := plan.Input{
 		Context: ctx, Scroll: g.wanted(), Policies: g.policies, Lineage: g.lineage, Host: facts.Hostname(s.host), Snapshot: snap,
 		NoObserve: s.Bool("no-observe"), Choice: s.choice(),
@@ -161,6 +164,7 @@ func (s *session) plan(ctx context.Context, g goal) (*plan.Plan, error) {
 		if err != nil {
 			return nil, err
 		}
+		collectFor(t.Scroll)
 		in.Scroll, in.Back = t.Scroll, t.Back()
 	}
 	var p *plan.Plan

@@ -24,7 +24,7 @@ func (a *app) rollbackCommand() *cli.Command {
 			&cli.StringFlag{Name: "to", Usage: "roll back to `REV`, as golem history has it: 4, or web@4"},
 		}, runFlags()...),
 		Action: a.heard(func(s *session, ctx context.Context) error {
-			collectAt(pace{least: onceLoaded})
+			collectAt(pace{least: whileLoading})
 			g, err := s.rollbackGoal(ctx)
 			if err != nil {
 				return err

@@ -140,7 +140,9 @@ func samePlace(a, b string) bool {
 func (m *maker) recall() error {
 	snap := *m.Snapshot
 	snap.Ledger = map[string]*state.Entry{}
-	maps.Copy(snap.Ledger, m.Snapshot.Ledger)
+	for name, entry := range m.Snapshot.Ledger { // the snapshot may serve another plan
+		snap.Ledger[name] = new(*entry)
+	}
 	m.snap = &snap
 	if err := m.foresee(); err != nil {
 		return err
