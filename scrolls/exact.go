@@ -14,7 +14,7 @@ type ExactAttrs map[string]any
 
 // Exact returns the attributes in that form; nil if JSON holds them as they are.
 func (a Attrs) Exact() ExactAttrs {
-	if allUTF8(map[string]any(a)) {
+	if AllTexts(map[string]any(a), utf8.ValidString) {
 		return nil
 	}
 	return respellAll(a, strconv.QuoteToASCII)
@@ -30,15 +30,16 @@ func (e ExactAttrs) Attrs() (attrs Attrs, err error) {
 	return attrs, err
 }
 
-func allUTF8(value any) bool {
+// AllTexts says whether every text and every name in a value fits.
+func AllTexts(value any, fits func(string) bool) bool {
 	switch v := value.(type) {
 	case string:
-		return utf8.ValidString(v)
+		return fits(v)
 	case []any:
-		return !slices.ContainsFunc(v, func(member any) bool { return !allUTF8(member) })
+		return !slices.ContainsFunc(v, func(member any) bool { return !AllTexts(member, fits) })
 	case map[string]any:
 		for name, member := range v {
-			if !utf8.ValidString(name) || !allUTF8(member) {
+			if !fits(name) || !AllTexts(member, fits) {
 				return false
 			}
 		}

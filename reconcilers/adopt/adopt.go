@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"path"
-	"slices"
 	"strings"
 
 	"golem/reconcilers"
@@ -88,18 +87,4 @@ func secretAttr(w *port.World, kind string, a scrolls.Attrs) (string, error) {
 }
 
 // spellable says whether a scroll can hold every text in a value.
-func spellable(value any) bool {
-	switch v := value.(type) {
-	case string:
-		return scrolls.Spellable(v)
-	case []any:
-		return !slices.ContainsFunc(v, func(one any) bool { return !spellable(one) })
-	case map[string]any:
-		for name, one := range v {
-			if !scrolls.Spellable(name) || !spellable(one) {
-				return false
-			}
-		}
-	}
-	return true
-}
+func spellable(value any) bool { return scrolls.AllTexts(value, scrolls.Spellable) }
