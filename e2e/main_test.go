@@ -75,9 +75,12 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// built is golem's binary, built once for all tests that want it.
+// built is golem's binary, built once for all tests that want it. GOLEM_BINARY names another binary to test.
 var built = sync.OnceValues(func() (string, error) {
 	bin := filepath.Join(tools, "golem")
+	if given := os.Getenv("GOLEM_BINARY"); given != "" {
+		return bin, quiet(exec.Command("install", "-m", "0755", given, bin))
+	}
 	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", bin, ".")
 	cmd.Dir, cmd.Env = "..", append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {

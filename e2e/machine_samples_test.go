@@ -1,0 +1,269 @@
+package e2e
+
+// sampleTable has a sample of every kind. Tests read it through kindSamples (machine_samplehost_test.go).
+var sampleTable = []kindSample{
+	{
+		name: "file", kind: "file",
+		text:  `file "/srv/file/conf" { content = "version <1|2>\n" }`,
+		drift: `chmod 600 /srv/file/conf`,
+		files: []string{"/srv/file/conf"},
+		dirs:  []string{"/srv/file"},
+	},
+	{
+		name: "directory", kind: "directory",
+		text:  `directory "/srv/directory" { mode = "<0755|0750>" }`,
+		drift: `chmod 700 /srv/directory`,
+		dirs:  []string{"/srv/directory"},
+	},
+	{
+		name: "link", kind: "link",
+		text:  `link "/srv/link/current" { target = "release-<1|2>" }`,
+		drift: `ln -sfn elsewhere /srv/link/current`,
+		dirs:  []string{"/srv/link"},
+	},
+	{
+		name: "line", kind: "line",
+		setup: `echo found >/etc/line.conf`,
+		text: `line "sample" {
+  path = "/etc/line.conf"
+  line = "version <1|2>"
+}`,
+		drift: `sed -i /^version/d /etc/line.conf`,
+		edits: []string{"/etc/line.conf"},
+	},
+	{
+		name: "region", kind: "region",
+		setup: `echo found >/etc/region.conf`,
+		text: `region "sample" {
+  path    = "/etc/region.conf"
+  content = "version <1|2>\nmore"
+}`,
+		drift: `sed -i /^more/d /etc/region.conf`,
+		edits: []string{"/etc/region.conf"},
+	},
+	{
+		name: "entry", kind: "entry",
+		setup: `printf '[main]\nfound = yes\n' >/etc/entry.ini`,
+		text: `entry "sample" {
+  path  = "/etc/entry.ini"
+  key   = "main.version"
+  value = "<one|two>"
+}`,
+		drift: `sed -i /^version/d /etc/entry.ini`,
+		edits: []string{"/etc/entry.ini"},
+	},
+	{
+		name: "fstab", kind: "fstab",
+		text: `fstab "/srv/fstab" {
+  source  = "tmpfs"
+  type    = "tmpfs"
+  options = "noauto,size=<1|2>m"
+}`,
+		drift: `sed -i '\,/srv/fstab,d' /etc/fstab`,
+		edits: []string{"/etc/fstab"},
+	},
+	{
+		name: "apt", kind: "apt",
+		prepare: func(m *machine) { m.repo(samplePackage("1.0"), samplePackage("2.0")) },
+		text:    `apt "sample" { version = "<1|2>.0" }`,
+		drift:   `dpkg --remove sample`,
+		files:   []string{"/etc/sample/sample.conf", "/usr/share/sample/version", "/var/lib/sample/state"},
+		dirs:    []string{"/etc/sample", "/usr/share/sample", "/var/lib/sample"},
+	},
+	{
+		name: "repository", kind: "repository",
+		prepare: func(m *machine) {
+			key, _ := m.signedRepo("/srv/repo/sample", tiny{Name: "signed"})
+			m.write(site+"/sample.asc", key)
+		},
+		text: `repository "sample" {
+  url     = "file:/srv/repo/sample"
+  suites  = ["./"]
+  key     = file("sample.asc")
+  options = { Languages = "<none|en>" }
+}`,
+		drift: `sed -i /^Languages/d /etc/apt/sources.list.d/sample.sources`,
+		files: []string{"/etc/apt/sources.list.d/sample.sources", "/etc/apt/keyrings/sample.asc"},
+	},
+	{
+		name: "debconf", kind: "debconf",
+		text: `debconf "asked/colour" {
+  type  = "string"
+  value = "<green|blue>"
+}`,
+		drift: `echo 'asked asked/colour string red' | debconf-set-selections`,
+	},
+	{
+		name: "service", kind: "service",
+		setup: `printf '[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/found.service
+systemctl daemon-reload`,
+		text: `service "found.service" {
+  state   = "running"
+  enabled = <true|false>
+}`,
+		drift: `systemctl stop found.service`,
+	},
+	{
+		name: "process", kind: "process",
+		text: `process "nap" {
+  command = ["/bin/sleep", "infinity"]
+  env     = { VERSION = "<1|2>" }
+  bundle  = { "note.txt" = "version <1|2>\n" }
+}`,
+		drift: `systemctl stop nap.service`,
+		files: []string{"/etc/systemd/system/nap.service", "/usr/local/lib/golem/nap/note.txt"},
+		dirs:  []string{"/usr/local/lib/golem/nap"},
+	},
+	{
+		name: "command", kind: "command",
+		text: `command "plain" {
+  run     = ["sh", "-ec", "mkdir -p /srv/plain; echo version <1|2> >/srv/plain/result"]
+  undo    = ["sh", "-ec", "mkdir -p /srv/plain; rm -f /srv/plain/result; rmdir --ignore-fail-on-non-empty /srv/plain"]
+  creates = "/srv/plain/result"
+}`,
+		drift: `rm /srv/plain/result`,
+		files: []string{"/srv/plain/result"},
+		dirs:  []string{"/srv/plain"},
+	},
+	{
+		name: "captured", kind: "command",
+		setup: `echo found >/etc/captured.list
+cat >/root/site/install.sh <<'END'
+mkdir -p /opt/captured /var/lib/captured
+echo "version $1" >/opt/captured/program
+echo helper >/opt/captured/helper
+echo empty >/var/lib/captured/data
+grep -qx captured /etc/captured.list || echo captured >>/etc/captured.list
+END`,
+		text: `command "captured" {
+  run     = ["sh", "-e", "/root/site/install.sh", "<1|2>"]
+  capture = true
+}`,
+		drift: `rm /opt/captured/helper`,
+		files: []string{"/opt/captured/program", "/var/lib/captured/data"},
+		dirs:  []string{"/opt/captured", "/var/lib/captured"},
+		edits: []string{"/etc/captured.list"},
+	},
+	{
+		name: "git", kind: "git",
+		setup: `apt-get install -y -qq --no-install-recommends git
+git init -q -b main /srv/repo/app; cd /srv/repo/app; mkdir lib; echo same >lib/same
+for n in 0 1 2; do echo $n >version; git add .; git -c user.name=a -c user.email=a@b commit -qm $n; git tag v$n; done`,
+		text: `git "/srv/www/app" {
+  source  = "/srv/repo/app"
+  version = "v<1|2>"
+}`,
+		drift: `git -C /srv/www/app checkout -q v0`,
+		files: []string{"/srv/www/app/lib/same"},
+		dirs:  []string{"/srv/www/app", "/srv/www/app/lib"},
+	},
+	{
+		name: "archive", kind: "archive",
+		setup: `mkdir -p /srv/repo/archive/lib; cd /srv/repo/archive; echo same >lib/same; echo helper >helper
+for n in 1 2; do echo $n >version; tar czf /root/site/sample-$n.tar.gz helper lib version; done`,
+		text:  `archive "/opt/archive" { source = "sample-<1|2>.tar.gz" }`,
+		drift: `rm /opt/archive/helper`,
+		files: []string{"/opt/archive/version", "/opt/archive/lib/same"},
+		dirs:  []string{"/opt/archive", "/opt/archive/lib"},
+	},
+	{
+		name: "container", kind: "container", needs: needsPodman,
+		text: `container "sample" {
+  image   = "` + podImage + `"
+  command = ["serve", "80", "version-<1|2>"]
+}`,
+		drift: `podman stop --time 0 sample`,
+	},
+	{
+		name: "network", kind: "network", needs: needsPodman,
+		setup: `mkdir -p /etc/containers/networks`,
+		text:  `network "sample" { subnet = "10.77.<1|2>.0/24" }`,
+		drift: `podman network rm sample`,
+	},
+	{
+		name: "user", kind: "user",
+		text: `user "sam" {
+  comment         = "Version <1|2>"
+  authorized_keys = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJx0vXq0n5q8bQnX3eYt5g6rVh8b0Yd2n9u3kQw1cM7p <desk|laptop>"]
+}`,
+		drift: `usermod --comment Drifted sam`,
+		files: []string{"/home/sam/.profile", "/home/sam/.ssh/authorized_keys"},
+		dirs:  []string{"/home/sam", "/home/sam/.ssh"},
+	},
+	{
+		name: "group", kind: "group",
+		text:  `group "<crew|team>" { gid = <2001|2002> }`,
+		drift: `groupdel crew || groupdel team`,
+	},
+	{
+		name: "access", kind: "access",
+		setup: `echo found >/srv/access`,
+		text: `access "/srv/access" {
+  user  = "daemon"
+  perms = "<r|rw>"
+}`,
+		drift: `chmod g= /srv/access`,
+		edits: []string{"/srv/access"},
+	},
+	{
+		name: "hostname", kind: "hostname",
+		text:  `hostname "web<1|2>" {}`,
+		drift: `hostname drifted`,
+		edits: []string{"/etc/hostname"},
+	},
+	{
+		name: "locale", kind: "locale",
+		setup: `apt-get install -y -qq locales
+cp /usr/share/i18n/locales/C /usr/share/i18n/locales/en_NZ # localedef takes ten seconds for a real language`,
+		text:  `locale "en_NZ.UTF-8" { default = <false|true> }`,
+		drift: `rm -r /usr/lib/locale/en_NZ.utf8`,
+		dirs:  []string{"/usr/lib/locale/en_NZ.utf8"},
+		edits: []string{"/etc/locale.gen"},
+	},
+	{
+		name: "sysctl", kind: "sysctl",
+		text:  `sysctl "net.core.somaxconn" { value = <601|602> }`,
+		drift: `sysctl -q net.core.somaxconn=600`,
+		files: []string{"/etc/sysctl.d/zz-golem-net.core.somaxconn.conf"},
+	},
+	{
+		name: "mount", kind: "mount",
+		setup: `mkdir /srv/mounted`,
+		text: `mount "/srv/mount" {
+  source  = "/srv/mounted"
+  type    = "none"
+  options = "<bind|bind,nodev>"
+}`,
+		drift: `umount /srv/mount`,
+		dirs:  []string{"/srv/mount"},
+		edits: []string{"/etc/fstab"},
+	},
+	{
+		name: "kernel_module", kind: "kernel_module", needs: needsTree,
+		setup: `mkdir -p /srv/tree/etc/modules-load.d`,
+		text:  `kernel_module "<dummy|loop>" {}`,
+		drift: `sed -i '/^dummy$/d; /^loop$/d' /srv/tree/etc/modules-load.d/zz-golem-*.conf`,
+		files: []string{"/srv/tree/etc/modules-load.d/zz-golem-dummy.conf"},
+	},
+	{
+		name: "swap", kind: "swap", needs: needsTree,
+		setup: `mkdir -p /srv/tree/etc; echo '# found' >/srv/tree/etc/fstab`,
+		text: `swap "/swapfile" {
+  size    = "4M"
+  options = "pri=<1|2>"
+}`,
+		drift: `sed -i /swapfile/d /srv/tree/etc/fstab`,
+		edits: []string{"/srv/tree/etc/fstab"},
+	},
+}
+
+// samplePackage ships a configuration file and a plain file, and its script creates a file with state.
+func samplePackage(version string) tiny {
+	return tiny{
+		Name: "sample", Version: version,
+		Files:     map[string]string{"/etc/sample/sample.conf": "shipped\n", "/usr/share/sample/version": version + "\n"},
+		Conffiles: []string{"/etc/sample/sample.conf"},
+		Postinst:  "mkdir -p /var/lib/sample\n[ -e /var/lib/sample/state ] || echo empty >/var/lib/sample/state\n",
+		Postrm:    "if [ \"$1\" = purge ]; then rm -rf /var/lib/sample; fi\n",
+	}
+}
