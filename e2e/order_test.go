@@ -23,6 +23,7 @@ var order = []string{
 	"a kind",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths", "golem/reconcilers/archives", "golem/reconcilers/access", "golem/reconcilers/place",
 	"golem/reconcilers/accounts", "golem/reconcilers/packages", "golem/reconcilers/units", "golem/reconcilers/single", "golem/reconcilers/fetch",
+	"golem/reconcilers/internal/passwd",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/host",
 	"golem/state", "golem/scrolls", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -22,11 +21,6 @@ const (
 	GshadowFile = "/etc/gshadow"
 	subuidFile  = "/etc/subuid"
 	subgidFile  = "/etc/subgid"
-
-	// lockFile is what lckpwdf(3) locks. Every tool that writes account files takes this lock.
-	lockFile = "/etc/.pwd.lock"
-	// lockTime is how long golem waits for the lock, as the tools do.
-	lockTime = 15 * time.Second
 )
 
 // allFiles lists the account files in the order in which golem writes them.

@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
@@ -80,35 +80,8 @@ func tempName(file string) string {
 	return swap.TempPrefix + name
 }
 
-// Lock takes the lock that the host's tools take before they write users and groups.
-func Lock(ctx context.Context, h *host.Host) (unlock func(), err error) {
-	wrong := func(err error) error { return fmt.Errorf("lock %s: %w", lockFile, err) }
-	if err := h.MayChange("lock", lockFile); err != nil {
-		return nil, err
-	}
-	dir, name := host.Split(lockFile)
-	at, err := h.OpenDir(dir)
-	if err != nil {
-		return nil, wrong(err)
-	}
-	defer unix.Close(at)
-	fd, err := unix.Openat(at, name, unix.O_RDWR|unix.O_CREAT|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
-	if err != nil {
-		return nil, wrong(err)
-	}
-	deadline := time.Now().Add(lockTime)
-	for {
-		err := unix.FcntlFlock(uintptr(fd), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
-		if err == nil {
-			return func() { unix.Close(fd) }, nil
-		}
-		if !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EACCES) || time.Now().After(deadline) || ctx.Err() != nil {
-			unix.Close(fd)
-			return nil, errors.Join(wrong(err), ctx.Err())
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-}
+// Lock takes the lock that every tool holds while it writes account files.
+func Lock(ctx context.Context, h *host.Host) (unlock func(), err error) { return passwd.Lock(ctx, h) }
 
 // clearToolFiles removes what a killed tool left beside the account files: its own lock files,
 // and a new version that it did not rename any more. The caller holds the lock that all tools
