@@ -44,7 +44,7 @@ linters:
         scrolls:
           files: ["**/scrolls/*.go"]
           list-mode: lax
-          allow: [golem/scrolls/pattern, golem/scrolls/quickjson, golem/e2e/steady]
+          allow: [golem/scrolls/internal, golem/scrolls/pattern, golem/scrolls/quickjson, golem/e2e/steady]
           deny:
             - {pkg: golem, desc: "scrolls stands below all others"}
             - {pkg: database/sql, desc: "only state speaks SQL"}

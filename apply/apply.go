@@ -113,7 +113,7 @@ func newEngine(o Options) *engine {
 		o.Now = time.Now
 	}
 	return &engine{
-		Options: o, store: &store{o.Journal}, report: &Report{},
+		Options: o, store: &store{o.Journal}, report: &Report{secrets: &o.Host.Secrets},
 		begunLeaves: map[string]*begunLeaf{}, changed: map[string]bool{}, previous: map[string]*port.Turn{}, blocked: map[string]string{}, notUndone: map[*state.Step]error{},
 	}
 }
@@ -187,6 +187,7 @@ func (e *engine) observe(ctx context.Context) error {
 		}
 		e.Run.Command, e.Run.Target, e.Run.Source = state.CommandRollback, e.target.Revision, e.Scroll.Source
 	}
+	plan.LearnSecrets(&e.Host.Secrets, e.Scroll, snap, nil)
 	defer e.progress.begin(Doing{What: "looking at the host"})()
 	w := port.NewWorld(e.Host, e.store)
 	defer w.Close()

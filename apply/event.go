@@ -41,9 +41,7 @@ func (e *engine) tell(ev Event) {
 	}
 	e.seq++
 	ev.Seq = e.seq
-	if e.plan != nil {
-		ev.Message, ev.Cause, ev.Why = e.plan.Redact(ev.Message), e.plan.Redact(ev.Cause), e.plan.Redact(ev.Why)
-	}
+	ev.redact(&e.Host.Secrets)
 	ev.Time = e.Now().UTC().Format(time.RFC3339Nano)
 	e.Tell(ev)
 }
@@ -53,6 +51,7 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 	more := countGlyphs(turns)
 	for _, t := range turns {
 		if left := plan.RemainingOf(t); left != nil {
+			left.Name, left.Reason = e.Host.Secrets.Redact(left.Name), e.Host.Secrets.Redact(left.Reason)
 			e.report.Remains = append(e.report.Remains, *left)
 		}
 		for _, part := range t.Step.Glyphs {

@@ -178,7 +178,6 @@ func (e *engine) turnNow(ctx context.Context, b *batch, planned *port.Turn) (*po
 	if err != nil {
 		return t, err
 	}
-	t.Redact()
 	if t == planned { // the reconciler saw that it still stands
 		return t, b.rec.Prepare(e.w, t)
 	}

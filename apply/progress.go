@@ -122,7 +122,9 @@ func (p *progress) signal() {
 
 // listen connects a run's progress to its listeners, and has the host say which commands run. end ends that.
 func (e *engine) listen() (end func()) {
-	e.progress.changed = e.Watch
+	if e.Watch != nil {
+		e.progress.changed = func(d Doing) { e.Watch(d.redacted(&e.Host.Secrets)) }
+	}
 	e.progress.sign = func(d Doing) {
 		e.tell(Event{
 			Type: "alive", Leaf: d.Leaf, Key: string(d.Key), Message: cmp.Or(d.Command, d.What),

@@ -61,7 +61,7 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 	}
 	defer e.progress.begin(Doing{What: "undoing what an interrupted run left"})()
 	lineage := e.Lineage
-	defer func() { e.Lineage, e.plan, e.report = lineage, nil, &Report{} }()
+	defer func() { e.Lineage, e.plan, e.report = lineage, nil, &Report{secrets: &e.Host.Secrets} }()
 	var r *Recovered
 	if snap.Dead != nil {
 		r, err = e.recoverDead(ctx, snap)
@@ -73,6 +73,7 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 		return nil, &TouchedError{err}
 	}
 	if r != nil {
+		redactEach(&e.Host.Secrets, r.Stays)
 		e.tell(Event{Type: "recovered", Message: r.Sentence()})
 	}
 	return r, nil
@@ -88,6 +89,7 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 		return nil, err
 	}
 	r := describeDead(dead, undoErrs, failed)
+	redactOutcomes(&e.Host.Secrets, r.Leaves)
 	rev := &state.Revision{Lineage: r.Lineage, Run: dead.Run, Outcome: recoveredOutcome, Leaves: r.Leaves}
 	err = e.do(func(tx *state.Tx) error {
 		if err := e.settleDue(tx, dead.Steps, failed); err != nil {

@@ -49,10 +49,10 @@ type Report struct {
 
 	at        map[string]*LeafReport
 	removes   map[scrolls.Key]*GlyphReport
-	began     time.Time           // when the plan was approved
-	redact    func(string) string // hides what is sensitive; nil before there is a plan
-	recorded  bool                // the run is a revision
-	untouched bool                // nothing was written, on the host or in the journal
+	began     time.Time        // when the plan was approved
+	secrets   *scrolls.Secrets // nil in a report that no run made
+	recorded  bool             // the run is a revision
+	untouched bool             // nothing was written, on the host or in the journal
 }
 
 // A LeafReport is how one leaf ended.
@@ -106,7 +106,7 @@ func (r *Report) begin(p *plan.Plan) {
 	r.Outcome = partial            // until it is on disk that it is not
 	r.Remains = []plan.Remaining{} // until it is known
 	r.Leaves, r.UnitsDone = []*LeafReport{}, []UnitReport{}
-	r.redact, r.at, r.removes = p.Redact, map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
+	r.at, r.removes = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
 	for _, leaf := range p.Leaves {
 		l := r.leaf(leaf.Path)
 		l.Unchanged += leaf.Unchanged()
@@ -177,16 +177,11 @@ func (r *Report) leaf(path string) *LeafReport {
 func (r *Report) fail(leaf string, err error) {
 	f := Failure{Key: string(failedKey(err)), Message: message(err), err: err}
 	f.Cause, f.Diagnostics = diagnose(err)
-	if r.redact != nil {
-		f.Message, f.Cause = r.redact(f.Message), r.redact(f.Cause)
-		for _, d := range f.Diagnostics {
-			for i, line := range d.Lines {
-				d.Lines[i] = r.redact(line)
-			}
-		}
-	}
 	if !Interrupted(err) {
 		f.Hint, _ = hintOf(err)
+	}
+	if r.secrets != nil {
+		f.redact(r.secrets)
 	}
 	if leaf == plan.WaveLeaf && f.Hint == "" && f.Key != "" && !Interrupted(err) {
 		f.Hint = fmt.Sprintf("the next run of %s tries again; to leave it as it is, run: golem state forget %s", r.Name, f.Key)

@@ -160,6 +160,7 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, steps, all [
 	for _, f := range failed {
 		r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: plan.WaveLeaf, Outcome: Kept, Failures: []string{f.err.Error()}})
 	}
+	redactOutcomes(&e.Host.Secrets, r.Leaves)
 	e.Run.Lineage, e.Run.Command = p.Lineage, state.CommandReturn
 	e.Run.Target, e.Run.Source, e.Run.Digest = p.Revision-1, was.Run.Source, ""
 	if was.Run.Command == "apply" {
@@ -206,6 +207,7 @@ func listUnconfirmed(steps []*state.Step) (leaves []state.LeafOutcome, keys []st
 
 // prepareUndo gives the engine what it needs to undo steps of a lineage: the world, and the triggers.
 func (e *engine) prepareUndo(snap *state.Snapshot, lineage string, steps []*state.Step) {
+	plan.LearnSecrets(&e.Host.Secrets, e.Scroll, snap, steps)
 	e.Lineage = lineage
 	e.plan = &plan.Plan{Head: plan.Head{Name: lineage}, Triggers: triggersOf(snap, lineage, steps)}
 	e.report.at = map[string]*LeafReport{}

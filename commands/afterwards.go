@@ -105,7 +105,7 @@ func (s *session) failureReport(failed error) []byte {
 		_ = enc.Encode(reportLine{Seq: 1, Time: at, Report: s.report.ForJSON()}) // into memory; golem's own types encode
 		return b.Bytes()
 	}
-	_ = enc.Encode(errorLine{FormatVersion: plan.FormatVersion, Type: "error", Time: at, Host: facts.Hostname(s.host), Name: s.String("name"), Message: failed.Error()})
+	_ = enc.Encode(errorLine{FormatVersion: plan.FormatVersion, Type: "error", Time: at, Host: facts.Hostname(s.host), Name: s.String("name"), Message: s.redactor().RedactMessage(failed.Error())})
 	return b.Bytes()
 }
 

@@ -29,7 +29,9 @@ func (a *app) print(err error) {
 		if width == 0 {
 			width = 78
 		}
-		if werr := diags.Write(a.err, uint(width), a.color(a.err)); werr == nil {
+		var text strings.Builder
+		if werr := diags.Write(&text, uint(width), a.color(a.err)); werr == nil {
+			fmt.Fprint(a.err, a.redactor().Redact(text.String()))
 			return
 		}
 	}
@@ -40,11 +42,14 @@ func (a *app) print(err error) {
 	}
 }
 
-// say writes a sentence to stderr behind its prefix. A terminal has it wrapped between words.
+// redactor returns the secrets that this invocation has met so far.
+func (a *app) redactor() *scrolls.Secrets { return cmp.Or(a.secrets, &scrolls.Secrets{}) }
+
+// say writes a redacted sentence to stderr behind its prefix. A terminal has it wrapped between words.
 func (a *app) say(prefix, text string) {
 	const indent = "  "
 	var lines []string
-	for line := range strings.SplitSeq(prefix+text, "\n") {
+	for line := range strings.SplitSeq(prefix+a.redactor().RedactMessage(text), "\n") {
 		lines = append(lines, plan.Wrap(plan.Printable(strings.TrimRight(line, " \r")), max(columns(a.err)-len(indent), 0))...)
 	}
 	fmt.Fprintln(a.err, strings.Join(lines, "\n"+indent))

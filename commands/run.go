@@ -41,6 +41,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/capture"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -123,6 +124,7 @@ type app struct {
 	width    int   // --columns, where the output is no terminal
 	noHelp   error // that there is no help for what was asked
 	args     []string
+	secrets  *scrolls.Secrets // of the open host; nil before one is open
 }
 
 // An exitCode is a result that is told by the exit code alone.

@@ -48,7 +48,7 @@ func (a *app) open(c *cli.Command) (*session, error) {
 	}
 	s, err := openAt(c.String("root"), c.String("state"))
 	if err == nil {
-		s.app, s.Command = a, c
+		s.app, s.Command, a.secrets = a, c, &s.host.Secrets
 	}
 	return s, err
 }

@@ -25,7 +25,7 @@ var order = []string{
 	"golem/reconcilers/accounts", "golem/reconcilers/packages", "golem/reconcilers/units", "golem/reconcilers/single", "golem/reconcilers/fetch",
 	"golem/reconcilers/internal/passwd",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/host",
-	"golem/state", "golem/scrolls", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
+	"golem/state", "golem/scrolls", "golem/scrolls/internal/mask", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
 }
 
 // testPackages are for tests alone, with what they may import. No package imports them but in its tests.

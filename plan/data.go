@@ -26,7 +26,7 @@ func dataViews(s *scrolls.Scroll) []DataView {
 	for _, d := range s.Data {
 		v := DataView{Name: d.Name, Sensitive: d.Secret, Why: valid(d.Why)}
 		if !d.Secret {
-			v.Values = d.Values
+			v.Values = maps.Clone(d.Values)
 		}
 		all = append(all, v)
 	}

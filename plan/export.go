@@ -51,8 +51,9 @@ func MakeExport(r *state.Reader) (*Export, error) {
 		ByProducts: append([]string{}, slices.Sorted(maps.Keys(snap.Ledger))...), Due: []DueRow{}, Revisions: []*RevisionDoc{},
 		Unsettled: snap.Unsettled(),
 	}
+	secrets := secretsIn(snap)
 	for i, name := range e.ByProducts {
-		e.ByProducts[i] = valid(name)
+		e.ByProducts[i] = valid(secrets.Redact(name))
 	}
 	for _, key := range snap.Unknown {
 		e.Unknown = append(e.Unknown, string(key))
@@ -67,7 +68,6 @@ func MakeExport(r *state.Reader) (*Export, error) {
 	if err := e.read(r, snap); err != nil {
 		return nil, err
 	}
-	secrets := secretsOf(nil, snap.Applied)
 	for _, a := range snap.Applied {
 		e.Keys = append(e.Keys, keyDoc(snap, a, secrets))
 	}

@@ -131,11 +131,12 @@ func (p *Plan) Outline() Document {
 		d.Due = append(d.Due, c.Name())
 	}
 	for _, t := range p.Wave {
-		if told := reconcilers.TellByProduct(t); told != nil && told.Op == state.Remove {
+		switch told := p.byProduct(t); {
+		case told == nil:
+		case told.Op == state.Remove:
 			d.ByProducts = append(d.ByProducts, valid(told.Name))
-		}
-		if left := RemainingOf(t); left != nil {
-			d.Remains = append(d.Remains, *left)
+		case told.Op == state.Noop:
+			d.Remains = append(d.Remains, Remaining{valid(told.Name), valid(told.Why)})
 		}
 	}
 	return d

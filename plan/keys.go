@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -62,22 +63,22 @@ func ShowKey(snap *state.Snapshot, key scrolls.Key) (*KeyDoc, error) {
 	if !ok {
 		return nil, fmt.Errorf("show %s: golem does not manage it", key)
 	}
-	return keyDoc(snap, a, secretsOf(nil, snap.Applied)), nil
+	return keyDoc(snap, a, secretsIn(snap)), nil
 }
 
 // keyDoc is ShowKey. secrets are those of all glyphs: a link with a sensitive target may have led to the resource.
-func keyDoc(snap *state.Snapshot, a state.Applied, secrets []string) *KeyDoc {
+func keyDoc(snap *state.Snapshot, a state.Applied, secrets *scrolls.Secrets) *KeyDoc {
 	resource := a.Resource
 	if !strings.Contains(string(a.Key), resource) {
-		resource = scrolls.Redact(resource, secrets)
+		resource = secrets.Redact(resource)
 	}
 	d := &KeyDoc{
 		KeyRow: KeyRow{string(a.Key), a.Lineage, a.Leaf, a.Revision, a.Changed},
-		Kind:   a.Glyph.Kind, Resource: valid(resource), Attrs: shown(a.Glyph), Secret: append([]string{}, a.Glyph.Secret...),
+		Kind:   a.Glyph.Kind, Resource: valid(resource), Attrs: shown(a.Glyph, secrets), Secret: append([]string{}, a.Glyph.Secret...),
 		Layers: []string{},
 	}
 	if rec := snap.Records[host.RecordKey(a.Sort, a.Resource)]; rec != nil {
-		d.Found, d.original = reconcilers.FoundShown(rec), reconcilers.FoundText(rec)
+		d.Found, d.original = redactJSON(secrets, reconcilers.FoundShown(rec)), secrets.Redact(reconcilers.FoundText(rec))
 		for _, layer := range rec.Layers {
 			d.Layers = append(d.Layers, string(layer.Key))
 		}
@@ -86,8 +87,8 @@ func keyDoc(snap *state.Snapshot, a state.Applied, secrets []string) *KeyDoc {
 }
 
 // shown returns a glyph's attributes without sensitive values.
-func shown(g *scrolls.Glyph) map[string]any {
-	attrs := maps.Clone(map[string]any(g.Attrs))
+func shown(g *scrolls.Glyph, secrets *scrolls.Secrets) map[string]any {
+	attrs := port.Fields(redactValue(secrets, map[string]any(g.Attrs)))
 	for _, name := range reconcilers.HiddenAttrs(g) {
 		if _, ok := attrs[name]; ok {
 			attrs[name] = secretShown

@@ -82,6 +82,8 @@ func Make(in Input) (*Plan, error) {
 	if in.Scroll == nil {
 		in.Scroll = &scrolls.Scroll{Policies: in.Policies}
 	}
+	secrets := &in.World.Host.Secrets
+	LearnSecrets(secrets, in.Scroll, in.Snapshot, nil)
 	pending, err := ReadPending(in.Snapshot.Pending)
 	if err != nil {
 		return nil, err
@@ -95,7 +97,7 @@ func Make(in Input) (*Plan, error) {
 		head.Back, in.World.TakenBack = in.Back.Revision, in.Back.Since
 	}
 	m := &maker{
-		Input: in, plan: &Plan{Head: head, policies: in.Scroll.Policies, wholes: map[string]bool{}},
+		Input: in, plan: &Plan{Head: head, secrets: secrets, policies: in.Scroll.Policies, wholes: map[string]bool{}},
 		own: make(map[scrolls.Key]*state.Applied, len(in.Snapshot.Applied)), leafAt: map[string]int{},
 		all: in.Scroll.Glyphs(), firstGone: math.MaxInt, due: map[string]*Due{},
 	}
@@ -287,7 +289,8 @@ func (m *maker) blame(g *scrolls.Glyph, p scrolls.Problem, other *scrolls.Glyph)
 	if g.At.Filename == "" && !strings.HasPrefix(p.Detail, string(g.Key)) { // it comes from the journal
 		p.Detail = string(g.Key) + ": " + p.Detail
 	}
-	p.Detail = other.Redact(g.Redact(p.Detail))
+	about := []scrolls.Key{g.Key, cmp.Or(other, g).Key}
+	p.Detail = m.plan.secrets.RedactMessage(m.plan.secrets.Redact(p.Detail, about...), about...)
 	placed := scrolls.PlacedProblem{Problem: p, At: g.At}
 	if at, ok := g.Where(p.Attr); ok {
 		placed.At = at

@@ -59,7 +59,7 @@ type Plan struct {
 	traced    bool            // a trace of the host has all that the plan was made of
 	wholes    map[string]bool // leaves that are as the scroll has them after the run
 	policies  map[string]scrolls.Policy
-	secrets   []string // the longest first
+	secrets   *scrolls.Secrets
 
 	// What will be in force when the run is over, of any lineage.
 	needed  []string                       // paths and other port.ResourceNames, sorted

@@ -1,48 +1,151 @@
 package plan
 
 import (
-	"cmp"
-	"slices"
-	"strings"
+	"bytes"
+	"encoding/json"
+	"reflect"
 
+	"golem/reconcilers"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
 
-// redact hides what is sensitive in the turns, and notes the secrets that no event may show later.
-func (m *maker) redact() {
-	m.plan.secrets = secretsOf(m.glyphs, m.Snapshot.Applied)
-	for _, leaf := range m.plan.Leaves {
-		for _, t := range leaf.Turns {
-			m.plan.RedactTurn(t)
+// LearnSecrets adds the sensitive values of a scroll, a snapshot and some steps to secrets. Each of them may be nil.
+func LearnSecrets(secrets *scrolls.Secrets, scroll *scrolls.Scroll, snap *state.Snapshot, steps []*state.Step) {
+	if scroll != nil {
+		for _, leaf := range scroll.Leaves {
+			learn(secrets, leaf.Glyphs...)
+			learn(secrets, leaf.Checks...)
+		}
+		for _, d := range scroll.Data {
+			secrets.Add(d.Glyph)
+			if d.Secret {
+				for _, value := range d.Values {
+					secrets.AddText(value)
+				}
+			}
+		}
+	}
+	if snap != nil {
+		for i := range snap.Applied {
+			learn(secrets, snap.Applied[i].Glyph)
+		}
+	}
+	for _, s := range steps {
+		for _, part := range s.Glyphs {
+			learn(secrets, part.Old, part.New)
 		}
 	}
 }
 
-// secretsOf lists the sensitive values of glyphs, the longest first.
-func secretsOf(declared []*scrolls.Glyph, applied []state.Applied) []string {
-	glyphs := slices.Clone(declared)
-	for _, was := range applied {
-		glyphs = append(glyphs, was.Glyph)
-	}
-	const telling = 6 // shorter ones are common words
-	var secrets []string
+func learn(secrets *scrolls.Secrets, glyphs ...*scrolls.Glyph) {
 	for _, g := range glyphs {
-		if g != nil {
-			secrets = append(secrets, g.SecretTexts()...)
+		if g == nil {
+			continue
+		}
+		secrets.Add(g)
+		for _, name := range reconcilers.HiddenAttrs(g)[len(g.Secret):] { // those that the kind hides
+			secrets.AddText(port.Str(g.Attrs, name))
 		}
 	}
-	secrets = slices.DeleteFunc(secrets, func(text string) bool { return len(text) < telling })
-	slices.SortFunc(secrets, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
-	return slices.Compact(secrets)
 }
 
-// Redact takes every sensitive value of the run's glyphs out of a text, like a program's last words.
-func (p *Plan) Redact(text string) string { return scrolls.Redact(text, p.secrets) }
-
-// RedactTurn hides what is sensitive in a turn of the run.
-func (p *Plan) RedactTurn(t *port.Turn) {
-	t.Redact()
-	t.RedactPlace(p.secrets)
+// secretsIn returns the sensitive values of the glyphs that a journal manages.
+func secretsIn(snap *state.Snapshot) *scrolls.Secrets {
+	secrets := &scrolls.Secrets{}
+	LearnSecrets(secrets, nil, snap, nil)
+	return secrets
 }
+
+// secretsOfRevisions returns the sensitive values of revisions, which may be nil, and of steps.
+func secretsOfRevisions(steps []*state.Step, all ...*state.Revision) *scrolls.Secrets {
+	secrets := &scrolls.Secrets{}
+	LearnSecrets(secrets, nil, nil, steps)
+	for _, r := range all {
+		if r != nil {
+			for _, leaf := range r.Declared {
+				learn(secrets, leaf.Glyphs...)
+			}
+		}
+	}
+	return secrets
+}
+
+// redactOutcomes returns outcomes with redacted failures: an older golem may have journaled a secret in one.
+func redactOutcomes(secrets *scrolls.Secrets, leaves []state.LeafOutcome) []state.LeafOutcome {
+	all := leaves[:0:0]
+	for _, leaf := range leaves {
+		var failures []string
+		for _, text := range leaf.Failures {
+			failures = append(failures, secrets.RedactMessage(text))
+		}
+		leaf.Failures = failures
+		all = append(all, leaf)
+	}
+	return all
+}
+
+func redactValue(secrets *scrolls.Secrets, value any) any {
+	return port.RedactValue(value, func(text string) string { return secrets.Redact(text) })
+}
+
+// redactJSON redacts the values in a JSON text. A text without secrets keeps its bytes.
+func redactJSON(secrets *scrolls.Secrets, text json.RawMessage) json.RawMessage {
+	var value any
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if d.Decode(&value) != nil {
+		return text // empty: nothing is recorded
+	}
+	if clean := redactValue(secrets, value); !reflect.DeepEqual(clean, value) {
+		return host.Encode(clean)
+	}
+	return text
+}
+
+// redact hides secrets in the finished plan, before any format is made of it.
+func (m *maker) redact() {
+	p := m.plan
+	for _, leaf := range p.stages() {
+		for _, t := range leaf.Turns {
+			p.RedactTurn(t)
+		}
+	}
+	for _, d := range p.Due {
+		if d.Effect != nil {
+			d.Effect.Reason = p.secrets.Redact(d.Effect.Reason)
+		}
+	}
+	for i := range p.Data {
+		d := &p.Data[i]
+		d.Why = p.Redact(d.Why)
+		for name, value := range d.Values {
+			d.Values[name] = p.secrets.Redact(value)
+		}
+	}
+}
+
+// redactor returns the plan's secrets. A plan that Make did not make knows none.
+func (p *Plan) redactor() *scrolls.Secrets {
+	if p.secrets == nil {
+		return &scrolls.Secrets{}
+	}
+	return p.secrets
+}
+
+// byProduct returns the redacted description of a turn's by-product; nil if there is none.
+func (p *Plan) byProduct(t *port.Turn) *port.ByProduct {
+	told := reconcilers.TellByProduct(t)
+	if told != nil {
+		told.Name, told.Why = p.redactor().Redact(told.Name), p.redactor().Redact(told.Why)
+	}
+	return told
+}
+
+// Redact hides the run's sensitive values in a message, like a program's last words.
+func (p *Plan) Redact(text string) string { return p.redactor().RedactMessage(text) }
+
+// RedactTurn hides the run's sensitive values in the description of a turn.
+func (p *Plan) RedactTurn(t *port.Turn) { t.RedactWith(p.redactor()) }

@@ -33,7 +33,7 @@ type AttrChange struct {
 }
 
 // declaredDiff tells how the declarations of two revisions differ; nil is one that declares nothing.
-func declaredDiff(was, is *state.Revision) []DeclaredChange {
+func declaredDiff(was, is *state.Revision, secrets *scrolls.Secrets) []DeclaredChange {
 	type place struct {
 		leaf  string
 		glyph *scrolls.Glyph
@@ -54,7 +54,7 @@ func declaredDiff(was, is *state.Revision) []DeclaredChange {
 			stays[g.Key] = true
 			c := DeclaredChange{Key: string(g.Key), Leaf: leaf.Leaf, Op: "added", Attrs: []AttrChange{}}
 			if o, there := old[g.Key]; there {
-				if c.Op, c.Attrs = "changed", attrChanges(o.glyph, g); len(c.Attrs) == 0 {
+				if c.Op, c.Attrs = "changed", attrChanges(o.glyph, g, secrets); len(c.Attrs) == 0 {
 					c.Op = "moved"
 				}
 				if o.leaf != leaf.Leaf {
@@ -77,11 +77,11 @@ func declaredDiff(was, is *state.Revision) []DeclaredChange {
 }
 
 // attrChanges lists the attributes that differ between two versions of a glyph, without sensitive values.
-func attrChanges(was, is *scrolls.Glyph) []AttrChange {
+func attrChanges(was, is *scrolls.Glyph, secrets *scrolls.Secrets) []AttrChange {
 	names := scrolls.Attrs{}
 	maps.Copy(names, was.Attrs)
 	maps.Copy(names, is.Attrs)
-	oldShown, newShown := shown(was), shown(is)
+	oldShown, newShown := shown(was, secrets), shown(is, secrets)
 	all := []AttrChange{}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if reflect.DeepEqual(was.Attrs[name], is.Attrs[name]) {

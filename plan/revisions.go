@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -29,19 +30,20 @@ type RevisionRow struct {
 // Revisions returns the rows of a list of revisions. A run may wait to be confirmed: that is pending.
 func Revisions(all []*state.Revision, pending *state.Pending) []RevisionRow {
 	rows := make([]RevisionRow, 0, len(all))
+	secrets := secretsOfRevisions(nil, all...)
 	for _, r := range all {
-		row := revisionRow(r)
+		row := revisionRow(r, secrets)
 		row.Unconfirmed = pending != nil && pending.Run == r.Run.ID
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-func revisionRow(r *state.Revision) RevisionRow {
+func revisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
 	return RevisionRow{
 		ID: fmt.Sprintf("%s@%d", r.Lineage, r.Number), Lineage: r.Lineage, Revision: r.Number, Kind: r.Kind,
 		Command: r.Run.Command, Target: r.Run.Target, Outcome: r.Outcome, At: stamp(r.At), UID: r.Run.UID, SudoUser: r.Run.SudoUser,
-		Source: valid(r.Run.Source), Version: r.Run.Version, Counts: r.Counts, Leaves: r.Leaves,
+		Source: valid(r.Run.Source), Version: r.Run.Version, Counts: r.Counts, Leaves: redactOutcomes(secrets, r.Leaves),
 	}
 }
 
@@ -109,14 +111,15 @@ type DeclaredLeaf struct {
 
 // ShowRevision tells a revision in full, compared with another; nil is one that declares nothing.
 func ShowRevision(r *state.Revision, steps []*state.Step, was *state.Revision) *RevisionDoc {
-	doc := &RevisionDoc{RevisionRow: revisionRow(r), Changes: []RevisionChange{}, Declared: []DeclaredLeaf{}, Diff: declaredDiff(was, r)}
+	secrets := secretsOfRevisions(steps, r, was)
+	doc := &RevisionDoc{RevisionRow: revisionRow(r, secrets), Changes: []RevisionChange{}, Declared: []DeclaredLeaf{}, Diff: declaredDiff(was, r, secrets)}
 	if was != nil {
 		doc.Against = fmt.Sprintf("%s@%d", was.Lineage, was.Number)
 	}
 	for _, s := range steps {
 		for _, part := range s.Glyphs {
 			doc.Changes = append(doc.Changes, RevisionChange{
-				Leaf: part.Leaf, Key: string(part.Key), Op: part.Op, Changed: part.Changed, Reason: valid(part.Reason), Status: s.Status,
+				Leaf: part.Leaf, Key: string(part.Key), Op: part.Op, Changed: part.Changed, Reason: valid(secrets.Redact(part.Reason)), Status: s.Status,
 			})
 		}
 	}

@@ -93,7 +93,7 @@ type Unplanned struct {
 // Lack notes which leaves the plan is without, and why. Without returns them.
 func (p *Plan) Lack(leaves map[string]error) {
 	for _, leaf := range slices.Sorted(maps.Keys(leaves)) {
-		p.Unplanned = append(p.Unplanned, Unplanned{leaf, valid(leaves[leaf].Error()), leaves[leaf]})
+		p.Unplanned = append(p.Unplanned, Unplanned{leaf, valid(p.Redact(leaves[leaf].Error())), leaves[leaf]})
 	}
 }
 
@@ -101,7 +101,7 @@ func (p *Plan) Lack(leaves map[string]error) {
 func (p *Plan) Lacks() error {
 	var why []error
 	for _, u := range p.Unplanned {
-		if !errors.As(u.err, new(*NeedsError)) && !slices.ContainsFunc(why, func(known error) bool { return known.Error() == u.Reason }) {
+		if !errors.As(u.err, new(*NeedsError)) && !slices.ContainsFunc(why, func(known error) bool { return known.Error() == u.err.Error() }) {
 			why = append(why, u.err)
 		}
 	}

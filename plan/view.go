@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -56,8 +55,8 @@ func (p *Plan) View() *View {
 		v.Leaves = append(v.Leaves, LeafView{leaf.Path, leaf.Gone, leaf.Changes(), leaf.Needs})
 	}
 	for _, t := range p.Wave {
-		if told := reconcilers.TellByProduct(t); told != nil {
-			v.ByProducts = append(v.ByProducts, ByProductView{t.Resource, *told})
+		if told := p.byProduct(t); told != nil {
+			v.ByProducts = append(v.ByProducts, ByProductView{p.redactor().Redact(t.Resource), *told})
 		}
 	}
 	for _, d := range p.Due {
@@ -66,7 +65,7 @@ func (p *Plan) View() *View {
 		}
 	}
 	for _, c := range p.Checks {
-		text := checks.Text(c.Glyph)
+		text := p.redactor().Redact(checks.Text(c.Glyph))
 		if c.Skipped {
 			text += " (skipped: this is a file tree, not a running host)"
 		}

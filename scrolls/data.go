@@ -85,7 +85,9 @@ func (l *loader) datum(block *hclsyntax.Block) cty.Value {
 	default:
 		values, err := l.o.Read(g)
 		if d.Values = values; err != nil {
-			d.Values, d.Why = nil, Sentence(err)
+			var secrets Secrets
+			secrets.Add(g)
+			d.Values, d.Why = nil, secrets.RedactMessage(Sentence(err), g.Key)
 		}
 	}
 	if text, ok := g.Attrs["default"].(string); ok && d.Values == nil {

@@ -29,7 +29,11 @@ func (l *loader) value(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Val
 	if diags.HasErrors() {
 		return value, false
 	}
-	return value, l.bounded(value, expr.Range())
+	if !l.bounded(value, expr.Range()) {
+		return value, false
+	}
+	l.learnSecrets(expr, ctx, value)
+	return value, true
 }
 
 // refers says whether every variable and local that an expression names is declared,

@@ -67,6 +67,7 @@ func (l *loader) glyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx
 		return nil
 	}
 	slices.Sort(g.Secret)
+	g.SecretParts = l.secretParts(g)
 	if len(g.open) > 0 {
 		l.inModule(g, kind)
 		g.Key = openKey(g, kind)
@@ -97,7 +98,7 @@ func (l *loader) brought(g *Glyph) []*Glyph {
 			Protect: g.Protect, OnUndeclare: g.OnUndeclare, Each: g.Each, Leaf: g.Leaf,
 		}
 		if len(g.Secret) > 0 { // whatever of it is made from a sensitive value
-			with.Secret = slices.Sorted(maps.Keys(b.Attrs))
+			with.Secret, with.SecretParts = slices.Sorted(maps.Keys(b.Attrs)), g.SecretParts
 		}
 		all = append(all, with)
 	}

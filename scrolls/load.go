@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"golem/scrolls/internal/mask"
 )
 
 // Options are what a scroll is loaded with: everything that is not written in it.
@@ -67,6 +69,9 @@ type loader struct {
 	missed []string
 	openAt map[string]bool
 	unsure int
+	// secrets are the sensitive values that expressions have used, and learned the references that were searched for them.
+	secrets mask.Index
+	learned map[reading]bool
 	// adopted are what the adopt blocks name.
 	adopted []adoption
 	// needs are those of all scroll blocks. places has what scroll blocks stand in a scroll, and around the scroll that
@@ -149,7 +154,7 @@ func newLoader(o Options) *loader {
 		o: o, s: &Scroll{Files: map[string]*hcl.File{}, Policies: map[string]Policy{}},
 		facts: ctyOf(o.Facts), bodies: map[string]*hclsyntax.Body{}, places: map[string][]place{}, around: map[string]string{},
 		data: indexData(o.Data), unread: map[string]string{}, openAt: map[string]bool{},
-		may: cmp.Or(o.may, usual),
+		may: cmp.Or(o.may, usual), learned: map[reading]bool{},
 	}
 	index := func(kinds []Kind) map[string]*kindInfo {
 		all := map[string]*kindInfo{}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"golem/scrolls/internal/mask"
 )
 
 // Hidden is shown in place of a sensitive value.
@@ -16,7 +18,9 @@ func (g *Glyph) Redact(text string) string {
 	if g == nil || len(g.Secret) == 0 {
 		return text
 	}
-	return Redact(text, g.SecretTexts())
+	var s Secrets
+	s.Add(g)
+	return s.Redact(text, g.Key)
 }
 
 // SecretTexts returns the texts and numbers in a glyph's sensitive arguments. The longest come first, since one may
@@ -57,34 +61,14 @@ func appendTexts(all []string, value any) []string {
 	return all
 }
 
-// longSecret is the length from which a secret is also hidden within longer words.
-const longSecret = 8
-
 // Redact hides secrets in a text for people. It hides a short one only where it is a whole word,
-// so that the text stays readable.
+// so that the text stays readable. Secrets also finds their other spellings.
 func Redact(text string, secrets []string) string {
-	if text == "" {
-		return text // most texts are
-	}
+	var set mask.Set
 	for _, secret := range secrets {
-		if len(secret) < longSecret {
-			text = replaceWord(text, secret, Hidden)
-		} else {
-			text = strings.ReplaceAll(text, secret, Hidden)
-		}
+		set.AddLiteral(secret)
 	}
-	return text
-}
-
-func replaceWord(text, what, with string) string {
-	for at := 0; ; {
-		next := Word(text[at:], what)
-		if next < 0 {
-			return text
-		}
-		text = text[:at+next] + with + text[at+next+len(what):]
-		at += next + len(with)
-	}
+	return mask.Replace(text, set.Find(text), Hidden)
 }
 
 // Word returns the offset at which what stands in text as a whole word; -1 if it does not.

@@ -51,6 +51,9 @@ type Glyph struct {
 	Attrs Attrs
 	// Secret names the attributes whose values must not be shown, sorted.
 	Secret []string
+	// SecretParts are the sensitive values within those attributes, sorted: the password in a URL or in a file's content.
+	// The journal keeps them for runs without a scroll. They are no part of the content id.
+	SecretParts []string `json:",omitempty"`
 	// Version is the version of the kind's attribute encoding (Kind.Version).
 	Version int
 

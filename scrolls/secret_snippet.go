@@ -7,6 +7,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"golem/scrolls/internal/mask"
 )
 
 // A hiddenRange is a part of a file that no snippet shows: a sensitive value that is written
@@ -129,7 +131,7 @@ func (d *Diagnostics) detail(one *hcl.Diagnostic) string {
 	if d.bareSecret(one) {
 		return "There is no variable of the name that stands here. If it is meant as text, write it in quotes."
 	}
-	return one.Detail
+	return mask.URLs(one.Detail)
 }
 
 // hide replaces the range in an excerpt of the file, and moves the diagnostic's own ranges

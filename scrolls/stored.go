@@ -22,6 +22,8 @@ type stored struct {
 	OnUndeclare string `json:"on_undeclare,omitempty"`
 	// Adopt is Glyph.Adopt.
 	Adopt bool `json:"adopt,omitempty"`
+	// SecretParts is Glyph.SecretParts.
+	SecretParts []string `json:"secret_parts,omitempty"`
 }
 
 // MarshalStored returns the glyph as the journal holds it: equal glyphs give equal
@@ -52,6 +54,9 @@ func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
 	if g.Adopt {
 		b = append(b, `,"adopt":true`...)
 	}
+	if len(g.SecretParts) > 0 {
+		b = quickjson.AppendTexts(append(b, `,"secret_parts":`...), g.SecretParts)
+	}
 	return append(b, '}'), nil
 }
 
@@ -59,6 +64,7 @@ func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
 func (g *Glyph) AsStored() *Glyph {
 	return &Glyph{
 		Kind: g.Kind, Key: g.Key, Version: g.Version, Attrs: g.Attrs, Secret: g.Secret, Protect: g.Protect, OnUndeclare: g.OnUndeclare, Adopt: g.Adopt,
+		SecretParts: g.SecretParts,
 	}
 }
 
@@ -76,5 +82,6 @@ func UnmarshalStored(data []byte) (*Glyph, error) {
 	}
 	return &Glyph{
 		Kind: s.Kind, Key: s.Key, Version: s.Version, Attrs: s.Attrs, Secret: s.Secret, Protect: s.Protect, OnUndeclare: s.OnUndeclare, Adopt: s.Adopt,
+		SecretParts: s.SecretParts,
 	}, nil
 }

@@ -21,11 +21,12 @@ func TestAGlyphIsStoredAsTheLibrarySpellsIt(t *testing.T) {
 			Kind: "file", Key: MakeKey("file", text.Draw(t, "key")), Version: rapid.IntRange(0, 2).Draw(t, "version"),
 			Attrs: rapid.MapOf(text, value).Draw(t, "attrs"), Secret: rapid.SampledFrom([][]string{nil, {"a"}, {"a", "b"}}).Draw(t, "secret"),
 			Protect: rapid.Bool().Draw(t, "protect"), Adopt: rapid.Bool().Draw(t, "adopt"), OnUndeclare: text.Draw(t, "on_undeclare"), Leaf: "not stored",
+			SecretParts: rapid.SampledFrom([][]string{nil, {"<a\""}}).Draw(t, "parts"),
 		}
 		var want bytes.Buffer
 		enc := json.NewEncoder(&want)
 		enc.SetEscapeHTML(false)
-		if err := enc.Encode(stored{g.Kind, g.Key, g.Version, g.Attrs, nil, g.Secret, g.Protect, g.OnUndeclare, g.Adopt}); err != nil {
+		if err := enc.Encode(stored{g.Kind, g.Key, g.Version, g.Attrs, nil, g.Secret, g.Protect, g.OnUndeclare, g.Adopt, g.SecretParts}); err != nil {
 			t.Fatal(err)
 		}
 		data, err := g.MarshalStored()

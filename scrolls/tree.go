@@ -251,6 +251,7 @@ func (l *loader) addCheck(all []*Glyph, g *Glyph, kind *kindInfo) []*Glyph {
 		l.clash(g.At, other.At, "Duplicate check", fmt.Sprintf("The check %s stands twice in the leaf %q, with different contents. Remove one of the two.", g.Key, g.Leaf))
 	}
 	other.Secret = union(other.Secret, g.Secret)
+	other.SecretParts = union(other.SecretParts, g.SecretParts)
 	return all
 }
 
@@ -269,6 +270,7 @@ func (l *loader) checkKeys() {
 			same := CID(l.kinds[g.Kind].Kind, g) == CID(l.kinds[other.Kind].Kind, other)
 			if same && other.Leaf == g.Leaf {
 				other.Secret = union(other.Secret, g.Secret) // what one hides, the other must not show
+				other.SecretParts = union(other.SecretParts, g.SecretParts)
 				return true
 			}
 			if g.At == other.At {

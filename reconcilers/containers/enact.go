@@ -285,7 +285,7 @@ func (o *operation) ended(ctx context.Context, c *container, why string) error {
 	if err != nil {
 		return ended
 	}
-	text := o.glyph.Redact(string(out.Stdout) + string(out.Stderr))
+	text := string(out.Stdout) + string(out.Stderr)
 	if slices.Contains(o.glyph.Secret, "command") {
 		text = "(its command is sensitive: what it said is not shown)"
 	}

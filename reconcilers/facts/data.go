@@ -129,6 +129,9 @@ func readCommand(ctx context.Context, h *host.Host, g *scrolls.Glyph) (map[strin
 		return nil, errors.New("a command needs a live host, and this is a file tree")
 	}
 	out, err := h.Do(ctx, host.Command{Argv: port.Strings(g.Attrs, "run"), Timeout: port.Duration(g.Attrs, "timeout", dataTime), Secret: port.Secret(g)})
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && port.Secret(g) {
+		failed.Message = "" // its output is the sensitive value, which no redaction knows yet
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -190,7 +193,7 @@ func readHTTP(ctx context.Context, g *scrolls.Glyph) (string, error) {
 			}
 			return nil
 		}}
-		client.Transport = transport
+		client.Transport, client.CheckRedirect = transport, stayPinned
 		defer transport.CloseIdleConnections()
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
@@ -217,4 +220,16 @@ func readHTTP(ctx context.Context, g *scrolls.Glyph) (string, error) {
 		return "", fmt.Errorf("ask %s: %w", request.URL.Redacted(), err)
 	}
 	return text, nil
+}
+
+// stayPinned refuses a redirect that leaves https, where no certificate could be checked.
+func stayPinned(next *http.Request, via []*http.Request) error {
+	const maxRedirects = 10
+	switch {
+	case next.URL.Scheme != "https":
+		return errors.New("it redirects to a URL without https, where the certificate cannot be checked; pin the answer with sha256 instead")
+	case len(via) >= maxRedirects:
+		return fmt.Errorf("it redirects %d times", maxRedirects)
+	}
+	return nil
 }

@@ -24,6 +24,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"golem/scrolls"
 )
 
 // A Host is one machine, or one file tree. OpenHost makes one; close it.
@@ -48,6 +50,9 @@ type Host struct {
 	// Waits, where set, is called when golem begins to wait for something outside, and what it returns when that
 	// is over.
 	Waits func(what string) (ended func())
+
+	// Secrets has the sensitive values of the plans and runs on this host, and redacts all that is shown of them.
+	Secrets scrolls.Secrets
 
 	// Terminal is where a person sits who sees what a tried command shows, and may type; nil for nobody.
 	Terminal *os.File

@@ -2,8 +2,10 @@ package port
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"golem/scrolls"
 )
@@ -35,92 +37,94 @@ func OmitSecret(c *Change, glyphs ...*scrolls.Glyph) {
 	}
 }
 
-// Redact hides what is sensitive in a turn's glyphs, old and new, wherever the turn tells of it.
-// The reconciler of paths does that by itself: it tells nothing in a glyph's own words.
-func (t *Turn) Redact() {
-	if t.Sort == PathSort {
-		return
+// RedactWith hides secrets wherever the turn describes itself. It first adds those of the turn's own glyphs.
+func (t *Turn) RedactWith(secrets *scrolls.Secrets) {
+	for _, g := range t.Set {
+		secrets.Add(g)
 	}
-	secrets := map[scrolls.Key][]string{}
-	note := func(key scrolls.Key, g *scrolls.Glyph) {
-		if g != nil && len(g.Secret) > 0 {
-			secrets[key] = append(secrets[key], g.SecretTexts()...)
+	for _, g := range t.Drop {
+		secrets.Add(g)
+	}
+	if t.Step != nil {
+		for _, part := range t.Step.Glyphs {
+			secrets.Add(part.Old)
+			secrets.Add(part.New)
 		}
 	}
-	for _, g := range t.Set {
-		note(g.Key, g)
-	}
-	for key, g := range t.Drop {
-		note(key, g)
-	}
+	t.rewriteTexts(func(key scrolls.Key, text string) string {
+		if t.Sort == PathSort { // it never quotes a sensitive content, whose short lines are common words
+			return secrets.Redact(text)
+		}
+		return secrets.Redact(text, key)
+	})
+}
+
+// Redact hides the secrets of the turn's own glyphs.
+//
+// Deprecated: use RedactWith, which also hides those of other glyphs.
+func (t *Turn) Redact() { t.RedactWith(&scrolls.Secrets{}) }
+
+// RedactPlace hides those of some secrets that are part of the resource's name.
+//
+// Deprecated: use RedactWith.
+func (t *Turn) RedactPlace(secrets []string) {
+	secrets = slices.DeleteFunc(slices.Clone(secrets), func(text string) bool { return !strings.Contains(t.Resource, text) })
+	t.rewriteTexts(func(_ scrolls.Key, text string) string { return scrolls.Redact(text, secrets) })
+}
+
+// rewriteTexts replaces every text that the turn has for people. rewrite gets the key that the text is about.
+func (t *Turn) rewriteTexts(rewrite func(scrolls.Key, string) string) {
 	if t.Step != nil {
 		for i := range t.Step.Glyphs {
 			part := &t.Step.Glyphs[i]
-			note(part.Key, part.Old)
-			note(part.Key, part.New)
-			part.Reason = scrolls.Redact(part.Reason, secrets[part.Key])
+			part.Reason = rewrite(part.Key, part.Reason)
 		}
+	}
+	for i := range t.Units {
+		u := &t.Units[i]
+		u.Reason, u.Done, u.Todo = rewrite("", u.Reason), rewrite("", u.Done), rewrite("", u.Todo)
 	}
 	for i := range t.Changes {
 		c := &t.Changes[i]
-		hidden := secrets[c.Key]
-		c.Reason, c.Diff = scrolls.Redact(c.Reason, hidden), scrolls.Redact(c.Diff, hidden)
+		own := func(text string) string { return rewrite(c.Key, text) }
+		c.Reason, c.Detail, c.Diff = own(c.Reason), own(c.Detail), own(c.Diff)
 		for i, text := range c.Irreversible {
-			c.Irreversible[i] = scrolls.Redact(text, hidden)
+			c.Irreversible[i] = own(text)
 		}
-		redactAll(Fields(c.Before), hidden)
-		redactAll(Fields(c.After), hidden)
+		c.Before, c.After = RedactValue(c.Before, own), RedactValue(c.After, own)
 	}
 }
 
-// RedactPlace hides the secrets of other glyphs in the name of the resource, if a key does not spell that name: a link with
-// a sensitive target may have led there.
-func (t *Turn) RedactPlace(secrets []string) {
-	if len(secrets) == 0 || t.Step == nil || !slices.ContainsFunc(t.Changes, func(c Change) bool { return !strings.Contains(string(c.Key), t.Resource) }) {
-		return
-	}
-	secrets = slices.DeleteFunc(slices.Clone(secrets), func(text string) bool { return !strings.Contains(t.Resource, text) })
-	if len(secrets) == 0 {
-		return
-	}
-	for i := range t.Changes {
-		c := &t.Changes[i]
-		c.Reason = scrolls.Redact(c.Reason, secrets)
-		redactAll(Fields(c.Before), secrets)
-		redactAll(Fields(c.After), secrets)
-	}
-	for i := range t.Step.Glyphs {
-		t.Step.Glyphs[i].Reason = scrolls.Redact(t.Step.Glyphs[i].Reason, secrets)
-	}
-}
+// enumFields are the fields of a shown object that hold one of a few fixed words, which programs compare.
+var enumFields = []string{"type", "state", "status", "active", "enabled", "engine", "ensure"}
 
-// redactAll redacts what is shown of an object.
-func redactAll(view map[string]any, secrets []string) {
-	for name, value := range view {
-		view[name] = redacted(value, secrets)
-	}
-}
-
-func redacted(value any, secrets []string) any {
+// RedactValue returns a copy of a plain value whose texts have passed redact. Names of fields and fixed words stay.
+func RedactValue(value any, redact func(string) string) any {
 	switch v := value.(type) {
 	case string:
-		return scrolls.Redact(v, secrets)
+		return redact(v)
 	case []string:
-		all := make([]string, len(v))
+		all := slices.Clone(v)
 		for i := range v {
-			all[i] = scrolls.Redact(v[i], secrets)
+			all[i] = redact(v[i])
 		}
 		return all
 	case []any:
-		all := make([]any, len(v))
+		all := slices.Clone(v)
 		for i := range v {
-			all[i] = redacted(v[i], secrets)
+			all[i] = RedactValue(v[i], redact)
 		}
 		return all
 	case map[string]any:
-		redactAll(v, secrets)
+		all := maps.Clone(v)
+		for name, field := range v {
+			if word, ok := field.(string); !ok || !slices.Contains(enumFields, name) || strings.TrimFunc(word, unicode.IsLower) != "" {
+				all[name] = RedactValue(field, redact)
+			}
+		}
+		return all
 	case int, int64, float64, fmt.Stringer: // json.Number is one
-		if text := fmt.Sprint(v); scrolls.Redact(text, secrets) != text {
+		if text := fmt.Sprint(v); redact(text) != text {
 			return scrolls.Hidden
 		}
 	}

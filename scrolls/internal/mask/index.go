@@ -1,0 +1,49 @@
+package mask
+
+import "slices"
+
+// A Span is a range of bytes in a text.
+type Span struct{ From, To int }
+
+// headSize is how many bytes of a string an Index files it under.
+const headSize = 4
+
+// An Index finds many strings in one pass over a text. Its zero value is empty.
+type Index struct {
+	all     map[string]bool
+	lengths map[string][]int // of the strings with one head
+	starts  [256]bool        // their first bytes
+}
+
+// Add adds a string, and reports whether it is new. It ignores the empty string.
+func (x *Index) Add(s string) bool {
+	if s == "" || x.all[s] {
+		return false
+	}
+	if x.all == nil {
+		x.all, x.lengths = map[string]bool{}, map[string][]int{}
+	}
+	x.all[s], x.starts[s[0]] = true, true
+	if head := s[:min(len(s), headSize)]; !slices.Contains(x.lengths[head], len(s)) {
+		x.lengths[head] = append(x.lengths[head], len(s))
+	}
+	return true
+}
+
+// Find returns every occurrence of the strings in a text, including those that overlap.
+func (x *Index) Find(text string) []Span {
+	var found []Span
+	for at := 0; x.all != nil && at < len(text); at++ {
+		if !x.starts[text[at]] {
+			continue
+		}
+		for end := at + 1; end <= min(len(text), at+headSize); end++ {
+			for _, n := range x.lengths[text[at:end]] {
+				if at+n <= len(text) && x.all[text[at:at+n]] {
+					found = append(found, Span{at, at + n})
+				}
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,138 @@
+// Package mask finds secrets in texts and replaces them. It knows only strings: scrolls.Secrets decides what is secret.
+//
+// mask.go has the Set, spelling.go the ways in which programs respell a value, and url.go the passwords of URLs.
+package mask
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	longSecret   = 8  // from this length on, a secret also counts within a longer word
+	fragmentSize = 10 // this many bytes in a row give a token away
+	minClipped   = 3  // this many bytes of a secret count next to an ellipsis
+)
+
+// A Set is a set of secrets. Its zero value is empty.
+type Set struct {
+	values, literal, skeletons, fragments Index
+}
+
+// AddLiteral adds a secret that is only found as it is written.
+func (s *Set) AddLiteral(text string) { s.literal.Add(text) }
+
+// Add adds a secret that is also found quoted, escaped, wrapped and in another case.
+func (s *Set) Add(value string) {
+	if !s.values.Add(value) {
+		return
+	}
+	for _, form := range spellings(value) {
+		s.literal.Add(form)
+	}
+	for _, decode := range []bool{false, true} { // the secret may itself look like an escape
+		if letters, _ := skeleton(value, decode); len(letters) >= longSecret {
+			s.skeletons.Add(letters)
+		}
+	}
+	if strings.Contains(value, " ") || strings.Contains(value, "://") || value[0] == '/' {
+		return // sentences, URLs and paths share long parts with harmless texts
+	}
+	for at := 0; at+fragmentSize <= len(value); at++ {
+		s.fragments.Add(value[at : at+fragmentSize])
+	}
+}
+
+// Find returns where whole secrets are in a text. A short one counts only as a word.
+func (s *Set) Find(text string) []Span {
+	found := slices.DeleteFunc(s.literal.Find(text), func(at Span) bool {
+		return at.To-at.From < longSecret && (withinWord(text, at.From) || withinWord(text, at.To))
+	})
+	if s.skeletons.all == nil {
+		return found
+	}
+	letters, origins := skeleton(text, true)
+	for _, at := range s.skeletons.Find(letters) {
+		found = append(found, Span{origins[at.From].From, origins[at.To-1].To})
+	}
+	return found
+}
+
+// FindClipped returns where parts of secrets are: a long part anywhere, a short one next to an ellipsis.
+func (s *Set) FindClipped(text string) []Span {
+	found := s.fragments.Find(text)
+	for _, gap := range slices.Concat(occurrences(text, "…"), occurrences(text, "...")) {
+		before, after := strings.TrimRight(text[:gap.From], " \n"), strings.TrimLeft(text[gap.To:], " \n")
+		resumes := len(text) - len(after)
+		for secret := range s.literal.all {
+			for n := minClipped; n < min(len(secret), len(text)); n++ {
+				if strings.HasSuffix(before, secret[:n]) {
+					found = append(found, Span{len(before) - n, len(before)})
+				}
+				if strings.HasPrefix(after, secret[len(secret)-n:]) {
+					found = append(found, Span{resumes, resumes + n})
+				}
+			}
+		}
+	}
+	return found
+}
+
+// Replace puts a placeholder in place of the spans. It skips a span that lies within the placeholder or a public string.
+func Replace(text string, spans []Span, placeholder string, public ...string) string {
+	if len(spans) == 0 {
+		return text
+	}
+	kept := occurrences(text, placeholder)
+	for _, s := range public {
+		kept = append(kept, occurrences(text, s)...)
+	}
+	slices.SortFunc(spans, func(a, b Span) int { return a.From - b.From })
+	var b strings.Builder
+	done := 0
+	for _, at := range spans {
+		if slices.ContainsFunc(kept, func(k Span) bool { return k.From <= at.From && at.To <= k.To }) {
+			continue
+		}
+		at = wholeRunes(text, at)
+		if at.From > done || done == 0 {
+			b.WriteString(text[done:at.From] + placeholder)
+		}
+		done = max(done, at.To)
+	}
+	return b.String() + text[done:]
+}
+
+func wholeRunes(text string, at Span) Span {
+	for at.From > 0 && !utf8.RuneStart(text[at.From]) {
+		at.From--
+	}
+	for at.To < len(text) && !utf8.RuneStart(text[at.To]) {
+		at.To++
+	}
+	return at
+}
+
+func occurrences(text, s string) []Span {
+	var all []Span
+	for at := 0; s != ""; {
+		next := strings.Index(text[at:], s)
+		if next < 0 {
+			break
+		}
+		at += next + len(s)
+		all = append(all, Span{at - len(s), at})
+	}
+	return all
+}
+
+// withinWord reports whether an offset lies between two characters of one word.
+func withinWord(text string, at int) bool {
+	word := func(c byte) bool { return c == '_' || alphanumeric(c) }
+	return at > 0 && at < len(text) && word(text[at-1]) && word(text[at])
+}
+
+func alphanumeric(c byte) bool {
+	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+}
