@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -23,6 +24,10 @@ type Command struct {
 	Argv []string
 	Env  []string // added to golem's own
 	Dir  string   // where it runs; "": where golem does
+	// Unset names variables of golem's own environment that it does not get.
+	Unset []string `json:",omitempty"`
+	// DefaultUmask says that it runs with the umask 022, and not with golem's.
+	DefaultUmask bool `json:",omitempty"`
 	// Stdin is what it reads; nil: nothing.
 	Stdin []byte
 	// Changes says that it may change the host. An interrupt does not end it, and if golem dies,
@@ -107,7 +112,10 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	if c.Stdin != nil {
 		cmd.Stdin = bytes.NewReader(c.Stdin)
 	}
-	cmd.Env = withoutVariables(cmd.Environ())
+	cmd.Env = slices.DeleteFunc(withoutVariables(cmd.Environ()), func(line string) bool {
+		name, _, _ := strings.Cut(line, "=")
+		return slices.Contains(c.Unset, name)
+	})
 	if !c.OwnLocale {
 		cmd.Env = append(cmd.Env, "LC_ALL=C")
 	}
@@ -128,12 +136,14 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 		}
 		defer leave()
 	}
-	var err error
+	run := cmd.Run
 	if c.Changes || c.Awaited {
-		err = h.runMarked(cmd)
-	} else {
-		err = cmd.Run()
+		run = func() error { return h.runMarked(cmd) }
 	}
+	if c.DefaultUmask {
+		run = withDefaultUmask(run)
+	}
+	err := run()
 	done := Output{out.Bytes(), errs.Bytes()}
 	if errors.Is(err, exec.ErrWaitDelay) {
 		err = nil // it ended well; a daemon that it started still holds its output
@@ -152,6 +162,22 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 		return done, ctx.Err()
 	}
 	return done, failed
+}
+
+// withDefaultUmask makes run start its program from a thread that has the umask 022. Other threads keep theirs. In a
+// sandbox that forbids unshare(2), the program gets golem's umask.
+func withDefaultUmask(run func() error) func() error {
+	return func() error {
+		done := make(chan error)
+		go func() {
+			runtime.LockOSThread() // never unlocked, so that no other goroutine gets the thread
+			if syscall.Unshare(syscall.CLONE_FS) == nil {
+				syscall.Umask(0o022)
+			}
+			done <- run()
+		}()
+		return <-done
+	}
 }
 
 // kernel returns the credentials as a process is started with them.

@@ -141,7 +141,7 @@ func (locales) Enact(ctx context.Context, w *port.World, _ port.Store, c single.
 }
 
 func localedef(ctx context.Context, w *port.World, name string, args ...string) error {
-	_, err := w.Host.Do(ctx, host.Command{Argv: append([]string{"localedef"}, args...), Changes: true, Timeout: w.Timeout})
+	_, err := w.Host.Do(ctx, host.Command{Argv: append([]string{"localedef"}, args...), Changes: true, DefaultUmask: true, Timeout: w.Timeout})
 	return host.Wrap(err, "change the locale", name)
 }
 
