@@ -93,7 +93,7 @@ func (h *wholeHost) answer(argv []string, dir string) (fake.Answer, bool, error)
 	case "ln":
 		return fake.Answer{}, true, os.Symlink(argv[1], h.root+argv[2])
 	case "git":
-		return fake.Git(h.root+dir, argv[min(5, len(argv)-1):]), true, nil
+		return fake.Git(h.root+dir, argv[1:]), true, nil
 	case "full":
 		h.full = argv[1]
 		return fake.Answer{}, true, nil

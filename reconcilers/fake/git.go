@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -36,13 +37,16 @@ func Git(dir string, args []string) Answer {
 		state[2] = last
 		return save()
 	case "config":
-		if args[1] != "--get" {
+		if args[1] == "remote.origin.url" {
 			state[2] = last
 			return save()
 		}
-		return Answer{Out: state[2] + "\n"}
+		if last == "remote.origin.url" {
+			return Answer{Out: state[2] + "\n"}
+		}
 	case "rev-parse":
-		return Answer{Out: state[0] + "\n"}
+		name := strings.TrimSuffix(last, "^{commit}")
+		return Answer{Out: cmp.Or(map[string]string{"HEAD": state[0], "refs/heads/main": NewerCommit}[name], name) + "\n"}
 	case "symbolic-ref":
 		return Answer{Out: state[1] + "\n", Code: map[bool]int{true: 1}[state[1] == ""]}
 	case "checkout":
@@ -51,5 +55,5 @@ func Git(dir string, args []string) Answer {
 		}
 		return save()
 	}
-	return Answer{} // fetch, status, log and cat-file have nothing to say
+	return Answer{} // the other commands have nothing to say
 }

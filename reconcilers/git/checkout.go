@@ -1,16 +1,16 @@
 package git
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
-	"golem/reconcilers/swap"
 	"golem/scrolls"
 )
 
@@ -24,11 +24,14 @@ type Checkout struct {
 	Branch string `json:"branch,omitempty"`
 	// Source is the repository that it was cloned from.
 	Source string `json:"source,omitempty"`
+	// PrivateLogin says that the source's password is in a file of its own, and not in the remote's URL.
+	PrivateLogin bool `json:"private_login,omitempty"`
 
 	// Dir is an empty directory that is there in its place.
 	Dir *host.Node `json:"dir,omitempty"`
 
-	other string // what is there and is no checkout; "" for nothing
+	other    string // what is there and is no checkout; "" for nothing
+	observed bool   // git read the checkout on the host; false for one that a plan only foresees
 }
 
 func (c Checkout) is() bool { return c.Commit != "" }
@@ -60,23 +63,44 @@ func (checkouts) Look(ctx context.Context, w *port.World, path string) (Checkout
 	}
 	if dot, err := w.Look(path + "/.git"); err != nil || dot.Type == host.Absent {
 		names, lerr := w.Names(path)
-		if len(names) == 0 {
+		if len(names) == 0 || slices.Equal(names, []string{lostAndFound}) {
 			empty, oerr := w.Host.Observe(w.Dirs, path, 0)
 			return Checkout{Dir: &empty}, errors.Join(err, lerr, oerr)
 		}
 		return Checkout{other: "a directory that git knows nothing of"}, errors.Join(err, lerr)
 	}
+	now, err := readCheckout(ctx, w, path)
+	return now, unreadable(path, err)
+}
+
+func readCheckout(ctx context.Context, w *port.World, path string) (Checkout, error) {
+	now := Checkout{observed: true}
 	r, err := ownerOf(ctx, w, path)
 	if err != nil {
-		return Checkout{}, err
+		return now, err
 	}
-	now := Checkout{}
-	if now.Commit, err = r.ask(ctx, "rev-parse", "--verify", "HEAD"); err != nil {
-		return now, host.Wrap(err, "read the checkout", path)
+	if now.Commit, err = r.commit(ctx, "HEAD"); err != nil {
+		return now, err
 	}
-	now.Branch, _ = r.ask(ctx, "symbolic-ref", "--quiet", "--short", "HEAD") // it fails where no branch is checked out
-	now.Source, _ = r.ask(ctx, "config", "--get", "remote.origin.url")       // and where there is none
-	return now, nil
+	if !now.is() {
+		return now, errors.New("HEAD names no commit that git can read")
+	}
+	if err := r.checkIndex(ctx); err != nil {
+		return now, err
+	}
+	branch, err := r.lookUp(ctx, "symbolic-ref", "--quiet", "HEAD")
+	if err != nil {
+		return now, err
+	}
+	now.Branch = strings.TrimPrefix(branch, "refs/heads/")
+	now.Source, now.PrivateLogin, err = r.source(ctx)
+	return now, err
+}
+
+// checkIndex fails if git cannot read the index.
+func (r runner) checkIndex(ctx context.Context) error {
+	_, err := r.ask(ctx, "ls-files", "--unmerged")
+	return err
 }
 
 // Compared and Carry are part of what the engine asks for where a state has more than is compared.
@@ -88,7 +112,7 @@ func (checkouts) Show(c Checkout) map[string]any {
 	if !c.is() {
 		return nil
 	}
-	shown := map[string]any{"commit": c.Commit, "source": c.Source}
+	shown := map[string]any{"commit": c.Commit, "source": masked(c.Source)}
 	if c.Branch != "" {
 		shown["branch"] = c.Branch
 	}
@@ -96,14 +120,14 @@ func (checkouts) Show(c Checkout) map[string]any {
 }
 
 func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout]) (single.Target[Checkout], error) {
-	wrong := func(attr, summary string, err error) (single.Target[Checkout], error) {
-		return single.Target[Checkout]{}, &port.AttrError{Attr: attr, Summary: summary, Err: err}
-	}
-	source, version := port.Str(v.Glyph.Attrs, "source"), port.Str(v.Glyph.Attrs, "version")
+	source, version := wantedSource(v), port.Str(v.Glyph.Attrs, "version")
 	if v.Now.other != "" {
-		return wrong("path", "Something is there already", fmt.Errorf("%s is %s, and not a checkout. Move it away first", host.Quoted(v.Resource), v.Now.other))
+		return target{}, occupied(v.Resource, v.Now)
 	}
-	commit, err := commitOf(ctx, w, v.Glyph)
+	if err := checkOwner(w, v); err != nil {
+		return target{}, err
+	}
+	commit, err := commitOf(ctx, w, v, source)
 	var said *host.CommandError
 	var nobody *port.AttrError
 	var lacks error
@@ -113,41 +137,83 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 	case errors.As(err, &nobody) && nobody.Attr == "user":
 		commit, lacks = unknown, err // a user of this run
 	case errors.As(err, &said):
-		return single.Target[Checkout]{}, &port.UnavailableError{Keys: []scrolls.Key{v.Glyph.Key}, Err: fmt.Errorf("ask %s for its versions: %w", source, err)}
+		return single.Target[Checkout]{}, &port.UnavailableError{Keys: []scrolls.Key{v.Glyph.Key}, Err: fmt.Errorf("ask %s for its versions: %w", sourceText(v.Glyph, Checkout{Source: source}), err)}
 	case err != nil:
 		return single.Target[Checkout]{}, err
 	}
 	to := Checkout{Commit: commit, Source: source}
+	_, to.PrivateLogin = loginOf(source)
 	if v.Now.Commit == commit {
 		to.Branch = v.Now.Branch
+		if v.Now.Source == source { // a password that is in the URL already leaves it with the next move
+			to.PrivateLogin = v.Now.PrivateLogin
+		}
 	}
 	t := single.Target[Checkout]{To: to, Effect: port.EffectWrite, RunsPrograms: true, SawBeyond: true, Touches: []string{v.Resource}, Missing: lacks}
-	if t.Reason = difference(v.Now, to); version != "" && v.Now.Commit != commit {
+	if t.Reason = difference(v.Now, to, sourceText(v.Glyph, to)); version != "" && v.Now.Commit != commit {
 		t.Reason += " (" + version + ")"
 	}
-	if v.Now.is() && v.Now.Commit != commit {
-		if found, err := changes(ctx, w, v, false); err != nil || found != "" {
-			return wrong("version", "Checkout has local changes", errors.Join(err, fmt.Errorf(
-				"golem would move %s from commit %s to %s, and %s. Commit and push that, or discard it", host.Quoted(v.Resource), short(v.Now.Commit), short(commit), found)))
-		}
+	if user := cmp.Or(port.Str(v.Glyph.Attrs, "user"), w.Host.UserName(w.Host.UID)); v.Now.Dir != nil && !owns(w, user, *v.Now.Dir) {
+		t.Reason += "; " + user + " becomes the directory's owner"
 	}
 	return t, nil
 }
 
+// occupied returns the error for a path that holds something other than a checkout.
+func occupied(path string, now Checkout) error {
+	return &port.AttrError{Attr: "path", Summary: "Something is there already", Err: fmt.Errorf("%s is %s, and not a checkout. Move it away first", host.Quoted(path), now.other)}
+}
+
+// wantedSource returns a glyph's source. A login that the checkout has, and that the scroll never gave, stays.
+func wantedSource(v view) string {
+	source := port.Str(v.Glyph.Attrs, "source")
+	if source == withoutLogin(v.Now.Source) && (v.Old == nil || port.Str(v.Old.Attrs, "source") == source) {
+		return v.Now.Source
+	}
+	return source
+}
+
+// sourceText returns a checkout's source for people.
+func sourceText(g *scrolls.Glyph, c Checkout) string {
+	return port.ArgText(g, "source", masked(c.Source))
+}
+
+// owns reports whether a user exists and owns a node.
+func owns(w *port.World, user string, n host.Node) bool {
+	uid, err := w.Host.UserID(user)
+	return err == nil && uid == n.UID
+}
+
+// checkOwner refuses a new user for a checkout that belongs to another. Its files may not be for that user to read.
+func checkOwner(w *port.World, v view) error {
+	user := port.Str(v.Glyph.Attrs, "user")
+	if !v.Now.observed || user == "" || v.Old != nil && port.Str(v.Old.Attrs, "user") == user {
+		return nil
+	}
+	n, err := w.Lstat(v.Resource)
+	if err != nil || owns(w, user, n) {
+		return err
+	}
+	return (&blockedError{
+		"Checkout belongs to another user", fmt.Sprintf("manage %s as %s", host.Quoted(v.Resource), user), "it belongs to " + w.Host.UserName(n.UID),
+		fmt.Sprintf("give it to that user (chown -R %s: %s), or move it away for a new clone", user, host.Quoted(v.Resource)),
+	}).stopLeaf("user")
+}
+
 // difference tells how one checkout becomes another.
-func difference(now, to Checkout) string {
+func difference(now, to Checkout, source string) string {
 	switch {
 	case to.Commit == unknown:
-		return "the newest commit of " + to.Source
+		return "the newest commit of " + source
 	case !now.is():
-		return "commit " + short(to.Commit) + " of " + to.Source
+		return "commit " + short(to.Commit) + " of " + source
 	case now.Commit != to.Commit:
 		return "commit " + short(now.Commit) + " → " + short(to.Commit)
 	}
 	if now.Source == to.Source {
 		return "already at commit " + short(to.Commit)
 	}
-	return "comes from " + to.Source + " now"
+	return "comes from " + source + " now"
 }
 
 // unknown stands for a commit that golem can ask for only when git is there.
@@ -155,38 +221,7 @@ const unknown = "unknown"
 
 func short(commit string) string { return commit[:min(len(commit), 8)] }
 
-// changes says what a checkout holds that is not from its repository; "" for nothing. With all, new files count too, and
-// those that git is told to ignore.
-func changes(ctx context.Context, w *port.World, v single.View[Checkout], all bool) (string, error) {
-	r, err := ownerOf(ctx, w, v.Resource)
-	if err != nil {
-		return "", err
-	}
-	args := []string{"status", "--porcelain", "--untracked-files=no"}
-	if all {
-		args = []string{"status", "--porcelain", "--untracked-files=normal", "--ignored"}
-	}
-	said, err := r.ask(ctx, args...)
-	for line := range strings.Lines(said) {
-		if file := strings.TrimSpace(line[min(2, len(line)):]); file != "" {
-			return file + " is not as the repository has it", err
-		}
-	}
-	if err != nil {
-		return "", err
-	}
-	args = []string{"log", "-1", "--format=%h %s", "--branches"}
-	if v.Now.Commit != v.Left.Commit { // else golem checked it out, and a force-push may have dropped it since
-		args = append(args, "HEAD")
-	}
-	own, err := r.ask(ctx, append(args, "--not", "--remotes", "--tags", "--")...)
-	if own != "" {
-		return "the commit " + host.Quoted(own) + " is only here", err
-	}
-	return "", err
-}
-
-func (checkouts) Undeclare(ctx context.Context, w *port.World, v single.View[Checkout]) (single.Target[Checkout], error) {
+func (checkouts) Undeclare(_ context.Context, _ *port.World, v single.View[Checkout]) (single.Target[Checkout], error) {
 	leave := func(reason string) (single.Target[Checkout], error) {
 		return single.Target[Checkout]{Forget: true, Reason: reason}, nil
 	}
@@ -195,13 +230,6 @@ func (checkouts) Undeclare(ctx context.Context, w *port.World, v single.View[Che
 	}
 	if layer := v.OnlyLayer(); layer != nil && !layer.Changed {
 		return leave("it was there before golem; left as it is")
-	}
-	found, err := changes(ctx, w, v, !v.Found.is())
-	if err != nil {
-		return single.Target[Checkout]{}, err
-	}
-	if found != "" {
-		return leave("it stays, since " + found)
 	}
 	t := single.Target[Checkout]{To: v.Found, Effect: port.EffectRestore, RunsPrograms: true, SawBeyond: true, Touches: []string{v.Resource}}
 	if t.Reason = "commit " + short(v.Now.Commit) + " → " + short(v.Found.Commit); !v.Found.is() {
@@ -224,7 +252,7 @@ func (c checkouts) Adopt(ctx context.Context, w *port.World, path string) (scrol
 	case now.Source == "":
 		return nil, port.Refuse("it was cloned from nowhere: it has no origin")
 	}
-	a := scrolls.Attrs{"path": path, "source": now.Source, "version": now.Commit}
+	a := scrolls.Attrs{"path": path, "source": withoutLogin(now.Source), "version": now.Commit}
 	if n, err := w.Lstat(path); err == nil && n.UID != w.Host.UID {
 		a["user"] = w.Host.UserName(n.UID)
 	}
@@ -240,17 +268,4 @@ func (c checkouts) InFile(ctx context.Context, w *port.World, path string) []str
 		return nil
 	}
 	return []string{path}
-}
-
-// Prepare notes the directories that golem makes around a checkout.
-func (checkouts) Prepare(w *port.World, t *port.Turn, c single.Change[Checkout]) error {
-	if !c.To.is() || c.From.is() {
-		return nil
-	}
-	t.Replacement = &swap.Replacement{Path: c.Resource, From: host.Nothing(), To: host.Node{Type: host.Dir, Mode: host.Any, UID: host.Any, GID: host.Any, Flags: host.Any}}
-	defer func() { t.Replacement = nil }()
-	if err := place.FindParents(w, t); err != nil {
-		return err
-	}
-	return place.CheckWritable(w, t)
 }

@@ -42,7 +42,7 @@ func TestConformance(t *testing.T) {
 				if c.Argv[0] != "git" {
 					return fake.Answer{}, false, nil
 				}
-				return fake.Git(b.Root+c.Dir, c.Argv[5:]), true, nil
+				return fake.Git(b.Root+c.Dir, c.Argv[1:]), true, nil
 			})
 			return func() string {
 				lines := slices.DeleteFunc(strings.SplitAfter(b.PrintFiles(), "\n"), func(line string) bool { return strings.HasPrefix(line, "/srv/app/") })

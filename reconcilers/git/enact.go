@@ -2,12 +2,9 @@ package git
 
 import (
 	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
-
-	"golang.org/x/sys/unix"
+	"path"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/place"
@@ -16,36 +13,46 @@ import (
 	"golem/reconcilers/swap"
 )
 
-// Enact clones beside the path, and renames the whole clone in. A checkout that goes is renamed out before it is removed.
-// So a crash leaves a whole checkout or none.
+// A checkout is cloned and deleted under a temporary name, so that a crash leaves a whole checkout or none. That name is
+// beside the checkout's path. If the directory has to stay, it is inside, and the entries move one by one.
+const (
+	innerTemp = swap.TempPrefix + "clone"
+	// transit holds the entries of a whole checkout that are not in its directory just now. Recovery moves them up.
+	transit      = swap.TempPrefix + "transit"
+	lostAndFound = "lost+found"
+)
+
+func (e editor) outerTemp() string {
+	return path.Join(path.Dir(e.dir), swap.TempPrefix+path.Base(e.dir))
+}
+
+// Enact clones, moves or removes a checkout, after it has settled an earlier attempt.
 func (checkouts) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Checkout]) error {
+	ctx = context.WithoutCancel(ctx) // on an interrupt, the step comes to its end first
 	w.Forget()
-	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, c.Step), 1)
-	defer b.Close()
-	b.Around = w.Around
-	dir, name := host.Split(c.Resource)
-	beside := dir + "/" + swap.TempPrefix + name
-	if err := clearAway(w, beside); err != nil {
-		return err
-	}
-	now, err := checkouts{}.Look(ctx, w, c.Resource)
+	e, err := openEditor(ctx, w, port.KeeperFor(store, c.Step), c.Resource)
 	if err != nil {
 		return err
 	}
+	b := swap.NewBatch(w.Host, w.Blobs, e.keep, 1)
+	defer b.Close()
+	b.Around = w.Around
+	now, err := checkouts{}.Look(ctx, w, c.Resource)
 	switch {
+	case err != nil:
 	case now.is() && c.To.is():
-		err = move(ctx, w, c.Resource, now, c.To)
+		err = e.move(ctx, now, c.To, c.Undo)
 	case now.is():
-		if err = rename(w, c.Resource, beside); err == nil {
-			err = clearAway(w, beside)
-		}
+		err = e.remove(ctx, now, c)
 	case c.To.is():
 		if _, err = b.MakeAround(c.Resource); err == nil {
-			err = clone(ctx, w, c, beside)
+			err = e.clone(ctx, now, c)
 		}
 	}
 	if err == nil && c.To.Dir != nil {
-		err = b.MakeParent(swap.PathNode{Path: c.Resource, Node: *c.To.Dir})
+		if err = b.MakeParent(swap.PathNode{Path: c.Resource, Node: *c.To.Dir}); err == nil {
+			err = e.restoreDir(ctx, *c.To.Dir)
+		}
 	}
 	if err != nil || !c.Undo {
 		return err
@@ -53,95 +60,179 @@ func (checkouts) Enact(ctx context.Context, w *port.World, store port.Store, c s
 	return b.RemoveMade(place.MadeBy(c.Step))
 }
 
-// clone makes a checkout beside its path, and renames it in.
-func clone(ctx context.Context, w *port.World, c single.Change[Checkout], beside string) error {
-	r, err := runnerFor(ctx, w, c.GlyphOf(), beside)
-	if err != nil {
-		return err
-	}
-	if err := w.Host.MayChange("mkdir", beside); err != nil {
-		return err
-	}
-	at := filepath.Join(w.Host.Root, beside)
-	if err := os.Mkdir(at, host.DefaultDirMode); err != nil {
-		return fmt.Errorf("make room for the clone: %w", err)
-	}
-	if r.as != nil {
-		if err := os.Lchown(at, r.as.UID, r.as.GID); err != nil {
-			return fmt.Errorf("make room for the clone: %w", err)
+// openEditor returns the editor of a path. It first settles the clone, move or removal that an earlier attempt left.
+func openEditor(ctx context.Context, w *port.World, keep swap.Keeper, dir string) (editor, error) {
+	e := editor{runner{w: w, dir: dir}, keep}
+	for _, temp := range []string{e.outerTemp(), dir + "/" + innerTemp} {
+		if err := e.removeAll(temp); err != nil {
+			return e, err
 		}
 	}
-	for _, args := range [][]string{{"init", "--quiet"}, {"remote", "add", "--", "origin", c.To.Source}, {"fetch", "--quiet", "--tags", "origin"}} {
-		if _, err := r.run(ctx, true, args...); err != nil {
-			return fmt.Errorf("clone %s: %w", c.To.Source, err)
-		}
+	if err := e.emptyTransit(); err != nil {
+		return e, err
 	}
-	if err := checkOut(ctx, r, c.To); err != nil {
-		return err
+	there, err := e.exists(dir + "/.git")
+	if !there {
+		return e, err
 	}
-	if err := unix.Rmdir(filepath.Join(w.Host.Root, c.Resource)); err != nil && !errors.Is(err, unix.ENOENT) {
-		return fmt.Errorf("put the clone at %s: %w", host.Quoted(c.Resource), err)
+	if e.runner, err = ownerOf(ctx, w, dir); err != nil {
+		return e, unreadable(dir, err)
 	}
-	return rename(w, beside, c.Resource)
+	return e, e.recoverMove(ctx)
 }
 
-// move brings a checkout to another commit of its repository.
-func move(ctx context.Context, w *port.World, path string, now, to Checkout) error {
-	r, err := ownerOf(ctx, w, path)
+// clone makes a checkout under a temporary name, and puts it in place once it is on the disk.
+func (e editor) clone(ctx context.Context, now Checkout, c single.Change[Checkout]) error {
+	if now.other != "" {
+		return occupied(e.dir, now)
+	}
+	temp, whole := e.outerTemp(), e.dir
+	if now.Dir != nil {
+		temp, whole = e.dir+"/"+innerTemp, e.dir+"/"+transit
+	}
+	r, err := runnerFor(ctx, e.w, c.GlyphOf(), temp)
 	if err != nil {
 		return err
 	}
-	r.env = append(r.env, "GIT_TERMINAL_PROMPT=0", "GIT_SSH_COMMAND=ssh -o BatchMode=yes")
-	if now.Source != to.Source {
-		if _, err := r.run(ctx, true, "config", "remote.origin.url", to.Source); err != nil {
+	if now.Dir != nil && now.Dir.UID != r.user().UID { // git works only in its user's directory
+		owned := *now.Dir
+		owned.UID = r.user().UID
+		if err := e.replace(ctx, e.dir, *now.Dir, owned); err != nil {
 			return err
 		}
 	}
-	if now.Commit == to.Commit && now.Branch == to.Branch {
-		return nil
+	if err := (editor{r, e.keep}).create(ctx, c.To); err != nil {
+		return fmt.Errorf("clone %s: %w", sourceText(c.GlyphOf(), c.To), err)
 	}
-	if _, err := r.ask(ctx, "cat-file", "-e", to.Commit+"^{commit}"); err != nil {
-		if _, err := r.run(ctx, true, "fetch", "--quiet", "--tags", "origin"); err != nil {
-			return fmt.Errorf("fetch from %s: %w", to.Source, err)
+	if err := e.rename(temp, whole); err != nil {
+		return err
+	}
+	if err := e.sync(whole); err != nil {
+		return err
+	}
+	return e.emptyTransit()
+}
+
+// create makes the editor's directory, with a durable checkout in it.
+func (e editor) create(ctx context.Context, to Checkout) error {
+	if err := e.mkdir(e.dir); err != nil {
+		return err
+	}
+	for _, args := range [][]string{{"init", "--quiet"}, {"remote", "add", "--", "origin", withoutLogin(to.Source)}} {
+		if err := e.do(ctx, args...); err != nil {
+			return err
 		}
 	}
-	return checkOut(ctx, r, to)
-}
-
-// checkOut checks out a commit, or the branch that was on it. Whatever somebody changed is never overwritten.
-func checkOut(ctx context.Context, r runner, to Checkout) error {
-	args := []string{"checkout", "--quiet", "--detach", to.Commit, "--"}
-	if to.Branch != "" {
-		args = []string{"checkout", "--quiet", to.Branch, "--"}
+	if _, ok := loginOf(to.Source); ok {
+		if err := e.setSource(ctx, to); err != nil {
+			return err
+		}
 	}
-	if _, err := r.run(ctx, true, args...); err != nil {
-		return fmt.Errorf("check out %s: %w", short(to.Commit), err)
-	}
-	return nil
-}
-
-func rename(w *port.World, from, to string) error {
-	if err := w.Host.MayChange("rename", to); err != nil {
+	if err := e.fetch(ctx, to); err != nil {
 		return err
 	}
-	w.Dirs.Close()
-	if err := os.Rename(filepath.Join(w.Host.Root, from), filepath.Join(w.Host.Root, to)); err != nil {
-		return fmt.Errorf("rename to %s: %w", host.Quoted(to), swap.WithoutPath(err))
+	_, args, err := e.destination(ctx, to)
+	if err != nil {
+		return err
 	}
-	return nil
+	if err := e.checkOut(ctx, to.Commit, args); err != nil {
+		return err
+	}
+	return e.sync(e.dir)
 }
 
-// clearAway removes what a clone or a removal left beside the path.
-func clearAway(w *port.World, beside string) error {
-	at := filepath.Join(w.Host.Root, beside)
-	if _, err := os.Lstat(at); errors.Is(err, os.ErrNotExist) {
+// remove deletes a checkout. Work that it holds by now goes to the backups first.
+func (e editor) remove(ctx context.Context, now Checkout, c single.Change[Checkout]) error {
+	if mount, err := e.mountInside(); err != nil {
+		return err
+	} else if mount != "" {
+		return &blockedError{action: "remove " + host.Quoted(e.dir), cause: host.Quoted(mount) + " is a mount point", hint: "unmount it, then run golem again"}
+	}
+	if err := e.backUpWork(ctx, now, c.From.Commit); err != nil {
+		return err
+	}
+	dir, err := e.observe(e.dir)
+	if err != nil {
+		return err
+	}
+	temp, whole := e.outerTemp(), e.dir
+	if c.To.Dir != nil || dir.Mount {
+		temp, whole = e.dir+"/"+innerTemp, e.dir+"/"+transit
+		if err := e.mkdir(whole); err != nil {
+			return err
+		}
+		if err := e.moveEntries(e.dir, whole); err != nil {
+			return err
+		}
+	}
+	if err := e.rename(whole, temp); err != nil {
+		return err
+	}
+	if err := e.sync(temp); err != nil {
+		return err
+	}
+	if err := e.removeAll(temp); err != nil {
+		return err
+	}
+	return e.sync(path.Dir(temp))
+}
+
+// emptyTransit moves the entries that are in transit up into the checkout's directory.
+func (e editor) emptyTransit() error {
+	from := e.dir + "/" + transit
+	if there, err := e.exists(from); !there {
+		return err
+	}
+	if err := e.moveEntries(from, e.dir); err != nil {
+		return err
+	}
+	if err := e.removeAll(from); err != nil {
+		return err
+	}
+	return e.sync(e.dir)
+}
+
+// moveEntries moves the entries of one directory into another, durably. It backs up files that are in the way.
+func (e editor) moveEntries(from, to string) error {
+	names, err := e.w.Names(from)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if from == e.dir && (name == transit || name == lostAndFound) {
+			continue
+		}
+		if err := e.displace(to + "/" + name); err != nil {
+			return err
+		}
+		if err := e.rename(from+"/"+name, to+"/"+name); err != nil {
+			return err
+		}
+	}
+	return e.sync(to)
+}
+
+// restoreDir gives the directory that a checkout was cloned into its original owner and mode.
+func (e editor) restoreDir(ctx context.Context, original host.Node) error {
+	now, err := e.observe(e.dir)
+	if err != nil || now.Type != host.Dir {
+		return err
+	}
+	if record := e.w.Record(port.PathSort, e.dir); record != nil {
+		// A glyph manages the directory, and may have changed it since the clone.
+		var managed port.PathAfter
+		if err := json.Unmarshal(record.After, &managed); err != nil {
+			return host.Wrap(err, "read the record of", e.dir)
+		}
+		owner := original.UID
+		if managed.Node.UID != host.Any {
+			owner = managed.Node.UID
+		}
+		original = now
+		original.UID = owner
+	}
+	if host.MetaDiffers(now, original) == "" {
 		return nil
 	}
-	if err := w.Host.MayChange("remove", beside); err != nil {
-		return err
-	}
-	if err := os.RemoveAll(at); err != nil {
-		return fmt.Errorf("remove %s: %w", host.Quoted(beside), err)
-	}
-	return nil
+	return e.replace(ctx, e.dir, now, original)
 }

@@ -1,8 +1,10 @@
 // Package git keeps checkouts of git repositories.
 //
-// kind.go declares what a scroll can say. checkout.go decides what a checkout is to be, repository.go runs git, and
-// enact.go clones, moves and removes. What others made in a checkout is theirs: golem neither moves nor removes one with
-// changes of theirs.
+// kind.go declares the arguments. checkout.go reads a checkout and decides on its commit. settle.go keeps or refuses one that
+// holds work, which work.go and worktree.go find. enact.go clones and removes, and move.go moves and recovers. repository.go
+// runs git, remote.go fetches, and login.go keeps passwords out of URLs.
+//
+// A checkout never costs work: a planned step leaves work in place, and an undo backs it up first (backup.go).
 package git
 
 import (

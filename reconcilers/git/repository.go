@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path"
+	"slices"
 	"strings"
-	"sync"
 
 	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
@@ -18,90 +20,165 @@ import (
 type runner struct {
 	w   *port.World
 	dir string
-	as  *host.Credentials
-	env []string
+	// gitDir has the checkout's HEAD and index, and commonDir its refs, objects and configuration. They differ only in a
+	// linked work tree.
+	gitDir, commonDir string
+	as                *host.Credentials
+	env               []string
+	settings          []string // "name=value", without single quotes
+	stdin             []byte
 }
 
 // errNoGit says that the host lacks git.
 var errNoGit = errors.New("there is no git on this host. Declare the package before it: apt \"git\" {}")
 
-// runnerFor returns a runner for a glyph's user, in a directory; "" for none.
-func runnerFor(ctx context.Context, w *port.World, g *scrolls.Glyph, dir string) (runner, error) {
-	r := runner{w: w, dir: dir, env: []string{"GIT_TERMINAL_PROMPT=0", "GIT_SSH_COMMAND=ssh -o BatchMode=yes"}}
-	as, env, err := accounts.RunAs(ctx, w, port.Str(g.Attrs, "user"))
-	r.as, r.env = as, append(r.env, env...)
-	return r, err
+// repositoryVariables point git at another repository. A hook that starts golem has them. They are the output of
+// `git rev-parse --local-env-vars`, and two that git sets while it receives a push.
+var repositoryVariables = []string{
+	"GIT_ALTERNATE_OBJECT_DIRECTORIES", "GIT_CONFIG", "GIT_CONFIG_PARAMETERS", "GIT_CONFIG_COUNT", "GIT_OBJECT_DIRECTORY", "GIT_DIR",
+	"GIT_WORK_TREE", "GIT_IMPLICIT_WORK_TREE", "GIT_GRAFT_FILE", "GIT_INDEX_FILE", "GIT_NO_REPLACE_OBJECTS", "GIT_REPLACE_REF_BASE",
+	"GIT_PREFIX", "GIT_INTERNAL_SUPER_PREFIX", "GIT_SHALLOW_FILE", "GIT_COMMON_DIR", "GIT_NAMESPACE", "GIT_QUARANTINE_PATH",
 }
 
-// ownerOf returns a runner for whom a checkout belongs to: git trusts no other's.
+// baseSettings keep git's housekeeping from outliving the step, and from dropping commits that only a reflog has.
+var baseSettings = []string{
+	"advice.detachedHead=false", "submodule.recurse=false", "log.showSignature=false",
+	"gc.autoDetach=false", "maintenance.autoDetach=false", "gc.reflogExpire=never", "gc.reflogExpireUnreachable=never",
+	"core.fsmonitor=", // git before 2.36 takes "false" for the name of a program
+}
+
+// runnerFor returns a runner for a glyph's user, in a directory.
+func runnerFor(ctx context.Context, w *port.World, g *scrolls.Glyph, dir string) (runner, error) {
+	as, env, err := accounts.RunAs(ctx, w, port.Str(g.Attrs, "user"))
+	return runner{w: w, dir: dir, gitDir: dir + "/.git", commonDir: dir + "/.git", as: as, env: env}, err
+}
+
+// ownerOf returns a runner for the owner of a checkout: git trusts no other user's.
 func ownerOf(ctx context.Context, w *port.World, dir string) (runner, error) {
 	n, err := w.Lstat(dir)
 	r := runner{w: w, dir: dir}
 	if err == nil && n.UID != w.Host.UID {
 		r.as, r.env, err = accounts.RunAs(ctx, w, w.Host.UserName(n.UID))
 	}
+	if err == nil {
+		r.gitDir, err = r.follow(dir+"/.git", dir+"/.git")
+	}
+	if err == nil {
+		r.commonDir, err = r.follow(r.gitDir+"/commondir", r.gitDir)
+	}
 	return r, err
 }
 
-// ask runs a git that only reads, and returns what it prints.
+// follow returns the directory that a link or one of git's pointer files names, or fallback if there is neither.
+func (r runner) follow(pointer, fallback string) (string, error) {
+	n, err := r.observe(pointer)
+	if err != nil || n.Type != host.File && n.Type != host.Link {
+		return fallback, err
+	}
+	dir := strings.TrimSpace(strings.TrimPrefix(string(n.Data), "gitdir:")) + string(n.Target)
+	if !path.IsAbs(dir) {
+		dir = path.Join(path.Dir(pointer), dir)
+	}
+	at, err := r.w.Resolve(path.Clean(dir), true)
+	if err == nil {
+		n, err = r.w.Lstat(at.Real)
+	}
+	if err != nil {
+		return "", err
+	}
+	if n.Type != host.Dir || n.UID != r.user().UID { // golem writes there with its own rights
+		return "", fmt.Errorf("%s names no directory of the checkout's owner", host.Quoted(pointer))
+	}
+	return at.Real, nil
+}
+
+// user returns the user that git runs as.
+func (r runner) user() host.Credentials {
+	if r.as != nil {
+		return *r.as
+	}
+	return host.Credentials{UID: r.w.Host.UID, GID: r.w.Host.GID}
+}
+
+// with returns a runner that gives git more settings.
+func (r runner) with(settings ...string) runner {
+	r.settings = slices.Concat(r.settings, settings)
+	return r
+}
+
+// reading returns a runner that gives git a standard input.
+func (r runner) reading(input string) runner {
+	r.stdin = []byte(input)
+	return r
+}
+
+// online returns a runner that can reach a source and never prompts. An ssh command that the user configured counts.
+func (r runner) online(ctx context.Context, source string) (runner, error) {
+	ssh, err := r.lookUp(ctx, "config", "--get", "core.sshCommand")
+	r.env = slices.Concat(r.env, []string{"SSH_ASKPASS=false", "SSH_ASKPASS_REQUIRE=force"})
+	switch {
+	case r.as == nil && os.Getenv("GIT_SSH_COMMAND")+os.Getenv("GIT_SSH") != "":
+	case ssh != "":
+		r.env = append(r.env, "GIT_SSH_COMMAND="+ssh)
+	default:
+		r.env = append(r.env, "GIT_SSH_COMMAND=ssh -o BatchMode=yes")
+	}
+	return r.withLogin(source), err
+}
+
+// ask runs a git that only reads, and returns its output.
 func (r runner) ask(ctx context.Context, args ...string) (string, error) {
 	return r.run(ctx, false, args...)
 }
 
-func (r runner) run(ctx context.Context, changes bool, args ...string) (string, error) {
-	c := host.Command{
-		Argv: append([]string{"git", "-c", "advice.detachedHead=false", "-c", "core.fsmonitor=false"}, args...),
-		Env:  r.env, Dir: r.dir, As: r.as, Changes: changes, Timeout: r.w.Timeout,
+// lookUp is ask for commands that exit with 1 if there is no answer. It returns "" then.
+func (r runner) lookUp(ctx context.Context, args ...string) (string, error) {
+	out, err := r.ask(ctx, args...)
+	if exitCode(err) == 1 {
+		return "", nil
 	}
-	out, err := r.w.Host.Do(ctx, c)
+	return out, err
+}
+
+// list is ask for output whose records end with NUL.
+func (r runner) list(ctx context.Context, args ...string) ([]string, error) {
+	out, err := r.ask(ctx, args...)
+	return strings.FieldsFunc(out, func(c rune) bool { return c == 0 }), err
+}
+
+// commit returns the commit that a name stands for; "" if the checkout has none.
+func (r runner) commit(ctx context.Context, name string) (string, error) {
+	return r.lookUp(ctx, "rev-parse", "--quiet", "--verify", name+"^{commit}")
+}
+
+// do runs a git that changes the checkout.
+func (r runner) do(ctx context.Context, args ...string) error {
+	defer r.w.Forget()
+	_, err := r.run(ctx, true, args...)
+	return err
+}
+
+func (r runner) run(ctx context.Context, changes bool, args ...string) (string, error) {
+	env := []string{
+		"GIT_TERMINAL_PROMPT=0",
+		"GIT_OPTIONAL_LOCKS=0",                       // or `git status` rewrites the index
+		"GIT_CEILING_DIRECTORIES=" + path.Dir(r.dir), // or git skips a damaged .git and uses a repository above it
+		"GIT_CONFIG_PARAMETERS='" + strings.Join(slices.Concat(baseSettings, r.settings), "' '") + "'",
+	}
+	out, err := r.w.Host.Do(ctx, host.Command{
+		Argv: append([]string{"git"}, args...), Env: append(env, r.env...), Unset: repositoryVariables, Stdin: r.stdin,
+		Dir: r.dir, As: r.as, Changes: changes, DefaultUmask: changes, Timeout: r.w.Timeout,
+	})
 	if errors.Is(err, exec.ErrNotFound) {
 		err = errNoGit
 	}
 	return strings.TrimRight(string(out.Stdout), "\n"), err
 }
 
-// heads remembers which commits names stand for in repositories, so that an apply takes the one that its plan shows.
-type heads struct {
-	mu    sync.Mutex
-	known map[string]string
-}
-
-// commitOf asks a repository which commit a glyph's version is.
-func commitOf(ctx context.Context, w *port.World, g *scrolls.Glyph) (string, error) {
-	source, version := port.Str(g.Attrs, "source"), port.Str(g.Attrs, "version")
-	if commitID().MatchString(version) {
-		return version, nil
+// exitCode returns the exit code of a git that failed; 0 for any other error, and for none.
+func exitCode(err error) int {
+	if failed, ok := errors.AsType[*host.CommandError](err); ok {
+		return failed.Code
 	}
-	h := host.Remember(&w.Host.Cache, "git", func() *heads { return &heads{known: map[string]string{}} })
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	key := source + "\x00" + version
-	if commit := h.known[key]; commit != "" {
-		return commit, nil
-	}
-	r, err := runnerFor(ctx, w, g, "/")
-	if err != nil {
-		return "", err
-	}
-	names := []string{"HEAD"}
-	if version != "" {
-		names = []string{"refs/heads/" + version, "refs/tags/" + version + "^{}", "refs/tags/" + version}
-	}
-	said, err := r.ask(ctx, append([]string{"ls-remote", "--", source}, names...)...)
-	if err != nil {
-		return "", err
-	}
-	found := map[string]string{}
-	for line := range strings.Lines(said) {
-		if commit, name, ok := strings.Cut(strings.TrimSpace(line), "\t"); ok {
-			found[name] = commit
-		}
-	}
-	for _, name := range names {
-		if found[name] != "" {
-			h.known[key] = found[name]
-			return found[name], nil
-		}
-	}
-	return "", &port.AttrError{Attr: "version", Summary: "Unknown version", Err: fmt.Errorf("the repository has no branch and no tag %q", version)}
+	return 0
 }

@@ -1,0 +1,216 @@
+package git
+
+import (
+	"context"
+	"crypto/sha1" //nolint:gosec // git's object ids
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
+
+// A checkout may belong to any user, so nothing in this file follows a link.
+
+// observe returns the node at a path, with the bytes of a file.
+func (r runner) observe(path string) (host.Node, error) {
+	return r.w.Host.Observe(r.w.Dirs, path, host.MaxEditSize)
+}
+
+// read returns the text of a file; "" if there is none.
+func (r runner) read(path string) (string, error) {
+	n, err := r.observe(path)
+	return string(n.Data), err
+}
+
+// exists reports whether anything is at a path.
+func (r runner) exists(path string) (bool, error) {
+	n, err := r.w.Lstat(path)
+	return err == nil && n.Type != host.Absent, err
+}
+
+// relative returns a path as git names it in the checkout.
+func (r runner) relative(path string) string { return strings.TrimPrefix(path, r.dir+"/") }
+
+// walk visits a path and everything below it, as earlier turns leave them. visit may return fs.SkipDir.
+func walk(w *port.World, path string, visit func(path string, n host.Node) error) error {
+	n, err := w.Look(path)
+	if err != nil || n.Type == host.Absent {
+		return err
+	}
+	if err = visit(path, n); errors.Is(err, fs.SkipDir) {
+		return nil
+	}
+	if err != nil || n.Type != host.Dir {
+		return err
+	}
+	names, err := w.Names(path)
+	if err != nil {
+		return err
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		if err := walk(w, path+"/"+name, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// holds reports whether a path, as earlier turns leave it, has the content of an entry.
+func (r runner) holds(path string, want entry) (bool, error) {
+	n, err := r.w.Look(path)
+	if err != nil || !want.isFile() || n.Type != want.nodeType() {
+		return false, err
+	}
+	var content io.ReadCloser
+	switch {
+	case n.Type == host.Link:
+		content, n.Size = io.NopCloser(strings.NewReader(string(n.Target))), int64(len(n.Target))
+	case n.Data != nil || n.Blob != "" || n.Local != "" || n.Src != nil:
+		content, err = swap.Open(n, r.w.Blobs)
+	default:
+		content, err = r.w.Host.OpenAt(path)
+	}
+	if err != nil {
+		return false, err
+	}
+	defer content.Close()
+	sum := sha1.New() //nolint:gosec // git's object ids
+	if len(want.id) == 2*sha256.Size {
+		sum = sha256.New()
+	}
+	_, err = io.Copy(sum, io.MultiReader(strings.NewReader(fmt.Sprintf("blob %d\x00", n.Size)), content))
+	return hex.EncodeToString(sum.Sum(nil)) == want.id, host.Wrap(err, "read", path)
+}
+
+// An editor changes a checkout, and backs up the files that it displaces.
+type editor struct {
+	runner
+	keep swap.Keeper
+}
+
+// write replaces a file of the repository, durably. Only the checkout's owner may read a new one.
+func (e editor) write(ctx context.Context, path, text string) error {
+	from, err := e.observe(path)
+	if err != nil {
+		return err
+	}
+	to := host.FileNode([]byte(text))
+	to.Mode, to.UID, to.GID = 0o600, e.user().UID, e.user().GID
+	if from.Type == host.File {
+		to.Mode, to.UID, to.GID = from.Mode, from.UID, from.GID
+	}
+	return e.replace(ctx, path, from, to)
+}
+
+func (e editor) replace(ctx context.Context, path string, from, to host.Node) error {
+	defer e.w.Forget()
+	b := swap.NewBatch(e.w.Host, e.w.Blobs, e.keep, 1)
+	defer b.Close()
+	_, name := host.Split(path)
+	if err := b.ClearStale(path, swap.TempPrefix+name); err != nil {
+		return err
+	}
+	_, err := b.Run(ctx, []*swap.Replacement{{Path: path, From: from, To: to, Temp: swap.TempPrefix + name}})
+	return err
+}
+
+// change makes one change to a name in its open directory.
+func (e editor) change(verb, path string, do func(dirfd int, name string) error) error {
+	defer e.w.Forget()
+	if err := e.w.Host.MayChange(verb, path); err != nil {
+		return err
+	}
+	dir, name := host.Split(path)
+	fd, err := e.w.Host.OpenDir(dir)
+	if err != nil {
+		return host.Wrap(err, "open", dir)
+	}
+	defer unix.Close(fd)
+	return host.Wrap(do(fd, name), verb, path)
+}
+
+// removeAll removes a path with everything below it.
+func (e editor) removeAll(path string) error {
+	if there, err := e.exists(path); !there {
+		return err
+	}
+	return e.change("remove", path, func(fd int, name string) error { return swap.WithoutPath(os.RemoveAll(host.ProcPath(fd, name))) })
+}
+
+// removeEmpty removes a directory if it is empty.
+func (e editor) removeEmpty(path string) error {
+	if n, err := e.w.Lstat(path); err != nil || n.Type != host.Dir {
+		return err
+	}
+	if names, err := e.w.Names(path); err != nil || len(names) > 0 {
+		return err
+	}
+	return e.change("remove", path, func(fd int, name string) error { return unix.Unlinkat(fd, name, unix.AT_REMOVEDIR) })
+}
+
+// mkdir makes a directory for the user that runs git. It inherits from its parent like any other directory.
+func (e editor) mkdir(path string) error {
+	return e.change("mkdir", path, func(dirfd int, name string) error {
+		if err := unix.Mkdirat(dirfd, name, host.DefaultDirMode); err != nil {
+			return err
+		}
+		fd, err := unix.Openat(dirfd, name, unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+		if err != nil {
+			return err
+		}
+		defer unix.Close(fd)
+		var st unix.Stat_t
+		if err := unix.Fstat(fd, &st); err != nil {
+			return err
+		}
+		if err := unix.Fchmod(fd, st.Mode&unix.S_ISGID|host.DefaultDirMode); err != nil || e.as == nil {
+			return err
+		}
+		if st.Mode&unix.S_ISGID != 0 {
+			return unix.Fchown(fd, e.as.UID, host.Any)
+		}
+		return unix.Fchown(fd, e.as.UID, e.as.GID)
+	})
+}
+
+// rename moves a path to a name that is free.
+func (e editor) rename(from, to string) error {
+	dir, old := host.Split(from)
+	source, err := e.w.Host.OpenDir(dir)
+	if err != nil {
+		return host.Wrap(err, "open", dir)
+	}
+	defer unix.Close(source)
+	return e.change("rename", to, func(fd int, name string) error {
+		err := unix.Renameat2(source, old, fd, name, unix.RENAME_NOREPLACE)
+		if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) { // the file system lacks the flag
+			return unix.Renameat(source, old, fd, name)
+		}
+		return err
+	})
+}
+
+// sync makes the file system of a directory durable.
+func (e editor) sync(dir string) error {
+	if err := e.w.Host.MayChange("sync", dir); err != nil {
+		return err
+	}
+	fd, err := e.w.Host.OpenDir(dir)
+	if err != nil {
+		return host.Wrap(err, "open", dir)
+	}
+	defer unix.Close(fd)
+	return host.Wrap(unix.Syncfs(fd), "sync the file system of", dir)
+}

@@ -1,0 +1,288 @@
+package git
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/swap"
+)
+
+// noteFile is in .git while golem moves the checkout. If a later attempt finds it, the half-done work is golem's own.
+const noteFile = "golem-move"
+
+// A moveNote is the content of the noteFile.
+type moveNote struct {
+	// Head and Config are those files before the move. A power cut can leave them empty.
+	Head   host.Bytes `json:"head"`
+	Config host.Bytes `json:"config"`
+	// From and To are the commits. They are set once no local file is in the way, before git changes the work tree.
+	From string `json:"from,omitempty"`
+	To   string `json:"to,omitempty"`
+}
+
+// move brings a checkout to another commit or source. Local files in the way refuse it, except in an undo: that backs
+// them up.
+func (e editor) move(ctx context.Context, now, to Checkout, undo bool) error {
+	newSource := now.Source != to.Source || now.PrivateLogin != to.PrivateLogin
+	newHead := now.Commit != to.Commit || now.Branch != to.Branch
+	if !newSource && !newHead {
+		return nil
+	}
+	if blocked, err := e.checkIdle(now.Commit, to.Commit); err != nil {
+		return err
+	} else if blocked != nil && newHead {
+		return blocked
+	}
+	e.runner = e.with("core.fsync=all")
+	err := e.writeNote(ctx, "", "")
+	if err == nil && newSource {
+		err = e.setSource(ctx, to)
+	}
+	if err == nil && newHead {
+		err = e.moveHead(ctx, now.Commit, to, undo)
+	}
+	if err != nil {
+		return errors.Join(err, e.recoverMove(ctx))
+	}
+	return e.dropNote()
+}
+
+func (e editor) moveHead(ctx context.Context, from string, to Checkout, undo bool) error {
+	commit, args, err := e.destination(ctx, to)
+	if err == nil && commit == "" {
+		if err := e.fetch(ctx, to); err != nil {
+			return fmt.Errorf("fetch commit %s: %w", short(to.Commit), err)
+		}
+		commit, args, err = e.destination(ctx, to)
+	}
+	if err != nil {
+		return err
+	}
+	t, err := e.worktree(ctx)
+	if err != nil {
+		return err
+	}
+	deltas, err := e.deltas(ctx, from, commit)
+	if err != nil {
+		return err
+	}
+	files, err := e.obstacles(t, deltas)
+	if err != nil {
+		return err
+	}
+	if len(files) > 0 && !undo {
+		return e.inTheWay(from, commit, files)
+	}
+	if err := e.saveHead(ctx, from); err != nil {
+		return err
+	}
+	if err := e.sync(e.commonDir); err != nil { // recovery needs both commits
+		return err
+	}
+	if err := e.writeNote(ctx, from, commit); err != nil {
+		return err
+	}
+	if len(files) > 0 {
+		if err := e.reset(ctx, deltas); err != nil {
+			return err
+		}
+	}
+	return e.checkOut(ctx, commit, args)
+}
+
+// destination returns the commit that a state leads to, or "" if it is not fetched yet, and the arguments that check it out.
+func (r runner) destination(ctx context.Context, to Checkout) (commit string, args []string, err error) {
+	args = []string{"--detach", to.Commit}
+	if to.Branch != "" {
+		if commit, err = r.commit(ctx, "refs/heads/"+to.Branch); err != nil || commit != "" {
+			return commit, []string{to.Branch}, err
+		}
+		args = []string{"-b", to.Branch, to.Commit}
+	}
+	commit, err = r.commit(ctx, to.Commit)
+	return commit, args, err
+}
+
+func (e editor) checkOut(ctx context.Context, commit string, args []string) error {
+	err := e.do(ctx, slices.Concat([]string{"checkout", "--quiet", "--no-overwrite-ignore"}, args, []string{"--"})...)
+	if err != nil {
+		return fmt.Errorf("check out %s: %w", short(commit), err)
+	}
+	return nil
+}
+
+// saveHead puts a branch on a commit that somebody made here and that only HEAD holds.
+func (e editor) saveHead(ctx context.Context, head string) error {
+	made, err := e.madeHere(ctx)
+	if err != nil || !slices.Contains(made, head) {
+		return err
+	}
+	if own, err := e.ownCommit(ctx, []string{head}, "--branches"); err != nil || own == "" {
+		return err
+	}
+	return e.do(ctx, "branch", "golem-saved-"+short(head), head)
+}
+
+func (e editor) writeNote(ctx context.Context, from, to string) error {
+	head, err := e.read(e.gitDir + "/HEAD")
+	if err != nil {
+		return err
+	}
+	config, err := e.read(e.commonDir + "/config")
+	if err != nil {
+		return err
+	}
+	return e.write(ctx, e.gitDir+"/"+noteFile, string(host.Encode(moveNote{host.Bytes(head), host.Bytes(config), from, to})))
+}
+
+// dropNote ends a move, once all of it is on the disk.
+func (e editor) dropNote() error {
+	for _, dir := range []string{e.dir, e.gitDir} {
+		if err := e.sync(dir); err != nil {
+			return err
+		}
+	}
+	if err := e.removeAll(e.gitDir + "/" + noteFile); err != nil {
+		return err
+	}
+	return e.sync(e.gitDir)
+}
+
+// recoverMove returns the checkout to the start of a move that did not end.
+func (e editor) recoverMove(ctx context.Context) error {
+	if err := e.removeAll(e.gitDir + "/" + swap.TempPrefix + noteFile); err != nil {
+		return err
+	}
+	text, err := e.read(e.gitDir + "/" + noteFile)
+	if err != nil || text == "" {
+		return err
+	}
+	var note moveNote
+	if err := json.Unmarshal([]byte(text), &note); err != nil {
+		return host.Wrap(err, "read", e.gitDir+"/"+noteFile)
+	}
+	if err := e.repairGitDir(ctx, note); err != nil {
+		return err
+	}
+	head, err := e.commit(ctx, "HEAD")
+	if err != nil {
+		return err
+	}
+	if note.To != "" && (head == note.From || head == note.To) { // else somebody has taken the checkout over since
+		if err := e.rewind(ctx, note); err != nil {
+			return err
+		}
+	}
+	return e.dropNote()
+}
+
+// repairGitDir removes the locks of a git that died, and the files whose bytes never reached the disk.
+func (e editor) repairGitDir(ctx context.Context, note moveNote) error {
+	for _, top := range slices.Compact([]string{e.gitDir, e.commonDir}) {
+		err := walk(e.w, top, func(path string, n host.Node) error {
+			name, locked := strings.CutSuffix(strings.TrimPrefix(path, top+"/"), ".lock")
+			if name == "modules" || name == "worktrees" {
+				return fs.SkipDir
+			}
+			name, temp := strings.CutPrefix(name, swap.TempPrefix)
+			torn := n.Size == 0 && (strings.HasPrefix(name, "refs/") || strings.HasPrefix(name, "objects/") && filepath.Ext(name) == "")
+			if n.Type == host.File && bookkeeping().MatchString(name) && (locked || temp || torn) {
+				return e.removeAll(path)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for path, was := range map[string]host.Bytes{e.gitDir + "/HEAD": note.Head, e.commonDir + "/config": note.Config} {
+		text, err := e.read(path)
+		if err == nil && strings.Trim(text, "\x00") == "" && was != "" {
+			err = e.write(ctx, path, string(was))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rewind returns HEAD, and the paths that the move changes, to its first commit. All other paths stay as they are.
+func (e editor) rewind(ctx context.Context, note moveNote) error {
+	hasIndex, err := e.exists(e.gitDir + "/index")
+	if err != nil {
+		return err
+	}
+	if !hasIndex || exitCode(e.checkIndex(ctx)) > 0 {
+		if err := e.removeAll(e.gitDir + "/index"); err != nil {
+			return err
+		}
+		if err := e.do(ctx, "read-tree", note.From); err != nil {
+			return err
+		}
+	}
+	deltas, err := e.deltas(ctx, note.From, note.To)
+	if err != nil {
+		return err
+	}
+	if err := e.reset(ctx, deltas); err != nil {
+		return err
+	}
+	return e.write(ctx, e.gitDir+"/HEAD", string(note.Head))
+}
+
+// reset gives each path the first side of its delta, in the index and the work tree. It backs up content that neither side has.
+func (e editor) reset(ctx context.Context, deltas []delta) error {
+	var index, files strings.Builder
+	for _, d := range deltas {
+		if err := e.clear(d); err != nil {
+			return err
+		}
+	}
+	for _, d := range deltas {
+		fmt.Fprintf(&index, "%s %s\t%s\x00", d.from.mode, d.from.id, e.relative(d.path))
+		if !d.from.isFile() {
+			continue
+		}
+		files.WriteString(e.relative(d.path) + "\x00")
+		if err := e.displace(d.path); err != nil { // a directory with somebody's files
+			return err
+		}
+	}
+	if err := e.reading(index.String()).do(ctx, "update-index", "-z", "--replace", "--index-info"); err != nil {
+		return err
+	}
+	return e.reading(files.String()).do(ctx, "checkout-index", "--index", "-z", "--stdin")
+}
+
+// clear removes the file at a delta's path, and the empty directories that only the second side needs.
+func (e editor) clear(d delta) error {
+	n, err := e.w.Lstat(d.path)
+	if err != nil || n.Type == host.Dir {
+		return err
+	}
+	known := n.Size == 0
+	for _, side := range []entry{d.from, d.to} {
+		same, err := e.holds(d.path, side)
+		if err != nil {
+			return err
+		}
+		known = known || same
+	}
+	if known {
+		err = e.removeAll(d.path)
+	} else {
+		err = e.displace(d.path)
+	}
+	for dir := filepath.Dir(d.path); err == nil && dir != e.dir && d.from.mode == modeAbsent; dir = filepath.Dir(dir) {
+		err = e.removeEmpty(dir)
+	}
+	return err
+}

@@ -1,0 +1,188 @@
+package git
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+	"golem/scrolls/pattern"
+)
+
+const (
+	tagPrefix = "refs/tags/"
+	// mirrorPrefix has the source's tags as golem fetched them. git itself does not tell those from local ones.
+	mirrorPrefix = "refs/golem/tags/"
+)
+
+// heads remembers which commits names stand for in repositories, so that an apply takes the one that its plan shows.
+type heads struct {
+	mu    sync.Mutex
+	known map[string]string
+}
+
+// commitOf returns the commit that a glyph's version names in a source.
+func commitOf(ctx context.Context, w *port.World, v single.View[Checkout], source string) (string, error) {
+	version := port.Str(v.Glyph.Attrs, "version")
+	if commitID().MatchString(version) {
+		return peel(ctx, w, v, version)
+	}
+	h := host.Remember(&w.Host.Cache, "git", func() *heads { return &heads{known: map[string]string{}} })
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	key := source + "\x00" + version
+	if commit := h.known[key]; commit != "" {
+		return commit, nil
+	}
+	r, err := runnerFor(ctx, w, v.Glyph, "/")
+	if err != nil {
+		return "", err
+	}
+	if n, err := w.Lstat(v.Resource); err == nil && v.Now.observed && n.UID == r.user().UID {
+		r.dir = v.Resource // the checkout's own settings may name a key or a proxy
+	}
+	names := []string{"HEAD"}
+	if version != "" {
+		names = []string{"refs/heads/" + version, tagPrefix + version + "^{}", tagPrefix + version}
+	}
+	found, err := r.remoteRefs(ctx, source, names...)
+	if err != nil {
+		return "", err
+	}
+	for _, name := range names {
+		if found[name] != "" {
+			h.known[key] = found[name]
+			return found[name], nil
+		}
+	}
+	return "", &port.AttrError{Attr: "version", Summary: "Unknown version", Err: fmt.Errorf("the repository has no branch and no tag %q", version)}
+}
+
+// peel returns the commit of an annotated tag that the checkout has, and any other id unchanged.
+func peel(ctx context.Context, w *port.World, v single.View[Checkout], id string) (string, error) {
+	if !v.Now.observed || v.Now.Commit == id {
+		return id, nil
+	}
+	r, err := ownerOf(ctx, w, v.Resource)
+	if err != nil {
+		return "", err
+	}
+	commit, err := r.commit(ctx, id)
+	if commit == "" {
+		return id, err
+	}
+	return commit, err
+}
+
+// remoteRefs returns the ids of a source's refs that match patterns, by name.
+func (r runner) remoteRefs(ctx context.Context, source string, patterns ...string) (map[string]string, error) {
+	r, err := r.online(ctx, source)
+	if err != nil {
+		return nil, err
+	}
+	out, err := r.ask(ctx, append([]string{"ls-remote", "--", withoutLogin(source)}, patterns...)...)
+	return parseRefs(out), err
+}
+
+// refs returns the ids of the checkout's refs, by name.
+func (r runner) refs(ctx context.Context) (map[string]string, error) {
+	out, err := r.ask(ctx, "for-each-ref", "--format=%(objectname)%09%(refname)")
+	return parseRefs(out), err
+}
+
+func parseRefs(out string) map[string]string {
+	refs := map[string]string{}
+	for line := range strings.Lines(out) {
+		if id, name, ok := strings.Cut(strings.TrimSpace(line), "\t"); ok {
+			refs[name] = id
+		}
+	}
+	return refs
+}
+
+var fetchHeadTag = pattern.Of(`(?m)^([0-9a-f]+)\t[^\t]*\ttag '(\S+)' of `)
+
+// fetchedTags returns the ids of the tags that are known to come from the source, by ref. A checkout of an older golem has
+// no mirror of them, but FETCH_HEAD lists them.
+func (r runner) fetchedTags(refs map[string]string) (map[string]string, error) {
+	fetched, err := r.read(r.gitDir + "/FETCH_HEAD")
+	tags := map[string]string{}
+	for name, id := range refs {
+		if tag, ok := strings.CutPrefix(name, mirrorPrefix); ok {
+			tags[tagPrefix+tag] = id
+		}
+	}
+	for _, match := range fetchHeadTag().FindAllStringSubmatch(fetched, -1) {
+		if name := tagPrefix + match[2]; refs[name] == match[1] {
+			tags[name] = match[1]
+		}
+	}
+	return tags, err
+}
+
+// fetch gets the source's branches and tags, and the wanted commit. It never overwrites a local tag.
+func (r runner) fetch(ctx context.Context, to Checkout) error {
+	r, err := r.online(ctx, to.Source)
+	if err != nil {
+		return err
+	}
+	refs, err := r.refs(ctx)
+	if err != nil {
+		return err
+	}
+	fetched, err := r.fetchedTags(refs)
+	if err != nil {
+		return err
+	}
+	get := func(prune string, refspecs ...string) error {
+		args := []string{"fetch", "--quiet", "--no-tags", "--no-recurse-submodules", prune, "--", withoutLogin(to.Source)}
+		return r.do(ctx, append(args, refspecs...)...)
+	}
+	all := []string{"+refs/heads/*:refs/remotes/origin/*", "+" + tagPrefix + "*:" + mirrorPrefix + "*"}
+	if err = get("--no-prune", all...); exitCode(err) == 1 { // a deleted branch "fix" is in the way of a new "fix/a"
+		err = get("--prune", all...)
+	}
+	if err != nil {
+		return err
+	}
+	if err := r.updateTags(ctx, fetched); err != nil {
+		return err
+	}
+	if commit, err := r.commit(ctx, to.Commit); err != nil || commit != "" {
+		return err
+	}
+	return get("--no-prune", to.Commit)
+}
+
+// updateTags creates the source's new tags, and moves those that were fetched before.
+func (r runner) updateTags(ctx context.Context, fetched map[string]string) error {
+	refs, err := r.refs(ctx)
+	if err != nil {
+		return err
+	}
+	folders := map[string]bool{}
+	for name := range refs {
+		for _, folder := range host.Ancestors("/" + name) {
+			folders[folder[1:]] = true
+		}
+	}
+	var updates strings.Builder
+	for mirror, id := range refs {
+		tag, ok := strings.CutPrefix(mirror, mirrorPrefix)
+		name := tagPrefix + tag
+		blocked := folders[name] // the tags "a" and "a/b" exclude each other
+		for _, folder := range host.Ancestors("/" + name) {
+			blocked = blocked || refs[folder[1:]] != ""
+		}
+		if ok && !blocked && refs[name] != id && (refs[name] == "" || refs[name] == fetched[name]) {
+			fmt.Fprintf(&updates, "update %s %s\n", name, id)
+		}
+	}
+	if updates.Len() == 0 {
+		return nil
+	}
+	return r.reading(updates.String()).do(ctx, "update-ref", "--stdin")
+}

@@ -1,0 +1,206 @@
+package git
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/place"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+	"golem/reconcilers/swap"
+)
+
+type (
+	view   = single.View[Checkout]
+	target = single.Target[Checkout]
+)
+
+func stays(cause string) target { return target{Forget: true, Reason: "it stays, since " + cause} }
+
+// Settle looks for work in the checkout as the earlier turns leave it. Work refuses a move, and keeps a checkout whose
+// glyph goes.
+func (checkouts) Settle(w *port.World, v view, t target, planned *target) (target, error) {
+	goes := len(v.Set) == 0
+	switch {
+	case t.Forget:
+		return t, nil
+	case goes && planned != nil && planned.Forget:
+		return *planned, nil
+	case !v.Now.observed, v.Now.Commit == t.To.Commit && v.Now.Branch == t.To.Branch:
+		return t, nil
+	}
+	ctx := context.Background()
+	r, err := ownerOf(ctx, w, v.Resource)
+	if err != nil {
+		return t, unreadable(v.Resource, err)
+	}
+	if !t.To.is() {
+		t, err = r.planRemoval(ctx, v, t)
+		return t, unreadable(v.Resource, err)
+	}
+	blocked, err := r.checkMove(ctx, v, t.To)
+	switch {
+	case err != nil || blocked == nil:
+		return t, unreadable(v.Resource, err)
+	case goes:
+		return stays(blocked.cause), nil
+	}
+	return t, blocked.stopLeaf("version")
+}
+
+// planRemoval returns the removal t, or why the checkout stays.
+func (r runner) planRemoval(ctx context.Context, v view, t target) (target, error) {
+	mount, err := r.mountInside()
+	if err != nil {
+		return t, err
+	}
+	unmounted := !r.w.Applying && r.w.Record("mount", mount) != nil && r.w.Declares("mount", mount) == nil
+	if mount != "" && !unmounted {
+		return stays(host.Quoted(mount) + " is a mount point"), nil
+	}
+	found, err := r.findWork(ctx, v.Now, v.Left.Commit)
+	if err != nil || found.repository != "" {
+		return stays(found.repository), err
+	}
+	managed := ""
+	err = walk(r.w, r.dir, func(path string, _ host.Node) error {
+		if keys := r.w.Claims(path); len(keys) > 0 && (path != r.dir || t.To.Dir == nil) {
+			managed = cmp.Or(managed, string(keys[0]))
+		}
+		return nil
+	})
+	files := slices.DeleteFunc(found.files, func(path string) bool { return unmounted && host.Beneath(path, mount) })
+	switch {
+	case err != nil || managed != "":
+		return stays("it holds " + managed), err
+	case len(files) == 0:
+		return t, nil
+	case !undoRunsFirst(r.w):
+		return stays(r.tellFile(files[0])), nil
+	}
+	t.Unsure = true
+	t.Reason = "golem cloned it; it stays if the undo of a command leaves local changes, like " + host.Quoted(r.relative(files[0]))
+	return t, nil
+}
+
+// undoRunsFirst reports whether the plan has undone a command by now. A plan cannot know which files that removes.
+func undoRunsFirst(w *port.World) bool {
+	if w.Applying || !w.AfterChanges {
+		return false
+	}
+	for _, record := range w.RecordsOf("command") {
+		for _, layer := range record.Layers {
+			if w.InForce(layer.Key) == nil && (layer.Glyph.Attrs["undo"] != nil || cmp.Or[any](layer.Glyph.Attrs["capture"], false) != false) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkMove returns why a checkout must not move; nil if it may.
+func (r runner) checkMove(ctx context.Context, v view, to Checkout) (*blockedError, error) {
+	const push = "commit and push that, or discard it"
+	from := v.Now.Commit
+	if blocked, err := r.checkIdle(from, to.Commit); err != nil || blocked != nil {
+		return blocked, err
+	}
+	t, err := r.worktree(ctx)
+	if err != nil {
+		return nil, err
+	}
+	edited := slices.DeleteFunc(members(t.edited), func(path string) bool { return t.tracked[path].unwatched || r.manages(path) })
+	if changed := append(edited, members(t.staged)...); len(changed) > 0 {
+		return r.cannotMove(from, to.Commit, r.tellFile(changed[0]), push), nil
+	}
+	if from != v.Left.Commit { // else golem checked it out, and a force-push may have dropped it since
+		made, err := r.madeHere(ctx)
+		if err != nil {
+			return nil, err
+		}
+		var holders []string
+		if !slices.Contains(made, from) {
+			holders = []string{"--branches"}
+		}
+		if own, err := r.ownCommit(ctx, []string{from}, holders...); err != nil || own != "" {
+			return r.cannotMove(from, to.Commit, own, push), err
+		}
+	}
+	commit, _, err := r.destination(ctx, to)
+	if err != nil || commit == "" {
+		return nil, err // a plan fetches nothing; the run looks for obstacles when it has the commit
+	}
+	deltas, err := r.deltas(ctx, from, commit)
+	if err != nil {
+		return nil, err
+	}
+	files, err := r.obstacles(t, deltas)
+	if err != nil || len(files) == 0 {
+		return nil, err
+	}
+	return r.inTheWay(from, commit, files), nil
+}
+
+// manages reports whether another glyph manages a path.
+func (r runner) manages(path string) bool {
+	return r.w.HasPathRecord(path) || len(r.w.HoldersOf(path)) > 0
+}
+
+// checkIdle refuses a move while somebody else's git works in the checkout.
+func (r runner) checkIdle(from, to string) (*blockedError, error) {
+	if op, err := r.operation(); err != nil || op != "" {
+		return r.cannotMove(from, to, op, "finish or abort it"), err
+	}
+	lock := r.gitDir + "/index.lock"
+	if locked, err := r.exists(lock); !locked {
+		return nil, err
+	}
+	blocked := r.cannotMove(from, to, "another git has locked it", "if no git runs there, remove "+host.Quoted(lock))
+	blocked.summary = "Checkout is locked"
+	return blocked, nil
+}
+
+// inTheWay returns the error for local files that a move would overwrite.
+func (r runner) inTheWay(from, to string, files []string) *blockedError {
+	cause, hint := "the other commit would overwrite "+host.Quoted(r.relative(files[0])), "move your version out of the checkout, then run golem again"
+	if len(files) > 1 {
+		cause += fmt.Sprintf(" and %d more", len(files)-1)
+	}
+	if r.manages(files[0]) {
+		hint = "another glyph manages that file: apply once without that glyph"
+	}
+	return r.cannotMove(from, to, cause, hint)
+}
+
+// Prepare notes the directories that golem makes around a checkout, and tells later turns of one that goes.
+func (checkouts) Prepare(w *port.World, t *port.Turn, c single.Change[Checkout]) error {
+	if k, ok := t.Work.(*single.Work[Checkout]); ok && !c.To.is() && !k.Target.Unsure && !w.Applying {
+		return foreseeRemoval(w, c)
+	}
+	if !c.To.is() || c.From.is() {
+		return nil
+	}
+	t.Replacement = &swap.Replacement{Path: c.Resource, From: host.Nothing(), To: host.Node{Type: host.Dir, Mode: host.Any, UID: host.Any, GID: host.Any, Flags: host.Any}}
+	defer func() { t.Replacement = nil }()
+	if err := place.FindParents(w, t); err != nil {
+		return err
+	}
+	return place.CheckWritable(w, t)
+}
+
+func foreseeRemoval(w *port.World, c single.Change[Checkout]) error {
+	var gone []string
+	err := walk(w, c.Resource, func(path string, _ host.Node) error {
+		if c.To.Dir == nil || path != c.Resource && path != c.Resource+"/"+lostAndFound {
+			gone = append(gone, path)
+		}
+		return nil
+	})
+	for _, path := range gone {
+		w.Foresee(path, host.Nothing())
+	}
+	return err
+}
