@@ -4,7 +4,10 @@ package e2e
 var sampleTable = []kindSample{
 	{
 		name: "file", kind: "file",
-		text:  `file "/srv/file/conf" { content = "version <1|2>\n" }`,
+		text: `file "/srv/file/conf" {
+  content = "version <1|2>\n"
+  mode    = "0644"
+}`,
 		drift: `chmod 600 /srv/file/conf`,
 		files: []string{"/srv/file/conf"},
 		dirs:  []string{"/srv/file"},
@@ -65,10 +68,13 @@ var sampleTable = []kindSample{
 	{
 		name: "apt", kind: "apt",
 		prepare: func(m *machine) { m.repo(samplePackage("1.0"), samplePackage("2.0")) },
-		text:    `apt "sample" { version = "<1|2>.0" }`,
-		drift:   `dpkg --remove sample`,
-		files:   []string{"/etc/sample/sample.conf", "/usr/share/sample/version", "/var/lib/sample/state"},
-		dirs:    []string{"/etc/sample", "/usr/share/sample", "/var/lib/sample"},
+		text: `apt "sample" {
+  version         = "<1|2>.0"
+  allow_downgrade = true
+}`,
+		drift: `dpkg --remove sample`,
+		files: []string{"/etc/sample/sample.conf", "/usr/share/sample/version", "/var/lib/sample/state"},
+		dirs:  []string{"/etc/sample", "/usr/share/sample", "/var/lib/sample"},
 	},
 	{
 		name: "repository", kind: "repository",
