@@ -113,7 +113,7 @@ func newEngine(o Options) *engine {
 		o.Now = time.Now
 	}
 	return &engine{
-		Options: o, store: &store{o.Journal}, report: &Report{secrets: &o.Host.Secrets},
+		Options: o, store: &store{o.Journal, o.Host}, report: &Report{secrets: &o.Host.Secrets},
 		begunLeaves: map[string]*begunLeaf{}, changed: map[string]bool{}, previous: map[string]*port.Turn{}, blocked: map[string]string{}, notUndone: map[*state.Step]error{},
 	}
 }
@@ -371,8 +371,8 @@ func (e *engine) writeUpdates(tx *state.Tx) error {
 	return nil
 }
 
-// do commits what is queued together with what fn writes.
-func (e *engine) do(fn func(*state.Tx) error) error {
+// commitQueued runs the queued writes and fn in one transaction. Only intents may skip the sync of do.
+func (e *engine) commitQueued(fn func(*state.Tx) error) error {
 	err := e.Journal.Do(func(tx *state.Tx) error {
 		for _, write := range append(slices.Clip(e.queue), fn) {
 			if err := write(tx); err != nil {

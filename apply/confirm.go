@@ -112,6 +112,9 @@ func (e *engine) disarm(ctx context.Context, unit string, waiting bool) error {
 	if err := checks.Disarm(ctx, e.Host, unit, waiting); err != nil {
 		return err
 	}
+	if err := e.Host.Sync(); err != nil {
+		return err
+	}
 	return e.Journal.Unpin()
 }
 

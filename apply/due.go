@@ -181,6 +181,7 @@ func (e *engine) fire(ctx context.Context, t plan.Trigger) error {
 		return ctx.Err()
 	}
 	e.programsRan = true
+	defer e.writing()()
 	defer e.progress.begin(Doing{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
 	firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
 	did := false

@@ -70,7 +70,7 @@ func (e *engine) undo(ctx context.Context, leaf string, steps []*state.Step, end
 	if len(steps) > 0 {
 		defer e.progress.begin(Doing{Leaf: leaf, What: "undoing it"})()
 	}
-	undoErrs := reconcilers.TakeBack(ctx, e.w, e.store, steps, func(s *state.Step, act func() error) error {
+	undoErrs := e.takeBack(ctx, steps, func(s *state.Step, act func() error) error {
 		return e.retryUndo(context.WithoutCancel(ctx), s, act)
 	})
 	onlyEndedStand(undoErrs, func(s *state.Step) bool { return slices.Contains(steps[:ended], s) })

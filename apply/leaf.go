@@ -164,6 +164,9 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 	if err := e.fireDue(ctx, leaf.Path); err != nil {
 		return e.endFailed(ctx, leaf, nil, done, nil, err)
 	}
+	if err := e.syncLeaf(leaf.Path); err != nil {
+		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	}
 	if err := ctx.Err(); err != nil && leaf.Path != plan.WaveLeaf { // in the leaf's last step
 		return e.endFailed(ctx, leaf, nil, done, nil, err)
 	}
@@ -184,6 +187,9 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 // endPart journals what a part of a leaf did. The leaf itself has not ended, so a recovery undoes it.
 func (e *engine) endPart(ctx context.Context, leaf *plan.Leaf, done []*state.Step) error {
 	if err := e.flush(ctx, leaf.Path); err != nil {
+		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	}
+	if err := e.syncLeaf(leaf.Path); err != nil {
 		return e.endFailed(ctx, leaf, nil, done, nil, err)
 	}
 	e.begunLeaves[leaf.Path] = &begunLeaf{leaf.Turns, done, e.retries, e.Now()}

@@ -32,7 +32,7 @@ func (e *engine) prepare(ctx context.Context, b *batch) error {
 		steps[i] = t.Step
 	}
 	var captureErr error // the host's, and so the leaf's
-	err = e.do(func(tx *state.Tx) error {
+	err = e.commitQueued(func(tx *state.Tx) error {
 		if captureErr = b.rec.Capture(ctx, e.w, e.store, turns); captureErr != nil {
 			return captureErr
 		}

@@ -112,7 +112,7 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 // undoLeftover undoes steps that an earlier run left, and fires the triggers that they had called for. If it
 // is interrupted, the next run does the rest. With retried, each undo has as many tries as the policy allows.
 func (e *engine) undoLeftover(ctx context.Context, steps []*state.Step, retried bool) (map[*state.Step]error, []failedTrigger, error) {
-	undoErrs := reconcilers.TakeBack(ctx, e.w, e.store, steps, func(s *state.Step, act func() error) error {
+	undoErrs := e.takeBack(ctx, steps, func(s *state.Step, act func() error) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

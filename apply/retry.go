@@ -123,7 +123,7 @@ func (e *engine) enactBatch(ctx context.Context, b *batch) (failed int, err erro
 			}
 		}
 		var err error
-		if failed, err = b.rec.Enact(ctx, e.w, e.store, b.turns); err != nil {
+		if failed, err = e.enactTurns(ctx, b); err != nil {
 			return keyOf(b.turns[failed]), err
 		}
 		return "", nil
@@ -143,6 +143,7 @@ func (e *engine) enactBatch(ctx context.Context, b *batch) (failed int, err erro
 
 // undoAttempt undoes what an attempt did of a batch, so that the next one starts where the first did.
 func (e *engine) undoAttempt(ctx context.Context, turns []*port.Turn) error {
+	defer e.writing()()
 	for _, t := range slices.Backward(turns) {
 		if err := reconcilers.OfStep(t.Step).Undo(ctx, e.w, e.store, t.Step); err != nil && !port.IsGone(err) {
 			return fmt.Errorf("undo %s before trying again: %w", about(t.Step), err)

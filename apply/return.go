@@ -113,7 +113,7 @@ func (e *engine) undoPending(snap *state.Snapshot, p *plan.Pending) (*Returned, 
 	e.prepareUndo(snap, p.Lineage, steps)
 	defer e.w.Close()
 	ctx := context.Background() // an interrupt must not end this half way
-	undoErrs := reconcilers.TakeBack(ctx, e.w, e.store, steps, func(s *state.Step, act func() error) error {
+	undoErrs := e.takeBack(ctx, steps, func(s *state.Step, act func() error) error {
 		return e.retry(ctx, s.Leaf, keyOfStep(s), act)
 	})
 	undone := undoneOf(steps, undoErrs)

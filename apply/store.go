@@ -5,11 +5,15 @@ import (
 	"io"
 	"os"
 
+	"golem/reconcilers/host"
 	"golem/state"
 )
 
 // A store is the journal as a port.Store, in which reconcilers keep bytes.
-type store struct{ *state.Journal }
+type store struct {
+	*state.Journal
+	host *host.Host
+}
 
 // Put implements port.Store.
 func (s *store) Put(data []byte) (string, error) { return s.PutBytes(data) }
@@ -41,7 +45,10 @@ func (s *store) Keep(k state.Kept, open func() (*os.File, error)) error {
 	return s.Do(func(tx *state.Tx) error { return tx.Keep(&k) })
 }
 
-// NoteUndo implements port.Store.
+// NoteUndo implements port.Store. A note may say that an undo is done, so the host is synced first.
 func (s *store) NoteUndo(step int64, note string) error {
+	if err := s.host.Sync(); err != nil {
+		return err
+	}
 	return s.Do(func(tx *state.Tx) error { return tx.NoteUndo(step, note) })
 }

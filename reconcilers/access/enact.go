@@ -18,7 +18,6 @@ func (grants) Enact(ctx context.Context, w *port.World, _ port.Store, m change) 
 	if m.To.Paths == nil && m.From.Awaits != "" && !m.Undo {
 		return errors.New("what was not there at plan is not there now")
 	}
-	changed := map[string]bool{}
 	for _, next := range m.To.Paths {
 		path := string(next.Path)
 		was, ok := m.From.at(path)
@@ -41,9 +40,8 @@ func (grants) Enact(ctx context.Context, w *port.World, _ port.Store, m change) 
 		if err := setLists(w.Host, w.Dirs, now, next); err != nil {
 			return fmt.Errorf("set the ACL of %s: %w", host.Quoted(path), err)
 		}
-		changed[path] = true
 	}
-	return syncLists(w.Host, w.Dirs, changed)
+	return nil
 }
 
 // merged returns what a path's ACLs become if they are not as they were seen.
@@ -104,33 +102,6 @@ func setLists(h *host.Host, d *host.Dirs, now, next pathACLs) error {
 	}
 	if err := x.Remove(host.ACLDefault); !errors.Is(err, unix.ENODATA) {
 		return err
-	}
-	return nil
-}
-
-// syncLists makes the ACLs of paths durable.
-func syncLists(h *host.Host, d *host.Dirs, paths map[string]bool) error {
-	synced := map[uint64]bool{}
-	for path := range paths {
-		dir, _ := host.Split(path)
-		fd, err := d.Fd(dir)
-		if err != nil {
-			return fmt.Errorf("open %s: %w", host.Quoted(dir), err)
-		}
-		var st unix.Stat_t
-		if err := unix.Fstat(fd, &st); err != nil {
-			return fmt.Errorf("look at %s: %w", host.Quoted(dir), err)
-		}
-		if synced[uint64(st.Dev)] {
-			continue
-		}
-		synced[uint64(st.Dev)] = true
-		if err := h.MayChange("syncfs", path); err != nil {
-			return err
-		}
-		if err := unix.Syncfs(fd); err != nil {
-			return fmt.Errorf("sync %s: %w", host.Quoted(dir), err)
-		}
 	}
 	return nil
 }

@@ -77,6 +77,9 @@ func Arm(ctx context.Context, h *host.Host, r Rollback) error {
 	if err == nil {
 		err = armed(ctx, h, timer)
 	}
+	if err == nil {
+		err = h.Sync()
+	}
 	if err != nil {
 		return fmt.Errorf("arm the return: %w", err)
 	}

@@ -80,6 +80,7 @@ func (h *Host) Do(ctx context.Context, c Command) (Output, error) {
 		if err := h.MayChange("exec", strings.Join(c.Argv, " ")); err != nil {
 			return Output{}, err
 		}
+		h.MarkUnsynced()
 	}
 	if h.Watch != nil {
 		defer h.Watch(c)()

@@ -7,7 +7,7 @@
 //
 // Commands run through Host.Do (command.go), so that a test can watch them, replace them, or fail
 // one. In the same way every change to a file asks Host.MayChange first: the laws of apply crash golem
-// at each of these places.
+// at each of these places. Host.Sync (sync.go) writes to the disks what commands left in memory.
 //
 // The package knows nothing of glyphs, turns and steps. It has names for what it finds wrong (path.go)
 // and for users and groups that a run will make (names.go).
@@ -86,6 +86,8 @@ type Host struct {
 	mu      sync.Mutex
 	names   *Names
 	planned plannedIDs
+
+	unsynced syncState
 }
 
 // OpenHost opens the file tree at root; "" is "/".

@@ -1,0 +1,48 @@
+package apply
+
+import (
+	"context"
+
+	"golem/reconcilers"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// The journal must not record work as done, or as undone, before the host has it on disk. Kinds need no code for that: the
+// engine marks the host as unsynced whenever it calls on one to write, and syncs before it commits the result.
+
+// do syncs the host, then commits the queued writes and fn in one transaction.
+func (e *engine) do(fn func(*state.Tx) error) error {
+	if err := e.Host.Sync(); err != nil {
+		return err
+	}
+	return e.commitQueued(fn)
+}
+
+// syncLeaf syncs the work of a leaf ahead of its commit, so that an error fails the leaf and not the run.
+func (e *engine) syncLeaf(leaf string) error {
+	defer e.progress.begin(Doing{Leaf: leaf, What: "writing to the disk"})()
+	return e.Host.Sync()
+}
+
+// writing marks the host as unsynced, now and again at end: a sync in between covers only a part of the work.
+func (e *engine) writing() (end func()) {
+	e.Host.MarkUnsynced()
+	return e.Host.MarkUnsynced
+}
+
+// enactTurns enacts a batch. Only paths are trusted to sync their own changes, so that one file does not wait for every disk.
+func (e *engine) enactTurns(ctx context.Context, b *batch) (failed int, err error) {
+	if b.turns[0].Sort != port.PathSort {
+		defer e.writing()()
+	}
+	return b.rec.Enact(ctx, e.w, e.store, b.turns)
+}
+
+// takeBack undoes steps. Even an undo that finds nothing to do needs a sync: it may see the unsynced work of a killed run.
+func (e *engine) takeBack(ctx context.Context, steps []*state.Step, try func(*state.Step, func() error) error) map[*state.Step]error {
+	if len(steps) > 0 {
+		defer e.writing()()
+	}
+	return reconcilers.TakeBack(ctx, e.w, e.store, steps, try)
+}

@@ -1,0 +1,105 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+// syncState tracks whether the host has writes that may not be on the disk yet.
+type syncState struct {
+	mu     sync.Mutex
+	needed bool
+	// failed has the devices whose file systems had shut down before the first write; nil until then. They hold nothing of
+	// this run, so they must not fail it.
+	failed map[string]bool
+}
+
+// MarkUnsynced records that something writes to the host without syncing. Do calls it for each changing command.
+func (h *Host) MarkUnsynced() {
+	s := &h.unsynced
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.needed = true
+	if s.failed != nil {
+		return
+	}
+	s.failed = map[string]bool{}
+	mounts, _ := h.localMounts() // Sync reads them again, and returns the error
+	for _, m := range mounts {
+		// A file system that has shut down refuses every read of an attribute.
+		_, err := unix.Lgetxattr(path.Join(h.Root, m.at), "user.golem", nil)
+		s.failed[m.device] = errors.Is(err, unix.EIO)
+	}
+}
+
+// Sync writes the file system of the root, and the local ones below it, to their disks. It does nothing unless MarkUnsynced
+// was called since the last Sync.
+func (h *Host) Sync() error {
+	s := &h.unsynced
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.needed {
+		return nil
+	}
+	if err := h.MayChange("sync", "file systems"); err != nil {
+		return err
+	}
+	mounts, err := h.localMounts()
+	if err != nil {
+		return fmt.Errorf("list the file systems to sync: %w", err)
+	}
+	if !slices.ContainsFunc(mounts, func(m mount) bool { return m.at == "/" }) {
+		mounts = append(mounts, mount{at: "/"})
+	}
+	synced := map[string]bool{}
+	for _, m := range mounts {
+		if synced[m.device] || s.failed[m.device] {
+			continue
+		}
+		if synced[m.device], err = h.syncMount(m.at); err != nil {
+			return &syncError{m.at, err}
+		}
+	}
+	s.needed = false
+	return nil
+}
+
+// syncMount syncs the file system of a mount point. It returns false for one that is gone, closed to golem's user, or a device.
+func (h *Host) syncMount(at string) (bool, error) {
+	var st unix.Stat_t
+	fd := -1
+	err := unix.Fstatat(h.Rootfd, Relative(at), &st, unix.AT_SYMLINK_NOFOLLOW|unix.AT_NO_AUTOMOUNT)
+	if is := st.Mode & unix.S_IFMT; err == nil && (is == unix.S_IFDIR || is == unix.S_IFREG) {
+		fd, err = unix.Openat(h.Rootfd, Relative(at), unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	}
+	if NoDir(err) || errors.Is(err, unix.EACCES) || errors.Is(err, unix.EPERM) {
+		return false, nil
+	}
+	if fd < 0 {
+		return false, err
+	}
+	defer unix.Close(fd)
+	return true, unix.Syncfs(fd)
+}
+
+// A syncError reports that a file system could not write to its disk.
+type syncError struct {
+	at  string
+	err error
+}
+
+func (e *syncError) Error() string {
+	return fmt.Sprintf("sync the file system of %s: %v", Quoted(e.at), e.err)
+}
+
+func (e *syncError) Unwrap() error { return e.err }
+
+// Hint names the next step.
+func (e *syncError) Hint() string {
+	return "check that disk for errors (dmesg) and free space (df), then run golem again"
+}

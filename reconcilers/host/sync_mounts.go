@@ -1,0 +1,104 @@
+package host
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A mount is one line of proc_pid_mountinfo(5).
+type mount struct {
+	at, device, kind string
+	writable         bool
+	upper            string // the directory that an overlay writes to
+}
+
+var (
+	// diskKinds keep files on local disks, though they have no block device's number.
+	diskKinds = []string{"btrfs", "zfs", "bcachefs", "ubifs", "jffs2", "overlay"}
+	// servedKinds have a block device, but wait for a daemon or a cluster.
+	servedKinds = []string{"fuseblk", "gfs2", "ocfs2"}
+	// memoryKinds have nothing to sync, but disks may be mounted in them.
+	memoryKinds = []string{"tmpfs", "ramfs", "devtmpfs", "rootfs", "autofs"}
+)
+
+// onDisk reports whether the kernel alone writes the file system to a disk.
+func (m mount) onDisk() bool {
+	return slices.Contains(diskKinds, m.kind) || !strings.HasPrefix(m.device, "0:") && !slices.Contains(servedKinds, m.kind)
+}
+
+// localMounts lists the mounts that Sync covers, by their paths on the host. Without /proc there are none.
+func (h *Host) localMounts() ([]mount, error) {
+	table, err := os.ReadFile("/proc/self/mountinfo")
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	root, err := os.Readlink("/proc/self/fd/" + strconv.Itoa(h.Rootfd))
+	if err != nil {
+		return nil, err
+	}
+	return localBelow(root, parseMounts(string(table))), nil
+}
+
+// localBelow selects the writable disks at or below root. It decides from the table, because any call on a network file system
+// may hang. That includes looking up a path that only leads through one.
+func localBelow(root string, all []mount) []mount {
+	inside := func(p string) bool { return p == root || Beneath(p, root) }
+	remote := map[string]bool{}
+	for _, m := range all {
+		if !m.onDisk() && !slices.Contains(memoryKinds, m.kind) {
+			remote[m.at] = true
+		}
+	}
+	reachable := func(p string) bool {
+		for inside(p) && p != root && !remote[p] {
+			p = path.Dir(p)
+		}
+		return p == root
+	}
+	var local []mount
+	for _, m := range all {
+		if !m.writable || !m.onDisk() || !reachable(m.at) {
+			continue
+		}
+		if path.IsAbs(m.upper) && reachable(m.upper) {
+			if _, err := os.Lstat(m.upper); err == nil {
+				continue // a container's root: the disk below it is synced once for all of them
+			}
+		}
+		m.at = path.Join("/", strings.TrimPrefix(m.at, root))
+		local = append(local, m)
+	}
+	return local
+}
+
+func parseMounts(table string) []mount {
+	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\043`, "#", `\134`, `\`).Replace
+	var all []mount
+	for line := range strings.SplitSeq(table, "\n") {
+		ofMount, ofSystem, _ := strings.Cut(line, " - ")
+		own, system := strings.Split(ofMount, " "), strings.Split(ofSystem, " ")
+		if len(own) < 6 || len(system) < 3 {
+			continue
+		}
+		m := mount{at: unescape(own[4]), device: own[2], writable: strings.HasPrefix(own[5], "rw")}
+		m.kind, _, _ = strings.Cut(system[0], ".")
+		for option := range strings.SplitSeq(system[2], ",") {
+			if dir, ok := strings.CutPrefix(option, "upperdir="); ok {
+				m.upper = unescape(dir)
+			}
+			if option == "ro" || option == "emergency_ro" {
+				m.writable = false
+			}
+		}
+		all = append(all, m)
+	}
+	return all
+}
