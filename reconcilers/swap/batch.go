@@ -28,6 +28,8 @@ type Batch struct {
 	// owners has whose a new file is at first, by its directory: the same for all that are made in it.
 	owners map[string]owner
 	all    bool // something changed that only a sync of the whole file system covers
+	// objects has the paths that need a sync of their own once they have their names.
+	objects []string
 }
 
 // NewBatch makes a batch for some size replacements.

@@ -30,6 +30,9 @@ func (b *Batch) commit(ctx context.Context, s *Replacement) error {
 		return err
 	}
 	NoteUnitFile(b.Host, s.Path)
+	if b.needsOwnSync(s, way) {
+		b.objects = append(b.objects, s.Path)
+	}
 	switch way {
 	case wayMake:
 		err = b.moveIn(fd, name, s)

@@ -2,7 +2,7 @@
 // that a crash leaves one or the other and never half a file.
 //
 // A new object is made beside the path under a temporary name, with all its bytes and metadata. It
-// is synced, moved in by a rename, and the directory is synced. What was at the path is let go only
+// is synced, moved in by a rename, and synced again with its directory. What was at the path is let go only
 // if it is what the plan saw; anything else was made by someone else, and is kept in the journal
 // first.
 //

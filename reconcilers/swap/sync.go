@@ -33,6 +33,12 @@ func (b *Batch) sync(what string) error {
 	if err := b.Host.MayChange("sync", what); err != nil {
 		return err
 	}
+	for _, path := range b.objects {
+		if err := b.syncObject(path); err != nil {
+			return fmt.Errorf("sync %s: %w", host.Quoted(path), err)
+		}
+	}
+	b.objects = nil
 	if !b.each || b.all {
 		return b.syncAll()
 	}
@@ -44,9 +50,43 @@ func (b *Batch) sync(what string) error {
 	return nil
 }
 
+// needsOwnSync reports whether a sync of a path's directory would miss its change. A mount point lies on another file system.
+// FAT stores the size and place of a file with its name, and writes them only when the file is synced under that name.
+func (b *Batch) needsOwnSync(s *Replacement, way Way) bool {
+	if s.To.Type != host.File && s.To.Type != host.Dir {
+		return false
+	}
+	if way == WayMeta { // older kernels do not mark mount points
+		return s.From.Mount || s.To.Type == host.Dir && s.From.Dev != 0 && b.Dirs.Devs[s.From.Dev] == ""
+	}
+	return way != WayOver && b.each && !b.all
+}
+
+// syncObject syncs the file or directory at a path.
+func (b *Batch) syncObject(path string) error {
+	fd, name, err := b.dirOf(path)
+	if err == nil {
+		fd, err = unix.Openat(fd, name, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	}
+	if err != nil { // its mode forbids reading, or somebody has replaced it
+		return b.syncHost()
+	}
+	defer unix.Close(fd)
+	if err := unix.Fsync(fd); !errors.Is(err, unix.EINVAL) {
+		return err
+	}
+	return nil
+}
+
+// syncHost covers a path that golem cannot open.
+func (b *Batch) syncHost() error {
+	b.Host.MarkUnsynced()
+	return b.Host.Sync()
+}
+
 func (b *Batch) syncDir(dir string) error {
 	fd, err := b.Dirs.Fd(dir)
-	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) {
+	if host.NoDir(err) {
 		return nil // it went in this batch too; its own directory is synced for that
 	}
 	if err != nil {
@@ -54,8 +94,7 @@ func (b *Batch) syncDir(dir string) error {
 	}
 	err = unix.Fsync(fd)
 	if errors.Is(err, unix.EBADF) { // a directory that may not be listed has no real descriptor
-		unix.Sync()
-		return nil
+		return b.syncHost()
 	}
 	if err != nil && !errors.Is(err, unix.EINVAL) {
 		return fmt.Errorf("sync %s: %w", host.Quoted(dir), err)
@@ -72,8 +111,7 @@ func (b *Batch) syncAll() error {
 		}
 		err = unix.Syncfs(fd)
 		if errors.Is(err, unix.EBADF) {
-			unix.Sync()
-			return nil
+			return b.syncHost()
 		}
 		if err != nil {
 			return fmt.Errorf("sync the file system of %s: %w", host.Quoted(dir), err)

@@ -189,7 +189,7 @@ func (b *Batch) keepRaced(dirfd int, u Reversal, left host.Node) error {
 func (b *Batch) RemoveMade(made []string) error {
 	for i := len(made) - 1; i >= 0; i-- {
 		fd, name, err := b.dirOf(made[i])
-		if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) {
+		if host.NoDir(err) {
 			continue
 		}
 		if err != nil {
