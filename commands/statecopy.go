@@ -35,6 +35,7 @@ func (s *session) stateRestore(ctx context.Context) error {
 	file := s.Args().First()
 	o := s.options()
 	o.Interrupt = ctx.Done()
+	oldLog := state.OldLog(s.journal)
 	if err := state.Restore(s.journal, file, o); err != nil {
 		return err
 	}
@@ -43,6 +44,9 @@ func (s *session) stateRestore(ctx context.Context) error {
 		return err
 	}
 	text := fmt.Sprintf("Restored: the journal is at %s. golem plan shows what has changed on the host since.", s.journal)
+	if oldLog != "" {
+		text += fmt.Sprintf(" The earlier journal had left its log, which is now %s.", oldLog)
+	}
 	if len(unknown) > 0 {
 		text += fmt.Sprintf(" The backup was made during a run; whether these were changed is unknown: %s.", strings.Join(unknown, ", "))
 	}

@@ -27,6 +27,8 @@ type waiting struct {
 	data     []byte // nil: it lies beside the database
 	synced   bool   // what lies beside is on disk
 	recorded bool   // the transaction that is open has its row
+	number   int    // its place among the puts of this process
+	created  bool   // its file was not there before
 }
 
 // A blobDir is the directory of large blobs, PATH.blobs/HH/HASH. It also knows the blobs that wait for a row.
@@ -34,6 +36,18 @@ type blobDir struct {
 	dir     string
 	o       Options
 	waiting map[string]*waiting
+	puts    int
+	// inline and logged count the bytes of small blobs: those that wait, and those that this process has committed to the log.
+	inline, logged int64
+}
+
+func (b *blobDir) add(hash string, w *waiting) {
+	if earlier := b.waiting[hash]; earlier != nil {
+		earlier.synced = false
+		return
+	}
+	b.puts++
+	w.number, b.waiting[hash] = b.puts, w
 }
 
 func blobFile(dir, hash string) string { return filepath.Join(dir, hash[:2], hash) }
@@ -68,7 +82,13 @@ func (j *Journal) PutBytes(data []byte) (string, error) {
 	hash := hashOf(data)
 	if len(data) <= inlineMax { // whether the journal has them, the commit sees
 		if j.blobs.waiting[hash] == nil {
-			j.blobs.waiting[hash] = &waiting{size: int64(len(data)), data: append([]byte{}, data...)}
+			if err := j.blobs.reserve(int64(len(data))); err != nil {
+				if have, _ := j.has(hash, int64(len(data))); have { // if that is unknown, the full disk is the error
+					return hash, nil
+				}
+				return "", j.putFailed("", err)
+			}
+			j.blobs.add(hash, &waiting{size: int64(len(data)), data: append([]byte{}, data...)})
 		}
 		return hash, nil
 	}
@@ -218,9 +238,18 @@ func (b *blobDir) temp() (*os.File, error) {
 	return f, private(f)
 }
 
-// take gives a temporary file its name, or removes it if err says that it is not whole.
+// take gives a temporary file its name, or removes it if err says that it is not whole. An intact file of that name stays:
+// a committed row may need it, and the new copy is not synced yet.
 func (b *blobDir) take(tmp *os.File, hash string, size int64, err error) error {
 	err = errors.Join(err, tmp.Close())
+	_, missing := os.Lstat(blobFile(b.dir, hash))
+	if err == nil && missing == nil && b.intact(hash) {
+		b.add(hash, &waiting{size: size}) // a killed run may have left it unsynced
+		return os.Remove(tmp.Name())
+	}
+	if err == nil {
+		err = b.checkRoom(0)
+	}
 	if err == nil {
 		err = b.o.fault("blob rename")
 	}
@@ -239,8 +268,20 @@ func (b *blobDir) take(tmp *os.File, hash string, size int64, err error) error {
 		_ = os.Remove(tmp.Name())
 		return err
 	}
-	b.waiting[hash] = &waiting{size: size}
+	b.add(hash, &waiting{size: size, created: errors.Is(missing, fs.ErrNotExist)})
 	return nil
+}
+
+// intact reports whether a blob's file can be read and has its hash.
+func (b *blobDir) intact(hash string) bool {
+	f, err := os.OpenFile(blobFile(b.dir, hash), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	sum := sha256.New()
+	_, err = io.Copy(sum, f)
+	return err == nil && hex.EncodeToString(sum.Sum(nil)) == hash
 }
 
 // syncBlobs makes everything that was put beside the database durable.
@@ -292,6 +333,7 @@ func (b *blobDir) flush(names []string) error {
 
 // recorded forgets what the committed transaction has rows for.
 func (b *blobDir) recorded() {
+	b.inline, b.logged = 0, b.logged+b.inline
 	for hash, w := range b.waiting {
 		if w.recorded {
 			delete(b.waiting, hash)

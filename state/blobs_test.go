@@ -217,3 +217,26 @@ func TestHalfWrittenBlobsAreSwept(t *testing.T) {
 		t.Errorf("half a blob is still there: %v", err)
 	}
 }
+
+func TestCommittedBytesAreNeverReplacedByAnUnsyncedCopy(t *testing.T) {
+	j := open(t, filepath.Join(t.TempDir(), "planroom.db"), Options{})
+	data := bytes.Repeat([]byte("x"), 2*inlineMax)
+	file := blobFile(j.blobs.dir, hashOf(data))
+	put := func() os.FileInfo {
+		do(t, j, func(*Tx) error { _, _, err := j.PutStream(bytes.NewReader(data)); return err })
+		st, err := os.Stat(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return st
+	}
+	if first := put(); !os.SameFile(first, put()) {
+		t.Error("the second put replaced the file")
+	}
+	if err := os.WriteFile(file, bytes.ToUpper(data), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if put(); !bytes.Equal(fileBytes(t, file), data) {
+		t.Error("a put did not repair the damaged file")
+	}
+}

@@ -189,6 +189,9 @@ func restore(path, file string, o Options) error {
 	if err == nil {
 		err = verifyCopy(path, fresh.Name())
 	}
+	if err == nil {
+		err = setLogAside(path)
+	}
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = &CopyError{file, "it is cut short"}
 	}

@@ -153,7 +153,7 @@ func checkHeader(path string) error {
 	case binary.BigEndian.Uint32(head[68:]) != applicationID:
 		return &DamagedError{path, "it is another program's database", nil}
 	}
-	return nil
+	return checkLogMatches(path, head)
 }
 
 func owner(st fs.FileInfo) int {

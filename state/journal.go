@@ -258,7 +258,7 @@ func (j *Journal) Do(fn func(*Tx) error) (err error) {
 	}
 	tx := &Tx{j: j, c: j.c, now: j.o.Now(), numbers: map[string]int64{}, glyphs: j.known.numbers}
 	j.open = true
-	committed := false
+	committing, committed, puts := false, false, j.blobs.puts
 	defer func() {
 		j.open = false
 		if !committed {
@@ -267,7 +267,13 @@ func (j *Journal) Do(fn func(*Tx) error) (err error) {
 			j.known, j.layers = newMemory(), map[string][]encodedLayer{}
 			j.blobs.forgotten()
 		}
+		if errors.Is(err, ErrFull) && !committing {
+			err = errors.Join(err, j.blobs.release(puts))
+		}
 	}()
+	if err := tx.stampLog(); err != nil {
+		return err
+	}
 	if j.unnamed {
 		if err := tx.name(); err != nil {
 			return err
@@ -282,6 +288,7 @@ func (j *Journal) Do(fn func(*Tx) error) (err error) {
 	if err := j.o.fault("commit"); err != nil {
 		return err
 	}
+	committing = true // a commit that fails may still reach the disk, and then needs its blobs
 	if err := j.c.script("COMMIT"); err != nil {
 		if errors.Is(err, ErrIO) {
 			j.broken = err

@@ -1,0 +1,136 @@
+package state
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+)
+
+// SQLite replays a write-ahead log onto any database that has the matching name, and so destroys a backup that was copied
+// there. The change counter on page 1 tells them apart: a connection that writes the page counts it up by one, and each of
+// golem's transactions writes it. The formats are in https://sqlite.org/fileformat2.html.
+const (
+	counterOffset   = 24
+	logHeaderSize   = 32
+	frameHeaderSize = 24
+	logMagic        = 0x377f0682 // plus 1 if checksums are big-endian
+)
+
+// stampLog puts page 1 into the log, without changing its meaning.
+func (tx *Tx) stampLog() error {
+	return tx.c.script(fmt.Sprintf("PRAGMA application_id = %d", applicationID))
+}
+
+// checkLogMatches refuses a log that was not written for the database with this header.
+func checkLogMatches(path string, header []byte) error {
+	f, err := os.OpenFile(path+"-wal", os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("open journal: %w", err)
+	}
+	defer f.Close()
+	counters, err := loggedCounters(bufio.NewReaderSize(f, 1<<16))
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("read journal: %w", err)
+	}
+	// The log continues the database, or a checkpoint has copied page 1 from it.
+	have := binary.BigEndian.Uint32(header[counterOffset:])
+	if len(counters) == 0 || counters[0] == have+1 || slices.Contains(counters, have) {
+		return nil
+	}
+	return &staleLogError{path}
+}
+
+// loggedCounters returns the change counters in a log's committed frames. Like SQLite, it stops at the first invalid frame.
+func loggedCounters(log io.Reader) (committed []uint32, err error) {
+	number := binary.BigEndian.Uint32
+	header := make([]byte, logHeaderSize)
+	if _, err := io.ReadFull(log, header); err != nil {
+		return nil, err
+	}
+	pageSize := number(header[8:])
+	if number(header)&^1 != logMagic || pageSize < 512 || pageSize > 1<<16 {
+		return nil, nil
+	}
+	word := binary.LittleEndian.Uint32
+	if number(header)&1 == 1 {
+		word = number
+	}
+	var sum [2]uint32
+	add := func(data []byte) {
+		for ; len(data) >= 8; data = data[8:] {
+			sum[0] += word(data) + sum[1]
+			sum[1] += word(data[4:]) + sum[0]
+		}
+	}
+	add(header[:24])
+	var seen []uint32
+	frame := make([]byte, frameHeaderSize+pageSize)
+	for {
+		if _, err := io.ReadFull(log, frame); err != nil {
+			return committed, err
+		}
+		page, commits, salt := number(frame), number(frame[4:]) != 0, frame[8:16]
+		add(frame[:8])
+		add(frame[frameHeaderSize:])
+		if !bytes.Equal(salt, header[16:24]) || sum != [2]uint32{number(frame[16:]), number(frame[20:])} {
+			return committed, nil
+		}
+		if page == 1 {
+			seen = append(seen, number(frame[frameHeaderSize+counterOffset:]))
+		}
+		if commits {
+			committed = seen
+		}
+	}
+}
+
+// A staleLogError reports that the database was replaced while its log stayed.
+type staleLogError struct{ path string }
+
+func (e *staleLogError) Error() string {
+	return fmt.Sprintf("open journal %[1]s: its log %[1]s-wal belongs to another version of the journal, and would damage this one", e.path)
+}
+
+// Hint names both ways out.
+func (e *staleLogError) Hint() string {
+	return fmt.Sprintf("if you restored the journal from a backup, move %s-wal away and run golem plan; otherwise restore the journal that was there", e.path)
+}
+
+// OldLog returns the name that Restore will give to the log that an earlier journal left at path; "" if there is no log.
+func OldLog(path string) string {
+	if _, err := os.Lstat(path + "-wal"); err != nil {
+		return ""
+	}
+	for n := 1; ; n++ {
+		name := fmt.Sprintf("%s.old-%d-wal", path, n)
+		if _, err := os.Lstat(name); err != nil {
+			return name
+		}
+	}
+}
+
+// setLogAside renames the log of an earlier journal, and its index, durably. The log may hold that journal's last run.
+func setLogAside(path string) error {
+	aside := OldLog(path)
+	if aside == "" {
+		return nil
+	}
+	if err := os.Rename(path+"-shm", aside[:len(aside)-len("wal")]+"shm"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.Rename(path+"-wal", aside); err != nil {
+		return err
+	}
+	return syncPath(filepath.Dir(path))
+}
