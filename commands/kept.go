@@ -15,6 +15,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -189,7 +190,7 @@ func (s *session) keptRestore(r *state.Reader) error {
 	}
 	to := cmp.Or(s.String("to"), k.Path)
 	if !filepath.IsAbs(to) && s.host.Booted {
-		if to, err = filepath.Abs(to); err != nil {
+		if to, err = scrolls.Abs(to); err != nil {
 			return fmt.Errorf("restore backup %d: %w", k.ID, err)
 		}
 	}

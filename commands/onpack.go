@@ -37,7 +37,7 @@ esac
 func (s *session) pack(ctx context.Context) ([]byte, error) {
 	path, err := s.scrollPath()
 	if err == nil {
-		path, err = filepath.Abs(path)
+		path, err = scrolls.Abs(path)
 	}
 	if err != nil {
 		return nil, err
@@ -170,7 +170,7 @@ func (s *session) script(path string) (string, error) {
 	}
 	files := ""
 	for _, file := range s.StringSlice("var-file") {
-		abs, err := filepath.Abs(file)
+		abs, err := scrolls.Abs(file)
 		if err != nil {
 			return "", err
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -119,7 +118,7 @@ func (s *session) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey) 
 func (s *session) inputs(path string) plan.SavedInputs {
 	in := plan.SavedInputs{Path: path, Name: s.String("name"), Vars: s.StringSlice("var"), Environ: os.Environ()}
 	for _, file := range s.StringSlice("var-file") {
-		if full, err := filepath.Abs(file); err == nil {
+		if full, err := scrolls.Abs(file); err == nil {
 			file = full
 		}
 		in.VarFiles = append(in.VarFiles, file)

@@ -111,7 +111,7 @@ func plainBlocks(scroll *scrolls.Scroll) bool {
 // memory returns where a run that found nothing to do is remembered, and a key that stands for all that its plan depends on
 // and that is no file.
 func (s *session) memory() (file string, key [32]byte, err error) {
-	scroll, err := filepath.Abs(s.Args().First())
+	scroll, err := scrolls.Abs(s.Args().First())
 	if err != nil {
 		return "", key, err
 	}

@@ -2,8 +2,8 @@ package scrolls
 
 import (
 	"io/fs"
-	"path"
 	"path/filepath"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -15,7 +15,16 @@ func (l *loader) note(path string) {
 	if l.o.Note == nil {
 		return
 	}
-	if abs, err := filepath.Abs(path); err == nil {
+	for i := range path {
+		if i > 0 && filepath.IsAbs(path) && (strings.HasPrefix(path[i:], "/../") || path[i:] == "/..") {
+			l.noteAbs(path[:i]) // it may be a link, which decides where ".." leads
+		}
+	}
+	l.noteAbs(path)
+}
+
+func (l *loader) noteAbs(path string) {
+	if abs, err := Abs(path); err == nil {
 		path = abs
 	}
 	l.o.Note(path)
@@ -29,17 +38,17 @@ type notedFS struct {
 }
 
 func (n notedFS) Open(name string) (fs.File, error) {
-	n.note(path.Join(n.dir, name))
+	n.note(n.dir + "/" + name)
 	return n.FS.Open(name)
 }
 
 func (n notedFS) Stat(name string) (fs.FileInfo, error) {
-	n.note(path.Join(n.dir, name))
+	n.note(n.dir + "/" + name)
 	return fs.Stat(n.FS, name)
 }
 
 func (n notedFS) ReadDir(name string) ([]fs.DirEntry, error) {
-	n.note(path.Join(n.dir, name))
+	n.note(n.dir + "/" + name)
 	return fs.ReadDir(n.FS, name)
 }
 

@@ -209,7 +209,7 @@ func notUTF8(src []byte, name string) (at hcl.Range, found bool) {
 
 // find lists the files of a scroll and its variable files.
 func (l *loader) find(path string) (files, vars []string, err error) {
-	abs, err := filepath.Abs(path)
+	abs, err := Abs(path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("find scroll %s: %w", path, err)
 	}
@@ -217,6 +217,9 @@ func (l *loader) find(path string) (files, vars []string, err error) {
 	st, err := os.Stat(path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read scroll %s: %w", path, bare(err))
+	}
+	if cleaned, err := os.Stat(filepath.Clean(path)); err != nil || !os.SameFile(st, cleaned) {
+		path = abs // the names of its files are joined to it, which cleans it
 	}
 	l.s.Source, l.s.Dir = abs, abs
 	dir := path
