@@ -64,6 +64,9 @@ func (s *session) pack(ctx context.Context) ([]byte, error) {
 			err = carry(w, file, filepath.Join("files", file), 0o600)
 		}
 	}
+	if err == nil {
+		err = s.carryPiped(w)
+	}
 	if err = errors.Join(err, w.Close(), zip.Close()); err != nil {
 		return nil, fmt.Errorf("pack the scroll: %w", err)
 	}
@@ -112,6 +115,26 @@ func (s *session) carried(ctx context.Context, path string) ([]string, error) {
 		return nil, fmt.Errorf("bring the scroll to other hosts: its directory holds %d MB, and at most %d go along", size>>20, maxCarried>>20)
 	}
 	return files, nil
+}
+
+// carryPiped adds the variables that pipes brought, each under its place among the --var-file flags.
+func (s *session) carryPiped(w *tar.Writer) error {
+	for i, file := range s.StringSlice("var-file") {
+		text, err := s.readPiped(file)
+		if err != nil {
+			return err
+		}
+		if text == nil {
+			continue
+		}
+		if err := w.WriteHeader(&tar.Header{Name: fmt.Sprintf("piped-%d", i), Mode: 0o600, Size: int64(len(text))}); err != nil {
+			return err
+		}
+		if _, err := w.Write(text); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func carry(w *tar.Writer, file, name string, mode int64) error {
@@ -169,7 +192,11 @@ func (s *session) script(path string) (string, error) {
 		args = append(args, "--destroy")
 	}
 	files := ""
-	for _, file := range s.StringSlice("var-file") {
+	for i, file := range s.StringSlice("var-file") {
+		if isPipe(file) {
+			files += fmt.Sprintf(` --var-file "$here/piped-%d"`, i)
+			continue
+		}
 		abs, err := scrolls.Abs(file)
 		if err != nil {
 			return "", err

@@ -116,9 +116,9 @@ func (s *session) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey) 
 
 // inputs are what the scroll was loaded with.
 func (s *session) inputs(path string) plan.SavedInputs {
-	in := plan.SavedInputs{Path: path, Name: s.String("name"), Vars: s.StringSlice("var"), Environ: os.Environ()}
+	in := plan.SavedInputs{Path: path, Name: s.String("name"), Vars: s.StringSlice("var"), Environ: os.Environ(), Piped: s.piped}
 	for _, file := range s.StringSlice("var-file") {
-		if full, err := scrolls.Abs(file); err == nil {
+		if full, err := scrolls.Abs(file); err == nil && s.piped[file] == nil {
 			file = full
 		}
 		in.VarFiles = append(in.VarFiles, file)
@@ -206,10 +206,11 @@ func (s *session) scrollMoved(ctx context.Context, saved *plan.Saved) []string {
 		return nil
 	}
 	for _, file := range append([]string{in.Path}, in.VarFiles...) {
-		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) && in.Piped[file] == nil {
 			return nil
 		}
 	}
+	s.piped = in.Piped
 	o := s.loadOptions(ctx)
 	o.Environ, o.VarFiles, o.Vars, o.Name = in.Environ, in.VarFiles, in.Vars, in.Name
 	if planned := saved.Body.Scroll; planned != nil { // whether data moved is told apart

@@ -31,9 +31,10 @@ type session struct {
 	*app
 	*cli.Command
 	host    *host.Host
-	journal string        // path
-	report  *apply.Report // of the run that this command made; nil for none
-	watch   *watch        // nil: nobody remembers what is read
+	journal string            // path
+	report  *apply.Report     // of the run that this command made; nil for none
+	watch   *watch            // nil: nobody remembers what is read
+	piped   map[string][]byte // the variables that pipes brought, by their --var-file
 }
 
 // open opens the host that --root names.
@@ -237,7 +238,7 @@ func (s *session) loadOptions(ctx context.Context) scrolls.Options {
 	o := scrolls.Options{
 		Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Facts: facts.Of(s.host), Environ: os.Environ(),
 		VarFiles: s.StringSlice("var-file"), Identity: s.String("identity"), Vars: s.StringSlice("var"), Name: s.String("name"),
-		HostPolicy: s.hostPolicy(), Interrupt: ctx.Done(), Data: facts.DataKinds,
+		HostPolicy: s.hostPolicy(), Interrupt: ctx.Done(), Data: facts.DataKinds, Piped: s.readPiped,
 	}
 	if s.watch != nil {
 		o.Note = s.watch.note

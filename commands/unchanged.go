@@ -42,7 +42,7 @@ func (w *watch) note(path string) {
 // ordinary says whether the command plans a whole scroll as any other run of it would. Only such a plan is remembered.
 func (s *session) ordinary() bool {
 	if s.Bool("no-cache") || s.Bool("no-observe") || s.Bool("destroy") || s.Bool("drift") || s.String("out")+s.String("from") != "" || s.Duration("confirm-within") != 0 ||
-		len(s.StringSlice("target"))+len(s.StringSlice("exclude")) > 0 {
+		len(s.StringSlice("target"))+len(s.StringSlice("exclude")) > 0 || slices.ContainsFunc(s.StringSlice("var-file"), isPipe) {
 		return false
 	}
 	asks := s.Bool("json") && !s.Bool("auto-approve") // which is a mistake of an apply, whatever there is to do

@@ -81,6 +81,9 @@ file "/etc/greeting" {
 	found := map[string][]string{"web1": hosts["web1"].print(), "web2": hosts["web2"].print()}
 	on := []string{"--on", "ssh://web1", "--on", "ssh://web2", "--on", "ssh://web3", "--var", "greeting=it's me"}
 
+	piped := call{env: c.env, dir: c.dir, stdin: `greeting = "a pipe"`}
+	says(t, piped.must(t, 0, "--on", "ssh://web1", "--var-file", "-", "plan", "site").stdout, "+a pipe from the office")
+
 	a := c.must(t, 1, append(on, "plan", "site")...)
 	says(t, a.stdout, "== web1, web2")
 	says(t, a.stdout, "+ file:/etc/greeting  create")

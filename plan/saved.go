@@ -71,6 +71,8 @@ type SavedInputs struct {
 	Vars     []string `json:"vars"`
 	VarFiles []string `json:"var_files"` // absolute
 	Environ  []string `json:"environ"`
+	// Piped has the bytes of those VarFiles that were pipes, under their names as given.
+	Piped map[string][]byte `json:"piped,omitempty"`
 }
 
 // A SavedBlob is a local file's bytes.

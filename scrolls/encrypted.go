@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"filippo.io/age"
 	"filippo.io/age/armor"
@@ -13,6 +14,11 @@ import (
 
 // What a file begins with that age encrypted, as it is and as text.
 var ageHeads = [][]byte{[]byte("age-encryption.org/v1\n"), []byte(armor.Header)}
+
+// encrypted reports whether age encrypted a file.
+func encrypted(src []byte) bool {
+	return slices.ContainsFunc(ageHeads, func(head []byte) bool { return bytes.HasPrefix(bytes.TrimLeft(src, "\r\n \t"), head) })
+}
 
 // A sealedError says why an encrypted file of variables stays closed, and what opens it.
 type sealedError struct{ text, hint string }
@@ -26,14 +32,17 @@ func (e *sealedError) Hint() string { return e.hint }
 // in it is secret.
 func (l *loader) readVariables(name string) (src []byte, sealed bool, err error) {
 	const what = "variables"
-	src, err = readBytes(what, name)
+	if l.o.Piped != nil && slices.Contains(l.o.VarFiles, name) {
+		src, err = l.o.Piped(name)
+	}
+	if src == nil && err == nil {
+		l.note(name)
+		src, err = readBytes(what, name)
+	}
 	if err != nil {
 		return nil, false, err
 	}
-	for _, head := range ageHeads {
-		sealed = sealed || bytes.HasPrefix(bytes.TrimLeft(src, "\r\n \t"), head)
-	}
-	if sealed {
+	if sealed = encrypted(src); sealed {
 		if src, err = l.unseal(name, src); err != nil {
 			return nil, true, err
 		}

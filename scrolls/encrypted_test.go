@@ -90,3 +90,26 @@ func TestVariablesMayBeEncrypted(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEncryptedFileIsNeitherQuotedNorFormatted(t *testing.T) {
+	dir := t.TempDir()
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, armored := range []bool{false, true} {
+		sealed := sealedFor(t, key.Recipient(), "pw = \"a%{hunter}\"\n", armored)
+		for name, text := range map[string]string{"key": key.String(), "s.hcl": "name = \"s\"\nvariable \"pw\" {}\n", "s.auto.vars.hcl": string(sealed)} {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, err := Load(dir, Options{Identity: filepath.Join(dir, "key")})
+		if err == nil || strings.Contains(err.Error(), "hunter") || !strings.Contains(err.Error(), "%%{") {
+			t.Errorf("the mistake is told as: %v", err)
+		}
+		if _, next, err := FormatFile(filepath.Join(dir, "s.auto.vars.hcl")); err != nil || !bytes.Equal(next, sealed) {
+			t.Errorf("fmt does not leave the file alone: %v", err)
+		}
+	}
+}

@@ -21,9 +21,12 @@ func Format(src []byte, name string) ([]byte, error) {
 	return hclwrite.Format(src), nil
 }
 
-// FormatFile is Format of a file, beside what stands in it now.
+// FormatFile is Format of a file, beside what stands in it now. An encrypted file stays as it is.
 func FormatFile(name string) (src, next []byte, err error) {
-	if src, err = readSaved("scroll", name); err != nil {
+	if src, err = readBytes("scroll", name); err != nil || encrypted(src) {
+		return src, src, err
+	}
+	if src, err = textOf("scroll", name, src); err != nil {
 		return nil, nil, err
 	}
 	next, err = Format(src, name)

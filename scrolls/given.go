@@ -97,7 +97,6 @@ func (l *loader) givens(known map[string]*variable, autoFiles []string) (map[str
 
 // varFile reads a file of name = value lines.
 func (l *loader) varFile(name string, known map[string]*variable, values map[string]*given) error {
-	l.note(name)
 	src, sealed, err := l.readVariables(name)
 	if err != nil {
 		return err
@@ -105,6 +104,11 @@ func (l *loader) varFile(name string, known map[string]*variable, values map[str
 	file, diags := parseFile(src, name)
 	if !sealed && !slices.ContainsFunc(slices.Collect(maps.Values(known)), func(v *variable) bool { return v.secret }) {
 		l.s.Files[name] = file // a snippet would show the value beside a misspelled name
+	} else {
+		for _, d := range diags { // the parser quotes what it stumbles over
+			d.Detail = `The file has sensitive values, so its text is not shown. Write name = "value" on each line; within the quotes, ` +
+				`write \" for ", \\ for \, $${ for ${ and %%{ for %{.`
+		}
 	}
 	l.diags = append(l.diags, diags...)
 	body, ok := file.Body.(*hclsyntax.Body)

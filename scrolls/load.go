@@ -29,6 +29,8 @@ type Options struct {
 	// Environ is searched for GOLEM_VAR_x.
 	Environ  []string
 	VarFiles []string
+	// Piped, where set, returns the bytes of one of VarFiles that is a pipe, and nil for an ordinary file.
+	Piped func(name string) ([]byte, error)
 	// Identity is a file with the keys that open encrypted files of variables; "" for none.
 	Identity string
 	Vars     []string // name=value
