@@ -66,6 +66,8 @@ type maker struct {
 	successors []*scrolls.Glyph
 	rewritten  map[scrolls.Key]*scrolls.Glyph // those of them that are written differently
 
+	warned map[string]bool // the keys and arguments that have a Warning
+
 	wrong  []scrolls.PlacedProblem
 	failed error // what has no place in the scroll
 	// found counts all that was found wrong, and lacks what of it is only that something is not to be had now.
@@ -124,6 +126,7 @@ func Make(in Input) (*Plan, error) {
 	m.updates()
 	m.plan.traced = m.isTraced()
 	m.redact()
+	m.warnExposed()
 	return m.plan, nil
 }
 

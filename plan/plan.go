@@ -33,6 +33,8 @@ type Head struct {
 	Reboot  *facts.Reboot // that the host wants one; nil for none
 	// Unplanned are leaves that could not be planned: what they need is not to be had now.
 	Unplanned []Unplanned
+	// Warnings name the sensitive values that other users of the host will be able to read.
+	Warnings []Warning `json:",omitempty"`
 }
 
 // A Plan is what a run will do, leaf by leaf, in the order of the run.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
+	"slices"
 
 	"golem/reconcilers"
 	"golem/reconcilers/host"
@@ -108,6 +109,9 @@ func redactJSON(secrets *scrolls.Secrets, text json.RawMessage) json.RawMessage 
 // redact hides secrets in the finished plan, before any format is made of it.
 func (m *maker) redact() {
 	p := m.plan
+	if m.hostIsSecret() {
+		p.Host = scrolls.Hidden
+	}
 	for _, leaf := range p.stages() {
 		for _, t := range leaf.Turns {
 			p.RedactTurn(t)
@@ -125,6 +129,19 @@ func (m *maker) redact() {
 			d.Values[name] = p.secrets.Redact(value)
 		}
 	}
+}
+
+// hostIsSecret reports whether a glyph names the host with a sensitive value. Reports are merged by the host's name, so
+// a secret that only happens to equal it does not hide it.
+func (m *maker) hostIsSecret() bool {
+	names := func(g *scrolls.Glyph) bool {
+		if g == nil || len(g.Secret) == 0 {
+			return false
+		}
+		kind := reconcilers.KindOf(g.Kind)
+		return kind != nil && slices.Contains(g.Secret, kind.LabelAttr) && port.Str(g.Attrs, kind.LabelAttr) == m.Host
+	}
+	return slices.ContainsFunc(m.all, names) || slices.ContainsFunc(m.snap.Applied, func(a state.Applied) bool { return names(a.Glyph) })
 }
 
 // redactor returns the plan's secrets. A plan that Make did not make knows none.

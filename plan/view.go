@@ -137,6 +137,7 @@ func (v *View) writeBody(out *Printer, p *page) {
 	}
 	section(b, out.Bold("Triggered"), runs)
 	section(b, out.Bold("Checks"), checks)
+	out.warnings(b, v.Warnings)
 	section(b, out.Warn("Cannot be undone"), warnings)
 	out.units(b, v.Effects)
 	if v.isLong() {

@@ -203,10 +203,14 @@ func NeedsPlace(g *scrolls.Glyph) bool {
 // HiddenAttrs names the attributes of a glyph that are not to be shown.
 func HiddenAttrs(g *scrolls.Glyph) []string {
 	kind := KindOf(g.Kind)
-	if marked, _ := g.Attrs["sensitive"].(bool); !marked || kind == nil {
-		return g.Secret
+	all := g.Secret
+	if kind != nil && kind.Secret != nil { // an older golem did not mark them
+		all = slices.Concat(all, kind.Secret(g.Attrs))
 	}
-	return slices.Concat(g.Secret, kind.Hidden)
+	if kind != nil && g.Attrs["sensitive"] == true {
+		all = slices.Concat(all, kind.Hidden)
+	}
+	return all
 }
 
 // Keeps lists the paths that a glyph keeps beside its resource: what they lie in is

@@ -66,7 +66,11 @@ func (l *loader) glyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx
 	if l.diags[before:].HasErrors() {
 		return nil
 	}
+	if kind.Secret != nil {
+		g.Secret = append(g.Secret, kind.Secret(g.Attrs)...)
+	}
 	slices.Sort(g.Secret)
+	g.Secret = slices.Compact(g.Secret)
 	g.SecretParts = l.secretParts(g)
 	if len(g.open) > 0 {
 		l.inModule(g, kind)

@@ -30,6 +30,8 @@ type Kind struct {
 	Shape func(a Attrs) Key
 	// Check says what is wrong with attributes whose types are already right.
 	Check func(a Attrs) []Problem
+	// Secret, where set, names the attributes that are sensitive because of what the others say.
+	Secret func(a Attrs) []string
 	// Canonical returns the attributes that the content id is made from, where that
 	// is not simply all of them. It must not change its argument.
 	Canonical func(a Attrs) Attrs
@@ -77,6 +79,9 @@ type Attr struct {
 	Null bool
 	// Secret says that the value is never shown, wherever it comes from.
 	Secret bool
+	// Exposed names the place where every user of the host can read the value: InArguments, InContent, or a file like
+	// "/etc/passwd". The plan warns if the value is sensitive. Empty: there is no such place.
+	Exposed string
 	// Hint is added to the message when the type is wrong, and Sensitive when the value is
 	// part of the key, and must not be shown.
 	Hint      string
@@ -84,6 +89,12 @@ type Attr struct {
 	Default   string // for the docs only, as prose: "0644 for a new file"
 	Doc       string // one sentence of Markdown
 }
+
+// Places for Attr.Exposed.
+const (
+	InArguments = "the argument list of a program (ps)"
+	InContent   = "the glyph's file" // exposed only if its mode and its directories let every user read it
+)
 
 // A Problem is what a kind finds wrong with one attribute (or, with Attr empty, with the glyph as a whole).
 type Problem struct {

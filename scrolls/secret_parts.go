@@ -108,3 +108,8 @@ func (g *Glyph) secretValues() []string {
 	}
 	return all
 }
+
+// HasSecret reports whether a text contains one of the glyph's sensitive values.
+func (g *Glyph) HasSecret(text string) bool {
+	return slices.ContainsFunc(g.secretValues(), func(value string) bool { return strings.Contains(text, value) })
+}

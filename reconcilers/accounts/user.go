@@ -38,16 +38,16 @@ var UserKind = port.Kind{
 			{Name: "name", Type: cty.String, Doc: "The login name. Defaults to the label."},
 			{Name: "uid", Type: cty.Number, Default: "the next free one", Doc: "The user's number. golem never changes it, because files would keep the old number."},
 			{Name: "system", Type: cty.Bool, Default: "`false`", Doc: "Creates a system user: a low number, no home, no login shell. Ignored if the user already exists."},
-			{Name: "comment", Type: cty.String, Doc: "The full name, or what the account is for."},
+			{Name: "comment", Type: cty.String, Exposed: "/etc/passwd", Doc: "The full name, or what the account is for."},
 			{
-				Name: "home", Type: cty.String, Default: "`/home/NAME`; `/nonexistent` for a system user",
+				Name: "home", Type: cty.String, Exposed: "/etc/passwd", Default: "`/home/NAME`; `/nonexistent` for a system user",
 				Doc: "The home directory. golem creates it together with a new user, if it does not exist and the user is no system " +
 					"user. When you change it, golem creates no directory and moves nothing but its own `authorized_keys`.",
 			},
-			{Name: "shell", Type: cty.String, Default: "the host's; `/usr/sbin/nologin` for a system user", Doc: "The login shell."},
-			{Name: "group", Type: cty.String, Default: "a group with the same name", Doc: "The primary group, by name or number."},
+			{Name: "shell", Type: cty.String, Exposed: "/etc/passwd", Default: "the host's; `/usr/sbin/nologin` for a system user", Doc: "The login shell."},
+			{Name: "group", Type: cty.String, Exposed: "/etc/group", Default: "a group with the same name", Doc: "The primary group, by name or number."},
 			{
-				Name: "groups", Type: cty.List(cty.String),
+				Name: "groups", Type: cty.List(cty.String), Exposed: "/etc/group",
 				Doc: "Additional groups. The user also stays in all other groups.",
 			},
 			{Name: "exclusive", Type: cty.Bool, Default: "`false`", Doc: "Makes `groups` the complete list. The plan names each group that the user leaves."},

@@ -90,7 +90,7 @@ var Kind = port.Kind{
 // argvAttr declares an attribute that is a list of words to run.
 func argvAttr(name, doc string, required bool) scrolls.Attr {
 	return scrolls.Attr{
-		Name: name, Type: cty.List(cty.String), Required: required, Doc: doc,
+		Name: name, Type: cty.List(cty.String), Required: required, Doc: doc, Exposed: scrolls.InArguments,
 		Hint: `Write each word on its own: ["make", "-C", "/srv/app"]. A shell is ["sh", "-c", "…"].`,
 	}
 }

@@ -35,31 +35,31 @@ var Kind = port.Kind{
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The container's name. Defaults to the label."},
 			{
-				Name: "image", Type: cty.String,
+				Name: "image", Type: cty.String, Exposed: scrolls.InArguments,
 				Doc: "A name or an ID. golem pulls it only if the host does not have it. Or an archive: `oci-archive:/FILE` or " +
 					"`docker-archive:/FILE`. If another image has the name that the archive gives, that one is called `NAME.found` until " +
 					"golem removes the archive's image. If a tag now means another image, that is no drift. Required, except for an adopted " +
 					"container.",
 			},
-			{Name: "command", Type: cty.List(cty.String), Hint: `Write each word on its own: ["serve", "--all"].`, Doc: "The arguments for the image's entrypoint, or the command if it has none."},
+			{Name: "command", Type: cty.List(cty.String), Exposed: scrolls.InArguments, Hint: `Write each word on its own: ["serve", "--all"].`, Doc: "The arguments for the image's entrypoint, or the command if it has none."},
 			{Name: "env", Type: cty.Map(cty.String), Doc: "Environment variables. Sensitive ones appear on no command line and in no output."},
 			{
-				Name: "mounts", TypeText: "list of { source or volume, target, read_only }",
+				Name: "mounts", Exposed: scrolls.InArguments, TypeText: "list of { source or volume, target, read_only }",
 				Type: cty.List(cty.ObjectWithOptionalAttrs(
 					map[string]cty.Type{"source": cty.String, "volume": cty.String, "target": cty.String, "read_only": cty.Bool},
 					[]string{"source", "volume", "read_only"})),
 				Doc: "Paths of the host (`source`), which must exist, and named volumes (`volume`), which the engine creates. Neither is ever removed.",
 			},
-			{Name: "ports", Type: cty.List(cty.String), Doc: "Ports of the host that lead into the container, like `\"127.0.0.1:8080:80/tcp\"` or `\"8080:80\"`. golem refuses a " +
+			{Name: "ports", Type: cty.List(cty.String), Exposed: scrolls.InArguments, Doc: "Ports of the host that lead into the container, like `\"127.0.0.1:8080:80/tcp\"` or `\"8080:80\"`. golem refuses a " +
 				"port that is in use, unless this apply may free it first."},
-			{Name: "networks", Type: cty.List(cty.String), Default: "the engine's default network", Doc: "The networks to connect to. `[\"host\"]` is the host's own network, `[\"none\"]` is none."},
+			{Name: "networks", Type: cty.List(cty.String), Exposed: scrolls.InArguments, Default: "the engine's default network", Doc: "The networks to connect to. `[\"host\"]` is the host's own network, `[\"none\"]` is none."},
 			{
 				Name: "restart", Type: cty.String, Default: "`no`",
 				Doc: "When the engine restarts it: `no`, `on-failure`, `on-failure:N`, `always` or `unless-stopped`. At boot, podman " +
 					"starts containers with `always`, from 5.8 also those with `unless-stopped` that nobody stopped, and only if " +
 					"`podman-restart.service` is enabled. Podman 3.0 has no such unit.",
 			},
-			{Name: "labels", Type: cty.Map(cty.String), Doc: "Additional labels."},
+			{Name: "labels", Type: cty.Map(cty.String), Exposed: scrolls.InArguments, Doc: "Additional labels."},
 			{Name: "state", Type: cty.String, Default: "`running`; an adopted container stays as it is", Doc: "`running` or `stopped`."},
 			{Name: "engine", Type: cty.String, Default: "`podman`", Doc: "`podman` (3.0 or later) or `docker` (20.10 or later)."},
 			{Name: "adopt", Type: cty.Bool, Default: "`false`", Doc: "Whether golem may take over an existing container of that name."},

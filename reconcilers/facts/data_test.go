@@ -89,3 +89,20 @@ func TestAFileOfTheHostIsReadBelowItsRoot(t *testing.T) {
 		}
 	}
 }
+
+func TestAPinnedCertificateHoldsAfterARedirect(t *testing.T) {
+	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if to := r.URL.Query().Get("to"); to != "" {
+			http.Redirect(w, r, to, http.StatusFound)
+		}
+	})
+	pinned, plain := httptest.NewTLSServer(answer), httptest.NewServer(answer)
+	defer pinned.Close()
+	defer plain.Close()
+	for to, refused := range map[string]bool{pinned.URL: false, plain.URL: true} {
+		attrs := scrolls.Attrs{"url": pinned.URL + "/?to=" + to, "certificate": fmt.Sprintf("%x", sha256.Sum256(pinned.Certificate().Raw))}
+		if _, err := ReadData(t.Context(), nil)(&scrolls.Glyph{Kind: "http", Attrs: attrs}); (err != nil) != refused {
+			t.Errorf("a redirect to %s: %v", to, err)
+		}
+	}
+}

@@ -21,7 +21,7 @@ import (
 
 // Kind is the kind "git".
 var Kind = port.Kind{
-	Sort: "git", Serves: true,
+	Sort: "git", Serves: true, Shields: shields,
 	Keeps: func(g *scrolls.Glyph) []string { return []string{port.Str(g.Attrs, "path")} },
 	Kind: scrolls.Kind{
 		Name: "git", Version: 1, LabelAttr: "path",
@@ -33,8 +33,8 @@ var Kind = port.Kind{
 			"same scroll can install.",
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Doc: "The absolute path of the checkout, without `..` or double slashes. Defaults to the label."},
-			{Name: "source", Type: cty.String, Required: true, Doc: "The repository, as `git clone` takes it: a URL, `user@server:path`, or an absolute path."},
-			{Name: "version", Type: cty.String, Default: "the repository's default branch", Doc: "A branch, a tag, or a whole commit id."},
+			{Name: "source", Type: cty.String, Exposed: scrolls.InArguments, Required: true, Doc: "The repository, as `git clone` takes it: a URL, `user@server:path`, or an absolute path."},
+			{Name: "version", Type: cty.String, Exposed: scrolls.InArguments, Default: "the repository's default branch", Doc: "A branch, a tag, or a whole commit id."},
 			{Name: "user", Type: cty.String, Default: "whoever runs golem", Doc: "The user that runs git and owns the checkout. git uses this user's SSH keys."},
 		},
 		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "path")} },
@@ -60,4 +60,9 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		problems = append(problems, scrolls.Problem{Attr: "version", Summary: "Not a version", Detail: fmt.Sprintf("%q is no name of a branch, a tag or a commit.", v)})
 	}
 	return problems
+}
+
+// shields reports whether all that is sensitive in a source is its login, which git gets from a closed file.
+func shields(g *scrolls.Glyph, attr string) bool {
+	return attr == "source" && !g.HasSecret(withoutLogin(port.Str(g.Attrs, attr)))
 }

@@ -26,7 +26,7 @@ var Kind = port.Kind{
 			"one, so declare it once in a scroll. In a file tree, golem writes only the file. Programs that read the name " +
 			"when they start keep the old one until they restart. When you remove the glyph from the scroll, both names are " +
 			"again what they were. Declare an entry in `/etc/hosts` as a `line`.",
-		Attrs:    []scrolls.Attr{{Name: "name", Type: cty.String, Doc: "The name, like `web1` or `web1.example.org`. Defaults to the label."}},
+		Attrs:    []scrolls.Attr{{Name: "name", Type: cty.String, Exposed: "/etc/hostname", Doc: "The name, like `web1` or `web1.example.org`. Defaults to the label."}},
 		Identity: func(scrolls.Attrs) []string { return []string{theHost} },
 		Check: func(a scrolls.Attrs) []scrolls.Problem {
 			name := port.Str(a, "name")

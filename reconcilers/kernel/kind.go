@@ -31,7 +31,7 @@ var ParameterKind = port.Kind{
 			"glyph from the scroll, golem restores the old value and removes its file.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The parameter, as `sysctl` spells it, like `vm.swappiness`. Defaults to the label."},
-			{Name: "value", Type: cty.String, Required: true, Doc: "The value. Write several numbers as one text: `\"4096 87380 6291456\"`."},
+			{Name: "value", Type: cty.String, Exposed: "/etc/sysctl.d", Required: true, Doc: "The value. Write several numbers as one text: `\"4096 87380 6291456\"`."},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return []string{nameOf(a)} },
 		Check:     checkParameter,

@@ -39,7 +39,7 @@ var SwapKind = port.Kind{
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Doc: "The absolute path of the file or device. Defaults to the label."},
 			{Name: "size", Type: cty.String, Default: "none: it must be there", Doc: "The size of the file to make, like `2G` or `512M`."},
-			{Name: "options", Type: cty.String, Default: "`sw`", Doc: "The options in `/etc/fstab`, like `pri=10`."},
+			{Name: "options", Type: cty.String, Exposed: scrolls.InArguments, Default: "`sw`", Doc: "The options in `/etc/fstab`, like `pri=10`."},
 		},
 		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "path")} },
 		Check: func(a scrolls.Attrs) []scrolls.Problem {

@@ -38,7 +38,7 @@ var Kind = port.Kind{
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The package, with an architecture (`libc6:i386`) if that is not the host's own. A name that another package " +
 				"provides means that package. Defaults to the label."},
-			{Name: "version", Type: cty.String, Default: "the installed one; for a new package, the archive's candidate", Doc: "The version, exact or with `*` at the end (`1.2-*`). Any other version, newer or older, is drift. `latest` keeps the package current: each apply updates apt's lists, and installs what apt would."},
+			{Name: "version", Type: cty.String, Exposed: scrolls.InArguments, Default: "the installed one; for a new package, the archive's candidate", Doc: "The version, exact or with `*` at the end (`1.2-*`). Any other version, newer or older, is drift. `latest` keeps the package current: each apply updates apt's lists, and installs what apt would."},
 			{
 				Name: "source", Type: cty.String, File: true, URL: true, TypeText: "file name or https URL", Default: "the host's archives",
 				Doc: "A `.deb` to install the package from: a file, relative to the scroll's directory, or an https URL. A URL also needs " +

@@ -18,6 +18,8 @@ var FileKind = port.Kind{
 	Sort: port.PathSort, Traced: true, Kind: fileWords, Form: formOfFile,
 	Base:   &port.Base{Type: host.File, Make: makeFileNode},
 	Hidden: contentAttrs,
+	// The name or URL of a source is no part of the content.
+	Shields: func(g *scrolls.Glyph, attr string) bool { return attr == "source" && g.Attrs["sensitive"] != true },
 }
 
 var fileWords = scrolls.Kind{
@@ -30,10 +32,10 @@ var fileWords = scrolls.Kind{
 		"that. With `ensure = \"absent\"`, it removes a file or link.",
 	Attrs: []scrolls.Attr{
 		place.PathAttr,
-		{Name: "content", Type: cty.String, Doc: "The content, as text."},
-		{Name: "content_base64", Type: cty.String, Doc: "The content in base64, for data that is not UTF-8 text."},
+		{Name: "content", Type: cty.String, Exposed: scrolls.InContent, Doc: "The content, as text."},
+		{Name: "content_base64", Type: cty.String, Exposed: scrolls.InContent, Doc: "The content in base64, for data that is not UTF-8 text."},
 		{
-			Name: "source", Type: cty.String, File: true, URL: true, TypeText: "file name or https URL",
+			Name: "source", Type: cty.String, Exposed: scrolls.InContent, File: true, URL: true, TypeText: "file name or https URL",
 			Doc: "A file with the content: a local one, relative to the scroll's directory, or an https URL. A URL also needs `sha256`.",
 		},
 		{Name: "sha256", Type: cty.String, Default: "none; required with a URL", Doc: "The SHA-256 of the source, in hex."},

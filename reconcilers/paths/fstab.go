@@ -19,6 +19,8 @@ import (
 // FstabKind is one line of /etc/fstab, by what it says: the columns may be set with other spaces.
 var FstabKind = port.Kind{
 	Sort: port.PathSort,
+	// A mount with one sensitive argument marks all arguments of its line.
+	Shields: func(g *scrolls.Glyph, attr string) bool { return !g.HasSecret(port.Str(g.Attrs, attr)) },
 	Kind: scrolls.Kind{
 		Name: "fstab", Version: 1, LabelAttr: "target",
 		Doc: "One line of `/etc/fstab`: what is mounted at boot. A `mount` and a `swap` declare their line themselves, and mount it " +
@@ -27,9 +29,9 @@ var FstabKind = port.Kind{
 			"line is removed, and the line that it replaced comes back.",
 		Attrs: []scrolls.Attr{
 			{Name: "target", Type: cty.String, Doc: "The directory that it is mounted on; for swap space, the device or file. Defaults to the label."},
-			{Name: "source", Type: cty.String, Default: "required, except for swap space", Doc: "What is mounted: a device, `LABEL=data`, `UUID=…`, `server:/export`, or `tmpfs`."},
-			{Name: "type", Type: cty.String, Default: "`auto`", Doc: "The type of the file system, like `ext4`, or `swap`."},
-			{Name: "options", Type: cty.String, Default: "`defaults`", Doc: "The mount options, separated by commas, like `noatime,nofail`."},
+			{Name: "source", Type: cty.String, Exposed: scrolls.InContent, Default: "required, except for swap space", Doc: "What is mounted: a device, `LABEL=data`, `UUID=…`, `server:/export`, or `tmpfs`."},
+			{Name: "type", Type: cty.String, Exposed: scrolls.InContent, Default: "`auto`", Doc: "The type of the file system, like `ext4`, or `swap`."},
+			{Name: "options", Type: cty.String, Exposed: scrolls.InContent, Default: "`defaults`", Doc: "The mount options, separated by commas, like `noatime,nofail`."},
 		},
 		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "target")} },
 		Check:    checkFstab,

@@ -30,7 +30,7 @@ var LineKind = port.Kind{
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
 			{
-				Name: "line", Type: cty.String, Default: "required, except with `ensure = \"absent\"` and a `match`", Doc: "The text of the line, without its line ending. It is taken literally. A sensitive line needs a `match`.",
+				Name: "line", Type: cty.String, Exposed: scrolls.InContent, Default: "required, except with `ensure = \"absent\"` and a `match`", Doc: "The text of the line, without its line ending. It is taken literally. A sensitive line needs a `match`.",
 				Sensitive: "Write a match: that stands in the key then.",
 			},
 			{Name: "match", Type: cty.String, Doc: "A regular expression for the line to replace. It is tried on each line, without the line ending."},

@@ -34,7 +34,7 @@ var linkWords = scrolls.Kind{
 		"scroll. The target need not exist, and golem never touches it. With `ensure = \"absent\"`, golem removes a link or file.",
 	Attrs: []scrolls.Attr{
 		place.PathAttr,
-		{Name: "target", Type: cty.String, Default: "required, except with `ensure = \"absent\"`", Doc: "Where the link leads: an absolute path, or one relative to the link's directory."},
+		{Name: "target", Type: cty.String, Exposed: "the link", Default: "required, except with `ensure = \"absent\"`", Doc: "Where the link leads: an absolute path, or one relative to the link's directory."},
 		ensureAttr,
 	},
 	Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "path")} },

@@ -14,7 +14,7 @@ import (
 )
 
 var validateAttr = scrolls.Attr{
-	Name: "validate", Type: cty.List(cty.String), Hint: `Write each word on its own: ["sshd", "-t", "-f", "%s"].`,
+	Name: "validate", Type: cty.List(cty.String), Exposed: scrolls.InArguments, Hint: `Write each word on its own: ["sshd", "-t", "-f", "%s"].`,
 	Doc: "A command that checks the new file before golem puts it in place, each word on its own. `%s` is the path of the " +
 		"new file, beside the old one. If the command exits non-zero, the leaf fails and the file stays as it was. See " +
 		"[the language](../language.md#validate).",

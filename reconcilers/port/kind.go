@@ -37,6 +37,9 @@ type Kind struct {
 	// Hidden lists the attributes that sensitive = true hides, beside those that are sensitive by
 	// themselves.
 	Hidden []string
+	// Shields, where set, reports whether a glyph keeps the sensitive part of an attribute out of the place that
+	// scrolls.Attr.Exposed names.
+	Shields func(g *scrolls.Glyph, attr string) bool
 	// Traced says that all a plan reads for a glyph is read by the Host, whose Trace has it then. So a later run can tell that
 	// nothing has changed. What is not said to be traced is looked at by every run.
 	Traced bool

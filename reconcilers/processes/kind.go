@@ -31,31 +31,31 @@ var Kind = port.Kind{
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The unit's name without `.service`. Defaults to the label."},
 			{
-				Name: "command", Type: cty.List(cty.String), Required: true,
+				Name: "command", Type: cty.List(cty.String), Exposed: "the unit file", Required: true,
 				Hint: `Write each word on its own: ["./backup.sh", "--all"].`,
 				Doc: "The program and its arguments, each taken literally: no shell, and nothing is expanded. The program is an " +
 					"absolute path, a file of the bundle, or, without a bundle, a plain name.",
 			},
 			{
-				Name: "bundle", Type: cty.DynamicPseudoType, Folder: true, TypeText: "map of file name to content, or a directory",
+				Name: "bundle", Type: cty.DynamicPseudoType, Exposed: bundleDir, Folder: true, TypeText: "map of file name to content, or a directory",
 				Doc: "Files for the program: a map with their content, or a directory relative to the scroll's directory. golem puts " +
 					"them into `/usr/local/lib/golem/NAME` and runs the program there.",
 			},
 			{Name: "env", Type: cty.Map(cty.String), Doc: "Environment variables. Sensitive ones are written to a file that only root can read."},
-			{Name: "user", Type: cty.String, Default: "root", Doc: "The user to run it as."},
-			{Name: "schedule", Type: cty.String, Doc: "When to run it, like systemd's OnCalendar: `daily`, `Mon *-*-* 03:00`. golem creates a timer, which starts the " +
+			{Name: "user", Type: cty.String, Exposed: "the unit file", Default: "root", Doc: "The user to run it as."},
+			{Name: "schedule", Type: cty.String, Exposed: "the unit file", Doc: "When to run it, like systemd's OnCalendar: `daily`, `Mon *-*-* 03:00`. golem creates a timer, which starts the " +
 				"program each time."},
 			{
 				Name: "restart", Type: cty.String, Default: "`on-failure`; `no` with a schedule",
 				Doc: "When systemd restarts it: `no`, `always`, `on-success`, `on-failure`, `on-abnormal`, `on-watchdog` or `on-abort`.",
 			},
 			{
-				Name: "limits", TypeText: "object",
+				Name: "limits", Exposed: "the unit file", TypeText: "object",
 				Type: cty.ObjectWithOptionalAttrs(map[string]cty.Type{"memory": cty.String, "cpu": cty.String, "tasks": cty.Number}, []string{"memory", "cpu", "tasks"}),
 				Doc:  "`memory` like `512M`, `cpu` like `50%` of one processor, `tasks` as the number of threads and processes.",
 			},
 			{
-				Name: "settings", Type: cty.DynamicPseudoType, TypeText: "map of setting to value or values",
+				Name: "settings", Type: cty.DynamicPseudoType, Exposed: "the unit file", TypeText: "map of setting to value or values",
 				Doc: "Additional lines of the unit's `[Service]` section; see systemd.service(5) and systemd.exec(5).",
 			},
 			{Name: "enabled", Type: cty.Bool, Default: "`true`", Doc: "Whether the program, or its timer, starts at boot."},

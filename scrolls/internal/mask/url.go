@@ -9,9 +9,9 @@ import (
 
 var (
 	// login matches a URL up to the end of its password, or up to where it was clipped.
-	login = pattern.Of(`(://[^\s/:"\[]*:)([^\s/"]+)(@| ?…)`)
-	// noPassword matches a mask, a variable and a port, which stand in the same place.
-	noPassword = pattern.Of(`^(?:\*+@$|\$\{\w+\}@$|\d{1,5}(?:[?,;].*[=:]| ?…))`)
+	login = pattern.Of(`(://[^\s/:"\[]*:)([^\s/"]+|\d*[A-Za-z+][\w+/=.~-]*)(@(?:sha256:)?| ?…)`)
+	// noPassword matches an image's tag, a mask, a variable and a port, which stand in the same place.
+	noPassword = pattern.Of(`@sha256:$|^(?:\*+@$|\$\{\w+\}@$|\d{1,5}(?:[?,;].*[=:]| ?…))`)
 )
 
 // URLs masks the password of every URL in a text, as url.URL.Redacted does.

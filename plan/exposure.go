@@ -1,0 +1,132 @@
+package plan
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers"
+	"golem/reconcilers/facts"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// A Warning says that the run puts a sensitive value where every user of the host can read it.
+type Warning struct {
+	Leaf     string `json:"leaf"` // "" for a data block
+	Key      string `json:"key"`  // of the glyph, or the name of the data block
+	Argument string `json:"argument"`
+	Message  string `json:"message"`
+}
+
+// warnExposed lists the sensitive arguments that the run exposes. Each kind declares where its arguments go
+// (scrolls.Attr.Exposed).
+func (m *maker) warnExposed() {
+	m.warned = map[string]bool{}
+	for _, d := range m.Scroll.Data {
+		for _, kind := range facts.DataKinds {
+			if kind.Name == d.Glyph.Kind {
+				m.warnOf(Warning{Key: d.Name}, kind.Attrs, d.Glyph.Secret, nil)
+			}
+		}
+	}
+	for _, leaf := range m.plan.Leaves {
+		for _, t := range leaf.Turns {
+			for _, g := range placedBy(t) {
+				m.warnOfGlyph(leaf.Path, g, t)
+			}
+		}
+	}
+	for _, d := range m.plan.Due {
+		if d.Effect != nil && d.Effect.Unit == "" { // a command runs again
+			m.warnOfGlyph(d.Leaf, d.Glyph, nil)
+		}
+	}
+}
+
+// placedBy returns the glyphs whose values a turn puts on the host: those that change, and all in a file that it opens.
+func placedBy(t *port.Turn) []*scrolls.Glyph {
+	if t.Step == nil {
+		return nil
+	}
+	var all []*scrolls.Glyph
+	for _, part := range t.Step.Glyphs {
+		if part.New != nil {
+			all = append(all, part.New)
+		}
+	}
+	if was, ok := host.NodeIn(t.Seen); ok && was.Type == host.File && !worldReadable(was) && t.Step.After != nil {
+		if next, ok := host.NodeIn(t.Leaves); ok && worldReadable(next) {
+			for _, layer := range t.Step.After.Layers {
+				all = append(all, layer.Glyph)
+			}
+		}
+	}
+	return all
+}
+
+func (m *maker) warnOfGlyph(leaf string, g *scrolls.Glyph, t *port.Turn) {
+	kind, secret := reconcilers.KindOf(g.Kind), reconcilers.HiddenAttrs(g)
+	if kind == nil || len(secret) == 0 {
+		return
+	}
+	secret = slices.DeleteFunc(slices.Clone(secret), func(name string) bool {
+		return g.Attrs[name] == nil || kind.Shields != nil && kind.Shields(g, name)
+	})
+	m.warnOf(Warning{Leaf: leaf, Key: string(g.Key)}, kind.Attrs, secret, t)
+}
+
+// warnOf adds a warning for each secret argument that is exposed, once. t is the turn that writes the glyph, or nil.
+func (m *maker) warnOf(w Warning, attrs []scrolls.Attr, secret []string, t *port.Turn) {
+	for _, attr := range attrs {
+		id := w.Key + "\x00" + attr.Name
+		if attr.Exposed == "" || !slices.Contains(secret, attr.Name) || m.warned[id] {
+			continue
+		}
+		where, cure := attr.Exposed, "Keep the secret in a file with mode 0600 instead."
+		if where == scrolls.InContent {
+			if where, cure = m.openFile(t), `Give the file a mode like "0600", or keep the secret in another file.`; where == "" {
+				continue
+			}
+		}
+		w.Argument = attr.Name
+		w.Message = valid(fmt.Sprintf("%q is sensitive, but every user of the host can read it in %s. %s", attr.Name, where, cure))
+		m.warned[id] = true
+		m.plan.Warnings = append(m.plan.Warnings, w)
+	}
+}
+
+// openFile describes the file that a turn leaves, if every user can reach and read it; else it returns "".
+func (m *maker) openFile(t *port.Turn) string {
+	if t == nil {
+		return ""
+	}
+	file, ok := host.NodeIn(t.Leaves)
+	if !ok || !worldReadable(file) {
+		return ""
+	}
+	for dir := path.Dir(t.Resource); len(dir) > 1; dir = path.Dir(dir) {
+		// A directory that cannot be examined counts as open.
+		if n, err := m.World.Look(dir); err == nil && n.Type == host.Dir && n.Mode&0o001 == 0 {
+			return ""
+		}
+	}
+	text := host.Quoted(t.Resource)
+	if file.Mode != host.Any {
+		text += " (mode " + host.ModeText(file.Mode) + ")"
+	}
+	return m.plan.secrets.Redact(text)
+}
+
+func worldReadable(n host.Node) bool { return n.Type == host.File && n.Mode&0o004 != 0 }
+
+// warnings writes the section of warnings.
+func (out *Printer) warnings(b *strings.Builder, all []Warning) {
+	var lines []string
+	for _, w := range all {
+		lines = append(lines, "  "+out.beside(Printable(w.Key), Printable(w.Message), 2))
+	}
+	section(b, out.Warn("Warnings"), lines)
+}
