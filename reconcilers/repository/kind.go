@@ -1,6 +1,7 @@
 // Package repository keeps archives that apt installs packages from: a source, its key, and apt's lists of it.
 //
-// kind.go declares what a scroll can say, and key.go reads the key. repository.go has the source written and apt's lists
+// kind.go declares what a scroll can say, key.go reads the key, and login.go keeps a login out of the source.
+// repository.go has the source written and apt's lists
 // updated. A plan already has to know the archive's packages: packages.Preview sees to that.
 package repository
 
@@ -20,7 +21,7 @@ import (
 
 // Kind is the kind "repository". Its sort stands before that of packages, which have to know the archives of a run.
 var Kind = port.Kind{
-	Sort: "apt source", Serves: true, Writes: filesOf, Keeps: filesOf,
+	Sort: "apt source", Serves: true, Writes: filesOf, Keeps: filesOf, Shields: shields,
 	Kind: scrolls.Kind{
 		Name: "repository", Version: 1, LabelAttr: "name",
 		Doc: "An archive that apt installs packages from. golem writes a source in `/etc/apt/sources.list.d` and its key in " +
@@ -29,12 +30,12 @@ var Kind = port.Kind{
 			"again what they were, and the archive's lists go.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The name of the source's file, without `.sources`. Defaults to the label."},
-			{Name: "url", Type: cty.String, Required: true, Doc: "Where the archive is, like `https://download.docker.com/linux/debian`."},
-			{Name: "suites", Type: cty.List(cty.String), Required: true, Doc: "The suites, like `[host.os.codename]`. Of an archive without suites, a directory with a slash at its end, like `[\"./\"]`."},
-			{Name: "components", Type: cty.List(cty.String), Default: "none", Doc: "The components, like `[\"main\"]`."},
-			{Name: "key", Type: cty.String, Default: "the keys that apt trusts", Doc: "The archive's public key, as text: `file(\"docker.asc\")`."},
+			{Name: "url", Type: cty.String, Exposed: packages.SourcesDir, Required: true, Doc: "Where the archive is, like `https://download.docker.com/linux/debian`. A login in it goes to a file that only root can read."},
+			{Name: "suites", Type: cty.List(cty.String), Exposed: packages.SourcesDir, Required: true, Doc: "The suites, like `[host.os.codename]`. Of an archive without suites, a directory with a slash at its end, like `[\"./\"]`."},
+			{Name: "components", Type: cty.List(cty.String), Exposed: packages.SourcesDir, Default: "none", Doc: "The components, like `[\"main\"]`."},
+			{Name: "key", Type: cty.String, Exposed: keysDir, Default: "the keys that apt trusts", Doc: "The archive's public key, as text: `file(\"docker.asc\")`."},
 			{Name: "fingerprint", Type: cty.String, Default: "not checked", Doc: "The key's fingerprint, as its owner publishes it. Another key is refused when the scroll is read."},
-			{Name: "options", Type: cty.Map(cty.String), Default: "none", Doc: "More fields of the source, like `{ Architectures = \"amd64\" }`; see sources.list(5)."},
+			{Name: "options", Type: cty.Map(cty.String), Exposed: packages.SourcesDir, Default: "none", Doc: "More fields of the source, like `{ Architectures = \"amd64\" }`; see sources.list(5)."},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return []string{port.Str(a, "name")} },
 		Check:     check,
@@ -50,10 +51,14 @@ func keyFile(name string) string { return keysDir + "/" + name + ".asc" }
 
 func filesOf(g *scrolls.Glyph) []string {
 	name := port.Str(g.Attrs, "name")
-	if port.Str(g.Attrs, "key") == "" {
-		return []string{sourceFile(name)}
+	files := []string{sourceFile(name)}
+	if port.Str(g.Attrs, "key") != "" {
+		files = append(files, keyFile(name))
 	}
-	return []string{sourceFile(name), keyFile(name)}
+	if authText(g.Attrs) != "" {
+		files = append(files, authFile(name))
+	}
+	return files
 }
 
 var (
@@ -113,7 +118,7 @@ func sourceText(a scrolls.Attrs) string {
 
 // listPrefixes returns how the names of apt's lists of an archive begin.
 func listPrefixes(a scrolls.Attrs) []string {
-	_, rest, _ := strings.Cut(port.Str(a, "url"), ":")
+	_, rest, _ := strings.Cut(publicURL(a), ":")
 	rest = strings.TrimSuffix(strings.TrimPrefix(rest, "//"), "/") + "/"
 	var all []string
 	for _, suite := range port.Strings(a, "suites") {

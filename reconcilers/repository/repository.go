@@ -24,6 +24,8 @@ var Reconciler = single.New[Archive](&Kind, archives{})
 type Archive struct {
 	Source ownfile.File `json:"source"`
 	Key    ownfile.File `json:"key"`
+	// Auth has the login. golem looks at it only for a glyph that has one, or had one.
+	Auth ownfile.File `json:"auth,omitzero"`
 	// Lists are the names of apt's lists of it.
 	Lists []string `json:"lists,omitempty"`
 }
@@ -40,13 +42,15 @@ func (a archives) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.
 	}
 	var fresh []newArchive
 	for _, g := range glyphs {
-		now, err := a.Look(ctx, w, port.Str(g.Attrs, "name"))
+		now, err := a.LookFor(ctx, w, single.View[Archive]{Request: port.Request{Resource: a.Name(g)}, Glyph: g})
 		if err != nil {
 			return nil, err
 		}
-		if name := port.Str(g.Attrs, "name"); !now.holds(g) || len(listsOf(w, g)) == 0 {
+		there := now.holds(g) || now.holdsOpenly(g)
+		if name := port.Str(g.Attrs, "name"); !there || len(now.Lists) == 0 {
+			// The plan's own copy of the source is closed, so it can have the login.
 			source := packages.NewSource{Name: name + ".sources", Text: sourceText(g.Attrs), KeyFile: keyFile(name), Key: port.Str(g.Attrs, "key")}
-			fresh = append(fresh, newArchive{g, source, now.holds(g)})
+			fresh = append(fresh, newArchive{g, source, there})
 		}
 	}
 	if len(fresh) == 0 {
@@ -61,10 +65,13 @@ func (archives) Look(_ context.Context, w *port.World, name string) (Archive, er
 	return Archive{Source: source, Key: key}, errors.Join(err, kerr)
 }
 
-// LookFor also looks for apt's lists, whose names follow from the glyphs.
+// LookFor also looks for the login and apt's lists, which follow from the glyphs.
 func (a archives) LookFor(ctx context.Context, w *port.World, v single.View[Archive]) (Archive, error) {
 	now, err := a.Look(ctx, w, v.Resource)
 	now.Lists = listsOf(w, v.Glyph, v.Old)
+	if err == nil && (authText(v.Glyph.Attrs) != "" || v.Old != nil && authText(v.Old.Attrs) != "") {
+		now.Auth, err = ownfile.Look(w, authFile(v.Resource))
+	}
 	return now, err
 }
 
@@ -89,8 +96,17 @@ func listsOf(w *port.World, glyphs ...*scrolls.Glyph) []string {
 
 // holds says whether the host has the files that a glyph declares.
 func (a Archive) holds(g *scrolls.Glyph) bool {
-	key := port.Str(g.Attrs, "key")
-	return fields(string(a.Source.Text)) == fields(sourceText(g.Attrs)) && (key == "" || string(a.Key.Text) == key)
+	auth := authText(g.Attrs)
+	return a.has(writtenSource(g.Attrs), port.Str(g.Attrs, "key")) && (auth == "" || string(a.Auth.Text) == auth)
+}
+
+// holdsOpenly is holds for the files of an older golem, which wrote the login into the source.
+func (a Archive) holdsOpenly(g *scrolls.Glyph) bool {
+	return a.has(sourceText(g.Attrs), port.Str(g.Attrs, "key"))
+}
+
+func (a Archive) has(source, key string) bool {
+	return fields(string(a.Source.Text)) == fields(source) && (key == "" || string(a.Key.Text) == key)
 }
 
 // fields returns a source without its comments, and with its fields in order.
@@ -107,7 +123,7 @@ func fields(text string) string {
 
 // Compared leaves out apt's lists: they are a cache.
 func (archives) Compared(a Archive) any {
-	return []any{a.Source.Node.Type == host.File, fields(string(a.Source.Text)), a.Key.Node.Type == host.File, a.Key.Text}
+	return []any{a.Source.Node.Type == host.File, fields(string(a.Source.Text)), a.Key.Node.Type == host.File, a.Key.Text, a.Auth.Text}
 }
 
 // Carry is part of what the engine asks for where not all of a state is compared.
@@ -130,12 +146,26 @@ func (archives) Want(_ context.Context, w *port.World, v single.View[Archive]) (
 	if key != "" {
 		err = errors.Join(err, v.Now.Key.Refuse(w, keyFile(name), v.Glyph.Key))
 	}
+	auth := authText(v.Glyph.Attrs)
+	if auth != "" {
+		err = errors.Join(err, v.Now.auth().Refuse(w, authFile(name), v.Glyph.Key))
+	}
 	if err != nil {
 		return single.Target[Archive]{}, &port.AttrError{Attr: "name", Summary: "Source cannot be written", Err: err}
 	}
 	reason := port.Str(v.Glyph.Attrs, "url") + " " + strings.Join(port.Strings(v.Glyph.Attrs, "suites"), " ")
-	if !v.Now.holds(v.Glyph) {
-		to.Source = v.Now.Source.With(w, sourceText(v.Glyph.Attrs))
+	if auth == "" && v.Now.Auth.There() {
+		to.Auth = v.Found.Auth
+	}
+	asReleased := v.Left.holdsOpenly(v.Glyph) && v.Now.holdsOpenly(v.Glyph) // an upgrade of golem changes no host
+	if !v.Now.holds(v.Glyph) && !asReleased {
+		to.Source = v.Now.Source.With(w, writtenSource(v.Glyph.Attrs))
+		if auth != "" {
+			to.Auth = closed(v.Now.Auth.With(w, auth))
+			reason += ", login in " + authFile(name)
+		} else if hasLogin(v.Glyph.Attrs) {
+			to.Source = closed(to.Source)
+		}
 		if key != "" {
 			to.Key = v.Now.Key.With(w, key)
 		} else if v.Old != nil && port.Str(v.Old.Attrs, "key") != "" {
@@ -146,6 +176,10 @@ func (archives) Want(_ context.Context, w *port.World, v single.View[Archive]) (
 		reason += ", signed by " + strings.Join(prints, " and ")
 	}
 	t := target(v, port.EffectWrite, to, reason)
+	if v.Found.Auth.Node.Type == "" && v.Now.Auth.There() && !v.First() && !v.Left.Auth.There() && !port.IsUnknown(v.Record.Found) { // the glyph gets its first login, and a file is in the way
+		t.Found = &v.Found
+		t.Found.Auth = v.Now.Auth
+	}
 	if why := packages.Unread(w, v.Glyph.Key); why != nil {
 		t.Reason += "; apt cannot read it before the run"
 		t.Missing = &port.UnavailableError{Err: &port.AttrError{Attr: "url", Summary: unreadable, Err: why}}
@@ -154,12 +188,15 @@ func (archives) Want(_ context.Context, w *port.World, v single.View[Archive]) (
 }
 
 func target(v single.View[Archive], effect port.Effect, to Archive, reason string) single.Target[Archive] {
-	return single.Target[Archive]{To: to, Effect: effect, Reason: reason, Touches: []string{sourceFile(v.Resource), keyFile(v.Resource)}, SawBeyond: true}
+	return single.Target[Archive]{To: to, Effect: effect, Reason: reason, Touches: []string{sourceFile(v.Resource), keyFile(v.Resource), authFile(v.Resource)}, SawBeyond: true}
 }
 
 func (archives) Undeclare(_ context.Context, _ *port.World, v single.View[Archive]) (single.Target[Archive], error) {
 	if layer := v.OnlyLayer(); layer != nil && !layer.Changed {
 		return single.Target[Archive]{Forget: true, Reason: "it was there before golem; left as it is"}, nil
+	}
+	if authText(v.Glyph.Attrs) == "" {
+		v.Found.Auth = v.Now.Auth // it was restored when the login went
 	}
 	if v.Found.Source.There() {
 		return target(v, port.EffectRestore, v.Found, "the original source comes back"), nil
@@ -169,14 +206,16 @@ func (archives) Undeclare(_ context.Context, _ *port.World, v single.View[Archiv
 
 // Prepare makes sure that the files can be written.
 func (archives) Prepare(w *port.World, t *port.Turn, c single.Change[Archive]) error {
-	return errors.Join(ownfile.Prepare(w, t, keyFile(c.Resource), c.From.Key, c.To.Key), ownfile.Prepare(w, t, sourceFile(c.Resource), c.From.Source, c.To.Source))
+	return errors.Join(ownfile.Prepare(w, t, authFile(c.Resource), c.From.auth(), c.To.auth()),
+		ownfile.Prepare(w, t, keyFile(c.Resource), c.From.Key, c.To.Key), ownfile.Prepare(w, t, sourceFile(c.Resource), c.From.Source, c.To.Source))
 }
 
-// Enact writes the key before the source that names it, and has apt read the archive's lists. Lists that the archive no
+// Enact writes the login and the key before the source, and has apt read the archive's lists. Lists that the archive no
 // longer has go.
 func (archives) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Archive]) error {
 	w.Forget()
 	files := []ownfile.Change{
+		{Path: authFile(c.Resource), From: c.From.auth(), To: c.To.auth(), Left: c.Left.Auth, Undo: c.Undo, Step: c.Step},
 		{Path: keyFile(c.Resource), From: c.From.Key, To: c.To.Key, Left: c.Left.Key, Undo: c.Undo, Step: c.Step},
 		{Path: sourceFile(c.Resource), From: c.From.Source, To: c.To.Source, Left: c.Left.Source, Undo: c.Undo, Step: c.Step},
 	}
@@ -246,6 +285,9 @@ func (a archives) Adopt(ctx context.Context, w *port.World, name string) (scroll
 	}
 	if len(options) > 0 {
 		attrs["options"] = options
+	}
+	if hasLogin(attrs) {
+		return nil, port.Refuse("its URL has a login, which golem does not print; declare the repository with a sensitive variable in its url")
 	}
 	if port.Str(attrs, "url") == "" || len(check(attrs)) > 0 || !now.holds(&scrolls.Glyph{Attrs: attrs}) {
 		return nil, port.Refuse("%s cannot be said as a repository; declare it as a file", host.Quoted(sourceFile(name)))
