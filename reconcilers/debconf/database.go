@@ -50,6 +50,12 @@ func (s stanza) with(name, value string, there bool, behind string) stanza {
 	return stanza(b.String())
 }
 
+// withType returns a template with another type. debconf chooses a question's file by that type.
+func (s stanza) withType(typ string) stanza {
+	was, _ := s.field("Type")
+	return stanza(strings.Replace(string(s), "\nType: "+was+"\n", "\nType: "+typ+"\n", 1))
+}
+
 // find returns what a file's text has of a question, and where that is: or would be, as debconf sorts them.
 func find(text, name string) (found stanza, from, to int) {
 	for at := 0; at < len(text); {

@@ -28,6 +28,14 @@ func (a Answer) is() (value string, given bool) {
 	return value, strings.Contains(flags, "seen")
 }
 
+// file returns the file that has the question.
+func (a Answer) file() string {
+	if a.Secret {
+		return secretsFile
+	}
+	return answersFile
+}
+
 // answers implements single.Resource.
 type answers struct{}
 
@@ -50,7 +58,7 @@ func (answers) Look(_ context.Context, w *port.World, name string) (Answer, erro
 // Compared leaves out what the package itself notes beside the answer.
 func (answers) Compared(a Answer) any {
 	value, given := a.is()
-	return []any{a.Question != "", value, given}
+	return []any{a.Question != "", value, given, a.Secret && a.Question != ""}
 }
 
 // Carry is part of what the engine asks for where not all of a state is compared.
@@ -74,21 +82,28 @@ const dummy = "Description: Dummy template\nExtended_description: This is a fake
 func (answers) Want(_ context.Context, _ *port.World, v single.View[Answer]) (single.Target[Answer], error) {
 	a, name, to := v.Glyph.Attrs, v.Resource, v.Now
 	value, typ := port.Str(a, "value"), port.Str(a, "type")
+	was, given := v.Now.is()
+	declaredBefore := v.Old != nil && port.Str(v.Old.Attrs, "value") == value && isPassword(v.Old.Attrs) == isPassword(a)
+	if declaredBefore && v.Now.Secret && was == "" { // packages wipe a password once they have used it
+		return single.Target[Answer]{To: v.Now, Effect: port.EffectWrite, SawBeyond: true}, nil
+	}
 	if to.Question == "" {
 		to.Question = stanza("Name: " + name + "\nTemplate: " + name + "\nOwners: " + packageOf(a) + "\n")
-		to.Secret = typ == "password"
 	}
 	if to.Template == "" {
 		to.Template = stanza("Name: " + name + "\n" + dummy + "Type: " + typ + "\nOwners: " + name + "\n")
 	}
-	if was, given := v.Now.is(); was != value || !given {
+	if isPassword(a) && !to.Secret && (!declaredBefore || was != value || !given) {
+		to.Secret, to.Template = true, to.Template.withType(typ)
+	}
+	if was != value || !given {
 		to.Question = to.Question.with("Value", value, true, "Template").with("Flags", "seen", true, "Owners")
 	}
 	reason := host.Quoted(value)
-	if was, given := v.Now.is(); given && was != value {
+	if given && was != value {
 		reason = host.Quoted(was) + " → " + reason
 	}
-	if to.Secret || port.Secret(v.Glyph) {
+	if to.Secret || port.Secret(v.Glyph) || v.Old != nil && port.Secret(v.Old) {
 		reason = "the answer is secret"
 	}
 	return single.Target[Answer]{To: to, Effect: port.EffectWrite, Reason: reason, SawBeyond: true}, nil
@@ -109,11 +124,19 @@ func (answers) Undeclare(_ context.Context, _ *port.World, v single.View[Answer]
 		value, answered := v.Found.Question.field("Value")
 		flags, flagged := v.Found.Question.field("Flags")
 		target.To.Question = v.Now.Question.with("Value", value, answered, "Template").with("Flags", flags, flagged, "Owners")
+		target.To.Secret = v.Found.Secret
 		if strings.Contains(string(v.Now.Template), dummy) {
 			target.To.Template = v.Found.Template
+		} else if typ, ok := v.Found.Template.field("Type"); ok && v.Now.Secret != v.Found.Secret {
+			target.To.Template = v.Now.Template.withType(typ)
 		}
 	case !strings.Contains(string(v.Now.Template), dummy) || owners != packageOf(v.Glyph.Attrs):
-		return leave("the package " + owners + " has the question now; left as it is")
+		secret := v.Now.Secret || isPassword(v.Glyph.Attrs)
+		if value, _ := v.Now.is(); !secret || value != port.Str(v.Glyph.Attrs, "value") {
+			return leave("the package " + owners + " has the question now; left as it is")
+		}
+		target.To.Question = v.Now.Question.with("Value", "", false, "").with("Flags", "", false, "")
+		target.Effect, target.Reason = port.EffectDelete, "the password is erased; the package "+owners+" keeps the question"
 	default:
 		target.To = Answer{Template: v.Found.Template, Secret: v.Now.Secret}
 		target.Effect, target.Reason = port.EffectDelete, "golem created it, and no package has asked it"
@@ -124,16 +147,16 @@ func (answers) Undeclare(_ context.Context, _ *port.World, v single.View[Answer]
 // Enact writes the template before the question that needs it, and removes it after that.
 func (answers) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Answer]) error {
 	w.Forget()
-	file := answersFile
-	if c.From.Secret || c.To.Secret {
-		file = secretsFile
-	}
-	parts := []struct {
+	type edit struct {
 		file string
 		want stanza
-	}{{templatesFile, c.To.Template}, {file, c.To.Question}}
-	if c.To.Question == "" {
-		parts[0], parts[1] = parts[1], parts[0]
+	}
+	parts := []edit{{templatesFile, c.To.Template}, {c.To.file(), c.To.Question}}
+	switch {
+	case c.To.Question == "":
+		parts = []edit{{c.From.file(), ""}, parts[0]}
+	case c.From.Question != "" && c.From.Secret != c.To.Secret: // it moves to the other file
+		parts = append(parts, edit{c.From.file(), ""})
 	}
 	for _, part := range parts {
 		if part.file == templatesFile && c.From.Template == c.To.Template {

@@ -26,15 +26,17 @@ var Kind = port.Kind{
 			"that only golem had answered is removed.",
 		Attrs: []scrolls.Attr{
 			{Name: "question", Type: cty.String, Doc: "The question, like `postfix/main_mailer_type`. Defaults to the label. `debconf-get-selections` lists those of installed packages."},
-			{Name: "package", Type: cty.String, Default: "the part of the question before the slash", Doc: "The package that asks it."},
+			{Name: "package", Type: cty.String, Exposed: answersFile, Default: "the part of the question before the slash", Doc: "The package that asks it."},
 			{Name: "type", Type: cty.String, Required: true, Doc: "The type of the question: `boolean`, `string`, `select`, `multiselect`, `password`, `text` or `note`."},
-			{Name: "value", Type: cty.String, Required: true, Doc: "The answer."},
+			{Name: "value", Type: cty.String, Exposed: answersFile, Required: true, Doc: "The answer. One of type `password` is always sensitive."},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return []string{port.Str(a, "question")} },
+		Secret:    secretAttrs,
 		Check:     check,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs { return port.Without(a, "package", "type") },
 	},
-	Hidden: []string{"value"},
+	Hidden:  []string{"value"},
+	Shields: func(g *scrolls.Glyph, _ string) bool { return isPassword(g.Attrs) },
 }
 
 var (
@@ -74,4 +76,13 @@ func packageOf(a scrolls.Attrs) string {
 	}
 	name, _, _ := strings.Cut(port.Str(a, "question"), "/")
 	return name
+}
+
+func isPassword(a scrolls.Attrs) bool { return port.Str(a, "type") == "password" }
+
+func secretAttrs(a scrolls.Attrs) []string {
+	if isPassword(a) {
+		return []string{"value"}
+	}
+	return nil
 }
