@@ -31,7 +31,7 @@ func (a *app) print(err error) {
 		}
 		var text strings.Builder
 		if werr := diags.Write(&text, uint(width), a.color(a.err)); werr == nil {
-			fmt.Fprint(a.err, a.redactor().Redact(text.String()))
+			fmt.Fprintf(a.err, "%s", a.redactor().Redact(text.String()))
 			return
 		}
 	}
