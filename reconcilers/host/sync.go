@@ -14,8 +14,8 @@ import (
 type syncState struct {
 	mu     sync.Mutex
 	needed bool
-	// failed has the devices whose file systems had shut down before the first write; nil until then. They hold nothing of
-	// this run, so they must not fail it.
+	// failed has the devices whose file systems are known to have shut down; nil until the first write. They take no more
+	// writes, so they must not fail later work on other disks.
 	failed map[string]bool
 }
 
@@ -31,10 +31,14 @@ func (h *Host) MarkUnsynced() {
 	s.failed = map[string]bool{}
 	mounts, _ := h.localMounts() // Sync reads them again, and returns the error
 	for _, m := range mounts {
-		// A file system that has shut down refuses every read of an attribute.
-		_, err := unix.Lgetxattr(path.Join(h.Root, m.at), "user.golem", nil)
-		s.failed[m.device] = errors.Is(err, unix.EIO)
+		s.failed[m.device] = h.hasShutDown(m)
 	}
+}
+
+// hasShutDown reports whether a file system has given up its disk. It then refuses every read of an attribute.
+func (h *Host) hasShutDown(m mount) bool {
+	_, err := unix.Lgetxattr(path.Join(h.Root, m.at), "user.golem", nil)
+	return errors.Is(err, unix.EIO)
 }
 
 // Sync writes the file system of the root, and the local ones below it, to their disks. It does nothing unless MarkUnsynced
@@ -62,6 +66,7 @@ func (h *Host) Sync() error {
 			continue
 		}
 		if synced[m.device], err = h.syncMount(m.at); err != nil {
+			s.failed[m.device] = h.hasShutDown(m)
 			return &syncError{m.at, err}
 		}
 	}
