@@ -57,7 +57,7 @@ func (Reconciler) PlanBatch(context.Context, *port.World, []*port.Turn) error { 
 
 // Capture implements port.Reconciler.
 func (Reconciler) Capture(_ context.Context, w *port.World, store port.Store, turns []*port.Turn) error {
-	for _, t := range turns {
+	for i, t := range turns {
 		if t.Step == nil {
 			continue
 		}
@@ -74,11 +74,11 @@ func (Reconciler) Capture(_ context.Context, w *port.World, store port.Store, tu
 		}
 		for _, n := range nodes {
 			if err := w.StoreNode(store, t.Resource, n); err != nil {
-				return err
+				return &port.TurnError{At: i, Err: err}
 			}
 		}
 		if err := storeSources(w, store, t); err != nil {
-			return err
+			return &port.TurnError{At: i, Err: err}
 		}
 	}
 	return nil
