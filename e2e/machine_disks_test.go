@@ -1,0 +1,131 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// A diskMachine has a disk of its own for each of diskMounts. On one disk, the journal's sync would hide a missing one.
+type diskMachine struct {
+	*machine
+	disks []*disk
+}
+
+// diskMounts are the mount points of each disk's directory "files". For "/" that is the upper layer.
+var diskMounts = []string{"/", "/var/lib/golem", "/data"}
+
+// asTree stops a machine and returns its files as lower layers for other machines, whose disks stay small that way.
+func (m *machine) asTree() string {
+	m.t.Helper()
+	m.sh("rm -rf /var/log/journal") // systemd-journald then logs to memory, and syncs no disk
+	m.cut()
+	layer := filepath.Join(m.dir, "layer") // the kernel does not share an upper layer that is mounted
+	m.check(os.Mkdir(layer, 0o755))
+	entries, err := os.ReadDir(filepath.Join(m.dir, "upper"))
+	m.check(err)
+	for _, entry := range entries {
+		m.check(os.Rename(filepath.Join(m.dir, "upper", entry.Name()), filepath.Join(layer, entry.Name())))
+	}
+	tree := m.tree
+	if tree == "" {
+		tree, err = machineTree()
+		m.check(err)
+	}
+	return layer + ":" + tree
+}
+
+// bootOnDisks boots a machine over a tree, from the images of a power cut, or on new disks if there are none.
+func bootOnDisks(t testing.TB, tree string, images ...*os.File) diskMachine {
+	t.Helper()
+	m := diskMachine{machine: &machine{t: t, name: fmt.Sprintf("golem-e2e-%d-%d", os.Getpid(), machines.Add(1)), tree: tree, dir: t.TempDir()}}
+	for i, at := range diskMounts {
+		if i == len(images) {
+			images = append(images, formattedImage(t))
+		}
+		d := mountDisk(t, images[i])
+		if err := os.Mkdir(d.path("files"), 0o755); !errors.Is(err, os.ErrExist) {
+			m.check(errors.Join(err, os.Chmod(d.path("files"), 0o755), os.Mkdir(d.path("work"), 0o700)))
+		}
+		if m.disks = append(m.disks, d); at != "/" {
+			m.args = append(m.args, "--bind="+d.at+"/files:"+at)
+		}
+	}
+	golem, err := golemLayer()
+	m.root = filepath.Join(m.dir, "root")
+	m.check(errors.Join(err, os.Mkdir(m.root, 0o755), os.Symlink(m.disks[0].path("files"), filepath.Join(m.dir, "upper"))))
+	layers := fmt.Sprintf("lowerdir=%s:%s,upperdir=%s/files,workdir=%[3]s/work,redirect_dir=on,index=off", golem, tree, m.disks[0].at)
+	m.check(unix.Mount("overlay", m.root, "overlay", unix.MS_NOATIME, layers))
+	defer m.unmount(m.root) // the machine has its own mounts by then
+	m.powerOn()
+	for _, d := range m.disks {
+		d.hide()
+	}
+	return m
+}
+
+// subtest runs a test on the same machine.
+func (m diskMachine) subtest(name string, test func(t *testing.T, m diskMachine)) {
+	m.t.(*testing.T).Run(name, func(t *testing.T) {
+		own := *m.machine
+		own.t = t
+		test(t, diskMachine{&own, m.disks})
+	})
+}
+
+func (m diskMachine) syncDisks() {
+	m.t.Helper()
+	for _, d := range m.disks {
+		m.check(unix.Syncfs(int(d.root.Fd())))
+	}
+}
+
+// needsNoSync matches the files beside the journal that golem can do without. A log may come back, whose commits the database has.
+var needsNoSync = regexp.MustCompile(`^/var/lib/golem "(tree/)?planroom\.db(-wal|-shm|\.lock|\.running|\.scratch|\.unchanged|\.blobs/tmp-)`)
+
+// filesOn returns the fingerprint of a machine's disks.
+func filesOn(t testing.TB, disks []*disk) []string {
+	t.Helper()
+	var all []string
+	for i, d := range disks {
+		lines, err := fingerprint(d.path("files"))
+		noError(t, err)
+		for _, line := range lines {
+			all = append(all, diskMounts[i]+" "+line)
+		}
+	}
+	return slices.DeleteFunc(all, needsNoSync.MatchString)
+}
+
+// lostByCut returns how the files would differ after a power cut at this moment; "" if in nothing.
+func (m diskMachine) lostByCut() string {
+	m.t.Helper()
+	var after []*disk
+	for _, image := range cutImages(m.t, m.disks) {
+		d := mountDisk(m.t, image)
+		defer d.close()
+		d.hide()
+		after = append(after, d)
+	}
+	return difference(filesOn(m.t, m.disks), filesOn(m.t, after))
+}
+
+// survivesCut runs golem from synced disks, and fails if a power cut right after it would change a file.
+func (m diskMachine) survivesCut(code int, args ...string) {
+	m.t.Helper()
+	m.syncDisks()
+	before := sectorsWritten(m.disks)
+	m.golem(code, args...)
+	if lost := m.lostByCut(); lost != "" {
+		m.t.Errorf("a power cut after golem %s changes files:\n%s", strings.Join(args, " "), lost)
+	} else if sectorsWritten(m.disks) == before {
+		m.t.Errorf("golem %s wrote nothing, so the cut proves nothing", strings.Join(args, " "))
+	}
+}
