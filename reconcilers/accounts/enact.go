@@ -193,14 +193,17 @@ func (u users) furnish(ctx context.Context, w *port.World, store port.Store, m u
 	if err != nil {
 		return err
 	}
-	if dirs := handoversOf(m); m.To.HomeExists && m.To.MadeHome != "" && (!now.HomeExists || len(dirs) > 0) {
+	if dirs := handoversOf(m); m.To.HomeExists && m.To.MadeHome != "" && (!now.HomeExists || len(dirs) > 0 || m.Undo && len(m.To.Files) > 0) {
 		home := m.To
 		home.Passwd = now.Passwd
 		files := home.Files
 		if !m.Undo {
-			if files, err = homeFiles(w, home); err != nil {
-				return err
-			}
+			files, err = homeFiles(w, home)
+		} else if now.HomeExists && len(dirs) == 0 { // its removal ended half way
+			files, err = missingFiles(w, files)
+		}
+		if err != nil {
+			return err
 		}
 		keep := port.KeeperFor(store, m.Step)
 		if err := w.PutFiles(ctx, keep, files, func(string, host.Node) bool { return false }); err != nil {
@@ -215,6 +218,21 @@ func (u users) furnish(ctx context.Context, w *port.World, store port.Store, m u
 		}
 	}
 	return writeKeys(ctx, w, store, m, now)
+}
+
+// missingFiles returns the files at whose paths the host has nothing.
+func missingFiles(w *port.World, files []swap.PathNode) ([]swap.PathNode, error) {
+	var missing []swap.PathNode
+	for _, f := range files {
+		now, err := w.Host.Observe(w.Dirs, f.Path, 0)
+		if err != nil {
+			return nil, err
+		}
+		if now.Type == host.Absent {
+			missing = append(missing, f)
+		}
+	}
+	return missing, nil
 }
 
 // groupadd makes a group as its line says.
