@@ -112,10 +112,12 @@ func newEngine(o Options) *engine {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &engine{
-		Options: o, store: &store{o.Journal, o.Host}, report: &Report{secrets: &o.Host.Secrets},
+	e := &engine{
+		Options: o, report: &Report{secrets: &o.Host.Secrets},
 		begunLeaves: map[string]*begunLeaf{}, changed: map[string]bool{}, previous: map[string]*port.Turn{}, blocked: map[string]string{}, notUndone: map[*state.Step]error{},
 	}
+	e.store = &store{o.Journal, o.Host, func(k state.Kept) { e.report.Kept = append(e.report.Kept, k) }}
+	return e
 }
 
 // Run brings the host to the scroll. Even with an error, the report says how far the run came.

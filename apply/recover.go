@@ -27,6 +27,8 @@ type Recovered struct {
 	Keys     []string            `json:"keys"`  // undone
 	Owed     []string            `json:"owed"`  // undone now, which earlier runs could not do
 	Stays    []string            `json:"stays"` // what has no undo, each with what is known of it
+
+	backups int // how many the undo made
 }
 
 var (
@@ -73,6 +75,7 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 		return nil, &TouchedError{err}
 	}
 	if r != nil {
+		r.backups = len(e.report.Kept)
 		redactEach(&e.Host.Secrets, r.Stays)
 		e.tell(Event{Type: "recovered", Message: r.Sentence()})
 	}
@@ -252,6 +255,9 @@ func (r *Recovered) Sentence() string {
 	}
 	for _, stays := range r.Stays {
 		text += fmt.Sprintf(" Not undone: %s.", stays)
+	}
+	if r.backups > 0 {
+		text += " The undo made " + plan.Count(r.backups, "backup", "backups") + ": golem backups list."
 	}
 	return strings.TrimSpace(text)
 }

@@ -13,6 +13,8 @@ import (
 type store struct {
 	*state.Journal
 	host *host.Host
+	// kept is called for each backup that Keep made.
+	kept func(state.Kept)
 }
 
 // Put implements port.Store.
@@ -42,7 +44,11 @@ func (s *store) Keep(k state.Kept, open func() (*os.File, error)) error {
 			return fmt.Errorf("keep %s: %w", k.Path, err)
 		}
 	}
-	return s.Do(func(tx *state.Tx) error { return tx.Keep(&k) })
+	if err := s.Do(func(tx *state.Tx) error { return tx.Keep(&k) }); err != nil {
+		return err
+	}
+	s.kept(k)
+	return nil
 }
 
 // NoteUndo implements port.Store. A note may say that an undo is done, so the host is synced first.

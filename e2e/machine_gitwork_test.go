@@ -191,7 +191,9 @@ func testRecoverySettlesAHalfMovedCheckout(t *testing.T, m *machine) {
 		m.run("golem", "apply", "--auto-approve", site)
 		m.inApp("rm /root/.gitconfig; test -e .git/index.lock; grep 2 f; " + damage)
 		says(t, m.plan(), "was interrupted")
-		m.golem(0, "recover")
+		if out := m.golem(0, "recover").stdout; strings.Contains(out, "1 backup") != strings.Contains(damage, "mine") {
+			t.Errorf("after %q, recovery says: %s", damage, out)
+		}
 		says(t, m.inApp(`test ! -e new; test -z "$(git status -s -- . :^same)"; cat f lib/a z`), "1 1 1")
 	}
 	says(t, m.inApp("golem backups show 1; cat same; git checkout -q same"), "mine mine")

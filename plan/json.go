@@ -32,6 +32,7 @@ type Document struct {
 	Summary       Summary       `json:"summary"`
 	Unknown       []string      `json:"unknown"`
 	ByProducts    []string      `json:"by_products"`
+	Backups       []Backup      `json:"backups,omitempty"`
 	Remains       []Remaining   `json:"remains"`  // what golem made beside its glyphs, and leaves
 	LeftOut       *LeftOut      `json:"left_out"` // null: the run is about everything
 	Unplanned     []Unplanned   `json:"unplanned,omitempty"`
@@ -115,7 +116,7 @@ func (p *Plan) Outline() Document {
 		FormatVersion: FormatVersion, Name: p.Name, Host: p.Host, Revision: p.Revision,
 		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
 		LeftOut: p.LeftOut, Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
-		Remains: []Remaining{}, Warnings: p.Warnings,
+		Remains: []Remaining{}, Warnings: p.Warnings, Backups: p.backups(),
 	}
 	if p.Back != 0 {
 		d.RollbackTo = &p.Back

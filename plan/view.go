@@ -20,6 +20,7 @@ type View struct {
 	Effects    []port.UnitEffect
 	Runs       []RunView
 	Checks     []CheckView
+	Backups    []Backup `json:",omitempty"`
 	Updates    int
 	Summary    Summary
 }
@@ -50,7 +51,7 @@ type CheckView struct{ Leaf, Text string }
 
 // View returns the plan as a person reads it.
 func (p *Plan) View() *View {
-	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Updates: len(p.Updates), Summary: p.Summary()}
+	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Backups: p.backups(), Updates: len(p.Updates), Summary: p.Summary()}
 	for _, leaf := range p.Leaves {
 		v.Leaves = append(v.Leaves, LeafView{leaf.Path, leaf.Gone, leaf.Changes(), leaf.Needs})
 	}
@@ -138,6 +139,7 @@ func (v *View) writeBody(out *Printer, p *page) {
 	section(b, out.Bold("Triggered"), runs)
 	section(b, out.Bold("Checks"), checks)
 	out.warnings(b, v.Warnings)
+	out.backups(b, v.Backups)
 	section(b, out.Warn("Cannot be undone"), warnings)
 	out.units(b, v.Effects)
 	if v.isLong() {

@@ -132,7 +132,7 @@ func target(effect port.Effect, now, to State) single.Target[State] {
 
 // Prepare makes sure that the file can be written.
 func (names) Prepare(w *port.World, t *port.Turn, c single.Change[State]) error {
-	return ownfile.Prepare(w, t, file, c.From.File, c.To.File)
+	return ownfile.Change{Path: file, From: c.From.File, To: c.To.File, Left: c.Left.File}.Prepare(w, t)
 }
 
 // difference tells how one name becomes another.

@@ -150,7 +150,7 @@ func (modules) Prepare(w *port.World, t *port.Turn, c single.Change[Module]) err
 		t.Step.After.After = t.Step.Expect
 		loads(w).Store(true)
 	}
-	return ownfile.Prepare(w, t, moduleFile(c.Resource), c.From.File, c.To.File)
+	return ownfile.Change{Path: moduleFile(c.Resource), From: c.From.File, To: c.To.File, Left: c.Left.File}.Prepare(w, t)
 }
 
 // loads says whether turns of the run load modules, which may bring parameters.

@@ -222,7 +222,7 @@ func (parameters) Prepare(w *port.World, t *port.Turn, c single.Change[Parameter
 				"this kernel has no parameter %s. See that it is spelled right (sysctl -a lists them). If it comes with a module, declare that as a kernel_module before it", c.Resource))}
 		}
 	}
-	return ownfile.Prepare(w, t, parameterFile(c.Resource), c.From.File, c.To.File)
+	return ownfile.Change{Path: parameterFile(c.Resource), From: c.From.File, To: c.To.File, Left: c.Left.File}.Prepare(w, t)
 }
 
 func (parameters) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Parameter]) error {

@@ -113,6 +113,14 @@ type Change struct {
 	Step     *state.Step
 }
 
+// Prepare is the function Prepare for a change. It also tells the plan of the backup that Enact will make.
+func (c Change) Prepare(w *port.World, t *port.Turn) error {
+	if !c.From.Same(c.To) && c.From.There() && !c.knows(c.From) {
+		t.BacksUp = append(t.BacksUp, port.KeptNote(c.Path, c.From.Node, "changed by hand since golem wrote it"))
+	}
+	return Prepare(w, t, c.Path, c.From, c.To)
+}
+
 // Enact brings the file to its new state, from wherever an earlier attempt left it. Bytes that the journal does not have
 // are kept there first.
 func (c Change) Enact(ctx context.Context, w *port.World, store port.Store) error {

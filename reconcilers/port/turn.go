@@ -87,6 +87,8 @@ type Turn struct {
 	Touches []string
 	// Displaces lists what goes and nobody declared. The journal keeps it.
 	Displaces []state.Kept
+	// BacksUp lists the backups that Enact makes by itself, so that the plan can name them beside Displaces.
+	BacksUp []state.Kept
 
 	// Work is for the reconciler alone.
 	Work any

@@ -206,19 +206,27 @@ func (archives) Undeclare(_ context.Context, _ *port.World, v single.View[Archiv
 
 // Prepare makes sure that the files can be written.
 func (archives) Prepare(w *port.World, t *port.Turn, c single.Change[Archive]) error {
-	return errors.Join(ownfile.Prepare(w, t, authFile(c.Resource), c.From.auth(), c.To.auth()),
-		ownfile.Prepare(w, t, keyFile(c.Resource), c.From.Key, c.To.Key), ownfile.Prepare(w, t, sourceFile(c.Resource), c.From.Source, c.To.Source))
+	var errs []error
+	for _, file := range fileChanges(c) {
+		errs = append(errs, file.Prepare(w, t))
+	}
+	return errors.Join(errs...)
+}
+
+// fileChanges returns the changes of an archive's files.
+func fileChanges(c single.Change[Archive]) []ownfile.Change {
+	return []ownfile.Change{
+		{Path: authFile(c.Resource), From: c.From.auth(), To: c.To.auth(), Left: c.Left.Auth, Undo: c.Undo, Step: c.Step},
+		{Path: keyFile(c.Resource), From: c.From.Key, To: c.To.Key, Left: c.Left.Key, Undo: c.Undo, Step: c.Step},
+		{Path: sourceFile(c.Resource), From: c.From.Source, To: c.To.Source, Left: c.Left.Source, Undo: c.Undo, Step: c.Step},
+	}
 }
 
 // Enact writes the login and the key before the source, and has apt read the archive's lists. Lists that the archive no
 // longer has go.
 func (archives) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Archive]) error {
 	w.Forget()
-	files := []ownfile.Change{
-		{Path: authFile(c.Resource), From: c.From.auth(), To: c.To.auth(), Left: c.Left.Auth, Undo: c.Undo, Step: c.Step},
-		{Path: keyFile(c.Resource), From: c.From.Key, To: c.To.Key, Left: c.Left.Key, Undo: c.Undo, Step: c.Step},
-		{Path: sourceFile(c.Resource), From: c.From.Source, To: c.To.Source, Left: c.Left.Source, Undo: c.Undo, Step: c.Step},
-	}
+	files := fileChanges(c)
 	if !c.To.Source.There() {
 		slices.Reverse(files)
 	}
