@@ -179,7 +179,7 @@ func (b *batch) finish() error {
 }
 
 // settleFiles works out what becomes of the configuration files of packages that are removed, or
-// get an old version back.
+// get an old version back. It also finds the files that need a backup.
 func (b *batch) settleFiles(leader *turn) error {
 	leader.keeps = nil
 	for i := range b.tx.effects {
@@ -188,6 +188,11 @@ func (b *batch) settleFiles(leader *turn) error {
 		if p == nil {
 			continue
 		}
+		edited, err := editedFiles(b.w, p, e)
+		if err != nil {
+			return err
+		}
+		leader.keeps = append(leader.keeps, edited...)
 		found, before := e.To, []swap.PathNode(nil)
 		if dep, ok := byProductOf(b.w, e.Resource); ok {
 			found, before = dep.Found, dep.Before

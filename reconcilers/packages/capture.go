@@ -115,7 +115,7 @@ func (t *turn) capture(store port.Store, turns []*port.Turn) (map[string]*contro
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if err := errors.Join(keepSources(store, t.w, t.tx), t.captureDebs(store, dir)); err != nil {
+	if err := errors.Join(keepSources(store, t.w, t.tx), t.captureDebs(store, dir), t.storeBackups(store)); err != nil {
 		return nil, err
 	}
 	controls, err := t.fetch(dir)

@@ -239,7 +239,7 @@ func (r *restorer) inArchive(resource, version string) bool {
 	return err == nil && has
 }
 
-// keepChanged keeps the configuration files that a purge is about to delete, and that somebody
+// keepChanged keeps the files that the transaction is about to replace or delete, and that somebody
 // changed or added.
 func (r *restorer) keepChanged(tx *transaction) error {
 	for i := range tx.effects {
@@ -253,7 +253,11 @@ func (r *restorer) keepChanged(tx *transaction) error {
 		if err != nil {
 			return err
 		}
-		for _, k := range slices.Concat(changed, added) {
+		edited, err := editedFiles(r.w, p, e)
+		if err != nil {
+			return err
+		}
+		for _, k := range slices.Concat(changed, added, edited) {
 			var n host.Node
 			if err := json.Unmarshal(k.Node, &n); err != nil {
 				return fmt.Errorf("keep %s: %w", host.Quoted(k.Path), err)
