@@ -92,8 +92,12 @@ func (locales) Undeclare(_ context.Context, _ *port.World, v single.View[Locale]
 	return single.Target[Locale]{To: v.Found, Effect: port.EffectDelete, Reason: "golem made it", Touches: []string{pathOf(v.Resource)}}, nil
 }
 
-// Prepare refuses a locale that localedef has no description of, unless a package of this run may bring it.
-func (locales) Prepare(w *port.World, _ *port.Turn, c single.Change[Locale]) error {
+// Prepare refuses a locale that localedef has no description of, unless a package of this run may bring it. For one that
+// goes, it names the backups.
+func (locales) Prepare(w *port.World, t *port.Turn, c single.Change[Locale]) error {
+	if !c.To.There && w.Host.Booted {
+		return announceBackups(w, t)
+	}
 	if c.Reverse || !c.To.There || !w.Applying && len(port.PendingPackages(w)) > 0 {
 		return nil
 	}
@@ -108,7 +112,7 @@ func (locales) Prepare(w *port.World, _ *port.Turn, c single.Change[Locale]) err
 
 // Enact makes a locale beside its place and renames it in, or renames it out and removes it. So a crash leaves a whole one
 // or none.
-func (locales) Enact(ctx context.Context, w *port.World, _ port.Store, c single.Change[Locale]) error {
+func (locales) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Locale]) error {
 	w.Forget()
 	if !w.Host.Booted {
 		return nil
@@ -122,6 +126,9 @@ func (locales) Enact(ctx context.Context, w *port.World, _ port.Store, c single.
 	if there := err == nil; there && c.To.There {
 		return nil
 	} else if there {
+		if err := backUpForeign(w, port.KeeperFor(store, c.Step), c.Resource); err != nil {
+			return err
+		}
 		if err := errors.Join(rename(w, c.Resource, place, beside), os.RemoveAll(beside)); err != nil {
 			return err
 		}
