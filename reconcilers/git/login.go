@@ -22,11 +22,17 @@ const (
 // loginURL matches scheme, user, password, server and path. A password may have slashes unless it looks like a port.
 var loginURL = pattern.Of(`^((?i:https?|ftps?)://)([^/:\[]*):([^/]*|[0-9]*[^0-9/][^@]*)@([^/']*)(.*)$`)
 
+// tokenURL matches a URL whose user name is so long that it must be an access token.
+var tokenURL = pattern.Of(`^(?i:https?)://\w{32,}[:@]`)
+
 // A login is a source that has a password, in its parts.
 type login struct{ scheme, user, password, server, path string }
 
 func loginOf(source string) (login, bool) {
 	m := loginURL().FindStringSubmatch(source)
+	if m == nil && tokenURL().MatchString(source) {
+		m = loginURL().FindStringSubmatch(strings.Replace(source, "@", ":@", 1))
+	}
 	if m == nil {
 		return login{}, false
 	}
@@ -44,6 +50,9 @@ func withoutLogin(source string) string {
 // masked returns a source as people see it.
 func masked(source string) string {
 	if l, ok := loginOf(source); ok {
+		if tokenURL().MatchString(source) {
+			l.user = "xxxxx"
+		}
 		return l.scheme + l.user + ":xxxxx@" + l.server + l.path
 	}
 	return source

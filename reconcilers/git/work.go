@@ -55,8 +55,13 @@ func (r runner) tellFile(path string) string {
 // operation describes a git command that somebody began and did not finish; "" for none.
 func (r runner) operation() (string, error) {
 	for _, op := range [][2]string{
-		{"rebase-merge", "rebase"}, {"rebase-apply", "rebase"}, {"MERGE_HEAD", "merge"}, {"REVERT_HEAD", "revert"},
-		{"CHERRY_PICK_HEAD", "cherry-pick"}, {"sequencer", "cherry-pick"}, {"BISECT_LOG", "bisect"},
+		{"rebase-merge", "rebase"},
+		{"rebase-apply", "rebase"},
+		{"MERGE_HEAD", "merge"},
+		{"REVERT_HEAD", "revert"},
+		{"CHERRY_PICK_HEAD", "cherry-pick"},
+		{"sequencer", "cherry-pick"},
+		{"BISECT_LOG", "bisect"},
 	} {
 		if there, err := r.exists(r.gitDir + "/" + op[0]); err != nil || there {
 			return "a " + op[1] + " is under way", err
