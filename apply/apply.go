@@ -46,6 +46,9 @@ type Options struct {
 	Loaded func(*scrolls.Scroll)
 	Run    state.Run // who runs golem, from where and with what
 	Now    func() time.Time
+
+	// Deprecated: use NoObserve.
+	Blind bool
 }
 
 // ErrDeclined says that the plan was shown and not approved.
@@ -229,7 +232,7 @@ func (e *engine) makePlan(ctx context.Context, w *port.World, snap *state.Snapsh
 	p, err := plan.Make(plan.Input{
 		Context: ctx,
 		Scroll:  e.Scroll, Policies: e.Policies, Lineage: e.Lineage, Source: e.Run.Source, Host: e.HostName, Snapshot: snap, World: w,
-		NoObserve: e.NoObserve, Choice: e.Choice, Back: e.target.Back(),
+		NoObserve: e.NoObserve || e.Blind, Choice: e.Choice, Back: e.target.Back(),
 	})
 	if err != nil {
 		return err

@@ -25,6 +25,7 @@ var order = []string{
 	"golem/reconcilers/accounts", "golem/reconcilers/packages", "golem/reconcilers/units", "golem/reconcilers/single", "golem/reconcilers/fetch",
 	"golem/reconcilers/internal/passwd",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/host",
+	"golem/reconcilers/internal/legacy",
 	"golem/state", "golem/scrolls", "golem/scrolls/internal/mask", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
 }
 

@@ -31,6 +31,11 @@ type Input struct {
 	NoObserve bool    // look for no drift (--no-observe)
 	Choice    *Choice // the part that the run is about; nil for everything
 	Back      *Back   // where a rollback goes; nil for any other run
+
+	// Deprecated: use NoObserve.
+	Blind bool
+	// Deprecated: Destroy has no effect. A nil Scroll plans a destroy.
+	Destroy bool
 }
 
 // Back is where a rollback goes.
@@ -78,6 +83,7 @@ type maker struct {
 
 // Make works out a plan. What is wrong with glyphs on this host comes back as diagnostics.
 func Make(in Input) (*Plan, error) {
+	in.NoObserve = in.NoObserve || in.Blind
 	if in.Context == nil {
 		in.Context = context.Background()
 	}

@@ -44,6 +44,10 @@ type Host struct {
 	Running string
 	// OwnFiles are golem's own (the journal), which no glyph may name.
 	OwnFiles []string
+	// Own lists more such files. NewWorld adds them to OwnFiles.
+	//
+	// Deprecated: use OwnFiles.
+	Own []string
 	// Watch, where set, is called when a command starts, and what it returns when the command has
 	// ended. Commands that only read may run beside each other.
 	Watch func(Command) (ended func())

@@ -84,6 +84,9 @@ type World struct {
 
 // NewWorld makes a world with nothing worked out yet. Close it.
 func NewWorld(h *host.Host, blobs host.Blobs) *World {
+	if len(h.Own) > 0 { //nolint:staticcheck // the deprecated field still works
+		h.OwnFiles, h.Own = append(h.OwnFiles, h.Own...), nil //nolint:staticcheck // as above
+	}
 	if blobs == nil {
 		blobs = host.NoBlobs{}
 	}

@@ -1,0 +1,26 @@
+package host
+
+import "golem/reconcilers/internal/legacy"
+
+// These methods belong to reconcilers/deprecated.go; Go wants them in the package of their type. They need a program that
+// imports package reconcilers.
+
+// Facts returns the host object of scrolls.
+//
+// Deprecated: use facts.Of.
+func (h *Host) Facts() map[string]any { return legacy.Facts(h) }
+
+// Name returns the host's name.
+//
+// Deprecated: use facts.Hostname.
+func (h *Host) Name() string { return legacy.Hostname(h) }
+
+// MachineID returns the host's machine id.
+//
+// Deprecated: use facts.MachineID.
+func (h *Host) MachineID() string { return legacy.MachineID(h) }
+
+// Live reports whether the host is a running system.
+//
+// Deprecated: use Booted.
+func (h *Host) Live() bool { return h.Booted }
