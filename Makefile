@@ -6,6 +6,7 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 
 GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOFUMPT  := mvdan.cc/gofumpt@v0.12.0
+APIDIFF  := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 VULN     := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
 # No C compiler is needed, and a checkout that belongs to somebody else still builds.
@@ -13,7 +14,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(GOFLAGS) -buildvcs=false
 
 .DEFAULT_GOAL := build
-.PHONY: build try test race e2e lint fmt fuzz bench bench-parts soak check vuln tools clean install deb release
+.PHONY: build try test race e2e lint api api-baseline fmt fuzz bench bench-parts soak check vuln tools clean install deb release
 
 build: ## bin/golem
 	$(GO) build -trimpath -ldflags "$(LDFLAGS)" -o bin/golem .
@@ -42,7 +43,13 @@ race: tools ## the same under the race detector; needs a C compiler
 e2e: tools ## only what runs the built binary
 	$(GO) test -timeout 30m -v ./e2e/...
 
-lint: ## golangci-lint with .golangci.yml, and gofumpt's layout
+api: ## fail if an exported Go name of the last release changed incompatibly
+	@APIDIFF="$(GO) run $(APIDIFF)" .ci/api/check
+
+api-baseline: ## record the exported Go names of the release COMMIT, for make api
+	@APIDIFF="$(GO) run $(APIDIFF)" .ci/api/record $(COMMIT)
+
+lint: api ## the released Go names, golangci-lint with .golangci.yml, and gofumpt's layout
 	$(GO) run $(GOLANGCI) run ./...
 	@left=$$($(GO) run $(GOFUMPT) -l .); test -z "$$left" || { echo "make fmt would change:"; echo "$$left"; exit 1; }
 
