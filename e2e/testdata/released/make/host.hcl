@@ -104,3 +104,57 @@ scroll "containers" {
     mounts   = [{ source = "/srv/found", target = "/data", read_only = true }]
   }
 }
+
+scroll "settings" {
+  sysctl "net.ipv4.ip_default_ttl" { value = 60 + var.version }
+  locale "en_NZ.UTF-8" { default = var.version > 1 }
+  debconf "found/question" {
+    type  = "string"
+    value = "answer ${var.version}"
+  }
+  mount "/data" {
+    source  = "tmpfs"
+    type    = "tmpfs"
+    options = "size=${var.version}m"
+  }
+  fstab "/later" {
+    source  = "tmpfs"
+    type    = "tmpfs"
+    options = "noauto,size=${var.version}m"
+  }
+}
+
+scroll "sources" {
+  repository "local" {
+    url     = "file:/srv/repo/more"
+    suites  = ["./"]
+    options = var.version == 1 ? { Trusted = "yes" } : { Trusted = "yes", Languages = "none" }
+  }
+  git "/srv/checkout" {
+    source  = "/srv/repo/app.git"
+    version = "v${var.version}"
+  }
+}
+
+scroll "edits" {
+  entry "port" {
+    path  = "/etc/found.json"
+    key   = "server.port"
+    value = 8000 + var.version
+  }
+  region "peers" {
+    path    = "/etc/hosts"
+    content = "10.0.0.6 web.internal\n10.0.1.${var.version} log.internal"
+  }
+}
+
+scroll "captured" {
+  command "vendor" {
+    run     = ["sh", "-ec", "useradd --system --user-group acme; install -d -o acme /var/lib/acme; ln -s /var/lib/acme /opt/acme; echo acme >>/etc/found.list; rm /etc/found.old"]
+    capture = true
+  }
+  command "installer" {
+    run     = ["sh", "-c", "echo ${var.version} >/etc/found.conf; mkdir -p /opt/made; echo made >/opt/made/file-${var.version}"]
+    capture = true
+  }
+}

@@ -25,3 +25,17 @@ scroll "absent" {
     purge  = true
   }
 }
+
+scroll "kernel" {
+  kernel_module "br_netfilter" {}
+  sysctl "vm.swappiness" { value = 10 + var.version }
+  swap "/swapfile" {
+    size    = "4M"
+    options = "pri=${var.version}"
+  }
+  mount "/data" {
+    source  = "tmpfs"
+    type    = "tmpfs"
+    options = "size=${var.version}m"
+  }
+}
