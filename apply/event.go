@@ -54,6 +54,14 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 			left.Name, left.Reason = e.Host.Secrets.Redact(left.Name), e.Host.Secrets.Redact(left.Reason)
 			e.report.Remains = append(e.report.Remains, *left)
 		}
+		for _, c := range t.Changes { // the plan may have named two outcomes of a removal
+			if c.Op != state.Remove || c.Verb == "" {
+				continue
+			}
+			if g := e.report.glyph(leaf, c.Key); g != nil {
+				g.verb = plan.VerbOf(c)
+			}
+		}
 		for _, part := range t.Step.Glyphs {
 			e.report.mark(leaf, part, Applied)
 			ev := Event{Type: "enacted", Leaf: leaf, Key: string(part.Key), Op: string(part.Op), Unchanged: !part.Changed}

@@ -330,7 +330,7 @@ func TestLawUsersHumansBetween(t *testing.T) {
 // killed applies a scroll with a golem that dies at its n-th change, or at the n-th file
 // that a tool writes, with the tool; or whose tool dies there alone. It says where; "" if
 // the run ended before.
-func (h *userHost) killed(t *rapid.T, s *scrolls.Scroll, n int, way string) (at string) {
+func (h *userHost) killed(t tester, s *scrolls.Scroll, n int, way string) (at string) {
 	host, err := theHost.OpenHost(h.root)
 	if err != nil {
 		t.Fatal(err)

@@ -140,21 +140,22 @@ func TestUserInUseIsLeftAndNamed(t *testing.T) {
 	m.must("systemd-run", "--unit=login", "--property=Type=exec", "/usr/sbin/runuser", "--login", "dan", "--command", "sleep infinity")
 	m.sh("for i in $(seq 1000); do pgrep -u dan && break; sleep 0.1; done")
 	plan := m.plan("--destroy")
-	if !regexp.MustCompile(`· user:dan +forget +golem created it, but it is in use and stays:\s+process \d+ \(`).MatchString(plan) {
+	if !regexp.MustCompile(`- user:dan +close +golem created it, but it is in use and stays,\s+with\s+its\s+home\s+/home/dan:\s+process\s+\d+\s+\(`).MatchString(plan) {
 		t.Errorf("who is logged in is not told:\n%s", plan)
 	}
-	says(t, plan, "· user:ann forget golem created it, but it is in use and stays: /srv/hers")
-	says(t, plan, "· group:crew forget golem created it, but it is in use and stays: its member ann, /srv/hers")
-	says(t, plan, "- user:bob remove golem created it; its home /home/bob stays, because it holds /home/bob/new")
+	says(t, plan, "- user:ann close golem created it, but it is in use and stays, with its home /home/ann: /srv/hers; the account expires, leaves crew")
+	says(t, plan, "· group:crew forget golem created it, but it is in use and stays: /srv/hers")
+	says(t, plan, "- user:bob close golem created it, but it is in use and stays, with its home /home/bob: /home/bob/new")
 	says(t, plan, "(sleep)")
 	done := m.destroy().stdout
-	says(t, done, "forgotten user:ann")
-	says(t, done, "removed user:bob")
-	says(t, m.must("id", "-Gn", "ann"), "ann crew")
-	m.must("id", "cat")
-	m.must("id", "dan")
-	if m.run("id", "bob").code == 0 || !m.exists("/home/bob/new") || m.exists("/home/ann/.bashrc") == false {
-		t.Error("bob is there, or what was left in homes is not")
+	says(t, done, "closed user:ann")
+	says(t, done, "closed user:bob")
+	m.isClosed("ann")
+	m.isClosed("bob")
+	m.isClosed("cat")
+	m.isClosed("dan")
+	if !m.exists("/home/bob/new") || m.exists("/home/ann/.bashrc") == false {
+		t.Error("files in the homes are gone")
 	}
 	m.declare("")
 	says(t, m.plan(), "No changes.")

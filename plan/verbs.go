@@ -39,6 +39,7 @@ var verbs = []struct {
 	{"unmask", "unmasked", "~"},
 	{"repair", "repaired", "!"},
 	{"stop", "stopped", "-"},
+	{"close", "closed", "-"},
 	{"undo", "undone", "-"},
 	{"restore", "restored", "-"},
 	{"remove", "removed", "-"},

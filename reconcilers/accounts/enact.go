@@ -13,10 +13,10 @@ import (
 	"golem/scrolls"
 )
 
-// Capture stores what is in a home that the step removes.
+// Capture stores the files that the step removes: those with rights, and those in a home that goes.
 func (users) Capture(_ context.Context, w *port.World, store port.Store, m userChange) error {
-	if !removesHome(m) {
-		return nil
+	if err := storeRevoked(w, store, m.To.Revoked); err != nil || !removesHome(m) {
+		return err
 	}
 	s := m.From
 	contents, err := contentsOf(w, s, w.Needed)
@@ -43,6 +43,9 @@ func removesHome(m userChange) bool {
 // golem corrects the rest in the lines themselves.
 func (u users) Enact(ctx context.Context, w *port.World, store port.Store, m userChange) error {
 	name := m.Resource
+	if err := moveRights(ctx, w, store, m); err != nil {
+		return err
+	}
 	w.Forget()
 	now, err := u.Look(ctx, w, name)
 	if err != nil {

@@ -146,6 +146,7 @@ func (groups) Settle(w *port.World, v groupView, g groupTarget, planned *groupTa
 	}
 	use, err := groupInUse(w, v.Resource, v.Now)
 	if err != nil || len(use) == 0 {
+		g.Unsure = mayBeFreed(w, v.LastWave) // a home with files of the group may stay after all
 		return g, err
 	}
 	if planned != nil && !planned.Unsure {
@@ -182,7 +183,7 @@ func groupInUse(w *port.World, name string, s groupState) ([]string, error) {
 // leavesPrimary says whether an earlier turn removes a user, or gives it another primary group.
 func leavesPrimary(w *port.World, user string, gid int) bool {
 	s, ok := UserReconciler.Foreseen(w, user)
-	return ok && (!s.There || s.gid() != gid)
+	return ok && !s.mayStay && (!s.There || s.gid() != gid)
 }
 
 // leavesGroup says whether an earlier turn takes a user out of a group.

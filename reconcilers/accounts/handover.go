@@ -137,9 +137,9 @@ func countsAsMade(w *port.World, dir string) bool {
 	return !ok || body.Made
 }
 
-// planHomeRemoval works out what becomes of a home that golem made when its user goes. The home
-// stays if others put something into it, or if glyphs still declare something there.
-func planHomeRemoval(w *port.World, v userView, g userTarget, planned *userTarget, later bool) (userTarget, error) {
+// planAbsentHome works out what becomes of a home that golem made when its user is declared absent. The home stays if
+// others put something into it.
+func planAbsentHome(w *port.World, v userView, g userTarget, planned *userTarget) (userTarget, error) {
 	home := v.Now.MadeHome
 	contents, err := contentsOf(w, v.Now, w.Needed)
 	if err != nil || !contents.exists {
@@ -154,9 +154,19 @@ func planHomeRemoval(w *port.World, v userView, g userTarget, planned *userTarge
 	}
 	if len(contents.foreign) > 0 {
 		g.Reason += fmt.Sprintf("; its home %s stays, because it holds %s", host.Quoted(home), firstFew(contents.foreign))
-		g.To.MadeHome, g.Postpone = home, later
+		g.To.MadeHome = home
 		return g, nil
 	}
+	return planHomeRemoval(w, g, contents)
+}
+
+// planHomeRemoval works out how a home without others' files goes with its user. If glyphs still declare something there,
+// it stays as their parent directory, which the user no longer owns.
+func planHomeRemoval(w *port.World, g userTarget, contents homeContents) (_ userTarget, err error) {
+	if !contents.exists {
+		return g, nil
+	}
+	home := contents.dir.Path
 	if len(contents.declared) == 0 {
 		g.Reason += ", and its home " + host.Quoted(home)
 		if !w.Applying {
@@ -208,8 +218,9 @@ func dirNode(mode, uid, gid int) host.Node {
 	return host.Node{Type: host.Dir, Mode: mode, UID: uid, GID: gid, Flags: host.Any}
 }
 
-// Prepare updates the ledger's lines about parent directories.
+// Prepare updates the ledger's lines about parent directories and closed users.
 func (users) Prepare(w *port.World, t *port.Turn, m userChange) error {
+	noteClosed(w, t, m)
 	for _, up := range m.To.Parents {
 		if countsAsMade(w, up.Path) {
 			t.SetLedger(w, up.Path, &port.LedgerBody{Made: true, Node: up.Node})

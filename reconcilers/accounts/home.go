@@ -184,7 +184,7 @@ func contentsOf(w *port.World, s userState, needed func(path string) bool) (home
 			n = over
 		}
 		switch {
-		case n.Type == host.Absent:
+		case n.Type == host.Absent, goesWithParent(w, f.Path):
 		case needed(f.Path) && n.Type != host.Dir, needed(f.Path) && (w.HasPathRecord(f.Path) || len(w.HoldersOf(f.Path)) > 0):
 			contents.declared = append(contents.declared, host.Quoted(f.Path))
 		case needed(f.Path) && (rel || isMadeParent(w, f.Path) || f.Path == dir && s.MadeSSH):

@@ -93,15 +93,10 @@ func inUse(w *port.World, uid, gid int, home string) ([]string, error) {
 		}
 	}
 	stays := func(p string) bool {
-		if home != "" && (p == home || host.Beneath(p, home)) {
+		if home != "" && (p == home || host.Beneath(p, home)) || goesWithParent(w, p) {
 			return false
 		}
 		n, foreseen := w.Foreseen(p)
-		for _, up := range host.Ancestors(p) {
-			if over, ok := w.Foreseen(up); ok && over.Type == host.Absent {
-				return false
-			}
-		}
 		return !foreseen || n.Type != host.Absent && (uid >= 0 && n.UID == uid || gid >= 0 && n.GID == gid)
 	}
 	for _, p := range slices.Concat(u.uids[uid], u.gids[gid]) {
@@ -110,6 +105,22 @@ func inUse(w *port.World, uid, gid int, home string) ([]string, error) {
 		}
 	}
 	return use, nil
+}
+
+// goesWithParent reports whether the run removes a directory above a path by this point.
+func goesWithParent(w *port.World, p string) bool {
+	return slices.ContainsFunc(host.Ancestors(p), func(dir string) bool {
+		n, foreseen := w.Foreseen(dir)
+		return foreseen && n.Type == host.Absent
+	})
+}
+
+// keepsNoAccount reports whether a path is one of golem's backups, or a log or cache that no glyph manages.
+func keepsNoAccount(w *port.World, p string) bool {
+	if host.Beneath(p, "/var/log") || host.Beneath(p, "/var/cache") {
+		return !w.Needed(p) && !w.HasPathRecord(p)
+	}
+	return slices.ContainsFunc(w.Host.OwnFiles, func(own string) bool { return host.Beneath(p, own) })
 }
 
 // usageOf searches the whole host, once for all users and groups of the run.
@@ -141,7 +152,11 @@ func usageOf(w *port.World, uid, gid int) (*usage, error) {
 	delete(u.uids, -1)
 	delete(u.gids, -1)
 	u.procs = processes(w.Host)
-	u.err = passwd.WalkFiles(w.Host, u.note)
+	u.err = passwd.WalkFiles(w.Host, func(p string, st *unix.Stat_t) {
+		if !keepsNoAccount(w, p) {
+			u.note(p, st)
+		}
+	})
 	c.usage = u
 	return u, u.err
 }

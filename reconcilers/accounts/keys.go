@@ -137,7 +137,7 @@ func HasKeys(ctx context.Context, w *port.World, name string) bool {
 // authorizedKeys works out the SSH keys that open the user.
 func (t *turn) authorizedKeys() error {
 	want := port.Strings(t.v.Glyph.Attrs, "authorized_keys")
-	t.removeKeys(slices.DeleteFunc(slices.Clone(t.to.AddedKeys), func(key string) bool { return slices.Contains(want, key) }))
+	t.removeUndeclaredKeys()
 	if len(want) == 0 {
 		return nil
 	}
@@ -186,6 +186,12 @@ func (t *turn) authorizedKeys() error {
 		t.setKeysTime()
 	}
 	return nil
+}
+
+// removeUndeclaredKeys removes the keys that golem added and that the glyph no longer declares.
+func (t *turn) removeUndeclaredKeys() {
+	want := port.Strings(t.v.Glyph.Attrs, "authorized_keys")
+	t.removeKeys(slices.DeleteFunc(slices.Clone(t.to.AddedKeys), func(key string) bool { return slices.Contains(want, key) }))
 }
 
 // removeKeys removes keys that golem added.

@@ -1,9 +1,13 @@
 package accounts
 
 import (
+	"cmp"
 	"fmt"
+	"path"
+	"slices"
 	"strconv"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -54,26 +58,53 @@ func (n numbering) forNew(w *port.World, all Lines, g *scrolls.Glyph, name strin
 	case !w.Applying:
 		return w.Host.PlaceholderID(n.sort, name), nil
 	}
-	return freeID(w, all, n.file, port.IsTrue(g, "system"))
+	return freeID(w, all, n.file, g)
 }
 
-// freeID returns a number that no user and no group has. As the host's tools do, it takes the
+// homeOwners returns the uids and gids of the directories in /home, and of those beside a glyph's own home. A home that
+// outlived its user must not pass to another person with the number. The glyph's own home is left out.
+func homeOwners(w *port.World, g *scrolls.Glyph) (map[int]bool, error) {
+	own := cmp.Or(port.Str(g.Attrs, "home"), "/home/"+port.Str(g.Attrs, "name"))
+	owners := map[int]bool{}
+	for _, dir := range slices.Compact([]string{"/home", path.Dir(own)}) {
+		at, err := w.Resolve(dir, true)
+		if err != nil || !w.DirExists(at.Real) {
+			continue // golem creates no home behind a link that it does not follow
+		}
+		names, err := w.Host.ReadDir(at.Real)
+		if err != nil {
+			return nil, fmt.Errorf("look for homes without a user: %w", err)
+		}
+		for _, name := range names {
+			// A home that root cannot look at, like a dead network mount, must not stop a new user.
+			if n, err := w.Look(path.Join(at.Real, name)); err == nil && n.Type == host.Dir && path.Join(dir, name) != own {
+				owners[n.UID], owners[n.GID] = true, true
+			}
+		}
+	}
+	return owners, nil
+}
+
+// freeID returns a number that no user, group or home has. As the host's tools do, it takes the
 // one after the highest in a file, or the highest free one for a system account.
-func freeID(w *port.World, all Lines, of string, system bool) (int, error) {
+func freeID(w *port.World, all Lines, of string, g *scrolls.Glyph) (int, error) {
 	number := func(name string, otherwise int) int {
 		if n, err := strconv.Atoi(setting(w, "/etc/login.defs", name, "")); err == nil {
 			return n
 		}
 		return otherwise
 	}
-	taken := map[int]bool{}
+	taken, err := homeOwners(w, g)
+	if err != nil {
+		return 0, err
+	}
 	for _, file := range []string{PasswdFile, GroupFile} {
 		for _, line := range all[file] {
 			taken[Number(line, PasswdUID)] = true
 		}
 	}
 	low, high := number("UID_MIN", 1000), number("UID_MAX", 60000)
-	if system {
+	if port.IsTrue(g, "system") {
 		low, high = number("SYS_UID_MIN", 101), number("SYS_UID_MAX", 999)
 		for id := high; id >= low; id-- {
 			if !taken[id] && w.Host.NSSName("passwd", id) == "" {

@@ -75,6 +75,14 @@ type userState struct {
 	Handovers []handover      `json:"hands,omitempty"`
 	// Moved says what happens to golem's keys in a step that gives the user another home.
 	Moved *keysMove `json:"moved,omitempty"`
+	// Closed is set by the step that closes the user. Revoked are the files with rights (keys, crontab, linger) that the step
+	// removes, and Restored those that it writes again.
+	Closed   *closedUser     `json:"closed,omitempty"`
+	Revoked  []swap.PathNode `json:"revoked,omitempty"`
+	Restored []swap.PathNode `json:"restored,omitempty"`
+
+	// mayStay marks a planned removal that becomes a close if the user is still in use then.
+	mayStay bool
 
 	// said are the parts of the reason that the plan gives for a new user; said[homeAt] is about
 	// its home. They are needed only within a run, and are not recorded.
@@ -259,6 +267,9 @@ func (users) Compared(s userState) any {
 	seen := []any{s.There, s.Passwd, s.Shadow, s.SubUID, s.SubGID, groupNames(s.In), s.HomeExists, s.Keys}
 	if move := s.Moved; move != nil && !sameKeys(move.Was, move.Left) {
 		seen = append(seen, move.From)
+	}
+	if s.Closed != nil || len(s.Restored) > 0 { // no look at the user shows its crontab
+		seen = append(seen, quotedPaths(s.Revoked), quotedPaths(s.Restored))
 	}
 	return seen
 }

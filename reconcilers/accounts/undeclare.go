@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 )
 
 // Undeclare works out what becomes of a user that the scroll no longer declares.
@@ -72,10 +73,15 @@ func (users) removed(v userView) userTarget {
 // They may have made its home, and they decide whether the user is still in use.
 func (users) Settle(w *port.World, v userView, g userTarget, planned *userTarget) (userTarget, error) {
 	if len(v.Set) > 0 && v.Now.There && !g.To.There { // declared absent
+		if closed, err := closedBefore(w, v); err != nil {
+			return g, err
+		} else if closed != nil {
+			v = closed.withRecord(v)
+		}
 		if err := settleNoUser(w, v); err != nil || v.Found.There || v.Now.MadeHome == "" {
 			return g, err
 		}
-		return planHomeRemoval(w, v, g, planned, false)
+		return planAbsentHome(w, v, g, planned)
 	}
 	if len(v.Set) > 0 && g.To.HomeExists && !v.Now.HomeExists && g.To.MadeHome != "" {
 		err := planHome(w, v, &g)
@@ -84,26 +90,61 @@ func (users) Settle(w *port.World, v userView, g userTarget, planned *userTarget
 	if len(v.Set) > 0 || g.Effect != port.EffectDelete || g.Forget {
 		return g, nil
 	}
-	if planned != nil && planned.Forget {
-		return *planned, nil
-	}
-	use, err := inUse(w, v.Now.uid(), -1, v.Now.MadeHome)
+	return settleRemoval(w, v, g, planned)
+}
+
+// settleRemoval decides whether a user that golem created goes, or stays closed. It stays while it is in use or its home
+// holds others' files: the next new user would get its uid, and with that its files.
+func settleRemoval(w *port.World, v userView, g userTarget, planned *userTarget) (userTarget, error) {
+	jobs, err := jobFiles(w, v)
 	if err != nil {
 		return g, err
 	}
-	use = exceptOwnKeys(w, use, v.Now, g.To)
-	if len(use) > 0 && planned != nil && !planned.Unsure {
+	closed, err := closeUser(w, v, jobs)
+	if err != nil {
+		return g, err
+	}
+	if planned != nil && planned.To.Closed != nil {
+		closed.Reason = planned.Reason
+		return closed, nil
+	}
+	use, home, err := usesOf(w, v, g.To, jobs)
+	switch {
+	case err != nil:
+		return g, err
+	case len(use) > 0 && planned != nil && !planned.Unsure:
 		return g, &InUseError{"user " + v.Resource, use}
+	case len(use) > 0 && !mayBeFreed(w, v.LastWave):
+		closed.Reason = fmt.Sprintf("golem created it, but it is in use and stays%s: %s; %s", withHomeText(home), firstFew(use), closed.Reason)
+		closed.Postpone = !v.LastWave && !w.Applying
+		return closed, nil
 	}
-	later := !v.LastWave && !w.Applying
-	g.Reason = "golem created it"
-	if len(use) > 0 && mayBeFreed(w, v.LastWave) {
-		g.Unsure, g.Reason = true, freedReason(use)
-	} else if len(use) > 0 {
-		return userTarget{Forget: true, Reason: "golem created it, but it is in use and stays: " + firstFew(use), Postpone: later}, nil
+	g.Reason, g.To.Revoked = "golem created it", jobs
+	g, err = planHomeRemoval(w, g, home)
+	if g.Reason += revokedText(jobs); len(use) > 0 {
+		g.Unsure, g.To.mayStay = true, true
+		g.Reason += fmt.Sprintf("; it stays if it is still in use then: %s; in that case golem closes it: %s", firstFew(use), closed.Reason)
 	}
-	if v.Now.MadeHome == "" {
-		return g, nil
+	return g, err
+}
+
+// usesOf lists the processes and files that keep a user, and sorts the contents of its home. gone is the state without
+// the user, and the files in jobs go with it.
+func usesOf(w *port.World, v userView, gone userState, jobs []swap.PathNode) (use []string, home homeContents, err error) {
+	if use, err = inUse(w, v.Now.uid(), -1, v.Now.MadeHome); err != nil {
+		return nil, home, err
 	}
-	return planHomeRemoval(w, v, g, planned, later)
+	use = slices.DeleteFunc(exceptOwnKeys(w, use, v.Now, gone), func(what string) bool { return slices.Contains(quotedPaths(jobs), what) })
+	if v.Now.MadeHome != "" {
+		home, err = contentsOf(w, v.Now, w.Needed)
+	}
+	return append(use, home.foreign...), home, err
+}
+
+// withHomeText names the home that stays with a closed user; "" if golem created none.
+func withHomeText(home homeContents) string {
+	if !home.exists {
+		return ""
+	}
+	return ", with its home " + host.Quoted(home.dir.Path)
 }

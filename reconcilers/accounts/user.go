@@ -31,9 +31,9 @@ var UserKind = port.Kind{
 		Doc: "A local user. If the user exists, golem compares and sets only what you write. A new user is created with the " +
 			"host's own tools, with a home from `/etc/skel` unless `system` is set. When you remove the glyph from the " +
 			"scroll, a user that existed before golem gets back what golem changed, group by group, unless somebody else has " +
-			"changed it since. A user that golem created is removed, unless something runs as that user or the user owns " +
-			"files outside the home. Then the user stays, and the plan names what is in use. The home is removed only if " +
-			"golem created it and nothing was added.",
+			"changed it since. A user that golem created is removed, with the home that golem created. If something runs as " +
+			"that user, the user owns files, or something was added to the home, the user and the home stay, and golem closes " +
+			"the account.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The login name. Defaults to the label."},
 			{Name: "uid", Type: cty.Number, Default: "the next free one", Doc: "The user's number. golem never changes it, because files would keep the old number."},

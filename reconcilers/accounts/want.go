@@ -33,7 +33,12 @@ func (t *turn) say(format string, args ...any) {
 
 // Want works out what a declared user is to become.
 func (u users) Want(_ context.Context, w *port.World, v userView) (userTarget, error) {
-	if port.Absent(v.Glyph.Attrs) {
+	switch closed, err := closedBefore(w, v); {
+	case err != nil:
+		return userTarget{}, err
+	case closed != nil:
+		return u.wantClosed(w, v, closed)
+	case port.Absent(v.Glyph.Attrs):
 		return u.wantNoUser(w, v)
 	}
 	returns := false
@@ -50,8 +55,13 @@ func (u users) Want(_ context.Context, w *port.World, v userView) (userTarget, e
 	if returns {
 		t.say("comes back as it was, with the uid %d", v.Now.uid())
 	}
+	return t.declared()
+}
+
+// declared brings the turn's user to what its glyph declares.
+func (t *turn) declared() (userTarget, error) {
 	steps := []func() error{t.change, t.memberships, t.authorizedKeys}
-	if !v.Now.There {
+	if !t.v.Now.There {
 		steps[0] = t.create
 	}
 	for _, step := range steps {
@@ -142,7 +152,7 @@ func (t *turn) primaryGroup(all Lines, uid int) (gid int, group string, err erro
 	gid = t.w.Host.PlaceholderID(GroupSort, name)
 	if uid >= 0 {
 		if gid = uid; all.nameOf(GroupFile, uid) != "" {
-			if gid, err = freeID(t.w, all, GroupFile, t.v.Glyph.Attrs["system"] == true); err != nil {
+			if gid, err = freeID(t.w, all, GroupFile, t.v.Glyph); err != nil {
 				return 0, "", err
 			}
 		}

@@ -1,0 +1,163 @@
+package accounts
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
+
+// closedDay is the expiry of a closed user in shadow(5): 1970-01-02. Programs disagree on what 0 means.
+const closedDay = "1"
+
+// A closedUser is the ledger's entry for a user that golem created, could not remove, and closed.
+type closedUser struct {
+	// Found and Left come from the user's last record. Open is the user just before golem closed it.
+	Found userState `json:"found"`
+	Left  userState `json:"left"`
+	Open  userState `json:"open"`
+	// Keys is the authorized_keys that golem left, and Files are the files that it removed.
+	Keys  *string         `json:"keys,omitempty"`
+	Files []swap.PathNode `json:"files,omitempty"`
+}
+
+// closeUser works out a user that has to stay: expired, and without keys, groups, crontab and linger. The reason lists
+// these changes.
+func closeUser(w *port.World, v userView, jobs []swap.PathNode) (userTarget, error) {
+	keys, err := keyFiles(w, v)
+	if err != nil {
+		return userTarget{}, err
+	}
+	t := newTurn(w, v)
+	if t.to.Shadow == "" {
+		t.say("cannot expire without a line in %s", ShadowFile)
+	} else {
+		t.to.Shadow = withField(t.to.Shadow, shadowExpires, closedDay)
+		t.say("the account expires")
+	}
+	t.leaveGroups(groupNames(t.to.In))
+	if slices.ContainsFunc(keys, isKeysFile) {
+		t.to.Keys, t.to.KeysTime = nil, 0
+	} else {
+		t.removeKeys(t.to.AddedKeys)
+	}
+	t.to.Revoked = slices.Concat(keys, jobs)
+	t.to.Closed = &closedUser{Found: v.Found, Left: v.Left, Open: v.Now, Keys: t.to.Keys, Files: t.to.Revoked}
+	return userTarget{To: t.to, Effect: port.EffectWrite, Verb: "close", Reason: strings.Join(t.said, ", ") + revokedText(t.to.Revoked)}, nil
+}
+
+func isKeysFile(f swap.PathNode) bool { return path.Base(f.Path) == keysName }
+
+// closedBefore returns the ledger's entry for a user that golem closed and that is declared again; nil for any other user.
+// A user that somebody opened or created again by hand is no longer golem's. Neither is one that is declared as it stands,
+// which is what golem adopt does.
+func closedBefore(w *port.World, v userView) (*closedUser, error) {
+	entry := w.Ledger[host.RecordKey(UserSort, v.Resource)]
+	if entry == nil || !v.First() || len(v.Set) == 0 || !v.Now.There || expiryDays(port.Str(v.Glyph.Attrs, "expires")) == closedDay {
+		return nil, nil
+	}
+	var closed closedUser
+	if err := json.Unmarshal(entry.Body, &closed); err != nil {
+		return nil, fmt.Errorf("read the journal's note on the closed user %s: %w", v.Resource, err)
+	}
+	if v.Now.uid() != closed.Open.uid() || v.Now.Shadow != "" && v.Now.field("expires") != closedDay {
+		return nil, nil
+	}
+	return &closed, nil
+}
+
+// LookFor observes a user. A closed one has no record, so golem's notes on it come from the ledger.
+func (u users) LookFor(ctx context.Context, w *port.World, v userView) (userState, error) {
+	var err error
+	if v.Now, err = u.Look(ctx, w, v.Resource); err != nil {
+		return v.Now, err
+	}
+	closed, err := closedBefore(w, v)
+	if closed != nil {
+		v.Now.notes = closed.Open.notes
+	}
+	return v.Now, err
+}
+
+// withRecord returns the view that the closed user would have if its record had stayed.
+func (c *closedUser) withRecord(v userView) userView {
+	v.Found, v.Left = c.Found, c.Left
+	return v
+}
+
+// wantClosed works out what a closed user becomes when it is declared again. It is golem's own again.
+func (u users) wantClosed(w *port.World, v userView, closed *closedUser) (g userTarget, err error) {
+	if v = closed.withRecord(v); port.Absent(v.Glyph.Attrs) {
+		g, err = u.wantNoUser(w, v)
+	} else {
+		t := newTurn(w, v)
+		if err = t.reopen(closed); err == nil {
+			g, err = t.declared()
+		}
+	}
+	g.Found = &closed.Found
+	return g, err
+}
+
+// reopen gives a user back what closeUser took, except the groups and keys that only the old glyph declared. The rest of
+// the turn starts from there.
+func (t *turn) reopen(closed *closedUser) error {
+	t.say("golem closed it, and opens it again")
+	if t.to.Shadow != "" {
+		t.to.Shadow = withField(t.to.Shadow, shadowExpires, closed.Open.field("expires"))
+	}
+	for _, m := range closed.Open.In {
+		_, exists := t.w.Host.Names().Groups[m.Group]
+		declared := slices.Contains(port.Strings(t.v.Glyph.Attrs, "groups"), m.Group)
+		if exists && !t.to.in(m.Group) && (declared || !slices.Contains(t.to.Joined, m.Group)) {
+			t.join(m)
+			t.say("joins %s", m.Group)
+		}
+	}
+	t.reopenKeys(closed)
+	for _, f := range closed.Files {
+		n, err := t.w.Look(f.Path)
+		if err != nil {
+			return err
+		}
+		if isKeysFile(f) && !sameKeys(t.to.Keys, closed.Open.Keys) || n.Type != host.Absent || t.w.Needed(f.Path) || !isDir(t.w, path.Dir(f.Path)) {
+			continue
+		}
+		t.to.Restored = append(t.to.Restored, f)
+		if !isKeysFile(f) {
+			t.say("gets %s back", host.Quoted(f.Path))
+		}
+	}
+	t.v.Now = t.to
+	return nil
+}
+
+// reopenKeys restores the keys of a closed user, if its home stays the same and no glyph declares their file.
+func (t *turn) reopenKeys(closed *closedUser) {
+	file, err := keysPath(t.w, t.to)
+	home, declared := t.v.Glyph.Attrs["home"].(string)
+	moves := t.to.home() != closed.Open.home() || declared && home != t.to.home() || !declared && slices.Contains(t.to.Set, "home")
+	if err != nil || moves || !t.to.HomeExists || t.w.Needed(file) {
+		return // the keys stay in the backups
+	}
+	said := t.said
+	t.to.Keys, t.to.KeysTime = mergeKeys(closed.Keys, closed.Open.Keys, t.to.Keys), 0
+	t.removeUndeclaredKeys()
+	if t.said = said; t.to.Keys != nil && !sameKeys(t.to.Keys, t.v.Now.Keys) {
+		t.say("%s in %s again", port.Counted(len(keyLines(*t.to.Keys)), "key"), host.Quoted(file))
+	}
+}
+
+// noteClosed keeps the ledger's entry for a user in step with a change, and sends revoked files to the backups.
+func noteClosed(w *port.World, t *port.Turn, m userChange) {
+	port.SetLedgerEntry(t, w, UserSort, m.Resource, m.To.Closed)
+	for _, f := range m.To.Revoked {
+		t.Displaces = append(t.Displaces, port.KeptNote(f.Path, f.Node, "the user "+m.Resource+" left the scroll"))
+	}
+}

@@ -1,0 +1,132 @@
+package accounts
+
+import (
+	"context"
+	"path"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
+
+// rightsDirs hold files, named after a user, that run the user's programs without a login: crontabs and systemd's linger.
+var rightsDirs = []string{"/var/spool/cron/crontabs", "/var/spool/cron", "/var/lib/systemd/linger"}
+
+// jobFiles returns a user's crontab and linger file.
+func jobFiles(w *port.World, v userView) ([]swap.PathNode, error) {
+	var paths []string
+	for _, dir := range rightsDirs {
+		at, err := w.Resolve(dir, true)
+		if err != nil {
+			continue // golem changes nothing in an unsafe directory; a crontab there keeps its user
+		}
+		paths = append(paths, path.Join(at.Real, v.Resource))
+	}
+	return unmanagedFiles(w, v, paths...)
+}
+
+// keyFiles returns the files with SSH keys that open this user alone. In a home that golem did not create, keys that were
+// there before the user, and files of other owners, may open somebody else.
+func keyFiles(w *port.World, v userView) ([]swap.PathNode, error) {
+	file, err := keysPath(w, v.Now)
+	if err != nil || !v.Now.HomeExists || v.Now.FoundKeys != nil && v.Now.FoundKeys.Keys != nil {
+		return nil, nil //nolint:nilerr // golem follows no link to keys; the expiry shuts them out
+	}
+	files, err := unmanagedFiles(w, v, file, file+"2")
+	return slices.DeleteFunc(files, func(f swap.PathNode) bool {
+		return f.Node.UID != v.Now.uid() && (v.Now.MadeHome == "" || !host.Beneath(f.Path, v.Now.MadeHome))
+	}), err
+}
+
+// unmanagedFiles returns those of the paths that are regular files at this point of the run, and that no glyph manages.
+func unmanagedFiles(w *port.World, v userView, paths ...string) ([]swap.PathNode, error) {
+	var files []swap.PathNode
+	for _, p := range paths {
+		n, err := w.Look(p)
+		if err != nil {
+			return nil, err
+		}
+		if n.Type != host.File || w.Needed(p) || !v.LastWave && w.HasPathRecord(p) {
+			continue
+		}
+		if n, err = w.Host.Observe(w.Dirs, p, 0); err != nil {
+			return nil, err
+		}
+		if n.Type == host.File {
+			n.Links = 0
+			files = append(files, swap.PathNode{Path: p, Node: host.Stored(n)})
+		}
+	}
+	return files, nil
+}
+
+// quotedPaths returns the paths of files as a plan shows them.
+func quotedPaths(files []swap.PathNode) []string {
+	var paths []string
+	for _, f := range files {
+		paths = append(paths, host.Quoted(f.Path))
+	}
+	return paths
+}
+
+// revokedText is the part of a reason that names the files which a user loses; "" for none.
+func revokedText(files []swap.PathNode) string {
+	if len(files) == 0 {
+		return ""
+	}
+	return "; golem backups will keep " + port.AndList(quotedPaths(files)) + ", which golem removes"
+}
+
+// storeRevoked stores the content of the files that a step revokes.
+func storeRevoked(w *port.World, store port.Store, files []swap.PathNode) error {
+	for _, f := range files {
+		if err := w.StoreNode(store, f.Path, host.Fingerprint(f.Node)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// moveRights removes the files that a change revokes, and writes those that it restores.
+func moveRights(ctx context.Context, w *port.World, store port.Store, m userChange) error {
+	remove, write := m.To.Revoked, m.To.Restored
+	if m.Undo {
+		remove, write = m.From.Restored, m.From.Revoked
+	}
+	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, m.Step), 1)
+	defer b.Close()
+	b.Around = w.Around
+	for _, f := range remove {
+		if err := replaceRight(ctx, w, b, f, host.Nothing()); err != nil {
+			return err
+		}
+	}
+	for _, f := range write {
+		if err := replaceRight(ctx, w, b, f, f.Node); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replaceRight makes the path of a known file what to says. Other content that it finds there goes to the backups.
+func replaceRight(ctx context.Context, w *port.World, b *swap.Batch, known swap.PathNode, to host.Node) error {
+	temp := swap.TempPrefix + path.Base(known.Path)
+	if w.DirExists(path.Dir(known.Path)) {
+		if err := b.ClearStale(known.Path, temp); err != nil {
+			return err
+		}
+	}
+	now, err := w.Host.Observe(w.Dirs, known.Path, 0)
+	if err != nil || host.Differs(now, to) == "" || now.Type != host.File && now.Type != host.Absent {
+		return err
+	}
+	if now.Type == host.File && now.Hash != known.Node.Hash {
+		if err := b.KeepAt(known.Path, now); err != nil {
+			return err
+		}
+	}
+	_, err = b.Run(ctx, []*swap.Replacement{{Path: known.Path, From: now, To: to, Temp: temp}})
+	return err
+}
