@@ -41,7 +41,7 @@ func TestApplyAtTheFirstBootWaitsForWhatIsNotThereYet(t *testing.T) {
 	m.sh("chmod 755 /root/names /root/serve; apt-get clean; rm -rf /var/lib/apt/lists/*\n" +
 		"systemctl daemon-reload; systemctl enable --quiet updates names packages.socket slow golem-boot")
 	m.reboot()
-	log := m.must("journalctl", "--unit=golem-boot", "--output=cat", "--no-pager")
+	log := m.awaitLog("golem-boot", "Applied as revision", 1)
 	saysAll(t, log, "waiting for the packages: locked (/var/lib/dpkg/lock", "waiting for the network: ", "Applied as revision 1")
 	m.has("daemon=1.0", "updates=1.0")
 	m.is("daemon.service active", "late.service active")

@@ -91,12 +91,12 @@ func (m *machine) units() []string {
 			}
 			return err
 		})
-		jobs := slices.DeleteFunc(slices.Clone(all), func(u listed) bool { return u.Job == 0 })
-		if len(jobs) == 0 {
+		pending := m.unsettled(all)
+		if pending == "" {
 			return unitLines(all, stale)
 		}
 		if time.Now().After(deadline) {
-			m.t.Fatalf("systemd does not come to rest: it has still to %s %s", jobs[0].JobType, jobs[0].Name)
+			m.t.Fatalf("systemd does not come to rest: %s", pending)
 		}
 	}
 }

@@ -178,20 +178,21 @@ func TestCommandWhoseGolemIsKilledIsUndone(t *testing.T) {
 	found := m.print()
 	m.declare(`
 command "long" {
-  run  = ["sh", "-c", "touch /run/began; sleep 2; touch /opt/long"]
+  run  = ["sh", "-c", "touch /run/began; while [ -e /run/began ]; do sleep 0.05; done; sleep 2; touch /opt/long"]
   undo = ["rm", "-f", "/opt/long"]
 }
 `)
 	kill := func() {
 		golem := m.start("/usr/local/bin/golem", "apply", "--auto-approve", "/root/site")
-		m.sh("until [ -e /run/began ]; do sleep 0.05; done; rm /run/began")
+		m.sh("until [ -e /run/began ]; do sleep 0.05; done")
 		m.signal(golem, 9)
+		m.must("rm", "/run/began") // the command outlives golem
 	}
 	kill()
 	a := m.golem(0, "recover")
 	says(t, a.stdout, "1 of its glyphs in web undone")
 	m.same("recovered", found)
-	m.declare("command \"blind\" {\n  run = [\"sh\", \"-c\", \"touch /run/began; sleep 2; touch /opt/blind\"]\n}\n")
+	m.declare("command \"blind\" {\n  run = [\"sh\", \"-c\", \"touch /run/began; while [ -e /run/began ]; do sleep 0.05; done; sleep 2; touch /opt/blind\"]\n}\n")
 	kill()
 	a = m.golem(0, "recover")
 	says(t, a.stdout, "Not undone: command:blind: it is not known whether it took effect")

@@ -87,12 +87,12 @@ func TestExampleSshdIsReloadedAndNeverStopped(t *testing.T) {
 	says(t, m.golem(0, "plan", scroll).stdout, "Units reload ssh.service")
 	m.golem(0, "apply", "--auto-approve", scroll)
 	says(t, m.must("sshd", "-T"), "passwordauthentication no")
-	if log := m.must("journalctl", "-u", "ssh.service", "-o", "cat", "--no-pager"); strings.Count(log, "Received SIGHUP") != 1 {
+	if log := m.awaitLog("ssh.service", "Received SIGHUP", 1); strings.Count(log, "Received SIGHUP") != 1 {
 		t.Errorf("sshd was not reloaded once:\n%s", log)
 	}
 	says(t, m.golem(0, "plan", "--destroy", scroll).stdout, "reload ssh.service")
 	m.golem(0, "destroy", "--auto-approve", scroll)
-	if log := m.must("journalctl", "-u", "ssh.service", "-o", "cat", "--no-pager"); strings.Count(log, "Received SIGHUP") != 2 {
+	if log := m.awaitLog("ssh.service", "Received SIGHUP", 2); strings.Count(log, "Received SIGHUP") != 2 {
 		t.Errorf("sshd was not reloaded when its files were back:\n%s", log)
 	}
 	if now := m.must("systemctl", "show", "-P", "MainPID", "ssh.service"); now != pid {

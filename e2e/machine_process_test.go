@@ -39,7 +39,7 @@ func TestProcessIsMadeAndRemovedAsOne(t *testing.T) {
 		t.Errorf("nap is %s, %s; tick.timer is %s, %s", m.active("nap.service"), m.enabled("nap.service"), m.active("tick.timer"), m.enabled("tick.timer"))
 	}
 	m.must("systemctl", "start", "tick.service")
-	if said := m.must("journalctl", "-u", "tick.service", "-o", "cat", "--no-pager"); !strings.Contains(said, "$HOME %n \"q\" \\ ; ;  end\n") {
+	if said := m.awaitLog("tick.service", " end\n", 1); !strings.Contains(said, "$HOME %n \"q\" \\ ; ;  end\n") {
 		t.Errorf("its arguments are not literal:\n%s", said)
 	}
 	environ := strings.Split(m.sh("tr '\\0' '\\n' </proc/$(systemctl show -P MainPID nap.service)/environ"), "\n")

@@ -85,12 +85,14 @@ func (m *machine) start(argv ...string) *exec.Cmd {
 }
 
 // signal sends a signal to a command in the machine that start started: nsenter, which
-// waits for it, is left alone.
+// waits for it, is left alone. After SIGKILL it waits for the command's end.
 func (m *machine) signal(cmd *exec.Cmd, sig syscall.Signal) {
 	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", cmd.Process.Pid, cmd.Process.Pid))
 	for field := range strings.FieldsSeq(string(data)) {
 		if pid, err := strconv.Atoi(field); err == nil {
-			_ = unix.Kill(pid, sig)
+			if unix.Kill(pid, sig) == nil && sig == unix.SIGKILL {
+				m.awaitDeath(pid)
+			}
 		}
 	}
 }

@@ -148,7 +148,7 @@ func TestMachineCommandsInTheBackground(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	m.must("pgrep", "-x", "sleep")
+	m.until("sleep runs", func() bool { return m.run("pgrep", "-x", "sleep").code == 0 })
 	m.signal(cmd, 15)
 	if err := cmd.Wait(); err == nil {
 		t.Error("a command that was ended ended well")

@@ -17,7 +17,7 @@ func TestUnitsThatSystemdCannotStartNowAreTakenBack(t *testing.T) {
 	}
 	next := func() string { return m.must("systemctl", "show", "-P", "NextElapseUSecRealtime", "rep.timer") }
 	m.unit("runs.service", sleeper)
-	m.unit("slow.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sleep 4\n")
+	m.unit("slow.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'until [ -e /dev/shm/go ]; do sleep 0.1; done'\n")
 	m.unit("late.service", "[Unit]\nAfter=slow.service\n"+sleeper)
 	timed("daily")
 	m.apply()
@@ -34,7 +34,8 @@ func TestUnitsThatSystemdCannotStartNowAreTakenBack(t *testing.T) {
 	m.must("systemctl", "--no-block", "start", "slow")
 	m.declare("policy {\n  timeout = \"1s\"\n  retry {\n    max_attempts = 1\n  }\n}\nservice \"late\" { state = \"running\" }\n")
 	m.golem(3, "apply", "--auto-approve", site)
-	m.sh("until systemctl -q is-active slow; do sleep 0.1; done; sleep 0.5")
+	m.must("touch", "/dev/shm/go")
+	m.units() // a job that golem left behind would have run by now
 	m.is("late.service inactive")
 
 	anew := m.start("sh", "-c", "while :; do systemctl daemon-reexec; sleep 0.3; done")

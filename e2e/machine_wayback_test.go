@@ -121,7 +121,11 @@ func (m *machine) runsOnTheOldFiles(after string) {
 	for _, unit := range []string{"own", "theirs"} {
 		if m.active(unit+".service") != "active" {
 			m.t.Errorf("after %s, %s does not run", after, unit)
+			continue
 		}
+		m.until(unit+" has read its file", func() bool {
+			return m.run("sh", "-c", "grep -qx sleep /proc/$(systemctl show -P MainPID "+unit+".service)/comm").code == 0
+		})
 		if read := m.sh("cat /run/" + unit + ".read"); read != "old\n" {
 			m.t.Errorf("after %s, %s runs with what it read of the files that went: %q", after, unit, read)
 		}
