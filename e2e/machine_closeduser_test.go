@@ -16,6 +16,7 @@ git config --system safe.directory '*'`)
 		rule{"ANewUserDoesNotGetTheHomeThatGolemLeft", testANewUserDoesNotGetTheHomeThatGolemLeft},
 		rule{"AClosedUserLosesItsRightsUntilItIsDeclaredAgain", testAClosedUserLosesItsRightsUntilItIsDeclaredAgain},
 		rule{"LogsCachesAndACrontabKeepNoUser", testLogsCachesAndACrontabKeepNoUser},
+		rule{"ReplacedKeysKeepNoHome", testReplacedKeysKeepNoHome},
 		rule{"AHomeThatTheSameRunEmptiesGoes", testAHomeThatTheSameRunEmptiesGoes},
 		rule{"AUserIsClosedIfAnUndoLeavesItsFiles", testAUserIsClosedIfAnUndoLeavesItsFiles},
 	)
@@ -109,6 +110,18 @@ func testLogsCachesAndACrontabKeepNoUser(t *testing.T, m *machine) {
 	m.sh(`echo '0 0 30 2 * true' | crontab -u dan -; touch /var/log/dan /var/cache/dan; chown dan /var/log/dan /var/cache/dan`)
 	saysAll(t, m.destroy().stdout, "golem backups will keep /var/spool/cron/crontabs/dan", "removed user:dan")
 	m.must("rm", "/var/log/dan", "/var/cache/dan")
+	m.same("after destroy", found)
+}
+
+func testReplacedKeysKeepNoHome(t *testing.T, m *machine) {
+	m.must("useradd", "--create-home", "found")
+	found := m.print()
+	for _, key := range []string{deployKey, deployKey + "2"} {
+		keys := ` { authorized_keys = ["` + key + `"] }` + "\n"
+		m.declare(`user "made"` + keys + `user "found"` + keys)
+		m.apply()
+	}
+	says(t, m.destroy().stdout, "removed user:made")
 	m.same("after destroy", found)
 }
 

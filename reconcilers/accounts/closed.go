@@ -146,10 +146,11 @@ func (t *turn) reopenKeys(closed *closedUser) {
 	if err != nil || moves || !t.to.HomeExists || t.w.Needed(file) {
 		return // the keys stay in the backups
 	}
-	said := t.said
+	said, madeSSH := t.said, t.to.MadeSSH
 	t.to.Keys, t.to.KeysTime = mergeKeys(closed.Keys, closed.Open.Keys, t.to.Keys), 0
 	t.removeUndeclaredKeys()
-	if t.said = said; t.to.Keys != nil && !sameKeys(t.to.Keys, t.v.Now.Keys) {
+	t.said, t.to.MadeSSH = said, madeSSH
+	if t.to.Keys != nil && !sameKeys(t.to.Keys, t.v.Now.Keys) {
 		t.say("%s in %s again", port.Counted(len(keyLines(*t.to.Keys)), "key"), host.Quoted(file))
 	}
 }

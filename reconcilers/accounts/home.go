@@ -174,6 +174,8 @@ func contentsOf(w *port.World, s userState, needed func(path string) bool) (home
 			return homeContents{}, err
 		}
 		s.MadeSSH = false
+	} else if len(s.AddedKeys) > 0 {
+		s.MadeSSH = true // older golems lost this note when they replaced all keys
 	}
 	added := s.Keys != nil && !slices.ContainsFunc(keyLines(*s.Keys), func(key string) bool { return !slices.Contains(s.AddedKeys, key) })
 	for _, f := range files[1:] {

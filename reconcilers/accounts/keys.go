@@ -137,10 +137,12 @@ func HasKeys(ctx context.Context, w *port.World, name string) bool {
 // authorizedKeys works out the SSH keys that open the user.
 func (t *turn) authorizedKeys() error {
 	want := port.Strings(t.v.Glyph.Attrs, "authorized_keys")
+	madeSSH := t.to.MadeSSH
 	t.removeUndeclaredKeys()
 	if len(want) == 0 {
 		return nil
 	}
+	t.to.MadeSSH = madeSSH // the directory stays for the new keys
 	bad := func(err error) error {
 		return &port.AttrError{Attr: "authorized_keys", Summary: "Keys cannot be there", Err: err}
 	}
