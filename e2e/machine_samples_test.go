@@ -208,7 +208,7 @@ for n in 1 2; do echo $n >version; tar czf /root/site/sample-$n.tar.gz helper li
   user  = "daemon"
   perms = "<r|rw>"
 }`,
-		drift: `chmod g= /srv/access`,
+		drift: `install -p -m 644 /srv/access /srv/access.new && mv /srv/access.new /srv/access`,
 		edits: []string{"/srv/access"},
 	},
 	{
