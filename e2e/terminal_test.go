@@ -128,7 +128,11 @@ func (b *box) atPrompt(args ...string) (*exec.Cmd, *terminal) {
 // ends waits for golem's end and wants an exit code.
 func (b *box) ends(cmd *exec.Cmd, code int, shown func() string) {
 	b.t.Helper()
+	hung := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
 	_ = cmd.Wait()
+	if !hung.Stop() {
+		b.t.Fatalf("golem does not end:\n%s", shown())
+	}
 	if got := cmd.ProcessState.ExitCode(); got != code {
 		b.t.Fatalf("exit %d, want %d\n%s", got, code, shown())
 	}
@@ -201,9 +205,9 @@ func TestTheConsolesLinesCanBeEdited(t *testing.T) {
 		b.must(cmd.Start())
 		term.await("> ")
 		term.typeIn("40+3\x1b[D1\r") // left, so it is 40+13
-		term.await("\n53\n")
+		term.await("\n53\n> ") // before the prompt, the kernel would take control keys for itself
 		term.typeIn("\x1b[A+1\r")
-		term.await("\n54\n")
+		term.await("\n54\n> ")
 		term.typeIn(end)
 		b.ends(cmd, code, term.shown)
 	}
