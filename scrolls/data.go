@@ -104,7 +104,7 @@ func (l *loader) datum(block *hclsyntax.Block) cty.Value {
 	}
 	value := cty.ObjectVal(object)
 	if d.Secret {
-		value = value.Mark(sensitive)
+		value = l.declareSecret(value.Mark(sensitive))
 	}
 	return value
 }

@@ -50,6 +50,7 @@ func ReadHostSettings(path string, facts map[string]any) (HostSettings, error) {
 // hostFile reads golem.hcl alone, without a scroll.
 func hostFile(path string, facts map[string]any) (Policy, HostSettings, error) {
 	l := &loader{o: Options{HostPolicy: path}, s: &Scroll{Files: map[string]*hcl.File{}}, facts: ctyOf(facts), may: usual}
+	l.learned, l.public = map[reading]bool{}, map[string]bool{}
 	l.in = l.newScope(nil, "", "", "", nil)
 	l.ctx = l.in.ctx
 	policy, settings, err := l.hostFile()

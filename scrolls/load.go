@@ -74,6 +74,8 @@ type loader struct {
 	// secrets are the sensitive values that expressions have used, and learned the references that were searched for them.
 	secrets mask.Index
 	learned map[reading]bool
+	// public is true for a text that went into a sensitive expression unmarked, and false for one that is declared sensitive.
+	public map[string]bool
 	// adopted are what the adopt blocks name.
 	adopted []adoption
 	// needs are those of all scroll blocks. places has what scroll blocks stand in a scroll, and around the scroll that
@@ -156,7 +158,7 @@ func newLoader(o Options) *loader {
 		o: o, s: &Scroll{Files: map[string]*hcl.File{}, Policies: map[string]Policy{}},
 		facts: ctyOf(o.Facts), bodies: map[string]*hclsyntax.Body{}, places: map[string][]place{}, around: map[string]string{},
 		data: indexData(o.Data), unread: map[string]string{}, openAt: map[string]bool{},
-		may: cmp.Or(o.may, usual), learned: map[reading]bool{},
+		may: cmp.Or(o.may, usual), learned: map[reading]bool{}, public: map[string]bool{},
 	}
 	index := func(kinds []Kind) map[string]*kindInfo {
 		all := map[string]*kindInfo{}

@@ -243,7 +243,7 @@ func (l *loader) output(block *hclsyntax.Block) cty.Value {
 		return cty.DynamicVal
 	}
 	if secret {
-		value = value.Mark(sensitive)
+		value = l.declareSecret(value.Mark(sensitive))
 	}
 	return value
 }

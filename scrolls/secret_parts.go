@@ -24,16 +24,22 @@ func asPart(text string) string {
 
 // learnSecrets notes the sensitive values that an expression's result was made from. A mark covers a whole text, but a
 // program may print only the password in it.
+//
+// A mark also spreads to public values: merge marks a whole map for one marked argument, and a condition marks its result.
+// So a value that went into the expression unmarked is no secret, unless the scroll declares it as one.
 func (l *loader) learnSecrets(expr hcl.Expression, ctx *hcl.EvalContext, result cty.Value) {
 	node, ok := expr.(hclsyntax.Node)
 	if !ok || !result.ContainsMarked() {
 		return
 	}
-	l.learnMarked(result, false)
-	learn := func(part hcl.Expression) {
-		if value, diags := part.Value(ctx); !diags.HasErrors() { // a part within a loop has no value out here
-			l.learnMarked(value, false)
+	values := []cty.Value{result}
+	evaluate := func(part hcl.Expression) (cty.Value, bool) {
+		value, diags := part.Value(ctx)
+		if diags.HasErrors() { // a part within a loop has no value out here
+			return cty.NilVal, false
 		}
+		values = append(values, value)
+		return value, true
 	}
 	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
 		switch n := n.(type) {
@@ -41,19 +47,35 @@ func (l *loader) learnSecrets(expr hcl.Expression, ctx *hcl.EvalContext, result 
 			// A large map that each instance of a block indexes is walked once.
 			if at := (reading{l.in, n}); !l.learned[at] {
 				l.learned[at] = n.Traversal.RootName() != "each"
-				learn(n)
+				evaluate(n)
 			}
+		case *hclsyntax.LiteralValueExpr:
+			values = append(values, n.Val)
 		case *hclsyntax.TemplateExpr:
+			if n != node {
+				evaluate(n)
+			}
 			for _, part := range n.Parts {
-				learn(part)
+				evaluate(part)
 			}
 		case *hclsyntax.FunctionCallExpr:
 			if n.Name == "sensitive" {
-				learn(n)
+				value, ok := evaluate(n)
+				if !ok {
+					value = result
+				}
+				l.declareSecret(value)
+			} else if result.CanIterateElements() {
+				for _, arg := range n.Args {
+					if _, reference := arg.(*hclsyntax.ScopeTraversalExpr); !reference {
+						evaluate(arg)
+					}
+				}
 			}
 		}
 		return nil
 	})
+	l.sortValues(values)
 }
 
 // A reading is one reference in one instance of a module.
@@ -62,19 +84,49 @@ type reading struct {
 	expr hcl.Expression
 }
 
-// learnMarked notes the sensitive texts and numbers in a value. marked says that a collection around it is sensitive.
-func (l *loader) learnMarked(value cty.Value, marked bool) {
+// sortValues notes the unmarked texts in some values as public, and the other marked ones as secrets.
+func (l *loader) sortValues(values []cty.Value) {
+	var marked []string
+	for _, value := range values {
+		eachPart(value, false, func(text string, isMarked bool) {
+			if isMarked {
+				marked = append(marked, text)
+			} else if _, known := l.public[text]; !known {
+				l.public[text] = true
+			}
+		})
+	}
+	for _, text := range marked {
+		if !l.public[text] {
+			l.secrets.Add(text)
+		}
+	}
+}
+
+// declareSecret notes that the scroll itself calls the marked texts in a value sensitive. They stay so, even if a public
+// text is equal to one of them. It returns the value.
+func (l *loader) declareSecret(value cty.Value) cty.Value {
+	eachPart(value, false, func(text string, marked bool) {
+		if marked {
+			l.public[text] = false
+		}
+	})
+	return value
+}
+
+// eachPart calls do for the texts and numbers in a value. marked says that a collection around it is sensitive.
+func eachPart(value cty.Value, marked bool, do func(text string, marked bool)) {
 	marked = marked || value.IsMarked()
 	switch value, _ = value.Unmark(); {
 	case !value.IsKnown() || value.IsNull():
 	case value.CanIterateElements():
 		for _, element := range value.AsValueSlice() {
-			l.learnMarked(element, marked)
+			eachPart(element, marked, do)
 		}
-	case marked && value.Type() == cty.String:
-		l.secrets.Add(asPart(value.AsString()))
-	case marked && value.Type() == cty.Number && spellable(value):
-		l.secrets.Add(number(value.AsBigFloat()).String())
+	case value.Type() == cty.String:
+		do(asPart(value.AsString()), marked)
+	case value.Type() == cty.Number && spellable(value):
+		do(number(value.AsBigFloat()).String(), marked)
 	}
 }
 

@@ -57,6 +57,28 @@ func TestAValueThatIsComputedFromASecretIsHidden(t *testing.T) {
 	}
 }
 
+func TestAPublicValueBesideASecretStaysPublic(t *testing.T) {
+	for _, content := range []string{
+		`jsonencode(merge({ a = "127.0.0.1:${8000 + 2}" }, { for k, v in { b = var.pw } : k => v if v != "" }))`,
+		`"${var.pw == "" ? "nowhere" : "127.0.0.1:8002"} with ${var.pw}"`,
+	} {
+		if got := storedSecrets(t, "hunter22", content).Redact("at 127.0.0.1:8002; hunter22 here"); got != "at 127.0.0.1:8002; "+Hidden+" here" {
+			t.Errorf("%s: %q", content, got)
+		}
+	}
+}
+
+func TestADeclaredSecretStaysSecretBesideAnEqualPublicValue(t *testing.T) {
+	for _, c := range []struct{ pw, content string }{
+		{"hunter22", `"${"hunter22"} ${var.pw}"`},
+		{"another", `"${[for p in ["hunter22"] : sensitive(p)][0]}"`},
+	} {
+		if got := storedSecrets(t, c.pw, c.content).Redact("is hunter22"); got != "is "+Hidden {
+			t.Errorf("%s: %q", c.content, got)
+		}
+	}
+}
+
 func TestRedactionLeavesOtherTextsWhole(t *testing.T) {
 	s := storedSecrets(t, "file", `"[Service]\nword=${var.pw}\n"`)
 	if got := s.Redact("+[Service] in a file"); got != "+[Service] in a file" {

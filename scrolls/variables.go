@@ -78,7 +78,7 @@ func (l *loader) giveValues(order []*variable, values map[string]*given) {
 	for _, v := range order {
 		value := l.valueOf(v, values[v.name])
 		if v.secret {
-			value = value.Mark(sensitive)
+			value = l.declareSecret(value.Mark(sensitive))
 		}
 		object[v.name] = value
 	}
