@@ -216,19 +216,10 @@ func (e *undoError) Unwrap() error { return e.err }
 
 // Hint says how it goes on, and the way out: what the step did stays then.
 func (e *undoError) Hint() string {
-	if hint, ok := hintOf(e.err); ok {
+	if hint := port.HintOf(e.err); hint != "" {
 		return hint
 	}
 	return fmt.Sprintf("the next run tries again; to leave %[2]s as it is, run: golem state forget %[1]s", keyOfStep(e.step), about(e.step))
-}
-
-// hintOf is what an error says can be done; false if it has no hint.
-func hintOf(err error) (string, bool) {
-	var hinted interface{ Hint() string }
-	if errors.As(err, &hinted) {
-		return hinted.Hint(), hinted.Hint() != ""
-	}
-	return "", false
 }
 
 // about names what a step is about: its glyph, or its resource where several glyphs share that.

@@ -11,20 +11,13 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
 
-// A hintedError says what is wrong, and what to do about it.
-type hintedError struct{ text, hint string }
-
-func (e *hintedError) Error() string { return e.text }
-
-// Hint says what to do.
-func (e *hintedError) Hint() string { return e.hint }
-
 func unknownKey(verb string, key scrolls.Key) error {
-	return &hintedError{fmt.Sprintf("%s %s: golem manages no such key", verb, key), "golem state list shows the keys that golem manages"}
+	return port.WithHint(fmt.Sprintf("%s %s: golem manages no such key", verb, key), "golem state list shows the keys that golem manages")
 }
 
 // Forget takes a key out of the journal and leaves the host as it is. From then on golem does not manage it.
@@ -177,10 +170,10 @@ func forgetStep(a state.Applied, record *state.Record, foundOnly bool) (*state.S
 	after := *record
 	if foundOnly {
 		if reconcilers.Shared(a.Sort) {
-			return nil, &hintedError{
+			return nil, port.WithHint(
 				fmt.Sprintf("forget the original of %s: golem needs it to undo the edits there", a.Key),
 				fmt.Sprintf("to forget it completely, run: golem state forget %s", a.Key),
-			}
+			)
 		}
 		after.Found = nil
 		step.After = &after

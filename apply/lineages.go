@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -35,7 +36,7 @@ func CheckRename(snap *state.Snapshot, old, name string) error {
 	what := fmt.Sprintf("rename %q to %q", old, name)
 	switch {
 	case snap.Lineages[old] == nil:
-		return &hintedError{fmt.Sprintf("%s: there is no scroll named %q here", what, old), "golem history lists the names there are"}
+		return port.WithHint(fmt.Sprintf("%s: there is no scroll named %q here", what, old), "golem history lists the names there are")
 	case scrolls.CheckName(name) != nil:
 		return fmt.Errorf("%s: %w", what, scrolls.CheckName(name))
 	case snap.Lineages[name] != nil:

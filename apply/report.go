@@ -9,6 +9,7 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -178,7 +179,7 @@ func (r *Report) fail(leaf string, err error) {
 	f := Failure{Key: string(failedKey(err)), Message: message(err), err: err}
 	f.Cause, f.Diagnostics = diagnose(err)
 	if !Interrupted(err) {
-		f.Hint, _ = hintOf(err)
+		f.Hint = port.HintOf(err)
 	}
 	if r.secrets != nil {
 		f.redact(r.secrets)

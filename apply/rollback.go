@@ -10,6 +10,7 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/reconcilers/units"
 	"golem/scrolls"
 	"golem/state"
@@ -302,8 +303,8 @@ func OnlyLineage(snap *state.Snapshot) (string, error) {
 	case 1:
 		return names[0], nil
 	}
-	return "", &hintedError{
-		"roll back: there are several scrolls here: " + strings.Join(names, ", "),
+	return "", port.WithHint(
+		"roll back: there are several scrolls here: "+strings.Join(names, ", "),
 		fmt.Sprintf("name one with --name %s, or give the path of its scroll", names[0]),
-	}
+	)
 }

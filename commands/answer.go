@@ -8,6 +8,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -40,7 +41,7 @@ func (s *session) writeAnswer(ctx context.Context) (*state.Journal, error) {
 	if _, err := s.waiting(); err != nil {
 		return nil, err
 	}
-	return nil, &hintedError{s.Name + ": another run is waiting for confirmation by now", "golem history shows what became of the first one"}
+	return nil, port.WithHint(s.Name+": another run is waiting for confirmation by now", "golem history shows what became of the first one")
 }
 
 // worthWaiting says whether an answer waits for the holder of the lock. That may be cron, or the run's own unit that looks

@@ -13,13 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/plan"
+	"golem/reconcilers/port"
 )
 
 // errNoTerminal ends a run that has nobody to ask.
-var errNoTerminal = &hintedError{
+var errNoTerminal = port.WithHint(
 	"not applied, nothing was changed: there is no terminal to ask for approval",
 	"use --auto-approve to apply without asking",
-}
+)
 
 // checkApproval ends a run that would have to ask, but has no terminal to do it at. The plan is shown, but no
 // journal is made, no lock taken and nothing recovered.

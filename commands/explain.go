@@ -55,7 +55,7 @@ func explained(name string) (string, error) {
 		return text, nil
 	}
 	known := slices.Concat(kindNames(), slices.Collect(maps.Keys(words())), scrolls.FunctionNames())
-	return "", &hintedError{fmt.Sprintf("explain: there is no kind %q", name), meant(name, known, "golem explain lists the kinds there are")}
+	return "", port.WithHint(fmt.Sprintf("explain: there is no kind %q", name), meant(name, known, "golem explain lists the kinds there are"))
 }
 
 // words are those of the language that explain knows beside the kinds, each with the heading that it stands under in

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/plan"
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -117,7 +118,7 @@ func against(r *state.Reader, rev *state.Revision, other string) (*state.Revisio
 		if other == "" {
 			return nil, nil // it was pruned
 		}
-		return nil, &hintedError{fmt.Sprintf("compare with %s: there is no such revision of %s", other, rev.Lineage), historyHint}
+		return nil, port.WithHint(fmt.Sprintf("compare with %s: there is no such revision of %s", other, rev.Lineage), historyHint)
 	}
 	return was, err
 }
@@ -150,7 +151,7 @@ func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) 
 	}
 	number, err := strconv.Atoi(id)
 	if err != nil {
-		return nil, &hintedError{fmt.Sprintf("show: %q is neither a revision nor a plan file", id), "write a number, or NAME@NUMBER; " + historyHint}
+		return nil, port.WithHint(fmt.Sprintf("show: %q is neither a revision nor a plan file", id), "write a number, or NAME@NUMBER; "+historyHint)
 	}
 	var names []string
 	for _, rev := range all {
@@ -158,19 +159,19 @@ func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) 
 	}
 	slices.Sort(names)
 	if names = slices.Compact(names); lineage == "" && len(names) > 1 {
-		return nil, &hintedError{
-			"show: there are several scrolls here: " + strings.Join(names, ", "),
+		return nil, port.WithHint(
+			"show: there are several scrolls here: "+strings.Join(names, ", "),
 			fmt.Sprintf("name one, like %s@%d", names[0], number),
-		}
+		)
 	}
 	if slices.ContainsFunc(all, func(rev *state.Revision) bool { return rev.Number == number }) {
 		return r.Revision(newest.Lineage, number)
 	}
 	if number > 0 && number < newest.Number {
-		return nil, &hintedError{fmt.Sprintf("show: revision %d was pruned", number), historyHint}
+		return nil, port.WithHint(fmt.Sprintf("show: revision %d was pruned", number), historyHint)
 	}
-	return nil, &hintedError{
+	return nil, port.WithHint(
 		fmt.Sprintf("show: there is no revision %d", number),
 		fmt.Sprintf("the newest is %s@%d; %s", newest.Lineage, newest.Number, historyHint),
-	}
+	)
 }

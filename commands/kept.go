@@ -65,11 +65,11 @@ func (s *session) keptByID(r *state.Reader) (*state.Kept, error) {
 func findBackup(r *state.Reader, text string) (*state.Kept, error) {
 	id, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return nil, &hintedError{fmt.Sprintf("find backup %q: it is not a number", text), keptHint}
+		return nil, port.WithHint(fmt.Sprintf("find backup %q: it is not a number", text), keptHint)
 	}
 	k, err := r.KeptByID(id)
 	if errors.Is(err, state.ErrMissing) {
-		return nil, &hintedError{fmt.Sprintf("find backup %d: there is none", id), keptHint}
+		return nil, port.WithHint(fmt.Sprintf("find backup %d: there is none", id), keptHint)
 	}
 	return k, err
 }

@@ -8,26 +8,19 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
 
-// A hintedError is an error with what the user can do about it.
-type hintedError struct{ what, hint string }
-
-func (e *hintedError) Error() string { return e.what }
-
-// Hint says what to do.
-func (e *hintedError) Hint() string { return e.hint }
-
 // misuse is the error for a command line that a command does not understand.
-func misuse(c *cli.Command, format string, args ...any) *hintedError {
+func misuse(c *cli.Command, format string, args ...any) *port.HintedError {
 	name := c.FullName()
 	what := fmt.Sprintf(format, args...)
 	if name != "golem" {
 		what = strings.TrimPrefix(name, "golem ") + ": " + what
 	}
-	return &hintedError{what, name + " --help lists what there is"}
+	return port.WithHint(what, name+" --help lists what there is")
 }
 
 // elsewhere has commands of other tools, mostly terraform's, and what golem has for them.
@@ -88,7 +81,7 @@ func otherFlags() map[string]string {
 func unknownCommand(c *cli.Command, name string) error {
 	err := misuse(c, "there is no command %q", name)
 	if way := elsewhere()[c.FullName()+" "+name]; way != "" {
-		err.hint = way
+		err.Next = way
 		return err
 	}
 	var known []string
@@ -98,7 +91,7 @@ func unknownCommand(c *cli.Command, name string) error {
 		}
 	}
 	if like := scrolls.Likeliest(name, known); like != "" {
-		err.what += fmt.Sprintf("; did you mean %q?", like)
+		err.Message += fmt.Sprintf("; did you mean %q?", like)
 	}
 	return err
 }
@@ -126,7 +119,7 @@ func misusedFlag(c *cli.Command, wrong error) error {
 		name, _, _ = strings.Cut(strings.TrimLeft(name, "-"), "=")
 		err := misuse(c, "there is no flag --%s", name)
 		if way := otherFlags()[name]; way != "" {
-			err.hint = way
+			err.Next = way
 			return err
 		}
 		var known []string
@@ -134,7 +127,7 @@ func misusedFlag(c *cli.Command, wrong error) error {
 			known = append(known, f.Names()[0])
 		}
 		if like := scrolls.Likeliest(name, known); like != "" {
-			err.what += fmt.Sprintf("; did you mean --%s?", like)
+			err.Message += fmt.Sprintf("; did you mean --%s?", like)
 		}
 		return err
 	}
@@ -157,7 +150,7 @@ func misusedFlag(c *cli.Command, wrong error) error {
 
 // unknownKind is the error for a kind that this golem does not have.
 func unknownKind(verb, name string) error {
-	return &hintedError{fmt.Sprintf("%s: there is no kind %q", verb, name), meant(name, kindNames(), "golem explain lists the kinds there are")}
+	return port.WithHint(fmt.Sprintf("%s: there is no kind %q", verb, name), meant(name, kindNames(), "golem explain lists the kinds there are"))
 }
 
 // meant is a hint: the known word that is most like the given one, if any is, and then more.
@@ -182,7 +175,7 @@ func neverApplied(command, name string, snap *state.Snapshot) error {
 }
 
 func unknownLineage(what, name string, snap *state.Snapshot) error {
-	return &hintedError{what, meant(name, slices.Collect(maps.Keys(snap.Lineages)), "golem history lists the names there are")}
+	return port.WithHint(what, meant(name, slices.Collect(maps.Keys(snap.Lineages)), "golem history lists the names there are"))
 }
 
 // unknownKey is the error for a key that is not in force.
@@ -191,13 +184,13 @@ func unknownKey(verb string, key scrolls.Key, snap *state.Snapshot) error {
 	for _, a := range snap.Applied {
 		keys = append(keys, string(a.Key))
 	}
-	return &hintedError{fmt.Sprintf("%s %s: golem manages no such key", verb, key), meant(string(key), keys, "golem state list shows the keys that golem manages")}
+	return port.WithHint(fmt.Sprintf("%s %s: golem manages no such key", verb, key), meant(string(key), keys, "golem state list shows the keys that golem manages"))
 }
 
 // unnamed is the error of a command that could not read the scroll to learn its name.
 func unnamed(command string) error {
-	return &hintedError{
-		command + ": golem cannot read the scroll, so it does not know its name",
-		"golem " + command + " --name NAME works without the scroll",
-	}
+	return port.WithHint(
+		command+": golem cannot read the scroll, so it does not know its name",
+		"golem "+command+" --name NAME works without the scroll",
+	)
 }

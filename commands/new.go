@@ -43,10 +43,10 @@ func (s *session) newScroll(context.Context) error {
 		return err
 	}
 	if i := slices.IndexFunc(files, func(file string) bool { return !strings.HasSuffix(file, ".auto.vars.hcl") }); i >= 0 {
-		return &hintedError{
+		return port.WithHint(
 			fmt.Sprintf("new: there is a scroll already: %s", plan.Printable(files[i])),
-			planOf(dir) + " shows what it would change",
-		}
+			planOf(dir)+" shows what it would change",
+		)
 	}
 	name, err := s.newName(dir)
 	if err != nil {
@@ -85,14 +85,14 @@ func (s *session) newName(dir string) (string, error) {
 	name = cmp.Or(name, facts.Hostname(s.host))
 	const choose = "--name NAME gives the new scroll another name"
 	if err := scrolls.CheckName(name); err != nil {
-		return "", &hintedError{"new: " + err.Error(), choose}
+		return "", port.WithHint("new: "+err.Error(), choose)
 	}
 	snap, err := s.snapshot()
 	if err != nil {
 		return "", err
 	}
 	if slices.ContainsFunc(snap.Applied, func(a state.Applied) bool { return a.Lineage == name }) {
-		return "", &hintedError{fmt.Sprintf("new: golem manages a scroll named %q on this host already", name), choose}
+		return "", port.WithHint(fmt.Sprintf("new: golem manages a scroll named %q on this host already", name), choose)
 	}
 	return name, nil
 }
@@ -177,7 +177,7 @@ func (s *session) begin(err error) error {
 	}
 	if path := s.Args().First(); path != "" && errors.Is(err, fs.ErrNotExist) {
 		if _, gone := os.Stat(path); errors.Is(gone, fs.ErrNotExist) {
-			return &hintedError{err.Error(), "give the path of a .hcl file, of its directory, or of a saved plan; golem new writes a first scroll"}
+			return port.WithHint(err.Error(), "give the path of a .hcl file, of its directory, or of a saved plan; golem new writes a first scroll")
 		}
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -36,9 +37,8 @@ func (a *app) print(err error) {
 		}
 	}
 	a.say("golem: ", err.Error())
-	var hinted interface{ Hint() string }
-	if errors.As(err, &hinted) && hinted.Hint() != "" {
-		a.say("hint: ", hinted.Hint())
+	if hint := port.HintOf(err); hint != "" {
+		a.say("hint: ", hint)
 	}
 }
 

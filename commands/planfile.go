@@ -14,6 +14,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -69,13 +70,13 @@ func addSealKey(journal *state.Journal) (plan.SealKey, error) {
 // savePlan writes a plan with all that applying it takes to a file.
 func (s *session) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey) error {
 	if p.Busy != nil {
-		return &hintedError{"save the plan: another golem is running; try again when it has ended", "plan again once it has"}
+		return port.WithHint("save the plan: another golem is running; try again when it has ended", "plan again once it has")
 	}
 	if p.Terse().Recovers != nil {
-		return &hintedError{
+		return port.WithHint(
 			"save the plan: an earlier run must be recovered first",
 			"run golem recover",
-		}
+		)
 	}
 	snap, err := s.outline()
 	if err != nil {

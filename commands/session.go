@@ -19,6 +19,7 @@ import (
 	"golem/reconcilers/checks"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -95,7 +96,7 @@ func journalPath(given, root string) (string, error) {
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
-		return "", &hintedError{"find the journal: " + err.Error(), "name it with --state FILE or GOLEM_STATE"}
+		return "", port.WithHint("find the journal: "+err.Error(), "name it with --state FILE or GOLEM_STATE")
 	}
 	return filepath.Join(home, ".local/state", name), nil
 }
@@ -226,9 +227,9 @@ func (s *session) scrollPath() (string, error) {
 	path = cmp.Or(path, ".")
 	if plan.IsSaved(path) {
 		shown := plan.Printable(path)
-		return "", &hintedError{
+		return "", port.WithHint(
 			fmt.Sprintf("read scroll %s: it is a saved plan", shown), fmt.Sprintf("golem show %s shows it, golem apply %s does it", shown, shown),
-		}
+		)
 	}
 	return path, nil
 }
@@ -255,10 +256,10 @@ func checkName(scroll *scrolls.Scroll, snap *state.Snapshot) error {
 		return nil
 	}
 	if l := snap.Lineages[scroll.Name]; l != nil && l.Dir != "" && l.Dir != scroll.Dir {
-		return &hintedError{
+		return port.WithHint(
 			fmt.Sprintf("the name %q was defaulted when it was first applied from %s, and this scroll lies in %s", scroll.Name, l.Dir, scroll.Dir),
 			fmt.Sprintf("write name = %q in the scroll if it is the same one, or another name if it is not", scroll.Name),
-		}
+		)
 	}
 	return nil
 }

@@ -75,16 +75,16 @@ func (s *session) try(ctx context.Context) error {
 func (s *session) mayTry(argv []string) error {
 	// Behind a pipe, what reads the output is not in the layer: `golem try -- curl … | sh` installs for real.
 	if !s.Bool("auto-approve") && !isatty.IsTerminal(s.out.Fd()) {
-		return &hintedError{
+		return port.WithHint(
 			"try: its output goes to another program or a file, and only the command itself runs on a copy of this host",
-			"put the whole line inside: golem try -- sh -c " + quoteLine(argv) + "; or add --auto-approve",
-		}
+			"put the whole line inside: golem try -- sh -c "+quoteLine(argv)+"; or add --auto-approve",
+		)
 	}
 	if !s.host.Booted {
 		return misuse(s.Command, "--root names a file tree, and a command needs a host that runs")
 	}
 	if os.Geteuid() != 0 {
-		return &hintedError{"try: only root can run a command on a copy of this host", "run it with sudo: the command is root's then, too"}
+		return port.WithHint("try: only root can run a command on a copy of this host", "run it with sudo: the command is root's then, too")
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (s *session) tryName(argv []string) (string, error) {
 	name := s.String("name")
 	if name != "" {
 		if taken(name) {
-			return "", &hintedError{fmt.Sprintf("try: golem manages %q on this host already", name), "golem destroy --name " + name + " undoes it; or take another --name"}
+			return "", port.WithHint(fmt.Sprintf("try: golem manages %q on this host already", name), "golem destroy --name "+name+" undoes it; or take another --name")
 		}
 		return name, scrolls.CheckName(name)
 	}

@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"golem/reconcilers/port"
 )
 
 // maxPiped bounds the variables that one pipe may bring.
@@ -40,7 +42,7 @@ func (s *session) readPiped(name string) ([]byte, error) {
 	case len(text) > maxPiped:
 		return nil, fmt.Errorf("read variables %s: it is larger than %d MiB", name, maxPiped>>20)
 	case len(text) == 0: // a decryption that failed must not apply the defaults
-		return nil, &hintedError{fmt.Sprintf("read variables %s: the pipe is empty", name), "check that the program that writes into it succeeds"}
+		return nil, port.WithHint(fmt.Sprintf("read variables %s: the pipe is empty", name), "check that the program that writes into it succeeds")
 	}
 	if s.piped == nil {
 		s.piped = map[string][]byte{}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -83,7 +84,7 @@ func check(flag string, patterns []string, scroll *scrolls.Scroll, all []named) 
 		if like := scrolls.Likeliest(pattern, known); like != "" {
 			hint = "did you mean " + like + "? golem state list shows the keys that golem manages"
 		}
-		return &hintedError{fmt.Sprintf("%s %q: there is no such key or leaf", flag, pattern), hint}
+		return port.WithHint(fmt.Sprintf("%s %q: there is no such key or leaf", flag, pattern), hint)
 	}
 	return nil
 }

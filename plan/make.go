@@ -327,9 +327,8 @@ func (m *maker) fail(r port.Request, err error) {
 	}
 	g, other := r.Set[0], (*scrolls.Glyph)(nil)
 	p := scrolls.Problem{Attr: "path", Summary: "Glyph cannot be applied here", Detail: port.Sentence(err)}
-	var hinted interface{ Hint() string }
-	if errors.As(err, &hinted) && hinted.Hint() != "" {
-		p.Detail += " " + port.Sentence(errors.New(hinted.Hint()))
+	if hint := port.HintOf(err); hint != "" {
+		p.Detail += " " + port.Sentence(errors.New(hint))
 	}
 	if wrong, ok := errors.AsType[*port.AttrError](err); ok {
 		p.Attr, p.Summary, other = wrong.Attr, wrong.Summary, wrong.Other

@@ -42,10 +42,10 @@ func (m *maker) protect() {
 	if len(gone) == 1 {
 		what = "%s is protected, and this would remove it"
 	}
-	m.failed = &hintedError{
+	m.failed = port.WithHint(
 		fmt.Sprintf("plan: "+what, strings.Join(gone, ", ")),
 		"protection outlasts the block: declare it without protect, apply that, and then remove it",
-	}
+	)
 }
 
 // protectedRemoves lists the protected keys that a turn removes. The journal's glyph says whether a key is
@@ -63,11 +63,3 @@ func (m *maker) protectedRemoves(t *port.Turn) []string {
 	}
 	return keys
 }
-
-// A hintedError is an error with what the user can do about it.
-type hintedError struct{ what, hint string }
-
-func (e *hintedError) Error() string { return e.what }
-
-// Hint says what to do.
-func (e *hintedError) Hint() string { return e.hint }

@@ -1,0 +1,25 @@
+package port
+
+import "errors"
+
+// A HintedError is an error with the step that the user should take next.
+type HintedError struct{ Message, Next string }
+
+// WithHint returns an error of a message and a hint.
+func WithHint(message, hint string) *HintedError { return &HintedError{Message: message, Next: hint} }
+
+func (e *HintedError) Error() string { return e.Message }
+
+// Hint returns the next step.
+func (e *HintedError) Hint() string { return e.Next }
+
+// HintOf returns the hint of the first error in err's tree that has a Hint method; "" if there is none.
+func HintOf(err error) string {
+	if hinted, ok := errors.AsType[interface {
+		error
+		Hint() string
+	}](err); ok {
+		return hinted.Hint()
+	}
+	return ""
+}
