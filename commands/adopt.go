@@ -73,7 +73,7 @@ func (s *session) record(ctx context.Context, text string) error {
 	if err != nil {
 		return fmt.Errorf("check the scroll to print: %w", err)
 	}
-	journal, err := s.write(ctx)
+	journal, err := s.openJournal(ctx)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
@@ -71,8 +72,8 @@ func markRetained(journal *state.Journal, at time.Time) error {
 	return journal.Do(func(tx *state.Tx) error { return tx.SetMeta(retainedMeta, at.UTC().Format(time.RFC3339)) })
 }
 
-// heard makes a command's action of a method that changes the host: if that fails unwatched, somebody hears of it.
-func (a *app) heard(do func(*session, context.Context) error) cli.ActionFunc {
+// withFailureHook makes an action of a method that changes the host. If it fails unwatched, the failure hook runs.
+func (a *app) withFailureHook(do func(*session, context.Context) error) cli.ActionFunc {
 	return a.act(func(s *session, ctx context.Context) error { return s.tellFailure(ctx, do(s, ctx)) })
 }
 
@@ -102,7 +103,7 @@ func (s *session) failureReport(failed error) []byte {
 	enc.SetEscapeHTML(false)
 	at := time.Now().UTC().Format(time.RFC3339Nano)
 	if s.report != nil && s.report.Plan != nil {
-		_ = enc.Encode(reportLine{Seq: 1, Time: at, Report: s.report.ForJSON()}) // into memory; golem's own types encode
+		_ = enc.Encode(display.ReportLine{Seq: 1, Time: at, Report: s.report.ForJSON()}) // into memory; golem's own types encode
 		return b.Bytes()
 	}
 	_ = enc.Encode(errorLine{FormatVersion: plan.FormatVersion, Type: "error", Time: at, Host: facts.Hostname(s.host), Name: s.String("name"), Message: s.redactor().RedactMessage(failed.Error())})

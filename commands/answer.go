@@ -24,9 +24,9 @@ func (s *session) writeAnswer(ctx context.Context) (*state.Journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	journal, err := s.write(ctx)
+	journal, err := s.openJournal(ctx)
 	if locked, is := errors.AsType[*state.LockedError](err); is && !s.IsSet("lock-timeout") && worthWaiting(locked, was.Dead) {
-		journal, err = s.writeWithin(ctx, answerWait)
+		journal, err = s.openJournalWithin(ctx, answerWait)
 	}
 	if err != nil {
 		return nil, err

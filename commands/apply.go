@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/facts"
@@ -24,7 +25,7 @@ func (a *app) applyCommand() *cli.Command {
 		Description: "Shows the plan, asks for approval, and applies it. Without a terminal it needs\n--auto-approve.\nExit codes: 0 " +
 			"done, 1 error and nothing changed, 3 partly done: a leaf was\nrolled back or could not be undone, 4 another run " +
 			"is using the journal,\n5 the saved plan is out of date, 130 interrupted.",
-		Flags: append(runFlags(), noCacheFlag()), Action: a.heard((*session).apply),
+		Flags: append(runFlags(), noCacheFlag()), Action: a.withFailureHook((*session).apply),
 	}
 }
 
@@ -32,7 +33,7 @@ func (a *app) destroyCommand() *cli.Command {
 	return &cli.Command{
 		Name: "destroy", Usage: "undo everything that a scroll did", ArgsUsage: "[PATH]",
 		Description: "Shows the plan and asks for approval first. With --name it needs no scroll file.\nExit codes are those of apply.",
-		Flags:       runFlags(), Action: a.heard((*session).apply),
+		Flags:       runFlags(), Action: a.withFailureHook((*session).apply),
 	}
 }
 
@@ -62,9 +63,9 @@ func (s *session) enact(ctx context.Context, g goal) error {
 	if err != nil && (!is || !s.idle(ctx, g)) {
 		return err
 	}
-	events := s.newEventWriter(s.Bool("quiet"), s.Bool("json"))
-	defer events.close()
-	events.yields = g.tries
+	events := s.newDisplay(s.Bool("quiet"), s.Bool("json"))
+	defer events.Close()
+	events.Yields = g.tries
 	if err := s.checkLineage(g); err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 			return err
 		}
 	}
-	journal, err := s.write(ctx)
+	journal, err := s.openJournal(ctx)
 	if err != nil {
 		return err
 	}
@@ -96,7 +97,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 				return false, unable
 			}
 			if err := checkTried(p); err != nil {
-				return false, errors.Join(events.plan(p), err)
+				return false, errors.Join(events.Plan(p), err)
 			}
 			yes, err := s.approve(ctx, p, events)
 			if !yes || err != nil || s.Bool("auto-approve") {
@@ -107,12 +108,12 @@ func (s *session) enact(ctx context.Context, g goal) error {
 			}
 			return true, nil
 		},
-		Tell: events.tell, Watch: events.watch, Loaded: collectFor,
+		Tell: events.Event, Watch: events.Watch, Loaded: collectFor,
 	}
 	if g.saved != nil {
-		g.applySaved(&o, events.plan)
+		g.applySaved(&o, events.Plan)
 	}
-	heeded := events.heed(ctx)
+	heeded := events.WatchInterrupt(ctx)
 	report, err := apply.Run(ctx, o)
 	heeded()
 	s.report = report
@@ -123,7 +124,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 	if err == nil {
 		s.remember(g.wanted(), report)
 	}
-	if err == nil && s.IsSet("confirm-within") && report.Plan.Empty() && report.Plan.Pending == nil && !events.quiet && !events.asJSON {
+	if err == nil && s.IsSet("confirm-within") && report.Plan.Empty() && report.Plan.Pending == nil && !events.Quiet && !events.JSON {
 		return s.printer().Printf("There is nothing to confirm.\n")
 	}
 	return err
@@ -136,11 +137,11 @@ func (s *session) idle(ctx context.Context, g goal) bool {
 }
 
 // conclude prints how a run ended.
-func (a *app) conclude(events *eventWriter, report *apply.Report, err error) error {
+func (a *app) conclude(events *display.Run, report *apply.Report, err error) error {
 	if report.Plan == nil {
 		return err
 	}
-	werr := events.report(report)
+	werr := events.Report(report)
 	if report.Ran() || report.Recovered != nil {
 		werr = a.warnUnprinted(werr)
 	}
@@ -153,8 +154,8 @@ func (a *app) conclude(events *eventWriter, report *apply.Report, err error) err
 	if !report.Ran() || !apply.Interrupted(err) || errors.As(err, new(*apply.TouchedError)) {
 		return err
 	}
-	if !events.quiet {
-		a.say("golem: ", howInterrupted(report))
+	if !events.Quiet {
+		a.say("golem: ", display.HowInterrupted(report))
 	}
 	return exitCode(exitInterrupted)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/mattn/go-isatty"
 	"golang.org/x/sys/unix"
 
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/port"
 )
@@ -24,7 +25,7 @@ var errNoTerminal = port.WithHint(
 
 // checkApproval ends a run that would have to ask, but has no terminal to do it at. The plan is shown, but no
 // journal is made, no lock taken and nothing recovered.
-func (s *session) checkApproval(ctx context.Context, events *eventWriter, g goal) error {
+func (s *session) checkApproval(ctx context.Context, events *display.Run, g goal) error {
 	if s.Bool("auto-approve") || isatty.IsTerminal(s.stdin.Fd()) {
 		return nil
 	}
@@ -32,20 +33,20 @@ func (s *session) checkApproval(ctx context.Context, events *eventWriter, g goal
 	if err != nil || p.Empty() {
 		return err
 	}
-	if err := events.plan(p); err != nil {
+	if err := events.Plan(p); err != nil {
 		return err
 	}
 	return errNoTerminal
 }
 
 // approve shows the plan and asks. Only "yes" is a yes.
-func (s *session) approve(ctx context.Context, p *plan.Plan, events *eventWriter) (bool, error) {
-	if err := events.plan(p); err != nil {
+func (s *session) approve(ctx context.Context, p *plan.Plan, events *display.Run) (bool, error) {
+	if err := events.Plan(p); err != nil {
 		return false, err
 	}
 	if within := s.Duration("confirm-within"); within > 0 && !s.Bool("json") {
 		fmt.Fprintln(s.out)
-		if err := sentence("You must run golem confirm within " + plan.Lasting(within) + " after it ends, or golem rolls it back.")(s.printer()); err != nil {
+		if err := display.Sentence("You must run golem confirm within " + plan.Lasting(within) + " after it ends, or golem rolls it back.")(s.printer()); err != nil {
 			return false, err
 		}
 	}
@@ -56,7 +57,7 @@ func (s *session) approve(ctx context.Context, p *plan.Plan, events *eventWriter
 		return false, errNoTerminal
 	}
 	yes, err := s.ask(ctx, "Apply these changes?")
-	events.asked = true
+	events.Asked = true
 	return yes, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/checks"
 	"golem/state"
@@ -76,7 +77,7 @@ func (a *app) returnCommand() *cli.Command {
 	return &cli.Command{
 		Name: "return", Hidden: true, Usage: "roll back an unconfirmed run; systemd runs this when the time is over",
 		Action: a.act(func(s *session, ctx context.Context) error {
-			journal, err := apply.Wait(ctx, s.host, func() (*state.Journal, error) { return s.writeWithin(ctx, time.Hour) })
+			journal, err := apply.Wait(ctx, s.host, func() (*state.Journal, error) { return s.openJournalWithin(ctx, time.Hour) })
 			if err != nil {
 				return err
 			}
@@ -94,14 +95,14 @@ func (s *session) takeBack(ctx context.Context, journal *state.Journal, inside b
 		return err
 	}
 	if r == nil {
-		return s.tell(s.Bool("json"), "returned", r, sentence("Nothing to roll back: no run is waiting for confirmation."))
+		return s.tell(s.Bool("json"), "returned", r, display.Sentence("Nothing to roll back: no run is waiting for confirmation."))
 	}
-	return s.warnUnprinted(s.tell(s.Bool("json"), "returned", r, sentence(r.Sentence())))
+	return s.warnUnprinted(s.tell(s.Bool("json"), "returned", r, display.Sentence(r.Sentence())))
 }
 
 // quietOptions are those of a run that prints nothing while it lasts, but that it is still at work. Call done
 // before anything else is printed.
 func (s *session) quietOptions(journal *state.Journal, command string) (o apply.Options, done func()) {
-	events := s.newEventWriter(s.Bool("json"), false)
-	return apply.Options{Journal: journal, Host: s.host, Run: s.run(command, nil), Tell: events.alive, Watch: events.watch}, events.close
+	events := s.newDisplay(s.Bool("json"), false)
+	return apply.Options{Journal: journal, Host: s.host, Run: s.run(command, nil), Tell: events.Alive, Watch: events.Watch}, events.Close
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/commands/editors"
+	"golem/commands/internal/help"
 	"golem/scrolls"
 )
 
@@ -19,13 +20,13 @@ func (a *app) lspCommand() *cli.Command {
 }
 
 func (s *session) serveEditor(ctx context.Context) error {
-	language, err := page("language.md")
+	language, err := help.Page("language.md")
 	if err != nil {
 		return err
 	}
 	return editors.Serve(ctx, s.stdin, s.out, editors.Golem{
 		Version: version, Language: language, Settings: s.hostPolicy(),
-		Explains: func(word string) bool { return words()[word] != "" },
+		Explains: func(word string) bool { return help.LanguageWords()[word] != "" },
 		Load: func(ctx context.Context, scroll string) error {
 			_, err := scrolls.Load(scroll, s.loadOptions(ctx))
 			return err

@@ -13,6 +13,8 @@ import (
 	"github.com/creachadair/jrpc2/channel"
 )
 
+type jsonObject = map[string]any
+
 // An editor talks to golem lsp as one does, about one file.
 type editor struct {
 	*testing.T
@@ -65,10 +67,10 @@ func (e *editor) tell(method string, about any) {
 func (e *editor) ask(method, text string) string {
 	e.Helper()
 	before, after, _ := strings.Cut(text, "|")
-	e.tell("textDocument/didChange", object{"textDocument": object{"uri": e.uri}, "contentChanges": []object{{"text": before + after}}})
+	e.tell("textDocument/didChange", jsonObject{"textDocument": jsonObject{"uri": e.uri}, "contentChanges": []jsonObject{{"text": before + after}}})
 	<-e.told
-	at := object{"line": strings.Count(before, "\n"), "character": len(utf16.Encode([]rune(before[strings.LastIndex(before, "\n")+1:])))}
-	answer, err := e.client.Call(context.Background(), method, object{"textDocument": object{"uri": e.uri}, "position": at})
+	at := jsonObject{"line": strings.Count(before, "\n"), "character": len(utf16.Encode([]rune(before[strings.LastIndex(before, "\n")+1:])))}
+	answer, err := e.client.Call(context.Background(), method, jsonObject{"textDocument": jsonObject{"uri": e.uri}, "position": at})
 	if err != nil {
 		e.Fatalf("%s at %q: %v", method, text, err)
 	}
@@ -93,11 +95,11 @@ func TestAnEditorIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	e := newEditor(t, file)
-	if _, err := e.client.Call(context.Background(), "initialize", object{"capabilities": object{"textDocument": object{"completion": object{"completionItem": object{"snippetSupport": true}}}}}); err != nil {
+	if _, err := e.client.Call(context.Background(), "initialize", jsonObject{"capabilities": jsonObject{"textDocument": jsonObject{"completion": jsonObject{"completionItem": jsonObject{"snippetSupport": true}}}}}); err != nil {
 		t.Fatal(err)
 	}
-	e.tell("initialized", object{})
-	e.tell("textDocument/didOpen", object{"textDocument": object{"uri": e.uri, "languageId": "hcl", "version": 1, "text": wrong}})
+	e.tell("initialized", jsonObject{})
+	e.tell("textDocument/didOpen", jsonObject{"textDocument": jsonObject{"uri": e.uri, "languageId": "hcl", "version": 1, "text": wrong}})
 	if told := <-e.told; !strings.Contains(told, `"contents"`) {
 		t.Errorf("of an argument that there is not, golem says %q", told)
 	}
@@ -121,7 +123,7 @@ func TestAnEditorIsTold(t *testing.T) {
 			t.Errorf("%s at %q has no %s:\n%.1500s", c.method, c.text, c.has, got)
 		}
 	}
-	e.tell("textDocument/didChange", object{"textDocument": object{"uri": e.uri}, "contentChanges": []object{{"text": "file \"/x\" {\n"}}})
+	e.tell("textDocument/didChange", jsonObject{"textDocument": jsonObject{"uri": e.uri}, "contentChanges": []jsonObject{{"text": "file \"/x\" {\n"}}})
 	if told := <-e.told; !strings.Contains(told, "Unclosed configuration block") {
 		t.Errorf("of a block without its end, golem says %q", told)
 	}

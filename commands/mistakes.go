@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"golem/commands/internal/help"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -99,15 +100,8 @@ func unknownCommand(c *cli.Command, name string) error {
 // firstUnknown is the error for a command that golem does not have, if it stands before any flag that is unknown, too.
 // The library looks at flags first.
 func firstUnknown(root *cli.Command, args []string) error {
-	t := &typing{at: root, flags: root.Flags, given: map[string]string{}}
-	for _, word := range args {
-		if name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "="); t.value == "" && strings.HasPrefix(word, "-") &&
-			!slices.ContainsFunc(t.flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) }) {
-			return nil
-		}
-		if t.take(word); len(t.words) > 0 && len(t.at.Commands) > 0 {
-			return unknownCommand(t.at, word)
-		}
+	if at, word := help.FirstUnknown(root, args); at != nil {
+		return unknownCommand(at, word)
 	}
 	return nil
 }

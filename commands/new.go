@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
@@ -60,7 +61,7 @@ func (s *session) newScroll(context.Context) error {
 	if err := create(file, text); err != nil {
 		return err
 	}
-	return sentence(fmt.Sprintf("golem wrote %s. Edit it; %s shows what it would change.", file, planOf(dir)))(s.printer())
+	return display.Sentence(fmt.Sprintf("golem wrote %s. Edit it; %s shows what it would change.", file, planOf(dir)))(s.printer())
 }
 
 // planOf is the command that plans the scroll in a directory.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -88,15 +89,6 @@ func columns(f *os.File) int {
 	return int(size.Col)
 }
 
-// size returns the size of a terminal, or the usual one if it does not say.
-func size(f *os.File) (columns, rows int) {
-	got, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-	if err != nil || got.Col == 0 || got.Row == 0 {
-		return 80, 24
-	}
-	return int(got.Col), int(got.Row)
-}
-
 // printer writes text for people to stdout.
 func (a *app) printer() *plan.Printer {
 	return plan.NewPrinter(a.out, plan.Style{Color: a.color(a.out), Width: cmp.Or(columns(a.out), a.width), Brief: a.brief, Verbose: a.verbose})
@@ -110,13 +102,6 @@ func (a *app) tell(asJSON bool, name string, value any, text func(*plan.Printer)
 	return text(a.printer())
 }
 
-// sentence is a text for tell: one line, which a terminal has wrapped between words.
-func sentence(text string) func(*plan.Printer) error {
-	return func(out *plan.Printer) error {
-		return out.Printf("%s\n", strings.Join(plan.Wrap(plan.Printable(text), out.Columns(0)), "\n"))
-	}
-}
-
 // warnUnprinted takes an error of printing what was done. What was done stands, and so does its exit code.
 // So golem only warns, if somebody may still read it.
 func (a *app) warnUnprinted(err error) error {
@@ -124,4 +109,9 @@ func (a *app) warnUnprinted(err error) error {
 		a.print(fmt.Errorf("print what was done: %w", err))
 	}
 	return nil
+}
+
+// newDisplay returns the display of a run on stdout.
+func (a *app) newDisplay(quiet, asJSON bool) *display.Run {
+	return display.New(display.Options{Out: a.out, Printer: a.printer, Warn: func(text string) { a.say("golem: ", text) }, Quiet: quiet, JSON: asJSON})
 }

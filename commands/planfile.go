@@ -45,7 +45,7 @@ func (s *session) makeSealKey(ctx context.Context) (key plan.SealKey, err error)
 	if err != nil || key.Identity != "" {
 		return key, err
 	}
-	journal, err := s.write(ctx)
+	journal, err := s.openJournal(ctx)
 	if err != nil {
 		return key, err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/commands/internal/display"
 	"golem/state"
 )
 
@@ -41,7 +42,7 @@ func (s *session) recover(ctx context.Context) error {
 	if !snap.Unsettled() && !pinned {
 		return s.tellRecovered(nil)
 	}
-	journal, err := s.write(ctx)
+	journal, err := s.openJournal(ctx)
 	if err != nil {
 		return err
 	}
@@ -57,7 +58,7 @@ func (s *session) recover(ctx context.Context) error {
 
 func (s *session) tellRecovered(r *apply.Recovered) error {
 	if r == nil {
-		return s.tell(s.Bool("json"), "recovered", r, sentence("Nothing to recover: no run was interrupted."))
+		return s.tell(s.Bool("json"), "recovered", r, display.Sentence("Nothing to recover: no run was interrupted."))
 	}
-	return s.warnUnprinted(s.tell(s.Bool("json"), "recovered", r, sentence(r.Sentence())))
+	return s.warnUnprinted(s.tell(s.Bool("json"), "recovered", r, display.Sentence(r.Sentence())))
 }

@@ -23,7 +23,7 @@ func (a *app) rollbackCommand() *cli.Command {
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "roll back to `REV`, as golem history has it: 4, or web@4"},
 		}, runFlags()...),
-		Action: a.heard(func(s *session, ctx context.Context) error {
+		Action: a.withFailureHook(func(s *session, ctx context.Context) error {
 			collectAt(pace{least: whileLoading})
 			g, err := s.rollbackGoal(ctx)
 			if err != nil {

@@ -1,7 +1,7 @@
 // Package commands is golem's command line. Main is its only way in.
 //
-// Each command has a file of its own name, but files.go has validate and fmt. run.go has the table of all commands,
-// the exit codes, and the way from an error to what the user reads.
+// Each command has a file of its own name. run.go has the table of all commands, the exit codes,
+// and the way from an error to what the user reads.
 //
 // What commands share:
 //
@@ -9,7 +9,8 @@
 //     name, and reads the scroll.
 //   - goal.go says what a run is to reach: the scroll, nothing (destroy), or an earlier revision (rollback).
 //     plan.go plans it and apply.go enacts it, after approve.go has asked.
-//   - events.go tells a run as it happens: as JSON, with live.go at a terminal, or with eventtext.go as a log.
+//   - Package internal/display shows a run as it happens.
+//   - help.go has the commands that describe golem itself. Package internal/help makes their texts.
 //   - mistakes.go tells what is wrong with a command line, and what the user may have meant. output.go prints.
 //
 // What always holds:
@@ -39,6 +40,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
+	"golem/commands/internal/display"
+	"golem/commands/internal/help"
 	"golem/plan"
 	"golem/reconcilers/capture"
 	"golem/scrolls"
@@ -181,7 +184,7 @@ func (a *app) command(only string) *cli.Command {
 				return a.tellVersion(c)
 			}
 			if c.Args().First() == "help" {
-				return a.help(c.Args().Tail())
+				return a.showHelp(c.Args().Tail())
 			}
 			if c.Args().Present() {
 				return unknownCommand(c, c.Args().First())
@@ -193,7 +196,7 @@ func (a *app) command(only string) *cli.Command {
 		Commands:       a.commands(only),
 	}
 	a.quietUsage(root)
-	exemplify(root, root.Name)
+	help.AddExamples(root, root.Name)
 	return root
 }
 
@@ -243,21 +246,6 @@ func (a *app) commands(only string) []*cli.Command {
 	return made
 }
 
-// help is golem help COMMAND, which is golem COMMAND --help.
-func (a *app) help(words []string) error {
-	root := a.command("") // anew: the one that runs has taken in its arguments
-	words = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return word == "help" })
-	at := root
-	for _, word := range words {
-		next := at.Command(word)
-		if next == nil {
-			return unknownCommand(at, word)
-		}
-		at = next
-	}
-	return root.Run(context.Background(), slices.Concat([]string{root.Name}, words, []string{"--help"}))
-}
-
 func (a *app) versionCommand() *cli.Command {
 	return &cli.Command{
 		Name: "version", Usage: "say which golem this is", Flags: []cli.Flag{jsonFlag()},
@@ -266,7 +254,7 @@ func (a *app) versionCommand() *cli.Command {
 }
 
 func (a *app) tellVersion(c *cli.Command) error {
-	return a.tell(c.Bool("json"), "version", version, sentence("golem "+version))
+	return a.tell(c.Bool("json"), "version", version, display.Sentence("golem "+version))
 }
 
 // quietUsage makes a usage error one line, in this command and all beneath it.
@@ -276,7 +264,7 @@ func (a *app) quietUsage(c *cli.Command) {
 	}
 	c.CommandNotFound = func(_ context.Context, c *cli.Command, name string) { // with --help
 		if a.noHelp = unknownCommand(c, name); name == "help" {
-			a.noHelp = a.help(nil)
+			a.noHelp = a.showHelp(nil)
 		}
 	}
 	c.DisableSliceFlagSeparator = true // a key, and a variable's value, may hold commas

@@ -152,21 +152,21 @@ func (s *session) outline() (snap *state.Snapshot, err error) {
 	return snap, err
 }
 
-// write opens the journal for a run. It waits for another run to end as long as --lock-timeout says.
-func (s *session) write(ctx context.Context) (*state.Journal, error) {
-	return s.writeWithin(ctx, s.Duration("lock-timeout"))
+// openJournal opens the journal for a run. It waits for another run to end as long as --lock-timeout says.
+func (s *session) openJournal(ctx context.Context) (*state.Journal, error) {
+	return s.openJournalWithin(ctx, s.Duration("lock-timeout"))
 }
 
-func (s *session) writeWithin(ctx context.Context, wait time.Duration) (*state.Journal, error) {
+func (s *session) openJournalWithin(ctx context.Context, wait time.Duration) (*state.Journal, error) {
 	s.host.Scratch = s.journal + ".scratch"
 	o := s.options()
 	o.LockTimeout, o.Interrupt = wait, ctx.Done()
 	return state.Open(s.journal, o)
 }
 
-// writeChecked opens the journal for writing if check has nothing against it. So a mistake neither makes a
+// openJournalChecked opens the journal for writing if check has nothing against it. So a mistake neither makes a
 // journal nor takes its lock.
-func (s *session) writeChecked(ctx context.Context, check func(*state.Snapshot) error) (*state.Journal, error) {
+func (s *session) openJournalChecked(ctx context.Context, check func(*state.Snapshot) error) (*state.Journal, error) {
 	snap, err := s.snapshot()
 	if err == nil {
 		err = check(snap)
@@ -174,7 +174,7 @@ func (s *session) writeChecked(ctx context.Context, check func(*state.Snapshot) 
 	if err != nil {
 		return nil, err
 	}
-	return s.write(ctx)
+	return s.openJournal(ctx)
 }
 
 // load reads the scroll that the command names, or the one in the current directory, without a look at the host.

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/scrolls"
 	"golem/state"
@@ -67,7 +68,7 @@ func (s *session) stateShow(r *state.Reader) error {
 // stateForget drops a key from the journal and leaves the host as it is.
 func (s *session) stateForget(ctx context.Context) error {
 	key, found := scrolls.Key(s.Args().First()), s.Bool("found")
-	journal, err := s.writeChecked(ctx, func(snap *state.Snapshot) error {
+	journal, err := s.openJournalChecked(ctx, func(snap *state.Snapshot) error {
 		if _, ok := snap.InForce(key); !ok && (found || !apply.CanForget(snap, key)) {
 			return unknownKey("forget", key, snap)
 		}
@@ -84,7 +85,7 @@ func (s *session) stateForget(ctx context.Context) error {
 	if found {
 		what = "what was there before " + what
 	}
-	return sentence(fmt.Sprintf("Forgotten: %s. The host is as it was; revision %d of %s says so.", what, rev.Number, rev.Lineage))(s.printer())
+	return display.Sentence(fmt.Sprintf("Forgotten: %s. The host is as it was; revision %d of %s says so.", what, rev.Number, rev.Lineage))(s.printer())
 }
 
 func (s *session) stateCheck(r *state.Reader) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/mattn/go-isatty"
 	"github.com/urfave/cli/v3"
 
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/capture"
@@ -57,7 +58,7 @@ func (s *session) try(ctx context.Context) error {
 		if err := create(file, text); err != nil {
 			return err
 		}
-		return sentence(fmt.Sprintf("golem wrote %s; %s shows what it would do.", file, planOf(dir)))(s.printer())
+		return display.Sentence(fmt.Sprintf("golem wrote %s; %s shows what it would do.", file, planOf(dir)))(s.printer())
 	}
 	if tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil { // from cron there is none
 		defer tty.Close()

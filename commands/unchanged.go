@@ -138,7 +138,7 @@ func (s *session) memory() (file string, key [32]byte, err error) {
 
 // tellUnchanged is an apply that has nothing to do.
 func (s *session) tellUnchanged(p *plan.Plan) error {
-	events := s.newEventWriter(s.Bool("quiet"), s.Bool("json"))
-	defer events.close()
-	return events.report(apply.Nothing(p))
+	events := s.newDisplay(s.Bool("quiet"), s.Bool("json"))
+	defer events.Close()
+	return events.Report(apply.Nothing(p))
 }

@@ -18,7 +18,9 @@ import (
 // order has golem's packages from top to bottom. Each may import those after it. A package that is
 // not here is a kind: it stands where "a kind" does, and may not import another kind that stands there.
 var order = []string{
-	"golem", "golem/commands", "golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/unchanged", "golem/reconcilers/adopt", "golem/reconcilers",
+	"golem", "golem/commands",
+	"golem/commands/internal/display", "golem/commands/internal/help",
+	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/unchanged", "golem/reconcilers/adopt", "golem/reconcilers",
 	"golem/reconcilers/checks", "golem/reconcilers/facts",
 	"a kind",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths", "golem/reconcilers/archives", "golem/reconcilers/access", "golem/reconcilers/place",
@@ -176,7 +178,7 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 	}{
 		{"modernc.org/sqlite", []string{"golem/state"}},
 		{"database/sql", []string{"golem/state"}},
-		{"github.com/urfave/cli/v3", []string{"golem/commands"}},
+		{"github.com/urfave/cli/v3", []string{"golem/commands", "golem/commands/internal/help"}},
 		{"github.com/charmbracelet/lipgloss", []string{"golem/plan"}},
 		{"github.com/hashicorp/hcl/v2", []string{"golem/scrolls", "golem/commands/editors"}},
 		{"github.com/hashicorp/hcl-lang/schema", []string{"golem/commands/editors"}},

@@ -39,3 +39,11 @@ func TestALongPlanIsPrintedWholeOrFails(t *testing.T) {
 		t.Errorf("a page is lost, and the error is %v", err)
 	}
 }
+
+func TestALengthOfTimeIsShort(t *testing.T) {
+	for s, want := range map[float64]string{0.0091: "9ms", 0.2: "200ms", 1.26: "1.3s", 9.99: "10s", 12.3: "12s", 70: "1m10s", 3600: "1h0m0s"} {
+		if got := Seconds(s); got != want {
+			t.Errorf("%g seconds are %q, want %q", s, got, want)
+		}
+	}
+}

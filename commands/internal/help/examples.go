@@ -1,4 +1,4 @@
-package commands
+package help
 
 import (
 	"strings"
@@ -160,8 +160,8 @@ func folded(text string) string {
 	return ansi.Wordwrap(strings.Join(lines, "\n"), helpWidth, "")
 }
 
-// exemplify gives a command, and all beneath it, its examples, and lays out their descriptions.
-func exemplify(c *cli.Command, name string) {
+// AddExamples gives a command, and all beneath it, its examples, and lays out their descriptions.
+func AddExamples(c *cli.Command, name string) {
 	c.Description = folded(c.Description)
 	for _, e := range examples {
 		if e.command == name {
@@ -169,6 +169,6 @@ func exemplify(c *cli.Command, name string) {
 		}
 	}
 	for _, sub := range c.Commands {
-		exemplify(sub, name+" "+sub.Name)
+		AddExamples(sub, name+" "+sub.Name)
 	}
 }

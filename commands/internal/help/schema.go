@@ -1,43 +1,20 @@
-package commands
+package help
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v3"
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
 )
 
-func (a *app) schemaCommand() *cli.Command {
-	return &cli.Command{
-		Name: "schema", Usage: "describe the language for editors and other programs",
-		Description: "Prints a JSON Schema of a scroll's blocks and arguments.",
-		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "snippets", Usage: "print snippets, as VS Code and Neovim take them"},
-		},
-		Action: withoutArgs(func(_ context.Context, c *cli.Command) error {
-			if !c.Bool("snippets") {
-				return plan.WriteJSON(a.out, schema())
-			}
-			all, err := snippets()
-			if err != nil {
-				return err
-			}
-			return plan.WriteJSON(a.out, all)
-		}),
-	}
-}
-
 type object = map[string]any
 
-// schema is a scroll as JSON would have it: a property for each kind, in it one for each label.
-func schema() object {
+// Schema is a scroll as JSON would have it: a property for each kind, in it one for each label.
+func Schema() object {
 	kinds, defs := object{}, object{}
 	for _, kind := range reconcilers.All {
 		kinds[kind.Name] = object{"description": gist(kind) + ".", "type": "object", "additionalProperties": object{"$ref": "#/$defs/" + kind.Name}}
@@ -96,12 +73,12 @@ type snippet struct {
 	Description string   `json:"description"`
 }
 
-// snippets are the example on each kind's page, and all arguments.
-func snippets() (map[string]snippet, error) {
+// Snippets are the example on each kind's page, and all arguments.
+func Snippets() (map[string]snippet, error) {
 	all := map[string]snippet{}
 	used := map[string][]string{} // arguments, with what the kinds say of them
 	for _, kind := range reconcilers.All {
-		text, err := page("kinds/" + kind.Name + ".md")
+		text, err := Page("kinds/" + kind.Name + ".md")
 		if err != nil {
 			return nil, err
 		}

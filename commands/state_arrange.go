@@ -62,7 +62,7 @@ func noJournal(what, path string) error {
 
 func (s *session) stateRename(ctx context.Context) error {
 	old, name := s.Args().Get(0), s.Args().Get(1)
-	journal, err := s.writeChecked(ctx, func(snap *state.Snapshot) error {
+	journal, err := s.openJournalChecked(ctx, func(snap *state.Snapshot) error {
 		if err := knownLineage(fmt.Sprintf("rename %q to %q", old, name), old, snap); err != nil {
 			return err
 		}
@@ -80,7 +80,7 @@ func (s *session) stateRename(ctx context.Context) error {
 // stateMove gives a key in force to another lineage.
 func (s *session) stateMove(ctx context.Context) error {
 	key, to := scrolls.Key(s.Args().Get(0)), s.Args().Get(1)
-	journal, err := s.writeChecked(ctx, func(snap *state.Snapshot) error {
+	journal, err := s.openJournalChecked(ctx, func(snap *state.Snapshot) error {
 		if _, ok := snap.InForce(key); !ok {
 			return unknownKey("move", key, snap)
 		}
@@ -159,7 +159,7 @@ func (s *session) statePrune(ctx context.Context) error {
 	if !ok {
 		return misuse(s.Command, "--keep %q is no time, like 90d or 720h", s.String("keep"))
 	}
-	journal, err := s.writeChecked(ctx, func(snap *state.Snapshot) error {
+	journal, err := s.openJournalChecked(ctx, func(snap *state.Snapshot) error {
 		if snap.Journal == "" {
 			return noJournal("prune the journal", s.journal)
 		}

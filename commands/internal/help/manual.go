@@ -1,33 +1,19 @@
-package commands
+package help
 
 import (
-	"context"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v3"
 )
 
-// manualCommand writes the manual's pages from the text of --help. Packages are built with it.
-func (a *app) manualCommand() *cli.Command {
-	return &cli.Command{
-		Name: "manual", Hidden: true, Usage: "write golem's manual pages", ArgsUsage: "DIR",
-		Action: takes(1, "it needs a directory", func(_ context.Context, c *cli.Command) error {
-			for name, text := range manual(a.command(""), "golem", nil) {
-				if err := os.WriteFile(filepath.Join(c.Args().First(), name+".1"), []byte(text), 0o644); err != nil {
-					return fmt.Errorf("write manual page: %w", err)
-				}
-			}
-			return nil
-		}),
-	}
+// Manual returns the manual pages of golem and its commands, by name.
+func Manual(root *cli.Command, version string) map[string]string {
+	return manual(root, "golem", version, nil)
 }
 
-// manual is the page of a command, and of all beneath it, by name. A subcommand of golem state is on its page.
-func manual(c *cli.Command, name string, common []cli.Flag) map[string]string {
+// manual returns the page of a command, and of all beneath it. A subcommand of golem state is on its page.
+func manual(c *cli.Command, name, version string, common []cli.Flag) map[string]string {
 	pages := map[string]string{}
 	if len(common) == 0 {
 		common = c.VisibleFlags()
@@ -49,7 +35,7 @@ func manual(c *cli.Command, name string, common []cli.Flag) map[string]string {
 	for _, sub := range subs {
 		if name == "golem" {
 			full := name + "-" + sub.Name
-			for file, text := range manual(sub, full, common) {
+			for file, text := range manual(sub, full, version, common) {
 				pages[file] = text
 			}
 			p.entry(`\fB`+roff(full)+`\fR(1)`, sub.Usage)

@@ -1,4 +1,4 @@
-package commands
+package display
 
 import (
 	"cmp"
@@ -25,12 +25,12 @@ const (
 // A live shows a run on a terminal while it lasts: a line for each leaf, or for the last ones if there are many.
 //
 // The cursor rests at the beginning of the first line. Terminals that fold lines when they become narrower take it
-// along, so clearing all behind it clears all that was drawn. The cursor is never hidden, as golem may be killed.
+// along, so clearing everything after it clears all that was drawn. The cursor is never hidden, as golem may be killed.
 type live struct {
 	// writing is held while the screen is written, so that a halted terminal (Ctrl-S) does not hold up the run.
 	// It is taken before mu.
 	writing sync.Mutex
-	frame   string // what stands on the screen; "" for nothing
+	frame   string // the text on the screen; "" for nothing
 	width   int    // that it was drawn for
 
 	mu    sync.Mutex
@@ -51,7 +51,7 @@ type liveLeaf struct {
 	done, total int
 	outcome     state.Outcome // "" while it runs
 	failed      bool
-	attempt     int // of what is being done
+	attempt     int // of the current activity
 	together    int // glyphs that are being enacted together
 	began       time.Time
 	took        time.Duration
@@ -61,7 +61,7 @@ func newLive(out io.Writer, style *plan.Printer, size func() (int, int)) *live {
 	return &live{out: out, style: style, size: size, now: time.Now, byName: map[string]*liveLeaf{}}
 }
 
-// event notes what happened. The next tick draws it, so ten thousand events cost ten thousand additions.
+// event notes an event. The next tick draws it, so ten thousand events cost ten thousand additions.
 func (v *live) event(ev apply.Event) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -90,8 +90,8 @@ func (v *live) event(ev apply.Event) {
 	}
 }
 
-// doing notes what the run is at.
-func (v *live) doing(d apply.Doing) {
+// setActivity notes the run's current activity.
+func (v *live) setActivity(d apply.Doing) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.at = d
@@ -135,7 +135,7 @@ func (v *live) clear() {
 	}
 }
 
-// draw writes the lines if they differ from what stands there. A screen that fails must not stop a run.
+// draw writes the lines if they differ from those on the screen. A screen that fails must not stop a run.
 func (v *live) draw(stop chan struct{}) {
 	v.writing.Lock()
 	defer v.writing.Unlock()
@@ -159,7 +159,7 @@ func (v *live) draw(stop chan struct{}) {
 	_, _ = io.WriteString(v.out, frame+"\r")
 }
 
-// lines are what the screen is to show, none as wide as it.
+// lines returns the lines to show, each narrower than the screen.
 func (v *live) lines(columns, rows int) []string {
 	room := min(max(rows-1, 1), maxLiveLines)
 	leaves := v.leaves
@@ -187,7 +187,7 @@ func (v *live) lines(columns, rows int) []string {
 		lines = append(lines, v.line(columns, mark, text))
 	}
 	if loose {
-		lines = append(lines, v.line(columns, "▸", strings.TrimLeft(length(v.now().Sub(v.at.Since))+"  ", " ")+v.what(&liveLeaf{})))
+		lines = append(lines, v.line(columns, "▸", strings.TrimLeft(length(v.now().Sub(v.at.Since))+"  ", " ")+v.activity(&liveLeaf{})))
 	}
 	return lines
 }
@@ -241,7 +241,7 @@ func (v *live) leaf(l *liveLeaf, width int, current bool) (mark, text string) {
 		parts = append(parts, plan.Ended(l.outcome))
 	}
 	if current {
-		parts = append(parts, length(v.now().Sub(v.at.Since)), v.what(l))
+		parts = append(parts, length(v.now().Sub(v.at.Since)), v.activity(l))
 	} else if l.outcome != "" {
 		parts = append(parts, length(l.took))
 	}
@@ -249,8 +249,8 @@ func (v *live) leaf(l *liveLeaf, width int, current bool) (mark, text string) {
 	return mark, strings.Join(parts, "  ")
 }
 
-// what says in a few words what is being done.
-func (v *live) what(l *liveLeaf) string {
+// activity describes the current activity in a few words.
+func (v *live) activity(l *liveLeaf) string {
 	text := apply.About(string(v.at.Key), cmp.Or(v.at.Command, v.at.What))
 	if v.at.Command == "" && v.at.What == "" && l.together > 1 {
 		text += fmt.Sprintf(" and %d more", l.together-1)

@@ -1,4 +1,4 @@
-package commands
+package help
 
 import (
 	"encoding/json"
@@ -10,7 +10,7 @@ import (
 
 // TestTheSchemaTellsRightFromWrong: the schema of a scroll is one, and knows every kind's arguments.
 func TestTheSchemaTellsRightFromWrong(t *testing.T) {
-	text, err := json.Marshal(schema())
+	text, err := json.Marshal(Schema())
 	if err != nil {
 		t.Fatal(err)
 	}

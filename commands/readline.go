@@ -10,6 +10,8 @@ import (
 	"os"
 
 	"golang.org/x/term"
+
+	"golem/commands/internal/display"
 )
 
 // lineReader returns what reads the next line. Where a person types, the line can be edited, and the arrow keys bring
@@ -40,7 +42,7 @@ func (a *app) edited(ctx context.Context, editor *term.Terminal, keys *keyboard,
 	if err != nil {
 		return "", fmt.Errorf("prepare the terminal: %w", err)
 	}
-	if err := editor.SetSize(size(a.out)); err != nil {
+	if err := editor.SetSize(display.TerminalSize(a.out)); err != nil {
 		return "", errors.Join(err, term.Restore(int(a.stdin.Fd()), was))
 	}
 	editor.SetPrompt(prompt)

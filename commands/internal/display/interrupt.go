@@ -1,4 +1,4 @@
-package commands
+package display
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"golem/plan"
 )
 
-// heed says at the first signal what golem still waits for. end ends that, and is called before the report is printed.
-func (w *eventWriter) heed(ctx context.Context) (end func()) {
+// WatchInterrupt names, at the first signal, the step that golem still waits for. Call end before the report is printed.
+func (w *Run) WatchInterrupt(ctx context.Context) (end func()) {
 	told := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(told)
@@ -24,26 +24,26 @@ func (w *eventWriter) heed(ctx context.Context) (end func()) {
 }
 
 // sayInterrupted says nothing before something is applied: then golem ends at once.
-func (w *eventWriter) sayInterrupted() {
+func (w *Run) sayInterrupted() {
 	w.mu.Lock()
 	at, applies := w.at, w.applies
 	w.mu.Unlock()
-	if w.quiet || !applies {
+	if w.Quiet || !applies {
 		return
 	}
 	text := "interrupted; undoing the unfinished part."
 	if what := apply.About(string(at.Key), cmp.Or(at.Command, at.What)); what != "" {
 		text = "interrupted; finishing " + plan.Printable(what) + ", then undoing the unfinished part."
 	}
-	w.close()
-	w.say("golem: ", text+" Press Ctrl-C again to quit at once; the next run then undoes the rest.")
+	w.Close()
+	w.Warn(text + " Press Ctrl-C again to quit at once; the next run then undoes the rest.")
 	if w.live != nil {
-		w.live.doing(at) // which draws the lines again
+		w.live.setActivity(at) // which draws the lines again
 	}
 }
 
-// howInterrupted says what became of a run that a signal ended.
-func howInterrupted(r *apply.Report) string {
+// HowInterrupted describes the result of a run that a signal ended.
+func HowInterrupted(r *apply.Report) string {
 	text := "interrupted after everything was done"
 	for _, l := range r.Leaves {
 		switch l.Outcome {

@@ -1,13 +1,10 @@
-package commands
+package help
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/urfave/cli/v3"
 
 	"golem/docs"
 	"golem/plan"
@@ -17,50 +14,21 @@ import (
 	"golem/scrolls/pattern"
 )
 
-func (a *app) explainCommand() *cli.Command {
-	return &cli.Command{
-		Name: "explain", Usage: "explain a kind, a function, or a word of the language", ArgsUsage: "[WORD]",
-		Description: "Without a WORD it lists the kinds.",
-		Action:      a.explain,
-	}
-}
-
-func (a *app) explain(_ context.Context, c *cli.Command) error {
-	if !c.Args().Present() {
-		return a.listKinds()
-	}
-	if c.Args().Len() > 1 {
-		return misuse(c, "it takes one name, not %d", c.Args().Len())
-	}
-	text, err := explained(c.Args().First())
-	if err != nil {
-		return err
-	}
-	if width := columns(a.out); width > 0 {
-		text = pageAt(text, max(width, 40))
-	}
-	return a.printer().Printf("%s", text)
-}
-
-// explained is the text on a kind, a word of the language, or a function.
-func explained(name string) (string, error) {
+// Explain returns the text on a kind, a word of the language, or a function; "" for any other name.
+func Explain(name string) (string, error) {
 	if reconcilers.KindOf(name) != nil {
-		return page("kinds/" + name + ".md")
+		return Page("kinds/" + name + ".md")
 	}
-	if heading := words()[name]; heading != "" {
-		language, err := page("language.md")
+	if heading := LanguageWords()[name]; heading != "" {
+		language, err := Page("language.md")
 		return section(language, heading), err
 	}
-	if text := scrolls.ExplainFunction(name); text != "" {
-		return text, nil
-	}
-	known := slices.Concat(kindNames(), slices.Collect(maps.Keys(words())), scrolls.FunctionNames())
-	return "", port.WithHint(fmt.Sprintf("explain: there is no kind %q", name), meant(name, known, "golem explain lists the kinds there are"))
+	return scrolls.ExplainFunction(name), nil
 }
 
-// words are those of the language that explain knows beside the kinds, each with the heading that it stands under in
+// LanguageWords are those of the language that explain knows beside the kinds, each with the heading that it stands under in
 // docs/language.md.
-func words() map[string]string {
+func LanguageWords() map[string]string {
 	return map[string]string{
 		"scroll": "Scrolls and leaves", "leaf": "Scrolls and leaves", "needs": "Scrolls and leaves", "module": "Modules", "source": "Modules",
 		"name": "The top", "locals": "The top", "output": "Modules",
@@ -70,8 +38,8 @@ func words() map[string]string {
 	}
 }
 
-// page is one of the pages in docs, without the comments that are for its tests.
-func page(name string) (string, error) {
+// Page is one of the pages in docs, without the comments that are for its tests.
+func Page(name string) (string, error) {
 	text, err := docs.Files.ReadFile(name)
 	if err != nil {
 		return "", fmt.Errorf("explain: %w", err)
@@ -89,14 +57,16 @@ func section(page, heading string) string {
 	return "# " + heading + "\n" + strings.TrimRight(text, "\n") + "\n"
 }
 
-// listKinds says of each kind what it is, in its first sentence.
-func (a *app) listKinds() error {
-	width := len(slices.MaxFunc(kindNames(), func(a, b string) int { return len(a) - len(b) }))
-	beside := 0 // no limit
-	if wide := columns(a.out); wide > 0 {
-		beside = max(wide-width-2, 20)
+// ListKinds prints each kind with its first sentence. columns is the terminal's width; 0 for none.
+func ListKinds(out *plan.Printer, columns int) error {
+	width := 0
+	for _, kind := range reconcilers.All {
+		width = max(width, len(kind.Name))
 	}
-	out := a.printer()
+	beside := 0 // no limit
+	if columns > 0 {
+		beside = max(columns-width-2, 20)
+	}
 	for _, kind := range reconcilers.All {
 		lines := plan.Wrap(gist(kind)+".", beside)
 		if err := out.Printf("%-*s  %s\n", width, kind.Name, strings.Join(lines, "\n"+strings.Repeat(" ", width+2))); err != nil {
@@ -104,8 +74,8 @@ func (a *app) listKinds() error {
 		}
 	}
 	text := "golem explain KIND explains one of these. It also knows functions, like upper, and the words of the language: " +
-		strings.Join(slices.Sorted(maps.Keys(words())), ", ") + "."
-	return out.Printf("\n%s\n", strings.Join(plan.Wrap(text, columns(a.out)), "\n"))
+		strings.Join(slices.Sorted(maps.Keys(LanguageWords())), ", ") + "."
+	return out.Printf("\n%s\n", strings.Join(plan.Wrap(text, columns), "\n"))
 }
 
 // gist is the first sentence about a kind, without its stop.

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -109,11 +110,11 @@ func (s *session) keptDelete(ctx context.Context) error {
 	if did.InHistory > 0 {
 		text += fmt.Sprintf(" The history still has the content of %d, for a rollback. golem state prune drops that once there is a newer revision.", did.InHistory)
 	}
-	return s.tell(s.Bool("json"), "deleted", did, sentence(text))
+	return s.tell(s.Bool("json"), "deleted", did, display.Sentence(text))
 }
 
 func (s *session) deleteBackups(ctx context.Context, kept []*state.Kept) (did deletedBackups, err error) {
-	journal, err := s.write(ctx)
+	journal, err := s.openJournal(ctx)
 	if err != nil {
 		return did, err
 	}

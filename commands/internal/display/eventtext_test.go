@@ -1,10 +1,9 @@
-package commands
+package display
 
 import (
 	"testing"
 
 	"golem/apply"
-	"golem/plan"
 )
 
 func TestEventsAsALogHasThem(t *testing.T) {
@@ -33,14 +32,6 @@ func TestEventsAsALogHasThem(t *testing.T) {
 	} {
 		if got := eventText(ev); got != want {
 			t.Errorf("%+v\nis %q\nwant %q", ev, got, want)
-		}
-	}
-}
-
-func TestALengthOfTimeIsShort(t *testing.T) {
-	for s, want := range map[float64]string{0.0091: "9ms", 0.2: "200ms", 1.26: "1.3s", 9.99: "10s", 12.3: "12s", 70: "1m10s", 3600: "1h0m0s"} {
-		if got := plan.Seconds(s); got != want {
-			t.Errorf("%g seconds are %q, want %q", s, got, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package commands
+package help
 
 import (
 	"strings"
@@ -8,8 +8,8 @@ import (
 // TestEveryWordOfTheLanguageIsExplained: the page on the language has each heading that explain looks for, and says something
 // of the word there.
 func TestEveryWordOfTheLanguageIsExplained(t *testing.T) {
-	for word := range words() {
-		text, err := explained(word)
+	for word := range LanguageWords() {
+		text, err := Explain(word)
 		if err != nil {
 			t.Fatal(err)
 		}

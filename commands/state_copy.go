@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/apply"
+	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -53,7 +54,7 @@ func (s *session) stateRestore(ctx context.Context) error {
 	if machine != o.Machine {
 		text += " It was made on another machine, or before this one was installed anew: if this host is to go on with it, run golem state rebind."
 	}
-	return sentence(text)(s.printer())
+	return display.Sentence(text)(s.printer())
 }
 
 // settleRestored settles what was under way in a copy, wherever that was made.

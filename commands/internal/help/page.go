@@ -1,4 +1,4 @@
-package commands
+package help
 
 import (
 	"strings"
@@ -10,9 +10,9 @@ import (
 // fileMark is a comment that says which file the text beneath it shows.
 var fileMark = pattern.Of(`^<!-- (before|after) (\S+) -->$`)
 
-// pageAt lays out a kind's page for a terminal: paragraphs and lists are wrapped between words, and each row of a
+// LayOutPage lays out a kind's page for a terminal: paragraphs and lists are wrapped between words, and each row of a
 // table is an entry of its own.
-func pageAt(page string, width int) string {
+func LayOutPage(page string, width int) string {
 	var out, block []string
 	flush := func() {
 		if len(block) > 0 {
