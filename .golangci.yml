@@ -42,7 +42,7 @@ linters:
     depguard:
       rules:
         scrolls:
-          files: ["**/scrolls/*.go"]
+          files: ["**/scrolls/*.go", "**/scrolls/internal/**/*.go"]
           list-mode: lax
           allow: [golem/scrolls/internal, golem/scrolls/pattern, golem/scrolls/quickjson, golem/e2e/steady]
           deny:

@@ -28,7 +28,7 @@ var order = []string{
 	"golem/reconcilers/internal/passwd",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/host",
 	"golem/reconcilers/internal/legacy",
-	"golem/state", "golem/scrolls", "golem/scrolls/internal/mask", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
+	"golem/state", "golem/scrolls", "golem/scrolls/internal/funcs", "golem/scrolls/internal/syntax", "golem/scrolls/internal/mask", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
 }
 
 // testPackages are for tests alone, with what they may import. No package imports them but in its tests.
@@ -180,7 +180,7 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 		{"database/sql", []string{"golem/state"}},
 		{"github.com/urfave/cli/v3", []string{"golem/commands", "golem/commands/internal/help"}},
 		{"github.com/charmbracelet/lipgloss", []string{"golem/plan"}},
-		{"github.com/hashicorp/hcl/v2", []string{"golem/scrolls", "golem/commands/editors"}},
+		{"github.com/hashicorp/hcl/v2", []string{"golem/scrolls", "golem/scrolls/internal/syntax", "golem/commands/editors"}},
 		{"github.com/hashicorp/hcl-lang/schema", []string{"golem/commands/editors"}},
 		{"github.com/creachadair/jrpc2", []string{"golem/commands/editors"}},
 	}

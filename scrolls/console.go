@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
+
+	"golem/scrolls/internal/syntax"
 )
 
 // A Console evaluates expressions with the variables, locals and modules of a scroll.
@@ -41,7 +43,7 @@ func OpenConsole(path string, o Options) (*Console, error) {
 // shown. What is wrong with it is *Diagnostics.
 func (c *Console) Eval(text string) (string, error) {
 	const name = "the expression"
-	if err := parseable([]byte(text), name); err != nil {
+	if err := syntax.Check([]byte(text), name); err != nil {
 		return "", fmt.Errorf("read the expression: %w", err)
 	}
 	l := c.l

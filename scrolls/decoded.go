@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
@@ -112,9 +111,6 @@ func foreignByte(text []byte, at hcl.Pos) error {
 	}
 	return &foreignByteError{fmt.Sprintf("it is not UTF-8: %s%s; save it as UTF-8, read it with textdecodebase64(filebase64(…), \"windows-1252\"), or use a file's source argument, which takes any bytes", place, likely)}
 }
-
-// withoutMark takes the byte-order mark off a text that a function parses.
-func withoutMark(text string) string { return strings.TrimPrefix(text, "\ufeff") }
 
 // unixLines ends every line in a newline alone, so that a heredoc holds the same text however the
 // scroll was saved.

@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
+
+	"golem/scrolls/internal/funcs"
 )
 
 // value evaluates an expression and notes the mistakes in it; ok says that there are none.
@@ -149,6 +151,4 @@ func touchesSecret(expr hcl.Expression, ctx *hcl.EvalContext) bool {
 }
 
 // sensitive is the mark on values that must not be shown.
-type sensitiveMark struct{}
-
-var sensitive = sensitiveMark{}
+var sensitive = funcs.Sensitive

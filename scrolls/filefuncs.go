@@ -18,13 +18,16 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"golang.org/x/text/unicode/norm"
+
+	"golem/scrolls/internal/funcs"
 )
 
-// fileFunctions adds the functions that read files. A name is relative to the
-// scroll's directory; what is read is part of the scroll's digest.
-func (l *loader) fileFunctions(all map[string]function.Function) {
+// functions returns the language's functions: the pure ones, and those that read files. A file's name is relative to
+// the scroll's directory, and its content is part of the scroll's digest.
+func (l *loader) functions() map[string]function.Function {
+	all := funcs.Pure()
 	whole := func(spell func([]byte) (string, error)) function.Function {
-		return textNamed("path", func(name string) (string, error) {
+		return funcs.OfString("path", func(name string) (string, error) {
 			data, err := l.readFile(name)
 			if err != nil {
 				return "", err
@@ -50,6 +53,7 @@ func (l *loader) fileFunctions(all map[string]function.Function) {
 	all["fileexists"] = l.fileExists()
 	all["fileset"] = l.fileSet()
 	all["templatefile"], all["templatestring"] = l.templates(all)
+	return all
 }
 
 // utf8Text returns what a file says as text.
@@ -88,7 +92,7 @@ func (l *loader) readFile(name string) ([]byte, error) {
 }
 
 func (l *loader) fileExists() function.Function {
-	return returning(cty.Bool, texts("path"), func(args []cty.Value) (cty.Value, error) {
+	return funcs.Returning(cty.Bool, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
 		l.note(l.abs(name))
 		st, err := os.Stat(l.abs(name))
@@ -103,7 +107,7 @@ func (l *loader) fileExists() function.Function {
 
 // fileSet is the set of regular files beneath a directory that match a pattern.
 func (l *loader) fileSet() function.Function {
-	return returning(cty.Set(cty.String), texts("path", "pattern"), func(args []cty.Value) (cty.Value, error) {
+	return funcs.Returning(cty.Set(cty.String), funcs.StringParams("path", "pattern"), func(args []cty.Value) (cty.Value, error) {
 		dir, pattern := args[0].AsString(), args[1].AsString()
 		if st, err := os.Stat(l.abs(dir)); err != nil || !st.IsDir() {
 			return cty.NilVal, function.NewArgErrorf(0, "%q is not a directory", dir)

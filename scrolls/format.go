@@ -7,11 +7,13 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclwrite"
+
+	"golem/scrolls/internal/syntax"
 )
 
 // Format lays a scroll out in the one usual way. What does not parse is left to the diagnostics.
 func Format(src []byte, name string) ([]byte, error) {
-	if err := parseable(src, name); err != nil {
+	if err := syntax.Check(src, name); err != nil {
 		return nil, fmt.Errorf("format %s: %w", name, err)
 	}
 	file, diags := parseFile(src, name)

@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"golem/scrolls/internal/funcs"
 )
 
 // What golem has in the place of terraform's and Ansible's words: for who has those in their fingers.
@@ -219,9 +221,9 @@ func divided(node hclsyntax.Node) {
 	}
 	switch binary.Op {
 	case hclsyntax.OpDivide:
-		binary.Op = &hclsyntax.Operation{Impl: divideFunc, Type: cty.Number}
+		binary.Op = &hclsyntax.Operation{Impl: funcs.Divide, Type: cty.Number}
 	case hclsyntax.OpModulo:
-		binary.Op = &hclsyntax.Operation{Impl: moduloFunc, Type: cty.Number}
+		binary.Op = &hclsyntax.Operation{Impl: funcs.Modulo, Type: cty.Number}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"golang.org/x/text/unicode/norm"
 
+	"golem/scrolls/internal/syntax"
 	"golem/scrolls/pattern"
 )
 
@@ -47,7 +48,7 @@ func (l *loader) changedForm(at hcl.Range) bool {
 		return false
 	}
 	text := at.SliceBytes(file.Bytes)
-	return (!ascii(text) || bytes.Contains(text, []byte(`\u`)) || bytes.Contains(text, []byte(`\U`))) && !norm.NFC.IsNormal(unescaped(text))
+	return (!syntax.IsASCII(text) || bytes.Contains(text, []byte(`\u`)) || bytes.Contains(text, []byte(`\U`))) && !norm.NFC.IsNormal(unescaped(text))
 }
 
 // escapedRune is a character in a string of HCL that is written as its number.

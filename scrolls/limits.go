@@ -10,17 +10,17 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
+
+	"golem/scrolls/internal/funcs"
 )
 
 // What a scroll may ask for. A few lines can ask for all memory there is, by values that
 // double, loops in loops or text that is put into itself.
 const (
-	// maxSourceFile is the largest file of HCL, maxWords how many words and signs it may
-	// have: a parsed one takes some hundred bytes.
+	// maxSourceFile is the largest file of HCL.
 	maxSourceFile = 64 << 20
-	maxWords      = 3_000_000
 	// maxValue bounds one value, all that is in it counted: the bytes of texts, and valueCost for each value.
-	maxValue  = 64 << 20
+	maxValue  = funcs.MaxValue
 	valueCost = 16
 	// maxDeclared bounds the glyphs, and the instances of blocks, of a scroll.
 	maxDeclared = 100_000

@@ -13,6 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/scrolls/internal/mask"
+	"golem/scrolls/internal/syntax"
 )
 
 // Options are what a scroll is loaded with: everything that is not written in it.
@@ -137,7 +138,7 @@ func (l *loader) read(path string, then func(bodies []*hclsyntax.Body, vars []st
 func LoadText(text string, o Options) (*Scroll, error) {
 	l := newLoader(o)
 	const name = "the scroll"
-	if err := parseable([]byte(text), name); err != nil {
+	if err := syntax.Check([]byte(text), name); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
 	return l.guarded(func() error {

@@ -4,16 +4,16 @@
 // Load is the way in, and guarded (limits.go) stops it if a scroll asks for too much. A load passes through these
 // files:
 //
-//   - source.go reads and parses the files, and nesting.go refuses those that the parser could not take.
-//   - variables.go and given.go give variables their values, validation.go checks them.
+//   - source.go reads the files, and package internal/syntax parses them.
+//   - variables.go and variable_values.go give variables their values, validation.go checks them.
 //   - names.go evaluates locals and modules, each after those it refers to. module.go includes a module.
 //   - tree.go walks the scrolls and their leaves. policies.go reads the policies on the way.
 //   - glyph.go and attribute.go evaluate a glyph, repeat.go its for_each and when, meta.go its other common
 //     arguments. adopts.go marks what adopt blocks name.
 //
-// functions.go lists the functions. diagnostics.go shows mistakes, and the secret files keep sensitive values out
-// of them. What is left makes keys and content ids (key.go, cid.go), stores glyphs in the journal (stored.go) and
-// writes HCL (write.go, format.go).
+// Package internal/funcs has the pure functions, and filefuncs.go those that read files. diagnostics.go shows
+// mistakes, and the secret files keep sensitive values out of them. The other files make keys and content ids (key.go,
+// cid.go), store glyphs in the journal (stored.go) and write HCL (write.go, format.go).
 //
 // What always holds:
 //

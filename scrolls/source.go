@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
+	"golem/scrolls/internal/syntax"
 	"golem/scrolls/pattern"
 )
 
@@ -56,7 +57,7 @@ func readBytes(what, name string) ([]byte, error) {
 
 // textOf is what a file's bytes say, if HCL may be in them.
 func textOf(what, name string, src []byte) ([]byte, error) {
-	return textIn(what, name, src, parseable)
+	return textIn(what, name, src, syntax.Check)
 }
 
 // textIn is textOf with another look at the text.
@@ -80,11 +81,11 @@ func readFile(name string) (src []byte, file *hcl.File, diags hcl.Diagnostics, e
 	src, err = readBytes("scroll", name)
 	if err == nil {
 		src, err = textIn("scroll", name, src, func(text []byte, name string) error {
-			if err := bearable(text); err != nil {
+			if err := syntax.CheckSize(text); err != nil {
 				return err
 			}
-			if file, read = parsePlain(unixLines(text), name); file == nil {
-				return parseable(text, name)
+			if file, read = syntax.ParsePlain(unixLines(text), name); file == nil {
+				return syntax.Check(text, name)
 			}
 			return nil
 		})
@@ -125,7 +126,7 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 			Detail: "A scroll is UTF-8 text. Save it so; bytes of any other kind are written as content_base64, or stand in a file of their own.", Subject: &at,
 		}}
 	}
-	file, diags := parseConfig(src, name)
+	file, diags := syntax.ParseConfig(src, name)
 	diags = firstQuote(diags)
 	for _, d := range diags {
 		d.Extra = badSyntax{}

@@ -9,6 +9,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/function"
+
+	"golem/scrolls/internal/funcs"
+	"golem/scrolls/internal/syntax"
 )
 
 // templates are the functions that evaluate a file or a text as a template, with the given
@@ -16,7 +19,7 @@ import (
 func (l *loader) templates(all map[string]function.Function) (file, text function.Function) {
 	inner := maps.Clone(all)
 	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true}
-	file = returning(cty.String, append(texts("path"), vars), func(args []cty.Value) (cty.Value, error) {
+	file = funcs.Returning(cty.String, append(funcs.StringParams("path"), vars), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
 		data, err := l.readFile(name)
 		if err != nil {
@@ -28,7 +31,7 @@ func (l *loader) templates(all map[string]function.Function) (file, text functio
 		}
 		return l.render(text, name, args[1], inner)
 	})
-	text = returning(cty.String, append(texts("template"), vars), func(args []cty.Value) (cty.Value, error) {
+	text = funcs.Returning(cty.String, append(funcs.StringParams("template"), vars), func(args []cty.Value) (cty.Value, error) {
 		return l.render(args[0].AsString(), "the template", args[1], inner)
 	})
 	return file, text
@@ -71,7 +74,7 @@ func (l *loader) parseTemplate(source, shown string) (hclsyntax.Expression, erro
 		return expr, nil
 	}
 	data := []byte(source)
-	if err := shallow(data, shown, hclsyntax.LexTemplate); err != nil {
+	if err := syntax.CheckWith(data, shown, hclsyntax.LexTemplate); err != nil {
 		return nil, function.NewArgErrorf(0, "cannot use %q: %w", shown, err)
 	}
 	expr, diags := hclsyntax.ParseTemplate(data, shown, hcl.InitialPos)

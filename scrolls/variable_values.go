@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"golang.org/x/text/unicode/norm"
+
+	"golem/scrolls/internal/syntax"
 )
 
 // A given is a value for a variable from outside its module.
@@ -45,7 +47,7 @@ func (l *loader) spelled(v *variable, g *given) (cty.Value, bool) {
 	if v.literal {
 		return cty.StringVal(g.text), true
 	}
-	if err := parseable([]byte(g.text), g.from); err != nil {
+	if err := syntax.Check([]byte(g.text), g.from); err != nil {
 		l.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s: %s.", v.name, g.from, err), v.block.DefRange())
 		return cty.NilVal, false
 	}

@@ -1,4 +1,4 @@
-package scrolls
+package syntax
 
 import (
 	"fmt"
@@ -8,21 +8,23 @@ import (
 )
 
 // The parser and the evaluation recurse, and a stack that is used up cannot be caught:
-// what would use it up is refused before.
+// source that would use it up is refused first.
 const (
 	maxNesting = 500    // brackets and templates in each other
 	maxChain   = 10_000 // operators, indexes and conditions that hang on each other
 )
 
-// parseable refuses source that the parser's or the evaluation's recursion could not take.
-func parseable(src []byte, name string) error {
-	return shallow(src, name, hclsyntax.LexConfig)
+// maxWords is how many words and signs a file may have: a parsed one takes some hundred bytes.
+const maxWords = 3_000_000
+
+// Check refuses source that the parser's or the evaluation's recursion could not take.
+func Check(src []byte, name string) error {
+	return CheckWith(src, name, hclsyntax.LexConfig)
 }
 
-// shallow is parseable for what a lexer makes of source. Most is settled by looking at
-// the bytes; only where there are many of them are the tokens looked at.
-func shallow(src []byte, name string, lex func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)) error {
-	if err := bearable(src); err != nil {
+// CheckWith is Check with a given lexer. It counts bytes first, and reads tokens only if the bytes are over a limit.
+func CheckWith(src []byte, name string, lex func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)) error {
+	if err := CheckSize(src); err != nil {
 		return err
 	}
 	nesting, operators := byteDepth(src)
@@ -43,8 +45,8 @@ func shallow(src []byte, name string, lex func([]byte, string, hcl.Pos) (hclsynt
 	return nil
 }
 
-// bearable refuses source of which the parser would make more than fits into memory.
-func bearable(src []byte) error {
+// CheckSize refuses source whose syntax tree would not fit into memory.
+func CheckSize(src []byte) error {
 	if len(src) > maxWords && wordsIn(src) > maxWords {
 		return fmt.Errorf("it has more than %d words and signs; text of this size belongs into a file of its own", maxWords)
 	}
@@ -59,7 +61,7 @@ func word(tokens hclsyntax.Tokens, i int) string {
 	return string(tokens[i].Bytes)
 }
 
-// wordsIn is an upper bound of what the parser makes of source.
+// wordsIn returns an upper bound of the tokens in source.
 func wordsIn(src []byte) int {
 	words := 0
 	inside := false // of a word
@@ -113,7 +115,7 @@ type level struct {
 	chain int
 }
 
-// step counts one token; next is the word behind it, for what begins a template's control.
+// step counts one token; next is the word after it, which may begin a template's control.
 func (n *nest) step(token hclsyntax.TokenType, next string) {
 	if len(n.levels) == 0 {
 		n.levels = append(n.levels, level{lines: true})

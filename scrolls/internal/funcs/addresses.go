@@ -1,4 +1,4 @@
-package scrolls
+package funcs
 
 import (
 	"errors"
@@ -13,11 +13,11 @@ import (
 
 // cidr makes a function of a network and some whole numbers.
 func cidr(numbers []string, fn func(netip.Prefix, []int64) (string, error)) function.Function {
-	params := texts("network")
+	params := StringParams("network")
 	for _, name := range numbers {
 		params = append(params, function.Parameter{Name: name, Type: cty.Number})
 	}
-	return returning(cty.String, params, func(args []cty.Value) (cty.Value, error) {
+	return Returning(cty.String, params, func(args []cty.Value) (cty.Value, error) {
 		network, err := netip.ParsePrefix(args[0].AsString())
 		if err != nil {
 			return cty.NilVal, function.NewArgErrorf(0, `it is not a network like "10.0.0.0/8"`)
@@ -80,9 +80,9 @@ func offset(addr netip.Addr, by *big.Int) netip.Addr {
 	return out
 }
 
-// cidrSubnetsFunc cuts networks of the given sizes out of a network, one behind the other.
+// cidrSubnetsFunc cuts networks of the given sizes out of a network, one after the other.
 var cidrSubnetsFunc = function.New(&function.Spec{
-	Params:   texts("prefix"),
+	Params:   StringParams("prefix"),
 	VarParam: &function.Parameter{Name: "bits", Type: cty.Number},
 	Type:     function.StaticReturnType(cty.List(cty.String)),
 	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {

@@ -1,4 +1,4 @@
-package scrolls
+package syntax
 
 import (
 	"bytes"
@@ -8,19 +8,19 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// parseConfig parses a file of HCL as hclsyntax.ParseConfig does, which alone decides what is right. Most of a scroll is
+// ParseConfig parses a file of HCL as hclsyntax.ParseConfig does, which alone decides what is right. Most of a scroll is
 // plain blocks, and these a plainParser reads many times faster into the very same tree. Whatever it does not know, and every
 // file with a mistake, is the library's.
-func parseConfig(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
-	if file, _ := parsePlain(src, name); file != nil {
+func ParseConfig(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
+	if file, _ := ParsePlain(src, name); file != nil {
 		return file, nil
 	}
 	return hclsyntax.ParseConfig(src, name, hcl.InitialPos)
 }
 
-// parsePlain returns nil if the library has to read the file, and what it had the library read if not. It takes any bytes: what
-// it gives to the library is parseable.
-func parsePlain(src []byte, name string) (file *hcl.File, read []hclsyntax.Node) {
+// ParsePlain returns the file, and the parts of it that the library parsed; nil if the library has to parse all of it.
+// It takes any bytes: every part that it gives to the library is within the limits of Check.
+func ParsePlain(src []byte, name string) (file *hcl.File, read []hclsyntax.Node) {
 	if bytes.IndexByte(src, '\r') >= 0 || !bytes.HasSuffix(src, []byte("\n")) || bytes.HasPrefix(src, []byte("\xef\xbb\xbf")) || !utf8.Valid(src) {
 		return nil, nil
 	}
@@ -47,7 +47,7 @@ type plainParser struct {
 	start int // of the line
 	deep  int // how many blocks and templates are open
 	bad   bool
-	read  []hclsyntax.Node // what the library made
+	read  []hclsyntax.Node // the parts that the library parsed
 
 	gathered []byte // the text of a template since its last part
 }
@@ -58,7 +58,7 @@ func (p *plainParser) enter() bool {
 	return p.deep <= maxNesting
 }
 
-// takes says whether the library's recursion can take a part of the file.
+// takes reports whether the library's recursion can take a part of the file.
 func (p *plainParser) takes(part []byte) bool {
 	nesting, operators := byteDepth(part)
 	return p.deep+nesting <= maxNesting && operators <= maxChain
@@ -68,14 +68,14 @@ func (p *plainParser) pos() hcl.Pos {
 	return hcl.Pos{Line: p.line, Column: p.at - p.start + 1, Byte: p.at}
 }
 
-// span is what was read since a place.
+// span returns the range that was read since a position.
 func (p *plainParser) span(from hcl.Pos) hcl.Range {
 	return hcl.Range{Filename: p.name, Start: from, End: p.pos()}
 }
 
 func (p *plainParser) here() hcl.Range { return p.span(p.pos()) }
 
-// peek returns the next byte, or one further on; 0 behind the end.
+// peek returns the next byte, or one further on; 0 after the end.
 func (p *plainParser) peek(more int) byte {
 	if p.at+more < len(p.src) {
 		return p.src[p.at+more]
@@ -95,7 +95,7 @@ func (p *plainParser) spaces() {
 	}
 }
 
-// comment says whether a comment begins here that ends with the line.
+// comment reports whether a comment begins here that ends with the line.
 func (p *plainParser) comment() bool { return p.peek(0) == '#' || p.peek(0) == '/' && p.peek(1) == '/' }
 
 // blank passes empty lines and comments.
@@ -120,7 +120,7 @@ func (p *plainParser) toLineEnd() {
 	}
 }
 
-// lineEnds says whether nothing but a comment follows on the line.
+// lineEnds reports whether nothing but a comment follows on the line.
 func (p *plainParser) lineEnds() bool {
 	p.spaces()
 	return p.at == len(p.src) || p.src[p.at] == '\n' || p.comment()
@@ -144,7 +144,7 @@ func (p *plainParser) word() string {
 	return string(p.src[from:p.at])
 }
 
-// file reads the whole file. A block that it does not know how to read it gives to the library, and goes on behind it.
+// file reads the whole file. A block that it does not know how to read it gives to the library, and goes on after it.
 func (p *plainParser) file(body *hclsyntax.Body) bool {
 	body.Attributes, body.Blocks = hclsyntax.Attributes{}, hclsyntax.Blocks{}
 	p.spaces()
@@ -165,7 +165,7 @@ func (p *plainParser) file(body *hclsyntax.Body) bool {
 	return true
 }
 
-// leave has the library read what stands from here to the next line that is only "}". If that is not the end of a block, the
+// leave has the library read the text from here to the next line that is only "}". If that is not the end of a block, the
 // library finds a mistake, and then it reads the whole file.
 func (p *plainParser) leave(body *hclsyntax.Body) bool {
 	from := p.pos()

@@ -1,4 +1,4 @@
-package scrolls
+package funcs
 
 import (
 	"encoding/base64"
@@ -35,7 +35,7 @@ func charset(arg cty.Value) (encoding.Encoding, error) {
 
 // recoded makes a function of a text and the name of a character encoding.
 func recoded(name string, fn func(text string, in encoding.Encoding) (string, error)) function.Function {
-	return returning(cty.String, texts(name, "encoding"), func(args []cty.Value) (cty.Value, error) {
+	return Returning(cty.String, StringParams(name, "encoding"), func(args []cty.Value) (cty.Value, error) {
 		in, err := charset(args[1])
 		if err != nil {
 			return cty.NilVal, err
@@ -76,7 +76,7 @@ var namespaces = map[string]uuid.UUID{
 }
 
 // uuidFunc is the UUID of a name in a namespace, always the same.
-var uuidFunc = returning(cty.String, texts("namespace", "name"), func(args []cty.Value) (cty.Value, error) {
+var uuidFunc = Returning(cty.String, StringParams("namespace", "name"), func(args []cty.Value) (cty.Value, error) {
 	space, ok := namespaces[args[0].AsString()]
 	if !ok {
 		var err error

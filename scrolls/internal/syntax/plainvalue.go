@@ -1,4 +1,4 @@
-package scrolls
+package syntax
 
 import (
 	"bytes"
@@ -10,7 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// value reads what an argument is. What is not plain the library reads.
+// value reads an argument's value. The library reads a value that is not plain.
 func (p *plainParser) value() hclsyntax.Expression {
 	from := *p
 	var value hclsyntax.Expression
@@ -54,11 +54,12 @@ func (p *plainParser) library(end int) hclsyntax.Expression {
 		p.start = p.at + bytes.LastIndexByte(text, '\n') + 1
 	}
 	p.at = end
-	p.bad = len(diags) > 0 || !ascii(p.src[p.start:end]) // a column is a character, not a byte
+	p.bad = len(diags) > 0 || !IsASCII(p.src[p.start:end]) // a column is a character, not a byte
 	return value
 }
 
-func ascii(text []byte) bool {
+// IsASCII reports whether every byte of a text is ASCII.
+func IsASCII(text []byte) bool {
 	for len(text) >= 8 && binary.LittleEndian.Uint64(text)&0x8080808080808080 == 0 {
 		text = text[8:]
 	}
@@ -198,7 +199,7 @@ func (t *template) cut() {
 	t.any = false
 }
 
-// put reads what is put into the text here: "${" and an expression.
+// put reads an interpolation: "${" and an expression.
 func (t *template) put() {
 	p := t.p
 	t.cut()
@@ -336,7 +337,7 @@ func (p *plainParser) heredocLine(t *template, line []byte) {
 			p.at += n
 		}
 		switch c, next := p.peek(0), p.peek(1); {
-		case c == '$' && next == '{' && p.peek(2) != '~' && ascii(line):
+		case c == '$' && next == '{' && p.peek(2) != '~' && IsASCII(line):
 			was := p.line
 			if t.put(); p.line != was { // what is put there goes on in other lines
 				p.bad = true

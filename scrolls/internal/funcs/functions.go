@@ -1,4 +1,4 @@
-package scrolls
+package funcs
 
 import (
 	"crypto/md5"
@@ -21,10 +21,18 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
 
-// functions is the language's function set: terraform's core set under its names, as far as it is pure. Nothing
-// here tells the time or makes up a value: a plan must be repeatable.
-func (l *loader) functions() map[string]function.Function {
-	all := map[string]function.Function{
+// Sensitive is the mark on values that must not be shown.
+var Sensitive = sensitiveMark{}
+
+type sensitiveMark struct{}
+
+// MaxValue is the size in bytes of the largest value. Functions refuse to make a longer text.
+const MaxValue = 64 << 20
+
+// Pure returns a new map of the functions that read nothing but their arguments: terraform's core set under its names.
+// None tells the time or makes up a value, because a plan must be repeatable.
+func Pure() map[string]function.Function {
+	return map[string]function.Function{
 		// numbers
 		"abs": stdlib.AbsoluteFunc, "ceil": stdlib.CeilFunc, "floor": stdlib.FloorFunc, "log": stdlib.LogFunc,
 		"max": stdlib.MaxFunc, "min": stdlib.MinFunc, "parseint": stdlib.ParseIntFunc, "pow": stdlib.PowFunc,
@@ -80,14 +88,12 @@ func (l *loader) functions() map[string]function.Function {
 		// marks
 		"sensitive": markFunc(true), "nonsensitive": markFunc(false), "issensitive": isSensitiveFunc,
 	}
-	l.fileFunctions(all)
-	return all
 }
 
 type params = []function.Parameter
 
-// texts are parameters that are strings.
-func texts(names ...string) params {
+// StringParams returns parameters of type string.
+func StringParams(names ...string) params {
 	all := make(params, len(names))
 	for i, name := range names {
 		all[i] = function.Parameter{Name: name, Type: cty.String}
@@ -95,8 +101,8 @@ func texts(names ...string) params {
 	return all
 }
 
-// returning makes a function whose value is always of one type.
-func returning(t cty.Type, takes params, fn func(args []cty.Value) (cty.Value, error)) function.Function {
+// Returning makes a function whose value is always of one type.
+func Returning(t cty.Type, takes params, fn func(args []cty.Value) (cty.Value, error)) function.Function {
 	return function.New(&function.Spec{
 		Params: takes, Type: function.StaticReturnType(t),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) { return fn(args) },
@@ -104,11 +110,11 @@ func returning(t cty.Type, takes params, fn func(args []cty.Value) (cty.Value, e
 }
 
 // text makes a function of one string.
-func text(fn func(string) (string, error)) function.Function { return textNamed("text", fn) }
+func text(fn func(string) (string, error)) function.Function { return OfString("text", fn) }
 
-// textNamed makes a function of one string, which messages call by a name.
-func textNamed(name string, fn func(string) (string, error)) function.Function {
-	return returning(cty.String, texts(name), func(args []cty.Value) (cty.Value, error) {
+// OfString makes a function of one string, which messages call by a name.
+func OfString(name string, fn func(string) (string, error)) function.Function {
+	return Returning(cty.String, StringParams(name), func(args []cty.Value) (cty.Value, error) {
 		out, err := fn(args[0].AsString())
 		if err != nil {
 			return cty.NilVal, function.NewArgError(0, err)
@@ -137,12 +143,12 @@ func decodeBase64(s string) (string, error) {
 }
 
 // replaceFunc is terraform's replace: a pattern between slashes is a regular expression, anything else is literal.
-var replaceFunc = returning(cty.String, texts("text", "old", "new"), func(args []cty.Value) (cty.Value, error) {
+var replaceFunc = Returning(cty.String, StringParams("text", "old", "new"), func(args []cty.Value) (cty.Value, error) {
 	old := args[1].AsString()
 	if len(old) > 1 && old[0] == '/' && old[len(old)-1] == '/' {
 		return replacePattern(args[0], old[1:len(old)-1], args[2])
 	}
-	if n := strings.Count(args[0].AsString(), old) * len(args[2].AsString()); n > maxValue {
+	if n := strings.Count(args[0].AsString(), old) * len(args[2].AsString()); n > MaxValue {
 		return cty.NilVal, errTooLong
 	}
 	return stdlib.Replace(args[0], args[1], args[2])
@@ -150,13 +156,13 @@ var replaceFunc = returning(cty.String, texts("text", "old", "new"), func(args [
 
 // compare makes a function that asks something of a text and a part of it.
 func compare(fn func(text, part string) bool) function.Function {
-	return returning(cty.Bool, texts("text", "part"), func(args []cty.Value) (cty.Value, error) {
+	return Returning(cty.Bool, StringParams("text", "part"), func(args []cty.Value) (cty.Value, error) {
 		return cty.BoolVal(fn(args[0].AsString(), args[1].AsString())), nil
 	})
 }
 
 // lengthFunc counts elements of a collection or characters of a string.
-var lengthFunc = returning(cty.Number, params{
+var lengthFunc = Returning(cty.Number, params{
 	{Name: "value", Type: cty.DynamicPseudoType, AllowDynamicType: true, AllowMarked: true},
 }, func(args []cty.Value) (cty.Value, error) {
 	value, marks := args[0].Unmark()
@@ -174,7 +180,7 @@ var lengthFunc = returning(cty.Number, params{
 })
 
 // oneFunc is the only element of a list, or null for none.
-var oneFunc = returning(cty.DynamicPseudoType, params{{Name: "list", Type: cty.DynamicPseudoType}}, func(args []cty.Value) (cty.Value, error) {
+var oneFunc = Returning(cty.DynamicPseudoType, params{{Name: "list", Type: cty.DynamicPseudoType}}, func(args []cty.Value) (cty.Value, error) {
 	if !args[0].CanIterateElements() {
 		return cty.NilVal, function.NewArgErrorf(0, "it is not a list, set or tuple")
 	}
@@ -190,7 +196,7 @@ var oneFunc = returning(cty.DynamicPseudoType, params{{Name: "list", Type: cty.D
 	return cty.NilVal, function.NewArgErrorf(0, "it has more than one element")
 })
 
-var sumFunc = returning(cty.Number, params{{Name: "list", Type: cty.List(cty.Number)}}, func(args []cty.Value) (cty.Value, error) {
+var sumFunc = Returning(cty.Number, params{{Name: "list", Type: cty.List(cty.Number)}}, func(args []cty.Value) (cty.Value, error) {
 	if args[0].LengthInt() == 0 {
 		return cty.NilVal, function.NewArgErrorf(0, "it is empty. Where it may be, add a 0: sum(concat([0], …))")
 	}
@@ -210,7 +216,7 @@ func markFunc(mark bool) function.Function {
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 			value, _ := args[0].Unmark()
 			if mark {
-				return value.Mark(sensitive), nil
+				return value.Mark(Sensitive), nil
 			}
 			return value, nil
 		},

@@ -1,4 +1,4 @@
-package scrolls
+package syntax
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -18,7 +19,7 @@ import (
 func everyScroll(t testing.TB) map[string]string {
 	all := map[string]string{}
 	inScript, inPage := regexp.MustCompile(`(?ms)^-- (\S+\.hcl) --\n(.*?)(^-- |\z)`), regexp.MustCompile("(?ms)^```hcl\n(.*?)^```")
-	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir("../../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
@@ -63,7 +64,7 @@ var plainCases = []string{
 // sameAsLibrary fails if a file is read otherwise than the library reads it. It says whether it was read without it.
 func sameAsLibrary(t testing.TB, name, src string) bool {
 	t.Helper()
-	file, _ := parsePlain([]byte(src), "x.hcl")
+	file, _ := ParsePlain([]byte(src), "x.hcl")
 	if file == nil {
 		return false
 	}
@@ -142,10 +143,8 @@ func FuzzPlain(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, src string) {
-		if parseable([]byte(src), "x.hcl") == nil {
-			if _, bad := notUTF8([]byte(src), "x.hcl"); !bad {
-				sameAsLibrary(t, "fuzz", src)
-			}
+		if Check([]byte(src), "x.hcl") == nil && utf8.ValidString(src) {
+			sameAsLibrary(t, "fuzz", src)
 		}
 	})
 }
@@ -159,7 +158,7 @@ func TestWhatIsNestedTooDeepIsNotPlain(t *testing.T) {
 		"a = " + strings.Repeat("\"${", deep) + "b" + strings.Repeat("}\"", deep) + "\n",
 		"a = b" + strings.Repeat(" + b", deep) + "\n",
 	} {
-		if file, _ := parsePlain([]byte(src), "x.hcl"); file != nil {
+		if file, _ := ParsePlain([]byte(src), "x.hcl"); file != nil {
 			t.Errorf("%.20s… is read", src)
 		}
 	}
@@ -168,7 +167,7 @@ func TestWhatIsNestedTooDeepIsNotPlain(t *testing.T) {
 // TestALongHeredocIsPlain: the time that the library takes for one grows with the square of its lines.
 func TestALongHeredocIsPlain(t *testing.T) {
 	src := "file \"/etc/long\" {\n  content = <<-EOT\n" + strings.Repeat("    another line of ${local.text}, and what follows it\n    and one without\n    and one more\n", 15_000) + "  EOT\n}\n"
-	if file, _ := parsePlain([]byte(src), "x.hcl"); file == nil {
+	if file, _ := ParsePlain([]byte(src), "x.hcl"); file == nil {
 		t.Fatal("the library has to read it")
 	}
 }

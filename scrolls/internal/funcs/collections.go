@@ -1,4 +1,4 @@
-package scrolls
+package funcs
 
 import (
 	"time"
@@ -10,7 +10,7 @@ import (
 
 // every makes alltrue (want true) and anytrue (want false): the answer is want, unless one element is not.
 func every(want bool) function.Function {
-	return returning(cty.Bool, params{{Name: "list", Type: cty.List(cty.Bool)}}, func(args []cty.Value) (cty.Value, error) {
+	return Returning(cty.Bool, params{{Name: "list", Type: cty.List(cty.Bool)}}, func(args []cty.Value) (cty.Value, error) {
 		for it := args[0].ElementIterator(); it.Next(); {
 			_, value := it.Element()
 			if !value.IsKnown() { // a mistake elsewhere, which is told there
@@ -25,7 +25,7 @@ func every(want bool) function.Function {
 }
 
 // indexFunc is the place of the first element that equals a value.
-var indexFunc = returning(cty.Number, params{
+var indexFunc = Returning(cty.Number, params{
 	{Name: "list", Type: cty.DynamicPseudoType}, {Name: "value", Type: cty.DynamicPseudoType},
 }, func(args []cty.Value) (cty.Value, error) {
 	if t := args[0].Type(); !t.IsListType() && !t.IsTupleType() {
@@ -79,7 +79,7 @@ var matchKeysFunc = function.New(&function.Spec{
 })
 
 // transposeFunc turns a map of lists of words into a map from each word to the keys that had it, sorted.
-var transposeFunc = returning(cty.Map(cty.List(cty.String)), params{
+var transposeFunc = Returning(cty.Map(cty.List(cty.String)), params{
 	{Name: "map", Type: cty.Map(cty.List(cty.String))},
 }, func(args []cty.Value) (cty.Value, error) {
 	turned := map[string][]cty.Value{}
@@ -104,7 +104,7 @@ var transposeFunc = returning(cty.Map(cty.List(cty.String)), params{
 })
 
 // timeCompareFunc is -1, 0 or 1 as the first time is before, at or after the second.
-var timeCompareFunc = returning(cty.Number, texts("a", "b"), func(args []cty.Value) (cty.Value, error) {
+var timeCompareFunc = Returning(cty.Number, StringParams("a", "b"), func(args []cty.Value) (cty.Value, error) {
 	var times [2]time.Time
 	for i := range times {
 		t, err := time.Parse(time.RFC3339, args[i].AsString())

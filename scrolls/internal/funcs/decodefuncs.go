@@ -1,4 +1,4 @@
-package scrolls
+package funcs
 
 import (
 	"bytes"
@@ -101,3 +101,6 @@ func wasBoolean(name string) bool {
 	}
 	return false
 }
+
+// withoutMark takes the byte-order mark off a text that a function parses.
+func withoutMark(text string) string { return strings.TrimPrefix(text, "\ufeff") }

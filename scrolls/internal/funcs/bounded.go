@@ -1,4 +1,4 @@
-package scrolls
+package funcs
 
 import (
 	"errors"
@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// maxProduct bounds what setproduct makes of a few short lists.
+	// maxProduct bounds the combinations that setproduct makes.
 	maxProduct = 100_000
-	// maxIndent bounds what indent puts before every line.
+	// maxIndent bounds the spaces that indent puts before every line.
 	maxIndent = 1_000
 )
 
@@ -39,27 +39,27 @@ var setProductFunc = function.New(&function.Spec{
 })
 
 // indentFunc is terraform's indent, by no more than a line could need.
-var indentFunc = returning(cty.String, params{
+var indentFunc = Returning(cty.String, params{
 	{Name: "spaces", Type: cty.Number}, {Name: "text", Type: cty.String},
 }, func(args []cty.Value) (cty.Value, error) {
 	var spaces int
 	if gocty.FromCtyValue(args[0], &spaces) != nil || spaces < 0 || spaces > maxIndent {
 		return cty.NilVal, function.NewArgErrorf(0, "it is not a whole number from 0 to %d", maxIndent)
 	}
-	if strings.Count(args[1].AsString(), "\n")*spaces > maxValue {
+	if strings.Count(args[1].AsString(), "\n")*spaces > MaxValue {
 		return cty.NilVal, errTooLong
 	}
 	return stdlib.IndentFunc.Call(args)
 })
 
-var errTooLong = fmt.Errorf("what it makes is longer than %d MiB", maxValue>>20)
+var errTooLong = fmt.Errorf("what it makes is longer than %d MiB", MaxValue>>20)
 
 // replacePattern is replace with a regular expression.
 func replacePattern(text cty.Value, pattern string, with cty.Value) (cty.Value, error) {
 	if found, err := regexp.Compile(pattern); err == nil {
 		places := len(found.FindAllStringIndex(text.AsString(), -1))
 		longest := len(with.AsString()) + strings.Count(with.AsString(), "$")*len(text.AsString())
-		if longest > 0 && places > maxValue/longest {
+		if longest > 0 && places > MaxValue/longest {
 			return cty.NilVal, errTooLong
 		}
 	}
@@ -78,17 +78,17 @@ var joinFunc = function.New(&function.Spec{
 				parts += list.LengthInt()
 			}
 		}
-		if long := len(args[0].AsString()); long > 0 && parts > maxValue/long {
+		if long := len(args[0].AsString()); long > 0 && parts > MaxValue/long {
 			return cty.NilVal, errTooLong
 		}
 		return stdlib.JoinFunc.Call(args)
 	},
 })
 
-// divideFunc and moduloFunc are the operators, which take nothing for a divisor.
+// Divide and Modulo are the operators. They refuse a divisor of 0.
 var (
-	divideFunc = dividing(stdlib.DivideFunc)
-	moduloFunc = dividing(stdlib.ModuloFunc)
+	Divide = dividing(stdlib.DivideFunc)
+	Modulo = dividing(stdlib.ModuloFunc)
 )
 
 func dividing(by function.Function) function.Function {
