@@ -81,9 +81,6 @@ func (groups) Look(_ context.Context, w *port.World, name string) (groupState, e
 	return s, nil
 }
 
-// Carry has nothing to add: golem takes no notes on groups.
-func (groups) Carry(now, _ groupState) groupState { return now }
-
 // Compared returns what is compared of a group. Its members are not: the users declare them.
 func (groups) Compared(s groupState) any { return []any{s.There, s.gid()} }
 

@@ -19,7 +19,7 @@ import (
 // they are in, their home, and the SSH keys that open them.
 type users struct{}
 
-// Rank implements port.Ranker.
+// Rank implements single.Ranker.
 func (users) Rank() int { return port.RankUser }
 
 // The reconcilers of this package.

@@ -86,9 +86,6 @@ func formerName(name string) string { return name + ".former" }
 // containers looks at containers and changes them.
 type containers struct{}
 
-// Carry returns what is seen now: golem notes nothing beside that.
-func (containers) Carry(now, _ containerState) containerState { return now }
-
 // Compared returns a state without what is only kept.
 func (containers) Compared(s containerState) any {
 	s.Restart = ""

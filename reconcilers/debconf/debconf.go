@@ -61,9 +61,6 @@ func (answers) Compared(a Answer) any {
 	return []any{a.Question != "", value, given, a.Secret && a.Question != ""}
 }
 
-// Carry is part of what the engine asks for where not all of a state is compared.
-func (answers) Carry(now, _ Answer) Answer { return now }
-
 func (answers) Show(a Answer) map[string]any {
 	value, given := a.is()
 	if a.Question == "" {

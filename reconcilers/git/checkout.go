@@ -103,11 +103,6 @@ func (r runner) checkIndex(ctx context.Context) error {
 	return err
 }
 
-// Compared and Carry are part of what the engine asks for where a state has more than is compared.
-func (checkouts) Compared(c Checkout) any { return c }
-
-func (checkouts) Carry(now, _ Checkout) Checkout { return now }
-
 func (checkouts) Show(c Checkout) map[string]any {
 	if !c.is() {
 		return nil

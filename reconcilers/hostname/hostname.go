@@ -60,9 +60,7 @@ func (names) Look(ctx context.Context, w *port.World, _ string) (State, error) {
 	return s, err
 }
 
-// Carry and Compared leave out what does not change the name, like a comment in the file.
-func (names) Carry(now, _ State) State { return now }
-
+// Compared leaves out what does not change the name, like a comment in the file.
 func (names) Compared(s State) any { return []string{s.boots(), s.Running} }
 
 func (names) Show(s State) map[string]any {

@@ -109,9 +109,7 @@ func read(w *port.World, file string) (value string, there bool, err error) {
 	return plainValue(string(text)), true, nil
 }
 
-// Carry and Compared leave out what follows from the rest, or is the kernel's own doing.
-func (parameters) Carry(now, _ Parameter) Parameter { return now }
-
+// Compared leaves out what follows from the rest, or is the kernel's own doing.
 func (parameters) Compared(p Parameter) any {
 	return []any{p.There, p.Value, p.Node.Type == host.File, p.Text}
 }

@@ -52,11 +52,6 @@ func (mounts) Look(_ context.Context, w *port.World, target string) (Mount, erro
 	return all[target], err
 }
 
-// Compared and Carry are part of what the engine asks for where a state has more than is compared.
-func (mounts) Compared(m Mount) any { return m }
-
-func (mounts) Carry(now, _ Mount) Mount { return now }
-
 func (mounts) Show(m Mount) map[string]any {
 	if !m.is() {
 		return nil

@@ -1,26 +1,11 @@
 package port
 
 import (
-	"context"
 	"fmt"
 
 	"golem/reconcilers/host"
 	"golem/scrolls"
 )
-
-// An Adopter can declare what is on the host already. The command "golem adopt" asks for it.
-type Adopter interface {
-	// Adopt returns the attributes of a glyph that declares a thing just as it is. id is the name
-	// of the thing on the host. A kind with a Shape gets its keys, too. The error is a Refusal if the
-	// thing cannot be declared.
-	Adopt(ctx context.Context, w *World, kind, id string) (scrolls.Attrs, error)
-}
-
-// A FileReader has things that configuration files set up. "golem adopt --scan" proposes those things in place of a file.
-type FileReader interface {
-	// InFile names the things that a file sets up, if a scroll can declare all that is in it; else nothing.
-	InFile(ctx context.Context, w *World, file string) []string
-}
 
 // A Refusal says why a thing cannot be declared as it is.
 type Refusal string

@@ -4,7 +4,7 @@
 // The engine gives a Reconciler a World, which is the host as the run sees it so far, and a
 // Request, which is what one leaf wants of one resource. The reconciler answers with a Turn: the
 // step as the journal will have it, and the words for people. Read reconciler.go first, then
-// turn.go and world.go.
+// turn.go and world.go. hooks.go has the optional interfaces.
 //
 // A run goes through a reconciler in this order:
 //

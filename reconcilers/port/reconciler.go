@@ -74,6 +74,10 @@ type Mistake struct {
 }
 
 // A Store takes bytes that must outlive a change to the host. The journal is one.
+//
+// Prune deletes the bytes that no remaining step, record or ledger entry names. It finds their hashes in JSON fields called
+// "blob", at any depth, and in the file references of glyphs. So a kind must keep each hash that its undo opens in such a field,
+// as host.Node does. Package suite checks that.
 type Store interface {
 	host.Blobs
 	// Put stores bytes. They are durable with the next commit of an intent.
@@ -88,71 +92,6 @@ type Store interface {
 	// durable on return. UndoNote returns it until the undo is journaled, and "" for nothing.
 	NoteUndo(step int64, note string) error
 	UndoNote(step int64) (string, error)
-}
-
-// The interfaces that follow are for reconcilers that can do more. The engine asks for each.
-
-// A Refresher makes sure that what a plan is made from is complete and up to date. It is asked
-// before an apply plans; a plan alone waits for nothing and refreshes nothing.
-type Refresher interface {
-	// Refresh is given the glyphs that are declared, and those of the same lineage in force.
-	Refresh(ctx context.Context, w *World, declared, applied []*scrolls.Glyph) error
-}
-
-// A Keeper knows paths that a glyph keeps though it does not name them.
-type Keeper interface {
-	Keeps(w *World, resource string, g *scrolls.Glyph) []string
-}
-
-// A Firer has kinds with triggers.
-type Firer interface {
-	// Foretell says what firing would do to the host as the world has it; nil for nothing.
-	Foretell(w *World, g *scrolls.Glyph, resource, action string) (*UnitEffect, error)
-	// Fire does it. It says false if there was nothing to do.
-	Fire(ctx context.Context, w *World, g *scrolls.Glyph, resource, action string) (did bool, err error)
-}
-
-// A LastFirer has things that go on running when their glyph goes. The triggers of such a glyph fire
-// once more at the end of that run, when the files that the thing has read are back.
-type LastFirer interface {
-	// FiresLast says nothing more: having it is the answer.
-	FiresLast()
-}
-
-// A Flusher has something to do once after a leaf's changes and before any trigger, like telling
-// a manager to read what changed.
-type Flusher interface {
-	Flush(ctx context.Context, w *World) error
-}
-
-// A Halter keeps things that run. On a rollback, what a step started has to stop before the files
-// beneath it are taken back, and what the step stopped is started only when all files are back.
-type Halter interface {
-	// Halt stops and disables what a step started. It may be called twice. Undo after it
-	// does the rest.
-	Halt(ctx context.Context, w *World, s *state.Step) error
-}
-
-// A Stayer has steps that cannot always be taken back.
-type Stayer interface {
-	// Stays says what is left of a step though it was taken back; "" for nothing. whole says
-	// that the step had come to its end.
-	Stays(s *state.Step, whole bool) string
-}
-
-// A Lasting can say whether a by-product that golem made is still there.
-type Lasting interface {
-	There(w *World, made *state.Entry) (bool, error)
-}
-
-// A Teller tells people what was found before golem in words of its own.
-type Teller interface {
-	TellFound(found json.RawMessage) string
-}
-
-// A Shower records more of what was found than may be shown.
-type Shower interface {
-	ShowFound(rec *state.Record) json.RawMessage
 }
 
 // IsUnknown says that a record does not know what was there before golem.

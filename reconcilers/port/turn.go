@@ -211,19 +211,26 @@ type UnitEffect struct {
 // UnitVerbs are the things that can become of a unit, the strongest first.
 var UnitVerbs = []string{"stop", "restart", "start", "reload", "restore", "forget"}
 
-// A Sight is what a turn saw, if it can be compared with what another turn saw.
-type Sight interface {
-	Same(other any) bool
-}
-
-// A Parted is a Sight of several parts.
-type Parted interface {
-	// Among says whether each part has its like in one of others.
-	Among(others []any) bool
-}
-
 // Moved says whether a second look saw something else than the approved plan did.
 func (t *Turn) Moved(planned *Turn) bool {
 	now, ok := t.Seen.(Sight)
 	return ok && planned.Seen != nil && !now.Same(planned.Seen)
 }
+
+// PrintSight encodes a turn's observation, so that a saved plan can keep it and a later turn's can be compared with it.
+// Nothing in it changes by itself, not by a reboot either.
+func PrintSight(seen any) string {
+	if seen == nil {
+		return ""
+	}
+	if own, ok := seen.(Fingerprinter); ok {
+		return own.Print()
+	}
+	return string(host.Encode(seen))
+}
+
+// A node is the observation of a path. Package host cannot state that itself.
+var (
+	_ Sight         = host.Node{}
+	_ Fingerprinter = host.Node{}
+)

@@ -196,9 +196,6 @@ func inOrder(a, b string) int {
 
 func isUnitFile(p string) bool { return strings.HasPrefix(p, units.Dir) }
 
-// Carry is part of what the engine asks for where not all of a State is compared.
-func (process) Carry(now, _ State) State { return now }
-
 // Compared is what is compared of a process: what stands at its paths, and which units are up.
 func (process) Compared(s State) any {
 	nodes, up := map[string]host.Node{}, map[string]bool{}

@@ -126,9 +126,6 @@ func (archives) Compared(a Archive) any {
 	return []any{a.Source.Node.Type == host.File, fields(string(a.Source.Text)), a.Key.Node.Type == host.File, a.Key.Text, a.Auth.Text}
 }
 
-// Carry is part of what the engine asks for where not all of a state is compared.
-func (archives) Carry(now, _ Archive) Archive { return now }
-
 func (archives) Show(a Archive) map[string]any {
 	if !a.Source.There() {
 		return nil

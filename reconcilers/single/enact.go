@@ -16,9 +16,9 @@ import (
 )
 
 // Capture implements port.Reconciler. What is needed to undo a step is in its intent, unless the
-// resource is a capturer.
+// resource is a Capturer.
 func (r Reconciler[S]) Capture(ctx context.Context, w *port.World, store port.Store, turns []*port.Turn) error {
-	own, ok := r.own.(capturer[S])
+	own, ok := r.own.(Capturer[S])
 	if !ok {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (r Reconciler[S]) Foresee(w *port.World, s *state.Step) error {
 
 // Stays implements port.Stayer.
 func (r Reconciler[S]) Stays(s *state.Step, whole bool) string {
-	own, ok := r.own.(stayer[S])
+	own, ok := r.own.(Stayer[S])
 	if !ok {
 		return ""
 	}

@@ -26,7 +26,7 @@ func (s sight) Same(other any) bool {
 
 // sight returns the part of a thing that is compared.
 func (r Reconciler[S]) sight(s S) sight {
-	if own, ok := r.own.(noter[S]); ok {
+	if own, ok := r.own.(Comparer[S]); ok {
 		return sight(host.Encode(own.Compared(s)))
 	}
 	return sight(host.Encode(s))
@@ -113,7 +113,7 @@ func (r Reconciler[S]) tell(v View[S], target Target[S]) port.Change {
 		Before: r.own.Show(v.Now), After: r.own.Show(target.To),
 	}
 	c.There = port.Fields(c.Before) != nil
-	if own, ok := r.own.(presence[S]); ok {
+	if own, ok := r.own.(PresenceReporter[S]); ok {
 		c.There = own.There(v)
 	}
 	if port.Secret(v.Glyph) || v.Old != nil && port.Secret(v.Old) {
@@ -136,7 +136,7 @@ func (r Reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 		if k.Target.Missing != nil && !may {
 			return k.Target.Missing
 		}
-		if own, ok := r.own.(preparer[S]); ok {
+		if own, ok := r.own.(Preparer[S]); ok {
 			if err := own.Prepare(w, t, k.Change); err != nil {
 				return err
 			}
@@ -148,9 +148,9 @@ func (r Reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 	return nil
 }
 
-// settle lets a settler look again at a turn, now that the turns before it are known.
+// settle lets a Replanner look again at a turn, now that the turns before it are known.
 func (r Reconciler[S]) settle(w *port.World, t *port.Turn) error {
-	own, ok := r.own.(settler[S])
+	own, ok := r.own.(Replanner[S])
 	k, works := t.Work.(*Work[S])
 	if !ok || !works {
 		return nil

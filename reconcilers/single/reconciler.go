@@ -7,9 +7,9 @@
 // means that there is no such thing, and two states that are encoded alike are the same.
 //
 // A run passes through the files in this order: turn.go looks at the thing and asks the resource
-// for a Target; judge.go makes a step of that; enact.go carries the step out, or undoes it. The
-// kinds on it are in accounts, access, command and containers, with their tests; the conformance
-// suite of reconcilers holds all of them to the contract of port.Reconciler.
+// for a Target; judge.go makes a step of that; enact.go carries the step out, or undoes it.
+// hooks.go has the optional interfaces of a Resource. Package suite holds every kind to the
+// contract of port.Reconciler.
 package single
 
 import (
@@ -46,7 +46,7 @@ func (r Reconciler[S]) Kinds() []*port.Kind {
 
 // Rank implements port.Ranker, for a resource that has a rank.
 func (r Reconciler[S]) Rank(*port.Turn, []*port.Turn) int {
-	if own, ok := r.own.(interface{ Rank() int }); ok {
+	if own, ok := r.own.(Ranker); ok {
 		return own.Rank()
 	}
 	return 0
@@ -54,9 +54,7 @@ func (r Reconciler[S]) Rank(*port.Turn, []*port.Turn) int {
 
 // Adopt implements port.Adopter, for a resource that can be adopted.
 func (r Reconciler[S]) Adopt(ctx context.Context, w *port.World, _, id string) (scrolls.Attrs, error) {
-	own, ok := r.own.(interface {
-		Adopt(ctx context.Context, w *port.World, id string) (scrolls.Attrs, error)
-	})
+	own, ok := r.own.(Adopter)
 	if !ok {
 		return nil, port.Refuse("golem cannot tell how it is")
 	}

@@ -32,57 +32,6 @@ type Resource[S any] interface {
 	Show(s S) map[string]any
 }
 
-// The interfaces that follow are for resources that need more. Reconciler asks for each.
-
-// A capturer makes more durable before a step than the state of its thing.
-type capturer[S any] interface {
-	Capture(ctx context.Context, w *port.World, store port.Store, c Change[S]) error
-}
-
-// A preparer checks what it needs of the host, and notes by-products, in the order of the run:
-// it sees what the turns before leave.
-type preparer[S any] interface {
-	Prepare(w *port.World, t *port.Turn, c Change[S]) error
-}
-
-// A looker needs the glyph or the record to observe its thing. LookFor is called in place of Look.
-type looker[S any] interface {
-	LookFor(ctx context.Context, w *port.World, v View[S]) (S, error)
-}
-
-// A stayer has things that cannot always be taken back.
-type stayer[S any] interface {
-	// Stays says what is left of a step though c undoes it; "" for nothing. whole says that
-	// the step had come to its end.
-	Stays(c Change[S], whole bool) string
-}
-
-// A noter has notes in its S of what golem did, which no look at the host can tell.
-type noter[S any] interface {
-	// Carry puts the notes of what golem left on what is seen now.
-	Carry(now, left S) S
-	// Compared returns the part of a thing that is compared. It is encoded for that.
-	Compared(s S) any
-}
-
-// A restless thing has parts that change by themselves.
-type restless[S any] interface {
-	// Resting leaves those parts out. They may be different by the time an approved plan is applied.
-	Resting(s S) S
-}
-
-// A presence shows things that are not there: it says itself whether one is.
-type presence[S any] interface {
-	There(v View[S]) bool
-}
-
-// A settler can say what becomes of a thing only when it sees what the turns before leave.
-type settler[S any] interface {
-	// Settle looks again at the target that was worked out, in the order of the run. When the
-	// run is applied, planned is the target that the approved plan had settled on.
-	Settle(w *port.World, v View[S], target Target[S], planned *Target[S]) (Target[S], error)
-}
-
 // A View is all there is to know of a thing when a turn is worked out.
 type View[S any] struct {
 	port.Request

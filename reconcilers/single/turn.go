@@ -60,7 +60,7 @@ func (r Reconciler[S]) Turn(ctx context.Context, w *port.World, req port.Request
 		return nil, err
 	}
 	seen := v.Now
-	if own, ok := r.own.(restless[S]); ok {
+	if own, ok := r.own.(Stabilizer[S]); ok {
 		seen = own.Resting(seen)
 	}
 	t := &port.Turn{Request: req, Seen: r.sight(seen)}
@@ -104,14 +104,14 @@ func (r Reconciler[S]) view(ctx context.Context, w *port.World, req port.Request
 		v.Now = s
 	} else if s, ok := r.Foreseen(w, req.Resource); ok {
 		v.Now = s
-	} else if own, ok := r.own.(looker[S]); ok {
+	} else if own, ok := r.own.(ViewLooker[S]); ok {
 		v.Now, err = own.LookFor(ctx, w, v)
 	} else {
 		v.Now, err = r.own.Look(ctx, w, req.Resource)
 	}
 	if v.First() {
 		v.Found = v.Now
-	} else if own, ok := r.own.(noter[S]); ok {
+	} else if own, ok := r.own.(Carrier[S]); ok {
 		v.Now = own.Carry(v.Now, v.Left)
 	}
 	return v, err

@@ -1,0 +1,25 @@
+package accounts
+
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// The hooks that this package implements.
+var (
+	_ port.Keeper = userReconciler{}
+
+	_ single.ViewLooker[userState] = users{}
+	_ single.Carrier[userState]    = users{}
+	_ single.Comparer[userState]   = users{}
+	_ single.Replanner[userState]  = users{}
+	_ single.Preparer[userState]   = users{}
+	_ single.Capturer[userState]   = users{}
+	_ single.Ranker                = users{}
+	_ single.Adopter               = users{}
+
+	_ single.Comparer[groupState]  = groups{}
+	_ single.Replanner[groupState] = groups{}
+	_ single.Ranker                = groups{}
+	_ single.Adopter               = groups{}
+)

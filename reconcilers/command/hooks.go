@@ -1,0 +1,18 @@
+package command
+
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// The hooks that this package implements.
+var (
+	_ port.Trier  = reconciler{}
+	_ port.Firer  = reconciler{}
+	_ port.Shower = reconciler{}
+	_ port.Teller = reconciler{}
+
+	_ single.ViewLooker[State] = commands{}
+	_ single.Replanner[State]  = commands{}
+	_ single.Stayer[State]     = commands{}
+)

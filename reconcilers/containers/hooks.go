@@ -1,0 +1,27 @@
+package containers
+
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// The hooks that this package implements.
+var (
+	_ port.PortTeller = reconciler{}
+	_ port.Halter     = reconciler{}
+	_ port.Teller     = reconciler{}
+
+	_ port.PortTeller = networkReconciler{}
+	_ port.Teller     = networkReconciler{}
+
+	_ port.ByProductTeller = imageReconciler{}
+	_ port.Lasting         = imageReconciler{}
+
+	_ single.Comparer[containerState] = containers{}
+	_ single.Preparer[containerState] = containers{}
+	_ single.Stayer[containerState]   = containers{}
+	_ single.Adopter                  = containers{}
+
+	_ single.Preparer[networkState] = networks{}
+	_ single.Adopter                = networks{}
+)

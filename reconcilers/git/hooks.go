@@ -1,0 +1,14 @@
+package git
+
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// The hooks that this package implements.
+var (
+	_ single.Replanner[Checkout] = checkouts{}
+	_ single.Preparer[Checkout]  = checkouts{}
+	_ single.Adopter             = checkouts{}
+	_ port.FileReader            = checkouts{}
+)

@@ -1,0 +1,20 @@
+package kernel
+
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// The hooks that this package implements.
+var (
+	_ single.Comparer[Parameter] = parameters{}
+	_ single.Preparer[Parameter] = parameters{}
+	_ single.Adopter             = parameters{}
+	_ port.FileReader            = parameters{}
+
+	_ single.Carrier[Module]  = modules{}
+	_ single.Comparer[Module] = modules{}
+	_ single.Preparer[Module] = modules{}
+	_ single.Adopter          = modules{}
+	_ port.FileReader         = modules{}
+)

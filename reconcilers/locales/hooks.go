@@ -1,0 +1,13 @@
+package locales
+
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// The hooks that this package implements.
+var (
+	_ single.Preparer[Locale] = locales{}
+	_ single.Adopter          = locales{}
+	_ port.FileReader         = locales{}
+)

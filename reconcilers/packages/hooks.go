@@ -1,0 +1,19 @@
+package packages
+
+import "golem/reconcilers/port"
+
+// The hooks that this package implements.
+var (
+	_ port.Refresher       = Reconciler{}
+	_ port.ByProductTeller = Reconciler{}
+	_ port.Lasting         = Reconciler{}
+	_ port.Teller          = Reconciler{}
+	_ port.Adopter         = Reconciler{}
+
+	_ port.Sight         = State{}
+	_ port.Fingerprinter = State{}
+
+	_ port.Sight         = (*transaction)(nil)
+	_ port.Parted        = (*transaction)(nil)
+	_ port.Fingerprinter = (*transaction)(nil)
+)

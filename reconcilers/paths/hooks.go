@@ -1,0 +1,17 @@
+package paths
+
+import "golem/reconcilers/port"
+
+// The hooks that this package implements.
+var (
+	_ port.Sharer          = Reconciler{}
+	_ port.Ranker          = Reconciler{}
+	_ port.ByProductTeller = Reconciler{}
+	_ port.Lasting         = Reconciler{}
+	_ port.Shower          = Reconciler{}
+	_ port.Teller          = Reconciler{}
+	_ port.Adopter         = Reconciler{}
+
+	_ port.Sight         = partSight{}
+	_ port.Fingerprinter = partSight{}
+)

@@ -1,0 +1,19 @@
+package port
+
+import "golem/state"
+
+// The ranks of the last wave, first to last. A turn without a rank goes first, because its resource may hold files.
+const (
+	RankPath      = 1 + iota // paths
+	RankUser                 // users, after what belongs to them
+	RankGroup                // groups, after their users
+	RankAboveHome            // the directories above a home that goes with its user
+)
+
+// A ByProduct says what becomes of a thing that golem made beside a glyph, once no glyph needs it.
+type ByProduct struct {
+	Title string   // stands in a plan above all by-products of the sort
+	Name  string   // in JSON, where the sort is not told
+	Op    state.Op // Remove, Replace, or Noop for one that stays
+	Why   string
+}

@@ -1,0 +1,178 @@
+package port
+
+import (
+	"context"
+	"encoding/json"
+
+	"golem/reconcilers/host"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// This file has every hook: the optional interfaces that golem finds by type assertion. They stand in the order of a run.
+// Package single has those of a single.Resource.
+//
+// A kind states each hook that it implements, in its own hooks.go:
+//
+//	var _ port.Halter = Reconciler{}
+//
+// Then a misspelled method does not compile. TestEveryHookIsStated in package reconcilers fails if a statement is missing.
+
+// Hooks for planning.
+
+// A Refresher updates the data that a plan is made from, like apt's lists. Apply calls it once, before it plans. A plan alone
+// refreshes nothing.
+type Refresher interface {
+	// Refresh gets the declared glyphs, and the applied glyphs of the same lineage.
+	Refresh(ctx context.Context, w *World, declared, applied []*scrolls.Glyph) error
+}
+
+// A Reviewer finds mistakes in glyphs of any sort. The plan calls it once, after Locate and before the first Turn.
+type Reviewer interface {
+	Review(ctx context.Context, w *World, glyphs []*scrolls.Glyph) []Mistake
+}
+
+// A Keeper lists the paths that a glyph uses without naming them, so that their parent directories stay. Plan and apply call it
+// for each managed glyph, in place of Kind.Keeps.
+type Keeper interface {
+	Keeps(w *World, resource string, g *scrolls.Glyph) []string
+}
+
+// A Sharer has resources that hold several independent glyphs at once. Plan and apply ask whenever two glyphs meet on a resource.
+type Sharer interface {
+	// Shares is a marker. Nobody calls it.
+	Shares()
+}
+
+// A PortTeller records by itself which ports its turns free. The plan asks after each turn: a turn of any other reconciler that
+// runs programs may free every port.
+type PortTeller interface {
+	// TellsPorts is a marker. Nobody calls it.
+	TellsPorts()
+}
+
+// A Trier can run a turn without changing the host, so that the next plan shows its effects.
+type Trier interface {
+	// Try is called for each turn of a finished plan. It reports whether it ran anything; then golem plans again. Enact uses
+	// the result of the trial.
+	Try(ctx context.Context, w *World, t *Turn) (did bool, err error)
+	// Trials is called when a plan is saved. It returns all results, and their files by hash.
+	Trials(h *host.Host) (saved json.RawMessage, files map[string]string, err error)
+	// Recall is called when a saved plan is applied. dir has the files, named by hash.
+	Recall(h *host.Host, saved json.RawMessage, dir string) error
+}
+
+// Hooks for glyphs with on_undeclare = "leave".
+
+// A Leaver adds to the step that leaves a resource as it is. It is called in place of Prepare.
+type Leaver interface {
+	PrepareLeft(w *World, t *Turn) error
+}
+
+// A UnitNamer has resources that are systemd units. The plan calls it to list the unit of a glyph that is left as it is.
+type UnitNamer interface {
+	UnitOf(resource string) string
+}
+
+// Hooks for triggers.
+
+// A Flusher is called once after a leaf's changes and before its triggers, for work like `systemctl daemon-reload`.
+type Flusher interface {
+	Flush(ctx context.Context, w *World) error
+}
+
+// A Firer runs triggers. Every reconciler that has a kind with Kind.Triggers must be one.
+type Firer interface {
+	// Foretell is called by the plan, for each pending trigger. It returns the effect of firing; nil for none.
+	Foretell(w *World, g *scrolls.Glyph, resource, action string) (*UnitEffect, error)
+	// Fire is called by apply, after Flush. It reports whether there was anything to do.
+	Fire(ctx context.Context, w *World, g *scrolls.Glyph, resource, action string) (did bool, err error)
+}
+
+// A LastFirer has resources that keep running after their glyph is removed. The triggers of such a glyph fire once more at the
+// end of that run, when the files that the resource reads are restored.
+type LastFirer interface {
+	// FiresLast is a marker. Nobody calls it.
+	FiresLast()
+}
+
+// Hooks for by-products, in the last wave.
+
+// A Ranker has turns that must wait for others. It is called for each of its turns when the last wave is sorted.
+type Ranker interface {
+	// Rank returns one of the Rank constants, or 0. wave has all turns of the last wave.
+	Rank(t *Turn, wave []*Turn) int
+}
+
+// A ByProductTeller describes by-products. It is called for each of its turns without a glyph when a plan or report is shown.
+type ByProductTeller interface {
+	// TellByProduct returns nil if there is nothing to show.
+	TellByProduct(t *Turn) *ByProduct
+}
+
+// Hooks for rollback and recovery.
+
+// A Halter has resources that run. A rollback calls Halt in the step's turn, before it restores the files of older steps. It
+// calls Undo only after all files are restored.
+type Halter interface {
+	// Halt stops and disables the units or containers that a step started. It may be called twice.
+	Halt(ctx context.Context, w *World, s *state.Step) error
+}
+
+// A Stayer has steps that cannot always be undone in full. It is called after Undo.
+type Stayer interface {
+	// Stays describes the effects that remain; "" for none. whole is true if the step had finished.
+	Stays(s *state.Step, whole bool) string
+}
+
+// A Lasting is called after Undo, for each by-product that the step created. If that still exists, the ledger keeps it.
+type Lasting interface {
+	There(w *World, made *state.Entry) (bool, error)
+}
+
+// Hooks for `golem state`, which shows originals.
+
+// A Shower removes secrets and internal fields from a record's original state. It is called before that is shown in any form.
+type Shower interface {
+	ShowFound(rec *state.Record) json.RawMessage
+}
+
+// A Teller describes an original state in a few words. It gets the result of ShowFound.
+type Teller interface {
+	TellFound(found json.RawMessage) string
+}
+
+// Hooks for `golem adopt`.
+
+// An Adopter can declare a resource that exists already. It is called for each ID on the command line or in a scan.
+type Adopter interface {
+	// Adopt returns the attributes of a glyph that declares the resource as it is. id is its name on the host. A kind with a
+	// Shape gets its keys, too. The error is a Refusal if the resource cannot be declared.
+	Adopt(ctx context.Context, w *World, kind, id string) (scrolls.Attrs, error)
+}
+
+// A FileReader has resources that configuration files set up. `golem adopt --scan` calls it for each file, and proposes those
+// resources in place of the file.
+type FileReader interface {
+	// InFile returns the IDs of the file's resources, if a scroll can declare all of them.
+	InFile(ctx context.Context, w *World, file string) []string
+}
+
+// Hooks of the values in Turn.Seen and Turn.BatchPlan.
+
+// A Sight is an observation that can be compared. Before each batch, apply compares it with that of the approved plan.
+type Sight interface {
+	Same(other any) bool
+}
+
+// A Parted is a BatchPlan of several parts. Apply calls it if Same reported a difference after an earlier leaf failed.
+type Parted interface {
+	// Among reports whether each part is in one of others.
+	Among(others []any) bool
+}
+
+// A Fingerprinter is an observation with parts that change by themselves. Print leaves them out. It is called when a plan is
+// saved, and when the saved plan is applied.
+type Fingerprinter interface {
+	Print() string
+}

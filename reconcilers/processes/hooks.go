@@ -1,0 +1,21 @@
+package processes
+
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// The hooks that this package implements.
+var (
+	_ port.UnitNamer = reconciler{}
+	_ port.Firer     = reconciler{}
+	_ port.Halter    = reconciler{}
+	_ port.Shower    = reconciler{}
+	_ port.Teller    = reconciler{}
+
+	_ single.ViewLooker[State] = process{}
+	_ single.Comparer[State]   = process{}
+	_ single.Stabilizer[State] = process{}
+	_ single.Preparer[State]   = process{}
+	_ single.Capturer[State]   = process{}
+)

@@ -1,0 +1,88 @@
+package single
+
+import (
+	"context"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// This file has the hooks of a Resource: the optional interfaces that Reconciler finds by type assertion. They stand in the order
+// of a run. A Resource may also be a port.FileReader. A kind states each hook that it implements, as port/hooks.go describes:
+//
+//	var _ single.Preparer[State] = names{}
+
+// A ViewLooker needs the glyph or the record to observe its resource. LookFor is called in place of Look.
+type ViewLooker[S any] interface {
+	LookFor(ctx context.Context, w *port.World, v View[S]) (S, error)
+}
+
+// A Carrier keeps notes in S that no look at the host can find. It is called after each look at a resource that has a record.
+type Carrier[S any] interface {
+	// Carry copies the notes from the state that golem left to the state that was just observed.
+	Carry(now, left S) S
+}
+
+// A Comparer has fields in S that make no difference between two states. It is called for every comparison.
+type Comparer[S any] interface {
+	// Compared returns the fields that count. They are compared as JSON.
+	Compared(s S) any
+}
+
+// A Stabilizer has fields that change by themselves. It is called on the observation that apply compares with the plan's.
+type Stabilizer[S any] interface {
+	// Resting leaves those fields out.
+	Resting(s S) S
+}
+
+// A PresenceReporter has a Show that is not nil for an absent resource. It is called for each change, to find out whether golem
+// takes over something that exists.
+type PresenceReporter[S any] interface {
+	There(v View[S]) bool
+}
+
+// A Replanner needs the results of earlier turns to decide on a target. It is called first in Prepare, in the order of the run.
+type Replanner[S any] interface {
+	// Settle returns the final target. In an apply, planned is the final target of the approved plan.
+	Settle(w *port.World, v View[S], target Target[S], planned *Target[S]) (Target[S], error)
+}
+
+// A Preparer checks the requirements of a change, and records its by-products. It is called in Prepare, after Settle, for each
+// turn that changes the host.
+type Preparer[S any] interface {
+	Prepare(w *port.World, t *port.Turn, c Change[S]) error
+}
+
+// A Capturer stores bytes that an undo needs beside S. It is called before the intent of each turn that changes the host.
+type Capturer[S any] interface {
+	Capture(ctx context.Context, w *port.World, store port.Store, c Change[S]) error
+}
+
+// A Ranker has resources that must wait for others. It is called when the last wave is sorted.
+type Ranker interface {
+	// Rank returns one of port's Rank constants.
+	Rank() int
+}
+
+// A Stayer has changes that cannot always be undone in full. It is called after an undo.
+type Stayer[S any] interface {
+	// Stays describes the effects that remain though c undid the step; "" for none. whole is true if the step had finished.
+	Stays(c Change[S], whole bool) string
+}
+
+// An Adopter can declare a resource that exists already. `golem adopt` calls it: see port.Adopter.
+type Adopter interface {
+	Adopt(ctx context.Context, w *port.World, id string) (scrolls.Attrs, error)
+}
+
+// Reconciler passes these hooks of port on to its Resource.
+var (
+	_ port.Ranker     = Reconciler[any]{}
+	_ port.Stayer     = Reconciler[any]{}
+	_ port.Shower     = Reconciler[any]{}
+	_ port.Teller     = Reconciler[any]{}
+	_ port.Adopter    = Reconciler[any]{}
+	_ port.FileReader = Reconciler[any]{}
+
+	_ port.Sight = sight("")
+)
