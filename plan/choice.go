@@ -16,8 +16,8 @@ import (
 // A Choice says which part of a scroll a run is about, by keys, patterns of keys, and leaves with what lies
 // beneath them. Nil is all of it.
 type Choice struct {
-	Targets  []string // --target; none: everything
-	Excludes []string // --exclude
+	Targets  []string `json:"Targets"`  // --target; none: everything
+	Excludes []string `json:"Excludes"` // --exclude
 }
 
 // MakeChoice returns the choice that flags make; nil if there are none.

@@ -12,14 +12,14 @@ import (
 // A nothing is a plan with nothing to do, as a run can remember it.
 type nothing struct {
 	Head
-	Unchanged int
-	Leaves    []nothingIn
+	Unchanged int         `json:"Unchanged"`
+	Leaves    []nothingIn `json:"Leaves"`
 }
 
 // A nothingIn is a leaf of it.
 type nothingIn struct {
-	Path  string
-	Holds int // glyphs
+	Path  string `json:"Path"`
+	Holds int    `json:"Holds"` // glyphs
 }
 
 // Nothing spells a plan with nothing to do, for TellNothing. It says false if the plan cannot be told without making it anew.

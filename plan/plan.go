@@ -13,28 +13,29 @@ import (
 
 // A Head is what a plan, its View and a Drift have in common.
 type Head struct {
-	Name     string // of the lineage
-	Host     string // its name, for people
-	Revision int    // the current one; 0 for none
-	Back     int    // the revision that a rollback goes to; 0 for any other run
+	Name     string `json:"Name"`     // of the lineage
+	Host     string `json:"Host"`     // its name, for people
+	Revision int    `json:"Revision"` // the current one; 0 for none
+	Back     int    `json:"Back"`     // the revision that a rollback goes to; 0 for any other run
 	// Source is the path of the scroll, and LastSource that of the one of the same name that was last applied, if
 	// it lies elsewhere.
-	Source, LastSource string
+	Source     string `json:"Source"`
+	LastSource string `json:"LastSource"`
 	// Recovers tells what an interrupted run left, which is taken back first; nil for nothing.
-	Recovers *Recovery
+	Recovers *Recovery `json:"Recovers"`
 	// Busy is another golem that is at work, so that the plan saw a state in between; nil for none.
-	Busy *state.Holder
+	Busy *state.Holder `json:"Busy"`
 	// Pending is a run that waits to be confirmed and lets no other begin; nil for none.
-	Pending *Pending
-	Unknown []scrolls.Key // of kinds that this golem does not know
-	Lost    int           // runs that the journal lacks: it was restored from a backup
-	LeftOut *LeftOut      // what the run is not about; nil if it is about everything
-	Data    []DataView    // what the scroll read from the host
-	Reboot  *facts.Reboot // that the host wants one; nil for none
+	Pending *Pending      `json:"Pending"`
+	Unknown []scrolls.Key `json:"Unknown"` // of kinds that this golem does not know
+	Lost    int           `json:"Lost"`    // runs that the journal lacks: it was restored from a backup
+	LeftOut *LeftOut      `json:"LeftOut"` // what the run is not about; nil if it is about everything
+	Data    []DataView    `json:"Data"`    // what the scroll read from the host
+	Reboot  *facts.Reboot `json:"Reboot"`  // that the host wants one; nil for none
 	// Unplanned are leaves that could not be planned: what they need is not to be had now.
-	Unplanned []Unplanned
+	Unplanned []Unplanned `json:"Unplanned"`
 	// Warnings name the sensitive values that other users of the host will be able to read.
-	Warnings []Warning `json:",omitempty"`
+	Warnings []Warning `json:"Warnings,omitempty"`
 }
 
 // A Plan is what a run will do, leaf by leaf, in the order of the run.

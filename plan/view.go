@@ -14,40 +14,43 @@ import (
 // A View is what a person reads of a plan, as plain values that a plan file can keep. Nothing secret is in it.
 type View struct {
 	Head
-	Empty      bool
-	Leaves     []LeafView
-	ByProducts []ByProductView
-	Effects    []port.UnitEffect
-	Runs       []RunView
-	Checks     []CheckView
-	Backups    []Backup `json:",omitempty"`
-	Updates    int
-	Summary    Summary
+	Empty      bool              `json:"Empty"`
+	Leaves     []LeafView        `json:"Leaves"`
+	ByProducts []ByProductView   `json:"ByProducts"`
+	Effects    []port.UnitEffect `json:"Effects"`
+	Runs       []RunView         `json:"Runs"`
+	Checks     []CheckView       `json:"Checks"`
+	Backups    []Backup          `json:"Backups,omitempty"`
+	Updates    int               `json:"Updates"`
+	Summary    Summary           `json:"Summary"`
 }
 
 // A LeafView is one leaf's changes.
 type LeafView struct {
-	Path    string
-	Gone    bool
-	Changes []port.Change
-	Needs   []string
+	Path    string        `json:"Path"`
+	Gone    bool          `json:"Gone"`
+	Changes []port.Change `json:"Changes"`
+	Needs   []string      `json:"Needs"`
 }
 
 // A ByProductView is what becomes of something that golem made beside a glyph.
 type ByProductView struct {
-	Resource string
+	Resource string `json:"Resource"`
 	port.ByProduct
 }
 
 // A RunView is what runs because something else changes, and is no unit.
 type RunView struct {
-	Action string
-	Key    scrolls.Key
-	Reason string
+	Action string      `json:"Action"`
+	Key    scrolls.Key `json:"Key"`
+	Reason string      `json:"Reason"`
 }
 
 // A CheckView is what has to hold of a leaf.
-type CheckView struct{ Leaf, Text string }
+type CheckView struct {
+	Leaf string `json:"Leaf"`
+	Text string `json:"Text"`
+}
 
 // View returns the plan as a person reads it.
 func (p *Plan) View() *View {

@@ -8,20 +8,20 @@ import (
 // A Policy says how a leaf is enacted and what happens when that fails. Each knob is inherited on its own, nearest
 // wins (seeds/reversible-reconcile.txt, "Failure stops at the leaf").
 type Policy struct {
-	OnExhaust  string        // "rollback" or "keep"
-	Timeout    time.Duration // for one external command
-	MaxRemoves int           // removes an unattended run may make; -1: the built-in guard
-	Retry      Retry
+	OnExhaust  string        `json:"OnExhaust"`  // "rollback" or "keep"
+	Timeout    time.Duration `json:"Timeout"`    // for one external command
+	MaxRemoves int           `json:"MaxRemoves"` // removes an unattended run may make; -1: the built-in guard
+	Retry      Retry         `json:"Retry"`
 }
 
 // Retry bounds the attempts of a glyph (MaxAttempts, delays) and of a leaf (MaxElapsed).
 type Retry struct {
-	MaxAttempts       int // per glyph, the first try included
-	BaseDelay         time.Duration
-	BackoffMultiplier float64
-	MaxDelay          time.Duration
-	JitterFraction    float64       // 0 to 1
-	MaxElapsed        time.Duration // per leaf, from its first failure
+	MaxAttempts       int           `json:"MaxAttempts"` // per glyph, the first try included
+	BaseDelay         time.Duration `json:"BaseDelay"`
+	BackoffMultiplier float64       `json:"BackoffMultiplier"`
+	MaxDelay          time.Duration `json:"MaxDelay"`
+	JitterFraction    float64       `json:"JitterFraction"` // 0 to 1
+	MaxElapsed        time.Duration `json:"MaxElapsed"`     // per leaf, from its first failure
 }
 
 // BuiltinPolicy is what holds where nothing is written.

@@ -46,41 +46,41 @@ type Attrs map[string]any
 
 // A Glyph is one thing the scroll wants to be true of the host.
 type Glyph struct {
-	Kind  string
-	Key   Key
-	Attrs Attrs
+	Kind  string `json:"Kind"`
+	Key   Key    `json:"Key"`
+	Attrs Attrs  `json:"Attrs"`
 	// Secret names the attributes whose values must not be shown, sorted.
-	Secret []string
+	Secret []string `json:"Secret"`
 	// SecretParts are the sensitive values within those attributes, sorted: the password in a URL or in a file's content.
 	// The journal keeps them for runs without a scroll. They are no part of the content id.
-	SecretParts []string `json:",omitempty"`
+	SecretParts []string `json:"SecretParts,omitempty"`
 	// Version is the version of the kind's attribute encoding (Kind.Version).
-	Version int
+	Version int `json:"Version"`
 
 	// Protect makes a plan fail that would remove it, or destroy it on the way to another
 	// version; it stands in the journal until a scroll declares the glyph without it.
-	Protect bool
+	Protect bool `json:"Protect"`
 	// Adopt says that the thing is there, made by somebody else, and that golem takes it over.
-	Adopt bool
+	Adopt bool `json:"Adopt"`
 	// OnUndeclare is what becomes of it when it is undeclared: "" to give back what was
 	// there, "leave" to leave it as it is.
-	OnUndeclare string
+	OnUndeclare string `json:"OnUndeclare"`
 
 	open []string // the arguments that need data which could not be read
 
 	// What follows is not stored. Nothing from Protect on is part of the content id.
 
 	// MovedFrom is the key whose record this glyph takes over; "" for none.
-	MovedFrom Key
-	Label     string
-	Each      string // the key of for_each that it is made for
-	Leaf      string
+	MovedFrom Key    `json:"MovedFrom"`
+	Label     string `json:"Label"`
+	Each      string `json:"Each"` // the key of for_each that it is made for
+	Leaf      string `json:"Leaf"`
 	// Files holds, for each attribute that names a local file (Attr.File), the absolute path its bytes are read
 	// from. A glyph from the journal has none: its bytes are a blob there, by the hash in Attrs.
-	Files map[string]string
-	At    Place // the block's header
+	Files map[string]string `json:"Files"`
+	At    Place             `json:"At"` // the block's header
 	// AdoptAt is where an adopt block names the key; nil for none.
-	AdoptAt *Place
+	AdoptAt *Place `json:"AdoptAt"`
 	places  []written
 }
 
@@ -96,43 +96,43 @@ type FileRef struct {
 type Leaf struct {
 	// Path is the leaf's name: its path below the root, joined with "/"; the only
 	// leaf of a flat scroll has the lineage's name.
-	Path   string
-	Policy Policy
+	Path   string `json:"Path"`
+	Policy Policy `json:"Policy"`
 	// Needs are the paths of leaves above it. If one of them fails, this one is left as it is.
-	Needs  []string
-	Glyphs []*Glyph // in source order
+	Needs  []string `json:"Needs"`
+	Glyphs []*Glyph `json:"Glyphs"` // in source order
 	// Lacks says which data could not be read, so that the leaf cannot be planned now; "" for none. Held are the keys that it
 	// declares all the same. Unsure says that there may be more.
-	Lacks  string
-	Held   []Key
-	Unsure bool
+	Lacks  string `json:"Lacks"`
+	Held   []Key  `json:"Held"`
+	Unsure bool   `json:"Unsure"`
 	// Checks must hold when the leaf's glyphs and triggers are done; each is a glyph of a kind of check.
-	Checks []*Glyph
-	At     Place
+	Checks []*Glyph `json:"Checks"`
+	At     Place    `json:"At"`
 }
 
 // A Scroll is what was loaded: every leaf in source order, each with its policy.
 type Scroll struct {
-	Name string // the lineage
+	Name string `json:"Name"` // the lineage
 	// Defaulted is true when no name was written and none was given.
-	Defaulted bool
-	Dir       string // absolute; the directory it was read from
-	Source    string // the path as the user gave it, made absolute
+	Defaulted bool   `json:"Defaulted"`
+	Dir       string `json:"Dir"`    // absolute; the directory it was read from
+	Source    string `json:"Source"` // the path as the user gave it, made absolute
 	// Digest is a hash over every source file, every file read by a function and every variable's value.
-	Digest string
-	Leaves []*Leaf
+	Digest string  `json:"Digest"`
+	Leaves []*Leaf `json:"Leaves"`
 	// Data are the values that it reads from the host, in the order in which they were read.
-	Data []*Datum
+	Data []*Datum `json:"Data"`
 	// Open counts glyphs that cannot be known without a look at the host. They are in no leaf.
-	Open int
+	Open int `json:"Open"`
 	// Written says that a glyph or a module is written in it, so that it is not empty in so
 	// many words even where for_each and when leave nothing.
-	Written bool
+	Written bool `json:"Written"`
 	// Policies holds the effective policy of each scroll of the tree by its path
 	// ("" for the root), so that a leaf that is gone finds its nearest ancestor's.
-	Policies map[string]Policy
+	Policies map[string]Policy `json:"Policies"`
 	// Files are the sources, by name, for the snippets of later diagnostics.
-	Files map[string]*hcl.File
+	Files map[string]*hcl.File `json:"Files"`
 
 	types map[string]bool // of all blocks in them
 }

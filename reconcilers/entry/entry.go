@@ -11,11 +11,11 @@ import (
 
 // A Step is one step of a key: the name of a member, or the place in a list.
 type Step struct {
-	Name  string
-	Index int
-	Place bool // Index counts, from 0
+	Name  string `json:"Name"`
+	Index int    `json:"Index"`
+	Place bool   `json:"Place"` // Index counts, from 0
 	// Where chooses one of several sections of a name in INI, by keys in it and their values.
-	Where map[string]any
+	Where map[string]any `json:"Where"`
 }
 
 // A Wish is what is to be true of one key of a text.

@@ -31,8 +31,9 @@ const (
 
 // An aclEntry says what one user, group or class of them may do: read 4, write 2, execute 1.
 type aclEntry struct {
-	Tag, Perm uint16
-	ID        uint32 // of ACLUser and ACLGroup; NoID for others
+	Tag  uint16 `json:"Tag"`
+	Perm uint16 `json:"Perm"`
+	ID   uint32 `json:"ID"` // of ACLUser and ACLGroup; NoID for others
 }
 
 // NoID is the id of entries that have none.

@@ -12,8 +12,8 @@ const (
 
 // A ByProduct says what becomes of a thing that golem made beside a glyph, once no glyph needs it.
 type ByProduct struct {
-	Title string   // stands in a plan above all by-products of the sort
-	Name  string   // in JSON, where the sort is not told
-	Op    state.Op // Remove, Replace, or Noop for one that stays
-	Why   string
+	Title string   `json:"Title"` // stands in a plan above all by-products of the sort
+	Name  string   `json:"Name"`  // in JSON, where the sort is not told
+	Op    state.Op `json:"Op"`    // Remove, Replace, or Noop for one that stays
+	Why   string   `json:"Why"`
 }

@@ -160,32 +160,33 @@ const (
 
 // A Change is one glyph's part in a turn, as plan tells it.
 type Change struct {
-	Key    scrolls.Key
-	Kind   string
-	Op     state.Op
-	Effect Effect
-	Reason string
+	Key    scrolls.Key `json:"Key"`
+	Kind   string      `json:"Kind"`
+	Op     state.Op    `json:"Op"`
+	Effect Effect      `json:"Effect"`
+	Reason string      `json:"Reason"`
 	// Detail has sizes, modes and hashes, for who wants to know more than the reason.
-	Detail string
+	Detail string `json:"Detail"`
 	// Verb is what a person is told that happens; "" where the effect says it.
-	Verb string
+	Verb string `json:"Verb"`
 	// Before and After are the object for JSON, or null. Each is a map of its fields (see Fields). Only paths have a struct
 	// instead: there may be very many.
-	Before, After any
-	Diff          string
+	Before any    `json:"Before"`
+	After  any    `json:"After"`
+	Diff   string `json:"Diff"`
 	// Drift says that somebody else changed what golem had made.
-	Drift bool
+	Drift bool `json:"Drift"`
 	// Irreversible lists the parts of the change that cannot be taken back.
-	Irreversible []string
+	Irreversible []string `json:"Irreversible"`
 	// Destroys says that what is there is made anew, and that something of it is lost.
-	Destroys bool
+	Destroys bool `json:"Destroys"`
 	// Secret says that the content must not be shown.
-	Secret bool
+	Secret bool `json:"Secret"`
 	// There says that the thing was there, made by somebody else, before golem's first step on
 	// it.
-	There bool
+	There bool `json:"There"`
 	// Adopts says that an adopt block lets golem take it over.
-	Adopts bool
+	Adopts bool `json:"Adopts"`
 }
 
 // Fields returns the fields of a change's Before or After; nil if it is no map.
@@ -196,16 +197,16 @@ func Fields(object any) map[string]any {
 
 // A UnitEffect is what becomes of one systemd unit.
 type UnitEffect struct {
-	Do     string // one of UnitVerbs
-	Unit   string
-	Key    scrolls.Key // the glyph that it is about
-	Reason string
+	Do     string      `json:"Do"` // one of UnitVerbs
+	Unit   string      `json:"Unit"`
+	Key    scrolls.Key `json:"Key"` // the glyph that it is about
+	Reason string      `json:"Reason"`
 	// Done is how a report tells it once it is done; "" for the verb and the reason.
-	Done string
+	Done string `json:"Done"`
 	// Todo is what golem leaves to a person, whatever else becomes of the unit; "" for nothing.
-	Todo string
+	Todo string `json:"Todo"`
 	// Along lists the units that go the same way with it.
-	Along []string
+	Along []string `json:"Along"`
 }
 
 // UnitVerbs are the things that can become of a unit, the strongest first.
