@@ -107,9 +107,9 @@ func journalUndone(tx *state.Tx, steps []*state.Step, undoErrs map[*state.Step]e
 	for _, s := range slices.Backward(steps) {
 		var err error
 		if stands(undoErrs[s]) {
-			err = tx.Stand(s)
+			err = tx.MarkIrreversible(s)
 		} else if undoErrs[s] != nil {
-			err = tx.Owe(s)
+			err = tx.MarkUndoPending(s)
 		} else {
 			err = tx.Reverse(s, why.Error())
 		}

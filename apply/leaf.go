@@ -249,7 +249,7 @@ func (e *engine) runBatch(ctx context.Context, leaf string, planned []*port.Turn
 	for _, t := range b.turns {
 		e.w.SetRecord(t.Step, t.Step.After)
 		e.clearRead(t)
-		t.Enacted()
+		t.ReleaseMemory()
 	}
 	e.reportEnacted(leaf, b.turns)
 	return b.steps, nil, nil

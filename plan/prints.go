@@ -43,8 +43,8 @@ func (p *Plan) Prints() ([]Print, error) {
 // printOf returns the print of one turn.
 func printOf(leaf string, t *port.Turn) (Print, error) {
 	record, err1 := recordPrint(t.Record)
-	does, err2 := hashOf(t.Changes, t.Noops, t.Acts, t.Postpone, t.Makes(), t.Via, t.Units, port.PrintSight(t.BatchPlan))
-	seen, err3 := hashOf(port.PrintSight(t.Seen))
+	does, err2 := hashOf(t.Changes, t.Noops, t.Acts, t.Postpone, t.Makes(), t.Via, t.Units, port.Fingerprint(t.BatchPlan))
+	seen, err3 := hashOf(port.Fingerprint(t.Seen))
 	var keys []string
 	for _, c := range t.Changes {
 		keys = append(keys, string(c.Key))

@@ -9,7 +9,7 @@ import (
 
 // FoundShown returns a record's found state without what may not be shown.
 func FoundShown(rec *state.Record) json.RawMessage {
-	if own, ok := Reconcilers[rec.Sort].(port.Shower); ok && !port.IsUnknown(rec.Found) {
+	if own, ok := Reconcilers[rec.Sort].(port.FoundRedactor); ok && !port.IsUnknown(rec.Found) {
 		return own.ShowFound(rec)
 	}
 	return rec.Found

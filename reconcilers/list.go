@@ -220,7 +220,7 @@ func Keeps(w *port.World, resource string, g *scrolls.Glyph) []string {
 	if kind == nil {
 		return nil
 	}
-	if k, ok := Reconcilers[kind.Sort].(port.Keeper); ok {
+	if k, ok := Reconcilers[kind.Sort].(port.PathUser); ok {
 		return k.Keeps(w, resource, g)
 	}
 	if kind.Keeps == nil {

@@ -291,14 +291,14 @@ func (tx *Tx) apply(s *Step, lineage int64, i int) error {
 	})
 }
 
-// Owe journals that a step could not be undone, though its run ends. The next run tries again.
-func (tx *Tx) Owe(s *Step) error {
+// MarkUndoPending journals that a step could not be undone, though its run ends. The next run tries again.
+func (tx *Tx) MarkUndoPending(s *Step) error {
 	_, err := tx.c.change("INSERT INTO owed (step) VALUES (?) ON CONFLICT (step) DO NOTHING", s.ID)
 	return wrap(err, "journal that step %d is still to undo", s.ID)
 }
 
-// Stand journals that a step stays done, though it was to be undone.
-func (tx *Tx) Stand(s *Step) error {
+// MarkIrreversible journals that a step stays done, though it was to be undone.
+func (tx *Tx) MarkIrreversible(s *Step) error {
 	if s.Status != Done {
 		if err := tx.Done(s); err != nil {
 			return err

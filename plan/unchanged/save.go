@@ -70,7 +70,7 @@ func (m *Memory) Save(file string) error {
 }
 
 // old says whether what changed last at a time would have another time if it changed once more since the run began.
-func (m *Memory) old(changed int64) bool { return host.Settled(changed, m.Began) }
+func (m *Memory) old(changed int64) bool { return host.TimestampReliable(changed, m.Began) }
 
 // put writes a file for golem's user alone, whole or not at all.
 func put(file string, data []byte) error {

@@ -62,7 +62,7 @@ func settleNoUser(w *port.World, v userView) error {
 	}
 	files, err := tree(w, v.Now.MadeHome)
 	for _, f := range files {
-		if n, foreseen := w.Foreseen(f.Path); foreseen && n.Type == host.Absent || f.Path == v.Now.MadeHome || w.Needed(f.Path) {
+		if n, foreseen := w.Planned(f.Path); foreseen && n.Type == host.Absent || f.Path == v.Now.MadeHome || w.Needed(f.Path) {
 			continue
 		}
 		if w.HasPathRecord(f.Path) || isMadeParent(w, f.Path) {

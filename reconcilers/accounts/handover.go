@@ -170,7 +170,7 @@ func planHomeRemoval(w *port.World, g userTarget, contents homeContents) (_ user
 	if len(contents.declared) == 0 {
 		g.Reason += ", and its home " + host.Quoted(home)
 		if !w.Applying {
-			w.Foresee(home, host.Nothing())
+			w.SetPlanned(home, host.Nothing())
 		}
 		return g, nil
 	}
@@ -208,7 +208,7 @@ func giveBack(w *port.World, home string, parents []string) ([]handover, error) 
 // foresee notes what a step leaves at a path, for later turns.
 func foresee(w *port.World, g *userTarget, path string, n host.Node) {
 	if !w.Applying {
-		w.Foresee(path, n)
+		w.SetPlanned(path, n)
 	}
 	g.Touches = append(g.Touches, path)
 }

@@ -182,7 +182,7 @@ func contentsOf(w *port.World, s userState, needed func(path string) bool) (home
 		is, rel := skel[strings.TrimPrefix(f.Path, s.MadeHome)]
 		rel = rel && !slices.Contains(s.FoundSkeleton, f.Path)
 		n := f.Node
-		if over, foreseen := w.Foreseen(f.Path); foreseen {
+		if over, foreseen := w.Planned(f.Path); foreseen {
 			n = over
 		}
 		switch {

@@ -7,7 +7,7 @@ import (
 
 // The hooks that this package implements.
 var (
-	_ port.Keeper = userReconciler{}
+	_ port.PathUser = userReconciler{}
 
 	_ single.ViewLooker[userState] = users{}
 	_ single.Carrier[userState]    = users{}

@@ -96,7 +96,7 @@ func inUse(w *port.World, uid, gid int, home string) ([]string, error) {
 		if home != "" && (p == home || host.Beneath(p, home)) || goesWithParent(w, p) {
 			return false
 		}
-		n, foreseen := w.Foreseen(p)
+		n, foreseen := w.Planned(p)
 		return !foreseen || n.Type != host.Absent && (uid >= 0 && n.UID == uid || gid >= 0 && n.GID == gid)
 	}
 	for _, p := range slices.Concat(u.uids[uid], u.gids[gid]) {
@@ -110,7 +110,7 @@ func inUse(w *port.World, uid, gid int, home string) ([]string, error) {
 // goesWithParent reports whether the run removes a directory above a path by this point.
 func goesWithParent(w *port.World, p string) bool {
 	return slices.ContainsFunc(host.Ancestors(p), func(dir string) bool {
-		n, foreseen := w.Foreseen(dir)
+		n, foreseen := w.Planned(dir)
 		return foreseen && n.Type == host.Absent
 	})
 }

@@ -172,7 +172,7 @@ func (s *scanner) proposeFile(p string, n host.Node, why string) {
 // are any.
 func (s *scanner) proposeParts(p, why string) bool {
 	for _, kind := range reconcilers.All {
-		reader, ok := reconcilers.Reconcilers[kind.Sort].(port.FileReader)
+		reader, ok := reconcilers.Reconcilers[kind.Sort].(port.FileAdopter)
 		if !ok {
 			continue
 		}

@@ -389,11 +389,11 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 		return err
 	}
 	for _, p := range before.Paths {
-		w.Foresee(string(p.Path), p.Node)
+		w.SetPlanned(string(p.Path), p.Node)
 	}
 	for _, dir := range after.Made {
-		if _, known := w.Foreseen(string(dir)); !known {
-			w.Foresee(path.Clean(string(dir)), host.Nothing())
+		if _, known := w.Planned(string(dir)); !known {
+			w.SetPlanned(path.Clean(string(dir)), host.Nothing())
 		}
 	}
 	return nil

@@ -5,7 +5,7 @@ import "golem/reconcilers/port"
 // The hooks that this package implements.
 var (
 	_ port.Refresher = Reconciler{}
-	_ port.Keeper    = Reconciler{}
+	_ port.PathUser  = Reconciler{}
 	_ port.Sharer    = Reconciler{}
 	_ port.Leaver    = Reconciler{}
 	_ port.Teller    = Reconciler{}

@@ -178,7 +178,7 @@ func (t *turn) keepChanged(p *plannedPath) {
 // back.
 func (t *turn) release(p *plannedPath) error {
 	if len(t.w.Claims(p.abs)) > 0 {
-		_, predicted := t.w.Foreseen(p.abs)
+		_, predicted := t.w.Planned(p.abs)
 		if t.w.HasPathRecord(p.abs) || t.prepared && predicted {
 			p.left, p.handedOver = true, true // the glyph's turn was before this one
 			return nil

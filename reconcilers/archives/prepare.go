@@ -39,7 +39,7 @@ func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
 		return nil
 	}
 	maps.DeleteFunc(seen.Now, func(p string, _ host.Node) bool {
-		_, foreseen := w.Foreseen(p)
+		_, foreseen := w.Planned(p)
 		return foreseen // it is as an earlier turn leaves it
 	})
 	if t.Step == nil {
@@ -63,7 +63,7 @@ func (t *turn) withoutForeseen() port.Request {
 // moved says whether an earlier turn changes one of the paths.
 func (t *turn) moved() bool {
 	for _, p := range t.order {
-		if n, ok := t.w.Foreseen(p.abs); ok && !host.SameNode(n, p.now) {
+		if n, ok := t.w.Planned(p.abs); ok && !host.SameNode(n, p.now) {
 			return true
 		}
 		if p.old != nil && p.old.Found != nil && p.old.Found.Provenance != nil {
@@ -91,7 +91,7 @@ func (t *turn) clashes() error {
 				return t.declaredTwice(p.glyph, holder, p.abs)
 			}
 		}
-		if _, released := t.w.Foreseen(p.abs); holder != "" && (t.w.Applying || !released) {
+		if _, released := t.w.Planned(p.abs); holder != "" && (t.w.Applying || !released) {
 			return t.wrong(p, fmt.Errorf("%s is in the archive, and belongs to %s until that goes, later in this run; "+
 				"declare the archive behind it, or apply once without", host.Quoted(p.abs), holder))
 		}
@@ -103,7 +103,7 @@ func (t *turn) clashes() error {
 // ledger and the directories that go.
 func (t *turn) complete() error {
 	for _, s := range t.replacements[:t.clearing] {
-		t.w.Foresee(s.Path, s.To)
+		t.w.SetPlanned(s.Path, s.To)
 	}
 	if err := t.releaseDirs(); err != nil {
 		return err
@@ -163,7 +163,7 @@ func (t *turn) prepareOne(s *swap.Replacement) error {
 	if s.To.Type == host.Dir && s.From.Type == host.Absent {
 		t.made = append(t.made, s.Path)
 	}
-	t.w.Foresee(s.Path, s.To)
+	t.w.SetPlanned(s.Path, s.To)
 	return nil
 }
 
@@ -199,7 +199,7 @@ func (t *turn) noteDirs() {
 func (t *turn) releaseDirs() error {
 	for _, p := range t.order { // what goes, before the directories are looked at
 		if p.changes() && p.to.Type == host.Absent {
-			t.w.Foresee(p.abs, p.to)
+			t.w.SetPlanned(p.abs, p.to)
 		}
 	}
 	for _, p := range slices.Backward(t.order) {
@@ -222,7 +222,7 @@ func (t *turn) releaseDirs() error {
 		}
 		if len(names) == 0 {
 			p.to = host.Nothing()
-			t.w.Foresee(p.abs, p.to)
+			t.w.SetPlanned(p.abs, p.to)
 		}
 	}
 	return nil

@@ -244,7 +244,7 @@ func (t *turn) look() error {
 	for _, p := range t.order {
 		n, known := before.Now[p.abs]
 		if !known {
-			n, known = t.w.Foreseen(p.abs)
+			n, known = t.w.Planned(p.abs)
 		}
 		if !known {
 			var err error

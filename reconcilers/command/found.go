@@ -136,7 +136,7 @@ func usesOriginal(g *scrolls.Glyph) bool {
 		slices.ContainsFunc(port.Strings(g.Attrs, "undo"), func(word string) bool { return strings.Contains(word, originalWord) })
 }
 
-// ShowFound implements port.Shower.
+// ShowFound implements port.FoundRedactor.
 func (r reconciler) ShowFound(rec *state.Record) json.RawMessage {
 	original := recall(rec).original
 	switch {

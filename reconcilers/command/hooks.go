@@ -7,10 +7,10 @@ import (
 
 // The hooks that this package implements.
 var (
-	_ port.Trier  = reconciler{}
-	_ port.Firer  = reconciler{}
-	_ port.Shower = reconciler{}
-	_ port.Teller = reconciler{}
+	_ port.Trier         = reconciler{}
+	_ port.Firer         = reconciler{}
+	_ port.FoundRedactor = reconciler{}
+	_ port.Teller        = reconciler{}
 
 	_ single.ViewLooker[State] = commands{}
 	_ single.Replanner[State]  = commands{}

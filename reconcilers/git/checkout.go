@@ -257,7 +257,7 @@ func (c checkouts) Adopt(ctx context.Context, w *port.World, path string) (scrol
 	return a, nil
 }
 
-// InFile implements port.FileReader: a directory may be a checkout.
+// InFile implements port.FileAdopter: a directory may be a checkout.
 func (c checkouts) InFile(ctx context.Context, w *port.World, path string) []string {
 	if dot, err := w.Look(path + "/.git"); err != nil || dot.Type == host.Absent {
 		return nil

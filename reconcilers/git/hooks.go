@@ -10,5 +10,5 @@ var (
 	_ single.Replanner[Checkout] = checkouts{}
 	_ single.Preparer[Checkout]  = checkouts{}
 	_ single.Adopter             = checkouts{}
-	_ port.FileReader            = checkouts{}
+	_ port.FileAdopter           = checkouts{}
 )

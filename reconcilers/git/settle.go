@@ -200,7 +200,7 @@ func foreseeRemoval(w *port.World, c single.Change[Checkout]) error {
 		return nil
 	})
 	for _, path := range gone {
-		w.Foresee(path, host.Nothing())
+		w.SetPlanned(path, host.Nothing())
 	}
 	return err
 }

@@ -202,7 +202,7 @@ func (r runner) isTemplate(file, template string) (bool, error) {
 		}
 	}
 	is, original, config := nodes[0], nodes[1], nodes[2]
-	if planned, ok := r.w.Foreseen(file); ok {
+	if planned, ok := r.w.Planned(file); ok {
 		is = planned
 	}
 	// An upgrade of git changes the samples. git wrote the configuration after it copied the old ones.
@@ -220,7 +220,7 @@ var (
 // ownSetting describes a setting that somebody added to the checkout; "" for none.
 func (r runner) ownSetting(ctx context.Context) (string, error) {
 	config, err := r.read(r.commonDir + "/config")
-	if planned, ok := r.w.Foreseen(r.commonDir + "/config"); ok && planned.Data != nil {
+	if planned, ok := r.w.Planned(r.commonDir + "/config"); ok && planned.Data != nil {
 		config = string(planned.Data)
 	}
 	if err != nil || configComment().MatchString(config) {

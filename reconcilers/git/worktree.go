@@ -80,7 +80,7 @@ func (r runner) worktree(ctx context.Context) (worktree, error) {
 		}
 		e.unwatched = flag != "H" && flag != "M"
 		t.tracked[path] = e
-		if _, planned := r.w.Foreseen(path); e.isFile() && (planned || e.unwatched) {
+		if _, planned := r.w.Planned(path); e.isFile() && (planned || e.unwatched) {
 			if t.edited[path], err = r.differs(path, e); err != nil {
 				return t, err
 			}

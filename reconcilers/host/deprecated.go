@@ -1,8 +1,12 @@
 package host
 
-import "golem/reconcilers/internal/legacy"
+import (
+	"time"
 
-// These methods belong to reconcilers/deprecated.go; Go wants them in the package of their type. They need a program that
+	"golem/reconcilers/internal/legacy"
+)
+
+// The methods belong to reconcilers/deprecated.go; Go wants them in the package of their type. They need a program that
 // imports package reconcilers.
 
 // Facts returns the host object of scrolls.
@@ -24,3 +28,8 @@ func (h *Host) MachineID() string { return legacy.MachineID(h) }
 //
 // Deprecated: use Booted.
 func (h *Host) Live() bool { return h.Booted }
+
+// Settled calls TimestampReliable.
+//
+// Deprecated: use TimestampReliable.
+func Settled(changed int64, now time.Time) bool { return TimestampReliable(changed, now) }

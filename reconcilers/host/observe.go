@@ -144,7 +144,7 @@ func openNode(fd, dirfd int, name string) (Node, int64, error) {
 
 // settledTime returns when something changed last, or 0 if that was so shortly ago that another change may leave the same time.
 func settledTime(changed int64) int64 {
-	if !Settled(changed, time.Now()) {
+	if !TimestampReliable(changed, time.Now()) {
 		return 0
 	}
 	return changed
@@ -153,9 +153,9 @@ func settledTime(changed int64) int64 {
 // Tick is more than the least time between two changes for which every kernel shows different times.
 const Tick = 20 * time.Millisecond
 
-// Settled says whether something that changed last at a time gets another time if it changes once more from now on. Some file
-// systems note only whole seconds, like ext4 with small inodes.
-func Settled(changed int64, now time.Time) bool {
+// TimestampReliable reports whether a further change would give a file a new timestamp. changed is its current one.
+// Some file systems store only whole seconds, like ext4 with small inodes.
+func TimestampReliable(changed int64, now time.Time) bool {
 	if changed%int64(time.Second) == 0 {
 		changed += int64(time.Second)
 	}

@@ -97,11 +97,11 @@ func TestADirectoryThatGolemMakesIsFound(t *testing.T) {
 func TestWhereTimesAreWholeSecondsTheSecondHasToBeOver(t *testing.T) {
 	second := time.Unix(1_600_000_000, 0)
 	for after, settled := range map[time.Duration]bool{500 * time.Millisecond: false, time.Second: false, 1100 * time.Millisecond: true} {
-		if Settled(second.UnixNano(), second.Add(after)) != settled {
+		if TimestampReliable(second.UnixNano(), second.Add(after)) != settled {
 			t.Errorf("%s after a whole second, a time is settled: %v", after, !settled)
 		}
 	}
-	if !Settled(second.UnixNano()+1, second.Add(100*time.Millisecond)) {
+	if !TimestampReliable(second.UnixNano()+1, second.Add(100*time.Millisecond)) {
 		t.Error("where times are finer, a tick is not enough")
 	}
 }

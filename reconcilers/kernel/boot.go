@@ -86,7 +86,7 @@ func eachLine(w *port.World, kind string, take func(file, line string)) error {
 
 // textOf returns what a file holds as the run leaves it by now.
 func textOf(w *port.World, file string) string {
-	if n, ok := w.Foreseen(file); ok && n.Data != nil {
+	if n, ok := w.Planned(file); ok && n.Data != nil {
 		return string(n.Data)
 	}
 	return port.ReadSmall(w.Host, file)

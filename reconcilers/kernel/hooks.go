@@ -10,11 +10,11 @@ var (
 	_ single.Comparer[Parameter] = parameters{}
 	_ single.Preparer[Parameter] = parameters{}
 	_ single.Adopter             = parameters{}
-	_ port.FileReader            = parameters{}
+	_ port.FileAdopter           = parameters{}
 
 	_ single.Carrier[Module]  = modules{}
 	_ single.Comparer[Module] = modules{}
 	_ single.Preparer[Module] = modules{}
 	_ single.Adopter          = modules{}
-	_ port.FileReader         = modules{}
+	_ port.FileAdopter        = modules{}
 )

@@ -9,5 +9,5 @@ import (
 var (
 	_ single.Preparer[Locale] = locales{}
 	_ single.Adopter          = locales{}
-	_ port.FileReader         = locales{}
+	_ port.FileAdopter        = locales{}
 )

@@ -184,7 +184,7 @@ func hasLine(w *port.World, file, line string) bool {
 	return strings.Contains("\n"+port.ReadSmall(w.Host, file), "\n"+line+"\n")
 }
 
-// InFile implements port.FileReader: the locales that a file names, if golem can declare all of them.
+// InFile implements port.FileAdopter: the locales that a file names, if golem can declare all of them.
 func (l locales) InFile(ctx context.Context, w *port.World, file string) []string {
 	if file != generated && file != defaults {
 		return nil

@@ -25,7 +25,7 @@ type File struct {
 
 // Look observes the file as the run leaves it by now.
 func Look(w *port.World, path string) (File, error) {
-	n, planned := w.Foreseen(path)
+	n, planned := w.Planned(path)
 	if !planned {
 		var err error
 		if n, err = w.Host.Observe(w.Dirs, path, host.InlineSize); err != nil {
@@ -99,7 +99,7 @@ func Prepare(w *port.World, t *port.Turn, path string, from, to File) error {
 		return err
 	}
 	if !w.Applying {
-		w.Foresee(path, to.whole())
+		w.SetPlanned(path, to.whole())
 	}
 	return nil
 }

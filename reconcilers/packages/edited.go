@@ -49,7 +49,7 @@ func editedFiles(w *port.World, p *Package, e *effect) ([]state.Kept, error) {
 
 // editedFile returns the file at a path if it has another checksum, and no earlier turn changes it; else nil.
 func editedFile(w *port.World, path, sum string) (*host.Node, error) {
-	if _, planned := w.Foreseen(path); planned && !w.Applying {
+	if _, planned := w.Planned(path); planned && !w.Applying {
 		return nil, nil
 	}
 	if n, err := w.Lstat(path); err != nil || n.Type != host.File {

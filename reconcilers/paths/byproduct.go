@@ -41,7 +41,7 @@ func (Reconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 	return told
 }
 
-// ShowFound implements port.Shower: size and hash are not shown where a layer is secret.
+// ShowFound implements port.FoundRedactor: size and hash are not shown where a layer is secret.
 func (Reconciler) ShowFound(rec *state.Record) json.RawMessage {
 	var n host.Node
 	if !slices.ContainsFunc(rec.Layers, func(l state.Layer) bool { return port.Secret(l.Glyph) }) || json.Unmarshal(rec.Found, &n) != nil {

@@ -8,7 +8,7 @@ var (
 	_ port.Ranker          = Reconciler{}
 	_ port.ByProductTeller = Reconciler{}
 	_ port.Lasting         = Reconciler{}
-	_ port.Shower          = Reconciler{}
+	_ port.FoundRedactor   = Reconciler{}
 	_ port.Teller          = Reconciler{}
 	_ port.Adopter         = Reconciler{}
 

@@ -69,7 +69,7 @@ func after(w *port.World, gone []port.Gone) *port.World {
 	final := *w
 	final.Overlay = maps.Clone(w.Overlay)
 	for p, link := range archives.PlannedLinks(w) {
-		final.Foresee(p, link)
+		final.SetPlanned(p, link)
 	}
 	for _, g := range gone {
 		if !kindOf(g.Glyph).IsBase() || g.Record == nil || g.Glyph.OnUndeclare == "leave" {
@@ -79,7 +79,7 @@ func after(w *port.World, gone []port.Gone) *port.World {
 		if err != nil || s.base == nil || !s.base.Changed {
 			continue // Turn reads it too, and reports what is wrong
 		}
-		final.Foresee(g.Resource, s.under)
+		final.SetPlanned(g.Resource, s.under)
 	}
 	return &final
 }
@@ -103,17 +103,17 @@ func declare(w *port.World, glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]po
 		if !located || !kind.IsBase() {
 			continue
 		}
-		if _, noted := w.Foreseen(spot.Resource); !noted && kind.Base.Type == host.File && kind.Base != nothing {
+		if _, noted := w.Planned(spot.Resource); !noted && kind.Base.Type == host.File && kind.Base != nothing {
 			if there, err := w.Look(spot.Resource); err == nil && (there.Type == host.File || there.Type == host.Absent) {
 				continue // no way led through it, and none will
 			}
 		}
 		n := declared(w, g, kind, spot.Resource)
-		if was, ok := w.Foreseen(spot.Resource); !ok || was.Type != n.Type || was.Target != n.Target {
+		if was, ok := w.Planned(spot.Resource); !ok || was.Type != n.Type || was.Target != n.Target {
 			// Only a link leads elsewhere, but a file may take the place of one.
 			changed = true
 		}
-		w.Foresee(spot.Resource, n)
+		w.SetPlanned(spot.Resource, n)
 	}
 	return changed
 }

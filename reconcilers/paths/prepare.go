@@ -66,7 +66,7 @@ func (s Reconciler) overtaken(w *port.World, t *port.Turn) error {
 	if t.Step == nil || t.ByProduct() {
 		return nil
 	}
-	if n, ok := w.Foreseen(t.Resource); ok && !host.SameNode(n, t.Replacement.From) {
+	if n, ok := w.Planned(t.Resource); ok && !host.SameNode(n, t.Replacement.From) {
 		// An earlier turn makes the path on the way to something else.
 		r := t.Request
 		r.Foreseen = n

@@ -99,7 +99,7 @@ func ownerTurn(w *port.World, dir string, body port.LedgerBody) (*port.Turn, err
 	if err != nil {
 		return nil, err
 	}
-	if n, ok := w.Foreseen(dir); ok {
+	if n, ok := w.Planned(dir); ok {
 		now = n
 	}
 	if now.Type != host.Dir || now.UID != body.Node.UID || now.GID != body.Node.GID {
@@ -121,7 +121,7 @@ func sweepTurn(w *port.World, dir string) (*port.Turn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if n, ok := w.Foreseen(dir); ok {
+	if n, ok := w.Planned(dir); ok {
 		now = n
 	}
 	to := host.Nothing()

@@ -60,9 +60,9 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 			return err
 		}
 	}
-	w.Foresee(s.Resource, before)
+	w.SetPlanned(s.Resource, before)
 	for _, up := range exp.Parents {
-		w.Foresee(string(up.Path), host.Nothing())
+		w.SetPlanned(string(up.Path), host.Nothing())
 	}
 	return nil
 }

@@ -176,7 +176,7 @@ func (e *unedit) readNote(store port.Store) (*undoNote, error) {
 
 // foresee returns what the undo will leave.
 func (e *unedit) foresee() (host.Node, error) {
-	now, ok := e.w.Foreseen(e.step.Resource)
+	now, ok := e.w.Planned(e.step.Resource)
 	if !ok {
 		var err error
 		if now, err = e.w.Host.Observe(e.w.Dirs, e.step.Resource, host.MaxEditSize); err != nil {

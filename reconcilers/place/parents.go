@@ -37,7 +37,7 @@ func FindParents(w *port.World, t *port.Turn) error {
 		case n.Type == host.Absent:
 			n = madeParent(w, t, dir, above)
 			r.Parents = append(r.Parents, swap.PathNode{Path: dir, Node: n})
-			w.Foresee(dir, n)
+			w.SetPlanned(dir, n)
 		default:
 			return fmt.Errorf("%s cannot be: %s is a %s, not a directory", host.Quoted(r.Path), host.Quoted(dir), n.Type)
 		}
@@ -89,7 +89,7 @@ func noteParent(w *port.World, t *port.Turn, dir string) error {
 		return nil // golem leaves nothing here that it would repair
 	}
 	_, noted := w.MadeDir(dir)
-	_, made := w.Foreseen(dir) // by this run: it has a glyph or an entry of its own
+	_, made := w.Planned(dir) // by this run: it has a glyph or an entry of its own
 	if noted || made || w.HasPathRecord(dir) {
 		return nil
 	}
@@ -112,7 +112,7 @@ func CheckWritable(w *port.World, t *port.Turn) error {
 	r := t.Replacement
 	dir, name := host.Split(r.Path)
 	for {
-		n, planned := w.Foreseen(dir)
+		n, planned := w.Planned(dir)
 		if !planned || n.Type == host.Dir && w.DirExists(dir) || dir == "/" {
 			break // the nearest directory that is there now
 		}

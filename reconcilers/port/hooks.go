@@ -32,9 +32,9 @@ type Reviewer interface {
 	Review(ctx context.Context, w *World, glyphs []*scrolls.Glyph) []Mistake
 }
 
-// A Keeper lists the paths that a glyph uses without naming them, so that their parent directories stay. Plan and apply call it
+// A PathUser lists the paths that a glyph uses without naming them, so that their parent directories stay. Plan and apply call it
 // for each managed glyph, in place of Kind.Keeps.
-type Keeper interface {
+type PathUser interface {
 	Keeps(w *World, resource string, g *scrolls.Glyph) []string
 }
 
@@ -132,8 +132,8 @@ type Lasting interface {
 
 // Hooks for `golem state`, which shows originals.
 
-// A Shower removes secrets and internal fields from a record's original state. It is called before that is shown in any form.
-type Shower interface {
+// A FoundRedactor removes secrets and internal fields from a record's original state. It is called before that is shown in any form.
+type FoundRedactor interface {
 	ShowFound(rec *state.Record) json.RawMessage
 }
 
@@ -151,9 +151,9 @@ type Adopter interface {
 	Adopt(ctx context.Context, w *World, kind, id string) (scrolls.Attrs, error)
 }
 
-// A FileReader has resources that configuration files set up. `golem adopt --scan` calls it for each file, and proposes those
+// A FileAdopter has resources that configuration files set up. `golem adopt --scan` calls it for each file, and proposes those
 // resources in place of the file.
-type FileReader interface {
+type FileAdopter interface {
 	// InFile returns the IDs of the file's resources, if a scroll can declare all of them.
 	InFile(ctx context.Context, w *World, file string) []string
 }

@@ -117,8 +117,9 @@ func (t *Turn) ByProduct() bool { return len(t.Set) == 0 && len(t.Drop) == 0 }
 // Removes says that the turn undoes glyphs of which nothing stays declared in its leaf.
 func (t *Turn) Removes() bool { return len(t.Set) == 0 && len(t.Drop) > 0 && !t.Leave && !t.Retires }
 
-// Enacted lets go of what only served to change a path: a run keeps all of its turns. The step has what an undo needs.
-func (t *Turn) Enacted() {
+// ReleaseMemory drops the nodes of an applied turn on a path, because a run keeps all of its turns. An undo needs only
+// the step.
+func (t *Turn) ReleaseMemory() {
 	if t.Sort == PathSort && !t.Shares && !t.LastWave {
 		t.Replacement, t.Beneath, t.Seen, t.Leaves = nil, nil, nil, nil
 	}
@@ -218,9 +219,9 @@ func (t *Turn) Moved(planned *Turn) bool {
 	return ok && planned.Seen != nil && !now.Same(planned.Seen)
 }
 
-// PrintSight encodes a turn's observation, so that a saved plan can keep it and a later turn's can be compared with it.
+// Fingerprint encodes a turn's observation, so that a saved plan can keep it and a later turn's can be compared with it.
 // Nothing in it changes by itself, not by a reboot either.
-func PrintSight(seen any) string {
+func Fingerprint(seen any) string {
 	if seen == nil {
 		return ""
 	}

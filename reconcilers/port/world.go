@@ -141,15 +141,15 @@ func PendingPackages(w *World) []string {
 // Predict notes what a turn leaves, for the turns that are worked out after it.
 func (w *World) Predict(t *Turn) {
 	if n, ok := host.NodeIn(t.Leaves); ok && t.Acts {
-		w.Foresee(t.Resource, n)
+		w.SetPlanned(t.Resource, n)
 	}
 }
 
-// Foresee notes what the run will leave at a path.
-func (w *World) Foresee(p string, n host.Node) { w.Overlay[p] = &n }
+// SetPlanned records the node that the run will leave at a path.
+func (w *World) SetPlanned(p string, n host.Node) { w.Overlay[p] = &n }
 
-// Foreseen returns what the run will have left at a path by now; false if it does not touch the path.
-func (w *World) Foreseen(p string) (host.Node, bool) {
+// Planned returns the node that the turns so far leave at a path; false if they do not touch the path.
+func (w *World) Planned(p string) (host.Node, bool) {
 	if n := w.Overlay[p]; n != nil {
 		return *n, true
 	}

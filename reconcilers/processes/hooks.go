@@ -7,11 +7,11 @@ import (
 
 // The hooks that this package implements.
 var (
-	_ port.UnitNamer = reconciler{}
-	_ port.Firer     = reconciler{}
-	_ port.Halter    = reconciler{}
-	_ port.Shower    = reconciler{}
-	_ port.Teller    = reconciler{}
+	_ port.UnitNamer     = reconciler{}
+	_ port.Firer         = reconciler{}
+	_ port.Halter        = reconciler{}
+	_ port.FoundRedactor = reconciler{}
+	_ port.Teller        = reconciler{}
 
 	_ single.ViewLooker[State] = process{}
 	_ single.Comparer[State]   = process{}

@@ -83,10 +83,10 @@ func (r reconciler) Foresee(w *port.World, s *state.Step) error {
 		return err
 	}
 	for _, p := range m.To.Paths {
-		w.Foresee(p.Path, p.Node)
+		w.SetPlanned(p.Path, p.Node)
 	}
 	for _, up := range m.From.Made {
-		w.Foresee(string(up.Path), host.Nothing())
+		w.SetPlanned(string(up.Path), host.Nothing())
 	}
 	for unit, active := range m.To.Active {
 		units.Foresee(w, isUp(active), unit)
@@ -94,7 +94,7 @@ func (r reconciler) Foresee(w *port.World, s *state.Step) error {
 	return nil
 }
 
-// ShowFound implements port.Shower.
+// ShowFound implements port.FoundRedactor.
 func (reconciler) ShowFound(rec *state.Record) json.RawMessage { return rec.Found }
 
 // TellFound implements port.Teller: a process is always golem's own.
@@ -152,7 +152,7 @@ func (process) LookFor(ctx context.Context, w *port.World, v single.View[State])
 	}
 	slices.SortFunc(paths, inOrder)
 	for _, p := range slices.Compact(paths) {
-		n, ok := w.Foreseen(p)
+		n, ok := w.Planned(p)
 		if !ok {
 			var err error
 			if n, err = w.Host.Observe(w.Dirs, p, host.InlineSize); err != nil {

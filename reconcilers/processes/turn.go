@@ -167,7 +167,7 @@ func (t *turn) refuseTaken(ctx context.Context, w *port.World) error {
 
 // going says whether a recovery removes a path before this run.
 func going(w *port.World, p string) bool {
-	n, ok := w.Foreseen(p)
+	n, ok := w.Planned(p)
 	return ok && n.Type == host.Absent
 }
 
@@ -189,7 +189,7 @@ func (process) Prepare(w *port.World, p *port.Turn, m single.Change[State]) erro
 	before, after := State{Active: t.before.Active}, State{Active: map[string]string{}}
 	defer func() { p.Replacement = nil }()
 	for _, s := range t.replacements {
-		if n, ok := w.Foreseen(s.Path); ok && !host.SameNode(n, s.From) {
+		if n, ok := w.Planned(s.Path); ok && !host.SameNode(n, s.From) {
 			return &port.AttrError{
 				Attr: "name", Summary: "Declared twice",
 				Err: fmt.Errorf("%s belongs to the process, and another glyph of this run makes it too", host.Quoted(s.Path)),
@@ -209,7 +209,7 @@ func (process) Prepare(w *port.World, p *port.Turn, m single.Change[State]) erro
 		for _, up := range s.Parents {
 			after.Made = append(after.Made, swap.ParentRecord{Path: host.Bytes(up.Path), Node: up.Node})
 		}
-		w.Foresee(s.Path, s.To)
+		w.SetPlanned(s.Path, s.To)
 		before.Paths = append(before.Paths, pathState{Path: s.Path, Node: host.Stored(s.From)})
 		after.Paths = append(after.Paths, pathState{Path: s.Path, Node: s.To, Temp: s.Temp})
 	}
@@ -239,7 +239,7 @@ func (t *turn) fitStamp(w *port.World, p *port.Turn, before, after *State) error
 	}
 	n = host.Node{Type: host.Dir, Mode: host.DefaultDirMode, Flags: host.Any}
 	p.SetLedger(w, dir, &port.LedgerBody{Made: true, Node: n})
-	w.Foresee(dir, n)
+	w.SetPlanned(dir, n)
 	after.Made = append(after.Made, swap.ParentRecord{Path: host.Bytes(dir), Node: n})
 	return nil
 }

@@ -11,5 +11,5 @@ var (
 	_ single.Comparer[Archive]   = archives{}
 	_ single.Preparer[Archive]   = archives{}
 	_ single.Adopter             = archives{}
-	_ port.FileReader            = archives{}
+	_ port.FileAdopter           = archives{}
 )

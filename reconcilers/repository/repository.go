@@ -300,7 +300,7 @@ func (a archives) Adopt(ctx context.Context, w *port.World, name string) (scroll
 	return attrs, nil
 }
 
-// InFile implements port.FileReader: an archive is a source and its key.
+// InFile implements port.FileAdopter: an archive is a source and its key.
 func (a archives) InFile(ctx context.Context, w *port.World, file string) []string {
 	dir, base := host.Split(file)
 	name, isSource := strings.CutSuffix(base, ".sources")

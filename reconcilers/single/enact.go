@@ -140,7 +140,7 @@ func words(value any) string {
 	return fmt.Sprint(value)
 }
 
-// ShowFound implements port.Shower.
+// ShowFound implements port.FoundRedactor.
 func (r Reconciler[S]) ShowFound(rec *state.Record) json.RawMessage {
 	var s S
 	if json.Unmarshal(rec.Found, &s) != nil {

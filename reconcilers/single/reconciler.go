@@ -61,9 +61,9 @@ func (r Reconciler[S]) Adopt(ctx context.Context, w *port.World, _, id string) (
 	return own.Adopt(ctx, w, id)
 }
 
-// InFile implements port.FileReader, for a resource that configuration files set up.
+// InFile implements port.FileAdopter, for a resource that configuration files set up.
 func (r Reconciler[S]) InFile(ctx context.Context, w *port.World, file string) []string {
-	if own, ok := r.own.(port.FileReader); ok {
+	if own, ok := r.own.(port.FileAdopter); ok {
 		return own.InFile(ctx, w, file)
 	}
 	return nil

@@ -81,7 +81,7 @@ func comesWith(w *port.World, id string) string {
 	for _, name := range []string{id, templateOf(id)} {
 		for _, dir := range host.UnitDirs {
 			p := dir + "/" + name
-			if n, ok := w.Foreseen(p); name != "" && ok && (n.Type == host.File || n.Type == host.Link) {
+			if n, ok := w.Planned(p); name != "" && ok && (n.Type == host.File || n.Type == host.Link) {
 				return "file:" + p
 			}
 		}
@@ -120,7 +120,7 @@ func goesWithFile(w *port.World, u *Unit) string {
 	if err != nil {
 		return "" // golem does not remove what it cannot reach
 	}
-	if n, ok := w.Foreseen(at.Real); ok && n.Type == host.Absent && comesWith(w, u.ID) == "" {
+	if n, ok := w.Planned(at.Real); ok && n.Type == host.Absent && comesWith(w, u.ID) == "" {
 		return at.Real
 	}
 	return ""

@@ -1,0 +1,38 @@
+package port
+
+import "golem/reconcilers/host"
+
+// Shower is the former name of FoundRedactor.
+//
+// Deprecated: use FoundRedactor.
+type Shower = FoundRedactor
+
+// Keeper is the former name of PathUser.
+//
+// Deprecated: use PathUser.
+type Keeper = PathUser
+
+// FileReader is the former name of FileAdopter.
+//
+// Deprecated: use FileAdopter.
+type FileReader = FileAdopter
+
+// PrintSight calls Fingerprint.
+//
+// Deprecated: use Fingerprint.
+func PrintSight(seen any) string { return Fingerprint(seen) }
+
+// Foresee calls SetPlanned.
+//
+// Deprecated: use SetPlanned.
+func (w *World) Foresee(p string, n host.Node) { w.SetPlanned(p, n) }
+
+// Foreseen calls Planned.
+//
+// Deprecated: use Planned.
+func (w *World) Foreseen(p string) (host.Node, bool) { return w.Planned(p) }
+
+// Enacted calls ReleaseMemory.
+//
+// Deprecated: use ReleaseMemory.
+func (t *Turn) Enacted() { t.ReleaseMemory() }
