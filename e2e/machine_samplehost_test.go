@@ -30,6 +30,17 @@ type kindSample struct {
 	files []string // text files that the glyph creates
 	dirs  []string // directories that the glyph creates
 	edits []string // text files that exist before the glyph changes them
+
+	// TestOthersBytesSurvive writes into and beside those paths. A sample without any needs others.
+	others   []othersWrite     // further ways in which somebody stores bytes in or beside the thing
+	scripted []string          // files that the scroll's own script overwrites or deletes, unseen by golem
+	mounted  map[string]string // for a mount point, the directory that has its files
+}
+
+// An othersWrite is three shell lines, in which MARK stands for a unique word.
+type othersWrite struct {
+	write, read, remove string
+	path                string // the file that has the word; "" for none
 }
 
 // A sampleNeed is where a sample can run.

@@ -23,6 +23,10 @@ var sampleTable = []kindSample{
 		text:  `link "/srv/link/current" { target = "release-<1|2>" }`,
 		drift: `ln -sfn elsewhere /srv/link/current`,
 		dirs:  []string{"/srv/link"},
+		others: []othersWrite{{
+			write: `rm -f /srv/link/current; echo MARK >/srv/link/current`, read: `cat /srv/link/current`, remove: `rm -f /srv/link/current`,
+			path: "/srv/link/current",
+		}},
 	},
 	{
 		name: "line", kind: "line",
@@ -98,6 +102,10 @@ var sampleTable = []kindSample{
   value = "<green|blue>"
 }`,
 		drift: `echo 'asked asked/colour string red' | debconf-set-selections`,
+		others: []othersWrite{{
+			write: `echo 'asked asked/MARK string MARK' | debconf-set-selections`, read: `grep 'Value: MARK' /var/cache/debconf/config.dat`,
+			remove: `echo 'UNREGISTER asked/MARK' | debconf-communicate asked`,
+		}},
 	},
 	{
 		name: "service", kind: "service",
@@ -108,6 +116,10 @@ systemctl daemon-reload`,
   enabled = <true|false>
 }`,
 		drift: `systemctl stop found.service`,
+		others: []othersWrite{
+			{write: `echo '# MARK' >>/etc/systemd/system/found.service`, read: `cat /etc/systemd/system/found.service`, remove: `true`},
+			dropIn("found.service"),
+		},
 	},
 	{
 		name: "process", kind: "process",
@@ -116,9 +128,10 @@ systemctl daemon-reload`,
   env     = { VERSION = "<1|2>" }
   bundle  = { "note.txt" = "version <1|2>\n" }
 }`,
-		drift: `systemctl stop nap.service`,
-		files: []string{"/etc/systemd/system/nap.service", "/usr/local/lib/golem/nap/note.txt"},
-		dirs:  []string{"/usr/local/lib/golem/nap"},
+		drift:  `systemctl stop nap.service`,
+		files:  []string{"/etc/systemd/system/nap.service", "/usr/local/lib/golem/nap/note.txt"},
+		dirs:   []string{"/usr/local/lib/golem/nap"},
+		others: []othersWrite{dropIn("nap.service")},
 	},
 	{
 		name: "command", kind: "command",
@@ -127,9 +140,10 @@ systemctl daemon-reload`,
   undo    = ["sh", "-ec", "mkdir -p /srv/plain; rm -f /srv/plain/result; rmdir --ignore-fail-on-non-empty /srv/plain"]
   creates = "/srv/plain/result"
 }`,
-		drift: `rm /srv/plain/result`,
-		files: []string{"/srv/plain/result"},
-		dirs:  []string{"/srv/plain"},
+		drift:    `rm /srv/plain/result`,
+		files:    []string{"/srv/plain/result"},
+		dirs:     []string{"/srv/plain"},
+		scripted: []string{"/srv/plain/result"},
 	},
 	{
 		name: "captured", kind: "command",
@@ -162,6 +176,10 @@ for n in 0 1 2; do echo $n >version; git add .; git -c user.name=a -c user.email
 		drift: `git -C /srv/www/app checkout -q v0`,
 		files: []string{"/srv/www/app/lib/same"},
 		dirs:  []string{"/srv/www/app", "/srv/www/app/lib"},
+		others: []othersWrite{{
+			write: `cd /srv/www/app; echo MARK >version; git -c user.name=a -c user.email=a@b stash -q -- version`,
+			read:  `git -C /srv/www/app stash list -p`, remove: `git -C /srv/www/app stash clear`,
+		}},
 	},
 	{
 		name: "archive", kind: "archive",
@@ -179,12 +197,16 @@ for n in 1 2; do echo $n >version; tar czf /root/site/sample-$n.tar.gz helper li
   command = ["serve", "80", "version-<1|2>"]
 }`,
 		drift: `podman stop --time 0 sample`,
+		others: []othersWrite{{
+			write: `echo MARK >/run/MARK; podman cp /run/MARK sample:/MARK; rm /run/MARK`, read: `podman cp sample:/MARK -`, remove: `true`,
+		}},
 	},
 	{
 		name: "network", kind: "network", needs: needsPodman,
-		setup: `mkdir -p /etc/containers/networks`,
-		text:  `network "sample" { subnet = "10.77.<1|2>.0/24" }`,
-		drift: `podman network rm sample`,
+		setup:  `mkdir -p /etc/containers/networks`,
+		text:   `network "sample" { subnet = "10.77.<1|2>.0/24" }`,
+		drift:  `podman network rm sample`,
+		others: []othersWrite{{write: `podman network create MARK`, read: `ls /etc/containers/networks`, remove: `podman network rm MARK`}},
 	},
 	{
 		name: "user", kind: "user",
@@ -198,8 +220,9 @@ for n in 1 2; do echo $n >version; tar czf /root/site/sample-$n.tar.gz helper li
 	},
 	{
 		name: "group", kind: "group",
-		text:  `group "<crew|team>" { gid = <2001|2002> }`,
-		drift: `groupdel crew || groupdel team`,
+		text:   `group "<crew|team>" { gid = <2001|2002> }`,
+		drift:  `groupdel crew || groupdel team`,
+		others: []othersWrite{{write: `groupadd --system MARK`, read: `cat /etc/group`, remove: `groupdel MARK`}},
 	},
 	{
 		name: "access", kind: "access",
@@ -240,9 +263,10 @@ cp /usr/share/i18n/locales/C /usr/share/i18n/locales/en_NZ # localedef takes ten
   type    = "none"
   options = "<bind|bind,nodev>"
 }`,
-		drift: `umount /srv/mount`,
-		dirs:  []string{"/srv/mount"},
-		edits: []string{"/etc/fstab"},
+		drift:   `umount /srv/mount`,
+		dirs:    []string{"/srv/mount"},
+		mounted: map[string]string{"/srv/mount": "/srv/mounted"},
+		edits:   []string{"/etc/fstab"},
 	},
 	{
 		name: "kernel_module", kind: "kernel_module", needs: needsTree,
@@ -272,4 +296,10 @@ func samplePackage(version string) tiny {
 		Postinst:  "mkdir -p /var/lib/sample\n[ -e /var/lib/sample/state ] || echo empty >/var/lib/sample/state\n",
 		Postrm:    "if [ \"$1\" = purge ]; then rm -rf /var/lib/sample; fi\n",
 	}
+}
+
+// dropIn is what `systemctl edit` leaves beside a unit.
+func dropIn(unit string) othersWrite {
+	dir := "/etc/systemd/system/" + unit + ".d"
+	return othersWrite{write: "mkdir -p " + dir + "; echo '# MARK' >" + dir + "/MARK.conf", read: "cat " + dir + "/MARK.conf", remove: "rm " + dir + "/MARK.conf"}
 }
