@@ -22,6 +22,8 @@ func TestLoginsAndPasswords(t *testing.T) {
 		rule{"AWipedPasswordIsNotWrittenAgain", testAWipedPasswordIsNotWrittenAgain},
 		rule{"AnAnswerOfTypePasswordIsAlwaysSecret", testAnAnswerOfTypePasswordIsAlwaysSecret},
 		rule{"RunsWithoutAScrollHideAPartOfAText", testRunsWithoutAScrollHideAPartOfAText},
+		rule{"WhyDataCouldNotBeReadShowsNoSecret", testWhyDataCouldNotBeReadShowsNoSecret},
+		rule{"AFailedDownloadShowsNoSecret", testAFailedDownloadShowsNoSecret},
 	)
 }
 
@@ -151,4 +153,44 @@ func testRunsWithoutAScrollHideAPartOfAText(t *testing.T, m *machine) {
 	golem(3, "recover")
 	m.sh("touch /dev/shm/mended; rm -r /etc/golem")
 	m.destroy()
+}
+
+// goneWithToken returns the expression of a URL with a login and a sensitive token. Its server answers 404.
+func (m *machine) goneWithToken(scheme string) string {
+	server := m.loopbackServer(http.NotFound)
+	server.Start()
+	return fmt.Sprintf(`"%s://bob:pw@%s/gone?token=${sensitive(%q)}"`, scheme, server.Listener.Addr(), theSecret)
+}
+
+func testWhyDataCouldNotBeReadShowsNoSecret(t *testing.T, m *machine) {
+	m.write("/dev/shm/token", theSecret)
+	for _, c := range []struct{ kind, arguments, why string }{
+		{"http", "url = " + m.goneWithToken("http") + fmt.Sprintf("\nsha256 = %q", strings.Repeat("0", 64)), "404"},
+		{"command", "run = [\"sh\", \"-c\", \"cat /dev/shm/token >&2; exit 7\"]\nsensitive = true", "7"},
+	} {
+		declare := func(more string) {
+			m.declare(fmt.Sprintf("data %q \"x\" {\n%s\n%s}\nfile \"/etc/x\" { content = jsonencode(data.%[1]s.x) }\n", c.kind, c.arguments, more))
+		}
+		declare("")
+		a := m.golem(1, "plan", site)
+		says(t, a.stdout+a.stderr, c.why)
+		hides(t, theSecret, a.stdout+a.stderr)
+		declare("default = \"none\"\n")
+		hides(t, theSecret, m.plan()+m.plan("--json")+m.plan("--html")+m.plan("--markdown"))
+	}
+}
+
+func testAFailedDownloadShowsNoSecret(t *testing.T, m *machine) {
+	for _, glyph := range []string{
+		fmt.Sprintf("file \"/etc/x\" {\n source = %s\n sha256 = %q\n}\n", m.goneWithToken("https"), strings.Repeat("0", 64)),
+		fmt.Sprintf("repository \"x\" {\n url = %s\n suites = [\"./\"]\n}\n", m.goneWithToken("http")),
+	} {
+		m.declare(oneAttempt + glyph)
+		a := m.run("golem", "apply", "--auto-approve", site)
+		if a.code == 0 {
+			t.Errorf("the download works:\n%s", a.stdout)
+		}
+		says(t, a.stdout+a.stderr, "(sensitive value)")
+		hides(t, theSecret, a.stdout+a.stderr)
+	}
 }
