@@ -23,7 +23,7 @@ var order = []string{
 	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/unchanged", "golem/reconcilers/adopt", "golem/reconcilers",
 	"golem/reconcilers/checks", "golem/reconcilers/facts",
 	"a kind",
-	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths", "golem/reconcilers/archives", "golem/reconcilers/access", "golem/reconcilers/place",
+	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/archives", "golem/reconcilers/access", "golem/reconcilers/place",
 	"golem/reconcilers/accounts", "golem/reconcilers/packages", "golem/reconcilers/units", "golem/reconcilers/single", "golem/reconcilers/fetch",
 	"golem/reconcilers/internal/passwd",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/host",

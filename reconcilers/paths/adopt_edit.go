@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/entry"
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -59,7 +60,7 @@ func adoptLine(_ context.Context, w *port.World, id string) (scrolls.Attrs, erro
 		return nil, err
 	}
 	a := scrolls.Attrs{"path": p, "line": text}
-	if !scrolls.Spellable(text) || !lineHolds(&scrolls.Glyph{Kind: LineKind.Name, Attrs: a}, content) {
+	if !scrolls.Spellable(text) || !LineKind.Edit.Holds(&scrolls.Glyph{Kind: LineKind.Name, Attrs: a}, content) {
 		return nil, port.Refuse("no line of %s is equal to it", host.Quoted(p))
 	}
 	return a, nil
@@ -75,31 +76,10 @@ func adoptRegion(_ context.Context, w *port.World, id string) (scrolls.Attrs, er
 		return nil, err
 	}
 	a := scrolls.Attrs{"path": p, "name": name, "content": ""}
-	if err := port.RefuseFirst(checkRegion(a)); err != nil {
+	if err := port.RefuseFirst(RegionKind.Check(a)); err != nil {
 		return nil, err
 	}
-	block, err := findBlock(a, content)
-	if err != nil {
-		return nil, port.Refuse("%v", err)
-	}
-	if block == nil {
-		begin, _ := regionMarkers(a)
-		return nil, port.Refuse("no line of %s is %q", host.Quoted(p), begin)
-	}
-	first := string(block.Lines[0])
-	indent := first[:len(first)-len(strings.TrimLeft(first, " \t"))]
-	if indent != "" {
-		a["indent"] = indent
-	}
-	var body strings.Builder
-	for _, line := range block.Lines[1 : len(block.Lines)-1] {
-		body.WriteString(strings.TrimPrefix(string(line), indent) + "\n")
-	}
-	a["content"] = body.String()
-	if !scrolls.Spellable(body.String()) || !regionHolds(&scrolls.Glyph{Kind: RegionKind.Name, Attrs: a}, content) {
-		return nil, port.Refuse("what is in the block cannot be said in a scroll as it is")
-	}
-	return a, nil
+	return edit.ReadRegion(a, content)
 }
 
 // adoptEntry declares one key of a structured file, PATH:a.b.c, or a member of the list there,
@@ -113,16 +93,16 @@ func adoptEntry(_ context.Context, w *port.World, id string) (scrolls.Attrs, err
 	if err != nil {
 		return nil, err
 	}
-	format := formatOf(a)
+	format := edit.FormatOf(a)
 	if format == "" {
-		return nil, port.Refuse("the file's name does not say how it is written. Declare it with a format = %s", formatNames())
+		return nil, port.Refuse("the file's name does not say how it is written. Declare it with a format = %s", edit.FormatNames())
 	}
 	var value any
 	there := false
 	for _, places := range []bool{false, true} { // a number may be a name, or a place in a list
 		if key := keyOf(steps, places); !there && key != nil {
 			a["key"] = key
-			if value, there, err = entry.Get(format, content, entryWish(a)); err != nil {
+			if value, there, err = entry.Get(format, content, edit.EntrySetting(a)); err != nil {
 				return nil, port.Refuse("%s: %v", host.Quoted(port.Str(a, "path")), err)
 			}
 		}
@@ -136,7 +116,7 @@ func adoptEntry(_ context.Context, w *port.World, id string) (scrolls.Attrs, err
 		return a, nil
 	}
 	list, _ := value.([]any)
-	at := slices.IndexFunc(list, func(m any) bool { return memberText(m) == member })
+	at := slices.IndexFunc(list, func(m any) bool { return edit.MemberText(m) == member })
 	if at < 0 {
 		return nil, port.Refuse("the list has no such member")
 	}
@@ -197,4 +177,13 @@ func keyOf(steps []string, places bool) any {
 		return strings.Join(steps, ".")
 	}
 	return list
+}
+
+// ReadFstab returns the attributes that declare a line of the table as it is.
+func ReadFstab(w *port.World, target string) (scrolls.Attrs, error) {
+	content, err := readEdited(w, host.Fstab)
+	if err != nil {
+		return nil, err
+	}
+	return edit.ReadFstabRow(content, target)
 }

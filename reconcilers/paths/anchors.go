@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/port"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/scrolls"
 )
 
@@ -81,7 +81,7 @@ func (s *anchors) move(key scrolls.Key, from, to []byte) (behind map[scrolls.Key
 	if len(s.at) == 0 || bytes.Equal(from, to) {
 		return behind
 	}
-	head, tail, first := changedPart(from, to)
+	head, tail, first := edit.ChangedPart(from, to)
 	more := len(to) - len(from)
 	mine := slices.Index(s.rank, key)
 	for i, other := range s.rank {
@@ -100,23 +100,4 @@ func (s *anchors) move(key scrolls.Key, from, to []byte) (behind map[scrolls.Key
 		}
 	}
 	return behind
-}
-
-// changedPart returns how many bytes two texts have in common at their beginning, and how many of the
-// rest at their end. If one text is the other with something inserted, that may have been inserted at
-// any offset from first to head; otherwise first is -1.
-func changedPart(from, to []byte) (head, tail, first int) {
-	head, tail = port.CommonEnds(from, to)
-	long, n := to, len(to)-len(from)
-	if n < 0 {
-		long, n = from, -n
-	}
-	if n == 0 || head+tail < len(long)-n {
-		return head, tail, -1
-	}
-	first = head
-	for first > 0 && long[first-1] == long[first+n-1] {
-		first--
-	}
-	return head, tail, first
 }

@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/entry"
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -125,24 +126,24 @@ func (t *turn) putAll(content []byte) error {
 		copy(r.puts, t.last().puts)
 	}
 	told := t.told()
-	var adder lineAdder
+	var adder edit.LineAdder
 	for i := range t.edits[n:] {
 		if err := t.ctx.Err(); err != nil {
 			return err
 		}
 		layer := &t.edits[n+i]
 		hint := at.tail(layer.Key, content)
-		put, quickly := adder.put(layer.Glyph, content, hint)
+		put, quickly := adder.Put(layer.Glyph, content, hint)
 		if !quickly {
 			var err error
-			if put, err = kindOf(layer.Glyph).Edit.Put(asPut(layer), slices.Clip(content), hint); err != nil {
+			if put, err = kindOf(layer.Glyph).Edit.Put(edit.AsPut(layer), slices.Clip(content), hint); err != nil {
 				return t.placed(layer.Glyph, err)
 			}
 		}
 		switch {
 		case !put.Changed || !told[layer.Key]:
 		case quickly:
-			t.diffs[layer.Key] = adder.diff(t.diffContext(), content)
+			t.diffs[layer.Key] = adder.Diff(t.diffContext(), content)
 		default:
 			t.diffs[layer.Key] = t.editDiff(content, put.Content)
 		}
@@ -170,7 +171,7 @@ func (t *turn) putOn(key scrolls.Key) (diff string, changed bool) {
 	// An earlier turn put the edit on and made no diff. The texts before and after are made again.
 	content, err := t.read(r.on)
 	for j := 0; err == nil; j++ {
-		g := asPut(&t.edits[j])
+		g := edit.AsPut(&t.edits[j])
 		var put port.PutResult
 		if put, err = kindOf(g).Edit.Put(g, content, r.hints[j]); err == nil && j == i {
 			return t.editDiff(content, put.Content), true

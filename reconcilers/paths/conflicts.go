@@ -1,8 +1,11 @@
 package paths
 
 import (
+	"fmt"
 	"regexp"
 
+	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -123,10 +126,10 @@ func (o *fileEdits) add(g *scrolls.Glyph) {
 func addedLines(g *scrolls.Glyph) []string {
 	var lines []string
 	switch {
-	case g.Kind == LineKind.Name && !isAbsent(g.Attrs):
+	case g.Kind == LineKind.Name && !port.Absent(g.Attrs):
 		lines = append(lines, port.Str(g.Attrs, "line"))
 	case g.Kind == RegionKind.Name:
-		for _, line := range regionLines(g.Attrs) {
+		for _, line := range edit.RegionLines(g.Attrs) {
 			lines = append(lines, string(line))
 		}
 	}
@@ -136,7 +139,7 @@ func addedLines(g *scrolls.Glyph) []string {
 // removedLines returns which lines a glyph removes from its file: those that are text, or those that match
 // re. Both are empty if it removes none.
 func removedLines(g *scrolls.Glyph) (text string, re *regexp.Regexp) {
-	if g.Kind != LineKind.Name || !isAbsent(g.Attrs) {
+	if g.Kind != LineKind.Name || !port.Absent(g.Attrs) {
 		return "", nil
 	}
 	match := port.Str(g.Attrs, "match")
@@ -154,6 +157,25 @@ func marks(g *scrolls.Glyph) []string {
 	if g.Kind != RegionKind.Name {
 		return nil
 	}
-	begin, end := regionMarkers(g.Attrs)
+	begin, end := edit.RegionMarkers(g.Attrs)
 	return []string{begin, end}
+}
+
+// fstabTwins finds a line that a scroll writes into the table by hand, though another glyph has the same target.
+func fstabTwins(glyphs []*scrolls.Glyph) []port.Mistake {
+	var mistakes []port.Mistake
+	for _, g := range glyphs {
+		if g.Kind != LineKind.Name || port.Absent(g.Attrs) || port.Str(g.Attrs, "path") != host.Fstab {
+			continue
+		}
+		for _, other := range glyphs {
+			if other.Kind == FstabKind.Name && edit.FstabRow([]byte(port.Str(g.Attrs, "line")), port.Str(other.Attrs, "target"), edit.IsSwap(other.Attrs)) != "" {
+				mistakes = append(mistakes, port.Mistake{Glyph: g, Other: other, Problem: scrolls.Problem{
+					Attr: "line", Summary: "Two glyphs for one line",
+					Detail: fmt.Sprintf("Both say how %s is mounted at boot. Remove one of the two.", port.Str(other.Attrs, "target")),
+				}})
+			}
+		}
+	}
+	return mistakes
 }

@@ -3,7 +3,7 @@
 //
 // One path is one surface, and one record in the journal. The glyphs on it are layers: at most one
 // base (a file, directory or link) and above it any number of edits, from any leaf and any scroll. An
-// edit is a pair of pure functions on a file's bytes: Put puts it on, and Peel takes it off again.
+// edit is a pair of pure functions on a file's bytes, Put and Peel: package internal/edit has them.
 //
 // # The way of a run
 //
@@ -12,7 +12,7 @@
 //   - turn.go works out what one leaf's turn does to one path. It looks (observe.go), takes golem's
 //     edits off what is there, says what golem will not do (refuse.go), and puts the declared layers
 //     on (build.go).
-//   - finish.go makes the step for the journal, judge.go tells it to people, with the words of text.go.
+//   - finish.go makes the step for the journal, judge.go and remove.go describe it, with the words of text.go.
 //   - prepare.go looks for everything around the path that would stop the turn half way.
 //   - enact.go carries the turns of a batch out, by package swap. undo.go undoes a step, and unedit.go one
 //     that only edited a file: what others wrote to that since stays.
@@ -30,6 +30,5 @@
 //
 // # Tests
 //
-// edit_test.go and the corpus tests hold the edits to their law on files that nobody here wrote. The
-// deep tests of whole turns are apply/law_compose_test.go and apply/law_test.go.
+// The deep tests of whole turns are apply/law_compose_test.go and apply/law_test.go.
 package paths

@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -44,7 +45,7 @@ var fileWords = scrolls.Kind{
 		place.WithDefault(place.GroupAttr, "unchanged; for a new file golem's own group, or that of a setgid directory"),
 		{Name: "follow", Type: cty.Bool, Default: "`false`", Doc: "If the path is a link, write to the file that it leads to."},
 		{Name: "sensitive", Type: cty.Bool, Default: "`false`", Doc: "Never show the content, its size or its hash."},
-		validateAttr,
+		edit.ValidateAttr,
 		ensureAttr,
 	},
 	Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "path")} },
@@ -58,10 +59,10 @@ var contentAttrs = []string{"content", "content_base64", "source"}
 // checkFile says what is wrong with a file before any host is looked at.
 func checkFile(a scrolls.Attrs) []scrolls.Problem {
 	problems := append(host.CheckPath("path", port.Str(a, "path")), checkEnsure(a)...)
-	if isAbsent(a) {
+	if port.Absent(a) {
 		return problems
 	}
-	problems = append(append(append(problems, place.CheckMode(a)...), checkValidate(a)...), checkURL(a)...)
+	problems = append(append(append(problems, place.CheckMode(a)...), edit.CheckValidate(a)...), checkURL(a)...)
 	var given []string
 	for _, name := range contentAttrs {
 		if _, ok := a[name]; ok {

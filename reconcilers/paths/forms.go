@@ -34,7 +34,7 @@ var (
 // formOfFile returns the form of a file that these attributes declare; nil for a file with its content.
 func formOfFile(a scrolls.Attrs) *port.Kind {
 	switch {
-	case isAbsent(a):
+	case port.Absent(a):
 		return &absentFile
 	case !hasContent(a):
 		return &partOfFile
@@ -50,7 +50,7 @@ func hasContent(a scrolls.Attrs) bool {
 // absentAs returns a form of a kind if these attributes declare it absent.
 func absentAs(form *port.Kind) func(scrolls.Attrs) *port.Kind {
 	return func(a scrolls.Attrs) *port.Kind {
-		if isAbsent(a) {
+		if port.Absent(a) {
 			return form
 		}
 		return nil
@@ -62,7 +62,7 @@ func isNothing(g *scrolls.Glyph) bool { return kindOf(g).Base == nothing }
 
 // checkEnsure says what is wrong with ensure, and with what stands beside it.
 func checkEnsure(a scrolls.Attrs) []scrolls.Problem {
-	if a["purge"] == true && !isAbsent(a) {
+	if a["purge"] == true && !port.Absent(a) {
 		return []scrolls.Problem{{Attr: "purge", Summary: "Argument without effect", Detail: `It belongs to ensure = "absent". Remove it, or write that.`}}
 	}
 	return port.CheckEnsure(a, "path", "purge")

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -243,7 +244,7 @@ func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 	acts := true
 	switch {
 	case old == nil:
-		did, adds := strings.CutPrefix(t.did(g, kind), editAdds)
+		did, adds := strings.CutPrefix(t.did(g, kind), edit.Adds)
 		parts := []string{strings.TrimPrefix(did, "; ")}
 		if t.want.Type == host.File && t.now.Type == host.Absent && t.base == nil {
 			parts = append(parts, madeForIt)
@@ -256,9 +257,9 @@ func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 		c.There = !put || !adds
 		if !put {
 			c.Effect, c.Reason = port.EffectRecord, "already there"
-			if takesAway(g) {
+			if edit.OnlyRemoves(g) {
 				c.Reason = "already correct"
-			} else if note := misplaced(g.Attrs, t.want.Data); kind.Name == LineKind.Name && note != "" {
+			} else if note := edit.Misplaced(g.Attrs, t.want.Data); kind.Name == LineKind.Name && note != "" {
 				c.Reason += "; " + note
 			}
 		}
@@ -273,7 +274,7 @@ func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 		t.diffEdit(&c, kind, g)
 	case t.Acts && !t.NoObserve && !t.shows(kind, g):
 		c.Op, c.Reason, c.Drift = state.Repair, "removed by hand", true
-		if off := t.peelOf(g.Key); off.Tail >= 0 || len(off.Lost) > 0 || takesAway(g) || !strings.HasPrefix(t.did(g, kind), editAdds) {
+		if off := t.peelOf(g.Key); off.Tail >= 0 || len(off.Lost) > 0 || edit.OnlyRemoves(g) || !strings.HasPrefix(t.did(g, kind), edit.Adds) {
 			c.Reason = "changed by hand"
 		}
 		t.diffEdit(&c, kind, g)
@@ -322,9 +323,6 @@ func (t *turn) diffEdit(c *port.Change, kind *port.Kind, g *scrolls.Glyph) {
 		c.Diff = diff
 	}
 }
-
-// takesAway says whether a glyph declares that something is absent from a file.
-func takesAway(g *scrolls.Glyph) bool { return isAbsent(g.Attrs) || g.Attrs["absent"] == true }
 
 // left returns what golem left at the path, as the record has it.
 func (t *turn) left() host.Node { return t.surface.left }

@@ -3,9 +3,18 @@ package paths
 import (
 	"encoding/json"
 
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
+)
+
+// The kinds that edit a file which others edit, too. Package internal/edit defines them.
+var (
+	LineKind   = edit.LineKind
+	RegionKind = edit.RegionKind
+	EntryKind  = edit.EntryKind
+	FstabKind  = edit.FstabKind
 )
 
 // kinds are all kinds that are layers on a path.
@@ -44,3 +53,14 @@ func isLater(l *state.Layer) bool { return kindOf(l.Glyph) == &laterKind }
 
 // cid returns the content id of a layer's glyph.
 func cid(g *scrolls.Glyph) scrolls.ContentID { return kindOf(g).CID(g) }
+
+// StepTexts returns the steps of an entry's key as text.
+func StepTexts(a scrolls.Attrs) []string { return edit.StepTexts(a) }
+
+// FstabWords returns the first four fields that a glyph wants in /etc/fstab: source, target, type and options.
+func FstabWords(a scrolls.Attrs) []string { return edit.FstabWords(a) }
+
+// FstabRow returns the line of /etc/fstab for a target, or for a swap space by its source; "" for none.
+func FstabRow(content []byte, target string, swap bool) string {
+	return edit.FstabRow(content, target, swap)
+}

@@ -41,7 +41,7 @@ var linkWords = scrolls.Kind{
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
 		problems := append(host.CheckPath("path", port.Str(a, "path")), checkEnsure(a)...)
 		switch target := port.Str(a, "target"); {
-		case isAbsent(a):
+		case port.Absent(a):
 		case a["target"] == nil:
 			problems = append(problems, scrolls.Problem{Summary: "Missing argument", Detail: `A link needs the argument "target".`})
 		case target == "":

@@ -84,7 +84,7 @@ func TestASecondLookWorksOutTheSame(t *testing.T) {
 func TestALargeEditHoldsTheTextOnceMoreAndNoMore(t *testing.T) {
 	text := []byte("{\"a\": 1, \"s\": \"" + strings.Repeat("x", 4<<20) + "\"}\n")
 	g := &scrolls.Glyph{Kind: "entry", Attrs: scrolls.Attrs{"path": "/f.json", "key": "a", "value": json.Number("22")}}
-	put, err := putEntry(g, text, -1)
+	put, err := EntryKind.Edit.Put(g, text, -1)
 	if err != nil || len(put.Content) != len(text)+1 || cap(put.Content) > len(text)+(len(text)>>4) {
 		t.Errorf("%v: %d bytes for %d, room for %d", err, len(put.Content), len(text), cap(put.Content))
 	}

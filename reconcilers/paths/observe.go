@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/swap"
 	"golem/state"
 )
@@ -113,7 +114,7 @@ func (t *turn) holds() bool {
 			return !slices.ContainsFunc(t.edits, func(l state.Layer) bool { return t.misread(l) != "" }) // it is as golem left it; an edit within another one does not show by itself
 		}
 		for _, layer := range t.edits {
-			if !t.editHolds(kindOf(layer.Glyph), asPut(&layer)) {
+			if !t.editHolds(kindOf(layer.Glyph), edit.AsPut(&layer)) {
 				return false
 			}
 		}

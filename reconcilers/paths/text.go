@@ -8,8 +8,10 @@ import (
 
 	"golem/reconcilers/entry"
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // targetText returns a link's target, unless it is secret.
@@ -89,12 +91,6 @@ func (t *turn) diffContext() int {
 	return port.DiffContext
 }
 
-// editAdds is what an edit says if nothing of it was there before.
-const editAdds = "added"
-
-// editGoes is how an edit begins to say that nothing else changes when it goes.
-const editGoes = "only this "
-
 // shows says whether an edit can be seen in what stands there.
 func (t *turn) shows(kind *port.Kind, g *scrolls.Glyph) bool {
 	return t.now.Type == host.File && t.now.Data != nil && t.editHolds(kind, t.spelled(g))
@@ -102,21 +98,21 @@ func (t *turn) shows(kind *port.Kind, g *scrolls.Glyph) bool {
 
 // editHolds says whether the bytes that are there are as an edit wants them.
 func (t *turn) editHolds(kind *port.Kind, g *scrolls.Glyph) bool {
-	_, there := t.lines.only(g, t.now.Data)
+	_, there := t.lines.Only(g, t.now.Data)
 	return there || kind.Edit.Holds(g, t.now.Data)
 }
 
 // spelled returns the glyph of an edit as it was spelled when it was put on.
 func (t *turn) spelled(g *scrolls.Glyph) *scrolls.Glyph {
 	if i := t.is.of(g.Key, t.edits); i >= 0 {
-		return asPut(&t.edits[i])
+		return edit.AsPut(&t.edits[i])
 	}
 	return g
 }
 
 // did says what an edit does to the file, and what a person should know about it.
 func (t *turn) did(g *scrolls.Glyph, kind *port.Kind) string {
-	did := editAdds
+	did := edit.Adds
 	if i := t.is.of(g.Key, t.edits); i >= 0 {
 		did, _ = kind.Edit.Tell(g, t.edits[i].Inverse)
 	}
@@ -125,8 +121,8 @@ func (t *turn) did(g *scrolls.Glyph, kind *port.Kind) string {
 			did += "; " + note
 		}
 	}
-	if did == editAdds && kind.Name != EntryKind.Name && t.unedited.Type == host.File {
-		if note := unplaced(g.Attrs, t.want.Data); note != "" {
+	if did == edit.Adds && kind.Name != EntryKind.Name && t.unedited.Type == host.File {
+		if note := edit.Unplaced(g.Attrs, t.want.Data); note != "" {
 			did += "; " + note
 		}
 	}
@@ -149,5 +145,18 @@ func (t *turn) reach(g *scrolls.Glyph) string {
 			return "also changes " + strings.Join(shown, ", ") + more + ", by an alias"
 		}
 	}
-	return entry.Overridden(formatOf(g.Attrs), t.want.Data, entryWish(g.Attrs))
+	return entry.Overridden(edit.FormatOf(g.Attrs), t.want.Data, edit.EntrySetting(g.Attrs))
+}
+
+// misread says why the program that reads the file has another value than the declared one, though the file is as an
+// older golem left it; "" where it has not.
+func (t *turn) misread(l state.Layer) string {
+	if l.Glyph.Kind != EntryKind.Name || !l.Changed || t.now.Type != host.File || t.now.Hash != t.left().Hash {
+		return ""
+	}
+	format := edit.FormatOf(l.Glyph.Attrs)
+	if format != "ini" && format != "env" && format != "keyword" {
+		return ""
+	}
+	return entry.Misread(format, t.now.Data, edit.EntrySetting(l.Glyph.Attrs), l.Inverse)
 }

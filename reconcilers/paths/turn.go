@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/access"
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -52,7 +53,7 @@ type turn struct {
 	diffs map[scrolls.Key]string // of the edits that change something and are told
 	was   index                  // of the record's edits
 	is    index                  // of the edits after the turn
-	lines lineIndex              // of now
+	lines edit.LineIndex         // of now
 	// secrets says whether any edit is secret, before or after the turn; nil until somebody asks.
 	secrets *bool
 	// steady holds the edits that stay, and that have the same edits before them as they had; nil
@@ -68,7 +69,7 @@ type turn struct {
 
 // Turn implements port.Reconciler. Most files are as they are declared, and a glance tells that.
 func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*port.Turn, error) {
-	if stands(w, &r) {
+	if planStillValid(w, &r) {
 		return r.Planned, nil
 	}
 	// Where other turns follow on the path, they need the file's bytes.
@@ -137,9 +138,9 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 	return t.Turn, t.finish()
 }
 
-// stands says whether the planned turn still is what is to be done. That is so if nothing that it rests on can have changed,
+// planStillValid reports whether the planned turn can be enacted as it is. That is so if nothing that it rests on can have changed,
 // and one look shows that the path did not. Prepare finds the parents anew.
-func stands(w *port.World, r *port.Request) bool {
+func planStillValid(w *port.World, r *port.Request) bool {
 	p := r.Planned
 	if !r.Steady || p == nil || p.Step == nil || p.Replacement == nil || p.Record != r.Record || p.Leaf != r.Leaf || r.Shares ||
 		p.Foreseen != nil || p.LastWave || p.KeptAsParent || p.Awaits || p.OnlyMeta || p.BroughtBy != "" || slices.ContainsFunc(r.Set, isRemote) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
@@ -341,7 +342,7 @@ func (e *unedit) rewind(content []byte) (out, lost []byte, err error) {
 	}
 	at.move("", old, content)
 	for _, layer := range was.edits[stay:] {
-		put, err := kindOf(layer.Glyph).Edit.Put(asPut(&layer), content, at.tail(layer.Key, content))
+		put, err := kindOf(layer.Glyph).Edit.Put(edit.AsPut(&layer), content, at.tail(layer.Key, content))
 		if err != nil {
 			continue // others wrote what it cannot be put on; the next plan says so
 		}
@@ -368,7 +369,7 @@ func (e *unedit) found() (*surface, []byte, error) {
 	there := make([]state.Layer, 0, len(was.edits))
 	below := content
 	for i := len(was.edits) - 1; i >= 0; i-- {
-		if layer := was.edits[i]; kindOf(layer.Glyph).Edit.Holds(asPut(&layer), below) {
+		if layer := was.edits[i]; kindOf(layer.Glyph).Edit.Holds(edit.AsPut(&layer), below) {
 			there = append(there, layer)
 			below = was.peelOne(i, below).Content
 		}

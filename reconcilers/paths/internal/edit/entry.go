@@ -1,0 +1,272 @@
+package edit
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"golem/reconcilers/entry"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+var EntryKind = port.Kind{
+	Sort: port.PathSort, Traced: true,
+	Kind: scrolls.Kind{
+		Name: "entry", Version: 1,
+		Doc: "One key, or one member of a list, in a structured file that is also edited by others: JSON (with or without " +
+			"comments), YAML, TOML, INI, env files, and keyword files like `sshd_config`. golem changes only the bytes of " +
+			"that key. Comments, order, indentation and the spelling of everything else stay, and new text looks like its " +
+			"neighbours. golem creates missing parents. When you remove the glyph from the scroll, the key gets back exactly " +
+			"the bytes that it had, or is removed with the parents that golem created, if they are empty. If the path is a " +
+			"link, golem edits the real file. A missing or empty file starts as an empty document of the format. golem " +
+			"refuses what it cannot edit safely, like text that does not parse or a name that appears twice, and names the " +
+			"place.",
+		Attrs: []scrolls.Attr{
+			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
+			{
+				Name: "format", Type: cty.String, Default: "by the file's name",
+				Doc: "The format: `json` (also JSONC), `yaml`, `toml`, `ini`, `env` or `keyword`.",
+			},
+			{
+				Name: "dialect", Type: cty.String, Default: "by the file's name and place, else by its text",
+				Doc: "The program that reads the file, if programs read one format in different ways: see [Dialects](#dialects).",
+			},
+			{
+				Name: "key", Type: cty.DynamicPseudoType, Required: true, TypeText: "string, or list of steps",
+				Doc: "The key: a string that is split at its dots, or a list of steps. A step is a name or, in a list, a number from " +
+					"0; one past the last adds a new member (in TOML, to a list of tables). In INI the first step is the section. If " +
+					"several sections have that name, a second step selects one: by a key in it, `[\"Peer\", { PublicKey = \"…\" }, " +
+					"\"AllowedIPs\"]`, or by its place, from 0.",
+			},
+			{Name: "value", Type: cty.DynamicPseudoType, Exposed: scrolls.InContent, Null: true, TypeText: "any", Doc: "The value of the key. `null` is a value too; in INI it means an option without a value."},
+			{
+				Name: "member", Type: cty.DynamicPseudoType, Null: true, TypeText: "any",
+				Doc: "A value that the list at the key must contain. It is added at the end if the list does not have it.",
+			},
+			{
+				Name: "word", Type: cty.String,
+				Doc: "One word that the text at the key must contain, like a kernel parameter. The other words stay. With `absent = " +
+					"true`, only this word is removed.",
+			},
+			{Name: "separator", Type: cty.String, Exposed: scrolls.InContent, Default: "as in the text, else a blank", Doc: "What separates the words of that text, like `,`."},
+			{Name: "before", Type: cty.DynamicPseudoType, TypeText: "any", Doc: "The member before which a new `member` is added."},
+			{Name: "after", Type: cty.DynamicPseudoType, TypeText: "any", Doc: "The member after which a new `member` is added."},
+			{Name: "absent", Type: cty.Bool, Default: "`false`", Doc: "Removes the key."},
+			ValidateAttr,
+			{Name: "document", Type: cty.Number, Default: "`0`", Doc: "Which document of a YAML stream, counted from 0."},
+		},
+		Identity: entryIdentity, Shape: entryKey, Check: checkEntry, Canonical: canonicalEntry,
+		Surface: func(a scrolls.Attrs) (string, bool) { return port.Str(a, "path"), false },
+	},
+	Shape: "entry:PATH:KEY`, of a member `entry:PATH:KEY:[MEMBER]",
+	Edit:  &port.Edit{Put: putEntry, Peel: peelEntry, Holds: entryHolds, Tell: tellEntry, OnlyRemoves: OnlyRemoves},
+}
+
+// EntrySetting returns a glyph in the form that package entry takes.
+func EntrySetting(a scrolls.Attrs) entry.Wish {
+	w := entry.Wish{
+		Before: a["before"], After: a["after"], Document: port.Int(a, "document", 0), Dialect: dialectOf(a),
+		Word: port.Str(a, "word"), Separator: port.Str(a, "separator"), Spelled: port.Str(a, spelledThen),
+	}
+	w.Steps, _ = entrySteps(a) // checked when loaded
+	if gone := port.Bool(a, "absent"); gone != nil {
+		w.Absent = *gone
+	}
+	if w.Value, w.Member = a["member"]; !w.Member {
+		w.Value = a["value"]
+	}
+	return w
+}
+
+// spelledThen is where entryAsPut notes how a value was spelled. No scroll can write it.
+const spelledThen = "spelled then"
+
+// entryAsPut returns an entry's glyph with the spelling that its value got when it was put on. Another golem may
+// spell it otherwise, which is no reason to write the file anew.
+func entryAsPut(g *scrolls.Glyph, inverse json.RawMessage) *scrolls.Glyph {
+	var receipt struct {
+		Ops []struct{ Raw []byte }
+	}
+	if json.Unmarshal(inverse, &receipt) != nil || len(receipt.Ops) == 0 || len(receipt.Ops[0].Raw) == 0 {
+		return g
+	}
+	was := *g
+	was.Attrs = maps.Clone(g.Attrs)
+	was.Attrs[spelledThen] = string(receipt.Ops[0].Raw)
+	return &was
+}
+
+// putEntry is the Put of port.Edit.
+func putEntry(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error) {
+	format, ok := editorOf(g.Attrs)
+	if !ok {
+		return port.PutResult{}, fmt.Errorf("this golem does not know the format %q", FormatOf(g.Attrs))
+	}
+	wish := EntrySetting(g.Attrs)
+	if hint >= 0 && hint <= len(content) {
+		spot := len(content) - hint
+		wish.Spot = &spot
+	}
+	out, receipt, err := format.Put(content, wish)
+	if err != nil && wish.Spot != nil { // its old place is no longer possible
+		wish.Spot = nil
+		out, receipt, err = format.Put(content, wish)
+	}
+	if err != nil {
+		var place *entry.PlaceError
+		if errors.As(err, &place) {
+			attr := "key"
+			if place.Value {
+				attr = "value"
+				if wish.Member {
+					attr = "member"
+				} else if wish.Word != "" {
+					attr = "word"
+				}
+			}
+			err = &port.AttrError{Attr: attr, Summary: "Entry cannot be edited", Err: err}
+		}
+		return port.PutResult{}, err
+	}
+	if receipt == nil {
+		return port.PutResult{Content: content, Inverse: json.RawMessage("null")}, nil
+	}
+	return port.PutResult{Content: out, Inverse: receipt, Changed: true}, nil
+}
+
+// peelEntry is the Peel of port.Edit.
+func peelEntry(g *scrolls.Glyph, inverse json.RawMessage, content []byte) port.PeelResult {
+	format, ok := editorOf(g.Attrs)
+	if !ok || len(inverse) == 0 || string(inverse) == "null" {
+		return port.PeelResult{Content: content, Tail: -1}
+	}
+	out := format.Peel(content, EntrySetting(g.Attrs), inverse)
+	if bytes.Equal(out, content) {
+		kept := port.PeelResult{Content: content, Tail: -1}
+		if _, _, err := format.Put(content, EntrySetting(g.Attrs)); err != nil { // the entry may be there, but cannot be edited
+			kept.Why = err.Error()
+			kept.Lost = replacedBy(inverse)
+		}
+		return kept
+	}
+	off := port.PeelResult{Content: out, Tail: len(out) - spotOf(content, out, FormatOf(g.Attrs))}
+	gone := linesGone(content, out)
+	// Somebody else's value stands there in place of golem's, or has a comment in it.
+	if !entryHolds(g, content) || bytes.ContainsAny(gone, "#;/") && !onlyWished(format, EntrySetting(g.Attrs), content, out) {
+		off.Lost = gone
+	}
+	return off
+}
+
+// replacedBy returns the text that an entry had replaced, from its inverse.
+func replacedBy(inverse json.RawMessage) []byte {
+	var receipt struct {
+		Old []byte `json:"old"`
+		Ops []struct {
+			Old []byte `json:"old"`
+		} `json:"ops"`
+	}
+	if json.Unmarshal(inverse, &receipt) != nil {
+		return nil
+	}
+	old := receipt.Old
+	for _, op := range receipt.Ops {
+		old = append(old, op.Old...)
+	}
+	if len(old) > 0 && !bytes.HasSuffix(old, []byte("\n")) {
+		old = append(old, '\n')
+	}
+	return old
+}
+
+// onlyWished reports whether content holds nothing but golem's entry and the lines of out, which is the text
+// without that entry.
+func onlyWished(format entry.Format, w entry.Wish, content, out []byte) bool {
+	again, _, err := format.Put(out, w)
+	if err != nil {
+		return false
+	}
+	left := map[string]int{}
+	for line := range bytes.Lines(again) {
+		left[string(bytes.TrimSpace(line))]++
+	}
+	for line := range bytes.Lines(content) {
+		line = bytes.TrimSpace(line)
+		if left[string(line)]--; left[string(line)] < 0 && len(line) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// spotOf returns where in out the removed text had stood: the beginning of what follows it.
+func spotOf(content, out []byte, format string) int {
+	at, tail, first := ChangedPart(content, out)
+	if format == "json" {
+		if first < 0 {
+			at = len(out) - tail // the comma before it went, too
+		}
+		for p := max(first, 0); first >= 0 && p < at; p++ { // the removed bytes may have begun a little earlier
+			if betweenMembers(out, p) {
+				at = p
+			}
+		}
+		for at < len(out) && bytes.IndexByte([]byte(" \t\r\n,"), out[at]) >= 0 {
+			at++
+		}
+		return at
+	}
+	if first >= 0 {
+		at = first
+	}
+	for at < len(out) && !startsLine(out, at) {
+		at++
+	}
+	return at
+}
+
+// betweenMembers reports whether an offset lies between two members of JSON, and not within one.
+func betweenMembers(text []byte, at int) bool {
+	if at == len(text) || bytes.IndexByte([]byte(" \t\r\n,"), text[at]) >= 0 {
+		return true
+	}
+	return text[at] == '"' && at > 0 && bytes.IndexByte([]byte(" \t\r\n,[{"), text[at-1]) >= 0
+}
+
+// linesGone returns the lines of content that changed or are gone in out.
+func linesGone(content, out []byte) []byte {
+	head, tail := port.CommonEnds(content, out)
+	from, to := bytes.LastIndexByte(content[:head], '\n')+1, len(content)-tail
+	if i := bytes.IndexByte(content[to:], '\n'); i >= 0 {
+		to += i + 1
+	} else {
+		to = len(content)
+	}
+	return content[from:to]
+}
+
+// tellEntry is the Tell of port.Edit.
+func tellEntry(g *scrolls.Glyph, inverse json.RawMessage) (did, back string) {
+	var receipt struct{ Did string }
+	_ = json.Unmarshal(inverse, &receipt) // without it, the words below are general
+	switch {
+	case g.Attrs["absent"] == true:
+		return "removes the key", "the key that golem removed comes back"
+	case receipt.Did == "set":
+		return "replaces the value", "the original value comes back, byte for byte"
+	case receipt.Did == "add" || receipt.Did == "made":
+		return Adds, Goes + "entry"
+	}
+	return "set", "the original comes back"
+}
+
+// entryHolds is the Holds of port.Edit.
+func entryHolds(g *scrolls.Glyph, content []byte) bool {
+	format, ok := editorOf(g.Attrs)
+	return ok && format.Holds(content, EntrySetting(g.Attrs))
+}

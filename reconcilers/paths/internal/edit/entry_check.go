@@ -1,0 +1,105 @@
+package edit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/entry"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// checkEntry finds the mistakes of an entry that can be seen without its file.
+func checkEntry(a scrolls.Attrs) []scrolls.Problem {
+	problems := append(host.CheckPath("path", port.Str(a, "path")), CheckValidate(a)...)
+	wrong := func(attr, summary, detail string) {
+		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
+	}
+	format := FormatOf(a)
+	_, known := entry.Formats[format]
+	switch {
+	case format == "":
+		wrong("path", "Format is not known", "The file's name does not say how it is written. Add format = "+FormatNames()+".")
+	case !known:
+		wrong("format", "Format is not known", fmt.Sprintf("There is no format %q. Write %s.", format, FormatNames()))
+	}
+	if dialect, said := a["dialect"].(string); said && known && !slices.ContainsFunc(entry.Dialects(), func(d entry.Grammar) bool { return d.Name == dialect && d.Format == format }) {
+		detail := fmt.Sprintf("The format %q has none.", format)
+		if names := dialectNames(format); names != "" {
+			detail = fmt.Sprintf("There is no dialect %q of the format %q. Write %s.", dialect, format, names)
+		}
+		wrong("dialect", "Dialect is not known", detail)
+	}
+	steps, why := entrySteps(a)
+	if why != "" {
+		wrong("key", "Key cannot be read", why)
+	} else if _, member := a["member"]; len(steps) == 0 && !member {
+		wrong("key", "Key has no steps", "It means the whole file. Declare a file instead, or a member of the list that the file is.")
+	}
+	problems = append(problems, checkWish(a)...)
+	if gone := port.Bool(a, "absent"); gone != nil && *gone && len(steps) > 0 && steps[len(steps)-1].Place {
+		wrong("key", "A place in a list cannot be absent", "The members behind it would move up, and the next run would take away one more.")
+	}
+	if _, given := a["document"]; given {
+		switch n := port.Int(a, "document", 0); {
+		case n < 0:
+			wrong("document", "Document is no whole number", "The documents of a stream are numbered from 0.")
+		case n > 0 && format != "yaml":
+			wrong("document", "Only YAML has documents", "A file of another format is one document.")
+		}
+	}
+	if len(problems) == 0 {
+		editor, _ := editorOf(a)
+		if checker, ok := editor.(entry.Checker); ok {
+			if attr, detail := checker.Check(EntrySetting(a)); detail != "" {
+				wrong(attr, "The format cannot hold it", detail)
+			}
+		}
+	}
+	return problems
+}
+
+// checkWish checks the arguments that say what the key is to hold.
+func checkWish(a scrolls.Attrs) []scrolls.Problem {
+	var problems []scrolls.Problem
+	wrong := func(attr, summary, detail string) {
+		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
+	}
+	var given []string
+	for _, name := range []string{"value", "member", "word"} {
+		if _, ok := a[name]; ok {
+			given = append(given, name)
+		}
+	}
+	word, isWord := a["word"].(string)
+	if gone := port.Bool(a, "absent"); gone != nil && *gone && !isWord {
+		given = append(given, "absent")
+	}
+	separator, parted := a["separator"].(string)
+	switch {
+	case isWord && (word == "" || strings.ContainsAny(word, " \t\r\n\x00") || separator != "" && strings.Contains(word, separator)):
+		wrong("word", "Not one word", "A word is not empty, and holds no blank and nothing that separates words.")
+	case parted && (!isWord || separator == ""):
+		wrong("separator", "Argument means nothing here", "It says what stands between the words of a text; write a word too.")
+	}
+	switch {
+	case len(given) == 0:
+		wrong("", "Entry without a value", "Write value = …, member = … for a member of a list, word = … for a word in a text, or absent = true.")
+	case len(given) > 1:
+		wrong(given[1], "Entry says two things", fmt.Sprintf("Both %s and %s are written. Keep one.", given[0], given[1]))
+	}
+	_, before := a["before"]
+	_, after := a["after"]
+	_, member := a["member"]
+	switch {
+	case before && after:
+		wrong("after", "Place given twice", "Both before and after say where the member is put. Keep one.")
+	case before && !member:
+		wrong("before", "Only a member has a place", "before says where a new member of a list is put; this entry has none.")
+	case after && !member:
+		wrong("after", "Only a member has a place", "after says where a new member of a list is put; this entry has none.")
+	}
+	return problems
+}

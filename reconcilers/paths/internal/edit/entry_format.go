@@ -1,0 +1,137 @@
+package edit
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/bmatcuk/doublestar/v4"
+
+	"golem/reconcilers/entry"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// formatsByName says the format of files by their names. The first pattern that fits decides. A pattern
+// without a slash is compared with the last part of the path.
+var formatsByName = []struct {
+	format   string
+	patterns []string
+}{
+	{"keyword", []string{
+		"/etc/ssh/sshd_config", "/etc/ssh/ssh_config", "/etc/ssh/sshd_config.d/*.conf", "/etc/ssh/ssh_config.d/*.conf",
+		"sshd_config", "ssh_config", "**/.ssh/config",
+	}},
+	{"toml", []string{"*.toml", "/etc/containers/**/*.conf", "/usr/share/containers/**/*.conf", "/etc/crio/**/*.conf", "Pipfile", "Cargo.lock", "poetry.lock", "uv.lock"}},
+	{"json", []string{
+		"*.json", "*.jsonc", "*.webmanifest", "*.code-workspace", "composer.lock", "Pipfile.lock", "flake.lock",
+		".babelrc", ".eslintrc", ".jshintrc",
+	}},
+	{"yaml", []string{"*.yaml", "*.yml", "/etc/cloud/**/*.cfg", ".clang-format", ".clang-tidy", ".yamllint"}},
+	{"env", []string{
+		"*.env", ".env", ".env.*", "/etc/environment", "/etc/default/*", "/etc/sysconfig/*", "/etc/locale.conf",
+		"/etc/vconsole.conf", "os-release", "lsb-release",
+	}},
+	{"ini", []string{
+		"*.ini", "*.service", "*.socket", "*.timer", "*.mount", "*.automount", "*.swap", "*.path", "*.target", "*.slice",
+		"*.scope", "*.device", "*.network", "*.netdev", "*.link", "*.nspawn", "*.container", "*.volume", "*.kube", "*.pod",
+		"*.desktop", "*.directory", "/etc/systemd/**/*.conf", "**/systemd/**/*.d/*.conf", "*.cnf", "*.cfg", "*.gitconfig", "gitconfig",
+		".gitconfig", "**/.git/config", "**/git/config", ".gitmodules", ".editorconfig", "pip.conf", "*.repo",
+		"/etc/NetworkManager/**/*.conf", "*.nmconnection", "smb.conf", ".hgrc", ".npmrc", "setup.cfg", "tox.ini",
+		"/etc/sysctl.conf", "/etc/sysctl.d/*.conf", "/etc/wireguard/*.conf", "/etc/php/**/*.conf", "php.ini-*",
+		"/etc/fail2ban/**/*.conf", "/etc/fail2ban/**/*.local", "/etc/supervisor/**/*.conf", "supervisord.conf", ".flake8", ".coveragerc", ".pylintrc", ".pypirc",
+	}},
+}
+
+// FormatOf returns the format of a glyph's file: the declared one, or else the one that the file's name tells; ""
+// if neither is known.
+func FormatOf(a scrolls.Attrs) string {
+	if format := port.Str(a, "format"); format != "" {
+		return format
+	}
+	return onceFor(&formatsOfFiles, port.Str(a, "path"), func(file string) string {
+		for _, known := range formatsByName {
+			if slices.ContainsFunc(known.patterns, func(pattern string) bool { return named(file, pattern) }) {
+				return known.format
+			}
+		}
+		return ""
+	})
+}
+
+// What the names of files told. Many entries are about one file, and a plan asks for each several times.
+var formatsOfFiles, dialectsOfFiles sync.Map
+
+// onceFor works something out of a text, once for each text.
+func onceFor(known *sync.Map, text string, work func(text string) string) string {
+	if told, ok := known.Load(text); ok {
+		return told.(string)
+	}
+	told := work(text)
+	known.Store(text, told)
+	return told
+}
+
+// dialectOf returns whose file a glyph's is: the declared dialect, or else the one whose program reads files of this
+// name or at this place; "" if only the text can tell.
+func dialectOf(a scrolls.Attrs) string {
+	if dialect := port.Str(a, "dialect"); dialect != "" {
+		return dialect
+	}
+	format := FormatOf(a)
+	return onceFor(&dialectsOfFiles, format+" "+port.Str(a, "path"), func(text string) string {
+		_, file, _ := strings.Cut(text, " ")
+		for _, d := range entry.Dialects() {
+			if d.Format == format && slices.ContainsFunc(d.Files, func(pattern string) bool { return named(file, pattern) }) {
+				return d.Name
+			}
+		}
+		return ""
+	})
+}
+
+// dialectNames lists the dialects of a format for a message.
+func dialectNames(format string) string {
+	var names []string
+	for _, d := range entry.Dialects() {
+		if d.Format == format {
+			names = append(names, strconv.Quote(d.Name))
+		}
+	}
+	return orList(names)
+}
+
+// editorOf returns what edits the file of an entry; false if this golem does not know the format.
+func editorOf(a scrolls.Attrs) (entry.Format, bool) {
+	if _, word := a["word"]; word {
+		return entry.Words(FormatOf(a))
+	}
+	format, ok := entry.Formats[FormatOf(a)]
+	return format, ok
+}
+
+func named(file, pattern string) bool {
+	if !strings.Contains(pattern, "/") {
+		file = path.Base(file)
+	}
+	return doublestar.MatchUnvalidated(pattern, file)
+}
+
+// FormatNames lists the formats for a message.
+func FormatNames() string {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(entry.Formats)), func(name string) bool { return name == "jsonc" })
+	for i, name := range names {
+		names[i] = strconv.Quote(name)
+	}
+	return orList(names)
+}
+
+func orList(words []string) string {
+	if len(words) < 2 {
+		return strings.Join(words, "")
+	}
+	return strings.Join(words[:len(words)-1], ", ") + " or " + words[len(words)-1]
+}

@@ -1,0 +1,147 @@
+package edit
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/reconcilers/entry"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// entrySteps reads a key. why says what is wrong with it; "" for nothing.
+func entrySteps(a scrolls.Attrs) (steps []entry.Step, why string) {
+	switch key := a["key"].(type) {
+	case string:
+		if key == "" {
+			return nil, `The key is empty. Write a list, ["", "name"], for a name before the first section of an INI file.`
+		}
+		for name := range strings.SplitSeq(key, ".") {
+			if name == "" {
+				return nil, fmt.Sprintf("%q is split at its dots and has an empty step. Write a list where a step holds a dot or is empty: [\"a.b\", \"c\"].", key)
+			}
+			steps = append(steps, entry.Step{Name: name})
+		}
+	case []any:
+		for i, step := range key {
+			switch step := step.(type) {
+			case string:
+				steps = append(steps, entry.Step{Name: step})
+			case json.Number:
+				n, err := strconv.Atoi(string(step))
+				if err != nil || n < 0 {
+					return nil, fmt.Sprintf("Step %d is %s. The members of a list are numbered from 0.", i+1, step)
+				}
+				steps = append(steps, entry.Step{Index: n, Place: true})
+			case map[string]any:
+				if len(step) == 0 || i != 1 || len(key) != 3 || FormatOf(a) != "ini" {
+					return nil, fmt.Sprintf("Step %d chooses a section by the keys in it. Only INI has sections, and the step stands between a section's name and a key: [\"Peer\", { PublicKey = \"…\" }, \"AllowedIPs\"].", i+1)
+				}
+				steps = append(steps, entry.Step{Where: step})
+			default:
+				return nil, fmt.Sprintf("Step %d is neither a name nor a number.", i+1)
+			}
+		}
+	default:
+		return nil, `A key is a string, like "a.b", or a list of steps, like ["a", 0, "b.c"].`
+	}
+	return steps, ""
+}
+
+// StepTexts returns the steps of a key as text.
+func StepTexts(a scrolls.Attrs) []string {
+	steps, _ := entrySteps(a)
+	texts := make([]string, len(steps))
+	for i, step := range steps {
+		switch texts[i] = step.Name; {
+		case step.Place:
+			texts[i] = strconv.Itoa(step.Index)
+		case step.Where != nil:
+			var pairs []string
+			for _, name := range slices.Sorted(maps.Keys(step.Where)) {
+				pairs = append(pairs, name+"="+MemberText(step.Where[name]))
+			}
+			texts[i] = strings.Join(pairs, ",")
+		}
+	}
+	return texts
+}
+
+// partOf returns the text of the member or the word that an entry is about; false for neither.
+func partOf(a scrolls.Attrs) (string, bool) {
+	if word, ok := a["word"].(string); ok {
+		return word, true
+	}
+	member, ok := a["member"]
+	return MemberText(member), ok
+}
+
+// MemberText spells a member of a list for a key. A string stays as it is, unless it could be read as another
+// JSON value. Everything else is JSON.
+func MemberText(v any) string {
+	if text, ok := v.(string); ok && !json.Valid([]byte(text)) {
+		return text
+	}
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	if err := enc.Encode(v); err != nil {
+		panic(fmt.Sprintf("spell a member: %v", err)) // attributes hold only what JSON has
+	}
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+func entryIdentity(a scrolls.Attrs) []string {
+	parts := []string{port.Str(a, "path"), strings.Join(StepTexts(a), "\x00")}
+	if n := port.Int(a, "document", 0); n > 0 {
+		parts = append(parts, "document "+strconv.Itoa(n))
+	}
+	if part, ok := partOf(a); ok {
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+// entryKey returns the glyph's key, like entry:/p:a.b.c or entry:/p:a.b.c:[MEMBER]. The number of a document
+// stands before the steps, unless it is the first one.
+func entryKey(a scrolls.Attrs) scrolls.Key {
+	parts := []string{port.Str(a, "path")}
+	if n := port.Int(a, "document", 0); n > 0 {
+		parts = append(parts, "document "+strconv.Itoa(n))
+	}
+	key := scrolls.MakeKey("entry", parts...).Steps(StepTexts(a)...)
+	if part, ok := partOf(a); ok {
+		key = key.Member(part)
+	}
+	return key
+}
+
+// canonicalEntry gives every key one spelling, and writes the format out.
+func canonicalEntry(a scrolls.Attrs) scrolls.Attrs {
+	c := port.Without(a, "validate")
+	if steps, why := entrySteps(a); why == "" {
+		list := make([]any, len(steps))
+		for i, step := range steps {
+			switch list[i] = step.Name; {
+			case step.Place:
+				list[i] = json.Number(strconv.Itoa(step.Index))
+			case step.Where != nil:
+				list[i] = step.Where
+			}
+		}
+		c["key"] = list
+	}
+	c["format"] = FormatOf(a)
+	if gone := port.Bool(a, "absent"); gone != nil && !*gone {
+		delete(c, "absent")
+	}
+	if port.Int(a, "document", 0) == 0 {
+		delete(c, "document")
+	}
+	return c
+}

@@ -1,0 +1,173 @@
+package edit
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+)
+
+// FstabKind is one line of /etc/fstab, by what it says: the columns may be set with other spaces.
+var FstabKind = port.Kind{
+	Sort: port.PathSort,
+	// A mount with one sensitive argument marks all arguments of its line.
+	Shields: func(g *scrolls.Glyph, attr string) bool { return !g.HasSecret(port.Str(g.Attrs, attr)) },
+	Kind: scrolls.Kind{
+		Name: "fstab", Version: 1, LabelAttr: "target",
+		Doc: "One line of `/etc/fstab`: what is mounted at boot. A `mount` and a `swap` declare their line themselves, and mount it " +
+			"now, too. Declare a `fstab` alone for what is not to be mounted now. golem adds the line, or replaces the one with the " +
+			"same target. A line that says the same with other spaces stays. When you remove the glyph from the scroll, golem's " +
+			"line is removed, and the line that it replaced comes back.",
+		Attrs: []scrolls.Attr{
+			{Name: "target", Type: cty.String, Doc: "The directory that it is mounted on; for swap space, the device or file. Defaults to the label."},
+			{Name: "source", Type: cty.String, Exposed: scrolls.InContent, Default: "required, except for swap space", Doc: "What is mounted: a device, `LABEL=data`, `UUID=…`, `server:/export`, or `tmpfs`."},
+			{Name: "type", Type: cty.String, Exposed: scrolls.InContent, Default: "`auto`", Doc: "The type of the file system, like `ext4`, or `swap`."},
+			{Name: "options", Type: cty.String, Exposed: scrolls.InContent, Default: "`defaults`", Doc: "The mount options, separated by commas, like `noatime,nofail`."},
+		},
+		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "target")} },
+		Check:    checkFstab,
+		Surface:  func(scrolls.Attrs) (string, bool) { return host.Fstab, false },
+	},
+	Edit: &port.Edit{Put: putFstab, Peel: peelFstab, Holds: fstabHolds, Tell: tellLine},
+}
+
+var oneWord = pattern.Of(`^[^\s#\x00]+$`)
+
+func checkFstab(a scrolls.Attrs) []scrolls.Problem {
+	var problems []scrolls.Problem
+	wrong := func(attr, summary, detail string) {
+		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
+	}
+	target, source := port.Str(a, "target"), port.Str(a, "source")
+	swap := IsSwap(a)
+	if !strings.HasPrefix(target, "/") && !(swap && strings.Contains(target, "=")) || strings.ContainsAny(target, "\n\x00") {
+		wrong("target", "Path is not absolute", fmt.Sprintf("%q is not an absolute path, like \"/data\".", target))
+	}
+	switch {
+	case swap && source != "":
+		wrong("source", "Argument means nothing here", "Swap space is mounted on no directory: its target is the device or file itself.")
+	case !swap && (strings.TrimSpace(source) == "" || strings.ContainsAny(source, "\n\x00")):
+		wrong("source", "Missing argument", "Say what is mounted, as /etc/fstab has it, like source = \"LABEL=data\".")
+	}
+	for _, attr := range []string{"type", "options"} {
+		if text, ok := a[attr].(string); ok && !oneWord().MatchString(text) {
+			wrong(attr, "Not one word", fmt.Sprintf("%q must be one word, as in /etc/fstab.", text))
+		}
+	}
+	return problems
+}
+
+func IsSwap(a scrolls.Attrs) bool { return port.Str(a, "type") == "swap" }
+
+// fstabField spells a text as a field of the table (fstab(5)).
+func fstabField(text string) string {
+	return strings.NewReplacer(`\`, `\134`, " ", `\040`, "\t", `\011`, "#", `\043`).Replace(text)
+}
+
+// FstabWords returns the first four fields that a glyph wants in the table: source, target, type and options.
+func FstabWords(a scrolls.Attrs) []string {
+	if IsSwap(a) {
+		return []string{fstabField(port.Str(a, "target")), "none", "swap", cmp.Or(port.Str(a, "options"), "sw")}
+	}
+	options := cmp.Or(port.Str(a, "options"), "defaults")
+	typ := "auto"
+	if strings.Contains(","+options+",", "bind,") {
+		typ = "none"
+	}
+	return []string{fstabField(port.Str(a, "source")), fstabField(port.Str(a, "target")), cmp.Or(port.Str(a, "type"), typ), options}
+}
+
+// onDevice matches the sources that fsck can look through at boot.
+var onDevice = pattern.Of(`^(/dev/|(LABEL|UUID|PARTLABEL|PARTUUID|ID)=)`)
+
+// fstabText is the whole line that golem writes for a glyph. Its last two fields are for dump and fsck.
+func fstabText(a scrolls.Attrs) string {
+	words := FstabWords(a)
+	if words[2] != "swap" && words[2] != "btrfs" && words[2] != "xfs" && onDevice().MatchString(words[0]) {
+		return strings.Join(words, " ") + " 0 2"
+	}
+	return strings.Join(words, " ") + " 0 0"
+}
+
+// FstabRow finds the line for a target in the table, or for a swap space by its source. It returns "" for none.
+func FstabRow(content []byte, target string, swap bool) string {
+	for line := range bytes.Lines(content) {
+		text := strings.TrimRight(string(line), "\r\n")
+		f := strings.Fields(text)
+		if len(f) < 3 || strings.HasPrefix(f[0], "#") || swap != (f[2] == "swap") {
+			continue
+		}
+		if at := map[bool]int{true: 0, false: 1}[swap]; f[at] == fstabField(target) {
+			return text
+		}
+	}
+	return ""
+}
+
+// saysSame reports whether a line of the table has the fields that a glyph wants.
+func saysSame(row string, a scrolls.Attrs) bool {
+	f, want := strings.Fields(row), FstabWords(a)
+	if len(f) < len(want) {
+		f = append(f, "defaults")
+	}
+	return len(f) >= len(want) && strings.Join(f[:len(want)], " ") == strings.Join(want, " ")
+}
+
+// asLine returns the line that stands for a glyph, in place of another one where there is one.
+func asLine(a scrolls.Attrs, instead string) *scrolls.Glyph {
+	line := scrolls.Attrs{"line": fstabText(a)}
+	if instead != "" {
+		line["match"] = "^" + regexp.QuoteMeta(instead) + "$"
+	}
+	return &scrolls.Glyph{Kind: LineKind.Name, Attrs: line}
+}
+
+func putFstab(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error) {
+	row := FstabRow(content, port.Str(g.Attrs, "target"), IsSwap(g.Attrs))
+	if row != "" && saysSame(row, g.Attrs) {
+		return port.PutResult{Content: content, Inverse: host.Encode(lineInverse{})}, nil
+	}
+	return putLine(asLine(g.Attrs, row), content, hint)
+}
+
+func peelFstab(g *scrolls.Glyph, inverse json.RawMessage, content []byte) port.PeelResult {
+	return peelLine(asLine(g.Attrs, ""), inverse, content)
+}
+
+func fstabHolds(g *scrolls.Glyph, content []byte) bool {
+	row := FstabRow(content, port.Str(g.Attrs, "target"), IsSwap(g.Attrs))
+	return row != "" && saysSame(row, g.Attrs)
+}
+
+// ReadFstabRow returns the attributes that declare the line of a target as the table has it.
+func ReadFstabRow(content []byte, target string) (scrolls.Attrs, error) {
+	swap := false
+	row := FstabRow(content, target, false)
+	if row == "" {
+		row, swap = FstabRow(content, target, true), true
+	}
+	f := strings.Fields(row)
+	if len(f) < 3 {
+		return nil, port.Refuse("no line of %s mounts it", host.Fstab)
+	}
+	a := scrolls.Attrs{"target": target, "type": f[2]}
+	if !swap {
+		a["source"] = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\043`, "#", `\134`, `\`).Replace(f[0])
+	}
+	if len(f) > 3 {
+		a["options"] = f[3]
+	}
+	if !saysSame(row, a) {
+		return nil, port.Refuse("its line in %s cannot be said in a scroll as it is", host.Fstab)
+	}
+	return a, nil
+}

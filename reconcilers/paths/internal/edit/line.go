@@ -1,0 +1,314 @@
+package edit
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+var LineKind = port.Kind{
+	Sort: port.PathSort, Traced: true,
+	Kind: scrolls.Kind{
+		Name: "line", Version: 1,
+		Doc: "One line in a file that is also edited by others. golem adds the line if the file does not have it: at the end, " +
+			"or where `before` or `after` says, with the same line ending as its neighbours. With both, the line must be " +
+			"between those two. With `match`, it replaces the line that matches, and is added only if none does. `ensure = " +
+			"\"absent\"` removes every equal line, or every line that matches. When you remove the glyph from the scroll, only " +
+			"golem's line is removed, and the lines that it replaced or removed come back. A line that was there before " +
+			"golem stays. If the path is a link, golem edits the real file. golem creates a missing file, and removes it " +
+			"again if nothing else was added. In the key, `absent:` stands before the text of a line that is to be absent, " +
+			"and a `match` replaces the text.",
+		Attrs: []scrolls.Attr{
+			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
+			{
+				Name: "line", Type: cty.String, Exposed: scrolls.InContent, Default: "required, except with `ensure = \"absent\"` and a `match`", Doc: "The text of the line, without its line ending. It is taken literally. A sensitive line needs a `match`.",
+				Sensitive: "Write a match: that stands in the key then.",
+			},
+			{Name: "match", Type: cty.String, Doc: "A regular expression for the line to replace. It is tried on each line, without the line ending."},
+			{Name: "on_many", Type: cty.String, Default: "`error`", Doc: "Which line to replace if several match: `first`, `last` or `all`. With `error`, several matches are an error."},
+			{Name: "before", Type: cty.String, Doc: "A regular expression. A new line is added before the first line that matches, or at the end if none does."},
+			{
+				Name: "after", Type: cty.String, Doc: "A regular expression. A new line is added after the last line that matches, or at the end if none does. With " +
+					"`before` too, the line must be between the first line that matches `after` and the next one that matches " +
+					"`before`; equal lines elsewhere do not count.",
+			},
+			{Name: "ensure", Type: cty.String, Default: "`present`", Doc: "Whether the file has the line: `present` or `absent`."},
+			ValidateAttr,
+		},
+		Identity: lineIdentity, Check: checkLine,
+		Canonical: func(a scrolls.Attrs) scrolls.Attrs { return port.Without(a, "validate") },
+		Surface:   func(a scrolls.Attrs) (string, bool) { return port.Str(a, "path"), false },
+	},
+	Edit:  &port.Edit{Put: putLine, Peel: peelLine, Holds: lineHolds, Tell: tellLine, Note: matchMisses, OnlyRemoves: OnlyRemoves},
+	Shape: "line:PATH:LINE",
+}
+
+func lineIdentity(a scrolls.Attrs) []string {
+	parts := []string{port.Str(a, "path")}
+	if port.Absent(a) {
+		parts = append(parts, "absent")
+	}
+	if isBetween(a) {
+		parts = append(parts, "after "+port.Str(a, "after"))
+	}
+	if match := port.Str(a, "match"); match != "" {
+		return append(parts, match)
+	}
+	return append(parts, port.Str(a, "line"))
+}
+
+func checkLine(a scrolls.Attrs) []scrolls.Problem {
+	problems := append(host.CheckPath("path", port.Str(a, "path")), checkRegexps(a, "match", "before", "after")...)
+	problems = append(problems, CheckValidate(a)...)
+	text, written := a["line"].(string)
+	switch {
+	case !written && port.Absent(a) && port.Str(a, "match") != "":
+	case !written:
+		problems = append(problems, scrolls.Problem{Summary: "Missing argument", Detail: `A line needs the argument "line".`})
+	case text == "":
+		problems = append(problems, scrolls.Problem{
+			Attr: "line", Summary: "Line is empty", Detail: "An empty line cannot be told from any other empty line.",
+		})
+	case strings.ContainsAny(text, "\n\r\x00"):
+		problems = append(problems, scrolls.Problem{
+			Attr: "line", Summary: "Line holds a line break",
+			Detail: "A line is one line, without its ending. Declare several lines as several glyphs.",
+		})
+	}
+	return append(problems, checkLineWords(a)...)
+}
+
+// checkLineWords checks the arguments that take one of a few words, and which others they cannot stand beside.
+func checkLineWords(a scrolls.Attrs) []scrolls.Problem {
+	var problems []scrolls.Problem
+	wrong := func(attr, summary, detail string) {
+		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
+	}
+	many, several := a["on_many"].(string)
+	if ensure, ok := a["ensure"].(string); ok && ensure != "present" && ensure != "absent" {
+		wrong("ensure", "Unknown word", fmt.Sprintf("%q is not known here. Write \"present\" or \"absent\".", ensure))
+	}
+	if several && !slices.Contains([]string{"error", "first", "last", "all"}, many) {
+		wrong("on_many", "Unknown word", fmt.Sprintf("%q is not known here. Write \"error\", \"first\", \"last\" or \"all\".", many))
+	}
+	switch _, match := a["match"]; {
+	case several && port.Absent(a):
+		wrong("on_many", "Argument means nothing here", "Where a line is to be absent, every one goes.")
+	case several && !match:
+		wrong("on_many", "Argument means nothing here", "It says which of several matches is meant; write a match too.")
+	}
+	for _, attr := range []string{"before", "after"} {
+		if _, ok := a[attr]; ok && port.Absent(a) && !isBetween(a) {
+			wrong(attr, "Argument means nothing here", "A line that is to be absent has no place.")
+		}
+	}
+	return problems
+}
+
+// A lineInverse says how to undo a line that golem added or replaced, or lines that it removed. An
+// empty one says that the file was already right, and that there is nothing to undo.
+type lineInverse struct {
+	Added bool `json:"added"`
+	// Sep is the ending that golem had to give to the line before.
+	Sep string `json:"sep,omitempty"`
+	// Prev is a hash of the line before. It tells golem's line from an equal one that somebody else
+	// added.
+	Prev string `json:"prev,omitempty"`
+	// Up is a hash of the line above that one, in case that one is changed.
+	Up string `json:"up,omitempty"`
+	// CR says that the line before ended in a carriage return alone.
+	CR bool `json:"cr,omitempty"`
+	// Swaps are the lines that golem replaced or removed, in order.
+	Swaps []exchange `json:"swaps,omitempty"`
+	// Sum is a hash of the text that golem left, if there are swaps. Len is the length of that text,
+	// and Of the number of lines in it that equal golem's.
+	Sum string `json:"sum,omitempty"`
+	Len int    `json:"len,omitempty"`
+	Of  int    `json:"of,omitempty"`
+}
+
+var errUTF16 = errors.New("it is UTF-16 text, which has no lines of bytes; declare the whole file instead")
+
+// putLine is the Put of port.Edit.
+func putLine(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error) {
+	if isUTF16(content) {
+		return port.PutResult{}, errUTF16
+	}
+	if port.Absent(g.Attrs) {
+		return removeLines(g, content)
+	}
+	targets, there, err := findTargets(g, content)
+	switch {
+	case err != nil:
+		return port.PutResult{}, err
+	case len(targets) > 0:
+		return replaceRows(content, targets, []byte(port.Str(g.Attrs, "line"))), nil
+	case there:
+		return port.PutResult{Content: content, Inverse: host.Encode(lineInverse{})}, nil
+	}
+	at, err := insertionPoint(g.Attrs, content, hint)
+	if err != nil {
+		return port.PutResult{}, err
+	}
+	out, inv := insert(content, at, []byte(port.Str(g.Attrs, "line")))
+	return port.PutResult{Content: out, Inverse: host.Encode(inv), Changed: true}, nil
+}
+
+// peelLine is the Peel of port.Edit.
+func peelLine(g *scrolls.Glyph, inverse json.RawMessage, content []byte) port.PeelResult {
+	var inv lineInverse
+	if json.Unmarshal(inverse, &inv) != nil {
+		return port.PeelResult{Content: content, Tail: -1}
+	}
+	switch {
+	case len(inv.Swaps) > 0 && port.Absent(g.Attrs):
+		return inv.restoreRemoved(content)
+	case len(inv.Swaps) > 0:
+		return inv.restoreReplaced(content, []byte(port.Str(g.Attrs, "line")))
+	case !inv.Added:
+		return port.PeelResult{Content: content, Tail: -1}
+	}
+	text := []byte(port.Str(g.Attrs, "line"))
+	from, to := spanOf(g.Attrs, content)
+	start, end := findLine(content[from:to], text, inv.Prev)
+	if start, end = start+from, end+from; start < from {
+		start, end = findLine(content, text, inv.Prev)
+	}
+	if start < 0 {
+		return port.PeelResult{Content: content, Tail: -1}
+	}
+	return port.PeelResult{Content: inv.cut(content, start, end), Tail: len(content) - end}
+}
+
+// trimSep takes the ending off again that golem had to give to the line before. If the file was converted
+// to CRLF meanwhile, the carriage return goes with it.
+func trimSep(before []byte, inv lineInverse) []byte {
+	before, found := bytes.CutSuffix(before, []byte(inv.Sep))
+	if found && inv.Sep == "\n" && !inv.CR {
+		before = bytes.TrimSuffix(before, []byte("\r"))
+	}
+	return before
+}
+
+// lineHolds is the Holds of port.Edit.
+func lineHolds(g *scrolls.Glyph, content []byte) bool {
+	if port.Absent(g.Attrs) {
+		targets, err := linesToRemove(g, content)
+		return err == nil && len(targets) == 0
+	}
+	targets, there, err := findTargets(g, content)
+	return err == nil && len(targets) == 0 && there
+}
+
+// findLine finds a line that equals text and returns its bounds, the ending included; -1 for none. Endings
+// and a byte order mark do not count. Of several such lines it takes the last one that follows the line
+// with the hash prev, or else the last one.
+func findLine(content, text []byte, prev string) (start, end int) {
+	// Lines are taken off newest first, and most were added at the end.
+	start, end, exact := findLineFrom(content, lastLine(content), text, prev)
+	if !exact {
+		start, end, _ = findLineFrom(content, 0, text, prev)
+	}
+	return start, end
+}
+
+// findLineFrom is findLine after an offset. exact says that the line follows prev.
+func findLineFrom(content []byte, from int, text []byte, prev string) (start, end int, exact bool) {
+	start, end = -1, -1
+	for from < len(content) {
+		i := bytes.Index(content[from:], text)
+		if i < 0 {
+			break
+		}
+		i += from
+		from = i + 1
+		stop := i + len(text)
+		if !startsLine(content, i) {
+			continue
+		}
+		rest := content[stop:]
+		switch {
+		case len(rest) == 0:
+		case rest[0] == '\n':
+			stop++
+		case len(rest) > 1 && rest[0] == '\r' && rest[1] == '\n':
+			stop += 2
+		case len(rest) == 1 && rest[0] == '\r':
+			stop++
+		default:
+			continue
+		}
+		from = max(stop, i+1)
+		fits := prev != "" && lineBefore(content, i) == prev
+		if fits || !exact {
+			start, end, exact = i, stop, fits
+		}
+	}
+	return start, end, exact
+}
+
+// bom is UTF-8's byte order mark.
+var bom = []byte("\xef\xbb\xbf")
+
+// startsLine reports whether a line may begin at an offset.
+func startsLine(content []byte, at int) bool {
+	return at == 0 || content[at-1] == '\n' || at == len(bom) && bytes.HasPrefix(content, bom)
+}
+
+// lineBefore returns a hash of the line that ends at an offset; "-" for none.
+func lineBefore(content []byte, at int) string {
+	line := bytes.TrimSuffix(content[:at], []byte("\n"))
+	if len(line) == 0 && at == 0 {
+		return "-"
+	}
+	if i := bytes.LastIndexByte(line, '\n'); i >= 0 {
+		line = line[i+1:]
+	}
+	return port.HashText(string(bytes.TrimSuffix(line, []byte("\r"))))[:16]
+}
+
+// ending returns the line ending around an offset: that of the line before, else of the line after, else a
+// newline.
+func ending(content []byte, at int) string {
+	if i := bytes.LastIndexByte(content[:at], '\n'); i >= 0 {
+		if i > 0 && content[i-1] == '\r' {
+			return "\r\n"
+		}
+		return "\n"
+	}
+	if i := bytes.IndexByte(content[at:], '\n'); i > 0 && content[at+i-1] == '\r' {
+		return "\r\n"
+	}
+	return "\n"
+}
+
+// isUTF16 reports whether content looks like UTF-16: it has the mark, or every second byte of its beginning is
+// NUL.
+func isUTF16(content []byte) bool {
+	if bytes.HasPrefix(content, []byte("\xff\xfe")) || bytes.HasPrefix(content, []byte("\xfe\xff")) {
+		return true
+	}
+	head := content[:min(len(content), 512)&^1]
+	if len(head) < 8 {
+		return false
+	}
+	even, odd := 0, 0
+	for i := 0; i < len(head); i += 2 {
+		if head[i] == 0 && head[i+1] != 0 {
+			even++
+		}
+		if head[i+1] == 0 && head[i] != 0 {
+			odd++
+		}
+	}
+	return even == len(head)/2 || odd == len(head)/2
+}

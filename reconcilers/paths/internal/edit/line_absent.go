@@ -1,0 +1,158 @@
+package edit
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// linesToRemove finds the lines that a glyph declares absent.
+func linesToRemove(g *scrolls.Glyph, content []byte) ([]numberedRow, error) {
+	match := port.Str(g.Attrs, "match")
+	from, to := spanOf(g.Attrs, content)
+	if match == "" {
+		return shifted(equalRows(content[from:to], []byte(port.Str(g.Attrs, "line"))), content, from), nil
+	}
+	re, err := regexp.Compile(match)
+	if err != nil {
+		return nil, fmt.Errorf("match: %w", err) // checked when loaded
+	}
+	return shifted(matching(content[from:to], re), content, from), nil
+}
+
+// removeLines removes these lines.
+func removeLines(g *scrolls.Glyph, content []byte) (port.PutResult, error) {
+	targets, err := linesToRemove(g, content)
+	if err != nil || len(targets) == 0 {
+		return port.PutResult{Content: content, Inverse: host.Encode(lineInverse{})}, err
+	}
+	var out bytes.Buffer
+	inv := lineInverse{}
+	last := 0
+	for i, r := range targets {
+		out.Write(content[last:r.start])
+		last = r.end
+		if i > 0 && targets[i-1].end == r.start {
+			s := &inv.Swaps[len(inv.Swaps)-1]
+			s.Old += host.Bytes(content[r.start:r.end])
+			continue
+		}
+		inv.Swaps = append(inv.Swaps, exchange{At: out.Len(), Old: host.Bytes(content[r.start:r.end]), N: r.n - i})
+	}
+	out.Write(content[last:])
+	left := out.Bytes()
+	total := countRows(left)
+	for i := range inv.Swaps {
+		s := &inv.Swaps[i]
+		s.Rest = total - s.N
+		s.Prev, s.Next, s.End = rowAbove(left, s.At), rowBelow(left, s.At), ending(left, s.At)
+	}
+	inv.seal(left)
+	return port.PutResult{Content: left, Inverse: host.Encode(inv), Changed: true}, nil
+}
+
+// restoreRemoved puts the lines back that golem removed.
+func (inv lineInverse) restoreRemoved(content []byte) port.PeelResult {
+	exact := sumText(content) == inv.Sum
+	var places []int
+	if !exact {
+		places = inv.findGaps(content)
+	}
+	res := port.PeelResult{Tail: -1}
+	last := 0
+	for i, s := range inv.Swaps {
+		at, old := s.At, []byte(s.Old)
+		if !exact {
+			at = places[i]
+			old = s.fit(content, at)
+		}
+		res.Content = append(append(res.Content, content[last:at]...), old...)
+		last, res.Tail = at, len(content)-at
+	}
+	res.Content = append(res.Content, content[last:]...)
+	return res
+}
+
+// fit returns removed lines in the form in which they go back into a text that changed meanwhile: as whole
+// lines, with the endings that their neighbours have now. It returns nothing if somebody else put the lines
+// back already.
+func (s exchange) fit(content []byte, at int) []byte {
+	old := []byte(s.Old)
+	end := ending(content, at)
+	if end != s.End {
+		old = withEnding(old, end)
+	}
+	if at < len(content) && !bytes.HasSuffix(old, []byte("\n")) {
+		old = append(bytes.TrimSuffix(old, []byte("\r")), end...)
+	}
+	if !startsLine(content, at) {
+		old = append([]byte(end), old...)
+	}
+	if bytes.HasPrefix(content[at:], old) || startsLine(content, at) && bytes.HasSuffix(content[:at], old) && startsLine(content, at-len(old)) {
+		return nil
+	}
+	return old
+}
+
+// findGaps finds the places of removed lines in a text that changed meanwhile, in their order. It looks for
+// the neighbours that the lines had, and prefers the place nearest to the old line number.
+func (inv lineInverse) findGaps(content []byte) []int {
+	places := inv.certainPlaces(content)
+	if slices.Contains(places, -1) {
+		inv.searchGaps(content, places)
+	}
+	for i := 1; i < len(places); i++ {
+		places[i] = max(places[i], places[i-1])
+	}
+	return places
+}
+
+// searchGaps finds those of the places that are not certain.
+func (inv lineInverse) searchGaps(content []byte, places []int) {
+	byPrev, byNext, byN := map[string][]int{}, map[string][]int{}, map[int][]int{}
+	type gap struct{ at, score, far int }
+	best := make([]gap, len(inv.Swaps))
+	for i, s := range inv.Swaps {
+		best[i] = gap{at: len(content), score: -1}
+		byPrev[s.Prev] = append(byPrev[s.Prev], i)
+		byNext[s.Next] = append(byNext[s.Next], i)
+		byN[s.N] = append(byN[s.N], i)
+	}
+	total := countRows(content)
+	look := func(n, at int, above, below string) {
+		for _, i := range slices.Concat(byPrev[above], byNext[below], byN[n]) {
+			s := inv.Swaps[i]
+			g := gap{at: at, far: min(abs(n-s.N), abs(total-n-s.Rest))}
+			if above == s.Prev {
+				g.score++
+			}
+			if below == s.Next {
+				g.score++
+			}
+			if g.score > best[i].score || g.score == best[i].score && g.far < best[i].far {
+				best[i] = g
+			}
+		}
+	}
+	n, above := 0, "-"
+	for i, r := range rows(content) {
+		here := rowHash(content[r.start:r.stop])
+		look(i, r.start, above, here)
+		above, n = here, i+1
+	}
+	look(n, len(content), above, "-")
+	next := len(content)
+	for i, at := range slices.Backward(places) {
+		if at < 0 {
+			places[i] = min(best[i].at, next)
+		}
+		next = places[i]
+	}
+}
+
+func abs(n int) int { return max(n, -n) }

@@ -1,0 +1,101 @@
+package edit
+
+import (
+	"bytes"
+	"regexp"
+	"regexp/syntax"
+)
+
+// matching returns the lines that a regular expression matches. It looks at each line by itself, without the
+// ending. If each match has to hold some word, it looks only at the lines that do: a file may have many lines, and
+// many glyphs.
+func matching(content []byte, re *regexp.Regexp) []numberedRow {
+	var all []numberedRow
+	if word := wordIn(re); word != "" {
+		for r := range numberedWith(content, []byte(word)) {
+			if re.Match(content[r.start:r.stop]) {
+				all = append(all, r)
+			}
+		}
+		return all
+	}
+	for n, r := range rows(content) {
+		if re.Match(content[r.start:r.stop]) {
+			all = append(all, numberedRow{r, n})
+		}
+	}
+	return all
+}
+
+// equalRows returns the lines that equal a text, which is not empty.
+func equalRows(content, text []byte) []numberedRow {
+	var all []numberedRow
+	for r := range numberedWith(content, text) {
+		if bytes.Equal(content[r.start:r.stop], text) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// numberedWith returns the lines that hold a word, with their numbers.
+func numberedWith(content, word []byte) func(yield func(numberedRow) bool) {
+	return func(yield func(numberedRow) bool) {
+		n, from := 0, 0
+		for from < len(content) {
+			at := bytes.Index(content[from:], word)
+			if at < 0 {
+				return
+			}
+			at += from
+			r := row{start: from + bytes.LastIndexByte(content[from:at], '\n') + 1, stop: len(content), end: len(content)}
+			n += bytes.Count(content[from:r.start], []byte("\n"))
+			if r.start == 0 && bytes.HasPrefix(content, bom) {
+				r.start = len(bom)
+			}
+			if i := bytes.IndexByte(content[at:], '\n'); i >= 0 {
+				r.stop, r.end = at+i, at+i+1
+			}
+			if r.stop > r.start && content[r.stop-1] == '\r' {
+				r.stop--
+			}
+			if !yield(numberedRow{r, n}) {
+				return
+			}
+			from, n = r.end, n+1
+		}
+	}
+}
+
+// wordIn returns the longest word that whatever an expression matches has to hold; "" if none is known.
+func wordIn(re *regexp.Regexp) string {
+	parsed, err := syntax.Parse(re.String(), syntax.Perl)
+	if err != nil {
+		return ""
+	}
+	return neededWord(parsed)
+}
+
+func neededWord(re *syntax.Regexp) string {
+	switch re.Op {
+	case syntax.OpLiteral:
+		if re.Flags&syntax.FoldCase == 0 {
+			return string(re.Rune)
+		}
+	case syntax.OpCapture, syntax.OpPlus:
+		return neededWord(re.Sub[0])
+	case syntax.OpRepeat:
+		if re.Min > 0 {
+			return neededWord(re.Sub[0])
+		}
+	case syntax.OpConcat:
+		longest := ""
+		for _, part := range re.Sub {
+			if word := neededWord(part); len(word) > len(longest) {
+				longest = word
+			}
+		}
+		return longest
+	}
+	return ""
+}

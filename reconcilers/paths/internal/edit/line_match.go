@@ -1,0 +1,275 @@
+package edit
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"regexp"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// An exchange is one line that golem replaced, or some adjacent lines that it removed. It has the old text,
+// and what is needed to find the place again in a text that changed.
+type exchange struct {
+	At  int        `json:"at"` // the offset in the text that golem left
+	Old host.Bytes `json:"old"`
+	// Prev and Next are hashes of the lines around the place. For a replaced line, N is its number among the
+	// lines that equal golem's; for removed ones, the number of the line that follows. Rest counts such lines
+	// from there to the end.
+	Prev string `json:"prev"`
+	Next string `json:"next"`
+	N    int    `json:"n"`
+	Rest int    `json:"rest"`
+	// End is the line ending around removed lines.
+	End string `json:"end,omitempty"`
+	// Head and Tail are hashes of the whole text before the place and from there on. While one of them is
+	// still true, the place is certain.
+	Head string `json:"head"`
+	Tail string `json:"tail"`
+}
+
+// seal notes for each exchange what surrounds it in the text that golem left.
+func (inv *lineInverse) seal(left []byte) {
+	at := make([]int, len(inv.Swaps))
+	for i, s := range inv.Swaps {
+		at[i] = s.At
+	}
+	heads, tails := headHashes(left, at), tailHashes(left, at)
+	for i := range inv.Swaps {
+		inv.Swaps[i].Head, inv.Swaps[i].Tail = heads[i], tails[i]
+	}
+	inv.Sum, inv.Len = sumText(left), len(left)
+}
+
+// certainPlaces returns the places before which, or from which on, nothing changed; -1 for the others.
+func (inv *lineInverse) certainPlaces(content []byte) []int {
+	places, fromEnd := make([]int, len(inv.Swaps)), make([]int, len(inv.Swaps))
+	for i, s := range inv.Swaps {
+		places[i], fromEnd[i] = s.At, len(content)-(inv.Len-s.At)
+	}
+	heads, tails := headHashes(content, places), tailHashes(content, fromEnd)
+	for i, s := range inv.Swaps {
+		switch {
+		case heads[i] == s.Head:
+		case tails[i] == s.Tail:
+			places[i] = fromEnd[i]
+		default:
+			places[i] = -1
+		}
+	}
+	return places
+}
+
+// findTargets finds the lines that a glyph's line has to replace. there reports whether that line exists
+// already.
+func findTargets(g *scrolls.Glyph, content []byte) (targets []numberedRow, there bool, err error) {
+	text := []byte(port.Str(g.Attrs, "line"))
+	from, to := spanOf(g.Attrs, content)
+	at, _ := findLine(content[from:to], text, "")
+	there = at >= 0
+	match := port.Str(g.Attrs, "match")
+	if match == "" {
+		return nil, there, nil
+	}
+	re, err := regexp.Compile(match)
+	if err != nil {
+		return nil, false, fmt.Errorf("match: %w", err) // checked when loaded
+	}
+	many := port.Str(g.Attrs, "on_many")
+	if there && many != "all" && !re.Match(text) {
+		return nil, true, nil // the line has replaced its match
+	}
+	all := shifted(matching(content[from:to], re), content, from)
+	switch {
+	case len(all) < 2 || many == "all":
+	case many == "first":
+		all = all[:1]
+	case many == "last":
+		all = all[len(all)-1:]
+	default:
+		return nil, there, rowError("match", "Several lines match", all[1].n, "it matches %q, and so does line %d; write on_many to say which is meant", match, all[0].n+1)
+	}
+	for _, r := range all {
+		if !bytes.Equal(content[r.start:r.stop], text) {
+			targets = append(targets, r)
+		}
+	}
+	return targets, there, nil
+}
+
+// replaceRows replaces lines by a text. Their endings stay.
+func replaceRows(content []byte, targets []numberedRow, text []byte) port.PutResult {
+	var out bytes.Buffer
+	out.Grow(len(content) + len(targets)*len(text))
+	inv := lineInverse{}
+	last := 0
+	for _, r := range targets {
+		out.Write(content[last:r.start])
+		inv.Swaps = append(inv.Swaps, exchange{At: out.Len(), Old: host.Bytes(content[r.start:r.stop])})
+		out.Write(text)
+		last = r.stop
+	}
+	out.Write(content[last:])
+	left := out.Bytes()
+	next := 0
+	for n, r := range equalRows(left, text) {
+		inv.Of++
+		if next < len(inv.Swaps) && inv.Swaps[next].At == r.start {
+			s := &inv.Swaps[next]
+			s.Prev, s.Next, s.N = rowAbove(left, r.start), rowBelow(left, r.end), n
+			next++
+		}
+	}
+	for i := range inv.Swaps {
+		inv.Swaps[i].Rest = inv.Of - inv.Swaps[i].N
+	}
+	inv.seal(left)
+	return port.PutResult{Content: left, Inverse: host.Encode(inv), Changed: true}
+}
+
+// sumText returns a hash of a whole text.
+func sumText(text []byte) string { return host.FileNode(text).Hash[:32] }
+
+// restoreReplaced puts the lines back that golem replaced. Lines whose place is gone are lost to the text.
+func (inv lineInverse) restoreReplaced(content, text []byte) port.PeelResult {
+	var places []int // by swap; -1 for one that is gone
+	if sumText(content) == inv.Sum {
+		for _, s := range inv.Swaps {
+			places = append(places, s.At)
+		}
+	} else {
+		places = inv.findSwaps(content, equalRows(content, text))
+	}
+	res := port.PeelResult{Tail: -1}
+	last := 0
+	for i, s := range inv.Swaps {
+		if places[i] < 0 {
+			res.Lose(s.Old)
+			continue
+		}
+		res.Content = append(append(res.Content, content[last:places[i]]...), s.Old...)
+		last = places[i] + len(text)
+		res.Tail = len(content) - last
+	}
+	res.Content = append(res.Content, content[last:]...)
+	return res
+}
+
+// maxAlign bounds the work of telling many equal lines apart.
+const maxAlign = 1 << 22
+
+// findSwaps finds the place of each exchange among the lines that equal golem's. If there are as many as
+// golem left, their order decides, and otherwise their neighbours.
+func (inv lineInverse) findSwaps(content []byte, equal []numberedRow) []int {
+	places := make([]int, len(inv.Swaps))
+	if len(equal) == inv.Of {
+		for i, s := range inv.Swaps {
+			places[i] = equal[s.N].start
+		}
+		return places
+	}
+	starts := map[int]bool{}
+	for _, r := range equal {
+		starts[r.start] = true
+	}
+	whole := true
+	for i, at := range inv.certainPlaces(content) {
+		if places[i] = at; !starts[at] || i > 0 && at <= places[i-1] {
+			places[i], whole = -1, false
+		}
+	}
+	if whole {
+		return places
+	}
+	for i := range places {
+		places[i] = -1
+	}
+	if len(equal)*len(inv.Swaps) > maxAlign {
+		for i := range min(len(equal), len(places)) {
+			places[i] = equal[i].start
+		}
+		return places
+	}
+	inv.align(content, equal, func(i, c int) { places[i] = equal[c].start })
+	return places
+}
+
+// align pairs exchanges with lines, both in their order, so that as many neighbours as possible are those
+// that golem saw.
+func (inv lineInverse) align(content []byte, equal []numberedRow, pair func(i, c int)) {
+	type around struct{ above, below string }
+	near := make([]around, len(equal))
+	for c, r := range equal {
+		near[c] = around{rowAbove(content, r.start), rowBelow(content, r.end)}
+	}
+	sure := inv.certainPlaces(content)
+	worth := func(i, c int) int {
+		s, n := inv.Swaps[i], 1
+		if equal[c].start == sure[i] {
+			n += 10
+		}
+		if near[c].above == s.Prev {
+			n += 4
+		}
+		if near[c].below == s.Next {
+			n += 4
+		}
+		if c == s.N || len(equal)-c == s.Rest {
+			n++
+		}
+		return n
+	}
+	// best[i][c] is the highest worth of pairing the exchanges from i on with the lines from c on.
+	best := make([][]int, len(inv.Swaps)+1)
+	for i := range best {
+		best[i] = make([]int, len(equal)+1)
+	}
+	for i := len(inv.Swaps) - 1; i >= 0; i-- {
+		for c := len(equal) - 1; c >= 0; c-- {
+			best[i][c] = max(best[i+1][c], best[i][c+1], best[i+1][c+1]+worth(i, c))
+		}
+	}
+	for i, c := 0, 0; i < len(inv.Swaps) && c < len(equal); {
+		switch best[i][c] {
+		case best[i][c+1]:
+			c++
+		case best[i+1][c]:
+			i++
+		default:
+			pair(i, c)
+			i, c = i+1, c+1
+		}
+	}
+}
+
+// tellLine is the Tell of port.Edit.
+func tellLine(g *scrolls.Glyph, inverse json.RawMessage) (did, back string) {
+	var inv lineInverse
+	if json.Unmarshal(inverse, &inv) != nil || len(inv.Swaps) == 0 {
+		return Adds, Goes + "line"
+	}
+	n := 0
+	for _, s := range inv.Swaps {
+		n += max(1, bytes.Count([]byte(s.Old), []byte("\n")))
+	}
+	lines, comes := "1 line", "comes"
+	if n > 1 {
+		lines, comes = fmt.Sprintf("%d lines", n), "come"
+	}
+	if port.Absent(g.Attrs) {
+		return "removes " + lines, lines + " that golem removed " + comes + " back"
+	}
+	return "replaces " + lines, lines + " that golem replaced " + comes + " back"
+}
+
+// matchMisses returns a note if a line's match does not match the line itself.
+func matchMisses(g *scrolls.Glyph) string {
+	match := port.Str(g.Attrs, "match")
+	if re, err := regexp.Compile(match); match == "" || port.Absent(g.Attrs) || err != nil || re.MatchString(port.Str(g.Attrs, "line")) {
+		return ""
+	}
+	return "note: match does not match the line itself, so from now on only an equal line counts"
+}

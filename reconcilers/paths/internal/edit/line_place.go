@@ -1,0 +1,315 @@
+package edit
+
+import (
+	"bytes"
+	"fmt"
+	"hash/fnv"
+	"iter"
+	"regexp"
+	"slices"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"golem/reconcilers/entry"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// A row is one line of a text: its content goes from start to stop, its ending from stop to end. A byte
+// order mark before the first line does not belong to it.
+type row struct{ start, stop, end int }
+
+// rows returns the lines of a text, numbered from 0.
+func rows(content []byte) iter.Seq2[int, row] {
+	return func(yield func(int, row) bool) {
+		from := 0
+		if bytes.HasPrefix(content, bom) {
+			from = len(bom)
+		}
+		for n := 0; from < len(content); n++ {
+			r := row{start: from, stop: len(content), end: len(content)}
+			if i := bytes.IndexByte(content[from:], '\n'); i >= 0 {
+				r.stop, r.end = from+i, from+i+1
+			}
+			if r.stop > r.start && content[r.stop-1] == '\r' {
+				r.stop--
+			}
+			if !yield(n, r) {
+				return
+			}
+			from = r.end
+		}
+	}
+}
+
+// rowsWith returns the lines that contain one of two words, in their order. It is quick, since it does not
+// look at the others.
+func rowsWith(content, word, other []byte) iter.Seq[row] {
+	next := func(word []byte, from int) int {
+		if i := bytes.Index(content[from:], word); i >= 0 {
+			return from + i
+		}
+		return len(content)
+	}
+	return func(yield func(row) bool) {
+		from, a, b := 0, next(word, 0), next(other, 0)
+		for at := min(a, b); at < len(content); at = min(a, b) {
+			r := row{start: from + bytes.LastIndexByte(content[from:at], '\n') + 1, stop: len(content), end: len(content)}
+			if r.start == 0 && bytes.HasPrefix(content, bom) {
+				r.start = len(bom)
+			}
+			if i := bytes.IndexByte(content[at:], '\n'); i >= 0 {
+				r.stop, r.end = at+i, at+i+1
+			}
+			if r.stop > r.start && content[r.stop-1] == '\r' {
+				r.stop--
+			}
+			if !yield(r) {
+				return
+			}
+			if from = r.end; a < from {
+				a = next(word, from)
+			}
+			if b < from {
+				b = next(other, from)
+			}
+		}
+	}
+}
+
+// rowNumber returns the number, from 0, of the line that begins at an offset.
+func rowNumber(content []byte, at int) int { return bytes.Count(content[:at], []byte("\n")) }
+
+// countRows counts the lines of a text.
+func countRows(content []byte) int {
+	content = bytes.TrimPrefix(content, bom)
+	n := bytes.Count(content, []byte("\n"))
+	if len(content) > 0 && content[len(content)-1] != '\n' {
+		n++
+	}
+	return n
+}
+
+// A numberedRow row is one with its number in its text, from 0.
+type numberedRow struct {
+	row
+	n int
+}
+
+// rowHash returns a hash of a line's content.
+func rowHash(text []byte) string {
+	h := fnv.New64a()
+	_, _ = h.Write(text) // never fails (hash.Hash)
+	return fmt.Sprintf("%016x", h.Sum64())
+}
+
+// headHashes returns hashes of the text up to each offset, and tailHashes of the text from there on; "" for an
+// offset outside of the text. The offsets are in order.
+func headHashes(content []byte, at []int) []string {
+	h, last := fnv.New64a(), 0
+	names := make([]string, len(at))
+	for i, end := range at {
+		if end < 0 || end > len(content) {
+			continue
+		}
+		_, _ = h.Write(content[last:end])
+		last, names[i] = end, fmt.Sprintf("%016x", h.Sum64())
+	}
+	return names
+}
+
+func tailHashes(content []byte, at []int) []string {
+	sum, last := uint64(14695981039346656037), len(content) // FNV-1a, from the end
+	names := make([]string, len(at))
+	for i, start := range slices.Backward(at) {
+		if start < 0 || start > len(content) {
+			continue
+		}
+		for ; last > start; last-- {
+			sum = (sum ^ uint64(content[last-1])) * 1099511628211
+		}
+		names[i] = fmt.Sprintf("%016x", sum)
+	}
+	return names
+}
+
+// rowAbove returns a hash of the line before an offset at which a line begins, and rowBelow of the line that
+// begins there; "-" for none.
+func rowAbove(content []byte, at int) string {
+	if at == 0 || at == len(bom) && bytes.HasPrefix(content, bom) {
+		return "-"
+	}
+	line := bytes.TrimSuffix(content[:at], []byte("\n"))
+	line = bytes.TrimPrefix(line[bytes.LastIndexByte(line, '\n')+1:], bom)
+	return rowHash(bytes.TrimSuffix(line, []byte("\r")))
+}
+
+func rowBelow(content []byte, at int) string {
+	if at >= len(content) {
+		return "-"
+	}
+	line, _, _ := bytes.Cut(content[at:], []byte("\n"))
+	return rowHash(bytes.TrimSuffix(line, []byte("\r")))
+}
+
+// insertionPoint is the offset at which new lines go: after the last line that `after` matches, or
+// before the first that `before` matches; where none does, where they were when they were
+// last peeled off; else at the end.
+func insertionPoint(a scrolls.Attrs, content []byte, hint int) (int, error) {
+	stood := -1
+	if hint >= 0 && hint <= len(content) {
+		stood = len(content) - hint
+		if rest := content[stood:]; stood > 0 && bytes.HasPrefix(bytes.TrimPrefix(rest, []byte("\r")), []byte("\n")) && !startsLine(content, stood) {
+			stood += bytes.IndexByte(rest, '\n') + 1
+		}
+		if stood < len(content) && !startsLine(content, stood) {
+			stood = -1
+		}
+	}
+	if isBetween(a) && len(matchingAttr(a, "after", content)) > 0 {
+		from, to := spanOf(a, content)
+		if stood >= from && stood <= to {
+			return stood, nil
+		}
+		return endOfSpan(content, from, to), nil
+	}
+	for _, attr := range []string{"before", "after"} {
+		text, ok := a[attr].(string)
+		if !ok || isBetween(a) {
+			continue
+		}
+		re, err := regexp.Compile(text)
+		if err != nil {
+			return 0, fmt.Errorf("%s: %w", attr, err) // checked when loaded
+		}
+		all := matching(content, re)
+		switch {
+		case len(all) == 0:
+		case attr == "before" && stood >= 0 && stood <= all[0].start, attr == "after" && stood >= all[len(all)-1].end:
+			return stood, nil
+		case attr == "before":
+			return all[0].start, nil
+		default:
+			return all[len(all)-1].end, nil
+		}
+	}
+	if stood >= 0 {
+		return stood, nil
+	}
+	return len(content), nil
+}
+
+// Unplaced returns a note if no line of the text matches `before` or `after`.
+func Unplaced(a scrolls.Attrs, content []byte) string {
+	for _, attr := range []string{"before", "after"} {
+		text, ok := a[attr].(string)
+		if !ok {
+			continue
+		}
+		if re, err := regexp.Compile(text); err == nil && len(matching(content, re)) == 0 {
+			return "note: no line matches " + attr + ", so it goes to the end"
+		}
+	}
+	return ""
+}
+
+// insert puts whole lines at an offset, with the endings of their neighbours.
+func insert(content []byte, at int, lines ...[]byte) ([]byte, lineInverse) {
+	end := ending(content, at)
+	inv := lineInverse{Added: true}
+	var out bytes.Buffer
+	size := 2 * len(end)
+	for _, line := range lines {
+		size += len(line) + len(end)
+	}
+	out.Grow(len(content) + size)
+	out.Write(content[:at])
+	if !startsLine(content, at) {
+		inv.Sep, inv.CR = end, bytes.HasSuffix(content[:at], []byte("\r"))
+		out.WriteString(end)
+	}
+	inv.Prev = lineBefore(out.Bytes(), out.Len())
+	if inv.Sep != "" {
+		inv.Up = lineBefore(content, lastLine(content))
+	}
+	for _, line := range lines {
+		out.Write(line)
+		out.WriteString(end)
+	}
+	out.Write(content[at:])
+	return out.Bytes(), inv
+}
+
+// cut removes the lines again that insert put there. They go from start to end now.
+func (inv lineInverse) cut(content []byte, start, end int) []byte {
+	before := content[:start]
+	if end == len(content) && inv.Sep != "" && (lineBefore(content, start) == inv.Prev || inv.Up != "" && lineBefore(content, lastLine(before)) == inv.Up) {
+		before = trimSep(before, inv)
+	}
+	if end == len(content) {
+		return slices.Clip(before)
+	}
+	out := make([]byte, 0, len(before)+len(content)-end)
+	return append(append(out, before...), content[end:]...)
+}
+
+// lastLine returns where the last line of a text begins.
+func lastLine(text []byte) int {
+	return bytes.LastIndexByte(bytes.TrimSuffix(text, []byte("\n")), '\n') + 1
+}
+
+// withEnding gives every line of a text another ending. A last line without one stays as it is.
+func withEnding(text []byte, end string) []byte {
+	var out []byte
+	for _, line := range bytes.SplitAfter(text, []byte("\n")) {
+		says, ended := bytes.CutSuffix(line, []byte("\n"))
+		if !ended {
+			out = append(out, line...)
+			continue
+		}
+		out = append(append(out, bytes.TrimSuffix(says, []byte("\r"))...), end...)
+	}
+	return out
+}
+
+// rowError makes an error about line n of the text, counted from 0, and an attribute of the glyph.
+func rowError(attr, summary string, n int, format string, args ...any) error {
+	return &port.AttrError{Attr: attr, Summary: summary, Err: &entry.PlaceError{Line: n + 1, Column: 1, Why: fmt.Sprintf(format, args...)}}
+}
+
+// checkRegexps checks that attributes are regular expressions.
+func checkRegexps(a scrolls.Attrs, attrs ...string) []scrolls.Problem {
+	var problems []scrolls.Problem
+	for _, attr := range attrs {
+		text, ok := a[attr].(string)
+		if !ok {
+			continue
+		}
+		if _, err := regexp.Compile(text); err != nil {
+			problems = append(problems, scrolls.Problem{
+				Attr: attr, Summary: "Not a regular expression",
+				Detail: port.Sentence(err) + " In a string of HCL a backslash is written twice: \"\\\\s\".",
+			})
+		} else if text == "" {
+			problems = append(problems, scrolls.Problem{
+				Attr: attr, Summary: "Regular expression is empty", Detail: "An empty one matches every line. Leave it out, or write what the line looks like.",
+			})
+		}
+	}
+	return problems
+}
+
+// checkPlace checks the arguments that say where new lines go.
+func checkPlace(a scrolls.Attrs) []scrolls.Problem {
+	if _, before := a["before"]; before {
+		if _, after := a["after"]; after {
+			return []scrolls.Problem{{Attr: "before", Summary: "Place given twice", Detail: "Both before and after say where it goes. Keep one."}}
+		}
+	}
+	return nil
+}
+
+var (
+	beforeAttr = scrolls.Attr{Name: "before", Type: cty.String, Doc: "A regular expression. A new block is added before the first line that matches, or at the end if none does."}
+	afterAttr  = scrolls.Attr{Name: "after", Type: cty.String, Doc: "A regular expression. A new block is added after the last line that matches, or at the end if none does."}
+)

@@ -1,0 +1,337 @@
+package edit
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+var RegionKind = port.Kind{
+	Sort: port.PathSort, Traced: true,
+	Kind: scrolls.Kind{
+		Name: "region", Renames: true, Version: 1, LabelAttr: "name", Divided: true,
+		Doc: "A block of lines in a file that is also edited by others. Two lines mark the block: `# BEGIN golem NAME` and `# " +
+			"END golem NAME`. golem adds it at the end, or where `before` or `after` says, with the same line ending as its " +
+			"neighbours. golem takes over an existing block with the same markers, and keeps its original content. When you " +
+			"remove the glyph from the scroll, only the block is removed, or its original content comes back. golem refuses " +
+			"a file with broken markers, and names the line. If the path is a link, golem edits the real file. golem creates " +
+			"a missing file, and removes it again if nothing else was added.",
+		Attrs: []scrolls.Attr{
+			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
+			{Name: "name", Type: cty.String, Doc: "The name of the block in its markers. Defaults to the label."},
+			{Name: "content", Type: cty.String, Exposed: scrolls.InContent, Required: true, Doc: "The lines between the markers. May be a heredoc, or empty."},
+			{Name: "comment", Type: cty.String, Exposed: scrolls.InContent, Default: "by the file's name, else `#`", Doc: "How the file writes comments: the start and, after a space, the end, like `//` or `<!-- -->`."},
+			{Name: "marker_begin", Type: cty.String, Exposed: scrolls.InContent, Doc: "The whole line that begins the block, instead of the usual one."},
+			{Name: "marker_end", Type: cty.String, Exposed: scrolls.InContent, Doc: "The whole line that ends the block, instead of the usual one."},
+			beforeAttr, afterAttr,
+			{Name: "indent", Type: cty.String, Default: "none", Doc: "The indentation of every line, including the markers: spaces and tabs, or a number of spaces."},
+			ValidateAttr,
+		},
+		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "path"), port.Str(a, "name")} },
+		Check:    checkRegion, Canonical: canonicalRegion,
+		Surface: func(a scrolls.Attrs) (string, bool) { return port.Str(a, "path"), false },
+	},
+	Shape: "region:PATH:NAME",
+	Edit:  &port.Edit{Put: putRegion, Peel: peelRegion, Holds: regionHolds, Tell: tellRegion},
+}
+
+// canonicalRegion makes content with and without a final newline equal.
+func canonicalRegion(a scrolls.Attrs) scrolls.Attrs {
+	c := port.Without(a, "validate")
+	c["content"] = strings.Join(regionBody(a), "\n")
+	c["indent"] = regionIndent(a)
+	return c
+}
+
+func checkRegion(a scrolls.Attrs) []scrolls.Problem {
+	problems := append(host.CheckPath("path", port.Str(a, "path")), checkRegexps(a, "before", "after")...)
+	problems = append(append(problems, checkPlace(a)...), CheckValidate(a)...)
+	problems = append(problems, checkMarkers(a)...)
+	if len(problems) > 0 {
+		return problems
+	}
+	begin, end := RegionMarkers(a)
+	for i, line := range regionBody(a) {
+		if is := strings.Trim(line, " \t"); is == begin || is == end {
+			problems = append(problems, scrolls.Problem{
+				Attr: "content", Summary: "Content holds a marker",
+				Detail: fmt.Sprintf("Line %d of it is %q, which marks where the block begins or ends.", i+1, is),
+			})
+		}
+	}
+	if strings.ContainsRune(port.Str(a, "content"), 0) {
+		problems = append(problems, scrolls.Problem{Attr: "content", Summary: "Content holds a NUL byte", Detail: "A block is lines of text."})
+	}
+	return problems
+}
+
+// checkMarkers checks the arguments that make up a block's markers.
+func checkMarkers(a scrolls.Attrs) []scrolls.Problem {
+	var problems []scrolls.Problem
+	wrong := func(attr, summary, detail string) {
+		problems = append(problems, scrolls.Problem{Attr: attr, Summary: summary, Detail: detail})
+	}
+	for _, attr := range []string{"name", "comment", "marker_begin", "marker_end"} {
+		text, ok := a[attr].(string)
+		switch {
+		case !ok:
+		case strings.Trim(text, " \t") == "":
+			wrong(attr, "Marker is empty", "An empty line marks nothing: any other empty line would be taken for it.")
+		case strings.ContainsAny(text, "\n\r\x00"):
+			wrong(attr, "Marker holds a line break", "A marker is one line.")
+		}
+	}
+	_, begins := a["marker_begin"]
+	_, ends := a["marker_end"]
+	_, comment := a["comment"]
+	switch {
+	case begins && !ends:
+		wrong("marker_begin", "Only one marker", "Write marker_end too.")
+	case ends && !begins:
+		wrong("marker_end", "Only one marker", "Write marker_begin too.")
+	case begins && comment:
+		wrong("comment", "Argument means nothing here", "marker_begin and marker_end are the whole lines.")
+	case begins && strings.Trim(port.Str(a, "marker_begin"), " \t") == strings.Trim(port.Str(a, "marker_end"), " \t"):
+		wrong("marker_end", "Markers are the same", "Where the block begins cannot be told from where it ends.")
+	case !begins && !comment && commentStyle(port.Str(a, "path")) == "":
+		wrong("path", "File type has no comments", "A file of this type holds none that could mark a block. Use an entry, declare the whole file, or write comment or the markers.")
+	case !begins:
+		if _, last := commentParts(a); last != "" && strings.Contains(port.Str(a, "name"), last) {
+			wrong("name", "Marker ends too soon", fmt.Sprintf("It holds %q, which ends the comment.", last))
+		}
+	}
+	if text := port.Str(a, "indent"); strings.Trim(text, " \t") != "" {
+		if n, err := strconv.Atoi(text); err != nil || n < 0 || n > 200 {
+			wrong("indent", "Not an indentation", "Write spaces and tabs, or a number of spaces up to 200.")
+		}
+	}
+	return problems
+}
+
+// RegionMarkers are the lines that mark a block, without what they are indented with.
+func RegionMarkers(a scrolls.Attrs) (begin, end string) {
+	if begin = port.Str(a, "marker_begin"); begin != "" {
+		return strings.Trim(begin, " \t"), strings.Trim(port.Str(a, "marker_end"), " \t")
+	}
+	first, last := commentParts(a)
+	mark := func(word string) string {
+		return strings.Trim(strings.Join([]string{first, word, "golem", port.Str(a, "name"), last}, " "), " \t")
+	}
+	return mark("BEGIN"), mark("END")
+}
+
+func regionIndent(a scrolls.Attrs) string {
+	text := port.Str(a, "indent")
+	if n, err := strconv.Atoi(text); err == nil {
+		return strings.Repeat(" ", n)
+	}
+	return text
+}
+
+// regionBody returns the lines between the markers, without endings.
+func regionBody(a scrolls.Attrs) []string {
+	text := port.Str(a, "content")
+	if text == "" {
+		return nil
+	}
+	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	for i := range lines {
+		lines[i] = strings.TrimRight(lines[i], "\r") // it belongs to the ending
+	}
+	return lines
+}
+
+// RegionLines returns all lines of a block, markers included, without endings.
+func RegionLines(a scrolls.Attrs) [][]byte {
+	begin, end := RegionMarkers(a)
+	indent := regionIndent(a)
+	lines := [][]byte{[]byte(indent + begin)}
+	for _, line := range regionBody(a) {
+		if line != "" {
+			line = indent + line
+		}
+		lines = append(lines, []byte(line))
+	}
+	return append(lines, []byte(indent+end))
+}
+
+// A block is a region found in a text. Its lines go from start to stop, and the ending of the last one to end.
+type block struct {
+	start, stop, end int
+	Lines            [][]byte
+}
+
+// says reports whether these are the block's lines.
+func (b *block) says(lines [][]byte) bool {
+	return bytes.Equal(bytes.Join(b.Lines, []byte("\n")), bytes.Join(lines, []byte("\n")))
+}
+
+// findBlock finds a region by its markers; nil if there are none. Markers that do not enclose exactly one
+// block are an error that names the line.
+func findBlock(a scrolls.Attrs, content []byte) (*block, error) {
+	begin, end := RegionMarkers(a)
+	var found, open *block
+	broken := func(r row, format string, args ...any) error {
+		return rowError("path", "Markers are broken", rowNumber(content, r.start), format, args...)
+	}
+	for r := range rowsWith(content, []byte(begin), []byte(end)) {
+		is := string(bytes.Trim(content[r.start:r.stop], " \t"))
+		if is == begin {
+			if open != nil {
+				return nil, broken(r, "the block %q that begins in line %d begins again before it ends", port.Str(a, "name"), rowNumber(content, open.start)+1)
+			}
+			if found != nil {
+				return nil, broken(r, "a second block %q begins; the first is in line %d", port.Str(a, "name"), rowNumber(content, found.start)+1)
+			}
+			open = &block{start: r.start}
+		}
+		if is != end {
+			continue
+		}
+		if open == nil {
+			return nil, broken(r, "the block %q ends, and no line before marks where it begins: %s", port.Str(a, "name"), begin)
+		}
+		open.stop, open.end = r.stop, r.end
+		found, open = open, nil
+	}
+	if open != nil {
+		return nil, broken(row{start: open.start}, "the block %q begins, and no line after marks where it ends: %s", port.Str(a, "name"), end)
+	}
+	if found != nil {
+		for _, r := range rows(content[found.start:found.end]) {
+			found.Lines = append(found.Lines, content[found.start+r.start:found.start+r.stop])
+		}
+	}
+	return found, nil
+}
+
+// A regionInverse says how to undo a region. One with neither Added nor Old says that the region was there already.
+type regionInverse struct {
+	// Added says how to take off what golem added.
+	Added *lineInverse `json:"added,omitempty"`
+	// Old is the block that was there before, without the ending of its last line. End is the ending of its
+	// lines.
+	Old host.Bytes `json:"old,omitempty"`
+	End string     `json:"end,omitempty"`
+	// Comment is how golem made comments of the markers, if the glyph does not say it.
+	Comment string `json:"comment,omitempty"`
+}
+
+// putRegion is the Put of port.Edit.
+func putRegion(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error) {
+	if isUTF16(content) {
+		return port.PutResult{}, errUTF16
+	}
+	lines, comment := RegionLines(g.Attrs), ""
+	if choosesComment(g.Attrs) {
+		comment = commentOf(g.Attrs)
+	}
+	there, err := findBlock(g.Attrs, content)
+	switch {
+	case err != nil:
+		return port.PutResult{}, err
+	case there == nil:
+		at, err := insertionPoint(g.Attrs, content, hint)
+		if err != nil {
+			return port.PutResult{}, err
+		}
+		out, inv := insert(content, at, lines...)
+		return port.PutResult{Content: out, Inverse: host.Encode(regionInverse{Added: &inv, Comment: comment}), Changed: true}, nil
+	case there.says(lines):
+		return port.PutResult{Content: content, Inverse: host.Encode(regionInverse{Comment: comment})}, nil
+	}
+	old := content[there.start:there.stop]
+	inv := regionInverse{Old: host.Bytes(old), End: ending(content, there.start+bytes.IndexByte(old, '\n')+1), Comment: comment}
+	out := splice(content, there.start, there.stop, bytes.Join(lines, []byte(inv.End)))
+	return port.PutResult{Content: out, Inverse: host.Encode(inv), Changed: true}, nil
+}
+
+// splice replaces the bytes between two offsets.
+func splice(content []byte, from, to int, with []byte) []byte {
+	out := make([]byte, 0, len(content)-(to-from)+len(with))
+	return append(append(append(out, content[:from]...), with...), content[to:]...)
+}
+
+// peelRegion is the Peel of port.Edit. What somebody else changed within the block is lost to the text.
+func peelRegion(g *scrolls.Glyph, inverse json.RawMessage, content []byte) port.PeelResult {
+	kept := port.PeelResult{Content: content, Tail: -1}
+	var inv regionInverse
+	if json.Unmarshal(inverse, &inv) != nil || inv.Added == nil && inv.Old == "" {
+		return kept
+	}
+	g = regionAsPut(g, inverse)
+	there, err := findBlock(g.Attrs, content)
+	if err != nil || there == nil {
+		if err != nil {
+			kept.Why = err.Error()
+		}
+		if inv.Old != "" {
+			kept.Lose(inv.Old)
+		}
+		return kept
+	}
+	res := port.PeelResult{Tail: len(content) - there.end}
+	if !there.says(RegionLines(g.Attrs)) {
+		res.Lose(host.Bytes(content[there.start:there.stop]))
+	}
+	if inv.Added != nil {
+		res.Content = inv.Added.cut(content, there.start, there.end)
+		return res
+	}
+	old := []byte(inv.Old)
+	first := there.start + bytes.IndexByte(content[there.start:], '\n') + 1
+	if end := ending(content, first); end != inv.End {
+		old = withEnding(old, end)
+	}
+	res.Content = splice(content, there.start, there.stop, old)
+	return res
+}
+
+// regionHolds is the Holds of port.Edit.
+func regionHolds(g *scrolls.Glyph, content []byte) bool {
+	there, err := findBlock(g.Attrs, content)
+	return err == nil && there != nil && there.says(RegionLines(g.Attrs))
+}
+
+// tellRegion is the Tell of port.Edit.
+func tellRegion(_ *scrolls.Glyph, inverse json.RawMessage) (did, back string) {
+	var inv regionInverse
+	if json.Unmarshal(inverse, &inv) == nil && inv.Old != "" {
+		return "takes over the existing block; its original content is kept", "the block's original content comes back"
+	}
+	return Adds, Goes + "block"
+}
+
+// ReadRegion completes the attributes of a region, which name its file and its name, with the block that content has.
+func ReadRegion(a scrolls.Attrs, content []byte) (scrolls.Attrs, error) {
+	block, err := findBlock(a, content)
+	if err != nil {
+		return nil, port.Refuse("%v", err)
+	}
+	if block == nil {
+		begin, _ := RegionMarkers(a)
+		return nil, port.Refuse("no line of %s is %q", host.Quoted(port.Str(a, "path")), begin)
+	}
+	first := string(block.Lines[0])
+	indent := first[:len(first)-len(strings.TrimLeft(first, " \t"))]
+	if indent != "" {
+		a["indent"] = indent
+	}
+	var body strings.Builder
+	for _, line := range block.Lines[1 : len(block.Lines)-1] {
+		body.WriteString(strings.TrimPrefix(string(line), indent) + "\n")
+	}
+	a["content"] = body.String()
+	if !scrolls.Spellable(body.String()) || !regionHolds(&scrolls.Glyph{Kind: RegionKind.Name, Attrs: a}, content) {
+		return nil, port.Refuse("what is in the block cannot be said in a scroll as it is")
+	}
+	return a, nil
+}

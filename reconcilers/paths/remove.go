@@ -1,0 +1,104 @@
+package paths
+
+import (
+	"fmt"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/paths/internal/edit"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// judgeRemove says what the turn does for a layer that goes.
+func (t *turn) judgeRemove(layer state.Layer, kind *port.Kind) {
+	c := port.Change{}
+	acts := t.Acts && layer.Changed
+	if kind.IsBase() {
+		c.Effect, c.Reason = t.removeBase(layer)
+		if acts {
+			c.Before = t.view(t.bare)
+			if t.unedited.Type != host.Absent {
+				c.After = t.view(t.unedited)
+			}
+			c.Diff = t.diff(t.bare, t.unedited)
+		}
+	} else {
+		if c.Effect, c.Reason = t.removeEdit(layer); strings.HasPrefix(c.Reason, edit.Goes) {
+			c.Verb = "remove"
+		}
+		if acts {
+			c.Before = t.pathView()
+			c.Diff = t.peelDiff(layer, kind)
+		}
+	}
+	t.hide(&c, layer.Glyph)
+	t.Undeclare(kind, layer.Key, layer.Glyph, c, acts)
+}
+
+// removeBase says what becomes of the path when its base goes.
+func (t *turn) removeBase(layer state.Layer) (effect port.Effect, reason string) {
+	if !layer.Changed {
+		return port.EffectForget, "it was like this before golem; left as it is"
+	}
+	drift := ""
+	if left := t.left(); t.now.Type == host.File && left.Type == host.File && left.Hash != t.now.Hash {
+		drift = "; a backup keeps what was changed by hand"
+	}
+	switch t.unedited.Type {
+	case host.Absent:
+		if t.now.Type == host.Absent {
+			return port.EffectForget, "already gone"
+		}
+		return port.EffectDelete, "golem created it" + drift
+	case host.File:
+		if t.now.Type == host.File && host.Differs(t.bare, t.unedited) == "" {
+			return port.EffectForget, "it is the original already"
+		}
+		size := port.BytesText(t.unedited.Size) + ", "
+		if t.secretNear(layer.Glyph) {
+			size = ""
+		}
+		return port.EffectRestore, fmt.Sprintf("the original comes back (%s%04o %s)%s", size, t.unedited.Mode, t.ownerText(t.unedited), drift)
+	case host.Link:
+		return port.EffectRestore, "the original link comes back (→ " + t.targetText(t.unedited, layer.Glyph) + ")" + drift
+	}
+	if t.now.Type == host.Absent {
+		return port.EffectRestore, fmt.Sprintf("the original directory comes back (%04o %s)", t.unedited.Mode, t.ownerText(t.unedited))
+	}
+	return port.EffectRestore, fmt.Sprintf("its original mode and owner come back (%04o %s)", t.unedited.Mode, t.ownerText(t.unedited))
+}
+
+// removeEdit says what becomes of the file when an edit is taken off.
+func (t *turn) removeEdit(layer state.Layer) (effect port.Effect, reason string) {
+	kind := kindOf(layer.Glyph)
+	off := t.peelOf(layer.Key)
+	_, back := kind.Edit.Tell(layer.Glyph, layer.Inverse)
+	if len(off.Lost) > 0 {
+		back += "; a backup keeps what was changed by hand"
+	}
+	switch {
+	case !layer.Changed && (port.Absent(layer.Glyph.Attrs) || layer.Glyph.Attrs["absent"] == true):
+		return port.EffectForget, "it was like this before golem; left as it is"
+	case !layer.Changed:
+		return port.EffectForget, "it was there before golem; left as it is"
+	case t.want.Type == host.Absent && t.now.Type != host.Absent:
+		return port.EffectDelete, "removes the whole file, which golem created"
+	case off.Why != "":
+		return port.EffectForget, "left as it is: " + off.Why
+	case off.Tail < 0 || t.now.Type != host.File:
+		return port.EffectForget, "already gone"
+	}
+	return port.EffectRestore, back
+}
+
+// peelDiff returns the diff of taking one edit off. The others stay.
+func (t *turn) peelDiff(layer state.Layer, kind *port.Kind) string {
+	if t.now.Type != host.File || t.now.Data == nil || t.NoDiff {
+		return ""
+	}
+	if diff, ok := t.lines.PeelDiff(t.diffContext(), layer, t.now.Data); ok {
+		return diff
+	}
+	return t.editDiff(t.now.Data, t.without(layer, kind).Content)
+}
