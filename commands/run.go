@@ -43,7 +43,7 @@ import (
 	"golem/commands/internal/display"
 	"golem/commands/internal/help"
 	"golem/plan"
-	"golem/reconcilers/capture"
+	"golem/reconcilers"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -64,7 +64,7 @@ const (
 
 // Main runs golem with its arguments and streams. Its result is the exit code.
 func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
-	if code, did := capture.Inside(args); did {
+	if code, did := reconcilers.Inside(args); did {
 		return code
 	}
 	version = builtVersion(built)

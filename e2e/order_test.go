@@ -26,6 +26,7 @@ var order = []string{
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/archives", "golem/reconcilers/access", "golem/reconcilers/place",
 	"golem/reconcilers/accounts", "golem/reconcilers/packages", "golem/reconcilers/units", "golem/reconcilers/single", "golem/reconcilers/fetch",
 	"golem/reconcilers/internal/passwd",
+	"golem/reconcilers/internal/watch",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/host",
 	"golem/reconcilers/internal/legacy",
 	"golem/state", "golem/scrolls", "golem/scrolls/internal/funcs", "golem/scrolls/internal/syntax", "golem/scrolls/internal/mask", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",

@@ -26,7 +26,7 @@ func (h *Host) runMarked(cmd *exec.Cmd) error {
 	if err := syscall.Flock(int(mark.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		return fmt.Errorf("mark the command: %s: %w", h.Running, err)
 	}
-	cmd.ExtraFiles = []*os.File{mark}
+	cmd.ExtraFiles = append(cmd.ExtraFiles, mark)
 	if err := cmd.Start(); err != nil {
 		return err
 	}

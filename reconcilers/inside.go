@@ -1,0 +1,15 @@
+package reconcilers
+
+import (
+	"golem/reconcilers/capture"
+	"golem/reconcilers/internal/watch"
+)
+
+// Inside is the entry of the helper processes that golem starts from its own binary. did reports whether this process is one,
+// and code is its exit code. A program that does not call it first cannot capture commands or watch packages.
+func Inside(args []string) (code int, did bool) {
+	if code, did := watch.Inside(args); did {
+		return code, true
+	}
+	return capture.Inside(args)
+}

@@ -1,0 +1,194 @@
+//go:build amd64 || arm64
+
+package watch
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+)
+
+// A notification is a call that waits for the listener (struct seccomp_notif).
+type notification struct {
+	id                   uint64
+	pid, flags, nr, arch uint32
+	ip                   uint64
+	args                 [6]uint64
+}
+
+// A target is a path that a call is about to change.
+type target struct {
+	path string
+	// newFile reports that the call creates it, and not as a directory.
+	newFile bool
+}
+
+// targets returns the paths that a call will change. It leaves out calls that cannot succeed.
+func (r *recorder) targets(n *notification) ([]target, error) {
+	c, p := calls[n.nr], process(n.pid)
+	flags, err := n.flagsOf(c)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case c.effect == opens && (flags&writeFlags == 0 || flags&unix.O_TMPFILE == unix.O_TMPFILE):
+		return nil, nil
+	case c.effect == opens && flags&unix.O_CREAT != 0 && flags&unix.O_EXCL != 0:
+		c.effect, c.follows = creates, false
+	case c.effect == opens && flags&unix.O_NOFOLLOW != 0, c.effect == alters && flags&unix.AT_SYMLINK_NOFOLLOW != 0:
+		c.follows = false
+	case c.effect == unlinks && flags&unix.AT_REMOVEDIR != 0:
+		c.effect = removesDir
+	}
+	name, err := n.nameOf(c)
+	if err != nil || c.effect != renames && r.isTemporary(name) || c.effect != alters && name == "" {
+		return nil, err
+	}
+	full, err := p.resolve(n.dirOf(c), name, c.follows)
+	if err != nil || full == "" {
+		return nil, err
+	}
+	if c.effect == renames {
+		return r.renamed(n, c, full, flags&unix.RENAME_EXCHANGE != 0)
+	}
+	at, ok := r.inside(full)
+	if !ok {
+		return nil, nil
+	}
+	st, err := os.Lstat(full)
+	if err != nil && !host.NoDir(err) {
+		return nil, err
+	}
+	if !c.changes(full, st, flags) {
+		return nil, nil
+	}
+	return []target{{at, st == nil && c.effect != makesDir}}, nil
+}
+
+// changes reports whether a call can change a path that has the status st, or nil if it does not exist.
+func (c call) changes(full string, st fs.FileInfo, flags uint64) bool {
+	switch c.effect {
+	case opens:
+		return st == nil && flags&unix.O_CREAT != 0 || st != nil && st.Mode().IsRegular()
+	case creates, makesDir, binds:
+		return st == nil
+	case unlinks:
+		return st != nil && !st.IsDir()
+	case removesDir:
+		return st != nil && st.IsDir() && isEmpty(full)
+	}
+	return st != nil
+}
+
+// renamed returns both paths of a rename, and of a directory all paths below them.
+func (r *recorder) renamed(n *notification, c call, from string, exchange bool) ([]target, error) {
+	if c.name++; c.dir != none {
+		c.dir, c.name = c.dir+2, c.name+1
+	}
+	name, err := n.nameOf(c)
+	if err != nil || name == "" {
+		return nil, err
+	}
+	to, err := process(n.pid).resolve(n.dirOf(c), name, false)
+	if err != nil || to == "" {
+		return nil, err
+	}
+	all, err := r.moved(from, to)
+	if err == nil && exchange {
+		var back []target
+		back, err = r.moved(to, from)
+		all = append(all, back...)
+	}
+	return all, err
+}
+
+func (r *recorder) moved(from, to string) (all []target, err error) {
+	_, watchesFrom := r.inside(from)
+	if _, watchesTo := r.inside(to); !watchesFrom && !watchesTo {
+		return nil, nil
+	}
+	err = filepath.WalkDir(from, func(old string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if at, ok := r.inside(old); ok && watchesFrom {
+			all = append(all, target{path: at})
+		}
+		next := to + old[len(from):]
+		if at, ok := r.inside(next); ok && !r.isTemporary(to) {
+			_, missing := os.Lstat(next)
+			all = append(all, target{at, missing != nil && !d.IsDir()})
+		}
+		return nil
+	})
+	if host.NoDir(err) {
+		err = nil
+	}
+	return all, err
+}
+
+// originals records the targets of a process's call, and writes them to the disk.
+func (r *recorder) originals(p process, targets []target) error {
+	author := sync.OnceValue(func() string {
+		if r.Author == "" {
+			return ""
+		}
+		return p.inherited(r.Author, process(r.PID))
+	})
+	for _, t := range targets {
+		if _, seen := r.authors[t.path]; !seen && (t.newFile && r.Author != "" || r.skipFiles[t.path]) && author() == "" {
+			continue
+		}
+		if err := r.original(t.path, author()); err != nil {
+			return err
+		}
+	}
+	return r.log.sync()
+}
+
+func (n *notification) flagsOf(c call) (uint64, error) {
+	switch {
+	case n.nr == unix.SYS_OPENAT2: // they are the first field of struct open_how
+		var how [8]byte
+		_, err := process(n.pid).read(n.args[c.flags], how[:])
+		return binary.NativeEndian.Uint64(how[:]), err
+	case c.flags != none:
+		return uint64(uint32(n.args[c.flags])), nil
+	case c.effect == opens:
+		return unix.O_CREAT, nil
+	}
+	return 0, nil
+}
+
+func (n *notification) dirOf(c call) int32 {
+	if c.dir == none {
+		return unix.AT_FDCWD
+	}
+	return int32(n.args[c.dir])
+}
+
+func (n *notification) nameOf(c call) (string, error) {
+	switch {
+	case c.name == none:
+		return "", nil
+	case c.effect != binds:
+		return process(n.pid).text(n.args[c.name])
+	}
+	var addr [unix.SizeofSockaddrUnix]byte
+	size := min(int(uint32(n.args[c.name+1])), len(addr))
+	if size <= 2 {
+		return "", nil
+	}
+	if _, err := process(n.pid).read(n.args[c.name], addr[:size]); err != nil || binary.NativeEndian.Uint16(addr[:]) != unix.AF_UNIX {
+		return "", err
+	}
+	name, _, _ := bytes.Cut(addr[2:], []byte{0})
+	return string(name), nil
+}

@@ -1,0 +1,154 @@
+//go:build amd64 || arm64
+
+package watch
+
+import (
+	"encoding/gob"
+	"errors"
+	"io"
+	"math"
+	"os"
+	"os/signal"
+	"runtime"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// The descriptors that a listener is started with.
+const (
+	notifyFd  = 3 + iota // the filter's
+	commandFd            // readable once the command has ended
+	sharedFd             // a file in memory: the call that is being answered, then the order
+	reportFd             // takes one byte when the log is complete
+)
+
+// sharedSize is the room for a call at the beginning of the shared file.
+const sharedSize = 4096
+
+// The bytes that a listener reports.
+const (
+	reportLogged byte = iota
+	reportUnlogged
+)
+
+// A listener answers the calls of one command and its children.
+type listener struct {
+	// call lies in the shared file, where the next listener finds it if this one dies: the kernel hands out each call once.
+	call *notification
+	// recorder is nil once the command has ended, and if the log cannot be opened.
+	recorder *recorder
+	// refusal fails every call while the command runs; 0 for none.
+	refusal unix.Errno
+}
+
+func runListener() int {
+	signal.Ignore(unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGTSTP, unix.SIGPIPE)
+	runtime.LockOSThread()
+	var o order
+	shared := os.NewFile(sharedFd, "shared")
+	defer shared.Close()
+	if gob.NewDecoder(io.NewSectionReader(shared, sharedSize, math.MaxInt32)).Decode(&o) != nil {
+		return 1
+	}
+	page, err := unix.Mmap(sharedFd, 0, sharedSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	if err != nil {
+		return 1
+	}
+	l := &listener{call: (*notification)(unsafe.Pointer(&page[0]))}
+	if l.recorder, err = openRecorder(o); err != nil && o.Strict {
+		l.refusal = errnoOf(err)
+	}
+	// The caller and the listener then share a processor, which is several times faster. Linux before 6.6 refuses.
+	_ = unix.IoctlSetInt(notifyFd, unix.SECCOMP_IOCTL_NOTIF_SET_FLAGS, unix.SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP)
+	if l.call.pid != 0 {
+		l.answer()
+	}
+	if l.serve(commandFd) != nil {
+		return 1
+	}
+	report := reportUnlogged
+	if r := l.recorder; r != nil && errors.Join(r.end(), r.log.Close()) == nil && !r.unlogged {
+		report = reportLogged
+	}
+	l.recorder, l.refusal = nil, 0
+	_, _ = unix.Write(reportFd, []byte{report}) // golem may be dead
+	if l.serve(-1) != nil {
+		return 1
+	}
+	return 0
+}
+
+// serve answers calls until a descriptor is readable, or no watched process is left.
+func (l *listener) serve(until int32) error {
+	for {
+		fds := []unix.PollFd{{Fd: notifyFd, Events: unix.POLLIN}, {Fd: until, Events: unix.POLLIN}}
+		switch _, err := unix.Poll(fds, -1); {
+		case errors.Is(err, unix.EINTR):
+		case err != nil:
+			return err
+		case fds[1].Revents != 0, fds[0].Revents&(unix.POLLHUP|unix.POLLNVAL) != 0:
+			return nil
+		case fds[0].Revents&unix.POLLIN != 0:
+			if control(unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(l.call)) == nil { // else a signal interrupted the caller
+				l.answer()
+			}
+		}
+	}
+}
+
+// answer records the originals of the waiting call, and lets it continue.
+func (l *listener) answer() {
+	response := struct { // struct seccomp_notif_resp
+		id, value uint64
+		errno     int32
+		flags     uint32
+	}{id: l.call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+	refusal := l.refusal
+	if r := l.recorder; r != nil && l.call.arch != nativeArch {
+		r.gap("a 32-bit program ran, whose changes are not seen")
+	} else if r != nil {
+		if err := l.record(); err != nil {
+			if r.gap(err.Error()); r.Strict {
+				refusal = errnoOf(err)
+			}
+		}
+	}
+	if refusal != 0 && l.call.arch == nativeArch {
+		response.errno, response.flags = -int32(refusal), 0
+	}
+	for errors.Is(control(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&response)), unix.EINTR) {
+		continue // any other error means that the caller was killed
+	}
+	*l.call = notification{}
+}
+
+func (l *listener) record() error {
+	targets, err := l.recorder.targets(l.call)
+	switch {
+	case err == nil && len(targets) == 0:
+		return nil
+	case errors.Is(control(unix.SECCOMP_IOCTL_NOTIF_ID_VALID, unsafe.Pointer(&l.call.id)), unix.ENOENT):
+		return nil // the caller was killed, and its id may be another process's by now
+	case errors.Is(err, unix.EFAULT), errors.Is(err, unix.ENAMETOOLONG), errors.Is(err, unix.ENOENT):
+		return nil // a bad name or descriptor, which the kernel refuses, too
+	case err != nil:
+		return err
+	}
+	return l.recorder.originals(process(l.call.pid), targets)
+}
+
+func control(request uintptr, arg unsafe.Pointer) error {
+	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, notifyFd, request, uintptr(arg)); errno != 0 {
+		return errno
+	}
+	return nil
+}
+
+// errnoOf returns the error with which a call is refused.
+func errnoOf(err error) unix.Errno {
+	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
+		return unix.ENOSPC
+	}
+	return unix.EIO
+}

@@ -1,0 +1,261 @@
+package watch
+
+import (
+	"bufio"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+)
+
+// An entry is one line of JSON in a log. If it has Bytes, the content of its file follows the line.
+type entry struct {
+	Path   host.Bytes `json:"path,omitempty"`
+	Author string     `json:"author,omitempty"`
+	Node   *host.Node `json:"node,omitempty"`
+	Born   int64      `json:"born,omitempty"`
+	Bytes  bool       `json:"bytes,omitempty"`
+	// Result marks the state of a path after the command. Any other entry with a path is an original.
+	Result bool `json:"result,omitempty"`
+	// Gap says what could not be recorded.
+	Gap string `json:"gap,omitempty"`
+	// End marks the end of a command: all its results precede it.
+	End bool `json:"end,omitempty"`
+
+	at int64 // where its bytes begin
+}
+
+// A Change is what one author did to one path. If authors take turns on a path, each turn is a Change.
+type Change struct {
+	Path   string
+	Author string
+	// Before and After have a Src if the log has their bytes: every original file has, unless it is a gap, and every
+	// result that is a text of at most 4 MiB.
+	Before, After host.Node
+	// Born is the earliest time at which the original is known to have existed, in nanoseconds.
+	Born int64
+}
+
+// A Log is what watched commands changed.
+type Log struct {
+	// Changes are in the order of their first calls. Paths that ended as they began are left out.
+	Changes []Change
+	// Gaps say what could not be recorded.
+	Gaps []string
+}
+
+// Read returns a log; an empty one if there is no such file. It waits for a listener that is still writing. The bytes of
+// its nodes can be read until the file is removed.
+func Read(h *host.Host, file string) (*Log, error) {
+	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
+		return &Log{}, nil
+	}
+	r, err := openRecorder(newOrder(h, file, Options{}))
+	if err != nil {
+		return nil, err
+	}
+	defer r.log.Close()
+	if err := r.endAbandoned(); err != nil {
+		return nil, err
+	}
+	entries, _, err := scan(r.log.File)
+	return assemble(file, entries), host.Wrap(err, "read", file)
+}
+
+// Record runs a change that golem makes itself, and appends some paths to a log as if a command had changed them.
+func Record(h *host.Host, file, author string, paths []string, change func() error) error {
+	r, err := openRecorder(newOrder(h, file, Options{}))
+	if err != nil {
+		return err
+	}
+	defer r.log.Close()
+	if err := r.endAbandoned(); err != nil {
+		return err
+	}
+	for _, p := range paths {
+		if err := r.original(p, author); err != nil {
+			return err
+		}
+	}
+	if err := r.log.sync(); err != nil {
+		return err
+	}
+	return errors.Join(change(), r.end())
+}
+
+// assemble pairs each original with the next state of its path.
+func assemble(file string, entries []entry) *Log {
+	l := &Log{}
+	open := map[host.Bytes]int{}
+	for _, e := range entries {
+		if e.Gap != "" && !slices.Contains(l.Gaps, e.Gap) {
+			l.Gaps = append(l.Gaps, e.Gap)
+		}
+		if e.End {
+			clear(open)
+		}
+		if e.Node == nil {
+			continue
+		}
+		n := e.Node.Whole()
+		if e.Bytes {
+			n.Src = section(file, e.at, n.Size)
+		}
+		if i, ok := open[e.Path]; ok {
+			l.Changes[i].After = n
+			delete(open, e.Path)
+		}
+		if !e.Result {
+			open[e.Path] = len(l.Changes)
+			l.Changes = append(l.Changes, Change{Path: string(e.Path), Author: e.Author, Before: n, After: n, Born: e.Born})
+		}
+	}
+	l.Changes = slices.DeleteFunc(l.Changes, func(c Change) bool { return host.Untouched(c.Before, c.After) })
+	return l
+}
+
+// section opens a part of a file.
+func section(file string, at, size int64) func() (io.ReadCloser, error) {
+	return func() (io.ReadCloser, error) {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, err
+		}
+		return struct {
+			io.Reader
+			io.Closer
+		}{io.NewSectionReader(f, at, size), f}, nil
+	}
+}
+
+// scan returns the whole entries of a log, and where they end. A crash may have left a part of another one.
+func scan(f *os.File) (entries []entry, end int64, err error) {
+	st, err := f.Stat()
+	if err != nil {
+		return nil, 0, err
+	}
+	lines := bufio.NewReader(io.NewSectionReader(f, 0, st.Size()))
+	last := int64(0) // where the last entry begins
+	for {
+		line, err := lines.ReadBytes('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, 0, err
+		}
+		e := entry{at: end + int64(len(line))}
+		if err != nil || json.Unmarshal(line, &e) != nil || e.Bytes && (e.Node == nil || e.at+e.Node.Size > st.Size()) {
+			break
+		}
+		last, end, entries = end, e.at, append(entries, e)
+		if e.Bytes {
+			end += e.Node.Size
+			lines.Reset(io.NewSectionReader(f, end, st.Size()-end))
+		}
+	}
+	if n := len(entries); n > 0 && entries[n-1].Bytes { // a disk may have the length of a file before its bytes
+		e := entries[n-1]
+		hash, err := copyHashed(io.Discard, io.NewSectionReader(f, e.at, e.Node.Size))
+		if err != nil || hash != e.Node.Hash {
+			return entries[:n-1], last, err
+		}
+	}
+	return entries, end, nil
+}
+
+func copyHashed(to io.Writer, from io.Reader) (string, error) {
+	sum := sha256.New()
+	_, err := io.Copy(io.MultiWriter(to, sum), from)
+	return hex.EncodeToString(sum.Sum(nil)), err
+}
+
+// A logFile is a log that is open and locked for appending.
+type logFile struct {
+	*os.File
+	size int64
+	// written is the time of its last write before it was opened.
+	written time.Time
+	// dirty reports that it has an original that is not on the disk yet, and named that its own name is.
+	dirty, named bool
+}
+
+// openLog opens or creates a log, and cuts off an entry that is not whole.
+func openLog(file string) (*logFile, []entry, error) {
+	f, err := os.OpenFile(file, os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW, 0o600)
+	if err != nil {
+		return nil, nil, err
+	}
+	l := &logFile{File: f}
+	for err = unix.EINTR; errors.Is(err, unix.EINTR); {
+		err = unix.Flock(int(f.Fd()), unix.LOCK_EX)
+	}
+	var st fs.FileInfo
+	var entries []entry
+	if err == nil {
+		st, err = f.Stat()
+	}
+	if err == nil {
+		l.written = st.ModTime()
+		entries, l.size, err = scan(f)
+	}
+	if err == nil && l.size < st.Size() {
+		err = f.Truncate(l.size)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(host.Wrap(err, "open", file), f.Close())
+	}
+	return l, entries, nil
+}
+
+// errMoved reports that another program wrote to a file while it was copied.
+var errMoved = errors.New("it keeps changing")
+
+// add appends an entry, with the bytes of content if that is not nil. After an error the log is as it was.
+func (l *logFile) add(e entry, content io.Reader) error {
+	e.Bytes = content != nil
+	line := append(host.Encode(e), '\n')
+	w := io.NewOffsetWriter(l.File, l.size)
+	_, err := w.Write(line)
+	size := int64(len(line))
+	if err == nil && e.Bytes {
+		var hash string
+		if hash, err = copyHashed(w, io.LimitReader(content, e.Node.Size)); err == nil && hash != e.Node.Hash {
+			err = errMoved
+		}
+		size += e.Node.Size
+	}
+	if err != nil {
+		return errors.Join(err, l.Truncate(l.size))
+	}
+	l.size += size
+	return nil
+}
+
+// sync writes the originals to the disk.
+func (l *logFile) sync() error {
+	if !l.dirty {
+		return nil
+	}
+	if err := l.Sync(); err != nil {
+		return err
+	}
+	if !l.named {
+		dir, err := os.Open(filepath.Dir(l.Name()))
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
+			return err
+		}
+	}
+	l.dirty, l.named = false, true
+	return nil
+}

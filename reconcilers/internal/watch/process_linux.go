@@ -1,0 +1,147 @@
+//go:build amd64 || arm64
+
+package watch
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+)
+
+// A process is a watched thread, by its id.
+type process int
+
+func (p process) file(name string) string { return "/proc/" + strconv.Itoa(int(p)) + "/" + name }
+
+// read fills buf from the process's memory, as far as that is mapped.
+func (p process) read(at uint64, buf []byte) ([]byte, error) {
+	const page = 4096 // a part that crosses into an unmapped page would fail as a whole
+	first := min(len(buf), int(page-at%page))
+	remote := []unix.RemoteIovec{{Base: uintptr(at), Len: first}, {Base: uintptr(at) + uintptr(first), Len: len(buf) - first}}
+	n, err := unix.ProcessVMReadv(int(p), []unix.Iovec{{Base: &buf[0], Len: uint64(len(buf))}}, remote, 0)
+	return buf[:max(n, 0)], err
+}
+
+// text reads a string from the process's memory; "" for a null pointer.
+func (p process) text(at uint64) (string, error) {
+	if at == 0 {
+		return "", nil
+	}
+	var buf [unix.PathMax]byte
+	for _, size := range []int{256, len(buf)} {
+		data, err := p.read(at, buf[:size])
+		if text, _, whole := bytes.Cut(data, []byte{0}); whole || err != nil {
+			return string(text), err
+		}
+	}
+	return "", unix.ENAMETOOLONG
+}
+
+// resolve returns the real path that a name has for the process, relative to one of its descriptors. It returns "" if the
+// call cannot succeed, or is not about a path.
+func (p process) resolve(dirfd int32, name string, follow bool) (string, error) {
+	start := "cwd"
+	if path.IsAbs(name) {
+		start = "root"
+	} else if dirfd != unix.AT_FDCWD {
+		start = "fd/" + strconv.Itoa(int(dirfd))
+	}
+	at, err := os.Readlink(p.file(start))
+	if err != nil || !path.IsAbs(at) {
+		return "", err
+	}
+	const maxLinks = 40
+	rest := strings.Split(strings.TrimRight(name, "/"), "/")
+	for links := 0; len(rest) > 0; {
+		next := path.Join(at, rest[0])
+		if rest = rest[1:]; next == "/proc/self" || next == "/proc/thread-self" {
+			next = path.Clean(p.file(""))
+		}
+		if next == at || len(rest) == 0 && !follow {
+			at = next
+			continue
+		}
+		target, err := os.Readlink(next)
+		switch links++; {
+		case err != nil && len(rest) > 0 && host.NoDir(err), links > maxLinks+strings.Count(name, "/"):
+			return "", nil
+		case err != nil:
+			at = next
+			links--
+			continue
+		case path.IsAbs(target) && host.Beneath(next, "/proc"): // the kernel spells these as the listener sees them
+			at = "/"
+		case path.IsAbs(target):
+			if at, err = os.Readlink(p.file("root")); err != nil {
+				return "", err
+			}
+		}
+		rest = append(strings.Split(strings.TrimRight(target, "/"), "/"), rest...)
+	}
+	return at, nil
+}
+
+// variable returns a variable of the environment that the process was started with.
+func (p process) variable(name string) string {
+	env, _ := os.ReadFile(p.file("environ")) // a process that has ended has none
+	for line := range bytes.SplitSeq(env, []byte{0}) {
+		if len(line) > len(name) && line[len(name)] == '=' && string(line[:len(name)]) == name {
+			return string(line[len(name)+1:])
+		}
+	}
+	return ""
+}
+
+// inherited returns a variable of the process or of its nearest ancestor that has it, below top. Programs like su(1) clear
+// the environment.
+func (p process) inherited(name string, top process) string {
+	for ; p > 1 && p != top; p = p.parent() {
+		if value := p.variable(name); value != "" {
+			return value
+		}
+	}
+	return ""
+}
+
+// parent returns the parent of the process; 0 if it has ended.
+func (p process) parent() (parent process) {
+	stat, _ := os.ReadFile(p.file("stat"))
+	if fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]); len(fields) > 1 {
+		pid, _ := strconv.Atoi(string(fields[1]))
+		parent = process(pid)
+	}
+	return parent
+}
+
+// withVariable names the processes that have a value in their environment.
+func withVariable(name, value string) []string {
+	var names []string
+	dirs, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
+	for _, dir := range dirs {
+		if pid, err := strconv.Atoi(path.Base(dir)); err == nil && process(pid).variable(name) == value {
+			if program, err := os.ReadFile(dir + "/comm"); err == nil {
+				names = append(names, fmt.Sprintf("%s (process %d)", host.Quoted(strings.TrimSpace(string(program))), pid))
+			}
+		}
+	}
+	return names
+}
+
+// born returns the earliest time at which a path is known to have existed. An overlay gives a file a new birth time when it
+// copies the file up, so the time of its last change counts, too.
+func born(full string, st fs.FileInfo) int64 {
+	var x unix.Statx_t
+	if unix.Statx(unix.AT_FDCWD, full, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_BTIME, &x) != nil || x.Mask&unix.STATX_BTIME == 0 {
+		return st.ModTime().UnixNano()
+	}
+	return min(st.ModTime().UnixNano(), x.Btime.Sec*1e9+int64(x.Btime.Nsec))
+}

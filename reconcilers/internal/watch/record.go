@@ -1,0 +1,197 @@
+package watch
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+)
+
+// maxText is the largest result whose bytes are recorded, so that an undo can tell the command's lines from later ones.
+const maxText = 4 << 20
+
+// A recorder writes the entries of one command into a log.
+type recorder struct {
+	order
+	log *logFile
+	// authors has the last author of each path that the command changed.
+	authors map[string]string
+	// skip and skipFiles are the Options' lists as sets.
+	skip, skipFiles map[string]bool
+	gaps            map[string]bool
+	// unlogged reports that even a gap could not be written.
+	unlogged bool
+}
+
+// openRecorder opens a log. If its last command has no end, the recorder continues that command.
+func openRecorder(o order) (*recorder, error) {
+	log, entries, err := openLog(o.Log)
+	if err != nil {
+		return nil, err
+	}
+	r := &recorder{order: o, log: log, authors: map[string]string{}, skip: setOf(o.Skip), skipFiles: setOf(o.SkipFiles), gaps: map[string]bool{}}
+	for _, e := range entries {
+		switch {
+		case e.End:
+			clear(r.authors)
+		case e.Result:
+			delete(r.authors, string(e.Path))
+		case e.Node != nil:
+			r.authors[string(e.Path)] = e.Author
+		}
+	}
+	return r, nil
+}
+
+func setOf(list []string) map[string]bool {
+	set := make(map[string]bool, len(list))
+	for _, p := range list {
+		set[p] = true
+	}
+	return set
+}
+
+// outside returns a path of the host as this machine spells it.
+func (r *recorder) outside(p string) string { return path.Join(r.Root, p) }
+
+// inside is the reverse of outside. ok reports whether the path is one to record.
+func (r *recorder) inside(full string) (p string, ok bool) {
+	if !host.Beneath(full, r.Root) || full == r.Log || r.isTemporary(full) {
+		return "", false
+	}
+	p = full[len(strings.TrimSuffix(r.Root, "/")):]
+	for dir := p; dir != "/"; dir, _ = host.Split(dir) {
+		if r.skip[dir] {
+			return "", false
+		}
+	}
+	return p, !host.IsKernels(p)
+}
+
+func (r *recorder) isTemporary(name string) bool {
+	return slices.ContainsFunc(r.SkipSuffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+}
+
+// original records a path as it is now, unless its author changed it last.
+func (r *recorder) original(p, author string) error {
+	if last, seen := r.authors[p]; seen && last == author {
+		return nil
+	}
+	const tries = 3
+	err := errMoved
+	for try := 0; try < tries && errors.Is(err, errMoved); try++ {
+		err = r.write(entry{Path: host.Bytes(p), Author: author})
+	}
+	if err != nil {
+		return host.Wrap(err, "record", p)
+	}
+	r.authors[p] = author
+	return nil
+}
+
+// errTooLarge reports an original that is larger than Options.MaxSize.
+var errTooLarge = errors.New("it is too large")
+
+// write completes an entry with the present state of its path, and appends it.
+func (r *recorder) write(e entry) error {
+	full := r.outside(string(e.Path))
+	st, err := os.Lstat(full)
+	if host.NoDir(err) {
+		e.Node = new(host.Nothing())
+		return r.log.add(e, nil)
+	}
+	if err != nil {
+		return err
+	}
+	if !e.Result && r.MaxSize > 0 && st.Mode().IsRegular() && st.Size() > r.MaxSize {
+		return errTooLarge
+	}
+	n, err := observe(full)
+	if err != nil {
+		return err
+	}
+	if e.Node = &n; !e.Result {
+		e.Born, r.log.dirty = born(full, st), true
+	}
+	switch {
+	case n.Type != host.File:
+		return r.log.add(e, nil)
+	case n.Data != nil && (!e.Result || bytes.IndexByte(n.Data, 0) < 0):
+		return r.log.add(e, bytes.NewReader(n.Data))
+	case e.Result:
+		return r.log.add(e, nil)
+	}
+	f, err := os.OpenFile(full, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return r.log.add(e, f)
+}
+
+func observe(full string) (host.Node, error) {
+	dir, name := host.Split(full)
+	f, err := os.Open(dir)
+	if err != nil {
+		return host.Node{}, err
+	}
+	defer f.Close()
+	return host.ObserveAt(int(f.Fd()), name, maxText)
+}
+
+// gap records that something could not be recorded.
+func (r *recorder) gap(text string) {
+	const most = 20
+	if !r.gaps[text] && len(r.gaps) < most {
+		r.gaps[text] = true
+		r.unlogged = r.log.add(entry{Gap: text}, nil) != nil || r.unlogged
+	}
+}
+
+// end records the results of the command. A path without a result counts as unchanged.
+func (r *recorder) end() error {
+	for _, p := range slices.Sorted(maps.Keys(r.authors)) {
+		if err := r.write(entry{Path: host.Bytes(p), Result: true}); err != nil {
+			r.gap(host.Wrap(err, "record", p).Error())
+		}
+	}
+	clear(r.authors)
+	return host.Wrap(r.log.add(entry{End: true}, nil), "write", r.Log)
+}
+
+// endAbandoned ends a command whose listener did not, as after a power cut. A file that changed well after the listener's
+// last entry holds somebody else's work, which cannot be told from the command's. It is a gap.
+func (r *recorder) endAbandoned() error {
+	const slack = 5 * time.Second
+	if len(r.authors) == 0 {
+		return nil
+	}
+	for _, p := range slices.Sorted(maps.Keys(r.authors)) {
+		if st, err := os.Lstat(r.outside(p)); err == nil && !st.IsDir() && st.ModTime().After(r.log.written.Add(slack)) {
+			delete(r.authors, p)
+			r.gap(fmt.Sprintf("%s changed after the command was interrupted", host.Quoted(p)))
+		}
+	}
+	return r.end()
+}
+
+// isEmpty reports whether a directory has no entries.
+func isEmpty(dir string) bool {
+	f, err := os.Open(dir)
+	if err != nil {
+		return true // the call decides
+	}
+	defer f.Close()
+	_, err = f.Readdirnames(1)
+	return errors.Is(err, io.EOF)
+}

@@ -1,0 +1,116 @@
+package watch
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"golem/reconcilers/host"
+)
+
+// Options say which changes are recorded. All paths are real ones, as the Host spells them.
+type Options struct {
+	// Skip lists paths that are not recorded, with everything below them. The kernel's trees and golem's files never are.
+	Skip []string
+	// SkipFiles lists paths that are not recorded, unless a process with an author changes them.
+	SkipFiles []string
+	// SkipSuffixes lists the endings of temporary names.
+	SkipSuffixes []string
+	// Author names an environment variable. Its value in a process, or in the nearest ancestor that has it, is the author of
+	// the process's changes. If it is set, files that a process without an author creates are not recorded.
+	Author string
+	// MaxSize is the largest original whose bytes are recorded; 0 for no limit. A larger one is a gap.
+	MaxSize int64
+	// Strict refuses a call whose original cannot be recorded, as on a full disk. Otherwise the call continues, and the
+	// log has a gap.
+	Strict bool
+}
+
+// A Result is the outcome of a watched command.
+type Result struct {
+	host.Output
+	// Left names the processes that the command left running, like "sleep (process 412)". The listener stays for them.
+	Left []string
+	// Unlogged reports that the log itself lacks entries, because the disk was full.
+	Unlogged bool
+}
+
+// ErrUnsupported reports that the host cannot be asked at all: its commands are a test's, or the program that embeds golem does
+// not call Inside.
+var ErrUnsupported = errors.New("this program cannot watch commands")
+
+// The names under which golem's binary is started as the listener, and as the process that becomes the command.
+const (
+	listenerName = "golem-listener"
+	starterName  = "golem-watched"
+)
+
+// dispatches reports that this program calls Inside, so that it can be started under those names.
+var dispatches atomic.Bool
+
+// Inside is the entry of the processes that Run starts. did reports whether this process is one, and code is its exit code.
+func Inside(args []string) (code int, did bool) {
+	dispatches.Store(true)
+	switch {
+	case len(args) == 0:
+	case args[0] == listenerName:
+		return runListener(), true
+	case args[0] == starterName:
+		return runStarter(args[1:]), true
+	}
+	return 0, false
+}
+
+// Probe returns the reason why commands cannot be watched on a host, or nil if they can.
+func Probe(h *host.Host) error {
+	if h.Exec != nil || h.Running == "" || !dispatches.Load() {
+		return ErrUnsupported
+	}
+	return host.Remember(&h.Cache, "watch probe", func() struct{ err error } { return struct{ err error }{probe()} }).err
+}
+
+// LogFile returns the place of a log, beside the journal. name must be the same in the run that recovers, like a step's id.
+func LogFile(h *host.Host, name string) string {
+	return strings.TrimSuffix(h.Running, ".running") + ".watched." + name
+}
+
+// Run runs a command like Host.Do, and appends its changes to a log. The log stays until the caller removes it.
+func Run(ctx context.Context, h *host.Host, c host.Command, log string, o Options) (Result, error) {
+	s := &session{order: newOrder(h, log, o), inner: c.Cage}
+	c.Cage = s
+	out, err := h.Do(ctx, c)
+	return Result{Output: out, Left: s.left, Unlogged: s.unlogged}, errors.Join(s.err, err)
+}
+
+// A session watches one command. It implements host.Cage.
+type session struct {
+	order    order
+	inner    host.Cage // prepares the command first; nil for none
+	left     []string
+	unlogged bool
+	err      error
+}
+
+// An order tells a listener what to record.
+type order struct {
+	Options
+	Root string // the directory that stands for "/"
+	Log  string
+	// PID is the command's process.
+	PID int
+}
+
+func newOrder(h *host.Host, log string, o Options) order {
+	o.Skip = slices.Concat(o.Skip, h.OwnFiles)
+	root, err := filepath.EvalSymlinks(h.Root)
+	if err != nil {
+		root = h.Root // it is open, so it was there
+	}
+	if abs, err := filepath.Abs(log); err == nil { // the listener has another working directory
+		log = abs
+	}
+	return order{Options: o, Root: root, Log: log}
+}
