@@ -11,7 +11,6 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -104,7 +103,7 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 
 // guidesRollback says whether a step tells what no revision declares: that a unit ran, or that a glyph got another label.
 func guidesRollback(s *state.Step) bool {
-	return s.Sort == units.Sort || slices.ContainsFunc(s.Glyphs, func(part state.StepGlyph) bool {
+	return s.Sort == port.UnitSort || slices.ContainsFunc(s.Glyphs, func(part state.StepGlyph) bool {
 		if part.New == nil {
 			return false
 		}

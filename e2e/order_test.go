@@ -7,6 +7,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -16,20 +18,34 @@ import (
 )
 
 // order has golem's packages from top to bottom. Each may import those after it. A package that is
-// not here is a kind: it stands where "a kind" does, and may not import another kind that stands there.
+// not here is a kind: it stands where "a kind" does, and imports other kinds only along kindEdges.
 var order = []string{
 	"golem", "golem/commands",
 	"golem/commands/internal/display", "golem/commands/internal/help",
 	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/unchanged", "golem/reconcilers/adopt", "golem/reconcilers",
 	"golem/reconcilers/checks", "golem/reconcilers/facts",
 	"a kind",
-	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/archives", "golem/reconcilers/access", "golem/reconcilers/place",
-	"golem/reconcilers/accounts", "golem/reconcilers/packages", "golem/reconcilers/units", "golem/reconcilers/single", "golem/reconcilers/fetch",
-	"golem/reconcilers/internal/passwd",
+	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/place",
+	"golem/reconcilers/single", "golem/reconcilers/fetch",
+	"golem/reconcilers/internal/passwd", "golem/reconcilers/internal/systemd", "golem/reconcilers/internal/installed",
 	"golem/reconcilers/internal/watch",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/host",
-	"golem/reconcilers/internal/legacy",
+	"golem/reconcilers/internal/legacy", "golem/reconcilers/internal/mountinfo",
 	"golem/state", "golem/scrolls", "golem/scrolls/internal/funcs", "golem/scrolls/internal/syntax", "golem/scrolls/internal/mask", "golem/reconcilers/entry", "golem/scrolls/pattern", "golem/scrolls/quickjson", "golem/docs",
+}
+
+// kindEdges has every import of a kind by a kind, with its reason. A kind that only needs to ask the system uses a client in
+// reconcilers/internal instead.
+var kindEdges = map[[2]string]string{
+	{"paths", "access"}:        "a path's mode and ACL are compared without golem's grants, which are added again afterwards",
+	{"paths", "archives"}:      "a path may lie in a tree that an archive unpacks, or behind one of its links",
+	{"mounts", "paths"}:        "a mount or swap declares its line in /etc/fstab as an edit of that file",
+	{"repository", "packages"}: "an apt repository is tested with apt, and changes the versions that apt can plan",
+	{"processes", "units"}:     "a process is a unit, so its triggers are those of a service",
+}
+
+func edgeOf(from, to string) [2]string {
+	return [2]string{strings.TrimPrefix(from, "golem/reconcilers/"), strings.TrimPrefix(to, "golem/reconcilers/")}
 }
 
 // testPackages are for tests alone, with what they may import. No package imports them but in its tests.
@@ -105,8 +121,59 @@ func TestAPackageImportsOnlyWhatStandsBelowIt(t *testing.T) {
 			return
 		}
 		for _, imported := range p.own(p.Imports) {
+			if kindEdges[edgeOf(p.ImportPath, imported)] != "" {
+				continue
+			}
 			if _, ok := testPackages[imported]; ok || placeOf(imported) <= placeOf(p.ImportPath) {
 				t.Errorf("%s imports %s, which does not stand below it", p.ImportPath, imported)
+			}
+		}
+	})
+}
+
+func TestEveryListedEdgeBetweenKindsExists(t *testing.T) {
+	unused := maps.Clone(kindEdges)
+	eachPackage(t, func(p golemPackage) {
+		for _, imported := range p.Imports {
+			if slices.Contains(order, p.ImportPath) || slices.Contains(order, imported) {
+				continue // only kinds may have an exception
+			}
+			delete(unused, edgeOf(p.ImportPath, imported))
+		}
+	})
+	for edge := range unused {
+		t.Errorf("the kind %s does not import the kind %s: remove it from kindEdges", edge[0], edge[1])
+	}
+}
+
+func TestTheSmallestKindDependsOnNoOtherKind(t *testing.T) {
+	const kind = "golem/reconcilers/hostname"
+	deps := golemPackage{}.own(strings.Fields(goTool(t, "list", "-deps", kind)))
+	if kinds := slices.DeleteFunc(deps, func(dep string) bool { return slices.Contains(order, dep) }); !slices.Equal(kinds, []string{kind}) {
+		t.Errorf("%s is built from the kinds %v", kind, kinds)
+	}
+}
+
+// A second client would lack the first one's retries and flags, and a second parser its escapes.
+func TestEachSystemHasOneClient(t *testing.T) {
+	clients := map[string][]string{
+		`[]string{"systemctl"`:   {"golem/reconcilers/internal/systemd"},
+		`, "systemctl", "`:       {"golem/reconcilers/host"}, // is-system-running, before any World exists
+		`"/proc/self/mountinfo"`: {"golem/reconcilers/internal/mountinfo"},
+	}
+	eachPackage(t, func(p golemPackage) {
+		if _, ok := testPackages[p.ImportPath]; ok {
+			return
+		}
+		for _, name := range p.GoFiles {
+			source, err := os.ReadFile(filepath.Join(p.Dir, name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for text, owners := range clients {
+				if bytes.Contains(source, []byte(text)) && !slices.Contains(owners, p.ImportPath) {
+					t.Errorf("%s/%s has %s: use the client in reconcilers/internal", p.ImportPath, name, text)
+				}
 			}
 		}
 	})

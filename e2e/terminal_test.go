@@ -205,7 +205,7 @@ func TestTheConsolesLinesCanBeEdited(t *testing.T) {
 		b.must(cmd.Start())
 		term.await("> ")
 		term.typeIn("40+3\x1b[D1\r") // left, so it is 40+13
-		term.await("\n53\n> ") // before the prompt, the kernel would take control keys for itself
+		term.await("\n53\n> ")       // before the prompt, the kernel would take control keys for itself
 		term.typeIn("\x1b[A+1\r")
 		term.await("\n54\n> ")
 		term.typeIn(end)

@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/legacy"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -70,7 +71,7 @@ type (
 	OccupiedError       = port.OccupiedError
 	TurnError           = port.TurnError
 	RefusedError        = swap.RefusedError
-	BrokenUnitError     = units.Error
+	BrokenUnitError     = systemd.Error
 )
 
 // Constants that moved to other packages.
@@ -128,6 +129,7 @@ var (
 )
 
 func init() {
+	legacy.PendingPackages = func(w any) []string { return packages.Reconciler{}.Pending(w.(*port.World)) }
 	legacy.Facts = func(h any) map[string]any { return facts.Of(h.(*host.Host)) }
 	legacy.Hostname = func(h any) string { return facts.Hostname(h.(*host.Host)) }
 	legacy.MachineID = func(h any) string { return facts.MachineID(h.(*host.Host)) }

@@ -22,6 +22,7 @@ import (
 	"golem/reconcilers/git"
 	"golem/reconcilers/host"
 	"golem/reconcilers/hostname"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/kernel"
 	"golem/reconcilers/locales"
 	"golem/reconcilers/mounts"
@@ -71,6 +72,7 @@ var (
 )
 
 func init() {
+	installed.Use(list)
 	for _, rec := range list {
 		Reconcilers[rec.Sort()] = rec
 		for _, kind := range rec.Kinds() {

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -37,7 +37,7 @@ type turn struct {
 func (grants) Want(_ context.Context, w *port.World, v view) (target, error) {
 	if v.Now.Awaits != "" {
 		what, who := grantee(v.Glyph.Attrs)
-		if err := accounts.CheckOrder(w, v.Glyph, what, who, map[string]string{"path": port.Str(v.Glyph.Attrs, "path")}); err != nil {
+		if err := passwd.CheckOrder(w, v.Glyph, what, who, map[string]string{"path": port.Str(v.Glyph.Attrs, "path")}); err != nil {
 			return target{}, err
 		}
 		return awaitedGrant(w, v), nil

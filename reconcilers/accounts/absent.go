@@ -8,8 +8,9 @@ import (
 	"strconv"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
 )
 
 // wantNoUser works out how a user goes that is declared absent. Every file that golem did not make stays, the home included.
@@ -35,7 +36,7 @@ func (u users) wantNoUser(w *port.World, v userView) (userTarget, error) {
 		found.In[i] = memberBeforeGolem(w, v.Resource, m)
 	}
 	to := userState{Places: v.Now.Places, HomeExists: found.HomeExists, Keys: found.Keys, KeysTime: found.KeysTime, Moved: t.to.Moved}
-	if own := v.Now.OwnGroup; own != "" && (Number(own, GroupGID) != v.Now.gid() || len(members(own)) > 0 || w.Declares(GroupSort, v.Resource) != nil) {
+	if own := v.Now.OwnGroup; own != "" && (passwd.Number(own, passwd.GroupGID) != v.Now.gid() || len(passwd.Members(own)) > 0 || w.Declares(GroupSort, v.Resource) != nil) {
 		to.OwnGroup, to.OwnGroupShadow = own, v.Now.OwnGroupShadow // others use it
 	}
 	reason := "uid " + strconv.Itoa(v.Now.uid())
@@ -50,7 +51,7 @@ func (u users) wantNoUser(w *port.World, v userView) (userTarget, error) {
 func settleNoUser(w *port.World, v userView) error {
 	var use []string
 	for _, p := range processes(w.Host) {
-		if running, planned := units.Foreseen(w, p.unit); !(planned && !running) && slices.Contains(p.uids, v.Now.uid()) {
+		if running, planned := systemd.Planned(w, p.unit); !(planned && !running) && slices.Contains(p.uids, v.Now.uid()) {
 			use = append(use, fmt.Sprintf("process %d (%s)", p.pid, host.Quoted(p.name)))
 		}
 	}
@@ -80,11 +81,11 @@ func wasRemoved(v userView) bool {
 
 // comeBack works out a user as it was before golem removed it. taken says who has its uid by now; "" for nobody.
 func comeBack(w *port.World, v userView) (to userState, taken string, err error) {
-	all, err := Read(w)
+	all, err := passwd.Read(w)
 	if err != nil {
 		return to, "", err
 	}
-	if taken = all.nameOf(PasswdFile, v.Found.uid()); taken != "" {
+	if taken = all.NameOf(passwd.PasswdFile, v.Found.uid()); taken != "" {
 		return to, taken, nil
 	}
 	if to, err = withHome(w, v.Found, v.Found.home()); err != nil {
@@ -141,12 +142,12 @@ func removedUsers(w *port.World, name, file string) []gap {
 // linesIn says how many lines of a file a user has.
 func linesIn(s userState, file string) int {
 	switch file {
-	case subuidFile:
+	case passwd.SubuidFile:
 		return len(s.SubUID)
-	case subgidFile:
+	case passwd.SubgidFile:
 		return len(s.SubGID)
 	}
-	if map[string]string{PasswdFile: s.Passwd, ShadowFile: s.Shadow, GroupFile: s.OwnGroup, GshadowFile: s.OwnGroupShadow}[file] == "" {
+	if map[string]string{passwd.PasswdFile: s.Passwd, passwd.ShadowFile: s.Shadow, passwd.GroupFile: s.OwnGroup, passwd.GshadowFile: s.OwnGroupShadow}[file] == "" {
 		return 0
 	}
 	return 1

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -22,16 +23,16 @@ func (users) Adopt(ctx context.Context, w *port.World, name string) (scrolls.Att
 		return nil, err
 	}
 	if !s.There {
-		return nil, port.Refuse("there is no such user in %s", PasswdFile)
+		return nil, port.Refuse("there is no such user in %s", passwd.PasswdFile)
 	}
 	a := scrolls.Attrs{
-		"name": name, "uid": json.Number(strconv.Itoa(s.uid())), "home": Field(s.Passwd, PasswdHome), "shell": Field(s.Passwd, PasswdShell),
+		"name": name, "uid": json.Number(strconv.Itoa(s.uid())), "home": passwd.Field(s.Passwd, passwd.PasswdHome), "shell": passwd.Field(s.Passwd, passwd.PasswdShell),
 		"groups": port.AnyList(groupNames(s.In)),
 	}
 	if s.Group != "" && s.Group != name {
 		a["group"] = s.Group
 	}
-	if comment := Field(s.Passwd, passwdComment); comment != "" {
+	if comment := passwd.Field(s.Passwd, passwd.PasswdComment); comment != "" {
 		a["comment"] = comment
 	}
 	for _, attr := range []string{"home", "shell"} {
@@ -49,7 +50,7 @@ func (users) Adopt(ctx context.Context, w *port.World, name string) (scrolls.Att
 // adoptShadow adds what stands in shadow(5) and is no secret. An account without a password has
 // none to lock, and golem never locks root.
 func (s userState) adoptShadow(a scrolls.Attrs) {
-	if Field(s.Passwd, 0) == "root" {
+	if passwd.Field(s.Passwd, 0) == "root" {
 		return
 	}
 	if hash := s.field("password"); strings.HasPrefix(hash, "!") && passwordHash().MatchString(strings.TrimLeft(hash, "!")) {
@@ -91,7 +92,7 @@ func (groups) Adopt(ctx context.Context, w *port.World, name string) (scrolls.At
 		return nil, err
 	}
 	if !s.There {
-		return nil, port.Refuse("there is no such group in %s", GroupFile)
+		return nil, port.Refuse("there is no such group in %s", passwd.GroupFile)
 	}
 	return scrolls.Attrs{"name": name, "gid": json.Number(strconv.Itoa(s.gid()))}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -36,9 +37,9 @@ func closeUser(w *port.World, v userView, jobs []swap.PathNode) (userTarget, err
 	}
 	t := newTurn(w, v)
 	if t.to.Shadow == "" {
-		t.say("cannot expire without a line in %s", ShadowFile)
+		t.say("cannot expire without a line in %s", passwd.ShadowFile)
 	} else {
-		t.to.Shadow = withField(t.to.Shadow, shadowExpires, closedDay)
+		t.to.Shadow = passwd.WithField(t.to.Shadow, passwd.ShadowExpires, closedDay)
 		t.say("the account expires")
 	}
 	t.leaveGroups(groupNames(t.to.In))
@@ -110,7 +111,7 @@ func (u users) wantClosed(w *port.World, v userView, closed *closedUser) (g user
 func (t *turn) reopen(closed *closedUser) error {
 	t.say("golem closed it, and opens it again")
 	if t.to.Shadow != "" {
-		t.to.Shadow = withField(t.to.Shadow, shadowExpires, closed.Open.field("expires"))
+		t.to.Shadow = passwd.WithField(t.to.Shadow, passwd.ShadowExpires, closed.Open.field("expires"))
 	}
 	for _, m := range closed.Open.In {
 		_, exists := t.w.Host.Names().Groups[m.Group]

@@ -28,8 +28,7 @@
 //   - It writes no keys where the user may have planted a link (keys.go).
 //   - userState and groupState are in journals: their JSON stays as it is.
 //
-// Other packages ask here for the number of a user or group that a glyph names, also of one
-// that the run has yet to make (planned.go).
+// Package passwd reads the account files, for these kinds and for all others.
 //
 // # Tests
 //

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -70,7 +71,7 @@ func (u users) Enact(ctx context.Context, w *port.World, store port.Store, m use
 	if err != nil {
 		return err
 	}
-	err = editFiles(ctx, w, store, m.Step, func(a Lines) { mergeUser(a, name, m.From, m.To) })
+	err = editFiles(ctx, w, store, m.Step, func(a passwd.Lines) { mergeUser(a, name, m.From, m.To) })
 	if err == nil && m.To.There {
 		err = u.furnish(ctx, w, store, m)
 	}
@@ -87,7 +88,7 @@ func (u users) create(ctx context.Context, w *port.World, store port.Store, m us
 	if now.There && now.uid() != m.To.uid() {
 		return fmt.Errorf("make the user %s: it is there by now, with the uid %d: %w", name, now.uid(), swap.ErrMoved)
 	}
-	if err := editFiles(ctx, w, store, m.Step, func(a Lines) { mergeUser(a, name, m.To, m.From) }); err != nil {
+	if err := editFiles(ctx, w, store, m.Step, func(a passwd.Lines) { mergeUser(a, name, m.To, m.From) }); err != nil {
 		return err
 	}
 	return u.add(ctx, w, store, m)
@@ -105,8 +106,8 @@ func (users) add(ctx context.Context, w *port.World, store port.Store, m userCha
 		}
 	}
 	argv := append([]string{"useradd", "--no-log-init", "--no-create-home"}, systemFlag(m.Glyph)...)
-	argv = append(argv, "--uid", Field(line, PasswdUID), "--gid", Field(line, PasswdGID), "--home-dir", Field(line, PasswdHome), "--shell", Field(line, PasswdShell))
-	if comment := Field(line, passwdComment); comment != "" {
+	argv = append(argv, "--uid", passwd.Field(line, passwd.PasswdUID), "--gid", passwd.Field(line, passwd.PasswdGID), "--home-dir", passwd.Field(line, passwd.PasswdHome), "--shell", passwd.Field(line, passwd.PasswdShell))
+	if comment := passwd.Field(line, passwd.PasswdComment); comment != "" {
 		argv = append(argv, "--comment", comment)
 	}
 	if groups := slices.DeleteFunc(groupNames(m.To.In), m.From.in); len(groups) > 0 {
@@ -153,13 +154,13 @@ func (users) change(ctx context.Context, w *port.World, m userChange, now userSt
 			return fmt.Errorf("change the user %s: %w", m.Resource, err)
 		}
 	}
-	all, err := Read(w)
+	all, err := passwd.Read(w)
 	if err != nil {
 		return err
 	}
 	for _, in := range m.To.In {
-		_, shadowed := all.Line(GshadowFile, in.Group)
-		if now.in(in.Group) || in.At < lastPlace || shadowed < 0 && all[GshadowFile] != nil {
+		_, shadowed := all.Line(passwd.GshadowFile, in.Group)
+		if now.in(in.Group) || in.At < lastPlace || shadowed < 0 && all[passwd.GshadowFile] != nil {
 			continue // it has a place of its own among the members, or the tool would make a line
 		}
 		if err := runTool(ctx, w, "gpasswd", "--add", m.Resource, in.Group); err != nil {
@@ -240,8 +241,8 @@ func missingFiles(w *port.World, files []swap.PathNode) ([]swap.PathNode, error)
 
 // groupadd makes a group as its line says.
 func groupadd(ctx context.Context, w *port.World, g *scrolls.Glyph, line string) error {
-	name := Field(line, 0)
-	argv := append([]string{"groupadd", "--gid", Field(line, GroupGID)}, systemFlag(g)...)
+	name := passwd.Field(line, 0)
+	argv := append([]string{"groupadd", "--gid", passwd.Field(line, passwd.GroupGID)}, systemFlag(g)...)
 	if err := runTool(ctx, w, append(argv, "--", name)...); err != nil {
 		return fmt.Errorf("make the group %s: %w", name, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -17,17 +18,17 @@ var userFields = map[string]struct {
 	shadow bool
 	at     int
 }{
-	"group": {false, PasswdGID}, "comment": {false, passwdComment}, "home": {false, PasswdHome}, "shell": {false, PasswdShell},
-	"password": {true, shadowHash}, "changed": {true, shadowChanged}, "expires": {true, shadowExpires},
+	"group": {false, passwd.PasswdGID}, "comment": {false, passwd.PasswdComment}, "home": {false, passwd.PasswdHome}, "shell": {false, passwd.PasswdShell},
+	"password": {true, passwd.ShadowHash}, "changed": {true, passwd.ShadowChanged}, "expires": {true, passwd.ShadowExpires},
 }
 
 // field returns the field of an attribute.
 func (s userState) field(attr string) string {
 	f := userFields[attr]
 	if f.shadow {
-		return Field(s.Shadow, f.at)
+		return passwd.Field(s.Shadow, f.at)
 	}
-	return Field(s.Passwd, f.at)
+	return passwd.Field(s.Passwd, f.at)
 }
 
 func (t *turn) get(attr string) string { return t.to.field(attr) }
@@ -40,9 +41,9 @@ func (t *turn) setField(attr, value string) {
 		return
 	}
 	if f.shadow {
-		t.to.Shadow = withField(t.to.Shadow, f.at, value)
+		t.to.Shadow = passwd.WithField(t.to.Shadow, f.at, value)
 	} else {
-		t.to.Passwd = withField(t.to.Passwd, f.at, value)
+		t.to.Passwd = passwd.WithField(t.to.Passwd, f.at, value)
 	}
 	t.sayField(attr, was, value)
 }
@@ -179,7 +180,7 @@ func (t *turn) defaultOf(attr string) string {
 		return t.get(attr)
 	case "group":
 		if t.to.OwnGroup != "" {
-			return Field(t.to.OwnGroup, GroupGID)
+			return passwd.Field(t.to.OwnGroup, passwd.GroupGID)
 		}
 		return t.get(attr)
 	}
@@ -194,7 +195,7 @@ func (t *turn) shadow() error {
 	expires, ends := a["expires"].(string)
 	if t.to.Shadow == "" {
 		if locked != nil || hashed || ends {
-			return attrError("name", "User has no shadow line", "the user %s has no line in %s: there is nowhere to put a password, a lock or a day to expire", t.v.Resource, ShadowFile)
+			return attrError("name", "User has no shadow line", "the user %s has no line in %s: there is nowhere to put a password, a lock or a day to expire", t.v.Resource, passwd.ShadowFile)
 		}
 		return nil
 	}

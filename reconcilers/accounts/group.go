@@ -7,6 +7,7 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -56,7 +57,7 @@ type groupState struct {
 	Places map[string]int `json:"places,omitempty"`
 }
 
-func (s groupState) gid() int { return Number(s.Line, GroupGID) }
+func (s groupState) gid() int { return passwd.Number(s.Line, passwd.GroupGID) }
 
 func (groups) Name(g *scrolls.Glyph) string { return port.Str(g.Attrs, "name") }
 
@@ -70,13 +71,13 @@ func (groups) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyp
 
 // Look reads the group's lines.
 func (groups) Look(_ context.Context, w *port.World, name string) (groupState, error) {
-	all, err := Read(w)
+	all, err := passwd.Read(w)
 	if err != nil {
 		return groupState{}, err
 	}
 	s := groupState{Places: map[string]int{}}
-	s.Line, s.Places[GroupFile] = all.Line(GroupFile, name)
-	s.Shadow, s.Places[GshadowFile] = all.Line(GshadowFile, name)
+	s.Line, s.Places[passwd.GroupFile] = all.Line(passwd.GroupFile, name)
+	s.Shadow, s.Places[passwd.GshadowFile] = all.Line(passwd.GshadowFile, name)
 	s.There = s.Line != ""
 	return s, nil
 }
@@ -94,7 +95,7 @@ func (groups) Want(_ context.Context, w *port.World, v groupView) (groupTarget, 
 	if err := checkNewName(name); err != nil {
 		return groupTarget{}, err
 	}
-	all, err := Read(w)
+	all, err := passwd.Read(w)
 	if err != nil {
 		return groupTarget{}, err
 	}
@@ -104,7 +105,7 @@ func (groups) Want(_ context.Context, w *port.World, v groupView) (groupTarget, 
 	}
 	to := v.Now
 	to.There, to.Line = true, fmt.Sprintf("%s:x:%d:", name, gid)
-	if to.Shadow == "" && all[GshadowFile] != nil {
+	if to.Shadow == "" && all[passwd.GshadowFile] != nil {
 		to.Shadow = name + ":!::"
 	}
 	reason := "a new group"
@@ -158,17 +159,17 @@ func (groups) Settle(w *port.World, v groupView, g groupTarget, planned *groupTa
 
 // groupInUse lists what still needs a group at this point of the run.
 func groupInUse(w *port.World, name string, s groupState) ([]string, error) {
-	all, err := Read(w)
+	all, err := passwd.Read(w)
 	if err != nil {
 		return nil, err
 	}
 	var use []string
-	for _, line := range all[PasswdFile] {
-		if user := Field(line, 0); Number(line, PasswdGID) == s.gid() && !leavesPrimary(w, user, s.gid()) {
+	for _, line := range all[passwd.PasswdFile] {
+		if user := passwd.Field(line, 0); passwd.Number(line, passwd.PasswdGID) == s.gid() && !leavesPrimary(w, user, s.gid()) {
 			use = append(use, "the primary group of "+user)
 		}
 	}
-	for _, user := range members(s.Line) {
+	for _, user := range passwd.Members(s.Line) {
 		if !leavesGroup(w, user, name) {
 			use = append(use, "its member "+user)
 		}
@@ -194,7 +195,7 @@ func (groups) Show(s groupState) map[string]any {
 	if !s.There {
 		return nil
 	}
-	v := map[string]any{"members": port.AnyList(members(s.Line))}
+	v := map[string]any{"members": port.AnyList(passwd.Members(s.Line))}
 	if gid := s.gid(); gid >= 0 {
 		v["gid"] = gid
 	}
@@ -210,10 +211,10 @@ func (gs groups) Enact(ctx context.Context, w *port.World, store port.Store, m g
 		return err
 	}
 	merge := func(from, to groupState) error {
-		return editFiles(ctx, w, store, m.Step, func(a Lines) {
+		return editFiles(ctx, w, store, m.Step, func(a passwd.Lines) {
 			place := placesOf(to.Places)
-			mergeLine(a, GroupFile, name, from.Line, to.Line, place(GroupFile))
-			mergeLine(a, GshadowFile, name, from.Shadow, to.Shadow, place(GshadowFile))
+			mergeLine(a, passwd.GroupFile, name, from.Line, to.Line, place(passwd.GroupFile))
+			mergeLine(a, passwd.GshadowFile, name, from.Shadow, to.Shadow, place(passwd.GshadowFile))
 		})
 	}
 	switch {

@@ -341,3 +341,16 @@ func MadeHomeBefore(t *port.Turn) string {
 	}
 	return ""
 }
+
+// SkeletonFiles implements port.HomeMaker.
+func (userReconciler) SkeletonFiles(w *port.World, user *state.Record) []string {
+	return SkeletonFiles(w, user)
+}
+
+// HasMadeHome implements port.HomeMaker.
+func (userReconciler) HasMadeHome(w *port.World, user string) (bool, error) {
+	return HasMadeHome(w, user)
+}
+
+// MadeHomeBefore implements port.HomeMaker.
+func (userReconciler) MadeHomeBefore(t *port.Turn) string { return MadeHomeBefore(t) }

@@ -7,7 +7,8 @@ import (
 
 // The hooks that this package implements.
 var (
-	_ port.PathUser = userReconciler{}
+	_ port.HomeMaker = userReconciler{}
+	_ port.PathUser  = userReconciler{}
 
 	_ single.ViewLooker[userState] = users{}
 	_ single.Carrier[userState]    = users{}

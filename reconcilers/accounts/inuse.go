@@ -13,8 +13,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
 )
 
 // maxOwned is how many paths are noted of one user or group.
@@ -85,7 +85,7 @@ func inUse(w *port.World, uid, gid int, home string) ([]string, error) {
 	}
 	var use []string
 	for _, p := range u.procs {
-		if running, planned := units.Foreseen(w, p.unit); planned && !running {
+		if running, planned := systemd.Planned(w, p.unit); planned && !running {
 			continue
 		}
 		if uid >= 0 && slices.Contains(p.uids, uid) || gid >= 0 && slices.Contains(p.gids, gid) {
@@ -125,7 +125,7 @@ func keepsNoAccount(w *port.World, p string) bool {
 
 // usageOf searches the whole host, once for all users and groups of the run.
 func usageOf(w *port.World, uid, gid int) (*usage, error) {
-	all, err := Read(w)
+	all, err := passwd.Read(w)
 	if err != nil {
 		return nil, err
 	}
@@ -141,12 +141,12 @@ func usageOf(w *port.World, uid, gid int) (*usage, error) {
 	}
 	u := &usage{uids: map[int][]string{}, gids: map[int][]string{}}
 	for _, name := range c.names[UserSort] {
-		line, _ := all.Line(PasswdFile, name)
-		u.uids[Number(line, PasswdUID)] = nil
+		line, _ := all.Line(passwd.PasswdFile, name)
+		u.uids[passwd.Number(line, passwd.PasswdUID)] = nil
 	}
 	for _, name := range c.names[GroupSort] {
-		line, _ := all.Line(GroupFile, name)
-		u.gids[Number(line, GroupGID)] = nil
+		line, _ := all.Line(passwd.GroupFile, name)
+		u.gids[passwd.Number(line, passwd.GroupGID)] = nil
 	}
 	u.uids[uid], u.gids[gid] = nil, nil
 	delete(u.uids, -1)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
@@ -147,7 +148,7 @@ func (t *turn) authorizedKeys() error {
 		return &port.AttrError{Attr: "authorized_keys", Summary: "Keys cannot be there", Err: err}
 	}
 	if !t.to.HomeExists {
-		return bad(fmt.Errorf("the home of %s, %s, is not there", t.v.Resource, host.Quoted(Field(t.to.Passwd, PasswdHome))))
+		return bad(fmt.Errorf("the home of %s, %s, is not there", t.v.Resource, host.Quoted(passwd.Field(t.to.Passwd, passwd.PasswdHome))))
 	}
 	file, err := keysPath(t.w, t.to)
 	if err != nil {

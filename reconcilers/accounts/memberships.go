@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 )
 
@@ -14,7 +15,7 @@ func (t *turn) memberships() error {
 	a := t.v.Glyph.Attrs
 	names := port.Strings(a, "groups")
 	for _, group := range names {
-		if _, err := GroupID(t.w, t.v.Glyph, "groups", group); err != nil {
+		if _, err := passwd.GroupID(t.w, t.v.Glyph, "groups", group); err != nil {
 			return err
 		}
 	}

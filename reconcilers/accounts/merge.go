@@ -4,25 +4,27 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"golem/reconcilers/internal/passwd"
 )
 
 // mergeUser changes the lines of a user from one state to another. What somebody else changed
 // beside that stays.
-func mergeUser(a Lines, name string, from, to userState) {
+func mergeUser(a passwd.Lines, name string, from, to userState) {
 	place := func(file string) int { return to.placeAt(a, file) }
-	mergeLine(a, PasswdFile, name, from.Passwd, to.Passwd, place(PasswdFile))
-	mergeLine(a, ShadowFile, name, from.Shadow, to.Shadow, place(ShadowFile))
-	if line, _ := a.Line(GroupFile, name); to.OwnGroup != "" || from.OwnGroup != "" && len(members(line)) == 0 && Field(line, GroupGID) == Field(from.OwnGroup, GroupGID) {
-		mergeLine(a, GroupFile, name, from.OwnGroup, to.OwnGroup, place(GroupFile))
-		mergeLine(a, GshadowFile, name, from.OwnGroupShadow, to.OwnGroupShadow, place(GshadowFile))
+	mergeLine(a, passwd.PasswdFile, name, from.Passwd, to.Passwd, place(passwd.PasswdFile))
+	mergeLine(a, passwd.ShadowFile, name, from.Shadow, to.Shadow, place(passwd.ShadowFile))
+	if line, _ := a.Line(passwd.GroupFile, name); to.OwnGroup != "" || from.OwnGroup != "" && len(passwd.Members(line)) == 0 && passwd.Field(line, passwd.GroupGID) == passwd.Field(from.OwnGroup, passwd.GroupGID) {
+		mergeLine(a, passwd.GroupFile, name, from.OwnGroup, to.OwnGroup, place(passwd.GroupFile))
+		mergeLine(a, passwd.GshadowFile, name, from.OwnGroupShadow, to.OwnGroupShadow, place(passwd.GshadowFile))
 	}
-	mergeList(a, subuidFile, name, from.SubUID, to.SubUID, place(subuidFile), to.There)
-	mergeList(a, subgidFile, name, from.SubGID, to.SubGID, place(subgidFile), to.There)
+	mergeList(a, passwd.SubuidFile, name, from.SubUID, to.SubUID, place(passwd.SubuidFile), to.There)
+	mergeList(a, passwd.SubgidFile, name, from.SubGID, to.SubGID, place(passwd.SubgidFile), to.There)
 	mergeGroups(a, name, from, to)
 }
 
 // placeAt returns the index that a user's line gets in a file; -1 for none. Users that stood before it may still be removed.
-func (s userState) placeAt(a Lines, file string) int {
+func (s userState) placeAt(a passwd.Lines, file string) int {
 	at, known := s.Places[file]
 	if !known {
 		return -1
@@ -32,7 +34,7 @@ func (s userState) placeAt(a Lines, file string) int {
 		missing[name]++
 	}
 	for name, lines := range missing {
-		at -= max(0, lines-len(a.linesOf(file, name)))
+		at -= max(0, lines-len(a.LinesOf(file, name)))
 	}
 	return max(at, 0)
 }
@@ -49,35 +51,35 @@ func placesOf(places map[string]int) func(file string) int {
 
 // mergeLine changes the fields of a line that differ between from and to. Fields that somebody
 // else has changed since stay as they are.
-func mergeLine(a Lines, file, name, from, to string, at int) {
+func mergeLine(a passwd.Lines, file, name, from, to string, at int) {
 	now, _ := a.Line(file, name)
 	switch {
 	case from == to:
 	case to == "":
-		a.setLine(file, name, "", -1)
+		a.SetLine(file, name, "", -1)
 	case now == "":
-		a.setLine(file, name, to, at)
+		a.SetLine(file, name, to, at)
 	case from == "":
 		// A tool made it just now, with what golem leaves to it.
-		for _, i := range []int{shadowHash, shadowExpires} {
-			if value := Field(to, i); file == ShadowFile && value != "" {
-				now = withField(now, i, value)
+		for _, i := range []int{passwd.ShadowHash, passwd.ShadowExpires} {
+			if value := passwd.Field(to, i); file == passwd.ShadowFile && value != "" {
+				now = passwd.WithField(now, i, value)
 			}
 		}
-		a.setLine(file, name, now, at)
+		a.SetLine(file, name, now, at)
 	default:
 		for i, value := range strings.Split(to, ":") {
-			if was := Field(from, i); value != was && Field(now, i) == was {
-				now = withField(now, i, value)
+			if was := passwd.Field(from, i); value != was && passwd.Field(now, i) == was {
+				now = passwd.WithField(now, i, value)
 			}
 		}
-		a.setLine(file, name, now, at)
+		a.SetLine(file, name, now, at)
 	}
 }
 
 // mergeList does the same in a file where a name may have several lines. Lines that a user got
 // when it was made go with it.
-func mergeList(a Lines, file, name string, from, to []string, at int, there bool) {
+func mergeList(a passwd.Lines, file, name string, from, to []string, at int, there bool) {
 	if a[file] == nil || slices.Equal(from, to) && there {
 		return
 	}
@@ -96,14 +98,14 @@ func mergeList(a Lines, file, name string, from, to []string, at int, there bool
 }
 
 // mergeGroups puts a user into groups and takes it out of others.
-func mergeGroups(a Lines, name string, from, to userState) {
+func mergeGroups(a passwd.Lines, name string, from, to userState) {
 	was, will := placesIn(from), placesIn(to)
 	edit := func(file, group string, at func(membership) (int, []string)) {
 		line, i := a.Line(file, group)
 		if i < 0 {
 			return
 		}
-		list := members(line)
+		list := passwd.Members(line)
 		is := slices.Index(list, name)
 		m, wanted := will[group]
 		_, had := was[group]
@@ -116,15 +118,15 @@ func mergeGroups(a Lines, name string, from, to userState) {
 		default:
 			return
 		}
-		a.setLine(file, group, withField(line, groupMembers, strings.Join(list, ",")), -1)
+		a.SetLine(file, group, passwd.WithField(line, passwd.GroupMembers, strings.Join(list, ",")), -1)
 	}
 	groups := map[string]bool{}
-	for _, line := range slices.Concat(a[GroupFile], a[GshadowFile]) {
-		groups[Field(line, 0)] = true
+	for _, line := range slices.Concat(a[passwd.GroupFile], a[passwd.GshadowFile]) {
+		groups[passwd.Field(line, 0)] = true
 	}
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
-		edit(GroupFile, group, func(m membership) (int, []string) { return m.At, m.Among })
-		edit(GshadowFile, group, func(m membership) (int, []string) { return m.AtShadow, m.AmongShadow })
+		edit(passwd.GroupFile, group, func(m membership) (int, []string) { return m.At, m.Among })
+		edit(passwd.GshadowFile, group, func(m membership) (int, []string) { return m.AtShadow, m.AmongShadow })
 	}
 }
 

@@ -3,6 +3,7 @@ package accounts
 import (
 	"context"
 
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 )
 
@@ -44,7 +45,7 @@ func (t *turn) foundKeys() keysFound {
 
 // withHome returns a user as it would look with another home.
 func withHome(w *port.World, s userState, home string) (userState, error) {
-	s.Passwd = withField(s.Passwd, PasswdHome, home)
+	s.Passwd = passwd.WithField(s.Passwd, passwd.PasswdHome, home)
 	s.HomeExists, s.Keys, s.KeysTime = false, nil, 0
 	err := observeHome(w, &s)
 	return s, err
@@ -85,12 +86,12 @@ func (t *turn) leaveKeys(move *keysMove, home string) error {
 	if err != nil {
 		return err
 	}
-	passwd := t.to.Passwd
+	line := t.to.Passwd
 	t.to.Passwd, t.to.Keys, t.to.KeysTime = was.Passwd, was.Keys, was.KeysTime
 	t.removeKeys(t.to.AddedKeys)
 	move.From, move.Was, move.WasTime, move.Left, move.LeftTime = home, was.Keys, was.KeysTime, t.to.Keys, t.to.KeysTime
 	move.Unmakes = was.MadeSSH && !t.to.MadeSSH
-	t.to.Passwd = passwd
+	t.to.Passwd = line
 	return nil
 }
 

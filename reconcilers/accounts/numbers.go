@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -19,8 +20,8 @@ type numbering struct {
 }
 
 var (
-	uids = numbering{"User", UserSort, "uid", PasswdFile, "passwd", "nobody"}
-	gids = numbering{"Group", GroupSort, "gid", GroupFile, "group", "no group"}
+	uids = numbering{"User", UserSort, "uid", passwd.PasswdFile, "passwd", "nobody"}
+	gids = numbering{"Group", GroupSort, "gid", passwd.GroupFile, "group", "no group"}
 )
 
 // checkKept refuses a glyph that asks for another number than the one that exists has.
@@ -35,7 +36,7 @@ func (n numbering) checkKept(g *scrolls.Glyph, name string, id int) error {
 // forNew returns the number of a new user or group: the declared one, or left, which it had
 // when golem saw it last, or the next free one. In a plan, a placeholder stands for that. It
 // refuses a name that exists on the network, and a number that somebody else has.
-func (n numbering) forNew(w *port.World, all Lines, g *scrolls.Glyph, name string, left int) (int, error) {
+func (n numbering) forNew(w *port.World, all passwd.Lines, g *scrolls.Glyph, name string, left int) (int, error) {
 	if w.Host.Booted {
 		if id, ok := w.Host.NSSID(n.database, name); ok {
 			return 0, attrError("name", n.title+" is not local", "the %s %s (%s %d) comes from the network, not from %s; golem keeps local %ss only",
@@ -45,7 +46,7 @@ func (n numbering) forNew(w *port.World, all Lines, g *scrolls.Glyph, name strin
 	id, given := numberAttr(g.Attrs, n.attr)
 	switch {
 	case given:
-		other := all.nameOf(n.file, id)
+		other := all.NameOf(n.file, id)
 		if other == "" {
 			other = w.Host.NSSName(n.database, id)
 		}
@@ -53,7 +54,7 @@ func (n numbering) forNew(w *port.World, all Lines, g *scrolls.Glyph, name strin
 			return 0, attrError(n.attr, "Number is taken", "the %s %d is that of the %s %s", n.attr, id, n.sort, other)
 		}
 		return id, nil
-	case left >= 0 && all.nameOf(n.file, left) == "":
+	case left >= 0 && all.NameOf(n.file, left) == "":
 		return left, nil // it was deleted, and its files are still there
 	case !w.Applying:
 		return w.Host.PlaceholderID(n.sort, name), nil
@@ -87,7 +88,7 @@ func homeOwners(w *port.World, g *scrolls.Glyph) (map[int]bool, error) {
 
 // freeID returns a number that no user, group or home has. As the host's tools do, it takes the
 // one after the highest in a file, or the highest free one for a system account.
-func freeID(w *port.World, all Lines, of string, g *scrolls.Glyph) (int, error) {
+func freeID(w *port.World, all passwd.Lines, of string, g *scrolls.Glyph) (int, error) {
 	number := func(name string, otherwise int) int {
 		if n, err := strconv.Atoi(setting(w, "/etc/login.defs", name, "")); err == nil {
 			return n
@@ -98,9 +99,9 @@ func freeID(w *port.World, all Lines, of string, g *scrolls.Glyph) (int, error) 
 	if err != nil {
 		return 0, err
 	}
-	for _, file := range []string{PasswdFile, GroupFile} {
+	for _, file := range []string{passwd.PasswdFile, passwd.GroupFile} {
 		for _, line := range all[file] {
-			taken[Number(line, PasswdUID)] = true
+			taken[passwd.Number(line, passwd.PasswdUID)] = true
 		}
 	}
 	low, high := number("UID_MIN", 1000), number("UID_MAX", 60000)
@@ -115,7 +116,7 @@ func freeID(w *port.World, all Lines, of string, g *scrolls.Glyph) (int, error) 
 	}
 	next := low
 	for _, line := range all[of] {
-		if id := Number(line, PasswdUID); id >= next && id < high {
+		if id := passwd.Number(line, passwd.PasswdUID); id >= next && id < high {
 			next = id + 1
 		}
 	}

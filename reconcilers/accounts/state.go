@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
@@ -139,13 +140,13 @@ type membership struct {
 // lastPlace is an index behind all other members.
 const lastPlace = 1 << 30
 
-func (s userState) uid() int { return Number(s.Passwd, PasswdUID) }
+func (s userState) uid() int { return passwd.Number(s.Passwd, passwd.PasswdUID) }
 
-func (s userState) gid() int { return Number(s.Passwd, PasswdGID) }
+func (s userState) gid() int { return passwd.Number(s.Passwd, passwd.PasswdGID) }
 
 // home returns the user's home directory; "" where its line names none.
 func (s userState) home() string {
-	if home := Field(s.Passwd, PasswdHome); path.IsAbs(home) {
+	if home := passwd.Field(s.Passwd, passwd.PasswdHome); path.IsAbs(home) {
 		return path.Clean(home)
 	}
 	return ""
@@ -191,11 +192,11 @@ func checkTools(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, too
 
 // Look reads the user's lines, and looks into its home.
 func (users) Look(_ context.Context, w *port.World, name string) (userState, error) {
-	all, err := Read(w)
+	all, err := passwd.Read(w)
 	if err != nil {
 		return userState{}, err
 	}
-	s := userState{Places: map[string]int{}, SubUID: all.linesOf(subuidFile, name), SubGID: all.linesOf(subgidFile, name)}
+	s := userState{Places: map[string]int{}, SubUID: all.LinesOf(passwd.SubuidFile, name), SubGID: all.LinesOf(passwd.SubgidFile, name)}
 	take := func(file string) string {
 		line, at := all.Line(file, name)
 		if at >= 0 {
@@ -203,34 +204,34 @@ func (users) Look(_ context.Context, w *port.World, name string) (userState, err
 		}
 		return line
 	}
-	s.Passwd, s.Shadow, s.OwnGroup, s.OwnGroupShadow = take(PasswdFile), take(ShadowFile), take(GroupFile), take(GshadowFile)
-	take(subuidFile)
-	take(subgidFile)
+	s.Passwd, s.Shadow, s.OwnGroup, s.OwnGroupShadow = take(passwd.PasswdFile), take(passwd.ShadowFile), take(passwd.GroupFile), take(passwd.GshadowFile)
+	take(passwd.SubuidFile)
+	take(passwd.SubgidFile)
 	s.There = s.Passwd != ""
-	s.In = all.memberships(name)
-	s.Group = all.nameOf(GroupFile, s.gid())
+	s.In = membershipsOf(all, name)
+	s.Group = all.NameOf(passwd.GroupFile, s.gid())
 	if s.There {
 		err = observeHome(w, &s)
 	}
 	return s, err
 }
 
-// memberships returns the user's places in all groups that list it, sorted by group.
-func (a Lines) memberships(name string) []membership {
+// membershipsOf returns the user's places in all groups that list it, sorted by group.
+func membershipsOf(a passwd.Lines, name string) []membership {
 	found := map[string]*membership{}
-	for _, file := range []string{GroupFile, GshadowFile} {
+	for _, file := range []string{passwd.GroupFile, passwd.GshadowFile} {
 		for _, line := range a[file] {
-			i, group := slices.Index(members(line), name), Field(line, 0)
+			i, group := slices.Index(passwd.Members(line), name), passwd.Field(line, 0)
 			if i < 0 {
 				continue
 			}
 			if found[group] == nil {
 				found[group] = &membership{Group: group, At: -1, AtShadow: -1}
 			}
-			if m := found[group]; file == GroupFile {
-				m.At, m.Among = i, members(line)
+			if m := found[group]; file == passwd.GroupFile {
+				m.At, m.Among = i, passwd.Members(line)
 			} else {
-				m.AtShadow, m.AmongShadow = i, members(line)
+				m.AtShadow, m.AmongShadow = i, passwd.Members(line)
 			}
 		}
 	}
@@ -240,9 +241,6 @@ func (a Lines) memberships(name string) []membership {
 	}
 	return in
 }
-
-// GroupsOf returns the groups that list a user, sorted.
-func (a Lines) GroupsOf(name string) []string { return groupNames(a.memberships(name)) }
 
 // groupNames returns the groups of some memberships.
 func groupNames(in []membership) []string {
@@ -280,15 +278,15 @@ func (users) Show(s userState) map[string]any {
 		return nil
 	}
 	v := map[string]any{
-		"group": s.Group, "comment": Field(s.Passwd, passwdComment), "home": Field(s.Passwd, PasswdHome), "shell": Field(s.Passwd, PasswdShell),
+		"group": s.Group, "comment": passwd.Field(s.Passwd, passwd.PasswdComment), "home": passwd.Field(s.Passwd, passwd.PasswdHome), "shell": passwd.Field(s.Passwd, passwd.PasswdShell),
 		"groups": port.AnyList(groupNames(s.In)),
 	}
 	if uid := s.uid(); uid >= 0 {
 		v["uid"] = uid
 	}
 	if s.Shadow != "" {
-		v["locked"] = strings.HasPrefix(Field(s.Shadow, shadowHash), "!")
-		v["expires"] = expiryText(Field(s.Shadow, shadowExpires))
+		v["locked"] = strings.HasPrefix(passwd.Field(s.Shadow, passwd.ShadowHash), "!")
+		v["expires"] = expiryText(passwd.Field(s.Shadow, passwd.ShadowExpires))
 	}
 	if s.Keys != nil {
 		v["authorized_keys"] = len(keyLines(*s.Keys))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -57,7 +58,7 @@ func (t *turn) restore() error {
 func (users) removed(v userView) userTarget {
 	to := v.Found
 	to.notes, to.Places = notes{}, v.Now.Places
-	if to.OwnGroup = v.Now.OwnGroup; v.Found.OwnGroup == "" && v.Left.OwnGroup != "" && Number(v.Now.OwnGroup, GroupGID) == Number(v.Left.OwnGroup, GroupGID) {
+	if to.OwnGroup = v.Now.OwnGroup; v.Found.OwnGroup == "" && v.Left.OwnGroup != "" && passwd.Number(v.Now.OwnGroup, passwd.GroupGID) == passwd.Number(v.Left.OwnGroup, passwd.GroupGID) {
 		to.OwnGroup = ""
 	}
 	if to.OwnGroupShadow = v.Now.OwnGroupShadow; to.OwnGroup == "" {

@@ -19,8 +19,8 @@ import (
 
 // How the journal sorts local accounts. A resource is a login name, or a group's name.
 const (
-	UserSort  = "user"
-	GroupSort = "group"
+	UserSort  = port.UserSort
+	GroupSort = port.GroupSort
 )
 
 // UserKind is the kind "user".

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 )
 
@@ -89,7 +90,7 @@ func (t *turn) create() error {
 		return err
 	}
 	system := a["system"] == true
-	all, err := Read(t.w)
+	all, err := passwd.Read(t.w)
 	if err != nil {
 		return err
 	}
@@ -114,7 +115,7 @@ func (t *turn) create() error {
 	}
 	t.to.There, t.to.Group = true, group
 	t.to.Passwd = strings.Join([]string{name, "x", strconv.Itoa(uid), strconv.Itoa(gid), port.Str(a, "comment"), home, shell}, ":")
-	if t.to.Shadow == "" && all[ShadowFile] != nil {
+	if t.to.Shadow == "" && all[passwd.ShadowFile] != nil {
 		t.to.Shadow = name + ":!:" + today() + "::::::"
 	}
 	t.say("a new %s", map[bool]string{true: "system user", false: "user"}[system])
@@ -131,34 +132,34 @@ func (t *turn) create() error {
 
 // primaryGroup returns the primary group of a new user. That is the declared one, or else the
 // group of the user's name, which is made with the user where there is none.
-func (t *turn) primaryGroup(all Lines, uid int) (gid int, group string, err error) {
+func (t *turn) primaryGroup(all passwd.Lines, uid int) (gid int, group string, err error) {
 	name := t.v.Resource
 	if text, ok := t.v.Glyph.Attrs["group"].(string); ok {
-		gid, err := GroupID(t.w, t.v.Glyph, "group", text)
+		gid, err := passwd.GroupID(t.w, t.v.Glyph, "group", text)
 		if err != nil {
 			return 0, "", err
 		}
 		if n, err := strconv.Atoi(text); err == nil {
-			if text = all.nameOf(GroupFile, n); text == "" {
+			if text = all.NameOf(passwd.GroupFile, n); text == "" {
 				return 0, "", attrError("group", "Unknown group", "no group has the gid %d here", n)
 			}
 		}
 		return gid, text, nil
 	}
 	if maker := t.w.Declares(GroupSort, name); maker != nil || t.to.OwnGroup != "" {
-		gid, err := GroupID(t.w, t.v.Glyph, "name", name)
+		gid, err := passwd.GroupID(t.w, t.v.Glyph, "name", name)
 		return gid, name, err
 	}
 	gid = t.w.Host.PlaceholderID(GroupSort, name)
 	if uid >= 0 {
-		if gid = uid; all.nameOf(GroupFile, uid) != "" {
-			if gid, err = freeID(t.w, all, GroupFile, t.v.Glyph); err != nil {
+		if gid = uid; all.NameOf(passwd.GroupFile, uid) != "" {
+			if gid, err = freeID(t.w, all, passwd.GroupFile, t.v.Glyph); err != nil {
 				return 0, "", err
 			}
 		}
 	}
 	t.to.OwnGroup = fmt.Sprintf("%s:x:%d:", name, gid)
-	if all[GshadowFile] != nil && t.to.OwnGroupShadow == "" {
+	if all[passwd.GshadowFile] != nil && t.to.OwnGroupShadow == "" {
 		t.to.OwnGroupShadow = name + ":!::"
 	}
 	return gid, name, nil
@@ -199,7 +200,7 @@ func (t *turn) changeGroup() error {
 		t.unset("group")
 		return nil
 	}
-	gid, err := GroupID(t.w, t.v.Glyph, "group", text)
+	gid, err := passwd.GroupID(t.w, t.v.Glyph, "group", text)
 	if err != nil || gid == t.to.gid() {
 		return err
 	}

@@ -20,10 +20,10 @@ import (
 // editFiles changes lines of the account files while it holds the lock that the host's tools
 // take. The function edit is given the lines as they are at that moment, and may be called
 // twice. Files whose lines stay the same are not written.
-func editFiles(ctx context.Context, w *port.World, store port.Store, step *state.Step, edit func(Lines)) error {
+func editFiles(ctx context.Context, w *port.World, store port.Store, step *state.Step, edit func(passwd.Lines)) error {
 	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, step), 1)
 	defer b.Close()
-	for _, file := range allFiles {
+	for _, file := range passwd.AllFiles {
 		if err := b.ClearStale(file, tempName(file)); err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func editFiles(ctx context.Context, w *port.World, store port.Store, step *state
 	if err != nil || maps.EqualFunc(now, next, slices.Equal[[]string]) {
 		return err
 	}
-	unlock, err := Lock(ctx, w.Host)
+	unlock, err := passwd.Lock(ctx, w.Host)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func editFiles(ctx context.Context, w *port.World, store port.Store, step *state
 	if err := clearToolFiles(w); err != nil {
 		return err
 	}
-	for _, file := range allFiles {
+	for _, file := range passwd.AllFiles {
 		s := &swap.Replacement{Path: file, From: nodes[file], Temp: tempName(file)}
 		if slices.Equal(now[file], next[file]) {
 			continue
@@ -61,11 +61,11 @@ func editFiles(ctx context.Context, w *port.World, store port.Store, step *state
 }
 
 // edited reads the account files, and returns their lines before and after an edit.
-func edited(w *port.World, edit func(Lines)) (now, next Lines, nodes map[string]host.Node, err error) {
-	if now, nodes, err = readFiles(w); err != nil {
+func edited(w *port.World, edit func(passwd.Lines)) (now, next passwd.Lines, nodes map[string]host.Node, err error) {
+	if now, nodes, err = passwd.ReadFiles(w); err != nil {
 		return nil, nil, nil, err
 	}
-	next = Lines{}
+	next = passwd.Lines{}
 	for file, lines := range now {
 		next[file] = slices.Clone(lines)
 	}
@@ -80,16 +80,13 @@ func tempName(file string) string {
 	return swap.TempPrefix + name
 }
 
-// Lock takes the lock that every tool holds while it writes account files.
-func Lock(ctx context.Context, h *host.Host) (unlock func(), err error) { return passwd.Lock(ctx, h) }
-
 // clearToolFiles removes what a killed tool left beside the account files: its own lock files,
 // and a new version that it did not rename any more. The caller holds the lock that all tools
 // take, so none of them is at work.
 func clearToolFiles(w *port.World) error {
 	d := w.Host.NewDirs()
 	defer d.Close()
-	for _, file := range allFiles {
+	for _, file := range passwd.AllFiles {
 		dir, name := host.Split(file)
 		fd, err := d.Fd(dir)
 		if err != nil {

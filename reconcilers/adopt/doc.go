@@ -1,7 +1,7 @@
 // Package adopt declares what is already on a host. It only reads. The command "golem adopt" is its only
 // user.
 //
-//   - Adopt (adopt.go, edit.go) returns the glyph that declares one thing just as it is, so that applying
+//   - Adopt (adopt.go) returns the glyph that declares one thing just as it is, so that applying
 //     it changes nothing.
 //   - Scan (scan.go) looks through a whole Debian host for what differs from its packages, and proposes what
 //     to adopt.

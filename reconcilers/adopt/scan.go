@@ -12,6 +12,7 @@ import (
 
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/reconcilers/units"
@@ -70,7 +71,7 @@ func managed(w *port.World, applied []state.Applied) func(kind, id string) bool 
 		}
 	}
 	return func(kind, id string) bool {
-		return known[id] || kind == units.Kind.Name && known[units.Dir+"/"+id] ||
+		return known[id] || kind == units.Kind.Name && known[systemd.Dir+"/"+id] ||
 			known[string(scrolls.MakeKey(kind, strings.Split(id, ":")...))]
 	}
 }

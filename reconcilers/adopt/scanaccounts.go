@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"golem/reconcilers/accounts"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
 
 // accounts proposes the users and groups that no package made, and users of packages that somebody changed.
 func (s *scanner) accounts() error {
-	all, err := accounts.Read(s.w)
+	all, err := passwd.Read(s.w)
 	if err != nil {
 		return err
 	}
@@ -20,16 +21,16 @@ func (s *scanner) accounts() error {
 	if err != nil {
 		return err
 	}
-	for _, line := range all[accounts.GroupFile] { // groups first: users name them
-		name := accounts.Field(line, 0)
-		user, _ := all.Line(accounts.PasswdFile, name)
-		comesWithUser := user != "" && accounts.Number(line, accounts.GroupGID) == accounts.Number(user, accounts.PasswdGID)
+	for _, line := range all[passwd.GroupFile] { // groups first: users name them
+		name := passwd.Field(line, 0)
+		user, _ := all.Line(passwd.PasswdFile, name)
+		comesWithUser := user != "" && passwd.Number(line, passwd.GroupGID) == passwd.Number(user, passwd.PasswdGID)
 		if accounts.NamePattern().MatchString(name) && !known.groups[name] && !comesWithUser && !s.scriptNames(name) {
 			s.propose("group", name, "no package made it")
 		}
 	}
-	for _, line := range all[accounts.PasswdFile] {
-		name := accounts.Field(line, 0)
+	for _, line := range all[passwd.PasswdFile] {
+		name := passwd.Field(line, 0)
 		if !accounts.NamePattern().MatchString(name) {
 			continue // a comment, or a line of NIS
 		}
@@ -41,19 +42,19 @@ func (s *scanner) accounts() error {
 }
 
 // whyUser says why a user is proposed; "" for one that is as its package made it.
-func (s *scanner) whyUser(all accounts.Lines, line string, known *knownAccounts) string {
-	name := accounts.Field(line, 0)
+func (s *scanner) whyUser(all passwd.Lines, line string, known *knownAccounts) string {
+	name := passwd.Field(line, 0)
 	joined := slices.DeleteFunc(all.GroupsOf(name), func(group string) bool {
 		return known.members[name+" "+group] || s.scriptNames(name, group)
 	})
-	differs := func(field int) bool { return accounts.Field(line, field) != accounts.Field(known.users[name], field) }
+	differs := func(field int) bool { return passwd.Field(line, field) != passwd.Field(known.users[name], field) }
 	base, isKnown := known.users[name]
 	switch {
-	case !isKnown && (accounts.Number(line, accounts.PasswdUID) >= 1000 || !s.scriptNames(name)):
+	case !isKnown && (passwd.Number(line, passwd.PasswdUID) >= 1000 || !s.scriptNames(name)):
 		return "no package made it"
 	case len(joined) > 0:
 		return "in " + port.NounNames("group", joined) + ", and by no package"
-	case base != "" && (differs(accounts.PasswdShell) || differs(accounts.PasswdHome)):
+	case base != "" && (differs(passwd.PasswdShell) || differs(passwd.PasswdHome)):
 		return "not as the base has it"
 	case accounts.HasKeys(s.ctx, s.w, name):
 		return "SSH keys open it"
@@ -72,10 +73,10 @@ type knownAccounts struct {
 func (s *scanner) knownAccounts() (*knownAccounts, error) {
 	k := &knownAccounts{map[string]string{}, map[string]bool{}, map[string]bool{}}
 	const base = "/usr/share/base-passwd/"
-	if err := s.lines(base+"passwd.master", func(line string) { k.users[accounts.Field(line, 0)] = line }); err != nil {
+	if err := s.lines(base+"passwd.master", func(line string) { k.users[passwd.Field(line, 0)] = line }); err != nil {
 		return nil, err
 	}
-	if err := s.lines(base+"group.master", func(line string) { k.groups[accounts.Field(line, 0)] = true }); err != nil {
+	if err := s.lines(base+"group.master", func(line string) { k.groups[passwd.Field(line, 0)] = true }); err != nil {
 		return nil, err
 	}
 	return k, s.linesIn(func(line string) {

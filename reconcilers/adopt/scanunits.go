@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/units"
 )
@@ -23,9 +24,7 @@ const (
 // units proposes units that are not enabled as their packages left them, masked ones, and links that belong to
 // no unit.
 func (s *scanner) units() error {
-	out, err := units.Systemctl(s.ctx, s.w.Host, host.Command{
-		Argv: []string{"systemctl", "list-unit-files", "--no-legend", "--no-pager", "--plain"}, Timeout: host.QueryTimeout,
-	})
+	out, err := systemd.Query(s.ctx, s.w.Host, "list-unit-files", "--no-legend", "--no-pager", "--plain")
 	if err != nil {
 		return err
 	}
@@ -70,7 +69,7 @@ func (s *scanner) leftEnabled() (map[string]bool, error) {
 	}
 	dirs, err := s.names(helperState + "enabled")
 	for _, dir := range dirs {
-		if !units.IsWantDir(dir) {
+		if !systemd.IsWantDir(dir) {
 			continue
 		}
 		enabled, err := s.names(path.Join(helperState+"enabled", dir))
@@ -92,7 +91,7 @@ func (s *scanner) exists(p string) bool {
 
 // isByHand says whether a unit's file is where an administrator's are, and no package has it.
 func (s *scanner) isByHand(unit string) bool {
-	p := path.Join(units.Dir, unit)
+	p := path.Join(systemd.Dir, unit)
 	n, err := s.w.Look(p)
 	return err == nil && n.Type == host.File && s.owners[p] == ""
 }
@@ -101,7 +100,7 @@ func (s *scanner) isByHand(unit string) bool {
 // read.
 func (s *scanner) hasInstall(unit string) bool {
 	found := false
-	for _, dir := range []string{units.Dir, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"} {
+	for _, dir := range []string{systemd.Dir, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"} {
 		p := path.Join(dir, unit)
 		if n, err := s.w.Look(p); found || err != nil || n.Type != host.File {
 			continue
@@ -114,14 +113,14 @@ func (s *scanner) hasInstall(unit string) bool {
 }
 
 // linksIn returns the links in a directory of units, and in its directories for what a unit wants.
-func (s *scanner) linksIn(dir string) ([]units.Link, error) {
+func (s *scanner) linksIn(dir string) ([]systemd.Link, error) {
 	names, err := s.names(dir)
-	var all []units.Link
+	var all []systemd.Link
 	for _, name := range names {
 		at := path.Join(dir, name)
 		n, err := s.w.Look(at)
-		if err == nil && n.Type == host.Dir && units.IsWantDir(name) {
-			var more []units.Link
+		if err == nil && n.Type == host.Dir && systemd.IsWantDir(name) {
+			var more []systemd.Link
 			more, err = s.linksIn(at)
 			all = append(all, more...)
 		}
@@ -129,7 +128,7 @@ func (s *scanner) linksIn(dir string) ([]units.Link, error) {
 			return nil, err
 		}
 		if n.Type == host.Link {
-			all = append(all, units.Link{Path: at, Node: n})
+			all = append(all, systemd.Link{Path: at, Node: n})
 		}
 	}
 	return all, err
@@ -154,7 +153,7 @@ func (s *scanner) userLinks() error {
 
 // unitLinks proposes the links of units that enabling a unit does not make, and instances that somebody enabled.
 func (s *scanner) unitLinks(states map[string]string, left map[string]bool) error {
-	links, err := s.linksIn(units.Dir)
+	links, err := s.linksIn(systemd.Dir)
 	for _, l := range links {
 		if s.owners[l.Path] != "" || string(l.Node.Target) == "/dev/null" {
 			continue
@@ -163,11 +162,11 @@ func (s *scanner) unitLinks(states map[string]string, left map[string]bool) erro
 		name, suffix, _ := port.CutLast(unit, '.')
 		template, instance, _ := strings.Cut(name, "@")
 		switch is := states[unit]; {
-		case dir == units.Dir && unit == "default.target":
+		case dir == systemd.Dir && unit == "default.target":
 			s.propose("link", l.Path, "the host starts into it")
-		case dir == units.Dir && is == "linked":
+		case dir == systemd.Dir && is == "linked":
 			s.propose("link", l.Path, "a unit that lies elsewhere")
-		case dir == units.Dir || left[unit]: // an alias, made with its unit, or what a package enabled
+		case dir == systemd.Dir || left[unit]: // an alias, made with its unit, or what a package enabled
 		case instance != "":
 			s.propose("service", unit, fmt.Sprintf("an instance of %s@.%s, enabled by hand", template, suffix))
 		case is != "alias" && !s.hasInstall(unit):

@@ -112,7 +112,7 @@ func listFor(ctx context.Context, w *port.World, g *scrolls.Glyph) (*List, error
 	return list, nil
 }
 
-// Refresh implements packages.Refresher. An apply downloads archives, and whatever else a glyph has at a URL, before it
+// Refresh implements port.Refresher. An apply downloads archives, and whatever else a glyph has at a URL, before it
 // plans, so that everything is checked before anything is touched. If one cannot be had, only its leaf fails.
 func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, _ []*scrolls.Glyph) error {
 	for _, g := range declared {

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 )
 
 // dpkgStatus is dpkg's list of packages, and autoMarks apt's list of those that nobody asked for.
@@ -24,7 +24,7 @@ var toolBackups = []string{"/etc/passwd-", "/etc/group-", "/etc/shadow-", "/etc/
 
 // isAccounts says whether a path is a file with users or groups.
 func isAccounts(at string) bool {
-	return slices.Contains([]string{accounts.PasswdFile, accounts.GroupFile, accounts.ShadowFile, accounts.GshadowFile}, at)
+	return slices.Contains([]string{passwd.PasswdFile, passwd.GroupFile, passwd.ShadowFile, passwd.GshadowFile}, at)
 }
 
 // counts says whether a change is one of the command's. Caches that programs make anew are not, nor lines in the

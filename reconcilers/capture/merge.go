@@ -8,8 +8,8 @@ import (
 
 	"github.com/aymanbagabas/go-udiff"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/swap"
 )
 
@@ -37,7 +37,7 @@ func merge(h *host.Host, blobs host.Blobs, p *Path, now host.Node) (host.Node, b
 	if !ok {
 		return now, false
 	}
-	members := string(p.Path) == accounts.GroupFile || string(p.Path) == accounts.GshadowFile
+	members := string(p.Path) == passwd.GroupFile || string(p.Path) == passwd.GshadowFile
 	text, ok := mergeText(before, after, is, members)
 	if !ok {
 		return now, false

@@ -1,7 +1,6 @@
 package capture
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/mountinfo"
 )
 
 // maxLayers is how many file systems can have a layer. The others are read-only.
@@ -264,14 +264,13 @@ func (m *mounter) mountDev() error {
 
 // readMounts lists the mounts that can be seen below a root.
 func readMounts(root string) ([]mounted, error) {
-	f, err := os.Open("/proc/self/mountinfo")
+	table, err := os.ReadFile(mountinfo.Path)
 	if err != nil {
 		return nil, fmt.Errorf("list the mounts: %w", err)
 	}
-	defer f.Close()
 	var all []mounted
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		one, ok := parseMount(lines.Text(), root)
+	for _, m := range mountinfo.Parse(string(table)) {
+		one, ok := mountBelow(m, root)
 		if !ok {
 			continue
 		}
@@ -285,32 +284,17 @@ func readMounts(root string) ([]mounted, error) {
 // mountFlags are the options of a mount that its layer has, too.
 var mountFlags = map[string]uintptr{"nosuid": unix.MS_NOSUID, "nodev": unix.MS_NODEV, "noexec": unix.MS_NOEXEC}
 
-// parseMount reads a line of mountinfo (proc_pid_mountinfo(5)). It says false of a mount that is not below the root.
-func parseMount(line, root string) (mounted, bool) {
-	head, tail, ok := strings.Cut(line, " - ")
-	words, more := strings.Fields(head), strings.Fields(tail)
-	if !ok || len(words) < 6 || len(more) < 1 {
-		return mounted{}, false
-	}
-	at := unescape(words[4])
+// mountBelow returns a mount as seen from a root; false if it is not below the root.
+func mountBelow(m mountinfo.Mount, root string) (mounted, bool) {
+	one := mounted{at: m.At, kind: m.Type, writable: m.Writable()}
 	if root != "/" {
-		if !host.Beneath(at, root) {
+		if !host.Beneath(m.At, root) {
 			return mounted{}, false
 		}
-		at = strings.TrimPrefix(at, root)
+		one.at = strings.TrimPrefix(m.At, root)
 	}
-	one := mounted{at: at, kind: more[0]}
-	for _, word := range strings.Split(words[5], ",") {
-		one.writable = one.writable || word == "rw"
-		one.flags |= mountFlags[word]
-	}
-	if len(more) > 2 && slices.Contains(strings.Split(more[2], ","), "ro") {
-		one.writable = false
+	for _, option := range m.Options {
+		one.flags |= mountFlags[option]
 	}
 	return one, true
-}
-
-// unescape reads a path of mountinfo, where blanks and backslashes are octal.
-func unescape(s string) string {
-	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(s)
 }

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 )
 
 // misbehave does what no layer can hold. What the system says of it goes to the file b.
@@ -263,7 +263,7 @@ func TestCachesAreNotCapturedAndAccountsAreLocked(t *testing.T) {
 	must(t, out.Hold(context.Background(), b.h))
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	if unlock, err := accounts.Lock(ended, b.h); err == nil {
+	if unlock, err := passwd.Lock(ended, b.h); err == nil {
 		unlock()
 		t.Error("another tool can write accounts while they are put in place")
 	}

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 )
 
 // A Path is one path that a command changed, with both of its sides. The journal has it as JSON.
@@ -187,7 +187,7 @@ func (o *Outcome) compare(ctx context.Context, h *host.Host, opts Options) error
 // command changed.
 func (o *Outcome) Hold(ctx context.Context, h *host.Host) error {
 	if o.accounts && o.unlock == nil {
-		unlock, err := accounts.Lock(ctx, h)
+		unlock, err := passwd.Lock(ctx, h)
 		if err != nil {
 			return err
 		}

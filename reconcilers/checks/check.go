@@ -15,8 +15,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
 )
@@ -92,9 +92,9 @@ var unitKind = scrolls.Kind{
 		{Name: "unit", Type: cty.String, Required: true, Doc: "The unit's name. Without a suffix it means a service."},
 		{Name: "for", Type: cty.String, Default: "`5s`", Doc: "How long it must keep running."},
 	},
-	Identity: func(a scrolls.Attrs) []string { return []string{units.FullName(port.Str(a, "unit"))} },
+	Identity: func(a scrolls.Attrs) []string { return []string{systemd.FullName(port.Str(a, "unit"))} },
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
-		return append(port.CheckDuration(a, "for"), units.CheckName("unit", port.Str(a, "unit"))...)
+		return append(port.CheckDuration(a, "for"), systemd.CheckName("unit", port.Str(a, "unit"))...)
 	},
 }
 
@@ -147,7 +147,7 @@ func Text(g *scrolls.Glyph) string {
 	case "command":
 		return host.CommandText(port.Strings(a, "run")) + " succeeds"
 	}
-	return fmt.Sprintf("%s stays up for %s", units.FullName(port.Str(a, "unit")), stayTime(a))
+	return fmt.Sprintf("%s stays up for %s", systemd.FullName(port.Str(a, "unit")), stayTime(a))
 }
 
 // stayTime is how long a unit must stay up.
@@ -244,11 +244,11 @@ func tryHTTP(ctx context.Context, a scrolls.Attrs, timeout time.Duration) error 
 
 // tryUnit watches a unit for as long as it must stay up.
 func tryUnit(ctx context.Context, w *port.World, a scrolls.Attrs) error {
-	id := units.FullName(port.Str(a, "unit"))
+	id := systemd.FullName(port.Str(a, "unit"))
 	restarts := -1
-	for waited := time.Duration(0); ; waited += units.LookEvery {
-		units.Forget(w)
-		u, err := units.Find(ctx, w, id)
+	for waited := time.Duration(0); ; waited += systemd.LookEvery {
+		systemd.Invalidate(w)
+		u, err := systemd.Find(ctx, w, id)
 		if err != nil {
 			return err
 		}
@@ -258,12 +258,12 @@ func tryUnit(ctx context.Context, w *port.World, a scrolls.Attrs) error {
 		switch {
 		case !u.Known():
 			return fmt.Errorf("systemd knows no unit %s", id)
-		case units.WhyDown(u, restarts) != "":
-			return units.Explain(ctx, w, "watch", u.ID, errors.New(units.WhyDown(u, restarts)))
+		case systemd.WhyDown(u, restarts) != "":
+			return systemd.Explain(ctx, w, "watch", u.ID, errors.New(systemd.WhyDown(u, restarts)))
 		case waited >= stayTime(a):
 			return nil
 		}
-		if err := w.Host.Wait(ctx, units.LookEvery); err != nil {
+		if err := w.Host.Wait(ctx, systemd.LookEvery); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/units"
+	"golem/reconcilers/internal/systemd"
 )
 
 // A Rollback undoes a run that nobody confirms (--confirm-within). It is a service that runs
@@ -25,8 +25,8 @@ type Rollback struct {
 }
 
 const (
-	bootWants = units.Dir + "/multi-user.target.wants" // holds the link for the next boot
-	callTime  = time.Minute                            // limits one command
+	bootWants = systemd.Dir + "/multi-user.target.wants" // holds the link for the next boot
+	callTime  = time.Minute                              // limits one command
 )
 
 // A NoSystemdError says why nothing on this host could undo a run by itself.
@@ -61,12 +61,12 @@ func Arm(ctx context.Context, h *host.Host, r Rollback) error {
 		return fmt.Errorf("arm the return: the pinned golem does not run: %w", err)
 	}
 	service, timer := r.Name+".service", r.Name+".timer"
-	err := writeFile(h, units.Dir+"/"+service, r.serviceText())
+	err := writeFile(h, systemd.Dir+"/"+service, r.serviceText())
 	if err == nil {
-		err = writeFile(h, units.Dir+"/"+timer, r.timerText())
+		err = writeFile(h, systemd.Dir+"/"+timer, r.timerText())
 	}
 	if err == nil {
-		err = units.RestoreLink(h, bootLink(h, r.Name), nil)
+		err = systemd.RestoreLink(h, bootLink(h, r.Name), nil)
 	}
 	if err == nil {
 		err = systemctl(ctx, h, "daemon-reload")
@@ -88,7 +88,7 @@ func Arm(ctx context.Context, h *host.Host, r Rollback) error {
 
 // armed looks whether the timer runs. Systemctl may report success though it does not.
 func armed(ctx context.Context, h *host.Host, timer string) error {
-	found, err := units.Show(ctx, h, []string{timer})
+	found, err := systemd.Show(ctx, h, []string{timer})
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func Disarm(ctx context.Context, h *host.Host, name string, waiting bool) error 
 
 func disarm(ctx context.Context, h *host.Host, name string, waiting bool) error {
 	service, timer := name+".service", name+".timer"
-	found, err := units.Show(ctx, h, []string{timer, service})
+	found, err := systemd.Show(ctx, h, []string{timer, service})
 	if err != nil {
 		return err
 	}
@@ -125,14 +125,14 @@ func disarm(ctx context.Context, h *host.Host, name string, waiting bool) error 
 			return err
 		}
 	}
-	if err := units.RemoveLink(h, bootLink(h, name)); err != nil {
+	if err := systemd.RemoveLink(h, bootLink(h, name)); err != nil {
 		return err
 	}
-	if err := units.RemoveEmptyDir(h, bootWants); err != nil {
+	if err := systemd.RemoveEmptyDir(h, bootWants); err != nil {
 		return err
 	}
 	for _, file := range []string{timer, service} {
-		if err := removeFile(h, units.Dir+"/"+file); err != nil {
+		if err := removeFile(h, systemd.Dir+"/"+file); err != nil {
 			return err
 		}
 	}
@@ -152,32 +152,30 @@ func disarm(ctx context.Context, h *host.Host, name string, waiting bool) error 
 }
 
 // bootLink is the link that starts the service at the next boot.
-func bootLink(h *host.Host, name string) units.Link {
-	return units.Link{Path: bootWants + "/" + name + ".service", Node: host.Node{
-		Type: host.Link, Mode: 0o777, UID: h.UID, GID: h.GID, Target: host.Bytes(units.Dir + "/" + name + ".service"),
+func bootLink(h *host.Host, name string) systemd.Link {
+	return systemd.Link{Path: bootWants + "/" + name + ".service", Node: host.Node{
+		Type: host.Link, Mode: 0o777, UID: h.UID, GID: h.GID, Target: host.Bytes(systemd.Dir + "/" + name + ".service"),
 	}}
 }
 
 // systemctl changes golem's own units. It comes to its end even if ctx is done.
 func systemctl(ctx context.Context, h *host.Host, args ...string) error {
-	argv := append([]string{"systemctl", "--no-ask-password"}, args...)
-	_, err := units.Systemctl(context.WithoutCancel(ctx), h, host.Command{Argv: argv, Changes: true, Timeout: callTime})
-	return err
+	return systemd.ChangeHost(ctx, h, callTime, args...)
 }
 
 // serviceText is the text of the service's file. No unit waits for the service, so that it can
 // start and stop any of them during a boot.
 func (r Rollback) serviceText() string {
-	return "# Made by golem apply --confirm-within; golem confirm removes it.\n[Unit]\nDescription=Roll back " + units.Literal(r.About) + ", which nobody confirmed\n" +
+	return "# Made by golem apply --confirm-within; golem confirm removes it.\n[Unit]\nDescription=Roll back " + systemd.Literal(r.About) + ", which nobody confirmed\n" +
 		"DefaultDependencies=no\nAfter=sysinit.target local-fs.target basic.target\n" +
-		"RequiresMountsFor=" + units.Quote(r.Argv[0]) + "\nConditionFileIsExecutable=" + units.Literal(r.Argv[0]) + "\n" +
+		"RequiresMountsFor=" + systemd.Quote(r.Argv[0]) + "\nConditionFileIsExecutable=" + systemd.Literal(r.Argv[0]) + "\n" +
 		"Conflicts=shutdown.target\nBefore=shutdown.target\nStartLimitIntervalSec=0\n\n" +
-		"[Service]\nType=oneshot\nExecStart=" + units.CommandLine(r.Argv) + "\n" +
+		"[Service]\nType=oneshot\nExecStart=" + systemd.CommandLine(r.Argv) + "\n" +
 		"TimeoutStartSec=infinity\nRestart=on-failure\nRestartSec=15s\n\n[Install]\nWantedBy=multi-user.target\n"
 }
 
 func (r Rollback) timerText() string {
-	return "# Made by golem apply --confirm-within; golem confirm removes it.\n[Unit]\nDescription=Roll back " + units.Literal(r.About) + " unless somebody confirms it\n\n" +
+	return "# Made by golem apply --confirm-within; golem confirm removes it.\n[Unit]\nDescription=Roll back " + systemd.Literal(r.About) + " unless somebody confirms it\n\n" +
 		fmt.Sprintf("[Timer]\nOnActiveSec=%dms\nAccuracySec=100ms\n", r.Delay.Milliseconds())
 }
 

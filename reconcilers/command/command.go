@@ -8,9 +8,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -174,7 +174,7 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 	if now.Unsure != "" {
 		needs[now.Unsure] = port.Strings(g.Attrs, now.Unsure)[0]
 	}
-	if err := accounts.CheckOrder(w, g, "user", port.Str(g.Attrs, "user"), needs); err != nil {
+	if err := passwd.CheckOrder(w, g, "user", port.Str(g.Attrs, "user"), needs); err != nil {
 		return to, err
 	}
 	to.Missing = missing(ctx, w, g, "run")

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -258,5 +258,5 @@ func (*missingError) Is(target error) bool { return target == unix.ENOENT }
 
 // credentials returns as whom a glyph's commands run, with the environment variables that tell of it.
 func credentials(ctx context.Context, w *port.World, g *scrolls.Glyph) (*host.Credentials, []string, error) {
-	return accounts.RunAs(ctx, w, port.Str(g.Attrs, "user"))
+	return passwd.RunAs(ctx, w, port.Str(g.Attrs, "user"))
 }

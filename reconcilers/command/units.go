@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -52,7 +53,7 @@ func unitsToStop(ctx context.Context, w *port.World, held *Held) []string {
 		return nil
 	}
 	// It fails if one of them does not run, and tells of each all the same.
-	said, _ := w.Host.Run(ctx, host.QueryTimeout, append([]string{"systemctl", "is-active", "--"}, made...)...)
+	said, _ := systemd.Query(ctx, w.Host, append([]string{"is-active", "--"}, made...)...)
 	states := strings.Fields(string(said.Stdout))
 	if len(states) != len(made) {
 		return nil
@@ -67,10 +68,9 @@ func unitsToStop(ctx context.Context, w *port.World, held *Held) []string {
 }
 
 // systemctl has systemd do something to some units. Without any, only daemon-reload is something to do.
-func systemctl(ctx context.Context, w *port.World, verb string, units []string) error {
-	if len(units) == 0 && verb != "daemon-reload" {
+func systemctl(ctx context.Context, w *port.World, verb string, ids []string) error {
+	if len(ids) == 0 && verb != "daemon-reload" {
 		return nil
 	}
-	_, err := w.Host.Do(ctx, host.Command{Argv: append([]string{"systemctl", verb}, units...), Changes: true, Timeout: w.Timeout})
-	return err
+	return systemd.ChangeHost(ctx, w.Host, w.Timeout, append([]string{verb}, ids...)...)
 }

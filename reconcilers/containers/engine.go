@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -77,7 +78,7 @@ func (e *NoEngineError) Hint() string {
 // comes says that the plan has a package that brings the engine.
 func (e engine) comes() bool {
 	return !e.w.Applying && slices.ContainsFunc(enginePackages[e.name], func(name string) bool {
-		return e.w.InForce(scrolls.MakeKey("apt", name)) != nil
+		return installed.Declared(e.w, name)
 	})
 }
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
 	"golem/scrolls"
 )
 
@@ -314,10 +314,10 @@ func (t *turn) warnOfBoot(ctx context.Context) {
 	const unit = "podman-restart.service"
 	restart := port.Str(t.v.Glyph.Attrs, "restart")
 	if t.e.name != "podman" || restart != "always" && restart != "unless-stopped" || !t.w.Host.Systemd() ||
-		t.w.InForce(scrolls.MakeKey(units.Kind.Name, unit)) != nil {
+		t.w.InForce(scrolls.MakeKey("service", unit)) != nil {
 		return
 	}
-	u, err := units.Find(ctx, t.w, unit)
+	u, err := systemd.Find(ctx, t.w, unit)
 	if err != nil || u.File == "enabled" {
 		return
 	}

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -49,7 +49,7 @@ var baseSettings = []string{
 
 // runnerFor returns a runner for a glyph's user, in a directory.
 func runnerFor(ctx context.Context, w *port.World, g *scrolls.Glyph, dir string) (runner, error) {
-	as, env, err := accounts.RunAs(ctx, w, port.Str(g.Attrs, "user"))
+	as, env, err := passwd.RunAs(ctx, w, port.Str(g.Attrs, "user"))
 	return runner{w: w, dir: dir, gitDir: dir + "/.git", commonDir: dir + "/.git", as: as, env: env}, err
 }
 
@@ -58,7 +58,7 @@ func ownerOf(ctx context.Context, w *port.World, dir string) (runner, error) {
 	n, err := w.Lstat(dir)
 	r := runner{w: w, dir: dir}
 	if err == nil && n.UID != w.Host.UID {
-		r.as, r.env, err = accounts.RunAs(ctx, w, w.Host.UserName(n.UID))
+		r.as, r.env, err = passwd.RunAs(ctx, w, w.Host.UserName(n.UID))
 	}
 	if err == nil {
 		r.gitDir, err = r.follow(dir+"/.git", dir+"/.git")

@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"golem/reconcilers/internal/mountinfo"
 )
 
-// A mount is one line of proc_pid_mountinfo(5).
+// A mount has the facts that Sync needs of a line of mountinfo.
 type mount struct {
 	at, device, kind string
 	writable         bool
@@ -33,7 +35,7 @@ func (m mount) onDisk() bool {
 
 // localMounts lists the mounts that Sync covers, by their paths on the host. Without /proc there are none.
 func (h *Host) localMounts() ([]mount, error) {
-	table, err := os.ReadFile("/proc/self/mountinfo")
+	table, err := os.ReadFile(mountinfo.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -80,22 +82,13 @@ func localBelow(root string, all []mount) []mount {
 }
 
 func parseMounts(table string) []mount {
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\043`, "#", `\134`, `\`).Replace
 	var all []mount
-	for line := range strings.SplitSeq(table, "\n") {
-		ofMount, ofSystem, _ := strings.Cut(line, " - ")
-		own, system := strings.Split(ofMount, " "), strings.Split(ofSystem, " ")
-		if len(own) < 6 || len(system) < 3 {
-			continue
-		}
-		m := mount{at: unescape(own[4]), device: own[2], writable: strings.HasPrefix(own[5], "rw")}
-		m.kind, _, _ = strings.Cut(system[0], ".")
-		for option := range strings.SplitSeq(system[2], ",") {
+	for _, line := range mountinfo.Parse(table) {
+		m := mount{at: line.At, device: line.Device, writable: line.Writable()}
+		m.kind, _, _ = strings.Cut(line.Type, ".")
+		for _, option := range line.SuperOptions {
 			if dir, ok := strings.CutPrefix(option, "upperdir="); ok {
-				m.upper = unescape(dir)
-			}
-			if option == "ro" || option == "emergency_ro" {
-				m.writable = false
+				m.upper = dir
 			}
 		}
 		all = append(all, m)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/ownfile"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -142,7 +143,7 @@ func (modules) Undeclare(_ context.Context, _ *port.World, v single.View[Module]
 func (modules) Prepare(w *port.World, t *port.Turn, c single.Change[Module]) error {
 	if work, ok := t.Work.(*single.Work[Module]); ok && c.To.Loaded && !c.From.Loaded && !c.Reverse {
 		brings, err := needs(w, c.Resource)
-		if err != nil && (w.Applying || len(port.PendingPackages(w)) == 0) {
+		if err != nil && (w.Applying || len(installed.Pending(w)) == 0) {
 			return &port.AttrError{Attr: "name", Summary: "Module cannot be loaded", Err: err}
 		}
 		work.Change.To.Brought = brings

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
@@ -98,7 +99,7 @@ func (locales) Prepare(w *port.World, t *port.Turn, c single.Change[Locale]) err
 	if !c.To.There && w.Host.Booted {
 		return announceBackups(w, t)
 	}
-	if c.Reverse || !c.To.There || !w.Applying && len(port.PendingPackages(w)) > 0 {
+	if c.Reverse || !c.To.There || !w.Applying && len(installed.Pending(w)) > 0 {
 		return nil
 	}
 	source, _ := split(c.Resource)

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
 )
 
 // users says what keeps a file system from being unmounted; "" for nothing. What the run has stopped by now does not count.
@@ -32,7 +32,7 @@ func users(w *port.World, target string) (string, error) {
 			continue
 		}
 		dir := path.Join(w.Host.Root, "proc", name)
-		if running, planned := units.Foreseen(w, host.ServiceOf(dir+"/cgroup")); planned && !running {
+		if running, planned := systemd.Planned(w, host.ServiceOf(dir+"/cgroup")); planned && !running {
 			continue
 		}
 		comm, _ := os.ReadFile(dir + "/comm") // it may have ended just now

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/mountinfo"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
@@ -119,7 +120,7 @@ func (swaps) Look(_ context.Context, w *port.World, file string) (Swap, error) {
 	now := Swap{}
 	real := device(w, file)
 	for line := range strings.Lines(port.ReadSmall(w.Host, "/proc/swaps")) {
-		if f := strings.Fields(line); len(f) > 1 && unescaped(f[0]) == real {
+		if f := strings.Fields(line); len(f) > 1 && mountinfo.Unescape(f[0]) == real {
 			now.Used = true
 		}
 	}

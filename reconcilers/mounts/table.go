@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/mountinfo"
 	"golem/reconcilers/port"
 )
 
@@ -23,7 +24,7 @@ func (m Mount) is() bool { return m.Type != "" }
 
 // table reads what the kernel has mounted, by directory (proc_pid_mountinfo(5)). What was mounted last on one counts.
 func table(w *port.World) (map[string]Mount, error) {
-	at, err := w.Resolve("/proc/self/mountinfo", false)
+	at, err := w.Resolve(mountinfo.Path, false)
 	if err != nil {
 		return nil, err
 	}
@@ -34,19 +35,10 @@ func table(w *port.World) (map[string]Mount, error) {
 	defer f.Close()
 	text, err := io.ReadAll(f)
 	all := map[string]Mount{}
-	for line := range strings.Lines(string(text)) {
-		own, system, _ := strings.Cut(line, " - ")
-		o, s := strings.Fields(own), strings.Fields(system)
-		if len(o) > 5 && len(s) > 1 {
-			all[unescaped(o[4])] = Mount{unescaped(s[1]), s[0], o[5], unescaped(o[3])}
-		}
+	for _, m := range mountinfo.Parse(string(text)) {
+		all[m.At] = Mount{m.Source, m.Type, strings.Join(m.Options, ","), m.Root}
 	}
-	return all, host.Wrap(err, "read", "/proc/self/mountinfo")
-}
-
-// unescaped returns a field of the kernel's table as it is.
-func unescaped(field string) string {
-	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\043`, "#", `\134`, `\`).Replace(field)
+	return all, host.Wrap(err, "read", mountinfo.Path)
 }
 
 // tags are the ways to name a device by what is on it, with the directories in which udev has links to it.

@@ -49,7 +49,7 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 	return len(turns)
 }
 
-// Join implements port.Reconciler.
+// PlanBatch implements port.Reconciler.
 func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Turn) error {
 	v, err := look(ctx, w)
 	if err != nil {

@@ -111,9 +111,8 @@ func (c *cache) touch(e effect, key scrolls.Key) {
 	c.replaces = c.replaces || e.From.Installed()
 }
 
-// Pending lists the packages that the turns so far install and that are not on the host yet.
-// port.PendingPackages asks for it.
-func (c *cache) Pending() []string {
+// pending lists the packages that the turns so far install and that are not on the host yet.
+func (c *cache) pending() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var names []string

@@ -3,7 +3,7 @@ package packages
 import (
 	"slices"
 
-	"golem/reconcilers/units"
+	"golem/reconcilers/internal/systemd"
 )
 
 // A package's scripts usually stop its units before it goes. Where none does, a unit would run on without a file.
@@ -45,22 +45,22 @@ func (v view) stopLeft(tx *transaction) error {
 		return err
 	}
 	v.w.Host.UnitFilesChanged = true // which systemd has to know, to tell whose file is gone
-	if err := units.RereadFiles(v.ctx, v.w); err != nil {
+	if err := systemd.RereadFiles(v.ctx, v.w); err != nil {
 		return err
 	}
-	found, err := units.FindAll(v.ctx, v.w, left...)
+	found, err := systemd.FindAll(v.ctx, v.w, left...)
 	if err != nil {
 		return err
 	}
-	return units.Stop(v.ctx, v.w, slices.DeleteFunc(left, func(id string) bool { return found[id].Known() })...)
+	return systemd.Stop(v.ctx, v.w, slices.DeleteFunc(left, func(id string) bool { return found[id].Known() })...)
 }
 
 func (v view) stillRunning(ids []string) ([]string, error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	units.Forget(v.w)
-	found, err := units.FindAll(v.ctx, v.w, ids...)
+	systemd.Invalidate(v.w)
+	found, err := systemd.FindAll(v.ctx, v.w, ids...)
 	return slices.DeleteFunc(ids, func(id string) bool { return found[id] == nil || !found[id].Running() }), err
 }
 
@@ -71,14 +71,14 @@ func (v view) startLeft(effects []effect) error {
 		return nil
 	}
 	v.w.Host.UnitFilesChanged = true
-	if err := units.RereadFiles(v.ctx, v.w); err != nil {
+	if err := systemd.RereadFiles(v.ctx, v.w); err != nil {
 		return err
 	}
-	units.Forget(v.w)
-	found, err := units.FindAll(v.ctx, v.w, ids...)
+	systemd.Invalidate(v.w)
+	found, err := systemd.FindAll(v.ctx, v.w, ids...)
 	for _, id := range ids {
 		if err == nil && found[id].Known() {
-			err = units.Start(v.ctx, v.w, id)
+			err = systemd.Start(v.ctx, v.w, id)
 		}
 	}
 	return err

@@ -86,7 +86,7 @@ func (v view) turn(r port.Request, now State) (*port.Turn, error) {
 	return t.out(), nil
 }
 
-// Fit implements port.Reconciler. It works a turn out again if an earlier one changes its package.
+// Prepare implements port.Reconciler. It works a turn out again if an earlier one changes its package.
 func (Reconciler) Prepare(w *port.World, out *port.Turn) error {
 	if out.ByProduct() {
 		return nil

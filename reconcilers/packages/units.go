@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
 	"golem/scrolls"
 )
 
@@ -60,21 +60,21 @@ func (b *batch) runningUnits(resource string, key scrolls.Key, removed bool) ([]
 	var names []string
 	for _, line := range strings.Split(list, "\n") {
 		dir, name := path.Split(line)
-		if slices.Contains(host.UnitDirs, strings.TrimSuffix(dir, "/")) && units.Suffix(name) != "" && !strings.Contains(name, "@.") && !slices.Contains(names, name) {
+		if slices.Contains(host.UnitDirs, strings.TrimSuffix(dir, "/")) && systemd.Suffix(name) != "" && !strings.Contains(name, "@.") && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
 	if len(names) == 0 {
 		return nil, nil
 	}
-	found, err := units.FindAll(b.ctx, b.w, names...)
+	found, err := systemd.FindAll(b.ctx, b.w, names...)
 	if err != nil {
 		return nil, err
 	}
 	var running []string
 	for _, name := range names {
 		if removed && found[name].Known() {
-			units.Removes(b.w, key, found[name].ID)
+			systemd.Removes(b.w, key, found[name].ID)
 		}
 		if u := found[name]; u.Running() && !slices.Contains(running, u.ID) {
 			running = append(running, u.ID)

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -49,7 +49,7 @@ func withOwner(w *port.World, a scrolls.Attrs, n host.Node) scrolls.Attrs {
 // that hold passwords.
 func adoptFile(_ context.Context, w *port.World, p string) (scrolls.Attrs, error) {
 	const maxSize = 1 << 20
-	if base := strings.TrimSuffix(p, "-"); base == accounts.ShadowFile || base == accounts.GshadowFile {
+	if base := strings.TrimSuffix(p, "-"); base == passwd.ShadowFile || base == passwd.GshadowFile {
 		return nil, port.Refuse("passwords stand in it; adopt the users and groups, one by one")
 	}
 	n, err := observeType(w, p, host.File, maxSize)

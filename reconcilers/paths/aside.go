@@ -5,9 +5,9 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -49,10 +49,8 @@ func checkAside(w *port.World, dir string) error {
 	if slices.ContainsFunc(slices.Collect(maps.Values(w.Ledger)), func(e *state.Entry) bool { return e != nil && inside(e.Sort, e.Resource) }) {
 		return fmt.Errorf("%s holds directories that golem created and removes only at the end of a run; apply the scroll once without this, and then with it", p)
 	}
-	for line := range strings.Lines(port.ReadSmall(w.Host, "/etc/passwd")) {
-		if f := strings.Split(line, ":"); len(f) > 5 && (f[5] == dir || host.Beneath(f[5], dir)) {
-			return fmt.Errorf("%s is the home of %s, or holds it; golem removes no home", p, host.Quoted(f[0]))
-		}
+	if user, found := passwd.HomeIn(w.Host, dir); found {
+		return fmt.Errorf("%s is the home of %s, or holds it; golem removes no home", p, host.Quoted(user))
 	}
 	return nil
 }

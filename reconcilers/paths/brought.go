@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -26,7 +26,7 @@ func tellBrought(w *port.World, t *port.Turn) {
 		}
 		c := changeOf(t, g.Key)
 		if isNothing(g) && c != nil {
-			if who := packages.MayBring(w, t.Resource, true); who != "" {
+			if who := installed.MayBring(w, t.Resource, true); who != "" {
 				c.Reason = strings.TrimPrefix(c.Reason+"; removed if "+who+" brings it", "; ")
 			}
 			continue
@@ -35,11 +35,11 @@ func tellBrought(w *port.World, t *port.Turn) {
 			continue
 		}
 		usual := map[*port.Kind]int{&FileKind: host.DefaultFileMode, &DirectoryKind: host.DefaultDirMode}[kindOf(g)]
-		if who := packages.MayBring(w, t.Resource, true); who != "" && usual != 0 {
+		if who := installed.MayBring(w, t.Resource, true); who != "" && usual != 0 {
 			c.Reason = strings.TrimPrefix(fmt.Sprintf("%s; mode %04o, or as %s brings it", c.Reason, usual, who), "; ")
 		}
 	}
-	if who := packages.MayBring(w, t.Resource, false); who != "" {
+	if who := installed.MayBring(w, t.Resource, false); who != "" {
 		for i := range t.Changes {
 			c := &t.Changes[i]
 			c.Reason = strings.Replace(c.Reason, madeForIt, madeForIt+", unless "+who+" brings it", 1)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -14,7 +14,7 @@ import (
 // Rank implements port.Ranker: a directory above a home goes when the home's user has gone.
 func (Reconciler) Rank(t *port.Turn, wave []*port.Turn) int {
 	if slices.ContainsFunc(wave, func(o *port.Turn) bool {
-		home := accounts.MadeHomeBefore(o)
+		home := installed.Homes().MadeHomeBefore(o)
 		return home != "" && host.Beneath(home, t.Resource)
 	}) {
 		return port.RankAboveHome

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/archives"
 	"golem/reconcilers/host"
 	"golem/reconcilers/place"
@@ -160,7 +159,7 @@ func declared(w *port.World, g *scrolls.Glyph, kind *port.Kind, resource string)
 		n.Mode = mode
 	}
 	if place.SetOwner(w, &n, g) != nil {
-		n.UID = w.Host.PlaceholderID(accounts.UserSort, port.Str(g.Attrs, "owner")) // Turn reports an unknown one
+		n.UID = w.Host.PlaceholderID(port.UserSort, port.Str(g.Attrs, "owner")) // Turn reports an unknown one
 	}
 	if n.Type == host.Link {
 		n.Target = host.Bytes(port.Str(g.Attrs, "target"))

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -109,7 +109,7 @@ func awaitFile(w *port.World, t *port.Turn) error {
 	if !t.Awaits || t.Step == nil {
 		return nil
 	}
-	who := packages.MayBring(w, t.Resource, false)
+	who := installed.MayBring(w, t.Resource, false)
 	if who == "" && !w.AfterPrograms {
 		return errNoFile(host.Quoted(t.Resource))
 	}

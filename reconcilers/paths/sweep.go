@@ -6,7 +6,7 @@ import (
 	"sort"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
@@ -80,7 +80,7 @@ func madeAfterAll(w *port.World, body port.LedgerBody) (bool, error) {
 	if body.Made || body.BroughtBy == "" {
 		return body.Made, nil
 	}
-	there, err := packages.IsInstalled(context.Background(), w, body.BroughtBy)
+	there, err := installed.Has(context.Background(), w, body.BroughtBy)
 	return !there, err
 }
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -96,14 +96,14 @@ func WithMetadata(w *port.World, n host.Node, g, was *scrolls.Glyph, beneath, no
 // SetOwner gives a node the declared owner and group.
 func SetOwner(w *port.World, n *host.Node, g *scrolls.Glyph) error {
 	if name, ok := g.Attrs["owner"].(string); ok {
-		uid, err := accounts.UserID(w, g, "owner", name)
+		uid, err := passwd.UserID(w, g, "owner", name)
 		if err != nil {
 			return err
 		}
 		n.UID = uid
 	}
 	if name, ok := g.Attrs["group"].(string); ok {
-		gid, err := accounts.GroupID(w, g, "group", name)
+		gid, err := passwd.GroupID(w, g, "group", name)
 		if err != nil {
 			return err
 		}

@@ -4,9 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
 )
 
@@ -15,7 +14,7 @@ import (
 func Provenances(w *port.World) map[string]*host.Provenance {
 	return port.Remember(w, "provenances", func() map[string]*host.Provenance {
 		all := map[string]*host.Provenance{}
-		for resource, before := range packages.FilesBefore(w) {
+		for resource, before := range installed.FilesBefore(w) {
 			listed := map[string]bool{}
 			for _, f := range before {
 				all[f.Path], listed[f.Path] = &host.Provenance{Package: resource, Before: f.Node}, true
@@ -28,8 +27,8 @@ func Provenances(w *port.World) map[string]*host.Provenance {
 				}
 			}
 		}
-		for _, r := range w.RecordsOf(accounts.UserSort) {
-			for _, p := range accounts.SkeletonFiles(w, r) {
+		for _, r := range w.RecordsOf(port.UserSort) {
+			for _, p := range installed.Homes().SkeletonFiles(w, r) {
 				all[p] = &host.Provenance{User: r.Resource, Before: host.Nothing()}
 			}
 		}
@@ -40,7 +39,7 @@ func Provenances(w *port.World) map[string]*host.Provenance {
 // Bringer is the record key of the package or user that brought what was found at a path.
 func Bringer(p *host.Provenance) string {
 	if p.User != "" {
-		return host.RecordKey(accounts.UserSort, p.User)
+		return host.RecordKey(port.UserSort, p.User)
 	}
 	return host.RecordKey(port.PackageSort, p.Package)
 }
@@ -48,8 +47,8 @@ func Bringer(p *host.Provenance) string {
 // BringerThere says whether the package with that record key is installed, or the user there with a home that golem
 // made, as the run so far leaves it.
 func BringerThere(w *port.World, key string) (bool, error) {
-	if name, ok := strings.CutPrefix(key, host.RecordKey(accounts.UserSort, "")); ok {
-		return accounts.HasMadeHome(w, name)
+	if name, ok := strings.CutPrefix(key, host.RecordKey(port.UserSort, "")); ok {
+		return installed.Homes().HasMadeHome(w, name)
 	}
-	return packages.IsInstalled(context.Background(), w, strings.TrimPrefix(key, host.RecordKey(port.PackageSort, "")))
+	return installed.Has(context.Background(), w, strings.TrimPrefix(key, host.RecordKey(port.PackageSort, "")))
 }

@@ -1,6 +1,9 @@
 package port
 
-import "golem/reconcilers/host"
+import (
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/legacy"
+)
 
 // Shower is the former name of FoundRedactor.
 //
@@ -36,3 +39,9 @@ func (w *World) Foreseen(p string) (host.Node, bool) { return w.Planned(p) }
 //
 // Deprecated: use ReleaseMemory.
 func (t *Turn) Enacted() { t.ReleaseMemory() }
+
+// PendingPackages lists the packages that the turns so far install and that the host lacks. It needs a program that imports
+// package reconcilers.
+//
+// Deprecated: use PackageManager.Pending.
+func PendingPackages(w *World) []string { return legacy.PendingPackages(w) }

@@ -3,8 +3,10 @@ package port
 import (
 	"context"
 	"encoding/json"
+	"iter"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/swap"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -60,6 +62,35 @@ type Trier interface {
 	Trials(h *host.Host) (saved json.RawMessage, files map[string]string, err error)
 	// Recall is called when a saved plan is applied. dir has the files, named by hash.
 	Recall(h *host.Host, saved json.RawMessage, dir string) error
+}
+
+// Hooks that answer other kinds while they plan. Kinds ask through package installed.
+
+// A PackageManager reports the packages that the turns so far install. A resource is a package's name in the journal.
+type PackageManager interface {
+	// KeyOf returns the key of a glyph that declares a package.
+	KeyOf(resource string) scrolls.Key
+	// IsInstalled reports whether a package is installed after the turns so far.
+	IsInstalled(ctx context.Context, w *World, resource string) (bool, error)
+	// Pending lists, sorted, the packages that the turns so far install and that the host lacks.
+	Pending(w *World) []string
+	// MayBring names, for people, the glyphs whose pending packages may contain a file; "" for none. With onlyAlike, only
+	// packages that are named like a part of the path count.
+	MayBring(w *World, file string, onlyAlike bool) string
+	// MayMake says, for people, which packages before a glyph may create a user or group; "" for none.
+	MayMake(w *World, g *scrolls.Glyph, account string) string
+	// FilesBefore yields each package that golem installed, with the state of its configuration files before that.
+	FilesBefore(w *World) iter.Seq2[string, []swap.PathNode]
+}
+
+// A HomeMaker reports the home directories that golem created for users.
+type HomeMaker interface {
+	// SkeletonFiles lists the files that golem copied into the home of a record's user.
+	SkeletonFiles(w *World, user *state.Record) []string
+	// HasMadeHome reports whether, after the turns so far, a user exists with a home that golem created.
+	HasMadeHome(w *World, user string) (bool, error)
+	// MadeHomeBefore returns the home that golem had created for a turn's user; "" for none, and for turns of other sorts.
+	MadeHomeBefore(t *Turn) string
 }
 
 // Hooks for glyphs with on_undeclare = "leave".

@@ -129,15 +129,6 @@ func Remember[T any](w *World, name string, first func() T) T {
 	return host.Remember(w.Cache, name, first)
 }
 
-// PendingPackages lists the packages that the run will have installed by this point and that are
-// not there yet. The package that keeps packages leaves them in the cache.
-func PendingPackages(w *World) []string {
-	if d, ok := w.Cache.Recall("packages").(interface{ Pending() []string }); ok {
-		return d.Pending()
-	}
-	return nil
-}
-
 // Predict notes what a turn leaves, for the turns that are worked out after it.
 func (w *World) Predict(t *Turn) {
 	if n, ok := host.NodeIn(t.Leaves); ok && t.Acts {

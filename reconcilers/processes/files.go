@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
 	"golem/scrolls"
 )
 
@@ -36,7 +36,7 @@ func planOf(g *scrolls.Glyph) plan {
 		n.Mode, n.UID, n.GID = mode, 0, 0
 		return n
 	}
-	p.paths[units.Dir+"/"+p.main] = own(host.FileNode([]byte(serviceText(g))), 0o644)
+	p.paths[systemd.Dir+"/"+p.main] = own(host.FileNode([]byte(serviceText(g))), 0o644)
 	if hidden := hiddenEnv(g); hidden != "" {
 		p.paths[envFile(name)] = own(host.FileNode([]byte(hidden)), 0o600)
 	}
@@ -46,11 +46,11 @@ func planOf(g *scrolls.Glyph) plan {
 	target := "multi-user.target"
 	if when, ok := g.Attrs["schedule"].(string); ok {
 		p.main, p.timed, target = timerOf(name), true, "timers.target"
-		p.paths[units.Dir+"/"+p.main] = own(host.FileNode([]byte(timerText(name, when))), 0o644)
+		p.paths[systemd.Dir+"/"+p.main] = own(host.FileNode([]byte(timerText(name, when))), 0o644)
 	}
 	if on, ok := g.Attrs["enabled"].(bool); !ok || on {
-		link := host.Node{Type: host.Link, Target: host.Bytes(units.Dir + "/" + p.main), UID: 0, GID: 0}
-		p.paths[units.Dir+"/"+target+".wants/"+p.main] = link
+		link := host.Node{Type: host.Link, Target: host.Bytes(systemd.Dir + "/" + p.main), UID: 0, GID: 0}
+		p.paths[systemd.Dir+"/"+target+".wants/"+p.main] = link
 	}
 	return p
 }
@@ -115,7 +115,7 @@ func serviceText(g *scrolls.Glyph) string {
 	_, timed := a["schedule"]
 	var b strings.Builder
 	b.WriteString("# Made by golem: change the scroll, not this file.\n")
-	fmt.Fprintf(&b, "[Unit]\nDescription=%s, a process of golem\n\n[Service]\n", units.Literal(name))
+	fmt.Fprintf(&b, "[Unit]\nDescription=%s, a process of golem\n\n[Service]\n", systemd.Literal(name))
 	if values, ok := port.Object(a, "settings")["Type"]; !ok {
 		typ := "exec"
 		if timed {
@@ -125,12 +125,12 @@ func serviceText(g *scrolls.Glyph) string {
 	} else {
 		fmt.Fprintf(&b, "Type=%s\n", strings.Join(settingValues(values), ""))
 	}
-	fmt.Fprintf(&b, "ExecStart=%s\n", units.CommandLine(argv(g)))
+	fmt.Fprintf(&b, "ExecStart=%s\n", systemd.CommandLine(argv(g)))
 	if len(port.Object(a, "bundle")) > 0 {
-		fmt.Fprintf(&b, "WorkingDirectory=%s\n", units.Literal(path.Join(bundleDir, name)))
+		fmt.Fprintf(&b, "WorkingDirectory=%s\n", systemd.Literal(path.Join(bundleDir, name)))
 	}
 	if user := port.Str(a, "user"); user != "" {
-		fmt.Fprintf(&b, "User=%s\n", units.Literal(user))
+		fmt.Fprintf(&b, "User=%s\n", systemd.Literal(user))
 	}
 	envLines(&b, g)
 	restart := port.Str(a, "restart")
@@ -163,7 +163,7 @@ func serviceText(g *scrolls.Glyph) string {
 
 func timerText(name, when string) string {
 	return fmt.Sprintf("# Made by golem: change the scroll, not this file.\n[Unit]\nDescription=When %s runs, a process of golem\n\n"+
-		"[Timer]\nOnCalendar=%s\nPersistent=true\n\n[Install]\nWantedBy=timers.target\n", units.Literal(name), when)
+		"[Timer]\nOnCalendar=%s\nPersistent=true\n\n[Install]\nWantedBy=timers.target\n", systemd.Literal(name), when)
 }
 
 // argv is the command as the process runs it.
@@ -179,13 +179,13 @@ func argv(g *scrolls.Glyph) []string {
 // variables stand in a file that only root can read.
 func envLines(b *strings.Builder, g *scrolls.Glyph) {
 	if slices.Contains(g.Secret, "env") {
-		fmt.Fprintf(b, "EnvironmentFile=%s\n", units.Literal(envFile(port.Str(g.Attrs, "name"))))
+		fmt.Fprintf(b, "EnvironmentFile=%s\n", systemd.Literal(envFile(port.Str(g.Attrs, "name"))))
 		return
 	}
 	env := port.Object(g.Attrs, "env")
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		value, _ := env[name].(string)
-		fmt.Fprintf(b, "Environment=%s\n", units.Quote(name+"="+value))
+		fmt.Fprintf(b, "Environment=%s\n", systemd.Quote(name+"="+value))
 	}
 }
 

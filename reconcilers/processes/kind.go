@@ -10,8 +10,8 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
 )
@@ -112,7 +112,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		wrong("schedule", "Schedule is empty", "Write it as OnCalendar has it, like \"daily\" or \"Mon *-*-* 03:00\".")
 	}
 	for _, attr := range []string{"schedule", "user"} {
-		if why := units.Unwritable(port.Str(a, attr)); why != "" {
+		if why := systemd.Unwritable(port.Str(a, attr)); why != "" {
 			wrong(attr, "Text does not fit into a unit", "%q %s.", port.Str(a, attr), why)
 		}
 	}
@@ -226,7 +226,7 @@ func checkSettings(a scrolls.Attrs) []scrolls.Problem {
 			if value == "\x00" {
 				return one("Not a setting's value", "%s must be a text of one line, or a list of them.", name)
 			}
-			if why := units.Unwritable(value); why != "" {
+			if why := systemd.Unwritable(value); why != "" {
 				return one("Not a setting's value", "The value %q of %s %s.", value, name, why)
 			}
 		}

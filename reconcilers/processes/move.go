@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
-	"golem/reconcilers/units"
 	"golem/state"
 )
 
@@ -35,12 +35,12 @@ func (process) Enact(ctx context.Context, w *port.World, store port.Store, m sin
 			return err
 		}
 	}
-	if err := units.RereadFiles(ctx, w); err != nil {
+	if err := systemd.RereadFiles(ctx, w); err != nil {
 		return err
 	}
-	units.Forget(w)
+	systemd.Invalidate(w)
 	order := slices.Sorted(maps.Keys(m.To.Active))
-	if _, err := units.FindAll(ctx, w, order...); err != nil { // about all at once
+	if _, err := systemd.FindAll(ctx, w, order...); err != nil { // about all at once
 		return err
 	}
 	var gone error
@@ -68,21 +68,21 @@ func (r reconciler) Halt(ctx context.Context, w *port.World, s *state.Step) erro
 // stop stops the units that are not to run, the timer before what it starts.
 func stop(ctx context.Context, w *port.World, to State) error {
 	order := slices.Sorted(maps.Keys(to.Active))
-	if _, err := units.FindAll(ctx, w, order...); err != nil { // about all at once
+	if _, err := systemd.FindAll(ctx, w, order...); err != nil { // about all at once
 		return err
 	}
 	for _, unit := range slices.Backward(order) {
-		u, err := units.Find(ctx, w, unit)
+		u, err := systemd.Find(ctx, w, unit)
 		if err != nil {
 			return err
 		}
 		if isUp(to.Active[unit]) || !isUp(u.Active) && u.Job == "" {
 			continue
 		}
-		if err := units.Stop(ctx, w, unit); err != nil {
+		if err := systemd.Stop(ctx, w, unit); err != nil {
 			return err
 		}
-		if err := units.ForgetFailure(ctx, w, to.Active[unit], unit); err != nil {
+		if err := systemd.ForgetFailure(ctx, w, to.Active[unit], unit); err != nil {
 			return err
 		}
 	}
@@ -92,24 +92,24 @@ func stop(ctx context.Context, w *port.World, to State) error {
 // start starts a unit that is to run, or restarts it, and sees it stay up. A unit that is not
 // to run must not count as failed, unless it did before.
 func start(ctx context.Context, w *port.World, unit string, m single.Change[State], restart bool) error {
-	u, err := units.Find(ctx, w, unit)
+	u, err := systemd.Find(ctx, w, unit)
 	if err != nil {
 		return err
 	}
 	switch {
 	case !isUp(m.To.Active[unit]):
-		return units.ForgetFailure(ctx, w, m.To.Active[unit], unit)
+		return systemd.ForgetFailure(ctx, w, m.To.Active[unit], unit)
 	case m.Undo && !u.Known() && !isUp(u.Active):
 		return &port.GoneError{What: "start " + unit}
 	case !isUp(u.Active) && !isUp(m.From.Active[unit]):
-		err = units.Start(ctx, w, unit)
+		err = systemd.Start(ctx, w, unit)
 	case restart:
-		err = units.Restart(ctx, w, unit)
+		err = systemd.Restart(ctx, w, unit)
 	default:
 		return nil // a service that its timer has started may end by itself
 	}
 	if err == nil {
-		_, err = units.StaysUp(ctx, w, unit)
+		_, err = systemd.StaysUp(ctx, w, unit)
 	}
 	return err
 }

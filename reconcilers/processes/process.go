@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
-	"golem/reconcilers/units"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -89,7 +89,7 @@ func (r reconciler) Foresee(w *port.World, s *state.Step) error {
 		w.SetPlanned(string(up.Path), host.Nothing())
 	}
 	for unit, active := range m.To.Active {
-		units.Foresee(w, isUp(active), unit)
+		systemd.SetPlanned(w, isUp(active), unit)
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func (process) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Gly
 	for _, name := range names {
 		all = append(all, unitsOf(name)...)
 	}
-	_, err := units.FindAll(ctx, w, all...)
+	_, err := systemd.FindAll(ctx, w, all...)
 	return nil, err
 }
 
@@ -161,13 +161,13 @@ func (process) LookFor(ctx context.Context, w *port.World, v single.View[State])
 		}
 		now.Paths = append(now.Paths, pathState{Path: p, Node: n})
 	}
-	found, err := units.FindAll(ctx, w, unitsOf(t.name)...)
+	found, err := systemd.FindAll(ctx, w, unitsOf(t.name)...)
 	if err != nil {
 		return now, err
 	}
 	for _, unit := range unitsOf(t.name) {
 		now.Active[unit] = found[unit].Active
-		if running, planned := units.Foreseen(w, unit); planned {
+		if running, planned := systemd.Planned(w, unit); planned {
 			now.Active[unit] = map[bool]string{true: "active", false: "inactive"}[running]
 		}
 	}
@@ -194,7 +194,7 @@ func inOrder(a, b string) int {
 	return strings.Compare(a, b)
 }
 
-func isUnitFile(p string) bool { return strings.HasPrefix(p, units.Dir) }
+func isUnitFile(p string) bool { return strings.HasPrefix(p, systemd.Dir) }
 
 // Compared is what is compared of a process: what stands at its paths, and which units are up.
 func (process) Compared(s State) any {

@@ -7,13 +7,13 @@ import (
 	"path"
 	"slices"
 
-	"golem/reconcilers/accounts"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
-	"golem/reconcilers/units"
 	"golem/state"
 )
 
@@ -93,7 +93,7 @@ func (t *turn) decideUnits() {
 	}
 	// A timer does not start anew for the files of its service.
 	changed := slices.ContainsFunc(t.replacements, func(s *swap.Replacement) bool {
-		return s.To.Type == host.File && (!t.want.timed || s.Path == units.Dir+"/"+timer)
+		return s.To.Type == host.File && (!t.want.timed || s.Path == systemd.Dir+"/"+timer)
 	})
 	switch {
 	case !t.want.running:
@@ -115,7 +115,7 @@ func (t *turn) refuse(ctx context.Context, w *port.World, v single.View[State]) 
 	}
 	user := port.Str(v.Glyph.Attrs, "user")
 	if _, dynamic := port.Object(v.Glyph.Attrs, "settings")["DynamicUser"]; user != "" && !dynamic {
-		if _, err := accounts.UserID(w, v.Glyph, "user", user); err != nil {
+		if _, err := passwd.UserID(w, v.Glyph, "user", user); err != nil {
 			return err
 		}
 	}
@@ -135,7 +135,7 @@ func (t *turn) refuseTaken(ctx context.Context, w *port.World) error {
 		}
 	}
 	for _, unit := range []string{port.ServiceOf(t.name), timerOf(t.name)} {
-		u, err := units.Find(ctx, w, unit)
+		u, err := systemd.Find(ctx, w, unit)
 		if err != nil {
 			return err
 		}
@@ -173,7 +173,7 @@ func going(w *port.World, p string) bool {
 
 // checkCalendar asks systemd whether it understands a schedule.
 func checkCalendar(ctx context.Context, w *port.World, when string) error {
-	if !units.CanRead(ctx, w, "calendar", when) {
+	if !systemd.CanRead(ctx, w, "calendar", when) {
 		return &port.AttrError{
 			Attr: "schedule", Summary: "Not a schedule",
 			Err: fmt.Errorf(`systemd cannot read %q as a schedule. Write a calendar event of systemd.time(7), like "daily" or "Mon *-*-* 03:00"`, when),
@@ -247,11 +247,11 @@ func (t *turn) fitStamp(w *port.World, p *port.Turn, before, after *State) error
 // fitUnits notes which units the turn brings, starts and stops.
 func (t *turn) fitUnits(w *port.World, p *port.Turn) {
 	if len(p.Set) > 0 && p.Record == nil {
-		units.Brings(w, p.Set[0].Key, unitsOf(t.name)...)
+		systemd.Brings(w, p.Set[0].Key, unitsOf(t.name)...)
 	}
 	for unit, active := range t.after.Active {
 		if up := isUp(active); up != isUp(t.before.Active[unit]) || unit == t.restart {
-			units.Foresee(w, up, unit)
+			systemd.SetPlanned(w, up, unit)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -14,13 +15,13 @@ func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scr
 	if err := port.RefuseTree(w); err != nil {
 		return nil, err
 	}
-	if err := port.RefuseFirst(CheckName("unit", name)); err != nil {
+	if err := port.RefuseFirst(systemd.CheckName("unit", name)); err != nil {
 		return nil, err
 	}
 	if !w.Host.Systemd() {
 		return nil, port.Refuse("systemd does not run here")
 	}
-	u, err := Find(ctx, w, FullName(name))
+	u, err := systemd.Find(ctx, w, systemd.FullName(name))
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +30,7 @@ func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scr
 	}
 	var wakers []string // sockets, timers and paths that run, and start the unit when it is needed
 	for _, id := range u.TriggeredBy {
-		by, err := Find(ctx, w, id)
+		by, err := systemd.Find(ctx, w, id)
 		if err != nil {
 			return nil, err
 		}
@@ -37,7 +38,7 @@ func (Reconciler) Adopt(ctx context.Context, w *port.World, _, name string) (scr
 			wakers = append(wakers, id)
 		}
 	}
-	a := scrolls.Attrs{"unit": FullName(name)}
+	a := scrolls.Attrs{"unit": systemd.FullName(name)}
 	switch {
 	case u.File == "masked":
 		if MaskedHere(w, u.ID) {

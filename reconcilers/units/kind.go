@@ -5,12 +5,13 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
 // Sort is how the journal sorts systemd's units.
-const Sort = "unit"
+const Sort = port.UnitSort
 
 // Kind is the kind service.
 var Kind = port.Kind{
@@ -37,7 +38,7 @@ var Kind = port.Kind{
 			{Name: "reload_on", Type: cty.List(cty.String), Doc: "Keys, or patterns of keys. When one of these glyphs changes, golem reloads the unit, if it runs."},
 			{Name: "restart_on", Type: cty.List(cty.String), Doc: "Keys, or patterns of keys. When one of these glyphs changes, golem restarts the unit, if it runs."},
 		},
-		Identity: func(a scrolls.Attrs) []string { return []string{FullName(port.Str(a, "unit"))} },
+		Identity: func(a scrolls.Attrs) []string { return []string{systemd.FullName(port.Str(a, "unit"))} },
 		Check:    check,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs {
 			c := scrolls.Attrs{}
@@ -46,7 +47,7 @@ var Kind = port.Kind{
 					c[name] = value
 				}
 			}
-			c["unit"] = FullName(port.Str(a, "unit"))
+			c["unit"] = systemd.FullName(port.Str(a, "unit"))
 			return c
 		},
 	},
@@ -63,7 +64,7 @@ var Kind = port.Kind{
 
 // check finds mistakes in a service that need no host to be seen.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	problems := append(CheckName("unit", port.Str(a, "unit")), port.CheckEnsure(a, "unit")...)
+	problems := append(systemd.CheckName("unit", port.Str(a, "unit")), port.CheckEnsure(a, "unit")...)
 	if port.Absent(a) {
 		return problems
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -19,8 +20,8 @@ type effects struct {
 	Fresh bool `json:"fresh,omitempty"`
 	// Made are the links by which golem enabled or masked the unit. Taken are those that
 	// golem removed.
-	Made  []Link `json:"made,omitempty"`
-	Taken []Link `json:"taken,omitempty"`
+	Made  []systemd.Link `json:"made,omitempty"`
+	Taken []systemd.Link `json:"taken,omitempty"`
 	// With are the units that golem stopped together with this one: those that would start
 	// it again, and those that need it.
 	With []string `json:"with,omitempty"`
@@ -44,7 +45,7 @@ func (e *effects) leftStopped() bool { return e.Stopped || len(e.With) > 0 }
 
 // relink notes how golem changed the unit's links. A link that is again as it was found is
 // neither made nor taken.
-func (e *effects) relink(before, after []Link) {
+func (e *effects) relink(before, after []systemd.Link) {
 	for _, l := range notIn(before, after) {
 		if hasPath(e.Made, l) {
 			e.Made = without(e.Made, l)
@@ -167,7 +168,7 @@ func declaredState(w *port.World, id string) string {
 
 // notePulled notes in the ledger which units systemd started together with this one. A unit that
 // another of the turns starts is noted by that turn.
-func (t *turn) notePulled(found map[string]*Unit, turns []*port.Turn) error {
+func (t *turn) notePulled(found map[string]*systemd.Unit, turns []*port.Turn) error {
 	var up []string
 	for _, id := range t.pulls() {
 		own := slices.ContainsFunc(turns, func(other *port.Turn) bool {

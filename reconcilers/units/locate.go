@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -27,12 +28,12 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 			names = append(names, at)
 		}
 	}
-	c := cacheOf(w)
+	c := recalledOf(w)
 	for _, g := range gone {
 		names = append(names, g.Resource)
 		c.revisions[g.Key] = g.Revision
 	}
-	found, err := FindAll(ctx, w, names...)
+	found, err := systemd.FindAll(ctx, w, names...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -41,17 +42,17 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 		u := found[name]
 		beside = slices.Concat(beside, u.TriggeredBy, u.RequiredBy)
 		if !u.Running() {
-			beside = slices.Concat(beside, u.rivals(), u.Pulls) // a start would touch them
+			beside = slices.Concat(beside, u.Rivals(), u.Pulls) // a start would touch them
 		}
 	}
-	if _, err := FindAll(ctx, w, beside...); err != nil {
+	if _, err := systemd.FindAll(ctx, w, beside...); err != nil {
 		return nil, nil, err
 	}
 	spots := map[*scrolls.Glyph]port.Spot{}
-	units := map[*scrolls.Glyph]*Unit{}
+	units := map[*scrolls.Glyph]*systemd.Unit{}
 	for _, g := range glyphs {
 		spots[g] = port.Spot{Resource: resourceOf(w, g, found)}
-		if units[g], err = Find(ctx, w, spots[g].Resource); err != nil {
+		if units[g], err = systemd.Find(ctx, w, spots[g].Resource); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -59,12 +60,12 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 }
 
 // declaredName is the full name of the unit that a glyph declares. It may be an alias.
-func declaredName(g *scrolls.Glyph) string { return FullName(port.Str(g.Attrs, "unit")) }
+func declaredName(g *scrolls.Glyph) string { return systemd.FullName(port.Str(g.Attrs, "unit")) }
 
 // resourceOf is the name under which the journal has a glyph's unit: the unit's own name.
 // Two names that the journal has already stay: one that was recorded before the unit was
 // there, and the unit's own name after an alias of it is gone, as disabling does.
-func resourceOf(w *port.World, g *scrolls.Glyph, found map[string]*Unit) string {
+func resourceOf(w *port.World, g *scrolls.Glyph, found map[string]*systemd.Unit) string {
 	name := declaredName(g)
 	if at := w.ResourceOf(g.Key); at != "" && (at == name || !found[name].Known()) {
 		return at
@@ -114,7 +115,7 @@ func duplicates(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) []p
 
 // contradictions finds units that are declared stopped though another unit, which is declared
 // running, starts them again.
-func contradictions(glyphs []*scrolls.Glyph, units map[*scrolls.Glyph]*Unit) []port.Mistake {
+func contradictions(glyphs []*scrolls.Glyph, units map[*scrolls.Glyph]*systemd.Unit) []port.Mistake {
 	running := map[string]*scrolls.Glyph{}
 	startedBy := map[string][]string{}
 	for _, g := range glyphs {

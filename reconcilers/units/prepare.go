@@ -6,8 +6,9 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/installed"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
-	"golem/scrolls"
 	"golem/state"
 )
 
@@ -23,11 +24,11 @@ func (Reconciler) Prepare(w *port.World, p *port.Turn) error {
 	}
 	switch {
 	case t.does("start"):
-		Foresee(w, true, t.Resource)
-		Foresee(w, false, t.rivals()...)
-		Foresee(w, true, slices.Concat(t.restarts, t.pulls())...)
+		systemd.SetPlanned(w, true, t.Resource)
+		systemd.SetPlanned(w, false, t.rivals()...)
+		systemd.SetPlanned(w, true, slices.Concat(t.restarts, t.pulls())...)
 	case t.does("stop"):
-		Foresee(w, false, append(t.stopsWith(), t.Resource)...)
+		systemd.SetPlanned(w, false, append(t.stopsWith(), t.Resource)...)
 	}
 	if t.Step == nil || t.ByProduct() {
 		return nil
@@ -71,14 +72,10 @@ func (t *turn) tellComing() {
 
 // comesWith says what in this run brings a unit that is not there yet; "" for nothing.
 func comesWith(w *port.World, id string) string {
-	c := cacheOf(w)
-	c.mu.Lock()
-	by := c.coming[id]
-	c.mu.Unlock()
-	if by != "" {
+	if by := systemd.BroughtBy(w, id); by != "" {
 		return by
 	}
-	for _, name := range []string{id, templateOf(id)} {
+	for _, name := range []string{id, systemd.TemplateOf(id)} {
 		for _, dir := range host.UnitDirs {
 			p := dir + "/" + name
 			if n, ok := w.Planned(p); name != "" && ok && (n.Type == host.File || n.Type == host.Link) {
@@ -94,28 +91,20 @@ func comesWith(w *port.World, id string) string {
 // name is taken for the right one, and otherwise all are named. The unit's own turn finds out.
 func packagesBringing(w *port.World, id string) string {
 	var keys []string
-	for _, name := range port.PendingPackages(w) {
-		if !w.Needed(host.RecordKey(port.PackageSort, name)) {
+	for _, p := range installed.Pending(w) {
+		if p.Key == "" {
 			continue // it comes only as a dependency
 		}
-		if bare, _, _ := strings.Cut(name, ":"); strings.HasPrefix(bare, strings.TrimSuffix(id, ".service")) {
-			return "apt:" + name
+		if bare, _, _ := strings.Cut(p.Name, ":"); strings.HasPrefix(bare, strings.TrimSuffix(id, ".service")) {
+			return string(p.Key)
 		}
-		keys = append(keys, "apt:"+name)
+		keys = append(keys, string(p.Key))
 	}
 	return strings.Join(keys, " or ")
 }
 
-// goesWithPackage says which package that this run removes brings a unit; "" for none.
-func goesWithPackage(w *port.World, id string) scrolls.Key {
-	c := cacheOf(w)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.going[id]
-}
-
 // goesWithFile is the path of a unit's file, if this run removes it; "" if not.
-func goesWithFile(w *port.World, u *Unit) string {
+func goesWithFile(w *port.World, u *systemd.Unit) string {
 	at, err := w.Resolve(u.Fragment, false)
 	if err != nil {
 		return "" // golem does not remove what it cannot reach
@@ -130,7 +119,7 @@ func goesWithFile(w *port.World, u *Unit) string {
 func rewritten(w *port.World, id string) bool {
 	for p := range w.Overlay {
 		dir, name := host.Split(p)
-		if host.HoldsUnits(p) && (name == id || name == templateOf(id) || strings.HasSuffix(dir, "/"+id+".d")) {
+		if host.HoldsUnits(p) && (name == id || name == systemd.TemplateOf(id) || strings.HasSuffix(dir, "/"+id+".d")) {
 			return true
 		}
 	}
@@ -138,8 +127,8 @@ func rewritten(w *port.World, id string) bool {
 }
 
 // willRun says whether a unit will run when the run reaches its last wave.
-func willRun(w *port.World, u *Unit) bool {
-	if running, planned := Foreseen(w, u.ID); planned && !w.Applying {
+func willRun(w *port.World, u *systemd.Unit) bool {
+	if running, planned := systemd.Planned(w, u.ID); planned && !w.Applying {
 		return running
 	}
 	return u.Running()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 )
 
@@ -16,7 +17,7 @@ func refusal(attr, summary, format string, args ...any) error {
 func (t *turn) refuseFile() error {
 	u, state := t.unit, t.want.state
 	switch {
-	case u.broken():
+	case u.Broken():
 		return refusal("unit", "Unit cannot be loaded", "systemd cannot load %s (%s); systemctl status %s says why", u.ID, u.Load, u.ID)
 	case t.cannotEnable != nil:
 		return t.cannotEnable
@@ -68,7 +69,7 @@ func (t *turn) refuseMasked() error {
 			masks = without(masks, a.links...)
 		case "put":
 			for _, l := range a.links {
-				if l.masks() {
+				if l.IsMask() {
 					masks = append(masks, l)
 				}
 			}
@@ -109,21 +110,21 @@ func (t *turn) refuseHere() error {
 	if t.unit.Load == "masked" && len(t.masks()) == 0 && !rewritten(w, id) && (t.does("start") || t.does("enable")) {
 		return refusal("unit", "Unit is masked by its package",
 			"%s is masked by what brings it (%s) and can be neither started nor enabled; a unit file of your own at %s comes before that",
-			id, host.Quoted(t.unit.Fragment), host.Quoted(Dir+"/"+id))
+			id, host.Quoted(t.unit.Fragment), host.Quoted(systemd.Dir+"/"+id))
 	}
-	if key := goesWithPackage(w, id); key != "" {
+	if key := systemd.RemovedWith(w, id); key != "" {
 		return refusal("unit", "Unit goes", "this run takes %s away, which brings %s", key, id)
 	}
 	if gone := goesWithFile(w, t.unit); gone != "" {
 		return refusal("unit", "Unit goes", "this run takes %s away, which is the file of %s", host.Quoted(gone), id)
 	}
 	if t.does("mask") {
-		p := Dir + "/" + id
+		p := systemd.Dir + "/" + id
 		n, err := w.Look(p)
 		if err != nil {
 			return err
 		}
-		if n.Type != host.Absent && !(Link{p, n}).masks() {
+		if n.Type != host.Absent && !(systemd.Link{p, n}).IsMask() {
 			return refusal("masked", "Unit cannot be masked",
 				"a mask of %s would be a link at %s, where a %s is; declare that file away first, or only disable the unit", id, host.Quoted(p), n.Type)
 		}

@@ -3,6 +3,7 @@ package units
 import (
 	"context"
 
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -55,11 +56,11 @@ func readHistory(steps []*state.Step) *history {
 			continue
 		}
 		if _, noted := h.ran[s.Resource]; !noted {
-			h.looped[s.Resource] = before.Sub == autoRestart
+			h.looped[s.Resource] = before.Sub == systemd.AutoRestart
 		}
 		note(s.Resource, before.running())
 		for id, active := range before.Beside {
-			note(id, isUp(active))
+			note(id, systemd.IsUp(active))
 		}
 		for _, id := range before.Rivals {
 			note(id, true)
@@ -95,7 +96,7 @@ func (t *turn) decideRollback() error {
 
 // startAgain is the turn that starts a unit which the ledger has as stopped by golem; nil if
 // this run is no rollback to a time when the unit ran.
-func startAgain(ctx context.Context, w *port.World, u *Unit, entry *ledgerEntry) (*port.Turn, error) {
+func startAgain(ctx context.Context, w *port.World, u *systemd.Unit, entry *ledgerEntry) (*port.Turn, error) {
 	if ran, err := ranBefore(w, u.ID); err != nil || !ran {
 		return nil, err
 	}

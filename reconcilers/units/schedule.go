@@ -2,7 +2,6 @@ package units
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -10,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -18,13 +18,6 @@ import (
 var timeKeys = map[string]string{
 	"OnCalendar": "calendar", "OnActiveSec": "timespan", "OnBootSec": "timespan", "OnStartupSec": "timespan",
 	"OnUnitActiveSec": "timespan", "OnUnitInactiveSec": "timespan", "RandomizedDelaySec": "timespan", "AccuracySec": "timespan",
-}
-
-// CanRead says whether systemd understands a time. sort is "calendar" or "timespan".
-func CanRead(ctx context.Context, w *port.World, sort, text string) bool {
-	_, err := w.Host.Run(ctx, host.QueryTimeout, "systemd-analyze", sort, "--", text)
-	var failed *host.CommandError
-	return !errors.As(err, &failed) || !strings.Contains(failed.Message, "Failed to parse") // any other error will show when the timer starts
 }
 
 // Review implements port.Reviewer. A timer with a schedule that systemd cannot read is loaded all the same, and never
@@ -40,7 +33,7 @@ func (Reconciler) Review(ctx context.Context, w *port.World, glyphs []*scrolls.G
 			key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 			key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 			sort := timeKeys[key]
-			if sort == "" || value == "" || strings.ContainsAny(value, `%\`) || CanRead(ctx, w, sort, value) {
+			if sort == "" || value == "" || strings.ContainsAny(value, `%\`) || systemd.CanRead(ctx, w, sort, value) {
 				continue
 			}
 			like := `"daily" or "Mon *-*-* 03:00"`

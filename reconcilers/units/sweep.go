@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -24,7 +25,7 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 		return nil, nil
 	}
 	sort.Strings(ids)
-	found, err := FindAll(ctx, w, ids...)
+	found, err := systemd.FindAll(ctx, w, ids...)
 	if err != nil {
 		return nil, err
 	}
@@ -67,17 +68,17 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 
 // spareNeeded takes those units out that a unit needs which goes on running. Targets do not
 // count: they only say what comes up at boot.
-func spareNeeded(ctx context.Context, w *port.World, unneeded map[string]*ledgerEntry, found map[string]*Unit) error {
+func spareNeeded(ctx context.Context, w *port.World, unneeded map[string]*ledgerEntry, found map[string]*systemd.Unit) error {
 	for changed := true; changed; {
 		changed = false
 		for id := range unneeded {
-			by, err := FindAll(ctx, w, found[id].PulledBy...)
+			by, err := systemd.FindAll(ctx, w, found[id].PulledBy...)
 			if err != nil {
 				return err
 			}
 			needed := slices.ContainsFunc(found[id].PulledBy, func(other string) bool {
 				o := by[other]
-				return o.suffix() != "target" && o.suffix() != "slice" && unneeded[o.ID] == nil && willRun(w, o)
+				return o.Suffix() != "target" && o.Suffix() != "slice" && unneeded[o.ID] == nil && willRun(w, o)
 			})
 			if needed {
 				delete(unneeded, id)
@@ -102,7 +103,7 @@ func ledgerStep(w *port.World, id string) *state.Step {
 }
 
 // ledgerTurn starts or stops a unit in the ledger, which then forgets it.
-func ledgerTurn(ctx context.Context, w *port.World, u *Unit, entry *ledgerEntry, do, reason string) (*port.Turn, error) {
+func ledgerTurn(ctx context.Context, w *port.World, u *systemd.Unit, entry *ledgerEntry, do, reason string) (*port.Turn, error) {
 	r := port.Request{Sort: Sort, Resource: u.ID, LastWave: true}
 	t := &turn{
 		Turn: &port.Turn{Request: r, Acts: true, RunsPrograms: true, Step: ledgerStep(w, u.ID)},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 )
 
@@ -91,8 +92,8 @@ func (t *turn) stopText() string {
 
 // linksText tells what taking or putting links means for the unit.
 func linksText(a action) []string {
-	masked := slices.ContainsFunc(a.links, Link.masks)
-	enabled := slices.ContainsFunc(a.links, func(l Link) bool { return !l.masks() })
+	masked := slices.ContainsFunc(a.links, systemd.Link.IsMask)
+	enabled := slices.ContainsFunc(a.links, func(l systemd.Link) bool { return !l.IsMask() })
 	var parts []string
 	if enabled {
 		parts = append(parts, map[string]string{"take": "disabled again", "put": "enabled again"}[a.do])
@@ -258,7 +259,7 @@ func (t *turn) tellStops() {
 
 // startedText says when golem started the unit, if the journal knows.
 func (t *turn) startedText() string {
-	c := cacheOf(t.w)
+	c := recalledOf(t.w)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n := c.revisions[t.key()]; n > 0 && t.did.Fresh {

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -24,7 +25,7 @@ func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, resource, action str
 	if effect == nil || err != nil || !leaves(w, g) {
 		return effect, err
 	}
-	if goesWithPackage(w, effect.Unit) != "" {
+	if systemd.RemovedWith(w, effect.Unit) != "" {
 		return nil, nil
 	}
 	if action == "restart" {
@@ -35,22 +36,19 @@ func (Reconciler) Foretell(w *port.World, g *scrolls.Glyph, resource, action str
 }
 
 func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.UnitEffect, error) {
-	c := cacheOf(w)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	u := c.seen[resource]
+	u := systemd.Cached(w, resource)
 	effect := &port.UnitEffect{Do: action, Unit: resource}
 	if u != nil {
 		effect.Unit = u.ID
 	}
-	running, planned := c.planned[resource]
+	running, planned := systemd.Planned(w, resource)
 	switch {
 	case planned && !running:
 		return nil, nil
 	case planned, u != nil && u.Running():
 		if u != nil && action == "restart" {
 			for _, id := range u.RequiredBy {
-				if o := c.seen[id]; o != nil && o.Running() && o.suffix() == "service" {
+				if o := systemd.Cached(w, id); o != nil && o.Running() && o.Suffix() == "service" {
 					effect.Along = append(effect.Along, o.ID)
 				}
 			}
@@ -76,10 +74,10 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if !w.Host.Systemd() || action == "restart" && leaves(w, g) {
 		return false, nil
 	}
-	Forget(w)
-	u, err := Find(ctx, w, resource)
+	systemd.Invalidate(w)
+	u, err := systemd.Find(ctx, w, resource)
 	if err == nil {
-		u, err = settled(ctx, w, u)
+		u, err = systemd.AwaitStable(ctx, w, u)
 	}
 	if err != nil {
 		return false, err
@@ -89,29 +87,29 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	}
 	broken := !u.Running()
 	toldUnits(w.Host).Store(u.ID, true)
-	if err := RereadFiles(ctx, w, u); err != nil {
+	if err := systemd.RereadFiles(ctx, w, u); err != nil {
 		return false, err
 	}
 	if u.Active == "failed" {
-		if err := resetFailed(ctx, w, u.ID); err != nil {
+		if err := systemd.ResetFailed(ctx, w, u.ID); err != nil {
 			return false, err
 		}
 	}
 	if broken {
 		action = "restart"
 	}
-	if err := act(ctx, w, action, u.ID); err != nil {
+	if err := systemd.Act(ctx, w, action, u.ID); err != nil {
 		return false, err
 	}
-	if action == "reload" && u.suffix() != "service" {
+	if action == "reload" && u.Suffix() != "service" {
 		return true, nil
 	}
-	_, err = StaysUp(ctx, w, u.ID)
+	_, err = systemd.StaysUp(ctx, w, u.ID)
 	return err == nil, err
 }
 
 // startsAnew says whether a trigger starts a unit that does not run.
-func startsAnew(w *port.World, g *scrolls.Glyph, u *Unit) bool {
+func startsAnew(w *port.World, g *scrolls.Glyph, u *systemd.Unit) bool {
 	if leaves(w, g) {
 		return false
 	}

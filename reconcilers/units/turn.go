@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -43,8 +44,8 @@ func wishOf(g *scrolls.Glyph) wish {
 }
 
 // about is the part of the wish that a link belongs to: masked or enabled.
-func (w wish) about(l Link) *bool {
-	if l.masks() {
+func (w wish) about(l systemd.Link) *bool {
+	if l.IsMask() {
 		return w.masked
 	}
 	return w.enabled
@@ -54,8 +55,8 @@ func (w wish) about(l Link) *bool {
 // which they are done: what prevents a start goes before it, and what would prevent it
 // comes after.
 type action struct {
-	do    string // one of actionOrder
-	links []Link // the links to take or to put
+	do    string         // one of actionOrder
+	links []systemd.Link // the links to take or to put
 }
 
 // take and put undo golem's own changes of links. The others are systemctl's words.
@@ -67,7 +68,7 @@ type turn struct {
 	w     *port.World
 	glyph *scrolls.Glyph // the declared one; nil if the unit leaves the scroll
 	layer *state.Layer   // the glyph in force, as the journal has it; nil for none
-	unit  *Unit
+	unit  *systemd.Unit
 	now   State
 	// found is the unit before golem; nil if the journal does not know it.
 	found *State
@@ -78,7 +79,7 @@ type turn struct {
 	// cannotEnable says why the unit cannot be enabled, unless this run writes its file.
 	cannotEnable error
 	// serves are the services that get their sockets from this unit.
-	serves map[string]*Unit
+	serves map[string]*systemd.Unit
 	// restarts are units that golem stopped with this one, and that start again with it.
 	restarts []string
 }
@@ -147,17 +148,17 @@ func (t *turn) look(ctx context.Context) error {
 		return fmt.Errorf("ask systemd about %s: this host is not run by it", host.Quoted(t.Resource))
 	}
 	if t.glyph != nil && t.want.state != "stopped" {
-		if err := RereadFiles(ctx, t.w); err != nil { // does nothing before this run writes unit files
+		if err := systemd.RereadFiles(ctx, t.w); err != nil { // does nothing before this run writes unit files
 			return err
 		}
 	}
-	u, err := Find(ctx, t.w, t.Resource)
+	u, err := systemd.Find(ctx, t.w, t.Resource)
 	if err != nil {
 		return err
 	}
 	aboutState := t.want.state != "" || t.layer != nil && wishOf(t.layer.Glyph).state != ""
 	if aboutState {
-		if u, err = settled(ctx, t.w, u); err != nil {
+		if u, err = systemd.AwaitStable(ctx, t.w, u); err != nil {
 			return err
 		}
 	}
@@ -166,12 +167,12 @@ func (t *turn) look(ctx context.Context) error {
 	if t.now, err = stateOf(ctx, t.w, u, t.did, aboutState && !upAlready); err != nil {
 		return err
 	}
-	if u.suffix() == "socket" {
-		if t.serves, err = FindAll(ctx, t.w, u.Triggers...); err != nil {
+	if u.Suffix() == "socket" {
+		if t.serves, err = systemd.FindAll(ctx, t.w, u.Triggers...); err != nil {
 			return err
 		}
 	}
-	c := cacheOf(t.w)
+	c := recalledOf(t.w)
 	c.mu.Lock()
 	before, recovers := c.recovered[t.Resource]
 	c.mu.Unlock()
@@ -209,9 +210,9 @@ func (t *turn) decide() error {
 	if t.glyph == nil && (t.found == nil || t.layer == nil || !t.layer.Changed) {
 		return nil // golem does not know how the unit was, or never changed it
 	}
-	if u := t.unit; t.want.state != "" && u.Known() && u.changing() && !u.loops() {
+	if u := t.unit; t.want.state != "" && u.Known() && u.Changing() && !u.Loops() {
 		return refusal("state", "Unit is between two states", "%s is %s (%s) and did not finish in %s; see what it waits for with: systemctl status %s",
-			u.ID, u.Active, u.Sub, changeTime, u.ID)
+			u.ID, u.Active, u.Sub, systemd.ChangeTime, u.ID)
 	}
 	if t.found != nil {
 		t.decideLinks()
@@ -227,7 +228,7 @@ func (t *turn) decide() error {
 	return t.refuseMasked()
 }
 
-func (t *turn) add(do string, links ...Link) { t.acts = append(t.acts, action{do, links}) }
+func (t *turn) add(do string, links ...systemd.Link) { t.acts = append(t.acts, action{do, links}) }
 
 // does says whether an action is part of the turn.
 func (t *turn) does(do string) bool {
@@ -237,14 +238,14 @@ func (t *turn) does(do string) bool {
 // decideLinks undoes golem's own changes of links, if the glyph says nothing about them.
 // Links that golem removed come back also if the glyph asks for what they do.
 func (t *turn) decideLinks() {
-	var take, put []Link
+	var take, put []systemd.Link
 	for _, l := range t.did.Made {
 		if t.want.about(l) == nil && has(t.now.Links, l) {
 			take = append(take, l)
 		}
 	}
 	for _, l := range t.did.Taken {
-		if wanted := t.want.about(l); (wanted == nil || *wanted && !l.stops()) && !hasPath(t.now.Links, l) {
+		if wanted := t.want.about(l); (wanted == nil || *wanted && !l.StopsScript()) && !hasPath(t.now.Links, l) {
 			put = append(put, l)
 		}
 	}
@@ -257,7 +258,7 @@ func (t *turn) decideLinks() {
 }
 
 // puts are the links that the turn puts back.
-func (t *turn) puts() []Link {
+func (t *turn) puts() []systemd.Link {
 	for _, a := range t.acts {
 		if a.do == "put" {
 			return slices.Clone(a.links)
@@ -267,14 +268,14 @@ func (t *turn) puts() []Link {
 }
 
 // masks are the links that mask the unit before the turn.
-func (t *turn) masks() []Link { return t.now.masksOf(t.unit.ID) }
+func (t *turn) masks() []systemd.Link { return t.now.masksOf(t.unit.ID) }
 
 func (t *turn) decideMask() {
 	if t.want.masked == nil {
 		return
 	}
 	masks := t.masks()
-	lasting := slices.ContainsFunc(append(t.puts(), masks...), func(l Link) bool { return l.masks() && !l.runtime() })
+	lasting := slices.ContainsFunc(append(t.puts(), masks...), func(l systemd.Link) bool { return l.IsMask() && !l.IsRuntime() })
 	switch {
 	case *t.want.masked && !lasting:
 		t.add("mask")
@@ -284,10 +285,10 @@ func (t *turn) decideMask() {
 }
 
 // enabling are the links that enable the unit: a target wants it, or it has another name.
-func (t *turn) enabling() []Link {
-	return slices.DeleteFunc(slices.Clone(t.now.Links), func(l Link) bool {
+func (t *turn) enabling() []systemd.Link {
+	return slices.DeleteFunc(slices.Clone(t.now.Links), func(l systemd.Link) bool {
 		dir, name := host.Split(l.Path)
-		return l.masks() || l.ofScript() || name == t.unit.ID && slices.Contains(linkDirs, dir)
+		return l.IsMask() || l.OfScript() || name == t.unit.ID && slices.Contains(systemd.LinkDirs, dir)
 	})
 }
 
@@ -305,7 +306,7 @@ func (t *turn) decideEnabled() {
 	}
 	whole := true // all links that golem made are still there
 	for _, l := range t.did.Made {
-		whole = whole && (l.masks() || has(t.now.Links, l))
+		whole = whole && (l.IsMask() || has(t.now.Links, l))
 	}
 	back := t.found != nil && t.found.File == "enabled" && len(t.puts()) > 0
 	if back || file == "enabled" && whole || masked && whole && t.wanted(false) {
@@ -320,9 +321,9 @@ func (t *turn) decideEnabled() {
 // wanted says whether a target wants the unit, be it masked or not. runtime counts links that
 // last until the next boot, too.
 func (t *turn) wanted(runtime bool) bool {
-	return slices.ContainsFunc(t.enabling(), func(l Link) bool {
+	return slices.ContainsFunc(t.enabling(), func(l systemd.Link) bool {
 		dir, name := host.Split(l.Path)
-		return (runtime || !l.runtime()) && name == t.unit.ID && !slices.Contains(linkDirs, dir)
+		return (runtime || !l.IsRuntime()) && name == t.unit.ID && !slices.Contains(systemd.LinkDirs, dir)
 	})
 }
 
@@ -385,9 +386,9 @@ func (t *turn) neededBy() string {
 
 // stillStopped says whether a unit that golem stopped with this one can start again with it.
 func (t *turn) stillStopped(id string) bool {
-	if isUp(t.now.Beside[id]) || declaredState(t.w, id) != "" {
+	if systemd.IsUp(t.now.Beside[id]) || declaredState(t.w, id) != "" {
 		return false // it is up, or its own glyph decides
 	}
 	// A socket cannot start beside its running service.
-	return t.w.Ledger[host.RecordKey(Sort, id)] != nil && !(t.unit.Running() && Suffix(id) == "socket")
+	return t.w.Ledger[host.RecordKey(Sort, id)] != nil && !(t.unit.Running() && systemd.Suffix(id) == "socket")
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -42,7 +43,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, _ port.Store, s *stat
 	if err := undoTaken(w, s.Resource, before); err != nil {
 		return err
 	}
-	return cmp.Or(RereadFiles(ctx, w), gone)
+	return cmp.Or(systemd.RereadFiles(ctx, w), gone)
 }
 
 // Foresee implements port.Reconciler.
@@ -51,7 +52,7 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 	if err != nil || !did.touchesHost() {
 		return err
 	}
-	c := cacheOf(w)
+	c := recalledOf(w)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.recovered[s.Resource] = before
@@ -60,7 +61,7 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 
 func halt(ctx context.Context, w *port.World, id string, before State, did expect) error {
 	defer w.Forget()
-	Forget(w)
+	systemd.Invalidate(w)
 	if did.Runs && !before.running() {
 		if err := undoStart(ctx, w, id, before, did); err != nil {
 			return err
@@ -77,21 +78,21 @@ func halt(ctx context.Context, w *port.World, id string, before State, did expec
 func undoStart(ctx context.Context, w *port.World, id string, before State, did expect) error {
 	var up []string
 	for _, name := range slices.Concat(did.Again, []string{id}, before.Pulls) {
-		u, err := Find(ctx, w, name)
+		u, err := systemd.Find(ctx, w, name)
 		if err != nil {
 			return err
 		}
 		if name != id && before.Beside[name] == "active" {
 			continue
 		}
-		if u.Running() || u.changing() || u.Job != "" {
+		if u.Running() || u.Changing() || u.Job != "" {
 			up = append(up, u.ID)
 		}
 	}
-	if err := Stop(ctx, w, up...); err != nil {
+	if err := systemd.Stop(ctx, w, up...); err != nil {
 		return err
 	}
-	return ForgetFailure(ctx, w, before.Active, id)
+	return systemd.ForgetFailure(ctx, w, before.Active, id)
 }
 
 // undoMade removes the links that a step made.
@@ -100,15 +101,15 @@ func undoMade(w *port.World, id string, before State) error {
 	if err != nil {
 		return err
 	}
-	defer Forget(w)
+	defer systemd.Invalidate(w)
 	for _, l := range notIn(now.Links, before.Links) {
-		if err := RemoveLink(w.Host, l); err != nil {
+		if err := systemd.RemoveLink(w.Host, l); err != nil {
 			return err
 		}
 	}
 	// An empty directory of wants has no effect, so it may go whoever made it.
 	for _, dir := range without(now.Dirs, before.Dirs...) {
-		if err := RemoveEmptyDir(w.Host, dir.Path); err != nil {
+		if err := systemd.RemoveEmptyDir(w.Host, dir.Path); err != nil {
 			return err
 		}
 	}
@@ -122,7 +123,7 @@ func undoTaken(w *port.World, id string, before State) error {
 	if err != nil {
 		return err
 	}
-	defer Forget(w)
+	defer systemd.Invalidate(w)
 	return restoreLinks(w, slices.Concat(notIn(before.Links, now.Links), before.Masks), before.Dirs)
 }
 
@@ -132,22 +133,22 @@ func undoStop(ctx context.Context, w *port.World, id string, before State) error
 	if err != nil {
 		return err
 	}
-	u, err := Find(ctx, w, id)
+	u, err := systemd.Find(ctx, w, id)
 	if err != nil {
 		return err
 	}
 	var busy []string // running units that have to stop for a socket to start
 	var gone error
-	if before.Sub == autoRestart && !u.Known() && !u.Running() {
+	if before.Sub == systemd.AutoRestart && !u.Known() && !u.Running() {
 		gone = &port.GoneError{What: "start " + id}
-	} else if before.Sub == autoRestart {
+	} else if before.Sub == systemd.AutoRestart {
 		if err := startLoop(ctx, w, id); err != nil {
 			return err
 		}
 	} else if before.running() && !u.Running() {
 		down = append(down, id)
-		if u.suffix() == "socket" {
-			if busy, err = running(ctx, w, u.Triggers); err != nil {
+		if u.Suffix() == "socket" {
+			if busy, err = systemd.RunningOf(ctx, w, u.Triggers); err != nil {
 				return err
 			}
 			down = append(down, busy...)
@@ -158,14 +159,14 @@ func undoStop(ctx context.Context, w *port.World, id string, before State) error
 			down = append(down, id)
 		}
 	}
-	if err := Stop(ctx, w, busy...); err != nil {
+	if err := systemd.Stop(ctx, w, busy...); err != nil {
 		return err
 	}
 	if len(down) > 0 {
 		if err := liftMasks(w, down, id, before); err != nil {
 			return err
 		}
-		if err := RereadFiles(ctx, w, u); err != nil {
+		if err := systemd.RereadFiles(ctx, w, u); err != nil {
 			return err
 		}
 		left, missing, err := dropGone(ctx, w, down)
@@ -184,14 +185,14 @@ func undoStop(ctx context.Context, w *port.World, id string, before State) error
 // that one of them is a socket.
 func stoppedBeside(ctx context.Context, w *port.World, before State) (down []string, socket bool, err error) {
 	ids := slices.Concat(before.up(), before.Rivals, before.Serves)
-	found, err := FindAll(ctx, w, ids...)
+	found, err := systemd.FindAll(ctx, w, ids...)
 	if err != nil {
 		return nil, false, err
 	}
 	for _, id := range ids {
 		if !found[id].Running() {
 			down = append(down, id)
-			socket = socket || Suffix(id) == "socket"
+			socket = socket || systemd.Suffix(id) == "socket"
 		}
 	}
 	return down, socket, nil
@@ -199,10 +200,10 @@ func stoppedBeside(ctx context.Context, w *port.World, before State) (down []str
 
 // liftMasks removes the masks of units that are about to start. undoTaken puts them back.
 func liftMasks(w *port.World, down []string, id string, before State) error {
-	defer Forget(w)
+	defer systemd.Invalidate(w)
 	for _, l := range slices.Concat(before.masksOf(id), before.Masks) {
 		if _, name := host.Split(l.Path); slices.Contains(down, name) {
-			if err := RemoveLink(w.Host, l); err != nil {
+			if err := systemd.RemoveLink(w.Host, l); err != nil {
 				return err
 			}
 		}
@@ -213,14 +214,14 @@ func liftMasks(w *port.World, down []string, id string, before State) error {
 // undoPulls stops units that did not run before the step and started with those that it
 // brought back, unless something else needs them.
 func undoPulls(ctx context.Context, w *port.World, before State) error {
-	found, err := FindAll(ctx, w, before.Pulls...)
+	found, err := systemd.FindAll(ctx, w, before.Pulls...)
 	if err != nil {
 		return err
 	}
 	var up []string
 	for _, id := range before.Pulls {
 		u := found[id]
-		if !u.Running() && !u.changing() && u.Job == "" {
+		if !u.Running() && !u.Changing() && u.Job == "" {
 			continue
 		}
 		needs, err := besideOf(ctx, w, u, u.RequiredBy)
@@ -235,12 +236,12 @@ func undoPulls(ctx context.Context, w *port.World, before State) error {
 			up = append(up, id)
 		}
 	}
-	return Stop(ctx, w, up...)
+	return systemd.Stop(ctx, w, up...)
 }
 
 // dropGone leaves out the units that are not there any more. gone is a GoneError if there is one.
 func dropGone(ctx context.Context, w *port.World, ids []string) (left []string, gone, err error) {
-	found, err := FindAll(ctx, w, ids...)
+	found, err := systemd.FindAll(ctx, w, ids...)
 	for _, name := range ids {
 		if u := found[name]; err == nil && !u.Known() && !u.Running() {
 			gone = &port.GoneError{What: "start " + name}
@@ -257,14 +258,14 @@ func startInOrder(ctx context.Context, w *port.World, ids []string, id string) e
 		switch {
 		case name == id:
 			return 1
-		case slices.Contains([]string{"socket", "timer", "path"}, Suffix(name)):
+		case slices.Contains([]string{"socket", "timer", "path"}, systemd.Suffix(name)):
 			return 0
 		}
 		return 2
 	}
 	slices.SortStableFunc(ids, func(a, b string) int { return rank(a) - rank(b) })
 	for _, name := range ids {
-		if err := Start(ctx, w, name); err != nil {
+		if err := systemd.Start(ctx, w, name); err != nil {
 			return err
 		}
 	}

@@ -1,5 +1,3 @@
-// Package passwd serves every kind that deals with local accounts: it locks the account files, and finds the files
-// that an account owns.
 package passwd
 
 import (

@@ -49,7 +49,7 @@ func walk(h *host.Host, dir string, dev uint64, visit func(string, *unix.Stat_t)
 	return nil
 }
 
-// foreignFS says whether a file system holds no files of this host: it is one of the kernel's
+// foreignFS reports whether a file system holds no files of this host: it is one of the kernel's
 // own, or another machine's.
 func foreignFS(dir string) bool {
 	var st unix.Statfs_t

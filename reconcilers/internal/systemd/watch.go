@@ -1,4 +1,4 @@
-package units
+package systemd
 
 import (
 	"context"
@@ -29,7 +29,7 @@ func StaysUp(ctx context.Context, w *port.World, ids ...string) (failed int, err
 	}
 	restarts := make([]int, len(ids))
 	for waited := time.Duration(0); ; {
-		Forget(w)
+		Invalidate(w)
 		found, err := FindAll(ctx, w, ids...)
 		if err != nil {
 			return 0, err
@@ -43,7 +43,7 @@ func StaysUp(ctx context.Context, w *port.World, ids ...string) (failed int, err
 			if why := WhyDown(u, restarts[i]); why != "" {
 				return i, Explain(ctx, w, "start", u.ID, errors.New(why))
 			}
-			mayEnd = mayEnd || u.suffix() == "service" && u.Sub != "exited"
+			mayEnd = mayEnd || u.Suffix() == "service" && u.Sub != "exited"
 		}
 		if !mayEnd || waited >= upTime {
 			return -1, nil
@@ -66,7 +66,7 @@ func pause(ctx context.Context, w *port.World, waited *time.Duration, until time
 // had restarted it when the watch began.
 func WhyDown(u *Unit, restarts int) string {
 	switch {
-	case u.loops() || u.Restarts > restarts:
+	case u.Loops() || u.Restarts > restarts:
 		return "it ends again and again, and systemd starts it each time"
 	case u.Active == "failed":
 		return "it failed"
@@ -82,10 +82,10 @@ func WhyDown(u *Unit, restarts int) string {
 	return "it is " + u.Active
 }
 
-// staysDown watches for a while whether a stopped unit stays so.
-func staysDown(ctx context.Context, w *port.World, id string) error {
+// StaysDown watches for a while whether a stopped unit stays so.
+func StaysDown(ctx context.Context, w *port.World, id string) error {
 	for waited := time.Duration(0); ; {
-		Forget(w)
+		Invalidate(w)
 		u, err := Find(ctx, w, id)
 		if err != nil {
 			return err
@@ -180,7 +180,7 @@ func Explain(ctx context.Context, w *port.World, verb, id string, cause error) e
 			e.Err = errors.New("it failed") // the result and the log say how
 		}
 	}
-	Forget(w)
+	Invalidate(w)
 	if u, err := Find(ctx, w, id); err == nil {
 		e.Result = resultText(u)
 	}

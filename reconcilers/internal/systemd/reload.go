@@ -1,8 +1,7 @@
-package units
+package systemd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,7 +26,7 @@ func RereadFiles(ctx context.Context, w *port.World, units ...*Unit) error {
 		if err != nil {
 			return err
 		}
-		if err := systemctl(ctx, w, "daemon-reload"); err != nil {
+		if err := Change(ctx, w, "daemon-reload"); err != nil {
 			return fmt.Errorf("have systemd read its units again: %w", err)
 		}
 		if err := wakeTimers(ctx, w, broken); err != nil {
@@ -41,7 +40,7 @@ func RereadFiles(ctx context.Context, w *port.World, units ...*Unit) error {
 // brokenTimers lists the running timers whose files golem changed, and that systemd could not load
 // before that. Such a timer never fires.
 func brokenTimers(ctx context.Context, w *port.World) ([]string, error) {
-	timers := slices.DeleteFunc(unitsOf(w.Host.UnitFiles), func(id string) bool { return Suffix(id) != "timer" })
+	timers := slices.DeleteFunc(UnitsOf(w.Host.UnitFiles), func(id string) bool { return Suffix(id) != "timer" })
 	if len(timers) == 0 {
 		return nil, nil
 	}
@@ -51,7 +50,7 @@ func brokenTimers(ctx context.Context, w *port.World) ([]string, error) {
 	}
 	var broken []string
 	for _, u := range found {
-		if u.broken() && u.Running() {
+		if u.Broken() && u.Running() {
 			broken = append(broken, u.ID)
 		}
 	}
@@ -65,7 +64,7 @@ func wakeTimers(ctx context.Context, w *port.World, broken []string) error {
 		return err
 	}
 	for _, id := range broken {
-		if u := found[id]; u.Running() && !u.broken() {
+		if u := found[id]; u.Running() && !u.Broken() {
 			if err := Restart(ctx, w, id); err != nil {
 				return err
 			}
@@ -74,45 +73,8 @@ func wakeTimers(ctx context.Context, w *port.World, broken []string) error {
 	return nil
 }
 
-// broken says whether systemd cannot load the unit's files.
-func (u *Unit) broken() bool { return u.Load == "bad-setting" || u.Load == "error" }
-
-// Flush implements port.Flusher. It fails if systemd cannot load a unit any more whose file golem has
-// written, and which is in use.
-func (Reconciler) Flush(ctx context.Context, w *port.World) error {
-	if err := RereadFiles(ctx, w); err != nil {
-		return err
-	}
-	files := w.Host.UnitFiles
-	w.Host.UnitFiles = nil
-	if !w.Applying || !w.Host.Systemd() {
-		return nil
-	}
-	files = slices.DeleteFunc(files, func(p string) bool { // what was found, or is back, is not golem's to judge
-		rec := w.Record(port.PathSort, p)
-		return rec == nil || len(rec.Layers) == 0
-	})
-	for _, id := range unitsOf(files) {
-		u, err := Find(ctx, w, id)
-		if err != nil {
-			return err
-		}
-		if !u.broken() {
-			continue
-		}
-		triggers, err := running(ctx, w, u.TriggeredBy)
-		if err != nil {
-			return err
-		}
-		if u.Running() || len(triggers) > 0 || w.Declares(Sort, id) != nil {
-			return Explain(ctx, w, "load", id, &finalError{errors.New("systemd cannot read its file")})
-		}
-	}
-	return nil
-}
-
-// unitsOf lists the units that some files belong to: unit files and drop-ins.
-func unitsOf(files []string) []string {
+// UnitsOf lists the units that some files belong to: unit files and drop-ins.
+func UnitsOf(files []string) []string {
 	var ids []string
 	for _, p := range files {
 		dir, name := host.Split(p)

@@ -1,4 +1,4 @@
-package units
+package systemd
 
 import (
 	"context"
@@ -51,24 +51,24 @@ type Unit struct {
 	After []string
 }
 
-// Known says whether there is such a unit. It may be masked.
+// Known reports whether there is such a unit. It may be masked.
 func (u *Unit) Known() bool { return u.Load != "not-found" }
 
-// Running says whether the unit is up.
-func (u *Unit) Running() bool { return isUp(u.Active) }
+// Running reports whether the unit is up.
+func (u *Unit) Running() bool { return IsUp(u.Active) }
 
-// isUp says whether an ActiveState of systemd means that a unit is up.
-func isUp(active string) bool {
+// IsUp reports whether an ActiveState of systemd means that a unit is up.
+func IsUp(active string) bool {
 	return active == "active" || active == "reloading" || active == "refreshing"
 }
 
-// changing says whether the unit is between two states.
-func (u *Unit) changing() bool {
+// Changing reports whether the unit is between two states.
+func (u *Unit) Changing() bool {
 	return u.Active == "activating" || u.Active == "deactivating" || u.Active == "reloading" || u.Active == "maintenance"
 }
 
-// suffix is the unit's type: service, socket, …
-func (u *Unit) suffix() string { return Suffix(u.ID) }
+// Suffix is the unit's type: service, socket, …
+func (u *Unit) Suffix() string { return Suffix(u.ID) }
 
 // properties are what golem asks about every unit.
 var properties = []string{
@@ -129,13 +129,13 @@ func words(list string) []string {
 	return all
 }
 
-// fromScript says whether systemd made the unit from an init script.
-func (u *Unit) fromScript() bool { return strings.HasPrefix(u.Source, "/etc/init.d/") }
+// FromScript reports whether systemd made the unit from an init script.
+func (u *Unit) FromScript() bool { return strings.HasPrefix(u.Source, "/etc/init.d/") }
 
-// loops says whether the unit ends again and again, and systemd is about to start it once more.
-func (u *Unit) loops() bool { return u.Sub == autoRestart }
+// Loops reports whether the unit ends again and again, and systemd is about to start it once more.
+func (u *Unit) Loops() bool { return u.Sub == AutoRestart }
 
-const autoRestart = "auto-restart"
+const AutoRestart = "auto-restart"
 
 // maxAsked limits the units in one question.
 const maxAsked = 300
@@ -147,8 +147,8 @@ func Show(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
 	for len(names) > 0 {
 		some := names[:min(len(names), maxAsked)]
 		names = names[len(some):]
-		argv := append([]string{"systemctl", "show", "--no-pager", "--property=" + strings.Join(properties, ","), "--"}, some...)
-		out, err := Systemctl(ctx, h, host.Command{Argv: argv, Timeout: host.QueryTimeout})
+		args := append([]string{"show", "--no-pager", "--property=" + strings.Join(properties, ","), "--"}, some...)
+		out, err := Query(ctx, h, args...)
 		if err != nil {
 			return nil, fmt.Errorf("ask systemd about %s: %w", port.SomeNames(append([]string(nil), some...)), err)
 		}
@@ -180,7 +180,7 @@ func fileStates(ctx context.Context, h *host.Host, units []*Unit) error {
 	}
 	var ask []*Unit
 	for _, u := range units {
-		if u.File == "generated" && u.fromScript() { // the links of the script say whether it starts at boot
+		if u.File == "generated" && u.FromScript() { // the links of the script say whether it starts at boot
 			states, err := isEnabled(ctx, h, u)
 			if err != nil {
 				return err
@@ -222,11 +222,11 @@ func fileStates(ctx context.Context, h *host.Host, units []*Unit) error {
 
 // isEnabled reads from the disk whether units are enabled.
 func isEnabled(ctx context.Context, h *host.Host, units ...*Unit) ([]string, error) {
-	argv := []string{"systemctl", "is-enabled", "--"}
+	args := []string{"is-enabled", "--"}
 	for _, u := range units {
-		argv = append(argv, u.ID)
+		args = append(args, u.ID)
 	}
-	out, err := Systemctl(ctx, h, host.Command{Argv: argv, Timeout: host.QueryTimeout})
+	out, err := Query(ctx, h, args...)
 	var failed *host.CommandError
 	if err != nil && (!errors.As(err, &failed) || failed.Code < 0) {
 		return nil, fmt.Errorf("ask systemd what is enabled: %w", err)
@@ -235,3 +235,14 @@ func isEnabled(ctx context.Context, h *host.Host, units ...*Unit) ([]string, err
 	// this.
 	return slices.DeleteFunc(strings.Fields(string(out.Stdout)), func(state string) bool { return state == "not-found" }), nil
 }
+
+// Rivals are the units that stop when a unit starts. The targets that end the whole system
+// conflict with every unit, and do not count.
+func (u *Unit) Rivals() []string {
+	return slices.DeleteFunc(slices.Clone(u.Conflicts), func(id string) bool {
+		return id == "shutdown.target" || id == "umount.target"
+	})
+}
+
+// Broken reports whether systemd cannot load the unit's files.
+func (u *Unit) Broken() bool { return u.Load == "bad-setting" || u.Load == "error" }

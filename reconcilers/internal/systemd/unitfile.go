@@ -1,4 +1,4 @@
-package units
+package systemd
 
 import (
 	"fmt"
@@ -67,8 +67,8 @@ func CommandLine(argv []string) string {
 	return strings.Join(line, " ")
 }
 
-// namesIn lists the units that one section of a unit's files names under some keys.
-func namesIn(w *port.World, unit, section string, keys ...string) []string {
+// NamesIn lists the units that one section of a unit's files names under some keys.
+func NamesIn(w *port.World, unit, section string, keys ...string) []string {
 	var names []string
 	for _, text := range textsOf(w, unit) {
 		inside := false
@@ -92,7 +92,7 @@ func namesIn(w *port.World, unit, section string, keys ...string) []string {
 // masked file is read.
 func textsOf(w *port.World, unit string) []string {
 	var all []string
-	for _, name := range []string{unit, templateOf(unit)} {
+	for _, name := range []string{unit, TemplateOf(unit)} {
 		for _, dir := range host.UnitDirs {
 			if name == "" || len(all) > 0 {
 				continue

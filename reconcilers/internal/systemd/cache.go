@@ -1,8 +1,9 @@
-package units
+package systemd
 
 import (
 	"context"
 	"sync"
+	"time"
 
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -13,24 +14,20 @@ import (
 type cache struct {
 	mu    sync.Mutex
 	seen  map[string]*Unit // by the name that was asked for, and by the unit's own name
-	links *linkSet         // nil until somebody needs them
-	// recovered are the states that a recovery will have brought back before the run.
-	recovered map[string]State
+	links *LinkSet         // nil until somebody needs them
 	// planned says of the units that the run starts or stops whether they will run.
 	planned map[string]bool
 	// coming says what brings a unit that is not there yet, like "process:backup".
 	coming map[string]string
 	// going says which package brings a unit, if the run removes that package.
 	going map[string]scrolls.Key
-	// revisions says when the glyphs that leave the scroll were last applied.
-	revisions map[scrolls.Key]int
 }
 
 func cacheOf(w *port.World) *cache {
-	return port.Remember(w, "units", func() *cache {
+	return port.Remember(w, "systemd", func() *cache {
 		return &cache{
-			seen: map[string]*Unit{}, recovered: map[string]State{}, planned: map[string]bool{},
-			coming: map[string]string{}, going: map[string]scrolls.Key{}, revisions: map[scrolls.Key]int{},
+			seen: map[string]*Unit{}, planned: map[string]bool{},
+			coming: map[string]string{}, going: map[string]scrolls.Key{},
 		}
 	})
 }
@@ -56,8 +53,8 @@ func FindAll(ctx context.Context, w *port.World, names ...string) (map[string]*U
 		}
 		for _, u := range fresh {
 			if u.Load == "masked" { // systemd does not read the file beneath a mask
-				u.Pulls = append(u.Pulls, namesIn(w, u.ID, "Unit", "Requires", "Wants", "BindsTo", "Upholds")...)
-				u.Conflicts = append(u.Conflicts, namesIn(w, u.ID, "Unit", "Conflicts")...)
+				u.Pulls = append(u.Pulls, NamesIn(w, u.ID, "Unit", "Requires", "Wants", "BindsTo", "Upholds")...)
+				u.Conflicts = append(u.Conflicts, NamesIn(w, u.ID, "Unit", "Conflicts")...)
 			}
 			c.seen[u.Name] = u
 			if c.seen[u.ID] == nil {
@@ -78,8 +75,16 @@ func Find(ctx context.Context, w *port.World, name string) (*Unit, error) {
 	return found[name], err
 }
 
-// Forget drops what systemd said, so that the next look asks again.
-func Forget(w *port.World) {
+// Cached returns a unit without asking systemd; nil if nobody looked it up.
+func Cached(w *port.World, name string) *Unit {
+	c := cacheOf(w)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.seen[name]
+}
+
+// Invalidate drops what systemd said, so that the next look asks again.
+func Invalidate(w *port.World) {
 	c := cacheOf(w)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,8 +92,8 @@ func Forget(w *port.World) {
 	c.links = nil
 }
 
-// Foresee notes that the run will start units, or stop them.
-func Foresee(w *port.World, running bool, ids ...string) {
+// SetPlanned notes that the run will start units, or stop them.
+func SetPlanned(w *port.World, running bool, ids ...string) {
 	c := cacheOf(w)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,9 +102,9 @@ func Foresee(w *port.World, running bool, ids ...string) {
 	}
 }
 
-// Foreseen says whether a unit will run. planned is false if the run neither starts nor
+// Planned reports whether a unit will run. planned is false if the run neither starts nor
 // stops it.
-func Foreseen(w *port.World, id string) (running, planned bool) {
+func Planned(w *port.World, id string) (running, planned bool) {
 	c := cacheOf(w)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -123,4 +128,56 @@ func Removes(w *port.World, key scrolls.Key, id string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.going[id] = key
+}
+
+// BroughtBy returns the key of the glyph that creates a unit in this run; "" for none.
+func BroughtBy(w *port.World, id string) string {
+	c := cacheOf(w)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.coming[id]
+}
+
+// RunningOf lists those of some units that run.
+func RunningOf(ctx context.Context, w *port.World, ids []string) ([]string, error) {
+	found, err := FindAll(ctx, w, ids...)
+	if err != nil {
+		return nil, err
+	}
+	var up []string
+	for _, id := range ids {
+		if found[id].Running() {
+			up = append(up, id)
+		}
+	}
+	return up, nil
+}
+
+// AwaitStable waits while a unit is between two states. After ChangeTime it returns the unit as
+// it is, and at once if it would never come to rest.
+func AwaitStable(ctx context.Context, w *port.World, u *Unit) (*Unit, error) {
+	for waited := time.Duration(0); u.Changing() && !u.Loops() && waited < ChangeTime; waited += LookEvery {
+		if err := w.Host.Wait(ctx, LookEvery); err != nil {
+			return u, err
+		}
+		fresh, err := Show(ctx, w.Host, []string{u.ID})
+		if err != nil {
+			return u, err
+		}
+		fresh[0].Name = u.Name
+		u = fresh[0]
+	}
+	c := cacheOf(w)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.seen[u.Name], c.seen[u.ID] = u, u
+	return u, nil
+}
+
+// RemovedWith says which package that this run removes brings a unit; "" for none.
+func RemovedWith(w *port.World, id string) scrolls.Key {
+	c := cacheOf(w)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.going[id]
 }

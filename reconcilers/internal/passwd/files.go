@@ -1,4 +1,4 @@
-package accounts
+package passwd
 
 import (
 	"errors"
@@ -19,18 +19,18 @@ const (
 	ShadowFile  = "/etc/shadow"
 	GroupFile   = "/etc/group"
 	GshadowFile = "/etc/gshadow"
-	subuidFile  = "/etc/subuid"
-	subgidFile  = "/etc/subgid"
+	SubuidFile  = "/etc/subuid"
+	SubgidFile  = "/etc/subgid"
 )
 
-// allFiles lists the account files in the order in which golem writes them.
-var allFiles = []string{GroupFile, GshadowFile, PasswdFile, ShadowFile, subuidFile, subgidFile}
+// AllFiles lists the account files in the order in which golem writes them.
+var AllFiles = []string{GroupFile, GshadowFile, PasswdFile, ShadowFile, SubuidFile, SubgidFile}
 
 // Fields of their lines.
 const (
-	PasswdUID, PasswdGID, passwdComment, PasswdHome, PasswdShell = 2, 3, 4, 5, 6
-	shadowHash, shadowChanged, shadowExpires                     = 1, 2, 7
-	GroupGID, groupMembers                                       = 2, 3
+	PasswdUID, PasswdGID, PasswdComment, PasswdHome, PasswdShell = 2, 3, 4, 5, 6
+	ShadowHash, ShadowChanged, ShadowExpires                     = 1, 2, 7
+	GroupGID, GroupMembers                                       = 2, 3
 )
 
 // Lines holds the lines of each account file, by the file's path. A file that does not exist
@@ -46,18 +46,18 @@ func Read(w *port.World) (Lines, error) {
 	}
 	r := port.Remember(w, "accounts", func() *reading {
 		r := &reading{}
-		r.lines, _, r.err = readFiles(w)
+		r.lines, _, r.err = ReadFiles(w)
 		return r
 	})
 	return r.lines, r.err
 }
 
-// readFiles reads the account files, and returns with them what stands at each path.
-func readFiles(w *port.World) (Lines, map[string]host.Node, error) {
+// ReadFiles reads the account files, and returns with them what stands at each path.
+func ReadFiles(w *port.World) (Lines, map[string]host.Node, error) {
 	all, nodes := Lines{}, map[string]host.Node{}
 	d := w.Host.NewDirs()
 	defer d.Close()
-	for _, file := range allFiles {
+	for _, file := range AllFiles {
 		n, err := w.Host.Observe(d, file, host.MaxEditSize)
 		switch {
 		case errors.Is(err, fs.ErrPermission):
@@ -98,9 +98,9 @@ func (a Lines) Line(file, name string) (string, int) {
 	return "", -1
 }
 
-// linesOf returns every line that begins with a name. In subuid(5) and subgid(5) a user may
+// LinesOf returns every line that begins with a name. In subuid(5) and subgid(5) a user may
 // have several.
-func (a Lines) linesOf(file, name string) []string {
+func (a Lines) LinesOf(file, name string) []string {
 	var found []string
 	for _, line := range a[file] {
 		if strings.HasPrefix(line, name+":") {
@@ -110,8 +110,8 @@ func (a Lines) linesOf(file, name string) []string {
 	return found
 }
 
-// nameOf returns the user or group that has a number; "" where none has it.
-func (a Lines) nameOf(file string, id int) string {
+// NameOf returns the user or group that has a number; "" where none has it.
+func (a Lines) NameOf(file string, id int) string {
 	for _, line := range a[file] {
 		if Field(line, PasswdUID) == strconv.Itoa(id) {
 			return Field(line, 0)
@@ -120,9 +120,9 @@ func (a Lines) nameOf(file string, id int) string {
 	return ""
 }
 
-// setLine replaces the line of a name. Where the name has none, the line is inserted at an
+// SetLine replaces the line of a name. Where the name has none, the line is inserted at an
 // index, or at the end if the index does not exist. An empty line removes it.
-func (a Lines) setLine(file, name, line string, at int) {
+func (a Lines) SetLine(file, name, line string, at int) {
 	_, is := a.Line(file, name)
 	switch {
 	case a[file] == nil:
@@ -147,8 +147,8 @@ func Field(line string, i int) string {
 	return ""
 }
 
-// withField returns a line with one field changed.
-func withField(line string, i int, value string) string {
+// WithField returns a line with one field changed.
+func WithField(line string, i int, value string) string {
 	f := strings.Split(line, ":")
 	for len(f) <= i {
 		f = append(f, "")
@@ -166,10 +166,32 @@ func Number(line string, i int) int {
 	return id
 }
 
-// members returns the users that a line of group(5) or gshadow(5) lists.
-func members(line string) []string {
-	if list := Field(line, groupMembers); list != "" {
+// Members returns the users that a line of group(5) or gshadow(5) lists.
+func Members(line string) []string {
+	if list := Field(line, GroupMembers); list != "" {
 		return strings.Split(list, ",")
 	}
 	return nil
+}
+
+// GroupsOf returns the groups that list a user, sorted.
+func (a Lines) GroupsOf(name string) []string {
+	var groups []string
+	for _, line := range slices.Concat(a[GroupFile], a[GshadowFile]) {
+		if slices.Contains(Members(line), name) {
+			groups = append(groups, Field(line, 0))
+		}
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
+// HomeIn returns the first user whose home is a directory or lies beneath it. Unlike Read, it does not need root.
+func HomeIn(h *host.Host, dir string) (user string, found bool) {
+	for line := range strings.Lines(port.ReadSmall(h, PasswdFile)) {
+		if home := Field(line, PasswdHome); home != "" && (home == dir || host.Beneath(home, dir)) {
+			return Field(line, 0), true
+		}
+	}
+	return "", false
 }

@@ -1,4 +1,4 @@
-package units
+package systemd
 
 import (
 	"strings"
@@ -25,7 +25,7 @@ func TestNamesOfUnits(t *testing.T) {
 			t.Errorf("%q: %v", name, wrong)
 		}
 	}
-	if templateOf("getty@tty1.service") != "getty@.service" || templateOf("ssh.service") != "" {
+	if TemplateOf("getty@tty1.service") != "getty@.service" || TemplateOf("ssh.service") != "" {
 		t.Error("templates")
 	}
 }

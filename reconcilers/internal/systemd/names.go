@@ -1,4 +1,4 @@
-package units
+package systemd
 
 import (
 	"slices"
@@ -37,8 +37,8 @@ func splitName(name string) (prefix, instance, suffix string, templated bool) {
 	return prefix, instance, suffix, templated
 }
 
-// templateOf is the template that a unit is an instance of; "" if it is no instance.
-func templateOf(name string) string {
+// TemplateOf is the template that a unit is an instance of; "" if it is no instance.
+func TemplateOf(name string) string {
 	prefix, instance, suffix, templated := splitName(name)
 	if !templated || instance == "" {
 		return ""

@@ -1,4 +1,4 @@
-package accounts
+package passwd
 
 import (
 	"encoding/json"
@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -18,19 +18,19 @@ import (
 // one that an earlier glyph makes: then the number stands for it.
 func UserID(w *port.World, g *scrolls.Glyph, attr, name string) (int, error) {
 	uid, err := w.Host.UserID(name)
-	return plannedID(w, g, attr, UserSort, name, uid, err, w.Declares(UserSort, name))
+	return plannedID(w, g, attr, port.UserSort, name, uid, err, w.Declares(port.UserSort, name))
 }
 
 // GroupID does the same for a group. A new user's glyph makes a group, too.
 func GroupID(w *port.World, g *scrolls.Glyph, attr, name string) (int, error) {
 	gid, err := w.Host.GroupID(name)
-	maker := w.Declares(GroupSort, name)
+	maker := w.Declares(port.GroupSort, name)
 	if maker == nil {
-		if maker = w.Declares(UserSort, name); maker != nil && port.Str(maker.Attrs, "group") != "" {
+		if maker = w.Declares(port.UserSort, name); maker != nil && port.Str(maker.Attrs, "group") != "" {
 			maker = nil
 		}
 	}
-	return plannedID(w, g, attr, GroupSort, name, gid, err, maker)
+	return plannedID(w, g, attr, port.GroupSort, name, gid, err, maker)
 }
 
 // plannedID returns the number that the host has for a name, or a placeholder if the glyph
@@ -49,7 +49,7 @@ func plannedID(w *port.World, g *scrolls.Glyph, attr, sort, name string, id int,
 		return w.Host.PlaceholderID(sort, name), err
 	}
 	if !w.Applying {
-		if from := packages.MayMake(w, g, name); from != "" {
+		if from := installed.MayMake(w, g, name); from != "" {
 			return w.Host.PlaceholderFrom(sort, name, from), nil
 		}
 	}
@@ -67,7 +67,7 @@ func checkStays(w *port.World, g *scrolls.Glyph, attr, sort, name string) error 
 		return nil
 	}
 	made := madeGlyph(w, sort, name)
-	if user := madeGlyph(w, UserSort, name); sort == GroupSort && made == nil && user != nil && w.Declares(UserSort, name) == nil && cameWithGroup(w, name) {
+	if user := madeGlyph(w, port.UserSort, name); sort == port.GroupSort && made == nil && user != nil && w.Declares(port.UserSort, name) == nil && cameWithGroup(w, name) {
 		made = user // with which its group goes
 	}
 	if made == nil || made.OnUndeclare == "leave" {
@@ -94,10 +94,12 @@ func madeGlyph(w *port.World, sort, name string) *scrolls.Glyph {
 	return rec.Layers[0].Glyph
 }
 
-// cameWithGroup says whether golem made a group of the user's name together with the user.
+// cameWithGroup reports whether golem made a group of the user's name together with the user.
 func cameWithGroup(w *port.World, user string) bool {
-	var left, found userState
-	rec := w.Record(UserSort, user)
+	var left, found struct {
+		OwnGroup string `json:"own"`
+	}
+	rec := w.Record(port.UserSort, user)
 	return rec != nil && json.Unmarshal(rec.After, &left) == nil && json.Unmarshal(rec.Found, &found) == nil && left.OwnGroup != "" && found.OwnGroup == ""
 }
 

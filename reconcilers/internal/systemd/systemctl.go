@@ -1,4 +1,4 @@
-package units
+package systemd
 
 import (
 	"context"
@@ -19,7 +19,7 @@ func Systemctl(ctx context.Context, h *host.Host, c host.Command) (host.Output, 
 	}
 	for waited := time.Duration(0); ; waited += LookEvery {
 		out, err := h.Do(ctx, c)
-		if !saysOneOf(err, dropped) || waited >= changeTime {
+		if !saysOneOf(err, dropped) || waited >= ChangeTime {
 			return out, err
 		}
 		if waitErr := h.Wait(ctx, LookEvery); waitErr != nil {
@@ -41,25 +41,46 @@ var refused = []string{
 	"may be requested by dependency only", "is not applicable for unit",
 }
 
-// saysOneOf says whether a command failed with one of some words.
+// saysOneOf reports whether a command failed with one of some words.
 func saysOneOf(err error, words []string) bool {
 	var failed *host.CommandError
 	return errors.As(err, &failed) && slices.ContainsFunc(words, func(word string) bool { return strings.Contains(failed.Message, word) })
 }
 
-// systemctl has systemd change something.
-func systemctl(ctx context.Context, w *port.World, args ...string) error {
-	defer Forget(w)
+// Query asks systemd a question.
+func Query(ctx context.Context, h *host.Host, args ...string) (host.Output, error) {
+	return Systemctl(ctx, h, host.Command{Argv: append([]string{"systemctl"}, args...), Timeout: host.QueryTimeout})
+}
+
+// Change has systemd change something, and drops the World's cached answers.
+func Change(ctx context.Context, w *port.World, args ...string) error {
+	defer Invalidate(w)
+	return ChangeHost(ctx, w.Host, w.Timeout, args...)
+}
+
+// ChangeHost is Change for callers without a World. It finishes even if ctx is canceled.
+func ChangeHost(ctx context.Context, h *host.Host, timeout time.Duration, args ...string) error {
 	argv := append([]string{"systemctl", "--no-ask-password"}, args...)
-	_, err := Systemctl(ctx, w.Host, host.Command{Argv: argv, Changes: true, Timeout: w.Timeout})
+	_, err := Systemctl(ctx, h, host.Command{Argv: argv, Changes: true, Timeout: timeout})
 	if saysOneOf(err, refused) {
 		return &finalError{err}
 	}
 	return err
 }
 
+// Final marks an error as one that a retry cannot fix.
+func Final(err error) error { return &finalError{err} }
+
 // A finalError is one that trying again cannot mend.
 type finalError struct{ error }
 
-func (e *finalError) Unwrap() error   { return e.error }
+func (e *finalError) Unwrap() error { return e.error }
+
 func (e *finalError) Retryable() bool { return false }
+
+// While a unit is between two states, golem looks at it every LookEvery, and gives up after
+// ChangeTime.
+const (
+	ChangeTime = 10 * time.Second
+	LookEvery  = 250 * time.Millisecond
+)

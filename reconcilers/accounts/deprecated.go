@@ -1,0 +1,83 @@
+package accounts
+
+import (
+	"context"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// The names in this file moved to the internal package passwd. Only other programs use them here.
+
+// Types that moved.
+//
+// Deprecated: they are internal to golem.
+type (
+	Lines           = passwd.Lines
+	UnreadableError = passwd.UnreadableError
+)
+
+// Constants that moved.
+//
+// Deprecated: they are internal to golem.
+const (
+	PasswdFile  = passwd.PasswdFile
+	ShadowFile  = passwd.ShadowFile
+	GroupFile   = passwd.GroupFile
+	GshadowFile = passwd.GshadowFile
+	PasswdUID   = passwd.PasswdUID
+	PasswdGID   = passwd.PasswdGID
+	PasswdHome  = passwd.PasswdHome
+	PasswdShell = passwd.PasswdShell
+	GroupGID    = passwd.GroupGID
+)
+
+// CheckOrder calls passwd.CheckOrder.
+//
+// Deprecated: it is internal to golem.
+func CheckOrder(w *port.World, g *scrolls.Glyph, attr, name string, paths map[string]string) error {
+	return passwd.CheckOrder(w, g, attr, name, paths)
+}
+
+// Field calls passwd.Field.
+//
+// Deprecated: it is internal to golem.
+func Field(line string, i int) string { return passwd.Field(line, i) }
+
+// GroupID calls passwd.GroupID.
+//
+// Deprecated: it is internal to golem.
+func GroupID(w *port.World, g *scrolls.Glyph, attr, name string) (int, error) {
+	return passwd.GroupID(w, g, attr, name)
+}
+
+// Lock calls passwd.Lock.
+//
+// Deprecated: it is internal to golem.
+func Lock(ctx context.Context, h *host.Host) (unlock func(), err error) { return passwd.Lock(ctx, h) }
+
+// Number calls passwd.Number.
+//
+// Deprecated: it is internal to golem.
+func Number(line string, i int) int { return passwd.Number(line, i) }
+
+// Read calls passwd.Read.
+//
+// Deprecated: it is internal to golem.
+func Read(w *port.World) (Lines, error) { return passwd.Read(w) }
+
+// RunAs calls passwd.RunAs.
+//
+// Deprecated: it is internal to golem.
+func RunAs(ctx context.Context, w *port.World, name string) (*host.Credentials, []string, error) {
+	return passwd.RunAs(ctx, w, name)
+}
+
+// UserID calls passwd.UserID.
+//
+// Deprecated: it is internal to golem.
+func UserID(w *port.World, g *scrolls.Glyph, attr, name string) (int, error) {
+	return passwd.UserID(w, g, attr, name)
+}

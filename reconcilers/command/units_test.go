@@ -1,0 +1,27 @@
+package command
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golem/reconcilers/host"
+)
+
+func TestStoppingAUnitSurvivesADroppedConnectionAndAsksForNoPassword(t *testing.T) {
+	w, _ := realCommand(t)
+	var calls []string
+	w.Host.Sleep = func(context.Context, time.Duration) error { return nil }
+	w.Host.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
+		if calls = append(calls, strings.Join(c.Argv, " ")); len(calls) == 1 {
+			return host.Output{}, &host.CommandError{Code: 1, Message: "Failed to stop app.service: Connection reset by peer"}
+		}
+		return host.Output{}, nil
+	}
+	const want = "systemctl --no-ask-password stop app.service"
+	if err := systemctl(context.Background(), w, "stop", []string{"app.service"}); err != nil || !slices.Equal(calls, []string{want, want}) {
+		t.Errorf("the calls were %q (%v)", calls, err)
+	}
+}

@@ -1,0 +1,132 @@
+// Package installed tells a kind which packages and homes the run will have put on the host, so that the kind needs to import
+// neither a package manager nor accounts.
+//
+// The answers come from the reconcilers that are a port.PackageManager or a port.HomeMaker. A second package manager only has to
+// implement that hook and stand in the list of package reconcilers.
+package installed
+
+import (
+	"context"
+	"iter"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A manager is a PackageManager with the sort of its records.
+type manager struct {
+	port.PackageManager
+	sort string
+}
+
+var (
+	managers []manager
+	homes    port.HomeMaker = noHomes{}
+)
+
+// Use selects the reconcilers that answer. Package reconcilers calls it once, when it is initialized. Before that, the run
+// installs nothing.
+func Use(list []port.Reconciler) {
+	managers, homes = nil, noHomes{}
+	for _, rec := range list {
+		if m, ok := rec.(port.PackageManager); ok {
+			managers = append(managers, manager{m, rec.Sort()})
+		}
+		if h, ok := rec.(port.HomeMaker); ok {
+			homes = h
+		}
+	}
+}
+
+// A Package is one that the run installs.
+type Package struct {
+	Name string
+	// Key is that of the glyph that declares it; "" if it is only a dependency.
+	Key scrolls.Key
+}
+
+// Pending lists the packages that the turns so far install and that the host lacks.
+func Pending(w *port.World) []Package {
+	var all []Package
+	for _, m := range managers {
+		for _, name := range m.Pending(w) {
+			p := Package{Name: name}
+			if w.Needed(host.RecordKey(m.sort, name)) {
+				p.Key = m.KeyOf(name)
+			}
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// Declared reports whether a glyph of any lineage declares a package when the run is over.
+func Declared(w *port.World, name string) bool {
+	return slices.ContainsFunc(managers, func(m manager) bool { return w.InForce(m.KeyOf(name)) != nil })
+}
+
+// Has reports whether a package is installed after the turns so far. It fails only if no manager can answer, because a host
+// usually has only one of them.
+func Has(ctx context.Context, w *port.World, name string) (bool, error) {
+	var failures []error
+	for _, m := range managers {
+		there, err := m.IsInstalled(ctx, w, name)
+		if err != nil {
+			failures = append(failures, err)
+		} else if there {
+			return true, nil
+		}
+	}
+	if len(failures) > 0 && len(failures) == len(managers) {
+		return false, failures[0]
+	}
+	return false, nil
+}
+
+// MayBring returns the first answer of a PackageManager's MayBring.
+func MayBring(w *port.World, file string, onlyAlike bool) string {
+	for _, m := range managers {
+		if who := m.MayBring(w, file, onlyAlike); who != "" {
+			return who
+		}
+	}
+	return ""
+}
+
+// MayMake returns the first answer of a PackageManager's MayMake.
+func MayMake(w *port.World, g *scrolls.Glyph, account string) string {
+	for _, m := range managers {
+		if who := m.MayMake(w, g, account); who != "" {
+			return who
+		}
+	}
+	return ""
+}
+
+// FilesBefore yields the FilesBefore of every PackageManager.
+func FilesBefore(w *port.World) iter.Seq2[string, []swap.PathNode] {
+	return func(yield func(string, []swap.PathNode) bool) {
+		for _, m := range managers {
+			for name, files := range m.FilesBefore(w) {
+				if !yield(name, files) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Homes returns the reconciler that creates home directories.
+func Homes() port.HomeMaker { return homes }
+
+type noHomes struct{}
+
+var _ port.HomeMaker = noHomes{}
+
+func (noHomes) SkeletonFiles(*port.World, *state.Record) []string { return nil }
+func (noHomes) HasMadeHome(*port.World, string) (bool, error)     { return false, nil }
+func (noHomes) MadeHomeBefore(*port.Turn) string                  { return "" }

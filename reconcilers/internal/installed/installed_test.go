@@ -1,0 +1,90 @@
+package installed
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"maps"
+	"path"
+	"slices"
+	"testing"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/scrolls"
+)
+
+// A stub is a package manager that installs some packages, each with a file in /etc and a user of its name.
+type stub struct {
+	port.Reconciler
+	name     string
+	installs []string
+	err      error
+}
+
+var _ port.PackageManager = stub{}
+
+func (s stub) Sort() string                      { return s.name }
+func (s stub) KeyOf(resource string) scrolls.Key { return scrolls.MakeKey(s.name, resource) }
+func (s stub) Pending(*port.World) []string      { return s.installs }
+
+func (s stub) IsInstalled(_ context.Context, _ *port.World, resource string) (bool, error) {
+	return slices.Contains(s.installs, resource), s.err
+}
+
+func (s stub) MayBring(w *port.World, file string, _ bool) string {
+	return s.MayMake(w, nil, path.Base(file))
+}
+
+func (s stub) MayMake(_ *port.World, _ *scrolls.Glyph, account string) string {
+	if !slices.Contains(s.installs, account) {
+		return ""
+	}
+	return string(s.KeyOf(account))
+}
+
+func (s stub) FilesBefore(*port.World) iter.Seq2[string, []swap.PathNode] {
+	all := map[string][]swap.PathNode{}
+	for _, name := range s.installs {
+		all[name] = []swap.PathNode{{Path: "/etc/" + name}}
+	}
+	return maps.All(all)
+}
+
+func use(t *testing.T, list ...port.Reconciler) *port.World {
+	Use(list)
+	t.Cleanup(func() { Use(nil) })
+	return port.NewWorld(&host.Host{}, nil)
+}
+
+func TestASecondPackageManagerAnswersEveryQuestion(t *testing.T) {
+	w := use(t, stub{name: "first", err: errors.New("not on this host")}, stub{name: "second", installs: []string{"libweb", "web"}})
+	w.Needed = func(key string) bool { return key == host.RecordKey("second", "web") }
+	w.InForce = func(key scrolls.Key) *scrolls.Glyph { return map[scrolls.Key]*scrolls.Glyph{"second:web": {}}[key] }
+
+	if got, want := Pending(w), []Package{{Name: "libweb"}, {"web", "second:web"}}; !slices.Equal(got, want) {
+		t.Errorf("pending: %v, want %v", got, want)
+	}
+	if !Declared(w, "web") || Declared(w, "libweb") {
+		t.Error("only web is declared")
+	}
+	for name, want := range map[string]bool{"web": true, "other": false} {
+		if got, err := Has(context.Background(), w, name); got != want || err != nil {
+			t.Errorf("%s installed: %v, %v", name, got, err)
+		}
+	}
+	if file, user := MayBring(w, "/etc/web", false), MayMake(w, nil, "web"); file != "second:web" || user != "second:web" {
+		t.Errorf("the file comes with %q, and the user with %q", file, user)
+	}
+	if files := maps.Collect(FilesBefore(w)); len(files) != 2 || files["web"][0].Path != "/etc/web" {
+		t.Errorf("files before: %v", files)
+	}
+}
+
+func TestAQuestionThatNoManagerCanAnswerFails(t *testing.T) {
+	broken := errors.New("the database is damaged")
+	if _, err := Has(context.Background(), use(t, stub{name: "only", err: broken}), "web"); !errors.Is(err, broken) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,10 @@
+// Package systemd is golem's client of systemd. Every kind that asks about units or changes them goes through it.
+//
+//   - systemctl.go runs systemctl, and retries when systemd drops the connection.
+//   - unit.go parses `systemctl show`. cache.go keeps the answers in the World, with the changes that the run plans.
+//   - control.go starts and stops units. deadlock.go refuses a start that would wait for golem's own end.
+//   - watch.go checks that a unit stays up, and explains a failure with its log.
+//   - reload.go runs daemon-reload when unit files changed.
+//   - links.go reads the links that enable and mask units, and relink.go restores them.
+//   - names.go and unitfile.go have the syntax of unit names and unit files.
+package systemd

@@ -1,0 +1,161 @@
+package systemd
+
+import (
+	"path"
+	"slices"
+	"sort"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// LinkDirs are where enabling and masking make links: permanent ones, and ones that last
+// until the next boot.
+var LinkDirs = []string{Dir, "/run/systemd/system"}
+
+// scriptDirs hold the links of init scripts. Enabling or disabling a unit also renames the
+// links of a script with the same name: S01ssh becomes K01ssh.
+var scriptDirs = []string{"/etc/rc0.d", "/etc/rc1.d", "/etc/rc2.d", "/etc/rc3.d", "/etc/rc4.d", "/etc/rc5.d", "/etc/rc6.d", "/etc/rcS.d"}
+
+// A Link enables a unit, masks it, or gives it another name. An empty file in the place of
+// a link masks a unit, too, and is also a Link. So is a directory of such links, where
+// golem records those.
+type Link struct {
+	Path string    `json:"path"`
+	Node host.Node `json:"node"`
+}
+
+// IsMask reports whether the link is a mask.
+func (l Link) IsMask() bool {
+	empty := l.Node.Type == host.File && l.Node.Size == 0
+	return slices.Contains(LinkDirs, path.Dir(l.Path)) && (empty || string(l.Node.Target) == "/dev/null")
+}
+
+// OfScript reports whether the link is an init script's.
+func (l Link) OfScript() bool { return slices.Contains(scriptDirs, path.Dir(l.Path)) }
+
+// StopsScript reports whether the link keeps an init script from starting. Enabling a unit renames those of its script.
+func (l Link) StopsScript() bool { return l.OfScript() && path.Base(l.Path)[0] == 'K' }
+
+// IsRuntime reports whether the link is gone after the next boot.
+func (l Link) IsRuntime() bool { return strings.HasPrefix(l.Path, "/run/") }
+
+// IsWantDir reports whether the links in a directory enable units, as in
+// multi-user.target.wants.
+func IsWantDir(dir string) bool {
+	return slices.Contains([]string{".wants", ".requires", ".upholds"}, path.Ext(dir))
+}
+
+// A LinkSet is all links of all units, and the directories of wants, by path.
+type LinkSet struct {
+	links, dirs map[string]host.Node
+}
+
+// Links reads all links of the host. The answer is remembered until something changes.
+func Links(w *port.World) (*LinkSet, error) {
+	c := cacheOf(w)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.links != nil {
+		return c.links, nil
+	}
+	all, err := readLinks(w.Host)
+	c.links = all
+	return all, err
+}
+
+func readLinks(h *host.Host) (*LinkSet, error) {
+	all := &LinkSet{links: map[string]host.Node{}, dirs: map[string]host.Node{}}
+	for _, dir := range LinkDirs {
+		if err := all.read(h, dir, true); err != nil {
+			return nil, err
+		}
+	}
+	for _, dir := range scriptDirs {
+		if err := all.read(h, dir, false); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// read adds the links of one directory. top says that it is one of LinkDirs: then masks and
+// the directories of wants in it count, too.
+func (s *LinkSet) read(h *host.Host, dir string, top bool) error {
+	names, err := h.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	d := h.NewDirs()
+	defer d.Close()
+	for _, name := range names {
+		at := path.Join(dir, name)
+		n, err := h.Observe(d, at, 0)
+		if err != nil {
+			return err
+		}
+		n.Mtime = 0
+		switch {
+		case n.Type == host.Link, n.Type == host.File && n.Size == 0 && top && Suffix(name) != "":
+			s.links[at] = n
+		case n.Type == host.Dir && top && IsWantDir(name):
+			held, err := h.ReadDir(at)
+			if err == nil {
+				err = s.read(h, at, false)
+			}
+			if err != nil {
+				return err
+			}
+			n.Size = int64(len(held))
+			s.dirs[at] = n
+		}
+	}
+	return nil
+}
+
+// agree reports whether the links confirm what systemd says of a unit's file: an enabled or
+// masked unit has its links, and any other has none.
+func (s *LinkSet) agree(u *Unit) bool {
+	if u.NeedReload {
+		return false
+	}
+	wanted, lasting, masked := false, false, false
+	for at, n := range s.links {
+		l := Link{at, n}
+		dir, base := host.Split(at)
+		named := base == u.ID || slices.Contains(u.Names, base)
+		switch {
+		case slices.Contains(LinkDirs, dir) && named && l.IsMask():
+			masked = true
+		case named && !slices.Contains(LinkDirs, dir), n.Type == host.Link && path.Base(string(n.Target)) == u.ID && base != u.ID:
+			wanted, lasting = true, lasting || !l.IsRuntime()
+		}
+	}
+	switch u.File {
+	case "enabled":
+		return lasting && !masked
+	case "disabled", "static", "indirect":
+		return !wanted && !masked
+	case "masked":
+		return masked && u.Load == "masked"
+	}
+	return false
+}
+
+// Select lists the links that match, by path.
+func (s *LinkSet) Select(match func(Link) bool) []Link { return listed(s.links, match) }
+
+// WantDirs lists the directories of wants, by path.
+func (s *LinkSet) WantDirs() []Link { return listed(s.dirs, func(Link) bool { return true }) }
+
+func listed(nodes map[string]host.Node, which func(Link) bool) []Link {
+	var all []Link
+	for at, n := range nodes {
+		if l := (Link{at, n}); which(l) {
+			all = append(all, l)
+		}
+	}
+	sort.Slice(all, func(i, j int) bool { return all[i].Path < all[j].Path })
+	return all
+}

@@ -1,0 +1,84 @@
+package units
+
+import (
+	"path"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+)
+
+// scriptOf is the name of the init script that a link starts or stops: "ssh" for S01ssh.
+func scriptOf(base string) string {
+	if len(base) < 4 || base[0] != 'S' && base[0] != 'K' {
+		return ""
+	}
+	return base[3:]
+}
+
+// linksIn lists the family's links, by path.
+func (f family) linksIn(s *systemd.LinkSet) []systemd.Link {
+	return s.Select(func(l systemd.Link) bool {
+		base := path.Base(l.Path)
+		if l.OfScript() {
+			return f.units[scriptOf(base)+".service"]
+		}
+		return f.paths[l.Path] || f.units[base] || f.aliases[base] || l.Node.Type == host.Link && f.units[path.Base(string(l.Node.Target))]
+	})
+}
+
+// A family is what enabling one unit is about: the unit, the units that its file names with
+// Also=, and the names that their files give with Alias=.
+type family struct {
+	units, aliases map[string]bool
+	paths          map[string]bool // links that golem made or removed, whatever the files say now
+}
+
+// familyOf reads the family of a unit from the units' files.
+func familyOf(w *port.World, id string) family {
+	f := family{units: map[string]bool{}, aliases: map[string]bool{}, paths: map[string]bool{}}
+	f.add(w, id)
+	return f
+}
+
+func (f family) add(w *port.World, id string) {
+	if f.units[id] || systemd.CheckName("", id) != nil {
+		return
+	}
+	f.units[id] = true
+	for _, alias := range systemd.NamesIn(w, id, "Install", "Alias") {
+		f.aliases[alias] = true
+	}
+	for _, also := range systemd.NamesIn(w, id, "Install", "Also") {
+		f.add(w, also)
+	}
+}
+
+// notIn lists the links that another list lacks, or has differently.
+func notIn(links, other []systemd.Link) []systemd.Link {
+	others := map[string]host.Node{}
+	for _, l := range other {
+		others[l.Path] = l.Node
+	}
+	var more []systemd.Link
+	for _, l := range links {
+		if n, ok := others[l.Path]; !ok || host.Differs(n, l.Node) != "" {
+			more = append(more, l)
+		}
+	}
+	return more
+}
+
+// has says whether a list holds exactly this link.
+func has(list []systemd.Link, l systemd.Link) bool { return len(notIn([]systemd.Link{l}, list)) == 0 }
+
+// hasPath says whether a list holds a link at the same path.
+func hasPath(list []systemd.Link, l systemd.Link) bool {
+	return slices.ContainsFunc(list, func(o systemd.Link) bool { return o.Path == l.Path })
+}
+
+// without is a list less the links at the paths of another.
+func without(list []systemd.Link, less ...systemd.Link) []systemd.Link {
+	return slices.DeleteFunc(slices.Clone(list), func(l systemd.Link) bool { return hasPath(less, l) })
+}

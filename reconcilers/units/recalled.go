@@ -1,0 +1,23 @@
+package units
+
+import (
+	"sync"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// recalled has the facts about units that a run takes from the journal.
+type recalled struct {
+	mu sync.Mutex
+	// recovered are the states that a recovery will have restored before the run.
+	recovered map[string]State
+	// revisions says when the glyphs that leave the scroll were last applied.
+	revisions map[scrolls.Key]int
+}
+
+func recalledOf(w *port.World) *recalled {
+	return port.Remember(w, "units", func() *recalled {
+		return &recalled{recovered: map[string]State{}, revisions: map[scrolls.Key]int{}}
+	})
+}
