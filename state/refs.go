@@ -7,6 +7,29 @@ import (
 	"golem/scrolls"
 )
 
+// Blobs returns the hashes of the bytes that prune keeps for a step.
+func (s *Step) Blobs() []string {
+	var hashes []string
+	for _, body := range stepBodies(s, true) {
+		hashes = append(hashes, blobsIn(body)...)
+	}
+	var glyphs []*scrolls.Glyph
+	for _, part := range s.Glyphs {
+		glyphs = append(glyphs, part.Old, part.New)
+	}
+	for _, r := range []*Record{s.Before, s.After} {
+		for i := 0; r != nil && i < len(r.Layers); i++ {
+			glyphs = append(glyphs, r.Layers[i].Glyph)
+		}
+	}
+	for _, g := range glyphs {
+		if g != nil {
+			hashes = append(hashes, fileRefs(g)...)
+		}
+	}
+	return hashes
+}
+
 // blobsIn returns every hash that a JSON body names in a field "blob", at any depth. Inside a text, such a name has a backslash
 // before one of its quotes.
 func blobsIn(body json.RawMessage) []string {

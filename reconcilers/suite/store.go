@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 
 	"golem/reconcilers/host"
 	"golem/state"
@@ -17,7 +19,7 @@ type Store map[string][]byte
 func (s Store) OpenBlob(hash string) (io.ReadCloser, int64, error) {
 	data, ok := s[hash]
 	if !ok {
-		return nil, 0, fmt.Errorf("open blob %s: it was never put", hash)
+		return nil, 0, fmt.Errorf("open blob %s: it was never put, or no JSON field \"blob\" kept it from prune", hash)
 	}
 	return io.NopCloser(bytes.NewReader(data)), int64(len(data)), nil
 }
@@ -65,3 +67,9 @@ func (s Store) NoteUndo(step int64, note string) error {
 func (s Store) UndoNote(step int64) (string, error) { return string(s[undoNote(step)]), nil }
 
 func undoNote(step int64) string { return fmt.Sprint("undo:", step) }
+
+// prune deletes the bytes that the journal's prune would not keep for a step.
+func (s Store) prune(step *state.Step) {
+	kept := step.Blobs()
+	maps.DeleteFunc(s, func(hash string, _ []byte) bool { return !slices.Contains(kept, hash) })
+}

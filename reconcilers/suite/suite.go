@@ -22,6 +22,7 @@ import (
 	"golem/e2e/steady"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // A Subject is what the suite has to know of a reconciler.
@@ -58,6 +59,7 @@ var laws = []struct {
 		was := b.Print()
 		turn := b.Turn(nil, false)
 		b.Enact(turn)
+		b.Store.prune(turn.Step)
 		b.Undo(turn.Step)
 		b.Same("undo did not restore the host", was)
 	}},
@@ -126,6 +128,7 @@ var laws = []struct {
 		was := b.Print()
 		turn := b.Turn(nil, false)
 		b.Enact(turn)
+		b.Store.prune(&state.Step{After: turn.Step.After, Ledger: turn.Step.Ledger}) // the step itself may be pruned by then
 		b.Enact(b.Turn(turn.Step.After, true))
 		b.World.Forget()
 		b.sweep()
