@@ -52,6 +52,7 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 	for _, t := range turns {
 		if left := plan.RemainingOf(t); left != nil {
 			left.Name, left.Reason = e.Host.Secrets.Redact(left.Name), e.Host.Secrets.Redact(left.Reason)
+			left.Obstacle = e.Host.Secrets.Redact(left.Obstacle)
 			e.report.Remains = append(e.report.Remains, *left)
 		}
 		for _, c := range t.Changes { // the plan may have named two outcomes of a removal

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"fmt"
-	"strings"
 
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -40,10 +39,10 @@ func (m *maker) adopt(g *scrolls.Glyph, c *port.Change) {
 	}
 	c.Adopts = true
 	switch {
-	case strings.HasPrefix(c.Reason, "adopted"):
+	case c.SaysAdopted:
 	case c.Effect == port.EffectRecord:
 		c.Reason = "adopted: " + c.Reason
 	default:
-		c.Reason = strings.TrimSuffix("adopted, and changed: "+c.Reason, ": ")
+		c.Reason = withLead("adopted, and changed", c.Reason)
 	}
 }

@@ -1,9 +1,6 @@
 package plan
 
 import (
-	"fmt"
-	"strings"
-
 	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -78,9 +75,18 @@ func (m *maker) tellMoves(t *port.Turn) {
 		}
 		if known && was.Resource != t.Resource {
 			c.Op = state.Replace
-			c.Reason = strings.TrimSuffix(fmt.Sprintf("moves from %s: %s", host.Quoted(was.Resource), c.Reason), ": ")
+			moves := "moves from " + host.Quoted(was.Resource)
+			c.Cause, c.Reason = withLead(moves, c.Cause), withLead(moves, c.Reason)
 		}
 	}
+}
+
+// withLead puts a lead and a colon before a text. An empty text leaves the lead alone.
+func withLead(lead, text string) string {
+	if text == "" {
+		return lead
+	}
+	return lead + ": " + text
 }
 
 // wave works out the run's last wave: turns that had to wait for all others, and by-products that nothing

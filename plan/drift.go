@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -59,8 +60,7 @@ func CompareDrift(inForce, wanted *Plan) *Drift {
 	}
 	for _, c := range inForce.Changes() {
 		m := entry(c)
-		// What a repair would do about it stands behind a semicolon, and is plan's to tell.
-		m.Found, _, _ = strings.Cut(c.Reason, "; ")
+		m.Found = cmp.Or(c.Cause, c.Reason) // the notes are about the repair, and belong to the plan
 		m.By, m.Diff = ByHost, c.Diff
 	}
 	if wanted == nil {
@@ -115,7 +115,7 @@ func (out *Printer) moved(b *strings.Builder, m DriftedKey, width int) {
 		scroll = out.mark(m.Op)
 	}
 	if m.Found != "" {
-		host, tells = out.mark(state.Repair), strings.TrimPrefix(tells+"; "+m.Found, "; ")
+		host, tells = out.mark(state.Repair), port.JoinReasons(tells, m.Found)
 	}
 	key := Printable(string(m.Key))
 	line := pad(key, width) + "  "

@@ -207,7 +207,7 @@ func (m *maker) fire(leaf string, late bool) {
 			continue
 		}
 		if d.Late, d.Effect = late, effect; effect != nil {
-			effect.Key, effect.Reason = t.Glyph.Key, strings.TrimSuffix(d.reason()+"; "+effect.Reason, "; ")
+			effect.Key, effect.Reason = t.Glyph.Key, port.JoinReasons(d.reason(), effect.Reason)
 		}
 		m.plan.Due = append(m.plan.Due, *d)
 	}

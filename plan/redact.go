@@ -157,6 +157,7 @@ func (p *Plan) byProduct(t *port.Turn) *port.ByProduct {
 	told := reconcilers.TellByProduct(t)
 	if told != nil {
 		told.Name, told.Why = p.redactor().Redact(told.Name), p.redactor().Redact(told.Why)
+		told.Obstacle = p.redactor().Redact(told.Obstacle)
 	}
 	return told
 }

@@ -96,8 +96,7 @@ func (out *Printer) leaf(b *page, leaf LeafView) {
 // key stands beneath it, at full width.
 func (out *Printer) change(b *strings.Builder, c port.Change, width int) {
 	verb := VerbOf(c)
-	key, reason := Printable(string(c.Key)), Printable(strings.TrimSuffix(c.Reason+"; "+out.detail(c), "; "))
-	reason = strings.TrimPrefix(reason, "; ")
+	key, reason := Printable(string(c.Key)), Printable(port.JoinReasons(c.Reason, out.detail(c)))
 	const verbColumn, indent = 9, 6
 	dress := func(text string) string { return out.dress(verb.mark(), text) }
 	head := "  " + dress(verb.mark()) + " "
@@ -228,7 +227,7 @@ func (out *Printer) sums(b *strings.Builder, leaves []LeafView) {
 	var lines []string
 	for _, leaf := range leaves {
 		t := tallyOf(leaf.Changes)
-		text := strings.TrimPrefix(strings.TrimSuffix(t.Todo()+"; "+t.Rest(), "; "), "; ")
+		text := port.JoinReasons(t.Todo(), t.Rest())
 		lines = append(lines, "  "+out.beside(pad(Printable(leaf.Path), width), text, 2))
 	}
 	section(b, out.Bold("Leaves"), lines)

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/port"
 )
@@ -17,60 +16,85 @@ func (p *Plan) Effects() []port.UnitEffect {
 // EffectsOf is Effects of those that came about. It asks for each with its leaf, or WaveLeaf, and whether a
 // trigger has the effect.
 func (p *Plan) EffectsOf(came func(leaf string, u port.UnitEffect, fired bool) bool) []port.UnitEffect {
-	var all []port.UnitEffect
+	var all []unitEffect
 	for _, leaf := range p.stages() {
 		for _, t := range leaf.Turns {
 			for _, u := range t.Units {
 				if came(leaf.Path, u, false) {
-					all = append(all, u)
+					all = append(all, effectOf(u))
 				}
 			}
 		}
 		late := leaf.Path == WaveLeaf
 		for _, d := range p.Due {
 			if d.Effect != nil && d.Effect.Unit != "" && d.Late == late && (late || d.Leaf == leaf.Path && !leaf.GoesOn) && came(d.Leaf, *d.Effect, true) {
-				all = append(all, *d.Effect)
+				all = append(all, effectOf(*d.Effect, d.reason()))
 			}
 		}
 	}
 	for _, e := range all {
 		for _, unit := range e.Along {
-			along := e
+			along := e.UnitEffect
 			along.Unit, along.Reason = unit, "it follows "+e.Unit+": "+e.Reason
-			all = append(all, along)
+			all = append(all, effectOf(along, e.covers...))
 		}
 	}
 	return strongest(all)
 }
 
+// A unitEffect is an effect with the parts of its reason, so that merged effects name each part once.
+type unitEffect struct {
+	port.UnitEffect
+	reasons []string // of the effects that were merged into it
+	covers  []string // those reasons, and the shorter ones that they include
+}
+
+// effectOf returns an effect whose reason includes some shorter reasons.
+func effectOf(e port.UnitEffect, includes ...string) unitEffect {
+	return unitEffect{e, []string{e.Reason}, append([]string{e.Reason}, includes...)}
+}
+
+// addReasons adds those reasons of another effect that the effect does not cover yet.
+func (e *unitEffect) addReasons(other unitEffect) {
+	for _, reason := range other.reasons {
+		if !slices.Contains(e.covers, reason) {
+			e.reasons = append(e.reasons, reason)
+		}
+	}
+	e.covers = append(e.covers, other.covers...)
+}
+
 // strongest leaves one effect for each unit.
-func strongest(all []port.UnitEffect) []port.UnitEffect {
-	rank := func(e port.UnitEffect) int { return slices.Index(port.UnitVerbs, e.Do) }
-	var units []port.UnitEffect
+func strongest(all []unitEffect) []port.UnitEffect {
+	rank := func(do string) int { return slices.Index(port.UnitVerbs, do) }
+	var merged []unitEffect
 	for _, e := range all {
-		i := slices.IndexFunc(units, func(u port.UnitEffect) bool { return u.Unit == e.Unit })
+		i := slices.IndexFunc(merged, func(u unitEffect) bool { return u.Unit == e.Unit })
 		if i < 0 {
-			units = append(units, e)
+			merged = append(merged, e)
 			continue
 		}
-		was := units[i]
-		if rank(e) < rank(was) {
+		was := merged[i]
+		if rank(e.Do) < rank(was.Do) {
 			was, e = e, was
 		}
 		leftAlone := e.Do == "forget" && was.Do != "forget"                 // by one glyph, and not by the other
 		moot := e.Do == "reload" && (was.Do == "stop" || was.Do == "start") // it reads its files anyway, or never
-		if !leftAlone && !moot && !strings.Contains(was.Reason, e.Reason) {
-			was.Reason = strings.TrimPrefix(was.Reason+"; "+e.Reason, "; ")
+		if !leftAlone && !moot {
+			was.addReasons(e)
 		}
 		was.Todo = cmp.Or(was.Todo, e.Todo)
-		units[i] = was
+		merged[i] = was
 	}
-	for i := range units {
-		if u := &units[i]; u.Todo != "" && u.Do != "stop" { // of one that stops, there is nothing left to do
-			u.Reason = strings.TrimPrefix(u.Reason+"; "+u.Todo, "; ")
+	var units []port.UnitEffect
+	for _, e := range merged {
+		if e.Do != "stop" { // of one that stops, there is nothing left to do
+			e.reasons = append(e.reasons, e.Todo)
 		}
+		e.Reason = port.JoinReasons(e.reasons...)
+		units = append(units, e.UnitEffect)
 	}
-	slices.SortStableFunc(units, func(a, b port.UnitEffect) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(units, func(a, b port.UnitEffect) int { return rank(a.Do) - rank(b.Do) })
 	return units
 }
 

@@ -39,11 +39,11 @@ func (u users) wantNoUser(w *port.World, v userView) (userTarget, error) {
 	if own := v.Now.OwnGroup; own != "" && (passwd.Number(own, passwd.GroupGID) != v.Now.gid() || len(passwd.Members(own)) > 0 || w.Declares(GroupSort, v.Resource) != nil) {
 		to.OwnGroup, to.OwnGroupShadow = own, v.Now.OwnGroupShadow // others use it
 	}
-	reason := "uid " + strconv.Itoa(v.Now.uid())
+	g := userTarget{To: to, Effect: port.EffectDelete, Reason: "uid " + strconv.Itoa(v.Now.uid()), Found: &found}
 	if v.Now.HomeExists {
-		reason += "; the home " + host.Quoted(v.Now.home()) + " stays"
+		g.AddNote("the home " + host.Quoted(v.Now.home()) + " stays")
 	}
-	return userTarget{To: to, Effect: port.EffectDelete, Reason: reason, Found: &found}, nil
+	return g, nil
 }
 
 // settleNoUser refuses to remove a user that something runs as, unless what runs before may end that, and one whose home

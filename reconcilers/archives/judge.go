@@ -191,6 +191,9 @@ func (t *turn) judgeDeclared(g *scrolls.Glyph, old *state.Layer) {
 	if !t.Judge(&Kind, old, g, a.acts(), &c, a.driftText()+t.keepsText()) {
 		return
 	}
+	if c.Drift {
+		c.Cause = a.driftCause()
+	}
 	if old == nil && !a.acts() {
 		c.Reason = a.brief() + "; already correct"
 	}
@@ -237,13 +240,19 @@ func (s *summary) replaceText() string {
 	return "files: " + strings.Join(parts, ", ")
 }
 
-// driftText says what somebody else did: the first few paths, and how many there are.
-func (s *summary) driftText() string {
+// driftCause names the first few paths that somebody else changed.
+func (s *summary) driftCause() string {
 	const most = 3
 	text := strings.Join(s.drift[:min(len(s.drift), most)], ", ")
 	if more := len(s.drift) - most; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
+	return text
+}
+
+// driftText is driftCause with the share of the archive's paths.
+func (s *summary) driftText() string {
+	text := s.driftCause()
 	if len(s.drift) > 1 {
 		text += fmt.Sprintf("; %d of its %d paths", len(s.drift), s.files+s.dirs)
 	}

@@ -158,7 +158,8 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		if v.Previous != nil && v.Previous.Retires {
 			to.Reason = undoesFirst(old) + does
 		} else if now.Asks != "" && v.Old != nil {
-			to.Reason = now.Asks + "; " + does
+			to.Reason = now.Asks
+			to.AddNote(does)
 		} else if now.Asks != "" {
 			to.Reason += ": " + now.Asks
 		}
@@ -187,7 +188,7 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 		}
 	}
 	if now.Unsure != "" {
-		to.Reason += "; apply decides whether it is needed, by running `" + now.Unsure + "`"
+		to.AddNote("apply decides whether it is needed, by running `" + now.Unsure + "`")
 		to.Missing = missing(ctx, w, g, now.Unsure)
 	}
 	if captures(g) {

@@ -346,7 +346,7 @@ func (imageReconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 	case why == "":
 		return nil
 	default:
-		told.Op, told.Why = state.Noop, "left as it is: "+why
+		told.Op, told.Why, told.Obstacle = state.Noop, "left as it is: "+why, why
 	}
 	return told
 }

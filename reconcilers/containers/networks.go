@@ -176,7 +176,8 @@ func (networks) Want(ctx context.Context, w *port.World, v networkView) (network
 	switch {
 	case !v.Now.There():
 		if same {
-			to.Reason = strings.TrimSuffix("removed by hand; "+made, "; ")
+			to.Reason = "removed by hand"
+			to.AddNote(made)
 		}
 		return to, nil
 	case isOwn && same:

@@ -87,7 +87,7 @@ func (t *turn) create(ctx context.Context) error {
 	}
 	made, err := t.makeNew(ctx)
 	if t.v.Old != nil && t.v.Left.There() && Kind.CID(t.v.Old) == Kind.CID(t.v.Glyph) {
-		made = "removed by hand; " + made
+		t.to.Cause, made = "removed by hand", "removed by hand; "+made
 	}
 	t.to.Reason = made
 	return err
@@ -163,29 +163,35 @@ func (t *turn) keep() {
 // changeInPlace keeps the container that is there, and tells what changes.
 func (t *turn) changeInPlace(to containerState) {
 	now := t.v.Now
-	var does []string
+	var causes, does []string
+	mend := func(cause, remedy string) {
+		causes, does = append(causes, cause), append(does, port.JoinReasons(cause, remedy))
+	}
 	t.to.To, t.to.Effect = to, port.EffectWrite
 	if to.Name != now.Name {
-		does = append(does, fmt.Sprintf("it was renamed %s; it gets its name back", host.Quoted(now.Name)))
+		mend("it was renamed "+host.Quoted(now.Name), "it gets its name back")
 	}
 	if missing := without(to.Networks, now.Networks); len(missing) > 0 {
-		does = append(does, "it is not on "+port.NounNames("network", missing)+"; it is put there")
+		mend("it is not on "+port.NounNames("network", missing), "it is put there")
 	}
 	if extra := without(now.Networks, to.Networks); len(extra) > 0 {
-		does = append(does, "it is taken off "+port.NounNames("network", extra))
+		mend("it is taken off "+port.NounNames("network", extra), "")
 	}
 	if now.AsideRuns && !to.AsideRuns {
-		does = append(does, fmt.Sprintf("%s, which it replaced, was started; stopped again", asideName(t.name)))
+		mend(asideName(t.name)+", which it replaced, was started", "stopped again")
 	}
 	switch {
 	case to.Running && !now.Running:
-		t.to.Effect, does = "start", append(does, "it is not running; golem starts it")
+		t.to.Effect = "start"
+		mend("it is not running", "golem starts it")
 	case !to.Running && now.Running:
-		t.to.Effect, does = "stop", append(does, "it is running; golem stops it")
+		t.to.Effect = "stop"
+		mend("it is running", "golem stops it")
 	case now.Paused && !to.Paused:
-		t.to.Effect, does = "start", append(does, "it is paused; resumed")
+		t.to.Effect = "start"
+		mend("it is paused", "resumed")
 	}
-	if t.to.Reason = strings.Join(does, "; "); t.to.Reason == "" {
+	if t.to.Cause, t.to.Reason = port.JoinReasons(causes...), port.JoinReasons(does...); t.to.Reason == "" {
 		t.to.Reason = "already correct"
 	}
 }
@@ -269,7 +275,7 @@ func (t *turn) keepAdopted() {
 	}
 	t.changeInPlace(t.declared(to))
 	if t.v.First() {
-		t.to.Reason = "adopted as it was found; " + t.to.Reason
+		t.to.SaysAdopted, t.to.Reason = true, "adopted as it was found; "+t.to.Reason
 	}
 }
 
@@ -328,10 +334,10 @@ func (t *turn) warnOfBoot(ctx context.Context) {
 	switch {
 	case restart == "unless-stopped" && r.before(5, 8): // the unit never starts it
 	case u.Known():
-		t.to.Reason += "; it does not start with the host: " + unit + " is not enabled"
+		t.to.AddNote("it does not start with the host: " + unit + " is not enabled")
 	case err == nil:
-		t.to.Reason += "; it does not start with the host: this podman has no " + unit
+		t.to.AddNote("it does not start with the host: this podman has no " + unit)
 	default: // podman is yet to come
-		t.to.Reason += "; it starts with the host only if " + unit + " is enabled"
+		t.to.AddNote("it starts with the host only if " + unit + " is enabled")
 	}
 }

@@ -149,10 +149,10 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 		t.Reason += " (" + version + ")"
 	}
 	if n, err := w.Look(v.Resource + "/.gitmodules"); err == nil && n.Type == host.File && v.Now.Commit != commit {
-		t.Reason += "; its submodules do not move with it"
+		t.AddNote("its submodules do not move with it")
 	}
 	if user := cmp.Or(port.Str(v.Glyph.Attrs, "user"), w.Host.UserName(w.Host.UID)); v.Now.Dir != nil && !owns(w, user, *v.Now.Dir) {
-		t.Reason += "; " + user + " becomes the directory's owner"
+		t.AddNote(user + " becomes the directory's owner")
 	}
 	return t, nil
 }

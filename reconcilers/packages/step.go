@@ -110,11 +110,17 @@ func (t *turn) addDeclared(out *port.Turn, g *scrolls.Glyph) {
 	if !out.Judge(&Kind, old, g, t.acts(), &c, t.drift()+"; "+t.reason) {
 		return
 	}
+	if c.Drift {
+		c.Cause = t.drift()
+	}
 	if old == nil && !t.acts() && t.now.Installed() {
 		c.Reason = "already installed (version " + t.now.Version + ")"
 	}
 	if t.db.named(g) != t.Resource {
 		c.Reason = strings.TrimSuffix(t.Resource+" provides it: "+c.Reason, ": ")
+		if c.Cause != "" {
+			c.Cause = t.Resource + " provides it: " + c.Cause
+		}
 	}
 	out.Declare(&Kind, old, g, c, t.acts())
 }

@@ -3,16 +3,12 @@ package paths
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
-
-// madeForIt says of an edit that there is no file yet.
-const madeForIt = "creates the file"
 
 // tellBrought tells, for a file that is not there yet, which packages may install it before the turn. An edit changes
 // what they bring, and a declared file or directory keeps its mode.
@@ -27,7 +23,7 @@ func tellBrought(w *port.World, t *port.Turn) {
 		c := changeOf(t, g.Key)
 		if isNothing(g) && c != nil {
 			if who := installed.MayBring(w, t.Resource, true); who != "" {
-				c.Reason = strings.TrimPrefix(c.Reason+"; removed if "+who+" brings it", "; ")
+				c.AddNote("removed if " + who + " brings it")
 			}
 			continue
 		}
@@ -36,13 +32,14 @@ func tellBrought(w *port.World, t *port.Turn) {
 		}
 		usual := map[*port.Kind]int{&FileKind: host.DefaultFileMode, &DirectoryKind: host.DefaultDirMode}[kindOf(g)]
 		if who := installed.MayBring(w, t.Resource, true); who != "" && usual != 0 {
-			c.Reason = strings.TrimPrefix(fmt.Sprintf("%s; mode %04o, or as %s brings it", c.Reason, usual, who), "; ")
+			c.AddNote(fmt.Sprintf("mode %04o, or as %s brings it", usual, who))
 		}
 	}
 	if who := installed.MayBring(w, t.Resource, false); who != "" {
 		for i := range t.Changes {
-			c := &t.Changes[i]
-			c.Reason = strings.Replace(c.Reason, madeForIt, madeForIt+", unless "+who+" brings it", 1)
+			if c := &t.Changes[i]; c.CreatesFile {
+				c.SetCause(c.Cause + ", unless " + who + " brings it")
+			}
 		}
 	}
 }

@@ -28,8 +28,8 @@ const madeDirs = "Parent directories golem created"
 // TellByProduct implements port.ByProductTeller: the by-products of paths are the directories that
 // golem made on the way.
 func (Reconciler) TellByProduct(t *port.Turn) *port.ByProduct {
-	if why, ok := t.Work.(stays); ok {
-		return &port.ByProduct{Title: madeDirs, Name: t.Resource, Op: state.Noop, Why: string(why)}
+	if left, ok := t.Work.(stays); ok {
+		return &port.ByProduct{Title: madeDirs, Name: t.Resource, Op: state.Noop, Why: left.why, Obstacle: left.obstacle}
 	}
 	if !t.Acts {
 		return nil

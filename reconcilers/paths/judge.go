@@ -138,10 +138,10 @@ func (t *turn) installReason(g *scrolls.Glyph) (reason, detail string) {
 		return t.changeReason(g), ""
 	}
 	if t.bare.Type == host.Dir {
-		return strings.TrimPrefix(t.changeReason(g)+"; golem did not create it", "; "), ""
+		return port.JoinReasons(t.changeReason(g), "golem did not create it"), ""
 	}
 	if h := t.releasedFile(); h != nil {
-		return strings.TrimPrefix(t.brief(t.unedited, g)+"; replaces "+string(h.Layer.Key), "; "), t.detail(g)
+		return port.JoinReasons(t.brief(t.unedited, g), "replaces "+string(h.Layer.Key)), t.detail(g)
 	}
 	was := "→ " + t.targetText(t.bare, g)
 	if t.bare.Type == host.File {
@@ -151,7 +151,7 @@ func (t *turn) installReason(g *scrolls.Glyph) (reason, detail string) {
 		}
 	}
 	replaces := fmt.Sprintf("replaces a %s that golem did not create; the original is kept", t.bare.Type)
-	return strings.TrimPrefix(t.brief(t.unedited, g)+"; "+replaces, "; "), fmt.Sprintf("%s; the original has %s", t.detail(g), was)
+	return port.JoinReasons(t.brief(t.unedited, g), replaces), fmt.Sprintf("%s; the original has %s", t.detail(g), was)
 }
 
 // brief says what is worth knowing of a new object, if anything is.
@@ -244,25 +244,8 @@ func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 	acts := true
 	switch {
 	case old == nil:
-		did, adds := strings.CutPrefix(t.did(g, kind), edit.Adds)
-		parts := []string{strings.TrimPrefix(did, "; ")}
-		if t.want.Type == host.File && t.now.Type == host.Absent && t.base == nil {
-			parts = append(parts, madeForIt)
-		}
-		if adds && put {
-			c.Verb = "add"
-		}
-		parts = slices.DeleteFunc(append(parts, t.viaText(g)...), func(part string) bool { return part == "" })
-		c.Op, c.Reason, acts = state.Install, strings.Join(parts, "; "), put
-		c.There = !put || !adds
-		if !put {
-			c.Effect, c.Reason = port.EffectRecord, "already there"
-			if edit.OnlyRemoves(g) {
-				c.Reason = "already correct"
-			} else if note := edit.Misplaced(g.Attrs, t.want.Data); kind.Name == LineKind.Name && note != "" {
-				c.Reason += "; " + note
-			}
-		}
+		t.judgeNewEdit(&c, g, kind, put)
+		acts = put
 	case !kind.Same(old, g):
 		c.Op, acts = state.Replace, t.Acts
 		if old.Key != g.Key {
@@ -274,7 +257,7 @@ func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 		t.diffEdit(&c, kind, g)
 	case t.Acts && !t.NoObserve && !t.shows(kind, g):
 		c.Op, c.Reason, c.Drift = state.Repair, "removed by hand", true
-		if off := t.peelOf(g.Key); off.Tail >= 0 || len(off.Lost) > 0 || edit.OnlyRemoves(g) || !strings.HasPrefix(t.did(g, kind), edit.Adds) {
+		if off := t.peelOf(g.Key); off.Tail >= 0 || len(off.Lost) > 0 || edit.OnlyRemoves(g) || !t.summary(g).Adds {
 			c.Reason = "changed by hand"
 		}
 		t.diffEdit(&c, kind, g)
@@ -285,9 +268,34 @@ func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 		return
 	}
 	if note := t.reach(g); note != "" {
-		c.Reason = strings.TrimPrefix(c.Reason+"; "+note, "; ")
+		c.AddNote(note)
 	}
 	t.Declare(kind, old, g, c, acts)
+}
+
+// judgeNewEdit completes the change of an edit that the record does not have. put says that it changes the file.
+func (t *turn) judgeNewEdit(c *port.Change, g *scrolls.Glyph, kind *port.Kind, put bool) {
+	s := t.summary(g)
+	c.Op, c.There = state.Install, !put || !s.Adds
+	if !put {
+		c.Effect, c.Reason = port.EffectRecord, "already there"
+		if edit.OnlyRemoves(g) {
+			c.Reason = "already correct"
+		} else if note := edit.Misplaced(g.Attrs, t.want.Data); kind.Name == LineKind.Name && note != "" {
+			c.AddNote(note)
+		}
+		return
+	}
+	if s.Adds {
+		c.Verb = "add"
+	}
+	c.Reason = port.JoinReasons(s.Did, t.editNote(g, kind, s.Adds))
+	if c.CreatesFile = t.want.Type == host.File && t.now.Type == host.Absent && t.base == nil; c.CreatesFile {
+		c.Reason = port.JoinReasons(c.Reason, "creates the file")
+	}
+	for _, via := range t.viaText(g) {
+		c.AddNote(via)
+	}
 }
 
 // wasAt returns the place of an edit among those of the record, by its key or the key that it takes over from; -1 if

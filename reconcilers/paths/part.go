@@ -113,8 +113,14 @@ func awaitFile(w *port.World, t *port.Turn) error {
 	if who == "" && !w.AfterPrograms {
 		return errNoFile(host.Quoted(t.Resource))
 	}
+	once := ", once " + orElse(who, "a command") + " has put the file there"
 	for i := range t.Changes {
-		t.Changes[i].Reason += ", once " + orElse(who, "a command") + " has put the file there"
+		c := &t.Changes[i]
+		if c.Reason += once; len(c.Notes) > 0 {
+			c.Notes[len(c.Notes)-1] += once
+		} else {
+			c.Cause += once
+		}
 	}
 	return nil
 }
@@ -160,7 +166,7 @@ func (t *turn) judgePart(g *scrolls.Glyph, kind *port.Kind) {
 	if t.surface.base != nil {
 		acts = acts || !t.now.SameContent(t.want)
 		c.Diff = t.diff(t.bare, t.unedited)
-		c.Reason = strings.TrimPrefix(c.Reason+"; its original content comes back", "; ")
+		c.Reason = port.JoinReasons(c.Reason, "its original content comes back")
 	}
 	t.hide(&c, g)
 	if t.Judge(kind, old, g, acts, &c, t.driftText(g, host.MetaDiffers(t.now, metaOf(t.want)))) {

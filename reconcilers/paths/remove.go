@@ -2,7 +2,6 @@ package paths
 
 import (
 	"fmt"
-	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/paths/internal/edit"
@@ -24,7 +23,8 @@ func (t *turn) judgeRemove(layer state.Layer, kind *port.Kind) {
 			c.Diff = t.diff(t.bare, t.unedited)
 		}
 	} else {
-		if c.Effect, c.Reason = t.removeEdit(layer); strings.HasPrefix(c.Reason, edit.Goes) {
+		s := edit.Summarize(layer.Glyph, layer.Inverse)
+		if c.Effect, c.Reason = t.removeEdit(layer, s.Back); c.Effect == port.EffectRestore && s.Adds {
 			c.Verb = "remove"
 		}
 		if acts {
@@ -69,16 +69,14 @@ func (t *turn) removeBase(layer state.Layer) (effect port.Effect, reason string)
 	return port.EffectRestore, fmt.Sprintf("its original mode and owner come back (%04o %s)", t.unedited.Mode, t.ownerText(t.unedited))
 }
 
-// removeEdit says what becomes of the file when an edit is taken off.
-func (t *turn) removeEdit(layer state.Layer) (effect port.Effect, reason string) {
-	kind := kindOf(layer.Glyph)
+// removeEdit says what becomes of the file when an edit is taken off. back describes the text that is restored.
+func (t *turn) removeEdit(layer state.Layer, back string) (effect port.Effect, reason string) {
 	off := t.peelOf(layer.Key)
-	_, back := kind.Edit.Tell(layer.Glyph, layer.Inverse)
 	if len(off.Lost) > 0 {
 		back += "; a backup keeps what was changed by hand"
 	}
 	switch {
-	case !layer.Changed && (port.Absent(layer.Glyph.Attrs) || layer.Glyph.Attrs["absent"] == true):
+	case !layer.Changed && edit.OnlyRemoves(layer.Glyph):
 		return port.EffectForget, "it was like this before golem; left as it is"
 	case !layer.Changed:
 		return port.EffectForget, "it was there before golem; left as it is"

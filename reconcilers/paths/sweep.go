@@ -157,16 +157,17 @@ func (Reconciler) leftIn(w *port.World, t *port.Turn) (bool, error) {
 	if err != nil || len(names) == 0 {
 		return false, err
 	}
-	why := "left as it is: it holds " + port.SomeNames(names)
+	holds := "it holds " + port.SomeNames(names)
+	why := "left as it is: " + holds
 	if t.ByProduct() {
-		t.Work = stays(why)
+		t.Work = stays{why: why, obstacle: holds}
 	}
 	stay(t, why)
 	return true, nil
 }
 
-// stays is the Work of a turn that leaves a directory which golem made: why.
-type stays string
+// stays is the Work of a turn that leaves a directory which golem made. It has the texts of a port.ByProduct.
+type stays struct{ why, obstacle string }
 
 // leaveForNow leaves a by-product that cannot be changed in this run. It stays on the ledger, so that the next run
 // tries again: no scroll is held up by it.
@@ -178,7 +179,7 @@ func leaveForNow(w *port.World, t *port.Turn, why error) {
 	}
 	t.Step.Ledger = nil
 	stay(t, "")
-	t.Work = stays("stays for now: " + why.Error())
+	t.Work = stays{why: "stays for now: " + why.Error()}
 }
 
 // stay makes a turn leave the directory that it would have removed.

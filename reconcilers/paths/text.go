@@ -110,23 +110,25 @@ func (t *turn) spelled(g *scrolls.Glyph) *scrolls.Glyph {
 	return g
 }
 
-// did says what an edit does to the file, and what a person should know about it.
-func (t *turn) did(g *scrolls.Glyph, kind *port.Kind) string {
-	did := edit.Adds
+// summary describes a declared edit as the turn puts it on.
+func (t *turn) summary(g *scrolls.Glyph) edit.Summary {
 	if i := t.is.of(g.Key, t.edits); i >= 0 {
-		did, _ = kind.Edit.Tell(g, t.edits[i].Inverse)
+		return edit.Summarize(g, t.edits[i].Inverse)
 	}
+	return edit.Summary{Adds: true}
+}
+
+// editNote returns a warning about a new edit; "" for none. adds says that the edit only adds text.
+func (t *turn) editNote(g *scrolls.Glyph, kind *port.Kind, adds bool) string {
 	if kind.Edit.Note != nil {
 		if note := kind.Edit.Note(g); note != "" {
-			did += "; " + note
+			return note
 		}
 	}
-	if did == edit.Adds && kind.Name != EntryKind.Name && t.unedited.Type == host.File {
-		if note := edit.Unplaced(g.Attrs, t.want.Data); note != "" {
-			did += "; " + note
-		}
+	if adds && kind.Name != EntryKind.Name && t.unedited.Type == host.File {
+		return edit.Unplaced(g.Attrs, t.want.Data)
 	}
-	return did
+	return ""
 }
 
 // reach says what else an entry changes in its file, or why it has no effect there; "" for neither.

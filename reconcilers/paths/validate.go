@@ -51,7 +51,7 @@ func (t *turn) tellTests(s *swap.Replacement) {
 	say := func(c *port.Change, test swap.Test) {
 		if text := test.Text(); !told[text] {
 			told[text] = true
-			c.Reason = strings.TrimPrefix(c.Reason+"; the new file has to pass: "+text, "; ")
+			c.AddNote("the new file has to pass: " + text)
 		}
 	}
 	for _, g := range t.Set {

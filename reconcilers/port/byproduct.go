@@ -16,4 +16,6 @@ type ByProduct struct {
 	Name  string   `json:"Name"`  // in JSON, where the sort is not told
 	Op    state.Op `json:"Op"`    // Remove, Replace, or Noop for one that stays
 	Why   string   `json:"Why"`
+	// Obstacle is the part of Why that names the thing which keeps a by-product there; "" if Why says no more than that.
+	Obstacle string `json:"-"`
 }

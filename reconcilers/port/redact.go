@@ -87,7 +87,16 @@ func (t *Turn) rewriteTexts(rewrite func(scrolls.Key, string) string) {
 	for i := range t.Changes {
 		c := &t.Changes[i]
 		own := func(text string) string { return rewrite(c.Key, text) }
-		c.Reason, c.Detail, c.Diff = own(c.Reason), own(c.Detail), own(c.Diff)
+		reason := own(c.Reason)
+		if c.Cause == c.Reason {
+			c.Cause = reason
+		} else {
+			c.Cause = own(c.Cause)
+		}
+		c.Reason, c.Detail, c.Diff = reason, own(c.Detail), own(c.Diff)
+		for i, text := range c.Notes {
+			c.Notes[i] = own(text)
+		}
 		for i, text := range c.Irreversible {
 			c.Irreversible[i] = own(text)
 		}

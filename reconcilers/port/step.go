@@ -114,6 +114,7 @@ func (t *Turn) Part(kind *Kind, key scrolls.Key, old, next *scrolls.Glyph, op st
 		g = old
 	}
 	c.Key, c.Kind, c.Op = key, g.Kind, op
+	c.keepCause()
 	t.Changes = append(t.Changes, c)
 	t.Step.Glyphs = append(t.Step.Glyphs, state.StepGlyph{
 		Op: op, Key: key, CID: t.cid(kind, g), Old: old, New: next, Leaf: t.Leaf, Changed: changed, Reason: c.Reason,

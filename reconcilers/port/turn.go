@@ -166,6 +166,10 @@ type Change struct {
 	Op     state.Op    `json:"Op"`
 	Effect Effect      `json:"Effect"`
 	Reason string      `json:"Reason"`
+	// Cause is the part of Reason that says why: in a repair, how the host differs. Turn.Part takes the whole reason for
+	// it, unless the kind has set it. Notes are the parts that AddNote added.
+	Cause string   `json:"-"`
+	Notes []string `json:"-"`
 	// Detail has sizes, modes and hashes, for who wants to know more than the reason.
 	Detail string `json:"Detail"`
 	// Verb is what a person is told that happens; "" where the effect says it.
@@ -188,6 +192,10 @@ type Change struct {
 	There bool `json:"There"`
 	// Adopts says that an adopt block lets golem take it over.
 	Adopts bool `json:"Adopts"`
+	// SaysAdopted says that Reason already tells of the adoption.
+	SaysAdopted bool `json:"-"`
+	// CreatesFile says that an edit creates its file. Cause ends with that.
+	CreatesFile bool `json:"-"`
 }
 
 // Fields returns the fields of a change's Before or After; nil if it is no map.

@@ -237,7 +237,7 @@ func (process) Want(ctx context.Context, w *port.World, v single.View[State]) (s
 		g.Diff = t.diff()
 	}
 	if Kind.Same(v.OnlyLayer(), v.Glyph) {
-		g.Reason = t.drift() + t.does()
+		g.Cause, g.Reason = t.drift(), t.drift()+t.does()
 	}
 	g.Record = &State{}
 	for _, p := range slices.Sorted(maps.Keys(t.want.paths)) {

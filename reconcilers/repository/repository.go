@@ -178,7 +178,7 @@ func (archives) Want(_ context.Context, w *port.World, v single.View[Archive]) (
 		t.Found.Auth = v.Now.Auth
 	}
 	if why := packages.Unread(w, v.Glyph.Key); why != nil {
-		t.Reason += "; apt cannot read it before the run"
+		t.AddNote("apt cannot read it before the run")
 		t.Missing = &port.UnavailableError{Err: &port.AttrError{Attr: "url", Summary: unreadable, Err: why}}
 	}
 	return t, nil

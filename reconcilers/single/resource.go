@@ -1,6 +1,7 @@
 package single
 
 import (
+	"cmp"
 	"context"
 
 	"golem/reconcilers/port"
@@ -58,7 +59,11 @@ type Target[S any] struct {
 	Verb string
 	// Reason says what is done and why. In a repair it says what somebody else changed.
 	Reason string
-	Diff   string
+	// Cause is the part of Reason that says how the host differs, which plan --drift shows; "" for all of Reason.
+	Cause string
+	// SaysAdopted says that Reason already tells that the thing is adopted.
+	SaysAdopted bool
+	Diff        string
 	// Irreversible lists the parts of the change that cannot be taken back.
 	Irreversible []string
 	// Destroys says that the thing is made anew, and that something of it is lost.
@@ -90,6 +95,11 @@ type Target[S any] struct {
 	// Record, where set, is recorded as what golem left, in place of To: a part of To is not
 	// golem's any more.
 	Record *S
+}
+
+// AddNote adds a note to the end of the reason. The note is no part of the cause.
+func (t *Target[S]) AddNote(note string) {
+	t.Cause, t.Reason = cmp.Or(t.Cause, t.Reason), port.JoinReasons(t.Reason, note)
 }
 
 // A Change is one change of a thing, as Enact carries it out.

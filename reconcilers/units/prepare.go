@@ -54,7 +54,7 @@ func (t *turn) tellComing() {
 	by := "comes with " + brings
 	for i := range t.Changes {
 		c := &t.Changes[i]
-		if c.Op == state.Remove || strings.Contains(c.Reason, by) {
+		if c.Op == state.Remove || t.toldComing {
 			continue
 		}
 		if c.Effect == port.EffectRecord { // nobody knows yet in which state it will come
@@ -63,8 +63,9 @@ func (t *turn) tellComing() {
 				c.Verb = "change"
 			}
 		}
-		c.Reason = strings.TrimSuffix(by+"; "+c.Reason, "; ")
+		c.Cause, c.Reason = by, port.JoinReasons(by, c.Reason)
 	}
+	t.toldComing = true
 	if t.want.state == "stopped" {
 		t.tell("stop", t.unit.ID, "declared stopped, in case its package starts it")
 	}

@@ -109,7 +109,7 @@ func (t *turn) declare() bool {
 		c.Reason = "no state is declared; left as it is"
 	}
 	if name := declaredName(t.glyph); name != t.unit.ID && slices.Contains(t.unit.Names, name) {
-		c.Reason = fmt.Sprintf("%s is %s here; %s", name, t.unit.ID, c.Reason)
+		c.Cause, c.Reason = c.Reason, fmt.Sprintf("%s is %s here; %s", name, t.unit.ID, c.Reason)
 	}
 	t.Declare(&Kind, t.layer, t.glyph, c, t.Acts)
 	did := t.effectsAfter()

@@ -78,6 +78,8 @@ type turn struct {
 	acts  []action
 	// cannotEnable says why the unit cannot be enabled, unless this run writes its file.
 	cannotEnable error
+	// toldComing says that the changes already name the package or file that brings the unit.
+	toldComing bool
 	// serves are the services that get their sockets from this unit.
 	serves map[string]*systemd.Unit
 	// restarts are units that golem stopped with this one, and that start again with it.

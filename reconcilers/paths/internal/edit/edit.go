@@ -1,6 +1,8 @@
 package edit
 
 import (
+	"encoding/json"
+
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -28,11 +30,38 @@ func ChangedPart(from, to []byte) (head, tail, first int) {
 // OnlyRemoves reports whether a glyph declares that something is absent from a file.
 func OnlyRemoves(g *scrolls.Glyph) bool { return port.Absent(g.Attrs) || g.Attrs["absent"] == true }
 
-// Adds is what an edit says if nothing of it was there before.
-const Adds = "added"
+// A Summary describes an edit that was put on.
+type Summary struct {
+	// Adds says that nothing of the edit was there before: Put only added text, and Peel only removes that.
+	Adds bool
+	// Did says what Put did besides adding, and Back what Peel restores.
+	Did, Back string
+}
 
-// Goes is how an edit begins to say that nothing else changes when it goes.
-const Goes = "only this "
+// added is the summary of an edit that only added a line, a block or an entry.
+func added(noun string) Summary { return Summary{Adds: true, Back: "only this " + noun} }
+
+// Summarize describes an edit by its inverse. The summary of a kind that this golem does not know is empty.
+func Summarize(g *scrolls.Glyph, inverse json.RawMessage) Summary {
+	switch g.Kind {
+	case "line", "fstab":
+		return summarizeLine(g, inverse)
+	case "region":
+		return summarizeRegion(inverse)
+	case "entry":
+		return summarizeEntry(g, inverse)
+	}
+	return Summary{}
+}
+
+// tell is the Tell of port.Edit.
+func tell(g *scrolls.Glyph, inverse json.RawMessage) (did, back string) {
+	s := Summarize(g, inverse)
+	if s.Adds {
+		return "added", s.Back
+	}
+	return s.Did, s.Back
+}
 
 // AsPut returns the glyph of a layer as it was spelled when it was put on.
 func AsPut(l *state.Layer) *scrolls.Glyph {

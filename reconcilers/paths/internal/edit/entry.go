@@ -64,7 +64,7 @@ var EntryKind = port.Kind{
 		Surface: func(a scrolls.Attrs) (string, bool) { return port.Str(a, "path"), false },
 	},
 	Shape: "entry:PATH:KEY`, of a member `entry:PATH:KEY:[MEMBER]",
-	Edit:  &port.Edit{Put: putEntry, Peel: peelEntry, Holds: entryHolds, Tell: tellEntry, OnlyRemoves: OnlyRemoves},
+	Edit:  &port.Edit{Put: putEntry, Peel: peelEntry, Holds: entryHolds, Tell: tell, OnlyRemoves: OnlyRemoves},
 }
 
 // EntrySetting returns a glyph in the form that package entry takes.
@@ -250,19 +250,19 @@ func linesGone(content, out []byte) []byte {
 	return content[from:to]
 }
 
-// tellEntry is the Tell of port.Edit.
-func tellEntry(g *scrolls.Glyph, inverse json.RawMessage) (did, back string) {
+// summarizeEntry is Summarize for an entry.
+func summarizeEntry(g *scrolls.Glyph, inverse json.RawMessage) Summary {
 	var receipt struct{ Did string }
 	_ = json.Unmarshal(inverse, &receipt) // without it, the words below are general
 	switch {
 	case g.Attrs["absent"] == true:
-		return "removes the key", "the key that golem removed comes back"
+		return Summary{Did: "removes the key", Back: "the key that golem removed comes back"}
 	case receipt.Did == "set":
-		return "replaces the value", "the original value comes back, byte for byte"
+		return Summary{Did: "replaces the value", Back: "the original value comes back, byte for byte"}
 	case receipt.Did == "add" || receipt.Did == "made":
-		return Adds, Goes + "entry"
+		return added("entry")
 	}
-	return "set", "the original comes back"
+	return Summary{Did: "set", Back: "the original comes back"}
 }
 
 // entryHolds is the Holds of port.Edit.

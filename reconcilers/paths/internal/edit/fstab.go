@@ -37,7 +37,7 @@ var FstabKind = port.Kind{
 		Check:    checkFstab,
 		Surface:  func(scrolls.Attrs) (string, bool) { return host.Fstab, false },
 	},
-	Edit: &port.Edit{Put: putFstab, Peel: peelFstab, Holds: fstabHolds, Tell: tellLine},
+	Edit: &port.Edit{Put: putFstab, Peel: peelFstab, Holds: fstabHolds, Tell: tell},
 }
 
 var oneWord = pattern.Of(`^[^\s#\x00]+$`)

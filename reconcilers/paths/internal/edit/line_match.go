@@ -245,11 +245,11 @@ func (inv lineInverse) align(content []byte, equal []numberedRow, pair func(i, c
 	}
 }
 
-// tellLine is the Tell of port.Edit.
-func tellLine(g *scrolls.Glyph, inverse json.RawMessage) (did, back string) {
+// summarizeLine is Summarize for a line.
+func summarizeLine(g *scrolls.Glyph, inverse json.RawMessage) Summary {
 	var inv lineInverse
 	if json.Unmarshal(inverse, &inv) != nil || len(inv.Swaps) == 0 {
-		return Adds, Goes + "line"
+		return added("line")
 	}
 	n := 0
 	for _, s := range inv.Swaps {
@@ -260,9 +260,9 @@ func tellLine(g *scrolls.Glyph, inverse json.RawMessage) (did, back string) {
 		lines, comes = fmt.Sprintf("%d lines", n), "come"
 	}
 	if port.Absent(g.Attrs) {
-		return "removes " + lines, lines + " that golem removed " + comes + " back"
+		return Summary{Did: "removes " + lines, Back: lines + " that golem removed " + comes + " back"}
 	}
-	return "replaces " + lines, lines + " that golem replaced " + comes + " back"
+	return Summary{Did: "replaces " + lines, Back: lines + " that golem replaced " + comes + " back"}
 }
 
 // matchMisses returns a note if a line's match does not match the line itself.

@@ -40,7 +40,7 @@ var RegionKind = port.Kind{
 		Surface: func(a scrolls.Attrs) (string, bool) { return port.Str(a, "path"), false },
 	},
 	Shape: "region:PATH:NAME",
-	Edit:  &port.Edit{Put: putRegion, Peel: peelRegion, Holds: regionHolds, Tell: tellRegion},
+	Edit:  &port.Edit{Put: putRegion, Peel: peelRegion, Holds: regionHolds, Tell: tell},
 }
 
 // canonicalRegion makes content with and without a final newline equal.
@@ -301,13 +301,13 @@ func regionHolds(g *scrolls.Glyph, content []byte) bool {
 	return err == nil && there != nil && there.says(RegionLines(g.Attrs))
 }
 
-// tellRegion is the Tell of port.Edit.
-func tellRegion(_ *scrolls.Glyph, inverse json.RawMessage) (did, back string) {
+// summarizeRegion is Summarize for a region.
+func summarizeRegion(inverse json.RawMessage) Summary {
 	var inv regionInverse
 	if json.Unmarshal(inverse, &inv) == nil && inv.Old != "" {
-		return "takes over the existing block; its original content is kept", "the block's original content comes back"
+		return Summary{Did: "takes over the existing block; its original content is kept", Back: "the block's original content comes back"}
 	}
-	return Adds, Goes + "block"
+	return added("block")
 }
 
 // ReadRegion completes the attributes of a region, which name its file and its name, with the block that content has.
