@@ -10,7 +10,6 @@ import (
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/legacy"
-	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -71,7 +70,7 @@ type (
 	OccupiedError       = port.OccupiedError
 	TurnError           = port.TurnError
 	RefusedError        = swap.RefusedError
-	BrokenUnitError     = systemd.Error
+	BrokenUnitError     = units.Error
 )
 
 // Constants that moved to other packages.

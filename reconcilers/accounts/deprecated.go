@@ -10,14 +10,27 @@ import (
 )
 
 // The names in this file moved to the internal package passwd. Only other programs use them here.
+// The types are no aliases, because apidiff cannot follow an alias into another package.
 
-// Types that moved.
+// Lines holds the lines of each account file, by the file's path.
 //
-// Deprecated: they are internal to golem.
-type (
-	Lines           = passwd.Lines
-	UnreadableError = passwd.UnreadableError
-)
+// Deprecated: it is internal to golem.
+type Lines passwd.Lines
+
+// Line returns the line of a user or group, and its index; "" and -1 if there is none.
+func (a Lines) Line(file, name string) (string, int) { return passwd.Lines(a).Line(file, name) }
+
+// GroupsOf returns the groups that list a user, sorted.
+func (a Lines) GroupsOf(name string) []string { return passwd.Lines(a).GroupsOf(name) }
+
+// An UnreadableError says that golem may not read the account files. errors.As finds it in the errors of a run.
+type UnreadableError passwd.UnreadableError
+
+func (e *UnreadableError) Error() string { return e.Err.Error() }
+func (e *UnreadableError) Unwrap() error { return e.Err }
+
+// Hint says who may read them.
+func (e *UnreadableError) Hint() string { return (*passwd.UnreadableError)(e).Hint() }
 
 // Constants that moved.
 //
@@ -66,7 +79,10 @@ func Number(line string, i int) int { return passwd.Number(line, i) }
 // Read calls passwd.Read.
 //
 // Deprecated: it is internal to golem.
-func Read(w *port.World) (Lines, error) { return passwd.Read(w) }
+func Read(w *port.World) (Lines, error) {
+	lines, err := passwd.Read(w)
+	return Lines(lines), err
+}
 
 // RunAs calls passwd.RunAs.
 //

@@ -10,15 +10,60 @@ import (
 )
 
 // The names in this file moved to the internal package systemd. Only other programs use them here.
+// The types are no aliases, because apidiff cannot follow an alias into another package.
 
-// Types that moved.
+// A Unit is the state of a unit, as systemd reports it.
 //
-// Deprecated: they are internal to golem.
-type (
-	Error = systemd.Error
-	Link  = systemd.Link
-	Unit  = systemd.Unit
-)
+// Deprecated: it is internal to golem.
+type Unit systemd.Unit
+
+// Known reports whether there is such a unit.
+func (u *Unit) Known() bool { return (*systemd.Unit)(u).Known() }
+
+// Running reports whether the unit is up.
+func (u *Unit) Running() bool { return (*systemd.Unit)(u).Running() }
+
+// A Link enables a unit, masks it, or gives it another name.
+//
+// Deprecated: it is internal to golem.
+type Link systemd.Link
+
+// A State decodes the journal's state of a unit.
+//
+// Deprecated: it is internal to golem.
+type State struct {
+	Active string            `json:"active"`
+	Sub    string            `json:"sub"`
+	File   string            `json:"file"`
+	Links  []Link            `json:"links,omitempty"`
+	Dirs   []Link            `json:"dirs,omitempty"`
+	Beside map[string]string `json:"beside,omitempty"`
+	Masks  []Link            `json:"masks,omitempty"`
+	Serves []string          `json:"serves,omitempty"`
+	Rivals []string          `json:"rivals,omitempty"`
+	Pulls  []string          `json:"pulls,omitempty"`
+}
+
+// An Error tells of a unit that did not do what systemd was asked for. errors.As finds it in the errors of a run.
+type Error systemd.Error
+
+func (e *Error) Error() string { return (*systemd.Error)(e).Error() }
+func (e *Error) Unwrap() error { return (*systemd.Error)(e).Unwrap() }
+
+// Retryable reports whether the unit may start the next time.
+func (e *Error) Retryable() bool { return (*systemd.Error)(e).Retryable() }
+
+// Diagnose returns the unit's result and log apart from the error.
+func (e *Error) Diagnose() (cause string, found []host.Diagnostic) {
+	return (*systemd.Error)(e).Diagnose()
+}
+
+func convert[From, To any](all []From, one func(From) To) (converted []To) {
+	for _, from := range all {
+		converted = append(converted, one(from))
+	}
+	return converted
+}
 
 // Constants that moved.
 //
@@ -61,14 +106,23 @@ func Explain(ctx context.Context, w *port.World, verb, id string, cause error) e
 //
 // Deprecated: it is internal to golem.
 func Find(ctx context.Context, w *port.World, name string) (*Unit, error) {
-	return systemd.Find(ctx, w, name)
+	u, err := systemd.Find(ctx, w, name)
+	return (*Unit)(u), err
 }
 
 // FindAll calls systemd.FindAll.
 //
 // Deprecated: it is internal to golem.
 func FindAll(ctx context.Context, w *port.World, names ...string) (map[string]*Unit, error) {
-	return systemd.FindAll(ctx, w, names...)
+	found, err := systemd.FindAll(ctx, w, names...)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]*Unit{}
+	for name, u := range found {
+		all[name] = (*Unit)(u)
+	}
+	return all, nil
 }
 
 // Foresee calls systemd.SetPlanned.
@@ -121,7 +175,7 @@ func RemoveEmptyDir(h *host.Host, dir string) error { return systemd.RemoveEmpty
 // RemoveLink calls systemd.RemoveLink.
 //
 // Deprecated: it is internal to golem.
-func RemoveLink(h *host.Host, l Link) error { return systemd.RemoveLink(h, l) }
+func RemoveLink(h *host.Host, l Link) error { return systemd.RemoveLink(h, systemd.Link(l)) }
 
 // Removes calls systemd.Removes.
 //
@@ -132,7 +186,7 @@ func Removes(w *port.World, key scrolls.Key, id string) { systemd.Removes(w, key
 //
 // Deprecated: it is internal to golem.
 func RereadFiles(ctx context.Context, w *port.World, units ...*Unit) error {
-	return systemd.RereadFiles(ctx, w, units...)
+	return systemd.RereadFiles(ctx, w, convert(units, func(u *Unit) *systemd.Unit { return (*systemd.Unit)(u) })...)
 }
 
 // Restart calls systemd.Restart.
@@ -143,13 +197,16 @@ func Restart(ctx context.Context, w *port.World, id string) error { return syste
 // RestoreLink calls systemd.RestoreLink.
 //
 // Deprecated: it is internal to golem.
-func RestoreLink(h *host.Host, l Link, dirs []Link) error { return systemd.RestoreLink(h, l, dirs) }
+func RestoreLink(h *host.Host, l Link, dirs []Link) error {
+	return systemd.RestoreLink(h, systemd.Link(l), convert(dirs, func(d Link) systemd.Link { return systemd.Link(d) }))
+}
 
 // Show calls systemd.Show.
 //
 // Deprecated: it is internal to golem.
 func Show(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
-	return systemd.Show(ctx, h, names)
+	all, err := systemd.Show(ctx, h, names)
+	return convert(all, func(u *systemd.Unit) *Unit { return (*Unit)(u) }), err
 }
 
 // Start calls systemd.Start.
@@ -191,4 +248,4 @@ func Unwritable(s string) string { return systemd.Unwritable(s) }
 // WhyDown calls systemd.WhyDown.
 //
 // Deprecated: it is internal to golem.
-func WhyDown(u *Unit, restarts int) string { return systemd.WhyDown(u, restarts) }
+func WhyDown(u *Unit, restarts int) string { return systemd.WhyDown((*systemd.Unit)(u), restarts) }

@@ -142,7 +142,7 @@ func restoreLinks(w *port.World, links, dirs []systemd.Link) error {
 
 // disable removes the links that enable the unit. Systemctl also removes the link that leads
 // to the unit's file. That one comes back, since the unit must stay.
-func (t *turn) disable(ctx context.Context, before State) error {
+func (t *turn) disable(ctx context.Context, before unitState) error {
 	if err := t.tellSystemd(ctx, "disable"); err != nil {
 		return err
 	}

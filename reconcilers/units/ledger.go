@@ -66,8 +66,8 @@ func (e *effects) relink(before, after []systemd.Link) {
 // only because golem started another. If a glyph declares the unit later, the entry tells
 // what was there before golem.
 type ledgerEntry struct {
-	Found State   `json:"found"`
-	Done  effects `json:"done"`
+	Found unitState `json:"found"`
+	Done  effects   `json:"done"`
 	// By is the glyph for which golem started or stopped the unit.
 	By scrolls.Key `json:"by,omitempty"`
 }
@@ -132,7 +132,7 @@ func (t *turn) enter(ids []string, found string, did effects) error {
 		case err != nil:
 			return err
 		case was == nil:
-			setEntry(t.Turn, t.w, id, &ledgerEntry{Found: State{Active: found}, Done: did, By: t.key()})
+			setEntry(t.Turn, t.w, id, &ledgerEntry{Found: unitState{Active: found}, Done: did, By: t.key()})
 		case was.Done.Started != did.Started:
 			setEntry(t.Turn, t.w, id, nil)
 		}
@@ -150,7 +150,7 @@ func recordExplains(w *port.World, id string, running bool) (bool, error) {
 	if state := wishOf(rec.Layers[0].Glyph).state; state != "" && state == declaredState(w, id) {
 		return true, nil
 	}
-	var found State
+	var found unitState
 	if err := json.Unmarshal(rec.Found, &found); err != nil {
 		return false, fmt.Errorf("read what was found of %s: %w", host.Quoted(id), err)
 	}

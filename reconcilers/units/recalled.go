@@ -11,13 +11,13 @@ import (
 type recalled struct {
 	mu sync.Mutex
 	// recovered are the states that a recovery will have restored before the run.
-	recovered map[string]State
+	recovered map[string]unitState
 	// revisions says when the glyphs that leave the scroll were last applied.
 	revisions map[scrolls.Key]int
 }
 
 func recalledOf(w *port.World) *recalled {
 	return port.Remember(w, "units", func() *recalled {
-		return &recalled{recovered: map[string]State{}, revisions: map[scrolls.Key]int{}}
+		return &recalled{recovered: map[string]unitState{}, revisions: map[scrolls.Key]int{}}
 	})
 }

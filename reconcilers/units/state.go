@@ -12,8 +12,8 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A State is everything about a unit that golem gives back. The journal holds it.
-type State struct {
+// A unitState is everything about a unit that golem gives back. The journal holds it.
+type unitState struct {
 	Active string         `json:"active"`
 	Sub    string         `json:"sub"`
 	File   string         `json:"file"`
@@ -36,11 +36,11 @@ type State struct {
 }
 
 // running says whether the unit is up, or ends again and again and is started each time.
-func (s *State) running() bool { return systemd.IsUp(s.Active) || s.Sub == systemd.AutoRestart }
+func (s *unitState) running() bool { return systemd.IsUp(s.Active) || s.Sub == systemd.AutoRestart }
 
 // TellFound implements port.Teller.
 func (Reconciler) TellFound(found json.RawMessage) string {
-	var s State
+	var s unitState
 	if json.Unmarshal(found, &s) != nil {
 		return string(found)
 	}
@@ -55,7 +55,7 @@ func (Reconciler) TellFound(found json.RawMessage) string {
 }
 
 // masksOf are the links that mask a unit.
-func (s State) masksOf(id string) []systemd.Link {
+func (s unitState) masksOf(id string) []systemd.Link {
 	return slices.DeleteFunc(slices.Clone(s.Links), func(l systemd.Link) bool {
 		_, name := host.Split(l.Path)
 		return !l.IsMask() || name != id
@@ -63,14 +63,14 @@ func (s State) masksOf(id string) []systemd.Link {
 }
 
 // up lists the units beside this one that are up.
-func (s State) up() []string {
+func (s unitState) up() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Beside)), func(id string) bool { return !systemd.IsUp(s.Beside[id]) })
 }
 
 // stateOf reads a unit's state. did tells which links are the unit's because golem made or
 // removed them. Rivals and Pulls are read only if starts says that the unit may be started,
 // by a step or by its undo.
-func stateOf(ctx context.Context, w *port.World, u *systemd.Unit, did effects, starts bool) (State, error) {
+func stateOf(ctx context.Context, w *port.World, u *systemd.Unit, did effects, starts bool) (unitState, error) {
 	s, err := linksOf(w, u.ID, did)
 	if err != nil {
 		return s, err
@@ -113,16 +113,16 @@ func stateOf(ctx context.Context, w *port.World, u *systemd.Unit, did effects, s
 
 // linksOf reads the links of a unit. Links that golem made or removed belong to it, whatever
 // the unit's file says now.
-func linksOf(w *port.World, id string, did effects) (State, error) {
+func linksOf(w *port.World, id string, did effects) (unitState, error) {
 	all, err := systemd.Links(w)
 	if err != nil {
-		return State{}, err
+		return unitState{}, err
 	}
 	f := familyOf(w, id)
 	for _, l := range slices.Concat(did.Made, did.Taken) {
 		f.paths[l.Path] = true
 	}
-	return State{Links: f.linksIn(all), Dirs: all.WantDirs()}, nil
+	return unitState{Links: f.linksIn(all), Dirs: all.WantDirs()}, nil
 }
 
 // besideOf finds which of some units run, and which running units need those, and so on.

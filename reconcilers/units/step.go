@@ -15,7 +15,7 @@ import (
 
 // An inverse is what a step remembers of the unit before it.
 type inverse struct {
-	State State `json:"state"`
+	State unitState `json:"state"`
 }
 
 // An expect is what a step changes, and so what its undo gives back.
@@ -29,7 +29,7 @@ type expect struct {
 func (e expect) touchesHost() bool { return e.Runs || e.Links }
 
 // readStep reads what a step remembers, and what it changed.
-func readStep(s *state.Step) (before State, does expect, err error) {
+func readStep(s *state.Step) (before unitState, does expect, err error) {
 	if len(s.Inverse) == 0 {
 		return before, does, nil // it changed only the journal
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // view is the unit in a plan's JSON.
-func (s *State) view() map[string]any {
+func (s *unitState) view() map[string]any {
 	return map[string]any{"active": s.Active, "sub": s.Sub, "file": s.File}
 }
 

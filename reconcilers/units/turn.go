@@ -69,9 +69,9 @@ type turn struct {
 	glyph *scrolls.Glyph // the declared one; nil if the unit leaves the scroll
 	layer *state.Layer   // the glyph in force, as the journal has it; nil for none
 	unit  *systemd.Unit
-	now   State
+	now   unitState
 	// found is the unit before golem; nil if the journal does not know it.
-	found *State
+	found *unitState
 	entry *ledgerEntry // nil if the ledger has none
 	did   effects
 	want  wish
@@ -137,7 +137,7 @@ func (t *turn) readRecord() error {
 	if port.IsUnknown(t.Record.Found) {
 		return nil
 	}
-	t.found = &State{}
+	t.found = &unitState{}
 	if err := json.Unmarshal(t.Record.Found, t.found); err != nil {
 		return fmt.Errorf("read what was found of %s: %w", host.Quoted(t.Resource), err)
 	}

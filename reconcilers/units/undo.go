@@ -59,7 +59,7 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 	return nil
 }
 
-func halt(ctx context.Context, w *port.World, id string, before State, did expect) error {
+func halt(ctx context.Context, w *port.World, id string, before unitState, did expect) error {
 	defer w.Forget()
 	systemd.Invalidate(w)
 	if did.Runs && !before.running() {
@@ -75,7 +75,7 @@ func halt(ctx context.Context, w *port.World, id string, before State, did expec
 
 // undoStart stops the unit that a step started, and all that started with it. What still waits to be started
 // is stopped, too: then systemd gives it up.
-func undoStart(ctx context.Context, w *port.World, id string, before State, did expect) error {
+func undoStart(ctx context.Context, w *port.World, id string, before unitState, did expect) error {
 	var up []string
 	for _, name := range slices.Concat(did.Again, []string{id}, before.Pulls) {
 		u, err := systemd.Find(ctx, w, name)
@@ -96,7 +96,7 @@ func undoStart(ctx context.Context, w *port.World, id string, before State, did 
 }
 
 // undoMade removes the links that a step made.
-func undoMade(w *port.World, id string, before State) error {
+func undoMade(w *port.World, id string, before unitState) error {
 	now, err := linksOf(w, id, effects{Made: before.Links})
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func undoMade(w *port.World, id string, before State) error {
 
 // undoTaken puts back the links that a step removed. This comes last, since a mask among them
 // would prevent a start.
-func undoTaken(w *port.World, id string, before State) error {
+func undoTaken(w *port.World, id string, before unitState) error {
 	now, err := linksOf(w, id, effects{Made: before.Links})
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func undoTaken(w *port.World, id string, before State) error {
 }
 
 // undoStop starts what a step stopped: the unit, if it ran, and those beside it.
-func undoStop(ctx context.Context, w *port.World, id string, before State) error {
+func undoStop(ctx context.Context, w *port.World, id string, before unitState) error {
 	down, socket, err := stoppedBeside(ctx, w, before)
 	if err != nil {
 		return err
@@ -183,7 +183,7 @@ func undoStop(ctx context.Context, w *port.World, id string, before State) error
 
 // stoppedBeside lists the units beside one that ran before a step and do not now. socket says
 // that one of them is a socket.
-func stoppedBeside(ctx context.Context, w *port.World, before State) (down []string, socket bool, err error) {
+func stoppedBeside(ctx context.Context, w *port.World, before unitState) (down []string, socket bool, err error) {
 	ids := slices.Concat(before.up(), before.Rivals, before.Serves)
 	found, err := systemd.FindAll(ctx, w, ids...)
 	if err != nil {
@@ -199,7 +199,7 @@ func stoppedBeside(ctx context.Context, w *port.World, before State) (down []str
 }
 
 // liftMasks removes the masks of units that are about to start. undoTaken puts them back.
-func liftMasks(w *port.World, down []string, id string, before State) error {
+func liftMasks(w *port.World, down []string, id string, before unitState) error {
 	defer systemd.Invalidate(w)
 	for _, l := range slices.Concat(before.masksOf(id), before.Masks) {
 		if _, name := host.Split(l.Path); slices.Contains(down, name) {
@@ -213,7 +213,7 @@ func liftMasks(w *port.World, down []string, id string, before State) error {
 
 // undoPulls stops units that did not run before the step and started with those that it
 // brought back, unless something else needs them.
-func undoPulls(ctx context.Context, w *port.World, before State) error {
+func undoPulls(ctx context.Context, w *port.World, before unitState) error {
 	found, err := systemd.FindAll(ctx, w, before.Pulls...)
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ func TestALoopingUnitThatIsGoneIsNotStartedAgain(t *testing.T) {
 	w := port.NewWorld(h, nil)
 	defer w.Close()
 	step := &state.Step{
-		Resource: "gone.service", Inverse: host.Encode(inverse{State{Active: "activating", Sub: systemd.AutoRestart}}), Expect: host.Encode(expect{Runs: true}),
+		Resource: "gone.service", Inverse: host.Encode(inverse{unitState{Active: "activating", Sub: systemd.AutoRestart}}), Expect: host.Encode(expect{Runs: true}),
 	}
 	if err := (Reconciler{}).Undo(context.Background(), w, nil, step); !port.IsGone(err) {
 		t.Errorf("it says: %v", err)

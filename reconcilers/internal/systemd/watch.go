@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/legacy"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -136,6 +137,9 @@ func (e *Error) Unwrap() error {
 	}
 	return e.Err
 }
+
+// As lets errors.As find the error as a *units.Error.
+func (e *Error) As(target any) bool { return legacy.As(e, target) }
 
 // Retryable says that a unit may start the next time, unless a program or the system said that it
 // will not.
