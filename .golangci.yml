@@ -66,14 +66,14 @@ linters:
             - {pkg: github.com/hashicorp/hcl, desc: "only scrolls reads HCL"}
             - {pkg: github.com/charmbracelet/lipgloss, desc: "only plan dresses text"}
         reconcilers:
-          files: ["**/reconcilers/**/*.go", "!$test"] # a kind's tests run whole applies
+          files: ["**/reconcilers/**/*.go", "!$test", "!**/applytest/*.go"] # a kind's tests run whole applies
           deny:
             - {pkg: golem/commands, desc: "a package imports only what stands below it"}
             - {pkg: golem/apply, desc: "a package imports only what stands below it"}
             - {pkg: golem/plan, desc: "a package imports only what stands below it"}
             - {pkg: database/sql, desc: "only state speaks SQL"}
         kinds:
-          files: ["**/reconcilers/*/*.go", "!**/reconcilers/adopt/*.go", "!$test"]
+          files: ["**/reconcilers/*/*.go", "!**/reconcilers/adopt/*.go", "!$test", "!**/applytest/*.go"]
           deny:
             - {pkg: golem/reconcilers$, desc: "a kind does not know the list of kinds"}
         plan:

@@ -17,27 +17,20 @@ import (
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
-func commandCheck(words ...string) *scrolls.Glyph {
-	var run []any
-	for _, word := range words {
-		run = append(run, word)
-	}
-	return &scrolls.Glyph{Kind: "command", Key: scrolls.MakeKey("command", words...), Attrs: scrolls.Attrs{"run": run}}
-}
-
 // A checked is a host with one leaf of one file and one check.
 type checked struct {
-	h      *lawHost
+	h      *TempHost
 	policy scrolls.Policy
 	events []apply.Event
 	told   func(apply.Event) // called with each as it comes
 }
 
 func newChecked(t *testing.T) *checked {
-	c := &checked{h: hostWith(t, map[string]string{"/etc/a": "old"}), policy: scrolls.BuiltinPolicy}
+	c := &checked{h: HostWith(t, map[string]string{"/etc/a": "old"}), policy: scrolls.BuiltinPolicy}
 	c.policy.Retry.MaxAttempts = 3
 	return c
 }
@@ -45,13 +38,13 @@ func newChecked(t *testing.T) *checked {
 func (c *checked) run(t *testing.T, ctx context.Context, content string, check *scrolls.Glyph) (*apply.Report, error) {
 	t.Helper()
 	c.events = nil
-	leaf := leafOf("a", fileGlyph("/etc/a", content))
+	leaf := LeafOf("a", FileGlyph("/etc/a", content))
 	leaf.Policy, leaf.Checks = c.policy, []*scrolls.Glyph{check}
-	c.h.arrange = func(h *host.Host) {
+	c.h.Arrange = func(h *host.Host) {
 		h.Sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	}
-	return c.h.applyAs(ctx, apply.Options{
-		Scroll: scrollOf(leaf), Lineage: "run",
+	return c.h.ApplyAs(ctx, apply.Options{
+		Scroll: ScrollOf(leaf), Lineage: "run",
 		Tell: func(ev apply.Event) {
 			c.events = append(c.events, ev)
 			if c.told != nil {
@@ -72,17 +65,17 @@ func (c *checked) must(t *testing.T, content string, check *scrolls.Glyph) *appl
 
 func TestACheckThatFailsIsTheLeafsFailure(t *testing.T) {
 	c := newChecked(t)
-	report := c.must(t, "new", commandCheck("false"))
+	report := c.must(t, "new", CommandCheck("false"))
 	if report.Outcome != apply.RolledBack || report.Leaves[0].Attempts != 3 {
-		t.Errorf("%s after %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, failures(report))
+		t.Errorf("%s after %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, Failures(report))
 	}
-	if got := c.h.read(t, "/etc/a"); got != "old" {
+	if got := c.h.ReadFile(t, "/etc/a"); got != "old" {
 		t.Errorf("/etc/a is %q", got)
 	}
-	if due := c.h.snapshot(t).Due; len(due) > 0 {
+	if due := c.h.Snapshot(t).Due; len(due) > 0 {
 		t.Errorf("due after a rollback: %+v", due)
 	}
-	if said := fmt.Sprint(failures(report)); !strings.Contains(said, "check command: ") {
+	if said := fmt.Sprint(Failures(report)); !strings.Contains(said, "check command: ") {
 		t.Errorf("it says %q", said)
 	}
 }
@@ -91,23 +84,23 @@ func TestAKeptLeafsCheckStaysDueUntilItHolds(t *testing.T) {
 	c := newChecked(t)
 	c.policy.OnExhaust = "keep"
 	ok := t.TempDir() + "/ok"
-	check := commandCheck("test", "-e", ok)
-	if report := c.must(t, "new", check); report.Leaves[0].Outcome != apply.Kept || c.h.read(t, "/etc/a") != "new" {
-		t.Fatalf("%s, /etc/a is %q", report.Leaves[0].Outcome, c.h.read(t, "/etc/a"))
+	check := CommandCheck("test", "-e", ok)
+	if report := c.must(t, "new", check); report.Leaves[0].Outcome != apply.Kept || c.h.ReadFile(t, "/etc/a") != "new" {
+		t.Fatalf("%s, /etc/a is %q", report.Leaves[0].Outcome, c.h.ReadFile(t, "/etc/a"))
 	}
-	if due := c.h.snapshot(t).Due; len(due) != 1 || !strings.HasPrefix(due[0].Name, "check command:test") {
+	if due := c.h.Snapshot(t).Due; len(due) != 1 || !strings.HasPrefix(due[0].Name, "check command:test") {
 		t.Fatalf("due: %+v", due)
 	}
 	// Nothing changes, and the check is made all the same.
 	if report := c.must(t, "new", check); report.Leaves[0].Outcome != apply.Kept || len(report.Plan.Checks) != 1 {
 		t.Errorf("again: %s, checks %v", report.Leaves[0].Outcome, report.Plan.Checks)
 	}
-	c.h.write(t, "/etc/unrelated", "")
+	c.h.WriteFile(t, "/etc/unrelated", "")
 	if err := writeFile(ok); err != nil {
 		t.Fatal(err)
 	}
-	if report := c.must(t, "new", check); report.Outcome != apply.Settled || len(c.h.snapshot(t).Due) > 0 {
-		t.Errorf("mended: %s, due %v", report.Outcome, c.h.snapshot(t).Due)
+	if report := c.must(t, "new", check); report.Outcome != apply.Settled || len(c.h.Snapshot(t).Due) > 0 {
+		t.Errorf("mended: %s, due %v", report.Outcome, c.h.Snapshot(t).Due)
 	}
 	if report := c.must(t, "new", check); !report.Plan.Empty() {
 		t.Error("a check that held is made again though nothing changed")
@@ -152,11 +145,11 @@ func TestAnInterruptInACheckTakesTheLeafBack(t *testing.T) {
 			cancel()
 		}
 	}
-	_, err := c.run(t, ctx, "new", commandCheck("sleep", "9"))
+	_, err := c.run(t, ctx, "new", CommandCheck("sleep", "9"))
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("error: %v", err)
 	}
-	if got := c.h.read(t, "/etc/a"); got != "old" {
+	if got := c.h.ReadFile(t, "/etc/a"); got != "old" {
 		t.Errorf("/etc/a is %q", got)
 	}
 	if !slices.ContainsFunc(c.events, func(ev apply.Event) bool { return ev.Type == "checking" }) {

@@ -13,27 +13,28 @@ import (
 
 	"golem/apply"
 	"golem/plan"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // applyOnly applies what of a scroll some patterns name.
-func (h *lawHost) applyOnly(s *scrolls.Scroll, lineage string, targets ...string) (*apply.Report, error) {
-	return h.applyAs(context.Background(), apply.Options{Scroll: s, Lineage: lineage, Choice: plan.MakeChoice(targets, nil)}, nil)
+func applyOnly(h *TempHost, s *scrolls.Scroll, lineage string, targets ...string) (*apply.Report, error) {
+	return h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: lineage, Choice: plan.MakeChoice(targets, nil)}, nil)
 }
 
 // mustApplyOnly is applyOnly where nothing is in the way.
-func (h *lawHost) mustApplyOnly(t tester, s *scrolls.Scroll, targets ...string) *apply.Report {
-	report, err := h.applyOnly(s, "run", targets...)
+func mustApplyOnly(h *TempHost, t Tester, s *scrolls.Scroll, targets ...string) *apply.Report {
+	report, err := applyOnly(h, s, "run", targets...)
 	if err != nil || report.Partial() {
-		t.Fatalf("apply --target %q: %v %+v", targets, err, failures(report))
+		t.Fatalf("apply --target %q: %v %+v", targets, err, Failures(report))
 	}
 	return report
 }
 
-// declared lists what the newest revision of a lineage declares: leaves and keys in order.
-func (h *lawHost) declared(t tester, lineage string) []string {
-	r := h.reader(t)
+// declaredKeys lists what the newest revision of a lineage declares: leaves and keys in order.
+func declaredKeys(h *TempHost, t Tester, lineage string) []string {
+	r := h.Reader(t)
 	defer r.Close()
 	all, err := r.Revisions(lineage)
 	if err != nil {
@@ -54,19 +55,19 @@ func (h *lawHost) declared(t tester, lineage string) []string {
 }
 
 func TestATargetLeavesAllElseAsItIs(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/a": "found a", "/etc/b": "found b", "/etc/gone": "found"})
-	found := h.fingerprint(t, true)
-	h.mustApply(t, scrollOf(leafOf("one", fileGlyph("/etc/a", "a1")), leafOf("two", fileGlyph("/etc/b", "b1"), fileGlyph("/etc/gone", "g1"))))
-	h.write(t, "/etc/b", "edited by hand")
+	h := HostWith(t, map[string]string{"/etc/a": "found a", "/etc/b": "found b", "/etc/gone": "found"})
+	found := h.Fingerprint(t, true)
+	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/etc/a", "a1")), LeafOf("two", FileGlyph("/etc/b", "b1"), FileGlyph("/etc/gone", "g1"))))
+	h.WriteFile(t, "/etc/b", "edited by hand")
 	next := func() *scrolls.Scroll {
-		return scrollOf(leafOf("one", fileGlyph("/etc/a", "a2")), leafOf("two", fileGlyph("/etc/b", "b2"), fileGlyph("/etc/new", "n2")))
+		return ScrollOf(LeafOf("one", FileGlyph("/etc/a", "a2")), LeafOf("two", FileGlyph("/etc/b", "b2"), FileGlyph("/etc/new", "n2")))
 	}
-	report := h.mustApplyOnly(t, next(), "one")
-	if h.read(t, "/etc/a") != "a2" || h.read(t, "/etc/b") != "edited by hand" || h.read(t, "/etc/gone") != "g1" {
-		t.Errorf("a %q, b %q, gone %q", h.read(t, "/etc/a"), h.read(t, "/etc/b"), h.read(t, "/etc/gone"))
+	report := mustApplyOnly(h, t, next(), "one")
+	if h.ReadFile(t, "/etc/a") != "a2" || h.ReadFile(t, "/etc/b") != "edited by hand" || h.ReadFile(t, "/etc/gone") != "g1" {
+		t.Errorf("a %q, b %q, gone %q", h.ReadFile(t, "/etc/a"), h.ReadFile(t, "/etc/b"), h.ReadFile(t, "/etc/gone"))
 	}
 	if len(report.Leaves) != 1 || report.Leaves[0].Leaf != "one" {
-		t.Errorf("it reports %s", outcomesOf(report))
+		t.Errorf("it reports %s", OutcomesOf(report))
 	}
 	want := []plan.LeftKey{
 		{Leaf: "two", Key: "file:/etc/b", InForce: true}, {Leaf: "two", Key: "file:/etc/new"}, {Leaf: "two", Key: "file:/etc/gone", InForce: true},
@@ -74,25 +75,25 @@ func TestATargetLeavesAllElseAsItIs(t *testing.T) {
 	if !slices.Equal(report.LeftOut.Glyphs, want) {
 		t.Errorf("left out: %+v", report.LeftOut.Glyphs)
 	}
-	says(t, text(t, report), "Left out: 3 glyphs stay as they are: two.\n")
-	says(t, planText(t, report.Plan), "Left out: 3 glyphs stay as they are: two.\n")
+	Says(t, ReportText(t, report), "Left out: 3 glyphs stay as they are: two.\n")
+	Says(t, PlanText(t, report.Plan), "Left out: 3 glyphs stay as they are: two.\n")
 	wantDeclared := []string{
 		"one file:/etc/a map[content:a2 path:/etc/a]", "one has 0 checks",
 		"two file:/etc/b map[content:b1 path:/etc/b]", "two file:/etc/gone map[content:g1 path:/etc/gone]", "two has 0 checks",
 	}
-	if got := h.declared(t, "run"); !slices.Equal(got, wantDeclared) {
+	if got := declaredKeys(h, t, "run"); !slices.Equal(got, wantDeclared) {
 		t.Errorf("the revision declares %q", got)
 	}
-	h.mustApplyOnly(t, next(), "file:/etc/gone", "file:/etc/n*")
-	if h.read(t, "/etc/gone") != "found" || h.read(t, "/etc/new") != "n2" || h.read(t, "/etc/b") != "edited by hand" {
-		t.Errorf("gone %q, new %q, b %q", h.read(t, "/etc/gone"), h.read(t, "/etc/new"), h.read(t, "/etc/b"))
+	mustApplyOnly(h, t, next(), "file:/etc/gone", "file:/etc/n*")
+	if h.ReadFile(t, "/etc/gone") != "found" || h.ReadFile(t, "/etc/new") != "n2" || h.ReadFile(t, "/etc/b") != "edited by hand" {
+		t.Errorf("gone %q, new %q, b %q", h.ReadFile(t, "/etc/gone"), h.ReadFile(t, "/etc/new"), h.ReadFile(t, "/etc/b"))
 	}
-	h.mustApply(t, nil)
-	h.write(t, "/etc/b", "found b")
-	if diff := compare(timeless(found), timeless(h.fingerprint(t, true))); diff != "" {
+	h.MustApply(t, nil)
+	h.WriteFile(t, "/etc/b", "found b")
+	if diff := Compare(timeless(found), timeless(h.Fingerprint(t, true))); diff != "" {
 		t.Errorf("it was not given back:\n%s", diff)
 	}
-	h.check(t)
+	h.CheckJournal(t)
 }
 
 // timeless leaves the one file out whose time the test itself changed.
@@ -102,30 +103,30 @@ func timeless(prints map[string]string) map[string]string {
 }
 
 func TestAnExcludeIsAllButThat(t *testing.T) {
-	h := hostWith(t, nil)
+	h := HostWith(t, nil)
 	s := func() *scrolls.Scroll {
-		return scrollOf(leafOf("net/dns", fileGlyph("/etc/a", "a")), leafOf("net/ntp", fileGlyph("/etc/b", "b")), leafOf("web", fileGlyph("/etc/c", "c")))
+		return ScrollOf(LeafOf("net/dns", FileGlyph("/etc/a", "a")), LeafOf("net/ntp", FileGlyph("/etc/b", "b")), LeafOf("web", FileGlyph("/etc/c", "c")))
 	}
-	report, err := h.applyAs(context.Background(), apply.Options{Scroll: s(), Lineage: "run", Choice: plan.MakeChoice([]string{"net", "web"}, []string{"net/n*"})}, nil)
+	report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s(), Lineage: "run", Choice: plan.MakeChoice([]string{"net", "web"}, []string{"net/n*"})}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := outcomesOf(report); got != "net/dns settled, web settled" {
+	if got := OutcomesOf(report); got != "net/dns settled, web settled" {
 		t.Errorf("it reports %s", got)
 	}
-	_, err = h.applyAs(context.Background(), apply.Options{Lineage: "run", Choice: plan.MakeChoice(nil, []string{"net/dns"})}, nil)
+	_, err = h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Choice: plan.MakeChoice(nil, []string{"net/dns"})}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if h.read(t, "/etc/a") != "a" || len(h.snapshot(t).Applied) != 1 {
-		t.Errorf("a destroy that excludes net/dns left %+v", h.snapshot(t).Applied)
+	if h.ReadFile(t, "/etc/a") != "a" || len(h.Snapshot(t).Applied) != 1 {
+		t.Errorf("a destroy that excludes net/dns left %+v", h.Snapshot(t).Applied)
 	}
 }
 
 // What a choice names in vain is a mistake, and touches nothing.
 func TestAChoiceOfNothingIsRefused(t *testing.T) {
-	h := hostWith(t, nil)
-	s := func() *scrolls.Scroll { return scrollOf(leafOf("one", fileGlyph("/etc/a", "a"))) }
+	h := HostWith(t, nil)
+	s := func() *scrolls.Scroll { return ScrollOf(LeafOf("one", FileGlyph("/etc/a", "a"))) }
 	for _, way := range []struct {
 		targets, excludes []string
 	}{
@@ -138,12 +139,12 @@ func TestAChoiceOfNothingIsRefused(t *testing.T) {
 		{[]string{""}, nil},
 		{[]string{"one"}, []string{"one"}},
 	} {
-		_, err := h.applyAs(context.Background(), apply.Options{Scroll: s(), Lineage: "run", Choice: plan.MakeChoice(way.targets, way.excludes)}, nil)
+		_, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s(), Lineage: "run", Choice: plan.MakeChoice(way.targets, way.excludes)}, nil)
 		if err == nil || errors.As(err, new(*apply.TouchedError)) {
 			t.Errorf("%+v: %v", way, err)
 		}
 	}
-	if _, err := os.Stat(h.root + "/etc/a"); err == nil || h.revision(t, "run") != 0 {
+	if _, err := os.Stat(h.RootDir + "/etc/a"); err == nil || h.Revision(t, "run") != 0 {
 		t.Error("something was done")
 	}
 }
@@ -152,57 +153,57 @@ func TestAChoiceOfNothingIsRefused(t *testing.T) {
 // keeps its place.
 func TestALayerThatIsLeftOutStandsAtItsOwnVersion(t *testing.T) {
 	line := func(match, text string) *scrolls.Glyph {
-		return glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": match, "line": text})
+		return Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": match, "line": text})
 	}
-	h := hostWith(t, map[string]string{"/etc/hosts": "localhost\n"})
-	found := h.fingerprint(t, true)
-	h.mustApply(t, scrollOf(leafOf("a", line("^A", "A1")), leafOf("b", line("^B", "B1"))))
-	next := func() *scrolls.Scroll { return scrollOf(leafOf("a", line("^A", "A2")), leafOf("b", line("^B", "B2"))) }
-	h.mustApplyOnly(t, next(), "a")
-	if got := h.read(t, "/etc/hosts"); got != "localhost\nA2\nB1\n" {
+	h := HostWith(t, map[string]string{"/etc/hosts": "localhost\n"})
+	found := h.Fingerprint(t, true)
+	h.MustApply(t, ScrollOf(LeafOf("a", line("^A", "A1")), LeafOf("b", line("^B", "B1"))))
+	next := func() *scrolls.Scroll { return ScrollOf(LeafOf("a", line("^A", "A2")), LeafOf("b", line("^B", "B2"))) }
+	mustApplyOnly(h, t, next(), "a")
+	if got := h.ReadFile(t, "/etc/hosts"); got != "localhost\nA2\nB1\n" {
 		t.Errorf("after a: %q", got)
 	}
-	h.mustApplyOnly(t, next(), "b")
-	if got := h.read(t, "/etc/hosts"); got != "localhost\nA2\nB2\n" {
+	mustApplyOnly(h, t, next(), "b")
+	if got := h.ReadFile(t, "/etc/hosts"); got != "localhost\nA2\nB2\n" {
 		t.Errorf("after b: %q", got)
 	}
-	if report := h.mustApply(t, next()); !report.Plan.Empty() {
-		t.Errorf("after both there is still something to do: %s", changes(report))
+	if report := h.MustApply(t, next()); !report.Plan.Empty() {
+		t.Errorf("after both there is still something to do: %s", Changes(report))
 	}
 	// A new first layer goes beneath the one that is left out, as the scroll has it.
 	more := func() *scrolls.Scroll {
 		s := next()
-		s.Leaves = slices.Insert(s.Leaves, 0, leafOf("first", line("^F", "F")))
+		s.Leaves = slices.Insert(s.Leaves, 0, LeafOf("first", line("^F", "F")))
 		return s
 	}
-	h.mustApplyOnly(t, more(), "first")
-	if report := h.mustApply(t, more()); !report.Plan.Empty() {
-		t.Errorf("after the first there is still something to do: %s", changes(report))
+	mustApplyOnly(h, t, more(), "first")
+	if report := h.MustApply(t, more()); !report.Plan.Empty() {
+		t.Errorf("after the first there is still something to do: %s", Changes(report))
 	}
-	h.mustApplyOnly(t, nil, "a", "first")
-	if got := h.read(t, "/etc/hosts"); got != "localhost\nB2\n" {
+	mustApplyOnly(h, t, nil, "a", "first")
+	if got := h.ReadFile(t, "/etc/hosts"); got != "localhost\nB2\n" {
 		t.Errorf("without a: %q", got)
 	}
-	h.mustApply(t, nil)
-	if diff := compare(found, h.fingerprint(t, true)); diff != "" {
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("it was not given back:\n%s", diff)
 	}
 }
 
 // A base that would push out one that is left out is refused: that one was not to go.
 func TestABaseThatWouldPushOutWhatIsLeftOutIsRefused(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/target": "t"})
-	h.mustApply(t, scrollOf(leafOf("a", glyph("link", scrolls.Attrs{"path": "/etc/x", "target": "/etc/target"}))))
-	next := func() *scrolls.Scroll { return scrollOf(leafOf("a", fileGlyph("/etc/x", "x"))) }
-	_, err := h.applyOnly(next(), "run", "file:/etc/x")
+	h := HostWith(t, map[string]string{"/etc/target": "t"})
+	h.MustApply(t, ScrollOf(LeafOf("a", Glyph("link", scrolls.Attrs{"path": "/etc/x", "target": "/etc/target"}))))
+	next := func() *scrolls.Scroll { return ScrollOf(LeafOf("a", FileGlyph("/etc/x", "x"))) }
+	_, err := applyOnly(h, next(), "run", "file:/etc/x")
 	if d := new(scrolls.Diagnostics); !errors.As(err, &d) {
 		t.Fatalf("it is not refused: %v", err)
 	}
-	if got, err := os.Readlink(h.root + "/etc/x"); err != nil || got != "/etc/target" {
+	if got, err := os.Readlink(h.RootDir + "/etc/x"); err != nil || got != "/etc/target" {
 		t.Errorf("the link is %q, %v", got, err)
 	}
-	h.mustApplyOnly(t, next(), "a")
-	if h.read(t, "/etc/x") != "x" {
+	mustApplyOnly(h, t, next(), "a")
+	if h.ReadFile(t, "/etc/x") != "x" {
 		t.Error("both together are not applied")
 	}
 }
@@ -210,53 +211,53 @@ func TestABaseThatWouldPushOutWhatIsLeftOutIsRefused(t *testing.T) {
 // A trigger and a check of what is left out become due, and stay so for the run that takes
 // them in.
 func TestWhatIsDueOfWhatIsLeftOutStaysDue(t *testing.T) {
-	h := newUnitHost(t)
-	h.write(t, "/etc/web.conf", "found")
-	ok := commandCheck("test", "-e", "/")
+	h := NewUnitHost(t)
+	h.WriteFile(t, "/etc/web.conf", "found")
+	ok := CommandCheck("test", "-e", "/")
 	scroll := func(text string) *scrolls.Scroll {
-		conf, units := leafOf("conf", fileGlyph("/etc/web.conf", text)), leafOf("units", service("web.service", "state", "running", "reload_on", []any{"file:/etc/web.conf"}))
+		conf, units := LeafOf("conf", FileGlyph("/etc/web.conf", text)), LeafOf("units", Service("web.service", "state", "running", "reload_on", []any{"file:/etc/web.conf"}))
 		units.Checks = []*scrolls.Glyph{ok}
 		conf.Checks = []*scrolls.Glyph{ok}
-		return scrollOf(conf, units)
+		return ScrollOf(conf, units)
 	}
-	h.mustApply(t, scroll("one"))
-	report := h.mustApplyOnly(t, scroll("two"), "conf")
-	if n := len(h.snapshot(t).Due); n != 1 || len(report.Plan.Due) != 0 || len(report.Plan.Checks) != 1 {
+	h.MustApply(t, scroll("one"))
+	report := mustApplyOnly(h.TempHost, t, scroll("two"), "conf")
+	if n := len(h.Snapshot(t).Due); n != 1 || len(report.Plan.Due) != 0 || len(report.Plan.Checks) != 1 {
 		t.Fatalf("%d due in the journal, planned %v, checks %v", n, report.Plan.Due, report.Plan.Checks)
 	}
 	if want := []string{"service:web.service reload"}; !slices.Equal(report.LeftOut.Due, want) {
 		t.Errorf("told as due: %q", report.LeftOut.Due)
 	}
-	says(t, text(t, report), "Still pending, for a run that includes it: service:web.service reload.\n")
+	Says(t, ReportText(t, report), "Still pending, for a run that includes it: service:web.service reload.\n")
 	// Another run that leaves it out leaves it due.
-	h.mustApplyOnly(t, scroll("three"), "file:/etc/web.conf")
-	if n := len(h.snapshot(t).Due); n != 1 {
+	mustApplyOnly(h.TempHost, t, scroll("three"), "file:/etc/web.conf")
+	if n := len(h.Snapshot(t).Due); n != 1 {
 		t.Fatalf("%d due in the journal", n)
 	}
-	report = h.mustApplyOnly(t, scroll("three"), "units")
-	if len(report.Plan.Due) != 1 || len(report.Plan.Checks) != 1 || len(h.snapshot(t).Due) != 0 {
-		t.Errorf("fires %v, makes %v, due afterwards %+v", report.Plan.Due, report.Plan.Checks, h.snapshot(t).Due)
+	report = mustApplyOnly(h.TempHost, t, scroll("three"), "units")
+	if len(report.Plan.Due) != 1 || len(report.Plan.Checks) != 1 || len(h.Snapshot(t).Due) != 0 {
+		t.Errorf("fires %v, makes %v, due afterwards %+v", report.Plan.Due, report.Plan.Checks, h.Snapshot(t).Due)
 	}
 }
 
 // A leaf of which something is left out is not checked yet, and keeps the checks that it
 // had; with the last of it applied it is.
 func TestALeafIsCheckedOnceItIsWhole(t *testing.T) {
-	h := hostWith(t, nil)
+	h := HostWith(t, nil)
 	scroll := func() *scrolls.Scroll {
-		leaf := leafOf("a", fileGlyph("/etc/a", "a"), fileGlyph("/etc/b", "b"))
-		leaf.Checks = []*scrolls.Glyph{commandCheck("test", "-e", h.root+"/etc/b")}
-		return scrollOf(leaf)
+		leaf := LeafOf("a", FileGlyph("/etc/a", "a"), FileGlyph("/etc/b", "b"))
+		leaf.Checks = []*scrolls.Glyph{CommandCheck("test", "-e", h.RootDir+"/etc/b")}
+		return ScrollOf(leaf)
 	}
-	report := h.mustApplyOnly(t, scroll(), "file:/etc/a")
-	if len(report.Plan.Checks) != 0 || len(report.LeftOut.Due) != 1 || len(h.snapshot(t).Due) != 1 {
-		t.Fatalf("checks %v, left due %q, in the journal %+v", report.Plan.Checks, report.LeftOut.Due, h.snapshot(t).Due)
+	report := mustApplyOnly(h, t, scroll(), "file:/etc/a")
+	if len(report.Plan.Checks) != 0 || len(report.LeftOut.Due) != 1 || len(h.Snapshot(t).Due) != 1 {
+		t.Fatalf("checks %v, left due %q, in the journal %+v", report.Plan.Checks, report.LeftOut.Due, h.Snapshot(t).Due)
 	}
-	report = h.mustApplyOnly(t, scroll(), "file:/etc/b")
-	if len(report.Plan.Checks) != 1 || len(h.snapshot(t).Due) != 0 {
-		t.Errorf("checks %v, due %+v", report.Plan.Checks, h.snapshot(t).Due)
+	report = mustApplyOnly(h, t, scroll(), "file:/etc/b")
+	if len(report.Plan.Checks) != 1 || len(h.Snapshot(t).Due) != 0 {
+		t.Errorf("checks %v, due %+v", report.Plan.Checks, h.Snapshot(t).Due)
 	}
-	if got := h.declared(t, "run"); got[len(got)-1] != "a has 1 checks" {
+	if got := declaredKeys(h, t, "run"); got[len(got)-1] != "a has 1 checks" {
 		t.Errorf("the revision declares %q", got)
 	}
 }
@@ -275,18 +276,18 @@ func TestAChoiceKeepsWhatMovedTogether(t *testing.T) {
 		{nil, []string{"command:new"}, false},
 		{nil, []string{"b"}, true},
 	} {
-		h := newProgramHost(t)
-		run := func(label string) *scrolls.Glyph { return command(label, "run", "put /x one", "undo", "take /x") }
-		h.mustApply(t, scrollOf(leafOf("a", run("old")), leafOf("b", fileGlyph("/etc/b", "b"))))
+		h := NewProgramHost(t)
+		run := func(label string) *scrolls.Glyph { return Command(label, "run", "put /x one", "undo", "take /x") }
+		h.MustApply(t, ScrollOf(LeafOf("a", run("old")), LeafOf("b", FileGlyph("/etc/b", "b"))))
 		next := run("new")
 		next.MovedFrom = run("old").Key
-		s := scrollOf(leafOf("a", next), leafOf("b", fileGlyph("/etc/b", "b2")))
-		report, err := h.applyAs(context.Background(), apply.Options{Scroll: s, Lineage: "run", Choice: plan.MakeChoice(way.targets, way.excludes)}, nil)
+		s := ScrollOf(LeafOf("a", next), LeafOf("b", FileGlyph("/etc/b", "b2")))
+		report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: "run", Choice: plan.MakeChoice(way.targets, way.excludes)}, nil)
 		if err != nil || report.Partial() {
-			t.Fatalf("%+v: %v %v", way, err, failures(report))
+			t.Fatalf("%+v: %v %v", way, err, Failures(report))
 		}
 		var keys []string
-		for _, a := range h.snapshot(t).Applied {
+		for _, a := range h.Snapshot(t).Applied {
 			keys = append(keys, string(a.Key))
 		}
 		if slices.Contains(keys, "command:new") != way.moves || slices.Contains(keys, "command:old") == way.moves {
@@ -295,9 +296,9 @@ func TestAChoiceKeepsWhatMovedTogether(t *testing.T) {
 	}
 }
 
-// applied is what is in force and what is on record, without the steps that did it.
-func (h *lawHost) applied(t tester) (map[scrolls.Key]string, map[string]string) {
-	snap := h.snapshot(t)
+// appliedOf is what is in force and what is on record, without the steps that did it.
+func appliedOf(h *TempHost, t Tester) (map[scrolls.Key]string, map[string]string) {
+	snap := h.Snapshot(t)
 	keys, records := map[scrolls.Key]string{}, map[string]string{}
 	for _, a := range snap.Applied {
 		keys[a.Key] = fmt.Sprintf("%s %s %v %s", a.Lineage, a.Leaf, a.Glyph.Attrs, a.Resource)
@@ -316,48 +317,48 @@ func (h *lawHost) applied(t tester) (map[scrolls.Key]string, map[string]string) 
 // choose everything end where one run ends, but for what is in each other's way; nothing
 // that is not chosen changes in the journal; and destroy gives the host back.
 func TestLawTargetedRuns(t *testing.T) {
-	tryLaw(t, 4, func(t *rapid.T) {
-		one, many := twinsOf(t, drawTree(t))
-		defer one.remove()
-		defer many.remove()
-		found := many.fingerprint(t, true)
-		first := drawScroll(t, "law", everything)
-		if one.run(t, first, "law") || many.run(t, first, "law") {
+	TryLaw(t, 4, func(t *rapid.T) {
+		one, many := TwinsOf(t, DrawTree(t))
+		defer one.Remove()
+		defer many.Remove()
+		found := many.Fingerprint(t, true)
+		first := DrawScroll(t, "law", Everything)
+		if one.RunChecked(t, first, "law") || many.RunChecked(t, first, "law") {
 			return
 		}
-		next := drawScroll(t, "law", everything)
-		many.runInParts(t, next)
-		if one.run(t, next, "law") || many.run(t, next, "law") {
+		next := DrawScroll(t, "law", Everything)
+		runInParts(many, t, next)
+		if one.RunChecked(t, next, "law") || many.RunChecked(t, next, "law") {
 			// What is in the way of the one may be out of the other's.
-			one.run(t, nil, "law")
-			many.run(t, nil, "law")
+			one.RunChecked(t, nil, "law")
+			many.RunChecked(t, nil, "law")
 		}
-		if diff := compare(one.fingerprint(t, false), many.fingerprint(t, false)); diff != "" {
+		if diff := Compare(one.Fingerprint(t, false), many.Fingerprint(t, false)); diff != "" {
 			t.Fatalf("in parts it ends elsewhere:\n%s", diff)
 		}
-		keys, records := one.applied(t)
-		manyKeys, manyRecords := many.applied(t)
+		keys, records := appliedOf(one, t)
+		manyKeys, manyRecords := appliedOf(many, t)
 		if !reflect.DeepEqual(keys, manyKeys) || !reflect.DeepEqual(records, manyRecords) {
 			t.Fatalf("the journals differ:\n%v\n%v\n%v\n%v", keys, manyKeys, records, manyRecords)
 		}
-		many.run(t, nil, "law")
-		if diff := compare(found, many.fingerprint(t, true)); diff != "" {
+		many.RunChecked(t, nil, "law")
+		if diff := Compare(found, many.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
-		many.check(t)
+		many.CheckJournal(t)
 	})
 }
 
 // runInParts applies a scroll in random parts. What is refused must change nothing.
-func (h *lawHost) runInParts(t *rapid.T, s *scrolls.Scroll) {
-	for _, part := range h.drawParts(t, s, "law") {
-		before := h.fingerprint(t, true)
-		report := h.applyPart(t, s, "law", part)
+func runInParts(h *TempHost, t *rapid.T, s *scrolls.Scroll) {
+	for _, part := range drawParts(h, t, s, "law") {
+		before := h.Fingerprint(t, true)
+		report := applyPart(h, t, s, "law", part)
 		if report != nil && report.Partial() {
-			t.Fatalf("apply %q: %+v", part, failures(report))
+			t.Fatalf("apply %q: %+v", part, Failures(report))
 		}
 		if report == nil {
-			if diff := compare(before, h.fingerprint(t, true)); diff != "" {
+			if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
 				t.Fatalf("a refused part changed the host:\n%s", diff)
 			}
 		}
@@ -382,9 +383,9 @@ func escaped(keys []string) []string {
 
 // leftAlone fails if the journal has something else of a key than before, or it goes or
 // comes, though it was not chosen.
-func (h *lawHost) leftAlone(t *rapid.T, was *state.Snapshot, part []string) {
+func leftAlone(h *TempHost, t *rapid.T, was *state.Snapshot, part []string) {
 	is := map[scrolls.Key]state.Applied{}
-	for _, a := range h.snapshot(t).Applied {
+	for _, a := range h.Snapshot(t).Applied {
 		is[a.Key] = a
 	}
 	for _, a := range was.Applied {

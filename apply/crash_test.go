@@ -2,76 +2,20 @@ package apply_test
 
 import (
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
-// Asked by these variables, the test binary is a golem that kills itself at its N-th
-// change to the host or the journal.
-const (
-	childDir = "GOLEM_TEST_CHILD_DIR"
-	childAct = "GOLEM_TEST_CHILD_ACT"
-	childN   = "GOLEM_TEST_CHILD_N"
-)
-
 func TestMain(m *testing.M) {
-	if code, did := inside(); did {
-		os.Exit(code)
-	}
-	if dir := os.Getenv(childDir); dir != "" {
-		os.Exit(child(dir, os.Getenv(childAct), os.Getenv(childN)))
-	}
-	moreHosts()
-	os.Exit(m.Run())
-}
-
-func child(dir, act, number string) int {
-	n, err := strconv.Atoi(number)
-	if err != nil {
-		return 2
-	}
-	h := &lawHost{dir: dir, root: filepath.Join(dir, "root")}
-	scroll := crashScroll
-	if strings.HasPrefix(act, "units ") {
-		h, scroll = unitHostAt(h).lawHost, unitStory
-	} else if strings.HasPrefix(act, "commands ") {
-		h, scroll = programsAt(h).lawHost, commandStory
-	} else if strings.HasPrefix(act, "access ") {
-		scroll = grantStory
-	} else if _, err := os.Lstat(h.root + ownProgram()); err == nil {
-		h, scroll = capturedAt(h), capturedStory
-	}
-	if strings.HasPrefix(act, "pods ") {
-		h, scroll = podHostAt(h).lawHost, podStory
-	} else if strings.HasPrefix(act, "archive ") {
-		scroll = archiveAct
-	}
-	calls := 0
-	report, err := h.applyWith(scroll(act), "crash", func(string, string) error {
-		if calls++; calls == n {
-			_ = unix.Kill(os.Getpid(), unix.SIGKILL)
-			select {} // the signal is on its way
-		}
-		return nil
-	})
-	if err != nil || report.Partial() {
-		fmt.Fprintf(os.Stderr, "%v %+v\n", err, failures(report))
-		return 1
-	}
-	return 0
+	Main(m, func(_ *TempHost, act string) *scrolls.Scroll { return crashScroll(act) })
 }
 
 // crashTree is a host with one of everything that golem gives back.
@@ -104,9 +48,6 @@ func noDump(name string) {
 	}
 }
 
-// strangersEdit is what somebody wrote into a file that golem had written.
-const strangersEdit = "a stranger's\n"
-
 // crashScroll is what an act of the story declares: "one", then "two", then "none".
 func crashScroll(act string) *scrolls.Scroll {
 	file := func(path, content string, more ...string) *scrolls.Glyph {
@@ -114,23 +55,23 @@ func crashScroll(act string) *scrolls.Scroll {
 		for i := 0; i+1 < len(more); i += 2 {
 			attrs[more[i]] = more[i+1]
 		}
-		return glyph("file", attrs)
+		return Glyph("file", attrs)
 	}
 	line := func(path, text string) *scrolls.Glyph {
-		return glyph("line", scrolls.Attrs{"path": path, "line": text})
+		return Glyph("line", scrolls.Attrs{"path": path, "line": text})
 	}
 	edit := func(kind, path string, more ...any) *scrolls.Glyph {
 		attrs := scrolls.Attrs{"path": path, "validate": []any{"test", "-s", "%s"}}
 		for i := 0; i+1 < len(more); i += 2 {
 			attrs[more[i].(string)] = more[i+1]
 		}
-		return glyph(kind, attrs)
+		return Glyph(kind, attrs)
 	}
 	link := func(path, target string) *scrolls.Glyph {
-		return glyph("link", scrolls.Attrs{"path": path, "target": target})
+		return Glyph("link", scrolls.Attrs{"path": path, "target": target})
 	}
 	dir := func(path, mode string) *scrolls.Glyph {
-		return glyph("directory", scrolls.Attrs{"path": path, "mode": mode})
+		return Glyph("directory", scrolls.Attrs{"path": path, "mode": mode})
 	}
 	s := &scrolls.Scroll{Name: "crash", Dir: "/crash", Policies: map[string]scrolls.Policy{}}
 	leaf := func(name string, glyphs ...*scrolls.Glyph) {
@@ -168,19 +109,19 @@ var acts = []struct {
 }
 
 // stage makes a host that stands right before an act.
-func stage(t tester, before []string) (h *lawHost, found map[string]string) {
-	h = newLawHost(t)
-	if err := crashTree(h.root); err != nil {
+func stage(t Tester, before []string) (h *TempHost, found map[string]string) {
+	h = NewTempHost(t)
+	if err := crashTree(h.RootDir); err != nil {
 		t.Fatal(err)
 	}
-	found = h.fingerprint(t, true)
+	found = h.Fingerprint(t, true)
 	for _, act := range before {
-		report, err := h.apply(crashScroll(act), "crash")
+		report, err := h.Apply(crashScroll(act), "crash")
 		if err != nil || report.Partial() {
-			t.Fatalf("stage %s: %v %+v", act, err, failures(report))
+			t.Fatalf("stage %s: %v %+v", act, err, Failures(report))
 		}
 		if act == "one" { // a stranger's edit, for a repair
-			if err := os.WriteFile(h.root+"/etc/drift", []byte(strangersEdit), 0o644); err != nil {
+			if err := os.WriteFile(h.RootDir+"/etc/drift", []byte(StrangersEdit), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -188,80 +129,40 @@ func stage(t tester, before []string) (h *lawHost, found map[string]string) {
 	return h, found
 }
 
-// killed runs an act in a child that dies at its n-th change. It says whether it did.
-func (h *lawHost) killed(t tester, act string, n int) bool {
-	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), childDir+"="+h.dir, childAct+"="+act, childN+"="+strconv.Itoa(n))
-	out, err := cmd.CombinedOutput()
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return false
-	case errors.As(err, &exit):
-		if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() && status.Signal() == syscall.SIGKILL {
-			return true
-		}
-	}
-	t.Fatalf("%s, to be killed at %d: %v\n%s", act, n, err, out)
-	return false
-}
-
-// mustDie is killed, of an act that has an n-th change.
-func (h *lawHost) mustDie(t *testing.T, act string, n int) {
-	t.Helper()
-	if !h.killed(t, act, n) {
-		t.Fatalf("%s has no change %d to be killed at", act, n)
-	}
-	t.Logf("killed at %d", n)
-}
-
-// settles fails unless the act, run again, comes to its end, and destroy then gives
+// mustSettle fails unless the act, run again, comes to its end, and destroy then gives
 // the host back.
-func (h *lawHost) settles(t tester, act string, want, found map[string]string) {
-	report, err := h.apply(crashScroll(act), "crash")
+func mustSettle(h *TempHost, t Tester, act string, want, found map[string]string) {
+	report, err := h.Apply(crashScroll(act), "crash")
 	if err != nil || report.Partial() {
-		t.Fatalf("the next run does not settle: %v %+v", err, failures(report))
+		t.Fatalf("the next run does not settle: %v %+v", err, Failures(report))
 	}
-	if diff := compare(want, h.fingerprint(t, false)); diff != "" {
+	if diff := Compare(want, h.Fingerprint(t, false)); diff != "" {
 		t.Fatalf("the next run leaves another host:\n%s", diff)
 	}
-	if report, err = h.apply(crashScroll(act), "crash"); err != nil || !report.Plan.Empty() {
+	if report, err = h.Apply(crashScroll(act), "crash"); err != nil || !report.Plan.Empty() {
 		t.Fatalf("the run after that finds something to do: %v", err)
 	}
-	h.noTemps(t)
-	if report, err = h.apply(nil, "crash"); err != nil || report.Partial() {
-		t.Fatalf("destroy: %v %+v", err, failures(report))
+	h.NoTemps(t)
+	if report, err = h.Apply(nil, "crash"); err != nil || report.Partial() {
+		t.Fatalf("destroy: %v %+v", err, Failures(report))
 	}
-	if diff := compare(found, h.fingerprint(t, true)); diff != "" {
+	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Fatalf("destroy does not give the host back:\n%s", diff)
 	}
-	h.noTemps(t)
-	h.check(t)
-	if act != "one" && !slices.Contains(h.kept(t), strangersEdit) {
-		t.Fatalf("%q is neither on the host nor kept", strangersEdit)
-	}
-}
-
-// noTemps fails if golem left a file beside a target.
-func (h *lawHost) noTemps(t tester) {
-	err := filepath.WalkDir(h.root, func(p string, _ fs.DirEntry, err error) error {
-		if err == nil && strings.HasPrefix(filepath.Base(p), ".golem-") {
-			t.Fatalf("%s was left", p)
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
+	h.NoTemps(t)
+	h.CheckJournal(t)
+	if act != "one" && !slices.Contains(h.Backups(t), StrangersEdit) {
+		t.Fatalf("%q is neither on the host nor kept", StrangersEdit)
 	}
 }
 
 // settledHost is the host after an act that nothing disturbed, times aside, and how many
 // changes that took.
-func settledHost(t tester, before []string, act string) (want map[string]string, calls int) {
+func settledHost(t Tester, before []string, act string) (want map[string]string, calls int) {
 	h, _ := stage(t, before)
-	defer h.remove()
-	calls = h.callsOf(t, crashScroll(act), nil)
-	return h.fingerprint(t, false), calls
+	defer h.Remove()
+	calls = h.CallsOf(t, crashScroll(act), nil)
+	return h.Fingerprint(t, false), calls
 }
 
 // TestCrashAtEveryCall kills golem at every single change to the host or the journal:
@@ -275,11 +176,11 @@ func TestCrashAtEveryCall(t *testing.T) {
 			if calls < 19 {
 				t.Fatalf("only %d changes were counted", calls)
 			}
-			for _, n := range someOf(t, calls, 20) {
+			for _, n := range SomeOf(t, calls, 20) {
 				h, found := stage(t, a.before)
-				h.mustDie(t, a.act, n)
-				h.settles(t, a.act, want, found)
-				h.remove()
+				h.MustDie(t, a.act, n)
+				mustSettle(h, t, a.act, want, found)
+				h.Remove()
 			}
 		})
 	}
@@ -297,7 +198,7 @@ func TestCrashInRecovery(t *testing.T) {
 			if again := crashTwice(t, a.before, a.act, most, 34, want); again < 20 {
 				t.Fatalf("killed at %d, the recovery could be killed at %d of its calls only", most, again)
 			}
-			for _, n := range someOf(t, calls, 100) {
+			for _, n := range SomeOf(t, calls, 100) {
 				crashTwice(t, a.before, a.act, n, 60, want)
 			}
 		})
@@ -308,15 +209,15 @@ func TestCrashInRecovery(t *testing.T) {
 // of its changes. It returns how many of them there are.
 func crashTwice(t *testing.T, before []string, act string, n, every int, want map[string]string) int {
 	h, _ := stage(t, before)
-	h.mustDie(t, act, n)
-	calls := h.callsOf(t, crashScroll(act), nil)
-	h.remove()
-	for _, m := range someOf(t, calls, every) {
+	h.MustDie(t, act, n)
+	calls := h.CallsOf(t, crashScroll(act), nil)
+	h.Remove()
+	for _, m := range SomeOf(t, calls, every) {
 		h, found := stage(t, before)
-		h.mustDie(t, act, n)
-		h.mustDie(t, act, m)
-		h.settles(t, act, want, found)
-		h.remove()
+		h.MustDie(t, act, n)
+		h.MustDie(t, act, m)
+		mustSettle(h, t, act, want, found)
+		h.Remove()
 	}
 	return calls
 }
@@ -325,9 +226,9 @@ func crashTwice(t *testing.T, before []string, act string, n, every int, want ma
 // last one before the journal is written to again.
 func heaviest(t *testing.T, before []string, act string) int {
 	h, _ := stage(t, before)
-	defer h.remove()
+	defer h.Remove()
 	calls, length, longest, at := 0, 0, 0, 0
-	_, err := h.applyWith(crashScroll(act), "crash", func(op, _ string) error {
+	_, err := h.ApplyWith(crashScroll(act), "crash", func(op, _ string) error {
 		calls++
 		if length++; strings.HasPrefix(op, "journal") {
 			length = 0

@@ -28,4 +28,5 @@
 //
 // The tests named TestLaw… draw scrolls and hosts at random and compare the host with what it was.
 // crash_test.go kills a run at every call, and law_failures_test.go has every call fail.
+// Tests of one kind stand in its folder. All of them use package reconcilers/suite/applytest.
 package apply

@@ -8,20 +8,21 @@ import (
 	"testing"
 
 	"golem/apply"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // A dutied is a host of leaves with checks, each under its own policy.
 type dutied struct {
-	h      *lawHost
+	h      *TempHost
 	leaves []*scrolls.Leaf
 }
 
 // leaf adds a leaf to the next runs' scroll; the file that it is of may be nil.
 func (d *dutied) leaf(path, onExhaust string, file *scrolls.Glyph, checks ...*scrolls.Glyph) {
-	leaf := leafOf(path)
+	leaf := LeafOf(path)
 	if file != nil {
-		leaf = leafOf(path, file)
+		leaf = LeafOf(path, file)
 	}
 	leaf.Policy, leaf.Checks = scrolls.BuiltinPolicy, checks
 	leaf.Policy.OnExhaust, leaf.Policy.Retry.MaxAttempts = onExhaust, 1
@@ -33,8 +34,8 @@ func (d *dutied) run(t *testing.T, interruptAt int) *apply.Report {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	report, err := d.h.applyAs(ctx, apply.Options{
-		Scroll: scrollOf(d.leaves...), Lineage: "run",
+	report, err := d.h.ApplyAs(ctx, apply.Options{
+		Scroll: ScrollOf(d.leaves...), Lineage: "run",
 		Tell: func(ev apply.Event) {
 			if ev.Type == "checking" {
 				if interruptAt--; interruptAt == 0 {
@@ -54,7 +55,7 @@ func (d *dutied) run(t *testing.T, interruptAt int) *apply.Report {
 func (d *dutied) due(t *testing.T, want ...string) {
 	t.Helper()
 	got := []string{}
-	for _, due := range d.h.snapshot(t).Due {
+	for _, due := range d.h.Snapshot(t).Due {
 		got = append(got, due.Leaf+" "+due.Name[strings.LastIndexAny(due.Name, ":/")+1:])
 	}
 	if slices.Sort(got); !slices.Equal(got, want) {
@@ -74,20 +75,12 @@ func plans(t *testing.T, report *apply.Report, want ...string) {
 	}
 }
 
-func outcomesOf(report *apply.Report) string {
-	var all []string
-	for _, leaf := range report.Leaves {
-		all = append(all, leaf.Leaf+" "+string(leaf.Outcome))
-	}
-	return strings.Join(all, ", ")
-}
-
 // A check that an earlier run left due is due until it has run, whatever becomes of a run
 // that comes between.
 func TestACheckLeftDueOutlastsARunThatIsTakenBack(t *testing.T) {
-	fails := commandCheck("false")
-	d := &dutied{h: hostWith(t, nil)}
-	d.leaf("a", "keep", fileGlyph("/etc/a", "x"), fails)
+	fails := CommandCheck("false")
+	d := &dutied{h: HostWith(t, nil)}
+	d.leaf("a", "keep", FileGlyph("/etc/a", "x"), fails)
 	d.run(t, 0)
 	d.due(t, "a false")
 	for _, way := range []struct {
@@ -100,11 +93,11 @@ func TestACheckLeftDueOutlastsARunThatIsTakenBack(t *testing.T) {
 		{"with a change of its own", "rollback", 0, "y"},
 		{"with a change of its own, interrupted", "keep", 1, "y"},
 	} {
-		d.leaf("a", way.onExhaust, fileGlyph("/etc/a", way.content), fails)
+		d.leaf("a", way.onExhaust, FileGlyph("/etc/a", way.content), fails)
 		report := d.run(t, way.interruptAt)
 		plans(t, report, "a")
-		if d.h.read(t, "/etc/a") != "x" || report.Outcome != apply.RolledBack {
-			t.Errorf("%s: %s, /etc/a is %q", way.name, outcomesOf(report), d.h.read(t, "/etc/a"))
+		if d.h.ReadFile(t, "/etc/a") != "x" || report.Outcome != apply.RolledBack {
+			t.Errorf("%s: %s, /etc/a is %q", way.name, OutcomesOf(report), d.h.ReadFile(t, "/etc/a"))
 		}
 		d.due(t, "a false")
 	}
@@ -112,51 +105,51 @@ func TestACheckLeftDueOutlastsARunThatIsTakenBack(t *testing.T) {
 
 // A check that held of what was then taken back has not run of what stands.
 func TestACheckThatHeldOfWhatIsTakenBackIsDueAgain(t *testing.T) {
-	d := &dutied{h: hostWith(t, nil)}
-	first, second := commandCheck("test", "-e", d.h.dir+"/ok"), commandCheck("false")
-	d.leaf("a", "keep", fileGlyph("/etc/a", "x"), first, second)
+	d := &dutied{h: HostWith(t, nil)}
+	first, second := CommandCheck("test", "-e", d.h.Dir+"/ok"), CommandCheck("false")
+	d.leaf("a", "keep", FileGlyph("/etc/a", "x"), first, second)
 	d.run(t, 0)
 	d.due(t, "a false", "a ok")
-	if err := writeFile(d.h.dir + "/ok"); err != nil {
+	if err := writeFile(d.h.Dir + "/ok"); err != nil {
 		t.Fatal(err)
 	}
-	d.leaf("a", "rollback", fileGlyph("/etc/a", "y"), first, second)
+	d.leaf("a", "rollback", FileGlyph("/etc/a", "y"), first, second)
 	d.run(t, 0)
 	d.due(t, "a false", "a ok")
 	// Where nothing was changed, it holds of what stands.
-	d.leaf("a", "rollback", fileGlyph("/etc/a", "x"), first, second)
+	d.leaf("a", "rollback", FileGlyph("/etc/a", "x"), first, second)
 	d.run(t, 0)
 	d.due(t, "a false")
 }
 
 func TestTheSameCheckOfTwoLeavesIsTwo(t *testing.T) {
-	d := &dutied{h: hostWith(t, nil)}
-	flag := commandCheck("test", "-e", d.h.dir+"/flag")
+	d := &dutied{h: HostWith(t, nil)}
+	flag := CommandCheck("test", "-e", d.h.Dir+"/flag")
 	declare := func() {
-		d.leaf("o/a", "rollback", fileGlyph("/etc/a", "x"), flag)
-		d.leaf("o/b", "keep", fileGlyph("/etc/b", "x"), flag)
-		d.leaf("z", "keep", fileGlyph("/etc/z", "x"), flag)
+		d.leaf("o/a", "rollback", FileGlyph("/etc/a", "x"), flag)
+		d.leaf("o/b", "keep", FileGlyph("/etc/b", "x"), flag)
+		d.leaf("z", "keep", FileGlyph("/etc/z", "x"), flag)
 	}
 	declare()
-	if report := d.run(t, 0); outcomesOf(report) != "o/a rolled_back, o/b kept, z kept" {
-		t.Error(outcomesOf(report))
+	if report := d.run(t, 0); OutcomesOf(report) != "o/a rolled_back, o/b kept, z kept" {
+		t.Error(OutcomesOf(report))
 	}
 	d.due(t, "o/b flag", "z flag")
 	declare()
 	report := d.run(t, 0)
 	plans(t, report, "o/a", "o/b", "z")
-	if outcomesOf(report) != "o/a rolled_back, o/b kept, z kept" {
-		t.Error(outcomesOf(report))
+	if OutcomesOf(report) != "o/a rolled_back, o/b kept, z kept" {
+		t.Error(OutcomesOf(report))
 	}
 	d.due(t, "o/b flag", "z flag")
-	if err := writeFile(d.h.dir + "/flag"); err != nil {
+	if err := writeFile(d.h.Dir + "/flag"); err != nil {
 		t.Fatal(err)
 	}
 	declare()
 	report = d.run(t, 0)
 	plans(t, report, "o/a", "o/b", "z")
-	if outcomesOf(report) != "o/a settled, o/b settled, z settled" {
-		t.Error(outcomesOf(report))
+	if OutcomesOf(report) != "o/a settled, o/b settled, z settled" {
+		t.Error(OutcomesOf(report))
 	}
 	d.due(t)
 }
@@ -169,18 +162,18 @@ func TestACheckLeftDueFollowsItsLeaf(t *testing.T) {
 		plans []string
 		due   []string
 	}{
-		{"renamed", func(d *dutied) { d.leaf("b", "keep", fileGlyph("/etc/a", "x"), commandCheck("false")) }, []string{"b"}, []string{"b false"}},
-		{"renamed and no longer holding anything", func(d *dutied) { d.leaf("b", "keep", nil, commandCheck("false")) }, []string{"b"}, []string{"b false"}},
-		{"another check", func(d *dutied) { d.leaf("a", "keep", fileGlyph("/etc/a", "x"), commandCheck("false", "x")) }, []string{"a"}, []string{"a x"}},
+		{"renamed", func(d *dutied) { d.leaf("b", "keep", FileGlyph("/etc/a", "x"), CommandCheck("false")) }, []string{"b"}, []string{"b false"}},
+		{"renamed and no longer holding anything", func(d *dutied) { d.leaf("b", "keep", nil, CommandCheck("false")) }, []string{"b"}, []string{"b false"}},
+		{"another check", func(d *dutied) { d.leaf("a", "keep", FileGlyph("/etc/a", "x"), CommandCheck("false", "x")) }, []string{"a"}, []string{"a x"}},
 		{"its glyph and check moved", func(d *dutied) {
-			d.leaf("a", "keep", fileGlyph("/etc/b", "x"), commandCheck("true"))
-			d.leaf("b", "keep", fileGlyph("/etc/a", "x"), commandCheck("false"))
+			d.leaf("a", "keep", FileGlyph("/etc/b", "x"), CommandCheck("true"))
+			d.leaf("b", "keep", FileGlyph("/etc/a", "x"), CommandCheck("false"))
 		}, []string{"a", "b"}, []string{"b false"}},
-		{"no check any more", func(d *dutied) { d.leaf("a", "keep", fileGlyph("/etc/a", "x")) }, nil, []string{"a false"}},
+		{"no check any more", func(d *dutied) { d.leaf("a", "keep", FileGlyph("/etc/a", "x")) }, nil, []string{"a false"}},
 	} {
 		t.Run(way.name, func(t *testing.T) {
-			d := &dutied{h: hostWith(t, nil)}
-			d.leaf("a", "keep", fileGlyph("/etc/a", "x"), commandCheck("false"))
+			d := &dutied{h: HostWith(t, nil)}
+			d.leaf("a", "keep", FileGlyph("/etc/a", "x"), CommandCheck("false"))
 			d.run(t, 0)
 			for range 2 { // the journal's own account of it moves, too
 				way.later(d)
@@ -203,21 +196,21 @@ func TestACheckLeftDueFollowsItsLeaf(t *testing.T) {
 func TestChecksAfterATriggerStayDue(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		h := newTimedHost(t)
-		h.ctl("start", "web.service")
+		h.Ctl("start", "web.service")
 		web := func(onExhaust string) *scrolls.Leaf {
 			leaf := leafUnder(steadyPolicy(func(p *scrolls.Policy) { p.OnExhaust, p.Retry.MaxAttempts = onExhaust, 1 }),
-				leafOf("web", service("web.service", "reload_on", []any{"file:/etc/f"})))
-			leaf.Checks = []*scrolls.Glyph{commandCheck("probe")}
+				LeafOf("web", Service("web.service", "reload_on", []any{"file:/etc/f"})))
+			leaf.Checks = []*scrolls.Glyph{CommandCheck("probe")}
 			return leaf
 		}
 		order := func(onExhaust string) []*scrolls.Leaf {
-			conf := leafUnder(steadyPolicy(nil), leafOf("conf", fileGlyph("/etc/f", "x")))
+			conf := leafUnder(steadyPolicy(nil), LeafOf("conf", FileGlyph("/etc/f", "x")))
 			if late {
 				return []*scrolls.Leaf{web(onExhaust), conf}
 			}
 			return []*scrolls.Leaf{conf, web(onExhaust)}
 		}
-		d := &dutied{h: h.lawHost}
+		d := &dutied{h: h.TempHost}
 		h.run(t, web("keep"))
 		h.failing("probe", -1, toldToFail("probe"))
 		h.run(t, order("keep")...)
@@ -234,7 +227,7 @@ func TestChecksAfterATriggerStayDue(t *testing.T) {
 // A trigger that cannot be fired again over what was put back is the next run's.
 func TestATriggerThatCannotBeFiredAgainStaysDue(t *testing.T) {
 	h := newTimedHost(t)
-	h.ctl("start", "web.service")
+	h.Ctl("start", "web.service")
 	policy := steadyPolicy(func(p *scrolls.Policy) { p.Retry.MaxAttempts = 1 })
 	h.run(t, watchedLeaf(policy, "good"))
 	reloads := 0
@@ -250,9 +243,9 @@ func TestATriggerThatCannotBeFiredAgainStaysDue(t *testing.T) {
 		return nil
 	}
 	if report := h.run(t, watchedLeaf(policy, "bad")); report.Outcome != apply.RolledBack || reloads != 2 {
-		t.Fatalf("%s, %d reloads: %v", outcomesOf(report), reloads, failures(report))
+		t.Fatalf("%s, %d reloads: %v", OutcomesOf(report), reloads, Failures(report))
 	}
 	if report := h.run(t, watchedLeaf(policy, "good")); report.Outcome != apply.Settled || reloads != 3 {
-		t.Errorf("the next run is %s, and there are %d reloads", outcomesOf(report), reloads)
+		t.Errorf("the next run is %s, and there are %d reloads", OutcomesOf(report), reloads)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
-	"golem/state"
+	. "golem/reconcilers/suite/applytest"
 )
 
 // faults are what a system call may come back with.
@@ -27,8 +27,8 @@ func TestFailureAtEveryCall(t *testing.T) {
 			t.Parallel()
 			want, calls := settledHost(t, a.before, a.act)
 			alone := map[string]bool{} // leaves that failed while a sibling settled
-			for _, n := range someOf(t, calls, 16) {
-				for k := range howMuch(1, len(faults)) {
+			for _, n := range SomeOf(t, calls, 16) {
+				for k := range HowMuch(1, len(faults)) {
 					failAt(t, a.before, a.act, n, faults[(n+k)%len(faults)], want, alone)
 				}
 			}
@@ -52,10 +52,10 @@ func leavesOf(act string) []string {
 // failAt runs an act whose n-th change fails.
 func failAt(t *testing.T, before []string, act string, n int, fault error, want map[string]string, alone map[string]bool) {
 	h, found := stage(t, before)
-	defer h.remove()
-	was, wasTimed := h.fingerprint(t, false), h.fingerprint(t, true)
+	defer h.Remove()
+	was, wasTimed := h.Fingerprint(t, false), h.Fingerprint(t, true)
 	calls, where := 0, ""
-	report, err := h.applyWith(crashScroll(act), "crash", func(op, path string) error {
+	report, err := h.ApplyWith(crashScroll(act), "crash", func(op, path string) error {
 		if calls++; calls == n {
 			where = op + " " + path
 			return fault
@@ -66,8 +66,8 @@ func failAt(t *testing.T, before []string, act string, n int, fault error, want 
 		t.Fatalf("%s has no change %d", act, n)
 	}
 	at := fmt.Sprintf("%v at call %d, %s", fault, n, where)
-	now := h.fingerprint(t, false)
-	said := fmt.Sprintf("%v %+v", err, failures(report))
+	now := h.Fingerprint(t, false)
+	said := fmt.Sprintf("%v %+v", err, Failures(report))
 	if (err != nil || report.Partial()) && !errors.Is(err, fault) && !strings.Contains(said, fault.Error()) {
 		t.Fatalf("%s: golem does not tell it: %s", at, said)
 	}
@@ -76,15 +76,15 @@ func failAt(t *testing.T, before []string, act string, n int, fault error, want 
 	case errors.As(err, &touched):
 		oldOrNew(t, at, was, want, now)
 	case err != nil:
-		if diff := compare(wasTimed, h.fingerprint(t, true)); diff != "" {
+		if diff := Compare(wasTimed, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("%s: golem says that nothing was touched (%v):\n%s", at, err, diff)
 		}
 	default:
-		h.leafByLeaf(t, at, report, was, want)
-		h.exactlyBack(t, at, report, wasTimed)
+		leafByLeaf(h, t, at, report, was, want)
+		exactlyBack(h, t, at, report, wasTimed)
 		noteAlone(report, alone)
 	}
-	h.settles(t, act, want, found)
+	mustSettle(h, t, act, want, found)
 }
 
 // oldOrNew fails if a path holds anything but what it held before the run or what it
@@ -122,19 +122,10 @@ func leafPaths(p string) string {
 // inWave says whether a path is one that the story's last wave takes.
 func inWave(p string) bool { return p == "/srv/own" || p == "/new" || p == "/new/made" }
 
-// outcomes is how each leaf of a run ended.
-func outcomes(report *apply.Report) map[string]state.Outcome {
-	ended := map[string]state.Outcome{}
-	for _, leaf := range report.Leaves {
-		ended[leaf.Leaf] = leaf.Outcome
-	}
-	return ended
-}
-
 // leafByLeaf fails unless each path is what its leaf's outcome says: new where it
 // settled, and what it was where it did not.
-func (h *lawHost) leafByLeaf(t *testing.T, at string, report *apply.Report, was, want map[string]string) {
-	ended, now := outcomes(report), h.fingerprint(t, false)
+func leafByLeaf(h *TempHost, t *testing.T, at string, report *apply.Report, was, want map[string]string) {
+	ended, now := Outcomes(report), h.Fingerprint(t, false)
 	all := map[string]bool{}
 	for _, prints := range []map[string]string{was, want, now} {
 		for p := range prints {
@@ -158,9 +149,9 @@ func (h *lawHost) leafByLeaf(t *testing.T, at string, report *apply.Report, was,
 
 // exactlyBack fails unless a leaf that did not settle is what it was to the last time
 // stamp.
-func (h *lawHost) exactlyBack(t *testing.T, at string, report *apply.Report, was map[string]string) {
-	ended := outcomes(report)
-	for p, text := range h.fingerprint(t, true) {
+func exactlyBack(h *TempHost, t *testing.T, at string, report *apply.Report, was map[string]string) {
+	ended := Outcomes(report)
+	for p, text := range h.Fingerprint(t, true) {
 		if leaf := leafPaths(p); leaf != "" && ended[leaf] != apply.Settled && ended[leaf] != "" && text != was[p] {
 			t.Fatalf("%s: leaf %s is %s, but %q\nis  %s\nwas %s", at, leaf, ended[leaf], p, text, was[p])
 		}
@@ -169,7 +160,7 @@ func (h *lawHost) exactlyBack(t *testing.T, at string, report *apply.Report, was
 
 // noteAlone notes the leaves that failed while a sibling settled.
 func noteAlone(report *apply.Report, alone map[string]bool) {
-	ended := outcomes(report)
+	ended := Outcomes(report)
 	for leaf, outcome := range ended {
 		for sibling, other := range ended {
 			if leaf != sibling && outcome == apply.RolledBack && other == apply.Settled {
@@ -189,12 +180,12 @@ func TestFailureOfTheWayBack(t *testing.T) {
 			want, _ := settledHost(t, a.before, a.act)
 			ofHost := func(op string) bool { return !strings.HasPrefix(op, "journal") }
 			undisturbed, _ := stage(t, a.before)
-			all := undisturbed.callsOf(t, crashScroll(a.act), ofHost)
-			undisturbed.remove()
-			for _, n := range someOf(t, all, 16) {
+			all := undisturbed.CallsOf(t, crashScroll(a.act), ofHost)
+			undisturbed.Remove()
+			for _, n := range SomeOf(t, all, 16) {
 				h, found := stage(t, a.before)
 				calls, failed := 0, false
-				report, err := h.applyWith(crashScroll(a.act), "crash", func(op, _ string) error {
+				report, err := h.ApplyWith(crashScroll(a.act), "crash", func(op, _ string) error {
 					if !ofHost(op) {
 						return nil
 					}
@@ -207,8 +198,8 @@ func TestFailureOfTheWayBack(t *testing.T) {
 				if !failed || err == nil && !report.Partial() {
 					t.Fatalf("every change failed from %d on, %v, and golem says that it settled", n, failed)
 				}
-				h.settles(t, a.act, want, found)
-				h.remove()
+				mustSettle(h, t, a.act, want, found)
+				h.Remove()
 			}
 		})
 	}

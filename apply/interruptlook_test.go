@@ -8,6 +8,7 @@ import (
 	"golem/apply"
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -17,20 +18,20 @@ import (
 func TestAnInterruptAtAnyLookIsCommitted(t *testing.T) {
 	interrupted := 0
 	for n := 1; ; n++ {
-		h := newPkgHost(t)
-		h.m.Archive = []*fake.Package{
+		h := NewPkgHost(t)
+		h.Machine.Archive = []*fake.Package{
 			{Name: "p0", Version: "1.0", Arch: "all"}, {Name: "p1", Version: "1.0", Arch: "all", Depends: "p0"},
 		}
-		if err := h.m.Save(); err != nil {
+		if err := h.Machine.Save(); err != nil {
 			t.Fatal(err)
 		}
-		scroll := scrollOf(leafOf("one", glyph("apt", scrolls.Attrs{"name": "p1"})))
-		if report, err := h.apply(scroll, "web"); err != nil || report.Partial() {
+		scroll := ScrollOf(LeafOf("one", Glyph("apt", scrolls.Attrs{"name": "p1"})))
+		if report, err := h.Apply(scroll, "web"); err != nil || report.Partial() {
 			t.Fatal(err, report)
 		}
 		ctx, cancel := context.WithCancel(context.Background())
-		calls, arrange := 0, h.arrange
-		h.arrange = func(host *theHost.Host) {
+		calls, arrange := 0, h.Arrange
+		h.Arrange = func(host *theHost.Host) {
 			arrange(host)
 			answer := host.Exec
 			host.Exec = func(_ context.Context, c theHost.Command) (theHost.Output, error) {
@@ -43,15 +44,15 @@ func TestAnInterruptAtAnyLookIsCommitted(t *testing.T) {
 				return answer(ctx, c)
 			}
 		}
-		_, err := h.applyAs(ctx, apply.Options{Lineage: "web", Destroy: true}, nil)
+		_, err := h.ApplyAs(ctx, apply.Options{Lineage: "web", Destroy: true}, nil)
 		cancel()
 		if errors.As(err, new(*apply.TouchedError)) || err != nil && !errors.Is(err, context.Canceled) {
 			t.Errorf("interrupted at command %d: %v", n, err)
 		}
-		if snap := h.snapshot(t); snap.Dead != nil {
+		if snap := h.Snapshot(t); snap.Dead != nil {
 			t.Errorf("interrupted at command %d, the next run has to recover", n)
 		}
-		h.remove()
+		h.Remove()
 		if calls < n {
 			break
 		}

@@ -11,18 +11,19 @@ import (
 
 	"golem/apply"
 	"golem/plan"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // drawParts cuts a scroll's keys, and those in force, into parts in any order.
-func (h *lawHost) drawParts(t *rapid.T, s *scrolls.Scroll, lineage string) [][]string {
+func drawParts(h *TempHost, t *rapid.T, s *scrolls.Scroll, lineage string) [][]string {
 	var names []string
 	if s != nil {
 		for _, g := range s.Glyphs() {
 			names = append(names, string(g.Key))
 		}
 	}
-	for _, a := range h.snapshot(t).Applied {
+	for _, a := range h.Snapshot(t).Applied {
 		if a.Lineage == lineage && !slices.Contains(names, string(a.Key)) {
 			names = append(names, string(a.Key))
 		}
@@ -40,29 +41,29 @@ func (h *lawHost) drawParts(t *rapid.T, s *scrolls.Scroll, lineage string) [][]s
 }
 
 // applyPart applies a part of a scroll. It is nil for one that is refused.
-func (h *lawHost) applyPart(t *rapid.T, s *scrolls.Scroll, lineage string, part []string) *apply.Report {
-	was := h.snapshot(t)
-	report, err := h.applyAs(context.Background(), apply.Options{Scroll: s, Lineage: lineage, Choice: &plan.Choice{Targets: escaped(part)}}, nil)
+func applyPart(h *TempHost, t *rapid.T, s *scrolls.Scroll, lineage string, part []string) *apply.Report {
+	was := h.Snapshot(t)
+	report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: lineage, Choice: &plan.Choice{Targets: escaped(part)}}, nil)
 	t.Logf("only %q: %v", part, err)
 	if errors.As(err, new(*scrolls.Diagnostics)) || err != nil && strings.Contains(err.Error(), "which this run leaves out") {
 		return nil
 	}
 	if err != nil {
-		t.Fatalf("apply %q: %v %v", part, err, failures(report))
+		t.Fatalf("apply %q: %v %v", part, err, Failures(report))
 	}
-	h.leftAlone(t, was, part)
+	leftAlone(h, t, was, part)
 	return report
 }
 
 // TestLawUnitsInParts: units are given back whatever was chosen on the way.
 func TestLawUnitsInParts(t *testing.T) {
-	tryLaw(t, 3, func(t *rapid.T) {
-		h := lawUnitHost(t, drawFound(t))
+	TryLaw(t, 3, func(t *rapid.T) {
+		h := LawUnitHost(t, DrawFound(t))
 		found, stopped := h.Print(), map[string]bool{}
-		h.run(t, drawUnitScroll(t), stopped)
-		for _, s := range []*scrolls.Scroll{drawUnitScroll(t), nil} {
-			for _, part := range h.drawParts(t, s, "run") {
-				r := h.applyPart(t, s, "run", part)
+		h.RunChecked(t, DrawUnitScroll(t), stopped)
+		for _, s := range []*scrolls.Scroll{DrawUnitScroll(t), nil} {
+			for _, part := range drawParts(h.TempHost, t, s, "run") {
+				r := applyPart(h.TempHost, t, s, "run", part)
 				if r == nil {
 					continue
 				}
@@ -76,38 +77,38 @@ func TestLawUnitsInParts(t *testing.T) {
 				}
 			}
 		}
-		h.run(t, nil, stopped)
-		sameBut(t, found, h.Print(), stopped)
-		h.check(t)
+		h.RunChecked(t, nil, stopped)
+		SameBut(t, found, h.Print(), stopped)
+		h.CheckJournal(t)
 	})
 }
 
 // TestLawPackagesInParts: packages are given back whatever was chosen on the way.
 func TestLawPackagesInParts(t *testing.T) {
-	tryLaw(t, 3, func(t *rapid.T) {
-		h := newPkgHost(t)
-		defer h.remove()
-		h.drawPackages(t, false)
-		found := h.print(t)
+	TryLaw(t, 3, func(t *rapid.T) {
+		h := NewPkgHost(t)
+		defer h.Remove()
+		h.DrawPackages(t, false)
+		found := h.Print(t)
 		t.Logf("found: %v", found)
-		for _, p := range h.m.Archive {
+		for _, p := range h.Machine.Archive {
 			t.Logf("archive: %+v", *p)
 		}
-		h.run(t, h.drawPackageScroll(t, "law", everything), "law")
-		for _, s := range []*scrolls.Scroll{h.drawPackageScroll(t, "law", everything), nil} {
-			for _, part := range h.drawParts(t, s, "law") {
-				if r := h.applyPart(t, s, "law", part); r != nil {
+		h.RunChecked(t, h.DrawPackageScroll(t, "law", Everything), "law")
+		for _, s := range []*scrolls.Scroll{h.DrawPackageScroll(t, "law", Everything), nil} {
+			for _, part := range drawParts(h.TempHost, t, s, "law") {
+				if r := applyPart(h.TempHost, t, s, "law", part); r != nil {
 					if r.Partial() {
-						t.Fatalf("%q: %v\n%s", part, failures(r), h.told(r))
+						t.Fatalf("%q: %v\n%s", part, Failures(r), h.Told(r))
 					}
-					h.note(r)
+					h.Note(r)
 				}
 			}
 		}
-		h.run(t, nil, "law")
-		if diff := compare(h.less(found), h.print(t)); diff != "" {
+		h.RunChecked(t, nil, "law")
+		if diff := Compare(h.Less(found), h.Print(t)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
-		h.check(t)
+		h.CheckJournal(t)
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"golem/reconcilers"
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -47,7 +48,7 @@ func (tr *trouble) String() string {
 // A failHost is a host with files, packages and units, all of which can be told to fail,
 // on a clock that nobody waits for.
 type failHost struct {
-	*lawHost
+	*TempHost
 	sd       *fake.Systemd
 	m        *fake.Machine
 	now      time.Time
@@ -68,24 +69,24 @@ type failHost struct {
 }
 
 // newFailHost makes a host: what of each leaf is there already is a matter of bits.
-func newFailHost(t tester, paths []string, found int) *failHost {
-	h := &failHost{lawHost: newLawHost(t), now: time.Unix(1_700_000_000, 0), read: map[string]string{}}
-	h.sd, h.m = &fake.Systemd{Root: h.root}, fake.New(h.root)
-	wants := h.root + "/etc/systemd/system/multi-user.target.wants" // which no host is without
-	err := errors.Join(h.sd.Boot(), os.MkdirAll(wants, 0o755), os.Symlink("/usr/lib/systemd/system/other.service", wants+"/other.service"), os.WriteFile(h.root+"/etc/hosts", []byte("127.0.0.1 localhost"), 0o644))
+func newFailHost(t Tester, paths []string, found int) *failHost {
+	h := &failHost{TempHost: NewTempHost(t), now: time.Unix(1_700_000_000, 0), read: map[string]string{}}
+	h.sd, h.m = &fake.Systemd{Root: h.RootDir}, fake.New(h.RootDir)
+	wants := h.RootDir + "/etc/systemd/system/multi-user.target.wants" // which no host is without
+	err := errors.Join(h.sd.Boot(), os.MkdirAll(wants, 0o755), os.Symlink("/usr/lib/systemd/system/other.service", wants+"/other.service"), os.WriteFile(h.RootDir+"/etc/hosts", []byte("127.0.0.1 localhost"), 0o644))
 	for _, path := range paths {
 		l := filepath.Base(path)
 		bit := func() bool { found = found*69069 + 1; return found>>16&1 == 1 }
-		err = errors.Join(err, os.Mkdir(h.root+"/"+l, 0o755), os.WriteFile(h.root+"/"+l+"/text", []byte("one\r\ntwo"), 0o640),
-			h.sd.Write(libUnits+l+"-u.service", "[Service]\nType=notify\nExecStart=/fake/run\nExecReload=/fake/reload\n[Install]\nWantedBy=multi-user.target\n"))
+		err = errors.Join(err, os.Mkdir(h.RootDir+"/"+l, 0o755), os.WriteFile(h.RootDir+"/"+l+"/text", []byte("one\r\ntwo"), 0o640),
+			h.sd.Write(LibUnits+l+"-u.service", "[Service]\nType=notify\nExecStart=/fake/run\nExecReload=/fake/reload\n[Install]\nWantedBy=multi-user.target\n"))
 		if bit() {
-			err = errors.Join(err, os.WriteFile(h.root+"/"+l+"/f", []byte("found"), 0o4755))
+			err = errors.Join(err, os.WriteFile(h.RootDir+"/"+l+"/f", []byte("found"), 0o4755))
 		}
 		if bit() {
-			err = errors.Join(err, os.Symlink("found", h.root+"/"+l+"/k"))
+			err = errors.Join(err, os.Symlink("found", h.RootDir+"/"+l+"/k"))
 		}
 		if bit() {
-			err = errors.Join(err, os.Mkdir(h.root+"/"+l+"/d", 0o700))
+			err = errors.Join(err, os.Mkdir(h.RootDir+"/"+l+"/d", 0o700))
 		}
 		for _, verb := range []string{"start", "enable"} {
 			if bit() {
@@ -106,13 +107,13 @@ func newFailHost(t tester, paths []string, found int) *failHost {
 	if err := errors.Join(err, h.m.Save()); err != nil {
 		t.Fatal(err)
 	}
-	h.arrange = h.arranged
+	h.Arrange = h.arranged
 	return h
 }
 
 // reads lets a unit's program read its file.
 func (h *failHost) reads(unit string) {
-	text, err := os.ReadFile(h.root + "/" + strings.TrimSuffix(unit, "-u.service") + "/f")
+	text, err := os.ReadFile(h.RootDir + "/" + strings.TrimSuffix(unit, "-u.service") + "/f")
 	h.read[unit] = fmt.Sprintf("%q, there %v", text, err == nil)
 }
 
@@ -325,14 +326,14 @@ func (h *failHost) told(ev apply.Event) {
 }
 
 // run applies a wish; nil is a destroy.
-func (h *failHost) run(t tester, w *wish, s *scrolls.Scroll, troubles ...*trouble) (*apply.Report, error) {
+func (h *failHost) run(t Tester, w *wish, s *scrolls.Scroll, troubles ...*trouble) (*apply.Report, error) {
 	h.wish, h.troubles, h.leaf, h.back = w, troubles, "", ""
 	h.last, h.fatal = map[string]*trouble{}, map[string]*trouble{}
 	h.first, h.left, h.checked, h.wrong, h.events = map[string]time.Time{}, map[string]time.Time{}, map[string]int{}, nil, nil
 	if h.wish == nil {
 		h.wish = &wish{}
 	}
-	report, err := h.applyAs(context.Background(), apply.Options{
+	report, err := h.ApplyAs(context.Background(), apply.Options{
 		Scroll: s, Lineage: "law", Now: func() time.Time { return h.now }, Tell: h.told,
 	}, func(op, path string) error {
 		if op == "exec" || op == "ran" || strings.HasPrefix(op, "journal") {
@@ -346,22 +347,22 @@ func (h *failHost) run(t tester, w *wish, s *scrolls.Scroll, troubles ...*troubl
 	if len(h.wrong) > 0 {
 		t.Fatalf("%s", strings.Join(h.wrong, "\n"))
 	}
-	h.check(t)
+	h.CheckJournal(t)
 	return report, err
 }
 
 // settle applies a wish with nothing in its way.
-func (h *failHost) settle(t tester, w *wish, s *scrolls.Scroll) *apply.Report {
+func (h *failHost) settle(t Tester, w *wish, s *scrolls.Scroll) *apply.Report {
 	report, err := h.run(t, w, s)
 	if err != nil || report.Partial() {
-		t.Fatalf("with nothing in its way: %v %+v", err, failures(report))
+		t.Fatalf("with nothing in its way: %v %+v", err, Failures(report))
 	}
 	return report
 }
 
 // look is the plan of a scroll that is not applied.
-func (h *failHost) look(t tester, s *scrolls.Scroll) *plan.Plan {
-	report, err := h.applyAs(context.Background(), apply.Options{
+func (h *failHost) look(t Tester, s *scrolls.Scroll) *plan.Plan {
+	report, err := h.ApplyAs(context.Background(), apply.Options{
 		Scroll: s, Lineage: "law", Approve: func(*plan.Plan) (bool, error) { return false, nil },
 	}, nil)
 	if err != nil && !errors.Is(err, apply.ErrDeclined) {
@@ -372,10 +373,10 @@ func (h *failHost) look(t tester, s *scrolls.Scroll) *plan.Plan {
 
 // print is the host: every path but dpkg's and apt's own, every package and every unit
 // that runs. The lines of the file that leaves share are sorted.
-func (h *failHost) print(t tester) map[string]string {
-	prints := h.fingerprint(t, false)
+func (h *failHost) print(t Tester) map[string]string {
+	prints := h.Fingerprint(t, false)
 	maps.DeleteFunc(prints, func(name, _ string) bool { return strings.HasPrefix(name, "/var") || strings.HasPrefix(name, "/run") })
-	hosts, err := os.ReadFile(h.root + "/etc/hosts")
+	hosts, err := os.ReadFile(h.RootDir + "/etc/hosts")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -400,17 +401,17 @@ func (h *failHost) print(t tester) map[string]string {
 }
 
 // inForceNow are the keys in force, with their content and their leaf.
-func (h *failHost) inForceNow(t tester) map[string]string {
+func (h *failHost) inForceNow(t Tester) map[string]string {
 	keys := map[string]string{}
-	for _, a := range h.snapshot(t).Applied {
+	for _, a := range h.Snapshot(t).Applied {
 		keys[string(a.Key)] = fmt.Sprintf("%s in %s", reconcilers.CID(a.Glyph), a.Leaf)
 	}
 	return keys
 }
 
 // lastRevision is the newest revision.
-func (h *failHost) lastRevision(t tester) *state.Revision {
-	r := h.reader(t)
+func (h *failHost) lastRevision(t Tester) *state.Revision {
+	r := h.Reader(t)
 	defer r.Close()
 	all, err := r.Revisions("law")
 	if err != nil || len(all) == 0 {

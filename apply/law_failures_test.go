@@ -15,6 +15,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -301,7 +302,7 @@ func TestLawFailures(t *testing.T) {
 	all := func() bool {
 		return !slices.ContainsFunc(toMeet, func(what string) bool { return seen[what] == 0 })
 	}
-	tryLawUntil(t, 5, all, func(t *rapid.T) { failLaw(t, seen) })
+	TryLawUntil(t, 5, all, func(t *rapid.T) { failLaw(t, seen) })
 	if !t.Failed() && !all() {
 		t.Errorf("there is something that no draw ever saw: %v", seen)
 	}
@@ -311,20 +312,20 @@ func TestLawFailures(t *testing.T) {
 func failLaw(t *rapid.T, seen map[string]int) {
 	paths, found := drawPaths(t), rapid.IntRange(0, 1<<20).Draw(t, "found")
 	h := newFailHost(t, paths, found)
-	defer h.remove()
+	defer h.Remove()
 	was := h.print(t)
 	c := &failCase{t: t, h: h, seen: seen, first: drawWish(t, paths), second: drawWish(t, paths)}
-	c.was = c.first.load(t, h.dir)
-	t.Logf("first: %s", describe(c.was))
+	c.was = c.first.load(t, h.Dir)
+	t.Logf("first: %s", Describe(c.was))
 	h.settle(t, c.first, c.was)
-	c.next = c.second.load(t, h.dir)
-	t.Logf("second: %s\n%v", describe(c.next), c.second.knobs)
+	c.next = c.second.load(t, h.Dir)
+	t.Logf("second: %s\n%v", Describe(c.next), c.second.knobs)
 	c.before = h.look(t, c.next)
 	c.drawTroubles()
 
 	report, err := h.run(t, c.second, c.next, c.troubles...)
 	c.report = report
-	t.Logf("%v %s %+v", err, report.Outcome, failures(report))
+	t.Logf("%v %s %+v", err, report.Outcome, Failures(report))
 	for _, tr := range c.troubles {
 		t.Logf("trouble: %s", tr)
 	}
@@ -352,15 +353,15 @@ func failLaw(t *rapid.T, seen map[string]int) {
 	last, lastWish := c.next, c.second
 	if rapid.Bool().Draw(t, "another scroll") {
 		lastWish = drawWish(t, paths)
-		last = lastWish.load(t, h.dir)
-		t.Logf("last: %s", describe(last))
+		last = lastWish.load(t, h.Dir)
+		t.Logf("last: %s", Describe(last))
 	}
 	r := h.settle(t, lastWish, last)
 	if (r.Recovered != nil) != dead {
 		t.Fatalf("after %v, the next run recovered %+v", err, r.Recovered)
 	}
 	if p := h.look(t, last); !p.Empty() {
-		t.Fatalf("another run finds something to do:\n%s", planText(t, p))
+		t.Fatalf("another run finds something to do:\n%s", PlanText(t, p))
 	}
 	c.alone(paths, found, last, lastWish)
 	h.settle(t, nil, nil)
@@ -482,12 +483,12 @@ func (c *failCase) less(prints map[string]string) map[string]string {
 func (c *failCase) stood(paths []string, found int, report *apply.Report) {
 	t := c.t
 	ref := newFailHost(t, paths, found)
-	defer ref.remove()
+	defer ref.Remove()
 	ref.settle(t, c.first, c.was)
 	standing := c.standing(report)
 	ref.settle(t, nil, standing)
-	if diff := compare(c.less(ref.print(t)), c.less(c.h.print(t))); diff != "" {
-		t.Fatalf("the host is not what has to stand, which is%s\n%s", describe(standing), diff)
+	if diff := Compare(c.less(ref.print(t)), c.less(c.h.print(t))); diff != "" {
+		t.Fatalf("the host is not what has to stand, which is%s\n%s", Describe(standing), diff)
 	}
 	if want, have := ref.inForceNow(t), c.h.inForceNow(t); !c.anyStuck() && !maps.Equal(want, have) {
 		t.Fatalf("in force are\n%v, want\n%v", have, want)
@@ -520,12 +521,12 @@ func (c *failCase) heard(r *apply.LeafReport, ref *failHost) {
 func (c *failCase) agrees(report *apply.Report) {
 	t := c.t
 	if c.anyStuck() {
-		if len(c.h.snapshot(t).Owed) == 0 || c.h.snapshot(t).Dead != nil {
+		if len(c.h.Snapshot(t).Owed) == 0 || c.h.Snapshot(t).Dead != nil {
 			t.Fatal("the receipt of a step that could not be taken back is lost")
 		}
 		return
 	}
-	if snap := c.h.snapshot(t); snap.Dead != nil || len(snap.Owed) > 0 {
+	if snap := c.h.Snapshot(t); snap.Dead != nil || len(snap.Owed) > 0 {
 		t.Fatal("the next run has something to recover")
 	}
 	ops := func(p *plan.Plan, leaf string) (all []string) {
@@ -570,9 +571,9 @@ func (c *failCase) stays() bool {
 	report, err := c.h.run(t, c.second, c.next, c.troubles...)
 	c.h.recovering = false
 	back := slices.ContainsFunc(c.troubles, func(tr *trouble) bool { return tr.back < 1000 })
-	owed := len(c.h.snapshot(t).Owed) > 0
+	owed := len(c.h.Snapshot(t).Owed) > 0
 	if err != nil || back != owed || back && !report.Partial() {
-		t.Fatalf("the way back fails again, %v, and is owed, %v: %v %s %+v", back, owed, err, report.Outcome, failures(report))
+		t.Fatalf("the way back fails again, %v, and is owed, %v: %v %s %+v", back, owed, err, report.Outcome, Failures(report))
 	}
 	return owed
 }
@@ -582,7 +583,7 @@ func (c *failCase) stays() bool {
 func (c *failCase) alone(paths []string, found int, last *scrolls.Scroll, w *wish) {
 	t := c.t
 	ref := newFailHost(t, paths, found)
-	defer ref.remove()
+	defer ref.Remove()
 	ref.settle(t, w, last)
 	c.h.gives(t, "the way there shows", ref.print(t), c.h.print(t))
 	if want, have := ref.inForceNow(t), c.h.inForceNow(t); !maps.Equal(want, have) {
@@ -611,7 +612,7 @@ func (h *failHost) gives(t *rapid.T, what string, want, got map[string]string) {
 			want[name], got[name] = "", ""
 		}
 	}
-	if diff := compare(want, got); diff != "" {
+	if diff := Compare(want, got); diff != "" {
 		t.Fatalf("%s:\n%s", what, diff)
 	}
 }

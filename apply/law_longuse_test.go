@@ -19,6 +19,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -26,10 +27,10 @@ import (
 // A longHost is a host that is used for long: by two scrolls, by other people, with runs that die and disks
 // that are full.
 type longHost struct {
-	*lawHost
-	alone *lawHost // the same host without golem: only others write there
-	said  []string // what others wrote
-	over  []string // what others wrote over /etc/motd, which golem writes as a whole
+	*TempHost
+	alone *TempHost // the same host without golem: only others write there
+	said  []string  // what others wrote
+	over  []string  // what others wrote over /etc/motd, which golem writes as a whole
 	now   time.Time
 }
 
@@ -41,9 +42,9 @@ var longFiles = map[string]string{
 	"/etc/motd":     "found\n",
 }
 
-func newLongHost(t tester) *longHost {
-	h := &longHost{lawHost: newLawHost(t), alone: newLawHost(t), now: time.Now()}
-	for _, root := range []string{h.root, h.alone.root} {
+func newLongHost(t Tester) *longHost {
+	h := &longHost{TempHost: NewTempHost(t), alone: NewTempHost(t), now: time.Now()}
+	for _, root := range []string{h.RootDir, h.alone.RootDir} {
 		err := os.MkdirAll(root+"/etc", 0o755)
 		for name, text := range longFiles {
 			err = errors.Join(err, os.WriteFile(root+name, []byte(text), 0o644))
@@ -63,33 +64,33 @@ func drawLongScroll(t *rapid.T, who int) *scrolls.Scroll {
 		for i := 0; i < len(more); i += 2 {
 			attrs[more[i].(string)] = more[i+1]
 		}
-		return glyph("entry", attrs)
+		return Glyph("entry", attrs)
 	}
 	n := rapid.IntRange(1, 3).Draw(t, "version")
 	version := fmt.Sprint("v", n)
 	all := [2][]func() *scrolls.Glyph{
 		{
-			func() *scrolls.Glyph { return lineGlyph("/etc/hosts", "10.0.0.1 a") },
+			func() *scrolls.Glyph { return LineGlyph("/etc/hosts", "10.0.0.1 a") },
 			func() *scrolls.Glyph {
-				return glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": "^a=", "line": "a=" + strings.Repeat("a", n)})
+				return Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": "^a=", "line": "a=" + strings.Repeat("a", n)})
 			},
 			func() *scrolls.Glyph { return entry("/etc/app.json", "key", "n", "value", version) },
 			func() *scrolls.Glyph { return entry("/etc/app.yaml", "key", "new.deep", "value", version) },
-			func() *scrolls.Glyph { return fileGlyph("/etc/motd", version) },
-			func() *scrolls.Glyph { return lineGlyph("/etc/made", "a") },
+			func() *scrolls.Glyph { return FileGlyph("/etc/motd", version) },
+			func() *scrolls.Glyph { return LineGlyph("/etc/made", "a") },
 		},
 		{
-			func() *scrolls.Glyph { return lineGlyph("/etc/hosts", "10.0.0.2 b") },
+			func() *scrolls.Glyph { return LineGlyph("/etc/hosts", "10.0.0.2 b") },
 			func() *scrolls.Glyph {
-				return glyph("region", scrolls.Attrs{"path": "/etc/hosts", "name": "b", "content": version + "\n"})
+				return Glyph("region", scrolls.Attrs{"path": "/etc/hosts", "name": "b", "content": version + "\n"})
 			},
 			func() *scrolls.Glyph {
-				return glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": "^b=", "ensure": "absent"})
+				return Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "match": "^b=", "ensure": "absent"})
 			},
 			func() *scrolls.Glyph { return entry("/etc/app.json", "key", "list", "member", "y") },
 			func() *scrolls.Glyph { return entry("/etc/app.yaml", "key", "list", "member", version) },
-			func() *scrolls.Glyph { return fileGlyph("/srv/made/deep/b", version) },
-			func() *scrolls.Glyph { return lineGlyph("/etc/made", "b") },
+			func() *scrolls.Glyph { return FileGlyph("/srv/made/deep/b", version) },
+			func() *scrolls.Glyph { return LineGlyph("/etc/made", "b") },
 		},
 	}
 	var leaves []*scrolls.Leaf
@@ -98,25 +99,25 @@ func drawLongScroll(t *rapid.T, who int) *scrolls.Scroll {
 			continue
 		}
 		if at := i % 2; len(leaves) <= at {
-			leaves = append(leaves, leafOf(fmt.Sprint("leaf", i)))
+			leaves = append(leaves, LeafOf(fmt.Sprint("leaf", i)))
 		}
 		leaf := leaves[min(i%2, len(leaves)-1)]
 		g := make()
 		g.Leaf = leaf.Path
 		leaf.Glyphs = append(leaf.Glyphs, g)
 	}
-	return scrollOf(leaves...)
+	return ScrollOf(leaves...)
 }
 
 var hisNumber = regexp.MustCompile(`"his": \d+`)
 
 // write lets somebody write to the host, and to the one without golem. What he writes over
 // /etc/motd is drift while that is golem's, so the other host does not have it.
-func (h *longHost) write(t tester, what int) {
+func (h *longHost) write(t Tester, what int) {
 	token := fmt.Sprint("his", len(h.said)+1)
 	h.said = append(h.said, token)
 	edit := func(path string, change func(text string) string) {
-		for _, root := range []string{h.root, h.alone.root} {
+		for _, root := range []string{h.RootDir, h.alone.RootDir} {
 			text, err := os.ReadFile(root + path)
 			if err != nil && !errors.Is(err, os.ErrNotExist) {
 				t.Fatal(err)
@@ -144,12 +145,12 @@ func (h *longHost) write(t tester, what int) {
 		edit("/etc/"+token, func(string) string { return token })
 	case 6:
 		h.over = append(h.over, token)
-		if err := os.WriteFile(h.root+"/etc/motd", []byte(token), 0o644); err != nil {
+		if err := os.WriteFile(h.RootDir+"/etc/motd", []byte(token), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	case 7:
-		if _, err := os.Stat(h.root + "/srv/made/deep"); err == nil {
-			err = errors.Join(os.MkdirAll(h.alone.root+"/srv/made/deep", 0o755))
+		if _, err := os.Stat(h.RootDir + "/srv/made/deep"); err == nil {
+			err = errors.Join(os.MkdirAll(h.alone.RootDir+"/srv/made/deep", 0o755))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -174,7 +175,7 @@ func drawDisturbance(t *rapid.T) disturbance {
 
 // use runs golem once. Unless something disturbs the run, it settles.
 func (h *longHost) use(t *rapid.T, o apply.Options, d disturbance) {
-	own, err := host.OpenHost(h.root)
+	own, err := host.OpenHost(h.RootDir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +193,7 @@ func (h *longHost) use(t *rapid.T, o apply.Options, d disturbance) {
 			return syscall.ENOSPC
 		case calls != d.at:
 		case d.what == "kill":
-			panic(dead{op})
+			panic(Death{At: op})
 		case d.what == "interrupt":
 			cancel()
 		case d.what == "somebody writes":
@@ -200,14 +201,14 @@ func (h *longHost) use(t *rapid.T, o apply.Options, d disturbance) {
 		}
 		return nil
 	}
-	so := state.Options{Root: h.root, LockTimeout: 10 * time.Second, Now: func() time.Time { return h.now }}
+	so := state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second, Now: func() time.Time { return h.now }}
 	own.Fault = func(op, _ string) error { return disturb(op) }
 	so.Fault = disturb
 	var journal *state.Journal
 	defer func() {
 		armed = false
 		if why := recover(); why != nil {
-			if _, ours := why.(dead); !ours {
+			if _, ours := why.(Death); !ours {
 				panic(why)
 			}
 			t.Logf("killed at call %d", calls)
@@ -216,7 +217,7 @@ func (h *longHost) use(t *rapid.T, o apply.Options, d disturbance) {
 			_ = journal.Close() // as the kernel does
 		}
 	}()
-	if journal, err = state.Open(filepath.Join(h.dir, "journal", "planroom.db"), so); err != nil {
+	if journal, err = state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), so); err != nil {
 		if d.what == "" {
 			t.Fatalf("open the journal: %v", err)
 		}
@@ -230,7 +231,7 @@ func (h *longHost) use(t *rapid.T, o apply.Options, d disturbance) {
 		return
 	}
 	if err != nil || report.Partial() {
-		t.Fatalf("an undisturbed run of %s: %v %+v", o.Lineage, err, failures(report))
+		t.Fatalf("an undisturbed run of %s: %v %+v", o.Lineage, err, Failures(report))
 	}
 }
 
@@ -247,14 +248,14 @@ func (h *longHost) event(t *rapid.T) {
 		h.use(t, o, drawDisturbance(t))
 	case "back":
 		o.Back = &apply.Back{}
-		if numbers := h.numbers(t, o.Lineage); len(numbers) > 0 && rapid.Bool().Draw(t, "to one") {
+		if numbers := revisionNumbers(h.TempHost, t, o.Lineage); len(numbers) > 0 && rapid.Bool().Draw(t, "to one") {
 			o.Back.To = rapid.SampledFrom(numbers).Draw(t, "to")
 		}
 		h.use(t, o, drawDisturbance(t))
 	case "write":
 		h.write(t, rapid.IntRange(0, 7).Draw(t, "what"))
 	case "prune":
-		err := h.withJournal(t, func(j *state.Journal) error {
+		err := withJournal(h.TempHost, t, func(j *state.Journal) error {
 			_, err := apply.Prune(j, h.now.Add(-time.Duration(rapid.IntRange(0, 3).Draw(t, "hours"))*time.Hour), 1)
 			return err
 		})
@@ -268,7 +269,7 @@ func (h *longHost) event(t *rapid.T) {
 		var wait sync.WaitGroup
 		var errs [2]error
 		for i := range both {
-			wait.Go(func() { _, errs[i] = h.apply(both[i], names[i]) })
+			wait.Go(func() { _, errs[i] = h.Apply(both[i], names[i]) })
 		}
 		wait.Wait()
 		if err := errors.Join(errs[:]...); err != nil {
@@ -281,7 +282,7 @@ func (h *longHost) event(t *rapid.T) {
 // TestLawLongUse: whatever happened to a host in its life with golem, destroy gives it back with all that others
 // wrote.
 func TestLawLongUse(t *testing.T) {
-	tryLaw(t, 8, func(t *rapid.T) {
+	TryLaw(t, 8, func(t *rapid.T) {
 		for range 3 {
 			h := newLongHost(t)
 			for range rapid.IntRange(1, 7).Draw(t, "events") {
@@ -290,32 +291,32 @@ func TestLawLongUse(t *testing.T) {
 			for _, name := range rapid.Permutation([]string{"even", "odd"}).Draw(t, "last") {
 				h.use(t, apply.Options{Lineage: name}, disturbance{})
 			}
-			h.noTemps(t)
-			h.check(t)
+			h.NoTemps(t)
+			h.CheckJournal(t)
 			h.holdsAllOf(t)
-			if diff := compare(h.alone.fingerprint(t, false), h.fingerprint(t, false)); diff != "" {
+			if diff := Compare(h.alone.Fingerprint(t, false), h.Fingerprint(t, false)); diff != "" {
 				t.Fatalf("it is not as without golem:\n%s\n%s", diff, h.texts())
 			}
-			h.remove()
-			h.alone.remove()
+			h.Remove()
+			h.alone.Remove()
 		}
 	})
 }
 
 // holdsAllOf fails unless all that others wrote over /etc/motd is there or kept, but for what they wrote over
 // themselves. It then leaves the file to neither host.
-func (h *longHost) holdsAllOf(t tester) {
-	text, err := os.ReadFile(h.root + "/etc/motd")
+func (h *longHost) holdsAllOf(t Tester) {
+	text, err := os.ReadFile(h.RootDir + "/etc/motd")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(h.over); n > 0 && string(text) != h.over[n-1] && !slices.Contains(h.kept(t), h.over[n-1]) {
+	if n := len(h.over); n > 0 && string(text) != h.over[n-1] && !slices.Contains(h.Backups(t), h.over[n-1]) {
 		t.Fatalf("%s is neither in /etc/motd, which says %q, nor kept", h.over[n-1], text)
 	}
 	if string(text) != longFiles["/etc/motd"] && !slices.Contains(h.over, string(text)) {
 		t.Fatalf("/etc/motd says %q", text)
 	}
-	if err := errors.Join(os.Remove(h.root+"/etc/motd"), os.Remove(h.alone.root+"/etc/motd")); err != nil {
+	if err := errors.Join(os.Remove(h.RootDir+"/etc/motd"), os.Remove(h.alone.RootDir+"/etc/motd")); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -330,8 +331,8 @@ func (h *longHost) texts() string {
 			}
 		}
 	}) {
-		is, _ := os.ReadFile(h.root + name)
-		want, _ := os.ReadFile(h.alone.root + name)
+		is, _ := os.ReadFile(h.RootDir + name)
+		want, _ := os.ReadFile(h.alone.RootDir + name)
 		if string(is) != string(want) {
 			all = append(all, fmt.Sprintf("%s is\n%s\nand was to be\n%s", name, is, want))
 		}

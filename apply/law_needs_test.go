@@ -15,6 +15,7 @@ import (
 
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -27,24 +28,24 @@ const (
 
 // A needyHost has commands that run and are undone only while what they need is there.
 type needyHost struct {
-	*pkgHost
+	*PkgHost
 	uses map[scrolls.Key]map[scrolls.Key]bool // what each command ever needed, and the other way round
 }
 
-func newNeedyHost(t tester) *needyHost {
-	h := &needyHost{pkgHost: newPkgHost(t), uses: map[scrolls.Key]map[scrolls.Key]bool{}}
-	h.m.Archive = []*fake.Package{pkg("kit", "1.0", "depends part"), pkg("part", "1.0")}
-	if err := os.Mkdir(h.root+"/made", 0o755); err != nil {
+func newNeedyHost(t Tester) *needyHost {
+	h := &needyHost{PkgHost: NewPkgHost(t), uses: map[scrolls.Key]map[scrolls.Key]bool{}}
+	h.Machine.Archive = []*fake.Package{Pkg("kit", "1.0", "depends part"), Pkg("part", "1.0")}
+	if err := os.Mkdir(h.RootDir+"/made", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	programs, arrange := fake.Programs{Root: h.root}, h.arrange
-	h.arrange = func(host *theHost.Host) {
+	programs, arrange := fake.Programs{Root: h.RootDir}, h.Arrange
+	h.Arrange = func(host *theHost.Host) {
 		arrange(host)
 		host.Sleep = func(context.Context, time.Duration) error { return nil }
 		apt := host.Exec
 		host.Exec = func(ctx context.Context, c theHost.Command) (theHost.Output, error) {
 			switch tool := c.Argv[0]; {
-			case tool == packageTool && h.m.Packages[tool] == nil, strings.HasPrefix(tool, "/") && missesAt(h.root+tool), missesAt(h.root + c.Dir):
+			case tool == packageTool && h.Machine.Packages[tool] == nil, strings.HasPrefix(tool, "/") && missesAt(h.RootDir+tool), missesAt(h.RootDir + c.Dir):
 				return theHost.Output{}, fmt.Errorf("run %s in %s: %w", tool, c.Dir, unix.ENOENT)
 			case tool == packageTool, strings.HasPrefix(tool, "/"):
 				c.Argv = c.Argv[1:]
@@ -71,10 +72,10 @@ func missesAt(path string) bool {
 func (h *needyHost) drawNeedy(t *rapid.T) *scrolls.Scroll {
 	var all []*scrolls.Glyph
 	needs := map[string]*scrolls.Glyph{
-		fileTool:    fileGlyph(fileTool, rapid.SampledFrom([]string{"v1", "v2"}).Draw(t, "tool")),
-		packageTool: glyph("apt", scrolls.Attrs{"name": packageTool, "hold": rapid.Bool().Draw(t, "hold")}),
-		archiveTool: archive("/srv/app", lawArchives[0], scrolls.Attrs{"exclude": []any{rapid.SampledFrom([]string{"conf", "lib"}).Draw(t, "exclude")}}),
-		workDir:     glyph("directory", scrolls.Attrs{"path": workDir, "mode": rapid.SampledFrom([]string{"0755", "0700"}).Draw(t, "mode")}),
+		fileTool:    FileGlyph(fileTool, rapid.SampledFrom([]string{"v1", "v2"}).Draw(t, "tool")),
+		packageTool: Glyph("apt", scrolls.Attrs{"name": packageTool, "hold": rapid.Bool().Draw(t, "hold")}),
+		archiveTool: Archive("/srv/app", LawArchives[0], scrolls.Attrs{"exclude": []any{rapid.SampledFrom([]string{"conf", "lib"}).Draw(t, "exclude")}}),
+		workDir:     Glyph("directory", scrolls.Attrs{"path": workDir, "mode": rapid.SampledFrom([]string{"0755", "0700"}).Draw(t, "mode")}),
 	}
 	first := map[string]int{} // the first command that needs it
 	names := rapid.Permutation([]string{"a", "b", "c", "d"}).Draw(t, "commands")
@@ -85,7 +86,7 @@ func (h *needyHost) drawNeedy(t *rapid.T) *scrolls.Scroll {
 		if rapid.Bool().Draw(t, name+" in a directory") {
 			attrs, in = append(attrs, "dir", workDir), append(in, workDir)
 		}
-		all = append(all, command(name, attrs...))
+		all = append(all, Command(name, attrs...))
 		for _, need := range in {
 			if _, known := first[need]; !known {
 				first[need] = i
@@ -105,14 +106,14 @@ func (h *needyHost) drawNeedy(t *rapid.T) *scrolls.Scroll {
 		}
 		all = slices.Insert(all, rapid.IntRange(0, last).Draw(t, "place of "+need), needs[need])
 	}
-	s := scrollOf()
+	s := ScrollOf()
 	for _, path := range rapid.Permutation([]string{"one", "two", "three"}).Draw(t, "leaves") {
 		count := rapid.IntRange(0, len(all)).Draw(t, "glyphs of "+path)
 		if path == "three" || len(s.Leaves) == 2 {
 			count = len(all)
 		}
 		if count > 0 {
-			s.Leaves = append(s.Leaves, leafOf(path, all[:count]...))
+			s.Leaves = append(s.Leaves, LeafOf(path, all[:count]...))
 		}
 		all = all[count:]
 	}
@@ -146,7 +147,7 @@ func (h *needyHost) part(t *rapid.T, s *scrolls.Scroll) []string {
 	}
 	pick(rapid.SampledFrom(s.Glyphs()).Draw(t, "target").Key)
 	var targets []string
-	known := h.snapshot(t)
+	known := h.Snapshot(t)
 	for key := range picked {
 		if _, inForce := known.InForce(key); inForce || slices.ContainsFunc(s.Glyphs(), func(g *scrolls.Glyph) bool { return g.Key == key }) {
 			targets = append(targets, string(key))
@@ -158,12 +159,12 @@ func (h *needyHost) part(t *rapid.T, s *scrolls.Scroll) []string {
 // fails applies a scroll one leaf of which fails somewhere.
 func (h *needyHost) fails(t *rapid.T, s *scrolls.Scroll) {
 	leaf := rapid.SampledFrom(s.Leaves).Draw(t, "fails")
-	bad := command("bad", "run", "fail no")
+	bad := Command("bad", "run", "fail no")
 	bad.Leaf = leaf.Path
 	leaf.Glyphs = slices.Insert(slices.Clone(leaf.Glyphs), rapid.IntRange(0, len(leaf.Glyphs)).Draw(t, "at"), bad)
 	leaf.Policy.OnExhaust = rapid.SampledFrom([]string{"rollback", "keep"}).Draw(t, "policy")
-	t.Logf("fails in %s (%s): %s", leaf.Path, leaf.Policy.OnExhaust, describe(s))
-	if r, err := h.apply(s, "run"); err == nil && !r.Partial() {
+	t.Logf("fails in %s (%s): %s", leaf.Path, leaf.Policy.OnExhaust, Describe(s))
+	if r, err := h.Apply(s, "run"); err == nil && !r.Partial() {
 		t.Fatalf("the run is %s, and a command of it fails", r.Outcome)
 	}
 }
@@ -171,23 +172,23 @@ func (h *needyHost) fails(t *rapid.T, s *scrolls.Scroll) {
 // troubled applies a scroll, and one change to the host or the journal fails.
 func (h *needyHost) troubled(t *rapid.T, s *scrolls.Scroll) {
 	at, calls := rapid.IntRange(1, 60).Draw(t, "call that fails"), 0
-	r, err := h.applyWith(s, "run", func(string, string) error {
+	r, err := h.ApplyWith(s, "run", func(string, string) error {
 		if calls++; calls == at {
 			return unix.EIO
 		}
 		return nil
 	})
-	t.Logf("call %d fails: %v %v of %s", at, err, failures(r), describe(s))
+	t.Logf("call %d fails: %v %v of %s", at, err, Failures(r), Describe(s))
 }
 
 // TestLawAnUndoHasWhatItNeeds: commands need files, packages, archives and directories of their scroll to be undone.
 // Whatever was applied, repaired, regrouped, chosen by --target, rolled back or failed before, destroy settles and gives
 // the host back.
 func TestLawAnUndoHasWhatItNeeds(t *testing.T) {
-	tryLaw(t, 5, func(t *rapid.T) {
+	TryLaw(t, 5, func(t *rapid.T) {
 		h := newNeedyHost(t)
-		defer h.remove()
-		found := h.print(t)
+		defer h.Remove()
+		found := h.Print(t)
 		for range rapid.IntRange(1, 5).Draw(t, "runs") {
 			s := h.drawNeedy(t)
 			does := rapid.SampledFrom([]string{"apply", "apply", "repair", "part", "go back", "fail", "fail", "trouble"}).Draw(t, "does")
@@ -196,28 +197,28 @@ func TestLawAnUndoHasWhatItNeeds(t *testing.T) {
 			}
 			switch does {
 			case "apply":
-				t.Logf("apply %s", describe(s))
-				h.mustApply(t, s)
+				t.Logf("apply %s", Describe(s))
+				h.MustApply(t, s)
 			case "repair":
-				t.Logf("apply, and repair %s", describe(s))
-				h.mustApply(t, s)
+				t.Logf("apply, and repair %s", Describe(s))
+				h.MustApply(t, s)
 				lost := rapid.SampledFrom([]string{fileTool, workDir, archiveTool, "/made/a"}).Draw(t, "lost")
-				if err := os.RemoveAll(h.root + lost); err != nil {
+				if err := os.RemoveAll(h.RootDir + lost); err != nil {
 					t.Fatal(err)
 				}
-				h.mustApply(t, s)
+				h.MustApply(t, s)
 			case "part":
 				targets := h.part(t, s)
-				t.Logf("apply %q of %s", targets, describe(s))
-				if r, err := h.applyOnly(s, "run", targets...); err == nil && r.Partial() {
-					t.Fatalf("a part: %+v", failures(r))
+				t.Logf("apply %q of %s", targets, Describe(s))
+				if r, err := applyOnly(h.PkgHost.TempHost, s, "run", targets...); err == nil && r.Partial() {
+					t.Fatalf("a part: %+v", Failures(r))
 				}
 			case "go back":
-				settled := slices.DeleteFunc(h.revisions(t, "run"), func(r *state.Revision) bool { return r.Outcome != "settled" })
+				settled := slices.DeleteFunc(revisionsOf(h.PkgHost.TempHost, t, "run"), func(r *state.Revision) bool { return r.Outcome != "settled" })
 				if len(settled) > 0 {
 					to := rapid.SampledFrom(settled).Draw(t, "back to").Number
 					t.Logf("go back to %d", to)
-					h.mustGoBack(t, to)
+					mustGoBack(h.PkgHost.TempHost, t, to)
 				}
 			case "fail":
 				h.fails(t, s)
@@ -226,11 +227,11 @@ func TestLawAnUndoHasWhatItNeeds(t *testing.T) {
 			}
 		}
 		t.Logf("destroy")
-		h.mustApply(t, nil)
-		if diff := compare(found, h.print(t)); diff != "" {
+		h.MustApply(t, nil)
+		if diff := Compare(found, h.Print(t)); diff != "" {
 			t.Fatalf("destroy does not give the host back:\n%s", diff)
 		}
-		h.check(t)
+		h.CheckJournal(t)
 	})
 }
 
@@ -238,24 +239,24 @@ func TestLawAnUndoHasWhatItNeeds(t *testing.T) {
 func TestWhatALeafWithoutANetworkNeedsStays(t *testing.T) {
 	type of = []*scrolls.Glyph
 	h := newNeedyHost(t)
-	defer h.remove()
-	found := h.print(t)
-	h.mustApply(t, leaves(of{fileGlyph(fileTool, "v1")}, of{command("c", "run", fileTool+" put /made/c x", "undo", fileTool+" take /made/c")}))
-	h.m.Next, h.m.Unreachable = append(h.m.Archive, pkg("new", "1.0")), true
+	defer h.Remove()
+	found := h.Print(t)
+	h.MustApply(t, Leaves(of{FileGlyph(fileTool, "v1")}, of{Command("c", "run", fileTool+" put /made/c x", "undo", fileTool+" take /made/c")}))
+	h.Machine.Next, h.Machine.Unreachable = append(h.Machine.Archive, Pkg("new", "1.0")), true
 	next := func() *scrolls.Scroll {
-		return leaves(of{fileGlyph("/other", "x")}, of{glyph("apt", scrolls.Attrs{"name": "new"})})
+		return Leaves(of{FileGlyph("/other", "x")}, of{Glyph("apt", scrolls.Attrs{"name": "new"})})
 	}
-	r, err := h.apply(next(), "run")
+	r, err := h.Apply(next(), "run")
 	if err != nil || !r.Partial() {
-		t.Fatalf("%v %s", err, text(t, r))
+		t.Fatalf("%v %s", err, ReportText(t, r))
 	}
-	says(t, text(t, r), "file:/usr/reg cannot be removed yet: command:c must be undone first, and may need it")
-	h.content(t, "/other", "x")
-	h.m.Unreachable = false
-	h.mustApply(t, next())
-	h.mustApply(t, nil)
-	if diff := compare(found, h.print(t)); diff != "" {
+	Says(t, ReportText(t, r), "file:/usr/reg cannot be removed yet: command:c must be undone first, and may need it")
+	h.Content(t, "/other", "x")
+	h.Machine.Unreachable = false
+	h.MustApply(t, next())
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
 		t.Errorf("destroy left another host:\n%s", diff)
 	}
-	h.check(t)
+	h.CheckJournal(t)
 }

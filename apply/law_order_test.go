@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -17,15 +18,15 @@ import (
 // An orderHost is a host on which the undo of each command looks whether all is there that stood before the
 // command in the scroll that was applied last.
 type orderHost struct {
-	*programHost
+	*ProgramHost
 	last   []scrolls.Key // of the scroll that was applied last
 	missed []string
 }
 
 func newOrderHost(t *rapid.T) *orderHost {
-	h := &orderHost{programHost: programsAt(newLawHost(t))}
-	arrange := h.arrange
-	h.arrange = func(host *theHost.Host) {
+	h := &orderHost{ProgramHost: ProgramsAt(NewTempHost(t))}
+	arrange := h.Arrange
+	h.Arrange = func(host *theHost.Host) {
 		arrange(host)
 		exec := host.Exec
 		host.Exec = func(ctx context.Context, c theHost.Command) (theHost.Output, error) {
@@ -50,7 +51,7 @@ func (h *orderHost) looks(undone string) {
 		if at(key) == undone {
 			return
 		}
-		if _, err := os.Stat(h.root + at(key)); err != nil {
+		if _, err := os.Stat(h.RootDir + at(key)); err != nil {
 			h.missed = append(h.missed, undone+" is undone when "+string(key)+" is gone")
 		}
 	}
@@ -61,12 +62,12 @@ func drawOrder(t *rapid.T) *scrolls.Scroll {
 	names := rapid.Permutation([]string{"a", "b", "c", "d", "e", "f"}).Draw(t, "order")
 	leaves := []*scrolls.Leaf{}
 	for _, path := range rapid.Permutation([]string{"one", "two", "three"}).Draw(t, "leaves") {
-		leaf := leafOf(path)
+		leaf := LeafOf(path)
 		count := min(len(names), rapid.IntRange(0, 4).Draw(t, "glyphs"))
 		for _, name := range names[:count] {
-			g := command(name, "run", "put /"+name+" x", "undo", "take /"+name)
+			g := Command(name, "run", "put /"+name+" x", "undo", "take /"+name)
 			if name < "d" {
-				g = fileGlyph("/"+name, rapid.SampledFrom([]string{"x", "y"}).Draw(t, name))
+				g = FileGlyph("/"+name, rapid.SampledFrom([]string{"x", "y"}).Draw(t, name))
 			}
 			g.Leaf = path
 			leaf.Glyphs = append(leaf.Glyphs, g)
@@ -78,27 +79,27 @@ func drawOrder(t *rapid.T) *scrolls.Scroll {
 	if len(leaves) == 0 {
 		return nil
 	}
-	return scrollOf(leaves...)
+	return ScrollOf(leaves...)
 }
 
 // TestLawTheOrderOfUndoIsTheScrolls: after any scrolls, each glyph that goes is undone while all is still there that
 // stood before it in the last one, whatever changed since, and the plan tells that order.
 func TestLawTheOrderOfUndoIsTheScrolls(t *testing.T) {
-	tryLaw(t, 4, func(t *rapid.T) {
+	TryLaw(t, 4, func(t *rapid.T) {
 		h := newOrderHost(t)
-		defer h.remove()
+		defer h.Remove()
 		for range rapid.IntRange(2, 5).Draw(t, "runs") {
 			h.follows(t, drawOrder(t))
 		}
 		h.follows(t, nil)
-		h.check(t)
+		h.CheckJournal(t)
 	})
 }
 
 // follows applies a scroll, and wants what goes to be undone in reverse of the last one's order.
 func (h *orderHost) follows(t *rapid.T, s *scrolls.Scroll) {
-	t.Logf("%s", describe(s))
-	r := h.mustApply(t, s)
+	t.Logf("%s", Describe(s))
+	r := h.MustApply(t, s)
 	if len(h.missed) > 0 {
 		t.Fatalf("%s", strings.Join(h.missed, "\n"))
 	}

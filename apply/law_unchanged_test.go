@@ -13,28 +13,29 @@ import (
 	"golem/plan/unchanged"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
-// open opens the host for one more run.
-func (h *lawHost) open(t tester) *host.Host {
-	own, err := host.OpenHost(h.root)
+// openHost opens the host for one more run.
+func openHost(h *TempHost, t Tester) *host.Host {
+	own, err := host.OpenHost(h.RootDir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.arrange(own)
+	h.Arrange(own)
 	return own
 }
 
 // remember applies a scroll that is in force, and returns what tells whether a later run would remember that there was nothing to do.
-func (h *lawHost) remember(t tester, s *scrolls.Scroll) (recalls func() bool) {
+func remember(h *TempHost, t Tester, s *scrolls.Scroll) (recalls func() bool) {
 	time.Sleep(30 * time.Millisecond) // what changed just now is not remembered
-	own := h.open(t)
+	own := openHost(h, t)
 	defer own.Close()
 	own.Trace = &host.Trace{}
-	m := unchanged.Memory{Began: time.Now(), Journal: filepath.Join(h.dir, "journal/planroom.db"), Host: own}
-	journal, err := state.Open(m.Journal, state.Options{Root: h.root})
+	m := unchanged.Memory{Began: time.Now(), Journal: filepath.Join(h.Dir, "journal/planroom.db"), Host: own}
+	journal, err := state.Open(m.Journal, state.Options{Root: h.RootDir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,15 +47,15 @@ func (h *lawHost) remember(t tester, s *scrolls.Scroll) (recalls func() bool) {
 	}
 	text, ok := report.Plan.Nothing()
 	if !ok {
-		t.Fatalf("a plan with nothing to do cannot be remembered:\n%s", planText(t, report.Plan))
+		t.Fatalf("a plan with nothing to do cannot be remembered:\n%s", PlanText(t, report.Plan))
 	}
 	m.Plan = text
-	file := filepath.Join(h.dir, "journal/planroom.db.unchanged/law")
+	file := filepath.Join(h.Dir, "journal/planroom.db.unchanged/law")
 	if err := m.Save(file); err != nil {
 		t.Fatalf("not remembered: %v", err)
 	}
 	return func() bool {
-		own := h.open(t)
+		own := openHost(h, t)
 		defer own.Close()
 		text, _ := unchanged.Recall(context.Background(), file, m.Key, m.Journal, own)
 		return text != nil
@@ -68,11 +69,11 @@ func TestAMemoryNoticesWhatAPlanNotices(t *testing.T) {
 		what string
 		does func() error
 	}
-	notices := func(t *testing.T, h *lawHost, s *scrolls.Scroll, edits ...edit) {
+	notices := func(t *testing.T, h *TempHost, s *scrolls.Scroll, edits ...edit) {
 		t.Helper()
 		for _, e := range edits {
-			h.mustApply(t, s)
-			recalls := h.remember(t, s)
+			h.MustApply(t, s)
+			recalls := remember(h, t, s)
 			if !recalls() {
 				t.Fatalf("before %s: nothing changed, and nothing is remembered", e.what)
 			}
@@ -80,30 +81,30 @@ func TestAMemoryNoticesWhatAPlanNotices(t *testing.T) {
 				t.Fatal(err)
 			}
 			remembers := recalls()
-			if report := h.mustApply(t, s); remembers && !report.Plan.Empty() {
-				t.Errorf("%s: golem remembers that there is nothing to do, and there is:\n%s", e.what, planText(t, report.Plan))
+			if report := h.MustApply(t, s); remembers && !report.Plan.Empty() {
+				t.Errorf("%s: golem remembers that there is nothing to do, and there is:\n%s", e.what, PlanText(t, report.Plan))
 			}
 		}
 	}
 	t.Run("units", func(t *testing.T) {
-		h := newUnitHost(t)
-		s := scrollOf(leafOf("units", glyph("service", scrolls.Attrs{"unit": "web.service", "state": "running", "enabled": true})))
-		ctl := func(args ...string) func() error { return func() error { h.ctl(args...); return nil } }
-		notices(t, h.lawHost, s,
+		h := NewUnitHost(t)
+		s := ScrollOf(LeafOf("units", Glyph("service", scrolls.Attrs{"unit": "web.service", "state": "running", "enabled": true})))
+		ctl := func(args ...string) func() error { return func() error { h.Ctl(args...); return nil } }
+		notices(t, h.TempHost, s,
 			edit{"a unit stops", ctl("stop", "web.service")},
 			edit{"a unit is disabled", ctl("disable", "web.service")},
-			edit{"a link is removed", func() error { return os.RemoveAll(h.root + "/etc/systemd/system/multi-user.target.wants") }},
+			edit{"a link is removed", func() error { return os.RemoveAll(h.RootDir + "/etc/systemd/system/multi-user.target.wants") }},
 			edit{"another unit starts", ctl("start", "plain.service")})
 	})
 	t.Run("packages", func(t *testing.T) {
-		h := newPkgHost(t)
-		t.Cleanup(h.remove)
-		h.m.Archive = []*fake.Package{{Name: "web", Version: "1.0", Arch: "all", Depends: "lib"}, {Name: "lib", Version: "1.0", Arch: "all"}, {Name: "other", Version: "1.0", Arch: "all"}}
-		s := scrollOf(leafOf("packages", glyph("apt", scrolls.Attrs{"name": "web"})))
+		h := NewPkgHost(t)
+		t.Cleanup(h.Remove)
+		h.Machine.Archive = []*fake.Package{{Name: "web", Version: "1.0", Arch: "all", Depends: "lib"}, {Name: "lib", Version: "1.0", Arch: "all"}, {Name: "other", Version: "1.0", Arch: "all"}}
+		s := ScrollOf(LeafOf("packages", Glyph("apt", scrolls.Attrs{"name": "web"})))
 		run := func(argv ...string) func() error {
-			return func() error { _, err := h.m.Run(argv, ""); return err }
+			return func() error { _, err := h.Machine.Run(argv, ""); return err }
 		}
-		notices(t, h.lawHost, s,
+		notices(t, h.TempHost, s,
 			edit{"a package is removed", run("apt-get", "remove", "web")},
 			edit{"a dependency is marked", run("apt-mark", "manual", "lib")},
 			edit{"another package is installed", run("apt-get", "install", "other")})
@@ -112,13 +113,13 @@ func TestAMemoryNoticesWhatAPlanNotices(t *testing.T) {
 		if os.Geteuid() != 0 {
 			t.Skip("only root gives files to others")
 		}
-		h := newUserHost(t)
-		t.Cleanup(h.remove)
-		s := scrollOf(leafOf("users", glyph("group", scrolls.Attrs{"name": "crew"}), glyph("user", scrolls.Attrs{"name": "ada", "shell": "/bin/sh"})))
+		h := NewUserHost(t)
+		t.Cleanup(h.Remove)
+		s := ScrollOf(LeafOf("users", Glyph("group", scrolls.Attrs{"name": "crew"}), Glyph("user", scrolls.Attrs{"name": "ada", "shell": "/bin/sh"})))
 		run := func(argv ...string) func() error {
-			return func() error { _, _, err := h.a.Run(argv...); return err }
+			return func() error { _, _, err := h.Accounts.Run(argv...); return err }
 		}
-		notices(t, h.lawHost, s,
+		notices(t, h.TempHost, s,
 			edit{"a user has another shell", run("usermod", "--shell", "/bin/false", "ada")},
 			edit{"a group is there", run("groupadd", "--gid", "777", "other")},
 			edit{"a user is gone", run("userdel", "ada")})

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/reconcilers"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -32,26 +33,26 @@ func leave(s *scrolls.Scroll, pick func(*scrolls.Glyph) bool) *scrolls.Scroll {
 // TestLawLeave: what is left as it is when it goes stays to the last byte, and nothing of
 // it stays in the journal.
 func TestLawLeave(t *testing.T) {
-	tryLaw(t, 4, func(t *rapid.T) {
-		h := drawHost(t)
-		defer h.remove()
-		s := drawScroll(t, "law", everything)
-		if h.run(t, s, "law") {
+	TryLaw(t, 4, func(t *rapid.T) {
+		h := DrawHost(t)
+		defer h.Remove()
+		s := DrawScroll(t, "law", Everything)
+		if h.RunChecked(t, s, "law") {
 			return
 		}
-		applied := h.fingerprint(t, true)
+		applied := h.Fingerprint(t, true)
 		s = leave(s, func(*scrolls.Glyph) bool { return true })
-		if h.run(t, s, "law") {
+		if h.RunChecked(t, s, "law") {
 			t.Fatal("the same scroll, whose glyphs are to be left, is refused")
 		}
-		h.settled(t, s, "law")
-		if h.run(t, nil, "law") {
+		h.Settled(t, s, "law")
+		if h.RunChecked(t, nil, "law") {
 			t.Fatal("destroy was refused")
 		}
-		if diff := compare(applied, h.fingerprint(t, true)); diff != "" {
+		if diff := Compare(applied, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("what was to be left is not as it was:\n%s", diff)
 		}
-		h.settled(t, nil, "law")
+		h.Settled(t, nil, "law")
 	})
 }
 
@@ -59,23 +60,23 @@ func TestLawLeave(t *testing.T) {
 // is refused before anything is touched; and a host on which nothing that lies beneath
 // something else is left comes back where nothing was left.
 func TestLawLeaveSome(t *testing.T) {
-	tryLaw(t, 4, func(t *rapid.T) {
-		h := drawHost(t)
-		defer h.remove()
-		s := leave(drawScroll(t, "law", everything), func(*scrolls.Glyph) bool { return rapid.IntRange(0, 2).Draw(t, "leave") == 0 })
-		if h.run(t, s, "law") {
+	TryLaw(t, 4, func(t *rapid.T) {
+		h := DrawHost(t)
+		defer h.Remove()
+		s := leave(DrawScroll(t, "law", Everything), func(*scrolls.Glyph) bool { return rapid.IntRange(0, 2).Draw(t, "leave") == 0 })
+		if h.RunChecked(t, s, "law") {
 			return
 		}
-		next, before := drawScroll(t, "law", everything), h.fingerprint(t, true)
+		next, before := DrawScroll(t, "law", Everything), h.Fingerprint(t, true)
 		var under *reconcilers.LeaveError
-		switch _, err := h.apply(next, "law"); {
+		switch _, err := h.Apply(next, "law"); {
 		case errors.As(err, &under):
-			if diff := compare(before, h.fingerprint(t, true)); diff != "" {
+			if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
 				t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
 			}
 		case err == nil:
-			h.settled(t, next, "law")
+			h.Settled(t, next, "law")
 		}
-		h.run(t, nil, "law")
+		h.RunChecked(t, nil, "law")
 	})
 }

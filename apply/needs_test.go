@@ -10,6 +10,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/fake"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -22,16 +23,16 @@ func needing(leaf *scrolls.Leaf, needs ...string) *scrolls.Leaf {
 // A leaf whose need failed is left as it is, with all that needs it in turn. The next run catches up, and so does one
 // that rolls back to it.
 func TestALeafIsLeftAsItIsWhereWhatItNeedsFailed(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/app": "old"})
+	h := HostWith(t, map[string]string{"/etc/app": "old"})
 	s := func(text string) *scrolls.Scroll {
-		return scrollOf(leafOf("code", fileGlyph("/etc/code", text)), needing(leafOf("app", fileGlyph("/etc/app", text)), "code"),
-			needing(leafOf("same", fileGlyph("/etc/same", "")), "code"), needing(leafOf("jobs", fileGlyph("/etc/jobs", text)), "same"),
-			leafOf("other", fileGlyph("/etc/other", text)))
+		return ScrollOf(LeafOf("code", FileGlyph("/etc/code", text)), needing(LeafOf("app", FileGlyph("/etc/app", text)), "code"),
+			needing(LeafOf("same", FileGlyph("/etc/same", "")), "code"), needing(LeafOf("jobs", FileGlyph("/etc/jobs", text)), "same"),
+			LeafOf("other", FileGlyph("/etc/other", text)))
 	}
-	h.mustApply(t, s("one"))
-	report, err := h.applyWith(s("two"), "run", failsAt("/etc/code", unix.ENOSPC))
+	h.MustApply(t, s("one"))
+	report, err := h.ApplyWith(s("two"), "run", failsAt("/etc/code", unix.ENOSPC))
 	if err != nil || report.Outcome != "partial" {
-		t.Fatalf("%v %s: %+v", err, report.Outcome, failures(report))
+		t.Fatalf("%v %s: %+v", err, report.Outcome, Failures(report))
 	}
 	for leaf, want := range map[string]string{"code": "rolled_back", "app": "skipped", "same": "settled", "jobs": "skipped", "other": "settled"} {
 		r := leafOfReport(report, leaf)
@@ -39,9 +40,9 @@ func TestALeafIsLeftAsItIsWhereWhatItNeedsFailed(t *testing.T) {
 			t.Errorf("%s is %s, for want of %v", leaf, r.Outcome, r.UnmetNeeds)
 		}
 	}
-	h.content(t, "/etc/app", "one")
-	h.content(t, "/etc/jobs", "one")
-	h.content(t, "/etc/other", "two")
+	h.Content(t, "/etc/app", "one")
+	h.Content(t, "/etc/jobs", "one")
+	h.Content(t, "/etc/other", "two")
 	var b strings.Builder
 	if err := report.Text(plan.NewPrinter(&b, plan.Style{})); err != nil {
 		t.Fatal(err)
@@ -49,57 +50,57 @@ func TestALeafIsLeftAsItIsWhereWhatItNeedsFailed(t *testing.T) {
 	if want := "skipped      app:   left as it is, because it needs code, which failed; the next run applies it\n"; !strings.Contains(b.String(), want) {
 		t.Errorf("it reports\n%s", b.String())
 	}
-	p, _, err := h.planned(s("two"), "run")
+	p, _, err := h.Planned(s("two"), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := planText(t, p); !strings.Contains(text, "\napp (needs code)\n") {
+	if text := PlanText(t, p); !strings.Contains(text, "\napp (needs code)\n") {
 		t.Errorf("it plans\n%s", text)
 	}
-	h.mustApply(t, s("two"))
-	h.content(t, "/etc/app", "two")
+	h.MustApply(t, s("two"))
+	h.Content(t, "/etc/app", "two")
 	back := apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}
-	if report, err = h.applyAs(t.Context(), back, failsAt("/etc/code", unix.ENOSPC)); err != nil || leafOfReport(report, "app").Outcome != apply.Skipped {
-		t.Errorf("a rollback: %v %+v", err, failures(report))
+	if report, err = h.ApplyAs(t.Context(), back, failsAt("/etc/code", unix.ENOSPC)); err != nil || leafOfReport(report, "app").Outcome != apply.Skipped {
+		t.Errorf("a rollback: %v %+v", err, Failures(report))
 	}
-	h.content(t, "/etc/app", "two")
+	h.Content(t, "/etc/app", "two")
 }
 
 // What a leaf removes goes before the turn of the leaf that it needs. It comes back if that one fails, also where the
 // leaf's policy would keep it.
 func TestWhatALeafRemovedComesBackWhereItsNeedFailed(t *testing.T) {
-	h := hostWith(t, nil)
-	h.mustApply(t, scrollOf(leafOf("code", fileGlyph("/etc/goes", ""), fileGlyph("/etc/code", "")), leafOf("app", fileGlyph("/etc/app", ""), fileGlyph("/etc/old", "old"))))
-	app := needing(leafOf("app", fileGlyph("/etc/app", "")), "code")
+	h := HostWith(t, nil)
+	h.MustApply(t, ScrollOf(LeafOf("code", FileGlyph("/etc/goes", ""), FileGlyph("/etc/code", "")), LeafOf("app", FileGlyph("/etc/app", ""), FileGlyph("/etc/old", "old"))))
+	app := needing(LeafOf("app", FileGlyph("/etc/app", "")), "code")
 	app.Policy.OnExhaust = "keep"
-	s := scrollOf(leafOf("code", fileGlyph("/etc/code", "new")), app)
-	report, err := h.applyWith(s, "run", failsAt("/etc/code", unix.ENOSPC))
+	s := ScrollOf(LeafOf("code", FileGlyph("/etc/code", "new")), app)
+	report, err := h.ApplyWith(s, "run", failsAt("/etc/code", unix.ENOSPC))
 	if err != nil || leafOfReport(report, "app").Outcome != apply.RolledBack {
-		t.Fatalf("%v: %+v", err, failures(report))
+		t.Fatalf("%v: %+v", err, Failures(report))
 	}
-	h.content(t, "/etc/old", "old")
-	h.mustApply(t, s)
-	h.content(t, "/etc/old", "")
-	h.mustApply(t, nil)
-	h.content(t, "/etc/code", "")
+	h.Content(t, "/etc/old", "old")
+	h.MustApply(t, s)
+	h.Content(t, "/etc/old", "")
+	h.MustApply(t, nil)
+	h.Content(t, "/etc/code", "")
 }
 
 // A leaf that cannot be planned now is left out with those that need it.
 func TestWhatNeedsALeafThatCannotBePlannedIsLeftOutToo(t *testing.T) {
-	h := aptHost(t, []*fake.Package{pkg("there", "1.0")}, "there=1.0!")
-	h.m.Next = []*fake.Package{pkg("there", "1.0"), pkg("new", "1.0")}
-	h.m.Unreachable = true
+	h := AptHost(t, []*fake.Package{Pkg("there", "1.0")}, "there=1.0!")
+	h.Machine.Next = []*fake.Package{Pkg("there", "1.0"), Pkg("new", "1.0")}
+	h.Machine.Unreachable = true
 	s := func() *scrolls.Scroll {
-		return scrollOf(leafOf("code", glyph("apt", scrolls.Attrs{"name": "new"})), needing(leafOf("app", fileGlyph("/etc/app", "x")), "code"), leafOf("files", fileGlyph("/etc/files", "x")))
+		return ScrollOf(LeafOf("code", Glyph("apt", scrolls.Attrs{"name": "new"})), needing(LeafOf("app", FileGlyph("/etc/app", "x")), "code"), LeafOf("files", FileGlyph("/etc/files", "x")))
 	}
-	report, err := h.apply(s(), "run")
+	report, err := h.Apply(s(), "run")
 	if err != nil || leafOfReport(report, "app").Outcome != apply.Skipped || leafOfReport(report, "files").Outcome != apply.Settled {
-		t.Fatalf("%v: %+v", err, failures(report))
+		t.Fatalf("%v: %+v", err, Failures(report))
 	}
 	if why := leafOfReport(report, "app").Failures[0].Message; why != "it needs code, which cannot be planned now" {
 		t.Errorf("it says %q", why)
 	}
-	h.m.Unreachable = false
-	h.mustApply(t, s())
-	h.content(t, "/etc/app", "x")
+	h.Machine.Unreachable = false
+	h.MustApply(t, s())
+	h.Content(t, "/etc/app", "x")
 }

@@ -11,15 +11,16 @@ import (
 
 	"golem/apply"
 	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 )
 
 // While a host starts, an image that cannot be pulled for want of a network is no failure: the run waits, and says so once. On a
 // host that runs, it is one.
 func TestAHostThatStartsMayGetItsNetworkLater(t *testing.T) {
 	for _, state := range []string{"starting", "running"} {
-		h := newPodHost(t)
-		arrange, pulls := h.arrange, 0
-		h.arrange = func(host *theHost.Host) {
+		h := NewPodHost(t)
+		arrange, pulls := h.Arrange, 0
+		h.Arrange = func(host *theHost.Host) {
 			arrange(host)
 			run := host.Exec
 			host.Exec = func(ctx context.Context, c theHost.Command) (theHost.Output, error) {
@@ -37,7 +38,7 @@ func TestAHostThatStartsMayGetItsNetworkLater(t *testing.T) {
 				return run(ctx, c)
 			}
 		}
-		if err := os.MkdirAll(filepath.Join(h.root, "run/systemd/system"), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Join(h.RootDir, "run/systemd/system"), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		var waits []string
@@ -46,12 +47,12 @@ func TestAHostThatStartsMayGetItsNetworkLater(t *testing.T) {
 				waits = append(waits, ev.Message)
 			}
 		}
-		r, err := h.applyAs(context.Background(), apply.Options{Scroll: scrollOf(leafOf("one", container("web", "app:3"))), Lineage: "run", Tell: tell}, nil)
+		r, err := h.ApplyAs(context.Background(), apply.Options{Scroll: ScrollOf(LeafOf("one", Container("web", "app:3"))), Lineage: "run", Tell: tell}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if starts := state == "starting"; r.Partial() == starts || (len(waits) == 1) != starts {
-			t.Errorf("on a host that is %s: %v, and it said %q", state, failures(r), waits)
+			t.Errorf("on a host that is %s: %v, and it said %q", state, Failures(r), waits)
 		}
 	}
 }

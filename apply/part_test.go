@@ -10,165 +10,166 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/fake"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 func modeOnly(path, mode string) *scrolls.Glyph {
-	return glyph("file", scrolls.Attrs{"path": path, "mode": mode})
+	return Glyph("file", scrolls.Attrs{"path": path, "mode": mode})
 }
 
 // A file without content gets its mode and nothing else. What others write to it stays, whichever way the mode goes back.
 func TestOnlyTheModeOfAFileIsSetAndGivenBack(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/crontab": "found\n", "/etc/other": ""})
+	h := HostWith(t, map[string]string{"/etc/crontab": "found\n", "/etc/other": ""})
 	s := func(more ...*scrolls.Glyph) *scrolls.Scroll {
-		return scrollOf(leafOf("one", append([]*scrolls.Glyph{modeOnly("/etc/crontab", "0600")}, more...)...))
+		return ScrollOf(LeafOf("one", append([]*scrolls.Glyph{modeOnly("/etc/crontab", "0600")}, more...)...))
 	}
 	mode := func(want os.FileMode) {
 		t.Helper()
-		st, err := os.Stat(h.root + "/etc/crontab")
+		st, err := os.Stat(h.RootDir + "/etc/crontab")
 		if err != nil || st.Mode().Perm() != want {
 			t.Fatalf("the mode is %v, want %v: %v", st.Mode(), want, err)
 		}
 	}
-	report, err := h.applyWith(s(fileGlyph("/etc/other", "x")), "run", func(op, at string) error {
+	report, err := h.ApplyWith(s(FileGlyph("/etc/other", "x")), "run", func(op, at string) error {
 		if op != "rename" || at != "/etc/other" {
 			return nil
 		}
-		return errors.Join(unix.ENOSPC, os.WriteFile(h.root+"/etc/crontab", []byte("written meanwhile\n"), 0o600))
+		return errors.Join(unix.ENOSPC, os.WriteFile(h.RootDir+"/etc/crontab", []byte("written meanwhile\n"), 0o600))
 	})
 	if err != nil || report.Outcome != apply.RolledBack {
-		t.Fatalf("%v: %+v", err, failures(report))
+		t.Fatalf("%v: %+v", err, Failures(report))
 	}
 	mode(0o644)
-	h.content(t, "/etc/crontab", "written meanwhile\n")
-	h.mustApply(t, s())
+	h.Content(t, "/etc/crontab", "written meanwhile\n")
+	h.MustApply(t, s())
 	mode(0o600)
-	h.write(t, "/etc/crontab", "edited\n")
-	if r := h.mustApply(t, s()); !r.Plan.Empty() {
-		t.Errorf("somebody's edit is undone: %s", changes(r))
+	h.WriteFile(t, "/etc/crontab", "edited\n")
+	if r := h.MustApply(t, s()); !r.Plan.Empty() {
+		t.Errorf("somebody's edit is undone: %s", Changes(r))
 	}
-	if err := os.Chmod(h.root+"/etc/crontab", 0o640); err != nil {
+	if err := os.Chmod(h.RootDir+"/etc/crontab", 0o640); err != nil {
 		t.Fatal(err)
 	}
-	h.mustApply(t, s())
+	h.MustApply(t, s())
 	mode(0o600)
-	h.mustApply(t, scrollOf(leafOf("one", modeOnly("/etc/crontab", "0600")), leafOf("two", lineGlyph("/etc/crontab", "golem's"))))
-	h.content(t, "/etc/crontab", "edited\ngolem's\n")
-	h.mustApply(t, nil)
+	h.MustApply(t, ScrollOf(LeafOf("one", modeOnly("/etc/crontab", "0600")), LeafOf("two", LineGlyph("/etc/crontab", "golem's"))))
+	h.Content(t, "/etc/crontab", "edited\ngolem's\n")
+	h.MustApply(t, nil)
 	mode(0o644)
-	h.content(t, "/etc/crontab", "edited\n")
+	h.Content(t, "/etc/crontab", "edited\n")
 }
 
 // From a whole file to its mode alone, and back: each version leaves what it alone would, and destroy gives the host back.
 func TestAFileChangesBetweenWholeAndPart(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/f": "found\n"})
-	was := h.fingerprint(t, true)
-	whole, part := scrollOf(leafOf("one", glyph("file", scrolls.Attrs{"path": "/etc/f", "content": "whole", "mode": "0600"}))), scrollOf(leafOf("one", modeOnly("/etc/f", "0600")))
-	h.mustApply(t, whole)
-	h.mustApply(t, part)
-	h.content(t, "/etc/f", "found\n")
-	h.mustApply(t, whole)
-	h.content(t, "/etc/f", "whole")
-	h.mustApply(t, nil)
-	if diff := compare(was, h.fingerprint(t, true)); diff != "" {
+	h := HostWith(t, map[string]string{"/etc/f": "found\n"})
+	was := h.Fingerprint(t, true)
+	whole, part := ScrollOf(LeafOf("one", Glyph("file", scrolls.Attrs{"path": "/etc/f", "content": "whole", "mode": "0600"}))), ScrollOf(LeafOf("one", modeOnly("/etc/f", "0600")))
+	h.MustApply(t, whole)
+	h.MustApply(t, part)
+	h.Content(t, "/etc/f", "found\n")
+	h.MustApply(t, whole)
+	h.Content(t, "/etc/f", "whole")
+	h.MustApply(t, nil)
+	if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
 		t.Error(diff)
 	}
-	h.mustApply(t, part)
-	h.mustApply(t, whole)
-	h.mustApply(t, nil)
-	if diff := compare(was, h.fingerprint(t, true)); diff != "" {
+	h.MustApply(t, part)
+	h.MustApply(t, whole)
+	h.MustApply(t, nil)
+	if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
 		t.Error(diff)
 	}
 }
 
 // A file that a package of the same run brings gets its mode in that run. One that nobody brings is a mistake in the plan.
 func TestTheModeOfAFileThatAPackageBrings(t *testing.T) {
-	h := aptHost(t, []*fake.Package{{Name: "tool", Version: "1.0", Arch: "all", Conffiles: map[string]string{"/etc/tool.conf": "shipped\n", "/etc/tool.d/default": "on\n"}}})
-	s := scrollOf(leafOf("one", glyph("apt", scrolls.Attrs{"name": "tool"}), modeOnly("/etc/tool.conf", "0600"),
-		glyph("file", scrolls.Attrs{"path": "/etc/tool.d/default", "ensure": "absent"})))
-	p, _, err := h.planned(s, "run")
+	h := AptHost(t, []*fake.Package{{Name: "tool", Version: "1.0", Arch: "all", Conffiles: map[string]string{"/etc/tool.conf": "shipped\n", "/etc/tool.d/default": "on\n"}}})
+	s := ScrollOf(LeafOf("one", Glyph("apt", scrolls.Attrs{"name": "tool"}), modeOnly("/etc/tool.conf", "0600"),
+		Glyph("file", scrolls.Attrs{"path": "/etc/tool.d/default", "ensure": "absent"})))
+	p, _, err := h.Planned(s, "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	says(t, planText(t, p), "mode 0600, once apt:tool has put the file there", "removed if apt:tool brings it")
-	h.mustApply(t, s)
-	if st, err := os.Stat(h.root + "/etc/tool.conf"); err != nil || st.Mode().Perm() != 0o600 {
+	Says(t, PlanText(t, p), "mode 0600, once apt:tool has put the file there", "removed if apt:tool brings it")
+	h.MustApply(t, s)
+	if st, err := os.Stat(h.RootDir + "/etc/tool.conf"); err != nil || st.Mode().Perm() != 0o600 {
 		t.Errorf("%v %v", st, err)
 	}
-	h.content(t, "/etc/tool.d/default", "")
-	if r := h.mustApply(t, s); !r.Plan.Empty() {
-		t.Errorf("there is more to do: %s", changes(r))
+	h.Content(t, "/etc/tool.d/default", "")
+	if r := h.MustApply(t, s); !r.Plan.Empty() {
+		t.Errorf("there is more to do: %s", Changes(r))
 	}
-	h.mustApply(t, nil)
-	h.content(t, "/etc/tool.conf", "")
-	if _, err := h.apply(scrollOf(leafOf("one", modeOnly("/etc/none", "0600"))), "run"); err == nil || !strings.Contains(err.Error(), "no file /etc/none") {
+	h.MustApply(t, nil)
+	h.Content(t, "/etc/tool.conf", "")
+	if _, err := h.Apply(ScrollOf(LeafOf("one", modeOnly("/etc/none", "0600"))), "run"); err == nil || !strings.Contains(err.Error(), "no file /etc/none") {
 		t.Errorf("it says %v", err)
 	}
 }
 
 // A file may belong to a user that a package of the same run makes. Without such a package the name is a mistake.
 func TestAPackageOfTheRunMayBringTheOwnerOfAFile(t *testing.T) {
-	h := aptHost(t, []*fake.Package{pkg("madeup-server", "1.0"), pkg("other", "1.0")})
-	owned := glyph("file", scrolls.Attrs{"path": "/etc/madeup.conf", "content": "", "owner": "madeup"})
-	apt := func(name string) *scrolls.Glyph { return glyph("apt", scrolls.Attrs{"name": name}) }
-	p, _, err := h.planned(scrollOf(leafOf("one", apt("other"), apt("madeup-server"), owned)), "run")
+	h := AptHost(t, []*fake.Package{Pkg("madeup-server", "1.0"), Pkg("other", "1.0")})
+	owned := Glyph("file", scrolls.Attrs{"path": "/etc/madeup.conf", "content": "", "owner": "madeup"})
+	apt := func(name string) *scrolls.Glyph { return Glyph("apt", scrolls.Attrs{"name": name}) }
+	p, _, err := h.Planned(ScrollOf(LeafOf("one", apt("other"), apt("madeup-server"), owned)), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	says(t, planText(t, p), "owner madeup (comes with apt:madeup-server)")
-	if _, _, err := h.planned(scrollOf(leafOf("one", owned, apt("madeup-server"))), "run"); err == nil || !strings.Contains(err.Error(), "madeup") {
+	Says(t, PlanText(t, p), "owner madeup (comes with apt:madeup-server)")
+	if _, _, err := h.Planned(ScrollOf(LeafOf("one", owned, apt("madeup-server"))), "run"); err == nil || !strings.Contains(err.Error(), "madeup") {
 		t.Errorf("before the package: %v", err)
 	}
 }
 
 // A package that is kept current gets each new version, and its first one back in the end.
 func TestLatestKeepsAPackageCurrent(t *testing.T) {
-	h := aptHost(t, []*fake.Package{pkg("tool", "1.0")}, "tool=1.0!")
-	h.m.Next = []*fake.Package{pkg("tool", "1.0"), pkg("tool", "1.1")}
-	s := scrollOf(leafOf("one", glyph("apt", scrolls.Attrs{"name": "tool", "version": "latest"})))
+	h := AptHost(t, []*fake.Package{Pkg("tool", "1.0")}, "tool=1.0!")
+	h.Machine.Next = []*fake.Package{Pkg("tool", "1.0"), Pkg("tool", "1.1")}
+	s := ScrollOf(LeafOf("one", Glyph("apt", scrolls.Attrs{"name": "tool", "version": "latest"})))
 	is := func(want string) {
 		t.Helper()
-		if got := h.m.Packages["tool"].Version; got != want {
+		if got := h.Machine.Packages["tool"].Version; got != want {
 			t.Errorf("it is at %s, want %s", got, want)
 		}
 	}
-	h.mustApply(t, s)
+	h.MustApply(t, s)
 	is("1.1")
-	if r := h.mustApply(t, s); !r.Plan.Empty() {
-		t.Errorf("there is more to do: %s", changes(r))
+	if r := h.MustApply(t, s); !r.Plan.Empty() {
+		t.Errorf("there is more to do: %s", Changes(r))
 	}
-	h.mustApply(t, nil)
+	h.MustApply(t, nil)
 	is("1.0")
 }
 
 // A process restarts when what it reads changes, once, and not when it starts with it.
 func TestAProcessRestartsWithItsFiles(t *testing.T) {
-	h := newUnitHost(t)
+	h := NewUnitHost(t)
 	was := h.Print()
 	own := func(attrs ...any) *scrolls.Glyph {
 		a := scrolls.Attrs{"name": "own", "command": []any{"/fake/run", "x"}, "restart_on": []any{"file:/etc/own.conf"}}
 		for i := 0; i < len(attrs); i += 2 {
 			a[attrs[i].(string)] = attrs[i+1]
 		}
-		return glyph("process", a)
+		return Glyph("process", a)
 	}
 	restarts := func() int { return h.Called("restart", "own.service") }
-	h.declare(fileGlyph("/etc/own.conf", "1"), own())
-	h.is("own.service", "active")
+	h.Declare(FileGlyph("/etc/own.conf", "1"), own())
+	h.Is("own.service", "active")
 	if restarts() != 0 {
 		t.Error("it was restarted when it had just started")
 	}
-	r := h.declare(fileGlyph("/etc/own.conf", "2"), own())
-	says(t, planText(t, r.Plan), "restart  own.service  file:/etc/own.conf changes")
+	r := h.Declare(FileGlyph("/etc/own.conf", "2"), own())
+	Says(t, PlanText(t, r.Plan), "restart  own.service  file:/etc/own.conf changes")
 	if restarts() != 1 {
 		t.Errorf("it was restarted %d times", restarts())
 	}
-	h.declare(fileGlyph("/etc/own.conf", "3"), own("command", []any{"/fake/run", "y"}))
+	h.Declare(FileGlyph("/etc/own.conf", "3"), own("command", []any{"/fake/run", "y"}))
 	if restarts() != 2 {
 		t.Errorf("a new command and a new file restart it %d times", restarts()-1)
 	}
-	h.declare(fileGlyph("/etc/own.conf", "4"), own("command", []any{"/fake/run", "y"}, "state", "stopped"))
-	h.is("own.service", "inactive")
-	h.declare()
-	h.same("undeclared", was)
+	h.Declare(FileGlyph("/etc/own.conf", "4"), own("command", []any{"/fake/run", "y"}, "state", "stopped"))
+	h.Is("own.service", "inactive")
+	h.Declare()
+	h.Same("undeclared", was)
 }

@@ -10,32 +10,33 @@ import (
 	"golem/apply"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
 // unfetched applies a leaf of a file and two packages, one of which cannot be fetched until
 // golem has waited so many times; -1: for ever.
-func unfetched(t *testing.T, waits int, change func(*pkgHost)) (*pkgHost, *apply.Report, []apply.Event) {
-	h := newPkgHost(t)
-	t.Cleanup(h.remove)
-	h.m.Archive = []*fake.Package{{Name: "aa", Version: "1.0", Arch: "all"}, {Name: "bb", Version: "1.0", Arch: "all", Conffiles: map[string]string{"/etc/bb": "shipped\n"}}}
-	h.m.Unreachable = true
+func unfetched(t *testing.T, waits int, change func(*PkgHost)) (*PkgHost, *apply.Report, []apply.Event) {
+	h := NewPkgHost(t)
+	t.Cleanup(h.Remove)
+	h.Machine.Archive = []*fake.Package{{Name: "aa", Version: "1.0", Arch: "all"}, {Name: "bb", Version: "1.0", Arch: "all", Conffiles: map[string]string{"/etc/bb": "shipped\n"}}}
+	h.Machine.Unreachable = true
 	if change != nil {
 		change(h)
 	}
-	h.arrange = func(host *host.Host) {
-		runByApt(host, h.m)
+	h.Arrange = func(host *host.Host) {
+		RunByApt(host, h.Machine)
 		host.Sleep = func(ctx context.Context, _ time.Duration) error {
 			if waits--; waits == 0 {
-				h.m.Unreachable = false
+				h.Machine.Unreachable = false
 			}
 			return ctx.Err()
 		}
 	}
-	leaf := leafOf("a", fileGlyph("/etc/first", "first\n"), glyph("apt", scrolls.Attrs{"name": "aa"}), glyph("apt", scrolls.Attrs{"name": "bb"}))
+	leaf := LeafOf("a", FileGlyph("/etc/first", "first\n"), Glyph("apt", scrolls.Attrs{"name": "aa"}), Glyph("apt", scrolls.Attrs{"name": "bb"}))
 	leaf.Policy.Retry.MaxAttempts = 3
 	var events []apply.Event
-	report, err := h.applyAs(context.Background(), apply.Options{Scroll: scrollOf(leaf), Lineage: "run", Tell: func(ev apply.Event) { events = append(events, ev) }}, nil)
+	report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: ScrollOf(leaf), Lineage: "run", Tell: func(ev apply.Event) { events = append(events, ev) }}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,12 +56,12 @@ func retriesOf(events []apply.Event) (all []string) {
 func TestWhatCannotBeFetchedYetIsTriedAgain(t *testing.T) {
 	h, report, events := unfetched(t, 2, nil)
 	if report.Partial() || report.Leaves[0].Attempts != 3 {
-		t.Fatalf("%s, %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, failures(report))
+		t.Fatalf("%s, %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, Failures(report))
 	}
 	if got := strings.Join(retriesOf(events), ", "); got != "apt:aa 1, apt:aa 2" {
 		t.Errorf("retries: %s", got)
 	}
-	prints := h.print(t)
+	prints := h.Print(t)
 	if prints["package bb"] != "install installed 1.0" || prints["/etc/bb"] != "shipped\n" {
 		t.Errorf("there is %v", prints)
 	}
@@ -71,7 +72,7 @@ func TestWhatCannotBeFetchedYetIsTriedAgain(t *testing.T) {
 func TestTheTriesBeforeTheIntentCount(t *testing.T) {
 	for name, waits := range map[string]int{"never fetched": -1, "fetched, and broken": 1} {
 		t.Run(name, func(t *testing.T) {
-			h, report, events := unfetched(t, waits, func(h *pkgHost) { h.m.Archive[0].FailsToConfigure = true })
+			h, report, events := unfetched(t, waits, func(h *PkgHost) { h.Machine.Archive[0].FailsToConfigure = true })
 			leaf := report.Leaves[0]
 			if leaf.Outcome != apply.RolledBack || leaf.Attempts != 3 || len(retriesOf(events)) != 2 {
 				t.Errorf("%s after %d attempts, told %v", leaf.Outcome, leaf.Attempts, retriesOf(events))
@@ -81,7 +82,7 @@ func TestTheTriesBeforeTheIntentCount(t *testing.T) {
 					t.Errorf("%s is told as %s", g.Key, g.Outcome)
 				}
 			}
-			if prints := h.print(t); prints["/etc/first"] != "" || prints["package aa"] != "" {
+			if prints := h.Print(t); prints["/etc/first"] != "" || prints["package aa"] != "" {
 				t.Errorf("left behind: %v", prints)
 			}
 		})

@@ -12,6 +12,7 @@ import (
 
 	"golem/apply"
 	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -20,24 +21,24 @@ import (
 // run was ever at.
 func aliveRun(t *testing.T, takes time.Duration, secret bool) (signs []string, at []apply.Doing) {
 	t.Helper()
-	h := hostWith(t, nil)
-	check := commandCheck("/usr/bin/probe", "--quiet", "the-door")
+	h := HostWith(t, nil)
+	check := CommandCheck("/usr/bin/probe", "--quiet", "the-door")
 	if secret {
 		check.Secret = []string{"run"}
 	}
 	synctest.Test(t, func(t *testing.T) {
-		h.arrange = func(host *theHost.Host) {
+		h.Arrange = func(host *theHost.Host) {
 			host.Exec = func(context.Context, theHost.Command) (theHost.Output, error) {
 				time.Sleep(takes)
 				return theHost.Output{}, nil
 			}
 		}
-		leaf := leafOf("slow", fileGlyph("/etc/a", "a"))
+		leaf := LeafOf("slow", FileGlyph("/etc/a", "a"))
 		leaf.Checks = []*scrolls.Glyph{check}
 		check.Leaf = "slow"
 		var mu sync.Mutex
-		report, err := h.applyAs(context.Background(), apply.Options{
-			Scroll: scrollOf(leaf), Lineage: "run",
+		report, err := h.ApplyAs(context.Background(), apply.Options{
+			Scroll: ScrollOf(leaf), Lineage: "run",
 			Tell: func(ev apply.Event) {
 				if ev.Type == "alive" {
 					signs = append(signs, fmt.Sprintf("%g %s %s", ev.Elapsed, ev.Leaf, ev.Message))

@@ -16,13 +16,14 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // withJournal gives the host's journal to do.
-func (h *lawHost) withJournal(t tester, do func(*state.Journal) error) error {
-	j, err := state.Open(filepath.Join(h.dir, "journal", "planroom.db"), state.Options{Root: h.root, LockTimeout: 10 * time.Second})
+func withJournal(h *TempHost, t Tester, do func(*state.Journal) error) error {
+	j, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,9 +34,9 @@ func (h *lawHost) withJournal(t tester, do func(*state.Journal) error) error {
 	return err
 }
 
-func (h *lawHost) mustPrune(t tester, before time.Time) *apply.Pruned {
+func mustPrune(h *TempHost, t Tester, before time.Time) *apply.Pruned {
 	var did *apply.Pruned
-	err := h.withJournal(t, func(j *state.Journal) (err error) {
+	err := withJournal(h, t, func(j *state.Journal) (err error) {
 		did, err = apply.Prune(j, before, 1)
 		return err
 	})
@@ -45,9 +46,9 @@ func (h *lawHost) mustPrune(t tester, before time.Time) *apply.Pruned {
 	return did
 }
 
-// numbers are those of a lineage's revisions that there are.
-func (h *lawHost) numbers(t tester, lineage string) []int {
-	r := h.reader(t)
+// revisionNumbers are those of a lineage's revisions that there are.
+func revisionNumbers(h *TempHost, t Tester, lineage string) []int {
+	r := h.Reader(t)
 	defer r.Close()
 	all, err := r.Revisions(lineage)
 	if err != nil {
@@ -63,43 +64,43 @@ func (h *lawHost) numbers(t tester, lineage string) []int {
 // TestLawPrune: pruning changes nothing that is in force; a revision that is left can be
 // gone back to as without it; and destroy gives the host back.
 func TestLawPrune(t *testing.T) {
-	tryLaw(t, 4, func(t *rapid.T) {
-		h, twin := twinsOf(t, drawTree(t))
-		defer h.remove()
-		defer twin.remove()
-		found := h.fingerprint(t, true)
+	TryLaw(t, 4, func(t *rapid.T) {
+		h, twin := TwinsOf(t, DrawTree(t))
+		defer h.Remove()
+		defer twin.Remove()
+		found := h.Fingerprint(t, true)
 		moments := []time.Time{time.Now()}
 		for range rapid.IntRange(1, 4).Draw(t, "scrolls") {
-			s := drawScroll(t, "law", everything)
-			h.run(t, s, "law")
-			twin.run(t, s, "law")
+			s := DrawScroll(t, "law", Everything)
+			h.RunChecked(t, s, "law")
+			twin.RunChecked(t, s, "law")
 			time.Sleep(time.Millisecond)
 			moments = append(moments, time.Now())
 		}
-		was, before := h.snapshot(t), h.fingerprint(t, true)
-		h.mustPrune(t, rapid.SampledFrom(moments).Draw(t, "moment"))
-		is := h.snapshot(t)
+		was, before := h.Snapshot(t), h.Fingerprint(t, true)
+		mustPrune(h, t, rapid.SampledFrom(moments).Draw(t, "moment"))
+		is := h.Snapshot(t)
 		if !reflect.DeepEqual(was.Applied, is.Applied) || !reflect.DeepEqual(was.Records, is.Records) || !reflect.DeepEqual(was.Ledger, is.Ledger) {
 			t.Fatalf("in force was\n%+v\nand is\n%+v", was.Applied, is.Applied)
 		}
-		if diff := compare(before, h.fingerprint(t, true)); diff != "" {
+		if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("pruning changed the host:\n%s", diff)
 		}
-		h.check(t)
-		if numbers := h.numbers(t, "law"); len(numbers) > 0 {
+		h.CheckJournal(t)
+		if numbers := revisionNumbers(h, t, "law"); len(numbers) > 0 {
 			to := rapid.SampledFrom(numbers).Draw(t, "back to")
-			h.backTo(t, to)
-			twin.backTo(t, to)
-			if diff := compare(twin.fingerprint(t, false), h.fingerprint(t, false)); diff != "" {
+			backTo(h, t, to)
+			backTo(twin, t, to)
+			if diff := Compare(twin.Fingerprint(t, false), h.Fingerprint(t, false)); diff != "" {
 				t.Fatalf("back to %d of %v it ends elsewhere:\n%s", to, numbers, diff)
 			}
 		}
-		h.run(t, nil, "law")
-		if diff := compare(found, h.fingerprint(t, true)); diff != "" {
+		h.RunChecked(t, nil, "law")
+		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
-		h.mustPrune(t, time.Now())
-		h.check(t)
+		mustPrune(h, t, time.Now())
+		h.CheckJournal(t)
 	})
 }
 
@@ -107,43 +108,43 @@ func TestLawPrune(t *testing.T) {
 // stranger's edits in between, each run ends where it ends without pruning; what golem kept
 // stays kept; and undeclaring gives back the very same, in whatever order.
 func TestLawPruneBetweenRuns(t *testing.T) {
-	tryLaw(t, 4, func(t *rapid.T) {
-		h, twin := twinsOf(t, drawTree(t))
-		defer h.remove()
-		defer twin.remove()
+	TryLaw(t, 4, func(t *rapid.T) {
+		h, twin := TwinsOf(t, DrawTree(t))
+		defer h.Remove()
+		defer twin.Remove()
 		names := []string{"even", "odd"}
 		moments := []time.Time{time.Now()}
 		both := func(s *scrolls.Scroll, who int) {
-			if h.run(t, s, names[who]) != twin.run(t, s, names[who]) {
+			if h.RunChecked(t, s, names[who]) != twin.RunChecked(t, s, names[who]) {
 				t.Fatalf("it is refused on one of the two alone")
 			}
-			if diff := compare(twin.fingerprint(t, false), h.fingerprint(t, false)); diff != "" {
+			if diff := Compare(twin.Fingerprint(t, false), h.Fingerprint(t, false)); diff != "" {
 				t.Fatalf("with pruning it ends elsewhere:\n%s", diff)
 			}
 		}
 		for i := range rapid.IntRange(2, 5).Draw(t, "runs") {
 			who := rapid.IntRange(0, 1).Draw(t, "lineage")
-			both(drawScroll(t, names[who], func(i int) bool { return i%2 == who }), who)
+			both(DrawScroll(t, names[who], func(i int) bool { return i%2 == who }), who)
 			if rapid.Bool().Draw(t, "stranger") {
 				text := []byte(fmt.Sprintf("by hand %d\n", i))
 				name := rapid.SampledFrom(filesIn(t, h)).Draw(t, "file")
-				if err := errors.Join(appendTo(h.root+name, text), appendTo(twin.root+name, text)); err != nil {
+				if err := errors.Join(appendTo(h.RootDir+name, text), appendTo(twin.RootDir+name, text)); err != nil {
 					t.Fatal(err)
 				}
 			}
 			time.Sleep(time.Millisecond)
 			moments = append(moments, time.Now())
 			if rapid.Bool().Draw(t, "prune") {
-				h.mustPrune(t, rapid.SampledFrom(moments).Draw(t, "moment"))
-				h.check(t)
+				mustPrune(h, t, rapid.SampledFrom(moments).Draw(t, "moment"))
+				h.CheckJournal(t)
 			}
 		}
 		for _, who := range rapid.Permutation([]int{0, 1}).Draw(t, "last") {
 			both(nil, who)
-			h.mustPrune(t, time.Now())
+			mustPrune(h, t, time.Now())
 		}
-		h.check(t)
-		kept, without := h.kept(t), twin.kept(t)
+		h.CheckJournal(t)
+		kept, without := h.Backups(t), twin.Backups(t)
 		slices.Sort(kept)
 		slices.Sort(without)
 		if !slices.Equal(kept, without) {
@@ -153,11 +154,11 @@ func TestLawPruneBetweenRuns(t *testing.T) {
 }
 
 // filesIn are the regular files beneath a host's root; of none, one that is made.
-func filesIn(t *rapid.T, h *lawHost) []string {
+func filesIn(t *rapid.T, h *TempHost) []string {
 	var names []string
-	err := filepath.WalkDir(h.root, func(path string, d os.DirEntry, err error) error {
+	err := filepath.WalkDir(h.RootDir, func(path string, d os.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
-			names = append(names, strings.TrimPrefix(path, h.root))
+			names = append(names, strings.TrimPrefix(path, h.RootDir))
 		}
 		return err
 	})
@@ -177,8 +178,8 @@ func appendTo(path string, text []byte) error {
 }
 
 // backTo rolls back. What is in the way of that is in the way of any.
-func (h *lawHost) backTo(t *rapid.T, to int) {
-	_, err := h.applyAs(context.Background(), apply.Options{Lineage: "law", Back: &apply.Back{To: to}}, nil)
+func backTo(h *TempHost, t *rapid.T, to int) {
+	_, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "law", Back: &apply.Back{To: to}}, nil)
 	if err != nil && !errors.As(err, new(*scrolls.Diagnostics)) {
 		t.Fatalf("back to %d: %v", to, err)
 	}
@@ -186,38 +187,38 @@ func (h *lawHost) backTo(t *rapid.T, to int) {
 
 // After pruning, what cannot be gone back to is told so, and the rest can.
 func TestRollbackKnowsWhatWasPruned(t *testing.T) {
-	h := hostWith(t, nil)
+	h := HostWith(t, nil)
 	var moments []time.Time
 	for _, text := range []string{"one", "two", "three", "four"} {
 		time.Sleep(2 * time.Millisecond)
 		moments = append(moments, time.Now())
 		time.Sleep(2 * time.Millisecond)
-		h.mustApply(t, scrollOf(leafOf("a", fileGlyph("/etc/a", text))))
+		h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", text))))
 	}
-	if did := h.mustPrune(t, moments[3]); did.Revisions != 2 {
+	if did := mustPrune(h, t, moments[3]); did.Revisions != 2 {
 		t.Errorf("it dropped %+v", *did.Pruned)
 	}
-	_, err := h.applyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil)
+	_, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil)
 	if none := new(apply.NoTargetError); !errors.As(err, &none) || none.Why != "revision 1 was pruned" {
 		t.Errorf("back to 1: %v", err)
 	}
 	for range 2 {
-		_, err = h.applyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
-		if err == nil && h.read(t, "/etc/a") != "three" {
-			t.Errorf("a rollback leads to %q", h.read(t, "/etc/a"))
+		_, err = h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+		if err == nil && h.ReadFile(t, "/etc/a") != "three" {
+			t.Errorf("a rollback leads to %q", h.ReadFile(t, "/etc/a"))
 		}
 	}
 	if none := new(apply.NoTargetError); !errors.As(err, &none) {
 		t.Errorf("a second rollback: %v", err)
 	}
-	h.mustApply(t, nil)
+	h.MustApply(t, nil)
 }
 
 // Nothing is arranged while a run is to be settled.
 func TestArrangingWaitsForWhatIsUnsettled(t *testing.T) {
-	h := hostWith(t, nil)
-	h.mustApply(t, scrollOf(leafOf("a", fileGlyph("/etc/a", "a"))))
-	h.dies(t, scrollOf(leafOf("x", fileGlyph("/etc/x", "x"))))
+	h := HostWith(t, nil)
+	h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", "a"))))
+	diesIn(h, t, ScrollOf(LeafOf("x", FileGlyph("/etc/x", "x"))))
 	for name, do := range map[string]func(*state.Journal) error{
 		"prune":  func(j *state.Journal) error { _, err := apply.Prune(j, time.Now(), 1); return err },
 		"rename": func(j *state.Journal) error { return apply.Rename(j, "run", "other") },
@@ -226,7 +227,7 @@ func TestArrangingWaitsForWhatIsUnsettled(t *testing.T) {
 			return err
 		},
 	} {
-		err := h.withJournal(t, do)
+		err := withJournal(h, t, do)
 		if unsettled := new(apply.UnsettledError); !errors.As(err, &unsettled) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -237,13 +238,13 @@ func TestArrangingWaitsForWhatIsUnsettled(t *testing.T) {
 // it made due; both say so, and each undoes its own.
 func TestAKeyMovesToAnotherLineage(t *testing.T) {
 	line := func(text string) *scrolls.Glyph {
-		return glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": text})
+		return Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": text})
 	}
-	h := hostWith(t, map[string]string{"/etc/hosts": "found\n", "/etc/a": "found a"})
-	found := h.fingerprint(t, true)
-	h.mustApply(t, scrollOf(leafOf("base", fileGlyph("/etc/a", "a"), line("one"), line("two"))))
+	h := HostWith(t, map[string]string{"/etc/hosts": "found\n", "/etc/a": "found a"})
+	found := h.Fingerprint(t, true)
+	h.MustApply(t, ScrollOf(LeafOf("base", FileGlyph("/etc/a", "a"), line("one"), line("two"))))
 	for _, key := range []scrolls.Key{"file:/etc/a", "line:/etc/hosts:one"} {
-		err := h.withJournal(t, func(j *state.Journal) error {
+		err := withJournal(h, t, func(j *state.Journal) error {
 			moved, err := apply.Move(apply.Options{Journal: j, Run: state.Run{Command: "state move"}}, key, "other")
 			if err == nil && (moved.From.Lineage != "run" || moved.To.Lineage != "other") {
 				t.Errorf("it moved from %s to %s", moved.From.Lineage, moved.To.Lineage)
@@ -254,34 +255,34 @@ func TestAKeyMovesToAnotherLineage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	h.check(t)
-	if got := strings.Join(h.declared(t, "other"), "; "); !strings.Contains(got, "file:/etc/a") || !strings.Contains(got, "line:/etc/hosts:one") {
+	h.CheckJournal(t)
+	if got := strings.Join(declaredKeys(h, t, "other"), "; "); !strings.Contains(got, "file:/etc/a") || !strings.Contains(got, "line:/etc/hosts:one") {
 		t.Errorf("other declares %s", got)
 	}
-	if report := h.mustApply(t, scrollOf(leafOf("base", line("two")))); !report.Plan.Empty() {
-		t.Errorf("run has something to do: %s", changes(report))
+	if report := h.MustApply(t, ScrollOf(LeafOf("base", line("two")))); !report.Plan.Empty() {
+		t.Errorf("run has something to do: %s", Changes(report))
 	}
-	other := scrollOf(leafOf("base", fileGlyph("/etc/a", "a"), line("one")))
-	if report, err := h.apply(other, "other"); err != nil || !report.Plan.Empty() {
-		t.Errorf("other has something to do: %v %s", err, changes(report))
+	other := ScrollOf(LeafOf("base", FileGlyph("/etc/a", "a"), line("one")))
+	if report, err := h.Apply(other, "other"); err != nil || !report.Plan.Empty() {
+		t.Errorf("other has something to do: %v %s", err, Changes(report))
 	}
-	if _, err := h.apply(nil, "run"); err != nil || h.read(t, "/etc/hosts") != "found\none\n" || h.read(t, "/etc/a") != "a" {
-		t.Errorf("without run: %v, hosts %q", err, h.read(t, "/etc/hosts"))
+	if _, err := h.Apply(nil, "run"); err != nil || h.ReadFile(t, "/etc/hosts") != "found\none\n" || h.ReadFile(t, "/etc/a") != "a" {
+		t.Errorf("without run: %v, hosts %q", err, h.ReadFile(t, "/etc/hosts"))
 	}
-	if _, err := h.apply(nil, "other"); err != nil {
+	if _, err := h.Apply(nil, "other"); err != nil {
 		t.Fatal(err)
 	}
-	if diff := compare(found, h.fingerprint(t, true)); diff != "" {
+	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("it was not given back:\n%s", diff)
 	}
 }
 
 // A file and the edits on it are one lineage's: neither moves alone.
 func TestAFileAndItsEditsMoveTogetherOrNotAtAll(t *testing.T) {
-	h := hostWith(t, nil)
-	h.mustApply(t, scrollOf(leafOf("base", fileGlyph("/etc/a", "a\n"), glyph("line", scrolls.Attrs{"path": "/etc/a", "line": "one"}))))
+	h := HostWith(t, nil)
+	h.MustApply(t, ScrollOf(LeafOf("base", FileGlyph("/etc/a", "a\n"), Glyph("line", scrolls.Attrs{"path": "/etc/a", "line": "one"}))))
 	for _, key := range []scrolls.Key{"file:/etc/a", "line:/etc/a:one"} {
-		err := h.withJournal(t, func(j *state.Journal) error {
+		err := withJournal(h, t, func(j *state.Journal) error {
 			_, err := apply.Move(apply.Options{Journal: j}, key, "other")
 			return err
 		})
@@ -293,39 +294,39 @@ func TestAFileAndItsEditsMoveTogetherOrNotAtAll(t *testing.T) {
 
 // What a run could not undo does not keep the history from being pruned, and can still be undone after that.
 func TestPruneKeepsWhatAnOwedUndoNeeds(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/hosts": "found\n"})
-	found := h.fingerprint(t, true)
+	h := HostWith(t, map[string]string{"/etc/hosts": "found\n"})
+	found := h.Fingerprint(t, true)
 	for _, text := range []string{"one", "two", "three"} {
-		h.mustApply(t, scrollOf(leafOf("a", fileGlyph("/etc/a", text), fileGlyph("/etc/hosts", text))))
+		h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", text), FileGlyph("/etc/hosts", text))))
 	}
-	stuck, _ := h.sticks(100, unix.EPERM)
+	stuck, _ := sticks(h, 100, unix.EPERM)
 	leaf := failsAfter("/etc/x")
-	if _, err := h.applyWith(scrollOf(leaf), "other", stuck); err != nil || len(h.snapshot(t).Owed) == 0 {
+	if _, err := h.ApplyWith(ScrollOf(leaf), "other", stuck); err != nil || len(h.Snapshot(t).Owed) == 0 {
 		t.Fatalf("nothing is owed: %v", err)
 	}
-	if _, err := h.applyWith(scrollOf(leafOf("a", fileGlyph("/etc/a", "four"))), "run", stuck); err != nil {
+	if _, err := h.ApplyWith(ScrollOf(LeafOf("a", FileGlyph("/etc/a", "four"))), "run", stuck); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(2 * time.Millisecond)
 	for range 2 {
-		did := h.mustPrune(t, time.Now())
-		if did.Owed != len(h.snapshot(t).Owed) || did.Owed == 0 || !strings.Contains(did.Sentence(), "an undo still needs them") {
+		did := mustPrune(h, t, time.Now())
+		if did.Owed != len(h.Snapshot(t).Owed) || did.Owed == 0 || !strings.Contains(did.Sentence(), "an undo still needs them") {
 			t.Errorf("it says %s", did.Sentence())
 		}
-		h.check(t)
+		h.CheckJournal(t)
 	}
-	if numbers := h.numbers(t, "run"); len(numbers) != 1 {
+	if numbers := revisionNumbers(h, t, "run"); len(numbers) != 1 {
 		t.Errorf("of run, revisions %v are left", numbers)
 	}
 	for _, lineage := range []string{"other", "run"} {
-		if r, err := h.apply(nil, lineage); err != nil || r.Partial() {
-			t.Fatalf("destroy %s: %v %v", lineage, err, failures(r))
+		if r, err := h.Apply(nil, lineage); err != nil || r.Partial() {
+			t.Fatalf("destroy %s: %v %v", lineage, err, Failures(r))
 		}
 	}
-	if diff := compare(found, h.fingerprint(t, true)); diff != "" {
+	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("it was not given back:\n%s", diff)
 	}
-	if did := h.mustPrune(t, time.Now()); did.Owed != 0 {
+	if did := mustPrune(h, t, time.Now()); did.Owed != 0 {
 		t.Errorf("it is still owed: %s", did.Sentence())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"golem/apply"
 	"golem/e2e/steady"
 	"golem/plan"
+	. "golem/reconcilers/suite/applytest"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
 )
@@ -60,7 +61,7 @@ var races = []struct {
 }
 
 func racedScroll(content string) *scrolls.Scroll {
-	return scrollOf(leafOf("a", fileGlyph(racedPath, content)))
+	return ScrollOf(LeafOf("a", FileGlyph(racedPath, content)))
 }
 
 // TestRaceLosesNothing lets a stranger act on a path right before golem's system call,
@@ -85,35 +86,35 @@ func TestRaceLosesNothing(t *testing.T) {
 					if race.found != "" {
 						files[racedPath] = race.found
 					}
-					h := hostWith(t, files)
+					h := HostWith(t, files)
 					if race.twin {
-						if err := os.Link(h.root+racedPath, h.root+racedPath+".twin"); err != nil {
+						if err := os.Link(h.RootDir+racedPath, h.RootDir+racedPath+".twin"); err != nil {
 							t.Fatal(err)
 						}
 					}
 					if race.before != nil {
-						h.mustApply(t, race.before)
+						h.MustApply(t, race.before)
 					}
-					h.raced(t, race.then, race.op, stranger.does, after)
+					runRaced(h, t, race.then, race.op, stranger.does, after)
 					if stranger.name != "Removes" {
-						h.holds(t, token)
+						hostHolds(h, t, token)
 					}
-					h.aftermath(t, stranger.name)
+					aftermath(h, t, stranger.name)
 				})
 			}
 		}
 	}
 }
 
-// raced runs a scroll with a stranger who acts right before a call; the next call
+// runRaced runs a scroll with a stranger who acts right before a call; the next call
 // named after, if any, then fails.
-func (h *lawHost) raced(t *testing.T, s *scrolls.Scroll, op string, does func(string) error, after string) {
+func runRaced(h *TempHost, t *testing.T, s *scrolls.Scroll, op string, does func(string) error, after string) {
 	acted, failed := false, false
-	report, err := h.applyWith(s, "run", func(now, path string) error {
+	report, err := h.ApplyWith(s, "run", func(now, path string) error {
 		switch {
 		case !acted && now == op && path == racedPath:
 			acted = true
-			if err := does(h.root + racedPath); err != nil {
+			if err := does(h.RootDir + racedPath); err != nil {
 				t.Fatal(err)
 			}
 		case acted && !failed && after != "" && now == after:
@@ -123,13 +124,13 @@ func (h *lawHost) raced(t *testing.T, s *scrolls.Scroll, op string, does func(st
 		return nil
 	})
 	if !acted {
-		t.Fatalf("golem never came to %s: %v %+v", op, err, failures(report))
+		t.Fatalf("golem never came to %s: %v %+v", op, err, Failures(report))
 	}
 }
 
-// holds fails unless a text is on the host, under a name that is not golem's, or kept.
-func (h *lawHost) holds(t *testing.T, text string) {
-	err := filepath.WalkDir(h.root, func(p string, d os.DirEntry, err error) error {
+// hostHolds fails unless a text is on the host, under a name that is not golem's, or kept.
+func hostHolds(h *TempHost, t *testing.T, text string) {
+	err := filepath.WalkDir(h.RootDir, func(p string, d os.DirEntry, err error) error {
 		if err != nil || strings.HasPrefix(d.Name(), ".golem-") {
 			return err
 		}
@@ -146,7 +147,7 @@ func (h *lawHost) holds(t *testing.T, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(fmt.Sprint(h.kept(t)), text) {
+	if !strings.Contains(fmt.Sprint(h.Backups(t)), text) {
 		t.Fatalf("%q is neither on the host nor kept", text)
 	}
 }
@@ -155,75 +156,75 @@ var errFound = errors.New("found")
 
 // aftermath fails unless golem can go on after a race: the next destroy settles, and
 // with nothing left behind.
-func (h *lawHost) aftermath(t *testing.T, stranger string) {
-	report, err := h.apply(nil, "run")
+func aftermath(h *TempHost, t *testing.T, stranger string) {
+	report, err := h.Apply(nil, "run")
 	if err != nil || report.Partial() {
-		t.Fatalf("the next run does not settle: %v %+v", err, failures(report))
+		t.Fatalf("the next run does not settle: %v %+v", err, Failures(report))
 	}
 	if stranger != "Removes" {
-		h.holds(t, token)
+		hostHolds(h, t, token)
 	}
-	h.noTemps(t)
-	h.check(t)
+	h.NoTemps(t)
+	h.CheckJournal(t)
 }
 
 // TestHostMovedSinceThePlan: what a stranger did between the plan and the yes is fatal
 // for its leaf, stays as he left it, and is no sibling's concern.
 func TestHostMovedSinceThePlan(t *testing.T) {
-	at := func(h *lawHost, name string) string { return h.root + name }
-	replace := func(h *lawHost, name string) error {
+	at := func(h *TempHost, name string) string { return h.RootDir + name }
+	replace := func(h *TempHost, name string) error {
 		return errors.Join(os.Remove(at(h, name)), os.Symlink("his", at(h, name)))
 	}
 	for _, c := range []struct {
 		name  string
 		path  string
-		moves func(h *lawHost) error
+		moves func(h *TempHost) error
 	}{
-		{"bytes", "/etc/motd", func(h *lawHost) error { return os.WriteFile(at(h, "/etc/motd"), []byte("his"), 0o644) }},
-		{"mode", "/etc/motd", func(h *lawHost) error { return os.Chmod(at(h, "/etc/motd"), 0o600) }},
-		{"removed", "/etc/motd", func(h *lawHost) error { return os.Remove(at(h, "/etc/motd")) }},
-		{"a link", "/etc/motd", func(h *lawHost) error { return replace(h, "/etc/motd") }},
-		{"made", "/etc/new", func(h *lawHost) error { return os.WriteFile(at(h, "/etc/new"), []byte("his"), 0o644) }},
-		{"a file with lines", "/etc/hosts", func(h *lawHost) error { return os.WriteFile(at(h, "/etc/hosts"), []byte("his\n"), 0o644) }},
-		{"a file to be removed", "/etc/gone", func(h *lawHost) error { return os.WriteFile(at(h, "/etc/gone"), []byte("his"), 0o644) }},
-		{"a file to be given back", "/etc/back", func(h *lawHost) error { return os.WriteFile(at(h, "/etc/back"), []byte("his"), 0o644) }},
+		{"bytes", "/etc/motd", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/motd"), []byte("his"), 0o644) }},
+		{"mode", "/etc/motd", func(h *TempHost) error { return os.Chmod(at(h, "/etc/motd"), 0o600) }},
+		{"removed", "/etc/motd", func(h *TempHost) error { return os.Remove(at(h, "/etc/motd")) }},
+		{"a link", "/etc/motd", func(h *TempHost) error { return replace(h, "/etc/motd") }},
+		{"made", "/etc/new", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/new"), []byte("his"), 0o644) }},
+		{"a file with lines", "/etc/hosts", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/hosts"), []byte("his\n"), 0o644) }},
+		{"a file to be removed", "/etc/gone", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/gone"), []byte("his"), 0o644) }},
+		{"a file to be given back", "/etc/back", func(h *TempHost) error { return os.WriteFile(at(h, "/etc/back"), []byte("his"), 0o644) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := hostWith(t, map[string]string{"/etc/motd": "found", "/etc/hosts": "127.0.0.1 localhost\n", "/etc/back": "found"})
-			mine := leafOf("mine", fileGlyph("/etc/gone", "golem's"), fileGlyph("/etc/back", "golem's"))
-			h.mustApply(t, scrollOf(mine))
+			h := HostWith(t, map[string]string{"/etc/motd": "found", "/etc/hosts": "127.0.0.1 localhost\n", "/etc/back": "found"})
+			mine := LeafOf("mine", FileGlyph("/etc/gone", "golem's"), FileGlyph("/etc/back", "golem's"))
+			h.MustApply(t, ScrollOf(mine))
 			next := func() *scrolls.Scroll {
-				return scrollOf(leafOf("mine", fileGlyph("/etc/motd", "one"), fileGlyph("/etc/new", "one"),
-					glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": "one"})), leafOf("other", fileGlyph("/etc/other", "one")))
+				return ScrollOf(LeafOf("mine", FileGlyph("/etc/motd", "one"), FileGlyph("/etc/new", "one"),
+					Glyph("line", scrolls.Attrs{"path": "/etc/hosts", "line": "one"})), LeafOf("other", FileGlyph("/etc/other", "one")))
 			}
 			var moved map[string]string
-			report, err := h.applyAs(context.Background(), apply.Options{
+			report, err := h.ApplyAs(context.Background(), apply.Options{
 				Scroll: next(), Lineage: "run",
 				Approve: func(*plan.Plan) (bool, error) {
 					err := c.moves(h)
-					moved = h.fingerprint(t, true)
+					moved = h.Fingerprint(t, true)
 					return true, err
 				},
 			}, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			ended := outcomes(report)
+			ended := Outcomes(report)
 			if ended["mine"] != apply.RolledBack || ended["other"] != apply.Settled || !report.Partial() {
 				t.Fatalf("leaves %v, outcome %s", ended, report.Outcome)
 			}
-			said := fmt.Sprint(failures(report))
+			said := fmt.Sprint(Failures(report))
 			if !strings.Contains(said, swap.ErrMoved.Error()) || !strings.Contains(said, c.path) {
 				t.Errorf("it is told as %s", said)
 			}
-			now := h.fingerprint(t, true)
+			now := h.Fingerprint(t, true)
 			delete(now, "/etc/other")
-			if diff := compare(moved, now); diff != "" {
+			if diff := Compare(moved, now); diff != "" {
 				t.Errorf("what he did is not as he left it:\n%s", diff)
 			}
-			h.mustApply(t, next())
-			h.noTemps(t)
-			h.check(t)
+			h.MustApply(t, next())
+			h.NoTemps(t)
+			h.CheckJournal(t)
 		})
 	}
 }
@@ -231,18 +232,18 @@ func TestHostMovedSinceThePlan(t *testing.T) {
 // TestHostMovedBeforeTheOnlyLeaf: where nothing was begun, the error says that nothing
 // was touched.
 func TestHostMovedBeforeTheOnlyLeaf(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/motd": "found"})
-	report, err := h.applyAs(context.Background(), apply.Options{
-		Scroll: scrollOf(leafOf("a", fileGlyph("/etc/motd", "one"))), Lineage: "run",
-		Approve: func(*plan.Plan) (bool, error) { return true, os.WriteFile(h.root+"/etc/motd", []byte("his"), 0o644) },
+	h := HostWith(t, map[string]string{"/etc/motd": "found"})
+	report, err := h.ApplyAs(context.Background(), apply.Options{
+		Scroll: ScrollOf(LeafOf("a", FileGlyph("/etc/motd", "one"))), Lineage: "run",
+		Approve: func(*plan.Plan) (bool, error) { return true, os.WriteFile(h.RootDir+"/etc/motd", []byte("his"), 0o644) },
 	}, nil)
 	if err == nil || !strings.Contains(err.Error(), swap.ErrMoved.Error()) || errors.As(err, new(*apply.TouchedError)) {
 		t.Fatalf("%v", err)
 	}
-	if report.Ran() || h.revision(t, "run") != 0 {
-		t.Errorf("ran %v, revision %d", report.Ran(), h.revision(t, "run"))
+	if report.Ran() || h.Revision(t, "run") != 0 {
+		t.Errorf("ran %v, revision %d", report.Ran(), h.Revision(t, "run"))
 	}
-	if data, _ := os.ReadFile(h.root + "/etc/motd"); string(data) != "his" {
+	if data, _ := os.ReadFile(h.RootDir + "/etc/motd"); string(data) != "his" {
 		t.Errorf("his bytes are %q now", data)
 	}
 }

@@ -6,16 +6,17 @@ import (
 	"testing"
 
 	"golem/plan"
+	. "golem/reconcilers/suite/applytest"
 )
 
 // TestAParentThatHoldsSomethingElseIsNamed: a directory that golem made for a file stays if somebody put something
 // into it. Plan and report say so, and what is in it.
 func TestAParentThatHoldsSomethingElseIsNamed(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/x": ""})
-	h.mustApply(t, scrollOf(leafOf("a", fileGlyph("/srv/d/sub/f", "x"), fileGlyph("/srv/e/f", "x"))))
-	h.write(t, "/srv/d/sub/his", "his")
+	h := HostWith(t, map[string]string{"/etc/x": ""})
+	h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/srv/d/sub/f", "x"), FileGlyph("/srv/e/f", "x"))))
+	h.WriteFile(t, "/srv/d/sub/his", "his")
 	const want = "[{/srv/d/sub left as it is: it holds his} {/srv/d left as it is: it holds sub} {/srv left as it is: it holds d}]"
-	p, _, err := h.planned(nil, "run")
+	p, _, err := h.Planned(nil, "run")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +27,7 @@ func TestAParentThatHoldsSomethingElseIsNamed(t *testing.T) {
 	if err := p.Text(plan.NewPrinter(&text, plan.Style{})); err != nil || !strings.Contains(text.String(), "/srv/d/sub  left as it is: it holds his") {
 		t.Errorf("the plan says %v\n%s", err, text.String())
 	}
-	report := h.mustApply(t, nil)
+	report := h.MustApply(t, nil)
 	if got := fmt.Sprint(report.Remains); got != want {
 		t.Errorf("the report says %s", got)
 	}
@@ -34,22 +35,22 @@ func TestAParentThatHoldsSomethingElseIsNamed(t *testing.T) {
 	if err := report.Text(plan.NewPrinter(&text, plan.Style{})); err != nil || !strings.Contains(text.String(), "/srv/d/sub: it holds his") {
 		t.Errorf("the report says %v\n%s", err, text.String())
 	}
-	if h.read(t, "/srv/d/sub/his") != "his" {
+	if h.ReadFile(t, "/srv/d/sub/his") != "his" {
 		t.Error("his file is not his any more")
 	}
 }
 
 // The same holds where the leaf fails.
 func TestAParentThatAFailedLeafLeavesIsNamed(t *testing.T) {
-	h := programsAt(hostWith(t, nil))
-	s := once(fileGlyph("/srv/d/sub/f", "x"), command("his", "run", "put /srv/d/sub/his x"), command("bad", "run", "fail no"))
-	r, err := h.apply(s, "run")
+	h := ProgramsAt(HostWith(t, nil))
+	s := Once(FileGlyph("/srv/d/sub/f", "x"), Command("his", "run", "put /srv/d/sub/his x"), Command("bad", "run", "fail no"))
+	r, err := h.Apply(s, "run")
 	if err != nil || !r.Partial() {
-		t.Fatalf("%v %s", err, text(t, r))
+		t.Fatalf("%v %s", err, ReportText(t, r))
 	}
 	const want = "[{/srv/d/sub left as it is: it holds his} {/srv/d left as it is: it holds sub} {/srv left as it is: it holds d}]"
 	if got := fmt.Sprint(r.Remains); got != want {
-		t.Errorf("the report says %s\n%s", got, text(t, r))
+		t.Errorf("the report says %s\n%s", got, ReportText(t, r))
 	}
-	h.check(t)
+	h.CheckJournal(t)
 }

@@ -4,37 +4,39 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	. "golem/reconcilers/suite/applytest"
 )
 
 // A journal that somebody restored from a backup lacks the runs since. The plan says so, until golem has run again.
 func TestARestoredJournalIsTold(t *testing.T) {
-	h := hostWith(t, nil)
-	journal := h.dir + "/journal/planroom.db"
-	h.mustApply(t, scrollOf(leafOf("a", fileGlyph("/etc/a", "one"))))
+	h := HostWith(t, nil)
+	journal := h.Dir + "/journal/planroom.db"
+	h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/a", "one"))))
 	backup, err := os.ReadFile(journal)
 	if err != nil {
 		t.Fatal(err)
 	}
-	next := scrollOf(leafOf("a", fileGlyph("/etc/a", "two")))
+	next := ScrollOf(LeafOf("a", FileGlyph("/etc/a", "two")))
 	told := func() string {
-		p, _, err := h.planned(next, "run")
+		p, _, err := h.Planned(next, "run")
 		if err != nil {
 			t.Fatal(err)
 		}
-		return planText(t, p)
+		return PlanText(t, p)
 	}
 	const warning = "The journal lacks golem's last 1 run"
 	if text := told(); strings.Contains(text, warning) {
 		t.Errorf("before:\n%s", text)
 	}
-	h.mustApply(t, next)
+	h.MustApply(t, next)
 	if err := os.WriteFile(journal, backup, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if text := told(); !strings.Contains(text, warning) {
 		t.Errorf("with yesterday's journal:\n%s", text)
 	}
-	if text := planText(t, h.mustApply(t, next).Plan); !strings.Contains(text, warning) {
+	if text := PlanText(t, h.MustApply(t, next).Plan); !strings.Contains(text, warning) {
 		t.Errorf("the apply:\n%s", text)
 	}
 	if text := told(); strings.Contains(text, warning) {

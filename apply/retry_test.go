@@ -12,13 +12,14 @@ import (
 
 	"golem/apply"
 	"golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
 // A patienceTest is a leaf that fails some times, on a clock that nobody waits for.
 type patienceTest struct {
-	h      *lawHost
+	h      *TempHost
 	policy scrolls.Policy
 	err    error
 	fails  int // how often the change of "/etc/b" fails; -1: for ever
@@ -29,7 +30,7 @@ type patienceTest struct {
 
 func newPatienceTest(t *testing.T, err error, fails int) *patienceTest {
 	p := &patienceTest{
-		h:   hostWith(t, map[string]string{"/etc/a": "old a", "/etc/b": "old b"}),
+		h:   HostWith(t, map[string]string{"/etc/a": "old a", "/etc/b": "old b"}),
 		err: err, fails: fails, policy: scrolls.BuiltinPolicy, now: time.Unix(1_000_000, 0),
 	}
 	p.policy.Retry.JitterFraction = 0
@@ -39,18 +40,18 @@ func newPatienceTest(t *testing.T, err error, fails int) *patienceTest {
 // run applies two leaves: one whose second file fails, and its sibling.
 func (p *patienceTest) run(t *testing.T) *apply.Report {
 	t.Helper()
-	bad := leafOf("bad", fileGlyph("/etc/a", "new a"), fileGlyph("/etc/b", "new b"), fileGlyph("/etc/c", "new c"))
+	bad := LeafOf("bad", FileGlyph("/etc/a", "new a"), FileGlyph("/etc/b", "new b"), FileGlyph("/etc/c", "new c"))
 	bad.Policy = p.policy
-	good := leafOf("good", fileGlyph("/etc/good", "good"))
-	p.h.arrange = func(h *host.Host) {
+	good := LeafOf("good", FileGlyph("/etc/good", "good"))
+	p.h.Arrange = func(h *host.Host) {
 		h.Sleep = func(_ context.Context, d time.Duration) error {
 			p.slept = append(p.slept, d)
 			p.now = p.now.Add(d)
 			return nil
 		}
 	}
-	report, err := p.h.applyAs(context.Background(), apply.Options{
-		Scroll: scrollOf(bad, good), Lineage: "run",
+	report, err := p.h.ApplyAs(context.Background(), apply.Options{
+		Scroll: ScrollOf(bad, good), Lineage: "run",
 		Now:  func() time.Time { return p.now },
 		Tell: func(ev apply.Event) { p.events = append(p.events, ev) },
 	}, func(op, path string) error {
@@ -70,7 +71,7 @@ func TestAGlyphThatFailsTwiceIsRetriedInPlace(t *testing.T) {
 	p := newPatienceTest(t, unix.EBUSY, 2)
 	report := p.run(t)
 	if report.Outcome != apply.Settled || report.Leaves[0].Attempts != 3 || report.Leaves[1].Attempts != 1 {
-		t.Errorf("%s after %d and %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, report.Leaves[1].Attempts, failures(report))
+		t.Errorf("%s after %d and %d attempts: %v", report.Outcome, report.Leaves[0].Attempts, report.Leaves[1].Attempts, Failures(report))
 	}
 	if want := []time.Duration{200 * time.Millisecond, 400 * time.Millisecond}; !slices.Equal(p.slept, want) {
 		t.Errorf("it waited %v, want %v", p.slept, want)
@@ -88,10 +89,10 @@ func TestAGlyphThatFailsTwiceIsRetriedInPlace(t *testing.T) {
 		t.Errorf("%d retries are told, want 2", retries)
 	}
 	// A retry captures nothing: what was found is what was there before the first try.
-	if _, err := p.h.apply(nil, "run"); err != nil {
+	if _, err := p.h.Apply(nil, "run"); err != nil {
 		t.Fatal(err)
 	}
-	if got := p.h.read(t, "/etc/b"); got != "old b" {
+	if got := p.h.ReadFile(t, "/etc/b"); got != "old b" {
 		t.Errorf("after destroy /etc/b is %q", got)
 	}
 }
@@ -107,7 +108,7 @@ func TestTriesRunOut(t *testing.T) {
 	if want := []time.Duration{200 * time.Millisecond, 300 * time.Millisecond, 300 * time.Millisecond}; !slices.Equal(p.slept, want) {
 		t.Errorf("it waited %v, want %v", p.slept, want)
 	}
-	if a, b := p.h.read(t, "/etc/a"), p.h.read(t, "/etc/b"); a != "old a" || b != "old b" {
+	if a, b := p.h.ReadFile(t, "/etc/a"), p.h.ReadFile(t, "/etc/b"); a != "old a" || b != "old b" {
 		t.Errorf("the leaf is %q and %q", a, b)
 	}
 	for _, g := range report.Leaves[0].Glyphs {
@@ -116,7 +117,7 @@ func TestTriesRunOut(t *testing.T) {
 			t.Errorf("%s is %s after %d attempts, want %s", g.Key, g.Outcome, g.Attempts, want[g.Key])
 		}
 	}
-	if p.h.read(t, "/etc/good") != "good" {
+	if p.h.ReadFile(t, "/etc/good") != "good" {
 		t.Error("its sibling did not settle")
 	}
 }
@@ -149,9 +150,9 @@ func TestKeepLeavesWhatIsDoneAndResurfaces(t *testing.T) {
 	for run := range 2 {
 		report := p.run(t)
 		if report.Outcome != "partial" || report.Leaves[0].Outcome != apply.Kept || len(report.Leaves[0].Failures) == 0 {
-			t.Fatalf("run %d: %s, %s %v", run, report.Outcome, report.Leaves[0].Outcome, failures(report))
+			t.Fatalf("run %d: %s, %s %v", run, report.Outcome, report.Leaves[0].Outcome, Failures(report))
 		}
-		if a, b := p.h.read(t, "/etc/a"), p.h.read(t, "/etc/b"); a != "new a" || b != "old b" {
+		if a, b := p.h.ReadFile(t, "/etc/a"), p.h.ReadFile(t, "/etc/b"); a != "new a" || b != "old b" {
 			t.Errorf("run %d: kept are %q and %q", run, a, b)
 		}
 	}
@@ -161,23 +162,14 @@ func TestKeepLeavesWhatIsDoneAndResurfaces(t *testing.T) {
 		t.Errorf("mended: %s, %+v", report.Outcome, report.Plan.Summary())
 	}
 	was := map[string]string{"/etc/a": "old a", "/etc/b": "old b"}
-	if _, err := p.h.apply(nil, "run"); err != nil {
+	if _, err := p.h.Apply(nil, "run"); err != nil {
 		t.Fatal(err)
 	}
 	for path, want := range was {
-		if got := p.h.read(t, path); got != want {
+		if got := p.h.ReadFile(t, path); got != want {
 			t.Errorf("after destroy %s is %q", path, got)
 		}
 	}
-}
-
-func (h *lawHost) read(t *testing.T, name string) string {
-	t.Helper()
-	data, err := os.ReadFile(h.root + name)
-	if err != nil {
-		t.Error(err)
-	}
-	return string(data)
 }
 
 func writeFile(path string) error { return os.WriteFile(path, nil, 0o600) }

@@ -4,40 +4,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
-// back rolls a lineage back; 0 is the settled revision before the current one.
-func (h *lawHost) back(lineage string, to int) (*apply.Report, error) {
-	return h.applyAs(context.Background(), apply.Options{Lineage: lineage, Back: &apply.Back{To: to}}, nil)
+// goBack rolls a lineage back; 0 is the settled revision before the current one.
+func goBack(h *TempHost, lineage string, to int) (*apply.Report, error) {
+	return h.ApplyAs(context.Background(), apply.Options{Lineage: lineage, Back: &apply.Back{To: to}}, nil)
 }
 
 // mustGoBack rolls back, which must settle, and returns the revision it went to.
-func (h *lawHost) mustGoBack(t tester, to int) *apply.Report {
-	r, err := h.back("run", to)
+func mustGoBack(h *TempHost, t Tester, to int) *apply.Report {
+	r, err := goBack(h, "run", to)
 	if err != nil || r.Partial() {
-		t.Fatalf("roll back to %d: %v %+v", to, err, failures(r))
+		t.Fatalf("roll back to %d: %v %+v", to, err, Failures(r))
 	}
 	return r
-}
-
-// content fails unless a file holds a text; with "" there must be no file.
-func (h *lawHost) content(t *testing.T, name, want string) {
-	t.Helper()
-	data, err := os.ReadFile(filepath.Join(h.root, name))
-	if string(data) != want || errors.Is(err, fs.ErrNotExist) != (want == "") {
-		t.Fatalf("%s holds %q, want %q (%v)", name, data, want, err)
-	}
 }
 
 // A fakeHistory is revisions without anything in them.
@@ -118,7 +107,7 @@ func TestRollbackGoesToTheSettledRevisionBeforeTheCurrentOne(t *testing.T) {
 				rev.Run.Command = "destroy"
 			case r == 'v', r == 'w':
 				rev.Run.Command, rev.Run.Target = state.CommandRollback, int(r-'v')+2
-				rev.Declared = []state.Declared{{Leaf: "web", Glyphs: []*scrolls.Glyph{fileGlyph(fmt.Sprintf("/of/%d", i+1), "")}}}
+				rev.Declared = []state.Declared{{Leaf: "web", Glyphs: []*scrolls.Glyph{FileGlyph(fmt.Sprintf("/of/%d", i+1), "")}}}
 			case r >= '1' && r <= '9':
 				rev.Run.Command, rev.Run.Target = state.CommandRollback, int(r-'0')
 				rev.Declared = h[rev.Run.Target-1].Declared
@@ -140,47 +129,47 @@ func TestRollbackGoesToTheSettledRevisionBeforeTheCurrentOne(t *testing.T) {
 }
 
 func TestRollbackLeavesTheFoundStateUntouched(t *testing.T) {
-	h := newLawHost(t)
-	defer h.remove()
-	h.write(t, "/a", "found")
+	h := NewTempHost(t)
+	defer h.Remove()
+	h.WriteFile(t, "/a", "found")
 	for _, text := range []string{"v1", "v2", "v3"} {
-		h.mustApply(t, scrollOf(leafOf("one", fileGlyph("/a", text)), leafOf("two", fileGlyph("/b", text))))
+		h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/a", text)), LeafOf("two", FileGlyph("/b", text))))
 	}
-	h.mustApply(t, scrollOf(leafOf("one", fileGlyph("/a", "v4"))))
-	r := h.mustGoBack(t, 2)
-	says(t, planText(t, r.Plan), "revision 4 → 5 · rolls back to revision 2", "file:/a", "file:/b")
-	h.content(t, "a", "v2")
-	h.content(t, "b", "v2")
-	if r := h.mustGoBack(t, 2); !r.Plan.Empty() {
-		t.Errorf("a second rollback to the same revision finds something to do: %s", changes(r))
+	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/a", "v4"))))
+	r := mustGoBack(h, t, 2)
+	Says(t, PlanText(t, r.Plan), "revision 4 → 5 · rolls back to revision 2", "file:/a", "file:/b")
+	h.Content(t, "a", "v2")
+	h.Content(t, "b", "v2")
+	if r := mustGoBack(h, t, 2); !r.Plan.Empty() {
+		t.Errorf("a second rollback to the same revision finds something to do: %s", Changes(r))
 	}
-	if r := h.mustGoBack(t, 0); r.Plan.Back != 1 { // 5 went back to 2, and 3 and 4 were taken back
+	if r := mustGoBack(h, t, 0); r.Plan.Back != 1 { // 5 went back to 2, and 3 and 4 were taken back
 		t.Errorf("then it goes back to %d", r.Plan.Back)
 	}
-	h.content(t, "a", "v1")
-	if _, err := h.apply(nil, "run"); err != nil {
+	h.Content(t, "a", "v1")
+	if _, err := h.Apply(nil, "run"); err != nil {
 		t.Fatal(err)
 	}
-	h.content(t, "a", "found")
-	h.content(t, "b", "")
-	h.mustGoBack(t, 0) // and a destroy is a run like any other
-	h.content(t, "a", "v1")
+	h.Content(t, "a", "found")
+	h.Content(t, "b", "")
+	mustGoBack(h, t, 0) // and a destroy is a run like any other
+	h.Content(t, "a", "v1")
 }
 
 // A rollback is a run like any other: it needs no scroll, only the journal, and its leaves
 // have the policy and the checks that they had.
 func TestRollbackBringsPolicyAndChecksBack(t *testing.T) {
-	h := newLawHost(t)
-	defer h.remove()
-	first := scrollOf(leafOf("one", fileGlyph("/a", "v1")))
+	h := NewTempHost(t)
+	defer h.Remove()
+	first := ScrollOf(LeafOf("one", FileGlyph("/a", "v1")))
 	first.Leaves[0].Policy = scrolls.BuiltinPolicy
 	first.Leaves[0].Policy.OnExhaust = "keep"
 	first.Leaves[0].Policy.Retry.MaxAttempts = 7
-	h.mustApply(t, first)
-	second := scrollOf(leafOf("one", fileGlyph("/a", "v2")))
+	h.MustApply(t, first)
+	second := ScrollOf(LeafOf("one", FileGlyph("/a", "v2")))
 	second.Leaves[0].Policy = scrolls.BuiltinPolicy
-	h.mustApply(t, second)
-	r := h.mustGoBack(t, 0)
+	h.MustApply(t, second)
+	r := mustGoBack(h, t, 0)
 	if p := r.Plan.Leaves[0].Policy; p.OnExhaust != "keep" || p.Retry.MaxAttempts != 7 || p.Timeout != scrolls.BuiltinPolicy.Timeout {
 		t.Errorf("the leaf's policy is %+v", p)
 	}
@@ -189,84 +178,84 @@ func TestRollbackBringsPolicyAndChecksBack(t *testing.T) {
 // A leaf that was rolled back is still under the rules that it had: the revision has its
 // glyphs with the checks and the policy that go with them.
 func TestARevisionHasTheRulesOfTheGlyphsInForce(t *testing.T) {
-	h := newLawHost(t)
-	defer h.remove()
-	first := scrollOf(leafOf("one", fileGlyph("/a", "v1")))
-	first.Leaves[0].Checks = []*scrolls.Glyph{commandCheck("true")}
-	h.mustApply(t, first)
-	second := scrollOf(leafOf("one", fileGlyph("/a", "v2")), leafOf("two", fileGlyph("/b", "v2")))
+	h := NewTempHost(t)
+	defer h.Remove()
+	first := ScrollOf(LeafOf("one", FileGlyph("/a", "v1")))
+	first.Leaves[0].Checks = []*scrolls.Glyph{CommandCheck("true")}
+	h.MustApply(t, first)
+	second := ScrollOf(LeafOf("one", FileGlyph("/a", "v2")), LeafOf("two", FileGlyph("/b", "v2")))
 	second.Leaves[0].Policy = scrolls.BuiltinPolicy
 	second.Leaves[0].Policy.Retry.MaxAttempts = 1
 	second.Leaves[0].Policy.OnExhaust = "rollback"
 	second.Leaves[0].Policy.MaxRemoves = 7
-	second.Leaves[0].Checks = []*scrolls.Glyph{commandCheck("false")}
-	if r, err := h.apply(second, "run"); err != nil || r.Outcome != "partial" {
+	second.Leaves[0].Checks = []*scrolls.Glyph{CommandCheck("false")}
+	if r, err := h.Apply(second, "run"); err != nil || r.Outcome != "partial" {
 		t.Fatalf("%v %+v", err, r)
 	}
-	h.mustApply(t, scrollOf(leafOf("one", fileGlyph("/a", "v3"))))
-	r := h.mustGoBack(t, 2)
+	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/a", "v3"))))
+	r := mustGoBack(h, t, 2)
 	if len(r.Plan.Checks) != 1 || r.Plan.Checks[0].Glyph.Attrs["run"].([]any)[0] != "true" {
 		t.Errorf("its checks are %+v", r.Plan.Checks)
 	}
 	if got := r.Plan.Leaves[0].Policy.MaxRemoves; got == 7 {
 		t.Error("it is under the policy of the scroll that failed")
 	}
-	h.content(t, "a", "v1")
-	h.content(t, "b", "v2")
+	h.Content(t, "a", "v1")
+	h.Content(t, "b", "v2")
 }
 
 // A stop that a rollback undoes is started: the unit, and what was stopped with it; also
 // where its glyph is long gone. What somebody else stopped is left.
 func TestRollbackStartsWhatGolemStopped(t *testing.T) {
-	h := newUnitHost(t)
-	h.ctl("start", "web.socket")
-	h.ctl("start", "web.service")
-	h.ctl("start", "plain.service")
-	h.declare(service("filter.service", "enabled", true))
+	h := NewUnitHost(t)
+	h.Ctl("start", "web.socket")
+	h.Ctl("start", "web.service")
+	h.Ctl("start", "plain.service")
+	h.Declare(Service("filter.service", "enabled", true))
 	was := h.Print()
-	h.declare(service("filter.service", "enabled", true), service("web", "state", "stopped"), service("plain.service", "state", "stopped"))
-	r := h.mustGoBack(t, 1)
-	h.same("rolled back", was)
-	says(t, planText(t, r.Plan), "start    web.service", "it was running in the revision that this rolls back to", "started again")
-	says(t, text(t, r), "web.service    started")
+	h.Declare(Service("filter.service", "enabled", true), Service("web", "state", "stopped"), Service("plain.service", "state", "stopped"))
+	r := mustGoBack(h.TempHost, t, 1)
+	h.Same("rolled back", was)
+	Says(t, PlanText(t, r.Plan), "start    web.service", "it was running in the revision that this rolls back to", "started again")
+	Says(t, ReportText(t, r), "web.service    started")
 
-	h.declare(service("filter.service", "enabled", true), service("web", "state", "stopped"))
-	h.declare(service("filter.service", "enabled", true)) // left stopped, and on the ledger
-	h.is("web.service", "inactive")
-	h.mustGoBack(t, 1)
-	h.same("rolled back from where the glyph is gone", was)
+	h.Declare(Service("filter.service", "enabled", true), Service("web", "state", "stopped"))
+	h.Declare(Service("filter.service", "enabled", true)) // left stopped, and on the ledger
+	h.Is("web.service", "inactive")
+	mustGoBack(h.TempHost, t, 1)
+	h.Same("rolled back from where the glyph is gone", was)
 
-	h.declare(service("filter.service", "enabled", true), service("plain.service", "state", "running"))
-	h.ctl("stop", "plain.service")
-	h.mustGoBack(t, 1)
-	h.is("plain.service", "inactive") // golem did not stop that
+	h.Declare(Service("filter.service", "enabled", true), Service("plain.service", "state", "running"))
+	h.Ctl("stop", "plain.service")
+	mustGoBack(h.TempHost, t, 1)
+	h.Is("plain.service", "inactive") // golem did not stop that
 }
 
 // A unit that was left stopped before the revision stays so: the rollback does not undo
 // that stop.
 func TestRollbackStartsNothingThatWasStoppedBefore(t *testing.T) {
-	h := newUnitHost(t)
-	h.ctl("start", "web.service")
-	h.declare(service("web", "state", "stopped"))
-	h.declare(service("filter.service", "enabled", true)) // revision 2
-	h.declare(service("filter.service", "enabled", true), service("web", "state", "stopped"))
-	h.mustGoBack(t, 2)
-	h.is("web.service", "inactive")
+	h := NewUnitHost(t)
+	h.Ctl("start", "web.service")
+	h.Declare(Service("web", "state", "stopped"))
+	h.Declare(Service("filter.service", "enabled", true)) // revision 2
+	h.Declare(Service("filter.service", "enabled", true), Service("web", "state", "stopped"))
+	mustGoBack(h.TempHost, t, 2)
+	h.Is("web.service", "inactive")
 }
 
 // TestLawRollbackIsTheRevision: after S1 … Sn and a rollback to k the host is as Sk left
 // it, the keys in force are those of Sk, and destroy still gives the first host back.
 func TestLawRollbackIsTheRevision(t *testing.T) {
-	tryLaw(t, 4, func(t *rapid.T) {
-		h := drawHost(t)
-		defer h.remove()
-		found := h.fingerprint(t, true)
+	TryLaw(t, 4, func(t *rapid.T) {
+		h := DrawHost(t)
+		defer h.Remove()
+		found := h.Fingerprint(t, true)
 		var after []map[string]string
 		var declared []*scrolls.Scroll
 		for range rapid.IntRange(2, 4).Draw(t, "scrolls") {
-			s := drawScroll(t, "law", everything)
-			if before := len(h.revisions(t, "law")); !h.run(t, s, "law") && len(h.revisions(t, "law")) > before {
-				after, declared = append(after, h.fingerprint(t, false)), append(declared, s)
+			s := DrawScroll(t, "law", Everything)
+			if before := len(revisionsOf(h, t, "law")); !h.RunChecked(t, s, "law") && len(revisionsOf(h, t, "law")) > before {
+				after, declared = append(after, h.Fingerprint(t, false)), append(declared, s)
 			}
 		}
 		for range rapid.IntRange(1, 2).Draw(t, "rollbacks") {
@@ -274,42 +263,42 @@ func TestLawRollbackIsTheRevision(t *testing.T) {
 				return
 			}
 			to := rapid.IntRange(1, len(after)).Draw(t, "to")
-			was := h.fingerprint(t, true)
-			r, err := h.back("law", to)
+			was := h.Fingerprint(t, true)
+			r, err := goBack(h, "law", to)
 			var refused *scrolls.Diagnostics
 			if errors.As(err, &refused) { // what the order of leaves does not allow
-				if diff := compare(was, h.fingerprint(t, true)); diff != "" {
+				if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
 					t.Fatalf("a refused rollback changed the host:\n%s", diff)
 				}
 				continue
 			}
 			if err != nil || r.Partial() {
-				t.Fatalf("roll back to %d: %v %+v", to, err, failures(r))
+				t.Fatalf("roll back to %d: %v %+v", to, err, Failures(r))
 			}
-			if diff := compare(after[to-1], h.fingerprint(t, false)); diff != "" {
+			if diff := Compare(after[to-1], h.Fingerprint(t, false)); diff != "" {
 				t.Fatalf("rolled back to %d, the host is not as that left it:\n%s", to, diff)
 			}
-			h.inForce(t, declared[to-1], "law")
+			h.InForce(t, declared[to-1], "law")
 		}
-		h.run(t, nil, "law")
-		if diff := compare(found, h.fingerprint(t, true)); diff != "" {
+		h.RunChecked(t, nil, "law")
+		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("destroy did not give the host back:\n%s", diff)
 		}
-		h.check(t)
+		h.CheckJournal(t)
 	})
 }
 
 // TestLawRollbackOfUnits: units run, are enabled and masked as the revision left them,
 // what golem stopped since included.
 func TestLawRollbackOfUnits(t *testing.T) {
-	tryLaw(t, 3, func(t *rapid.T) {
-		h := lawUnitHost(t, drawFound(t))
+	TryLaw(t, 3, func(t *rapid.T) {
+		h := LawUnitHost(t, DrawFound(t))
 		stopped := map[string]bool{}
 		var after []string
 		for range rapid.IntRange(2, 3).Draw(t, "runs") {
-			n := len(h.revisions(t, "run"))
-			h.run(t, drawUnitScroll(t), stopped)
-			if m := len(h.revisions(t, "run")); m > n {
+			n := len(revisionsOf(h.TempHost, t, "run"))
+			h.RunChecked(t, DrawUnitScroll(t), stopped)
+			if m := len(revisionsOf(h.TempHost, t, "run")); m > n {
 				for len(after) < m {
 					after = append(after, h.Print())
 				}
@@ -320,7 +309,7 @@ func TestLawRollbackOfUnits(t *testing.T) {
 		}
 		to := rapid.IntRange(1, len(after)).Draw(t, "to")
 		t.Logf("roll back to %d", to)
-		r, err := h.back("run", to)
+		r, err := goBack(h.TempHost, "run", to)
 		var wrong *scrolls.Diagnostics
 		if errors.As(err, &wrong) || err == nil && r.Partial() {
 			t.Skip("refused")
@@ -330,13 +319,13 @@ func TestLawRollbackOfUnits(t *testing.T) {
 		}
 		// A unit may run that golem had left stopped by then, and that has been started
 		// since: nothing is declared of it. What ran then runs.
-		sameBut(t, h.Print(), after[to-1], stopped)
-		h.check(t)
+		SameBut(t, h.Print(), after[to-1], stopped)
+		h.CheckJournal(t)
 	})
 }
 
-func (h *lawHost) revisions(t tester, lineage string) []*state.Revision {
-	r := h.reader(t)
+func revisionsOf(h *TempHost, t Tester, lineage string) []*state.Revision {
+	r := h.Reader(t)
 	defer r.Close()
 	all, err := r.Revisions(lineage)
 	if err != nil {

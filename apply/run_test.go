@@ -5,92 +5,30 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"golem/apply"
 	"golem/plan"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
 
-// scrollOf makes a scroll of leaves; each is its name and its glyphs.
-func scrollOf(leaves ...*scrolls.Leaf) *scrolls.Scroll {
-	return &scrolls.Scroll{Name: "run", Dir: "/run", Policies: map[string]scrolls.Policy{}, Leaves: leaves}
-}
-
-func leafOf(name string, glyphs ...*scrolls.Glyph) *scrolls.Leaf {
-	for _, g := range glyphs {
-		g.Leaf = name
-	}
-	return &scrolls.Leaf{Path: name, Policy: scrolls.BuiltinPolicy, Glyphs: glyphs}
-}
-
-func fileGlyph(path, content string) *scrolls.Glyph {
-	return glyph("file", scrolls.Attrs{"path": path, "content": content})
-}
-
-// hostWith is a host with these files.
-func hostWith(t *testing.T, files map[string]string) *lawHost {
-	t.Helper()
-	h := newLawHost(t)
-	t.Cleanup(h.remove)
-	for name, text := range files {
-		h.write(t, name, text)
-	}
-	return h
-}
-
-func (h *lawHost) write(t tester, name, text string) {
-	err := os.MkdirAll(filepath.Dir(h.root+name), 0o755)
-	if err = errors.Join(err, os.WriteFile(h.root+name, []byte(text), 0o644)); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// mustApply applies a scroll that nothing is in the way of.
-func (h *lawHost) mustApply(t tester, s *scrolls.Scroll) *apply.Report {
-	report, err := h.apply(s, "run")
-	if err != nil || report.Partial() {
-		t.Fatalf("apply: %v %+v", err, failures(report))
-	}
-	return report
-}
-
-// snapshot reads the journal.
-func (h *lawHost) snapshot(t tester) *state.Snapshot {
-	r := h.reader(t)
-	defer r.Close()
-	snap, err := r.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return snap
-}
-
-// revision is the newest of a lineage; 0 for none.
-func (h *lawHost) revision(t tester, lineage string) int {
-	if l := h.snapshot(t).Lineages[lineage]; l != nil {
-		return l.Revision
-	}
-	return 0
-}
-
 // TestRollbackIsNewestFirst: what a leaf did is taken back in reverse order, across the
 // batches it was done in, and the leaf is then what it was.
 func TestRollbackIsNewestFirst(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/one": "1", "/etc/two": "2", "/etc/three": "3", "/dir/in": "4"})
-	was := h.fingerprint(t, true)
-	s := scrollOf(leafOf("a",
-		fileGlyph("/etc/two", "new 2"), fileGlyph("/etc/one", "new 1"), fileGlyph("/etc/three", "new 3"),
-		fileGlyph("/dir/in", "new 4"),
-		glyph("directory", scrolls.Attrs{"path": "/dir", "mode": "0700"}), // around what was changed: a batch of its own
+	h := HostWith(t, map[string]string{"/etc/one": "1", "/etc/two": "2", "/etc/three": "3", "/dir/in": "4"})
+	was := h.Fingerprint(t, true)
+	s := ScrollOf(LeafOf("a",
+		FileGlyph("/etc/two", "new 2"), FileGlyph("/etc/one", "new 1"), FileGlyph("/etc/three", "new 3"),
+		FileGlyph("/dir/in", "new 4"),
+		Glyph("directory", scrolls.Attrs{"path": "/dir", "mode": "0700"}), // around what was changed: a batch of its own
 	))
 	var order []string
 	last, failed := false, false
-	report, err := h.applyWith(s, "run", func(op, path string) error {
+	report, err := h.ApplyWith(s, "run", func(op, path string) error {
 		last = last || op == "chmod" && path == "/dir"
 		if last && !failed && op == "sync" {
 			failed = true
@@ -108,7 +46,7 @@ func TestRollbackIsNewestFirst(t *testing.T) {
 	if !slices.Equal(order, want) {
 		t.Errorf("taken back in the order %v, want %v", order, want)
 	}
-	if diff := compare(was, h.fingerprint(t, true)); diff != "" {
+	if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the leaf is not what it was:\n%s", diff)
 	}
 	for _, g := range report.Leaves[0].Glyphs {
@@ -116,7 +54,7 @@ func TestRollbackIsNewestFirst(t *testing.T) {
 			t.Errorf("%s is reported as %s, changed %v", g.Key, g.Outcome, g.Changed)
 		}
 	}
-	h.noTemps(t)
+	h.NoTemps(t)
 }
 
 // TestInterruptAtEveryCall stops a run before every single change in turn: the leaf in
@@ -129,7 +67,7 @@ func TestInterruptAtEveryCall(t *testing.T) {
 			t.Parallel()
 			want, calls := settledHost(t, a.before, a.act)
 			seen := map[state.Outcome]bool{}
-			for _, n := range someOf(t, calls, 16) {
+			for _, n := range SomeOf(t, calls, 16) {
 				interruptAt(t, a.before, a.act, n, want, seen)
 			}
 			for _, outcome := range []state.Outcome{apply.RolledBack, apply.Skipped, apply.Settled} {
@@ -143,21 +81,21 @@ func TestInterruptAtEveryCall(t *testing.T) {
 
 // The step that golem finishes after an interrupt may be the leaf's last.
 func TestAnInterruptInALeafsLastStepTakesTheLeafBack(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/a": "old"})
+	h := HostWith(t, map[string]string{"/etc/a": "old"})
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	report, err := h.applyAs(ctx, apply.Options{
-		Scroll: scrollOf(leafOf("done", fileGlyph("/etc/b", "new")), leafOf("last", fileGlyph("/etc/a", "new"))), Lineage: "run",
+	report, err := h.ApplyAs(ctx, apply.Options{
+		Scroll: ScrollOf(LeafOf("done", FileGlyph("/etc/b", "new")), LeafOf("last", FileGlyph("/etc/a", "new"))), Lineage: "run",
 		Tell: func(ev apply.Event) {
 			if ev.Type == "enacted" && ev.Leaf == "last" {
 				cancel()
 			}
 		},
 	}, nil)
-	if !errors.Is(err, context.Canceled) || outcomesOf(report) != "done settled, last rolled_back" {
-		t.Errorf("%v, %s", err, outcomesOf(report))
+	if !errors.Is(err, context.Canceled) || OutcomesOf(report) != "done settled, last rolled_back" {
+		t.Errorf("%v, %s", err, OutcomesOf(report))
 	}
-	if a, b := h.read(t, "/etc/a"), h.read(t, "/etc/b"); a != "old" || b != "new" {
+	if a, b := h.ReadFile(t, "/etc/a"), h.ReadFile(t, "/etc/b"); a != "old" || b != "new" {
 		t.Errorf("/etc/a is %q, and /etc/b %q", a, b)
 	}
 }
@@ -165,12 +103,12 @@ func TestAnInterruptInALeafsLastStepTakesTheLeafBack(t *testing.T) {
 // interruptAt cancels an act at its n-th change.
 func interruptAt(t *testing.T, before []string, act string, n int, want map[string]string, seen map[state.Outcome]bool) {
 	h, found := stage(t, before)
-	defer h.remove()
-	was, wasTimed, revision := h.fingerprint(t, false), h.fingerprint(t, true), h.revision(t, "crash")
+	defer h.Remove()
+	was, wasTimed, revision := h.Fingerprint(t, false), h.Fingerprint(t, true), h.Revision(t, "crash")
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	calls, where := 0, ""
-	report, err := h.applyAs(ctx, apply.Options{Scroll: crashScroll(act), Lineage: "crash"}, func(op, path string) error {
+	report, err := h.ApplyAs(ctx, apply.Options{Scroll: crashScroll(act), Lineage: "crash"}, func(op, path string) error {
 		if calls++; calls == n {
 			where = op + " " + path
 			cancel()
@@ -182,27 +120,27 @@ func interruptAt(t *testing.T, before []string, act string, n int, want map[stri
 	}
 	at := fmt.Sprintf("interrupted at call %d, %s", n, where)
 	if !errors.Is(err, context.Canceled) && (err != nil || report.Partial()) {
-		t.Fatalf("%s: %v, outcome %s: %+v", at, err, report.Outcome, failures(report))
+		t.Fatalf("%s: %v, outcome %s: %+v", at, err, report.Outcome, Failures(report))
 	}
 	if err != nil && errors.As(err, new(*apply.TouchedError)) {
 		t.Fatalf("%s: %v is told as an error of the journal", at, err)
 	}
-	h.leafByLeaf(t, at, report, was, want)
-	h.exactlyBack(t, at, report, wasTimed)
+	leafByLeaf(h, t, at, report, was, want)
+	exactlyBack(h, t, at, report, wasTimed)
 	inOrder(t, at, report)
-	for _, outcome := range outcomes(report) {
+	for _, outcome := range Outcomes(report) {
 		seen[outcome] = true
 	}
-	snap := h.snapshot(t)
+	snap := h.Snapshot(t)
 	if snap.Dead != nil {
 		t.Fatalf("%s: the next run has to recover", at)
 	}
-	changed := compare(wasTimed, h.fingerprint(t, true)) != ""
-	if next := h.revision(t, "crash"); changed && next != revision+1 {
+	changed := Compare(wasTimed, h.Fingerprint(t, true)) != ""
+	if next := h.Revision(t, "crash"); changed && next != revision+1 {
 		t.Fatalf("%s: revision %d after %d, and the host was changed", at, next, revision)
 	}
 	if n%3 == 0 { // the other walks do this at every call
-		h.settles(t, act, want, found)
+		mustSettle(h, t, act, want, found)
 	}
 }
 
@@ -229,9 +167,9 @@ func inOrder(t *testing.T, at string, report *apply.Report) {
 }
 
 // journalFiles are the journal's files with their content.
-func (h *lawHost) journalFiles(t tester) map[string]string {
+func journalFiles(h *TempHost, t Tester) map[string]string {
 	files := map[string]string{}
-	entries, err := os.ReadDir(h.dir + "/journal")
+	entries, err := os.ReadDir(h.Dir + "/journal")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +177,7 @@ func (h *lawHost) journalFiles(t tester) map[string]string {
 		if e.IsDir() {
 			continue
 		}
-		data, err := os.ReadFile(h.dir + "/journal/" + e.Name())
+		data, err := os.ReadFile(h.Dir + "/journal/" + e.Name())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -252,14 +190,14 @@ func (h *lawHost) journalFiles(t tester) map[string]string {
 // byte, asks nobody and tells nothing.
 func TestNoopWritesNoRow(t *testing.T) {
 	h, _ := stage(t, nil)
-	defer h.remove()
-	if report, err := h.apply(crashScroll("one"), "crash"); err != nil || report.Partial() {
-		t.Fatalf("%v %+v", err, failures(report))
+	defer h.Remove()
+	if report, err := h.Apply(crashScroll("one"), "crash"); err != nil || report.Partial() {
+		t.Fatalf("%v %+v", err, Failures(report))
 	}
-	journal, tree := h.journalFiles(t), h.fingerprint(t, true)
+	journal, tree := journalFiles(h, t), h.Fingerprint(t, true)
 	var events []apply.Event
 	for _, blind := range []bool{false, true} {
-		report, err := h.applyAs(context.Background(), apply.Options{
+		report, err := h.ApplyAs(context.Background(), apply.Options{
 			Scroll: crashScroll("one"), Lineage: "crash", NoObserve: blind,
 			Approve: func(*plan.Plan) (bool, error) { return false, errors.New("somebody was asked") },
 			Tell:    func(ev apply.Event) { events = append(events, ev) },
@@ -276,10 +214,10 @@ func TestNoopWritesNoRow(t *testing.T) {
 	if len(events) > 0 {
 		t.Errorf("told: %+v", events)
 	}
-	if now := h.journalFiles(t); fmt.Sprint(now) != fmt.Sprint(journal) {
+	if now := journalFiles(h, t); fmt.Sprint(now) != fmt.Sprint(journal) {
 		t.Errorf("the journal's files are not what they were")
 	}
-	if diff := compare(tree, h.fingerprint(t, true)); diff != "" {
+	if diff := Compare(tree, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the host is not what it was:\n%s", diff)
 	}
 }
@@ -288,9 +226,9 @@ func TestNoopWritesNoRow(t *testing.T) {
 func manyGlyphs(from, to int) *scrolls.Scroll {
 	var glyphs []*scrolls.Glyph
 	for i := from; i < to; i++ {
-		glyphs = append(glyphs, fileGlyph(fmt.Sprintf("/srv/f%d", i), "x"))
+		glyphs = append(glyphs, FileGlyph(fmt.Sprintf("/srv/f%d", i), "x"))
 	}
-	return scrollOf(leafOf("many", glyphs...))
+	return ScrollOf(LeafOf("many", glyphs...))
 }
 
 // TestUnattendedRunDoesNotRemoveMany: more than half and more than twenty removes stop
@@ -317,19 +255,19 @@ func TestUnattendedRunDoesNotRemoveMany(t *testing.T) {
 		{"somebody looked", 41, manyGlyphs(21, 41), true, false},
 		{"as many as allowed", 41, allow(21, manyGlyphs(21, 41)), false, false},
 		{"one more than allowed", 41, allow(20, manyGlyphs(21, 41)), false, true},
-		{"a declared empty scroll", 41, scrollOf(), false, false},
-		{"a scroll whose fileset is empty", 41, &scrolls.Scroll{Name: "run", Policies: scrollOf().Policies, Written: true}, false, true},
+		{"a declared empty scroll", 41, ScrollOf(), false, false},
+		{"a scroll whose fileset is empty", 41, &scrolls.Scroll{Name: "run", Policies: ScrollOf().Policies, Written: true}, false, true},
 		{"destroy", 41, nil, false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := hostWith(t, nil)
-			h.mustApply(t, manyGlyphs(0, c.declared))
-			tree, journal := h.fingerprint(t, true), h.journalFiles(t)
-			report, err := h.applyAs(context.Background(), apply.Options{Scroll: c.next, Lineage: "run", Unattended: !c.attended}, nil)
+			h := HostWith(t, nil)
+			h.MustApply(t, manyGlyphs(0, c.declared))
+			tree, journal := h.Fingerprint(t, true), journalFiles(h, t)
+			report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: c.next, Lineage: "run", Unattended: !c.attended}, nil)
 			var many *apply.ManyRemovesError
 			if !c.stops {
 				if err != nil || report.Partial() {
-					t.Fatalf("%v %+v", err, failures(report))
+					t.Fatalf("%v %+v", err, Failures(report))
 				}
 				return
 			}
@@ -339,10 +277,10 @@ func TestUnattendedRunDoesNotRemoveMany(t *testing.T) {
 			if many.InForce != c.declared || !strings.Contains(many.Hint(), fmt.Sprintf("max_removes = %d", many.Removes)) {
 				t.Errorf("%+v: %v; %s", many, many, many.Hint())
 			}
-			if diff := compare(tree, h.fingerprint(t, true)); diff != "" {
+			if diff := Compare(tree, h.Fingerprint(t, true)); diff != "" {
 				t.Errorf("the host was touched:\n%s", diff)
 			}
-			if fmt.Sprint(journal) != fmt.Sprint(h.journalFiles(t)) {
+			if fmt.Sprint(journal) != fmt.Sprint(journalFiles(h, t)) {
 				t.Error("the journal was written to")
 			}
 		})
@@ -351,20 +289,20 @@ func TestUnattendedRunDoesNotRemoveMany(t *testing.T) {
 
 // TestNotApprovedTouchesNothing: without a yes, neither host nor journal change.
 func TestNotApprovedTouchesNothing(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/motd": "found"})
-	h.mustApply(t, scrollOf(leafOf("a", fileGlyph("/etc/motd", "one"))))
-	tree, journal := h.fingerprint(t, true), h.journalFiles(t)
-	_, err := h.applyAs(context.Background(), apply.Options{
-		Scroll: scrollOf(leafOf("a", fileGlyph("/etc/motd", "two"))), Lineage: "run",
+	h := HostWith(t, map[string]string{"/etc/motd": "found"})
+	h.MustApply(t, ScrollOf(LeafOf("a", FileGlyph("/etc/motd", "one"))))
+	tree, journal := h.Fingerprint(t, true), journalFiles(h, t)
+	_, err := h.ApplyAs(context.Background(), apply.Options{
+		Scroll: ScrollOf(LeafOf("a", FileGlyph("/etc/motd", "two"))), Lineage: "run",
 		Approve: func(*plan.Plan) (bool, error) { return false, nil },
 	}, nil)
 	if !errors.Is(err, apply.ErrDeclined) || errors.As(err, new(*apply.TouchedError)) {
 		t.Fatalf("%v, want %v", err, apply.ErrDeclined)
 	}
-	if diff := compare(tree, h.fingerprint(t, true)); diff != "" {
+	if diff := Compare(tree, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("the host was touched:\n%s", diff)
 	}
-	if fmt.Sprint(journal) != fmt.Sprint(h.journalFiles(t)) {
+	if fmt.Sprint(journal) != fmt.Sprint(journalFiles(h, t)) {
 		t.Error("the journal was written to")
 	}
 }

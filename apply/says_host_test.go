@@ -14,11 +14,12 @@ import (
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
 	"golem/reconcilers/suite"
+	. "golem/reconcilers/suite/applytest"
 )
 
 // A wholeHost is a host on which every kind finds the programs that it needs, all of them fakes.
 type wholeHost struct {
-	*lawHost
+	*TempHost
 	sd       *fake.Systemd
 	apt      *fake.Machine
 	pods     *fake.Pods
@@ -30,11 +31,11 @@ type wholeHost struct {
 
 func newWholeHost(t *testing.T) *wholeHost {
 	t.Helper()
-	l := newLawHost(t)
-	t.Cleanup(l.remove)
+	l := NewTempHost(t)
+	t.Cleanup(l.Remove)
 	h := &wholeHost{
-		lawHost: l, sd: &fake.Systemd{Root: l.root}, apt: fake.New(l.root), pods: &fake.Pods{},
-		accounts: &fake.Accounts{Root: l.root}, programs: fake.Programs{Root: l.root}, name: "debian",
+		TempHost: l, sd: &fake.Systemd{Root: l.RootDir}, apt: fake.New(l.RootDir), pods: &fake.Pods{},
+		accounts: &fake.Accounts{Root: l.RootDir}, programs: fake.Programs{Root: l.RootDir}, name: "debian",
 	}
 	h.apt.Archive = []*fake.Package{
 		{Name: "nginx-light", Version: "1.22.1-9", Arch: "amd64", Depends: "nginx-common"},
@@ -46,14 +47,14 @@ func newWholeHost(t *testing.T) *wholeHost {
 	h.apt.Install(h.apt.Archive[3], false)
 	err := errors.Join(h.sd.Boot(), h.accounts.Boot(), h.apt.Save())
 	for _, dir := range []string{"/etc/systemd/system", "/srv/data", "/opt", "/usr/local"} {
-		err = errors.Join(err, os.MkdirAll(h.root+dir, 0o755))
+		err = errors.Join(err, os.MkdirAll(h.RootDir+dir, 0o755))
 	}
 	for unit, text := range map[string]string{
 		"nginx.service": "[Service]\nType=notify\nExecStart=/fake/run\nExecReload=/fake/reload\n[Install]\nWantedBy=multi-user.target\n",
 		"cron.service":  "[Service]\nExecStart=/fake/run\n[Install]\nWantedBy=multi-user.target\n",
 		"app.service":   "[Service]\nType=forking\nExecStart=/fake/fail\n",
 	} {
-		err = errors.Join(err, h.sd.Write(libUnits+unit, text))
+		err = errors.Join(err, h.sd.Write(LibUnits+unit, text))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +69,7 @@ func newWholeHost(t *testing.T) *wholeHost {
 			}
 		}
 	})
-	h.arrange = func(host *theHost.Host) {
+	h.Arrange = func(host *theHost.Host) {
 		suite.Programs(host, func(c theHost.Command) (fake.Answer, bool, error) { return h.answer(c.Argv, c.Dir) })
 		host.Sleep = func(_ context.Context, d time.Duration) error { h.sd.Sleep(d); return nil }
 	}
@@ -89,16 +90,16 @@ func (h *wholeHost) answer(argv []string, dir string) (fake.Answer, bool, error)
 	case "getent", "useradd", "usermod", "userdel", "groupadd", "groupdel", "gpasswd":
 		return h.accounts.Run(argv...)
 	case "mkdir":
-		return fake.Answer{}, true, os.MkdirAll(h.root+argv[1], 0o755)
+		return fake.Answer{}, true, os.MkdirAll(h.RootDir+argv[1], 0o755)
 	case "ln":
-		return fake.Answer{}, true, os.Symlink(argv[1], h.root+argv[2])
+		return fake.Answer{}, true, os.Symlink(argv[1], h.RootDir+argv[2])
 	case "git":
-		return fake.Git(h.root+dir, argv[1:]), true, nil
+		return fake.Git(h.RootDir+dir, argv[1:]), true, nil
 	case "full":
 		h.full = argv[1]
 		return fake.Answer{}, true, nil
 	}
-	for _, run := range []func(...string) (fake.Answer, bool){h.sd.Run, h.pods.Run, h.programs.Run, fake.Kernel{Root: h.root}.Run, fake.Locales{Root: h.root}.Run} {
+	for _, run := range []func(...string) (fake.Answer, bool){h.sd.Run, h.pods.Run, h.programs.Run, fake.Kernel{Root: h.RootDir}.Run, fake.Locales{Root: h.RootDir}.Run} {
 		if a, ok := run(argv...); ok {
 			return a, true, nil
 		}

@@ -18,6 +18,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
 
@@ -102,8 +103,8 @@ func (h *wholeHost) byHand(t *testing.T, lines string) {
 // told applies a scroll, and returns what a terminal of 80 columns and one of 120 show.
 func (h *wholeHost) told(t *testing.T, text string) [2]string {
 	t.Helper()
-	dir := filepath.Join(h.dir, "scroll")
-	err := errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS("testdata/archives")), os.WriteFile(dir+"/main.hcl", []byte(text), 0o644))
+	dir := filepath.Join(h.Dir, "scroll")
+	err := errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(ArchiveDir())), os.WriteFile(dir+"/main.hcl", []byte(text), 0o644))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +114,7 @@ func (h *wholeHost) told(t *testing.T, text string) [2]string {
 	}
 	var said [2]strings.Builder
 	printers := [2]*plan.Printer{plan.NewPrinter(&said[0], plan.Style{Width: 80}), plan.NewPrinter(&said[1], plan.Style{Width: 120})}
-	report, err := h.applyAs(context.Background(), apply.Options{Scroll: s, Lineage: "web", Approve: func(p *plan.Plan) (bool, error) {
+	report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: "web", Approve: func(p *plan.Plan) (bool, error) {
 		return true, errors.Join(p.Text(printers[0]), printers[0].Printf("\n"), p.Text(printers[1]), printers[1].Printf("\n"))
 	}}, h.fault)
 	h.full = ""
@@ -124,7 +125,7 @@ func (h *wholeHost) told(t *testing.T, text string) [2]string {
 	}
 	var texts [2]string
 	for i := range said {
-		texts[i] = strings.ReplaceAll(tookTime.ReplaceAllString(said[i].String(), "${1}TIME"), h.dir, "DIR")
+		texts[i] = strings.ReplaceAll(tookTime.ReplaceAllString(said[i].String(), "${1}TIME"), h.Dir, "DIR")
 	}
 	return texts
 }
@@ -134,7 +135,7 @@ func (h *wholeHost) told(t *testing.T, text string) [2]string {
 func (h *wholeHost) ended(out *plan.Printer, report *apply.Report, err error) error {
 	var hinted interface{ Hint() string }
 	say := func(prefix, text string) error {
-		return out.Say("%s%s", prefix, strings.ReplaceAll(text, h.dir, "DIR"))
+		return out.Say("%s%s", prefix, strings.ReplaceAll(text, h.Dir, "DIR"))
 	}
 	report.Elapsed = 0.012
 	switch {

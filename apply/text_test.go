@@ -7,6 +7,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
+	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -16,25 +17,25 @@ import (
 // is kept.
 func mixedRun(t *testing.T) *apply.Report {
 	t.Helper()
-	h := newUnitHost(t)
-	h.write(t, "/etc/found", "found")
-	h.ctl("start", "web.service")
+	h := NewUnitHost(t)
+	h.WriteFile(t, "/etc/found", "found")
+	h.Ctl("start", "web.service")
 	idle := func() *scrolls.Leaf {
-		return leafOf("idle", fileGlyph("/etc/idle", "idle"), fileGlyph("/etc/too", "too"))
+		return LeafOf("idle", FileGlyph("/etc/idle", "idle"), FileGlyph("/etc/too", "too"))
 	}
-	h.mustApply(t, scrollOf(idle()))
-	failing := leafOf("failing", fileGlyph("/etc/one", "1"), service("web", "state", "stopped"), service("plain", "state", "running"),
-		service("fail", "state", "running"), fileGlyph("/etc/two", "2"))
+	h.MustApply(t, ScrollOf(idle()))
+	failing := LeafOf("failing", FileGlyph("/etc/one", "1"), Service("web", "state", "stopped"), Service("plain", "state", "running"),
+		Service("fail", "state", "running"), FileGlyph("/etc/two", "2"))
 	failing.Policy.Retry.MaxAttempts = 2
 	var many []*scrolls.Glyph
 	for _, name := range strings.Split("abcdefghijkl", "") {
-		many = append(many, fileGlyph("/etc/kept/"+name+".conf", name))
+		many = append(many, FileGlyph("/etc/kept/"+name+".conf", name))
 	}
-	kept := leafOf("kept", append(many, service("false", "state", "running"), fileGlyph("/etc/three", "3"))...)
+	kept := LeafOf("kept", append(many, Service("false", "state", "running"), FileGlyph("/etc/three", "3"))...)
 	kept.Policy.OnExhaust, kept.Policy.Retry.MaxAttempts = "keep", 1
-	good := leafOf("good", fileGlyph("/etc/good", "good"), fileGlyph("/etc/found", "found"), fileGlyph("/etc/idle", "idle"))
+	good := LeafOf("good", FileGlyph("/etc/good", "good"), FileGlyph("/etc/found", "found"), FileGlyph("/etc/idle", "idle"))
 	good.Glyphs = good.Glyphs[:2]
-	r, err := h.apply(scrollOf(idle(), good, failing, kept), "run")
+	r, err := h.Apply(ScrollOf(idle(), good, failing, kept), "run")
 	if err != nil || r.Outcome != "partial" {
 		t.Fatalf("%v %+v", err, r)
 	}
@@ -119,17 +120,17 @@ func TestAFailureHoldsItsDiagnosticsApart(t *testing.T) {
 // The glyphs of a leaf are counted once each, and a leaf that holds none is no leaf with
 // nothing to do.
 func TestTheReportCountsEachGlyphOnce(t *testing.T) {
-	h := hostWith(t, map[string]string{"/etc/so": "x"})
-	h.mustApply(t, scrollOf(leafOf("old", fileGlyph("/etc/a", "x"))))
-	kept := leafOf("kept", fileGlyph("/etc/b", "x"), fileGlyph("/etc/so", "x"), fileGlyph("/etc/a", "x"))
+	h := HostWith(t, map[string]string{"/etc/so": "x"})
+	h.MustApply(t, ScrollOf(LeafOf("old", FileGlyph("/etc/a", "x"))))
+	kept := LeafOf("kept", FileGlyph("/etc/b", "x"), FileGlyph("/etc/so", "x"), FileGlyph("/etc/a", "x"))
 	kept.Policy.OnExhaust, kept.Policy.Retry.MaxAttempts = "keep", 1
-	kept.Checks = []*scrolls.Glyph{commandCheck("false")}
-	report, err := h.apply(scrollOf(kept), "run")
+	kept.Checks = []*scrolls.Glyph{CommandCheck("false")}
+	report, err := h.Apply(ScrollOf(kept), "run")
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := text(t, report)
-	says(t, text, "kept: it failed; what it had done stays: 1 created; 1 only recorded, 1 unchanged")
+	text := ReportText(t, report)
+	Says(t, text, "kept: it failed; what it had done stays: 1 created; 1 only recorded, 1 unchanged")
 	if strings.Contains(text, "other leaf") {
 		t.Errorf("it counts a leaf that is gone:\n%s", text)
 	}
@@ -200,22 +201,22 @@ func TestUnitsThatATriggerToldInVain(t *testing.T) {
 		{"check", "docker.service  reloaded, and again after units was rolled back", 2},
 		{"glyph", "docker.service  reloaded after units was rolled back, to read the old files", 1},
 	} {
-		h := newUnitHost(t)
-		h.ctl("start", "docker.service")
-		glyphs := []*scrolls.Glyph{fileGlyph("/etc/daemon.json", "{}"), service("docker", "reload_on", []any{"file:/etc/daemon.json"})}
+		h := NewUnitHost(t)
+		h.Ctl("start", "docker.service")
+		glyphs := []*scrolls.Glyph{FileGlyph("/etc/daemon.json", "{}"), Service("docker", "reload_on", []any{"file:/etc/daemon.json"})}
 		if c.fails == "glyph" {
-			glyphs = append(glyphs, service("fail", "state", "running"))
+			glyphs = append(glyphs, Service("fail", "state", "running"))
 		}
-		leaf := leafOf("units", glyphs...)
+		leaf := LeafOf("units", glyphs...)
 		leaf.Policy.Retry.MaxAttempts = 1
 		if c.fails == "check" {
-			leaf.Checks = []*scrolls.Glyph{commandCheck("false")}
+			leaf.Checks = []*scrolls.Glyph{CommandCheck("false")}
 		}
-		r, err := h.apply(scrollOf(leaf), "run")
+		r, err := h.Apply(ScrollOf(leaf), "run")
 		if err != nil || r.Outcome != apply.RolledBack {
 			t.Fatalf("%v %+v", err, r)
 		}
-		says(t, text(t, r), c.want)
+		Says(t, ReportText(t, r), c.want)
 		if n := h.Called("reload", "docker.service"); n != c.reloads {
 			t.Errorf("%s: %d reloads, want %d", c.fails, n, c.reloads)
 		}

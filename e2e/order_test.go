@@ -55,6 +55,10 @@ var testPackages = map[string][]string{
 	"golem/e2e/steady":        nil,
 	"golem/reconcilers/fake":  nil,
 	"golem/reconcilers/suite": {"golem/e2e/steady", "golem/reconcilers/fake", "golem/reconcilers/port", "golem/reconcilers/host", "golem/state", "golem/scrolls"},
+	"golem/reconcilers/suite/applytest": {
+		"golem/e2e/steady", "golem/reconcilers/fake", "golem/apply", "golem/plan", "golem/reconcilers", "golem/reconcilers/port", "golem/reconcilers/host",
+		"golem/state", "golem/scrolls",
+	},
 }
 
 func placeOf(pkg string) int {
@@ -195,9 +199,10 @@ func TestTestPackagesImportOnlyWhatTheyMay(t *testing.T) {
 
 // TestRandomTestsDrawTheSameAtEveryRun: one that draws something new may fail where nothing was changed.
 func TestRandomTestsDrawTheSameAtEveryRun(t *testing.T) {
+	isSuite := func(name string) bool { return strings.HasPrefix(name, "golem/reconcilers/suite") }
 	eachPackage(t, func(p golemPackage) {
 		imports := slices.Concat(p.TestImports, p.XTestImports)
-		if slices.Contains(imports, "pgregory.net/rapid") && !slices.Contains(imports, "golem/e2e/steady") && !slices.Contains(imports, "golem/reconcilers/suite") {
+		if slices.Contains(imports, "pgregory.net/rapid") && !slices.Contains(imports, "golem/e2e/steady") && !slices.ContainsFunc(imports, isSuite) {
 			t.Errorf("the tests of %s draw by chance, and import neither golem/e2e/steady nor golem/reconcilers/suite", p.ImportPath)
 		}
 	})

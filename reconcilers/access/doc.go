@@ -25,6 +25,6 @@
 //
 // # Tests
 //
-// The deep tests are apply/law_access_test.go, where random grants, modes and files meet on one
+// The deep tests are law_test.go, where random grants, modes and files meet on one
 // path, and e2e/machine_access_test.go.
 package access

@@ -22,6 +22,6 @@
 //
 // # Tests
 //
-// The deep tests are apply/law_archives_test.go, where random archives follow each other, and
+// The deep tests are law_test.go, where random archives follow each other, and
 // e2e/machine_archive_test.go.
 package archives

@@ -32,6 +32,6 @@
 //
 // # Tests
 //
-// The deep tests are apply/law_containers_test.go, where random containers are applied, undone and
+// The deep tests are law_test.go, where random containers are applied, undone and
 // interrupted over fake engines, and e2e/machine_container_test.go with real ones.
 package containers

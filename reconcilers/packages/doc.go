@@ -32,7 +32,7 @@
 //   - A purge runs no removal script that might delete data, unless the glyph says so
 //     (postrm.go). A configuration file that somebody changed is kept in the journal first.
 //
-// The deep tests are the laws of packages in golem/apply, which draw scrolls and archives at
+// The deep tests are the laws in law_test.go, which draw scrolls and archives at
 // random and run them on the simulated apt and dpkg of reconcilers/fake. The tests of apt in
 // golem/e2e run the real ones on a booted host.
 package packages

@@ -30,5 +30,5 @@
 //
 // # Tests
 //
-// The deep tests of whole turns are apply/law_compose_test.go and apply/law_test.go.
+// The deep tests of whole turns are law_compose_test.go and law_test.go.
 package paths

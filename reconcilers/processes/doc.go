@@ -13,5 +13,5 @@
 // undo a process is to remove it. A unit stops by the file that it was started with, then
 // files change, and only then units start.
 //
-// Its deep tests are conformance_test.go, and the laws in apply/law_units_test.go.
+// Its deep tests are conformance_test.go, and the laws in units/law_test.go.
 package processes

@@ -1,0 +1,385 @@
+package accounts_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+	"pgregory.net/rapid"
+
+	"golem/apply"
+	"golem/plan"
+	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// printUsers is the fingerprint, without the times of what the tools rewrite, which tell their
+// text instead.
+func printUsers(h *UserHost, t Tester) map[string]string {
+	prints := h.Fingerprint(t, true)
+	for name, text := range prints {
+		if accountFile.MatchString(name) {
+			content, err := os.ReadFile(h.RootDir + name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			prints[name] = clockTime.ReplaceAllString(text, "") + "\n" + string(content)
+		}
+	}
+	return prints
+}
+
+var (
+	accountFile = regexp.MustCompile(`^/etc/(passwd|shadow|group|gshadow|subuid|subgid)$`)
+	clockTime   = regexp.MustCompile(` mtime [0-9]+`)
+)
+
+// drawUserScroll draws users, groups and files that belong to them, in one leaf or two.
+func drawUserScroll(t *rapid.T) *scrolls.Scroll {
+	one, two := LeafOf("one"), LeafOf("two")
+	add := func(g *scrolls.Glyph) {
+		leaf := one
+		if rapid.Bool().Draw(t, "leaf of "+string(g.Key)) {
+			leaf = two
+		}
+		g.Leaf = leaf.Path
+		leaf.Glyphs = append(leaf.Glyphs, g)
+	}
+	groups := []any{"sudo", "users"}
+	if rapid.Bool().Draw(t, "declares crew") {
+		g := Glyph("group", scrolls.Attrs{"name": "crew"})
+		g.Leaf = one.Path
+		one.Glyphs = append(one.Glyphs, g)
+		groups = append(groups, "crew")
+	}
+	var there []any
+	for i, name := range []string{"ada", "bob", "cat", "dan"} {
+		if rapid.IntRange(0, 2).Draw(t, "declares "+name) == 0 {
+			continue
+		}
+		there = append(there, name)
+		add(Glyph("user", drawUserAttrs(t, name, 600+i, groups)))
+	}
+	for _, p := range []string{"/srv/x", "/srv/deep/y", "/home/ada/notes", "/home/cat/.profile", "/home/cat/.config/deep/z"} {
+		// What stands in the place of the skeleton's goes with its user: it would be found
+		// otherwise if it came before.
+		if p == "/home/cat/.profile" && !slices.Contains(there, any("cat")) {
+			continue
+		}
+		if rapid.IntRange(0, 2).Draw(t, p) == 0 {
+			a := scrolls.Attrs{"path": p, "content": rapid.SampledFrom([]string{"", "x\n"}).Draw(t, "content")}
+			if len(there) > 0 && rapid.Bool().Draw(t, "owned") {
+				a["owner"] = rapid.SampledFrom(there).Draw(t, "owner")
+			}
+			if rapid.Bool().Draw(t, "grouped") {
+				a["group"] = rapid.SampledFrom(groups).Draw(t, "group")
+			}
+			g := Glyph("file", a)
+			g.Leaf = two.Path
+			two.Glyphs = append(two.Glyphs, g)
+		}
+	}
+	leaves := slices.DeleteFunc([]*scrolls.Leaf{one, two}, func(l *scrolls.Leaf) bool { return len(l.Glyphs) == 0 })
+	return ScrollOf(leaves...)
+}
+
+func drawUserAttrs(t *rapid.T, name string, uid int, groups []any) scrolls.Attrs {
+	if rapid.IntRange(0, 6).Draw(t, name+" absent") == 0 {
+		return scrolls.Attrs{"name": name, "ensure": "absent"}
+	}
+	a := scrolls.Attrs{"name": name, "uid": json.Number(fmt.Sprint(uid))}
+	maybe := func(attr string, values ...any) {
+		if i := rapid.IntRange(-len(values), len(values)-1).Draw(t, name+" "+attr); i >= 0 {
+			a[attr] = values[i]
+		}
+	}
+	maybe("comment", "one", "two")
+	maybe("shell", "/bin/sh", "/bin/bash")
+	maybe("groups", []any{}, groups[:1], groups[1:], groups)
+	if a["groups"] != nil {
+		maybe("exclusive", true)
+	}
+	maybe("expires", "2031-12-31")
+	maybe("locked", true)
+	maybe("password", "$6$salt$hash")
+	if name == "dan" {
+		a["home"] = "/srv/deep/homes/dan" // below what golem makes on the way
+	}
+	if name == "cat" { // whose home golem makes
+		maybe("authorized_keys", []any{LawKeyText + "one"}, []any{LawKeyText + "one", LawKeyText + "two"})
+	}
+	return a
+}
+
+// runUsers applies a scroll; what is refused, or rolled back, must leave no trace.
+func runUsers(h *UserHost, t *rapid.T, s *scrolls.Scroll) bool {
+	t.Logf("apply %s", Describe(s))
+	was := printUsers(h, t)
+	r, err := h.Apply(s, "run")
+	var wrong *scrolls.Diagnostics
+	switch {
+	case errors.As(err, &wrong):
+		if diff := Compare(was, printUsers(h, t)); diff != "" {
+			t.Fatalf("refused, and changed:\n%v\n%s", err, diff)
+		}
+		return false
+	case err != nil || r.Partial():
+		t.Fatalf("%v %+v\n%s", err, Failures(r), PlanText(t, r.Plan))
+	}
+	if again, err := h.Apply(s, "run"); err != nil || !again.Plan.Empty() {
+		t.Fatalf("a second run finds something to do: %v\n%s", err, PlanText(t, again.Plan))
+	}
+	return true
+}
+
+func sameUsers(h *UserHost, t Tester, what string, want map[string]string) {
+	if diff := Compare(want, printUsers(h, t)); diff != "" {
+		t.Fatalf("%s:\n%s", what, diff)
+	}
+}
+
+func TestLawUsersExactReturn(t *testing.T) {
+	UserLaw(t, func(t *rapid.T) {
+		h := NewUserHost(t)
+		defer h.Remove()
+		if err := DrawUsers(t)(h); err != nil {
+			t.Fatal(err)
+		}
+		found := printUsers(h, t)
+		for range rapid.IntRange(1, 3).Draw(t, "runs") {
+			runUsers(h, t, drawUserScroll(t))
+		}
+		runUsers(h, t, nil)
+		sameUsers(h, t, "destroy did not give the host back", found)
+		h.CheckJournal(t)
+	})
+}
+
+func TestLawUsersDependOnTheLastScrollAlone(t *testing.T) {
+	UserLaw(t, func(t *rapid.T) {
+		before := DrawUsers(t)
+		a, b := NewUserHost(t), NewUserHost(t)
+		defer a.Remove()
+		defer b.Remove()
+		if err := errors.Join(before(a), before(b)); err != nil {
+			t.Fatal(err)
+		}
+		for range rapid.IntRange(1, 2).Draw(t, "runs") {
+			runUsers(a, t, drawUserScroll(t))
+		}
+		last := drawUserScroll(t)
+		if !runUsers(a, t, last) || !runUsers(b, t, last) {
+			t.Skip("refused")
+		}
+		if diff := Compare(anyOrder(printUsers(b, t)), anyOrder(printUsers(a, t))); diff != "" {
+			t.Fatalf("what came before it shows:\n%s", diff)
+		}
+	})
+}
+
+// anyOrder is a fingerprint in which lines and members of the account files have no order:
+// who came first stands first.
+func anyOrder(prints map[string]string) map[string]string {
+	for name, text := range prints {
+		switch {
+		case accountFile.MatchString(name):
+			lines := strings.Split(text, "\n")[1:]
+			for i, line := range lines {
+				if f := strings.Split(line, ":"); len(f) == 4 {
+					list := strings.Split(f[3], ",")
+					slices.Sort(list)
+					lines[i] = strings.Join(append(f[:3], strings.Join(list, ",")), ":")
+				}
+			}
+			slices.Sort(lines)
+			prints[name] = strings.Join(lines, "\n")
+		default:
+			prints[name] = clockTime.ReplaceAllString(text, "")
+		}
+	}
+	return prints
+}
+
+// What somebody does to a user beside golem stays when golem's part goes.
+func TestLawUsersHumansBetween(t *testing.T) {
+	UserLaw(t, func(t *rapid.T) {
+		h := NewUserHost(t)
+		defer h.Remove()
+		before := DrawUsers(t)
+		if err := before(h); err != nil {
+			t.Fatal(err)
+		}
+		twin := NewUserHost(t)
+		defer twin.Remove()
+		if err := before(twin); err != nil {
+			t.Fatal(err)
+		}
+		if !runUsers(h, t, drawUserScroll(t)) {
+			t.Skip("refused")
+		}
+		for _, host := range []*UserHost{h, twin} {
+			for _, argv := range [][]string{{"groupadd", "--gid", "900", "theirs"}, {"useradd", "--system", "--uid", "900", "--gid", "theirs", "eve"}, {"gpasswd", "--add", "eve", "sudo"}, {"gpasswd", "--add", "root", "theirs"}} {
+				if a, _, err := host.Accounts.Run(argv...); err != nil || a.Code != 0 {
+					t.Fatal(a.Err, err)
+				}
+			}
+		}
+		runUsers(h, t, drawUserScroll(t))
+		runUsers(h, t, nil)
+		if diff := Compare(anyOrder(printUsers(twin, t)), anyOrder(printUsers(h, t))); diff != "" {
+			t.Fatalf("a human's part is gone, or golem's is not:\n%s", diff)
+		}
+	})
+}
+
+// killedAt applies a scroll with a golem that dies at its n-th change, or at the n-th file
+// that a tool writes, with the tool; or whose tool dies there alone. It says where; "" if
+// the run ended before.
+func killedAt(h *UserHost, t Tester, s *scrolls.Scroll, n int, way string) (at string) {
+	host, err := theHost.OpenHost(h.RootDir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer host.Close()
+	h.Arrange(host)
+	calls, armed := 0, false
+	strike := func(what string) {
+		if calls++; armed && calls == n {
+			at = way + ": " + what
+			panic(Death{At: what})
+		}
+	}
+	so := state.Options{Root: h.RootDir}
+	if way != "tool" {
+		host.Fault = func(op, path string) error { strike(op + " " + path); return nil }
+		so.Fault = func(op string) error { strike("journal " + op); return nil }
+		h.Accounts.Step = func(file string) error { strike("tool " + file); return nil }
+	} else {
+		h.Accounts.Step = func(file string) error {
+			if calls++; calls == n {
+				at = way + ": " + file
+				return errors.New("signal: killed")
+			}
+			return nil
+		}
+	}
+	journal, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), so)
+	if err != nil {
+		t.Fatal(err)
+	}
+	calls, armed = 0, true
+	defer func() {
+		armed, h.Accounts.Step = false, nil
+		why := recover()
+		if _, ours := why.(Death); why != nil && !ours {
+			panic(why)
+		}
+		_ = journal.Close() // as the kernel does
+	}()
+	_, _ = apply.Run(context.Background(), apply.Options{
+		Scroll: s, Lineage: "run", Journal: journal, Host: host, HostName: "law", Destroy: s == nil,
+		Approve: func(*plan.Plan) (bool, error) { return true, nil },
+	})
+	return at
+}
+
+func TestLawUsersCrash(t *testing.T) {
+	UserLaw(t, func(t *rapid.T) {
+		h := NewUserHost(t)
+		defer h.Remove()
+		if err := DrawUsers(t)(h); err != nil {
+			t.Fatal(err)
+		}
+		found := printUsers(h, t)
+		runUsers(h, t, drawUserScroll(t))
+		second := drawUserScroll(t)
+		if rapid.IntRange(0, 2).Draw(t, "destroy") == 0 {
+			second = nil
+		}
+		at := killedAt(h, t, second, rapid.IntRange(1, 60).Draw(t, "n"), rapid.SampledFrom([]string{"golem", "tool"}).Draw(t, "way"))
+		t.Logf("%s: killed at %s", Describe(second), at)
+		runUsers(h, t, second)
+		runUsers(h, t, nil)
+		sameUsers(h, t, "destroy after "+at+" did not give the host back", found)
+		h.CheckJournal(t)
+	})
+}
+
+// A failure at every single change leaves a leaf as it was, or as it is to be.
+func TestLawUsersFailure(t *testing.T) {
+	UserLaw(t, func(t *rapid.T) {
+		h := NewUserHost(t)
+		defer h.Remove()
+		if err := DrawUsers(t)(h); err != nil {
+			t.Fatal(err)
+		}
+		found := printUsers(h, t)
+		runUsers(h, t, drawUserScroll(t))
+		next := drawUserScroll(t)
+		for _, leaf := range next.Leaves {
+			leaf.Policy.Retry.MaxAttempts = 1
+		}
+		calls, n := 0, rapid.IntRange(1, 60).Draw(t, "n")
+		fault := rapid.SampledFrom([]error{unix.EIO, unix.ENOSPC}).Draw(t, "fault")
+		r, err := h.ApplyWith(next, "run", func(op, path string) error {
+			if calls++; calls == n && !strings.HasPrefix(op, "journal") {
+				t.Logf("%v at %s %s", fault, op, path)
+				return fault
+			}
+			return nil
+		})
+		t.Logf("%v %+v", err, Failures(r))
+		runUsers(h, t, next)
+		runUsers(h, t, nil)
+		sameUsers(h, t, "destroy did not give the host back", found)
+		h.CheckJournal(t)
+	})
+}
+
+// A user that waits for the last wave stays where its leaf failed.
+func TestUserOfALeafThatFailedStays(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root gives files to others")
+	}
+	h := NewUserHost(t)
+	defer h.Remove()
+	user := Glyph("user", scrolls.Attrs{"name": "ada"})
+	owned := Glyph("file", scrolls.Attrs{"path": "/srv/hers", "content": "x", "owner": "ada"})
+	if _, err := h.Apply(ScrollOf(LeafOf("accounts", user), LeafOf("files", owned)), "run"); err != nil {
+		t.Fatal(err)
+	}
+	next := LeafOf("accounts", FileGlyph("/srv/other", "x"))
+	next.Policy.Retry.MaxAttempts = 1
+	r, err := h.ApplyWith(ScrollOf(next, LeafOf("files", FileGlyph("/srv/more", "x"))), "run", func(op, path string) error {
+		if path == "/srv/other" {
+			return unix.EIO
+		}
+		return nil
+	})
+	if err != nil || !r.Partial() {
+		t.Fatalf("%v %s", err, r.Outcome)
+	}
+	if !strings.Contains(PlanText(t, r.Plan), "user:ada") {
+		t.Fatalf("the plan does not have ada go:\n%s", PlanText(t, r.Plan))
+	}
+	passwd, err := os.ReadFile(h.RootDir + "/etc/passwd")
+	if err != nil || !strings.Contains(string(passwd), "ada:") {
+		t.Fatalf("ada is gone, though her leaf failed: %v\n%s", err, passwd)
+	}
+	if _, err := h.Apply(nil, "run"); err != nil {
+		t.Fatal(err)
+	}
+	if passwd, err = os.ReadFile(h.RootDir + "/etc/passwd"); err != nil || strings.Contains(string(passwd), "ada:") {
+		t.Fatalf("ada is still there: %v\n%s", err, passwd)
+	}
+}

@@ -1,0 +1,70 @@
+package containers_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
+)
+
+// An engine that is too old, hangs or answers nonsense costs its own leaf, soon and with one clear message. Nothing of the leaf
+// is left, and the others go on.
+func TestAnEngineThatIsNoUseCostsItsLeafAlone(t *testing.T) {
+	for _, c := range []struct{ verb, says, why string }{
+		{"version", "2.2.1", "podman 2.2 is on this host, and golem needs 3.0 or a later one"},
+		{"version", "what?", `ask podman for its version: it answered "what?"`},
+		{"version", "", "still running after 30s"},
+		{"ps", "what?", "ask podman for its containers: invalid character"},
+		{"ps", "", "still running after 30s"},
+		{"create", "", "make the container web: run podman: still running after 7s"},
+		{"start", "", "start the container web: run podman: still running after 7s"},
+	} {
+		t.Run(c.verb+" "+c.says, func(t *testing.T) {
+			h := NewPodHost(t)
+			found := h.Less()
+			arrange, lost := h.Arrange, time.Duration(0)
+			h.Arrange = func(host *theHost.Host) {
+				arrange(host)
+				run := host.Exec
+				host.Exec = func(ctx context.Context, cmd theHost.Command) (theHost.Output, error) {
+					if cmd.Argv[0] != "podman" || !slices.Contains(cmd.Argv, c.verb) {
+						return run(ctx, cmd)
+					}
+					if c.says != "" {
+						return theHost.Output{Stdout: []byte(c.says)}, nil
+					}
+					lost += cmd.Timeout
+					return theHost.Output{}, &theHost.CommandError{Argv: cmd.Argv, Code: -1, Err: fmt.Errorf("still running after %s", cmd.Timeout)}
+				}
+			}
+			one, two := LeafOf("one", FileGlyph("/first", "x"), Container("web", "app:1")), LeafOf("two", FileGlyph("/second", "x"))
+			one.Policy.Timeout, one.Policy.Retry.MaxAttempts = 7*time.Second, 1
+			r, err := h.Apply(ScrollOf(one, two), "run")
+			said := fmt.Sprint(err)
+			if err == nil {
+				said = ReportText(t, r)
+			}
+			said = strings.ToLower(strings.Join(strings.Fields(said), " "))
+			if strings.Count(said, c.why) != 1 {
+				t.Errorf("it says %d times %q:\n%s", strings.Count(said, c.why), c.why, said)
+			}
+			if lost > time.Minute {
+				t.Errorf("it waited for %s", lost)
+			}
+			if _, err := os.Lstat(filepath.Join(h.RootDir, "first")); !os.IsNotExist(err) {
+				t.Errorf("the leaf's file is there: %v", err)
+			}
+			if _, err := os.Lstat(filepath.Join(h.RootDir, "second")); err != nil && c.says != "2.2.1" { // a mistake of the scroll's stops all
+				t.Errorf("the other leaf's file: %v", err)
+			}
+			h.Same("after all", found)
+		})
+	}
+}

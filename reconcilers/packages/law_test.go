@@ -1,0 +1,268 @@
+package packages_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"golem/apply"
+	"golem/plan"
+	"golem/reconcilers/fake"
+	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// packagesSettled fails unless a second apply finds nothing to do, and starts no apt to learn it.
+func packagesSettled(h *PkgHost, t *rapid.T, s *scrolls.Scroll, lineage string) {
+	before, runs := h.Print(t), len(h.Machine.Runs)
+	report, err := h.Apply(s, lineage)
+	if err != nil {
+		t.Fatalf("apply again %s: %v", Describe(s), err)
+	}
+	if !report.Plan.Empty() {
+		t.Fatalf("a second apply of %s finds something to do: %s", Describe(s), Changes(report))
+	}
+	if diff := Compare(before, h.Print(t)); diff != "" || len(h.Machine.Runs) != runs {
+		t.Fatalf("a second apply changed the host:\n%s", diff)
+	}
+}
+
+// TestLawPackagesExactReturn: whatever scrolls were applied, destroy gives the host's
+// packages back: which are there, their versions, marks and holds.
+func TestLawPackagesExactReturn(t *testing.T) {
+	TryLaw(t, 4, func(t *rapid.T) {
+		h := NewPkgHost(t)
+		defer h.Remove()
+		h.DrawPackages(t, false)
+		found := h.Print(t)
+		t.Logf("found: %v", found)
+		for _, p := range h.Machine.Archive {
+			t.Logf("archive: %+v", *p)
+		}
+		for range rapid.IntRange(1, 4).Draw(t, "scrolls") {
+			s := h.DrawPackageScroll(t, "law", Everything)
+			if !h.RunChecked(t, s, "law") {
+				packagesSettled(h, t, s, "law")
+			}
+		}
+		h.RunChecked(t, nil, "law")
+		if diff := Compare(h.Less(found), h.Print(t)); diff != "" {
+			t.Fatalf("destroy did not give the host back:\n%s", diff)
+		}
+		h.CheckJournal(t)
+	})
+}
+
+// copyOf is another host with the same packages.
+func copyOf(h *PkgHost, t Tester) *PkgHost {
+	c := NewPkgHost(t)
+	data, err := json.Marshal(h.Machine)
+	if err == nil {
+		c.Machine = &fake.Machine{}
+		err = json.Unmarshal(data, c.Machine)
+		c.Machine.Root = c.RootDir
+	}
+	prints, more := h.Machine.Print()
+	for name, text := range prints {
+		if strings.HasPrefix(name, "/") {
+			more = errors.Join(more, os.MkdirAll(filepath.Dir(c.RootDir+name), 0o755), os.WriteFile(c.RootDir+name, []byte(text), 0o644))
+		}
+	}
+	if err := errors.Join(err, more, c.Machine.Save()); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// TestLawPackagesPathIndependence: the packages after S1 … Sn are those after Sn alone,
+// where no dependency leaves a choice.
+func TestLawPackagesPathIndependence(t *testing.T) {
+	TryLaw(t, 4, func(t *rapid.T) {
+		long := NewPkgHost(t)
+		defer long.Remove()
+		long.DrawPackages(t, true)
+		short := copyOf(long, t)
+		defer short.Remove()
+		for _, p := range long.Machine.Archive {
+			t.Logf("archive: %+v", *p)
+		}
+		t.Logf("found: %v", long.Print(t))
+		for range rapid.IntRange(1, 3).Draw(t, "scrolls before") {
+			long.RunChecked(t, long.DrawPackageScroll(t, "law", Everything), "law")
+		}
+		last := long.DrawPackageScroll(t, "law", Everything)
+		if long.RunChecked(t, last, "law") || short.RunChecked(t, last, "law") {
+			return
+		}
+		maps.Copy(long.Stays, short.Stays)
+		short.Stays = long.Stays
+		if diff := Compare(short.Print(t), long.Print(t)); diff != "" {
+			t.Fatalf("the way there shows:\n%s", diff)
+		}
+	})
+}
+
+// TestLawPackagesTwoLineages: two scrolls on one host, applied and destroyed in any
+// order: what one brought along and the other needs stays until neither does.
+func TestLawPackagesTwoLineages(t *testing.T) {
+	TryLaw(t, 4, func(t *rapid.T) {
+		h := NewPkgHost(t)
+		defer h.Remove()
+		h.DrawPackages(t, false)
+		found := h.Print(t)
+		for _, p := range h.Machine.Archive {
+			t.Logf("archive: %+v", *p)
+		}
+		t.Logf("found: %v", found)
+		names := []string{"even", "odd"}
+		for range rapid.IntRange(2, 6).Draw(t, "runs") {
+			who := rapid.IntRange(0, 1).Draw(t, "lineage")
+			s := h.DrawPackageScroll(t, names[who], func(i int) bool { return i%2 == who })
+			if rapid.IntRange(0, 3).Draw(t, "destroy") == 0 {
+				s = nil
+			}
+			if !h.RunChecked(t, s, names[who]) && s != nil {
+				packagesSettled(h, t, s, names[who])
+			}
+		}
+		for _, who := range rapid.Permutation([]int{0, 1}).Draw(t, "last") {
+			h.RunChecked(t, nil, names[who])
+		}
+		if diff := Compare(h.Less(found), h.Print(t)); diff != "" {
+			t.Fatalf("destroying both did not give the host back:\n%s", diff)
+		}
+		h.CheckJournal(t)
+	})
+}
+
+// killedAt applies a scroll with a golem that dies at its n-th change, or dies with an
+// apt that dies at the n-th part of its work, or sees apt die there. It says where; ""
+// if the run ended before.
+func killedAt(h *PkgHost, t *rapid.T, s *scrolls.Scroll, n int, way string) (at string) {
+	host, err := theHost.OpenHost(h.RootDir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer host.Close()
+	h.Arrange(host)
+	calls, armed := 0, false
+	strike := func(what string) {
+		if !armed {
+			return
+		}
+		if calls++; calls == n {
+			at = way + ": " + what
+			panic(Death{At: what})
+		}
+	}
+	so := state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second}
+	switch way {
+	case "golem":
+		host.Fault = func(op, path string) error { strike(op + " " + path); return nil }
+		so.Fault = func(op string) error { strike("journal " + op); return nil }
+	case "golem and apt":
+		h.Machine.Step = func(what string) error { strike(what); return nil }
+	case "apt":
+		h.Machine.Step = func(what string) error {
+			if calls++; calls == n {
+				at = way + ": " + what
+				return errors.New("signal: killed")
+			}
+			return nil
+		}
+	}
+	journal, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), so)
+	if err != nil {
+		t.Fatal(err)
+	}
+	armed = true
+	defer func() {
+		armed = false
+		h.Machine.Step = nil
+		why := recover()
+		if _, ours := why.(Death); why != nil && !ours {
+			panic(why)
+		}
+		_ = journal.Close() // as the kernel does
+		if err := h.Machine.Save(); err != nil {
+			t.Fatal(err)
+		}
+	}()
+	_, _ = apply.Run(context.Background(), apply.Options{
+		Scroll: s, Lineage: "law", Journal: journal, Host: host, HostName: "law", Destroy: s == nil,
+		Approve: func(*plan.Plan) (bool, error) { return true, nil },
+	})
+	return at
+}
+
+// TestLawPackagesCrash: golem, or apt under it, is killed at any point of a run. The next
+// run takes the leaf in flight back and goes on; in the end the host is as if nothing had
+// happened, and destroy gives it back.
+func TestLawPackagesCrash(t *testing.T) {
+	TryLaw(t, 4, func(t *rapid.T) {
+		h := NewPkgHost(t)
+		defer h.Remove()
+		h.DrawPackages(t, false)
+		found := h.Print(t)
+		for _, p := range h.Machine.Archive {
+			t.Logf("archive: %+v", *p)
+		}
+		t.Logf("found: %v", found)
+		first := h.DrawPackageScroll(t, "law", Everything)
+		h.RunChecked(t, first, "law")
+		second := h.DrawPackageScroll(t, "law", Everything)
+		if rapid.IntRange(0, 3).Draw(t, "destroy") == 0 {
+			second = nil
+		}
+		before := h.Print(t)
+		n := rapid.IntRange(1, 18).Draw(t, "n")
+		at := killedAt(h, t, second, n, rapid.SampledFrom([]string{"golem", "golem and apt", "apt"}).Draw(t, "way"))
+		t.Logf("%s: killed at %s\n%s", Describe(second), at, strings.Join(RunsOf(h.Machine), "\n"))
+		if at == "" {
+			return // refused, or done before
+		}
+		mustRecover(h, t, before)
+		if !h.RunChecked(t, second, "law") && second != nil {
+			packagesSettled(h, t, second, "law")
+		}
+		h.RunChecked(t, nil, "law")
+		if diff := Compare(h.Less(found), h.Print(t)); diff != "" {
+			t.Fatalf("destroy did not give the host back:\n%s", diff)
+		}
+		h.CheckJournal(t)
+	})
+}
+
+// mustRecover settles the interrupted run. Where its first leaf was in flight, the host is
+// what it was before.
+func mustRecover(h *PkgHost, t *rapid.T, before map[string]string) {
+	host, err := theHost.OpenHost(h.RootDir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer host.Close()
+	h.Arrange(host)
+	journal, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := apply.Recover(context.Background(), apply.Options{Journal: journal, Host: host, HostName: "law"})
+	if err := errors.Join(err, journal.Close()); err != nil {
+		t.Fatalf("recover: %v\n%s", err, strings.Join(RunsOf(h.Machine), "\n"))
+	}
+	if r != nil && len(r.Leaves) == 1 && r.Leaves[0].Outcome == apply.RolledBack && r.Leaves[0].Leaf != plan.WaveLeaf {
+		if diff := Compare(h.Less(before), h.Print(t)); diff != "" {
+			t.Fatalf("recovery did not give the host back:\n%s\n%s", diff, strings.Join(RunsOf(h.Machine), "\n"))
+		}
+	}
+}

@@ -1,0 +1,194 @@
+package packages_test
+
+import (
+	"context"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"golem/plan"
+	"golem/reconcilers/fake"
+	theHost "golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// TestPackagesGoBackWhicheverWay: whatever stands in the way of one step of the way back, a
+// destroy is not refused, and the host is as it was found.
+func TestPackagesGoBackWhicheverWay(t *testing.T) {
+	cases := []struct {
+		name    string
+		archive []*fake.Package
+		there   []string
+		ways    [][]string
+		// between is what is on the host before the destroy.
+		between map[string]string
+	}{
+		{
+			name:    "what needs the newer version is taken back after it",
+			archive: []*fake.Package{Pkg("p1", "1.0"), Pkg("p1", "2.0"), Pkg("p3", "2.0", "depends p1 (>= 2.0)")},
+			there:   []string{"p1=1.0"},
+			ways:    [][]string{{"p3", "p1"}},
+		}, {
+			name:    "what apt never removes by itself stays when its package needs it no more, and goes with that",
+			archive: []*fake.Package{Pkg("kernel-a", "1.0"), Pkg("p1", "1.0", "depends kernel-a"), Pkg("p1", "2.0")},
+			ways:    [][]string{{"p1=1.0"}, {"p1=2.0"}},
+			between: map[string]string{"package p1": "install installed 2.0", "package kernel-a": "install installed 1.0 auto"},
+		}, {
+			name:    "what needs the newer version is still declared",
+			archive: []*fake.Package{Pkg("p1", "1.0"), Pkg("p1", "2.0"), Pkg("p3", "2.0", "depends p1 (>= 2.0)")},
+			there:   []string{"p1=1.0"},
+			ways:    [][]string{{"p3", "p1"}, {"p3"}},
+			between: map[string]string{"package p1": "install installed 2.0 auto", "package p3": "install installed 2.0"},
+		}, {
+			name: "what had made way comes back in the older version, which does not go with what golem brought",
+			archive: []*fake.Package{
+				Pkg("p1", "1.0"), Pkg("p1", "2.0", "conflicts mta"), Pkg("p5", "1.0", "provides mta"), Pkg("p5", "2.0"),
+			},
+			there: []string{"p1=1.0", "p5=1.0"},
+			ways:  [][]string{{"p1=2.0"}, {"p1=2.0", "c/", "p5"}},
+		}, {
+			name:    "a package that golem dropped and that comes back as another's keeps what it needs",
+			archive: []*fake.Package{Pkg("p1", "1.0"), Pkg("p2", "1.0", "depends p1"), Pkg("p3", "1.0", "recommends p2")},
+			ways:    [][]string{{"c/", "p1", "b/", "p2"}, {"b/", "p3", "c/"}},
+			between: map[string]string{"package p1": "install installed 1.0 auto", "package p2": "install installed 1.0 auto", "package p3": "install installed 1.0"},
+		}, {
+			name: "what made way for one version, and then for another package, is not blocked by the version found",
+			archive: []*fake.Package{
+				Pkg("p0", "1.0", "conflicts p1"), Pkg("p0", "2.0"), Pkg("p1", "1.0", "depends p0"), Pkg("p2", "1.0", "conflicts p1"), Pkg("p3", "1.0", "depends p2"),
+			},
+			there: []string{"p0=2.0", "p1=1.0!"},
+			ways:  [][]string{{"p0=1.0"}, {"p3", "p0"}},
+		}, {
+			name: "a version given back takes what it did without before for as long as it must",
+			archive: []*fake.Package{
+				Pkg("p0", "1.0"), Pkg("p0", "2.0"), Pkg("p2", "1.0"), Pkg("p3", "1.0", "conflicts p0"), Pkg("p3", "2.0", "depends p2 | p0"),
+			},
+			there: []string{"p0=2.0", "p3=2.0"},
+			ways:  [][]string{{"c/", "p3=1.0"}, {"b/", "p0=1.0"}},
+		},
+	}
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			h := AptHost(t, c.archive, c.there...)
+			found := h.Print(t)
+			for _, way := range c.ways {
+				h.MustApply(t, WantsOf(way...))
+			}
+			is := h.Print(t)
+			for name, want := range c.between {
+				if is[name] != want {
+					t.Errorf("between, %s is %q, not %q", name, is[name], want)
+				}
+			}
+			h.MustApply(t, nil)
+			if diff := Compare(found, h.Print(t)); diff != "" {
+				t.Errorf("destroy did not give the host back:\n%s\n%s", diff, strings.Join(RunsOf(h.Machine), "\n"))
+			}
+		})
+	}
+}
+
+// TestAPackageTakesTheDirectoriesAroundAFileAlong: a purge removes directories that golem knows as those around
+// its file. They are gone already when it is their turn, and the removal goes on.
+func TestAPackageTakesTheDirectoriesAroundAFileAlong(t *testing.T) {
+	common, fpm := Pkg("php-common", "1.0"), Pkg("php-fpm", "1.0", "depends php-common")
+	common.Conffiles = map[string]string{"/etc/php/8/mods/opcache.ini": "opcache\n"}
+	fpm.Conffiles = map[string]string{"/etc/php/8/fpm/php.ini": "ini\n"}
+	common.Makes = map[string]string{"/etc/php/8/fpm/conf.d/10-opcache.ini": "made\n"}
+	common.Postrm = "rm -rf /etc/php\n"
+	h := AptHost(t, []*fake.Package{common, fpm})
+	found := h.Print(t)
+	h.MustApply(t, ScrollOf(LeafOf("web", Glyph("apt", scrolls.Attrs{"name": "php-fpm", "purge": "true"}), FileGlyph("/etc/php/8/fpm/conf.d/90-x.ini", "x"))))
+	r := h.MustApply(t, nil)
+	if r.Partial() {
+		t.Errorf("it did not settle: %+v", Failures(r))
+	}
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s\n%s", diff, strings.Join(RunsOf(h.Machine), "\n"))
+	}
+}
+
+// A version that a stranger's package needs is not given back, and the plan says so.
+func TestAVersionThatAStrangerNeedsIsForgotten(t *testing.T) {
+	archive := []*fake.Package{Pkg("p1", "1.0"), Pkg("p1", "2.0"), Pkg("p3", "2.0", "depends p1 (>= 2.0)")}
+	h := AptHost(t, archive, "p1=1.0")
+	h.MustApply(t, WantsOf("p1=2.0"))
+	h.Machine.Install(archive[2], false)
+	if err := h.Machine.Save(); err != nil {
+		t.Fatal(err)
+	}
+	before := maps.Clone(h.Print(t))
+	report := h.MustApply(t, nil)
+	if len(report.Plan.Changes()) != 1 {
+		t.Fatalf("planned %s", Changes(report))
+	}
+	c := report.Plan.Changes()[0]
+	if c.Op != state.Remove || !strings.Contains(c.Reason, "p3 would have to go to restore version 1.0, so it stays at 2.0") || len(c.Irreversible) == 0 {
+		t.Errorf("told %+v", c)
+	}
+	before["package p1"] = "install installed 2.0 auto" // the mark is given back all the same
+	if diff := Compare(before, h.Print(t)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// A name that only a newer version of a package provides has that version come.
+func TestANameThatOnlyANewerVersionProvides(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("p0", "1.0"), Pkg("p0", "2.0", "provides role")}, "p0=1.0")
+	found := h.Print(t)
+	s := func() *scrolls.Scroll {
+		leaf := LeafOf("a", Glyph("apt", scrolls.Attrs{"name": "role"}))
+		return ScrollOf(leaf)
+	}
+	h.MustApply(t, s())
+	if is := h.Print(t)["package p0"]; is != "install installed 2.0" {
+		t.Errorf("p0 is %s", is)
+	}
+	var again *plan.Plan
+	if report := h.MustApply(t, s()); !report.Plan.Empty() {
+		again = report.Plan
+		t.Errorf("a second apply finds %+v", again.Changes())
+	}
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// What a package brought along cannot be removed. Only the scroll whose run failed at that is held up: it exits 3, and
+// the runs of others say so in one line, and do nothing about it.
+func TestAByProductThatCannotBeRemovedHoldsUpItsOwnScrollAlone(t *testing.T) {
+	lib := Pkg("lib", "1.0")
+	lib.FailsToRemove = true
+	h := AptHost(t, []*fake.Package{Pkg("app", "1.0", "depends lib"), lib})
+	arrange := h.Arrange
+	h.Arrange = func(host *theHost.Host) {
+		arrange(host)
+		host.Sleep = func(context.Context, time.Duration) error { return nil }
+	}
+	h.MustApply(t, WantsOf("app"))
+	for range 2 {
+		r, err := h.Apply(nil, "run")
+		if err != nil || !r.Partial() {
+			t.Fatalf("the scroll itself: %v %s", err, ReportText(t, r))
+		}
+		Says(t, ReportText(t, r), "the next run of run tries again; to leave it as it is, run: golem state forget lib")
+		for _, other := range []*scrolls.Scroll{WantsOf(), ScrollOf(LeafOf("b", FileGlyph("/b", "x"))), nil} {
+			h.Machine.Runs = nil
+			r, err = h.Apply(other, "other")
+			if err != nil || r.Partial() || len(h.Machine.Runs) > 0 {
+				t.Fatalf("another scroll: %v, it ran %q\n%s", err, h.Machine.Runs, ReportText(t, r))
+			}
+			Says(t, PlanText(t, r.Plan), "lib  stays for now: a run of run could not remove it")
+		}
+	}
+	h.Machine.Packages["lib"].FailsToRemove = false
+	h.MustApply(t, nil)
+	if h.Machine.Packages["lib"] != nil {
+		t.Errorf("lib is still there")
+	}
+	h.CheckJournal(t)
+}

@@ -1,0 +1,197 @@
+package paths_test
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"testing"
+
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+)
+
+// TestAnEditTakesTheFileThatComesBackForADeclaredLink: a scroll declares a link, and the next one edits the
+// path instead. The edit is put on what the link had replaced.
+func TestAnEditTakesTheFileThatComesBackForADeclaredLink(t *testing.T) {
+	link := func(target string) *scrolls.Glyph {
+		return Glyph("link", scrolls.Attrs{"path": "/etc/a.conf", "target": target})
+	}
+	at := func() *scrolls.Glyph { return LineGlyph("/etc/a.conf", "L3") }
+	for _, c := range []struct {
+		name         string
+		found        string // at the link's path; "" for nothing
+		first        *scrolls.Scroll
+		then         func() *scrolls.Scroll
+		want, wantTo string // at the path, and where the link led
+	}{
+		{
+			"in the leaf of the link", "L1\n", ScrollOf(LeafOf("a", link("c"))),
+			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", at())) }, "L1\nL3\n", "C\n",
+		},
+		{
+			"in an earlier leaf", "L1\n", ScrollOf(LeafOf("a", FileGlyph("/etc/x", "")), LeafOf("b", link("c"), FileGlyph("/etc/y", ""))),
+			func() *scrolls.Scroll {
+				return ScrollOf(LeafOf("a", FileGlyph("/etc/x", ""), at()), LeafOf("b", FileGlyph("/etc/y", "")))
+			}, "L1\nL3\n", "C\n",
+		},
+		{
+			"in a later leaf", "L1\n", ScrollOf(LeafOf("a", link("c"), FileGlyph("/etc/x", "")), LeafOf("b", FileGlyph("/etc/y", ""))),
+			func() *scrolls.Scroll {
+				return ScrollOf(LeafOf("a", FileGlyph("/etc/x", "")), LeafOf("b", at(), FileGlyph("/etc/y", "")))
+			}, "L1\nL3\n", "C\n",
+		},
+		{
+			"in two leaves around that of the link", "L1\n", ScrollOf(LeafOf("b", link("c"), FileGlyph("/etc/y", ""))),
+			func() *scrolls.Scroll {
+				return ScrollOf(LeafOf("a", at()), LeafOf("b", FileGlyph("/etc/y", "")), LeafOf("c", LineGlyph("/etc/a.conf", "L4")))
+			}, "L1\nL3\nL4\n", "C\n",
+		},
+		{
+			"where the link's leaf is gone", "L1\n", ScrollOf(LeafOf("z", link("c"))),
+			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", at())) }, "L1\nL3\n", "C\n",
+		},
+		{
+			"where the link leads nowhere", "L1\n", ScrollOf(LeafOf("a", link("none"))),
+			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", at())) }, "L1\nL3\n", "C\n",
+		},
+		{
+			"where nothing was", "", ScrollOf(LeafOf("a", link("c"))),
+			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", at())) }, "L3\n", "C\n",
+		},
+		{
+			"where the link led to an edited file", "L1\n", ScrollOf(LeafOf("a", link("c"), LineGlyph("/etc/c", "C2"), at())),
+			func() *scrolls.Scroll { return ScrollOf(LeafOf("a", LineGlyph("/etc/c", "C2"), at())) }, "L1\nL3\n", "C\nC2\n",
+		},
+		{
+			"where a file takes the link's place", "L1\n", ScrollOf(LeafOf("b", link("c"), FileGlyph("/etc/y", ""))),
+			func() *scrolls.Scroll {
+				return ScrollOf(LeafOf("a", at()), LeafOf("b", FileGlyph("/etc/a.conf", "F\n"), FileGlyph("/etc/y", "")))
+			}, "F\nL3\n", "C\n",
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			files := map[string]string{"/etc/c": "C\n"}
+			if c.found != "" {
+				files["/etc/a.conf"] = c.found
+			}
+			h := HostWith(t, files)
+			found := h.Fingerprint(t, true)
+			h.MustApply(t, c.first)
+			h.MustApply(t, c.then())
+			if now := h.ReadFile(t, "/etc/a.conf"); now != c.want {
+				t.Errorf("the file says %q, want %q", now, c.want)
+			}
+			if st, err := os.Lstat(h.RootDir + "/etc/a.conf"); err != nil || !st.Mode().IsRegular() {
+				t.Errorf("it is %v %v", st, err)
+			}
+			if now := h.ReadFile(t, "/etc/c"); now != c.wantTo {
+				t.Errorf("where the link led is %q, want %q", now, c.wantTo)
+			}
+			if r := h.MustApply(t, c.then()); !r.Plan.Empty() {
+				t.Error("the next run finds something to do")
+			}
+			h.MustApply(t, c.first)
+			h.MustApply(t, nil)
+			if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+				t.Errorf("destroy does not give the host back:\n%s", diff)
+			}
+		})
+	}
+}
+
+// TestAnObjectGoesBeforeWhatTakesItsPlace: a link stood for a directory on the way, or a directory where a file
+// is edited now.
+func TestAnObjectGoesBeforeWhatTakesItsPlace(t *testing.T) {
+	link := Glyph("link", scrolls.Attrs{"path": "/etc/d", "target": "/srv/d"})
+	keep := func() *scrolls.Glyph { return FileGlyph("/etc/y", "") }
+	for _, c := range []struct {
+		name, path string
+		first      *scrolls.Scroll
+		then       func(g *scrolls.Glyph) *scrolls.Scroll
+	}{
+		{"one leaf", "/etc/d/f", ScrollOf(LeafOf("a", link)), func(g *scrolls.Glyph) *scrolls.Scroll { return ScrollOf(LeafOf("a", g)) }},
+		{"an earlier leaf", "/etc/d/f", ScrollOf(LeafOf("b", link, keep())), func(g *scrolls.Glyph) *scrolls.Scroll {
+			return ScrollOf(LeafOf("a", g), LeafOf("b", keep()))
+		}},
+		{"a later leaf", "/etc/d/f", ScrollOf(LeafOf("a", link, keep())), func(g *scrolls.Glyph) *scrolls.Scroll {
+			return ScrollOf(LeafOf("a", keep()), LeafOf("b", g))
+		}},
+		{"a directory", "/etc/d", ScrollOf(LeafOf("b", Glyph("directory", scrolls.Attrs{"path": "/etc/d"}), keep())), func(g *scrolls.Glyph) *scrolls.Scroll {
+			return ScrollOf(LeafOf("a", g), LeafOf("b", keep()))
+		}},
+	} {
+		for _, g := range []*scrolls.Glyph{LineGlyph(c.path, "L"), FileGlyph(c.path, "L\n")} {
+			t.Run(c.name+"/"+g.Kind, func(t *testing.T) {
+				h := HostWith(t, map[string]string{"/srv/d/f": "found\n", "/etc/x": ""})
+				found := h.Fingerprint(t, true)
+				h.MustApply(t, c.first)
+				h.MustApply(t, c.then(g))
+				if now := h.ReadFile(t, c.path); now != "L\n" {
+					t.Errorf("it says %q", now)
+				}
+				if now := h.ReadFile(t, "/srv/d/f"); now != "found\n" {
+					t.Errorf("behind the link is %q", now)
+				}
+				h.MustApply(t, nil)
+				if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+					t.Errorf("destroy does not give the host back:\n%s", diff)
+				}
+			})
+		}
+	}
+}
+
+// TestADirectoryThatGolemMadeOnTheWayGivesPlaceToALink: a file becomes part of a release, and a link stands for its
+// directory. That is so whether the directory was declared, or made for the file.
+func TestADirectoryThatGolemMadeOnTheWayGivesPlaceToALink(t *testing.T) {
+	files := ScrollOf(LeafOf("a", FileGlyph("/srv/app/f", "v1\n")))
+	release := func() *scrolls.Scroll {
+		return ScrollOf(LeafOf("a", FileGlyph("/srv/r1/f", "v1\n"), Glyph("link", scrolls.Attrs{"path": "/srv/app", "target": "r1"})))
+	}
+	h := HostWith(t, map[string]string{"/srv/x": ""})
+	found := h.Fingerprint(t, true)
+	h.MustApply(t, files)
+	before := h.Fingerprint(t, false)
+	h.MustApply(t, release())
+	if now := h.ReadFile(t, "/srv/app/f"); now != "v1\n" {
+		t.Errorf("behind the link is %q", now)
+	}
+	h.MustApply(t, files)
+	if diff := Compare(before, h.Fingerprint(t, false)); diff != "" {
+		t.Errorf("the directory is not as it was:\n%s", diff)
+	}
+	h.MustApply(t, release())
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		t.Errorf("destroy does not give the host back:\n%s", diff)
+	}
+}
+
+// TestADirectoryThatSomebodyMovedOffHoldsUpNoRun: it went to another disk, and a link leads there. The originals are
+// kept as backups, since golem cannot know that the files there are its own.
+func TestADirectoryThatSomebodyMovedOffHoldsUpNoRun(t *testing.T) {
+	declared := func() *scrolls.Scroll {
+		return ScrollOf(LeafOf("a", FileGlyph("/srv/app/f", "v1\n"), Glyph("line", scrolls.Attrs{"path": "/srv/app/g", "line": "L", "match": "^old"}),
+			Archive("/srv/app/new", "plug.tar.xz", nil)))
+	}
+	for _, next := range []*scrolls.Scroll{nil, declared()} {
+		h := HostWith(t, map[string]string{"/srv/app/f": "found\n", "/srv/app/g": "old\n", "/srv/app/new/lib/plug": "older\n", "/big/x": ""})
+		h.MustApply(t, declared())
+		if err := errors.Join(os.Rename(h.RootDir+"/srv/app", h.RootDir+"/big/app"), os.Symlink("../big/app", h.RootDir+"/srv/app")); err != nil {
+			t.Fatal(err)
+		}
+		moved := h.Fingerprint(t, true)
+		r := h.MustApply(t, next)
+		if next == nil {
+			Says(t, PlanText(t, r.Plan), "file:/srv/app/f", "left as it is: /srv/app is a link now; the original is kept as a backup")
+		}
+		if kept := h.Backups(t); !slices.Contains(kept, "found\n") || !slices.Contains(kept, "old\n") || !slices.Contains(kept, "older\n") {
+			t.Errorf("kept are %q; want all originals", kept)
+		}
+		h.MustApply(t, next)
+		h.MustApply(t, nil)
+		if diff := Compare(moved, h.Fingerprint(t, true)); diff != "" {
+			t.Errorf("golem changes what was moved:\n%s", diff)
+		}
+	}
+}

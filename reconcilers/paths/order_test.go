@@ -1,0 +1,38 @@
+package paths_test
+
+import (
+	"testing"
+
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+)
+
+// Entries, lines and regions of several leaves in one file stand as the last scroll alone would put them, whatever scrolls
+// came before it.
+func TestGolemsOwnLayersStandAsTheLastScrollPutsThem(t *testing.T) {
+	const path, found = "/a.yaml", "# top\na: 0\n\n# of d\nd:\n  z: 1\n  # in d\n# end\n"
+	entry := func(value string, key ...any) *scrolls.Glyph {
+		return Glyph("entry", scrolls.Attrs{"path": path, "key": key, "value": value})
+	}
+	line, region := Glyph("line", scrolls.Attrs{"path": path, "line": "# line 12"}), Glyph("region", scrolls.Attrs{"path": path, "name": "r", "content": "# text\n"})
+	all := []*scrolls.Glyph{line, region, entry("2", "c", "x"), entry("3", "c", "y"), entry("1", "d", "b")}
+	// of is a scroll of a leaf for each of these.
+	of := func(which ...int) *scrolls.Scroll {
+		var each [][]*scrolls.Glyph
+		for _, i := range which {
+			each = append(each, []*scrolls.Glyph{all[i]})
+		}
+		return Leaves(each...)
+	}
+	for _, c := range [][2]*scrolls.Scroll{
+		{of(2, 0), of(0, 2)}, {of(0, 2, 1), of(2, 0)}, {of(3, 1, 0, 2), of(0, 2)}, {of(1, 2, 3), of(3, 0, 2)}, {of(4, 3, 2, 1, 0), of(0, 1, 4)}, {of(2), of(0, 1, 2, 3, 4)},
+	} {
+		h, alone := HostWith(t, map[string]string{path: found}), HostWith(t, map[string]string{path: found})
+		h.MustApply(t, c[0])
+		h.MustApply(t, c[1])
+		alone.MustApply(t, c[1])
+		if got, want := h.ReadFile(t, path), alone.ReadFile(t, path); got != want {
+			t.Errorf("first %s\nthen %s\ngives\n%s\nand not\n%s", Describe(c[0]), Describe(c[1]), got, want)
+		}
+	}
+}

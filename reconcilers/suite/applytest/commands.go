@@ -1,0 +1,82 @@
+package applytest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
+	"golem/scrolls"
+)
+
+// A ProgramHost is a TempHost that has a fake's small programs.
+type ProgramHost struct {
+	*TempHost
+	Ran []string // what changed the host, since it was last asked
+}
+
+// ProgramsAt gives a host the programs.
+func ProgramsAt(l *TempHost) *ProgramHost {
+	h := &ProgramHost{TempHost: l}
+	programs := fake.Programs{Root: l.RootDir}
+	l.Arrange = func(opened *host.Host) {
+		opened.Booted = true
+		opened.Sleep = func(context.Context, time.Duration) error { return nil }
+		opened.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
+			if c.Changes {
+				h.Ran = append(h.Ran, strings.Join(c.Argv, " "))
+			}
+			a, ok := programs.Run(c.Argv...)
+			if !ok {
+				return host.Output{}, fmt.Errorf("run %s: no such program", c.Argv[0])
+			}
+			if a.Code != 0 {
+				return host.Output{}, &host.CommandError{Argv: c.Argv, Secret: c.Secret, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
+			}
+			return host.Output{Stdout: []byte(a.Out)}, nil
+		}
+	}
+	return h
+}
+
+// NewProgramHost makes a ProgramHost with one file.
+func NewProgramHost(t *testing.T) *ProgramHost {
+	return ProgramsAt(HostWith(t, map[string]string{"/etc/found": "found\n"}))
+}
+
+// Did fails unless the programs that changed the host since it was last asked are these.
+func (h *ProgramHost) Did(t *testing.T, when string, want ...string) {
+	t.Helper()
+	if !slices.Equal(h.Ran, want) {
+		t.Errorf("%s: it ran %q, want %q", when, h.Ran, want)
+	}
+	h.Ran = nil
+}
+
+// Command is a command glyph; the attributes come in pairs, and commands as one string.
+func Command(name string, attrs ...any) *scrolls.Glyph {
+	a := scrolls.Attrs{"name": name}
+	for i := 0; i+1 < len(attrs); i += 2 {
+		attr := attrs[i].(string)
+		a[attr] = attrs[i+1]
+		if text, ok := attrs[i+1].(string); ok && slices.Contains([]string{"run", "undo", "found", "unless", "onlyif", "triggered_by"}, attr) {
+			var list []any
+			for _, word := range strings.Fields(text) {
+				list = append(list, word)
+			}
+			a[attr] = list
+		}
+	}
+	return Glyph("command", a)
+}
+
+// Once is a scroll of one leaf that tries everything once.
+func Once(glyphs ...*scrolls.Glyph) *scrolls.Scroll {
+	s := ScrollOf(LeafOf("a", glyphs...))
+	s.Leaves[0].Policy.Retry.MaxAttempts = 1
+	return s
+}

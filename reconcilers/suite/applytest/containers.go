@@ -1,0 +1,109 @@
+package applytest
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
+	"golem/scrolls"
+)
+
+// A PodHost is a TempHost with podman and docker.
+type PodHost struct {
+	*TempHost
+	*fake.Pods
+	T Tester
+}
+
+// PodHostAt lets fake engines answer for a host, with what they remember of an earlier
+// process.
+func PodHostAt(l *TempHost) *PodHost {
+	h := &PodHost{TempHost: l, Pods: &fake.Pods{State: filepath.Join(l.Dir, "pods")}}
+	l.Arrange = func(opened *host.Host) {
+		opened.Booted = true
+		opened.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
+			a, ok := h.Run(c.Argv...)
+			out := host.Output{Stdout: []byte(a.Out), Stderr: []byte(a.Err)}
+			if !ok {
+				return out, fmt.Errorf("run %s: %w", c.Argv[0], exec.ErrNotFound)
+			}
+			if a.Code != 0 {
+				return out, &host.CommandError{Argv: c.Argv, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
+			}
+			return out, nil
+		}
+		opened.Sleep = func(context.Context, time.Duration) error { return nil }
+	}
+	return h
+}
+
+// NewPodHost makes a host with images, some of them to be pulled, and with what is
+// somebody else's: containers, of which one is to be adopted and one runs on a network, the
+// network, and a volume.
+func NewPodHost(t Cleaner) *PodHost {
+	l := NewTempHost(t)
+	t.Cleanup(l.Remove)
+	h := PodHostAt(l)
+	h.T = t
+	for _, engine := range []string{"podman", "docker"} {
+		h.Change(engine, func(e *fake.Engine) {
+			for n, name := range []string{"app:1", "app:2", "app:3", "app:4"} {
+				image := &fake.Image{ID: strings.Repeat(fmt.Sprint(n+1), 64), Names: []string{name}, Volume: n == 0}
+				if n < 2 {
+					e.Images[image.ID] = image
+				} else {
+					e.Registry[name] = image
+				}
+			}
+			e.Volumes["found"] = false
+		})
+		h.Host(engine, "network", "create", "--subnet=10.5.0.0/24", "found")
+		h.Host(engine, "create", "--name=beside", "--network=found", "--restart=always", "app:1", "serve")
+		h.Host(engine, "start", "beside")
+		h.Host(engine, "create", "--name=mine", "--env=A=1", "--publish=80:80", "app:1", "serve")
+		h.Host(engine, "start", "mine")
+	}
+	return h
+}
+
+// Less is the fingerprint without the named volumes that golem's containers came with,
+// which stay.
+func (h *PodHost) Less() string {
+	var lines []string
+	for line := range strings.Lines(h.Print()) {
+		if f := strings.Fields(line); f[1] != "volume" || f[2] != "data" {
+			lines = append(lines, strings.TrimSpace(line))
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Same fails unless the fake prints as it did before.
+func (h *PodHost) Same(when, want string) {
+	if got := h.Less(); got != want {
+		h.T.Fatalf("%s:\nwas\n%s\nis\n%s", when, want, got)
+	}
+}
+
+// Container declares a container. The attributes come in pairs.
+func Container(name, image string, attrs ...any) *scrolls.Glyph {
+	a := scrolls.Attrs{"name": name, "image": image}
+	for i := 0; i+1 < len(attrs); i += 2 {
+		a[attrs[i].(string)] = attrs[i+1]
+	}
+	return Glyph("container", a)
+}
+
+// Network declares a network. The attributes come in pairs.
+func Network(name, subnet string, attrs ...any) *scrolls.Glyph {
+	a := scrolls.Attrs{"name": name, "subnet": subnet}
+	for i := 0; i+1 < len(attrs); i += 2 {
+		a[attrs[i].(string)] = attrs[i+1]
+	}
+	return Glyph("network", a)
+}

@@ -1,0 +1,132 @@
+package applytest
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"hash/fnv"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"golem/scrolls"
+)
+
+// Asked by these variables, the test binary is a golem that kills itself at its N-th
+// change to the host or the journal.
+const (
+	childDir = "GOLEM_TEST_CHILD_DIR"
+	childAct = "GOLEM_TEST_CHILD_ACT"
+	childN   = "GOLEM_TEST_CHILD_N"
+)
+
+// Main runs the tests of a package that uses MustDie. In the child process that MustDie starts, it applies an act instead.
+// story prepares the host's fake programs there, and returns the act's scroll; nil destroys.
+func Main(m *testing.M, story func(h *TempHost, act string) *scrolls.Scroll) {
+	if dir := os.Getenv(childDir); dir != "" {
+		h := &TempHost{Dir: dir, RootDir: filepath.Join(dir, "root")}
+		os.Exit(h.child(story(h, os.Getenv(childAct)), os.Getenv(childN))) //nolint:forbidigo // this is the child's main
+	}
+	m.Run()
+}
+
+// child applies a scroll, and kills its own process at a change. It returns the exit code if there are fewer changes.
+func (h *TempHost) child(scroll *scrolls.Scroll, number string) int {
+	n, err := strconv.Atoi(number)
+	if err != nil {
+		return 2
+	}
+	calls := 0
+	report, err := h.ApplyWith(scroll, "crash", func(string, string) error {
+		if calls++; calls == n {
+			_ = unix.Kill(os.Getpid(), unix.SIGKILL)
+			select {} // the signal is on its way
+		}
+		return nil
+	})
+	if err != nil || report.Partial() {
+		fmt.Fprintf(os.Stderr, "%v %+v\n", err, Failures(report))
+		return 1
+	}
+	return 0
+}
+
+// StrangersEdit is what somebody wrote into a file that golem had written.
+const StrangersEdit = "a stranger's\n"
+
+// ChildCommand returns the command that applies an act in a child process, which dies at its n-th change.
+func (h *TempHost) ChildCommand(act string, n int) *exec.Cmd {
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), childDir+"="+h.Dir, childAct+"="+act, childN+"="+strconv.Itoa(n))
+	return cmd
+}
+
+// killed runs an act in a child that dies at its n-th change. It says whether it did.
+func (h *TempHost) killed(t Tester, act string, n int) bool {
+	out, err := h.ChildCommand(act, n).CombinedOutput()
+	var exit *exec.ExitError
+	switch {
+	case err == nil:
+		return false
+	case errors.As(err, &exit):
+		if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() && status.Signal() == syscall.SIGKILL {
+			return true
+		}
+	}
+	t.Fatalf("%s, to be killed at %d: %v\n%s", act, n, err, out)
+	return false
+}
+
+// MustDie applies an act in a child process, and kills that at its n-th change. The package needs Main.
+func (h *TempHost) MustDie(t *testing.T, act string, n int) {
+	t.Helper()
+	if !h.killed(t, act, n) {
+		t.Fatalf("%s has no change %d to be killed at", act, n)
+	}
+	t.Logf("killed at %d", n)
+}
+
+// SomeOf draws at which of a run's calls a test disturbs it: at one of every so many, and in
+// a soak at each.
+func SomeOf(t *testing.T, calls, every int) []int {
+	t.Helper()
+	every = HowMuch(every, 1)
+	seed, err := strconv.ParseUint(flag.Lookup("rapid.seed").Value.String(), 0, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	name := fnv.New64a()
+	name.Write([]byte(t.Name()))
+	draw := rand.New(rand.NewPCG(seed, name.Sum64()))
+	var some []int
+	for first := 1; first <= calls; first += every {
+		some = append(some, first+draw.IntN(min(every, calls-first+1)))
+	}
+	t.Logf("of %d calls, disturbed at %v; -rapid.seed=%d draws the same", calls, some, seed)
+	return some
+}
+
+// CallsOf applies a scroll undisturbed, and counts on the way the changes to the host or the
+// journal that a test may disturb; nil for all.
+func (h *TempHost) CallsOf(t Tester, s *scrolls.Scroll, may func(op string) bool) int {
+	calls := 0
+	report, err := h.ApplyWith(s, "crash", func(op, _ string) error {
+		if may == nil || may(op) {
+			calls++
+		}
+		return nil
+	})
+	if err != nil || report.Partial() {
+		t.Fatalf("undisturbed, it does not settle: %v %+v", err, Failures(report))
+	}
+	return calls
+}
+
+// A Death is the value of a panic that stands in for a kill.
+type Death struct{ At string }

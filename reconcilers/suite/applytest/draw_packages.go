@@ -1,0 +1,168 @@
+package applytest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"pgregory.net/rapid"
+
+	"golem/reconcilers/fake"
+	"golem/scrolls"
+)
+
+// drawArchive draws packages that need, suggest, provide and exclude each other.
+func drawArchive(t *rapid.T, plain bool) []*fake.Package {
+	var all []*fake.Package
+	n := rapid.IntRange(2, 7).Draw(t, "packages")
+	for i := range n {
+		versions := rapid.IntRange(1, 2).Draw(t, "versions")
+		conffile := rapid.Bool().Draw(t, "conffile")
+		other := func(what string) string {
+			if i == 0 || rapid.IntRange(0, 2).Draw(t, what) == 0 {
+				return ""
+			}
+			return fmt.Sprintf("p%d", rapid.IntRange(0, i-1).Draw(t, what))
+		}
+		for v := range versions {
+			p := &fake.Package{Name: fmt.Sprintf("p%d", i), Version: fmt.Sprintf("%d.0", v+1), Arch: rapid.SampledFrom([]string{"all", "amd64"}).Draw(t, "arch")}
+			p.Depends = other("depends")
+			if p.Depends != "" {
+				switch rapid.IntRange(0, 4).Draw(t, "condition") {
+				case 0:
+					p.Depends += fmt.Sprintf(" (>= %d.0)", v+1)
+				case 1:
+					if alt := other("alternative"); alt != "" && !plain {
+						p.Depends += " | " + alt
+					}
+				}
+			}
+			if rapid.IntRange(0, 3).Draw(t, "recommends") == 0 && n > 1 && !plain {
+				if q := rapid.IntRange(0, n-1).Draw(t, "recommended"); q != i {
+					p.Recommends = fmt.Sprintf("p%d", q)
+				}
+			}
+			if rapid.IntRange(0, 4).Draw(t, "provides") == 0 && !plain {
+				p.Provides = rapid.SampledFrom([]string{"role", "mta"}).Draw(t, "provided")
+			}
+			if rapid.IntRange(0, 7).Draw(t, "conflicts") == 0 && !plain {
+				p.Conflicts = rapid.SampledFrom([]string{"mta", "p1", "p0"}).Draw(t, "conflicted")
+				if p.Conflicts == p.Name {
+					p.Conflicts = ""
+				}
+			}
+			if conffile {
+				p.Conffiles = map[string]string{"/etc/" + p.Name + ".conf": "shipped by " + p.Name + " " + p.Version + "\n"}
+			}
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// DrawPackages draws what is on the host before golem.
+func (h *PkgHost) DrawPackages(t *rapid.T, plain bool) {
+	h.Machine.Archive = drawArchive(t, plain)
+	run := func(argv ...string) {
+		if _, err := h.Machine.Run(argv, ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	names := map[string]bool{}
+	for _, p := range h.Machine.Archive {
+		names[p.Name] = true
+	}
+	for range rapid.IntRange(0, 3).Draw(t, "there") {
+		p := rapid.SampledFrom(h.Machine.Archive).Draw(t, "installed")
+		run("apt-get", "install", p.Name+"="+p.Version) // what cannot be is not
+	}
+	for _, id := range slices.Sorted(maps.Keys(h.Machine.Packages)) {
+		i := h.Machine.Packages[id]
+		if id == "dpkg" || i == nil || i.Status != "installed" {
+			continue
+		}
+		switch rapid.IntRange(0, 6).Draw(t, "fate of "+id) {
+		case 0:
+			run("apt-mark", "hold", id)
+		case 1, 2:
+			run("apt-mark", "auto", id)
+		case 3:
+			run("apt-get", "remove", id)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(h.Machine.Packages)) {
+		// Of the way there, dpkg's own note of what an older version shipped as
+		// configuration would show: nobody but dpkg can write that again.
+		if i := h.Machine.Packages[id]; plain && i.Status == "config-files" && i.Version != h.newest(id) {
+			run("apt-get", "purge", id)
+		}
+	}
+	h.Machine.Runs = nil
+}
+
+// newest is the newest version of a package in the archive.
+func (h *PkgHost) newest(name string) string {
+	best := ""
+	for _, p := range h.Machine.Archive {
+		if p.Name == name && (best == "" || fake.Compare(p.Version, best) > 0) {
+			best = p.Version
+		}
+	}
+	return best
+}
+
+// DrawPackageScroll draws a scroll of one to three leaves.
+func (h *PkgHost) DrawPackageScroll(t *rapid.T, name string, mine func(i int) bool) *scrolls.Scroll {
+	s := &scrolls.Scroll{Name: name, Policies: map[string]scrolls.Policy{}, Dir: "/law"}
+	seen := map[scrolls.Key]bool{}
+	order := rapid.Permutation([]string{"a", "b", "c"}).Draw(t, "leaf order")
+	for i := range rapid.IntRange(1, 3).Draw(t, "leaves") {
+		leaf := &scrolls.Leaf{Path: order[i], Policy: scrolls.BuiltinPolicy}
+		for range rapid.IntRange(0, 3).Draw(t, "glyphs") {
+			g := Glyph("apt", h.drawAttrs(t, mine))
+			if seen[g.Key] {
+				continue
+			}
+			seen[g.Key], g.Leaf = true, leaf.Path
+			leaf.Glyphs = append(leaf.Glyphs, g)
+		}
+		s.Leaves = append(s.Leaves, leaf)
+	}
+	return s
+}
+
+func (h *PkgHost) drawAttrs(t *rapid.T, mine func(i int) bool) scrolls.Attrs {
+	var names, versions []string
+	for _, p := range h.Machine.Archive {
+		if mine(int(p.Name[1] - '0')) {
+			names, versions = append(names, p.Name), append(versions, p.Version)
+		}
+		if p.Provides != "" && mine(len(p.Provides)) {
+			names, versions = append(names, p.Provides), append(versions, "")
+		}
+	}
+	if len(names) == 0 || rapid.IntRange(0, 19).Draw(t, "unknown") == 0 {
+		names, versions = append(names, "nobody-knows"), append(versions, "1.0")
+	}
+	n := rapid.IntRange(0, len(names)-1).Draw(t, "name")
+	if versions[n] == "" {
+		return scrolls.Attrs{"name": names[n]}
+	}
+	a := scrolls.Attrs{"name": names[n]}
+	if rapid.IntRange(0, 7).Draw(t, "absent") == 0 {
+		a["ensure"] = "absent"
+		return a
+	}
+	if rapid.IntRange(0, 9).Draw(t, "spelled") == 0 {
+		a["name"] = names[n] + ":amd64"
+	}
+	if rapid.IntRange(0, 2).Draw(t, "pinned") == 0 {
+		a["version"] = rapid.SampledFrom([]string{versions[n], versions[n], versions[n][:2] + "*", "2.0"}).Draw(t, "version")
+	}
+	if rapid.IntRange(0, 3).Draw(t, "held") == 0 {
+		a["hold"] = rapid.IntRange(0, 3).Draw(t, "hold") == 0
+	}
+	a["allow_downgrade"] = rapid.IntRange(0, 3).Draw(t, "downgrade") > 0
+	a["allow_removal"] = rapid.IntRange(0, 2).Draw(t, "removal") > 0
+	return a
+}

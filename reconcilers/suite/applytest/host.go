@@ -1,0 +1,121 @@
+package applytest
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+	"pgregory.net/rapid"
+
+	"golem/reconcilers/host"
+)
+
+// A Tester is a testing.T or a rapid.T.
+type Tester interface {
+	Fatal(args ...any)
+	Fatalf(format string, args ...any)
+}
+
+// A Cleaner is a Tester that can clean up.
+type Cleaner interface {
+	Tester
+	Cleanup(do func())
+}
+
+// A TempHost is a throw-away host: a file tree and a journal beside it.
+type TempHost struct {
+	Dir     string
+	RootDir string
+	// Arrange, where set, makes more of the host: a system that runs.
+	Arrange func(*host.Host)
+}
+
+// NewTempHost makes an empty host, in memory where there is a file system in memory: a
+// law is tried thousands of times.
+func NewTempHost(t Tester) *TempHost {
+	base := ""
+	if st, err := os.Stat("/dev/shm"); err == nil && st.IsDir() && unix.Access("/dev/shm", unix.W_OK) == nil {
+		base = "/dev/shm"
+	}
+	dir, err := os.MkdirTemp(base, "golem-law-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &TempHost{Dir: dir, RootDir: filepath.Join(dir, "root")}
+	if err := os.Mkdir(h.RootDir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+// HostWith is a host with these files.
+func HostWith(t *testing.T, files map[string]string) *TempHost {
+	t.Helper()
+	h := NewTempHost(t)
+	t.Cleanup(h.Remove)
+	for name, text := range files {
+		h.WriteFile(t, name, text)
+	}
+	return h
+}
+
+// Remove deletes the host.
+func (h *TempHost) Remove() { _ = os.RemoveAll(h.Dir) }
+
+// WriteFile writes a file of the host, with its parent directories.
+func (h *TempHost) WriteFile(t Tester, name, text string) {
+	err := os.MkdirAll(filepath.Dir(h.RootDir+name), 0o755)
+	if err = errors.Join(err, os.WriteFile(h.RootDir+name, []byte(text), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// ReadFile returns the content of a file of the host.
+func (h *TempHost) ReadFile(t *testing.T, name string) string {
+	t.Helper()
+	data, err := os.ReadFile(h.RootDir + name)
+	if err != nil {
+		t.Error(err)
+	}
+	return string(data)
+}
+
+// Content fails unless a file holds a text; with "" there must be no file.
+func (h *TempHost) Content(t *testing.T, name, want string) {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(h.RootDir, name))
+	if string(data) != want || errors.Is(err, fs.ErrNotExist) != (want == "") {
+		t.Fatalf("%s holds %q, want %q (%v)", name, data, want, err)
+	}
+}
+
+// Contents returns every regular file's bytes.
+func (h *TempHost) Contents(t *rapid.T) []string {
+	var all []string
+	for name := range h.Fingerprint(t, false) {
+		if st, err := os.Lstat(h.RootDir + name); err == nil && st.Mode().IsRegular() {
+			data, err := os.ReadFile(h.RootDir + name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, string(data))
+		}
+	}
+	return all
+}
+
+// Lose takes the tokens in a file off the list: their own author destroys them.
+func (h *TempHost) Lose(at string, tokens *[]string) {
+	data, _ := os.ReadFile(at)
+	var left []string
+	for _, token := range *tokens {
+		if !strings.Contains(string(data), token) {
+			left = append(left, token)
+		}
+	}
+	*tokens = left
+}

@@ -1,0 +1,113 @@
+package applytest
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"golem/scrolls"
+	"golem/state"
+)
+
+// Reader opens the journal for reading. A reader waits if the journal changed within the last tick of the file system's clock,
+// so this makes it look older.
+func (h *TempHost) Reader(t Tester) *state.Reader {
+	name, past := filepath.Join(h.Dir, "journal", "planroom.db"), time.Now().Add(-time.Second)
+	err := os.Chtimes(name, past, past)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	r, openErr := state.Read(name, state.Options{Root: h.RootDir})
+	if err := errors.Join(err, openErr); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// Backups returns the bytes of everything the journal keeps.
+func (h *TempHost) Backups(t Tester) []string {
+	r := h.Reader(t)
+	defer r.Close()
+	list, err := r.KeptList()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all []string
+	for _, k := range list {
+		if k.Blob == "" {
+			all = append(all, string(k.Node))
+			continue
+		}
+		data, err := r.ReadBlob(k.Blob)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, string(data))
+	}
+	return all
+}
+
+// CheckJournal fails on a damaged journal.
+func (h *TempHost) CheckJournal(t Tester) {
+	r := h.Reader(t)
+	defer r.Close()
+	findings, err := r.Check()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range findings {
+		if f.Level == state.Damage {
+			t.Fatalf("journal: %s: %s", f.What, f.Detail)
+		}
+	}
+}
+
+// InForce fails unless the keys in force are those that the scroll declares.
+func (h *TempHost) InForce(t *rapid.T, s *scrolls.Scroll, lineage string) {
+	r := h.Reader(t)
+	defer r.Close()
+	snap, err := r.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	declared := map[scrolls.Key]bool{}
+	if s != nil {
+		for _, g := range s.Glyphs() {
+			declared[g.Key] = true
+		}
+	}
+	for _, a := range snap.Applied {
+		if a.Lineage == lineage && !declared[a.Key] {
+			t.Fatalf("%s is in force after %s", a.Key, Describe(s))
+		}
+		if a.Lineage == lineage {
+			delete(declared, a.Key)
+		}
+	}
+	for key := range declared {
+		t.Fatalf("%s is not in force after %s", key, Describe(s))
+	}
+}
+
+// Snapshot reads the journal.
+func (h *TempHost) Snapshot(t Tester) *state.Snapshot {
+	r := h.Reader(t)
+	defer r.Close()
+	snap, err := r.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return snap
+}
+
+// Revision is the newest of a lineage; 0 for none.
+func (h *TempHost) Revision(t Tester, lineage string) int {
+	if l := h.Snapshot(t).Lineages[lineage]; l != nil {
+		return l.Revision
+	}
+	return 0
+}

@@ -1,0 +1,201 @@
+package applytest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"golem/apply"
+	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// RunByApt lets a fake dpkg and apt answer for a host. No apt-get may outlive a killed golem
+// unawaited: all but a simulation take apt's locks.
+func RunByApt(opened *host.Host, m *fake.Machine) {
+	opened.Booted = true
+	opened.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
+		if c.Argv[0] == "apt-get" && !slices.Contains(c.Argv, "-s") && !c.Changes && !c.Awaited {
+			return host.Output{}, fmt.Errorf("the next run would not wait for %q", c.Argv)
+		}
+		a, err := m.Run(c.Argv, c.Dir)
+		out := host.Output{Stdout: []byte(a.Out), Stderr: []byte(a.Err)}
+		if err == nil && a.Code != 0 {
+			err = &host.CommandError{Argv: c.Argv, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
+		}
+		return out, err
+	}
+}
+
+// A PkgHost is a TempHost with packages.
+type PkgHost struct {
+	*TempHost
+	Machine *fake.Machine
+	// Stays are packages that a transaction upgraded for another's sake, as the plan
+	// said.
+	Stays map[string]bool
+}
+
+// NewPkgHost makes a host with an empty package archive.
+func NewPkgHost(t Tester) *PkgHost {
+	h := &PkgHost{TempHost: NewTempHost(t), Stays: map[string]bool{}}
+	h.Machine = fake.New(h.RootDir)
+	if err := h.Machine.Save(); err != nil {
+		t.Fatal(err)
+	}
+	h.Arrange = func(opened *host.Host) { RunByApt(opened, h.Machine) }
+	return h
+}
+
+// Print is the fingerprint of packages and files, less what the plans said would stay.
+func (h *PkgHost) Print(t Tester) map[string]string {
+	prints, err := h.Machine.Print()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h.Less(prints)
+}
+
+// RunChecked applies a scroll. One that this host refuses is refused before anything is
+// touched.
+func (h *PkgHost) RunChecked(t *rapid.T, s *scrolls.Scroll, lineage string) (refused bool) {
+	t.Logf("%s: %s", lineage, Describe(s))
+	before := h.Print(t)
+	report, err := h.Apply(s, lineage)
+	var diags *scrolls.Diagnostics
+	switch {
+	case err != nil && errors.As(err, &diags):
+		if diff := Compare(before, h.Print(t)); diff != "" {
+			t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
+		}
+		return true
+	case err != nil:
+		t.Fatalf("apply %s: %v", Describe(s), err)
+	case report.Partial():
+		t.Fatalf("apply %s: %s: %+v\n%s", Describe(s), report.Outcome, Failures(report), h.Told(report))
+	}
+	t.Logf("%s", h.Told(report))
+	h.Note(report)
+	h.InForce(t, s, lineage)
+	return false
+}
+
+// Told prints the changes of a run, and the commands that the fake ran.
+func (h *PkgHost) Told(r *apply.Report) string {
+	return Changes(r) + "\n" + strings.Join(RunsOf(h.Machine), "\n")
+}
+
+// RunsOf lists the commands that a fake ran, without dpkg's options.
+func RunsOf(m *fake.Machine) []string {
+	var all []string
+	for _, argv := range m.Runs {
+		all = append(all, strings.Join(slices.DeleteFunc(slices.Clone(argv), func(a string) bool { return strings.HasPrefix(a, "Dpkg::") || a == "-o" }), " "))
+	}
+	return all
+}
+
+// Note remembers what the plan said would stay.
+func (h *PkgHost) Note(r *apply.Report) {
+	for _, c := range r.Plan.Changes() {
+		upgrades, _ := port.Fields(c.After)["upgrades"].([]string)
+		for _, u := range upgrades {
+			id, _, _ := strings.Cut(u, " ")
+			h.Stays[id] = true
+		}
+	}
+}
+
+// Less takes what the plans said would stay out of a fingerprint.
+func (h *PkgHost) Less(prints map[string]string) map[string]string {
+	out := map[string]string{}
+	for name, text := range prints {
+		if id, ok := strings.CutPrefix(name, "package "); ok && h.Stays[id] {
+			text = strings.Join(slices.Delete(strings.Fields(text), 2, 3), " ")
+		}
+		if id, ok := strings.CutPrefix(name, "/etc/"); ok && h.Stays[strings.TrimSuffix(id, ".conf")] {
+			text = "of what stays"
+		}
+		out[name] = text
+	}
+	return out
+}
+
+// AptHost is a host with packages on it, by hand those named with a "!", and an archive.
+func AptHost(t *testing.T, archive []*fake.Package, there ...string) *PkgHost {
+	t.Helper()
+	h := NewPkgHost(t)
+	t.Cleanup(h.Remove)
+	h.Machine.Archive = archive
+	for _, is := range there {
+		is, byHand := strings.CutSuffix(is, "!")
+		for _, p := range archive {
+			if p.Name+"="+p.Version == is {
+				h.Machine.Install(p, !byHand)
+			}
+		}
+	}
+	if err := h.Machine.Save(); err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+// Pkg makes a package. Each of more is a field with its value, like "depends libc".
+func Pkg(name, version string, more ...string) *fake.Package {
+	p := &fake.Package{Name: name, Version: version, Arch: "all"}
+	for _, m := range more {
+		switch field, value, _ := strings.Cut(m, " "); field {
+		case "depends":
+			p.Depends = value
+		case "conflicts":
+			p.Conflicts = value
+		case "provides":
+			p.Provides = value
+		case "recommends":
+			p.Recommends = value
+		}
+	}
+	return p
+}
+
+// WantsOf is a scroll of packages; a word that ends in a slash begins another leaf.
+func WantsOf(words ...string) *scrolls.Scroll {
+	leaf := LeafOf("a")
+	leaves := []*scrolls.Leaf{leaf}
+	for _, word := range words {
+		if path, begins := strings.CutSuffix(word, "/"); begins {
+			leaf = LeafOf(path)
+			leaves = append(leaves, leaf)
+			continue
+		}
+		name, version, _ := strings.Cut(word, "=")
+		attrs := scrolls.Attrs{"name": name, "allow_removal": true, "allow_downgrade": true}
+		if version != "" {
+			attrs["version"] = version
+		}
+		g := Glyph("apt", attrs)
+		g.Leaf = leaf.Path
+		leaf.Glyphs = append(leaf.Glyphs, g)
+	}
+	return ScrollOf(leaves...)
+}
+
+// WriteFile writes a file of the host's.
+func (h *PkgHost) WriteFile(t Tester, path, text string) {
+	name := h.RootDir + path
+	err := os.MkdirAll(name[:strings.LastIndexByte(name, '/')], 0o755)
+	if err == nil {
+		err = os.WriteFile(name, []byte(text), 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,87 @@
+package applytest
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"golem/apply"
+	"golem/plan"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// Planned makes a plan of a scroll on the host as it is, and writes nothing.
+func (h *TempHost) Planned(s *scrolls.Scroll, lineage string) (*plan.Plan, *state.Snapshot, error) {
+	return h.PlannedAs(plan.Input{Scroll: s, Lineage: lineage})
+}
+
+// PlannedAs is Planned with options.
+func (h *TempHost) PlannedAs(in plan.Input) (*plan.Plan, *state.Snapshot, error) {
+	host, err := host.OpenHost(h.RootDir)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer host.Close()
+	if h.Arrange != nil {
+		h.Arrange(host)
+	}
+	r, err := state.Read(filepath.Join(h.Dir, "journal", "planroom.db"), state.Options{Root: h.RootDir})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer r.Close()
+	snap, err := r.Snapshot()
+	if err != nil {
+		return nil, nil, err
+	}
+	w := port.NewWorld(host, r)
+	defer w.Close()
+	in.Host, in.Snapshot, in.World = "law", snap, w
+	p, err := plan.Make(in)
+	return p, snap, err
+}
+
+// Save saves a plan to a file and opens it again, as golem plan --out and apply do.
+func (h *TempHost) Save(t Tester, s *scrolls.Scroll, lineage string) (*plan.Saved, error) {
+	p, snap, err := h.Planned(s, lineage)
+	if err != nil {
+		return nil, err
+	}
+	key, err := plan.NewSealKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	body := plan.SavedBody{Scroll: s, Destroy: s == nil}
+	if body.Prints, err = p.Prints(); err != nil {
+		t.Fatal(err)
+	}
+	file, dir := filepath.Join(h.Dir, "saved.plan"), filepath.Join(h.Dir, "unpacked")
+	head := plan.SavedHead{Lineage: lineage, Journal: snap.Journal, Revision: p.Revision, View: p.View(), Document: p.Document()}
+	err = errors.Join(body.Collect(), plan.Save(file, head, body, key), os.MkdirAll(dir, 0o700))
+	if err != nil {
+		t.Fatal(err)
+	}
+	saved, err := plan.OpenSaved(file)
+	if err == nil {
+		err = saved.Unseal(key)
+	}
+	if err == nil {
+		err = saved.Unpack(dir, key)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return saved, nil
+}
+
+// ApplySaved enacts a saved plan.
+func (h *TempHost) ApplySaved(saved *plan.Saved) (*apply.Report, error) {
+	return h.ApplyAs(context.Background(), apply.Options{
+		Scroll: saved.Body.Scroll, Lineage: saved.Head.Lineage,
+		Saved: &apply.Saved{Journal: saved.Head.Journal, Revision: saved.Head.Revision, Prints: saved.Body.Prints},
+	}, nil)
+}

@@ -1,0 +1,123 @@
+package applytest
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"golem/apply"
+	"golem/plan"
+	"golem/reconcilers/host"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// Apply runs a scroll; nil is a destroy.
+func (h *TempHost) Apply(scroll *scrolls.Scroll, lineage string) (*apply.Report, error) {
+	return h.ApplyWith(scroll, lineage, nil)
+}
+
+// MustApply applies a scroll that nothing is in the way of.
+func (h *TempHost) MustApply(t Tester, s *scrolls.Scroll) *apply.Report {
+	report, err := h.Apply(s, "run")
+	if err != nil || report.Partial() {
+		t.Fatalf("apply: %v %+v", err, Failures(report))
+	}
+	return report
+}
+
+// ApplyWith is Apply with a hook that every change to the host or the journal asks
+// first.
+func (h *TempHost) ApplyWith(scroll *scrolls.Scroll, lineage string, fault func(op, path string) error) (*apply.Report, error) {
+	return h.ApplyAs(context.Background(), apply.Options{Scroll: scroll, Lineage: lineage}, fault)
+}
+
+// ApplyAs is ApplyWith with options of the run's own. A report that is no plan's is of
+// a run that did not come so far.
+func (h *TempHost) ApplyAs(ctx context.Context, o apply.Options, fault func(op, path string) error) (*apply.Report, error) {
+	host, err := host.OpenHost(h.RootDir)
+	if err != nil {
+		return nil, err
+	}
+	defer host.Close()
+	if h.Arrange != nil {
+		h.Arrange(host)
+	}
+	// A test beside this one that forks holds every lock for an instant.
+	so := state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second}
+	if fault != nil {
+		host.Fault = fault
+		so.Fault = func(op string) error { return fault("journal "+op, "") }
+	}
+	journal, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), so)
+	if err != nil {
+		return &apply.Report{}, err
+	}
+	o.Journal, o.Host, o.HostName, o.Destroy = journal, host, "law", o.Scroll == nil && o.Back == nil
+	if o.Approve == nil {
+		o.Approve = func(*plan.Plan) (bool, error) { return true, nil }
+	}
+	report, err := apply.Run(ctx, o)
+	return report, errors.Join(err, report.Closed(journal.Close()))
+}
+
+// RunChecked applies a scroll. A scroll that this host refuses must be refused before
+// anything is touched.
+func (h *TempHost) RunChecked(t *rapid.T, s *scrolls.Scroll, lineage string) (refused bool) {
+	t.Logf("%s: %s", lineage, Describe(s))
+	before := h.Fingerprint(t, true)
+	report, err := h.Apply(s, lineage)
+	var diags *scrolls.Diagnostics
+	switch {
+	case err != nil && errors.As(err, &diags):
+		if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
+			t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
+		}
+		return true
+	case err != nil && strings.Contains(err.Error(), "take that edit back first"):
+		t.Skip("another scroll has to go first")
+	case err != nil:
+		t.Fatalf("apply %s: %v", Describe(s), err)
+	case report.Partial():
+		t.Fatalf("apply %s: %s: %+v", Describe(s), report.Outcome, Failures(report))
+	}
+	h.InForce(t, s, lineage)
+	return false
+}
+
+// Settled fails unless a second apply of the same scroll finds nothing to do.
+func (h *TempHost) Settled(t *rapid.T, s *scrolls.Scroll, lineage string) {
+	before := h.Fingerprint(t, true)
+	report, err := h.Apply(s, lineage)
+	if err != nil {
+		t.Fatalf("apply again %s: %v", Describe(s), err)
+	}
+	if !report.Plan.Empty() {
+		t.Fatalf("a second apply of %s finds something to do: %s", Describe(s), Changes(report))
+	}
+	if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
+		t.Fatalf("a second apply changed the host:\n%s", diff)
+	}
+}
+
+// CommandsOf lists the commands that a run starts.
+func (h *TempHost) CommandsOf(t *testing.T, s *scrolls.Scroll) (all []string, report *apply.Report) {
+	t.Helper()
+	arrange := h.Arrange
+	defer func() { h.Arrange = arrange }()
+	h.Arrange = func(own *host.Host) {
+		arrange(own)
+		answer := own.Exec
+		own.Exec = func(ctx context.Context, c host.Command) (host.Output, error) {
+			all = append(all, strings.Join(c.Argv, " "))
+			return answer(ctx, c)
+		}
+	}
+	report = h.MustApply(t, s)
+	return all, report
+}

@@ -1,0 +1,86 @@
+package applytest
+
+import (
+	"fmt"
+	"strings"
+
+	"golem/reconcilers"
+	"golem/scrolls"
+)
+
+// ScrollOf makes a scroll of leaves; each is its name and its glyphs.
+func ScrollOf(leaves ...*scrolls.Leaf) *scrolls.Scroll {
+	return &scrolls.Scroll{Name: "run", Dir: "/run", Policies: map[string]scrolls.Policy{}, Leaves: leaves}
+}
+
+// LeafOf makes a leaf with the built-in policy.
+func LeafOf(name string, glyphs ...*scrolls.Glyph) *scrolls.Leaf {
+	for _, g := range glyphs {
+		g.Leaf = name
+	}
+	return &scrolls.Leaf{Path: name, Policy: scrolls.BuiltinPolicy, Glyphs: glyphs}
+}
+
+// Leaves is a scroll of leaves a, b, …, in which everything is tried once.
+func Leaves(glyphs ...[]*scrolls.Glyph) *scrolls.Scroll {
+	s := ScrollOf()
+	for i, own := range glyphs {
+		if len(own) > 0 {
+			var copies []*scrolls.Glyph // a glyph knows its leaf
+			for _, g := range own {
+				c := *g
+				copies = append(copies, &c)
+			}
+			leaf := LeafOf(string(rune('a'+i)), copies...)
+			leaf.Policy.Retry.MaxAttempts = 1
+			s.Leaves = append(s.Leaves, leaf)
+		}
+	}
+	return s
+}
+
+// Glyph makes a glyph as the loader would.
+func Glyph(kind string, attrs scrolls.Attrs) *scrolls.Glyph {
+	k := reconcilers.KindOf(kind)
+	if k == nil {
+		panic("no kind " + kind)
+	}
+	if problems := k.Check(attrs); len(problems) > 0 {
+		panic(fmt.Sprintf("%v: %v", attrs, problems))
+	}
+	return &scrolls.Glyph{Kind: kind, Version: k.Version, Attrs: attrs, Key: k.KeyOf(attrs)}
+}
+
+// FileGlyph declares a file with its content.
+func FileGlyph(path, content string) *scrolls.Glyph {
+	return Glyph("file", scrolls.Attrs{"path": path, "content": content})
+}
+
+// LineGlyph declares a line in a file.
+func LineGlyph(path, text string) *scrolls.Glyph {
+	return Glyph("line", scrolls.Attrs{"path": path, "line": text})
+}
+
+// CommandCheck makes a check that runs a command.
+func CommandCheck(words ...string) *scrolls.Glyph {
+	var run []any
+	for _, word := range words {
+		run = append(run, word)
+	}
+	return &scrolls.Glyph{Kind: "command", Key: scrolls.MakeKey("command", words...), Attrs: scrolls.Attrs{"run": run}}
+}
+
+// Describe prints a scroll for the log of a failed test.
+func Describe(s *scrolls.Scroll) string {
+	if s == nil {
+		return "destroy"
+	}
+	var b strings.Builder
+	for _, leaf := range s.Leaves {
+		fmt.Fprintf(&b, "\n [%s]", leaf.Path)
+		for _, g := range leaf.Glyphs {
+			fmt.Fprintf(&b, "\n    %s %v", g.Key, g.Attrs)
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,186 @@
+package applytest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"golem/apply"
+	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
+	"golem/scrolls"
+)
+
+// A UnitHost is a TempHost that a fake systemd runs.
+type UnitHost struct {
+	*TempHost
+	*fake.Systemd
+	T Tester
+}
+
+// LibUnits is the directory of UnitFiles.
+const LibUnits = "/usr/lib/systemd/system/"
+
+// UnitFiles are the units of every UnitHost.
+var UnitFiles = map[string]string{
+	"web.service":    "[Service]\nType=notify\nExecStart=/fake/run\nExecReload=/fake/reload\n[Install]\nWantedBy=multi-user.target\nAlias=www.service\n",
+	"web.socket":     "[Socket]\nListenStream=80\n[Install]\nWantedBy=sockets.target\n",
+	"docker.service": "[Service]\nType=notify\nExecStart=/fake/run\nExecReload=/fake/reload\n[Install]\nWantedBy=multi-user.target\n",
+	"filter.service": "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/fake/run\nExecReload=/fake/reload\n[Install]\nWantedBy=sysinit.target\n",
+	"needs.service":  "[Unit]\nRequires=docker.service\n[Service]\nExecStart=/fake/run\n",
+	"once.service":   "[Service]\nType=oneshot\nExecStart=/fake/run\n",
+	"plain.service":  "[Service]\nExecStart=/fake/run\n",
+	"fail.service":   "[Service]\nType=forking\nExecStart=/fake/fail\n",
+	"false.service":  "[Service]\nExecStart=/fake/fail\n",
+	"dies.service":   "[Service]\nExecStart=/fake/dies\n",
+	"ends.service":   "[Service]\nExecStart=/fake/ends\n",
+	"loops.service":  "[Service]\nExecStart=/fake/dies\nRestart=always\n",
+	"stuck.service":  "[Service]\nExecStart=/fake/stuck\n",
+	"waker.socket":   "[Socket]\nListenStream=81\n[X-Hidden]\nService=web.service\n",
+	"also.service":   "[Service]\nExecStart=/fake/run\n[Install]\nAlso=web.socket\n",
+}
+
+// NewUnitHost makes a booted host with UnitFiles.
+func NewUnitHost(t Cleaner) *UnitHost {
+	l := NewTempHost(t)
+	t.Cleanup(l.Remove)
+	h := UnitHostAt(l)
+	h.T = t
+	err := errors.Join(h.Boot(), os.MkdirAll(h.RootDir+"/etc/systemd/system", 0o755))
+	for name, text := range UnitFiles {
+		err = errors.Join(err, h.Write(LibUnits+name, text))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+// UnitHostAt lets a fake systemd run a host, with what it remembers of an earlier
+// process.
+func UnitHostAt(l *TempHost) *UnitHost {
+	h := &UnitHost{TempHost: l, Systemd: &fake.Systemd{Root: l.RootDir, State: filepath.Join(l.Dir, "systemd")}}
+	l.Arrange = func(opened *host.Host) { RunBySystemd(opened, h.Systemd) }
+	return h
+}
+
+// RunBySystemd lets a fake systemd answer for a host.
+func RunBySystemd(opened *host.Host, sd *fake.Systemd) {
+	opened.Booted = true
+	opened.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
+		if strings.HasSuffix(c.Argv[0], ".golem") || c.Argv[0] == "test" { // the pinned golem, and what accepts a new file
+			return host.Output{}, nil
+		}
+		a, ok := sd.Run(c.Argv...)
+		out := host.Output{Stdout: []byte(a.Out), Stderr: []byte(a.Err)}
+		if !ok {
+			return out, fmt.Errorf("run %s: no such program", c.Argv[0])
+		}
+		if a.Code != 0 {
+			return out, &host.CommandError{Argv: c.Argv, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
+		}
+		return out, nil
+	}
+	opened.Sleep = func(_ context.Context, d time.Duration) error { sd.Sleep(d); return nil }
+}
+
+// Ctl runs systemctl as somebody else does.
+func (h *UnitHost) Ctl(args ...string) {
+	if a, _ := h.Run(append([]string{"systemctl"}, args...)...); a.Code != 0 {
+		h.T.Fatalf("systemctl %v: %s", args, a.Err)
+	}
+}
+
+// Declare applies service glyphs in one leaf, which must settle.
+func (h *UnitHost) Declare(glyphs ...*scrolls.Glyph) *apply.Report {
+	return h.MustApply(h.T, ScrollOf(LeafOf("units", glyphs...)))
+}
+
+// Service declares a unit. The attributes come in pairs.
+func Service(unit string, attrs ...any) *scrolls.Glyph {
+	a := scrolls.Attrs{"unit": unit}
+	for i := 0; i+1 < len(attrs); i += 2 {
+		a[attrs[i].(string)] = attrs[i+1]
+	}
+	return Glyph("service", a)
+}
+
+// Is fails unless a unit has an ActiveState.
+func (h *UnitHost) Is(unit, want string) {
+	if got := h.Active(unit); got != want {
+		h.T.Fatalf("%s is %s, want %s", unit, got, want)
+	}
+}
+
+// Same fails unless the fake prints as it did before.
+func (h *UnitHost) Same(when, want string) {
+	if got := h.Print(); got != want {
+		h.T.Fatalf("%s:\nwas\n%s\nis\n%s", when, want, got)
+	}
+}
+
+// RunChecked applies a scroll. It says false for one that is refused, and fails if a second run
+// finds something to do. stopped gathers the units that the scroll stops.
+func (h *UnitHost) RunChecked(t *rapid.T, s *scrolls.Scroll, stopped map[string]bool) bool {
+	t.Logf("apply %s", Describe(s))
+	was := h.Print()
+	r, err := h.Apply(s, "run")
+	var wrong *scrolls.Diagnostics
+	switch {
+	case errors.As(err, &wrong):
+		h.Same("refused", was)
+		return false
+	case err == nil && r.Outcome == "rolled_back":
+		h.Same("rolled back", was)
+		return false
+	case err == nil && r.Partial():
+		t.Skip("granted in part")
+	case err != nil:
+		t.Fatalf("%v %+v", err, Failures(r))
+	}
+	for _, e := range r.Plan.Effects() {
+		if e.Do == "stop" && !strings.HasPrefix(e.Reason, "started by golem") && !strings.HasPrefix(e.Reason, "started with") {
+			stopped[e.Unit] = true
+		}
+	}
+	t.Logf("leaves\n%s", h.Print())
+	if again, err := h.Apply(s, "run"); err != nil || !again.Plan.Empty() {
+		t.Fatalf("a second run finds something to do: %v\n%s", err, PlanText(t, again.Plan))
+	}
+	return true
+}
+
+// SameBut fails unless two fingerprints are the same, but for units that golem stopped
+// and that it does not start again by itself.
+func SameBut(t Tester, want, got string, stopped map[string]bool) {
+	has := func(text string) map[string]bool {
+		lines := map[string]bool{}
+		for _, line := range strings.Split(text, "\n") {
+			lines[line] = true
+		}
+		return lines
+	}
+	was, is := has(want), has(got)
+	var wrong []string
+	for line := range was {
+		if f := strings.Fields(line); !is[line] && !(f[0] == "unit" && stopped[f[1]]) {
+			wrong = append(wrong, "is gone: "+line)
+		}
+	}
+	for line := range is {
+		if !was[line] {
+			wrong = append(wrong, "is new: "+line)
+		}
+	}
+	if len(wrong) > 0 {
+		slices.Sort(wrong)
+		t.Fatalf("%s\nwas\n%s\nis\n%s", strings.Join(wrong, "\n"), want, got)
+	}
+}

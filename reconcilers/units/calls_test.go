@@ -1,0 +1,31 @@
+package units_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"golem/reconcilers/host"
+	. "golem/reconcilers/suite/applytest"
+)
+
+// A unit that was started is watched for a while, with few looks at it.
+func TestAStartedUnitIsWatchedWithFewLooks(t *testing.T) {
+	h := NewUnitHost(t)
+	looks := 0
+	arrange := h.Arrange
+	h.Arrange = func(own *host.Host) {
+		arrange(own)
+		run := own.Exec
+		own.Exec = func(ctx context.Context, c host.Command) (host.Output, error) {
+			if slices.Contains(c.Argv, "show") {
+				looks++
+			}
+			return run(ctx, c)
+		}
+	}
+	h.MustApply(t, ScrollOf(LeafOf("a", Service("plain.service", "state", "running"))))
+	if looks > 10 {
+		t.Errorf("systemd is asked %d times", looks)
+	}
+}
