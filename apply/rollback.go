@@ -101,14 +101,15 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 	return t, nil
 }
 
-// guidesRollback says whether a step tells what no revision declares: that a unit ran, or that a glyph got another label.
+// guidesRollback reports whether a step tells what no revision declares: that a unit ran, that a glyph got another label, or
+// which files a command changed.
 func guidesRollback(s *state.Step) bool {
-	return s.Sort == port.UnitSort || slices.ContainsFunc(s.Glyphs, func(part state.StepGlyph) bool {
-		if part.New == nil {
-			return false
-		}
-		kind := reconcilers.KindOf(part.New.Kind)
+	renames := func(l state.Layer) bool {
+		kind := reconcilers.KindOf(l.Glyph.Kind)
 		return kind != nil && kind.Renames
+	}
+	return s.Sort == port.UnitSort || slices.ContainsFunc([]*state.Record{s.Before, s.After}, func(r *state.Record) bool {
+		return r != nil && slices.ContainsFunc(r.Layers, renames)
 	})
 }
 

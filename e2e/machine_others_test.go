@@ -35,9 +35,6 @@ func TestOthersBytesSurvive(t *testing.T) {
 	m.setUpSamples(samples...)
 	for _, s := range samples {
 		t.Run(s.name, func(t *testing.T) {
-			if s.name == "captured" {
-				t.Skip("known gap: a captured command that runs again overwrites the data of its program")
-			}
 			own := *m
 			own.t = t
 			r := &othersRun{machine: &own, sample: s}

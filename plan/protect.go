@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,7 +30,7 @@ func (m *maker) protect() {
 					m.blame(g, scrolls.Problem{
 						Attr: "protect", Summary: "Glyph is protected",
 						Detail: fmt.Sprintf("This change would destroy it (%s), and it is protected. To allow that, declare it without protect.",
-							strings.Join(t.Changes[i].Irreversible, "; ")),
+							cmp.Or(strings.Join(t.Changes[i].Irreversible, "; "), t.Changes[i].Reason)),
 					}, nil)
 				}
 			}

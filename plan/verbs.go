@@ -31,6 +31,7 @@ var verbs = []struct {
 	{"run", "run", "+"},
 	{"start", "started", "+"},
 	{"change", "changed", "~"},
+	{"replace", "replaced", "~"},
 	{"upgrade", "upgraded", "~"},
 	{"downgrade", "downgraded", "~"},
 	{"enable", "enabled", "~"},

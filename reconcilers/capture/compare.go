@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/swap"
 )
 
@@ -28,8 +29,10 @@ type comparison struct {
 	// view and upper are those of each layer's merged view and of its upper directory.
 	view, upper []*host.Dirs
 
-	found map[string]*Path
-	order []string
+	// earlier has the paths of the version that the command replaces.
+	earlier map[string]*Path
+	found   map[string]*Path
+	order   []string
 	// kept has files of the layers with several names that are as on the host, by what tells them apart.
 	kept map[inode]string
 	// lost has directories of the layers without inode flags that they have on the host. What is new in them lacks
@@ -39,6 +42,7 @@ type comparison struct {
 
 func newComparison(ctx context.Context, h *host.Host, out *Outcome, opts Options) *comparison {
 	c := &comparison{ctx: ctx, h: h, opts: opts, out: out, dirs: h.NewDirs(), found: map[string]*Path{}, kept: map[inode]string{}, lost: map[string]int{}}
+	c.earlier = changeset.Index(opts.Replaces)
 	for i, view := range out.cage.views {
 		c.view, c.upper = append(c.view, view.NewDirs()), append(c.upper, out.cage.uppers[i].NewDirs())
 	}
@@ -120,7 +124,7 @@ func (c *comparison) path(i int, rel string, whole bool, in *tree) error {
 	if err != nil {
 		return err
 	}
-	if _, again := c.out.originals[at]; again { // a file that the new version makes alike is left alone
+	if c.earlier[at] != nil { // a file that the new version makes alike is left alone
 		alike := after
 		if alike.Mtime = before.Mtime; host.Untouched(before, alike) {
 			after = alike
@@ -129,6 +133,9 @@ func (c *comparison) path(i int, rel string, whole bool, in *tree) error {
 	changed := !host.Untouched(before, after)
 	if !changed && isNamed(after) {
 		c.kept[inodeOf(after)] = at
+	}
+	if !changed && after.Type != host.Dir && after.Type != host.Absent && after.Type != host.Special {
+		c.out.Rewritten = append(c.out.Rewritten, Path{Path: host.Bytes(at), Before: before, After: before, Temp: swap.TempName()})
 	}
 	if changed {
 		if err := c.add(i, rel, at, before, after, in); err != nil {
@@ -151,10 +158,10 @@ func (c *comparison) sides(i int, rel, at string, in *tree) (before, after host.
 		if after, whole, err = c.inTree(i, rel, in); whole || err != nil {
 			return before, after, in, err
 		}
-	} else if before, err = look(c.h, c.dirs, at); err != nil {
+	} else if before, err = changeset.Look(c.h, c.dirs, at); err != nil {
 		return before, after, nil, err
 	}
-	if after, err = look(cage.views[i], c.view[i], rel); err != nil {
+	if after, err = changeset.Look(cage.views[i], c.view[i], rel); err != nil {
 		return before, after, nil, err
 	}
 	after.Mount = false
@@ -200,13 +207,6 @@ func (c *comparison) isOriginal(i int, rel string) bool {
 	return err != nil || slices.Contains(notes, layerNotes+"origin")
 }
 
-// look observes a path. The bytes of a small file are read in one go, and dropped once they are hashed.
-func look(h *host.Host, dirs *host.Dirs, at string) (host.Node, error) {
-	n, err := h.Observe(dirs, at, host.InlineSize)
-	n.Data = nil
-	return n, err
-}
-
 // isElsewhere says whether a path belongs to another layer or mount, or is golem's own.
 func (c *comparison) isElsewhere(at string) bool {
 	cage := c.out.cage
@@ -245,11 +245,11 @@ func (c *comparison) add(i int, rel, at string, before, after host.Node, in *tre
 			return err
 		}
 	}
-	p := &Path{Path: host.Bytes(at), Before: before, After: after, Temp: swap.TempName(), in: in}
+	p := &Path{Path: host.Bytes(at), Before: before, After: after, Temp: swap.TempName(), Staged: staged{in: in}}
 	if view := c.out.cage.views[i]; after.Type == host.File {
 		p.After.Src = func() (io.ReadCloser, error) { return view.OpenAt(rel) }
 		if before.Type != host.File || before.Hash != after.Hash {
-			p.take, p.file = c.upperFile(i, rel, after), path.Join(view.Root, rel)
+			p.Take, p.Staged = c.upperFile(i, rel, after), staged{in, path.Join(view.Root, rel)}
 		}
 	}
 	c.found[at], c.order = p, append(c.order, at)
@@ -282,7 +282,7 @@ func (c *comparison) moved(at string) error {
 		return host.Wrap(err, "look at", at)
 	}
 	if st.Ctim.Nano() > c.out.cage.began.UnixNano() {
-		return &MovedError{at, "was changed"}
+		return &MovedError{Path: at, Why: "was changed"}
 	}
 	if st.Mode&unix.S_IFMT != unix.S_IFREG {
 		return nil
@@ -294,7 +294,7 @@ func (c *comparison) moved(at string) error {
 	defer unix.Close(file)
 	// A read lease is refused while anybody has the file open for writing.
 	if _, err := unix.FcntlInt(uintptr(file), unix.F_SETLEASE, unix.F_RDLCK); errors.Is(err, unix.EAGAIN) {
-		return &MovedError{at, "was open for writing"}
+		return &MovedError{Path: at, Why: "was open for writing"}
 	}
 	return nil // closing it gives the lease up
 }
@@ -308,56 +308,9 @@ func (c *comparison) finish() error {
 	for i, at := range c.order {
 		c.out.Paths[i] = *c.found[at]
 	}
-	if c.out.originals == nil {
-		c.out.Held = c.out.Paths
-		return nil
-	}
-	for _, at := range c.order {
-		if _, had := c.out.originals[at]; !had {
-			c.out.Held = append(c.out.Held, *c.found[at])
-		}
-	}
-	for i := range c.opts.Replaces {
-		if err := c.hold(&c.opts.Replaces[i]); err != nil {
-			return err
-		}
-	}
-	slices.SortFunc(c.out.Held, func(a, b Path) int { return byName(string(a.Path), string(b.Path)) })
-	return nil
-}
-
-// hold notes a path that the earlier version had changed, unless the new one leaves it as it was before both.
-func (c *comparison) hold(was *Path) error {
-	at := string(was.Path)
-	p := c.found[at]
-	if p == nil { // it is on the host as the new version wants it
-		now, err := c.h.Observe(c.dirs, at, 0)
-		if err != nil {
-			return err
-		}
-		p = &Path{Path: was.Path, After: now, Temp: was.Temp}
-	}
-	own := *p
-	own.Before, own.LinkBefore = c.out.originals[at], was.LinkBefore
-	if own.After.Hash == was.After.Hash {
-		own.After.Blob = was.After.Blob
-	}
-	if !host.Untouched(own.Before, own.After) {
-		c.out.Held = append(c.out.Held, own)
+	c.out.Held = c.out.Paths
+	if len(c.opts.Replaces) > 0 {
+		c.out.Held = changeset.Compose(c.h, c.opts.Blobs, c.opts.Replaces, c.out.Paths)
 	}
 	return nil
-}
-
-// byName sorts a directory before what is in it, and nothing between the two.
-func byName(a, b string) int {
-	for i := 0; i < len(a) && i < len(b); i++ {
-		if a[i] == b[i] {
-			continue
-		}
-		if a[i] == '/' || b[i] != '/' && a[i] < b[i] {
-			return -1
-		}
-		return 1
-	}
-	return len(a) - len(b)
 }

@@ -12,14 +12,12 @@
 //     systemctl.go stands in front of the command's systemctl.
 //   - compare.go lists what differs between the layers and the host. names.go finds the other names of
 //     files, and exempt.go says what is nobody's change.
-//   - put.go leads the host from one side of a list of paths to the other, through package swap.
-//   - back.go finds the way back. What others changed meanwhile stays (merge.go).
+//   - trees.go moves new directories in place. Package changeset puts the other paths in place, and undoes them all.
 //
 // # What always holds
 //
 //   - The upper layers say where to look, and the merged view says what is there.
 //   - A path that moved on the host while the command ran is an error, and nothing is put in place.
-//   - Path is in journals: its JSON stays as it is.
 //
 // # Tests
 //

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/changeset"
 )
 
 // dpkgStatus is dpkg's list of packages, and autoMarks apt's list of those that nobody asked for.
@@ -21,11 +21,6 @@ const (
 
 // toolBackups are what useradd and the like keep of the file before their last change.
 var toolBackups = []string{"/etc/passwd-", "/etc/group-", "/etc/shadow-", "/etc/gshadow-", "/etc/subuid-", "/etc/subgid-"}
-
-// isAccounts says whether a path is a file with users or groups.
-func isAccounts(at string) bool {
-	return slices.Contains([]string{passwd.PasswdFile, passwd.GroupFile, passwd.ShadowFile, passwd.GshadowFile}, at)
-}
 
 // counts says whether a change is one of the command's. Caches that programs make anew are not, nor lines in the
 // host's logs. What cannot be put in place is an error.
@@ -38,6 +33,8 @@ func (c *comparison) counts(i int, rel, at string, before, after host.Node) (boo
 		return false, nil
 	case slices.ContainsFunc(c.h.OwnFiles, func(own string) bool { return within(at, own) }):
 		return false, &RefusedError{fmt.Sprintf("it changes %s, golem's own journal", host.Quoted(at))}
+	case c.opts.Counts != nil && !c.opts.Counts(at, before):
+		return false, nil
 	case len(c.opts.Only) > 0 && !slices.ContainsFunc(c.opts.Only, func(dir string) bool { return within(at, dir) }):
 		c.out.Outside++
 		return false, nil
@@ -58,7 +55,7 @@ func (c *comparison) counts(i int, rel, at string, before, after host.Node) (boo
 	if err := host.CheckFlags(at, before); err != nil {
 		return false, err
 	}
-	c.out.accounts = c.out.accounts || isAccounts(at)
+	c.out.accounts = c.out.accounts || changeset.IsAccounts(at)
 	return true, nil
 }
 

@@ -319,7 +319,7 @@ func TestPuttingInPlaceCanEndAnywhereAndIsUndone(t *testing.T) {
 	defer out.Close()
 	must(t, Keep(b.w, b.store, out.Paths))
 	for i := range out.Paths {
-		out.Paths[i].take, out.Paths[i].in = "", nil // so that one capture can be put in place many times
+		out.Paths[i].Take, out.Paths[i].Staged = "", nil // so that one capture can be put in place many times
 	}
 	var journal []Path
 	must(t, json.Unmarshal(host.Encode(out.Paths), &journal))

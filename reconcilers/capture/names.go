@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 )
 
 // names notes which paths are names of one file, before the command and after it.
@@ -18,7 +19,7 @@ func (c *comparison) names() error {
 	if err := c.findOthers(); err != nil {
 		return err
 	}
-	slices.SortFunc(c.order, byName)
+	slices.SortFunc(c.order, changeset.Compare)
 	after, before := map[inode]string{}, map[inode]string{}
 	for id, at := range c.kept {
 		after[id] = at
@@ -51,11 +52,12 @@ func isNamed(n host.Node) bool { return (n.Type == host.File || n.Type == host.L
 
 // keepTogether sees to it that two names of one file are put in place in the same way.
 func (c *comparison) keepTogether(p, first *Path) {
-	if first == nil || first.in != p.in {
-		p.in.breakUp()
+	if first != nil && stagedAt(first).in == stagedAt(p).in {
+		return
 	}
-	if first != nil && first.in != p.in {
-		first.in.breakUp()
+	stagedAt(p).in.breakUp()
+	if first != nil {
+		stagedAt(first).in.breakUp()
 	}
 }
 

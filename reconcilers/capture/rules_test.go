@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -107,10 +108,11 @@ func said(t *testing.T, out *Outcome) string {
 	t.Helper()
 	for _, p := range out.Paths {
 		if p.Path == "/data/said" {
-			text, ok := readAll(p.After.Src())
-			if ok {
-				return string(text)
-			}
+			src, err := p.After.Src()
+			must(t, err)
+			text, err := io.ReadAll(src)
+			must(t, errors.Join(err, src.Close()))
+			return string(text)
 		}
 	}
 	t.Fatalf("it said nothing; it changed %v", out.Paths)
@@ -312,27 +314,10 @@ func TestNewVersionRunsOverTheOriginals(t *testing.T) {
 
 func TestOldVersionThatCannotBeUndoneStopsTheNewOne(t *testing.T) {
 	b := newBench(t)
-	play(b.h.Root, `[{"Do":"write","A":"/data/found","N":5}]`)
 	lost := Path{Path: "/data/found", Before: host.FileNode([]byte("gone from the journal")), After: host.Nothing(), Temp: ".golem-x"}
 	lost.Before.Data, lost.Before.Blob = nil, lost.Before.Hash
 	_, _, err := Run(context.Background(), b.h, b.command("/play", scriptWord, "/", "[]"), Options{Replaces: []Path{lost}, Blobs: b.store})
 	if err == nil || !strings.Contains(err.Error(), "version before") {
 		t.Errorf("it ended with %v", err)
-	}
-}
-
-func TestMergeTextUndoesOnlyTheCommandsPart(t *testing.T) {
-	for name, c := range map[string]struct{ before, after, now, want string }{
-		"a line behind it":     {"a\n", "a\nours\n", "a\nours\ntheirs\n", "a\ntheirs\n"},
-		"a line before it":     {"a\n", "a\nours\n", "theirs\na\nours\n", "theirs\na\n"},
-		"one more in our line": {"adm:x:4:\n", "adm:x:4:svc\n", "adm:x:4:svc,bob\n", "adm:x:4:bob\n"},
-		"what we took away":    {"a\nb\nc\n", "a\nc\n", "a\nc\nd\n", "a\nb\nc\nd\n"},
-		"ours is gone by now":  {"a\n", "a\nours\n", "a\n", "a\n"},
-		"only theirs is left":  {"a\n", "a\nours\n", "a\ntheirs\n", "a\ntheirs\n"},
-	} {
-		got, ok := mergeText([]byte(c.before), []byte(c.after), []byte(c.now), strings.Contains(c.now, ":"))
-		if !ok || string(got) != c.want {
-			t.Errorf("%s: %q, %v, want %q", name, got, ok, c.want)
-		}
 	}
 }

@@ -5,33 +5,26 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/port"
 )
 
-// A Path is one path that a command changed, with both of its sides. The journal has it as JSON.
-type Path struct {
-	Path   host.Bytes `json:"path"`
-	Before host.Node  `json:"before"`
-	After  host.Node  `json:"after"`
-	// LinkBefore and LinkAfter name the path whose file this one was another name of, and is.
-	LinkBefore host.Bytes `json:"link_before,omitempty"`
-	LinkAfter  host.Bytes `json:"link_after,omitempty"`
-	// Temp is the name that is used beside the path.
-	Temp string `json:"temp,omitempty"`
-	// Packed says that the list that the path is from has the bytes of Before; see List.
-	Packed bool `json:"packed,omitempty"`
-
+// A staged says where the new version of a path lies in the layers. It is the Staged of a Path.
+type staged struct {
 	in   *tree  // the new directory that it is, or is in; nil for none
-	take string // the file in the upper layer, if it can be moved in place
 	file string // the new file, as long as the layers lie
+}
+
+func stagedAt(p *Path) staged {
+	s, _ := p.Staged.(staged) // a path from a plan file has none
+	return s
 }
 
 // Options say how a command is run over layers.
@@ -43,6 +36,10 @@ type Options struct {
 	// Replaces has what an earlier version changed, and Blobs the bytes of that. The command sees the host without it.
 	Replaces []Path
 	Blobs    host.Blobs
+	// TakeOff, where set, is the part of Replaces that the command does not see: an empty one leaves it all.
+	TakeOff *Return
+	// Counts, where set, reports whether the change of a path is put in place. before is the path on the host.
+	Counts func(at string, before host.Node) bool
 	// Packages says that a command may install packages: it is only looked at.
 	Packages bool
 }
@@ -54,6 +51,8 @@ type Outcome struct {
 	// Held is what there is to undo: Paths, or where the command replaces an earlier version, all that differs from
 	// the host without either.
 	Held []Path
+	// Rewritten are the files that the command wrote again just as they were.
+	Rewritten []Path `json:",omitempty"`
 	// Closed are the file systems that the command could only read, Ended the processes that it left running, and
 	// Units what it asked systemd for.
 	Closed, Ended, Units []string
@@ -64,11 +63,10 @@ type Outcome struct {
 	// Packages are the packages that the command installed; nil if it left dpkg's database alone.
 	Packages []string
 
-	cage      *cage
-	scratch   string
-	accounts  bool // users or groups changed
-	unlock    func()
-	originals map[string]host.Node // what the earlier version had changed, as it was without that
+	cage     *cage
+	scratch  string
+	accounts bool // users or groups changed
+	unlock   func()
 }
 
 // Run runs a command over layers of the host, and lists what it changed. A command that failed changed nothing.
@@ -81,7 +79,7 @@ func Run(ctx context.Context, h *host.Host, c host.Command, o Options) (*Outcome
 	out := &Outcome{cage: in, scratch: scratch}
 	h.AtClose = append(h.AtClose, out.Close)
 	if len(o.Replaces) > 0 {
-		in.first = func(view *host.Host) error { return out.without(ctx, view, o) }
+		in.first = func(view *host.Host) error { return takeOff(ctx, h, view, o) }
 	}
 	c.Cage = in
 	c.Changes = false // the host stays as it is: an interrupt ends the command
@@ -206,12 +204,12 @@ func (o *Outcome) Stands(h *host.Host) error {
 		if host.Beneath(string(p.Path), gone) {
 			continue
 		}
-		now, err := look(h, dirs, string(p.Path))
+		now, err := changeset.Look(h, dirs, string(p.Path))
 		if err != nil {
 			return err
 		}
 		if !host.Untouched(now, p.Before) {
-			return &MovedError{string(p.Path), "was changed"}
+			return &MovedError{Path: string(p.Path), Why: "was changed"}
 		}
 		if now.Type == host.Absent {
 			gone = string(p.Path)
@@ -228,8 +226,8 @@ func (o *Outcome) View() *host.Host { return o.cage.views[0] }
 func (o *Outcome) Files() (map[string]string, error) {
 	all := map[string]string{}
 	for i := range o.Paths {
-		if p := &o.Paths[i]; p.file != "" {
-			all[p.After.Hash] = p.file
+		if p := &o.Paths[i]; stagedAt(p).file != "" {
+			all[p.After.Hash] = stagedAt(p).file
 		}
 	}
 	for i := range o.Held {
@@ -247,7 +245,7 @@ func (o *Outcome) Files() (map[string]string, error) {
 
 // Unpack completes an outcome that was read from JSON. dir has its files, by their hashes.
 func (o *Outcome) Unpack(dir string) {
-	for _, paths := range [][]Path{o.Paths, o.Held} {
+	for _, paths := range [][]Path{o.Paths, o.Held, o.Rewritten} {
 		for i := range paths {
 			p := &paths[i]
 			p.Before, p.After = p.Before.Whole(), p.After.Whole()
@@ -261,45 +259,23 @@ func (o *Outcome) Unpack(dir string) {
 	}
 }
 
-// without takes off what an earlier version changed, before the command starts. What it comes to is what the new
-// version is undone to.
-func (o *Outcome) without(ctx context.Context, view *host.Host, opts Options) error {
-	lost := func(string, host.Node, string, func() (*os.File, error)) error { return nil } // nothing goes but in the layers
-	if err := Undo(ctx, view, opts.Blobs, lost, nil, opts.Replaces); err != nil {
-		return fmt.Errorf("take off the version before: %w", err)
+// takeOff undoes an earlier version in the layers, before the command starts. The host keeps every byte that goes there.
+func takeOff(ctx context.Context, h, view *host.Host, o Options) (err error) {
+	r := o.TakeOff
+	if r == nil {
+		r, err = Back(h, o.Blobs, o.Replaces)
 	}
-	o.originals = map[string]host.Node{}
-	dirs := view.NewDirs()
-	defer dirs.Close()
-	for i := range opts.Replaces {
-		p := &opts.Replaces[i]
-		n, err := view.Observe(dirs, string(p.Path), maxText)
-		if err != nil {
-			return err
-		}
-		if n.Type == host.File && n.Hash == p.Before.Hash {
-			n.Blob, n.Data = p.Before.Blob, nil
-		} else if n.Type == host.File && n.Data == nil {
-			return fmt.Errorf("take off the version before: %s is too large to be told apart", host.Quoted(string(p.Path)))
-		}
-		n.Links, n.Mount = 0, false
-		o.originals[string(p.Path)] = n
+	if err == nil {
+		w := port.NewWorld(view, o.Blobs)
+		defer w.Close()
+		onTheHost := func(string, host.Node, string, func() (*os.File, error)) error { return nil }
+		err = r.Put(ctx, view, o.Blobs, onTheHost, w.Around)
+	}
+	if err != nil {
+		return fmt.Errorf("take off the version before: %w", err)
 	}
 	return nil
 }
-
-// A MovedError says that somebody else changed what the command changed, too.
-type MovedError struct{ Path, Why string }
-
-func (e *MovedError) Error() string {
-	return fmt.Sprintf("%s %s since the command started; nothing was changed", host.Quoted(e.Path), e.Why)
-}
-
-// Retryable says that the command can run again, over the host as it is by then.
-func (*MovedError) Retryable() bool { return true }
-
-// Hint says what to do about a file that is always in use.
-func (*MovedError) Hint() string { return "stop what writes there, and run it again" }
 
 // A PackagesError says that a command installed packages, which belong to the host's package manager.
 type PackagesError struct{ Names []string }
@@ -322,14 +298,4 @@ func (e *PackagesError) Hint() string {
 		fmt.Fprintf(&b, " apt %q {}", name)
 	}
 	return b.String()
-}
-
-// Refresh makes anew what programs derive from the files that a capture changed.
-func Refresh(ctx context.Context, h *host.Host, timeout time.Duration) error {
-	program, err := exec.LookPath("ldconfig")
-	if err != nil && h.Exec == nil {
-		return nil //nolint:nilerr // a host without it has no such cache
-	}
-	_, err = h.Do(ctx, host.Command{Argv: []string{program}, Changes: true, Timeout: timeout})
-	return err
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/swap"
 )
 
@@ -63,7 +64,7 @@ func (c *comparison) inTree(i int, rel string, in *tree) (host.Node, bool, error
 		in.breakUp()
 		return host.Node{}, false, nil
 	}
-	n, err := look(upper, c.upper[i], rel)
+	n, err := changeset.Look(upper, c.upper[i], rel)
 	// A file with several names has to be known by the same number as its other names.
 	return n, n.Type != host.Special && !isNamed(n), err
 }
@@ -76,8 +77,8 @@ func moveTrees(h *host.Host, paths []Path) ([]Path, error) {
 	defer dirs.Close()
 	for i := 0; i < len(paths); {
 		end := i + 1
-		t := paths[i].in
-		for t != nil && end < len(paths) && paths[end].in == t {
+		t := stagedAt(&paths[i]).in
+		for t != nil && end < len(paths) && stagedAt(&paths[end]).in == t {
 			end++
 		}
 		moved := false
@@ -140,7 +141,7 @@ func moveTree(h *host.Host, dirs *host.Dirs, at string, t *tree) (bool, error) {
 	case errors.Is(err, unix.EXDEV), errors.Is(err, unix.EINVAL), errors.Is(err, unix.ENOENT):
 		return false, nil
 	case errors.Is(err, unix.EEXIST):
-		return false, &MovedError{at, "was made"}
+		return false, &MovedError{Path: at, Why: "was made"}
 	default:
 		return false, fmt.Errorf("move in the new %s: %w", host.Quoted(at), err)
 	}

@@ -24,7 +24,7 @@ func TestACommandRunsOnceForEachVersion(t *testing.T) {
 	h.Did(t, "installed", "put /x one")
 	Says(t, apply("run", "put /x one", "undo", "take /x"), "No changes.")
 	h.Did(t, "again")
-	Says(t, apply("run", "put /x two", "undo", "take /x"), "+ command:x  run      undoes the old version first (take /x), then runs put /x two", "-run: put /x one", "+run: put /x two")
+	Says(t, apply("run", "put /x two", "undo", "take /x"), "~ command:x  replace  undoes the old version first (take /x), then runs put /x two", "-run: put /x one", "+run: put /x two")
 	h.Did(t, "another version", "take /x", "put /x two")
 	Says(t, apply("run", "put /x two", "undo", "take  /x twice"), "· command:x  record   its undo changes; it is not run again")
 	h.Did(t, "another undo")

@@ -2,69 +2,23 @@ package command
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
-	"sync"
+	"time"
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
-	"golem/state"
 )
 
-// This file is about `capture`: a command that runs over layers of the host. What it changed is put in place after
-// that, and given back without an `undo`.
+// This file records the steps of captured commands. Such a command runs on a copy of the host before its step's intent,
+// because only then is the step's inverse known.
 
-// A Held is what a captured command changed. The journal has it as JSON: in a command's layer all that there is to
-// undo, and in a step what the step changed.
-type Held struct {
-	Paths capture.List `json:"paths"`
-	// Libraries says that the cache of libraries follows from the paths.
-	Libraries bool `json:"libraries,omitempty"`
-	// Stopped are the units that the step stops, because their files go. To undo it starts them again.
-	Stopped []string `json:"stopped,omitempty"`
-}
-
-// captures says whether a glyph's command runs over layers.
-func captures(g *scrolls.Glyph) bool {
-	return g != nil && (port.IsTrue(g, "capture") || len(port.Strings(g.Attrs, "capture")) > 0)
-}
-
-// heldBy returns what a command in force changed, as its record has it; nil for a command that was not captured.
-func heldBy(w *port.World, rec *state.Record) (*Held, error) {
-	if rec == nil || len(rec.Layers) == 0 || len(rec.Layers[0].Inverse) == 0 {
-		return nil, nil
-	}
-	var left State
-	if err := json.Unmarshal(rec.After, &left); err != nil || left.Undone {
-		return nil, err
-	}
-	// There may be many paths, and a run asks for them several times.
-	known := host.Remember(&w.Host.Cache, "captured paths", func() *sync.Map { return &sync.Map{} })
-	text := string(rec.Layers[0].Inverse)
-	if h, ok := known.Load(text); ok {
-		return h.(*Held), nil
-	}
-	var h Held
-	err := json.Unmarshal(rec.Layers[0].Inverse, &h)
-	if err == nil {
-		err = h.Paths.Open(w.Blobs)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the record of %s: %w", rec.Layers[0].Key, err)
-	}
-	known.Store(text, &h)
-	return &h, nil
-}
-
-// captureFiles finds out what a step changes or gives back, and stores every byte that its undo will need. A captured
-// command runs here, before the step's intent: the host stays as it is.
+// captureFiles finds out what a step changes, and stores every byte that its undo will need.
 func captureFiles(ctx context.Context, w *port.World, store port.Store, t *port.Turn) error {
 	work, ok := t.Work.(*single.Work[State])
 	if !ok {
@@ -74,30 +28,74 @@ func captureFiles(ctx context.Context, w *port.World, store port.Store, t *port.
 	if err != nil {
 		return err
 	}
-	var next *scrolls.Glyph
-	if len(t.Set) > 0 {
-		next = t.Set[0]
-	}
-	runs := t.Acts && next != nil && work.Change.To.Ran != ""
+	c, declared := &work.Change, len(t.Set) > 0
+	before := c.From
+	before.Rerun = declared && (c.To.way == rerunning && c.From.Ran != "" || c.To.way == repairing && reruns(t.Set[0]))
 	switch {
-	case runs && captures(next):
-		return captureRun(ctx, w, store, t, &work.Change, was)
-	case was == nil:
-		return nil
-	case t.Acts:
-		return captureBack(w, store, t, &work.Change, was)
-	case next != nil:
+	case t.Acts && c.To.back != nil:
+		before.Held, err = captureUndo(w, store, t, c.To, was)
+	case t.Acts && c.To.runs && captures(t.Set[0]):
+		before.Held, err = captureRun(ctx, w, store, t, c, was)
+	case was != nil && declared:
 		t.Step.After.Layers[0].Inverse = t.Step.Before.Layers[0].Inverse
 	}
+	if t.Acts {
+		t.Step.Inverse = host.Encode(before)
+	}
+	return err
+}
+
+// captureUndo records a step that undoes a change set, or restores an earlier version. It returns the step's changes.
+func captureUndo(w *port.World, store port.Store, t *port.Turn, s State, was *Held) (*Held, error) {
+	step := &Held{Libraries: was != nil && was.Libraries, Stopped: s.stops, Data: dataOf(s.back)}
+	if s.way == restoring {
+		all := changeset.Compose(w.Host, w.Blobs, was.paths(), s.back.Paths)
+		step.Libraries = step.Libraries || slices.ContainsFunc(s.undoes, func(h *Held) bool { return h.Libraries })
+		if err := recordSet(w, store, t, was, all, step); err != nil {
+			return nil, err
+		}
+	} else if err := s.back.Bequeath(w, store, t); err != nil {
+		return nil, err
+	}
+	changeset.Disinherit(w, t, ownerOf(t.Resource))
+	t.Touches = append(t.Touches, changeset.Names(s.back.Paths)...)
+	var err error
+	step.Paths, err = changeset.KeepBack(w, store, s.back)
+	return step, err
+}
+
+// recordSet puts all that there is to undo after a step into the command's layer.
+func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []changeset.Path, step *Held) error {
+	const coarse = 50 * time.Millisecond // files get their times from a clock that lags
+	held := Held{Libraries: step.Libraries, Data: step.Data, Since: time.Now().Add(-coarse).UnixNano()}
+	if was != nil {
+		held.Libraries, held.Since = held.Libraries || was.Libraries, was.Since
+	}
+	others, err := otherSets(w, t.Resource)
+	if err != nil {
+		return err
+	}
+	all = withParents(w, all)
+	changeset.Sort(all)
+	changeset.Stamp(all, was.paths(), others)
+	if err := changeset.Keep(w, store, all); err != nil {
+		return err
+	}
+	if held.Paths, err = changeset.Record(store, all); err != nil {
+		return err
+	}
+	t.Step.After.Layers[0].Inverse = host.Encode(held)
+	changeset.Disinherit(w, t, ownerOf(t.Resource))
 	return nil
 }
 
-// captureRun runs a command over layers, and notes in its step what putting that in place will change.
-func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Turn, c *change, was *Held) (err error) {
-	out := tried(w.Host, t.Set[0])
+// captureRun runs a command on a copy of the host, unless it ran for the plan. It returns the step's changes.
+func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Turn, c *change, was *Held) (step *Held, err error) {
+	g := t.Set[0]
+	out := tried(w.Host, g)
 	if out == nil {
-		if out, err = runOver(ctx, w, t.Set[0], was, false); err != nil {
-			return err
+		if out, err = runOver(ctx, w, t.Resource, g, c.To, was, false); err != nil {
+			return nil, err
 		}
 	}
 	defer func() {
@@ -105,94 +103,127 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 			err = errors.Join(err, out.Close())
 		}
 	}()
+	if err := checkOutcome(ctx, w, g, out); err != nil {
+		return nil, err
+	}
+	if c.To.way == repairing && was != nil {
+		keepOwners(out.Paths, was)
+		out.Held = changeset.Compose(w.Host, w.Blobs, was.paths(), out.Paths)
+	}
+	step = &Held{Libraries: out.Libraries}
+	if found := c.To.found; found != nil {
+		step.Data = dataOf(found)
+		backUpOverwritten(w, t, out.Paths, was, found)
+		if step.Stopped, err = changeset.RunningUnits(ctx, w, changeset.UnitsThatGo(w, out.Paths)); err != nil {
+			return nil, err
+		}
+	}
+	if err := changeset.Keep(w, store, out.Paths); err != nil {
+		return nil, err
+	}
+	if step.Paths, err = changeset.Record(store, out.Paths); err != nil {
+		return nil, err
+	}
+	all, err := heldAfter(w, t.Resource, out)
+	if err == nil {
+		err = recordSet(w, store, t, was, all, step)
+	}
+	c.To.out, c.To.stops = out, step.Stopped
+	t.Touches = append(t.Touches, changeset.Names(out.Paths)...)
+	if t.Planned != nil { // the report tells of the plan's turns
+		t.Planned.Units = slices.Concat(stopEffects(g.Key, step.Stopped), unitsToStart(g, out))
+	}
+	return step, err
+}
+
+// checkOutcome makes sure that the changes of a command can be put in place, and keeps it so until out is closed.
+func checkOutcome(ctx context.Context, w *port.World, g *scrolls.Glyph, out *capture.Outcome) error {
 	if out.Packages != nil {
 		return &capture.PackagesError{Names: out.Packages}
 	}
 	if err := out.Hold(ctx, w.Host); err != nil {
-		if tried(w.Host, t.Set[0]) != nil {
+		if tried(w.Host, g) != nil {
 			return &PutError{err} // what was approved is not run again
 		}
 		return err
 	}
-	if err := managedElsewhere(w, t.Resource, out.Paths); err != nil {
-		return err
-	}
-	for _, paths := range [][]capture.Path{out.Paths, out.Held} {
-		if err := capture.Keep(w, store, paths); err != nil {
-			return err
+	return managedElsewhere(w, out.Paths)
+}
+
+// heldAfter returns all that there is to undo once a command's changes are in place. Files of earlier versions that are
+// gone leave the set. Files of another set that the command wrote again join it, so that they stay for it.
+func heldAfter(w *port.World, resource string, out *capture.Outcome) ([]changeset.Path, error) {
+	changed, dirs := changeset.Index(out.Paths), w.Host.NewDirs()
+	defer dirs.Close()
+	var all []changeset.Path
+	for _, p := range out.Held {
+		there, err := changed[string(p.Path)] != nil || !p.Made(), error(nil)
+		if !there {
+			there, err = changeset.IsThere(w.Host, dirs, string(p.Path))
+		}
+		if err != nil {
+			return nil, err
+		}
+		if there {
+			all = append(all, p)
 		}
 	}
-	changed, err := capture.Record(store, out.Paths)
-	if err != nil {
-		return err
-	}
-	all := out.Paths
-	if was != nil {
-		all = out.Held
-	}
-	if all, err = withShared(w, t.Resource, all); err != nil {
-		return err
-	}
-	held := changed
-	if was != nil || len(all) > len(out.Paths) {
-		if held, err = capture.Record(store, all); err != nil {
-			return err
+	others, err := otherSets(w, resource)
+	taken := changeset.Index(out.Held)
+	for _, o := range others {
+		theirs := changeset.Index(o.Paths)
+		for i, p := range out.Rewritten {
+			if at := string(p.Path); theirs[at] != nil && taken[at] == nil && !changeset.IsAccounts(at) {
+				all, taken[at] = append(all, p), &out.Rewritten[i]
+			}
 		}
 	}
-	from := c.From
-	from.Held = &Held{Paths: changed, Libraries: out.Libraries}
-	c.To.out = out
-	t.Step.Inverse = host.Encode(from)
-	t.Step.After.Layers[0].Inverse = host.Encode(Held{Paths: held, Libraries: out.Libraries || was != nil && was.Libraries})
-	t.Touches = append(t.Touches, names(out.Paths)...)
-	if t.Planned != nil { // the report tells of the plan's turns
-		t.Planned.Units = unitsToStart(t.Set[0], out)
-	}
-	return nil
+	return all, err
 }
 
-// captureBack notes in a step what giving back an earlier version's changes will change.
-func captureBack(w *port.World, store port.Store, t *port.Turn, c *change, was *Held) error {
-	own, err := withoutEmpty(w, t.Resource, was.Paths.Paths)
-	if err != nil {
-		return err
+// backUpOverwritten notes the backups of a new version: the bytes of others that it overwrites or removes, and the
+// generated configuration of data that it makes anew.
+func backUpOverwritten(w *port.World, t *port.Turn, changes []changeset.Path, was *Held, found *changeset.Return) {
+	own, data, reasons := changeset.Index(was.paths()), found.DataPaths(), map[string]string{}
+	for _, k := range found.Backups() {
+		reasons[k.Path] = k.Reason
 	}
-	back, err := capture.Back(w.Host, w.Blobs, own)
-	if err != nil {
-		return err
+	for i := range changes {
+		p, at := &changes[i], string(changes[i].Path)
+		reason := reasons[at]
+		if reason == "" && (own[at] != nil || changeset.Within(at, data...)) && !changeset.IsCache(at) && changeset.Overwrites(w, own[at], p) {
+			reason = "changed since the command ran, and overwritten by its new version"
+		}
+		if reason != "" && p.Before.Type != host.Absent && !p.Before.SameContent(p.After) {
+			t.Displaces = append(t.Displaces, port.KeptNote(at, p.Before, reason))
+		}
 	}
-	changed, err := capture.KeepBack(w, store, back)
-	if err != nil {
-		return err
-	}
-	for _, p := range back.Foreign {
-		t.Displaces = append(t.Displaces, port.KeptNote(string(p.Path), p.Before, "changed by hand since the command ran"))
-	}
-	from := c.From
-	from.Held = &Held{changed, was.Libraries, c.To.stops}
-	c.To.back = back
-	t.Step.Inverse = host.Encode(from)
-	t.Touches = append(t.Touches, names(back.Paths)...)
-	return nil
 }
 
-func names(paths []capture.Path) []string {
-	all := make([]string, len(paths))
-	for i := range paths {
-		all[i] = string(paths[i].Path)
-	}
-	return all
-}
-
-// runOver runs a glyph's command over layers of the host.
-func runOver(ctx context.Context, w *port.World, g *scrolls.Glyph, was *Held, packages bool) (*capture.Outcome, error) {
+// runOver runs a glyph's command on a copy of the host. s says how it meets the version that ran.
+func runOver(ctx context.Context, w *port.World, resource string, g *scrolls.Glyph, s State, was *Held, packages bool) (*capture.Outcome, error) {
 	c, err := commandOf(ctx, w, g, "run")
 	if err != nil {
 		return nil, err
 	}
-	o := capture.Options{Reach: port.Strings(g.Attrs, "reach"), Only: port.Strings(g.Attrs, "capture"), Blobs: w.Blobs, Packages: packages}
-	if was != nil {
-		o.Replaces = was.Paths.Paths
+	o := capture.Options{
+		Reach: port.Strings(g.Attrs, "reach"), Only: port.Strings(g.Attrs, "capture"), Blobs: w.Blobs, Packages: packages,
+		Replaces: was.paths(), TakeOff: &changeset.Return{},
+	}
+	switch {
+	case was == nil:
+	case s.way == replacing:
+		o.TakeOff = s.found
+	case s.way == repairing:
+		// The command finds the host as it was before its first run. Of its changes, only the missing ones count.
+		rules, err := rulesFor(w, resource, was, changeset.Plain)
+		if err == nil {
+			o.TakeOff, err = changeset.Plan(w, was.paths(), rules)
+		}
+		if err != nil {
+			return nil, err
+		}
+		o.Counts = repairs(w, g, was, s.found)
 	}
 	out, said, err := capture.Run(ctx, w.Host, c, o)
 	failed, ran := errors.AsType[*host.CommandError](err)
@@ -203,9 +234,9 @@ func runOver(ctx context.Context, w *port.World, g *scrolls.Glyph, was *Held, pa
 	return out, err
 }
 
-// managedElsewhere refuses a capture that changes what another glyph declares as a whole.
-func managedElsewhere(w *port.World, resource string, paths []capture.Path) error {
-	for _, at := range names(paths) {
+// managedElsewhere refuses a capture that changes a file which another glyph declares as a whole.
+func managedElsewhere(w *port.World, paths []changeset.Path) error {
+	for _, at := range changeset.Names(paths) {
 		var holder scrolls.Key
 		if rec := w.Record(port.PathSort, at); rec != nil {
 			for _, l := range rec.Layers {
@@ -236,131 +267,3 @@ func (e *PutError) Unwrap() error { return e.Err }
 
 // Retryable says that the next apply runs the command anew.
 func (*PutError) Retryable() bool { return false }
-
-// putCaptured puts in place what a command changed over the layers.
-func putCaptured(ctx context.Context, w *port.World, store port.Store, m change, g *scrolls.Glyph) error {
-	out := m.To.out
-	err := capture.Put(ctx, w.Host, w.Blobs, port.KeeperFor(store, m.Step), out.Paths)
-	_ = out.Close() // what is left of the layers, the next run clears
-	if err != nil {
-		return &PutError{err}
-	}
-	w.Host.ForgetNames()
-	if out.Libraries {
-		if err := capture.Refresh(ctx, w.Host, w.Timeout); err != nil {
-			return &PutError{err}
-		}
-	}
-	return checkGuards(ctx, w, g)
-}
-
-// goBack gives back what the command in force changed, on the way that was found before the step. If its own undo ran
-// since, that may have changed the same files, and the way is found anew.
-func goBack(ctx context.Context, w *port.World, store port.Store, m change, ranUndo bool) error {
-	held, err := heldBy(w, m.Step.Before)
-	if err != nil {
-		return err
-	}
-	if ranUndo {
-		return giveBack(ctx, w, store, m.Step, held)
-	}
-	defer w.Host.ForgetNames()
-	if err := systemctl(ctx, w, "stop", m.To.stops); err != nil {
-		return err
-	}
-	if err := m.To.back.Put(ctx, w.Host, w.Blobs, port.KeeperFor(store, m.Step), w.Around); err != nil {
-		return err
-	}
-	return refresh(ctx, w, held)
-}
-
-// giveBack undoes what a step changed, however far it came.
-func giveBack(ctx context.Context, w *port.World, store port.Store, step *state.Step, held *Held) error {
-	if held == nil {
-		return nil
-	}
-	defer w.Host.ForgetNames()
-	if err := held.Paths.Open(w.Blobs); err != nil {
-		return err
-	}
-	if err := capture.Undo(ctx, w.Host, w.Blobs, port.KeeperFor(store, step), w.Around, held.Paths.Paths); err != nil {
-		return err
-	}
-	if len(held.Stopped) > 0 {
-		if err := systemctl(ctx, w, "daemon-reload", nil); err != nil {
-			return err
-		}
-	}
-	return errors.Join(systemctl(ctx, w, "start", held.Stopped), refresh(ctx, w, held))
-}
-
-// refresh makes anew what follows from the files that went.
-func refresh(ctx context.Context, w *port.World, held *Held) error {
-	if !held.Libraries {
-		return nil
-	}
-	return capture.Refresh(ctx, w.Host, w.Timeout)
-}
-
-// passing are directories whose files come and go by themselves.
-var passing = []string{"/tmp", "/var/tmp", "/var/cache", "/var/log"}
-
-// comesAndGoes says whether a path may go without anybody missing it.
-func comesAndGoes(at string) bool {
-	return slices.ContainsFunc(passing, func(dir string) bool { return host.Beneath(at, dir) }) ||
-		strings.Contains(at, "/.cache/") || strings.Contains(at, "/_cacache/") || strings.Contains(at, "/_logs/") || strings.Contains(at, "/__pycache__") || path.Ext(at) == ".pyc"
-}
-
-// missingOf returns the first path that a captured command made and that is gone; "" for none.
-func missingOf(h *host.Host, held *Held) (string, error) {
-	if held == nil {
-		return "", nil
-	}
-	dirs := h.NewDirs()
-	defer dirs.Close()
-	for i := range held.Paths.Paths {
-		p := &held.Paths.Paths[i]
-		if p.Before.Type != host.Absent || comesAndGoes(string(p.Path)) {
-			continue
-		}
-		if there, err := capture.IsThere(h, dirs, string(p.Path)); err != nil || !there {
-			return string(p.Path), err
-		}
-	}
-	return "", nil
-}
-
-// givesBack says what undoing a captured command does.
-func givesBack(held *Held) string {
-	files, dirs := 0, 0
-	var back []string
-	for i := range held.Paths.Paths {
-		switch p := &held.Paths.Paths[i]; {
-		case p.Before.Type != host.Absent:
-			back = append(back, string(p.Path))
-		case p.After.Type == host.Dir:
-			dirs++
-		default:
-			files++
-		}
-	}
-	var gone, parts []string
-	if files > 0 {
-		gone = append(gone, port.Counted(files, "file"))
-	}
-	if dirs == 1 {
-		gone = append(gone, "1 directory")
-	} else if dirs > 0 {
-		gone = append(gone, fmt.Sprintf("%d directories", dirs))
-	}
-	if len(gone) > 0 {
-		parts = append(parts, "removes "+port.AndList(gone))
-	}
-	if len(back) > 0 {
-		parts = append(parts, fmt.Sprintf("restores %s (%s)", port.Counted(len(back), "original"), port.SomeNames(back)))
-	}
-	if len(parts) == 0 {
-		return "it changed nothing"
-	}
-	return strings.Join(parts, ", and ")
-}

@@ -2,14 +2,11 @@ package command
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -33,9 +30,18 @@ type State struct {
 	Original *host.Bytes `json:"original,omitempty"`
 	// Held is what a step of a captured command changes. Only a step's inverse has it.
 	Held *Held `json:"held,omitempty"`
+	// Rerun says that a step ran the command over the result of an earlier run, so that its `undo` would remove that
+	// result, too. Only a step's inverse has it.
+	Rerun bool `json:"rerun,omitempty"`
 
-	out  *capture.Outcome // what is to be put in place
-	back *capture.Return  // the way back that is to be gone
+	// The other fields are of the state that a step leads to.
+
+	runs   bool // the step brings the declared version
+	way    way
+	out    *capture.Outcome  // the changes to put in place
+	back   *changeset.Return // the undo to carry out
+	found  *changeset.Return // the data of the version that ran; when replacing, also its undo in the copy
+	undoes []*Held           // the steps that a rollback undoes
 	// stops are the units that run and whose files go.
 	stops []string
 }
@@ -84,11 +90,7 @@ func (commands) Look(context.Context, *port.World, string) (State, error) {
 func (commands) LookFor(ctx context.Context, w *port.World, v view) (State, error) {
 	now := State{Ran: v.Left.Ran, Undone: v.Left.Undone}
 	if captures(v.Old) && len(v.Set) > 0 && !v.NoObserve && now.Ran != "" && now.Ran == runID(v.Glyph) {
-		held, err := heldBy(w, v.Record)
-		if err != nil {
-			return now, err
-		}
-		gone, err := missingOf(w.Host, held)
+		gone, err := missingOf(w, v)
 		if err != nil || gone != "" {
 			now.Asks = host.Quoted(gone) + " is gone"
 			return now, err
@@ -112,6 +114,23 @@ func (commands) LookFor(ctx context.Context, w *port.World, v view) (State, erro
 	return now, nil
 }
 
+// missingOf returns the first path that a captured command made and that is gone; "" for none.
+func missingOf(w *port.World, v view) (string, error) {
+	held, err := heldBy(w, v.Record)
+	if err != nil || held == nil {
+		return "", err
+	}
+	rules, err := rulesFor(w, v.Resource, held, changeset.Remove)
+	if err != nil {
+		return "", err
+	}
+	gone, err := changeset.Missing(w, held.paths(), rules)
+	if len(gone) == 0 {
+		return "", err
+	}
+	return gone[0], nil
+}
+
 // Show returns what a plan's JSON says of a command.
 func (commands) Show(s State) map[string]any {
 	if s.Ran == "" {
@@ -119,7 +138,7 @@ func (commands) Show(s State) map[string]any {
 	}
 	shown := map[string]any{"ran": true}
 	if s.out != nil {
-		shown["paths"] = names(s.out.Paths)
+		shown["paths"] = changeset.Names(s.out.Paths)
 		if s.out.Packages != nil {
 			shown["packages"] = s.out.Packages
 		}
@@ -134,7 +153,7 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 	original := v.Found.Original
 	old := withOriginal(v.Old, original)
 	to := target{
-		To: State{Ran: id}, Effect: "run", RunsPrograms: true, ReadsChanges: true, SawBeyond: hasGuards(g), Found: &State{Original: original},
+		To: State{Ran: id, runs: true, way: wayOf(w, v)}, Effect: "run", RunsPrograms: true, ReadsChanges: true, SawBeyond: hasGuards(g), Found: &State{Original: original},
 	}
 	if usesOriginal(g) && original == nil && (v.Left.Undone || mayHaveRun(v.Left, v.Old)) {
 		to.Irreversible = append(to.Irreversible, unknownOriginal)
@@ -142,8 +161,10 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 	if v.Old != nil && Kind.CID(v.Old) != Kind.CID(g) && !v.NoDiff {
 		to.Diff = port.Unified([]byte(spelled(v.Old)), []byte(spelled(g)))
 	}
-	does := "runs " + phrase(g)
 	switch {
+	case to.To.way == restoring:
+		tellVersion(v, old, &to)
+		return to, nil
 	case now.Rest != "":
 		to.To, to.Effect, to.Reason = now, port.EffectRecord, "not run: "+now.Rest
 		return to, nil
@@ -153,24 +174,8 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 			to.Reason = "was " + string(v.Record.Layers[0].Key) + "; it is not run again"
 		}
 		return to, nil
-	case now.Ran == id || now.Ran == "":
-		to.Reason = does
-		if v.Previous != nil && v.Previous.Retires {
-			to.Reason = undoesFirst(old) + does
-		} else if now.Asks != "" && v.Old != nil {
-			to.Reason = now.Asks
-			to.AddNote(does)
-		} else if now.Asks != "" {
-			to.Reason += ": " + now.Asks
-		}
-	case hasUndo(old):
-		to.Reason = undoesFirst(old) + does
-	case captures(v.Old):
-		to.Reason = does + " in place of what the version before changed"
-	default:
-		to.Reason = does
-		to.Irreversible = append(to.Irreversible, "the version that ran has no undo: what it did stays")
 	}
+	tellVersion(v, old, &to)
 	needs := map[string]string{"dir": port.Str(g.Attrs, "dir"), "run": port.Strings(g.Attrs, "run")[0]}
 	if now.Unsure != "" {
 		needs[now.Unsure] = port.Strings(g.Attrs, now.Unsure)[0]
@@ -182,7 +187,7 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 	if to.Missing == nil && len(port.Strings(g.Attrs, "found")) > 0 {
 		to.Missing = missing(ctx, w, g, "found")
 	}
-	if hasUndo(old) && !now.Undone && now.Ran != "" && now.Ran != id && to.Missing == nil {
+	if hasUndo(old) && !now.Undone && now.Ran != "" && to.To.way == replacing && to.Missing == nil {
 		if err := missing(ctx, w, old, "undo"); err != nil {
 			to.Missing = &StuckUndoError{g.Key, fmt.Errorf("undo the version that ran: %w", err)}
 		}
@@ -200,23 +205,6 @@ func (commands) Want(ctx context.Context, w *port.World, v view) (target, error)
 	return to, nil
 }
 
-// Settle says of a command that would not run now that its guards are asked again when its turn comes: what stands
-// before it may change their answer.
-func (commands) Settle(w *port.World, v view, to target, _ *target) (target, error) {
-	if len(v.Set) > 0 && v.Now.Rest != "" && w.AfterChanges {
-		to.Reason = "not run: " + v.Now.Rest + "; apply asks again, because what comes before it may change that"
-		if !hasUndo(v.Glyph) && !captures(v.Glyph) {
-			to.Irreversible = []string{"if it runs then, what it does stays, because it has no undo"}
-		}
-	}
-	return to, nil
-}
-
-// undoesFirst says that a version is undone before the next one runs.
-func undoesFirst(old *scrolls.Glyph) string {
-	return "undoes the old version first (" + shownArgv(old, "undo") + "), then "
-}
-
 // Undeclare works out what becomes of a command that the scroll no longer declares.
 func (commands) Undeclare(ctx context.Context, w *port.World, v view) (target, error) {
 	g, ran := withOriginal(v.Glyph, v.Found.Original), v.Now.Ran != ""
@@ -224,13 +212,11 @@ func (commands) Undeclare(ctx context.Context, w *port.World, v view) (target, e
 	if err != nil {
 		return target{}, err
 	}
-	var stops []string
-	if held != nil {
-		stops = unitsToStop(ctx, w, held)
-	}
 	switch {
+	case v.Retires && keepsOld(w, g, nil):
+		return target{Forget: true}, nil
 	case held != nil && !hasUndo(g):
-		return target{To: State{Undone: true, stops: stops}, Effect: port.EffectRestore, Reason: givesBack(held)}, nil
+		return target{To: State{Undone: true}, Effect: port.EffectRestore}, nil
 	case !mayHaveRun(v.Now, g):
 		return target{Forget: true, Reason: "golem did not run it"}, nil
 	case !hasUndo(g) && hasUndo(v.Glyph):
@@ -241,10 +227,7 @@ func (commands) Undeclare(ctx context.Context, w *port.World, v view) (target, e
 		const stays = "it has no undo, so what it did stays"
 		return target{Forget: true, Reason: "golem no longer manages it", Irreversible: []string{stays}}, nil
 	}
-	to := target{To: State{Undone: true, stops: stops}, Effect: "undo", RunsPrograms: true, Reason: "runs its undo: " + shownArgv(g, "undo")}
-	if held != nil {
-		to.Reason += "; then " + givesBack(held)
-	}
+	to := target{To: State{Undone: true}, Effect: "undo", RunsPrograms: true, Reason: "runs its undo: " + shownArgv(g, "undo")}
 	if err := missing(ctx, w, g, "undo"); err != nil { // only this leaf is held up
 		to.Missing = &port.UnavailableError{Keys: []scrolls.Key{g.Key}, Err: &StuckUndoError{g.Key, fmt.Errorf("undo %s: %w", g.Key, err)}}
 	}
@@ -262,123 +245,3 @@ func mayHaveRun(s State, g *scrolls.Glyph) bool {
 
 // hasUndo says whether a glyph has an undo; there may be no glyph.
 func hasUndo(g *scrolls.Glyph) bool { return g != nil && len(port.Strings(g.Attrs, "undo")) > 0 }
-
-// Enact undoes what ran before, if that is no longer what is declared, and runs what is.
-func (c commands) Enact(ctx context.Context, w *port.World, store port.Store, m change) error {
-	old, next := parts(m)
-	if m.Undo {
-		return c.undo(ctx, w, store, m, old, next)
-	}
-	undone, ranUndo := m.From.Undone, false
-	if old != nil && hasUndo(old) && mayHaveRun(m.From, old) && (next == nil || runID(old) != runID(next)) {
-		if err := run(ctx, w, old, "undo"); err != nil {
-			return &StuckUndoError{old.Key, err}
-		}
-		undone, ranUndo = true, true
-	}
-	if m.To.out != nil {
-		return putCaptured(ctx, w, store, m, next)
-	}
-	if m.To.back != nil {
-		if err := goBack(ctx, w, store, m, ranUndo); err != nil {
-			return err
-		}
-	}
-	if m.To.Ran == "" {
-		return nil
-	}
-	err := runAndCheck(ctx, w, next)
-	left := m.To
-	if errors.Is(err, unix.ENOENT) { // it did not start: there is nothing to undo of it
-		left = State{Undone: undone}
-	}
-	m.Step.Expect = host.Encode(left)
-	return err
-}
-
-// A StuckUndoError says that the undo of an earlier run fails. It will fail again on every try.
-type StuckUndoError struct {
-	Key scrolls.Key
-	Err error
-}
-
-func (e *StuckUndoError) Error() string { return e.Err.Error() }
-
-func (e *StuckUndoError) Unwrap() error { return e.Err }
-
-// Hint says how to get past it.
-func (e *StuckUndoError) Hint() string {
-	return fmt.Sprintf("apply it once with an undo that works, and run as it was: that runs nothing; or let go of what it did: golem state forget %s", e.Key)
-}
-
-// undo undoes a step, however far it came. It undoes what the step ran or was about to run.
-// Then it runs again what the step had undone, unless the guards say that this is not needed.
-func (commands) undo(ctx context.Context, w *port.World, store port.Store, m change, old, next *scrolls.Glyph) error {
-	if m.From.Ran != "" && hasUndo(next) {
-		if err := run(ctx, w, next, "undo"); err != nil {
-			return err
-		}
-	}
-	if err := giveBack(ctx, w, store, m.Step, m.To.Held); err != nil {
-		return err
-	}
-	if m.To.Ran == "" || m.To.Ran == m.From.Ran || !hasUndo(old) || captures(old) {
-		return nil
-	}
-	if hasGuards(old) {
-		said, err := askGuards(ctx, w, old)
-		if err != nil || said.unsure == "" && !said.runs {
-			return err
-		}
-	}
-	err := run(ctx, w, old, "run")
-	if err == nil || next != nil {
-		return err
-	}
-	// What it needs may have gone with another leaf. Half a run is undone again, as far as that can be.
-	_ = run(ctx, w, old, "undo")
-	return &port.StandsError{Err: err}
-}
-
-// Stays says what cannot be undone of a step.
-func (commands) Stays(m change, whole bool) string {
-	_, next := parts(m)
-	switch {
-	case next == nil || m.From.Ran == "" || hasUndo(next) || captures(next):
-		return ""
-	case whole:
-		return "it ran and has no undo: what it did stays"
-	}
-	return "it is not known whether it took effect: it was run, or was about to be, and has no undo"
-}
-
-// Foretell says what the trigger of a command will do.
-func (reconciler) Foretell(_ *port.World, g *scrolls.Glyph, _, _ string) (*port.UnitEffect, error) {
-	var more []string
-	if len(port.Strings(g.Attrs, "onlyif")) > 0 {
-		more = append(more, "if its `onlyif` succeeds then")
-	}
-	if !hasUndo(g) {
-		more = append(more, "cannot be undone")
-	}
-	return &port.UnitEffect{Do: "run", Reason: strings.Join(more, "; ")}, nil
-}
-
-// Fire runs a command because something that it is triggered by has changed. It runs the version
-// in force. If a rollback fires the trigger, that is the version from before.
-func (reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, _ string) (did bool, err error) {
-	defer w.Forget()
-	rec := w.Record(Sort, resource)
-	if rec == nil || len(rec.Layers) == 0 {
-		return false, nil
-	}
-	if was := rec.Layers[0].Glyph; Kind.CID(was) != Kind.CID(g) {
-		g = was
-	}
-	if len(port.Strings(g.Attrs, "onlyif")) > 0 {
-		if holds, err := askGuard(ctx, w, g, "onlyif"); err != nil || !holds {
-			return false, err
-		}
-	}
-	return true, runAndCheck(ctx, w, g)
-}

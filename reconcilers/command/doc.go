@@ -6,11 +6,12 @@
 // Commands are resources of package single, which asks the questions and makes the steps:
 //
 //   - kind.go says what a scroll may declare.
-//   - command.go decides whether a command runs, runs it, and undoes it.
+//   - command.go decides whether a command runs, and version.go how it meets the version that ran.
+//   - enact.go runs a command and undoes it. trigger.go does that for a trigger.
 //   - run.go asks the guards, and starts the programs.
 //   - found.go remembers what was there before a command first ran, for its undo.
-//   - capture.go runs a command over layers of the host (package capture), puts what it changed in place, and
-//     gives that back. try.go does the first half for a plan, and listing.go shows it.
+//   - capture.go runs a command on a copy of the host (package capture), and records its change set (held.go).
+//     settle.go works out the undo of that (package changeset). try.go runs it for a plan, and listing.go shows it.
 //   - text.go has the words for people.
 //
 // # What always holds
@@ -25,6 +26,6 @@
 //
 // # Tests
 //
-// The deep tests are apply/law_commands_test.go, where random commands are applied, undone and
+// The deep tests are law_test.go, where random commands are applied, undone and
 // interrupted, and e2e/machine_command_test.go.
 package command

@@ -22,19 +22,9 @@ var Kind = port.Kind{
 	Sort: Sort,
 	Kind: scrolls.Kind{
 		Name: "command", Local: true, Renames: true, Version: 1, LabelAttr: "name",
-		Doc: "A command that golem runs once, and again when `run`, `env`, `user` or `dir` changes, or a key in " +
-			"`triggered_by` does. When you remove the glyph from the scroll, golem runs `undo`, if it ever ran the command. " +
-			"Without an `undo`, the plan warns that the command cannot be undone. When the command changes, golem first runs " +
-			"the old version's `undo`. When only `undo` or a guard changes, golem runs nothing. `creates`, `unless` and " +
-			"`onlyif` are guards: the command runs only if every guard that you write asks for it. If a guard asks for the " +
-			"command again later, that is drift, and the next apply runs the command. If a guard still asks right after the " +
-			"run, the glyph fails, because the command would run at every apply. `plan` runs the guards too, so they must " +
-			"change nothing. A guard may miss what another glyph changes in the same apply; name that glyph's key in " +
-			"`triggered_by`. If `run` fails, golem runs `undo` and retries, as the leaf's policy says. `undo` must cope with " +
-			"a `run` that did not finish, and with running twice. golem may also run `run` again to restore the command " +
-			"after an `undo`. Without an `undo`, golem reports that it does not know whether a failed command took effect. " +
-			"Commands and guards run without a shell and without standard input, in `dir`, with golem's environment (without " +
-			"`GOLEM_VAR_x`) and `env`.",
+		Doc: "A command that golem runs once, and again when `run`, `env`, `user` or `dir` changes, or a key in `triggered_by` " +
+			"does. When you remove the glyph from the scroll, golem runs `undo`, or undoes the files that `capture` recorded. " +
+			"With neither, the plan warns that the command cannot be undone.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The name by which golem remembers the command. Defaults to the label."},
 			argvAttr("run", "The program and its arguments, each taken literally. The program is an absolute path, or a name that golem "+
@@ -44,6 +34,12 @@ var Kind = port.Kind{
 				Name: "capture", Type: cty.DynamicPseudoType, TypeText: "bool, or list of directories", Default: "`false`",
 				Doc: "Whether `run` works on a copy of the host. The host stays as it is until the command has succeeded; then golem " +
 					"puts the files that it changed in place, and can undo exactly that. With a list, only changes in these directories count.",
+			},
+			{
+				Name: "on_change", Type: cty.String, Default: "`\"replace\"`",
+				Doc: "What happens when `run`, `env`, `user` or `dir` changes. `\"replace\"` undoes the old version, then runs the new one; " +
+					"`protect` refuses that. `\"rerun\"` undoes nothing: the new version runs on the host as it is. Choose it if the " +
+					"command's result is data, like a database or a key.",
 			},
 			{
 				Name: "reach", Type: cty.List(cty.String),
@@ -72,11 +68,11 @@ var Kind = port.Kind{
 		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "name")} },
 		Check:    check,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs {
-			return port.Without(a, "name", "timeout", "triggered_by", "sensitive")
+			return port.Without(a, "name", "timeout", "triggered_by", "sensitive", "on_change")
 		},
 	},
 	UndoWords:   func(g *scrolls.Glyph) []string { return port.Strings(g.Attrs, "undo") },
-	UndoesFirst: func(old, next *scrolls.Glyph) bool { return hasUndo(old) && runID(old) != runID(next) },
+	UndoesFirst: func(old, next *scrolls.Glyph) bool { return hasUndo(old) && runID(old) != runID(next) && !reruns(next) },
 	// A captured command runs before its step begins, and must not see what the old version did.
 	UndoesApart: func(_, next *scrolls.Glyph) bool { return captures(next) },
 	Triggers: func(g *scrolls.Glyph) []port.Trigger {
@@ -126,6 +122,9 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		}
 	}
 	problems = append(problems, checkCapture(a)...)
+	if how, ok := a["on_change"].(string); ok && how != onChangeReplace && how != onChangeRerun {
+		wrong("on_change", "Not a way to change", "Write %q, which undoes the old version first, or %q, which undoes nothing.", onChangeReplace, onChangeRerun)
+	}
 	if user, ok := a["user"].(string); ok && user == "" {
 		wrong("user", "User is empty", "Write a user's name or number, or leave it out.")
 	}

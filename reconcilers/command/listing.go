@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/port"
 )
 
@@ -75,7 +76,7 @@ func list(h, names *host.Host, out *capture.Outcome) (string, error) {
 	for i := 0; i < len(out.Paths); i++ {
 		p := &out.Paths[i]
 		at := string(p.Path)
-		if comesAndGoes(at) {
+		if changeset.IsPassing(at) {
 			if passing++; p.After.Type == host.Dir {
 				passing--
 			}

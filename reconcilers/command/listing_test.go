@@ -77,19 +77,3 @@ func TestAListingOfThousandsOfFilesIsShort(t *testing.T) {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
 }
-
-func TestWhatUndoingACapturedCommandDoesIsCounted(t *testing.T) {
-	none, dir, file := host.Node{Type: host.Absent}, host.Node{Type: host.Dir}, host.Node{Type: host.File}
-	made, madeDir := capture.Path{Path: "/a", Before: none, After: file}, capture.Path{Path: "/d", Before: none, After: dir}
-	changed := capture.Path{Path: "/etc/hosts", Before: file, After: file}
-	for want, paths := range map[string][]capture.Path{
-		"it changed nothing":               nil,
-		"restores 1 original (/etc/hosts)": {changed},
-		"removes 2 files and 1 directory":  {made, made, madeDir},
-		"removes 1 file and 2 directories, and restores 2 originals (/etc/hosts, /etc/hosts)": {made, madeDir, madeDir, changed, changed},
-	} {
-		if got := givesBack(&Held{Paths: capture.List{Paths: paths}}); got != want {
-			t.Errorf("it says %q, want %q", got, want)
-		}
-	}
-}

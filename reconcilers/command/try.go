@@ -76,7 +76,7 @@ func tried(h *host.Host, g *scrolls.Glyph) *capture.Outcome {
 // Try implements port.Trier. A command that reaches out of its layers is not tried: that could change more than files.
 func (reconciler) Try(ctx context.Context, w *port.World, t *port.Turn) (bool, error) {
 	work, ok := t.Work.(*single.Work[State])
-	if !ok || !t.Acts || len(t.Set) == 0 || work.Change.To.Ran == "" {
+	if !ok || !t.Acts || len(t.Set) == 0 || !work.Change.To.runs || work.Change.To.way == restoring {
 		return false, nil
 	}
 	g := t.Set[0]
@@ -87,7 +87,7 @@ func (reconciler) Try(ctx context.Context, w *port.World, t *port.Turn) (bool, e
 	if err != nil {
 		return false, err
 	}
-	out, err := runOver(ctx, w, g, was, true)
+	out, err := runOver(ctx, w, t.Resource, g, work.Change.To, was, true)
 	if err != nil {
 		return false, fmt.Errorf("try %s: %w", g.Key, err)
 	}
@@ -97,27 +97,6 @@ func (reconciler) Try(ctx context.Context, w *port.World, t *port.Turn) (bool, e
 	}
 	trials(w.Host)[trialID(g)] = &trial{out, listing}
 	return true, nil
-}
-
-// Prepare implements port.Reconciler. The plan has what a tried command wanted of systemd, and which units stop because
-// their files go.
-func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
-	err := r.Reconciler.Prepare(w, t)
-	if err != nil || !t.Acts {
-		return err
-	}
-	if len(t.Set) > 0 {
-		if out := tried(w.Host, t.Set[0]); out != nil {
-			t.Units = unitsToStart(t.Set[0], out)
-		}
-		return nil
-	}
-	if work, ok := t.Work.(*single.Work[State]); ok {
-		for _, unit := range work.Change.To.stops {
-			t.Units = append(t.Units, port.UnitEffect{Do: "stop", Unit: unit, Key: work.Change.Glyph.Key, Reason: "its unit file goes"})
-		}
-	}
-	return nil
 }
 
 // captured completes the target of a command that runs over layers.

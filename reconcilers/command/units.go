@@ -2,12 +2,10 @@ package command
 
 import (
 	"context"
-	"path"
 	"slices"
 	"strings"
 
 	"golem/reconcilers/capture"
-	"golem/reconcilers/host"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -38,33 +36,29 @@ func unitsToStart(g *scrolls.Glyph, out *capture.Outcome) []port.UnitEffect {
 	return all
 }
 
-// unitsToStop returns the units that run and whose files go with what a command made.
-func unitsToStop(ctx context.Context, w *port.World, held *Held) []string {
-	var made []string
-	for i := range held.Paths.Paths {
-		p := &held.Paths.Paths[i]
-		dir, name := path.Split(string(p.Path))
-		own := p.Before.Type == host.Absent && p.After.Type == host.File && slices.Contains(host.UnitDirs, path.Clean(dir))
-		if own && !strings.Contains(name, "@.") && slices.Contains([]string{".service", ".socket", ".timer", ".path"}, path.Ext(name)) {
-			made = append(made, name)
-		}
+// stopEffects tells of the units that stop because their files go.
+func stopEffects(key scrolls.Key, stops []string) []port.UnitEffect {
+	var all []port.UnitEffect
+	for _, unit := range stops {
+		all = append(all, port.UnitEffect{Do: "stop", Unit: unit, Key: key, Reason: "its unit file goes"})
 	}
-	if len(made) == 0 || !w.Host.Systemd() {
+	return all
+}
+
+// startAgain starts the units that a step stopped, and that have their files again.
+func startAgain(ctx context.Context, w *port.World, stopped []string) error {
+	if len(stopped) == 0 {
 		return nil
 	}
-	// It fails if one of them does not run, and tells of each all the same.
-	said, _ := systemd.Query(ctx, w.Host, append([]string{"is-active", "--"}, made...)...)
-	states := strings.Fields(string(said.Stdout))
-	if len(states) != len(made) {
-		return nil
+	if err := systemctl(ctx, w, "daemon-reload", nil); err != nil {
+		return err
 	}
-	var run []string
-	for i, state := range states {
-		if state == "active" || state == "activating" || state == "reloading" {
-			run = append(run, made[i])
-		}
+	systemd.Invalidate(w)
+	units, err := systemd.FindAll(ctx, w, stopped...)
+	if err != nil {
+		return err
 	}
-	return run
+	return systemctl(ctx, w, "start", slices.DeleteFunc(slices.Clone(stopped), func(id string) bool { return !units[id].Known() }))
 }
 
 // systemctl has systemd do something to some units. Without any, only daemon-reload is something to do.

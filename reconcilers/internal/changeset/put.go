@@ -1,4 +1,4 @@
-package capture
+package changeset
 
 import (
 	"context"
@@ -13,11 +13,10 @@ import (
 )
 
 // Put leads the host from the one side of some paths to the other. Every new file is complete beside its place
-// before the first is moved in, but for what a new directory holds: that is moved in with the directory.
+// before the first is moved in.
 func Put(ctx context.Context, h *host.Host, blobs host.Blobs, keep swap.Keeper, paths []Path) error {
-	paths, err := moveTrees(h, paths)
-	if err != nil || len(paths) == 0 {
-		return err
+	if len(paths) == 0 {
+		return nil
 	}
 	b := swap.NewBatch(h, blobs, keep, len(paths))
 	defer b.Close()
@@ -44,7 +43,7 @@ func arrange(h *host.Host, paths []Path) [][]*swap.Replacement {
 	for i := range paths {
 		p := &paths[i]
 		s := &swap.Replacement{
-			Path: string(p.Path), From: p.Before, To: p.After, Temp: p.Temp, Edits: p.Before.Type == host.File, Take: p.take,
+			Path: string(p.Path), From: p.Before, To: p.After, Temp: p.Temp, Edits: p.Before.Type == host.File, Take: p.Take,
 		}
 		if s.From.Links = 1; p.LinkAfter != "" && (s.To.Type == host.File || s.To.Type == host.Link) && !areOne(h, string(p.Path), string(p.LinkAfter)) {
 			s.LinkTo = string(p.LinkAfter)
@@ -81,7 +80,7 @@ func arrange(h *host.Host, paths []Path) [][]*swap.Replacement {
 // withIn merges directories that go and things that make way, so that what is in a directory goes before it.
 func withIn(last, clear []*swap.Replacement) []*swap.Replacement {
 	all := slices.Concat(last, clear)
-	slices.SortStableFunc(all, func(a, b *swap.Replacement) int { return byName(b.Path, a.Path) })
+	slices.SortStableFunc(all, func(a, b *swap.Replacement) int { return Compare(b.Path, a.Path) })
 	return all
 }
 
@@ -92,29 +91,41 @@ func areOne(h *host.Host, a, b string) bool {
 		one.Dev == other.Dev && one.Ino == other.Ino
 }
 
-// Keep gives the journal every byte that the way back will need: the originals, and what the command left of texts
-// that others may add to.
+// Keep gives the journal every byte that an undo will need: the originals, and the program's version of each text that
+// others may add to.
 func Keep(w *port.World, store port.Store, paths []Path) error {
+	inOwnDir := " " // the topmost directory that the program made: an edit there makes data, so no merge needs its texts
 	for i := range paths {
-		p := &paths[i]
+		p, at := &paths[i], string(paths[i].Path)
+		if p.madeDir() && !host.Beneath(at, inOwnDir) && !IsSystem(at) {
+			inOwnDir = at
+		}
 		if p.Before.Type == host.File && p.Before.Blob == "" && !p.Packed && (!p.Before.SameContent(p.After) || p.LinkAfter != "") {
-			if err := w.StoreNode(store, string(p.Path), p.Before); err != nil {
+			if err := keepOriginal(w, store, p); err != nil {
 				return err
 			}
-			p.Before = host.Stored(p.Before)
 		}
-		if !p.IsText() || p.After.Blob != "" || p.After.Src == nil && p.After.Local == "" {
+		shared := p.Made() && mayBeShared(p) && (!host.Beneath(at, inOwnDir) || givesRights(at) || IsStartFile(at))
+		if !p.IsText() && !shared || p.After.Blob != "" {
 			continue
 		}
-		text, ok := readAll(swap.Open(p.After, w.Blobs))
-		if !ok {
+		text, ok := readSmall(w.Host, w.Blobs, at, p.After)
+		if !ok || p.Made() && isBinary(text) {
 			continue // then others' additions cannot be told apart, and a backup keeps them
 		}
 		hash, err := store.Put(text)
 		if err != nil {
-			return host.Wrap(err, "keep", string(p.Path))
+			return host.Wrap(err, "keep", at)
 		}
 		p.After.Blob = hash
 	}
+	return nil
+}
+
+func keepOriginal(w *port.World, store port.Store, p *Path) error {
+	if err := w.StoreNode(store, string(p.Path), p.Before); err != nil {
+		return err
+	}
+	p.Before = host.Stored(p.Before)
 	return nil
 }

@@ -1,4 +1,4 @@
-package capture
+package changeset
 
 import (
 	"bytes"
@@ -205,7 +205,7 @@ func (p *packer) Read(buf []byte) (int, error) {
 			return 0, host.Wrap(err, "read", at)
 		}
 		if hex.EncodeToString(p.hash.Sum(nil)) != p.paths[0].Before.Hash {
-			return 0, &MovedError{at, "was changed"}
+			return 0, &MovedError{Path: at, Why: "was changed"}
 		}
 		p.paths = p.paths[1:]
 	}

@@ -1,0 +1,157 @@
+package command
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"sync"
+
+	"golem/reconcilers/capture"
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A Held is the change set of a captured command. The journal has it as JSON: in a command's layer all that there is
+// to undo, and in a step what the step changed.
+type Held struct {
+	Paths capture.List `json:"paths"`
+	// Libraries says that the cache of libraries follows from the paths.
+	Libraries bool `json:"libraries,omitempty"`
+	// Stopped are the units that the step stops, because their files go. To undo it starts them again.
+	Stopped []string `json:"stopped,omitempty"`
+	// Data are the directories that held data when a version ran. That version may have rewritten it, so that no
+	// later look can tell.
+	Data []host.Bytes `json:"data,omitempty"`
+	// Since is when the first version ran, in nanoseconds.
+	Since int64 `json:"since,omitempty"`
+}
+
+// paths returns the set; none for a nil Held.
+func (h *Held) paths() []changeset.Path {
+	if h == nil {
+		return nil
+	}
+	return h.Paths.Paths
+}
+
+// captures reports whether golem records the changes of a glyph's command.
+func captures(g *scrolls.Glyph) bool {
+	return g != nil && (port.IsTrue(g, "capture") || len(port.Strings(g.Attrs, "capture")) > 0)
+}
+
+// ownerOf names the set of a command among all sets of the host.
+func ownerOf(resource string) string { return host.RecordKey(Sort, resource) }
+
+// recordedSet returns the set that a record holds, without the originals that it has inherited; nil for none.
+func recordedSet(w *port.World, rec *state.Record) (*Held, error) {
+	if rec == nil || len(rec.Layers) == 0 || len(rec.Layers[0].Inverse) == 0 {
+		return nil, nil
+	}
+	var left State
+	if err := json.Unmarshal(rec.After, &left); err != nil || left.Undone {
+		return nil, err
+	}
+	// There may be many paths, and a run asks for them several times.
+	known := host.Remember(&w.Host.Cache, "captured paths", func() *sync.Map { return &sync.Map{} })
+	text := string(rec.Layers[0].Inverse)
+	if h, ok := known.Load(text); ok {
+		return h.(*Held), nil
+	}
+	var h Held
+	err := json.Unmarshal(rec.Layers[0].Inverse, &h)
+	if err == nil {
+		err = h.Paths.Open(w.Blobs)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the record of %s: %w", rec.Layers[0].Key, err)
+	}
+	known.Store(text, &h)
+	return &h, nil
+}
+
+// inForce returns the set of a record as it is by this point of the run; nil for none.
+func inForce(w *port.World, rec *state.Record) (*Held, *changeset.Other, error) {
+	held, err := recordedSet(w, rec)
+	if err != nil || held == nil {
+		return nil, nil, err
+	}
+	recorded := changeset.Other{Owner: ownerOf(rec.Resource), Version: port.HashText(string(host.Encode(held))), Paths: held.paths()}
+	set, there, err := changeset.InForce(w, recorded)
+	own := *held
+	if own.Paths = (capture.List{Paths: set.Paths}); !there {
+		return &own, nil, err
+	}
+	return &own, &set, err
+}
+
+// heldBy returns the set of a command in force; nil for a command that was not captured.
+func heldBy(w *port.World, rec *state.Record) (*Held, error) {
+	held, _, err := inForce(w, rec)
+	return held, err
+}
+
+// otherSets lists the sets of all other commands in force.
+func otherSets(w *port.World, resource string) ([]changeset.Other, error) {
+	var all []changeset.Other
+	for _, rec := range w.RecordsOf(Sort) {
+		if rec.Resource == resource {
+			continue
+		}
+		_, set, err := inForce(w, rec)
+		if err != nil {
+			return nil, err
+		}
+		if set != nil {
+			all = append(all, *set)
+		}
+	}
+	return all, nil
+}
+
+// rulesFor returns what an undo of a command's set has to respect.
+func rulesFor(w *port.World, resource string, held *Held, mode changeset.Mode) (changeset.Rules, error) {
+	others, err := otherSets(w, resource)
+	rules := changeset.Rules{Mode: mode, Others: others, Explains: shippedFiles(w.Host)}
+	if held != nil {
+		rules.Since = held.Since
+		for _, dir := range held.Data {
+			rules.Data = append(rules.Data, string(dir))
+		}
+	}
+	return rules, err
+}
+
+// dataOf lists the data that an undo found, as a record has it.
+func dataOf(r *changeset.Return) []host.Bytes {
+	var all []host.Bytes
+	for _, dir := range r.DataPaths() {
+		all = append(all, host.Bytes(dir))
+	}
+	return all
+}
+
+// withParents adds to a set the directories around it that golem made as parents of something else. So they go with
+// the set, if that is the last in them.
+func withParents(w *port.World, set []changeset.Path) []changeset.Path {
+	known := map[string]bool{"/": true}
+	for _, at := range changeset.Names(set) {
+		known[at] = true
+	}
+	var parents []changeset.Path
+	for i := range set {
+		if set[i].After.Type == host.Absent {
+			continue
+		}
+		for dir := path.Dir(string(set[i].Path)); !known[dir]; dir = path.Dir(dir) {
+			known[dir] = true
+			if parent, ok := w.MadeDir(dir); ok && parent.Made {
+				parents = append(parents, changeset.Path{Path: host.Bytes(dir), Before: host.Nothing(), After: host.Node{Type: host.Dir}, Temp: swap.TempName()})
+			}
+		}
+	}
+	return append(parents, set...)
+}

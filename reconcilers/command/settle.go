@@ -1,0 +1,146 @@
+package command
+
+import (
+	"context"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+	"golem/state"
+)
+
+// Settle completes a target on the host as the turns before leave it. It works out the undo of a change set. Of a
+// command that would not run now, it says that its guards are asked again.
+func (commands) Settle(w *port.World, v view, to target, planned *target) (target, error) {
+	declared := len(v.Set) > 0
+	if declared && to.Effect == port.EffectRecord && v.Now.Rest != "" && w.AfterChanges {
+		to.Reason = "not run: " + v.Now.Rest + "; apply asks again, because what comes before it may change that"
+		if !hasUndo(v.Glyph) && !captures(v.Glyph) {
+			to.Irreversible = []string{"if it runs then, what it does stays, because it has no undo"}
+		}
+	}
+	if to.Forget || declared && !to.To.runs {
+		return to, nil
+	}
+	held, err := heldBy(w, v.Record)
+	if err != nil || held == nil && to.To.way != restoring {
+		return to, err
+	}
+	rules, err := rulesFor(w, v.Resource, held, changeset.Remove)
+	if err != nil {
+		return to, err
+	}
+	if planned != nil && planned.To.found != nil { // a run removes nothing that its plan leaves
+		rules.Data = append(rules.Data, planned.To.found.DataPaths()...)
+	}
+	switch {
+	case !declared || to.To.way == replacing && !captures(v.Glyph):
+		return settleRemoval(w, v, to, held, rules)
+	case !captures(v.Glyph):
+		return to, nil
+	}
+	return settleVersion(w, v, to, held, rules)
+}
+
+// settleRemoval completes the target of a step that undoes a change set.
+func settleRemoval(w *port.World, v view, to target, held *Held, rules changeset.Rules) (_ target, err error) {
+	back, err := changeset.Plan(w, held.paths(), rules)
+	if err != nil {
+		return to, err
+	}
+	to.To.found, to.To.back = back, back
+	if to.To.stops, err = back.Running(context.Background(), w); err != nil {
+		return to, err
+	}
+	switch {
+	case len(v.Set) > 0:
+		to.Reason += ": " + back.Summary()
+	case to.Reason == "":
+		to.Reason = back.Summary()
+	default:
+		to.Reason += "; then " + back.Summary()
+	}
+	to.Irreversible = slices.Concat(to.Irreversible, back.Remains(to.To.stops))
+	if !w.Applying && len(v.Set) == 0 && !v.Retires {
+		back.SetPlanned(w, ownerOf(v.Resource))
+		systemd.SetPlanned(w, false, to.To.stops...)
+	}
+	return to, nil
+}
+
+// settleVersion completes the target of a captured command that has run before.
+func settleVersion(w *port.World, v view, to target, held *Held, rules changeset.Rules) (_ target, err error) {
+	s := &to.To
+	if s.way == replacing {
+		s.found, err = changeset.Plan(w, held.paths(), rules)
+	} else {
+		s.found, err = changeset.FindData(w, held.paths(), rules)
+	}
+	if err != nil {
+		return to, err
+	}
+	if s.way != restoring {
+		if len(s.found.Data) > 0 && s.way == replacing {
+			to.Reason += "; its data stays in place: " + s.found.DataText()
+		}
+		return to, nil
+	}
+	s.undoes = stepsToUndo(w, v)
+	if s.back, err = planRestore(w, v, s.undoes, s.found); err != nil {
+		return to, err
+	}
+	s.stops, err = s.back.Running(context.Background(), w)
+	to.Irreversible = s.back.Remains(s.stops)
+	return to, err
+}
+
+// Prepare implements port.Reconciler. It tells the plan which units stop and start, and which files go to the backups.
+func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
+	err := r.Reconciler.Prepare(w, t)
+	work, ok := t.Work.(*single.Work[State])
+	if err != nil || !t.Acts || !ok {
+		return err
+	}
+	s := work.Change.To
+	t.Units = stopEffects(work.Change.Glyph.Key, s.stops)
+	if s.out != nil {
+		t.Units = append(t.Units, unitsToStart(t.Set[0], s.out)...)
+	}
+	switch {
+	case s.back != nil:
+		t.Displaces, t.BacksUp = s.back.Backups(), s.back.LostOriginals()
+	case s.found != nil && s.way != repairing:
+		t.BacksUp = atRisk(s.found)
+	}
+	return nil
+}
+
+// atRisk lists the files that go to the backups if a new version overwrites them. Only running it tells.
+func atRisk(found *changeset.Return) []state.Kept {
+	const most = 10 // in one directory of data
+	var all []state.Kept
+	count := map[string]int{}
+	for _, at := range found.Edited {
+		dir := slices.IndexFunc(found.Data, func(d changeset.Data) bool { return host.Beneath(at, d.Path) })
+		if dir < 0 {
+			all = append(all, state.Kept{Path: at, Reason: "changed since the command ran; saved if the new version overwrites it"})
+			continue
+		}
+		switch data := found.Data[dir].Path; {
+		case count[data] < most:
+			all = append(all, state.Kept{Path: at, Reason: "data; saved if the new version overwrites it"})
+		case count[data] == most:
+			all = append(all, state.Kept{Path: data, Reason: "every other file of this data that the new version overwrites"})
+		}
+		count[found.Data[dir].Path]++
+	}
+	for _, k := range found.Backups() {
+		if !slices.Contains(found.Edited, k.Path) {
+			all = append(all, state.Kept{Path: k.Path, Reason: k.Reason})
+		}
+	}
+	return all
+}

@@ -1,0 +1,188 @@
+package command
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// This file decides how a version of a command meets the one that ran before it.
+
+// A way is how a step gets from the version that ran to the declared one.
+type way int
+
+const (
+	// replacing undoes the old version, if there is one, and runs the new one.
+	replacing way = iota
+	// rerunning undoes nothing: the new version runs on the host as it is.
+	rerunning
+	// repairing runs the same version again.
+	repairing
+	// restoring runs nothing: a rollback takes the files of the earlier version from the journal.
+	restoring
+)
+
+// The values of on_change.
+const (
+	onChangeReplace = "replace"
+	onChangeRerun   = "rerun"
+)
+
+// reruns reports whether a glyph says that nothing is undone when it changes.
+func reruns(g *scrolls.Glyph) bool {
+	return g != nil && port.Str(g.Attrs, "on_change") == onChangeRerun
+}
+
+// keepsOld reports whether the old version of a command is not undone before the next one. A rollback also heeds the
+// version that it leaves: that one's result may be data.
+func keepsOld(w *port.World, old, next *scrolls.Glyph) bool {
+	return reruns(next) || len(w.TakenBack) > 0 && reruns(old)
+}
+
+// wayOf decides the way of a declared command.
+func wayOf(w *port.World, v view) way {
+	switch {
+	case v.Now.Ran == runID(v.Glyph):
+		return repairing
+	case len(stepsToUndo(w, v)) > 0:
+		return restoring
+	case keepsOld(w, v.Old, v.Glyph):
+		return rerunning
+	}
+	return replacing
+}
+
+// tellVersion says in a target how a new version meets the old one.
+func tellVersion(v view, old *scrolls.Glyph, to *target) {
+	does := "runs " + phrase(v.Glyph)
+	retired := v.Previous != nil && v.Previous.Retires && v.Previous.Acts
+	switch ran := v.Now.Ran != "" && to.To.way != repairing; {
+	case to.To.way == restoring:
+		to.Effect, to.Reason, to.Irreversible = port.EffectRestore, "restores the files of "+phrase(v.Glyph)+" from the journal", nil
+		to.Destroys = ran && !reruns(v.Glyph) && !reruns(old)
+	case to.To.way == rerunning && ran:
+		to.Reason = does + " on the host as it is; the old version is not undone"
+	case retired || ran && hasUndo(old):
+		to.Verb, to.Destroys, to.Reason = "replace", true, undoesFirst(old)+does
+		to.Irreversible = append(to.Irreversible, `whatever the undo of the old version deletes is lost; on_change = "rerun" skips that undo`)
+	case ran && captures(v.Old):
+		to.Verb, to.Destroys, to.Reason = "replace", true, does+" in place of what the version before changed"
+	case ran:
+		to.Reason = does
+		to.Irreversible = append(to.Irreversible, "the version that ran has no undo: what it did stays")
+	case v.Now.Asks != "" && captures(v.Glyph) && to.To.way == repairing:
+		to.Reason = v.Now.Asks
+		to.AddNote(does + ", and puts in place only what is missing")
+	case v.Now.Asks != "" && v.Old != nil:
+		to.Reason = v.Now.Asks
+		to.AddNote(does)
+	case v.Now.Asks != "":
+		to.Reason = does + ": " + v.Now.Asks
+	default:
+		to.Reason = does
+	}
+}
+
+// undoesFirst says that a version is undone before the next one runs.
+func undoesFirst(old *scrolls.Glyph) string {
+	return "undoes the old version first (" + shownArgv(old, "undo") + "), then "
+}
+
+// stepsToUndo lists the changes of a captured command since the revision that a rollback goes to, oldest first. It lists
+// none unless the journal has them all, and files are all that they changed.
+func stepsToUndo(w *port.World, v view) []*Held {
+	if !captures(v.Glyph) {
+		return nil
+	}
+	var all []*Held
+	ran := runID(v.Glyph)
+	for _, s := range w.TakenBack {
+		var before, after State
+		if s.Sort != Sort || s.Resource != v.Resource || s.Status != state.Done {
+			continue
+		}
+		if json.Unmarshal(s.Inverse, &before) != nil || json.Unmarshal(s.Expect, &after) != nil {
+			return nil // the command runs again, as without a journal
+		}
+		if before.Held == nil && before.Ran == after.Ran {
+			continue // only its record changed
+		}
+		if before.Held == nil || before.Ran != ran || doesMoreThanFiles(s.Before) || doesMoreThanFiles(s.After) {
+			return nil
+		}
+		all, ran = append(all, before.Held), after.Ran
+	}
+	if ran != v.Now.Ran {
+		return nil
+	}
+	return all
+}
+
+// doesMoreThanFiles reports whether the command of a record has effects that its change set does not show.
+func doesMoreThanFiles(rec *state.Record) bool {
+	return rec != nil && slices.ContainsFunc(rec.Layers, func(l state.Layer) bool {
+		return hasUndo(l.Glyph) || len(port.Strings(l.Glyph.Attrs, "reach")) > 0
+	})
+}
+
+// planRestore works out how a rollback gets back the files that an earlier version left. found has the data of the
+// version in force.
+func planRestore(w *port.World, v view, steps []*Held, found *changeset.Return) (*changeset.Return, error) {
+	rules, err := rulesFor(w, v.Resource, nil, changeset.Downgrade)
+	if err != nil {
+		return nil, err
+	}
+	rules.Data = found.DataPaths()
+	var since []changeset.Path
+	for _, step := range steps {
+		if err := step.Paths.Open(w.Blobs); err != nil {
+			return nil, fmt.Errorf("restore %s: %w", v.Glyph.Key, err)
+		}
+		since = changeset.Compose(w.Host, w.Blobs, since, step.paths())
+		for _, dir := range step.Data {
+			rules.Data = append(rules.Data, string(dir))
+		}
+	}
+	return changeset.Plan(w, since, rules)
+}
+
+// repairs returns a function that reports whether a repair puts a changed path in place: only one that is missing. If a
+// guard asks for the repair, a change that somebody undid counts as missing, too.
+func repairs(w *port.World, g *scrolls.Glyph, held *Held, found *changeset.Return) func(string, host.Node) bool {
+	own, guarded, data := changeset.Index(held.paths()), hasGuards(g), found.DataPaths()
+	missing := " " // the topmost directory that is missing
+	return func(at string, before host.Node) bool {
+		p, inData := own[at], changeset.Within(at, data...)
+		if before.Type != host.Absent {
+			return guarded && p != nil && !inData && changeset.Undone(w, p, before)
+		}
+		if inData && changeset.IsState(at) && !changeset.Within(port.Str(g.Attrs, "creates"), at) {
+			return false // the program deleted it
+		}
+		if !host.Beneath(at, missing) && p != nil && p.Made() {
+			missing = at
+		}
+		return guarded || changeset.Within(at, missing)
+	}
+}
+
+// keepOwners gives the paths of a repair the owners that the record has. In the copy, the command created its accounts
+// anew, perhaps with other numbers.
+func keepOwners(repaired []changeset.Path, held *Held) {
+	own, differs := changeset.Index(held.paths()), false
+	for i := range repaired {
+		n := &repaired[i].After
+		if p := own[string(repaired[i].Path)]; p != nil && p.After.Type == n.Type && (p.After.UID != n.UID || p.After.GID != n.GID) {
+			n.UID, n.GID, differs = p.After.UID, p.After.GID, true
+		}
+	}
+	for i := 0; differs && i < len(repaired); i++ {
+		repaired[i].Staged = nil // so that no directory is moved in as it is
+	}
+}

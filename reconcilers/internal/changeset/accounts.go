@@ -1,0 +1,169 @@
+package changeset
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
+)
+
+// The fields of /etc/passwd and /etc/group that hold numbers.
+const idField, primaryGroupField = 2, 3
+
+// numbers returns one numeric field of each entry of an account file, by name.
+func numbers(text []byte, field int) map[string]int {
+	all := map[string]int{}
+	for _, line := range splitLines(text) {
+		if fields := strings.Split(line, ":"); len(fields) > field {
+			if id, err := strconv.Atoi(fields[field]); err == nil {
+				all[fields[0]] = id
+			}
+		}
+	}
+	return all
+}
+
+// newAccounts returns the users or groups that the program created and that still exist, with their numbers.
+func (pl *planner) newAccounts(file string) map[string]int {
+	p := pl.own[file]
+	if p == nil {
+		return nil
+	}
+	before, after, now, ok := pl.texts(p, pl.now[file])
+	if !ok {
+		return nil
+	}
+	was, left, is := numbers(before, idField), numbers(after, idField), numbers(now, idField)
+	maps.DeleteFunc(is, func(name string, _ int) bool {
+		_, existed := was[name]
+		_, made := left[name]
+		return existed || !made
+	})
+	return is
+}
+
+// undoAccounts decides the account files. An account stays while it owns a file.
+func (pl *planner) undoAccounts() error {
+	users, groups := pl.newAccounts(passwd.PasswdFile), pl.newAccounts(passwd.GroupFile)
+	pl.staying, pl.heirs = map[account]bool{}, map[account]string{}
+	if len(users)+len(groups) > 0 && pl.rules.Mode != Plain {
+		if err := pl.findOwners(users, groups); err != nil {
+			return err
+		}
+	}
+	for name := range users {
+		if !pl.staying[account{false, name}] {
+			pl.gone = append(pl.gone, name)
+		}
+	}
+	for i := range pl.set {
+		p := &pl.set[i]
+		at := string(p.Path)
+		switch {
+		case !IsAccounts(at) || pl.leaves(p):
+		case len(pl.newer(p)) > 0:
+			pl.change(at, pl.beneath(p, pl.now[at]))
+		default:
+			pl.undoPath(p, pl.now[at])
+		}
+	}
+	return nil
+}
+
+// findOwners finds the accounts of the program that still own a file after the undo, or are a user's primary group.
+func (pl *planner) findOwners(users, groups map[string]int) error {
+	type id struct {
+		group  bool
+		number int
+	}
+	accounts, owns := map[id]account{}, map[account]string{}
+	for name, uid := range users {
+		accounts[id{false, uid}] = account{false, name}
+	}
+	for name, gid := range groups {
+		accounts[id{true, gid}] = account{true, name}
+	}
+	err := passwd.WalkFiles(pl.h, func(at string, st *unix.Stat_t) {
+		for _, one := range []id{{false, int(st.Uid)}, {true, int(st.Gid)}} {
+			a, ours := accounts[one]
+			if !ours || owns[a] != "" && pl.heirs[a] == "" || !pl.staysOwned(at, one.group, one.number) {
+				continue
+			}
+			pl.heirs[a] = pl.heirOf(at)
+			owns[a] = at
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for _, a := range slices.SortedFunc(maps.Keys(owns), compareAccounts) {
+		pl.staying[a] = true
+		if user := (account{false, a.name}); !a.group || owns[user] == "" { // a user's own group goes without saying
+			pl.stay(a.String(), "it owns "+host.Quoted(owns[a]))
+		}
+	}
+	pl.keepPrimaryGroups(users, groups)
+	return nil
+}
+
+// keepPrimaryGroups keeps each group of the program that a user who stays has as the primary group.
+func (pl *planner) keepPrimaryGroups(users, groups map[string]int) {
+	now, err := pl.observe(passwd.PasswdFile)
+	text, ok := readSmall(pl.h, pl.blobs, passwd.PasswdFile, now)
+	if err != nil || !ok {
+		return // without users, no group is a primary one
+	}
+	if p := pl.own[passwd.PasswdFile]; p != nil {
+		if after, ok := readSmall(pl.h, pl.blobs, passwd.PasswdFile, pl.revert(p, now).to); ok {
+			text = after
+		}
+	}
+	primary := numbers(text, primaryGroupField)
+	for _, user := range slices.Sorted(maps.Keys(primary)) {
+		for name, gid := range groups {
+			if a := (account{true, name}); gid == primary[user] && !pl.staying[a] {
+				pl.staying[a], pl.heirs[a] = true, pl.heirs[account{false, user}]
+				if _, ours := users[user]; !ours {
+					pl.stay(a.String(), "it is the group of user "+user)
+				}
+			}
+		}
+	}
+}
+
+// staysOwned reports whether a path keeps an account alive: it stays with this owner, and is no log, cache or backup.
+func (pl *planner) staysOwned(at string, group bool, number int) bool {
+	own := slices.Concat(pl.h.OwnFiles, []string{"/dev"})
+	if pl.h.Scratch != "" {
+		own = append(own, "/"+strings.TrimPrefix(strings.TrimPrefix(pl.h.Scratch, pl.h.Root), "/"))
+	}
+	if IsCache(at) || Within(at, "/var/log") || Within(at, own...) || slices.Contains(pl.sockets, at) {
+		return false
+	}
+	to, changes := pl.to[at]
+	if !changes {
+		to, changes = pl.w.Planned(at)
+	}
+	return !changes || to.Type != host.Absent && (group && to.GID == number || !group && to.UID == number)
+}
+
+func (a account) String() string {
+	if a.group {
+		return "group " + host.Quoted(a.name)
+	}
+	return "user " + host.Quoted(a.name)
+}
+
+// compareAccounts sorts users before groups.
+func compareAccounts(a, b account) int {
+	if a.group != b.group {
+		return -cmp.Compare(a.String(), b.String())
+	}
+	return cmp.Compare(a.name, b.name)
+}

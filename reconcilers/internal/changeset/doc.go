@@ -1,0 +1,28 @@
+// Package changeset undoes what another program changed.
+//
+// A change set is the paths that one program changed, each with its original and with what the program left there.
+// The package does not know how a set was found, in a copy of the host or by watching the program. It works the undo
+// out on the host as it is now.
+//
+// # The way of an undo
+//
+//   - path.go and list.go are the set, as the journal has it.
+//   - plan.go works out the undo, a Return. data.go finds the data that stays, accounts.go the accounts that stay with
+//     it, and classes.go says which paths are logs, caches and rights.
+//   - revert.go takes the program's change off one path. merge_lines.go does that for a text, and merge_table.go for
+//     files of named entries, like /etc/passwd.
+//   - overlap.go hands the originals of a set to a newer one on the same paths.
+//   - units.go stops the services whose files go. undo.go carries a Return out, through put.go. text.go tells it.
+//
+// # What always holds
+//
+//   - Data stays whole, or goes to the backups whole. The program's rights go in either case.
+//   - Bytes of others stay in place, or Return.Backups names them. Caches are the exception.
+//   - An undo may follow a change that stopped half way, and may run twice.
+//   - Path and List are in journals: their JSON stays as it is.
+//
+// # Tests
+//
+// The tests here undo sets on a file tree. Package capture has the laws over random scripts, and
+// e2e/machine_changeset_test.go has real programs on a booted host.
+package changeset

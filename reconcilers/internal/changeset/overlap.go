@@ -1,0 +1,310 @@
+package changeset
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
+
+// An Other is another set that is in force.
+type Other struct {
+	// Owner names the set: the key of its record in the journal.
+	Owner string
+	// Version changes whenever the owner records the set anew.
+	Version string
+	Paths   []Path
+}
+
+// A holder is the change that another set made to one path.
+type holder struct {
+	owner string
+	path  *Path
+}
+
+// holders lists the changes of other sets by path, oldest first.
+func holders(others []Other) map[string][]holder {
+	all := map[string][]holder{}
+	for _, o := range others {
+		for i := range o.Paths {
+			p := &o.Paths[i]
+			all[string(p.Path)] = append(all[string(p.Path)], holder{o.Owner, p})
+		}
+	}
+	for _, list := range all {
+		slices.SortStableFunc(list, func(a, b holder) int { return compareAge(a.path, b.path) })
+	}
+	return all
+}
+
+// compareAge orders two changes of one path. For records without numbers, the originals tell.
+func compareAge(a, b *Path) int {
+	follows := func(p, earlier *Path) bool {
+		return p.Before.SameContent(earlier.After) && !earlier.Before.SameContent(p.After)
+	}
+	switch {
+	case a.Seq != b.Seq:
+		return cmp.Compare(a.Seq, b.Seq)
+	case follows(a, b):
+		return 1
+	case follows(b, a):
+		return -1
+	}
+	return cmp.Compare(a.Before.Mtime, b.Before.Mtime)
+}
+
+// Stamp numbers the paths of a new set after those of all sets in force.
+func Stamp(paths, own []Path, others []Other) {
+	last := 0
+	for _, o := range append(others[:len(others):len(others)], Other{Paths: own}) {
+		for i := range o.Paths {
+			last = max(last, o.Paths[i].Seq)
+		}
+	}
+	for i := range paths {
+		if paths[i].Seq == 0 {
+			paths[i].Seq = last + 1
+		}
+	}
+}
+
+// newer lists the sets that changed a path after this one did, oldest first.
+func (pl *planner) newer(p *Path) []holder {
+	if pl.rules.Mode == Plain {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(pl.shared[string(p.Path)]), func(h holder) bool { return compareAge(h.path, p) <= 0 })
+}
+
+// beneath takes the program's change off a version of a path that a newer set still needs. A file that the program
+// created stays whole, unless it is a shared text and the newer sets only added to it.
+func (pl *planner) beneath(p *Path, n host.Node) host.Node {
+	if !p.Before.SameContent(p.After) && n.SameContent(p.After) && !IsAccounts(string(p.Path)) {
+		return n // the newer set wrote the same
+	}
+	if p.Made() {
+		if _, after, is, ok := pl.texts(p, n); !ok || !mayBeShared(p) || !holdsLines(is, after) {
+			return n
+		}
+	} else if Within(string(p.Path), "/usr", "/opt") && !p.Before.SameContent(p.After) || p.IsText() && goesWhole(p) {
+		return n
+	}
+	if v := pl.revert(p, n); !v.foreign && v.to.Type == n.Type {
+		return v.to
+	}
+	return n
+}
+
+// handOver gives the originals of the set to the newer sets on the same paths, and each account that stays for the
+// files of another set to that set.
+func (pl *planner) handOver() {
+	for i := range pl.set {
+		p := &pl.set[i]
+		at := string(p.Path)
+		if pl.rules.Leaves != nil && pl.rules.Leaves(p) || pl.staysAsData(p) {
+			continue
+		}
+		newer := pl.newer(p)
+		for k, h := range newer {
+			q := *h.path
+			if q.After = pl.beneath(p, q.After); k > 0 {
+				q.Before = pl.beneath(p, q.Before)
+			} else if v := pl.inheritedBy(h.owner).revert(p, q.Before); !v.foreign {
+				q.Before, q.LinkBefore = v.to, p.LinkBefore
+			}
+			if k == len(newer)-1 && pl.now[at].SameContent(p.After) && !IsAccounts(at) {
+				q.After = pl.beneath(p, pl.now[at]) // the program wrote last, in a later run
+			}
+			pl.Handed[h.owner] = append(pl.Handed[h.owner], q)
+		}
+		if IsAccounts(at) {
+			pl.passAccounts(p, newer)
+		}
+	}
+}
+
+// inheritedBy returns a reverter for which the accounts go that pass to a set.
+func (pl *planner) inheritedBy(owner string) *reverter {
+	r := pl.reverter
+	r.staying = maps.Clone(r.staying)
+	maps.DeleteFunc(r.staying, func(a account, _ bool) bool { return pl.heirs[a] == owner })
+	return &r
+}
+
+// passAccounts adds an account file to the sets that inherit an account and never changed the file themselves.
+func (pl *planner) passAccounts(p *Path, newer []holder) {
+	now := pl.now[string(p.Path)]
+	left, changes := pl.to[string(p.Path)]
+	if !changes {
+		left = now
+	}
+	for _, owner := range slices.Compact(slices.Sorted(maps.Values(pl.heirs))) {
+		if owner == "" || slices.ContainsFunc(newer, func(h holder) bool { return h.owner == owner }) {
+			continue
+		}
+		if v := pl.inheritedBy(owner).revert(p, now); !v.foreign && !v.to.SameContent(left) {
+			pl.Handed[owner] = append(pl.Handed[owner], Path{Path: p.Path, Before: v.to, After: left, Temp: swap.TempName(), Seq: p.Seq})
+		}
+	}
+}
+
+// heirOf returns the other set that a path belongs to after the undo; "" for none.
+func (pl *planner) heirOf(at string) string {
+	if pl.inData(at) {
+		return ""
+	}
+	if others := pl.shared[at]; len(others) > 0 {
+		return others[len(others)-1].owner
+	}
+	for _, owner := range slices.Sorted(maps.Keys(pl.Handed)) {
+		if slices.ContainsFunc(pl.Handed[owner], func(p Path) bool { return string(p.Path) == at }) {
+			return owner
+		}
+	}
+	return ""
+}
+
+// passDir gives a directory that the program made to the other sets that have something in it. It reports whether
+// there is such a set.
+func (pl *planner) passDir(p *Path) (passed bool) {
+	for _, o := range pl.rules.Others {
+		if slices.ContainsFunc(o.Paths, func(q Path) bool { return q.After.Type != host.Absent && host.Beneath(string(q.Path), string(p.Path)) }) {
+			pl.Handed[o.Owner], passed = append(pl.Handed[o.Owner], *p), true
+		}
+	}
+	return passed
+}
+
+// passLink gives a link that the program made to the newer set that has taken over the link's target. It reports whether
+// there is such a set.
+func (pl *planner) passLink(p *Path) bool {
+	at := string(p.Path)
+	if !p.Made() || p.After.Type != host.Link || !pl.now[at].SameContent(p.After) {
+		return false
+	}
+	target := pl.own[linkTarget(at, p.After)]
+	if target == nil || !target.Made() {
+		return false
+	}
+	newer := pl.newer(target)
+	for _, h := range newer {
+		heir := *p
+		heir.Seq = h.path.Seq
+		if h != newer[0] {
+			heir.Before = p.After
+		}
+		pl.Handed[h.owner] = append(pl.Handed[h.owner], heir)
+	}
+	return len(newer) > 0
+}
+
+// Compose returns the one set that undoes both an earlier set and a later one. Each path keeps its oldest original,
+// with the lines that others added between the two.
+func Compose(h *host.Host, blobs host.Blobs, earlier, later []Path) []Path {
+	r, was := &reverter{h: h, blobs: blobs}, Index(earlier)
+	all := make([]Path, 0, len(earlier)+len(later))
+	for _, q := range later {
+		if p := was[string(q.Path)]; p != nil {
+			delete(was, string(q.Path))
+			v := r.revert(p, q.Before)
+			if v.to.Hash != q.Before.Hash || v.to.Type != q.Before.Type {
+				q.Packed = p.Packed && v.to.Hash == p.Before.Hash
+			}
+			q.Before, q.LinkBefore, q.Seq, q.Package = v.to, p.LinkBefore, p.Seq, cmp.Or(q.Package, p.Package)
+			if q.After.Hash == p.After.Hash && q.After.Blob == "" {
+				q.After.Blob = p.After.Blob
+			}
+			if host.Untouched(q.Before.Whole(), q.After.Whole()) {
+				continue
+			}
+		}
+		all = append(all, q)
+	}
+	for _, p := range was {
+		all = append(all, *p)
+	}
+	Sort(all)
+	return all
+}
+
+// overlay returns a set in which some paths are replaced or added.
+func overlay(set, paths []Path) []Path {
+	if len(paths) == 0 {
+		return set
+	}
+	replaced := Index(paths)
+	all := slices.Concat(slices.DeleteFunc(slices.Clone(set), func(p Path) bool { return replaced[string(p.Path)] != nil }), paths)
+	Sort(all)
+	return slices.CompactFunc(all, func(a, b Path) bool { return a.Path == b.Path })
+}
+
+// LedgerSort is how the ledger sorts the originals that a set has inherited. A resource is the owner of the set.
+const LedgerSort = "originals"
+
+// An inheritance is an entry of the ledger: paths that take the place of those in an owner's record. A step changes
+// only its own record, so the undo of an older set leaves them here.
+type inheritance struct {
+	Version string `json:"version"`
+	Paths   List   `json:"paths"`
+}
+
+func inherited(w *port.World, o Other) ([]Path, error) {
+	entry := w.Ledger[host.RecordKey(LedgerSort, o.Owner)]
+	if entry == nil {
+		return nil, nil
+	}
+	var body inheritance
+	err := json.Unmarshal(entry.Body, &body)
+	if err == nil && body.Version == o.Version {
+		err = body.Paths.Open(w.Blobs)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the originals that %s inherited: %w", o.Owner, err)
+	}
+	if body.Version != o.Version {
+		return nil, nil // the set that they were for has been forgotten
+	}
+	return body.Paths.Paths, nil
+}
+
+// InForce returns a recorded set with the originals that it has inherited since. It reports false if the plan has
+// undone the set by now.
+func InForce(w *port.World, o Other) (Other, bool, error) {
+	paths, err := inherited(w, o)
+	f := forecastOf(w)
+	o.Paths = overlay(overlay(o.Paths, paths), f.handed[o.Owner])
+	return o, !f.gone[o.Owner], err
+}
+
+// Bequeath writes into a turn's step which originals the other sets inherit by its undo.
+func (r *Return) Bequeath(w *port.World, store port.Store, t *port.Turn) error {
+	for _, o := range r.rules.Others {
+		if len(r.Handed[o.Owner]) == 0 {
+			continue
+		}
+		paths, err := inherited(w, o)
+		if err != nil {
+			return err
+		}
+		paths = overlay(paths, r.Handed[o.Owner])
+		if err := Keep(w, store, paths); err != nil {
+			return err
+		}
+		list, err := Record(store, paths)
+		if err != nil {
+			return err
+		}
+		port.SetLedgerEntry(t, w, LedgerSort, o.Owner, &inheritance{o.Version, list})
+	}
+	return nil
+}
+
+// Disinherit drops an owner's entry from the ledger, in a step that undoes its set or records it anew.
+func Disinherit(w *port.World, t *port.Turn, owner string) {
+	port.SetLedgerEntry[inheritance](t, w, LedgerSort, owner, nil)
+}

@@ -1,0 +1,84 @@
+package changeset
+
+import (
+	"fmt"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// Summary says what an undo removes and restores.
+func (r *Return) Summary() string {
+	files, dirs := 0, 0
+	var back []string
+	for i := range r.Paths {
+		switch p := &r.Paths[i]; {
+		case p.After.Type != host.Absent:
+			back = append(back, string(p.Path))
+		case p.Before.Type == host.Dir:
+			dirs++
+		default:
+			files++
+		}
+	}
+	var gone, parts []string
+	if files > 0 {
+		gone = append(gone, port.Counted(files, "file"))
+	}
+	if dirs == 1 {
+		gone = append(gone, "1 directory")
+	} else if dirs > 0 {
+		gone = append(gone, fmt.Sprintf("%d directories", dirs))
+	}
+	if len(gone) > 0 {
+		parts = append(parts, "removes "+port.AndList(gone))
+	}
+	if len(back) > 0 {
+		parts = append(parts, fmt.Sprintf("restores %s (%s)", port.Counted(len(back), "original"), port.SomeNames(back)))
+	}
+	switch {
+	case len(parts) > 0:
+		return strings.Join(parts, ", and ")
+	case len(r.set) == 0:
+		return "it changed nothing"
+	}
+	return "no file changes"
+}
+
+// DataText names the data with its sizes: "/var/lib/app (1.2 MB)".
+func (r *Return) DataText() string {
+	all := make([]string, len(r.Data))
+	for i, d := range r.Data {
+		all[i] = fmt.Sprintf("%s (%s)", host.Quoted(d.Path), port.BytesText(d.Size))
+	}
+	return port.AndList(all)
+}
+
+// maxStays is how many things that stay a plan names one by one.
+const maxStays = 10
+
+// Remains says what stays after the undo, one sentence each. stops are the units that stop before it.
+func (r *Return) Remains(stops []string) []string {
+	var all []string
+	if len(r.Data) > 0 && r.rules.Mode != Evict {
+		all = append(all, "its data stays: "+r.DataText())
+	}
+	for i, s := range r.Stays {
+		if i == maxStays {
+			all = append(all, fmt.Sprintf("%d more things stay that others use", len(r.Stays)-i))
+			break
+		}
+		all = append(all, s.What+" stays, because "+s.Why)
+	}
+	var open []string
+	for _, dir := range r.Dirs {
+		if !r.inData(dir) && !IsSystem(dir) && !IsPassing(dir) {
+			open = append(open, dir)
+		}
+	}
+	if len(stops) > 0 && len(open) > 0 && r.rules.Mode != Evict {
+		all = append(all, "if a service writes data into "+port.SomeNames(open)+" as it stops, that directory stays")
+	}
+	return all
+}

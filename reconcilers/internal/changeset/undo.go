@@ -1,0 +1,173 @@
+package changeset
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/state"
+)
+
+// Backups lists the journal's notes of the paths that go to the backups. KeepBack stores their bytes.
+func (r *Return) Backups() []state.Kept {
+	all := make([]state.Kept, len(r.Foreign))
+	for i, p := range r.Foreign {
+		all[i] = port.KeptNote(string(p.Path), p.Before, r.reasons[p.Path])
+	}
+	return all
+}
+
+// LostOriginals lists the originals that Put moves to the backups, because their place is taken.
+func (r *Return) LostOriginals() []state.Kept {
+	all := make([]state.Kept, len(r.Lost))
+	for i, p := range r.Lost {
+		all[i] = port.KeptNote(string(p.Path), p.After, host.PlaceTaken(p.Before.Type))
+	}
+	return all
+}
+
+// Put carries the undo out. The backups are in the journal by now.
+func (r *Return) Put(ctx context.Context, h *host.Host, blobs host.Blobs, keep swap.Keeper, around func(string, host.Node) host.Node) error {
+	defer h.ForgetNames()
+	for _, p := range r.Lost {
+		var open func() (*os.File, error)
+		if p.After.Src != nil {
+			open = func() (*os.File, error) { return fileOf(p.After) }
+		}
+		if err := keep(string(p.Path), p.After, host.PlaceTaken(p.Before.Type), open); err != nil {
+			return err
+		}
+	}
+	b := swap.NewBatch(h, blobs, keep, len(r.Paths))
+	defer b.Close()
+	for _, at := range r.sockets {
+		if err := removeSocket(h, b.Dirs, at); err != nil {
+			return err
+		}
+	}
+	b.Around = around
+	if err := run(ctx, b, r.Paths); err != nil {
+		return fmt.Errorf("undo: %w", err)
+	}
+	return nil
+}
+
+// removeSocket removes a socket that a stopped service left. It holds nothing.
+func removeSocket(h *host.Host, dirs *host.Dirs, at string) error {
+	dir, name := host.Split(at)
+	fd, err := dirs.Fd(dir)
+	if err == nil {
+		err = h.MayChange("unlink", at)
+	}
+	if err == nil {
+		err = unix.Unlinkat(fd, name, 0)
+	}
+	if errors.Is(err, unix.ENOENT) {
+		return nil
+	}
+	return host.Wrap(err, "remove", at)
+}
+
+// Finish stops the services whose files go, and then carries the undo out. If a service stopped, or ran says that a
+// program ran since r was worked out, it looks at the host again first: stopping may write data. It returns the undo
+// that it carried out.
+func (r *Return) Finish(ctx context.Context, w *port.World, keep swap.Keeper, stops []string, ran bool) (*Return, error) {
+	if err := r.stopUnits(ctx, w, stops); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(r.Paths, func(p Path) bool { return IsAccounts(string(p.Path)) }) {
+		unlock, err := passwd.Lock(ctx, w.Host)
+		if err != nil {
+			return nil, err
+		}
+		defer unlock()
+	}
+	if !ran && len(stops) == 0 {
+		return r, r.Put(ctx, w.Host, w.Blobs, keep, w.Around)
+	}
+	rules := r.rules
+	rules.Data = slices.Concat(rules.Data, r.DataPaths())
+	again, err := Plan(w, r.set, rules)
+	if err != nil {
+		return nil, err
+	}
+	if err := again.backUp(w.Host, keep, r); err != nil {
+		return nil, err
+	}
+	return again, again.Put(ctx, w.Host, w.Blobs, keep, w.Around)
+}
+
+// backUp makes the backups of an undo that has no intent in the journal, beyond those of an earlier look that has one.
+func (r *Return) backUp(h *host.Host, keep swap.Keeper, earlier *Return) error {
+	saved := Index(earlier.Foreign)
+	for _, p := range r.Foreign {
+		at := string(p.Path)
+		if was := saved[at]; was != nil && was.Before.SameContent(p.Before) {
+			continue
+		}
+		var open func() (*os.File, error)
+		if p.Before.Type == host.File {
+			open = func() (*os.File, error) { return h.OpenAt(at) }
+		}
+		if err := keep(at, p.Before, r.reasons[p.Path], open); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Undo undoes a set at once, wherever Put got to. It stops the services whose files go before it looks at the files.
+func Undo(ctx context.Context, w *port.World, keep swap.Keeper, set []Path, rules Rules) error {
+	if len(set) == 0 {
+		return nil
+	}
+	b := swap.NewBatch(w.Host, w.Blobs, keep, len(set))
+	defer b.Close()
+	for i := range set {
+		p := &set[i]
+		if err := b.ClearTemp(swap.Reversal{Path: string(p.Path), Before: p.Before, After: p.After, Temp: p.Temp}); err != nil {
+			return err
+		}
+	}
+	r, err := Plan(w, set, rules)
+	if err != nil {
+		return err
+	}
+	stops, err := r.Running(ctx, w)
+	if err == nil {
+		err = r.stopUnits(ctx, w, stops)
+	}
+	if err == nil && len(stops) > 0 {
+		r, err = Plan(w, set, rules)
+	}
+	if err == nil {
+		err = r.backUp(w.Host, keep, &Return{})
+	}
+	if err != nil {
+		return err
+	}
+	if rules.Around == nil {
+		rules.Around = w.Around
+	}
+	return r.Put(ctx, w.Host, w.Blobs, keep, rules.Around)
+}
+
+// Refresh makes the cache of libraries anew.
+func Refresh(ctx context.Context, h *host.Host, timeout time.Duration) error {
+	program, err := exec.LookPath("ldconfig")
+	if err != nil && h.Exec == nil {
+		return nil //nolint:nilerr // a host without it has no such cache
+	}
+	_, err = h.Do(ctx, host.Command{Argv: []string{program}, Changes: true, Timeout: timeout})
+	return err
+}
