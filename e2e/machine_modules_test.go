@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -83,6 +84,26 @@ func TestExamplesOfAServerComeChangeAndGo(t *testing.T) {
 	t.Run("database", func(t *testing.T) {
 		t.Parallel()
 		boot(t).tryModules(dearModules)
+	})
+	t.Run("the rows of a host that had the example with dropdb stay", func(t *testing.T) {
+		t.Parallel()
+		m := boot(t)
+		old, err := os.ReadFile("testdata/postgresql-that-drops/scroll.hcl")
+		m.check(err)
+		m.write("/root/postgresql/scroll.hcl", string(old))
+		sql := func(text string) string {
+			return m.must("runuser", "-u", "postgres", "--", "psql", "--no-align", "--command", text, "shop")
+		}
+		run := func(verb string, args ...string) {
+			m.golem(0, append([]string{verb, "--auto-approve", "/root/postgresql"}, args...)...)
+		}
+		run("apply", "--var", "database=shop")
+		sql("CREATE TABLE orders AS SELECT 'a row' AS text")
+		m.example("postgresql")
+		for _, step := range [][]string{{"apply"}, {"apply", "--var", "database=shop"}, {"rollback"}, {"destroy"}, {"apply", "--var", "database=shop"}} {
+			run(step[0], step[1:]...)
+		}
+		says(t, sql("TABLE orders"), "a row")
 	})
 	t.Run("compose", func(t *testing.T) {
 		t.Parallel()

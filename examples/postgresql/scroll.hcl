@@ -43,16 +43,18 @@ service "postgresql.service" {
   restart_on = ["file:${local.conf}/50-golem-start.conf"]
 }
 
+# The results of these commands are data. So they have no undo, and a change undoes nothing. A changed command runs
+# whatever its guard says, so each one checks again by itself.
 command "role" {
-  run    = ["createuser", var.database]
-  undo   = ["dropuser", "--if-exists", var.database]
-  unless = ["psql", "--quiet", "--command", "SET ROLE \"${var.database}\""]
-  user   = "postgres"
+  run       = ["sh", "-c", "psql -qc \"SET ROLE \\\"$1\\\"\" || createuser \"$1\"", "-", var.database]
+  unless    = ["psql", "--quiet", "--command", "SET ROLE \"${var.database}\""]
+  user      = "postgres"
+  on_change = "rerun"
 }
 
 command "database" {
-  run    = ["createdb", "--owner", var.database, var.database]
-  undo   = ["dropdb", "--if-exists", var.database]
-  unless = ["psql", "--quiet", "--dbname", var.database, "--command", "SELECT 1"]
-  user   = "postgres"
+  run       = ["sh", "-c", "psql -qd \"$1\" -c 'SELECT 1' || createdb --owner \"$1\" \"$1\"", "-", var.database]
+  unless    = ["psql", "--quiet", "--dbname", var.database, "--command", "SELECT 1"]
+  user      = "postgres"
+  on_change = "rerun"
 }
