@@ -11,9 +11,15 @@ import (
 )
 
 // retire finds the glyphs whose old version is undone with the removes of the run, before the new version has its
-// turn. They are those that stood behind something that goes, since the old undo may need it, and those whose kind wants
-// it so.
+// turn. An old undo may need all that stood before it. So they are those that stood after something that goes, all of
+// them if several change together, and those whose kind wants it so.
 func (m *maker) retire() {
+	type version struct {
+		want  *want
+		old   *scrolls.Glyph
+		apart bool
+	}
+	var changed []version
 	for _, r := range m.order {
 		if r.record == nil || len(r.record.Layers) != 1 || r.record.Layers[0].Lineage != m.Lineage {
 			continue
@@ -23,13 +29,15 @@ func (m *maker) retire() {
 		if kind == nil || kind.UndoesFirst == nil {
 			continue
 		}
-		behind := m.placeWas(old.Key) > m.firstGone
 		for _, w := range r.wants {
-			if slices.ContainsFunc(w.Set, func(g *scrolls.Glyph) bool {
-				return kind.UndoesFirst(old, g) && (behind || kind.UndoesApart != nil && kind.UndoesApart(old, g))
-			}) {
-				w.retires = old
+			if i := slices.IndexFunc(w.Set, func(g *scrolls.Glyph) bool { return kind.UndoesFirst(old, g) }); i >= 0 {
+				changed = append(changed, version{w, old, kind.UndoesApart != nil && kind.UndoesApart(old, w.Set[i])})
 			}
+		}
+	}
+	for _, v := range changed {
+		if v.apart || len(changed) > 1 || m.placeWas(v.old.Key) > m.firstGone {
+			v.want.retires = v.old
 		}
 	}
 }
