@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/plan"
+	"golem/reconcilers/host"
 	"golem/scrolls"
 )
 
@@ -126,19 +127,13 @@ func replace(file string, data []byte) error {
 	if err := unix.Stat(file, &st); err != nil {
 		return fmt.Errorf("write scroll %s: %w", file, err)
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(file), ".fmt-*")
-	if err != nil {
-		return fmt.Errorf("write scroll: %w", err)
-	}
-	defer os.Remove(tmp.Name())
-	_, err = tmp.Write(data)
-	if int(st.Uid) != os.Geteuid() || int(st.Gid) != os.Getegid() {
-		err = errors.Join(err, tmp.Chown(int(st.Uid), int(st.Gid)))
-	}
-	err = errors.Join(err, tmp.Chmod(os.FileMode(st.Mode).Perm()), tmp.Sync(), tmp.Close())
-	if err == nil {
-		err = os.Rename(tmp.Name(), file)
-	}
+	err = host.ReplaceFile(file, ".fmt-*", func(tmp *os.File) error {
+		_, err := tmp.Write(data)
+		if int(st.Uid) != os.Geteuid() || int(st.Gid) != os.Getegid() {
+			err = errors.Join(err, tmp.Chown(int(st.Uid), int(st.Gid)))
+		}
+		return errors.Join(err, tmp.Chmod(os.FileMode(st.Mode).Perm()), tmp.Sync())
+	})
 	if err != nil {
 		return fmt.Errorf("write scroll: %w", err)
 	}

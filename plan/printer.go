@@ -9,6 +9,8 @@ import (
 
 	"github.com/charmbracelet/lipgloss"
 	"github.com/muesli/termenv"
+
+	"golem/scrolls"
 )
 
 // A Style says how text for people is laid out.
@@ -114,25 +116,12 @@ func count(n int, one, many string) string {
 
 // Printable escapes what could move the cursor or forge a line.
 func Printable(s string) string {
-	if utf8.ValidString(s) && !strings.ContainsFunc(s, steers) {
-		return s
-	}
-	var b strings.Builder
-	for i, r := range s {
-		if _, size := utf8.DecodeRuneInString(s[i:]); r == utf8.RuneError && size == 1 {
-			fmt.Fprintf(&b, `\x%02x`, s[i])
-		} else if steers(r) {
-			fmt.Fprintf(&b, `\u%04x`, r)
-		} else {
-			b.WriteRune(r)
+	return scrolls.Escape(s, scrolls.IsControl, func(raw string) string {
+		if r, size := utf8.DecodeRuneInString(raw); r != utf8.RuneError || size > 1 {
+			return fmt.Sprintf(`\u%04x`, r)
 		}
-	}
-	return b.String()
-}
-
-// steers says whether a rune moves the cursor, or changes the direction in which others are shown.
-func steers(r rune) bool {
-	return r < ' ' || r >= 0x7f && r < 0xa0 || r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0x200e || r == 0x200f
+		return fmt.Sprintf(`\x%02x`, raw[0])
+	})
 }
 
 // Seconds writes a length of time for people: with tenths only below ten seconds.

@@ -10,11 +10,11 @@ import (
 	"io"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"filippo.io/age"
 
+	"golem/reconcilers/host"
 	"golem/scrolls"
 )
 
@@ -180,16 +180,9 @@ func save(file string, head SavedHead, body SavedBody, key SealKey) error {
 	if st, err := os.Lstat(file); err == nil && !(st.Mode().IsRegular() && IsSaved(file)) {
 		return errors.New("something else is there already, and stays")
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(file), ".golem-plan-*") // 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(tmp.Name())
-	err = writeSaved(tmp, head, body, key)
-	if err = errors.Join(err, tmp.Sync(), tmp.Close()); err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), file)
+	return host.ReplaceFile(file, ".golem-plan-*", func(tmp *os.File) error {
+		return errors.Join(writeSaved(tmp, head, body, key), tmp.Sync())
+	})
 }
 
 func writeSaved(f *os.File, head SavedHead, body SavedBody, key SealKey) error {

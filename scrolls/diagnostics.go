@@ -180,31 +180,14 @@ func shownAt(at *hcl.Range) *hcl.Range {
 	return &shown
 }
 
-// printable replaces what is no text or steers a terminal, byte by byte, so that places stay right.
+// printable replaces each byte of a control character or of invalid UTF-8 by "?", so that places stay right.
 func printable(src []byte) []byte {
-	out := src
-	for i := 0; i < len(src); {
-		r, size := utf8.DecodeRune(src[i:])
-		if r == utf8.RuneError && size <= 1 || steers(r) && !bytes.HasPrefix(src[i:], []byte("\r\n")) {
-			if &out[0] == &src[0] {
-				out = bytes.Clone(src)
-			}
-			copy(out[i:i+size], "????")
-		}
-		i += size
+	unsafe := func(r rune) bool { return IsControl(r) && r != '\n' && r != '\t' }
+	lines := strings.Split(string(src), "\r\n")
+	for i, line := range lines {
+		lines[i] = Escape(line, unsafe, func(raw string) string { return strings.Repeat("?", len(raw)) })
 	}
-	return out
-}
-
-// steers says that a rune moves the cursor, or changes how others are shown.
-func steers(r rune) bool {
-	switch {
-	case r == '\n', r == '\t':
-		return false
-	case r < ' ', r >= 0x7f && r < 0xa0:
-		return true
-	}
-	return r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0x200e || r == 0x200f
+	return []byte(strings.Join(lines, "\r\n"))
 }
 
 // A PlacedProblem is a problem at a place in the scroll.

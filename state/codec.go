@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"database/sql"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"slices"
-	"unicode/utf8"
 
 	"golem/scrolls"
 	"golem/scrolls/quickjson"
@@ -60,29 +58,13 @@ type declaredBody struct {
 // A text is a string of any bytes that survives JSON: UTF-8 as it is, anything else as {"b64": …}.
 type text string
 
-type textB64 struct {
-	B64 string `json:"b64"`
-}
-
 func (t text) MarshalJSON() ([]byte, error) {
-	if utf8.ValidString(string(t)) {
-		return encode(string(t))
-	}
-	return encode(textB64{base64.StdEncoding.EncodeToString([]byte(t))})
+	return encode(quickjson.WrapBytes(string(t)))
 }
 
 func (t *text) UnmarshalJSON(src []byte) error {
-	var s string
-	if json.Unmarshal(src, &s) == nil {
-		*t = text(s)
-		return nil
-	}
-	var b textB64
-	if err := json.Unmarshal(src, &b); err != nil {
-		return err
-	}
-	raw, err := base64.StdEncoding.DecodeString(b.B64)
-	*t = text(raw)
+	s, err := quickjson.UnwrapBytes(src)
+	*t = text(s)
 	return err
 }
 

@@ -78,16 +78,12 @@ func put(file string, data []byte) error {
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
-	f, err := os.CreateTemp(dir, ".new-")
+	err := host.ReplaceFile(file, ".new-", func(tmp *os.File) error {
+		_, err := tmp.Write(data)
+		return err
+	})
 	if err != nil {
 		return err
-	}
-	_, err = f.Write(data)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), file)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
 	}
 	return forget(dir)
 }

@@ -3,13 +3,13 @@ package host
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
-	"unicode/utf8"
+
+	"golem/scrolls/quickjson"
 )
 
 // Modes of what golem makes where the scroll does not say.
@@ -97,34 +97,18 @@ type Provenance struct {
 // Bytes is a string that may be anything, UTF-8 or not, and survives JSON.
 type Bytes string
 
-type rawBytes struct {
-	B64 string `json:"b64"`
-}
-
 // MarshalJSON writes UTF-8 as a string and anything else as {"b64": …}.
 func (b Bytes) MarshalJSON() ([]byte, error) {
-	if utf8.ValidString(string(b)) {
-		return json.Marshal(string(b))
-	}
-	return json.Marshal(rawBytes{base64.StdEncoding.EncodeToString([]byte(b))})
+	return json.Marshal(quickjson.WrapBytes(string(b)))
 }
 
 // UnmarshalJSON reads both forms.
 func (b *Bytes) UnmarshalJSON(src []byte) error {
-	var s string
-	if json.Unmarshal(src, &s) == nil {
-		*b = Bytes(s)
-		return nil
-	}
-	var raw rawBytes
-	if err := json.Unmarshal(src, &raw); err != nil {
-		return fmt.Errorf("decode bytes: %w", err)
-	}
-	data, err := base64.StdEncoding.DecodeString(raw.B64)
+	s, err := quickjson.UnwrapBytes(src)
 	if err != nil {
 		return fmt.Errorf("decode bytes: %w", err)
 	}
-	*b = Bytes(data)
+	*b = Bytes(s)
 	return nil
 }
 

@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/aymanbagabas/go-udiff"
 
 	"golem/reconcilers/host"
+	"golem/scrolls"
 )
 
 // CommonEnds returns how many bytes two texts have in common at their beginning, and how many of the rest at
@@ -206,29 +206,9 @@ func oneSided(old, next []byte) string {
 
 // printable escapes every byte that is not printable, but for line ends and tabs.
 func printable(s string) string {
-	clean := true
-	for _, r := range s {
-		if r == utf8.RuneError || (r < ' ' || r > '~') && r != '\n' && r != '\t' && !unicode.IsPrint(r) {
-			clean = false
-			break
-		}
-	}
-	if clean {
-		return s
-	}
-	var out strings.Builder
-	for i := 0; i < len(s); {
-		r, size := utf8.DecodeRuneInString(s[i:])
-		switch {
-		case r == utf8.RuneError && size <= 1:
-			fmt.Fprintf(&out, `\x%02x`, s[i])
-		case r == '\n' || r == '\t' || unicode.IsPrint(r):
-			out.WriteRune(r)
-		default:
-			q := strconv.QuoteRune(r)
-			out.WriteString(q[1 : len(q)-1])
-		}
-		i += size
-	}
-	return out.String()
+	unsafe := func(r rune) bool { return (r < ' ' || r > '~') && r != '\n' && r != '\t' && !unicode.IsPrint(r) }
+	return scrolls.Escape(s, unsafe, func(raw string) string {
+		quoted := strconv.Quote(raw)
+		return quoted[1 : len(quoted)-1]
+	})
 }

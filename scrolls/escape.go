@@ -1,0 +1,30 @@
+package scrolls
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// IsControl reports whether a rune moves a terminal's cursor, or changes the direction in which other runes are shown.
+func IsControl(r rune) bool {
+	return r < ' ' || r >= 0x7f && r < 0xa0 || r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0x200e || r == 0x200f
+}
+
+// Escape replaces each byte of a text that is not UTF-8, and each rune that unsafe reports. spell gets their bytes, and
+// returns the replacement.
+func Escape(text string, unsafe func(rune) bool, spell func(raw string) string) string {
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, unsafe) {
+		return text
+	}
+	var b strings.Builder
+	for len(text) > 0 {
+		r, size := utf8.DecodeRuneInString(text)
+		if r == utf8.RuneError && size == 1 || unsafe(r) {
+			b.WriteString(spell(text[:size]))
+		} else {
+			b.WriteString(text[:size])
+		}
+		text = text[size:]
+	}
+	return b.String()
+}
