@@ -77,7 +77,7 @@ linters:
           deny:
             - {pkg: golem/reconcilers$, desc: "a kind does not know the list of kinds"}
         plan:
-          files: ["**/plan/*.go"]
+          files: ["**/plan/*.go", "**/plan/internal/**/*.go"]
           deny:
             - {pkg: golem/commands, desc: "a package imports only what stands below it"}
             - {pkg: golem/apply, desc: "a package imports only what stands below it"}

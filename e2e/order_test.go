@@ -22,7 +22,7 @@ import (
 var order = []string{
 	"golem", "golem/commands",
 	"golem/commands/internal/display", "golem/commands/internal/help",
-	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/unchanged", "golem/reconcilers/adopt", "golem/reconcilers",
+	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged", "golem/reconcilers/adopt", "golem/reconcilers",
 	"golem/reconcilers/checks", "golem/reconcilers/facts",
 	"a kind",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/place",
@@ -253,7 +253,7 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 		{"modernc.org/sqlite", []string{"golem/state"}},
 		{"database/sql", []string{"golem/state"}},
 		{"github.com/urfave/cli/v3", []string{"golem/commands", "golem/commands/internal/help"}},
-		{"github.com/charmbracelet/lipgloss", []string{"golem/plan"}},
+		{"github.com/charmbracelet/lipgloss", []string{"golem/plan/internal/layout"}},
 		{"github.com/hashicorp/hcl/v2", []string{"golem/scrolls", "golem/scrolls/internal/syntax", "golem/commands/editors"}},
 		{"github.com/hashicorp/hcl-lang/schema", []string{"golem/commands/editors"}},
 		{"github.com/creachadair/jrpc2", []string{"golem/commands/editors"}},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/plan/internal/layout"
 	"golem/reconcilers/port"
 )
 
@@ -47,7 +48,7 @@ func (out *Printer) backups(b *strings.Builder, all []Backup) {
 			lines = append(lines, fmt.Sprintf("  and %d more; --verbose lists all", len(all)-i))
 			break
 		}
-		lines = append(lines, "  "+out.beside(Printable(k.Path), Printable(k.Reason), 2))
+		lines = append(lines, "  "+out.width.Beside(Printable(k.Path), Printable(k.Reason), 2))
 	}
-	section(b, out.Bold("Saved to golem backups first"), lines)
+	layout.Section(b, out.Bold("Saved to golem backups first"), lines)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/plan/internal/layout"
 	"golem/scrolls"
 )
 
@@ -38,7 +39,7 @@ func (out *Printer) data(b *strings.Builder, all []DataView) {
 	var lines []string
 	for _, d := range all {
 		say := func(name, text string) {
-			lines = append(lines, "  "+out.clip(name+"  "+Printable(text), 2))
+			lines = append(lines, "  "+out.width.Clip(name+"  "+Printable(text), 2))
 		}
 		because := ""
 		if d.Why != "" {
@@ -62,7 +63,7 @@ func (out *Printer) data(b *strings.Builder, all []DataView) {
 			say(d.Name+"."+name, first+because)
 		}
 	}
-	section(b, out.Bold("Data"), lines)
+	layout.Section(b, out.Bold("Data"), lines)
 }
 
 // withoutData returns the leaves whose data could not be read, and those that need them, each with why. The choice is

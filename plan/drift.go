@@ -9,6 +9,7 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
+	"golem/plan/internal/layout"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -99,7 +100,7 @@ func (d *Drift) Text(out *Printer) error {
 	if len(d.Moved) > 0 {
 		b.WriteString("\nscroll  host\n")
 	}
-	width := column(d.Moved, func(m DriftedKey) scrolls.Key { return m.Key })
+	width := layout.Column(d.Moved, func(m DriftedKey) scrolls.Key { return m.Key })
 	for _, m := range d.Moved {
 		out.moved(b, m, width)
 	}
@@ -118,12 +119,12 @@ func (out *Printer) moved(b *strings.Builder, m DriftedKey, width int) {
 		host, tells = out.mark(state.Repair), port.JoinReasons(tells, m.Found)
 	}
 	key := Printable(string(m.Key))
-	line := pad(key, width) + "  "
+	line := layout.Pad(key, width) + "  "
 	const indent = 14
-	if out.fits(indent+runewidth.StringWidth(line), tells) {
+	if out.width.Fits(indent+runewidth.StringWidth(line), tells) {
 		fmt.Fprintf(b, "   %s      %s   %s%s\n", scroll, host, line, Printable(tells))
 	} else {
-		fmt.Fprintf(b, "   %s      %s   %s\n%s", scroll, host, out.hanging(key, indent, indent), out.beneath(Printable(tells), indent+2))
+		fmt.Fprintf(b, "   %s      %s   %s\n%s", scroll, host, out.width.Hanging(key, indent, indent), out.width.Beneath(Printable(tells), indent+2))
 	}
 	if m.Found != "" && !m.Secret {
 		out.diff(b, port.Change{Diff: m.Diff})
@@ -133,7 +134,7 @@ func (out *Printer) moved(b *strings.Builder, m DriftedKey, width int) {
 // verdict is the last line.
 func (d *Drift) verdict() string {
 	if d.Empty() {
-		return fmt.Sprintf("No drift. %s revision %d and the scroll.", count(d.Still, "glyph matches", "glyphs match"), d.Revision)
+		return fmt.Sprintf("No drift. %s revision %d and the scroll.", Count(d.Still, "glyph matches", "glyphs match"), d.Revision)
 	}
 	n := d.counts()
 	return fmt.Sprintf("Changed: %d in the scroll, %d on the host, %d in both; %d unchanged.", n[ByScroll], n[ByHost], n[ByBoth], d.Still)

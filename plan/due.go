@@ -221,6 +221,6 @@ func (d *Due) reason() string {
 	case 1:
 		return string(d.Because[0]) + " changes"
 	default:
-		return string(d.Because[0]) + " and " + count(n-1, "other changes", "others change")
+		return string(d.Because[0]) + " and " + Count(n-1, "other changes", "others change")
 	}
 }

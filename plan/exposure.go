@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/plan/internal/layout"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
@@ -126,7 +127,7 @@ func worldReadable(n host.Node) bool { return n.Type == host.File && n.Mode&0o00
 func (out *Printer) warnings(b *strings.Builder, all []Warning) {
 	var lines []string
 	for _, w := range all {
-		lines = append(lines, "  "+out.beside(Printable(w.Key), Printable(w.Message), 2))
+		lines = append(lines, "  "+out.width.Beside(Printable(w.Key), Printable(w.Message), 2))
 	}
-	section(b, out.Warn("Warnings"), lines)
+	layout.Section(b, out.Warn("Warnings"), lines)
 }

@@ -1,6 +1,8 @@
 package plan
 
-import "golem/state"
+import (
+	"golem/state"
+)
 
 // A FindingRow is one thing that a check of the journal found.
 type FindingRow struct {

@@ -100,19 +100,19 @@ func shown(g *scrolls.Glyph, secrets *scrolls.Secrets) map[string]any {
 // Text shows a key to a person.
 func (d *KeyDoc) Text(out *Printer) error {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "%s\n", out.beside(Printable(d.Key), fmt.Sprintf("%s@%d, leaf %s", Printable(d.Lineage), d.Revision, Printable(d.Leaf)), 0))
+	fmt.Fprintf(b, "%s\n", out.width.Beside(Printable(d.Key), fmt.Sprintf("%s@%d, leaf %s", Printable(d.Lineage), d.Revision, Printable(d.Leaf)), 0))
 	for _, name := range slices.Sorted(maps.Keys(d.Attrs)) {
 		value, err := json.Marshal(d.Attrs[name])
 		if err != nil || !utf8.Valid(value) {
 			value = []byte("?")
 		}
-		fmt.Fprintf(b, "  %s = %s\n", name, out.clip(Printable(string(value)), len(name)+5))
+		fmt.Fprintf(b, "  %s = %s\n", name, out.width.Clip(Printable(string(value)), len(name)+5))
 	}
 	if d.original != "" {
-		fmt.Fprintf(b, "original: %s\n", out.hanging(Printable(d.original), 10, 2))
+		fmt.Fprintf(b, "original: %s\n", out.width.Hanging(Printable(d.original), 10, 2))
 	}
 	if len(d.Layers) > 1 {
-		fmt.Fprintf(b, "managed here, oldest first: %s\n", out.hanging(Printable(strings.Join(d.Layers, ", ")), 28, 2))
+		fmt.Fprintf(b, "managed here, oldest first: %s\n", out.width.Hanging(Printable(strings.Join(d.Layers, ", ")), 28, 2))
 	}
 	return out.Printf("%s", b.String())
 }

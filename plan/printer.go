@@ -3,14 +3,9 @@ package plan
 import (
 	"fmt"
 	"io"
-	"strings"
 	"time"
-	"unicode/utf8"
 
-	"github.com/charmbracelet/lipgloss"
-	"github.com/muesli/termenv"
-
-	"golem/scrolls"
+	"golem/plan/internal/layout"
 )
 
 // A Style says how text for people is laid out.
@@ -25,6 +20,7 @@ type Style struct {
 type Printer struct {
 	w     io.Writer
 	style Style
+	width layout.Width
 	marks map[string]func(...string) string
 
 	// These dress a text: for what ended well, what failed, what to see before going on, what stands out,
@@ -34,63 +30,11 @@ type Printer struct {
 
 // NewPrinter makes a printer for a stream.
 func NewPrinter(w io.Writer, style Style) *Printer {
-	r := lipgloss.NewRenderer(w)
-	r.SetHasDarkBackground(true) // asked for, it would wait for a terminal that may not answer
-	r.SetColorProfile(termenv.ANSI)
-	dressed := func(with lipgloss.Style) func(...string) string {
-		if !style.Color {
-			return undressed
-		}
-		return byLine(with)
-	}
-	color := func(c string) func(...string) string { return dressed(r.NewStyle().Foreground(lipgloss.Color(c))) }
-	red, green, yellow := color("1"), color("2"), color("3")
+	p := layout.NewPalette(w, style.Color)
 	return &Printer{
-		w: w, style: style, marks: map[string]func(...string) string{"+": green, "~": yellow, "!": color("6"), "-": red},
-		Good: green, Bad: red, Warn: yellow, Bold: dressed(r.NewStyle().Bold(true)), Faint: dressed(r.NewStyle().Faint(true)),
+		w: w, style: style, width: layout.Width(style.Width), marks: map[string]func(...string) string{"+": p.Green, "~": p.Yellow, "!": p.Cyan, "-": p.Red},
+		Good: p.Green, Bad: p.Red, Warn: p.Yellow, Bold: p.Bold, Faint: p.Faint,
 	}
-}
-
-// undressed lays a text out as a style does, without colours.
-func undressed(texts ...string) string {
-	return strings.ReplaceAll(strings.Join(texts, " "), "\t", "    ")
-}
-
-// byLine dresses each line on its own: a style would fill them up to one width.
-func byLine(style lipgloss.Style) func(...string) string {
-	return func(texts ...string) string {
-		lines := strings.Split(strings.Join(texts, " "), "\n")
-		for i, line := range lines {
-			lines[i] = style.Render(line)
-		}
-		return strings.Join(lines, "\n")
-	}
-}
-
-// A page gathers a text that may be very long.
-type page struct {
-	strings.Builder
-	to  io.Writer // nil: the page keeps all of it
-	err error     // of the first write that failed
-}
-
-// pageSize is how much a page gathers before it writes.
-const pageSize = 64 << 10
-
-// turn writes what the page has, if that is much.
-func (p *page) turn() {
-	if p.to != nil && p.Len() >= pageSize {
-		p.flush()
-		p.Grow(pageSize + pageSize/8)
-	}
-}
-
-// flush writes what the page has.
-func (p *page) flush() {
-	if p.err == nil {
-		_, p.err = io.WriteString(p.to, p.String())
-	}
-	p.Reset()
 }
 
 // Printf writes text for people.
@@ -101,28 +45,11 @@ func (out *Printer) Printf(format string, args ...any) error {
 
 // Say writes a sentence, broken at spaces where a line ends.
 func (out *Printer) Say(format string, args ...any) error {
-	return out.Printf("%s\n", out.wrapped(fmt.Sprintf(format, args...)))
+	return out.Printf("%s\n", out.width.Wrapped(fmt.Sprintf(format, args...)))
 }
 
 // Count says how many of something there are.
-func Count(n int, one, many string) string { return count(n, one, many) }
-
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
-// Printable escapes what could move the cursor or forge a line.
-func Printable(s string) string {
-	return scrolls.Escape(s, scrolls.IsControl, func(raw string) string {
-		if r, size := utf8.DecodeRuneInString(raw); r != utf8.RuneError || size > 1 {
-			return fmt.Sprintf(`\u%04x`, r)
-		}
-		return fmt.Sprintf(`\x%02x`, raw[0])
-	})
-}
+func Count(n int, one, many string) string { return layout.Count(n, one, many) }
 
 // Seconds writes a length of time for people: with tenths only below ten seconds.
 func Seconds(s float64) string {
@@ -135,3 +62,23 @@ func Seconds(s float64) string {
 	}
 	return d.Round(time.Second).String()
 }
+
+// Columns returns the width to wrap text at, if it begins at a column; 0 for no limit.
+func (out *Printer) Columns(from int) int { return out.width.Columns(from) }
+
+// Table writes rows under a header, with aligned columns, or a sentence if there are none.
+func (out *Printer) Table(header []string, rows [][]string, none string) error {
+	if len(rows) == 0 {
+		return out.Printf("%s\n", none)
+	}
+	return out.Printf("%s", out.width.Table(header, rows, out.Faint))
+}
+
+// Printable escapes the characters that could move the cursor or forge a line.
+func Printable(s string) string { return layout.Printable(s) }
+
+// Wrap breaks text at spaces so that no line is wider than width; 0 is no limit. A word that is wider is cut.
+func Wrap(text string, width int) []string { return layout.Wrap(text, width) }
+
+// Lines makes each line of a text printable, and wraps it. The last line's end is no line.
+func Lines(text string, width int) []string { return layout.Lines(text, width) }

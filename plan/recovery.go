@@ -28,7 +28,7 @@ type Recovery struct {
 func (r *Recovery) elsewhere() bool { return r != nil && len(r.others) > 0 }
 
 func (r *Recovery) sentence() string {
-	what := count(len(r.Keys), "glyph", "glyphs")
+	what := Count(len(r.Keys), "glyph", "glyphs")
 	if r.elsewhere() {
 		return fmt.Sprintf("Another scroll, %s, could not undo %s yet; golem recover says why.", strings.Join(r.others, ", "), joinKeys(r.Keys))
 	}

@@ -118,7 +118,7 @@ func (d *RevisionDoc) against(out *Printer, b *strings.Builder) {
 		if c.Was != "" {
 			where = "leaf " + c.Was + " → " + c.Leaf
 		}
-		fmt.Fprintf(b, "  %s %s\n", out.mark(marks[c.Op]), out.beside(Printable(c.Key), Printable(where), 4))
+		fmt.Fprintf(b, "  %s %s\n", out.mark(marks[c.Op]), out.width.Beside(Printable(c.Key), Printable(where), 4))
 		for _, a := range c.Attrs {
 			a.text(out, b)
 		}
@@ -133,7 +133,7 @@ func (a AttrChange) text(out *Printer, b *strings.Builder) {
 		fmt.Fprintf(b, "      %s\n", a.Name)
 		out.diff(b, port.Change{Diff: a.Diff})
 	default:
-		fmt.Fprintf(b, "      %s\n", out.clip(fmt.Sprintf("%s %s → %s", a.Name, valueText(a.Before), valueText(a.After)), 6))
+		fmt.Fprintf(b, "      %s\n", out.width.Clip(fmt.Sprintf("%s %s → %s", a.Name, valueText(a.Before), valueText(a.After)), 6))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/plan/internal/layout"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -158,16 +159,16 @@ func (d *RevisionDoc) Text(out *Printer) error {
 		default:
 			became += " (" + string(c.Status) + ")"
 		}
-		line := fmt.Sprintf("  %s %s", out.mark(c.Op), out.beside(Printable(c.Key), strings.TrimSpace(became), 4))
+		line := fmt.Sprintf("  %s %s", out.mark(c.Op), out.width.Beside(Printable(c.Key), strings.TrimSpace(became), 4))
 		changes = append(changes, strings.TrimRight(line, " "))
 	}
-	section(b, "Changes", changes)
+	layout.Section(b, "Changes", changes)
 	d.against(out, b)
 	b.WriteString("\nManaged after it\n")
 	for _, leaf := range d.Declared {
 		fmt.Fprintf(b, "  %s\n", Printable(leaf.Leaf))
 		for _, key := range leaf.Keys {
-			fmt.Fprintf(b, "    %s\n", out.hanging(Printable(key), 4, 6))
+			fmt.Fprintf(b, "    %s\n", out.width.Hanging(Printable(key), 4, 6))
 		}
 	}
 	if len(d.Declared) == 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
+	"golem/plan/internal/layout"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -38,17 +39,10 @@ func (out *Printer) dress(mark, text string) string {
 	return out.Faint(text)
 }
 
-// section writes lines under a title, if there are any.
-func section(b *strings.Builder, title string, lines []string) {
-	if len(lines) > 0 {
-		fmt.Fprintf(b, "\n%s\n%s\n", title, strings.Join(lines, "\n"))
-	}
-}
-
 // busy tells that another golem is at work; nil for none.
 func (out *Printer) busy(b *strings.Builder, h *state.Holder) {
 	if h != nil {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.wrapped(fmt.Sprintf(
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(fmt.Sprintf(
 			"Another golem is running (process %d, since %s), so this plan may be out of date. Plan again when it has ended.", h.PID, clockOf(h.Since)))))
 	}
 }
@@ -56,7 +50,7 @@ func (out *Printer) busy(b *strings.Builder, h *state.Holder) {
 // lost warns of a journal that was restored from a backup.
 func (out *Printer) lost(b *strings.Builder, runs int) {
 	if runs > 0 {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.wrapped(fmt.Sprintf("The journal lacks golem's last %s on this host: it seems to come from a backup. "+
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(fmt.Sprintf("The journal lacks golem's last %s on this host: it seems to come from a backup. "+
 			"golem does not know what was changed then, and cannot undo it.", Count(runs, "run", "runs")))))
 	}
 }
@@ -65,7 +59,7 @@ func (out *Printer) lost(b *strings.Builder, runs int) {
 func (out *Printer) leftOut(b *strings.Builder, l *LeftOut) {
 	var lines []string
 	for _, sentence := range l.Sentences() {
-		lines = append(lines, out.wrapped(Printable(sentence)))
+		lines = append(lines, out.width.Wrapped(Printable(sentence)))
 	}
 	if len(lines) > 0 {
 		fmt.Fprintf(b, "\n%s\n", strings.Join(lines, "\n"))
@@ -73,7 +67,7 @@ func (out *Printer) leftOut(b *strings.Builder, l *LeftOut) {
 }
 
 // leaf writes one leaf's changes; a leaf without any is not mentioned.
-func (out *Printer) leaf(b *page, leaf LeafView) {
+func (out *Printer) leaf(b *layout.Page, leaf LeafView) {
 	if len(leaf.Changes) == 0 {
 		return
 	}
@@ -85,10 +79,10 @@ func (out *Printer) leaf(b *page, leaf LeafView) {
 		title += fmt.Sprintf(" (needs %s)", Printable(strings.Join(leaf.Needs, ", ")))
 	}
 	fmt.Fprintf(b, "\n%s\n", title)
-	width := column(leaf.Changes, func(c port.Change) scrolls.Key { return c.Key })
+	width := layout.Column(leaf.Changes, func(c port.Change) scrolls.Key { return c.Key })
 	for _, c := range leaf.Changes {
 		out.change(&b.Builder, c, width)
-		b.turn()
+		b.FlushIfFull()
 	}
 }
 
@@ -101,25 +95,25 @@ func (out *Printer) change(b *strings.Builder, c port.Change, width int) {
 	dress := func(text string) string { return out.dress(verb.mark(), text) }
 	head := "  " + dress(verb.mark()) + " "
 	verbAt := 4 + max(width, runewidth.StringWidth(key)) + 2
-	does := pad(string(verb), verbColumn-1) + " "
+	does := layout.Pad(string(verb), verbColumn-1) + " "
 	if out.style.Brief {
 		if room := out.Columns(4 + 2 + verbColumn); room > 0 { // a long key must not hide the verb
 			key = runewidth.Truncate(key, room, "…")
 		}
-		line := pad(key, width) + "  " + does
-		b.WriteString(strings.TrimRight(head+strings.Replace(out.clip(line+reason, 4), does, dress(does), 1), " ") + "\n")
+		line := layout.Pad(key, width) + "  " + does
+		b.WriteString(strings.TrimRight(head+strings.Replace(out.width.Clip(line+reason, 4), does, dress(does), 1), " ") + "\n")
 		return
 	}
 	switch {
-	case out.fits(verbAt+runewidth.StringWidth(does), reason):
-		b.WriteString(strings.TrimRight(head+pad(key, width)+"  "+dress(does)+reason, " ") + "\n")
-	case out.fits(verbAt, string(verb)):
-		fmt.Fprintf(b, "%s%s  %s\n%s", head, pad(key, width), dress(string(verb)), out.beneath(reason, indent))
+	case out.width.Fits(verbAt+runewidth.StringWidth(does), reason):
+		b.WriteString(strings.TrimRight(head+layout.Pad(key, width)+"  "+dress(does)+reason, " ") + "\n")
+	case out.width.Fits(verbAt, string(verb)):
+		fmt.Fprintf(b, "%s%s  %s\n%s", head, layout.Pad(key, width), dress(string(verb)), out.width.Beneath(reason, indent))
 	default:
-		fmt.Fprintf(b, "%s%s\n%*s%s\n%s", head, out.hanging(key, 4, indent), indent, "", dress(string(verb)), out.beneath(reason, indent))
+		fmt.Fprintf(b, "%s%s\n%*s%s\n%s", head, out.width.Hanging(key, 4, indent), indent, "", dress(string(verb)), out.width.Beneath(reason, indent))
 	}
 	for _, no := range c.Irreversible {
-		b.WriteString(out.Warn(out.beneath("cannot be undone: "+Printable(no), indent)))
+		b.WriteString(out.Warn(out.width.Beneath("cannot be undone: "+Printable(no), indent)))
 	}
 	out.diff(b, c)
 }
@@ -131,9 +125,6 @@ func (out *Printer) detail(c port.Change) string {
 	}
 	return c.Detail
 }
-
-// maxDiffLines is how much of one diff the text shows without --verbose.
-const maxDiffLines = 60
 
 // diff writes a unified diff, cut to the terminal's width.
 func (out *Printer) diff(b *strings.Builder, c port.Change) {
@@ -151,14 +142,14 @@ func (out *Printer) diff(b *strings.Builder, c port.Change) {
 		}
 	}
 	for i, line := range lines {
-		if i == maxDiffLines && !out.style.Verbose {
+		if i == layout.MaxDiffLines && !out.style.Verbose {
 			fmt.Fprintf(b, "      %s\n", out.Faint("… "+Count(len(lines)-i, "more line; --verbose shows it", "more lines; --verbose shows them all")))
 			return
 		}
 		if strings.HasPrefix(line, "@@ ") && hunks == 1 {
 			continue
 		}
-		line = out.clip(strings.ReplaceAll(line, "\t", "    "), 6)
+		line = out.width.Clip(strings.ReplaceAll(line, "\t", "    "), 6)
 		switch {
 		case strings.HasPrefix(line, "+"):
 			line = out.Good(line)
@@ -187,20 +178,20 @@ func (out *Printer) byProducts(b *strings.Builder, all []ByProductView) {
 		if p.Op == state.Noop {
 			mark = out.Faint(record.mark())
 		}
-		lines[p.Title] = append(lines[p.Title], fmt.Sprintf("  %s %s", mark, out.beside(Printable(p.Resource), p.Why, 4)))
+		lines[p.Title] = append(lines[p.Title], fmt.Sprintf("  %s %s", mark, out.width.Beside(Printable(p.Resource), p.Why, 4)))
 	}
 	for _, title := range titles {
-		section(b, title, lines[title])
+		layout.Section(b, title, lines[title])
 	}
 }
 
 // units writes every unit that is stopped, started or left.
 func (out *Printer) units(b *strings.Builder, effects []port.UnitEffect) {
 	const verbColumn, indent = 9, 11
-	width := column(effects, func(e port.UnitEffect) string { return e.Unit })
+	width := layout.Column(effects, func(e port.UnitEffect) string { return e.Unit })
 	var lines []string
 	for _, e := range effects {
-		verb, unit, reason := pad(e.Do, verbColumn), Printable(e.Unit), Printable(e.Reason)
+		verb, unit, reason := layout.Pad(e.Do, verbColumn), Printable(e.Unit), Printable(e.Reason)
 		switch e.Do {
 		case "stop":
 			verb = out.Bad(verb)
@@ -209,26 +200,26 @@ func (out *Printer) units(b *strings.Builder, effects []port.UnitEffect) {
 		case "start", "reload":
 			verb = out.Good(verb)
 		}
-		line := "  " + verb + pad(unit, width)
-		if out.fits(indent+max(width, runewidth.StringWidth(unit))+2, reason) {
+		line := "  " + verb + layout.Pad(unit, width)
+		if out.width.Fits(indent+max(width, runewidth.StringWidth(unit))+2, reason) {
 			line = strings.TrimRight(line+"  "+reason, " ")
 		} else {
-			line = strings.TrimRight(line, " ") + "\n" + strings.TrimSuffix(out.beneath(reason, indent), "\n")
+			line = strings.TrimRight(line, " ") + "\n" + strings.TrimSuffix(out.width.Beneath(reason, indent), "\n")
 		}
 		lines = append(lines, line)
 	}
-	section(b, out.Bold("Units"), lines)
+	layout.Section(b, out.Bold("Units"), lines)
 }
 
 // sums writes what becomes of each leaf, in a few words.
 func (out *Printer) sums(b *strings.Builder, leaves []LeafView) {
 	leaves = slices.DeleteFunc(slices.Clone(leaves), func(l LeafView) bool { return len(l.Changes) == 0 })
-	width := column(leaves, func(l LeafView) string { return l.Path })
+	width := layout.Column(leaves, func(l LeafView) string { return l.Path })
 	var lines []string
 	for _, leaf := range leaves {
 		t := tallyOf(leaf.Changes)
 		text := port.JoinReasons(t.Todo(), t.Rest())
-		lines = append(lines, "  "+out.beside(pad(Printable(leaf.Path), width), text, 2))
+		lines = append(lines, "  "+out.width.Beside(layout.Pad(Printable(leaf.Path), width), text, 2))
 	}
-	section(b, out.Bold("Leaves"), lines)
+	layout.Section(b, out.Bold("Leaves"), lines)
 }

@@ -115,7 +115,7 @@ func (out *Printer) unplanned(b *strings.Builder, all []Unplanned) {
 		names = append(names, u.Leaf)
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.wrapped(Printable(fmt.Sprintf(
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(fmt.Sprintf(
 			"Not planned, because something that it needs is not available now: %s. The next apply tries again.", strings.Join(few(names), ", "))))))
 	}
 }

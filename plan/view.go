@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/plan/internal/layout"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -83,22 +84,22 @@ func (p *Plan) Text(out *Printer) error { return p.View().Text(out) }
 
 // Text writes the plan as a person reads it.
 func (v *View) Text(out *Printer) error {
-	p := &page{to: out.w}
+	p := &layout.Page{To: out.w}
 	p.WriteString(v.heading(out) + "\n")
 	v.writeBody(out, p)
 	p.WriteString("\n" + v.verdict(out) + "\n")
-	p.flush()
-	return p.err
+	p.Flush()
+	return p.Err
 }
 
 // body is all between the heading and the verdict.
 func (v *View) body(out *Printer) string {
-	var p page
+	var p layout.Page
 	v.writeBody(out, &p)
 	return p.String()
 }
 
-func (v *View) writeBody(out *Printer, p *page) {
+func (v *View) writeBody(out *Printer, p *layout.Page) {
 	b := &p.Builder
 	if v.LastSource != "" && !v.Empty {
 		text := fmt.Sprintf("%q was last applied from %s, but this is %s. If they are two scrolls, give this one another name.",
@@ -122,7 +123,7 @@ func (v *View) writeBody(out *Printer, p *page) {
 		out.leaf(p, leaf)
 		for _, c := range leaf.Changes {
 			for _, no := range c.Irreversible { // told again, where it cannot be overlooked
-				warnings = append(warnings, "  "+out.beside(Printable(string(c.Key)), Printable(no), 2))
+				warnings = append(warnings, "  "+out.width.Beside(Printable(string(c.Key)), Printable(no), 2))
 			}
 			if c.Adopts {
 				adopted++
@@ -134,16 +135,16 @@ func (v *View) writeBody(out *Printer, p *page) {
 	}
 	out.byProducts(b, v.ByProducts)
 	for _, r := range v.Runs {
-		runs = append(runs, fmt.Sprintf("  %s %s", out.Good(r.Action), out.beside(Printable(string(r.Key)), Printable(r.Reason), 3+len(r.Action))))
+		runs = append(runs, fmt.Sprintf("  %s %s", out.Good(r.Action), out.width.Beside(Printable(string(r.Key)), Printable(r.Reason), 3+len(r.Action))))
 	}
 	for _, c := range v.Checks {
-		checks = append(checks, "  "+out.beside(Printable(c.Leaf), Printable(c.Text), 2))
+		checks = append(checks, "  "+out.width.Beside(Printable(c.Leaf), Printable(c.Text), 2))
 	}
-	section(b, out.Bold("Triggered"), runs)
-	section(b, out.Bold("Checks"), checks)
+	layout.Section(b, out.Bold("Triggered"), runs)
+	layout.Section(b, out.Bold("Checks"), checks)
 	out.warnings(b, v.Warnings)
 	out.backups(b, v.Backups)
-	section(b, out.Warn("Cannot be undone"), warnings)
+	layout.Section(b, out.Warn("Cannot be undone"), warnings)
 	out.units(b, v.Effects)
 	if v.isLong() {
 		out.sums(b, v.Leaves)
@@ -152,15 +153,15 @@ func (v *View) writeBody(out *Printer, p *page) {
 		fmt.Fprintf(b, "\n%s: golem does not know this kind; left as it is\n", Printable(string(key)))
 	}
 	if v.Updates > 0 {
-		fmt.Fprintf(b, "\nThe journal updates %s; the host does not change.\n", count(v.Updates, "record", "records"))
+		fmt.Fprintf(b, "\nThe journal updates %s; the host does not change.\n", Count(v.Updates, "record", "records"))
 	}
 	out.leftOut(b, v.LeftOut)
 	out.unplanned(b, v.Unplanned)
 	if text := v.Reboot.Sentence(); text != "" {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.wrapped(Printable(text))))
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(text))))
 	}
 	if adopted > 0 {
-		fmt.Fprintf(b, "\nAdopted: %s", count(adopted, "existing glyph", "existing glyphs"))
+		fmt.Fprintf(b, "\nAdopted: %s", Count(adopted, "existing glyph", "existing glyphs"))
 		if changed > 0 {
 			b.WriteString("; " + out.Warn(fmt.Sprintf("%d of them changed", changed)))
 		}
@@ -198,7 +199,7 @@ func (v *View) verdict(out *Printer) string {
 		if v.Back != 0 {
 			as = fmt.Sprintf("revision %d", v.Back)
 		}
-		return fmt.Sprintf("No changes. %s %s.", count(v.Summary.Unchanged, "glyph matches", "glyphs match"), as)
+		return fmt.Sprintf("No changes. %s %s.", Count(v.Summary.Unchanged, "glyph matches", "glyphs match"), as)
 	}
 	text, rest := "Plan: "+tally.Todo()+".", tally.restSentence(v.Summary.Unchanged)
 	if tally.Todo() == "" {
@@ -211,7 +212,7 @@ func (v *View) verdict(out *Printer) string {
 	if rest != "" {
 		text += " " + rest + "."
 	}
-	return out.Bold("Plan:") + strings.TrimPrefix(out.wrapped(text), "Plan:")
+	return out.Bold("Plan:") + strings.TrimPrefix(out.width.Wrapped(text), "Plan:")
 }
 
 // acts says whether something changes on the host beside the glyphs.

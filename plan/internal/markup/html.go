@@ -1,4 +1,4 @@
-package plan
+package markup
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"golem/plan/internal/layout"
 	"golem/reconcilers/port"
 )
 
@@ -36,21 +37,40 @@ pre span { display: inline-block; width: 100%%; box-sizing: border-box; vertical
 // read first, so only what changes or goes stands open.
 const manyChanges = 30
 
-// HTML writes the plan as one page for a browser: what matters most first, and each leaf and diff to fold.
-func (p *Plan) HTML(w io.Writer) error {
-	v, plain := p.View(), NewPrinter(io.Discard, Style{})
+// A Page has the texts of a plan that HTML lays out.
+type Page struct {
+	Heading, Verdict string
+	Notes            string // the rest of the plan's text, without leaves and units
+	Units            []port.UnitEffect
+	Leaves           []Leaf
+}
+
+// A Leaf is one leaf of a Page.
+type Leaf struct {
+	Path    string
+	Gone    bool   // it is no longer in the scroll
+	Sums    string // how many changes it has of each verb
+	Changes []Change
+}
+
+// A Change is a change with the verb and the mark that a person reads for it.
+type Change struct {
+	*port.Change
+	Verb, Mark string
+}
+
+// HTML writes a plan as one page for a browser: the warnings and units first, and each leaf and diff to fold.
+func HTML(w io.Writer, v Page) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, htmlHead, asHTML(v.heading(plain)))
-	fmt.Fprintf(&b, "<h1>%s</h1>\n<p>%s</p>\n", asHTML(v.heading(plain)), asHTML(v.verdict(plain)))
-	notes := *v // the rest of what the text says, without leaves and units
-	notes.Leaves, notes.Effects = nil, nil
-	if text := strings.TrimSpace(notes.body(plain)); text != "" {
+	fmt.Fprintf(&b, htmlHead, asHTML(v.Heading))
+	fmt.Fprintf(&b, "<h1>%s</h1>\n<p>%s</p>\n", asHTML(v.Heading), asHTML(v.Verdict))
+	if text := strings.TrimSpace(v.Notes); text != "" {
 		fmt.Fprintf(&b, "<pre class=\"warn\">%s</pre>\n", asHTML(text))
 	}
 	htmlWarnings(&b, v.Leaves)
-	if len(v.Effects) > 0 {
+	if len(v.Units) > 0 {
 		b.WriteString("<h2>Units</h2>\n<table>\n")
-		for _, e := range v.Effects {
+		for _, e := range v.Units {
 			fmt.Fprintf(&b, "<tr><td class=\"%s\">%s<td class=\"key\">%s<td>%s\n", unitClass(e.Do), asHTML(e.Do), asHTML(e.Unit), asHTML(e.Reason))
 		}
 		b.WriteString("</table>\n")
@@ -67,8 +87,8 @@ func (p *Plan) HTML(w io.Writer) error {
 	return err
 }
 
-// htmlWarnings lists what has no way back.
-func htmlWarnings(b *strings.Builder, leaves []LeafView) {
+// htmlWarnings lists the changes that cannot be undone.
+func htmlWarnings(b *strings.Builder, leaves []Leaf) {
 	title := "<h2>Cannot be undone</h2>\n<table>\n"
 	for _, leaf := range leaves {
 		for _, c := range leaf.Changes {
@@ -83,7 +103,7 @@ func htmlWarnings(b *strings.Builder, leaves []LeafView) {
 	}
 }
 
-func htmlLeaf(b *strings.Builder, leaf LeafView, many bool) {
+func htmlLeaf(b *strings.Builder, leaf Leaf, many bool) {
 	if len(leaf.Changes) == 0 {
 		return
 	}
@@ -91,21 +111,18 @@ func htmlLeaf(b *strings.Builder, leaf LeafView, many bool) {
 	if leaf.Gone {
 		gone = " (no longer in the scroll)"
 	}
-	tally := tallyOf(leaf.Changes)
-	sums := strings.Trim(tally.Todo()+"; "+tally.Rest(), "; ")
-	fmt.Fprintf(b, "<details open><summary><b>%s</b>%s <span class=\"pale\">%s</span></summary>\n", asHTML(leaf.Path), gone, asHTML(sums))
+	fmt.Fprintf(b, "<details open><summary><b>%s</b>%s <span class=\"pale\">%s</span></summary>\n", asHTML(leaf.Path), gone, asHTML(leaf.Sums))
 	for _, c := range leaf.Changes {
-		verb := VerbOf(c)
-		class := markClass(verb.mark())
+		class := markClass(c.Mark)
 		head := fmt.Sprintf("<span class=\"%s\">%s</span> <span class=\"key\">%s</span> <span class=\"%s\">%s</span> <span class=\"pale\">%s</span>",
-			class, verb.mark(), asHTML(string(c.Key)), class, asHTML(string(verb)), asHTML(c.Reason))
+			class, c.Mark, asHTML(string(c.Key)), class, asHTML(c.Verb), asHTML(c.Reason))
 		if c.Diff == "" {
 			fmt.Fprintf(b, "<div class=\"glyph\">%s</div>\n", head)
 			continue
 		}
 		diff, opened := htmlDiff(c), " open"
-		if lines := strings.Count(diff, "\n"); lines > maxDiffLines || many && verb.mark() == "+" {
-			opened, head = "", fmt.Sprintf("%s <span class=\"pale size\">(%s)</span>", head, Count(lines, "line", "lines"))
+		if lines := strings.Count(diff, "\n"); lines > layout.MaxDiffLines || many && c.Mark == "+" {
+			opened, head = "", fmt.Sprintf("%s <span class=\"pale size\">(%s)</span>", head, layout.Count(lines, "line", "lines"))
 		}
 		fmt.Fprintf(b, "<details%s><summary>%s</summary><pre>%s</pre></details>\n", opened, head, diff)
 	}
@@ -113,7 +130,7 @@ func htmlLeaf(b *strings.Builder, leaf LeafView, many bool) {
 }
 
 // htmlDiff colours a diff's lines.
-func htmlDiff(c port.Change) string {
+func htmlDiff(c Change) string {
 	var b strings.Builder
 	hunks := strings.Count("\n"+c.Diff, "\n@@ ")
 	for line := range strings.SplitSeq(strings.TrimSuffix(c.Diff, "\n"), "\n") {
@@ -164,7 +181,7 @@ func asHTML(text string) string {
 			if i > 0 {
 				b.WriteByte('\t')
 			}
-			b.WriteString(html.EscapeString(Printable(word)))
+			b.WriteString(html.EscapeString(layout.Printable(word)))
 		}
 		b.WriteString(part[len(strings.TrimSuffix(part, "\n")):])
 	}

@@ -1,22 +1,23 @@
-package plan
+package markup
 
 import (
 	"fmt"
 	"io"
 	"strings"
 	"unicode/utf8"
+
+	"golem/plan/internal/layout"
 )
 
 // maxMarkdown bounds the Markdown of a plan, in bytes. Forges take comments of up to 65,536 characters.
 const maxMarkdown = 60_000
 
-// Markdown writes the plan for a comment on a pull request: a heading, the verdict, and the rest in a block that
-// a forge colours as a diff.
-func (p *Plan) Markdown(w io.Writer) error {
-	v, out := p.View(), NewPrinter(w, Style{})
-	body := strings.Trim(v.body(out), "\n")
+// Markdown writes a plan for a comment on a pull request: a heading, the verdict, and the body in a block that a forge
+// colours as a diff.
+func Markdown(w io.Writer, heading, verdict, body string) error {
+	body = strings.Trim(body, "\n")
 	var b strings.Builder
-	fmt.Fprintf(&b, "### %s\n\n**%s**\n", markdownText(v.heading(out)), markdownText(v.verdict(out)))
+	fmt.Fprintf(&b, "### %s\n\n**%s**\n", markdownText(heading), markdownText(verdict))
 	if body != "" {
 		lines := strings.Split(body, "\n")
 		left := 0
@@ -31,7 +32,7 @@ func (p *Plan) Markdown(w io.Writer) error {
 		fence := strings.Repeat("`", max(3, longestRun(block.String(), '`')+1))
 		fmt.Fprintf(&b, "\n%sdiff\n%s%s\n", fence, block.String(), fence)
 		if left > 0 {
-			fmt.Fprintf(&b, "\n… and %s more, too many for a comment.\n", Count(left, "line", "lines"))
+			fmt.Fprintf(&b, "\n… and %s more, too many for a comment.\n", layout.Count(left, "line", "lines"))
 		}
 	}
 	_, err := io.WriteString(w, b.String())
@@ -59,7 +60,7 @@ func longestRun(s string, c byte) int {
 	return most
 }
 
-// markdownText escapes what Markdown would take for markup.
+// markdownText escapes the characters that Markdown would take for markup.
 func markdownText(s string) string {
 	var b strings.Builder
 	for _, r := range s {

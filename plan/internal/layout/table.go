@@ -1,0 +1,60 @@
+package layout
+
+import (
+	"strings"
+
+	"github.com/mattn/go-runewidth"
+)
+
+// Pad fills a text with spaces up to a width.
+func Pad(s string, width int) string {
+	return s + strings.Repeat(" ", max(width-runewidth.StringWidth(s), 0))
+}
+
+// Column returns the width of a column with a text of each row. One long text does not push the other
+// columns off the screen.
+func Column[T any, S ~string](rows []T, text func(T) S) int {
+	width := 0
+	for _, row := range rows {
+		width = max(width, runewidth.StringWidth(Printable(string(text(row)))))
+	}
+	return min(width, 40)
+}
+
+func sum(widths []int) int {
+	all := 0
+	for _, width := range widths {
+		all += width
+	}
+	return all
+}
+
+// Table returns rows under a header, with aligned columns. faint dresses the header.
+func (w Width) Table(header []string, rows [][]string, faint func(...string) string) string {
+	width := make([]int, len(header))
+	for _, row := range append([][]string{header}, rows...) {
+		for i, cell := range row {
+			width[i] = max(width[i], runewidth.StringWidth(cell))
+		}
+	}
+	// A long first cell, like a key, has a line to itself, so that it hides no other.
+	if all := w.Columns(0); all > 0 {
+		width[0] = min(width[0], max(all-2*len(width)-sum(width[1:]), all/3))
+	}
+	line := func(row []string) string {
+		cells, alone := make([]string, len(row)), ""
+		for i, cell := range row {
+			cells[i] = Pad(cell, width[i])
+		}
+		if runewidth.StringWidth(row[0]) > width[0] {
+			alone, cells[0] = w.Hanging(row[0], 0, 2)+"\n", Pad("", width[0])
+		}
+		return alone + w.Clip(strings.TrimRight(strings.Join(cells, "  "), " "), 0) + "\n"
+	}
+	var b strings.Builder
+	b.WriteString(faint(strings.TrimSuffix(line(header), "\n")) + "\n")
+	for _, row := range rows {
+		b.WriteString(line(row))
+	}
+	return b.String()
+}

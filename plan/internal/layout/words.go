@@ -1,0 +1,26 @@
+package layout
+
+import (
+	"fmt"
+	"unicode/utf8"
+
+	"golem/scrolls"
+)
+
+// Count returns a number with its noun.
+func Count(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}
+
+// Printable escapes the characters that could move the cursor or forge a line.
+func Printable(s string) string {
+	return scrolls.Escape(s, scrolls.IsControl, func(raw string) string {
+		if r, size := utf8.DecodeRuneInString(raw); r != utf8.RuneError || size > 1 {
+			return fmt.Sprintf(`\u%04x`, r)
+		}
+		return fmt.Sprintf(`\x%02x`, raw[0])
+	})
+}

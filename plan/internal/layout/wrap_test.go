@@ -1,0 +1,21 @@
+package layout
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestALongPathBreaksBehindASlash: what is put together again is the path.
+func TestALongPathBreaksBehindASlash(t *testing.T) {
+	for text, want := range map[string][]string{
+		"/etc/nginx/sites-available/example.org.conf": {"/etc/nginx/", "sites-available/", "example.org.conf"},
+		"line:/etc/hosts:10.0.0.5 db.internal":        {"line:/etc/", "hosts:10.0.0.5 ", "db.internal"},
+		"/a/" + strings.Repeat("x", 30):               {"/a/xxxxxxxxxxxxx", strings.Repeat("x", 16), "x"},
+		"short":                                       {"short"},
+	} {
+		if got := fold(text, 16); !slices.Equal(got, want) || strings.Join(got, "") != text {
+			t.Errorf("%s: %q, want %q", text, got, want)
+		}
+	}
+}
