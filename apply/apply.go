@@ -41,7 +41,7 @@ type Options struct {
 	// Approve shows the plan and asks. It is not called when there is nothing to do.
 	Approve func(*plan.Plan) (bool, error)
 	Tell    func(Event) // is called for each event as it happens; may be nil
-	Watch   func(Doing) // is called whenever the run begins or ends something; may be nil
+	Watch   func(Activity) // is called whenever the run begins or ends something; may be nil
 	// Loaded gets the scroll that a rollback has read from the journal; nil if nobody asks.
 	Loaded func(*scrolls.Scroll)
 	Run    state.Run // who runs golem, from where and with what
@@ -193,7 +193,7 @@ func (e *engine) observe(ctx context.Context) error {
 		e.Run.Command, e.Run.Target, e.Run.Source = state.CommandRollback, e.target.Revision, e.Scroll.Source
 	}
 	plan.LearnSecrets(&e.Host.Secrets, e.Scroll, snap, nil)
-	defer e.progress.begin(Doing{What: "looking at the host"})()
+	defer e.progress.begin(Activity{What: "looking at the host"})()
 	w := port.NewWorld(e.Host, e.store)
 	defer w.Close()
 	if e.Saved == nil { // what was approved rests on what was known then

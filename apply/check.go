@@ -65,7 +65,7 @@ func (e *engine) runChecks(ctx context.Context, leaf string) error {
 		if !c.Skipped {
 			text := checks.Text(c.Glyph)
 			e.tell(Event{Type: "checking", Leaf: leaf, Message: text})
-			end := e.progress.begin(Doing{Leaf: leaf, What: "check " + text})
+			end := e.progress.begin(Activity{Leaf: leaf, What: "check " + text})
 			err := e.retry(ctx, leaf, "", func() error { return checks.Run(ctx, e.w, c.Glyph) })
 			end()
 			if err != nil {

@@ -182,7 +182,7 @@ func (e *engine) fire(ctx context.Context, t plan.Trigger) error {
 	}
 	e.programsRan = true
 	defer e.writing()()
-	defer e.progress.begin(Doing{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
+	defer e.progress.begin(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
 	firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
 	did := false
 	err := e.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {

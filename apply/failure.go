@@ -68,14 +68,14 @@ func (e *engine) fail(leaf string, err error) {
 // of the step that failed.
 func (e *engine) undo(ctx context.Context, leaf string, steps []*state.Step, ended int, broken scrolls.Key) map[*state.Step]error {
 	if len(steps) > 0 {
-		defer e.progress.begin(Doing{Leaf: leaf, What: "undoing it"})()
+		defer e.progress.begin(Activity{Leaf: leaf, What: "undoing it"})()
 	}
 	undoErrs := e.takeBack(ctx, steps, func(s *state.Step, act func() error) error {
 		return e.retryUndo(context.WithoutCancel(ctx), s, act)
 	})
-	onlyEndedStand(undoErrs, func(s *state.Step) bool { return slices.Contains(steps[:ended], s) })
+	onlyEndedAreIrreversible(undoErrs, func(s *state.Step) bool { return slices.Contains(steps[:ended], s) })
 	for _, s := range steps {
-		if err := undoErrs[s]; stands(err) {
+		if err := undoErrs[s]; isIrreversible(err) {
 			e.report.markStanding(leaf, s)
 			e.report.fail(leaf, &stepError{keyOfStep(s), errors.New(staysUndone(s, err))})
 			continue
@@ -106,7 +106,7 @@ func undoneOf(steps []*state.Step, undoErrs map[*state.Step]error) []*state.Step
 func journalUndone(tx *state.Tx, steps []*state.Step, undoErrs map[*state.Step]error, why error) error {
 	for _, s := range slices.Backward(steps) {
 		var err error
-		if stands(undoErrs[s]) {
+		if isIrreversible(undoErrs[s]) {
 			err = tx.MarkIrreversible(s)
 		} else if undoErrs[s] != nil {
 			err = tx.MarkUndoPending(s)
@@ -181,7 +181,7 @@ func (e *engine) restoreRecords(steps []*state.Step, undoErrs map[*state.Step]er
 			e.restoreRecord(s)
 			continue
 		}
-		if stands(undoErrs[s]) {
+		if isIrreversible(undoErrs[s]) {
 			continue
 		}
 		e.w.SetRecord(s, s.Before)

@@ -107,7 +107,7 @@ func (run *HostRun) take(last told) {
 		for _, f := range leaf.Failures {
 			failure := HostFailure{Leaf: leaf.Leaf, Key: f.Key, Cause: f.Cause, Hint: f.Hint}
 			for _, d := range f.Diagnostics {
-				if said := point(d.Lines); failure.Point == "" && !strings.Contains(f.Cause, said) {
+				if said := causeLine(d.Lines); failure.Point == "" && !strings.Contains(f.Cause, said) {
 					failure.Point = said
 				}
 			}

@@ -233,7 +233,7 @@ func (e *engine) runBatch(ctx context.Context, leaf string, planned []*port.Turn
 	if ctx.Err() != nil {
 		return nil, ctx.Err(), nil
 	}
-	defer e.progress.begin(Doing{Leaf: leaf, Key: keyOf(planned[0])})()
+	defer e.progress.begin(Activity{Leaf: leaf, Key: keyOf(planned[0])})()
 	b := &batch{leaf: leaf, rec: reconcilers.Of(planned[0].Request), planned: planned}
 	at, failure := e.enactBatch(ctx, b)
 	if journal, ok := errors.AsType[*journalError](failure); ok {

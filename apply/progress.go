@@ -10,8 +10,8 @@ import (
 	"golem/scrolls"
 )
 
-// A Doing is what a run is doing. What says it in a few words; it is empty if the key says enough.
-type Doing struct {
+// An Activity is the current work of a run. What describes it in a few words; it is empty if the key says enough.
+type Activity struct {
 	Leaf    string
 	Key     scrolls.Key
 	What    string
@@ -29,16 +29,16 @@ const (
 // progress knows what a run is doing, and gives a sign of life if nothing else is told for a while.
 type progress struct {
 	mu      sync.Mutex
-	doing   []*Doing // the innermost last
+	doing   []*Activity // the innermost last
 	timer   *time.Timer
 	gap     time.Duration
-	sign    func(Doing) // is called when a sign of life is due
-	changed func(Doing) // is called when the run does something else; may be nil
+	sign    func(Activity) // is called when a sign of life is due
+	changed func(Activity) // is called when the run does something else; may be nil
 }
 
 // begin says that something is done from now on, and end that it is over. A Doing without a leaf or key has
 // that of the one it is part of.
-func (p *progress) begin(d Doing) (end func()) {
+func (p *progress) begin(d Activity) (end func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if n := len(p.doing); n > 0 {
@@ -60,7 +60,7 @@ func (p *progress) begin(d Doing) (end func()) {
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.doing = slices.DeleteFunc(p.doing, func(o *Doing) bool { return o == &d })
+		p.doing = slices.DeleteFunc(p.doing, func(o *Activity) bool { return o == &d })
 		if len(p.doing) == 0 && p.timer != nil {
 			p.timer.Stop()
 			p.timer = nil
@@ -76,15 +76,15 @@ func (p *progress) show() {
 	}
 }
 
-func (p *progress) innermost() Doing {
+func (p *progress) innermost() Activity {
 	if n := len(p.doing); n > 0 {
 		return *p.doing[n-1]
 	}
-	return Doing{}
+	return Activity{}
 }
 
 // now returns the innermost thing that is done.
-func (p *progress) now() Doing {
+func (p *progress) now() Activity {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.innermost()
@@ -104,7 +104,7 @@ func (p *progress) wait(gap time.Duration) {
 // was told has lasted a little less than the silence.
 func (p *progress) signal() {
 	p.mu.Lock()
-	var long Doing
+	var long Activity
 	for _, d := range slices.Backward(p.doing) {
 		if long = *d; time.Since(d.Since) >= firstSign/2 {
 			break
@@ -123,17 +123,17 @@ func (p *progress) signal() {
 // listen connects a run's progress to its listeners, and has the host say which commands run. end ends that.
 func (e *engine) listen() (end func()) {
 	if e.Watch != nil {
-		e.progress.changed = func(d Doing) { e.Watch(d.redacted(&e.Host.Secrets)) }
+		e.progress.changed = func(d Activity) { e.Watch(d.redacted(&e.Host.Secrets)) }
 	}
-	e.progress.sign = func(d Doing) {
+	e.progress.sign = func(d Activity) {
 		e.tell(Event{
 			Type: "alive", Leaf: d.Leaf, Key: string(d.Key), Message: cmp.Or(d.Command, d.What),
 			Elapsed: time.Since(d.Since).Round(time.Second).Seconds(),
 		})
 	}
-	e.Host.Watch = func(c host.Command) func() { return e.progress.begin(Doing{Command: c.Brief()}) }
+	e.Host.Watch = func(c host.Command) func() { return e.progress.begin(Activity{Command: c.Brief()}) }
 	e.Host.Waits = func(what string) func() {
-		end := e.progress.begin(Doing{Command: what})
+		end := e.progress.begin(Activity{Command: what})
 		now := e.progress.now()
 		e.tell(Event{Type: "alive", Leaf: now.Leaf, Key: string(now.Key), Message: what})
 		return end

@@ -19,7 +19,7 @@ import (
 // aliveRun applies a file and a check whose command takes so long, on a clock that nobody
 // waits for. It returns the signs of life, as "ELAPSED LEAF MESSAGE", and all that the
 // run was ever at.
-func aliveRun(t *testing.T, takes time.Duration, secret bool) (signs []string, at []apply.Doing) {
+func aliveRun(t *testing.T, takes time.Duration, secret bool) (signs []string, at []apply.Activity) {
 	t.Helper()
 	h := HostWith(t, nil)
 	check := CommandCheck("/usr/bin/probe", "--quiet", "the-door")
@@ -44,7 +44,7 @@ func aliveRun(t *testing.T, takes time.Duration, secret bool) (signs []string, a
 					signs = append(signs, fmt.Sprintf("%g %s %s", ev.Elapsed, ev.Leaf, ev.Message))
 				}
 			},
-			Watch: func(d apply.Doing) { mu.Lock(); defer mu.Unlock(); at = append(at, d) },
+			Watch: func(d apply.Activity) { mu.Lock(); defer mu.Unlock(); at = append(at, d) },
 		}, nil)
 		if err != nil || report.Outcome != apply.Settled {
 			t.Fatalf("%v %+v", err, report)
@@ -95,7 +95,7 @@ func TestWhatARunIsAtIsAlwaysKnown(t *testing.T) {
 			t.Errorf("it is never at %q, but at %q", want, told)
 		}
 	}
-	if last := at[len(at)-1]; last != (apply.Doing{}) {
+	if last := at[len(at)-1]; last != (apply.Activity{}) {
 		t.Errorf("at the end it is at %+v", last)
 	}
 }

@@ -61,7 +61,7 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 	if err != nil || !snap.Unsettled() {
 		return nil, err
 	}
-	defer e.progress.begin(Doing{What: "undoing what an interrupted run left"})()
+	defer e.progress.begin(Activity{What: "undoing what an interrupted run left"})()
 	lineage := e.Lineage
 	defer func() { e.Lineage, e.plan, e.report = lineage, nil, &Report{secrets: &e.Host.Secrets} }()
 	var r *Recovered
@@ -127,9 +127,9 @@ func (e *engine) undoLeftover(ctx context.Context, steps []*state.Step, retried 
 	if err := ctx.Err(); err != nil {
 		return nil, nil, err
 	}
-	onlyEndedStand(undoErrs, func(s *state.Step) bool { return s.Status == state.Done })
+	onlyEndedAreIrreversible(undoErrs, func(s *state.Step) bool { return s.Status == state.Done })
 	for s, err := range undoErrs {
-		if !stands(err) {
+		if !isIrreversible(err) {
 			undoErrs[s] = &undoError{s, err}
 			e.notUndone[s] = undoErrs[s]
 		}
@@ -162,13 +162,13 @@ func (e *engine) undoOwed(ctx context.Context, snap *state.Snapshot, r *Recovere
 			return nil, err
 		}
 		for _, s := range steps {
-			if undoErrs[s] != nil && !stands(undoErrs[s]) {
+			if undoErrs[s] != nil && !isIrreversible(undoErrs[s]) {
 				continue
 			}
 			if r == nil {
 				r = &Recovered{Lineage: lineage, Leaves: []state.LeafOutcome{}, Keys: []string{}, Owed: []string{}, Stays: []string{}}
 			}
-			if stands(undoErrs[s]) {
+			if isIrreversible(undoErrs[s]) {
 				r.Stays = append(r.Stays, staysUndone(s, undoErrs[s]))
 			} else {
 				r.Owed = append(r.Owed, string(keyOfStep(s)))
@@ -213,7 +213,7 @@ func describeDead(dead *state.Dead, undoErrs map[*state.Step]error, failed []fai
 			r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: []string{errInterrupted.Error()}})
 		}
 		leaf := &r.Leaves[at]
-		if err := undoErrs[s]; stands(err) {
+		if err := undoErrs[s]; isIrreversible(err) {
 			text := staysUndone(s, err)
 			leaf.Failures, r.Stays = append(leaf.Failures, text), append(r.Stays, text)
 		} else if err != nil {

@@ -15,7 +15,7 @@ func (ev *Event) redact(s *scrolls.Secrets) {
 	}
 }
 
-func (d Doing) redacted(s *scrolls.Secrets) Doing {
+func (d Activity) redacted(s *scrolls.Secrets) Activity {
 	d.What, d.Command = s.RedactMessage(d.What, d.Key), s.RedactMessage(d.Command, d.Key)
 	return d
 }

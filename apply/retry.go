@@ -84,7 +84,7 @@ func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.K
 		if againErr := again(); againErr != nil {
 			return tries, errors.Join(err, againErr)
 		}
-		end := e.progress.begin(Doing{Leaf: r.leaf, What: "waiting to try again"})
+		end := e.progress.begin(Activity{Leaf: r.leaf, What: "waiting to try again"})
 		waitErr := e.Host.Wait(ctx, delay)
 		end()
 		if waitErr != nil {

@@ -66,7 +66,7 @@ func Wait(ctx context.Context, h *host.Host, open func() (*state.Journal, error)
 func Return(ctx context.Context, o Options, inside bool) (*Returned, error) {
 	e := newEngine(o)
 	defer e.listen()()
-	defer e.progress.begin(Doing{What: "rolling back what nobody confirmed"})()
+	defer e.progress.begin(Activity{What: "rolling back what nobody confirmed"})()
 	if _, err := e.recover(ctx); err != nil {
 		return nil, err
 	}

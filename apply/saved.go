@@ -15,7 +15,7 @@ import (
 type Saved struct {
 	Journal  string // its id
 	Revision int
-	Prints   []plan.Print
+	Prints   []plan.Fingerprint
 	Moved    []string // what is known already to have changed
 }
 

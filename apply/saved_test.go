@@ -152,7 +152,7 @@ func TestAPlansPrintsOutliveAReboot(t *testing.T) {
 		return ScrollOf(LeafOf("a", FileGlyph("/etc/web.conf", "y"), Service("web.service", "state", "running", "enabled", true, "reload_on", []any{"file:/etc/web.conf"})))
 	}
 	h.MustApply(t, ScrollOf(LeafOf("a", Service("web.service", "state", "running", "enabled", true))))
-	prints := func() []plan.Print {
+	prints := func() []plan.Fingerprint {
 		p, _, err := h.Planned(scroll(), "run")
 		if err != nil {
 			t.Fatal(err)

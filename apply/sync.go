@@ -21,7 +21,7 @@ func (e *engine) do(fn func(*state.Tx) error) error {
 
 // syncLeaf syncs the work of a leaf ahead of its commit, so that an error fails the leaf and not the run.
 func (e *engine) syncLeaf(leaf string) error {
-	defer e.progress.begin(Doing{Leaf: leaf, What: "writing to the disk"})()
+	defer e.progress.begin(Activity{Leaf: leaf, What: "writing to the disk"})()
 	return e.Host.Sync()
 }
 

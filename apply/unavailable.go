@@ -20,7 +20,7 @@ func (e *engine) observeAvailable(ctx context.Context) error {
 		return err
 	}
 	part := plan.Part{Scroll: e.Scroll, Lineage: e.Lineage, Applied: snap.Applied, Choice: e.Choice}
-	e.lacking, err = plan.Without(ctx, part, func(choice *plan.Choice) error {
+	e.lacking, err = plan.RetryWithoutUnavailable(ctx, part, func(choice *plan.Choice) error {
 		e.Choice = choice
 		return e.observeOnline(ctx)
 	})

@@ -55,7 +55,7 @@ func TestAPlanShowsAllButTheLeafThatCannotBePlannedNow(t *testing.T) {
 	whole := ScrollOf(LeafOf("has", apt("there")), LeafOf("lacks", FileGlyph("/etc/lacks", "x"), apt("new")), LeafOf("files", FileGlyph("/etc/files", "x")))
 	plans := func(s *scrolls.Scroll) (*plan.Plan, error) {
 		var p *plan.Plan
-		lacking, err := plan.Without(context.Background(), plan.Part{Scroll: s, Lineage: "run"}, func(choice *plan.Choice) (err error) {
+		lacking, err := plan.RetryWithoutUnavailable(context.Background(), plan.Part{Scroll: s, Lineage: "run"}, func(choice *plan.Choice) (err error) {
 			p, err = plannedPart(h.TempHost, s, choice)
 			return err
 		})

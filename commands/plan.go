@@ -169,7 +169,7 @@ func (s *session) planOn(ctx context.Context, g goal, journal *state.Reader, sna
 	}
 	var p *plan.Plan
 	part := plan.Part{Scroll: in.Scroll, Lineage: in.Lineage, Applied: snap.Applied, Choice: in.Choice}
-	unplanned, err := plan.Without(ctx, part, func(choice *plan.Choice) (err error) {
+	unplanned, err := plan.RetryWithoutUnavailable(ctx, part, func(choice *plan.Choice) (err error) {
 		in.Choice, in.World = choice, port.NewWorld(s.host, journal)
 		defer in.World.Close()
 		p, err = plan.Make(in)

@@ -6,16 +6,17 @@
 //   - recovery.go foresees how an interrupted run is taken back, and choice.go what --target and
 //     --exclude leave of the run.
 //   - gather.go sorts the glyphs by resource and leaf. makeway.go moves the removal of what is in the way of
-//     an earlier leaf. work.go has the reconcilers work out a turn for each of them, several resources at once.
+//     an earlier leaf. turns.go has the reconcilers work out a turn for each of them, several resources at once.
 //   - parts.go puts the turns into the order in which they run. assemble.go fits each to those before it,
 //     and makes the last wave: what golem made beside its glyphs and nothing needs any more.
 //   - order.go tells in which order the journal will have the scroll's glyphs. Later removes go by it.
 //   - due.go and check.go find the triggers and the checks that must run.
 //   - adopts.go and protect.go refuse what adopt blocks and protected glyphs do not allow.
 //
-// A plan is told by view.go and text.go to people, and by json.go to programs. prints.go has the hashes
-// that tell whether a saved plan still stands; saved.go and savedopen.go write and read its file, and
-// stream.go long JSON. The other files tell what the journal holds: keys, revisions, backups.
+// A plan is told by view.go and text.go to people, and by json.go to programs. Package internal/layout
+// wraps and colours the text, and internal/markup makes HTML, Markdown and graphs of it. fingerprint.go has
+// the hashes that tell whether a saved plan is still valid; saved.go and saved_open.go write and read its file,
+// and stream.go long JSON. The other files list the journal's keys, revisions and backups.
 //
 // What always holds:
 //
@@ -23,6 +24,6 @@
 //   - Every mistake of a phase is told at once, at its place in the scroll.
 //   - No text and no JSON shows a sensitive value.
 //
-// The package's own tests cover patterns and plan files. The deep ones are the laws in golem/apply, which
+// The package's own tests cover Make, patterns and plan files. The deep ones are the laws in golem/apply, which
 // plan random scrolls and run them, and the scripts in golem/e2e, which compare the text.
 package plan

@@ -50,7 +50,7 @@ type DriftedKey struct {
 func CompareDrift(inForce, wanted *Plan) *Drift {
 	d := &Drift{Head: inForce.Head, Still: inForce.Summary().Unchanged}
 	at := map[scrolls.Key]int{}
-	entry := func(c Told) *DriftedKey {
+	entry := func(c LeafChange) *DriftedKey {
 		i, known := at[c.Key]
 		if !known {
 			i = len(d.Moved)

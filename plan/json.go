@@ -82,7 +82,7 @@ type ChangeJSON struct {
 }
 
 // reasonInJSON is a change's reason. Programs read one where people need none, since the verb says it all.
-func reasonInJSON(c Told) string {
+func reasonInJSON(c LeafChange) string {
 	switch {
 	case c.Reason != "" && c.Op == state.Install && c.Effect == port.EffectWrite && c.There && c.Detail != "":
 		return c.Reason + "; " + strings.TrimPrefix(c.Detail, "; ") // the size and hash of what is replaced

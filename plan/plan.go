@@ -99,22 +99,22 @@ func (p *Plan) stages() []*Leaf {
 	return append(slices.Clone(p.Leaves), &Leaf{Path: WaveLeaf, Turns: p.Wave})
 }
 
-// A Told is a change with the leaf it belongs to.
-type Told struct {
+// A LeafChange is a change with the leaf it belongs to.
+type LeafChange struct {
 	Leaf string
 	port.Change
 }
 
 // Changes lists the changes of all leaves, in the order of the run.
-func (p *Plan) Changes() []Told {
-	return slices.AppendSeq(make([]Told, 0, p.countChanges()), p.EachChange)
+func (p *Plan) Changes() []LeafChange {
+	return slices.AppendSeq(make([]LeafChange, 0, p.countChanges()), p.EachChange)
 }
 
 // EachChange has them without a list: there may be very many.
-func (p *Plan) EachChange(yield func(Told) bool) {
+func (p *Plan) EachChange(yield func(LeafChange) bool) {
 	for _, leaf := range p.Leaves {
 		for c := range leaf.EachChange() {
-			if !yield(Told{leaf.Path, *c}) {
+			if !yield(LeafChange{leaf.Path, *c}) {
 				return
 			}
 		}

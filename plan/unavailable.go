@@ -14,10 +14,10 @@ import (
 	"golem/state"
 )
 
-// Without has a run tried, and then again without the leaves that need something which is not to be had now, like
-// a network. It returns these leaves, each with what it could not have. It fails if there is no other leaf, or if
-// the others rest on those.
-func Without(ctx context.Context, in Part, try func(*Choice) error) (map[string]error, error) {
+// RetryWithoutUnavailable calls try, and calls it again without the leaves that need something unavailable, like a
+// network. It returns these leaves, each with its error. It fails if there is no other leaf, or if the others depend
+// on those.
+func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) error) (map[string]error, error) {
 	lacking, choice := in.withoutData()
 	if len(lacking) > 0 && in.whole(choice) {
 		return lacking, first(lacking)
@@ -90,7 +90,7 @@ type Unplanned struct {
 	err error
 }
 
-// Lack notes which leaves the plan is without, and why. Without returns them.
+// Lack notes which leaves the plan is without, and why. RetryWithoutUnavailable returns them.
 func (p *Plan) Lack(leaves map[string]error) {
 	for _, leaf := range slices.Sorted(maps.Keys(leaves)) {
 		p.Unplanned = append(p.Unplanned, Unplanned{leaf, valid(p.Redact(leaves[leaf].Error())), leaves[leaf]})

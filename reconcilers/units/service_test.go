@@ -291,7 +291,7 @@ func TestUnitsThatCannotBePlanned(t *testing.T) {
 		t.Errorf("two names of one unit: %v", err)
 	}
 	h.Declare()
-	if r := h.Declare(Service("plain", "enabled", false), Service("once", "enabled", false)); slices.ContainsFunc(r.Plan.Changes(), func(c plan.Told) bool { return c.Effect != "record" }) {
+	if r := h.Declare(Service("plain", "enabled", false), Service("once", "enabled", false)); slices.ContainsFunc(r.Plan.Changes(), func(c plan.LeafChange) bool { return c.Effect != "record" }) {
 		t.Errorf("disabling what is static changes something:\n%s", PlanText(t, r.Plan))
 	}
 }

@@ -30,7 +30,7 @@ type Run struct {
 	held    []byte          // lines of log that are written with the next
 
 	mu      sync.Mutex
-	at      apply.Doing // the current activity
+	at      apply.Activity // the current activity
 	applies bool        // a leaf has begun
 }
 
@@ -127,7 +127,7 @@ func (w *Run) space() error {
 }
 
 // Watch notes the run's current activity.
-func (w *Run) Watch(d apply.Doing) {
+func (w *Run) Watch(d apply.Activity) {
 	w.mu.Lock()
 	w.at = d
 	w.mu.Unlock()

@@ -41,7 +41,7 @@ type live struct {
 
 	leaves []*liveLeaf
 	byName map[string]*liveLeaf
-	at     apply.Doing
+	at     apply.Activity
 	stop   chan struct{}
 }
 
@@ -91,7 +91,7 @@ func (v *live) event(ev apply.Event) {
 }
 
 // setActivity notes the run's current activity.
-func (v *live) setActivity(d apply.Doing) {
+func (v *live) setActivity(d apply.Activity) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.at = d

@@ -36,7 +36,7 @@ func (v *live) later(d time.Duration) {
 
 // begin is what a run is at from now on.
 func (v *live) begin(leaf, key, what, command string) {
-	v.setActivity(apply.Doing{Leaf: leaf, Key: scrolls.Key(key), What: what, Command: command, Since: v.now()})
+	v.setActivity(apply.Activity{Leaf: leaf, Key: scrolls.Key(key), What: what, Command: command, Since: v.now()})
 }
 
 func (v *live) events(all ...apply.Event) {
@@ -70,7 +70,7 @@ func TestALineForEachLeaf(t *testing.T) {
 	v.begin("", "", "looking at the host", "apt-get update")
 	v.later(4 * time.Second)
 	v.shows(t, "while lists are fetched", "▸ 4s  apt-get update")
-	v.setActivity(apply.Doing{})
+	v.setActivity(apply.Activity{})
 	v.shows(t, "while it asks")
 
 	v.events(apply.Event{Type: "leaf_started", Leaf: "base", Glyphs: 2})
@@ -78,7 +78,7 @@ func TestALineForEachLeaf(t *testing.T) {
 	v.events(apply.Event{Type: "enacting", Leaf: "base", Key: "file:/etc/a", Glyphs: 2})
 	v.shows(t, "in a batch", "▸ base  0 of 2  file:/etc/a and 1 more")
 	v.events(apply.Event{Type: "enacted", Leaf: "base"}, apply.Event{Type: "enacted", Leaf: "base"}, apply.Event{Type: "leaf_ended", Leaf: "base", Outcome: "settled"})
-	v.setActivity(apply.Doing{})
+	v.setActivity(apply.Activity{})
 	v.shows(t, "after a leaf", "✓ base  2 of 2")
 
 	v.events(apply.Event{Type: "leaf_started", Leaf: "nginx", Glyphs: 3}, apply.Event{Type: "enacting", Leaf: "nginx", Key: "apt:nginx", Glyphs: 1})
@@ -94,7 +94,7 @@ func TestALineForEachLeaf(t *testing.T) {
 	v.events(apply.Event{Type: "failed", Leaf: "nginx"})
 	v.begin("nginx", "", "taking it back", "")
 	v.shows(t, "on the way back", "✓ base   2 of 2", "✗ nginx  1 of 3  taking it back")
-	v.setActivity(apply.Doing{})
+	v.setActivity(apply.Activity{})
 	v.events(apply.Event{Type: "leaf_ended", Leaf: "nginx", Outcome: "rolled_back"}, apply.Event{Type: "leaf_ended", Leaf: "idle", Outcome: "settled"})
 	v.shows(t, "at the end", "✓ base   2 of 2", "✗ nginx  1 of 3  rolled back  12s")
 }
@@ -202,7 +202,7 @@ func TestAStepsSecondsAreDrawn(t *testing.T) {
 		screen := &writes{}
 		v := newLive(screen, plan.NewPrinter(io.Discard, plan.Style{}), func() (int, int) { return 80, 24 })
 		v.event(apply.Event{Type: "leaf_started", Leaf: "a", Glyphs: 1})
-		v.setActivity(apply.Doing{Leaf: "a", Command: "apt-get install a", Since: time.Now()})
+		v.setActivity(apply.Activity{Leaf: "a", Command: "apt-get install a", Since: time.Now()})
 		time.Sleep(10*time.Second + drawEvery)
 		v.clear()
 		if n := len(screen.sofar()); n != 12 { // at once, ten seconds, and the clearing
@@ -223,7 +223,7 @@ func TestAHaltedTerminalDoesNotHoldUpTheRun(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait() // a frame is being written, and nobody reads
 		v.event(apply.Event{Type: "enacted", Leaf: "a"})
-		v.setActivity(apply.Doing{Leaf: "a", Key: "file:/x", Since: time.Now()})
+		v.setActivity(apply.Activity{Leaf: "a", Key: "file:/x", Since: time.Now()})
 		go func() { _, _ = io.Copy(io.Discard, r) }()
 		v.clear()
 		_ = r.Close()

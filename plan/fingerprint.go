@@ -14,8 +14,8 @@ import (
 	"golem/state"
 )
 
-// A Print has the hashes of what a plan rests on, for one turn. If they are the same, the plan still stands.
-type Print struct {
+// A Fingerprint has the hashes of the facts that a plan rests on, for one turn. If they are the same, the plan is still valid.
+type Fingerprint struct {
 	Leaf   string `json:"leaf"`
 	What   string `json:"what"`   // for people: the keys, or the resource if there are none
 	Name   string `json:"name"`   // the record's
@@ -24,25 +24,25 @@ type Print struct {
 	Does   string `json:"does"`   // what the run would do
 }
 
-// Prints returns the prints of all turns in the order of the run, and one of the rest.
-func (p *Plan) Prints() ([]Print, error) {
-	var all []Print
+// Prints returns the fingerprints of all turns in the order of the run, and one of the rest.
+func (p *Plan) Prints() ([]Fingerprint, error) {
+	var all []Fingerprint
 	for _, leaf := range p.stages() {
 		for _, t := range leaf.Turns {
-			one, err := printOf(leaf.Path, t)
+			one, err := fingerprintOf(leaf.Path, t)
 			if err != nil {
 				return nil, err
 			}
 			all = append(all, one)
 		}
 	}
-	rest, err := p.restPrint()
+	rest, err := p.restFingerprint()
 	return append(all, rest), err
 }
 
-// printOf returns the print of one turn.
-func printOf(leaf string, t *port.Turn) (Print, error) {
-	record, err1 := recordPrint(t.Record)
+// fingerprintOf returns the fingerprint of one turn.
+func fingerprintOf(leaf string, t *port.Turn) (Fingerprint, error) {
+	record, err1 := recordFingerprint(t.Record)
 	does, err2 := hashOf(t.Changes, t.Noops, t.Acts, t.Postpone, t.Makes(), t.Via, t.Units, port.Fingerprint(t.BatchPlan))
 	seen, err3 := hashOf(port.Fingerprint(t.Seen))
 	var keys []string
@@ -55,14 +55,14 @@ func printOf(leaf string, t *port.Turn) (Print, error) {
 	if len(keys) == 0 {
 		keys = []string{t.Resource}
 	}
-	return Print{
+	return Fingerprint{
 		Leaf: leaf, What: valid(strings.Join(slices.Compact(keys), ", ")), Name: valid(host.RecordKey(t.Sort, t.Resource)),
 		Seen: seen, Record: record, Does: does,
 	}, errors.Join(err1, err2, err3)
 }
 
-// restPrint is the print of what the plan has beside turns.
-func (p *Plan) restPrint() (Print, error) {
+// restFingerprint returns the fingerprint of the triggers, checks and updates.
+func (p *Plan) restFingerprint() (Fingerprint, error) {
 	var due, checks, updates []string
 	for _, d := range p.Due {
 		due = append(due, fmt.Sprint(d.Leaf, d.Name(), d.Because, d.Late))
@@ -74,11 +74,11 @@ func (p *Plan) restPrint() (Print, error) {
 		updates = append(updates, string(u.Key)+u.Leaf)
 	}
 	does, err := hashOf(due, checks, updates, p.Effects(), p.Summary(), p.LeftOut)
-	return Print{What: "pending triggers, checks and records", Name: "(rest)", Does: does}, err
+	return Fingerprint{What: "pending triggers, checks and records", Name: "(rest)", Does: does}, err
 }
 
-// recordPrint hashes what the journal holds of a resource; "" for nothing.
-func recordPrint(r *state.Record) (string, error) {
+// recordFingerprint hashes the journal's record of a resource; "" for none.
+func recordFingerprint(r *state.Record) (string, error) {
 	if r == nil {
 		return "", nil
 	}
@@ -107,12 +107,12 @@ func hashOf(parts ...any) (string, error) {
 }
 
 // Moved tells how the prints of two plans differ; none if they do not.
-func Moved(was, is []Print) []string {
+func Moved(was, is []Fingerprint) []string {
 	if slices.Equal(was, is) {
 		return nil
 	}
-	key := func(p Print) string { return p.Leaf + "\x00" + p.Name }
-	now := map[string]Print{}
+	key := func(p Fingerprint) string { return p.Leaf + "\x00" + p.Name }
+	now := map[string]Fingerprint{}
 	for _, p := range is {
 		now[key(p)] = p
 	}
@@ -144,8 +144,8 @@ func Moved(was, is []Print) []string {
 }
 
 // MovedOnHost is Moved for resources that the journal has as it had them: there only the host moved.
-func MovedOnHost(was, is []Print) []string {
-	now, looked := map[string]Print{}, map[string]bool{}
+func MovedOnHost(was, is []Fingerprint) []string {
+	now, looked := map[string]Fingerprint{}, map[string]bool{}
 	for _, p := range is {
 		if _, again := now[p.Name]; !again { // a later turn sees what an earlier one will leave
 			now[p.Name] = p

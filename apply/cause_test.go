@@ -27,7 +27,7 @@ func TestTheLineOfALogThatSaysWhy(t *testing.T) {
 		"out of paper": {"Started own.service.", "warming up", "out of paper", "own.service: Main process exited, code=exited, status=7/NOTRUNNING"},
 		"":             {"Started own.service.", "own.service: Failed with result 'exit-code'.", "(its log is not shown: what it runs with is sensitive)"},
 	} {
-		if got := point(log); got != want {
+		if got := causeLine(log); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
