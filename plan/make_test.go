@@ -1,0 +1,278 @@
+package plan_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golem/apply" //nolint:depguard // the tests need a journal with a past, and only a run writes one
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A tree is a file tree with a journal, to plan for.
+type tree struct {
+	*testing.T
+	root, journal string
+}
+
+func newTree(t *testing.T) tree {
+	dir := t.TempDir()
+	h := tree{t, filepath.Join(dir, "root"), filepath.Join(dir, "planroom.db")}
+	h.must(os.Mkdir(h.root, 0o755))
+	return h
+}
+
+func (h tree) must(err error) {
+	h.Helper()
+	if err != nil {
+		h.Fatal(err)
+	}
+}
+
+func (h tree) write(name, text string) {
+	h.Helper()
+	h.must(os.WriteFile(h.root+name, []byte(text), 0o644))
+}
+
+func (h tree) load(text string) *scrolls.Scroll {
+	h.Helper()
+	scroll, err := scrolls.LoadText("name = \"web\"\n"+text+"\n", scrolls.Options{Kinds: reconcilers.Kinds()})
+	h.must(err)
+	return scroll
+}
+
+func (h tree) open() *host.Host {
+	h.Helper()
+	machine, err := host.OpenHost(h.root)
+	h.must(err)
+	h.Cleanup(func() { machine.Close() })
+	return machine
+}
+
+func (h tree) apply(text string) {
+	h.Helper()
+	journal, err := state.Open(h.journal, state.Options{Root: h.root})
+	h.must(err)
+	defer journal.Close()
+	report, err := apply.Run(h.Context(), apply.Options{
+		Journal: journal, Host: h.open(), Scroll: h.load(text), Lineage: "web", Run: state.Run{Command: "apply"},
+		Approve: func(*plan.Plan) (bool, error) { return true, nil },
+	})
+	if h.must(err); report.Partial() {
+		h.Fatalf("the apply is partial: %+v", report)
+	}
+}
+
+// make calls plan.Make. Each of with may change the input first.
+func (h tree) make(text string, with ...func(*plan.Input)) (*plan.Plan, error) {
+	h.Helper()
+	journal, err := state.Read(h.journal, state.Options{Root: h.root})
+	h.must(err)
+	defer journal.Close()
+	snap, err := journal.Snapshot()
+	h.must(err)
+	in := plan.Input{Scroll: h.load(text), Lineage: "web", Snapshot: snap, World: port.NewWorld(h.open(), journal)}
+	defer in.World.Close()
+	for _, change := range with {
+		change(&in)
+	}
+	return plan.Make(in)
+}
+
+func (h tree) plan(text string, with ...func(*plan.Input)) *plan.Plan {
+	h.Helper()
+	p, err := h.make(text, with...)
+	h.must(err)
+	return p
+}
+
+// steps lists a plan's changes in the order of the run, like "a +/x", and then the turns of its last wave.
+func steps(p *plan.Plan) string {
+	var all []string
+	for _, c := range p.Changes() {
+		all = append(all, c.Leaf+" "+plan.Mark(c.Op)+strings.TrimPrefix(string(c.Key), "file:"))
+	}
+	for _, t := range p.Wave {
+		all = append(all, "wave "+t.Resource)
+	}
+	return strings.Join(all, ", ")
+}
+
+// leaf is a leaf of files. "/x=2" has the content 2, and "/x" the content 1.
+func leaf(name string, files ...string) string {
+	text := fmt.Sprintf("scroll %q {\n", name)
+	for _, file := range files {
+		path, content, _ := strings.Cut(file+"=1", "=")
+		text += fmt.Sprintf("file %q { content = %q }\n", path, content[:1])
+	}
+	return text + "}\n"
+}
+
+func TestMakeOrdersTheRun(t *testing.T) {
+	for _, c := range []struct{ rule, was, is, want string }{
+		{"glyphs come in source order", "", leaf("b", "/z", "/y") + leaf("a", "/x"), "b +/z, b +/y, a +/x"},
+		{"glyphs go in reverse", leaf("a", "/x", "/z", "/y"), "", "a -/y, a -/z, a -/x"},
+		{"leaves go in reverse", leaf("a", "/x") + leaf("b", "/y"), "", "b -/y, a -/x"},
+		{"a leaf removes before it adds", leaf("a", "/x", "/y"), leaf("a", "/n", "/x=2"), "a -/y, a +/n, a ~/x"},
+		{"a leaf that is gone comes first", leaf("a", "/x") + leaf("b", "/y"), leaf("a", "/x=2"), "b -/y, a ~/x"},
+		{
+			"later leaves remove before an earlier one does", leaf("a", "/x", "/k") + leaf("b", "/y", "/l"),
+			leaf("a", "/k=2") + leaf("b", "/l=2"), "b -/y, a -/x, a ~/k, b ~/l",
+		},
+		{"parents go last, deepest first", leaf("a", "/d/e/x") + leaf("b", "/y"), leaf("b", "/y=2"), "a -/d/e/x, b ~/y, wave /d/e, wave /d"},
+		{"a parent stays for another leaf", leaf("a", "/d/x") + leaf("b", "/d/y"), leaf("b", "/d/y"), "a -/d/x"},
+		{"a glyph that changes its leaf changes nothing", leaf("a", "/x"), leaf("b", "/x"), ""},
+	} {
+		t.Run(c.rule, func(t *testing.T) {
+			h := newTree(t)
+			h.apply(c.was)
+			if got := steps(h.plan(c.is)); got != c.want {
+				t.Errorf("the plan is %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestMakeSplitsALeafThatRemovesEarly(t *testing.T) {
+	h := newTree(t)
+	h.apply(leaf("a", "/x", "/k") + leaf("b", "/y", "/l"))
+	var parts []string
+	for _, l := range h.plan(leaf("a", "/k") + leaf("b", "/l=2")).Leaves {
+		parts = append(parts, fmt.Sprint(l.Path, " ", l.GoesOn))
+	}
+	if want := []string{"b true", "a false", "b false"}; !slices.Equal(parts, want) {
+		t.Errorf("the parts, and whether each goes on, are %q, want %q", parts, want)
+	}
+}
+
+func TestMakeWritesNothingAndRepeatsItself(t *testing.T) {
+	h := newTree(t)
+	var files []string
+	for i := range 200 { // enough for several workers
+		files = append(files, fmt.Sprintf("/d%d/f%d", i%7, i))
+	}
+	text := leaf("a", files[:100]...) + leaf("b", files[100:]...)
+	first, err1 := h.plan(text).Prints()
+	second, err2 := h.plan(text).Prints()
+	if h.must(errors.Join(err1, err2)); len(first) <= len(files) || !slices.Equal(first, second) {
+		t.Errorf("two plans of %d and %d fingerprints differ, or lack turns", len(first), len(second))
+	}
+	if made, err := os.ReadDir(h.root); err != nil || len(made) > 0 {
+		t.Errorf("a plan left %v in the tree: %v", made, err)
+	}
+	if _, err := os.Lstat(h.journal); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a plan made a journal: %v", err)
+	}
+}
+
+func TestMakeRepairsDriftUnlessItMustNotObserve(t *testing.T) {
+	h, text := newTree(t), leaf("a", "/x", "/y")
+	h.apply(text)
+	if p := h.plan(text); !p.Empty() || p.Revision != 1 || p.Summary() != (plan.Summary{Unchanged: 2}) {
+		t.Errorf("after the apply: revision %d, %+v", p.Revision, p.Summary())
+	}
+	h.write("/y", "by hand")
+	if got := steps(h.plan(text)); got != "a !/y" {
+		t.Errorf("with drift the plan is %q", got)
+	}
+	if p := h.plan(text, func(in *plan.Input) { in.NoObserve = true }); !p.Empty() {
+		t.Errorf("without a look the plan is %q", steps(p))
+	}
+}
+
+func TestMakePlansOnlyTheChosenPart(t *testing.T) {
+	h := newTree(t)
+	h.apply(leaf("a", "/x") + leaf("b", "/y"))
+	for want, choice := range map[string]*plan.Choice{
+		"a +/n":        plan.MakeChoice([]string{"file:/n"}, nil),
+		"b -/y":        plan.MakeChoice([]string{"b"}, nil),
+		"a ~/x, a +/n": plan.MakeChoice(nil, []string{"b"}),
+	} {
+		p := h.plan(leaf("a", "/x=2", "/n"), func(in *plan.Input) { in.Choice = choice })
+		if got := steps(p); got != want || p.LeftOut == nil {
+			t.Errorf("the plan is %q, want %q; left out: %+v", got, want, p.LeftOut)
+		}
+	}
+}
+
+func TestMakeTellsAllMistakesOfAPhaseAtTheirPlaces(t *testing.T) {
+	h := newTree(t)
+	h.must(errors.Join(os.Mkdir(h.root+"/x", 0o755), os.Mkdir(h.root+"/y", 0o755)))
+	_, err := h.make(leaf("a", "/x", "/fine", "/y"))
+	wrong, ok := errors.AsType[*scrolls.Diagnostics](err)
+	if !ok {
+		t.Fatalf("files in the place of directories: %v", err)
+	}
+	var lines []int
+	for _, d := range wrong.All {
+		lines = append(lines, d.Subject.Start.Line)
+	}
+	if !slices.Equal(lines, []int{3, 5}) {
+		t.Errorf("the mistakes are in lines %v: %v", lines, err)
+	}
+}
+
+func TestMakeRefusesToRemoveAProtectedGlyph(t *testing.T) {
+	h := newTree(t)
+	h.apply("file \"/x\" {\ncontent = \"1\"\nprotect = true\n}")
+	if _, err := h.make(""); err == nil || !strings.Contains(err.Error(), "file:/x is protected") || port.HintOf(err) == "" {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestMakeHidesSensitiveValues(t *testing.T) {
+	var text strings.Builder
+	h := newTree(t)
+	p := h.plan(`file "/x" { content = sensitive("hunter2-secret") }` + "\n" + `file "/y" { content = "it is hunter2-secret" }`)
+	h.must(errors.Join(p.Text(plan.NewPrinter(&text, plan.Style{Verbose: true})), p.JSON(&text), p.Markdown(&text), p.HTML(&text)))
+	if strings.Contains(text.String(), "hunter2") || strings.Count(text.String(), "it is ") < 4 {
+		t.Errorf("the plan is\n%s", &text)
+	}
+}
+
+func TestMakeEndsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := newTree(t).make(leaf("a", "/x"), func(in *plan.Input) { in.Context = ctx }); !errors.Is(err, context.Canceled) {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestMakeAdoptsALineOnlyIfItReplacesAnother(t *testing.T) {
+	h := newTree(t)
+	h.write("/f", "a=1\n")
+	line := func(match string) string {
+		return "line \"l\" {\npath = \"/f\"\nline = \"" + match + "=2\"\nmatch = \"^" + match + "=\"\n}\nadopt { key = \"line:/f:^" + match + "=\" }"
+	}
+	if c := h.plan(line("a")).Changes()[0]; !c.Adopts || !c.There || c.Reason != "adopted, and changed: replaces 1 line" {
+		t.Errorf("a line that replaces another: %+v", c)
+	}
+	if _, err := h.make(line("b")); err == nil || !strings.Contains(err.Error(), "Nothing to adopt") {
+		t.Errorf("a line that is only added: %v", err)
+	}
+}
+
+func TestDriftHasTheWholeCauseAndNoNotes(t *testing.T) {
+	h := newTree(t)
+	text := `link "/l" { target = "/a" }` + "\nfile \"/f\" {\ncontent = \"1\"\nvalidate = [\"test\", \"-s\", \"%s\"]\n}"
+	h.apply(text)
+	h.must(errors.Join(os.Remove(h.root+"/f"), os.Remove(h.root+"/l"), os.Symlink("/a; old", h.root+"/l")))
+	var found []string
+	for _, moved := range plan.CompareDrift(h.plan(text), nil).Moved {
+		found = append(found, moved.Found)
+	}
+	if want := []string{"changed by hand: it leads to " + host.Quoted("/a; old"), "removed by hand"}; !slices.Equal(found, want) {
+		t.Errorf("the drift is %q, want %q", found, want)
+	}
+}
