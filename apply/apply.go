@@ -40,7 +40,7 @@ type Options struct {
 	Unattended bool
 	// Approve shows the plan and asks. It is not called when there is nothing to do.
 	Approve func(*plan.Plan) (bool, error)
-	Tell    func(Event) // is called for each event as it happens; may be nil
+	Tell    func(Event)    // is called for each event as it happens; may be nil
 	Watch   func(Activity) // is called whenever the run begins or ends something; may be nil
 	// Loaded gets the scroll that a rollback has read from the journal; nil if nobody asks.
 	Loaded func(*scrolls.Scroll)
@@ -80,20 +80,8 @@ type engine struct {
 	// begunLeaves has the leaves of which a part is done and another one follows.
 	begunLeaves map[string]*begunLeaf
 
-	changed     map[string]bool // record keys of resources that this run's steps changed
-	programsRan bool            // a program ran that may have changed any of them
-	strayed     bool            // the run is no longer port.Request.Steady
-	// previous has the turn that was worked out last on each resource with several in this run.
-	previous map[string]*port.Turn
-	// first has the plan's first turn on each resource; nil until one is looked for.
-	first map[string]*port.Turn
-
-	// due has the triggers and checks that must still run, and callers the steps that called for them. undone
-	// has the steps that were undone.
-	due     map[dueID]state.Due
-	callers map[dueID][]int64
-	heard   map[dueID]int // for how many of its callers a trigger has fired
-	undone  map[int64]bool
+	staleness staleness
+	triggers  *triggerQueue // nil until there is a plan
 
 	remaining []string // paths that stay though the plan meant them to go
 	inForce   []string // paths in force once every leaf has ended, sorted; nil before that
@@ -117,7 +105,7 @@ func newEngine(o Options) *engine {
 	}
 	e := &engine{
 		Options: o, report: &Report{secrets: &o.Host.Secrets},
-		begunLeaves: map[string]*begunLeaf{}, changed: map[string]bool{}, previous: map[string]*port.Turn{}, blocked: map[string]string{}, notUndone: map[*state.Step]error{},
+		begunLeaves: map[string]*begunLeaf{}, staleness: newStaleness(), blocked: map[string]string{}, notUndone: map[*state.Step]error{},
 	}
 	e.store = &store{o.Journal, o.Host, func(k state.Kept) { e.report.Kept = append(e.report.Kept, k) }}
 	return e
@@ -263,8 +251,8 @@ func (e *engine) makePlan(ctx context.Context, w *port.World, snap *state.Snapsh
 			return err
 		}
 	}
-	e.loadDue(snap.Due)
-	e.inheritDue()
+	e.triggers = newTriggerQueue(e.plan, e.Lineage, snap.Due, e.enqueue)
+	e.triggers.inheritDue()
 	e.report.begin(p)
 	return nil
 }
@@ -375,6 +363,9 @@ func (e *engine) writeUpdates(tx *state.Tx) error {
 	}
 	return nil
 }
+
+// enqueue leaves a write to the next commit.
+func (e *engine) enqueue(write func(*state.Tx) error) { e.queue = append(e.queue, write) }
 
 // commitQueued runs the queued writes and fn in one transaction. Only intents may skip the sync of do.
 func (e *engine) commitQueued(fn func(*state.Tx) error) error {

@@ -11,8 +11,10 @@
 //
 //   - apply.go makes the plan and has it approved. saved.go compares it with a saved one.
 //   - leaf.go goes through the leaves, batch by batch. prepare.go looks at the host again and
-//     journals what will be done. retry.go does it, as often as the leaf's policy allows.
-//   - due.go fires the leaf's triggers, and check.go makes its checks.
+//     journals the intents; staleness.go tells it whether somebody else changed the host. retry.go
+//     enacts a batch, as often as the leaf's policy allows.
+//   - trigger_queue.go has the pending triggers and checks. triggers.go fires a leaf's triggers, and
+//     check.go makes its checks.
 //   - failure.go undoes a leaf that failed, or keeps what it did.
 //   - commit.go makes the run a revision. report.go, text.go and units.go tell how it ended.
 //
@@ -22,7 +24,8 @@
 //     before the host is touched. So golem may be killed at any moment, in a recovery too.
 //   - A leaf fails alone, and is undone whole unless its policy says on_exhaust = "keep".
 //   - Nothing is done that nobody approved: if the host changed since the plan, the leaf fails.
-//   - No kind is known here by name: all that differs is behind port.Reconciler.
+//   - The engine imports no kind: it reaches them through port.Reconciler and the hooks in port. It
+//     knows one sort by name, port.PathSort: paths sync themselves, and may skip the second look.
 //
 // # Tests
 //

@@ -96,6 +96,6 @@ func (e *engine) reportBroken(leaf string, turns []*port.Turn, failed int, err e
 // ended tells how a leaf ended, once that is on disk.
 func (e *engine) ended(leaf string, outcome state.Outcome) {
 	e.report.leaf(leaf).ended = true
-	e.strayed = e.strayed || outcome != Settled
+	e.staleness.leafEnded(outcome)
 	e.tell(Event{Type: "leaf_ended", Leaf: leaf, Outcome: outcome})
 }

@@ -32,8 +32,8 @@ func (e *engine) endFailed(ctx context.Context, leaf *plan.Leaf, batch []*port.T
 	if err := e.refire(ctx, leaf.Path, steps); err != nil {
 		e.report.fail(leaf.Path, fmt.Errorf("after undoing it: %w", err))
 	}
-	e.resetChecks(leaf.Path, undoneOf(steps, undoErrs))
-	e.resetTriggers(leaf.Path, undoneOf(steps, undoErrs))
+	e.triggers.resetChecks(leaf.Path, undoneOf(steps, undoErrs))
+	e.triggers.resetTriggers(leaf.Path, undoneOf(steps, undoErrs))
 	if e.begun {
 		err := e.do(func(tx *state.Tx) error {
 			if err := journalUndone(tx, steps, undoErrs, failure); err != nil {
@@ -139,7 +139,7 @@ func (e *engine) keepLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Tu
 	e.fail(leaf.Path, failure)
 	e.report.blame(leaf.Path, failure)
 	undoErrs := e.undo(context.WithoutCancel(ctx), leaf.Path, failed, 0, failedKey(failure))
-	e.resetTriggers(leaf.Path, undoneOf(failed, undoErrs))
+	e.triggers.resetTriggers(leaf.Path, undoneOf(failed, undoErrs))
 	if e.begun && len(failed) > 0 {
 		if err := e.do(func(tx *state.Tx) error { return journalUndone(tx, failed, undoErrs, failure) }); err != nil {
 			return errors.Join(failure, err)

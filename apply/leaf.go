@@ -174,7 +174,7 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 	r.Outcome = r.whole()
 	end := func(tx *state.Tx) error { return e.journalEnd(tx, leaf.Path, r.Outcome, done, r.messages()) }
 	if last {
-		e.queue = append(e.queue, end) // the revision's commit writes it, and then it is told
+		e.enqueue(end) // the revision's commit writes it, and then it is told
 		return nil
 	}
 	if err := e.do(end); err != nil {
@@ -248,7 +248,7 @@ func (e *engine) runBatch(ctx context.Context, leaf string, planned []*port.Turn
 	}
 	for _, t := range b.turns {
 		e.w.SetRecord(t.Step, t.Step.After)
-		e.clearRead(t)
+		e.triggers.clearRead(t)
 		t.ReleaseMemory()
 	}
 	e.reportEnacted(leaf, b.turns)
@@ -269,7 +269,7 @@ func (e *engine) intend(tx *state.Tx, turns []*port.Turn, steps []*state.Step) e
 	if err := tx.Intend(steps); err != nil {
 		return err
 	}
-	if err := e.journalCalls(tx, steps); err != nil {
+	if err := e.triggers.journalCalls(tx, steps); err != nil {
 		return err
 	}
 	for _, t := range turns {

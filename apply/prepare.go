@@ -46,13 +46,7 @@ func (e *engine) prepare(ctx context.Context, b *batch) error {
 		return &journalError{err}
 	}
 	e.begun = true
-	for _, t := range turns {
-		e.programsRan = e.programsRan || t.RunsPrograms
-		e.strayed = e.strayed || !isPlain(t)
-		for _, name := range t.Touched() {
-			e.changed[name] = true
-		}
-	}
+	e.staleness.intended(turns)
 	b.turns, b.steps = turns, steps
 	ev := Event{Type: "enacting", Leaf: b.leaf, Glyphs: countGlyphs(turns)}
 	if i := slices.IndexFunc(steps, func(s *state.Step) bool { return len(s.Glyphs) > 0 }); i >= 0 {
@@ -62,16 +56,9 @@ func (e *engine) prepare(ctx context.Context, b *batch) error {
 	return nil
 }
 
-// isPlain says whether a turn changes a file or directory, and nothing that a file's turn may rest on.
-func isPlain(t *port.Turn) bool {
-	plain := func(n host.Node) bool { return n.Type == host.File || n.Type == host.Dir || n.Type == host.Absent }
-	return t.Sort == port.PathSort && t.Replacement != nil && plain(t.Replacement.From) && plain(t.Replacement.To) &&
-		len(t.Touches) == 0 && !t.RunsPrograms && !host.HoldsNames(t.Resource)
-}
-
-// steady says whether turns can still rely on what the plan found out.
+// steady reports whether turns can still rely on the plan's observations.
 func (e *engine) steady() bool {
-	return !e.strayed && len(e.blocked)+len(e.lacking)+len(e.remaining) == 0
+	return e.staleness.onPlan() && len(e.blocked)+len(e.lacking)+len(e.remaining) == 0
 }
 
 // dropTurns undoes what turns that are not enacted noted in the ledger.
@@ -172,7 +159,7 @@ func (e *engine) turnNow(ctx context.Context, b *batch, planned *port.Turn) (*po
 	}
 	name := host.RecordKey(planned.Sort, planned.Resource)
 	r := planned.Request
-	r.Record, r.Previous, r.Planned = e.w.Records[name], e.previous[name], planned
+	r.Record, r.Previous, r.Planned = e.w.Records[name], e.staleness.previous[name], planned
 	r.Leaf, r.Foreseen, r.NoDiff, r.Steady = b.leaf, nil, true, e.steady()
 	t, err := b.rec.Turn(ctx, e.w, r)
 	if err != nil {
@@ -182,10 +169,9 @@ func (e *engine) turnNow(ctx context.Context, b *batch, planned *port.Turn) (*po
 		return t, b.rec.Prepare(e.w, t)
 	}
 	if r.Shares {
-		e.previous[name] = t
+		e.staleness.previous[name] = t
 	}
-	mayDiffer := e.programsRan || e.changed[name] || t.SawBeyond && len(e.changed) > 0
-	if !mayDiffer && t.Moved(e.firstTurn(planned)) {
+	if e.staleness.hostMoved(e.plan, planned, t) {
 		return t, fmt.Errorf("apply %s: %w", keyOf(planned), swap.ErrMoved)
 	}
 	if leaf, blocked := e.blocked[name]; blocked {
@@ -196,23 +182,6 @@ func (e *engine) turnNow(ctx context.Context, b *batch, planned *port.Turn) (*po
 		return t, fmt.Errorf("%s is not as it was: what %s did to it could not be undone; the next run tries that again", what, leaf)
 	}
 	return t, b.rec.Prepare(e.w, t)
-}
-
-// firstTurn is the plan's first turn on the resource of a turn. It saw the resource as the host had it. If
-// this run has not changed the resource, an earlier leaf that was to do so has failed.
-func (e *engine) firstTurn(planned *port.Turn) *port.Turn {
-	if e.first == nil {
-		e.first = map[string]*port.Turn{}
-		for _, leaf := range slices.Backward(e.plan.Leaves) {
-			for _, t := range slices.Backward(leaf.Turns) {
-				e.first[host.RecordKey(t.Sort, t.Resource)] = t
-			}
-		}
-	}
-	if first := e.first[host.RecordKey(planned.Sort, planned.Resource)]; first != nil {
-		return first
-	}
-	return planned
 }
 
 // isPlanned says whether all that a batch does together is in the plan, though in the turn of a leaf that

@@ -211,7 +211,7 @@ func (e *engine) prepareUndo(snap *state.Snapshot, lineage string, steps []*stat
 	e.Lineage = lineage
 	e.plan = &plan.Plan{Head: plan.Head{Name: lineage}, Triggers: triggersOf(snap, lineage, steps)}
 	e.report.at = map[string]*LeafReport{}
-	e.loadDue(snap.Due)
+	e.triggers = newTriggerQueue(e.plan, e.Lineage, snap.Due, e.enqueue)
 	e.w = port.NewWorld(e.Host, e.store)
 	e.w.Ledger = snap.Ledger
 	e.w.SetRecords(snap.Records)
@@ -263,7 +263,7 @@ func (e *engine) refireRun(undone []*state.Step) []failedTrigger {
 	if err := e.flush(ctx, plan.WaveLeaf); err != nil {
 		failed = append(failed, failedTrigger{err: err})
 	}
-	for _, t := range e.calledBy(undone, "", true) {
+	for _, t := range e.triggers.calledBy(undone, "", true) {
 		if err := e.fire(ctx, t); err != nil {
 			failed = append(failed, failedTrigger{dueID{t.Leaf, t.Name()}, err})
 		}
@@ -273,7 +273,7 @@ func (e *engine) refireRun(undone []*state.Step) []failedTrigger {
 
 // settleDue clears what undone steps had made due, and makes due the triggers that could not be fired.
 func (e *engine) settleDue(tx *state.Tx, steps []*state.Step, failed []failedTrigger) error {
-	for _, d := range e.due {
+	for _, d := range e.triggers.due {
 		if slices.ContainsFunc(steps, func(s *state.Step) bool { return s.ID == d.Step }) {
 			if err := tx.ClearDue(d); err != nil {
 				return err

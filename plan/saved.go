@@ -54,7 +54,7 @@ type SavedBody struct {
 	NoObserve bool                      `json:"blind"`
 	Destroy   bool                      `json:"destroy"`
 	Choice    *Choice                   `json:"choice"`
-	Prints    []Fingerprint                   `json:"prints"`
+	Prints    []Fingerprint             `json:"prints"`
 	Blobs     []SavedBlob               `json:"blobs"`
 	// Exact has the attributes that JSON cannot hold, by their place in glyphsAndChecks.
 	Exact map[int]scrolls.ExactAttrs `json:"exact,omitempty"`
