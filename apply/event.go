@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -52,7 +53,7 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 	for _, t := range turns {
 		if left := plan.RemainingOf(t); left != nil {
 			left.Name, left.Reason = e.Host.Secrets.Redact(left.Name), e.Host.Secrets.Redact(left.Reason)
-			left.Obstacle = e.Host.Secrets.Redact(left.Obstacle)
+			e.report.obstacles[*left] = e.Host.Secrets.Redact(reconcilers.TellByProduct(t).Obstacle)
 			e.report.Remains = append(e.report.Remains, *left)
 		}
 		for _, c := range t.Changes { // the plan may have named two outcomes of a removal

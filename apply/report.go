@@ -54,6 +54,8 @@ type Report struct {
 	secrets   *scrolls.Secrets // nil in a report that no run made
 	recorded  bool             // the run is a revision
 	untouched bool             // nothing was written, on the host or in the journal
+	// obstacles has, for each of Remains, the part of its reason that names the thing which keeps it there.
+	obstacles map[plan.Remaining]string
 }
 
 // A LeafReport is how one leaf ended.
@@ -105,7 +107,7 @@ type Failure struct {
 func (r *Report) begin(p *plan.Plan) {
 	r.Type, r.Plan, r.Document = "report", p, p.Outline()
 	r.Outcome = partial            // until it is on disk that it is not
-	r.Remains = []plan.Remaining{} // until it is known
+	r.Remains, r.obstacles = []plan.Remaining{}, map[plan.Remaining]string{} // until they are known
 	r.Leaves, r.UnitsDone = []*LeafReport{}, []UnitReport{}
 	r.at, r.removes = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
 	for _, leaf := range p.Leaves {

@@ -43,7 +43,7 @@ func (r *Report) Text(out *plan.Printer) error {
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(plan.Printable(sentence), out.Columns(0)), "\n"))
 	}
 	for _, left := range r.Remains {
-		line := fmt.Sprintf("%s: %s", plan.Printable(left.Name), plan.Printable(cmp.Or(left.Obstacle, left.Reason)))
+		line := fmt.Sprintf("%s: %s", plan.Printable(left.Name), plan.Printable(cmp.Or(r.obstacles[left], left.Reason)))
 		fmt.Fprintf(b, "%s %s\n", out.Warn("left"), strings.Join(plan.Wrap(line, out.Columns(5)), "\n     "))
 	}
 	for _, k := range r.Kept {

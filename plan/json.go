@@ -47,18 +47,12 @@ type Document struct {
 type Remaining struct {
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
-	// Obstacle is the part of Reason that names the thing which keeps it there; "" if Reason says no more than that.
-	Obstacle string `json:"-"`
-}
-
-func remaining(told *port.ByProduct) Remaining {
-	return Remaining{Name: valid(told.Name), Reason: valid(told.Why), Obstacle: valid(told.Obstacle)}
 }
 
 // RemainingOf returns what a turn leaves of that; nil for nothing.
 func RemainingOf(t *port.Turn) *Remaining {
 	if told := reconcilers.TellByProduct(t); told != nil && told.Op == state.Noop {
-		return new(remaining(told))
+		return &Remaining{valid(told.Name), valid(told.Why)}
 	}
 	return nil
 }
@@ -144,7 +138,7 @@ func (p *Plan) Outline() Document {
 		case told.Op == state.Remove:
 			d.ByProducts = append(d.ByProducts, valid(told.Name))
 		case told.Op == state.Noop:
-			d.Remains = append(d.Remains, remaining(told))
+			d.Remains = append(d.Remains, Remaining{valid(told.Name), valid(told.Why)})
 		}
 	}
 	return d
