@@ -106,7 +106,7 @@ type Failure struct {
 // begin takes the plan into the report.
 func (r *Report) begin(p *plan.Plan) {
 	r.Type, r.Plan, r.Document = "report", p, p.Outline()
-	r.Outcome = partial            // until it is on disk that it is not
+	r.Outcome = partial                                                      // until it is on disk that it is not
 	r.Remains, r.obstacles = []plan.Remaining{}, map[plan.Remaining]string{} // until they are known
 	r.Leaves, r.UnitsDone = []*LeafReport{}, []UnitReport{}
 	r.at, r.removes = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}

@@ -31,7 +31,7 @@ type Run struct {
 
 	mu      sync.Mutex
 	at      apply.Activity // the current activity
-	applies bool        // a leaf has begun
+	applies bool           // a leaf has begun
 }
 
 // Options say where and how a run is shown.
