@@ -5,7 +5,7 @@
 //
 //   - recovery.go foresees how an interrupted run is taken back, and choice.go what --target and
 //     --exclude leave of the run.
-//   - gather.go sorts the glyphs by resource and leaf. makeway.go moves the removal of what is in the way of
+//   - gather.go sorts the glyphs by resource and leaf. make_way.go moves the removal of what is in the way of
 //     an earlier leaf. turns.go has the reconcilers work out a turn for each of them, several resources at once.
 //   - parts.go puts the turns into the order in which they run. assemble.go fits each to those before it,
 //     and makes the last wave: what golem made beside its glyphs and nothing needs any more.
