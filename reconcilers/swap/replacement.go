@@ -10,7 +10,7 @@
 // new objects (make.go, metadata.go), lets commands test them (validate.go), moves them in
 // (commit.go) and syncs (sync.go). Undo (undo.go) takes one path back, from wherever a step ended.
 //
-// The package knows nothing of glyphs and steps. The laws of apply test it with crashes at every
+// The package knows nothing of glyphs and steps. batch_test.go tests it with a crash at every
 // change to the host (Host.MayChange).
 package swap
 
