@@ -2,11 +2,6 @@ package plan
 
 import "context"
 
-// Print is the former name of Fingerprint.
-//
-// Deprecated: use Fingerprint.
-type Print = Fingerprint
-
 // Told is the former name of LeafChange.
 //
 // Deprecated: use LeafChange.

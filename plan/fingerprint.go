@@ -15,7 +15,13 @@ import (
 )
 
 // A Fingerprint has the hashes of the facts that a plan rests on, for one turn. If they are the same, the plan is still valid.
-type Fingerprint struct {
+type Fingerprint = Print
+
+// Print is the former name of Fingerprint. It keeps the declaration, because apidiff rejects a renamed type in the
+// fields of another package (apply.Saved).
+//
+// Deprecated: use Fingerprint.
+type Print struct {
 	Leaf   string `json:"leaf"`
 	What   string `json:"what"`   // for people: the keys, or the resource if there are none
 	Name   string `json:"name"`   // the record's
