@@ -28,7 +28,7 @@ func (f family) linksIn(s *systemd.LinkSet) []systemd.Link {
 	})
 }
 
-// A family is what enabling one unit is about: the unit, the units that its file names with
+// A family has the names that enabling one unit affects: the unit, the units that its file names with
 // Also=, and the names that their files give with Alias=.
 type family struct {
 	units, aliases map[string]bool
@@ -70,10 +70,10 @@ func notIn(links, other []systemd.Link) []systemd.Link {
 	return more
 }
 
-// has says whether a list holds exactly this link.
+// has reports whether a list holds exactly this link.
 func has(list []systemd.Link, l systemd.Link) bool { return len(notIn([]systemd.Link{l}, list)) == 0 }
 
-// hasPath says whether a list holds a link at the same path.
+// hasPath reports whether a list holds a link at the same path.
 func hasPath(list []systemd.Link, l systemd.Link) bool {
 	return slices.ContainsFunc(list, func(o systemd.Link) bool { return o.Path == l.Path })
 }

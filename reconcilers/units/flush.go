@@ -20,7 +20,7 @@ func (Reconciler) Flush(ctx context.Context, w *port.World) error {
 	if !w.Applying || !w.Host.Systemd() {
 		return nil
 	}
-	files = slices.DeleteFunc(files, func(p string) bool { // what was found, or is back, is not golem's to judge
+	files = slices.DeleteFunc(files, func(p string) bool { // golem does not check original files
 		rec := w.Record(port.PathSort, p)
 		return rec == nil || len(rec.Layers) == 0
 	})

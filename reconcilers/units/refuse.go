@@ -124,7 +124,7 @@ func (t *turn) refuseHere() error {
 		if err != nil {
 			return err
 		}
-		if n.Type != host.Absent && !(systemd.Link{p, n}).IsMask() {
+		if n.Type != host.Absent && !(systemd.Link{Path: p, Node: n}).IsMask() {
 			return refusal("masked", "Unit cannot be masked",
 				"a mask of %s would be a link at %s, where a %s is; declare that file away first, or only disable the unit", id, host.Quoted(p), n.Type)
 		}

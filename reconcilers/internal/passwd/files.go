@@ -53,7 +53,7 @@ func Read(w *port.World) (Lines, error) {
 	return r.lines, r.err
 }
 
-// ReadFiles reads the account files, and returns with them what stands at each path.
+// ReadFiles reads the account files, and returns with them the node at each path.
 func ReadFiles(w *port.World) (Lines, map[string]host.Node, error) {
 	all, nodes := Lines{}, map[string]host.Node{}
 	d := w.Host.NewDirs()

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// lockFile is what lckpwdf(3) locks. Every tool that writes account files takes this lock.
+	// lockFile is the file that lckpwdf(3) locks. Every tool that writes account files takes this lock.
 	lockFile = "/etc/.pwd.lock"
 	// lockTime is how long golem waits for the lock, as the tools do.
 	lockTime = 15 * time.Second

@@ -116,7 +116,7 @@ func checkMadeBefore(w *port.World, g *scrolls.Glyph, attr, what, name string, m
 }
 
 // CheckOrder refuses a glyph that needs a user, a group or a path which only a later glyph
-// makes. The paths are given by attribute. It says nothing about what is missing for another
+// makes. The paths are given by attribute. It says nothing about things that are missing for another
 // reason: the caller does.
 func CheckOrder(w *port.World, g *scrolls.Glyph, attr, name string, paths map[string]string) error {
 	if w.Applying {

@@ -12,7 +12,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// RunAs returns what a command needs to run as a user, with the environment variables that tell of the user. Both are nil
+// RunAs returns the credentials that a command needs to run as a user, with the environment variables that tell of the user. Both are nil
 // for "", which is whoever runs golem.
 func RunAs(ctx context.Context, w *port.World, name string) (*host.Credentials, []string, error) {
 	if name == "" {

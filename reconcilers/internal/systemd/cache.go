@@ -9,15 +9,14 @@ import (
 	"golem/scrolls"
 )
 
-// A cache is what a World knows about units: what systemd said, and what the run will
-// change.
+// A cache holds a World's units: systemd's answers, and the run's planned changes.
 type cache struct {
 	mu    sync.Mutex
 	seen  map[string]*Unit // by the name that was asked for, and by the unit's own name
 	links *LinkSet         // nil until somebody needs them
 	// planned says of the units that the run starts or stops whether they will run.
 	planned map[string]bool
-	// coming says what brings a unit that is not there yet, like "process:backup".
+	// coming has the glyph that creates a unit that is not there yet, like "process:backup".
 	coming map[string]string
 	// going says which package brings a unit, if the run removes that package.
 	going map[string]scrolls.Key
@@ -83,7 +82,7 @@ func Cached(w *port.World, name string) *Unit {
 	return c.seen[name]
 }
 
-// Invalidate drops what systemd said, so that the next look asks again.
+// Invalidate drops systemd's answers, so that the next look asks again.
 func Invalidate(w *port.World) {
 	c := cacheOf(w)
 	c.mu.Lock()

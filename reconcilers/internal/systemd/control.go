@@ -52,8 +52,8 @@ func Start(ctx context.Context, w *port.World, id string) error {
 // Restart restarts a unit, or starts it if it does not run.
 func Restart(ctx context.Context, w *port.World, id string) error { return Act(ctx, w, "restart", id) }
 
-// Act has systemd do something to a unit. An error tells what the unit said. What golem gives up must not
-// happen later, so systemd has to give it up, too.
+// Act starts, restarts or reloads a unit. An error has the unit's log. If golem gives up, it cancels systemd's
+// job, so that the job cannot run later.
 func Act(ctx context.Context, w *port.World, verb, id string) error {
 	if err := checkDeadlock(ctx, w, id); err != nil {
 		return err

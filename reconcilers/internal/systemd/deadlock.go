@@ -26,7 +26,7 @@ func checkDeadlock(ctx context.Context, w *port.World, id string) error {
 	if own == "" || own == id {
 		return nil
 	}
-	// Systemd orders only what it has still to do: units without a job keep nobody waiting.
+	// Systemd orders only its pending jobs: units without a job keep nobody waiting.
 	before := map[string]string{id: ""} // each unit that the start waits for, and which one waits for it
 	for todo := []string{id}; len(todo) > 0; {
 		found, err := FindAll(ctx, w, todo...)

@@ -114,7 +114,7 @@ func (s *LinkSet) read(h *host.Host, dir string, top bool) error {
 	return nil
 }
 
-// agree reports whether the links confirm what systemd says of a unit's file: an enabled or
+// agree reports whether the links confirm the unit's file state: an enabled or
 // masked unit has its links, and any other has none.
 func (s *LinkSet) agree(u *Unit) bool {
 	if u.NeedReload {

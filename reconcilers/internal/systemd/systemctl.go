@@ -12,7 +12,7 @@ import (
 )
 
 // Systemctl runs systemctl. A systemd that starts itself anew (daemon-reexec) drops whoever asks it;
-// then Systemctl asks again. So systemd may do twice what it is told.
+// then Systemctl asks again. So a command may run twice.
 func Systemctl(ctx context.Context, h *host.Host, c host.Command) (host.Output, error) {
 	if c.Changes {
 		ctx = context.WithoutCancel(ctx) // the step comes to its end first
@@ -35,7 +35,7 @@ var dropped = []string{
 	"via local transport: Connection refused", // since systemd 257
 }
 
-// refused are the words with which systemd refuses what it will refuse again.
+// refused are the messages of refusals that a retry cannot fix.
 var refused = []string{
 	" is masked", " not found.", " does not exist", " already exists", "bad unit file setting", "failed to load properly",
 	"may be requested by dependency only", "is not applicable for unit",

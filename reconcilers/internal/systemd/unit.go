@@ -12,7 +12,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A Unit is what systemd says of one unit, all of it at one instant. Show, Find and
+// A Unit has the properties of one unit at one instant. Show, Find and
 // FindAll make them.
 type Unit struct {
 	Name string // the name that was asked for
@@ -23,14 +23,14 @@ type Unit struct {
 	// Active and Sub are the unit's state: active, inactive, failed, activating, …
 	Active, Sub string
 	Type        string // of a service: simple, oneshot, …
-	// File says what the links on the disk make of the unit: enabled, disabled, static,
+	// File is the state that follows from the links on the disk: enabled, disabled, static,
 	// masked, …
 	File                 string
-	Fragment, Source     string // the unit's file, and what a generator made that file from
+	Fragment, Source     string // the unit's file, and the generator's input for that file
 	Result               string
 	ExitCode, ExitStatus int // how the main process ended: si_code, and status or signal
 	Restarts             int
-	Job                  string // what systemd has still to do with the unit, by its number; "" for nothing
+	Job                  string // the number of the pending job; "" for none
 
 	CanReload               bool
 	RefuseStart, RefuseStop bool
@@ -38,8 +38,8 @@ type Unit struct {
 	RemainAfterExit         bool
 	Unmet                   bool // at the last start, a condition in the file was not met
 
-	// TriggeredBy are the sockets, timers and paths that start the unit, and Triggers what
-	// the unit starts in that way.
+	// TriggeredBy are the sockets, timers and paths that start the unit, and Triggers the units
+	// that it starts in that way.
 	TriggeredBy, Triggers []string
 	// RequiredBy are the units that stop when this one stops, and Conflicts those that stop
 	// when this one starts.
@@ -70,7 +70,7 @@ func (u *Unit) Changing() bool {
 // Suffix is the unit's type: service, socket, …
 func (u *Unit) Suffix() string { return Suffix(u.ID) }
 
-// properties are what golem asks about every unit.
+// properties are those that golem queries for every unit.
 var properties = []string{
 	"Id", "Names", "LoadState", "ActiveState", "SubState", "Type", "UnitFileState",
 	"FragmentPath", "SourcePath", "CanReload", "NeedDaemonReload",
@@ -80,7 +80,7 @@ var properties = []string{
 	"RefuseManualStart", "RefuseManualStop", "Job", "After",
 }
 
-// readUnit reads one block of what systemctl show prints.
+// readUnit reads one block of the output of systemctl show.
 func readUnit(name, block string) *Unit {
 	p := map[string]string{}
 	for _, line := range strings.Split(block, "\n") {

@@ -16,7 +16,7 @@ const Dir = "/etc/systemd/system"
 // Literal writes a text so that systemd expands no specifier in it.
 func Literal(s string) string { return strings.ReplaceAll(s, "%", "%%") }
 
-// Unwritable says why a text cannot stand behind a setting's name as it is; "" if it can. A backslash at the end
+// Unwritable says why a text cannot follow a setting's name as it is; "" if it can. A backslash at the end
 // would join the next line on (systemd.syntax(7)).
 func Unwritable(s string) string {
 	switch {

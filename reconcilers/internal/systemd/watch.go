@@ -111,7 +111,7 @@ func perhapsBy(u *Unit) string {
 	return ", perhaps " + strings.Join(u.TriggeredBy, ", ")
 }
 
-// An Error tells of a unit that did not do what systemd was asked for. Explain makes one.
+// An Error describes a unit that failed to start, reload or load. Explain makes one.
 type Error struct {
 	Verb, Unit string
 	Result     string   // how the unit's main process ended; "" if it did not
@@ -141,7 +141,7 @@ func (e *Error) Unwrap() error {
 // As lets errors.As find the error as a *units.Error.
 func (e *Error) As(target any) bool { return legacy.As(e, target) }
 
-// Retryable says that a unit may start the next time, unless a program or the system said that it
+// Retryable reports that a unit may start the next time, unless a program or the system said that it
 // will not.
 func (e *Error) Retryable() bool {
 	inner := e.Unwrap()
@@ -151,7 +151,7 @@ func (e *Error) Retryable() bool {
 	return true
 }
 
-// Diagnose returns how the unit ended, its log and what systemctl printed apart from the error.
+// Diagnose returns how the unit ended, its log and systemctl's output apart from the error.
 func (e *Error) Diagnose() (cause string, found []host.Diagnostic) {
 	brief := *e
 	brief.Lines = nil

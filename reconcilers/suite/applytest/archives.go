@@ -12,7 +12,7 @@ import (
 	"golem/scrolls"
 )
 
-// The archives of the laws, made by real programs: two versions and a third that have
+// LawArchives were made by real programs: two versions and a third that have
 // files, directories and links in each other's places, and one that goes beside them.
 var LawArchives = []string{"app-1.tar", "app-2.tar.gz", "app-3.zip", "plug.tar.xz"}
 

@@ -36,7 +36,7 @@ func (h *UnitHost) On(fault func(op, path string) error, does func(o apply.Optio
 	if err != nil {
 		return err
 	}
-	defer host.Close()
+	defer host.Close() //nolint:errcheck // it only holds the root open
 	h.Arrange(host)
 	so := state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second}
 	if fault != nil {

@@ -25,7 +25,7 @@ func (h *TempHost) PlannedAs(in plan.Input) (*plan.Plan, *state.Snapshot, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer host.Close()
+	defer host.Close() //nolint:errcheck // it only holds the root open
 	if h.Arrange != nil {
 		h.Arrange(host)
 	}

@@ -44,7 +44,7 @@ func (h *TempHost) ApplyAs(ctx context.Context, o apply.Options, fault func(op, 
 	if err != nil {
 		return nil, err
 	}
-	defer host.Close()
+	defer host.Close() //nolint:errcheck // it only holds the root open
 	if h.Arrange != nil {
 		h.Arrange(host)
 	}
