@@ -156,3 +156,32 @@ func TestProcessRefusesWhatIsThereAlready(t *testing.T) {
 	says(t, m.golem(1, "plan", "/root/site").stderr, "every now and then")
 	m.same("after refusals", found)
 }
+
+func TestAProcessHasADirectoryAndFollowsOtherUnits(t *testing.T) {
+	t.Parallel()
+	m := boot(t)
+	m.sh(`mkdir '/srv/my shop%'; printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/db.service; systemctl daemon-reload`)
+	m.declare(`
+process "shop" {
+  command  = ["/bin/sleep", "infinity"]
+  dir      = "/srv/my shop%"
+  after    = ["network.target"]
+  requires = ["db"]
+}
+process "queue" {
+  command  = ["/bin/sleep", "infinity"]
+  settings = { WorkingDirectory = "/srv", After = "db.service", Requires = "db.service", ConditionPathExists = "/srv", Nice = 3 }
+}`)
+	says(t, m.plan(), "systemd starts db.service with it, which an undo leaves running")
+	m.apply()
+	for unit, dir := range map[string]string{"shop": "/srv/my shop%", "queue": "/srv"} {
+		says(t, m.sh("readlink /proc/$(systemctl show -P MainPID "+unit+")/cwd"), dir)
+		says(t, m.must("systemctl", "show", "-P", "After", unit), "db.service")
+		says(t, m.must("systemctl", "show", "-P", "Requires", unit), "db.service")
+		if said := m.run("systemd-analyze", "verify", unit+".service").stderr; strings.Contains(said, "Unknown") {
+			t.Errorf("systemd ignores a line of %s: %s", unit, said)
+		}
+	}
+	says(t, m.must("systemctl", "show", "-P", "After", "shop"), "network.target")
+	says(t, m.plan(), "No changes.")
+}

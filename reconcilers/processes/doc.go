@@ -4,7 +4,7 @@
 //
 // The engine in reconcilers/single works out turns and steps. This package tells it:
 //
-//   - which files a process is made of (files.go),
+//   - which files a process is made of (files.go, sections.go),
 //   - how a process is, and how it is to be (process.go, turn.go),
 //   - how one becomes the other, forwards and back (move.go),
 //   - how people are told (text.go).

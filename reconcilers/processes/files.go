@@ -115,7 +115,8 @@ func serviceText(g *scrolls.Glyph) string {
 	_, timed := a["schedule"]
 	var b strings.Builder
 	b.WriteString("# Made by golem: change the scroll, not this file.\n")
-	fmt.Fprintf(&b, "[Unit]\nDescription=%s, a process of golem\n\n[Service]\n", systemd.Literal(name))
+	unitSection(&b, a)
+	b.WriteString("\n[Service]\n")
 	if values, ok := port.Object(a, "settings")["Type"]; !ok {
 		typ := "exec"
 		if timed {
@@ -126,7 +127,9 @@ func serviceText(g *scrolls.Glyph) string {
 		fmt.Fprintf(&b, "Type=%s\n", strings.Join(settingValues(values), ""))
 	}
 	fmt.Fprintf(&b, "ExecStart=%s\n", systemd.CommandLine(argv(g)))
-	if len(port.Object(a, "bundle")) > 0 {
+	if dir := port.Str(a, "dir"); dir != "" {
+		fmt.Fprintf(&b, "WorkingDirectory=%s\n", systemd.Literal(dir))
+	} else if len(port.Object(a, "bundle")) > 0 {
 		fmt.Fprintf(&b, "WorkingDirectory=%s\n", systemd.Literal(path.Join(bundleDir, name)))
 	}
 	if user := port.Str(a, "user"); user != "" {
@@ -146,15 +149,7 @@ func serviceText(g *scrolls.Glyph) string {
 			fmt.Fprintf(&b, "%s=%v\n", l[1], v)
 		}
 	}
-	settings := port.Object(a, "settings")
-	for _, setting := range slices.Sorted(maps.Keys(settings)) {
-		if setting == "Type" {
-			continue
-		}
-		for _, value := range settingValues(settings[setting]) {
-			fmt.Fprintf(&b, "%s=%s\n", setting, value)
-		}
-	}
+	settingLines(&b, a, func(name string) bool { return name != "Type" && !isUnitSetting(name) })
 	if !timed {
 		b.WriteString("\n[Install]\nWantedBy=multi-user.target\n")
 	}

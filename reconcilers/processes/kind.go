@@ -43,6 +43,12 @@ var Kind = port.Kind{
 			},
 			{Name: "env", Type: cty.Map(cty.String), Doc: "Environment variables. Sensitive ones are written to a file that only root can read."},
 			{Name: "user", Type: cty.String, Exposed: "the unit file", Default: "root", Doc: "The user to run it as."},
+			{Name: "dir", Type: cty.String, Exposed: "the unit file", Default: "the bundle's, or `/`", Doc: "The directory to run it in."},
+			{Name: "after", Type: cty.List(cty.String), Exposed: "the unit file", Doc: "Units that start before it and stop after it, like `postgresql`. golem does not start them."},
+			{
+				Name: "requires", Type: cty.List(cty.String), Exposed: "the unit file",
+				Doc: "Units that it cannot run without. systemd starts them first, and stops or restarts it with them.",
+			},
 			{Name: "schedule", Type: cty.String, Exposed: "the unit file", Doc: "When to run it, like systemd's OnCalendar: `daily`, `Mon *-*-* 03:00`. golem creates a timer, which starts the " +
 				"program each time."},
 			{
@@ -56,7 +62,7 @@ var Kind = port.Kind{
 			},
 			{
 				Name: "settings", Type: cty.DynamicPseudoType, Exposed: "the unit file", TypeText: "map of setting to value or values",
-				Doc: "Additional lines of the unit's `[Service]` section; see systemd.service(5) and systemd.exec(5).",
+				Doc: "Additional lines of the unit; see systemd.service(5), systemd.exec(5) and systemd.unit(5). golem writes each into its section, `[Service]` or `[Unit]`.",
 			},
 			{Name: "enabled", Type: cty.Bool, Default: "`true`", Doc: "Whether the program, or its timer, starts at boot."},
 			{Name: "state", Type: cty.String, Default: "`running`", Doc: "`running` or `stopped`. With a `schedule`, this is the state of the timer."},
@@ -97,6 +103,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	}
 	problems = append(problems, checkBundle(a)...)
 	problems = append(problems, checkCommand(a)...)
+	problems = append(problems, checkPlace(a)...)
 	for _, key := range slices.Sorted(maps.Keys(port.Object(a, "env"))) {
 		if !port.EnvName().MatchString(key) {
 			wrong("env", "Not a variable's name", "%q cannot be the name of an environment variable.", key)
@@ -111,7 +118,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 	if _, timed := a["schedule"]; timed && strings.TrimSpace(port.Str(a, "schedule")) == "" {
 		wrong("schedule", "Schedule is empty", "Write it as OnCalendar has it, like \"daily\" or \"Mon *-*-* 03:00\".")
 	}
-	for _, attr := range []string{"schedule", "user"} {
+	for _, attr := range []string{"schedule", "user", "dir"} {
 		if why := systemd.Unwritable(port.Str(a, attr)); why != "" {
 			wrong(attr, "Text does not fit into a unit", "%q %s.", port.Str(a, attr), why)
 		}
@@ -214,13 +221,18 @@ func checkSettings(a scrolls.Attrs) []scrolls.Problem {
 	if !ok {
 		return one("Not settings", "Write a map, like { PrivateTmp = \"yes\" }.")
 	}
-	own := []string{"ExecStart", "User", "Restart", "Environment", "EnvironmentFile", "WorkingDirectory", "Type", "MemoryMax", "CPUQuota", "TasksMax"}
+	own := map[string]string{
+		"ExecStart": "command", "User": "user", "Restart": "restart", "Environment": "env", "MemoryMax": "limits", "CPUQuota": "limits", "TasksMax": "limits",
+	}
+	if a["dir"] != nil || a["bundle"] != nil {
+		own["WorkingDirectory"] = "dir"
+	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		if !settingForm().MatchString(name) {
 			return one("Not a setting's name", "%q is not a setting of a unit, like \"PrivateTmp\".", name)
 		}
-		if slices.Contains(own, name) && (name != "Type" && name != "EnvironmentFile") {
-			return one("Setting is golem's", "%s is written by golem from the process's own arguments.", name)
+		if own[name] != "" {
+			return one("Setting is golem's", "%s is written by golem from the process's own arguments. Write %s instead.", name, own[name])
 		}
 		for _, value := range settingValues(settings[name]) {
 			if value == "\x00" {

@@ -171,7 +171,9 @@ func (process) LookFor(ctx context.Context, w *port.World, v single.View[State])
 			now.Active[unit] = map[bool]string{true: "active", false: "inactive"}[running]
 		}
 	}
-	t.keepSpelling(now)
+	if !hasUnitSettings(v.Glyph) { // an older golem wrote those where systemd ignores them
+		t.keepSpelling(now)
+	}
 	t.before, t.after = now, now
 	return now, nil
 }
@@ -238,6 +240,15 @@ func (process) Want(ctx context.Context, w *port.World, v single.View[State]) (s
 	}
 	if Kind.Same(v.OnlyLayer(), v.Glyph) {
 		g.Cause, g.Reason = t.drift(), t.drift()+t.does()
+	}
+	if len(t.starts()) > 0 {
+		along, err := startedAlong(ctx, w, v.Glyph.Attrs)
+		if err != nil {
+			return g, err
+		}
+		if len(along) > 0 {
+			g.AddNote("systemd starts " + port.AndList(along) + " with it, which an undo leaves running")
+		}
 	}
 	g.Record = &State{}
 	for _, p := range slices.Sorted(maps.Keys(t.want.paths)) {

@@ -63,18 +63,21 @@ func TestAUnitStaysAsAnEarlierGolemSpelledIt(t *testing.T) {
 	run(scrolls.Attrs{"command": []any{"/fake/run"}})
 
 	const file = "/etc/systemd/system/own.service"
-	text, err := os.ReadFile(root + file)
-	must(err)
-	earlier := "# Spelled by an earlier golem.\n" + string(text)
-	must(os.WriteFile(root+file, []byte(earlier), 0o644))
-	var left processes.State
-	must(json.Unmarshal(record.After, &left))
-	for i := range left.Paths {
-		if p := &left.Paths[i]; p.Path == file {
-			p.Node = p.Node.With(host.FileNode([]byte(earlier)))
+	spellAsEarlier := func() {
+		text, err := os.ReadFile(root + file)
+		must(err)
+		earlier := "# Spelled by an earlier golem.\n" + string(text)
+		must(os.WriteFile(root+file, []byte(earlier), 0o644))
+		var left processes.State
+		must(json.Unmarshal(record.After, &left))
+		for i := range left.Paths {
+			if p := &left.Paths[i]; p.Path == file {
+				p.Node = p.Node.With(host.FileNode([]byte(earlier)))
+			}
 		}
+		record.After = host.Encode(left)
 	}
-	record.After = host.Encode(left)
+	spellAsEarlier()
 
 	is := func(when, want string, restarts bool) {
 		t.Helper()
@@ -94,4 +97,15 @@ func TestAUnitStaysAsAnEarlierGolemSpelledIt(t *testing.T) {
 	is("the same again", "# Spelled", false)
 	run(scrolls.Attrs{"command": []any{"/fake/run", "other"}, "enabled": false})
 	is("another command", "# Made", true)
+
+	// A setting in the wrong section is no matter of spelling.
+	ordered := func() scrolls.Attrs {
+		return scrolls.Attrs{"command": []any{"/fake/run"}, "settings": map[string]any{"After": "cron.service"}}
+	}
+	run(ordered())
+	spellAsEarlier()
+	says := run(ordered()).Changes[0].Reason
+	if is("a setting of [Unit]", "# Made", true); !strings.HasPrefix(says, "an older golem wrote") {
+		t.Errorf("the plan says %q", says)
+	}
 }

@@ -73,6 +73,9 @@ func (t *turn) drift() string {
 		if first.From.Type == host.Absent {
 			return host.Quoted(first.Path) + " is gone"
 		}
+		if left := t.left.at(first.Path); left != nil && first.From.Type == host.File && left.Node.Hash == first.From.Hash && first.From.Hash != first.To.Hash {
+			return "an older golem wrote settings of [Unit] into [Service]"
+		}
 		return host.Quoted(first.Path) + " was changed by hand"
 	}
 	switch units := t.starts(); {
