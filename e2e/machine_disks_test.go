@@ -101,7 +101,23 @@ func filesOn(t testing.TB, disks []*disk) []string {
 			all = append(all, diskMounts[i]+" "+line)
 		}
 	}
-	return slices.DeleteFunc(all, needsNoSync.MatchString)
+	return slices.DeleteFunc(all, func(line string) bool { return needsNoSync.MatchString(line) || ofAServer.MatchString(line) })
+}
+
+// ofAServer matches the files of a database server, which repairs them from its own log after a cut. Its catalog is compared.
+var ofAServer = regexp.MustCompile(`^/ "var/(lib|log)/(postgresql|mysql)[/"]`)
+
+// catalogSurvivesCut boots from a power cut at this moment, and fails if the server's catalog is another one there.
+func (m diskMachine) catalogSurvivesCut(engine string) {
+	m.t.Helper()
+	images := cutImages(m.t, m.disks)
+	want := m.catalogs()
+	after := bootOnDisks(m.t, m.tree, images...)
+	defer after.cut()
+	after.startServer(engine)
+	if diff := difference(want, after.catalogs()); diff != "" || len(want) == 0 {
+		m.t.Errorf("a power cut changes the catalog of %d lines:\n%s", len(want), diff)
+	}
 }
 
 // lostByCut returns how the files would differ after a power cut at this moment; "" if in nothing.

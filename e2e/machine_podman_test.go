@@ -58,13 +58,18 @@ func podmanPackages() []string {
 // podmanTree is the tree that hosts with podman are layers over: a copy of that of all
 // hosts with more in it.
 var podmanTree = sync.OnceValues(func() (string, error) {
-	return cachedOver("podman", func(base, tree string) error { return treeOver(base, tree, installPodman) }, podmanRecipe)
+	servers, _ := databaseServers()
+	return cachedOver("podman", func(base, tree string) error { return treeOver(base, tree, installPodman) }, podmanRecipe, servers)
 })
 
-// installPodman installs podman from a mirror.
+// installPodman installs podman and the database servers from a mirror. The laws of all kinds need both on one host.
 func installPodman(tree, mirror string) error {
 	in := inTree(tree)
+	servers, units := databaseServers()
 	err := withSources(tree, "deb "+mirror+" "+treeRecipe.suite+" main\n", func() error {
+		if err := installDatabases(tree, servers); err != nil {
+			return err
+		}
 		return in(append([]string{"apt-get", "install", "--yes", "--no-install-recommends"}, podmanRecipe.packages...)...)
 	})
 	if err != nil {
@@ -75,7 +80,7 @@ func installPodman(tree, mirror string) error {
 			return err
 		}
 	}
-	if err := in(append([]string{"systemctl", "disable"}, podmanRecipe.disabled...)...); err != nil {
+	if err := in(slices.Concat([]string{"systemctl", "disable"}, podmanRecipe.disabled, units)...); err != nil {
 		return err
 	}
 	return in("systemctl", "enable", "writable-cgroups.service")

@@ -28,6 +28,7 @@ func TestACutAtAnyStepLosesNothing(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			m := bootOnDisks(t, tree)
+			m.startServer(s.server)
 			m.declare(sampleScroll(1, s))
 			m.apply(s.commandLine()...) // a past, with a journal and the caches of programs
 			m.destroy(s.commandLine()...)
@@ -43,6 +44,7 @@ func TestACutAtAnyStepLosesNothing(t *testing.T) {
 			for i, c := range cuts {
 				t.Run(c.name, func(t *testing.T) {
 					m := bootOnDisks(t, tree, c.images...)
+					m.startServer(s.server)
 					m.golem(0, s.commandLine("recover")...)
 					m.golem(0, s.commandLine("state", "check")...)
 					m.skipKnownGap(c)
@@ -80,7 +82,7 @@ func (m diskMachine) skipKnownGap(c powerCut) {
 // lastingPrint is the part of the fingerprint that outlives a boot.
 func (m diskMachine) lastingPrint() []string {
 	m.t.Helper()
-	lines := slices.Concat(m.pods(), m.packages(), m.paths())
+	lines := slices.Concat(m.pods(), m.catalogs(), m.packages(), m.paths())
 	for i, line := range lines {
 		if strings.HasPrefix(line, `"/var/lib/dpkg/info/sample.list"`) { // dpkg rewrites it at each removal
 			lines[i] = timed.ReplaceAllString(line, "")

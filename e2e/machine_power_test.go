@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"golem/e2e/steady"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -39,11 +41,20 @@ func TestACutAfterSuccessChangesNothing(t *testing.T) {
 	m.subtest("control", testACutLosesAnUnsyncedFile)
 	for _, s := range kindSamples(t) {
 		m.subtest(s.name, func(_ *testing.T, m diskMachine) {
+			if m.startServer(s.server); s.server != "" {
+				defer m.must("systemctl", "stop", serverUnit(s.server))
+			}
 			for _, version := range []int{1, 2} {
 				m.declare(sampleScroll(version, s))
 				m.survivesCut(0, s.commandLine(applySite...)...)
 			}
+			if s.server != "" {
+				m.catalogSurvivesCut(s.server)
+			}
 			m.survivesCut(0, s.commandLine(destroySite...)...)
+			if s.server != "" && steady.Soaking {
+				m.catalogSurvivesCut(s.server)
+			}
 		})
 	}
 }

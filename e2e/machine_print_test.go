@@ -64,6 +64,10 @@ var moving = []struct {
 	{"/var/cache/containers", nowhere, "made by the first name that podman 3 looks up"},
 	{"/var/cache/containers/**", nowhere, "a cache of names"},
 
+	// What is compared as the dump of a server.
+	{"/var/lib/postgresql/*/main/**", nowhere, "a running server writes its files at any time"},
+	{"/var/lib/mysql/**", nowhere, "a running server writes its files at any time"},
+
 	// What programs write while they run.
 	{"/run/systemd/**", nowhere, "systemd's memory of the units; that is compared as units"},
 	{"/run/log/**", nowhere, "the log of systemd-journald"},
@@ -154,7 +158,7 @@ func (m *machine) print() []string {
 	lines = append(lines, units...)
 	lines = append(lines, m.packages()...)
 	if m.exists("/usr/bin/podman") {
-		return append(lines, m.pods()...) // its rules in the packet filter follow what runs
+		return slices.Concat(lines, m.catalogs(), m.pods()) // its rules in the packet filter follow what runs
 	}
 	if m.exists("/usr/sbin/nft") {
 		for line := range strings.Lines(m.must("nft", "--stateless", "list", "ruleset")) {

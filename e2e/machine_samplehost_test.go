@@ -21,6 +21,7 @@ type kindSample struct {
 	name    string // the name of its leaf: the kind, or "captured" for the captured command
 	kind    string
 	needs   sampleNeed
+	server  string         // the engine of a database server that has to run; "" for none
 	prepare func(*machine) // host set-up that a script cannot do; may be nil
 	setup   string         // host set-up, as a shell script
 	text    string         // the glyph; <a|b> stands for a in version 1 and for b in version 2
@@ -79,12 +80,13 @@ func builtKinds(t testing.TB) []string {
 // kind has no sample.
 func kindSamples(t testing.TB, needs ...sampleNeed) []kindSample {
 	t.Helper()
+	all := slices.Concat(sampleTable, serverSamples())
 	for _, kind := range builtKinds(t) {
-		if !slices.ContainsFunc(sampleTable, func(s kindSample) bool { return s.kind == kind }) {
+		if !slices.ContainsFunc(all, func(s kindSample) bool { return s.kind == kind }) {
 			t.Fatalf("the kind %s has no sample: add one to e2e/machine_samples_test.go", kind)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(sampleTable), func(s kindSample) bool {
+	return slices.DeleteFunc(all, func(s kindSample) bool {
 		return len(needs) > 0 && !slices.Contains(needs, s.needs)
 	})
 }
@@ -110,6 +112,7 @@ func (m *machine) setUpSamples(samples ...kindSample) {
 	m.t.Helper()
 	m.must("mkdir", "-p", site)
 	for _, s := range samples {
+		m.startServer(s.server)
 		if s.prepare != nil {
 			s.prepare(m)
 		}

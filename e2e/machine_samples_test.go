@@ -303,3 +303,58 @@ func dropIn(unit string) othersWrite {
 	dir := "/etc/systemd/system/" + unit + ".d"
 	return othersWrite{write: "mkdir -p " + dir + "; echo '# MARK' >" + dir + "/MARK.conf", read: "cat " + dir + "/MARK.conf", remove: "rm " + dir + "/MARK.conf"}
 }
+
+// serverSamples returns the samples of the kinds that live in a database server.
+func serverSamples() []kindSample {
+	const psql = "cd /; runuser -u postgres -- psql -XqAt "
+	samples := []kindSample{{
+		name: "database", kind: "database", server: "postgresql",
+		setup: psql + `-c 'CREATE ROLE ann; CREATE ROLE bob'`,
+		text: `database "sample" {
+  owner = "<ann|bob>"
+}`,
+		drift: psql + `-c 'ALTER DATABASE sample OWNER TO postgres'`,
+		others: []othersWrite{{
+			write: psql + `sample -c 'CREATE TABLE "MARK" ()'`, read: psql + `sample -c '\dt'`, remove: psql + `sample -c 'DROP TABLE "MARK"'`,
+		}},
+	}, {
+		name: "database_user", kind: "database_user", server: "postgresql",
+		setup: psql + `-c 'CREATE DATABASE granted'`,
+		text: `database_user "sample" {
+  password = "<first|second>-password"
+  grants   = { granted = "<all|write>" }
+}`,
+		drift: psql + `-c 'ALTER ROLE sample PASSWORD NULL'`,
+		others: []othersWrite{{
+			write: psql + `granted -c 'CREATE TABLE "MARK" (); ALTER TABLE "MARK" OWNER TO sample'`, read: psql + `granted -c '\dt'`,
+			remove: psql + `granted -c 'DROP TABLE "MARK"'`,
+		}},
+	}}
+	if !withMariaDB {
+		return samples
+	}
+	return append(samples, kindSample{
+		name: "mariadb", kind: "database", server: "mariadb",
+		text: `database "<one|two>" {
+  engine = "mariadb"
+}`,
+		drift: `mariadb -e 'DROP DATABASE two'`,
+		others: []othersWrite{{
+			write: "mariadb -e 'CREATE TABLE one.`MARK` (n int)' || mariadb -e 'CREATE TABLE two.`MARK` (n int)'",
+			read:  `mariadb -e 'SELECT TABLE_NAME FROM information_schema.TABLES'`, remove: "mariadb -e 'DROP TABLE IF EXISTS one.`MARK`, two.`MARK`'",
+		}},
+	}, kindSample{
+		name: "mariadb_user", kind: "database_user", server: "mariadb",
+		setup: `mariadb -e 'CREATE DATABASE granted'`,
+		text: `database_user "sample" {
+  engine   = "mariadb"
+  password = "<first|second>-password"
+  grants   = { granted = "<all|write>" }
+}`,
+		drift: `mariadb -e 'REVOKE SELECT ON granted.* FROM sample@localhost'`,
+		others: []othersWrite{{
+			write: "mariadb -e 'GRANT SELECT ON `MARK`.* TO sample@localhost'", read: `mariadb -e 'SHOW GRANTS FOR sample@localhost'`,
+			remove: "mariadb -e 'REVOKE SELECT ON `MARK`.* FROM sample@localhost'",
+		}},
+	})
+}

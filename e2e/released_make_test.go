@@ -35,7 +35,7 @@ func makeRelease(t *testing.T, commit string) {
 	for _, name := range []string{"host.sh", "host.hcl"} { // TestReleasedHostsStay's
 		data, err := os.ReadFile(filepath.Join(releases, "make", name))
 		if err == nil {
-			err = os.WriteFile(filepath.Join(folder, name), data, 0o644)
+			err = os.WriteFile(filepath.Join(folder, name), append(data, readPage(t, filepath.Join(releaseServers, name))...), 0o644)
 		}
 		if err != nil {
 			t.Fatal(err)

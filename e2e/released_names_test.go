@@ -52,7 +52,7 @@ func TestTheScrollsForAReleaseHaveEveryKind(t *testing.T) {
 		t.Fatal(err)
 	}
 	var text string
-	for _, file := range append(files, releases+"/make/host.hcl") {
+	for _, file := range append(files, releases+"/make/host.hcl", releaseServers+"/host.hcl") {
 		text += readPage(t, file)
 	}
 	for _, kind := range builtKinds(t) {

@@ -22,6 +22,7 @@ import (
 	"golem/reconcilers/git"
 	"golem/reconcilers/host"
 	"golem/reconcilers/hostname"
+	"golem/reconcilers/internal/databases"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/kernel"
 	"golem/reconcilers/locales"
@@ -58,6 +59,8 @@ var list = []port.Reconciler{
 	mounts.MountReconciler,
 	mounts.SwapReconciler,
 	debconf.Reconciler,
+	databases.DatabaseReconciler,
+	databases.UserReconciler,
 	archives.Reconciler{},
 }
 

@@ -30,6 +30,9 @@ type Command struct {
 	DefaultUmask bool `json:",omitempty"`
 	// Stdin is what it reads; nil: nothing.
 	Stdin []byte
+	// Source, where set, is read in place of Stdin, and Sink gets its standard output. They are for more than fits into memory.
+	Source io.Reader `json:"-"`
+	Sink   io.Writer `json:"-"`
 	// Changes says that it may change the host. An interrupt does not end it, and if golem dies,
 	// the run that recovers waits for its end.
 	Changes bool
@@ -130,6 +133,12 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	}
 	errs := &clipped{limit: MaxClipped}
 	cmd.Stdout, cmd.Stderr = out, errs
+	if c.Source != nil {
+		cmd.Stdin = c.Source
+	}
+	if c.Sink != nil {
+		cmd.Stdout = c.Sink
+	}
 	if c.Cage != nil {
 		leave, err := c.Cage.Enter(cmd)
 		if err != nil {
@@ -146,7 +155,7 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	}
 	err := run()
 	done := Output{out.Bytes(), errs.Bytes()}
-	if errors.Is(err, exec.ErrWaitDelay) {
+	if errors.Is(err, exec.ErrWaitDelay) && c.Sink == nil {
 		err = nil // it ended well; a daemon that it started still holds its output
 	}
 	if err == nil {

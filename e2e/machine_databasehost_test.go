@@ -1,0 +1,116 @@
+package e2e
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golem/e2e/steady"
+)
+
+// withMariaDB reports whether the tests use MariaDB beside PostgreSQL.
+var withMariaDB = steady.Soaking || os.Getenv("GOLEM_MARIADB") != ""
+
+// databaseServers returns the server packages that the tree with podman has, and their units, which are disabled.
+func databaseServers() (packages, units []string) {
+	if withMariaDB {
+		return []string{"postgresql", "mariadb-server"}, []string{"postgresql.service", "mariadb.service"}
+	}
+	return []string{"postgresql"}, []string{"postgresql.service"}
+}
+
+// installDatabases installs the servers into a tree without starting them. PostgreSQL's own packages also go into the
+// tree's archive, so that a test can remove the server and let golem install it.
+func installDatabases(tree string, packages []string) error {
+	policy, repo := filepath.Join(tree, "usr/sbin/policy-rc.d"), filepath.Join(tree, "srv/repo")
+	if err := os.WriteFile(policy, []byte("#!/bin/sh\nexit 101\n"), 0o755); err != nil {
+		return err
+	}
+	err := inTree(tree)(append([]string{"apt-get", "install", "--yes", "--no-install-recommends"}, packages...)...)
+	if err := errors.Join(err, os.Remove(policy)); err != nil {
+		return err
+	}
+	if err := quiet(exec.Command("sh", "-ec", `cp "$1"/var/cache/apt/archives/postgresql*.deb "$2"`, "sh", tree, repo)); err != nil {
+		return err
+	}
+	index, err := archiveIndex(repo)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(repo, "Packages"), []byte(index), 0o644)
+}
+
+// bootServers boots a host on which the database servers are installed, and stopped.
+func bootServers(t testing.TB) *machine {
+	t.Helper()
+	needMachines(t)
+	tree, err := podmanTree()
+	if err != nil {
+		t.Fatalf("no tree with database servers: %v", err)
+	}
+	return bootOver(t, tree)
+}
+
+// sql runs statements as the administrator of a server, and returns the rows.
+func (m *machine) sql(engine, database, text string) string {
+	m.t.Helper()
+	argv := []string{"mariadb", "--batch", "--skip-column-names", "--raw", "--binary-mode", "--default-character-set=utf8mb4", "--database=" + database}
+	if engine == "postgresql" {
+		argv = []string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", "PGDATABASE=" + database, "psql", "-XqAt", "-v", "ON_ERROR_STOP=1"}
+	}
+	cmd := m.command(argv...)
+	cmd.Stdin = strings.NewReader(text)
+	a := m.finish(cmd)
+	if a.code != 0 {
+		m.t.Fatalf("%s: exit %d\n%s", text, a.code, a.stderr)
+	}
+	return strings.TrimSpace(a.stdout)
+}
+
+// serverUnit returns the unit of an engine's own process.
+func serverUnit(engine string) string {
+	if engine == "postgresql" {
+		return "postgresql@" + map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17"}[treeRecipe.suite] + "-main.service"
+	}
+	return "mariadb.service"
+}
+
+// releaseServers has the part of a release's host that needs a database server. A release appends each file to its namesake.
+const releaseServers = "testdata/release-servers"
+
+// startServer starts an engine's server; "" is none.
+func (m *machine) startServer(engine string) {
+	m.t.Helper()
+	if engine != "" {
+		m.must("systemctl", "start", serverUnit(engine))
+	}
+}
+
+// catalogs returns a dump of each running server: its users with their hashes, its grants, and its databases without their
+// rows. Each line names the one before it, so that their order counts.
+func (m *machine) catalogs() []string {
+	m.t.Helper()
+	dump := ""
+	if m.exists("/run/postgresql/.s.PGSQL.5432") {
+		dump += m.sh(`cd /; setpriv --reuid=postgres --regid=postgres --clear-groups $(ls -d /usr/lib/postgresql/*/bin)/pg_dumpall --schema-only | grep -v '^\\\(un\)\?restrict\|^--\|^$'`)
+	}
+	if m.exists("/run/mysqld/mysqld.pid") {
+		dump += m.sh(`mariadb -BN mysql -e 'SELECT * FROM global_priv ORDER BY 1, 2; SELECT * FROM db ORDER BY 1, 2, 3; SELECT Host, Db, User, Table_name, Table_priv FROM tables_priv ORDER BY 1, 2, 3, 4;
+SELECT * FROM information_schema.SCHEMATA ORDER BY 2; SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT LIKE "%_schema" ORDER BY 1, 2'`)
+	}
+	var lines []string
+	previous := ""
+	for line := range strings.Lines(dump) {
+		if line = strings.TrimSpace(line); strings.Contains(line, "golem_") { // golem's own roles come in any order
+			lines = append(lines, "catalog "+line)
+			continue
+		}
+		lines, previous = append(lines, "catalog "+line+" after "+previous), line[:min(len(line), 60)]
+	}
+	slices.Sort(lines)
+	return lines
+}

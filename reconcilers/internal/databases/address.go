@@ -1,0 +1,98 @@
+package databases
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// The engines, as a scroll names them.
+const (
+	postgresql = "postgresql"
+	mariadb    = "mariadb"
+)
+
+const defaultHost = "localhost"
+
+var (
+	engineNames  = map[string]string{postgresql: "PostgreSQL", mariadb: "MariaDB"}
+	defaultPorts = map[string]int{postgresql: 5432, mariadb: 3306}
+)
+
+// An address names a database or a user on one server.
+type address struct {
+	Engine string `json:"engine"`
+	Port   int    `json:"port,omitempty"` // 0: the host's only server of the engine
+	Name   string `json:"name"`
+	Host   string `json:"host,omitempty"` // where a MariaDB user connects from
+}
+
+func databaseAt(a scrolls.Attrs) address {
+	return address{Engine: cmp.Or(port.Str(a, "engine"), postgresql), Port: port.Int(a, "port", 0), Name: port.Str(a, "name")}
+}
+
+func userAt(a scrolls.Attrs) address {
+	at := databaseAt(a)
+	if at.Engine == mariadb {
+		at.Host = strings.ToLower(cmp.Or(port.Str(a, "host"), defaultHost)) // as the server stores it
+	}
+	return at
+}
+
+// identity returns the parts of a key. Defaults are left out, so that writing one changes nothing.
+func (at address) identity() []string {
+	var more []string
+	if at.Port != 0 && at.Port != defaultPorts[at.Engine] {
+		more = append(more, strconv.Itoa(at.Port))
+	}
+	if at.Host != "" && at.Host != defaultHost {
+		more = append(more, "@"+at.Host)
+	}
+	if at.Engine == postgresql && len(more) == 0 {
+		return []string{at.Name}
+	}
+	return slices.Concat([]string{at.Name, at.Engine}, more)
+}
+
+// resource returns the journal's name for the address.
+func (at address) resource() string {
+	return strings.TrimPrefix(string(scrolls.MakeKey("", at.identity()...)), ":")
+}
+
+// sibling returns the address of a database, or of a PostgreSQL user, on the same server.
+func (at address) sibling(name string) address {
+	return address{Engine: at.Engine, Port: at.Port, Name: name}
+}
+
+// spellings returns the address with its port and without: a scroll may write either.
+func (at address) spellings() []address {
+	portless := at
+	portless.Port = 0
+	return []address{at, portless}
+}
+
+// declared returns the glyph of a kind that manages the address when the run is over; nil for none.
+func declared(w *port.World, kind string, at address) *scrolls.Glyph {
+	for _, one := range at.spellings() {
+		if g := w.InForce(scrolls.MakeKey(kind, one.identity()...)); g != nil {
+			return g
+		}
+	}
+	return nil
+}
+
+// A place is the part that the states of databases and users share.
+type place struct {
+	// At has the port on which the server answered.
+	At address `json:"at"`
+	// Unknown reports that the server did not answer. Only a plan has such a state.
+	Unknown bool `json:"unknown,omitempty"`
+
+	blocked *serverError // why the state cannot be reached now
+}
+
+func (p place) placed() place { return p }

@@ -1,0 +1,257 @@
+package databases
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/suite"
+	"golem/scrolls"
+)
+
+// A memoryServer is a server without SQL, with PostgreSQL's rules for hashes and grants. Each change can fail before it
+// happens and after, as a call of a client program can.
+type memoryServer struct {
+	postgresEngine
+	h      *host.Host
+	Tables catalog
+	Inside map[string]*contents
+}
+
+func clone[T any](value *T) (*T, error) {
+	var copied T
+	return &copied, json.Unmarshal(host.Encode(value), &copied)
+}
+
+func (m *memoryServer) change(do func()) error {
+	if err := m.h.MayChange("exec", "client"); err != nil {
+		return err
+	}
+	do()
+	return m.h.MayChange("ran", "client")
+}
+
+func (m *memoryServer) find(context.Context, *port.World, int, int) (client, error) { return m, nil }
+
+func (*memoryServer) socket() string { return "memory" }
+
+func (m *memoryServer) catalog(context.Context) (*catalog, error) { return clone(&m.Tables) }
+
+func (m *memoryServer) cover(context.Context, string) error             { return m.change(func() {}) }
+func (*memoryServer) restoreRow(context.Context, address, string) error { return nil }
+
+func (m *memoryServer) contents(_ context.Context, name string) (*contents, error) {
+	if m.Inside[name] == nil {
+		return nil, errors.New("no such database")
+	}
+	return clone(m.Inside[name])
+}
+
+func (m *memoryServer) createDatabase(_ context.Context, db Database) error {
+	return m.change(func() {
+		m.Tables.Databases = append(m.Tables.Databases, &databaseEntry{Name: db.At.Name, Owner: db.Owner, Comment: createdMark, Limit: -1})
+		m.Inside[db.At.Name] = &contents{}
+	})
+}
+
+func (m *memoryServer) setOwner(_ context.Context, now *databaseEntry, to Database) error {
+	return m.change(func() { m.Tables.database(now.Name).Owner = to.Owner })
+}
+
+func (m *memoryServer) setExtension(_ context.Context, database, name string, there bool) error {
+	return m.change(func() {
+		inside := m.Inside[database]
+		if inside.Extensions = union(without(inside.Extensions, []string{name})); there {
+			inside.Extensions = union(inside.Extensions, []string{name})
+		}
+	})
+}
+
+func (m *memoryServer) limitConnections(_ context.Context, name string, limit int) error {
+	return m.change(func() { m.Tables.database(name).Limit = limit })
+}
+
+type memoryDump struct {
+	Entry  databaseEntry
+	Inside *contents
+}
+
+func (m *memoryServer) dump(_ context.Context, db Database, to io.Writer) error {
+	dump := memoryDump{*m.Tables.database(db.At.Name), m.Inside[db.At.Name]}
+	dump.Entry.Limit = db.Limit
+	return json.NewEncoder(to).Encode(dump)
+}
+
+func (m *memoryServer) restore(_ context.Context, from io.Reader) error {
+	var dump memoryDump
+	return errors.Join(json.NewDecoder(from).Decode(&dump), m.change(func() {
+		m.Tables.Databases, m.Inside[dump.Entry.Name] = append(m.Tables.Databases, &dump.Entry), &contents{}
+	}), m.change(func() { m.Inside[dump.Entry.Name] = dump.Inside }))
+}
+
+func (m *memoryServer) dropDatabase(_ context.Context, name string) error {
+	return m.change(func() {
+		m.Tables.Databases = slices.DeleteFunc(m.Tables.Databases, func(db *databaseEntry) bool { return db.Name == name })
+		delete(m.Inside, name)
+	})
+}
+
+func (m *memoryServer) putUser(_ context.Context, now *userEntry, to User) error {
+	return m.change(func() {
+		if now == nil {
+			m.Tables.Users = append(m.Tables.Users, &userEntry{Name: to.At.Name, Privileges: map[string][]string{}})
+		}
+		u := m.Tables.user(to.At)
+		u.Methods, u.Login, u.Comment = to.Methods, to.Login, map[bool]string{true: closedMark}[to.Closed]
+	})
+}
+
+func (m *memoryServer) dropUser(_ context.Context, at address) error {
+	return m.change(func() {
+		m.Tables.Users = slices.DeleteFunc(m.Tables.Users, func(u *userEntry) bool { return u.Name == at.Name })
+	})
+}
+
+func (m *memoryServer) grant(_ context.Context, user address, database string, granted []string) error {
+	return m.change(func() { m.Tables.user(user).Privileges[groupOf(database, granted[0])] = []string{"member"} })
+}
+
+func (m *memoryServer) revoke(_ context.Context, user address, database string, revoked []string) error {
+	return m.change(func() { delete(m.Tables.user(user).Privileges, groupOf(database, revoked[0])) })
+}
+
+// drawServer gives the bench a server with a database and a user from before.
+func drawServer(b *suite.Bench) *memoryServer {
+	m := &memoryServer{h: b.World.Host, Inside: map[string]*contents{
+		"old": {Tables: rapid.IntRange(0, 1).Draw(b.T, "tables"), Extensions: rapid.SampledFrom([][]string{nil, {"citext"}}).Draw(b.T, "extensions")},
+	}}
+	m.Tables = catalog{Port: 5432, Admin: "postgres", Available: []string{"citext", "hstore"}, Databases: []*databaseEntry{{Name: "old", Owner: "postgres", Limit: -1}}}
+	m.Tables.Users = []*userEntry{{Name: "postgres"}, {
+		Name: "old", Login: rapid.Bool().Draw(b.T, "login"),
+		credentials: credentials{Methods: rapid.SampledFrom([][]method{nil, {{Hash: "md5old"}}}).Draw(b.T, "methods")},
+		Privileges:  maps.Clone(rapid.SampledFrom([]map[string][]string{{}, {"golem_read_old": {"member"}}, {"staff": {"member"}}}).Draw(b.T, "roles")),
+	}}
+	engines[postgresql] = m
+	b.T.Cleanup(func() { engines[postgresql] = postgresEngine{} })
+	suite.Programs(b.World.Host, nil)
+	b.World.Host.Exec = func(context.Context, host.Command) (host.Output, error) { // the suite's "lose" alone runs a program
+		m.Tables.Databases, m.Tables.Users = nil, m.Tables.Users[:1]
+		clear(m.Inside)
+		return host.Output{}, nil
+	}
+	return m
+}
+
+func drawHost(b *suite.Bench) func() string {
+	m := drawServer(b)
+	return func() string { return string(host.Encode(m)) }
+}
+
+// some draws which of the optional arguments a glyph has.
+func some(t *rapid.T, optional scrolls.Attrs) scrolls.Attrs {
+	a := scrolls.Attrs{"name": rapid.SampledFrom([]string{"old", "new"}).Draw(t, "name")}
+	for _, name := range slices.Sorted(maps.Keys(optional)) {
+		if rapid.Bool().Draw(t, name) {
+			a[name] = optional[name]
+		}
+	}
+	return a
+}
+
+var (
+	databaseSubject = suite.Subject{
+		Reconciler: DatabaseReconciler, InMemory: true, Host: drawHost, Lose: []string{"drop"},
+		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
+			"database": func(t *rapid.T) scrolls.Attrs {
+				return some(t, scrolls.Attrs{"owner": "old", "extensions": []any{"hstore", "citext"}, "purge": true})
+			},
+		},
+	}
+	userSubject = suite.Subject{
+		Reconciler: UserReconciler, InMemory: true, Host: drawHost, Lose: []string{"drop"},
+		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
+			"database_user": func(t *rapid.T) scrolls.Attrs {
+				return some(t, scrolls.Attrs{"password": "pw", "grants": map[string]any{"old": rapid.SampledFrom(levels).Draw(t, "level")}})
+			},
+		},
+	}
+)
+
+func TestConformance(t *testing.T) {
+	suite.Run(t, databaseSubject)
+	suite.Run(t, userSubject)
+}
+
+// failAt lets the n-th change of the host and all later ones fail while do runs. It reports whether there were so many.
+func failAt(b *suite.Bench, n int, do func() error) bool {
+	b.World.Host.Fault = func(string, string) error {
+		if n--; n <= 0 {
+			return errors.New("the host died here")
+		}
+		return nil
+	}
+	defer func() { b.World.Host.Fault = nil }()
+	return do() != nil
+}
+
+func TestAPurgeIsUndoneWhereverItAndItsUndoFail(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var m *memoryServer
+		subject := databaseSubject
+		subject.Host = func(b *suite.Bench) func() string {
+			m = drawServer(b)
+			return func() string { return string(host.Encode(m)) }
+		}
+		b := suite.New(t, subject, &DatabaseKind)
+		defer b.Close()
+		b.Declare(scrolls.Attrs{"name": "new", "purge": true})
+		made := b.Turn(nil, false)
+		b.Enact(made)
+		m.Inside["new"].Tables = rapid.IntRange(0, 2).Draw(t, "written")
+		was, purge := b.Print(), b.Turn(made.Step.After, true)
+		failAt(b, rapid.IntRange(1, 5).Draw(t, "purge fails at"), func() error {
+			_, err := DatabaseReconciler.Enact(t.Context(), b.World, b.Store, []*port.Turn{purge})
+			return err
+		})
+		failAt(b, rapid.IntRange(1, 5).Draw(t, "undo fails at"), func() error { return DatabaseReconciler.Undo(t.Context(), b.World, b.Store, purge.Step) })
+		b.Undo(purge.Step)
+		b.Same("the database is not as it was", was)
+	})
+}
+
+func TestARunDropsNothingThatItsPlanKeptOrFoundEmpty(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var m *memoryServer
+		subject := databaseSubject
+		subject.Host = func(b *suite.Bench) func() string { m = drawServer(b); return nil }
+		b := suite.New(t, subject, &DatabaseKind)
+		defer b.Close()
+		purge, atPlan := rapid.Bool().Draw(t, "purge"), 0
+		b.Declare(scrolls.Attrs{"name": "new", "purge": purge})
+		made := b.Turn(nil, false)
+		b.Enact(made)
+		if !purge {
+			atPlan = rapid.IntRange(0, 1).Draw(t, "tables at the plan")
+		}
+		m.Inside["new"].Tables = atPlan
+		planned := b.Turn(made.Step.After, true)
+		m.Inside["new"].Tables = 1 - atPlan
+		request := planned.Request
+		request.Planned, b.World.Applying = planned, true
+		b.World.Forget()
+		turn, err := DatabaseReconciler.Turn(t.Context(), b.World, request)
+		b.Must(err)
+		b.Must(DatabaseReconciler.Prepare(b.World, turn))
+		if b.Enact(turn); m.Inside["new"] == nil {
+			t.Fatalf("it was dropped: %+v", turn.Changes)
+		}
+	})
+}

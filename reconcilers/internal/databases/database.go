@@ -1,0 +1,318 @@
+package databases
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+	"golem/scrolls"
+)
+
+// createdMark is the comment on a database that golem created. It outlasts the journal's record.
+const createdMark = "Created by golem."
+
+// A Database is a database as a step finds it or leaves it. The journal holds it.
+type Database struct {
+	place
+	Exists    bool   `json:"exists,omitempty"`
+	Owner     string `json:"owner,omitempty"`
+	Encoding  string `json:"encoding,omitempty"`
+	Collation string `json:"collation,omitempty"`
+	// Extensions has only those that the glyph names or golem created, in the order of their creation.
+	Extensions []string `json:"extensions,omitempty"`
+	Limit      int      `json:"limit,omitempty"`
+	Rights     []right  `json:"rights,omitempty"`
+	// Purge allows the step that leads here to drop data.
+	Purge bool `json:"purge,omitempty"`
+	databaseNotes
+
+	marked bool // it has createdMark
+}
+
+// databaseNotes record what golem did to a database.
+type databaseNotes struct {
+	Added     []string `json:"added,omitempty"`      // extensions
+	OldOwner  string   `json:"old_owner,omitempty"`  // the owner before golem set one
+	OldRights []right  `json:"old_rights,omitempty"` // the rights that golem's owners had before they became owners
+}
+
+// databases implements single.Resource.
+type databases struct{}
+
+type (
+	databaseView   = single.View[Database]
+	databaseTarget = single.Target[Database]
+)
+
+func (databases) Name(g *scrolls.Glyph) string { return databaseAt(g.Attrs).resource() }
+
+func (databases) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
+	return needsLiveHost(w, glyphs), nil
+}
+
+// Look is never called. LookFor looks instead, since the glyph names the server.
+func (databases) Look(context.Context, *port.World, string) (Database, error) { return Database{}, nil }
+
+// LookFor observes a database. It looks inside only for extensions.
+func (databases) LookFor(ctx context.Context, w *port.World, v databaseView) (Database, error) {
+	lookAfresh(w, v.Request)
+	s, p, err := serverFor(ctx, w, databaseAt(v.Glyph.Attrs), v.Left.place)
+	now := Database{place: p}
+	if s == nil {
+		return now, err
+	}
+	db := s.database(p.At.Name)
+	if db == nil {
+		return now, nil
+	}
+	now.Exists, now.marked, now.Limit, now.Rights = true, db.Comment == createdMark, db.Limit, db.Rights
+	now.Owner, now.Encoding, now.Collation = db.Owner, db.Encoding, db.Collation
+	if named := slices.Concat(v.Left.Added, without(port.Strings(v.Glyph.Attrs, "extensions"), v.Left.Added)); len(named) > 0 {
+		inside, err := s.contentsOf(ctx, db.Name)
+		if err != nil {
+			return now, err
+		}
+		now.Extensions = among(named, inside.Extensions)
+	}
+	return now, nil
+}
+
+// Carry puts golem's notes on what is seen.
+func (databases) Carry(now, left Database) Database {
+	if now.Exists {
+		now.databaseNotes = left.databaseNotes
+	}
+	return now
+}
+
+// Compared returns the part of a database that golem changes.
+func (databases) Compared(db Database) any {
+	return []any{db.Unknown, db.Exists, db.Owner, union(db.Extensions)}
+}
+
+func (databases) Show(db Database) map[string]any {
+	if !db.Exists {
+		return nil
+	}
+	shown := map[string]any{"engine": db.At.Engine}
+	for name, value := range map[string]string{"owner": db.Owner, "encoding": db.Encoding, "collation": db.Collation} {
+		if value != "" {
+			shown[name] = value
+		}
+	}
+	if len(db.Extensions) > 0 {
+		shown["extensions"] = slices.Clone(db.Extensions)
+	}
+	return shown
+}
+
+// Want works out how a declared database is to be.
+func (databases) Want(ctx context.Context, w *port.World, v databaseView) (databaseTarget, error) {
+	a := v.Glyph.Attrs
+	s, p, err := serverFor(ctx, w, databaseAt(a), v.Left.place)
+	if err != nil {
+		return databaseTarget{}, err
+	}
+	t := databaseTarget{Effect: port.EffectWrite, SawBeyond: true}
+	if v.Now.Exists && s != nil {
+		t.To, t.Reason, err = changedDatabase(ctx, s, v)
+	} else {
+		t.To, t.Reason = newDatabase(s, a)
+	}
+	if t.To.place = (place{At: p.At, blocked: p.blocked}); s == nil {
+		t = unknownTarget(t.To, p.At, v.First(), t.Reason)
+	}
+	if v.First() && v.Now.marked {
+		t.Found = &Database{place: t.To.place}
+	}
+	if !v.Now.Exists && s != nil && DatabaseKind.Same(v.OnlyLayer(), v.Glyph) {
+		t.Reason = "it is gone; golem creates an empty one"
+	}
+	if err == nil {
+		t.Missing, err = checkOnServer(w, s, v, t.To)
+	}
+	return t, err
+}
+
+// newDatabase returns the database that a glyph creates, and describes it. s is nil if the server does not answer.
+func newDatabase(s *server, a scrolls.Attrs) (Database, string) {
+	db := Database{
+		Exists: true, Limit: -1, Owner: port.Str(a, "owner"), Encoding: port.Str(a, "encoding"), Collation: port.Str(a, "collation"),
+		Extensions: port.Strings(a, "extensions"),
+	}
+	db.Added = db.Extensions
+	facts := slices.DeleteFunc([]string{db.Encoding, db.Collation}, func(fact string) bool { return fact == "" })
+	if db.Owner != "" {
+		facts = append([]string{"owner " + host.Quoted(db.Owner)}, facts...)
+	}
+	if len(db.Extensions) > 0 {
+		facts = append(facts, "with "+port.AndList(db.Extensions))
+	}
+	if s != nil && databaseAt(a).Engine == postgresql {
+		if db.Owner != "" {
+			db.OldOwner = s.Admin
+		}
+		db.Owner = cmp.Or(db.Owner, s.Admin)
+	}
+	return db, cmp.Or(strings.Join(facts, ", "), "empty")
+}
+
+// changedDatabase returns what a glyph makes of an existing database, and describes the changes.
+func changedDatabase(ctx context.Context, s *server, v databaseView) (Database, string, error) {
+	a, now := v.Glyph.Attrs, v.Now
+	for _, setting := range [][2]string{{"encoding", now.Encoding}, {"collation", now.Collation}} {
+		attr, is := setting[0], setting[1]
+		if want := port.Str(a, attr); want != "" && !engines[now.At.Engine].sameSetting(want, is) {
+			return now, "", attrError(attr, "Database cannot change in place",
+				"the database has the %s %s, and golem never creates an existing database again. Write %s = %q, or declare a "+
+					"database with another name and move the data there", attr, is, attr, is)
+		}
+	}
+	return reshaped(ctx, s, now, port.Str(a, "owner"), port.Strings(a, "extensions"))
+}
+
+// reshaped returns a database with an owner and extensions, and describes the changes. Without an owner, it has the one from
+// before golem. Extensions that golem added, that are not named and that nothing uses are gone.
+func reshaped(ctx context.Context, s *server, now Database, owner string, extensions []string) (Database, string, error) {
+	to, facts := now, []string(nil)
+	if owner == "" {
+		to.OldOwner = ""
+		if s.user(address{Name: now.OldOwner}) != nil {
+			owner = now.OldOwner
+		}
+	} else if owner != now.Owner {
+		to.OldOwner = cmp.Or(now.OldOwner, now.Owner)
+	}
+	if owner != "" && owner != now.Owner {
+		to.handTo(owner)
+		facts = append(facts, fmt.Sprintf("owner %s → %s", host.Quoted(now.Owner), host.Quoted(owner)))
+	}
+	if surplus := without(among(now.Added, now.Extensions), extensions); len(surplus) > 0 {
+		inside, err := s.contentsOf(ctx, now.At.Name)
+		if err != nil {
+			return to, "", err
+		}
+		unused := inside.unused(surplus)
+		if len(unused) > 0 {
+			to.Extensions = without(to.Extensions, unused)
+			facts = append(facts, "drops "+port.NounNames("extension", unused))
+		}
+		if used := without(surplus, unused); len(used) > 0 {
+			facts = append(facts, "keeps "+port.NounNames("extension", used)+", in use")
+		}
+	}
+	missing := without(extensions, to.Extensions)
+	if len(missing) > 0 {
+		facts = append(facts, "adds "+port.NounNames("extension", missing))
+	}
+	to.Added = slices.Concat(among(now.Added, to.Extensions), missing)
+	to.Extensions = slices.Concat(to.Extensions, missing)
+	return to, joinFacts(facts...), nil
+}
+
+// handTo gives the database another owner. PostgreSQL merges an owner's rights into its ownership, so golem notes the
+// rights of the new owner, and returns those of the outgoing one.
+func (db *Database) handTo(owner string) {
+	of := func(role string) func(right) bool { return func(r right) bool { return r.Role == role } }
+	returns := slices.ContainsFunc(db.OldRights, of(db.Owner))
+	had := db.Rights
+	if returns {
+		db.Rights = db.OldRights
+	}
+	if slices.ContainsFunc(had, of(owner)) {
+		db.OldRights = db.Rights
+	} else if returns {
+		db.OldRights = nil
+	}
+	db.Owner = owner
+}
+
+// checkOnServer checks a database against its server, which is nil if it does not answer. An earlier step may still bring
+// what is missing.
+func checkOnServer(w *port.World, s *server, v databaseView, to Database) (missing, err error) {
+	owner := port.Str(v.Glyph.Attrs, "owner")
+	if owner != "" && (s == nil && v.First() || s != nil && s.user(address{Name: owner}) == nil) {
+		user := declared(w, userKind, to.At.sibling(owner))
+		switch {
+		case user != nil && w.Before(v.Glyph.Key, user.Key):
+			return nil, attrError("owner", "Owner comes too late", "%s is declared after this database. Move it before the database", user.Key)
+		case s != nil:
+			missing = attrError("owner", "Owner does not exist", "PostgreSQL has no user %q. Declare it as a database_user before this database", owner)
+		}
+	}
+	if s == nil {
+		return missing, nil
+	}
+	same := func(name string) bool { return engines[to.At.Engine].sameSetting(to.Encoding, name) }
+	if !v.Now.Exists && to.Encoding != "" && !slices.ContainsFunc(s.Encodings, same) {
+		return nil, attrError("encoding", "Unknown encoding", "%s has no encoding %q. Most databases use %q", engineNames[to.At.Engine], to.Encoding,
+			map[string]string{postgresql: "UTF8", mariadb: "utf8mb4"}[to.At.Engine])
+	}
+	if lacking := without(without(to.Extensions, v.Now.Extensions), s.Available); len(lacking) > 0 && missing == nil {
+		missing = attrError("extensions", "Extension is not installed", "PostgreSQL does not have %s. Declare its package before this database", port.NounNames("extension", lacking))
+	}
+	return missing, nil
+}
+
+// Enact brings a database from one state to another.
+func (databases) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Database]) error {
+	s, err := reconnect(ctx, w, c.To.At)
+	if err != nil {
+		return err
+	}
+	name := c.To.At.Name
+	now := s.database(name)
+	switch {
+	case !c.To.Exists && now == nil:
+		return nil
+	case !c.To.Exists:
+		return drop(ctx, w, store, s, c)
+	case !c.From.Exists && c.Undo:
+		return undrop(ctx, w, store, s, c)
+	case now == nil && c.From.Exists && c.Reverse:
+		return nil // somebody dropped it
+	case now == nil:
+		if err := s.createDatabase(ctx, c.To); err != nil {
+			return failed(err, "create the database %s", name)
+		}
+	case c.From.Owner != c.To.Owner && now.Owner != c.To.Owner:
+		if err := s.setOwner(ctx, now, c.To); err != nil {
+			return failed(err, "give the database %s to %s", name, c.To.Owner)
+		}
+	}
+	if err := putExtensions(ctx, s, c); err != nil {
+		return err
+	}
+	return failed(s.cover(ctx, name), "apply the grants on %s", name)
+}
+
+// putExtensions drops and creates the extensions in which two states differ.
+func putExtensions(ctx context.Context, s *server, c single.Change[Database]) error {
+	database := c.To.At.Name
+	if surplus := without(c.From.Extensions, c.To.Extensions); len(surplus) > 0 {
+		inside, err := s.contentsOf(ctx, database)
+		if err != nil {
+			return err
+		}
+		unused := inside.unused(surplus)
+		if used := without(surplus, unused); len(used) > 0 {
+			c.Step.Stays = "the database keeps " + port.NounNames("extension", used) + ", in use"
+		}
+		for _, name := range slices.Backward(among(inside.Extensions, unused)) { // newest first
+			if err := s.setExtension(ctx, database, name, false); err != nil {
+				return failed(err, "drop the extension %s", name)
+			}
+		}
+	}
+	for _, name := range without(c.To.Extensions, c.From.Extensions) {
+		if err := s.setExtension(ctx, database, name, true); err != nil {
+			return failed(err, "create the extension %s", name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,25 @@
+package databases
+
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// The hooks that this package implements.
+var (
+	_ port.Halter = reconciler[Database]{}
+	_ port.Stayer = reconciler[Database]{}
+
+	_ single.ViewLooker[Database] = databases{}
+	_ single.Carrier[Database]    = databases{}
+	_ single.Comparer[Database]   = databases{}
+	_ single.Replanner[Database]  = databases{}
+	_ single.Preparer[Database]   = databases{}
+	_ single.Adopter              = databases{}
+
+	_ single.ViewLooker[User] = users{}
+	_ single.Carrier[User]    = users{}
+	_ single.Comparer[User]   = users{}
+	_ single.Replanner[User]  = users{}
+	_ single.Adopter          = users{}
+)

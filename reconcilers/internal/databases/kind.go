@@ -1,0 +1,201 @@
+package databases
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+)
+
+// The names of the kinds, which are also the journal's sorts.
+const (
+	databaseKind = "database"
+	userKind     = "database_user"
+)
+
+// levels are the values of grants, each with more rights than the one before.
+var levels = []string{"read", "write", "all"}
+
+var (
+	engineAttr = scrolls.Attr{Name: "engine", Type: cty.String, Default: "`postgresql`", Doc: "`postgresql` or `mariadb`."}
+	portAttr   = scrolls.Attr{
+		Name: "port", Type: cty.Number, Default: "that of the only server",
+		Doc: "Which server, if the host has several. golem still connects through the server's local socket.",
+	}
+)
+
+// DatabaseKind is the kind "database".
+var DatabaseKind = port.Kind{
+	Sort: databaseKind, Serves: true, Shape: "database:NAME[:ENGINE[:PORT]]",
+	Kind: scrolls.Kind{
+		Name: databaseKind, Version: 1, LabelAttr: "name", Divided: true,
+		Doc: "A database on the host's PostgreSQL or MariaDB server. Put it after the server's package and after its owner. " +
+			"When you remove the glyph from the scroll, golem drops a database that it created and that is empty. One that holds " +
+			"anything stays with its owner, and the plan names it. A database that existed before golem is never dropped; it gets " +
+			"its original owner again.",
+		Attrs: []scrolls.Attr{
+			{Name: "name", Type: cty.String, Doc: "The database's name. Defaults to the label."},
+			engineAttr,
+			{Name: "owner", Type: cty.String, Default: "`postgres` for a new one", Doc: "PostgreSQL only: the user that owns it. With a new owner, existing tables keep theirs."},
+			{Name: "encoding", Type: cty.String, Default: "the server's", Doc: "The character set, like `UTF8` or `utf8mb4`. It cannot change later."},
+			{Name: "collation", Type: cty.String, Default: "the server's", Doc: "How text is ordered, like `en_US.UTF-8` or `utf8mb4_unicode_ci`. It cannot change later."},
+			{Name: "extensions", Type: cty.List(cty.String), Doc: "PostgreSQL only: extensions to create, in this order. golem drops only those that it created and that nothing uses."},
+			portAttr,
+			{
+				Name: "purge", Type: cty.Bool, Default: "`false`",
+				Doc: "Whether golem also drops a database with data, if it created it. It saves a dump to the backups first. Apply this before you remove the glyph.",
+			},
+		},
+		Identity:  func(a scrolls.Attrs) []string { return databaseAt(a).identity() },
+		Check:     checkDatabase,
+		Canonical: canonical,
+	},
+}
+
+// UserKind is the kind "database_user".
+var UserKind = port.Kind{
+	Sort: userKind, Serves: true, Shape: "database_user:NAME[:ENGINE[:PORT][:@HOST]]",
+	Kind: scrolls.Kind{
+		Name: userKind, Version: 1, LabelAttr: "name", Divided: true,
+		Doc: "A user that can log in to the host's PostgreSQL or MariaDB server. Put it after the server's package. When you remove " +
+			"the glyph from the scroll, golem revokes only the grants that it gave. A user that existed before golem gets its " +
+			"original password again. golem drops a user that it created. If that user owns something, or has rights from somebody " +
+			"else, it stays, and cannot log in until you declare it again.",
+		Attrs: []scrolls.Attr{
+			{Name: "name", Type: cty.String, Doc: "The user's name. Defaults to the label."},
+			engineAttr,
+			{
+				Name: "password", Type: cty.String, Secret: true,
+				Doc: "The password, or the server's hash of it. Without one, a new user can log in only from the local account of the same name, and an existing user keeps its password.",
+			},
+			{Name: "host", Type: cty.String, Default: "`localhost`", Doc: "MariaDB only: where the user connects from, like `10.0.0.%`."},
+			portAttr,
+			{Name: "grants", Type: cty.Map(cty.String), Doc: "`read`, `write` or `all`, by database. A grant also covers tables that are created later."},
+		},
+		Identity:  func(a scrolls.Attrs) []string { return userAt(a).identity() },
+		Check:     checkUser,
+		Canonical: canonical,
+	},
+}
+
+type problems []scrolls.Problem
+
+func (p *problems) add(attr, summary, format string, args ...any) {
+	*p = append(*p, scrolls.Problem{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)})
+}
+
+// checkServer checks the arguments that choose the server, and returns the engine.
+func (p *problems) checkServer(a scrolls.Attrs) string {
+	at := databaseAt(a)
+	if engineNames[at.Engine] == "" || a["engine"] == "" {
+		p.add("engine", "Unknown engine", "%q is neither \"postgresql\" nor \"mariadb\".", port.Str(a, "engine"))
+	}
+	if a["port"] != nil && (at.Port < 1 || at.Port > 65535) {
+		p.add("port", "Not a port", "Write a whole number from 1 to 65535.")
+	}
+	return at.Engine
+}
+
+// The longest names. PostgreSQL would shorten a longer one silently.
+const (
+	maxPostgreSQLName  = 63 // bytes
+	maxMariaDBDatabase = 64 // characters
+	maxMariaDBUser     = 80
+)
+
+// checkName checks a name for an engine. limit is MariaDB's.
+func (p *problems) checkName(attr, engine, name string, limit int) {
+	const summary = "Not a name"
+	switch {
+	case name == "" || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
+		p.add(attr, summary, "%q must be one line of text, and not empty.", name)
+	case engine == postgresql && len(name) > maxPostgreSQLName:
+		p.add(attr, summary, "%q has %d bytes, and PostgreSQL allows %d.", name, len(name), maxPostgreSQLName)
+	case engine == mariadb && utf8.RuneCountInString(name) > limit:
+		p.add(attr, summary, "%q is too long: MariaDB allows %d characters.", name, limit)
+	case engine == mariadb && (strings.HasSuffix(name, " ") || strings.ContainsFunc(name, func(r rune) bool { return r > 0xffff })):
+		p.add(attr, summary, "MariaDB cannot store %q: a name has no emoji, and no space at its end.", name)
+	}
+}
+
+var settingForm = pattern.Of(`^[A-Za-z0-9][A-Za-z0-9_.@-]*$`)
+
+func checkDatabase(a scrolls.Attrs) []scrolls.Problem {
+	var p problems
+	engine := p.checkServer(a)
+	p.checkName("name", engine, port.Str(a, "name"), maxMariaDBDatabase)
+	if owner, ok := a["owner"].(string); ok && engine == mariadb {
+		p.add("owner", "Argument without effect", "A MariaDB database has no owner. Write grants = { %q = \"all\" } in its database_user.", port.Str(a, "name"))
+	} else if ok {
+		p.checkName("owner", engine, owner, 0)
+	}
+	for _, attr := range []string{"encoding", "collation"} {
+		if text, ok := a[attr].(string); ok && !settingForm().MatchString(text) {
+			p.add(attr, "Not a name", "%q is no %s: that has only letters, digits, \"_\", \"-\", \".\" and \"@\".", text, attr)
+		}
+	}
+	extensions := port.Strings(a, "extensions")
+	if len(extensions) > 0 && engine == mariadb {
+		p.add("extensions", "Argument without effect", "Only PostgreSQL has extensions. Remove the argument.")
+		return p
+	}
+	for i, name := range extensions {
+		if p.checkName("extensions", engine, name, 0); slices.Contains(extensions[:i], name) {
+			p.add("extensions", "Extension is listed twice", "Write %q once.", name)
+		}
+	}
+	return p
+}
+
+var hostForm = pattern.Of(`^[A-Za-z0-9_.%:/-]{1,255}$`)
+
+func checkUser(a scrolls.Attrs) []scrolls.Problem {
+	var p problems
+	engine, name := p.checkServer(a), port.Str(a, "name")
+	p.checkName("name", engine, name, maxMariaDBUser)
+	if engine == postgresql && (strings.HasPrefix(name, "pg_") || name == "public" || name == "none" || isGroup(name)) {
+		p.add("name", "Name is reserved", "%q is reserved for the roles of PostgreSQL or golem. Choose another name.", name)
+	}
+	if text, ok := a["host"].(string); ok && engine == postgresql {
+		p.add("host", "Argument without effect", "Only a MariaDB user has a host. For PostgreSQL, add a line to pg_hba.conf.")
+	} else if ok && !hostForm().MatchString(text) {
+		p.add("host", "Not a host", "%q is no host name, address or pattern, like \"localhost\" or \"10.0.0.%%\".", text)
+	}
+	if text, ok := a["password"].(string); ok && (text == "" || strings.ContainsRune(text, 0)) {
+		p.add("password", "Not a password", "A password is not empty, and has no NUL byte. Remove the argument for a user without one.")
+	}
+	grants := grantsOf(a)
+	for _, database := range slices.Sorted(maps.Keys(grants)) {
+		if p.checkName("grants", engine, database, maxMariaDBDatabase); !slices.Contains(levels, grants[database]) {
+			p.add("grants", "Unknown grant", "%q, for the database %q, is none of \"read\", \"write\" and \"all\".", grants[database], database)
+		}
+	}
+	return p
+}
+
+// grantsOf returns the declared level by database.
+func grantsOf(a scrolls.Attrs) map[string]string {
+	grants := map[string]string{}
+	for database, level := range port.Object(a, "grants") {
+		grants[database], _ = level.(string)
+	}
+	return grants
+}
+
+// canonical leaves out defaults.
+func canonical(a scrolls.Attrs) scrolls.Attrs {
+	c := port.Without(a)
+	maps.DeleteFunc(c, func(name string, value any) bool {
+		return name == "engine" && value == postgresql || name == "host" && value == defaultHost || name == "purge" && value == false ||
+			name == "extensions" && len(port.Strings(a, name)) == 0 || name == "grants" && len(port.Object(a, name)) == 0
+	})
+	return c
+}

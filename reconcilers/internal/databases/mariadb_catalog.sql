@@ -1,0 +1,29 @@
+-- All that golem needs to know of a server, as a mariaRow (mariadb.go) a line.
+SELECT JSON_OBJECT('server', JSON_OBJECT(
+  'port', @@port,
+  'version', CAST(SUBSTRING_INDEX(@@version, '.', 1) AS UNSIGNED) * 10000 + CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(@@version, '.', 2), '.', -1) AS UNSIGNED) * 100,
+  'admin', CURRENT_USER(),
+  'replica', JSON_EXTRACT(IF(CONCAT(@@read_only) NOT IN ('0', 'OFF') OR EXISTS (
+    SELECT 1 FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'SLAVES_RUNNING' AND VARIABLE_VALUE <> '0'), 'true', 'false'), '$')));
+SELECT JSON_OBJECT('encoding', CHARACTER_SET_NAME) FROM information_schema.CHARACTER_SETS;
+SELECT JSON_OBJECT('database', JSON_OBJECT(
+  'name', SCHEMA_NAME, 'encoding', DEFAULT_CHARACTER_SET_NAME, 'collation', DEFAULT_COLLATION_NAME, 'comment', SCHEMA_COMMENT))
+FROM information_schema.SCHEMATA;
+SELECT JSON_OBJECT('client', JSON_OBJECT('database', DB, 'user', USER))
+FROM information_schema.PROCESSLIST WHERE DB IS NOT NULL AND COMMAND <> 'Quit' AND ID <> CONNECTION_ID();
+SELECT JSON_OBJECT('account', JSON_OBJECT('user', User, 'host', Host, 'row', HEX(Priv))) FROM mysql.global_priv;
+SELECT JSON_OBJECT('grant', JSON_OBJECT('user', User, 'host', Host, 'pattern', TABLE_SCHEMA, 'privilege', PRIVILEGE_TYPE))
+FROM information_schema.SCHEMA_PRIVILEGES JOIN mysql.global_priv ON BINARY GRANTEE = CONCAT('''', User, '''@''', Host, '''');
+SELECT JSON_OBJECT('hold', JSON_OBJECT('user', User, 'host', Host, 'how', 'grants')) FROM (
+  SELECT User, Host FROM mysql.db WHERE Grant_priv = 'Y'
+  UNION SELECT User, Host FROM mysql.tables_priv
+  UNION SELECT User, Host FROM mysql.procs_priv
+  UNION SELECT User, Host FROM mysql.proxies_priv
+  UNION SELECT User, Host FROM mysql.roles_mapping) granted;
+-- Views, routines, triggers and events stop working without their definer.
+SELECT JSON_OBJECT('hold', JSON_OBJECT('user', User, 'host', Host, 'how', 'objects', 'database', CONVERT(db USING utf8mb4))) FROM (
+  SELECT BINARY db AS db, BINARY definer AS definer FROM mysql.proc
+  UNION SELECT BINARY db, BINARY definer FROM mysql.event
+  UNION SELECT BINARY TABLE_SCHEMA, BINARY DEFINER FROM information_schema.VIEWS WHERE TABLE_SCHEMA <> 'sys'
+  UNION SELECT BINARY TRIGGER_SCHEMA, BINARY DEFINER FROM information_schema.TRIGGERS) defined
+JOIN mysql.global_priv ON definer = BINARY CONCAT(User, '@', Host);

@@ -1,0 +1,271 @@
+package databases
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+	"golem/scrolls"
+)
+
+// closedMark ends the comment on a user that golem created, could not drop, and closed. It outlasts the journal's record.
+const closedMark = "Closed by golem."
+
+// A User is a database user as a step finds it or leaves it. The journal holds it.
+type User struct {
+	place
+	Exists bool `json:"exists,omitempty"`
+	credentials
+	Login  bool `json:"login,omitempty"`
+	Closed bool `json:"closed,omitempty"` // it has closedMark
+	// Grants has the user's privileges on the databases that the glyph names, or on which golem gave some.
+	Grants map[string][]string `json:"grants,omitempty"`
+	// Gaps lists the databases with objects that the user's grant does not cover.
+	Gaps []string `json:"gaps,omitempty"`
+	userNotes
+
+	holds []hold // why it may have to stay; Settle decides
+}
+
+// userNotes record what golem did to a user.
+type userNotes struct {
+	Levels map[string]string   `json:"levels,omitempty"` // as declared
+	Given  map[string][]string `json:"given,omitempty"`  // the part of Grants that is golem's
+	Old    *credentials        `json:"old,omitempty"`    // before golem set a password
+	Opened bool                `json:"opened,omitempty"` // it could not log in before
+}
+
+// users implements single.Resource.
+type users struct{}
+
+type (
+	userView   = single.View[User]
+	userTarget = single.Target[User]
+)
+
+func (users) Name(g *scrolls.Glyph) string { return userAt(g.Attrs).resource() }
+
+func (users) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
+	return needsLiveHost(w, glyphs), nil
+}
+
+// Look is never called. LookFor looks instead, since the glyph names the server.
+func (users) Look(context.Context, *port.World, string) (User, error) { return User{}, nil }
+
+// LookFor observes a user. It looks inside the PostgreSQL databases on which the user has a declared grant.
+func (users) LookFor(ctx context.Context, w *port.World, v userView) (User, error) {
+	lookAfresh(w, v.Request)
+	s, p, err := serverFor(ctx, w, userAt(v.Glyph.Attrs), v.Left.place)
+	now := User{place: p}
+	if s == nil {
+		return now, err
+	}
+	u := s.user(p.At)
+	if u == nil {
+		return now, nil
+	}
+	now.Exists, now.credentials, now.Login, now.Closed = true, u.credentials, u.Login, isClosed(u)
+	now.Grants = map[string][]string{}
+	declared := grantsOf(v.Glyph.Attrs)
+	for _, database := range union(slices.Collect(maps.Keys(declared)), slices.Collect(maps.Keys(v.Left.Given))) {
+		put(now.Grants, database, engines[p.At.Engine].held(u, database))
+		if p.At.Engine != postgresql || len(v.Set) == 0 || declared[database] == "" || now.Grants[database] == nil || s.database(database) == nil {
+			continue
+		}
+		inside, err := s.contentsOf(ctx, database)
+		if err != nil {
+			return now, err
+		}
+		if inside.Gaps {
+			now.Gaps = append(now.Gaps, database)
+		}
+	}
+	return now, nil
+}
+
+// isClosed reports whether golem closed a user, and nobody has opened it since.
+func isClosed(u *userEntry) bool { return !u.Login && strings.HasSuffix(u.Comment, closedMark) }
+
+// put sets the privileges on a database, or removes its entry if there are none.
+func put(grants map[string][]string, database string, privileges []string) {
+	if len(privileges) == 0 {
+		delete(grants, database)
+	} else {
+		grants[database] = union(privileges)
+	}
+}
+
+// Carry puts golem's notes on what is seen.
+func (users) Carry(now, left User) User {
+	if now.Exists {
+		now.userNotes = left.userNotes
+	}
+	return now
+}
+
+// Compared returns the part of a user that golem changes.
+func (users) Compared(u User) any {
+	return User{place: place{Unknown: u.Unknown}, Exists: u.Exists, credentials: credentials{Methods: u.Methods}, Login: u.Login, Closed: u.Closed, Grants: u.Grants, Gaps: u.Gaps}
+}
+
+func (users) Show(u User) map[string]any {
+	if !u.Exists {
+		return nil
+	}
+	shown := map[string]any{"engine": u.At.Engine, "login": u.Login}
+	if u.At.Host != "" {
+		shown["host"] = u.At.Host
+	}
+	if len(u.Levels) > 0 {
+		grants := map[string]any{}
+		for database, level := range u.Levels {
+			grants[database] = level
+		}
+		shown["grants"] = grants
+	}
+	return shown
+}
+
+// Want works out how a declared user is to be.
+func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, error) {
+	a := v.Glyph.Attrs
+	s, p, err := serverFor(ctx, w, userAt(a), v.Left.place)
+	if err != nil {
+		return userTarget{}, err
+	}
+	to := v.Now
+	to.place, to.Exists, to.Login, to.Closed, to.Gaps, to.Levels = place{At: p.At, blocked: p.blocked}, true, true, false, nil, grantsOf(a)
+	if s == nil {
+		return unknownTarget(to, p.At, v.First(), describeNewUser(a)), nil
+	}
+	t := userTarget{Effect: port.EffectWrite, SawBeyond: true}
+	if !v.Now.Exists || v.Now.Closed {
+		to.Old = &credentials{Methods: engines[p.At.Engine].withoutPassword()}
+	} else if !v.Now.Login {
+		to.Opened = true
+	}
+	if v.Now.Closed {
+		t.Found = &User{place: to.place}
+	}
+	if err := to.setPassword(w, s, port.Str(a, "password")); err != nil {
+		return t, err
+	}
+	if t.Missing, err = to.setGrants(w, s); err != nil {
+		return t, err
+	}
+	t.To, t.Reason = to, describeUserChange(v.Now, to)
+	if !v.Now.Exists {
+		if t.Reason = describeNewUser(a); UserKind.Same(v.OnlyLayer(), v.Glyph) {
+			t.Reason = "it is gone"
+		}
+	}
+	return t, nil
+}
+
+// setPassword gives the user a password. Without one, it has the credentials from before golem.
+func (u *User) setPassword(w *port.World, s *server, password string) error {
+	if password == "" {
+		if u.Old != nil {
+			u.credentials, u.Old = *u.Old, nil
+		}
+		return nil
+	}
+	// The salt is fixed, since a saved plan has to work out the same step again.
+	machine := port.Remember(w, "machine id", func() string { return port.ReadSmall(w.Host, "/etc/machine-id") })
+	salt := sha256.Sum256([]byte(machine + "\x00" + u.At.resource()))
+	methods, err := engines[u.At.Engine].withPassword(s.catalog, u.At, u.Methods, password, salt[:16])
+	if err != nil || slices.Equal(methods, u.Methods) {
+		return err
+	}
+	u.Old = cmp.Or(u.Old, new(u.credentials))
+	u.credentials = credentials{Methods: methods}
+	return nil
+}
+
+// setGrants replaces the privileges that golem gave with those that the user's levels need. An earlier step may still
+// create a missing database.
+func (u *User) setGrants(w *port.World, s *server) (missing, err error) {
+	entry := cmp.Or(s.user(u.At), &userEntry{})
+	u.revokeGiven()
+	for _, database := range slices.Sorted(maps.Keys(u.Levels)) {
+		if entry.NoInherit {
+			return nil, attrError("grants", "User inherits no grants", "golem grants through roles, and this user has NOINHERIT. Run ALTER ROLE %s INHERIT, or remove grants", quoteName(u.At.Name))
+		}
+		if s.database(database) == nil && declared(w, databaseKind, u.At.sibling(database)) == nil {
+			missing = attrError("grants", "Database does not exist", "%s has no database %q, and no scroll declares it. Declare it as a database", engineNames[u.At.Engine], database)
+		}
+		others := u.Grants[database]
+		needed := engines[u.At.Engine].needed(s.catalog, entry, database, u.Levels[database], others)
+		put(u.Given, database, without(needed, others))
+		put(u.Grants, database, slices.Concat(others, needed))
+	}
+	return missing, nil
+}
+
+// revokeGiven removes the privileges that golem gave.
+func (u *User) revokeGiven() {
+	others := map[string][]string{}
+	for database, privileges := range u.Grants {
+		put(others, database, without(privileges, u.Given[database]))
+	}
+	u.Grants, u.Given = others, map[string][]string{}
+}
+
+// describeNewUser tells what a glyph gives a new user.
+func describeNewUser(a scrolls.Attrs) string {
+	login := "with a password"
+	if a["password"] == nil {
+		login = "without a password"
+	}
+	var grants []string
+	levels := grantsOf(a)
+	for _, database := range slices.Sorted(maps.Keys(levels)) {
+		grants = append(grants, levels[database]+" on "+host.Quoted(database))
+	}
+	return joinFacts(login, strings.Join(grants, ", "))
+}
+
+// describeUserChange tells what changes of an existing user.
+func describeUserChange(now, to User) string {
+	var facts []string
+	switch {
+	case now.Closed && to.Login:
+		facts = append(facts, "golem closed it, and opens it again")
+	case !now.Login && to.Login:
+		facts = append(facts, "it can log in")
+	case now.Login && !to.Login:
+		facts = append(facts, "it can no longer log in")
+	}
+	switch {
+	case slices.Equal(now.Methods, to.Methods):
+	case to.Old != nil:
+		facts = append(facts, "sets the password")
+	case slices.ContainsFunc(to.Methods, func(m method) bool { return m.Hash != "" }):
+		facts = append(facts, "restores the original password")
+	default:
+		facts = append(facts, "removes the password")
+	}
+	for _, database := range union(slices.Collect(maps.Keys(now.Grants)), slices.Collect(maps.Keys(to.Grants))) {
+		was, is, name := now.Levels[database], to.Levels[database], host.Quoted(database)
+		switch {
+		case slices.Equal(now.Grants[database], to.Grants[database]):
+			if slices.Contains(now.Gaps, database) {
+				facts = append(facts, fmt.Sprintf("%s does not cover all of %s", is, name))
+			}
+		case is == "":
+			facts = append(facts, fmt.Sprintf("revokes %s on %s", was, name))
+		case was == "" || was == is:
+			facts = append(facts, fmt.Sprintf("grants %s on %s", is, name))
+		default:
+			facts = append(facts, fmt.Sprintf("%s → %s on %s", was, is, name))
+		}
+	}
+	return joinFacts(facts...)
+}

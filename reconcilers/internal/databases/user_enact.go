@@ -1,0 +1,107 @@
+package databases
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// Enact brings a user from one state to another. It changes only the parts in which the two differ.
+func (users) Enact(ctx context.Context, w *port.World, _ port.Store, c single.Change[User]) error {
+	at := c.To.At
+	s, err := reconnect(ctx, w, at)
+	if err != nil {
+		return err
+	}
+	now := s.user(at)
+	if c.To.Exists && (now != nil || !c.From.Exists || !c.Reverse) { // a user that somebody dropped stays dropped in an undo
+		if err := putLogin(ctx, s, now, c); err != nil {
+			return failed(err, "set up the user %s", at.Name)
+		}
+		if now == nil {
+			now = &userEntry{}
+		}
+	}
+	switch err := putGrants(ctx, s, now, c); {
+	case err != nil || now == nil:
+		return err
+	case !c.To.Exists:
+		return dropOrClose(ctx, w, c)
+	case c.Reverse && c.To.Row != "":
+		return failed(s.restoreRow(ctx, at, c.To.Row), "restore the user %s", at.Name)
+	}
+	return nil
+}
+
+// putLogin creates a user, or sets its credentials and whether it can log in.
+func putLogin(ctx context.Context, s *server, now *userEntry, c single.Change[User]) error {
+	to := c.To
+	if now != nil && c.From.Exists {
+		if slices.Equal(c.From.Methods, to.Methods) {
+			if c.From.Login == to.Login {
+				return nil
+			}
+			to.Methods = now.Methods
+		}
+		if c.From.Login == to.Login {
+			to.Login, to.Closed = now.Login, isClosed(now)
+		}
+	}
+	return s.putUser(ctx, now, to)
+}
+
+// putGrants grants and revokes the privileges in which two states differ. now is nil if the user does not exist.
+func putGrants(ctx context.Context, s *server, now *userEntry, c single.Change[User]) error {
+	at := c.To.At
+	for _, database := range union(slices.Collect(maps.Keys(c.From.Grants)), slices.Collect(maps.Keys(c.To.Grants))) {
+		was, is := c.From.Grants[database], c.To.Grants[database]
+		if slices.Equal(was, is) && (!slices.Contains(c.From.Gaps, database) || slices.Contains(c.To.Gaps, database)) {
+			continue
+		}
+		if now != nil {
+			held := engines[at.Engine].held(now, database)
+			if more := without(without(is, was), held); len(more) > 0 {
+				if err := s.grant(ctx, at, database, more); err != nil {
+					return failed(err, "grant rights on %s to %s", database, at.Name)
+				}
+			}
+			if less := among(without(was, is), held); len(less) > 0 {
+				if err := s.revoke(ctx, at, database, less); err != nil {
+					return failed(err, "revoke rights on %s from %s", database, at.Name)
+				}
+			}
+		}
+		if err := s.cover(ctx, database); err != nil {
+			return failed(err, "apply the grants on %s", database)
+		}
+	}
+	return nil
+}
+
+// dropOrClose drops a user that no longer has golem's grants. It closes one that has to stay.
+func dropOrClose(ctx context.Context, w *port.World, c single.Change[User]) error {
+	at := c.To.At
+	s, err := reconnect(ctx, w, at)
+	if err != nil || s.user(at) == nil {
+		return err
+	}
+	u := s.user(at)
+	holds, err := holdsOf(ctx, s, u, 0)
+	if err != nil {
+		return err
+	}
+	if len(holds) > 0 {
+		c.Step.Stays = "the user stays, and cannot log in, because " + describeHolds(holds)
+		closed := User{place: c.To.place, Exists: true, credentials: credentials{Methods: u.Methods}, Closed: true}
+		return failed(s.putUser(ctx, u, closed), "close the user %s", at.Name)
+	}
+	for _, h := range u.Holds { // only golem's own default privileges are left
+		if err := s.cover(ctx, h.Database); err != nil {
+			return failed(err, "apply the grants on %s", h.Database)
+		}
+	}
+	return failed(s.dropUser(ctx, at), "drop the user %s", at.Name)
+}
