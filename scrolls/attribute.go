@@ -1,14 +1,10 @@
 package scrolls
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/big"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,6 +51,10 @@ func (l *loader) attribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, 
 	}
 	if secret {
 		g.Secret = append(g.Secret, attr.Name)
+	}
+	if l.o.Offline && (spec.File || spec.Folder) && typed.Type() == cty.String && l.onHost(typed.AsString()) {
+		g.open, l.missed = append(g.open, attr.Name), append(l.missed, offlineReason)
+		return
 	}
 	if spec.File && !(spec.URL && strings.Contains(typed.AsString(), "://")) {
 		l.file(g, attr, typed.AsString(), secret)
@@ -136,44 +136,21 @@ func spellable(v cty.Value) bool {
 
 // file puts a local file's hash and size in the place of its name.
 func (l *loader) file(g *Glyph, attr *hclsyntax.Attribute, name string, secret bool) {
-	path := l.abs(name)
-	l.note(path)
-	sum, size, err := hashFile(path)
+	answer, err := l.look(diskHash, name, "")
+	if err == nil && len(answer.Files) != 1 {
+		err = errors.New("the host told nothing of it")
+	}
 	if err != nil {
 		l.fail("Source cannot be read", fmt.Sprintf("%s: %s.", named(name, "The file", secret), err), attr.Expr.Range())
 		return
 	}
+	sum, size := answer.Files[0].SHA256, answer.Files[0].Size
 	l.seen.addSum("file", l.noted(name), sum)
 	g.Attrs[attr.Name] = map[string]any{"path": name, "sha256": sum, "size": json.Number(strconv.FormatInt(size, 10))}
 	if g.Files == nil {
 		g.Files = map[string]string{}
 	}
-	g.Files[attr.Name] = path
-}
-
-// hashFile hashes a regular file of any size, in little memory.
-func hashFile(path string) (sum string, size int64, err error) {
-	st, err := os.Stat(path)
-	if err != nil {
-		return "", 0, bare(err)
-	}
-	if st.IsDir() {
-		return "", 0, errors.New("it is a directory, not a file")
-	}
-	if !st.Mode().IsRegular() {
-		return "", 0, errors.New("it is not a regular file")
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return "", 0, bare(err)
-	}
-	defer f.Close()
-	hash := sha256.New()
-	buf := make([]byte, min(max(st.Size()+1, 512), 64<<10)) // most files are small; an os.File would bring a large buffer of its own
-	if size, err = io.CopyBuffer(hash, struct{ io.Reader }{f}, buf); err != nil {
-		return "", 0, err
-	}
-	return hex.EncodeToString(hash.Sum(nil)), size, nil
+	g.Files[attr.Name] = l.located(name)
 }
 
 // plain turns a value into what Attrs hold.

@@ -60,7 +60,7 @@ func (l *loader) unseal(name string, src []byte) ([]byte, error) {
 		}
 	}
 	l.note(l.o.Identity)
-	f, err := os.Open(l.o.Identity)
+	f, err := l.openIdentity()
 	if err != nil {
 		return nil, fmt.Errorf("read identity %s: %w", l.o.Identity, bare(err))
 	}
@@ -84,4 +84,12 @@ func (l *loader) unseal(name string, src []byte) ([]byte, error) {
 		return nil, fmt.Errorf("read variables %s: decrypt it: it is damaged, or cut short", name)
 	}
 	return src, nil
+}
+
+func (l *loader) openIdentity() (io.ReadCloser, error) {
+	if l.o.ReadIdentity == nil {
+		return os.Open(l.o.Identity)
+	}
+	text, err := l.o.ReadIdentity()
+	return io.NopCloser(bytes.NewReader(text)), err
 }

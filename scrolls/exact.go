@@ -71,3 +71,16 @@ func respell(value any, spell func(string) string) any {
 	}
 	return value
 }
+
+// An ExactText is a text of any bytes, which JSON has quoted as in Go.
+type ExactText string
+
+// MarshalText quotes the text.
+func (t ExactText) MarshalText() ([]byte, error) { return strconv.AppendQuote(nil, string(t)), nil }
+
+// UnmarshalText reads what MarshalText wrote.
+func (t *ExactText) UnmarshalText(quoted []byte) error {
+	text, err := strconv.Unquote(string(quoted))
+	*t = ExactText(text)
+	return err
+}

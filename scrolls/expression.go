@@ -21,8 +21,10 @@ func (l *loader) value(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Val
 		return cty.DynamicVal, false
 	}
 	l.at(expr.Range())
+	l.lookedOffline = false
 	value, diags := expr.Value(ctx)
-	if diags.HasErrors() && l.touchesOpen(expr, ctx) {
+	if diags.HasErrors() && (l.lookedOffline || l.touchesOpen(expr, ctx)) {
+		l.noteOffline(expr, cty.DynamicVal)
 		return cty.DynamicVal, true
 	}
 	for _, d := range diags {
@@ -34,6 +36,7 @@ func (l *loader) value(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Val
 	if !l.bounded(value, expr.Range()) {
 		return value, false
 	}
+	l.noteOffline(expr, value)
 	l.learnSecrets(expr, ctx, value)
 	return value, true
 }

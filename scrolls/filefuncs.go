@@ -9,10 +9,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"sort"
-	"unicode/utf8"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/zclconf/go-cty/cty"
@@ -68,40 +64,24 @@ func utf8Text(data []byte) (string, error) {
 	return string(data), nil
 }
 
-// maxFunctionFile is the largest file that a function reads into a value.
-const maxFunctionFile = 64 << 20
-
 func (l *loader) readFile(name string) ([]byte, error) {
-	path := l.abs(name)
-	l.note(path)
-	st, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("cannot read %q: %w", name, bare(err))
-	case !st.Mode().IsRegular():
-		return nil, fmt.Errorf("cannot read %q: it is not a regular file", name)
-	case st.Size() > maxFunctionFile:
-		return nil, fmt.Errorf("cannot read %q: it is larger than 64 MiB; a file's source argument takes any size", name)
-	}
-	data, err := os.ReadFile(path)
+	answer, err := l.look(diskRead, name, "")
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %q: %w", name, bare(err))
+		return nil, fmt.Errorf("cannot read %q: %w", name, err)
 	}
-	l.seen.add("file", l.noted(name), data)
-	return data, nil
+	l.seen.add("file", l.noted(name), answer.Data)
+	return answer.Data, nil
 }
 
 func (l *loader) fileExists() function.Function {
 	return funcs.Returning(cty.Bool, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
-		l.note(l.abs(name))
-		st, err := os.Stat(l.abs(name))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		answer, err := l.look(diskExists, name, "")
+		if err != nil {
 			return cty.NilVal, function.NewArgError(0, err)
 		}
-		there := err == nil && st.Mode().IsRegular()
-		l.seen.addSum("exists", l.noted(name), fmt.Sprint(there))
-		return cty.BoolVal(there), nil
+		l.seen.addSum("exists", l.noted(name), fmt.Sprint(answer.Found))
+		return cty.BoolVal(answer.Found), nil
 	})
 }
 
@@ -109,23 +89,18 @@ func (l *loader) fileExists() function.Function {
 func (l *loader) fileSet() function.Function {
 	return funcs.Returning(cty.Set(cty.String), funcs.StringParams("path", "pattern"), func(args []cty.Value) (cty.Value, error) {
 		dir, pattern := args[0].AsString(), args[1].AsString()
-		if st, err := os.Stat(l.abs(dir)); err != nil || !st.IsDir() {
+		answer, err := l.look(diskGlob, dir, pattern)
+		switch {
+		case err != nil:
+			return cty.NilVal, function.NewArgError(0, err)
+		case !answer.Found:
 			return cty.NilVal, function.NewArgErrorf(0, "%q is not a directory", dir)
-		}
-		if !doublestar.ValidatePattern(pattern) {
+		case !doublestar.ValidatePattern(pattern):
 			return cty.NilVal, function.NewArgErrorf(1, "%q is not a pattern", pattern)
 		}
-		names, err := doublestar.Glob(notedFS{os.DirFS(l.abs(dir)), l.abs(dir), l.note}, pattern, doublestar.WithFilesOnly(), doublestar.WithFailOnIOErrors())
-		if at, ok := errors.AsType[*fs.PathError](err); ok && !utf8.ValidString(at.Path) {
-			return cty.NilVal, function.NewArgErrorf(0, "the name %q is not UTF-8; rename it", at.Path)
-		}
-		if err != nil {
-			return cty.NilVal, function.NewArgError(0, bare(err))
-		}
-		sort.Strings(names)
-		values := make([]cty.Value, len(names))
-		for i, name := range names {
-			values[i] = cty.StringVal(name)
+		names, values := make([]string, len(answer.Files)), make([]cty.Value, len(answer.Files))
+		for i, f := range answer.Files {
+			names[i], values[i] = string(f.Name), cty.StringVal(string(f.Name))
 		}
 		l.seen.add("files", l.noted(dir)+" "+pattern, fmt.Append(nil, names))
 		if len(values) == 0 {

@@ -89,15 +89,20 @@ func (l *loader) hostFile() (Policy, HostSettings, error) {
 	if l.o.HostPolicy == "" {
 		return BuiltinPolicy, settings, nil
 	}
-	l.note(filepath.Dir(l.o.HostPolicy))
-	l.note(l.o.HostPolicy)
-	src, err := readSource("host policy", l.o.HostPolicy)
-	if errors.Is(err, fs.ErrNotExist) && !leadsNowhere(l.o.HostPolicy) {
-		return BuiltinPolicy, settings, nil
+	q := DiskQuery{Op: DiskPolicy, Path: ExactText(l.o.HostPolicy)}
+	look := l.o.HostDisk
+	if look == nil {
+		look = func(q DiskQuery) (DiskAnswer, error) { return q.answer(l.note) }
 	}
+	answer, err := look(q)
+	if err != nil || !answer.Found {
+		return BuiltinPolicy, settings, err
+	}
+	src, err := textOf("host policy", l.o.HostPolicy, answer.Data)
 	if err != nil {
 		return Policy{}, settings, err
 	}
+	src = unixLines(src)
 	file, diags := parseFile(src, l.o.HostPolicy)
 	l.s.Files[l.o.HostPolicy] = file
 	l.diags = append(l.diags, diags...)

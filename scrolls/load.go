@@ -27,6 +27,14 @@ type Options struct {
 	Read func(g *Glyph) (map[string]string, error)
 	// Facts are the attributes of the host object, as plain values.
 	Facts map[string]any
+	// Inventory is the language's `hosts`, and Member its entry for this host. Both may be nil.
+	Inventory *Inventory
+	Member    *Member
+	// HostDisk, where set, looks at another host's files: HostPolicy, and those that the scroll names by absolute paths.
+	HostDisk func(DiskQuery) (DiskAnswer, error)
+	// Offline loads the scroll for another host, without a connection. Its Facts and files are open then, as data is
+	// without Read, and so are the secrets that nobody gave.
+	Offline bool
 	// Environ is searched for GOLEM_VAR_x.
 	Environ  []string
 	VarFiles []string
@@ -34,7 +42,9 @@ type Options struct {
 	Piped func(name string) ([]byte, error)
 	// Identity is a file with the keys that open encrypted files of variables; "" for none.
 	Identity string
-	Vars     []string // name=value
+	// ReadIdentity, where set, returns the bytes of that file.
+	ReadIdentity func() ([]byte, error)
+	Vars         []string // name=value
 	// Name overrides the scroll's own name.
 	Name string
 	// HostPolicy is a file with the host's own policy; it need not exist.
@@ -72,6 +82,11 @@ type loader struct {
 	missed []string
 	openAt map[string]bool
 	unsure int
+	// offline has the expressions that are open for Options.Offline, and lookedOffline says that the current one asked for
+	// a file of the host. sealed says that an encrypted file of variables stays closed.
+	offline       map[hcl.Range]bool
+	lookedOffline bool
+	sealed        bool
 	// secrets are the sensitive values that expressions have used, and learned the references that were searched for them.
 	secrets mask.Index
 	learned map[reading]bool
@@ -157,9 +172,12 @@ func LoadText(text string, o Options) (*Scroll, error) {
 func newLoader(o Options) *loader {
 	l := &loader{
 		o: o, s: &Scroll{Files: map[string]*hcl.File{}, Policies: map[string]Policy{}},
-		facts: ctyOf(o.Facts), bodies: map[string]*hclsyntax.Body{}, places: map[string][]place{}, around: map[string]string{},
+		facts: hostValue(o), bodies: map[string]*hclsyntax.Body{}, places: map[string][]place{}, around: map[string]string{},
 		data: indexData(o.Data), unread: map[string]string{}, openAt: map[string]bool{},
 		may: cmp.Or(o.may, usual), learned: map[reading]bool{}, public: map[string]bool{},
+	}
+	if o.Offline {
+		l.unread["host"], l.offline = offlineReason, map[hcl.Range]bool{}
 	}
 	index := func(kinds []Kind) map[string]*kindInfo {
 		all := map[string]*kindInfo{}
@@ -276,7 +294,11 @@ func top(root *hclsyntax.Body) hcl.Range {
 	return hcl.Range{Filename: root.SrcRange.Filename, Start: hcl.InitialPos, End: hcl.InitialPos}
 }
 
-// fail notes a mistake.
+// fail notes a mistake. A value that only the host could tell has none.
 func (l *loader) fail(summary, detail string, at hcl.Range) {
+	if l.offline[at] {
+		l.missed = append(l.missed, offlineReason)
+		return
+	}
 	l.diags = append(l.diags, &hcl.Diagnostic{Severity: hcl.DiagError, Summary: summary, Detail: detail, Subject: &at})
 }

@@ -42,7 +42,7 @@ func (l *loader) newScope(above *scope, dir, shown, path string, body *hclsyntax
 		functions = above.root().ctx.Functions
 	}
 	s.ctx = &hcl.EvalContext{Functions: functions, Variables: map[string]cty.Value{
-		"host": l.facts, "path": cty.ObjectVal(map[string]cty.Value{
+		"host": l.facts, "hosts": l.o.Inventory.hosts(), "path": cty.ObjectVal(map[string]cty.Value{
 			"module": cty.StringVal("."), "root": cty.StringVal(s.toRoot()),
 		}),
 	}}

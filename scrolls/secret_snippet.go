@@ -114,7 +114,7 @@ func spellsOut(expr hclsyntax.Expression) bool {
 }
 
 // references are the words with which a reference begins.
-var references = []string{"var", "local", "each", "scroll", "host", "path"}
+var references = []string{"var", "local", "each", "scroll", "host", "hosts", "path"}
 
 // bareSecret says whether an unknown name is really a sensitive value whose quotes were
 // forgotten. The message must not repeat it then.

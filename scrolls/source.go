@@ -208,6 +208,12 @@ func notUTF8(src []byte, name string) (at hcl.Range, found bool) {
 	return hcl.Range{}, false
 }
 
+// CheckPath returns the error that Load would, if there is no scroll at a path.
+func CheckPath(path string) error {
+	_, _, err := (&loader{s: &Scroll{}}).find(path)
+	return err
+}
+
 // find lists the files of a scroll and its variable files.
 func (l *loader) find(path string) (files, vars []string, err error) {
 	abs, err := Abs(path)
@@ -233,6 +239,11 @@ func (l *loader) find(path string) (files, vars []string, err error) {
 	if err == nil && !st.IsDir() {
 		files = []string{path}
 	}
+	if inv := l.o.Inventory; err == nil && inv != nil && st.IsDir() {
+		if files = slices.DeleteFunc(files, inv.isFile); len(files) == 0 {
+			err = fmt.Errorf("read scroll directory %s: %w", dir, ErrNoScroll)
+		}
+	}
 	return files, vars, err
 }
 
@@ -246,7 +257,7 @@ func sources(at, dir string, whole bool) (files, vars []string, err error) {
 	for _, entry := range entries {
 		name := entry.Name()
 		switch {
-		case strings.HasPrefix(name, "."):
+		case strings.HasPrefix(name, "."), name == InventoryFile:
 		case strings.HasSuffix(name, ".auto.vars.hcl"):
 			vars = append(vars, filepath.Join(dir, name))
 		case whole && strings.HasSuffix(name, ".hcl"):

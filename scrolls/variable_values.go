@@ -22,6 +22,8 @@ type given struct {
 	at    hcl.Range // where the input is named
 	text  string    // as spelled, where expr is nil
 	from  string    // for messages: "--var", a file's name
+	// unusable says why an inventory's value cannot be used; "" if it can.
+	unusable string
 }
 
 // constant evaluates what a file says a variable is: values, and nothing that refers to others.
@@ -79,8 +81,16 @@ func (l *loader) givens(known map[string]*variable, autoFiles []string) (map[str
 			values[name] = &given{text: text, from: prefix + name}
 		}
 	}
-	for _, file := range slices.Concat(autoFiles, l.o.VarFiles) {
-		if err := l.varFile(file, known, values); err != nil {
+	for _, file := range autoFiles {
+		if err := l.varFile(file, known, values, false); err != nil {
+			return nil, err
+		}
+	}
+	if err := l.memberVariables(known, values); err != nil {
+		return nil, err
+	}
+	for _, file := range l.o.VarFiles {
+		if err := l.varFile(file, known, values, false); err != nil {
 			return nil, err
 		}
 	}
@@ -97,14 +107,23 @@ func (l *loader) givens(known map[string]*variable, autoFiles []string) (map[str
 	return values, nil
 }
 
-// varFile reads a file of name = value lines.
-func (l *loader) varFile(name string, known map[string]*variable, values map[string]*given) error {
+// anySecret reports whether one of the variables is sensitive.
+func anySecret(known map[string]*variable) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(known)), func(v *variable) bool { return v.secret })
+}
+
+// varFile reads a file of name = value lines. One that several scrolls share may name variables that this one lacks.
+func (l *loader) varFile(name string, known map[string]*variable, values map[string]*given, shared bool) error {
 	src, sealed, err := l.readVariables(name)
+	if sealed && l.o.Offline && l.o.Identity == "" {
+		l.sealed = true
+		return nil
+	}
 	if err != nil {
 		return err
 	}
 	file, diags := parseFile(src, name)
-	if !sealed && !slices.ContainsFunc(slices.Collect(maps.Values(known)), func(v *variable) bool { return v.secret }) {
+	if !sealed && !shared && !anySecret(known) {
 		l.s.Files[name] = file // a snippet would show the value beside a misspelled name
 	} else {
 		for _, d := range diags { // the parser quotes what it stumbles over
@@ -120,6 +139,9 @@ func (l *loader) varFile(name string, known map[string]*variable, values map[str
 	l.noBlocks(body, "A file of variables holds name = value, and nothing else.")
 	for _, variable := range sortedAttrs(body) {
 		attr := body.Attributes[variable]
+		if known[variable] == nil && shared {
+			continue
+		}
 		if known[variable] == nil {
 			l.fail("Undeclared variable", fmt.Sprintf("The scroll declares no variable %q.%s", variable, didYouMean(variable, slices.Collect(maps.Keys(known)))), attr.NameRange)
 			continue

@@ -208,7 +208,7 @@ func (v *variable) mismatch(value cty.Value, g *given, err error) string {
 	switch {
 	case v.secret || value.ContainsMarked():
 		return ": its sensitive value is not of that type"
-	case g != nil && g.expr == nil && v.literal:
+	case g != nil && g.expr == nil && g.value == cty.NilVal && v.literal:
 		return fmt.Sprintf("; %s, from %s, is given", brief(g.text), g.from)
 	case !complex(v.typ) || !complex(value.Type()):
 		return fmt.Sprintf("; %s is given", whatIs(value))
@@ -223,6 +223,11 @@ func (l *loader) found(v *variable, g *given) (value cty.Value, place hcl.Range,
 	place = v.block.DefRange()
 	attr := v.block.Body.Attributes["default"]
 	switch {
+	case g != nil && g.unusable != "":
+		l.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s: %s", v.name, g.from, g.unusable), place)
+		return value, place, false
+	case g != nil && g.value != cty.NilVal && g.expr == nil:
+		return g.value, place, true
 	case g != nil && g.value != cty.NilVal:
 		return g.value, g.expr.Range(), g.value != cty.DynamicVal
 	case g != nil && g.expr != nil:
@@ -238,6 +243,9 @@ func (l *loader) found(v *variable, g *given) (value cty.Value, place hcl.Range,
 	if v.call != nil {
 		l.missingInput(v)
 		return value, place, false
+	}
+	if l.o.Offline && (v.secret || l.sealed) {
+		return value, place, false // it stays open
 	}
 	detail := fmt.Sprintf("The variable %q has no default. Give it with --var %s=…, in a --var-file, or as GOLEM_VAR_%s.", v.name, v.name, v.name)
 	if slices.ContainsFunc(l.o.Environ, func(entry string) bool { return strings.HasPrefix(entry, "TF_VAR_"+v.name+"=") }) {

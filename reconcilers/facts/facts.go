@@ -4,6 +4,7 @@ package facts
 import (
 	"bufio"
 	"bytes"
+	"net"
 	"os"
 	"runtime"
 	"strings"
@@ -17,9 +18,12 @@ import (
 // Of returns the facts of a host. Those of a file tree are what its files tell; the kernel, the processors and
 // the memory are always the machine's.
 func Of(h *host.Host) map[string]any {
-	release := osRelease(h)
+	release, name := osRelease(h), Hostname(h)
 	return map[string]any{
-		"hostname": Hostname(h),
+		"hostname":  name,
+		"name":      name, // an inventory may know it by another one, and give it groups
+		"groups":    []any{},
+		"addresses": addresses(h),
 		"os": map[string]any{
 			"id": release["ID"], "version_id": release["VERSION_ID"], "codename": release["VERSION_CODENAME"],
 		},
@@ -30,6 +34,34 @@ func Of(h *host.Host) map[string]any {
 		"init":         h.InitName(),
 		"container":    container(h),
 	}
+}
+
+// Blank returns the facts with their names and types, for a host that nobody can ask.
+func Blank() map[string]any {
+	return map[string]any{
+		"hostname": "", "name": "", "groups": []any{}, "addresses": []any{}, "os": map[string]any{"id": "", "version_id": "", "codename": ""},
+		"arch": "", "kernel": "", "cpus": 0, "memory_bytes": int64(0), "init": "", "container": "",
+	}
+}
+
+// addresses returns the IP addresses at which others may reach the running system: IPv4 first, each kind in the
+// order of the interfaces. A file tree has none.
+func addresses(h *host.Host) []any {
+	v4, v6 := []any{}, []any{}
+	if !h.Booted {
+		return v4
+	}
+	all, _ := net.InterfaceAddrs() // a sandbox without netlink has none to show
+	for _, addr := range all {
+		switch network, ok := addr.(*net.IPNet); {
+		case !ok || !network.IP.IsGlobalUnicast():
+		case network.IP.To4() != nil:
+			v4 = append(v4, network.IP.String())
+		default:
+			v6 = append(v6, network.IP.String())
+		}
+	}
+	return append(v4, v6...)
 }
 
 // Hostname returns the name of the running system, or what the /etc/hostname of a file tree says.

@@ -1,0 +1,122 @@
+package scrolls
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+)
+
+// An ansibleGroup is one member of what ansible-inventory --list prints. That of the name "_meta" has the variables.
+type ansibleGroup struct {
+	Hosts    []any                     `json:"hosts"`
+	Children []string                  `json:"children"`
+	HostVars map[string]map[string]any `json:"hostvars"`
+}
+
+// AnsibleInventory makes an inventory of what ansible-inventory --list printed for a path.
+func AnsibleInventory(path string, list []byte) (*Inventory, error) {
+	var groups map[string]ansibleGroup
+	dec := json.NewDecoder(bytes.NewReader(list))
+	dec.UseNumber()
+	if err := dec.Decode(&groups); err != nil {
+		return nil, fmt.Errorf("read inventory %s: ansible-inventory printed no list of hosts: %w", path, err)
+	}
+	vars := groups["_meta"].HostVars
+	delete(groups, "_meta")
+	inv := &Inventory{Path: path, Digest: fmt.Sprintf("%x", sha256.Sum256(list))}
+	members, seen := map[string]*Member{}, map[string]bool{}
+	var walk func(group string, above []string)
+	walk = func(group string, above []string) {
+		if slices.Contains(above, group) {
+			return
+		}
+		if seen[group] = true; group != "all" && group != "ungrouped" {
+			above = append(slices.Clone(above), group)
+			inv.Groups = append(inv.Groups, group)
+		}
+		for _, host := range groups[group].Hosts {
+			name := fmt.Sprint(ansibleValue(host))
+			if members[name] == nil {
+				members[name] = ansibleMember(path, name, vars[name])
+				inv.Hosts = append(inv.Hosts, members[name])
+			}
+			m := members[name]
+			m.Groups = append(m.Groups, slices.DeleteFunc(slices.Clone(above), func(g string) bool { return slices.Contains(m.Groups, g) })...)
+		}
+		for _, child := range groups[group].Children {
+			if child != "all" && child != group {
+				walk(child, above)
+			}
+		}
+	}
+	for _, group := range append([]string{"all"}, slices.Sorted(maps.Keys(groups))...) {
+		if !seen[group] {
+			walk(group, nil)
+		}
+	}
+	inv.Groups = slices.Compact(slices.Sorted(slices.Values(inv.Groups)))
+	return inv, nil
+}
+
+// ansibleMember makes a host of its variables. Those of Ansible itself are none of a scroll: they may hold its passwords.
+func ansibleMember(path, name string, vars map[string]any) *Member {
+	setting := func(names ...string) string {
+		for _, name := range names {
+			if value := vars["ansible_"+name]; value != nil {
+				return fmt.Sprint(ansibleValue(value))
+			}
+		}
+		return ""
+	}
+	host, user, port := cmp.Or(setting("host", "ssh_host"), name), setting("user", "ssh_user"), setting("port", "ssh_port")
+	m := &Member{Name: name, Address: host, Sudo: slices.Contains([]string{"true", "yes", "on", "y", "t", "1"}, strings.ToLower(setting("become")))}
+	switch {
+	case port != "":
+		host = net.JoinHostPort(host, port)
+	case strings.Contains(host, ":"):
+		host = "[" + host + "]"
+	}
+	if user != "" {
+		host = user + "@" + host
+	}
+	if host != name {
+		m.Address = "ssh://" + host
+	}
+	values := map[string]*given{}
+	for name, value := range vars {
+		if strings.HasPrefix(name, "ansible_") {
+			continue
+		}
+		value = ansibleValue(value)
+		values[name] = &given{value: ctyOf(value), from: path}
+		if !AllTexts(value, func(text string) bool { return text != "__ansible_vault" }) {
+			values[name].unusable = "ansible-vault encrypted it. Give it with --var-file instead, which takes a pipe and files that age encrypted."
+		}
+	}
+	m.vars = []varSource{{values: values}}
+	return m
+}
+
+// ansibleValue unwraps the texts that Ansible marks as no templates.
+func ansibleValue(value any) any {
+	switch v := value.(type) {
+	case []any:
+		for i := range v {
+			v[i] = ansibleValue(v[i])
+		}
+	case map[string]any:
+		if text, ok := v["__ansible_unsafe"]; ok && len(v) == 1 {
+			return text
+		}
+		for name := range v {
+			v[name] = ansibleValue(v[name])
+		}
+	}
+	return value
+}

@@ -1,0 +1,327 @@
+package scrolls
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
+
+	"golem/scrolls/pattern"
+)
+
+// InventoryFile is the name of the usual inventory. A file of this name is no part of a scroll.
+const InventoryFile = "golem.hosts.hcl"
+
+// An Inventory lists hosts by name, with their groups and variables.
+type Inventory struct {
+	Path   string    // as the user named it
+	Digest string    // over its text, and the files that its expressions read
+	Hosts  []*Member // in the order written
+	Groups []string  // all that are declared or have a host, sorted
+
+	file  *hcl.File // nil if another program read the inventory
+	once  sync.Once
+	value cty.Value
+}
+
+// A Member is one host of an inventory.
+type Member struct {
+	Name    string
+	Address string
+	Groups  []string
+	Sudo    bool
+	// Scrolls has the path of the host's own scroll, or else those of its groups.
+	Scrolls []string
+
+	vars []varSource // later ones win
+}
+
+// A varSource has the variables of one group or host. Its files win over its values.
+type varSource struct {
+	values map[string]*given
+	files  []string
+}
+
+// Member returns the host of a name; nil if there is none, or no inventory.
+func (inv *Inventory) Member(name string) *Member {
+	if inv == nil {
+		return nil
+	}
+	if i := slices.IndexFunc(inv.Hosts, func(m *Member) bool { return m.Name == name }); i >= 0 {
+		return inv.Hosts[i]
+	}
+	return nil
+}
+
+// isFile reports whether a path names the inventory's own file.
+func (inv *Inventory) isFile(path string) bool {
+	if filepath.Base(path) != filepath.Base(inv.Path) {
+		return false
+	}
+	own, err1 := os.Stat(inv.Path)
+	other, err2 := os.Stat(path)
+	return err1 == nil && err2 == nil && os.SameFile(own, other)
+}
+
+func (m *Member) values() map[string]cty.Value {
+	all := map[string]cty.Value{}
+	for _, source := range m.vars {
+		for name, g := range source.values {
+			if g.unusable == "" {
+				all[name] = g.value
+			}
+		}
+	}
+	return all
+}
+
+// hosts is the language's `hosts`. It has no variable of a var_files: those may be one host's secrets.
+func (inv *Inventory) hosts() cty.Value {
+	if inv == nil {
+		return cty.EmptyObjectVal
+	}
+	inv.once.Do(func() {
+		all := map[string]cty.Value{}
+		for _, m := range inv.Hosts {
+			all[m.Name] = cty.ObjectVal(map[string]cty.Value{
+				"address": cty.StringVal(m.Address), "groups": textTuple(m.Groups), "vars": cty.ObjectVal(m.values()),
+			})
+		}
+		inv.value = cty.ObjectVal(all)
+	})
+	return inv.value
+}
+
+func textTuple(texts []string) cty.Value {
+	values := make([]cty.Value, len(texts))
+	for i, text := range texts {
+		values[i] = cty.StringVal(text)
+	}
+	return cty.TupleVal(values)
+}
+
+// memberName is what a host or group may be called. --on gives "@" and "," a meaning.
+var memberName = pattern.Of(`^[A-Za-z0-9_][A-Za-z0-9._:-]*$`)
+
+// ReadInventory reads an inventory in HCL. Its mistakes are *Diagnostics. checkAddress says why ssh could not use an address.
+func ReadInventory(path string, checkAddress func(string) error) (*Inventory, error) {
+	src, err := readSource("inventory", path)
+	if err != nil {
+		return nil, err
+	}
+	file, diags := parseFile(src, path)
+	r := &inventoryReader{
+		loader: newLoader(Options{}), inv: &Inventory{Path: path, file: file}, checkAddress: checkAddress,
+	}
+	r.s.Files[path], r.diags = file, diags
+	r.seen.add("source", "", src)
+	_, err = r.guarded(func() error {
+		if body, ok := file.Body.(*hclsyntax.Body); ok && !diags.HasErrors() {
+			r.in = r.newScope(nil, filepath.Dir(path), "", "", body)
+			r.ctx = &hcl.EvalContext{Functions: r.in.ctx.Functions}
+			r.read(body)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.inv.Digest = r.s.Digest
+	return r.inv, nil
+}
+
+// An inventoryReader evaluates an inventory. Its expressions have the functions of a scroll, and no names.
+type inventoryReader struct {
+	*loader
+	inv          *Inventory
+	checkAddress func(string) error
+}
+
+// An inventoryBlock is what a group or a host block says.
+type inventoryBlock struct {
+	at      hcl.Range
+	address string
+	groups  []string
+	scroll  string
+	sudo    *bool
+	vars    varSource
+}
+
+func (r *inventoryReader) read(body *hclsyntax.Body) {
+	const holds = `An inventory holds host "NAME" { } and group "NAME" { } blocks.`
+	for _, name := range sortedAttrs(body) {
+		r.fail("Unsupported argument", holds, body.Attributes[name].NameRange)
+	}
+	blocks := map[string]map[string]*inventoryBlock{"group": {}, "host": {}}
+	var order []string
+	for _, block := range body.Blocks {
+		known := blocks[block.Type]
+		if known == nil {
+			r.fail("Unsupported block type", holds+didYouMean(block.Type, []string{"host", "group"}), block.DefRange())
+			continue
+		}
+		name, ok := r.label(block)
+		switch {
+		case !ok:
+		case !memberName().MatchString(name):
+			r.fail("Name is not valid", `A name has letters, digits, ".", ":", "_" and "-". A user goes into the address.`, block.LabelRanges[0])
+		case known[name] != nil:
+			r.clash(block.DefRange(), known[name].at, "Duplicate "+block.Type, fmt.Sprintf("%q is declared already.", name))
+		default:
+			if known[name] = r.block(block); block.Type == "host" {
+				order = append(order, name)
+			}
+		}
+	}
+	groups := slices.Collect(maps.Keys(blocks["group"]))
+	for _, name := range order {
+		m := member(name, blocks["host"][name], blocks["group"])
+		r.inv.Hosts, groups = append(r.inv.Hosts, m), append(groups, m.Groups...)
+	}
+	r.inv.Groups = slices.Compact(slices.Sorted(slices.Values(groups)))
+}
+
+// member adds up a host's block and those of its groups. The group "all", if declared, stands before the others.
+func member(name string, own *inventoryBlock, groups map[string]*inventoryBlock) *Member {
+	m := &Member{Name: name, Address: own.address, Groups: own.groups}
+	if m.Address == "" {
+		m.Address = name
+	}
+	var all []*inventoryBlock
+	for _, group := range append([]string{"all"}, own.groups...) {
+		if groups[group] != nil {
+			all = append(all, groups[group])
+		}
+	}
+	for i, b := range append(all, own) {
+		m.vars = append(m.vars, b.vars)
+		if b.sudo != nil {
+			m.Sudo = *b.sudo
+		}
+		overrides := b == own || i > 0 && all[0] == groups["all"] && slices.Equal(m.Scrolls, []string{all[0].scroll})
+		switch {
+		case b.scroll == "":
+		case overrides:
+			m.Scrolls = []string{b.scroll}
+		case !slices.Contains(m.Scrolls, b.scroll):
+			m.Scrolls = append(m.Scrolls, b.scroll)
+		}
+	}
+	return m
+}
+
+func (r *inventoryReader) block(block *hclsyntax.Block) *inventoryBlock {
+	b := &inventoryBlock{at: block.DefRange()}
+	r.noBlocks(block.Body, "A "+block.Type+" has no blocks in it. Write vars = { name = value }.")
+	known := []string{"scroll", "sudo", "vars", "var_files"}
+	if block.Type == "host" {
+		known = append(known, "address", "groups")
+	}
+	for _, name := range sortedAttrs(block.Body) {
+		attr := block.Body.Attributes[name]
+		if !slices.Contains(known, name) {
+			r.fail("Unsupported argument", fmt.Sprintf("A %s has no argument %q.%s", block.Type, name, insteadOf(name, known)), attr.NameRange)
+		} else if value, ok := r.value(attr.Expr, r.ctx); ok && !value.IsNull() {
+			r.argument(b, attr, value)
+		}
+	}
+	return b
+}
+
+func (r *inventoryReader) argument(b *inventoryBlock, attr *hclsyntax.Attribute, value cty.Value) {
+	switch attr.Name {
+	case "address":
+		for _, b.address = range r.texts(attr, value, cty.String) {
+			if err := r.checkAddress(b.address); err != nil {
+				r.fail("Address is not valid", Sentence(err), attr.Expr.Range())
+			}
+		}
+	case "groups":
+		for _, group := range r.texts(attr, value, cty.List(cty.String)) {
+			if !memberName().MatchString(group) {
+				r.fail("Name is not valid", fmt.Sprintf(`%q is no group's name. That has letters, digits, ".", ":", "_" and "-".`, group), attr.Expr.Range())
+			} else if !slices.Contains(b.groups, group) {
+				b.groups = append(b.groups, group)
+			}
+		}
+	case "scroll":
+		for _, path := range r.texts(attr, value, cty.String) {
+			b.scroll = r.abs(path)
+		}
+	case "var_files":
+		for _, path := range r.texts(attr, value, cty.List(cty.String)) {
+			b.vars.files = append(b.vars.files, r.abs(path))
+		}
+	case "sudo":
+		b.sudo = new(r.literalBool(attr, false))
+	case "vars":
+		b.vars.values = r.vars(attr, value)
+	}
+}
+
+// texts returns the text or the texts of an argument of a type; none after a mistake.
+func (r *inventoryReader) texts(attr *hclsyntax.Attribute, value cty.Value, typ cty.Type) []string {
+	value, _ = value.UnmarkDeep()
+	typed, err := convert.Convert(value, typ)
+	if err != nil {
+		r.fail("Wrong type of value", fmt.Sprintf("%q is %s; %s is given.", attr.Name, article(typ), article(value.Type())), attr.Expr.Range())
+		return nil
+	}
+	values := []cty.Value{typed}
+	if typ != cty.String {
+		values = typed.AsValueSlice()
+	}
+	var all []string
+	for _, v := range values {
+		if v.IsNull() || strings.TrimSpace(v.AsString()) == "" {
+			r.fail("Value is empty", fmt.Sprintf("%q holds an empty text.", attr.Name), attr.Expr.Range())
+			return nil
+		}
+		all = append(all, v.AsString())
+	}
+	return all
+}
+
+func (r *inventoryReader) vars(attr *hclsyntax.Attribute, value cty.Value) map[string]*given {
+	value, marks := value.Unmark()
+	if t := value.Type(); !t.IsObjectType() && !t.IsMapType() {
+		r.fail("Wrong type of value", fmt.Sprintf(`"vars" is an object, like { workers = 4 }; %s is given.`, article(t)), attr.Expr.Range())
+		return nil
+	}
+	all := map[string]*given{}
+	for name, v := range value.AsValueMap() {
+		all[name] = &given{expr: attr.Expr, value: v.WithMarks(marks), from: r.inv.Path}
+	}
+	return all
+}
+
+// memberVariables adds what the inventory gives the host. A variable that the scroll does not declare is ignored.
+func (l *loader) memberVariables(known map[string]*variable, values map[string]*given) error {
+	if l.o.Member == nil {
+		return nil
+	}
+	if inv := l.o.Inventory; inv != nil && inv.file != nil && !anySecret(known) {
+		l.s.Files[inv.Path] = inv.file
+	}
+	for _, source := range l.o.Member.vars {
+		for name, g := range source.values {
+			if known[name] != nil {
+				values[name] = g
+			}
+		}
+		for _, file := range source.files {
+			if err := l.varFile(file, known, values, true); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
