@@ -22,6 +22,7 @@ type RevisionRow struct {
 	At          string              `json:"at"`
 	UID         int                 `json:"uid"`
 	SudoUser    string              `json:"sudo_user"`
+	Origin      *state.Origin       `json:"origin,omitempty"` // of a run that was started on another machine
 	Source      string              `json:"source"`
 	Version     string              `json:"version"`
 	Counts      map[state.Op]int    `json:"counts"`
@@ -41,8 +42,13 @@ func Revisions(all []*state.Revision, pending *state.Pending) []RevisionRow {
 }
 
 func revisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
+	var origin *state.Origin
+	if r.Run.Origin != (state.Origin{}) {
+		origin = &r.Run.Origin
+	}
 	return RevisionRow{
-		ID: fmt.Sprintf("%s@%d", r.Lineage, r.Number), Lineage: r.Lineage, Revision: r.Number, Kind: r.Kind,
+		Origin: origin,
+		ID:     fmt.Sprintf("%s@%d", r.Lineage, r.Number), Lineage: r.Lineage, Revision: r.Number, Kind: r.Kind,
 		Command: r.Run.Command, Target: r.Run.Target, Outcome: r.Outcome, At: stamp(r.At), UID: r.Run.UID, SudoUser: r.Run.SudoUser,
 		Source: valid(r.Run.Source), Version: r.Run.Version, Counts: r.Counts, Leaves: redactOutcomes(secrets, r.Leaves),
 	}
@@ -59,12 +65,24 @@ func RevisionTable(out *Printer, rows []RevisionRow) error {
 		if r.Unconfirmed {
 			ended += ", unconfirmed"
 		}
-		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.who(), Printable(r.Source)})
+		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.who(), r.from()})
 	}
 	return out.Table([]string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "FROM"}, cells, "There is no revision yet.")
 }
 
+// from names the scroll, and its commit if that is known.
+func (r RevisionRow) from() string {
+	if r.Origin == nil || r.Origin.Commit == "" {
+		return Printable(r.Source)
+	}
+	commit, dirty, _ := strings.Cut(r.Origin.Commit, "-")
+	return Printable(r.Source + " at " + strings.TrimSuffix(commit[:min(len(commit), 9)]+"-"+dirty, "-"))
+}
+
 func (r RevisionRow) who() string {
+	if r.Origin != nil {
+		return Printable(r.Origin.By)
+	}
 	if r.SudoUser != "" {
 		return Printable(r.SudoUser)
 	}
@@ -139,7 +157,10 @@ func (d *RevisionDoc) Text(out *Printer) error {
 	b := &strings.Builder{}
 	fmt.Fprintf(b, "%s  %s  %s by %s, golem %s\n", out.Bold(Printable(d.ID)), d.At, Ended(d.Outcome), d.who(), Printable(d.Version))
 	if d.Source != "" {
-		fmt.Fprintf(b, "from %s\n", Printable(d.Source))
+		fmt.Fprintf(b, "from %s\n", d.from())
+	}
+	if d.Origin != nil {
+		fmt.Fprintf(b, "run %s\n", Printable(d.Origin.Run))
 	}
 	for _, leaf := range d.Leaves {
 		if leaf.Outcome != state.Settled {

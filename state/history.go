@@ -20,13 +20,14 @@ const deadRun = `SELECT r.id FROM runs r WHERE r.id >= coalesce((SELECT max(id) 
 	ORDER BY r.id DESC LIMIT 1`
 
 const runColumns = `r.id, l.name, r.command, r.started, r.uid, r.sudo_user, r.version, r.boot_id, r.machine, r.pid,
-	r.source, r.digest, r.target`
+	r.source, r.digest, r.target, ` + originColumn
 
 // runFields are where runColumns go; the time goes through started.
 func runFields(r *Run, started *int64) []any {
 	return []any{
 		&r.ID, &r.Lineage, &r.Command, started, &r.UID, &r.SudoUser, &r.Version, &r.BootID, &r.Machine, &r.PID,
 		&r.Source, &r.Digest, &r.Target,
+		originField{&r.Origin},
 	}
 }
 

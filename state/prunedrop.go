@@ -94,6 +94,7 @@ var dropStatements = []struct{ counts, sql string }{
 	{"", "UPDATE kept SET step = NULL WHERE step " + looseSteps},
 	{"", "UPDATE kept SET run = NULL WHERE run NOT IN (SELECT id FROM runs)"},
 	{"", "DELETE FROM meta WHERE name LIKE '" + prunedMeta + "%' AND CAST(substr(name, " + fmt.Sprint(len(prunedMeta)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs)"},
+	{"", "DELETE FROM meta WHERE name LIKE '" + originMeta + "%' AND CAST(substr(name, " + fmt.Sprint(len(originMeta)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs)"},
 	{"", "DELETE FROM meta WHERE name LIKE '" + undoMeta + "%' AND CAST(substr(name, " + fmt.Sprint(len(undoMeta)+1) + ") AS INTEGER) " + looseSteps},
 }
 

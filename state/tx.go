@@ -129,6 +129,9 @@ func (tx *Tx) Begin(run *Run) error {
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		lineage, run.Command, run.Started.UnixNano(), run.UID, run.SudoUser, run.Version, run.BootID,
 		run.Machine, run.PID, run.Source, run.Digest, run.Target)
+	if err == nil {
+		err = tx.noteOrigin(run)
+	}
 	tx.j.tally = tally{run.ID, map[Op]int{}}
 	return wrap(err, "journal run")
 }

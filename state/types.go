@@ -149,6 +149,15 @@ type Run struct {
 	Source   string // the scroll's path; "" for a destroy by name
 	Digest   string // the scroll's
 	Target   int    // the revision that a rollback or a return goes back to; 0 for none
+	Origin   Origin
+}
+
+// An Origin says who started a run from another machine. It is empty for a run that was started on the host.
+type Origin struct {
+	Run    string `json:"run"`              // the id of the run, which is the same on all its hosts
+	By     string `json:"by"`               // USER@MACHINE
+	Commit string `json:"commit,omitempty"` // of the scroll, with "-dirty" if files differ from it
+	Undoes string `json:"undoes,omitempty"` // the id of the run that it rolls back
 }
 
 // GoesBack says that the run restores what an earlier one left. Its own revision is no place to go back to.
