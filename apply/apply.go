@@ -36,6 +36,8 @@ type Options struct {
 	Destroy   bool
 	// Try asks for what can be tried to be tried before the plan is shown, so that the plan has what came of it.
 	Try bool
+	// Refreshed says that the run which showed the plan has updated what it rests on, like apt's lists.
+	Refreshed bool
 	// Unattended says that nobody was there to see the plan (--auto-approve).
 	Unattended bool
 	// Approve shows the plan and asks. It is not called when there is nothing to do.
@@ -184,7 +186,7 @@ func (e *engine) observe(ctx context.Context) error {
 	defer e.progress.begin(Activity{What: "looking at the host"})()
 	w := port.NewWorld(e.Host, e.store)
 	defer w.Close()
-	if e.Saved == nil { // what was approved rests on what was known then
+	if e.Saved == nil && !e.Refreshed { // what was approved rests on what was known then
 		if err := e.refreshAll(ctx, w, snap); err != nil {
 			return err
 		}

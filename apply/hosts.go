@@ -31,6 +31,8 @@ type HostRun struct {
 	Changes  int           `json:"changes"` // made, or planned
 	Elapsed  float64       `json:"elapsed"`
 	Failures []HostFailure `json:"failures"`
+	// Unchanged says that the host had nothing to do, which a table shows in place of "done".
+	Unchanged bool `json:"-"`
 }
 
 // A HostFailure is why a host did not settle.
@@ -86,6 +88,13 @@ func ReadHostRun(file string, r io.Reader) HostRun {
 	if len(run.Failures) == 0 && run.Outcome != Settled && run.Outcome != planned {
 		run.Failures = append(run.Failures, HostFailure{Cause: whatElse(run.Outcome, said)})
 	}
+	return run
+}
+
+// HostRun sums up the report.
+func (r *Report) HostRun() HostRun {
+	run := HostRun{Failures: []HostFailure{}}
+	run.take(told{Type: r.Type, Name: r.Name, Host: r.Host, Revision: r.Revision, Outcome: r.Outcome, Elapsed: r.Elapsed, Leaves: r.Leaves})
 	return run
 }
 
@@ -164,7 +173,11 @@ func HostTable(out *plan.Printer, runs []HostRun) error {
 		if run.fine() {
 			fine++
 		}
-		rows = append(rows, []string{run.title(), scroll, plan.Ended(run.Outcome), changes, took})
+		outcome := plan.Printable(plan.Ended(run.Outcome))
+		if run.Unchanged && run.Outcome == Settled {
+			outcome = "unchanged"
+		}
+		rows = append(rows, []string{run.title(), scroll, outcome, changes, took})
 	}
 	err := out.Table([]string{"HOST", "SCROLL", "OUTCOME", "CHANGES", "TIME"}, rows, "There is no report.")
 	for _, run := range runs {

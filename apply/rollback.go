@@ -149,13 +149,8 @@ func (r revisions) before(interrupted bool) (int, error) {
 		if last.Run.Command == state.CommandRollback && last.Outcome != Settled && r.get(last.Run.Target) != nil {
 			return last.Run.Target, nil // it is not there yet
 		}
-		if at, err = r.source(at); err != nil {
+		if at, err = r.current(); err != nil {
 			return 0, err
-		}
-		for rev := r.get(at); rev != nil && rev.Run.GoesBack(); rev = r.get(at) {
-			if at, err = r.source(at - 1); err != nil {
-				return 0, err
-			}
 		}
 	}
 	for at--; at > 0; at-- {
@@ -168,6 +163,15 @@ func (r revisions) before(interrupted bool) (int, error) {
 		}
 	}
 	return 0, nil
+}
+
+// current returns the number of the revision that the present state comes from; 0 for none.
+func (r revisions) current() (int, error) {
+	at, err := r.source(r.newest())
+	for rev := r.get(at); err == nil && rev != nil && rev.Run.GoesBack(); rev = r.get(at) {
+		at, err = r.source(at - 1)
+	}
+	return at, err
 }
 
 // source follows revisions that go back to the one whose state they restored. It stops at one that restored

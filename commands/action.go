@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"slices"
 
 	"github.com/urfave/cli/v3"
 
@@ -12,6 +11,13 @@ import (
 // act makes a command's action of a method that works with the host.
 func (a *app) act(do func(*session, context.Context) error) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) (err error) {
+		if c.IsSet("on") {
+			s, err := a.openHostless(c)
+			if err != nil {
+				return err
+			}
+			return s.onHosts(ctx)
+		}
 		s, err := a.open(c)
 		if err != nil {
 			return err
@@ -21,13 +27,10 @@ func (a *app) act(do func(*session, context.Context) error) cli.ActionFunc {
 				err = closed
 			}
 		}()
-		switch {
-		case !c.IsSet("on"):
-			return do(s, ctx)
-		case !slices.Contains(onCommands, c.Name):
-			return misuse(c, "--on goes with plan, apply and destroy")
+		if a.instead != nil {
+			return a.instead(s, ctx)
 		}
-		return s.onHosts(ctx)
+		return do(s, ctx)
 	}
 }
 

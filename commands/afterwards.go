@@ -13,6 +13,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/display"
+	"golem/commands/internal/fleet"
 	"golem/plan"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
@@ -82,6 +83,9 @@ func (a *app) withFailureHook(do func(*session, context.Context) error) cli.Acti
 func (s *session) tellFailure(ctx context.Context, failed error) error {
 	if failed == nil || !s.host.Booted || !s.Bool("auto-approve") && !plan.IsSaved(s.Args().First()) ||
 		isatty.IsTerminal(s.out.Fd()) || isatty.IsTerminal(s.stdin.Fd()) {
+		return failed
+	}
+	if s.job != nil && (s.job.Watched || errors.Is(failed, fleet.ErrHeld)) {
 		return failed
 	}
 	settings, err := scrolls.ReadHostSettings(s.hostPolicy(), facts.Of(s.host))

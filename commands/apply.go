@@ -16,7 +16,8 @@ import (
 
 // runFlags are those of every command that enacts a plan.
 func runFlags() []cli.Flag {
-	return []cli.Flag{jsonFlag(), quietFlag(), briefFlag(), verboseFlag(), approveFlag(), noObserveFlag(), confirmFlag(), targetFlag(), excludeFlag()}
+	own := []cli.Flag{jsonFlag(), quietFlag(), briefFlag(), verboseFlag(), approveFlag(), noObserveFlag(), confirmFlag(), targetFlag(), excludeFlag()}
+	return append(own, rolloutFlags()...)
 }
 
 func (a *app) applyCommand() *cli.Command {
@@ -87,7 +88,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 		Journal: journal, Host: s.host, HostName: facts.Hostname(s.host), Run: s.run(g.command, g.scroll),
 		Scroll: g.wanted(), Policies: g.policies, Lineage: g.lineage, Back: g.back, Confirm: confirm,
 		NoObserve: s.Bool("no-observe"), Destroy: g.destroy, Choice: s.choice(), Unattended: s.Bool("auto-approve"),
-		Try: g.tries,
+		Try: g.tries, Refreshed: s.job != nil && s.job.Shown != nil,
 		Approve: func(p *plan.Plan) (bool, error) {
 			s.watch, s.host.Trace = nil, nil // there is something to do, and so nothing to remember
 			if g.scroll != nil {
@@ -116,6 +117,9 @@ func (s *session) enact(ctx context.Context, g goal) error {
 	heeded := events.WatchInterrupt(ctx)
 	report, err := apply.Run(ctx, o)
 	heeded()
+	if failed := s.concludeJob(events, report, err); failed != nil {
+		err = failed
+	}
 	s.report = report
 	if old := s.retain(journal, report); old != nil {
 		s.print(fmt.Errorf("drop old history: %w", old))

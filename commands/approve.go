@@ -26,7 +26,7 @@ var errNoTerminal = port.WithHint(
 // checkApproval ends a run that would have to ask, but has no terminal to do it at. The plan is shown, but no
 // journal is made, no lock taken and nothing recovered.
 func (s *session) checkApproval(ctx context.Context, events *display.Run, g goal) error {
-	if s.Bool("auto-approve") || isatty.IsTerminal(s.stdin.Fd()) {
+	if s.Bool("auto-approve") || s.canAsk() {
 		return nil
 	}
 	p, err := s.plan(ctx, g)
@@ -41,10 +41,20 @@ func (s *session) checkApproval(ctx context.Context, events *display.Run, g goal
 
 // approve shows the plan and asks. Only "yes" is a yes.
 func (s *session) approve(ctx context.Context, p *plan.Plan, events *display.Run) (bool, error) {
+	if s.inRollout() {
+		var err error
+		if s.job.Hold {
+			err = events.Plan(p)
+		}
+		if err == nil {
+			err = s.job.Approve(p)
+		}
+		return err == nil, err
+	}
 	if err := events.Plan(p); err != nil {
 		return false, err
 	}
-	if within := s.Duration("confirm-within"); within > 0 && !s.Bool("json") {
+	if within := s.Duration("confirm-within"); within > 0 && !s.Bool("json") && s.job == nil {
 		fmt.Fprintln(s.out)
 		if err := display.Sentence("You must run golem confirm within " + plan.Lasting(within) + " after it ends, or golem rolls it back.")(s.printer()); err != nil {
 			return false, err
@@ -53,12 +63,20 @@ func (s *session) approve(ctx context.Context, p *plan.Plan, events *display.Run
 	if s.Bool("auto-approve") {
 		return true, nil
 	}
-	if !isatty.IsTerminal(s.stdin.Fd()) {
+	if !s.canAsk() {
 		return false, errNoTerminal
 	}
 	yes, err := s.ask(ctx, "Apply these changes?")
 	events.Asked = true
 	return yes, err
+}
+
+// canAsk reports whether a person is there to approve a plan.
+func (a *app) canAsk() bool {
+	if a.inRollout() {
+		return a.job.CanAsk
+	}
+	return isatty.IsTerminal(a.stdin.Fd())
 }
 
 // ask asks at the terminal. Only "yes" is a yes.

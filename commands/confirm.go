@@ -20,14 +20,20 @@ func confirmFlag() cli.Flag {
 	return &cli.DurationFlag{Name: "confirm-within", Usage: "roll back unless you run golem confirm within `TIME`", HideDefault: true}
 }
 
+func (s *session) checkConfirmTime() error {
+	if within := s.Duration("confirm-within"); s.IsSet("confirm-within") && within < time.Second {
+		return misuse(s.Command, "--confirm-within %s: write a duration of at least a second, like 5m", within)
+	}
+	return nil
+}
+
 // confirming returns what --confirm-within asks for; nil if it was not given.
 func (s *session) confirming() (*apply.Confirm, error) {
 	if !s.IsSet("confirm-within") {
 		return nil, nil
 	}
-	within := s.Duration("confirm-within")
-	if within < time.Second {
-		return nil, misuse(s.Command, "--confirm-within %s: write a duration of at least a second, like 5m", within)
+	if err := s.checkConfirmTime(); err != nil {
+		return nil, err
 	}
 	if err := checks.CanRollBack(s.host); err != nil {
 		return nil, err
@@ -36,7 +42,7 @@ func (s *session) confirming() (*apply.Confirm, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find golem itself: %w", err)
 	}
-	return &apply.Confirm{Within: within, Program: program, Args: []string{"return", "--state", s.journal}}, nil
+	return &apply.Confirm{Within: s.Duration("confirm-within"), Program: program, Args: []string{"return", "--state", s.journal}}, nil
 }
 
 func (a *app) confirmCommand() *cli.Command {

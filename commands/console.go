@@ -29,6 +29,14 @@ func (s *session) console(ctx context.Context) error {
 		return err
 	}
 	o := s.loadOptions(ctx)
+	if err := s.addInventory(ctx, &o); err != nil {
+		return err
+	}
+	return s.consoleOn(ctx, path, o)
+}
+
+// consoleOn answers with the names of a scroll.
+func (s *session) consoleOn(ctx context.Context, path string, o scrolls.Options) error {
 	names, err := scrolls.OpenConsole(path, o)
 	if errors.Is(err, scrolls.ErrNoScroll) && !s.Args().Present() {
 		names, err = scrolls.OpenConsole("", o) // facts and functions are there without one

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/aymanbagabas/go-udiff"
 	"github.com/urfave/cli/v3"
@@ -24,6 +26,7 @@ func (a *app) fmtCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "check", Usage: "change nothing; exit 1 if a file is not formatted"},
 			&cli.BoolFlag{Name: "diff", Usage: "show the changes as a diff"},
+			&cli.BoolFlag{Name: "recursive", Usage: "format the directories below, too"},
 		},
 		Action: a.format,
 	}
@@ -37,7 +40,7 @@ func (a *app) format(_ context.Context, c *cli.Command) error {
 	if len(paths) == 1 && paths[0] == "-" {
 		return a.formatStream(c.Bool("check"), c.Bool("diff"))
 	}
-	files, err := scrollFiles(paths)
+	files, err := scrollFiles(paths, c.Bool("recursive"))
 	if err != nil {
 		return err
 	}
@@ -76,8 +79,8 @@ func (a *app) formatStream(check, diff bool) error {
 	return err
 }
 
-// scrollFiles lists the .hcl files that paths name. Of a directory it takes those directly in it.
-func scrollFiles(paths []string) ([]string, error) {
+// scrollFiles lists the .hcl files that paths name. Of a directory it takes those directly in it, or also those below.
+func scrollFiles(paths []string, recursive bool) ([]string, error) {
 	var files []string
 	for _, path := range paths {
 		st, err := os.Stat(path)
@@ -86,7 +89,7 @@ func scrollFiles(paths []string) ([]string, error) {
 		}
 		found := []string{path}
 		if st.IsDir() {
-			if found, err = scrolls.Files(path); err != nil {
+			if found, err = filesIn(path, recursive); err != nil {
 				return nil, err
 			}
 		}
@@ -96,6 +99,35 @@ func scrollFiles(paths []string) ([]string, error) {
 		return nil, errors.New("fmt: there is no .hcl file here")
 	}
 	return files, nil
+}
+
+// filesIn lists a directory's scroll files and its inventory. It descends neither into hidden directories nor through links.
+func filesIn(dir string, recursive bool) ([]string, error) {
+	files, err := scrolls.Files(dir)
+	if err != nil && !errors.Is(err, scrolls.ErrNoScroll) {
+		return nil, err
+	}
+	entries, listed := os.ReadDir(dir)
+	if listed != nil {
+		return nil, fmt.Errorf("read scroll directory: %w", listed)
+	}
+	for _, entry := range entries {
+		path := filepath.Join(dir, entry.Name())
+		if entry.Name() == scrolls.InventoryFile {
+			files = append(files, path)
+		} else if recursive && entry.IsDir() && !strings.HasPrefix(entry.Name(), ".") {
+			files = slices.DeleteFunc(files, func(file string) bool { return file == path }) // its name ends in .hcl
+			below, err := filesIn(path, true)
+			if err != nil && !errors.Is(err, scrolls.ErrNoScroll) {
+				return nil, err
+			}
+			files = append(files, below...)
+		}
+	}
+	if len(files) > 0 {
+		return files, nil
+	}
+	return nil, err
 }
 
 func (a *app) formatFile(file string, check, diff bool) (bool, error) {

@@ -14,6 +14,9 @@ import (
 	"golem/state"
 )
 
+// usageHint ends the hint of a mistake in the command line.
+const usageHint = " --help lists what there is"
+
 // misuse is the error for a command line that a command does not understand.
 func misuse(c *cli.Command, format string, args ...any) *port.HintedError {
 	name := c.FullName()
@@ -21,7 +24,7 @@ func misuse(c *cli.Command, format string, args ...any) *port.HintedError {
 	if name != "golem" {
 		what = strings.TrimPrefix(name, "golem ") + ": " + what
 	}
-	return port.WithHint(what, name+" --help lists what there is")
+	return port.WithHint(what, name+usageHint)
 }
 
 // elsewhere has commands of other tools, mostly terraform's, and what golem has for them.
@@ -67,7 +70,6 @@ func otherFlags() map[string]string {
 		"parallelism":         "golem applies everything in the order written",
 		"lock":                "two runs at once could lose an undo; --lock-timeout waits for the other",
 		"chdir":               "every command takes the PATH of the scroll",
-		"recursive":           "golem fmt takes many paths: golem fmt . modules/*",
 		"write":               "--check and --diff change nothing",
 		"list":                "--check and --diff change nothing",
 		"generate-config-out": "golem adopt KIND ID prints the scroll for what is there",

@@ -1,197 +1,269 @@
 package commands
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/mattn/go-isatty"
 	"github.com/urfave/cli/v3"
 
-	"golem/apply"
+	"golem/commands/internal/fleet"
 	"golem/plan"
-	"golem/reconcilers/host"
+	"golem/scrolls"
 )
 
-// With --on, plan, apply and destroy work on other hosts: this very golem and the scroll go there by ssh, run there, and
-// leave nothing but the journal. One question is asked for all plans, and each host applies the plan that was shown.
+// With --on, a command runs on other hosts. This file is this machine's side of it, and farend.go is the hosts'.
 
-// onCommands are those that take --on.
-var onCommands = []string{"plan", "apply", "destroy"}
-
-// A fleet is the hosts that one command works on.
-type fleet struct {
-	*session
-	hosts   []*onHost
-	payload []byte
+// onFlags say on which hosts any command works.
+func onFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{Name: "on", Usage: "work on `HOST`, @GROUP or @all by ssh; may be repeated"},
+		&cli.StringFlag{Name: "inventory", Usage: "read hosts from `FILE`, not from " + scrolls.InventoryFile},
+		&cli.BoolFlag{Name: "sudo", Usage: "with --on, become root by sudo"},
+		&cli.IntFlag{Name: "parallel", Usage: "with --on, work on `N` hosts at once", Value: 8, HideDefault: true},
+	}
 }
 
-// onHosts is plan, apply and destroy on other hosts.
-func (s *session) onHosts(ctx context.Context) error {
-	f, err := s.fleet(ctx)
-	if err != nil {
-		return err
+// rolloutFlags say how a run goes over many hosts.
+func rolloutFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.IntFlag{Name: "batch", Usage: "with --on, apply to `N` hosts at a time, in order", HideDefault: true},
+		&cli.IntFlag{Name: "max-failures", Usage: "with --on, stop after more than `N` failed hosts", HideDefault: true},
+		&cli.BoolFlag{Name: "rollback-all", Usage: "with --on, roll all hosts back if one fails"},
 	}
-	defer f.each(f.hosts, func(h *onHost) { h.leave(context.WithoutCancel(ctx)) })
-	f.each(f.hosts, func(h *onHost) { h.plan(ctx, f.payload) })
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	asJSON := s.Bool("json")
-	if !asJSON {
-		if err := f.show(); err != nil {
-			return err
+}
+
+var (
+	// needOn are the flags that mean nothing without --on.
+	needOn = []string{"sudo", "batch", "max-failures", "rollback-all"}
+	// stayHere are the flags that no host is told: it gets the loaded scroll, and no variable.
+	stayHere = slices.Concat(needOn, []string{"on", "inventory", "parallel", "var", "var-file", "identity", "no-color", "name", "help", "version"})
+	// onlyRead are the commands, beside plan, that change nothing on a host.
+	onlyRead = []string{"history", "show", "graph", "secret", "state list", "state show", "state check", "state export", "backups list", "backups show", "kept list", "kept show"}
+)
+
+// checkWithoutOn refuses a flag that would be ignored on this host.
+func checkWithoutOn(c *cli.Command) error {
+	for _, name := range needOn {
+		if c.IsSet(name) {
+			return misuse(c, "--%s goes with --on", name)
 		}
-	}
-	changing := slices.DeleteFunc(slices.Clone(f.hosts), func(h *onHost) bool { return !h.changes })
-	if s.Name == "plan" || len(changing) == 0 {
-		return f.planned(asJSON, len(changing) > 0)
-	}
-	if ok, err := f.approved(ctx, changing); !ok || err != nil {
-		return err
-	}
-	f.each(changing, func(h *onHost) { h.apply(ctx) })
-	runs := f.runs()
-	if err := s.tell(asJSON, "hosts", runs, func(out *plan.Printer) error { return apply.HostTable(out, runs) }); err != nil {
-		return s.warnUnprinted(err)
-	}
-	switch {
-	case ctx.Err() != nil:
-		return exitCode(exitInterrupted)
-	case !apply.AllSettled(runs):
-		return exitCode(exitPartial)
 	}
 	return nil
 }
 
-// fleet reads what --on names, and packs what goes there.
-func (s *session) fleet(ctx context.Context) (*fleet, error) {
-	f := &fleet{session: s}
-	if s.Name != "plan" && s.Bool("json") && !s.Bool("auto-approve") {
-		return nil, misuse(s.Command, "--json cannot ask for approval; add --auto-approve")
+// onHosts runs the command on the hosts that --on names.
+func (s *session) onHosts(ctx context.Context) error {
+	if err := s.checkOn(); err != nil {
+		return err
 	}
-	if s.IsSet("confirm-within") || s.IsSet("out") {
-		return nil, misuse(s.Command, "--on does not go with --confirm-within or --out")
+	f, err := s.newFleet(ctx)
+	if err != nil {
+		return err
 	}
-	if s.Int("parallel") < 1 {
-		return nil, misuse(s.Command, "--parallel is how many hosts work at once, 1 or more")
+	if len(f.Hosts) > 1 && (s.Name == "try" || s.Name == "console") {
+		return misuse(s.Command, "it works on one host, and --on names %d", len(f.Hosts))
 	}
-	// ssh runs here, whatever tree is worked on there.
-	here, err := host.OpenHost("")
+	if f.Load, err = s.fleetLoader(ctx, f.Hosts); err != nil {
+		return err
+	}
+	run := f.Pass
+	switch strings.Join(f.Command.Words, " ") {
+	case "plan":
+		run = f.Plan
+	case "apply", "destroy", "rollback":
+		run = f.Apply
+	case "try":
+		run = f.Try
+	case "console":
+		return f.Visit(ctx, func(h *fleet.Host, r fleet.Remote) error {
+			path, err := s.scrollOf(h.Member)
+			if err != nil {
+				return err
+			}
+			return s.consoleOn(ctx, path, s.remoteOptions(ctx, h, r))
+		})
+	}
+	code, err := run(ctx)
+	if err == nil && code != exitDone {
+		return exitCode(code)
+	}
+	return err
+}
+
+// checkOn refuses a command line that cannot work with --on, before any host is reached.
+func (s *session) checkOn() error {
+	runs := slices.Contains([]string{"apply", "destroy", "rollback", "try"}, s.Name)
+	switch {
+	case s.Name == "new" || s.Name == "return" || s.Name == "lsp" || s.Name == "try" && s.IsSet("hcl"):
+		return misuse(s.Command, "it works on this machine only, so it does not go with --on")
+	case s.IsSet("out") || (s.Name == "apply" || s.Name == "show") && plan.IsSaved(s.Args().First()):
+		return misuse(s.Command, "a saved plan does not go with --on; apply shows each host's plan, and applies only that")
+	case runs && s.Bool("json") && !s.Bool("auto-approve"):
+		return misuse(s.Command, "--json cannot ask for approval; add --auto-approve")
+	case s.Int("parallel") < 1:
+		return misuse(s.Command, "--parallel is how many hosts work at once, 1 or more")
+	case s.IsSet("batch") && s.Int("batch") < 1:
+		return misuse(s.Command, "--batch is how many hosts are applied at a time, 1 or more")
+	case s.Int("max-failures") < 0:
+		return misuse(s.Command, "--max-failures is how many hosts may fail, 0 or more")
+	case s.Name == "rollback" && s.IsSet("name") && s.Args().Present():
+		return misuse(s.Command, "use either --name or the path of a scroll, not both")
+	}
+	return s.checkConfirmTime()
+}
+
+// namedHosts returns the hosts of --on.
+func (s *session) namedHosts(ctx context.Context) ([]*fleet.Host, error) {
+	inventory, err := s.readInventory(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, at := range s.StringSlice("on") {
-		h, err := onHostAt(at, here)
-		if err != nil {
-			return nil, misuse(s.Command, "%s", err)
-		}
-		if !slices.ContainsFunc(f.hosts, func(other *onHost) bool { return other.at == h.at }) {
-			f.hosts = append(f.hosts, h)
-		}
-	}
-	f.payload, err = s.pack(ctx)
-	return f, err
+	return fleet.Select(s.StringSlice("on"), inventory, s.Bool("sudo"))
 }
 
-// each works on hosts side by side, as many at once as --parallel says.
-func (f *fleet) each(hosts []*onHost, do func(*onHost)) {
-	var wait sync.WaitGroup
-	room := make(chan struct{}, f.Int("parallel"))
-	for _, h := range hosts {
-		room <- struct{}{}
-		wait.Go(func() { do(h); <-room })
+func (s *session) newFleet(ctx context.Context) (*fleet.Fleet, error) {
+	hosts, err := s.namedHosts(ctx)
+	if err != nil {
+		return nil, err
 	}
-	wait.Wait()
+	f := &fleet.Fleet{
+		Hosts: hosts, Command: s.remoteCommand(), Version: version, State: s.String("state"), Root: s.String("root"),
+		Parallel: s.Int("parallel"), Batch: s.Int("batch"), MaxFailures: s.Int("max-failures"), RollbackAll: s.Bool("rollback-all"),
+		Screen: fleet.Screen{
+			Stdin: s.stdin, Out: s.out, Err: s.err, Printer: s.printer, Color: s.color(s.out), Columns: columns(s.out),
+			Say: func(text string) { s.say("golem: ", text) }, Print: s.print, Secrets: s.secrets,
+			Ask: func(ctx context.Context, question string) (bool, error) {
+				if !s.canAsk() {
+					return false, errNoTerminal
+				}
+				return s.ask(ctx, question)
+			},
+		},
+	}
+	if !s.IsSet("max-failures") && f.Batch == 0 && !f.RollbackAll {
+		f.MaxFailures = -1
+	}
+	return f, nil
 }
 
-// show prints the plans. One that several hosts have is shown once.
-func (f *fleet) show() error {
-	var errs []error
-	for i, h := range f.hosts {
-		if h.shown || h.failed() {
+// remoteCommand is this command line as a host gets it. It passes on every flag that does not stay here, so that none is lost.
+func (s *session) remoteCommand() fleet.Command {
+	c := fleet.Command{
+		Words: strings.Fields(s.FullName())[1:], Name: s.String("name"), Quiet: s.Bool("quiet"), Unattended: s.Bool("auto-approve"),
+		Confirm: s.Duration("confirm-within"), NewestRun: s.Name == "rollback" && !s.IsSet("to"),
+	}
+	c.ReadOnly = slices.Contains(onlyRead, strings.Join(c.Words, " ")) || s.Bool("print-only") || s.Bool("scan")
+	if !s.takesScroll() {
+		c.Args = s.Args().Slice()
+	}
+	for name, format := range map[string]fleet.Format{"json": fleet.JSON, "markdown": fleet.Markdown, "html": fleet.HTML} {
+		if s.Bool(name) {
+			c.Format = max(c.Format, format) // two of them are a mistake, which the hosts tell
+		}
+	}
+	for _, flag := range slices.Concat(s.Flags, s.Root().Flags) {
+		name := flag.Names()[0]
+		if !s.IsSet(name) || slices.Contains(stayHere, name) {
 			continue
 		}
-		_, rest, _ := bytes.Cut(h.text, []byte("\n"))
-		names := []string{}
-		for _, other := range f.hosts[i:] {
-			if _, same, _ := bytes.Cut(other.text, []byte("\n")); !other.failed() && bytes.Equal(same, rest) {
-				other.shown = true
-				names = append(names, other.name)
-			}
+		to := &c.Flags
+		if name == "state" || name == "root" || name == "lock-timeout" {
+			to = &c.Where
 		}
-		out := f.printer()
-		errs = append(errs, out.Printf("%s\n", out.Bold("== "+strings.Join(plan.Wrap(strings.Join(names, ", "), out.Columns(3)), "\n   "))))
-		_, err := f.out.Write(append(h.text, '\n'))
-		errs = append(errs, err)
+		values, repeated := s.Value(name).([]string)
+		if !repeated {
+			values = []string{fmt.Sprint(s.Value(name))}
+		}
+		for _, value := range values {
+			*to = append(*to, "--"+name+"="+value)
+		}
 	}
-	return errors.Join(errs...)
+	return c
 }
 
-// planned ends a run that applies nothing.
-func (f *fleet) planned(asJSON, changes bool) error {
-	failed := slices.ContainsFunc(f.hosts, (*onHost).failed)
-	if asJSON {
-		if err := f.tell(true, "hosts", f.runs(), nil); err != nil {
+// takesScroll reports whether the command's argument is the path of a scroll.
+func (s *session) takesScroll() bool {
+	return slices.Contains([]string{"plan", "apply", "destroy", "rollback", "graph", "console"}, s.Name)
+}
+
+// fleetLoader returns what loads each host's scroll; nil if the command needs none. It refuses now what would fail for
+// every host.
+func (s *session) fleetLoader(ctx context.Context, hosts []*fleet.Host) (func(context.Context, *fleet.Host, fleet.Remote) (*scrolls.Scroll, error), error) {
+	undoes := s.Name == "destroy" || s.Bool("destroy") || s.Name == "rollback"
+	if !s.takesScroll() || undoes && s.IsSet("name") || s.Name == "rollback" && !s.Args().Present() {
+		return nil, nil
+	}
+	optional := s.Bool("drift") && s.IsSet("name") || s.Name == "console"
+	if err := s.readOnce(); err != nil {
+		return nil, err
+	}
+	checked := map[string]bool{}
+	for _, h := range hosts {
+		path, err := s.scrollOf(h.Member)
+		if err != nil {
+			return nil, err
+		}
+		if !checked[path] && !optional {
+			checked[path], err = true, scrolls.CheckPath(path)
+		}
+		if err != nil {
+			return nil, s.unloaded(err, undoes)
+		}
+	}
+	return func(_ context.Context, h *fleet.Host, r fleet.Remote) (*scrolls.Scroll, error) {
+		path, _ := s.scrollOf(h.Member) // it was checked
+		o := s.remoteOptions(ctx, h, r)
+		if !undoes {
+			o.Read = r.ReadData
+		}
+		scroll, err := scrolls.Load(path, o)
+		switch {
+		case optional && errors.Is(err, scrolls.ErrNoScroll):
+			return nil, nil
+		case err != nil:
+			return nil, s.unloaded(err, undoes)
+		case undoes: // the host needs only its name and policies
+			scroll.Leaves, scroll.Data = nil, nil
+		}
+		return scroll, nil
+	}, nil
+}
+
+// unloaded adds the next step to the error of a scroll that cannot be loaded.
+func (s *session) unloaded(err error, undoes bool) error {
+	if undoes {
+		return errors.Join(err, unnamed(s.Name))
+	}
+	return s.begin(err)
+}
+
+// readOnce reads what several loads need, and a pipe gives only once.
+func (s *session) readOnce() error {
+	for _, file := range s.StringSlice("var-file") {
+		if _, err := s.readPiped(file); err != nil {
 			return err
 		}
 	}
-	f.sayFailed()
-	switch {
-	case failed && f.Name == "plan":
-		return exitCode(exitError)
-	case failed:
-		return exitCode(exitPartial)
-	case changes && f.Bool("detailed-exitcode"):
-		return exitCode(exitChanges)
-	}
+	s.identity = sync.OnceValues(func() ([]byte, error) {
+		f, err := os.Open(s.String("identity"))
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		return io.ReadAll(io.LimitReader(f, maxPiped))
+	})
 	return nil
 }
 
-// sayFailed names the hosts that have no plan.
-func (f *fleet) sayFailed() {
-	for _, h := range f.hosts {
-		if h.failed() {
-			f.say("golem: ", h.name+" is left out: "+h.err.Error())
-		}
-	}
-}
-
-// approved asks once for all hosts.
-func (f *fleet) approved(ctx context.Context, hosts []*onHost) (bool, error) {
-	f.sayFailed()
-	if f.Bool("auto-approve") {
-		return true, nil
-	}
-	if !isatty.IsTerminal(f.stdin.Fd()) {
-		return false, errNoTerminal
-	}
-	yes, err := f.ask(ctx, fmt.Sprintf("Apply these changes to %s?", plan.Count(len(hosts), "host", "hosts")))
-	if err == nil && !yes {
-		err = apply.ErrDeclined
-	}
-	return yes, err
-}
-
-// runs is what each host came to.
-func (f *fleet) runs() []apply.HostRun {
-	runs := make([]apply.HostRun, 0, len(f.hosts))
-	for _, h := range f.hosts {
-		runs = append(runs, h.run())
-	}
-	return runs
-}
-
-// onFlags are those of golem itself that say where it works.
-func onFlags() []cli.Flag {
-	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "on", Usage: "plan or apply on `ssh://HOST`; may be repeated"},
-		&cli.IntFlag{Name: "parallel", Usage: "with --on, work on `N` hosts at once", Value: 8, HideDefault: true},
-		&cli.StringFlag{Name: "from", Hidden: true}, // where the scroll lies that --on brought here
-		&cli.IntFlag{Name: "columns", Hidden: true}, // of the terminal that --on has
-	}
+// remoteOptions are those that a scroll is loaded with for another host.
+func (s *session) remoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remote) scrolls.Options {
+	o := s.hostlessOptions(ctx)
+	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.Policy, r.Disk, s.inventory, h.Member
+	return o
 }

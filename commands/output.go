@@ -71,6 +71,9 @@ func parts(err error) []error {
 // color says whether a stream gets colours: only a terminal does, and only if nobody
 // asked for none (no-color.org; CLICOLOR_FORCE as in bixense.com/clicolors).
 func (a *app) color(f *os.File) bool {
+	if a.job != nil {
+		return a.job.Color && f == a.out
+	}
 	if a.plain || os.Getenv("NO_COLOR") != "" {
 		return false
 	}
@@ -91,7 +94,11 @@ func columns(f *os.File) int {
 
 // printer writes text for people to stdout.
 func (a *app) printer() *plan.Printer {
-	return plan.NewPrinter(a.out, plan.Style{Color: a.color(a.out), Width: cmp.Or(columns(a.out), a.width), Brief: a.brief, Verbose: a.verbose})
+	width := columns(a.out)
+	if a.job != nil {
+		width = cmp.Or(width, a.job.Columns)
+	}
+	return plan.NewPrinter(a.out, plan.Style{Color: a.color(a.out), Width: width, Brief: a.brief, Verbose: a.verbose})
 }
 
 // tell prints a value as JSON under a name, or as text for people.
@@ -113,5 +120,9 @@ func (a *app) warnUnprinted(err error) error {
 
 // newDisplay returns the display of a run on stdout.
 func (a *app) newDisplay(quiet, asJSON bool) *display.Run {
-	return display.New(display.Options{Out: a.out, Printer: a.printer, Warn: func(text string) { a.say("golem: ", text) }, Quiet: quiet, JSON: asJSON})
+	o := display.Options{Out: a.out, Printer: a.printer, Warn: func(text string) { a.say("golem: ", text) }, Quiet: quiet, JSON: asJSON}
+	if j := a.job; j != nil && !j.Stream { // the other machine shows all hosts' runs together
+		o.Log, o.Relay, o.Warn = j.LogLine, j.Watch, func(string) {}
+	}
+	return display.New(o)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/commands/internal/fleet"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -124,6 +125,9 @@ func (s *session) inputs(path string) plan.SavedInputs {
 		}
 		in.VarFiles = append(in.VarFiles, file)
 	}
+	if s.inventory != nil {
+		in.Inventory, _ = scrolls.Abs(s.inventory.Path) // without it, the plan is only taken for stale
+	}
 	in.Environ = slices.DeleteFunc(in.Environ, func(line string) bool { return !strings.HasPrefix(line, "GOLEM_VAR_") })
 	return in
 }
@@ -218,7 +222,16 @@ func (s *session) scrollMoved(ctx context.Context, saved *plan.Saved) []string {
 		o.Read = planned.Recall
 	}
 	changed := fmt.Sprintf("the scroll %s has changed", plan.Printable(in.Path))
-	now, err := scrolls.Load(in.Path, o)
+	var now *scrolls.Scroll
+	var err error
+	if in.Inventory != "" {
+		if s.inventory, err = fleet.ReadInventory(ctx, in.Inventory); err == nil {
+			err = s.addInventory(ctx, &o)
+		}
+	}
+	if err == nil {
+		now, err = scrolls.Load(in.Path, o)
+	}
 	if err != nil {
 		return []string{changed + ", and cannot be read any more"}
 	}

@@ -13,6 +13,8 @@
 //   - help.go has the commands that describe golem itself. Package internal/help makes their texts.
 //   - mistakes.go tells what is wrong with a command line, and what the user may have meant. output.go prints.
 //
+// on.go runs a command on other hosts, where farend.go answers. inventory.go reads the list of hosts.
+//
 // What always holds:
 //
 //   - A mistake is told before anything is locked, made or changed.
@@ -41,6 +43,7 @@ import (
 
 	"golem/apply"
 	"golem/commands/internal/display"
+	"golem/commands/internal/fleet"
 	"golem/commands/internal/help"
 	"golem/plan"
 	"golem/reconcilers"
@@ -88,11 +91,16 @@ func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
 	// A reader of our output that goes away must not kill a run half way.
 	signal.Ignore(syscall.SIGPIPE)
 	a := &app{stdin: stdin, out: stdout, err: stderr}
+	return a.finish(a.run(ctx, args))
+}
+
+// run runs a command line.
+func (a *app) run(ctx context.Context, args []string) error {
 	first := min(1, len(args))
 	root := a.command(firstWord(args[first:]))
 	a.args = inOrder(root, args[first:])
 	err := root.Run(ctx, slices.Concat(args[:first], a.args))
-	return a.finish(cmp.Or(err, a.noHelp))
+	return cmp.Or(err, a.noHelp)
 }
 
 // builtVersion is the version that make gave, or the one that go install notes.
@@ -124,10 +132,13 @@ type app struct {
 	plain    bool  // --no-color
 	brief    bool  // --brief
 	verbose  bool  // --verbose
-	width    int   // --columns, where the output is no terminal
 	noHelp   error // that there is no help for what was asked
 	args     []string
 	secrets  *scrolls.Secrets // of the open host; nil before one is open
+
+	// These are set at the far end of --on. job is the command's order, and instead takes the place of its action.
+	job     *fleet.Job
+	instead func(*session, context.Context) error
 }
 
 // An exitCode is a result that is told by the exit code alone.
@@ -176,7 +187,7 @@ func (a *app) command(only string) *cli.Command {
 		Writer: a.out, ErrWriter: a.err, Suggest: true,
 		Flags: append(commonFlags(), &cli.BoolFlag{Name: "version", Aliases: []string{"v"}, Hidden: true, Local: true}),
 		Before: func(ctx context.Context, c *cli.Command) (context.Context, error) {
-			a.plain, a.width = c.Bool("no-color"), c.Int("columns")
+			a.plain = c.Bool("no-color")
 			return ctx, nil
 		},
 		Action: func(_ context.Context, c *cli.Command) error {
@@ -213,6 +224,7 @@ func (a *app) commands(only string) []*cli.Command {
 		{"recover", (*app).recoverCommand},
 		{"confirm", (*app).confirmCommand},
 		{"return", (*app).returnCommand},
+		{"far-end", (*app).farEndCommand},
 		{"try", (*app).tryCommand},
 		{"new", (*app).newCommand},
 		{"adopt", (*app).adoptCommand},

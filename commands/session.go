@@ -36,23 +36,44 @@ type session struct {
 	report  *apply.Report     // of the run that this command made; nil for none
 	watch   *watch            // nil: nobody remembers what is read
 	piped   map[string][]byte // the variables that pipes brought, by their --var-file
+
+	inventory *scrolls.Inventory     // nil until one is read
+	identity  func() ([]byte, error) // reads --identity for several loads; nil: each load reads it
 }
 
 // open opens the host that --root names.
 func (a *app) open(c *cli.Command) (*session, error) {
+	if _, err := a.openHostless(c); err != nil {
+		return nil, err
+	}
+	if err := checkWithoutOn(c); err != nil {
+		return nil, err
+	}
+	s, err := openAt(c.String("root"), c.String("state"))
+	if err != nil {
+		return nil, err
+	}
+	s.app, s.Command, a.secrets = a, c, &s.host.Secrets
+	if a.job != nil {
+		if a.job.Outcome.Hostname = facts.Hostname(s.host); a.job.Terminal != nil {
+			s.host.Terminal = a.stdin
+		}
+	}
+	return s, nil
+}
+
+// openHostless is open for a command that works on other hosts. Its session has neither a host nor a journal.
+func (a *app) openHostless(c *cli.Command) (*session, error) {
 	if a.brief, a.verbose = c.Bool("brief"), c.Bool("verbose"); a.brief && a.verbose {
 		return nil, misuse(c, "--brief does not go with --verbose")
 	}
-	for _, flag := range []string{"root", "name"} { // else it would be this host, or the scroll that happens to be here
+	for _, flag := range []string{"root", "name", "inventory"} { // else it would be this host, or the scroll that happens to be here
 		if c.IsSet(flag) && c.String(flag) == "" {
 			return nil, misuse(c, "--%s is empty; perhaps a variable in it is not set", flag)
 		}
 	}
-	s, err := openAt(c.String("root"), c.String("state"))
-	if err == nil {
-		s.app, s.Command, a.secrets = a, c, &s.host.Secrets
-	}
-	return s, err
+	a.secrets = &scrolls.Secrets{}
+	return &session{app: a, Command: c}, nil
 }
 
 // openAt is open without a command.
@@ -73,7 +94,7 @@ func openAt(root, journal string) (*session, error) {
 	}
 	host.Running = s.journal + ".running"
 	if rel, err := filepath.Rel(host.Root, s.journal); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {
-		for _, suffix := range []string{"", "-wal", "-shm", ".lock", ".new", ".golem", ".golem.new", ".blobs", ".running", ".scratch", ".unchanged"} {
+		for _, suffix := range []string{"", "-wal", "-shm", ".lock", ".new", ".golem", ".golem.new", ".bin", ".blobs", ".running", ".scratch", ".unchanged"} {
 			host.OwnFiles = append(host.OwnFiles, "/"+rel+suffix) // which no glyph may declare
 		}
 	}
@@ -182,21 +203,28 @@ func (s *session) load(ctx context.Context) (*scrolls.Scroll, error) { return s.
 
 // loadToPlan is load with the data that the scroll reads from the host.
 func (s *session) loadToPlan(ctx context.Context) (*scrolls.Scroll, error) {
-	return s.loadWith(ctx, facts.ReadData(ctx, s.host))
+	return s.loadWith(ctx, s.dataReader(ctx))
+}
+
+// dataReader returns what reads the data blocks of a scroll on this host, be it loaded here or on another machine.
+func (s *session) dataReader(ctx context.Context) func(*scrolls.Glyph) (map[string]string, error) {
+	return facts.ReadData(ctx, s.host)
 }
 
 func (s *session) loadWith(ctx context.Context, read func(*scrolls.Glyph) (map[string]string, error)) (*scrolls.Scroll, error) {
+	if s.job != nil {
+		return s.job.Scroll()
+	}
 	path, err := s.scrollPath()
 	if err != nil {
 		return nil, err
 	}
 	o := s.loadOptions(ctx)
-	o.Read = read
-	scroll, err := scrolls.Load(path, o)
-	if from := s.String("from"); err == nil && from != "" {
-		scroll.Source, scroll.Dir = from, from
+	if err := s.addInventory(ctx, &o); err != nil {
+		return nil, err
 	}
-	return scroll, err
+	o.Read = read
+	return scrolls.Load(path, o)
 }
 
 // dataMoved tells which data of a scroll are no longer what it was made of.
@@ -205,7 +233,7 @@ func (s *session) dataMoved(ctx context.Context, scroll *scrolls.Scroll) []strin
 		return nil
 	}
 	var moved []string
-	read := facts.ReadData(ctx, s.host)
+	read := s.dataReader(ctx)
 	for _, d := range scroll.Data {
 		values, err := read(d.Glyph)
 		if (err != nil) != (d.Why != "") || err == nil && !maps.Equal(values, d.Values) {
@@ -234,13 +262,19 @@ func (s *session) scrollPath() (string, error) {
 	return path, nil
 }
 
-// loadOptions are those that a scroll is loaded with.
-func (s *session) loadOptions(ctx context.Context) scrolls.Options {
-	o := scrolls.Options{
-		Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Facts: facts.Of(s.host), Environ: os.Environ(),
-		VarFiles: s.StringSlice("var-file"), Identity: s.String("identity"), Vars: s.StringSlice("var"), Name: s.String("name"),
-		HostPolicy: s.hostPolicy(), Interrupt: ctx.Done(), Data: facts.DataKinds, Piped: s.readPiped,
+// hostlessOptions are the options of a load that are the same for every host.
+func (s *session) hostlessOptions(ctx context.Context) scrolls.Options {
+	return scrolls.Options{
+		Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Data: facts.DataKinds, Environ: os.Environ(), Name: s.String("name"),
+		Vars: s.StringSlice("var"), VarFiles: s.StringSlice("var-file"), Piped: s.readPiped,
+		Identity: s.String("identity"), ReadIdentity: s.identity, Interrupt: ctx.Done(),
 	}
+}
+
+// loadOptions are those that a scroll is loaded with for this host.
+func (s *session) loadOptions(ctx context.Context) scrolls.Options {
+	o := s.hostlessOptions(ctx)
+	o.Facts, o.HostPolicy = facts.Of(s.host), s.hostPolicy()
 	if s.watch != nil {
 		o.Note = s.watch.note
 	}
@@ -272,6 +306,9 @@ func (s *session) run(command string, scroll *scrolls.Scroll) state.Run {
 	}
 	if scroll != nil {
 		r.Source, r.Digest = scroll.Source, scroll.Digest
+	}
+	if s.app != nil && s.job != nil {
+		r.Origin = s.job.Origin
 	}
 	return r
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,7 +42,7 @@ func (w *watch) note(path string) {
 
 // ordinary says whether the command plans a whole scroll as any other run of it would. Only such a plan is remembered.
 func (s *session) ordinary() bool {
-	if s.Bool("no-cache") || s.Bool("no-observe") || s.Bool("destroy") || s.Bool("drift") || s.String("out")+s.String("from") != "" || s.Duration("confirm-within") != 0 ||
+	if s.Bool("no-cache") || s.Bool("no-observe") || s.Bool("destroy") || s.Bool("drift") || s.String("out") != "" || s.Duration("confirm-within") != 0 ||
 		len(s.StringSlice("target"))+len(s.StringSlice("exclude")) > 0 || slices.ContainsFunc(s.StringSlice("var-file"), isPipe) {
 		return false
 	}
@@ -53,6 +54,9 @@ func (s *session) ordinary() bool {
 // returns nil, and the host knows what that apply read of files.
 func (s *session) unchanged(ctx context.Context) *plan.Plan {
 	if !s.ordinary() {
+		return nil
+	}
+	if _, err := s.readInventory(ctx); err != nil {
 		return nil
 	}
 	file, key, err := s.memory()
@@ -128,10 +132,16 @@ func (s *session) memory() (file string, key [32]byte, err error) {
 	if err != nil {
 		return "", key, err
 	}
+	var loadedWith any // what the scroll is made of, beside files
+	if s.job != nil {
+		loadedWith = sha256.Sum256(s.job.Packed())
+	} else if s.inventory != nil {
+		loadedWith = s.inventory.Digest
+	}
 	o := s.options()
 	text, err := json.Marshal([]any{
 		version, host.StatOf(&st), os.Geteuid(), os.Getegid(), groups, s.journal, o.Machine, o.Root, s.host.Root, scroll, s.inputs(scroll), s.String("identity"), os.Getenv("PATH"),
-		facts.Of(s.host),
+		facts.Of(s.host), loadedWith,
 	})
 	return filepath.Join(s.journal+".unchanged", hex.EncodeToString(name[:8])), sha256.Sum256(text), err
 }
@@ -140,5 +150,6 @@ func (s *session) memory() (file string, key [32]byte, err error) {
 func (s *session) tellUnchanged(p *plan.Plan) error {
 	events := s.newDisplay(s.Bool("quiet"), s.Bool("json"))
 	defer events.Close()
-	return events.Report(apply.Nothing(p))
+	report := apply.Nothing(p)
+	return errors.Join(s.concludeJob(events, report, nil), events.Report(report))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 
 	"github.com/urfave/cli/v3"
 
@@ -13,42 +14,74 @@ import (
 
 func (a *app) validateCommand() *cli.Command {
 	return &cli.Command{
-		Name: "validate", Usage: "check a scroll for mistakes, without looking at the host", ArgsUsage: "[PATH]",
-		Description: "Exits 1 if it finds a mistake.",
+		Name: "validate", Usage: "check a scroll for mistakes, without planning it", ArgsUsage: "[PATH]",
+		Description: "With an inventory, it checks the scroll of each host, and connects to none.\nExits 1 if it finds a mistake.",
 		Flags:       []cli.Flag{jsonFlag()},
-		Action: a.act(func(s *session, ctx context.Context) error {
-			scroll, err := s.load(ctx)
-			if s.Bool("json") {
-				return s.tellValid(scroll, err)
-			}
+		Action: func(ctx context.Context, c *cli.Command) error {
+			s, err := a.openHostless(c)
 			if err != nil {
-				return s.begin(err)
+				return err
 			}
-			all, where := len(scroll.Glyphs())+scroll.Open, " in "+plan.Count(len(scroll.Leaves), "leaf", "leaves")
-			if scroll.Open > 0 {
-				where = fmt.Sprintf(", %d with data that only a plan reads", scroll.Open)
+			switch hosts, err := s.hostsToValidate(ctx); {
+			case err != nil:
+				return s.tellValid(nil, err)
+			case len(hosts) > 0:
+				return s.validateHosts(ctx, hosts)
+			case runtime.GOOS != "linux": // no scroll is for this machine
+				return s.tellValid(s.loadOffline(ctx, nil))
 			}
-			return s.printer().Printf("%s is valid: %s%s.\n", plan.Printable(scroll.Name), plan.Count(all, "glyph", "glyphs"), where)
-		}),
+			return a.act(func(here *session, ctx context.Context) error {
+				here.inventory = s.inventory
+				return here.tellValid(here.load(ctx))
+			})(ctx, c)
+		},
 	}
 }
 
-// tellValid tells as JSON whether a scroll is valid, and each mistake with its place.
-func (a *app) tellValid(scroll *scrolls.Scroll, err error) error {
+// describeValid counts a scroll's glyphs. open says what is not known of some.
+func describeValid(scroll *scrolls.Scroll, open string) string {
+	all := plan.Count(len(scroll.Glyphs())+scroll.Open, "glyph", "glyphs")
+	if scroll.Open > 0 {
+		return fmt.Sprintf("%s, %d with data %s", all, scroll.Open, open)
+	}
+	return all + " in " + plan.Count(len(scroll.Leaves), "leaf", "leaves")
+}
+
+// A validity is whether a scroll is valid, and each mistake with its place, as JSON.
+type validity struct {
+	FormatVersion string         `json:"format_version,omitempty"`
+	Host          string         `json:"host,omitempty"`
+	Valid         bool           `json:"valid"`
+	Name          string         `json:"name,omitempty"`
+	Glyphs        *int           `json:"glyphs,omitempty"`
+	Leaves        *int           `json:"leaves,omitempty"`
+	Diagnostics   []scrolls.Told `json:"diagnostics"`
+}
+
+func validityOf(scroll *scrolls.Scroll, err error) validity {
 	mistakes, known := errors.AsType[*scrolls.Diagnostics](err)
-	all := mistakes.Told()
-	if errors.Is(err, context.Canceled) {
+	v := validity{FormatVersion: plan.FormatVersion, Valid: err == nil, Diagnostics: mistakes.Told()}
+	switch {
+	case err == nil:
+		v.Name, v.Glyphs, v.Leaves = scroll.Name, new(len(scroll.Glyphs())+scroll.Open), new(len(scroll.Leaves))
+	case !known:
+		v.Diagnostics = append(v.Diagnostics, scrolls.Told{Severity: "error", Summary: "Scroll cannot be read", Detail: scrolls.Sentence(err)})
+	}
+	return v
+}
+
+// tellValid prints the result of loading a scroll.
+func (s *session) tellValid(scroll *scrolls.Scroll, err error) error {
+	switch {
+	case errors.Is(err, context.Canceled):
 		return err
+	case s.Bool("json"):
+		if werr := plan.WriteJSON(s.out, validityOf(scroll, err)); werr != nil || err == nil {
+			return werr
+		}
+		return exitCode(exitError)
+	case err != nil:
+		return s.begin(err)
 	}
-	if err != nil && !known {
-		all = append(all, scrolls.Told{Severity: "error", Summary: "Scroll cannot be read", Detail: scrolls.Sentence(err)})
-	}
-	told := map[string]any{"format_version": plan.FormatVersion, "valid": err == nil, "diagnostics": all}
-	if err == nil {
-		told["name"], told["glyphs"], told["leaves"] = scroll.Name, len(scroll.Glyphs())+scroll.Open, len(scroll.Leaves)
-	}
-	if werr := plan.WriteJSON(a.out, told); werr != nil || err == nil {
-		return werr
-	}
-	return exitCode(exitError)
+	return s.printer().Printf("%s is valid: %s.\n", plan.Printable(scroll.Name), describeValid(scroll, "that only a plan reads"))
 }

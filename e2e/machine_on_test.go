@@ -112,7 +112,7 @@ file "/etc/greeting" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	loop := exec.Command("sh", "-c", snippet(t, readPage(t, "../docs/running.md"), "many hosts"))
+	loop := exec.Command("sh", "-c", snippet(t, readPage(t, "../docs/fleet.md"), "many hosts"))
 	loop.Dir, loop.Env = c.dir, append(os.Environ(), c.env[0]+":"+filepath.Dir(bin))
 	table, err := loop.CombinedOutput()
 	if err == nil {
@@ -154,7 +154,7 @@ func TestClustershell(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	line := exec.Command("sh", "-c", snippet(t, readPage(t, "../docs/running.md"), "clustershell"))
+	line := exec.Command("sh", "-c", snippet(t, readPage(t, "../docs/fleet.md"), "clustershell"))
 	line.Dir, line.Env = t.TempDir(), append(os.Environ(), path+":"+filepath.Dir(bin))
 	out, err := line.CombinedOutput()
 	if line.ProcessState.ExitCode() != 3 {

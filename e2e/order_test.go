@@ -252,7 +252,7 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 	}{
 		{"modernc.org/sqlite", []string{"golem/state"}},
 		{"database/sql", []string{"golem/state"}},
-		{"github.com/urfave/cli/v3", []string{"golem/commands", "golem/commands/internal/help"}},
+		{"github.com/urfave/cli/v3", []string{"golem/commands", "golem/commands/internal/fleet", "golem/commands/internal/help"}},
 		{"github.com/charmbracelet/lipgloss", []string{"golem/plan/internal/layout"}},
 		{"github.com/hashicorp/hcl/v2", []string{"golem/scrolls", "golem/scrolls/internal/syntax", "golem/commands/editors"}},
 		{"github.com/hashicorp/hcl-lang/schema", []string{"golem/commands/editors"}},

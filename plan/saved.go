@@ -66,11 +66,12 @@ type SavedBody struct {
 
 // SavedInputs are what a scroll was loaded with.
 type SavedInputs struct {
-	Path     string   `json:"path"` // absolute
-	Name     string   `json:"name"`
-	Vars     []string `json:"vars"`
-	VarFiles []string `json:"var_files"` // absolute
-	Environ  []string `json:"environ"`
+	Path      string   `json:"path"` // absolute
+	Name      string   `json:"name"`
+	Vars      []string `json:"vars"`
+	VarFiles  []string `json:"var_files"` // absolute
+	Environ   []string `json:"environ"`
+	Inventory string   `json:"inventory,omitempty"` // absolute
 	// Piped has the bytes of those VarFiles that were pipes, under their names as given.
 	Piped map[string][]byte `json:"piped,omitempty"`
 }

@@ -39,6 +39,8 @@ type Options struct {
 	Out     *os.File
 	Printer func() *plan.Printer // returns a printer for Out
 	Warn    func(text string)    // writes a sentence to stderr
+	Log     func(line string)    // where set, it gets the lines of events in place of Out
+	Relay   func(apply.Doing)    // where set, it gets each activity
 	Quiet   bool
 	JSON    bool
 }
@@ -103,6 +105,10 @@ func (w *Run) log(ev apply.Event) {
 	}
 	over := ev.Type == "leaf_ended" && !w.started[ev.Leaf] && ev.Outcome == apply.Settled
 	if text := eventText(ev); text != "" && !over && (!quiet || ev.Type != "leaf_started") {
+		if w.Log != nil {
+			w.Log(text)
+			return
+		}
 		w.held = append(append(w.held, text...), '\n')
 	}
 	if len(w.held) == 0 || ev.More {
@@ -131,6 +137,9 @@ func (w *Run) Watch(d apply.Activity) {
 	w.mu.Lock()
 	w.at = d
 	w.mu.Unlock()
+	if w.Relay != nil {
+		w.Relay(d)
+	}
 	if w.live != nil && (!w.Yields || w.planned) {
 		_ = w.space() // the live lines are redrawn in place
 		w.live.setActivity(d)

@@ -1,0 +1,91 @@
+package apply
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"golem/state"
+)
+
+// PastRuns is what one host adds to the question which run a rollback of many hosts undoes.
+type PastRuns struct {
+	// Newest has the run of each scroll's newest revision.
+	Newest []PastRun
+	// Undoable has the run that a rollback of each scroll would undo. If that changed nothing, those before it follow.
+	Undoable []PastRun
+	// Undone has the ids of the runs that were rolled back lately.
+	Undone []string
+}
+
+// A PastRun is a run that made a revision, or will when it is recovered.
+type PastRun struct {
+	Lineage  string
+	Revision int
+	Before   int // the revision that its rollback goes to; 0 for none
+	Changed  bool
+	Started  time.Time
+	Origin   state.Origin
+}
+
+// maxUndone bounds PastRuns.Undone for each scroll.
+const maxUndone = 100
+
+// ReadPastRuns reads the runs of one scroll, or with an empty name of all.
+func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
+	snap, err := journal.Outline()
+	if err != nil {
+		return nil, err
+	}
+	past := &PastRuns{}
+	for _, lineage := range slices.Sorted(maps.Keys(snap.Lineages)) {
+		if name != "" && lineage != name {
+			continue
+		}
+		all, err := journal.Revisions(lineage)
+		if err != nil {
+			return nil, err
+		}
+		revs := revisions{journal, all}
+		for _, rev := range all[max(len(all)-maxUndone, 0):] {
+			if id := rev.Run.Origin.Undoes; id != "" {
+				past.Undone = append(past.Undone, id)
+			}
+		}
+		if len(all) > 0 {
+			past.Newest = append(past.Newest, pastRun(all[len(all)-1], 0))
+		}
+		if dead := snap.Dead; dead != nil && dead.Run.Lineage == lineage {
+			run := PastRun{Lineage: lineage, Revision: revs.newest() + 1, Changed: true, Started: dead.Run.Started, Origin: dead.Run.Origin}
+			run.Before, err = revs.before(true)
+			past.Undoable = append(past.Undoable, run)
+		} else {
+			past.Undoable, err = revs.appendUndoable(past.Undoable)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return past, nil
+}
+
+func pastRun(rev *state.Revision, before int) PastRun {
+	changed := rev.Outcome == Settled || slices.ContainsFunc(slices.Collect(maps.Values(rev.Counts)), func(n int) bool { return n > 0 })
+	return PastRun{Lineage: rev.Lineage, Revision: rev.Number, Before: before, Changed: changed, Started: rev.Run.Started, Origin: rev.Run.Origin}
+}
+
+// appendUndoable adds the runs that the scroll's present state comes from, back to one that changed something.
+func (r revisions) appendUndoable(runs []PastRun) ([]PastRun, error) {
+	for {
+		at, err := r.current()
+		rev := r.get(at)
+		if err != nil || rev == nil || rev.Run.Origin.Undoes != "" { // a destroy that undid the first run
+			return runs, err
+		}
+		before, err := r.before(false)
+		if runs = append(runs, pastRun(rev, before)); err != nil || runs[len(runs)-1].Changed {
+			return runs, err
+		}
+		r.all = r.all[:slices.Index(r.all, rev)]
+	}
+}

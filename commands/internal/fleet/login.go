@@ -1,0 +1,263 @@
+package fleet
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	_ "embed" // start.sh
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+
+	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
+)
+
+const (
+	// marker begins golem's own lines, among whatever a login prints.
+	marker = "golem-far-end: "
+	// sudoPrompt is how sudo asks for the password.
+	sudoPrompt = "[golem: sudo wants the password]"
+	// maxGreeting bounds what a login may print, and maxSaid what golem keeps of a host's standard error.
+	maxGreeting = 1 << 20
+	maxSaid     = 8 << 10
+)
+
+// sshOptions let ssh ask nothing, since many hosts are reached at once, and undo what a configuration for people may set.
+var sshOptions = []string{"-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none"}
+
+// ownLogin keeps ssh from using a connection that is open already.
+var ownLogin = []string{"-o", "ControlMaster=no", "-o", "ControlPath=none"}
+
+//go:embed start.sh
+var startScript string
+
+// startLine returns the command that ssh runs on a host.
+func startLine(sudo bool, state, root string) string {
+	var lines []string
+	for line := range strings.Lines(startScript) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") {
+			lines = append(lines, line)
+		}
+	}
+	script, args := quoted(strings.Join(lines, " ")), quoted(state)+" "+quoted(root)
+	if !sudo {
+		return "exec sh -c " + script + " golem " + args
+	}
+	asRoot := `[ "$(id -u)" = 0 ] || exec sudo -H -S -p "` + sudoPrompt + `" sh -c "$0" golem "$@"; exec sh -c "$0" golem "$@"`
+	return "exec sh -c " + quoted(asRoot) + " " + script + " " + args
+}
+
+// quoted returns a word that a shell takes as it is.
+func quoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+
+// An unreachedError says that ssh did not get to a host.
+type unreachedError struct{ error }
+
+func (e unreachedError) Unwrap() error { return e.error }
+
+// login connects to a host and starts golem there. fresh asks for a login of its own, whatever ssh is set up to share.
+func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	f.board.set(h, "logging in")
+	args := sshOptions
+	if fresh {
+		args = slices.Concat(args, ownLogin)
+	}
+	c, err := startSSH(slices.Concat(args, h.sshArgs(), []string{startLine(h.Sudo, f.State, f.Root)}))
+	if err != nil {
+		return nil, unreachedError{err}
+	}
+	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()
+	if h.Sudo {
+		go f.answerSudo(ctx, h, c)
+	}
+	if err := f.start(h, c); err != nil {
+		return nil, c.whyEnded(h, err)
+	}
+	c.listen()
+	return c, nil
+}
+
+// startSSH starts ssh in a session of its own: Ctrl-C does not reach it, and it has no terminal to ask at.
+func startSSH(args []string) (*conn, error) {
+	cmd := exec.Command("ssh", args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "GOLEM_") }) // SendEnv might pass them on
+	c := newConn(cmd)
+	cmd.Stderr, cmd.WaitDelay = c.said, lingerTime
+	in, err1 := cmd.StdinPipe()
+	out, sshOut, err2 := os.Pipe() // Wait would close that of StdoutPipe, before all is read
+	err := errors.Join(err1, err2)
+	if err == nil {
+		cmd.Stdout = sshOut
+		err = cmd.Start()
+	}
+	sshOut.Close()
+	if err != nil {
+		out.Close()
+		return nil, port.WithHint("start ssh: "+err.Error(), "--on needs OpenSSH's client")
+	}
+	c.attach(in, out)
+	return c, nil
+}
+
+// start follows start.sh until golem runs.
+func (f *Fleet) start(h *Host, c *conn) error {
+	lines := &markedLines{from: c.from, left: maxGreeting}
+	system, err := lines.next("system")
+	if err != nil {
+		return err
+	}
+	c.reached.Store(true)
+	p, err := f.programs.forSystem(system)
+	if err != nil {
+		return err
+	}
+	if err := c.write(fmt.Appendf(nil, "%s %d\n", p.name, p.size)); err != nil {
+		return err
+	}
+	line, err := lines.next("")
+	if err == nil && line == "send" {
+		f.board.set(h, "sending golem")
+		if err = c.upload(p); err == nil {
+			line, err = lines.next("")
+		}
+	}
+	version, ready := strings.CutPrefix(line, "ready ")
+	switch {
+	case err != nil:
+		return err
+	case !ready:
+		return errNonsense
+	case version != f.Version:
+		return port.WithHint(fmt.Sprintf("the binary for %s is golem %.60s, and this is golem %s", system, version, f.Version), "install both from one build")
+	}
+	return nil
+}
+
+// upload sends the program, after a line with its packed size.
+func (c *conn) upload(p *program) error {
+	packed, err := p.packed()
+	if err == nil {
+		err = c.write(fmt.Appendf(nil, "%d\n", len(packed)))
+	}
+	for chunk := range slices.Chunk(packed, chunkSize) {
+		if err == nil {
+			c.silence.Reset(loginTime)
+			err = c.write(chunk)
+		}
+	}
+	c.silence.Stop()
+	return err
+}
+
+// markedLines finds golem's lines in what a login prints.
+type markedLines struct {
+	from *bufio.Reader
+	left int
+}
+
+// next returns the rest of the next line that has the marker, and after it the word, if one is given.
+func (m *markedLines) next(word string) (string, error) {
+	for m.left > 0 {
+		line, err := m.from.ReadSlice('\n')
+		if m.left -= len(line); err != nil && !errors.Is(err, bufio.ErrBufferFull) {
+			return "", err
+		}
+		if rest, ok := bytes.CutPrefix(line, []byte(marker+word)); ok && err == nil {
+			return strings.TrimSpace(string(rest)), nil
+		}
+	}
+	return "", errors.New("its login prints without end")
+}
+
+// answerSudo gives sudo the password if it asks. If it asks again, the password was wrong.
+func (f *Fleet) answerSudo(ctx context.Context, h *Host, c *conn) {
+	for asked := false; ; asked = true {
+		select {
+		case <-c.ended:
+			return
+		case <-c.said.prompts:
+		}
+		if c.reached.Swap(true); asked {
+			c.abort(port.WithHint("sudo refused the password", "golem uses one password for all hosts: that of the user who logs in"))
+			return
+		}
+		c.silence.Stop() // a person may take long
+		password, err := f.password(ctx, h)
+		c.silence.Reset(loginTime)
+		if err == nil {
+			err = c.write([]byte(password + "\n"))
+		}
+		if err != nil {
+			c.abort(err)
+			return
+		}
+	}
+}
+
+// A saidBuffer keeps the end of what ssh and the host print to standard error, and reports sudo's prompts.
+type saidBuffer struct {
+	mu      sync.Mutex
+	text    []byte
+	prompts chan struct{}
+}
+
+func (s *saidBuffer) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.text = append(s.text, p...)
+	for bytes.Contains(s.text, []byte(sudoPrompt)) {
+		s.text = bytes.Replace(s.text, []byte(sudoPrompt), nil, 1)
+		select {
+		case s.prompts <- struct{}{}:
+		default:
+		}
+	}
+	s.text = s.text[max(len(s.text)-maxSaid, 0):]
+	return len(p), nil
+}
+
+// refusedScript is how sudo quotes all of start.sh when it refuses.
+var refusedScript = pattern.Of(`execute '(\S+) -c .*' as `)
+
+func (s *saidBuffer) lastWords() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return lastWords(refusedScript().ReplaceAllString(string(s.text), "execute $1 as "))
+}
+
+// sshFailed is the exit code with which ssh tells its own errors.
+const sshFailed = 255
+
+// whyEnded ends a login that went wrong, and returns the best reason: golem's own, or else the last words of the host.
+func (c *conn) whyEnded(h *Host, err error) error {
+	if !errors.Is(err, io.EOF) && !errors.As(err, new(*writeError)) {
+		c.abort(err)
+	}
+	c.close()
+	code, said := c.ssh.ProcessState.ExitCode(), c.said.lastWords()
+	switch {
+	case c.aborted() != nil:
+		err = c.aborted()
+	case strings.Contains(said, "Host key verification failed"):
+		err = port.WithHint(said, "check its host key, and accept it: ssh "+strings.Replace(strings.Join(h.sshArgs(), " "), "-- ", "", 1))
+	case said != "":
+		err = errors.New(said)
+	default:
+		err = fmt.Errorf("ssh ended with exit code %d before golem ran, and said nothing", code)
+	}
+	if !c.reached.Load() && (code == sshFailed || errors.Is(err, errSilent)) {
+		return unreachedError{err}
+	}
+	return err
+}

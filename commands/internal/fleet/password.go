@@ -1,0 +1,79 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+
+	"golang.org/x/term"
+
+	"golem/plan"
+	"golem/reconcilers/port"
+)
+
+// passwordVariable has sudo's password where nobody can be asked.
+const passwordVariable = "GOLEM_SUDO_PASSWORD"
+
+// A sudoPassword is asked for once, when the first host's sudo wants it.
+type sudoPassword struct {
+	once sync.Once
+	text string
+	err  error
+}
+
+func (f *Fleet) password(ctx context.Context, h *Host) (string, error) {
+	s := &f.sudo
+	s.once.Do(func() {
+		if s.text = strings.TrimRight(os.Getenv(passwordVariable), "\r\n"); s.text == "" {
+			f.board.pause(func() { s.text, s.err = f.askPassword(ctx, h) })
+		}
+		if strings.ContainsAny(s.text, "\r\n") { // sudo would take the first line, and the shell the next
+			s.err = errors.New("the password for sudo has several lines")
+		}
+	})
+	return s.text, s.err
+}
+
+func (f *Fleet) askPassword(ctx context.Context, h *Host) (string, error) {
+	tty := f.Screen.Stdin
+	if !isTerminal(tty) && isTerminal(f.Screen.Err) { // a pipe may bring the variables
+		if own, err := os.Open("/dev/tty"); err == nil {
+			defer own.Close()
+			tty = own
+		}
+	}
+	fd := int(tty.Fd())
+	modes, err := term.GetState(fd)
+	if err != nil {
+		return "", port.WithHint("sudo wants a password, and there is no terminal to ask at", "set "+passwordVariable)
+	}
+	type typed struct {
+		text []byte
+		err  error
+	}
+	read := make(chan typed, 1)
+	go func() {
+		text, err := term.ReadPassword(fd)
+		read <- typed{text, err}
+	}()
+	others := ""
+	if len(f.Hosts) > 1 {
+		others = " and the other hosts"
+	}
+	fmt.Fprintf(f.Screen.Err, "Password for sudo on %s%s: ", plan.Printable(h.Name), others)
+	defer fmt.Fprintln(f.Screen.Err)
+	select {
+	case got := <-read:
+		if got.err != nil {
+			return "", fmt.Errorf("read the password for sudo: %w", got.err)
+		}
+		return string(got.text), nil
+	case <-ctx.Done():
+		return "", errors.Join(ctx.Err(), term.Restore(fd, modes))
+	}
+}
+
+func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }

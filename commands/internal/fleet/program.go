@@ -1,0 +1,146 @@
+package fleet
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+
+	"golem/reconcilers/port"
+)
+
+// programPrefix begins the name under which a host stores golem. The SHA-256 of the program follows.
+const programPrefix = "golem-"
+
+// IsStored reports whether a path is that of a program that --on has stored.
+func IsStored(path string) bool {
+	hash, ok := strings.CutPrefix(filepath.Base(path), programPrefix)
+	return ok && len(hash) == hex.EncodedLen(sha256.Size)
+}
+
+// A program is golem's binary for one processor.
+type program struct {
+	name   string
+	size   int64
+	packed func() ([]byte, error) // by gzip, once a host lacks it
+}
+
+// programs finds golem's binaries, each once for all hosts.
+type programs struct {
+	version string
+	mu      sync.Mutex
+	byArch  map[string]func() (*program, error)
+}
+
+// goArch returns Go's name for a processor, by that of uname -m; "" for one that golem is not built for.
+func goArch(machine string) string {
+	switch machine {
+	case "x86_64", "amd64":
+		return "amd64"
+	case "aarch64", "arm64":
+		return "arm64"
+	case "i386", "i586", "i686":
+		return "386"
+	case "armv6l", "armv7l", "armv8l":
+		return "arm"
+	case "loongarch64":
+		return "loong64"
+	case "riscv64", "ppc64le", "s390x":
+		return machine
+	}
+	return ""
+}
+
+// forSystem returns the program for what uname -s -m printed on a host.
+func (p *programs) forSystem(system string) (*program, error) {
+	kernel, machine, _ := strings.Cut(system, " ")
+	if kernel != "Linux" || goArch(machine) == "" {
+		return nil, fmt.Errorf("it is %.60s, and golem has no build for that", system)
+	}
+	return p.forArch(goArch(machine))()
+}
+
+func (p *programs) forArch(arch string) func() (*program, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byArch == nil {
+		p.byArch = map[string]func() (*program, error){}
+	}
+	if p.byArch[arch] == nil {
+		p.byArch[arch] = sync.OnceValues(func() (*program, error) {
+			path, err := p.find(arch)
+			if err != nil {
+				return nil, err
+			}
+			return readProgram(path)
+		})
+	}
+	return p.byArch[arch]
+}
+
+// find returns the path of the Linux binary for a processor: this program, or one that was installed with it.
+func (p *programs) find(arch string) (string, error) {
+	if runtime.GOOS == "linux" && runtime.GOARCH == arch {
+		return "/proc/self/exe", nil
+	}
+	self, err := os.Executable()
+	if err == nil {
+		self, err = filepath.EvalSymlinks(self)
+	}
+	if err != nil {
+		return "", fmt.Errorf("find golem itself: %w", err)
+	}
+	dir, name := filepath.Dir(self), "golem_linux_"+arch
+	for _, path := range []string{
+		filepath.Join(dir, name),
+		filepath.Join(dir, "../lib/golem", name),
+		filepath.Join(dir, "golem_"+p.version+"_linux_"+arch), // as a release names it
+	} {
+		if st, err := os.Stat(path); err == nil && st.Mode().IsRegular() {
+			return path, nil
+		}
+	}
+	return "", port.WithHint(fmt.Sprintf("it is Linux on %s, and golem has no binary for that here", arch),
+		fmt.Sprintf("put %s of the same version into %s; make install and the packages do that", name, dir))
+}
+
+// readProgram hashes a binary. The file stays open, so that an upgrade meanwhile does not change what is sent.
+func readProgram(path string) (*program, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("read golem's binary: %w", err)
+	}
+	hash := sha256.New()
+	size, err := io.Copy(hash, f)
+	if err != nil {
+		f.Close()
+		return nil, fmt.Errorf("read golem's binary: %w", err)
+	}
+	return &program{name: programPrefix + hex.EncodeToString(hash.Sum(nil)), size: size, packed: sync.OnceValues(func() ([]byte, error) {
+		defer f.Close()
+		packed, err := compress(io.NewSectionReader(f, 0, size))
+		if err != nil {
+			return nil, fmt.Errorf("pack golem's binary: %w", err)
+		}
+		return packed, nil
+	})}, nil
+}
+
+func compress(r io.Reader) ([]byte, error) {
+	var packed bytes.Buffer
+	w, err := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
+	if err == nil {
+		_, err = io.Copy(w, r)
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	return packed.Bytes(), err
+}

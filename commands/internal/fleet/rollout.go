@@ -1,0 +1,201 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golem/apply"
+	"golem/plan"
+	"golem/reconcilers/port"
+)
+
+// Plan shows each host's plan.
+func (f *Fleet) Plan(ctx context.Context) (int, error) {
+	defer f.begin()()
+	f.each(ctx, f.parts, nil, func(p *part) {
+		if p.err = f.pack(ctx, p); p.err == nil {
+			p.first, p.err = f.order(ctx, p, p.command, Order{}, "planning")
+		}
+		p.scroll = nil
+	})
+	if err := f.settleFirst(ctx); err != nil {
+		return 0, err
+	}
+	var err error
+	if f.Command.Format == JSON {
+		err = f.showJSON()
+	} else {
+		err = f.showPlans()
+	}
+	f.sayLeftOut()
+	switch {
+	case err != nil:
+		return 0, err
+	case slices.ContainsFunc(f.parts, (*part).failed):
+		return codeError, nil
+	case slices.ContainsFunc(f.parts, func(p *part) bool { return p.first.Code == codeChanges }):
+		return codeChanges, nil
+	}
+	return codeDone, nil
+}
+
+// Apply runs apply, destroy or rollback: it shows each host's plan, asks once, and applies the plans that were shown.
+func (f *Fleet) Apply(ctx context.Context) (int, error) {
+	defer f.begin()()
+	if f.Command.Words[0] == "rollback" {
+		f.aimRollback(ctx)
+	}
+	f.each(ctx, f.those(func(p *part) bool { return p.err == nil && !p.spared }), nil, func(p *part) { f.hold(ctx, p) })
+	if err := f.settleFirst(ctx); err != nil {
+		return 0, err
+	}
+	if f.Command.Format != JSON {
+		if err := f.showPlans(); err != nil {
+			return 0, err
+		}
+	}
+	f.sayLeftOut()
+	if changing := f.those((*part).held); len(changing) > 0 {
+		if err := f.approve(ctx, len(changing)); err != nil {
+			if slices.ContainsFunc(changing, func(p *part) bool { return p.first.Code == codePartial }) { // it was recovered
+				err = &apply.TouchedError{Err: err}
+			}
+			return 0, err
+		}
+		f.rollOut(ctx)
+	}
+	f.board.stop()
+	f.showResults()
+	switch {
+	case ctx.Err() != nil:
+		return codeInterrupted, nil
+	case slices.ContainsFunc(f.parts, func(p *part) bool { return p.failed() || p.skipped() }):
+		return codePartial, nil
+	}
+	return codeDone, nil
+}
+
+// hold begins the ordinary run, which recovers and plans, and ends it before the question.
+func (f *Fleet) hold(ctx context.Context, p *part) {
+	if f.Command.Words[0] != "rollback" {
+		p.err = f.pack(ctx, p)
+	}
+	if p.err == nil {
+		p.first, p.err = f.order(ctx, p, p.command, Order{Hold: true}, "planning")
+	}
+	if !p.held() {
+		p.scroll = nil
+	} else if p.scroll != nil {
+		p.origin.Commit, p.err = f.commitOf(ctx, p.scroll.dir), p.scroll.shrink()
+	}
+}
+
+func (f *Fleet) approve(ctx context.Context, hosts int) error {
+	if within := f.Command.Confirm; within > 0 && f.Command.Format == Text {
+		err := f.Screen.Printer().Say("golem confirms each host by a new login. One that it cannot reach within %s rolls itself back.", plan.Lasting(within))
+		if err != nil {
+			return err
+		}
+	}
+	if f.Command.Unattended {
+		return nil
+	}
+	yes, err := f.Screen.Ask(ctx, fmt.Sprintf("Apply these changes to %s?", plan.Count(hosts, "host", "hosts")))
+	if err == nil && !yes {
+		err = apply.ErrDeclined
+	}
+	return err
+}
+
+// rollOut applies the held plans. A host that has no plan counts as failed at its place in the order.
+func (f *Fleet) rollOut(ctx context.Context) {
+	queue := f.those(func(p *part) bool { return p.held() || p.failed() })
+	if f.RollbackAll && slices.ContainsFunc(queue, (*part).failed) {
+		return // it would all be undone again
+	}
+	f.board.start(f.those((*part).held))
+	var applying sync.Map
+	defer f.heed(ctx, &applying)()
+	var failures atomic.Int64
+	tooMany := func() bool { return f.MaxFailures >= 0 && failures.Load() > int64(f.MaxFailures) }
+	size := len(queue)
+	if f.Batch > 0 {
+		size = f.Batch
+	}
+	for batch := range slices.Chunk(queue, size) {
+		if tooMany() {
+			break
+		}
+		f.each(ctx, batch, func(p *part) bool {
+			if p.failed() {
+				failures.Add(1)
+			}
+			return p.held() && (f.Batch > 0 || !tooMany()) // a batch that has begun is applied whole
+		}, func(p *part) {
+			applying.Store(p, true)
+			defer applying.Delete(p)
+			if f.apply(ctx, p); p.failed() {
+				failures.Add(1)
+			}
+		})
+	}
+	if f.RollbackAll && failures.Load() > 0 {
+		f.each(ctx, f.those(func(p *part) bool { return p.begun }), nil, func(p *part) {
+			applying.Store(p, true)
+			defer applying.Delete(p)
+			f.undo(ctx, p)
+		})
+	}
+}
+
+// apply applies one host's held plan, and confirms the run if it waits for that.
+func (f *Fleet) apply(ctx context.Context, p *part) {
+	p.second, p.err = f.order(ctx, p, p.command, Order{Shown: p.first.Shown, Ticket: newTicket()}, "applying")
+	p.scroll, p.first.Shown = nil, nil
+	if p.err == nil && p.second.Pending {
+		f.confirm(ctx, p)
+	}
+}
+
+// confirm keeps a run with --confirm-within, if a new login still gets to the host.
+func (f *Fleet) confirm(ctx context.Context, p *part) {
+	within := f.Command.Confirm
+	rollsBack := fmt.Sprintf("it rolls the run back by itself, %s after its end", plan.Lasting(within))
+	if ctx.Err() != nil {
+		p.after = append(p.after, port.WithHint("not confirmed, because golem was interrupted", rollsBack+"; golem --on "+p.Name+" confirm keeps it"))
+		return
+	}
+	if err := f.reconnect(ctx, p, min(within, time.Minute)); err != nil {
+		p.after = append(p.after, port.WithHint("not confirmed, because golem cannot log in any more: "+err.Error(), rollsBack))
+		return
+	}
+	o, err := f.order(ctx, p, p.command.other("confirm"), Order{Ticket: newTicket()}, "confirming")
+	if err == nil && o.Code != codeDone {
+		err = &refusedError{o}
+	}
+	if p.confirmed = err == nil; err != nil {
+		p.after = append(p.after, port.WithHint("not confirmed: "+err.Error(), rollsBack))
+	}
+}
+
+// heed says at the first signal which hosts golem still waits for. end is called before the results are printed.
+func (f *Fleet) heed(ctx context.Context, applying *sync.Map) (end func()) {
+	told := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		defer close(told)
+		text := "interrupted; no other host is begun."
+		if busy := f.those(func(p *part) bool { _, is := applying.Load(p); return is }); len(busy) > 0 {
+			text += " Waiting for " + names(busy) + " to undo the unfinished part. Press Ctrl-C again to quit at once; that goes on without golem."
+		}
+		f.board.pause(func() { f.Screen.Say(text) })
+	})
+	return func() {
+		if !stop() {
+			<-told
+		}
+	}
+}

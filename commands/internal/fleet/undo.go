@@ -1,0 +1,158 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golem/apply"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// pastRuns asks a host what its rollbacks would undo. name is a scroll's, or "" for all.
+func (f *Fleet) pastRuns(ctx context.Context, p *part, name string) (*apply.PastRuns, error) {
+	a, err := f.ask(ctx, p, request{Runs: &name})
+	if err == nil && a.Runs == nil {
+		err = errNonsense
+	}
+	if err != nil {
+		return nil, err
+	}
+	return a.Runs, nil
+}
+
+// aimRollback gives each host the command that a rollback of all hosts means for it.
+func (f *Fleet) aimRollback(ctx context.Context) {
+	if f.Load == nil && !f.Command.NewestRun {
+		return
+	}
+	pasts := make([]*apply.PastRuns, len(f.parts))
+	f.each(ctx, f.parts, nil, func(p *part) {
+		scroll, err := f.load(ctx, p)
+		if scroll != nil {
+			p.command.Name = scroll.Name
+		}
+		if p.err = err; err == nil && f.Command.NewestRun {
+			pasts[slices.Index(f.parts, p)], p.err = f.pastRuns(ctx, p, p.command.Name)
+		}
+	})
+	runs := newestRun(pasts)
+	if runs == nil {
+		return // each host says why there is nothing to roll back
+	}
+	// As on one host, a rollback does not remove a scroll altogether. But a host that the run added gets none of it.
+	goesBack := slices.ContainsFunc(runs, func(r *apply.PastRun) bool { return r != nil && r.Before > 0 })
+	for i, p := range f.parts {
+		r := runs[i]
+		if p.spared = r == nil && p.err == nil; r == nil {
+			continue
+		}
+		p.command.Name, p.origin.Undoes = r.Lineage, r.Origin.Run
+		switch {
+		case r.Before > 0:
+			p.command.Flags = append(slices.Clip(p.command.Flags), fmt.Sprint("--to=", r.Before))
+		case goesBack && r.Revision == 1:
+			p.command.Words = []string{"destroy"}
+		}
+	}
+}
+
+// newestRun finds the newest run that is not rolled back yet, and returns each host's part in it: nil for a host
+// that it did not change. The result is nil if there is no run.
+func newestRun(pasts []*apply.PastRuns) []*apply.PastRun {
+	var undone []string
+	for _, past := range pasts {
+		if past != nil {
+			undone = append(undone, past.Undone...)
+		}
+	}
+	var newest *apply.PastRun
+	for _, past := range pasts {
+		for i := 0; past != nil && i < len(past.Undoable); i++ {
+			r := &past.Undoable[i]
+			// A run that failed on this host leaves no trace here of its rollback on the others.
+			if (r.Changed || !slices.Contains(undone, r.Origin.Run)) && (newest == nil || started(r).After(started(newest))) {
+				newest = r
+			}
+		}
+	}
+	if newest == nil {
+		return nil
+	}
+	runs := make([]*apply.PastRun, len(pasts))
+	changed := false
+	for h, past := range pasts {
+		for i := 0; past != nil && i < len(past.Undoable); i++ {
+			if r := &past.Undoable[i]; r == newest || r.Origin.Run != "" && r.Origin.Run == newest.Origin.Run {
+				runs[h], changed = r, changed || r.Changed
+			}
+		}
+	}
+	for h, r := range runs {
+		if r != nil && changed && !r.Changed {
+			runs[h] = nil
+		}
+	}
+	return runs
+}
+
+func started(r *apply.PastRun) time.Time {
+	if at, ok := runTime(r.Origin.Run); ok {
+		return at
+	}
+	return r.Started
+}
+
+// undo rolls this run back on one host, for --rollback-all.
+func (f *Fleet) undo(ctx context.Context, p *part) {
+	if p.second != nil && (!p.second.Ran || p.second.Pending && !p.confirmed) {
+		return // it was not touched, or rolls itself back
+	}
+	if err := f.tryUndo(ctx, p); err != nil {
+		hint := "golem --on " + p.Name + " history shows where it stands"
+		p.after = append(p.after, port.WithHint("not rolled back: "+err.Error(), cmp.Or(port.HintOf(err), hint)))
+	}
+}
+
+func (f *Fleet) tryUndo(ctx context.Context, p *part) error {
+	run := func(c Command, activity string) (*Outcome, error) {
+		o, err := f.order(ctx, p, c, Order{Ticket: newTicket()}, activity)
+		if err == nil && o.Code != codeDone && !o.Ran {
+			return nil, &refusedError{o}
+		}
+		return o, err
+	}
+	if p.second == nil || len(p.second.Faults) > 0 { // the run did not come to its end
+		if _, err := run(p.command.other("recover"), "recovering"); err != nil {
+			return err
+		}
+	}
+	name := ""
+	if p.first.Run != nil {
+		name = p.first.Run.Name
+	}
+	past, err := f.pastRuns(ctx, p, name)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(past.Newest, func(r apply.PastRun) bool { return r.Origin.Run == f.origin.Run })
+	switch {
+	case i < 0 && p.second != nil:
+		return errors.New("another run has changed the scroll since")
+	case i < 0 || !past.Newest[i].Changed:
+		return nil
+	}
+	c := p.command.other("destroy", "--auto-approve")
+	if before := past.Newest[i].Revision - 1; before > 0 {
+		c = p.command.other(state.CommandRollback, "--auto-approve", fmt.Sprint("--to=", before))
+	}
+	c.Name, p.origin.Undoes = name, f.origin.Run
+	if p.undo, err = run(c, "rolling back"); err == nil && p.undo.Code != codeDone {
+		err = errors.New("the rollback is not done")
+	}
+	return err
+}

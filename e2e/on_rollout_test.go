@@ -1,0 +1,229 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+const three = "web1,web2,db1"
+
+func threeTrees(t *testing.T) *office {
+	t.Helper()
+	o := newOffice(t, "web1", "web2", "db1")
+	o.files("main.hcl", oneScroll)
+	return o
+}
+
+func TestAHostWithNothingToDoIsDoneWithOneLogin(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	o.apply(0, three)
+	o.write("hosts/web2/tree/etc/one", "by hand\n")
+	o.logins()
+	a := o.apply(0, three)
+	for _, part := range []string{"web1 one@1 unchanged 0 -", "web2 one@2 done 1", "backup /etc/one: golem backups show 1", "web2: one: repaired file:/etc/one", "All done: 3 hosts."} {
+		says(t, a.stdout, part)
+	}
+	if got := o.logins(); got != "db1 web1 web2" {
+		t.Errorf("golem logs in to %s", got)
+	}
+	a = o.apply(0, three, "--json")
+	ended(t, a, "web1=settled web2=settled db1=settled")
+	says(t, string(hostResults(t, a)[0].Report), `"type": "report"`)
+
+	a = o.want(0, three, "plan", "--var", "v=2")
+	says(t, a.stdout, "== web1, web2, db1 golem plan · one · revision 1 → 2 · web1, db1 golem plan · one · revision 2 → 3 · web2")
+}
+
+func TestNoMoreConnectionsThanParallelAllows(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	for host := range strings.SplitSeq(three, ",") {
+		o.write("hosts/"+host+"/ssh", `echo + >>../../open; sh -c "$1"; echo - >>../../open`)
+	}
+	o.apply(0, three, "--parallel", "2")
+	o.has(three, "etc/one", "1\n")
+	open, most := 0, 0
+	for _, sign := range strings.Fields(o.read("open")) {
+		open += map[string]int{"+": 1, "-": -1}[sign]
+		most = max(most, open)
+	}
+	if got := o.logins(); most > 2 || got != "db1 db1 web1 web1 web2 web2" {
+		t.Errorf("%d connections at once, and logins to %s", most, got)
+	}
+}
+
+func TestARolloutStopsAfterTooManyFailures(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	o.write("hosts/web1/broken", "")
+	a := o.apply(3, three, "--batch", "1")
+	says(t, a.stdout, "Skipped, because web1 failed: web2, db1.")
+	o.has(three, "etc/one", absent)
+	for i, c := range []struct{ hosts, flags, want string }{
+		{three, "--batch 2", "web1=rolled_back web2=settled db1=skipped"},
+		{three, "--batch 1 --max-failures 1", "web1=rolled_back web2=settled db1=settled"},
+		{three, "--parallel 1 --max-failures 0", "web1=rolled_back web2=skipped db1=skipped"},
+		{three, "--parallel 1", "web1=rolled_back web2=settled db1=settled"},
+		{"web2,gone,db1", "--batch 1", "web2=settled gone=not_reached db1=skipped"},
+		{"web2,db1,gone", "--rollback-all", "web2=skipped db1=skipped gone=not_reached"},
+	} {
+		ended(t, o.apply(3, c.hosts, append(strings.Fields(c.flags), "--json", "--var", fmt.Sprint("v=", i))...), c.want)
+	}
+}
+
+func TestRollbackAllUndoesTheHostsThatHadSucceeded(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	o.write("hosts/web2/tree/etc/one", "the original\n")
+	o.apply(0, "web1")
+	o.write("hosts/db1/broken", "")
+	a := o.apply(3, three, "--batch", "1", "--rollback-all", "--var", "v=2")
+	says(t, a.stdout, "Rolled back, because db1 failed: web1, web2.")
+	says(t, a.stdout, "web1 one@3 rolled back 0")
+	o.has("web1", "etc/one", "1\n")
+	o.has("web2", "etc/one", "the original\n") // it was its first run
+	o.has("db1", "etc/one", absent)
+
+	a = o.apply(3, three, "--parallel", "1", "--rollback-all", "--var", "v=3", "--json")
+	ended(t, a, "web1=rolled_back web2=rolled_back db1=rolled_back")
+	says(t, string(hostResults(t, a)[0].Rollback), `"rollback_to": 3`)
+	o.has("web2", "etc/one", "the original\n")
+}
+
+func TestRollbackUndoesTheNewestRunOnTheHostsThatItChanged(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	rollback := func(code int) answer { t.Helper(); return o.want(code, three, "rollback", "--auto-approve") }
+	o.apply(0, "web1,web2")
+	says(t, rollback(3).stderr, "there is no revision to roll back to")
+	o.apply(0, "web1", "--var", "v=2")
+	o.write("hosts/web2/broken", "")
+	o.apply(3, three, "--var", "v=3")
+	o.must(os.Remove(o.dir + "/hosts/web2/broken"))
+
+	says(t, rollback(0).stdout, "== web2 No changes. The newest run changed nothing here.")
+	o.has("web1", "etc/one", "2\n")
+	o.has("web2", "etc/one", "1\n")
+	o.has("db1", "etc/one", absent) // the run had added it
+	rollback(0)
+	o.has("web1,web2", "etc/one", "1\n")
+	o.has("db1", "etc/one", absent)
+
+	o.want(0, "web1", "rollback", "--auto-approve", "--to", "3", ".")
+	o.has("web1", "etc/one", "3\n")
+}
+
+// atTerminal starts a command at a terminal.
+func (o *office) atTerminal(cmd *exec.Cmd) *terminal {
+	o.t.Helper()
+	term := newTerminal(o.t, 80)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = term.tty, term.tty, term.tty
+	o.must(cmd.Start())
+	o.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+	return term
+}
+
+func TestAHostAppliesOnlyThePlanThatWasShownAndHoldsNoLockMeanwhile(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	says(t, o.want(1, three, "apply").stderr, "there is no terminal to ask")
+	cmd := o.on(three, "apply")
+	term := o.atTerminal(cmd)
+	term.await("Apply these changes to 3 hosts?")
+	term.typeIn("no\n")
+	o.ends(cmd, 1, term.shown)
+	o.has(three, "etc/one", absent)
+
+	cmd = o.on(three, "apply")
+	term = o.atTerminal(cmd)
+	term.await(prompt)
+	o.there(0, "web2", "apply", "--auto-approve", "--var", "v=meanwhile", o.repo)
+	lock, err := os.Open(o.dir + "/hosts/db1/state/planroom.db.lock")
+	o.must(err)
+	defer lock.Close()
+	o.must(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB))
+	term.typeIn("yes\n")
+	o.ends(cmd, 3, term.shown)
+	shown := term.ended()
+	says(t, shown, "web2 one@1 stale")
+	says(t, shown, "db1 - locked")
+	saysNot(t, shown, "--out")
+	o.has("web1", "etc/one", "1\n")
+	o.has("web2", "etc/one", "meanwhile\n")
+}
+
+// pauses is a hook that says when the run is at its check, and waits there for a file "go".
+const pauses = "touch paused; until test -e go; do sleep 0.05; done"
+
+func (o *office) await(name string) {
+	o.t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
+		if _, err := os.Stat(filepath.Join(o.dir, name)); err == nil {
+			return
+		} else if time.Now().After(deadline) {
+			o.t.Fatal(err)
+		}
+	}
+}
+
+func TestAfterCtrlCNoFurtherHostIsBegun(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	o.write("hosts/web1/hook", pauses)
+	cmd := o.on(three, "--parallel", "1", "apply", "--auto-approve")
+	term := o.atTerminal(cmd)
+	o.await("hosts/web1/paused")
+	term.await("· db1   waiting") // each host has a live line
+	term.await("web1  one: ")
+	o.must(cmd.Process.Signal(os.Interrupt))
+	term.await("interrupted; no other host is begun. Waiting for web1")
+	o.write("hosts/web1/go", "")
+	o.ends(cmd, 130, term.shown)
+	says(t, term.ended(), "web2 one@0 skipped 0 - db1 one@0 skipped")
+	o.has(three, "etc/one", absent)
+}
+
+func TestARunWhoseConnectionDropsEndsAndItsResultIsFetched(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	o.write("hosts/web1/hook", "touch paused; until test $(wc -l <sessions) = 2; do sleep 0.05; done")
+	o.write("hosts/web1/ssh", `echo $$ >>sessions; exec 3<&0; setsid sh -c "$1" <&3 2>/dev/null | cat`)
+	cmd := o.on("web1", "apply", "--auto-approve")
+	term := o.atTerminal(cmd)
+	o.await("hosts/web1/paused")
+	var ssh int
+	_, err := fmt.Sscan(o.read("hosts/web1/sessions"), &ssh)
+	o.must(err)
+	o.must(syscall.Kill(-ssh, syscall.SIGKILL))
+	o.ends(cmd, 0, term.shown)
+	says(t, term.ended(), "web1 one@1 done 1")
+}
+
+func TestTheNextApplyRecoversARunThatDied(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	o.files("main.hcl", oneScroll+`file "/etc/sent" { source = "sent" }`+"\n", "sent", "a secret")
+	o.write("hosts/web2/hook", "rm hook; kill -KILL $PPID")
+	a := o.apply(3, three)
+	says(t, a.stdout, "web2 one@0 cut short")
+	says(t, a.stdout, "web2: golem died there before the run ended")
+	if left, _ := filepath.Glob(o.dir + "/cache/golem/*"); len(left) != 1 {
+		t.Errorf("beside golem stays more: %v", left)
+	}
+	says(t, o.want(0, "web2", "plan").stdout, "interrupted")
+	a = o.apply(0, three, "--json")
+	ended(t, a, "web1=settled web2=settled db1=settled")
+	says(t, string(hostResults(t, a)[1].Report), `"recovered": {`)
+	o.has(three, "etc/one", "1\n")
+
+	o.write("hosts/web2/hook", "rm hook; kill -KILL $PPID")
+	o.apply(3, three, "--batch", "1", "--rollback-all", "--var", "v=2")
+	o.has(three, "etc/one", "1\n")
+}
