@@ -130,6 +130,9 @@ func (e *engine) lookAgain(ctx context.Context, b *batch) ([]*port.Turn, error) 
 		if err != nil {
 			return turns, &stepError{keyOf(planned), err}
 		}
+		if t.Step == nil && planned.Deferred != nil {
+			e.reportNeedless(b.leaf, planned)
+		}
 	}
 	if len(turns) == 0 {
 		return nil, nil
@@ -137,16 +140,21 @@ func (e *engine) lookAgain(ctx context.Context, b *batch) ([]*port.Turn, error) 
 	if err := b.rec.PlanBatch(ctx, e.w, turns); err != nil {
 		return turns, batchError(turns, err)
 	}
-	if now, ok := turns[0].BatchPlan.(port.Sight); ok && len(turns) == len(b.planned) {
+	if now, ok := turns[0].BatchPlan.(port.Sight); ok && len(turns) == len(b.planned) && !slices.ContainsFunc(b.planned, isDeferred) {
 		if approved := b.planned[0].BatchPlan; approved != nil && !now.Same(approved) && !e.isPlanned(now) {
 			return turns, batchError(turns, fmt.Errorf("apply %s: %w", keyOf(turns[0]), swap.ErrMoved))
 		}
 	}
 	for _, t := range turns { // a by-product was worked out for no leaf
 		t.Step.Lineage, t.Step.Leaf = e.Lineage, b.leaf
+		if err := checkApproved(t); err != nil {
+			return turns, err
+		}
 	}
 	return turns, nil
 }
+
+func isDeferred(t *port.Turn) bool { return t.Deferred != nil }
 
 // turnNow works one turn out again.
 func (e *engine) turnNow(ctx context.Context, b *batch, planned *port.Turn) (*port.Turn, error) {
@@ -156,6 +164,9 @@ func (e *engine) turnNow(ctx context.Context, b *batch, planned *port.Turn) (*po
 			return nil, err
 		}
 		return planned, nil
+	}
+	if err := e.checkRequired(planned); err != nil {
+		return nil, err
 	}
 	name := host.RecordKey(planned.Sort, planned.Resource)
 	r := planned.Request

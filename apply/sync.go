@@ -31,12 +31,17 @@ func (e *engine) writing() (end func()) {
 	return e.Host.MarkUnsynced
 }
 
-// enactTurns enacts a batch. Only paths are trusted to sync their own changes, so that one file does not wait for every disk.
+// enactTurns enacts a batch, and reads the result back. Only paths are trusted to sync their own changes, so that one file does
+// not wait for every disk.
 func (e *engine) enactTurns(ctx context.Context, b *batch) (failed int, err error) {
 	if b.turns[0].Sort != port.PathSort {
 		defer e.writing()()
 	}
-	return b.rec.Enact(ctx, e.w, e.store, b.turns)
+	failed, err = b.rec.Enact(ctx, e.w, e.store, b.turns)
+	if own, ok := b.rec.(port.Verifier); ok && err == nil {
+		return own.Verify(ctx, e.w, b.turns)
+	}
+	return failed, err
 }
 
 // takeBack undoes steps. Even an undo that finds nothing to do needs a sync: it may see the unsynced work of a killed run.

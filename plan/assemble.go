@@ -44,6 +44,9 @@ func (m *maker) fitBatch(leaf *Leaf, batch []*port.Turn) {
 		m.World.AfterChanges = m.World.AfterChanges || t.Acts
 		m.World.AfterArrivals = m.World.AfterArrivals || t.Acts && len(t.Set) > 0
 		m.World.AfterPrograms = m.World.AfterPrograms || reconcilers.FreesPorts(t)
+		if t.Acts {
+			m.World.Earlier = append(m.World.Earlier, t)
+		}
 		m.tellMoves(t)
 		leaf.Turns = append(leaf.Turns, t)
 		if t.Step != nil {
@@ -77,6 +80,17 @@ func (m *maker) tellMoves(t *port.Turn) {
 			c.Op = state.Replace
 			moves := "moves from " + host.Quoted(was.Resource)
 			c.Cause, c.Reason = withLead(moves, c.Cause), withLead(moves, c.Reason)
+		}
+	}
+}
+
+// markDeferred marks the changes whose result is known only during the run.
+func (m *maker) markDeferred() {
+	for _, leaf := range m.plan.stages() {
+		for _, t := range leaf.Turns {
+			for i := range t.Changes {
+				t.Changes[i].DuringRun = t.Changes[i].DuringRun || t.Deferred != nil
+			}
 		}
 	}
 }

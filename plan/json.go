@@ -73,6 +73,7 @@ type ChangeJSON struct {
 	Sensitive    bool        `json:"sensitive"`
 	Irreversible []string    `json:"irreversible"`
 	Adopts       bool        `json:"adopts"`
+	DuringRun    bool        `json:"known_during_run,omitempty"`
 }
 
 // reasonInJSON is a change's reason. Programs read one where people need none, since the verb says it all.
@@ -104,7 +105,7 @@ func (p *Plan) ChangesJSON() []ChangeJSON {
 		all = append(all, ChangeJSON{
 			Leaf: c.Leaf, Key: string(c.Key), Kind: c.Kind, Op: c.Op, Effect: c.Effect, Reason: valid(reasonInJSON(c)), Detail: valid(c.Detail),
 			Before: c.Before, After: c.After, Diff: valid(c.Diff), Drift: c.Drift, Sensitive: c.Secret,
-			Irreversible: append([]string{}, c.Irreversible...), Adopts: c.Adopts,
+			Irreversible: append([]string{}, c.Irreversible...), Adopts: c.Adopts, DuringRun: c.DuringRun,
 		})
 	}
 	return all

@@ -120,7 +120,7 @@ func Make(in Input) (*Plan, error) {
 		{m.listOrder, m.listLeaves, m.claim, m.compare, m.locate, m.displaced},
 		{m.gather, m.triggers, m.listChecks, m.recallDue, m.work},
 		{m.assemble, m.wave},
-		{m.retell, m.tellNeeded, m.checks, m.stayDue, m.adopts, m.protect},
+		{m.markDeferred, m.retell, m.tellNeeded, m.checks, m.stayDue, m.adopts, m.protect},
 	} {
 		for _, step := range phase {
 			step()
@@ -176,6 +176,9 @@ func (m *maker) recall() error {
 			return a.Resource
 		}
 		return ""
+	}
+	m.World.LeafNeeds = func(leaf, other string) bool {
+		return slices.ContainsFunc(m.Scroll.Leaves, func(l *scrolls.Leaf) bool { return l.Path == leaf && slices.Contains(l.Needs, other) })
 	}
 	m.World.Before = func(key, other scrolls.Key) bool {
 		a, ok := m.sources[key]
@@ -281,6 +284,7 @@ func (m *maker) claim() {
 		}
 	}
 	m.glyphs = m.picks.Of(m.all)
+	m.World.Glyphs = m.glyphs
 	for _, g := range m.glyphs {
 		if lineage, taken := others[g.Key]; taken {
 			m.blame(g, scrolls.Problem{

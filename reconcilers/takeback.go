@@ -48,15 +48,25 @@ func TakeBack(ctx context.Context, w *port.World, store port.Store, steps []*sta
 			do(s, func() error { return h.Halt(ctx, w, s) })
 			continue
 		}
-		do(s, func() error { return rec.Undo(ctx, w, store, s) })
+		do(s, func() error { return undo(ctx, w, store, s) })
 	}
-	for _, s := range runs {
+	for _, s := range runs { // not read back: an older step's undo may have removed the program that could tell
 		do(s, func() error { return OfStep(s).Undo(ctx, w, store, s) })
 	}
 	if len(stuck) > 0 {
 		maps.Copy(stuck, gone)
 	}
 	return stuck
+}
+
+// undo undoes a step, and reads the result back.
+func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
+	rec := OfStep(s)
+	err := rec.Undo(ctx, w, store, s)
+	if own, ok := rec.(port.Verifier); ok && err == nil && s.Stays == "" {
+		return own.VerifyUndo(ctx, w, s)
+	}
+	return err
 }
 
 func undoOfStep(s *state.Step) Undo {

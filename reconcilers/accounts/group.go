@@ -139,9 +139,6 @@ func (groups) Settle(w *port.World, v groupView, g groupTarget, planned *groupTa
 	if len(v.Set) > 0 || g.Effect != port.EffectDelete || g.Forget {
 		return g, nil
 	}
-	if planned != nil && planned.Forget {
-		return *planned, nil
-	}
 	use, err := groupInUse(w, v.Resource, v.Now)
 	if err != nil || len(use) == 0 {
 		g.Unsure = mayBeFreed(w, v.LastWave) // a home with files of the group may stay after all

@@ -12,6 +12,7 @@ var (
 	_ port.FoundRedactor = reconciler{}
 	_ port.Teller        = reconciler{}
 
+	_ single.Verifier[State]   = commands{}
 	_ single.ViewLooker[State] = commands{}
 	_ single.Replanner[State]  = commands{}
 	_ single.Stayer[State]     = commands{}

@@ -22,13 +22,11 @@ func stays(cause string) target { return target{Forget: true, Reason: "it stays,
 
 // Settle looks for work in the checkout as the earlier turns leave it. Work refuses a move, and keeps a checkout whose
 // glyph goes.
-func (checkouts) Settle(w *port.World, v view, t target, planned *target) (target, error) {
+func (checkouts) Settle(w *port.World, v view, t target, _ *target) (target, error) {
 	goes := len(v.Set) == 0
 	switch {
 	case t.Forget:
 		return t, nil
-	case goes && planned != nil && planned.Forget:
-		return *planned, nil
 	case !v.Now.observed, v.Now.Commit == t.To.Commit && v.Now.Branch == t.To.Branch:
 		return t, nil
 	}

@@ -45,6 +45,9 @@ func users(w *port.World, target string) (string, error) {
 func holds(h *host.Host, pid, target string) bool {
 	links := []string{"cwd", "root", "exe"}
 	files, err := os.ReadDir(path.Join(h.Root, "proc", pid, "fd"))
+	if pid == strconv.Itoa(os.Getpid()) {
+		files = nil // golem closes the directories that it looks at before it unmounts
+	}
 	for _, file := range files {
 		links = append(links, "fd/"+file.Name())
 	}

@@ -7,6 +7,7 @@ var (
 	_ port.Sharer          = Reconciler{}
 	_ port.Ranker          = Reconciler{}
 	_ port.ByProductTeller = Reconciler{}
+	_ port.Verifier        = Reconciler{}
 	_ port.Lasting         = Reconciler{}
 	_ port.FoundRedactor   = Reconciler{}
 	_ port.Teller          = Reconciler{}

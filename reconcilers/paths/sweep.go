@@ -162,6 +162,10 @@ func (Reconciler) leftIn(w *port.World, t *port.Turn) (bool, error) {
 	if t.ByProduct() {
 		t.Work = stays{why: why, obstacle: holds}
 	}
+	if !t.ByProduct() && w.AfterPrograms {
+		t.Deferred = &port.Deferral{Subject: "outcome"}
+		why += "; it goes if a program of this run empties it"
+	}
 	stay(t, why)
 	return true, nil
 }

@@ -57,6 +57,18 @@ func (e *UnavailableError) Error() string { return e.Err.Error() }
 
 func (e *UnavailableError) Unwrap() error { return e.Err }
 
+// A MismatchError says that a step or its undo ended well, but the host is not as the step says.
+type MismatchError struct{ Subject, Difference string }
+
+func (e *MismatchError) Error() string {
+	return "read " + e.Subject + " back: the host accepted the change, but " + e.Difference
+}
+
+// Hint returns the next step.
+func (*MismatchError) Hint() string {
+	return "see whether the host supports that, and whether another program changes it back"
+}
+
 // A TurnError is an error of one turn of a batch.
 type TurnError struct {
 	At  int // the turn's place in the batch

@@ -105,6 +105,17 @@ type UnitNamer interface {
 	UnitOf(resource string) string
 }
 
+// Hooks for the result of a step.
+
+// A Verifier reads the result of a step back, and returns a MismatchError if the host is not as the step says (ADR 0058). The
+// reconcilers of packages and units need none, because their Enact and Undo end with such a look.
+type Verifier interface {
+	// Verify is called after Enact. With an error it returns which turn failed.
+	Verify(ctx context.Context, w *World, turns []*Turn) (failed int, err error)
+	// VerifyUndo is called after Undo, except for a Halter.
+	VerifyUndo(ctx context.Context, w *World, s *state.Step) error
+}
+
 // Hooks for triggers.
 
 // A Flusher is called once after a leaf's changes and before its triggers, for work like `systemctl daemon-reload`.

@@ -68,6 +68,8 @@ type Turn struct {
 	Acts bool
 	// Postpone says that the run's last wave has to do this, not the leaf.
 	Postpone bool
+	// Deferred says that the plan leaves the result to the run; nil if it knows it. World.Defer sets it.
+	Deferred *Deferral
 	// Seen and Leaves are what the resource was and will be, in the reconciler's own type. A
 	// Seen that can be compared is a Sight.
 	Seen, Leaves any
@@ -192,6 +194,8 @@ type Change struct {
 	There bool `json:"There"`
 	// Adopts says that an adopt block lets golem take it over.
 	Adopts bool `json:"Adopts"`
+	// DuringRun says that the result is known only during the run. The plan sets it from Turn.Deferred.
+	DuringRun bool `json:"DuringRun,omitempty"`
 	// SaysAdopted says that Reason already tells of the adoption.
 	SaysAdopted bool `json:"-"`
 	// CreatesFile says that an edit creates its file. Cause ends with that.

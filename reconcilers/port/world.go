@@ -46,6 +46,12 @@ type World struct {
 	InForce func(key scrolls.Key) *scrolls.Glyph
 	// Before says whether the scroll has one key's glyph before another's.
 	Before func(key, other scrolls.Key) bool
+	// Glyphs are the declared glyphs that the run is about, in source order. It is set for a plan only.
+	Glyphs []*scrolls.Glyph
+	// Earlier lists the turns before this one that change the host. It is set for a plan only.
+	Earlier []*Turn
+	// LeafNeeds reports whether one leaf needs another. It is set for a plan only.
+	LeafNeeds func(leaf, other string) bool
 	// Located says that all glyphs have their places, so that the functions above can answer.
 	Located bool
 
@@ -97,6 +103,7 @@ func NewWorld(h *host.Host, blobs host.Blobs) *World {
 		Declares:   func(string, string) *scrolls.Glyph { return nil },
 		Before:     func(key, other scrolls.Key) bool { return false },
 		Claims:     func(string) []scrolls.Key { return nil },
+		LeafNeeds:  func(leaf, other string) bool { return false },
 		InForce:    func(scrolls.Key) *scrolls.Glyph { return nil },
 		Timeout:    scrolls.BuiltinPolicy.Timeout,
 		Overlay:    map[string]*host.Node{}, Seen: map[string]*host.Node{},

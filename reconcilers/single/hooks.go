@@ -58,6 +58,13 @@ type Capturer[S any] interface {
 	Capture(ctx context.Context, w *port.World, store port.Store, c Change[S]) error
 }
 
+// A Verifier reads the result of a change back in its own way. Verify is called after Enact, also in an undo. Without this hook,
+// Want must find nothing more to do for a declared resource, and after a removal or an undo no field of Show may be as before.
+type Verifier[S any] interface {
+	// Verify returns a port.MismatchError if the host is not as c.To says.
+	Verify(ctx context.Context, w *port.World, c Change[S]) error
+}
+
 // A Ranker has resources that must wait for others. It is called when the last wave is sorted.
 type Ranker interface {
 	// Rank returns one of port's Rank constants.
@@ -83,6 +90,8 @@ var (
 	_ port.Teller        = Reconciler[any]{}
 	_ port.Adopter       = Reconciler[any]{}
 	_ port.FileAdopter   = Reconciler[any]{}
+
+	_ port.Verifier = Reconciler[any]{}
 
 	_ port.Sight = sight("")
 )

@@ -40,6 +40,9 @@ func (r Reconciler[S]) judge(t *port.Turn, v View[S], target Target[S]) {
 	t.Acts = r.sight(v.Now) != r.sight(target.To)
 	t.Leaves, t.Touches, t.Displaces, t.Units = target.To, target.Touches, nil, nil
 	t.RunsPrograms, t.ReadsChanges, t.SawBeyond = target.RunsPrograms && t.Acts, target.ReadsChanges && t.Acts, target.SawBeyond
+	if t.Deferred = nil; target.Unsure {
+		t.Deferred = &port.Deferral{Subject: "outcome"}
+	}
 	if target.Volatile {
 		t.Seen = nil
 	}
@@ -129,12 +132,8 @@ func (r Reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 		return err
 	}
 	if k, ok := t.Work.(*Work[S]); ok && t.Acts {
-		may := w.AfterChanges
-		if k.Change.Reverse {
-			may = w.AfterArrivals
-		}
-		if k.Target.Missing != nil && !may {
-			return k.Target.Missing
+		if err := checkNeeds(w, t, k); err != nil {
+			return err
 		}
 		if own, ok := r.own.(Preparer[S]); ok {
 			if err := own.Prepare(w, t, k.Change); err != nil {
@@ -148,8 +147,46 @@ func (r Reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 	return nil
 }
 
+// checkNeeds refuses a turn that lacks something, unless an earlier turn may bring it. It leaves an unknown result to the run.
+func checkNeeds[S any](w *port.World, t *port.Turn, k *Work[S]) error {
+	may := w.AfterChanges
+	if k.Change.Reverse {
+		may = w.AfterArrivals
+	}
+	if k.Target.Missing != nil && !may {
+		return k.Target.Missing
+	}
+	if k.Target.Unknown == nil {
+		return nil
+	}
+	if err := w.Defer(t, *k.Target.Unknown); err != nil || t.Deferred == nil {
+		return err
+	}
+	for i := range t.Changes {
+		t.Changes[i].AddNote(t.Deferred.Text())
+	}
+	return nil
+}
+
+// followPlan keeps a thing that the approved plan leaves, though it could go by now. It reports whether it did.
+func (r Reconciler[S]) followPlan(t *port.Turn) bool {
+	k, works := t.Work.(*Work[S])
+	if !works || t.Planned == nil || len(t.Set) > 0 || t.Planned.Deferred != nil {
+		return false
+	}
+	planned, ok := t.Planned.Work.(*Work[S])
+	if !ok || !planned.Target.Forget || r.own.Show(planned.view.Now) == nil {
+		return false
+	}
+	r.judge(t, k.view, planned.Target)
+	return true
+}
+
 // settle lets a Replanner look again at a turn, now that the turns before it are known.
 func (r Reconciler[S]) settle(w *port.World, t *port.Turn) error {
+	if r.followPlan(t) {
+		return nil
+	}
 	own, ok := r.own.(Replanner[S])
 	k, works := t.Work.(*Work[S])
 	if !ok || !works {

@@ -90,6 +90,9 @@ type Target[S any] struct {
 	// Missing, where set, refuses the step, unless an earlier step of the run may bring what
 	// is missing.
 	Missing error
+	// Unknown, where set, is an answer that the target lacks. The plan leaves it to the run, or refuses the step: see
+	// port.World.Defer.
+	Unknown *port.Unknown
 	// Found, where set, is recorded as the thing before golem, in place of what was seen.
 	Found *S
 	// Record, where set, is recorded as what golem left, in place of To: a part of To is not

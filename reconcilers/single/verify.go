@@ -1,0 +1,86 @@
+package single
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// Verify implements port.Verifier. A declared resource must need no further change, so that the next plan is empty.
+func (r Reconciler[S]) Verify(ctx context.Context, w *port.World, turns []*port.Turn) (failed int, err error) {
+	for i, t := range turns {
+		if k, ok := t.Work.(*Work[S]); ok && t.Acts && !k.Target.Volatile && !k.Target.Unsure && t.Step.Stays == "" {
+			if err := r.verify(ctx, w, t, k.Change); err != nil {
+				return i, err
+			}
+		}
+	}
+	return -1, nil
+}
+
+func (r Reconciler[S]) verify(ctx context.Context, w *port.World, t *port.Turn, c Change[S]) error {
+	defer w.Forget()
+	if own, ok := r.own.(Verifier[S]); ok {
+		return own.Verify(ctx, w, c)
+	}
+	if len(t.Set) == 0 {
+		return r.verifyReverse(ctx, w, c, t.Record)
+	}
+	again, err := r.Turn(ctx, w, port.Request{
+		Lineage: t.Lineage, Leaf: t.Leaf, Sort: t.Sort, Resource: t.Resource, Record: t.Step.After, Set: t.Set, NoDiff: true,
+	})
+	if err != nil || !again.Acts {
+		return err
+	}
+	cause := again.Changes[0].Cause
+	return &port.MismatchError{Subject: string(c.Glyph.Key), Difference: "it still needs a change: " + cmp.Or(cause, "it is not as declared")}
+}
+
+// VerifyUndo implements port.Verifier.
+func (r Reconciler[S]) VerifyUndo(ctx context.Context, w *port.World, s *state.Step) error {
+	c, acts, err := r.Inverse(s)
+	if err != nil || !acts || r.Stays(s, true) != "" {
+		return err
+	}
+	defer w.Forget()
+	if own, ok := r.own.(Verifier[S]); ok {
+		return own.Verify(ctx, w, c)
+	}
+	return r.verifyReverse(ctx, w, c, s.Before)
+}
+
+// verifyReverse fails if a field that a removal or an undo had to change is as it was. Any third value is somebody else's work,
+// which Enact leaves alone.
+func (r Reconciler[S]) verifyReverse(ctx context.Context, w *port.World, c Change[S], record *state.Record) error {
+	if c.Glyph == nil {
+		return nil // a by-product may stay for others
+	}
+	req := port.Request{Sort: r.kind.Sort, Resource: c.Resource, Record: record}
+	req.Set = append(req.Set, c.Glyph)
+	v, err := r.view(ctx, w, req)
+	if err != nil {
+		return err
+	}
+	from, to, now := r.own.Show(c.From), r.own.Show(c.To), r.own.Show(v.Now)
+	mismatch := func(difference string) error {
+		return &port.MismatchError{Subject: string(c.Glyph.Key), Difference: difference}
+	}
+	switch {
+	case from != nil && to == nil && now != nil:
+		return mismatch("it is still there")
+	case from == nil && to != nil && now == nil:
+		return mismatch("it is still gone")
+	}
+	for _, name := range slices.Sorted(maps.Keys(to)) {
+		if was, had := from[name]; had && !reflect.DeepEqual(was, to[name]) && reflect.DeepEqual(was, now[name]) {
+			return mismatch(fmt.Sprintf("its %q did not change back", name))
+		}
+	}
+	return nil
+}
