@@ -114,9 +114,13 @@ func (s *session) enact(ctx context.Context, g goal) error {
 	if g.saved != nil {
 		g.applySaved(&o, events.Plan)
 	}
+	o.Approve = notingSecrets(journal, g.wanted(), o.Approve)
 	heeded := events.WatchInterrupt(ctx)
 	report, err := apply.Run(ctx, o)
 	heeded()
+	if err == nil && report.Plan != nil && report.Plan.Empty() { // nothing was there to approve
+		err = noteSecrets(journal, g.wanted())
+	}
 	if failed := s.concludeJob(events, report, err); failed != nil {
 		err = failed
 	}

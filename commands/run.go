@@ -234,6 +234,7 @@ func (a *app) commands(only string) []*cli.Command {
 		{"state", (*app).stateCommand},
 		{"backups", func(a *app) *cli.Command { return a.backupsCommand("backups") }},
 		{"kept", func(a *app) *cli.Command { return a.backupsCommand("kept") }},
+		{"secret", (*app).secretCommand},
 		{"validate", (*app).validateCommand},
 		{"fmt", (*app).fmtCommand},
 		{"explain", (*app).explainCommand},

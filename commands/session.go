@@ -32,9 +32,10 @@ type session struct {
 	*app
 	*cli.Command
 	host    *host.Host
-	journal string            // path
-	report  *apply.Report     // of the run that this command made; nil for none
-	watch   *watch            // nil: nobody remembers what is read
+	journal string        // path
+	report  *apply.Report // of the run that this command made; nil for none
+	watch   *watch        // nil: nobody remembers what is read
+	key     secretKey
 	piped   map[string][]byte // the variables that pipes brought, by their --var-file
 
 	inventory *scrolls.Inventory     // nil until one is read
@@ -203,12 +204,8 @@ func (s *session) load(ctx context.Context) (*scrolls.Scroll, error) { return s.
 
 // loadToPlan is load with the data that the scroll reads from the host.
 func (s *session) loadToPlan(ctx context.Context) (*scrolls.Scroll, error) {
-	return s.loadWith(ctx, s.dataReader(ctx))
-}
-
-// dataReader returns what reads the data blocks of a scroll on this host, be it loaded here or on another machine.
-func (s *session) dataReader(ctx context.Context) func(*scrolls.Glyph) (map[string]string, error) {
-	return facts.ReadData(ctx, s.host)
+	scroll, err := s.loadWith(ctx, s.dataReader(ctx))
+	return scroll, cmp.Or(err, s.key.err) // that stops the whole run, not only the leaves with secrets
 }
 
 func (s *session) loadWith(ctx context.Context, read func(*scrolls.Glyph) (map[string]string, error)) (*scrolls.Scroll, error) {

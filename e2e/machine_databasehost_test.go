@@ -3,7 +3,6 @@ package e2e
 import (
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,6 +22,9 @@ func databaseServers() (packages, units []string) {
 	return []string{"postgresql"}, []string{"postgresql.service"}
 }
 
+// applicationPackages are in the archive of the tree with the servers, for the tests of whole applications.
+var applicationPackages = []string{"python3-psycopg2", "libpam-systemd", "wireguard-tools"}
+
 // installDatabases installs the servers into a tree without starting them. PostgreSQL's own packages also go into the
 // tree's archive, so that a test can remove the server and let golem install it.
 func installDatabases(tree string, packages []string) error {
@@ -34,7 +36,10 @@ func installDatabases(tree string, packages []string) error {
 	if err := errors.Join(err, os.Remove(policy)); err != nil {
 		return err
 	}
-	if err := quiet(exec.Command("sh", "-ec", `cp "$1"/var/cache/apt/archives/postgresql*.deb "$2"`, "sh", tree, repo)); err != nil {
+	err = inTree(tree)("sh", "-ec", `cd /var/cache/apt/archives; mv postgresql*.deb /srv/repo; apt-get clean
+apt-get install --yes --download-only --no-install-recommends `+strings.Join(applicationPackages, " ")+`
+for deb in *.deb; do mv -n "$deb" "/srv/repo/$(echo "$deb" | sed s/%3a/~/)"; done`)
+	if err != nil {
 		return err
 	}
 	index, err := archiveIndex(repo)

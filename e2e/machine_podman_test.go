@@ -59,7 +59,7 @@ func podmanPackages() []string {
 // hosts with more in it.
 var podmanTree = sync.OnceValues(func() (string, error) {
 	servers, _ := databaseServers()
-	return cachedOver("podman", func(base, tree string) error { return treeOver(base, tree, installPodman) }, podmanRecipe, servers)
+	return cachedOver("podman", func(base, tree string) error { return treeOver(base, tree, installPodman) }, podmanRecipe, servers, applicationPackages)
 })
 
 // installPodman installs podman and the database servers from a mirror. The laws of all kinds need both on one host.

@@ -17,6 +17,8 @@ type DataView struct {
 	Name      string            `json:"name"`
 	Values    map[string]string `json:"values,omitempty"` // none where they are sensitive, or could not be read
 	Sensitive bool              `json:"sensitive"`
+	// Pending says that the run will make the values.
+	Pending bool `json:"pending,omitempty"`
 	// Why says why the values could not be read. They are the default then, if there is one.
 	Why string `json:"why,omitempty"`
 }
@@ -26,6 +28,7 @@ func dataViews(s *scrolls.Scroll) []DataView {
 	var all []DataView
 	for _, d := range s.Data {
 		v := DataView{Name: d.Name, Sensitive: d.Secret, Why: valid(d.Why)}
+		_, v.Pending = d.Values[scrolls.StandIn]
 		if !d.Secret {
 			v.Values = maps.Clone(d.Values)
 		}
@@ -48,6 +51,8 @@ func (out *Printer) data(b *strings.Builder, all []DataView) {
 		names := slices.Sorted(maps.Keys(d.Values))
 		names = slices.DeleteFunc(names, func(name string) bool { return d.Values[name] == "" })
 		switch {
+		case d.Pending:
+			say(d.Name, "(known during the run)")
 		case d.Sensitive:
 			say(d.Name, scrolls.Hidden+because)
 		case len(d.Values) == 0:

@@ -15,7 +15,7 @@ import (
 // pastTheHost are the files of traced kinds that read the machine without the Host, with why no plan with nothing to do
 // depends on it.
 var pastTheHost = map[string]string{
-	"paths/fromurl.go":    "what was downloaded is known by its checksum",
+	"paths/from_url.go":   "what was downloaded is known by its checksum",
 	"packages/lock.go":    "it names who holds apt's lock, which only a change needs",
 	"packages/sweep.go":   "the kernel's release is a fact of the host",
 	"packages/deb.go":     "package files are only needed for a change",

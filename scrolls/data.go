@@ -21,7 +21,14 @@ type DataKind struct {
 	Kind
 	// Gives names its values. default stands in for the first.
 	Gives []string
+	// Sensitive says that its values always are.
+	Sensitive bool
+	// Unique says that a scroll, with all its modules, has only one block of each identity.
+	Unique bool
 }
+
+// StandIn is among the names of a datum's values if these only stand in for values that the run will make.
+const StandIn = "(stand-in)"
 
 // A Datum is what one data block read.
 type Datum struct {
@@ -75,7 +82,12 @@ func (l *loader) datum(block *hclsyntax.Block) cty.Value {
 		return open // the mistake is noted
 	}
 	name := strings.TrimPrefix(l.in.path+"/data."+strings.Join(block.Labels, "."), "/")
-	d := &Datum{Name: name, Glyph: g, Secret: g.Attrs["sensitive"] == true || len(g.Secret) > 0}
+	d := &Datum{Name: name, Glyph: g, Secret: kind.sensitive || g.Attrs["sensitive"] == true || len(g.Secret) > 0}
+	if at := slices.IndexFunc(l.s.Data, func(other *Datum) bool { return other.Glyph.Key == g.Key }); kind.unique && g.Key != "" && at >= 0 {
+		l.clash(g.At, l.s.Data[at].Glyph.At, "Duplicate "+kind.Name, fmt.Sprintf(
+			"%s and %s have the same %s, and so the same value. Declare it once and pass it on, or give each its own %[3]s.", l.s.Data[at].Name, name, kind.LabelAttr))
+		return open
+	}
 	l.s.Data = append(l.s.Data, d)
 	switch {
 	case len(g.open) > 0:
@@ -112,7 +124,8 @@ func (l *loader) datum(block *hclsyntax.Block) cty.Value {
 // dataInfo is a kind of data block with its arguments and values by name.
 type dataInfo struct {
 	*kindInfo
-	gives []string
+	gives             []string
+	sensitive, unique bool
 }
 
 // indexData lists the kinds of data blocks by name.
@@ -124,7 +137,7 @@ func indexData(kinds []DataKind) map[string]*dataInfo {
 		for i := range info.Attrs {
 			info.attrs[info.Attrs[i].Name] = &info.Attrs[i]
 		}
-		all[k.Name] = &dataInfo{info, k.Gives}
+		all[k.Name] = &dataInfo{info, k.Gives, k.Sensitive, k.Unique}
 	}
 	return all
 }

@@ -69,6 +69,7 @@ var DataKinds = []scrolls.DataKind{
 		},
 		Identity: noIdentity, Check: checkHTTPData,
 	}},
+	secretData,
 }
 
 func noIdentity(scrolls.Attrs) []string { return nil }
@@ -112,6 +113,8 @@ func ReadData(ctx context.Context, h *host.Host) func(g *scrolls.Glyph) (map[str
 		switch g.Kind {
 		case "command":
 			return readCommand(ctx, h, g)
+		case SecretKind:
+			return nil, errors.New("a secret needs the journal's key")
 		case "file":
 			text, err := readHostFile(h, port.Str(g.Attrs, "path"))
 			return map[string]string{"content": text}, err

@@ -96,6 +96,7 @@ var examples = []struct {
 	}},
 	{"golem backups restore", []string{"golem backups restore --to /root/motd.by-hand 1"}},
 	{"golem backups delete", []string{"golem backups delete 1"}},
+	{"golem secret", []string{"golem secret    # lists the names; golem secret NAME prints one"}},
 	{"golem validate", []string{
 		"golem validate web.hcl",
 		"golem validate --json web.hcl    # for an editor or a job",
