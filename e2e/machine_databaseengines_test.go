@@ -33,6 +33,19 @@ database_user "hashed" { password = %q }`, hash))
 		h.may(user, "pw", "postgres", "SELECT 1")
 	}
 	says(t, h.plan(), "No changes.")
+
+	// golem prepares a password as the server does.
+	var setUp, scroll string
+	for i, password := range []string{"é ü", "ª\u00a0ﬁ²", "ª🙂", "ª\t", "пароль№1", "密码！", "שלום1", "\u00ad"} {
+		setUp += fmt.Sprintf("CREATE USER u%d PASSWORD '%s';", i, password)
+		scroll += fmt.Sprintf("database_user \"u%d\" { password = %q }\n", i, password)
+	}
+	h.admin(setUp)
+	h.write("/root/other.hcl", "name = \"other\"\n"+scroll)
+	says(t, h.golem(0, "plan", "/root/other.hcl").stdout, "nothing changes on the host. 8 glyphs are only recorded")
+	h.write("/root/other.hcl", "name = \"other\"\ndatabase_user \"u0\" { password = \"ªש\" }\n")
+	says(t, h.golem(1, "plan", "/root/other.hcl").stderr, "Password has unusual characters")
+
 	h.admin("ALTER ROLE hashed PASSWORD 'by hand'")
 	says(t, h.plan(), "! database_user:hashed repair sets the password")
 }

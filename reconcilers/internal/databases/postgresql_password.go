@@ -8,9 +8,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"strconv"
-	"unicode/utf8"
-
-	"github.com/xdg-go/stringprep"
 
 	"golem/scrolls/pattern"
 )
@@ -56,9 +53,10 @@ func scramMatches(stored, password string) bool {
 
 // scram returns the hash that PostgreSQL stores for a password (RFC 5802, RFC 5803).
 func scram(password string, salt []byte, iterations int) (string, error) {
-	// PostgreSQL uses a password as it is if SASLprep refuses it.
-	if prepared, err := stringprep.SASLprep.Prepare(password); err == nil && prepared != "" && utf8.ValidString(password) {
-		password = prepared
+	password, known := saslprep(password)
+	if !known {
+		return "", attrError("password", "Password has unusual characters",
+			"PostgreSQL may normalize this password before it hashes it, and golem cannot tell how. Choose another one, or write its SCRAM hash")
 	}
 	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
 	if err != nil {
