@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,9 +43,10 @@ type farEnd struct{ stderr *os.File }
 // Look implements fleet.Golem.
 func (f farEnd) Look(ctx context.Context, args []string, do func(fleet.Local) error) *fleet.Outcome {
 	a := &app{out: f.stderr, err: f.stderr, instead: func(s *session, ctx context.Context) error {
-		return do(fleet.Local{
+		err := do(fleet.Local{
 			Facts: func() map[string]any { return facts.Of(s.host) }, Policy: s.hostPolicy(), ReadData: s.dataReader(ctx), Journal: s.reading,
 		})
+		return cmp.Or(err, s.key.err)
 	}}
 	err := a.run(ctx, append([]string{"golem"}, args...))
 	if err == nil {
