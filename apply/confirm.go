@@ -244,5 +244,5 @@ func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, e.disarm(ctx, p.Unit, true)
+	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(e.disarm(ctx, p.Unit, true), e.clearStepLogs(false))
 }

@@ -5,6 +5,7 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -63,6 +64,10 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 			if g := e.report.glyph(leaf, c.Key); g != nil {
 				g.verb = plan.VerbOf(c)
 			}
+		}
+		for _, left := range t.Remains {
+			name, why := e.Host.Secrets.Redact(host.Quoted(left.Name)), e.Host.Secrets.Redact(left.Why)
+			e.report.Remains = append(e.report.Remains, plan.Remaining{Name: name, Reason: why})
 		}
 		for _, part := range t.Step.Glyphs {
 			e.report.mark(leaf, part, Applied)

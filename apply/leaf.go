@@ -54,6 +54,9 @@ func (e *engine) enact(ctx context.Context) error {
 	if err := e.commit(); err != nil {
 		return e.journalFailed(err)
 	}
+	if err := e.clearStepLogs(e.armed != nil); err != nil {
+		return e.journalFailed(err)
+	}
 	return ctx.Err()
 }
 

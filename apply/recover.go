@@ -58,8 +58,11 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 	if err == nil {
 		err = e.Host.ClearScratch()
 	}
-	if err != nil || !snap.Unsettled() {
+	if err != nil {
 		return nil, err
+	}
+	if !snap.Unsettled() {
+		return nil, e.clearStepLogs(snap.Pending != nil)
 	}
 	defer e.progress.begin(Activity{What: "undoing what an interrupted run left"})()
 	lineage := e.Lineage
@@ -80,6 +83,15 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 		e.tell(Event{Type: "recovered", Message: r.Sentence()})
 	}
 	return r, nil
+}
+
+// clearStepLogs removes the logs of watched commands, unless an undo may still need one. pending reports that a run waits to be
+// confirmed.
+func (e *engine) clearStepLogs(pending bool) error {
+	if pending || len(e.blocked)+len(e.notUndone) > 0 {
+		return nil
+	}
+	return reconcilers.ClearStepLogs(e.Host)
 }
 
 // recoverDead settles a dead run.

@@ -21,13 +21,15 @@ type DataView struct {
 	Pending bool `json:"pending,omitempty"`
 	// Why says why the values could not be read. They are the default then, if there is one.
 	Why string `json:"why,omitempty"`
+
+	unread bool // there is no value, and no default
 }
 
 // dataViews tells the data of a scroll.
 func dataViews(s *scrolls.Scroll) []DataView {
 	var all []DataView
 	for _, d := range s.Data {
-		v := DataView{Name: d.Name, Sensitive: d.Secret, Why: valid(d.Why)}
+		v := DataView{Name: d.Name, Sensitive: d.Secret, Why: valid(d.Why), unread: d.Values == nil}
 		_, v.Pending = d.Values[scrolls.StandIn]
 		if !d.Secret {
 			v.Values = maps.Clone(d.Values)
@@ -53,10 +55,10 @@ func (out *Printer) data(b *strings.Builder, all []DataView) {
 		switch {
 		case d.Pending:
 			say(d.Name, "(known during the run)")
+		case d.unread:
+			say(d.Name, "could not be read: "+d.Why)
 		case d.Sensitive:
 			say(d.Name, scrolls.Hidden+because)
-		case len(d.Values) == 0:
-			say(d.Name, "could not be read: "+d.Why)
 		case len(names) == 0:
 			say(d.Name, "(empty)"+because)
 		}

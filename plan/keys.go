@@ -53,6 +53,8 @@ type KeyDoc struct {
 	Secret   []string        `json:"secret"`
 	Found    json.RawMessage `json:"found"`
 	Layers   []string        `json:"layers"`
+	// Changes lists what programs changed for it, like the scripts of a package.
+	Changes []string `json:"changes,omitempty"`
 
 	original string // what was there before golem, in words; "" where that is not recorded
 }
@@ -79,6 +81,9 @@ func keyDoc(snap *state.Snapshot, a state.Applied, secrets *scrolls.Secrets) *Ke
 	}
 	if rec := snap.Records[host.RecordKey(a.Sort, a.Resource)]; rec != nil {
 		d.Found, d.original = redactJSON(secrets, reconcilers.FoundShown(rec)), secrets.Redact(reconcilers.FoundText(rec))
+		for _, change := range reconcilers.ChangesOf(rec, snap.Ledger) {
+			d.Changes = append(d.Changes, secrets.Redact(change))
+		}
 		for _, layer := range rec.Layers {
 			d.Layers = append(d.Layers, string(layer.Key))
 		}
@@ -110,6 +115,12 @@ func (d *KeyDoc) Text(out *Printer) error {
 	}
 	if d.original != "" {
 		fmt.Fprintf(b, "original: %s\n", out.width.Hanging(Printable(d.original), 10, 2))
+	}
+	if len(d.Changes) > 0 {
+		b.WriteString("changed with it:\n")
+	}
+	for _, change := range d.Changes {
+		fmt.Fprintf(b, "  %s\n", out.width.Hanging(Printable(change), 2, 4))
 	}
 	if len(d.Layers) > 1 {
 		fmt.Fprintf(b, "managed here, oldest first: %s\n", out.width.Hanging(Printable(strings.Join(d.Layers, ", ")), 28, 2))

@@ -26,3 +26,11 @@ func FoundText(rec *state.Record) string {
 	}
 	return string(found)
 }
+
+// ChangesOf lists what programs changed for a record's resource, beyond the resource itself.
+func ChangesOf(rec *state.Record, ledger map[string]*state.Entry) []string {
+	if own, ok := Reconcilers[rec.Sort].(port.ChangeLister); ok {
+		return own.ListChanges(rec, ledger)
+	}
+	return nil
+}

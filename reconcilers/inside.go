@@ -2,6 +2,7 @@ package reconcilers
 
 import (
 	"golem/reconcilers/capture"
+	"golem/reconcilers/host"
 	"golem/reconcilers/internal/watch"
 )
 
@@ -13,3 +14,6 @@ func Inside(args []string) (code int, did bool) {
 	}
 	return capture.Inside(args)
 }
+
+// ClearStepLogs removes the logs of the commands that steps watched. The engine calls it while no step waits for an undo.
+func ClearStepLogs(h *host.Host) error { return watch.ClearStepLogs(h) }

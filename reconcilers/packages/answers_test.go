@@ -42,7 +42,7 @@ func replayed(t *testing.T, release string, topics ...string) view {
 			t.Error(err)
 		}
 	})
-	v := view{context.Background(), w, cacheOf(w)}
+	v := view{ctx: context.Background(), w: w, cache: cacheOf(w)}
 	if v.db, err = readDpkg(v.ctx, h); err != nil {
 		t.Fatal(err)
 	}

@@ -23,6 +23,8 @@ type batch struct {
 	alone     bool
 	// arriving are the versions of all packages that are installed while others are removed.
 	arriving map[string]string
+	// pulled has the dependencies of each package that is undeclared, once asked needs them.
+	pulled map[*turn]map[string]bool
 }
 
 // Batch implements port.Reconciler. One transaction installs packages or removes them. Only the
@@ -69,6 +71,10 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Tu
 	if err != nil {
 		return err
 	}
+	if err := b.holdForData(); err != nil {
+		return err
+	}
+	b.tellUnwatched()
 	if err := b.noteRunning(); err != nil {
 		return err
 	}
@@ -157,9 +163,11 @@ func (b *batch) finish() error {
 	for i, t := range b.turns {
 		if b.out[i].Step != nil {
 			t.updateOwnEntry(b.out[i])
+			t.forgetHistory(b.out[i])
 		}
 	}
 	b.updateLedger(b.out[slices.Index(b.turns, leader)])
+	b.noteAsked(b.out[slices.Index(b.turns, leader)])
 	if b.w.Applying {
 		return nil
 	}

@@ -40,6 +40,13 @@ type cache struct {
 	// them.
 	unread map[scrolls.Key]error
 	open   map[string]bool
+	// told has the packages whose removal the plan has described, and toldUnwatched reports that it said it cannot watch.
+	told          map[string]bool
+	toldUnwatched bool
+	// vanishing has the directories that the undo of histories removes, by this plan.
+	vanishing map[string]bool
+	// providers has the packages of db by the names that they provide, once closure needs them.
+	providers map[string][]string
 }
 
 // A view is the host's packages as a run sees them.
@@ -47,11 +54,13 @@ type view struct {
 	ctx context.Context
 	w   *port.World
 	*cache
+	// watcher records what apt and dpkg change; nil if nobody does.
+	watcher *watcher
 }
 
 // look returns a view. It asks dpkg only if nobody did before.
 func look(ctx context.Context, w *port.World) (view, error) {
-	v := view{ctx, w, cacheOf(w)}
+	v := view{ctx: ctx, w: w, cache: cacheOf(w)}
 	v.once.Do(func() {
 		if !w.Host.Booted {
 			v.err = host.ErrText("a package needs a live Debian host, not a file tree")
@@ -68,6 +77,7 @@ func cacheOf(w *port.World) *cache {
 		return &cache{
 			predicted: map[string]State{}, askedBy: map[string]scrolls.Key{}, debs: map[string]*deb{}, declared: map[string][]*scrolls.Glyph{},
 			simulated: map[string]simulation{}, restored: map[string]bool{}, unread: map[scrolls.Key]error{}, open: map[string]bool{},
+			told: map[string]bool{}, vanishing: map[string]bool{},
 		}
 	})
 }

@@ -170,7 +170,8 @@ func (t *turn) captureFiles(store port.Store, e *effect, c *control, turns []*po
 		paths = append(paths, c.conffiles...)
 	}
 	var err error
-	if e.Unmade, err = purgeOnUndo(t.w, e, purgeAsked(turns, e), c); err != nil {
+	e.Asked = purgeAsked(turns, e)
+	if e.Unmade, err = purgeOnUndo(t.w, e, e.Asked, c); err != nil {
 		return err
 	}
 	if e.Files, err = lookAtFiles(t.w, paths); err != nil {

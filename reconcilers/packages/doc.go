@@ -14,8 +14,7 @@
 //     If an archive becomes readable only in the run, the apply works its packages out (later.go).
 //   - Capture (capture.go) puts into the journal what an undo needs: package files that no
 //     archive may have later, and configuration files.
-//   - Enact (enact.go) runs apt, stops what still runs of packages that are gone (running.go), then sets marks and
-//     holds.
+//   - Enact (enact.go) stops the units of packages that go (running.go), runs apt, then sets marks and holds.
 //   - Sweep (sweep.go) removes, at the end of a run, dependencies that golem installed and that
 //     nothing needs any more.
 //   - Undo (undo.go) restores packages from whatever state a transaction left them in.
@@ -24,13 +23,21 @@
 // directory and lets apt simulate on that (predicted.go). So a plan shows what apply will do. What dpkg and apt
 // answered serves the apply, too, until a file changes that they read (kept.go).
 //
+// apt runs under a watcher (watched.go). What scripts change becomes the history of their package (history.go):
+//
+//   - survey.go finds the data of packages that go, and strays.go the files of their services. hold.go takes the purge
+//     out of a plan for data, and evict.go moves data to the backups.
+//   - observed.go is a watched transaction. reversal.go undoes histories after a purge or a downgrade, through package
+//     changeset; accounts.go and alternatives.go help it.
+//   - takeback.go does the same for a step that is undone, from the step's log.
+//
 // What always holds:
 //
 //   - apt is told every package and version by name. What runs is what the plan showed.
 //   - golem removes only packages that it installed, unless a glyph allows more.
 //   - A package that golem did not install gets its version, mark and hold back.
-//   - A purge runs no removal script that might delete data, unless the glyph says so
-//     (postrm.go). A configuration file that somebody changed is kept in the journal first.
+//   - A package with data is purged only if the glyph says so. Without a history, its removal script decides (postrm.go).
+//   - A file that somebody changed is in the journal, or in the step's log, before a purge deletes it.
 //
 // The deep tests are the laws in law_test.go, which draw scrolls and archives at
 // random and run them on the simulated apt and dpkg of reconcilers/fake. The tests of apt in

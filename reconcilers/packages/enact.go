@@ -32,11 +32,25 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 			want[out.Resource] = t.want
 		}
 	}
+	if len(want)+len(tx.effects) == 0 {
+		return -1, nil
+	}
+	planned := tx
+	var o *observed
+	if last := turns[len(turns)-1]; len(tx.effects) > 0 && canWatch(w) {
+		last.Remains = nil // of an earlier attempt
+		if o, err = v.observe(store, last, tx); err != nil {
+			return lead, err
+		}
+		v, tx = o.view, o.tx
+	} else if err := v.stopInstances(tx); err != nil {
+		return lead, err
+	}
+	for _, e := range planned.effects { // data may have left nothing to do for one
+		want[e.Resource] = e.From
+	}
 	for _, e := range tx.effects {
 		want[e.Resource] = e.To
-	}
-	if len(want) == 0 {
-		return -1, nil
 	}
 	w.Host.ForgetNames()
 	accounts := w.Host.Names()
@@ -53,6 +67,9 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 		if err == nil {
 			err = w.PutFiles(ctx, port.KeeperFor(store, turns[lead].Step), e.After, func(string, host.Node) bool { return true })
 		}
+	}
+	if err == nil && o != nil {
+		err = o.finish()
 	}
 	if err == nil {
 		return -1, nil

@@ -9,6 +9,7 @@ var (
 	_ port.ByProductTeller = Reconciler{}
 	_ port.Lasting         = Reconciler{}
 	_ port.Teller          = Reconciler{}
+	_ port.ChangeLister    = Reconciler{}
 	_ port.Adopter         = Reconciler{}
 
 	_ port.Sight         = State{}

@@ -16,7 +16,7 @@ import (
 
 // The values of purge: whether a package's configuration is removed with it.
 const (
-	purgeAuto  = "auto" // if its removal script deletes no data
+	purgeAuto  = "auto" // unless it holds data
 	purgeTrue  = "true"
 	purgeFalse = "false"
 )
@@ -33,8 +33,8 @@ var Kind = port.Kind{
 			"scroll. A missing package is installed with its dependencies. When you remove the glyph from the scroll, golem " +
 			"removes a package that it installed, with the dependencies that nothing else needs. A package that was there " +
 			"before golem stays. Its version, auto/manual mark and hold are restored, if they still are what golem set. A " +
-			"package that something else needs now also stays. What a package's own scripts created outside dpkg, like " +
-			"users, stays too.",
+			"package that something else needs now also stays. golem watches the package's scripts, and undoes what they changed, " +
+			"like files and users. Data stays.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The package, with an architecture (`libc6:i386`) if that is not the host's own. A name that another package " +
 				"provides means that package. Defaults to the label."},
@@ -46,8 +46,8 @@ var Kind = port.Kind{
 			},
 			{Name: "sha256", Type: cty.String, Default: "none; required with a URL", Doc: "The SHA-256 of `source`, in hex."},
 			{Name: "hold", Type: cty.Bool, Default: "unchanged", Doc: "Whether upgrades skip the package. `false` removes an existing hold, which a change of version needs."},
-			{Name: "purge", Type: cty.String, Default: "`\"auto\"`", Doc: "Whether golem also removes the package's configuration when it removes the package: `true`, `false` or " +
-				"`\"auto\"`. `\"auto\"` removes it if debhelper generated all of the package's removal script."},
+			{Name: "purge", Type: cty.String, Default: "`\"auto\"`", Doc: "Whether golem also removes the package's configuration and users when it removes the package. `\"auto\"` " +
+				"does that unless the package holds data. `true` moves the data to the backups first. `false` leaves all of it."},
 			{Name: "allow_removal", Type: cty.Bool, Default: "`false`", Doc: "Whether golem may remove other packages to install this one."},
 			{Name: "allow_downgrade", Type: cty.Bool, Default: "`false`", Doc: "Whether golem may install an older version than the current one."},
 			port.EnsureAttr("removes the package, but not its configuration or data. It comes back when you remove the glyph from the scroll."),

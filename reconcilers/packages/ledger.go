@@ -28,7 +28,8 @@ func (b *batch) updateLedger(out *port.Turn) {
 			entry.For = installed
 			setByProduct(out, b.w, e.Resource, &entry)
 		case arrives && !known:
-			setByProduct(out, b.w, e.Resource, &byProduct{Found: e.From, Purge: purgeAsked(b.out, &e), With: with})
+			found, before := originalOf(b.w, e.Resource, e.From)
+			setByProduct(out, b.w, e.Resource, &byProduct{trace: before, Found: found, Purge: purgeAsked(b.out, &e), With: with})
 		case !e.To.Installed() && known && e.To.Status == entry.Found.Status:
 			setByProduct(out, b.w, e.Resource, nil)
 		case !e.To.Installed() && !known:

@@ -45,7 +45,7 @@ func (v view) patiently(c host.Command) (host.Output, error) {
 	const mostFree = 5 // how often in a row nobody may hold the lock: then it cannot be had for another reason
 	free := 0
 	for left := v.w.Timeout; ; {
-		out, err := v.w.Host.Do(v.ctx, c)
+		out, err := v.run(c)
 		if err == nil {
 			return out, nil
 		}

@@ -14,12 +14,20 @@ import (
 )
 
 // A purge runs the package's removal script (postrm), which may delete data: databases do that.
-// This file reads such scripts to find out what they would delete.
+// For a package that golem did not watch, this file reads the script to find out what it would delete.
 
-// whyKept says why a package's configuration stays when golem removes the package; "" if it is
-// purged. Unless the glyph decides, golem does not run a script that has more than the lines
-// which debhelper generates.
-func (p *Package) whyKept(w *port.World, purge string) string {
+// whyKept says why a package's configuration stays when golem removes the package; "" if it is purged. If golem knows what the
+// package changed, its data decides later (hold.go).
+func (p *Package) whyKept(w *port.World, resource, purge string) string {
+	if purge != purgeFalse && isKnown(w, resource) {
+		return ""
+	}
+	return p.whyKeptUnwatched(w, purge)
+}
+
+// whyKeptUnwatched is whyKept without a history. Unless the glyph decides, golem does not run a script that has more than the
+// lines which debhelper generates.
+func (p *Package) whyKeptUnwatched(w *port.World, purge string) string {
 	switch purge {
 	case purgeTrue:
 		return ""

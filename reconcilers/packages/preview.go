@@ -126,7 +126,7 @@ func UpdateSource(ctx context.Context, w *port.World, file string) error {
 	if err := os.Symlink(filepath.Join(w.Host.Root, SourcesDir, file), filepath.Join(dir, file)); err != nil {
 		return fmt.Errorf("read the new source: %w", err)
 	}
-	v := view{ctx, w, cacheOf(w)}
+	v := view{ctx: ctx, w: w, cache: cacheOf(w)}
 	out, err := v.change(append(updateOf(dir), "update")...)
 	ForgetLists(w)
 	return v.whyFailed(out, err)

@@ -45,7 +45,8 @@ type record struct {
 func readRecord(w *port.World, r port.Request, now State) (*record, error) {
 	rec := &record{}
 	if r.Record == nil {
-		rec.found = &now
+		found, before := originalOf(w, r.Resource, now)
+		rec.found, rec.trace = &found, before
 		if b, ok := byProductOf(w, r.Resource); ok {
 			rec.inherited, rec.found, rec.trace = true, &b.Found, b.trace
 		}
@@ -84,6 +85,8 @@ type byProduct struct {
 	Purge string `json:"purge,omitempty"`
 	// With names the declared packages that brought this one. What apt never removes by itself goes with the last of them.
 	With []string `json:"with,omitempty"`
+	// Asked has the purge with which each of the packages that pulled this one in was undeclared.
+	Asked map[string]string `json:"asked,omitempty"`
 }
 
 // byProductOf reads the ledger's entry about a package, if there is one.
@@ -106,7 +109,7 @@ func setByProduct(t *port.Turn, w *port.World, resource string, b *byProduct) {
 func byProducts(w *port.World) iter.Seq2[string, byProduct] {
 	return func(yield func(string, byProduct) bool) {
 		for _, key := range slices.Sorted(maps.Keys(w.Ledger)) {
-			if entry := w.Ledger[key]; entry != nil && entry.Sort == port.PackageSort {
+			if entry := w.Ledger[key]; entry != nil && entry.Sort == port.PackageSort && !strings.HasSuffix(entry.Resource, historySuffix) {
 				if b, ok := byProductOf(w, entry.Resource); ok && !yield(entry.Resource, b) {
 					return
 				}

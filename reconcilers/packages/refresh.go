@@ -18,7 +18,7 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, applied 
 	if !w.Host.Booted || len(packages) == 0 && !slices.ContainsFunc(applied, func(g *scrolls.Glyph) bool { return !isOther(g) }) {
 		return nil
 	}
-	v := view{ctx, w, cacheOf(w)}
+	v := view{ctx: ctx, w: w, cache: cacheOf(w)}
 	db, err := v.awaitDpkg()
 	if errors.As(err, new(*LockedError)) {
 		return unavailable(err, slices.Concat(packages, slices.DeleteFunc(slices.Clone(applied), isOther)))

@@ -69,7 +69,7 @@ func (r *restorer) halfDone() (remove, purge []string) {
 		p := r.db.Packages[resource]
 		switch {
 		case t.Installed() || p == nil || !p.unfinished():
-		case t.Status == notInstalled && p.whyKept(r.w, t.purge) == "":
+		case t.Status == notInstalled && p.whyKeptUnwatched(r.w, t.purge) == "":
 			purge = append(purge, resource)
 		default:
 			remove = append(remove, resource)

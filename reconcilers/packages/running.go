@@ -1,8 +1,12 @@
 package packages
 
 import (
+	"path"
 	"slices"
+	"strings"
 
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/systemd"
 )
 
@@ -82,4 +86,57 @@ func (v view) startLeft(effects []effect) error {
 		}
 	}
 	return err
+}
+
+// unitPattern returns the pattern for a unit file's units: a template stands for its instances.
+func unitPattern(file string) string { return strings.Replace(path.Base(file), "@.", "@*.", 1) }
+
+// unitPatterns returns the patterns for the units that some packages ship.
+func (s *shipment) unitPatterns(group map[string]bool) []string {
+	var all []string
+	for resource := range group {
+		for _, file := range unitFiles(s.paths[resource]) {
+			if slices.Contains([]string{"service", "socket", "timer", "path"}, systemd.Suffix(path.Base(file))) {
+				all = append(all, unitPattern(file))
+			}
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// leavingOf returns the packages that some effects remove.
+func leavingOf(effects []effect) map[string]bool {
+	all := map[string]bool{}
+	for _, e := range effects {
+		if e.From.Installed() && !e.To.Installed() {
+			all[e.Resource] = true
+		}
+	}
+	return all
+}
+
+// stopUnits stops the units of the packages that go, while their programs are still there. Stopping may write data.
+func (v view) stopUnits(shipped *shipment, effects []effect) error {
+	running, err := changeset.RunningUnits(v.ctx, v.w, shipped.unitPatterns(leavingOf(effects)))
+	if err != nil || len(running) == 0 {
+		return err
+	}
+	found, err := systemd.FindAll(v.ctx, v.w, running...)
+	if err != nil {
+		return err
+	}
+	own := host.ServiceOf("/proc/self/cgroup") // its package's script decides about the service that golem runs in
+	return systemd.Stop(v.ctx, v.w, slices.DeleteFunc(running, func(id string) bool { return found[id].RefuseStop || id == own })...)
+}
+
+// stopInstances stops the instances of the templates that go. No script of a package knows their names.
+func (v view) stopInstances(tx *transaction) error {
+	instances := slices.DeleteFunc(unitsOf(tx.effects), func(id string) bool { return !strings.Contains(id, "@") })
+	return systemd.Stop(v.ctx, v.w, instances...)
+}
+
+// forgetFailures has systemd forget the failed units of the packages that went. It would list them for ever.
+func (v view) forgetFailures(shipped *shipment, effects []effect) error {
+	return changeset.ForgetFailures(v.ctx, v.w, shipped.unitPatterns(leavingOf(effects)))
 }

@@ -197,9 +197,10 @@ func (b *batch) leavesTrace(resource string, was State) bool {
 
 // purgesDependency says whether a dependency that golem installed is purged when it is removed.
 func (b *batch) purgesDependency(resource string) bool {
-	dep, ok := byProductOf(b.w, resource)
+	_, ok := byProductOf(b.w, resource)
+	dep := b.asked(resource)
 	p := b.db.Packages[resource]
-	return ok && p != nil && dep.Found.Status == notInstalled && p.whyKept(b.w, dep.Purge) == ""
+	return ok && p != nil && dep.Found.Status == notInstalled && p.whyKept(b.w, resource, dep.purge(b.w, resource)) == ""
 }
 
 // blame finds the turn that apt refuses a batch for, and what that turn conflicts with.

@@ -42,6 +42,14 @@ func removedState(version string) State { return State{Status: configFiles, Vers
 // Installed says that the package is installed completely, and is not marked to be removed.
 func (s State) Installed() bool { return s.Status == installed }
 
+// installedVersion returns the version of an installed package; "" of any other.
+func (s State) installedVersion() string {
+	if s.Installed() {
+		return s.Version
+	}
+	return ""
+}
+
 // Same implements port.Sight.
 func (s State) Same(other any) bool {
 	was, ok := other.(State)

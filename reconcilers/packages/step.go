@@ -68,7 +68,7 @@ func (t *turn) build(out *port.Turn) {
 		out.Step.Lineage, out.Step.Leaf = before.Lineage, before.Leaf
 	}
 	out.Acts, out.RunsPrograms, out.Displaces = t.acts(), t.acts(), t.keeps
-	out.Seen, out.Leaves = t.now, t.want
+	out.Seen, out.Leaves, out.BacksUp = t.now, t.want, t.backsUp
 	for _, key := range t.dropped() {
 		if !t.Moves[key] { // one that goes on with another package is told there
 			t.addDropped(out, key)

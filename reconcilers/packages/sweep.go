@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,7 +65,7 @@ func (s *sweeper) classify(resource string, entry byProduct) {
 		s.add(s.turn(resource, now)) // somebody wants the package itself, or removed it
 	default:
 		to := entry.Found
-		if p := s.db.Packages[resource]; to.Status == notInstalled && p != nil && p.whyKept(s.w, entry.Purge) != "" {
+		if p := s.db.Packages[resource]; to.Status == notInstalled && p != nil && p.whyKept(s.w, resource, entry.purge(s.w, resource)) != "" {
 			to = now
 		}
 		s.add(s.turn(resource, to))
@@ -251,7 +252,7 @@ func (s *sweeper) finish(gone map[string]bool, returning []*turn) error {
 	for _, resource := range slices.Sorted(maps.Keys(gone)) {
 		entry, _ := byProductOf(s.w, resource)
 		to, p := absentState(), there[resource]
-		if p.leavesTrace(s.w) && (entry.Found.Status == configFiles || p.whyKept(s.w, entry.Purge) != "") {
+		if p.leavesTrace(s.w) && (entry.Found.Status == configFiles || p.whyKept(s.w, resource, entry.purge(s.w, resource)) != "") {
 			to = removedState(s.state(resource).Version)
 		}
 		s.add(s.turn(resource, to))
@@ -315,7 +316,7 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 	if t.removes() {
 		b.Op, b.Why = state.Remove, "removed: nothing needs it any more"
 		if t.want.Status == configFiles && t.record.found.Status == notInstalled {
-			b.Why += "; its configuration stays: its removal script might delete data"
+			b.Why += "; its configuration stays: " + cmp.Or(t.why, "its removal script might delete data")
 		}
 	}
 	return b
@@ -326,6 +327,10 @@ func (Reconciler) There(w *port.World, made *state.Entry) (bool, error) {
 	db, err := readDpkg(context.Background(), w.Host)
 	if err != nil {
 		return false, err
+	}
+	if resource, ok := strings.CutSuffix(made.Resource, historySuffix); ok {
+		h := decodeHistory(made)
+		return h != nil && h.Origin && db.state(resource).Installed(), nil
 	}
 	return db.state(made.Resource).Installed(), nil
 }

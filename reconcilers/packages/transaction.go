@@ -15,6 +15,8 @@ type transaction struct {
 	changesHeld bool
 	// open says that the plan does not know yet which version comes, and what comes with it.
 	open bool
+	// modes has the purge of each package that goes and whose history golem has.
+	modes map[string]string
 }
 
 // An effect is what a transaction does to one package. It is recorded in the journal.
@@ -39,6 +41,11 @@ type effect struct {
 	Units []string `json:"units,omitempty"`
 	// Own says that the package's own turn asked for this.
 	Own bool `json:"own,omitempty"`
+	// Asked is the purge of the glyphs that the package is installed for; "" for auto.
+	Asked string `json:"asked,omitempty"`
+
+	// judged reports that the package's data decides about its purge, when its services have stopped.
+	judged bool
 }
 
 // stays says that an undo leaves the effect as it is: the package was upgraded for another's
@@ -48,7 +55,7 @@ func (e effect) stays() bool { return !e.Own && e.From.Installed() && e.To.Insta
 // same says whether two effects mean the same for a person who approved one of them.
 func (e effect) same(o effect) bool {
 	return e.Resource == o.Resource && e.From.Version == o.From.Version && e.From.Status == o.From.Status &&
-		e.To.Version == o.To.Version && e.To.Status == o.To.Status && e.Purge == o.Purge
+		(e.judged && o.judged || e.To.Version == o.To.Version && e.To.Status == o.To.Status && e.Purge == o.Purge)
 }
 
 // Same implements port.Sight.
@@ -79,6 +86,15 @@ func (tx *transaction) Among(shown []any) bool {
 			})
 		})
 	})
+}
+
+// resources lists the packages of the transaction.
+func (tx *transaction) resources() []string {
+	all := make([]string, len(tx.effects))
+	for i, e := range tx.effects {
+		all[i] = e.Resource
+	}
+	return all
 }
 
 // effect returns what happens to a package; nil if nothing does.

@@ -48,6 +48,10 @@ type turn struct {
 	leads, last bool
 	// keeps are files that the transaction deletes and that somebody changed.
 	keeps []state.Kept
+	// backsUp are the backups that Enact is expected to make.
+	backsUp []state.Kept
+	// why says why a dependency keeps its configuration, if its removal script is not the reason.
+	why string
 	// incidental says that the transaction does more to the package than the turn asks for, for
 	// another's sake.
 	incidental bool

@@ -117,7 +117,9 @@ func (t *turn) remove(found State) {
 	t.liftHold = t.now.Hold // golem set it
 	t.effect, t.reason = "remove", "golem installed it"
 	for _, account := range t.record.Accounts {
-		t.irreversible = append(t.irreversible, "the "+account+", which its install scripts created, stays unless its removal scripts remove it")
+		if !isKnown(t.w, t.Resource) || t.purge() == purgeFalse {
+			t.irreversible = append(t.irreversible, "the "+account+", which its install scripts created, stays unless its removal scripts remove it")
+		}
 	}
 	p := t.db.Packages[t.Resource]
 	if p == nil || !p.leavesTrace(t.w) {
@@ -128,11 +130,11 @@ func (t *turn) remove(found State) {
 		t.want = removedState(t.now.Version)
 		return
 	}
-	why := p.whyKept(t.w, t.purge())
+	why := p.whyKept(t.w, t.Resource, t.purge())
 	switch {
 	case why == "":
 		t.effect, t.reason = "purge", t.reason+"; removes its configuration too"
-		if p.whyKept(t.w, purgeAuto) != "" {
+		if p.whyKept(t.w, t.Resource, purgeAuto) != "" {
 			t.irreversible = append(t.irreversible, "its own removal script decides whether its data goes; some ask first, and leave it where nobody answers")
 		}
 	case t.now.Status == configFiles:

@@ -22,6 +22,7 @@ type target struct {
 	State
 	back  *deb   // the journal's package file of that version
 	purge string // how the package is removed, if it was not there
+	asked string // the purge of its glyphs
 	// givenUp says that the package stays as it is: something needs it, or its version cannot be
 	// had any more.
 	givenUp bool
@@ -54,7 +55,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	for _, e := range slices.Concat(exp.Effects, inv.Whole) {
 		if !e.stays() {
 			r.files = append(r.files, e.Files...)
-			r.targets[e.Resource] = &target{State: e.From, back: e.Back, purge: cmp.Or(e.Unmade, purgeAuto)}
+			r.targets[e.Resource] = &target{State: e.From, back: e.Back, purge: cmp.Or(e.Unmade, purgeAuto), asked: e.Asked}
 		}
 	}
 	own := r.targets[s.Resource]
@@ -65,11 +66,20 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	own.State = inv.Now
 	w.Forget()
 	defer w.Forget()
+	scripts, err := r.beginTakeBack(store, s, inv.Whole)
+	if err != nil {
+		return err
+	}
 	if err := r.run(); err != nil {
 		return err
 	}
 	if err := w.PutFiles(ctx, r.keep, r.filesToPut(), r.isKnown); err != nil {
 		return err
+	}
+	if scripts != nil {
+		if err := scripts.finish(); err != nil {
+			return err
+		}
 	}
 	return r.startLeft(slices.Concat(exp.Effects, inv.Whole))
 }
@@ -176,7 +186,7 @@ func (r *restorer) open() []string {
 // purge.
 func (r *restorer) onlyConfiguration(resource string, t *target) bool {
 	is := r.state(resource)
-	return t.Status == notInstalled && is.Status == configFiles && !is.Hold && r.db.Packages[resource].whyKept(r.w, t.purge) != ""
+	return t.Status == notInstalled && is.Status == configFiles && !is.Hold && r.db.Packages[resource].whyKeptUnwatched(r.w, t.purge) != ""
 }
 
 // transaction returns what apt has to do. It removes no package that another one needs, and gives
@@ -222,7 +232,7 @@ func (r *restorer) transaction() (*transaction, error) {
 				continue
 			}
 		case is.Installed() && gone[resource]:
-			e.Purge = t.Status == notInstalled && p.leavesTrace(r.w) && p.whyKept(r.w, t.purge) == ""
+			e.Purge = t.Status == notInstalled && p.leavesTrace(r.w) && p.whyKeptUnwatched(r.w, t.purge) == ""
 		case is.Status == configFiles && t.Status == notInstalled:
 			e.Purge = true
 		default:
@@ -249,9 +259,11 @@ func (r *restorer) keepChanged(tx *transaction) error {
 		if err != nil {
 			return err
 		}
-		added, err := addedFiles(r.w, p, e)
-		if err != nil {
-			return err
+		var added []state.Kept
+		if r.watcher == nil { // a watcher sees what the script deletes
+			if added, err = addedFiles(r.w, p, e); err != nil {
+				return err
+			}
 		}
 		edited, err := editedFiles(r.w, p, e)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -57,13 +58,22 @@ func (b *batch) runningUnits(resource string, key scrolls.Key, removed bool) ([]
 	if err != nil {
 		return nil, err
 	}
-	var names []string
+	var names, templates []string
 	for _, line := range strings.Split(list, "\n") {
 		dir, name := path.Split(line)
-		if slices.Contains(host.UnitDirs, strings.TrimSuffix(dir, "/")) && systemd.Suffix(name) != "" && !strings.Contains(name, "@.") && !slices.Contains(names, name) {
+		switch {
+		case !slices.Contains(host.UnitDirs, strings.TrimSuffix(dir, "/")) || systemd.Suffix(name) == "" || slices.Contains(names, name):
+		case strings.Contains(name, "@."):
+			templates = append(templates, unitPattern(name))
+		default:
 			names = append(names, name)
 		}
 	}
+	instances, err := changeset.RunningUnits(b.ctx, b.w, templates)
+	if err != nil {
+		return nil, err
+	}
+	names = append(names, instances...)
 	if len(names) == 0 {
 		return nil, nil
 	}

@@ -22,19 +22,26 @@ func (Reconciler) Rank(t *port.Turn, wave []*port.Turn) int {
 	return port.RankPath
 }
 
-// madeDirs is the title of by-products in a plan.
-const madeDirs = "Parent directories golem created"
+// titleOf returns the title above a directory in a plan.
+func titleOf(t *port.Turn) string {
+	for i := 0; t.Step != nil && i < len(t.Step.Ledger); i++ {
+		if body, ok := port.ReadLedger(t.Step.Ledger[i].Before); ok && t.Step.Ledger[i].Resource == t.Resource && !body.Made && body.BroughtBy != "" {
+			return "Directories that packages created"
+		}
+	}
+	return "Parent directories golem created"
+}
 
 // TellByProduct implements port.ByProductTeller: the by-products of paths are the directories that
 // golem made on the way.
 func (Reconciler) TellByProduct(t *port.Turn) *port.ByProduct {
 	if left, ok := t.Work.(stays); ok {
-		return &port.ByProduct{Title: madeDirs, Name: t.Resource, Op: state.Noop, Why: left.why, Obstacle: left.obstacle}
+		return &port.ByProduct{Title: titleOf(t), Name: t.Resource, Op: state.Noop, Why: left.why, Obstacle: left.obstacle}
 	}
 	if !t.Acts {
 		return nil
 	}
-	told := &port.ByProduct{Title: madeDirs, Name: t.Resource, Op: state.Replace, Why: "gets the owner of the directory above it"}
+	told := &port.ByProduct{Title: titleOf(t), Name: t.Resource, Op: state.Replace, Why: "gets the owner of the directory above it"}
 	if t.Replacement != nil && t.Replacement.To.Type == host.Absent {
 		told.Op, told.Why = state.Remove, "removed: nothing needs it any more"
 	}

@@ -184,6 +184,11 @@ type Teller interface {
 	TellFound(found json.RawMessage) string
 }
 
+// A ChangeLister lists what programs changed for a resource, beyond the resource itself. ledger has all by-products.
+type ChangeLister interface {
+	ListChanges(rec *state.Record, ledger map[string]*state.Entry) []string
+}
+
 // Hooks for `golem adopt`.
 
 // An Adopter can declare a resource that exists already. It is called for each ID on the command line or in a scan.

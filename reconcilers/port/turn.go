@@ -91,6 +91,8 @@ type Turn struct {
 	Displaces []state.Kept
 	// BacksUp lists the backups that Enact makes by itself, so that the plan can name them beside Displaces.
 	BacksUp []state.Kept
+	// Remains lists what Enact found that it has to leave. The report names it.
+	Remains []Remain
 
 	// Work is for the reconciler alone.
 	Work any
@@ -112,6 +114,9 @@ type Turn struct {
 	// is to be there by then.
 	OnlyMeta, Awaits bool
 }
+
+// A Remain is something that stays on the host, with the reason.
+type Remain struct{ Name, Why string }
 
 // ByProduct says that a turn is about no glyph, but about what golem made beside one.
 func (t *Turn) ByProduct() bool { return len(t.Set) == 0 && len(t.Drop) == 0 }

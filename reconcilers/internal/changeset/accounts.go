@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/port"
 )
 
 // The fields of /etc/passwd and /etc/group that hold numbers.
@@ -105,11 +106,46 @@ func (pl *planner) findOwners(users, groups map[string]int) error {
 	for _, a := range slices.SortedFunc(maps.Keys(owns), compareAccounts) {
 		pl.staying[a] = true
 		if user := (account{false, a.name}); !a.group || owns[user] == "" { // a user's own group goes without saying
-			pl.stay(a.String(), "it owns "+host.Quoted(owns[a]))
+			pl.Stays = append(pl.Stays, Stay{a.String(), "it owns " + host.Quoted(owns[a]), pl.heirs[a] != ""})
 		}
 	}
+	pl.keepNeeded(false, users)
+	pl.keepNeeded(true, groups)
 	pl.keepPrimaryGroups(users, groups)
 	return nil
+}
+
+// keepNeeded keeps the users or groups that the rules need.
+func (pl *planner) keepNeeded(group bool, ids map[string]int) {
+	for _, name := range slices.Sorted(maps.Keys(ids)) {
+		a := account{group, name}
+		if pl.rules.Needs == nil || pl.staying[a] {
+			continue
+		}
+		if why, heir := pl.rules.Needs(group, name, ids[name]); why != "" {
+			if pl.staying[a], pl.heirs[a] = true, heir; !group || !pl.staying[account{false, name}] {
+				pl.Stays = append(pl.Stays, Stay{a.String(), why, heir != ""})
+			}
+		}
+	}
+}
+
+// NewAccounts lists the users or groups that the change of a path created, as "user app" or "group app".
+func NewAccounts(w *port.World, p *Path) []string {
+	at := string(p.Path)
+	if at != passwd.PasswdFile && at != passwd.GroupFile {
+		return nil
+	}
+	before, hasBefore := readSmall(w.Host, w.Blobs, at, p.Before)
+	after, hasAfter := readSmall(w.Host, w.Blobs, at, p.After)
+	was := numbers(before, idField)
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(numbers(after, idField))) {
+		if _, existed := was[name]; !existed && hasBefore && hasAfter {
+			all = append(all, account{at == passwd.GroupFile, name}.String())
+		}
+	}
+	return all
 }
 
 // keepPrimaryGroups keeps each group of the program that a user who stays has as the primary group.

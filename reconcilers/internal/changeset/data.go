@@ -208,11 +208,11 @@ func (pl *planner) undoExtras() error {
 			continue
 		}
 		evicts := pl.rules.Mode == Evict && pl.inData(e.at)
-		passing := IsLog(e.at) || IsCache(e.at) || isLock(e.at, e.size)
+		passing := IsLog(e.at) || IsCache(e.at) || isLock(e.at, e.size) || IsState(e.at) && e.is(unix.S_IFREG) && e.size == 0
 		switch {
 		case e.explained:
 			continue
-		case e.is(unix.S_IFSOCK):
+		case e.is(unix.S_IFSOCK), e.is(unix.S_IFIFO):
 			pl.sockets = append(pl.sockets, e.at)
 			continue
 		case !e.is(unix.S_IFDIR) && !e.is(unix.S_IFLNK) && !passing && !evicts:

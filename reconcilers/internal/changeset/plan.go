@@ -37,6 +37,9 @@ type Rules struct {
 	Explains func(at string) bool
 	// Leaves reports whether a path of the set is not this undo's to touch. It may be nil.
 	Leaves func(p *Path) bool
+	// Needs returns why an account that the program created has to stay although it owns no file; "" if it may go. heir is the
+	// other set that takes the account over, if any. Needs may be nil.
+	Needs func(group bool, name string, id int) (why, heir string)
 	// Others are the other sets that stay in force.
 	Others []Other
 	// Around returns a directory that is gone above an original, for Undo; nil for World.Around.
@@ -74,6 +77,8 @@ type Return struct {
 type Stay struct {
 	What string // "user app", "line 3 of /etc/hosts"
 	Why  string // "it owns /var/lib/app"
+	// Passes reports that another set takes it over, and that it goes with that set.
+	Passes bool
 }
 
 // A planner works out one Return.
@@ -167,7 +172,7 @@ func (pl *planner) managedBy(at string) string {
 	return ""
 }
 
-func (pl *planner) stay(what, why string) { pl.Stays = append(pl.Stays, Stay{what, why}) }
+func (pl *planner) stay(what, why string) { pl.Stays = append(pl.Stays, Stay{What: what, Why: why}) }
 
 // undoFiles decides every path of the set, except the account files.
 func (pl *planner) undoFiles() error {
@@ -191,6 +196,10 @@ func (pl *planner) undoFiles() error {
 // undoPath takes the program's change off one path.
 func (pl *planner) undoPath(p *Path, now host.Node) {
 	at := string(p.Path)
+	if p.Made() && p.After.Type == host.Special && now.Type == host.Special {
+		pl.sockets = append(pl.sockets, at)
+		return
+	}
 	edited := now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before)
 	evicts := pl.rules.Mode == Evict && pl.inData(at) && p.Made() && !givesRights(at) && (edited || !Within(at, "/opt", "/usr"))
 	switch passing := (IsLog(at) || IsCache(at)) && !isTable(at); {

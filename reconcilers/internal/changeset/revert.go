@@ -171,3 +171,13 @@ func Overwrites(w *port.World, p, newer *Path) bool {
 	next, readable := readSmall(w.Host, w.Blobs, string(newer.Path), newer.After)
 	return !ok || !readable || isBinary(theirs, next) || !holdsLines(next, theirs)
 }
+
+// TextWithout returns a later text of a path without the lines that the program added.
+func TextWithout(w *port.World, p *Path, text string) string {
+	v := (&reverter{h: w.Host, blobs: w.Blobs}).revert(p, host.FileNode([]byte(text)))
+	rest, ok := readSmall(w.Host, w.Blobs, string(p.Path), v.to)
+	if !ok && v.to.Type != host.Absent {
+		return text
+	}
+	return string(rest)
+}

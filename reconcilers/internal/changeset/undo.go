@@ -139,27 +139,39 @@ func Undo(ctx context.Context, w *port.World, keep swap.Keeper, set []Path, rule
 			return err
 		}
 	}
-	r, err := Plan(w, set, rules)
+	r, err := Prepare(ctx, w, set, rules)
 	if err != nil {
 		return err
+	}
+	return r.Do(ctx, w, keep)
+}
+
+// Prepare is Plan for an undo that follows at once. It stops the services whose files go before it looks at the files.
+func Prepare(ctx context.Context, w *port.World, set []Path, rules Rules) (*Return, error) {
+	r, err := Plan(w, set, rules)
+	if err != nil {
+		return nil, err
 	}
 	stops, err := r.Running(ctx, w)
 	if err == nil {
 		err = r.stopUnits(ctx, w, stops)
 	}
 	if err == nil && len(stops) > 0 {
-		r, err = Plan(w, set, rules)
+		return Plan(w, set, rules)
 	}
-	if err == nil {
-		err = r.backUp(w.Host, keep, &Return{})
-	}
-	if err != nil {
+	return r, err
+}
+
+// Do makes the backups of a prepared undo, and carries it out.
+func (r *Return) Do(ctx context.Context, w *port.World, keep swap.Keeper) error {
+	if err := r.backUp(w.Host, keep, &Return{}); err != nil {
 		return err
 	}
-	if rules.Around == nil {
-		rules.Around = w.Around
+	around := r.rules.Around
+	if around == nil {
+		around = w.Around
 	}
-	return r.Put(ctx, w.Host, w.Blobs, keep, rules.Around)
+	return r.Put(ctx, w.Host, w.Blobs, keep, around)
 }
 
 // Refresh makes the cache of libraries anew.

@@ -131,7 +131,12 @@ func (r *Return) stopUnits(ctx context.Context, w *port.World, stops []string) e
 	if err := systemd.Stop(ctx, w, stops...); err != nil {
 		return err
 	}
-	failed, err := listUnits(ctx, w, "failed", r.units)
+	return ForgetFailures(ctx, w, r.units)
+}
+
+// ForgetFailures has systemd forget the failures of the units that match some names and patterns.
+func ForgetFailures(ctx context.Context, w *port.World, patterns []string) error {
+	failed, err := listUnits(ctx, w, "failed", patterns)
 	for _, id := range failed {
 		if err == nil {
 			err = systemd.ResetFailed(ctx, w, id)

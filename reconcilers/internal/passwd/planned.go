@@ -46,7 +46,7 @@ func plannedID(w *port.World, g *scrolls.Glyph, attr, sort, name string, id int,
 		return id, checkStays(w, g, attr, sort, name)
 	}
 	if err := checkMadeBefore(w, g, attr, sort, name, maker); err != nil || maker != nil && !w.Applying {
-		return w.Host.PlaceholderID(sort, name), err
+		return w.Host.PlaceholderFrom(sort, name, ""), err // an earlier look may not have known the glyph
 	}
 	if !w.Applying {
 		if from := installed.MayMake(w, g, name); from != "" {

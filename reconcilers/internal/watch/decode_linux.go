@@ -135,7 +135,7 @@ func (r *recorder) moved(from, to string) (all []target, err error) {
 }
 
 // originals records the targets of a process's call, and writes them to the disk.
-func (r *recorder) originals(p process, targets []target) error {
+func (r *recorder) originals(p process, targets []target, writers *writers) error {
 	author := sync.OnceValue(func() string {
 		if r.Author == "" {
 			return ""
@@ -146,9 +146,11 @@ func (r *recorder) originals(p process, targets []target) error {
 		if _, seen := r.authors[t.path]; !seen && (t.newFile && r.Author != "" || r.skipFiles[t.path]) && author() == "" {
 			continue
 		}
+		_, seen := r.authors[t.path]
 		if err := r.original(t.path, author()); err != nil {
 			return err
 		}
+		writers.add(t.path, p, seen)
 	}
 	return r.log.sync()
 }

@@ -38,6 +38,7 @@ type listener struct {
 	call *notification
 	// recorder is nil once the command has ended, and if the log cannot be opened.
 	recorder *recorder
+	writers  writers
 	// refusal fails every call while the command runs; 0 for none.
 	refusal unix.Errno
 }
@@ -59,6 +60,7 @@ func runListener() int {
 	if l.recorder, err = openRecorder(o); err != nil && o.Strict {
 		l.refusal = errnoOf(err)
 	}
+	l.writers = writers{recorder: l.recorder, files: map[string][]process{}}
 	// The caller and the listener then share a processor, which is several times faster. Linux before 6.6 refuses.
 	_ = unix.IoctlSetInt(notifyFd, unix.SECCOMP_IOCTL_NOTIF_SET_FLAGS, unix.SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP)
 	if l.call.pid != 0 {
@@ -83,7 +85,15 @@ func runListener() int {
 func (l *listener) serve(until int32) error {
 	for {
 		fds := []unix.PollFd{{Fd: notifyFd, Events: unix.POLLIN}, {Fd: until, Events: unix.POLLIN}}
-		switch _, err := unix.Poll(fds, -1); {
+		timeout := -1
+		if l.recorder != nil && len(l.writers.files) > 0 {
+			timeout = int(checkEvery.Milliseconds())
+		}
+		_, err := unix.Poll(fds, timeout)
+		if l.recorder != nil {
+			l.writers.check()
+		}
+		switch {
 		case errors.Is(err, unix.EINTR):
 		case err != nil:
 			return err
@@ -135,7 +145,7 @@ func (l *listener) record() error {
 	case err != nil:
 		return err
 	}
-	return l.recorder.originals(process(l.call.pid), targets)
+	return l.recorder.originals(process(l.call.pid), targets, &l.writers)
 }
 
 func control(request uintptr, arg unsafe.Pointer) error {

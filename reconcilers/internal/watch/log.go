@@ -2,6 +2,7 @@ package watch
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -29,6 +30,8 @@ type entry struct {
 	Result bool `json:"result,omitempty"`
 	// Gap says what could not be recorded.
 	Gap string `json:"gap,omitempty"`
+	// Time is when a command began, in nanoseconds.
+	Time int64 `json:"time,omitempty"`
 	// End marks the end of a command: all its results precede it.
 	End bool `json:"end,omitempty"`
 
@@ -37,6 +40,8 @@ type entry struct {
 
 // A Change is what one author did to one path. If authors take turns on a path, each turn is a Change.
 type Change struct {
+	// Number is the place of the change in its log.
+	Number int
 	Path   string
 	Author string
 	// Before and After have a Src if the log has their bytes: every original file has, unless it is a gap, and every
@@ -52,6 +57,8 @@ type Log struct {
 	Changes []Change
 	// Gaps say what could not be recorded.
 	Gaps []string
+	// Began is a time just before the first command, in nanoseconds. No file of a command is older.
+	Began int64
 }
 
 // Read returns a log; an empty one if there is no such file. It waits for a listener that is still writing. The bytes of
@@ -72,8 +79,30 @@ func Read(h *host.Host, file string) (*Log, error) {
 	return assemble(file, entries), host.Wrap(err, "read", file)
 }
 
+// Append adds changes of links and directories to a log that was written before they could be seen, unless it has their paths.
+func Append(file string, changes []Change) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	log, entries, err := openLog(file)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	for _, c := range changes {
+		at := host.Bytes(c.Path)
+		if err == nil && !slices.ContainsFunc(entries, func(e entry) bool { return e.Path == at }) {
+			err = errors.Join(log.add(entry{Path: at, Author: c.Author, Node: &c.Before}, nil), log.add(entry{Path: at, Node: &c.After, Result: true}, nil))
+		}
+	}
+	return host.Wrap(err, "write", file)
+}
+
 // Record runs a change that golem makes itself, and appends some paths to a log as if a command had changed them.
 func Record(h *host.Host, file, author string, paths []string, change func() error) error {
+	if len(paths) == 0 {
+		return change()
+	}
 	r, err := openRecorder(newOrder(h, file, Options{}))
 	if err != nil {
 		return err
@@ -101,6 +130,7 @@ func assemble(file string, entries []entry) *Log {
 		if e.Gap != "" && !slices.Contains(l.Gaps, e.Gap) {
 			l.Gaps = append(l.Gaps, e.Gap)
 		}
+		l.Began = cmp.Or(l.Began, e.Time)
 		if e.End {
 			clear(open)
 		}
@@ -117,7 +147,7 @@ func assemble(file string, entries []entry) *Log {
 		}
 		if !e.Result {
 			open[e.Path] = len(l.Changes)
-			l.Changes = append(l.Changes, Change{Path: string(e.Path), Author: e.Author, Before: n, After: n, Born: e.Born})
+			l.Changes = append(l.Changes, Change{Number: len(l.Changes), Path: string(e.Path), Author: e.Author, Before: n, After: n, Born: e.Born})
 		}
 	}
 	l.Changes = slices.DeleteFunc(l.Changes, func(c Change) bool { return host.Untouched(c.Before, c.After) })

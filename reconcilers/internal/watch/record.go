@@ -70,7 +70,7 @@ func (r *recorder) inside(full string) (p string, ok bool) {
 		return "", false
 	}
 	p = full[len(strings.TrimSuffix(r.Root, "/")):]
-	for dir := p; dir != "/"; dir, _ = host.Split(dir) {
+	for dir := p; dir != "/" && !slices.Contains(r.Except, p); dir, _ = host.Split(dir) {
 		if r.skip[dir] {
 			return "", false
 		}

@@ -116,7 +116,7 @@ func (s *session) endEarlier() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.endAbandoned(), r.log.Close())
+	return errors.Join(r.endAbandoned(), r.log.add(entry{Time: Now()}, nil), r.log.Close())
 }
 
 // receive takes the filter's descriptor and the command's process id from the starter; nil if that never started.

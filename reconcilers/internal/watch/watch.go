@@ -3,10 +3,14 @@ package watch
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"golem/reconcilers/host"
 )
@@ -15,6 +19,8 @@ import (
 type Options struct {
 	// Skip lists paths that are not recorded, with everything below them. The kernel's trees and golem's files never are.
 	Skip []string
+	// Except lists files below those that are recorded all the same.
+	Except []string
 	// SkipFiles lists paths that are not recorded, unless a process with an author changes them.
 	SkipFiles []string
 	// SkipSuffixes lists the endings of temporary names.
@@ -75,6 +81,43 @@ func Probe(h *host.Host) error {
 // LogFile returns the place of a log, beside the journal. name must be the same in the run that recovers, like a step's id.
 func LogFile(h *host.Host, name string) string {
 	return strings.TrimSuffix(h.Running, ".running") + ".watched." + name
+}
+
+// StepLog returns the place of a step's log. ClearStepLogs removes it once no undo can need it.
+func StepLog(h *host.Host, step int64, suffix string) string {
+	return LogFile(h, fmt.Sprint("step-", step, suffix))
+}
+
+// ClearStepLogs removes the logs of all steps. Call it only while every step is settled.
+func ClearStepLogs(h *host.Host) error {
+	if h.Running == "" {
+		return nil
+	}
+	dir, prefix := filepath.Split(LogFile(h, "step-"))
+	entries, err := os.ReadDir(filepath.Clean(dir))
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), prefix) {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())))
+		}
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("remove the logs of settled steps: %w", err)
+	}
+	return nil
+}
+
+// Now returns a time that no file written from now on is older than, in nanoseconds. The kernel's time for files lags behind the
+// clock.
+func Now() int64 { return time.Now().Add(-10 * time.Millisecond).UnixNano() }
+
+// Born returns the earliest time at which a path is known to have existed, in nanoseconds; 0 if it does not exist.
+func Born(h *host.Host, at string) int64 {
+	full := filepath.Join(h.Root, at)
+	st, err := os.Lstat(full)
+	if err != nil {
+		return 0
+	}
+	return born(full, st)
 }
 
 // Run runs a command like Host.Do, and appends its changes to a log. The log stays until the caller removes it.

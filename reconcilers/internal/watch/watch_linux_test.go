@@ -172,6 +172,21 @@ func TestWritesOfOtherProgramsAreNotRecorded(t *testing.T) {
 	b.wants("/began - 1")
 }
 
+func TestALineThatOthersAddDuringTheCommandIsNotItsOwn(t *testing.T) {
+	b := newBox(t, "echo 0 >shared; mkfifo go")
+	go func() {
+		for {
+			if log, _ := os.ReadFile(b.log); strings.Contains(string(log), `"result":true`) {
+				break
+			}
+			time.Sleep(5 * time.Millisecond)
+		}
+		b.sh("echo theirs >>shared; echo >go")
+	}()
+	b.watch("echo ours >>shared; cat go", Options{})
+	b.wants("/shared 0 0+ours")
+}
+
 func TestEachAuthorHasItsOwnChange(t *testing.T) {
 	b := newBox(t, "echo 0 >shared; echo 0 >listed; echo 0 >edited; echo 0 >foreign; mkdir cache")
 	b.watch(`BY=a sh -c 'echo a >>shared; env -i sh -c "echo a >cleared"; echo a >edited; true'; BY=b sh -c 'echo b >>shared; echo b >cache/f'
@@ -218,7 +233,7 @@ func TestAKilledListenerIsReplaced(t *testing.T) {
 			}
 		}
 	}()
-	b.watch("for i in $(seq 300); do echo new >f$i; done; until [ -e killed ]; do echo new >f1; done", Options{})
+	b.watch("for i in $(seq 300); do echo new >f$i; done; until [ -e killed ]; do echo >/dev/null; done", Options{})
 	close(done)
 	t.Log(<-kills, "listeners were killed")
 	var want []string
@@ -243,7 +258,7 @@ func TestTheListenerOutlivesGolem(t *testing.T) {
 
 func TestALogThatIsCutAnywhereKeepsItsWholeEntries(t *testing.T) {
 	b := newBox(t, "echo old >f; echo old >g")
-	b.watch("echo new >f; echo new >g", Options{})
+	b.watch("exec 3>f 4>g; echo new >&3; echo new >&4", Options{})
 	whole, err := os.ReadFile(b.log)
 	b.check(err)
 	first := strings.Index(string(whole), "old\n") + 4

@@ -1,0 +1,71 @@
+//go:build amd64 || arm64
+
+package watch
+
+import (
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+)
+
+// writers has the processes that are changing files which were there before. Other programs may write to such a file, too. So
+// its result is recorded as soon as the command's own writers are done, and not only at the command's end.
+type writers struct {
+	recorder *recorder
+	files    map[string][]process
+	checked  time.Time
+}
+
+const (
+	checkEvery = 10 * time.Millisecond
+	// maxFiles bounds the work of a check. The results of more files wait for the command's end.
+	maxFiles = 32
+)
+
+// add notes that a process changes a path. seen reports that the command changed the path before.
+func (w *writers) add(at string, p process, seen bool) {
+	if seen && w.files[at] == nil || !seen && len(w.files) >= maxFiles || slices.Contains(w.files[at], p) {
+		return
+	}
+	if st, err := os.Lstat(w.recorder.outside(at)); seen || err == nil && st.Mode().IsRegular() {
+		w.files[at] = append(w.files[at], p)
+	}
+}
+
+// check records the result of each file whose writers are done.
+func (w *writers) check() {
+	if len(w.files) == 0 || time.Since(w.checked) < checkEvery {
+		return
+	}
+	for at, processes := range w.files {
+		if slices.ContainsFunc(processes, func(p process) bool { return p.mayWrite(w.recorder.outside(at)) }) {
+			continue
+		}
+		if delete(w.files, at); w.recorder.write(entry{Path: host.Bytes(at), Result: true}) == nil { // else the end tries again
+			delete(w.recorder.authors, at)
+		}
+	}
+	w.checked = time.Now()
+}
+
+// mayWrite reports whether the process has a file open, or may not have finished its watched call.
+func (p process) mayWrite(file string) bool {
+	state, err := os.ReadFile(p.file("syscall"))
+	if err != nil {
+		return !os.IsNotExist(err)
+	}
+	word, _, _ := strings.Cut(string(state), " ")
+	number, err := strconv.Atoi(word) // "running" is no number
+	if _, watched := calls[uint32(number)]; err != nil || watched {
+		return true
+	}
+	fds, _ := os.ReadDir(p.file("fd")) // one that has ended has none
+	return slices.ContainsFunc(fds, func(fd os.DirEntry) bool {
+		to, _ := os.Readlink(p.file("fd/" + fd.Name()))
+		return to == file
+	})
+}

@@ -1,0 +1,117 @@
+package packages
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
+)
+
+// accountLine matches the lines of scripts and units that create an account, or run as one.
+var accountLine = pattern.Of(`^\s*(User|Group|SupplementaryGroups)=|\b(adduser|useradd|addgroup|groupadd|usermod|getent|chown|chgrp)\b`)
+
+// accountNeeds returns a function that says why an account has to stay although the packages that are gone created it: a glyph
+// declares it, another package or a unit uses it, or a process runs as it. A plan does not look at processes, since the run
+// stops services first.
+func (s *survey) accountNeeds(gone map[string]bool, set []changeset.Path, planning bool) func(bool, string, int) (why, heir string) {
+	overrides := port.ReadSmall(s.w.Host, statOverrides)
+	if p := changeset.Index(set)[statOverrides]; p != nil {
+		overrides = changeset.TextWithout(s.w, p, overrides)
+	}
+	return func(group bool, name string, id int) (why, heir string) {
+		if g := s.w.Declares(map[bool]string{false: port.UserSort, true: port.GroupSort}[group], name); g != nil {
+			return string(g.Key) + " manages it", ""
+		}
+		for _, resource := range slices.Sorted(maps.Keys(s.shipped.paths)) {
+			if !gone[resource] && s.cameLater(resource, gone) && s.usesAccount(resource, name) {
+				if h := s.histories[resource]; h != nil && h.Origin {
+					heir = resource
+				}
+				return "the package " + resource + " uses it", heir
+			}
+		}
+		if mentions(overrides, name) {
+			return "dpkg-statoverride names it", ""
+		}
+		if unit := s.unitOfAccount(name); unit != "" {
+			return host.Quoted(unit) + " runs as it", ""
+		}
+		if pid := processOf(id); !group && !planning && pid != "" {
+			return "process " + pid + " runs as it", ""
+		}
+		return "", ""
+	}
+}
+
+// cameLater reports whether a package was installed or upgraded after golem began with others. An older one did without their
+// accounts.
+func (s *survey) cameLater(resource string, others map[string]bool) bool {
+	p := s.db.Packages[resource]
+	for _, base := range []string{p.Name + ":" + p.arch, p.Name} {
+		if n, err := s.w.Lstat("/var/lib/dpkg/info/" + base + ".list"); err == nil && n.Type == host.File {
+			return n.Mtime >= s.began(others)
+		}
+	}
+	return false
+}
+
+// usesAccount reports whether the installation scripts, units or sysusers.d files of a package name an account.
+func (s *survey) usesAccount(resource, name string) bool {
+	for _, script := range []string{"preinst", "postinst"} {
+		text, err := s.db.Packages[resource].info(s.w.Host, script)
+		if err != nil || namesAccount(text, name) {
+			return true // in doubt the account stays
+		}
+	}
+	files := s.shipped.paths[resource]
+	return slices.ContainsFunc(unitFiles(files), func(file string) bool { return namesAccount(port.ReadSmall(s.w.Host, file), name) }) ||
+		slices.ContainsFunc(files, func(file string) bool {
+			return strings.HasSuffix(path.Dir(file), "/sysusers.d") && mentions(port.ReadSmall(s.w.Host, file), name)
+		})
+}
+
+// unitOfAccount returns a unit of the administrator's that names an account, and stays; "" for none.
+func (s *survey) unitOfAccount(name string) string {
+	dir := host.UnitDirs[0]
+	units, _ := s.w.Names(dir) // without the directory there are none
+	for _, unit := range units {
+		at := path.Join(dir, unit)
+		if n, err := s.w.Lstat(at); err == nil && n.Type == host.File && !s.changed[at] && !s.shipped.has(at) && namesAccount(port.ReadSmall(s.w.Host, at), name) {
+			return unit
+		}
+	}
+	return ""
+}
+
+func namesAccount(text, name string) bool {
+	for line := range strings.Lines(text) {
+		if !strings.HasPrefix(strings.TrimSpace(line), "#") && mentions(line, name) && accountLine().MatchString(line) {
+			return true
+		}
+	}
+	return false
+}
+
+// processOf returns a live process of a user, outside containers; "" for none.
+func processOf(uid int) string {
+	own, _ := os.Readlink("/proc/self/ns/pid")
+	files, _ := filepath.Glob("/proc/[0-9]*/status") // the pattern is valid
+	for _, file := range files {
+		status, _ := os.ReadFile(file) // it may have ended
+		if !strings.Contains(string(status), fmt.Sprintf("\nUid:\t%d\t", uid)) || strings.Contains(string(status), "\nState:\tZ") {
+			continue
+		}
+		if ns, _ := os.Readlink(path.Dir(file) + "/ns/pid"); ns == own {
+			return path.Base(path.Dir(file))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,54 @@
+package packages
+
+import (
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+)
+
+// This file has the rules for undoing an upgrade, whose scripts may have migrated data.
+
+// forDowngrade changes the rules for a set that an upgrade made. Everything in a directory of data stays, however old it is: an
+// old version of one file is of no use among newer ones.
+func (s *survey) forDowngrade(r changeset.Rules, earlier []layer) changeset.Rules {
+	r.Mode, r.Since = changeset.Downgrade, 0
+	generated := changeset.Index(compose(s.w, pathsOf(earlier)))
+	r.Explains = func(at string) bool {
+		if generated[at] == nil {
+			return s.shipped.has(at) || changeset.IsSystem(at)
+		}
+		n, err := changeset.Look(s.w.Host, s.w.Dirs, at)
+		return err == nil && generated[at].After.SameContent(n) || changeset.IsSystem(at)
+	}
+	return r
+}
+
+// withState adds the directories of state that an upgrade changed to the rules. One is data if it held a file that no script of
+// the earlier layers generated.
+func (s *survey) withState(r changeset.Rules, set []changeset.Path, earlier []layer) changeset.Rules {
+	generated := changeset.Index(compose(s.w, pathsOf(earlier)))
+	for _, p := range set {
+		dir, was := stateDirOf(string(p.Path)), generated[string(p.Path)]
+		if dir == "" {
+			continue
+		}
+		if r.Dirs = append(r.Dirs, dir); p.Before.Type == host.File && p.Before.Size > 0 && (was == nil || !was.After.SameContent(p.Before)) {
+			r.Data = append(r.Data, dir)
+		}
+	}
+	return r
+}
+
+// stateDirOf returns the directory of one program's state that a path lies in, like /var/lib/app; "" for none.
+func stateDirOf(at string) string {
+	if !changeset.Within(at, "/var", "/srv", "/home") || changeset.IsPassing(at) || changeset.Within(at, "/var/lib/dpkg", "/var/lib/systemd", "/var/lib/ucf", "/var/lib/pam") {
+		return ""
+	}
+	for _, dir := range slices.Backward(host.Ancestors(at)) {
+		if !host.Protected[dir] {
+			return dir
+		}
+	}
+	return ""
+}

@@ -1,0 +1,265 @@
+package port
+
+import (
+	"archive/tar"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/state"
+)
+
+// A backup of a directory is one tar archive. It has owners by name and by number, extended attributes and hard links. Sockets,
+// pipes and devices hold nothing, and are left out.
+
+// xattrPrefix begins the names of extended attributes in an archive.
+const xattrPrefix = "SCHILY.xattr."
+
+// KeepTree backs up a directory with everything in it as one entry, or a single file. The backup is durable on return.
+func KeepTree(w *World, store Store, step *state.Step, at, reason string) (state.Kept, error) {
+	n, err := w.Host.Observe(w.Dirs, at, 0)
+	if err != nil {
+		return state.Kept{}, err
+	}
+	k := KeptNote(at, n, reason)
+	if k.Run = step.Run; n.Type != host.Dir {
+		return k, store.Keep(k, func() (*os.File, error) { return w.Host.OpenAt(at) })
+	}
+	from, to := io.Pipe()
+	packed := &counter{Writer: to}
+	go func() { to.CloseWithError(pack(w.Host, at, packed)) }()
+	k.Blob, err = store.PutStream(from)
+	if from.CloseWithError(err); err != nil {
+		return k, err
+	}
+	k.Size = packed.n
+	return k, store.Keep(k, nil)
+}
+
+type counter struct {
+	io.Writer
+	n int64
+}
+
+func (c *counter) Write(p []byte) (int, error) {
+	c.n += int64(len(p))
+	return c.Writer.Write(p)
+}
+
+func pack(h *host.Host, top string, to io.Writer) error {
+	out, base := tar.NewWriter(to), filepath.Join(h.Root, top)
+	names := map[[2]uint64]string{} // of files with several
+	err := filepath.Walk(base, func(full string, info fs.FileInfo, err error) error {
+		if err != nil || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe|fs.ModeDevice) != 0 {
+			return err
+		}
+		header, err := headerOf(h, full, info)
+		if err != nil {
+			return err
+		}
+		header.Name = "." + full[len(base):]
+		if st := info.Sys().(*syscall.Stat_t); info.Mode().IsRegular() && st.Nlink > 1 {
+			id := [2]uint64{uint64(st.Dev), st.Ino}
+			if first := names[id]; first != "" {
+				header.Typeflag, header.Linkname, header.Size = tar.TypeLink, first, 0
+			} else {
+				names[id] = header.Name
+			}
+		}
+		if err := out.WriteHeader(header); err != nil || header.Size == 0 {
+			return err
+		}
+		f, err := h.OpenAt(path.Join(top, header.Name))
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		_, err = io.Copy(out, f)
+		return host.Wrap(err, "read", full)
+	})
+	return errors.Join(err, out.Close())
+}
+
+func headerOf(h *host.Host, full string, info fs.FileInfo) (*tar.Header, error) {
+	st := info.Sys().(*syscall.Stat_t)
+	header := &tar.Header{
+		Format: tar.FormatPAX, Typeflag: tar.TypeDir, Mode: int64(st.Mode & 0o7777), ModTime: info.ModTime(), PAXRecords: map[string]string{},
+		Uid: int(st.Uid), Gid: int(st.Gid), Uname: h.UserName(int(st.Uid)), Gname: h.GroupName(int(st.Gid)),
+	}
+	attrs, err := host.ReadXattrs(host.LinkXattrs{Path: full})
+	for name, value := range attrs {
+		header.PAXRecords[xattrPrefix+name] = string(value)
+	}
+	if info.Mode().IsRegular() {
+		header.Typeflag, header.Size = tar.TypeReg, info.Size()
+	} else if err == nil && !info.IsDir() {
+		header.Typeflag = tar.TypeSymlink
+		header.Linkname, err = os.Readlink(full)
+	}
+	return header, err
+}
+
+// RefillTree brings a backup of KeepTree back to its place, with the numbers of its owners. Paths that are there stay.
+func RefillTree(h *host.Host, blobs host.Blobs, k *state.Kept) error {
+	n, err := readKept(k)
+	if err != nil {
+		return err
+	}
+	if n.Type != host.Dir {
+		if err := RestoreKept(h, blobs, k, k.Path); !errors.As(err, new(*OccupiedError)) {
+			return err
+		}
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Join(h.Root, path.Dir(k.Path)), host.DefaultDirMode); err != nil {
+		return err
+	}
+	return unpack(h, blobs, k, k.Path, func(header *tar.Header) (int, int) { return header.Uid, header.Gid })
+}
+
+// restoreTree writes a backup of a directory to a path where nothing stands, or an empty directory. It finds the owners by
+// name. An owner that is gone keeps its number, unless another account has that by now: then the files are root's.
+func restoreTree(h *host.Host, blobs host.Blobs, k *state.Kept, to string) error {
+	if names, err := h.ReadDir(to); err != nil {
+		return err
+	} else if len(names) > 0 {
+		return &OccupiedError{Path: to, ID: k.ID}
+	}
+	if err := os.MkdirAll(filepath.Join(h.Root, path.Dir(to)), host.DefaultDirMode); err != nil {
+		return err
+	}
+	idOf := func(known map[string]int, name string, was int) int {
+		if id, ok := known[name]; ok {
+			return id
+		}
+		for _, id := range known {
+			if id == was {
+				return 0
+			}
+		}
+		return was
+	}
+	return unpack(h, blobs, k, to, func(header *tar.Header) (int, int) {
+		return idOf(h.Names().Users, header.Uname, header.Uid), idOf(h.Names().Groups, header.Gname, header.Gid)
+	})
+}
+
+// unpack writes an archive below a path, and follows no link. Directories get their owners and modes last, so that nobody
+// else can enter a new one meanwhile.
+func unpack(h *host.Host, blobs host.Blobs, k *state.Kept, top string, owner func(*tar.Header) (uid, gid int)) error {
+	src, _, err := blobs.OpenBlob(k.Blob)
+	if err != nil {
+		return err
+	}
+	defer src.Close()
+	u := unpacker{h: h, dirs: h.NewDirs(), top: top, owner: owner}
+	defer u.dirs.Close()
+	var dirs []*tar.Header
+	for in := tar.NewReader(src); ; {
+		header, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return fmt.Errorf("read the backup of %s: %w", host.Quoted(k.Path), err)
+		}
+		if err := u.create(header, in); err != nil && !errors.Is(err, unix.EEXIST) {
+			return host.Wrap(err, "restore", path.Join(top, header.Name))
+		}
+		if header.Typeflag == tar.TypeDir {
+			dirs = append(dirs, header)
+		}
+	}
+	for _, header := range slices.Backward(dirs) {
+		fd, err := u.dirs.Fd(path.Join(top, header.Name))
+		if err == nil {
+			err = u.setMeta(fd, header)
+		}
+		if err != nil {
+			return host.Wrap(err, "restore", path.Join(top, header.Name))
+		}
+	}
+	h.MarkUnsynced()
+	return h.Sync()
+}
+
+type unpacker struct {
+	h     *host.Host
+	dirs  *host.Dirs
+	top   string
+	owner func(*tar.Header) (uid, gid int)
+}
+
+func (u unpacker) create(header *tar.Header, content io.Reader) error {
+	dir, name := host.Split(path.Join(u.top, path.Join("/", header.Name)))
+	fd, err := u.dirs.Fd(dir)
+	if err != nil {
+		return err
+	}
+	switch header.Typeflag {
+	case tar.TypeDir:
+		return unix.Mkdirat(fd, name, 0o700)
+	case tar.TypeLink:
+		firstDir, first := host.Split(path.Join(u.top, path.Join("/", header.Linkname)))
+		from, err := u.h.OpenDir(firstDir)
+		if err != nil {
+			return err
+		}
+		defer unix.Close(from)
+		return unix.Linkat(from, first, fd, name, 0)
+	case tar.TypeSymlink:
+		if err := unix.Symlinkat(header.Linkname, fd, name); err != nil || u.h.UID != 0 {
+			return err
+		}
+		uid, gid := u.owner(header)
+		return unix.Fchownat(fd, name, uid, gid, unix.AT_SYMLINK_NOFOLLOW)
+	}
+	if unix.Fstatat(fd, name, new(unix.Stat_t), unix.AT_SYMLINK_NOFOLLOW) == nil {
+		return unix.EEXIST
+	}
+	const partial = ".golem-restore" // an interrupted restore leaves no half file under its real name
+	if err := unix.Unlinkat(fd, partial, 0); err != nil && !errors.Is(err, unix.ENOENT) {
+		return err
+	}
+	file, err := unix.Openat(fd, partial, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_CLOEXEC, 0o600)
+	if err != nil {
+		return err
+	}
+	f := os.NewFile(uintptr(file), name)
+	if _, err = io.Copy(f, content); err == nil {
+		err = u.setMeta(file, header)
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	at := unix.NsecToTimespec(header.ModTime.UnixNano())
+	if err := unix.UtimesNanoAt(fd, partial, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW); err != nil {
+		return err
+	}
+	return unix.Renameat(fd, partial, fd, name)
+}
+
+func (u unpacker) setMeta(fd int, header *tar.Header) error {
+	if uid, gid := u.owner(header); u.h.UID == 0 {
+		if err := unix.Fchown(fd, uid, gid); err != nil {
+			return err
+		}
+	}
+	attrs := map[string][]byte{}
+	for key, value := range header.PAXRecords {
+		if name, ok := strings.CutPrefix(key, xattrPrefix); ok {
+			attrs[name] = []byte(value)
+		}
+	}
+	return errors.Join(unix.Fchmod(fd, uint32(header.Mode)), host.SetXattrs(host.FdXattrs(fd), attrs))
+}
