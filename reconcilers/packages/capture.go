@@ -104,7 +104,7 @@ func (Reconciler) Capture(ctx context.Context, w *port.World, store port.Store, 
 		}
 		t.note(turns, arriving)
 	}
-	return nil
+	return captureMarks(w, store, turns)
 }
 
 // capture captures all that the turn's transaction changes. It returns what the packages that the

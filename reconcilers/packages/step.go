@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -21,6 +22,8 @@ type inverse struct {
 	Whole []effect `json:"whole,omitempty"`
 	// Purge is the purge of a package that was not there.
 	Purge string `json:"purge,omitempty"`
+	// Marks is apt's list of automatic packages before the step.
+	Marks *swap.PathNode `json:"marks,omitempty"`
 }
 
 // An expectation is what the journal keeps of what a step does.
@@ -32,7 +35,7 @@ type expectation struct {
 
 // encode writes the inverse and the expectation into the turn's step.
 func (t *turn) encode(out *port.Turn) {
-	inv, exp := inverse{Now: t.now, Purge: cmp.Or(purgeMode(t.Set), purgeAuto)}, expectation{Want: t.want}
+	inv, exp := inverse{Now: t.now, Purge: cmp.Or(purgeMode(t.Set), purgeAuto), Marks: t.marks}, expectation{Want: t.want}
 	if t.last {
 		inv.Whole = t.tx.effects
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -52,6 +53,8 @@ type turn struct {
 	backsUp []state.Kept
 	// why says why a dependency keeps its configuration, if its removal script is not the reason.
 	why string
+	// marks is apt's list of automatic packages, once it is captured.
+	marks *swap.PathNode
 	// incidental says that the transaction does more to the package than the turn asks for, for
 	// another's sake.
 	incidental bool

@@ -66,6 +66,9 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	own.State = inv.Now
 	w.Forget()
 	defer w.Forget()
+	if err := restoreMarks(ctx, w, r.keep, inv.Marks); err != nil {
+		return err
+	}
 	scripts, err := r.beginTakeBack(store, s, inv.Whole)
 	if err != nil {
 		return err

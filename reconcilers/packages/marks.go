@@ -1,0 +1,55 @@
+package packages
+
+import (
+	"context"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
+
+// captureMarks saves apt's list of automatic packages with each step of a batch. apt replaces that file without a sync, so a
+// power cut can leave it empty, and every package of the host would count as installed by hand.
+func captureMarks(w *port.World, store port.Store, turns []*port.Turn) error {
+	var marks []swap.PathNode
+	for _, out := range turns {
+		t, ok := out.Work.(*turn)
+		if !ok || !out.Acts {
+			continue
+		}
+		if marks == nil {
+			file, err := lookAtMarks(w)
+			if err != nil || file.Node.Type != host.File || file.Node.Size == 0 {
+				return err
+			}
+			marks = []swap.PathNode{file}
+			if err := w.StoreFiles(store, marks); err != nil {
+				return err
+			}
+		}
+		t.marks = &marks[0]
+		t.encode(out)
+	}
+	return nil
+}
+
+// restoreMarks puts the saved list back if the file is empty. saved may be nil.
+func restoreMarks(ctx context.Context, w *port.World, keep swap.Keeper, saved *swap.PathNode) error {
+	if saved == nil {
+		return nil
+	}
+	now, err := lookAtMarks(w)
+	if err != nil || now.Node.Size > 0 {
+		return err
+	}
+	return w.PutFiles(ctx, keep, []swap.PathNode{*saved}, func(string, host.Node) bool { return true })
+}
+
+func lookAtMarks(w *port.World) (swap.PathNode, error) {
+	at, err := w.Resolve(extendedStates, true)
+	if err != nil {
+		return swap.PathNode{}, err
+	}
+	n, err := w.Host.Observe(w.Dirs, at.Real, 0)
+	return swap.PathNode{Path: at.Real, Node: n}, err
+}
