@@ -17,6 +17,11 @@ import (
 // Enact removes and makes networks. golem's containers move from an old network to the new one.
 func (n networks) Enact(ctx context.Context, w *port.World, _ port.Store, c networkChange) error {
 	e, name := splitResource(w, c.Resource)
+	if c.Undo {
+		if err := e.removeEmptyFile(name); err != nil {
+			return err
+		}
+	}
 	now, err := n.Look(ctx, w, c.Resource)
 	if err != nil {
 		return err
@@ -40,6 +45,27 @@ func (n networks) Enact(ctx context.Context, w *port.World, _ port.Store, c netw
 		}
 	}
 	return e.reconnect(ctx, name)
+}
+
+// removeEmptyFile removes the file of a podman network if it has no bytes. podman does not sync a new one, so a power cut
+// can leave it so, and podman cannot remove a network that it cannot read.
+func (e engine) removeEmptyFile(name string) error {
+	if e.name != "podman" {
+		return nil
+	}
+	for _, file := range []string{"/etc/containers/networks/" + name + ".json", "/etc/cni/net.d/" + name + ".conflist"} {
+		real := filepath.Join(e.w.Host.Root, file)
+		if info, err := os.Lstat(real); err != nil || !info.Mode().IsRegular() || info.Size() > 0 {
+			continue
+		}
+		if err := e.w.Host.MayChange("remove", file); err != nil {
+			return err
+		}
+		if err := os.Remove(real); err != nil {
+			return host.Wrap(swap.WithoutPath(err), "remove", file)
+		}
+	}
+	return nil
 }
 
 // removeNetwork removes a network. If a new one replaces it, golem's containers are taken off it first.
