@@ -121,6 +121,7 @@ func (b *Batch) runTest(ctx context.Context, path, candidate string, t Test) err
 	if told.Message == "" && told.Code > 0 {
 		told.Message = strings.TrimSpace(string(out.Stdout)) // some programs complain there
 	}
+	denied := strings.Contains(told.Message, candidate) && strings.Contains(strings.ToLower(told.Message), "permission denied")
 	told.Message = strings.ReplaceAll(told.Message, candidate, path)
 	if t.Quiet || t.Secret {
 		told.Message = ""
@@ -128,7 +129,11 @@ func (b *Batch) runTest(ctx context.Context, path, candidate string, t Test) err
 	if t.Secret {
 		told.Argv = []string{"a command that is secret"}
 	}
-	return &RefusedError{Path: path, Err: &told}
+	refused := &RefusedError{Path: path, Err: &told}
+	if denied {
+		refused.denied = candidate
+	}
+	return refused
 }
 
 // Program finds a program by name, as a shell of root's would. The PATH of cron lacks the directories
@@ -153,6 +158,8 @@ type RefusedError struct {
 	Missing bool // there is no such program
 	Err     error
 	Keys    []scrolls.Key // the glyphs that ask for the command
+
+	denied string // the new file's temporary path, if the command was not allowed to read it
 }
 
 // About returns the glyphs that the error is about, of all that a step changes.
@@ -171,6 +178,10 @@ func (*RefusedError) Retryable() bool { return false }
 func (e *RefusedError) Hint() string {
 	if e.Missing {
 		return "install the program in an earlier leaf, or take validate out"
+	}
+	if e.denied != "" {
+		return "the command was given the new file as " + host.Quoted(e.denied) + "; if AppArmor or SELinux confines it, let it read " +
+			host.Quoted(filepath.Join(filepath.Dir(e.denied), TempPrefix+"*"))
 	}
 	return "the old file is still in place; the message is about the new one"
 }
