@@ -11,7 +11,6 @@ import (
 
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/scrolls/pattern"
 )
 
 // The files that say which locales a Debian host has, and which is its own.
@@ -27,7 +26,7 @@ var Kind = port.Kind{
 			"`locales`, which the same scroll can install. In a file tree, golem writes only the line. When you remove the glyph " +
 			"from the scroll, golem removes a locale that it made, and restores the line.",
 		Attrs: []scrolls.Attr{
-			{Name: "name", Type: cty.String, Doc: "The locale, like `de_DE.UTF-8`. Defaults to the label."},
+			{Name: "name", Type: cty.String, Doc: "A locale in UTF-8, like `de_DE.UTF-8`, `en_IN` or `C.UTF-8`. Defaults to the label."},
 			{Name: "default", Type: cty.Bool, Default: "`false`", Doc: "Whether it is the host's own, for whoever logs in next. golem then sets `LANG` in `/etc/default/locale`, as an `entry`."},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return []string{port.Str(a, "name")} },
@@ -37,24 +36,24 @@ var Kind = port.Kind{
 	},
 }
 
-var localeName = pattern.Of(`^[a-z]{2,3}_[A-Z]{2}\.UTF-8$`)
-
 func check(a scrolls.Attrs) []scrolls.Problem {
-	name := port.Str(a, "name")
-	if localeName().MatchString(name) {
+	text := port.Str(a, "name")
+	if _, ok := parse(text); ok {
 		return nil
 	}
-	return []scrolls.Problem{{Attr: "name", Summary: "Not a locale", Detail: fmt.Sprintf("%q is no locale in UTF-8, like \"de_DE.UTF-8\".", name)}}
+	return []scrolls.Problem{{Attr: "name", Summary: "Not a locale", Detail: fmt.Sprintf("%q is no locale in UTF-8, like \"de_DE.UTF-8\".", text)}}
 }
 
 // brings returns what a locale declares beside itself. The package has a comment for each locale that it knows, and its
-// upgrade looks there: the line takes the place of that.
+// upgrade looks there: the line takes the place of that, unless the file has the line already.
 func brings(a scrolls.Attrs) []scrolls.Brought {
-	name := port.Str(a, "name")
-	line := name + " UTF-8" // no other one of Debian's has that in it
-	all := []scrolls.Brought{{Kind: "line", Attrs: scrolls.Attrs{"path": generated, "line": line, "match": line}}}
+	var all []scrolls.Brought
+	if n := nameOf(port.Str(a, "name")); !n.isBuiltIn() {
+		line := n.line() // no other one of Debian's has that in it
+		all = append(all, scrolls.Brought{Kind: "line", Attrs: scrolls.Attrs{"path": generated, "line": line, "match": line}})
+	}
 	if a["default"] == true {
-		all = append(all, scrolls.Brought{Kind: "entry", Attrs: scrolls.Attrs{"path": defaults, "format": "env", "key": "LANG", "value": name}})
+		all = append(all, scrolls.Brought{Kind: "entry", Attrs: scrolls.Attrs{"path": defaults, "format": "env", "key": "LANG", "value": port.Str(a, "name")}})
 	}
 	return all
 }

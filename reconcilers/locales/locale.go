@@ -35,21 +35,18 @@ const dir = "/usr/lib/locale"
 func pathOf(name string) string { return dir + "/" + spelled(name) }
 
 // spelled returns a locale's name as libc has it.
-func spelled(name string) string { return strings.TrimSuffix(name, ".UTF-8") + ".utf8" }
+func spelled(name string) string { return nameOf(name).inLibc() }
 
-// split returns what localedef makes a locale of: its description, and its character set.
-func split(name string) (source, charset string) {
-	source, charset, _ = strings.Cut(name, ".")
-	return source, charset
-}
-
-func (locales) Name(g *scrolls.Glyph) string { return port.Str(g.Attrs, "name") }
+func (locales) Name(g *scrolls.Glyph) string { return nameOf(port.Str(g.Attrs, "name")).String() }
 
 func (locales) Preload(context.Context, *port.World, []*scrolls.Glyph, []string) ([]port.Mistake, error) {
 	return nil, nil
 }
 
 func (locales) Look(ctx context.Context, w *port.World, name string) (Locale, error) {
+	if nameOf(name).isBuiltIn() {
+		return Locale{There: true}, nil
+	}
 	n, err := w.Lstat(pathOf(name))
 	if err != nil || n.Type == host.Dir || !w.Host.Booted {
 		return Locale{There: n.Type == host.Dir}, err
@@ -102,7 +99,7 @@ func (locales) Prepare(w *port.World, t *port.Turn, c single.Change[Locale]) err
 	if c.Reverse || !c.To.There || !w.Applying && len(installed.Pending(w)) > 0 {
 		return nil
 	}
-	source, _ := split(c.Resource)
+	source := nameOf(c.Resource).source()
 	n, err := w.Look("/usr/share/i18n/locales/" + source)
 	if err != nil || n.Type != host.Absent {
 		return err
@@ -141,8 +138,7 @@ func (locales) Enact(ctx context.Context, w *port.World, store port.Store, c sin
 	if archived { // an upgrade of the package has put it there, for its line
 		return localedef(ctx, w, c.Resource, "--delete-from-archive", spelled(c.Resource))
 	}
-	source, charset := split(c.Resource)
-	if err := localedef(ctx, w, c.Resource, "--no-archive", "-i", source, "-f", charset, beside); err != nil {
+	if err := localedef(ctx, w, c.Resource, "--no-archive", "-i", nameOf(c.Resource).source(), "-f", "UTF-8", beside); err != nil {
 		return err
 	}
 	return rename(w, c.Resource, beside, place)
@@ -172,7 +168,7 @@ func (l locales) Adopt(ctx context.Context, w *port.World, name string) (scrolls
 		return nil, err
 	case w.Host.Booted && !now.There:
 		return nil, port.Refuse("there is no such locale")
-	case !hasLine(w, generated, name+" UTF-8"):
+	case !hasLine(w, generated, nameOf(name).line()):
 		return nil, port.Refuse("no line of %s has it made", generated)
 	}
 	if hasLine(w, defaults, "LANG="+name) {

@@ -34,7 +34,7 @@ var LineKind = port.Kind{
 				Sensitive: "Write a match: that stands in the key then.",
 			},
 			{Name: "match", Type: cty.String, Doc: "A regular expression for the line to replace. It is tried on each line, without the line ending."},
-			{Name: "on_many", Type: cty.String, Default: "`error`", Doc: "Which line to replace if several match: `first`, `last` or `all`. With `error`, several matches are an error."},
+			{Name: "on_many", Type: cty.String, Default: "`error`", Doc: "Which line to replace if several match: `first`, `last` or `all`. With `error`, several matches are an error. Without `on_many`, a `match` that is the line itself takes an equal line, or else the last match."},
 			{Name: "before", Type: cty.String, Doc: "A regular expression. A new line is added before the first line that matches, or at the end if none does."},
 			{
 				Name: "after", Type: cty.String, Doc: "A regular expression. A new line is added after the last line that matches, or at the end if none does. With " +

@@ -82,6 +82,11 @@ func findTargets(g *scrolls.Glyph, content []byte) (targets []numberedRow, there
 	if there && many != "all" && !re.Match(text) {
 		return nil, true, nil // the line has replaced its match
 	}
+	if many == "" && match == string(text) { // the other matches are the line in comments
+		if many = "last"; there {
+			return nil, true, nil
+		}
+	}
 	all := shifted(matching(content[from:to], re), content, from)
 	switch {
 	case len(all) < 2 || many == "all":
