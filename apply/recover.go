@@ -99,7 +99,7 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 	dead := snap.Dead
 	e.prepareUndo(snap, dead.Run.Lineage, dead.Steps)
 	defer e.w.Close()
-	undoErrs, failed, err := e.undoLeftover(ctx, dead.Steps, true)
+	undoErrs, failed, err := e.undoLeftover(ctx, dead.Steps, &dead.Run)
 	if err != nil {
 		return nil, err
 	}
@@ -125,16 +125,20 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 }
 
 // undoLeftover undoes steps that an earlier run left, and fires the triggers that they had called for. If it
-// is interrupted, the next run does the rest. With retried, each undo has as many tries as the policy allows.
-func (e *engine) undoLeftover(ctx context.Context, steps []*state.Step, retried bool) (map[*state.Step]error, []failedTrigger, error) {
+// is interrupted, the next run does the rest. dead is the run that died, or nil: each undo of its steps has as
+// many tries as the policy allows.
+func (e *engine) undoLeftover(ctx context.Context, steps []*state.Step, dead *state.Run) (map[*state.Step]error, []failedTrigger, error) {
 	undoErrs := e.takeBack(ctx, steps, func(s *state.Step, act func() error) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if !retried {
+		if dead == nil {
 			return act()
 		}
-		return e.retryUndo(ctx, s, act)
+		if err := e.retryUndo(ctx, s, act); err != nil || dead.BootID == "" || dead.BootID == host.BootID() {
+			return err
+		}
+		return reconcilers.AfterReboot(ctx, e.w, e.store, s)
 	})
 	if err := ctx.Err(); err != nil {
 		return nil, nil, err
@@ -160,7 +164,7 @@ func (e *engine) undoOwed(ctx context.Context, snap *state.Snapshot, r *Recovere
 			continue
 		}
 		e.prepareUndo(snap, lineage, steps)
-		undoErrs, failed, err := e.undoLeftover(ctx, steps, false) // each run is another try
+		undoErrs, failed, err := e.undoLeftover(ctx, steps, nil) // each run is another try
 		e.w.Close()
 		if err == nil {
 			err = e.do(func(tx *state.Tx) error {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -14,7 +15,7 @@ import (
 	"golem/scrolls"
 )
 
-// A Warning says that the run puts a sensitive value where every user of the host can read it.
+// A Warning says that a glyph may not do what its author expects, like putting a sensitive value where every user can read it.
 type Warning struct {
 	Leaf     string `json:"leaf"` // "" for a data block
 	Key      string `json:"key"`  // of the glyph, or the name of the data block
@@ -22,7 +23,7 @@ type Warning struct {
 	Message  string `json:"message"`
 }
 
-// warnExposed lists the sensitive arguments that the run exposes. Each kind declares where its arguments go
+// warnExposed lists the warnings of the turns, and the sensitive arguments that the run exposes. Each kind declares where its arguments go
 // (scrolls.Attr.Exposed).
 func (m *maker) warnExposed() {
 	m.warned = map[string]bool{}
@@ -35,6 +36,7 @@ func (m *maker) warnExposed() {
 	}
 	for _, leaf := range m.plan.Leaves {
 		for _, t := range leaf.Turns {
+			m.warnOfTurn(leaf.Path, t)
 			for _, g := range placedBy(t) {
 				m.warnOfGlyph(leaf.Path, g, t)
 			}
@@ -44,6 +46,17 @@ func (m *maker) warnExposed() {
 		if d.Effect != nil && d.Effect.Unit == "" { // a command runs again
 			m.warnOfGlyph(d.Leaf, d.Glyph, nil)
 		}
+	}
+}
+
+// warnOfTurn adds the warnings that a reconciler has given a turn.
+func (m *maker) warnOfTurn(leaf string, t *port.Turn) {
+	if t.Step == nil || len(t.Step.Glyphs) == 0 {
+		return
+	}
+	for _, w := range t.Warnings {
+		key := cmp.Or(w.Key, t.Step.Glyphs[0].Key)
+		m.plan.Warnings = append(m.plan.Warnings, Warning{leaf, string(key), w.Argument, valid(m.plan.secrets.Redact(w.Message, key))})
 	}
 }
 

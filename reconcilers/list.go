@@ -34,6 +34,7 @@ import (
 	"golem/reconcilers/repository"
 	"golem/reconcilers/units"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // list has every reconciler there is, in the order in which people read of their kinds. A new kind
@@ -124,6 +125,18 @@ func Review(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph) []port.
 		}
 	}
 	return all
+}
+
+// AfterReboot lets each reconciler undo what a boot made of a step that was just undone.
+func AfterReboot(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
+	for _, rec := range list {
+		if r, ok := rec.(port.RebootRecoverer); ok {
+			if err := r.AfterReboot(ctx, w, store, s); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // Try tries the turns that can be tried, and says whether any was.

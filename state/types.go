@@ -90,7 +90,7 @@ type Step struct {
 	Glyphs        []StepGlyph
 	Status        Status
 	Detail        string // why it failed or was reversed
-	// Stays is set by an undo that had to leave something, for the report. The journal does not hold it.
+	// Stays is set by an undo or a removal that had to leave something, for the report. The journal does not hold it.
 	Stays string `json:"-"`
 }
 

@@ -172,6 +172,12 @@ type Lasting interface {
 	There(w *World, made *state.Entry) (bool, error)
 }
 
+// A RebootRecoverer undoes what a boot made of an unfinished step, like mounting a new line of /etc/fstab. If the host has booted
+// since a run died, recovery calls it after each Undo, for steps of any sort. It may be called twice.
+type RebootRecoverer interface {
+	AfterReboot(ctx context.Context, w *World, store Store, s *state.Step) error
+}
+
 // Hooks for `golem state`, which shows originals.
 
 // A FoundRedactor removes secrets and internal fields from a record's original state. It is called before that is shown in any form.

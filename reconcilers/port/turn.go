@@ -94,6 +94,9 @@ type Turn struct {
 	// Remains lists what Enact found that it has to leave. The report names it.
 	Remains []Remain
 
+	// Warnings are shown in the plan if the turn has a step.
+	Warnings []Warning
+
 	// Work is for the reconciler alone.
 	Work any
 	// Replacement is the change of a path, for reconcilers that change one.
@@ -117,6 +120,13 @@ type Turn struct {
 
 // A Remain is something that stays on the host, with the reason.
 type Remain struct{ Name, Why string }
+
+// A Warning tells the reader of a plan that a glyph may not do what its author expects.
+type Warning struct {
+	Key      scrolls.Key // "" for the first glyph of the turn
+	Argument string
+	Message  string // whole sentences, which end with what to do
+}
 
 // ByProduct says that a turn is about no glyph, but about what golem made beside one.
 func (t *Turn) ByProduct() bool { return len(t.Set) == 0 && len(t.Drop) == 0 }

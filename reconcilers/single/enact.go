@@ -43,6 +43,9 @@ func each[S any](turns []*port.Turn, do func(Change[S]) error) (failed int, err 
 		if err := do(k.Change); err != nil {
 			return i, err
 		}
+		if t.Step.Stays != "" { // a removal had to leave something
+			t.Remains = []port.Remain{{Name: t.Resource, Why: t.Step.Stays}}
+		}
 	}
 	return -1, nil
 }
@@ -103,6 +106,14 @@ func (r Reconciler[S]) Stays(s *state.Step, whole bool) string {
 		return "" // Undo says what is wrong with it
 	}
 	return own.Stays(c, whole)
+}
+
+// AfterReboot implements port.RebootRecoverer, for a resource that a boot brings about.
+func (r Reconciler[S]) AfterReboot(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
+	if own, ok := r.own.(port.RebootRecoverer); ok {
+		return own.AfterReboot(ctx, w, store, s)
+	}
+	return nil
 }
 
 // TellFound implements port.Teller. It is given what ShowFound returned.

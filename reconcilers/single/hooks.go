@@ -8,7 +8,8 @@ import (
 )
 
 // This file has the hooks of a Resource: the optional interfaces that Reconciler finds by type assertion. They stand in the order
-// of a run. A Resource may also be a port.FileAdopter. A kind states each hook that it implements, as port/hooks.go describes:
+// of a run. A Resource may also be a port.FileAdopter or a port.RebootRecoverer.
+// A kind states each hook that it implements, as port/hooks.go describes:
 //
 //	var _ single.Preparer[State] = names{}
 
@@ -84,12 +85,13 @@ type Adopter interface {
 
 // Reconciler passes these hooks of port on to its Resource.
 var (
-	_ port.Ranker        = Reconciler[any]{}
-	_ port.Stayer        = Reconciler[any]{}
-	_ port.FoundRedactor = Reconciler[any]{}
-	_ port.Teller        = Reconciler[any]{}
-	_ port.Adopter       = Reconciler[any]{}
-	_ port.FileAdopter   = Reconciler[any]{}
+	_ port.RebootRecoverer = Reconciler[any]{}
+	_ port.Ranker          = Reconciler[any]{}
+	_ port.Stayer          = Reconciler[any]{}
+	_ port.FoundRedactor   = Reconciler[any]{}
+	_ port.Teller          = Reconciler[any]{}
+	_ port.Adopter         = Reconciler[any]{}
+	_ port.FileAdopter     = Reconciler[any]{}
 
 	_ port.Verifier = Reconciler[any]{}
 

@@ -43,6 +43,7 @@ func (r Reconciler[S]) judge(t *port.Turn, v View[S], target Target[S]) {
 	if t.Deferred = nil; target.Unsure {
 		t.Deferred = &port.Deferral{Subject: "outcome"}
 	}
+	t.Warnings = target.Warnings
 	if target.Volatile {
 		t.Seen = nil
 	}

@@ -66,6 +66,8 @@ type Target[S any] struct {
 	Diff        string
 	// Irreversible lists the parts of the change that cannot be taken back.
 	Irreversible []string
+	// Warnings are shown in the plan.
+	Warnings []port.Warning
 	// Destroys says that the thing is made anew, and that something of it is lost.
 	Destroys bool
 	// Touches lists paths that the step makes or changes.
