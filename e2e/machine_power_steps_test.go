@@ -47,7 +47,6 @@ func TestACutAtAnyStepLosesNothing(t *testing.T) {
 					m.startServer(s.server)
 					m.golem(0, s.commandLine("recover")...)
 					m.golem(0, s.commandLine("state", "check")...)
-					m.skipKnownGap(c)
 					if i%2 == 0 {
 						m.apply(s.commandLine()...)
 						for name, want := range applied {
@@ -63,19 +62,6 @@ func TestACutAtAnyStepLosesNothing(t *testing.T) {
 				})
 			}
 		})
-	}
-}
-
-// skipKnownGap skips a cut after which the recovered host has one of the faults that ADR 0041 lists as open.
-func (m diskMachine) skipKnownGap(c powerCut) {
-	m.t.Helper()
-	for _, file := range []string{"/var/lib/apt/extended_states", "/etc/containers/networks/sample.json"} {
-		if m.exists(file) && m.read(file) == "" {
-			m.t.Skipf("known gap: the cut emptied %s, which its program does not sync, and recovery does not repair it", file)
-		}
-	}
-	if strings.HasPrefix(c.name, "apply") && strings.Contains(m.must("cat", "/proc/mounts"), " /srv/mount ") && !strings.Contains(m.read("/etc/fstab"), "/srv/mount") {
-		m.t.Skip("known gap: the boot mounted the new line of /etc/fstab, and recovery only removes the line")
 	}
 }
 

@@ -149,7 +149,7 @@ func comparison(name string) compared {
 	return wholly
 }
 
-// print is the whole machine's fingerprint: every path, package, mark, debconf answer,
+// print is the whole machine's fingerprint: every path, mount, package, mark, debconf answer,
 // unit file, unit that runs or failed, unit that systemd knows an older version of, and the
 // packet filter's rules or, on a host with podman, all that podman has.
 func (m *machine) print() []string {
@@ -158,6 +158,7 @@ func (m *machine) print() []string {
 	lines := append(m.paths(), m.unitFiles()...)
 	lines = append(lines, units...)
 	lines = append(lines, m.packages()...)
+	lines = append(lines, mountLines(m.read("/proc/1/mountinfo"))...)
 	if m.exists("/usr/bin/podman") {
 		return slices.Concat(lines, m.catalogs(), m.pods()) // its rules in the packet filter follow what runs
 	}
@@ -166,6 +167,31 @@ func (m *machine) print() []string {
 			lines = append(lines, "nft "+strings.TrimRight(line, "\n"))
 		}
 	}
+	return lines
+}
+
+// fleetingMount matches the mount points that come and go by themselves, or that systemd-nspawn names anew at each boot: those of
+// logins, credentials, containers and control groups, and its own windows to the machine that runs the tests.
+var fleetingMount = regexp.MustCompile(`^/(proc/|sys/|dev/(console|pts)|run/(user|credentials|host|netns|docker|containers|runc|systemd)(/|$)|var/lib/(containers|docker)(/|$))`)
+
+// mountLines returns a line for each mount in the kernel's table, with its options and those of its file system.
+func mountLines(table string) []string {
+	var lines []string
+	for line := range strings.Lines(table) {
+		ofMount, ofSystem, _ := strings.Cut(strings.TrimSpace(line), " - ")
+		own := strings.Fields(ofMount)
+		if len(own) == 0 {
+			continue
+		}
+		root, at, options := own[3], own[4], own[5]
+		if strings.HasPrefix(ofSystem, "overlay ") {
+			ofSystem = "overlay" // its options are the paths of this machine's layers
+		}
+		if !fleetingMount.MatchString(at) {
+			lines = append(lines, fmt.Sprintf("mount %s %s of %s in %s", at, options, root, ofSystem))
+		}
+	}
+	slices.Sort(lines)
 	return lines
 }
 

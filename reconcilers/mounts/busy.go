@@ -10,20 +10,24 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/devices"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 )
 
-// users says what keeps a file system from being unmounted; "" for nothing. What the run has stopped by now does not count.
-func users(w *port.World, target string) (string, error) {
+// users says what keeps a file system from being unmounted, and whether that is a process; "" for nothing. What the run has
+// stopped or unmounted by now does not count.
+func users(w *port.World, target string, mounted words) (by string, process bool, err error) {
 	all, err := table(w)
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
-	for _, at := range slices.Sorted(maps.Keys(all)) {
-		if left, known := MountReconciler.Foreseen(w, at); host.Beneath(at, target) && (!known || left.is()) {
-			return host.Quoted(at) + " is mounted in it", nil
-		}
+	maps.DeleteFunc(all, func(at string, _ Mount) bool {
+		left, planned := MountReconciler.Foreseen(w, at)
+		return planned && !left.is()
+	})
+	if _, others := submounts(w, all, target, mounted); len(others) > 0 {
+		return host.Quoted(others[0]) + " is mounted in it", false, nil
 	}
 	names, err := w.Host.ReadDir("/proc")
 	for _, name := range names {
@@ -36,9 +40,25 @@ func users(w *port.World, target string) (string, error) {
 			continue
 		}
 		comm, _ := os.ReadFile(dir + "/comm") // it may have ended just now
-		return fmt.Sprintf("process %d (%s) uses it", pid, host.Quoted(strings.TrimSpace(string(comm)))), nil
+		return fmt.Sprintf("process %d (%s) uses it", pid, host.Quoted(strings.TrimSpace(string(comm)))), true, nil
 	}
-	return "", err
+	return "", false, err
+}
+
+// submounts lists the mounts beneath a target, sorted. copies are those that came with a bind mount: the directory that is bound
+// has the same mounts.
+func submounts(w *port.World, all map[string]Mount, target string, mounted words) (copies, others []string) {
+	source := devices.Resolve(w, mounted.source)
+	for _, at := range slices.Sorted(maps.Keys(all)) {
+		switch {
+		case !host.Beneath(at, target):
+		case mounted.binds() && source != target && all[path.Join(source, strings.TrimPrefix(at, target))].sameAs(all[at]):
+			copies = append(copies, at)
+		default:
+			others = append(others, at)
+		}
+	}
+	return copies, others
 }
 
 // holds says whether a process works in a directory, runs a program from it, or has a file of it open.
@@ -55,19 +75,4 @@ func holds(h *host.Host, pid, target string) bool {
 		to, err := os.Readlink(path.Join(h.Root, "proc", pid, link))
 		return err == nil && (to == target || host.Beneath(to, target))
 	})
-}
-
-// hidden names something in a directory, which a mount on it would hide; "" for an empty one.
-func hidden(w *port.World, target string) (string, error) {
-	names, err := w.Names(target)
-	for p, n := range w.Overlay {
-		if dir, name := host.Split(p); dir == target && n.Type != host.Absent {
-			names = append(names, name)
-		}
-	}
-	if len(names) == 0 {
-		return "", err
-	}
-	slices.Sort(names)
-	return path.Join(target, names[0]), err
 }

@@ -1,9 +1,15 @@
 package mounts
 
-import "golem/reconcilers/single"
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
 
 // The hooks that this package implements.
 var (
+	_ single.Comparer[Mount]  = mounts{}
+	_ single.Stayer[Mount]    = mounts{}
+	_ port.RebootRecoverer    = mounts{}
 	_ single.Replanner[Mount] = mounts{}
 	_ single.Preparer[Mount]  = mounts{}
 	_ single.Adopter          = mounts{}

@@ -1,11 +1,17 @@
 // Package mounts keeps what is mounted now: the kinds mount and swap.
 //
 // Both declare their line in /etc/fstab as a glyph of the kind fstab, which stands before them. So that line is a layer on
-// the file, beside those of others. mount.go mounts a file system, and swap.go adds swap space. table.go reads what the
-// kernel has mounted, and busy.go says who uses it.
+// the file, beside those of others.
+//
+//   - mount.go decides what becomes of a mount, settle.go checks that in the order of the run, and enact.go does it.
+//   - table.go reads what the kernel has mounted, busy.go says who uses it, and memory.go what an unmount would lose.
+//   - options.go compares options by their meaning, and remount.go changes them.
+//   - reboot.go undoes what the boot after a power cut has mounted.
+//   - swap.go is the kind swap, and swapoptions.go has its priority and its discards.
 package mounts
 
 import (
+	"path"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -18,7 +24,7 @@ import (
 
 // MountKind is the kind "mount".
 var MountKind = port.Kind{
-	Sort: "mount", Serves: true,
+	Sort: port.MountSort, Serves: true,
 	Keeps: func(g *scrolls.Glyph) []string { return []string{port.Str(g.Attrs, "target")} },
 	Kind: scrolls.Kind{
 		Name: "mount", Version: 1, LabelAttr: "target",
@@ -38,12 +44,25 @@ var MountKind = port.Kind{
 			if port.Str(a, "type") == "swap" {
 				return []scrolls.Problem{{Attr: "type", Summary: "Swap space is no file system", Detail: "Declare it as a swap, like swap \"/swapfile\" { size = \"2G\" }."}}
 			}
-			return append(host.CheckPath("target", port.Str(a, "target")), paths.FstabKind.Check(a)...)
+			return append(checkMountPoint(port.Str(a, "target")), paths.FstabKind.Check(a)...)
 		},
 		Brings: func(a scrolls.Attrs) []scrolls.Brought {
 			return []scrolls.Brought{{Kind: paths.FstabKind.Name, Attrs: a}}
 		},
 	},
+}
+
+// checkMountPoint takes the system's own directories, too: golem may set the options of what is mounted there, and it hides no
+// files under a new mount.
+func checkMountPoint(target string) []scrolls.Problem {
+	switch {
+	case target == "/":
+		return []scrolls.Problem{{Attr: "target", Summary: "Path is protected", Detail: "golem does not mount the root. " +
+			"Declare its options for the next boot as fstab \"/\". Perhaps a variable in the path is empty."}}
+	case isSystems(target) && path.Clean(target) == target && !strings.ContainsRune(target, 0):
+		return nil
+	}
+	return host.CheckPath("target", target)
 }
 
 // hasOption says whether one of some options is among those of a mount.

@@ -6,22 +6,14 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/reconcilers/single"
 )
 
-// Settle warns of the files that are lost when the run unmounts a file system that exists only in memory.
-func (mounts) Settle(w *port.World, v single.View[Mount], t single.Target[Mount], _ *single.Target[Mount]) (single.Target[Mount], error) {
-	if t.Forget || v.Old == nil || !slices.Contains([]string{"tmpfs", "ramfs"}, wordsOf(v.Old).typ) || !v.Now.is() {
-		return t, nil
+// fileInMemory names a file that an unmount would lose, because its file system exists only in memory; "" for none.
+func fileInMemory(w *port.World, target string, mounted words) (string, error) {
+	if mounted.typ != "tmpfs" && mounted.typ != "ramfs" {
+		return "", nil
 	}
-	if t.To.Source == v.Now.Source && t.To.Type == v.Now.Type {
-		return t, nil
-	}
-	file, err := firstFile(w, v.Resource)
-	if file != "" {
-		t.Irreversible = []string{"its files exist only in memory and are lost, like " + host.Quoted(file)}
-	}
-	return t, err
+	return firstFile(w, target)
 }
 
 // firstFile returns a file below a directory that earlier turns leave there; "" for none.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/devices"
 	"golem/reconcilers/internal/mountinfo"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/place"
@@ -40,7 +41,7 @@ var SwapKind = port.Kind{
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Doc: "The absolute path of the file or device. Defaults to the label."},
 			{Name: "size", Type: cty.String, Default: "none: it must be there", Doc: "The size of the file to make, like `2G` or `512M`."},
-			{Name: "options", Type: cty.String, Exposed: scrolls.InArguments, Default: "`sw`", Doc: "The options in `/etc/fstab`, like `pri=10`."},
+			{Name: "options", Type: cty.String, Exposed: scrolls.InArguments, Default: "`sw`", Doc: "The options, like `pri=10,discard`."},
 		},
 		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "path")} },
 		Check: func(a scrolls.Attrs) []scrolls.Problem {
@@ -99,6 +100,8 @@ var SwapReconciler = single.New[Swap](&SwapKind, swaps{})
 type Swap struct {
 	Size int64 `json:"size,omitempty"` // of a file with swap space in it
 	Used bool  `json:"used,omitempty"`
+	// Priority is "" if the kernel chose it.
+	Priority string `json:"priority,omitempty"`
 
 	other string // what else is there
 }
@@ -118,10 +121,12 @@ func (swaps) Look(_ context.Context, w *port.World, file string) (Swap, error) {
 		return Swap{}, err
 	}
 	now := Swap{}
-	real := device(w, file)
+	real := devices.Resolve(w, file)
 	for line := range strings.Lines(port.ReadSmall(w.Host, "/proc/swaps")) {
 		if f := strings.Fields(line); len(f) > 1 && mountinfo.Unescape(f[0]) == real {
-			now.Used = true
+			if now.Used = true; f[len(f)-1][0] != '-' {
+				now.Priority = f[len(f)-1]
+			}
 		}
 	}
 	switch n.Type {
@@ -168,6 +173,7 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 	if t.To.Used = true; !v.Now.Used {
 		t.Reason = "put to use"
 	}
+	wantSwapOptions(v, &t)
 	if size != "" && v.Now.Size != sizeOf(size) {
 		if v.Now.Size > 0 && (v.First() || v.Found.Size == v.Now.Size) {
 			return t, &port.AttrError{Attr: "size", Summary: "Something is there already", Err: fmt.Errorf("%s has swap space of %s that golem did not make. Leave out the size to use it", host.Quoted(v.Resource), port.BytesText(v.Now.Size))}
@@ -180,6 +186,9 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 func (swaps) Undeclare(_ context.Context, _ *port.World, v single.View[Swap]) (single.Target[Swap], error) {
 	if layer := v.OnlyLayer(); layer != nil && !layer.Changed {
 		return single.Target[Swap]{Forget: true, Reason: "it was in use before golem; left as it is"}, nil
+	}
+	if v.Found.Used && v.Found.Size == v.Now.Size {
+		return restorePriority(v), nil
 	}
 	reason := "taken out of use"
 	if v.Found.Size == 0 && v.Now.Size > 0 {
@@ -222,7 +231,7 @@ func (swaps) Enact(ctx context.Context, w *port.World, store port.Store, c singl
 		return err
 	}
 	remade := c.From.Size != c.To.Size && now.Size != c.To.Size
-	if now.Used && (remade || !c.To.Used) {
+	if now.Used && (remade || !c.To.Used || c.From.Priority != c.To.Priority && now.Priority != c.To.Priority) {
 		if err := run("swapoff", c.Resource); err != nil {
 			return err
 		}
@@ -237,7 +246,7 @@ func (swaps) Enact(ctx context.Context, w *port.World, store port.Store, c singl
 		}
 	}
 	if c.To.Used && !now.Used {
-		if err := run("swapon", c.Resource); err != nil {
+		if err := run(swapon(c)...); err != nil {
 			return err
 		}
 	}
@@ -268,14 +277,25 @@ func makeFile(b *swap.Batch, h *host.Host, file string, size int64, run func(...
 	if err != nil {
 		return host.Wrap(err, "make", file)
 	}
-	err = errors.Join(unix.Fallocate(fd, 0, 0, size), unix.Fsync(fd), unix.Close(fd))
+	err = errors.Join(noCopyOnWrite(fd), unix.Fallocate(fd, 0, 0, size), unix.Fsync(fd), unix.Close(fd))
 	if err == nil {
-		err = run("mkswap", "--quiet", dir+"/"+temp)
+		err = run("mkswap", dir+"/"+temp)
 	}
 	if err == nil {
 		err = unix.Renameat(at, temp, at, name)
 	}
 	return host.Wrap(err, "make", file)
+}
+
+// noCopyOnWrite prepares an empty file on btrfs, which swaps only to files that it neither copies nor compresses.
+func noCopyOnWrite(fd int) error {
+	const noCow = 0x00800000 // FS_NOCOW_FL
+	var st unix.Statfs_t
+	if err := unix.Fstatfs(fd, &st); err != nil || uint32(st.Type) != unix.BTRFS_SUPER_MAGIC {
+		return err
+	}
+	// The first call clears a flag for compression that the file has inherited: the two exclude each other.
+	return errors.Join(unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, 0), unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, noCow))
 }
 
 // Adopt returns the attributes that declare swap space as it is.

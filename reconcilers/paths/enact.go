@@ -105,6 +105,13 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, turns[0].Step, turns[1:]...), len(changes))
 	b.Timeout = w.Timeout
 	defer b.Close()
+	for _, i := range at {
+		if dirs, ok := turns[i].Work.(emptied); ok {
+			if err := b.RemoveMade(dirs); err != nil {
+				return i, err
+			}
+		}
+	}
 	failed, err := b.Run(ctx, changes)
 	w.Forget()
 	if err != nil {

@@ -234,6 +234,10 @@ func (t *turn) postpones() bool {
 		t.want.Type != host.Absent || t.w.Needed(t.Resource) {
 		return false
 	}
+	if onLeavingMount(t.w, t.Resource) {
+		t.LastWave = true // it goes now, as it would then: only if it is empty
+		return false
+	}
 	t.Postpone, t.Acts = true, false
 	t.Seen, t.Leaves = t.now, t.onHost
 	return true

@@ -22,6 +22,7 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 		return err
 	}
 	tellBrought(w, t)
+	warnOfBoot(w, t)
 	if !t.ByProduct() {
 		if err := updateLedger(w, t); err != nil {
 			return err
@@ -30,6 +31,9 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	sh := t.Replacement
 	if t.LastWave && sh.From.Type == host.Dir && sh.To.Type == host.Absent {
 		if gone, err := goneAlready(w, t); err != nil || gone {
+			return err
+		}
+		if err := planEmptied(w, t); err != nil {
 			return err
 		}
 		if left, err := s.leftIn(w, t); err != nil || left {

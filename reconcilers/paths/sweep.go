@@ -154,10 +154,13 @@ func goneAlready(w *port.World, t *port.Turn) (bool, error) {
 // leftIn leaves a directory that still holds something, instead of removing it. It says whether it did.
 func (Reconciler) leftIn(w *port.World, t *port.Turn) (bool, error) {
 	names, err := w.Names(t.Replacement.Path)
-	if err != nil || len(names) == 0 {
+	if err != nil || len(names) == 0 && !t.Replacement.From.Mount {
 		return false, err
 	}
 	holds := "it holds " + port.SomeNames(names)
+	if t.Replacement.From.Mount {
+		holds = "a file system is mounted on it"
+	}
 	why := "left as it is: " + holds
 	if t.ByProduct() {
 		t.Work = stays{why: why, obstacle: holds}

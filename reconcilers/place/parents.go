@@ -57,6 +57,21 @@ func MadeBy(s *state.Step) []string {
 	return made
 }
 
+// MadeBeneath lists the directories beneath one that golem made on the way to something, outermost first.
+func MadeBeneath(w *port.World, top string) []string {
+	var made []string
+	for _, entry := range w.Ledger {
+		if entry == nil || entry.Sort != port.PathSort || !host.Beneath(entry.Resource, top) {
+			continue
+		}
+		if body, ok := w.MadeDir(entry.Resource); ok && body.Made {
+			made = append(made, entry.Resource)
+		}
+	}
+	slices.Sort(made)
+	return made
+}
+
 // NotRestored begins why an original is kept as a backup instead.
 const NotRestored = "the original could not be restored: "
 

@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"path"
 	"regexp"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/mountinfo"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -25,7 +27,7 @@ var FstabKind = port.Kind{
 		Name: "fstab", Version: 1, LabelAttr: "target",
 		Doc: "One line of `/etc/fstab`: what is mounted at boot. A `mount` and a `swap` declare their line themselves, and mount it " +
 			"now, too. Declare a `fstab` alone for what is not to be mounted now. golem adds the line, or replaces the one with the " +
-			"same target. A line that says the same with other spaces stays. When you remove the glyph from the scroll, golem's " +
+			"same target. It keeps the last two fields of that line, for dump and fsck. A line that says the same with other spaces stays. When you remove the glyph from the scroll, golem's " +
 			"line is removed, and the line that it replaced comes back.",
 		Attrs: []scrolls.Attr{
 			{Name: "target", Type: cty.String, Doc: "The directory that it is mounted on; for swap space, the device or file. Defaults to the label."},
@@ -106,7 +108,7 @@ func FstabRow(content []byte, target string, swap bool) string {
 		if len(f) < 3 || strings.HasPrefix(f[0], "#") || swap != (f[2] == "swap") {
 			continue
 		}
-		if at := map[bool]int{true: 0, false: 1}[swap]; f[at] == fstabField(target) {
+		if at := map[bool]int{true: 0, false: 1}[swap]; samePlace(f[at], fstabField(target)) {
 			return text
 		}
 	}
@@ -119,12 +121,43 @@ func saysSame(row string, a scrolls.Attrs) bool {
 	if len(f) < len(want) {
 		f = append(f, "defaults")
 	}
-	return len(f) >= len(want) && strings.Join(f[:len(want)], " ") == strings.Join(want, " ")
+	return len(f) >= len(want) && samePlace(f[0], want[0]) && samePlace(f[1], want[1]) && f[2] == want[2] && f[3] == want[3]
 }
 
-// asLine returns the line that stands for a glyph, in place of another one where there is one.
-func asLine(a scrolls.Attrs, instead string) *scrolls.Glyph {
+// samePlace reports whether two fields are equal, or spell one path: "/data/" is "/data".
+func samePlace(a, b string) bool {
+	local := func(field string) bool { return strings.HasPrefix(field, "/") && !strings.HasPrefix(field, "//") }
+	return a == b || local(a) && local(b) && path.Clean(mountinfo.Unescape(a)) == path.Clean(mountinfo.Unescape(b))
+}
+
+// An fstabInverse is that of the line. Tail has its last two fields, if they are those of the line that it replaced.
+type fstabInverse struct {
+	lineInverse
+	Tail string `json:"tail,omitempty"`
+}
+
+// keptTail returns the last two fields of a line, for dump and fsck, if they also fit the glyph that replaces it; else "".
+func keptTail(row string, a scrolls.Attrs) string {
+	f, want := strings.Fields(row), FstabWords(a)
+	if len(f) == 0 || !samePlace(f[0], want[0]) && !(onDevice().MatchString(f[0]) && onDevice().MatchString(want[0])) {
+		return ""
+	}
+	tail := []string{"0", "0"}
+	for i := range tail {
+		if 4+i >= len(f) || strings.Trim(f[4+i], "0123456789") != "" {
+			break
+		}
+		tail[i] = f[4+i]
+	}
+	return strings.Join(tail, " ")
+}
+
+// asLine returns the line that stands for a glyph, in place of another one where there is one. tail may be "".
+func asLine(a scrolls.Attrs, instead, tail string) *scrolls.Glyph {
 	line := scrolls.Attrs{"line": fstabText(a)}
+	if tail != "" {
+		line["line"] = strings.Join(FstabWords(a), " ") + " " + tail
+	}
 	if instead != "" {
 		line["match"] = "^" + regexp.QuoteMeta(instead) + "$"
 	}
@@ -136,11 +169,20 @@ func putFstab(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error
 	if row != "" && saysSame(row, g.Attrs) {
 		return port.PutResult{Content: content, Inverse: host.Encode(lineInverse{})}, nil
 	}
-	return putLine(asLine(g.Attrs, row), content, hint)
+	inv := fstabInverse{Tail: keptTail(row, g.Attrs)}
+	put, err := putLine(asLine(g.Attrs, row, inv.Tail), content, hint)
+	if err != nil || inv.Tail == "" {
+		return put, err
+	}
+	err = json.Unmarshal(put.Inverse, &inv.lineInverse)
+	put.Inverse = host.Encode(inv)
+	return put, err
 }
 
 func peelFstab(g *scrolls.Glyph, inverse json.RawMessage, content []byte) port.PeelResult {
-	return peelLine(asLine(g.Attrs, ""), inverse, content)
+	var inv fstabInverse
+	_ = json.Unmarshal(inverse, &inv) // peelLine reports an inverse that cannot be read
+	return peelLine(asLine(g.Attrs, "", inv.Tail), inverse, content)
 }
 
 func fstabHolds(g *scrolls.Glyph, content []byte) bool {

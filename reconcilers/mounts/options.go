@@ -1,0 +1,260 @@
+package mounts
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// settings are the options whose value golem can read from the kernel, by name. Each value is the word that sets it.
+type settings map[string]string
+
+// A toggle is a setting with a few fixed words. The first is the default, which the kernel's table leaves out.
+type toggle struct {
+	name  string
+	words []string
+}
+
+// mountFlags belong to one mount, in the order of the kernel's table. The other settings belong to the file system.
+var mountFlags = []toggle{
+	{"write", []string{"rw", "ro"}},
+	{"suid", []string{"suid", "nosuid"}},
+	{"dev", []string{"dev", "nodev"}},
+	{"exec", []string{"exec", "noexec"}},
+	{"diratime", []string{"diratime", "nodiratime"}},
+	{"atime", []string{"strictatime", "noatime", "relatime"}}, // the kernel takes the first of these that it is given
+	{"symfollow", []string{"symfollow", "nosymfollow"}},
+}
+
+// systemWrite is the name of the file system's own rw or ro.
+const systemWrite = "system write"
+
+// systemFlags are settings of every file system. A remount resets those that it is not given.
+var systemFlags = []toggle{{systemWrite, []string{"rw", "ro"}}, {"sync", []string{"async", "sync"}}, {"lazytime", []string{"nolazytime", "lazytime"}}}
+
+// togglesOf returns the toggles of a type of file system.
+func togglesOf(typ string) []toggle {
+	if isExt(typ) {
+		return append(slices.Clip(systemFlags), toggle{"discard", []string{"nodiscard", "discard"}}, toggle{"barrier", []string{"barrier", "nobarrier"}})
+	}
+	return systemFlags
+}
+
+func isExt(typ string) bool { return typ == "ext2" || typ == "ext3" || typ == "ext4" }
+
+// A valueOption is a setting like size=8m.
+type valueOption struct {
+	name   string
+	usual  string              // the value if the kernel's table has none; "" if that is unknown
+	normal func(string) string // returns the kernel's spelling of a value; "" if golem cannot tell
+}
+
+// valuesOf returns the value options that a remount can change on a type of file system.
+func valuesOf(typ string) []valueOption {
+	switch {
+	case typ == "tmpfs":
+		half := memoryPages() / 2
+		return []valueOption{{"size", kibibytes(half), normalSize}, {"nr_inodes", strconv.FormatInt(half, 10), normalCount}}
+	case typ == "proc":
+		levels := map[string]string{"0": "0", "off": "0", "1": "1", "noaccess": "1", "2": "2", "invisible": "2", "4": "4", "ptraceable": "4"}
+		return []valueOption{{"hidepid", "0", func(v string) string { return levels[v] }}, {"gid", "0", normalCount}}
+	case isExt(typ):
+		commit := func(v string) string {
+			if v == "0" {
+				return "5"
+			}
+			return normalCount(v)
+		}
+		return []valueOption{{"commit", "5", commit}, {"errors", "", func(v string) string { return v }}}
+	}
+	return nil
+}
+
+func memoryPages() int64 {
+	var info unix.Sysinfo_t
+	_ = unix.Sysinfo(&info) // it fails only for a bad address
+	return int64(info.Totalram) * int64(info.Unit) / int64(os.Getpagesize())
+}
+
+func kibibytes(pages int64) string { return fmt.Sprintf("%dk", pages*int64(os.Getpagesize())/1024) }
+
+// amount reads a number with a suffix like k or G, as the kernel does; -1 if it is none.
+func amount(text string) int64 {
+	shift := 0
+	if at := strings.IndexAny(strings.ToLower(text), "kmgt"); at > 0 && at == len(text)-1 {
+		shift, text = 10*(1+strings.Index("kmgt", strings.ToLower(text[at:]))), text[:at]
+	}
+	n, err := strconv.ParseInt(text, 0, 64-shift)
+	if err != nil || n < 0 {
+		return -1
+	}
+	return n << shift
+}
+
+func normalCount(text string) string {
+	if n := amount(text); n >= 0 {
+		return strconv.FormatInt(n, 10)
+	}
+	return ""
+}
+
+// normalSize rounds a size up to pages. A share of the memory stays as it is written.
+func normalSize(text string) string {
+	page := int64(os.Getpagesize())
+	switch n := amount(strings.TrimSuffix(text, "%")); {
+	case n < 0:
+		return ""
+	case strings.HasSuffix(text, "%"):
+		return text
+	default:
+		return kibibytes((n + page - 1) / page)
+	}
+}
+
+// sameSetting reports whether the kernel's word means the wanted one. A share of the memory counts within a tenth: the kernel
+// worked it out once, and the memory grows after the boot.
+func sameSetting(have, want string) bool {
+	share, isShare := strings.CutSuffix(strings.TrimPrefix(want, "size="), "%")
+	if !isShare || have == want {
+		return have == want
+	}
+	size, wanted := amount(strings.TrimPrefix(have, "size=")), amount(share)*memoryPages()/100*int64(os.Getpagesize())
+	return max(size-wanted, wanted-size) <= wanted/10
+}
+
+// take notes a word if it is one of some toggles or values, and reports whether it is.
+func (s settings) take(word string, toggles []toggle, values []valueOption) bool {
+	for _, t := range toggles {
+		if at := slices.Index(t.words, word); at >= 0 {
+			if had := slices.Index(t.words, s[t.name]); t.name != "atime" || had < 0 || at < had {
+				s[t.name] = word
+			}
+			return true
+		}
+	}
+	name, value, _ := strings.Cut(word, "=")
+	for _, v := range values {
+		if v.name == name && v.normal(value) != "" {
+			s[name] = name + "=" + v.normal(value)
+			return true
+		}
+	}
+	return false
+}
+
+// fill adds the default of each setting that s lacks.
+func (s settings) fill(toggles []toggle, values []valueOption) {
+	for _, t := range toggles {
+		if s[t.name] == "" {
+			s[t.name] = t.words[0]
+		}
+	}
+	for _, v := range values {
+		if s[v.name] == "" && v.usual != "" {
+			s[v.name] = v.name + "=" + v.usual
+		}
+	}
+}
+
+// settings returns what the kernel says of a mount, and the options of its file system that are no settings.
+func (m Mount) settings() (s settings, others []string) {
+	s = settings{}
+	for word := range strings.SplitSeq(m.Options, ",") {
+		s.take(word, mountFlags, nil)
+	}
+	s.fill(mountFlags, nil)
+	if m.SystemOptions == "" { // an older golem did not record them
+		s[systemWrite] = s["write"]
+		return s, nil
+	}
+	toggles, values := togglesOf(m.Type), valuesOf(m.Type)
+	for word := range strings.SplitSeq(m.SystemOptions, ",") {
+		if !s.take(word, toggles, values) {
+			others = append(others, word)
+		}
+	}
+	s.fill(toggles, values)
+	return s, others
+}
+
+// with returns the mount with other settings.
+func (m Mount) with(s settings, others []string) Mount {
+	var own, system []string
+	for _, t := range mountFlags {
+		if word := s[t.name]; t.name == "write" || word != t.words[0] {
+			own = append(own, word)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		if !isMountFlag(name) {
+			system = append(system, s[name])
+		}
+	}
+	m.Options, m.SystemOptions = strings.Join(own, ","), strings.Join(append(system, others...), ",")
+	return m
+}
+
+func isMountFlag(name string) bool {
+	return slices.ContainsFunc(mountFlags, func(t toggle) bool { return t.name == name })
+}
+
+// implied has the words that stand for others (mount(8)).
+var implied = map[string][]string{
+	"user": {"noexec", "nosuid", "nodev"}, "users": {"noexec", "nosuid", "nodev"}, "owner": {"nosuid", "nodev"}, "group": {"nosuid", "nodev"},
+}
+
+// forPrograms are the words that mount(8) or systemd read, and the file system never sees.
+var forPrograms = []string{
+	"defaults", "auto", "noauto", "nofail", "_netdev", "nouser", "bind", "rbind", "loop", "offset", "sizelimit", "comment", "remount",
+	"shared", "rshared", "slave", "rslave", "private", "rprivate", "unbindable", "runbindable",
+	"atime", "norelatime", "nostrictatime", "silent", "loud",
+}
+
+// settings returns what the options of a glyph ask of a type of file system, and the options that golem cannot check.
+func (w words) settings(typ string) (s settings, unchecked []string) {
+	s = settings{}
+	for option := range strings.SplitSeq(w.options, ",") {
+		for _, word := range implied[option] {
+			s.take(word, mountFlags, nil)
+		}
+		name, _, _ := strings.Cut(option, "=")
+		switch {
+		case s.take(option, mountFlags, nil), w.binds(), implied[option] != nil, option == "":
+		case slices.Contains(forPrograms, name), strings.HasPrefix(strings.ToLower(name), "x-"):
+		case !s.take(option, togglesOf(typ), valuesOf(typ)):
+			unchecked = append(unchecked, option)
+		}
+	}
+	if s["write"] != "" && !w.binds() {
+		s[systemWrite] = s["write"]
+	}
+	return s, unchecked
+}
+
+// differing lists the names of the settings that are not as wanted, sorted.
+func differing(have, want settings) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(name string) bool {
+		return have[name] == "" || sameSetting(have[name], want[name])
+	})
+}
+
+// words spells some of the settings, each word once.
+func (s settings) words(names []string) string {
+	var all []string
+	for _, name := range names {
+		if !slices.Contains(all, s[name]) {
+			all = append(all, s[name])
+		}
+	}
+	return strings.Join(all, ",")
+}
+
+// except returns the words of a list that another list lacks.
+func except(list, other []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(word string) bool { return slices.Contains(other, word) })
+}

@@ -1,0 +1,71 @@
+package mounts
+
+import (
+	"context"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/paths"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/state"
+)
+
+// AfterReboot implements port.RebootRecoverer. The line in /etc/fstab is written before the mount has a step, so the boot after
+// a power cut may have mounted it. That mount goes with its line, unless somebody uses it by now.
+func (mounts) AfterReboot(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
+	for _, part := range s.Glyphs {
+		if part.New == nil || part.Old != nil || part.New.Kind != paths.FstabKind.Name || !w.Host.Booted {
+			continue
+		}
+		b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, s), 1)
+		err := (&enactment{ctx, w, b, port.Str(part.New.Attrs, "target"), port.Secret(part.New)}).undoBoot(wordsOf(part.New))
+		if b.Close(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// undoBoot unmounts what the boot mounted for a line that is gone, and removes the directories that it made for that.
+func (e *enactment) undoBoot(line words) error {
+	now, err := e.look()
+	if err != nil || !now.holds(e.w, e.target, line) || isSystems(e.target) || optionsAtBoot(e.w, e.target) != nil {
+		return err
+	}
+	if by, _, err := users(e.w, e.target, line); err != nil || by != "" {
+		return err
+	}
+	if file, err := fileInMemory(e.w, e.target, line); err != nil || file != "" {
+		return err
+	}
+	if err := e.unmount(line); err != nil {
+		return err
+	}
+	var made []string
+	for dir := e.target; bornSinceBoot(e.w.Host, dir); dir = path.Dir(dir) {
+		made = append([]string{dir}, made...)
+	}
+	return e.batch.RemoveMade(made)
+}
+
+// bornSinceBoot reports whether a directory is known to be younger than process 1.
+func bornSinceBoot(h *host.Host, dir string) bool {
+	const startField, ticksPerSecond = 19, 100 // after the name (proc_pid_stat(5))
+	stat := port.ReadSmall(h, "/proc/1/stat")
+	fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:])
+	var st unix.Statx_t
+	var uptime unix.Timespec
+	if len(fields) <= startField || isSystems(dir) || unix.ClockGettime(unix.CLOCK_BOOTTIME, &uptime) != nil ||
+		unix.Statx(h.Rootfd, "."+dir, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_BTIME, &st) != nil || st.Mask&unix.STATX_BTIME == 0 {
+		return false
+	}
+	ticks, err := strconv.ParseInt(fields[startField], 10, 64)
+	started := time.Now().Add(time.Duration(ticks)*time.Second/ticksPerSecond - time.Duration(uptime.Nano()))
+	return err == nil && time.Unix(st.Btime.Sec, int64(st.Btime.Nsec)).After(started)
+}

@@ -1,0 +1,219 @@
+package mounts
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/devices"
+	"golem/reconcilers/paths"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// wantOptions returns the target of a glyph whose file system is mounted already. Declared settings get their values. Those
+// that only the glyph's last version declared go back to what they were without it. All others stay.
+func wantOptions(w *port.World, v single.View[Mount], t single.Target[Mount]) (single.Target[Mount], error) {
+	want := wordsOf(v.Glyph)
+	have, others := v.Now.settings()
+	declared, unchecked := want.settings(v.Now.Type)
+	if declared["write"] == "ro" && (have["write"] == "ro" || have[systemWrite] == "ro") {
+		delete(declared, systemWrite) // either one makes it read-only
+		declared["write"] = have["write"]
+	}
+	next, found := maps.Clone(have), isFound(w, v)
+	var wasUnchecked []string
+	if v.Old != nil {
+		base, err := undeclared(w, v, found)
+		if err != nil {
+			return t, err
+		}
+		var was settings
+		was, wasUnchecked = wordsOf(v.Old).settings(v.Now.Type)
+		now, _ := want.settings(v.Now.Type)
+		for name := range was {
+			if base[name] != "" && now[name] == "" {
+				next[name] = base[name]
+			}
+		}
+	}
+	maps.Copy(next, declared)
+
+	added, dropped := except(except(unchecked, wasUnchecked), others), except(wasUnchecked, unchecked)
+	if v.First() {
+		added = except(added, optionsAtBoot(w, v.Resource))
+	}
+	if later := slices.Concat(added, dropped); len(later) > 0 {
+		t.Warnings = append(t.Warnings, port.Warning{Argument: "options", Message: fmt.Sprintf(
+			"golem cannot check %s on a mounted file system. The change may count only from the next boot.", port.AndList(later))})
+	}
+	if found || devices.IsRemote(v.Now.Type) {
+		added = nil // golem could not undo them, or the remount would fail
+	}
+	wrong := differing(have, next)
+	if t.To, t.Reason = v.Now, "already mounted"; len(wrong)+len(added) == 0 {
+		return t, nil
+	}
+	t.To, t.Reason = v.Now.with(next, append(others, added...)), "mounted anew with "+want.options
+	if t.To.Declared = want.options; v.Old != nil && wordsOf(v.Old) == want {
+		t.Cause = "it has " + have.words(wrong)
+		t.Reason = port.JoinReasons(t.Cause, t.Reason)
+	}
+	return t, nil
+}
+
+// isFound reports whether the present mount is the one that was there before golem.
+func isFound(w *port.World, v single.View[Mount]) bool {
+	if v.Found.Named != "" {
+		return v.Now.holds(w, v.Resource, v.Found.words())
+	}
+	return v.Found.is() && v.Found.Source == v.Now.Source && v.Found.Type == v.Now.Type
+}
+
+// noteFound returns the original with what is needed to mount it again; nil if there is nothing to add.
+func noteFound(w *port.World, v single.View[Mount]) *Mount {
+	if v.Found.Named != "" || !isFound(w, v) {
+		return nil
+	}
+	found, by := v.Found, wordsOf(v.Glyph)
+	if v.Old != nil {
+		by = wordsOf(v.Old)
+	}
+	found.Named, found.Root = by.source, v.Now.Root
+	for _, word := range []string{"bind", "rbind"} {
+		if hasOption(by.options, word) {
+			found.Bind = word
+		}
+	}
+	if layer := v.OnlyLayer(); found.SystemOptions == "" && layer != nil && !layer.Changed {
+		found.SystemOptions = v.Now.SystemOptions // an older golem did not record them, and has not changed them
+	}
+	return &found
+}
+
+// undeclared returns the settings that a mount has if its glyph declares none.
+func undeclared(w *port.World, v single.View[Mount], found bool) (settings, error) {
+	base := Mount{Type: v.Now.Type, Options: "rw,relatime", SystemOptions: "rw"}
+	if want := wordsOf(v.Glyph); found {
+		base = v.Found
+	} else if want.binds() {
+		all, err := table(w)
+		if err != nil {
+			return nil, err
+		}
+		base = mountOf(all, devices.Resolve(w, want.source))
+	}
+	s, _ := base.settings()
+	return s, nil
+}
+
+// optionsAtBoot returns the options of a target's line in the host's /etc/fstab.
+func optionsAtBoot(w *port.World, target string) []string {
+	fields := strings.Fields(paths.FstabRow([]byte(port.ReadSmall(w.Host, host.Fstab)), target, false))
+	if len(fields) < 4 {
+		return nil
+	}
+	return strings.Split(fields[3], ",")
+}
+
+// restoreOptions returns the target that gives a mount which golem found its old options.
+func restoreOptions(v single.View[Mount]) single.Target[Mount] {
+	t := single.Target[Mount]{To: v.Found, Effect: port.EffectRestore, RunsPrograms: true}
+	t.To.Source, t.To.Type, t.To.Root = v.Now.Source, v.Now.Type, v.Now.Root
+	have, _ := v.Now.settings()
+	old, _ := t.To.settings()
+	declared, _ := wordsOf(v.Glyph).settings(v.Now.Type)
+	if wordsOf(v.Glyph).binds() {
+		maps.DeleteFunc(old, func(name, _ string) bool { return !isMountFlag(name) })
+	}
+	wrong := differing(have, old)
+	if len(wrong) == 0 {
+		t.To = v.Now
+	} else {
+		t.Reason = "mounted with " + old.words(wrong) + " again"
+	}
+	unknown := slices.DeleteFunc(slices.Sorted(maps.Keys(declared)), func(name string) bool { return old[name] != "" })
+	if len(unknown) > 0 {
+		t.AddNote(declared.words(unknown) + " stays until the next boot: golem does not know the original")
+	}
+	return t
+}
+
+// adjust remounts a file system until it has some settings, and fails if the kernel does not take them. more are further
+// options for the file system. The commands name the source, so that mount(8) adds nothing from /etc/fstab.
+func (e *enactment) adjust(want settings, more []string, binds bool) error {
+	now, err := e.look()
+	if err != nil {
+		return err
+	}
+	have, _ := now.settings()
+	if want = maps.Clone(want); binds {
+		maps.DeleteFunc(want, func(name, _ string) bool { return !isMountFlag(name) })
+	}
+	all := maps.Clone(have)
+	maps.Copy(all, want)
+	flags := flagWords(all, have)
+	if system := slices.DeleteFunc(differing(have, want), isMountFlag); len(system)+len(more) > 0 {
+		words := slices.Concat([]string{"remount", all.words(append([]string{systemWrite, "sync", "lazytime"}, system...))}, flags, more)
+		if have, err = e.remount(now, words); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(differing(have, want), isMountFlag) {
+		if have, err = e.remount(now, append([]string{"remount", "bind", all["write"]}, flags...)); err != nil {
+			return err
+		}
+	}
+	if wrong := differing(have, want); len(wrong) > 0 {
+		return &refusedError{fmt.Errorf("mount %s with %s: the kernel keeps %s", host.Quoted(e.target), want.words(wrong), have.words(wrong))}
+	}
+	return nil
+}
+
+// flagWords spells the flags of a mount, except rw and ro. Only a newer mount(8) knows the word symfollow.
+func flagWords(s, have settings) []string {
+	var words []string
+	for _, t := range mountFlags[1:] {
+		if s[t.name] != "symfollow" || have[t.name] != "symfollow" {
+			words = append(words, s[t.name])
+		}
+	}
+	return words
+}
+
+// remount runs mount(8) and returns the new settings.
+func (e *enactment) remount(now Mount, options []string) (settings, error) {
+	source := now.Source
+	if source == "" {
+		source = "none"
+	}
+	if err := e.run("mount", "-o", strings.Join(options, ","), "--", source, e.target); err != nil {
+		return nil, err
+	}
+	now, err := e.look()
+	have, _ := now.settings()
+	return have, err
+}
+
+// A refusedError says that mount(8) succeeded, but the mount is not as it was told.
+type refusedError struct{ error }
+
+// Retryable says that another try would end in the same way.
+func (*refusedError) Retryable() bool { return false }
+
+// Hint says what can be done.
+func (*refusedError) Hint() string {
+	return "dmesg may say why; take out the options that this file system or device does not support"
+}
+
+// Stays implements single.Stayer: a remount cannot take back an option whose opposite golem does not know.
+func (mounts) Stays(c single.Change[Mount], whole bool) string {
+	_, added := c.From.settings()
+	_, before := c.To.settings()
+	if left := except(added, before); whole && c.From.sameAs(c.To) && c.To.SystemOptions != "" && len(left) > 0 {
+		return port.AndList(left) + " may stay until the next boot"
+	}
+	return ""
+}

@@ -1,0 +1,188 @@
+package mounts
+
+import (
+	"fmt"
+	"path"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/devices"
+	"golem/reconcilers/place"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+	"golem/reconcilers/swap"
+)
+
+// Settle implements single.Replanner. Earlier turns may make a mount's source, fill its directory, or stop its users, so all
+// that is checked here.
+func (mounts) Settle(w *port.World, v single.View[Mount], t single.Target[Mount], planned *single.Target[Mount]) (single.Target[Mount], error) {
+	defer w.Dirs.Close() // open directories would keep the file system in use
+	if t.Forget || t.To == v.Now || t.To.sameAs(v.Now) {
+		return t, nil
+	}
+	var err error
+	if len(v.Set) > 0 {
+		t, err = settleMount(w, v, t)
+	} else {
+		t, err = settleUnmount(w, v, t, planned)
+	}
+	if err != nil || t.Forget || v.Old == nil || !v.Now.is() {
+		return t, err
+	}
+	file, err := fileInMemory(w, v.Resource, wordsOf(v.Old))
+	if file != "" {
+		t.Irreversible = []string{"its files exist only in memory and are lost, like " + host.Quoted(file)}
+	}
+	return t, err
+}
+
+// mayStillChange reports whether programs run before this turn, whose effects a plan cannot know.
+func mayStillChange(w *port.World) bool { return w.AfterPrograms && !w.Applying }
+
+// settleUnmount leaves a file system mounted that is in use, or that the approved plan leaves.
+func settleUnmount(w *port.World, v single.View[Mount], t single.Target[Mount], planned *single.Target[Mount]) (single.Target[Mount], error) {
+	if planned != nil && planned.Forget {
+		return *planned, nil
+	}
+	by, process, err := users(w, v.Resource, wordsOf(v.Glyph))
+	switch {
+	case err != nil || by == "":
+	case process && mayStillChange(w):
+		t.Unsure = true
+		t.AddNote("it stays mounted if " + by + " then")
+	default:
+		t = single.Target[Mount]{Forget: true, Reason: "it stays mounted, since " + by + "; unmount it yourself: umount " + v.Resource}
+	}
+	return t, err
+}
+
+func refusal(attr, summary, format string, args ...any) error {
+	return &port.AttrError{Attr: attr, Summary: summary, Err: fmt.Errorf(format, args...)}
+}
+
+// settleMount refuses a new mount that would fail, hide files, or replace that of somebody else.
+func settleMount(w *port.World, v single.View[Mount], t single.Target[Mount]) (single.Target[Mount], error) {
+	want := wordsOf(v.Glyph)
+	if err := checkTarget(w, v); err != nil {
+		return t, err
+	}
+	if key := directoryAbove(w, v); key != "" && v.First() {
+		return t, refusal("target", "Directory stands above its mount",
+			"the mount would hide the owner and mode of %s. Put the mount first, and the directory after it", key)
+	} else if key != "" {
+		t.Warnings = append(t.Warnings, port.Warning{Argument: "target", Message: fmt.Sprintf(
+			"The mount hides the owner and mode of %s until the next apply. Put the mount first, and the directory after it.", key)})
+	}
+	switch {
+	case slices.Contains(deviceless, want.typ) || !devices.Missing(w, want.source):
+	case mayStillChange(w):
+		t.AddNote("its source is not there yet, and is known during the run")
+	default:
+		return t, refusal("source", "Nothing to mount", "there is no %s on this host", want.source)
+	}
+	return t, nil
+}
+
+// checkTarget refuses a directory on which golem cannot mount anything at this point of the run.
+func checkTarget(w *port.World, v single.View[Mount]) error {
+	target := host.Quoted(v.Resource)
+	at, err := w.Resolve(v.Resource, true)
+	if err != nil {
+		return err
+	}
+	if at.Real != v.Resource {
+		return refusal("target", "Path leads elsewhere", "%s leads to %s, through a link. Write that", target, host.Quoted(at.Real))
+	}
+	if v.Now.is() {
+		if v.Old == nil || !v.Now.holds(w, v.Resource, wordsOf(v.Old)) {
+			return refusal("target", "Something is mounted there already", "%s (%s) is mounted on %s, and golem did not do it. Unmount it first",
+				host.Quoted(v.Now.Source), v.Now.Type, target)
+		}
+		by, process, err := users(w, v.Resource, wordsOf(v.Old))
+		if err == nil && by != "" && !(process && mayStillChange(w)) {
+			return refusal("source", "Mount is in use", "%s has to be unmounted first, and %s", target, by)
+		}
+		return err
+	}
+	switch n, err := w.Look(v.Resource); {
+	case err != nil:
+		return err
+	case n.Type != host.Dir && n.Type != host.Absent:
+		return refusal("target", "Not a directory", "%s is %s", target, n.Type.Noun())
+	}
+	switch file, err := hidden(w, v.Resource); {
+	case err != nil || file == "":
+		return err
+	case isSystems(v.Resource):
+		return refusal("target", "Directory is not empty", "%s is in it, and the mount would hide that from the running system. "+
+			"Declare a fstab in place of the mount: that mounts it at the next boot", host.Quoted(file))
+	default:
+		return refusal("target", "Directory is not empty", "%s is in it, and the mount would hide that. Move it away first", host.Quoted(file))
+	}
+}
+
+// directoryAbove returns the key of a glyph that gives a mount point an owner or a mode before it is mounted on; "" for none.
+func directoryAbove(w *port.World, v single.View[Mount]) string {
+	for _, key := range w.Claims(v.Resource) {
+		g := w.InForce(key)
+		if g != nil && !w.Applying && w.Before(key, v.Glyph.Key) && (g.Attrs["owner"] != nil || g.Attrs["group"] != nil || g.Attrs["mode"] != nil) {
+			return string(key)
+		}
+	}
+	return ""
+}
+
+// hidden names something in a directory, which a mount on it would hide; "" for an empty one.
+func hidden(w *port.World, target string) (string, error) {
+	names, err := w.Names(target)
+	for p, n := range w.Overlay {
+		if dir, name := host.Split(p); dir == target && n.Type != host.Absent {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return "", err
+	}
+	slices.Sort(names)
+	return path.Join(target, names[0]), err
+}
+
+// Prepare notes the directories that golem makes to mount something on. It tells later turns that the files of an unmounted
+// file system are gone.
+func (mounts) Prepare(w *port.World, t *port.Turn, c single.Change[Mount]) error {
+	if c.From.is() && !c.To.is() && !w.Applying {
+		return planBare(w, c.Resource)
+	}
+	if !c.To.is() || c.From.is() {
+		return nil
+	}
+	t.Replacement = &swap.Replacement{Path: inside(c.Resource), From: host.Nothing(), To: host.FileNode(nil)}
+	defer func() { t.Replacement = nil }()
+	return place.FindParents(w, t)
+}
+
+// planBare notes that a mount point will be an empty directory.
+func planBare(w *port.World, target string) error {
+	names, err := w.Names(target)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		w.SetPlanned(path.Join(target, name), host.Nothing())
+	}
+	for _, dir := range place.MadeBeneath(w, target) {
+		w.SetPlanned(dir, host.Nothing())
+	}
+	n, planned := w.Planned(target)
+	if !planned {
+		if n, err = w.Host.Observe(w.Dirs, target, 0); err != nil {
+			return err
+		}
+	}
+	n.Mount = false
+	w.SetPlanned(target, n)
+	return nil
+}
+
+// inside returns a path in a directory, for functions that make the directories around a path.
+func inside(dir string) string { return dir + "/." }

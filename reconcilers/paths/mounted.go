@@ -1,0 +1,71 @@
+package paths
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/devices"
+	"golem/reconcilers/paths/internal/edit"
+	"golem/reconcilers/place"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// onLeavingMount reports whether a path lies on a file system that this run may unmount. The last wave could not reach it.
+func onLeavingMount(w *port.World, path string) bool {
+	return slices.ContainsFunc(w.RecordsOf(port.MountSort), func(r *state.Record) bool {
+		return host.Beneath(path, r.Resource) && w.Declares(port.MountSort, r.Resource) == nil
+	})
+}
+
+// emptied is the Work of a turn that removes a directory before an unmount: the parent directories in it that go first,
+// outermost first.
+type emptied []string
+
+// planEmptied notes the empty directories that golem made in a directory that goes before an unmount.
+func planEmptied(w *port.World, t *port.Turn) error {
+	if t.ByProduct() || !onLeavingMount(w, t.Resource) {
+		return nil
+	}
+	var gone emptied
+	for _, dir := range slices.Backward(place.MadeBeneath(w, t.Resource)) {
+		names, err := w.Names(dir)
+		if err != nil {
+			return err
+		}
+		if len(names) == 0 {
+			gone = append(emptied{dir}, gone...)
+			w.SetPlanned(dir, host.Nothing())
+		}
+	}
+	t.Work = gone
+	return nil
+}
+
+// warnOfBoot warns of each new line of /etc/fstab that nobody tries before the boot, and that the boot waits for.
+func warnOfBoot(w *port.World, t *port.Turn) {
+	for _, part := range t.Step.Glyphs {
+		g := part.New
+		if g == nil || g.Kind != FstabKind.Name || !part.Changed || edit.IsSwap(g.Attrs) || w.Applying {
+			continue
+		}
+		words := edit.FstabWords(g.Attrs)
+		optional := slices.ContainsFunc(strings.Split(words[3], ","), func(option string) bool {
+			return option == "nofail" || option == "noauto" || option == "_netdev"
+		})
+		if optional || devices.IsRemote(words[2]) || w.Declares(port.MountSort, port.Str(g.Attrs, "target")) != nil {
+			continue
+		}
+		warning := port.Warning{Key: g.Key, Argument: "options", Message: "golem has not tried this line. If it cannot be mounted, the next " +
+			"boot ends in emergency mode. Add the option nofail, or declare a mount, which golem tries."}
+		if port.Str(g.Attrs, "target") == "/" {
+			warning.Message = "golem has not tried this line. If it is wrong, the next boot may fail. Check it with: findmnt --verify"
+		}
+		if source := port.Str(g.Attrs, "source"); w.Host.Booted && devices.Missing(w, source) {
+			warning.Argument, warning.Message = "source", fmt.Sprintf("There is no %s on this host now. %s", source, warning.Message)
+		}
+		t.Warnings = append(t.Warnings, warning)
+	}
+}
