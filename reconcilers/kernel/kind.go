@@ -1,8 +1,9 @@
 // Package kernel keeps parameters of the kernel and its modules: as they are now, and at boot.
 //
-//   - parameter.go is the kind sysctl: a value in /proc/sys, and a file in /etc/sysctl.d that sets it at boot. boot.go
-//     reads what all such files set.
-//   - module.go is the kind kernel_module: a loaded module, and a file in /etc/modules-load.d.
+//   - parameter.go is the kind sysctl: a value in /proc/sys (procsys.go), and a file in /etc/sysctl.d that sets it at boot.
+//     boot.go reads what all such files set. values.go knows how the kernel spells values, and which parameters are special.
+//   - module.go is the kind kernel_module: a loaded module, and a file in /etc/modules-load.d. unload.go works out which
+//     modules a run can unload.
 //
 // A parameter may come with a module: a module that the run loads counts as loaded for the parameters after it.
 package kernel
@@ -18,11 +19,13 @@ import (
 	"golem/scrolls/pattern"
 )
 
+const parameterSort, moduleSort = "sysctl", "kernel_module"
+
 // ParameterKind is the kind "sysctl".
 var ParameterKind = port.Kind{
-	Sort:   "sysctl",
-	Writes: func(g *scrolls.Glyph) []string { return []string{parameterFile(nameOf(g.Attrs))} },
-	Keeps:  func(g *scrolls.Glyph) []string { return []string{parameterFile(nameOf(g.Attrs))} },
+	Sort:   parameterSort,
+	Writes: func(g *scrolls.Glyph) []string { return filesOf(nameOf(g.Attrs)) },
+	Keeps:  func(g *scrolls.Glyph) []string { return filesOf(nameOf(g.Attrs)) },
 	Kind: scrolls.Kind{
 		Name: "sysctl", Version: 1, LabelAttr: "name",
 		Doc: "A parameter of the kernel: its value now, and at boot. golem sets the value in `/proc/sys`, and writes a file of " +
@@ -39,9 +42,11 @@ var ParameterKind = port.Kind{
 	},
 }
 
+func filesOf(name string) []string { return []string{parameterFile(name), lateFile(name)} }
+
 // ModuleKind is the kind "kernel_module".
 var ModuleKind = port.Kind{
-	Sort:   "kernel_module",
+	Sort:   moduleSort,
 	Writes: func(g *scrolls.Glyph) []string { return []string{moduleFile(moduleOf(g.Attrs))} },
 	Keeps:  func(g *scrolls.Glyph) []string { return []string{moduleFile(moduleOf(g.Attrs))} },
 	Kind: scrolls.Kind{

@@ -30,7 +30,7 @@ type Module struct {
 	Brought []string `json:"brought,omitempty"`
 
 	boots string // the file that loads it at boot; "" for none
-	users string // who uses it; "" for nobody
+	real  string // its own name, if the glyph has an alias
 }
 
 // modules implements single.Resource.
@@ -51,29 +51,38 @@ func (modules) Look(_ context.Context, w *port.World, name string) (Module, erro
 	if err != nil || !w.Host.Booted {
 		return now, err
 	}
-	now.Loaded, now.users = loaded(w, name)
-	now.Loaded = now.Loaded || builtIn(w, name)
+	if now.Loaded = isLoaded(w, name) || builtIn(w, name); !now.Loaded {
+		now.real, now.Loaded = resolveAlias(w, name)
+	}
 	return now, nil
 }
 
-// loaded says whether a module is loaded, and who uses it.
-func loaded(w *port.World, name string) (is bool, users string) {
-	for line := range strings.Lines(port.ReadSmall(w.Host, "/proc/modules")) {
-		if f := strings.Fields(line); len(f) > 3 && f[0] == name {
-			if by := strings.ReplaceAll(strings.Trim(f[3], ",-"), ",", ", "); by != "" {
-				return true, by
-			}
-			return true, map[bool]string{true: "", false: "a program"}[f[2] == "0"]
+// resolveAlias returns the module that modprobe would load for a name, and whether the kernel has that already.
+func resolveAlias(w *port.World, name string) (real string, loaded bool) {
+	out, err := w.Host.Run(context.Background(), w.Timeout, "modprobe", "--show-depends", name)
+	if err != nil {
+		return "", false // Prepare says why, if the module is to be loaded
+	}
+	for line := range strings.Lines(string(out.Stdout)) { // the module itself is last
+		if f := strings.Fields(line); len(f) > 1 && (f[0] == "insmod" || f[0] == "builtin") {
+			real = moduleInFile(f[1])
+			loaded = f[0] == "builtin" || isLoaded(w, real)
 		}
 	}
-	return false, ""
+	return real, loaded
+}
+
+// moduleInFile returns the name of the module in a file.
+func moduleInFile(file string) string {
+	name, _, _ := strings.Cut(path.Base(file), ".")
+	return strings.ReplaceAll(name, "-", "_")
 }
 
 // builtIn says whether the kernel that runs has a module in it.
 func builtIn(w *port.World, name string) bool {
 	release := plainValue(port.ReadSmall(w.Host, procSys+"kernel/osrelease"))
 	for line := range strings.Lines(port.ReadSmall(w.Host, "/lib/modules/"+release+"/modules.builtin")) {
-		if file, _, _ := strings.Cut(path.Base(line), "."); strings.ReplaceAll(file, "-", "_") == name {
+		if moduleInFile(line) == name {
 			return true
 		}
 	}
@@ -126,18 +135,16 @@ func (modules) Undeclare(_ context.Context, _ *port.World, v single.View[Module]
 	if layer := v.OnlyLayer(); layer != nil && !layer.Changed {
 		return single.Target[Module]{Forget: true}, nil
 	}
-	to, reason := v.Found, "not loaded at boot any more"
-	switch {
-	case to.Loaded || !v.Now.Loaded:
+	to, reason := v.Found, notAtBoot
+	if to.Loaded || !v.Now.Loaded {
 		to.Loaded = v.Now.Loaded
-	case v.Now.users != "":
-		to.Loaded = true
-		reason += "; it stays loaded until then: " + v.Now.users + " uses it"
-	default:
+	} else {
 		reason = "unloaded, and " + reason
 	}
 	return moduleTarget(v, port.EffectRestore, to, reason), nil
 }
+
+const notAtBoot = "not loaded at boot any more"
 
 // Prepare refuses a module that the kernel lacks, unless a package of this run may bring it. It notes what a load brings.
 func (modules) Prepare(w *port.World, t *port.Turn, c single.Change[Module]) error {
@@ -151,6 +158,7 @@ func (modules) Prepare(w *port.World, t *port.Turn, c single.Change[Module]) err
 		t.Step.After.After = t.Step.Expect
 		loads(w).Store(true)
 	}
+	noteUnloaded(w, c)
 	return ownfile.Change{Path: moduleFile(c.Resource), From: c.From.File, To: c.To.File, Left: c.Left.File}.Prepare(w, t)
 }
 
@@ -177,9 +185,7 @@ func needs(w *port.World, name string) ([]string, error) {
 			return nil, fmt.Errorf("the host is told not to load %s: modprobe would run %s (see /etc/modprobe.d)", name, strings.Join(f[1:], " "))
 		}
 		if len(f) > 1 && f[0] == "insmod" {
-			file, _, _ := strings.Cut(path.Base(f[1]), ".")
-			file = strings.ReplaceAll(file, "-", "_")
-			if is, _ := loaded(w, file); !is {
+			if file := moduleInFile(f[1]); !isLoaded(w, file) {
 				brings = append(brings, file)
 			}
 		}
@@ -197,14 +203,14 @@ func (modules) Enact(ctx context.Context, w *port.World, store port.Store, c sin
 		return nil
 	}
 	if c.To.Loaded {
-		if is, _ := loaded(w, c.Resource); is {
+		if isLoaded(w, c.Resource) {
 			return nil
 		}
 		_, err := w.Host.Do(ctx, host.Command{Argv: []string{"modprobe", c.Resource}, Changes: true, Timeout: w.Timeout})
 		return host.Wrap(err, "load the module", c.Resource)
 	}
 	for _, name := range slices.Backward(c.From.Brought) {
-		if is, users := loaded(w, name); !is || users != "" {
+		if use, is := usage(w, name); !is || use.count > 0 {
 			continue // somebody needs it by now
 		}
 		if _, err := w.Host.Do(ctx, host.Command{Argv: []string{"rmmod", name}, Changes: true, Timeout: w.Timeout}); err != nil {

@@ -1,17 +1,10 @@
 package kernel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
-	"os"
-	"path"
-	"slices"
-	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/ownfile"
@@ -26,24 +19,25 @@ var ParameterReconciler = single.New[Parameter](&ParameterKind, parameters{})
 // A Parameter is all that golem knows of a parameter. The journal holds it.
 type Parameter struct {
 	ownfile.File // golem's own, which sets it at boot
+	// Late is golem's file if a broader parameter would reset this one after File is read; nil for none.
+	Late *ownfile.File `json:"late,omitempty"`
 	// There says that the kernel has the parameter, and Value what it is.
 	There bool   `json:"there,omitempty"`
 	Value string `json:"value,omitempty"`
 	// Along has the parameters that the kernel changes along with this one.
 	Along map[string]string `json:"along,omitempty"`
 
-	boots setting // what the host boots with; every look works it out
+	// Every look works these out.
+	boots setting // what the host boots with
+	reset setting // the broader parameter's file, and what it makes of this one
 }
 
-// along lists the parameters that the kernel changes along with one, as patterns.
-var along = map[string][]string{
-	"net.ipv4.ip_forward":            {"net/ipv4/conf/*/forwarding", "net/ipv4/conf/*/accept_redirects"},
-	"net.ipv4.conf.all.forwarding":   {"net/ipv4/conf/*/forwarding", "net/ipv4/conf/*/accept_redirects"},
-	"net.ipv6.conf.all.forwarding":   {"net/ipv6/conf/*/forwarding"},
-	"net.ipv6.conf.all.disable_ipv6": {"net/ipv6/conf/*/disable_ipv6"},
+func (p Parameter) late() ownfile.File {
+	if p.Late == nil {
+		return ownfile.None()
+	}
+	return *p.Late
 }
-
-const procSys = "/proc/sys/"
 
 // parameters implements single.Resource.
 type parameters struct{}
@@ -56,15 +50,27 @@ func (parameters) Preload(context.Context, *port.World, []*scrolls.Glyph, []stri
 
 func (parameters) Look(_ context.Context, w *port.World, name string) (Parameter, error) {
 	f, err := ownfile.Look(w, parameterFile(name))
+	late, lateErr := ownfile.Look(w, lateFile(name))
 	now := Parameter{File: f}
-	if err != nil {
+	if err := errors.Join(err, lateErr); err != nil {
 		return now, err
 	}
-	if now.boots, err = bootValue(w, name); err != nil || !w.Host.Booted {
+	if late.Node.Type != host.Absent {
+		now.Late = &late
+	}
+	if now.boots, now.reset, err = bootValue(w, name); err != nil || !w.Host.Booted {
 		return now, err
 	}
-	now.Value, now.There, err = read(w, procSys+exchanged(name))
-	for _, pattern := range along[name] {
+	file := procSys + exchanged(name)
+	if now.Value, now.There, err = read(w, file); err != nil && isWriteOnly(w, file) {
+		return now, &port.AttrError{Attr: "name", Summary: "Parameter holds no value", Err: fmt.Errorf(
+			"%s holds no value: writing to it makes the kernel do something once. Declare a command that runs sysctl", name)}
+	}
+	patterns := along[name]
+	if partner := partners[name]; partner != "" {
+		patterns = []string{exchanged(partner)}
+	}
+	for _, pattern := range patterns {
 		if err == nil {
 			err = now.readAlong(w, pattern)
 		}
@@ -72,46 +78,9 @@ func (parameters) Look(_ context.Context, w *port.World, name string) (Parameter
 	return now, err
 }
 
-// readAlong reads the parameters that match a pattern with one star in it.
-func (p *Parameter) readAlong(w *port.World, pattern string) error {
-	dir, rest, _ := strings.Cut(pattern, "*")
-	names, err := w.Host.ReadDir(procSys + strings.TrimSuffix(dir, "/"))
-	for _, name := range names {
-		file := procSys + dir + name + rest
-		value, there, err := read(w, file)
-		if err != nil {
-			return err
-		}
-		if there && p.Along == nil {
-			p.Along = map[string]string{}
-		}
-		if there {
-			p.Along[file] = value
-		}
-	}
-	return err
-}
-
-// read returns a value from /proc/sys.
-func read(w *port.World, file string) (value string, there bool, err error) {
-	f, err := w.Host.OpenAt(file)
-	if host.NoDir(err) {
-		return "", false, nil
-	}
-	if err != nil {
-		return "", false, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(f)
-	if err != nil {
-		return "", false, fmt.Errorf("read %s: %w", host.Quoted(file), err)
-	}
-	return plainValue(string(text)), true, nil
-}
-
 // Compared leaves out what follows from the rest, or is the kernel's own doing.
 func (parameters) Compared(p Parameter) any {
-	return []any{p.There, p.Value, p.Node.Type == host.File, p.Text}
+	return []any{p.There, p.Value, p.Node.Type == host.File, p.Text, p.late().Text}
 }
 
 func (parameters) Show(p Parameter) map[string]any {
@@ -129,52 +98,86 @@ func (parameters) Show(p Parameter) map[string]any {
 }
 
 func (parameters) Want(_ context.Context, w *port.World, v single.View[Parameter]) (single.Target[Parameter], error) {
-	value, to, file := valueOf(v.Glyph.Attrs), v.Now, parameterFile(v.Resource)
-	wrong := func(attr, summary string, err error) (single.Target[Parameter], error) {
-		return single.Target[Parameter]{}, &port.AttrError{Attr: attr, Summary: summary, Err: err}
+	to, err := withBootFile(w, v)
+	if err != nil {
+		return single.Target[Parameter]{}, err
 	}
-	if err := v.Now.Refuse(w, file, v.Glyph.Key); err != nil {
-		return wrong("name", "Parameter cannot be set", err)
-	}
-	if at := v.Now.boots; at.value != value || at.file == "" {
-		if path.Base(at.file) > path.Base(file) {
-			return wrong("value", "Another file sets it, too", fmt.Errorf("%s sets %s to %s, and is read after golem's own file. Change it there",
-				host.Quoted(at.file), v.Resource, at.value))
-		}
-		to.File = v.Now.With(w, fmt.Sprintf("# Made by golem: change the scroll, not this file.\n%s = %s\n", v.Resource, value))
-		to.boots = setting{value, file}
-	}
-	if w.Host.Booted {
-		to.There, to.Value = true, value
-	}
-	if v.Now.There && to.Value != v.Now.Value {
-		if err := mayWrite(w, procSys+exchanged(v.Resource)); err != nil {
-			return wrong("name", "Parameter cannot be set", err)
-		}
-	}
+	name, value := v.Resource, kernelForm(v.Resource, valueOf(v.Glyph.Attrs), v.Now.Value)
 	t := target(v, port.EffectWrite, to)
-	t.Reason = difference(v.Now, to)
+	switch {
+	case v.Now.There && refuses(name, v.Now.Value, value):
+		t.Warnings = append(t.Warnings, port.Warning{Argument: "value", Message: "The kernel keeps " + v.Now.Value + " until the next boot."})
+	case w.Host.Booted:
+		t.To.There, t.To.Value = true, value
+	}
+	if v.Now.There && t.To.Value != v.Now.Value {
+		if err := mayWrite(w, procSys+exchanged(name)); err != nil {
+			return t, &port.AttrError{Attr: "name", Summary: "Parameter cannot be set", Err: err}
+		}
+		if refuses(name, t.To.Value, v.Now.Value) {
+			t.Irreversible = []string{"the kernel keeps this value until the next boot"}
+		}
+	}
+	t.Reason = difference(v.Now, t.To)
+	if legacy := legacyValue(w, name); legacy.file != "" && kernelForm(name, legacy.value, v.Now.Value) != value {
+		t.Warnings = append(t.Warnings, port.Warning{Argument: "value", Message: fmt.Sprintf(
+			"%s sets it to %s, and sysctl --system reads that file last. Remove the line there.", legacyFile, legacy.value)})
+	}
+	if module := moduleFor(name); module != "" && isMissingAtBoot(w, module) {
+		t.Warnings = append(t.Warnings, port.Warning{Argument: "name", Message: fmt.Sprintf(
+			"It comes with the module %s, which nothing loads before the boot sets parameters. Declare kernel_module %[1]q {} before it.", module)})
+	}
 	return t, nil
+}
+
+// withBootFile returns the parameter with golem's file, unless the host boots with the declared value already.
+func withBootFile(w *port.World, v single.View[Parameter]) (Parameter, error) {
+	name, value, to := v.Resource, valueOf(v.Glyph.Attrs), v.Now
+	if err := errors.Join(v.Now.Refuse(w, parameterFile(name), v.Glyph.Key), v.Now.late().Refuse(w, lateFile(name), v.Glyph.Key)); err != nil {
+		return to, &port.AttrError{Attr: "name", Summary: "Parameter cannot be set", Err: err}
+	}
+	means := func(at setting) bool {
+		return at.file != "" && kernelForm(name, at.value, v.Now.Value) == kernelForm(name, value, v.Now.Value)
+	}
+	file := parameterFile(name)
+	late := readAfter(v.Now.reset.file, file) && !means(v.Now.reset)
+	if means(v.Now.boots) && (late || v.Left.Late == nil) {
+		return to, nil
+	}
+	if at := v.Now.boots; readAfter(at.file, file) && at != v.Now.reset && at.file != lateFile(name) || readAfter(at.file, lateFile(name)) {
+		return to, &port.AttrError{Attr: "value", Summary: "Another file sets it, too", Err: fmt.Errorf(
+			"%s sets %s to %s, and is read after golem's own file. Change it there", host.Quoted(at.file), name, at.value)}
+	}
+	text := fmt.Sprintf("# Made by golem: change the scroll, not this file.\n%s = %s\n", name, value)
+	if late {
+		if to.Late, file = new(v.Now.late().With(w, text)), lateFile(name); !v.First() && v.Found.Node.Type != "" {
+			to.File = v.Found.File
+		}
+	} else {
+		to.File, to.Late = v.Now.With(w, text), nil
+	}
+	to.boots = setting{value, file}
+	return to, nil
 }
 
 // target says what a turn does. A glyph that goes in the same run may have had the file before, or get it, and a module
 // may bring the parameter.
 func target(v single.View[Parameter], effect port.Effect, to Parameter) single.Target[Parameter] {
-	return single.Target[Parameter]{To: to, Effect: effect, Touches: []string{parameterFile(v.Resource)}, SawBeyond: true}
+	return single.Target[Parameter]{To: to, Effect: effect, Touches: filesOf(v.Resource), SawBeyond: true}
 }
 
 // difference tells how a value becomes another.
 func difference(now, to Parameter) string {
 	was := now.Value
-	if !now.There {
+	if was == "" {
 		was = "none"
 	}
-	switch live, boot := now.Value != to.Value || now.There != to.There, !now.Same(to.File); {
+	switch live, boot := now.Value != to.Value || now.There != to.There, !now.Same(to.File) || !now.late().Same(to.late()); {
 	case live && boot:
 		return was + " → " + to.Value + ", now and at boot"
 	case live:
 		return was + " → " + to.Value
-	case boot && now.boots.file != "":
+	case boot && now.boots.file != "" && now.boots.value != to.boots.value:
 		return now.boots.value + " → " + to.boots.value + " at boot"
 	case boot:
 		return to.boots.value + " at boot, too"
@@ -186,98 +189,88 @@ func (parameters) Undeclare(_ context.Context, _ *port.World, v single.View[Para
 	if layer := v.OnlyLayer(); layer != nil && !layer.Changed {
 		return single.Target[Parameter]{Forget: true}, nil
 	}
-	to := v.Found
-	if !v.Found.There || !v.Now.There { // it came with a module, or went with one
+	to, locked := v.Found, v.Found.There && v.Now.There && refuses(v.Resource, v.Now.Value, v.Found.Value)
+	if !v.Found.There || !v.Now.There || locked { // it came with a module, went with one, or cannot go back
 		to.There, to.Value, to.Along = v.Now.There, v.Now.Value, nil
 	}
 	t := target(v, port.EffectRestore, to)
-	if to.Value != v.Now.Value {
-		t.Reason = v.Now.Value + " → " + to.Value
-	} else {
-		t.Reason = "golem's file goes, which set it at boot"
+	t.Reason = "golem's file goes, which set it at boot"
+	if locked {
+		t.Irreversible = []string{"the kernel keeps the value until the next boot"}
+	} else if to.Value != v.Now.Value {
+		t.Reason = v.Now.Value + " → " + cmp.Or(to.Value, "none")
 	}
 	return t, nil
 }
 
-// mayWrite says what keeps golem from setting a parameter.
-func mayWrite(w *port.World, file string) error {
-	dir, name := host.Split(file)
-	fd, err := w.Dirs.Fd(dir)
-	if err == nil {
-		err = unix.Faccessat(fd, name, unix.W_OK, unix.AT_EACCESS)
+// Stays implements single.Stayer.
+func (parameters) Stays(c single.Change[Parameter], whole bool) string {
+	if whole && c.To.There && refuses(c.Resource, c.From.Value, c.To.Value) {
+		return "the kernel keeps the value until the next boot"
 	}
-	if errors.Is(err, unix.EROFS) {
-		return fmt.Errorf("nobody can change %s here: a container has the parameters of the machine that it runs on. Set it there", host.Quoted(file))
+	return ""
+}
+
+// fileChanges returns what a change does to golem's two files. A new one comes before an old one goes.
+func fileChanges(c single.Change[Parameter]) []ownfile.Change {
+	usual := ownfile.Change{Path: parameterFile(c.Resource), From: c.From.File, To: c.To.File, Left: c.Left.File, Undo: c.Undo, Step: c.Step}
+	late := ownfile.Change{Path: lateFile(c.Resource), From: c.From.late(), To: c.To.late(), Undo: c.Undo, Step: c.Step}
+	if c.Left.Node.Type != "" {
+		late.Left = c.Left.late()
 	}
-	return host.Wrap(err, "write", file)
+	if late.To.There() {
+		return []ownfile.Change{late, usual}
+	}
+	return []ownfile.Change{usual, late}
 }
 
 // Prepare refuses a parameter that the kernel lacks, unless a module of this run may bring it.
 func (parameters) Prepare(w *port.World, t *port.Turn, c single.Change[Parameter]) error {
 	if c.To.There && !c.From.There && !c.Reverse && (w.Applying || !loadsModules(w)) {
 		if _, there, err := read(w, procSys+exchanged(c.Resource)); err != nil || !there {
-			return &port.AttrError{Attr: "name", Summary: "Unknown parameter", Err: errors.Join(err, fmt.Errorf(
-				"this kernel has no parameter %s. See that it is spelled right (sysctl -a lists them). If it comes with a module, declare that as a kernel_module before it", c.Resource))}
+			return unknownParameter(c, err)
 		}
 	}
-	return ownfile.Change{Path: parameterFile(c.Resource), From: c.From.File, To: c.To.File, Left: c.Left.File}.Prepare(w, t)
-}
-
-func (parameters) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Parameter]) error {
-	w.Forget()
-	file := ownfile.Change{Path: parameterFile(c.Resource), From: c.From.File, To: c.To.File, Left: c.Left.File, Undo: c.Undo, Step: c.Step}
-	if err := file.Enact(ctx, w, store); err != nil {
-		return err
-	}
-	if !w.Host.Booted || !c.To.There || c.From.There && c.From.Value == c.To.Value {
-		return nil
-	}
-	if err := set(w, procSys+exchanged(c.Resource), c.To.Value, c.Undo); err != nil || !c.Reverse {
-		return err
-	}
-	for _, file := range slices.Sorted(maps.Keys(c.To.Along)) {
-		if err := set(w, file, c.To.Along[file], true); err != nil {
+	noteReleased(w, c)
+	for _, file := range fileChanges(c) {
+		if err := file.Prepare(w, t); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// set changes a value in /proc/sys, unless it is that already. With gone, it may have gone with a module or a device.
-func set(w *port.World, file, value string, gone bool) error {
-	now, there, err := read(w, file)
-	if err != nil || there && now == value || !there && gone {
+// unknownParameter says that the kernel lacks a parameter. One that golem has set before is no mistake in the scroll, so it stops
+// only its leaf.
+func unknownParameter(c single.Change[Parameter], cause error) error {
+	if c.Left.There {
+		return &port.UnavailableError{Err: &port.AttrError{Attr: "name", Summary: "Parameter is gone", Err: errors.Join(cause, fmt.Errorf(
+			"this kernel no longer has the parameter %s. If it comes with a module, declare that as a kernel_module before it", c.Resource))}}
+	}
+	return &port.AttrError{Attr: "name", Summary: "Unknown parameter", Err: errors.Join(cause, fmt.Errorf(
+		"this kernel has no parameter %s. See that it is spelled right (sysctl -a lists them). If it comes with a module, declare that as a kernel_module before it", c.Resource))}
+}
+
+func (parameters) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Parameter]) error {
+	w.Forget()
+	for _, file := range fileChanges(c) {
+		if err := file.Enact(ctx, w, store); err != nil {
+			return err
+		}
+	}
+	if !w.Host.Booted || !c.To.There || c.From.There && c.From.Value == c.To.Value {
+		return nil
+	}
+	now, _, err := read(w, procSys+exchanged(c.Resource))
+	if err != nil || c.Undo && refuses(c.Resource, now, c.To.Value) {
 		return err
 	}
-	if err := w.Host.MayChange("write", file); err != nil {
-		return err
-	}
-	dir, name := host.Split(file)
-	fd, err := w.Dirs.Fd(dir)
-	if err == nil {
-		fd, err = unix.Openat(fd, name, unix.O_WRONLY|unix.O_TRUNC|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
-	}
-	if err != nil {
-		return fmt.Errorf("set %s: %w", host.Quoted(file), err)
-	}
-	f := os.NewFile(uintptr(fd), name)
-	defer f.Close()
-	if _, err := f.WriteString(value + "\n"); err != nil {
-		return &valueError{fmt.Errorf("set %s to %s: %w", host.Quoted(file), value, errors.Unwrap(err))}
-	}
-	if now, _, err = read(w, file); err == nil && now != value {
-		return &valueError{fmt.Errorf("set %s to %s: the kernel made %s of it. Write that", host.Quoted(file), value, now)}
+	err = setValue(w, c)
+	if _, refused := errors.AsType[*valueError](err); refused && c.Reverse && !c.Undo { // with golem's file back, no boot would help
+		return &single.RemainsError{Why: "the kernel keeps the value until the next boot: " + err.Error()}
 	}
 	return err
 }
-
-// A valueError says that the kernel does not take a value.
-type valueError struct{ error }
-
-func (e *valueError) Unwrap() error { return e.error }
-
-// Retryable says that another try would end in the same way.
-func (*valueError) Retryable() bool { return false }
 
 // Adopt returns the attributes that declare a parameter as it is.
 func (p parameters) Adopt(ctx context.Context, w *port.World, id string) (scrolls.Attrs, error) {
@@ -293,7 +286,7 @@ func (p parameters) Adopt(ctx context.Context, w *port.World, id string) (scroll
 		return nil, port.Refuse("this kernel has no such parameter")
 	case now.boots.file == "":
 		return nil, port.Refuse("no file in %s sets it: it is as the kernel made it", parameterDir)
-	case w.Host.Booted && now.Value != now.boots.value:
+	case w.Host.Booted && now.Value != kernelForm(dotted(id), now.boots.value, now.Value):
 		return nil, port.Refuse("it is %s now, and %s at boot (%s)", now.Value, now.boots.value, host.Quoted(now.boots.file))
 	}
 	a["value"] = now.boots.value

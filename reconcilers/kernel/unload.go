@@ -1,0 +1,100 @@
+package kernel
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// A moduleUse is what holds a loaded module.
+type moduleUse struct {
+	count   int      // all references
+	modules []string // those that hold one of them
+}
+
+// usage reads a module's line of /proc/modules; false if it is not loaded.
+func usage(w *port.World, name string) (moduleUse, bool) {
+	for line := range strings.Lines(port.ReadSmall(w.Host, "/proc/modules")) {
+		if f := strings.Fields(line); len(f) > 3 && f[0] == name {
+			count, err := strconv.Atoi(f[2])
+			if err != nil {
+				count = 1 // this kernel unloads no modules
+			}
+			return moduleUse{count, strings.FieldsFunc(f[3], func(c rune) bool { return c == ',' || c == '-' })}, true
+		}
+	}
+	return moduleUse{}, false
+}
+
+func isLoaded(w *port.World, name string) bool {
+	_, is := usage(w, name)
+	return is
+}
+
+// isMissingAtBoot reports whether a module is loaded now, but no file and no glyph has it loaded at boot.
+func isMissingAtBoot(w *port.World, module string) bool {
+	file, err := bootModule(w, module)
+	return err == nil && file == "" && w.Declares(moduleSort, module) == nil && w.Host.Booted && isLoaded(w, module)
+}
+
+// releases has what the turns of a plan let go of by now: "module NAME" for an unloaded module, and "parameter NAME" for a module
+// that a parameter no longer selects.
+func releases(w *port.World) *sync.Map {
+	return port.Remember(w, "released kernel modules", func() *sync.Map { return &sync.Map{} })
+}
+
+func isReleased(w *port.World, what string) bool {
+	_, is := releases(w).Load(what)
+	return is
+}
+
+// noteReleased notes the module of a congestion control or a queueing discipline that a plan deselects.
+func noteReleased(w *port.World, c single.Change[Parameter]) {
+	prefix := map[string]string{"net.ipv4.tcp_congestion_control": "tcp_", "net.core.default_qdisc": "sch_"}[c.Resource]
+	if prefix != "" && c.From.Value != c.To.Value && !w.Applying {
+		releases(w).Store("parameter "+prefix+c.From.Value, true)
+	}
+}
+
+// noteUnloaded notes the modules that a plan unloads with one.
+func noteUnloaded(w *port.World, c single.Change[Module]) {
+	if c.From.Loaded && !c.To.Loaded && !w.Applying {
+		for _, name := range slices.Backward(c.From.Brought) {
+			if userOf(w, name) == "" {
+				releases(w).Store("module "+name, true)
+			}
+		}
+	}
+}
+
+// userOf says who uses a module at this point of the run; "" for nobody.
+func userOf(w *port.World, name string) string {
+	use, _ := usage(w, name)
+	left := slices.DeleteFunc(slices.Clone(use.modules), func(m string) bool { return isReleased(w, "module "+m) })
+	if use.count -= len(use.modules); isReleased(w, "parameter "+name) {
+		use.count--
+	}
+	if len(left) == 0 && use.count > 0 {
+		return "a program"
+	}
+	return strings.Join(left, ", ")
+}
+
+// Settle implements single.Replanner. A module stays loaded if something still uses it after the earlier turns, or if the
+// approved plan leaves it.
+func (modules) Settle(w *port.World, v single.View[Module], t single.Target[Module], planned *single.Target[Module]) (single.Target[Module], error) {
+	if t.Forget || !v.Now.Loaded || t.To.Loaded {
+		return t, nil
+	}
+	if user := userOf(w, cmp.Or(v.Now.real, v.Resource)); user != "" {
+		t.To.Loaded, t.Reason = true, notAtBoot+"; it stays loaded until then: "+user+" uses it"
+	} else if planned != nil && planned.To.Loaded {
+		t.To.Loaded, t.Reason = true, planned.Reason
+	}
+	return t, nil
+}

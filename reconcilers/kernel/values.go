@@ -1,0 +1,142 @@
+package kernel
+
+import (
+	"net/netip"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// kernelForm returns a value as the kernel prints it once it has taken it. now is the present value; "" if that is unknown.
+func kernelForm(name, value, now string) string {
+	switch {
+	case strings.HasSuffix(name, "_reserved_ports"):
+		return portRanges(value)
+	case strings.HasSuffix(name, ".stable_secret"):
+		if secret, err := netip.ParseAddr(value); err == nil {
+			return secret.StringExpanded()
+		}
+		return value
+	}
+	wanted, present := numbers(value), numbers(now)
+	if wanted == nil || now != "" && present == nil {
+		return value
+	}
+	if len(wanted) < len(present) { // the kernel leaves the other numbers as they are
+		wanted = append(wanted, present[len(wanted):]...)
+	}
+	return strings.Join(wanted, " ")
+}
+
+// numbers returns the words of a value in decimal; nil unless all are numbers. As in C, 0x starts a hexadecimal one, and 0 an
+// octal one.
+func numbers(value string) []string {
+	var all []string
+	for word := range strings.FieldsSeq(value) {
+		if n, err := strconv.ParseInt(word, 0, 64); err == nil {
+			all = append(all, strconv.FormatInt(n, 10))
+		} else if n, err := strconv.ParseUint(word, 0, 64); err == nil {
+			all = append(all, strconv.FormatUint(n, 10))
+		} else {
+			return nil
+		}
+	}
+	return all
+}
+
+// portRanges sorts a list of ports and ranges, and joins neighbours. It returns anything else as it is.
+func portRanges(list string) string {
+	var ranges [][2]uint64
+	for part := range strings.SplitSeq(list, ",") {
+		first, last, isRange := strings.Cut(strings.TrimSpace(part), "-")
+		if !isRange {
+			last = first
+		}
+		from, err := strconv.ParseUint(first, 0, 16)
+		to, toErr := strconv.ParseUint(last, 0, 16)
+		if err != nil || toErr != nil || to < from {
+			return list
+		}
+		ranges = append(ranges, [2]uint64{from, to})
+	}
+	slices.SortFunc(ranges, func(a, b [2]uint64) int { return int(a[0]) - int(b[0]) })
+	var parts []string
+	for i := 0; i < len(ranges); {
+		from, to := ranges[i][0], ranges[i][1]
+		for i++; i < len(ranges) && ranges[i][0] <= to+1; i++ {
+			to = max(to, ranges[i][1])
+		}
+		part := strconv.FormatUint(from, 10)
+		if to > from {
+			part += "-" + strconv.FormatUint(to, 10)
+		}
+		parts = append(parts, part)
+	}
+	return strings.Join(parts, ",")
+}
+
+// locks has the values that the kernel keeps until the next boot, once they are set.
+var locks = map[string]string{
+	"kernel.kexec_load_disabled": "1", "kernel.modules_disabled": "1", "kernel.unprivileged_bpf_disabled": "1",
+	"kernel.yama.ptrace_scope": "3", "net.netfilter.nf_hooks_lwtunnel": "1",
+}
+
+// refuses reports whether the kernel is known to refuse a change of a parameter from one value to another.
+func refuses(name, from, to string) bool {
+	switch {
+	case from == to:
+		return false
+	case strings.HasSuffix(name, ".stable_secret"):
+		return to == ""
+	case strings.HasPrefix(name, "kernel.kexec_load_limit_"): // it can only be lowered, and -1 is no limit
+		was, _ := strconv.Atoi(from)
+		next, _ := strconv.Atoi(to)
+		return was >= 0 && (next < 0 || next > was)
+	}
+	return locks[name] != "" && locks[name] == from
+}
+
+// partners has the pairs of parameters of which only one counts: setting one makes the other 0.
+var partners = map[string]string{
+	"vm.dirty_bytes": "vm.dirty_ratio", "vm.dirty_ratio": "vm.dirty_bytes",
+	"vm.dirty_background_bytes": "vm.dirty_background_ratio", "vm.dirty_background_ratio": "vm.dirty_background_bytes",
+	"vm.overcommit_kbytes": "vm.overcommit_ratio", "vm.overcommit_ratio": "vm.overcommit_kbytes",
+}
+
+// along lists the parameters that the kernel changes along with one, as patterns.
+var along = map[string][]string{
+	"net.ipv4.ip_forward":            {"net/ipv4/conf/*/forwarding", "net/ipv4/conf/*/accept_redirects"},
+	"net.ipv4.conf.all.forwarding":   {"net/ipv4/conf/*/forwarding", "net/ipv4/conf/*/accept_redirects"},
+	"net.ipv6.conf.all.forwarding":   {"net/ipv6/conf/*/forwarding"},
+	"net.ipv6.conf.all.disable_ipv6": {"net/ipv6/conf/*/disable_ipv6"},
+}
+
+// resetBy returns the value that a parameter gets when the boot sets a broader one; false if that leaves it alone.
+func resetBy(name, broad, value string) (string, bool) {
+	if along[broad] == nil || along[name] != nil {
+		return "", false
+	}
+	family, _, _ := strings.Cut(along[broad][0], "*")
+	if value = kernelForm(broad, value, ""); value == "0" && family == "net/ipv4/conf/" {
+		return "", false // IPv4 resets the devices only on a change, and boots with 0
+	}
+	if name == "net.ipv4.conf.all.accept_redirects" && family == "net/ipv4/conf/" {
+		return "0", true
+	}
+	matches, _ := path.Match(along[broad][0], exchanged(name)) // the patterns are sound
+	return value, matches
+}
+
+// moduleFor returns the module that brings a parameter, for those that are known; else "".
+func moduleFor(name string) string {
+	for prefix, module := range map[string]string{
+		"sunrpc.": "sunrpc", "fs.nfs.nfs_": "nfs", "fs.nfs.nlm_": "lockd", "net.bridge.": "br_netfilter", "net.sctp.": "sctp", "net.mpls.": "mpls_router",
+		"net.ipv4.vs.": "ip_vs", "net.netfilter.nf_conntrack_": "nf_conntrack", "net.nf_conntrack_": "nf_conntrack",
+	} {
+		if strings.HasPrefix(name, prefix) {
+			return module
+		}
+	}
+	return ""
+}
