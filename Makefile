@@ -71,7 +71,8 @@ bench: build ## what golem costs beside the bare system calls and other tools; B
 bench-parts: ## the same of single parts, by Go's benchmarks; as root, of packages and units on a booted host, too
 	$(GO) test -run '^$$' -bench . -timeout 30m ./...
 
-soak: tools ## the long versions of the tests: every error at every call, gigabytes, thousands of cases
+soak: ## the long versions of the tests: every error at every call, gigabytes, thousands of cases
+	@GOLEM_SOAK=1 .ci/tools
 	GOLEM_SOAK=1 $(GO) test -timeout 80m ./...
 	for suite in bullseye trixie; do GOLEM_SUITE=$$suite $(GO) test -ldflags="-s -w" -timeout 60m ./e2e || exit 1; done
 
