@@ -147,7 +147,7 @@ func testARemountIsReadBack(t *testing.T, m *machine) {
 	m.sh("ln -s /bin/true /usr/local/sbin/mount")
 	defer m.sh("rm /usr/local/sbin/mount")
 	m.declare(tmpfsAt("/mnt/x", "size=4m"))
-	says(t, m.applyFails(3), "mount /mnt/x with size=4096k: the kernel keeps size=8192k")
+	says(t, m.applyFails(3), "it has size=8192k in place of size=4096k")
 }
 
 func testAFoundBindComesBack(t *testing.T, m *machine) {

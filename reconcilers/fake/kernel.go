@@ -20,13 +20,12 @@ const (
 const SwapsHead = "Filename\tType\tSize\tUsed\tPriority\n"
 
 // Kernel plays the programs that mount file systems, use swap space and load modules, on the kernel's tables in a file tree. In
-// it, br_netfilter needs bridge.
+// it, br_netfilter needs bridge, whose alias is rtnl-link-bridge.
 type Kernel struct{ Root string }
 
 // Run answers a command; ok is false for one that is none of them.
 func (k Kernel) Run(argv ...string) (a Answer, ok bool) {
 	last := argv[len(argv)-1]
-	line := last + "\tfile\t1020\t0\t-2\n"
 	switch argv[0] {
 	case "mount":
 		return k.mount(argv, last), true
@@ -39,22 +38,38 @@ func (k Kernel) Run(argv ...string) (a Answer, ok bool) {
 			return rest, nil
 		}), true
 	case "mkswap":
+		if len(argv) > 2 { // as on Debian 11
+			return Answer{Err: "mkswap: unrecognized option '" + argv[1] + "'", Code: 1}, true
+		}
 		return answerOf(Sign(k.Root + last)), true
 	case "swapon":
-		return k.change(Swaps, func(table string) (string, error) { return table + line, nil }), true
-	case "swapoff":
-		return k.change(Swaps, func(table string) (string, error) { return strings.Replace(table, line, "", 1), nil }), true
-	case "modprobe":
-		if argv[1] == "--show-depends" {
-			return Answer{Out: "insmod /lib/modules/6.1.0/kernel/net/bridge/bridge.ko.xz \ninsmod /lib/modules/6.1.0/kernel/net/bridge/br_netfilter.ko.xz \n"}, true
+		priority := "-2"
+		if _, rest, ok := strings.Cut(strings.Join(argv, ","), "pri="); ok {
+			priority, _, _ = strings.Cut(rest, ",")
 		}
-		return k.change(Modules, func(string) (string, error) {
-			return "bridge 1 1 br_netfilter, Live 0x0\nbr_netfilter 1 0 - Live 0x0\n", nil
+		return k.change(Swaps, func(table string) (string, error) { return table + last + "\tfile\t1020\t0\t" + priority + "\n", nil }), true
+	case "swapoff":
+		return k.change(Swaps, func(table string) (string, error) {
+			return strings.Join(slices.DeleteFunc(strings.SplitAfter(table, "\n"), func(line string) bool { return strings.HasPrefix(line, last+"\t") }), ""), nil
 		}), true
+	case "modprobe":
+		return k.modprobe(last, argv[1] == "--show-depends"), true
 	case "rmmod":
 		return k.change(Modules, func(table string) (string, error) { return unloaded(table, last) }), true
 	}
 	return Answer{}, false
+}
+
+func (k Kernel) modprobe(name string, onlyShow bool) Answer {
+	const dir = "insmod /lib/modules/6.1.0/kernel/net/bridge/"
+	files, table := dir+"bridge.ko.xz \n", "bridge 1 0 - Live 0x0\n"
+	if name != "bridge" && name != "rtnl_link_bridge" {
+		files, table = files+dir+"br_netfilter.ko.xz \n", "bridge 1 1 br_netfilter, Live 0x0\nbr_netfilter 1 0 - Live 0x0\n"
+	}
+	if onlyShow {
+		return Answer{Out: files}
+	}
+	return k.change(Modules, func(string) (string, error) { return table, nil })
 }
 
 // change writes a table anew.

@@ -8,7 +8,6 @@ import (
 // The hooks that this package implements.
 var (
 	_ single.Comparer[Parameter] = parameters{}
-	_ single.Stayer[Parameter]   = parameters{}
 	_ single.Preparer[Parameter] = parameters{}
 	_ single.Adopter             = parameters{}
 	_ port.FileAdopter           = parameters{}

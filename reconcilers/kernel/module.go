@@ -153,7 +153,8 @@ func (modules) Prepare(w *port.World, t *port.Turn, c single.Change[Module]) err
 		if err != nil && (w.Applying || len(installed.Pending(w)) == 0) {
 			return &port.AttrError{Attr: "name", Summary: "Module cannot be loaded", Err: err}
 		}
-		work.Change.To.Brought = brings
+		earlier := slices.DeleteFunc(slices.Clone(c.Left.Brought), func(name string) bool { return !isLoaded(w, name) })
+		work.Change.To.Brought = append(earlier, brings...) // a repair finds some of golem's modules still loaded
 		t.Step.Expect = host.Encode(work.Change.To)
 		t.Step.After.After = t.Step.Expect
 		loads(w).Store(true)
@@ -216,6 +217,9 @@ func (modules) Enact(ctx context.Context, w *port.World, store port.Store, c sin
 		if _, err := w.Host.Do(ctx, host.Command{Argv: []string{"rmmod", name}, Changes: true, Timeout: w.Timeout}); err != nil {
 			return fmt.Errorf("unload the module %s: %w", name, err)
 		}
+	}
+	if n := len(c.From.Brought); n > 0 && isLoaded(w, c.From.Brought[n-1]) {
+		c.Step.Stays = "the module is in use, and stays loaded until the next boot"
 	}
 	return nil
 }

@@ -196,20 +196,14 @@ func (parameters) Undeclare(_ context.Context, _ *port.World, v single.View[Para
 	t := target(v, port.EffectRestore, to)
 	t.Reason = "golem's file goes, which set it at boot"
 	if locked {
-		t.Irreversible = []string{"the kernel keeps the value until the next boot"}
+		t.Irreversible = []string{keptUntilBoot}
 	} else if to.Value != v.Now.Value {
 		t.Reason = v.Now.Value + " → " + cmp.Or(to.Value, "none")
 	}
 	return t, nil
 }
 
-// Stays implements single.Stayer.
-func (parameters) Stays(c single.Change[Parameter], whole bool) string {
-	if whole && c.To.There && refuses(c.Resource, c.From.Value, c.To.Value) {
-		return "the kernel keeps the value until the next boot"
-	}
-	return ""
-}
+const keptUntilBoot = "the kernel keeps the value until the next boot"
 
 // fileChanges returns what a change does to golem's two files. A new one comes before an old one goes.
 func fileChanges(c single.Change[Parameter]) []ownfile.Change {
@@ -262,12 +256,17 @@ func (parameters) Enact(ctx context.Context, w *port.World, store port.Store, c 
 		return nil
 	}
 	now, _, err := read(w, procSys+exchanged(c.Resource))
-	if err != nil || c.Undo && refuses(c.Resource, now, c.To.Value) {
+	if err != nil {
 		return err
+	}
+	if c.Undo && refuses(c.Resource, now, c.To.Value) {
+		c.Step.Stays = keptUntilBoot
+		return nil
 	}
 	err = setValue(w, c)
 	if _, refused := errors.AsType[*valueError](err); refused && c.Reverse && !c.Undo { // with golem's file back, no boot would help
-		return &single.RemainsError{Why: "the kernel keeps the value until the next boot: " + err.Error()}
+		c.Step.Stays = keptUntilBoot + ": " + err.Error()
+		return nil
 	}
 	return err
 }

@@ -65,24 +65,28 @@ func noteReleased(w *port.World, c single.Change[Parameter]) {
 func noteUnloaded(w *port.World, c single.Change[Module]) {
 	if c.From.Loaded && !c.To.Loaded && !w.Applying {
 		for _, name := range slices.Backward(c.From.Brought) {
-			if userOf(w, name) == "" {
+			if user, _ := userOf(w, name); user == "" {
 				releases(w).Store("module "+name, true)
 			}
 		}
 	}
 }
 
-// userOf says who uses a module at this point of the run; "" for nobody.
-func userOf(w *port.World, name string) string {
+// userOf says who uses a module at this point of the run; "" for nobody. A module may hold several references to another. So if
+// the plan unloads a user, it takes the other references for that one's, and is not sure.
+func userOf(w *port.World, name string) (user string, sure bool) {
 	use, _ := usage(w, name)
 	left := slices.DeleteFunc(slices.Clone(use.modules), func(m string) bool { return isReleased(w, "module "+m) })
 	if use.count -= len(use.modules); isReleased(w, "parameter "+name) {
 		use.count--
 	}
-	if len(left) == 0 && use.count > 0 {
-		return "a program"
+	switch {
+	case len(left) > 0 || use.count <= 0:
+		return strings.Join(left, ", "), true
+	case len(use.modules) > 0:
+		return "", false
 	}
-	return strings.Join(left, ", ")
+	return "a program", true
 }
 
 // Settle implements single.Replanner. A module stays loaded if something still uses it after the earlier turns, or if the
@@ -91,10 +95,13 @@ func (modules) Settle(w *port.World, v single.View[Module], t single.Target[Modu
 	if t.Forget || !v.Now.Loaded || t.To.Loaded {
 		return t, nil
 	}
-	if user := userOf(w, cmp.Or(v.Now.real, v.Resource)); user != "" {
+	switch user, sure := userOf(w, cmp.Or(v.Now.real, v.Resource)); {
+	case user != "":
 		t.To.Loaded, t.Reason = true, notAtBoot+"; it stays loaded until then: "+user+" uses it"
-	} else if planned != nil && planned.To.Loaded {
+	case planned != nil && planned.To.Loaded:
 		t.To.Loaded, t.Reason = true, planned.Reason
+	case !sure:
+		t.Unsure, t.Reason = true, "unloaded unless a program still uses it then, and "+notAtBoot
 	}
 	return t, nil
 }

@@ -2,8 +2,7 @@ package mounts
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	"maps"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -60,21 +59,52 @@ func (mounts) Enact(ctx context.Context, w *port.World, store port.Store, c sing
 	case !c.To.is():
 		return nil
 	case !held:
-		if now, err = e.mount(want); err != nil {
+		if now, err = e.mount(want); err != nil || !now.is() {
 			return err
 		}
 	}
-	if !c.Reverse && !c.From.sameAs(c.To) { // a new mount
-		declared, _ := want.settings(now.Type)
-		return e.adjust(declared, nil, want.binds())
-	}
-	settings, more := c.To.settings()
+	_, more := c.To.settings()
 	if _, others := now.settings(); c.Reverse {
 		more = changedValues(more, others, c)
 	} else {
 		more = except(more, others)
 	}
-	return e.adjust(settings, more, want.binds())
+	return e.adjust(settingsFor(c, now.Type), more)
+}
+
+// settingsFor returns the settings that a change leads to.
+func settingsFor(c single.Change[Mount], typ string) settings {
+	want := wordsFor(c)
+	s, _ := c.To.settings()
+	if !c.Reverse && !c.From.sameAs(c.To) { // a new mount has only the words of its glyph
+		s, _ = want.settings(typ)
+	}
+	if want.binds() {
+		maps.DeleteFunc(s, func(name, _ string) bool { return !isMountFlag(name) })
+	}
+	return s
+}
+
+// Verify implements single.Verifier. A remount succeeds even if the file system ignores an option.
+func (mounts) Verify(ctx context.Context, w *port.World, c single.Change[Mount]) error {
+	now, err := mounts{}.Look(ctx, w, c.Resource)
+	mismatch := func(difference string) error {
+		return &port.MismatchError{Subject: string(c.Glyph.Key), Difference: difference}
+	}
+	switch {
+	case err != nil || !w.Host.Booted || !now.is() && !c.To.is():
+		return err
+	case !c.To.is():
+		return mismatch("it is still mounted")
+	case !now.is(): // with nofail, mount(8) passes over a missing device
+		return mismatch("nothing is mounted there")
+	}
+	have, _ := now.settings()
+	want := settingsFor(c, now.Type)
+	if wrong := differing(have, want); len(wrong) > 0 {
+		return mismatch("it has " + have.words(wrong) + " in place of " + want.words(wrong))
+	}
+	return nil
 }
 
 // changedValues returns the old values of the options that an undone remount has set, like inode_readahead_blks=32.
@@ -100,14 +130,8 @@ func (e *enactment) mount(want words) (Mount, error) {
 	if err := e.run("mount", "-t", want.typ, "-o", want.options, "--", want.source, e.target); err != nil {
 		return Mount{}, err
 	}
-	now, err := e.look()
-	if err == nil && !now.is() { // with nofail, mount(8) passes over a missing device
-		err = fmt.Errorf("mount %s: %w", host.Quoted(e.target), errNothingMounted)
-	}
-	return now, err
+	return e.look()
 }
-
-var errNothingMounted = errors.New("mount ended without an error, but nothing is mounted there")
 
 // unmount removes the empty directories that golem made on a file system, and unmounts it with the mounts that a bind brought.
 func (e *enactment) unmount(mounted words) error {

@@ -8,6 +8,7 @@ import (
 // The hooks that this package implements.
 var (
 	_ single.Comparer[Mount]  = mounts{}
+	_ single.Verifier[Mount]  = mounts{}
 	_ single.Stayer[Mount]    = mounts{}
 	_ port.RebootRecoverer    = mounts{}
 	_ single.Replanner[Mount] = mounts{}

@@ -141,17 +141,14 @@ func restoreOptions(v single.View[Mount]) single.Target[Mount] {
 	return t
 }
 
-// adjust remounts a file system until it has some settings, and fails if the kernel does not take them. more are further
-// options for the file system. The commands name the source, so that mount(8) adds nothing from /etc/fstab.
-func (e *enactment) adjust(want settings, more []string, binds bool) error {
+// adjust remounts a file system until it has some settings. more are further options for the file system.
+// The commands name the source, so that mount(8) adds nothing from /etc/fstab.
+func (e *enactment) adjust(want settings, more []string) error {
 	now, err := e.look()
 	if err != nil {
 		return err
 	}
 	have, _ := now.settings()
-	if want = maps.Clone(want); binds {
-		maps.DeleteFunc(want, func(name, _ string) bool { return !isMountFlag(name) })
-	}
 	all := maps.Clone(have)
 	maps.Copy(all, want)
 	flags := flagWords(all, have)
@@ -162,14 +159,9 @@ func (e *enactment) adjust(want settings, more []string, binds bool) error {
 		}
 	}
 	if slices.ContainsFunc(differing(have, want), isMountFlag) {
-		if have, err = e.remount(now, append([]string{"remount", "bind", all["write"]}, flags...)); err != nil {
-			return err
-		}
+		_, err = e.remount(now, append([]string{"remount", "bind", all["write"]}, flags...))
 	}
-	if wrong := differing(have, want); len(wrong) > 0 {
-		return &refusedError{fmt.Errorf("mount %s with %s: the kernel keeps %s", host.Quoted(e.target), want.words(wrong), have.words(wrong))}
-	}
-	return nil
+	return err
 }
 
 // flagWords spells the flags of a mount, except rw and ro. Only a newer mount(8) knows the word symfollow.
@@ -195,17 +187,6 @@ func (e *enactment) remount(now Mount, options []string) (settings, error) {
 	now, err := e.look()
 	have, _ := now.settings()
 	return have, err
-}
-
-// A refusedError says that mount(8) succeeded, but the mount is not as it was told.
-type refusedError struct{ error }
-
-// Retryable says that another try would end in the same way.
-func (*refusedError) Retryable() bool { return false }
-
-// Hint says what can be done.
-func (*refusedError) Hint() string {
-	return "dmesg may say why; take out the options that this file system or device does not support"
 }
 
 // Stays implements single.Stayer: a remount cannot take back an option whose opposite golem does not know.

@@ -15,7 +15,7 @@ import (
 
 // Settle implements single.Replanner. Earlier turns may make a mount's source, fill its directory, or stop its users, so all
 // that is checked here.
-func (mounts) Settle(w *port.World, v single.View[Mount], t single.Target[Mount], planned *single.Target[Mount]) (single.Target[Mount], error) {
+func (mounts) Settle(w *port.World, v single.View[Mount], t single.Target[Mount], _ *single.Target[Mount]) (single.Target[Mount], error) {
 	defer w.Dirs.Close() // open directories would keep the file system in use
 	if t.Forget || t.To == v.Now || t.To.sameAs(v.Now) {
 		return t, nil
@@ -24,7 +24,7 @@ func (mounts) Settle(w *port.World, v single.View[Mount], t single.Target[Mount]
 	if len(v.Set) > 0 {
 		t, err = settleMount(w, v, t)
 	} else {
-		t, err = settleUnmount(w, v, t, planned)
+		t, err = settleUnmount(w, v, t)
 	}
 	if err != nil || t.Forget || v.Old == nil || !v.Now.is() {
 		return t, err
@@ -39,11 +39,8 @@ func (mounts) Settle(w *port.World, v single.View[Mount], t single.Target[Mount]
 // mayStillChange reports whether programs run before this turn, whose effects a plan cannot know.
 func mayStillChange(w *port.World) bool { return w.AfterPrograms && !w.Applying }
 
-// settleUnmount leaves a file system mounted that is in use, or that the approved plan leaves.
-func settleUnmount(w *port.World, v single.View[Mount], t single.Target[Mount], planned *single.Target[Mount]) (single.Target[Mount], error) {
-	if planned != nil && planned.Forget {
-		return *planned, nil
-	}
+// settleUnmount leaves a file system mounted that is in use.
+func settleUnmount(w *port.World, v single.View[Mount], t single.Target[Mount]) (single.Target[Mount], error) {
 	by, process, err := users(w, v.Resource, wordsOf(v.Glyph))
 	switch {
 	case err != nil || by == "":
@@ -73,12 +70,11 @@ func settleMount(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 		t.Warnings = append(t.Warnings, port.Warning{Argument: "target", Message: fmt.Sprintf(
 			"The mount hides the owner and mode of %s until the next apply. Put the mount first, and the directory after it.", key)})
 	}
-	switch {
-	case slices.Contains(deviceless, want.typ) || !devices.Missing(w, want.source):
-	case mayStillChange(w):
-		t.AddNote("its source is not there yet, and is known during the run")
-	default:
-		return t, refusal("source", "Nothing to mount", "there is no %s on this host", want.source)
+	if !slices.Contains(deviceless, want.typ) && devices.Missing(w, want.source) {
+		t.Unknown = &port.Unknown{
+			Subject: "source", Err: refusal("source", "Nothing to mount", "there is no %s on this host", want.source),
+			From: func(earlier *port.Turn) bool { return earlier.RunsPrograms && len(earlier.Set) > 0 },
+		}
 	}
 	return t, nil
 }

@@ -157,7 +157,11 @@ func (swaps) Show(s Swap) map[string]any {
 	if !s.Used && s.Size == 0 {
 		return nil
 	}
-	return map[string]any{"size": s.Size, "used": s.Used}
+	shown := map[string]any{"size": s.Size, "used": s.Used}
+	if s.Priority != "" {
+		shown["priority"] = s.Priority
+	}
+	return shown
 }
 
 func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single.Target[Swap], error) {

@@ -98,8 +98,8 @@ func (r Reconciler[S]) Foresee(w *port.World, s *state.Step) error {
 // Stays implements port.Stayer.
 func (r Reconciler[S]) Stays(s *state.Step, whole bool) string {
 	own, ok := r.own.(Stayer[S])
-	if !ok {
-		return ""
+	if !ok || s.Stays != "" {
+		return s.Stays
 	}
 	c, acts, err := r.Inverse(s)
 	if err != nil || !acts {
