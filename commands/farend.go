@@ -48,7 +48,7 @@ func (f farEnd) Look(ctx context.Context, args []string, do func(fleet.Local) er
 		})
 		return cmp.Or(err, s.key.err)
 	}}
-	err := a.run(ctx, append([]string{"golem"}, args...))
+	err := a.runInside(ctx, args)
 	if err == nil {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (f farEnd) Look(ctx context.Context, args []string, do func(fleet.Local) er
 // Run implements fleet.Golem.
 func (farEnd) Run(ctx context.Context, args []string, job *fleet.Job) {
 	a := &app{stdin: job.Stdin, out: job.Stdout, err: job.Stderr, job: job}
-	err := a.run(ctx, append([]string{"golem"}, args...))
+	err := a.runInside(ctx, args)
 	o := &job.Outcome
 	if code, ok := errors.AsType[exitCode](err); ok {
 		o.Code = int(code)
@@ -70,6 +70,17 @@ func (farEnd) Run(ctx context.Context, args []string, job *fleet.Job) {
 	if err != nil && !o.Held && o.Code != exitInterrupted {
 		o.Faults = a.faults(err)
 	}
+}
+
+// runInside runs a command line within the far end. It hides the values of ctx, where the library would find a parent command.
+func (a *app) runInside(ctx context.Context, args []string) error {
+	own, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, cancel)()
+	return a.run(own, append([]string{"golem"}, args...))
 }
 
 // faults are what print would show of an error.
@@ -85,6 +96,9 @@ func (a *app) faults(err error) (all []fleet.Fault) {
 	fault.Usage = strings.HasSuffix(fault.Hint, usageHint)
 	if mistakes, ok := errors.AsType[*scrolls.Diagnostics](err); ok {
 		fault.Mistakes = mistakes.Told()
+		for name, file := range mistakes.Files { // the host's own golem.hcl
+			fault.Sources = append(fault.Sources, scrolls.SourceText{Name: name, Text: file.Bytes})
+		}
 		for i, m := range fault.Mistakes {
 			fault.Mistakes[i].Summary, fault.Mistakes[i].Detail = hide.Redact(m.Summary), hide.Redact(m.Detail)
 		}

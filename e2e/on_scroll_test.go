@@ -217,7 +217,7 @@ func TestEachFlagWorksWithOnOrIsRefused(t *testing.T) {
 
 	for why, args := range map[string][]string{
 		"a saved plan does not go with --on":   {"plan", "--out", "x.plan", "one"},
-		"--markdown does not go with --json":   {"plan", "--markdown", "--json", "one"},
+		"golem: plan: --markdown does not go":  {"plan", "--markdown", "--json", "one"},
 		"--batch is how many hosts":            {"apply", "--batch", "0", "one"},
 		"it works on one host, and --on names": {"try", "--", "true"},
 		`--to "x" is not a revision`:           {"rollback", "--to", "x"},

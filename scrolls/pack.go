@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
+
+	"golem/scrolls/internal/syntax"
 )
 
 // A packed is a scroll on its way to the host that it was loaded for. It has the glyphs, and no source text: that
@@ -135,9 +137,21 @@ func (p packedGlyph) restore(g *Glyph, locate func(hash string) string) (err err
 	return err
 }
 
-// Retell makes diagnostics of mistakes that the host found in a packed scroll, with the snippets of this one's Files.
-func (s *Scroll) Retell(mistakes []Told) *Diagnostics {
+// A SourceText is a file of HCL that a host has.
+type SourceText struct {
+	Name string
+	Text []byte
+}
+
+// Retell makes diagnostics of mistakes that a host found in a packed scroll, or in files of its own. The snippets come
+// from this scroll's Files and from those.
+func (s *Scroll) Retell(mistakes []Told, own []SourceText) *Diagnostics {
 	d := &Diagnostics{Files: s.parsedFiles()}
+	for _, source := range own {
+		if d.Files[source.Name] == nil && syntax.Check(source.Text, source.Name) == nil {
+			d.Files[source.Name], _ = parseFile(source.Text, source.Name) // the host has told its mistakes
+		}
+	}
 	for _, t := range mistakes {
 		one := &hcl.Diagnostic{Severity: hcl.DiagError, Summary: t.Summary, Detail: t.Detail}
 		if at := t.Range; at != nil && at.within(d.Files[at.File]) {

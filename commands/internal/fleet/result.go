@@ -85,7 +85,7 @@ func (f *Fleet) errorsOf(p *part) []error {
 	}
 	for _, o := range append(outcomes, p.undo) {
 		for i := 0; o != nil && i < len(o.Faults); i++ {
-			all = append(all, f.retell(o.Faults[i], o.User && !p.Sudo))
+			all = append(all, f.retell(o.Faults[i], o.User))
 		}
 	}
 	return append(all, p.after...)
@@ -117,15 +117,18 @@ func (f *Fleet) retell(fault Fault, user bool) error {
 			}
 		}
 		if needsRoot(fault.Text + fault.Hint) {
-			fault.Hint = "--sudo runs golem as root there"
+			fault.Hint = sudoHint
 		}
 	}
 	if len(fault.Mistakes) > 0 {
-		return f.sources.Retell(fault.Mistakes)
+		return f.sources.Retell(fault.Mistakes, fault.Sources)
 	}
 	return port.WithHint(fault.Text, fault.Hint)
 }
 
+const sudoHint = "--sudo runs golem as root there"
+
+// needsRoot reports whether a message asks for root's rights.
 func needsRoot(text string) bool {
 	return strings.Contains(text, " as root") || strings.Contains(text, "only root")
 }
@@ -181,7 +184,12 @@ func (f *Fleet) hostRun(p *part, mistakes bool) apply.HostRun {
 	if !ran && f.Command.Words[0] != "plan" {
 		run.Changes, run.Elapsed, run.Failures = 0, 0, nil
 	}
-	run.File, run.Host = p.Name, p.Name
+	run.File, run.Host, run.Failures = p.Name, p.Name, slices.Clone(run.Failures)
+	for i, failure := range run.Failures {
+		if o.User && needsRoot(failure.Cause+failure.Hint) {
+			run.Failures[i].Hint = sudoHint
+		}
+	}
 	run.Failures = slices.Concat([]apply.HostFailure{}, run.Failures, f.failures(p, mistakes))
 	if run.Failures == nil {
 		run.Failures = []apply.HostFailure{}

@@ -70,13 +70,14 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	}
 	f.board.stop()
 	f.showResults()
+	notDone := f.those(func(p *part) bool { return p.failed() || p.skipped() })
 	switch {
-	case ctx.Err() != nil:
-		return codeInterrupted, nil
-	case slices.ContainsFunc(f.parts, func(p *part) bool { return p.failed() || p.skipped() }):
+	case ctx.Err() == nil && len(notDone) == 0:
+		return codeDone, nil
+	case ctx.Err() == nil && slices.ContainsFunc(notDone, func(p *part) bool { return p.code() != codeInterrupted }):
 		return codePartial, nil
 	}
-	return codeDone, nil
+	return codeInterrupted, nil
 }
 
 // hold begins the ordinary run, which recovers and plans, and ends it before the question.

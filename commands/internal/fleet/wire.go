@@ -162,7 +162,8 @@ type Fault struct {
 	Text, Hint string
 	Usage      bool `json:",omitempty"` // the command line is wrong, on any host
 	// Mistakes are at places in the scroll, whose text the host does not have.
-	Mistakes []scrolls.Told `json:",omitempty"`
+	Mistakes []scrolls.Told       `json:",omitempty"`
+	Sources  []scrolls.SourceText `json:",omitempty"` // of mistakes in the host's own files
 }
 
 // The exit codes of a command, as docs/commands.md lists them.
