@@ -1,0 +1,31 @@
+# Two web servers and a database. Each label is a host that ssh knows; an address may name another one.
+group "all" {
+  sudo      = true
+  var_files = ["secrets/shop.age"]
+}
+
+group "web" {
+  scroll = "./web"
+}
+
+group "db" {
+  scroll = "./db"
+}
+
+host "web1" {
+  address = "ssh://deploy@web1"
+  groups  = ["web"]
+  vars    = { ip = "10.0.0.11" }
+}
+
+host "web2" {
+  address = "ssh://deploy@web2"
+  groups  = ["web"]
+  vars    = { ip = "10.0.0.12" }
+}
+
+host "db1" {
+  address = "ssh://deploy@db1"
+  groups  = ["db"]
+  vars    = { ip = "10.0.0.21" }
+}

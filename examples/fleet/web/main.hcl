@@ -1,0 +1,27 @@
+name = "web"
+
+variable "release" {
+  type    = string
+  default = "1.0"
+}
+
+variable "db_password" {
+  type      = string
+  sensitive = true
+}
+
+scroll "base" {
+  source = "../modules/base"
+}
+
+scroll "settings" {
+  file "/etc/shop/database.env" {
+    content = "DATABASE_URL=postgresql://shop:${urlencode(var.db_password)}@db1.internal/shop\n"
+    mode    = "0600"
+  }
+}
+
+scroll "site" {
+  source  = "../modules/site"
+  release = var.release
+}
