@@ -13,14 +13,14 @@ import (
 
 // reachable makes an ssh for a test that knows machines by name. It is the real one, and sshd answers it, over a pipe in
 // place of a network.
-func reachable(t *testing.T, hosts map[string]*machine) (path string) {
+func reachable(t testing.TB, hosts map[string]*machine) (path string) {
 	t.Helper()
 	dir := t.TempDir()
 	key := filepath.Join(dir, "key")
 	if out, err := exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key).CombinedOutput(); err != nil {
 		t.Fatalf("ssh-keygen: %v\n%s", err, out)
 	}
-	config := fmt.Sprintf("IdentityFile %s\nIdentitiesOnly yes\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nLogLevel ERROR\nUser root\n", key)
+	config := fmt.Sprintf("IdentityFile %s\nIdentitiesOnly yes\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nLogLevel ERROR\nKexAlgorithms curve25519-sha256\nUser root\n", key)
 	for name, m := range hosts {
 		if m == nil {
 			config += fmt.Sprintf("Host %s\n  ProxyCommand false\n", name)

@@ -59,7 +59,7 @@ func TestPackagesThatAskAndFail(t *testing.T) {
 		rule{"AptFailingScript", testAptFailingScript},
 		rule{"HookRefuses", testHookRefuses},
 		rule{"LockHeld", testLockHeld},
-		rule{"UsersThatScriptsMakeGoWithTheirPackage", testUsersThatScriptsMakeGoWithTheirPackage},
+		rule{"UsersThatScriptsMakeAreListedAsLeft", testUsersThatScriptsMakeAreListedAsLeft},
 		rule{"AKeptLeafKeepsThePackagesBeforeTheOneThatFails", testAKeptLeafKeepsThePackagesBeforeTheOneThatFails},
 		rule{"APackageThatCannotBeFetchedYetIsTriedAgain", testAPackageThatCannotBeFetchedYetIsTriedAgain},
 		rule{"APackageScriptThatHangsIsKilledWithAllItStarted", testAPackageScriptThatHangsIsKilledWithAllItStarted},

@@ -41,6 +41,16 @@ func TestAHostWithNothingToDoIsDoneWithOneLogin(t *testing.T) {
 	says(t, a.stdout, "== web1, web2, db1 golem plan · one · revision 1 → 2 · web1, db1 golem plan · one · revision 2 → 3 · web2")
 }
 
+// mostAtOnce returns how many sessions were open at most, by a "+" for each beginning and a "-" for each end.
+func mostAtOnce(signs string) (most int) {
+	open := 0
+	for sign := range strings.FieldsSeq(signs) {
+		open += map[string]int{"+": 1, "-": -1}[sign]
+		most = max(most, open)
+	}
+	return most
+}
+
 func TestNoMoreConnectionsThanParallelAllows(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
@@ -49,12 +59,7 @@ func TestNoMoreConnectionsThanParallelAllows(t *testing.T) {
 	}
 	o.apply(0, three, "--parallel", "2")
 	o.has(three, "etc/one", "1\n")
-	open, most := 0, 0
-	for _, sign := range strings.Fields(o.read("open")) {
-		open += map[string]int{"+": 1, "-": -1}[sign]
-		most = max(most, open)
-	}
-	if got := o.logins(); most > 2 || got != "db1 db1 web1 web1 web2 web2" {
+	if got, most := o.logins(), mostAtOnce(o.read("open")); most > 2 || got != "db1 db1 web1 web1 web2 web2" {
 		t.Errorf("%d connections at once, and logins to %s", most, got)
 	}
 }

@@ -23,12 +23,15 @@ var update = flag.Bool("update", false, "rewrite the expected outputs in testdat
 // TestScript runs every script in testdata/script. A script finds golem on its PATH and
 // its journal named in GOLEM_STATE; its host is the directory tree, its user's home
 // is home. In the tree, whoever runs the tests is called me.
-func TestScript(t *testing.T) {
+func TestScript(t *testing.T) { testscript.Run(t, scriptParams(t)) }
+
+func scriptParams(t *testing.T) testscript.Params {
+	t.Helper()
 	bin, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
-	testscript.Run(t, testscript.Params{
+	return testscript.Params{
 		Dir: "testdata/script", UpdateScripts: *update, RequireExplicitExec: true, RequireUniqueNames: true,
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("PATH", filepath.Dir(bin)+":"+os.Getenv("PATH")+":/usr/sbin:/sbin")
@@ -56,7 +59,7 @@ func TestScript(t *testing.T) {
 			"mode": mode, "owner": owner, "mtime": mtime, "node": node, "setxattr": setxattr, "xattr": xattr,
 			"chattr": chattr, "mount": mount, "links": links, "plain": plain, "widest": widest, "append": appendTo, "fits": fitsSchema, "untimed": saidUntimed,
 		},
-	})
+	}
 }
 
 // condition knows [root] and [mount]: who runs the tests, and whether they may mount.

@@ -7,26 +7,38 @@ import (
 	"strings"
 )
 
-// bootedGoals has Go's benchmarks measure packages and units, on a host that they boot.
-func bootedGoals() ([]goal, error) {
-	said, err := goTool("test", "golem/e2e", "-vet=off", "-run", "^$", "-bench", "^Benchmark(Packages|Units|Watching)$", "-benchtime", "5x")
-	if err != nil {
-		return nil, err
-	}
-	const needs = "a test host, which only root can boot"
-	all := []goal{
-		{what: "ten packages, nothing to do / `dpkg-query`", most: 2, needs: needs},
-		{what: "fifty units, nothing to do / `systemctl show`", needs: needs},
-		{what: "installing nginx, watched / unwatched", most: 1.2, needs: needs},
-		{what: "memory when a script changes 200 MB / 20 MB", most: 1.2, needs: needs},
+// needsHost is what the benchmarks of this file need.
+const needsHost = "a test host, which only root can boot"
+
+// bootedGoals has Go's benchmarks measure packages, units and --on, on hosts that they boot.
+func bootedGoals() (all []goal, err error) {
+	said := ""
+	for _, b := range [][2]string{{"Packages|Units|OnAHost", "5x"}, {"OnManyTrees", "1x"}} {
+		more, err := goTool("test", "golem/e2e", "-vet=off", "-run", "^$", "-bench", "^Benchmark("+b[0]+")$", "-benchtime", b[1])
+		if err != nil {
+			return nil, err
+		}
+		said += " " + more
 	}
 	words := strings.Fields(said)
-	for i, unit := range []string{"again/dpkg-query", "again/systemctl-show", "watched/unwatched", "200MB/20MB"} {
-		if at := slices.Index(words, unit); at > 0 {
-			if all[i].is, err = strconv.ParseFloat(words[at-1], 64); err != nil {
-				return nil, fmt.Errorf("read %s: %w", unit, err)
+	for _, g := range []struct {
+		unit string
+		goal
+	}{
+		{"again/dpkg-query", goal{what: "ten packages, nothing to do / `dpkg-query`", most: 2, needs: needsHost}},
+		{"again/systemctl-show", goal{what: "fifty units, nothing to do / `systemctl show`", needs: needsHost}},
+		{"on/ssh-true", goal{what: "`--on`, ten files, nothing to do / `ssh HOST true`, by the clock", most: 1.5, needs: needsHost}},
+		{"ansible/on", goal{what: "the same: Ansible / golem", needs: "Ansible, and " + needsHost}},
+		{"200/20-a-host", goal{what: "`--on`, time a host at 200 / at 20", most: 1.2, needs: needsHost}},
+		{"MiB-here", goal{what: "`--on`, MiB of memory at 200 hosts", most: 300, needs: needsHost}},
+		{"connections", goal{what: "`--on`, connections at once at 200 hosts", most: 8, needs: needsHost}},
+	} {
+		if at := slices.Index(words, g.unit); at > 0 {
+			if g.is, err = strconv.ParseFloat(words[at-1], 64); err != nil {
+				return nil, fmt.Errorf("read %s: %w", g.unit, err)
 			}
 		}
+		all = append(all, g.goal)
 	}
 	return all, nil
 }

@@ -4,7 +4,7 @@
 // Everything is the processor's time of whole processes, and the median of a few runs.
 //
 // workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others. start.go measures
-// the start, booted.go packages and units. goals.go holds the figures to what golem is meant to reach.
+// the start, booted.go packages, units and --on. goals.go holds the figures to what golem is meant to reach.
 package main
 
 import (
