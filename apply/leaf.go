@@ -164,7 +164,7 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 	if leaf.GoesOn {
 		return e.endPart(ctx, leaf, done)
 	}
-	if err := e.fireDue(ctx, leaf.Path); err != nil {
+	if err := e.fireDue(ctx, leaf.Path, &done); err != nil {
 		return e.endFailed(ctx, leaf, nil, done, nil, err)
 	}
 	if err := e.syncLeaf(leaf.Path); err != nil {

@@ -264,7 +264,10 @@ func (e *engine) refireRun(undone []*state.Step) []failedTrigger {
 		failed = append(failed, failedTrigger{err: err})
 	}
 	for _, t := range e.triggers.calledBy(undone, "", true) {
-		if err := e.fire(ctx, t); err != nil {
+		if stepperOf(t) != nil {
+			continue // its step is undone with the others
+		}
+		if _, err := e.fire(ctx, t); err != nil {
 			failed = append(failed, failedTrigger{dueID{t.Leaf, t.Name()}, err})
 		}
 	}

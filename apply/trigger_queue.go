@@ -158,6 +158,20 @@ func (q *triggerQueue) resetTriggers(leaf string, undone []*state.Step) {
 	}
 }
 
+// resetStep brings a trigger that fires as a step up to the rollback of its leaf. It is due if any step called for it that
+// still stands.
+func (q *triggerQueue) resetStep(t plan.Trigger, undone []*state.Step) {
+	id := dueID{t.Leaf, t.Name()}
+	stands := func(caller int64) bool {
+		return !q.undone[caller] && !slices.ContainsFunc(undone, func(s *state.Step) bool { return s.ID == caller })
+	}
+	if slices.ContainsFunc(q.callers[id], stands) {
+		q.addDue(id, 0)
+	} else {
+		q.clearDue(id)
+	}
+}
+
 // clearRead clears the triggers of a turn that started its unit after all changes so far.
 func (q *triggerQueue) clearRead(t *port.Turn) {
 	for _, trigger := range q.plan.Triggers {

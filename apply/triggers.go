@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -11,8 +12,8 @@ import (
 	"golem/state"
 )
 
-// fireDue fires the due triggers of a leaf, and then makes its due checks.
-func (e *engine) fireDue(ctx context.Context, leaf string) error {
+// fireDue fires the due triggers of a leaf, and then makes its due checks. It adds the steps of triggers to done.
+func (e *engine) fireDue(ctx context.Context, leaf string, done *[]*state.Step) error {
 	if e.begun || !e.triggers.empty() {
 		if err := e.flush(ctx, leaf); err != nil {
 			return err
@@ -27,7 +28,8 @@ func (e *engine) fireDue(ctx context.Context, leaf string) error {
 		e.begun = true
 	}
 	for _, t := range fire {
-		if err := e.fire(ctx, t); err != nil {
+		steps, err := e.fire(ctx, t)
+		if *done = append(*done, steps...); err != nil {
 			return err
 		}
 	}
@@ -43,29 +45,58 @@ func (e *engine) flush(ctx context.Context, leaf string) error {
 	return e.retry(ctx, leaf, "", func() error { return reconcilers.Flush(ctx, e.w) })
 }
 
-// fire fires one trigger.
-func (e *engine) fire(ctx context.Context, t plan.Trigger) error {
+// fire fires one trigger. It returns the step that the trigger made, if it is one of a port.TriggerStepper. The caller
+// journals that step's end.
+func (e *engine) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step, err error) {
 	if ctx.Err() != nil {
-		return ctx.Err()
+		return nil, ctx.Err()
 	}
 	e.staleness.programRan()
 	defer e.writing()()
 	defer e.progress.begin(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
-	firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
 	did := false
-	err := e.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
-		did, err = firer.Fire(ctx, e.w, t.Glyph, t.Resource, t.Action)
-		return err
-	})
+	if stepper := stepperOf(t); stepper != nil {
+		steps, err = e.fireStep(ctx, stepper, t)
+		did = len(steps) > 0
+	} else {
+		firer := reconcilers.Reconcilers[t.Sort].(port.Firer)
+		err = e.retry(ctx, t.Leaf, t.Glyph.Key, func() (err error) {
+			did, err = firer.Fire(ctx, e.w, t.Glyph, t.Resource, t.Action)
+			return err
+		})
+	}
 	if err != nil {
-		return &stepError{t.Glyph.Key, err}
+		return nil, &stepError{t.Glyph.Key, err}
 	}
 	if did {
 		e.report.leaf(t.Leaf).fired[t.Glyph.Key]++
 		e.tell(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
 	}
 	e.triggers.fired(t)
+	return steps, nil
+}
+
+// stepperOf returns the reconciler that fires a trigger as a step; nil for any other trigger.
+func stepperOf(t plan.Trigger) port.TriggerStepper {
+	if stepper, ok := reconcilers.Reconcilers[t.Sort].(port.TriggerStepper); ok && stepper.FiresAsStep(t.Glyph) {
+		return stepper
+	}
 	return nil
+}
+
+// fireStep enacts the step of a trigger. It undoes one that fails at once.
+func (e *engine) fireStep(ctx context.Context, stepper port.TriggerStepper, t plan.Trigger) ([]*state.Step, error) {
+	turn, err := stepper.TriggerTurn(ctx, e.w, t.Glyph, t.Resource)
+	if err != nil || turn == nil {
+		return nil, err
+	}
+	steps, failure, err := e.runBatch(ctx, t.Leaf, []*port.Turn{turn})
+	if failure == nil || len(steps) == 0 {
+		return steps, cmp.Or(err, failure)
+	}
+	undoErrs := e.undo(context.WithoutCancel(ctx), t.Leaf, steps, 0, t.Glyph.Key)
+	e.restoreRecords(steps, undoErrs)
+	return nil, errors.Join(failure, e.do(func(tx *state.Tx) error { return journalUndone(tx, steps, undoErrs, failure) }))
 }
 
 // fireLate fires what steps of later leaves made due again, each leaf's triggers under its policy. A leaf
@@ -105,7 +136,11 @@ func (e *engine) fireLate(ctx context.Context) {
 		e.beginLeaf(leaf.Path, leaf.Policy)
 		var fired []plan.Trigger
 		for _, t := range own {
-			if err := e.fire(ctx, t); err != nil {
+			steps, err := e.fire(ctx, t)
+			if len(steps) > 0 {
+				err = e.do(func(tx *state.Tx) error { return journalDone(tx, steps) })
+			}
+			if err != nil {
 				e.failLate(leaf.Path, err)
 				if t.Leaf == plan.WaveLeaf {
 					e.triggers.clearDue(dueID{t.Leaf, t.Name()})
@@ -137,9 +172,17 @@ func (e *engine) failLate(leaf string, err error) {
 // had called for. What cannot be fired stays due.
 func (e *engine) refire(ctx context.Context, leaf string, steps []*state.Step) error {
 	err := e.flush(ctx, leaf)
+	for _, t := range e.plan.Triggers {
+		if t.Leaf == leaf && stepperOf(t) != nil {
+			e.triggers.resetStep(t, steps)
+		}
+	}
 	for _, t := range e.triggers.calledBy(steps, leaf, false) {
+		if stepperOf(t) != nil {
+			continue // its step is undone with the others
+		}
 		e.triggers.addDue(dueID{t.Leaf, t.Name()}, 0)
-		if failed := e.fire(ctx, t); failed != nil {
+		if _, failed := e.fire(ctx, t); failed != nil {
 			err = errors.Join(err, failed)
 			continue
 		}

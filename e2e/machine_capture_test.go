@@ -102,9 +102,7 @@ command "acme" {
 
 	// golem try does the same for a command that is in no scroll. One that fails changes nothing.
 	says(t, m.golem(1, "try", "--auto-approve", "--", "sh", "-c", "echo half >/etc/half; exit 3").stderr, "exit status 3")
-	refused := m.golem(1, "try", "--auto-approve", "--", "apt-get", "install", "--yes", "cron").stderr
-	says(t, refused, `apt "cron" {}`)
-	m.same("after a command that failed, and one for apt", found)
+	m.same("after a command that failed", found)
 	m.golem(0, "try", "--auto-approve", "--", "sh", "/root/install.sh")
 	m.golem(0, "destroy", "--auto-approve", "--name", "try-sh")
 	m.same("after destroy", found)

@@ -14,6 +14,8 @@ type Style struct {
 	Width int // columns; 0: no limit, as in a pipe
 	// Brief gives each glyph one line. Verbose leaves nothing out.
 	Brief, Verbose bool
+	// LongDiffs shows more of each diff, for the changes of a tried command.
+	LongDiffs bool
 }
 
 // A Printer writes text for people. Its colours are the sixteen that every terminal has, whatever its background.

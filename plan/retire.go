@@ -29,8 +29,11 @@ func (m *maker) retire() {
 		if kind == nil || kind.UndoesFirst == nil {
 			continue
 		}
+		undoesFirst := func(g *scrolls.Glyph) bool {
+			return kind.UndoesFirst(old, g) && (kind.Restores == nil || !kind.Restores(m.World, r.record.Resource, old, g))
+		}
 		for _, w := range r.wants {
-			if i := slices.IndexFunc(w.Set, func(g *scrolls.Glyph) bool { return kind.UndoesFirst(old, g) }); i >= 0 {
+			if i := slices.IndexFunc(w.Set, undoesFirst); i >= 0 {
 				changed = append(changed, version{w, old, kind.UndoesApart != nil && kind.UndoesApart(old, w.Set[i])})
 			}
 		}

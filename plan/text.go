@@ -141,8 +141,12 @@ func (out *Printer) diff(b *strings.Builder, c port.Change) {
 			hunks++
 		}
 	}
+	most := layout.MaxDiffLines
+	if out.style.LongDiffs {
+		most *= 10
+	}
 	for i, line := range lines {
-		if i == layout.MaxDiffLines && !out.style.Verbose {
+		if i == most && !out.style.Verbose {
 			fmt.Fprintf(b, "      %s\n", out.Faint("… "+Count(len(lines)-i, "more line; --verbose shows it", "more lines; --verbose shows them all")))
 			return
 		}
@@ -164,6 +168,14 @@ func (out *Printer) diff(b *strings.Builder, c port.Change) {
 		}
 		b.WriteByte('\n')
 	}
+}
+
+// Listing writes a sentence, and beneath it the changes of a command that has run.
+func (out *Printer) Listing(sentence, listing string) error {
+	var b strings.Builder
+	b.WriteString("\n" + out.width.Wrapped(Printable(sentence)) + "\n")
+	out.diff(&b, port.Change{Diff: listing})
+	return out.Printf("%s", b.String())
 }
 
 // byProducts names what golem made or brought beside its glyphs, and what becomes of it now.

@@ -32,6 +32,10 @@ type order struct {
 	As      *host.Credentials
 	// Terminal says that the command's streams are a terminal of its own.
 	Terminal bool
+	// Piped says that the command keeps its standard input beside that terminal.
+	Piped bool
+	// Systemd is what the stand-in for systemctl knows.
+	Systemd standInState
 }
 
 // A report is what the process inside says: first that the cage stands, then how the command ended.
@@ -44,6 +48,8 @@ type report struct {
 	InMemory bool `json:"in_memory,omitempty"`
 	// Closed are the file systems that the command could only read.
 	Closed []string `json:"closed,omitempty"`
+	// Bound are the bind mounts that show a part of another layer.
+	Bound []string `json:"bound,omitempty"`
 	// Ended are the processes that the command left running.
 	Ended []string `json:"ended,omitempty"`
 	// Units has what the command asked systemd for, a line for each.
@@ -55,10 +61,12 @@ type cage struct {
 	h       *host.Host
 	scratch string
 	reach   []string
+	systemd standInState
 	// first is called when the layers lie, and before the command starts. It sees the host as the command
 	// will.
 	first func(view *host.Host) error
 
+	said  tail      // of a command in a session
 	own   *terminal // joined to a person's; nil for none
 	ours  int       // our end of the socket to the process inside
 	done  chan struct{}
@@ -76,7 +84,8 @@ func (c *cage) Enter(cmd *exec.Cmd) (leave func(), err error) {
 		return nil, fmt.Errorf("make a socket: %w", err)
 	}
 	o := order{Root: c.h.Root, Scratch: c.scratch, Hidden: cmp.Or(c.h.Scratch, c.scratch), Reach: c.reach, Argv: cmd.Args, Env: cmd.Env, Dir: cmd.Dir, Terminal: c.h.Terminal != nil}
-	o.Argv[0] = cmd.Path
+	o.Argv[0], o.Piped, o.Systemd = cmd.Path, SessionOf(c.h).Input != nil, c.systemd
+	SessionOf(c.h).connect(cmd, &c.said)
 	if as := cmd.SysProcAttr.Credential; as != nil {
 		o.As = &host.Credentials{UID: int(as.Uid), GID: int(as.Gid)}
 		for _, group := range as.Groups {
@@ -136,9 +145,9 @@ func (c *cage) listen() error {
 		c.last = r
 		return err
 	}
-	c.last.Layers, c.last.Closed, c.last.InMemory = r.Layers, r.Closed, r.InMemory
+	c.last.Layers, c.last.Closed, c.last.Bound, c.last.InMemory = r.Layers, r.Closed, r.Bound, r.InMemory
 	if n := len(fds) - 1; c.h.Terminal != nil && n == 2*len(r.Layers) {
-		if c.own, err = attach(c.h.Terminal, fds[n]); err != nil {
+		if c.own, err = attach(c.h.Terminal, fds[n], &c.said); err != nil {
 			return err
 		}
 	}

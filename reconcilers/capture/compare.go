@@ -30,11 +30,13 @@ type comparison struct {
 	view, upper []*host.Dirs
 
 	// earlier has the paths of the version that the command replaces.
-	earlier map[string]*Path
+	earlier map[string]*changeset.Path
 	found   map[string]*Path
 	order   []string
 	// kept has files of the layers with several names that are as on the host, by what tells them apart.
 	kept map[inode]string
+	// shown has the number under which each file of the upper directories with several names was first seen.
+	shown map[inode]inode
 	// lost has directories of the layers without inode flags that they have on the host. What is new in them lacks
 	// the flags, too.
 	lost map[string]int
@@ -42,7 +44,8 @@ type comparison struct {
 
 func newComparison(ctx context.Context, h *host.Host, out *Outcome, opts Options) *comparison {
 	c := &comparison{ctx: ctx, h: h, opts: opts, out: out, dirs: h.NewDirs(), found: map[string]*Path{}, kept: map[inode]string{}, lost: map[string]int{}}
-	c.earlier = changeset.Index(opts.Replaces)
+	c.shown = map[inode]inode{}
+	c.earlier = changeset.Index(Set(opts.Replaces))
 	for i, view := range out.cage.views {
 		c.view, c.upper = append(c.view, view.NewDirs()), append(c.upper, out.cage.uppers[i].NewDirs())
 	}
@@ -59,7 +62,7 @@ func (c *comparison) close() {
 // all compares every layer.
 func (c *comparison) all() error {
 	for i, at := range c.out.cage.last.Layers {
-		if within(at, "/run") {
+		if host.Beneath(at, "/run") {
 			continue // it does not outlive a boot
 		}
 		if err := c.dir(i, "/", false, nil); err != nil {
@@ -123,6 +126,19 @@ func (c *comparison) path(i int, rel string, whole bool, in *tree) error {
 	before, after, in, err := c.sides(i, rel, at, in)
 	if err != nil {
 		return err
+	}
+	if after.Type == host.Special && c.isSocket(i, rel) { // what listened has ended
+		if after = host.Nothing(); before.Type == host.Special {
+			return nil
+		}
+		in.breakUp()
+	}
+	if isNamed(after) {
+		c.identify(i, rel, &after)
+	}
+	if before.Type == host.File && after.Type == host.File && after.Size > before.Size && changeset.Within(at, "/var/log") {
+		after = after.With(before) // its lines are nobody's change, but its owner and mode are
+		after.Mtime = before.Mtime
 	}
 	if c.earlier[at] != nil { // a file that the new version makes alike is left alone
 		alike := after
@@ -211,7 +227,7 @@ func (c *comparison) isOriginal(i int, rel string) bool {
 func (c *comparison) isElsewhere(at string) bool {
 	cage := c.out.cage
 	return slices.Contains(cage.last.Layers, at) || slices.Contains(cage.last.Closed, at) || host.IsKernels(at) ||
-		within(at, "/run") || path.Join(c.h.Root, at) == cage.scratch
+		slices.Contains(cage.last.Bound, at) || path.Join(c.h.Root, at) == cage.scratch
 }
 
 // isMoved says whether a directory of a layer does not lie over the host's one of its name: it was renamed, or made
@@ -240,7 +256,8 @@ func (c *comparison) add(i int, rel, at string, before, after host.Node, in *tre
 		in.breakUp()
 		return err
 	}
-	if before.Type != host.Absent && before.Type != host.Dir {
+	isLog := changeset.Within(at, "/var/log") && before.SameContent(after) // a daemon may have it open
+	if before.Type != host.Absent && before.Type != host.Dir && !isLog {
 		if err := c.moved(at); err != nil {
 			return err
 		}
@@ -308,9 +325,14 @@ func (c *comparison) finish() error {
 	for i, at := range c.order {
 		c.out.Paths[i] = *c.found[at]
 	}
+	if c.out.Packages != nil {
+		if err := errors.Join(markPackages(c.out.Paths, c.out.Versions, c.h, c.out.View()), c.findLogLines()); err != nil {
+			return err
+		}
+	}
 	c.out.Held = c.out.Paths
 	if len(c.opts.Replaces) > 0 {
-		c.out.Held = changeset.Compose(c.h, c.opts.Blobs, c.opts.Replaces, c.out.Paths)
+		c.out.Held = PathsOf(changeset.Compose(c.h, c.opts.Blobs, Set(c.opts.Replaces), Set(c.out.Paths)))
 	}
 	return nil
 }

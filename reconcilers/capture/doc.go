@@ -9,10 +9,14 @@
 //   - cage.go starts golem's own binary as the first process of a cage: mounts and processes of its own.
 //   - inside.go is what that process does. It puts a layer over each file system (mounts.go), lets go of
 //     what could reach past them (limits.go), runs the command, and ends what the command leaves running.
-//     systemctl.go stands in front of the command's systemctl.
+//   - standin.go puts golem's own systemctl (systemctl.go) in front of the real one. unitcalls.go turns its notes into one
+//     action for each unit.
 //   - compare.go lists what differs between the layers and the host. names.go finds the other names of
-//     files, and exempt.go says what is nobody's change.
+//     files, and exempt.go says what is nobody's change. packages.go finds the packages that changed.
 //   - trees.go moves new directories in place. Package changeset puts the other paths in place, and undoes them all.
+//
+// live.go is the other way to the same Outcome: the command runs on the real host, and package watch records it. session.go
+// connects either to the keyboard.
 //
 // # What always holds
 //

@@ -1,9 +1,8 @@
 package capture
 
 import (
-	"bufio"
 	"fmt"
-	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -11,51 +10,71 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkgdb"
 )
 
-// dpkgStatus is dpkg's list of packages, and autoMarks apt's list of those that nobody asked for.
-const (
-	dpkgStatus = "/var/lib/dpkg/status"
-	autoMarks  = "/var/lib/apt/extended_states"
-)
+// scraps are the locks, backups and caches that tools make anew whenever they run. They are nobody's change.
+var scraps = []string{
+	"/etc/.pwd.lock", "/etc/passwd-", "/etc/group-", "/etc/shadow-", "/etc/gshadow-", "/etc/subuid-", "/etc/subgid-",
+	"/var/cache/man", "/var/cache/apt/pkgcache.bin", "/var/cache/apt/srcpkgcache.bin", "/var/cache/apt/archives/lock", "/var/cache/apt/archives/partial",
+	"/var/lib/apt/lists/lock", "/var/lib/apt/lists/partial", "/var/lib/apt/lists/auxfiles", "/var/log/apt/eipp.log.xz",
+	dpkgdb.Dir + "/lock", dpkgdb.Dir + "/lock-frontend", dpkgdb.Dir + "/triggers/Lock", "/var/cache/debconf/tmp.ci",
+	"/run/systemd", "/run/user", "/run/log", "/run/credentials", "/run/sudo",
+}
 
-// toolBackups are what useradd and the like keep of the file before their last change.
-var toolBackups = []string{"/etc/passwd-", "/etc/group-", "/etc/shadow-", "/etc/gshadow-", "/etc/subuid-", "/etc/subgid-"}
+// isLibraryCache reports whether ldconfig makes a path.
+func isLibraryCache(at string) bool {
+	return changeset.Within(at, "/etc/ld.so.cache", "/var/cache/ldconfig")
+}
 
-// counts says whether a change is one of the command's. Caches that programs make anew are not, nor lines in the
-// host's logs. What cannot be put in place is an error.
+// isNobodys reports whether a change is no part of a command's set. packages says that the command ran dpkg.
+func isNobodys(at string, before, after host.Node, packages bool) bool {
+	switch {
+	case changeset.Within(at, scraps...), isLibraryCache(at), isAppendedLog(at, before, after):
+		return true
+	case changeset.Within(at, dpkgdb.Dir, "/var/cache/debconf") && strings.HasSuffix(at, "-old"):
+		return true
+	case packages && (changeset.Within(at, "/var/cache/apt") || changeset.Within(at, "/var/log/apt") || slices.Contains(packageLogs, at)):
+		return true
+	}
+	return changeset.Within(at, "/run") && (before.Type != host.Absent || after.Type != host.Dir) // only new directories are made
+}
+
+// isAppendedLog reports whether a command only wrote to one of the host's logs.
+func isAppendedLog(at string, before, after host.Node) bool {
+	after.Mtime = before.Mtime
+	return changeset.Within(at, "/var/log") && before.Type == host.File && after.Type == host.File && host.MetaDiffers(before, after) == "" &&
+		after.Size >= before.Size
+}
+
+// counts reports whether a change is one of the command's. One that cannot be put in place is an error.
 func (c *comparison) counts(i int, rel, at string, before, after host.Node) (bool, error) {
 	switch {
-	case at == "/etc/ld.so.cache" || within(at, "/var/cache/ldconfig"):
-		c.out.Libraries = true
+	case isNobodys(at, before, after, c.out.Packages != nil):
+		c.out.Libraries = c.out.Libraries || isLibraryCache(at)
+		if changeset.Within(at, "/run") && !changeset.Within(at, scraps...) && after.Type == host.File && after.Size > 0 {
+			c.out.Transient = append(c.out.Transient, at)
+		}
 		return false, nil
-	case within(at, "/var/cache/man"), at == "/etc/.pwd.lock", slices.Contains(toolBackups, at), within(at, "/var/log") && before.Type == host.File:
-		return false, nil
-	case slices.ContainsFunc(c.h.OwnFiles, func(own string) bool { return within(at, own) }):
+	case changeset.Within(at, c.h.OwnFiles...):
 		return false, &RefusedError{fmt.Sprintf("it changes %s, golem's own journal", host.Quoted(at))}
 	case c.opts.Counts != nil && !c.opts.Counts(at, before):
 		return false, nil
-	case len(c.opts.Only) > 0 && !slices.ContainsFunc(c.opts.Only, func(dir string) bool { return within(at, dir) }):
-		c.out.Outside++
+	case len(c.opts.Only) > 0 && !changeset.Within(at, c.opts.Only...):
+		if !changeset.Within(at, "/run") {
+			c.out.Outside++
+		}
 		return false, nil
-	case after.Type == host.Special && c.isSocket(i, rel):
-		return false, nil // what listened has ended
 	case after.Type == host.Special || before.Type == host.Special:
 		return false, &RefusedError{fmt.Sprintf("it changes %s, a device, a socket or a pipe", host.Quoted(at))}
 	case host.CheckFlags(at, after) != nil:
 		return false, &RefusedError{fmt.Sprintf("it makes %s immutable or append-only (chattr), which golem could not undo", host.Quoted(at))}
 	case before.Mount:
 		return false, &RefusedError{fmt.Sprintf("it changes %s, on which something is mounted", host.Quoted(at))}
-	case at == dpkgStatus:
-		c.out.Packages = append([]string{}, c.installed(i, rel)...)
-		if !c.opts.Packages {
-			return false, &PackagesError{c.out.Packages}
-		}
 	}
 	if err := host.CheckFlags(at, before); err != nil {
 		return false, err
 	}
-	c.out.accounts = c.out.accounts || changeset.IsAccounts(at)
 	return true, nil
 }
 
@@ -67,44 +86,9 @@ func (e *RefusedError) Error() string { return e.Why + "; nothing was changed" }
 // Retryable says that another try would do the same.
 func (*RefusedError) Retryable() bool { return false }
 
-// isSocket says whether a path of a layer is a socket.
+// isSocket reports whether a path of a layer is a socket.
 func (c *comparison) isSocket(i int, rel string) bool {
-	dir, name := host.Split(rel)
-	fd, err := c.view[i].Fd(dir)
+	fd, err := c.view[i].Fd(path.Dir(rel))
 	var st unix.Stat_t
-	return err == nil && unix.Fstatat(fd, name, &st, unix.AT_SYMLINK_NOFOLLOW) == nil && st.Mode&unix.S_IFMT == unix.S_IFSOCK
-}
-
-// installed lists the packages that the command installed by name.
-func (c *comparison) installed(i int, rel string) []string {
-	view := c.out.cage.views[i]
-	was, is := stanzas(c.h, dpkgStatus), stanzas(view, rel)
-	auto := stanzas(view, strings.TrimSuffix(rel, dpkgStatus)+autoMarks)
-	maps.DeleteFunc(is, func(name, text string) bool {
-		const there = "Status: install ok installed\n"
-		return !strings.Contains(text, there) || strings.Contains(was[name], there) || strings.Contains(auto[name], "Auto-Installed: 1\n")
-	})
-	return slices.Sorted(maps.Keys(is))
-}
-
-// stanzas reads a file of paragraphs, by the package that each is about. What cannot be read has none.
-func stanzas(h *host.Host, file string) map[string]string {
-	all := map[string]string{}
-	f, err := h.OpenAt(file)
-	if err != nil {
-		return all
-	}
-	defer f.Close()
-	name := ""
-	lines := bufio.NewScanner(f)
-	for lines.Buffer(nil, 1<<20); lines.Scan(); {
-		line := lines.Text()
-		if own, ok := strings.CutPrefix(line, "Package: "); ok {
-			name = own
-		}
-		if strings.HasPrefix(line, "Status: ") || strings.HasPrefix(line, "Auto-Installed: ") {
-			all[name] += line + "\n"
-		}
-	}
-	return all
+	return err == nil && unix.Fstatat(fd, path.Base(rel), &st, unix.AT_SYMLINK_NOFOLLOW) == nil && st.Mode&unix.S_IFMT == unix.S_IFSOCK
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,12 +33,17 @@ func Inside(args []string) (code int, did bool) {
 	if args[0] == insideName && os.Getpid() == 1 {
 		return runInside(), true
 	}
-	if filepath.Base(args[0]) == "systemctl" {
-		if _, err := os.Lstat(realSystemctl); err == nil {
-			return systemctl(args[1:]), true
-		}
+	name := filepath.Base(args[0])
+	if name != "systemctl" && !slices.Contains(shutdownNames, name) {
+		return 0, false
 	}
-	return 0, false
+	if _, err := os.Lstat(unitNotes); err != nil {
+		return 0, false
+	}
+	if name != "systemctl" {
+		return noted(name), true
+	}
+	return systemctl(args[1:]), true
 }
 
 // runInside makes the cage and runs the command in it. Its exit code is the command's.
@@ -97,13 +103,19 @@ func awaitEnd() {
 
 // obey runs the command, and then ends what it left running. tty is its terminal; nil for none.
 func obey(o order, tty *os.File) (report, int) {
-	if err := limit(); err != nil {
+	if err := errors.Join(limit(), serveLog()); err != nil {
 		return report{Err: err.Error()}, 1
 	}
-	cmd := &exec.Cmd{Path: o.Argv[0], Args: o.Argv, Env: append(o.Env, "SYSTEMD_OFFLINE=1"), Dir: o.Dir, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: tty != nil}
+	env, unlink := linkStandIn(o.Env)
+	cmd := &exec.Cmd{Path: o.Argv[0], Args: o.Argv, Env: env, Dir: o.Dir, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
+	if _, err := os.Lstat(standIn); err == nil && filepath.Base(cmd.Path) == "systemctl" {
+		cmd.Path = standIn
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: tty != nil, Ctty: 1}
 	if tty != nil {
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
+		if cmd.Stdout, cmd.Stderr = tty, tty; !o.Piped {
+			cmd.Stdin = tty
+		}
 	}
 	if o.As != nil {
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(o.As.UID), Gid: uint32(o.As.GID)}
@@ -111,7 +123,7 @@ func obey(o order, tty *os.File) (report, int) {
 			cmd.SysProcAttr.Credential.Groups = append(cmd.SysProcAttr.Credential.Groups, uint32(group))
 		}
 	}
-	err := cmd.Run()
+	code := await(cmd)
 	if tty != nil {
 		_ = tty.Close() // what shows the output waits for its end
 	}
@@ -122,19 +134,54 @@ func obey(o order, tty *os.File) (report, int) {
 			break
 		}
 	}
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return said, 0
-	case !errors.As(err, &exit):
+	if err := unlink(); err != nil {
+		said.Err = err.Error()
+	}
+	return said, code
+}
+
+// await runs a command and returns its exit code. As the first process of the cage, it reaps orphans meanwhile.
+func await(cmd *exec.Cmd) int {
+	const cannotRun, signaled = 127, 128 // as a shell has them
+	if err := cmd.Start(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		return said, 127
+		return cannotRun
 	}
-	if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-		fmt.Fprintf(os.Stderr, "ended by a signal: %s\n", status.Signal())
-		return said, 128 + int(status.Signal())
+	for {
+		var status unix.WaitStatus
+		pid, err := unix.Wait4(-1, &status, 0, nil)
+		switch {
+		case errors.Is(err, unix.EINTR), err == nil && pid != cmd.Process.Pid:
+		case err != nil:
+			fmt.Fprintln(os.Stderr, err)
+			return cannotRun
+		case status.Signaled():
+			fmt.Fprintf(os.Stderr, "ended by a signal: %s\n", status.Signal())
+			return signaled + int(status.Signal())
+		default:
+			return status.ExitStatus()
+		}
 	}
-	return said, exit.ExitCode()
+}
+
+// serveLog takes the lines that the command writes to the system log, and drops them.
+func serveLog() error {
+	const at = "/dev/log"
+	if !isDir("/dev") {
+		return nil
+	}
+	socket, err := net.ListenPacket("unixgram", at)
+	if err != nil {
+		return fmt.Errorf("make %s: %w", at, err)
+	}
+	go func() {
+		for line := make([]byte, 4096); ; {
+			if _, _, err := socket.ReadFrom(line); err != nil {
+				return
+			}
+		}
+	}()
+	return os.Chmod(at, 0o666)
 }
 
 // running lists what runs beside this process, by name.

@@ -21,6 +21,7 @@ import (
 
 	"golem/e2e/steady"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 	"golem/reconcilers/suite"
 	"golem/reconcilers/swap"
@@ -32,6 +33,9 @@ const scriptWord = "play"
 
 func TestMain(m *testing.M) {
 	if code, did := Inside(os.Args); did {
+		os.Exit(code)
+	}
+	if code, did := watch.Inside(os.Args); did {
 		os.Exit(code)
 	}
 	if len(os.Args) == 4 && os.Args[1] == scriptWord {
@@ -366,4 +370,47 @@ func TestPuttingInPlaceCanEndAnywhereAndIsUndone(t *testing.T) {
 	if now := b.print(t); now != after {
 		t.Fatalf("put in place again, it is\n%s\nand was\n%s", now, after)
 	}
+}
+
+// TestLawLiveAndTheCopyFindTheSameChanges runs each script both ways, and undoes the live run.
+func TestLawLiveAndTheCopyFindTheSameChanges(t *testing.T) {
+	b := newBench(t)
+	b.h.Running = filepath.Join(t.TempDir(), "running")
+	must(t, CanWatch(b.h))
+	spell := func(paths []Path) []string {
+		var all []string
+		for _, p := range paths {
+			all = append(all, fmt.Sprintf("%q %s → %s\n", p.Path, p.Before.Print(), p.After.Print()))
+		}
+		return all
+	}
+	rapid.Check(t, func(rt *rapid.T) {
+		// Live, a file that was there is known by the name that was written to, and not by its other names.
+		found := slices.DeleteFunc(drawOps(rt, "found", 15), func(o op) bool { return o.Do == "link" })
+		script, ctx := drawOps(rt, "script", 15), context.Background()
+		b.clear(t)
+		play(b.h.Root, string(host.Encode(found)))
+		before := b.print(t)
+		copied := b.capture(t, script, Options{})
+		want := spell(copied.Paths)
+		must(t, copied.Close())
+
+		baseline, err := TakeBaseline(ctx, b.h)
+		must(t, err)
+		log := watch.LogFile(b.h, "law")
+		_, _, err = RunLive(ctx, b.h, b.command(b.h.Root+"/play", scriptWord, b.h.Root, string(host.Encode(script))), log)
+		must(t, err)
+		live, err := ReadLive(ctx, b.h, log, baseline)
+		must(t, err)
+		if got := spell(live.Paths); !slices.Equal(got, want) {
+			rt.Fatalf("live, it changed\n%s\nand in the copy\n%s", got, want)
+		}
+		for i := range live.Paths {
+			live.Paths[i].Packed = live.Paths[i].Before.Src != nil // the log has the original
+		}
+		must(t, errors.Join(b.undo(live.Paths), RemoveLog(log)))
+		if now := b.print(t); now != before {
+			rt.Fatalf("undone, it is\n%s\nand was\n%s", now, before)
+		}
+	})
 }

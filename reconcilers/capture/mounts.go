@@ -28,10 +28,12 @@ var kernels = []string{
 
 // A mounted is one of the host's mounts.
 type mounted struct {
-	at       string // below the order's root
-	kind     string
-	writable bool
-	flags    uintptr // that its layer has, too
+	at   string // below the order's root
+	kind string
+	// device and root say which directory of which file system it shows.
+	device, root string
+	writable     bool
+	flags        uintptr // that its layer has, too
 }
 
 // A mounter lays the layers.
@@ -67,6 +69,8 @@ func (m *mounter) layAll() error {
 		switch {
 		case one.at == "/" || one.kind == "autofs" || within(one.at, "/proc") || within(one.at, "/dev") || within(filepath.Join(m.Root, one.at), m.Hidden):
 			continue
+		case one.writable && m.bindLayer(one, mounts):
+			continue
 		case one.writable && slices.Contains(layered, one.kind) && !within(one.at, "/sys") && len(m.report.Layers) < maxLayers && isDir(m.Root+one.at):
 			if err := m.lay(one); err == nil {
 				continue
@@ -85,6 +89,24 @@ func (m *mounter) layAll() error {
 		}
 	}
 	return errors.Join(m.mountProc(), m.mountDev())
+}
+
+// bindLayer shows a bind mount as the part of the layer that its source has, so that both show the same files. It reports
+// false if the source has no layer.
+func (m *mounter) bindLayer(one mounted, all []mounted) bool {
+	for _, source := range all {
+		if source.device != one.device || !within(one.root, source.root) || !slices.Contains(m.report.Layers, source.at) {
+			continue
+		}
+		from := filepath.Join(source.at, strings.TrimPrefix(one.root, source.root))
+		var here, there unix.Stat_t
+		same := unix.Lstat(m.Root+from, &there) == nil && unix.Lstat(m.Root+one.at, &here) == nil && here.Ino == there.Ino && here.Dev == there.Dev
+		if same && from != one.at && isDir(m.Root+from) && unix.Mount(m.all+from, m.all+one.at, "", unix.MS_BIND, "") == nil {
+			m.report.Bound = append(m.report.Bound, one.at)
+			return true
+		}
+	}
+	return false
 }
 
 // within says whether a path is a directory, or lies in it.
@@ -253,9 +275,9 @@ func (m *mounter) mountDev() error {
 		errs = append(errs, os.Symlink(target, filepath.Join(at, name)))
 	}
 	shm, pts := filepath.Join(at, "shm"), filepath.Join(at, "pts")
-	errs = append(errs, os.Mkdir(shm, 0o755), os.Chmod(shm, 0o1777), os.Mkdir(pts, 0o755),
+	errs = append(errs, os.Mkdir(shm, 0o755), os.Chmod(shm, 0o777|os.ModeSticky), os.Mkdir(pts, 0o755),
 		unix.Mount("devpts", pts, "devpts", unix.MS_NOSUID|unix.MS_NOEXEC, "newinstance,ptmxmode=0666,mode=0620,gid=5"),
-		m.placeSystemctl())
+		m.placeStandIn())
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("make /dev: %w", err)
 	}
@@ -286,7 +308,7 @@ var mountFlags = map[string]uintptr{"nosuid": unix.MS_NOSUID, "nodev": unix.MS_N
 
 // mountBelow returns a mount as seen from a root; false if it is not below the root.
 func mountBelow(m mountinfo.Mount, root string) (mounted, bool) {
-	one := mounted{at: m.At, kind: m.Type, writable: m.Writable()}
+	one := mounted{at: m.At, kind: m.Type, device: m.Device, root: m.Root, writable: m.Writable()}
 	if root != "/" {
 		if !host.Beneath(m.At, root) {
 			return mounted{}, false

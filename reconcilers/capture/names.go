@@ -50,6 +50,20 @@ func (c *comparison) names() error {
 // isNamed says whether something has several names. A link may have them, too.
 func isNamed(n host.Node) bool { return (n.Type == host.File || n.Type == host.Link) && n.Links > 1 }
 
+// identify gives all names of a file the same number. An overlay without an index, as on another overlay, shows a new name
+// of an old file under a number of its own.
+func (c *comparison) identify(i int, rel string, n *host.Node) {
+	var st unix.Stat_t
+	if unix.Lstat(path.Join(c.out.cage.uppers[i].Root, rel), &st) != nil {
+		return // it is only in the lower directory
+	}
+	upper := inode{uint64(st.Dev), st.Ino}
+	if _, seen := c.shown[upper]; !seen {
+		c.shown[upper] = inodeOf(*n)
+	}
+	n.Dev, n.Ino = c.shown[upper].dev, c.shown[upper].ino
+}
+
 // keepTogether sees to it that two names of one file are put in place in the same way.
 func (c *comparison) keepTogether(p, first *Path) {
 	if first != nil && stagedAt(first).in == stagedAt(p).in {

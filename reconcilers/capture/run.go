@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -37,45 +38,65 @@ type Options struct {
 	Replaces []Path
 	Blobs    host.Blobs
 	// TakeOff, where set, is the part of Replaces that the command does not see: an empty one leaves it all.
-	TakeOff *Return
+	TakeOff *changeset.Return
+	// Stopped are units of the earlier version that run on the host, and that the command finds stopped.
+	Stopped []string
 	// Counts, where set, reports whether the change of a path is put in place. before is the path on the host.
 	Counts func(at string, before host.Node) bool
-	// Packages says that a command may install packages: it is only looked at.
+	// Packages says that the command may change packages.
 	Packages bool
 }
 
-// An Outcome is what a command did over the layers. The host is as before. Close it.
+// An Outcome is what a command did over the layers. The host is as before. Close it. Plan files have it as JSON.
 type Outcome struct {
 	// Paths lead from the host as it is to what the command made of it. A directory stands before what is in it.
-	Paths []Path
+	Paths []Path `json:"Paths"`
 	// Held is what there is to undo: Paths, or where the command replaces an earlier version, all that differs from
 	// the host without either.
-	Held []Path
+	Held []Path `json:"Held"`
 	// Rewritten are the files that the command wrote again just as they were.
-	Rewritten []Path `json:",omitempty"`
-	// Closed are the file systems that the command could only read, Ended the processes that it left running, and
-	// Units what it asked systemd for.
-	Closed, Ended, Units []string
+	Rewritten []Path `json:"Rewritten,omitempty"`
+	// Closed are the file systems that the command could only read.
+	Closed []string `json:"Closed"`
+	// Ended are the processes that it left running.
+	Ended []string `json:"Ended"`
+	// Units are its calls to systemd, and Actions their net effect. Dropped are the calls that golem never carries out.
+	Units   []string     `json:"Units"`
+	Actions []UnitAction `json:"Actions,omitempty"`
+	Dropped []string     `json:"Dropped,omitempty"`
+	// Transient are the files that it wrote in /run. They are not put in place.
+	Transient []string `json:"Transient,omitempty"`
 	// Outside is how many changes lie outside the directories that count.
-	Outside int
+	Outside int `json:"Outside"`
 	// Libraries says that the cache of libraries has to be made anew.
-	Libraries bool
-	// Packages are the packages that the command installed; nil if it left dpkg's database alone.
-	Packages []string
+	Libraries bool `json:"Libraries"`
+	// Packages are the packages that the command installed by name; nil if it left dpkg's database alone.
+	Packages []string `json:"Packages"`
+	// Versions are all packages that it installed, upgraded or removed, and Logged its lines in their logs.
+	Versions []PackageChange `json:"Versions,omitempty"`
+	Logged   []LogLines      `json:"Logged,omitempty"`
+	// Failed says how a command failed whose changes a person may keep all the same; "" if it succeeded.
+	Failed string `json:"Failed,omitempty"`
+	// Gaps say which changes of a live command could not be recorded.
+	Gaps []string `json:"Gaps,omitempty"`
 
-	cage     *cage
-	scratch  string
-	accounts bool // users or groups changed
-	unlock   func()
+	cage    *cage
+	scratch string
+	held    bool
+	unlocks []func()
 }
 
 // Run runs a command over layers of the host, and lists what it changed. A command that failed changed nothing.
 func Run(ctx context.Context, h *host.Host, c host.Command, o Options) (*Outcome, host.Output, error) {
+	units, err := askUnits(ctx, h)
+	if err != nil {
+		return nil, host.Output{}, err
+	}
 	scratch, err := h.ScratchDir("layers")
 	if err != nil {
 		return nil, host.Output{}, err
 	}
-	in := &cage{h: h, scratch: scratch, reach: o.Reach}
+	in := &cage{h: h, scratch: scratch, reach: o.Reach, systemd: standInState{units, o.Stopped}}
 	out := &Outcome{cage: in, scratch: scratch}
 	h.AtClose = append(h.AtClose, out.Close)
 	if len(o.Replaces) > 0 {
@@ -84,8 +105,18 @@ func Run(ctx context.Context, h *host.Host, c host.Command, o Options) (*Outcome
 	c.Cage = in
 	c.Changes = false // the host stays as it is: an interrupt ends the command
 	said, err := h.Do(ctx, c)
-	if err = in.explain(err); errors.As(err, new(*host.CommandError)) {
-		err = &FailedError{Err: err, Full: in.full()}
+	out.Actions = units.netEffect(in.last.Units, o.Stopped)
+	err = in.explain(err)
+	if failed, ok := errors.AsType[*host.CommandError](err); ok {
+		if SessionOf(h).Output != nil {
+			withExitStatus(failed, in.said.String())
+		}
+		starts := slices.ContainsFunc(out.Actions, func(a UnitAction) bool { return a.Do == "start" || a.Do == "restart" })
+		over := &FailedError{Err: err, Full: in.full(), said: in.said.String(), started: starts}
+		if err = over; SessionOf(h).Asks && failed.Code > 0 && over.Full == "" && out.compare(ctx, h, o) == nil && len(out.Paths) > 0 {
+			out.Failed = strings.TrimSuffix(failed.Err.Error()+"; "+over.Hint(), "; ")
+			return out, said, nil
+		}
 	}
 	if err == nil {
 		err = out.compare(ctx, h, o)
@@ -94,46 +125,6 @@ func Run(ctx context.Context, h *host.Host, c host.Command, o Options) (*Outcome
 		return nil, said, errors.Join(err, out.Close())
 	}
 	return out, said, nil
-}
-
-// A FailedError says that a command failed over its layers, and so changed nothing.
-type FailedError struct {
-	Err error
-	// Full is where no room was left for what it wrote; "" if there was room.
-	Full string
-}
-
-func (e *FailedError) Error() string { return e.Err.Error() + "; nothing was changed" }
-
-func (e *FailedError) Unwrap() error { return e.Err }
-
-// Hint says what the command missed on its copy of the host, as far as its message tells.
-func (e *FailedError) Hint() string {
-	text := strings.ToLower(e.Err.Error())
-	switch {
-	case e.Full != "":
-		return "the copy of the host that it ran on is full; make room in " + e.Full
-	case strings.Contains(text, "not permitted"), strings.Contains(text, "superuser"), strings.Contains(text, "permission denied"):
-		return "a captured command cannot mount or unmount, load modules or set the clock"
-	case strings.Contains(text, "/dev/tty"), strings.Contains(text, "not a tty"), strings.Contains(text, "not a terminal"):
-		return "it asks somebody: find its option for no questions, or run it once with golem try, at a terminal"
-	}
-	return ""
-}
-
-// full returns where the upper layers lie, if no room is left there.
-func (c *cage) full() string {
-	for _, upper := range c.uppers {
-		var st unix.Statfs_t
-		if unix.Fstatfs(upper.Rootfd, &st) != nil || st.Bavail*uint64(st.Bsize) > 1<<20 {
-			continue
-		}
-		if c.last.InMemory {
-			return "memory"
-		}
-		return host.Quoted(filepath.Dir(c.scratch))
-	}
-	return ""
 }
 
 // explain returns why a run failed: the cage's own reason first.
@@ -157,10 +148,10 @@ func (c *cage) explain(err error) error {
 
 // Close lets go of the layers, and of all that was not put in place.
 func (o *Outcome) Close() error {
-	if o.unlock != nil {
-		o.unlock()
-		o.unlock = nil
+	for _, unlock := range o.unlocks {
+		unlock()
 	}
+	o.unlocks = nil
 	if o.scratch == "" {
 		return nil
 	}
@@ -172,25 +163,35 @@ func (o *Outcome) Close() error {
 // compare lists what the command changed.
 func (o *Outcome) compare(ctx context.Context, h *host.Host, opts Options) error {
 	last := o.cage.last
-	o.Closed, o.Ended, o.Units = last.Closed, last.Ended, last.Units
+	o.Closed, o.Ended, o.Units, o.Dropped = last.Closed, last.Ended, last.Units, droppedCalls(last.Units)
 	c := newComparison(ctx, h, o, opts)
 	defer c.close()
+	if err := c.findPackages(); err != nil {
+		return err
+	}
 	if err := c.all(); err != nil {
 		return err
 	}
 	return c.finish()
 }
 
-// Hold makes sure that the host is still as the command saw it. Until Close, no tool changes users or groups that the
-// command changed.
+// Hold makes sure that the host is still as the command saw it. Until Close, no tool changes users, groups or
+// packages that the command changed.
 func (o *Outcome) Hold(ctx context.Context, h *host.Host) error {
-	if o.accounts && o.unlock == nil {
+	if o.held {
+		return o.Stands(h)
+	}
+	if err := o.holdPackages(ctx, h); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(o.Paths, func(p Path) bool { return changeset.IsAccounts(string(p.Path)) }) {
 		unlock, err := passwd.Lock(ctx, h)
 		if err != nil {
 			return err
 		}
-		o.unlock = unlock
+		o.unlocks = append(o.unlocks, unlock)
 	}
+	o.held = true
 	return o.Stands(h)
 }
 
@@ -263,7 +264,9 @@ func (o *Outcome) Unpack(dir string) {
 func takeOff(ctx context.Context, h, view *host.Host, o Options) (err error) {
 	r := o.TakeOff
 	if r == nil {
-		r, err = Back(h, o.Blobs, o.Replaces)
+		w := port.NewWorld(h, o.Blobs)
+		defer w.Close()
+		r, err = changeset.Plan(w, Set(o.Replaces), changeset.Rules{})
 	}
 	if err == nil {
 		w := port.NewWorld(view, o.Blobs)
@@ -275,27 +278,4 @@ func takeOff(ctx context.Context, h, view *host.Host, o Options) (err error) {
 		return fmt.Errorf("take off the version before: %w", err)
 	}
 	return nil
-}
-
-// A PackagesError says that a command installed packages, which belong to the host's package manager.
-type PackagesError struct{ Names []string }
-
-func (e *PackagesError) Error() string {
-	return "it changes the packages of this host; nothing was changed"
-}
-
-// Retryable says that another try would do the same.
-func (*PackagesError) Retryable() bool { return false }
-
-// Hint is the scroll that installs them.
-func (e *PackagesError) Hint() string {
-	if len(e.Names) == 0 {
-		return "declare packages with apt blocks"
-	}
-	var b strings.Builder
-	b.WriteString("declare the packages:")
-	for _, name := range e.Names {
-		fmt.Fprintf(&b, " apt %q {}", name)
-	}
-	return b.String()
 }

@@ -1,112 +1,245 @@
 package capture
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 )
 
-// In the cage, systemd does not answer. A systemctl of golem's own stands in front of the real one: it notes what
-// units the command wants started, and passes on what only changes files, like enabling a unit.
-const (
-	realSystemctl = "/dev/golem-systemctl"
-	unitNotes     = "/dev/golem-units"
-)
+// A call is one command line of systemctl.
+type call struct {
+	verb  string
+	names []string
+	// options has the values of each option, by its long name.
+	options map[string][]string
+	args    []string // all but --now
+}
 
-// placeSystemctl puts golem's systemctl in front of the host's.
-func (m *mounter) placeSystemctl() error {
-	for _, dir := range []string{"/usr/bin", "/bin"} {
-		at := m.all + filepath.Join(dir, "systemctl")
-		var st unix.Stat_t
-		if unix.Lstat(at, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
-			continue
+// valued maps the options of systemctl that take a value to their long names.
+var valued = map[string]string{
+	"-p": "--property", "-P": "-P", "-t": "--type", "-n": "--lines", "-o": "--output", "-s": "--signal", "-H": "--host", "-M": "--machine",
+	"--property": "--property", "--type": "--type", "--state": "--state", "--lines": "--lines", "--output": "--output", "--signal": "--signal",
+	"--root": "--root", "--job-mode": "--job-mode", "--preset-mode": "--preset-mode", "--kill-whom": "--kill-whom", "--kill-who": "--kill-who",
+}
+
+func parseCall(args []string) call {
+	c := call{options: map[string][]string{}, args: slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "--now" })}
+	var words []string
+	for i := 0; i < len(args); i++ {
+		name, value, joined := strings.Cut(args[i], "=")
+		if !strings.HasPrefix(name, "--") && len(args[i]) > 2 && valued[args[i][:2]] != "" {
+			name, value, joined = args[i][:2], args[i][2:], true
 		}
-		if err := os.WriteFile(m.all+realSystemctl, nil, 0o755); err != nil {
-			return err
+		switch {
+		case args[i] == "--":
+			words, i = append(words, args[i+1:]...), len(args)
+		case !strings.HasPrefix(args[i], "-"):
+			words = append(words, args[i])
+		case valued[name] != "" && !joined && i+1 < len(args):
+			i++
+			c.options[valued[name]] = append(c.options[valued[name]], strings.Split(args[i], ",")...)
+		default:
+			name = cmp.Or(valued[name], name)
+			c.options[name] = append(c.options[name], strings.Split(value, ",")...)
 		}
-		if err := os.WriteFile(m.all+unitNotes, nil, 0o600); err != nil {
-			return err
-		}
-		if err := unix.Mount(at, m.all+realSystemctl, "", unix.MS_BIND, ""); err != nil {
-			return err
-		}
-		self, err := os.Readlink("/proc/self/exe") // itself it is of the mounts that golem was started from
-		if err != nil {
-			return err
-		}
-		return unix.Mount(self, at, "", unix.MS_BIND, "")
 	}
-	return nil
+	if len(words) > 0 {
+		c.verb, c.names = words[0], words[1:]
+	}
+	return c
 }
 
-// asked are the verbs that are noted: they need a systemd that runs.
-var asked = []string{
-	"start", "stop", "restart", "reload", "try-restart", "condrestart", "reload-or-restart", "try-reload-or-restart", "force-reload",
-	"daemon-reload", "daemon-reexec", "kill", "reset-failed", "isolate", "reboot", "poweroff", "halt", "set-property",
+func (c call) has(options ...string) bool {
+	return slices.ContainsFunc(options, func(name string) bool { return c.options[name] != nil })
 }
+
+// say prints an answer, unless the call is quiet.
+func (c call) say(text string) {
+	if !c.has("-q", "--quiet") {
+		fmt.Fprintln(os.Stdout, text)
+	}
+}
+
+// A manager answers calls as the host's systemd would after the calls so far.
+type manager struct {
+	standInState
+	fates map[string]*unitFate
+}
+
+// A standInState is what the stand-in knows of the host.
+type standInState struct {
+	hostUnits
+	// Stopped are units that run on the host, and that the command finds stopped: it replaces their version.
+	Stopped []string
+}
+
+// The exit codes of systemctl.
+const (
+	exitFailed    = 1
+	exitInactive  = 3
+	exitNoUnit    = 4
+	exitNotLoaded = 5
+)
+
+// neverDone are the verbs that golem notes, and does not carry out.
+var neverDone = []string{"kill", "isolate", "reboot", "soft-reboot", "kexec", "poweroff", "halt", "suspend", "hibernate", "rescue", "emergency", "set-property"}
 
 // systemctl is golem's systemctl. Its result is the exit code.
 func systemctl(args []string) int {
-	words, rest, now := []string{}, []string{}, false
-	for _, arg := range args {
-		switch {
-		case arg == "--now":
-			now = true
-			continue
-		case !strings.HasPrefix(arg, "-"):
-			words = append(words, arg)
-		}
-		rest = append(rest, arg)
+	c, m := parseCall(args), manager{}
+	data, err := os.ReadFile(unitState)
+	if err == nil {
+		err = json.Unmarshal(data, &m.standInState)
 	}
-	if len(words) > 0 && slices.Contains(asked, words[0]) {
-		note(words)
-		return 0
+	if err != nil {
+		return failed(exitFailed, "Failed to read the state of systemd: %v", err)
 	}
-	if now && len(words) > 1 {
-		does := map[string]string{"enable": "start", "reenable": "start", "unmask": "start", "disable": "stop", "mask": "stop"}[words[0]]
-		note(append([]string{does}, words[1:]...))
+	m.fates = m.replay(unitCalls(), m.Stopped)
+	if c.has("--user", "--global", "--root", "--host", "--machine", "--version", "--help") || m.System == "" {
+		return passOn(c.args)
 	}
-	if len(words) > 0 && (words[0] == "is-active" || words[0] == "is-failed") {
-		fmt.Fprintln(os.Stdout, "inactive")
-		return 3
+	switch {
+	case slices.Contains(unitVerbs, c.verb):
+		return m.change(c.verb, c.names)
+	case slices.Contains(neverDone, c.verb):
+		return noted(append([]string{c.verb}, c.names...)...)
 	}
-	cmd := exec.Command(realSystemctl, rest...)
-	cmd.Args[0] = "systemctl"
+	if answer := m.answers()[c.verb]; answer != nil {
+		return answer(c)
+	}
+	code := passOn(c.args)
+	if verb := map[string]string{"enable": "start", "reenable": "try-restart", "disable": "stop", "mask": "stop"}[c.verb]; code == 0 && verb != "" && c.has("--now") {
+		return m.change(verb, c.names)
+	}
+	return code
+}
+
+func failed(code int, format string, args ...any) int {
+	fmt.Fprintf(os.Stderr, format+"\n", args...)
+	return code
+}
+
+func noted(words ...string) int {
+	if err := note(words...); err != nil {
+		return failed(exitFailed, "Failed to %s: %v", strings.Join(words, " "), err)
+	}
+	return 0
+}
+
+// realCommand is the host's own systemctl, working on files alone.
+func realCommand(args ...string) *exec.Cmd {
+	cmd := exec.Command(realSystemctl(""), args...)
+	cmd.Args[0], cmd.Env = "systemctl", append(os.Environ(), "SYSTEMD_OFFLINE=1")
+	return cmd
+}
+
+func passOn(args []string) int {
+	cmd := realCommand(args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	if err := cmd.Run(); cmd.ProcessState == nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+		return failed(exitFailed, "%v", err)
 	}
 	return cmd.ProcessState.ExitCode()
 }
 
-// note writes down what the command wants of systemd. Nobody can do more about an error than the command that does
-// not hear of it.
-func note(words []string) {
-	f, err := os.OpenFile(unitNotes, os.O_WRONLY|os.O_APPEND, 0)
-	if err != nil {
-		return
-	}
-	defer f.Close()
-	_, _ = fmt.Fprintln(f, strings.Join(words, " "))
-}
-
-// unitCalls returns what was noted.
-func unitCalls() []string {
-	data, err := os.ReadFile(unitNotes)
-	if err != nil {
-		return nil
-	}
-	var calls []string
-	for line := range strings.Lines(string(data)) {
-		if line = strings.TrimSpace(line); line != "" && !slices.Contains(calls, line) {
-			calls = append(calls, line)
+// ids returns the units that some names and patterns stand for.
+func (m manager) ids(names []string) []string {
+	var all []string
+	for _, name := range names {
+		if !strings.ContainsAny(name, "*?[") {
+			all = append(all, m.idOf(path.Base(name))) // a unit is enabled by the path of its file, too
+			continue
+		}
+		for _, id := range m.loaded() {
+			if ok, _ := path.Match(name, id); ok {
+				all = append(all, id)
+			}
 		}
 	}
-	return calls
+	return all
+}
+
+func (m manager) loaded() []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(m.Units)), maps.Keys(m.fates)))))
+}
+
+// change notes a call that starts or stops units, unless systemd would refuse it.
+func (m manager) change(verb string, names []string) int {
+	for _, id := range m.ids(names) {
+		u := m.unit(id)
+		switch runs := systemd.IsUp(u["ActiveState"]); {
+		case u["LoadState"] == "not-found" && !runs && verb == "stop":
+			return failed(exitNotLoaded, "Failed to stop %s: Unit %[1]s not loaded.", id)
+		case u["LoadState"] == "not-found" && !runs:
+			return failed(exitNotLoaded, "Failed to %s %s: Unit %[2]s not found.", verb, id)
+		case u["LoadState"] == "masked" && verb != "stop":
+			return failed(exitFailed, "Failed to %s %s: Unit %[2]s is masked.", verb, id)
+		case verb == "reload" && !runs:
+			return failed(exitFailed, "%s is not active, cannot reload.", id)
+		}
+		does := verb
+		if u["CanReload"] != "yes" {
+			does = cmp.Or(map[string]string{"reload-or-restart": "restart", "try-reload-or-restart": "try-restart", "force-reload": "try-restart"}[verb], verb)
+		}
+		if code := noted(does, id); code != 0 {
+			return code
+		}
+	}
+	return 0
+}
+
+// fileOf returns the file of a unit in the copy; "" for none.
+func fileOf(id string) string {
+	for _, name := range []string{id, systemd.TemplateOf(id)} {
+		for _, dir := range host.UnitDirs {
+			if at, err := filepath.EvalSymlinks(path.Join(dir, name)); err == nil && name != "" {
+				return at
+			}
+		}
+	}
+	script := "/etc/init.d/" + strings.TrimSuffix(id, ".service")
+	if _, err := os.Stat(script); err == nil {
+		return script
+	}
+	return ""
+}
+
+// unit returns the properties of a unit: those of the host, with the files of the copy and the calls so far.
+func (m manager) unit(id string) map[string]string {
+	u := map[string]string{
+		"Id": id, "Names": id, "Description": id, "LoadState": "not-found", "ActiveState": "inactive", "SubState": "dead", "MainPID": "0",
+		"CanReload": "no", "FragmentPath": "", "Result": "success", "NeedDaemonReload": "no", "CanStart": "yes",
+	}
+	maps.Copy(u, m.Units[id])
+	switch file := fileOf(id); {
+	case file == os.DevNull:
+		u["LoadState"] = "masked"
+	case file != "":
+		text, _ := os.ReadFile(file) // a file that cannot be read says nothing of reloading
+		u["LoadState"], u["FragmentPath"] = "loaded", file
+		if strings.Contains(string(text), "ExecReload") || strings.Contains(string(text), "Type=notify-reload") || strings.HasPrefix(file, "/etc/init.d/") {
+			u["CanReload"] = "yes"
+		}
+	case slices.Contains([]string{"mount", "swap", "slice"}, systemd.Suffix(id)):
+		u["LoadState"] = "loaded" // systemd makes these up
+	case !strings.HasPrefix(u["FragmentPath"], "/run/") && u["FragmentPath"] != "":
+		u["LoadState"], u["FragmentPath"] = "not-found", ""
+	}
+	switch f := m.fates[id]; {
+	case f != nil && f.runs && (f.restarted || !m.runs(id)):
+		u["ActiveState"], u["SubState"], u["Result"] = "active", "running", "success"
+	case f != nil && !f.runs && m.runs(id), f == nil && slices.Contains(m.Stopped, id):
+		u["ActiveState"], u["SubState"], u["MainPID"] = "inactive", "dead", "0"
+	}
+	return u
 }

@@ -43,8 +43,8 @@ func makeTerminal() (master int, slave *os.File, err error) {
 	return master, slave, nil
 }
 
-// attach joins the command's terminal to the real one.
-func attach(real *os.File, master int) (*terminal, error) {
+// attach joins the command's terminal to the real one. said gets what the command shows, too.
+func attach(real *os.File, master int, said io.Writer) (*terminal, error) {
 	own, err := unix.FcntlInt(uintptr(master), unix.F_DUPFD_CLOEXEC, 0) // the other descriptor is closed soon
 	if err != nil {
 		return nil, fmt.Errorf("join the terminals: %w", err)
@@ -64,7 +64,7 @@ func attach(real *os.File, master int) (*terminal, error) {
 	t.typing.Go(t.keys)
 	go func() {
 		defer close(t.shown)
-		_, _ = io.Copy(t.real, t.master) // ends with an error when nobody has the other side any more
+		_, _ = io.Copy(io.MultiWriter(t.real, said), t.master) // ends with an error when nobody has the other side any more
 	}()
 	return t, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -28,18 +29,27 @@ func captureFiles(ctx context.Context, w *port.World, store port.Store, t *port.
 	if err != nil {
 		return err
 	}
-	c, declared := &work.Change, len(t.Set) > 0
+	c := &work.Change
+	declared := len(t.Set) > 0 || c.To.way == triggering
 	before := c.From
-	before.Rerun = declared && (c.To.way == rerunning && c.From.Ran != "" || c.To.way == repairing && reruns(t.Set[0]))
+	before.Rerun = declared && (c.To.way == rerunning && c.From.Ran != "" || c.To.way == repairing && reruns(c.Glyph) || c.To.way == triggering)
+	c.To.was = was
 	switch {
 	case t.Acts && c.To.back != nil:
 		before.Held, err = captureUndo(w, store, t, c.To, was)
-	case t.Acts && c.To.runs && captures(t.Set[0]):
+	case t.Acts && c.To.runs && isLive(c.Glyph):
+		before.Baseline, err = capture.TakeBaseline(ctx, w.Host)
+		c.To.baseline, c.To.turn = before.Baseline, t
+		t.Step.After.Layers[0].Inverse = nil // until the command has run, so that lastRun finds no earlier run
+		if err == nil && was != nil {
+			was.DpkgWorked, err = dpkgWorkedSince(w.Host, was)
+		}
+	case t.Acts && c.To.runs && captures(c.Glyph):
 		before.Held, err = captureRun(ctx, w, store, t, c, was)
 	case was != nil && declared:
 		t.Step.After.Layers[0].Inverse = t.Step.Before.Layers[0].Inverse
 	}
-	if t.Acts {
+	if c.To.step = before.Held; t.Acts {
 		t.Step.Inverse = host.Encode(before)
 	}
 	return err
@@ -47,29 +57,42 @@ func captureFiles(ctx context.Context, w *port.World, store port.Store, t *port.
 
 // captureUndo records a step that undoes a change set, or restores an earlier version. It returns the step's changes.
 func captureUndo(w *port.World, store port.Store, t *port.Turn, s State, was *Held) (*Held, error) {
-	step := &Held{Libraries: was != nil && was.Libraries, Stopped: s.stops, Data: dataOf(s.back)}
+	step := &Held{Stopped: s.stops, Data: dataOf(s.back), Units: s.actions, DpkgWorked: s.packages != nil}
+	undone := s.undoes
+	if s.way != restoring {
+		undone = []*Held{was}
+	}
+	for _, h := range slices.Backward(undone) {
+		step.Libraries, step.Parameters = step.Libraries || h.Libraries, append(step.Parameters, reverseParameters(h.Parameters)...)
+		step.Packages = composePackages(step.Packages, reversePackages(h.Packages))
+	}
+	var err error
 	if s.way == restoring {
-		all := changeset.Compose(w.Host, w.Blobs, was.paths(), s.back.Paths)
-		step.Libraries = step.Libraries || slices.ContainsFunc(s.undoes, func(h *Held) bool { return h.Libraries })
-		if err := recordSet(w, store, t, was, all, step); err != nil {
-			return nil, err
-		}
-	} else if err := s.back.Bequeath(w, store, t); err != nil {
+		err = recordSet(w, store, t, was, changeset.Compose(w.Host, w.Blobs, was.paths(), s.back.Paths), step, nil)
+	} else {
+		err = s.back.Bequeath(w, store, t)
+		changeset.Disinherit(w, t, ownerOf(t.Resource))
+	}
+	if err != nil {
 		return nil, err
 	}
-	changeset.Disinherit(w, t, ownerOf(t.Resource))
 	t.Touches = append(t.Touches, changeset.Names(s.back.Paths)...)
-	var err error
-	step.Paths, err = changeset.KeepBack(w, store, s.back)
+	list, err := changeset.KeepBack(w, store, s.back)
+	step.Paths = capture.ListOf(list)
 	return step, err
 }
 
-// recordSet puts all that there is to undo after a step into the command's layer.
-func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []changeset.Path, step *Held) error {
+// recordSet puts all that there is to undo after a step into the command's layer. last is the step's changes, if its intent
+// lacks them.
+func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []changeset.Path, step, last *Held) error {
 	const coarse = 50 * time.Millisecond // files get their times from a clock that lags
-	held := Held{Libraries: step.Libraries, Data: step.Data, Since: time.Now().Add(-coarse).UnixNano()}
-	if was != nil {
-		held.Libraries, held.Since = held.Libraries || was.Libraries, was.Since
+	if was == nil {
+		was = &Held{Since: time.Now().Add(-coarse).UnixNano()}
+	}
+	held := Held{
+		Libraries: step.Libraries || was.Libraries, Data: step.Data, Since: was.Since, Last: last, DpkgWorked: was.DpkgWorked,
+		Units: composeActions(was.Units, step.Units), Parameters: slices.Concat(was.Parameters, step.Parameters),
+		Packages: composePackages(was.Packages, step.Packages),
 	}
 	others, err := otherSets(w, t.Resource)
 	if err != nil {
@@ -81,7 +104,7 @@ func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []c
 	if err := changeset.Keep(w, store, all); err != nil {
 		return err
 	}
-	if held.Paths, err = changeset.Record(store, all); err != nil {
+	if held.Paths, err = capture.Record(store, capture.PathsOf(all)); err != nil {
 		return err
 	}
 	t.Step.After.Layers[0].Inverse = host.Encode(held)
@@ -91,10 +114,10 @@ func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []c
 
 // captureRun runs a command on a copy of the host, unless it ran for the plan. It returns the step's changes.
 func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Turn, c *change, was *Held) (step *Held, err error) {
-	g := t.Set[0]
-	out := tried(w.Host, g)
+	g := c.Glyph
+	out := c.To.out
 	if out == nil {
-		if out, err = runOver(ctx, w, t.Resource, g, c.To, was, false); err != nil {
+		if out, err = runOver(ctx, w, t.Resource, g, c.To, was); err != nil {
 			return nil, err
 		}
 	}
@@ -103,60 +126,79 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 			err = errors.Join(err, out.Close())
 		}
 	}()
-	if err := checkOutcome(ctx, w, g, out); err != nil {
+	if err := checkOutcome(ctx, w, out, c.To.out != nil); err != nil {
 		return nil, err
 	}
+	set := capture.Set(out.Paths)
 	if c.To.way == repairing && was != nil {
-		keepOwners(out.Paths, was)
-		out.Held = changeset.Compose(w.Host, w.Blobs, was.paths(), out.Paths)
+		keepOwners(set, was)
+		out.Held = capture.PathsOf(changeset.Compose(w.Host, w.Blobs, was.paths(), set))
 	}
-	step = &Held{Libraries: out.Libraries}
-	if found := c.To.found; found != nil {
-		step.Data = dataOf(found)
-		backUpOverwritten(w, t, out.Paths, was, found)
-		if step.Stopped, err = changeset.RunningUnits(ctx, w, changeset.UnitsThatGo(w, out.Paths)); err != nil {
+	if step, err = stepOf(ctx, w, g, out, c.To.found); err != nil {
+		return nil, err
+	}
+	if was != nil {
+		if was.DpkgWorked, err = dpkgWorkedSince(w.Host, was); err != nil {
 			return nil, err
 		}
 	}
-	if err := changeset.Keep(w, store, out.Paths); err != nil {
+	for _, p := range overwritten(w, set, was, c.To.found) {
+		t.Displaces = append(t.Displaces, port.KeptNote(string(p.path.Path), p.path.Before, p.reason))
+	}
+	if err := changeset.Keep(w, store, set); err != nil {
 		return nil, err
 	}
-	if step.Paths, err = changeset.Record(store, out.Paths); err != nil {
+	if step.Paths, err = capture.Record(store, out.Paths); err != nil {
 		return nil, err
 	}
 	all, err := heldAfter(w, t.Resource, out)
 	if err == nil {
-		err = recordSet(w, store, t, was, all, step)
+		err = recordSet(w, store, t, was, all, step, nil)
 	}
-	c.To.out, c.To.stops = out, step.Stopped
-	t.Touches = append(t.Touches, changeset.Names(out.Paths)...)
+	c.To.out = out
+	t.Touches = append(t.Touches, changeset.Names(set)...)
 	if t.Planned != nil { // the report tells of the plan's turns
-		t.Planned.Units = slices.Concat(stopEffects(g.Key, step.Stopped), unitsToStart(g, out))
+		t.Planned.Units = slices.Concat(stopEffects(g.Key, step.Stopped), askedEffects(g, out.Actions))
 	}
 	return step, err
 }
 
-// checkOutcome makes sure that the changes of a command can be put in place, and keeps it so until out is closed.
-func checkOutcome(ctx context.Context, w *port.World, g *scrolls.Glyph, out *capture.Outcome) error {
-	if out.Packages != nil {
-		return &capture.PackagesError{Names: out.Packages}
-	}
-	if err := out.Hold(ctx, w.Host); err != nil {
-		if tried(w.Host, g) != nil {
-			return &PutError{err} // what was approved is not run again
+// stepOf returns what putting an outcome in place does beside its paths. found has the data of the version that ran; nil
+// for none.
+func stepOf(ctx context.Context, w *port.World, g *scrolls.Glyph, out *capture.Outcome, found *changeset.Return) (step *Held, err error) {
+	set := capture.Set(out.Paths)
+	step = &Held{Libraries: out.Libraries, Packages: out.Versions, Ran: true}
+	if actsOnUnits(g) {
+		step.Units = out.Actions
+		if step.Parameters, err = newParameters(w, set); err != nil {
+			return nil, err
 		}
+	}
+	if found != nil {
+		step.Data = dataOf(found)
+		step.Stopped, err = changeset.RunningUnits(ctx, w, changeset.UnitsThatGo(w, set))
+	}
+	return step, err
+}
+
+// checkOutcome makes sure that the changes of a command can be put in place, and keeps it so until out is closed. approved
+// says that a person has seen them, so that the command must not run again.
+func checkOutcome(ctx context.Context, w *port.World, out *capture.Outcome, approved bool) error {
+	if err := out.Hold(ctx, w.Host); err != nil && approved {
+		return &PutError{err}
+	} else if err != nil {
 		return err
 	}
-	return managedElsewhere(w, out.Paths)
+	return managedElsewhere(w, capture.Set(out.Paths))
 }
 
 // heldAfter returns all that there is to undo once a command's changes are in place. Files of earlier versions that are
 // gone leave the set. Files of another set that the command wrote again join it, so that they stay for it.
 func heldAfter(w *port.World, resource string, out *capture.Outcome) ([]changeset.Path, error) {
-	changed, dirs := changeset.Index(out.Paths), w.Host.NewDirs()
+	changed, dirs := changeset.Index(capture.Set(out.Paths)), w.Host.NewDirs()
 	defer dirs.Close()
 	var all []changeset.Path
-	for _, p := range out.Held {
+	for _, p := range capture.Set(out.Held) {
 		there, err := changed[string(p.Path)] != nil || !p.Made(), error(nil)
 		if !there {
 			there, err = changeset.IsThere(w.Host, dirs, string(p.Path))
@@ -169,67 +211,90 @@ func heldAfter(w *port.World, resource string, out *capture.Outcome) ([]changese
 		}
 	}
 	others, err := otherSets(w, resource)
-	taken := changeset.Index(out.Held)
+	taken := changeset.Index(capture.Set(out.Held))
 	for _, o := range others {
 		theirs := changeset.Index(o.Paths)
-		for i, p := range out.Rewritten {
+		for _, p := range capture.Set(out.Rewritten) {
 			if at := string(p.Path); theirs[at] != nil && taken[at] == nil && !changeset.IsAccounts(at) {
-				all, taken[at] = append(all, p), &out.Rewritten[i]
+				all, taken[at] = append(all, p), &p
 			}
 		}
 	}
 	return all, err
 }
 
-// backUpOverwritten notes the backups of a new version: the bytes of others that it overwrites or removes, and the
-// generated configuration of data that it makes anew.
-func backUpOverwritten(w *port.World, t *port.Turn, changes []changeset.Path, was *Held, found *changeset.Return) {
+// A backup is a change that costs bytes which no undo would bring back.
+type backup struct {
+	path   *changeset.Path
+	reason string
+}
+
+// overwritten lists the backups of a new version: the bytes of others that it overwrites or removes, and the generated
+// configuration of data that it makes anew. found has the data of the version that ran; nil for none.
+func overwritten(w *port.World, changes []changeset.Path, was *Held, found *changeset.Return) []backup {
+	if found == nil {
+		return nil
+	}
 	own, data, reasons := changeset.Index(was.paths()), found.DataPaths(), map[string]string{}
 	for _, k := range found.Backups() {
 		reasons[k.Path] = k.Reason
 	}
+	var all []backup
 	for i := range changes {
 		p, at := &changes[i], string(changes[i].Path)
-		reason := reasons[at]
-		if reason == "" && (own[at] != nil || changeset.Within(at, data...)) && !changeset.IsCache(at) && changeset.Overwrites(w, own[at], p) {
+		reason, ours := reasons[at], slices.Contains(found.Edited, at) || own[at] == nil && changeset.Within(at, data...) && !changeset.IsCache(at)
+		if reason == "" && ours && changeset.Overwrites(w, own[at], p) {
 			reason = "changed since the command ran, and overwritten by its new version"
 		}
 		if reason != "" && p.Before.Type != host.Absent && !p.Before.SameContent(p.After) {
-			t.Displaces = append(t.Displaces, port.KeptNote(at, p.Before, reason))
+			all = append(all, backup{p, reason})
 		}
 	}
+	return all
+}
+
+// attended lifts the time limit of a command that a person watches at a terminal.
+func attended(h *host.Host, c host.Command) host.Command {
+	if h.Terminal != nil {
+		c.Timeout = math.MaxInt64
+	}
+	return c
 }
 
 // runOver runs a glyph's command on a copy of the host. s says how it meets the version that ran.
-func runOver(ctx context.Context, w *port.World, resource string, g *scrolls.Glyph, s State, was *Held, packages bool) (*capture.Outcome, error) {
+func runOver(ctx context.Context, w *port.World, resource string, g *scrolls.Glyph, s State, was *Held) (*capture.Outcome, error) {
 	c, err := commandOf(ctx, w, g, "run")
 	if err != nil {
 		return nil, err
 	}
 	o := capture.Options{
-		Reach: port.Strings(g.Attrs, "reach"), Only: port.Strings(g.Attrs, "capture"), Blobs: w.Blobs, Packages: packages,
-		Replaces: was.paths(), TakeOff: &changeset.Return{},
+		Reach: port.Strings(g.Attrs, "reach"), Only: port.Strings(g.Attrs, "capture"), Blobs: w.Blobs, Packages: true,
+		Replaces: capture.PathsOf(was.paths()), TakeOff: &changeset.Return{},
 	}
 	switch {
 	case was == nil:
 	case s.way == replacing:
 		o.TakeOff = s.found
+		o.Stopped, err = s.found.Running(ctx, w)
 	case s.way == repairing:
 		// The command finds the host as it was before its first run. Of its changes, only the missing ones count.
-		rules, err := rulesFor(w, resource, was, changeset.Plain)
-		if err == nil {
+		var rules changeset.Rules
+		if rules, err = undoRules(w, resource, was, changeset.Plain); err == nil {
 			o.TakeOff, err = changeset.Plan(w, was.paths(), rules)
-		}
-		if err != nil {
-			return nil, err
 		}
 		o.Counts = repairs(w, g, was, s.found)
 	}
-	out, said, err := capture.Run(ctx, w.Host, c, o)
+	if err != nil {
+		return nil, err
+	}
+	out, said, err := capture.Run(ctx, w.Host, attended(w.Host, c), o)
 	failed, ran := errors.AsType[*host.CommandError](err)
 	if over, ok := errors.AsType[*capture.FailedError](err); ok && ran {
 		over.Err = ranBadly(g, "run", c, said, failed)
 		return nil, over
+	}
+	if err == nil && s.way == repairing && was != nil {
+		out.Versions, out.Packages, out.Logged = nil, nil, nil // dpkg's database stays as it is
 	}
 	return out, err
 }

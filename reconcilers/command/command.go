@@ -33,6 +33,8 @@ type State struct {
 	// Rerun says that a step ran the command over the result of an earlier run, so that its `undo` would remove that
 	// result, too. Only a step's inverse has it.
 	Rerun bool `json:"rerun,omitempty"`
+	// Baseline is the host before a live command. Only a step's inverse has it.
+	Baseline *capture.Baseline `json:"baseline,omitempty"`
 
 	// The other fields are of the state that a step leads to.
 
@@ -42,6 +44,14 @@ type State struct {
 	back   *changeset.Return // the undo to carry out
 	found  *changeset.Return // the data of the version that ran; when replacing, also its undo in the copy
 	undoes []*Held           // the steps that a rollback undoes
+	// packages says which packages apt removes; nil if dpkg's files are undone as files.
+	packages *packageUndo
+	// actions are what systemd does in an undo, beside stops.
+	actions []capture.UnitAction
+	// step has the step's changes, and was the set before it. turn and baseline are set for a live command.
+	step, was *Held
+	turn      *port.Turn
+	baseline  *capture.Baseline
 	// stops are the units that run and whose files go.
 	stops []string
 }
@@ -89,7 +99,7 @@ func (commands) Look(context.Context, *port.World, string) (State, error) {
 // say, and one that goes is undone.
 func (commands) LookFor(ctx context.Context, w *port.World, v view) (State, error) {
 	now := State{Ran: v.Left.Ran, Undone: v.Left.Undone}
-	if captures(v.Old) && len(v.Set) > 0 && !v.NoObserve && now.Ran != "" && now.Ran == runID(v.Glyph) {
+	if captures(v.Old) && !isLive(v.Old) && len(v.Set) > 0 && !v.NoObserve && now.Ran != "" && now.Ran == runID(v.Glyph) {
 		gone, err := missingOf(w, v)
 		if err != nil || gone != "" {
 			now.Asks = host.Quoted(gone) + " is gone"
@@ -120,7 +130,7 @@ func missingOf(w *port.World, v view) (string, error) {
 	if err != nil || held == nil {
 		return "", err
 	}
-	rules, err := rulesFor(w, v.Resource, held, changeset.Remove)
+	rules, err := undoRules(w, v.Resource, held, changeset.Remove)
 	if err != nil {
 		return "", err
 	}
@@ -138,9 +148,9 @@ func (commands) Show(s State) map[string]any {
 	}
 	shown := map[string]any{"ran": true}
 	if s.out != nil {
-		shown["paths"] = changeset.Names(s.out.Paths)
+		shown["paths"] = changeset.Names(capture.Set(s.out.Paths))
 		if s.out.Packages != nil {
-			shown["packages"] = s.out.Packages
+			shown["packages"], shown["package_changes"] = s.out.Packages, append([]capture.PackageChange{}, s.out.Versions...)
 		}
 	}
 	return shown

@@ -12,6 +12,8 @@
 //   - found.go remembers what was there before a command first ran, for its undo.
 //   - capture.go runs a command on a copy of the host (package capture), and records its change set (held.go).
 //     settle.go works out the undo of that (package changeset). try.go runs it for a plan, and listing.go shows it.
+//   - live.go runs a captured command on the real host instead. packages.go, units.go and boot.go are about what a
+//     captured command does to packages, units and the kernel.
 //   - text.go has the words for people.
 //
 // # What always holds

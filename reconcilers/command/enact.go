@@ -2,15 +2,16 @@ package command
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkgdb"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -22,14 +23,17 @@ func (c commands) Enact(ctx context.Context, w *port.World, store port.Store, m 
 		return c.undo(ctx, w, store, m, old, next)
 	}
 	undone, ranUndo := m.From.Undone, false
-	if old != nil && hasUndo(old) && mayHaveRun(m.From, old) && (next == nil || runID(old) != runID(next) && m.To.way == replacing) {
+	if old != nil && m.To.way != triggering && hasUndo(old) && mayHaveRun(m.From, old) && (next == nil || runID(old) != runID(next) && m.To.way == replacing) {
 		if err := run(ctx, w, old, "undo"); err != nil {
 			return &StuckUndoError{old.Key, err}
 		}
 		undone, ranUndo = true, true
 	}
 	if m.To.out != nil {
-		return putCaptured(ctx, w, store, m, next)
+		return putCaptured(ctx, w, store, m)
+	}
+	if m.To.baseline != nil {
+		return runLive(ctx, w, store, m)
 	}
 	if m.To.back != nil {
 		if err := undoFiles(ctx, w, store, m, ranUndo); err != nil {
@@ -48,68 +52,105 @@ func (c commands) Enact(ctx context.Context, w *port.World, store port.Store, m 
 	return err
 }
 
-// putCaptured puts in place what a command changed in the copy of the host.
-func putCaptured(ctx context.Context, w *port.World, store port.Store, m change, g *scrolls.Glyph) error {
-	out := m.To.out
-	err := systemctl(ctx, w, "stop", m.To.stops)
+// putCaptured puts in place what a command changed in the copy of the host, and then does what it asked of the system.
+func putCaptured(ctx context.Context, w *port.World, store port.Store, m change) error {
+	out, step := m.To.out, m.To.step
+	err := stopAsked(ctx, w, slices.Concat(step.Stopped, unitsWith(step.Units, "stop")))
 	if err == nil {
 		err = capture.Put(ctx, w.Host, w.Blobs, port.KeeperFor(store, m.Step), out.Paths)
 	}
+	if err == nil {
+		err = out.WriteLogs(w.Host)
+	}
 	_ = out.Close() // what is left of the layers, the next run clears
 	w.Host.ForgetNames()
-	if err == nil && out.Libraries {
-		err = changeset.Refresh(ctx, w.Host, w.Timeout)
+	if err == nil && actsOnUnits(m.Glyph) {
+		err = createRuntimeFiles(ctx, w, step.paths())
+	}
+	if err == nil {
+		err = afterFiles(ctx, w, step.Libraries, step.Parameters, step.Units, false)
 	}
 	if err != nil {
 		return &PutError{err}
 	}
-	return checkGuards(ctx, w, g)
+	return checkGuards(ctx, w, m.Glyph)
 }
 
-// undoFiles carries out the undo of a change set. ranUndo says that the command's own undo ran since it was worked out.
-func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, ranUndo bool) error {
-	var before State
-	if err := json.Unmarshal(m.Step.Inverse, &before); err != nil {
-		return fmt.Errorf("read the step on %s: %w", m.Resource, err)
+// undoFiles carries out the undo of a change set. ran says that the command's own undo ran since it was worked out.
+func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, ran bool) error {
+	s := m.To
+	stops := s.allStops()
+	if err := stopAsked(ctx, w, stops); err != nil {
+		return err
 	}
-	w.Forget()
-	_, err := m.To.back.Finish(ctx, w, port.KeeperFor(store, m.Step), m.To.stops, ranUndo)
+	if s.packages != nil {
+		if err := s.packages.remove(ctx, w); err != nil {
+			return err
+		}
+	}
+	unlock, err := lockDpkg(ctx, w, s.back.Paths)
 	if err != nil {
 		return err
 	}
-	var stopped []string
-	for _, step := range m.To.undoes {
-		stopped = append(stopped, step.Stopped...)
+	w.Forget()
+	_, err = s.back.Finish(ctx, w, port.KeeperFor(store, m.Step), nil, ran || len(stops) > 0 || s.packages != nil)
+	if unlock(); err != nil {
+		return err
 	}
-	return errors.Join(refresh(ctx, w, before.Held), startAgain(ctx, w, stopped))
+	return afterFiles(ctx, w, s.step.Libraries, s.step.Parameters, s.actions, true)
 }
 
-// undoStep undoes the changes of a step to files, however far it came. ran says that the step ran a command: data that
-// was born since goes to the backups.
-func undoStep(ctx context.Context, w *port.World, store port.Store, m change, ran bool) error {
+// undoStep undoes the changes of a step to files and units, however far it came. If the step ran a command, data that was
+// born since goes to the backups.
+func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (err error) {
 	held := m.To.Held
-	if held == nil {
-		return nil
+	if m.To.Baseline != nil {
+		held, err = liveChanges(ctx, w, store, m.Step, m.To.Baseline)
+	}
+	if err != nil || held == nil {
+		return err
 	}
 	if err := held.Paths.Open(w.Blobs); err != nil {
 		return err
 	}
 	rules := changeset.Rules{Mode: changeset.Plain}
-	if ran {
+	if held.Ran {
 		rules = changeset.Rules{Mode: changeset.Evict, Explains: shippedFiles(w.Host)}
 	}
-	if err := changeset.Undo(ctx, w, port.KeeperFor(store, m.Step), held.paths(), rules); err != nil {
+	actions := reverseActions(slices.Concat(stops(held.Stopped), held.Units))
+	if err := stopAsked(ctx, w, unitsWith(actions, "stop")); err != nil {
 		return err
 	}
-	return errors.Join(refresh(ctx, w, held), startAgain(ctx, w, held.Stopped))
+	unlock, err := lockDpkg(ctx, w, held.paths())
+	if err != nil {
+		return err
+	}
+	err = changeset.Undo(ctx, w, port.KeeperFor(store, m.Step), held.paths(), rules)
+	if unlock(); err != nil {
+		return err
+	}
+	return afterFiles(ctx, w, held.Libraries, reverseParameters(held.Parameters), actions, true)
 }
 
-// refresh makes the cache of libraries anew, if a set calls for that.
-func refresh(ctx context.Context, w *port.World, held *Held) error {
-	if !held.Libraries {
-		return nil
+// lockDpkg takes dpkg's locks, if some changes include its status.
+func lockDpkg(ctx context.Context, w *port.World, changes []changeset.Path) (unlock func(), err error) {
+	if !slices.ContainsFunc(changes, func(p changeset.Path) bool { return p.Path == dpkgdb.Status }) {
+		return func() {}, nil
 	}
-	return changeset.Refresh(ctx, w.Host, w.Timeout)
+	return dpkgdb.Lock(ctx, w.Host)
+}
+
+// afterFiles does what follows a change of files: the cache of libraries, kernel parameters, and units, in this order.
+func afterFiles(ctx context.Context, w *port.World, libraries bool, parameters []Parameter, actions []capture.UnitAction, undoing bool) error {
+	if libraries {
+		if err := changeset.Refresh(ctx, w.Host, w.Timeout); err != nil {
+			return err
+		}
+	}
+	if err := setParameters(w.Host, parameters); err != nil {
+		return err
+	}
+	return startAsked(ctx, w, actions, undoing)
 }
 
 // A StuckUndoError says that the undo of an earlier run fails. It will fail again on every try.
@@ -135,7 +176,7 @@ func (commands) undo(ctx context.Context, w *port.World, store port.Store, m cha
 			return err
 		}
 	}
-	if err := undoStep(ctx, w, store, m, captures(next)); err != nil {
+	if err := undoStep(ctx, w, store, m); err != nil {
 		return err
 	}
 	if m.To.Ran == "" || m.To.Rerun || m.To.Ran == m.From.Ran || !hasUndo(old) || captures(old) {

@@ -28,6 +28,17 @@ type Held struct {
 	Data []host.Bytes `json:"data,omitempty"`
 	// Since is when the first version ran, in nanoseconds.
 	Since int64 `json:"since,omitempty"`
+	// Units is what golem had systemd do for the command, and Parameters are the kernel parameters that it set.
+	Units      []capture.UnitAction `json:"units,omitempty"`
+	Parameters []Parameter          `json:"parameters,omitempty"`
+	// Packages are the packages that changed. DpkgWorked says that others changed packages between two versions, or
+	// before the undo that a step is.
+	Packages   []capture.PackageChange `json:"packages,omitempty"`
+	DpkgWorked bool                    `json:"dpkg_worked,omitempty"`
+	// Ran says that a step ran the command.
+	Ran bool `json:"ran,omitempty"`
+	// Last has the changes of the live step that wrote a layer. That step's intent could not have them.
+	Last *Held `json:"last,omitempty"`
 }
 
 // paths returns the set; none for a nil Held.
@@ -35,12 +46,12 @@ func (h *Held) paths() []changeset.Path {
 	if h == nil {
 		return nil
 	}
-	return h.Paths.Paths
+	return capture.Set(h.Paths.Paths)
 }
 
 // captures reports whether golem records the changes of a glyph's command.
 func captures(g *scrolls.Glyph) bool {
-	return g != nil && (port.IsTrue(g, "capture") || len(port.Strings(g.Attrs, "capture")) > 0)
+	return g != nil && (port.IsTrue(g, "capture") || isLive(g) || len(port.Strings(g.Attrs, "capture")) > 0)
 }
 
 // ownerOf names the set of a command among all sets of the host.
@@ -82,7 +93,7 @@ func inForce(w *port.World, rec *state.Record) (*Held, *changeset.Other, error) 
 	recorded := changeset.Other{Owner: ownerOf(rec.Resource), Version: port.HashText(string(host.Encode(held))), Paths: held.paths()}
 	set, there, err := changeset.InForce(w, recorded)
 	own := *held
-	if own.Paths = (capture.List{Paths: set.Paths}); !there {
+	if own.Paths = (capture.List{Paths: capture.PathsOf(set.Paths)}); !there {
 		return &own, nil, err
 	}
 	return &own, &set, err
@@ -121,6 +132,19 @@ func rulesFor(w *port.World, resource string, held *Held, mode changeset.Mode) (
 		for _, dir := range held.Data {
 			rules.Data = append(rules.Data, string(dir))
 		}
+	}
+	return rules, err
+}
+
+// undoRules is rulesFor for a set of which golem removes no package, as in a copy of the host.
+func undoRules(w *port.World, resource string, held *Held, mode changeset.Mode) (changeset.Rules, error) {
+	rules, err := rulesFor(w, resource, held, mode)
+	if err != nil {
+		return rules, err
+	}
+	worked, err := dpkgWorkedSince(w.Host, held)
+	if worked {
+		allStay(held).restrict(&rules, held.paths())
 	}
 	return rules, err
 }

@@ -7,10 +7,11 @@ import (
 
 // The hooks that this package implements.
 var (
-	_ port.Trier         = reconciler{}
-	_ port.Firer         = reconciler{}
-	_ port.FoundRedactor = reconciler{}
-	_ port.Teller        = reconciler{}
+	_ port.Trier          = reconciler{}
+	_ port.Firer          = reconciler{}
+	_ port.TriggerStepper = reconciler{}
+	_ port.FoundRedactor  = reconciler{}
+	_ port.Teller         = reconciler{}
 
 	_ single.Verifier[State]   = commands{}
 	_ single.ViewLooker[State] = commands{}

@@ -31,9 +31,15 @@ var Kind = port.Kind{
 				"looks up in root's usual directories.", true),
 			argvAttr("undo", "The command that undoes it, written like `run`.", false),
 			{
-				Name: "capture", Type: cty.DynamicPseudoType, TypeText: "bool, or list of directories", Default: "`false`",
+				Name: "capture", Type: cty.DynamicPseudoType, TypeText: `bool, "live", or list of directories`, Default: "`false`",
 				Doc: "Whether `run` works on a copy of the host. The host stays as it is until the command has succeeded; then golem " +
-					"puts the files that it changed in place, and can undo exactly that. With a list, only changes in these directories count.",
+					"puts the files that it changed in place, and can undo exactly that. With a list, only changes in these directories count. " +
+					"With `\"live\"`, it runs on the real host, and golem records what it changes.",
+			},
+			{
+				Name: "units", Type: cty.Bool, Default: "`false`",
+				Doc: "Whether golem does what a captured command asked of systemd, once its files are in place: start, stop, restart, reload. " +
+					"golem then also applies its new files in `sysctl.d` and `tmpfiles.d`. Otherwise the report only lists the units.",
 			},
 			{
 				Name: "on_change", Type: cty.String, Default: "`\"replace\"`",
@@ -71,10 +77,15 @@ var Kind = port.Kind{
 			return port.Without(a, "name", "timeout", "triggered_by", "sensitive", "on_change")
 		},
 	},
-	UndoWords:   func(g *scrolls.Glyph) []string { return port.Strings(g.Attrs, "undo") },
-	UndoesFirst: func(old, next *scrolls.Glyph) bool { return hasUndo(old) && runID(old) != runID(next) && !reruns(next) },
+	UndoWords: func(g *scrolls.Glyph) []string { return port.Strings(g.Attrs, "undo") },
+	UndoesFirst: func(old, next *scrolls.Glyph) bool {
+		return (hasUndo(old) || captures(old) && isLive(next)) && runID(old) != runID(next) && !reruns(next)
+	},
 	// A captured command runs before its step begins, and must not see what the old version did.
 	UndoesApart: func(_, next *scrolls.Glyph) bool { return captures(next) },
+	Restores: func(w *port.World, resource string, old, next *scrolls.Glyph) bool {
+		return len(stepsToUndo(w, resource, runID(old), next)) > 0
+	},
 	Triggers: func(g *scrolls.Glyph) []port.Trigger {
 		if on := port.Strings(g.Attrs, "triggered_by"); len(on) > 0 {
 			return []port.Trigger{{Action: "run", On: on}}
@@ -146,16 +157,18 @@ func checkCapture(a scrolls.Attrs) []scrolls.Problem {
 		_, isText := dir.(string)
 		isList = isList && isText
 	}
-	if written && (!isBool && !isList || isList && len(list) == 0) {
-		return one("capture", "Neither true nor directories", "Write capture = true, or a list of directories like [\"/usr/local\"].")
+	if written && (!isBool && !isList && value != captureLive || isList && len(list) == 0) {
+		return one("capture", "Neither true nor directories", "Write capture = true, capture = \"live\", or a list of directories like [\"/usr/local\"].")
 	}
 	captured := captures(&scrolls.Glyph{Attrs: a})
 	if _, reaches := a["reach"]; reaches && !captured {
 		return one("reach", "Nothing to reach out of", "Only a command with capture = true is kept from the host's sockets.")
 	}
-	if captured && len(port.Strings(a, "triggered_by")) > 0 {
-		return one("capture", "Triggered commands are not captured", "A trigger runs a command again beside golem's steps, so that its changes could not be undone. "+
-			"Take out `triggered_by`, and write what the command depends on into `env`: when that changes, it runs again. Or write an `undo` in place of `capture`.")
+	if _, reaches := a["reach"]; reaches && value == captureLive {
+		return one("reach", "Nothing to reach out of", "A live command runs on the real host, and reaches all of it. Take `reach` out.")
+	}
+	if a["units"] == true && !captured {
+		return one("units", "Nothing to do afterwards", "Only a command with capture = true is kept from systemd. Take `units` out, or add capture = true.")
 	}
 	for _, attr := range []string{"capture", "reach"} {
 		for _, dir := range port.Strings(a, attr) {

@@ -2,7 +2,6 @@ package command
 
 import (
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"strings"
@@ -13,11 +12,29 @@ import (
 	"golem/reconcilers/port"
 )
 
-// changedText says in a few words what a command changed.
-func changedText(out *capture.Outcome) string {
-	var made, changed, gone int
-	for i := range out.Paths {
-		switch p := &out.Paths[i]; {
+// isPackagesOwn reports whether a listing tells of a path by its package: the package ships it, or it is in the databases of
+// dpkg and its helpers.
+func isPackagesOwn(out *capture.Outcome, p *changeset.Path) bool {
+	at := string(p.Path)
+	return p.Package != "" || len(out.Versions) > 0 && changeset.Within(at, "/var/lib/apt", "/var/lib/dpkg", "/var/lib/ucf", "/var/lib/systemd", "/var/cache/debconf")
+}
+
+// changedText says in a few words what a command changed. live says that it ran on the real host.
+func changedText(out *capture.Outcome, live bool) string {
+	var installed, upgraded, removed, made, changed, gone int
+	for _, c := range out.Versions {
+		switch {
+		case c.From == "":
+			installed++
+		case c.To == "":
+			removed++
+		default:
+			upgraded++
+		}
+	}
+	for _, p := range capture.Set(out.Paths) {
+		switch {
+		case isPackagesOwn(out, &p):
 		case p.After.Type == host.Absent:
 			gone++
 		case p.Before.Type != host.Absent:
@@ -28,39 +45,45 @@ func changedText(out *capture.Outcome) string {
 	}
 	var parts []string
 	for _, part := range []struct {
-		n    int
-		does string
-	}{{made, "creates"}, {changed, "changes"}, {gone, "removes"}} {
+		n          int
+		does, noun string
+	}{
+		{installed, "installs", "package"},
+		{upgraded, "upgrades", "package"},
+		{removed, "removes", "package"},
+		{made, "creates", "path"},
+		{changed, "changes", "path"},
+		{gone, "removes", "path"},
+	} {
 		if part.n > 0 {
-			parts = append(parts, part.does+" "+port.Counted(part.n, "path"))
+			parts = append(parts, part.does+" "+port.Counted(part.n, part.noun))
 		}
 	}
 	if len(parts) == 0 {
 		parts = []string{"changes no file"}
 	}
 	text := port.AndList(parts)
+	if out.Failed != "" {
+		text = "it FAILED (" + out.Failed + "), and " + text
+	}
 	if out.Outside > 0 {
 		text += fmt.Sprintf("; %s outside its directories will not be kept", port.Counted(out.Outside, "change"))
 	}
-	if len(out.Ended) > 0 {
+	if len(out.Ended) > 0 && live {
+		text += "; it left running: " + port.SomeNames(slices.Clone(out.Ended))
+	} else if len(out.Ended) > 0 {
 		text += "; golem ended what it left running: " + port.SomeNames(slices.Clone(out.Ended))
 	}
 	return text
 }
 
-// rank says how early a person wants to see a change: accounts, then units, then what was there before.
-func rank(p *capture.Path) int {
-	at := string(p.Path)
-	switch {
-	case slices.Contains([]string{"/etc/passwd", "/etc/group", "/etc/shadow", "/etc/gshadow"}, at):
-		return 0
-	case host.HoldsUnits(at):
-		return 1
-	case p.Before.Type != host.Absent:
-		return 2
-	}
-	return 3
-}
+// The ranks of a listing: how early a person wants to see a change.
+const (
+	rankAccounts = iota
+	rankRights   // gives rights, or runs by itself
+	rankFound    // was there before
+	rankNew
+)
 
 // An entry is a line of a listing, with the diff beneath it.
 type entry struct {
@@ -68,69 +91,142 @@ type entry struct {
 	rank           int
 }
 
-// list spells what a command changed: a new directory as one line, and a file that was there with what changes in it.
-// Of the hosts, names knows the users that the command made.
-func list(h, names *host.Host, out *capture.Outcome) (string, error) {
-	var entries []entry
-	passing, alike := 0, 0
-	for i := 0; i < len(out.Paths); i++ {
-		p := &out.Paths[i]
-		at := string(p.Path)
-		if changeset.IsPassing(at) {
-			if passing++; p.After.Type == host.Dir {
-				passing--
-			}
+// A lister spells the changes of one command.
+type lister struct {
+	// h has the originals, unless the journal has. names knows the users that the command made.
+	h, names *host.Host
+	w        *port.World
+	out      *capture.Outcome
+	set      []changeset.Path
+	own      map[string]*changeset.Path
+
+	entries        []entry
+	passing, alike int
+}
+
+// list spells what a command changed: packages, units, then the paths that give rights or run by themselves, then the
+// others. A new directory is one line. acts says that the command's calls to systemd count.
+func list(w *port.World, names *host.Host, out *capture.Outcome, acts bool) (string, error) {
+	l := &lister{h: w.Host, w: w, names: names, out: out, set: capture.Set(out.Paths), own: changeset.Index(capture.Set(out.Paths))}
+	folded := " " // the new directory whose line stands for its contents
+	for i := range l.set {
+		p, at := &l.set[i], string(l.set[i].Path)
+		why := l.rightsOf(p)
+		if why == "" && (host.Beneath(at, folded) || isPackagesOwn(out, p)) {
 			continue
 		}
-		e := entry{at: at, rank: rank(p)}
-		switch {
-		case p.Before.Type == host.Absent && p.After.Type == host.Dir:
-			files, size := 0, int64(0)
-			for i+1 < len(out.Paths) && host.Beneath(string(out.Paths[i+1].Path), at) {
-				i++
-				if n := out.Paths[i].After; n.Type != host.Dir {
-					files, size = files+1, size+n.Size
-				}
-			}
-			holds := "no files"
-			if files > 0 {
-				holds = port.Counted(files, "file") + ", " + port.BytesText(size)
-			}
-			e.line = fmt.Sprintf("+ %s/  %s%s", host.Quoted(at), holds, owned(names, p.After, host.DefaultDirMode))
-		case p.Before.Type == host.Absent && p.After.Type == host.Link:
-			e.line = fmt.Sprintf("+ %s → %s", host.Quoted(at), host.Quoted(string(p.After.Target)))
-		case p.Before.Type == host.Absent:
-			e.line = fmt.Sprintf("+ %s  %s%s", host.Quoted(at), port.BytesText(p.After.Size), owned(names, p.After, host.DefaultFileMode))
-		case p.After.Type == host.Absent:
-			e.line = "- " + host.Quoted(at)
-		case p.Before.SameContent(p.After) && metaText(names, p) == "":
-			alike++
-			continue
-		default:
-			e.line = "~ " + host.Quoted(at) + metaText(names, p)
-			if p.Before.Type == host.File && p.After.Type == host.File && p.Before.Hash != p.After.Hash && !p.IsText() {
-				e.line += fmt.Sprintf("  %s → %s", port.BytesText(p.Before.Size), port.BytesText(p.After.Size))
-			}
-			diff, err := diffOf(h, p)
-			if err != nil {
-				return "", err
-			}
-			e.diff = diff
+		if p.Made() && p.After.Type == host.Dir && !host.Beneath(at, folded) && !changeset.IsPassing(at) {
+			folded = at
 		}
-		entries = append(entries, e)
+		if err := l.add(i, why); err != nil {
+			return "", err
+		}
 	}
-	slices.SortStableFunc(entries, func(a, b entry) int { return a.rank - b.rank })
+	slices.SortStableFunc(l.entries, func(a, b entry) int { return a.rank - b.rank })
 	var b strings.Builder
-	for _, e := range fold(entries) {
+	l.writeHead(&b, acts)
+	for _, e := range fold(l.entries) {
 		b.WriteString(e.line + "\n" + e.diff)
 	}
-	if alike > 0 {
-		fmt.Fprintf(&b, "  %s written again with the same content\n", port.Counted(alike, "file"))
-	}
-	if passing > 0 {
-		fmt.Fprintf(&b, "  %s in caches, logs and temporary directories\n", port.Counted(passing, "file"))
-	}
+	l.writeFoot(&b)
 	return b.String(), nil
+}
+
+// writeHead writes the packages and the units.
+func (l *lister) writeHead(b *strings.Builder, acts bool) {
+	for _, c := range l.out.Versions {
+		switch {
+		case c.From == "":
+			fmt.Fprintf(b, "+ package %s %s\n", c.Name, c.To)
+		case c.To == "":
+			fmt.Fprintf(b, "- package %s %s\n", c.Name, c.From)
+		default:
+			fmt.Fprintf(b, "~ package %s %s → %s\n", c.Name, c.From, c.To)
+		}
+	}
+	for _, a := range l.out.Actions {
+		if mark := map[string]string{"start": "+", "stop": "-", "restart": "~", "reload": "~"}[a.Do]; acts {
+			fmt.Fprintf(b, "%s %s %s\n", mark, a.Do, host.Quoted(a.Unit))
+		}
+	}
+}
+
+// writeFoot writes what is only counted, and what is not put in place.
+func (l *lister) writeFoot(b *strings.Builder) {
+	if l.alike > 0 {
+		fmt.Fprintf(b, "  %s written again with the same content\n", port.Counted(l.alike, "file"))
+	}
+	if l.passing > 0 {
+		fmt.Fprintf(b, "  %s in caches, logs and temporary directories\n", port.Counted(l.passing, "file"))
+	}
+	if len(l.out.Transient) > 0 {
+		fmt.Fprintf(b, "  not put in place: %s\n", port.SomeNames(slices.Clone(l.out.Transient)))
+	}
+	for _, gap := range l.out.Gaps {
+		fmt.Fprintf(b, "  not recorded, so it cannot be undone: %s\n", gap)
+	}
+}
+
+// add adds the entry of one path. why says which rights it gives; "" for none.
+func (l *lister) add(i int, why string) (err error) {
+	p, at := &l.set[i], host.Quoted(string(l.set[i].Path))
+	e := entry{at: string(p.Path), rank: rankNew}
+	switch {
+	case changeset.IsAccounts(e.at):
+		e.rank = rankAccounts
+	case why != "":
+		e.rank = rankRights
+	case !p.Made():
+		e.rank = rankFound
+	}
+	meta := metaText(l.names, p)
+	switch {
+	case why == "" && changeset.IsPassing(e.at) && p.After.Type != host.Absent && (p.Made() || meta == ""):
+		if p.After.Type != host.Dir {
+			l.passing++
+		}
+		return nil
+	case p.Made() && p.After.Type == host.Dir:
+		e.line = fmt.Sprintf("+ %s/  %s%s", at, l.contents(i), owned(l.names, p.After, host.DefaultDirMode))
+	case p.Made() && p.After.Type == host.Link:
+		e.line = fmt.Sprintf("+ %s → %s", at, host.Quoted(string(p.After.Target)))
+	case p.Made():
+		e.line = fmt.Sprintf("+ %s  %s%s", at, port.BytesText(p.After.Size), owned(l.names, p.After, host.DefaultFileMode))
+	case p.After.Type == host.Absent:
+		e.line = "- " + at
+	case p.Before.SameContent(p.After) && meta == "" && why == "":
+		l.alike++
+		return nil
+	default:
+		if e.line = "~ " + at + meta; p.Before.Type == host.File && p.After.Type == host.File && p.Before.Hash != p.After.Hash && !p.IsText() {
+			e.line += fmt.Sprintf("  %s → %s", port.BytesText(p.Before.Size), port.BytesText(p.After.Size))
+		}
+	}
+	if why != "" {
+		e.line += "  (" + why + ")"
+	}
+	if p.Package == "" && (p.IsText() || p.Made() && roleOf(e.at) != "") {
+		e.diff, err = l.diffOf(p)
+	}
+	l.entries = append(l.entries, e)
+	return err
+}
+
+// contents says what a new directory holds.
+func (l *lister) contents(i int) string {
+	files, size := 0, int64(0)
+	for _, p := range l.set[i+1:] {
+		if !host.Beneath(string(p.Path), string(l.set[i].Path)) {
+			break
+		}
+		if p.After.Type != host.Dir {
+			files, size = files+1, size+p.After.Size
+		}
+	}
+	if files == 0 {
+		return "no files"
+	}
+	return port.Counted(files, "file") + ", " + port.BytesText(size)
 }
 
 // More than manyAlike new, or removed, paths in one place are told by the first fewAlike and the number of the others.
@@ -139,7 +235,7 @@ const manyAlike, fewAlike = 20, 5
 // alike returns what an entry has in common with others that may stand for it: whether it is new or removed. It is ""
 // for one that is always told.
 func (e entry) alike() string {
-	if mark := e.line[:1]; e.diff == "" && e.rank > 1 && mark != "~" {
+	if mark := e.line[:1]; e.diff == "" && e.rank > rankRights && mark != "~" {
 		return mark
 	}
 	return ""
@@ -184,81 +280,4 @@ func fold(entries []entry) []entry {
 		}
 	}
 	return all
-}
-
-// owned says who owns something new and who may use it, where that is not the usual.
-func owned(h *host.Host, n host.Node, usual int) string {
-	text := ""
-	if n.Mode != usual {
-		text += fmt.Sprintf("  %04o", n.Mode)
-	}
-	if n.UID != 0 || n.GID != 0 {
-		text += "  " + h.UserName(n.UID) + ":" + h.GroupName(n.GID)
-	}
-	return text
-}
-
-// metaText says which metadata of a path change.
-func metaText(h *host.Host, p *capture.Path) string {
-	text := ""
-	if p.Before.Type != p.After.Type {
-		text = fmt.Sprintf("  %s → %s", p.Before.Type, p.After.Type)
-	}
-	if p.Before.Mode != p.After.Mode {
-		text += fmt.Sprintf("  %04o → %04o", p.Before.Mode, p.After.Mode)
-	}
-	if p.Before.UID != p.After.UID || p.Before.GID != p.After.GID {
-		text += fmt.Sprintf("  %s:%s → %s:%s", h.UserName(p.Before.UID), h.GroupName(p.Before.GID), h.UserName(p.After.UID), h.GroupName(p.After.GID))
-	}
-	return text
-}
-
-// diffOf compares the two sides of a text that everybody may read. Of others only their size is told.
-func diffOf(h *host.Host, p *capture.Path) (string, error) {
-	if !p.IsText() {
-		return "", nil
-	}
-	if !everybodyReads(h, p) {
-		return "     not shown: not everybody may read it\n", nil
-	}
-	old, err := read(h.OpenAt(string(p.Path)))
-	if err != nil {
-		return "", err
-	}
-	next, err := read(p.After.Src())
-	if err != nil {
-		return "", err
-	}
-	diff := port.UnifiedWith(0, old, next)
-	var b strings.Builder
-	for line := range strings.Lines(diff) {
-		if !strings.HasPrefix(line, "@@ ") {
-			b.WriteString(line[:1] + "    " + line[1:]) // beneath its file
-		}
-	}
-	return b.String(), nil
-}
-
-func read(r io.ReadCloser, err error) ([]byte, error) {
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	return io.ReadAll(r)
-}
-
-// everybodyReads says whether others than a file's owner and group may read it, before the command and after it.
-func everybodyReads(h *host.Host, p *capture.Path) bool {
-	const others, enter = 0o004, 0o001
-	if p.Before.Mode&others == 0 || p.After.Mode&others == 0 {
-		return false
-	}
-	w := port.NewWorld(h, nil)
-	defer w.Close()
-	for dir := path.Dir(string(p.Path)); dir != "/"; dir = path.Dir(dir) {
-		if n, err := w.Look(dir); err != nil || n.Mode&enter == 0 {
-			return false
-		}
-	}
-	return true
 }

@@ -41,7 +41,7 @@ func TestAListingOfThousandsOfFilesIsShort(t *testing.T) {
 	closed.Mode = 0o700
 	add(dir, closed, "/usr/share/man")
 
-	got, err := list(w.Host, w.Host, out)
+	got, err := list(w, w.Host, out, true)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,11 +1,24 @@
 package command
 
 import (
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkgdb"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 )
+
+// This file is about captured commands that change packages. While dpkg's status is as the command left it, dpkg's files
+// are undone like any others. If dpkg has worked since, apt removes the packages that nothing else needs, and the undo
+// of the set does the work of a purge.
 
 // shippedFiles returns a function that reports whether an installed package ships a path. It reads dpkg's lists when it
 // is first asked. If they cannot be read, no path is a package's, so that golem errs towards data.
@@ -15,4 +28,227 @@ func shippedFiles(h *host.Host) func(string) bool {
 		all, err := owners()
 		return err == nil && all[at] != ""
 	}
+}
+
+// dpkgWorkedSince reports whether a set changed dpkg's status, and something else changed it afterwards.
+func dpkgWorkedSince(h *host.Host, held *Held) (bool, error) {
+	i := slices.IndexFunc(held.paths(), func(p changeset.Path) bool { return p.Path == dpkgdb.Status })
+	if i < 0 || held.DpkgWorked {
+		return i >= 0, nil
+	}
+	dirs := h.NewDirs()
+	defer dirs.Close()
+	now, err := changeset.Look(h, dirs, dpkgdb.Status)
+	return !now.SameContent(held.paths()[i].After), err
+}
+
+// composePackages returns the changes of two runs as one.
+func composePackages(earlier, later []dpkgdb.Change) []dpkgdb.Change {
+	before, after := map[string]string{}, map[string]string{}
+	for _, c := range slices.Concat(earlier, later) {
+		if _, known := before[c.Name]; !known {
+			before[c.Name] = c.From
+		}
+		after[c.Name] = c.To
+	}
+	return dpkgdb.VersionChanges(before, after)
+}
+
+// reversePackages returns the changes that undo some changes.
+func reversePackages(changes []dpkgdb.Change) []dpkgdb.Change {
+	all := make([]dpkgdb.Change, len(changes))
+	for i, c := range changes {
+		all[i] = dpkgdb.Change{Name: c.Name, From: c.To, To: c.From}
+	}
+	return all
+}
+
+// A packageUndo says what becomes of the packages of a set after dpkg has worked.
+type packageUndo struct {
+	going []string
+	// stays says why each other package stays as it is.
+	stays map[string]string
+	// newStays says that a package stays which the command installed.
+	newStays bool
+}
+
+// decidePackages finds the packages of a set that can go.
+func decidePackages(w *port.World, resource string, held *Held) (*packageUndo, error) {
+	now, err := dpkgdb.Read(w.Host)
+	if err != nil {
+		return nil, err
+	}
+	u, users := &packageUndo{stays: map[string]string{}}, map[string]string{}
+	for _, rec := range w.RecordsOf(Sort) {
+		other, set, err := inForce(w, rec)
+		if err != nil {
+			return nil, err
+		}
+		for i := 0; set != nil && rec.Resource != resource && i < len(other.Packages); i++ {
+			users[other.Packages[i].Name] = string(rec.Layers[0].Key) + " changed it, too"
+		}
+	}
+	for _, c := range held.Packages {
+		_, installed := now[c.Name]
+		switch g := w.Declares(port.PackageSort, c.Name); {
+		case c.From != "":
+			u.stays[c.Name] = ""
+		case !installed:
+		case g != nil:
+			u.stays[c.Name] = string(g.Key) + " manages it"
+		case users[c.Name] != "":
+			u.stays[c.Name] = users[c.Name]
+		default:
+			u.going = append(u.going, c.Name)
+		}
+	}
+	for name, by := range now.Needed(u.going) {
+		u.stays[name] = by + " needs it"
+	}
+	u.going = slices.DeleteFunc(u.going, func(name string) bool { return u.stays[name] != "" })
+	u.newStays = slices.ContainsFunc(slices.Collect(maps.Values(u.stays)), func(why string) bool { return why != "" })
+	return u, nil
+}
+
+// allStay is the packageUndo of a copy of the host, where no apt runs.
+func allStay(held *Held) *packageUndo {
+	u := &packageUndo{stays: map[string]string{}, newStays: true}
+	for _, c := range held.Packages {
+		u.stays[c.Name] = ""
+	}
+	return u
+}
+
+// packageState are the directories where dpkg and its helpers keep state of all packages.
+var packageState = []string{dpkgdb.Dir, "/var/lib/ucf", "/var/lib/systemd/deb-systemd-helper-enabled", "/etc/alternatives"}
+
+// restrict keeps an undo away from the packages that stay. Their scripts made files that no list has, so the undo also
+// leaves all that lies in their directories or leads to their files, and the accounts.
+func (u *packageUndo) restrict(rules *changeset.Rules, set []changeset.Path) {
+	own := changeset.Index(set)
+	stays := func(name string) bool {
+		_, ok := u.stays[name]
+		return ok
+	}
+	var leaves func(p *changeset.Path, depth int) bool
+	leaves = func(p *changeset.Path, depth int) bool {
+		at := string(p.Path)
+		switch target := own[changeset.LinkTarget(at, p.After)]; {
+		case at == dpkgdb.Status:
+			return false
+		case p.Package != "":
+			return stays(p.Package)
+		case p.After.Type == host.Link && target != nil && depth < 4 && leaves(target, depth+1):
+			return true
+		case changeset.Within(at, packageState...):
+			return u.newStays || !p.Made()
+		case u.newStays && host.Beneath(at, "/etc") && strings.HasPrefix(at, "/etc/rc"):
+			return true
+		}
+		return slices.ContainsFunc(host.Ancestors(at), func(dir string) bool {
+			return own[dir] != nil && own[dir].Made() && (stays(own[dir].Package) || u.newStays && own[dir].After.UID != 0)
+		}) || u.newStays && p.After.Type == host.Dir && p.After.UID != 0
+	}
+	rules.Leaves = func(p *changeset.Path) bool { return leaves(p, 0) }
+	rules.KeepsEntry = func(file, name string) bool {
+		if changeset.IsAccounts(file) {
+			return u.newStays
+		}
+		owner, _, _ := strings.Cut(name, "/") // debconf names a question by its package
+		return stays(owner) || u.newStays && host.Beneath(file, "/var/cache/debconf") && !slices.Contains(u.going, owner)
+	}
+}
+
+// withPresentFiles returns a set with the files that the packages which go have now. An upgrade changed them, and that
+// is nobody's edit.
+func (u *packageUndo) withPresentFiles(h *host.Host, set []changeset.Path) ([]changeset.Path, error) {
+	owners, err := dpkgdb.Owners(h, append([]string{}, u.going...))
+	if err != nil {
+		return nil, err
+	}
+	set, dirs := slices.Clone(set), h.NewDirs()
+	defer dirs.Close()
+	own := changeset.Index(set)
+	var more []changeset.Path
+	for _, at := range slices.Sorted(maps.Keys(owners)) {
+		if !path.IsAbs(at) || path.Clean(at) != at || host.Beneath(at, "/etc") && own[at] != nil {
+			continue
+		}
+		now, err := changeset.Look(h, dirs, at)
+		switch p := own[at]; {
+		case err != nil:
+			return nil, err
+		case now.Type != host.File && (now.Type != host.Link || p == nil):
+		case p == nil:
+			more = append(more, changeset.Path{Path: host.Bytes(at), Before: host.Nothing(), After: now, Temp: swap.TempName(), Package: owners[at]})
+		case p.Made() && (changeset.IsSystem(at) || changeset.Within(at, dpkgdb.Dir)):
+			p.After = now
+		}
+	}
+	set = append(set, more...)
+	changeset.Sort(set)
+	return set, nil
+}
+
+// remains says which packages stay, one sentence for each reason.
+func (u *packageUndo) remains() []string {
+	byReason := map[string][]string{}
+	for name, why := range u.stays {
+		byReason[why] = append(byReason[why], name)
+	}
+	var all []string
+	for _, why := range slices.Sorted(maps.Keys(byReason)) {
+		if names := byReason[why]; why == "" {
+			all = append(all, "dpkg has worked since, so its upgrades and removals stay: "+port.SomeNames(names))
+		} else {
+			all = append(all, fmt.Sprintf("the package %s stays with its files and accounts, because %s", port.SomeNames(names), why))
+		}
+	}
+	return all
+}
+
+// remove has apt remove the packages that go. It never purges: a purge script may delete data.
+func (u *packageUndo) remove(ctx context.Context, w *port.World) error {
+	if len(u.going) == 0 {
+		return nil
+	}
+	argv := []string{"apt-get", "--quiet", "--yes", "-o", "APT::Get::AutomaticRemove=false", "-o", "DPkg::Lock::Timeout=60", "remove"}
+	said, err := w.Host.Run(ctx, w.Timeout, slices.Concat(argv, []string{"--simulate", "--"}, u.going)...)
+	if err != nil {
+		return fmt.Errorf("remove its packages: %w", err)
+	}
+	for line := range strings.Lines(string(said.Stdout)) {
+		if words := strings.Fields(line); len(words) > 1 && (words[0] == "Remv" || words[0] == "Inst") {
+			if name, _, _ := strings.Cut(words[1], ":"); !slices.Contains(u.going, name) {
+				return fmt.Errorf("remove its packages: apt would also change %s: %w", name, swap.ErrMoved)
+			}
+		}
+	}
+	c := host.Command{
+		Argv: slices.Concat(argv, []string{"--"}, u.going), Env: []string{"DEBIAN_FRONTEND=noninteractive"}, Changes: true, ClipOutput: true, Timeout: w.Timeout,
+	}
+	if _, err := w.Host.Do(ctx, c); err != nil {
+		return fmt.Errorf("remove its packages: %w", err)
+	}
+	return nil
+}
+
+// packagesText says what an undo does to packages.
+func packagesText(held *Held, u *packageUndo) string {
+	var gone, back []string
+	for _, c := range held.Packages {
+		if c.From != "" && u == nil {
+			back = append(back, c.Name)
+		} else if u == nil || slices.Contains(u.going, c.Name) {
+			gone = append(gone, c.Name)
+		}
+	}
+	var parts []string
+	if len(gone) > 0 {
+		parts = append(parts, fmt.Sprintf("removes %s (%s)", port.Counted(len(gone), "package"), port.SomeNames(gone)))
+	}
+	if len(back) > 0 {
+		parts = append(parts, fmt.Sprintf("restores the old version of %s (%s)", port.Counted(len(back), "package"), port.SomeNames(back)))
+	}
+	return strings.Join(parts, ", and ")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/systemd"
@@ -29,7 +30,12 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 	if err != nil || held == nil && to.To.way != restoring {
 		return to, err
 	}
-	rules, err := rulesFor(w, v.Resource, held, changeset.Remove)
+	removes := !declared || to.To.way == replacing && !captures(v.Glyph)
+	rulesOf := undoRules
+	if removes {
+		rulesOf = rulesFor
+	}
+	rules, err := rulesOf(w, v.Resource, held, changeset.Remove)
 	if err != nil {
 		return to, err
 	}
@@ -37,7 +43,7 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 		rules.Data = append(rules.Data, planned.To.found.DataPaths()...)
 	}
 	switch {
-	case !declared || to.To.way == replacing && !captures(v.Glyph):
+	case removes:
 		return settleRemoval(w, v, to, held, rules)
 	case !captures(v.Glyph):
 		return to, nil
@@ -47,29 +53,69 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 
 // settleRemoval completes the target of a step that undoes a change set.
 func settleRemoval(w *port.World, v view, to target, held *Held, rules changeset.Rules) (_ target, err error) {
-	back, err := changeset.Plan(w, held.paths(), rules)
-	if err != nil {
+	s := &to.To
+	if s.back, s.packages, err = planRemoval(w, v.Resource, held, rules); err != nil {
 		return to, err
 	}
-	to.To.found, to.To.back = back, back
-	if to.To.stops, err = back.Running(context.Background(), w); err != nil {
+	s.found = s.back
+	wanted := reverseActions(held.Units)
+	if len(w.TakenBack) == 0 { // only a rollback starts what the command stopped
+		wanted = slices.DeleteFunc(wanted, func(a capture.UnitAction) bool { return a.Do == "start" })
+		for _, unit := range unitsWith(held.Units, "stop") {
+			to.Irreversible = append(slices.Clip(to.Irreversible), unit+" stays stopped; start it yourself if you need it")
+		}
+	}
+	if err := s.planUnits(w, wanted); err != nil {
 		return to, err
 	}
+	does := port.JoinReasons(packagesText(held, s.packages), s.back.Summary())
 	switch {
 	case len(v.Set) > 0:
-		to.Reason += ": " + back.Summary()
+		to.Reason += ": " + does
 	case to.Reason == "":
-		to.Reason = back.Summary()
+		to.Reason = does
 	default:
-		to.Reason += "; then " + back.Summary()
+		to.Reason += "; then " + does
 	}
-	to.Irreversible = slices.Concat(to.Irreversible, back.Remains(to.To.stops))
+	if to.Irreversible = slices.Concat(to.Irreversible, s.back.Remains(s.allStops())); s.packages != nil {
+		to.Irreversible = append(to.Irreversible, s.packages.remains()...)
+	}
+	to.RunsPrograms = to.RunsPrograms || len(held.Packages) > 0
 	if !w.Applying && len(v.Set) == 0 && !v.Retires {
-		back.SetPlanned(w, ownerOf(v.Resource))
-		systemd.SetPlanned(w, false, to.To.stops...)
+		s.back.SetPlanned(w, ownerOf(v.Resource))
+		systemd.SetPlanned(w, false, s.allStops()...)
 	}
 	return to, nil
 }
+
+// planRemoval works out the undo of a set. If dpkg has worked since, it also decides which packages apt removes.
+func planRemoval(w *port.World, resource string, held *Held, rules changeset.Rules) (back *changeset.Return, packages *packageUndo, err error) {
+	set := held.paths()
+	worked, err := dpkgWorkedSince(w.Host, held)
+	if err == nil && worked {
+		if packages, err = decidePackages(w, resource, held); err == nil {
+			set, err = packages.withPresentFiles(w.Host, set)
+			packages.restrict(&rules, set)
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	back, err = changeset.Plan(w, set, rules)
+	return back, packages, err
+}
+
+// planUnits finds the units that stop with an undo, and those of some actions that it has to do.
+func (s *State) planUnits(w *port.World, actions []capture.UnitAction) (err error) {
+	ctx := context.Background()
+	if s.stops, err = s.back.Running(ctx, w); err == nil {
+		s.actions, err = planActions(ctx, w, actions, s.stops)
+	}
+	return err
+}
+
+// allStops lists the units that stop before an undo looks at the files.
+func (s *State) allStops() []string { return slices.Concat(s.stops, unitsWith(s.actions, "stop")) }
 
 // settleVersion completes the target of a captured command that has run before.
 func settleVersion(w *port.World, v view, to target, held *Held, rules changeset.Rules) (_ target, err error) {
@@ -88,31 +134,38 @@ func settleVersion(w *port.World, v view, to target, held *Held, rules changeset
 		}
 		return to, nil
 	}
-	s.undoes = stepsToUndo(w, v)
+	s.undoes = stepsToUndo(w, v.Resource, v.Now.Ran, v.Glyph)
 	if s.back, err = planRestore(w, v, s.undoes, s.found); err != nil {
 		return to, err
 	}
-	s.stops, err = s.back.Running(context.Background(), w)
-	to.Irreversible = s.back.Remains(s.stops)
+	var since []capture.UnitAction
+	for _, step := range s.undoes {
+		since = composeActions(composeActions(since, stops(step.Stopped)), step.Units)
+	}
+	err = s.planUnits(w, reverseActions(since))
+	to.Irreversible = s.back.Remains(s.allStops())
 	return to, err
 }
 
 // Prepare implements port.Reconciler. It tells the plan which units stop and start, and which files go to the backups.
 func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
+	if t.ByProduct() {
+		return nil // a trigger's turn is complete
+	}
 	err := r.Reconciler.Prepare(w, t)
 	work, ok := t.Work.(*single.Work[State])
 	if err != nil || !t.Acts || !ok {
 		return err
 	}
 	s := work.Change.To
-	t.Units = stopEffects(work.Change.Glyph.Key, s.stops)
+	t.Units = slices.Concat(stopEffects(work.Change.Glyph.Key, s.stops), undoEffects(work.Change.Glyph.Key, s.actions))
 	if s.out != nil {
-		t.Units = append(t.Units, unitsToStart(t.Set[0], s.out)...)
+		t.Units = append(t.Units, askedEffects(t.Set[0], s.out.Actions)...)
 	}
 	switch {
 	case s.back != nil:
 		t.Displaces, t.BacksUp = s.back.Backups(), s.back.LostOriginals()
-	case s.found != nil && s.way != repairing:
+	case s.found != nil && (s.way != repairing || isLive(work.Change.Glyph)):
 		t.BacksUp = atRisk(s.found)
 	}
 	return nil

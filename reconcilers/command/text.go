@@ -5,15 +5,22 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
+// maxPhrase is how much of a captured command's words a reason has, if golem also does its calls to systemd.
+const maxPhrase = 200
+
 // phrase says what a command runs, for people.
 func phrase(g *scrolls.Glyph) string {
 	text := shownArgv(g, "run")
+	if actsOnUnits(g) && utf8.RuneCountInString(text) > maxPhrase { // a whole script; its changes tell more
+		text = string([]rune(text)[:maxPhrase]) + "…"
+	}
 	if user := port.Str(g.Attrs, "user"); user != "" && !slices.Contains(g.Secret, "user") {
 		text += " as " + user
 	}
@@ -34,7 +41,7 @@ func shownArgv(g *scrolls.Glyph, attr string) string {
 // changedAttrs says what differs between two versions that run the same.
 func changedAttrs(old, g *scrolls.Glyph) []string {
 	var all []string
-	for _, attr := range []string{"undo", "found", "creates", "unless", "onlyif", "capture", "reach"} {
+	for _, attr := range []string{"undo", "found", "creates", "unless", "onlyif", "capture", "reach", "units"} {
 		if old != nil && string(host.Encode(old.Attrs[attr])) != string(host.Encode(g.Attrs[attr])) {
 			all = append(all, "its "+attr)
 		}

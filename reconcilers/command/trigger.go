@@ -2,10 +2,17 @@ package command
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
 	"strings"
 
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/port"
+	"golem/reconcilers/single"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // Foretell says what the trigger of a command will do.
@@ -14,27 +21,65 @@ func (reconciler) Foretell(_ *port.World, g *scrolls.Glyph, _, _ string) (*port.
 	if len(port.Strings(g.Attrs, "onlyif")) > 0 {
 		more = append(more, "if its `onlyif` succeeds then")
 	}
-	if !hasUndo(g) {
+	if !hasUndo(g) && !captures(g) {
 		more = append(more, "cannot be undone")
 	}
 	return &port.UnitEffect{Do: "run", Reason: strings.Join(more, "; ")}, nil
 }
 
-// Fire runs a command because something that it is triggered by has changed. It runs the version
-// in force. If a rollback fires the trigger, that is the version from before.
-func (reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, _ string) (did bool, err error) {
-	defer w.Forget()
-	rec := w.Record(Sort, resource)
+// triggered returns the version that a trigger runs: the one in force. If a rollback fires the trigger, that is the version
+// from before. It returns nil if there is none, or if its `onlyif` fails.
+func triggered(ctx context.Context, w *port.World, g *scrolls.Glyph, rec *state.Record) (*scrolls.Glyph, error) {
 	if rec == nil || len(rec.Layers) == 0 {
-		return false, nil
+		return nil, nil
 	}
 	if was := rec.Layers[0].Glyph; Kind.CID(was) != Kind.CID(g) {
 		g = was
 	}
 	if len(port.Strings(g.Attrs, "onlyif")) > 0 {
 		if holds, err := askGuard(ctx, w, g, "onlyif"); err != nil || !holds {
-			return false, err
+			return nil, err
 		}
 	}
+	return g, nil
+}
+
+// Fire runs a command because a glyph that it is triggered by has changed.
+func (reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, resource, _ string) (did bool, err error) {
+	defer w.Forget()
+	if g, err = triggered(ctx, w, g, w.Record(Sort, resource)); err != nil || g == nil {
+		return false, err
+	}
 	return true, runAndCheck(ctx, w, g)
+}
+
+// FiresAsStep implements port.TriggerStepper: the changes of a captured command need a step, so that they can be undone.
+func (reconciler) FiresAsStep(g *scrolls.Glyph) bool { return captures(g) }
+
+// TriggerTurn implements port.TriggerStepper. The command runs on the host as it is, and its changes join its set.
+func (reconciler) TriggerTurn(ctx context.Context, w *port.World, g *scrolls.Glyph, resource string) (_ *port.Turn, err error) {
+	rec := w.Record(Sort, resource)
+	if g, err = triggered(ctx, w, g, rec); err != nil || g == nil {
+		return nil, err
+	}
+	var left State
+	if err := json.Unmarshal(rec.After, &left); err != nil {
+		return nil, fmt.Errorf("read the record of %s: %w", g.Key, err)
+	}
+	to := State{Ran: left.Ran, runs: true, way: triggering}
+	held, err := heldBy(w, rec)
+	if err != nil {
+		return nil, err
+	}
+	rules, err := rulesFor(w, resource, held, changeset.Remove)
+	if err == nil {
+		to.found, err = changeset.FindData(w, held.paths(), rules)
+	}
+	after := *rec
+	after.Layers = slices.Clone(rec.Layers)
+	return &port.Turn{
+		Request: port.Request{Sort: Sort, Resource: resource, Record: rec}, Acts: true, RunsPrograms: true,
+		Step: &state.Step{Sort: Sort, Resource: resource, Before: rec, After: &after, Expect: host.Encode(to)},
+		Work: &single.Work[State]{Change: change{Resource: resource, From: State{Ran: left.Ran}, To: to, Glyph: g}},
+	}, err
 }

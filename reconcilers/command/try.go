@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
@@ -80,27 +81,40 @@ func (reconciler) Try(ctx context.Context, w *port.World, t *port.Turn) (bool, e
 		return false, nil
 	}
 	g := t.Set[0]
-	if !captures(g) || len(port.Strings(g.Attrs, "reach")) > 0 || tried(w.Host, g) != nil {
+	if !captures(g) || isLive(g) || len(port.Strings(g.Attrs, "reach")) > 0 || tried(w.Host, g) != nil {
 		return false, nil
 	}
 	was, err := heldBy(w, t.Record)
 	if err != nil {
 		return false, err
 	}
-	out, err := runOver(ctx, w, t.Resource, g, work.Change.To, was, true)
+	out, err := runOver(ctx, w, t.Resource, g, work.Change.To, was)
 	if err != nil {
 		return false, fmt.Errorf("try %s: %w", g.Key, err)
 	}
-	listing, err := list(w.Host, out.View(), out)
+	listing, err := list(w, out.View(), out, actsOnUnits(g))
+	var parameters []Parameter
+	if err == nil && actsOnUnits(g) {
+		parameters, err = newParameters(w, capture.Set(out.Paths))
+	}
 	if err != nil {
 		return false, errors.Join(err, out.Close())
 	}
+	for _, p := range parameters {
+		listing += fmt.Sprintf("~ sysctl %s  %s → %s\n", host.Quoted(p.Name), host.Quoted(p.Before), host.Quoted(p.After))
+	}
+	capture.SessionOf(w.Host).Idle = len(out.Paths)+len(out.Actions)+len(out.Dropped) == 0
 	trials(w.Host)[trialID(g)] = &trial{out, listing}
 	return true, nil
 }
 
-// captured completes the target of a command that runs over layers.
+// captured completes the target of a captured command.
 func captured(w *port.World, v view, to target) (target, error) {
+	if isLive(v.Glyph) {
+		to.Reason += ", on the real host"
+		to.Irreversible = append(to.Irreversible, liveLimits)
+		return to, canWatch(w.Host)
+	}
 	if w.Host.Exec == nil {
 		if err := canCapture(w.Host); err != nil {
 			return to, err
@@ -109,12 +123,17 @@ func captured(w *port.World, v view, to target) (target, error) {
 	if reach := port.Strings(v.Glyph.Attrs, "reach"); len(reach) > 0 && !hasUndo(v.Glyph) {
 		to.Irreversible = append(to.Irreversible, "what it does through "+port.AndList(reach)+", which it reaches")
 	}
-	if t := trials(w.Host)[trialID(v.Glyph)]; t != nil {
-		if err := t.out.Stands(w.Host); err != nil && !w.Applying {
-			return to, &port.AttrError{Attr: "run", Summary: "Host changed since the command was tried", Err: err}
-		}
-		to.To.out, to.Diff = t.out, t.listing
-		to.Reason += ": " + changedText(t.out)
+	t := trials(w.Host)[trialID(v.Glyph)]
+	if t == nil {
+		return to, nil
+	}
+	if err := t.out.Stands(w.Host); err != nil && !w.Applying {
+		return to, &port.AttrError{Attr: "run", Summary: "Host changed since the command was tried", Err: err}
+	}
+	to.To.out, to.Diff = t.out, t.listing
+	to.Reason += ": " + changedText(t.out, false)
+	if len(t.out.Dropped) > 0 {
+		to.Reason += "; golem does not do what it also asked of systemd: " + port.SomeNames(slices.Clone(t.out.Dropped))
 	}
 	return to, nil
 }

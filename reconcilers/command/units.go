@@ -2,8 +2,9 @@ package command
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/internal/systemd"
@@ -11,27 +12,22 @@ import (
 	"golem/scrolls"
 )
 
-// This file is about the systemd units that a captured command brings. Over its layers nothing starts.
+// This file does what a captured command asked of systemd, and undoes that. In the copy of the host, nothing starts.
 
-// unitsToStart returns the units that a command wanted started. golem leaves that to a person, or to a service glyph.
-func unitsToStart(g *scrolls.Glyph, out *capture.Outcome) []port.UnitEffect {
+// actsOnUnits reports whether golem carries out a command's calls to systemd.
+func actsOnUnits(g *scrolls.Glyph) bool { return port.IsTrue(g, "units") }
+
+// askedEffects tells of the units that a command asked systemd for. Without `units`, golem leaves them to a person.
+func askedEffects(g *scrolls.Glyph, actions []capture.UnitAction) []port.UnitEffect {
 	var all []port.UnitEffect
-	for _, call := range out.Units {
-		words := strings.Fields(call)
-		if !slices.Contains([]string{"start", "restart", "reload-or-restart", "try-restart"}, words[0]) {
-			continue
+	for _, a := range actions {
+		e := port.UnitEffect{Do: a.Do, Unit: a.Unit, Key: g.Key, Reason: "the command asked for it"}
+		if !actsOnUnits(g) && !isLive(g) {
+			yourself := fmt.Sprintf("%s it yourself: systemctl %[1]s %s", a.Do, a.Unit)
+			e.Reason, e.Todo = "", "the command asked for it; "+yourself
+			e.Done = "not " + map[string]string{"start": "started", "stop": "stopped", "restart": "restarted", "reload": "reloaded"}[a.Do] + "; " + yourself
 		}
-		for _, unit := range words[1:] {
-			if !strings.Contains(unit, ".") {
-				unit = port.ServiceOf(unit)
-			}
-			if !slices.ContainsFunc(all, func(e port.UnitEffect) bool { return e.Unit == unit }) {
-				all = append(all, port.UnitEffect{
-					Do: "start", Unit: unit, Key: g.Key, Todo: "the command asked for it; start it yourself: systemctl start " + unit,
-					Done: "not started; start it yourself: systemctl start " + unit,
-				})
-			}
-		}
+		all = append(all, e)
 	}
 	return all
 }
@@ -45,26 +41,150 @@ func stopEffects(key scrolls.Key, stops []string) []port.UnitEffect {
 	return all
 }
 
-// startAgain starts the units that a step stopped, and that have their files again.
-func startAgain(ctx context.Context, w *port.World, stopped []string) error {
-	if len(stopped) == 0 {
+// unitsWith lists the units that some actions do one of some verbs to.
+func unitsWith(actions []capture.UnitAction, verbs ...string) []string {
+	var all []string
+	for _, a := range actions {
+		if slices.Contains(verbs, a.Do) {
+			all = append(all, a.Unit)
+		}
+	}
+	return all
+}
+
+// composeActions returns the net effect of the actions of two runs.
+func composeActions(earlier, later []capture.UnitAction) []capture.UnitAction {
+	all := slices.Clone(earlier)
+	for _, a := range later {
+		i := slices.IndexFunc(all, func(was capture.UnitAction) bool { return was.Unit == a.Unit })
+		switch {
+		case i < 0:
+			all = append(all, a)
+		case all[i].Do == "start" && a.Do == "stop":
+			all = slices.Delete(all, i, i+1)
+		case a.Do == "stop":
+			all[i].Do = "stop"
+		case all[i].Do == "stop", all[i].Do == "reload" && a.Do != "reload":
+			all[i].Do = "restart"
+		}
+	}
+	return all
+}
+
+// reverseActions returns the actions that undo some actions, newest first. A unit that was reloaded or restarted gets that
+// once more, for its old files.
+func reverseActions(actions []capture.UnitAction) []capture.UnitAction {
+	var all []capture.UnitAction
+	for _, a := range slices.Backward(actions) {
+		if other := map[string]string{"start": "stop", "stop": "start"}[a.Do]; other != "" {
+			a.Do = other
+		}
+		all = append(all, a)
+	}
+	return all
+}
+
+// planActions returns those of some actions that have an effect by this point of the run. stops are the units that stop anyway.
+// A unit that a service glyph manages is left to that glyph, unless it only has to read its files again.
+func planActions(ctx context.Context, w *port.World, actions []capture.UnitAction, stops []string) ([]capture.UnitAction, error) {
+	if len(actions) == 0 || !w.Host.Systemd() {
+		return nil, nil
+	}
+	units, err := systemd.FindAll(ctx, w, unitsWith(actions, "start", "stop", "restart", "reload")...)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(actions), func(a capture.UnitAction) bool {
+		runs, planned := systemd.Planned(w, a.Unit)
+		runs = runs || !planned && units[a.Unit].Running()
+		return slices.Contains(stops, a.Unit) || runs == (a.Do == "start") || a.Do == "stop" && w.Declares(port.UnitSort, a.Unit) != nil
+	}), nil
+}
+
+// undoEffects tells of the actions that undo a command's calls to systemd.
+func undoEffects(key scrolls.Key, actions []capture.UnitAction) []port.UnitEffect {
+	reasons := map[string]string{
+		"stop": "the command started it", "start": "it ran before", "restart": "it reads its old files", "reload": "it reads its old files",
+	}
+	var all []port.UnitEffect
+	for _, a := range actions {
+		all = append(all, port.UnitEffect{Do: a.Do, Unit: a.Unit, Key: key, Reason: reasons[a.Do]})
+	}
+	return all
+}
+
+// stopAsked stops those of some units that run. A unit stops by the file that it started with, so this comes before the
+// files change.
+func stopAsked(ctx context.Context, w *port.World, ids []string) error {
+	if len(ids) == 0 {
 		return nil
 	}
-	if err := systemctl(ctx, w, "daemon-reload", nil); err != nil {
-		return err
-	}
 	systemd.Invalidate(w)
-	units, err := systemd.FindAll(ctx, w, stopped...)
+	running, err := systemd.RunningOf(ctx, w, ids)
 	if err != nil {
 		return err
 	}
-	return systemctl(ctx, w, "start", slices.DeleteFunc(slices.Clone(stopped), func(id string) bool { return !units[id].Known() }))
+	return systemd.Stop(ctx, w, running...)
 }
 
-// systemctl has systemd do something to some units. Without any, only daemon-reload is something to do.
-func systemctl(ctx context.Context, w *port.World, verb string, ids []string) error {
-	if len(ids) == 0 && verb != "daemon-reload" {
+// startAsked does the actions that follow a change of files: all but the stops. If undoing, a unit that has lost its file,
+// or that does not run, needs nothing.
+func startAsked(ctx context.Context, w *port.World, actions []capture.UnitAction, undoing bool) error {
+	actions = slices.DeleteFunc(slices.Clone(actions), func(a capture.UnitAction) bool { return a.Do == "stop" })
+	if len(actions) == 0 {
 		return nil
 	}
-	return systemd.ChangeHost(ctx, w.Host, w.Timeout, append([]string{verb}, ids...)...)
+	w.Host.UnitFilesChanged = true // generators read other files, too
+	if err := systemd.RereadFiles(ctx, w); err != nil {
+		return err
+	}
+	var errs []error
+	var started []string
+	for _, a := range actions {
+		u, err := systemd.Find(ctx, w, a.Unit)
+		switch {
+		case err != nil:
+		case undoing && (!u.Known() || u.Load == "masked" || a.Do != "start" && !u.Running() && u.Active != "failed"):
+		case a.Do == "start", undoing && u.Active == "failed":
+			err = systemd.Start(ctx, w, a.Unit)
+		default:
+			err = systemd.Act(ctx, w, a.Do, a.Unit)
+		}
+		if err != nil && !undoing {
+			return err
+		}
+		if errs = append(errs, err); err == nil && a.Do != "reload" && u.Type != "oneshot" {
+			started = append(started, a.Unit)
+		}
+	}
+	if undoing {
+		return errors.Join(errs...)
+	}
+	return stayUp(ctx, w, started)
+}
+
+// stayUp watches units that were just started. One that ended well, or whose condition is not met, is no failure: the
+// command would not have noticed that either.
+func stayUp(ctx context.Context, w *port.World, ids []string) error {
+	for len(ids) > 0 {
+		at, err := systemd.StaysUp(ctx, w, ids...)
+		if err == nil {
+			return nil
+		}
+		u, lookErr := systemd.Find(ctx, w, ids[at])
+		if lookErr != nil || u.Active != "inactive" || u.Result != "success" {
+			return errors.Join(err, lookErr)
+		}
+		ids = slices.Delete(ids, at, at+1)
+	}
+	return nil
+}
+
+// stops returns an action that stops each of some units.
+func stops(ids []string) []capture.UnitAction {
+	var all []capture.UnitAction
+	for _, id := range ids {
+		all = append(all, capture.UnitAction{Unit: id, Do: "stop"})
+	}
+	return all
 }

@@ -2,11 +2,11 @@ package command
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkgdb"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -26,6 +26,8 @@ const (
 	repairing
 	// restoring runs nothing: a rollback takes the files of the earlier version from the journal.
 	restoring
+	// triggering is rerunning, for a trigger.
+	triggering
 )
 
 // The values of on_change.
@@ -50,7 +52,7 @@ func wayOf(w *port.World, v view) way {
 	switch {
 	case v.Now.Ran == runID(v.Glyph):
 		return repairing
-	case len(stepsToUndo(w, v)) > 0:
+	case len(stepsToUndo(w, v.Resource, v.Now.Ran, v.Glyph)) > 0:
 		return restoring
 	case keepsOld(w, v.Old, v.Glyph):
 		return rerunning
@@ -68,6 +70,8 @@ func tellVersion(v view, old *scrolls.Glyph, to *target) {
 		to.Destroys = ran && !reruns(v.Glyph) && !reruns(old)
 	case to.To.way == rerunning && ran:
 		to.Reason = does + " on the host as it is; the old version is not undone"
+	case retired && !hasUndo(old):
+		to.Verb, to.Destroys, to.Reason = "replace", true, "undoes the old version first, then "+does
 	case retired || ran && hasUndo(old):
 		to.Verb, to.Destroys, to.Reason = "replace", true, undoesFirst(old)+does
 		to.Irreversible = append(to.Irreversible, `whatever the undo of the old version deletes is lost; on_change = "rerun" skips that undo`)
@@ -76,7 +80,7 @@ func tellVersion(v view, old *scrolls.Glyph, to *target) {
 	case ran:
 		to.Reason = does
 		to.Irreversible = append(to.Irreversible, "the version that ran has no undo: what it did stays")
-	case v.Now.Asks != "" && captures(v.Glyph) && to.To.way == repairing:
+	case v.Now.Asks != "" && captures(v.Glyph) && !isLive(v.Glyph) && to.To.way == repairing:
 		to.Reason = v.Now.Asks
 		to.AddNote(does + ", and puts in place only what is missing")
 	case v.Now.Asks != "" && v.Old != nil:
@@ -95,33 +99,56 @@ func undoesFirst(old *scrolls.Glyph) string {
 }
 
 // stepsToUndo lists the changes of a captured command since the revision that a rollback goes to, oldest first. It lists
-// none unless the journal has them all, and files are all that they changed.
-func stepsToUndo(w *port.World, v view) []*Held {
-	if !captures(v.Glyph) {
+// none unless the journal has them all, and files are all that they changed. last is the run in force, and g the
+// version to go to.
+func stepsToUndo(w *port.World, resource, last string, g *scrolls.Glyph) []*Held {
+	if !captures(g) {
 		return nil
 	}
 	var all []*Held
-	ran := runID(v.Glyph)
+	ran := runID(g)
 	for _, s := range w.TakenBack {
 		var before, after State
-		if s.Sort != Sort || s.Resource != v.Resource || s.Status != state.Done {
+		if s.Sort != Sort || s.Resource != resource || s.Status != state.Done {
 			continue
 		}
 		if json.Unmarshal(s.Inverse, &before) != nil || json.Unmarshal(s.Expect, &after) != nil {
 			return nil // the command runs again, as without a journal
 		}
+		if before.Baseline != nil {
+			before.Held = lastRun(s)
+		}
 		if before.Held == nil && before.Ran == after.Ran {
 			continue // only its record changed
 		}
-		if before.Held == nil || before.Ran != ran || doesMoreThanFiles(s.Before) || doesMoreThanFiles(s.After) {
+		if before.Held == nil || before.Ran != ran || before.Held.DpkgWorked || doesMoreThanFiles(s.Before) || doesMoreThanFiles(s.After) {
 			return nil
 		}
 		all, ran = append(all, before.Held), after.Ran
 	}
-	if ran != v.Now.Ran {
+	if ran != last || !ownDpkgStatus(w, all) {
 		return nil
 	}
 	return all
+}
+
+// ownDpkgStatus reports whether only some steps changed dpkg's status, since the first of them that did.
+func ownDpkgStatus(w *port.World, steps []*Held) bool {
+	var last *Held
+	var status host.Node
+	for _, step := range steps {
+		if step.Paths.Open(w.Blobs) != nil {
+			return false
+		}
+		if p := changeset.Index(step.paths())[dpkgdb.Status]; p != nil {
+			if last != nil && !p.Before.SameContent(status) {
+				return false
+			}
+			last, status = step, p.After
+		}
+	}
+	worked, err := dpkgWorkedSince(w.Host, last)
+	return err == nil && !worked
 }
 
 // doesMoreThanFiles reports whether the command of a record has effects that its change set does not show.
@@ -141,9 +168,6 @@ func planRestore(w *port.World, v view, steps []*Held, found *changeset.Return) 
 	rules.Data = found.DataPaths()
 	var since []changeset.Path
 	for _, step := range steps {
-		if err := step.Paths.Open(w.Blobs); err != nil {
-			return nil, fmt.Errorf("restore %s: %w", v.Glyph.Key, err)
-		}
 		since = changeset.Compose(w.Host, w.Blobs, since, step.paths())
 		for _, dir := range step.Data {
 			rules.Data = append(rules.Data, string(dir))

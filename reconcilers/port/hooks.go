@@ -131,6 +131,15 @@ type Firer interface {
 	Fire(ctx context.Context, w *World, g *scrolls.Glyph, resource, action string) (did bool, err error)
 }
 
+// A TriggerStepper is a Firer with triggers whose work can be undone. Such a trigger fires as a step of its leaf, in place of Fire.
+// So a rollback undoes it, and does not fire it again.
+type TriggerStepper interface {
+	// FiresAsStep reports whether the triggers of a glyph are such.
+	FiresAsStep(g *scrolls.Glyph) bool
+	// TriggerTurn is called by apply, after Flush. It returns a turn without glyphs; nil if there is nothing to do.
+	TriggerTurn(ctx context.Context, w *World, g *scrolls.Glyph, resource string) (*Turn, error)
+}
+
 // A LastFirer has resources that keep running after their glyph is removed. The triggers of such a glyph fire once more at the
 // end of that run, when the files that the resource reads are restored.
 type LastFirer interface {

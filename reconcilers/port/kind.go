@@ -29,6 +29,8 @@ type Kind struct {
 	UndoesFirst func(old, next *scrolls.Glyph) bool
 	// UndoesApart says whether that undo has to be a step of its own, whatever else goes.
 	UndoesApart func(old, next *scrolls.Glyph) bool
+	// Restores says whether a rollback takes the next version from the journal, so that the old one needs no undo.
+	Restores func(w *World, resource string, old, next *scrolls.Glyph) bool
 	// Serves says that commands may need what a glyph declares: their program, or the user that runs them.
 	Serves bool
 	// Writes lists the paths that a glyph of another sort than paths writes itself. No other glyph can

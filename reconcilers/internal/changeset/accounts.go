@@ -59,7 +59,7 @@ func (pl *planner) undoAccounts() error {
 		}
 	}
 	for name := range users {
-		if !pl.staying[account{false, name}] {
+		if !pl.staying[account{false, name}] && (pl.keeps == nil || !pl.keeps(passwd.PasswdFile, name)) {
 			pl.gone = append(pl.gone, name)
 		}
 	}

@@ -232,15 +232,15 @@ func (pl *planner) undoExtras() error {
 			pl.discard(e.at)
 		case evicts:
 			pl.displace(e.at, host.Nothing(), "data of the program")
-		case pl.goes(linkTarget(e.at, now)):
+		case pl.goes(LinkTarget(e.at, now)):
 			pl.displace(e.at, host.Nothing(), "a link to a file of the program")
 		}
 	}
 	return nil
 }
 
-// linkTarget returns the path that a link leads to, by its text alone.
-func linkTarget(at string, link host.Node) string {
+// LinkTarget returns the path that a link leads to, by its text alone.
+func LinkTarget(at string, link host.Node) string {
 	if path.IsAbs(string(link.Target)) {
 		return path.Clean(string(link.Target))
 	}

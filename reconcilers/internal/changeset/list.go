@@ -15,6 +15,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 )
 
 // few is how many paths a record holds itself. More lie beside the journal: a record is read and written whole, and
@@ -205,7 +206,7 @@ func (p *packer) Read(buf []byte) (int, error) {
 			return 0, host.Wrap(err, "read", at)
 		}
 		if hex.EncodeToString(p.hash.Sum(nil)) != p.paths[0].Before.Hash {
-			return 0, &MovedError{Path: at, Why: "was changed"}
+			return 0, fmt.Errorf("read %s: %w", host.Quoted(at), swap.ErrMoved)
 		}
 		p.paths = p.paths[1:]
 	}

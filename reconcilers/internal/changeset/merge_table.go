@@ -82,10 +82,10 @@ type account struct {
 	name  string
 }
 
-// merge takes a program's change off a table. An entry that the program added goes, unless stays says that its account
-// stays. gone has the users that go: no group lists them afterwards. clashes names the entries with a field that both
+// merge takes a program's change off a table. stays reports whether an entry stays as it is; added says that the program
+// added it. gone has the users that go: no group lists them afterwards. clashes names the entries with a field that both
 // the program and others changed.
-func (t table) merge(before, after, now []byte, stays func(account) bool, gone []string) (text []byte, clashes []string) {
+func (t table) merge(before, after, now []byte, gone []string, stays func(name string, added bool) bool) (text []byte, clashes []string) {
 	old := t.parse(before)
 	was, left := byID(old), byID(t.parse(after))
 	var all []entry
@@ -94,7 +94,8 @@ func (t table) merge(before, after, now []byte, stays func(account) bool, gone [
 		a, kept := left[e.id]
 		clash := false
 		switch {
-		case !existed && kept && (t.stanzas || !stays(account{t.groups, e.name})):
+		case stays(e.name, !existed):
+		case !existed && kept:
 			continue
 		case existed && !kept && t.stanzas: // half removed
 			e.text = b.text
@@ -107,7 +108,7 @@ func (t table) merge(before, after, now []byte, stays func(account) bool, gone [
 		e.text = t.withoutMembers(e.text, gone)
 		all = append(all, e)
 	}
-	all = restoreEntries(all, old, left)
+	all = restoreEntries(all, slices.DeleteFunc(old, func(e entry) bool { return stays(e.name, false) }), left)
 	texts := make([]string, len(all))
 	for i, e := range all {
 		if texts[i] = e.text; t.stanzas {

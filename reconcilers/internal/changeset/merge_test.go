@@ -97,8 +97,8 @@ func TestAccountFilesAreMergedByNameAndField(t *testing.T) {
 			"Package: a\n\nPackage: c\nStatus: ok\n\n", "",
 		},
 	} {
-		stays := func(a account) bool { return a.name == "db" }
-		got, clashes := tables[c.file].merge([]byte(c.before), []byte(c.after), []byte(c.now), stays, []string{"app"})
+		stays := func(name string, _ bool) bool { return name == "db" }
+		got, clashes := tables[c.file].merge([]byte(c.before), []byte(c.after), []byte(c.now), []string{"app"}, stays)
 		if string(got) != c.want || strings.Join(clashes, ",") != c.clash {
 			t.Errorf("%s: %q with clashes %q, want %q with %q", name, got, clashes, c.want, c.clash)
 		}

@@ -187,7 +187,7 @@ func (pl *planner) passLink(p *Path) bool {
 	if !p.Made() || p.After.Type != host.Link || !pl.now[at].SameContent(p.After) {
 		return false
 	}
-	target := pl.own[linkTarget(at, p.After)]
+	target := pl.own[LinkTarget(at, p.After)]
 	if target == nil || !target.Made() {
 		return false
 	}

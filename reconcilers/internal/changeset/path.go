@@ -2,7 +2,6 @@ package changeset
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 
@@ -26,6 +25,8 @@ type Path struct {
 	Packed bool `json:"packed,omitempty"`
 	// Seq orders the sets that changed this path: a later one has a higher number. Older records have 0.
 	Seq int `json:"seq,omitempty"`
+	// InPlace says that the file has other names that the set may lack, so that an undo writes over it.
+	InPlace bool `json:"in_place,omitempty"`
 	// Package is the package that ships the path; "" for none.
 	Package string `json:"package,omitempty"`
 
@@ -147,16 +148,3 @@ func readSmall(h *host.Host, blobs host.Blobs, at string, n host.Node) ([]byte, 
 	data, err := io.ReadAll(io.LimitReader(src, maxText+1))
 	return data, err == nil && host.FileNode(data).Hash == n.Hash
 }
-
-// A MovedError says that somebody else changed what the program changed, too.
-type MovedError struct{ Path, Why string }
-
-func (e *MovedError) Error() string {
-	return fmt.Sprintf("%s %s since the command started; nothing was changed", host.Quoted(e.Path), e.Why)
-}
-
-// Retryable says that the program can run again, over the host as it is by then.
-func (*MovedError) Retryable() bool { return true }
-
-// Hint says what to do about a file that is always in use.
-func (*MovedError) Hint() string { return "stop what writes there, and run it again" }

@@ -40,6 +40,8 @@ type Rules struct {
 	// Needs returns why an account that the program created has to stay although it owns no file; "" if it may go. heir is the
 	// other set that takes the account over, if any. Needs may be nil.
 	Needs func(group bool, name string, id int) (why, heir string)
+	// KeepsEntry reports whether an entry of a table stays as it is: an account, a package or a question. It may be nil.
+	KeepsEntry func(file, name string) bool
 	// Others are the other sets that stay in force.
 	Others []Other
 	// Around returns a directory that is gone above an original, for Undo; nil for World.Around.
@@ -98,7 +100,7 @@ type planner struct {
 
 func newPlanner(w *port.World, set []Path, rules Rules) *planner {
 	return &planner{
-		reverter: reverter{h: w.Host, blobs: w.Blobs}, w: w, dirs: w.Host.NewDirs(),
+		reverter: reverter{h: w.Host, blobs: w.Blobs, keeps: rules.KeepsEntry}, w: w, dirs: w.Host.NewDirs(),
 		Return: &Return{set: set, rules: rules, reasons: map[host.Bytes]string{}, Handed: map[string][]Path{}},
 		own:    Index(set), now: make(map[string]host.Node, len(set)), to: map[string]host.Node{}, shared: holders(rules.Others),
 	}
@@ -314,7 +316,7 @@ func (pl *planner) finish() {
 	for at, to := range pl.to {
 		back := Path{Path: host.Bytes(at), Before: pl.now[at], After: to}
 		if p := pl.own[at]; p != nil {
-			back.Temp, back.LinkBefore, back.Package = p.Temp, p.LinkAfter, p.Package
+			back.Temp, back.LinkBefore, back.Package, back.InPlace = p.Temp, p.LinkAfter, p.Package, p.InPlace
 			if to.Type == p.Before.Type && to.Hash == p.Before.Hash {
 				back.LinkAfter = p.LinkBefore
 			}

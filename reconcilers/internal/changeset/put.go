@@ -45,7 +45,10 @@ func arrange(h *host.Host, paths []Path) [][]*swap.Replacement {
 		s := &swap.Replacement{
 			Path: string(p.Path), From: p.Before, To: p.After, Temp: p.Temp, Edits: p.Before.Type == host.File, Take: p.Take,
 		}
-		if s.From.Links = 1; p.LinkAfter != "" && (s.To.Type == host.File || s.To.Type == host.Link) && !areOne(h, string(p.Path), string(p.LinkAfter)) {
+		if !p.InPlace {
+			s.From.Links = 1
+		}
+		if p.LinkAfter != "" && (s.To.Type == host.File || s.To.Type == host.Link) && !areOne(h, string(p.Path), string(p.LinkAfter)) {
 			s.LinkTo = string(p.LinkAfter)
 		}
 		switch {

@@ -15,6 +15,7 @@ type reverter struct {
 	// staying has the accounts of the program that stay, and gone its users that go.
 	staying map[account]bool
 	gone    []string
+	keeps   func(file, name string) bool // Rules.KeepsEntry
 }
 
 // A verdict says what a path is without the program's change.
@@ -47,7 +48,7 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 		return taken
 	case now.SameContent(was) && was.Type == host.Dir:
 		return stays
-	case now.SameContent(was), mine && (len(r.staying) == 0 || !IsAccounts(string(p.Path))):
+	case now.SameContent(was), mine && !r.mayKeepEntries(string(p.Path)):
 		return verdict{to: was}
 	case left.Type == host.Absent:
 		return taken
@@ -58,6 +59,11 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 		return v
 	}
 	return verdict{to: was, foreign: true}
+}
+
+// mayKeepEntries reports whether a path is a table of which some of the program's entries may stay.
+func (r *reverter) mayKeepEntries(at string) bool {
+	return len(r.staying) > 0 && IsAccounts(at) || r.keeps != nil && isTable(at)
 }
 
 // revertMeta takes a change of owner, mode or times off a path. Metadata that somebody changed again stays.
@@ -108,7 +114,9 @@ func (r *reverter) merge(p *Path, now host.Node) (v verdict, ok bool) {
 	var text []byte
 	if t, known := tables[string(p.Path)]; known {
 		var names []string
-		text, names = t.merge(before, after, is, func(a account) bool { return r.staying[a] }, r.gone)
+		text, names = t.merge(before, after, is, r.gone, func(name string, added bool) bool {
+			return added && !t.stanzas && r.staying[account{t.groups, name}] || r.keeps != nil && r.keeps(string(p.Path), name)
+		})
 		v.clash = clashText("the entry of", "the entries of", names)
 	} else {
 		var lines []int

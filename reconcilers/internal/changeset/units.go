@@ -48,7 +48,7 @@ func keepsAFile(w *port.World, changes []Path, unit string) bool {
 
 // isAlias reports whether a path is a link that gives a unit another name. The unit does not go with that.
 func isAlias(p *Path) bool {
-	return p.Before.Type == host.Link && slices.Contains(host.UnitDirs, path.Dir(linkTarget(string(p.Path), p.Before)))
+	return p.Before.Type == host.Link && slices.Contains(host.UnitDirs, path.Dir(LinkTarget(string(p.Path), p.Before)))
 }
 
 // undoUnitLinks removes the links that somebody made to enable a unit of the program. They would lead nowhere, or keep
@@ -80,7 +80,7 @@ func (pl *planner) removeLinks(dir string, goes map[string]bool) error {
 		case err != nil:
 		case n.Type == host.Dir && dir == enabledDir && systemd.IsWantDir(at):
 			err = pl.removeLinks(at, goes)
-		case n.Type == host.Link && goes[linkTarget(at, n)] && pl.own[at] == nil && !pl.explains(at):
+		case n.Type == host.Link && goes[LinkTarget(at, n)] && pl.own[at] == nil && !pl.explains(at):
 			pl.now[at], err = pl.observe(at)
 			pl.change(at, host.Nothing())
 		}

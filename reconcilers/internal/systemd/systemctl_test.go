@@ -1,4 +1,4 @@
-package command
+package systemd
 
 import (
 	"context"
@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 )
 
 func TestStoppingAUnitSurvivesADroppedConnectionAndAsksForNoPassword(t *testing.T) {
-	w, _ := realCommand(t)
+	w := port.NewWorld(&host.Host{}, nil)
 	var calls []string
 	w.Host.Sleep = func(context.Context, time.Duration) error { return nil }
 	w.Host.Exec = func(_ context.Context, c host.Command) (host.Output, error) {
@@ -21,7 +22,7 @@ func TestStoppingAUnitSurvivesADroppedConnectionAndAsksForNoPassword(t *testing.
 		return host.Output{}, nil
 	}
 	const want = "systemctl --no-ask-password stop app.service"
-	if err := systemctl(context.Background(), w, "stop", []string{"app.service"}); err != nil || !slices.Equal(calls, []string{want, want}) {
+	if err := Change(context.Background(), w, "stop", "app.service"); err != nil || !slices.Equal(calls, []string{want, want}) {
 		t.Errorf("the calls were %q (%v)", calls, err)
 	}
 }

@@ -1,0 +1,72 @@
+package capture
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+)
+
+// A FailedError says that a command failed over its layers, and so changed nothing.
+type FailedError struct {
+	Err error
+	// Full is where no room was left for what it wrote; "" if there was room.
+	Full string
+
+	said    string // the end of its output, if a session showed that
+	started bool   // it asked systemd to start a unit
+}
+
+func (e *FailedError) Error() string { return e.Err.Error() + "; nothing was changed" }
+
+func (e *FailedError) Unwrap() error { return e.Err }
+
+// Hint says what the command missed on its copy of the host, as far as its message tells.
+func (e *FailedError) Hint() string {
+	text := strings.ToLower(e.Err.Error() + e.said)
+	says := func(words ...string) bool {
+		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
+	}
+	switch {
+	case e.Full != "":
+		return "the copy of the host that it ran on is full; make room in " + e.Full
+	case says("exec format error"):
+		return "if it is a script without a #! line, put sh before it"
+	case says("/dev/tty", "not a tty", "not a terminal"):
+		return "it asks somebody: find its option for no questions, or run it once with golem try, at a terminal"
+	case says("mount: ", "superuser", "modprobe: ", "sysctl: ", "cannot set date", "netlink", "iptables"):
+		return "a captured command cannot mount or unmount, load modules, or change the kernel, the packet filter or the clock; " + liveHint
+	case e.started || says("is the server running", "can't connect to local", "docker daemon", "failed to connect to bus", ".sock"):
+		return "no service runs in the copy of the host. If the command needs one, " + liveHint
+	}
+	return ""
+}
+
+// full returns where the upper layers lie, if no room is left there.
+func (c *cage) full() string {
+	for _, upper := range c.uppers {
+		var st unix.Statfs_t
+		if unix.Fstatfs(upper.Rootfd, &st) != nil || st.Bavail*uint64(st.Bsize) > 1<<20 {
+			continue
+		}
+		if c.last.InMemory {
+			return "memory"
+		}
+		return host.Quoted(filepath.Dir(c.scratch))
+	}
+	return ""
+}
+
+// withExitStatus gives the error of a command whose output a session showed its exit status, and the last line of that output.
+func withExitStatus(failed *host.CommandError, said string) {
+	if failed.Code <= 0 || failed.Message != "" {
+		return
+	}
+	failed.Message = failed.Err.Error()
+	if lines := host.LastLines(said); len(lines) > 0 {
+		failed.Message += ": " + host.Quoted(lines[len(lines)-1])
+	}
+}

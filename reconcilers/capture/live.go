@@ -1,0 +1,231 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkgdb"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/swap"
+)
+
+// A Baseline is the part of the host that systemd changes for a live command, where no listener sees it. The intent of the
+// command's step has it, so that a recovery can compare, too.
+type Baseline struct {
+	// Links are the links that enable and mask units, and their directories.
+	Links []swap.PathNode `json:"links"`
+	// Running has the invocation of each unit that runs.
+	Running map[string]string `json:"running"`
+	// StateDirs are the directories that systemd could have made for a service.
+	StateDirs []host.Bytes `json:"state_dirs"`
+	// Packages has the version of each installed package.
+	Packages map[string]string `json:"packages"`
+}
+
+const enabledDir = "/etc/systemd/system"
+
+// stateParents are where systemd makes the directories of a service.
+var stateParents = []string{"/var/lib", "/var/lib/private", "/var/log", "/var/cache"}
+
+// TakeBaseline looks at the host before a live command runs.
+func TakeBaseline(ctx context.Context, h *host.Host) (*Baseline, error) {
+	b := &Baseline{Running: map[string]string{}}
+	units, err := askUnits(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	for id, u := range units.Units {
+		if units.runs(id) && !comesByItself(id) && u["Transient"] != "yes" {
+			b.Running[id] = u["InvocationID"]
+		}
+	}
+	if b.Links, err = unitLinks(h, enabledDir); err != nil {
+		return nil, err
+	}
+	for _, dir := range stateParents {
+		names, err := h.ReadDir(dir)
+		if err != nil && !host.NoDir(err) {
+			return nil, err
+		}
+		for _, name := range names {
+			b.StateDirs = append(b.StateDirs, host.Bytes(path.Join(dir, name)))
+		}
+	}
+	packages, err := dpkgdb.Read(h)
+	b.Packages = packages.Versions()
+	return b, err
+}
+
+// unitLinks lists the links in a directory of systemd, and its directories of links.
+func unitLinks(h *host.Host, dir string) ([]swap.PathNode, error) {
+	names, err := h.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	dirs := h.NewDirs()
+	defer dirs.Close()
+	var all []swap.PathNode
+	for _, name := range names {
+		at := path.Join(dir, name)
+		n, err := changeset.Look(h, dirs, at)
+		var inner []swap.PathNode
+		wants := n.Type == host.Dir && dir == enabledDir && systemd.IsWantDir(at)
+		if err == nil && wants {
+			inner, err = unitLinks(h, at)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if wants || n.Type == host.Link {
+			all = append(append(all, swap.PathNode{Path: at, Node: n}), inner...)
+		}
+	}
+	return all, nil
+}
+
+// CanWatch returns the reason why no command can run live on a host; nil if one can.
+func CanWatch(h *host.Host) error { return watch.Probe(h) }
+
+// RunLive runs a command on the real host, and writes its changes to a log. It returns the processes that the command
+// left running.
+func RunLive(ctx context.Context, h *host.Host, c host.Command, log string) (left []string, said host.Output, err error) {
+	streams := &liveStreams{h: h}
+	c.Cage = streams
+	o := watch.Options{Skip: slices.Concat(scraps, []string{"/var/cache/apt", "/var/log/journal"}), SkipSuffixes: []string{".dpkg-new", ".dpkg-tmp"}}
+	result, err := watch.Run(ctx, h, c, log, o)
+	if failed, ok := errors.AsType[*host.CommandError](err); ok && SessionOf(h).Output != nil {
+		withExitStatus(failed, streams.said.String())
+	}
+	return result.Left, result.Output, err
+}
+
+// liveStreams connects a live command to the session. It implements host.Cage.
+type liveStreams struct {
+	h    *host.Host
+	said tail
+}
+
+// Enter gives the command the terminal until it has ended, as a shell would.
+func (l *liveStreams) Enter(cmd *exec.Cmd) (leave func(), err error) {
+	tty, s := l.h.Terminal, SessionOf(l.h)
+	if tty == nil {
+		s.connect(cmd, &l.said)
+		return func() {}, nil
+	}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
+	if s.Input != nil {
+		cmd.Stdin = s.Input
+	}
+	cmd.SysProcAttr.Foreground, cmd.SysProcAttr.Ctty = true, int(tty.Fd())
+	return func() {
+		signal.Ignore(syscall.SIGTTOU) // golem is in the background until this is done
+		defer signal.Reset(syscall.SIGTTOU)
+		_ = unix.IoctlSetPointerInt(int(tty.Fd()), unix.TIOCSPGRP, unix.Getpgrp()) // it fails if the terminal has hung up
+	}, nil
+}
+
+// ReadLive returns what a live command changed, from its log and the host. The originals can be read until the log is
+// removed. Of the Outcome, only the exported fields are set.
+func ReadLive(ctx context.Context, h *host.Host, log string, before *Baseline) (*Outcome, error) {
+	recorded, err := watch.Read(h, log)
+	if err != nil {
+		return nil, err
+	}
+	now, err := TakeBaseline(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	out := &Outcome{Gaps: recorded.Gaps, Actions: now.units().since(before.units()), Versions: dpkgdb.VersionChanges(before.Packages, now.Packages)}
+	for _, c := range recorded.Changes {
+		switch {
+		case isNobodys(c.Path, c.Before, c.After, len(out.Versions) > 0):
+			out.Libraries = out.Libraries || isLibraryCache(c.Path)
+		case c.Before.Type == host.Special || c.After.Type == host.Special:
+			if c.Before.Type != host.Absent {
+				out.Gaps = append(out.Gaps, host.Quoted(c.Path)+" was or became a device, a socket or a pipe")
+			}
+		default:
+			inPlace := c.Before.Links > 1 && c.After.Links > 1
+			out.Paths = append(out.Paths, Path{Path: host.Bytes(c.Path), Before: c.Before, After: c.After, Temp: swap.TempName(), InPlace: inPlace})
+		}
+	}
+	if err := out.addUnseen(h, before, now); err != nil {
+		return nil, err
+	}
+	changeset.Sort(Set(out.Paths))
+	out.Held = out.Paths
+	return out, markPackages(out.Paths, out.Versions, h)
+}
+
+func (b *Baseline) units() hostUnits {
+	all := hostUnits{Units: map[string]map[string]string{}}
+	for id, invocation := range b.Running {
+		all.Units[id] = map[string]string{"ActiveState": "active", "InvocationID": invocation}
+	}
+	return all
+}
+
+// addUnseen adds what systemd changed for the command: links of units, and the directories of the services that it started.
+func (o *Outcome) addUnseen(h *host.Host, before, now *Baseline) error {
+	seen, unseen := changeset.Index(Set(o.Paths)), map[string]*Path{}
+	side := func(at string) *Path {
+		if unseen[at] == nil {
+			unseen[at] = &Path{Path: host.Bytes(at), Before: host.Nothing(), After: host.Nothing(), Temp: swap.TempName()}
+		}
+		return unseen[at]
+	}
+	for _, link := range before.Links {
+		side(link.Path).Before = link.Node.Whole()
+	}
+	for _, link := range now.Links {
+		side(link.Path).After = link.Node
+	}
+	dirs := h.NewDirs()
+	defer dirs.Close()
+	for _, dir := range now.StateDirs {
+		named := func(a UnitAction) bool { return a.Do == "start" && strings.HasPrefix(a.Unit, path.Base(string(dir))) }
+		if slices.Contains(before.StateDirs, dir) || !slices.ContainsFunc(o.Actions, named) {
+			continue
+		}
+		n, err := changeset.Look(h, dirs, string(dir))
+		if err != nil {
+			return err
+		}
+		if n.Type == host.Dir || n.Type == host.Link {
+			side(string(dir)).After = n
+		}
+	}
+	for _, at := range slices.Sorted(maps.Keys(unseen)) {
+		if p := unseen[at]; seen[at] == nil && !p.Before.SameContent(p.After) {
+			o.Paths = append(o.Paths, *p)
+		}
+	}
+	return nil
+}
+
+// HasLog reports whether a live command has begun its log.
+func HasLog(log string) bool {
+	_, err := os.Lstat(log)
+	return !errors.Is(err, os.ErrNotExist)
+}
+
+// RemoveLog removes the log of a live command, once the journal has all that is in it.
+func RemoveLog(log string) error {
+	if err := os.Remove(log); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return host.Wrap(err, "remove", log)
+	}
+	return nil
+}

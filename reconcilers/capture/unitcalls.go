@@ -1,0 +1,172 @@
+package capture
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+)
+
+// A UnitAction is the net effect of a command's calls to systemd on one unit.
+type UnitAction struct {
+	Unit string `json:"unit"`
+	Do   string `json:"do"` // start, stop, restart or reload
+}
+
+// hostUnits is systemd's state on the host, from just before a command starts.
+type hostUnits struct {
+	// System is the answer of is-system-running; "" if systemd does not run.
+	System string
+	// Units has the properties of each loaded unit, by its own name.
+	Units map[string]map[string]string
+}
+
+// askUnits asks the host's systemd about its units.
+func askUnits(ctx context.Context, h *host.Host) (hostUnits, error) {
+	all := hostUnits{Units: map[string]map[string]string{}}
+	if !h.Systemd() || h.Exec != nil {
+		return all, nil
+	}
+	said, err := systemd.Query(ctx, h, "show", "--property=SystemState", "--value")
+	all.System = strings.TrimSpace(string(said.Stdout))
+	if err == nil {
+		said, err = systemd.Query(ctx, h, "show", "--no-pager",
+			"--property=Id,Names,Description,LoadState,ActiveState,SubState,MainPID,CanReload,FragmentPath,Result,InvocationID,Transient",
+			"--", "*.service", "*.socket", "*.timer", "*.path", "*.target", "*.mount")
+	}
+	if err != nil {
+		return all, fmt.Errorf("ask systemd about its units: %w", err)
+	}
+	for block := range strings.SplitSeq(string(said.Stdout), "\n\n") {
+		unit := map[string]string{}
+		for line := range strings.SplitSeq(block, "\n") {
+			if name, value, ok := strings.Cut(line, "="); ok {
+				unit[name] = value
+			}
+		}
+		if unit["Id"] != "" {
+			all.Units[unit["Id"]] = unit
+		}
+	}
+	return all, nil
+}
+
+// idOf returns the own name of a unit that a command names.
+func (s hostUnits) idOf(name string) string {
+	if name = systemd.FullName(name); s.Units[name] != nil {
+		return name
+	}
+	for id, unit := range s.Units {
+		if slices.Contains(strings.Fields(unit["Names"]), name) {
+			return id
+		}
+	}
+	return name
+}
+
+func (s hostUnits) runs(id string) bool { return systemd.IsUp(s.Units[id]["ActiveState"]) }
+
+// A unitFate is what some calls have done to a unit.
+type unitFate struct {
+	runs, restarted, reloaded bool
+	last                      int // the last call that changed it
+}
+
+// unitVerbs are the verbs of systemctl that golem carries out afterwards.
+var unitVerbs = []string{
+	"start", "stop", "restart", "reload", "try-restart", "condrestart", "reload-or-restart", "try-reload-or-restart", "force-reload",
+}
+
+// replay applies some calls to the units. The command finds the units in stopped as not running.
+func (s hostUnits) replay(calls, stopped []string) map[string]*unitFate {
+	fates := map[string]*unitFate{}
+	for i, call := range calls {
+		words := strings.Fields(call)
+		if len(words) == 0 || !slices.Contains(unitVerbs, words[0]) {
+			continue
+		}
+		for _, id := range words[1:] {
+			if fates[id] == nil {
+				fates[id] = &unitFate{runs: s.runs(id) && !slices.Contains(stopped, id)}
+			}
+			f := fates[id]
+			was := *f
+			switch verb := words[0]; {
+			case verb == "stop":
+				f.runs = false
+			case verb == "restart", !f.runs && (verb == "start" || verb == "reload-or-restart"), f.runs && (verb == "try-restart" || verb == "condrestart"):
+				f.runs, f.restarted = true, true
+			case f.runs && verb != "start":
+				f.reloaded = true
+			}
+			if *f != was {
+				f.last = i
+			}
+		}
+	}
+	return fates
+}
+
+// netEffect returns one action for each unit that some calls change, in the order of the calls.
+func (s hostUnits) netEffect(calls, stopped []string) []UnitAction {
+	fates := s.replay(calls, stopped)
+	var all []UnitAction
+	for _, id := range slices.Sorted(maps.Keys(fates)) {
+		switch f, ran := fates[id], s.runs(id); {
+		case f.runs && !ran:
+			all = append(all, UnitAction{id, "start"})
+		case !f.runs && ran:
+			all = append(all, UnitAction{id, "stop"})
+		case f.runs && f.restarted:
+			all = append(all, UnitAction{id, "restart"})
+		case f.runs && f.reloaded:
+			all = append(all, UnitAction{id, "reload"})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b UnitAction) int { return fates[a.Unit].last - fates[b.Unit].last })
+	return all
+}
+
+// since returns what happened to the units between an earlier look and this one. A reload leaves no trace.
+func (s hostUnits) since(earlier hostUnits) []UnitAction {
+	var all []UnitAction
+	ids := slices.Sorted(maps.Keys(s.Units))
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(ids, maps.Keys(earlier.Units))))) {
+		is, was := s.Units[id], earlier.Units[id]
+		if comesByItself(id) || is["Transient"] == "yes" || was["Transient"] == "yes" {
+			continue
+		}
+		switch runs, ran := s.runs(id), earlier.runs(id); {
+		case runs && !ran:
+			all = append(all, UnitAction{id, "start"})
+		case !runs && ran:
+			all = append(all, UnitAction{id, "stop"})
+		case runs && is["InvocationID"] != was["InvocationID"]:
+			all = append(all, UnitAction{id, "restart"})
+		}
+	}
+	return all
+}
+
+// comesByItself reports whether a unit starts and stops with logins, or when a program asks for it.
+func comesByItself(id string) bool {
+	return slices.Contains([]string{"target", "mount"}, systemd.Suffix(id)) ||
+		slices.ContainsFunc([]string{"user@", "user-runtime-dir@", "systemd-", "dbus", "getty@", "polkit", "packagekit"}, func(prefix string) bool {
+			return strings.HasPrefix(id, prefix)
+		})
+}
+
+// droppedCalls lists the calls that golem never carries out, like a reboot.
+func droppedCalls(calls []string) []string {
+	var all []string
+	for _, call := range calls {
+		if verb, _, _ := strings.Cut(call, " "); !slices.Contains(unitVerbs, verb) && !slices.Contains(all, call) {
+			all = append(all, call)
+		}
+	}
+	return all
+}
