@@ -97,10 +97,11 @@ func (s *session) enact(ctx context.Context, g goal) error {
 			if unable != nil {
 				return false, unable
 			}
-			if err := checkTried(p); err != nil {
-				return false, errors.Join(events.Plan(p), err)
+			approve := s.approve
+			if g.tries {
+				approve = s.approveTried
 			}
-			yes, err := s.approve(ctx, p, events)
+			yes, err := approve(ctx, p, events)
 			if !yes || err != nil || s.Bool("auto-approve") {
 				return yes, err
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/user"
 	"path/filepath"
 	"strings"
 
@@ -13,21 +14,21 @@ import (
 
 	"golem/commands/internal/display"
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/scrolls"
 )
 
 func (a *app) tryCommand() *cli.Command {
 	return &cli.Command{
 		Name: "try", Usage: "show what a command changes before it does; then undo it exactly", ArgsUsage: "-- COMMAND…",
-		Description: "Runs COMMAND on a copy of this host, shows which files it changed, and asks.\nAfter \"yes\", golem puts them in " +
+		Description: "Runs COMMAND on a copy of this host, shows which packages, units and files it changed, and asks.\nAfter \"yes\", golem puts them in " +
 			"place, and golem destroy --name NAME undoes them exactly.\nAfter \"no\", nothing has changed. What the command does over the network is " +
-			"real.\nExit codes are those of apply.",
+			"real.\nThe same --name again is its next revision. Exit codes are those of apply.",
 		Flags: []cli.Flag{
 			jsonFlag(), verboseFlag(), approveFlag(), confirmFlag(),
+			&cli.BoolFlag{Name: "live", Usage: "run it on the real host, record its changes, and ask afterwards whether to keep them"},
+			&cli.StringFlag{Name: "user", Usage: "run it as `USER`, with that user's groups and home"},
 			&cli.StringFlag{Name: "hcl", Usage: "write a scroll with it into `DIR`, and run nothing"},
 		},
 		Action: a.act((*session).try),
@@ -45,11 +46,15 @@ func (s *session) try(ctx context.Context) error {
 			return err
 		}
 	}
-	name, err := s.tryName(argv)
+	argv, err := tryProgram(argv)
 	if err != nil {
 		return err
 	}
-	text, err := tryScroll(name, argv)
+	name, revision, err := s.tryName(argv)
+	if err != nil {
+		return err
+	}
+	text, err := s.tryScroll(name, revision, argv)
 	if err != nil {
 		return err
 	}
@@ -60,16 +65,17 @@ func (s *session) try(ctx context.Context) error {
 		}
 		return display.Sentence(fmt.Sprintf("golem wrote %s; %s shows what it would do.", file, planOf(dir)))(s.printer())
 	}
-	if tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil { // from cron there is none
-		defer tty.Close()
-		s.host.Terminal, s.stdin = tty, tty
-	}
+	defer s.attend()()
+	s.listing = true
 	g := goal{command: "try", lineage: name, tries: true}
-	if g.scroll, err = s.loadText(ctx, text); err != nil {
+	if g.scroll, err = s.loadText(ctx, text+tryPolicy); err != nil {
 		return err
 	}
 	g.policies = g.scroll.Policies
-	return s.enact(ctx, g)
+	if err := s.enact(ctx, g); !errors.Is(err, errIdle) {
+		return err
+	}
+	return display.Sentence("The command changed no file and no unit. There is nothing to apply.")(s.printer())
 }
 
 // mayTry says why a command cannot be tried here; nil if it can.
@@ -85,7 +91,18 @@ func (s *session) mayTry(argv []string) error {
 		return misuse(s.Command, "--root names a file tree, and a command needs a host that runs")
 	}
 	if os.Geteuid() != 0 {
-		return port.WithHint("try: only root can run a command on a copy of this host", "run it with sudo: the command is root's then, too")
+		you := "NAME"
+		if u, err := user.Current(); err == nil {
+			you = u.Username
+		}
+		return port.WithHint("try: only root can run a command on a copy of this host",
+			"run golem with sudo; to run the command as yourself: sudo golem try --user "+you+" -- "+host.CommandText(argv))
+	}
+	if !s.Bool("live") {
+		return nil
+	}
+	if err := capture.CanWatch(s.host); err != nil {
+		return port.WithHint("try: golem cannot watch a command here: "+err.Error()+"; nothing was run", "without --live, it runs on a copy of this host")
 	}
 	return nil
 }
@@ -95,84 +112,54 @@ func quoteLine(argv []string) string {
 	return "'" + strings.ReplaceAll(host.CommandText(argv), "'", `'\''`) + " | …'"
 }
 
-// tryName returns a name for what a command does: that of --name, or one by the program that no scroll has.
-func (s *session) tryName(argv []string) (string, error) {
-	snap, err := s.snapshot()
-	if err != nil {
-		return "", err
+// attend connects a tried command to golem's terminal and streams. done undoes that.
+func (s *session) attend() (done func()) {
+	session := capture.Session{Output: s.err, Asks: !s.Bool("auto-approve")}
+	if !isatty.IsTerminal(s.stdin.Fd()) {
+		session.Input = s.stdin
 	}
-	taken := func(name string) bool {
-		for _, a := range snap.Applied {
-			if a.Lineage == name || a.Key == scrolls.MakeKey("command", name) {
-				return true
-			}
-		}
-		return false
-	}
-	name := s.String("name")
-	if name != "" {
-		if taken(name) {
-			return "", port.WithHint(fmt.Sprintf("try: golem manages %q on this host already", name), "golem destroy --name "+name+" undoes it; or take another --name")
-		}
-		return name, scrolls.CheckName(name)
-	}
-	program := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_' {
-			return r
-		}
-		return '-'
-	}, filepath.Base(argv[0]))
-	for i := 1; ; i++ {
-		if name = "try-" + program; i > 1 {
-			name += fmt.Sprint("-", i)
-		}
-		if !taken(name) {
-			return name, scrolls.CheckName(name)
+	done = func() {}
+	if isatty.IsTerminal(s.err.Fd()) || isatty.IsTerminal(s.out.Fd()) {
+		if tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil { // from cron there is none
+			s.host.Terminal, s.stdin, done = tty, tty, func() { tty.Close() }
 		}
 	}
+	capture.Attend(s.host, session)
+	return done
 }
 
-// tryScroll is the scroll that has just one captured command.
-func tryScroll(name string, argv []string) (string, error) {
-	for _, word := range argv {
-		if !scrolls.Spellable(word) {
-			return "", errors.New("try: a word of the command is no UTF-8, and no scroll could hold it")
-		}
+// errIdle ends a try whose command changed nothing. It takes no name and no revision.
+var errIdle = errors.New("the command changed nothing")
+
+// approveTried shows the plan of golem try, and asks. A live command has not run yet, so golem asks when it has.
+func (s *session) approveTried(ctx context.Context, p *plan.Plan, events *display.Run) (bool, error) {
+	session := capture.SessionOf(s.host)
+	if session.Idle && !events.JSON {
+		return false, errIdle
 	}
-	dir, err := os.Getwd()
-	if err != nil {
-		return "", fmt.Errorf("try: find the current directory: %w", err)
+	if !s.Bool("live") {
+		return s.approve(ctx, p, events)
 	}
-	attrs := scrolls.Attrs{"run": port.AnyList(argv), "capture": true, "dir": dir}
-	return fmt.Sprintf("name = %q\n\n%s", name, scrolls.WriteGlyph(reconcilers.KindOf("command").Kind, name, attrs)), nil
+	if err := events.Plan(p); err != nil {
+		return false, err
+	}
+	events.Yield()
+	session.Keep = func(summary, listing string) error { return s.keepLive(ctx, summary, listing) }
+	s.say("golem: ", "the command runs on the real host now, and golem records what it changes.")
+	return true, nil
 }
 
-// loadText loads a scroll that is in no file.
-func (s *session) loadText(ctx context.Context, text string) (*scrolls.Scroll, error) {
-	dir, err := os.MkdirTemp("", "golem-try-")
-	if err != nil {
-		return nil, fmt.Errorf("try: %w", err)
+// keepLive shows what a live command changed, and asks whether to keep it.
+func (s *session) keepLive(ctx context.Context, summary, listing string) error {
+	if s.Bool("json") {
+		return nil
 	}
-	defer os.RemoveAll(dir)
-	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(text), 0o600); err != nil {
-		return nil, fmt.Errorf("try: %w", err)
+	if err := s.printer().Listing("The command has ended: "+summary+".", listing); err != nil || s.Bool("auto-approve") {
+		return s.warnUnprinted(err)
 	}
-	o := s.loadOptions(ctx)
-	o.Name, o.Vars, o.VarFiles = "", nil, nil
-	scroll, err := scrolls.Load(dir, o)
-	if err != nil {
-		return nil, err
+	yes, err := s.ask(ctx, "Keep these changes?")
+	if err == nil && !yes {
+		err = errors.New("not kept, so golem undoes it")
 	}
-	scroll.Source = "golem try"
-	return scroll, nil
-}
-
-// checkTried refuses a plan with a tried command that installed packages: it can only be looked at.
-func checkTried(p *plan.Plan) error {
-	for c := range p.EachChange {
-		if names, ok := port.Fields(c.After)["packages"].([]string); ok {
-			return &capture.PackagesError{Names: names}
-		}
-	}
-	return nil
+	return err
 }

@@ -21,6 +21,7 @@ type Run struct {
 	Yields bool // until the plan is shown, a tried command has the terminal
 
 	seq     int
+	yielded bool            // a live command has the terminal, also after the plan
 	planned bool            // the plan was shown
 	spaced  bool            // an empty line follows the plan
 	logged  bool            // events were written, a line each
@@ -54,6 +55,14 @@ func New(o Options) *Run {
 	return w
 }
 
+// Yield leaves the terminal to a live command for the rest of the run: no line is redrawn, and no sign of life is given.
+func (w *Run) Yield() {
+	w.Close()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.live, w.yielded = nil, true
+}
+
 // Close clears the live lines from the screen.
 func (w *Run) Close() {
 	if w.live != nil {
@@ -80,7 +89,7 @@ func (w *Run) Event(ev apply.Event) {
 		w.Close()
 		_ = Sentence(ev.Message)(w.Printer())
 		_ = w.Printer().Printf("\n")
-	case w.Quiet:
+	case w.Quiet, ev.Type == "alive" && w.Yields && (!w.planned || w.yielded):
 	case w.live != nil:
 		_ = w.space()
 		w.live.event(ev)

@@ -41,7 +41,9 @@ var examples = []struct {
 	}},
 	{"golem try", []string{
 		"golem try -- make install",
-		"golem try -- sh -c 'curl -fsSL https://example.com/install.sh | sh'",
+		"curl -fsSL https://example.com/install.sh | sudo golem try -- sh",
+		"golem try --user ann -- ./install.sh",
+		"golem try --live -- ./install.sh                    # it needs its service to run",
 		"golem try --hcl ./cowsay -- npm install -g cowsay   # write a scroll instead",
 	}},
 	{"golem recover", []string{
