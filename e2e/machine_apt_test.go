@@ -104,16 +104,14 @@ apt "other" {}`)
 	m.same("after destroying both", found)
 }
 
-func testUsersThatScriptsMakeAreListedAsLeft(t *testing.T, m *machine) {
+func testUsersThatScriptsMakeGoWithTheirPackage(t *testing.T, m *machine) {
 	m.repo(tiny{Name: "daemon", Depends: "daemon-user"}, tiny{Name: "daemon-user", Postinst: "useradd --system madeup\ngroupadd --system madeup-too"})
+	found := m.print()
 	m.declare("apt \"daemon\" {}\n")
 	m.apply()
-	text := m.plan("--destroy")
-	says(t, text, "cannot be undone: the user madeup, which its install scripts created")
-	says(t, text, "the group madeup-too, which its install scripts created")
+	saysAll(t, m.golem(0, "state", "show", "apt:daemon").stdout, "created user madeup (daemon-user)", "created group madeup-too (daemon-user)")
 	m.destroy()
-	m.has("daemon-", "daemon-user-")
-	m.must("id", "madeup")
+	m.same("after destroy", found)
 }
 
 func testVirtualPackage(t *testing.T, m *machine) {
@@ -445,8 +443,7 @@ apt "yy" {}`)
 	m.sh("rm /etc/apt/apt.conf.d/80refuse")
 }
 
-// A package's removal script that does more than the generated lines is not purged
-// unless the glyph says so.
+// A package with data is not purged unless the glyph says so.
 func testAptPurgeRule(t *testing.T, m *machine) {
 	data := func(name string) tiny {
 		return tiny{
@@ -468,7 +465,9 @@ apt "left" {
   purge = true
 }`)
 	m.apply()
-	says(t, m.golem(0, "plan", "--destroy", site).stdout, "its configuration stays: its removal script might delete data")
+	m.sh("echo row >>/var/lib/db/data; echo row >>/var/lib/purged/data")
+	saysAll(t, m.plan("--destroy"), "Cannot be undone apt:db its data stays: /var/lib/db (9 bytes); purge = true moves it to the backups",
+		"its data goes to the backups: /var/lib/purged (9 bytes)")
 	m.destroy()
 	if got := m.installed("db"); got != "deinstall ok config-files 1.0" || !m.exists("/var/lib/db/data") {
 		t.Errorf("db is %q", got)

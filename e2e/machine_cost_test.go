@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -164,4 +165,34 @@ func BenchmarkUnits(b *testing.B) {
 		again += m.often(b, "golem apply --auto-approve "+site)
 	}
 	b.ReportMetric(float64(again)/float64(query), "again/systemctl-show")
+}
+
+// BenchmarkWatching times the installation of nginx as a ratio to the same without a listener. It also measures the memory of an
+// installation whose script changes a file of 200 MB, as a ratio to one of 20 MB.
+func BenchmarkWatching(b *testing.B) {
+	install := func(before ...string) time.Duration {
+		m := serverHost(b)
+		defer m.cut()
+		m.declare(aptBlock("nginx", false))
+		start := time.Now()
+		m.must(append(before, "golem", "apply", "--auto-approve", site)...)
+		return time.Since(start)
+	}
+	var watched, unwatched time.Duration
+	for b.Loop() {
+		unwatched += install("setpriv", "--bounding-set=-sys_ptrace")
+		watched += install("setpriv")
+	}
+	b.ReportMetric(float64(watched)/float64(unwatched), "watched/unwatched")
+
+	m := boot(b)
+	m.repo(tiny{Name: "app", Postinst: "echo more >>/srv/large\n"})
+	m.declare(aptBlock("app", false))
+	memory := func(size string) float64 {
+		m.sh("head -c " + size + " /dev/urandom >/srv/large")
+		run := m.start("sh", "-ec", "golem apply --auto-approve "+site+"; golem destroy --auto-approve "+site)
+		m.check(run.Wait())
+		return float64(run.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)
+	}
+	b.ReportMetric(memory("200MB")/memory("20MB"), "200MB/20MB")
 }

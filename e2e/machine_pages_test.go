@@ -3,6 +3,7 @@ package e2e
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -71,6 +72,7 @@ func (m *machine) followREADME() {
 		return said
 	}
 	m.write("/root/web.hcl", scroll)
+	found := m.print()
 	saysAll(m.t, run(lines[0]), "+ apt:nginx-light", "+ process:backup", "Checks")
 	run(lines[1])
 	says(m.t, m.page(8080), "<h1>Hello from ")
@@ -83,8 +85,10 @@ func (m *machine) followREADME() {
 	run(lines[3])
 	says(m.t, m.page(8080), "<h1>Hello from ")
 	run(lines[4])
-	if m.exists("/srv/www") || m.exists("/etc/nginx/conf.d/site.conf") || m.run("systemctl", "is-active", "nginx.service").code == 0 {
-		m.t.Error("something of the web server is still there")
+	m.sh("rm /var/backups/www.tgz") // the backup's own work
+	own := func(line string) bool { return strings.HasPrefix(line, `"/root/web.hcl"`) }
+	if diff := difference(slices.DeleteFunc(found, own), slices.DeleteFunc(m.print(), own)); diff != "" {
+		m.t.Errorf("after the README's destroy, the host is not as it was:\n%s", diff)
 	}
 }
 

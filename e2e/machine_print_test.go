@@ -83,6 +83,7 @@ var moving = []struct {
 	{"/var/log/apt/**", nowhere, "apt's log of what it did"},
 	{"/var/log/**", presence, "logs grow"},
 	{"/var/lib/systemd/random-seed", nowhere, "random"},
+	{"/var/lib/systemd/timers", nowhere, "systemd makes it for the stamp of the first timer"},
 	{"/var/lib/systemd/timers/**", nowhere, "when timers last ran"},
 	{"/var/lib/systemd/timesync/**", nowhere, "the time"},
 
@@ -355,6 +356,9 @@ func fleeting(unit string) bool {
 			return true // they run at the first boot alone
 		case "systemd-hostnamed.service", "systemd-timedated.service", "systemd-localed.service", "netavark-dhcp-proxy.service":
 			return true
+		}
+		if strings.HasPrefix(unit, "system-") && filepath.Ext(unit) == ".slice" {
+			return true // systemd makes one for the instances of a template, and keeps it when they have stopped
 		}
 		return strings.HasPrefix(unit, "user-") || strings.HasPrefix(unit, "user@")
 	}

@@ -59,7 +59,7 @@ func TestPackagesThatAskAndFail(t *testing.T) {
 		rule{"AptFailingScript", testAptFailingScript},
 		rule{"HookRefuses", testHookRefuses},
 		rule{"LockHeld", testLockHeld},
-		rule{"UsersThatScriptsMakeAreListedAsLeft", testUsersThatScriptsMakeAreListedAsLeft},
+		rule{"UsersThatScriptsMakeGoWithTheirPackage", testUsersThatScriptsMakeGoWithTheirPackage},
 		rule{"AKeptLeafKeepsThePackagesBeforeTheOneThatFails", testAKeptLeafKeepsThePackagesBeforeTheOneThatFails},
 		rule{"APackageThatCannotBeFetchedYetIsTriedAgain", testAPackageThatCannotBeFetchedYetIsTriedAgain},
 		rule{"APackageScriptThatHangsIsKilledWithAllItStarted", testAPackageScriptThatHangsIsKilledWithAllItStarted},

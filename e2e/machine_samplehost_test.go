@@ -143,7 +143,6 @@ func TestSamplesDoWhatTheirTableSays(t *testing.T) {
 	found := m.print()
 	m.checkSamples(kindSamples(t, needsHost, needsPodman))
 	m.checkSamples(kindSamples(t, needsTree), sampleTreeArgs...)
-	m.must("dpkg", "--purge", "sample") // golem only removes a package whose script would delete data
 	m.same("after destroy", found)
 }
 

@@ -40,15 +40,13 @@ var unmadeBy = map[string]func(m *machine, packages []string){
 	},
 }
 
-// unmade takes a run back in so many ways, and wants the host as it was after each. Beside that takes away what the packages'
-// scripts made outside dpkg's knowledge.
-func (m *machine) unmade(ways int, beside string, packages ...string) {
+// unmade takes a run back in so many ways, and wants the host as it was after each.
+func (m *machine) unmade(ways int, packages ...string) {
 	m.t.Helper()
 	found := m.print()
 	all := slices.Sorted(maps.Keys(unmadeBy))
 	for _, i := range drawn(m.t, len(all), ways) {
 		unmadeBy[all[i]](m, packages)
-		m.sh(beside)
 		m.same(all[i], found)
 		if m.t.Failed() {
 			return
@@ -65,26 +63,24 @@ func testAPackageOfARunThatIsTakenBackIsAsIfItNeverWas(t *testing.T, m *machine)
 			Postinst: "mkdir -p /var/lib/app-data\ndate >/var/lib/app-data/now\n", Postrm: "dir=/var/lib/app-data\nif [ \"$1\" = purge ]; then\n\trm -rf \"$dir\"\nfi\n",
 		})
 	found := m.print()
-	m.unmade(len(unmadeBy), "true", `apt "app" {}`)
+	m.unmade(len(unmadeBy), `apt "app" {}`)
 	m.declare(unmadeLeaf("true", `apt "app" {}`))
 	m.apply("--confirm-within", "1h")
 	m.golem(0, "confirm")
 	m.settled()
 	m.destroy()
-	m.must("dpkg", "--purge", "app", "lib")
 	m.same("applied and destroyed", found)
 
-	// Several in one transaction. cron's scripts make a group, which the plan names when it goes, and what it keeps in /run; nginx's
-	// a first page.
+	// Several in one transaction. cron's scripts make a group, and its service files in /run; nginx's make a first page.
 	several := []string{`apt "app" {}`, `apt "cron" {}`}
 	if steady.Soaking {
 		several = append(several, `apt "nginx-light" {}`)
 	}
-	m.unmade(1, "rm -rf /var/www; groupdel crontab; rm -f /run/adduser /run/crond.*", several...)
+	m.unmade(1, several...)
 }
 
-// What a purge could take was there before, or it is not wanted: then the package is
-// removed, and its configuration is left whole, so that it can come again.
+// A package whose purge is not wanted is removed, and its configuration is left whole, so that it can come again. What the
+// purge of another one deletes, and was there before, is put back.
 func testAPackageThatIsNotPurgedKeepsItsConfiguration(t *testing.T, m *machine) {
 	var both []tiny
 	for _, name := range []string{"app", "wanted"} {
@@ -98,10 +94,9 @@ func testAPackageThatIsNotPurgedKeepsItsConfiguration(t *testing.T, m *machine) 
 	glyphs := []string{`apt "app" {}`, "apt \"wanted\" {\n  purge = false\n}"}
 	m.declare(unmadeLeaf("false", glyphs...))
 	m.golem(3, "apply", "--auto-approve", site)
-	for _, p := range both {
-		if got := m.installed(p.Name); got != "deinstall ok config-files 1.0" || m.read("/etc/"+p.Name+".d/conf") != "shipped\n" {
-			t.Errorf("%s is %q, or its configuration is gone", p.Name, got)
-		}
+	m.has("app-")
+	if got := m.installed("wanted"); got != "deinstall ok config-files 1.0" || m.read("/etc/wanted.d/conf") != "shipped\n" {
+		t.Errorf("wanted is %q, or its configuration is gone", got)
 	}
 	if m.read("/var/lib/app-data/old") != "of somebody's\n" {
 		t.Error("what the purge would take is gone")

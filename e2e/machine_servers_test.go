@@ -1,0 +1,172 @@
+package e2e
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"golem/e2e/steady"
+)
+
+func aptBlock(name string, purge bool) string {
+	if purge {
+		return fmt.Sprintf("apt %q {\n  purge = true\n}\n", name)
+	}
+	return fmt.Sprintf("apt %q {}\n", name)
+}
+
+// inCI returns the first of some cases, and in a soak all of them.
+func inCI[T any](all ...T) []T {
+	if steady.Soaking {
+		return all
+	}
+	return all[:1]
+}
+
+func TestRealServersGoWithoutATrace(t *testing.T) {
+	t.Parallel()
+	for _, name := range inCI("nginx", "apache2", "git", "haproxy", "php-fpm") {
+		t.Run(name, func(t *testing.T) {
+			m := serverHost(t)
+			found := m.print()
+			m.declare(aptBlock(name, false))
+			m.apply()
+			m.destroy()
+			m.same("after destroy", found)
+		})
+	}
+}
+
+// A realDatabase is a real server, with shell lines that write a row and read it.
+type realDatabase struct{ name, unit, dir, write, read string }
+
+var realDatabases = []realDatabase{
+	{"redis-server", "redis-server", "/var/lib/redis", "redis-cli set row kept", "redis-cli get row"},
+	{
+		"postgresql", "postgresql@*", "/var/lib/postgresql",
+		`cd /; runuser -u postgres -- psql -c "create table t (v text); insert into t values ('kept')"`, `cd /; runuser -u postgres -- psql -Atc 'select v from t'`,
+	},
+	{"mariadb-server", "mariadb", "/var/lib/mysql", `mariadb -e "create database d; create table d.t (v text); insert into d.t values ('kept')"`, `mariadb -Ne 'select v from d.t'`},
+}
+
+func (m *machine) hasRow(db realDatabase, when string) {
+	m.t.Helper()
+	m.until("the row is there "+when, func() bool { return strings.TrimSpace(m.run("sh", "-c", db.read).stdout) == "kept" })
+}
+
+// backupOf returns the id of the newest backup of a path.
+func (m *machine) backupOf(at string) string {
+	m.t.Helper()
+	list := m.golem(0, "backups", "list").stdout
+	all := regexp.MustCompile(`(?m)^\s*(\d+) .* `+regexp.QuoteMeta(at)+` `).FindAllStringSubmatch(list, -1)
+	if len(all) == 0 {
+		m.t.Fatalf("%s is not in the backups:\n%s", at, list)
+	}
+	return all[len(all)-1][1]
+}
+
+func TestARowSurvivesItsRealDatabase(t *testing.T) {
+	t.Parallel()
+	for _, db := range inCI(realDatabases...) {
+		t.Run(db.name, func(t *testing.T) {
+			m := serverHost(t)
+			found := m.print()
+			m.declare(aptBlock(db.name, false))
+			m.apply()
+			m.until("the row is written", func() bool { return m.run("sh", "-c", db.write).code == 0 })
+			said := m.destroy().stdout
+			says(t, said, db.dir)
+			says(t, said, "purge = true")
+
+			m.declare(aptBlock(db.name, true))
+			m.apply()
+			m.hasRow(db, "after a new apply")
+			m.destroy()
+			m.same("after a purge", found)
+
+			m.must("useradd", "--system", "takes-the-number")
+			m.apply()
+			units := strings.Fields(m.must("sh", "-c", "systemctl list-units --plain --no-legend '"+db.unit+".service' | cut -d' ' -f1"))
+			m.must(append([]string{"systemctl", "stop"}, units...)...)
+			m.must("rm", "-r", db.dir)
+			m.golem(0, "backups", "restore", m.backupOf(db.dir))
+			m.must(append([]string{"systemctl", "start"}, units...)...)
+			m.hasRow(db, "after a restore")
+		})
+	}
+}
+
+// unnamed returns the lines of a fingerprint whose paths a text does not name, by themselves or by a directory above them.
+func unnamed(lines []string, text string) []string {
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \n,;:()", r) })
+	var all []string
+	for _, line := range lines {
+		fields := strings.Fields(line)
+		named := false
+		if path.IsAbs(strings.Trim(fields[0], `"`)) {
+			for at := strings.Trim(fields[0], `"`); at != "/" && !named; at = path.Dir(at) {
+				named = slices.Contains(words, at)
+			}
+		}
+		if !named {
+			all = append(all, line)
+		}
+	}
+	return all
+}
+
+// Each package is applied and destroyed alone. Only one whose data stayed is then purged with purge = true.
+func TestCommonPackagesComeBackExactly(t *testing.T) {
+	if !steady.Soaking {
+		t.Skip("it takes a quarter of an hour: GOLEM_SOAK=1 runs it")
+	}
+	var ran, exact, purged atomic.Int64
+	t.Cleanup(func() {
+		t.Logf("%d of %d packages came back exactly, %d of them with purge = true", exact.Load(), ran.Load(), purged.Load())
+		if ran.Load()-exact.Load() > 5 {
+			t.Error("more than five did not")
+		}
+	})
+	for _, name := range commonPackages {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ran.Add(1)
+			m := serverHost(t)
+			found := m.print()
+			m.declare(aptBlock(name, false))
+			m.apply()
+			plan := m.plan("--destroy")
+			report := m.destroy().stdout
+			diff := difference(found, m.print())
+			if diff == "" && (strings.Contains(plan, "stays, because") || strings.Contains(report, "\nleft ")) {
+				t.Errorf("nothing stays, and golem says that something does:\n%s", report)
+			}
+			hasData := diff != "" && (strings.Contains(plan, "its data stays") || strings.Contains(report, "it holds data"))
+			if hasData {
+				t.Logf("data stayed: %q", regexp.MustCompile(`its data stays: \S+|left \S+ it holds data`).FindAllString(strings.Join(strings.Fields(report), " "), -1))
+				if !strings.Contains(plan, "its data stays") {
+					says(t, plan, "as it stops, that directory stays")
+				}
+				m.declare(aptBlock(name, true))
+				m.apply()
+				plan = m.plan("--destroy")
+				m.destroy()
+				diff = difference(found, m.print())
+			}
+			if diff != "" {
+				t.Logf("not exact:\n%s", diff)
+				if lines := unnamed(slices.Concat(without(found, m.print()), without(m.print(), found)), plan); len(lines) > 0 {
+					t.Errorf("the plan did not name %d things that stay:\n%s", len(lines), plan)
+				}
+				return
+			}
+			if exact.Add(1); hasData {
+				purged.Add(1)
+			}
+		})
+	}
+}

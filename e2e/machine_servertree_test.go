@@ -1,0 +1,69 @@
+package e2e
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"golem/e2e/steady"
+)
+
+// commonPackages are a hundred packages that servers commonly have, and that all three releases of Debian know.
+var commonPackages = strings.Fields(`
+	nginx apache2 git haproxy php-fpm postgresql mariadb-server redis-server memcached postfix
+	fail2ban ufw cron logrotate rsyslog sudo curl wget vim nano
+	htop tmux screen rsync unzip zip jq tree less man-db
+	lsof strace tcpdump net-tools bind9-dnsutils iputils-ping traceroute mtr-tiny netcat-openbsd socat
+	nmap iptables ipset wireguard-tools openvpn chrony unattended-upgrades needrestart apt-listchanges gnupg
+	python3 python3-pip python3-venv make perl ruby sqlite3 postgresql-client mariadb-client certbot
+	bind9 unbound dnsmasq squid varnish lighttpd vsftpd dovecot-imapd exim4 msmtp
+	mosquitto supervisor monit munin-node snmpd sysstat smartmontools iotop ncdu pv
+	acl attr at anacron bash-completion zsh locales file bzip2 xz-utils
+	zstd borgbackup restic etckeeper keepalived pgbouncer prometheus-node-exporter nfs-common cifs-utils lvm2`)
+
+// serverTree is the tree of all hosts, with real servers in its archive, and all that they recommend.
+var serverTree = sync.OnceValues(func() (string, error) {
+	names := []string{"nginx", "redis-server"}
+	if steady.Soaking {
+		names = commonPackages
+	}
+	fill := func(base, tree string) error {
+		return treeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })
+	}
+	return cachedOver("servers", fill, names)
+})
+
+// addToArchive puts packages into a tree's own archive. apt fetches each alone, because some conflict with others.
+func addToArchive(tree, mirror string, names []string) error {
+	repo := filepath.Join(tree, "srv/repo")
+	return withSources(tree, "deb "+mirror+" "+treeRecipe.suite+" main\n", func() error {
+		for _, name := range names {
+			err := inTree(tree)("apt-get", "install", "--yes", "--download-only", "-o", "APT::Cache-HashTableSize=196613",
+				"-o", "Dir::Cache::pkgcache=servers.bin", name)
+			if err != nil {
+				return err
+			}
+		}
+		debs, err := filepath.Glob(filepath.Join(tree, "var/cache/apt/archives/*.deb"))
+		for _, deb := range debs {
+			err = errors.Join(err, os.Rename(deb, filepath.Join(repo, strings.ReplaceAll(filepath.Base(deb), "%3a", "~"))))
+		}
+		index, indexErr := archiveIndex(repo)
+		return errors.Join(err, indexErr, os.WriteFile(filepath.Join(repo, "Packages"), []byte(index), 0o644),
+			os.RemoveAll(filepath.Join(tree, "var/cache/apt/servers.bin")))
+	})
+}
+
+// serverHost boots a host whose archive has real servers.
+func serverHost(t testing.TB) *machine {
+	t.Helper()
+	needMachines(t)
+	tree, err := serverTree()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bootOver(t, tree)
+}
