@@ -27,7 +27,7 @@ func (a *app) tryCommand() *cli.Command {
 			"real.\nThe same --name again is its next revision. Exit codes are those of apply.",
 		Flags: []cli.Flag{
 			jsonFlag(), verboseFlag(), approveFlag(), confirmFlag(),
-			&cli.BoolFlag{Name: "live", Usage: "run it on the real host, record its changes, and ask afterwards whether to keep them"},
+			&cli.BoolFlag{Name: "live", Usage: "run it on the real host, and ask afterwards"},
 			&cli.StringFlag{Name: "user", Usage: "run it as `USER`, with that user's groups and home"},
 			&cli.StringFlag{Name: "hcl", Usage: "write a scroll with it into `DIR`, and run nothing"},
 		},

@@ -43,7 +43,7 @@ var examples = []struct {
 		"golem try -- make install",
 		"curl -fsSL https://example.com/install.sh | sudo golem try -- sh",
 		"golem try --user ann -- ./install.sh",
-		"golem try --live -- ./install.sh                    # it needs its service to run",
+		"golem try --live -- ./install.sh                    # it needs its service",
 		"golem try --hcl ./cowsay -- npm install -g cowsay   # write a scroll instead",
 	}},
 	{"golem recover", []string{
