@@ -46,22 +46,19 @@ var serverModules = []module{{
 	first:   `sites = { a = { port = 8080, page = "one" } }`,
 	changed: `sites = { a = { port = 8080, page = "two" }, b = { port = 8081, page = "more" } }`,
 	steady:  "nginx.service", ask: []string{"bash", "-c", "(" + pageOf(8080) + "); (" + pageOf(8081) + ")"}, answers: [2]string{"one", "more"},
-	stays: "rm -r /var/www", // a first page that nginx's scripts make, outside dpkg's knowledge
 }}
 
 // dearModules take long to install.
 var dearModules = []module{{
 	example: "auto-updates", changed: `reboot = "04:00"`,
 	ask: []string{"apt-config", "dump"}, answers: [2]string{`Automatic-Reboot "false"`, `Automatic-Reboot-Time "04:00"`},
-	named: []string{"its own removal script decides whether its data goes"},
-	stays: "rm -rf /run/adduser /run/unattended-upgrades.lock /var/log/unattended-upgrades /var/lib/systemd/timers",
 }, {
 	example: "postgresql", first: `database = "shop"`, changed: `database = "shop"` + "\nsettings = { work_mem = \"9MB\" }",
 	steady: "postgresql@*-main.service",
 	ask:    []string{"runuser", "-u", "postgres", "--", "psql", "--no-align", "--command", "SHOW work_mem", "shop"}, answers: [2]string{"8MB", "9MB"},
-	named: []string{"the user postgres", "the group ssl-cert", "postgresql-15 removed: nothing needs it any more; its configuration stays"},
+	named: []string{"its data stays: /var/lib/postgresql", "postgresql-15 removed: nothing needs it any more; its configuration stays"},
 	stays: `dpkg-query --show --showformat '${db:Status-Abbrev} ${Package}\n' | sed -n 's/^rc *//p' | DEBIAN_FRONTEND=noninteractive xargs dpkg --purge >/dev/null 2>&1
-userdel postgres; groupdel ssl-cert; systemctl stop system-postgresql.slice`,
+userdel postgres; groupdel ssl-cert`,
 }}
 
 // TestExamplesOfAServerComeChangeAndGo applies examples as modules of one scroll, in one run. It plans nothing more, changes

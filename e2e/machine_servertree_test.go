@@ -57,7 +57,7 @@ func addToArchive(tree, mirror string, names []string) error {
 	})
 }
 
-// serverHost boots a host whose archive has real servers.
+// serverHost boots a host whose archive has real servers. Some of them have only an init script, so it makes units of those.
 func serverHost(t testing.TB) *machine {
 	t.Helper()
 	needMachines(t)
@@ -65,5 +65,7 @@ func serverHost(t testing.TB) *machine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return bootOver(t, tree)
+	m := bootOver(t, tree)
+	m.check(os.Remove(m.inside("/etc/systemd/system-generators/systemd-sysv-generator")))
+	return m
 }

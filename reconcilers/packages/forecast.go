@@ -88,6 +88,7 @@ func (b *batch) tellRest(s *survey, going map[string]string, v *verdict) error {
 	for _, p := range r.Paths {
 		b.vanishing[string(p.Path)] = p.Before.Type == host.Dir && p.After.Type == host.Absent
 	}
+	r.Dirs = slices.DeleteFunc(r.Dirs, func(dir string) bool { return changeset.Within(dir, toolStateDirs...) })
 	t := b.leader()
 	r.Data = slices.DeleteFunc(r.Data, func(d changeset.Data) bool { return slices.Contains(v.stays, d) })
 	if len(v.evicts) > 0 || going[t.Resource] == purgeTrue {

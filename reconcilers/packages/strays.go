@@ -131,6 +131,11 @@ func (s *survey) alikePaths(resource string, units []string) ([]string, error) {
 	}
 	if name, _ := s.db.split(resource); len(units) > 0 {
 		names = append(names, name)
+		for _, file := range s.shipped.paths[resource] {
+			if path.Base(path.Dir(file)) == "sbin" {
+				names = append(names, path.Base(file))
+			}
+		}
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return name != resource && s.onHost(name) != nil && s.histories[name] == nil })
 	owners := map[int]bool{}
