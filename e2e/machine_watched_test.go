@@ -28,6 +28,7 @@ func TestWatchingGoesWrong(t *testing.T) {
 	t.Parallel()
 	boot(t).rules(
 		rule{"KillsOfGolemAndOfItsListenerAreSettled", testKillsOfGolemAndOfItsListenerAreSettled},
+		rule{"AnUndoSparesThePackageThatOthersNeedByNow", testAnUndoSparesThePackageThatOthersNeedByNow},
 		rule{"ADaemonOfAScriptIsNamedAndWorksOn", testADaemonOfAScriptIsNamedAndWorksOn},
 		rule{"AHostThatCannotWatchSaysSoOnce", testAHostThatCannotWatchSaysSoOnce},
 		rule{"WithoutRoomForItsBackupDataStays", testWithoutRoomForItsBackupDataStays},
@@ -262,6 +263,20 @@ func testKillsOfGolemAndOfItsListenerAreSettled(t *testing.T, m *machine) {
 		t.Errorf("logs of settled steps are left:\n%s", logs)
 	}
 	m.sh("rm -r /srv/old")
+}
+
+func testAnUndoSparesThePackageThatOthersNeedByNow(t *testing.T, m *machine) {
+	m.repo(tiny{Name: "lib", Postinst: "echo made >/etc/lib.made\n"}, tiny{Name: "guest", Depends: "lib"},
+		tiny{Name: "app", Depends: "lib", Postinst: "echo made >/etc/app.made\n", Postrm: "[ \"$1\" != purge ] || rm -r /srv/old\n"})
+	m.sh("mkdir /srv/old; echo old >/srv/old/file; sleep 0.05")
+	m.declare(aptBlock("app", false))
+	m.apply("--confirm-within", "1h")
+	m.must("apt-get", "install", "-qy", "guest")
+	m.golem(0, "recover", "--unconfirmed")
+	m.has("app-", "lib=1.0")
+	m.holds("/srv/old/file", "old\n")
+	m.holds("/etc/lib.made", "made\n")
+	m.sh("test ! -e /etc/app.made && rm -r /etc/lib.made /srv/old")
 }
 
 func testADaemonOfAScriptIsNamedAndWorksOn(t *testing.T, m *machine) {

@@ -13,8 +13,7 @@ variable "title" {
 }
 
 scroll "site" {
-  # Purged when it goes, logs and all: without this, what its removal script would delete
-  # stays, and the plan says so.
+  # Purged when it goes, even if somebody put pages into /var/www: they go to the backups.
   apt "nginx-light" {
     purge = true
   }

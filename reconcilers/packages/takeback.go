@@ -27,6 +27,8 @@ type takeBack struct {
 	// arrived has the packages that the step installed and that go without a trace. leaving are those of them that are still there.
 	arrived map[string]bool
 	leaving []effect
+	// pathsBy has the paths of each package.
+	pathsBy map[string][]string
 	// reversal has the step's changes.
 	reversal *reversal
 }
@@ -41,11 +43,14 @@ func (r *restorer) beginTakeBack(store port.Store, s *state.Step, effects []effe
 	if err != nil {
 		return nil, err
 	}
-	t := &takeBack{restorer: r, store: store, step: s, effects: effects, forward: &watcher{log: watch.StepLog(r.w.Host, s.ID, ""), step: s.ID}}
-	if _, err := os.Lstat(t.forward.log); err != nil || len(effects) == 0 || !canWatch(r.w) {
+	t := &takeBack{
+		restorer: r, store: store, step: s, effects: effects, pathsBy: map[string][]string{},
+		forward: &watcher{log: watch.StepLog(r.w.Host, s.ID, ""), step: s.ID},
+	}
+	if len(effects) == 0 || !canWatch(r.w) {
 		return nil, nil
 	}
-	if t.log, err = t.forward.read(r.w.Host); err != nil {
+	if t.log, err = t.forward.read(r.w.Host); err != nil || t.log.Began == 0 {
 		return nil, err
 	}
 	if err := r.read(); err != nil {
@@ -119,7 +124,7 @@ func (t *takeBack) prepareReversal() error {
 			earlier = append(earlier, h.Layers...)
 		}
 		for _, c := range by[resource] {
-			older[c.Path] = older[c.Path] || !arrived[resource]
+			older[c.Path], t.pathsBy[resource] = older[c.Path] || !arrived[resource], append(t.pathsBy[resource], c.Path)
 		}
 	}
 	r.rules = s.withState(s.rules(r.group, r.since), slices.DeleteFunc(slices.Clone(r.set), func(p changeset.Path) bool { return !older[string(p.Path)] }), earlier)
@@ -156,7 +161,7 @@ func (t *takeBack) evictNewData() error {
 			return err
 		}
 		r.note(strays)
-		r.set = append(r.set, strays...)
+		r.set, t.pathsBy[resource] = append(r.set, strays...), append(t.pathsBy[resource], changeset.Names(strays)...)
 	}
 	changeset.Sort(r.set)
 	found, err := changeset.FindData(r.w, r.set, r.rules)
@@ -210,6 +215,21 @@ func (t *takeBack) neededByOthers(going map[string]string) (bool, error) {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(broken)), func(who string) bool { return t.targets[who] == nil }), err
 }
 
+// spareGivenUp takes the packages out of the undo that stay as the step left them, with their paths and strays.
+func (t *takeBack) spareGivenUp() {
+	r, spared := t.reversal, map[string]bool{}
+	for resource, target := range t.targets {
+		if !target.givenUp {
+			continue
+		}
+		delete(r.group, resource)
+		for _, at := range t.pathsBy[resource] {
+			spared[at] = true
+		}
+	}
+	r.set = slices.DeleteFunc(r.set, func(p changeset.Path) bool { return spared[string(p.Path)] })
+}
+
 // finish undoes what the scripts still leave, and removes the logs.
 func (t *takeBack) finish() error {
 	r := t.reversal
@@ -226,12 +246,11 @@ func (t *takeBack) finish() error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(slices.Collect(maps.Values(t.targets)), func(target *target) bool { return target.givenUp }) {
-		by := attribution{t.effects, t.before, after, nil}.sort(l.Changes)
-		r.times = append(r.times, stampsOf(l.Changes)...)
-		if _, err := r.run(changesOf(by, r.group), &survey{view: view{ctx: t.ctx, w: r.w, cache: t.cache}, shipped: shipped}); err != nil {
-			return err
-		}
+	changes := changesOf(attribution{t.effects, t.before, after, nil}.sort(l.Changes), r.group)
+	t.spareGivenUp()
+	r.times = append(r.times, stampsOf(l.Changes)...)
+	if _, err := r.run(changes, &survey{view: view{ctx: t.ctx, w: r.w, cache: t.cache}, shipped: shipped}); err != nil {
+		return err
 	}
 	if err := t.forgetFailures(t.before, t.leaving); err != nil {
 		return err

@@ -8,7 +8,7 @@
 //
 // What always holds:
 //
-//   - An original is on the disk before the call continues. A path that did not exist costs no sync.
+//   - An original is on the disk before the call continues. A path that did not exist costs no sync of its own.
 //   - Without a listener, every watched call fails. So the listener is a process of its own that outlives golem, and ends
 //     with the last watched process. If it dies, golem starts another one, which answers the call that was waiting.
 //   - When the command has ended, the listener records the results and unlocks the log. After that it records nothing.

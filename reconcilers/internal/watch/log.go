@@ -210,9 +210,10 @@ func copyHashed(to io.Writer, from io.Reader) (string, error) {
 // A logFile is a log that is open and locked for appending.
 type logFile struct {
 	*os.File
-	size int64
-	// written is the time of its last write before it was opened.
-	written time.Time
+	// size is the length of its whole entries, and syncedSize the part that is on the disk.
+	size, syncedSize int64
+	// written is the time of its last write before it was opened, and synced that of its last sync.
+	written, synced time.Time
 	// dirty reports that it has an original that is not on the disk yet, and named that its own name is.
 	dirty, named bool
 }
@@ -269,9 +270,9 @@ func (l *logFile) add(e entry, content io.Reader) error {
 	return nil
 }
 
-// sync writes the originals to the disk.
+// sync writes the originals to the disk. The names of new paths follow a few times a second, so that a power cut loses few.
 func (l *logFile) sync() error {
-	if !l.dirty {
+	if !l.dirty && (l.size == l.syncedSize || time.Since(l.synced) < 100*time.Millisecond) {
 		return nil
 	}
 	if err := l.Sync(); err != nil {
@@ -286,6 +287,6 @@ func (l *logFile) sync() error {
 			return err
 		}
 	}
-	l.dirty, l.named = false, true
+	l.dirty, l.named, l.synced, l.syncedSize = false, true, time.Now(), l.size
 	return nil
 }

@@ -166,7 +166,8 @@ func (r *recorder) end() error {
 		}
 	}
 	clear(r.authors)
-	return host.Wrap(r.log.add(entry{End: true}, nil), "write", r.Log)
+	r.log.dirty = true
+	return host.Wrap(errors.Join(r.log.add(entry{End: true}, nil), r.log.sync()), "write", r.Log)
 }
 
 // endAbandoned ends a command whose listener did not, as after a power cut. A file that changed well after the listener's

@@ -101,7 +101,7 @@ func ClearStepLogs(h *host.Host) error {
 		}
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove the logs of settled steps: %w", err)
+		return fmt.Errorf("remove the logs of finished steps: %w", err)
 	}
 	return nil
 }
