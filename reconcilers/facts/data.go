@@ -131,7 +131,12 @@ func readCommand(ctx context.Context, h *host.Host, g *scrolls.Glyph) (map[strin
 	if !h.Booted && h.Exec == nil {
 		return nil, errors.New("a command needs a live host, and this is a file tree")
 	}
-	out, err := h.Do(ctx, host.Command{Argv: port.Strings(g.Attrs, "run"), Timeout: port.Duration(g.Attrs, "timeout", dataTime), Secret: port.Secret(g)})
+	out, err := h.Do(ctx, host.Command{
+		Argv: port.Strings(g.Attrs, "run"), Timeout: port.Duration(g.Attrs, "timeout", dataTime), Secret: port.Secret(g), MaxOutput: maxData,
+	})
+	if errors.Is(err, host.ErrTooMuchOutput) {
+		return nil, fmt.Errorf("read what it printed: %w", errTooLarge)
+	}
 	if failed, ok := errors.AsType[*host.CommandError](err); ok && port.Secret(g) {
 		failed.Message = "" // its output is the sensitive value, which no redaction knows yet
 	}
@@ -149,10 +154,12 @@ func readCommand(ctx context.Context, h *host.Host, g *scrolls.Glyph) (map[strin
 	return values, nil
 }
 
+var errTooLarge = errors.New("it is larger than 1 MiB")
+
 func asText(data []byte) (string, error) {
 	switch {
 	case len(data) > maxData:
-		return "", errors.New("it is larger than 1 MiB")
+		return "", errTooLarge
 	case !utf8.Valid(data):
 		return "", errors.New("it is no text in UTF-8")
 	}

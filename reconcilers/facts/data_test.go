@@ -68,6 +68,27 @@ func TestACommandThatFailsOrHangsIsNoAnswer(t *testing.T) {
 	}
 }
 
+func TestACommandsOutputIsWholeOrRefusedAsItComes(t *testing.T) {
+	h, err := host.OpenHost("/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close()
+	h.Booted = true
+	run := func(line string) (map[string]string, error) {
+		return ReadData(t.Context(), h)(&scrolls.Glyph{Kind: "command", Attrs: scrolls.Attrs{"run": []any{"sh", "-c", line}, "timeout": "20s"}})
+	}
+	values, err := run("seq 100000; seq 100000 >&2")
+	if lines := strings.Count(values["stderr"], "\n") + 1; err != nil || lines != 100_000 || values["stderr"] != values["stdout"] {
+		t.Errorf("stderr has %d lines: %v", lines, err)
+	}
+	for _, endless := range []string{"head -c 2000000 /dev/zero; sleep 60", "head -c 2000000 /dev/zero >&2; sleep 60"} {
+		if _, err := run(endless); err == nil || !strings.Contains(err.Error(), "larger than 1 MiB") {
+			t.Errorf("%s: %v", endless, err)
+		}
+	}
+}
+
 // A file is read below the root, through links, and only if it is one.
 func TestAFileOfTheHostIsReadBelowItsRoot(t *testing.T) {
 	root := t.TempDir()

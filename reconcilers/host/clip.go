@@ -2,10 +2,63 @@ package host
 
 import (
 	"bytes"
+	"errors"
+	"io"
+	"strings"
 )
 
 // MaxClipped is how much is kept of each end of what a command prints for people.
 const MaxClipped = 64 << 10
+
+// ErrTooMuchOutput says that a command printed more than its MaxOutput.
+var ErrTooMuchOutput = errors.New("it prints too much")
+
+// A collector keeps one output of a command.
+type collector interface {
+	io.Writer
+	Bytes() []byte
+}
+
+// outputs returns the collectors of a command's outputs. overflow is called if one gets more than MaxOutput.
+func (c *Command) outputs(overflow func()) (stdout, stderr collector) {
+	switch {
+	case c.MaxOutput > 0:
+		return &capped{limit: c.MaxOutput, overflow: overflow}, &capped{limit: c.MaxOutput, overflow: overflow}
+	case c.ClipOutput:
+		return &clipped{limit: MaxClipped}, &clipped{limit: MaxClipped}
+	}
+	return &bytes.Buffer{}, &clipped{limit: MaxClipped}
+}
+
+// message returns a failed command's standard error for people to read.
+func (c *Command) message(stderr []byte) string {
+	if c.MaxOutput > 0 { // it was kept whole
+		short := &clipped{limit: MaxClipped}
+		_, _ = short.Write(stderr) // it never fails
+		stderr = short.Bytes()
+	}
+	return strings.TrimSpace(string(stderr))
+}
+
+// A capped keeps all that is written to it, and refuses more than a limit.
+type capped struct {
+	limit    int
+	overflow func()
+	data     []byte
+}
+
+// Write implements io.Writer.
+func (c *capped) Write(p []byte) (int, error) {
+	if len(c.data)+len(p) > c.limit {
+		c.overflow()
+		return 0, ErrTooMuchOutput
+	}
+	c.data = append(c.data, p...)
+	return len(p), nil
+}
+
+// Bytes returns what was written.
+func (c *capped) Bytes() []byte { return c.data }
 
 // A clipped keeps the beginning and the end of what is written to it, each up to a limit. A program that
 // never stops printing must not fill the memory.

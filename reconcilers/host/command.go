@@ -42,6 +42,9 @@ type Command struct {
 	// ClipOutput says that only people read what it prints: only the beginning and the end of much
 	// output are kept. Its standard error is clipped in any case.
 	ClipOutput bool
+	// MaxOutput, where set, is the most bytes that it may print on each of its outputs. Both are then kept whole. A command that
+	// prints more is killed, and fails with ErrTooMuchOutput.
+	MaxOutput int `json:",omitempty"`
 	// OwnLocale says that it runs in the locale that golem was started in. Any other command speaks English, so that golem
 	// can read what it prints.
 	OwnLocale bool
@@ -108,6 +111,8 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
+	ctx, kill := context.WithCancelCause(ctx)
+	defer kill(nil)
 	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: c.As.kernel()}
 	cmd.Cancel = func() error { return killTree(cmd.Process.Pid) }
@@ -124,14 +129,7 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 		cmd.Env = append(cmd.Env, "LC_ALL=C")
 	}
 	cmd.Env = append(cmd.Env, c.Env...)
-	var out interface {
-		io.Writer
-		Bytes() []byte
-	} = &bytes.Buffer{}
-	if c.ClipOutput {
-		out = &clipped{limit: MaxClipped}
-	}
-	errs := &clipped{limit: MaxClipped}
+	out, errs := c.outputs(func() { kill(ErrTooMuchOutput) })
 	cmd.Stdout, cmd.Stderr = out, errs
 	if c.Source != nil {
 		cmd.Stdin = c.Source
@@ -155,13 +153,16 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	}
 	err := run()
 	done := Output{out.Bytes(), errs.Bytes()}
+	if errors.Is(context.Cause(ctx), ErrTooMuchOutput) {
+		return Output{}, &CommandError{Argv: c.Argv, Secret: c.Secret, Code: -1, Err: ErrTooMuchOutput}
+	}
 	if errors.Is(err, exec.ErrWaitDelay) && c.Sink == nil {
 		err = nil // it ended well; a daemon that it started still holds its output
 	}
 	if err == nil {
 		return done, nil
 	}
-	failed := &CommandError{Argv: c.Argv, Secret: c.Secret, Code: -1, Message: strings.TrimSpace(string(errs.Bytes())), Err: err}
+	failed := &CommandError{Argv: c.Argv, Secret: c.Secret, Code: -1, Message: c.message(done.Stderr), Err: err}
 	if cmd.ProcessState != nil {
 		failed.Code = cmd.ProcessState.ExitCode()
 	}
