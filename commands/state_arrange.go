@@ -37,12 +37,12 @@ func (a *app) arranging() []*cli.Command {
 		{
 			Name: "backup", Usage: "copy the whole journal to a file, also while golem runs", ArgsUsage: "FILE",
 			Action: takes(1, "it needs the file to write", a.act((*session).stateBackup)), Flags: []cli.Flag{jsonFlag()},
-			Description: "The file holds the old contents of files, secrets among them: keep it as safe as\nthe journal. An earlier copy there is replaced.",
+			Description: "The file holds the old contents of files, secrets among them: keep it as safe as\nthe journal. An earlier copy there is replaced. - is standard output.",
 		},
 		{
 			Name: "restore", Usage: "bring back a journal that is lost, from a backup", ArgsUsage: "FILE",
 			Action:      takes(1, "it needs a file that golem state backup wrote", a.act((*session).stateRestore)),
-			Description: "The host stays as it is. What golem did after the backup was made is not in it.",
+			Description: "The host stays as it is. What golem did after the backup was made is not in it.\n- is standard input.",
 		},
 		{
 			Name: "prune", Usage: "drop old history that nothing needs any more", Action: withoutArgs(a.act((*session).statePrune)),

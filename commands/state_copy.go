@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"golang.org/x/term"
+
 	"golem/apply"
 	"golem/commands/internal/display"
 	"golem/plan"
@@ -15,12 +17,22 @@ import (
 
 // stateBackup copies the journal, which another golem may be writing.
 func (s *session) stateBackup(context.Context) error {
+	streams := s.Args().First() == "-"
+	switch {
+	case streams && s.Bool("json"):
+		return misuse(s.Command, "--json does not go with -: the backup itself goes to standard output")
+	case streams && term.IsTerminal(int(s.out.Fd())):
+		return misuse(s.Command, "- writes the backup to standard output, and that is a terminal; redirect it, or name a file")
+	}
 	r, err := s.readForeign()
 	if err != nil {
 		return err
 	}
 	if !r.Exists() {
 		return errors.Join(noJournal("back up the journal", s.journal), r.Close())
+	}
+	if streams {
+		return errors.Join(r.CopyTo(s.out), r.Close())
 	}
 	did, err := r.Copy(s.Args().First())
 	if err = errors.Join(err, r.Close()); err != nil {
@@ -31,13 +43,23 @@ func (s *session) stateBackup(context.Context) error {
 	})
 }
 
+// restoreCopy restores the journal from a file, or for "-" from standard input.
+func (s *session) restoreCopy(file string, o state.Options) error {
+	if file != "-" {
+		return state.Restore(s.journal, file, o)
+	}
+	if term.IsTerminal(int(s.stdin.Fd())) {
+		return misuse(s.Command, "- reads the backup from standard input, and that is a terminal; redirect it, or name a file")
+	}
+	return state.RestoreFrom(s.journal, "standard input", s.stdin, o)
+}
+
 // stateRestore makes a journal of a copy, where there is none.
 func (s *session) stateRestore(ctx context.Context) error {
-	file := s.Args().First()
 	o := s.options()
 	o.Interrupt = ctx.Done()
 	oldLog := state.OldLog(s.journal)
-	if err := state.Restore(s.journal, file, o); err != nil {
+	if err := s.restoreCopy(s.Args().First(), o); err != nil {
 		return err
 	}
 	unknown, machine, err := s.settleRestored(o)

@@ -35,13 +35,37 @@ func (r *Reader) Copy(file string) (*Copied, error) {
 	return did, wrap(explain(r.path, err), "copy the journal to %s", file)
 }
 
+// CopyTo is Copy to a stream. It needs room for the database in the directory of temporary files.
+func (r *Reader) CopyTo(out io.Writer) error {
+	_, err := r.writeArchive(out, "")
+	return wrap(explain(r.path, err), "copy the journal")
+}
+
 func (r *Reader) copy(file string) (*Copied, error) {
 	if err := checkCopied(file); err != nil {
 		return nil, err
 	}
-	database, err := os.CreateTemp(filepath.Dir(file), ".golem-*.db")
+	out, err := os.CreateTemp(filepath.Dir(file), ".golem-*.tar")
 	if err != nil {
 		return nil, err
+	}
+	defer os.Remove(out.Name())
+	defer out.Close()
+	did := &Copied{File: file}
+	if did.Blobs, err = r.writeArchive(out, filepath.Dir(file)); err != nil {
+		return nil, err
+	}
+	if did.Bytes, err = out.Seek(0, io.SeekCurrent); err != nil {
+		return nil, err
+	}
+	return did, publish(out, file, r.o, "copy")
+}
+
+// writeArchive writes the archive, by way of a copy of the database in dir. It returns the number of blobs.
+func (r *Reader) writeArchive(out io.Writer, dir string) (int, error) {
+	database, err := os.CreateTemp(dir, ".golem-*.db")
+	if err != nil {
+		return 0, err
 	}
 	defer os.Remove(database.Name())
 	defer database.Close()
@@ -52,23 +76,15 @@ func (r *Reader) copy(file string) (*Copied, error) {
 		// query_only refuses this, too, though it writes nothing to the journal.
 		return c.script("PRAGMA query_only = 0; VACUUM INTO '" + strings.ReplaceAll(database.Name(), "'", "''") + "'; PRAGMA query_only = 1")
 	}); err != nil {
-		return nil, err
+		return 0, err
 	}
-	out, err := os.CreateTemp(filepath.Dir(file), ".golem-*.tar")
-	if err != nil {
-		return nil, err
-	}
-	defer os.Remove(out.Name())
-	defer out.Close()
-	did := &Copied{File: file}
-	if err := r.pack(database, out, did); err != nil {
-		return nil, err
-	}
-	return did, publish(out, file, r.o, "copy")
+	var did Copied
+	err = r.pack(database, out, &did)
+	return did.Blobs, err
 }
 
 // pack writes the database and all that it names into an archive.
-func (r *Reader) pack(database, out *os.File, did *Copied) error {
+func (r *Reader) pack(database *os.File, out io.Writer, did *Copied) error {
 	c, err := connect(r.path, database.Name(), "mode=ro&immutable=1"+reading)
 	if err != nil {
 		return err
@@ -109,12 +125,8 @@ func (r *Reader) pack(database, out *os.File, did *Copied) error {
 			return err
 		}
 	}
-	if err := w.Close(); err != nil {
-		return err
-	}
 	did.Blobs = len(sizes)
-	did.Bytes, err = out.Seek(0, io.SeekCurrent)
-	return err
+	return w.Close()
 }
 
 // checkCopied refuses to write over anything but an earlier copy.
@@ -141,6 +153,15 @@ func (e *CopyError) Error() string { return fmt.Sprintf("%s: %s", e.File, e.Why)
 // Restore makes a journal at path of a copy. There must be none. What was under way when the copy was made is still so
 // in the journal: whoever restores it settles that.
 func Restore(path, file string, o Options) error {
+	return restoreLocked(path, file, func() (io.ReadCloser, error) { return os.Open(file) }, o)
+}
+
+// RestoreFrom is Restore from a stream, which messages call by a name.
+func RestoreFrom(path, name string, in io.Reader, o Options) error {
+	return restoreLocked(path, name, func() (io.ReadCloser, error) { return io.NopCloser(in), nil }, o)
+}
+
+func restoreLocked(path, file string, open func() (io.ReadCloser, error), o Options) error {
 	o = o.withDefaults()
 	path, err := filepath.Abs(path)
 	if err == nil {
@@ -154,17 +175,17 @@ func Restore(path, file string, o Options) error {
 		return err
 	}
 	defer l.release()
-	return wrap(restore(path, file, o), "restore the journal from %s", file)
+	return wrap(restore(path, file, open, o), "restore the journal from %s", file)
 }
 
-func restore(path, file string, o Options) error {
+func restore(path, file string, open func() (io.ReadCloser, error), o Options) error {
 	if err := sweep(path); err != nil {
 		return err
 	}
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		return errors.Join(err, &ExistsError{path})
 	}
-	in, err := os.Open(file)
+	in, err := open()
 	if err != nil {
 		return err
 	}
