@@ -23,6 +23,20 @@ type Warning struct {
 	Message  string `json:"message"`
 }
 
+// warnOfIdleMoves lists the glyphs whose moved_from is their own key.
+func (m *maker) warnOfIdleMoves() {
+	for _, leaf := range m.Scroll.Leaves {
+		for _, g := range leaf.Glyphs {
+			if g.MovedFrom == g.Key {
+				m.plan.Warnings = append(m.plan.Warnings, Warning{
+					Leaf: leaf.Path, Key: string(g.Key), Argument: "moved_from",
+					Message: `"moved_from" is the glyph's own key, and has no effect. Write the key that it had before, or remove the argument.`,
+				})
+			}
+		}
+	}
+}
+
 // warnExposed lists the warnings of the turns, and the sensitive arguments that the run exposes. Each kind declares where its arguments go
 // (scrolls.Attr.Exposed).
 func (m *maker) warnExposed() {

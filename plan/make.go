@@ -133,6 +133,7 @@ func Make(in Input) (*Plan, error) {
 	m.plan.traced = m.isTraced()
 	m.redact()
 	m.warnExposed()
+	m.warnOfIdleMoves()
 	return m.plan, nil
 }
 
