@@ -12,7 +12,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
-	"github.com/zclconf/go-cty/cty/convert"
+
+	"golem/scrolls/internal/funcs"
 )
 
 // attribute evaluates one written attribute.
@@ -102,7 +103,7 @@ func convertTo(value cty.Value, spec *Attr, secret bool) (cty.Value, string) {
 	if spec.Exact && !value.Type().Equals(spec.Type) {
 		return value, given
 	}
-	typed, err := convert.Convert(value, spec.Type)
+	typed, err := funcs.Convert(value, spec.Type)
 	switch {
 	case err != nil && !secret && !value.Type().IsPrimitiveType() && !spec.Type.IsPrimitiveType(): // what is wrong is inside
 		return value, fmt.Sprintf("%s: %s", given, inside(err))

@@ -56,6 +56,9 @@ func TestTablesAndDocumentsAreReadHoweverTheyAreSaved(t *testing.T) {
 		{`csvdecode(file("in"))`, "host,port\nmünchen,\"1,5\"\n", `[{"host":"münchen","port":"1,5"}]`},
 		{`csvdecode(file("in"))`, "host;port\nmünchen;1,5\n", `[{"host":"münchen","port":"1,5"}]`},
 		{`csvdecode(file("in"))`, "host\tport\nmünchen\t1,5\n", `[{"host":"münchen","port":"1,5"}]`},
+		{`csvdecode(file("in"))`, " \n host ,\tport\nmünchen,1\n  \n\t\n", `[{"host":"münchen","port":"1"}]`},
+		{`csvdecode(file("in"))`, "host ; port\n \nmünchen; 1\n;\n", `[{"host":"münchen","port":" 1"},{"host":"","port":""}]`},
+		{`csvdecode(file("in"))`, "host\n\"\"\n\"a\"\"b\"\n", `[{"host":""},{"host":"a\"b"}]`},
 		{`jsondecode(file("in"))`, "{\"host\": \"münchen\"}\n", `{"host":"münchen"}`},
 		{`yamldecode(file("in"))`, "host: münchen\n", `{"host":"münchen"}`},
 		{`trimspace(file("in"))`, "münchen\n", `"münchen"`},
@@ -66,6 +69,9 @@ func TestTablesAndDocumentsAreReadHoweverTheyAreSaved(t *testing.T) {
 				t.Errorf("%s of %q, %s: %v, %v; want %s", c.expr, c.text, how, got, err, c.want)
 			}
 		}
+	}
+	if _, err := read(`csvdecode(file("in"))`, "host;port\n\n \na\n"); err == nil || !strings.Contains(err.Error(), "line 4 has the wrong number of fields") {
+		t.Errorf("a short row: %v", err)
 	}
 	if got, err := read(`csvdecode(file("in"))`, "host,port\ra,1\r"); err != nil || got != `[{"host":"a","port":"1"}]` {
 		t.Errorf("lines that end in carriage returns: %v, %v", got, err)

@@ -148,3 +148,46 @@ func TestMistakeInALongLineOrALongTextShowsLittle(t *testing.T) {
 		}
 	}
 }
+
+func TestAWidthOrANestingThatWouldCrashIsRefused(t *testing.T) {
+	const tooLong, tooDeep = "longer than 64 MiB", "nested more than 10000 deep"
+	files := map[string]string{"deep": strings.Repeat("[", 2_000_000), "dashes": strings.Repeat("- ", 1_000_000), "text": `"\"` + strings.Repeat("[", 20_000) + `"`}
+	dir := write(t, files)
+	for expr, want := range map[string]string{
+		`format("%9999999999s", "a")`: tooLong, `format("%.9999999999f", 1)`: tooLong, `format("%-099999999999999999999[1]d", 1)`: tooLong,
+		`formatlist("%99999s", range(1000))[0]`: tooLong, `jsondecode(file("deep"))`: tooDeep, `yamldecode(file("deep"))`: tooDeep,
+		`yamldecode(file("dashes"))`:                          tooDeep,
+		`format("%%9999999999s %.9999999999s %8.2f", "a", 1)`: "", `jsondecode(file("text"))`: "",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, "a.hcl"), []byte(`file "/a" { content = `+expr+" }\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := loadDir(dir); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %.300v, want %q", expr, err, want)
+		}
+	}
+}
+
+// With a conversion in quadratic time, each of these scrolls uses up the time for an expression before its glyphs are counted.
+func TestALongListBecomesASetInTimeToBeCounted(t *testing.T) {
+	names := `[for i, _ in split("", format("%60000s", "")) : "n${i}"]`
+	for _, text := range []string{
+		"file \"a\" {\n  for_each = toset(" + names + ")\n  path = each.key\n}\n",
+		"file \"a\" {\n  for_each = tomap({ for n in tolist(" + names + ") : n => n })\n  path = each.key\n}\n",
+	} {
+		_, err := loadText(t, text, func(o *Options) { o.may = allowance{maxValue, 1_000, maxMemory, maxWork} })
+		if err == nil || !strings.Contains(err.Error(), "Too much is declared") {
+			t.Errorf("%s: %.300v", text, err)
+		}
+	}
+}
+
+func TestTextAfterAHeredocMarkerIsNamed(t *testing.T) {
+	for opening, want := range map[string]string{"<<EOT ": "a blank after <<EOT", "<<-EOT\t\r": "a blank after <<-EOT", "<<EOT # motd": "a comment after <<EOT"} {
+		_, err := loadText(t, "file \"/a\" {\n  content = "+opening+"\nit's $5; \"hi\nEOT\n}\n")
+		mistakes, ok := errors.AsType[*Diagnostics](err)
+		if !ok || len(mistakes.All) != 1 || !strings.Contains(mistakes.All[0].Detail, want) || mistakes.All[0].Subject.Start.Line != 2 {
+			t.Errorf("%q: %v", opening, err)
+		}
+	}
+}

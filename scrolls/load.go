@@ -51,6 +51,8 @@ type Options struct {
 	HostPolicy string
 	// Note, where set, is called with the absolute path of everything that is read, or looked for. Calls may come side by side.
 	Note func(path string)
+	// Unsaved has the texts that an editor holds of a scroll's files, by path. They replace the texts on the disk.
+	Unsaved map[string]string
 	// Interrupt, when closed, ends the loading with context.Canceled.
 	Interrupt <-chan struct{}
 

@@ -75,10 +75,14 @@ func textIn(what, name string, src []byte, check func(text []byte, name string) 
 	return text, nil
 }
 
-// readFile reads and parses a file of a scroll. Most files are plain, and then no lexer has to look whether they are parseable.
-func readFile(name string) (src []byte, file *hcl.File, diags hcl.Diagnostics, err error) {
+// readScrollFile reads and parses a file of a scroll. Most files are plain, and then no lexer has to look whether they are parseable.
+func (l *loader) readScrollFile(name string) (src []byte, file *hcl.File, diags hcl.Diagnostics, err error) {
 	var read []hclsyntax.Node
-	src, err = readBytes("scroll", name)
+	if text, open := l.o.Unsaved[name]; open {
+		src = []byte(text)
+	} else {
+		src, err = readBytes("scroll", name)
+	}
 	if err == nil {
 		src, err = textIn("scroll", name, src, func(text []byte, name string) error {
 			if err := syntax.CheckSize(text); err != nil {
@@ -137,6 +141,7 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 			d.Detail = "A block on one line takes one argument. Write each on a line of its own."
 		}
 	}
+	diags = explainHeredoc(diags, src)
 	if other := otherLanguage(src, name); diags.HasErrors() && other != "" {
 		diags = diags[:1]
 		diags[0].Detail = "A scroll is written in HCL, not in " + other + ". golem new writes a first one."
@@ -175,6 +180,33 @@ func firstQuote(diags hcl.Diagnostics) hcl.Diagnostics {
 		found = found || d.Summary == "Invalid multi-line string"
 		return again
 	})
+}
+
+// heredocWithRest matches the rest of a line that begins a heredoc, if a blank or a comment follows the marker.
+var heredocWithRest = pattern.Of(`^(<<-?[\pL_][\pL\d_-]*)((?:[ \t]+(?:#.*|//.*)?|#.*))(?:\n|$)`)
+
+// explainHeredoc names the cause where something follows the marker of a heredoc. It drops the later diagnostics, because the
+// parser took the heredoc's text for HCL.
+func explainHeredoc(diags hcl.Diagnostics, src []byte) hcl.Diagnostics {
+	for _, d := range diags {
+		if d.Subject == nil || d.Subject.Start.Byte >= len(src) {
+			continue
+		}
+		found := heredocWithRest().FindSubmatch(src[d.Subject.Start.Byte:])
+		if found == nil {
+			continue
+		}
+		rest := "a blank"
+		if len(bytes.TrimSpace(found[2])) > 0 {
+			rest = "a comment"
+		}
+		d.Summary = "Heredoc marker does not end its line"
+		d.Detail = fmt.Sprintf("There is %s after %s. Remove it: the line must end right after the marker.", rest, found[1])
+		return slices.DeleteFunc(diags, func(other *hcl.Diagnostic) bool {
+			return other != d && (other.Subject == nil || other.Subject.Start.Byte >= d.Subject.Start.Byte)
+		})
+	}
+	return diags
 }
 
 // explainLabels says what to write where a label was to be worked out.
@@ -299,7 +331,7 @@ func (l *loader) parse(files []string, shown string) ([]*hclsyntax.Body, error) 
 			slots <- struct{}{}
 			defer func() { <-slots }()
 			r := &results[i]
-			r.src, r.file, r.diags, r.err = readFile(name)
+			r.src, r.file, r.diags, r.err = l.readScrollFile(name)
 		})
 	}
 	wait.Wait()

@@ -9,7 +9,8 @@ import (
 	"github.com/hashicorp/hcl/v2/ext/typeexpr"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
-	"github.com/zclconf/go-cty/cty/convert"
+
+	"golem/scrolls/internal/funcs"
 )
 
 // A variable is one variable block.
@@ -187,7 +188,7 @@ func (l *loader) valueOf(v *variable, g *given) cty.Value {
 	if v.defaults != nil && !value.IsNull() {
 		value = v.defaults.Apply(value)
 	}
-	typed, err := convert.Convert(value, v.typ)
+	typed, err := funcs.Convert(value, v.typ)
 	if err != nil {
 		l.fail("Wrong type of value", fmt.Sprintf("The variable %q is %s%s.", v.name, article(v.typ), v.mismatch(value, g, err)), place)
 		return cty.UnknownVal(v.typ)
@@ -251,8 +252,24 @@ func (l *loader) found(v *variable, g *given) (value cty.Value, place hcl.Range,
 	if slices.ContainsFunc(l.o.Environ, func(entry string) bool { return strings.HasPrefix(entry, "TF_VAR_"+v.name+"=") }) {
 		detail += fmt.Sprintf(" TF_VAR_%s, which is set, is terraform's.", v.name)
 	}
-	l.fail("Variable is missing", detail, place)
+	l.diags = append(l.diags, &hcl.Diagnostic{Severity: hcl.DiagError, Summary: "Variable is missing", Detail: detail, Subject: &place, Extra: notGiven{}})
 	return value, place, false
+}
+
+// notGiven marks the diagnostic of a variable that has no default, and no value from the command line.
+type notGiven struct{}
+
+// InText returns the mistakes in the scroll's text, without those of the command line: variables that got no value.
+func (d *Diagnostics) InText() *Diagnostics {
+	if d == nil {
+		return nil
+	}
+	own := *d
+	own.All = slices.DeleteFunc(slices.Clone(d.All), func(one *hcl.Diagnostic) bool {
+		_, is := one.Extra.(notGiven)
+		return is
+	})
+	return &own
 }
 
 // missingInput names, at the scroll block, a variable that its module needs.

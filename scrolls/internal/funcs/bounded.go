@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 	"github.com/zclconf/go-cty/cty/gocty"
+
+	"golem/scrolls/pattern"
 )
 
 const (
@@ -54,16 +57,54 @@ var indentFunc = Returning(cty.String, params{
 
 var errTooLong = fmt.Errorf("what it makes is longer than %d MiB", MaxValue>>20)
 
+// formatting makes of format or formatlist a function that refuses widths which would not fit in memory. perElement says that
+// the format is used once for each element of a list.
+func formatting(fn function.Function, perElement bool) function.Function {
+	return function.New(&function.Spec{
+		Description: fn.Description(), Params: fn.Params(), VarParam: fn.VarParam(), Type: fn.ReturnTypeForValues,
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			uses := 1
+			for _, arg := range args[1:] {
+				if list, _ := arg.Unmark(); perElement && list.IsKnown() && !list.IsNull() && list.CanIterateElements() {
+					uses = max(uses, list.LengthInt())
+				}
+			}
+			if format, _ := args[0].Unmark(); format.IsKnown() && padding(format.AsString())*float64(uses) > MaxValue {
+				return cty.NilVal, errTooLong
+			}
+			return fn.Call(args)
+		},
+	})
+}
+
+// formatVerb matches a verb of a format with its width, its precision and its letter.
+var formatVerb = pattern.Of(`%(?:%|[0#+ -]*(\d*)(?:\.(\d*))?(?:\[\d+\])?([a-zA-Z]))`)
+
+// padding returns how many characters the widths and precisions of a format ask for.
+func padding(format string) (total float64) {
+	if !strings.ContainsAny(format, "123456789") {
+		return 0
+	}
+	for _, verb := range formatVerb().FindAllStringSubmatch(format, -1) {
+		width, _ := strconv.ParseFloat(verb[1], 64) // 0 if there is none, and infinite if it is out of range
+		precision, _ := strconv.ParseFloat(verb[2], 64)
+		if total += width; verb[3] != "s" && verb[3] != "q" { // the precision of a text only cuts it
+			total += precision
+		}
+	}
+	return total
+}
+
 // replacePattern is replace with a regular expression.
-func replacePattern(text cty.Value, pattern string, with cty.Value) (cty.Value, error) {
-	if found, err := regexp.Compile(pattern); err == nil {
+func replacePattern(text cty.Value, expression string, with cty.Value) (cty.Value, error) {
+	if found, err := regexp.Compile(expression); err == nil {
 		places := len(found.FindAllStringIndex(text.AsString(), -1))
 		longest := len(with.AsString()) + strings.Count(with.AsString(), "$")*len(text.AsString())
 		if longest > 0 && places > MaxValue/longest {
 			return cty.NilVal, errTooLong
 		}
 	}
-	return stdlib.RegexReplace(text, cty.StringVal(pattern), with)
+	return stdlib.RegexReplace(text, cty.StringVal(expression), with)
 }
 
 // joinFunc is terraform's join, of no more than fits in memory.

@@ -2,8 +2,8 @@ package funcs
 
 import (
 	"bytes"
-	"encoding/csv"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -16,72 +16,89 @@ import (
 
 // The functions that parse a text, in each way that editors and spreadsheets save one.
 var (
-	jsonDecodeFunc = decodes(stdlib.JSONDecodeFunc, func(text string) string { return text })
+	jsonDecodeFunc = decodes(stdlib.JSONDecodeFunc, shallowJSON)
 	csvDecodeFunc  = decodes(stdlib.CSVDecodeFunc, commaSeparated)
 	yamlDecodeFunc = decodes(ctyyaml.YAMLDecodeFunc, plainNames)
 )
 
-// decodes makes of a function that parses a text one that respells the text first.
-func decodes(fn function.Function, respell func(text string) string) function.Function {
-	args := func(args []cty.Value) []cty.Value {
+// decodes makes of a function that parses a text one that checks and respells the text first.
+func decodes(fn function.Function, respell func(text string) (string, error)) function.Function {
+	respelled := func(args []cty.Value) ([]cty.Value, error) {
 		if !args[0].IsKnown() {
-			return args
+			return args, nil
 		}
-		return []cty.Value{cty.StringVal(respell(withoutMark(args[0].AsString())))}
+		text, err := respell(withoutMark(args[0].AsString()))
+		if err != nil {
+			return nil, function.NewArgError(0, err)
+		}
+		return []cty.Value{cty.StringVal(text)}, nil
 	}
 	return function.New(&function.Spec{
 		Params: fn.Params(),
-		Type:   func(in []cty.Value) (cty.Type, error) { return fn.ReturnTypeForValues(args(in)) },
-		Impl:   func(in []cty.Value, _ cty.Type) (cty.Value, error) { return fn.Call(args(in)) },
+		Type: func(args []cty.Value) (cty.Type, error) {
+			args, err := respelled(args)
+			if err != nil {
+				return cty.NilType, err
+			}
+			return fn.ReturnTypeForValues(args)
+		},
+		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+			args, err := respelled(args)
+			if err != nil {
+				return cty.NilVal, err
+			}
+			return fn.Call(args)
+		},
 	})
 }
 
-// commaSeparated returns a table as commas separate it. Excel separates by tabs in its "Unicode
-// text", and by semicolons where a comma is the decimal point. The header tells: it has no comma then.
-func commaSeparated(text string) string {
-	if !strings.Contains(text, "\n") {
-		text = strings.ReplaceAll(text, "\r", "\n") // Excel's "CSV (Macintosh)"
+// maxDepth is how deep the lists and maps of a text may be nested. The parsers recurse, and Go cannot catch a stack overflow.
+const maxDepth = 10_000
+
+var errTooDeep = fmt.Errorf("it is nested more than %d deep", maxDepth)
+
+// shallowJSON refuses JSON that is nested too deep.
+func shallowJSON(text string) (string, error) {
+	depth, quoted := 0, false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"':
+			quoted = !quoted
+		case quoted && c == '\\':
+			i++
+		case quoted:
+		case c == '[' || c == '{':
+			if depth++; depth > maxDepth {
+				return "", errTooDeep
+			}
+		case c == ']' || c == '}':
+			depth--
+		}
 	}
-	header, _, _ := strings.Cut(text, "\n")
-	comma := ','
-	switch {
-	case strings.Contains(header, ","):
-	case strings.Contains(header, "\t"):
-		comma = '\t'
-	case strings.Contains(header, ";"):
-		comma = ';'
-	}
-	if comma == ',' {
-		return text
-	}
-	in := csv.NewReader(strings.NewReader(text))
-	in.Comma = comma
-	rows, err := in.ReadAll()
-	if err != nil {
-		return text // the parser says what is wrong with it
-	}
-	var out strings.Builder
-	w := csv.NewWriter(&out)
-	if err := w.WriteAll(rows); err != nil {
-		return text
-	}
-	return out.String()
+	return text, nil
 }
 
 // plainNames quotes the names in a YAML text that were booleans before YAML 1.2: y, n, yes, no, on
 // and off. So each stays the name that it is.
-func plainNames(text string) string {
+func plainNames(text string) (string, error) {
 	var doc, more yaml.Node
 	in := yaml.NewDecoder(strings.NewReader(text))
-	if in.Decode(&doc) != nil || !errors.Is(in.Decode(&more), io.EOF) || !quoteNames(&doc) {
-		return text
+	err := in.Decode(&doc)
+	if err == nil {
+		err = in.Decode(&more)
+	}
+	if err != nil && strings.Contains(err.Error(), "exceeded max depth") { // this parser has the limit, and cty's has none
+		return "", errTooDeep
+	}
+	if !errors.Is(err, io.EOF) || !quoteNames(&doc) {
+		return text, nil // cty's parser says what is wrong with it
 	}
 	var out bytes.Buffer
 	enc := yaml.NewEncoder(&out)
 	if enc.Encode(&doc) != nil || enc.Close() != nil {
-		return text
+		return text, nil
 	}
-	return out.String()
+	return out.String(), nil
 }
 
 func quoteNames(n *yaml.Node) (some bool) {
