@@ -43,12 +43,12 @@ func (s *session) serveEditor(ctx context.Context) error {
 	return editors.Serve(ctx, s.stdin, s.out, editors.Golem{
 		Version: version, Language: language, Settings: settings,
 		Explains: func(word string) bool { return help.LanguageWords()[word] != "" },
-		Load:     s.loadForEditor,
+		LoadOpen: s.loadForEditor,
 	})
 }
 
 // loadForEditor loads a scroll for the first host of the inventory that has it, or else for this machine.
-func (s *session) loadForEditor(ctx context.Context, scroll string) error {
+func (s *session) loadForEditor(ctx context.Context, scroll string, texts map[string]string) error {
 	if filepath.Base(scroll) == scrolls.InventoryFile {
 		_, err := fleet.ReadInventory(ctx, scroll)
 		return err
@@ -63,6 +63,7 @@ func (s *session) loadForEditor(ctx context.Context, scroll string) error {
 		o = own.loadOptions(ctx)
 		o.Inventory = own.inventory
 	}
+	o.Unsaved = texts
 	_, err = scrolls.Load(scroll, o)
 	return err
 }

@@ -22,6 +22,19 @@ func (e *server) rangeIn(path string, r hcl.Range) textRange {
 	return textRange{placeOf(e.texts[path], r.Start.Byte), placeOf(e.texts[path], r.End.Byte)}
 }
 
+// savedOffset turns an offset in a text as golem loads it, without a byte-order mark and with newlines, into one in the text
+// as the editor has it.
+func savedOffset(text string, loaded int) int {
+	at := len(text) - len(strings.TrimPrefix(text, "\ufeff"))
+	for ; loaded > 0 && at < len(text); loaded-- {
+		if strings.HasPrefix(text[at:], "\r\n") {
+			at++
+		}
+		at++
+	}
+	return at
+}
+
 // placeOf is where an editor has a byte of a text.
 func placeOf(text string, offset int) textPosition {
 	before := text[:min(offset, len(text))]

@@ -2,7 +2,7 @@
 // golem validate finds.
 //
 // hcl-lang finds what belongs to a place in a text, and jrpc2 speaks the protocol. words.go has the words of a scroll with
-// their texts, and places.go turns an editor's places into HCL's.
+// their texts, places.go turns an editor's places into HCL's, and connection.go has the session's start and end.
 package editors
 
 import (
@@ -10,12 +10,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/url"
+	"os"
 	"path/filepath"
 
 	"github.com/creachadair/jrpc2"
-	"github.com/creachadair/jrpc2/channel"
-	"github.com/creachadair/jrpc2/handler"
 	"github.com/hashicorp/hcl-lang/decoder"
 	"github.com/hashicorp/hcl-lang/lang"
 	hclschema "github.com/hashicorp/hcl-lang/schema"
@@ -37,7 +37,11 @@ type Golem struct {
 	// Settings is the file with the host's settings, which is no scroll.
 	Settings string
 	// Load loads a scroll as golem validate does.
+	//
+	// Deprecated: it sees only the texts on the disk. Set LoadOpen.
 	Load func(ctx context.Context, scroll string) error
+	// LoadOpen loads a scroll as golem validate does, with the texts of the open files by their paths.
+	LoadOpen func(ctx context.Context, scroll string, texts map[string]string) error
 }
 
 // A server answers one editor. jrpc2 calls it once at a time.
@@ -46,25 +50,21 @@ type server struct {
 	words     *hclschema.BodySchema
 	functions map[string]hclschema.FunctionSignature
 	texts     map[string]string // of the files that are open, by path
+	uris      map[string]string // of the same files, as the editor spells them
 	snippets  bool              // whether the editor takes them
+	shutDown  bool              // whether the editor has said "shutdown"
 }
 
 // Serve answers an editor until it says "exit", or the context ends.
 func Serve(ctx context.Context, in io.Reader, out io.WriteCloser, golem Golem) error {
-	e := &server{Golem: golem, words: wordsOf(golem), functions: functions(), texts: map[string]string{}}
-	nothing := handler.New(func(context.Context) error { return nil })
-	s := jrpc2.NewServer(handler.Map{
-		"initialize": handler.New(e.initialize), "initialized": nothing, "shutdown": nothing,
-		"exit":                    handler.New(func(ctx context.Context) error { go jrpc2.ServerFromContext(ctx).Stop(); return nil }),
-		"textDocument/didOpen":    handler.New(e.opened),
-		"textDocument/didChange":  handler.New(e.changed),
-		"textDocument/didSave":    handler.New(e.saved),
-		"textDocument/didClose":   handler.New(e.closed),
-		"textDocument/completion": handler.New(e.complete),
-		"textDocument/hover":      handler.New(e.hover),
-	}, &jrpc2.ServerOptions{AllowPush: true, Concurrency: 1, NewContext: func() context.Context { return ctx }})
+	if golem.LoadOpen == nil {
+		golem.LoadOpen = func(ctx context.Context, scroll string, _ map[string]string) error { return golem.Load(ctx, scroll) }
+	}
+	e := &server{Golem: golem, words: wordsOf(golem), functions: functions(), texts: map[string]string{}, uris: map[string]string{}}
+	s := jrpc2.NewServer(e.methods(), &jrpc2.ServerOptions{AllowPush: true, Concurrency: 1, NewContext: func() context.Context { return ctx }})
+	s.Start(connect(in, out))
 	defer context.AfterFunc(ctx, s.Stop)()
-	return s.Start(channel.LSP(in, out)).Wait()
+	return s.Wait()
 }
 
 // What the protocol calls by these names.
@@ -114,17 +114,19 @@ func (e *server) initialize(_ context.Context, asked struct {
 }
 
 func (e *server) opened(ctx context.Context, d documentEvent) error {
-	e.texts[d.path()] = d.TextDocument.Text
+	e.texts[d.path()], e.uris[d.path()] = d.TextDocument.Text, d.TextDocument.URI
 	return e.check(ctx, d.path())
 }
 
 func (e *server) saved(ctx context.Context, d documentEvent) error {
+	e.uris[d.path()] = d.TextDocument.URI
 	return e.check(ctx, d.path())
 }
 
 func (e *server) closed(ctx context.Context, d documentEvent) error {
 	delete(e.texts, d.path())
-	return publish(ctx, d.path(), nil)
+	delete(e.uris, d.path())
+	return publish(ctx, d.TextDocument.URI, nil)
 }
 
 // changed looks for what cannot be read while somebody types. The rest can be told once the file is saved.
@@ -132,18 +134,27 @@ func (e *server) changed(ctx context.Context, d documentEvent) error {
 	for _, change := range d.ContentChanges {
 		e.texts[d.path()] = change.Text
 	}
-	_, diags := hclsyntax.ParseConfig([]byte(e.texts[d.path()]), d.path(), hcl.InitialPos)
+	e.uris[d.path()] = d.TextDocument.URI
+	return e.checkSyntax(ctx, d.path())
+}
+
+// checkSyntax marks the places of an open file that do not parse.
+func (e *server) checkSyntax(ctx context.Context, path string) error {
+	_, diags := hclsyntax.ParseConfig([]byte(e.texts[path]), path, hcl.InitialPos)
 	var problems []object
 	for _, diag := range diags {
 		problems = append(problems, object{
-			"range": e.rangeIn(d.path(), *cmp.Or(diag.Subject, &hcl.Range{})), "severity": 1, "source": "golem", "message": diag.Summary + ": " + diag.Detail,
+			"range": e.rangeIn(path, *cmp.Or(diag.Subject, &hcl.Range{})), "severity": 1, "source": "golem", "message": diag.Summary + ": " + diag.Detail,
 		})
 	}
-	return publish(ctx, d.path(), problems)
+	return publish(ctx, e.uris[path], problems)
 }
 
-// check tells of each open file in the scroll what golem validate says.
+// check tells of each open file in the scroll what golem validate says. A text that was never saved belongs to no scroll yet.
 func (e *server) check(ctx context.Context, path string) error {
+	if _, err := os.Stat(path); err != nil {
+		return e.checkSyntax(ctx, path)
+	}
 	dir := filepath.Dir(path)
 	scroll := scrollWith(path)
 	problems := map[string][]object{path: nil}
@@ -154,14 +165,14 @@ func (e *server) check(ctx context.Context, path string) error {
 	}
 	var wrong *scrolls.Diagnostics
 	if path != e.Settings {
-		errors.As(e.Load(ctx, scroll), &wrong) // any other error is one of reading, which the editor sees, too
+		errors.As(e.LoadOpen(ctx, scroll, maps.Clone(e.texts)), &wrong) // any other error is one of reading, which the editor sees, too
 	}
-	for _, told := range wrong.Told() {
+	for _, told := range wrong.InText().Told() {
 		at := path
 		place := hcl.Range{}
 		if told.Range != nil {
 			at = told.Range.File
-			place.Start.Byte, place.End.Byte = told.Range.Start.Byte, told.Range.End.Byte
+			place.Start.Byte, place.End.Byte = savedOffset(e.texts[at], told.Range.Start.Byte), savedOffset(e.texts[at], told.Range.End.Byte)
 		}
 		if _, open := problems[at]; open {
 			severity := map[string]int{"error": 1, "warning": 2}[told.Severity]
@@ -169,7 +180,7 @@ func (e *server) check(ctx context.Context, path string) error {
 		}
 	}
 	for file, found := range problems {
-		if err := publish(ctx, file, found); err != nil {
+		if err := publish(ctx, e.uris[file], found); err != nil {
 			return err
 		}
 	}
@@ -194,12 +205,11 @@ func scrollWith(path string) string {
 	return dir
 }
 
-func publish(ctx context.Context, path string, problems []object) error {
+func publish(ctx context.Context, uri string, problems []object) error {
 	if problems == nil {
 		problems = []object{}
 	}
-	uri := url.URL{Scheme: "file", Path: path}
-	return jrpc2.ServerFromContext(ctx).Notify(ctx, "textDocument/publishDiagnostics", object{"uri": uri.String(), "diagnostics": problems})
+	return jrpc2.ServerFromContext(ctx).Notify(ctx, "textDocument/publishDiagnostics", object{"uri": uri, "diagnostics": problems})
 }
 
 // Paths and PathContext have hcl-lang read the open files, each on its own.

@@ -1,0 +1,70 @@
+package editors
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/creachadair/jrpc2"
+	"github.com/creachadair/jrpc2/channel"
+	"github.com/creachadair/jrpc2/handler"
+)
+
+// A connection carries the messages of an editor. Close ends a Recv that is waiting, even if the editor keeps its end open.
+type connection struct {
+	channel.Channel
+	in *io.PipeReader
+}
+
+// connect starts to read from an editor. A read of standard input cannot be interrupted, so a goroutine does it.
+func connect(in io.Reader, out io.WriteCloser) *connection {
+	r, w := io.Pipe()
+	go func() {
+		_, err := io.Copy(w, in)
+		_ = w.CloseWithError(err) // always nil
+	}()
+	return &connection{channel.LSP(r, out), r}
+}
+
+// Recv takes a message of any Content-Type. The protocol has only JSON in UTF-8, and editors spell that in several ways.
+func (c *connection) Recv() ([]byte, error) {
+	message, err := c.Channel.Recv()
+	if _, ok := errors.AsType[*channel.ContentTypeMismatchError](err); ok {
+		return message, nil
+	}
+	return message, err
+}
+
+// Close implements channel.Channel.
+func (c *connection) Close() error { return errors.Join(c.in.Close(), c.Channel.Close()) }
+
+// methods returns the handlers of the protocol. After "shutdown", all but "exit" refuse.
+func (e *server) methods() handler.Map {
+	all := handler.Map{
+		"initialize":  handler.New(e.initialize),
+		"initialized": func(context.Context, *jrpc2.Request) (any, error) { return nil, nil },
+		"shutdown": func(context.Context, *jrpc2.Request) (any, error) {
+			e.shutDown = true
+			return nil, nil
+		},
+		"textDocument/didOpen":    handler.New(e.opened),
+		"textDocument/didChange":  handler.New(e.changed),
+		"textDocument/didSave":    handler.New(e.saved),
+		"textDocument/didClose":   handler.New(e.closed),
+		"textDocument/completion": handler.New(e.complete),
+		"textDocument/hover":      handler.New(e.hover),
+	}
+	for name, answer := range all {
+		all[name] = func(ctx context.Context, r *jrpc2.Request) (any, error) {
+			if e.shutDown {
+				return nil, jrpc2.Errorf(jrpc2.InvalidRequest, "the server is shut down")
+			}
+			return answer(ctx, r)
+		}
+	}
+	all["exit"] = func(ctx context.Context, _ *jrpc2.Request) (any, error) {
+		go jrpc2.ServerFromContext(ctx).Stop()
+		return nil, nil
+	}
+	return all
+}
