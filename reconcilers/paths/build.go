@@ -132,6 +132,9 @@ func (t *turn) putAll(content []byte) error {
 			return err
 		}
 		layer := &t.edits[n+i]
+		if err := edit.CheckEndings(layer.Glyph, content); err != nil && t.wasAt(layer.Glyph) < 0 { // an older golem's edit stays
+			return t.placed(layer.Glyph, err)
+		}
 		hint := at.tail(layer.Key, content)
 		put, quickly := adder.Put(layer.Glyph, content, hint)
 		if !quickly {

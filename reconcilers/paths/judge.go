@@ -151,6 +151,9 @@ func (t *turn) installReason(g *scrolls.Glyph) (reason, detail string) {
 		}
 	}
 	replaces := fmt.Sprintf("replaces a %s that golem did not create; the original is kept", t.bare.Type)
+	if t.bare.Type == host.Link && t.unedited.Type != host.Link {
+		replaces = "replaces a link to " + t.targetText(t.bare, g) + "; the original is kept"
+	}
 	return port.JoinReasons(t.brief(t.unedited, g), replaces), fmt.Sprintf("%s; the original has %s", t.detail(g), was)
 }
 
@@ -197,7 +200,11 @@ func (t *turn) viaText(g *scrolls.Glyph) []string {
 	if len(via) == 0 {
 		return nil
 	}
-	return []string{"through the link " + host.Quoted(via[0]) + " to " + host.Quoted(t.Resource)}
+	text := "through the link " + host.Quoted(via[0]) + " to " + host.Quoted(t.Resource)
+	if strings.HasPrefix(t.Resource, "/run/") && !strings.HasPrefix(port.Str(g.Attrs, "path"), "/var/run/") && !strings.HasPrefix(via[0], "/run/") {
+		text += ", which is gone after a reboot"
+	}
+	return []string{text}
 }
 
 // changeReason says how the object changes.

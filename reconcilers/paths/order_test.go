@@ -1,6 +1,8 @@
 package paths_test
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	. "golem/reconcilers/suite/applytest"
@@ -33,6 +35,45 @@ func TestGolemsOwnLayersStandAsTheLastScrollPutsThem(t *testing.T) {
 		alone.MustApply(t, c[1])
 		if got, want := h.ReadFile(t, path), alone.ReadFile(t, path); got != want {
 			t.Errorf("first %s\nthen %s\ngives\n%s\nand not\n%s", Describe(c[0]), Describe(c[1]), got, want)
+		}
+	}
+}
+
+// The same holds for drawn scrolls, on files whose last line has no ending.
+func TestTheOrderOfEditsDoesNotDependOnEarlierScrolls(t *testing.T) {
+	for path, found := range map[string]string{"/a.yaml": "a: 0\nc:\n  n0: 1", "/b.yaml": "c:\n  n0: 1\nz: 0", "/c.yaml": "a: 0", "/a.env": "# top\nn0=1"} {
+		for seed := range HowMuch(8, 400) {
+			draw := rand.New(rand.NewPCG(uint64(seed), 0))
+			var all []*scrolls.Glyph
+			next := func() *scrolls.Scroll {
+				all = all[:0]
+				for i := range 10 {
+					key := map[bool]any{true: fmt.Sprint("n", i), false: []any{"c", fmt.Sprint("n", i)}}[path == "/a.env"]
+					all = append(all, Glyph("entry", scrolls.Attrs{"path": path, "key": key, "value": fmt.Sprint("v", draw.IntN(2))}))
+				}
+				for i := range 3 {
+					all = append(all, LineGlyph(path, fmt.Sprint("# line ", i)))
+				}
+				all = append(all, Glyph("region", scrolls.Attrs{"path": path, "name": "r", "content": fmt.Sprintln("# text", draw.IntN(2))}))
+				rand.New(rand.NewPCG(uint64(seed), 1)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+				leaves := make([][]*scrolls.Glyph, 3)
+				for i, g := range all {
+					if draw.IntN(3) > 0 {
+						leaves[i%3] = append(leaves[i%3], g)
+					}
+				}
+				return Leaves(leaves...)
+			}
+			first, last := next(), next()
+			h, alone := HostWith(t, map[string]string{path: found}), HostWith(t, map[string]string{path: found})
+			h.MustApply(t, first)
+			between := h.ReadFile(t, path)
+			h.MustApply(t, last)
+			alone.MustApply(t, last)
+			if got, want := h.ReadFile(t, path), alone.ReadFile(t, path); got != want {
+				t.Errorf("%s %d: first %s\ngives\n%s\nthen %s\ngives\n%s\nand not\n%s", path, seed, Describe(first), between, Describe(last), got, want)
+				break
+			}
 		}
 	}
 }

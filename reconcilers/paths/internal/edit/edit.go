@@ -1,7 +1,9 @@
 package edit
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -25,6 +27,20 @@ func ChangedPart(from, to []byte) (head, tail, first int) {
 		first--
 	}
 	return head, tail, first
+}
+
+var errCarriageReturns = errors.New("its lines end in carriage returns alone; convert them to newlines, or declare the whole file instead")
+
+// CheckEndings refuses to edit the lines of a text whose lines end as on a classic Mac: programs on Linux read it as one line.
+// An entry checks that itself.
+func CheckEndings(g *scrolls.Glyph, content []byte) error {
+	if g.Kind == EntryKind.Name || bytes.IndexByte(content, '\n') >= 0 {
+		return nil
+	}
+	if i := bytes.IndexByte(content, '\r'); i >= 0 && i < len(content)-1 {
+		return errCarriageReturns
+	}
+	return nil
 }
 
 // OnlyRemoves reports whether a glyph declares that something is absent from a file.

@@ -1,0 +1,22 @@
+package paths_test
+
+import (
+	"fmt"
+	"testing"
+
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+)
+
+func TestAFileWithCarriageReturnsAloneGetsNoLine(t *testing.T) {
+	const path, found = "/etc/fstab", "proc /proc proc defaults 0 0\rtmpfs /tmp tmpfs defaults 0 0\r"
+	for _, g := range []*scrolls.Glyph{
+		LineGlyph(path, "# more"),
+		Glyph("fstab", scrolls.Attrs{"target": "/data", "source": "LABEL=data"}),
+		Glyph("region", scrolls.Attrs{"path": path, "name": "r", "content": "# more\n"}),
+	} {
+		h := HostWith(t, map[string]string{path: found})
+		_, _, err := h.Planned(Leaves([]*scrolls.Glyph{g}), "site")
+		Says(t, fmt.Sprint(err), "its lines end in carriage returns alone")
+	}
+}
