@@ -63,7 +63,7 @@ func (s *session) loadForEditor(ctx context.Context, scroll string, texts map[st
 		o = own.loadOptions(ctx)
 		o.Inventory = own.inventory
 	}
-	o.Unsaved = texts
+	o.Unsaved, o.AllowUnset = texts, true
 	_, err = scrolls.Load(scroll, o)
 	return err
 }

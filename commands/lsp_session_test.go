@@ -114,11 +114,37 @@ func TestMarksAreOfTheEditorsText(t *testing.T) {
 	}
 	const needsValue = "name = \"web\"\nvariable \"motd\" {}\nfile \"/etc/motd\" {\n  content = var.motd\n"
 	const wrong, place = needsValue + "  colour = 1\n}\n", `"range":{"start":{"line":4,"character":2},"end":{"line":4,"character":8}}`
+	const usesValues = `name = var.name
+variable "name" { type = string }
+variable "users" {
+  type = set(string)
+  validation {
+    condition     = length(var.users) > 0
+    error_message = "Name a user."
+  }
+}
+variable "on" {}
+locals { first = sort(var.users)[0] }
+policy { timeout = var.on }
+scroll "s" {
+  when = var.on
+  file "f" {
+    for_each = var.users
+    path     = "/srv/${each.key}"
+    content  = local.first
+  }
+}
+scroll "t" {
+  user "u" { name = local.first }
+  service "s" { reload_on = ["file:/srv/${local.first}"] }
+}
+`
 	e := newRawEditor(t, golemLSP)
 	for _, c := range []struct{ uri, text, want string }{
 		{"file://" + file, wrong, place},
 		{"file://" + file, "\ufeff" + strings.ReplaceAll(wrong, "\n", "\r\n"), place},
 		{"file://" + strings.Replace(file, "web", "%77eb", 1), needsValue + "}\n", `"diagnostics":[]`},
+		{"file://" + file, usesValues, `"diagnostics":[]`},
 		{"untitled:Untitled-1", "file \"/x\" {\n", "Unclosed configuration block"},
 	} {
 		e.send(0, "textDocument/didOpen", jsonObject{"textDocument": jsonObject{"uri": c.uri, "text": c.text}})

@@ -53,6 +53,8 @@ type Options struct {
 	Note func(path string)
 	// Unsaved has the texts that an editor holds of a scroll's files, by path. They replace the texts on the disk.
 	Unsaved map[string]string
+	// AllowUnset lets variables go without a value, for an editor. Glyphs that use them are checked as far as they are known.
+	AllowUnset bool
 	// Interrupt, when closed, ends the loading with context.Canceled.
 	Interrupt <-chan struct{}
 

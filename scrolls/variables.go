@@ -248,28 +248,16 @@ func (l *loader) found(v *variable, g *given) (value cty.Value, place hcl.Range,
 	if l.o.Offline && (v.secret || l.sealed) {
 		return value, place, false // it stays open
 	}
+	if l.o.AllowUnset { // the value is open, like that of data which nobody has read
+		l.unread["var."+v.name] = "it has no value yet"
+		return value, place, false
+	}
 	detail := fmt.Sprintf("The variable %q has no default. Give it with --var %s=…, in a --var-file, or as GOLEM_VAR_%s.", v.name, v.name, v.name)
 	if slices.ContainsFunc(l.o.Environ, func(entry string) bool { return strings.HasPrefix(entry, "TF_VAR_"+v.name+"=") }) {
 		detail += fmt.Sprintf(" TF_VAR_%s, which is set, is terraform's.", v.name)
 	}
-	l.diags = append(l.diags, &hcl.Diagnostic{Severity: hcl.DiagError, Summary: "Variable is missing", Detail: detail, Subject: &place, Extra: notGiven{}})
+	l.fail("Variable is missing", detail, place)
 	return value, place, false
-}
-
-// notGiven marks the diagnostic of a variable that has no default, and no value from the command line.
-type notGiven struct{}
-
-// InText returns the mistakes in the scroll's text, without those of the command line: variables that got no value.
-func (d *Diagnostics) InText() *Diagnostics {
-	if d == nil {
-		return nil
-	}
-	own := *d
-	own.All = slices.DeleteFunc(slices.Clone(d.All), func(one *hcl.Diagnostic) bool {
-		_, is := one.Extra.(notGiven)
-		return is
-	})
-	return &own
 }
 
 // missingInput names, at the scroll block, a variable that its module needs.

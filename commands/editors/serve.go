@@ -167,7 +167,7 @@ func (e *server) check(ctx context.Context, path string) error {
 	if path != e.Settings {
 		errors.As(e.LoadOpen(ctx, scroll, maps.Clone(e.texts)), &wrong) // any other error is one of reading, which the editor sees, too
 	}
-	for _, told := range wrong.InText().Told() {
+	for _, told := range wrong.Told() {
 		at := path
 		place := hcl.Range{}
 		if told.Range != nil {
