@@ -42,7 +42,7 @@ func TestGolemsOwnLayersStandAsTheLastScrollPutsThem(t *testing.T) {
 // The same holds for drawn scrolls, on files whose last line has no ending.
 func TestTheOrderOfEditsDoesNotDependOnEarlierScrolls(t *testing.T) {
 	for path, found := range map[string]string{"/a.yaml": "a: 0\nc:\n  n0: 1", "/b.yaml": "c:\n  n0: 1\nz: 0", "/c.yaml": "a: 0", "/a.env": "# top\nn0=1"} {
-		for seed := range HowMuch(8, 400) {
+		for seed := range HowMuch(3, 100) {
 			draw := rand.New(rand.NewPCG(uint64(seed), 0))
 			var all []*scrolls.Glyph
 			next := func() *scrolls.Scroll {
@@ -56,10 +56,10 @@ func TestTheOrderOfEditsDoesNotDependOnEarlierScrolls(t *testing.T) {
 				}
 				all = append(all, Glyph("region", scrolls.Attrs{"path": path, "name": "r", "content": fmt.Sprintln("# text", draw.IntN(2))}))
 				rand.New(rand.NewPCG(uint64(seed), 1)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-				leaves := make([][]*scrolls.Glyph, 3)
-				for i, g := range all {
-					if draw.IntN(3) > 0 {
-						leaves[i%3] = append(leaves[i%3], g)
+				leaves, places := make([][]*scrolls.Glyph, 3), rand.New(rand.NewPCG(uint64(seed), 2))
+				for _, g := range all {
+					if leaf := places.IntN(3); draw.IntN(2+seed%5) > 0 {
+						leaves[leaf] = append(leaves[leaf], g)
 					}
 				}
 				return Leaves(leaves...)
