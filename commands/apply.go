@@ -90,7 +90,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 		NoObserve: s.Bool("no-observe"), Destroy: g.destroy, Choice: s.choice(), Unattended: s.Bool("auto-approve"),
 		Try: g.tries, Refreshed: s.job != nil && s.job.Shown != nil,
 		Approve: func(p *plan.Plan) (bool, error) {
-			s.watch, s.host.Trace = nil, nil // there is something to do, and so nothing to remember
+			s.stopWatching()
 			if g.scroll != nil {
 				g.scroll.Files = nil // only the mistakes of a plan are shown in them
 			}
@@ -131,7 +131,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 	}
 	err = s.conclude(events, report, errors.Join(err, report.Closed(journal.Close())))
 	if err == nil {
-		s.remember(g.wanted(), report)
+		s.remember(ctx, g.wanted(), report)
 	}
 	if err == nil && s.IsSet("confirm-within") && report.Plan.Empty() && report.Plan.Pending == nil && !events.Quiet && !events.JSON {
 		return s.printer().Printf("There is nothing to confirm.\n")

@@ -19,14 +19,7 @@ func (s *session) showDrift(ctx context.Context) error {
 			return misuse(s.Command, "--drift does not go with --%s", other)
 		}
 	}
-	g, err := s.goal(ctx, "plan", false)
-	if name := s.String("name"); errors.Is(err, scrolls.ErrNoScroll) && name != "" {
-		g, err = goal{command: "plan", lineage: name}, nil
-	}
-	if err != nil {
-		return err
-	}
-	d, err := s.drift(ctx, g)
+	d, err := s.findDrift(ctx)
 	if err != nil {
 		return err
 	}
@@ -42,6 +35,21 @@ func (s *session) showDrift(ctx context.Context) error {
 		return exitCode(exitChanges)
 	}
 	return err
+}
+
+// findDrift returns the drift of the scroll that the command names. If the scroll has nothing to do, nothing has drifted.
+func (s *session) findDrift(ctx context.Context) (*plan.Drift, error) {
+	if p := s.unchanged(ctx); p != nil {
+		return plan.CompareDrift(p, p), nil
+	}
+	g, err := s.goal(ctx, "plan", false)
+	if name := s.String("name"); errors.Is(err, scrolls.ErrNoScroll) && name != "" {
+		g, err = goal{command: "plan", lineage: name}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.drift(ctx, g)
 }
 
 // drift plans twice: to what is in force, and to the scroll.

@@ -38,6 +38,8 @@ type session struct {
 	key     secretKey
 	piped   map[string][]byte // the variables that pipes brought, by their --var-file
 
+	plansAgain bool // whether a second plan after the run may be remembered
+
 	inventory *scrolls.Inventory     // nil until one is read
 	identity  func() ([]byte, error) // reads --identity for several loads; nil: each load reads it
 }

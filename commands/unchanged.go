@@ -42,7 +42,7 @@ func (w *watch) note(path string) {
 
 // ordinary says whether the command plans a whole scroll as any other run of it would. Only such a plan is remembered.
 func (s *session) ordinary() bool {
-	if s.Bool("no-cache") || s.Bool("no-observe") || s.Bool("destroy") || s.Bool("drift") || s.String("out") != "" || s.Duration("confirm-within") != 0 ||
+	if s.Bool("no-cache") || s.Bool("no-observe") || s.Bool("destroy") || s.String("out") != "" || s.Duration("confirm-within") != 0 ||
 		len(s.StringSlice("target"))+len(s.StringSlice("exclude")) > 0 || slices.ContainsFunc(s.StringSlice("var-file"), isPipe) {
 		return false
 	}
@@ -83,13 +83,57 @@ func (s *session) watching() {
 	s.host.Trace = &host.Trace{}
 }
 
-// remember saves that there was nothing to do, for later runs. What cannot be remembered is planned anew: that is no error.
-func (s *session) remember(scroll *scrolls.Scroll, report *apply.Report) {
-	if s.watch == nil || scroll == nil || report.Plan == nil || report.Recovered != nil || report.Partial() || !plainBlocks(scroll) {
+// stopWatching ends the notes of a run that has something to do.
+func (s *session) stopWatching() {
+	// Some plans need a command first, like apt-get update for version = "latest". A memory would keep the next apply from it.
+	s.plansAgain = s.watch != nil && !s.host.Trace.Changed()
+	s.watch, s.host.Trace = nil, nil
+}
+
+// remember leaves a memory for later runs after an apply that went well. What cannot be remembered is planned anew: that is no
+// error.
+func (s *session) remember(ctx context.Context, scroll *scrolls.Scroll, report *apply.Report) {
+	switch {
+	case scroll == nil || report.Plan == nil || report.Recovered != nil || report.Partial():
+	case s.watch != nil:
+		s.saveMemory(scroll, report.Plan)
+	case s.plansAgain && s.job == nil && report.Plan.Traced() && plainBlocks(scroll) && len(scroll.Glyphs()) >= worthPlanningAgain:
+		s.planAgain(ctx)
+	}
+}
+
+// worthPlanningAgain is the number of glyphs from which a memory saves a later run more time than it takes to make.
+var worthPlanningAgain = 100
+
+// planAgain makes the plan that the next run would make, and remembers it if it is empty (ADR 0061). It loads the scroll and
+// opens the host anew, so that its notes have everything that the plan rests on.
+func (s *session) planAgain(ctx context.Context) {
+	fresh, err := openAt(s.String("root"), s.journal)
+	if err != nil {
 		return
 	}
-	text, ok := report.Plan.Nothing()
-	if !ok {
+	defer fresh.host.Close()
+	fresh.app, fresh.Command, fresh.host.Known = s.app, s.Command, s.host.Known
+	if fresh.host.Wait(ctx, host.Tick) != nil { // until the times of the files that were just written are reliable
+		return
+	}
+	fresh.watching()
+	if _, err := fresh.readInventory(ctx); err != nil {
+		return
+	}
+	g, err := fresh.goal(ctx, "plan", false)
+	if err != nil {
+		return
+	}
+	if p, err := fresh.plan(ctx, g); err == nil && ctx.Err() == nil {
+		fresh.saveMemory(g.scroll, p)
+	}
+}
+
+// saveMemory saves a plan with the run's notes, if it has nothing to do.
+func (s *session) saveMemory(scroll *scrolls.Scroll, p *plan.Plan) {
+	text, ok := p.Nothing()
+	if !ok || !plainBlocks(scroll) {
 		return
 	}
 	file, key, err := s.memory()

@@ -96,14 +96,28 @@ func (x *remembered) golem(args ...string) (int, string, string) {
 // settle applies the scroll until an apply has found nothing to do and remembers that, and fails if it does not.
 func (x *remembered) settle() {
 	x.Helper()
-	for range 2 {
+	x.applyTimes(2)
+}
+
+// settleByAChange has one apply repair a file, and fails if that leaves no memory.
+func (x *remembered) settleByAChange() {
+	x.Helper()
+	defer func(was int) { worthPlanningAgain = was }(worthPlanningAgain)
+	worthPlanningAgain = 1
+	x.must(os.Remove(x.path("root/etc/app/text")))
+	x.applyTimes(1)
+}
+
+func (x *remembered) applyTimes(n int) {
+	x.Helper()
+	for range n {
 		time.Sleep(30 * time.Millisecond) // what changed just now is not remembered
 		if code, out, errs := x.golem("apply", "--auto-approve", x.path("scroll")); code != 0 {
 			x.Fatalf("apply: exit %d\n%s%s", code, out, errs)
 		}
 	}
 	if !x.remembers() {
-		x.Fatal("an apply that found nothing to do is not remembered")
+		x.Fatalf("after %d applies, nothing is remembered", n)
 	}
 }
 
@@ -121,8 +135,7 @@ func (x *remembered) remembers(command ...string) bool {
 	was, err := os.ReadFile(files[0])
 	x.must(err)
 	defer func() { x.must(os.WriteFile(files[0], was, 0o600)) }()
-	const count, other = `"Unchanged":12`, `"Unchanged":77`
-	text := bytes.Replace(was, []byte(count), []byte(other), 1)
+	text := regexp.MustCompile(`("Unchanged":1?)12`).ReplaceAll(was, []byte("${1}77"))
 	head := bytes.IndexByte(text, '\n') + 1
 	binary.LittleEndian.PutUint32(text[head:], crc32.Checksum(text[head+4:], crc32.MakeTable(crc32.Castagnoli)))
 	x.must(os.WriteFile(files[0], text, 0o600))
@@ -260,12 +273,12 @@ func TestAPlanWithAMemoryIsThePlanWithoutIt(t *testing.T) {
 		for i, name := range names {
 			x.restore(whole)
 			x.must(os.Setenv("GOLEM_VAR_env", "none"))
-			x.settle()
+			[]func(){x.settle, x.settleByAChange}[i/2%2]()
 			edits[name]()
 			if rounds > 1 {
-				x.compare(name, "--json", "--verbose")
+				x.compare(name, "--json", "--verbose", "--drift")
 			} else {
-				x.compare(name, []string{"--json", "--verbose"}[i%2])
+				x.compare(name, []string{"--json", "--verbose"}[i%2], "--drift")
 			}
 			if other := names[(i+1)%len(names)]; rounds > 1 && !strings.Contains(name+other, "memory") {
 				func() {
@@ -292,6 +305,28 @@ func TestAnApplyFromMemorySaysTheSameJSON(t *testing.T) {
 	}
 	if is, want := said(), said("--no-cache"); is != want {
 		t.Errorf("without approval, it says from memory\n%s\nand without\n%s", is, want)
+	}
+}
+
+func TestAnApplyThatChangedALargeScrollLeavesAMemoryForPlanAndDrift(t *testing.T) {
+	x := &remembered{t, t.TempDir()}
+	x.write("root/etc/hostname", "one\n")
+	for _, content := range []string{"first", "second"} {
+		x.write("scroll/main.hcl", `name = "many"
+file "f" {
+  for_each = toset([for i in range(112) : "f${i}"])
+  path     = "/srv/${each.key}"
+  content  = each.key == "f7" ? "`+content+`" : "same"
+}
+`)
+		x.applyTimes(1)
+		if !x.remembers("plan", "--drift") {
+			t.Errorf("after the %s apply, plan --drift does not use the memory", content)
+		}
+		_, got, _ := x.golem("plan", "--drift", "--json", x.path("scroll"))
+		if _, want, _ := x.golem("plan", "--drift", "--json", "--no-cache", x.path("scroll")); got != want {
+			t.Errorf("from memory, the drift is\n%s\nand without\n%s", got, want)
+		}
 	}
 }
 

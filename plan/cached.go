@@ -22,6 +22,9 @@ type nothingIn struct {
 	Holds int    `json:"Holds"` // glyphs
 }
 
+// Traced reports whether a host.Trace has everything that the plan read.
+func (p *Plan) Traced() bool { return p.traced }
+
 // Nothing spells a plan with nothing to do, for TellNothing. It says false if the plan cannot be told without making it anew.
 func (p *Plan) Nothing() (json.RawMessage, bool) {
 	if !p.traced || !p.Empty() || len(p.Updates)+len(p.Unplanned) > 0 || p.Recovers != nil || p.Pending != nil || p.Busy != nil || p.LeftOut != nil {

@@ -21,10 +21,11 @@ import (
 //
 // A nil Trace notes nothing.
 type Trace struct {
-	mu    sync.Mutex
-	looks Looks
-	asked []Asked
-	lost  error
+	mu      sync.Mutex
+	looks   Looks
+	asked   []Asked
+	lost    error
+	changed bool // a command that may change the host ran
 }
 
 // Looks are those of a Trace, by directory and name.
@@ -105,6 +106,13 @@ func (t *Trace) Looks() (Looks, []Asked, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.looks, t.asked, t.lost
+}
+
+// Changed reports whether a command ran that may have changed the host.
+func (t *Trace) Changed() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.changed
 }
 
 // Lose says that the trace does not have everything.
@@ -280,6 +288,9 @@ func (t *Trace) ran(c Command, out Output, err error) {
 	switch {
 	case t == nil:
 	case c.Changes || c.Awaited:
+		t.mu.Lock()
+		t.changed = true
+		t.mu.Unlock()
 		t.Lose(errors.New("a command changed the host"))
 	case len(c.ToldBy) > 0:
 	case c.Secret || errors.Is(err, context.Canceled):
