@@ -98,6 +98,7 @@ type engine struct {
 	progress progress
 	telling  sync.Mutex
 	seq      int
+	watch    sharedWatch
 	silent   bool // nothing is told any more
 }
 

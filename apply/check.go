@@ -1,30 +1,65 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 
+	"golem/plan"
 	"golem/reconcilers/checks"
 )
 
-// runChecks makes a leaf's due checks, each as often as the leaf's policy allows.
+// runChecks makes a leaf's due checks while its started units are watched, and waits for both. If a unit had to be started
+// again, the checks that passed before are made once more.
 func (e *engine) runChecks(ctx context.Context, leaf string) error {
+	var early []plan.Check // that passed while units were watched
+	restarts := e.watch.restarts
 	for _, c := range e.plan.ChecksOf(leaf) {
 		id := dueID{leaf, c.Name()}
 		if c.Left || !e.triggers.isDue(id) {
 			continue
 		}
 		if !c.Skipped {
-			text := checks.Text(c.Glyph)
-			e.tell(Event{Type: "checking", Leaf: leaf, Message: text})
-			end := e.progress.begin(Activity{Leaf: leaf, What: "check " + text})
-			err := e.retry(ctx, leaf, "", func() error { return checks.Run(ctx, e.w, c.Glyph) })
-			end()
-			if err != nil {
+			if err := e.runCheck(ctx, leaf, c); err != nil {
 				return err
 			}
-			e.report.leaf(leaf).held++
+			if e.report.leaf(leaf).held++; !e.w.Started.Empty() {
+				early = append(early, c)
+			}
 		}
 		e.triggers.clearDue(id)
 	}
+	if err := e.awaitStarted(ctx, leaf); err != nil || e.watch.restarts == restarts {
+		return err
+	}
+	for _, c := range early {
+		if err := e.runCheck(ctx, leaf, c); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// runCheck makes a check, as often as the leaf's policy allows. Only its first attempt runs while units are watched: a service
+// may need that time to answer, and its own failure says more than the check's.
+func (e *engine) runCheck(ctx context.Context, leaf string, c plan.Check) error {
+	if e.retries.policy.MaxAttempts == 1 {
+		if err := e.awaitStarted(ctx, leaf); err != nil {
+			return err
+		}
+	}
+	text := checks.Text(c.Glyph)
+	e.tell(Event{Type: "checking", Leaf: leaf, Message: text})
+	defer e.progress.begin(Activity{Leaf: leaf, What: "check " + text})()
+	var unitErr error
+	err := e.retry(ctx, leaf, "", func() error {
+		err := checks.Run(ctx, e.w, c.Glyph)
+		if err == nil {
+			return nil
+		}
+		if unitErr = e.awaitStarted(ctx, leaf); unitErr != nil {
+			return nil // no further attempt
+		}
+		return err
+	})
+	return cmp.Or(unitErr, err)
 }

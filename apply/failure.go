@@ -18,6 +18,7 @@ import (
 // undone. If the policy says so it keeps what the leaf did, unless the run was interrupted. done are the
 // steps of earlier batches, failed those of the batch that failed.
 func (e *engine) endFailed(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
+	e.endSharedWatch()
 	if leaf.Policy.OnExhaust == "keep" && ctx.Err() == nil {
 		return e.keepLeaf(ctx, leaf, batch, done, failed, failure)
 	}

@@ -142,6 +142,8 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 		e.tell(Event{Type: "leaf_started", Leaf: leaf.Path, Glyphs: e.countLeaf(leaf)})
 	}
 	e.beginLeaf(leaf.Path, leaf.Policy)
+	e.shareWatch(leaf.Policy)
+	defer e.endSharedWatch()
 	if begun := e.begunLeaves[leaf.Path]; begun != nil && !begun.retries.firstFailure.IsZero() {
 		e.retries.firstFailure = begun.retries.firstFailure.Add(e.Now().Sub(begun.at)) // it does not answer for other leaves' time
 	}
@@ -152,7 +154,11 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 		}
 		batch := reconcilers.Batch(rest)
 		rest = rest[len(batch):]
+		if err := e.awaitStartedFor(ctx, leaf.Path, keyOf(batch[0])); err != nil {
+			return e.endFailed(ctx, leaf, nil, done, nil, err)
+		}
 		steps, failure, err := e.runBatch(ctx, leaf.Path, batch)
+		e.noteStarted()
 		if err != nil {
 			return err
 		}
@@ -190,6 +196,9 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 // endPart journals what a part of a leaf did. The leaf itself has not ended, so a recovery undoes it.
 func (e *engine) endPart(ctx context.Context, leaf *plan.Leaf, done []*state.Step) error {
 	if err := e.flush(ctx, leaf.Path); err != nil {
+		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	}
+	if err := e.awaitStarted(ctx, leaf.Path); err != nil {
 		return e.endFailed(ctx, leaf, nil, done, nil, err)
 	}
 	if err := e.syncLeaf(leaf.Path); err != nil {

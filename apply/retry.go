@@ -30,6 +30,7 @@ func (e *engine) beginLeaf(leaf string, policy scrolls.Policy) {
 	if e.w.Timeout = policy.Timeout; policy.Timeout == 0 {
 		e.w.Timeout = scrolls.BuiltinPolicy.Timeout
 	}
+	e.w.UpTime = policy.UpTime()
 	e.retries = retries{leaf: leaf, policy: policy.Retry}
 }
 

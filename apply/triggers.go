@@ -51,6 +51,9 @@ func (e *engine) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step,
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
+	if err := e.awaitStartedFor(ctx, t.Leaf, t.Glyph.Key); err != nil {
+		return nil, err
+	}
 	e.staleness.programRan()
 	defer e.writing()()
 	defer e.progress.begin(Activity{Leaf: t.Leaf, Key: t.Glyph.Key, What: t.Action})()
@@ -72,7 +75,11 @@ func (e *engine) fire(ctx context.Context, t plan.Trigger) (steps []*state.Step,
 		e.report.leaf(t.Leaf).fired[t.Glyph.Key]++
 		e.tell(Event{Type: "triggered", Leaf: t.Leaf, Key: string(t.Glyph.Key), Message: t.Action})
 	}
-	e.triggers.fired(t)
+	if e.noteStarted(); e.w.Started.Has(t.Glyph.Key) {
+		e.watch.triggers = append(e.watch.triggers, t)
+	} else {
+		e.triggers.fired(t)
+	}
 	return steps, nil
 }
 

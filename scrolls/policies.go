@@ -31,6 +31,13 @@ var (
 			return ""
 		}},
 		"timeout": {cty.String, durationKnob(func(p *Policy) *time.Duration { return &p.Timeout }, true)},
+		"stays_up": {cty.String, func(p *Policy, v cty.Value) string {
+			why := durationKnob(func(p *Policy) *time.Duration { return &p.StaysUp }, false)(p, v)
+			if why == "" && p.StaysUp == 0 {
+				p.StaysUp = -1
+			}
+			return why
+		}},
 		"max_removes": {cty.Number, func(p *Policy, v cty.Value) string {
 			if gocty.FromCtyValue(v, &p.MaxRemoves) != nil || p.MaxRemoves < 0 {
 				return "it is a whole number, 0 or more"

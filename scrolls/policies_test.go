@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,4 +109,25 @@ func TestHostPolicySeesNoScrollsVariables(t *testing.T) {
 	mistake(t, `
 variable "t" { default = "1m" }
 file "/a" { content = "" }`, func(o *Options) { o.HostPolicy = host })
+}
+
+func TestStaysUpIsADurationThatLeavesInherit(t *testing.T) {
+	leaf := func(name, policy string) string {
+		return "scroll \"" + name + "\" {\n  " + policy + "\n  file \"/" + name + "\" { content = \"\" }\n}\n"
+	}
+	for outer, inherited := range map[string]time.Duration{"": 3 * time.Second, `policy { stays_up = "0s" }`: 0} {
+		s, err := loadText(t, outer+"\n"+leaf("a", "")+leaf("b", `policy { stays_up = "10s" }`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if a, b := s.Leaves[0].Policy.UpTime(), s.Leaves[1].Policy.UpTime(); a != inherited || b != 10*time.Second {
+			t.Errorf("under %q, the leaves have %s and %s", outer, a, b)
+		}
+	}
+	for value, want := range map[string]string{`"-1s"`: "must not be negative", `"soon"`: "is a duration in quotes", `3`: "is a duration in quotes"} {
+		_, err := loadText(t, "policy {\n  stays_up = "+value+"\n}\n"+leaf("a", ""))
+		if err == nil || !strings.Contains(err.Error(), "scroll.hcl:2,") || !strings.Contains(err.Error(), "stays_up: it "+want) {
+			t.Errorf("%s: %v", value, err)
+		}
+	}
 }

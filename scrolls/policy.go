@@ -1,6 +1,7 @@
 package scrolls
 
 import (
+	"cmp"
 	"strings"
 	"time"
 )
@@ -12,7 +13,15 @@ type Policy struct {
 	Timeout    time.Duration `json:"Timeout"`    // for one external command
 	MaxRemoves int           `json:"MaxRemoves"` // removes an unattended run may make; -1: the built-in guard
 	Retry      Retry         `json:"Retry"`
+	// StaysUp is 0 for the built-in time, as in older journals, and negative for none. Read it with UpTime.
+	StaysUp time.Duration `json:"StaysUp,omitempty"`
 }
+
+// builtinUpTime is how long a started unit must stay up where no policy says it.
+const builtinUpTime = 3 * time.Second
+
+// UpTime returns how long a unit must stay up after golem started, restarted or reloaded it.
+func (p Policy) UpTime() time.Duration { return max(cmp.Or(p.StaysUp, builtinUpTime), 0) }
 
 // Retry bounds the attempts of a glyph (MaxAttempts, delays) and of a leaf (MaxElapsed).
 type Retry struct {

@@ -19,7 +19,7 @@ const Sort = "command"
 
 // Kind is the kind "command".
 var Kind = port.Kind{
-	Sort: Sort,
+	Sort: Sort, UsesServices: true,
 	Kind: scrolls.Kind{
 		Name: "command", Local: true, Renames: true, Version: 1, LabelAttr: "name",
 		Doc: "A command that golem runs once, and again when `run`, `env`, `user` or `dir` changes, or a key in `triggered_by` " +

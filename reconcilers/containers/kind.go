@@ -18,7 +18,7 @@ import (
 
 // Kind is the kind "container".
 var Kind = port.Kind{
-	Sort: Sort, Keeps: keeps,
+	Sort: Sort, UsesServices: true, Keeps: keeps,
 	Kind: scrolls.Kind{
 		Name: "container", Version: 1, LabelAttr: "name",
 		Doc: "A podman or docker container. golem compares only what you write. Containers cannot be changed, so for " +

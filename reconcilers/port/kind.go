@@ -33,6 +33,8 @@ type Kind struct {
 	Restores func(w *World, resource string, old, next *scrolls.Glyph) bool
 	// Serves says that commands may need what a glyph declares: their program, or the user that runs them.
 	Serves bool
+	// UsesServices says that a glyph may talk to a service before it in its leaf, so it waits until those have stayed up.
+	UsesServices bool
 	// Writes lists the paths that a glyph of another sort than paths writes itself. No other glyph can
 	// declare them.
 	Writes func(*scrolls.Glyph) []string

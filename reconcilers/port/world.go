@@ -73,6 +73,10 @@ type World struct {
 
 	// Timeout bounds one external command.
 	Timeout time.Duration
+	// UpTime is how long a unit must stay up after it was started, restarted or reloaded.
+	UpTime time.Duration
+	// Started, where set, collects those units, and the engine watches them together later. Otherwise each is watched at once.
+	Started *StartedUnits
 
 	// Overlay has what the run will have left at each path, and Seen what was seen there, without content. Nobody changes
 	// these nodes.
@@ -106,6 +110,7 @@ func NewWorld(h *host.Host, blobs host.Blobs) *World {
 		LeafNeeds:  func(leaf, other string) bool { return false },
 		InForce:    func(scrolls.Key) *scrolls.Glyph { return nil },
 		Timeout:    scrolls.BuiltinPolicy.Timeout,
+		UpTime:     scrolls.BuiltinPolicy.UpTime(),
 		Overlay:    map[string]*host.Node{}, Seen: map[string]*host.Node{},
 		Cache: &host.Cache{}, bySort: &host.Cache{}, Dirs: h.NewDirs(),
 	}

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -109,7 +111,8 @@ func start(ctx context.Context, w *port.World, unit string, m single.Change[Stat
 		return nil // a service that its timer has started may end by itself
 	}
 	if err == nil {
-		_, err = systemd.StaysUp(ctx, w, unit)
+		key := scrolls.MakeKey(Kind.Name, strings.TrimSuffix(unit, "."+systemd.Suffix(unit)))
+		_, err = systemd.Watch(ctx, w, port.StartedUnit{Key: key, Unit: unit})
 	}
 	return err
 }

@@ -10,13 +10,15 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
 )
 
 // Enact implements port.Reconciler. It changes one unit after the other, and then watches
 // all that were started at once.
 func (Reconciler) Enact(ctx context.Context, w *port.World, _ port.Store, turns []*port.Turn) (int, error) {
 	defer w.Forget()
-	var started []string
+	var started []port.StartedUnit
 	var turnOf []int // of each started unit
 	for i, p := range turns {
 		t, ok := p.Work.(*turn)
@@ -28,10 +30,10 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, _ port.Store, turns 
 			return i, err
 		}
 		if t.does("start") && !loopedBefore(w, t.unit.ID) {
-			started, turnOf = append(started, t.unit.ID), append(turnOf, i)
+			started, turnOf = append(started, port.StartedUnit{Key: keyOf(p.Step), Unit: t.unit.ID}), append(turnOf, i)
 		}
 	}
-	if i, err := systemd.StaysUp(ctx, w, started...); err != nil {
+	if i, err := systemd.Watch(ctx, w, started...); err != nil {
 		return turnOf[i], err
 	}
 	for i, p := range turns {
@@ -56,6 +58,14 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, _ port.Store, turns 
 		}
 	}
 	return -1, nil
+}
+
+// keyOf returns the key that a step is about; "" for a step without a glyph.
+func keyOf(s *state.Step) scrolls.Key {
+	if len(s.Glyphs) == 0 {
+		return ""
+	}
+	return s.Glyphs[0].Key
 }
 
 // enact carries out the actions on one unit. Then the record says which links it made and

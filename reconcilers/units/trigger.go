@@ -104,7 +104,7 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if action == "reload" && u.Suffix() != "service" {
 		return true, nil
 	}
-	_, err = systemd.StaysUp(ctx, w, u.ID)
+	_, err = systemd.Watch(ctx, w, port.StartedUnit{Key: g.Key, Unit: u.ID})
 	return err == nil, err
 }
 

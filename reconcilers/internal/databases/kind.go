@@ -34,7 +34,7 @@ var (
 
 // DatabaseKind is the kind "database".
 var DatabaseKind = port.Kind{
-	Sort: databaseKind, Serves: true, Shape: "database:NAME[:ENGINE[:PORT]]",
+	Sort: databaseKind, Serves: true, UsesServices: true, Shape: "database:NAME[:ENGINE[:PORT]]",
 	Kind: scrolls.Kind{
 		Name: databaseKind, Version: 1, LabelAttr: "name", Divided: true,
 		Doc: "A database on the host's PostgreSQL or MariaDB server. Put it after the server's package and after its owner. " +
@@ -62,7 +62,7 @@ var DatabaseKind = port.Kind{
 
 // UserKind is the kind "database_user".
 var UserKind = port.Kind{
-	Sort: userKind, Serves: true, Shape: "database_user:NAME[:ENGINE[:PORT][:@HOST]]",
+	Sort: userKind, Serves: true, UsesServices: true, Shape: "database_user:NAME[:ENGINE[:PORT][:@HOST]]",
 	Kind: scrolls.Kind{
 		Name: userKind, Version: 1, LabelAttr: "name", Divided: true,
 		Doc: "A user that can log in to the host's PostgreSQL or MariaDB server. Put it after the server's package. When you remove " +

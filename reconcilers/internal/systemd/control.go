@@ -15,6 +15,7 @@ func Stop(ctx context.Context, w *port.World, ids ...string) error {
 	if len(ids) == 0 {
 		return nil
 	}
+	w.Started.Drop(ids...)
 	if err := Change(ctx, w, append([]string{"stop", "--"}, ids...)...); err != nil {
 		return fmt.Errorf("stop %s: %w", strings.Join(ids, ", "), err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,50 +16,110 @@ import (
 	"golem/scrolls"
 )
 
-// A started service must stay up for upTime before it counts as started. A stopped one must
-// stay down for downTime.
-const (
-	upTime   = 3 * time.Second
-	downTime = 1500 * time.Millisecond
-)
+// downTime is how long a stopped service must stay down.
+const downTime = 1500 * time.Millisecond
 
-// StaysUp watches units that were just started until each has stayed up for a while. On an
-// error it says which of them has failed, by its place in ids.
-func StaysUp(ctx context.Context, w *port.World, ids ...string) (failed int, err error) {
-	if len(ids) == 0 {
+// Watch makes sure that units which were just started stay up for w.UpTime. It looks at them once. If the world collects
+// started units, the engine calls Await for the rest; otherwise Watch does. An error comes with the unit's index.
+func Watch(ctx context.Context, w *port.World, units ...port.StartedUnit) (failed int, err error) {
+	if len(units) == 0 {
 		return -1, nil
 	}
-	restarts := make([]int, len(ids))
-	for waited := time.Duration(0); ; {
+	Invalidate(w)
+	found, err := FindAll(ctx, w, idsOf(units)...)
+	if err != nil {
+		return 0, err
+	}
+	var running []port.StartedUnit // those with a program that may still end
+	for i, started := range units {
+		u := found[started.Unit]
+		if why := WhyDown(u, u.Restarts); why != "" {
+			return i, Explain(ctx, w, "start", u.ID, errors.New(why))
+		}
+		if started.Restarts = u.Restarts; u.Suffix() == "service" && u.Sub != "exited" && w.UpTime > 0 {
+			running = append(running, started)
+		}
+	}
+	if w.Started != nil {
+		for _, started := range running {
+			w.Started.Add(started)
+		}
+		return -1, nil
+	}
+	if i, err := Await(ctx, w, running, 0); err != nil {
+		return slices.Index(idsOf(units), running[i].Unit), err
+	}
+	return -1, nil
+}
+
+// Await watches units for the rest of w.UpTime, and looks at least once. An error comes with the unit's index.
+func Await(ctx context.Context, w *port.World, units []port.StartedUnit, waited time.Duration) (failed int, err error) {
+	if len(units) == 0 {
+		return -1, nil
+	}
+	ids := idsOf(units)
+	if waited < w.UpTime {
+		have := map[bool]string{true: "has", false: "have"}[len(ids) == 1]
+		defer w.Host.Waiting(fmt.Sprintf("until %s %s stayed up for %s", someOf(ids), have, w.UpTime))()
+	}
+	for {
+		if waited < w.UpTime {
+			if err := pause(ctx, w, &waited, w.UpTime); err != nil {
+				return 0, err
+			}
+		}
 		Invalidate(w)
 		found, err := FindAll(ctx, w, ids...)
 		if err != nil {
 			return 0, err
 		}
-		mayEnd := false // a unit has a program that may still end
-		for i, id := range ids {
-			u := found[id]
-			if waited == 0 {
-				restarts[i] = u.Restarts
-			}
-			if why := WhyDown(u, restarts[i]); why != "" {
+		for i, started := range units {
+			u := found[started.Unit]
+			if why := WhyDown(u, started.Restarts); why != "" {
 				return i, Explain(ctx, w, "start", u.ID, errors.New(why))
 			}
-			mayEnd = mayEnd || u.Suffix() == "service" && u.Sub != "exited"
 		}
-		if !mayEnd || waited >= upTime {
+		if waited >= w.UpTime {
 			return -1, nil
-		}
-		if err := pause(ctx, w, &waited, upTime); err != nil {
-			return 0, err
 		}
 	}
 }
 
+// StartAgain starts a unit that did not stay up, and watches it anew.
+func StartAgain(ctx context.Context, w *port.World, started port.StartedUnit) error {
+	Invalidate(w)
+	if err := Start(ctx, w, started.Unit); err != nil {
+		return err
+	}
+	_, err := Watch(ctx, w, started)
+	return err
+}
+
+func idsOf(units []port.StartedUnit) []string {
+	ids := make([]string, len(units))
+	for i, u := range units {
+		ids[i] = u.Unit
+	}
+	return ids
+}
+
+// someOf names a few units, and counts the others.
+func someOf(ids []string) string {
+	const named = 3
+	switch last := len(ids) - 1; {
+	case last == 0:
+		return ids[0]
+	case last < named:
+		return strings.Join(ids[:last], ", ") + " and " + ids[last]
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(ids[:named-1], ", "), len(ids)-named+1)
+}
+
 // pause waits between two looks at a unit that is watched until a time. The longer it has been watched, the longer
-// the pause is: most goes wrong at once, and each look starts a program. A service is looked at four times.
+// the pause is: most goes wrong at once, and each look starts a program. In three seconds, a service is looked at four times.
 func pause(ctx context.Context, w *port.World, waited *time.Duration, until time.Duration) error {
-	next := min(max(LookEvery, 3**waited), until-*waited)
+	const longest = 5 * time.Second
+	next := min(max(LookEvery, 3**waited), longest, until-*waited)
 	*waited += next
 	return w.Host.Wait(ctx, next)
 }
