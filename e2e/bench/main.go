@@ -1,10 +1,11 @@
 // Command bench prints tables in Markdown: what golem costs beside the bare system calls of the same work, and beside other
 // tools that are installed. make bench runs it.
 //
-// Everything is the processor's time of whole processes, and the median of a few runs.
+// The real server (server.go) is measured in wall time, and BENCH=server measures nothing else. Files are measured in the
+// processor's time of whole processes. Each figure is the median of a few runs.
 //
 // workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others. start.go measures
-// the start, booted.go packages, units and --on. goals.go holds the figures to what golem is meant to reach.
+// the start, booted.go packages, units and --on. goals.go has the table of single figures.
 package main
 
 import (
@@ -104,6 +105,13 @@ func report(golem string) error {
 		return err
 	}
 	fmt.Printf("Linux %s, %d processors, %s, %s.\n\n", strings.TrimSpace(string(kernel)), runtime.NumCPU(), processor(), time.Now().Format(time.DateOnly))
+	server, err := serverTable()
+	if err != nil {
+		return err
+	}
+	if fmt.Println(server); os.Getenv("BENCH") == "server" {
+		return nil
+	}
 	start, err := startGoals(golem)
 	if err != nil {
 		return err

@@ -39,7 +39,7 @@ func startGoals(golem string) ([]goal, error) {
 		}
 	}
 	return []goal{
-		{what: "`golem version`, to its first byte / an empty Go program", is: took[1].cpu() / took[0].cpu(), most: 3},
+		{what: "`golem version`, to its first byte / an empty Go program", is: took[1].cpu() / took[0].cpu()},
 		{what: "golem's libraries without golem / an empty Go program", is: took[2].cpu() / took[0].cpu()},
 	}, nil
 }

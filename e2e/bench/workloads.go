@@ -15,21 +15,20 @@ type workload struct {
 	golem  string // its command line; SCROLL and PLAN stand for paths
 	alone  bool   // the other tools have no such thing
 	lines  bool   // it is about lines of one file
-	// goals are how many times the limit golem is meant to take at most, by the number of files.
-	goals map[int]float64
 }
 
-const idlePlan = "plan, nothing to do"
-
 var workloads = []workload{
-	{name: "fresh apply", limit: "write", before: (*bench).clear, golem: "apply SCROLL", goals: map[int]float64{1000: 2.5, 10_000: 2.5}},
+	{name: "fresh apply", limit: "write", before: (*bench).clear, golem: "apply SCROLL"},
+	{name: "plan after that apply", limit: "look", golem: "plan SCROLL", alone: true},
+	{name: "`plan --drift` after that apply", limit: "look", golem: "plan --drift SCROLL", alone: true},
+	{name: "`plan --no-cache`", limit: "look", golem: "plan --no-cache SCROLL", alone: true},
 	{name: "apply, nothing to do for the first time", limit: "look", before: settle, golem: "apply SCROLL"},
-	{name: "apply, nothing to do", limit: "look", golem: "apply SCROLL", goals: map[int]float64{10_000: 1.5}},
-	{name: idlePlan, limit: "look", golem: "plan SCROLL", goals: map[int]float64{1: 3, 1000: 2, 10_000: 1.5}},
-	{name: "one of N changed", limit: "one", before: (*bench).changeOne, golem: "apply SCROLL", goals: map[int]float64{10_000: 3}},
-	{name: "destroy", limit: "remove", golem: "destroy SCROLL", alone: true, goals: map[int]float64{10_000: 2.5}},
+	{name: "apply, nothing to do", limit: "look", golem: "apply SCROLL"},
+	{name: "plan, nothing to do", limit: "look", golem: "plan SCROLL"},
+	{name: "one of N changed", limit: "one", before: (*bench).changeOne, golem: "apply SCROLL"},
+	{name: "destroy", limit: "remove", golem: "destroy SCROLL", alone: true},
 	{name: "rollback of that destroy", limit: "write", golem: "rollback", alone: true},
-	{name: "`plan --drift`", limit: "look", golem: "plan --drift SCROLL", alone: true},
+	{name: "`plan --drift` after that rollback", limit: "look", golem: "plan --drift SCROLL", alone: true},
 	{name: "`destroy --json`", limit: "remove", golem: "destroy --json SCROLL", alone: true},
 	{name: "fresh `plan --json --out`", limit: "look", before: (*bench).clear, golem: "plan --json --out PLAN SCROLL", alone: true},
 	{name: "`apply --json` of that plan", limit: "write", golem: "apply --json PLAN", alone: true},

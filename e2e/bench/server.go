@@ -1,0 +1,63 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// serverRuns are the runs of BenchmarkServer in e2e by their units, each with how many times the bare commands golem may take.
+var serverRuns = []struct {
+	unit, name string
+	goal       float64
+}{
+	{"ms/first", "first apply", 1.5},
+	{"ms/idle", "nothing to do", 2},
+	{"ms/change", "one file changed, and a reload", 2.5},
+	{"ms/destroy", "destroy", 2},
+}
+
+// serverTable measures a real server on booted hosts, three times for each tool.
+func serverTable() (string, error) {
+	said, err := goTool("test", "golem/e2e", "-vet=off", "-run", "^$", "-bench", "^BenchmarkServer$", "-benchtime", "1x", "-count", "3", "-timeout", "30m")
+	if err != nil {
+		return "", err
+	}
+	return serverText(said), nil
+}
+
+// serverText makes the table of the benchmark's output.
+func serverText(said string) string {
+	if medianOf(said, "golem", "ms/first") == 0 {
+		return "The real server is not measured: it needs a test host, which only root can boot.\n"
+	}
+	text := "| a real server | bare commands, ms | golem / bare | Ansible / bare | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
+	for _, r := range serverRuns {
+		bare, ansible := medianOf(said, "bare", r.unit), "–"
+		if took := medianOf(said, "Ansible", r.unit); took > 0 {
+			ansible = fmt.Sprintf("%.1f", took/bare)
+		}
+		golem := medianOf(said, "golem", r.unit) / bare
+		text += fmt.Sprintf("| %s | %.0f | %.1f | %s | ≤ %g | %s |\n", r.name, bare, golem, ansible, r.goal, yesNo(golem <= r.goal))
+	}
+	return text
+}
+
+// medianOf returns the median of a tool's figures with a unit; 0 if it has none.
+func medianOf(said, tool, unit string) float64 {
+	var all []float64
+	for line := range strings.Lines(said) {
+		words := strings.Fields(line)
+		if at := slices.Index(words, unit); at > 0 && strings.HasPrefix(line, "BenchmarkServer/"+tool) {
+			if figure, err := strconv.ParseFloat(words[at-1], 64); err == nil {
+				all = append(all, figure)
+			}
+		}
+	}
+	if len(all) == 0 {
+		return 0
+	}
+	slices.Sort(all)
+	return all[len(all)/2]
+}

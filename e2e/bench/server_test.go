@@ -1,0 +1,23 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTheServersTableHasMediansOverTheBareCommands(t *testing.T) {
+	text := serverText(`BenchmarkServer/bare-2    1  9 ns/op  20.00 ms/change  1000 ms/destroy  2000 ms/first  10.00 ms/idle
+BenchmarkServer/golem-2   1  9 ns/op  60.00 ms/change  1500 ms/destroy  9000 ms/first  15.00 ms/idle
+BenchmarkServer/golem-2   1  9 ns/op  60.00 ms/change  1500 ms/destroy  2000 ms/first  15.00 ms/idle
+BenchmarkServer/golem-2   1  9 ns/op  60.00 ms/change  1500 ms/destroy  2800 ms/first  15.00 ms/idle
+BenchmarkServer/Ansible-2 1  9 ns/op  8000 ms/change  20000 ms/first  7000 ms/idle
+`)
+	for _, row := range []string{
+		"| first apply | 2000 | 1.4 | 10.0 | ≤ 1.5 | yes |", "| one file changed, and a reload | 20 | 3.0 | 400.0 | ≤ 2.5 | no |",
+		"| destroy | 1000 | 1.5 | – | ≤ 2 | yes |",
+	} {
+		if !strings.Contains(text, row) {
+			t.Errorf("the table has no row %s:\n%s", row, text)
+		}
+	}
+}
