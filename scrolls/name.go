@@ -63,6 +63,9 @@ func (l *loader) writtenName(attr *hclsyntax.Attribute) {
 	if !ok {
 		return
 	}
+	if l.o.AllowUnset && !value.IsKnown() {
+		return
+	}
 	if value.IsMarked() {
 		l.fail("Name is sensitive", "A name is shown everywhere, so it cannot come from a sensitive value.", attr.Expr.Range())
 		return
