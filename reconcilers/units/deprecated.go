@@ -214,15 +214,11 @@ func Show(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
 // Deprecated: it is internal to golem.
 func Start(ctx context.Context, w *port.World, id string) error { return systemd.Start(ctx, w, id) }
 
-// StaysUp calls systemd.Watch.
+// StaysUp calls systemd.StaysUp.
 //
 // Deprecated: it is internal to golem.
 func StaysUp(ctx context.Context, w *port.World, ids ...string) (failed int, err error) {
-	units := make([]port.StartedUnit, len(ids))
-	for i, id := range ids {
-		units[i].Unit = id
-	}
-	return systemd.Watch(ctx, w, units...)
+	return systemd.StaysUp(ctx, w, ids...)
 }
 
 // Stop calls systemd.Stop.

@@ -52,6 +52,17 @@ func Watch(ctx context.Context, w *port.World, units ...port.StartedUnit) (faile
 	return -1, nil
 }
 
+// StaysUp is Watch for a caller that judges a failure itself. It always waits for the whole time.
+func StaysUp(ctx context.Context, w *port.World, ids ...string) (failed int, err error) {
+	defer func(collected *port.StartedUnits) { w.Started = collected }(w.Started)
+	w.Started = nil
+	units := make([]port.StartedUnit, len(ids))
+	for i, id := range ids {
+		units[i].Unit = id
+	}
+	return Watch(ctx, w, units...)
+}
+
 // Await watches units for the rest of w.UpTime, and looks at least once. An error comes with the unit's index.
 func Await(ctx context.Context, w *port.World, units []port.StartedUnit, waited time.Duration) (failed int, err error) {
 	if len(units) == 0 {
