@@ -14,7 +14,7 @@ import (
 
 func (a *app) reportCommand() *cli.Command {
 	return &cli.Command{
-		Name: "report", Usage: "show what runs on many hosts came to, from their JSON", ArgsUsage: "FILE...",
+		Name: "report", Usage: "merge the reports of several hosts into one table", ArgsUsage: "FILE...",
 		Description: "Each FILE holds what golem apply --json, or plan --json, printed on a host; - is\nstandard input. " +
 			"Exits with 3 if a host is not done, or has no whole report.",
 		Flags: []cli.Flag{jsonFlag()},

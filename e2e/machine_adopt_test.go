@@ -97,7 +97,7 @@ func TestAdoptScanFindsWhatSomebodyMadeOfTheHost(t *testing.T) {
 		`file "/etc/sysctl.d/90-own.conf" {`, `sysctl "net.core.somaxconn" {`, `repository "own" {`, `file "/usr/local/bin/own" {`, `content_base64 = "Y2Fm6Qo="`, `link "/etc/own-link" {`, `link "/etc/tmpfiles.d/x11.conf" {`, `link "/etc/alternatives/pick" {`,
 		`directory "/etc/own.d" {`,
 		`group "crew" {`, `user "ada" {`, `groups          = ["adm", "crew"]`, `locked          = true`, `expires         = "2031-12-31"`, `cM7p ada"]`,
-		`user "svc" {`, "# in the group adm, and by no package", `user "www-data" {`, "# SSH keys open it", `user "root" {`,
+		`user "svc" {`, "# in the group adm, and by no package", `user "www-data" {`, "# it has SSH keys", `user "root" {`,
 		`file "/var/spool/cron/crontabs/root" {`, `file "/var/spool/cron/crontabs/ada" {`,
 		`file "/etc/systemd/system/own.service" {`, `file "/etc/systemd/system/ssh.service.d/nice.conf" {`,
 		`service "own.service" {`, `service "daemon.service" {`, `service "quiet.service" {`, `service "nftables.service" {`, `service "getty@tty2.service" {`,

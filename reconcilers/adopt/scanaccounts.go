@@ -57,7 +57,7 @@ func (s *scanner) whyUser(all passwd.Lines, line string, known *knownAccounts) s
 	case base != "" && (differs(passwd.PasswdShell) || differs(passwd.PasswdHome)):
 		return "not as the base has it"
 	case accounts.HasKeys(s.ctx, s.w, name):
-		return "SSH keys open it"
+		return "it has SSH keys"
 	}
 	return ""
 }
