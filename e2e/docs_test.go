@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-var updateDocs = flag.Bool("update-docs", false, "write the plan in docs/output.md anew from what golem prints")
+var updateDocs = flag.Bool("update-docs", false, "write the plans in docs/output.md and README.md anew from what golem prints")
 
 // block finds the fenced block that follows a marker, and returns where its text is.
 func block(text, marker string) (from, to int, err error) {
@@ -105,17 +105,33 @@ func readPage(t testing.TB, page string) string {
 }
 
 func TestEveryLinkInThePagesLeadsSomewhere(t *testing.T) {
-	link := regexp.MustCompile(`\]\(([^)#\s]+)(#[^)]*)?\)`)
+	link := regexp.MustCompile(`\]\(([^)#\s]*)(#[^)]*)?\)`)
 	for _, page := range pages(t) {
 		for _, m := range link.FindAllStringSubmatch(readPage(t, page), -1) {
 			if strings.Contains(m[1], "://") {
 				continue
 			}
-			if _, err := os.Stat(filepath.Join(filepath.Dir(page), m[1])); err != nil {
+			target := page
+			if m[1] != "" {
+				target = filepath.Join(filepath.Dir(page), m[1])
+			}
+			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s: %v", page, err)
+			} else if m[2] != "" && !slices.Contains(anchors(readPage(t, target)), m[2]) {
+				t.Errorf("%s: %s has no heading %s", page, target, m[2])
 			}
 		}
 	}
+}
+
+// anchors returns the fragments by which a forge links to a page's headings, like "#exit-codes".
+func anchors(page string) []string {
+	var all []string
+	dropped := regexp.MustCompile(`[^\w -]`)
+	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(page, -1) {
+		all = append(all, "#"+strings.ReplaceAll(dropped.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
+	}
+	return all
 }
 
 func TestEveryHCLBlockInThePagesIsFormatted(t *testing.T) {
@@ -179,7 +195,7 @@ func commands(t *testing.T) []string {
 var flagName = regexp.MustCompile(`--[a-z][a-z-]+`)
 
 func TestCommandsPageHasEveryCommandAndFlagAndNoOther(t *testing.T) {
-	page := readPage(t, "../docs/commands.md")
+	page := regexp.MustCompile(`\]\([^)]*\)`).ReplaceAllString(readPage(t, "../docs/commands.md"), "]") // anchors look like flags
 	known := map[string]bool{}
 	for _, name := range append(commands(t), "") {
 		for _, f := range flagName.FindAllString(helpOf(t, name), -1) {
@@ -278,7 +294,7 @@ func functionsInTheSource(t *testing.T) []string {
 }
 
 // TestEveryYesOfTheTerraformPageHasItsTest: each row of docs/terraform.md says yes, other or
-// no; other and no say why, and a yes names a test that there is.
+// no; other and no say why, and a yes names an existing test in a comment.
 func TestEveryYesOfTheTerraformPageHasItsTest(t *testing.T) {
 	tests := testNames(t)
 	rows := 0
@@ -295,7 +311,8 @@ func TestEveryYesOfTheTerraformPageHasItsTest(t *testing.T) {
 		case len(cells) < 3:
 			t.Errorf("a row with too few cells: %s", line)
 		case cells[1] == "yes":
-			if name := cells[len(cells)-1]; !tests[name] {
+			_, comment, _ := strings.Cut(cells[2], "<!-- ")
+			if name := strings.TrimSuffix(comment, " -->"); !tests[name] {
 				t.Errorf("%s: there is no test %q", cells[0], name)
 			}
 		case cells[1] != "other" && cells[1] != "no" || len(cells[2]) < 8:

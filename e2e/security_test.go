@@ -11,7 +11,7 @@ import (
 // TestEveryClaimOfSecurityNamesItsTest: a claim without a test is a hope.
 func TestEveryClaimOfSecurityNamesItsTest(t *testing.T) {
 	page := readPage(t, "../SECURITY.md")
-	names := regexp.MustCompile("\\(`(\\w+)`\\)").FindAllStringSubmatch(page, -1)
+	names := regexp.MustCompile(`<!-- (\w+) -->`).FindAllStringSubmatch(page, -1)
 	if len(names) < 10 {
 		t.Fatalf("SECURITY.md names %d tests", len(names))
 	}
