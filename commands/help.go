@@ -78,7 +78,7 @@ func (a *app) manualCommand() *cli.Command {
 
 func (a *app) explainCommand() *cli.Command {
 	return &cli.Command{
-		Name: "explain", Usage: "explain a kind, a function, or a word of the language", ArgsUsage: "[WORD]",
+		Name: "explain", Usage: "explain a kind, a function, a keyword or a topic", ArgsUsage: "[WORD]",
 		Description: "Without a WORD it lists the kinds.",
 		Action:      a.explain,
 	}
@@ -97,7 +97,7 @@ func (a *app) explain(_ context.Context, c *cli.Command) error {
 		return err
 	}
 	if text == "" {
-		known := slices.Concat(kindNames(), slices.Collect(maps.Keys(help.LanguageWords())), scrolls.FunctionNames())
+		known := slices.Concat(kindNames(), slices.Collect(maps.Keys(help.LanguageWords())), help.Topics(), scrolls.FunctionNames())
 		return port.WithHint(fmt.Sprintf("explain: there is no kind %q", name), meant(name, known, "golem explain lists the kinds there are"))
 	}
 	if width := columns(a.out); width > 0 {

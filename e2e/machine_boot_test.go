@@ -34,16 +34,17 @@ func TestApplyAtTheFirstBootWaitsForWhatIsNotThereYet(t *testing.T) {
 	m.unit("slow.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sleep 3\n"+atBoot)
 	m.unit("late.service", "[Unit]\nAfter=slow.service\n"+sleeper)
 	m.write("/etc/apt/sources.list", "deb [trusted=yes] http://packages.test:8000/ ./\n")
-	m.write("/etc/golem/web/web.hcl", "name = \"web\"\napt \"daemon\" {}\nservice \"daemon\" { state = \"running\" }\nservice \"late\" { state = \"running\" }\n")
-	m.sh("cd /etc/systemd\n" + snippet(t, readPage(t, "../docs/running.md"), "boot"))
+	m.write("/etc/golem/host/web.hcl", "name = \"web\"\napt \"daemon\" {}\nservice \"daemon\" { state = \"running\" }\nservice \"late\" { state = \"running\" }\n")
+	m.layOutPackage()
+	m.sh(snippet(t, readPage(t, "../docs/running.md"), "boot"))
 	// golem begins once the packages are locked.
 	m.write("/etc/systemd/system/golem-boot.service.d/wait.conf", "[Service]\nExecStartPre=/usr/bin/timeout 60 /bin/sh -c 'until [ -e /run/updating ]; do sleep 0.1; done'\n")
 	m.sh("chmod 755 /root/names /root/serve; apt-get clean; rm -rf /var/lib/apt/lists/*\n" +
-		"systemctl daemon-reload; systemctl enable --quiet updates names packages.socket slow golem-boot")
+		"systemctl daemon-reload; systemctl enable --quiet updates names packages.socket slow")
 	m.reboot()
 	log := m.awaitLog("golem-boot", "Applied as revision", 1)
 	saysAll(t, log, "waiting for the packages: locked (/var/lib/dpkg/lock", "waiting for the network: ", "Applied as revision 1")
 	m.has("daemon=1.0", "updates=1.0")
 	m.is("daemon.service active", "late.service active")
-	says(t, m.golem(0, "plan", "/etc/golem/web").stdout, "No changes.")
+	says(t, m.golem(0, "plan", "/etc/golem/host").stdout, "No changes.")
 }

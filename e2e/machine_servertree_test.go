@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -28,7 +29,11 @@ var commonPackages = strings.Fields(`
 var serverTree = sync.OnceValues(func() (string, error) {
 	names := []string{"nginx", "redis-server"}
 	if steady.Soaking {
-		names = commonPackages
+		names = slices.Clone(commonPackages)
+	}
+	names = append(names, "age") // for the manual
+	if withAnsible() {
+		names = append(names, ansiblePackage())
 	}
 	fill := func(base, tree string) error {
 		return treeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })

@@ -12,10 +12,12 @@ func pagesOnALiveHost(t *testing.T, m *machine) {
 	t.Helper()
 	page := readPage(t, "../docs/running.md")
 	m.repo(tiny{Name: "app"})
-	m.write("/etc/golem/web/web.hcl", "name = \"web\"\n\nscroll \"app\" {\n  apt \"app\" {}\n  process \"daemon\" {\n    command = [\"sleep\", \"1000\"]\n  }\n}\n\nscroll \"base\" {\n  user \"ann\" {\n    shell = \"/bin/sh\"\n  }\n  file \"/etc/motd\" {\n    content = \"hello\\n\"\n  }\n}\n")
+	m.write("/etc/golem/host/web.hcl", "name = \"web\"\n\nscroll \"app\" {\n  apt \"app\" {}\n  process \"daemon\" {\n    command = [\"sleep\", \"1000\"]\n  }\n}\n\nscroll \"base\" {\n  user \"ann\" {\n    shell = \"/bin/sh\"\n  }\n  file \"/etc/motd\" {\n    content = \"hello\\n\"\n  }\n}\n")
 
 	// Cron: no terminal, nothing to read, another PATH, and a mail for each output.
-	m.sh("cd /etc; mkdir -p cron.d\n" + snippet(t, page, "cron"))
+	m.layOutPackage()
+	m.must("mkdir", "-p", "/etc/cron.d") // cron's package has it
+	m.sh(snippet(t, page, "cron"))
 	line := regexp.MustCompile(`(?m)^17 \* \* \* \* root (.*)$`).FindStringSubmatch(m.read("/etc/cron.d/golem"))
 	if line == nil {
 		t.Fatal("there is no line for cron")
@@ -30,20 +32,28 @@ func pagesOnALiveHost(t *testing.T, m *machine) {
 		t.Errorf("a run with nothing to do writes a mail:\n%s", said)
 	}
 
-	// The timer.
-	m.sh("cd /etc/systemd\n" + snippet(t, page, "timer"))
-	if said := m.sh("systemd-analyze verify --man=no /etc/systemd/system/golem.timer /etc/systemd/system/golem.service 2>&1 | grep -a golem || true"); said != "" {
-		t.Errorf("systemd-analyze verify says\n%s", said)
+	drift := "cd /root\n" + snippet(t, page, "drift")
+	if said := m.sh(drift); said != "" {
+		t.Errorf("without drift, the line for drift writes a mail:\n%s", said)
 	}
 	driftOfALiveHost(t, m)
-	m.sh("systemctl daemon-reload; systemctl enable --quiet --now golem.timer; systemctl start golem.service")
+	says(t, m.sh(drift), "changed by hand")
+
+	// The timer, with the page's settings.
+	from, to, err := block(page, "<!-- file: golem.hcl -->")
+	m.check(err)
+	m.write("/etc/golem/golem.hcl", page[from:to])
+	if said := m.sh("systemd-analyze verify --man=no golem.timer golem.service 2>&1 | grep -a golem || true"); said != "" {
+		t.Errorf("systemd-analyze verify says\n%s", said)
+	}
+	says(t, m.sh(snippet(t, page, "timer")), "Applied as revision")
 	if text := m.read("/etc/motd"); text != "hello\n" {
 		t.Errorf("after the timer's run the file holds %q", text)
 	}
-	says(t, m.golem(0, "plan", "--drift", "--detailed-exitcode", "/etc/golem/web").stdout, "No drift. 4 glyphs match revision")
+	says(t, m.golem(0, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").stdout, "No drift. 4 glyphs match revision")
 	says(t, m.must("systemctl", "list-timers", "--all", "--no-legend", "golem.timer"), "golem.service")
-	m.sh("systemctl disable --quiet --now golem.timer; rm /etc/systemd/system/golem.* /etc/cron.d/golem")
-	m.golem(0, "destroy", "--auto-approve", "/etc/golem/web")
+	m.sh("systemctl disable --quiet --now golem.timer; rm /etc/golem/golem.hcl /etc/cron.d/golem")
+	m.golem(0, "destroy", "--auto-approve", "/etc/golem/host")
 
 	// What help shows for a live host.
 	m.write("/root/web.hcl", exampleScroll)
@@ -73,11 +83,11 @@ func pagesOnALiveHost(t *testing.T, m *machine) {
 // the scroll as well.
 func driftOfALiveHost(t *testing.T, m *machine) {
 	t.Helper()
-	const scroll = "/etc/golem/web/web.hcl"
+	const scroll = "/etc/golem/host/web.hcl"
 	as := m.read(scroll)
-	says(t, m.golem(0, "plan", "--drift", "--detailed-exitcode", "/etc/golem/web").stdout, "No drift. 4 glyphs match revision")
+	says(t, m.golem(0, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").stdout, "No drift. 4 glyphs match revision")
 	m.sh("dpkg --remove app >/dev/null; usermod --shell /bin/bash ann; systemctl stop daemon.service; echo by hand >/etc/motd")
-	said := m.golem(2, "plan", "--drift", "--detailed-exitcode", "/etc/golem/web").stdout
+	said := m.golem(2, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").stdout
 	for _, key := range []string{"apt:app", "process:daemon", "user:ann", "file:/etc/motd"} {
 		if !regexp.MustCompile(`(?m)^          !   ` + regexp.QuoteMeta(key) + ` +\S`).MatchString(said) {
 			t.Errorf("the host moved %s, and it says\n%s", key, said)
@@ -86,7 +96,7 @@ func driftOfALiveHost(t *testing.T, m *machine) {
 	says(t, said, "Changed: 0 in the scroll, 4 on the host, 0 in both; 0 unchanged.")
 
 	m.write(scroll, strings.NewReplacer("hello", "hi", `"1000"`, `"2000"`, "user \"ann\" {\n    shell = \"/bin/sh\"\n  }", "file \"/etc/new\" {\n    content = \"\"\n  }").Replace(as))
-	said = m.golem(2, "plan", "--drift", "--detailed-exitcode", "/etc/golem/web").stdout
+	said = m.golem(2, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").stdout
 	for _, row := range []string{`          !   apt:app`, `   ~      !   process:daemon`, `   ~      !   file:/etc/motd`, `   -      !   user:ann`, `   \+          file:/etc/new`} {
 		if !regexp.MustCompile(`(?m)^` + row + ` +\S`).MatchString(said) {
 			t.Errorf("%s is not a row of\n%s", row, said)

@@ -5,14 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// A runner runs the snippets of docs/running.md: golem acts on a tree, and /etc/golem/web is
+// A runner runs the snippets of docs/running.md: golem acts on a tree, and /etc/golem/host is
 // a scroll in it.
 type runner struct{ dir string }
 
@@ -26,10 +25,8 @@ func newRunner(t *testing.T) *runner {
 	r.write(t, "bin/golem", "#!/bin/sh\nexec "+bin+" --root "+r.dir+"/tree \"$@\"\n", 0o755)
 	r.write(t, "bin/gh", "#!/bin/sh\necho \"$@\"; cat \"$5\"\n", 0o755)
 	r.write(t, "web/web.hcl", "name = \"web\"\n\nfile \"/etc/motd\" {\n  content = \"hello\\n\"\n}\n", 0o644)
-	for _, dir := range []string{"tree/etc", "cron.d", "system"} {
-		if err := os.MkdirAll(filepath.Join(r.dir, dir), 0o755); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.MkdirAll(filepath.Join(r.dir, "tree/etc"), 0o755); err != nil {
+		t.Fatal(err)
 	}
 	return r
 }
@@ -48,7 +45,7 @@ func (r *runner) write(t *testing.T, name, text string, mode os.FileMode) {
 // sh runs a snippet, and returns what it prints.
 func (r *runner) sh(t *testing.T, text string, env ...string) string {
 	t.Helper()
-	cmd := exec.Command("bash", "-euc", strings.ReplaceAll(text, "/etc/golem/web", "web"))
+	cmd := exec.Command("bash", "-euc", strings.ReplaceAll(text, "/etc/golem/host", "web"))
 	cmd.Dir = r.dir
 	cmd.Env = append(os.Environ(), append(env, "PATH="+r.dir+"/bin:"+os.Getenv("PATH"))...)
 	out, err := cmd.CombinedOutput()
@@ -88,45 +85,10 @@ func snippet(t *testing.T, page, name string) string {
 	return page[from:to]
 }
 
-// TestRunningPagesSnippetsDoWhatThePageSays runs every snippet of docs/running.md.
+// TestRunningPagesSnippetsDoWhatThePageSays runs the snippets of docs/running.md and docs/editors.md that need no
+// live host. pagesOnALiveHost runs those that write to /etc.
 func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
 	page := readPage(t, "../docs/running.md")
-	command := func(t *testing.T, r *runner, file string, pattern string) string {
-		t.Helper()
-		text := readPage(t, filepath.Join(r.dir, file))
-		m := regexp.MustCompile(pattern).FindStringSubmatch(text)
-		if m == nil {
-			t.Fatalf("%s holds no command:\n%s", file, text)
-		}
-		return m[1]
-	}
-	t.Run("cron", func(t *testing.T) {
-		r := newRunner(t)
-		r.sh(t, snippet(t, page, "cron"))
-		line := command(t, r, "cron.d/golem", `(?m)^17 \* \* \* \* root /usr/local/bin/(golem .*)$`)
-		if out := r.sh(t, line); !strings.Contains(out, "file:/etc/motd") {
-			t.Errorf("the first run says\n%s", out)
-		}
-		if out := r.sh(t, line); out != "" {
-			t.Errorf("a run with nothing to do says\n%s", out)
-		}
-		drift := snippet(t, page, "drift")
-		if out := r.sh(t, drift); out != "" {
-			t.Errorf("without drift it says\n%s", out)
-		}
-		r.write(t, "tree/etc/motd", "by hand\n", 0o644)
-		if out := r.sh(t, drift); !strings.Contains(out, "changed by hand") {
-			t.Errorf("with drift it says\n%s", out)
-		}
-	})
-	t.Run("timer", func(t *testing.T) {
-		r := newRunner(t)
-		r.sh(t, snippet(t, page, "timer"))
-		line := command(t, r, "system/golem.service", `(?m)^ExecStart=/usr/local/bin/(golem .*)$`)
-		if out := r.sh(t, line); !strings.Contains(out, "file:/etc/motd") {
-			t.Errorf("the first run says\n%s", out)
-		}
-	})
 	t.Run("pull request", func(t *testing.T) {
 		r := newRunner(t)
 		var job struct {
@@ -152,8 +114,9 @@ func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
 	})
 	t.Run("editors", func(t *testing.T) {
 		r := newRunner(t)
-		r.sh(t, snippet(t, page, "editors"))
-		r.sh(t, snippet(t, page, "hook"))
+		editors := readPage(t, "../docs/editors.md")
+		r.sh(t, snippet(t, editors, "editors"))
+		r.sh(t, "git init -q\n"+snippet(t, editors, "hook"))
 		var known map[string]struct{ Body []string }
 		if err := json.Unmarshal([]byte(readPage(t, filepath.Join(r.dir, ".vscode/golem.code-snippets"))), &known); err != nil {
 			t.Fatal(err)
@@ -161,7 +124,7 @@ func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
 		if body := known["file"].Body; len(body) == 0 || body[0] != `file "/etc/motd" {` {
 			t.Errorf("the snippet for a file is %q", body)
 		}
-		hook := "cd web && sh ../pre-commit"
+		hook := ".git/hooks/pre-commit"
 		r.sh(t, hook)
 		r.write(t, "web/web.hcl", "name = \"web\"\nfile   \"/etc/motd\" {}\n", 0o644)
 		if out := r.sh(t, hook+" || echo refused"); !strings.HasSuffix(out, "refused\n") {

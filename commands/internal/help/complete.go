@@ -155,6 +155,9 @@ func (t *commandLine) arguments() []Completion {
 			for _, word := range slices.Sorted(maps.Keys(headings)) {
 				all = append(all, Completion{word, headings[word]})
 			}
+			for _, word := range Topics() {
+				all = append(all, Completion{word, topics()[word].title})
+			}
 		}
 	case "completion 0":
 		for _, shell := range Shells {

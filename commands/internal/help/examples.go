@@ -113,6 +113,7 @@ var examples = []struct {
 		"golem explain line",
 		"golem explain policy        # a part of the language",
 		"golem explain cidrsubnet    # a function",
+		"golem explain secrets       # a topic of the manual",
 	}},
 	{"golem console", []string{
 		"echo 'upper(host.hostname)' | golem console",
@@ -122,7 +123,7 @@ var examples = []struct {
 		"golem graph web.hcl > plan.mmd",
 		"golem graph --format dot web.hcl > plan.dot    # dot -Tsvg plan.dot",
 	}},
-	{"golem lsp", []string{"golem lsp --help    # an editor starts it: see docs/running.md"}},
+	{"golem lsp", []string{"golem lsp --help    # an editor starts it: see docs/editors.md"}},
 	{"golem schema", []string{
 		"golem schema > scroll.schema.json",
 		"golem schema --snippets > golem.code-snippets",

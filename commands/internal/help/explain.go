@@ -14,7 +14,7 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// Explain returns the text on a kind, a word of the language, or a function; "" for any other name.
+// Explain returns the text on a kind, a word of the language, a topic, or a function; "" for any other name.
 func Explain(name string) (string, error) {
 	if reconcilers.KindOf(name) != nil {
 		return Page("kinds/" + name + ".md")
@@ -22,6 +22,9 @@ func Explain(name string) (string, error) {
 	if heading := LanguageWords()[name]; heading != "" {
 		language, err := Page("language.md")
 		return section(language, heading), err
+	}
+	if topic, ok := topics()[name]; ok {
+		return topic.text()
 	}
 	return scrolls.ExplainFunction(name), nil
 }
@@ -48,7 +51,7 @@ func Page(name string) (string, error) {
 }
 
 // madeMark is a comment that says how a part of a page was made.
-var madeMark = pattern.Of(`(?m)^<!-- (Made from .*|/?functions) -->\n`)
+var madeMark = pattern.Of(`(?m)^<!-- (Made from .*|/?functions|(run|file): .*) -->\n`)
 
 // section is the part of a page under a heading, with the headings below it.
 func section(page, heading string) string {
@@ -74,7 +77,7 @@ func ListKinds(out *plan.Printer, columns int) error {
 		}
 	}
 	text := "golem explain KIND explains one of these. It also knows functions, like upper, and the words of the language: " +
-		strings.Join(slices.Sorted(maps.Keys(LanguageWords())), ", ") + "."
+		strings.Join(slices.Sorted(maps.Keys(LanguageWords())), ", ") + ". Its topics are " + strings.Join(Topics(), ", ") + "."
 	return out.Printf("\n%s\n", strings.Join(plan.Wrap(text, columns), "\n"))
 }
 

@@ -1,0 +1,51 @@
+package help
+
+import (
+	"maps"
+	"slices"
+)
+
+// A topic is a page of the manual, or one section of it.
+type topic struct {
+	page      string // its name in docs without ".md", which is also the word that prints the whole page
+	title     string
+	isSection bool // title is a heading within the page
+}
+
+// topics maps the words that people look for, many of them from other tools, to their place in the manual.
+func topics() map[string]topic {
+	secrets := topic{page: "secrets", title: "Secrets"}
+	sudo := topic{page: "ansible", title: "sudo and become", isSection: true}
+	templates := topic{page: "ansible", title: "Templates and handlers", isSection: true}
+	return map[string]topic{
+		"ansible":         {page: "ansible", title: "Coming from Ansible"},
+		"become":          sudo,
+		"copy":            {page: "ansible", title: "Copy a directory", isSection: true},
+		"cron":            {page: "ansible", title: "Cron jobs", isSection: true},
+		"fleet":           {page: "fleet", title: "Many hosts"},
+		"handler":         templates,
+		"inventory":       {page: "fleet", title: "Naming hosts", isSection: true},
+		"running":         {page: "running", title: "Running golem"},
+		"secret":          secrets,
+		"secrets":         secrets,
+		"sudo":            sudo,
+		"tags":            {page: "ansible", title: "Ansible's words", isSection: true},
+		"template":        templates,
+		"timer":           {page: "running", title: "The timer", isSection: true},
+		"troubleshooting": {page: "troubleshooting", title: "When a run went wrong"},
+		"undo":            {page: "undo", title: "Undo"},
+		"vault":           secrets,
+	}
+}
+
+// Topics returns the words for which Explain prints a part of the manual, sorted.
+func Topics() []string { return slices.Sorted(maps.Keys(topics())) }
+
+// text returns the page, or the section with the command that prints its whole page.
+func (t topic) text() (string, error) {
+	page, err := Page(t.page + ".md")
+	if err != nil || !t.isSection {
+		return page, err
+	}
+	return section(page, t.title) + "\nMore: golem explain " + t.page + "\n", nil
+}

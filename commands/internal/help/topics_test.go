@@ -1,0 +1,27 @@
+package help
+
+import (
+	"strings"
+	"testing"
+
+	"golem/scrolls"
+)
+
+// TestEveryTopicLeadsToItsPlaceInTheManual fails for a renamed heading, and for a topic that shares its word with a kind or a function.
+func TestEveryTopicLeadsToItsPlaceInTheManual(t *testing.T) {
+	for word, topic := range topics() {
+		text, err := Explain(word)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.HasPrefix(text, "# "+topic.title) || strings.Count(text, "\n") < 10 || strings.Contains(text, "<!--") {
+			t.Errorf("golem explain %s says\n%s", word, text)
+		}
+		if whole := topics()[topic.page]; whole.page != topic.page || whole.isSection {
+			t.Errorf("golem explain %s does not print the page of %s", topic.page, word)
+		}
+		if scrolls.ExplainFunction(word) != "" {
+			t.Errorf("the topic %s hides a function", word)
+		}
+	}
+}
