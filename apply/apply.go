@@ -187,6 +187,7 @@ func (e *engine) observe(ctx context.Context) error {
 	defer e.progress.begin(Activity{What: "looking at the host"})()
 	w := port.NewWorld(e.Host, e.store)
 	defer w.Close()
+	w.RollsBack = e.target != nil
 	if e.Saved == nil && !e.Refreshed { // what was approved rests on what was known then
 		if err := e.refreshAll(ctx, w, snap); err != nil {
 			return err
@@ -238,7 +239,7 @@ func (e *engine) makePlan(ctx context.Context, w *port.World, snap *state.Snapsh
 	e.w.Needed, e.w.Declares, e.w.InForce, e.w.Claims = e.needed, p.Declares, p.InForce, p.Claims
 	e.w.Applying = true
 	if e.target != nil {
-		e.w.TakenBack = e.target.Since
+		e.w.RollsBack, e.w.TakenBack = true, e.target.Since
 	}
 	if e.Try {
 		e.Try = false

@@ -101,15 +101,15 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 	return t, nil
 }
 
-// guidesRollback reports whether a step tells what no revision declares: that a unit ran, that a glyph got another label, or
-// which files a command changed.
+// guidesRollback reports whether a step tells what no revision declares: that a unit ran, that a glyph got another label,
+// which files a command changed, or which commit or version a glyph meant.
 func guidesRollback(s *state.Step) bool {
-	renames := func(l state.Layer) bool {
+	guides := func(l state.Layer) bool {
 		kind := reconcilers.KindOf(l.Glyph.Kind)
-		return kind != nil && kind.Renames
+		return kind != nil && (kind.Renames || kind.Floats)
 	}
 	return s.Sort == port.UnitSort || slices.ContainsFunc([]*state.Record{s.Before, s.After}, func(r *state.Record) bool {
-		return r != nil && slices.ContainsFunc(r.Layers, renames)
+		return r != nil && slices.ContainsFunc(r.Layers, guides)
 	})
 }
 

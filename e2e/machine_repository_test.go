@@ -14,11 +14,18 @@ import (
 	"github.com/ProtonMail/go-crypto/openpgp"
 	"github.com/ProtonMail/go-crypto/openpgp/armor"
 	"github.com/ProtonMail/go-crypto/openpgp/clearsign"
+	"github.com/ProtonMail/go-crypto/openpgp/packet"
 )
 
 // signedRepo makes an archive with some packages in a directory of the machine, signed by a new key. It returns the key's
 // text and its fingerprint.
 func (m *machine) signedRepo(dir string, packages ...tiny) (key, fingerprint string) {
+	m.t.Helper()
+	return m.signedRepoAs(nil, dir, packages...)
+}
+
+// signedRepoAs is signedRepo with settings for the key.
+func (m *machine) signedRepoAs(config *packet.Config, dir string, packages ...tiny) (key, fingerprint string) {
 	m.t.Helper()
 	m.must("mkdir", "-p", dir)
 	at := m.inside(dir)
@@ -28,10 +35,10 @@ func (m *machine) signedRepo(dir string, packages ...tiny) (key, fingerprint str
 	index, err := archiveIndex(at)
 	m.check(err)
 	m.write(dir+"/Packages", index)
-	owner, err := openpgp.NewEntity("Archive", "", "archive@localhost", nil)
+	owner, err := openpgp.NewEntity("Archive", "", "archive@localhost", config)
 	m.check(err)
 	var release, public bytes.Buffer
-	w, err := clearsign.Encode(&release, owner.PrivateKey, nil)
+	w, err := clearsign.Encode(&release, owner.PrivateKey, config)
 	m.check(err)
 	_, err = fmt.Fprintf(w, "Origin: tests\nDate: %s\nSHA256:\n %x %d Packages\n", "Sat, 01 Jan 2022 00:00:00 UTC", sha256.Sum256([]byte(index)), len(index))
 	m.check(err)
@@ -111,7 +118,7 @@ repository "late" {
 }
 apt "far" {}
 `)
-	says(t, m.plan(), "+ apt:far install version known once repository:late can be read; what it depends on comes with it")
+	says(t, m.plan(), "+ apt:far install version known during the run, after repository:late; what it depends on comes with it")
 	m.apply()
 	says(t, m.installed("farther"), "install ok installed 1.0")
 	m.settled()

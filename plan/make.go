@@ -102,7 +102,7 @@ func Make(in Input) (*Plan, error) {
 	}
 	head.Data, head.Reboot = dataViews(in.Scroll), facts.WantsReboot(in.World.Host)
 	if in.Back != nil {
-		head.Back, in.World.TakenBack = in.Back.Revision, in.Back.Since
+		head.Back, in.World.RollsBack, in.World.TakenBack = in.Back.Revision, true, in.Back.Since
 	}
 	m := &maker{
 		Input: in, plan: &Plan{Head: head, secrets: secrets, policies: in.Scroll.Policies, wholes: map[string]bool{}},

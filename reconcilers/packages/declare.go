@@ -100,6 +100,9 @@ func (t *turn) chooseVersion(wish string) (string, error) {
 	if t.from != nil {
 		return t.sourceVersion()
 	}
+	if version, err := t.revisionVersion(wish); version != "" || err != nil {
+		return version, err
+	}
 	if wish == latest {
 		return t.newestVersion()
 	}
@@ -110,11 +113,8 @@ func (t *turn) chooseVersion(wish string) (string, error) {
 	} else if t.now.Installed() && versionFits(wish, t.now.Version) && t.providesNames() {
 		return t.now.Version, nil
 	}
-	if len(t.awaits) > 0 && !t.w.Applying {
+	if t.deferred != nil && !t.w.Applying {
 		return "", nil
-	}
-	if err := t.checkAwaited(); err != nil {
-		return "", err
 	}
 	o, err := t.offer(t.Resource)
 	if err != nil {
@@ -125,22 +125,18 @@ func (t *turn) chooseVersion(wish string) (string, error) {
 		version = newest(wish, maps.Keys(t.record.Debs))
 	}
 	if version == "" {
-		err := t.noVersion(wish, o)
-		if !t.w.Applying && !listsOf(t.w.Host).updated { // an apply updates them
-			err = unavailable(err, t.Set)
-		}
-		return "", err
+		return "", t.lack(t.noVersion(wish, o))
 	}
 	return version, t.checkChange(version)
 }
 
 // newestVersion chooses the version that apt would install, unless a newer one is there.
 func (t *turn) newestVersion() (string, error) {
-	if len(t.awaits) > 0 && (t.now.Installed() || !t.w.Applying) {
-		return t.now.Version, nil // what is there stays until a plan can read all archives
+	if t.deferred != nil && !t.w.Applying {
+		return "", nil
 	}
-	if err := t.checkAwaited(); err != nil {
-		return "", err
+	if t.deferred != nil && t.listsFailure() != nil {
+		return "", t.listsFailure()
 	}
 	o, err := t.offer(t.Resource)
 	if err != nil {
@@ -151,13 +147,28 @@ func (t *turn) newestVersion() (string, error) {
 	case t.now.Installed() && (version == "" || compareVersions(version, t.now.Version) <= 0):
 		return t.now.Version, nil
 	case version == "":
-		err := t.noVersion("", o)
-		if !t.w.Applying && !listsOf(t.w.Host).updated {
-			err = unavailable(err, t.Set)
+		return "", t.lack(t.noVersion("", o))
+	case t.now.Installed() && slices.Contains(o.phased, version):
+		if takes, err := t.upgradeTakes(t.Resource); err != nil || !takes {
+			return t.now.Version, err
 		}
-		return "", err
 	}
 	return version, t.checkChange(version)
+}
+
+// lack returns the error for a version that apt lacks. It returns nil and notes the error if the run may still bring one.
+func (t *turn) lack(err error) error {
+	if t.w.Applying {
+		return cmp.Or(t.listsFailure(), err)
+	}
+	if !listsOf(t.w.Host).updated { // an apply updates them
+		err = unavailable(err, t.Set)
+	}
+	if !t.mayLearn(t.Set[0]) {
+		return err
+	}
+	t.lacks = err
+	return nil
 }
 
 // providesNames says whether the version that is there provides the names by which the glyphs
@@ -182,8 +193,10 @@ func (t *turn) unpinned() bool {
 // noVersion says that no version fits, and which there are.
 func (t *turn) noVersion(wish string, o *offer) error {
 	switch {
-	case len(t.awaits) > 0 && (o == nil || len(o.versions) == 0):
+	case t.deferred != nil && (o == nil || len(o.versions) == 0):
 		return t.noPackage()
+	case (o == nil || o.virtual) && t.w.ResourceOf(t.key()) == "" && !t.now.Installed():
+		return &port.AttrError{Attr: "name", Summary: "Unknown package", Err: host.ErrText(strings.TrimSuffix(t.whyUnknown(t.Resource), "."))}
 	case o == nil || len(o.versions) == 0:
 		return &port.AttrError{Attr: "name", Summary: "Package cannot be had", Err: host.ErrText(fmt.Sprintf(
 			"no archive on this host has %s any more. If the lists are old, run apt-get update", t.Resource))}
@@ -217,7 +230,7 @@ func (t *turn) describe() {
 	switch {
 	case want.Version == "" && t.installs():
 		t.effect = map[bool]port.Effect{true: "upgrade", false: "install"}[now.Installed()]
-		what = append(what, "version known once "+port.AndList(t.awaits)+" can be read")
+		what = append(what, cmp.Or(t.deferred, &port.Deferral{Subject: "version"}).Text())
 	case !now.Installed():
 		t.effect = "install"
 		what = append(what, "version "+want.Version)
@@ -230,6 +243,9 @@ func (t *turn) describe() {
 	}
 	if t.from != nil && t.installs() {
 		what[0] += ", from " + t.from.shown
+	}
+	if t.deferred != nil && want.Version != "" && t.isOpen() {
+		what = append(what, t.deferred.Text())
 	}
 	if now.Installed() && now.Auto {
 		t.effect = cmp.Or(t.effect, "mark")

@@ -26,7 +26,7 @@ const KindName = "apt"
 
 // Kind is the kind apt.
 var Kind = port.Kind{
-	Sort: port.PackageSort, Serves: true, Traced: true,
+	Sort: port.PackageSort, Floats: true, Serves: true, Traced: true,
 	Kind: scrolls.Kind{
 		Name: KindName, Version: 1, LabelAttr: "name",
 		Doc: "A Debian package. An installed package stays as it is, and counts as manually installed while it is in the " +

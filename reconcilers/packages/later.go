@@ -1,19 +1,17 @@
 package packages
 
 import (
-	"maps"
-	"reflect"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/state"
+	"golem/scrolls/pattern"
 )
 
-// What reading an archive needs may come in the run that brings the archive: certificates, a proxy's settings, a mount. The
-// plan cannot read such an archive yet. So packages that are installed behind it get their version, and what comes with
-// them, when the run is there.
+// An earlier step may change apt's answers: a pin, a source, or an archive that the run makes readable. The plan then leaves a
+// package's version and dependencies to the run (port.World.Defer).
 
 // NoteUnread notes, for this plan, that the archive which a glyph declares cannot be read yet, and why.
 func NoteUnread(w *port.World, key scrolls.Key, why error) { cacheOf(w).unread[key] = why }
@@ -21,35 +19,88 @@ func NoteUnread(w *port.World, key scrolls.Key, why error) { cacheOf(w).unread[k
 // Unread returns why the archive that a glyph declares cannot be read yet; nil if it can.
 func Unread(w *port.World, key scrolls.Key) error { return cacheOf(w).unread[key] }
 
-// unreadBefore lists the glyphs before another one whose archives cannot be read yet.
-func (v view) unreadBefore(g *scrolls.Glyph) []string {
-	var all []string
-	for _, key := range slices.Sorted(maps.Keys(v.unread)) {
-		if v.w.Before(key, g.Key) {
-			all = append(all, string(key))
-		}
-	}
-	return all
+var (
+	sourcePath = pattern.Of(`^/etc/apt/sources\.list(\.d/.+)?$`)
+	pinPath    = pattern.Of(`^/etc/apt/preferences(\.d/.+)?$`)
+	// choiceSetting matches the settings of apt.conf(5) that change which packages apt chooses.
+	choiceSetting = pattern.Of(`(?i)Install-(Recommends|Suggests)|Default-Release|Architectures?\b|Phased-Updates|Solver`)
+)
+
+// configuresApt reports whether a glyph declares an archive, or a file of apt's configuration.
+func configuresApt(g *scrolls.Glyph) bool {
+	return g.Kind == "repository" || host.Beneath(port.Str(g.Attrs, "path"), aptConfig)
 }
 
-// awaited lists the archives that the turn's package may come from and that the plan cannot read yet. An apply has
-// them from the plan.
-func (t *turn) awaited() []string {
-	if t.Planned != nil {
-		if was, ok := t.Planned.Work.(*turn); ok {
-			return was.awaits
-		}
-	}
-	for _, g := range t.Set {
-		if all := t.unreadBefore(g); len(all) > 0 {
-			return all
-		}
-	}
-	return nil
+// touchesApt reports whether a turn changes a file of apt's configuration.
+func touchesApt(t *port.Turn) bool {
+	return slices.ContainsFunc(append(slices.Clip(t.Touches), t.Resource), func(p string) bool { return host.Beneath(p, aptConfig) })
 }
 
-// isOpen says that this is a plan, which cannot know yet what apt does to install the package.
-func (t *turn) isOpen() bool { return len(t.awaits) > 0 && !t.w.Applying && t.installs() }
+// mayLearn reports whether the run may teach apt a package or version that it lacks now. Prepare finds out for sure.
+func (v view) mayLearn(g *scrolls.Glyph) bool {
+	return !v.w.Applying && (listsOf(v.w.Host).failed != nil || slices.ContainsFunc(v.w.Above(g), func(above *scrolls.Glyph) bool {
+		path := port.Str(above.Attrs, "path")
+		return v.unread[above.Key] != nil || sourcePath().MatchString(path) || pinPath().MatchString(path) ||
+			above.Kind == KindName && hasSource(above)
+	}))
+}
+
+// changesChoice reports whether a turn changes which versions apt would choose, in a way that the plan has not seen.
+func changesChoice(t *port.Turn) bool {
+	switch {
+	case !touchesApt(t):
+		return false
+	case t.Sort != port.PathSort:
+		return t.Deferred != nil // the plan has read every other archive
+	case sourcePath().MatchString(t.Resource), pinPath().MatchString(t.Resource):
+		return true
+	}
+	r := t.Replacement
+	return strings.HasPrefix(t.Resource, aptConfig+"/apt.conf") && r != nil && (choiceSetting().Match(r.From.Data) || choiceSetting().Match(r.To.Data))
+}
+
+// installsFile reports whether a turn installs a package file. A vendor's may bring a source.
+func installsFile(t *port.Turn) bool {
+	own, ok := t.Work.(*turn)
+	return ok && own.from != nil && own.installs()
+}
+
+// leaveToRun defers a declared package if an earlier turn may change apt's answer. It fails if apt lacks an answer, and no
+// earlier turn brings one.
+func (t *turn) leaveToRun(out *port.Turn) error {
+	follows := slices.ContainsFunc(t.Set, isLatest) && !t.w.RollsBack && (!t.NoObserve || !t.unchanged())
+	if len(t.Set) == 0 || !t.installs() && !follows {
+		return nil
+	}
+	failed := listsOf(t.w.Host).failed
+	u := port.Unknown{Subject: "version", Err: t.lacks, Requires: true}
+	if t.from != nil {
+		u.Subject = "dependencies"
+	}
+	if failed != nil && (follows || t.lacks != nil) {
+		u.Err = unavailable(failed, t.Set)
+	}
+	u.From = func(earlier *port.Turn) bool {
+		return changesChoice(earlier) || u.Err != nil && failed != nil && touchesApt(earlier) || t.lacks != nil && installsFile(earlier)
+	}
+	if err := t.w.Defer(out, u); err != nil {
+		t.predict(t.Resource, t.want) // so that the glyphs below it cause no further errors
+		t.open[t.Resource] = true
+		return err
+	}
+	if out.Deferred != nil || !t.installs() {
+		return nil
+	}
+	// A deferred transaction may install this one's dependencies.
+	return t.w.Defer(out, port.Unknown{Subject: u.Subject, From: func(earlier *port.Turn) bool {
+		return earlier.Sort == port.PackageSort && earlier.Deferred != nil
+	}})
+}
+
+// isOpen reports whether this is a plan that cannot know yet what apt does to install the package.
+func (t *turn) isOpen() bool {
+	return (t.deferred != nil || t.lacks != nil) && !t.w.Applying && t.installs()
+}
 
 // leaveOpen makes a transaction that has only the packages of the turns.
 func (b *batch) leaveOpen() {
@@ -61,35 +112,32 @@ func (b *batch) leaveOpen() {
 	}
 }
 
-// foreseen returns the states in which the turns so far leave packages, as apt can be told of them: without the packages
-// of open transactions.
-func (c *cache) foreseen() map[string]State {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	all := maps.Clone(c.predicted)
-	maps.DeleteFunc(all, func(resource string, _ State) bool { return c.open[resource] })
-	return all
-}
-
-// checkAwaited refuses a package whose archive the run could not set up. Another archive may have the package, too, but
-// that is not the version that was asked for.
-func (t *turn) checkAwaited() error {
-	for _, key := range t.awaits {
-		wanted, there := t.w.InForce(scrolls.Key(key)), false
-		for _, record := range t.w.Records {
-			there = there || wanted != nil && slices.ContainsFunc(record.Layers, func(l state.Layer) bool {
-				return l.Key == wanted.Key && reflect.DeepEqual(l.Glyph.Attrs, wanted.Attrs)
-			})
-		}
-		if !there {
-			return host.ErrText(key + " is not set up, and the package " + t.Resource + " may come from it")
-		}
+// catchUp drops apt's answers from before the steps that a deferred turn has waited for. It updates the lists if those steps
+// may have brought or mended a source.
+func (v view) catchUp(d *port.Deferral) {
+	l, last := listsOf(v.w.Host), d.After[len(d.After)-1]
+	if l.caughtUp == last {
+		return
 	}
-	return nil
+	l.caughtUp = last
+	ForgetLists(v.w)
+	if d.Requires && (l.failed != nil || slices.ContainsFunc(d.After, func(t *port.Turn) bool { return sourcePath().MatchString(t.Resource) || installsFile(t) })) {
+		l.updated = false
+		l.failed = v.update() // it fails only the packages that need it
+	}
 }
 
-// noPackage says that a package is not even in the archives that the run brought.
+// listsFailure returns why this run could not update the lists; nil if it could, or did not try. The next attempt tries again.
+func (v view) listsFailure() error {
+	l := listsOf(v.w.Host)
+	if l.failed != nil {
+		l.caughtUp = nil
+	}
+	return l.failed
+}
+
+// noPackage says that a package is in no archive even after the steps that it has waited for.
 func (t *turn) noPackage() error {
 	return &port.AttrError{Attr: "name", Summary: "Package cannot be had", Err: host.ErrText(
-		"no archive has the package " + t.Resource + ", and " + port.AndList(t.awaits) + " does not bring it. See that it is spelled right")}
+		"no archive has the package " + t.Resource + ", and " + port.AndList(t.deferred.Keys()) + " does not bring it. See that it is spelled right")}
 }

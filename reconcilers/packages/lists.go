@@ -8,13 +8,17 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
 )
 
 // lists is what apt's package lists say of the names that golem asked about. It is kept with the
 // host, since only an update changes the lists.
 type lists struct {
 	mu        sync.Mutex
-	updated   bool // this run has updated them
+	updated   bool       // this run has updated them
+	failed    error      // why it could not, if the run may mend that
+	caughtUp  *port.Turn // the last step whose changes the answers include; nil for none
 	offers    map[string]*offer
 	providers map[string][]Relation
 	stanzas   map[string]string // by "name=version"
@@ -40,7 +44,8 @@ func (l *lists) forget() {
 type offer struct {
 	candidate string // the version that apt would install; "" if it would install none
 	versions  []string
-	virtual   bool // no package has the name, but others provide it
+	phased    []string // versions that only some hosts get for now
+	virtual   bool     // no package has the name, but others provide it
 }
 
 // offers asks apt about names, in one call. A name that apt does not know has no offer: nil.
@@ -104,6 +109,9 @@ func readPolicy(text string) map[string]*offer {
 		case strings.HasPrefix(line, " *** "), strings.HasPrefix(line, "     ") && line[5] != ' ':
 			version, _, _ = strings.Cut(strings.TrimPrefix(trimmed, "*** "), " ")
 			at.virtual = false
+			if strings.Contains(line, "(phased ") {
+				at.phased = append(at.phased, version)
+			}
 		case strings.HasPrefix(line, "      "):
 			// This line is a source of the version: a priority, and where it is. dpkg's own
 			// status is no source that the version could be installed from.
@@ -200,6 +208,24 @@ func (v view) askToShow(pinned ...string) (string, error) {
 	return string(out.Stdout), host.Wrap(err, "ask apt about", strings.Join(pinned, ", "))
 }
 
+// hasLists reports whether apt has any package list, or that cannot be told.
+func (v view) hasLists() bool {
+	names, err := v.w.Host.ReadDir(ListsDir)
+	return err != nil || slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, "Packages") })
+}
+
+// upgradeTakes reports whether an upgrade of the whole host would include a package. apt keeps phased updates back there, but
+// installs one that is named.
+func (v view) upgradeTakes(resource string) (bool, error) {
+	out, err := v.query(aptGet("-s", "dist-upgrade")...)
+	if err != nil {
+		return false, host.Wrap(aptSaid(out, err), "ask apt about the phased update of", resource)
+	}
+	return strings.Contains("\n"+string(out.Stdout), "\nInst "+resource+" "), nil
+}
+
+var releaseChange = pattern.Of(`(?m)^E: Repository .* changed its '\w+' value`)
+
 // update has apt update its lists, once a run.
 func (v view) update() error {
 	l := listsOf(v.w.Host)
@@ -207,7 +233,12 @@ func (v view) update() error {
 		return nil
 	}
 	if out, err := v.change("apt-get", "-q", "-o", "APT::Update::Error-Mode=any", "update"); err != nil {
-		return fmt.Errorf("refresh apt's lists: %w", v.whyFailed(out, err))
+		err = fmt.Errorf("refresh apt's lists: %w", v.whyFailed(out, err))
+		ForgetLists(v.w) // apt has updated the other sources
+		if releaseChange().Match(out.Stderr) {
+			err = fmt.Errorf("%w. If the archive's owner has announced that, accept it: apt-get update --allow-releaseinfo-change", err)
+		}
+		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

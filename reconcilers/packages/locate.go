@@ -136,18 +136,12 @@ func (l *locator) resolve(g *scrolls.Glyph, o *offer) error {
 			return nil
 		}
 	}
-	if o == nil && len(l.unreadBefore(g)) > 0 {
-		l.spots[g] = port.Spot{Resource: own}
-		return nil
-	}
-	if o == nil {
-		l.mistake(g, "name", "Unknown package", l.whyUnknown(own))
-		l.mistakes[len(l.mistakes)-1].ForNow = !listsOf(l.w.Host).updated // an apply updates them
-		return nil
-	}
-	could, err := l.candidates(own)
-	if err != nil {
-		return err
+	var could []string
+	if o != nil {
+		var err error
+		if could, err = l.candidates(own); err != nil {
+			return err
+		}
 	}
 	last := l.w.ResourceOf(g.Key)
 	switch {
@@ -155,8 +149,15 @@ func (l *locator) resolve(g *scrolls.Glyph, o *offer) error {
 		l.takeProvider(g, last)
 	case len(could) == 1:
 		l.takeProvider(g, could[0])
+	case len(could) == 0 && l.mayLearn(g):
+		l.spots[g] = port.Spot{Resource: own}
 	case len(could) == 0:
-		l.mistake(g, "name", "Unknown package", fmt.Sprintf("%s is only a name that other packages mention; nothing that can be installed is called so or provides it.", own))
+		why := l.whyUnknown(own)
+		if o != nil && l.hasLists() {
+			why = fmt.Sprintf("%s is only a name that other packages mention; nothing that can be installed is called so or provides it.", own)
+		}
+		l.mistake(g, "name", "Unknown package", why)
+		l.mistakes[len(l.mistakes)-1].ForNow = !listsOf(l.w.Host).updated // an apply updates them
 	default:
 		l.mistake(g, "name", "Several packages provide this", fmt.Sprintf("No package is called %s; these provide it: %s. Name the one that is meant.", own, strings.Join(could, ", ")))
 	}
@@ -198,9 +199,9 @@ func (l *locator) candidates(name string) ([]string, error) {
 }
 
 // whyUnknown says why a name may not be known, and what to do.
-func (l *locator) whyUnknown(own string) string {
+func (v view) whyUnknown(own string) string {
 	why := fmt.Sprintf("Neither dpkg nor apt's package lists know %s.", own)
-	if names, err := l.w.Host.ReadDir("/var/lib/apt/lists"); err == nil && !slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, "Packages") }) {
+	if !v.hasLists() {
 		return why + " There are no lists on this host: run apt-get update first."
 	}
 	return why + " See that it is spelled right; if it is new in the archive, run apt-get update first."

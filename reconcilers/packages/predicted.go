@@ -217,3 +217,13 @@ func (c *cache) until(n int) *cache {
 	}
 	return early
 }
+
+// foreseen returns the states in which the turns so far leave packages, as apt can be told of them: without the packages
+// of open transactions.
+func (c *cache) foreseen() map[string]State {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := maps.Clone(c.predicted)
+	maps.DeleteFunc(all, func(resource string, _ State) bool { return c.open[resource] })
+	return all
+}

@@ -139,3 +139,16 @@ func ForgetLists(w *port.World) {
 	defer l.mu.Unlock()
 	l.forget()
 }
+
+// NeededLists has apt read all of the host's sources. It returns the names of their lists, without a suffix for compression.
+func NeededLists(ctx context.Context, w *port.World) ([]string, error) {
+	out, err := w.Host.Run(ctx, dpkgTimeout, "apt-get", "indextargets", "--no-release-info", "--format", "$(FILENAME)")
+	if err != nil {
+		return nil, aptSaid(out, err)
+	}
+	var names []string
+	for file := range strings.FieldsSeq(string(out.Stdout)) {
+		names = append(names, filepath.Base(file))
+	}
+	return names, nil
+}

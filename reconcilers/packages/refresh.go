@@ -27,45 +27,92 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, applied 
 		return err
 	}
 	v.once.Do(func() { v.db = db }) // the plan uses the same answer
-	var names []string
-	var lacking []*scrolls.Glyph
-	wishes := map[string]string{}
-	for _, g := range packages {
-		resource, wish := db.named(g), port.Str(g.Attrs, "version")
-		if hasSource(g) {
-			continue
-		}
-		if is := db.state(resource); is.Installed() && versionFits(wish, is.Version) {
-			continue
-		}
-		if wish == "" && slices.ContainsFunc(db.installed(), func(other string) bool { return db.provides(other, g) }) {
-			continue
-		}
-		names, wishes[resource], lacking = append(names, resource), wish, append(lacking, g)
-	}
-	isLatest := func(g *scrolls.Glyph) bool { return port.Str(g.Attrs, "version") == latest }
-	if slices.ContainsFunc(packages, isLatest) {
-		if err := v.update(); err != nil && ctx.Err() == nil {
-			return unavailable(err, slices.DeleteFunc(packages, func(g *scrolls.Glyph) bool { return !isLatest(g) }))
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	offers, err := v.offers(names...)
-	if err != nil {
+	stale, err := v.staleFor(packages)
+	if err != nil || len(stale) == 0 {
 		return err
 	}
-	for _, name := range names {
-		if o := offers[name]; o == nil || !o.virtual && o.pick(wishes[name]) == "" {
-			err := v.update()
-			if err == nil || ctx.Err() != nil {
-				return err
+	l := listsOf(w.Host)
+	l.failed = nil
+	if err = v.update(); err == nil || ctx.Err() != nil {
+		return err
+	}
+	stale = slices.DeleteFunc(stale, hasSource) // the run may bring a file's dependencies
+	if len(stale) > 0 && !slices.ContainsFunc(slices.Concat(declared, applied), configuresApt) {
+		return unavailable(err, stale)
+	}
+	l.failed = err // the run may mend the source, or bring the packages from another
+	return nil
+}
+
+func isLatest(g *scrolls.Glyph) bool { return port.Str(g.Attrs, "version") == latest }
+
+// staleFor lists the glyphs that need newer lists: those that follow the newest version, and those whose package, version or
+// dependencies the lists lack.
+func (v view) staleFor(packages []*scrolls.Glyph) ([]*scrolls.Glyph, error) {
+	var stale []*scrolls.Glyph
+	var names []string
+	missing := slices.DeleteFunc(slices.Clone(packages), func(g *scrolls.Glyph) bool {
+		is, wish := v.db.state(v.db.named(g)), port.Str(g.Attrs, "version")
+		switch {
+		case isLatest(g):
+			if !v.w.RollsBack || !is.Installed() {
+				stale = append(stale, g)
 			}
-			return unavailable(err, lacking)
+			return true
+		case is.Installed() && versionFits(wish, is.Version):
+			return true
+		}
+		return wish == "" && !hasSource(g) && slices.ContainsFunc(v.db.installed(), func(other string) bool { return v.db.provides(other, g) })
+	})
+	for _, g := range missing {
+		if !hasSource(g) {
+			names = append(names, v.db.named(g))
 		}
 	}
-	return nil
+	if _, err := v.offers(names...); err != nil { // one call for all
+		return nil, err
+	}
+	for _, g := range missing {
+		listed, err := v.isListed(g)
+		if err != nil {
+			return nil, err
+		}
+		if !listed {
+			stale = append(stale, g)
+		}
+	}
+	return stale, nil
+}
+
+// isListed reports whether the lists have a glyph's package, or the dependencies of its package file.
+func (v view) isListed(g *scrolls.Glyph) (bool, error) {
+	if !hasSource(g) {
+		return v.listed(v.db.named(g), port.Str(g.Attrs, "version"))
+	}
+	s, err := v.source(g)
+	if err != nil {
+		return true, nil //nolint:nilerr // Locate reports it at the glyph
+	}
+	for _, choices := range s.depends {
+		met := slices.ContainsFunc(v.db.installed(), func(other string) bool { return slices.ContainsFunc(choices, v.db.Packages[other].satisfies) })
+		for i := 0; i < len(choices) && !met && err == nil; i++ {
+			met, err = v.listed(choices[i].Name, "")
+		}
+		if !met {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// listed reports whether the lists have a version of a package, or a package that provides its name.
+func (v view) listed(name, wish string) (bool, error) {
+	o, err := v.offer(name)
+	if err != nil || o == nil || !o.virtual {
+		return o.pick(wish) != "", err
+	}
+	providers, err := v.providers(name)
+	return len(providers) > 0, err
 }
 
 // unavailable says which glyphs cannot have their packages now.

@@ -212,6 +212,9 @@ func (b *batch) blame(err error) error {
 	if held := b.heldAmong(said.Said); held != "" {
 		said.Said += "; " + held
 	}
+	if !b.w.Applying && !b.hasLists() && b.preview() == "" {
+		said.Said += ". There are no package lists on this host: golem apply updates them, and so does apt-get update"
+	}
 	if b.recovering {
 		return fmt.Errorf("%w; undo the interrupted run first: golem recover", err)
 	}

@@ -22,6 +22,7 @@ type source struct {
 	name    string // the package, as golem names it
 	version string
 	shown   string // where it comes from
+	depends [][]Relation
 }
 
 // sources has the package files of a run, by checksum.
@@ -53,7 +54,7 @@ func (v view) source(g *scrolls.Glyph) (*source, error) {
 		return nil, &port.AttrError{Attr: "source", Summary: "Not a package file", Err: errors.Join(
 			fmt.Errorf("%s is no Debian package", fetch.Shown(g.Attrs)), err)}
 	}
-	s := &source{deb{Blob: sum, Arch: c.arch}, file, v.db.Resource(c.Name, c.arch), c.Version, fetch.Shown(g.Attrs)}
+	s := &source{deb{Blob: sum, Arch: c.arch}, file, v.db.Resource(c.Name, c.arch), c.Version, fetch.Shown(g.Attrs), c.Depends}
 	known.all[sum] = s
 	return s, nil
 }

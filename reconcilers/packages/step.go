@@ -149,7 +149,11 @@ func (t *turn) drift() string {
 		return "installed by hand"
 	case !t.now.Installed():
 		return "removed by hand"
-	case t.now.Version != t.want.Version && slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return port.Str(g.Attrs, "version") == latest }):
+	case t.now.Version != t.want.Version && t.w.RollsBack:
+		return "the revision had another version"
+	case t.want.Version == "" && slices.ContainsFunc(t.Set, isLatest):
+		return "there may be a newer version"
+	case t.now.Version != t.want.Version && slices.ContainsFunc(t.Set, isLatest):
 		return "there is a newer version"
 	case t.now.Version != t.want.Version:
 		return "another version is installed"

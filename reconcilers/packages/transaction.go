@@ -61,7 +61,7 @@ func (e effect) same(o effect) bool {
 // Same implements port.Sight.
 func (tx *transaction) Same(other any) bool {
 	was, ok := other.(*transaction)
-	return !ok || was.open || slices.EqualFunc(tx.effects, was.effects, effect.same)
+	return !ok || slices.EqualFunc(tx.effects, was.effects, effect.same)
 }
 
 // Print returns what a saved plan keeps of the transaction.

@@ -30,8 +30,9 @@ type turn struct {
 
 	now, want State
 	from      *source // the package file that a glyph names; nil for none
-	// awaits are the archives that the package may come from and that the plan cannot read yet.
-	awaits []string
+	// deferred says that the plan leaves the version to the run. lacks says why the plan finds none now.
+	deferred *port.Deferral
+	lacks    error
 	// These are what the glyphs allow: that others are removed, that the version gets older, and
 	// that a package on hold changes.
 	allowRemoval, allowDowngrade, liftHold bool
@@ -72,16 +73,18 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 	if !ok {
 		now = v.state(r.Resource)
 	}
-	return v.turn(r, now)
+	if d := r.PlannedDeferral(); d != nil {
+		v.catchUp(d)
+	}
+	return v.turn(r, now, r.PlannedDeferral())
 }
 
-func (v view) turn(r port.Request, now State) (*port.Turn, error) {
+func (v view) turn(r port.Request, now State, deferred *port.Deferral) (*port.Turn, error) {
 	rec, err := readRecord(v.w, r, now)
 	if err != nil {
 		return nil, err
 	}
-	t := &turn{view: v, Request: r, record: rec, now: now, want: now}
-	t.awaits = t.awaited()
+	t := &turn{view: v, Request: r, record: rec, now: now, want: now, deferred: deferred}
 	if len(r.Set) > 0 {
 		err = t.declare()
 	} else {
@@ -93,21 +96,31 @@ func (v view) turn(r port.Request, now State) (*port.Turn, error) {
 	return t.out(), nil
 }
 
-// Prepare implements port.Reconciler. It works a turn out again if an earlier one changes its package.
+// Prepare implements port.Reconciler. In a plan, it works a turn out again if an earlier one changes its package, or apt's
+// answers.
 func (Reconciler) Prepare(w *port.World, out *port.Turn) error {
-	if out.ByProduct() {
+	if out.ByProduct() || w.Applying {
 		return nil
 	}
 	t := out.Work.(*turn)
 	now := t.state(t.Resource)
-	if w.Applying || now.same(t.now) {
-		return nil
+	redo := func() error {
+		again, err := t.view.turn(t.Request, now, out.Deferred)
+		if err == nil {
+			again.Deferred = out.Deferred
+			*out = *again
+		}
+		return err
 	}
-	again, err := t.view.turn(t.Request, now)
-	if err == nil {
-		*out = *again
+	if !now.same(t.now) {
+		if err := redo(); err != nil {
+			return err
+		}
 	}
-	return err
+	if err := out.Work.(*turn).leaveToRun(out); err != nil || out.Deferred == nil {
+		return err
+	}
+	return redo()
 }
 
 // acts says whether the turn changes the host.

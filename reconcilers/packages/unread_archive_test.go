@@ -91,7 +91,7 @@ func TestAnArchiveThatTheRunMakesReadableIsPlannedWithItsPackages(t *testing.T) 
 		}
 	}
 	report := h.MustApply(t, scroll)
-	for _, says := range []string{"repository:late: file:/srv/apt ./; apt cannot read it before the run", "apt:tool: version known once repository:late can be read", "apt:far: version known once repository:late can be read"} {
+	for _, says := range []string{"repository:late: file:/srv/apt ./; apt cannot read it before the run", "apt:tool: version known during the run, after repository:late", "apt:far: version known during the run, after repository:late"} {
 		if !strings.Contains(Changes(report), says) {
 			t.Errorf("the plan does not say %q:%s", says, Changes(report))
 		}

@@ -44,6 +44,9 @@ type Kind struct {
 	// Shields, where set, reports whether a glyph keeps the sensitive part of an attribute out of the place that
 	// scrolls.Attr.Exposed names.
 	Shields func(g *scrolls.Glyph, attr string) bool
+	// Floats says that a glyph may mean something else in each run, like a branch. A rollback then reads from World.StepsSince
+	// what it meant in the revision.
+	Floats bool
 	// Traced says that all a plan reads for a glyph is read by the Host, whose Trace has it then. So a later run can tell that
 	// nothing has changed. What is not said to be traced is looked at by every run.
 	Traced bool

@@ -45,3 +45,14 @@ func (w *World) SetRecord(s *state.Step, r *state.Record) {
 		w.Records[name] = r
 	}
 }
+
+// StepsSince lists the steps of TakenBack on one resource, oldest first.
+func (w *World) StepsSince(sort, resource string) []*state.Step {
+	var steps []*state.Step
+	for _, s := range w.TakenBack {
+		if s.Sort == sort && s.Resource == resource {
+			steps = append(steps, s)
+		}
+	}
+	return steps
+}

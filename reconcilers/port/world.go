@@ -55,8 +55,9 @@ type World struct {
 	// Located says that all glyphs have their places, so that the functions above can answer.
 	Located bool
 
-	// TakenBack has the steps on units that a rollback undoes, oldest first. What ran before them, and
-	// was stopped by them, is started again.
+	// RollsBack says that the run is a rollback. TakenBack has the steps that it undoes, oldest first, if they tell more than
+	// the revision: that a unit ran, or which commit a branch named.
+	RollsBack bool
 	TakenBack []*state.Step
 	// Applying says that each turn is enacted as soon as it is worked out: every look is at the
 	// host itself, and nothing is taken for done.

@@ -117,12 +117,20 @@ func TestAKeyIsKnownByItsFingerprint(t *testing.T) {
 }
 
 func TestListsAreNamedAsAptNamesThem(t *testing.T) {
-	for prefix, a := range map[string]scrolls.Attrs{
-		"download.docker.com_linux_debian_dists_bookworm_": {"url": "https://download.docker.com/linux/debian/", "suites": []any{"bookworm"}},
-		"_srv_my%5frepo_._": {"url": "file:/srv/my_repo", "suites": []any{"./"}},
+	for _, c := range []struct {
+		url, suite, name string
+		own              bool
+	}{
+		{"https://download.docker.com/linux/debian/", "bookworm", "download.docker.com_linux_debian_dists_bookworm_InRelease", true},
+		{"https://download.docker.com/linux/debian/", "bookworm", "download.docker.com_linux_debian_dists_bookworm-test_InRelease", false},
+		{"file:/srv/my_repo", "./", "_srv_my%5frepo_._Packages", true},
+		{"https://pkgs.k8s.io/core:/stable:/v1.30/deb/", "/", "pkgs.k8s.io_core:_stable:_v1.30_deb_Packages.lz4", true},
+		{"https://example.org/deb/", "/", "example.org_deb_other_Packages", false},
+		{"http://bob:pw@example.org:8080/~a=b", "c++/", "example.org:8080_%7ea%3db_c%252b%252b_InRelease", true},
+		{"http://[::1]/deb", "$(ARCH)/", "::1_deb_amd64_Packages", true},
 	} {
-		if got := listPrefixes(a); !slices.Equal(got, []string{prefix}) {
-			t.Errorf("%v: %q", a, got)
+		if own := listNames(scrolls.Attrs{"url": c.url, "suites": []any{c.suite}}).MatchString(location(c.name)); own != c.own {
+			t.Errorf("%s %s has %s: %v, want %v", c.url, c.suite, c.name, own, c.own)
 		}
 	}
 }

@@ -19,7 +19,6 @@ func checkKey(a scrolls.Attrs) []scrolls.Problem {
 		return []scrolls.Problem{{Attr: attr, Summary: summary, Detail: fmt.Sprintf(format, args...)}}
 	}
 	want, asked := a["fingerprint"].(string)
-	want = strings.ToUpper(strings.Join(strings.Fields(want), ""))
 	key := port.Str(a, "key")
 	if key == "" {
 		if asked {
@@ -31,11 +30,27 @@ func checkKey(a scrolls.Attrs) []scrolls.Problem {
 	switch {
 	case err != nil:
 		return wrong("key", "Not a public key", "%s Write its text, which begins with \"-----BEGIN PGP PUBLIC KEY BLOCK-----\".", port.Sentence(err))
-	case asked && !slices.Equal(prints, []string{want}):
-		return wrong("fingerprint", "Key has another fingerprint", "The key has %s, not %s. Either it is not the archive's, or the archive has a new one: look at what its owner publishes.", strings.Join(prints, " and "), want)
+	case asked && !slices.Equal(sortedSet(prints), sortedSet(splitPrints(want))):
+		return wrong("fingerprint", "Key has another fingerprint", "The key has %s, not %s. Either it is not the archive's, or the archive has a new one: look at what its owner publishes.", strings.Join(prints, " and "), strings.Join(splitPrints(want), " and "))
 	}
 	return nil
 }
+
+// splitPrints returns the fingerprints in a text. Blanks and commas may stand anywhere.
+func splitPrints(text string) []string {
+	var all []string
+	for one := range slices.Chunk([]rune(strings.ToUpper(strings.Join(strings.Fields(strings.ReplaceAll(text, ",", " ")), ""))), 2*sha1.Size) {
+		all = append(all, string(one))
+	}
+	return all
+}
+
+func sortedSet(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }
+
+// keyText returns a glyph's key as apt can read it.
+func keyText(a scrolls.Attrs) string { return withLF(port.Str(a, "key")) }
+
+func withLF(text string) string { return strings.ReplaceAll(text, "\r\n", "\n") }
 
 const blockBegins, blockEnds = "-----BEGIN PGP PUBLIC KEY BLOCK-----\n", "\n-----END PGP PUBLIC KEY BLOCK-----"
 

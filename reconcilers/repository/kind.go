@@ -1,11 +1,12 @@
 // Package repository keeps archives that apt installs packages from: a source, its key, and apt's lists of it.
 //
 // kind.go declares what a scroll can say, key.go reads the key, and login.go keeps a login out of the source.
-// repository.go has the source written and apt's lists
-// updated. A plan already has to know the archive's packages: packages.Preview sees to that.
+// repository.go writes the files, lists.go keeps apt's lists, and errors.go explains apt's refusals.
+// A plan already has to know the archive's packages: packages.Preview sees to that.
 package repository
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,8 +35,8 @@ var Kind = port.Kind{
 			{Name: "suites", Type: cty.List(cty.String), Exposed: packages.SourcesDir, Required: true, Doc: "The suites, like `[host.os.codename]`. Of an archive without suites, a directory with a slash at its end, like `[\"./\"]`."},
 			{Name: "components", Type: cty.List(cty.String), Exposed: packages.SourcesDir, Default: "none", Doc: "The components, like `[\"main\"]`."},
 			{Name: "key", Type: cty.String, Exposed: keysDir, Default: "the keys that apt trusts", Doc: "The archive's public key, as text: `file(\"docker.asc\")`."},
-			{Name: "fingerprint", Type: cty.String, Default: "not checked", Doc: "The key's fingerprint, as its owner publishes it. Another key is refused when the scroll is read."},
-			{Name: "options", Type: cty.Map(cty.String), Exposed: packages.SourcesDir, Default: "none", Doc: "More fields of the source, like `{ Architectures = \"amd64\" }`; see sources.list(5)."},
+			{Name: "fingerprint", Type: cty.String, Default: "not checked", Doc: "The key's fingerprint, as its owner publishes it; for a text with several keys, all of them with commas between. Another key is refused when the scroll is read."},
+			{Name: "options", Type: cty.Map(cty.String), Exposed: packages.SourcesDir, Default: "none", Doc: "More fields of the source, like `{ Architectures = \"amd64\" }` or `{ Types = \"deb deb-src\" }`; see sources.list(5)."},
 		},
 		Identity:  func(a scrolls.Attrs) []string { return []string{port.Str(a, "name")} },
 		Check:     check,
@@ -68,7 +69,7 @@ var (
 )
 
 // own are the fields that arguments of their own set.
-var own = []string{"Types", "URIs", "Suites", "Components", "Signed-By"}
+var own = []string{"URIs", "Suites", "Components", "Signed-By"}
 
 func check(a scrolls.Attrs) []scrolls.Problem {
 	var problems []scrolls.Problem
@@ -96,36 +97,30 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 			wrong("options", "Not a field of a source", "%q = %q is none that can be set here.", name, value)
 		}
 	}
+	if types := typesOf(a); !slices.Contains([]string{"deb", "deb-src", "deb deb-src", "deb-src deb"}, types) {
+		wrong("options", "Not a field of a source", "Types = %q must be \"deb\", \"deb-src\" or \"deb deb-src\".", types)
+	}
 	return append(problems, checkKey(a)...)
+}
+
+// typesOf returns the kinds of package that apt takes from the archive.
+func typesOf(a scrolls.Attrs) string {
+	return cmp.Or(port.Str(port.Object(a, "options"), "Types"), "deb")
 }
 
 // sourceText returns the source as apt reads it (sources.list(5)).
 func sourceText(a scrolls.Attrs) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Made by golem: change the scroll, not this file.\nTypes: deb\nURIs: %s\nSuites: %s\n", port.Str(a, "url"), strings.Join(port.Strings(a, "suites"), " "))
+	fmt.Fprintf(&b, "# Made by golem: change the scroll, not this file.\nTypes: %s\nURIs: %s\nSuites: %s\n", typesOf(a), port.Str(a, "url"), strings.Join(port.Strings(a, "suites"), " "))
 	if components := port.Strings(a, "components"); len(components) > 0 {
 		fmt.Fprintf(&b, "Components: %s\n", strings.Join(components, " "))
 	}
 	if port.Str(a, "key") != "" {
 		fmt.Fprintf(&b, "Signed-By: %s\n", keyFile(port.Str(a, "name")))
 	}
-	options := port.Object(a, "options")
+	options := port.Without(port.Object(a, "options"), "Types")
 	for _, name := range slices.Sorted(maps.Keys(options)) {
 		fmt.Fprintf(&b, "%s: %s\n", name, port.Str(options, name))
 	}
 	return b.String()
-}
-
-// listPrefixes returns how the names of apt's lists of an archive begin.
-func listPrefixes(a scrolls.Attrs) []string {
-	_, rest, _ := strings.Cut(publicURL(a), ":")
-	rest = strings.TrimSuffix(strings.TrimPrefix(rest, "//"), "/") + "/"
-	var all []string
-	for _, suite := range port.Strings(a, "suites") {
-		if !strings.HasSuffix(suite, "/") {
-			suite = "dists/" + suite + "/"
-		}
-		all = append(all, strings.NewReplacer("_", "%5f", "~", "%7e", "/", "_").Replace(rest+suite))
-	}
-	return all
 }

@@ -61,11 +61,31 @@ func read(ctx context.Context, w *port.World, fresh []newArchive) (why *packages
 }
 
 // judge says whether an archive that cannot be read is a mistake. What reading it needs may come earlier in the run:
-// the archive's turn finds out whether anything does. Another key than the archive's stays wrong.
+// the archive's turn finds out whether anything does. A wrong or expired key stays wrong.
 func judge(w *port.World, a newArchive, why *packages.AptError) []port.Mistake {
-	if a.there || a.source.Key != "" && strings.Contains(why.Said, "is not signed") {
-		return []port.Mistake{{Glyph: a.glyph, ForNow: true, Problem: scrolls.Problem{Attr: "url", Summary: unreadable, Detail: port.Sentence(why)}}}
+	mistake := func(attr, summary, detail string) []port.Mistake {
+		return []port.Mistake{{Glyph: a.glyph, ForNow: true, Problem: scrolls.Problem{Attr: attr, Summary: summary, Detail: detail}}}
 	}
-	packages.NoteUnread(w, a.glyph.Key, why)
+	cause := explain(w, a.glyph, why)
+	// apt also says "is not signed" if it could not fetch the signature, as after a 401.
+	wrongKey := a.source.Key != "" && strings.Contains(why.Said, "is not signed") && !strings.Contains(why.Said, "Failed to fetch")
+	switch expired, ok := errors.AsType[*keyError](cause); {
+	case ok:
+		return mistake("key", unreadable, port.Sentence(expired)+" "+port.Sentence(errors.New(expired.hint)))
+	case wrongKey:
+		return mistake("key", unreadable, port.Sentence(why)+" This key does not sign it. Get the current one from the archive's owner.")
+	case a.there:
+		return mistake("url", unreadable, port.Sentence(cause))
+	}
+	packages.NoteUnread(w, a.glyph.Key, cause)
 	return nil
+}
+
+// unknownLists returns the Unknown of an archive that apt cannot read yet.
+func unknownLists(why error) *port.Unknown {
+	u := &port.Unknown{Subject: "packages", Err: &port.UnavailableError{Err: &port.AttrError{Attr: "url", Summary: unreadable, Err: why}}}
+	if twice, ok := errors.AsType[*conflictError](why); ok {
+		u.From = twice.mendedBy
+	}
+	return u
 }

@@ -3,9 +3,6 @@ package repository
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -49,7 +46,7 @@ func (a archives) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.
 		there := now.holds(g) || now.holdsOpenly(g)
 		if name := port.Str(g.Attrs, "name"); !there || len(now.Lists) == 0 {
 			// The plan's own copy of the source is closed, so it can have the login.
-			source := packages.NewSource{Name: name + ".sources", Text: sourceText(g.Attrs), KeyFile: keyFile(name), Key: port.Str(g.Attrs, "key")}
+			source := packages.NewSource{Name: name + ".sources", Text: sourceText(g.Attrs), KeyFile: keyFile(name), Key: keyText(g.Attrs)}
 			fresh = append(fresh, newArchive{g, source, there})
 		}
 	}
@@ -75,25 +72,6 @@ func (a archives) LookFor(ctx context.Context, w *port.World, v single.View[Arch
 	return now, err
 }
 
-// listsOf names apt's lists of the archives of some glyphs.
-func listsOf(w *port.World, glyphs ...*scrolls.Glyph) []string {
-	names, err := w.Host.ReadDir(packages.ListsDir)
-	if err != nil {
-		return nil
-	}
-	var prefixes []string
-	for _, g := range glyphs {
-		if g != nil {
-			prefixes = append(prefixes, listPrefixes(g.Attrs)...)
-		}
-	}
-	names = slices.DeleteFunc(names, func(name string) bool {
-		return !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-	})
-	slices.Sort(names)
-	return names
-}
-
 // holds says whether the host has the files that a glyph declares.
 func (a Archive) holds(g *scrolls.Glyph) bool {
 	auth := authText(g.Attrs)
@@ -106,7 +84,7 @@ func (a Archive) holdsOpenly(g *scrolls.Glyph) bool {
 }
 
 func (a Archive) has(source, key string) bool {
-	return fields(string(a.Source.Text)) == fields(source) && (key == "" || string(a.Key.Text) == key)
+	return fields(string(a.Source.Text)) == fields(source) && (key == "" || withLF(string(a.Key.Text)) == withLF(key))
 }
 
 // fields returns a source without its comments, and with its fields in order.
@@ -138,7 +116,7 @@ func (archives) Show(a Archive) map[string]any {
 }
 
 func (archives) Want(_ context.Context, w *port.World, v single.View[Archive]) (single.Target[Archive], error) {
-	name, key, to := v.Resource, port.Str(v.Glyph.Attrs, "key"), v.Now
+	name, key, to := v.Resource, keyText(v.Glyph.Attrs), v.Now
 	err := v.Now.Source.Refuse(w, sourceFile(name), v.Glyph.Key)
 	if key != "" {
 		err = errors.Join(err, v.Now.Key.Refuse(w, keyFile(name), v.Glyph.Key))
@@ -179,7 +157,7 @@ func (archives) Want(_ context.Context, w *port.World, v single.View[Archive]) (
 	}
 	if why := packages.Unread(w, v.Glyph.Key); why != nil {
 		t.AddNote("apt cannot read it before the run")
-		t.Missing = &port.UnavailableError{Err: &port.AttrError{Attr: "url", Summary: unreadable, Err: why}}
+		t.Unknown = unknownLists(why)
 	}
 	return t, nil
 }
@@ -219,8 +197,7 @@ func fileChanges(c single.Change[Archive]) []ownfile.Change {
 	}
 }
 
-// Enact writes the login and the key before the source, and has apt read the archive's lists. Lists that the archive no
-// longer has go.
+// Enact writes the login and the key before the source, and has apt read the archive's lists.
 func (archives) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Archive]) error {
 	w.Forget()
 	files := fileChanges(c)
@@ -235,32 +212,7 @@ func (archives) Enact(ctx context.Context, w *port.World, store port.Store, c si
 	if !w.Host.Booted {
 		return nil
 	}
-	old, next := c.Parts()
-	if c.Undo {
-		old, next = next, old
-	}
-	keep := c.To.Lists
-	if c.To.Source.There() && next != nil {
-		if missing := len(listsOf(w, next)) == 0; !c.Undo || missing {
-			if err := packages.UpdateSource(ctx, w, c.Resource+".sources"); err != nil {
-				return fmt.Errorf("read the archive's lists: %w", err)
-			}
-		}
-		keep = append(listsOf(w, next), keep...)
-	}
-	defer packages.ForgetLists(w)
-	for _, name := range listsOf(w, old, next, c.Glyph) {
-		if slices.Contains(keep, name) {
-			continue
-		}
-		if err := w.Host.MayChange("unlink", packages.ListsDir+"/"+name); err != nil {
-			return err
-		}
-		if err := os.Remove(filepath.Join(w.Host.Root, packages.ListsDir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("remove apt's lists of the archive: %w", err)
-		}
-	}
-	return nil
+	return updateLists(ctx, w, c)
 }
 
 // Adopt returns the attributes that declare an archive as it is.

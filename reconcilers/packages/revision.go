@@ -1,0 +1,56 @@
+package packages
+
+import (
+	"fmt"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// revisionVersion returns the version that a rollback gives a package (ADR 0059); "" if the glyph decides as in any run. A
+// rollback undoes golem's own changes of version, and leaves those of others.
+func (t *turn) revisionVersion(wish string) (string, error) {
+	if !t.w.RollsBack {
+		return "", nil
+	}
+	had, err := t.replacedSince()
+	switch {
+	case err != nil:
+		return "", err
+	case had == "" && wish == latest && t.now.Installed():
+		return t.now.Version, nil
+	case had == "" || wish != latest && !versionFits(wish, had):
+		return "", nil
+	case t.now.Installed() && t.now.Version == had:
+		return had, nil
+	}
+	switch there, err := t.available(had); {
+	case err != nil:
+		return "", err
+	case there:
+		t.allowDowngrade = true
+		return had, t.checkChange(had)
+	case wish == latest && t.now.Installed():
+		return "", unavailable(&port.AttrError{Attr: "version", Summary: "Version cannot be had", Err: host.ErrText(fmt.Sprintf(
+			"the revision had %s %s, which neither an archive nor the journal has. Roll back the rest with --exclude %s", t.Resource, had, t.key()))}, t.Set)
+	}
+	return "", nil
+}
+
+// replacedSince returns the first version that golem replaced or removed after the revision; "" for none.
+func (t *turn) replacedSince() (string, error) {
+	for _, s := range t.w.StepsSince(port.PackageSort, t.Resource) {
+		if s.Status != state.Done || len(s.Inverse) == 0 {
+			continue
+		}
+		before, after, err := decode(s)
+		if err != nil {
+			return "", err
+		}
+		if before.Now.Installed() && (!after.Want.Installed() || after.Want.Version != before.Now.Version) {
+			return before.Now.Version, nil
+		}
+	}
+	return "", nil
+}
