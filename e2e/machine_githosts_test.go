@@ -15,7 +15,6 @@ func TestCheckoutsOnAHostWithAPast(t *testing.T) {
 		rule{"ACloneKeepsItsDirectory", testACloneKeepsItsDirectory},
 		rule{"ANewUserMustOwnTheCheckout", testANewUserMustOwnTheCheckout},
 		rule{"TheConfiguredSSHCommandCounts", testTheConfiguredSSHCommandCounts},
-		rule{"ThePlanSaysThatSubmodulesDoNotMove", testThePlanSaysThatSubmodulesDoNotMove},
 		rule{"APlanLeavesTheIndexAlone", testAPlanLeavesTheIndexAlone},
 	)
 }
@@ -159,17 +158,6 @@ func testTheConfiguredSSHCommandCounts(_ *testing.T, m *machine) {
 	m.push("echo 2 >f")
 	m.apply()
 	m.inApp("grep 2 f")
-}
-
-func testThePlanSaysThatSubmodulesDoNotMove(t *testing.T, m *machine) {
-	m.push("git config --global protocol.file.allow always; git submodule add /srv/up sub")
-	m.sh("git clone --recursive /srv/up /srv/app; echo mine >/srv/app/sub/f")
-	for range 2 {
-		m.push("git -C sub pull; echo more >>f")
-		says(t, m.apply().stdout, "its submodules do not move with it")
-	}
-	m.destroy()
-	says(t, m.inApp("git branch --show-current; cat f sub/f"), "main 1 mine")
 }
 
 func testAPlanLeavesTheIndexAlone(t *testing.T, m *machine) {

@@ -27,6 +27,11 @@ type Checkout struct {
 	// PrivateLogin says that the source's password is in a file of its own, and not in the remote's URL.
 	PrivateLogin bool `json:"private_login,omitempty"`
 
+	// Submodules is nil in a state that an older golem recorded.
+	Submodules *Submodules `json:"submodules,omitempty"`
+	// Tag is one that a step has to fetch, though the checkout may have its commit. No look sets it.
+	Tag string `json:"tag,omitempty"`
+
 	// Dir is an empty directory that is there in its place.
 	Dir *host.Node `json:"dir,omitempty"`
 
@@ -93,8 +98,39 @@ func readCheckout(ctx context.Context, w *port.World, path string) (Checkout, er
 		return now, err
 	}
 	now.Branch = strings.TrimPrefix(branch, "refs/heads/")
-	now.Source, now.PrivateLogin, err = r.source(ctx)
+	if now.Source, now.PrivateLogin, err = r.source(ctx); err != nil {
+		return now, err
+	}
+	now.Submodules, err = r.readSubmodules(ctx)
 	return now, err
+}
+
+// Compared takes a state of an older golem for one whose submodules follow.
+func (checkouts) Compared(c Checkout) any {
+	if len(c.astray()) == 0 {
+		c.Submodules = nil
+	}
+	return c
+}
+
+// Verify reads HEAD back. A branch that a checkout returns to may have moved on, and a submodule with work stays.
+func (s checkouts) Verify(ctx context.Context, w *port.World, c single.Change[Checkout]) error {
+	now, err := s.Look(ctx, w, c.Resource)
+	if err == nil && c.To.is() {
+		c.To.Commit, err = peel(ctx, w, view{Request: port.Request{Resource: c.Resource}, Now: now}, c.To.Commit)
+	}
+	mismatch := &port.MismatchError{Subject: "git:" + host.Quoted(c.Resource)}
+	switch {
+	case err != nil:
+		return err
+	case now.Commit != c.To.Commit && (c.To.Branch == "" || now.Branch != c.To.Branch):
+		mismatch.Difference = fmt.Sprintf("its commit is %s, not %s", cmp.Or(short(now.Commit), "none"), cmp.Or(short(c.To.Commit), "none"))
+	case !c.Reverse && len(now.astray()) > 0:
+		mismatch.Difference = tellAstray(now)
+	default:
+		return nil
+	}
+	return mismatch
 }
 
 // checkIndex fails if git cannot read the index.
@@ -122,34 +158,30 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 	if err := checkOwner(w, v); err != nil {
 		return target{}, err
 	}
-	commit, err := commitOf(ctx, w, v, source)
-	var said *host.CommandError
-	var nobody *port.AttrError
-	var lacks error
-	switch {
-	case errors.Is(err, errNoGit):
-		commit, lacks = unknown, &port.AttrError{Summary: "No git on this host", Err: err} // a package of this run may bring it
-	case errors.As(err, &nobody) && nobody.Attr == "user":
-		commit, lacks = unknown, err // a user of this run
-	case errors.As(err, &said):
-		return single.Target[Checkout]{}, &port.UnavailableError{Keys: []scrolls.Key{v.Glyph.Key}, Err: fmt.Errorf("ask %s for its versions: %w", sourceText(v.Glyph, Checkout{Source: source}), err)}
-	case err != nil:
-		return single.Target[Checkout]{}, err
+	commit, lacks, err := wantedCommit(ctx, w, v, source)
+	if err != nil {
+		return target{}, err
 	}
-	to := Checkout{Commit: commit, Source: source}
+	to := Checkout{Commit: commit, Source: source, Submodules: &Submodules{}}
+	if to.Tag, err = missingTag(ctx, w, v, source); err != nil {
+		return target{}, unreadable(v.Resource, err)
+	}
 	_, to.PrivateLogin = loginOf(source)
 	if v.Now.Commit == commit {
 		to.Branch = v.Now.Branch
+		if v.Left.Submodules == nil && Kind.Same(v.OnlyLayer(), v.Glyph) { // an upgrade of golem changes no host
+			to.Submodules = v.Now.Submodules
+		}
 		if v.Now.Source == source { // a password that is in the URL already leaves it with the next move
 			to.PrivateLogin = v.Now.PrivateLogin
 		}
 	}
-	t := single.Target[Checkout]{To: to, Effect: port.EffectWrite, RunsPrograms: true, SawBeyond: true, Touches: []string{v.Resource}, Missing: lacks}
+	t := single.Target[Checkout]{To: to, Effect: port.EffectWrite, RunsPrograms: true, SawBeyond: true, Touches: []string{v.Resource}, Unknown: lacks}
 	if t.Reason = difference(v.Now, to, sourceText(v.Glyph, to)); version != "" && v.Now.Commit != commit {
 		t.Reason += " (" + version + ")"
 	}
 	if n, err := w.Look(v.Resource + "/.gitmodules"); err == nil && n.Type == host.File && v.Now.Commit != commit {
-		t.AddNote("its submodules do not move with it")
+		t.AddNote("its submodules follow")
 	}
 	if user := cmp.Or(port.Str(v.Glyph.Attrs, "user"), w.Host.UserName(w.Host.UID)); v.Now.Dir != nil && !owns(w, user, *v.Now.Dir) {
 		t.AddNote(user + " becomes the directory's owner")
@@ -207,14 +239,17 @@ func difference(now, to Checkout, source string) string {
 		return "commit " + short(to.Commit) + " of " + source
 	case now.Commit != to.Commit:
 		return "commit " + short(now.Commit) + " → " + short(to.Commit)
+	case now.Source != to.Source:
+		return "comes from " + source + " now"
+	case len(now.astray()) > len(to.astray()):
+		return tellAstray(now)
+	case to.Tag != "":
+		return "fetches the tag " + host.Quoted(to.Tag)
 	}
-	if now.Source == to.Source {
-		return "already at commit " + short(to.Commit)
-	}
-	return "comes from " + source + " now"
+	return "already at commit " + short(to.Commit)
 }
 
-// unknown stands for a commit that golem can ask for only when git is there.
+// unknown stands for a commit that golem can ask for only during the run.
 const unknown = "unknown"
 
 func short(commit string) string { return commit[:min(len(commit), 8)] }
@@ -232,6 +267,8 @@ func (checkouts) Undeclare(_ context.Context, _ *port.World, v single.View[Check
 	t := single.Target[Checkout]{To: v.Found, Effect: port.EffectRestore, RunsPrograms: true, SawBeyond: true, Touches: []string{v.Resource}}
 	if t.Reason = "commit " + short(v.Now.Commit) + " → " + short(v.Found.Commit); !v.Found.is() {
 		t.Effect, t.Reason = port.EffectDelete, "golem cloned it, and nothing in it was changed"
+	} else if v.Now.Commit == v.Found.Commit && len(v.Found.astray()) > 0 {
+		t.Reason = "as before golem, " + tellAstray(v.Found)
 	}
 	return t, nil
 }

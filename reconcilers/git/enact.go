@@ -46,7 +46,7 @@ func (checkouts) Enact(ctx context.Context, w *port.World, store port.Store, c s
 		err = e.remove(ctx, now, c)
 	case c.To.is():
 		if _, err = b.MakeAround(c.Resource); err == nil {
-			err = e.clone(ctx, now, c)
+			err = e.cloneAs(ctx, now, c)
 		}
 	}
 	if err == nil && c.To.Dir != nil {
@@ -78,11 +78,31 @@ func openEditor(ctx context.Context, w *port.World, keep swap.Keeper, dir string
 	if e.runner, err = ownerOf(ctx, w, dir); err != nil {
 		return e, unreadable(dir, err)
 	}
-	return e, e.recoverMove(ctx)
+	if err := e.recoverMove(ctx); err != nil {
+		return e, err
+	}
+	submodules, err := e.submodules(ctx)
+	for _, s := range submodules {
+		if _, err := openEditor(ctx, w, keep, s.dir); err != nil {
+			return e, err
+		}
+	}
+	return e, unreadable(dir, err)
+}
+
+// cloneAs clones as the user of a change's glyph.
+func (e editor) cloneAs(ctx context.Context, now Checkout, c single.Change[Checkout]) (err error) {
+	if e.runner, err = runnerFor(ctx, e.w, c.GlyphOf(), e.dir); err != nil {
+		return err
+	}
+	if err := e.clone(ctx, now, c.To); err != nil {
+		return fmt.Errorf("clone %s: %w", sourceText(c.GlyphOf(), c.To), err)
+	}
+	return nil
 }
 
 // clone makes a checkout under a temporary name, and puts it in place once it is on the disk.
-func (e editor) clone(ctx context.Context, now Checkout, c single.Change[Checkout]) error {
+func (e editor) clone(ctx context.Context, now, to Checkout) error {
 	if now.other != "" {
 		return occupied(e.dir, now)
 	}
@@ -90,10 +110,7 @@ func (e editor) clone(ctx context.Context, now Checkout, c single.Change[Checkou
 	if now.Dir != nil {
 		temp, whole = e.dir+"/"+innerTemp, e.dir+"/"+transit
 	}
-	r, err := runnerFor(ctx, e.w, c.GlyphOf(), temp)
-	if err != nil {
-		return err
-	}
+	r := e.at(temp)
 	if now.Dir != nil && now.Dir.UID != r.user().UID { // git works only in its user's directory
 		owned := *now.Dir
 		owned.UID = r.user().UID
@@ -101,8 +118,8 @@ func (e editor) clone(ctx context.Context, now Checkout, c single.Change[Checkou
 			return err
 		}
 	}
-	if err := (editor{r, e.keep}).create(ctx, c.To); err != nil {
-		return fmt.Errorf("clone %s: %w", sourceText(c.GlyphOf(), c.To), err)
+	if err := (editor{r, e.keep}).create(ctx, to); err != nil {
+		return err
 	}
 	if err := e.rename(temp, whole); err != nil {
 		return err
@@ -136,6 +153,9 @@ func (e editor) create(ctx context.Context, to Checkout) error {
 		return err
 	}
 	if err := e.checkOut(ctx, to.Commit, args); err != nil {
+		return err
+	}
+	if err := e.followSubmodules(ctx, to, false); err != nil {
 		return err
 	}
 	return e.sync(e.dir)

@@ -7,6 +7,8 @@ import (
 
 // The hooks that this package implements.
 var (
+	_ single.Comparer[Checkout]  = checkouts{}
+	_ single.Verifier[Checkout]  = checkouts{}
 	_ single.Replanner[Checkout] = checkouts{}
 	_ single.Preparer[Checkout]  = checkouts{}
 	_ single.Adopter             = checkouts{}

@@ -1,8 +1,8 @@
 // Package git keeps checkouts of git repositories.
 //
-// kind.go declares the arguments. checkout.go reads a checkout and decides on its commit. settle.go keeps or refuses one that
+// kind.go declares the arguments. checkout.go reads a checkout, and version.go decides on its commit. settle.go keeps or refuses one that
 // holds work, which work.go and worktree.go find. enact.go clones and removes, and move.go moves and recovers. repository.go
-// runs git, remote.go fetches, and login.go keeps passwords out of URLs.
+// runs git, remote.go fetches, and login.go keeps passwords out of URLs. submodules.go does all that for submodules.
 //
 // A checkout never costs work: a planned step leaves work in place, and an undo backs it up first (backup.go).
 package git
@@ -21,7 +21,7 @@ import (
 
 // Kind is the kind "git".
 var Kind = port.Kind{
-	Sort: "git", Serves: true, Shields: shields,
+	Sort: "git", Serves: true, Floats: true, Shields: shields,
 	Keeps: func(g *scrolls.Glyph) []string { return []string{port.Str(g.Attrs, "path")} },
 	Kind: scrolls.Kind{
 		Name: "git", Version: 1, LabelAttr: "path",

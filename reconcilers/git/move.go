@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -32,7 +33,7 @@ type moveNote struct {
 func (e editor) move(ctx context.Context, now, to Checkout, undo bool) error {
 	newSource := now.Source != to.Source || now.PrivateLogin != to.PrivateLogin
 	newHead := now.Commit != to.Commit || now.Branch != to.Branch
-	if !newSource && !newHead {
+	if !newSource && !newHead && to.Tag == "" && maps.Equal(now.astray(), to.astray()) {
 		return nil
 	}
 	if blocked, err := e.checkIdle(now.Commit, to.Commit); err != nil {
@@ -45,8 +46,14 @@ func (e editor) move(ctx context.Context, now, to Checkout, undo bool) error {
 	if err == nil && newSource {
 		err = e.setSource(ctx, to)
 	}
+	if err == nil && to.Tag != "" {
+		err = host.Wrap(e.fetch(ctx, to), "fetch the tag", to.Tag)
+	}
 	if err == nil && newHead {
 		err = e.moveHead(ctx, now.Commit, to, undo)
+	}
+	if err == nil {
+		err = e.followSubmodules(ctx, to, undo)
 	}
 	if err != nil {
 		return errors.Join(err, e.recoverMove(ctx))
@@ -94,7 +101,22 @@ func (e editor) moveHead(ctx context.Context, from string, to Checkout, undo boo
 			return err
 		}
 	}
-	return e.checkOut(ctx, commit, args)
+	return e.switchTree(ctx, commit, args, deltas, undo)
+}
+
+// switchTree checks a commit out, without the submodules that it drops.
+func (e editor) switchTree(ctx context.Context, commit string, args []string, deltas []delta, undo bool) error {
+	before, err := e.submodules(ctx)
+	if err != nil {
+		return err
+	}
+	if err := e.dropSubmodules(ctx, before, deltas, undo); err != nil {
+		return err
+	}
+	if err := e.checkOut(ctx, commit, args); err != nil {
+		return err
+	}
+	return e.syncSubmodules(ctx, before)
 }
 
 // destination returns the commit that a state leads to, or "" if it is not fetched yet, and the arguments that check it out.

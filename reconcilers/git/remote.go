@@ -22,6 +22,17 @@ const (
 type heads struct {
 	mu    sync.Mutex
 	known map[string]string
+	tags  map[string]bool // the names that are tags
+}
+
+func headsOf(w *port.World) *heads {
+	return host.Remember(&w.Host.Cache, "git", func() *heads { return &heads{known: map[string]string{}, tags: map[string]bool{}} })
+}
+
+func (h *heads) isTag(source, version string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.tags[source+"\x00"+version]
 }
 
 // commitOf returns the commit that a glyph's version names in a source.
@@ -30,7 +41,7 @@ func commitOf(ctx context.Context, w *port.World, v single.View[Checkout], sourc
 	if commitID().MatchString(version) {
 		return peel(ctx, w, v, version)
 	}
-	h := host.Remember(&w.Host.Cache, "git", func() *heads { return &heads{known: map[string]string{}} })
+	h := headsOf(w)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	key := source + "\x00" + version
@@ -54,7 +65,7 @@ func commitOf(ctx context.Context, w *port.World, v single.View[Checkout], sourc
 	}
 	for _, name := range names {
 		if found[name] != "" {
-			h.known[key] = found[name]
+			h.known[key], h.tags[key] = found[name], strings.HasPrefix(name, tagPrefix)
 			return found[name], nil
 		}
 	}

@@ -50,7 +50,13 @@ var baseSettings = []string{
 // runnerFor returns a runner for a glyph's user, in a directory.
 func runnerFor(ctx context.Context, w *port.World, g *scrolls.Glyph, dir string) (runner, error) {
 	as, env, err := passwd.RunAs(ctx, w, port.Str(g.Attrs, "user"))
-	return runner{w: w, dir: dir, gitDir: dir + "/.git", commonDir: dir + "/.git", as: as, env: env}, err
+	return runner{w: w, as: as, env: env}.at(dir), err
+}
+
+// at returns a runner for the same user in another directory.
+func (r runner) at(dir string) runner {
+	r.dir, r.gitDir, r.commonDir = dir, dir+"/.git", dir+"/.git"
+	return r
 }
 
 // ownerOf returns a runner for the owner of a checkout: git trusts no other user's.
@@ -60,10 +66,15 @@ func ownerOf(ctx context.Context, w *port.World, dir string) (runner, error) {
 	if err == nil && n.UID != w.Host.UID {
 		r.as, r.env, err = passwd.RunAs(ctx, w, w.Host.UserName(n.UID))
 	}
-	if err == nil {
-		r.gitDir, err = r.follow(dir+"/.git", dir+"/.git")
+	if err != nil {
+		return r, err
 	}
-	if err == nil {
+	return r.open()
+}
+
+// open returns a runner that knows where the repository of its checkout is.
+func (r runner) open() (_ runner, err error) {
+	if r.gitDir, err = r.follow(r.dir+"/.git", r.dir+"/.git"); err == nil {
 		r.commonDir, err = r.follow(r.gitDir+"/commondir", r.gitDir)
 	}
 	return r, err
@@ -120,6 +131,7 @@ func (r runner) online(ctx context.Context, source string) (runner, error) {
 	case r.as == nil && os.Getenv("GIT_SSH_COMMAND")+os.Getenv("GIT_SSH") != "":
 	case ssh != "":
 		r.env = append(r.env, "GIT_SSH_COMMAND="+ssh)
+	case slices.ContainsFunc(r.env, func(v string) bool { return strings.HasPrefix(v, "GIT_SSH_COMMAND=") }): // a submodule has its parent's
 	default:
 		r.env = append(r.env, "GIT_SSH_COMMAND=ssh -o BatchMode=yes")
 	}

@@ -31,6 +31,9 @@ func (r runner) findWork(ctx context.Context, now Checkout, fetched string) (wor
 		return work{}, err
 	}
 	found := work{files: append(members(t.edited), untracked...)}
+	if err := r.addSubmoduleWork(ctx, &found); err != nil || found.repository != "" {
+		return found, err
+	}
 	if staged := members(t.staged); len(staged) > 0 {
 		found.repository = r.tellFile(staged[0])
 		return found, nil
@@ -213,7 +216,7 @@ func (r runner) isTemplate(file, template string) (bool, error) {
 var (
 	// cloneSetting matches the settings that git writes by itself.
 	cloneSetting = pattern.Of(`^(core\.(repositoryformatversion|filemode|bare|logallrefupdates|symlinks|ignorecase|precomposeunicode)|` +
-		`extensions\.\w+|remote\.origin\.(url|fetch)|branch\..+\.(remote|merge))$`)
+		`extensions\.\w+|remote\.origin\.(url|fetch)|branch\..+\.(remote|merge)|submodule\..+\.(url|active))$`)
 	configComment = pattern.Of(`(?m)^[^"\n]*[#;]`)
 )
 

@@ -1,0 +1,126 @@
+package e2e
+
+import "testing"
+
+func TestCheckoutsFollowTheRun(t *testing.T) {
+	t.Parallel()
+	gitRules(t,
+		rule{"RollbackReturnsToTheCommit", testRollbackReturnsToTheCommit},
+		rule{"ADeployKeyMayComeInTheSameRun", testADeployKeyMayComeInTheSameRun},
+		rule{"SubmodulesFollowTheirCheckout", testSubmodulesFollowTheirCheckout},
+		rule{"AFoundClonesSubmodulesComeBack", testAFoundClonesSubmodulesComeBack},
+		rule{"AnUpgradeOfGolemChecksOutNoSubmodule", testAnUpgradeOfGolemChecksOutNoSubmodule},
+		rule{"ANewTagOnTheSameCommitIsFetched", testANewTagOnTheSameCommitIsFetched},
+		rule{"GitFindsItsSettingsWithoutHOME", testGitFindsItsSettingsWithoutHOME},
+	)
+}
+
+func testRollbackReturnsToTheCommit(t *testing.T, m *machine) {
+	m.apply()
+	m.push("echo 2 >f")
+	m.apply()
+	m.golem(0, "rollback", "--auto-approve", site)
+	m.inApp("grep -x 1 f")
+	m.push("echo 3 >f")
+	says(t, m.golem(0, "rollback", "--auto-approve", "--to", "1", site).stdout, "No changes.")
+	m.destroy()
+	m.golem(0, "rollback", "--auto-approve", "--to", "2", site)
+	m.inApp("grep -x 2 f")
+}
+
+func testADeployKeyMayComeInTheSameRun(t *testing.T, m *machine) {
+	m.write("/root/keyed", `test -e /srv/other || { echo "Permission denied (publickey)." >&2; exit 255; }; for last; do :; done; exec sh -c "$last"`)
+	m.sh("git config --global core.sshCommand 'sh /root/keyed'")
+	const key, checkout = "file \"/srv/other\" { content = \"key\" }\n", "git \"/srv/app\" { source = \"localhost:/srv/up\" }\n"
+	m.declare("scroll \"a\" {\n" + key + "}\nscroll \"b\" {\n" + checkout + "}\n")
+	says(t, m.golem(1, "plan", site).stderr, "Permission denied") // the file of an unrelated leaf is no reason to hope
+	m.declare("scroll \"a\" {\n" + key + "}\nscroll \"b\" {\n  needs = [\"a\"]\n" + checkout + "}\n")
+	says(t, m.plan(), "commit known during the run, after file:/srv/other")
+	m.declare(key + checkout)
+	m.apply()
+	m.inApp("grep -x 1 f")
+	m.settled()
+}
+
+// addSubmodule gives /srv/up the submodule "sub", from /srv/app-sub.
+func (m *machine) addSubmodule() {
+	m.t.Helper()
+	m.sh("git clone -q /srv/up /srv/app-sub")
+	m.push("git -c protocol.file.allow=always submodule -q add ../app-sub sub")
+}
+
+// moveSubmodule has /srv/up name a new commit of its submodule.
+func (m *machine) moveSubmodule(text string) {
+	m.t.Helper()
+	m.push("echo " + text + " >../app-sub/f; git -C ../app-sub commit -qam more; git -C sub pull -q")
+}
+
+func testSubmodulesFollowTheirCheckout(t *testing.T, m *machine) {
+	m.addSubmodule()
+	m.apply()
+	m.inApp(`grep -x 1 sub/f; test -z "$(git status --porcelain)"; git submodule status | grep '^ '`)
+	m.settled()
+	m.moveSubmodule("2")
+	says(t, m.apply().stdout, "its submodules follow")
+	m.inApp("grep -x 2 sub/f; git -C sub checkout -q HEAD~")
+	says(t, m.apply().stdout, "the submodule sub is at another commit")
+	m.inApp("grep -x 2 sub/f; echo mine >sub/f; git -C sub stash -q")
+	says(t, m.plan("--destroy"), "it stays, since it holds a stash (in the submodule sub)")
+	m.inApp("rm -r sub/.git sub/* sub/.gitignore")
+	says(t, m.apply().stdout, "the submodule sub is not checked out")
+
+	m.push("git rm -qf sub")
+	m.apply()
+	m.inApp("test ! -e sub")
+	m.golem(0, "rollback", "--auto-approve", site)
+	m.inApp("grep -x 2 sub/f")
+	m.destroy()
+	m.sh("test ! -e /srv/app")
+}
+
+func testAFoundClonesSubmodulesComeBack(t *testing.T, m *machine) {
+	m.addSubmodule()
+	m.sh("git clone -q /srv/up /srv/app")
+	const state = "cat .git/config; ls -A sub"
+	before := m.inApp(state)
+	m.apply()
+	m.inApp("grep -x 1 sub/f")
+	m.destroy()
+	if now := m.inApp(state); now != before {
+		t.Errorf("the checkout has\n%s\nwant\n%s", now, before)
+	}
+
+	m.inApp("git -c protocol.file.allow=always submodule -q update --init; echo mine >sub/same")
+	for _, text := range []string{"2", "3"} {
+		m.moveSubmodule(text)
+		m.apply()
+		m.inApp("grep -x " + text + " sub/f")
+	}
+	m.destroy()
+	says(t, m.inApp("git branch --show-current; cat sub/f sub/same"), "main 1 mine")
+}
+
+func testAnUpgradeOfGolemChecksOutNoSubmodule(_ *testing.T, m *machine) {
+	m.addSubmodule()
+	m.applyAsReleased()
+	m.settled()
+	m.moveSubmodule("2")
+	m.apply()
+	m.inApp("grep -x 2 sub/f")
+}
+
+func testANewTagOnTheSameCommitIsFetched(t *testing.T, m *machine) {
+	m.apply()
+	m.sh("git -C /srv/up tag v2")
+	m.declare("git \"/srv/app\" {\n  source = \"/srv/up\"\n  version = \"v2\"\n}\n")
+	says(t, m.apply().stdout, "fetches the tag v2")
+	m.inApp("git rev-parse --verify refs/tags/v2")
+	m.settled()
+}
+
+func testGitFindsItsSettingsWithoutHOME(_ *testing.T, m *machine) {
+	m.sh("git config --global url./srv/.insteadOf /short/")
+	m.declare("git \"/srv/app\" { source = \"/short/up\" }\n")
+	m.sh("env -u HOME golem apply --auto-approve " + site)
+	m.inApp("grep -x 1 f")
+}
