@@ -4,6 +4,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -88,6 +89,8 @@ type DownloadError struct {
 	Err  error
 	// Final says that trying again does not help.
 	Final bool
+
+	hint string // "" for the general one
 }
 
 func (e *DownloadError) Error() string { return fmt.Sprintf("download %s: %v", e.From, e.Err) }
@@ -99,10 +102,7 @@ func (e *DownloadError) Retryable() bool { return !e.Final }
 
 // Hint says how to do without the network.
 func (e *DownloadError) Hint() string {
-	if e.Final {
-		return "nothing of it was used; sha256 must be that of the very file behind the URL"
-	}
-	return "nothing was touched; the file can also lie beside the scroll"
+	return cmp.Or(e.hint, "nothing was touched; the file can also lie beside the scroll")
 }
 
 // Download brings what is behind a glyph's URL to a file of golem's own, and verifies it.
@@ -163,16 +163,18 @@ func fetch(ctx context.Context, w *port.World, link, file, sum string) error {
 		return &DownloadError{Err: withoutURL(err), Final: true}
 	}
 	req.Header.Set("Accept-Encoding", "identity") // the checksum is of the file as it lies there, be it compressed or not
-	client := &http.Client{CheckRedirect: onlyHTTPS}
-	defer client.CloseIdleConnections()
-	answer, err := client.Do(req)
+	answer, err := get(req)
 	if err != nil {
 		return &DownloadError{Err: withoutURL(err), Final: errors.Is(err, errNotHTTPS)}
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
 		gone := answer.StatusCode >= 400 && answer.StatusCode < 500 && answer.StatusCode != http.StatusTooManyRequests && answer.StatusCode != http.StatusRequestTimeout
-		return &DownloadError{Err: fmt.Errorf("the server answers %s", answer.Status), Final: gone}
+		down := &DownloadError{Err: fmt.Errorf("the server answers %s", answer.Status), Final: gone}
+		if gone {
+			down.hint = "check the URL, and the login if it needs one"
+		}
+		return down
 	}
 	if answer.ContentLength > 0 {
 		defer Busy(w.Host, "download", name, port.BytesText(answer.ContentLength))()
@@ -180,7 +182,27 @@ func fetch(ctx context.Context, w *port.World, link, file, sum string) error {
 	if err := roomFor(filepath.Dir(file), answer.ContentLength); err != nil {
 		return &DownloadError{Err: err, Final: true}
 	}
+	if free, known := freeIn(filepath.Dir(file)); known && answer.ContentLength < 0 {
+		return write(file, &boundedReader{answer.Body, min(free/2, maxDownload)}, sum)
+	}
 	return write(file, answer.Body, sum)
+}
+
+// errEndless ends a download without a length before it fills the disk.
+var errEndless = errors.New("the server names no length, and has sent more than half of the free space beside the journal")
+
+// A boundedReader fails with errEndless after a number of bytes.
+type boundedReader struct {
+	from io.Reader
+	left int64
+}
+
+func (r *boundedReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	if r.left -= int64(n); r.left < 0 {
+		return 0, errEndless
+	}
+	return n, err
 }
 
 // errNotHTTPS refuses a redirection.
@@ -211,14 +233,19 @@ func roomFor(dir string, size int64) error {
 	if size > maxDownload {
 		return fmt.Errorf("it has %s, more than golem downloads", port.BytesText(size))
 	}
-	var st unix.Statfs_t
-	if unix.Statfs(dir, &st) != nil {
-		return nil // nothing known is no reason to refuse
-	}
-	if free := int64(st.Bavail) * st.Bsize; free < size {
+	if free, known := freeIn(dir); known && free < size {
 		return fmt.Errorf("it has %s, and only %s are free in %s", port.BytesText(size), port.BytesText(free), dir)
 	}
 	return nil
+}
+
+// freeIn returns the free bytes of a directory's file system, if it tells them.
+func freeIn(dir string) (free int64, known bool) {
+	var st unix.Statfs_t
+	if unix.Statfs(dir, &st) != nil {
+		return 0, false
+	}
+	return int64(st.Bavail) * st.Bsize, true
 }
 
 // write writes a download to its file, and refuses one with another checksum.
@@ -230,10 +257,11 @@ func write(file string, body io.Reader, sum string) error {
 	h := sha256.New()
 	n, err := io.Copy(io.MultiWriter(f, h), io.LimitReader(body, maxDownload+1))
 	if err := errors.Join(err, f.Close()); err != nil {
-		return &DownloadError{Err: swap.WithoutPath(err), Final: errors.Is(err, unix.ENOSPC)}
+		return &DownloadError{Err: swap.WithoutPath(err), Final: errors.Is(err, unix.ENOSPC) || errors.Is(err, errEndless)}
 	}
 	if has := hex.EncodeToString(h.Sum(nil)); has != sum {
-		return &DownloadError{Err: fmt.Errorf("what came (%s) has the sha256 %s, not %s", port.BytesText(n), has, sum), Final: true}
+		const hint = "nothing of it was used; sha256 must be that of the very file behind the URL"
+		return &DownloadError{Err: fmt.Errorf("what came (%s) has the sha256 %s, not %s", port.BytesText(n), has, sum), Final: true, hint: hint}
 	}
 	return nil
 }
