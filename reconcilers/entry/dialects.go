@@ -22,6 +22,7 @@ const (
 	pythonINI
 	fail2banINI
 	supervisorINI
+	redisConf
 )
 
 // A Grammar is how one program reads its files, as its documentation says and as it was seen to do.
@@ -166,6 +167,7 @@ var dialects = [...]Grammar{
 	},
 	sshClient: {Name: "ssh", Format: "keyword", Doc: "ssh_config(5)", Files: []string{"ssh_config", "/etc/ssh/ssh_config.d/*.conf", "**/.ssh/config"}},
 	sshServer: {Name: "sshd", Format: "keyword", Doc: "sshd_config(5)", Files: []string{"sshd_config", "/etc/ssh/sshd_config.d/*.conf"}},
+	redisConf: {Name: "redis", Format: "keyword", Doc: "the comments in redis.conf", Files: []string{"redis.conf", "redis-*.conf", "valkey.conf", "/etc/redis/**/*.conf"}},
 }
 
 // configparserTruths are what getboolean of Python's configparser takes for true and false.

@@ -93,7 +93,7 @@ func (d *lineFormat) get(text []byte, w Wish) (any, bool, error) {
 	if err := d.clear(s, t); err != nil {
 		return nil, false, err
 	}
-	win := s.rows[found[d.winner(found)]]
+	win := s.rows[found[d.winner(t, found)]]
 	if win.bare && d.bare != nil && d.bare(s) {
 		return nil, true, nil
 	}

@@ -45,8 +45,12 @@ func aimKeyword(w Wish) (target, error) {
 	if opensBlock(t.key) {
 		return t, refuse("%s opens a block and has no value of its own; name the block and a key in it", quote(t.key))
 	}
+	t.last = w.Dialect == redisConf.grammar().Name && !redisAdding[strings.ToLower(t.key)]
 	return t, nil
 }
+
+// redisAdding are redis's keywords of which every line counts. Of any other, redis takes the last.
+var redisAdding = words("save include loadmodule rename-command user client-output-buffer-limit sentinel")
 
 func opensBlock(line string) bool {
 	word, _, _ := strings.Cut(strings.ReplaceAll(line, "\t", " "), " ")

@@ -261,7 +261,7 @@ func readLaws(t *rapid.T, d *lineFormat, text []byte, before, after [][3]string,
 		}
 		t.Fatalf("%s: a reader sees only %q", wishText(w), own)
 	}
-	if got := own[d.winner(indices(len(own)))]; strings.Trim(got, `"'`) != want {
+	if got := own[d.winner(target{}, indices(len(own)))]; strings.Trim(got, `"'`) != want {
 		t.Fatalf("%s: a reader sees %q", wishText(w), got)
 	}
 }

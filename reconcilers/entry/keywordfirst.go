@@ -45,7 +45,7 @@ func Overridden(format string, text []byte, w Wish) string {
 		return ""
 	}
 	t, err := keyword.aim(w)
-	if err != nil || t.block == "" || adding[strings.ToLower(t.key)] {
+	if err != nil || t.block == "" && w.Dialect != "" || adding[strings.ToLower(t.key)] {
 		return ""
 	}
 	s, err := keyword.read(text, t)
@@ -56,7 +56,10 @@ func Overridden(format string, text []byte, w Wish) string {
 	if len(found) == 0 {
 		return ""
 	}
-	if r := s.setsFirst(t, found[0]); r != nil {
+	if last := s.rows[found[len(found)-1]]; t.block == "" && !keyword.reads(s, s.raw(last), w.Value) {
+		return fmt.Sprintf("line %d sets %s again, which some programs take instead", placeOf(text, last.keyStart, "").Line, last.key)
+	}
+	if r := s.setsFirst(t, found[0]); r != nil && t.block != "" {
 		line := placeOf(text, r.keyStart, "")
 		return fmt.Sprintf("has no effect: line %d, column %d sets %s first", line.Line, line.Column, r.key)
 	}

@@ -87,6 +87,7 @@ type target struct {
 	fresh      bool  // a block of its own is wanted
 	naked      bool  // the key is to have no value
 	peels      bool  // a text is read to take something off: it may be one that its program refuses
+	last       bool  // the last of several values counts, whatever the format says
 	// dialect is whose text it is, where a receipt says so.
 	dialect *dialect
 }
@@ -225,7 +226,7 @@ func (d *lineFormat) holds(s *sheet, t target, w Wish) bool {
 	case w.Member:
 		return d.member(s, found, w.Value) >= 0
 	}
-	win := s.rows[found[d.winner(found)]]
+	win := s.rows[found[d.winner(t, found)]]
 	if d.wantsBare(s, w) {
 		return win.bare
 	}
@@ -233,8 +234,8 @@ func (d *lineFormat) holds(s *sheet, t target, w Wish) bool {
 }
 
 // winner is which of several rows of one key counts.
-func (d *lineFormat) winner(found []int) int {
-	if d.first {
+func (d *lineFormat) winner(t target, found []int) int {
+	if d.first && !t.last {
 		return 0
 	}
 	return len(found) - 1
@@ -280,7 +281,7 @@ func (d *lineFormat) change(s *sheet, t target, w Wish) (mark, []byte, error) {
 		}
 		m.Ops = append(m.Ops, o)
 	default:
-		o, err := d.setOp(s, t, w, found[d.winner(found)])
+		o, err := d.setOp(s, t, w, found[d.winner(t, found)])
 		if err != nil {
 			return m, nil, err
 		}
