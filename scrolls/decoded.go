@@ -25,6 +25,9 @@ func Decoded(data []byte) ([]byte, error) {
 	if bytes.HasPrefix(data, []byte(mark16LE+"\x00\x00")) || bytes.HasPrefix(data, []byte("\x00\x00"+mark16BE)) {
 		return nil, errors.New("it is UTF-32 text; save it as UTF-8")
 	}
+	if isBinaryKey(data) {
+		return nil, errors.New("it is a binary OpenPGP key; make a text of it: gpg --no-default-keyring --keyring ./FILE --export --armor >key.asc")
+	}
 	if bytes.HasPrefix(data, []byte(mark16LE)) || bytes.HasPrefix(data, []byte(mark16BE)) {
 		return decodedWide(data)
 	}
@@ -85,6 +88,18 @@ func placeIn(text []byte, at int) hcl.Pos {
 	before := text[:min(at, len(text))]
 	line := before[bytes.LastIndexByte(before, '\n')+1:]
 	return hcl.Pos{Line: bytes.Count(before, []byte("\n")) + 1, Column: utf8.RuneCount(line) + 1, Byte: at}
+}
+
+// isBinaryKey reports whether data begins with a public key's packet of version 4 (RFC 9580), and is no text.
+func isBinaryKey(data []byte) bool {
+	if len(data) < 4 || utf8.Valid(data) {
+		return false
+	}
+	version := map[byte]int{0x98: 2, 0x99: 3, 0xc6: 2}[data[0]]
+	if data[0] == 0xc6 && data[1] >= 192 {
+		version++ // after a length of two bytes
+	}
+	return version > 0 && data[version] == 4
 }
 
 func fromPlace(text []byte, at int) string {

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
+	"os/user"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -121,7 +124,7 @@ func (h *Host) exec(ctx context.Context, c Command) (Output, error) {
 	if c.Stdin != nil {
 		cmd.Stdin = bytes.NewReader(c.Stdin)
 	}
-	cmd.Env = slices.DeleteFunc(withoutVariables(cmd.Environ()), func(line string) bool {
+	cmd.Env = slices.DeleteFunc(withHome(withoutVariables(cmd.Environ())), func(line string) bool {
 		name, _, _ := strings.Cut(line, "=")
 		return slices.Contains(c.Unset, name)
 	})
@@ -201,6 +204,17 @@ func (c *Credentials) kernel() *syscall.Credential {
 		k.Groups = append(k.Groups, uint32(group))
 	}
 	return k
+}
+
+// withHome adds HOME to an environment that lacks it, as that of a system service does. git and others find their settings by it.
+func withHome(env []string) []string {
+	if os.Getenv("HOME") != "" {
+		return env
+	}
+	if me, err := user.LookupId(strconv.Itoa(os.Geteuid())); err == nil && me.HomeDir != "" {
+		return append(env, "HOME="+me.HomeDir)
+	}
+	return env
 }
 
 // withoutVariables takes the variables of scrolls out of an environment. They may hold secrets, and are
