@@ -176,13 +176,14 @@ func (m *machine) declare(text string) {
 	m.write(site+"/main.hcl", "name = \"web\"\n"+text)
 }
 
-// golem runs golem in the machine and wants an exit code.
+// golem runs golem in the machine and wants an exit code. A run must report the keys and effects of its plan.
 func (m *machine) golem(code int, args ...string) answer {
 	m.t.Helper()
 	a := m.run(append([]string{"golem"}, args...)...)
 	if a.code != code {
 		m.t.Fatalf("golem %s: exit %d, want %d\n%s%s", strings.Join(args, " "), a.code, code, a.stdout, a.stderr)
 	}
+	m.checkAgreement(a)
 	return a
 }
 

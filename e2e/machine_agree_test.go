@@ -1,0 +1,90 @@
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// pastOf has the verbs of a plan, each with the word that the run reports.
+var pastOf = map[string]string{
+	"create": "created", "add": "added", "install": "installed", "run": "run", "start": "started", "change": "changed",
+	"replace": "replaced", "upgrade": "upgraded", "downgrade": "downgraded", "enable": "enabled", "disable": "disabled",
+	"mask": "masked", "unmask": "unmasked", "repair": "repaired", "stop": "stopped", "close": "closed", "undo": "undone",
+	"restore": "restored", "remove": "removed", "record": "recorded", "forget": "forgotten",
+}
+
+var (
+	plannedLine = regexp.MustCompile(`(?m)^  [-+~!·] ([a-z_]+:.*?)  +([a-z]+)(?: +(.*))?$`)
+	enactedLine = regexp.MustCompile(`(?m)^\S.*?: ([a-z]+) ([a-z_]+:.*)$`)
+	// openResult matches the words with which a plan leaves a result to the run.
+	openResult = regexp.MustCompile(`known during the run|it (stays|goes) if|apply (asks again|decides)|golem decides|once it is there`)
+)
+
+// disagreements compares the plan in the output of a run with the changes that the run reports. It returns none for output
+// without both, like JSON.
+func disagreements(output string) (all []string) {
+	plan, report, _ := strings.Cut(output, "\nPlan: ")
+	if !strings.Contains(report, ": started") {
+		return nil
+	}
+	plan, _, _ = strings.Cut(plan, "\nDependencies ")
+	done := map[string][]string{}
+	for _, m := range enactedLine.FindAllStringSubmatch(report, -1) {
+		done[m[2]] = append(done[m[2]], m[1])
+	}
+	planned := map[string]bool{}
+	for _, m := range plannedLine.FindAllStringSubmatch(plan, -1) {
+		key, past := m[1], pastOf[m[2]]
+		if planned[key] = true; past != "" && !slices.Contains(done[key], past) && !openResult.MatchString(m[3]) {
+			all = append(all, fmt.Sprintf("%s: the plan says %q, the run %q", key, m[2], done[key]))
+		}
+	}
+	for key, did := range done {
+		if !planned[key] && slices.ContainsFunc(did, isEffect) {
+			all = append(all, fmt.Sprintf("%s: the plan lacks it, the run says %q", key, did))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// isEffect reports whether a word is the past of a plan's verb, and not one that a trigger uses, too.
+func isEffect(word string) bool {
+	for _, past := range pastOf {
+		if past == word {
+			return word != "run"
+		}
+	}
+	return false
+}
+
+// checkAgreement wants a run that succeeded to report the keys and effects of its plan.
+func (m *machine) checkAgreement(a answer) {
+	m.t.Helper()
+	if all := disagreements(a.stdout); a.code == 0 && len(all) > 0 {
+		m.t.Errorf("the run and its plan disagree:\n%s\n\n%s", strings.Join(all, "\n"), a.stdout)
+	}
+}
+
+func TestTheHarnessSeesWhenARunAndItsPlanDisagree(t *testing.T) {
+	t.Parallel()
+	const output = `web
+  · git:/srv/app    forget   it stays, since .env is not as the repository has it
+  - file:/etc/a b   remove
+  + apt:tool        install  version known during the run
+
+Plan: 1 to remove.
+
+web: started, 3 glyphs to apply
+web: removed git:/srv/app
+web: removed file:/etc/a b
+web: stopped service:cron.service
+`
+	want := []string{`git:/srv/app: the plan says "forget", the run ["removed"]`, `service:cron.service: the plan lacks it, the run says ["stopped"]`}
+	if got := disagreements(output); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

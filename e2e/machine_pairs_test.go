@@ -1,0 +1,75 @@
+package e2e
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"golem/e2e/steady"
+)
+
+// A pairPart is a glyph of the law of pairs. In an inner one, DIR stands for the directory of the outer one.
+type pairPart struct {
+	name, dir, text string
+	// find makes the thing before golem does, and clear removes it again.
+	find, clear string
+}
+
+var (
+	outerParts = []pairPart{
+		{name: "directory", dir: "/srv/o", text: `directory "/srv/o" { mode = "0751" }`, find: "mkdir -m 755 /srv/o", clear: "rm -r /srv/o"},
+		{name: "checkout", dir: "/srv/o", text: `git "/srv/o" { source = "/srv/up" }`, find: "git clone -q /srv/up /srv/o", clear: "rm -r /srv/o"},
+		{name: "home", dir: "/home/pat", text: `user "pat" {}`, find: "useradd -m pat", clear: "userdel pat; rm -r /home/pat"},
+		{
+			name: "mount", dir: "/srv/o", text: "mount \"/srv/o\" {\n  source = \"/srv/disk\"\n  type = \"none\"\n  options = \"bind\"\n}",
+			find: "mkdir /srv/o; mount --bind /srv/disk /srv/o", clear: "rm -rf /srv/o/in; umount /srv/o; rmdir /srv/o",
+		},
+	}
+	innerParts = []pairPart{
+		{name: "file", text: `file "DIR/in/conf" { content = "new" }`, find: "mkdir DIR/in; echo old >DIR/in/conf"},
+		{name: "directory", text: `directory "DIR/in" { mode = "0750" }`, find: "mkdir DIR/in"},
+		{name: "link", text: `link "DIR/in" { target = "new" }`, find: "ln -s old DIR/in"},
+		{name: "line", text: "line \"l\" {\n  path = \"DIR/in\"\n  line = \"new\"\n}", find: "echo old >DIR/in"},
+		{name: "checkout", text: `git "DIR/in" { source = "/srv/up" }`, find: "git clone -q /srv/up DIR/in"},
+	}
+	// everydayPairs are those of a normal run. A soak has all.
+	everydayPairs = []string{
+		"new file in new checkout", "new checkout in new home", "new directory in new mount", "found line in found checkout",
+		"new checkout in found directory",
+	}
+)
+
+// TestPairsOfKindsSettleAndComeBack is the law for one glyph inside another: one run settles, the next plan is empty, destroy does
+// as it plans, and the host is as before.
+func TestPairsOfKindsSettleAndComeBack(t *testing.T) {
+	t.Parallel()
+	var all []rule
+	for _, outer := range outerParts {
+		for _, inner := range innerParts {
+			for _, past := range [][2]string{{"new", "new"}, {"found", "new"}, {"found", "found"}} {
+				name := past[1] + " " + inner.name + " in " + past[0] + " " + outer.name
+				if steady.Soaking || slices.Contains(everydayPairs, name) {
+					all = append(all, rule{name, func(_ *testing.T, m *machine) { tryPair(m, outer, inner, past[0] == "found", past[1] == "found") }})
+				}
+			}
+		}
+	}
+	gitRules(t, all...)
+}
+
+func tryPair(m *machine, outer, inner pairPart, outerFound, innerFound bool) {
+	m.sh("mkdir -p /srv/disk")
+	if outerFound {
+		m.sh(outer.find)
+		defer m.sh(outer.clear)
+	}
+	if innerFound {
+		m.sh(strings.ReplaceAll(inner.find, "DIR", outer.dir))
+	}
+	found := m.print()
+	m.declare(oneAttempt + outer.text + "\n" + strings.ReplaceAll(inner.text, "DIR", outer.dir) + "\n")
+	m.apply()
+	m.settled()
+	m.destroy()
+	m.same("after destroy", found)
+}
