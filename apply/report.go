@@ -88,6 +88,7 @@ type GlyphReport struct {
 	Attempts int           `json:"attempts,omitempty"` // where it took more than one
 
 	verb      plan.Verb // of the plan
+	asPlanned bool      // an earlier step had the planned effect, as a package starts its unit
 	notUndone bool      // its step could not be undone
 }
 

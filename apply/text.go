@@ -171,7 +171,7 @@ func (l *LeafReport) tally() plan.Tally {
 // Did is what happened to the glyph's thing, as a person says it.
 func (g *GlyphReport) Did() plan.Verb {
 	switch {
-	case g.Changed != g.verb.Silent() && g.verb != "":
+	case (g.Changed || g.asPlanned) != g.verb.Silent() && g.verb != "":
 		return g.verb
 	case !g.Changed && g.Op == state.Remove:
 		return "forget"
@@ -285,6 +285,13 @@ func (r *Report) units(out *plan.Printer, b *strings.Builder) {
 	}
 }
 
+// onlyRolledBack reports whether every leaf that had something to do was rolled back. The outcome is "partial" all the same if
+// there are unchanged leaves.
+func (r *Report) onlyRolledBack() bool {
+	return slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack && l.told() }) &&
+		!slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome != RolledBack && l.told() })
+}
+
 // verdict is the report's last line.
 func (r *Report) verdict(out *plan.Printer) string {
 	if !r.recorded {
@@ -299,8 +306,11 @@ func (r *Report) verdict(out *plan.Printer) string {
 			did[verb] += n
 		}
 	}
-	word, head := "Applied", out.Good
-	switch r.Outcome {
+	word, head, outcome := "Applied", out.Good, r.Outcome
+	if r.onlyRolledBack() {
+		outcome = RolledBack
+	}
+	switch outcome {
 	case partial:
 		word, head = "Partly applied", out.Bad
 	case RolledBack:
@@ -309,7 +319,7 @@ func (r *Report) verdict(out *plan.Printer) string {
 	text := fmt.Sprintf("%s as revision %d in %s", word, r.Revision, plan.Seconds(r.Elapsed))
 	done, rest := did.Done(), did.Rest()
 	switch {
-	case r.Outcome == RolledBack: // "as revision 7" would read like "to revision 7"
+	case outcome == RolledBack: // "as revision 7" would read like "to revision 7"
 		text = fmt.Sprintf("%s in %s. This attempt is revision %d", word, plan.Seconds(r.Elapsed), r.Revision)
 	case done+rest == "":
 	case done == "":

@@ -227,3 +227,15 @@ func TestUnitsThatATriggerToldInVain(t *testing.T) {
 		}
 	}
 }
+
+func TestARunWhoseOnlyChangesAreUndoneSaysRolledBack(t *testing.T) {
+	t.Parallel()
+	h := HostWith(t, map[string]string{"/etc/motd": "x"})
+	same := LeafOf("same", FileGlyph("/etc/same", "x"))
+	h.MustApply(t, ScrollOf(same))
+	r, err := h.Apply(ScrollOf(same, failsAfter("/etc/x")), "run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	Says(t, ReportText(t, r), "Rolled back in")
+}

@@ -57,12 +57,27 @@ func (a *app) open(c *cli.Command) (*session, error) {
 		return nil, err
 	}
 	s.app, s.Command, a.secrets = a, c, &s.host.Secrets
+	if hasOnlyRootsJournal(c, s.journal) {
+		a.say("note: ", "you have no journal, but root has one in "+rootJournalDir+". To work with that, run golem with sudo")
+	}
 	if a.job != nil {
 		if a.job.Outcome.Hostname = facts.Hostname(s.host); a.job.Terminal != nil {
 			s.host.Terminal = a.stdin
 		}
 	}
 	return s, nil
+}
+
+const rootJournalDir = "/var/lib/golem"
+
+// hasOnlyRootsJournal reports whether a user may have forgotten sudo.
+func hasOnlyRootsJournal(c *cli.Command, own string) bool {
+	if c.Name != "plan" && c.Name != "history" || os.Geteuid() == 0 || c.String("root") != "" || c.String("state") != "" {
+		return false
+	}
+	_, ownErr := os.Lstat(own)
+	_, rootErr := os.Lstat(rootJournalDir)
+	return ownErr != nil && rootErr == nil
 }
 
 // openHostless is open for a command that works on other hosts. Its session has neither a host nor a journal.

@@ -34,7 +34,7 @@ func vendorArchive(url, suite string) string {
 	return fmt.Sprintf("repository \"v\" {\n  url = %q\n  suites = [%q]\n  key = file(\"a.asc\")\n}\n", url, suite)
 }
 
-var vendor = oneAttempt + vendorArchive(vendorURL, "./")
+var vendorRepo = oneAttempt + vendorArchive(vendorURL, "./")
 
 // publish signs the vendor's archive in a directory with a new key, and puts that beside the scroll.
 func (m *machine) publish(dir string, versions ...string) {
@@ -69,6 +69,7 @@ func TestArchivesOnAHostWithAPast(t *testing.T) {
 		{"KeysAreTakenAsPeopleHaveThem", testKeysAreTakenAsPeopleHaveThem},
 		{"RollbackReturnsToTheVersion", testRollbackReturnsToTheVersion},
 		{"LatestWaitsForAPhasedUpdate", testLatestWaitsForAPhasedUpdate},
+		{"AUnitThatItsPackageStartsIsReportedAsStarted", testAUnitThatItsPackageStartsIsReportedAsStarted},
 		{"AHostWithoutListsGetsThem", testAHostWithoutListsGetsThem},
 	}
 	for i, r := range all {
@@ -84,23 +85,23 @@ func TestArchivesOnAHostWithAPast(t *testing.T) {
 func testARepositoryNeverBreaksApt(t *testing.T, m *machine) {
 	m.sh("cp " + site + "/a.asc /usr/share/keyrings/v.asc")
 	m.write(vendorList, "deb [signed-by=/usr/share/keyrings/v.asc] "+vendorURL+" ./\n")
-	m.declare("file \"/etc/before\" { content = \"x\" }\n" + vendor)
+	m.declare("file \"/etc/before\" { content = \"x\" }\n" + vendorRepo)
 	says(t, m.applyFails(1), vendorList+" has this archive with another Signed-By")
 
 	// A step of the run writes the other file, so only the check after the write can find it.
 	m.sh("mv " + vendorList + " /root/v.list")
-	m.declare("file \"" + vendorList + "\" { content = file(\"/root/v.list\") }\n" + vendor)
+	m.declare("file \"" + vendorList + "\" { content = file(\"/root/v.list\") }\n" + vendorRepo)
 	says(t, m.applyFails(3), vendorList+" has this archive with another Signed-By")
 
 	m.sh("mv /root/v.list " + vendorList)
-	m.declare("file \"" + vendorList + "\" { absent = true }\n" + vendor + plainTool)
+	m.declare("file \"" + vendorList + "\" { absent = true }\n" + vendorRepo + plainTool)
 	m.apply()
 	m.has("tool=1")
 	m.must("apt-get", "indextargets")
 }
 
 func testTheRunThatMendsASourceIsNotStoppedByIt(t *testing.T, m *machine) {
-	m.declare(vendor + latestTool)
+	m.declare(vendorRepo + latestTool)
 	m.apply()
 	m.publish("a", "2")
 	m.apply()
@@ -117,12 +118,12 @@ func testTheRunThatMendsASourceIsNotStoppedByIt(t *testing.T, m *machine) {
 
 func testADeadSourceStopsNoOtherArchive(t *testing.T, m *machine) {
 	m.write(vendorList, "deb http://127.0.0.1:8419/dead ./\n")
-	m.declare(vendor + plainTool)
+	m.declare(vendorRepo + plainTool)
 	m.apply()
 	m.has("tool=1")
-	m.declare(vendor + latestTool)
+	m.declare(vendorRepo + latestTool)
 	says(t, m.applyFails(1), "refresh apt's lists")
-	m.declare("file \"" + vendorList + "\" { absent = true }\n" + vendor + latestTool)
+	m.declare("file \"" + vendorList + "\" { absent = true }\n" + vendorRepo + latestTool)
 	says(t, m.apply().stdout, "version known during the run, after file:"+vendorList)
 	m.has("tool=1")
 }
@@ -130,7 +131,7 @@ func testADeadSourceStopsNoOtherArchive(t *testing.T, m *machine) {
 func testAPinAboveAPackageCounts(t *testing.T, m *machine) {
 	const pin = "file \"/etc/apt/preferences.d/tool\" { content = \"Package: tool\\nPin: version 1\\nPin-Priority: 900\\n\" }\n"
 	m.publish("a", "1", "2")
-	m.declare(pin + vendor + plainTool)
+	m.declare(pin + vendorRepo + plainTool)
 	says(t, m.plan("--json"), `"known_during_run": true`)
 	m.apply()
 	m.has("tool=1")
@@ -144,7 +145,7 @@ func testAPinAboveAPackageCounts(t *testing.T, m *machine) {
 
 func testAnArchivesLoginMayComeInTheSameRun(_ *testing.T, m *machine) {
 	m.write("/srv/repo/vendor/closed", "")
-	m.declare("file \"/etc/apt/auth.conf.d/v.conf\" { content = \"machine http://127.0.0.1:8419 login ci password pw\\n\" }\n" + vendor + plainTool)
+	m.declare("file \"/etc/apt/auth.conf.d/v.conf\" { content = \"machine http://127.0.0.1:8419 login ci password pw\\n\" }\n" + vendorRepo + plainTool)
 	m.apply()
 	m.has("tool=1")
 }
@@ -185,7 +186,7 @@ func testKeysAreTakenAsPeopleHaveThem(t *testing.T, m *machine) {
 	other, otherPrint := m.signedRepo("/srv/repo/vendor/b")
 	own, ownPrint := m.signedRepo("/srv/repo/vendor/a")
 	m.write(site+"/a.asc", strings.ReplaceAll(other+own, "\n", "\r\n"))
-	m.declare(strings.Replace(vendor, "  key =", fmt.Sprintf("  fingerprint = \"%s, %s\"\n  options = { Types = \"deb deb-src\" }\n  key =", ownPrint, otherPrint), 1))
+	m.declare(strings.Replace(vendorRepo, "  key =", fmt.Sprintf("  fingerprint = \"%s, %s\"\n  options = { Types = \"deb deb-src\" }\n  key =", ownPrint, otherPrint), 1))
 	m.apply()
 	says(t, m.read("/etc/apt/sources.list.d/v.sources"), "Types: deb deb-src URIs:")
 	m.settled()
@@ -194,7 +195,7 @@ func testKeysAreTakenAsPeopleHaveThem(t *testing.T, m *machine) {
 	past := &packet.Config{KeyLifetimeSecs: 3600, Time: func() time.Time { return time.Unix(1650000000, 0) }}
 	expired, _ := m.signedRepoAs(past, "/srv/repo/vendor/a")
 	m.write(site+"/a.asc", expired)
-	m.declare(vendor)
+	m.declare(vendorRepo)
 	says(t, m.golem(1, "plan", site).stderr, "The key has expired.")
 
 	m.write(site+"/a.asc", "\x99\x01\x0d\x04\x62\x56\x5f\x80\x01\x08\x00\xff")
@@ -244,4 +245,11 @@ func testAHostWithoutListsGetsThem(t *testing.T, m *machine) {
 	says(t, m.golem(1, "plan", site).stderr, "There are no lists on this host")
 	m.apply()
 	m.has("mentioned=1.0")
+}
+
+func testAUnitThatItsPackageStartsIsReportedAsStarted(t *testing.T, m *machine) {
+	m.repo(unitPackage("tool"))
+	m.declare(plainTool + "service \"tool.service\" { state = \"running\" }\n")
+	says(t, m.apply().stdout, "1 installed, 1 started")
+	says(t, m.must("sh", "-c", "setpriv --reuid=nobody env HOME=/nonexistent golem history 2>&1"), "root has one in /var/lib/golem")
 }

@@ -112,6 +112,9 @@ func (d *Drift) Text(out *Printer) error {
 // moved writes one key that moved: what the scroll has become to it, and what the host.
 func (out *Printer) moved(b *strings.Builder, m DriftedKey, width int) {
 	scroll, host, tells := " ", " ", string(m.Op)
+	if m.Op == state.Replace {
+		tells = "change" // as a plan says it
+	}
 	if m.Op != "" {
 		scroll = out.mark(m.Op)
 	}

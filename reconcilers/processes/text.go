@@ -140,7 +140,7 @@ func (t *turn) tellUnits(p *port.Turn) {
 		add("stop", unit, reason)
 	}
 	for _, unit := range t.starts() {
-		add("start", unit, "golem created it")
+		add("start", unit, "it is golem's own")
 	}
 	if t.restart != "" {
 		add("restart", t.restart, "golem created it; it changes")
