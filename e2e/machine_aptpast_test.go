@@ -94,7 +94,7 @@ func testARepositoryNeverBreaksApt(t *testing.T, m *machine) {
 	says(t, m.applyFails(3), vendorList+" has this archive with another Signed-By")
 
 	m.sh("mv /root/v.list " + vendorList)
-	m.declare("file \"" + vendorList + "\" { absent = true }\n" + vendorRepo + plainTool)
+	m.declare("file \"" + vendorList + "\" { ensure = \"absent\" }\n" + vendorRepo + plainTool)
 	m.apply()
 	m.has("tool=1")
 	m.must("apt-get", "indextargets")
@@ -122,8 +122,8 @@ func testADeadSourceStopsNoOtherArchive(t *testing.T, m *machine) {
 	m.apply()
 	m.has("tool=1")
 	m.declare(vendorRepo + latestTool)
-	says(t, m.applyFails(1), "refresh apt's lists")
-	m.declare("file \"" + vendorList + "\" { absent = true }\n" + vendorRepo + latestTool)
+	says(t, m.applyFails(1), "/dead ./ Release' does not have a Release file")
+	m.declare("file \"" + vendorList + "\" { ensure = \"absent\" }\n" + vendorRepo + latestTool)
 	says(t, m.apply().stdout, "version known during the run, after file:"+vendorList)
 	m.has("tool=1")
 }

@@ -35,6 +35,8 @@ func (m *Machine) aptGet(flags map[string]string, words []string, dir string) (A
 			m.Archive, m.Next = m.Next, nil
 		}
 		return Answer{}, nil
+	case "indextargets":
+		return Answer{}, nil // it has no lists
 	case "download":
 		return m.download(words, dir)
 	}

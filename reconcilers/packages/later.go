@@ -66,8 +66,8 @@ func installsFile(t *port.Turn) bool {
 }
 
 // leaveToRun defers a declared package if an earlier turn may change apt's answer. It fails if apt lacks an answer, and no
-// earlier turn brings one.
-func (t *turn) leaveToRun(out *port.Turn) error {
+// earlier turn brings one. w is the plan's own world: the turn's is a fork from before any turn had its place.
+func (t *turn) leaveToRun(w *port.World, out *port.Turn) error {
 	follows := slices.ContainsFunc(t.Set, isLatest) && !t.w.RollsBack && (!t.NoObserve || !t.unchanged())
 	if len(t.Set) == 0 || !t.installs() && !follows {
 		return nil
@@ -83,7 +83,7 @@ func (t *turn) leaveToRun(out *port.Turn) error {
 	u.From = func(earlier *port.Turn) bool {
 		return changesChoice(earlier) || u.Err != nil && failed != nil && touchesApt(earlier) || t.lacks != nil && installsFile(earlier)
 	}
-	if err := t.w.Defer(out, u); err != nil {
+	if err := w.Defer(out, u); err != nil {
 		t.predict(t.Resource, t.want) // so that the glyphs below it cause no further errors
 		t.open[t.Resource] = true
 		return err
@@ -92,7 +92,7 @@ func (t *turn) leaveToRun(out *port.Turn) error {
 		return nil
 	}
 	// A deferred transaction may install this one's dependencies.
-	return t.w.Defer(out, port.Unknown{Subject: u.Subject, From: func(earlier *port.Turn) bool {
+	return w.Defer(out, port.Unknown{Subject: u.Subject, From: func(earlier *port.Turn) bool {
 		return earlier.Sort == port.PackageSort && earlier.Deferred != nil
 	}})
 }

@@ -142,7 +142,8 @@ func ForgetLists(w *port.World) {
 
 // NeededLists has apt read all of the host's sources. It returns the names of their lists, without a suffix for compression.
 func NeededLists(ctx context.Context, w *port.World) ([]string, error) {
-	out, err := w.Host.Run(ctx, dpkgTimeout, "apt-get", "indextargets", "--no-release-info", "--format", "$(FILENAME)")
+	argv := []string{"apt-get", "indextargets", "--no-release-info", "--format", "$(FILENAME)"}
+	out, err := w.Host.Do(ctx, host.Command{Argv: argv, Awaited: true, Timeout: dpkgTimeout})
 	if err != nil {
 		return nil, aptSaid(out, err)
 	}

@@ -117,7 +117,7 @@ func (Reconciler) Prepare(w *port.World, out *port.Turn) error {
 			return err
 		}
 	}
-	if err := out.Work.(*turn).leaveToRun(out); err != nil || out.Deferred == nil {
+	if err := out.Work.(*turn).leaveToRun(w, out); err != nil || out.Deferred == nil {
 		return err
 	}
 	return redo()

@@ -30,7 +30,7 @@ func checkKey(a scrolls.Attrs) []scrolls.Problem {
 	switch {
 	case err != nil:
 		return wrong("key", "Not a public key", "%s Write its text, which begins with \"-----BEGIN PGP PUBLIC KEY BLOCK-----\".", port.Sentence(err))
-	case asked && !slices.Equal(sortedSet(prints), sortedSet(splitPrints(want))):
+	case asked && !slices.Equal(sorted(prints), sorted(splitPrints(want))):
 		return wrong("fingerprint", "Key has another fingerprint", "The key has %s, not %s. Either it is not the archive's, or the archive has a new one: look at what its owner publishes.", strings.Join(prints, " and "), strings.Join(splitPrints(want), " and "))
 	}
 	return nil
@@ -45,7 +45,7 @@ func splitPrints(text string) []string {
 	return all
 }
 
-func sortedSet(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }
+func sorted(all []string) []string { return slices.Sorted(slices.Values(all)) }
 
 // keyText returns a glyph's key as apt can read it.
 func keyText(a scrolls.Attrs) string { return withLF(port.Str(a, "key")) }
