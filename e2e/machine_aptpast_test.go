@@ -208,6 +208,7 @@ func testRollbackReturnsToTheVersion(t *testing.T, m *machine) {
 		m.repo(tiny{Name: "tool", Version: version})
 		m.apply()
 	}
+	says(t, m.plan(), "This plan uses apt's lists as they are.")
 	m.repo(tiny{Name: "tool", Version: "3"})
 	says(t, m.golem(0, "rollback", "--auto-approve", site).stdout, "the revision had another version; version 2 → 1")
 	m.has("tool=1")

@@ -130,6 +130,7 @@ func Make(in Input) (*Plan, error) {
 		}
 	}
 	m.updates()
+	m.plan.Notes = in.World.Notes
 	m.plan.traced = m.isTraced()
 	m.redact()
 	m.warnExposed()

@@ -157,6 +157,9 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 	}
 	out.leftOut(b, v.LeftOut)
 	out.unplanned(b, v.Unplanned)
+	for _, note := range v.Notes {
+		fmt.Fprintf(b, "\n%s\n", out.width.Wrapped(Printable(note)))
+	}
 	if text := v.Reboot.Sentence(); text != "" {
 		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(text))))
 	}

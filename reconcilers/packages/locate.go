@@ -38,6 +38,9 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 	if err := l.locate(glyphs); err != nil {
 		return nil, nil, err
 	}
+	if slices.ContainsFunc(glyphs, isLatest) && !listsOf(w.Host).updated && listsOf(w.Host).failed == nil && !w.RollsBack {
+		w.Notes = append(w.Notes, `This plan uses apt's lists as they are. golem apply updates them first, and may find a newer "latest" version.`)
+	}
 	l.findTwins(glyphs)
 	if err := l.checkPinned(glyphs); err != nil {
 		return nil, nil, err

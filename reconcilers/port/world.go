@@ -52,6 +52,8 @@ type World struct {
 	Earlier []*Turn
 	// LeafNeeds reports whether one leaf needs another. It is set for a plan only.
 	LeafNeeds func(leaf, other string) bool
+	// Notes are sentences on how far the plan can be trusted. Locate may add to them.
+	Notes []string
 	// Located says that all glyphs have their places, so that the functions above can answer.
 	Located bool
 
