@@ -401,7 +401,7 @@ func testAServerInTroubleStopsOnlyItsLeaf(t *testing.T, h dbHost) {
 
 	// The run that starts the server also uses it, and its undo has the server for as long as it needs it.
 	h.scroll(fmt.Sprintf("service %q { state = \"running\" }\n", serverUnit(h.engine)) + shopScroll("shop", "pw", "") + failingCheck)
-	saysAll(t, h.golem(3, applySite...).stdout, "with a password; all on shop; once", "its changes were undone")
+	saysAll(t, h.golem(3, applySite...).stdout, "with a password; all on shop; unless it exists", "its changes were undone")
 	if state := h.active(serverUnit(h.engine)); state != "inactive" {
 		t.Errorf("the server is %s", state)
 	}

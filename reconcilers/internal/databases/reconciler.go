@@ -171,7 +171,7 @@ func lookAfresh(w *port.World, r port.Request) {
 // unknownTarget is the target of a declared glyph whose server does not answer now. The run looks again.
 func unknownTarget[S any](to S, at address, first bool, what string) single.Target[S] {
 	name := engineNames[at.Engine]
-	reason := joinFacts(what, "once "+name+" runs")
+	reason := joinFacts(what, "unless it exists: "+name+" does not run yet")
 	if !first {
 		reason = name + " does not answer; golem compares once it runs"
 	}
