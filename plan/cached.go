@@ -85,14 +85,14 @@ func (m *maker) isTraced() bool {
 			return false
 		}
 	}
-	told := func(key scrolls.Key) bool {
-		kind := reconcilers.KindOf(key.Kind())
-		return kind != nil && kind.Traced
+	told := func(g *scrolls.Glyph) bool {
+		kind := reconcilers.KindOf(g.Kind)
+		return kind != nil && kind.Traced && sorts[kind.Of(g).Sort]
 	}
 	for _, was := range m.plan.was {
-		if !told(was.Key) {
+		if !told(was.Glyph) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(m.all, func(g *scrolls.Glyph) bool { return !told(g.Key) })
+	return !slices.ContainsFunc(m.all, func(g *scrolls.Glyph) bool { return !told(g) })
 }

@@ -55,7 +55,7 @@ func (m *maker) triggers() {
 		}
 		m.trigger(g, leaf, resource)
 		if reconcilers.FiresLast(g) {
-			resources[host.RecordKey(reconcilers.KindOf(g.Kind).Sort, resource)] = true
+			resources[host.RecordKey(reconcilers.FormOf(g).Sort, resource)] = true
 		}
 	}
 	for i := range m.snap.Applied {
@@ -72,7 +72,7 @@ func (m *maker) triggers() {
 
 func (m *maker) trigger(g *scrolls.Glyph, leaf, resource string) {
 	for _, t := range reconcilers.Triggers(g) {
-		m.plan.Triggers = append(m.plan.Triggers, Trigger{t, leaf, g, reconcilers.KindOf(g.Kind).Sort, resource, !m.picks.Has(g.Key)})
+		m.plan.Triggers = append(m.plan.Triggers, Trigger{t, leaf, g, reconcilers.FormOf(g).Sort, resource, !m.picks.Has(g.Key)})
 	}
 }
 

@@ -82,7 +82,7 @@ func (m *maker) gather() {
 		if g.MovedFrom != "" {
 			movedTo[g.MovedFrom] = g
 		}
-		sort, spot := reconcilers.KindOf(g.Kind).Sort, m.spots[g]
+		sort, spot := reconcilers.FormOf(g).Sort, m.spots[g]
 		w := m.resource(sort, spot.Resource).want(m.leafAt[g.Leaf])
 		if len(w.Set) == 0 {
 			w.place = i

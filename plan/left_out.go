@@ -100,7 +100,7 @@ func (m *maker) displaced() {
 		}
 	}
 	for _, g := range m.glyphs {
-		was, taken := held[host.RecordKey(reconcilers.KindOf(g.Kind).Sort, m.spots[g].Resource)]
+		was, taken := held[host.RecordKey(reconcilers.FormOf(g).Sort, m.spots[g].Resource)]
 		if taken && was != g.Key && reconcilers.Occupies(g) {
 			m.blame(g, scrolls.Problem{
 				Summary: "Replaces what is left out",

@@ -19,7 +19,7 @@ func (m *maker) locate() {
 	m.spots = map[*scrolls.Glyph]port.Spot{}
 	bySort := map[string][]*scrolls.Glyph{}
 	for _, g := range m.glyphs {
-		sort := reconcilers.KindOf(g.Kind).Sort
+		sort := reconcilers.FormOf(g).Sort
 		bySort[sort] = append(bySort[sort], g)
 	}
 	gone := map[string][]port.Gone{}

@@ -44,6 +44,7 @@ var list = []port.Reconciler{
 	packages.Reconciler{},
 	repository.Reconciler,
 	units.Reconciler{},
+	units.UserReconciler,
 	processes.Reconciler,
 	command.Reconciler,
 	git.Reconciler,
@@ -51,6 +52,7 @@ var list = []port.Reconciler{
 	containers.NetworkReconciler,
 	containers.ImageReconciler,
 	accounts.UserReconciler,
+	accounts.LingerReconciler,
 	accounts.GroupReconciler,
 	access.Reconciler,
 	hostname.Reconciler,
@@ -234,7 +236,7 @@ func HiddenAttrs(g *scrolls.Glyph) []string {
 // Keeps lists the paths that a glyph keeps beside its resource: what they lie in is
 // needed while it is in force.
 func Keeps(w *port.World, resource string, g *scrolls.Glyph) []string {
-	kind := KindOf(g.Kind)
+	kind := FormOf(g)
 	if kind == nil {
 		return nil
 	}
@@ -279,7 +281,7 @@ func Triggers(g *scrolls.Glyph) []port.Trigger {
 
 // FiresLast says whether a glyph's triggers still fire in the run in which it goes.
 func FiresLast(g *scrolls.Glyph) bool {
-	kind := KindOf(g.Kind)
+	kind := FormOf(g)
 	if kind == nil {
 		return false
 	}

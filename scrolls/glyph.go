@@ -88,25 +88,29 @@ func (l *loader) glyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx
 	return g
 }
 
-// brought makes the glyphs that another one declares beside itself.
-func (l *loader) brought(g *Glyph) []*Glyph {
+// withBrought appends a glyph to all, between the glyphs that it declares beside itself.
+func (l *loader) withBrought(all []*Glyph, g *Glyph) []*Glyph {
 	kind := l.kinds[g.Kind]
 	if kind.Brings == nil {
-		return nil
+		return append(all, g)
 	}
-	var all []*Glyph
+	var after []*Glyph
 	for _, b := range kind.Brings(g.Attrs) {
 		own := l.kinds[b.Kind]
 		with := &Glyph{
 			Kind: own.Name, Version: own.Version, Key: own.KeyOf(b.Attrs), Label: g.Label, Attrs: b.Attrs, At: g.At,
 			Protect: g.Protect, OnUndeclare: g.OnUndeclare, Each: g.Each, Leaf: g.Leaf,
 		}
-		if len(g.Secret) > 0 { // whatever of it is made from a sensitive value
+		if len(g.Secret) > 0 && !b.Public { // whatever of it is made from a sensitive value
 			with.Secret, with.SecretParts = slices.Sorted(maps.Keys(b.Attrs)), g.SecretParts
 		}
-		all = append(all, with)
+		if b.After {
+			after = append(after, with)
+		} else {
+			all = append(all, with)
+		}
 	}
-	return all
+	return append(append(all, g), after...)
 }
 
 // labelAttribute gives the label's attribute the label, if it is not written.

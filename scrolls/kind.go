@@ -35,7 +35,7 @@ type Kind struct {
 	// Canonical returns the attributes that the content id is made from, where that
 	// is not simply all of them. It must not change its argument.
 	Canonical func(a Attrs) Attrs
-	// Brings lists what a glyph declares beside itself, as glyphs of other kinds. They stand right before it, and share its
+	// Brings lists what a glyph declares beside itself, as glyphs of other kinds. They stand right beside it, and share its
 	// common arguments. Nil for a kind that is all there is to say.
 	Brings func(a Attrs) []Brought
 	// Surface returns the path a glyph is a layer of, and whether it is the base
@@ -55,6 +55,10 @@ func (k *Kind) KeyOf(a Attrs) Key {
 type Brought struct {
 	Kind  string
 	Attrs Attrs
+	// After says that it stands right after the glyph that declares it, and not before.
+	After bool
+	// Public says that none of its attributes can come from a sensitive value.
+	Public bool
 }
 
 // An Attr is one attribute of a kind.

@@ -207,7 +207,7 @@ func (l *loader) leaf(body *hclsyntax.Body, blocks, checks []*hclsyntax.Block, p
 	for _, block := range blocks {
 		for _, g := range l.glyphs(block) {
 			g.Leaf = leaf.Path
-			leaf.Glyphs = append(append(leaf.Glyphs, l.brought(g)...), g)
+			leaf.Glyphs = l.withBrought(leaf.Glyphs, g)
 		}
 	}
 	leaf.Checks = l.checksOf(checks, leaf.Path)

@@ -19,6 +19,8 @@ var (
 	_ single.Ranker                = users{}
 	_ single.Adopter               = users{}
 
+	_ single.Preparer[linger] = lingers{}
+
 	_ single.Comparer[groupState]  = groups{}
 	_ single.Replanner[groupState] = groups{}
 	_ single.Ranker                = groups{}

@@ -25,7 +25,7 @@ const (
 
 // UserKind is the kind "user".
 var UserKind = port.Kind{
-	Sort: UserSort, Serves: true, Traced: true,
+	Sort: UserSort, Serves: true, Traced: true, Form: formOfUser,
 	Kind: scrolls.Kind{
 		Name: "user", Version: 1, LabelAttr: "name",
 		Doc: "A local user. If the user exists, golem compares and sets only what you write. A new user is created with the " +
@@ -59,9 +59,14 @@ var UserKind = port.Kind{
 				Doc: "SSH public keys that may log in: lines of `.ssh/authorized_keys` in the home. Keys that others added stay. A " +
 					"key that is already there with other options gets yours.",
 			},
+			{
+				Name: "linger", Type: cty.Bool, Default: "left as it is",
+				Doc: "Whether the user's own systemd, and so its [services](service.md#a-users-own-units), run without a login. Needs the package `libpam-systemd`. A plan shows it as `user:NAME:linger`.",
+			},
 			port.EnsureAttr("removes the user, but neither the home nor any other file. The user comes back when you remove the glyph from the scroll."),
 		},
-		Identity:  func(a scrolls.Attrs) []string { return []string{port.Str(a, "name")} },
+		Identity:  userIdentity,
+		Brings:    bringsLinger,
 		Check:     checkUser,
 		Canonical: canonicalUser,
 	},
@@ -179,6 +184,7 @@ func checkGroupRef(attr, name string) []scrolls.Problem {
 // to write the same user have the same content id.
 func canonicalUser(a scrolls.Attrs) scrolls.Attrs {
 	c := maps.Clone(port.WithoutPresent(a))
+	delete(c, "linger") // it is a glyph of its own
 	for _, name := range []string{"system", "exclusive"} {
 		if c[name] == false {
 			delete(c, name)

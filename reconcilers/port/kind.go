@@ -16,7 +16,7 @@ type Kind struct {
 	Base *Base
 	Edit *Edit
 	// Form, where set, returns what a glyph with these attributes is instead: declared absent, for instance. It returns
-	// nil for a glyph that is what the kind says.
+	// nil for a glyph that is what the kind says. A form may have another Sort, and so another reconciler.
 	Form func(a scrolls.Attrs) *Kind
 	// Triggers lists what a glyph wants done when other keys change.
 	Triggers func(*scrolls.Glyph) []Trigger

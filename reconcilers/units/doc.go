@@ -16,6 +16,9 @@
 //   - undo.go takes a step back. rollback.go starts again what golem had stopped.
 //   - sweep.go stops what was started only because another unit needed it.
 //
+// A service with a user is another sort of resource, on the engine in reconcilers/single: user_unit.go decides, and
+// user_enact.go talks to that user's systemd. Its tests are in e2e/machine_userunit_test.go.
+//
 // What must always hold:
 //
 //   - Running, enabled and masked are separate facts. Each is changed, recorded and given

@@ -1,6 +1,9 @@
 package units
 
-import "golem/reconcilers/port"
+import (
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
 
 // The hooks that this package implements.
 var (
@@ -12,6 +15,14 @@ var (
 	_ port.Halter    = Reconciler{}
 	_ port.Teller    = Reconciler{}
 	_ port.Adopter   = Reconciler{}
+
+	_ port.UnitNamer = userReconciler{}
+	_ port.Firer     = userReconciler{}
+	_ port.Halter    = userReconciler{}
+
+	_ single.Carrier[userUnit]  = userUnits{}
+	_ single.Comparer[userUnit] = userUnits{}
+	_ single.Preparer[userUnit] = userUnits{}
 
 	_ port.Sight = sight("")
 )

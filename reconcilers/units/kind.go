@@ -8,63 +8,86 @@ import (
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/scrolls/pattern"
 )
 
 // Sort is how the journal sorts systemd's units.
 const Sort = port.UnitSort
 
 // Kind is the kind service.
-var Kind = port.Kind{
-	Sort: Sort, Traced: true,
-	Kind: scrolls.Kind{
-		Name: "service", Version: 1, LabelAttr: "unit",
-		Doc: "The state of an existing systemd unit: from a package, from a file in the same scroll, or your own. golem " +
-			"records the unit's original state before it first changes it. When you remove the glyph from the scroll, golem " +
-			"stops a unit that it started, and removes exactly the links that it created to enable or mask it. Services that " +
-			"ran before golem keep running, and golem starts nothing. Without `state`, golem never starts or stops the unit; " +
-			"it only reloads or restarts it while it runs. When the files in `reload_on` leave the scroll, golem reloads a " +
-			"running unit once their originals are back, even if the service's own glyph leaves too. It does not restart the " +
-			"unit then: for `restart_on`, golem tells you the command. If systemd cannot load a unit whose file the scroll " +
-			"writes, and that unit runs or is declared, the leaf fails and the old file comes back. When golem stops a " +
-			"service, it also stops the sockets, timers and paths that would start it again. Units that golem started " +
-			"because this one needs them stop with it, once nothing else needs them. Any type of unit works; a name without " +
-			"a suffix means a `.service`.",
-		Attrs: []scrolls.Attr{
-			{Name: "unit", Type: cty.String, Doc: "The unit's name. Defaults to the label."},
-			{Name: "state", Type: cty.String, Default: "left as it is", Doc: "`\"running\"` or `\"stopped\"`."},
-			{Name: "enabled", Type: cty.Bool, Default: "left as it is", Doc: "Whether it starts at boot."},
-			{Name: "masked", Type: cty.Bool, Default: "left as it is", Doc: "Whether the unit is masked, so that nothing can start it. Masking does not stop a running unit."},
-			port.EnsureAttr("stops and disables the unit. It is no mistake if there is no such unit."),
-			{Name: "reload_on", Type: cty.List(cty.String), Doc: "Keys, or patterns of keys. When one of these glyphs changes, golem reloads the unit, if it runs."},
-			{Name: "restart_on", Type: cty.List(cty.String), Doc: "Keys, or patterns of keys. When one of these glyphs changes, golem restarts the unit, if it runs."},
-		},
-		Identity: func(a scrolls.Attrs) []string { return []string{systemd.FullName(port.Str(a, "unit"))} },
-		Check:    check,
-		Canonical: func(a scrolls.Attrs) scrolls.Attrs {
-			c := scrolls.Attrs{}
-			for name, value := range port.WithoutPresent(a) {
-				if name != "reload_on" && name != "restart_on" { // when to act is not part of the state
-					c[name] = value
-				}
-			}
-			c["unit"] = systemd.FullName(port.Str(a, "unit"))
-			return c
-		},
+var Kind = port.Kind{Sort: Sort, Traced: true, Kind: words, Triggers: triggers, Form: formOf}
+
+// formOf returns the form of a service with a user; nil for one of the system.
+func formOf(a scrolls.Attrs) *port.Kind {
+	if a["user"] != nil {
+		return &userForm
+	}
+	return nil
+}
+
+// words are what a scroll can say of a service.
+var words = scrolls.Kind{
+	Name: "service", Version: 1, LabelAttr: "unit",
+	Doc: "The state of an existing systemd unit: from a package, from a file in the same scroll, or your own. golem " +
+		"records the unit's original state before it first changes it. When you remove the glyph from the scroll, golem " +
+		"stops a unit that it started, and removes exactly the links that it created to enable or mask it. Services that " +
+		"ran before golem keep running, and golem starts nothing. Without `state`, golem never starts or stops the unit; " +
+		"it only reloads or restarts it while it runs. When the files in `reload_on` leave the scroll, golem reloads a " +
+		"running unit once their originals are back, even if the service's own glyph leaves too. It does not restart the " +
+		"unit then: for `restart_on`, golem tells you the command. If systemd cannot load a unit whose file the scroll " +
+		"writes, and that unit runs or is declared, the leaf fails and the old file comes back. When golem stops a " +
+		"service, it also stops the sockets, timers and paths that would start it again. Units that golem started " +
+		"because this one needs them stop with it, once nothing else needs them. Any type of unit works; a name without " +
+		"a suffix means a `.service`.",
+	Attrs: []scrolls.Attr{
+		{Name: "unit", Type: cty.String, Doc: "The unit's name. Defaults to the label."},
+		{Name: "user", Type: cty.String, Default: "the system", Doc: "The user whose own systemd has the unit, as with `systemctl --user`."},
+		{Name: "state", Type: cty.String, Default: "left as it is", Doc: "`\"running\"` or `\"stopped\"`."},
+		{Name: "enabled", Type: cty.Bool, Default: "left as it is", Doc: "Whether it starts at boot."},
+		{Name: "masked", Type: cty.Bool, Default: "left as it is", Doc: "Whether the unit is masked, so that nothing can start it. Masking does not stop a running unit."},
+		port.EnsureAttr("stops and disables the unit. It is no mistake if there is no such unit."),
+		{Name: "reload_on", Type: cty.List(cty.String), Doc: "Keys, or patterns of keys. When one of these glyphs changes, golem reloads the unit, if it runs."},
+		{Name: "restart_on", Type: cty.List(cty.String), Doc: "Keys, or patterns of keys. When one of these glyphs changes, golem restarts the unit, if it runs."},
 	},
-	Triggers: func(g *scrolls.Glyph) []port.Trigger {
-		var all []port.Trigger
-		for _, action := range []string{"reload", "restart"} {
-			if on := port.Strings(g.Attrs, action+"_on"); len(on) > 0 {
-				all = append(all, port.Trigger{Action: action, On: on})
+	Identity: identity,
+	Check:    check,
+	Canonical: func(a scrolls.Attrs) scrolls.Attrs {
+		c := scrolls.Attrs{}
+		for name, value := range port.WithoutPresent(a) {
+			if name != "reload_on" && name != "restart_on" { // when to act is not part of the state
+				c[name] = value
 			}
 		}
-		return all
+		c["unit"] = systemd.FullName(port.Str(a, "unit"))
+		return c
 	},
 }
 
+func identity(a scrolls.Attrs) []string {
+	if user, ok := a["user"].(string); ok {
+		return []string{systemd.FullName(port.Str(a, "unit")), user}
+	}
+	return []string{systemd.FullName(port.Str(a, "unit"))}
+}
+
+func triggers(g *scrolls.Glyph) []port.Trigger {
+	var all []port.Trigger
+	for _, action := range []string{"reload", "restart"} {
+		if on := port.Strings(g.Attrs, action+"_on"); len(on) > 0 {
+			all = append(all, port.Trigger{Action: action, On: on})
+		}
+	}
+	return all
+}
+
+var userName = pattern.Of(`^[A-Za-z_][A-Za-z0-9_.@$-]*$`)
+
 // check finds mistakes in a service that need no host to be seen.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	problems := append(systemd.CheckName("unit", port.Str(a, "unit")), port.CheckEnsure(a, "unit")...)
+	problems := append(systemd.CheckName("unit", port.Str(a, "unit")), port.CheckEnsure(a, "unit", "user")...)
+	if user, ok := a["user"].(string); ok && !userName().MatchString(user) {
+		problems = append(problems, scrolls.Problem{Attr: "user", Summary: "Not a user's name", Detail: fmt.Sprintf("%q is no login name. Leave user out for a unit of the system.", user)})
+	}
 	if port.Absent(a) {
 		return problems
 	}

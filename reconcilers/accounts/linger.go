@@ -1,0 +1,170 @@
+package accounts
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+	"golem/reconcilers/swap"
+	"golem/scrolls"
+)
+
+// A user's linger is a glyph of its own, user:NAME:linger, which stands right after the user. So the user's systemd starts
+// once the account exists, and has stopped when golem decides whether the account is in use.
+
+const (
+	lingerDir = "/var/lib/systemd/linger"
+	// lingersAttr is the attribute that only the glyph of a linger has. No scroll can write it.
+	lingersAttr = "lingers"
+	// Debian has a file here for each PAM module. Without systemd's, no user's systemd can start.
+	pamProfiles = "/usr/share/pam-configs"
+)
+
+var lingerForm = port.Kind{Sort: "linger", Kind: scrolls.Kind{Name: "user", Version: 1, LabelAttr: "name", Identity: userIdentity}}
+
+func userIdentity(a scrolls.Attrs) []string {
+	if a[lingersAttr] != nil {
+		return []string{port.Str(a, "name"), "linger"}
+	}
+	return []string{port.Str(a, "name")}
+}
+
+func formOfUser(a scrolls.Attrs) *port.Kind {
+	if a[lingersAttr] != nil {
+		return &lingerForm
+	}
+	return nil
+}
+
+func bringsLinger(a scrolls.Attrs) []scrolls.Brought {
+	if a["linger"] == nil {
+		return nil
+	}
+	return []scrolls.Brought{{Kind: "user", Attrs: scrolls.Attrs{"name": a["name"], lingersAttr: a["linger"]}, After: true, Public: true}}
+}
+
+// LingerReconciler keeps whether the units of users run without a login.
+var LingerReconciler = lingerReconciler{single.New[linger](&lingerForm, lingers{})}
+
+type lingerReconciler struct{ single.Reconciler[linger] }
+
+// Kinds implements port.Reconciler. Its glyphs are a form of the kind user.
+func (lingerReconciler) Kinds() []*port.Kind { return nil }
+
+// A linger says whether a user's systemd runs without a login. The journal holds it.
+type linger struct {
+	On bool `json:"on,omitempty"`
+}
+
+// lingers implements single.Resource.
+type lingers struct{}
+
+func (lingers) Name(g *scrolls.Glyph) string { return port.Str(g.Attrs, "name") }
+
+func (lingers) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
+	var mistakes []port.Mistake
+	for _, g := range glyphs {
+		if !w.Host.Systemd() {
+			mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{
+				Summary: "Needs a live host",
+				Detail:  fmt.Sprintf("linger needs a host that systemd runs. In an image, declare an empty file %s/%s instead.", lingerDir, port.Str(g.Attrs, "name")),
+			}})
+		}
+	}
+	return mistakes, nil
+}
+
+func (lingers) Look(_ context.Context, w *port.World, name string) (linger, error) {
+	n, err := w.Lstat(lingerDir + "/" + name)
+	return linger{On: err == nil && n.Type != host.Absent}, err
+}
+
+func (lingers) Show(l linger) map[string]any { return map[string]any{"linger": l.On} }
+
+func lingerTarget(on bool) single.Target[linger] {
+	t := single.Target[linger]{To: linger{on}, Effect: "disable", Reason: "the user's units run only during a login", RunsPrograms: true, SawBeyond: true}
+	if on {
+		t.Effect, t.Reason = "enable", "the user's units run without a login"
+	}
+	return t
+}
+
+func (lingers) Want(_ context.Context, w *port.World, v single.View[linger]) (single.Target[linger], error) {
+	t := lingerTarget(port.IsTrue(v.Glyph, lingersAttr))
+	module, err := w.Look(pamProfiles + "/systemd")
+	if t.To.On && module.Type == host.Absent && w.DirExists(pamProfiles) {
+		t.Missing = attrError("linger", "The user's systemd cannot start", `it needs the package libpam-systemd. Declare apt "libpam-systemd" {} before this user`)
+	}
+	return t, err
+}
+
+func (lingers) Undeclare(_ context.Context, w *port.World, v single.View[linger]) (single.Target[linger], error) {
+	if l := v.OnlyLayer(); l != nil && !l.Changed {
+		return single.Target[linger]{Forget: true}, nil
+	}
+	if _, unknown := w.Host.UserID(v.Resource); unknown != nil && v.Found.On {
+		return single.Target[linger]{Forget: true, Reason: "the user is gone"}, nil //nolint:nilerr // that is the answer
+	}
+	return lingerTarget(v.Found.On), nil
+}
+
+// loggedIn reports whether a user has a session, which keeps the user's systemd running.
+func loggedIn(w *port.World, uid int) bool {
+	state := port.ReadSmall(w.Host, fmt.Sprint("/run/systemd/users/", uid)) // logind's record; sd_uid_get_state(3) reads it, too
+	return strings.Contains(state, "STATE=active\n") || strings.Contains(state, "STATE=online\n")
+}
+
+// Prepare names the user's systemd among the units that start or stop, and notes that the file of the linger goes.
+func (lingers) Prepare(w *port.World, t *port.Turn, c single.Change[linger]) error {
+	if !c.To.On && !w.Applying {
+		w.SetPlanned(lingerDir+"/"+c.Resource, host.Nothing())
+	}
+	uid, unknown := w.Host.UserID(c.Resource)
+	if unknown != nil || loggedIn(w, uid) {
+		return nil //nolint:nilerr // a new user has no number yet
+	}
+	effect := port.UnitEffect{Do: "start", Unit: systemd.UserUnitOf(uid), Key: c.Glyph.Key, Reason: c.Resource + " lingers"}
+	if !c.To.On {
+		effect.Do, effect.Reason = "stop", "with all units of "+c.Resource+", who is not logged in"
+	}
+	t.Units = []port.UnitEffect{effect}
+	systemd.SetPlanned(w, c.To.On, effect.Unit)
+	return nil
+}
+
+// Enact tells logind, and waits for the user's systemd to start or stop. logind itself does not wait.
+func (lingers) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[linger]) error {
+	w.Forget()
+	w.Host.ForgetNames()
+	now, err := lingers{}.Look(ctx, w, c.Resource)
+	if err != nil {
+		return err
+	}
+	uid, unknown := w.Host.UserID(c.Resource)
+	switch {
+	case unknown != nil && c.To.On && c.Reverse:
+		return &port.GoneError{What: "enable linger for " + c.Resource}
+	case unknown != nil && c.To.On:
+		return unknown
+	case unknown != nil: // logind knows no user by that name, and a new one would inherit the file
+		return w.PutFiles(ctx, port.KeeperFor(store, c.Step), []swap.PathNode{{Path: lingerDir + "/" + c.Resource, Node: host.Nothing()}}, func(string, host.Node) bool { return true })
+	}
+	stays := loggedIn(w, uid)
+	if now != c.To {
+		verb := map[bool]string{true: "enable-linger", false: "disable-linger"}[c.To.On]
+		if _, err := w.Host.Do(ctx, host.Command{Argv: []string{"loginctl", "--no-ask-password", verb, "--", c.Resource}, Changes: true, Timeout: w.Timeout}); err != nil {
+			return fmt.Errorf("set linger for %s: %w", c.Resource, err)
+		}
+	}
+	switch {
+	case c.To.On:
+		return systemd.Start(ctx, w, systemd.UserUnitOf(uid))
+	case stays:
+		return nil
+	}
+	return systemd.Stop(ctx, w, systemd.UserUnitOf(uid), fmt.Sprintf("user-runtime-dir@%d.service", uid))
+}
