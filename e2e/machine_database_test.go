@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -24,16 +25,24 @@ var dbRules = []dbRule{
 	{"TheCatalogIsTheSameAfterDestroy", testTheCatalogIsTheSameAfterDestroy},
 	{"GrantsCoverLaterTablesAndNoMore", testGrantsCoverLaterTablesAndNoMore},
 	{"NamesAndPasswordsStayText", testNamesAndPasswordsStayText},
+	{"FiftyUsersCostOneQuery", testFiftyUsersCostOneQuery},
+	{"AdoptDeclaresWhatIsThere", testAdoptDeclaresADatabaseAndItsUser},
+}
+
+// longDBRules hold for both engines, too. They restart the server or drop many databases, so only the long run has them.
+var longDBRules = []dbRule{
 	{"PurgeSavesADumpAndAFailedLeafLoadsIt", testPurgeSavesADumpAndAFailedLeafLoadsIt},
 	{"DataOfAFailedLeafStays", testDataOfAFailedLeafStays},
-	{"FiftyUsersCostOneQuery", testFiftyUsersCostOneQuery},
 	{"AServerInTroubleStopsOnlyItsLeaf", testAServerInTroubleStopsOnlyItsLeaf},
-	{"AdoptDeclaresWhatIsThere", testAdoptDeclaresADatabaseAndItsUser},
 }
 
 func TestPostgreSQL(t *testing.T) {
 	t.Parallel()
-	dbHost{bootServers(t), "postgresql"}.try(append(dbRules[:len(dbRules):len(dbRules)], postgresRules...))
+	rules := slices.Concat(dbRules, postgresRules)
+	if withMariaDB {
+		rules = slices.Concat(rules, longDBRules, []dbRule{{"TwoClustersNeedAPort", testTwoClustersNeedAPort}})
+	}
+	dbHost{bootServers(t), "postgresql"}.try(rules)
 }
 
 func TestMariaDB(t *testing.T) {
@@ -41,7 +50,7 @@ func TestMariaDB(t *testing.T) {
 		t.Skip("GOLEM_MARIADB=1 or GOLEM_SOAK=1 installs MariaDB, too")
 	}
 	t.Parallel()
-	dbHost{bootServers(t), "mariadb"}.try(append(dbRules[:len(dbRules):len(dbRules)], mariaRules...))
+	dbHost{bootServers(t), "mariadb"}.try(slices.Concat(dbRules, longDBRules, mariaRules))
 }
 
 // try starts the server and tests rules one after the other.
@@ -401,7 +410,7 @@ func testAServerInTroubleStopsOnlyItsLeaf(t *testing.T, h dbHost) {
 
 	// The run that starts the server also uses it, and its undo has the server for as long as it needs it.
 	h.scroll(fmt.Sprintf("service %q { state = \"running\" }\n", serverUnit(h.engine)) + shopScroll("shop", "pw", "") + failingCheck)
-	saysAll(t, h.golem(3, applySite...).stdout, "with a password; all on shop; unless it exists", "its changes were undone")
+	saysAll(t, h.golem(3, applySite...).stdout, "with a password; all on shop; state known during the run, after service:", "its changes were undone")
 	if state := h.active(serverUnit(h.engine)); state != "inactive" {
 		t.Errorf("the server is %s", state)
 	}

@@ -12,7 +12,6 @@ var (
 		{"AStoredHashIsComparedWithThePassword", testAStoredHashIsComparedWithThePassword},
 		{"AnExtensionInUseStays", testAnExtensionInUseStays},
 		{"AnOwnerGoesInTheRunThatReplacesIt", testAnOwnerGoesInTheRunThatReplacesIt},
-		{"TwoClustersNeedAPort", testTwoClustersNeedAPort},
 	}
 	mariaRules = []dbRule{
 		{"APasswordLeavesTheSocketLogin", testAPasswordLeavesTheSocketLogin},

@@ -11,7 +11,7 @@ import (
 	"golem/e2e/steady"
 )
 
-// withMariaDB reports whether the tests use MariaDB beside PostgreSQL.
+// withMariaDB reports whether this is the long run of the database tests, which uses MariaDB beside PostgreSQL.
 var withMariaDB = steady.Soaking || os.Getenv("GOLEM_MARIADB") != ""
 
 // databaseServers returns the server packages that the tree with podman has, and their units, which are disabled.

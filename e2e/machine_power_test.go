@@ -48,7 +48,7 @@ func TestACutAfterSuccessChangesNothing(t *testing.T) {
 				m.declare(sampleScroll(version, s))
 				m.survivesCut(0, s.commandLine(applySite...)...)
 			}
-			if s.server != "" {
+			if s.server != "" && (s.kind == "database_user" || withMariaDB) { // each time boots a host and a server
 				m.catalogSurvivesCut(s.server)
 			}
 			m.survivesCut(0, s.commandLine(destroySite...)...)

@@ -81,7 +81,11 @@ service "sync" {
 	m.must("systemctl", "start", "systemd-logind") // as any host but these lean ones does
 	runs("after a reboot", "sleep 2000")
 
-	saysAll(t, m.destroy().stdout, "stop user@1001.service with all units of ada", "user:ada remove")
+	uid, said := strings.TrimSpace(m.must("id", "-u", "ada")), m.destroy().stdout
+	saysAll(t, said, "stop user@"+uid+".service with all units of ada", "user:ada remove")
+	if strings.Contains(said, "in use") || strings.Contains(said, "left as it is") {
+		t.Errorf("the plan does not see what goes:\n%s", said)
+	}
 	if m.exists("/home/ada") || m.exists("/var/lib/systemd/linger/ada") || m.run("id", "ada").code == 0 {
 		t.Error("something of ada is left")
 	}
@@ -108,7 +112,7 @@ service "everybody" {
 `
 	m.declare(services)
 	says(t, m.golem(1, "plan", site).stderr, `Declare user "bob" { linger = true } before this glyph`)
-	m.sh("loginctl enable-linger bob; systemctl start user@$(id -u bob)")
+	m.sh("systemd-run --quiet --wait loginctl enable-linger bob; systemctl start user@$(id -u bob)")
 	m.ofUser("bob", "enable --now old")
 	found := m.filesAndPackages()
 	saysAll(t, m.golem(0, "adopt", "--print-only", "service", "old.service:bob").stdout, `user = "bob"`, `state = "running"`, "enabled = true")

@@ -22,7 +22,7 @@ cp -r ` + dir + `/app /srv/repo/shop; cd /srv/repo/shop; git init -q; git add .;
 		return m.golem(code, append([]string{"apply", "--auto-approve", dir, "--var", "repository=/srv/repo/shop"}, args...)...).stdout
 	}
 	planned := m.golem(0, "plan", dir, "--var", "repository=/srv/repo/shop").stdout
-	saysAll(t, planned, "(known during the run)", "owner shop, UTF8; unless it exists: PostgreSQL does not run yet")
+	saysAll(t, planned, "(known during the run)", "owner shop, UTF8; state known during the run, after")
 	apply(0)
 	says(t, m.page(8080), "visits: 1")
 	says(t, apply(0), "No changes.")
@@ -36,6 +36,9 @@ cp -r ` + dir + `/app /srv/repo/shop; cd /srv/repo/shop; git init -q; git add .;
 	says(t, m.page(8080), "visits: 2")
 	logsIn()
 
+	if !withMariaDB { // removing the packages and installing them again takes longer than all above
+		return
+	}
 	gone := m.golem(0, "destroy", "--auto-approve", "--name", "web-app").stdout
 	saysAll(t, gone, "it stays, because it holds 1 table", "because it owns the database shop")
 	apply(0)

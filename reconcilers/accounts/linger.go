@@ -118,7 +118,7 @@ func loggedIn(w *port.World, uid int) bool {
 	return strings.Contains(state, "STATE=active\n") || strings.Contains(state, "STATE=online\n")
 }
 
-// Prepare names the user's systemd among the units that start or stop, and notes that the file of the linger goes.
+// Prepare names the user's systemd among the units that start or stop, and notes which files go.
 func (lingers) Prepare(w *port.World, t *port.Turn, c single.Change[linger]) error {
 	if !c.To.On && !w.Applying {
 		w.SetPlanned(lingerDir+"/"+c.Resource, host.Nothing())
@@ -130,6 +130,9 @@ func (lingers) Prepare(w *port.World, t *port.Turn, c single.Change[linger]) err
 	effect := port.UnitEffect{Do: "start", Unit: systemd.UserUnitOf(uid), Key: c.Glyph.Key, Reason: c.Resource + " lingers"}
 	if !c.To.On {
 		effect.Do, effect.Reason = "stop", "with all units of "+c.Resource+", who is not logged in"
+		if !w.Applying {
+			w.SetPlanned(fmt.Sprint("/run/user/", uid), host.Nothing())
+		}
 	}
 	t.Units = []port.UnitEffect{effect}
 	systemd.SetPlanned(w, c.To.On, effect.Unit)
@@ -155,8 +158,7 @@ func (lingers) Enact(ctx context.Context, w *port.World, store port.Store, c sin
 	}
 	stays := loggedIn(w, uid)
 	if now != c.To {
-		verb := map[bool]string{true: "enable-linger", false: "disable-linger"}[c.To.On]
-		if _, err := w.Host.Do(ctx, host.Command{Argv: []string{"loginctl", "--no-ask-password", verb, "--", c.Resource}, Changes: true, Timeout: w.Timeout}); err != nil {
+		if err := tellLogind(ctx, w, c.Resource, c.To.On); err != nil {
 			return fmt.Errorf("set linger for %s: %w", c.Resource, err)
 		}
 	}
@@ -167,4 +169,17 @@ func (lingers) Enact(ctx context.Context, w *port.World, store port.Store, c sin
 		return nil
 	}
 	return systemd.Stop(ctx, w, systemd.UserUnitOf(uid), fmt.Sprintf("user-runtime-dir@%d.service", uid))
+}
+
+// tellLogind enables or disables linger. Since systemd 257, logind refuses a caller from outside the control groups of its
+// container, as nsenter makes one; a transient unit is inside them.
+func tellLogind(ctx context.Context, w *port.World, name string, on bool) error {
+	verb := map[bool]string{true: "enable-linger", false: "disable-linger"}[on]
+	c := host.Command{Argv: []string{"loginctl", "--no-ask-password", verb, "--", name}, Changes: true, Timeout: w.Timeout}
+	_, err := w.Host.Do(ctx, c)
+	if err != nil && strings.Contains(err.Error(), "Protocol driver not attached") {
+		c.Argv = append([]string{"systemd-run", "--quiet", "--wait", "--collect", "--"}, c.Argv...)
+		_, err = w.Host.Do(ctx, c)
+	}
+	return err
 }

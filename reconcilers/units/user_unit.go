@@ -171,8 +171,11 @@ func (userUnits) Want(ctx context.Context, w *port.World, v userUnitView) (userU
 	relinks := t.To.Enabled != now.Enabled || t.To.Masked != now.Masked
 	switch {
 	case now.Unknown:
-		t.Missing = &port.UnavailableError{Err: &port.AttrError{Attr: "user", Summary: "The user's systemd does not run", Err: fmt.Errorf(
-			"the systemd of %s runs only while that user is logged in. Declare user %q { linger = true } before this glyph", user, user)}}
+		why := fmt.Errorf("the systemd of %s runs only while that user is logged in. Declare user %[1]q { linger = true } before this glyph", user)
+		t.Unknown = &port.Unknown{
+			Subject: "state", Err: &port.UnavailableError{Err: &port.AttrError{Attr: "user", Summary: "The user's systemd does not run", Err: why}},
+			From: func(earlier *port.Turn) bool { return earlier.RunsPrograms && len(earlier.Set) > 0 },
+		}
 	case now.unit == nil: // a recovery comes first
 	case !now.unit.Known() && now.unit.File == "" && !t.To.Masked:
 		t.Missing = &port.AttrError{Attr: "unit", Summary: "No such unit", Err: fmt.Errorf(
@@ -266,12 +269,9 @@ func describeUserUnit(now, to userUnit) (effect port.Effect, reason string) {
 		{now.Enabled && !to.Enabled && !to.Masked, "disable", "disabled"},
 		{!now.Running && to.Running, "start", "stopped → running"},
 		{now.Running && !to.Running, "stop", "running → stopped"},
-		{now.Unknown && !to.Unknown, "", "once the user's systemd runs"},
 	} {
 		if fact.holds {
-			if facts = append(facts, fact.text); fact.effect != "" {
-				effect = port.Effect(fact.effect)
-			}
+			facts, effect = append(facts, fact.text), port.Effect(fact.effect)
 		}
 	}
 	if effect == "" {
@@ -282,6 +282,11 @@ func describeUserUnit(now, to userUnit) (effect port.Effect, reason string) {
 
 // Prepare names the unit among those that the run starts and stops.
 func (userUnits) Prepare(w *port.World, t *port.Turn, c single.Change[userUnit]) error {
+	if c.To.Restores && !w.Applying {
+		if err := planLinkRemoval(w, c); err != nil {
+			return err
+		}
+	}
 	if c.From.Running == c.To.Running {
 		return nil
 	}
@@ -293,5 +298,27 @@ func (userUnits) Prepare(w *port.World, t *port.Turn, c single.Change[userUnit])
 	}
 	t.Units = []port.UnitEffect{effect}
 	systemd.SetPlanned(w, c.To.Running, t.Resource)
+	return nil
+}
+
+// planLinkRemoval notes the links that a removal takes away, and the directories of wants that this empties.
+func planLinkRemoval(w *port.World, c single.Change[userUnit]) error {
+	kept := func(all []systemd.Link, at string) bool {
+		return slices.ContainsFunc(all, func(l systemd.Link) bool { return l.Path == at })
+	}
+	for _, l := range familyLinks(c.From.Links, c.From.Family) {
+		if kept(c.To.Links, l.Path) {
+			continue
+		}
+		w.SetPlanned(l.Path, host.Nothing())
+		dir := path.Dir(l.Path)
+		left, err := w.Names(dir)
+		if err != nil {
+			return err
+		}
+		if len(left) == 0 && !kept(c.To.Dirs, dir) {
+			w.SetPlanned(dir, host.Nothing())
+		}
+	}
 	return nil
 }

@@ -62,7 +62,7 @@ func (databases) Undeclare(ctx context.Context, w *port.World, v databaseView) (
 	case s == nil && p.blocked.trouble == notInstalled:
 		return forget[Database](engineNames[p.At.Engine] + " is no longer installed"), nil
 	case s == nil:
-		t.Volatile, t.Reason = true, engineNames[p.At.Engine]+" does not answer; golem decides once it runs"
+		t.Volatile, t.Reason = true, engineNames[p.At.Engine]+" does not answer"
 		if t.To.Purge {
 			t.Irreversible = []string{"its data will be only in the backups"}
 		}

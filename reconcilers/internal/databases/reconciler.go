@@ -75,16 +75,14 @@ func (r reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 	if w.Applying {
 		return why
 	}
-	switch why.trouble {
-	case notInstalled, down, denied:
-		if w.AfterArrivals {
-			return nil
+	if why.trouble == busy && slices.ContainsFunc(w.Earlier, func(earlier *port.Turn) bool { return earlier.RunsPrograms }) {
+		return nil // they may stop its clients
+	}
+	if w.Defer(t, port.Unknown{Subject: "state", Err: why, From: why.mendedBy}) == nil {
+		for i := range t.Changes {
+			t.Changes[i].AddNote(t.Deferred.Text())
 		}
-	case busy:
-		if w.AfterChanges {
-			return nil
-		}
-	case ambiguous, replica:
+		return nil
 	}
 	told := port.Remember(w, "database troubles", func() map[string]bool { return map[string]bool{} })
 	if told[t.Leaf+why.text] {
@@ -92,6 +90,14 @@ func (r reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 	}
 	told[t.Leaf+why.text] = true
 	return &port.UnavailableError{Err: &port.AttrError{Attr: "port", Summary: "Database server is not available", Err: why}}
+}
+
+// mendedBy reports whether an earlier turn may make a server answer: by installing or starting it, or by a file that lets golem in.
+func (e *serverError) mendedBy(earlier *port.Turn) bool {
+	if _, own := earlier.Leaves.(placed); own || len(earlier.Set) == 0 {
+		return false
+	}
+	return e.trouble == denied || (e.trouble == notInstalled || e.trouble == down) && earlier.RunsPrograms
 }
 
 // Enact implements port.Reconciler. A turn that only records leaves the world its memory of the servers.
@@ -170,12 +176,10 @@ func lookAfresh(w *port.World, r port.Request) {
 
 // unknownTarget is the target of a declared glyph whose server does not answer now. The run looks again.
 func unknownTarget[S any](to S, at address, first bool, what string) single.Target[S] {
-	name := engineNames[at.Engine]
-	reason := joinFacts(what, "unless it exists: "+name+" does not run yet")
 	if !first {
-		reason = name + " does not answer; golem compares once it runs"
+		what = engineNames[at.Engine] + " does not answer"
 	}
-	return single.Target[S]{To: to, Effect: port.EffectWrite, Reason: reason, Volatile: true, SawBeyond: true}
+	return single.Target[S]{To: to, Effect: port.EffectWrite, Reason: what, Volatile: true, SawBeyond: true}
 }
 
 // forget is the target that leaves a database or a user as it is.

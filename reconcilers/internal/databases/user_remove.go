@@ -18,7 +18,7 @@ func (users) Undeclare(ctx context.Context, w *port.World, v userView) (userTarg
 	case s == nil && p.blocked.trouble == notInstalled:
 		return forget[User](engineNames[p.At.Engine] + " is no longer installed"), nil
 	case s == nil:
-		t.Volatile, t.Reason = true, engineNames[p.At.Engine]+" does not answer; golem decides once it runs"
+		t.Volatile, t.Reason = true, engineNames[p.At.Engine]+" does not answer"
 		return t, nil
 	case !v.Now.Exists || s.user(p.At) == nil:
 		return forget[User]("already gone"), nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -90,14 +91,14 @@ func (m *UserManager) Act(ctx context.Context, w *port.World, verb, name string)
 		return m.explain(ctx, w, verb, name, err)
 	}
 	first, err := m.Show(ctx, w, name)
-	for u, waited := first, LookEvery; err == nil; u, err = m.Show(ctx, w, name) {
+	for u, waited := first, time.Duration(0); err == nil; u, err = m.Show(ctx, w, name) {
 		if why := WhyDown(u, first.Restarts); why != "" {
 			return m.explain(ctx, w, verb, name, errors.New(why))
 		}
-		if u.Suffix() != "service" || u.Sub == "exited" || waited >= upTime {
+		if u.Suffix() != "service" || u.Sub == "exited" || waited >= w.UpTime {
 			return nil
 		}
-		if err := pause(ctx, w, &waited, upTime); err != nil {
+		if err := pause(ctx, w, &waited, w.UpTime); err != nil {
 			return err
 		}
 	}
