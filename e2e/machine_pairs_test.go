@@ -58,7 +58,7 @@ func TestPairsOfKindsSettleAndComeBack(t *testing.T) {
 }
 
 func tryPair(m *machine, outer, inner pairPart, outerFound, innerFound bool) {
-	m.sh("mkdir -p /srv/disk")
+	m.sh("mkdir -p /srv/disk /run/mount") // mount(8) creates the second at its first call
 	if outerFound {
 		m.sh(outer.find)
 		defer m.sh(outer.clear)
