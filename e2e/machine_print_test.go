@@ -345,7 +345,8 @@ func fleeting(unit string) bool {
 	case ".socket":
 		return unit == "netavark-dhcp-proxy.socket" // it runs as long as that service does
 	case ".target":
-		return strings.HasPrefix(unit, "network") // stays reached once a service waited for it
+		passive := []string{"time-set.target", "time-sync.target", "nss-lookup.target", "remote-fs-pre.target", "rpcbind.target"}
+		return strings.HasPrefix(unit, "network") || slices.Contains(passive, unit) // stays reached once a service waited for it
 	case ".scope":
 		return unit != "init.scope"
 	case ".mount":

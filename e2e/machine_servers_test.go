@@ -136,6 +136,7 @@ func TestCommonPackagesComeBackExactly(t *testing.T) {
 			t.Parallel()
 			ran.Add(1)
 			m := serverHost(t)
+			m.must("usermod", "--password", "$y$known-to-nobody", "root") // without one, sudo refuses to go
 			found := m.print()
 			m.declare(aptBlock(name, false))
 			m.apply()

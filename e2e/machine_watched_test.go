@@ -17,6 +17,7 @@ func TestPackageScriptsAreUndone(t *testing.T) {
 		rule{"WhatOthersNeedOfAPackageStaysAndIsNamed", testWhatOthersNeedOfAPackageStaysAndIsNamed},
 		rule{"AnUpgradeIsUndoneOutsideData", testAnUpgradeIsUndoneOutsideData},
 		rule{"APurgeThatIsUndoneBringsTheDataBack", testAPurgeThatIsUndoneBringsTheDataBack},
+		rule{"APurgeAfterARemovalLeavesNoTrace", testAPurgeAfterARemovalLeavesNoTrace},
 		rule{"InstancesStopBeforeTheirPackageGoes", testInstancesStopBeforeTheirPackageGoes},
 		rule{"APlanSaysWhoBringsAnOwnerOrADirectory", testAPlanSaysWhoBringsAnOwnerOrADirectory},
 		rule{"APackageOfAnotherArchitectureGoesWhole", testAPackageOfAnotherArchitectureGoesWhole},
@@ -165,6 +166,23 @@ func testAPurgeThatIsUndoneBringsTheDataBack(t *testing.T, m *machine) {
 	m.sameButTimes("after a failed leaf", used)
 	m.destroy()
 	m.same("after destroy", found)
+}
+
+func testAPurgeAfterARemovalLeavesNoTrace(t *testing.T, m *machine) {
+	app := messy("app")
+	app.Postrm = "rm -f /var/lib/app/anchor\n"
+	m.repo(app)
+	found := m.print()
+	m.declare(aptBlock("app", false))
+	m.apply()
+	m.sh("echo row >/var/lib/app/rows; echo made by the service >/var/lib/app/anchor")
+	m.destroy()
+	m.declare(aptBlock("app", true))
+	m.apply()
+	m.holds("/var/lib/app/rows", "row\n")
+	m.holds("/etc/app/key", "generated\n")
+	m.destroy()
+	m.same("after the purge", found)
 }
 
 func testInstancesStopBeforeTheirPackageGoes(t *testing.T, m *machine) {

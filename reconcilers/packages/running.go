@@ -127,7 +127,16 @@ func (v view) stopUnits(shipped *shipment, effects []effect) error {
 		return err
 	}
 	own := host.ServiceOf("/proc/self/cgroup") // its package's script decides about the service that golem runs in
-	return systemd.Stop(v.ctx, v.w, slices.DeleteFunc(running, func(id string) bool { return found[id].RefuseStop || id == own })...)
+	running = slices.DeleteFunc(running, func(id string) bool { return found[id].RefuseStop || id == own })
+	var sockets []string // they would start their services again
+	for _, id := range running {
+		sockets = append(sockets, slices.DeleteFunc(slices.Clone(found[id].TriggeredBy), func(by string) bool { return systemd.Suffix(by) != "socket" })...)
+	}
+	if len(running) == 0 {
+		return nil
+	}
+	// A unit that something starts again at once is left to its package's script. stopLeft checks that it is down in the end.
+	return systemd.Change(v.ctx, v.w, slices.Concat([]string{"stop", "--"}, sockets, running)...)
 }
 
 // stopInstances stops the instances of the templates that go. No script of a package knows their names.

@@ -56,7 +56,17 @@ func (s *survey) setOf(group map[string]bool) ([]changeset.Path, error) {
 		}
 		all = append(all, s.sets[resource]...)
 	}
-	return compose(s.w, all), nil
+	// Nothing in a directory that the packages created was there before them. Whoever put it there, it is not theirs to restore.
+	set, inside := compose(s.w, all), " "
+	return slices.DeleteFunc(set, func(p changeset.Path) bool {
+		if host.Beneath(string(p.Path), inside) {
+			return p.Before.Type != host.Absent
+		}
+		if p.Made() && p.After.Type == host.Dir {
+			inside = string(p.Path)
+		}
+		return false
+	}), nil
 }
 
 // rules returns how the change set of some packages is undone. began is when golem first changed one of them.
