@@ -21,7 +21,7 @@ func (m *machine) counted(programs ...string) (calls func() []string) {
 	}
 	return func() []string {
 		m.t.Helper()
-		text := m.sh("cat /dev/shm/calls 2>/dev/null; rm -f /dev/shm/calls")
+		text := m.sh("touch /dev/shm/calls; cat /dev/shm/calls; rm -f /dev/shm/calls")
 		return strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	}
 }
@@ -195,4 +195,25 @@ func BenchmarkWatching(b *testing.B) {
 		return float64(run.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)
 	}
 	b.ReportMetric(memory("200MB")/memory("20MB"), "200MB/20MB")
+}
+
+func TestAChangeLeavesAMemoryUnlessEachApplyMustUpdateTheLists(t *testing.T) {
+	t.Parallel()
+	m := boot(t)
+	m.repo(tiny{Name: "tool"})
+	calls := m.counted("dpkg-query", "apt-get")
+	declare := func(apt string) {
+		m.declare(apt + "\nfile \"f\" {\n  for_each = toset([for i in range(100) : \"f${i}\"])\n  path = \"/srv/${each.key}\"\n  content = \"\"\n}\n")
+		time.Sleep(50 * time.Millisecond) // a scroll that changed just now is not remembered
+		m.apply()
+		calls()
+	}
+	declare(`apt "tool" {}`)
+	if m.plan(); strings.Join(calls(), "") != "" {
+		t.Error("a plan after the first apply asks dpkg")
+	}
+	declare(`apt "tool" { version = "latest" }` + "\nfile \"/srv/new\" { content = \"\" }")
+	if m.apply(); !strings.Contains(strings.Join(calls(), "\n"), " update") {
+		t.Error("the next apply does not update apt's lists")
+	}
 }

@@ -71,7 +71,8 @@ func Await(ctx context.Context, w *port.World, units []port.StartedUnit, waited 
 	ids := idsOf(units)
 	if waited < w.UpTime {
 		have := map[bool]string{true: "has", false: "have"}[len(ids) == 1]
-		defer w.Host.Waiting(fmt.Sprintf("until %s %s stayed up for %s", someOf(ids), have, w.UpTime))()
+		long := strings.Replace(w.UpTime.String(), "m0s", "m", 1)
+		defer w.Host.Waiting(fmt.Sprintf("until %s %s stayed up for %s", someOf(ids), have, long))()
 	}
 	for {
 		if waited < w.UpTime {

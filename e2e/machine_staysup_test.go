@@ -1,0 +1,40 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestStaysUpSaysHowLongTheUnitsOfALeafAreWatchedTogether(t *testing.T) {
+	t.Parallel()
+	m := boot(t)
+	declare := func(staysUp, second string) {
+		m.declare(fmt.Sprintf(`policy {
+  stays_up = %q
+  retry { max_attempts = 1 }
+}
+process "one" { command = ["/bin/sleep", "infinity"] }
+file "/etc/between" { content = "" }
+process "two" { command = ["/bin/sh", "-c", %q] }
+check "command" { run = ["true"] }
+`, staysUp, second))
+	}
+	// The second unit ends when the leaf's last glyph is there, which is after its own step.
+	declare("1m", "until [ -e /etc/last ]; do sleep 0.1; done; exit 7")
+	m.write(site+"/more.hcl", `file "/etc/last" { content = "" }`+"\n")
+	a := m.golem(3, "apply", "--auto-approve", site)
+	said := strings.Join(strings.Fields(a.stdout+a.stderr), " ")
+	for _, want := range []string{"waiting until one.service and two.service have stayed up for 1m ", "process:two", "start two.service"} {
+		if !strings.Contains(said, want) {
+			t.Errorf("golem does not say %q:\n%s%s", want, a.stdout, a.stderr)
+		}
+	}
+	if m.active("one") == "active" || m.exists("/etc/between") {
+		t.Error("the leaf is not rolled back")
+	}
+	declare("0s", "exec sleep infinity")
+	if a := m.apply(); strings.Contains(a.stdout+a.stderr, "stayed up") || m.active("two") != "active" {
+		t.Errorf("with 0s:\n%s%s", a.stdout, a.stderr)
+	}
+}
