@@ -204,7 +204,9 @@ func (r *secretRound) warnings() map[string]bool {
 		if w.Leaf == "" {
 			w.Leaf = "data-" + strings.Split(w.Key, ".")[1]
 		}
-		warned[w.Leaf+"."+w.Argument] = true
+		if strings.Contains(w.Message, "is sensitive") { // kinds warn of other things, too
+			warned[w.Leaf+"."+w.Argument] = true
+		}
 	}
 	return warned
 }
