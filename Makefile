@@ -3,6 +3,7 @@
 GO      ?= go
 VERSION := $(shell git describe --always --dirty 2>/dev/null || echo dev)
 LDFLAGS := -s -w -X main.version=$(VERSION)
+HOSTS   ?= linux/amd64 linux/arm64
 
 GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOFUMPT  := mvdan.cc/gofumpt@v0.12.0
@@ -14,12 +15,22 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(GOFLAGS) -buildvcs=false
 
 .DEFAULT_GOAL := build
-.PHONY: build try test race e2e lint api api-baseline fmt fuzz bench bench-parts soak check vuln tools clean install deb release
+.PHONY: build build-hosts cross try test race e2e lint api api-baseline fmt fuzz bench bench-parts soak check vuln tools clean install deb release
 
 build: ## bin/golem
 	$(GO) build -trimpath -ldflags "$(LDFLAGS)" -o bin/golem .
 
-install: build ## to PREFIX (/usr/local), beneath DESTDIR: the program, its manual, completions and examples
+build-hosts: build ## also bin/golem_linux_ARCH, which --on sends to hosts of another system or processor
+	@for arch in $(filter-out $(shell $(GO) env GOOS GOARCH | paste -sd/ -),$(HOSTS)); do \
+	  echo "build for $$arch"; \
+	  GOOS=linux GOARCH=$${arch#*/} $(GO) build -trimpath -ldflags "$(LDFLAGS)" -o bin/golem_linux_$${arch#*/} . || exit 1; \
+	done
+
+cross: ## compile for macOS and for arm64, where no test runs
+	GOOS=darwin GOARCH=arm64 $(GO) build -trimpath -o /dev/null .
+	GOOS=linux GOARCH=arm64 $(GO) build -trimpath -o /dev/null .
+
+install: build-hosts ## to PREFIX (/usr/local), beneath DESTDIR: the programs, the manual, completions and examples
 	@.ci/package/stage bin/golem "$(DESTDIR)" "$(or $(PREFIX),/usr/local)"
 
 deb: ## dist/golem_VERSION_ARCH.deb for amd64 and arm64
@@ -49,13 +60,13 @@ api: ## fail if an exported Go name of the last release changed incompatibly
 api-baseline: ## record the exported Go names of the release COMMIT, for make api
 	@APIDIFF="$(GO) run $(APIDIFF)" .ci/api/record $(COMMIT)
 
-lint: api ## the released Go names, golangci-lint with .golangci.yml, and gofumpt's layout
+lint: api cross ## the released Go names, other systems, golangci-lint with .golangci.yml, and gofumpt's layout
 	$(GO) run $(GOLANGCI) run ./...
 	@left=$$($(GO) run $(GOFUMPT) -l .); test -z "$$left" || { echo "make fmt would change:"; echo "$$left"; exit 1; }
 
 fmt: ## lay out the Go sources and the example scrolls
 	$(GO) run $(GOFUMPT) -w .
-	$(GO) run . fmt examples/*/
+	$(GO) run . fmt --recursive examples
 
 fuzz: ## every fuzz target for a minute
 	@grep -rhoE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]+' . | sort -u | sed 's/^func //' | while read -r target; do \

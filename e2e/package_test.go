@@ -68,6 +68,7 @@ func TestThePackage(t *testing.T) {
 	} {
 		says(t, m.read(file), has)
 	}
+	says(t, m.sh("ls /usr/lib/golem"), "golem_linux_arm64") // for --on
 	says(t, m.sh("zcat /usr/share/man/man1/golem-apply.1.gz"), `.TH "GOLEM\-APPLY" "1"`)
 	if got := m.enabled("golem.timer"); got != "disabled" {
 		t.Errorf("the timer is %s after the installation", got)
