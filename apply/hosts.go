@@ -207,5 +207,5 @@ func (f HostFailure) sentence(host string) string {
 	if f.Key != "" && !strings.Contains(f.Cause, f.Key) {
 		where += ", " + f.Key
 	}
-	return where + ": " + f.Cause
+	return where + ": " + strings.NewReplacer(":\n", ": ", "\n", "; ").Replace(f.Cause)
 }

@@ -159,7 +159,8 @@ func TestAHostAppliesOnlyThePlanThatWasShownAndHoldsNoLockMeanwhile(t *testing.T
 	shown := term.ended()
 	says(t, shown, "web2 one@1 stale")
 	says(t, shown, "db1 - locked")
-	saysNot(t, shown, "--out")
+	says(t, shown, "web2: the plan that you approved is out of date, and nothing was changed: file:/etc/one: its record in the journal changed")
+	says(t, shown, "hint: run the command again")
 	o.has("web1", "etc/one", "1\n")
 	o.has("web2", "etc/one", "meanwhile\n")
 }

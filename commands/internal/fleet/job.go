@@ -180,10 +180,18 @@ func (j *Job) Approve(p *plan.Plan) (err error) {
 		return ErrHeld
 	}
 	if moved := plan.Moved(j.shown.Prints, prints); len(moved) > 0 {
-		return &plan.StaleError{Why: moved, Shown: true}
+		return movedError{&plan.StaleError{Why: moved, Shown: true}}
 	}
 	return nil
 }
+
+// A movedError says that the host has changed since its plan was shown.
+type movedError struct{ error }
+
+func (e movedError) Unwrap() error { return e.error }
+
+// Hint returns the next step.
+func (movedError) Hint() string { return "run the command again, to see the new plan" }
 
 func short(hash string) string { return hash[:min(len(hash), 20)] }
 
