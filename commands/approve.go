@@ -110,9 +110,8 @@ func (s *session) ask(ctx context.Context, question string) (bool, error) {
 func typedAhead(tty int) (last string, ended bool, err error) {
 	buf := make([]byte, 4096)
 	for {
-		waits := []unix.PollFd{{Fd: int32(tty), Events: unix.POLLIN}}
-		if n, err := unix.Poll(waits, 0); err != nil || n == 0 {
-			return last, false, unix.IoctlSetInt(tty, unix.TCFLSH, unix.TCIFLUSH) // half a line may be left
+		if !inputWaits(tty) {
+			return last, false, dropInput(tty) // half a line may be left
 		}
 		n, err := unix.Read(tty, buf)
 		if err != nil || n == 0 {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
@@ -96,6 +97,9 @@ func (a *app) openHostless(c *cli.Command) (*session, error) {
 
 // openAt is open without a command.
 func openAt(root, journal string) (*session, error) {
+	if runtime.GOOS != "linux" {
+		return nil, port.WithHint("this command needs a Linux host, and this machine is none", "name one with --on HOST")
+	}
 	if root != "" {
 		var err error
 		if root, err = filepath.Abs(root); err != nil {

@@ -162,7 +162,7 @@ func (j *Journal) putLarge(src *os.File, want string) (string, int64, error) {
 	}
 	h := sha256.New()
 	var size int64
-	if unix.IoctlFileClone(int(tmp.Fd()), int(src.Fd())) == nil {
+	if cloneFile(tmp, src) == nil {
 		size, err = io.Copy(h, tmp)
 	} else {
 		size, err = io.Copy(io.MultiWriter(h, tmp), io.NewSectionReader(src, 0, 1<<62))
@@ -320,7 +320,7 @@ func (b *blobDir) flush(names []string) error {
 			return err
 		}
 		defer f.Close()
-		return unix.Syncfs(int(f.Fd()))
+		return syncFileSystem(f)
 	}
 	file := blobFile(b.dir, names[0])
 	for _, name := range []string{file, filepath.Dir(file), b.dir} {

@@ -107,7 +107,7 @@ func copyFile(from, to string) (*os.File, error) {
 		return nil, err
 	}
 	err = private(dst)
-	if err == nil && unix.IoctlFileClone(int(dst.Fd()), int(src.Fd())) != nil {
+	if err == nil && cloneFile(dst, src) != nil {
 		_, err = io.Copy(dst, src)
 	}
 	if err != nil {

@@ -224,7 +224,7 @@ func look(path string) (mark, error) {
 		}
 		tick := tickOf(&st)
 		if age := time.Since(time.Unix(st.Mtim.Unix())); age < 0 || age >= tick {
-			return mark{st.Dev, st.Ino, st.Size, st.Mtim, st.Ctim}, nil
+			return mark{uint64(st.Dev), st.Ino, st.Size, st.Mtim, st.Ctim}, nil
 		}
 		time.Sleep(tick / 2)
 	}

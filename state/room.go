@@ -33,10 +33,7 @@ func (b *blobDir) checkRoom(more int64) error {
 		return nil
 	}
 	// Root may use some of the reserved blocks. Only an attempt shows how many.
-	fd, err := unix.Open(home, unix.O_TMPFILE|unix.O_WRONLY|unix.O_CLOEXEC, 0o600)
-	if err == nil {
-		err = errors.Join(unix.Fallocate(fd, 0, 0, need), unix.Close(fd))
-	}
+	err := tryAllocate(home, need)
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
 		return err
 	}

@@ -193,18 +193,9 @@ func (w *writer) tells(path string, s host.Stat, how int) error {
 func (w *writer) local(path string, dev uint64, how int) error {
 	known, ok := w.kept[dev]
 	if !ok {
-		fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC|how, 0)
-		if err != nil {
+		var err error
+		if known, err = keepsTimes(path, how); err != nil {
 			return err
-		}
-		defer unix.Close(fd)
-		var st unix.Statfs_t
-		if err := unix.Fstatfs(fd, &st); err != nil {
-			return err
-		}
-		switch int64(st.Type) & 0xffffffff {
-		case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC, unix.F2FS_SUPER_MAGIC, unix.OVERLAYFS_SUPER_MAGIC, zfsMagic:
-			known = true
 		}
 		w.kept[dev] = known
 	}
@@ -213,8 +204,6 @@ func (w *writer) local(path string, dev uint64, how int) error {
 	}
 	return nil
 }
-
-const zfsMagic = 0x2fc12fc1
 
 // chunk is how many names of one directory are looked at by one goroutine.
 const chunk = 512

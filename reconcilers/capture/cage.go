@@ -9,12 +9,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 // insideName is the name under which golem's binary is started inside a cage.
@@ -79,7 +79,7 @@ type cage struct {
 
 // Enter makes a command start inside.
 func (c *cage) Enter(cmd *exec.Cmd) (leave func(), err error) {
-	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|linux.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, fmt.Errorf("make a socket: %w", err)
 	}
@@ -99,9 +99,7 @@ func (c *cage) Enter(cmd *exec.Cmd) (leave func(), err error) {
 	theirs := os.NewFile(uintptr(pair[1]), "cage")
 	cmd.Path, cmd.Args, cmd.Dir, cmd.Env = "/proc/self/exe", []string{insideName}, "/", []string{"GOMAXPROCS=2"}
 	cmd.ExtraFiles = []*os.File{theirs, told}
-	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Setpgid: true, Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS,
-	}
+	cmd.SysProcAttr = linux.Namespaces(linux.CLONE_NEWNS | linux.CLONE_NEWPID | linux.CLONE_NEWIPC | linux.CLONE_NEWUTS)
 	c.ours, c.done, c.began = pair[0], make(chan struct{}), time.Now()
 	go func() {
 		defer close(c.done)
@@ -121,7 +119,7 @@ func (c *cage) Enter(cmd *exec.Cmd) (leave func(), err error) {
 
 // inMemory returns an order as a file without a name. A socket's messages are shorter than an environment may be.
 func inMemory(o order) (*os.File, error) {
-	fd, err := unix.MemfdCreate("order", unix.MFD_CLOEXEC)
+	fd, err := linux.MemfdCreate("order", linux.MFD_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("make a file in memory: %w", err)
 	}
@@ -222,7 +220,7 @@ func receive(sock int) (r report, fds []int, err error) {
 	buf, more := make([]byte, maxMessage), make([]byte, unix.CmsgSpace(4*(2*maxLayers+1)))
 	var n, extra int
 	for {
-		if n, extra, _, _, err = unix.Recvmsg(sock, buf, more, unix.MSG_CMSG_CLOEXEC); !errors.Is(err, unix.EINTR) {
+		if n, extra, _, _, err = unix.Recvmsg(sock, buf, more, linux.MSG_CMSG_CLOEXEC); !errors.Is(err, unix.EINTR) {
 			break
 		}
 	}

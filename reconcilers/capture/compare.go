@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/swap"
 )
 
@@ -310,7 +311,7 @@ func (c *comparison) moved(at string) error {
 	}
 	defer unix.Close(file)
 	// A read lease is refused while anybody has the file open for writing.
-	if _, err := unix.FcntlInt(uintptr(file), unix.F_SETLEASE, unix.F_RDLCK); errors.Is(err, unix.EAGAIN) {
+	if _, err := unix.FcntlInt(uintptr(file), linux.F_SETLEASE, unix.F_RDLCK); errors.Is(err, unix.EAGAIN) {
 		return &MovedError{Path: at, Why: "was open for writing"}
 	}
 	return nil // closing it gives the lease up

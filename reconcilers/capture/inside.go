@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 // The descriptors that the process inside is started with.
@@ -205,7 +206,7 @@ func running() []string {
 
 // makeCage makes the layers, and makes them this process's root.
 func makeCage(o order) (*mounter, error) {
-	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
+	if err := linux.Mount("", "/", "", linux.MS_REC|linux.MS_PRIVATE, ""); err != nil {
 		return nil, fmt.Errorf("part from the host's mounts: %w", err)
 	}
 	m := &mounter{order: o, all: filepath.Join(o.Scratch, "all")}
@@ -213,7 +214,7 @@ func makeCage(o order) (*mounter, error) {
 		return nil, err
 	}
 	for _, p := range o.Reach {
-		if err := unix.Mount(filepath.Join(o.Root, p), m.all+p, "", unix.MS_BIND|unix.MS_REC, ""); err != nil {
+		if err := linux.Mount(filepath.Join(o.Root, p), m.all+p, "", linux.MS_BIND|linux.MS_REC, ""); err != nil {
 			return nil, fmt.Errorf("reach %s: %w", host.Quoted(p), err)
 		}
 	}
@@ -225,10 +226,10 @@ func enterRoot(dir string) error {
 	if err := unix.Chdir(dir); err != nil {
 		return fmt.Errorf("enter the copy of the host: %w", err)
 	}
-	if err := unix.PivotRoot(".", "."); err != nil {
+	if err := linux.PivotRoot(".", "."); err != nil {
 		return fmt.Errorf("make the copy of the host the root: %w", err)
 	}
-	if err := unix.Unmount(".", unix.MNT_DETACH); err != nil {
+	if err := unix.Unmount(".", linux.MNT_DETACH); err != nil {
 		return fmt.Errorf("let go of the host's root: %w", err)
 	}
 	return unix.Chdir("/")

@@ -3,35 +3,35 @@ package capture
 import (
 	"fmt"
 
-	"golang.org/x/sys/unix"
+	"golem/reconcilers/internal/linux"
 )
 
 // withheld are the capabilities that reach past the layers.
 var withheld = []int{
-	unix.CAP_SYS_ADMIN, unix.CAP_MKNOD, unix.CAP_SYS_MODULE, unix.CAP_SYS_RAWIO, unix.CAP_SYS_TIME, unix.CAP_NET_ADMIN,
-	unix.CAP_SYS_BOOT, unix.CAP_SYSLOG, unix.CAP_MAC_ADMIN, unix.CAP_MAC_OVERRIDE, unix.CAP_AUDIT_CONTROL, unix.CAP_WAKE_ALARM,
-	unix.CAP_BPF, unix.CAP_PERFMON,
+	linux.CAP_SYS_ADMIN, linux.CAP_MKNOD, linux.CAP_SYS_MODULE, linux.CAP_SYS_RAWIO, linux.CAP_SYS_TIME, linux.CAP_NET_ADMIN,
+	linux.CAP_SYS_BOOT, linux.CAP_SYSLOG, linux.CAP_MAC_ADMIN, linux.CAP_MAC_OVERRIDE, linux.CAP_AUDIT_CONTROL, linux.CAP_WAKE_ALARM,
+	linux.CAP_BPF, linux.CAP_PERFMON,
 }
 
 // limit takes from whatever this thread starts the capabilities that reach past the layers. The thread keeps its own.
 func limit() error {
 	for _, one := range withheld {
-		known, err := unix.PrctlRetInt(unix.PR_CAPBSET_READ, uintptr(one), 0, 0, 0)
+		known, err := linux.PrctlRetInt(linux.PR_CAPBSET_READ, uintptr(one), 0, 0, 0)
 		if err != nil || known == 0 {
 			continue // this kernel has none such, or it is gone already
 		}
-		if err := unix.Prctl(unix.PR_CAPBSET_DROP, uintptr(one), 0, 0, 0); err != nil {
+		if err := linux.Prctl(linux.PR_CAPBSET_DROP, uintptr(one), 0, 0, 0); err != nil {
 			return fmt.Errorf("let go of a capability: %w", err)
 		}
 	}
-	_ = unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) // before Linux 4.3 there are none
-	head := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
-	var data [2]unix.CapUserData
-	if err := unix.Capget(&head, &data[0]); err != nil {
+	_ = linux.Prctl(linux.PR_CAP_AMBIENT, linux.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) // before Linux 4.3 there are none
+	head := linux.CapUserHeader{Version: linux.LINUX_CAPABILITY_VERSION_3}
+	var data [2]linux.CapUserData
+	if err := linux.Capget(&head, &data[0]); err != nil {
 		return fmt.Errorf("read capabilities: %w", err)
 	}
 	data[0].Inheritable, data[1].Inheritable = 0, 0
-	if err := unix.Capset(&head, &data[0]); err != nil {
+	if err := linux.Capset(&head, &data[0]); err != nil {
 		return fmt.Errorf("let go of capabilities: %w", err)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/internal/mountinfo"
 )
 
@@ -84,7 +85,7 @@ func (m *mounter) layAll() error {
 		}
 	}
 	if hidden, ok := strings.CutPrefix(m.Hidden, strings.TrimSuffix(m.Root, "/")); ok && isDir(m.all+hidden) {
-		if err := unix.Mount("tmpfs", m.all+hidden, "tmpfs", unix.MS_RDONLY, "size=4k"); err != nil {
+		if err := linux.Mount("tmpfs", m.all+hidden, "tmpfs", linux.MS_RDONLY, "size=4k"); err != nil {
 			return fmt.Errorf("hide golem's own files: %w", err)
 		}
 	}
@@ -101,7 +102,7 @@ func (m *mounter) bindLayer(one mounted, all []mounted) bool {
 		from := filepath.Join(source.at, strings.TrimPrefix(one.root, source.root))
 		var here, there unix.Stat_t
 		same := unix.Lstat(m.Root+from, &there) == nil && unix.Lstat(m.Root+one.at, &here) == nil && here.Ino == there.Ino && here.Dev == there.Dev
-		if same && from != one.at && isDir(m.Root+from) && unix.Mount(m.all+from, m.all+one.at, "", unix.MS_BIND, "") == nil {
+		if same && from != one.at && isDir(m.Root+from) && linux.Mount(m.all+from, m.all+one.at, "", linux.MS_BIND, "") == nil {
 			m.report.Bound = append(m.report.Bound, one.at)
 			return true
 		}
@@ -125,11 +126,11 @@ func (m *mounter) placeUppers() error {
 		return fmt.Errorf("look at %s: %w", m.Scratch, err)
 	}
 	switch uint32(st.Type) {
-	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC:
+	case linux.EXT4_SUPER_MAGIC, linux.XFS_SUPER_MAGIC, linux.BTRFS_SUPER_MAGIC, linux.TMPFS_MAGIC:
 		return nil
 	}
 	m.report.InMemory = true
-	if err := unix.Mount("tmpfs", m.Scratch, "tmpfs", 0, "mode=0700"); err != nil {
+	if err := linux.Mount("tmpfs", m.Scratch, "tmpfs", 0, "mode=0700"); err != nil {
 		return fmt.Errorf("make room for overlays in memory: %w", err)
 	}
 	return nil
@@ -159,7 +160,7 @@ func (m *mounter) lay(one mounted) error {
 	if err := mountLayer(at, below, up, work, one.flags); err != nil {
 		return errors.Join(fmt.Errorf("mount an overlay over %s: %w", host.Quoted(one.at), err), unix.Close(upper))
 	}
-	view, err := unix.Open(at, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
+	view, err := unix.Open(at, linux.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return errors.Join(fmt.Errorf("open the overlay over %s: %w", host.Quoted(one.at), err), unix.Close(upper))
 	}
@@ -173,7 +174,7 @@ func mountLayer(at string, below int, up, work string, flags uintptr) error {
 	layers := fmt.Sprintf("lowerdir=/proc/self/fd/%d,upperdir=%s,workdir=%s,redirect_dir=on,metacopy=off", below, option(up), option(work))
 	var err error
 	for _, more := range []string{",index=on,volatile", ",index=on", ""} {
-		if err = unix.Mount("golem", at, "overlay", flags, layers+more); !errors.Is(err, unix.EINVAL) {
+		if err = linux.Mount("golem", at, "overlay", flags, layers+more); !errors.Is(err, unix.EINVAL) {
 			break // an older kernel does not know the option
 		}
 	}
@@ -199,7 +200,7 @@ func likeRoot(upper, below int) error {
 	if err := host.SetXattrs(host.FdXattrs(upper), attrs); err != nil {
 		return err
 	}
-	if err := unix.Fchmod(upper, st.Mode&0o7777); err != nil {
+	if err := unix.Fchmod(upper, uint32(st.Mode)&0o7777); err != nil {
 		return fmt.Errorf("set the mode of an overlay: %w", err)
 	}
 	return nil
@@ -208,14 +209,14 @@ func likeRoot(upper, below int) error {
 // bindClosed shows a mount as it is, read-only.
 func (m *mounter) bindClosed(one mounted) error {
 	at := m.all + one.at
-	if err := unix.Mount(m.Root+one.at, at, "", unix.MS_BIND, ""); err != nil {
+	if err := linux.Mount(m.Root+one.at, at, "", linux.MS_BIND, ""); err != nil {
 		return fmt.Errorf("show %s: %w", host.Quoted(one.at), err)
 	}
 	return closeMount(at, one.flags)
 }
 
 func closeMount(at string, flags uintptr) error {
-	if err := unix.Mount("", at, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY|flags, ""); err != nil {
+	if err := linux.Mount("", at, "", linux.MS_BIND|linux.MS_REMOUNT|linux.MS_RDONLY|flags, ""); err != nil {
 		return fmt.Errorf("make %s read-only: %w", host.Quoted(at), err)
 	}
 	return nil
@@ -230,8 +231,8 @@ func (m *mounter) mountProc() error {
 	if !isDir(at) {
 		return nil
 	}
-	const flags = unix.MS_NOSUID | unix.MS_NODEV | unix.MS_NOEXEC
-	if err := unix.Mount("proc", at, "proc", flags, ""); err != nil {
+	const flags = linux.MS_NOSUID | linux.MS_NODEV | linux.MS_NOEXEC
+	if err := linux.Mount("proc", at, "proc", flags, ""); err != nil {
 		return fmt.Errorf("mount /proc: %w", err)
 	}
 	for _, name := range kernelFiles {
@@ -239,7 +240,7 @@ func (m *mounter) mountProc() error {
 		if _, err := os.Lstat(file); err != nil {
 			continue
 		}
-		if err := unix.Mount(file, file, "", unix.MS_BIND, ""); err != nil {
+		if err := linux.Mount(file, file, "", linux.MS_BIND, ""); err != nil {
 			return fmt.Errorf("protect /proc/%s: %w", name, err)
 		}
 		if err := closeMount(file, flags); err != nil {
@@ -258,7 +259,7 @@ func (m *mounter) mountDev() error {
 	if !isDir(at) {
 		return nil
 	}
-	if err := unix.Mount("tmpfs", at, "tmpfs", unix.MS_NOSUID, "mode=0755,size=64m"); err != nil {
+	if err := linux.Mount("tmpfs", at, "tmpfs", linux.MS_NOSUID, "mode=0755,size=64m"); err != nil {
 		return fmt.Errorf("mount /dev: %w", err)
 	}
 	for _, name := range devices {
@@ -266,7 +267,7 @@ func (m *mounter) mountDev() error {
 		if err := os.WriteFile(file, nil, 0o600); err != nil {
 			return fmt.Errorf("make /dev/%s: %w", name, err)
 		}
-		if err := unix.Mount("/dev/"+name, file, "", unix.MS_BIND, ""); err != nil {
+		if err := linux.Mount("/dev/"+name, file, "", linux.MS_BIND, ""); err != nil {
 			return fmt.Errorf("show /dev/%s: %w", name, err)
 		}
 	}
@@ -276,7 +277,7 @@ func (m *mounter) mountDev() error {
 	}
 	shm, pts := filepath.Join(at, "shm"), filepath.Join(at, "pts")
 	errs = append(errs, os.Mkdir(shm, 0o755), os.Chmod(shm, 0o777|os.ModeSticky), os.Mkdir(pts, 0o755),
-		unix.Mount("devpts", pts, "devpts", unix.MS_NOSUID|unix.MS_NOEXEC, "newinstance,ptmxmode=0666,mode=0620,gid=5"),
+		linux.Mount("devpts", pts, "devpts", linux.MS_NOSUID|linux.MS_NOEXEC, "newinstance,ptmxmode=0666,mode=0620,gid=5"),
 		m.placeStandIn())
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("make /dev: %w", err)
@@ -304,7 +305,7 @@ func readMounts(root string) ([]mounted, error) {
 }
 
 // mountFlags are the options of a mount that its layer has, too.
-var mountFlags = map[string]uintptr{"nosuid": unix.MS_NOSUID, "nodev": unix.MS_NODEV, "noexec": unix.MS_NOEXEC}
+var mountFlags = map[string]uintptr{"nosuid": linux.MS_NOSUID, "nodev": linux.MS_NODEV, "noexec": linux.MS_NOEXEC}
 
 // mountBelow returns a mount as seen from a root; false if it is not below the root.
 func mountBelow(m mountinfo.Mount, root string) (mounted, bool) {

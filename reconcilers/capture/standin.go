@@ -7,9 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 // In the cage, systemd does not answer. golem's own systemctl stands in front of the real one, first in PATH. It answers
@@ -52,7 +51,7 @@ func (m *mounter) placeStandIn() error {
 	errs := []error{
 		os.MkdirAll(m.all+standInBin, 0o755), os.WriteFile(m.all+standIn, nil, 0o755), os.WriteFile(m.all+unitNotes, nil, 0o644),
 		os.WriteFile(m.all+unitState, host.Encode(m.Systemd), 0o644),
-		unix.Mount(self, m.all+standIn, "", unix.MS_BIND, ""), closeMount(m.all+standIn, unix.MS_NOSUID),
+		linux.Mount(self, m.all+standIn, "", linux.MS_BIND, ""), closeMount(m.all+standIn, linux.MS_NOSUID),
 	}
 	for _, at := range []string{standInDir, standInBin} { // whatever golem's umask
 		errs = append(errs, os.Chmod(m.all+at, 0o755))

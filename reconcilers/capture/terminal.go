@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
+
+	"golem/reconcilers/internal/linux"
 )
 
 // A terminal is the one that a command has in its cage. What a person types at the real one goes there, and what the
@@ -30,9 +32,9 @@ func makeTerminal() (master int, slave *os.File, err error) {
 	if err != nil {
 		return -1, nil, fmt.Errorf("make a terminal: %w", err)
 	}
-	number, err := unix.IoctlGetInt(master, unix.TIOCGPTN)
+	number, err := unix.IoctlGetInt(master, linux.TIOCGPTN)
 	if err == nil {
-		err = unix.IoctlSetPointerInt(master, unix.TIOCSPTLCK, 0)
+		err = unix.IoctlSetPointerInt(master, linux.TIOCSPTLCK, 0)
 	}
 	if err == nil {
 		slave, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
@@ -50,7 +52,7 @@ func attach(real *os.File, master int, said io.Writer) (*terminal, error) {
 		return nil, fmt.Errorf("join the terminals: %w", err)
 	}
 	t := &terminal{real: real, master: os.NewFile(uintptr(own), "ptmx"), shown: make(chan struct{}), sizes: make(chan os.Signal, 1)}
-	if err := unix.Pipe2(t.stop[:], unix.O_CLOEXEC); err != nil {
+	if err := linux.Pipe2(t.stop[:], unix.O_CLOEXEC); err != nil {
 		return nil, fmt.Errorf("join the terminals: %w", errors.Join(err, t.master.Close()))
 	}
 	t.resize()

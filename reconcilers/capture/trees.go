@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/swap"
 )
 
@@ -135,7 +136,7 @@ func moveTree(h *host.Host, dirs *host.Dirs, at string, t *tree) (bool, error) {
 	if err := h.MayChange("rename", at); err != nil {
 		return false, err
 	}
-	switch err := unix.Renameat2(unix.AT_FDCWD, t.dir, fd, name, unix.RENAME_NOREPLACE); {
+	switch err := linux.Renameat2(unix.AT_FDCWD, t.dir, fd, name, linux.RENAME_NOREPLACE); {
 	case err == nil:
 		return true, nil
 	case errors.Is(err, unix.EXDEV), errors.Is(err, unix.EINVAL), errors.Is(err, unix.ENOENT):
@@ -157,7 +158,7 @@ func syncAround(h *host.Host, dir string) error {
 		return fmt.Errorf("open %s: %w", host.Quoted(dir), err)
 	}
 	defer unix.Close(fd)
-	if err := unix.Syncfs(fd); err != nil {
+	if err := linux.Syncfs(fd); err != nil {
 		return fmt.Errorf("sync the file system of %s: %w", host.Quoted(dir), err)
 	}
 	return nil

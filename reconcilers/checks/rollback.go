@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/internal/systemd"
 )
 
@@ -243,7 +244,7 @@ func Uptime(h *host.Host) time.Duration {
 		return h.Clock()
 	}
 	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
+	if err := unix.ClockGettime(linux.CLOCK_BOOTTIME, &ts); err != nil {
 		return 0
 	}
 	return time.Duration(ts.Nano())

@@ -7,9 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/port"
 )
 
@@ -42,7 +41,7 @@ func mayMount() bool {
 	}
 	line, _, _ := strings.Cut(rest, "\n")
 	caps, err := strconv.ParseUint(line, 16, 64)
-	return err != nil || caps&(1<<unix.CAP_SYS_ADMIN) != 0
+	return err != nil || caps&(1<<linux.CAP_SYS_ADMIN) != 0
 }
 
 func kernelRelease() string {

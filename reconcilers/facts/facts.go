@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/port"
 )
 
@@ -116,8 +117,8 @@ func kernel() string {
 }
 
 func memory() int64 {
-	var info unix.Sysinfo_t
-	if unix.Sysinfo(&info) != nil {
+	var info linux.Sysinfo_t
+	if linux.Sysinfo(&info) != nil {
 		return 0
 	}
 	return int64(info.Totalram) * int64(info.Unit)

@@ -245,7 +245,7 @@ func freeIn(dir string) (free int64, known bool) {
 	if unix.Statfs(dir, &st) != nil {
 		return 0, false
 	}
-	return int64(st.Bavail) * st.Bsize, true
+	return int64(st.Bavail) * int64(st.Bsize), true
 }
 
 // write writes a download to its file, and refuses one with another checksum.

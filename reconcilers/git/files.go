@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -175,7 +176,7 @@ func (e editor) mkdir(path string) error {
 		if err := unix.Fstat(fd, &st); err != nil {
 			return err
 		}
-		if err := unix.Fchmod(fd, st.Mode&unix.S_ISGID|host.DefaultDirMode); err != nil || e.as == nil {
+		if err := unix.Fchmod(fd, uint32(st.Mode)&unix.S_ISGID|host.DefaultDirMode); err != nil || e.as == nil {
 			return err
 		}
 		if st.Mode&unix.S_ISGID != 0 {
@@ -194,7 +195,7 @@ func (e editor) rename(from, to string) error {
 	}
 	defer unix.Close(source)
 	return e.change("rename", to, func(fd int, name string) error {
-		err := unix.Renameat2(source, old, fd, name, unix.RENAME_NOREPLACE)
+		err := linux.Renameat2(source, old, fd, name, linux.RENAME_NOREPLACE)
 		if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) { // the file system lacks the flag
 			return unix.Renameat(source, old, fd, name)
 		}
@@ -212,5 +213,5 @@ func (e editor) sync(dir string) error {
 		return host.Wrap(err, "open", dir)
 	}
 	defer unix.Close(fd)
-	return host.Wrap(unix.Syncfs(fd), "sync the file system of", dir)
+	return host.Wrap(linux.Syncfs(fd), "sync the file system of", dir)
 }

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golem/reconcilers/internal/linux"
 )
 
 // An Output is what an external command printed.
@@ -185,7 +187,7 @@ func withDefaultUmask(run func() error) func() error {
 		done := make(chan error)
 		go func() {
 			runtime.LockOSThread() // never unlocked, so that no other goroutine gets the thread
-			if syscall.Unshare(syscall.CLONE_FS) == nil {
+			if linux.Unshare(linux.CLONE_FS) == nil {
 				syscall.Umask(0o022)
 			}
 			done <- run()

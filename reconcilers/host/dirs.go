@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/internal/linux"
 )
 
 // Dirs keeps directories open for a batch of work, so that a hundred files in one directory do not
@@ -99,10 +101,10 @@ func NoDir(err error) bool {
 // OpenDir opens a real directory without following any link.
 func (h *Host) OpenDir(path string) (int, error) {
 	rel := Relative(path)
-	for _, access := range []uint64{unix.O_RDONLY, unix.O_PATH} {
-		fd, err := unix.Openat2(h.Rootfd, rel, &unix.OpenHow{
+	for _, access := range []uint64{unix.O_RDONLY, linux.O_PATH} {
+		fd, err := linux.Openat2(h.Rootfd, rel, &linux.OpenHow{
 			Flags:   access | unix.O_DIRECTORY | unix.O_CLOEXEC,
-			Resolve: unix.RESOLVE_NO_SYMLINKS | unix.RESOLVE_BENEATH,
+			Resolve: linux.RESOLVE_NO_SYMLINKS | linux.RESOLVE_BENEATH,
 		})
 		switch {
 		case err == nil:
@@ -127,7 +129,7 @@ func (h *Host) walkDir(rel string) (int, error) {
 	for _, name := range Elements(rel) {
 		next, err := unix.Openat(fd, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 		if errors.Is(err, unix.EACCES) {
-			next, err = unix.Openat(fd, name, unix.O_PATH|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+			next, err = unix.Openat(fd, name, linux.O_PATH|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 		}
 		unix.Close(fd)
 		if err != nil {

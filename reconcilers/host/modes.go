@@ -4,6 +4,8 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/internal/linux"
 )
 
 // Types of file systems that have neither modes nor owners of their own (linux/magic.h).
@@ -27,7 +29,7 @@ func (h *Host) KeepsModes(path string) bool {
 		return true
 	}
 	switch int64(st.Type) & 0xffffffff {
-	case unix.MSDOS_SUPER_MAGIC, exfatMagic, ntfsMagic, ntfs3Magic, fuseBlock:
+	case linux.MSDOS_SUPER_MAGIC, exfatMagic, ntfsMagic, ntfs3Magic, fuseBlock:
 		return false
 	}
 	return true

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/internal/linux"
 )
 
 // Observe looks at a real path. The Node has the bytes of a file of at most keep bytes; a larger file
@@ -97,7 +99,7 @@ func observeLink(dirfd int, name string, st *unix.Stat_t) (Node, error) {
 // the same thing.
 func observeOpen(dirfd int, name string, flag int, typ Type, keep int64) (Node, error) {
 	flag |= unix.O_RDONLY | unix.O_NOFOLLOW | unix.O_CLOEXEC
-	fd, err := unix.Openat(dirfd, name, flag|unix.O_NOATIME, 0)
+	fd, err := unix.Openat(dirfd, name, flag|linux.O_NOATIME, 0)
 	if errors.Is(err, unix.EPERM) {
 		fd, err = unix.Openat(dirfd, name, flag, 0)
 	}
@@ -126,9 +128,9 @@ func observeOpen(dirfd int, name string, flag int, typ Type, keep int64) (Node, 
 
 // openNode returns what statx(2) tells of an open file or directory, and its size.
 func openNode(fd, dirfd int, name string) (Node, int64, error) {
-	var st unix.Statx_t
-	err := unix.Statx(fd, "", unix.AT_EMPTY_PATH, unix.STATX_BASIC_STATS, &st)
-	if err != nil || st.Mask&unix.STATX_BASIC_STATS != unix.STATX_BASIC_STATS { // an old kernel, or a sandbox
+	var st linux.Statx_t
+	err := linux.Statx(fd, "", linux.AT_EMPTY_PATH, linux.STATX_BASIC_STATS, &st)
+	if err != nil || st.Mask&linux.STATX_BASIC_STATS != linux.STATX_BASIC_STATS { // an old kernel, or a sandbox
 		var st unix.Stat_t
 		err := unix.Fstat(fd, &st)
 		n := StatNode(&st)
@@ -137,7 +139,7 @@ func openNode(fd, dirfd int, name string) (Node, int64, error) {
 	}
 	return Node{
 		Mode: int(st.Mode & 0o7777), UID: int(st.Uid), GID: int(st.Gid), Mtime: st.Mtime.Sec*1e9 + int64(st.Mtime.Nsec), Links: st.Nlink,
-		Dev: unix.Mkdev(st.Dev_major, st.Dev_minor), Ino: st.Ino, Mount: st.Attributes_mask&st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0,
+		Dev: unix.Mkdev(st.Dev_major, st.Dev_minor), Ino: st.Ino, Mount: st.Attributes_mask&st.Attributes&linux.STATX_ATTR_MOUNT_ROOT != 0,
 		Changed: settledTime(st.Ctime.Sec*1e9 + int64(st.Ctime.Nsec)),
 	}, int64(st.Size), nil
 }
@@ -235,10 +237,10 @@ func (fd descriptor) Read(buf []byte) (int, error) {
 
 // isMount says whether name is the root of a mount in its directory.
 func isMount(dirfd int, name string) bool {
-	var st unix.Statx_t
-	err := unix.Statx(dirfd, name, unix.AT_SYMLINK_NOFOLLOW|unix.AT_NO_AUTOMOUNT, 0, &st)
-	return err == nil && st.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0 &&
-		st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
+	var st linux.Statx_t
+	err := linux.Statx(dirfd, name, unix.AT_SYMLINK_NOFOLLOW|linux.AT_NO_AUTOMOUNT, 0, &st)
+	return err == nil && st.Attributes_mask&linux.STATX_ATTR_MOUNT_ROOT != 0 &&
+		st.Attributes&linux.STATX_ATTR_MOUNT_ROOT != 0
 }
 
 // Readlinkat returns the text of a link, however long it is.

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/internal/linux"
 )
 
 // syncState tracks whether the host has writes that may not be on the disk yet.
@@ -78,7 +80,7 @@ func (h *Host) Sync() error {
 func (h *Host) syncMount(at string) (bool, error) {
 	var st unix.Stat_t
 	fd := -1
-	err := unix.Fstatat(h.Rootfd, Relative(at), &st, unix.AT_SYMLINK_NOFOLLOW|unix.AT_NO_AUTOMOUNT)
+	err := unix.Fstatat(h.Rootfd, Relative(at), &st, unix.AT_SYMLINK_NOFOLLOW|linux.AT_NO_AUTOMOUNT)
 	if is := st.Mode & unix.S_IFMT; err == nil && (is == unix.S_IFDIR || is == unix.S_IFREG) {
 		fd, err = unix.Openat(h.Rootfd, Relative(at), unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	}
@@ -89,7 +91,7 @@ func (h *Host) syncMount(at string) (bool, error) {
 		return false, err
 	}
 	defer unix.Close(fd)
-	return true, unix.Syncfs(fd)
+	return true, linux.Syncfs(fd)
 }
 
 // A syncError reports that a file system could not write to its disk.

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/internal/linux"
 )
 
 // xattrs are the extended attributes of one object: an open file (FdXattrs), or a link, which cannot
@@ -128,7 +130,7 @@ const (
 // ReadFlags returns the inode flags that golem gives back, with immutable and append-only. A file system
 // without flags has none.
 func ReadFlags(fd int) int {
-	flags, err := unix.IoctlGetInt(fd, unix.FS_IOC_GETFLAGS)
+	flags, err := unix.IoctlGetInt(fd, linux.FS_IOC_GETFLAGS)
 	if err != nil {
 		return 0
 	}
@@ -137,7 +139,7 @@ func ReadFlags(fd int) int {
 
 // SetFlags sets the inode flags that golem gives back, and leaves the others.
 func SetFlags(fd, want int) error {
-	have, err := unix.IoctlGetInt(fd, unix.FS_IOC_GETFLAGS)
+	have, err := unix.IoctlGetInt(fd, linux.FS_IOC_GETFLAGS)
 	if err != nil {
 		if want == 0 {
 			return nil
@@ -148,7 +150,7 @@ func SetFlags(fd, want int) error {
 	if next == have {
 		return nil
 	}
-	if err := unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, next); err != nil {
+	if err := unix.IoctlSetPointerInt(fd, linux.FS_IOC_SETFLAGS, next); err != nil {
 		return fmt.Errorf("set file flags: %w", err)
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"golem/reconcilers/internal/linux"
 )
 
 // settings are the options whose value golem can read from the kernel, by name. Each value is the word that sets it.
@@ -76,8 +76,8 @@ func valuesOf(typ string) []valueOption {
 }
 
 func memoryPages() int64 {
-	var info unix.Sysinfo_t
-	_ = unix.Sysinfo(&info) // it fails only for a bad address
+	var info linux.Sysinfo_t
+	_ = linux.Sysinfo(&info) // it fails only for a bad address
 	return int64(info.Totalram) * int64(info.Unit) / int64(os.Getpagesize())
 }
 

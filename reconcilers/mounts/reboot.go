@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -59,10 +60,10 @@ func bornSinceBoot(h *host.Host, dir string) bool {
 	const startField, ticksPerSecond = 19, 100 // after the name (proc_pid_stat(5))
 	stat := port.ReadSmall(h, "/proc/1/stat")
 	fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:])
-	var st unix.Statx_t
+	var st linux.Statx_t
 	var uptime unix.Timespec
-	if len(fields) <= startField || isSystems(dir) || unix.ClockGettime(unix.CLOCK_BOOTTIME, &uptime) != nil ||
-		unix.Statx(h.Rootfd, "."+dir, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_BTIME, &st) != nil || st.Mask&unix.STATX_BTIME == 0 {
+	if len(fields) <= startField || isSystems(dir) || unix.ClockGettime(linux.CLOCK_BOOTTIME, &uptime) != nil ||
+		linux.Statx(h.Rootfd, "."+dir, unix.AT_SYMLINK_NOFOLLOW, linux.STATX_BTIME, &st) != nil || st.Mask&linux.STATX_BTIME == 0 {
 		return false
 	}
 	ticks, err := strconv.ParseInt(fields[startField], 10, 64)

@@ -13,6 +13,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/devices"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/internal/mountinfo"
 	"golem/reconcilers/paths"
 	"golem/reconcilers/place"
@@ -281,7 +282,7 @@ func makeFile(b *swap.Batch, h *host.Host, file string, size int64, run func(...
 	if err != nil {
 		return host.Wrap(err, "make", file)
 	}
-	err = errors.Join(noCopyOnWrite(fd), unix.Fallocate(fd, 0, 0, size), unix.Fsync(fd), unix.Close(fd))
+	err = errors.Join(noCopyOnWrite(fd), linux.Fallocate(fd, 0, 0, size), unix.Fsync(fd), unix.Close(fd))
 	if err == nil {
 		err = run("mkswap", dir+"/"+temp)
 	}
@@ -295,11 +296,11 @@ func makeFile(b *swap.Batch, h *host.Host, file string, size int64, run func(...
 func noCopyOnWrite(fd int) error {
 	const noCow = 0x00800000 // FS_NOCOW_FL
 	var st unix.Statfs_t
-	if err := unix.Fstatfs(fd, &st); err != nil || uint32(st.Type) != unix.BTRFS_SUPER_MAGIC {
+	if err := unix.Fstatfs(fd, &st); err != nil || uint32(st.Type) != linux.BTRFS_SUPER_MAGIC {
 		return err
 	}
 	// The first call clears a flag for compression that the file has inherited: the two exclude each other.
-	return errors.Join(unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, 0), unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, noCow))
+	return errors.Join(unix.IoctlSetPointerInt(fd, linux.FS_IOC_SETFLAGS, 0), unix.IoctlSetPointerInt(fd, linux.FS_IOC_SETFLAGS, noCow))
 }
 
 // Adopt returns the attributes that declare swap space as it is.

@@ -190,7 +190,7 @@ func CheckRoom(w *port.World, fd int, r *swap.Replacement) error {
 	if err := unix.Fstatfs(fd, &st); err != nil {
 		return nil // nothing known is no reason to refuse
 	}
-	if free := int64(st.Bavail) * st.Bsize; st.Blocks > 0 && free < r.To.Size {
+	if free := int64(st.Bavail) * int64(st.Bsize); st.Blocks > 0 && free < r.To.Size {
 		return fmt.Errorf("write %s: no room for %s, only %s free", host.Quoted(r.Path), port.BytesText(r.To.Size), port.BytesText(free))
 	}
 	return nil

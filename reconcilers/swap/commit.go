@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 // commit moves a new object in, or does what needs no new object.
@@ -63,7 +64,7 @@ func (b *Batch) moveIn(dirfd int, name string, s *Replacement) error {
 	if err := b.Host.MayChange("rename", s.Path); err != nil {
 		return err
 	}
-	err := unix.Renameat2(dirfd, s.Temp, dirfd, name, unix.RENAME_NOREPLACE)
+	err := linux.Renameat2(dirfd, s.Temp, dirfd, name, linux.RENAME_NOREPLACE)
 	if unsupported(err) {
 		var st unix.Stat_t
 		if unix.Fstatat(dirfd, name, &st, unix.AT_SYMLINK_NOFOLLOW) == nil {
@@ -88,7 +89,7 @@ func (b *Batch) exchange(dirfd int, name string, s *Replacement) error {
 	if err := b.Host.MayChange("rename", s.Path); err != nil {
 		return err
 	}
-	err := unix.Renameat2(dirfd, s.Temp, dirfd, name, unix.RENAME_EXCHANGE)
+	err := linux.Renameat2(dirfd, s.Temp, dirfd, name, linux.RENAME_EXCHANGE)
 	switch {
 	case err == nil:
 		return b.letGo(dirfd, name, s)
@@ -144,7 +145,7 @@ func (b *Batch) remove(dirfd int, name string, s *Replacement) error {
 	if err := b.Host.MayChange("rename", s.Path); err != nil {
 		return err
 	}
-	err := unix.Renameat2(dirfd, name, dirfd, s.Temp, unix.RENAME_NOREPLACE)
+	err := linux.Renameat2(dirfd, name, dirfd, s.Temp, linux.RENAME_NOREPLACE)
 	if unsupported(err) {
 		err = unix.Renameat(dirfd, name, dirfd, s.Temp)
 	}
@@ -163,7 +164,7 @@ func (b *Batch) moveDir(dirfd int, from, to, path string) error {
 		return err
 	}
 	b.Dirs.Drop(path)
-	err := unix.Renameat2(dirfd, from, dirfd, to, unix.RENAME_NOREPLACE)
+	err := linux.Renameat2(dirfd, from, dirfd, to, linux.RENAME_NOREPLACE)
 	if unsupported(err) {
 		err = unix.Renameat(dirfd, from, dirfd, to) // it replaces no directory that holds something
 	}
@@ -229,9 +230,9 @@ func (b *Batch) putBack(dirfd int, name, path, temp string) error {
 	if err := b.Host.MayChange("rename", path); err != nil {
 		return err
 	}
-	err := unix.Renameat2(dirfd, temp, dirfd, name, unix.RENAME_NOREPLACE)
+	err := linux.Renameat2(dirfd, temp, dirfd, name, linux.RENAME_NOREPLACE)
 	if errors.Is(err, unix.EEXIST) {
-		err = unix.Renameat2(dirfd, temp, dirfd, name, unix.RENAME_EXCHANGE)
+		err = linux.Renameat2(dirfd, temp, dirfd, name, linux.RENAME_EXCHANGE)
 	}
 	if err != nil {
 		return fmt.Errorf("restore what was at %s: %w", host.Quoted(path), err)
@@ -285,7 +286,7 @@ func (b *Batch) writeOver(dirfd int, name string, s *Replacement) error {
 		return fmt.Errorf("write %s: %w", host.Quoted(s.Path), ErrMoved)
 	}
 	if s.To.Size > st.Size {
-		err := unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, 0, s.To.Size)
+		err := linux.Fallocate(fd, linux.FALLOC_FL_KEEP_SIZE, 0, s.To.Size)
 		if err != nil && !errors.Is(err, unix.EOPNOTSUPP) {
 			return fmt.Errorf("make room in %s: %w", host.Quoted(s.Path), err)
 		}

@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 // setMeta gives an object its wanted metadata. name is the object's in the open directory, and path
@@ -89,7 +90,7 @@ func (b *Batch) setTime(fd int, path string, mtime int64) error {
 	if err := b.Host.MayChange("utimens", path); err != nil {
 		return err
 	}
-	times := []unix.Timespec{{Nsec: unix.UTIME_OMIT}, unix.NsecToTimespec(mtime)}
+	times := []unix.Timespec{{Nsec: linux.UTIME_OMIT}, unix.NsecToTimespec(mtime)}
 	if err := unix.UtimesNanoAt(unix.AT_FDCWD, fmt.Sprintf("/proc/self/fd/%d", fd), times, 0); err != nil {
 		return fmt.Errorf("set time of %s: %w", host.Quoted(path), err)
 	}

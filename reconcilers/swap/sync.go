@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 // syncFile makes one file durable.
@@ -109,7 +110,7 @@ func (b *Batch) syncAll() error {
 		if err != nil {
 			return fmt.Errorf("open %s: %w", host.Quoted(dir), err)
 		}
-		err = unix.Syncfs(fd)
+		err = linux.Syncfs(fd)
 		if errors.Is(err, unix.EBADF) {
 			return b.syncHost()
 		}

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 // makeName makes another name of a file, beside the path. The file is a new one of this batch, or stands at its path.
@@ -34,7 +35,7 @@ func (b *Batch) makeName(dirfd int, s *Replacement) error {
 // to be copied.
 func (b *Batch) take(dirfd int, s *Replacement) (taken bool, err error) {
 	err = b.beside(dirfd, s, func() error {
-		return unix.Renameat2(unix.AT_FDCWD, s.Take, dirfd, s.Temp, unix.RENAME_NOREPLACE)
+		return linux.Renameat2(unix.AT_FDCWD, s.Take, dirfd, s.Temp, linux.RENAME_NOREPLACE)
 	})
 	if errors.Is(err, unix.EXDEV) || unsupported(err) || errors.Is(err, unix.ENOENT) {
 		return false, nil

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -220,7 +221,7 @@ func fileOf(n host.Node) (*os.File, error) {
 		return nil, err
 	}
 	defer src.Close()
-	fd, err := unix.MemfdCreate("original", unix.MFD_CLOEXEC)
+	fd, err := linux.MemfdCreate("original", linux.MFD_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("make a file in memory: %w", err)
 	}

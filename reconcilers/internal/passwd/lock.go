@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 const (
@@ -36,7 +37,7 @@ func Lock(ctx context.Context, h *host.Host) (unlock func(), err error) {
 	}
 	deadline := time.Now().Add(lockTime)
 	for {
-		err := unix.FcntlFlock(uintptr(fd), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
+		err := unix.FcntlFlock(uintptr(fd), linux.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
 		if err == nil {
 			return func() { unix.Close(fd) }, nil
 		}

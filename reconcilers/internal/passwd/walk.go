@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 // imageDirs hold images and containers, whose files have the numbers of users of their own.
@@ -57,10 +58,10 @@ func foreignFS(dir string) bool {
 		return true
 	}
 	switch int64(st.Type) & 0xffffffff {
-	case unix.PROC_SUPER_MAGIC, unix.SYSFS_MAGIC, unix.CGROUP_SUPER_MAGIC, unix.CGROUP2_SUPER_MAGIC, unix.DEVPTS_SUPER_MAGIC,
-		unix.DEBUGFS_MAGIC, unix.TRACEFS_MAGIC, unix.SECURITYFS_MAGIC, unix.BPF_FS_MAGIC, unix.PSTOREFS_MAGIC, unix.EFIVARFS_MAGIC,
-		unix.BINFMTFS_MAGIC, unix.SELINUX_MAGIC, unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC,
-		unix.V9FS_MAGIC, unix.CEPH_SUPER_MAGIC, unix.AFS_SUPER_MAGIC, unix.FUSE_SUPER_MAGIC, unix.AUTOFS_SUPER_MAGIC, unix.RDTGROUP_SUPER_MAGIC:
+	case linux.PROC_SUPER_MAGIC, linux.SYSFS_MAGIC, linux.CGROUP_SUPER_MAGIC, linux.CGROUP2_SUPER_MAGIC, linux.DEVPTS_SUPER_MAGIC,
+		linux.DEBUGFS_MAGIC, linux.TRACEFS_MAGIC, linux.SECURITYFS_MAGIC, linux.BPF_FS_MAGIC, linux.PSTOREFS_MAGIC, linux.EFIVARFS_MAGIC,
+		linux.BINFMTFS_MAGIC, linux.SELINUX_MAGIC, linux.NFS_SUPER_MAGIC, linux.SMB_SUPER_MAGIC, linux.SMB2_SUPER_MAGIC, linux.CIFS_SUPER_MAGIC,
+		linux.V9FS_MAGIC, linux.CEPH_SUPER_MAGIC, linux.AFS_SUPER_MAGIC, linux.FUSE_SUPER_MAGIC, linux.AUTOFS_SUPER_MAGIC, linux.RDTGROUP_SUPER_MAGIC:
 		return true
 	}
 	return false

@@ -1,0 +1,23 @@
+package state
+
+import (
+	"errors"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// cloneFile makes dst share the blocks of src, if the file system can.
+func cloneFile(dst, src *os.File) error { return unix.IoctlFileClone(int(dst.Fd()), int(src.Fd())) }
+
+// syncFileSystem syncs the whole file system that a file is on.
+func syncFileSystem(f *os.File) error { return unix.Syncfs(int(f.Fd())) }
+
+// tryAllocate takes room in a directory for a file without a name, and frees it again.
+func tryAllocate(dir string, size int64) error {
+	fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_WRONLY|unix.O_CLOEXEC, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Fallocate(fd, 0, 0, size), unix.Close(fd))
+}
