@@ -1,12 +1,10 @@
 package reconcilers
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -23,7 +21,7 @@ const kindDocs = "../docs/kinds"
 func TestEveryKindsPageSaysWhatTheKindDeclares(t *testing.T) {
 	for _, k := range All {
 		file := filepath.Join(kindDocs, k.Name+".md")
-		want := kindPage(k)
+		want := kindPage(t, k)
 		if *updateDocs {
 			if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 				t.Fatal(err)
@@ -69,20 +67,61 @@ func TestEveryKindAndAttributeIsDescribed(t *testing.T) {
 	}
 }
 
-// TestEveryKindsPageHasAnExample: a test in e2e runs it. Examples stand in testdata/pages/KIND.md.
-func TestEveryKindsPageHasAnExample(t *testing.T) {
+// TestEveryKindsPageOpensWithItsExampleThenItsUndoThenItsArguments reads the pages as they are shipped. A test in e2e runs
+// the examples.
+func TestEveryKindsPageOpensWithItsExampleThenItsUndoThenItsArguments(t *testing.T) {
 	for _, k := range All {
-		if page := kindPage(k); !strings.Contains(page, "\n## Example") || !strings.Contains(page, "\n"+k.Name+" \"") {
-			t.Errorf("docs/kinds/%s.md has no example of a %s: write one into testdata/pages/%s.md", k.Name, k.Name, k.Name)
+		page, err := os.ReadFile(filepath.Join(kindDocs, k.Name+".md"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		parts := strings.Split(string(page), "\n## ")
+		switch {
+		case strings.Count(parts[0], "\n") > 7:
+			t.Errorf("%s: the first sentence of its Doc is longer than three lines", k.Name)
+		case len(parts) < 4 || !strings.HasPrefix(parts[1], "Example") || !strings.Contains(parts[1], "\n"+k.Name+" \""):
+			t.Errorf("%s: its page does not open with an example: begin testdata/pages/%[1]s.md with one", k.Name)
+		case !strings.HasPrefix(parts[2], "Undo\n\n"+undoOpening):
+			t.Errorf("%s: its Doc does not end with its undo, from the words %q on", k.Name, undoOpening)
+		case !strings.HasPrefix(parts[3], "Arguments\n") || !strings.Contains(parts[3], "\n| argument |"):
+			t.Errorf("%s: its arguments do not follow its undo", k.Name)
 		}
 	}
 }
 
-// kindPage is a kind's page in docs/kinds: what the kind declares, and what testdata/pages adds to that.
-func kindPage(k *port.Kind) string {
+// undoOpening begins the last part of a kind's Doc, which describes its undo.
+const undoOpening = "When you remove the glyph"
+
+// kindPage returns a kind's page in docs/kinds: the first sentence of its Doc, the first section of testdata/pages/KIND.md,
+// the undo, the arguments, and the rest of both.
+func kindPage(t *testing.T, k *port.Kind) string {
+	t.Helper()
+	written, err := os.ReadFile(filepath.Join("testdata", "pages", k.Name+".md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	example, more, _ := strings.Cut(string(written), "\n## ")
+	summary, rest, _ := strings.Cut(k.Doc, ". ")
+	details, undo, hasUndo := strings.Cut(rest, undoOpening)
+
+	page := "<!-- Made from what the kind declares: go test ./reconcilers -run Page -update-docs -->\n\n# " + k.Name + "\n\n"
+	page += fold(summary+".") + "\n" + example
+	if hasUndo {
+		page += "\n## Undo\n\n" + fold(undoOpening+undo)
+	}
+	page += "\n## Arguments\n\n" + arguments(k)
+	if details != "" {
+		page += "\n## How it works\n\n" + fold(details)
+	}
+	if more != "" {
+		page += "\n## " + more
+	}
+	return page
+}
+
+// arguments describes a kind's key, and lists its arguments in a table.
+func arguments(k *port.Kind) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "<!-- Made from what the kind declares: go test ./reconcilers -run Page -update-docs -->\n\n# %s\n\n", k.Name)
-	b.WriteString(fold(k.Doc, 88) + "\n\n")
 	fmt.Fprintf(&b, "Its key is `%s`.", keyShape(k))
 	if k.LabelAttr != "" {
 		fmt.Fprintf(&b, " `%s` defaults to the label.", k.LabelAttr)
@@ -115,38 +154,35 @@ func kindPage(k *port.Kind) string {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", a.Name, typ, def, strings.ReplaceAll(a.Doc, "|", `\|`))
 	}
-	more, err := os.ReadFile(filepath.Join("testdata", "pages", k.Name+".md"))
-	switch {
-	case err == nil:
-		b.WriteString("\n" + string(more))
-	case !errors.Is(err, os.ErrNotExist):
-		panic(err)
-	}
 	return b.String()
 }
 
-// keyShape is the kind's key with the arguments that are in it, in capitals.
+// keyShape is the kind's key with the arguments that are always in it, in capitals.
 func keyShape(k *port.Kind) string {
 	if k.Shape != "" {
 		return k.Shape
 	}
 	attrs := scrolls.Attrs{}
 	for _, a := range k.Attrs {
-		attrs[a.Name] = strings.ToUpper(a.Name)
+		if a.Required || a.Name == k.LabelAttr {
+			attrs[a.Name] = strings.ToUpper(a.Name)
+		}
 	}
 	return string(k.KeyOf(attrs))
 }
 
-// fold breaks a paragraph into lines of at most width characters.
-func fold(text string, width int) string {
-	var lines []string
-	line := ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && len(line)+1+len(word) > width {
-			lines = append(lines, line)
-			line = ""
+// fold breaks each paragraph of a text into lines of at most 88 characters.
+func fold(text string) string {
+	var paragraphs []string
+	for paragraph := range strings.SplitSeq(text, "\n\n") {
+		folded, line := "", ""
+		for _, word := range strings.Fields(paragraph) {
+			if line != "" && len(line)+1+len(word) > 88 {
+				folded, line = folded+line+"\n", ""
+			}
+			line = strings.TrimSpace(line + " " + word)
 		}
-		line = strings.TrimSpace(line + " " + word)
+		paragraphs = append(paragraphs, folded+line+"\n")
 	}
-	return strings.Join(slices.Concat(lines, []string{line}), "\n")
+	return strings.Join(paragraphs, "\n")
 }

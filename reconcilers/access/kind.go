@@ -20,16 +20,17 @@ var Kind = port.Kind{
 	Sort: Sort, Shape: "access:PATH:user:USER` or `access:PATH:group:GROUP",
 	Kind: scrolls.Kind{
 		Name: "access", Version: 1, LabelAttr: "path", Divided: true,
-		Doc: "The permissions of one user or group on an existing file or directory, as an entry of its POSIX ACL. golem adds " +
-			"and removes only this entry. It never creates or deletes the path, and never touches its data or its owner. " +
-			"When you remove the glyph from the scroll, the user or group gets back the entry that it had before, and a path " +
-			"that had no ACL has none again. The mask comes back too, unless somebody changed it since (with chmod). golem " +
-			"widens the mask only as far as the entry needs; if other entries gain permissions by that, the plan says so. An " +
-			"entry that somebody changed, removed or masked is repaired. On a path that golem also manages as a `file` or " +
-			"`directory`, `mode` sets the permissions of the file's own group, and this entry stands beside it. Links are " +
-			"followed. `recursive` includes everything beneath, but no links, no other file systems, and no files with " +
-			"several names (hard links) where users other than root may write. What is created there later gets the entry at " +
-			"the next apply, or at once with `default`. The file system must support ACLs.",
+		Doc: "The permissions of one user or group on an existing file or directory, as an entry of its POSIX ACL. golem adds and " +
+			"removes only this entry. It never creates or deletes the path, and never touches its data or its owner. golem widens " +
+			"the mask only as far as the entry needs; if other entries gain permissions by that, the plan says so. An entry that " +
+			"somebody changed, removed or masked is repaired.\n\n" +
+			"On a path that golem also manages as a `file` or `directory`, `mode` sets the permissions of the file's own group, " +
+			"and this entry stands beside it.\n\n" +
+			"Links are followed. `recursive` includes everything beneath, but no links, no other file systems, and no files with " +
+			"several names (hard links) where users other than root may write. What is created there later gets the entry at the " +
+			"next apply, or at once with `default`. The file system must support ACLs. When you remove the glyph from the scroll, " +
+			"the user or group gets back the entry that it had before, and a path that had no ACL has none again. The mask comes " +
+			"back too, unless somebody changed it since (with chmod).",
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Doc: "The absolute path, without `..` or double slashes. Defaults to the label."},
 			{Name: "user", Type: cty.String, Doc: "The user, by name or number. Write this or `group`."},

@@ -23,16 +23,16 @@ var Kind = port.Kind{
 	Kind: scrolls.Kind{
 		Name: "archive", Version: 1, LabelAttr: "path", Divided: true,
 		Doc: "The files of an archive, unpacked into a directory. The archive is tar, tar.gz, tar.zst, tar.xz or zip; golem " +
-			"recognizes which by its content. NAME in the key is the archive's file name. golem checks every entry before it " +
-			"writes anything. It refuses the whole archive if an entry leads out of the directory, is not a file, directory " +
-			"or link, or is setuid or setgid; or if the archive unpacks to more than 100,000 entries, or to more than a " +
-			"gigabyte and 200 times its own size. `plan` checks a local archive. An archive behind a URL is downloaded and " +
-			"checked by `apply`, before it shows its plan. Permissions and times come from the archive, except write " +
-			"permission for everybody and the setgid and sticky bits of directories. Owners, ACLs and extended attributes do " +
-			"not. A hard link becomes a file of its own. Existing directories stay as they are. Use `exclude` for a file " +
-			"that another glyph manages. When you remove the glyph from the scroll, exactly its files are removed, or what " +
-			"they replaced comes back; directories that golem created for it are removed if they are empty. If somebody " +
-			"changed a file, a backup keeps that version.",
+			"recognizes which by its content. NAME in the key is the archive's file name.\n\n" +
+			"golem checks every entry before it writes anything. It refuses the whole archive if an entry leads out of the " +
+			"directory, is not a file, directory or link, or is setuid or setgid; or if the archive unpacks to more than 100,000 " +
+			"entries, or to more than a gigabyte and 200 times its own size. `plan` checks a local archive. `apply` downloads and " +
+			"checks one from a URL, before it shows its plan.\n\n" +
+			"Permissions and times come from the archive, except write permission for everybody and the setgid and sticky bits of " +
+			"directories. Owners, ACLs and extended attributes do not. A hard link becomes a file of its own. Existing " +
+			"directories stay as they are. Use `exclude` for a file that another glyph manages. When you remove the glyph from " +
+			"the scroll, exactly its files are removed, or what they replaced comes back; directories that golem created for it " +
+			"are removed if they are empty. If somebody changed a file, a backup keeps that version.",
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Doc: "The directory to unpack into: an absolute path without `..` or double slashes. Links are followed. Defaults to " +
 				"the label."},

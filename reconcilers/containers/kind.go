@@ -21,17 +21,18 @@ var Kind = port.Kind{
 	Sort: Sort, UsesServices: true, Keeps: keeps,
 	Kind: scrolls.Kind{
 		Name: "container", Version: 1, LabelAttr: "name",
-		Doc: "A podman or docker container. golem compares only what you write. Containers cannot be changed, so for " +
-			"everything except `state` golem creates a new one in place of the old one. The old one's writable layer and " +
-			"anonymous volumes are lost; named volumes and directories of the host always stay. If the new container does " +
-			"not stay up for a second, the glyph fails with the container's last lines, and the old container keeps running. " +
-			"golem refuses a container of that name that it did not create, unless `adopt` or an adopt block allows golem to " +
-			"take it over. An adopted container stays as long as it matches. When a change needs a new one, the old one is " +
-			"stopped and renamed `NAME.found`, and comes back when you remove the glyph from the scroll. Until then it does " +
-			"not start with the host. Podman before 5.1 cannot change that, so golem then refuses to replace a container " +
-			"that podman starts with the host. Containers that golem created have the labels `golem.key`, `golem.cid` (of " +
-			"everything except `state`), `golem.make` and `golem.image`. When you remove the glyph, golem's container is removed with its " +
-			"anonymous volumes, and so is the image that golem pulled for it, unless something else uses that.",
+		Doc: "A podman or docker container. golem compares only what you write. Containers cannot be changed, so for everything " +
+			"except `state` golem creates a new one in place of the old one. The old one's writable layer and anonymous volumes " +
+			"are lost; named volumes and directories of the host always stay. If the new container does not stay up for a second, " +
+			"the glyph fails with the container's last lines, and the old container keeps running.\n\n" +
+			"golem refuses a container of that name that it did not create, unless `adopt` or an adopt block allows golem to take " +
+			"it over. An adopted container stays as long as it matches. When a change needs a new one, the old one is stopped and " +
+			"renamed `NAME.found`. It no longer starts with the host. Podman before 5.1 cannot change that, so golem then refuses " +
+			"to replace a container that podman starts with the host.\n\n" +
+			"Containers that golem created have the labels `golem.key`, `golem.cid` (of everything except `state`), `golem.make` " +
+			"and `golem.image`. When you remove the glyph from the scroll, golem's container is removed with its anonymous " +
+			"volumes, and so is the image that golem pulled for it, unless something else uses that. An adopted container that " +
+			"golem replaced comes back.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The container's name. Defaults to the label."},
 			{

@@ -27,10 +27,10 @@ var Kind = port.Kind{
 		Name: "git", Version: 1, LabelAttr: "path",
 		Doc: "A checkout of a git repository. golem clones the repository, and checks out one commit of it. With a branch as its " +
 			"`version`, each apply moves the checkout to the newest commit of that branch. The plan says from which commit to " +
-			"which. golem never moves a checkout with local changes: the plan refuses to. When you remove the glyph from the scroll, " +
-			"golem removes a checkout that it cloned, and one that was there before gets its old commit back. A checkout that holds " +
-			"anything that is not from the repository stays, and the plan says so. The host needs the package `git`, which the " +
-			"same scroll can install.",
+			"which. golem never moves a checkout with local changes: the plan refuses to. The host needs the package `git`, which " +
+			"the same scroll can install. When you remove the glyph from the scroll, golem removes a checkout that it cloned, and " +
+			"one that was there before gets its old commit back. A checkout that holds anything that is not from the repository " +
+			"stays, and the plan says so.",
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Doc: "The absolute path of the checkout, without `..` or double slashes. Defaults to the label."},
 			{Name: "source", Type: cty.String, Exposed: scrolls.InArguments, Required: true, Doc: "The repository, as `git clone` takes it: a URL, `user@server:path`, or an absolute path."},

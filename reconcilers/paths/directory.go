@@ -24,11 +24,11 @@ var DirectoryKind = port.Kind{
 
 var directoryWords = scrolls.Kind{
 	Name: "directory", Version: 1, LabelAttr: "path",
-	Doc: "A directory, without its contents. When you remove the glyph from the scroll, golem removes the directory only " +
-		"if golem created it and it is empty. That happens at the end of the run; the plan names what the directory " +
-		"still holds. A directory that existed before golem gets back its mode, owner and group. Directories that the " +
-		"system needs, like `/root`, can get a mode, an owner and a group; golem neither creates nor removes them. With " +
-		"`ensure = \"absent\"`, golem removes an empty directory.",
+	Doc: "A directory, without its contents. Directories that the system needs, like `/root`, can get a mode, an owner and a " +
+		"group; golem neither creates nor removes them. With `ensure = \"absent\"`, golem removes an empty directory. When you " +
+		"remove the glyph from the scroll, golem removes the directory only if golem created it and it is empty. That happens " +
+		"at the end of the run; the plan names what the directory still holds. A directory that existed before golem gets " +
+		"back its mode, owner and group.",
 	Attrs: []scrolls.Attr{
 		place.PathAttr,
 		place.WithDefault(place.ModeAttr, "unchanged; `0755` for a new one"),

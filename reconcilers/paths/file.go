@@ -25,12 +25,12 @@ var FileKind = port.Kind{
 
 var fileWords = scrolls.Kind{
 	Name: "file", Version: 1, LabelAttr: "path",
-	Doc: "A regular file with this content. golem first keeps the original with everything that belongs to it: content, " +
-		"type, mode, owner, group, extended attributes, ACLs, flags, modification time, or a link's target. When you " +
-		"remove the glyph from the scroll, the original comes back, or the file is deleted if there was none. Parent " +
-		"directories that golem created are removed when they are empty. A link at the path is replaced, unless `follow` " +
-		"is set. Without content, golem sets only the `mode`, `owner` or `group` of a file that is there, and restores only " +
-		"that. With `ensure = \"absent\"`, it removes a file or link.",
+	Doc: "A regular file with this content. golem first keeps the original with everything that belongs to it: content, type, " +
+		"mode, owner, group, extended attributes, ACLs, flags, modification time, or a link's target.\n\n" +
+		"A link at the path is replaced, unless `follow` is set. Without content, golem sets only the `mode`, `owner` or " +
+		"`group` of a file that is there, and restores only that. With `ensure = \"absent\"`, it removes a file or link. When " +
+		"you remove the glyph from the scroll, the original comes back, or the file is deleted if there was none. Parent " +
+		"directories that golem created are removed when they are empty.",
 	Attrs: []scrolls.Attr{
 		place.PathAttr,
 		{Name: "content", Type: cty.String, Exposed: scrolls.InContent, Doc: "The content, as text."},

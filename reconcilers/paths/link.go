@@ -30,8 +30,9 @@ var LinkKind = port.Kind{
 
 var linkWords = scrolls.Kind{
 	Name: "link", Version: 1, LabelAttr: "path",
-	Doc: "A symbolic link. A file or another link at the path is kept, and comes back when you remove the glyph from the " +
-		"scroll. The target need not exist, and golem never touches it. With `ensure = \"absent\"`, golem removes a link or file.",
+	Doc: "A symbolic link. The target need not exist, and golem never touches it. With `ensure = \"absent\"`, golem removes a " +
+		"link or file. When you remove the glyph from the scroll, golem removes its link, and the file or link that was at " +
+		"the path comes back.",
 	Attrs: []scrolls.Attr{
 		place.PathAttr,
 		{Name: "target", Type: cty.String, Exposed: "the link", Default: "required, except with `ensure = \"absent\"`", Doc: "Where the link leads: an absolute path, or one relative to the link's directory."},

@@ -28,17 +28,18 @@ func formOf(a scrolls.Attrs) *port.Kind {
 // words are what a scroll can say of a service.
 var words = scrolls.Kind{
 	Name: "service", Version: 1, LabelAttr: "unit",
-	Doc: "The state of an existing systemd unit: from a package, from a file in the same scroll, or your own. golem " +
-		"records the unit's original state before it first changes it. When you remove the glyph from the scroll, golem " +
-		"stops a unit that it started, and removes exactly the links that it created to enable or mask it. Services that " +
-		"ran before golem keep running, and golem starts nothing. Without `state`, golem never starts or stops the unit; " +
-		"it only reloads or restarts it while it runs. When the files in `reload_on` leave the scroll, golem reloads a " +
-		"running unit once their originals are back, even if the service's own glyph leaves too. It does not restart the " +
-		"unit then: for `restart_on`, golem tells you the command. If systemd cannot load a unit whose file the scroll " +
-		"writes, and that unit runs or is declared, the leaf fails and the old file comes back. When golem stops a " +
-		"service, it also stops the sockets, timers and paths that would start it again. Units that golem started " +
-		"because this one needs them stop with it, once nothing else needs them. Any type of unit works; a name without " +
-		"a suffix means a `.service`.",
+	Doc: "The state of an existing systemd unit: from a package, from a file in the same scroll, or your own. golem records " +
+		"the unit's original state before it first changes it. Without `state`, golem never starts or stops the unit; it only " +
+		"reloads or restarts it while it runs. If systemd cannot load a unit whose file the scroll writes, and that unit runs " +
+		"or is declared, the leaf fails and the old file comes back.\n\n" +
+		"When golem stops a service, it also stops the sockets, timers and paths that would start it again. Units that golem " +
+		"started because this one needs them stop with it, once nothing else needs them. Any type of unit works; a name " +
+		"without a suffix means a `.service`. When you remove the glyph from the scroll, golem stops a unit that it started, " +
+		"and removes exactly the links that it created to enable or mask it. Services that ran before golem keep running, and " +
+		"golem starts nothing.\n\n" +
+		"When the files in `reload_on` leave the scroll, golem reloads a running unit once their originals are back, even if " +
+		"the service's own glyph leaves too. It does not restart the unit then: for `restart_on`, golem tells you the " +
+		"command.",
 	Attrs: []scrolls.Attr{
 		{Name: "unit", Type: cty.String, Doc: "The unit's name. Defaults to the label."},
 		{Name: "user", Type: cty.String, Default: "the system", Doc: "The user whose own systemd has the unit, as with `systemctl --user`."},

@@ -19,13 +19,13 @@ var EntryKind = port.Kind{
 	Kind: scrolls.Kind{
 		Name: "entry", Version: 1,
 		Doc: "One key, or one member of a list, in a structured file that is also edited by others: JSON (with or without " +
-			"comments), YAML, TOML, INI, env files, and keyword files like `sshd_config`. golem changes only the bytes of " +
-			"that key. Comments, order, indentation and the spelling of everything else stay, and new text looks like its " +
-			"neighbours. golem creates missing parents. When you remove the glyph from the scroll, the key gets back exactly " +
-			"the bytes that it had, or is removed with the parents that golem created, if they are empty. If the path is a " +
-			"link, golem edits the real file. A missing or empty file starts as an empty document of the format. golem " +
-			"refuses what it cannot edit safely, like text that does not parse or a name that appears twice, and names the " +
-			"place.",
+			"comments), YAML, TOML, INI, env files, and keyword files like `sshd_config`. golem changes only the bytes of that " +
+			"key. Comments, order, indentation and the spelling of everything else stay, and new text looks like its neighbours. " +
+			"golem creates missing parents.\n\n" +
+			"If the path is a link, golem edits the real file. A missing or empty file starts as an empty document of the format. " +
+			"golem refuses what it cannot edit safely, like text that does not parse or a name that appears twice, and names the " +
+			"place. When you remove the glyph from the scroll, the key gets back exactly the bytes that it had, or is removed " +
+			"with the parents that golem created, if they are empty.",
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
 			{

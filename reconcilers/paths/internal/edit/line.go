@@ -19,14 +19,14 @@ var LineKind = port.Kind{
 	Sort: port.PathSort, Traced: true,
 	Kind: scrolls.Kind{
 		Name: "line", Version: 1,
-		Doc: "One line in a file that is also edited by others. golem adds the line if the file does not have it: at the end, " +
-			"or where `before` or `after` says, with the same line ending as its neighbours. With both, the line must be " +
-			"between those two. With `match`, it replaces the line that matches, and is added only if none does. `ensure = " +
-			"\"absent\"` removes every equal line, or every line that matches. When you remove the glyph from the scroll, only " +
-			"golem's line is removed, and the lines that it replaced or removed come back. A line that was there before " +
-			"golem stays. If the path is a link, golem edits the real file. golem creates a missing file, and removes it " +
-			"again if nothing else was added. In the key, `absent:` stands before the text of a line that is to be absent, " +
-			"and a `match` replaces the text.",
+		Doc: "One line in a file that is also edited by others. golem adds the line if the file does not have it: at the end, or " +
+			"where `before` or `after` says, with the same line ending as its neighbours. With both, the line must be between " +
+			"those two. With `match`, it replaces the line that matches, and is added only if none does. `ensure = \"absent\"` " +
+			"removes every equal line, or every line that matches.\n\n" +
+			"If the path is a link, golem edits the real file. In the key, `absent:` stands before the text of a line that is to " +
+			"be absent, and a `match` replaces the text. golem creates a missing file. When you remove the glyph from the scroll, " +
+			"only golem's line is removed, and the lines that it replaced or removed come back. A line that was there before " +
+			"golem stays. A file that golem created is removed if nothing else was added.",
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
 			{

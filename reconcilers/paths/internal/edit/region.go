@@ -18,12 +18,12 @@ var RegionKind = port.Kind{
 	Sort: port.PathSort, Traced: true,
 	Kind: scrolls.Kind{
 		Name: "region", Renames: true, Version: 1, LabelAttr: "name", Divided: true,
-		Doc: "A block of lines in a file that is also edited by others. Two lines mark the block: `# BEGIN golem NAME` and `# " +
-			"END golem NAME`. golem adds it at the end, or where `before` or `after` says, with the same line ending as its " +
-			"neighbours. golem takes over an existing block with the same markers, and keeps its original content. When you " +
-			"remove the glyph from the scroll, only the block is removed, or its original content comes back. golem refuses " +
-			"a file with broken markers, and names the line. If the path is a link, golem edits the real file. golem creates " +
-			"a missing file, and removes it again if nothing else was added.",
+		Doc: "A block of lines in a file that is also edited by others. Two lines mark the block: `# BEGIN golem NAME` and `# END " +
+			"golem NAME`. golem adds it at the end, or where `before` or `after` says, with the same line ending as its " +
+			"neighbours. golem takes over an existing block with the same markers, and keeps its original content. golem refuses " +
+			"a file with broken markers, and names the line. If the path is a link, golem edits the real file. golem creates a " +
+			"missing file. When you remove the glyph from the scroll, only the block is removed, or its original content comes " +
+			"back. A file that golem created is removed if nothing else was added.",
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
 			{Name: "name", Type: cty.String, Doc: "The name of the block in its markers. Defaults to the label."},
