@@ -13,6 +13,8 @@ import (
 )
 
 // commonPackages are a hundred packages that servers commonly have, and that all three releases of Debian know.
+//
+//nolint:misspell // mosquitto is a package
 var commonPackages = strings.Fields(`
 	nginx apache2 git haproxy php-fpm postgresql mariadb-server redis-server memcached postfix
 	fail2ban ufw cron logrotate rsyslog sudo curl wget vim nano
