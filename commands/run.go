@@ -88,8 +88,9 @@ func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
 		signal.Ignore(syscall.SIGHUP)
 		stop()
 	}()
-	// A reader of our output that goes away must not kill a run half way.
-	signal.Ignore(syscall.SIGPIPE)
+	// A reader of our output that goes away must not kill a run half way. Programs would inherit an ignored signal,
+	// and their pipelines would not end.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	a := &app{stdin: stdin, out: stdout, err: stderr}
 	return a.finish(a.run(ctx, args))
 }
