@@ -149,25 +149,54 @@ func ReadLive(ctx context.Context, h *host.Host, log string, before *Baseline) (
 		return nil, err
 	}
 	out := &Outcome{Gaps: recorded.Gaps, Actions: now.units().since(before.units()), Versions: dpkgdb.VersionChanges(before.Packages, now.Packages)}
-	for _, c := range recorded.Changes {
-		switch {
-		case isNobodys(c.Path, c.Before, c.After, len(out.Versions) > 0):
-			out.Libraries = out.Libraries || isLibraryCache(c.Path)
+	for _, c := range netChanges(h, recorded.Changes) {
+		switch at := string(c.Path); {
+		case isNobodys(at, c.Before, c.After, len(out.Versions) > 0):
+			out.Libraries = out.Libraries || isLibraryCache(at)
 		case c.Before.Type == host.Special || c.After.Type == host.Special:
 			if c.Before.Type != host.Absent {
-				out.Gaps = append(out.Gaps, host.Quoted(c.Path)+" was or became a device, a socket or a pipe")
+				out.Gaps = append(out.Gaps, host.Quoted(at)+" was or became a device, a socket or a pipe")
 			}
 		default:
-			inPlace := c.Before.Links > 1 && c.After.Links > 1
-			out.Paths = append(out.Paths, Path{Path: host.Bytes(c.Path), Before: c.Before, After: c.After, Temp: swap.TempName(), InPlace: inPlace})
+			c.Temp, c.InPlace = swap.TempName(), c.Before.Links > 1 && c.After.Links > 1
+			out.Paths = append(out.Paths, c)
 		}
 	}
 	if err := out.addUnseen(h, before, now); err != nil {
 		return nil, err
 	}
+	out.Paths, out.Began = withoutData(out.Paths), recorded.Began
 	changeset.Sort(Set(out.Paths))
 	out.Held = out.Paths
 	return out, markPackages(out.Paths, out.Versions, h)
+}
+
+// netChanges returns one change for each path. A log has one for each turn that the command took on the path, so that the
+// lines which others wrote between two turns stay theirs.
+func netChanges(h *host.Host, turns []watch.Change) []Path {
+	net := map[string][]changeset.Path{}
+	for _, c := range turns {
+		turn := changeset.Path{Path: host.Bytes(c.Path), Before: c.Before, After: c.After}
+		if was := net[c.Path]; len(was) == 1 && host.Untouched(was[0].After, c.Before) {
+			was[0].After = c.After
+		} else {
+			net[c.Path] = changeset.Compose(h, nil, was, []changeset.Path{turn})
+		}
+	}
+	all := slices.Concat(slices.Collect(maps.Values(net))...)
+	return PathsOf(slices.DeleteFunc(all, func(p changeset.Path) bool { return host.Untouched(p.Before, p.After) }))
+}
+
+// withoutData returns a set without the paths that were in a new directory before the command changed them. A service wrote them,
+// so they are its data, and no originals.
+func withoutData(paths []Path) []Path {
+	made := map[string]bool{}
+	for _, p := range paths {
+		made[string(p.Path)] = p.Before.Type == host.Absent && p.After.Type == host.Dir
+	}
+	return slices.DeleteFunc(paths, func(p Path) bool {
+		return p.Before.Type != host.Absent && slices.ContainsFunc(host.Ancestors(string(p.Path)), func(dir string) bool { return made[dir] })
+	})
 }
 
 func (b *Baseline) units() hostUnits {

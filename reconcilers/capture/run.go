@@ -79,6 +79,8 @@ type Outcome struct {
 	Failed string `json:"Failed,omitempty"`
 	// Gaps say which changes of a live command could not be recorded.
 	Gaps []string `json:"Gaps,omitempty"`
+	// Began is a time just before a live command started, in nanoseconds.
+	Began int64 `json:"-"`
 
 	cage    *cage
 	scratch string
