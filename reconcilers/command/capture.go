@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,9 +86,8 @@ func captureUndo(w *port.World, store port.Store, t *port.Turn, s State, was *He
 // recordSet puts all that there is to undo after a step into the command's layer. last is the step's changes, if its intent
 // lacks them.
 func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []changeset.Path, step, last *Held) error {
-	const coarse = 50 * time.Millisecond // files get their times from a clock that lags
 	if was == nil {
-		was = &Held{Since: time.Now().Add(-coarse).UnixNano()}
+		was = &Held{Since: cmp.Or(step.Since, fileTimeNow())}
 	}
 	held := Held{
 		Libraries: step.Libraries || was.Libraries, Data: step.Data, Since: was.Since, Last: last, DpkgWorked: was.DpkgWorked,
@@ -110,6 +110,12 @@ func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []c
 	t.Step.After.Layers[0].Inverse = host.Encode(held)
 	changeset.Disinherit(w, t, ownerOf(t.Resource))
 	return nil
+}
+
+// fileTimeNow returns a time, in nanoseconds, than which no file is older that comes from now on.
+func fileTimeNow() int64 {
+	const coarse = 50 * time.Millisecond // files get their times from a clock that lags
+	return time.Now().Add(-coarse).UnixNano()
 }
 
 // captureRun runs a command on a copy of the host, unless it ran for the plan. It returns the step's changes.
@@ -167,7 +173,7 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 // for none.
 func stepOf(ctx context.Context, w *port.World, g *scrolls.Glyph, out *capture.Outcome, found *changeset.Return) (step *Held, err error) {
 	set := capture.Set(out.Paths)
-	step = &Held{Libraries: out.Libraries, Packages: out.Versions, Ran: true}
+	step = &Held{Libraries: out.Libraries, Packages: out.Versions, Ran: true, Since: fileTimeNow()}
 	if actsOnUnits(g) {
 		step.Units = out.Actions
 		if step.Parameters, err = newParameters(w, set); err != nil {

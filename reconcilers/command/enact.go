@@ -121,11 +121,15 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 	if err := stopAsked(ctx, w, unitsWith(actions, "stop")); err != nil {
 		return err
 	}
-	unlock, err := lockDpkg(ctx, w, held.paths())
+	set, err := withServiceDirs(w, held)
 	if err != nil {
 		return err
 	}
-	err = changeset.Undo(ctx, w, port.KeeperFor(store, m.Step), held.paths(), rules)
+	unlock, err := lockDpkg(ctx, w, set)
+	if err != nil {
+		return err
+	}
+	err = changeset.Undo(ctx, w, port.KeeperFor(store, m.Step), set, rules)
 	if unlock(); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ type Held struct {
 	// Data are the directories that held data when a version ran. That version may have rewritten it, so that no
 	// later look can tell.
 	Data []host.Bytes `json:"data,omitempty"`
-	// Since is when the first version ran, in nanoseconds.
+	// Since is when the first version ran, or a step, in nanoseconds.
 	Since int64 `json:"since,omitempty"`
 	// Units is what golem had systemd do for the command, and Parameters are the kernel parameters that it set.
 	Units      []capture.UnitAction `json:"units,omitempty"`

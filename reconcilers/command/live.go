@@ -104,7 +104,7 @@ func recordLive(ctx context.Context, w *port.World, store port.Store, s *state.S
 	for i := range set {
 		set[i].After.Src = nil // the log goes
 	}
-	step := &Held{Libraries: out.Libraries, Units: out.Actions, Packages: out.Versions, Ran: true}
+	step := &Held{Libraries: out.Libraries, Units: out.Actions, Packages: out.Versions, Ran: true, Since: out.Began}
 	if step.Paths, err = capture.Record(store, out.Paths); err != nil {
 		return nil, nil, err
 	}

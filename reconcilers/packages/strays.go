@@ -19,12 +19,6 @@ import (
 // package's directories. It counts as the package's if it is younger than the installation, and if the package names it, one
 // of its accounts owns it, or it is a log, cache or runtime file that is called like one of its services.
 
-// unitDirKeys are the settings with which a unit has systemd create a directory, with the place of each.
-var unitDirKeys = map[string][]string{
-	"RuntimeDirectory": {"/run"}, "StateDirectory": {"/var/lib", "/var/lib/private"}, "CacheDirectory": {"/var/cache", "/var/cache/private"},
-	"LogsDirectory": {"/var/log", "/var/log/private"}, "ConfigurationDirectory": {"/etc"},
-}
-
 var (
 	// passingDirs hold logs, caches and runtime files, which services call like themselves.
 	passingDirs = []string{"/run", "/run/lock", "/var/log", "/var/cache"}
@@ -83,12 +77,7 @@ func (s *survey) namedPaths(resource string, units []string) ([]string, error) {
 	for _, file := range units {
 		for line := range strings.Lines(port.ReadSmall(s.w.Host, file)) {
 			key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-			for name := range strings.FieldsSeq(value) {
-				top, _, _ := strings.Cut(name, "/")
-				for _, dir := range unitDirKeys[key] {
-					patterns = append(patterns, path.Join(dir, top))
-				}
-			}
+			patterns = append(patterns, systemd.CreatedDirs(key, value)...)
 			for _, m := range runtimeFile().FindAllStringSubmatch(value, -1) {
 				if key == "PIDFile" || strings.HasPrefix(key, "Listen") || strings.HasPrefix(path.Base(m[1]), strings.TrimSuffix(path.Base(file), path.Ext(file))) {
 					patterns = append(patterns, m[1])
