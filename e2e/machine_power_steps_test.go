@@ -109,6 +109,12 @@ func (m diskMachine) cutsDuring(args []string) (cuts []powerCut) {
 // golem starts run freely.
 func (m *machine) traceGolem(args []string, after func(call uint64)) {
 	m.t.Helper()
+	m.traceUntil(args, func(call uint64) bool { after(call); return false })
+}
+
+// traceUntil is traceGolem, but kills golem as soon as after returns true.
+func (m *machine) traceUntil(args []string, after func(call uint64) (kill bool)) {
+	m.t.Helper()
 	runtime.LockOSThread() // a tracer is a thread
 	defer runtime.UnlockOSThread()
 	cmd := m.command(append([]string{"golem"}, args...)...)
@@ -117,7 +123,7 @@ func (m *machine) traceGolem(args []string, after func(call uint64)) {
 	m.check(cmd.Start())
 	first := cmd.Process.Pid
 	m.check(cmd.Process.Release())
-	calls := map[int]uint64{}
+	calls, killed := map[int]uint64{}, false
 	for started := false; ; started = true {
 		var status unix.WaitStatus
 		thread, err := unix.Wait4(-first, &status, unix.WALL, nil)
@@ -128,7 +134,7 @@ func (m *machine) traceGolem(args []string, after func(call uint64)) {
 		signal := status.StopSignal()
 		switch {
 		case !status.Stopped() && thread == first:
-			if status.ExitStatus() != 0 {
+			if status.ExitStatus() != 0 && !killed {
 				m.t.Fatalf("golem %v: exit %d", args, status.ExitStatus())
 			}
 			return
@@ -137,8 +143,9 @@ func (m *machine) traceGolem(args []string, after func(call uint64)) {
 		case signal == unix.SIGTRAP|0x80:
 			if call, entering := enteredCall(thread); entering {
 				calls[thread] = call
-			} else {
-				after(calls[thread])
+			} else if !killed && after(calls[thread]) {
+				killed = true
+				m.check(unix.Kill(thread, unix.SIGKILL))
 			}
 			signal = 0
 		case signal == unix.SIGTRAP, signal == unix.SIGSTOP:
