@@ -93,7 +93,11 @@ func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, r
 		return err
 	}
 	w.Forget()
-	_, err = s.back.Finish(ctx, w, port.KeeperFor(store, m.Step), nil, ran || len(stops) > 0 || s.packages != nil)
+	keep := port.KeeperFor(store, m.Step)
+	if s.packages != nil {
+		keep = withoutDpkgLists(keep)
+	}
+	_, err = s.back.Finish(ctx, w, keep, nil, ran || len(stops) > 0 || s.packages != nil)
 	if unlock(); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -231,6 +232,27 @@ func (u *packageUndo) remove(ctx context.Context, w *port.World) error {
 		return fmt.Errorf("remove its packages: %w", err)
 	}
 	return nil
+}
+
+// withoutDpkgLists returns a Keeper that saves none of dpkg's lists of files. A removal rewrites them, and that is nobody's edit.
+func withoutDpkgLists(keep swap.Keeper) swap.Keeper {
+	return func(at string, n host.Node, reason string, open func() (*os.File, error)) error {
+		if host.Beneath(at, dpkgdb.Dir) && path.Ext(at) == ".list" {
+			return nil
+		}
+		return keep(at, n, reason, open)
+	}
+}
+
+// filesText says what an undo does to files. If the plan names packages, it leaves out the databases of dpkg and apt.
+func filesText(back *changeset.Return, held *Held) string {
+	told := *back
+	if len(held.Packages) > 0 {
+		told.Paths = slices.DeleteFunc(slices.Clone(back.Paths), func(p changeset.Path) bool {
+			return changeset.Within(string(p.Path), dpkgdb.Dir, "/var/lib/apt")
+		})
+	}
+	return told.Summary()
 }
 
 // packagesText says what an undo does to packages.

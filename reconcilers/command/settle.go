@@ -68,7 +68,7 @@ func settleRemoval(w *port.World, v view, to target, held *Held, rules changeset
 	if err := s.planUnits(w, wanted); err != nil {
 		return to, err
 	}
-	does := port.JoinReasons(packagesText(held, s.packages), s.back.Summary())
+	does := port.JoinReasons(packagesText(held, s.packages), filesText(s.back, held))
 	switch {
 	case len(v.Set) > 0:
 		to.Reason += ": " + does

@@ -21,4 +21,9 @@ command "plain" {
 END
 g apply /root/site
 g destroy --name web
+
+# golem itself finishes its run when the reader of its output has gone.
+golem apply --auto-approve /root/site 2>&1 | while read -r line && [[ $line != Plan:* ]]; do :; done
+golem plan /root/site | grep 'No changes'
+g destroy --name web
 rm -r /root/site
