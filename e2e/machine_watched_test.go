@@ -17,7 +17,7 @@ func TestPackageScriptsAreUndone(t *testing.T) {
 		rule{"WhatOthersNeedOfAPackageStaysAndIsNamed", testWhatOthersNeedOfAPackageStaysAndIsNamed},
 		rule{"AnUpgradeIsUndoneOutsideData", testAnUpgradeIsUndoneOutsideData},
 		rule{"APurgeThatIsUndoneBringsTheDataBack", testAPurgeThatIsUndoneBringsTheDataBack},
-		rule{"APurgeAfterARemovalLeavesNoTrace", testAPurgeAfterARemovalLeavesNoTrace},
+		rule{"DataOutlivesARemovalAndGoesWithALaterPurge", testDataOutlivesARemovalAndGoesWithALaterPurge},
 		rule{"InstancesStopBeforeTheirPackageGoes", testInstancesStopBeforeTheirPackageGoes},
 		rule{"APlanSaysWhoBringsAnOwnerOrADirectory", testAPlanSaysWhoBringsAnOwnerOrADirectory},
 		rule{"APackageOfAnotherArchitectureGoesWhole", testAPackageOfAnotherArchitectureGoesWhole},
@@ -168,14 +168,14 @@ func testAPurgeThatIsUndoneBringsTheDataBack(t *testing.T, m *machine) {
 	m.same("after destroy", found)
 }
 
-func testAPurgeAfterARemovalLeavesNoTrace(t *testing.T, m *machine) {
+func testDataOutlivesARemovalAndGoesWithALaterPurge(t *testing.T, m *machine) {
 	app := messy("app")
-	app.Postrm = "rm -f /var/lib/app/anchor\n"
+	app.Postrm = "rm -rf /var/lib/app\n" // at a mere removal, too
 	m.repo(app)
 	found := m.print()
 	m.declare(aptBlock("app", false))
 	m.apply()
-	m.sh("echo row >/var/lib/app/rows; echo made by the service >/var/lib/app/anchor")
+	m.sh("echo row >/var/lib/app/rows")
 	m.destroy()
 	m.declare(aptBlock("app", true))
 	m.apply()
