@@ -32,7 +32,7 @@ SELECT json_build_object(
     SELECT json_object_agg(extname, (
       SELECT json_agg(r.extname) FROM pg_depend JOIN pg_extension r ON r.oid = refobjid
       WHERE classid = 'pg_extension'::regclass AND refclassid = classid AND objid = e.oid)) FROM pg_extension e),
-  'gaps', EXISTS (SELECT FROM missing),
+  'gaps', (SELECT json_agg(DISTINCT level) FROM missing),
   'defaults', (
     SELECT json_agg(DISTINCT pg_get_userbyid(creator)) FROM defaults
     WHERE what IS NULL OR schema <> 0 OR grantee IS NULL OR grantee <> creator AND grantee NOT IN (SELECT oid FROM groups)));

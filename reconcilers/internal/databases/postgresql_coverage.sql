@@ -33,14 +33,14 @@ defaults AS (
   SELECT defaclrole AS creator, defaclnamespace AS schema, grantee, privilege_type,
     CASE defaclobjtype WHEN 'r' THEN 'TABLE' WHEN 'S' THEN 'SEQUENCE' WHEN 'n' THEN 'SCHEMA' END AS what
   FROM pg_default_acl LEFT JOIN aclexplode(defaclacl) ON true),
-missing(statement) AS (
-  SELECT format('GRANT %s ON %s %s TO %I', string_agg(privilege, ', '), what, name, rolname)
+missing(level, statement) AS (
+  SELECT level, format('GRANT %s ON %s %s TO %I', string_agg(privilege, ', '), what, name, rolname)
   FROM groups g JOIN rights USING (level) JOIN objects USING (what)
   WHERE used AND NOT EXISTS (SELECT FROM aclexplode(acl) WHERE grantee = g.oid AND privilege_type = privilege)
-  GROUP BY what, name, rolname
+  GROUP BY level, what, name, rolname
   UNION ALL
-  SELECT format('ALTER DEFAULT PRIVILEGES FOR ROLE %I GRANT %s ON %sS TO %I', c.rolname, string_agg(privilege, ', '), what, g.rolname)
+  SELECT level, format('ALTER DEFAULT PRIVILEGES FOR ROLE %I GRANT %s ON %sS TO %I', c.rolname, string_agg(privilege, ', '), what, g.rolname)
   FROM groups g JOIN rights r USING (level), creators c
   WHERE used AND what <> 'DATABASE' AND NOT EXISTS (
     SELECT FROM defaults d WHERE (creator, schema, grantee, d.what, privilege_type) = (c.oid, 0, g.oid, r.what, privilege))
-  GROUP BY c.rolname, what, g.rolname)
+  GROUP BY level, c.rolname, what, g.rolname)

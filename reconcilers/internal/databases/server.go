@@ -137,7 +137,7 @@ type contents struct {
 	Extensions []string            `json:"extensions"`
 	InUse      []string            `json:"in_use"`   // extensions that the user's objects depend on, or that keep data
 	Requires   map[string][]string `json:"requires"` // by extension
-	Gaps       bool                `json:"gaps"`     // golem's grants do not cover all objects
+	Gaps       []string            `json:"gaps"`     // the levels that do not cover all objects
 	Defaults   []string            `json:"defaults"` // users with default privileges that golem did not set
 }
 

@@ -83,7 +83,7 @@ func (users) LookFor(ctx context.Context, w *port.World, v userView) (User, erro
 		if err != nil {
 			return now, err
 		}
-		if inside.Gaps {
+		if len(among(inside.Gaps, now.Grants[database])) > 0 {
 			now.Gaps = append(now.Gaps, database)
 		}
 	}
@@ -161,6 +161,9 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 		return t, err
 	}
 	t.To, t.Reason = to, describeUserChange(v.Now, to)
+	if len(v.Now.Gaps) > 0 { // an earlier step on the same database completes the grants of all its users
+		t.Unknown = &port.Unknown{Subject: "gap", From: func(earlier *port.Turn) bool { return earlier.Sort == userKind || earlier.Sort == databaseKind }}
+	}
 	if !v.Now.Exists {
 		if t.Reason = describeNewUser(a); UserKind.Same(v.OnlyLayer(), v.Glyph) {
 			t.Reason = "it is gone"
