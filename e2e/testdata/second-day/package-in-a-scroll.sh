@@ -21,7 +21,7 @@ END
 	done
 	is "$(dpkg --audit; dpkg --verify shop)" ''
 	g destroy --name web
-	is "$(grep /var/lib/dpkg $said)" ''
+	is "$(sed -n "\,/var/lib/dpkg,p" $said)" ''
 	is "$(xargs </var/lib/shop/db)" '1 2'
 	dpkg -s unrelated | grep 'ok installed'
 	dpkg --purge unrelated
