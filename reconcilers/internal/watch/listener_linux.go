@@ -3,7 +3,6 @@
 package watch
 
 import (
-	"encoding/gob"
 	"errors"
 	"io"
 	"math"
@@ -46,10 +45,10 @@ type listener struct {
 func runListener() int {
 	signal.Ignore(unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGTSTP, unix.SIGPIPE)
 	runtime.LockOSThread()
-	var o order
 	shared := os.NewFile(sharedFd, "shared")
 	defer shared.Close()
-	if gob.NewDecoder(io.NewSectionReader(shared, sharedSize, math.MaxInt32)).Decode(&o) != nil {
+	o, err := readOrder(io.NewSectionReader(shared, sharedSize, math.MaxInt32))
+	if err != nil {
 		return 1
 	}
 	page, err := unix.Mmap(sharedFd, 0, sharedSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)

@@ -5,7 +5,6 @@ package watch
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"encoding/gob"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -158,7 +157,7 @@ func (s *session) supervise(socket, notify *os.File) error {
 	}
 	shared := os.NewFile(uintptr(memfd), "shared")
 	defer shared.Close()
-	if err := gob.NewEncoder(io.NewOffsetWriter(shared, sharedSize)).Encode(s.order); err != nil {
+	if err := s.order.write(io.NewOffsetWriter(shared, sharedSize)); err != nil {
 		return fmt.Errorf("write the listener's order: %w", err)
 	}
 	const maxListeners = 1000

@@ -1,0 +1,40 @@
+package watch
+
+import (
+	"encoding/json"
+	"io"
+	"net/url"
+	"slices"
+)
+
+// write sends an order to the listener. Its texts are escaped, because a path may have bytes that JSON cannot hold.
+func (o order) write(w io.Writer) error {
+	for _, text := range o.texts() {
+		*text = url.PathEscape(*text)
+	}
+	return json.NewEncoder(w).Encode(o)
+}
+
+func readOrder(r io.Reader) (o order, err error) {
+	if err := json.NewDecoder(r).Decode(&o); err != nil {
+		return o, err
+	}
+	for _, text := range o.texts() {
+		if *text, err = url.PathUnescape(*text); err != nil {
+			return o, err
+		}
+	}
+	return o, nil
+}
+
+// texts returns the places of an order's texts. The order gets copies of its lists, so that no other order changes with it.
+func (o *order) texts() []*string {
+	all := []*string{&o.Root, &o.Log, &o.Author}
+	for _, list := range []*[]string{&o.Skip, &o.Except, &o.SkipFiles, &o.SkipSuffixes} {
+		*list = slices.Clone(*list)
+		for i := range *list {
+			all = append(all, &(*list)[i])
+		}
+	}
+	return all
+}
