@@ -88,10 +88,19 @@ func (t *turn) decideRollback() error {
 	if err != nil {
 		return err
 	}
-	if ran && t.did.Stopped && !t.up() || len(t.restarts) > 0 {
+	if ran && t.did.Stopped && (!t.up() || t.plannedStart()) || len(t.restarts) > 0 {
 		t.add("start")
 	}
 	return nil
+}
+
+// plannedStart reports whether the plan starts the unit. Another start of this run may have pulled it in since.
+func (t *turn) plannedStart() bool {
+	if t.Planned == nil {
+		return false
+	}
+	planned, ok := t.Planned.Work.(*turn)
+	return ok && planned.does("start")
 }
 
 // startAgain is the turn that starts a unit which the ledger has as stopped by golem; nil if
