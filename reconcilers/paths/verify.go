@@ -49,6 +49,8 @@ func verifyMeta(w *port.World, t *port.Turn) error {
 	switch now, err := w.Lstat(t.Resource); {
 	case err != nil || now.Type != to.Type: // another program has replaced it since
 		return err
+	case host.MetaDiffers(now, w.Host.EvenOut(t.Resource, to, now)) == "": // also on a file system that keeps no modes
+		return nil
 	case declaresMeta(t, "mode") && to.Mode != host.Any && now.Mode != to.Mode:
 		difference = fmt.Sprintf("its mode is %04o, not %04o", now.Mode, to.Mode)
 	case declaresMeta(t, "owner") && to.UID != host.Any && now.UID != to.UID:
