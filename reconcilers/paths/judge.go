@@ -121,6 +121,8 @@ func (t *turn) driftText(g *scrolls.Glyph, why string) string {
 		why = "mode " + port.ArgText(g, "mode", fmt.Sprintf("%04o", t.now.Mode))
 	case why == "target":
 		why = "it leads to " + t.targetText(t.now, g)
+	case why == "owner" && t.unedited.UID < host.Any, why == "group" && t.unedited.GID < host.Any: // a placeholder
+		return "its " + why + " is created in this run; apply decides whether that number is another one"
 	case why == "owner":
 		why = "owner " + port.ArgText(g, "owner", t.userText(t.now.UID))
 	case why == "group":
