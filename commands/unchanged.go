@@ -112,7 +112,7 @@ func (s *session) planAgain(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	defer fresh.host.Close()
+	defer fresh.host.Close() //nolint:errcheck // the memory is only a short cut, and the next run clears what stays
 	fresh.app, fresh.Command, fresh.host.Known = s.app, s.Command, s.host.Known
 	if fresh.host.Wait(ctx, host.Tick) != nil { // until the times of the files that were just written are reliable
 		return

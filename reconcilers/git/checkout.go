@@ -114,8 +114,8 @@ func (checkouts) Compared(c Checkout) any {
 }
 
 // Verify reads HEAD back. A branch that a checkout returns to may have moved on, and a submodule with work stays.
-func (s checkouts) Verify(ctx context.Context, w *port.World, c single.Change[Checkout]) error {
-	now, err := s.Look(ctx, w, c.Resource)
+func (checkouts) Verify(ctx context.Context, w *port.World, c single.Change[Checkout]) error {
+	now, err := checkouts{}.Look(ctx, w, c.Resource)
 	if err == nil && c.To.is() {
 		c.To.Commit, err = peel(ctx, w, view{Request: port.Request{Resource: c.Resource}, Now: now}, c.To.Commit)
 	}
