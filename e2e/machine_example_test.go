@@ -74,7 +74,6 @@ func TestExampleNginxSiteServesReloadsAndComesBack(t *testing.T) {
 
 	says(t, m.golem(0, "plan", "--destroy", scroll).stdout, "stop nginx.service")
 	m.golem(0, "destroy", "--auto-approve", scroll)
-	m.sh("rm -r /var/www") // a first page that nginx's scripts make, outside dpkg's knowledge
 	m.same("after destroy", found)
 }
 

@@ -151,6 +151,5 @@ func testExactReturnOfAWholeHost(t *testing.T, m *machine) {
 	says(t, m.page(8080), "old")
 	says(t, m.plan(), "No changes.")
 	m.destroy()
-	m.sh("rm -r /var/www") // a first page that nginx's scripts make, outside dpkg's knowledge
 	m.same("after destroy", found)
 }

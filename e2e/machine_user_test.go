@@ -382,7 +382,7 @@ func TestUserDriftIsRepairedWithItsNumber(t *testing.T) {
 	m.same("after destroy", found)
 }
 
-// A user that a package's script makes is the package's: golem finds it, and leaves it.
+// A user that a package's script makes is the package's: golem finds it, and removes it only with the package.
 func TestUserOfAPackageIsFound(t *testing.T) {
 	t.Parallel()
 	m := boot(t)
@@ -390,10 +390,15 @@ func TestUserOfAPackageIsFound(t *testing.T) {
 	m.declare("apt \"daemon\" {}\nuser \"madeup\" { groups = [\"adm\"] }\n")
 	m.apply()
 	says(t, m.must("id", "-Gn", "madeup"), "madeup adm")
-	says(t, m.plan("--destroy"), "- user:madeup restore the user was there before golem and stays: leaves adm")
-	m.destroy()
+	m.declare("apt \"daemon\" {}\n")
+	says(t, m.plan(), "- user:madeup restore the user was there before golem and stays: leaves adm")
+	m.apply()
 	if groups := strings.TrimSpace(m.must("id", "-Gn", "madeup")); groups != "madeup" {
 		t.Errorf("madeup is in %s", groups)
+	}
+	m.destroy()
+	if m.run("id", "madeup").code == 0 {
+		t.Error("madeup outlives its package")
 	}
 }
 
