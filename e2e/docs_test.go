@@ -277,6 +277,13 @@ func functionsInTheSource(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	pure, err := filepath.Glob("../scrolls/internal/funcs/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files = slices.DeleteFunc(append(files, pure...), func(file string) bool {
+		return slices.Contains([]string{"inventory.go", "hostvalue.go"}, filepath.Base(file)) // their tables are the attributes of hosts
+	})
 	var names []string
 	named := regexp.MustCompile(`(?:all\["([a-z0-9]+)"\] = )|(?:\t| )"([a-z0-9]+)": +(?:[a-z]+\.[A-Za-z]+Func\b|[a-zA-Z0-9]+(?:Func|Text)\b|[a-zA-Z]+\()`)
 	for _, file := range files {

@@ -149,12 +149,12 @@ func testTooFullForCapturedUndo(t *testing.T, m *machine) {
 	const stays = "file \"/srv/own/stays\" { content = \"\" }\n"
 	m.sh("mkdir /srv/own/full; echo original >/srv/own/full/m")
 	m.declare("scroll \"full\" {\n" + stays + `command "install" {
-  run     = ["sh", "-ec", "cd /srv/own/full; for f in a m z; do echo installed >$f; done"]
+  run     = ["sh", "-ec", "cd /srv/own/full; for f in a m z; do echo installed >$f; done; chmod +x m"]
   capture = true
 }
 }`)
 	m.apply()
-	m.sh("head -c 5m /dev/urandom >/srv/own/full/m")
+	m.sh("head -c 5m /dev/urandom >/srv/own/full/m") // a program, so no data: it needs a backup
 	m.stopsAtFullLeaf(stays)
 	says(t, m.golem(0, "backups", "list").stdout, "/srv/own/full/m")
 }

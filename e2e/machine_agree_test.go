@@ -20,7 +20,7 @@ var (
 	plannedLine = regexp.MustCompile(`(?m)^  [-+~!·] ([a-z_]+:.*?)  +([a-z]+)(?: +(.*))?$`)
 	enactedLine = regexp.MustCompile(`(?m)^\S.*?: ([a-z]+) ([a-z_]+:.*)$`)
 	// openResult matches the words with which a plan leaves a result to the run.
-	openResult = regexp.MustCompile(`known during the run|it (stays|goes) if|apply (asks again|decides)|golem decides|once it is there`)
+	openResult = regexp.MustCompile(`known during the run|it (stays|goes) if|apply (asks again|decides)|golem decides|once it is there|removed if \S+ brings it`)
 )
 
 // disagreements compares the plan in the output of a run with the changes that the run reports. It returns none for output
