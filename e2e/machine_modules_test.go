@@ -58,7 +58,7 @@ var dearModules = []module{{
 	ask:    []string{"runuser", "-u", "postgres", "--", "psql", "--no-align", "--command", "SHOW work_mem", "shop"}, answers: [2]string{"8MB", "9MB"},
 	named: []string{"its data stays: /var/lib/postgresql", "postgresql-15 removed: nothing needs it any more; its configuration stays"},
 	stays: `dpkg-query --show --showformat '${db:Status-Abbrev} ${Package}\n' | sed -n 's/^rc *//p' | DEBIAN_FRONTEND=noninteractive xargs dpkg --purge >/dev/null 2>&1
-userdel postgres; groupdel ssl-cert`,
+userdel postgres; groupdel ssl-cert; rm -f /run/adduser`, // the lock of adduser stays with the accounts
 }}
 
 // TestExamplesOfAServerComeChangeAndGo applies examples as modules of one scroll, in one run. It plans nothing more, changes
