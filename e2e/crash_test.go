@@ -84,7 +84,7 @@ func TestASignalDuringALargeApply(t *testing.T) {
 				t.Fatalf("exit %d, want 130:\n%s", code, b.read("out"))
 			}
 			how := "interrupted; the unfinished part was undone"
-			if !strings.Contains(b.read("out"), "\nrolled back  leaf") {
+			if !strings.Contains(b.read("out"), ": rolled back\n") { // the report has another word if the leaf had changed nothing yet
 				how = "interrupted before everything was done" // the signal came just between two leaves
 			}
 			says(t, b.read("out"), how)
