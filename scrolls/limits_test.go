@@ -174,6 +174,7 @@ func TestALongListBecomesASetInTimeToBeCounted(t *testing.T) {
 	for _, text := range []string{
 		"file \"a\" {\n  for_each = toset(" + names + ")\n  path = each.key\n}\n",
 		"file \"a\" {\n  for_each = tomap({ for n in tolist(" + names + ") : n => n })\n  path = each.key\n}\n",
+		"file \"a\" {\n  for_each = setunion([for n in sort(distinct(concat([1], " + names + "))) : join(\"\", [n])])\n  path = each.key\n}\n",
 	} {
 		_, err := loadText(t, text, func(o *Options) { o.may = allowance{maxValue, 1_000, maxMemory, maxWork} })
 		if err == nil || !strings.Contains(err.Error(), "Too much is declared") {

@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
+
+	"golem/scrolls/internal/funcs"
 )
 
 // A scope is one module while it is loaded: the files of a directory, with variables,
@@ -37,7 +39,7 @@ func (l *loader) newScope(above *scope, dir, shown, path string, body *hclsyntax
 	}
 	var functions map[string]function.Function
 	if above == nil {
-		functions = l.functions()
+		functions = funcs.Linear(l.functions())
 	} else {
 		functions = above.root().ctx.Functions
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/function"
+	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
 
 // every makes alltrue (want true) and anytrue (want false): the answer is want, unless one element is not.
@@ -23,6 +24,25 @@ func every(want bool) function.Function {
 		return cty.BoolVal(want), nil
 	})
 }
+
+// distinctFunc is terraform's distinct, by a set in place of a search for each element.
+var distinctFunc = function.New(&function.Spec{
+	Description: stdlib.DistinctFunc.Description(), Params: stdlib.DistinctFunc.Params(), Type: stdlib.DistinctFunc.ReturnTypeForValues,
+	Impl: func(args []cty.Value, of cty.Type) (cty.Value, error) {
+		if !args[0].IsWhollyKnown() || args[0].LengthInt() == 0 {
+			return stdlib.DistinctFunc.Call(args)
+		}
+		var first []cty.Value
+		seen := cty.NewValueSet(of.ElementType())
+		for _, element := range args[0].AsValueSlice() {
+			if !seen.Has(element) {
+				seen.Add(element)
+				first = append(first, element)
+			}
+		}
+		return cty.ListVal(first), nil
+	},
+})
 
 // indexFunc is the place of the first element that equals a value.
 var indexFunc = Returning(cty.Number, params{

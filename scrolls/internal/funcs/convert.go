@@ -1,6 +1,9 @@
 package funcs
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/function"
@@ -16,8 +19,8 @@ func Convert(value cty.Value, to cty.Type) (cty.Value, error) {
 	return convert.Convert(asCollection(value, to), to)
 }
 
-// asCollection returns a long tuple as a list, and a large object as a map, if all elements have one type and the value is to
-// become a collection. It returns any other value unchanged.
+// asCollection returns a long tuple as a list, and a large object as a map, if the value is to become a collection and its
+// elements convert to one type. It returns any other value unchanged.
 func asCollection(value cty.Value, to cty.Type) cty.Value {
 	plain, marks := value.Unmark()
 	fromTuple := plain.Type().IsTupleType() && (to.IsListType() || to.IsSetType())
@@ -25,16 +28,86 @@ func asCollection(value cty.Value, to cty.Type) cty.Value {
 	if !fromTuple && !fromObject || plain.IsNull() || !plain.IsKnown() || plain.LengthInt() < manyElements {
 		return value
 	}
-	elements := plain.AsValueSlice()
-	for _, element := range elements {
-		if t := element.Type(); t.HasDynamicTypes() || !t.Equals(elements[0].Type()) {
-			return value
+	elements, ok := ofOneType(plain.AsValueSlice(), to.ElementType())
+	if !ok {
+		return value
+	}
+	if fromTuple {
+		return cty.ListVal(elements).WithMarks(marks)
+	}
+	byKey := make(map[string]cty.Value, len(elements))
+	for i, key := range slices.Sorted(maps.Keys(plain.Type().AttributeTypes())) { // the order of an object's elements
+		byKey[key] = elements[i]
+	}
+	return cty.MapVal(byKey).WithMarks(marks)
+}
+
+// ofOneType converts elements to a type. If that type is open, it takes the one that all their types unify to.
+func ofOneType(elements []cty.Value, to cty.Type) (converted []cty.Value, ok bool) {
+	if to.HasDynamicTypes() {
+		var types []cty.Type
+		for _, element := range elements {
+			if !slices.ContainsFunc(types, element.Type().Equals) {
+				types = append(types, element.Type())
+			}
+			if len(types) > manyElements {
+				return nil, false
+			}
+		}
+		if to, _ = convert.UnifyUnsafe(types); to == cty.NilType || to.HasDynamicTypes() {
+			return nil, false
 		}
 	}
-	if fromObject {
-		return cty.MapVal(plain.AsValueMap()).WithMarks(marks)
+	for _, element := range elements {
+		element, err := convert.Convert(element, to)
+		if err != nil {
+			return nil, false // the slow conversion says which element
+		}
+		converted = append(converted, element)
 	}
-	return cty.ListVal(elements).WithMarks(marks)
+	return converted, true
+}
+
+// Linear replaces each function that takes a collection with one that converts its arguments by Convert. HCL would convert
+// them in quadratic time. The new functions declare no types, so editors get the old ones.
+func Linear(all map[string]function.Function) map[string]function.Function {
+	takesCollection := func(p function.Parameter) bool { return p.Type.IsCollectionType() }
+	for name, fn := range all {
+		params, rest := fn.Params(), fn.VarParam()
+		if slices.ContainsFunc(params, takesCollection) || rest != nil && takesCollection(*rest) {
+			all[name] = converting(fn, params, rest)
+		}
+	}
+	return all
+}
+
+// converting makes a function that takes anything, converts it to the types of the parameters, and calls fn.
+func converting(fn function.Function, params []function.Parameter, rest *function.Parameter) function.Function {
+	open := func(p function.Parameter) function.Parameter {
+		return function.Parameter{Name: p.Name, Type: cty.DynamicPseudoType, AllowNull: true, AllowUnknown: true, AllowDynamicType: true, AllowMarked: true}
+	}
+	spec := &function.Spec{Type: function.StaticReturnType(cty.DynamicPseudoType)}
+	for _, p := range params {
+		spec.Params = append(spec.Params, open(p))
+	}
+	if rest != nil {
+		spec.VarParam = new(open(*rest))
+	}
+	spec.Impl = func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+		converted := make([]cty.Value, len(args))
+		for i, arg := range args {
+			param := rest
+			if i < len(params) {
+				param = &params[i]
+			}
+			var err error
+			if converted[i], err = Convert(arg, param.Type); err != nil {
+				return cty.NilVal, function.NewArgError(i, err)
+			}
+		}
+		return fn.Call(converted)
+	}
+	return function.New(spec)
 }
 
 // toCollection makes tolist, toset or tomap.
