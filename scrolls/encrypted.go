@@ -9,7 +9,9 @@ import (
 	"slices"
 
 	"filippo.io/age"
+	"filippo.io/age/agessh"
 	"filippo.io/age/armor"
+	"golang.org/x/crypto/ssh"
 )
 
 // What a file begins with that age encrypted, as it is and as text.
@@ -60,14 +62,9 @@ func (l *loader) unseal(name string, src []byte) ([]byte, error) {
 		}
 	}
 	l.note(l.o.Identity)
-	f, err := l.openIdentity()
+	keys, err := l.identities()
 	if err != nil {
-		return nil, fmt.Errorf("read identity %s: %w", l.o.Identity, bare(err))
-	}
-	defer f.Close()
-	keys, err := age.ParseIdentities(f)
-	if err != nil {
-		return nil, &sealedError{fmt.Sprintf("read identity %s: it holds no age key", l.o.Identity), "age-keygen makes one; a passphrase or an ssh key cannot be used here"}
+		return nil, err
 	}
 	in := io.Reader(bytes.NewReader(src))
 	if !bytes.HasPrefix(src, ageHeads[0]) {
@@ -86,10 +83,28 @@ func (l *loader) unseal(name string, src []byte) ([]byte, error) {
 	return src, nil
 }
 
-func (l *loader) openIdentity() (io.ReadCloser, error) {
-	if l.o.ReadIdentity == nil {
-		return os.Open(l.o.Identity)
+// identities reads the keys that open encrypted files: age's own, or one ssh key.
+func (l *loader) identities() ([]age.Identity, error) {
+	name, read := l.o.Identity, l.o.ReadIdentity
+	if read == nil {
+		read = func() ([]byte, error) { return os.ReadFile(name) }
 	}
-	text, err := l.o.ReadIdentity()
-	return io.NopCloser(bytes.NewReader(text)), err
+	text, err := read()
+	if err != nil {
+		return nil, fmt.Errorf("read identity %s: %w", name, bare(err))
+	}
+	if keys, err := age.ParseIdentities(bytes.NewReader(text)); err == nil {
+		return keys, nil
+	}
+	key, err := agessh.ParseIdentity(text)
+	switch {
+	case encrypted(text) || errors.As(err, new(*ssh.PassphraseMissingError)):
+		return nil, &sealedError{
+			fmt.Sprintf("read identity %s: it has a passphrase, and golem asks for none", name),
+			"let age ask for it: --var-file <(age -d -i KEY FILE)",
+		}
+	case err != nil:
+		return nil, &sealedError{fmt.Sprintf("read identity %s: it holds no age key", name), "age-keygen makes one; a private ssh key works, too (ed25519 or RSA)"}
+	}
+	return []age.Identity{key}, nil
 }

@@ -2,6 +2,8 @@ package scrolls
 
 import (
 	"bytes"
+	"crypto/ed25519"
+	"encoding/pem"
 	"errors"
 	"io"
 	"os"
@@ -10,7 +12,9 @@ import (
 	"testing"
 
 	"filippo.io/age"
+	"filippo.io/age/agessh"
 	"filippo.io/age/armor"
+	"golang.org/x/crypto/ssh"
 )
 
 // sealedFor encrypts a text as age does, as it is or as text.
@@ -111,5 +115,28 @@ func TestAnEncryptedFileIsNeitherQuotedNorFormatted(t *testing.T) {
 		if _, next, err := FormatFile(filepath.Join(dir, "s.auto.vars.hcl")); err != nil || !bytes.Equal(next, sealed) {
 			t.Errorf("fmt does not leave the file alone: %v", err)
 		}
+	}
+}
+
+func TestAnSSHKeyOpensVariablesUnlessItHasAPassphrase(t *testing.T) {
+	private := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	key, keyErr := agessh.NewEd25519Identity(private)
+	open, openErr := ssh.MarshalPrivateKey(private, "")
+	locked, lockedErr := ssh.MarshalPrivateKeyWithPassphrase(private, "", []byte("sesame"))
+	dir := t.TempDir()
+	if err := errors.Join(keyErr, openErr, lockedErr,
+		os.WriteFile(filepath.Join(dir, "s.hcl"), []byte("variable \"pw\" {}\nfile \"/etc/p\" {\n  content = var.pw\n}\n"), 0o600),
+		os.WriteFile(filepath.Join(dir, "s.auto.vars.hcl"), sealedFor(t, key.Recipient(), "pw = \"hunter2\"\n", true), 0o600),
+	); err != nil {
+		t.Fatal(err)
+	}
+	load := func(block *pem.Block) (*Scroll, error) {
+		return Load(dir, Options{Kinds: testKinds(), Identity: "id_ed25519", ReadIdentity: func() ([]byte, error) { return pem.EncodeToMemory(block), nil }})
+	}
+	if s, err := load(open); err != nil || s.Leaves[0].Glyphs[0].Attrs["content"] != "hunter2" {
+		t.Errorf("the key without a passphrase: %v", err)
+	}
+	if _, err := load(locked); err == nil || !strings.Contains(err.Error(), "it has a passphrase") {
+		t.Errorf("the key with a passphrase: %v", err)
 	}
 }
