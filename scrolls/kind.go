@@ -38,6 +38,8 @@ type Kind struct {
 	// Brings lists what a glyph declares beside itself, as glyphs of other kinds. They stand right beside it, and share its
 	// common arguments. Nil for a kind that is all there is to say.
 	Brings func(a Attrs) []Brought
+	// Facts, where set, returns the facts of the host that a glyph changes, by their names in the language's `host`.
+	Facts func(a Attrs) map[string]string
 	// Surface returns the path a glyph is a layer of, and whether it is the base
 	// there (at most one a path). Nil for a kind that is not about a path.
 	Surface func(a Attrs) (path string, base bool)

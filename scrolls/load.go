@@ -136,8 +136,10 @@ func (k *kindInfo) one(article string) string {
 // order as one. Mistakes in it are *Diagnostics, all of them at once; anything else
 // is an ordinary error. What cannot be read is never taken for an empty scroll.
 func Load(path string, o Options) (*Scroll, error) {
-	l := newLoader(o)
-	return l.guarded(func() error { return l.read(path, l.evaluate) })
+	return loadWithOwnFacts(o, func(o Options) (*Scroll, error) {
+		l := newLoader(o)
+		return l.guarded(func() error { return l.read(path, l.evaluate) })
+	})
 }
 
 // read parses the files of a scroll and hands them on, unless something is wrong with them.

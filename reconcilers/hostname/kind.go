@@ -24,10 +24,13 @@ var Kind = port.Kind{
 		Name: "hostname", Version: 1, LabelAttr: "name",
 		Doc: "The host's name: the name in `/etc/hostname`, which it boots with, and the name that it has now. A host has one, so " +
 			"declare it once in a scroll. In a file tree, golem writes only the file. Programs that read the name when they start " +
-			"keep the old one until they restart. Declare an entry in `/etc/hosts` as a `line`. When you remove the glyph from " +
-			"the scroll, both names are again what they were.",
+			"keep the old one until they restart. Declare an entry in `/etc/hosts` as a `line`: " +
+			"`host.hostname` is the new name already in the run that sets it. When you remove the glyph from the scroll, both names are again what they were.",
 		Attrs:    []scrolls.Attr{{Name: "name", Type: cty.String, Exposed: "/etc/hostname", Doc: "The name, like `web1` or `web1.example.org`. Defaults to the label."}},
 		Identity: func(scrolls.Attrs) []string { return []string{theHost} },
+		Facts: func(a scrolls.Attrs) map[string]string {
+			return map[string]string{"hostname": port.Str(a, "name"), "name": port.Str(a, "name")}
+		},
 		Check: func(a scrolls.Attrs) []scrolls.Problem {
 			name := port.Str(a, "name")
 			if valid().MatchString(name) && len(name) <= longest {
