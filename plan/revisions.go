@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/plan/internal/layout"
@@ -58,7 +59,7 @@ func revisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
 func RevisionTable(out *Printer, rows []RevisionRow) error {
 	var cells [][]string
 	for _, r := range rows {
-		does, ended := r.Command, Ended(r.Outcome)
+		does, ended := r.Command, r.ended()
 		if r.Target != 0 {
 			does += fmt.Sprintf(" to %d", r.Target)
 		}
@@ -68,6 +69,16 @@ func RevisionTable(out *Printer, rows []RevisionRow) error {
 		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.who(), r.from()})
 	}
 	return out.Table([]string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "FROM"}, cells, "There is no revision yet.")
+}
+
+// ended says how a revision ended. A run is "partial" also if only its unchanged leaves settled; a person reads "rolled back".
+func (r RevisionRow) ended() string {
+	failed := slices.DeleteFunc(slices.Clone(r.Leaves), func(l state.LeafOutcome) bool { return l.Outcome == state.Settled })
+	undone := len(failed) > 0 && !slices.ContainsFunc(failed, func(l state.LeafOutcome) bool { return l.Outcome != "rolled_back" })
+	if r.Outcome == "partial" && undone && countsText(r.Counts) == noChanges {
+		return Ended("rolled_back")
+	}
+	return Ended(r.Outcome)
 }
 
 // from names the scroll, and its commit if that is known.
@@ -89,6 +100,8 @@ func (r RevisionRow) who() string {
 	return fmt.Sprintf("uid %d", r.UID)
 }
 
+const noChanges = "none"
+
 func countsText(counts map[state.Op]int) string {
 	var parts []string
 	for _, op := range []state.Op{state.Install, state.Replace, state.Repair, state.Remove} {
@@ -97,7 +110,7 @@ func countsText(counts map[state.Op]int) string {
 		}
 	}
 	if len(parts) == 0 {
-		return "none"
+		return noChanges
 	}
 	return strings.Join(parts, " ")
 }
@@ -155,7 +168,7 @@ func ShowRevision(r *state.Revision, steps []*state.Step, was *state.Revision) *
 // Text shows a revision to a person.
 func (d *RevisionDoc) Text(out *Printer) error {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "%s  %s  %s by %s, golem %s\n", out.Bold(Printable(d.ID)), d.At, Ended(d.Outcome), d.who(), Printable(d.Version))
+	fmt.Fprintf(b, "%s  %s  %s by %s, golem %s\n", out.Bold(Printable(d.ID)), d.At, d.ended(), d.who(), Printable(d.Version))
 	if d.Source != "" {
 		fmt.Fprintf(b, "from %s\n", d.from())
 	}
