@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -61,10 +62,60 @@ func isEffect(word string) bool {
 	return false
 }
 
-// checkAgreement wants a run that succeeded to report the keys and effects of its plan.
+// reportDisagreements compares the changes in the JSON report of a run with what its settled leaves did. It returns none for
+// other output.
+func reportDisagreements(output string) (all []string) {
+	var report struct {
+		Type    string
+		Changes []struct {
+			Leaf, Key, Op, Effect string
+			Open                  bool `json:"known_during_run"`
+		}
+		Leaves []struct {
+			Leaf, Outcome string
+			Glyphs        []struct {
+				Key, Op string
+				Changed bool
+			}
+		}
+	}
+	output = strings.TrimSpace(output)
+	if json.Unmarshal([]byte(output[strings.LastIndex(output, "\n")+1:]), &report) != nil || report.Type != "report" {
+		return nil
+	}
+	planned, done, open := []string{}, []string{}, map[string]bool{}
+	for _, leaf := range report.Leaves {
+		if leaf.Outcome != "settled" {
+			continue
+		}
+		for _, c := range report.Changes {
+			if open[c.Key] = open[c.Key] || c.Open; c.Leaf == leaf.Leaf && !c.Open {
+				planned = append(planned, fmt.Sprintf("%s %s, changed %t", c.Op, c.Key, c.Effect != "forget" && c.Effect != "record"))
+			}
+		}
+		for _, g := range leaf.Glyphs {
+			if !open[g.Key] {
+				done = append(done, fmt.Sprintf("%s %s, changed %t", g.Op, g.Key, g.Changed))
+			}
+		}
+	}
+	for _, line := range without(planned, done) {
+		all = append(all, "only the plan has: "+line)
+	}
+	for _, line := range without(done, planned) {
+		all = append(all, "only the run has: "+line)
+	}
+	return all
+}
+
+// checkAgreement wants a run to report the keys and effects of its plan. Of a run that failed, JSON tells which leaves settled.
 func (m *machine) checkAgreement(a answer) {
 	m.t.Helper()
-	if all := disagreements(a.stdout); a.code == 0 && len(all) > 0 {
+	all := reportDisagreements(a.stdout)
+	if a.code == 0 {
+		all = append(all, disagreements(a.stdout)...)
+	}
+	if len(all) > 0 {
 		m.t.Errorf("the run and its plan disagree:\n%s\n\n%s", strings.Join(all, "\n"), a.stdout)
 	}
 }
@@ -85,6 +136,13 @@ web: stopped service:cron.service
 `
 	want := []string{`git:/srv/app: the plan says "forget", the run ["removed"]`, `service:cron.service: the plan lacks it, the run says ["stopped"]`}
 	if got := disagreements(output); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	const events = `{"type":"leaf_ended"}
+{"type":"report","changes":[{"leaf":"a","key":"git:/a","op":"remove","effect":"forget"},{"leaf":"b","key":"apt:b","op":"install"}],` +
+		`"leaves":[{"leaf":"a","outcome":"settled","glyphs":[{"key":"git:/a","op":"remove","changed":true}]},{"leaf":"b","outcome":"skipped"}]}`
+	want = []string{"only the plan has: remove git:/a, changed false", "only the run has: remove git:/a, changed true"}
+	if got := reportDisagreements(events); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
