@@ -68,6 +68,24 @@ func TestWhatCannotBeAbsentIsToldInThePlan(t *testing.T) {
 	}
 }
 
+func TestADirectoryThatIsDeclaredAbsentHoldsOnlyAbsentGlyphs(t *testing.T) {
+	h := HostWith(t, map[string]string{"/srv/full/deep/x": "x"})
+	found := h.Fingerprint(t, true)
+	dir := Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true})
+	if _, err := h.Apply(ScrollOf(LeafOf("one", dir, LineGlyph("/srv/full/y", "y"))), "run"); err == nil || !strings.Contains(err.Error(), "nothing can be declared in it") {
+		t.Errorf("a line in it: %v", err)
+	}
+	s := ScrollOf(LeafOf("one", dir, Glyph("file", scrolls.Attrs{"path": "/srv/full/deep/x", "ensure": "absent"})))
+	h.MustApply(t, s)
+	if r := h.MustApply(t, s); !r.Plan.Empty() {
+		t.Errorf("there is more to do: %s", Changes(r))
+	}
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
+
 // A package that is declared absent goes, but for its configuration, and comes back in its version, also where the archive
 // has another one by then. What another package needs does not go.
 func TestAPackageThatIsDeclaredAbsentComesBack(t *testing.T) {

@@ -64,6 +64,16 @@ func (t *turn) asideText(n host.Node) string {
 	return host.Quoted(path.Join(dir, n.Aside))
 }
 
+// goneAbove reports whether an earlier turn of the run takes away a directory above a path.
+func goneAbove(w *port.World, p string) bool {
+	for dir, _ := host.Split(p); dir != "/"; dir, _ = host.Split(dir) {
+		if n := w.Overlay[dir]; n != nil && n.Type == host.Absent {
+			return true
+		}
+	}
+	return false
+}
+
 // comingBack returns the directory above a path that comes back in this run with all that was in it; "" for none.
 func comingBack(w *port.World, p string) string {
 	for dir, _ := host.Split(p); dir != "/"; dir, _ = host.Split(dir) {

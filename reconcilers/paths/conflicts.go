@@ -161,6 +161,25 @@ func marks(g *scrolls.Glyph) []string {
 	return []string{begin, end}
 }
 
+// insideAbsent finds glyphs that put something into a directory that is declared absent. No run could fulfil both.
+func insideAbsent(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) []port.Mistake {
+	var mistakes []port.Mistake
+	for _, dir := range glyphs {
+		if dir.Kind != DirectoryKind.Name || !isNothing(dir) || spots[dir].Resource == "" {
+			continue
+		}
+		for _, g := range glyphs {
+			if host.Beneath(spots[g].Resource, spots[dir].Resource) && !port.Absent(g.Attrs) && !port.IsTrue(g, "absent") {
+				mistakes = append(mistakes, port.Mistake{Glyph: g, Other: dir, Problem: scrolls.Problem{
+					Attr: "path", Summary: conflictOverLine.Summary,
+					Detail: fmt.Sprintf("%s is declared absent, so nothing can be declared in it. Remove one of the two.", host.Quoted(spots[dir].Resource)),
+				}})
+			}
+		}
+	}
+	return mistakes
+}
+
 // fstabTwins finds a line that a scroll writes into the table by hand, though another glyph has the same target.
 func fstabTwins(glyphs []*scrolls.Glyph) []port.Mistake {
 	var mistakes []port.Mistake

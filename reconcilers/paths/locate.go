@@ -51,7 +51,7 @@ func (s Reconciler) Locate(_ context.Context, w *port.World, glyphs []*scrolls.G
 		}
 	}
 	mistakes = append(append(mistakes, doubleBases(glyphs, spots)...), conflicts(glyphs, spots)...)
-	mistakes = append(mistakes, fstabTwins(glyphs)...)
+	mistakes = append(append(mistakes, fstabTwins(glyphs)...), insideAbsent(glyphs, spots)...)
 	mistakes = append(mistakes, twins(w, glyphs, spots)...)
 	// No other path leads through a file. There may be very many, and most are asked for once more, by their turn.
 	w.Glanced, w.Seen = seen, map[string]*host.Node{}

@@ -70,8 +70,12 @@ func (s Reconciler) overtaken(w *port.World, t *port.Turn) error {
 	if t.Step == nil || t.ByProduct() {
 		return nil
 	}
-	if n, ok := w.Planned(t.Resource); ok && !host.SameNode(n, t.Replacement.From) {
-		// An earlier turn makes the path on the way to something else.
+	n, ok := w.Planned(t.Resource)
+	if !ok && goneAbove(w, t.Resource) {
+		n, ok = host.Nothing(), true
+	}
+	if ok && !host.SameNode(n, t.Replacement.From) {
+		// An earlier turn makes the path on the way to something else, or moves it aside with its directory.
 		r := t.Request
 		r.Foreseen = n
 		again, err := s.Turn(context.Background(), w, r)
