@@ -36,6 +36,7 @@ func TestTheManualWorksAsPasted(t *testing.T) {
 		{"docs/troubleshooting.md", followTroubleshooting},
 		{"docs/ansible.md", followAnsible},
 		{"docs/secrets.md", followSecrets},
+		{"docs/commands.md", followCommands},
 	} {
 		t.Run(page.name, func(t *testing.T) {
 			own := *m

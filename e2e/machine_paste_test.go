@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"io"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -17,8 +18,10 @@ func (m *machine) installPackage(t *testing.T) {
 		return
 	}
 	m.must("rm", "/usr/local/bin/golem")
-	m.write("/root/golem.deb", readPage(t, debianPackage(t, 0)))
-	m.must("apt-get", "install", "-y", "/root/golem.deb")
+	deb := debianPackage(t, 0)
+	m.write("/root/dist/"+filepath.Base(deb), readPage(t, deb))
+	m.must("apt-get", "install", "-y", "sudo")
+	m.paste(regexp.MustCompile(`(?m)^sudo apt-get install .*`).FindString(snippet(t, readPage(t, "../README.md"), "make")))
 }
 
 // layOutPackage puts the program, its units and its settings where the Debian package has them.

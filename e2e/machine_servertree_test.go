@@ -29,11 +29,14 @@ var commonPackages = strings.Fields(`
 
 // serverTree is the tree of all hosts, with real servers in its archive, and all that they recommend.
 var serverTree = sync.OnceValues(func() (string, error) {
-	names := []string{"nginx", "redis-server"}
+	names := []string{"nginx", "redis-server", "make"}
 	if steady.Soaking {
 		names = slices.Clone(commonPackages)
 	}
 	names = append(names, "age") // for the manual
+	if hasNewNeovim() {
+		names = append(names, "neovim")
+	}
 	if withAnsible() {
 		names = append(names, ansiblePackage())
 	}
