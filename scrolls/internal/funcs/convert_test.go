@@ -15,7 +15,9 @@ func TestTheFastConversionGivesTheValueOfTheSlowOne(t *testing.T) {
 		"numbers": func(i int) cty.Value { return cty.NumberIntVal(int64(i % 90)) },
 		"objects": func(i int) cty.Value { return cty.ObjectVal(map[string]cty.Value{"a": cty.NumberIntVal(int64(i))}) },
 		"mixed":   func(i int) cty.Value { return []cty.Value{cty.True, cty.StringVal("a")}[i%2] },
-		"ports":   func(i int) cty.Value { return []cty.Value{cty.NumberIntVal(int64(i)), cty.StringVal("a"), cty.True}[i%3] },
+		"ports": func(i int) cty.Value {
+			return []cty.Value{cty.NumberIntVal(int64(i)), cty.StringVal("a"), cty.True}[i%3]
+		},
 		"clashes": func(i int) cty.Value { return []cty.Value{cty.NumberIntVal(int64(i)), cty.True}[i%2] },
 		"tuples":  func(i int) cty.Value { return cty.TupleVal(slices.Repeat([]cty.Value{cty.True}, i%3)) },
 		"secrets": func(i int) cty.Value { return []cty.Value{cty.StringVal("a").Mark(Sensitive), cty.StringVal("b")}[i%2] },
