@@ -231,6 +231,19 @@ func TestRollbackStartsWhatGolemStopped(t *testing.T) {
 	h.Is("plain.service", "inactive") // golem did not stop that
 }
 
+func TestRollbackStartsOnlyTheSocketOfAnIdleService(t *testing.T) {
+	for _, glyph := range []*scrolls.Glyph{Service("filter.service", "enabled", true), Service("web", "enabled", false), Service("web.socket", "enabled", true)} {
+		h := NewUnitHost(t)
+		h.Ctl("start", "web.socket")
+		h.Declare(glyph)
+		was := h.Print()
+		h.Declare(Service("web", "state", "stopped"))
+		h.Is("web.socket", "inactive")
+		mustGoBack(h.TempHost, t, 1)
+		h.Same("rolled back to "+string(glyph.Key), was)
+	}
+}
+
 // A unit that was left stopped before the revision stays so: the rollback does not undo
 // that stop.
 func TestRollbackStartsNothingThatWasStoppedBefore(t *testing.T) {

@@ -75,18 +75,18 @@ func readHistory(steps []*state.Step) *history {
 // decideRollback starts the unit, and the units that stopped with it, if this run is a
 // rollback and golem stopped them. A glyph that leaves the scroll starts nothing.
 func (t *turn) decideRollback() error {
+	ran, err := ranBefore(t.w, t.unit.ID)
+	if err != nil || !ran && !t.up() { // the last wave starts the socket of an idle service
+		return err
+	}
 	for _, id := range t.did.With {
-		ran, err := ranBefore(t.w, id)
+		ranToo, err := ranBefore(t.w, id)
 		if err != nil {
 			return err
 		}
-		if ran && t.stillStopped(id) {
+		if ranToo && t.stillStopped(id) {
 			t.restarts = append(t.restarts, id)
 		}
-	}
-	ran, err := ranBefore(t.w, t.unit.ID)
-	if err != nil {
-		return err
 	}
 	if ran && t.did.Stopped && (!t.up() || t.plannedStart()) || len(t.restarts) > 0 {
 		t.add("start")
