@@ -80,21 +80,18 @@ func testGitTakesNeitherRepositoryNorUmaskFromItsCaller(t *testing.T, m *machine
 }
 
 func testTheFirstFetchGetsTheVersion(t *testing.T, m *machine) {
-	declare := func(version string) {
-		m.declare(oneAttempt + "git \"/srv/app\" {\n  source = \"file:///srv/up\"\n  version = \"" + strings.TrimSpace(version) + "\"\n}\n")
-	}
-	declare(m.sh("git -C /srv/up rev-parse v1")) // the id of an annotated tag
+	m.declareVersion(m.sh("git -C /srv/up rev-parse v1")) // the id of an annotated tag
 	m.apply()
 	says(t, m.plan(), "No changes.")
 	m.inApp("git tag mine")
 	m.push("echo 2 >f")
 	m.sh("cd /srv/up; git tag -f v1; git tag mine; git branch -m fix fix/a")
-	declare("main")
+	m.declareVersion("main")
 	m.apply()
 	says(t, m.inApp("git show v1:f mine:f; cat f"), "2 1 2")
 
 	m.sh("rm -r /srv/app; git clone -q --depth 1 file:///srv/up /srv/app")
-	declare("fix/a")
+	m.declareVersion("fix/a")
 	m.apply()
 	m.inApp("grep 1 f")
 }

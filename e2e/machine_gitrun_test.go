@@ -1,6 +1,9 @@
 package e2e
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestCheckoutsFollowTheRun(t *testing.T) {
 	t.Parallel()
@@ -11,6 +14,10 @@ func TestCheckoutsFollowTheRun(t *testing.T) {
 		rule{"AFoundClonesSubmodulesComeBack", testAFoundClonesSubmodulesComeBack},
 		rule{"AnUpgradeOfGolemChecksOutNoSubmodule", testAnUpgradeOfGolemChecksOutNoSubmodule},
 		rule{"ANewTagOnTheSameCommitIsFetched", testANewTagOnTheSameCommitIsFetched},
+		rule{"AShortCommitIDIsAVersion", testAShortCommitIDIsAVersion},
+		rule{"AWholeRefIsAVersion", testAWholeRefIsAVersion},
+		rule{"ThePlanNamesANewSource", testThePlanNamesANewSource},
+		rule{"ASubmoduleFollowsItsNewURL", testASubmoduleFollowsItsNewURL},
 		rule{"GitFindsItsSettingsWithoutHOME", testGitFindsItsSettingsWithoutHOME},
 	)
 }
@@ -123,4 +130,73 @@ func testGitFindsItsSettingsWithoutHOME(_ *testing.T, m *machine) {
 	m.declare("git \"/srv/app\" { source = \"/short/up\" }\n")
 	m.sh("env -u HOME golem apply --auto-approve " + site)
 	m.inApp("grep -x 1 f")
+}
+
+func (m *machine) declareVersion(version string) {
+	m.t.Helper()
+	m.declare(oneAttempt + "git \"/srv/app\" {\n  source = \"file:///srv/up\"\n  version = \"" + strings.TrimSpace(version) + "\"\n}\n")
+}
+
+func testAShortCommitIDIsAVersion(t *testing.T, m *machine) {
+	for _, text := range []string{"2", "3"} { // a clone, then a move to a commit that it lacks
+		m.push("echo " + text + " >f")
+		m.declareVersion(m.sh("git -C /srv/up rev-parse --short=7 HEAD"))
+		m.push("echo newer >f")
+		says(t, m.apply().stdout, "the run looks for the commit")
+		m.inApp("grep -x " + text + " f")
+	}
+	m.sh("mv /srv/up /srv/app-away")
+	says(t, m.plan(), "No changes.")
+	m.sh("mv /srv/app-away /srv/up")
+	m.golem(0, "rollback", "--auto-approve", site)
+	m.inApp("grep -x 2 f")
+
+	m.declareVersion("abcdef0")
+	says(t, m.applyFails(3), "write the whole commit id")
+	m.declareVersion("abcde")
+	says(t, m.applyFails(1), "A commit id needs at least 7 digits")
+	m.sh("git -C /srv/up branch abcdef0 v1")
+	m.declareVersion("abcdef0")
+	m.apply()
+	m.inApp("grep -x 1 f")
+	m.destroy()
+	m.sh("test ! -e /srv/app")
+}
+
+func testAWholeRefIsAVersion(t *testing.T, m *machine) {
+	m.push("git checkout -q --detach; echo pull >f")
+	m.push("git update-ref refs/pull/7/head HEAD; git checkout -q main; echo 2 >f")
+	m.sh("git -C /srv/up branch v1")
+	for _, c := range [][2]string{{"HEAD", "2"}, {"refs/tags/v1", "1"}, {"v1", "2"}, {"refs/pull/7/head", "pull"}} {
+		m.declareVersion(c[0])
+		m.apply()
+		m.inApp("grep -x " + c[1] + " f")
+	}
+	m.declareVersion("origin/main")
+	says(t, m.applyFails(1), `as the repository itself does: "main"`)
+	m.destroy()
+	m.sh("test ! -e /srv/app; git init -q /srv/app-empty")
+	m.declare("git \"/srv/app\" { source = \"/srv/app-empty\" }\n")
+	says(t, m.applyFails(1), "has no default branch")
+}
+
+func testThePlanNamesANewSource(t *testing.T, m *machine) {
+	m.sh("git clone -q /srv/up /srv/app-old; git clone -q /srv/app-old /srv/app")
+	m.apply()
+	says(t, m.destroy().stdout, "restore its original branch and source")
+	m.push("echo 2 >f")
+	says(t, m.plan(), "; comes from /srv/up now")
+}
+
+func testASubmoduleFollowsItsNewURL(t *testing.T, m *machine) {
+	m.addSubmodule()
+	m.apply()
+	m.sh("mv /srv/app-sub /srv/app-moved; cd /srv/app-moved; echo 2 >f; git commit -qam more")
+	m.push("git submodule -q set-url sub ../app-moved; git -C sub pull -q")
+	m.apply()
+	says(t, m.inApp("cat sub/f; git -C sub remote get-url origin"), "2 /srv/app-moved")
+	m.golem(0, "rollback", "--auto-approve", site)
+	says(t, m.inApp("cat sub/f; git -C sub remote get-url origin"), "1 /srv/app-sub")
+	m.destroy()
+	m.sh("test ! -e /srv/app")
 }

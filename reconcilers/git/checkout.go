@@ -19,7 +19,8 @@ var Reconciler = single.New[Checkout](&Kind, checkouts{})
 
 // A Checkout is what is at a path; its zero value for nothing. The journal holds it.
 type Checkout struct {
-	// Commit is what is checked out, and Branch the branch that it is on, if it is on one.
+	// Commit is what is checked out, and Branch the branch that it is on, if it is on one. A commit that a step has yet to
+	// fetch may have a short id: see sameCommit.
 	Commit string `json:"commit,omitempty"`
 	Branch string `json:"branch,omitempty"`
 	// Source is the repository that it was cloned from.
@@ -177,8 +178,13 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 		}
 	}
 	t := single.Target[Checkout]{To: to, Effect: port.EffectWrite, RunsPrograms: true, SawBeyond: true, Touches: []string{v.Resource}, Unknown: lacks}
-	if t.Reason = difference(v.Now, to, sourceText(v.Glyph, to)); version != "" && v.Now.Commit != commit {
+	if t.Reason = difference(v.Now, to, sourceText(v.Glyph, to)); isShort(commit) {
+		t.AddNote("no branch or tag has that name, so the run looks for the commit")
+	} else if version != "" && v.Now.Commit != commit {
 		t.Reason += " (" + version + ")"
+	}
+	if v.Now.is() && v.Now.Commit != commit && commit != unknown && v.Now.Source != source {
+		t.AddNote("comes from " + sourceText(v.Glyph, to) + " now")
 	}
 	if n, err := w.Look(v.Resource + "/.gitmodules"); err == nil && n.Type == host.File && v.Now.Commit != commit {
 		t.AddNote("its submodules follow")
@@ -269,6 +275,8 @@ func (checkouts) Undeclare(_ context.Context, _ *port.World, v single.View[Check
 		t.Effect, t.Reason = port.EffectDelete, "golem cloned it, and nothing in it was changed"
 	} else if v.Now.Commit == v.Found.Commit && len(v.Found.astray()) > 0 {
 		t.Reason = "as before golem, " + tellAstray(v.Found)
+	} else if v.Now.Commit == v.Found.Commit {
+		t.Reason = "its original branch and source, at commit " + short(v.Now.Commit)
 	}
 	return t, nil
 }

@@ -34,7 +34,7 @@ var Kind = port.Kind{
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Doc: "The absolute path of the checkout, without `..` or double slashes. Defaults to the label."},
 			{Name: "source", Type: cty.String, Exposed: scrolls.InArguments, Required: true, Doc: "The repository, as `git clone` takes it: a URL, `user@server:path`, or an absolute path."},
-			{Name: "version", Type: cty.String, Exposed: scrolls.InArguments, Default: "the repository's default branch", Doc: "A branch, a tag, or a whole commit id."},
+			{Name: "version", Type: cty.String, Exposed: scrolls.InArguments, Default: "the repository's default branch", Doc: "A branch, a tag, a whole ref like `refs/pull/7/head`, or a commit id of at least 7 digits."},
 			{Name: "user", Type: cty.String, Default: "whoever runs golem", Doc: "The user that runs git and owns the checkout. git uses this user's SSH keys."},
 		},
 		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "path")} },
@@ -44,6 +44,7 @@ var Kind = port.Kind{
 
 var (
 	commitID    = pattern.Of(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
+	shortID     = pattern.Of(`^[0-9a-f]{7,63}$`)
 	versionName = pattern.Of(`^[A-Za-z0-9_][^\s~^:?*\[\\\x00-\x1f]*$`) // git-check-ref-format(1)
 )
 

@@ -2,6 +2,7 @@ package git
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -41,6 +42,9 @@ func commitOf(ctx context.Context, w *port.World, v single.View[Checkout], sourc
 	if commitID().MatchString(version) {
 		return peel(ctx, w, v, version)
 	}
+	if sameCommit(v.Now.Commit, version) {
+		return v.Now.Commit, nil
+	}
 	h := headsOf(w)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -55,10 +59,7 @@ func commitOf(ctx context.Context, w *port.World, v single.View[Checkout], sourc
 	if n, err := w.Lstat(v.Resource); err == nil && v.Now.observed && n.UID == r.user().UID {
 		r.dir = v.Resource // the checkout's own settings may name a key or a proxy
 	}
-	names := []string{"HEAD"}
-	if version != "" {
-		names = []string{"refs/heads/" + version, tagPrefix + version + "^{}", tagPrefix + version}
-	}
+	names := refNames(version)
 	found, err := r.remoteRefs(ctx, source, names...)
 	if err != nil {
 		return "", err
@@ -69,10 +70,47 @@ func commitOf(ctx context.Context, w *port.World, v single.View[Checkout], sourc
 			return found[name], nil
 		}
 	}
-	return "", &port.AttrError{Attr: "version", Summary: "Unknown version", Err: fmt.Errorf("the repository has no branch and no tag %q", version)}
+	if shortID().MatchString(version) { // a server lists only the commits of its refs, so the fetch has to find this one
+		return peel(ctx, w, v, version)
+	}
+	return "", unknownVersion(version)
 }
 
-// peel returns the commit of an annotated tag that the checkout has, and any other id unchanged.
+// refNames lists the refs that a version may name. The first one that the source has counts.
+func refNames(version string) []string {
+	names := []string{"refs/heads/" + version, tagPrefix + version + "^{}", tagPrefix + version}
+	switch {
+	case version == "":
+		return []string{"HEAD"}
+	case version == "HEAD", strings.HasPrefix(version, "refs/"):
+		return append(names, version+"^{}", version)
+	}
+	return names
+}
+
+// unknownVersion returns the error for a version that names nothing in the source.
+func unknownVersion(version string) error {
+	cause := fmt.Sprintf("the repository has no branch and no tag %q", version)
+	switch branch, remote := strings.CutPrefix(version, "origin/"); {
+	case version == "" || version == "HEAD":
+		cause = "the repository has no default branch. Push a commit to it, or name a branch as the version"
+	case remote:
+		cause += fmt.Sprintf(". Name a branch as the repository itself does: %q", branch)
+	case strings.Trim(version, "0123456789abcdef") == "" && len(version) < 7:
+		cause += ". A commit id needs at least 7 digits"
+	}
+	return &port.AttrError{Attr: "version", Summary: "Unknown version", Err: errors.New(cause)}
+}
+
+// isShort reports whether an id is only the beginning of a commit's.
+func isShort(id string) bool { return shortID().MatchString(id) && !commitID().MatchString(id) }
+
+// sameCommit reports whether a whole or a short id names a commit.
+func sameCommit(commit, id string) bool {
+	return commit == id && id != "" || isShort(id) && strings.HasPrefix(commit, id)
+}
+
+// peel returns the commit of an annotated tag or a short id that the checkout has, and any other id unchanged.
 func peel(ctx context.Context, w *port.World, v single.View[Checkout], id string) (string, error) {
 	if !v.Now.observed || v.Now.Commit == id {
 		return id, nil
@@ -164,6 +202,12 @@ func (r runner) fetch(ctx context.Context, to Checkout) error {
 	}
 	if commit, err := r.commit(ctx, to.Commit); err != nil || commit != "" {
 		return err
+	}
+	if isShort(to.Commit) { // a server hands out commits only by their whole id
+		return &blockedError{
+			action: "find the commit " + to.Commit, cause: "the repository's branches and tags have none with that id, or several",
+			hint: "check the version, or write the whole commit id",
+		}
 	}
 	return get("--no-prune", to.Commit)
 }

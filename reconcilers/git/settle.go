@@ -114,7 +114,7 @@ func (r runner) checkMove(ctx context.Context, v view, to Checkout) (*blockedErr
 	if changed := append(edited, members(t.staged)...); len(changed) > 0 {
 		return r.cannotMove(from, to.Commit, r.tellFile(changed[0]), push), nil
 	}
-	if from != v.Left.Commit { // else golem checked it out, and a force-push may have dropped it since
+	if !sameCommit(from, v.Left.Commit) { // else golem checked it out, and a force-push may have dropped it since
 		made, err := r.madeHere(ctx)
 		if err != nil {
 			return nil, err

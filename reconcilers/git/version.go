@@ -66,6 +66,9 @@ func revisionCommit(w *port.World, v view) (string, error) {
 	if err := json.Unmarshal(record.After, &had); err != nil {
 		return "", host.Wrap(err, "read the record of", v.Resource)
 	}
+	if sameCommit(v.Now.Commit, had.Commit) {
+		return v.Now.Commit, nil
+	}
 	return had.Commit, nil
 }
 
@@ -79,8 +82,9 @@ func missingTag(ctx context.Context, w *port.World, v view, source string) (stri
 	if err != nil {
 		return "", err
 	}
-	if commit, err := r.commit(ctx, tagPrefix+version); err != nil || commit != "" {
+	tag := strings.TrimPrefix(version, tagPrefix)
+	if commit, err := r.commit(ctx, tagPrefix+tag); err != nil || commit != "" {
 		return "", err
 	}
-	return version, nil
+	return tag, nil
 }

@@ -105,7 +105,7 @@ func (r runner) ownRefs(ctx context.Context, now Checkout, fetched string) (stri
 		return "", err
 	}
 	// A force-push may have dropped the commit that golem checked out. That does not make it work.
-	tips = slices.DeleteFunc(append(tips, now.Commit), func(id string) bool { return id == fetched })
+	tips = slices.DeleteFunc(append(tips, now.Commit), func(id string) bool { return sameCommit(id, fetched) })
 	return r.ownCommit(ctx, append(tips, made...))
 }
 
