@@ -20,8 +20,11 @@ func TestParametersAndLocalesOnAHostWithAPast(t *testing.T) {
 		rule{"AValueThatTheKernelTakesIsTaken", testValuesByMeaning},
 		rule{"AWriteOnlyParameterHoldsNoValue", testWriteOnlyParameter},
 		rule{"AParameterThatTheKernelKeepsIsStillUndoneForTheNextBoot", testAKeptParameterIsUndone},
+		rule{"AnOldValueThatTheKernelRefusesStopsNoDestroy", testARefusedOldValue},
+		rule{"ADeviceMayHaveADotInItsName", testADottedDevice},
 		rule{"AManagedParameterThatHasGoneStopsOnlyItsLeaf", testAGoneParameter},
 		rule{"ALocaleWhoseLineSomebodyAppendedIsTaken", testAnAppendedLocale},
+		rule{"ALocaleDoesNotTakeTheCallersUmask", testALocaleIgnoresTheUmask},
 		rule{"EveryUTF8LocaleCanBeDeclared", testEveryUTF8Locale},
 	)
 }
@@ -115,6 +118,28 @@ func testAKeptParameterIsUndone(t *testing.T, m *machine) {
 	m.sh("! ls /etc/sysctl.d/zz-* && test ! -e /etc/hard")
 }
 
+// The range of local ports may not reach into the privileged ones. No table of golem's knows that.
+func testARefusedOldValue(t *testing.T, m *machine) {
+	const ports, privileged = "net.ipv4.ip_local_port_range", "net.ipv4.ip_unprivileged_port_start"
+	defer m.sh("sysctl -q " + privileged + "=1024 " + ports + "='32768 60999'")
+	m.declare(sysctlOf(ports, "50000 60999") + "file \"/etc/hard\" { content = \"x\" }\n")
+	m.apply()
+	m.sh("sysctl -q " + privileged + "=40000")
+	saysAll(t, m.destroy().stdout, "the kernel keeps the value until the next boot", "invalid argument")
+	m.sh("! ls /etc/sysctl.d/zz-* && test ! -e /etc/hard")
+}
+
+func testADottedDevice(t *testing.T, m *machine) {
+	m.must("ip", "link", "add", "past0.10", "type", "bridge")
+	defer m.must("ip", "link", "delete", "past0.10")
+	const name = "net.ipv4.conf.past0/10.arp_ignore"
+	m.declare(sysctlOf("net.ipv4.conf.past0.10.arp_ignore", "1"))
+	says(t, m.applyFails(1), "as a slash: "+name)
+	m.declare(sysctlOf(name, "1"))
+	m.apply()
+	says(t, m.sh("sysctl -q "+name+"=0; /lib/systemd/systemd-sysctl --prefix=/net/ipv4; sysctl "+name), "= 1")
+}
+
 func testAGoneParameter(t *testing.T, m *machine) {
 	remove := m.withDevice()
 	declare := func(content string) {
@@ -148,6 +173,13 @@ func testAnAppendedLocale(t *testing.T, m *machine) {
 	if m.read("/etc/locale.gen") != found {
 		t.Error("the file is not as it was")
 	}
+}
+
+func testALocaleIgnoresTheUmask(t *testing.T, m *machine) {
+	m.quickLocales("de_DE")
+	m.declare("locale \"de_DE.UTF-8\" {}\n")
+	m.sh("umask 077; golem apply --auto-approve " + site)
+	says(t, m.must("setpriv", "--reuid=nobody", "env", "LC_ALL=de_DE.UTF-8", "locale", "charmap"), "UTF-8")
 }
 
 func testEveryUTF8Locale(t *testing.T, m *machine) {

@@ -11,6 +11,7 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
+	"golem/scrolls/pattern"
 )
 
 // ParameterReconciler keeps parameters of the kernel.
@@ -70,9 +71,9 @@ func (parameters) Look(_ context.Context, w *port.World, name string) (Parameter
 	if partner := partners[name]; partner != "" {
 		patterns = []string{exchanged(partner)}
 	}
-	for _, pattern := range patterns {
+	for _, others := range patterns {
 		if err == nil {
-			err = now.readAlong(w, pattern)
+			err = now.readAlong(w, others)
 		}
 	}
 	return now, err
@@ -234,12 +235,19 @@ func (parameters) Prepare(w *port.World, t *port.Turn, c single.Change[Parameter
 	return nil
 }
 
+// dottedDevice matches a parameter of a network device like eth0.10, whose dot would separate two parts of the name.
+var dottedDevice = pattern.Of(`^(net\.\w+\.(?:conf|neigh)\.)([^./]+(?:\.[^./]+)+)(\.\w+)$`)
+
 // unknownParameter says that the kernel lacks a parameter. One that golem has set before is no mistake in the scroll, so it stops
 // only its leaf.
 func unknownParameter(c single.Change[Parameter], cause error) error {
 	if c.Left.There {
 		return &port.UnavailableError{Err: &port.AttrError{Attr: "name", Summary: "Parameter is gone", Err: errors.Join(cause, fmt.Errorf(
 			"this kernel no longer has the parameter %s. If it comes with a module, declare that as a kernel_module before it", c.Resource))}}
+	}
+	if m := dottedDevice().FindStringSubmatch(c.Resource); m != nil {
+		return &port.AttrError{Attr: "name", Summary: "Unknown parameter", Err: errors.Join(cause, fmt.Errorf(
+			"this kernel has no parameter %s. Write a dot in the name of a device as a slash: %s", c.Resource, m[1]+exchanged(m[2])+m[3]))}
 	}
 	return &port.AttrError{Attr: "name", Summary: "Unknown parameter", Err: errors.Join(cause, fmt.Errorf(
 		"this kernel has no parameter %s. See that it is spelled right (sysctl -a lists them). If it comes with a module, declare that as a kernel_module before it", c.Resource))}
