@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -98,4 +99,42 @@ func TestExampleSshdIsReloadedAndNeverStopped(t *testing.T) {
 		t.Errorf("sshd was started anew: %s, then %s", pid, now)
 	}
 	m.same("after destroy", found)
+}
+
+// Ubuntu's generator gives ssh.socket the ports of sshd's configuration. This one does the same on Debian, which has the socket, too.
+const socketGenerator = `#!/bin/sh
+ports=$(sed -n 's/^Port /ListenStream=/p' /etc/ssh/sshd_config.d/*.conf)
+[ -n "$ports" ] || exit 0
+mkdir -p $1/ssh.socket.d
+printf '[Socket]\nListenStream=\n%s\n' "$ports" >$1/ssh.socket.d/addresses.conf
+`
+
+func TestTheRecipeForSSHSocketMovesThePort(t *testing.T) {
+	t.Parallel()
+	page := readPage(t, "../examples/sshd/README.md")
+	recipe := regexp.MustCompile("(?s)```hcl\n(.*?)```.*Validate with\n`(.*?)`").FindStringSubmatch(page)
+	if recipe == nil {
+		t.Fatal("the page has no recipe")
+	}
+	m := boot(t)
+	m.write("/etc/systemd/system-generators/sshd-socket", socketGenerator)
+	m.sh("chmod +x /etc/systemd/system-generators/sshd-socket; systemctl disable -q --now ssh.service; systemctl enable -q --now ssh.socket; rm -rf /run/sshd")
+	listens := func(port string) {
+		t.Helper()
+		says(t, m.sh(`echo [ $(ss -Htln | awk '{ sub(/.*:/, "", $4); print $4 }' | sort -u) ]`), "[ "+port+" ]")
+		says(t, m.must("bash", "-c", "head -c 7 </dev/tcp/127.0.0.1/"+port), "SSH-2.0")
+	}
+	declare := func(port, more string) {
+		m.declare("file \"/etc/ssh/sshd_config.d/port.conf\" {\n content = \"Port " + port + "\\n\"\n validate = " + recipe[2] + "\n}\n" + recipe[1] + more)
+	}
+	for _, port := range []string{"2222", "2223"} { // before the first login, and after it
+		declare(port, "")
+		m.apply()
+		listens(port)
+	}
+	declare("2224", failsLast)
+	m.applyFails(3)
+	listens("2223")
+	m.destroy()
+	listens("22")
 }
