@@ -15,7 +15,7 @@
 //     enacts a batch, as often as the leaf's policy allows.
 //   - trigger_queue.go has the pending triggers and checks. triggers.go fires a leaf's triggers, and
 //     check.go makes its checks.
-//   - failure.go undoes a leaf that failed, or keeps what it did.
+//   - failure.go undoes a leaf that failed, or keeps what it did. brought.go undoes what may not stay alone.
 //   - commit.go makes the run a revision. report.go, text.go and units.go tell how it ended.
 //
 // # What always holds

@@ -139,16 +139,12 @@ func (e *engine) keepLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Tu
 	r := e.report.leaf(leaf.Path)
 	e.fail(leaf.Path, failure)
 	e.report.blame(leaf.Path, failure)
-	undoErrs := e.undo(context.WithoutCancel(ctx), leaf.Path, failed, 0, failedKey(failure))
-	e.triggers.resetTriggers(leaf.Path, undoneOf(failed, undoErrs))
-	if e.begun && len(failed) > 0 {
-		if err := e.do(func(tx *state.Tx) error { return journalUndone(tx, failed, undoErrs, failure) }); err != nil {
-			return errors.Join(failure, err)
-		}
+	undone, err := e.undoInKeptLeaf(ctx, leaf.Path, failed, 0, failure)
+	if err != nil {
+		return errors.Join(failure, err)
 	}
-	e.restoreRecords(failed, undoErrs)
 	at := slices.IndexFunc(batch, func(t *port.Turn) bool { return holdsKey(t, failedKey(failure)) })
-	if at > 0 && len(undoErrs) == 0 {
+	if at > 0 && undone {
 		batch[0].BatchPlan = nil // the plan did not see what a smaller batch does together
 		steps, again, err := e.runBatch(ctx, leaf.Path, batch[:at])
 		if err != nil {
@@ -159,11 +155,12 @@ func (e *engine) keepLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Tu
 		}
 		done = append(done, steps...)
 	}
-	r.Outcome = Kept
-	acted := map[string]bool{}
-	for _, s := range done {
-		acted[host.RecordKey(s.Sort, s.Resource)] = true
+	done, err = e.undoUnaccompanied(ctx, leaf, done, failure)
+	if err != nil {
+		return errors.Join(failure, err)
 	}
+	r.Outcome = Kept
+	acted := resourcesOf(done)
 	e.keepPaths(slices.DeleteFunc(slices.Clone(leaf.Turns), func(t *port.Turn) bool { return acted[host.RecordKey(t.Sort, t.Resource)] }))
 	if e.begun {
 		if err := e.do(func(tx *state.Tx) error { return e.journalEnd(tx, leaf.Path, Kept, done, r.messages()) }); err != nil {
@@ -172,6 +169,21 @@ func (e *engine) keepLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Tu
 	}
 	e.ended(leaf.Path, Kept)
 	return nil
+}
+
+// undoInKeptLeaf undoes some steps of a leaf whose others stay, and journals that. It reports whether it undid all of them. The
+// first ones, as many as ended says, had come to their end. Its error is the journal's.
+func (e *engine) undoInKeptLeaf(ctx context.Context, leaf string, steps []*state.Step, ended int, failure error) (bool, error) {
+	undoErrs := e.undo(context.WithoutCancel(ctx), leaf, steps, ended, failedKey(failure))
+	e.triggers.resetTriggers(leaf, undoneOf(steps, undoErrs))
+	if e.begun && len(steps) > 0 {
+		if err := e.do(func(tx *state.Tx) error { return journalUndone(tx, steps, undoErrs, failure) }); err != nil {
+			return false, err
+		}
+	}
+	e.restoreRecords(steps, undoErrs)
+	e.staleness.leafEnded(Kept) // the host is not as planned any more
+	return len(undoErrs) == 0, nil
 }
 
 // restoreRecords brings the live records back to what was before steps that were undone. If a step could not
