@@ -39,6 +39,10 @@ func TestMountsOnAHostWithAPast(t *testing.T) {
 		{"GolemIsNoUserOfAMount", testGolemIsNoUser},
 		{"AMountThatThePlanLeavesStays", testAMountInUseStays},
 		{"DirectoriesOnAMountGoBeforeTheMount", testDirectoriesGoFirst},
+		{"AKeptLeafLeavesNoLineWithoutItsMount", testAKeptLeafLeavesNoLine},
+		{"ATargetMayHaveSeveralLines", testSeveralLinesForATarget},
+		{"AMountBelowItsFilesIsToldToGoFirst", testAMountBelowItsFiles},
+		{"MissingSwapSpaceIsSaidInThePlan", testMissingSwapSpace},
 		{"NoautoAndOddSourcesAreToldTruly", testNoautoAndOddSources},
 	} {
 		t.Run(r.name, func(t *testing.T) {

@@ -18,6 +18,7 @@ func TestAMachineWithItsOwnKernel(t *testing.T) {
 		{"OfTwoParametersThatClearEachOtherBothComeBack", testPartnersComeBack},
 		{"ADisksOldOptionsReallyComeBack", testADisksOptionsComeBack},
 		{"WhatMkfsMakesCanBeMountedInTheSameRun", testMkfsThenMount},
+		{"AMountMayWaitForItsFirstUse", testAutomount},
 		{"ASwapsOptionsCountNow", testSwapOptionsCountNow},
 		{"ASwapFileCanBeMadeOnBtrfs", testSwapOnBtrfs},
 		{"AModulesAliasIsResolved", testModuleAlias},
@@ -90,6 +91,15 @@ func testMkfsThenMount(t *testing.T, v *vm) {
 }
 `
 	v.comesBack(format+mountOf("/srv/d", "LABEL=fresh", "ext4", "defaults"), "findmnt /srv/d || true", func(out string) { says(t, out, "/srv/d /dev/vd") })
+}
+
+func testAutomount(t *testing.T, v *vm) {
+	v.comesBack(mountOf("/mnt", "LABEL=data", "ext4", "x-systemd.automount"), "cat /etc/fstab; findmnt -t ext4 /mnt || true", func(string) {
+		const plan = "golem plan --no-cache --detailed-exitcode " + site
+		says(t, v.sh("umount /mnt; systemctl daemon-reload; systemctl start mnt.automount; "+plan+"; grep ' /mnt ' /proc/mounts"), "autofs")
+		v.sh("ls /mnt/; " + plan)
+	})
+	v.sh("systemctl stop mnt.automount")
 }
 
 func swapOf(file, options string) string {

@@ -47,6 +47,9 @@ func (mounts) Look(_ context.Context, w *port.World, target string) (Mount, erro
 		return Mount{}, nil
 	}
 	all, err := table(w)
+	if m := all[target]; m.Type == "autofs" && m.Source == "systemd-1" {
+		return Mount{onDemand: true}, err
+	}
 	return all[target].withExtDefaults(w), err
 }
 
@@ -70,6 +73,9 @@ func (mounts) Want(_ context.Context, w *port.World, v single.View[Mount]) (sing
 	case hasOption(want.options, "noauto"):
 		t.Reason = "only its line, because of noauto"
 		return t, nil
+	case v.Now.onDemand && hasOption(want.options, "x-systemd.automount"):
+		t.Reason = "systemd mounts it at its first use"
+		return t, nil
 	case !w.Host.Booted:
 		t.Reason = "mounted at boot"
 		return t, nil
@@ -90,6 +96,8 @@ func (mounts) Undeclare(_ context.Context, w *port.World, v single.View[Mount]) 
 	}
 	layer := v.OnlyLayer()
 	switch {
+	case v.Now.onDemand:
+		return leave("not mounted now; systemd watches the directory until the next boot")
 	case !v.Now.is():
 		return leave("not mounted any more")
 	case layer != nil && !layer.Changed:

@@ -73,11 +73,14 @@ func settleMount(w *port.World, v single.View[Mount], t single.Target[Mount]) (s
 	if !slices.Contains(deviceless, want.typ) && devices.Missing(w, want.source) {
 		t.Unknown = &port.Unknown{
 			Subject: "source", Err: refusal("source", "Nothing to mount", "there is no %s on this host", want.source),
-			From: func(earlier *port.Turn) bool { return earlier.RunsPrograms && len(earlier.Set) > 0 },
+			From: mayMakeDevice,
 		}
 	}
 	return t, nil
 }
+
+// mayMakeDevice reports whether a turn may bring a device or a file that the host lacks.
+func mayMakeDevice(earlier *port.Turn) bool { return earlier.RunsPrograms && len(earlier.Set) > 0 }
 
 // checkTarget refuses a directory on which golem cannot mount anything at this point of the run.
 func checkTarget(w *port.World, v single.View[Mount]) error {
@@ -91,8 +94,8 @@ func checkTarget(w *port.World, v single.View[Mount]) error {
 	}
 	if v.Now.is() {
 		if v.Old == nil || !v.Now.holds(w, v.Resource, wordsOf(v.Old)) {
-			return refusal("target", "Something is mounted there already", "%s (%s) is mounted on %s, and golem did not do it. Unmount it first",
-				host.Quoted(v.Now.Source), v.Now.Type, target)
+			return refusal("target", "Something is mounted there already", "%s has %s (%s) mounted on it, and golem did not do that. Unmount it first",
+				target, host.Quoted(v.Now.Source), v.Now.Type)
 		}
 		by, process, err := users(w, v.Resource, wordsOf(v.Old))
 		if err == nil && by != "" && !(process && mayStillChange(w)) {
@@ -109,12 +112,20 @@ func checkTarget(w *port.World, v single.View[Mount]) error {
 	switch file, err := hidden(w, v.Resource); {
 	case err != nil || file == "":
 		return err
+	case !isOnHost(w, file):
+		return refusal("target", "Directory is not empty", "a glyph above creates %s, and the mount would hide that. Put the mount first", host.Quoted(file))
 	case isSystems(v.Resource):
 		return refusal("target", "Directory is not empty", "%s is in it, and the mount would hide that from the running system. "+
 			"Declare a fstab in place of the mount: that mounts it at the next boot", host.Quoted(file))
 	default:
 		return refusal("target", "Directory is not empty", "%s is in it, and the mount would hide that. Move it away first", host.Quoted(file))
 	}
+}
+
+// isOnHost reports whether a path exists before the run.
+func isOnHost(w *port.World, file string) bool {
+	n, err := w.Lstat(file)
+	return err != nil || n.Type != host.Absent
 }
 
 // directoryAbove returns the key of a glyph that gives a mount point an owner or a mode before it is mounted on; "" for none.

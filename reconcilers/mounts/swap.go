@@ -178,6 +178,13 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 	if t.To.Used = true; !v.Now.Used {
 		t.Reason = "put to use"
 	}
+	if size == "" && devices.Missing(w, v.Resource) {
+		t.Unknown = &port.Unknown{
+			Subject: "device", From: func(earlier *port.Turn) bool { return mayMakeDevice(earlier) || mayBringFile(earlier, v.Resource) },
+			Err: &port.UnavailableError{Err: refusal("path", "No swap space",
+				"there is no %s on this host. To have golem make a file, write its size", host.Quoted(v.Resource))},
+		}
+	}
 	wantSwapOptions(v, &t)
 	if size != "" && v.Now.Size != sizeOf(size) {
 		if v.Now.Size > 0 && (v.First() || v.Found.Size == v.Now.Size) {
@@ -186,6 +193,11 @@ func (swaps) Want(_ context.Context, w *port.World, v single.View[Swap]) (single
 		t.To.Size, t.Reason = sizeOf(size), size+", made and put to use"
 	}
 	return t, nil
+}
+
+// mayBringFile reports whether a turn makes a path, or a link or a directory on the way to it.
+func mayBringFile(earlier *port.Turn, file string) bool {
+	return earlier.Resource == file || host.Beneath(file, earlier.Resource)
 }
 
 func (swaps) Undeclare(_ context.Context, _ *port.World, v single.View[Swap]) (single.Target[Swap], error) {

@@ -28,6 +28,8 @@ type Mount struct {
 	// directory. The kernel's table does not tell how to mount it again.
 	Named string `json:"named,omitempty"`
 	Bind  string `json:"bind,omitempty"`
+
+	onDemand bool // nothing is mounted, but systemd mounts the line of /etc/fstab at the first use of the directory
 }
 
 // is reports whether anything is mounted.

@@ -20,3 +20,9 @@ func TestAFileWithCarriageReturnsAloneGetsNoLine(t *testing.T) {
 		Says(t, fmt.Sprint(err), "its lines end in carriage returns alone")
 	}
 }
+
+func TestATableWithCarriageReturnsAndOneNewlineGetsNoLine(t *testing.T) {
+	h := HostWith(t, map[string]string{"/etc/fstab": "tmpfs /data tmpfs defaults 0 0\rtmpfs /tmp tmpfs defaults 0 0\r\n"})
+	_, _, err := h.Planned(Leaves([]*scrolls.Glyph{Glyph("fstab", scrolls.Attrs{"target": "/data", "source": "LABEL=data"})}), "site")
+	Says(t, fmt.Sprint(err), "its lines end in carriage returns alone")
+}

@@ -69,3 +69,15 @@ func warnOfBoot(w *port.World, t *port.Turn) {
 		t.Warnings = append(t.Warnings, warning)
 	}
 }
+
+// warnOfRivals warns of a second line of /etc/fstab for the target of a glyph.
+func warnOfRivals(w *port.World, t *port.Turn) {
+	for _, part := range t.Step.Glyphs {
+		g := part.New
+		if g == nil || g.Kind != FstabKind.Name || w.Applying || edit.RivalFstabRow(t.Replacement.To.Data, g.Attrs) == "" {
+			continue
+		}
+		t.Warnings = append(t.Warnings, port.Warning{Key: g.Key, Argument: "target", Message: host.Fstab +
+			" has a second line for this target, which says something else. The boot takes the first, and mount -a may take both. Remove the second."})
+	}
+}

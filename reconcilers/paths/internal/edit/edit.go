@@ -34,6 +34,9 @@ var errCarriageReturns = errors.New("its lines end in carriage returns alone; co
 // CheckEndings refuses to edit the lines of a text whose lines end as on a classic Mac: programs on Linux read it as one line.
 // An entry checks that itself.
 func CheckEndings(g *scrolls.Glyph, content []byte) error {
+	if g.Kind == FstabKind.Name && hasJoinedRows(content) {
+		return errCarriageReturns
+	}
 	if g.Kind == EntryKind.Name || bytes.IndexByte(content, '\n') >= 0 {
 		return nil
 	}

@@ -100,8 +100,26 @@ func fstabText(a scrolls.Attrs) string {
 	return strings.Join(words, " ") + " 0 0"
 }
 
-// FstabRow finds the line for a target in the table, or for a swap space by its source. It returns "" for none.
+// FstabRow finds the line for a target in the table, or for a swap space by its source. It returns "" for none. Of several, systemd
+// takes the first.
 func FstabRow(content []byte, target string, swap bool) string {
+	if rows := fstabRows(content, target, swap); len(rows) > 0 {
+		return rows[0]
+	}
+	return ""
+}
+
+// RivalFstabRow returns a later line for a glyph's target that says something else; "" for none.
+func RivalFstabRow(content []byte, a scrolls.Attrs) string {
+	for i, row := range fstabRows(content, port.Str(a, "target"), IsSwap(a)) {
+		if i > 0 && !saysSame(row, a) {
+			return row
+		}
+	}
+	return ""
+}
+
+func fstabRows(content []byte, target string, swap bool) (rows []string) {
 	for line := range bytes.Lines(content) {
 		text := strings.TrimRight(string(line), "\r\n")
 		f := strings.Fields(text)
@@ -109,10 +127,20 @@ func FstabRow(content []byte, target string, swap bool) string {
 			continue
 		}
 		if at := map[bool]int{true: 0, false: 1}[swap]; samePlace(f[at], fstabField(target)) {
-			return text
+			rows = append(rows, text)
 		}
 	}
-	return ""
+	return rows
+}
+
+// hasJoinedRows reports whether carriage returns alone separate some lines of the table. golem would replace them as one.
+func hasJoinedRows(content []byte) bool {
+	for line := range bytes.Lines(content) {
+		if line = bytes.TrimSpace(line); bytes.IndexByte(line, '\r') >= 0 && line[0] != '#' {
+			return true
+		}
+	}
+	return false
 }
 
 // saysSame reports whether a line of the table has the fields that a glyph wants.
@@ -159,7 +187,7 @@ func asLine(a scrolls.Attrs, instead, tail string) *scrolls.Glyph {
 		line["line"] = strings.Join(FstabWords(a), " ") + " " + tail
 	}
 	if instead != "" {
-		line["match"] = "^" + regexp.QuoteMeta(instead) + "$"
+		line["match"], line["on_many"] = "^"+regexp.QuoteMeta(instead)+"$", "all" // somebody may have appended the line twice
 	}
 	return &scrolls.Glyph{Kind: LineKind.Name, Attrs: line}
 }
