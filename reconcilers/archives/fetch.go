@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 
 	"golem/reconcilers/fetch"
@@ -127,6 +128,28 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, _ []*scr
 		}
 		if err != nil && ctx.Err() != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// leaveToRun defers a turn whose archive could not be downloaded, if an earlier turn may mend that. Otherwise the plan warns, and
+// the leaf's retries are the last chance.
+func leaveToRun(w *port.World, t *port.Turn) error {
+	for i := range t.Changes {
+		at := slices.IndexFunc(t.Set, func(g *scrolls.Glyph) bool { return g.Key == t.Changes[i].Key && fetch.Failure(w, g) != nil })
+		if at < 0 {
+			continue
+		}
+		g, failed := t.Set[at], fetch.Failure(w, t.Set[at])
+		if err := w.Defer(t, port.Unknown{Subject: "contents", From: failed.MendedBy(w, t.Leaf)}); err != nil {
+			return err
+		}
+		if t.Deferred != nil {
+			t.Changes[i].Reason = "from " + fetch.Shown(g.Attrs) + "; " + t.Deferred.Text()
+		} else {
+			t.Warnings = append(t.Warnings, port.Warning{Key: g.Key, Argument: "source", Message: fmt.Sprintf(
+				"golem could not download it: %v. The run tries again, and the leaf fails without it.", failed.Err)})
 		}
 	}
 	return nil

@@ -35,8 +35,11 @@ func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
 		k.Turn = t
 	}
 	seen, looked := k.Seen.(Sight)
-	if !looked || seen.Unseen {
+	if !looked {
 		return nil
+	}
+	if seen.Unseen {
+		return leaveToRun(w, t)
 	}
 	maps.DeleteFunc(seen.Now, func(p string, _ host.Node) bool {
 		_, foreseen := w.Planned(p)

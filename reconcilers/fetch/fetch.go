@@ -30,6 +30,8 @@ type cache struct {
 	mu sync.Mutex
 	// downloads are files, by their SHA-256.
 	downloads map[string]string
+	// failures have the error of the last attempt, by the same key.
+	failures map[string]*DownloadError
 }
 
 func (c *cache) add(sum, file string) {
@@ -39,6 +41,16 @@ func (c *cache) add(sum, file string) {
 		c.downloads = map[string]string{}
 	}
 	c.downloads[sum] = file
+	delete(c.failures, sum)
+}
+
+func (c *cache) fail(sum string, err *DownloadError) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failures == nil {
+		c.failures = map[string]*DownloadError{}
+	}
+	c.failures[sum] = err
 }
 
 func cacheOf(h *host.Host) *cache {
@@ -121,6 +133,7 @@ func Download(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 		var down *DownloadError
 		if errors.As(err, &down) {
 			down.From = from
+			cacheOf(w.Host).fail(sum, down)
 		}
 		return errors.Join(err, os.RemoveAll(dir))
 	}
@@ -136,6 +149,9 @@ func File(ctx context.Context, w *port.World, g *scrolls.Glyph) (string, error) 
 	}
 	kept, _, err := w.Blobs.OpenBlob(sum)
 	if err != nil {
+		if failed := Failure(w, g); failed != nil {
+			return "", failed
+		}
 		err = Download(ctx, w, g)
 		return Local(w, g), err
 	}

@@ -18,13 +18,18 @@ func get(req *http.Request) (*http.Response, error) {
 	defer client.CloseIdleConnections()
 	answer, err := client.Do(req)
 	usual, ok := http.DefaultTransport.(*http.Transport)
-	if !ok || !errors.As(err, new(x509.UnknownAuthorityError)) && !errors.As(err, new(x509.SystemRootsError)) {
+	if !ok || !isUntrusted(err) {
 		return answer, err
 	}
 	again := usual.Clone()
 	again.TLSClientConfig, again.DisableKeepAlives = &tls.Config{RootCAs: currentRoots()}, true
 	client.Transport = again
 	return client.Do(req)
+}
+
+// isUntrusted reports whether a request failed because the host lacks the certificate of the server's authority.
+func isUntrusted(err error) bool {
+	return errors.As(err, new(x509.UnknownAuthorityError)) || errors.As(err, new(x509.SystemRootsError))
 }
 
 // currentRoots returns the certificates of the host's bundle as it is now.

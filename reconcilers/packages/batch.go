@@ -41,6 +41,8 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 			if t.tx != first.tx {
 				return i
 			}
+		case i > 0 && (t.undownloaded != nil || first.undownloaded != nil): // the packages before it may bring the certificate
+			return i
 		case !t.cleanup:
 			installs, removes, open = installs || t.installs() && !t.isOpen(), removes || t.removes(), open || t.isOpen()
 			if installs && removes || open && (installs || removes) {

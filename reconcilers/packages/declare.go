@@ -33,8 +33,7 @@ func (t *turn) declare() error {
 		}
 		wish = cmp.Or(port.Str(g.Attrs, "version"), wish)
 		if hasSource(g) {
-			var err error
-			if t.from, err = t.source(g); err != nil {
+			if err := t.takeSource(g); err != nil {
 				return err
 			}
 		}
@@ -97,6 +96,9 @@ func (t *turn) foundHold() bool {
 
 // chooseVersion chooses the version to install. The one that is there stays if it fits.
 func (t *turn) chooseVersion(wish string) (string, error) {
+	if t.undownloaded != nil {
+		return "", nil
+	}
 	if t.from != nil {
 		return t.sourceVersion()
 	}

@@ -62,7 +62,7 @@ func changesChoice(t *port.Turn) bool {
 // installsFile reports whether a turn installs a package file. A vendor's may bring a source.
 func installsFile(t *port.Turn) bool {
 	own, ok := t.Work.(*turn)
-	return ok && own.from != nil && own.installs()
+	return ok && (own.from != nil || own.undownloaded != nil) && own.installs()
 }
 
 // leaveToRun defers a declared package if an earlier turn may change apt's answer. It fails if apt lacks an answer, and no
@@ -82,6 +82,9 @@ func (t *turn) leaveToRun(w *port.World, out *port.Turn) error {
 	}
 	u.From = func(earlier *port.Turn) bool {
 		return changesChoice(earlier) || u.Err != nil && failed != nil && touchesApt(earlier) || t.lacks != nil && installsFile(earlier)
+	}
+	if t.undownloaded != nil {
+		u = port.Unknown{Subject: afterDownload, Err: t.lacks, From: t.undownloaded.MendedBy(w, t.Leaf)}
 	}
 	if err := w.Defer(out, u); err != nil {
 		t.predict(t.Resource, t.want) // so that the glyphs below it cause no further errors

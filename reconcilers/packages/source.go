@@ -37,8 +37,18 @@ func sourcesOf(h *host.Host) *sources {
 
 func hasSource(g *scrolls.Glyph) bool { return g.Attrs["source"] != nil }
 
-// source reads the package file that a glyph names.
+// source returns the package file that a glyph names, and refuses that of another package.
 func (v view) source(g *scrolls.Glyph) (*source, error) {
+	s, err := v.readSource(g)
+	if own := v.db.named(g); err == nil && s.name != own {
+		return nil, &port.AttrError{Attr: "source", Summary: "File of another package", Err: fmt.Errorf(
+			"%s has the package %s, not %s", host.Quoted(fetch.Shown(g.Attrs)), s.name, own)}
+	}
+	return s, err
+}
+
+// readSource reads a package file, once a run.
+func (v view) readSource(g *scrolls.Glyph) (*source, error) {
 	known, sum := sourcesOf(v.w.Host), fetch.Checksum(g.Attrs)
 	known.mu.Lock()
 	defer known.mu.Unlock()
@@ -61,22 +71,43 @@ func (v view) source(g *scrolls.Glyph) (*source, error) {
 
 // checkSource finds what is wrong with the package file that a glyph names. own is the package that the glyph declares.
 func (l *locator) checkSource(g *scrolls.Glyph, own string) error {
-	s, err := l.source(g)
+	_, err := l.source(g)
 	wrong, down := (*port.AttrError)(nil), (*fetch.DownloadError)(nil)
 	switch {
 	case errors.As(err, &wrong):
 		l.mistake(g, wrong.Attr, wrong.Summary, port.Sentence(wrong.Err))
-	case errors.As(err, &down):
-		l.mistake(g, "source", "Package cannot be downloaded", port.Sentence(err))
-		l.mistakes[len(l.mistakes)-1].ForNow = !down.Final
-	case err != nil:
+	case errors.As(err, &down) && down.Final:
+		l.mistake(g, "source", notDownloaded, port.Sentence(err))
+	case err != nil && down == nil:
 		return err
-	case s.name != own:
-		l.mistake(g, "source", "File of another package", fmt.Sprintf("%s has the package %s, not %s.", fetch.Shown(g.Attrs), s.name, own))
-	default:
+	default: // Prepare decides on a download that may still succeed
 		l.spots[g] = port.Spot{Resource: own}
 	}
 	return nil
+}
+
+const notDownloaded = "Package cannot be downloaded"
+
+// takeSource gives the turn a glyph's package file. A plan goes on without a download that may still succeed.
+func (t *turn) takeSource(g *scrolls.Glyph) (err error) {
+	t.from, err = t.source(g)
+	if down, ok := errors.AsType[*fetch.DownloadError](err); ok && !down.Final && !t.w.Applying {
+		t.undownloaded, t.lacks = down, unavailable(&port.AttrError{Glyph: g, Attr: "source", Summary: notDownloaded, Err: down}, t.Set)
+		return nil
+	}
+	return err
+}
+
+// afterDownload is the subject of a turn that is deferred for its package file.
+const afterDownload = "package file"
+
+// updateForFiles updates the lists if they lack the dependencies of package files that the plan could not read.
+func (v view) updateForFiles(glyphs []*scrolls.Glyph) error {
+	stale, err := v.staleFor(glyphs)
+	if err == nil && len(stale) > 0 {
+		listsOf(v.w.Host).failed = v.update() // the other sources may have the dependencies
+	}
+	return err
 }
 
 // sourceVersion chooses the version that the glyph's package file has.

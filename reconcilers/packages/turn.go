@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -31,8 +32,9 @@ type turn struct {
 	now, want State
 	from      *source // the package file that a glyph names; nil for none
 	// deferred says that the plan leaves the version to the run. lacks says why the plan finds none now.
-	deferred *port.Deferral
-	lacks    error
+	deferred     *port.Deferral
+	lacks        error
+	undownloaded *fetch.DownloadError // why the plan lacks the package file; nil if it does not
 	// These are what the glyphs allow: that others are removed, that the version gets older, and
 	// that a package on hold changes.
 	allowRemoval, allowDowngrade, liftHold bool
@@ -74,7 +76,11 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 		now = v.state(r.Resource)
 	}
 	if d := r.PlannedDeferral(); d != nil {
-		v.catchUp(d)
+		if v.catchUp(d); d.Subject == afterDownload {
+			if err := v.updateForFiles(r.Set); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return v.turn(r, now, r.PlannedDeferral())
 }
