@@ -188,6 +188,9 @@ func (e *engine) observe(ctx context.Context) error {
 	w := port.NewWorld(e.Host, e.store)
 	defer w.Close()
 	w.RollsBack = e.target != nil
+	if e.Scroll, err = plan.Expand(ctx, w, e.Scroll, e.Lineage, snap); err != nil {
+		return err
+	}
 	if e.Saved == nil && !e.Refreshed { // what was approved rests on what was known then
 		if err := e.refreshAll(ctx, w, snap); err != nil {
 			return err

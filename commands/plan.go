@@ -167,6 +167,12 @@ func (s *session) planOn(ctx context.Context, g goal, journal *state.Reader, sna
 		collectFor(t.Scroll)
 		in.Scroll, in.Back = t.Scroll, t.Back()
 	}
+	w := port.NewWorld(s.host, journal)
+	defer w.Close()
+	var err error
+	if in.Scroll, err = plan.Expand(ctx, w, in.Scroll, in.Lineage, snap); err != nil {
+		return nil, err
+	}
 	var p *plan.Plan
 	part := plan.Part{Scroll: in.Scroll, Lineage: in.Lineage, Applied: snap.Applied, Choice: in.Choice}
 	unplanned, err := plan.RetryWithoutUnavailable(ctx, part, func(choice *plan.Choice) (err error) {

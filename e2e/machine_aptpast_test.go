@@ -70,6 +70,11 @@ func TestArchivesOnAHostWithAPast(t *testing.T) {
 		{"RollbackReturnsToTheVersion", testRollbackReturnsToTheVersion},
 		{"LatestWaitsForAPhasedUpdate", testLatestWaitsForAPhasedUpdate},
 		{"AUnitThatItsPackageStartsIsReportedAsStarted", testAUnitThatItsPackageStartsIsReportedAsStarted},
+		{"AChangedOriginGetsAHint", testAChangedOriginGetsAHint},
+		{"AnUnmarkedPasswordInAnArchivesURLStaysPrivate", testAnUnmarkedPasswordStaysPrivate},
+		{"ADownloadsCertificateMayComeInTheSameRun", testACertificateMayComeInTheSameRun},
+		{"APackagesServerThatIsAwayStopsOnlyItsLeaf", testAPackagesServerIsAway},
+		{"APatternKeepsPackagesAbsent", testAPatternKeepsPackagesAbsent},
 		{"AHostWithoutListsGetsThem", testAHostWithoutListsGetsThem},
 	}
 	for i, r := range all {

@@ -3,6 +3,7 @@
 //
 // Make (make.go) is the way in. It works through these files:
 //
+//   - expand.go replaces a glyph that stands for several, like a pattern of packages.
 //   - recovery.go foresees how an interrupted run is taken back, and choice.go what --target and
 //     --exclude leave of the run.
 //   - gather.go sorts the glyphs by resource and leaf. make_way.go moves the removal of what is in the way of

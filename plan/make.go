@@ -96,6 +96,9 @@ func Make(in Input) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if in.Scroll, err = Expand(in.Context, in.World, in.Scroll, in.Lineage, in.Snapshot); err != nil {
+		return nil, err
+	}
 	head := Head{Name: in.Lineage, Host: in.Host, Busy: in.Snapshot.Busy, Pending: pending, Unknown: in.Snapshot.Unknown, Lost: in.Snapshot.Lost}
 	if last := in.Snapshot.Lineages[in.Lineage]; last != nil && in.Back == nil && !samePlace(in.Source, last.Source) {
 		head.Source, head.LastSource = in.Source, last.Source

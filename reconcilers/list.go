@@ -118,6 +118,18 @@ func Refresh(ctx context.Context, w *port.World, declared, applied []*scrolls.Gl
 	return nil
 }
 
+// ExpanderOf returns the reconciler of a kind if that has glyphs which stand for several; nil otherwise.
+func ExpanderOf(kind string) port.Expander {
+	if k := KindOf(kind); k != nil {
+		for _, rec := range list {
+			if r, ok := rec.(port.Expander); ok && rec.Sort() == k.Sort {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
 // Review lists the mistakes that reconcilers find in glyphs of any sort.
 func Review(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph) []port.Mistake {
 	var all []port.Mistake

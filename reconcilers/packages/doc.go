@@ -5,7 +5,7 @@
 //
 //   - Refresh (refresh.go) waits until no dpkg is at work, and updates apt's lists if they lack
 //     a declared package. A plan alone skips this.
-//   - Locate (locate.go) finds the package that each glyph names.
+//   - Locate (locate.go) finds the package that each glyph names. Expand (pattern.go) replaces patterns before that.
 //   - Turn (turn.go) works out what one package is to become: declare.go for a package that is
 //     declared, undeclare.go for one that no longer is.
 //   - PlanBatch (batch.go) puts the turns of a batch into one transaction. It has apt simulate

@@ -5,6 +5,7 @@ import "golem/reconcilers/port"
 // The hooks that this package implements.
 var (
 	_ port.PackageManager  = Reconciler{}
+	_ port.Expander        = Reconciler{}
 	_ port.Refresher       = Reconciler{}
 	_ port.ByProductTeller = Reconciler{}
 	_ port.Lasting         = Reconciler{}

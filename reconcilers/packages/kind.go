@@ -37,7 +37,7 @@ var Kind = port.Kind{
 			"like files and users. Data stays.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The package, with an architecture (`libc6:i386`) if that is not the host's own. A name that another package " +
-				"provides means that package. Defaults to the label."},
+				"provides means that package. With `ensure = \"absent\"`, a `*` stands for any text. Defaults to the label."},
 			{Name: "version", Type: cty.String, Exposed: scrolls.InArguments, Default: "the installed one; for a new package, the archive's candidate", Doc: "The version, exact or with `*` at the end (`1.2-*`). Any other version, newer or older, is drift. `latest` keeps the package current: each apply updates apt's lists, and installs what apt would."},
 			{
 				Name: "source", Type: cty.String, File: true, URL: true, TypeText: "file name or https URL", Default: "the host's archives",
@@ -66,7 +66,7 @@ var (
 
 // check finds mistakes in a glyph's attributes.
 func check(a scrolls.Attrs) []scrolls.Problem {
-	problems := slices.Concat(CheckName(port.Str(a, "name")), port.CheckEnsure(a, "name"), checkSourceArgs(a))
+	problems := slices.Concat(checkNameOrPattern(a), port.CheckEnsure(a, "name"), checkSourceArgs(a))
 	if v, ok := a["version"].(string); ok && !packageVers().MatchString(v) {
 		problems = append(problems, scrolls.Problem{
 			Attr: "version", Summary: "Not a version",

@@ -29,6 +29,14 @@ type Refresher interface {
 	Refresh(ctx context.Context, w *World, declared, applied []*scrolls.Glyph) error
 }
 
+// An Expander has glyphs that stand for several, like a pattern of packages. The plan asks before anything else, for each glyph of
+// the reconciler's kinds.
+type Expander interface {
+	// Expand returns the attributes of the glyphs that take the place of g; false if g stays. applied are the managed glyphs of
+	// the same lineage.
+	Expand(ctx context.Context, w *World, g *scrolls.Glyph, applied []*scrolls.Glyph) ([]scrolls.Attrs, bool, error)
+}
+
 // A Reviewer finds mistakes in glyphs of any sort. The plan calls it once, after Locate and before the first Turn.
 type Reviewer interface {
 	Review(ctx context.Context, w *World, glyphs []*scrolls.Glyph) []Mistake

@@ -1,0 +1,75 @@
+package packages
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// A name with a star stands for one absent glyph for each package that matches (ADR 0064).
+
+func isPattern(a scrolls.Attrs) bool { return strings.Contains(port.Str(a, "name"), "*") }
+
+// checkNameOrPattern finds mistakes in a glyph's name.
+func checkNameOrPattern(a scrolls.Attrs) []scrolls.Problem {
+	name := port.Str(a, "name")
+	if !isPattern(a) {
+		return CheckName(name)
+	}
+	problem := scrolls.Problem{Attr: "name", Summary: "Not a package's name"}
+	switch own, _, _ := strings.Cut(name, ":"); {
+	case !port.Absent(a):
+		problem.Detail = fmt.Sprintf("%q is a pattern. Name each package to install, or write ensure = \"absent\" to remove all that match.", name)
+	case len(strings.Trim(own, "*-")) < 2:
+		problem.Detail = fmt.Sprintf("%q matches nearly every package. Perhaps a variable in it is empty.", name)
+	case len(CheckName(strings.ReplaceAll(name, "*", "x"))) > 0:
+		problem.Detail = fmt.Sprintf("%q is no pattern of packages. It has the characters of a name, and \"*\" for any text, like \"php7.4-*\".", name)
+	default:
+		return nil
+	}
+	return []scrolls.Problem{problem}
+}
+
+// matches reports whether a pattern names a package. One without an architecture means all of them.
+func (db *Database) matches(pattern, resource string) bool {
+	name, arch := db.split(resource)
+	if strings.Contains(pattern, ":") {
+		name += ":" + arch
+	}
+	ok, _ := path.Match(pattern, name) // the star is the pattern's only special character
+	return ok
+}
+
+// Expand implements port.Expander. A pattern matches the installed packages, and those that the scroll keeps absent already:
+// without their glyphs they would come back.
+func (Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph, applied []*scrolls.Glyph) ([]scrolls.Attrs, bool, error) {
+	if !isPattern(g.Attrs) || !w.Host.Booted { // Locate refuses a file tree
+		return nil, false, nil
+	}
+	db, err := readDpkg(ctx, w.Host)
+	if err != nil {
+		return nil, false, err
+	}
+	names := map[string]string{} // by resource
+	for _, resource := range db.installed() {
+		names[resource] = resource
+	}
+	for _, old := range applied {
+		if old.Kind == KindName && isAbsent(old) {
+			names[db.named(old)] = port.Str(old.Attrs, "name")
+		}
+	}
+	var all []scrolls.Attrs
+	for _, resource := range slices.Sorted(maps.Keys(names)) {
+		if db.matches(port.Str(g.Attrs, "name"), resource) {
+			all = append(all, scrolls.Attrs{"name": names[resource], "ensure": "absent"})
+		}
+	}
+	return all, true, nil
+}
