@@ -3,6 +3,7 @@ package commands
 import (
 	"github.com/urfave/cli/v3"
 
+	"golem/commands/internal/help"
 	"golem/scrolls/pattern"
 )
 
@@ -38,8 +39,9 @@ func quietFlag() cli.Flag {
 	return &cli.BoolFlag{Name: "quiet", Usage: "print nothing if nothing changes"}
 }
 
-// Help shows a flag without the library's note that it may be repeated.
+// Help shows a flag without the library's note that it may be repeated, and only where it has a meaning.
 func init() {
+	cli.HelpPrinter = help.Print
 	tell, repeated := cli.FlagStringer, pattern.Of(` \[ --[^\]]* \]`)
 	cli.FlagStringer = func(f cli.Flag) string { return repeated().ReplaceAllString(tell(f), "") }
 }

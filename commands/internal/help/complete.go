@@ -110,7 +110,7 @@ func (t *commandLine) offers(last string) []Completion {
 	case t.value != "":
 		return t.values(t.value)
 	case strings.HasPrefix(last, "-") && !t.stop:
-		for _, f := range t.flags {
+		for _, f := range heeded("golem "+t.at.Name, t.flags) {
 			all = append(all, Completion{"--" + f.Names()[0], strings.ReplaceAll(f.(cli.DocGenerationFlag).GetUsage(), "`", "")})
 		}
 		return append(all, Completion{"--help", "show help"})
