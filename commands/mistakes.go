@@ -133,6 +133,8 @@ func misusedFlag(c *cli.Command, wrong error) error {
 		switch {
 		case strings.HasPrefix(why, "time: "):
 			why = "write a duration, like 30s or 5m"
+		case strings.HasPrefix(why, "strconv.ParseInt: "):
+			why = "write a whole number"
 		case why == "parse error": // of a flag that is there or not
 			return misuse(c, "--%s takes no value", name)
 		}

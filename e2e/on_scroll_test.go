@@ -219,6 +219,7 @@ func TestEachFlagWorksWithOnOrIsRefused(t *testing.T) {
 		"a saved plan does not go with --on":   {"plan", "--out", "x.plan", "one"},
 		"golem: plan: --markdown does not go":  {"plan", "--markdown", "--json", "one"},
 		"--batch is how many hosts":            {"apply", "--batch", "0", "one"},
+		"--batch 50%: write a whole number":    {"apply", "--batch", "50%", "one"},
 		"it works on one host, and --on names": {"try", "--", "true"},
 		`--to "x" is not a revision`:           {"rollback", "--to", "x"},
 	} {
