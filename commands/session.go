@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,8 +59,12 @@ func (a *app) open(c *cli.Command) (*session, error) {
 		return nil, err
 	}
 	s.app, s.Command, a.secrets = a, c, &s.host.Secrets
-	if hasOnlyRootsJournal(c, s.journal) {
-		a.say("note: ", "you have no journal, but root has one in "+rootJournalDir+". To work with that, run golem with sudo")
+	if a.instead == nil && hasOnlyRootsJournal(c, s.journal) {
+		how := "run golem with sudo"
+		if a.job != nil {
+			how = "add --sudo"
+		}
+		a.say("note: ", "you have no journal, but root has one in "+rootJournalDir+". To work with that, "+how)
 	}
 	if a.job != nil {
 		if a.job.Outcome.Hostname = facts.Hostname(s.host); a.job.Terminal != nil {
@@ -71,9 +76,13 @@ func (a *app) open(c *cli.Command) (*session, error) {
 
 const rootJournalDir = "/var/lib/golem"
 
+// needJournal are the commands whose answer misleads if it is of another journal than the user thinks.
+var needJournal = []string{"plan", "destroy", "rollback", "recover", "confirm", "history", "show", "state", "backups", "kept", "secret"}
+
 // hasOnlyRootsJournal reports whether a user may have forgotten sudo.
 func hasOnlyRootsJournal(c *cli.Command, own string) bool {
-	if c.Name != "plan" && c.Name != "history" || os.Geteuid() == 0 || c.String("root") != "" || c.String("state") != "" {
+	name, _, _ := strings.Cut(strings.TrimPrefix(c.FullName(), "golem "), " ")
+	if !slices.Contains(needJournal, name) || os.Geteuid() == 0 || c.String("root") != "" || c.String("state") != "" {
 		return false
 	}
 	_, ownErr := os.Lstat(own)
