@@ -33,6 +33,8 @@ type HostRun struct {
 	Failures []HostFailure `json:"failures"`
 	// Unchanged says that the host had nothing to do, which a table shows in place of "done".
 	Unchanged bool `json:"-"`
+	// Undone says that every leaf with something to do was rolled back, which a table shows in place of "partly done".
+	Undone bool `json:"-"`
 }
 
 // A HostFailure is why a host did not settle.
@@ -111,7 +113,9 @@ func (run *HostRun) take(last told) {
 	case last.FormatVersion != "" && last.Changes != nil:
 		run.Outcome, run.Changes = planned, len(last.Changes)
 	}
+	run.Undone = slices.ContainsFunc(last.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack })
 	for _, leaf := range last.Leaves {
+		run.Undone = run.Undone && (leaf.Outcome == RolledBack || leaf.Outcome == Settled && len(leaf.Glyphs) == 0)
 		run.Changes += leaf.count(func(g GlyphReport) bool { return g.Changed })
 		for _, f := range leaf.Failures {
 			failure := HostFailure{Leaf: leaf.Leaf, Key: f.Key, Cause: f.Cause, Hint: f.Hint}
@@ -176,6 +180,8 @@ func HostTable(out *plan.Printer, runs []HostRun) error {
 		outcome := plan.Printable(plan.Ended(run.Outcome))
 		if run.Unchanged && run.Outcome == Settled {
 			outcome = "unchanged"
+		} else if run.Undone && run.Outcome == partial {
+			outcome = plan.Ended(RolledBack)
 		}
 		rows = append(rows, []string{run.title(), scroll, outcome, changes, took})
 	}

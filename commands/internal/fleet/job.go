@@ -203,6 +203,7 @@ func (j *Job) Conclude(r *apply.Report, held bool) (err error) {
 	}
 	o := &j.Outcome
 	o.Run, o.Ran, o.Pending = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
+	o.Undone = o.Run.Undone
 	if held {
 		j.shown.Recovered = r.Recovered
 		o.Shown, err = json.Marshal(j.shown)

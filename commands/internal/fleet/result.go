@@ -179,6 +179,7 @@ func (f *Fleet) hostRun(p *part, mistakes bool) apply.HostRun {
 	o := p.last()
 	if o != nil && o.Run != nil {
 		run = *o.Run
+		run.Undone = o.Undone && p.undo == nil
 	}
 	ran := p.second != nil && p.second.Ran || p.second == nil && p.first != nil && p.first.Ran
 	if !ran && f.Command.Words[0] != "plan" {

@@ -152,6 +152,7 @@ type Outcome struct {
 	// Run sums up the report or the held plan; nil if there is neither.
 	Run      *apply.HostRun `json:",omitempty"`
 	Ran      bool           `json:",omitempty"` // it began to apply its plan
+	Undone   bool           `json:",omitempty"` // Run.Undone, which its JSON lacks
 	Pending  bool           `json:",omitempty"` // it is rolled back unless it is confirmed
 	Hostname string         `json:",omitempty"` // as its output has it
 	User     bool           `json:",omitempty"` // golem did not run as root
