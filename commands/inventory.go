@@ -47,3 +47,12 @@ func (s *session) scrollOf(m *scrolls.Member) (string, error) {
 	}
 	return m.Scrolls[0], nil
 }
+
+// unlisted is the error for a host that has no scroll, because the inventory does not list it.
+func unlisted(h *fleet.Host, inventory *scrolls.Inventory) error {
+	hint := "add it there, or name a scroll"
+	if h.Meant != "" {
+		hint = "did you mean " + h.Meant + "? If not, " + hint
+	}
+	return port.WithHint(fmt.Sprintf("--on %s: %s has no such host, and the current directory has no scroll", h.Name, inventory.Path), hint)
+}

@@ -212,6 +212,9 @@ func (s *session) fleetLoader(ctx context.Context, hosts []*fleet.Host) (func(co
 		if !checked[path] && !optional {
 			checked[path], err = true, scrolls.CheckPath(path)
 		}
+		if errors.Is(err, scrolls.ErrNoScroll) && h.Member == nil && s.inventory != nil && !s.Args().Present() {
+			return nil, unlisted(h, s.inventory)
+		}
 		if err != nil {
 			return nil, s.unloaded(err, undoes)
 		}

@@ -134,6 +134,7 @@ func testABadReleaseStopsAtTheFirstHost(f *bootedFleet) {
 	a := f.on(3, "@web", "apply", "--auto-approve", "--var", "release=2", "--batch", "1")
 	noError(f.t, os.WriteFile(module, []byte(good), 0o644))
 	says(f.t, a.stdout, "Skipped, because web1 failed: web2.")
+	says(f.t, a.stdout, "web1 web@4 rolled back 0") // its other leaves had nothing to do
 	says(f.t, a.stdout, "web2 web@3 skipped")
 	for _, name := range []string{"web1", "web2"} {
 		f.hosts[name].holds(shopPage, "<h1>Shop 1.0</h1>\n")
@@ -256,6 +257,13 @@ func testAWrongPasswordAndAMissingSudoAreTold(f *bootedFleet) {
 	says(f.t, a.stdout, "== web1")
 	says(f.t, a.stderr, "db1: sudo refused the password")
 	says(f.t, a.stderr, "web2: Sorry, user deploy is not allowed to execute /usr/bin/sh as root")
+
+	f.hosts["web1"].sh("hostname unresolved; echo 'Defaults requiretty' >/etc/sudoers.d/tty")
+	f.hosts["web2"].sh("rm /usr/bin/sudo")
+	a = f.on(1, "@web", "history")
+	says(f.t, a.stderr, "web1: sudo: sorry, you must have a tty to run sudo hint: golem uses no terminal")
+	says(f.t, a.stderr, "web2: sudo is not installed hint:")
+	says(f.t, f.on(3, "ssh://deploy@web1:22", "rollback", "--auto-approve").stderr, "root has one in /var/lib/golem. To work with that, add --sudo")
 
 	f.scroll("needsroot", "apt \"cron\" {}\n")
 	says(f.t, f.on(3, "ssh://deploy@web1:22", "apply", "--auto-approve", "needsroot.hcl").stdout, "hint: --sudo runs golem as root there")

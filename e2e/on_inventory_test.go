@@ -2,6 +2,9 @@ package e2e
 
 import (
 	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -50,6 +53,8 @@ host "db1" { scroll = "db" }
 	o.has("web1.example", "etc/vars", "auto web eu flag var-file")
 	o.has("stranger", "etc/host", `["stranger","stranger",[],[]]`)
 	says(t, o.apply(1, "@wbe").stderr, "--on @wbe: golem.hosts.hcl has no such group hint: did you mean @web?")
+	says(t, o.apply(1, "wbe1").stderr, "--on wbe1: golem.hosts.hcl has no such host, and the current directory has no scroll hint: did you mean web1?")
+	says(t, o.apply(3, "eu", "site").stderr, "Could not resolve hostname eu: Name or service not known hint: did you mean @eu?")
 
 	// On the host itself the scroll means the same, and a plan that was remembered does not outlive the inventory.
 	local := []string{"apply", "--auto-approve", "--inventory", o.repo + "/golem.hosts.hcl", o.repo + "/site"}
@@ -76,4 +81,50 @@ func TestAnsiblesInventoriesWork(t *testing.T) {
 	hosts := o.read("hosts/web2/tree/etc/hosts.json")
 	says(t, hosts, `"address":"ssh://deploy@10.0.0.1:2222"`)
 	saysNot(t, hosts, "secret")
+}
+
+// ansibleLists is what ansible-inventory prints: it leaves templates as they are.
+const ansibleLists = `#!/bin/sh
+env >../environment
+cat <<'END'
+{"all": {"hosts": ["web1", "filtered", "unquoted"]}, "_meta": {"hostvars": {
+  "web1": {"ansible_host": "{{inventory_hostname}}.example", "ansible_user": "{{ login }}", "login": "{{ team }}", "team": "deploy",
+    "ansible_ssh_private_key_file": "~/keys/{{ team }}", "ansible_ssh_common_args": "-o ProxyCommand=\"ssh -W %h:%p jump\"",
+    "ansible_ssh_extra_args": "-tt"},
+  "filtered": {"ansible_user": "{{ login | default('root') }}"},
+  "unquoted": {"ansible_ssh_common_args": "-o 'ProxyJump=jump"}}}}
+END
+`
+
+func TestSSHGetsTheKeyAndTheOptionsOfAnsiblesInventory(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t)
+	o.files("hosts.ini", "")
+	o.program("bin/ansible-inventory", ansibleLists)
+	o.program("bin/ssh", "#!/bin/sh\nprintf '[%s]' \"$@\" >../arguments; exit 255\n")
+	o.env = []string{"GOLEM_VAR_token=a-secret", "GOLEM_SUDO_PASSWORD=a-secret"}
+	history := func(host string) string { return o.want(1, host, "--inventory", "hosts.ini", "history").stderr }
+	history("web1")
+	says(t, o.read("arguments"), "[-l][deploy][-o][ProxyCommand=ssh -W %h:%p jump][-tt][-i][~/keys/deploy][-T][--][web1.example]")
+	saysNot(t, o.read("environment"), "a-secret")
+	says(t, history("filtered"), "host filtered: its address, user or port is a Jinja template that golem cannot expand hint: write the value")
+	says(t, history("unquoted"), "host unquoted: a shell could not split its ansible_ssh_common_args")
+}
+
+func TestHelpShowsOnlyTheFlagsForHostsThatACommandHeeds(t *testing.T) {
+	t.Parallel()
+	for command, want := range map[string]string{
+		"fmt": "", "version": "", "report": "", "lsp": "--inventory", "validate": "--on --inventory", "try": "--on --inventory --sudo",
+		"backups list": "--on --inventory --sudo --parallel",
+	} {
+		words := strings.Fields(command)
+		for _, args := range [][]string{
+			slices.Concat(words, []string{"--help"}), slices.Concat([]string{"help"}, words), slices.Concat([]string{"complete", "--"}, words, []string{"--"}),
+		} {
+			shown := regexp.MustCompile(`(?m)^ *--(on|inventory|sudo|parallel)\b`).FindAllString(call{}.must(t, 0, args...).stdout, -1)
+			if got := strings.Join(strings.Fields(strings.Join(shown, " ")), " "); got != want {
+				t.Errorf("golem %s shows %q, want %q", strings.Join(args, " "), got, want)
+			}
+		}
+	}
 }

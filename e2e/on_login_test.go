@@ -32,6 +32,8 @@ func TestAHostThatMisbehavesIsToldAndTheOthersGoOn(t *testing.T) {
 	hosts := []struct{ name, ssh, outcome, why string }{
 		{"unknown", "", "not_reached", "Could not resolve hostname"},
 		{"newkey", "echo 'Host key verification failed.' >&2; exit 255", "not_reached", "check its host key, and accept it: ssh newkey"},
+		{"nokey", "echo 'deploy@nokey: Permission denied (publickey).' >&2; exit 255", "not_reached", "ssh-copy-id"},
+		{"cloud", `echo 'Warning: Permanently added x' >&2; printf 'Please login as the user "debian".\n\n'; exit 142`, "failed", `login as the user "debian"`},
 		{"newer", "", "failed", "is newer than"},
 		{"liar", "", "failed", "which is no hostname"},
 		{"mute", "exit 2", "failed", "ssh ended with exit code 2 before golem ran"},
@@ -87,7 +89,7 @@ func TestGolemIsSentOnceToWhereItMayRun(t *testing.T) {
 	a := o.want(1, "web1,noexec,nowhere,full", "plan")
 	says(t, a.stdout, "== web1, noexec")
 	says(t, a.stderr, "nowhere is left out: no program may run in state/planroom.db.bin (noexec)")
-	says(t, a.stderr, "No space left on device; cannot store golem in state/planroom.db.bin")
+	says(t, a.stderr, "No space left on device; cannot store golem in state/planroom.db.bin hint: make room")
 	name, _ := storedName()
 	written, _ := filepath.Glob(o.dir + "/hosts/*/[cs]*/*/*")
 	journals, _ := filepath.Glob(o.dir + "/hosts/*/state/planroom.db")

@@ -10,6 +10,8 @@ import (
 	"net"
 	"slices"
 	"strings"
+
+	"golem/scrolls/pattern"
 )
 
 // An ansibleGroup is one member of what ansible-inventory --list prints. That of the name "_meta" has the variables.
@@ -65,17 +67,26 @@ func AnsibleInventory(path string, list []byte) (*Inventory, error) {
 }
 
 // ansibleMember makes a host of its variables. Those of Ansible itself are none of a scroll: they may hold its passwords.
-func ansibleMember(path, name string, vars map[string]any) *Member {
+func ansibleMember(path, hostName string, vars map[string]any) *Member {
 	setting := func(names ...string) string {
 		for _, name := range names {
 			if value := vars["ansible_"+name]; value != nil {
-				return fmt.Sprint(ansibleValue(value))
+				return expandNames(fmt.Sprint(ansibleValue(value)), hostName, vars, maxExpansions)
 			}
 		}
 		return ""
 	}
-	host, user, port := cmp.Or(setting("host", "ssh_host"), name), setting("user", "ssh_user"), setting("port", "ssh_port")
-	m := &Member{Name: name, Address: host, Sudo: slices.Contains([]string{"true", "yes", "on", "y", "t", "1"}, strings.ToLower(setting("become")))}
+	// A template that golem cannot expand leaves the key or the options to the user's ssh configuration.
+	optional := func(names ...string) string {
+		if text := setting(names...); !strings.Contains(text, "{{") && !strings.Contains(text, "{%") {
+			return text
+		}
+		return ""
+	}
+	host, user, port := cmp.Or(setting("host", "ssh_host"), hostName), setting("user", "ssh_user"), setting("port", "ssh_port")
+	m := &Member{Name: hostName, Address: host, Sudo: slices.Contains([]string{"true", "yes", "on", "y", "t", "1"}, strings.ToLower(setting("become")))}
+	m.KeyFile = optional("ssh_private_key_file", "private_key_file")
+	m.SSHOptions = strings.TrimSpace(optional("ssh_common_args") + " " + optional("ssh_extra_args"))
 	switch {
 	case port != "":
 		host = net.JoinHostPort(host, port)
@@ -85,7 +96,7 @@ func ansibleMember(path, name string, vars map[string]any) *Member {
 	if user != "" {
 		host = user + "@" + host
 	}
-	if host != name {
+	if host != hostName {
 		m.Address = "ssh://" + host
 	}
 	values := map[string]*given{}
@@ -101,6 +112,30 @@ func ansibleMember(path, name string, vars map[string]any) *Member {
 	}
 	m.vars = []varSource{{values: values}}
 	return m
+}
+
+// plainName is a Jinja template that only names a variable.
+var plainName = pattern.Of(`\{\{\s*\w+\s*\}\}`)
+
+// maxExpansions bounds a chain of variables that name each other.
+const maxExpansions = 5
+
+// expandNames replaces each {{ name }} of a host's text or number. Any other template stays.
+func expandNames(text, hostName string, vars map[string]any, depth int) string {
+	if depth == 0 {
+		return text
+	}
+	return plainName().ReplaceAllStringFunc(text, func(template string) string {
+		name := strings.TrimSpace(strings.Trim(template, "{}"))
+		if name == "inventory_hostname" {
+			return hostName
+		}
+		switch value := ansibleValue(vars[name]).(type) {
+		case string, json.Number:
+			return expandNames(fmt.Sprint(value), hostName, vars, depth-1)
+		}
+		return template
+	})
 }
 
 // ansibleValue unwraps the texts that Ansible marks as no templates.

@@ -38,6 +38,8 @@ type Member struct {
 	Address string
 	Groups  []string
 	Sudo    bool
+	// KeyFile and SSHOptions are from an inventory of Ansible. The options are a line of words, quoted as for a shell.
+	KeyFile, SSHOptions string
 	// Scrolls has the path of the host's own scroll, or else those of its groups.
 	Scrolls []string
 

@@ -23,6 +23,8 @@ type conn struct {
 	said    *saidBuffer
 	ended   chan struct{} // closed when ssh has ended
 	reached atomic.Bool   // the login succeeded
+	// greeting is the last line of a login that did not come to start.sh.
+	greeting string
 
 	writing sync.Mutex
 	to      io.WriteCloser

@@ -5,8 +5,9 @@
 //
 // This machine's side:
 //
-//   - hosts.go turns --on and the inventory into hosts. login.go reaches one, through sudo if need be, and starts the
-//     program that program.go chose for it. conn.go asks it, in the frames of wire.go.
+//   - hosts.go turns --on and the inventory of inventory.go into hosts. login.go reaches one, through sudo if need be, and
+//     starts the program that program.go chose for it; refusal.go says why that failed. conn.go asks the host, in the
+//     frames of wire.go.
 //   - fleet.go works on many hosts at once, and load.go loads and sends each one's scroll.
 //   - rollout.go plans, asks once and applies. undo.go rolls a run back. pass.go has all other commands.
 //   - show.go prints the results, and board.go the live lines.

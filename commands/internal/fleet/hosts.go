@@ -1,18 +1,12 @@
 package fleet
 
 import (
-	"bytes"
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"golem/reconcilers/port"
@@ -24,7 +18,11 @@ type Host struct {
 	Name   string          // for people, and unique among the hosts of a command
 	Member *scrolls.Member // nil: the inventory does not have it
 	Sudo   bool
+	// Meant is the inventory's host or @GROUP that Name may be a misspelling of; "" for none.
+	Meant string
+
 	address
+	options []string // for ssh, from an inventory of Ansible
 }
 
 // An address is what ssh is told. The user's ssh configuration has all the rest.
@@ -58,16 +56,16 @@ func parseAddress(text string) (address, error) {
 	return a, nil
 }
 
-// sshArgs are the arguments of ssh that name the host.
-func (a address) sshArgs() []string {
+// sshArgs are the arguments of ssh that name the host. more are flags that win over its own.
+func (h *Host) sshArgs(more ...string) []string {
 	var args []string
-	if a.port != "" {
-		args = append(args, "-p", a.port)
+	if h.port != "" {
+		args = append(args, "-p", h.port)
 	}
-	if a.user != "" {
-		args = append(args, "-l", a.user)
+	if h.user != "" {
+		args = append(args, "-l", h.user)
 	}
-	return append(args, "--", a.host)
+	return slices.Concat(args, h.options, more, []string{"--", h.host})
 }
 
 // Select returns the hosts that the values of --on name, in their order and each once. inventory may be nil.
@@ -114,16 +112,15 @@ func hostsNamed(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 		}
 		// Without its groups and variables, a host of the inventory would lose what they declare.
 		if members = membersAt(a, inventory); len(members) != 1 {
-			return []*Host{{Name: a.host, address: a}}, nil
+			return []*Host{{Name: a.host, Meant: likeliestMember(a.host, inventory), address: a}}, nil
 		}
 	}
 	hosts := make([]*Host, len(members))
 	for i, m := range members {
-		a, err := parseAddress(m.Address)
-		if err != nil {
+		var err error
+		if hosts[i], err = hostOf(m); err != nil {
 			return nil, fmt.Errorf("read inventory %s: host %s: %w", inventory.Path, m.Name, err)
 		}
-		hosts[i] = &Host{Name: m.Name, Member: m, Sudo: m.Sudo, address: a}
 	}
 	return hosts, nil
 }
@@ -147,6 +144,21 @@ func membersOf(group string, inventory *scrolls.Inventory) ([]*scrolls.Member, e
 		return nil, fmt.Errorf("--on @%s: %s has no host in that group", group, inventory.Path)
 	}
 	return members, nil
+}
+
+// likeliestMember returns the name in the inventory that is most like a word; "" if none is.
+func likeliestMember(word string, inventory *scrolls.Inventory) string {
+	if inventory == nil {
+		return ""
+	}
+	if word == "all" || slices.Contains(inventory.Groups, word) {
+		return "@" + word
+	}
+	names := make([]string, len(inventory.Hosts))
+	for i, m := range inventory.Hosts {
+		names[i] = m.Name
+	}
+	return scrolls.Likeliest(word, names)
 }
 
 // membersAt lists the inventory's hosts that have an address.
@@ -182,52 +194,4 @@ func nameApart(hosts []*Host) {
 			}
 		}
 	}
-}
-
-// inventoryTime limits ansible-inventory, which may ask a cloud.
-const inventoryTime = 5 * time.Minute
-
-// ReadInventory reads an inventory: one in HCL itself, and any other through ansible-inventory.
-func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error) {
-	if strings.HasSuffix(path, ".hcl") {
-		return scrolls.ReadInventory(path, func(text string) error {
-			_, err := parseAddress(text)
-			return err
-		})
-	}
-	if _, err := os.Stat(path); err != nil {
-		return nil, fmt.Errorf("read inventory %s: %w", path, errors.Unwrap(err))
-	}
-	limited, cancel := context.WithTimeout(ctx, inventoryTime)
-	defer cancel()
-	cmd := exec.CommandContext(limited, "ansible-inventory", "--inventory="+path, "--list")
-	// Ansible only warns of a file that it cannot read, and lists no hosts. It refuses to start without UTF-8.
-	cmd.Env = append(os.Environ(), "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true", "ANSIBLE_NOCOLOR=true")
-	if locale := strings.ToUpper(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG"))); !strings.Contains(locale, "UTF") {
-		cmd.Env = append(cmd.Env, "LC_ALL=C.UTF-8")
-	}
-	var said bytes.Buffer
-	cmd.Stderr, cmd.WaitDelay = &said, time.Second
-	list, err := cmd.Output()
-	switch {
-	case ctx.Err() != nil:
-		return nil, ctx.Err()
-	case errors.Is(err, exec.ErrNotFound):
-		return nil, port.WithHint(fmt.Sprintf("read inventory %s: it does not end in .hcl, and ansible-inventory is not installed", path),
-			"install ansible-core, or list the hosts in "+scrolls.InventoryFile)
-	case err != nil:
-		return nil, fmt.Errorf("read inventory %s: ansible-inventory: %s", path, cmp.Or(lastWords(said.String()), err.Error()))
-	}
-	return scrolls.AnsibleInventory(path, list)
-}
-
-// lastWords returns the last lines that a program printed, as one.
-func lastWords(text string) string {
-	const most = 3
-	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
-	lines = lines[max(len(lines)-most, 0):]
-	for i := range lines {
-		lines[i] = strings.TrimSuffix(strings.TrimSpace(lines[i]), ".")
-	}
-	return strings.Join(lines, "; ")
 }

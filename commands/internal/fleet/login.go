@@ -7,7 +7,6 @@ import (
 	_ "embed" // start.sh
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -15,8 +14,8 @@ import (
 	"sync"
 	"syscall"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/scrolls/pattern"
 )
 
 const (
@@ -30,7 +29,7 @@ const (
 )
 
 // sshOptions let ssh ask nothing, since many hosts are reached at once, and undo what a configuration for people may set.
-var sshOptions = []string{"-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none"}
+var sshOptions = []string{"-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none"}
 
 // ownLogin keeps ssh from using a connection that is open already.
 var ownLogin = []string{"-o", "ControlMaster=no", "-o", "ControlPath=none"}
@@ -50,7 +49,8 @@ func startLine(sudo bool, state, root string) string {
 	if !sudo {
 		return "exec sh -c " + script + " golem " + args
 	}
-	asRoot := `[ "$(id -u)" = 0 ] || exec sudo -H -S -p "` + sudoPrompt + `" sh -c "$0" golem "$@"; exec sh -c "$0" golem "$@"`
+	asRoot := `[ "$(id -u)" = 0 ] && exec sh -c "$0" golem "$@"; command -v sudo >/dev/null || { echo "` + noSudo + `" >&2; exit 1; }; ` +
+		`exec sudo -H -S -p "` + sudoPrompt + `" sh -c "$0" golem "$@"`
 	return "exec sh -c " + quoted(asRoot) + " " + script + " " + args
 }
 
@@ -72,7 +72,7 @@ func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 	if fresh {
 		args = slices.Concat(args, ownLogin)
 	}
-	c, err := startSSH(slices.Concat(args, h.sshArgs(), []string{startLine(h.Sudo, f.State, f.Root)}))
+	c, err := startSSH(slices.Concat(args, h.sshArgs("-T"), []string{startLine(h.Sudo, f.State, f.Root)}))
 	if err != nil {
 		return nil, unreachedError{err}
 	}
@@ -115,6 +115,7 @@ func (f *Fleet) start(h *Host, c *conn) error {
 	lines := &markedLines{from: c.from, left: maxGreeting}
 	system, err := lines.next("system")
 	if err != nil {
+		c.greeting = lines.other
 		return err
 	}
 	c.reached.Store(true)
@@ -162,19 +163,23 @@ func (c *conn) upload(p *program) error {
 
 // markedLines finds golem's lines in what a login prints.
 type markedLines struct {
-	from *bufio.Reader
-	left int
+	from  *bufio.Reader
+	left  int
+	other string // the last line that is not golem's, and not blank
 }
 
 // next returns the rest of the next line that has the marker, and after it the word, if one is given.
 func (m *markedLines) next(word string) (string, error) {
 	for m.left > 0 {
 		line, err := m.from.ReadSlice('\n')
-		if m.left -= len(line); err != nil && !errors.Is(err, bufio.ErrBufferFull) {
-			return "", err
-		}
 		if rest, ok := bytes.CutPrefix(line, []byte(marker+word)); ok && err == nil {
 			return strings.TrimSpace(string(rest)), nil
+		}
+		if text := bytes.TrimSpace(line); len(text) > 0 {
+			m.other = string(text[:min(len(text), host.MaxDiagnosticWidth)])
+		}
+		if m.left -= len(line); err != nil && !errors.Is(err, bufio.ErrBufferFull) {
+			return "", err
 		}
 	}
 	return "", errors.New("its login prints without end")
@@ -225,39 +230,4 @@ func (s *saidBuffer) Write(p []byte) (int, error) {
 	}
 	s.text = s.text[max(len(s.text)-maxSaid, 0):]
 	return len(p), nil
-}
-
-// refusedScript is how sudo quotes all of start.sh when it refuses.
-var refusedScript = pattern.Of(`execute '(\S+) -c .*' as `)
-
-func (s *saidBuffer) lastWords() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return lastWords(refusedScript().ReplaceAllString(string(s.text), "execute $1 as "))
-}
-
-// sshFailed is the exit code with which ssh tells its own errors.
-const sshFailed = 255
-
-// whyEnded ends a login that went wrong, and returns the best reason: golem's own, or else the last words of the host.
-func (c *conn) whyEnded(h *Host, err error) error {
-	if !errors.Is(err, io.EOF) && !errors.As(err, new(*writeError)) {
-		c.abort(err)
-	}
-	c.close()
-	code, said := c.ssh.ProcessState.ExitCode(), c.said.lastWords()
-	switch {
-	case c.aborted() != nil:
-		err = c.aborted()
-	case strings.Contains(said, "Host key verification failed"):
-		err = port.WithHint(said, "check its host key, and accept it: ssh "+strings.Replace(strings.Join(h.sshArgs(), " "), "-- ", "", 1))
-	case said != "":
-		err = errors.New(said)
-	default:
-		err = fmt.Errorf("ssh ended with exit code %d before golem ran, and said nothing", code)
-	}
-	if !c.reached.Load() && (code == sshFailed || errors.Is(err, errSilent)) {
-		return unreachedError{err}
-	}
-	return err
 }

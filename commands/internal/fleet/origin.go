@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/user"
 	"strings"
 	"sync"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"golem/reconcilers/host"
 	"golem/state"
 )
 
@@ -61,13 +61,11 @@ const gitTime = 10 * time.Second
 
 // readCommit returns "" if git is not installed, or knows of no commit there.
 func readCommit(ctx context.Context, dir string) string {
-	ctx, cancel := context.WithTimeout(ctx, gitTime)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "git", "--no-optional-locks", "-C", dir, "status", "--porcelain=v2", "--branch")
-	cmd.WaitDelay = time.Second
-	status, err := cmd.Output()
+	status, err := runHere(ctx, host.Command{
+		Argv: []string{"git", "--no-optional-locks", "-C", dir, "status", "--porcelain=v2", "--branch"}, Timeout: gitTime,
+	})
 	commit, dirty := "", ""
-	for line := range strings.Lines(string(status)) {
+	for line := range strings.Lines(string(status.Stdout)) {
 		if id, ok := strings.CutPrefix(line, "# branch.oid "); ok {
 			commit = strings.TrimSpace(id)
 		} else if !strings.HasPrefix(line, "#") {

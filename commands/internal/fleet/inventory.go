@@ -1,0 +1,90 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/mattn/go-shellwords"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// inventoryTime limits ansible-inventory, which may ask a cloud.
+const inventoryTime = 5 * time.Minute
+
+// ReadInventory reads an inventory: one in HCL itself, and any other through ansible-inventory.
+func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error) {
+	if strings.HasSuffix(path, ".hcl") {
+		return scrolls.ReadInventory(path, func(text string) error {
+			_, err := parseAddress(text)
+			return err
+		})
+	}
+	if _, err := os.Stat(path); err != nil {
+		return nil, fmt.Errorf("read inventory %s: %w", path, errors.Unwrap(err))
+	}
+	// Ansible only warns of a file that it cannot read, and lists no hosts. It refuses to start without UTF-8.
+	env := []string{"ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true", "ANSIBLE_NOCOLOR=true", "ANSIBLE_ASK_VAULT_PASS=false"}
+	if locale := strings.ToUpper(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG"))); !strings.Contains(locale, "UTF") {
+		env = append(env, "LC_ALL=C.UTF-8")
+	}
+	out, err := runHere(ctx, host.Command{
+		Argv: []string{"ansible-inventory", "--inventory=" + path, "--list"}, Env: env, OwnLocale: true, Timeout: inventoryTime,
+	})
+	said := lastWords(string(out.Stderr))
+	switch {
+	case err == nil:
+		return scrolls.AnsibleInventory(path, out.Stdout)
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case errors.Is(err, exec.ErrNotFound):
+		return nil, port.WithHint(fmt.Sprintf("read inventory %s: it does not end in .hcl, and ansible-inventory is not installed", path),
+			"install ansible-core, or list the hosts in "+scrolls.InventoryFile)
+	case strings.Contains(said, "no vault secrets"):
+		return nil, port.WithHint(fmt.Sprintf("read inventory %s: ansible-inventory: %s", path, said),
+			"it cannot ask for a password: name a file that has it in ANSIBLE_VAULT_PASSWORD_FILE")
+	case errors.As(err, new(*exec.ExitError)) && said != "":
+		return nil, fmt.Errorf("read inventory %s: ansible-inventory: %s", path, said)
+	}
+	return nil, fmt.Errorf("read inventory %s: %w", path, err)
+}
+
+// runHere runs a program on this machine. It gets neither the scroll's variables nor sudo's password.
+func runHere(ctx context.Context, c host.Command) (host.Output, error) {
+	here, err := host.OpenHost("")
+	if err != nil {
+		return host.Output{}, err
+	}
+	c.Unset = []string{passwordVariable}
+	out, err := here.Do(ctx, c)
+	return out, cmp.Or(err, here.Close())
+}
+
+// hostOf returns how a host of the inventory is reached.
+func hostOf(m *scrolls.Member) (*Host, error) {
+	if strings.Contains(m.Address, "{{") {
+		return nil, port.WithHint("its address, user or port is a Jinja template that golem cannot expand",
+			"write the value itself, or a plain {{ name }} of one of the host's variables")
+	}
+	a, err := parseAddress(m.Address)
+	if err != nil {
+		return nil, err
+	}
+	parser := shellwords.NewParser()
+	options, err := parser.Parse(m.SSHOptions)
+	if err != nil || parser.Position >= 0 {
+		return nil, errors.New("a shell could not split its ansible_ssh_common_args and ansible_ssh_extra_args into words; check their quotes")
+	}
+	if m.KeyFile != "" {
+		options = append(options, "-i", m.KeyFile)
+	}
+	return &Host{Name: m.Name, Member: m, Sudo: m.Sudo, address: a, options: options}, nil
+}
