@@ -113,7 +113,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 		Tell: events.Event, Watch: events.Watch, Loaded: collectFor,
 	}
 	if g.saved != nil {
-		g.applySaved(&o, events.Plan)
+		g.applySaved(&o, func(p *plan.Plan) error { return s.present(p, events) })
 	}
 	o.Approve = notingSecrets(journal, g.wanted(), o.Approve)
 	heeded := events.WatchInterrupt(ctx)

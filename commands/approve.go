@@ -39,20 +39,23 @@ func (s *session) checkApproval(ctx context.Context, events *display.Run, g goal
 	return errNoTerminal
 }
 
+// present shows a plan. In a rollout, the first run shows and holds it, and the second one refuses any other.
+func (s *session) present(p *plan.Plan, events *display.Run) error {
+	if !s.inRollout() {
+		return events.Plan(p)
+	}
+	if s.job.Hold {
+		if err := events.Plan(p); err != nil {
+			return err
+		}
+	}
+	return s.job.Approve(p)
+}
+
 // approve shows the plan and asks. Only "yes" is a yes.
 func (s *session) approve(ctx context.Context, p *plan.Plan, events *display.Run) (bool, error) {
-	if s.inRollout() {
-		var err error
-		if s.job.Hold {
-			err = events.Plan(p)
-		}
-		if err == nil {
-			err = s.job.Approve(p)
-		}
+	if err := s.present(p, events); err != nil || s.inRollout() {
 		return err == nil, err
-	}
-	if err := events.Plan(p); err != nil {
-		return false, err
 	}
 	if within := s.Duration("confirm-within"); within > 0 && !s.Bool("json") && s.job == nil {
 		fmt.Fprintln(s.out)

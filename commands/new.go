@@ -31,58 +31,84 @@ func (a *app) newCommand() *cli.Command {
 }
 
 // newScroll writes a small scroll to start from, into a directory that has none.
-func (s *session) newScroll(context.Context) error {
-	dir := cmp.Or(s.Args().First(), ".")
-	switch {
-	case s.Args().Len() > 1:
-		return misuse(s.Command, "it takes one directory, not %d", s.Args().Len())
-	case strings.HasSuffix(dir, ".hcl"):
-		return misuse(s.Command, "it takes a directory, and writes main.hcl into it")
+func (s *session) newScroll(context.Context) (err error) {
+	dir, name := "", s.String("name")
+	if s.job == nil { // else the other machine has the directory
+		if dir, name, err = s.newPlace(); err != nil {
+			return err
+		}
 	}
-	files, err := scrolls.Files(dir)
-	if err != nil && !errors.Is(err, scrolls.ErrNoScroll) && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if i := slices.IndexFunc(files, func(file string) bool { return !strings.HasSuffix(file, ".auto.vars.hcl") }); i >= 0 {
-		return port.WithHint(
-			fmt.Sprintf("new: there is a scroll already: %s", plan.Printable(files[i])),
-			planOf(dir)+" shows what it would change",
-		)
-	}
-	name, err := s.newName(dir)
-	if err != nil {
+	if name, err = s.newName(name); err != nil {
 		return err
 	}
 	text, err := s.firstScroll(name)
 	if err != nil {
 		return err
 	}
+	return s.writeFirst(dir, text)
+}
+
+// newPlace returns the directory of a new scroll, and the name that --name or the directory gives it; "" for none.
+func (s *session) newPlace() (dir, name string, err error) {
+	dir = cmp.Or(s.Args().First(), ".")
+	switch {
+	case s.Args().Len() > 1:
+		return "", "", misuse(s.Command, "it takes one directory, not %d", s.Args().Len())
+	case strings.HasSuffix(dir, ".hcl"):
+		return "", "", misuse(s.Command, "it takes a directory, and writes main.hcl into it")
+	}
+	files, err := scrolls.Files(dir)
+	if err != nil && !errors.Is(err, scrolls.ErrNoScroll) && !errors.Is(err, fs.ErrNotExist) {
+		return "", "", err
+	}
+	if i := slices.IndexFunc(files, func(file string) bool { return !strings.HasSuffix(file, ".auto.vars.hcl") }); i >= 0 {
+		return "", "", port.WithHint(
+			fmt.Sprintf("new: there is a scroll already: %s", plan.Printable(files[i])),
+			s.planCommandFor(dir)+" shows what it would change",
+		)
+	}
+	if name = s.String("name"); name != "" || !s.Args().Present() {
+		return dir, name, nil
+	}
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return "", "", fmt.Errorf("find %s: %w", dir, err)
+	}
+	return dir, filepath.Base(abs), nil
+}
+
+func (s *session) writeFirst(dir, text string) error {
+	return s.writeScroll(dir, text, "golem wrote %s. Edit it; %s shows what it would change.")
+}
+
+// writeScroll writes main.hcl into a directory, and says so in a sentence with places for the file and the command that
+// plans it. The far end of --on prints the text instead, for the other machine to write.
+func (s *session) writeScroll(dir, text, sentence string) error {
+	if s.job != nil {
+		_, err := s.out.WriteString(text)
+		return err
+	}
 	file := filepath.Join(dir, "main.hcl")
 	if err := create(file, text); err != nil {
 		return err
 	}
-	return display.Sentence(fmt.Sprintf("golem wrote %s. Edit it; %s shows what it would change.", file, planOf(dir)))(s.printer())
+	return display.Sentence(fmt.Sprintf(sentence, file, s.planCommandFor(dir)))(s.printer())
 }
 
-// planOf is the command that plans the scroll in a directory.
-func planOf(dir string) string {
-	if dir == "." {
-		return "golem plan"
+// planCommandFor returns the command that plans the scroll in a directory.
+func (s *session) planCommandFor(dir string) string {
+	command := "golem plan"
+	if s.IsSet("on") {
+		command = "golem " + s.naming() + " plan"
 	}
-	return "golem plan " + plan.Printable(dir)
+	if dir != "." {
+		command += " " + dir
+	}
+	return plan.Printable(command)
 }
 
-// newName returns the name of a new scroll: that of --name, of the directory, or of the host. Another scroll of that name
-// would be replaced by it.
-func (s *session) newName(dir string) (string, error) {
-	name := s.String("name")
-	if name == "" && s.Args().Present() {
-		abs, err := filepath.Abs(dir)
-		if err != nil {
-			return "", fmt.Errorf("find %s: %w", dir, err)
-		}
-		name = filepath.Base(abs)
-	}
+// newName returns the name of a new scroll: the given one, or the host's. Another scroll of that name would be replaced by it.
+func (s *session) newName(name string) (string, error) {
 	name = cmp.Or(name, facts.Hostname(s.host))
 	const choose = "--name NAME gives the new scroll another name"
 	if err := scrolls.CheckName(name); err != nil {

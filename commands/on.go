@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/commands/internal/fleet"
-	"golem/plan"
+	"golem/reconcilers/host"
 	"golem/scrolls"
 )
 
@@ -66,10 +67,15 @@ func (s *session) onHosts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(f.Hosts) > 1 && (s.Name == "try" || s.Name == "console") {
+	if len(f.Hosts) > 1 && (s.Name == "try" || s.Name == "console" || s.Name == "new" || s.streamsJournal()) {
 		return misuse(s.Command, "it works on one host, and --on names %d", len(f.Hosts))
 	}
-	if f.Load, err = s.fleetLoader(ctx, f.Hosts); err != nil {
+	if s.namesSavedPlan() {
+		if err := s.giveSaved(f); err != nil {
+			return err
+		}
+		defer f.Saved.Close()
+	} else if f.Load, err = s.fleetLoader(ctx, f.Hosts); err != nil {
 		return err
 	}
 	run := f.Pass
@@ -79,7 +85,18 @@ func (s *session) onHosts(ctx context.Context) error {
 	case "apply", "destroy", "rollback":
 		run = f.Apply
 	case "try":
-		run = f.Try
+		if run = f.Try; s.IsSet("hcl") {
+			run = func(ctx context.Context) (int, error) { return f.Fetch(ctx, s.writeTried) }
+		}
+	case "new":
+		dir, name, err := s.newPlace()
+		if err != nil {
+			return err
+		}
+		f.Command.Args, f.Command.Name = nil, name
+		run = func(ctx context.Context) (int, error) {
+			return f.Fetch(ctx, func(text string) error { return s.writeFirst(dir, text) })
+		}
 	case "console":
 		return f.Visit(ctx, func(h *fleet.Host, r fleet.Remote) error {
 			path, err := s.scrollOf(h.Member)
@@ -100,11 +117,11 @@ func (s *session) onHosts(ctx context.Context) error {
 func (s *session) checkOn() error {
 	runs := slices.Contains([]string{"apply", "destroy", "rollback", "try"}, s.Name)
 	switch {
-	case s.Name == "new" || s.Name == "return" || s.Name == "lsp" || s.Name == "try" && s.IsSet("hcl"):
+	case s.Name == "return" || s.Name == "lsp":
 		return misuse(s.Command, "it works on this machine only, so it does not go with --on")
-	case s.IsSet("out") || (s.Name == "apply" || s.Name == "show") && plan.IsSaved(s.Args().First()):
-		return misuse(s.Command, "a saved plan does not go with --on; apply shows each host's plan, and applies only that")
-	case runs && s.Bool("json") && !s.Bool("auto-approve"):
+	case s.IsSet("out") && s.String("out") == "":
+		return misuse(s.Command, "--out is empty; perhaps a variable in it is not set")
+	case runs && !s.namesSavedPlan() && !s.IsSet("hcl") && s.Bool("json") && !s.Bool("auto-approve"):
 		return misuse(s.Command, "--json cannot ask for approval; add --auto-approve")
 	case s.Int("parallel") < 1:
 		return misuse(s.Command, "--parallel is how many hosts work at once, 1 or more")
@@ -115,7 +132,7 @@ func (s *session) checkOn() error {
 	case s.Name == "rollback" && s.IsSet("name") && s.Args().Present():
 		return misuse(s.Command, "use either --name or the path of a scroll, not both")
 	}
-	return s.checkConfirmTime()
+	return cmp.Or(s.checkJournalStream(), s.checkConfirmTime())
 }
 
 // namedHosts returns the hosts of --on.
@@ -135,6 +152,7 @@ func (s *session) newFleet(ctx context.Context) (*fleet.Fleet, error) {
 	f := &fleet.Fleet{
 		Hosts: hosts, Command: s.remoteCommand(), Version: version, State: s.String("state"), Root: s.String("root"),
 		Parallel: s.Int("parallel"), Batch: s.Int("batch"), MaxFailures: s.Int("max-failures"), RollbackAll: s.Bool("rollback-all"),
+		SaveTo: s.String("out"), Naming: s.naming(),
 		Screen: fleet.Screen{
 			Stdin: s.stdin, Out: s.out, Err: s.err, Printer: s.printer, Color: s.color(s.out), Columns: columns(s.out),
 			Say: func(text string) { s.say("golem: ", text) }, Print: s.print, Secrets: s.secrets,
@@ -152,6 +170,23 @@ func (s *session) newFleet(ctx context.Context) (*fleet.Fleet, error) {
 	return f, nil
 }
 
+// naming returns the flags that say where the command works, for a command line that golem suggests.
+func (s *session) naming() string {
+	var words []string
+	for _, on := range s.StringSlice("on") {
+		words = append(words, "--on", on)
+	}
+	for _, name := range []string{"inventory", "state", "root"} {
+		if s.IsSet(name) {
+			words = append(words, "--"+name, s.String(name))
+		}
+	}
+	if s.Bool("sudo") {
+		words = append(words, "--sudo")
+	}
+	return host.CommandText(words)
+}
+
 // remoteCommand is this command line as a host gets it. It passes on every flag that does not stay here, so that none is lost.
 func (s *session) remoteCommand() fleet.Command {
 	c := fleet.Command{
@@ -159,6 +194,9 @@ func (s *session) remoteCommand() fleet.Command {
 		Confirm: s.Duration("confirm-within"), NewestRun: s.Name == "rollback" && !s.IsSet("to"),
 	}
 	c.ReadOnly = slices.Contains(onlyRead, strings.Join(c.Words, " ")) || s.Bool("print-only") || s.Bool("scan")
+	if s.streamsJournal() {
+		c.ReadOnly, c.ReadsInput = s.Name == "backup", s.Name == "restore"
+	}
 	if !s.takesScroll() {
 		c.Args = s.Args().Slice()
 	}
@@ -268,5 +306,8 @@ func (s *session) readOnce() error {
 func (s *session) remoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remote) scrolls.Options {
 	o := s.hostlessOptions(ctx)
 	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.Policy, r.Disk, s.inventory, h.Member
+	if r.Note != nil {
+		o.Note = s.notingSources(r.Note)
+	}
 	return o
 }

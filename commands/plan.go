@@ -93,7 +93,7 @@ func (s *session) tellPlan(p *plan.Plan) (err error) {
 	case s.Bool("markdown"):
 		err = p.Markdown(s.out)
 	default:
-		if err = p.Text(s.printer()); err == nil && s.IsSet("out") && len(p.Unplanned) == 0 {
+		if err = p.Text(s.printer()); err == nil && s.IsSet("out") && len(p.Unplanned) == 0 && s.job == nil {
 			err = s.printer().Printf("Saved. To apply this plan, run: golem apply %s\n", plan.Printable(s.String("out")))
 		}
 	}

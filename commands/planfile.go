@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -113,6 +114,9 @@ func (s *session) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey) 
 	if err != nil {
 		return err
 	}
+	if s.job != nil {
+		file, body.Inputs = s.job.PlanFile, plan.SavedInputs{Sources: s.job.Sources}
+	}
 	return plan.Save(file, head, body, key)
 }
 
@@ -132,8 +136,8 @@ func (s *session) inputs(path string) plan.SavedInputs {
 	return in
 }
 
-// applySaved is golem apply PLANFILE.
-func (s *session) applySaved(ctx context.Context) error {
+// checkSavedFlags refuses what golem apply PLANFILE cannot be given.
+func (s *session) checkSavedFlags() error {
 	if s.Args().Len() > 1 {
 		return misuse(s.Command, "it takes one plan file, not %d", s.Args().Len())
 	}
@@ -141,6 +145,14 @@ func (s *session) applySaved(ctx context.Context) error {
 		if s.IsSet(name) {
 			return misuse(s.Command, "--%s is part of the saved plan, and cannot be given anew", name)
 		}
+	}
+	return nil
+}
+
+// applySaved is golem apply PLANFILE.
+func (s *session) applySaved(ctx context.Context) error {
+	if err := s.checkSavedFlags(); err != nil {
+		return err
 	}
 	saved, key, why, err := s.openSaved(s.Args().First(), plan.OpenToApply)
 	if err != nil {
@@ -183,7 +195,7 @@ func otherGolem(saved *plan.Saved) []string {
 // journal, it stays sealed, and why says so.
 func (s *session) openSaved(file string, open func(string) (*plan.Saved, error)) (saved *plan.Saved, key plan.SealKey, why []string, err error) {
 	if saved, err = open(file); err != nil {
-		return nil, key, nil, err
+		return nil, key, nil, cmp.Or(s.checkSavedHere(file), err)
 	}
 	r, err := s.readForeign() // the plan tells whose the journal is
 	if err != nil {
@@ -207,6 +219,9 @@ func (s *session) openSaved(file string, open func(string) (*plan.Saved, error))
 // matter: the plan has all that it needs.
 func (s *session) scrollMoved(ctx context.Context, saved *plan.Saved) []string {
 	in := saved.Body.Inputs
+	if s.job != nil && s.job.Sources != "" && s.job.Sources != in.Sources {
+		return []string{fmt.Sprintf("a file of the scroll %s has changed", plan.Printable(saved.Head.Source))}
+	}
 	if in.Path == "" {
 		return nil
 	}
@@ -249,7 +264,8 @@ func (g goal) applySaved(o *apply.Options, show func(*plan.Plan) error) {
 	o.Run.Source, o.Run.Digest = g.saved.Head.Source, b.Digest
 	o.Approve = func(p *plan.Plan) (bool, error) {
 		b.Prints, o.Saved.Prints = nil, nil // they were compared
-		return true, show(p)
+		err := show(p)
+		return err == nil, err
 	}
 }
 

@@ -15,14 +15,29 @@ import (
 	"golem/state"
 )
 
+// streamsJournal reports whether the command is golem state backup - or golem state restore -.
+func (s *session) streamsJournal() bool {
+	return (s.FullName() == "golem state backup" || s.FullName() == "golem state restore") && s.Args().First() == "-"
+}
+
+// checkJournalStream refuses a "-" that cannot carry a backup.
+func (s *session) checkJournalStream() error {
+	switch backs := s.Name == "backup"; {
+	case !s.streamsJournal():
+	case backs && s.Bool("json"):
+		return misuse(s.Command, "--json does not go with -: the backup itself goes to standard output")
+	case backs && term.IsTerminal(int(s.out.Fd())):
+		return misuse(s.Command, "- writes the backup to standard output, and that is a terminal; redirect it, or name a file")
+	case !backs && term.IsTerminal(int(s.stdin.Fd())):
+		return misuse(s.Command, "- reads the backup from standard input, and that is a terminal; redirect it, or name a file")
+	}
+	return nil
+}
+
 // stateBackup copies the journal, which another golem may be writing.
 func (s *session) stateBackup(context.Context) error {
-	streams := s.Args().First() == "-"
-	switch {
-	case streams && s.Bool("json"):
-		return misuse(s.Command, "--json does not go with -: the backup itself goes to standard output")
-	case streams && term.IsTerminal(int(s.out.Fd())):
-		return misuse(s.Command, "- writes the backup to standard output, and that is a terminal; redirect it, or name a file")
+	if err := s.checkJournalStream(); err != nil {
+		return err
 	}
 	r, err := s.readForeign()
 	if err != nil {
@@ -31,7 +46,7 @@ func (s *session) stateBackup(context.Context) error {
 	if !r.Exists() {
 		return errors.Join(noJournal("back up the journal", s.journal), r.Close())
 	}
-	if streams {
+	if s.streamsJournal() {
 		return errors.Join(r.CopyTo(s.out), r.Close())
 	}
 	did, err := r.Copy(s.Args().First())
@@ -48,8 +63,8 @@ func (s *session) restoreCopy(file string, o state.Options) error {
 	if file != "-" {
 		return state.Restore(s.journal, file, o)
 	}
-	if term.IsTerminal(int(s.stdin.Fd())) {
-		return misuse(s.Command, "- reads the backup from standard input, and that is a terminal; redirect it, or name a file")
+	if err := s.checkJournalStream(); err != nil {
+		return err
 	}
 	return state.RestoreFrom(s.journal, "standard input", s.stdin, o)
 }

@@ -3,10 +3,8 @@ package commands
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/user"
-	"path/filepath"
 	"strings"
 
 	"github.com/mattn/go-isatty"
@@ -58,12 +56,8 @@ func (s *session) try(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if dir := s.String("hcl"); s.IsSet("hcl") {
-		file := filepath.Join(dir, "main.hcl")
-		if err := create(file, text); err != nil {
-			return err
-		}
-		return display.Sentence(fmt.Sprintf("golem wrote %s; %s shows what it would do.", file, planOf(dir)))(s.printer())
+	if s.IsSet("hcl") {
+		return s.writeTried(text)
 	}
 	defer s.attend()()
 	s.listing = true
@@ -76,6 +70,11 @@ func (s *session) try(ctx context.Context) error {
 		return err
 	}
 	return display.Sentence("The command changed no file and no unit. There is nothing to apply.")(s.printer())
+}
+
+// writeTried writes the scroll of golem try --hcl.
+func (s *session) writeTried(text string) error {
+	return s.writeScroll(s.String("hcl"), text, "golem wrote %s; %s shows what it would do.")
 }
 
 // mayTry says why a command cannot be tried here; nil if it can.
@@ -115,7 +114,9 @@ func quoteLine(argv []string) string {
 // attend connects a tried command to golem's terminal and streams. done undoes that.
 func (s *session) attend() (done func()) {
 	session := capture.Session{Output: s.err, Asks: !s.Bool("auto-approve")}
-	if !isatty.IsTerminal(s.stdin.Fd()) {
+	if s.job != nil && s.job.Input != nil {
+		session.Input = s.job.Input
+	} else if !isatty.IsTerminal(s.stdin.Fd()) {
 		session.Input = s.stdin
 	}
 	done = func() {}

@@ -84,6 +84,7 @@ func TestAFleetOfRealHosts(t *testing.T) {
 		{"ABundleKeepsItsModes", testABundleKeepsItsModes},
 		{"EachHostMakesItsOwnSecret", testEachHostMakesItsOwnSecret},
 		{"TryHasTheUsersTerminal", testTryHasTheUsersTerminal},
+		{"TryReadsAScriptFromAPipe", testTryReadsAScriptFromAPipe},
 		{"AWrongPasswordAndAMissingSudoAreTold", testAWrongPasswordAndAMissingSudoAreTold},
 	} {
 		t.Run(rule.name, func(t *testing.T) {
@@ -248,6 +249,13 @@ func testTryHasTheUsersTerminal(f *bootedFleet) {
 	if f.hosts["web2"].exists("/etc/tried") {
 		f.t.Error("what was tried is still there")
 	}
+}
+
+func testTryReadsAScriptFromAPipe(f *bootedFleet) {
+	piped := f.call
+	piped.stdin = "echo piped >/etc/piped\n"
+	piped.must(f.t, 0, "--on", "db1", "try", "--auto-approve", "--", "sh") // whose sudo reads a password first
+	f.hosts["db1"].holds("/etc/piped", "piped\n")
 }
 
 func testAWrongPasswordAndAMissingSudoAreTold(f *bootedFleet) {

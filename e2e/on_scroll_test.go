@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -216,7 +217,7 @@ func TestEachFlagWorksWithOnOrIsRefused(t *testing.T) {
 	o.has("web1", "etc/one", absent)
 
 	for why, args := range map[string][]string{
-		"a saved plan does not go with --on":   {"plan", "--out", "x.plan", "one"},
+		"--drift does not go with --out":       {"plan", "--drift", "--out", "x.plan", "one"},
 		"golem: plan: --markdown does not go":  {"plan", "--markdown", "--json", "one"},
 		"--batch is how many hosts":            {"apply", "--batch", "0", "one"},
 		"--batch 50%: write a whole number":    {"apply", "--batch", "50%", "one"},
@@ -274,4 +275,42 @@ func TestEveryCommandOfTheJournalTakesOn(t *testing.T) {
 	console := o.on("web2", "console")
 	console.Stdin = strings.NewReader("\"${host.hostname} ${var.v}\"\n")
 	says(t, o.finish(console).stdout, `"web2 1"`)
+}
+
+func TestABackupOfTheJournalTravelsByPipes(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	original := make([]byte, 3<<20) // more than may be on its way at once
+	_, err := rand.Read(original)
+	o.must(err)
+	o.write("hosts/web1/tree/etc/one", string(original))
+	o.apply(0, "web1", "--brief")
+	backup := o.want(0, "web1", "state", "backup", "-").stdout
+	says(t, o.want(1, three, "state", "backup", "-").stderr, "it works on one host")
+	o.must(os.RemoveAll(o.dir + "/hosts/web1/state"))
+
+	restore := o.on("web1", "state", "restore", "-")
+	restore.Stdin = strings.NewReader(backup)
+	a := o.finish(restore)
+	says(t, a.stdout+a.stderr, "Restored")
+	o.want(0, "web1", "destroy", "--auto-approve", "--brief", "--name", "one")
+	if o.read("hosts/web1/tree/etc/one") != string(original) {
+		t.Error("the original did not come back")
+	}
+}
+
+func TestAScrollThatGolemWritesForAHostLiesHere(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t, "web1")
+	o.write("hosts/web1/tree/etc/debian_version", "12\n")
+	o.write("hosts/web1/main.hcl", oneScroll) // where the login begins
+	says(t, o.want(0, "web1", "new", "site").stdout, "golem wrote site/main.hcl. Edit it; golem --on web1")
+	says(t, o.read("repo/site/main.hcl"), `name = "site"`)
+	says(t, o.read("repo/site/main.hcl"), `apt "curl"`)
+	says(t, o.want(1, "web1", "new", "site").stderr, "there is a scroll already")
+	o.apply(0, "web1", "site")
+	says(t, o.want(1, "web1", "new", "--name", "site").stderr, `web1: new: golem manages a scroll named "site" on this host already`)
+
+	o.want(0, "web1", "try", "--hcl", "tried", "--", "true")
+	says(t, o.read("repo/tried/main.hcl"), `/hosts/web1"`)
 }

@@ -74,6 +74,8 @@ type SavedInputs struct {
 	Inventory string   `json:"inventory,omitempty"` // absolute
 	// Piped has the bytes of those VarFiles that were pipes, under their names as given.
 	Piped map[string][]byte `json:"piped,omitempty"`
+	// Sources is a digest of the scroll's files, if another machine loaded it. The other fields are empty then.
+	Sources string `json:"sources,omitempty"`
 }
 
 // A SavedBlob is a local file's bytes.

@@ -40,7 +40,7 @@ type conn struct {
 	closing chan struct{}
 	closed  sync.Once
 
-	hasScroll bool
+	hasScroll, hasPlan bool // they were sent
 }
 
 func newConn(ssh *exec.Cmd) *conn {
@@ -206,7 +206,7 @@ func (c *conn) call(ctx context.Context, r request, each func(frame) bool) (*ans
 	defer context.AfterFunc(ctx, func() { _ = c.send(frameInterrupt, nil) })() // a lost connection ends the loop
 	left := maxFrame
 	for f := range c.frames {
-		if f.kind != frameOutput { // which nobody keeps
+		if f.kind != frameOutput && f.kind != frameSaved { // which do not stay in memory
 			left -= len(f.body) + 16
 		}
 		var a answer

@@ -10,6 +10,7 @@
 //     frames of wire.go.
 //   - fleet.go works on many hosts at once, and load.go loads and sends each one's scroll.
 //   - rollout.go plans, asks once and applies. undo.go rolls a run back. pass.go has all other commands.
+//   - saved.go collects the hosts' saved plans, in the format of planfile.go. input.go passes on standard input.
 //   - show.go prints the results, and board.go the live lines.
 //
 // The far end: serve.go answers, job.go runs a command, and store.go keeps the files beside the program.

@@ -26,11 +26,14 @@ type Fleet struct {
 	Load func(context.Context, *Host, Remote) (*scrolls.Scroll, error)
 
 	Version     string // golem's
+	Naming      string // the flags that named the hosts, for a command line that golem suggests
 	State, Root string // as the flags give them; paths on the hosts
 	Parallel    int    // the most connections at once
 	Batch       int    // hosts that are applied together; 0: no batches
 	MaxFailures int    // after more failed hosts, the rest is skipped; negative: no limit
 	RollbackAll bool
+	SaveTo      string    // plan --out
+	Saved       *PlanFile // the command's argument; nil if that is no saved plan
 
 	parts    []*part
 	programs programs
@@ -41,6 +44,7 @@ type Fleet struct {
 	mu      sync.Mutex
 	sources scrolls.Scroll           // has only the Files of all hosts' scrolls, for snippets
 	commits map[string]func() string // by directory
+	hashes  map[string]func() string // of the files that saved plans are made of, by path
 }
 
 // A Command is a command line for the far end.
@@ -57,6 +61,7 @@ type Command struct {
 	Confirm    time.Duration // --confirm-within
 	NewestRun  bool          // it is a rollback without --to
 	ReadOnly   bool
+	ReadsInput bool // it reads standard input
 }
 
 // A Format is the form of a command's output.
@@ -108,6 +113,7 @@ type part struct {
 	command Command
 	scroll  *parcel // nil: the command needs none
 	origin  state.Origin
+	saving  *saving // nil without --out
 
 	first  *Outcome // of the command, or of the held run
 	second *Outcome // of the run that applied the held plan
@@ -244,6 +250,13 @@ func (f *Fleet) order(ctx context.Context, p *part, c Command, o Order, activity
 	o.CanAsk, o.Watched = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
 	o.Color, o.Columns = f.Screen.Color, f.Screen.Columns
 	o.Log = !o.Live && !c.Quiet && c.Format == Text
+	if o.Saved != "" && !p.conn.hasPlan {
+		f.board.set(p.Host, "sending the plan")
+		if err := p.conn.sendBytes(ctx, planName, f.Saved.of(p.Name).bytes()); err != nil {
+			return nil, err
+		}
+		p.conn.hasPlan = true
+	}
 	r := request{Args: c.line(), Order: &o}
 	if p.scroll != nil && !p.conn.hasScroll {
 		var err error
@@ -257,7 +270,12 @@ func (f *Fleet) order(ctx context.Context, p *part, c Command, o Order, activity
 	}
 	f.board.set(p.Host, activity)
 	p.begun = p.begun || o.Ticket != ""
-	a, err := p.conn.call(ctx, r, func(got frame) bool { return f.relay(p, o, got) })
+	wanted := make(chan struct{}, inputWindow)
+	defer close(wanted)
+	if o.Piped {
+		go p.conn.sendInput(f.Screen.Stdin, wanted)
+	}
+	a, err := p.conn.call(ctx, r, func(got frame) bool { return f.relay(p, o, got, wanted) })
 	if _, lost := errors.AsType[*lostError](err); lost && o.Ticket != "" {
 		return f.fetch(ctx, p, o.Ticket, err)
 	}
@@ -271,8 +289,18 @@ func (f *Fleet) order(ctx context.Context, p *part, c Command, o Order, activity
 }
 
 // relay shows a frame that comes while a command runs, and reports whether the order asked for such frames.
-func (f *Fleet) relay(p *part, o Order, got frame) bool {
+// wanted gets the host's wishes for input.
+func (f *Fleet) relay(p *part, o Order, got frame, wanted chan<- struct{}) bool {
 	switch {
+	case got.kind == frameWant && o.Piped:
+		select {
+		case wanted <- struct{}{}:
+		default: // the input has ended
+		}
+	case got.kind == frameSaved && o.Save:
+		if err := p.saving.write(got.body); err != nil {
+			p.conn.abort(err)
+		}
 	case got.kind == frameActivity:
 		f.board.set(p.Host, string(got.body))
 	case got.kind == frameLog:

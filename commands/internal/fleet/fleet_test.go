@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -97,5 +98,24 @@ func TestOnlyTheNewestProgramsStayOnAHost(t *testing.T) {
 	left, _ := filepath.Glob(dir + "/*")
 	if got := strings.ReplaceAll(strings.Join(left, " "), dir+"/", ""); got != "golem-a golem-b golem-c other" {
 		t.Errorf("left: %s", got)
+	}
+}
+
+func TestAnInputThatIsCutOffInterruptsItsCommand(t *testing.T) {
+	for _, c := range []struct {
+		chunks      []string
+		interrupted bool
+	}{{[]string{"rm -r /srv"}, true}, {[]string{"rm -r /srv", "/old", ""}, false}, {nil, false}} {
+		interrupted := false
+		s := &server{gone: make(chan struct{}), input: make(chan []byte, inputWindow), interrupt: func() { interrupted = true }}
+		s.out = newOutbox(io.Discard, s.gone)
+		for _, chunk := range c.chunks {
+			s.input <- []byte(chunk)
+		}
+		close(s.gone)
+		var got strings.Builder
+		if s.copyInput(t.Context(), &got); interrupted != c.interrupted || got.String() != strings.Join(c.chunks, "") {
+			t.Errorf("of %q the command reads %q; interrupted: %v", c.chunks, &got, interrupted)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -21,7 +22,11 @@ import (
 type Job struct {
 	Order
 	Stdin, Stdout, Stderr *os.File
-	Outcome               Outcome
+	// Input is the other machine's standard input, for an Order with Piped. Without a Terminal, Stdin is the same.
+	Input *os.File
+	// PlanFile is where the plan file of an Order with Save or Saved lies on this host.
+	PlanFile string
+	Outcome  Outcome
 
 	server *server
 	shown  shown
@@ -46,15 +51,11 @@ func (s *server) run(ctx context.Context, args []string, o Order) *Outcome {
 	if err == nil && o.Shown != nil {
 		err = json.Unmarshal(o.Shown, &j.shown)
 	}
-	var end func()
 	if err == nil {
-		end, err = j.openStreams()
+		err = j.run(ctx, args)
 	}
 	if err != nil {
 		j.Outcome = Outcome{Code: codeError, Faults: []Fault{{Text: err.Error()}}}
-	} else {
-		s.golem.Run(ctx, args, j)
-		end()
 	}
 	j.Outcome.User = os.Geteuid() != 0
 	if out := bytes.TrimSpace(j.Outcome.Stdout); j.Document != nil {
@@ -64,6 +65,52 @@ func (s *server) run(ctx context.Context, args []string, o Order) *Outcome {
 	}
 	keep(&j.Outcome)
 	return &j.Outcome
+}
+
+// run runs the command with its streams and its plan file.
+func (j *Job) run(ctx context.Context, args []string) (err error) {
+	if j.Save || j.Saved != "" {
+		if j.PlanFile, err = j.server.store.planFile(); err != nil {
+			return err
+		}
+	}
+	if j.Saved != "" {
+		args = append(args, j.PlanFile)
+	}
+	if j.Piped {
+		end, err := j.openInput(ctx)
+		if err != nil {
+			return err
+		}
+		defer end()
+	}
+	end, err := j.openStreams()
+	if err != nil {
+		return err
+	}
+	j.server.golem.Run(ctx, args, j)
+	end()
+	for i, fault := range j.Outcome.Faults {
+		if j.Saved != "" {
+			j.Outcome.Faults[i].Text = strings.ReplaceAll(fault.Text, j.PlanFile, j.Saved)
+		}
+	}
+	if j.Save && (j.Outcome.Code == codeDone || j.Outcome.Code == codeChanges) {
+		return j.sendPlanFile()
+	}
+	return nil
+}
+
+func (j *Job) sendPlanFile() error {
+	f, err := os.Open(j.PlanFile)
+	if err == nil {
+		defer f.Close()
+		_, err = io.Copy(streamed{j.server.out, frameSaved}, f)
+	}
+	if err != nil {
+		return fmt.Errorf("send the saved plan: %w", err)
+	}
+	return nil
 }
 
 // openStreams gives the job pipes, or a terminal. end closes them, when all that was written is passed on.
@@ -77,11 +124,11 @@ func (j *Job) openStreams() (end func(), err error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, fmt.Errorf("open the command's streams: %w", err)
 	}
-	j.Stdin, j.Stdout, j.Stderr = stdin, outW, errW
+	j.Stdin, j.Stdout, j.Stderr = cmp.Or(j.Input, stdin), outW, errW
 	var stdout, stderr bytes.Buffer
 	var to io.Writer = &stdout
 	if j.Stream {
-		to = streamed{j.server.out}
+		to = streamed{j.server.out, frameOutput}
 	}
 	endOut, endErr := drain(outR, outW, to), drain(errR, errW, &stderr)
 	return func() {
@@ -102,7 +149,7 @@ func (j *Job) openTerminal() (end func(), err error) {
 	}
 	j.Stdin, j.Stdout, j.Stderr = t.slave, t.slave, t.slave
 	j.server.terminal.Store(t)
-	endOut, ended := drain(t.master, t.slave, streamed{j.server.out}), make(chan struct{})
+	endOut, ended := drain(t.master, t.slave, streamed{j.server.out, frameOutput}), make(chan struct{})
 	go func() {
 		select {
 		case <-j.server.gone: // nobody is left to answer the question
@@ -141,13 +188,16 @@ func drain(r, w *os.File, to io.Writer) (end func()) {
 }
 
 // streamed sends output as it comes. It waits for the line, since a backup may be larger than the memory.
-type streamed struct{ out *outbox }
+type streamed struct {
+	out  *outbox
+	kind byte
+}
 
 func (s streamed) Write(p []byte) (int, error) {
 	select {
 	case <-s.out.gone:
 	default:
-		s.out.put(frame{frameOutput, p})
+		s.out.put(frame{s.kind, p})
 		s.out.flush()
 	}
 	return len(p), nil

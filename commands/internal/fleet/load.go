@@ -25,6 +25,8 @@ type Remote struct {
 	Policy   string // the path of its golem.hcl
 	Disk     func(scrolls.DiskQuery) (scrolls.DiskAnswer, error)
 	ReadData func(*scrolls.Glyph) (map[string]string, error)
+	// Note wants the absolute path of each file on this machine that the scroll is made of. It is nil unless the plan is saved.
+	Note func(path string)
 }
 
 // A parcel is a scroll that waits to be sent.
@@ -106,6 +108,9 @@ func (f *Fleet) load(ctx context.Context, p *part) (scroll *scrolls.Scroll, err 
 	}
 	err = f.visit(ctx, p, func(r Remote) (err error) {
 		f.board.set(p.Host, "loading the scroll")
+		if p.saving != nil {
+			r.Note = p.saving.note
+		}
 		scroll, err = f.Load(ctx, p.Host, r)
 		return err
 	})
@@ -153,30 +158,40 @@ func (p *parcel) bytes() ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// sendFiles sends the scroll's files that the host's journal lacks, and returns the packed scroll.
+// sendFiles sends the scroll's files that the host needs, and returns the packed scroll.
 func (f *Fleet) sendFiles(ctx context.Context, p *part) ([]byte, error) {
-	files := p.scroll.files
-	if len(files) > 0 {
-		hashes := make([]string, len(files))
-		for i, file := range files {
-			hashes[i] = file.SHA256
-		}
-		a, err := f.ask(ctx, p, request{Lacks: hashes})
-		if err != nil {
+	files, err := f.neededFiles(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		f.board.set(p.Host, "sending "+file.Path)
+		if err := p.conn.sendFile(ctx, file); err != nil {
 			return nil, err
-		}
-		slices.Sort(a.Lacks)
-		for _, file := range files { // whatever else the host names, it does not get
-			if _, lacks := slices.BinarySearch(a.Lacks, file.SHA256); !lacks {
-				continue
-			}
-			f.board.set(p.Host, "sending "+file.Path)
-			if err := p.conn.sendFile(ctx, file); err != nil {
-				return nil, err
-			}
 		}
 	}
 	return p.scroll.bytes()
+}
+
+// neededFiles returns the scroll's files that the host's journal lacks. A saved plan holds all of them.
+func (f *Fleet) neededFiles(ctx context.Context, p *part) ([]scrolls.PackedFile, error) {
+	files := p.scroll.files
+	if len(files) == 0 || p.saving != nil {
+		return files, nil
+	}
+	hashes := make([]string, len(files))
+	for i, file := range files {
+		hashes[i] = file.SHA256
+	}
+	a, err := f.ask(ctx, p, request{Lacks: hashes})
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(a.Lacks)
+	return slices.DeleteFunc(slices.Clone(files), func(file scrolls.PackedFile) bool { // whatever else the host names, it does not get
+		_, lacks := slices.BinarySearch(a.Lacks, file.SHA256)
+		return !lacks
+	}), nil
 }
 
 func (c *conn) sendFile(ctx context.Context, file scrolls.PackedFile) error {
@@ -185,12 +200,23 @@ func (c *conn) sendFile(ctx context.Context, file scrolls.PackedFile) error {
 		return loadError{fmt.Errorf("send the scroll's files: %w", err)}
 	}
 	defer src.Close()
-	hash, chunk := sha256.New(), make([]byte, chunkSize)
-	sent := c.send(frameFile, []byte(file.SHA256))
+	hash := sha256.New()
+	if err := c.sendBytes(ctx, file.SHA256, io.TeeReader(src, hash)); err != nil {
+		return err
+	}
+	if hex.EncodeToString(hash.Sum(nil)) != file.SHA256 {
+		return loadError{fmt.Errorf("send %s: it has changed since the scroll was loaded", file.Path)}
+	}
+	return nil
+}
+
+// sendBytes has the host store a file under a name, until the connection ends.
+func (c *conn) sendBytes(ctx context.Context, name string, src io.Reader) (err error) {
+	chunk := make([]byte, chunkSize)
+	sent := c.send(frameFile, []byte(name))
 	for err == nil && sent == nil && ctx.Err() == nil {
 		var n int
 		if n, err = src.Read(chunk); n > 0 {
-			hash.Write(chunk[:n])
 			sent = c.send(frameBytes, chunk[:n])
 		}
 	}
@@ -200,9 +226,7 @@ func (c *conn) sendFile(ctx context.Context, file scrolls.PackedFile) error {
 	case sent != nil:
 		return c.lost()
 	case !errors.Is(err, io.EOF):
-		return loadError{fmt.Errorf("send the scroll's files: %w", err)}
-	case hex.EncodeToString(hash.Sum(nil)) != file.SHA256:
-		return loadError{fmt.Errorf("send %s: it has changed since the scroll was loaded", file.Path)}
+		return loadError{fmt.Errorf("send a file: %w", err)}
 	}
 	return nil
 }

@@ -44,16 +44,21 @@ func runTime(id string) (time.Time, bool) {
 
 // commitOf returns the commit that a directory has checked out, once for all hosts.
 func (f *Fleet) commitOf(ctx context.Context, dir string) string {
+	return f.once(&f.commits, dir, func() string { return readCommit(ctx, dir) })
+}
+
+// once returns the value of a key in one of the fleet's tables. Only the first host that needs it reads it.
+func (f *Fleet) once(table *map[string]func() string, key string, read func() string) string {
 	f.mu.Lock()
-	if f.commits == nil {
-		f.commits = map[string]func() string{}
+	if *table == nil {
+		*table = map[string]func() string{}
 	}
-	if f.commits[dir] == nil {
-		f.commits[dir] = sync.OnceValue(func() string { return readCommit(ctx, dir) })
+	if (*table)[key] == nil {
+		(*table)[key] = sync.OnceValue(read)
 	}
-	commit := f.commits[dir]
+	value := (*table)[key]
 	f.mu.Unlock()
-	return commit()
+	return value()
 }
 
 // gitTime limits git, whose answer a run can do without.

@@ -22,9 +22,9 @@ func (f *Fleet) Pass(ctx context.Context) (int, error) {
 	defer f.begin()()
 	single := len(f.parts) == 1 && f.Command.Format != JSON
 	// Only a terminal needs golem to look at the bytes first.
-	o := Order{Stream: single && f.Command.ReadOnly && !isTerminal(f.Screen.Out)}
+	o := Order{Stream: single && f.Command.ReadOnly && !isTerminal(f.Screen.Out), Piped: f.Command.ReadsInput}
 	f.each(ctx, f.parts, nil, func(p *part) {
-		own := o
+		own := f.withSaved(p, o)
 		if !f.Command.ReadOnly {
 			own.Ticket = newTicket()
 		}
@@ -42,9 +42,11 @@ func (f *Fleet) Try(ctx context.Context) (int, error) {
 	p := f.parts[0]
 	if p.err = f.connect(ctx, p); p.err == nil {
 		f.board.stop()
-		o := Order{Ticket: newTicket(), Stream: f.Command.Format != JSON}
-		if o.Stream && isTerminal(f.Screen.Stdin) && isTerminal(f.Screen.Out) {
-			p.first, p.err = f.atTerminal(ctx, p, o)
+		o := Order{Ticket: newTicket(), Stream: f.Command.Format != JSON, Piped: !isTerminal(f.Screen.Stdin)}
+		keyboard, release := f.Screen.keyboard()
+		defer release()
+		if o.Stream && isTerminal(keyboard) && isTerminal(f.Screen.Out) {
+			p.first, p.err = f.atTerminal(ctx, p, o, keyboard)
 		} else {
 			p.first, p.err = f.order(ctx, p, p.command, o, "")
 		}
@@ -61,8 +63,8 @@ func (f *Fleet) Try(ctx context.Context) (int, error) {
 }
 
 // atTerminal runs an order with this terminal in raw mode.
-func (f *Fleet) atTerminal(ctx context.Context, p *part, o Order) (*Outcome, error) {
-	stdin, c := int(f.Screen.Stdin.Fd()), p.conn
+func (f *Fleet) atTerminal(ctx context.Context, p *part, o Order, keyboard *os.File) (*Outcome, error) {
+	stdin, c := int(keyboard.Fd()), p.conn
 	modes, err := term.MakeRaw(stdin)
 	if err != nil {
 		return nil, fmt.Errorf("take over the terminal: %w", err)
@@ -82,7 +84,7 @@ func (f *Fleet) atTerminal(ctx context.Context, p *part, o Order) (*Outcome, err
 	go func() { // nothing can end a read from a terminal, so this is left behind
 		keys := make([]byte, 1024)
 		for {
-			n, err := f.Screen.Stdin.Read(keys)
+			n, err := keyboard.Read(keys)
 			if err != nil || c.send(frameKeys, keys[:n]) != nil {
 				return
 			}
@@ -93,6 +95,18 @@ func (f *Fleet) atTerminal(ctx context.Context, p *part, o Order) (*Outcome, err
 	signal.Stop(resized)
 	close(resized)
 	return outcome, errors.Join(err, term.Restore(stdin, modes))
+}
+
+// Fetch runs a command on one host, and gives keep what it printed.
+func (f *Fleet) Fetch(ctx context.Context, keep func(text string) error) (int, error) {
+	defer f.begin()()
+	p := f.parts[0]
+	if p.first, p.err = f.order(ctx, p, p.command, Order{}, "working"); p.code() != codeDone {
+		return f.showPassed(ctx)
+	}
+	f.board.stop()
+	f.sayWarnings(f.parts)
+	return codeDone, keep(string(p.first.Stdout))
 }
 
 // Visit calls do with the first host to ask.

@@ -37,14 +37,19 @@ func (f *Fleet) password(ctx context.Context, h *Host) (string, error) {
 	return s.text, s.err
 }
 
-func (f *Fleet) askPassword(ctx context.Context, h *Host) (string, error) {
-	tty := f.Screen.Stdin
-	if !isTerminal(tty) && isTerminal(f.Screen.Err) { // a pipe may bring the variables
+// keyboard returns the user's terminal, even if a pipe brings variables or a script; without one, standard input.
+func (s Screen) keyboard() (tty *os.File, release func()) {
+	if !isTerminal(s.Stdin) && isTerminal(s.Err) {
 		if own, err := os.Open("/dev/tty"); err == nil {
-			defer own.Close()
-			tty = own
+			return own, func() { own.Close() }
 		}
 	}
+	return s.Stdin, func() {}
+}
+
+func (f *Fleet) askPassword(ctx context.Context, h *Host) (string, error) {
+	tty, release := f.Screen.keyboard()
+	defer release()
 	fd := int(tty.Fd())
 	modes, err := term.GetState(fd)
 	if err != nil {

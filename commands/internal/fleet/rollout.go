@@ -13,12 +13,19 @@ import (
 	"golem/reconcilers/port"
 )
 
-// Plan shows each host's plan.
+// Plan shows each host's plan, and saves them for --out.
 func (f *Fleet) Plan(ctx context.Context) (int, error) {
 	defer f.begin()()
+	if f.SaveTo != "" {
+		end, err := f.beginSaving()
+		if err != nil {
+			return 0, err
+		}
+		defer end()
+	}
 	f.each(ctx, f.parts, nil, func(p *part) {
 		if p.err = f.pack(ctx, p); p.err == nil {
-			p.first, p.err = f.order(ctx, p, p.command, Order{}, "planning")
+			p.first, p.err = f.order(ctx, p, p.command, f.orderToSave(ctx, p), "planning")
 		}
 		p.scroll = nil
 	})
@@ -32,6 +39,9 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 		err = f.showPlans()
 	}
 	f.sayLeftOut()
+	if err == nil && f.SaveTo != "" {
+		err = f.save()
+	}
 	switch {
 	case err != nil:
 		return 0, err
@@ -86,7 +96,7 @@ func (f *Fleet) hold(ctx context.Context, p *part) {
 		p.err = f.pack(ctx, p)
 	}
 	if p.err == nil {
-		p.first, p.err = f.order(ctx, p, p.command, Order{Hold: true}, "planning")
+		p.first, p.err = f.order(ctx, p, p.command, f.withSaved(p, Order{Hold: true}), "planning")
 	}
 	if !p.held() {
 		p.scroll = nil
@@ -155,7 +165,7 @@ func (f *Fleet) rollOut(ctx context.Context) {
 
 // apply applies one host's held plan, and confirms the run if it waits for that.
 func (f *Fleet) apply(ctx context.Context, p *part) {
-	p.second, p.err = f.order(ctx, p, p.command, Order{Shown: p.first.Shown, Ticket: newTicket()}, "applying")
+	p.second, p.err = f.order(ctx, p, p.command, f.withSaved(p, Order{Shown: p.first.Shown, Ticket: newTicket()}), "applying")
 	p.scroll, p.first.Shown = nil, nil
 	if p.err == nil && p.second.Pending {
 		f.confirm(ctx, p)

@@ -41,6 +41,7 @@ type server struct {
 	interrupt context.CancelFunc
 	gone      chan struct{} // closed when nothing more will arrive
 	terminal  atomic.Pointer[terminal]
+	input     chan []byte // the chunks of standard input
 	scroll    json.RawMessage
 }
 
@@ -49,7 +50,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, version, dir string
 	if _, err := fmt.Fprintf(out, "\n%sready %s\n", marker, version); err != nil {
 		return err
 	}
-	s := &server{golem: golem, store: openStore(dir), gone: make(chan struct{})}
+	s := &server{golem: golem, store: openStore(dir), gone: make(chan struct{}), input: make(chan []byte, inputWindow)}
 	s.out = newOutbox(out, s.gone)
 	defer s.store.close()
 	work, interrupt := context.WithCancel(ctx)
@@ -92,6 +93,8 @@ func (s *server) read(in io.Reader, frames chan<- frame) {
 		case framePing:
 		case frameInterrupt:
 			s.interrupt()
+		case frameInput:
+			s.input <- f.body // it was asked for, so there is room
 		case frameKeys, frameSize:
 			if t := s.terminal.Load(); t != nil && t.take(f) {
 				s.interrupt()

@@ -132,6 +132,19 @@ func (s *store) locate(hash string) string {
 	return filepath.Join(s.filesDir, filepath.Base(hash))
 }
 
+// planName stands for a plan file, where the scroll's files have their hashes.
+const planName = "plan"
+
+// planFile returns the path of the plan file that was sent, or is to be written.
+func (s *store) planFile() (string, error) {
+	if s.files == nil {
+		if err := s.makeFilesDir(); err != nil {
+			return "", fmt.Errorf("store the plan in %s: %w", s.dir, err)
+		}
+	}
+	return filepath.Abs(filepath.Join(s.filesDir, planName))
+}
+
 // close removes the scroll's files.
 func (s *store) close() {
 	if s.filesDir != "" {

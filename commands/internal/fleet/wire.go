@@ -31,10 +31,13 @@ const (
 	frameInterrupt = 'i'
 	frameKeys      = 'k' // typed at the terminal
 	frameSize      = 'w' // the terminal's new Size, as JSON
+	frameInput     = 'n' // a chunk of standard input, for a frameWant; empty at its end
 	frameBye       = 'x' // every answer has arrived
 
 	frameAnswer   = 'A' // an answer, as JSON
 	frameOutput   = 'O' // standard output, for Order.Stream
+	frameWant     = 'W' // send the next frameInput
+	frameSaved    = 'S' // a chunk of the plan file, for Order.Save
 	frameLog      = 'L' // a line about an event
 	frameActivity = 'D' // what the run is doing now
 )
@@ -70,7 +73,7 @@ func readFrame(r *bufio.Reader) (frame, error) {
 		return frame{}, err
 	}
 	size := binary.BigEndian.Uint32(head[1:])
-	if !bytes.ContainsRune([]byte("pqfbikwxAOLD"), rune(head[0])) {
+	if !bytes.ContainsRune([]byte("pqfbikwnxAOWSLD"), rune(head[0])) {
 		return frame{}, errNonsense
 	}
 	if size > maxFrame {
@@ -125,6 +128,13 @@ type Order struct {
 	Shown json.RawMessage `json:",omitempty"`
 	// Ticket is the name under which the host keeps the outcome until it has arrived; "" if it need not.
 	Ticket string `json:",omitempty"`
+	// Save has the host send the plan file that --out writes. Saved is the user's name for a plan file that was sent, which
+	// is the command's argument. Sources is the digest of the files that the plan's scroll is made of; "" if they are gone.
+	Save    bool   `json:",omitempty"`
+	Saved   string `json:",omitempty"`
+	Sources string `json:",omitempty"`
+	// Piped gives the command this machine's standard input.
+	Piped bool `json:",omitempty"`
 
 	CanAsk  bool // a person can approve the plan
 	Watched bool // a person sees a failure, so on_failure need not run
