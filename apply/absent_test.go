@@ -1,6 +1,7 @@
 package apply_test
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -83,6 +84,42 @@ func TestADirectoryThatIsDeclaredAbsentHoldsOnlyAbsentGlyphs(t *testing.T) {
 	h.MustApply(t, nil)
 	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
+
+func TestADirectoryKeepsItsFilesBetweenPresentAndAbsent(t *testing.T) {
+	present := ScrollOf(LeafOf("one", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "mode": "0700"})))
+	absent := ScrollOf(LeafOf("one", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true})))
+	for _, runs := range [][]*scrolls.Scroll{{present, absent}, {absent, present}, {absent, present, absent}, {present, absent, present}} {
+		h := HostWith(t, map[string]string{"/srv/full/deep/x": "x"})
+		found := h.Fingerprint(t, true)
+		for _, s := range runs {
+			if h.MustApply(t, s); s == present {
+				h.Content(t, "/srv/full/deep/x", "x")
+			}
+			if r := h.MustApply(t, s); !r.Plan.Empty() {
+				t.Errorf("there is more to do: %s", Changes(r))
+			}
+		}
+		h.MustApply(t, nil)
+		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+			t.Errorf("destroy after %d runs did not give the host back:\n%s", len(runs), diff)
+		}
+	}
+	h := HostWith(t, map[string]string{"/srv/other": ""})
+	h.MustApply(t, present)
+	h.WriteFile(t, "/srv/full/data", "somebody's")
+	h.MustApply(t, absent)
+	h.MustApply(t, nil)
+	h.Content(t, "/srv/full/data", "somebody's")
+}
+
+func TestAModeForAFileThatGoesIsRefusedAtItsGlyph(t *testing.T) {
+	h := HostWith(t, map[string]string{"/etc/other": ""})
+	h.MustApply(t, ScrollOf(LeafOf("two", LineGlyph("/etc/f", "x"))))
+	_, err := h.Apply(ScrollOf(LeafOf("one", Glyph("file", scrolls.Attrs{"path": "/etc/f", "mode": "0600"})), LeafOf("two")), "run")
+	if !errors.As(err, new(*scrolls.Diagnostics)) || !strings.Contains(err.Error(), "is no file /etc/f") {
+		t.Errorf("%T: %v", err, err)
 	}
 }
 

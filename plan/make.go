@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"path/filepath"
@@ -320,7 +321,7 @@ func (m *maker) blame(g *scrolls.Glyph, p scrolls.Problem, other *scrolls.Glyph)
 	m.wrong = append(m.wrong, placed)
 }
 
-// fail notes an error of a turn: at its glyph, or without a place if the turn declares none.
+// fail notes an error of a turn at the glyph that it is about. It has no place if the scroll does not declare that glyph.
 func (m *maker) fail(r port.Request, err error) {
 	if missing, ok := errors.AsType[*port.UnavailableError](err); ok {
 		keys := missing.Keys
@@ -328,6 +329,13 @@ func (m *maker) fail(r port.Request, err error) {
 			keys = append(keys, g.Key)
 		}
 		m.lack(slices.AppendSeq(keys, maps.Keys(r.Drop))...)
+	}
+	if wrong, ok := errors.AsType[*port.AttrError](err); ok && len(r.Set) == 0 && wrong.Glyph != nil && r.Drop[wrong.Glyph.Key] == nil {
+		if declared := m.declared(wrong.Glyph.Key); declared != nil {
+			r.Set, wrong.Glyph = []*scrolls.Glyph{declared}, declared
+		} else {
+			err = fmt.Errorf("keep %s in place: %w", wrong.Glyph.Key, err)
+		}
 	}
 	if len(r.Set) == 0 {
 		m.found++
@@ -349,6 +357,16 @@ func (m *maker) fail(r port.Request, err error) {
 		g = cmp.Or(wrong.Glyph, g)
 	}
 	m.blame(g, p, other)
+}
+
+// declared returns the scroll's glyph with a key; nil for none.
+func (m *maker) declared(key scrolls.Key) *scrolls.Glyph {
+	for _, leaf := range m.Scroll.Leaves {
+		if i := slices.IndexFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return g.Key == key }); i >= 0 {
+			return leaf.Glyphs[i]
+		}
+	}
+	return nil
 }
 
 // mistakes returns all that was noted up to here as one error; nil for none.

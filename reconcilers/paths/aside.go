@@ -39,6 +39,17 @@ func (t *turn) moveAside() error {
 	return nil
 }
 
+// noteAside makes a directory that golem managed, and now moves aside, the one that comes back.
+func (t *turn) noteAside() {
+	if t.now.Aside == "" || t.surface.base == nil || isNothing(t.surface.base.Glyph) || t.beneath.Aside != "" {
+		return
+	}
+	if t.beneath.Type != host.Dir {
+		t.beneath = t.now // golem created it, but others' files keep it
+	}
+	t.beneath.Aside = t.now.Aside
+}
+
 // checkAside refuses to move a directory aside that golem keeps something in, or that is a user's home.
 func checkAside(w *port.World, dir string) error {
 	p := host.Quoted(dir)

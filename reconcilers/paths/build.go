@@ -49,6 +49,9 @@ func (t *turn) makeBase() error {
 		if want.Type != host.Link && want.GID == host.Any {
 			want.GID = newGroup(t.w, &t.Request)
 		}
+		if want.Type == host.Dir && t.now.Type == host.Absent {
+			want.Aside = t.beneath.Aside
+		}
 		want = t.w.Host.EvenOut(t.Resource, want, t.now)
 		t.want, t.unedited = want, want
 		return nil

@@ -88,7 +88,11 @@ func (t *turn) record() *state.Record {
 		if t.beneath.Type == host.File {
 			t.Beneath = new(t.beneath)
 		}
-		layer.Inverse = encodeBase(baseInverse{Beneath: host.Stored(t.beneath), Made: t.made})
+		beneath := host.Stored(t.beneath)
+		if t.want.Aside != "" {
+			beneath.Aside = "" // it comes back now
+		}
+		layer.Inverse = encodeBase(baseInverse{Beneath: beneath, Made: t.made})
 		layers = append(layers, layer)
 		made = false
 	}

@@ -93,6 +93,7 @@ func (t *turn) findBeneath() {
 			t.beneath = host.Nothing()
 		}
 	}
+	t.noteAside()
 	if t.beneath.Type == host.Absent && t.surface.record != nil && t.surface.found.Type == host.File && t.now.Type == host.Absent {
 		t.made = true // somebody deleted it, and the edits make a new one
 	}

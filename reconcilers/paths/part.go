@@ -94,14 +94,17 @@ func (t *turn) noFile(g *scrolls.Glyph) error {
 	case t.want.Type != host.Absent:
 		return fmt.Errorf("%s is a %s, not a file", p, t.want.Type)
 	case t.w.Applying || t.surface.base != nil:
-		return errNoFile(p)
+		return errNoFile(p, g)
 	}
 	t.Awaits = true
 	return nil
 }
 
-func errNoFile(p string) error {
-	return fmt.Errorf("there is no file %s whose mode or owner could be set; to create it, declare its content", p)
+func errNoFile(p string, g *scrolls.Glyph) error {
+	return &port.AttrError{
+		Glyph: g, Attr: "path", Summary: "Glyph cannot be applied here",
+		Err: fmt.Errorf("there is no file %s whose mode or owner could be set; to create it, declare its content", p),
+	}
 }
 
 // awaitFile says who may put the file there before the turn, or that nobody does.
@@ -111,7 +114,11 @@ func awaitFile(w *port.World, t *port.Turn) error {
 	}
 	who := installed.MayBring(w, t.Resource, false)
 	if who == "" && !w.AfterPrograms {
-		return errNoFile(host.Quoted(t.Resource))
+		after, err := readLayers(t.Resource, t.Step.After)
+		if err != nil {
+			return err
+		}
+		return errNoFile(host.Quoted(t.Resource), after.part.Glyph)
 	}
 	once := ", once " + orElse(who, "a command") + " has put the file there"
 	for i := range t.Changes {

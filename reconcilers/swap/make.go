@@ -127,7 +127,7 @@ func (b *Batch) makeDir(dirfd int, s *Replacement) error {
 			}
 			var st unix.Stat_t
 			if unix.Fstatat(dirfd, name, &st, unix.AT_SYMLINK_NOFOLLOW) == nil {
-				return nil
+				return b.setMeta(dirfd, name, s.Path, s.To)
 			} // somebody removed it: an empty one takes its place
 		}
 		if err := unix.Mkdirat(dirfd, name, 0o700); err != nil {

@@ -13,6 +13,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -74,7 +75,7 @@ func (h *TempHost) RunChecked(t *rapid.T, s *scrolls.Scroll, lineage string) (re
 	report, err := h.Apply(s, lineage)
 	var diags *scrolls.Diagnostics
 	switch {
-	case err != nil && errors.As(err, &diags):
+	case errors.As(err, &diags), errors.As(err, new(*port.AttrError)): // the second is about a glyph of another scroll
 		if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
 		}
