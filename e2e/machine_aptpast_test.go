@@ -70,6 +70,7 @@ func TestArchivesOnAHostWithAPast(t *testing.T) {
 		{"RollbackReturnsToTheVersion", testRollbackReturnsToTheVersion},
 		{"LatestWaitsForAPhasedUpdate", testLatestWaitsForAPhasedUpdate},
 		{"AUnitThatItsPackageStartsIsReportedAsStarted", testAUnitThatItsPackageStartsIsReportedAsStarted},
+		{"ThePlanNamesACopyOfTheSource", testThePlanNamesACopyOfTheSource},
 		{"AChangedOriginGetsAHint", testAChangedOriginGetsAHint},
 		{"AnUnmarkedPasswordInAnArchivesURLStaysPrivate", testAnUnmarkedPasswordStaysPrivate},
 		{"ADownloadsCertificateMayComeInTheSameRun", testACertificateMayComeInTheSameRun},

@@ -30,6 +30,17 @@ printf 'Origin: ` + origin + `\nDate: %s\nSHA256:\n %s %s Packages\n' "$(date -R
 	m.has("tool=2")
 }
 
+func testThePlanNamesACopyOfTheSource(t *testing.T, m *machine) {
+	m.write(vendorList, "deb [trusted=yes] "+vendorURL+"/ ./\n")
+	archive := "repository \"v\" {\n url = \"" + vendorURL + "\"\n suites = [\"./\"]\n options = { Trusted = \"yes\" }\n}\n"
+	m.declare(archive)
+	says(t, planSection(m.plan(), "Warnings"), vendorList+" has this archive, too")
+	m.declare(archive + "file \"" + vendorList + "\" { ensure = \"absent\" }\n")
+	if plan := m.plan(); strings.Contains(plan, "Warnings") {
+		t.Errorf("it warns of a file that goes:\n%s", plan)
+	}
+}
+
 func testAnUnmarkedPasswordStaysPrivate(t *testing.T, m *machine) {
 	const password = "hunter2"
 	m.declare(oneAttempt + vendorArchive("http://ci:"+password+"@127.0.0.1:8419/a", "./") + plainTool)

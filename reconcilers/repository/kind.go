@@ -1,7 +1,8 @@
 // Package repository keeps archives that apt installs packages from: a source, its key, and apt's lists of it.
 //
 // kind.go declares what a scroll can say, key.go reads the key, and login.go keeps a login out of the source.
-// repository.go writes the files, lists.go keeps apt's lists, and errors.go explains apt's refusals.
+// repository.go writes the files, lists.go keeps apt's lists, and errors.go explains apt's refusals. twice.go finds
+// other files with the same archive.
 // A plan already has to know the archive's packages: packages.Preview sees to that.
 package repository
 

@@ -158,6 +158,8 @@ func (archives) Want(_ context.Context, w *port.World, v single.View[Archive]) (
 	if why := packages.Unread(w, v.Glyph.Key); why != nil {
 		t.AddNote("apt cannot read it before the run")
 		t.Unknown = unknownLists(why)
+	} else if !w.Applying && to.Source.Text != v.Now.Source.Text {
+		t.Warnings = warnOfCopies(w, v.Glyph)
 	}
 	return t, nil
 }
