@@ -138,3 +138,14 @@ func TestAnUnconfirmedDestroyThatGoesBackReloadsTheUnitAgain(t *testing.T) {
 		t.Errorf("it is reloaded %d times, for the files that go and for those that come back", n)
 	}
 }
+
+func TestAFailedLeafStopsTheUnitThatItStartedAndReloaded(t *testing.T) {
+	h := NewUnitHost(t)
+	was := h.Print()
+	leaf := LeafOf("one", Service("docker", "state", "running", "reload_on", []any{"file:/etc/daemon.json"}), FileGlyph("/etc/daemon.json", "1"))
+	leaf.Checks = append(leaf.Checks, CommandCheck("false"))
+	if r, err := h.Apply(ScrollOf(leaf), "run"); err != nil || r.Outcome != apply.RolledBack || h.Called("reload", "docker.service") == 0 {
+		t.Fatalf("%v %+v", err, r)
+	}
+	h.Same("rolled back", was)
+}

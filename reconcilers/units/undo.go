@@ -85,6 +85,7 @@ func undoStart(ctx context.Context, w *port.World, id string, before unitState, 
 		if name != id && before.Beside[name] == "active" {
 			continue
 		}
+		toldUnits(w.Host).Delete(u.ID) // or the rollback's trigger would start it again
 		if u.Running() || u.Changing() || u.Job != "" {
 			up = append(up, u.ID)
 		}
