@@ -179,8 +179,8 @@ func (l *locator) takeProvider(g *scrolls.Glyph, resource string) {
 }
 
 // candidates returns the packages that provide a name in the version that apt would install.
-func (l *locator) candidates(name string) ([]string, error) {
-	all, err := l.providers(name)
+func (v view) candidates(name string) ([]string, error) {
+	all, err := v.providers(name)
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +188,7 @@ func (l *locator) candidates(name string) ([]string, error) {
 	for _, r := range all {
 		names = append(names, r.Name)
 	}
-	offers, err := l.offers(names...)
+	offers, err := v.offers(names...)
 	if err != nil {
 		return nil, err
 	}

@@ -111,7 +111,7 @@ func (v view) listed(name, wish string) (bool, error) {
 	if err != nil || o == nil || !o.virtual {
 		return o.pick(wish) != "", err
 	}
-	providers, err := v.providers(name)
+	providers, err := v.candidates(name)
 	return len(providers) > 0, err
 }
 

@@ -1,0 +1,23 @@
+package packages_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"golem/reconcilers/fake"
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+)
+
+func TestANameThatOnlyAnOldVersionProvidesUpdatesTheLists(t *testing.T) {
+	old := &fake.Package{Name: "postman", Version: "1.0", Arch: "all", Provides: "mta"}
+	h := AptHost(t, []*fake.Package{old, Pkg("postman", "2.0")})
+	_, err := h.Apply(ScrollOf(LeafOf("one", Glyph("apt", scrolls.Attrs{"name": "mta"}))), "run")
+	if err == nil || !strings.Contains(err.Error(), "Unknown package") {
+		t.Errorf("the error is %v", err)
+	}
+	if !slices.ContainsFunc(RunsOf(h.Machine), func(run string) bool { return strings.HasSuffix(run, " update") }) {
+		t.Errorf("golem ran only %q", RunsOf(h.Machine))
+	}
+}
