@@ -22,6 +22,7 @@ var notWithOn = []struct{ script, line, why string }{
 	{"story_rollback", "exits 1 golem rollback --root tree --auto-approve\n", "with several scrolls, --on rolls back the newest run of any"},
 	{"policy_reaches_enactment_knob_by_knob", "--json", "--on prints each host's report, and not its events"},
 	{"plan_while_another_runs", "apply", "a local plan finds the scroll's defaulted name bound to MACHINE:PATH"},
+	{"story_plan_files", ".plan", "it shows, cuts and forges one host's plan file, and --on saves a file of several"},
 }
 
 // TestOnIsLocal runs the scripts a second time. Each plan, apply, destroy, rollback and graph goes through --on then, to a host
@@ -69,7 +70,7 @@ func TestOnIsLocal(t *testing.T) {
 func golemOn(ts *testscript.TestScript, _ bool, args []string) {
 	want, args := strings.TrimPrefix(args[0], "0"), args[1:]
 	on := []string{"--on", "there"}
-	if staysLocal(ts, args) {
+	if staysLocal(args) {
 		on = nil
 	}
 	code := 0
@@ -89,18 +90,12 @@ func golemOn(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// staysLocal reports whether a command line is none for --on: another command's, or one with a saved plan.
-func staysLocal(ts *testscript.TestScript, args []string) bool {
+// staysLocal reports whether a command line is none for --on: another command's, or one that asks for help.
+func staysLocal(args []string) bool {
 	first := slices.IndexFunc(args, func(arg string) bool {
 		return slices.Contains([]string{"plan", "apply", "destroy", "rollback", "graph"}, arg)
 	})
-	return first < 0 || first > 0 && !strings.HasPrefix(args[0], "-") || slices.ContainsFunc(args, func(arg string) bool {
-		var text []byte
-		if st, err := os.Stat(ts.MkAbs(arg)); err == nil && st.Mode().IsRegular() {
-			text, _ = os.ReadFile(ts.MkAbs(arg))
-		}
-		return strings.HasPrefix(strings.TrimLeft(arg, "-")+"=", "out=") || arg == "--help" || arg == "--on" || strings.HasPrefix(string(text), "golem-")
-	})
+	return first < 0 || first > 0 && !strings.HasPrefix(args[0], "-") || slices.Contains(args, "--help") || slices.Contains(args, "--on")
 }
 
 // Around one host's answer, --on prints its name and a table.

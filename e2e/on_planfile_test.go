@@ -47,7 +47,7 @@ file "/etc/sent" { source = "sent" }
 	says(t, o.want(3, "web1", "apply", "forged.plan").stderr, "read the plan file forged.plan: it was changed")
 
 	o.files("site/sent", "edited since")
-	says(t, o.want(3, "web1", "apply", "site.plan").stderr, "the saved plan is stale, and nothing was changed: a file of the scroll")
+	says(t, o.want(5, "web1", "apply", "site.plan").stderr, "the saved plan is stale, and nothing was changed: a file of the scroll")
 	o.must(os.RemoveAll(o.repo + "/site"))
 	says(t, o.want(0, "web1", "apply", "site.plan").stdout, "web1 one@1 done 3") // one host first
 	o.write("hosts/db1/tree/etc/one", "by hand\n")

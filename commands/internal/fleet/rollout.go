@@ -84,6 +84,8 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	switch {
 	case ctx.Err() == nil && len(notDone) == 0:
 		return codeDone, nil
+	case ctx.Err() == nil && f.Saved != nil && len(f.those(func(p *part) bool { return p.code() == codeStale })) == len(f.parts):
+		return codeStale, nil
 	case ctx.Err() == nil && slices.ContainsFunc(notDone, func(p *part) bool { return p.code() != codeInterrupted }):
 		return codePartial, nil
 	}
