@@ -77,6 +77,8 @@ func TestAFleetOfRealHosts(t *testing.T) {
 	}{
 		{"TheExampleIsAppliedByAUserWithSudo", testTheExampleIsAppliedByAUserWithSudo},
 		{"ABadReleaseStopsAtTheFirstHost", testABadReleaseStopsAtTheFirstHost},
+		{"ThePagesFirstSteps", testThePagesFirstSteps},
+		{"ThePagesPipes", testThePagesPipes},
 		{"AFailureOnTheThirdUndoesTheFirstTwo", testAFailureOnTheThirdUndoesTheFirstTwo},
 		{"ALockOutHeals", testALockOutHeals},
 		{"CtrlCBeginsNoFurtherHost", testCtrlCBeginsNoFurtherHost},
