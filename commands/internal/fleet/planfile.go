@@ -76,9 +76,8 @@ func (f *PlanFile) read() error {
 	if err != nil {
 		return err
 	}
-	defer list.Close()
 	text, err := io.ReadAll(io.LimitReader(list, maxFrame)) // to its end, where the checksum is compared
-	if err == nil {
+	if err = errors.Join(err, list.Close()); err == nil {
 		err = json.Unmarshal(text, &f.hosts)
 	}
 	if err != nil || len(f.hosts) == 0 || len(f.hosts) != len(archive.File)-1 {
@@ -94,8 +93,8 @@ func (f *PlanFile) read() error {
 	return nil
 }
 
-// Close closes the file.
-func (f *PlanFile) Close() error { return f.file.Close() }
+// Close closes the file, which was only read.
+func (f *PlanFile) Close() { f.file.Close() }
 
 // Hosts returns the names of the hosts that it has plans for, as a value of --on; "" for an ordinary plan file.
 func (f *PlanFile) Hosts() string {
