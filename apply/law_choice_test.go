@@ -83,6 +83,20 @@ func TestLawUnitsInParts(t *testing.T) {
 	})
 }
 
+func TestAUnitThatAPartOfTheScrollPulledInStopsAgain(t *testing.T) {
+	h := NewUnitHost(t)
+	found := h.Print()
+	s := ScrollOf(LeafOf("one", Service("docker.service", "state", "stopped"), Service("needs.service", "state", "running")))
+	for _, key := range []string{"service:docker.service", "service:needs.service"} {
+		if _, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: "run", Choice: &plan.Choice{Targets: []string{key}}}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	h.Is("docker.service", "active")
+	h.MustApply(t, nil)
+	h.Same("destroyed", found)
+}
+
 // TestLawPackagesInParts: packages are given back whatever was chosen on the way.
 func TestLawPackagesInParts(t *testing.T) {
 	TryLaw(t, 3, func(t *rapid.T) {

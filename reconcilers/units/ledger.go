@@ -147,7 +147,7 @@ func recordExplains(w *port.World, id string, running bool) (bool, error) {
 	if rec == nil || len(rec.Layers) == 0 {
 		return false, nil
 	}
-	if state := wishOf(rec.Layers[0].Glyph).state; state != "" && state == declaredState(w, id) {
+	if state := wishOf(rec.Layers[0].Glyph).state; state != "" && state == declaredState(w, id) && (state == "running" || !running) {
 		return true, nil
 	}
 	var found unitState
