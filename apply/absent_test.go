@@ -123,6 +123,28 @@ func TestAModeForAFileThatGoesIsRefusedAtItsGlyph(t *testing.T) {
 	}
 }
 
+func TestAFileGoesThoughAnotherLeafOrScrollSetsItsMode(t *testing.T) {
+	mode := func() *scrolls.Glyph { return Glyph("file", scrolls.Attrs{"path": "/etc/f", "mode": "0600"}) }
+	h := HostWith(t, map[string]string{"/etc/other": ""})
+	found := h.Fingerprint(t, true)
+	h.MustApply(t, ScrollOf(LeafOf("one", LineGlyph("/etc/f", "x")), LeafOf("two", mode())))
+	h.MustApply(t, ScrollOf(LeafOf("two")))
+	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		t.Errorf("without both glyphs:\n%s", diff)
+	}
+	h.MustApply(t, ScrollOf(LeafOf("one", LineGlyph("/etc/f", "x"))))
+	if _, err := h.Apply(ScrollOf(LeafOf("two", mode())), "other"); err != nil {
+		t.Fatal(err)
+	}
+	h.MustApply(t, nil)
+	if _, err := h.Apply(nil, "other"); err != nil {
+		t.Fatal(err)
+	}
+	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+		t.Errorf("without both scrolls:\n%s", diff)
+	}
+}
+
 // A package that is declared absent goes, but for its configuration, and comes back in its version, also where the archive
 // has another one by then. What another package needs does not go.
 func TestAPackageThatIsDeclaredAbsentComesBack(t *testing.T) {

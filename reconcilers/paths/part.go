@@ -3,6 +3,7 @@ package paths
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -64,6 +65,9 @@ func (t *turn) putPart() error {
 	}
 	g, was := t.part.Glyph, t.want
 	if was.Type != host.File {
+		if !t.wants(t.part) {
+			return nil // the file goes before its part, or the part is another scroll's
+		}
 		return t.noFile(g)
 	}
 	next, inv := was, partInverse{}
@@ -83,6 +87,11 @@ func (t *turn) putPart() error {
 	t.part.Inverse = host.Encode(inv)
 	t.part.Changed = t.part.Changed || host.MetaDiffers(was, t.want) != ""
 	return nil
+}
+
+// wants reports whether a layer is one of this scroll that stays after the run.
+func (t *turn) wants(layer *state.Layer) bool {
+	return slices.Contains(t.Set, layer.Glyph) || layer.Lineage == t.Lineage && t.w.InForce(layer.Key) != nil
 }
 
 // noFile says why there is no file whose mode or owner golem could set. While the run is planned, one may still come.
