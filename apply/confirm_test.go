@@ -201,6 +201,21 @@ func TestLawReturn(t *testing.T) {
 	})
 }
 
+func TestAReturnStartsASocketWhoseServiceRunsMasked(t *testing.T) {
+	h := NewUnitHost(t)
+	h.Ctl("start", "web.socket")
+	h.Ctl("start", "web.service")
+	h.Ctl("mask", "web.service")
+	was := h.Print()
+	if r, err := h.Unconfirmed(ScrollOf(LeafOf("one", Service("web.socket", "state", "stopped"))), nil); err != nil || r.Partial() {
+		t.Fatalf("%v %+v", err, Failures(r))
+	}
+	if back, err := h.TakenBack(nil); err != nil || back == nil {
+		t.Fatalf("%+v %v", back, err)
+	}
+	h.Same("taken back", was)
+}
+
 // TestLawReturnOfPaths is the same over files, lines, links and directories, to the last
 // byte and time.
 func TestLawReturnOfPaths(t *testing.T) {

@@ -24,7 +24,7 @@ type unitState struct {
 	// Beside are the states of the units that stop together with this one: the sockets,
 	// timers and paths that would start it again, and the units that need it.
 	Beside map[string]string `json:"beside,omitempty"`
-	// Masks are masks of units in Beside that run in spite of them. Such a unit cannot be
+	// Masks are masks of units in Beside and Serves that run in spite of them. Such a unit cannot be
 	// started again before its mask is lifted.
 	Masks []systemd.Link `json:"masks,omitempty"`
 	// Serves are the running services that a socket has started.
@@ -97,6 +97,13 @@ func stateOf(ctx context.Context, w *port.World, u *systemd.Unit, did effects, s
 	if u.Suffix() == "socket" {
 		if s.Serves, err = systemd.RunningOf(ctx, w, u.Triggers); err != nil {
 			return s, err
+		}
+		for _, id := range s.Serves {
+			own, err := linksOf(w, id, effects{})
+			if err != nil {
+				return s, err
+			}
+			s.Masks = append(s.Masks, own.masksOf(id)...)
 		}
 	}
 	if !starts {
