@@ -15,6 +15,7 @@ description: |
 recommends:
   - ca-certificates
 suggests:
+  - openssh-client
   - podman | docker.io
 contents:
   - src: ${STAGE}/usr/
