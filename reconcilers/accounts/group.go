@@ -1,12 +1,14 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -119,12 +121,13 @@ func (groups) Want(_ context.Context, w *port.World, v groupView) (groupTarget, 
 }
 
 // Undeclare works out what becomes of a group that the scroll no longer declares.
-func (groups) Undeclare(_ context.Context, _ *port.World, v groupView) (groupTarget, error) {
+func (groups) Undeclare(_ context.Context, w *port.World, v groupView) (groupTarget, error) {
 	switch {
 	case !v.Now.There:
 		return groupTarget{Forget: true, Reason: "already gone"}, nil
 	case v.Found.There:
-		return groupTarget{Forget: true, Reason: "it was there before golem; left as it is"}, nil
+		origin, err := packageOrigin(w, "group "+host.Quoted(v.Resource))
+		return groupTarget{Forget: true, Reason: cmp.Or(origin, leftAsFound)}, err
 	case v.Now.gid() != v.Left.gid():
 		return groupTarget{Forget: true, Reason: fmt.Sprintf("the name now belongs to another group (gid %d); left as it is", v.Now.gid())}, nil
 	}

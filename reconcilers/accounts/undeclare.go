@@ -1,12 +1,14 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -32,11 +34,25 @@ func (u users) Undeclare(_ context.Context, w *port.World, v userView) (userTarg
 	if err := t.restore(); err != nil {
 		return userTarget{}, err
 	}
-	g := userTarget{To: t.to, Effect: port.EffectRestore, Reason: "it was there before golem; left as it is"}
+	g := userTarget{To: t.to, Effect: port.EffectRestore}
+	origin, err := packageOrigin(w, "user "+host.Quoted(v.Resource))
 	if len(t.said) > 0 {
-		g.Reason = "the user was there before golem and stays: " + strings.Join(t.said, ", ")
+		g.Reason = cmp.Or(origin, "the user was there before golem and stays") + ": " + strings.Join(t.said, ", ")
+	} else {
+		g.Reason = cmp.Or(origin, leftAsFound)
 	}
-	return g, nil
+	return g, err
+}
+
+const leftAsFound = "it was there before golem; left as it is"
+
+// packageOrigin says that an account belongs to a package that golem installed; "" if it does not.
+func packageOrigin(w *port.World, account string) (string, error) {
+	maker, err := installed.MakerOf(w, account)
+	if maker == "" {
+		return "", err
+	}
+	return "the package " + maker + " created it, and it goes if that is purged", nil
 }
 
 // restore takes back what golem changed of a user that was there before.

@@ -18,6 +18,39 @@ import (
 // accountLine matches the lines of scripts and units that create an account, or run as one.
 var accountLine = pattern.Of(`^\s*(User|Group|SupplementaryGroups)=|\b(adduser|useradd|addgroup|groupadd|usermod|getent|chown|chgrp)\b`)
 
+// MakerOf implements port.AccountMaker.
+func (Reconciler) MakerOf(w *port.World, account string) (string, error) {
+	histories, err := openHistories(w)
+	for _, resource := range slices.Sorted(maps.Keys(histories)) {
+		if h := histories[resource]; h.Origin && slices.Contains(accountsOf(w, pathsOf(h.Layers)), account) {
+			return resource, nil
+		}
+	}
+	return "", err
+}
+
+// accountsOf lists the users and groups that some changes created, as "user app".
+func accountsOf(w *port.World, changes []changeset.Path) []string {
+	var all []string
+	for i := range changes {
+		all = append(all, changeset.NewAccounts(w, &changes[i])...)
+	}
+	return all
+}
+
+// goingUsers lists the users that go with the undo of a change set.
+func goingUsers(w *port.World, set []changeset.Path, undo *changeset.Return) []string {
+	var all []string
+	for _, account := range accountsOf(w, set) {
+		name, isUser := strings.CutPrefix(account, "user ")
+		_, exists := w.Host.Names().Users[name]
+		if isUser && exists && !slices.ContainsFunc(undo.Stays, func(s changeset.Stay) bool { return s.What == account }) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
 // accountNeeds returns a function that says why an account has to stay although the packages that are gone created it: a glyph
 // declares it, another package or a unit uses it, or a process runs as it. A plan does not look at processes, since the run
 // stops services first.

@@ -77,7 +77,8 @@ func (b *batch) tellRest(s *survey, going map[string]string, v *verdict) error {
 	rules := s.rules(group, s.began(group))
 	rules.Leaves, rules.Needs = leavesShipped(s.shipped, gone), s.accountNeeds(gone, set, true)
 	rules.Others = slices.DeleteFunc(rules.Others, func(o changeset.Other) bool { return gone[o.Owner] })
-	r, err := changeset.Plan(w, slices.DeleteFunc(set, func(p changeset.Path) bool { return isGoneSince(w, &p) }), rules)
+	set = slices.DeleteFunc(set, func(p changeset.Path) bool { return isGoneSince(w, &p) })
+	r, err := changeset.Plan(w, set, rules)
 	if err != nil {
 		return err
 	}
@@ -90,6 +91,11 @@ func (b *batch) tellRest(s *survey, going map[string]string, v *verdict) error {
 	}
 	r.Dirs = slices.DeleteFunc(r.Dirs, func(dir string) bool { return changeset.Within(dir, toolStateDirs...) })
 	t := b.leader()
+	if users := goingUsers(b.w, set, r); len(users) == 1 {
+		t.reason += "; the user " + users[0] + " goes"
+	} else if len(users) > 1 {
+		t.reason += "; the users " + port.AndList(users) + " go"
+	}
 	r.Data = slices.DeleteFunc(r.Data, func(d changeset.Data) bool { return slices.Contains(v.stays, d) })
 	if len(v.evicts) > 0 || going[t.Resource] == purgeTrue {
 		stops = nil // what they write goes to the backups

@@ -6,6 +6,7 @@ import "golem/reconcilers/port"
 var (
 	_ port.PackageManager  = Reconciler{}
 	_ port.Expander        = Reconciler{}
+	_ port.AccountMaker    = Reconciler{}
 	_ port.Refresher       = Reconciler{}
 	_ port.ByProductTeller = Reconciler{}
 	_ port.Lasting         = Reconciler{}

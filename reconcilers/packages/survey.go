@@ -159,7 +159,7 @@ func (s *survey) holdAccounts(v *verdict, going map[string]string) {
 	}
 	for _, resource := range slices.Sorted(maps.Keys(held)) {
 		for other := range s.pulledIn(resource, false) {
-			makesAccount := slices.ContainsFunc(s.sets[other], func(p changeset.Path) bool { return len(changeset.NewAccounts(s.w, &p)) > 0 })
+			makesAccount := len(accountsOf(s.w, s.sets[other])) > 0
 			if going[other] == purgeAuto && len(v.held[other]) == 0 && len(held[resource]) > 0 && makesAccount {
 				v.held[other] = held[resource]
 			}

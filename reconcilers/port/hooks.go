@@ -91,6 +91,12 @@ type PackageManager interface {
 	FilesBefore(w *World) iter.Seq2[string, []swap.PathNode]
 }
 
+// An AccountMaker is a PackageManager that records which accounts its packages create.
+type AccountMaker interface {
+	// MakerOf returns the package that golem installed and that created an account, like "user app"; "" for none.
+	MakerOf(w *World, account string) (string, error)
+}
+
 // A HomeMaker reports the home directories that golem created for users.
 type HomeMaker interface {
 	// SkeletonFiles lists the files that golem copied into the home of a record's user.

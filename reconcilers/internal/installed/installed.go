@@ -107,6 +107,18 @@ func MayMake(w *port.World, g *scrolls.Glyph, account string) string {
 	return ""
 }
 
+// MakerOf returns the first answer of an AccountMaker.
+func MakerOf(w *port.World, account string) (string, error) {
+	for _, m := range managers {
+		if maker, ok := m.PackageManager.(port.AccountMaker); ok {
+			if name, err := maker.MakerOf(w, account); name != "" || err != nil {
+				return name, err
+			}
+		}
+	}
+	return "", nil
+}
+
 // FilesBefore yields the FilesBefore of every PackageManager.
 func FilesBefore(w *port.World) iter.Seq2[string, []swap.PathNode] {
 	return func(yield func(string, []swap.PathNode) bool) {
