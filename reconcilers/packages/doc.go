@@ -28,7 +28,7 @@
 //   - survey.go finds the data of packages that go, and strays.go the files of their services. hold.go takes the purge
 //     out of a plan for data, and evict.go moves data to the backups.
 //   - observed.go is a watched transaction. reversal.go undoes histories after a purge or a downgrade, through package
-//     changeset; accounts.go and alternatives.go help it.
+//     changeset; accounts.go and alternatives.go help it. overreach.go restores what a mere removal should not have deleted.
 //   - takeback.go does the same for a step that is undone, from the step's log.
 //
 // What always holds:

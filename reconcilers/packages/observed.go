@@ -189,6 +189,9 @@ func (o *observed) finish() error {
 	if err := o.restoreData(by); err != nil {
 		return err
 	}
+	if err := o.restoreAccounts(by); err != nil {
+		return err
+	}
 	if err := o.addLayers(l, by); err != nil {
 		return err
 	}
@@ -255,28 +258,6 @@ func (o *observed) reverse(now view, l *watch.Log, by map[string][]watch.Change)
 		}
 	}
 	return nil
-}
-
-// restoreData restores the data that was to stay, and that the script of a mere removal deleted.
-func (o *observed) restoreData(by map[string][]watch.Change) error {
-	dirs, removed := (&changeset.Return{Data: o.verdict.stays}).DataPaths(), leavingOf(o.tx.effects)
-	maps.DeleteFunc(removed, func(resource string, _ bool) bool { _, undone := o.undone[resource]; return undone })
-	isData := func(c watch.Change) bool {
-		return c.After.Type == host.Absent && c.Before.Type != host.Special && changeset.Within(c.Path, dirs...) && !changeset.IsSystem(c.Path)
-	}
-	deleted := slices.DeleteFunc(changesOf(by, removed), func(c watch.Change) bool { return !isData(c) })
-	if len(deleted) == 0 {
-		return nil
-	}
-	for resource := range removed {
-		by[resource] = slices.DeleteFunc(by[resource], isData)
-	}
-	set, err := o.watcher.load(o.w, o.store, "", deleted)
-	if err == nil {
-		r := &reversal{survey: &survey{view: o.view}, keep: port.KeeperFor(o.store, o.out.Step)}
-		_, err = r.undo(set, changeset.Rules{Mode: changeset.Plain})
-	}
-	return err
 }
 
 // inherit puts paths into a package's history, in the place of those that it has.
