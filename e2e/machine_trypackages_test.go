@@ -10,6 +10,7 @@ func TestTryWithPackages(t *testing.T) {
 	t.Parallel()
 	boot(t).rules(
 		rule{"AnInstallationIsShownWorksAndIsUndone", testAnInstallationIsShownWorksAndIsUndone},
+		rule{"RuntimeFilesGoWithTheirService", testRuntimeFilesGoWithTheirService},
 		rule{"AnUpgradeIsUndoneWithoutTheOldPackage", testAnUpgradeIsUndoneWithoutTheOldPackage},
 		rule{"AfterDpkgHasWorkedOnlyUnneededPackagesGo", testAfterDpkgHasWorkedOnlyUnneededPackagesGo},
 		rule{"AKernelIsRefusedInTheCopy", testAKernelIsRefusedInTheCopy},
@@ -48,6 +49,15 @@ func testAnInstallationIsShownWorksAndIsUndone(t *testing.T, m *machine) {
 	says(t, m.installed("other"), "install ok installed")
 	m.sh("apt-get purge -y -qq other")
 	m.sameButTimes("after destroy, with another installation in between", found)
+}
+
+func testRuntimeFilesGoWithTheirService(_ *testing.T, m *machine) {
+	m.sh("touch /var/log/dpkg.log")
+	found := m.print()
+	m.try("c", "apt-get install -y -qq cron")
+	m.until("cron runs", func() bool { return m.exists("/run/crond.reboot") })
+	m.untry("c")
+	m.same("after destroy", found)
 }
 
 func testAnUpgradeIsUndoneWithoutTheOldPackage(t *testing.T, m *machine) {

@@ -125,7 +125,7 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 	if err := stopAsked(ctx, w, unitsWith(actions, "stop")); err != nil {
 		return err
 	}
-	set, err := withServiceDirs(w, held)
+	set, err := withStrays(w, held)
 	if err != nil {
 		return err
 	}

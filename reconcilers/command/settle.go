@@ -90,7 +90,7 @@ func settleRemoval(w *port.World, v view, to target, held *Held, rules changeset
 
 // planRemoval works out the undo of a set. If dpkg has worked since, it also decides which packages apt removes.
 func planRemoval(w *port.World, resource string, held *Held, rules changeset.Rules) (back *changeset.Return, packages *packageUndo, err error) {
-	set, err := withServiceDirs(w, held)
+	set, err := withStrays(w, held)
 	if err != nil {
 		return nil, nil, err
 	}

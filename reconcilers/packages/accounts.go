@@ -105,7 +105,7 @@ func (s *survey) usesAccount(resource, name string) bool {
 		}
 	}
 	files := s.shipped.paths[resource]
-	return slices.ContainsFunc(unitFiles(files), func(file string) bool { return namesAccount(port.ReadSmall(s.w.Host, file), name) }) ||
+	return slices.ContainsFunc(changeset.UnitFiles(files), func(file string) bool { return namesAccount(port.ReadSmall(s.w.Host, file), name) }) ||
 		slices.ContainsFunc(files, func(file string) bool {
 			return strings.HasSuffix(path.Dir(file), "/sysusers.d") && mentions(port.ReadSmall(s.w.Host, file), name)
 		})

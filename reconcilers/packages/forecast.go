@@ -82,7 +82,7 @@ func (b *batch) tellRest(s *survey, going map[string]string, v *verdict) error {
 	if err != nil {
 		return err
 	}
-	stops, err := changeset.RunningUnits(b.ctx, b.w, s.shipped.unitPatterns(group))
+	stops, err := changeset.RunningUnits(b.ctx, b.w, s.shipped.stopPatterns(group))
 	if err != nil {
 		return err
 	}

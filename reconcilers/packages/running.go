@@ -91,18 +91,27 @@ func (v view) startLeft(effects []effect) error {
 // unitPattern returns the pattern for a unit file's units: a template stands for its instances.
 func unitPattern(file string) string { return strings.Replace(path.Base(file), "@.", "@*.", 1) }
 
-// unitPatterns returns the patterns for the units that some packages ship.
+// unitPatterns returns the patterns for the units of some packages.
 func (s *shipment) unitPatterns(group map[string]bool) []string {
 	var all []string
 	for resource := range group {
-		for _, file := range unitFiles(s.paths[resource]) {
-			if slices.Contains([]string{"service", "socket", "timer", "path"}, systemd.Suffix(path.Base(file))) {
-				all = append(all, unitPattern(file))
-			}
+		for _, file := range s.units(resource) {
+			all = append(all, unitPattern(file))
 		}
 	}
 	slices.Sort(all)
 	return all
+}
+
+// stopPatterns returns the patterns for the units that stop before some packages go. A mount outside /run and /proc may hold
+// data, which golem has to see.
+func (s *shipment) stopPatterns(group map[string]bool) []string {
+	return slices.DeleteFunc(s.unitPatterns(group), func(unit string) bool {
+		if systemd.Suffix(unit) == "mount" {
+			return !strings.HasPrefix(unit, "run-") && !strings.HasPrefix(unit, "proc-")
+		}
+		return !slices.Contains([]string{"service", "socket", "timer", "path"}, systemd.Suffix(unit))
+	})
 }
 
 // leavingOf returns the packages that some effects remove.
@@ -118,7 +127,7 @@ func leavingOf(effects []effect) map[string]bool {
 
 // stopUnits stops the units of the packages that go, while their programs are still there. Stopping may write data.
 func (v view) stopUnits(shipped *shipment, effects []effect) error {
-	running, err := changeset.RunningUnits(v.ctx, v.w, shipped.unitPatterns(leavingOf(effects)))
+	running, err := changeset.RunningUnits(v.ctx, v.w, shipped.stopPatterns(leavingOf(effects)))
 	if err != nil || len(running) == 0 {
 		return err
 	}

@@ -3,9 +3,13 @@ package packages
 import (
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
 )
 
 // A shipment has dpkg's lists of some packages at one moment, by real paths.
@@ -14,11 +18,13 @@ type shipment struct {
 	paths, shippers map[string][]string
 	// dirs are the listed paths that have other listed paths in them.
 	dirs map[string]bool
+	// generated has the unit files that the generators of each package wrote.
+	generated map[string][]string
 }
 
 // readShipment reads the lists of the packages that dpkg has on the host. It reads those of all if only is nil.
 func readShipment(h *host.Host, db *Database, only []string) (*shipment, error) {
-	s := &shipment{paths: map[string][]string{}, shippers: map[string][]string{}, dirs: map[string]bool{}}
+	s := &shipment{paths: map[string][]string{}, shippers: map[string][]string{}, dirs: map[string]bool{}, generated: map[string][]string{}}
 	packages := db.Packages
 	if only != nil {
 		packages = map[string]*Package{}
@@ -57,8 +63,39 @@ func readShipment(h *host.Host, db *Database, only []string) (*shipment, error) 
 			}
 			s.paths[resource], s.shippers[name] = append(s.paths[resource], name), append(s.shippers[name], resource)
 		}
+		if s.generated[resource], err = generatedUnits(h, s.paths[resource]); err != nil {
+			return nil, err
+		}
 	}
 	return s, nil
+}
+
+// generatedUnits returns the unit files that the generators among some paths wrote. By systemd's convention, such a file names
+// its generator in its first line.
+func generatedUnits(h *host.Host, paths []string) ([]string, error) {
+	const dir = "/run/systemd/generator"
+	var all []string
+	for _, generator := range paths {
+		if !strings.HasSuffix(path.Dir(generator), "/systemd/system-generators") {
+			continue
+		}
+		names, err := h.ReadDir(dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range slices.Sorted(slices.Values(names)) {
+			first, _, _ := strings.Cut(port.ReadSmall(h, path.Join(dir, name)), "\n")
+			if systemd.Suffix(name) != "" && strings.HasPrefix(first, "#") && mentions(first, path.Base(generator)) {
+				all = append(all, path.Join(dir, name))
+			}
+		}
+	}
+	return all, nil
+}
+
+// units returns the unit files that a package ships or generates.
+func (s *shipment) units(resource string) []string {
+	return append(changeset.UnitFiles(s.paths[resource]), s.generated[resource]...)
 }
 
 // realDir follows the links in a directory's path, like /lib on a host that has it in /usr.

@@ -2,7 +2,6 @@ package packages
 
 import (
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -11,153 +10,28 @@ import (
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
-	"golem/reconcilers/swap"
-	"golem/scrolls/pattern"
 )
 
-// Nobody watches a package's services, nor systemd, which enables them. A stray is a path that they created outside the
-// package's directories. It counts as the package's if it is younger than the installation, and if the package names it, one
-// of its accounts owns it, or it is a log, cache or runtime file that is called like one of its services.
-
-var (
-	// passingDirs hold logs, caches and runtime files, which services call like themselves.
-	passingDirs = []string{"/run", "/run/lock", "/var/log", "/var/cache"}
-	// stateDirs hold what may be data. A name proves too little there.
-	stateDirs = []string{"/var/lib", "/var/spool"}
-)
-
-// runtimeFile matches the pid files and sockets in a unit's settings. Another program's socket is not called like the unit.
-var runtimeFile = pattern.Of(`(?:^|[\s="])(?:/var)?(/run/[\w.+-]+\.(?:pid|sock|socket))\b`)
-
-// straysOf returns the strays of a package, as paths that it made.
+// straysOf returns the paths that systemd and the services of a package created for it (see changeset.Program).
 func (s *survey) straysOf(resource string) ([]changeset.Path, error) {
-	h, units := s.histories[resource], unitFiles(s.shipped.paths[resource])
-	named, err := s.namedPaths(resource, units)
+	layers := s.histories[resource].Layers
+	p := changeset.Program{
+		Files: s.shipped.paths[resource], Units: s.shipped.units(resource), Users: map[int]bool{}, Since: beganOf(layers),
+		Explains:  func(at string) bool { return s.shipped.has(at) || s.changed[at] || changeset.Within(at, toolFiles()...) },
+		IsForeign: func(name string) bool { return name != resource && s.onHost(name) != nil && s.histories[name] == nil },
+	}
+	p.Name, _ = s.db.split(resource)
+	for _, account := range accountsOf(s.w, compose(s.w, pathsOf(layers))) {
+		name, isUser := strings.CutPrefix(account, "user ")
+		if uid, exists := s.w.Host.Names().Users[name]; isUser && exists {
+			p.Users[uid] = true
+		}
+	}
+	links, err := linksTo(s.w, p.Units)
 	if err != nil {
 		return nil, err
 	}
-	alike, err := s.alikePaths(resource, units)
-	if err != nil {
-		return nil, err
-	}
-	links, err := linksTo(s.w, units)
-	if err != nil {
-		return nil, err
-	}
-	var strays []changeset.Path
-	for _, at := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(named, alike, links)))) {
-		if s.shipped.has(at) || s.changed[at] || host.Protected[at] || changeset.Within(at, toolFiles()...) || s.w.HasPathRecord(at) ||
-			changeset.Within(at, s.w.Host.OwnFiles...) || watch.Born(s.w.Host, at) < beganOf(h.Layers) {
-			continue
-		}
-		n, err := changeset.Look(s.w.Host, s.w.Dirs, at)
-		if err != nil {
-			return nil, err
-		}
-		if n.Type == host.File && changeset.IsLog(at) {
-			n = host.WithContent(n, nil) // its lines came later, so they go to the backups
-		}
-		if n.Type != host.Absent && !n.Mount {
-			strays = append(strays, changeset.Path{Path: host.Bytes(at), Before: host.Nothing(), After: n, Temp: swap.TempName()})
-		}
-	}
-	return strays, nil
-}
-
-// unitFiles returns the unit files among some paths.
-func unitFiles(paths []string) []string {
-	return slices.DeleteFunc(slices.Clone(paths), func(at string) bool {
-		return !slices.Contains(host.UnitDirs, path.Dir(at)) || systemd.Suffix(path.Base(at)) == ""
-	})
-}
-
-// namedPaths returns the paths that a package's units and its rules for logrotate name.
-func (s *survey) namedPaths(resource string, units []string) ([]string, error) {
-	var patterns []string
-	for _, file := range units {
-		for line := range strings.Lines(port.ReadSmall(s.w.Host, file)) {
-			key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-			patterns = append(patterns, systemd.CreatedDirs(key, value)...)
-			for _, m := range runtimeFile().FindAllStringSubmatch(value, -1) {
-				if key == "PIDFile" || strings.HasPrefix(key, "Listen") || strings.HasPrefix(path.Base(m[1]), strings.TrimSuffix(path.Base(file), path.Ext(file))) {
-					patterns = append(patterns, m[1])
-				}
-			}
-		}
-	}
-	for _, file := range s.shipped.paths[resource] {
-		if !host.Beneath(file, "/etc/logrotate.d") {
-			continue
-		}
-		for line := range strings.Lines(port.ReadSmall(s.w.Host, file)) {
-			for word := range strings.FieldsSeq(line) {
-				if word = strings.Trim(word, `"{`); strings.HasPrefix(line, "/") && path.Dir(word) == "/var/log" {
-					patterns = append(patterns, word, word+".[0-9]*")
-				}
-			}
-		}
-	}
-	var all []string
-	for _, glob := range patterns {
-		names, err := s.w.Host.ReadDir(path.Dir(glob))
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range names {
-			if matches, _ := filepath.Match(path.Base(glob), name); matches { // a bad pattern matches nothing
-				all = append(all, path.Join(path.Dir(glob), name))
-			}
-		}
-	}
-	return all, nil
-}
-
-// alikePaths returns the paths that are called like a service of the package, or that one of its users owns.
-func (s *survey) alikePaths(resource string, units []string) ([]string, error) {
-	var names []string
-	for _, file := range units {
-		names = append(names, strings.TrimSuffix(strings.TrimSuffix(path.Base(file), path.Ext(file)), "@"))
-	}
-	if name, _ := s.db.split(resource); len(units) > 0 {
-		names = append(names, name)
-		for _, file := range s.shipped.paths[resource] {
-			if path.Base(path.Dir(file)) == "sbin" {
-				names = append(names, path.Base(file))
-			}
-		}
-	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name != resource && s.onHost(name) != nil && s.histories[name] == nil })
-	owners := map[int]bool{}
-	if p := changeset.Index(compose(s.w, pathsOf(s.histories[resource].Layers)))["/etc/passwd"]; p != nil {
-		for _, line := range changeset.NewAccounts(s.w, p) {
-			if uid, ok := s.w.Host.Names().Users[line[strings.LastIndexByte(line, ' ')+1:]]; ok {
-				owners[uid] = true
-			}
-		}
-	}
-	var all []string
-	for _, dir := range slices.Concat(passingDirs, stateDirs) {
-		if len(names)+len(owners) == 0 {
-			break
-		}
-		entries, err := s.w.Host.ReadDir(dir)
-		if err != nil {
-			return nil, err
-		}
-		for _, entry := range entries {
-			n, err := s.w.Lstat(path.Join(dir, entry))
-			if err != nil {
-				return nil, err
-			}
-			isAlike := func(name string) bool {
-				return strings.HasPrefix(entry+".", name+".") || strings.HasPrefix(entry+".", name+"d.")
-			}
-			if owners[n.UID] || slices.Contains(passingDirs, dir) && slices.ContainsFunc(names, isAlike) {
-				all = append(all, path.Join(dir, entry))
-			}
-		}
-	}
-	return all, nil
+	return p.Strays(s.w, links...)
 }
 
 // linksTo returns the links that enable some units, and the directories of wants that hold only those.

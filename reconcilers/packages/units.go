@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
@@ -47,7 +46,7 @@ func (b *batch) listUnits() error {
 	return nil
 }
 
-// runningUnits lists the running units that a package ships. If the package is removed, it notes
+// runningUnits lists the running units that a package ships or generates. If the package is removed, it notes
 // that all its units will be gone.
 func (b *batch) runningUnits(resource string, key scrolls.Key, removed bool) ([]string, error) {
 	p := b.db.Packages[resource]
@@ -58,11 +57,15 @@ func (b *batch) runningUnits(resource string, key scrolls.Key, removed bool) ([]
 	if err != nil {
 		return nil, err
 	}
+	files := strings.Split(list, "\n")
+	generated, err := generatedUnits(b.w.Host, files)
+	if err != nil {
+		return nil, err
+	}
 	var names, templates []string
-	for _, line := range strings.Split(list, "\n") {
-		dir, name := path.Split(line)
-		switch {
-		case !slices.Contains(host.UnitDirs, strings.TrimSuffix(dir, "/")) || systemd.Suffix(name) == "" || slices.Contains(names, name):
+	for _, file := range append(changeset.UnitFiles(files), generated...) {
+		switch name := path.Base(file); {
+		case slices.Contains(names, name):
 		case strings.Contains(name, "@."):
 			templates = append(templates, unitPattern(name))
 		default:

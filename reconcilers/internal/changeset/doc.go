@@ -6,7 +6,7 @@
 //
 // # The way of an undo
 //
-//   - path.go and list.go are the set, as the journal has it.
+//   - path.go and list.go are the set, as the journal has it. strays.go adds what the program's services created.
 //   - plan.go works out the undo, a Return. data.go finds the data that stays, accounts.go the accounts that stay with
 //     it, and classes.go says which paths are logs, caches and rights.
 //   - revert.go takes the program's change off one path. merge_lines.go does that for a text, and merge_table.go for

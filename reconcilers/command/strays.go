@@ -1,0 +1,57 @@
+package command
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/port"
+)
+
+// withStrays returns the paths of a set, with those that systemd and the set's new services have created since. No copy and no
+// listener sees those come.
+func withStrays(w *port.World, held *Held) ([]changeset.Path, error) {
+	set := held.paths()
+	if held.Since == 0 {
+		return set, nil
+	}
+	own, isShipped := changeset.Index(set), shippedFiles(w.Host)
+	files := map[string][]string{} // by package, because strays stay if their package does
+	for i := range set {
+		if p := &set[i]; p.Made() && p.After.Type == host.File {
+			files[p.Package] = append(files[p.Package], string(p.Path))
+		}
+	}
+	// The unit of a file that only overrides another stays, with its runtime files.
+	overrides := func(file string) bool {
+		return slices.ContainsFunc(host.UnitDirs, func(dir string) bool {
+			other := path.Join(dir, path.Base(file))
+			n, err := w.Look(other)
+			return err == nil && n.Type == host.File && (own[other] == nil || !own[other].Made())
+		})
+	}
+	var more []changeset.Path
+	for _, pkg := range slices.Sorted(maps.Keys(files)) {
+		p := changeset.Program{
+			Files: files[pkg], Units: slices.DeleteFunc(changeset.UnitFiles(files[pkg]), overrides), Since: held.Since,
+			Explains: func(at string) bool { return own[at] != nil || isShipped(at) },
+		}
+		p.Name, _, _ = strings.Cut(pkg, ":")
+		strays, err := p.Strays(w)
+		if err != nil {
+			return nil, err
+		}
+		for _, stray := range strays {
+			stray.Package = pkg
+			more, own[string(stray.Path)] = append(more, stray), &stray
+		}
+	}
+	if len(more) > 0 {
+		set = slices.Concat(set, more)
+		changeset.Sort(set)
+	}
+	return set, nil
+}
