@@ -9,6 +9,7 @@ func TestPackagesMeetOthersWork(t *testing.T) {
 		rule{"APlanSaysThatAUserGoesWithItsPackage", testAPlanSaysThatAUserGoesWithItsPackage},
 		rule{"AUserStaysWithDataThoughARemovalDeletesIt", testAUserStaysWithDataThoughARemovalDeletesIt},
 		rule{"GeneratedMountsGoWithTheirPackage", testGeneratedMountsGoWithTheirPackage},
+		rule{"APackageThatWasPurgedByHandLeavesNothing", testAPackageThatWasPurgedByHandLeavesNothing},
 	)
 }
 
@@ -59,4 +60,34 @@ printf "$unit" broken no-such-type >"$1/run-broken.mount"
 	m.is("run-pipes.mount active", "run-broken.mount failed")
 	says(t, m.destroy().stdout, "stop run-pipes.mount")
 	m.same("after destroy", found)
+}
+
+func testAPackageThatWasPurgedByHandLeavesNothing(t *testing.T, m *machine) {
+	m.repo(messy("app"), tiny{Name: "meta", Depends: "app"})
+	found := m.print()
+	m.declare(unmadeLeaf("true", aptBlock("app", false)))
+	m.apply()
+	m.must("apt-get", "purge", "-qy", "app")
+	left := m.print()
+	m.declare(unmadeLeaf("false", "file \"/etc/other\" {\n  content = \"x\"\n}"))
+	m.golem(3, "apply", "--auto-approve", site)
+	m.sameButTimes("after a failed leaf", left)
+	says(t, m.destroy().stdout, "apt:app remove removed by hand; undoes what its scripts left; the user app goes")
+	m.same("after destroy", found)
+
+	m.declare(aptBlock("meta", false))
+	m.apply()
+	m.must("apt-get", "purge", "-qy", "meta", "app")
+	says(t, m.destroy().stdout, "- app removed by hand; undoes what its scripts left")
+	m.same("after the destroy of a dependency", found)
+
+	m.declare(aptBlock("app", false))
+	m.apply()
+	m.sh("echo row >/var/lib/app/rows; apt-get purge -qy app")
+	says(t, m.destroy().stdout, "its data stays: /var/lib/app")
+	m.holds("/var/lib/app/rows", "row\n")
+	m.declare(aptBlock("app", true))
+	m.apply()
+	m.destroy()
+	m.same("after a purge of its data", found)
 }

@@ -44,7 +44,7 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 		case i > 0 && (t.undownloaded != nil || first.undownloaded != nil): // the packages before it may bring the certificate
 			return i
 		case !t.cleanup:
-			installs, removes, open = installs || t.installs() && !t.isOpen(), removes || t.removes(), open || t.isOpen()
+			installs, removes, open = installs || t.installs() && !t.isOpen(), removes || t.removes() || t.leftovers, open || t.isOpen()
 			if installs && removes || open && (installs || removes) {
 				return i
 			}
@@ -73,6 +73,7 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Tu
 	if err != nil {
 		return err
 	}
+	b.addLeftovers()
 	if err := b.holdForData(); err != nil {
 		return err
 	}

@@ -241,5 +241,5 @@ func (e *UnfinishedError) Error() string {
 
 // Hint says how to repair them.
 func (*UnfinishedError) Hint() string {
-	return "finish them first with: dpkg --configure -a (and, if that is not enough: apt-get --fix-broken install)"
+	return "finish them first with: dpkg --configure -a (and, if that is not enough: apt-get --fix-broken install), or remove them with apt-get remove"
 }

@@ -132,6 +132,9 @@ func (b *batch) hold(resource string, v *verdict) {
 	if t != nil && isKnown(b.w, resource) {
 		t.why = "purge = false"
 	}
+	if t != nil && t.leftovers {
+		t.reason = "removed by hand; " + staysWithData
+	}
 	if !b.tx.effect(resource).hold() || t == nil {
 		return
 	}
@@ -159,7 +162,7 @@ func (e *effect) hold() bool {
 
 // dropIdle drops the effects that a hold has left nothing to do.
 func (tx *transaction) dropIdle() {
-	tx.effects = slices.DeleteFunc(tx.effects, func(e effect) bool { return e.judged && e.From.same(e.To) })
+	tx.effects = slices.DeleteFunc(tx.effects, func(e effect) bool { return e.judged && e.From.same(e.To) && !e.isLeftover() })
 }
 
 // addLater adds the dependencies that the end of the run removes after the batch's packages.

@@ -62,7 +62,9 @@ func (s *sweeper) classify(resource string, entry byProduct) {
 	case idle:
 		s.idle = append(s.idle, resource)
 	case now.Installed(), now.Status == entry.Found.Status:
-		s.add(s.turn(resource, now)) // somebody wants the package itself, or removed it
+		t := s.turn(resource, now) // somebody wants the package itself, or removed it
+		t.leftovers, t.reason = t.hasLeftovers(entry.purge(s.w, resource)), leftoversReason
+		s.add(t)
 	default:
 		to := entry.Found
 		if p := s.db.Packages[resource]; to.Status == notInstalled && p != nil && p.whyKept(s.w, resource, entry.purge(s.w, resource)) != "" {
@@ -313,7 +315,9 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 		Title: byProductsTitle, Name: string(KeyOf(told.Resource)),
 		Op: state.Replace, Why: "version " + t.want.Version + " comes back: it was removed for a package that goes",
 	}
-	if t.removes() {
+	if t.leftovers {
+		b.Op, b.Why = state.Remove, t.reason
+	} else if t.removes() {
 		b.Op, b.Why = state.Remove, "removed: nothing needs it any more"
 		if t.want.Status == configFiles && t.record.found.Status == notInstalled {
 			b.Why += "; its configuration stays: " + cmp.Or(t.why, "its removal script might delete data")

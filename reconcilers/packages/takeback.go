@@ -99,7 +99,7 @@ func (t *takeBack) prepareReversal() error {
 	arrived := map[string]bool{}
 	for _, e := range t.effects {
 		target := t.targets[e.Resource]
-		if e.stays() || e.From.Status == notInstalled && (target.asked == purgeFalse || len(t.log.Gaps) > 0 && target.purge != purgeTrue) {
+		if e.stays() || e.isLeftover() || e.From.Status == notInstalled && (target.asked == purgeFalse || len(t.log.Gaps) > 0 && target.purge != purgeTrue) {
 			continue
 		}
 		if r.group[e.Resource] = true; e.From.Status == notInstalled {

@@ -63,6 +63,8 @@ type turn struct {
 	incidental bool
 	// cleanup says that Sweep made the turn.
 	cleanup bool
+	// leftovers reports that the package is gone, and that the turn undoes what its scripts left.
+	leftovers bool
 }
 
 // Turn implements port.Reconciler.
@@ -130,7 +132,7 @@ func (Reconciler) Prepare(w *port.World, out *port.Turn) error {
 }
 
 // acts says whether the turn changes the host.
-func (t *turn) acts() bool { return !t.now.same(t.want) }
+func (t *turn) acts() bool { return !t.now.same(t.want) || t.leftovers }
 
 // installs says that apt has to install the package, or another version of it.
 func (t *turn) installs() bool {

@@ -25,6 +25,8 @@ func (t *turn) undeclare() error {
 		t.reason = "it was like this before golem; left as it is"
 	case found.Installed():
 		return t.restore(*found)
+	case found.Status == notInstalled && t.hasLeftovers(t.purge()):
+		t.effect, t.reason, t.leftovers = "remove", leftoversReason, true
 	case t.now.Status == found.Status && !t.now.Installed(), t.now.Status == notInstalled:
 		t.reason = "already gone"
 	case t.now.Hold && !t.record.Left.Hold:

@@ -108,7 +108,7 @@ func Record(h *host.Host, file, author string, paths []string, change func() err
 		return err
 	}
 	defer r.log.Close()
-	if err := r.endAbandoned(); err != nil {
+	if err := errors.Join(r.endAbandoned(), r.log.add(entry{Time: Now()}, nil)); err != nil {
 		return err
 	}
 	for _, p := range paths {
