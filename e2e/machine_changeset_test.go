@@ -51,6 +51,7 @@ func TestChangeSets(t *testing.T) {
 		rule{"AFileThatOnlyGotAModeMayBeGone", testAFileThatOnlyGotAModeMayBeGone},
 		rule{"InstancesAndLinkedUnitsStopWithTheirFiles", testInstancesAndLinkedUnitsStopWithTheirFiles},
 		rule{"DataOfAFailedLeafGoesToTheBackups", testDataOfAFailedLeafGoesToTheBackups},
+		rule{"ManyFilesOfDataAreOneBackup", testManyFilesOfDataAreOneBackup},
 		rule{"ANewVersionOrARepairKeepsTheData", testANewVersionOrARepairKeepsTheData},
 		rule{"ProtectStopsAChangeThatUndoesACommand", testProtectStopsAChangeThatUndoesACommand},
 		rule{"ARollbackBringsTheSameBytesBack", testARollbackBringsTheSameBytesBack},
@@ -178,6 +179,24 @@ command "fill" { run = ["sh", "-c", "echo rows >/var/lib/born/db; exit 1"] }
 	m.applyFails(3)
 	m.same("after the failed leaf", found)
 	m.backedUp("/var/lib/born/db", "rows")
+}
+
+func testManyFilesOfDataAreOneBackup(t *testing.T, m *machine) {
+	found := m.print()
+	m.declare(oneAttempt + `command "app" {
+  run     = ["mkdir", "/var/lib/many"]
+  capture = true
+}
+command "fill" { run = ["sh", "-c", "for i in $(seq 30); do echo row $i >/var/lib/many/$i; done; exit 1"] }
+`)
+	m.applyFails(3)
+	m.same("after the failed leaf", found)
+	if list := m.golem(0, "backups", "list").stdout; strings.Count(list, "/var/lib/many") != 1 {
+		t.Errorf("the data is not one entry:\n%s", list)
+	}
+	m.golem(0, "backups", "restore", m.backupOf("/var/lib/many"))
+	m.holds("/var/lib/many/30", "row 30\n")
+	m.sh("rm -r /var/lib/many")
 }
 
 // versioned is an installer that makes a key and a database once.

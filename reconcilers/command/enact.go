@@ -119,7 +119,10 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 	}
 	rules := changeset.Rules{Mode: changeset.Plain}
 	if held.Ran {
-		rules = changeset.Rules{Mode: changeset.Evict, Explains: shippedFiles(w.Host)}
+		rules = changeset.Rules{Mode: changeset.Evict, Explains: shippedFiles(w.Host), KeepTree: func(dir, reason string) error {
+			_, err := port.KeepTree(w, store, m.Step, dir, reason)
+			return err
+		}}
 	}
 	actions := reverseActions(slices.Concat(stops(held.Stopped), held.Units))
 	if err := stopAsked(ctx, w, unitsWith(actions, "stop")); err != nil {

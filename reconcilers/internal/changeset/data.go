@@ -11,6 +11,9 @@ import (
 	"golem/reconcilers/port"
 )
 
+// dataReason is why data is in the backups.
+const dataReason = "data of the program"
+
 // A Data is a directory of the program that was written to since, or a single file of that sort.
 type Data struct {
 	Path string
@@ -231,7 +234,7 @@ func (pl *planner) undoExtras() error {
 		case passing:
 			pl.discard(e.at)
 		case evicts:
-			pl.displace(e.at, host.Nothing(), "data of the program")
+			pl.displace(e.at, host.Nothing(), dataReason)
 		case pl.goes(LinkTarget(e.at, now)):
 			pl.displace(e.at, host.Nothing(), "a link to a file of the program")
 		}

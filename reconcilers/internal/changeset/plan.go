@@ -44,6 +44,8 @@ type Rules struct {
 	KeepsEntry func(file, name string) bool
 	// Others are the other sets that stay in force.
 	Others []Other
+	// KeepTree backs up a directory as one entry, for the mode Evict. Without it, each file of data is an entry.
+	KeepTree func(dir, reason string) error
 	// Around returns a directory that is gone above an original, for Undo; nil for World.Around.
 	Around func(dir string, above host.Node) host.Node
 }
@@ -206,7 +208,7 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 	evicts := pl.rules.Mode == Evict && pl.inData(at) && p.Made() && !givesRights(at) && (edited || !Within(at, "/opt", "/usr"))
 	switch passing := (IsLog(at) || IsCache(at)) && !isTable(at); {
 	case evicts && now.Type != host.Special:
-		pl.displace(at, host.Nothing(), "data of the program")
+		pl.displace(at, host.Nothing(), dataReason)
 		return
 	case edited && passing && !p.Made():
 		return // its program has written it anew

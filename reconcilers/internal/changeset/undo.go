@@ -164,7 +164,11 @@ func Prepare(ctx context.Context, w *port.World, set []Path, rules Rules) (*Retu
 
 // Do makes the backups of a prepared undo, and carries it out.
 func (r *Return) Do(ctx context.Context, w *port.World, keep swap.Keeper) error {
-	if err := r.backUp(w.Host, keep, &Return{}); err != nil {
+	saved, err := r.backUpTrees()
+	if err == nil {
+		err = r.backUp(w.Host, keep, &Return{Foreign: saved})
+	}
+	if err != nil {
 		return err
 	}
 	around := r.rules.Around
@@ -172,6 +176,30 @@ func (r *Return) Do(ctx context.Context, w *port.World, keep swap.Keeper) error 
 		around = w.Around
 	}
 	return r.Put(ctx, w.Host, w.Blobs, keep, around)
+}
+
+// maxLoose is how many files of one directory of data go to the backups one by one.
+const maxLoose = 10
+
+// backUpTrees backs up each large directory of data that goes as one entry. It returns the paths that need no backup then.
+// Configuration is of use file by file, and a directory in /opt holds the program, too.
+func (r *Return) backUpTrees() ([]Path, error) {
+	if r.rules.KeepTree == nil {
+		return nil, nil
+	}
+	var saved []Path
+	changes := Index(r.Paths)
+	for _, d := range r.Data {
+		files := slices.DeleteFunc(slices.Clone(r.Foreign), func(p Path) bool { return !host.Beneath(string(p.Path), d.Path) })
+		if dir := changes[d.Path]; dir == nil || dir.After.Type != host.Absent || len(files) <= maxLoose || IsSystem(d.Path) || Within(d.Path, "/opt") {
+			continue
+		}
+		if err := r.rules.KeepTree(d.Path, dataReason); err != nil {
+			return nil, fmt.Errorf("back up the data in %s: %w", host.Quoted(d.Path), err)
+		}
+		saved = append(saved, files...)
+	}
+	return saved, nil
 }
 
 // Refresh makes the cache of libraries anew.
