@@ -10,6 +10,7 @@ func TestPackagesMeetOthersWork(t *testing.T) {
 		rule{"AUserStaysWithDataThoughARemovalDeletesIt", testAUserStaysWithDataThoughARemovalDeletesIt},
 		rule{"GeneratedMountsGoWithTheirPackage", testGeneratedMountsGoWithTheirPackage},
 		rule{"APackageThatWasPurgedByHandLeavesNothing", testAPackageThatWasPurgedByHandLeavesNothing},
+		rule{"APackageAndACommandShareAFileInAnyOrder", testAPackageAndACommandShareAFileInAnyOrder},
 	)
 }
 
@@ -90,4 +91,29 @@ func testAPackageThatWasPurgedByHandLeavesNothing(t *testing.T, m *machine) {
 	m.apply()
 	m.destroy()
 	m.same("after a purge of its data", found)
+}
+
+func testAPackageAndACommandShareAFileInAnyOrder(_ *testing.T, m *machine) {
+	app := messy("app")
+	app.Postinst += "echo package >/etc/whole; [ ! -e /etc/lines ] || echo package >>/etc/lines\n"
+	m.repo(app)
+	m.sh("echo original >/etc/whole; sleep 0.05")
+	found := m.print()
+	m.declare(aptBlock("app", false))
+
+	m.apply()
+	m.try("later", "echo command | tee /etc/whole /etc/app/key >>/etc/app/conf")
+	m.destroy()
+	m.holds("/etc/whole", "command\n")
+	m.untry("later")
+	m.same("after the older package went first", found)
+
+	m.try("earlier", "echo command | tee /etc/whole >/etc/lines")
+	m.apply()
+	m.untry("earlier")
+	m.holds("/etc/whole", "package\n")
+	m.holds("/etc/lines", "package\n")
+	m.destroy()
+	m.same("after the older command went first", found)
+	m.sh("rm /etc/whole")
 }

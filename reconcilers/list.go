@@ -22,6 +22,7 @@ import (
 	"golem/reconcilers/git"
 	"golem/reconcilers/host"
 	"golem/reconcilers/hostname"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/databases"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/kernel"
@@ -79,6 +80,7 @@ var (
 
 func init() {
 	installed.Use(list)
+	changeset.Use(map[string]changeset.Lister{port.PackageSort: packages.ChangeSets, command.Sort: command.ChangeSets})
 	for _, rec := range list {
 		Reconcilers[rec.Sort()] = rec
 		for _, kind := range rec.Kinds() {

@@ -90,7 +90,7 @@ func inForce(w *port.World, rec *state.Record) (*Held, *changeset.Other, error) 
 	if err != nil || held == nil {
 		return nil, nil, err
 	}
-	recorded := changeset.Other{Owner: ownerOf(rec.Resource), Version: port.HashText(string(host.Encode(held))), Paths: held.paths()}
+	recorded := changeset.Other{Owner: ownerOf(rec.Resource), Version: port.HashText(string(host.Encode(held))), Paths: held.paths(), Since: held.Since}
 	set, there, err := changeset.InForce(w, recorded)
 	own := *held
 	if own.Paths = (capture.List{Paths: capture.PathsOf(set.Paths)}); !there {
@@ -104,6 +104,9 @@ func heldBy(w *port.World, rec *state.Record) (*Held, error) {
 	held, _, err := inForce(w, rec)
 	return held, err
 }
+
+// ChangeSets returns the change sets of all commands in force. It is a changeset.Lister.
+func ChangeSets(w *port.World) ([]changeset.Other, error) { return otherSets(w, "") }
 
 // otherSets lists the sets of all other commands in force.
 func otherSets(w *port.World, resource string) ([]changeset.Other, error) {
@@ -127,12 +130,15 @@ func otherSets(w *port.World, resource string) ([]changeset.Other, error) {
 func rulesFor(w *port.World, resource string, held *Held, mode changeset.Mode) (changeset.Rules, error) {
 	others, err := otherSets(w, resource)
 	rules := changeset.Rules{Mode: mode, Others: others, Explains: shippedFiles(w.Host)}
-	if held != nil {
-		rules.Since = held.Since
-		for _, dir := range held.Data {
-			rules.Data = append(rules.Data, string(dir))
-		}
+	if err != nil || held == nil {
+		return rules, err
 	}
+	for _, dir := range held.Data {
+		rules.Data = append(rules.Data, string(dir))
+	}
+	own := changeset.Index(held.paths())
+	packages, err := changeset.NewerOfOtherKinds(w, Sort, held.Since, func(at string) bool { return own[at] != nil })
+	rules.Since, rules.Others = held.Since, append(others, packages...)
 	return rules, err
 }
 

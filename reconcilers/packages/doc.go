@@ -29,6 +29,7 @@
 //     out of a plan for data, and evict.go moves data to the backups.
 //   - observed.go is a watched transaction. reversal.go undoes histories after a purge or a downgrade, through package
 //     changeset; accounts.go and alternatives.go help it. overreach.go restores what a mere removal should not have deleted.
+//   - commands.go shares the originals of files with captured commands.
 //   - leftovers.go undoes the history of a package that somebody purged by hand.
 //   - takeback.go does the same for a step that is undone, from the step's log.
 //

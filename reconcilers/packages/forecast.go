@@ -74,7 +74,10 @@ func (b *batch) tellRest(s *survey, going map[string]string, v *verdict) error {
 		return err
 	}
 	defer w.Close()
-	rules := s.rules(group, s.began(group))
+	rules, err := s.withCommands(s.rules(group, s.began(group)), group, set)
+	if err != nil {
+		return err
+	}
 	rules.Leaves, rules.Needs = leavesShipped(s.shipped, gone), s.accountNeeds(gone, set, true)
 	rules.Others = slices.DeleteFunc(rules.Others, func(o changeset.Other) bool { return gone[o.Owner] })
 	set = slices.DeleteFunc(set, func(p changeset.Path) bool { return isGoneSince(w, &p) })
@@ -82,6 +85,7 @@ func (b *batch) tellRest(s *survey, going map[string]string, v *verdict) error {
 	if err != nil {
 		return err
 	}
+	r.SetHandedToOtherKinds(b.w)
 	stops, err := changeset.RunningUnits(b.ctx, b.w, s.shipped.stopPatterns(group))
 	if err != nil {
 		return err

@@ -45,6 +45,9 @@ type layer struct {
 	Gaps []string `json:"gaps,omitempty"`
 	// Summary lists the changes for people.
 	Summary []string `json:"summary,omitempty"`
+
+	// edited reports that Paths has changed since the journal got it.
+	edited bool
 }
 
 // A stamp is the content and time that a file had.
@@ -80,6 +83,37 @@ func setHistory(t *port.Turn, w *port.World, resource string, h *history) {
 		h = nil
 	}
 	port.SetLedgerEntry(t, w, port.PackageSort, resource+historySuffix, h)
+	changeset.Disinherit(w, t, historyKey(resource)) // an opened history has all that it inherited
+}
+
+// replace puts paths into the first layer, in the place of those that the history has.
+func (h *history) replace(paths []changeset.Path) {
+	replaced := changeset.Index(paths)
+	for i := range h.Layers {
+		l := &h.Layers[i]
+		set := slices.DeleteFunc(slices.Clone(l.Paths.Paths), func(p changeset.Path) bool { return replaced[string(p.Path)] != nil })
+		if i == 0 {
+			for _, p := range replaced {
+				set = append(set, *p)
+			}
+		} else if len(set) == len(l.Paths.Paths) {
+			continue
+		}
+		changeset.Sort(set)
+		l.Paths.Paths, l.edited = set, true
+	}
+}
+
+// record gives the journal the paths of the layers that were edited.
+func (h *history) record(w *port.World, store port.Store) error {
+	for i := range h.Layers {
+		if l := &h.Layers[i]; l.edited {
+			if err := l.setPaths(w, store, l.Paths.Paths); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // openHistories returns all histories with their paths, by package.
@@ -97,6 +131,9 @@ func openHistories(w *port.World) (map[string]*history, error) {
 			if err := h.Layers[i].Paths.Open(w.Blobs); err != nil {
 				return nil, fmt.Errorf("read what %s changed: %w", resource, err)
 			}
+		}
+		if err := h.addInherited(w, resource); err != nil {
+			return nil, err
 		}
 		all[resource] = h
 	}

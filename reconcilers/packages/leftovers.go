@@ -27,4 +27,6 @@ func (b *batch) addLeftovers() {
 }
 
 // isLeftover reports whether an effect is about a package that dpkg has forgotten.
-func (e effect) isLeftover() bool { return e.From.Status == notInstalled && e.To.Status == notInstalled }
+func (e effect) isLeftover() bool {
+	return e.From.Status == notInstalled && e.To.Status == notInstalled
+}

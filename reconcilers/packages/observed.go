@@ -145,6 +145,9 @@ func (o *observed) prepareReversal(s *survey) error {
 	} else {
 		o.watcher.purging()
 	}
+	if r.rules, err = s.withCommands(r.rules, gone, set); err != nil {
+		return err
+	}
 	for _, d := range o.verdict.evicts {
 		r.rules.Dirs = append(r.rules.Dirs, d.Path)
 	}
@@ -199,6 +202,9 @@ func (o *observed) finish() error {
 		return err
 	}
 	for _, resource := range slices.Sorted(maps.Keys(o.dirty)) {
+		if err := o.histories[resource].record(o.w, o.store); err != nil {
+			return err
+		}
 		setHistory(o.out, o.w, resource, o.histories[resource])
 	}
 	for _, process := range o.watcher.left {
@@ -245,9 +251,13 @@ func (o *observed) reverse(now view, l *watch.Log, by map[string][]watch.Change)
 		return err
 	}
 	for resource, paths := range r.handOver(done, changes, shipped) {
-		if err := o.inherit(resource, paths); err != nil {
-			return err
+		if o.histories[resource] != nil {
+			o.inherit(resource, paths)
+			delete(done.Handed, resource)
 		}
+	}
+	if err := done.Bequeath(o.w, o.store, o.out); err != nil { // to commands
+		return err
 	}
 	for resource, i := range o.undone {
 		o.histories[resource].Layers, o.dirty[resource] = o.histories[resource].Layers[:i], true
@@ -260,27 +270,14 @@ func (o *observed) reverse(now view, l *watch.Log, by map[string][]watch.Change)
 	return nil
 }
 
-// inherit puts paths into a package's history, in the place of those that it has.
-func (o *observed) inherit(resource string, paths []changeset.Path) error {
+// inherit puts paths into a package's history, with their first times.
+func (o *observed) inherit(resource string, paths []changeset.Path) {
 	h, replaced := o.histories[resource], changeset.Index(paths)
-	for i := range h.Layers {
-		l := &h.Layers[i]
-		set := slices.DeleteFunc(slices.Clone(l.Paths.Paths), func(p changeset.Path) bool { return replaced[string(p.Path)] != nil })
-		if i == 0 {
-			for _, p := range replaced {
-				set = append(set, *p)
-			}
-			l.Times = timesOf([]layer{*l, {Times: slices.DeleteFunc(slices.Clone(o.reversal.times), func(s stamp) bool { return replaced[string(s.Path)] == nil })}})
-		} else if len(set) == len(l.Paths.Paths) {
-			continue
-		}
-		changeset.Sort(set)
-		if err := l.setPaths(o.w, o.store, set); err != nil {
-			return err
-		}
+	if h.replace(paths); len(h.Layers) > 0 {
+		times := slices.DeleteFunc(slices.Clone(o.reversal.times), func(s stamp) bool { return replaced[string(s.Path)] == nil })
+		h.Layers[0].Times = timesOf([]layer{h.Layers[0], {Times: times}})
 	}
 	o.dirty[resource] = true
-	return nil
 }
 
 // addLayers records the changes of the packages that stay golem's.

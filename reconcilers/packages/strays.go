@@ -17,7 +17,9 @@ func (s *survey) straysOf(resource string) ([]changeset.Path, error) {
 	layers := s.histories[resource].Layers
 	p := changeset.Program{
 		Files: s.shipped.paths[resource], Units: s.shipped.units(resource), Users: map[int]bool{}, Since: beganOf(layers),
-		Explains:  func(at string) bool { return s.shipped.has(at) || s.changed[at] || changeset.Within(at, toolFiles()...) },
+		Explains: func(at string) bool {
+			return s.shipped.has(at) || s.changed[at] || changeset.Within(at, toolFiles()...)
+		},
 		IsForeign: func(name string) bool { return name != resource && s.onHost(name) != nil && s.histories[name] == nil },
 	}
 	p.Name, _ = s.db.split(resource)

@@ -11,7 +11,7 @@
 //     it, and classes.go says which paths are logs, caches and rights.
 //   - revert.go takes the program's change off one path. merge_lines.go does that for a text, and merge_table.go for
 //     files of named entries, like /etc/passwd.
-//   - overlap.go hands the originals of a set to a newer one on the same paths.
+//   - overlap.go hands the originals of a set to a newer one on the same paths. kinds.go finds those of another kind.
 //   - units.go stops the services whose files go. undo.go carries a Return out, through put.go. text.go tells it.
 //
 // # What always holds

@@ -19,12 +19,16 @@ type Other struct {
 	// Version changes whenever the owner records the set anew.
 	Version string
 	Paths   []Path
+	// Since is when the set began, in nanoseconds. Newer reports that it is of another kind, and newer than the set that is undone.
+	Since int64
+	Newer bool
 }
 
 // A holder is the change that another set made to one path.
 type holder struct {
 	owner string
 	path  *Path
+	newer bool // Other.Newer
 }
 
 // holders lists the changes of other sets by path, oldest first.
@@ -33,23 +37,29 @@ func holders(others []Other) map[string][]holder {
 	for _, o := range others {
 		for i := range o.Paths {
 			p := &o.Paths[i]
-			all[string(p.Path)] = append(all[string(p.Path)], holder{o.Owner, p})
+			all[string(p.Path)] = append(all[string(p.Path)], holder{o.Owner, p, o.Newer})
 		}
 	}
 	for _, list := range all {
-		slices.SortStableFunc(list, func(a, b holder) int { return compareAge(a.path, b.path) })
+		slices.SortStableFunc(list, func(a, b holder) int {
+			if a.newer != b.newer { // the numbers of two kinds cannot be compared
+				return compareContents(a.path, b.path)
+			}
+			return compareAge(a.path, b.path)
+		})
 	}
 	return all
 }
 
 // compareAge orders two changes of one path. For records without numbers, the originals tell.
-func compareAge(a, b *Path) int {
+func compareAge(a, b *Path) int { return cmp.Or(cmp.Compare(a.Seq, b.Seq), compareContents(a, b)) }
+
+// compareContents orders two changes of one path by their originals.
+func compareContents(a, b *Path) int {
 	follows := func(p, earlier *Path) bool {
 		return p.Before.SameContent(earlier.After) && !earlier.Before.SameContent(p.After)
 	}
 	switch {
-	case a.Seq != b.Seq:
-		return cmp.Compare(a.Seq, b.Seq)
 	case follows(a, b):
 		return 1
 	case follows(b, a):
@@ -78,7 +88,7 @@ func (pl *planner) newer(p *Path) []holder {
 	if pl.rules.Mode == Plain {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(pl.shared[string(p.Path)]), func(h holder) bool { return compareAge(h.path, p) <= 0 })
+	return slices.DeleteFunc(slices.Clone(pl.shared[string(p.Path)]), func(h holder) bool { return !h.newer && compareAge(h.path, p) <= 0 })
 }
 
 // beneath takes the program's change off a version of a path that a newer set still needs. A file that the program

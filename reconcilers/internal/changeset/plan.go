@@ -118,6 +118,9 @@ func Plan(w *port.World, set []Path, rules Rules) (*Return, error) {
 		}
 	}
 	pl.handOver()
+	if err := pl.voidGoneFiles(); err != nil {
+		return nil, err
+	}
 	pl.finish()
 	return pl.Return, nil
 }
