@@ -256,10 +256,13 @@ func (m *machine) setIndex(index map[string]string) {
 // rereadArchive has apt's next call read the archive.
 func (m *machine) rereadArchive() {
 	m.t.Helper()
-	if !m.exists("/var/lib/apt/lists/_srv_repo_._Packages") {
+	const list = "/var/lib/apt/lists/_srv_repo_._Packages"
+	if !m.exists(list) {
 		m.must("apt-get", "update", "-q")
+	} else if _, err := os.Readlink(m.inside(list)); err != nil { // apt 3 makes a copy, and not a link
+		m.write(list, m.read("/srv/repo/Packages"))
 	}
-	// apt's list is a link to that file. It would not see a change of the same second and size.
+	// apt would not see a change of the same second and size.
 	m.check(errors.Join(os.RemoveAll(m.inside("/var/cache/apt/pkgcache.bin")), os.RemoveAll(m.inside("/var/cache/apt/srcpkgcache.bin"))))
 }
 
