@@ -11,6 +11,8 @@ func TestPackagesMeetOthersWork(t *testing.T) {
 		rule{"GeneratedMountsGoWithTheirPackage", testGeneratedMountsGoWithTheirPackage},
 		rule{"APackageThatWasPurgedByHandLeavesNothing", testAPackageThatWasPurgedByHandLeavesNothing},
 		rule{"APackageAndACommandShareAFileInAnyOrder", testAPackageAndACommandShareAFileInAnyOrder},
+		rule{"RuntimeFilesThatAScriptDeletesDoNotComeBack", testRuntimeFilesThatAScriptDeletesDoNotComeBack},
+		rule{"TheStateOfAHookGoesWithItsPackage", testTheStateOfAHookGoesWithItsPackage},
 	)
 }
 
@@ -116,4 +118,29 @@ func testAPackageAndACommandShareAFileInAnyOrder(_ *testing.T, m *machine) {
 	m.destroy()
 	m.same("after the older command went first", found)
 	m.sh("rm /etc/whole")
+}
+
+func testRuntimeFilesThatAScriptDeletesDoNotComeBack(_ *testing.T, m *machine) {
+	app := messy("app")
+	app.Postrm = "rm -rf /var/log/app /var/agent/master\n" // at a mere removal, too
+	m.repo(app)
+	found := m.print()
+	m.declare(aptBlock("app", false))
+	m.apply()
+	m.sh("echo row >/var/lib/app/rows; echo logged >/var/log/app/app.log; mkdir /var/agent /run/app; mkfifo /var/agent/master")
+	m.destroy()
+	m.backedUp("/var/log/app/app.log", "logged")
+	m.declare(aptBlock("app", true))
+	m.apply()
+	m.destroy()
+	m.same("after the purge", found)
+}
+
+func testTheStateOfAHookGoesWithItsPackage(_ *testing.T, m *machine) {
+	m.repo(tiny{Name: "hook", Files: map[string]string{"/etc/dpkg/dpkg.cfg.d/hook": "pre-invoke=mkdir -p /run/hook\n"}})
+	found := m.print()
+	m.declare(aptBlock("hook", false))
+	m.apply()
+	m.destroy()
+	m.same("after destroy", found)
 }

@@ -30,6 +30,7 @@
 //   - observed.go is a watched transaction. reversal.go undoes histories after a purge or a downgrade, through package
 //     changeset; accounts.go and alternatives.go help it. overreach.go restores what a mere removal should not have deleted.
 //   - commands.go shares the originals of files with captured commands.
+//   - runtime.go sorts out the files of services that a removal script deletes.
 //   - leftovers.go undoes the history of a package that somebody purged by hand.
 //   - takeback.go does the same for a step that is undone, from the step's log.
 //

@@ -184,6 +184,9 @@ func (o *observed) finish() error {
 		return err
 	}
 	by := attribution{o.tx.effects, o.before, after, originsOf(o.histories)}.sort(l.Changes)
+	if err := o.addEmptiedDirs(l, by); err != nil {
+		return err
+	}
 	if o.reversal != nil {
 		if err := o.reverse(now, l, by); err != nil {
 			return err
@@ -295,7 +298,14 @@ func (o *observed) addLayers(log *watch.Log, by map[string][]watch.Change) error
 			continue
 		}
 		l := layer{From: e.From.installedVersion(), To: e.To.installedVersion(), Began: o.watcher.began, Times: stampsOf(log.Changes), Gaps: log.Gaps}
-		if err := o.addChanges(&l, e.Resource, by[e.Resource]); err != nil {
+		changes, err := by[e.Resource], error(nil)
+		if !e.To.Installed() && len(h.Layers) > 0 {
+			changes, err = o.withoutRuntimeFiles(h, changes)
+		}
+		if err == nil {
+			err = o.addChanges(&l, e.Resource, changes)
+		}
+		if err != nil {
 			return err
 		}
 		h.Layers, h.Removed, h.Purge = append(h.Layers, l), !e.To.Installed(), o.tx.modes[e.Resource]

@@ -57,15 +57,16 @@ func (s *survey) setOf(group map[string]bool) ([]changeset.Path, error) {
 		all = append(all, s.sets[resource]...)
 	}
 	// Nothing in a directory that the packages created was there before them. Whoever put it there, it is not theirs to restore.
-	set, inside := compose(s.w, all), " "
+	set, made := compose(s.w, all), map[string]bool{}
+	seen := map[host.Bytes]bool{}
+	for _, p := range slices.SortedStableFunc(slices.Values(all), func(a, b changeset.Path) int { return a.Seq - b.Seq }) {
+		if !seen[p.Path] && p.Made() && p.After.Type == host.Dir { // a script may have deleted it since
+			made[string(p.Path)] = true
+		}
+		seen[p.Path] = true
+	}
 	return slices.DeleteFunc(set, func(p changeset.Path) bool {
-		if host.Beneath(string(p.Path), inside) {
-			return p.Before.Type != host.Absent
-		}
-		if p.Made() && p.After.Type == host.Dir {
-			inside = string(p.Path)
-		}
-		return false
+		return p.Before.Type != host.Absent && slices.ContainsFunc(host.Ancestors(string(p.Path)), func(dir string) bool { return made[dir] })
 	}), nil
 }
 

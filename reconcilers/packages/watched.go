@@ -230,6 +230,8 @@ func (a attribution) isDpkgs(c watch.Change) bool {
 func (a attribution) owners(c watch.Change) []string {
 	author := a.resourceOf(c.Author)
 	switch shippers := slices.Concat(a.before.shippers[c.Path], a.after.shippers[c.Path]); {
+	case c.Author == "" && len(shippers) == 0 && path.Dir(c.Path) == "/run" && a.resourceOf(path.Base(c.Path)) != "": // by its hook in dpkg
+		return []string{a.resourceOf(path.Base(c.Path))}
 	case c.Author == "" && (c.Before.Type == host.Dir || c.After.Type == host.Dir):
 		return slices.Compact(slices.Sorted(slices.Values(shippers)))
 	case c.Author == "" && !a.before.has(c.Path) && len(shippers) > 0 && c.Before.Type != host.Absent && !host.Beneath(c.Path, "/etc"):

@@ -36,6 +36,9 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 	if !p.Packed {
 		was.Src = nil
 	}
+	if was.Type == host.Special && left.Type != host.Special { // a socket or pipe holds nothing, and only its program can make it
+		was = host.Nothing()
+	}
 	mine, stays, taken := now.SameContent(left), verdict{to: now}, verdict{to: now, lost: true}
 	switch {
 	case now.Type == host.Special:

@@ -85,9 +85,12 @@ func UnitFiles(paths []string) []string {
 	})
 }
 
-// namedPaths returns the paths that the program's units and its rules for logrotate name.
+// namedPaths returns the paths that the program's units and its rules for logrotate name, and the one in /run with its name.
 func (p *Program) namedPaths(h *host.Host) ([]string, error) {
 	var patterns, all []string
+	if p.Name != "" { // a hook or a tool may keep its state there, too
+		patterns = append(patterns, "/run/"+p.Name)
+	}
 	for _, file := range slices.Concat(p.Files, p.Units) {
 		if host.Beneath(file, "/etc/logrotate.d") {
 			patterns = append(patterns, rotatedLogs(port.ReadSmall(h, file))...)
