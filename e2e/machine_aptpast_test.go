@@ -202,7 +202,11 @@ func testKeysAreTakenAsPeopleHaveThem(t *testing.T, m *machine) {
 	expired, _ := m.signedRepoAs(past, "/srv/repo/vendor/a")
 	m.write(site+"/a.asc", expired)
 	m.declare(vendorRepo)
-	says(t, m.golem(1, "plan", site).stderr, "The key has expired.")
+	if m.exists("/usr/bin/sqv") { // apt 3 accepts a signature that was made before its key expired
+		says(t, m.plan(), "+ repository:v create")
+	} else {
+		says(t, m.golem(1, "plan", site).stderr, "The key has expired.")
+	}
 
 	m.write(site+"/a.asc", "\x99\x01\x0d\x04\x62\x56\x5f\x80\x01\x08\x00\xff")
 	says(t, m.golem(1, "plan", site).stderr, "--export --armor")

@@ -77,5 +77,8 @@ func serverHost(t testing.TB) *machine {
 	}
 	m := bootOver(t, tree)
 	m.check(os.Remove(m.inside("/etc/systemd/system-generators/systemd-sysv-generator")))
+	if m.exists("/usr/lib/systemd/system/tmp.mount") { // Debian 13 mounts it at a full boot; here the first PrivateTmp would
+		m.must("systemctl", "start", "tmp.mount")
+	}
 	return m
 }
