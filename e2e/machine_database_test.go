@@ -38,9 +38,9 @@ var longDBRules = []dbRule{
 
 func TestPostgreSQL(t *testing.T) {
 	t.Parallel()
-	rules := slices.Concat(dbRules, postgresRules)
+	rules := slices.Concat(dbRules, postgresRules, pastRules, postgresPastRules)
 	if withMariaDB {
-		rules = slices.Concat(rules, longDBRules, []dbRule{{"TwoClustersNeedAPort", testTwoClustersNeedAPort}})
+		rules = slices.Concat(rules, longDBRules, longPostgresPastRules, []dbRule{{"TwoClustersNeedAPort", testTwoClustersNeedAPort}})
 	}
 	dbHost{bootServers(t), "postgresql"}.try(rules)
 }
@@ -50,7 +50,7 @@ func TestMariaDB(t *testing.T) {
 		t.Skip("GOLEM_MARIADB=1 or GOLEM_SOAK=1 installs MariaDB, too")
 	}
 	t.Parallel()
-	dbHost{bootServers(t), "mariadb"}.try(slices.Concat(dbRules, longDBRules, mariaRules))
+	dbHost{bootServers(t), "mariadb"}.try(slices.Concat(dbRules, longDBRules, mariaRules, pastRules, mariaPastRules))
 }
 
 // try starts the server and tests rules one after the other.

@@ -117,7 +117,8 @@ func (users) Adopt(ctx context.Context, w *port.World, id string) (scrolls.Attrs
 		held := engines[at.Engine].held(u, db.Name)
 		for _, level := range levels {
 			needed := engines[at.Engine].needed(s.catalog, u, db.Name, level, held)
-			if len(held) > 0 && !slices.ContainsFunc(needed, func(one string) bool { return !slices.Contains(held, one) }) {
+			// A grant on my_shop.* is a pattern, in which "_" matches any character. It is meant for that database.
+			if (len(held) > 0 || at.Engine == mariadb && u.Privileges[db.Name] != nil) && !slices.ContainsFunc(needed, func(one string) bool { return !slices.Contains(held, one) }) {
 				grants[db.Name] = level
 			}
 		}

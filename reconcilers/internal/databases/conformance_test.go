@@ -48,6 +48,12 @@ func (m *memoryServer) catalog(context.Context) (*catalog, error) { return clone
 func (m *memoryServer) cover(context.Context, string) error             { return m.change(func() {}) }
 func (*memoryServer) restoreRow(context.Context, address, string) error { return nil }
 
+func (*memoryServer) hasCollation(context.Context, string, string) (bool, error) { return true, nil }
+
+func (*memoryServer) requirements(context.Context) (map[string][]string, error) {
+	return map[string][]string{}, nil
+}
+
 func (m *memoryServer) contents(_ context.Context, name string) (*contents, error) {
 	if m.Inside[name] == nil {
 		return nil, errors.New("no such database")

@@ -134,7 +134,7 @@ func (databases) Want(ctx context.Context, w *port.World, v databaseView) (datab
 		t.Reason = "it is gone; golem creates an empty one"
 	}
 	if err == nil {
-		t.Missing, err = checkOnServer(w, s, v, t.To)
+		t.Missing, err = checkOnServer(ctx, w, s, v, t.To)
 	}
 	return t, err
 }
@@ -230,33 +230,6 @@ func (db *Database) handTo(owner string) {
 		db.OldRights = nil
 	}
 	db.Owner = owner
-}
-
-// checkOnServer checks a database against its server, which is nil if it does not answer. An earlier step may still bring
-// what is missing.
-func checkOnServer(w *port.World, s *server, v databaseView, to Database) (missing, err error) {
-	owner := port.Str(v.Glyph.Attrs, "owner")
-	if owner != "" && (s == nil && v.First() || s != nil && s.user(address{Name: owner}) == nil) {
-		user := declared(w, userKind, to.At.sibling(owner))
-		switch {
-		case user != nil && w.Before(v.Glyph.Key, user.Key):
-			return nil, attrError("owner", "Owner comes too late", "%s is declared after this database. Move it before the database", user.Key)
-		case s != nil:
-			missing = attrError("owner", "Owner does not exist", "PostgreSQL has no user %q. Declare it as a database_user before this database", owner)
-		}
-	}
-	if s == nil {
-		return missing, nil
-	}
-	same := func(name string) bool { return engines[to.At.Engine].sameSetting(to.Encoding, name) }
-	if !v.Now.Exists && to.Encoding != "" && !slices.ContainsFunc(s.Encodings, same) {
-		return nil, attrError("encoding", "Unknown encoding", "%s has no encoding %q. Most databases use %q", engineNames[to.At.Engine], to.Encoding,
-			map[string]string{postgresql: "UTF8", mariadb: "utf8mb4"}[to.At.Engine])
-	}
-	if lacking := without(without(to.Extensions, v.Now.Extensions), s.Available); len(lacking) > 0 && missing == nil {
-		missing = attrError("extensions", "Extension is not installed", "PostgreSQL does not have %s. Declare its package before this database", port.NounNames("extension", lacking))
-	}
-	return missing, nil
 }
 
 // Enact brings a database from one state to another.

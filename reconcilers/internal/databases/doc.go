@@ -2,6 +2,7 @@
 //
 //   - kind.go and address.go declare the two kinds, and name their resources.
 //   - database.go and user.go decide what becomes of each; drop.go and user_enact.go carry that out. They know no SQL.
+//   - refuse.go finds at plan what a server would refuse during the run.
 //   - server.go has the interface to a server, and reads its catalog once for all glyphs.
 //   - postgresql*.go and mariadb*.go implement it through the server's own client.
 //

@@ -72,7 +72,9 @@ func (databases) Undeclare(ctx context.Context, w *port.World, v databaseView) (
 	case v.Found.Exists:
 		t.Effect = port.EffectRestore
 		t.To, t.Reason, err = reshaped(ctx, s, v.Now, "", nil)
-		t.To.blocked = p.blocked
+		if t.To.blocked = p.blocked; err == nil && t.To.Owner != v.Now.Owner {
+			err = checkOpen(ctx, w, s, p.At.Name)
+		}
 		return t, err
 	}
 	inside, err := s.contentsOf(ctx, p.At.Name)
@@ -86,7 +88,9 @@ func (databases) Undeclare(ctx context.Context, w *port.World, v databaseView) (
 		t.Reason = fmt.Sprintf("purged, with %s; golem saves a dump first", holds)
 		t.Irreversible = []string{"its data is then only in the backups; a rollback creates an empty database"}
 	default:
-		return forget[Database](fmt.Sprintf("it stays, because it holds %s; purge = true drops it", holds)), nil
+		t = forget[Database](fmt.Sprintf("it stays, because it holds %s; purge = true drops it", holds))
+		t.Warnings = localeWarnings(w, v.Now)
+		return t, nil
 	}
 	if t.To.blocked == nil {
 		t.To.blocked = inUse(s.database(p.At.Name))

@@ -33,6 +33,8 @@ type mariaEngine struct{}
 type mariaClient struct {
 	w    *port.World
 	path string // of the socket; "" for the one in the option files
+	// asRoot overrides the user in the option files, which may be one for backups or for an application.
+	asRoot bool
 }
 
 func (mariaEngine) find(ctx context.Context, w *port.World, number, lastPort int) (client, error) {
@@ -50,8 +52,11 @@ func (mariaEngine) find(ctx context.Context, w *port.World, number, lastPort int
 	number = cmp.Or(number, lastPort)
 	var why error = mariaDown(fmt.Sprintf("MariaDB is not running on port %d", number))
 	for _, path := range sockets {
-		c := &mariaClient{w, path}
+		c := &mariaClient{w: w, path: path}
 		out, err := c.query(ctx, "SELECT @@port")
+		if why := troubleOf(err); why != nil && why.trouble == denied {
+			out, err = (&mariaClient{w, path, true}).query(ctx, "SELECT @@port")
+		}
 		if err == nil && strings.TrimSpace(string(out)) == fmt.Sprint(number) {
 			return c, nil
 		}
@@ -88,6 +93,9 @@ func (c *mariaClient) command(program string, args ...string) host.Command {
 	cmd := host.Command{Argv: []string{program, "--protocol=socket", "--host=localhost", "--default-character-set=utf8mb4", "--skip-force"}, Dir: "/", Timeout: c.w.Timeout}
 	if c.path != "" {
 		cmd.Argv = append(cmd.Argv, "--socket="+c.path)
+	}
+	if c.asRoot {
+		cmd.Argv = append(cmd.Argv, "--user=root")
 	}
 	if c.w.Host.UID == 0 {
 		cmd.Env = []string{"HOME=/root"} // for .my.cnf, also under systemd and sudo
@@ -156,7 +164,21 @@ type mariaRow struct {
 	Hold     *struct{ User, Host, How, Database string }
 }
 
+// catalog also decides who golem logs in as: the user of the option files if that one may change the server, else root.
 func (c *mariaClient) catalog(ctx context.Context) (*catalog, error) {
+	read, err := c.readCatalog(ctx)
+	if why := troubleOf(err); err == nil && !read.Limited || why != nil && why.trouble != denied {
+		return read, err
+	}
+	root := &mariaClient{c.w, c.path, true}
+	if asRoot, rootErr := root.readCatalog(ctx); rootErr == nil {
+		c.asRoot = true
+		return asRoot, nil
+	}
+	return read, err // a role may give that user its rights
+}
+
+func (c *mariaClient) readCatalog(ctx context.Context) (*catalog, error) {
 	out, err := c.query(ctx, mariaCatalog)
 	if err != nil {
 		return nil, failed(err, "read the catalog of MariaDB")
@@ -215,6 +237,25 @@ func (c *mariaClient) contents(ctx context.Context, database string) (*contents,
 	}
 	var read contents
 	return &read, failed(json.Unmarshal(out, &read), "read the answer of mariadb")
+}
+
+func (c *mariaClient) hasCollation(ctx context.Context, encoding, collation string) (bool, error) {
+	if encoding == "" && strings.HasPrefix(collation, "uca1400") {
+		encoding = "utf8mb4"
+	}
+	statement := "SET SESSION collation_server = " + quoteMariaText(collation)
+	if encoding != "" {
+		statement = "DO CONVERT('' USING " + quoteMariaText(encoding) + ") COLLATE " + quoteMariaText(collation)
+	}
+	_, err := c.query(ctx, statement)
+	if errors.As(err, new(*statementError)) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (*mariaClient) requirements(context.Context) (map[string][]string, error) {
+	return nil, errPostgreSQLOnly
 }
 
 // quoteMariaName and quoteMariaText write a name and a string for MariaDB.

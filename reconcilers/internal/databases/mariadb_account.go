@@ -57,12 +57,13 @@ func (mariaEngine) withPassword(c *catalog, user address, now []method, password
 
 // An accountRow is the JSON of a row in mysql.global_priv.
 type accountRow struct {
-	Plugin string       `json:"plugin"`
-	Hash   string       `json:"authentication_string"`
-	Or     []accountRow `json:"auth_or"` // an empty one stands for the row's own plugin
-	Locked bool         `json:"account_locked"`
-	Access json.Number  `json:"access"`
-	Golem  string       `json:"golem_comment"`
+	Plugin  string       `json:"plugin"`
+	Hash    string       `json:"authentication_string"`
+	Or      []accountRow `json:"auth_or"` // an empty one stands for the row's own plugin
+	Locked  bool         `json:"account_locked"`
+	Access  json.Number  `json:"access"`
+	Changed json.Number  `json:"password_last_changed"` // 0 after PASSWORD EXPIRE
+	Golem   string       `json:"golem_comment"`
 }
 
 // loginFields are the fields of a row that putUser sets.
@@ -78,7 +79,7 @@ func readAccount(row string) (*userEntry, error) {
 	if err := json.Unmarshal(text, &account); err != nil {
 		return nil, err
 	}
-	u := &userEntry{credentials: credentials{Row: row}, Login: !account.Locked, Comment: account.Golem, Privileges: map[string][]string{}}
+	u := &userEntry{credentials: credentials{Row: row}, Login: !account.Locked, Expired: account.Changed == "0", Comment: account.Golem, Privileges: map[string][]string{}}
 	if len(account.Or) == 0 {
 		account.Or = []accountRow{{}}
 	}

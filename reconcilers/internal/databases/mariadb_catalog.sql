@@ -3,6 +3,12 @@ SELECT JSON_OBJECT('server', JSON_OBJECT(
   'port', @@port,
   'version', CAST(SUBSTRING_INDEX(@@version, '.', 1) AS UNSIGNED) * 10000 + CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(@@version, '.', 2), '.', -1) AS UNSIGNED) * 100,
   'admin', CURRENT_USER(),
+  'limited', JSON_EXTRACT(IF(EXISTS (
+    SELECT 1 FROM information_schema.USER_PRIVILEGES
+    WHERE PRIVILEGE_TYPE = 'CREATE USER' AND BINARY REPLACE(GRANTEE, '''', '') = CURRENT_USER()), 'false', 'true'), '$'),
+  'validates', JSON_EXTRACT(IF(@@strict_password_validation AND EXISTS (
+    SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_TYPE = 'PASSWORD VALIDATION' AND PLUGIN_STATUS = 'ACTIVE'), 'true', 'false'), '$'),
+  'folds_names', JSON_EXTRACT(IF(@@lower_case_table_names = 1, 'true', 'false'), '$'),
   'replica', JSON_EXTRACT(IF(CONCAT(@@read_only) NOT IN ('0', 'OFF') OR EXISTS (
     SELECT 1 FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'SLAVES_RUNNING' AND VARIABLE_VALUE <> '0'), 'true', 'false'), '$')));
 SELECT JSON_OBJECT('encoding', CHARACTER_SET_NAME) FROM information_schema.CHARACTER_SETS;

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,14 +14,6 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
-)
-
-// Where Debian's PostgreSQL has its sockets, clusters and programs.
-const (
-	postgresSockets  = "/run/postgresql"
-	postgresSocket   = postgresSockets + "/.s.PGSQL."
-	postgresClusters = "/etc/postgresql/*/*/postgresql.conf"
-	postgresPrograms = "/usr/lib/postgresql/*/bin/postgres"
 )
 
 var (
@@ -39,53 +30,10 @@ type postgresEngine struct{}
 type postgresClient struct {
 	w    *port.World
 	port int
+	dir  string // of the socket
 	as   *host.Credentials
-}
-
-// glob lists the host's paths that match a pattern.
-func glob(w *port.World, pattern string) []string {
-	found, _ := filepath.Glob(filepath.Join(w.Host.Root, pattern)) // only a malformed pattern is an error
-	for i, path := range found {
-		found[i] = filepath.Join("/", strings.TrimPrefix(path, w.Host.Root))
-	}
-	return found
-}
-
-func (postgresEngine) find(_ context.Context, w *port.World, number, lastPort int) (client, error) {
-	var running []string
-	for _, socket := range glob(w, postgresSocket+"*[0-9]") {
-		running = append(running, strings.TrimPrefix(socket, postgresSocket))
-	}
-	clusters := max(len(glob(w, postgresClusters)), len(running))
-	switch {
-	case len(running) == 0 && len(glob(w, postgresPrograms)) == 0:
-		return nil, &serverError{notInstalled, "PostgreSQL is not installed", `declare apt "postgresql" {} before this glyph, or write engine = "mariadb"`}
-	case number != 0:
-	case clusters > 1 && lastPort != 0:
-		number = lastPort
-	case clusters > 1:
-		return nil, &serverError{ambiguous, fmt.Sprintf("this host has %d PostgreSQL clusters", clusters), "write the port of the one that you mean; pg_lsclusters lists them"}
-	case len(running) == 0:
-		return nil, postgresDown("PostgreSQL is not running")
-	default:
-		number, _ = strconv.Atoi(running[0]) // no number is no socket, below
-	}
-	socket, err := w.Lstat(postgresSocket + strconv.Itoa(number))
-	if err != nil {
-		return nil, err
-	}
-	if socket.Type == host.Absent {
-		return nil, postgresDown(fmt.Sprintf("PostgreSQL is not running on port %d", number))
-	}
-	c := &postgresClient{w: w, port: number}
-	if w.Host.UID == 0 {
-		c.as = &host.Credentials{UID: socket.UID, GID: socket.GID}
-	}
-	return c, nil
-}
-
-func postgresDown(text string) *serverError {
-	return &serverError{down, text, `start it, or declare service "postgresql" { state = "running" } before this glyph`}
+	// adminDatabase is where golem connects for statements about the whole server.
+	adminDatabase string
 }
 
 func (postgresEngine) sameSetting(declared, is string) bool {
@@ -93,16 +41,16 @@ func (postgresEngine) sameSetting(declared, is string) bool {
 	return plain.Replace(strings.ToLower(declared)) == plain.Replace(strings.ToLower(is))
 }
 
-func (c *postgresClient) socket() string { return postgresSocket + strconv.Itoa(c.port) }
+func (c *postgresClient) socket() string { return c.dir + postgresSocket + strconv.Itoa(c.port) }
 
 // sessionOptions override what the owner of a database may have set for it: golem is a superuser there.
 const sessionOptions = "-c search_path=pg_catalog -c role=none -c standard_conforming_strings=on -c default_transaction_read_only=off " +
-	"-c statement_timeout=0 -c lock_timeout=10s -c client_min_messages=error -c synchronous_commit=local -c jit=off"
+	"-c statement_timeout=0 -c lock_timeout=10s -c client_min_messages=error -c synchronous_commit=local -c jit=off -c lc_messages=C"
 
 // command returns a call of one of PostgreSQL's programs on a database.
 func (c *postgresClient) command(database string, argv ...string) host.Command {
 	cmd := host.Command{
-		Argv: append(argv, "--no-password", "--host="+postgresSockets, "--port="+strconv.Itoa(c.port)), Dir: "/", As: c.as, Timeout: c.w.Timeout,
+		Argv: append(argv, "--no-password", "--host="+c.dir, "--port="+strconv.Itoa(c.port)), Dir: "/", As: c.as, Timeout: c.w.Timeout,
 		// In an argument, a name with "=" would be read as connection settings.
 		Env: []string{"PGDATABASE=" + database, "PGAPPNAME=golem", "PGCONNECT_TIMEOUT=20", "PGOPTIONS=" + sessionOptions},
 	}
@@ -128,7 +76,7 @@ func (c *postgresClient) query(ctx context.Context, database, sql string, into a
 	cmd.Stdin = []byte(sql)
 	out, err := c.w.Host.Do(ctx, cmd)
 	if err != nil {
-		return c.explain(err)
+		return c.explain(ctx, err)
 	}
 	return failed(json.Unmarshal(out.Stdout, into), "read the answer of psql")
 }
@@ -138,7 +86,7 @@ func (c *postgresClient) change(ctx context.Context, database string, statements
 	cmd := c.psql(database)
 	cmd.Stdin, cmd.Changes = []byte(strings.Join(statements, ";\n")+";\n"), true
 	_, err := c.w.Host.Do(ctx, cmd)
-	return c.explain(err)
+	return c.explain(ctx, err)
 }
 
 var (
@@ -149,7 +97,7 @@ var (
 )
 
 // explain returns the error of a client program in the server's own words.
-func (c *postgresClient) explain(err error) error {
+func (c *postgresClient) explain(ctx context.Context, err error) error {
 	ran, ok := errors.AsType[*host.CommandError](err)
 	if !ok || ran.Message == "" {
 		return err
@@ -162,7 +110,10 @@ func (c *postgresClient) explain(err error) error {
 			`put "local all postgres peer" first in pg_hba.conf, and reload the server`,
 		}
 	case ran.Code == noConnection && postgresIsDown().MatchString(ran.Message):
-		return postgresDown(fmt.Sprintf("PostgreSQL on port %d does not accept connections", c.port))
+		return postgresDown(ctx, c.w, fmt.Sprintf("PostgreSQL on port %d does not accept connections", c.port))
+	}
+	if ran.Code == noConnection && strings.Contains(ran.Message, "is not currently accepting connections") {
+		return &serverError{denied, "it does not accept connections", "allow them with ALTER DATABASE … ALLOW_CONNECTIONS true, and run golem again"}
 	}
 	var said []string
 	for _, found := range postgresMessage().FindAllStringSubmatch(ran.Message, 3) {
@@ -176,7 +127,11 @@ func (c *postgresClient) explain(err error) error {
 
 func (c *postgresClient) catalog(ctx context.Context) (*catalog, error) {
 	var read catalog
-	if err := c.query(ctx, "postgres", postgresCatalog, &read); err != nil {
+	err := c.query(ctx, c.adminDatabase, postgresCatalog, &read)
+	if why := troubleOf(err); err != nil && (why == nil || why.trouble == denied) && c.query(ctx, "template1", postgresCatalog, &read) == nil {
+		c.adminDatabase, err = "template1", nil // somebody dropped or closed "postgres"
+	}
+	if err != nil {
 		return nil, failed(err, "read the catalog of PostgreSQL")
 	}
 	for _, u := range read.Users {
@@ -190,6 +145,22 @@ func (c *postgresClient) catalog(ctx context.Context) (*catalog, error) {
 func (c *postgresClient) contents(ctx context.Context, database string) (*contents, error) {
 	var read contents
 	return &read, c.query(ctx, database, coverage(database)+postgresContents, &read)
+}
+
+func (c *postgresClient) hasCollation(ctx context.Context, _, collation string) (bool, error) {
+	has := false
+	err := c.query(ctx, c.adminDatabase, "SET lc_time = "+quoteText(collation)+"; SELECT 'true'", &has) // the server asks libc for the locale
+	if errors.As(err, new(*statementError)) {
+		return false, nil
+	}
+	return has, err
+}
+
+func (c *postgresClient) requirements(ctx context.Context) (map[string][]string, error) {
+	var requires map[string][]string
+	err := c.query(ctx, c.adminDatabase, `SELECT json_object_agg(name, requires)
+FROM pg_available_extension_versions JOIN pg_available_extensions USING (name) WHERE version = default_version`, &requires)
+	return requires, err
 }
 
 // quoteName and quoteText write a name and a string for PostgreSQL.

@@ -5,6 +5,7 @@ SELECT json_build_object(
   'replica', pg_is_in_recovery(),
   'admin', current_user,
   'md5', current_setting('password_encryption') = 'md5',
+  'locale', (SELECT datctype FROM pg_database WHERE datname = 'template0'),
   'encodings', (SELECT json_agg(pg_encoding_to_char(n)) FROM generate_series(0, 34) n),
   'available', (SELECT json_agg(name) FROM pg_available_extensions),
   'databases', (
@@ -22,6 +23,7 @@ SELECT json_build_object(
   'users', (
     SELECT json_agg(json_build_object(
       'name', rolname, 'login', rolcanlogin, 'no_inherit', NOT rolinherit, 'comment', shobj_description(u.oid, 'pg_authid'),
+      'expired', rolvaliduntil < now(),
       'methods', CASE WHEN rolpassword IS NOT NULL THEN json_build_array(json_build_object('hash', rolpassword)) END,
       'privileges', (SELECT json_object_agg(pg_get_userbyid(roleid), '["member"]'::json) FROM pg_auth_members WHERE member = u.oid),
       'holds', (

@@ -8,9 +8,6 @@ import (
 	"strings"
 )
 
-// adminDatabase is where golem connects for statements about the whole server.
-const adminDatabase = "postgres"
-
 func (c *postgresClient) createDatabase(ctx context.Context, db Database) error {
 	name := quoteName(db.At.Name)
 	// Only template0 takes any encoding, is empty, and never has a connection that would block the copy.
@@ -21,7 +18,7 @@ func (c *postgresClient) createDatabase(ctx context.Context, db Database) error 
 	if db.Collation != "" {
 		create += " LOCALE " + quoteText(db.Collation)
 	}
-	return c.change(ctx, adminDatabase, create, fmt.Sprintf("COMMENT ON DATABASE %s IS %s", name, quoteText(createdMark)))
+	return c.change(ctx, c.adminDatabase, create, fmt.Sprintf("COMMENT ON DATABASE %s IS %s", name, quoteText(createdMark)))
 }
 
 func (c *postgresClient) setOwner(ctx context.Context, now *databaseEntry, to Database) error {
@@ -51,7 +48,7 @@ func (c *postgresClient) setOwner(ctx context.Context, now *databaseEntry, to Da
 		}
 		statements = append(statements, grants...)
 	}
-	return c.change(ctx, adminDatabase, append(statements, "COMMIT")...)
+	return c.change(ctx, c.adminDatabase, append(statements, "COMMIT")...)
 }
 
 func (c *postgresClient) setExtension(ctx context.Context, database, name string, there bool) error {
@@ -66,28 +63,28 @@ func limitStatement(database string, limit int) string {
 }
 
 func (c *postgresClient) limitConnections(ctx context.Context, database string, limit int) error {
-	return c.change(ctx, adminDatabase, limitStatement(database, limit))
+	return c.change(ctx, c.adminDatabase, limitStatement(database, limit))
 }
 
 func (c *postgresClient) dump(ctx context.Context, db Database, to io.Writer) error {
 	cmd := c.command(db.At.Name, "pg_dump", "--create")
 	cmd.Sink, cmd.Awaited = to, true
 	if _, err := c.w.Host.Do(ctx, cmd); err != nil {
-		return c.explain(err)
+		return c.explain(ctx, err)
 	}
 	_, err := fmt.Fprintf(to, "SET client_encoding = 'SQL_ASCII';\n%s;\n", limitStatement(db.At.Name, db.Limit))
 	return err
 }
 
 func (c *postgresClient) restore(ctx context.Context, from io.Reader) error {
-	cmd := c.psql(adminDatabase)
+	cmd := c.psql(c.adminDatabase)
 	cmd.Source, cmd.Changes, cmd.ClipOutput = from, true, true
 	_, err := c.w.Host.Do(ctx, cmd)
-	return c.explain(err)
+	return c.explain(ctx, err)
 }
 
 func (c *postgresClient) dropDatabase(ctx context.Context, name string) error {
-	return c.change(ctx, adminDatabase, "DROP DATABASE IF EXISTS "+quoteName(name))
+	return c.change(ctx, c.adminDatabase, "DROP DATABASE IF EXISTS "+quoteName(name))
 }
 
 // unlogged keeps the statements after it, which hold a hash, out of the server's logs and statistics.
@@ -115,11 +112,11 @@ func (c *postgresClient) putUser(ctx context.Context, now *userEntry, to User) e
 		}
 		statements = append(statements, fmt.Sprintf("COMMENT ON ROLE %s IS %s", name, quoteText(comment)))
 	}
-	return c.change(ctx, adminDatabase, append(statements, "COMMIT")...)
+	return c.change(ctx, c.adminDatabase, append(statements, "COMMIT")...)
 }
 
 func (c *postgresClient) dropUser(ctx context.Context, at address) error {
-	return c.change(ctx, adminDatabase, "DROP ROLE IF EXISTS "+quoteName(at.Name))
+	return c.change(ctx, c.adminDatabase, "DROP ROLE IF EXISTS "+quoteName(at.Name))
 }
 
 // restoreRow does nothing: putUser sets all that golem changes of a role.

@@ -63,7 +63,7 @@ func (c *postgresClient) grant(ctx context.Context, user address, database strin
 		statements = append(statements, fmt.Sprintf("SELECT %s WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = %s) \\gexec\nGRANT %s TO %s",
 			quoteText("CREATE ROLE "+quoteName(group)), quoteText(group), quoteName(group), quoteName(user.Name)))
 	}
-	return c.change(ctx, adminDatabase, append(statements, "COMMIT")...)
+	return c.change(ctx, c.adminDatabase, append(statements, "COMMIT")...)
 }
 
 func (c *postgresClient) revoke(ctx context.Context, user address, database string, revoked []string) error {
@@ -71,7 +71,7 @@ func (c *postgresClient) revoke(ctx context.Context, user address, database stri
 	for _, level := range revoked {
 		statements = append(statements, fmt.Sprintf("REVOKE %s FROM %s", quoteName(groupOf(database, level)), quoteName(user.Name)))
 	}
-	return c.change(ctx, adminDatabase, statements...)
+	return c.change(ctx, c.adminDatabase, statements...)
 }
 
 // dropUnusedGroups follows namedGroups. A role that somebody has used in another database stays.
@@ -89,5 +89,5 @@ func (c *postgresClient) cover(ctx context.Context, database string) error {
 	if all, readErr := c.catalog(ctx); readErr != nil || all.database(database) != nil {
 		return err
 	}
-	return c.change(ctx, adminDatabase, "BEGIN", namedGroups(database)+dropUnusedGroups) // the database comes later, or is gone
+	return c.change(ctx, c.adminDatabase, "BEGIN", namedGroups(database)+dropUnusedGroups) // the database comes later, or is gone
 }

@@ -67,6 +67,9 @@ func (r reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 	if err := r.Reconciler.Prepare(w, t); err != nil {
 		return err
 	}
+	if k, ok := t.Work.(*single.Work[S]); ok && t.Acts && k.Target.Missing != nil && !slices.ContainsFunc(w.Earlier, isForeign) {
+		return k.Target.Missing // databases and users bring nothing but themselves
+	}
 	to, ok := t.Leaves.(S)
 	if !ok || !t.Acts || to.placed().blocked == nil {
 		return nil
@@ -92,9 +95,15 @@ func (r reconciler[S]) Prepare(w *port.World, t *port.Turn) error {
 	return &port.UnavailableError{Err: &port.AttrError{Attr: "port", Summary: "Database server is not available", Err: why}}
 }
 
+// isForeign reports whether a turn is about neither a database nor a database user.
+func isForeign(t *port.Turn) bool {
+	_, own := t.Leaves.(placed)
+	return !own
+}
+
 // mendedBy reports whether an earlier turn may make a server answer: by installing or starting it, or by a file that lets golem in.
 func (e *serverError) mendedBy(earlier *port.Turn) bool {
-	if _, own := earlier.Leaves.(placed); own || len(earlier.Set) == 0 {
+	if !isForeign(earlier) || len(earlier.Set) == 0 {
 		return false
 	}
 	return e.trouble == denied || (e.trouble == notInstalled || e.trouble == down) && earlier.RunsPrograms

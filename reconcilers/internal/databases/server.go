@@ -16,6 +16,10 @@ type client interface {
 	socket() string
 	catalog(ctx context.Context) (*catalog, error)
 	contents(ctx context.Context, database string) (*contents, error)
+	// hasCollation reports whether a new database can have a collation. encoding may be "".
+	hasCollation(ctx context.Context, encoding, collation string) (bool, error)
+	// requirements returns the extensions that each available extension requires.
+	requirements(ctx context.Context) (map[string][]string, error)
 
 	createDatabase(ctx context.Context, db Database) error
 	// setOwner also gives the outgoing owner the rights that it has in to.
@@ -59,15 +63,19 @@ var engines = map[string]engine{postgresql: postgresEngine{}, mariadb: mariaEngi
 
 // A catalog is all that one query tells of a server.
 type catalog struct {
-	Port      int              `json:"port"`
-	Version   int              `json:"version"` // major × 10000 + minor × 100
-	Replica   bool             `json:"replica"`
-	Admin     string           `json:"admin"` // the user that golem connects as
-	MD5       bool             `json:"md5"`   // PostgreSQL hashes new passwords with MD5
-	Encodings []string         `json:"encodings"`
-	Available []string         `json:"available"` // extensions
-	Databases []*databaseEntry `json:"databases"`
-	Users     []*userEntry     `json:"users"`
+	Port       int              `json:"port"`
+	Version    int              `json:"version"` // major × 10000 + minor × 100
+	Replica    bool             `json:"replica"`
+	Admin      string           `json:"admin"`       // the user that golem connects as
+	MD5        bool             `json:"md5"`         // PostgreSQL hashes new passwords with MD5
+	Locale     string           `json:"locale"`      // of a new PostgreSQL database
+	Limited    bool             `json:"limited"`     // MariaDB's Admin cannot create users
+	Validates  bool             `json:"validates"`   // MariaDB checks new passwords, and refuses hashes
+	FoldsNames bool             `json:"folds_names"` // MariaDB stores the names of databases in lower case
+	Encodings  []string         `json:"encodings"`
+	Available  []string         `json:"available"` // extensions
+	Databases  []*databaseEntry `json:"databases"`
+	Users      []*userEntry     `json:"users"`
 }
 
 // A databaseEntry is a database in the catalog.
@@ -96,6 +104,7 @@ type userEntry struct {
 	credentials
 	Login     bool   `json:"login"`
 	Comment   string `json:"comment"`
+	Expired   bool   `json:"expired"` // its password
 	NoInherit bool   `json:"no_inherit"`
 	// Privileges has PostgreSQL's memberships by role, and MariaDB's privileges by pattern of databases.
 	Privileges map[string][]string `json:"privileges"`
@@ -114,6 +123,8 @@ type method struct {
 	Plugin string `json:"plugin,omitempty"`
 	Hash   string `json:"hash,omitempty"`
 }
+
+func (m method) hasHash() bool { return m.Hash != "" }
 
 // A hold is a reason why a user cannot be dropped without a loss.
 type hold struct {

@@ -160,6 +160,12 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 	if t.Missing, err = to.setGrants(w, s); err != nil {
 		return t, err
 	}
+	if err := checkUserChange(ctx, w, s, v.Now, &to); err != nil {
+		return t, err
+	}
+	if a["password"] != nil {
+		t.Warnings = expiryWarnings(s.user(p.At), to)
+	}
 	t.To, t.Reason = to, describeUserChange(v.Now, to)
 	if len(v.Now.Gaps) > 0 { // an earlier step on the same database completes the grants of all its users
 		t.Unknown = &port.Unknown{Subject: "gap", From: func(earlier *port.Turn) bool { return earlier.Sort == userKind || earlier.Sort == databaseKind }}
@@ -250,7 +256,7 @@ func describeUserChange(now, to User) string {
 	case slices.Equal(now.Methods, to.Methods):
 	case to.Old != nil:
 		facts = append(facts, "sets the password")
-	case slices.ContainsFunc(to.Methods, func(m method) bool { return m.Hash != "" }):
+	case slices.ContainsFunc(to.Methods, method.hasHash):
 		facts = append(facts, "restores the original password")
 	default:
 		facts = append(facts, "removes the password")

@@ -33,7 +33,11 @@ func (users) Undeclare(ctx context.Context, w *port.World, v userView) (userTarg
 		}
 		to.place, to.Login, to.userNotes = t.To.place, to.Login && !to.Opened, userNotes{}
 		t.To, t.Effect, t.Reason = to, port.EffectRestore, describeUserChange(v.Now, to)
-		return t, nil
+		err = checkUserChange(ctx, w, s, v.Now, &t.To)
+		return t, err
+	}
+	if err := checkUserChange(ctx, w, s, v.Now, &t.To); err != nil {
+		return t, err
 	}
 	given := 0
 	for database, privileges := range v.Now.Given {
