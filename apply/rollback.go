@@ -108,7 +108,7 @@ func guidesRollback(s *state.Step) bool {
 		kind := reconcilers.KindOf(l.Glyph.Kind)
 		return kind != nil && (kind.Renames || kind.Floats)
 	}
-	return s.Sort == port.UnitSort || slices.ContainsFunc([]*state.Record{s.Before, s.After}, func(r *state.Record) bool {
+	return s.Sort == port.UnitSort || s.Sort == port.UserUnitSort || slices.ContainsFunc([]*state.Record{s.Before, s.After}, func(r *state.Record) bool {
 		return r != nil && slices.ContainsFunc(r.Layers, guides)
 	})
 }

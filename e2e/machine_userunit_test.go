@@ -2,9 +2,20 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"golem/e2e/steady"
 )
+
+// withLogind gives a lean host what the systemd of a user needs.
+const withLogind = `ln -sf systemd-logind.service /lib/systemd/system/dbus-org.freedesktop.login1.service; systemctl daemon-reload
+[ -e /usr/share/pam-configs/systemd ] || apt-get install -y -qq --no-install-recommends libpam-systemd >/dev/null 2>&1
+systemctl start systemd-logind; mkdir -p /var/lib/systemd/linger /run/user
+`
 
 // TestUnitsOfUsers has one host for the rules of linger, and of services with a user.
 func TestUnitsOfUsers(t *testing.T) {
@@ -13,10 +24,12 @@ func TestUnitsOfUsers(t *testing.T) {
 	m.write("/etc/golem/golem.hcl", oneAttempt)
 	m.declare("user \"daemon\" { linger = true }\n")
 	says(t, m.golem(1, "plan", site).stderr, `Declare apt "libpam-systemd" {} before this user`)
-	m.sh(`ln -s systemd-logind.service /lib/systemd/system/dbus-org.freedesktop.login1.service; systemctl daemon-reload
-apt-get install -y -qq --no-install-recommends libpam-systemd >/dev/null 2>&1; systemctl start systemd-logind; mkdir -p /var/lib/systemd/linger /run/user`)
+	m.sh(withLogind)
 	m.rules(
 		rule{"AUsersUnitsFromBeforeComeBack", testAUsersUnitsFromBeforeComeBack},
+		rule{"AUsersUnitStopsWithItsTriggersAndARollbackStartsThem", testAUsersUnitStopsWithItsTriggersAndARollbackStartsThem},
+		rule{"AUsersSystemdReadsChangedFiles", testAUsersSystemdReadsChangedFiles},
+		rule{"AUsersUnitSurvivesEveryKill", testAUsersUnitSurvivesEveryKill},
 		rule{"ANewUsersServiceRunsWithoutALogin", testANewUsersServiceRunsWithoutALogin}, // last, since it reboots
 	)
 }
@@ -138,4 +151,133 @@ service "everybody" {
 
 	m.declare("service \"nothing\" {\n user = \"bob\"\n state = \"running\"\n}\n")
 	says(t, m.golem(1, "plan", site).stderr, "The systemd of bob has no nothing.service")
+}
+
+// lingering creates a user whose systemd runs, with unit files by name.
+func (m *machine) lingering(user string, units map[string]string) {
+	m.t.Helper()
+	m.must("useradd", "-m", user)
+	for name, text := range units {
+		m.write("/home/"+user+"/.config/systemd/user/"+name, text)
+	}
+	m.sh(fmt.Sprintf("chown -R %s: /home/%[1]s; systemd-run --quiet --wait loginctl enable-linger %[1]s; systemctl start user@$(id -u %[1]s)", user))
+}
+
+const sleeps = "[Service]\nExecStart=/bin/sleep infinity\n"
+
+func testAUsersUnitStopsWithItsTriggersAndARollbackStartsThem(t *testing.T, m *machine) {
+	m.lingering("cid", map[string]string{
+		"web.service": sleeps, "web.socket": "[Socket]\nListenStream=%t/web\n", "web.timer": "[Timer]\nOnCalendar=yearly\n",
+		"front.service": "[Unit]\nRequires=web.service\n" + sleeps, "job.service": "[Unit]\nWants=helper.service\n" + sleeps, "helper.service": sleeps,
+		"loop.service": "[Service]\nExecStart=/bin/false\nRestart=always\nRestartSec=1h\n",
+	})
+	m.ofUser("cid", "start web.socket web.timer")
+	m.ofUser("cid", "start front loop")
+	m.until("the unit waits for its next start", func() bool { return m.ofUser("cid", "is-active loop") == "activating" })
+	states := func(when, web, job string) {
+		t.Helper()
+		want := strings.Fields(strings.Repeat(web+" ", 4) + strings.Repeat(job+" ", 2))
+		if got := strings.Fields(m.ofUser("cid", "is-active web web.socket web.timer front job helper")); !slices.Equal(got, want) {
+			t.Errorf("%s, the units are %v, want %v", when, got, want)
+		}
+		if loop := m.ofUser("cid", "is-active loop"); (loop == "inactive") != (web == "inactive") {
+			t.Errorf("%s, the unit that fails again and again is %s", when, loop)
+		}
+	}
+	const first = "file \"/srv/first\" { content = \"\" }\n"
+	const service = "service %q {\n user = \"cid\"\n state = %q\n}\n"
+	second := first + fmt.Sprintf(service+service+service, "web", "stopped", "loop", "stopped", "job", "running")
+	m.declare(first)
+	m.apply()
+	m.declare(second)
+	saysAll(t, m.apply().stdout, "stop web.socket of cid it would start web.service again", "stop front.service of cid it needs web.service",
+		"start helper.service of cid job.service pulls it in")
+	states("after the apply", "inactive", "active")
+	says(t, m.plan(), "No changes.")
+	saysAll(t, m.golem(0, "rollback", "--auto-approve", "--to", "1", "--name", "web").stdout,
+		"start web.timer of cid it was running in the revision", "stop helper.service of cid started with job.service")
+	states("after the rollback", "active", "inactive")
+	m.golem(0, "state", "check")
+
+	m.declare(second + failingCheck)
+	m.golem(3, applySite...)
+	states("after a failed leaf", "active", "inactive")
+	m.destroy()
+}
+
+func testAUsersSystemdReadsChangedFiles(t *testing.T, m *machine) {
+	m.lingering("dan", nil)
+	declare := func(service, calendar, more string) {
+		m.declare(fmt.Sprintf(`
+file "/home/dan/.config/systemd/user/backup.service" { content = "[Service]\nType=oneshot\n%s\n" }
+file "/home/dan/.config/systemd/user/backup.timer" { content = "[Timer]\nOnCalendar=%s\n" }
+service "backup.timer" {
+  user  = "dan"
+  state = "running"
+}
+%s`, service, calendar, more))
+	}
+	loaded := func() string {
+		return m.ofUser("dan", "show -p ExecStart -p TimersCalendar backup.service backup.timer")
+	}
+	declare("ExecStart=/bin/echo one", "daily", "")
+	m.apply()
+	declare("ExecStart=/bin/echo two", "Mon 03:00", "")
+	m.apply()
+	saysAll(t, loaded(), "/bin/echo two", "OnCalendar=Mon")
+
+	declare("ExecStrt=/bin/echo three", "Mon 03:00", "")
+	says(t, m.golem(3, applySite...).stdout, "load backup.service of dan: systemd cannot read its file")
+	says(t, loaded(), "/bin/echo two")
+	declare("ExecStart=/bin/echo two", "dayly", "")
+	says(t, m.golem(1, "plan", site).stderr, "Not a schedule")
+	declare("ExecStart=/bin/echo two", "Mon 03:00", "service \"backup\" {\n user = \"dan\"\n state = \"running\"\n}\n")
+	says(t, m.golem(1, "plan", site).stderr, "Unit cannot stay running")
+
+	declare("ExecStart=/bin/echo two", "Mon 03:00", "")
+	m.sh("systemctl stop user@$(id -u dan)")
+	says(t, m.golem(1, "plan", site).stderr, "Run: systemctl start user@")
+	m.destroy()
+}
+
+// testAUsersUnitSurvivesEveryKill kills golem at a system call that changes the host or waits for a program, in a soak at each.
+func testAUsersUnitSurvivesEveryKill(t *testing.T, m *machine) {
+	m.must("useradd", "-m", "eve")
+	m.write("/etc/systemd/user/nap.service", sleeps+"[Install]\nWantedBy=default.target\n")
+	m.declare("user \"eve\" { linger = true }\nservice \"nap\" {\n user = \"eve\"\n state = \"running\"\n enabled = true\n}\n")
+	state := func() string {
+		return m.sh("cd /home/eve; find . /var/lib/systemd/linger -not -type f -o -name eve | sort; pgrep -cu eve -x sleep || true")
+	}
+	found := state()
+	m.apply()
+	applied := state()
+	m.destroy()
+	const calls = 24 // fewer than either run has
+	first := 1
+	if !steady.Soaking {
+		first += drawn(t, calls, 1)[0]
+	}
+	for _, act := range drawn(t, len(walks), 1) {
+		for n, killed := first, true; killed && !t.Failed(); n++ {
+			if walks[act] == "destroy" {
+				m.apply()
+			}
+			left := n
+			m.traceUntil([]string{walks[act], "--auto-approve", site}, func(call uint64) bool {
+				if call == unix.SYS_WAITID || call == unix.SYS_FSYNC || call == unix.SYS_UNLINKAT {
+					left--
+				}
+				return left <= 0
+			})
+			m.golem(0, "recover")
+			if now := state(); now != found && now != applied {
+				t.Errorf("%s, killed at call %d, is neither as before nor as after:\n%s", walks[act], n, now)
+			}
+			m.destroyed()
+			if now := state(); now != found {
+				t.Errorf("%s, killed at call %d, leaves after destroy:\n%s", walks[act], n, now)
+			}
+			killed = left <= 0 && steady.Soaking
+		}
+	}
 }

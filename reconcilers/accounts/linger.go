@@ -17,7 +17,7 @@ import (
 // once the account exists, and has stopped when golem decides whether the account is in use.
 
 const (
-	lingerDir = "/var/lib/systemd/linger"
+	lingerDir = systemd.LingerDir
 	// lingersAttr is the attribute that only the glyph of a linger has. No scroll can write it.
 	lingersAttr = "lingers"
 	// Debian has a file here for each PAM module. Without systemd's, no user's systemd can start.

@@ -40,6 +40,8 @@ func (s *Systemd) systemctl(m *memory, args []string) Answer {
 		return s.show(m, strings.Split(options["--property"], ","), names)
 	case "is-enabled":
 		return s.isEnabled(names)
+	case "cat":
+		return Answer{Out: s.find(names[0]).text}
 	case "daemon-reload":
 		m.Calls["daemon-reload"]++
 		s.reread(m)
@@ -258,9 +260,9 @@ func (s *Systemd) reread(m *memory) {
 
 // files answers the verbs that change links.
 func (s *Systemd) files(m *memory, verb string, names []string, runtime bool) Answer {
-	dir := "/etc/systemd/system"
+	dir := s.dirs()[0]
 	if runtime {
-		dir = "/run/systemd/system"
+		dir = s.dirs()[1]
 	}
 	defer s.reread(m)
 	for _, name := range names {
@@ -392,7 +394,7 @@ func (s *Systemd) properties(m *memory, name string) map[string]string {
 // aliases are the other names that links give a unit.
 func (s *Systemd) aliases(id string) []string {
 	var names []string
-	for _, dir := range dirs {
+	for _, dir := range s.dirs() {
 		for at, target := range s.links(dir) {
 			if path.Dir(at) == "." && at != id && path.Base(target) == id && !slices.Contains(names, at) {
 				names = append(names, at)

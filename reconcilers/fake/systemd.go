@@ -39,6 +39,7 @@ type Answer struct {
 type Systemd struct {
 	Root  string // the file tree
 	State string // the file that holds what runs; "" for none
+	Home  string // set for the systemd of the user who runs the test; "" for the system's
 	// Deaf are the verbs that say "done" and do nothing.
 	Deaf []string
 	// Drops says of verbs how many callers lose their connection before one is heard.
@@ -141,7 +142,7 @@ func (s *Systemd) Print() string {
 		}
 		return Answer{}
 	})
-	for _, dir := range []string{"/etc/systemd/system", "/run/systemd/system"} {
+	for _, dir := range s.dirs()[:2] {
 		_ = filepath.WalkDir(s.Root+dir, func(p string, e fs.DirEntry, err error) error {
 			if err != nil {
 				return err

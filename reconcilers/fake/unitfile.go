@@ -2,6 +2,7 @@ package fake
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -11,8 +12,15 @@ import (
 	"strings"
 )
 
-// dirs are where unit files lie, the strongest first.
-var dirs = []string{
+// dirs returns where unit files lie, the strongest first. The first two have the lasting links, and those until the next boot.
+func (s *Systemd) dirs() []string {
+	if s.Home != "" {
+		return []string{s.Home + "/.config/systemd/user", fmt.Sprintf("/run/user/%d/systemd/user", os.Geteuid()), "/etc/systemd/user", "/usr/lib/systemd/user"}
+	}
+	return systemDirs
+}
+
+var systemDirs = []string{
 	"/etc/systemd/system", "/run/systemd/system", "/run/systemd/generator", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system",
 }
 
@@ -91,7 +99,7 @@ func (p place) known() bool { return p.path != "" || p.masked != "" }
 
 // find looks a unit's file up.
 func (s *Systemd) find(name string) place {
-	for _, dir := range dirs {
+	for _, dir := range s.dirs() {
 		at := dir + "/" + name
 		target, err := os.Readlink(s.Root + at)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -111,7 +119,7 @@ func (s *Systemd) find(name string) place {
 				target = path.Join(dir, target)
 			}
 			if data, err := os.ReadFile(s.Root + target); err == nil {
-				return place{id: name, path: at, text: string(data) + s.dropIns(name), linked: !slices.Contains(dirs, path.Dir(target))}
+				return place{id: name, path: at, text: string(data) + s.dropIns(name), linked: !slices.Contains(s.dirs(), path.Dir(target))}
 			}
 			continue
 		}
@@ -134,7 +142,7 @@ func (s *Systemd) find(name string) place {
 }
 
 func (s *Systemd) dropIns(name string) string {
-	text := ""
+	text, dirs := "", s.dirs()
 	for i := len(dirs) - 1; i >= 0; i-- {
 		files, _ := filepath.Glob(s.Root + dirs[i] + "/" + name + ".d/*.conf")
 		sort.Strings(files)
@@ -193,7 +201,7 @@ func (s *Systemd) fileState(name string) string {
 	}
 	d := parse(p.text)
 	indirect := false
-	for _, dir := range dirs[:2] {
+	for _, dir := range s.dirs()[:2] {
 		for at, target := range s.links(dir) {
 			switch {
 			case path.Dir(at) != "." && path.Base(at) == name, slices.Contains(d.list("Install", "Alias"), at) && path.Base(target) == name:

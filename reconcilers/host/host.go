@@ -85,6 +85,8 @@ type Host struct {
 	UnitFilesChanged bool
 	// UnitFiles are the unit files that golem changed and nobody has asked systemd about since.
 	UnitFiles []string
+	// UserUnitFiles are the files of users' units that golem changed, and that their systemd has not read since.
+	UserUnitFiles []string
 
 	changes atomic.Int64 // counts what golem changed
 	mu      sync.Mutex

@@ -2,6 +2,7 @@ package host
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"time"
 )
@@ -39,6 +40,41 @@ func HoldsUnits(p string) bool {
 		}
 	}
 	return false
+}
+
+// sharedUserUnitDirs have the units of all users, and homeUnitDirs those of one, below its home. A generator makes units of
+// podman's files.
+var (
+	sharedUserUnitDirs = []string{"/etc/systemd/user", "/usr/local/lib/systemd/user", "/usr/lib/systemd/user", "/lib/systemd/user"}
+	homeUnitDirs       = []string{"/.config/systemd/user", "/.local/share/systemd/user", "/.config/containers/systemd"}
+)
+
+// UserUnitDirs lists the directories with the unit files of the user who has a home.
+func UserUnitDirs(home string) []string {
+	var dirs []string
+	for _, dir := range homeUnitDirs {
+		dirs = append(dirs, home+dir)
+	}
+	return append(dirs, sharedUserUnitDirs...)
+}
+
+// UserUnitsHome reports whether the systemd of a user reads a path. home is that user's; "" if all users read it.
+func UserUnitsHome(p string) (home string, reads bool) {
+	if !strings.Contains(p, "/systemd/") {
+		return "", false
+	}
+	for _, dir := range homeUnitDirs {
+		if home, _, found := strings.Cut(p, dir+"/"); found {
+			return home, true
+		}
+	}
+	return "", slices.ContainsFunc(sharedUserUnitDirs, func(dir string) bool { return Beneath(p, dir) })
+}
+
+// IsUnitDir reports whether a directory has unit files, of the system or of users.
+func IsUnitDir(dir string) bool {
+	return slices.Contains(UnitDirs, dir) || slices.Contains(sharedUserUnitDirs, dir) ||
+		slices.ContainsFunc(homeUnitDirs, func(below string) bool { return strings.HasSuffix(dir, below) })
 }
 
 // InitName returns what runs as process 1: "systemd" or the name of its command; "" for a file tree.

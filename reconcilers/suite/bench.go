@@ -71,8 +71,10 @@ func (b *Bench) Must(err error) {
 
 // Declare puts another glyph in the place of the drawn one. Its arguments have to be right.
 func (b *Bench) Declare(attrs scrolls.Attrs) {
-	if problems := b.Kind.Check(attrs); len(problems) > 0 {
-		b.Fatalf("%v: %v", attrs, problems)
+	if b.Kind.Check != nil { // no scroll can write a form without one
+		if problems := b.Kind.Check(attrs); len(problems) > 0 {
+			b.Fatalf("%v: %v", attrs, problems)
+		}
 	}
 	b.Glyph = &scrolls.Glyph{Kind: b.Kind.Name, Version: b.Kind.Version, Attrs: attrs, Key: b.Kind.KeyOf(attrs)}
 }

@@ -28,6 +28,8 @@ import (
 // A Subject is what the suite has to know of a reconciler.
 type Subject struct {
 	Reconciler port.Reconciler
+	// Form, where set, is the form of another reconciler's kind that this one keeps.
+	Form *port.Kind
 	// Samples draw the arguments of a glyph, by the name of its kind. Every kind has to have one.
 	Samples map[string]func(t *rapid.T) scrolls.Attrs
 	// Host draws what the host had before golem, and lets fakes answer for the programs that the
@@ -139,10 +141,14 @@ var laws = []struct {
 // Run tries all laws on each kind of a reconciler.
 func Run(t *testing.T, s Subject) {
 	t.Cleanup(steady.Cases(6, 100)) // for each law
-	if len(s.Reconciler.Kinds()) == 0 {
+	kinds := s.Reconciler.Kinds()
+	if s.Form != nil {
+		kinds = []*port.Kind{s.Form}
+	}
+	if len(kinds) == 0 {
 		t.Fatalf("the reconciler of %s has no kinds", s.Reconciler.Sort())
 	}
-	for _, kind := range s.Reconciler.Kinds() {
+	for _, kind := range kinds {
 		t.Run(kind.Name, func(t *testing.T) {
 			if s.Samples[kind.Name] == nil {
 				t.Fatalf("the kind %q has no sample", kind.Name)

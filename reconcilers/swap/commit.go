@@ -56,6 +56,8 @@ func (b *Batch) commit(ctx context.Context, s *Replacement) error {
 func NoteUnitFile(h *host.Host, path string) {
 	if host.HoldsUnits(path) {
 		h.UnitFilesChanged, h.UnitFiles = true, append(h.UnitFiles, path)
+	} else if _, reads := host.UserUnitsHome(path); reads {
+		h.UserUnitFiles = append(h.UserUnitFiles, path)
 	}
 }
 

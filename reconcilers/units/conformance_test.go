@@ -43,7 +43,12 @@ func drawUnits(b *suite.Bench) func() string {
 		return a, found, nil
 	})
 	b.World.Host.Sleep = func(_ context.Context, d time.Duration) error { sd.Sleep(d); return nil }
-	const lib = "/usr/lib/systemd/system/"
+	drawPast(b, sd, "/usr/lib/systemd/system/")
+	return sd.Print
+}
+
+// drawPast writes the units into a directory, and draws their states.
+func drawPast(b *suite.Bench, sd *fake.Systemd, lib string) {
 	for name, text := range map[string]string{
 		"web.service": webUnit, "web.socket": webSock, "web-extra.timer": webTime,
 		"extra.service": "[Service]\nExecStart=/fake/run\n", "helper.service": "[Unit]\nRequires=deep.service\n[Service]\nExecStart=/fake/run\n",
@@ -71,7 +76,6 @@ func drawUnits(b *suite.Bench) func() string {
 	run("enabled at run time", "enable", "--runtime", "web.service")
 	run("masked", "mask", "web.service")
 	run("masked at run time", "mask", "--runtime", "web.service")
-	return sd.Print
 }
 
 // sampleService draws a wish that can be granted whatever web.service is found in, and

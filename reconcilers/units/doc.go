@@ -16,8 +16,8 @@
 //   - undo.go takes a step back. rollback.go starts again what golem had stopped.
 //   - sweep.go stops what was started only because another unit needed it.
 //
-// A service with a user is another sort of resource, on the engine in reconcilers/single: user_unit.go decides, and
-// user_enact.go talks to that user's systemd. Its tests are in e2e/machine_userunit_test.go.
+// A service with a user is another sort of resource, on the engine in reconcilers/single (ADR 0068). user_want.go and
+// user_others.go decide, and the other files user_*.go talk to that user's systemd. related.go has the rules that both sorts share.
 //
 // What must always hold:
 //

@@ -20,25 +20,35 @@ func (Reconciler) Flush(ctx context.Context, w *port.World) error {
 	if !w.Applying || !w.Host.Systemd() {
 		return nil
 	}
-	files = slices.DeleteFunc(files, func(p string) bool { // golem does not check original files
+	id, err := brokenInUse(w, ofSystem(ctx, w), files, func(id string) bool { return w.Declares(Sort, id) != nil })
+	if err != nil || id == "" {
+		return err
+	}
+	return systemd.Explain(ctx, w, "load", id, errUnreadable)
+}
+
+var errUnreadable = systemd.Final(errors.New("systemd cannot read its file"))
+
+// brokenInUse returns a unit of some files that systemd cannot load, and that runs, has a running trigger or is declared; "" for none.
+func brokenInUse(w *port.World, find lookup, files []string, declared func(id string) bool) (string, error) {
+	files = slices.DeleteFunc(slices.Clone(files), func(p string) bool { // golem does not check original files
 		rec := w.Record(port.PathSort, p)
 		return rec == nil || len(rec.Layers) == 0
 	})
-	for _, id := range systemd.UnitsOf(files) {
-		u, err := systemd.Find(ctx, w, id)
-		if err != nil {
-			return err
-		}
+	ids := systemd.UnitsOf(files)
+	found, err := find(ids...)
+	if err != nil {
+		return "", err
+	}
+	for _, id := range ids {
+		u := found[id]
 		if !u.Broken() {
 			continue
 		}
-		triggers, err := systemd.RunningOf(ctx, w, u.TriggeredBy)
-		if err != nil {
-			return err
-		}
-		if u.Running() || len(triggers) > 0 || w.Declares(Sort, id) != nil {
-			return systemd.Explain(ctx, w, "load", id, systemd.Final(errors.New("systemd cannot read its file")))
+		triggers, err := runningOf(find, u.TriggeredBy)
+		if err != nil || u.Running() || len(triggers) > 0 || declared(id) {
+			return id, err
 		}
 	}
-	return nil
+	return "", nil
 }

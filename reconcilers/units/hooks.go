@@ -19,10 +19,13 @@ var (
 	_ port.UnitNamer = userReconciler{}
 	_ port.Firer     = userReconciler{}
 	_ port.Halter    = userReconciler{}
+	_ port.Flusher   = userReconciler{}
 
-	_ single.Carrier[userUnit]  = userUnits{}
-	_ single.Comparer[userUnit] = userUnits{}
-	_ single.Preparer[userUnit] = userUnits{}
+	_ single.ViewLooker[userUnit] = userUnits{}
+	_ single.Stabilizer[userUnit] = userUnits{}
+	_ single.Carrier[userUnit]    = userUnits{}
+	_ single.Comparer[userUnit]   = userUnits{}
+	_ single.Preparer[userUnit]   = userUnits{}
 
 	_ port.Sight = sight("")
 )

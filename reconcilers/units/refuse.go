@@ -15,12 +15,19 @@ func refusal(attr, summary, format string, args ...any) error {
 
 // refuseFile says what is declared but cannot be done with the unit as its file is.
 func (t *turn) refuseFile() error {
-	u, state := t.unit, t.want.state
+	u := t.unit
 	switch {
 	case u.Broken():
 		return refusal("unit", "Unit cannot be loaded", "systemd cannot load %s (%s); systemctl status %s says why", u.ID, u.Load, u.ID)
 	case t.cannotEnable != nil:
 		return t.cannotEnable
+	}
+	return refuseState(u, t.want.state)
+}
+
+// refuseState says why a unit's file does not allow a declared state.
+func refuseState(u *systemd.Unit, state string) error {
+	switch {
 	case state == "running" && u.RefuseStart && !u.Running():
 		return refusal("state", "Unit cannot be started by hand", "%s says RefuseManualStart: only another unit may start it", u.ID)
 	case state == "stopped" && u.RefuseStop && u.Running():

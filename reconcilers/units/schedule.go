@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -55,7 +54,7 @@ func isTimerFile(p string) bool {
 	if strings.HasSuffix(p, ".conf") && strings.HasSuffix(dir, ".timer.d") {
 		p, dir = strings.TrimSuffix(dir, ".d"), path.Dir(dir)
 	}
-	return strings.HasSuffix(p, ".timer") && slices.Contains(host.UnitDirs, dir)
+	return strings.HasSuffix(p, ".timer") && host.IsUnitDir(dir)
 }
 
 // isAsBefore says whether a file is declared with the bytes that are in force.

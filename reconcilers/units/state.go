@@ -76,7 +76,7 @@ func stateOf(ctx context.Context, w *port.World, u *systemd.Unit, did effects, s
 		return s, err
 	}
 	s.Active, s.Sub, s.File = u.Active, u.Sub, u.File
-	beside, err := besideOf(ctx, w, u, slices.Concat(u.TriggeredBy, u.RequiredBy))
+	beside, err := besideOf(ofSystem(ctx, w), u, slices.Concat(u.TriggeredBy, u.RequiredBy))
 	if err != nil {
 		return s, err
 	}
@@ -109,12 +109,12 @@ func stateOf(ctx context.Context, w *port.World, u *systemd.Unit, did effects, s
 	if !starts {
 		return s, nil
 	}
-	rivals, err := besideOf(ctx, w, u, u.Rivals())
+	rivals, err := besideOf(ofSystem(ctx, w), u, u.Rivals())
 	if err != nil {
 		return s, err
 	}
 	s.Rivals = slices.Sorted(maps.Keys(rivals))
-	s.Pulls, err = pulledBy(ctx, w, u)
+	s.Pulls, err = pulledBy(ofSystem(ctx, w), u)
 	return s, err
 }
 
@@ -130,49 +130,4 @@ func linksOf(w *port.World, id string, did effects) (unitState, error) {
 		f.paths[l.Path] = true
 	}
 	return unitState{Links: f.linksIn(all), Dirs: all.WantDirs()}, nil
-}
-
-// besideOf finds which of some units run, and which running units need those, and so on.
-// What triggers u is found even if it does not run.
-func besideOf(ctx context.Context, w *port.World, u *systemd.Unit, todo []string) (map[string]*systemd.Unit, error) {
-	found := map[string]*systemd.Unit{}
-	for len(todo) > 0 {
-		look, err := systemd.FindAll(ctx, w, todo...)
-		if err != nil {
-			return nil, err
-		}
-		todo = nil
-		for _, o := range look {
-			if o.ID == u.ID || found[o.ID] != nil || !o.Running() && !slices.Contains(u.TriggeredBy, o.ID) {
-				continue
-			}
-			found[o.ID] = o
-			todo = append(todo, o.RequiredBy...)
-		}
-	}
-	return found, nil
-}
-
-// pulledBy lists the units that do not run and that systemd may start together with a unit:
-// those that it names, and those that they name.
-func pulledBy(ctx context.Context, w *port.World, u *systemd.Unit) ([]string, error) {
-	seen := map[string]bool{u.ID: true}
-	var down []string
-	for todo := u.Pulls; len(todo) > 0; {
-		look, err := systemd.FindAll(ctx, w, todo...)
-		if err != nil {
-			return nil, err
-		}
-		todo = nil
-		for _, o := range look {
-			if seen[o.ID] || o.Running() || !o.Known() {
-				continue // a unit that runs already has what it needs
-			}
-			seen[o.ID] = true
-			down = append(down, o.ID)
-			todo = append(todo, o.Pulls...)
-		}
-	}
-	slices.Sort(down)
-	return down, nil
 }

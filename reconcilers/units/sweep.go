@@ -2,7 +2,6 @@ package units
 
 import (
 	"context"
-	"slices"
 	"sort"
 
 	"golem/reconcilers/host"
@@ -30,7 +29,7 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 		return nil, err
 	}
 	var turns []*port.Turn
-	unneeded := map[string]*ledgerEntry{} // running units, as far as is known now
+	entries, unneeded := map[string]*ledgerEntry{}, map[string]*systemd.Unit{} // running units, as far as is known now
 	for _, id := range ids {
 		entry, err := entryOf(w, id)
 		if err != nil {
@@ -40,7 +39,7 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 		case entry.Done.Started != running || !found[id].Known():
 			turns = append(turns, forgetTurn(w, id))
 		case running:
-			unneeded[id] = entry
+			entries[id], unneeded[id] = entry, found[id]
 		case entry.Done.Stopped:
 			t, err := startAgain(ctx, w, found[id], entry)
 			if err != nil {
@@ -51,11 +50,11 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 			}
 		}
 	}
-	if err := spareNeeded(ctx, w, unneeded, found); err != nil {
+	if err := spareNeeded(ofSystem(ctx, w), unneeded, func(u *systemd.Unit) bool { return willRun(w, u) }); err != nil {
 		return nil, err
 	}
 	for _, id := range ids {
-		if entry := unneeded[id]; entry != nil {
+		if entry := entries[id]; unneeded[id] != nil {
 			t, err := ledgerTurn(ctx, w, found[id], entry, "stop", "started with "+string(entry.By)+", and nothing needs it any more")
 			if err != nil {
 				return nil, err
@@ -64,29 +63,6 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 		}
 	}
 	return turns, nil
-}
-
-// spareNeeded takes those units out that a unit needs which goes on running. Targets do not
-// count: they only say what comes up at boot.
-func spareNeeded(ctx context.Context, w *port.World, unneeded map[string]*ledgerEntry, found map[string]*systemd.Unit) error {
-	for changed := true; changed; {
-		changed = false
-		for id := range unneeded {
-			by, err := systemd.FindAll(ctx, w, found[id].PulledBy...)
-			if err != nil {
-				return err
-			}
-			needed := slices.ContainsFunc(found[id].PulledBy, func(other string) bool {
-				o := by[other]
-				return o.Suffix() != "target" && o.Suffix() != "slice" && unneeded[o.ID] == nil && willRun(w, o)
-			})
-			if needed {
-				delete(unneeded, id)
-				changed = true
-			}
-		}
-	}
-	return nil
 }
 
 // forgetTurn removes a unit from the ledger and leaves the unit alone.

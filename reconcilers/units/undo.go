@@ -86,7 +86,7 @@ func undoStart(ctx context.Context, w *port.World, id string, before unitState, 
 			continue
 		}
 		toldUnits(w.Host).Delete(u.ID) // or the rollback's trigger would start it again
-		if u.Running() || u.Changing() || u.Job != "" {
+		if isBusy(u) {
 			up = append(up, u.ID)
 		}
 	}
@@ -212,34 +212,6 @@ func liftMasks(w *port.World, down []string, id string, before unitState) error 
 	return nil
 }
 
-// undoPulls stops units that did not run before the step and started with those that it
-// brought back, unless something else needs them.
-func undoPulls(ctx context.Context, w *port.World, before unitState) error {
-	found, err := systemd.FindAll(ctx, w, before.Pulls...)
-	if err != nil {
-		return err
-	}
-	var up []string
-	for _, id := range before.Pulls {
-		u := found[id]
-		if !u.Running() && !u.Changing() && u.Job == "" {
-			continue
-		}
-		needs, err := besideOf(ctx, w, u, u.RequiredBy)
-		if err != nil {
-			return err
-		}
-		needed := false
-		for other := range needs {
-			needed = needed || !slices.Contains(before.Pulls, other)
-		}
-		if !needed {
-			up = append(up, id)
-		}
-	}
-	return systemd.Stop(ctx, w, up...)
-}
-
 // dropGone leaves out the units that are not there any more. gone is a GoneError if there is one.
 func dropGone(ctx context.Context, w *port.World, ids []string) (left []string, gone, err error) {
 	found, err := systemd.FindAll(ctx, w, ids...)
@@ -253,19 +225,19 @@ func dropGone(ctx context.Context, w *port.World, ids []string) (left []string, 
 	return left, gone, err
 }
 
+// undoPulls stops units that did not run before the step and started with those that it
+// brought back, unless something else needs them.
+func undoPulls(ctx context.Context, w *port.World, before unitState) error {
+	up, err := pulledInVain(ofSystem(ctx, w), before.Pulls)
+	if err != nil {
+		return err
+	}
+	return systemd.Stop(ctx, w, up...)
+}
+
 // startInOrder starts units: first what triggers id, then id, then what needs it.
 func startInOrder(ctx context.Context, w *port.World, ids []string, id string) error {
-	rank := func(name string) int {
-		switch {
-		case name == id:
-			return 1
-		case slices.Contains([]string{"socket", "timer", "path"}, systemd.Suffix(name)):
-			return 0
-		}
-		return 2
-	}
-	slices.SortStableFunc(ids, func(a, b string) int { return rank(a) - rank(b) })
-	for _, name := range ids {
+	for _, name := range startOrder(ids, id) {
 		if err := systemd.Start(ctx, w, name); err != nil {
 			return err
 		}

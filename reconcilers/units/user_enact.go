@@ -31,11 +31,12 @@ func (r userReconciler) Halt(ctx context.Context, w *port.World, s *state.Step) 
 		return err
 	}
 	defer w.Forget()
-	c.To.Running = c.To.Running && c.From.Running
+	c.To.Running, c.To.Loops = c.To.Running && c.From.Running, c.To.Loops && c.From.Loops
+	c.To.Others = except(c.To.Others, except(c.To.Others, c.From.Others))
 	return userUnits{}.Enact(ctx, w, nil, c)
 }
 
-// Enact stops the unit, changes its links, and starts it, as far as two states differ in that.
+// Enact stops units, changes the unit's links, and starts units, as far as two states differ in that.
 func (userUnits) Enact(ctx context.Context, w *port.World, _ port.Store, c single.Change[userUnit]) error {
 	w.Forget()
 	w.Host.ForgetNames()
@@ -43,16 +44,21 @@ func (userUnits) Enact(ctx context.Context, w *port.World, _ port.Store, c singl
 	if err != nil {
 		return err
 	}
-	m, name, err := managerOf(ctx, w, c.Resource)
-	if err != nil || m == nil && c.Reverse { // its units went with the user
-		return err
+	m := now.manager
+	if m == nil && c.Reverse { // its units went with the user
+		return nil
 	}
 	if now.Unknown && !c.Reverse {
 		return fmt.Errorf("change %s: the user's systemd does not run", shownName(c.Resource))
 	}
-	if c.From.Running && !c.To.Running && !now.Unknown {
-		if err := stopUserUnit(ctx, w, m, now.unit); err != nil {
-			return fmt.Errorf("stop %s: %w", shownName(c.Resource), err)
+	_, name := unitOf(c)
+	stops := except(c.From.Others, c.To.Others)
+	if c.From.up() && !c.To.up() {
+		stops = append(stops, name)
+	}
+	if !now.Unknown {
+		if err := stopUserUnits(ctx, w, m, stops); err != nil {
+			return err
 		}
 	}
 	if c.Undo || c.To.Restores {
@@ -60,67 +66,57 @@ func (userUnits) Enact(ctx context.Context, w *port.World, _ port.Store, c singl
 	} else {
 		err = relinkUserUnit(ctx, w, m, now, c.To)
 	}
-	if err != nil || c.From.Running || !c.To.Running || now.Running {
+	switch {
+	case err != nil:
 		return err
-	}
-	if now.Unknown {
+	case now.Unknown && c.To.Running && !c.From.Running:
 		return &port.GoneError{What: "start " + shownName(c.Resource)}
+	case now.Unknown:
+		return nil
 	}
-	return actOnUserUnit(ctx, w, m, "restart", name) // a start would wait while systemd retries a unit that fails
-}
-
-// stopUserUnit stops a unit, and leaves no failure behind.
-func stopUserUnit(ctx context.Context, w *port.World, m *systemd.UserManager, u *systemd.Unit) (err error) {
-	if u.Active != "inactive" && u.Active != "failed" {
-		if err = m.Change(ctx, w, "stop", "--", u.Name); err == nil {
-			u, err = m.Show(ctx, w, u.Name)
-		}
-	}
-	if err != nil || u.Active != "failed" {
+	if err := startUserUnits(ctx, w, m, c); err != nil || !c.Undo || c.From.up() == c.To.up() && slices.Equal(c.From.Others, c.To.Others) {
 		return err
 	}
-	return m.Change(ctx, w, "reset-failed", "--", u.Name)
-}
-
-// actOnUserUnit restarts or reloads a unit by its present files.
-func actOnUserUnit(ctx context.Context, w *port.World, m *systemd.UserManager, verb, name string) error {
-	u, err := m.Show(ctx, w, name)
-	if err == nil && (u.NeedReload || !u.Known()) {
-		err = m.Change(ctx, w, "daemon-reload")
-	}
-	if err == nil && u.Active == "failed" {
-		err = m.Change(ctx, w, "reset-failed", "--", name)
-	}
+	pulled, err := pulledInVain(ofUser(ctx, w, m), c.To.Idle)
 	if err != nil {
-		return fmt.Errorf("%s %s of %s: %w", verb, name, m.Name, err)
+		return err
 	}
-	return m.Act(ctx, w, verb, name)
+	return stopUserUnits(ctx, w, m, pulled)
 }
 
 // relinkUserUnit has the user's systemd enable, disable, mask or unmask a unit.
 func relinkUserUnit(ctx context.Context, w *port.World, m *systemd.UserManager, now, to userUnit) error {
-	var verbs []string
-	if now.Masked && !to.Masked {
-		verbs = append(verbs, "unmask")
+	if now.Masked && to.Masked { // systemctl disables no masked unit
+		if to.Enabled {
+			return nil
+		}
+		return changeLinks(ctx, w, m, now.enabling(), nil, nil)
 	}
-	if now.Enabled != to.Enabled {
-		verbs = append(verbs, map[bool]string{true: "enable", false: "disable"}[to.Enabled])
-	}
-	if !now.Masked && to.Masked {
-		verbs = append(verbs, "mask")
-	}
-	name := now.unit.Name
-	for _, verb := range verbs {
-		if err := m.Change(ctx, w, verb, "--", name); err != nil {
-			return fmt.Errorf("%s %s of %s: %w", verb, name, m.Name, err)
+	id, verb := now.unit.ID, map[bool]string{true: "enable", false: "disable"}[to.Enabled]
+	var calls [][]string
+	if now.Masked {
+		calls = append(calls, []string{"unmask"})
+		if slices.ContainsFunc(familyLinks(now.Links, []string{id}), systemd.Link.IsRuntime) {
+			calls = append(calls, []string{"unmask", "--runtime"})
 		}
 	}
-	if len(verbs) == 0 {
+	if now.Enabled != to.Enabled {
+		calls = append(calls, []string{verb})
+	}
+	if to.Masked {
+		calls = append(calls, []string{"mask"})
+	}
+	for _, args := range calls {
+		if err := m.Change(ctx, w, append(args, "--", id)...); err != nil {
+			return fmt.Errorf("%s %s of %s: %w", args[0], id, m.Name, err)
+		}
+	}
+	if now.Enabled == to.Enabled || to.Masked {
 		return nil
 	}
-	u, err := m.Show(ctx, w, name)
-	if err == nil && now.Enabled != to.Enabled && (u.File == "enabled") != to.Enabled {
-		err = port.WithHint(fmt.Sprintf("%s %s of %s: it is %s afterwards", verbs[len(verbs)-1], name, m.Name, cmp.Or(u.File, "without a file")),
+	u, err := m.Show(ctx, w, id)
+	if err == nil && (u.File == "enabled") != to.Enabled {
+		err = port.WithHint(fmt.Sprintf("%s %s of %s: it is %s afterwards", verb, id, m.Name, cmp.Or(u.File, "without a file")),
 			"a unit needs a section [Install] to be enabled; one that is enabled for all users can only be masked")
 	}
 	return err
@@ -136,18 +132,14 @@ func restoreUserLinks(ctx context.Context, w *port.World, m *systemd.UserManager
 	if slices.EqualFunc(want, have, sameLink) && len(now.Dirs) == len(c.To.Dirs) {
 		return nil
 	}
-	defer func(was bool) { w.Host.UnitFilesChanged = was }(w.Host.UnitFilesChanged) // the system's own systemd reads none of them
-	for _, l := range have {
-		if !slices.ContainsFunc(want, func(other systemd.Link) bool { return sameLink(l, other) }) {
-			if err := systemd.RemoveLink(w.Host, l); err != nil {
-				return err
-			}
-		}
+	if now.Unknown { // the links until the next boot went with the user's systemd
+		want = slices.DeleteFunc(want, systemd.Link.IsRuntime)
 	}
-	for _, l := range want {
-		if err := systemd.RestoreLink(w.Host, l, c.To.Dirs); err != nil {
-			return err
-		}
+	made := slices.DeleteFunc(notIn(have, want), func(l systemd.Link) bool { // only a removal makes such a link, when it restores one
+		return l.IsRuntime() && (!c.Undo || !hasPath(c.From.Links, l))
+	})
+	if err := writeLinks(w, made, want, c.To.Dirs); err != nil {
+		return err
 	}
 	slices.SortFunc(now.Dirs, func(a, b systemd.Link) int { return cmp.Compare(b.Path, a.Path) }) // deepest first
 	for _, dir := range now.Dirs {
@@ -191,10 +183,7 @@ func (userReconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph,
 			return false, nil
 		}
 	}
-	m, name, err := managerOf(ctx, w, resource)
-	if err == nil {
-		err = actOnUserUnit(ctx, w, m, action, name)
-	}
+	err = actOnUserUnit(ctx, w, now.manager, action, now.unit)
 	return err == nil, err
 }
 

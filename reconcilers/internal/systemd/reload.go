@@ -80,7 +80,7 @@ func UnitsOf(files []string) []string {
 		dir, name := host.Split(p)
 		if _, parent := host.Split(dir); strings.HasSuffix(parent, ".d") {
 			name = strings.TrimSuffix(parent, ".d")
-		} else if !slices.Contains(host.UnitDirs, dir) {
+		} else if !host.IsUnitDir(dir) {
 			continue // a link that enables a unit
 		}
 		if Suffix(name) != "" && !strings.Contains(name, "@.") && !slices.Contains(ids, name) {

@@ -1,0 +1,141 @@
+package units
+
+import (
+	"context"
+	"slices"
+
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+)
+
+// This file has the rules by which units start and stop together. They hold for the system's systemd and for a user's.
+
+// A lookup asks one systemd about units, by name.
+type lookup func(names ...string) (map[string]*systemd.Unit, error)
+
+// ofSystem returns the lookup of the system's systemd.
+func ofSystem(ctx context.Context, w *port.World) lookup {
+	return func(names ...string) (map[string]*systemd.Unit, error) { return systemd.FindAll(ctx, w, names...) }
+}
+
+// isBusy reports whether a unit runs, is between two states, or waits to be started.
+func isBusy(u *systemd.Unit) bool { return u.Running() || u.Changing() || u.Job != "" }
+
+// runningOf lists those of some units that run.
+func runningOf(find lookup, ids []string) ([]string, error) {
+	found, err := find(ids...)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return !found[id].Running() }), nil
+}
+
+// besideOf finds which of some units run, and which running units need those, and so on.
+// What triggers u is found even if it does not run.
+func besideOf(find lookup, u *systemd.Unit, todo []string) (map[string]*systemd.Unit, error) {
+	found := map[string]*systemd.Unit{}
+	for len(todo) > 0 {
+		look, err := find(todo...)
+		if err != nil {
+			return nil, err
+		}
+		todo = nil
+		for _, o := range look {
+			if o.ID == u.ID || found[o.ID] != nil || !o.Running() && !slices.Contains(u.TriggeredBy, o.ID) {
+				continue
+			}
+			found[o.ID] = o
+			todo = append(todo, o.RequiredBy...)
+		}
+	}
+	return found, nil
+}
+
+// pulledBy lists the units that do not run and that systemd may start together with a unit:
+// those that it names, and those that they name.
+func pulledBy(find lookup, u *systemd.Unit) ([]string, error) {
+	seen := map[string]bool{u.ID: true}
+	var down []string
+	for todo := u.Pulls; len(todo) > 0; {
+		look, err := find(todo...)
+		if err != nil {
+			return nil, err
+		}
+		todo = nil
+		for _, o := range look {
+			if seen[o.ID] || o.Running() || !o.Known() {
+				continue // a unit that runs already has what it needs
+			}
+			seen[o.ID] = true
+			down = append(down, o.ID)
+			todo = append(todo, o.Pulls...)
+		}
+	}
+	slices.Sort(down)
+	return down, nil
+}
+
+// pulledInVain lists those of some pulled units that have started, and that no other running unit requires.
+func pulledInVain(find lookup, pulls []string) ([]string, error) {
+	found, err := find(pulls...)
+	if err != nil {
+		return nil, err
+	}
+	var up []string
+	for _, id := range pulls {
+		u := found[id]
+		if !isBusy(u) {
+			continue
+		}
+		needs, err := besideOf(find, u, u.RequiredBy)
+		if err != nil {
+			return nil, err
+		}
+		needed := false
+		for other := range needs {
+			needed = needed || !slices.Contains(pulls, other)
+		}
+		if !needed {
+			up = append(up, id)
+		}
+	}
+	return up, nil
+}
+
+// spareNeeded takes those units out that a unit needs which goes on running. Targets do not
+// count: they only say what comes up at boot.
+func spareNeeded(find lookup, unneeded map[string]*systemd.Unit, goesOn func(*systemd.Unit) bool) error {
+	for changed := true; changed; {
+		changed = false
+		for id, u := range unneeded {
+			by, err := find(u.PulledBy...)
+			if err != nil {
+				return err
+			}
+			needed := slices.ContainsFunc(u.PulledBy, func(other string) bool {
+				o := by[other]
+				return o.Suffix() != "target" && o.Suffix() != "slice" && unneeded[o.ID] == nil && goesOn(o)
+			})
+			if needed {
+				delete(unneeded, id)
+				changed = true
+			}
+		}
+	}
+	return nil
+}
+
+// startOrder sorts units for their start: first sockets, timers and paths, then id, then the units that need it.
+func startOrder(ids []string, id string) []string {
+	rank := func(name string) int {
+		switch {
+		case name == id:
+			return 1
+		case slices.Contains([]string{"socket", "timer", "path"}, systemd.Suffix(name)):
+			return 0
+		}
+		return 2
+	}
+	slices.SortStableFunc(ids, func(a, b string) int { return rank(a) - rank(b) })
+	return ids
+}

@@ -1,0 +1,140 @@
+package units
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"golem/e2e/steady"
+	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+	"golem/reconcilers/suite"
+	"golem/scrolls"
+	"golem/state"
+)
+
+var userSubject = suite.Subject{
+	Reconciler: UserReconciler,
+	Form:       &userForm,
+	Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"service": func(t *rapid.T) scrolls.Attrs { return ofAda(sampleService(t)) }},
+	Host:       drawUserUnits,
+	Lost:       []string{"/usr/lib/systemd/user/web.service", "/home/ada/.config"},
+	Lose:       []string{"systemctl", "--user", "daemon-reload"},
+	InMemory:   true,
+	Applying:   true,
+}
+
+func TestUnitsOfUsersConform(t *testing.T) { suite.Run(t, userSubject) }
+
+// ofAda makes a service one of the user ada.
+func ofAda(a scrolls.Attrs) scrolls.Attrs {
+	a["user"] = "ada"
+	return a
+}
+
+// drawUserUnits is drawUnits for the systemd of ada, who is the user that runs the test.
+func drawUserUnits(b *suite.Bench) func() string {
+	system, own := &fake.Systemd{Root: b.Root}, &fake.Systemd{Root: b.Root, Home: "/home/ada"}
+	account, manager := fmt.Sprintf("ada:x:%d:%d::/home/ada:/bin/sh\n", os.Geteuid(), os.Getegid()), systemd.UserUnitOf(os.Geteuid())
+	b.Must(errors.Join(
+		system.Boot(), system.Write("/etc/passwd", account), os.MkdirAll(b.Root+"/home/ada/.config/systemd/user", 0o755),
+		system.Write("/usr/lib/systemd/system/"+manager, "[Service]\nExecStart=/fake/run\n"),
+	))
+	system.Run("systemctl", "start", manager)
+	suite.Programs(b.World.Host, func(c host.Command) (fake.Answer, bool, error) {
+		sd := system
+		if c.Argv[0] == "getent" {
+			return fake.Answer{Out: account}, true, nil
+		} else if slices.Contains(c.Argv, "--user") {
+			sd = own
+		}
+		a, found := sd.Run(c.Argv...)
+		return a, found, nil
+	})
+	b.World.Host.Sleep = func(_ context.Context, d time.Duration) error { own.Sleep(d); return nil }
+	drawPast(b, own, "/usr/lib/systemd/user/")
+	return own.Print
+}
+
+// drawUserStep draws a first or a second step on a user's unit, which may stop it; nil if there is nothing to do.
+func drawUserStep(b *suite.Bench) *port.Turn {
+	b.Declare(ofAda(sampleAny(b.T)))
+	turn := b.Turn(nil, false)
+	if !rapid.Bool().Draw(b.T, "second step") {
+		return turn
+	}
+	b.Enact(turn)
+	drop := rapid.Bool().Draw(b.T, "drop")
+	if !drop {
+		b.Declare(ofAda(sampleAny(b.T)))
+	}
+	if turn = b.Turn(turn.Step.After, drop); turn.Step == nil {
+		return nil
+	}
+	return turn
+}
+
+func TestAUsersUnitIsUndoneWhereverItsStepAndItsUndoDie(t *testing.T) {
+	t.Cleanup(steady.Cases(35, 1000))
+	rapid.Check(t, func(t *rapid.T) {
+		b := suite.New(t, userSubject, &userForm)
+		defer b.Close()
+		turn := drawUserStep(b)
+		if turn == nil {
+			return
+		}
+		was, intent := b.Print(), intentOf(t, turn.Step)
+		killAt(b, rapid.IntRange(1, 12).Draw(t, "killed at"))
+		if _, err := UserReconciler.Enact(t.Context(), b.World, b.Store, []*port.Turn{turn}); err != nil && !errors.Is(err, errKilled) {
+			t.Fatal(err)
+		}
+		undo := func() error {
+			if err := UserReconciler.Halt(t.Context(), b.World, intent); err != nil {
+				return err
+			}
+			return UserReconciler.Undo(t.Context(), b.World, b.Store, intent)
+		}
+		killAt(b, rapid.IntRange(1, 12).Draw(t, "its undo is killed at"))
+		if err := undo(); err != nil && !errors.Is(err, errKilled) {
+			t.Fatal(err)
+		}
+		b.World.Host.Fault = nil
+		b.Must(undo())
+		b.Same("after the undo", was)
+	})
+}
+
+func TestARollbackStartsTheUnitsOfAUserThatGolemStopped(t *testing.T) {
+	t.Cleanup(steady.Cases(15, 500))
+	rapid.Check(t, func(t *rapid.T) {
+		b := suite.New(t, userSubject, &userForm)
+		defer b.Close()
+		for _, argv := range [][]string{{"unmask"}, {"unmask", "--runtime"}} { // no rollback starts a masked unit
+			_, err := b.World.Host.Run(t.Context(), time.Minute, slices.Concat([]string{"systemctl", "--user"}, argv, []string{"web.service"})...)
+			b.Must(err)
+		}
+		_, err := b.World.Host.Run(t.Context(), time.Minute, "systemctl", "--user", "start", "helper.service") // or a start would pull it in
+		b.Must(err)
+		was := b.Print()
+		b.Declare(scrolls.Attrs{"unit": "web", "user": "ada", "state": "stopped", "masked": rapid.Bool().Draw(t, "masked")})
+		stop := b.Turn(nil, false)
+		b.Enact(stop)
+		stop.Step.Status = state.Done
+		b.World.TakenBack = []*state.Step{intentOf(t, stop.Step)}
+		b.Enact(b.Turn(stop.Step.After, true))
+		turns, err := UserReconciler.Sweep(t.Context(), b.World)
+		b.Must(err)
+		for _, turn := range turns {
+			b.Enact(turn)
+		}
+		b.Same("after the rollback", was)
+	})
+}

@@ -1,0 +1,80 @@
+package units
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+)
+
+// Flush implements port.Flusher. Each user's systemd that runs reads the unit files that golem changed for it. As for the
+// system's units, it fails if a unit that is in use cannot be loaded any more.
+func (userReconciler) Flush(ctx context.Context, w *port.World) error {
+	if len(w.Host.UserUnitFiles) == 0 || !w.Applying || !w.Host.Systemd() || !w.DirExists(systemd.UserRuntimeDirs) {
+		return nil
+	}
+	defer w.Forget()
+	systemd.Invalidate(w)
+	names, err := w.Host.ReadDir(systemd.UserRuntimeDirs)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		uid, noNumber := strconv.Atoi(name)
+		if noNumber != nil || w.Host.UID != 0 && w.Host.UID != uid {
+			continue
+		}
+		if err := flushUser(ctx, w, uid); err != nil {
+			return err
+		}
+	}
+	w.Host.UserUnitFiles = nil
+	return nil
+}
+
+func flushUser(ctx context.Context, w *port.World, uid int) error {
+	if u, err := systemd.Find(ctx, w, systemd.UserUnitOf(uid)); err != nil || !u.Running() {
+		return err
+	}
+	m, _, err := managerOf(ctx, w, strconv.Itoa(uid))
+	if errors.As(err, new(*port.AttrError)) { // its account is gone
+		return nil
+	}
+	if m == nil || err != nil {
+		return err
+	}
+	m.Name = w.Host.UserName(uid)
+	files := slices.DeleteFunc(slices.Clone(w.Host.UserUnitFiles), func(p string) bool {
+		home, _ := host.UserUnitsHome(p)
+		return home != "" && home != m.Home
+	})
+	if len(files) == 0 {
+		return nil
+	}
+	find := ofUser(ctx, w, m)
+	before, err := find(systemd.UnitsOf(files)...)
+	if err != nil {
+		return err
+	}
+	if err := m.Change(ctx, w, "daemon-reload"); err != nil {
+		return fmt.Errorf("have the systemd of %s read its units again: %w", m.Name, err)
+	}
+	id, err := brokenInUse(w, find, files, func(id string) bool { return w.Declares(userSort, m.Name+"/"+id) != nil })
+	if err != nil {
+		return err
+	}
+	if id != "" {
+		return m.Explain(ctx, w, "load", id, errUnreadable)
+	}
+	for id, u := range before {
+		if u.Suffix() == "timer" && u.Broken() && u.Running() { // it works out only at its start when it fires next
+			err = errors.Join(err, m.Change(ctx, w, "try-restart", "--", id))
+		}
+	}
+	return err
+}

@@ -1,0 +1,159 @@
+package units
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// This file has the other units of a user that start and stop together with one.
+
+// related has the roles of the units in userUnit.Others.
+type related struct {
+	triggers   []string // sockets, timers and paths that would start the unit again
+	dependents []string // they need the unit
+	rivals     []string // they stop when the unit starts
+	unneeded   []string // they started with the unit, and nothing else needs them
+	needed     bool     // a dependent is declared running
+}
+
+// ofUser returns the lookup of a user's systemd.
+func ofUser(ctx context.Context, w *port.World, m *systemd.UserManager) lookup {
+	return func(names ...string) (map[string]*systemd.Unit, error) { return m.FindAll(ctx, w, names...) }
+}
+
+// declaredStateOf returns the state that any scroll declares for a user's unit; "" for none.
+func declaredStateOf(w *port.World, user, id string) string {
+	return wishOf(w.Declares(userSort, user+"/"+id)).state
+}
+
+// LookFor implements single.ViewLooker. It asks about other units only if the turn may start or stop something.
+func (userUnits) LookFor(ctx context.Context, w *port.World, v userUnitView) (userUnit, error) {
+	now, err := userUnits{}.Look(ctx, w, v.Resource)
+	if err != nil || now.Unknown {
+		return now, err
+	}
+	state := ""
+	if len(v.Set) > 0 {
+		state = wishOf(v.Glyph).state
+	}
+	if state == "running" && now.Running && len(v.Left.With) == 0 || state == "" && !v.Left.Started {
+		return now, nil
+	}
+	return now, now.readOthers(ctx, w, v.Left.userUnitNotes)
+}
+
+// readOthers reads the units that a start or a stop of the unit affects.
+func (u *userUnit) readOthers(ctx context.Context, w *port.World, notes userUnitNotes) error {
+	find, user := ofUser(ctx, w, u.manager), u.manager.Name
+	declaredRunning := func(id string) bool { return declaredStateOf(w, user, id) == "running" }
+	beside, err := besideOf(find, u.unit, slices.Concat(u.unit.TriggeredBy, u.unit.RequiredBy))
+	if err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(beside)) {
+		switch trigger := slices.Contains(u.unit.TriggeredBy, id); {
+		case !beside[id].Running(), trigger && declaredRunning(id):
+		case trigger:
+			u.triggers = append(u.triggers, id)
+		default:
+			u.dependents, u.needed = append(u.dependents, id), u.needed || declaredRunning(id)
+		}
+	}
+	rivals, err := besideOf(find, u.unit, u.unit.Rivals())
+	if err != nil {
+		return err
+	}
+	u.rivals = slices.Sorted(maps.Keys(rivals))
+	if u.Idle, err = pulledBy(find, u.unit); err != nil {
+		return err
+	}
+	u.Idle = slices.DeleteFunc(u.Idle, func(id string) bool { return systemd.Suffix(id) == "slice" }) // a slice holds other units, too
+	noted, err := find(slices.Concat(notes.With, notes.Pulled)...)
+	if err != nil {
+		return err
+	}
+	running := func(ids []string) []string {
+		return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return !noted[id].Running() })
+	}
+	unneeded := map[string]*systemd.Unit{}
+	for _, id := range slices.DeleteFunc(running(notes.Pulled), declaredRunning) {
+		unneeded[id] = noted[id]
+	}
+	err = spareNeeded(find, unneeded, func(o *systemd.Unit) bool {
+		return o.Running() && o.ID != u.unit.ID && !slices.Contains(u.dependents, o.ID)
+	})
+	u.unneeded = slices.Sorted(maps.Keys(unneeded))
+	u.Others = allOf(u.triggers, u.dependents, u.rivals, u.unneeded, running(notes.With))
+	return err
+}
+
+// settleOthers works out which other units run once a unit has changed from now to u. state is the declared one.
+func (u *userUnit) settleOthers(w *port.World, now userUnit, state string) {
+	var stops, starts []string
+	if now.up() && !u.up() {
+		stops = now.dependents
+	}
+	if state == "stopped" {
+		stops = allOf(stops, now.triggers)
+		u.With = allOf(now.With, stops)
+	}
+	if !u.up() {
+		stops, u.Pulled = allOf(stops, now.unneeded), nil
+	}
+	if state == "running" && now.unit != nil {
+		if !now.Running {
+			stops, u.Pulled = now.rivals, allOf(now.Pulled, now.Idle)
+		}
+		// A socket cannot start beside its running service.
+		starts = slices.DeleteFunc(slices.Clone(now.With), func(id string) bool {
+			return declaredStateOf(w, now.manager.Name, id) != "" || now.Running && systemd.Suffix(id) == "socket"
+		})
+		u.With = nil
+	}
+	u.Others = allOf(except(now.Others, stops), starts)
+}
+
+// tellOthers lists the other units that a change starts or stops.
+func tellOthers(c single.Change[userUnit]) []port.UnitEffect {
+	user, name := splitResource(c.Resource)
+	var effects []port.UnitEffect
+	tell := func(do, id, reason string) {
+		effects = append(effects, port.UnitEffect{Do: do, Unit: shownName(user + "/" + id), Key: c.Glyph.Key, Reason: reason})
+	}
+	for _, id := range except(c.From.Others, c.To.Others) {
+		switch {
+		case slices.Contains(c.From.triggers, id):
+			tell("stop", id, "it would start "+name+" again")
+		case slices.Contains(c.From.dependents, id):
+			tell("stop", id, "it needs "+name+", and stops with it")
+		case slices.Contains(c.From.rivals, id):
+			tell("stop", id, "it cannot run together with "+name)
+		default:
+			tell("stop", id, "started with "+name+", and nothing needs it any more")
+		}
+	}
+	for _, id := range except(c.To.Others, c.From.Others) {
+		tell("start", id, "golem stopped it with "+name)
+	}
+	if c.To.Running && !c.From.Running {
+		for _, id := range c.From.Idle {
+			tell("start", id, name+" pulls it in")
+		}
+	}
+	return effects
+}
+
+// allOf returns the names of some lists, sorted; nil for none.
+func allOf(lists ...[]string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
+}
+
+// except returns the names that are not among others.
+func except(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
+}

@@ -1,0 +1,153 @@
+package units
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// stopUserUnits stops units with one command, and leaves no failure behind.
+func stopUserUnits(ctx context.Context, w *port.World, m *systemd.UserManager, ids []string) error {
+	for _, verb := range []string{"stop", "reset-failed"} {
+		found, err := m.FindAll(ctx, w, ids...)
+		if err != nil {
+			return err
+		}
+		some := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+			if verb == "stop" {
+				return !isBusy(found[id])
+			}
+			return found[id].Active != "failed"
+		})
+		if len(some) == 0 {
+			continue
+		}
+		if err := m.Change(ctx, w, append([]string{verb, "--"}, some...)...); err != nil {
+			return fmt.Errorf("stop %s of %s: %w", port.AndList(some), m.Name, err)
+		}
+	}
+	return nil
+}
+
+// startUserUnits starts the units that a change starts. An undo also starts one that ran in spite of its mask.
+func startUserUnits(ctx context.Context, w *port.World, m *systemd.UserManager, c single.Change[userUnit]) error {
+	_, name := unitOf(c)
+	ids := except(c.To.running(name), c.From.running(name))
+	if c.To.Loops && !c.From.Loops { // it will end again, and nobody waits for it
+		if err := m.Change(ctx, w, "restart", "--no-block", "--", name); err != nil {
+			return fmt.Errorf("start again %s: %w", shownName(c.Resource), err)
+		}
+	}
+	found, err := m.FindAll(ctx, w, ids...)
+	if err != nil {
+		return err
+	}
+	var masks []systemd.Link
+	if c.Undo {
+		masks = slices.DeleteFunc(slices.Clone(c.To.Links), func(l systemd.Link) bool {
+			return string(l.Node.Target) != os.DevNull || !slices.Contains(ids, path.Base(l.Path))
+		})
+	}
+	down := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return found[id].Running() })
+	if len(down) > 0 {
+		if err := changeLinks(ctx, w, m, masks, nil, nil); err != nil {
+			return err
+		}
+		err = startInOrderFor(ctx, w, m, down, name, c.Reverse)
+	}
+	if err != nil && !port.IsGone(err) {
+		return err
+	}
+	if maskErr := changeLinks(ctx, w, m, nil, masks, c.To.Dirs); maskErr != nil {
+		return maskErr
+	}
+	return err
+}
+
+// startInOrderFor is startInOrder for a user's units. With reverse, a unit that is gone does not keep the others from starting.
+func startInOrderFor(ctx context.Context, w *port.World, m *systemd.UserManager, ids []string, name string, reverse bool) (gone error) {
+	for _, id := range slices.Clone(ids) {
+		if systemd.Suffix(id) != "socket" {
+			continue
+		}
+		busy, err := runningServed(ofUser(ctx, w, m), id) // a socket cannot start beside its running service
+		if err == nil {
+			err = stopUserUnits(ctx, w, m, busy)
+		}
+		if ids = allOf(ids, busy); err != nil {
+			return err
+		}
+	}
+	for _, id := range startOrder(ids, name) {
+		u, err := m.Show(ctx, w, id)
+		switch {
+		case err != nil:
+			return err
+		case u.Running():
+		case u.File == "" && !u.Known() && (reverse || id != name):
+			if reverse {
+				gone = &port.GoneError{What: "start " + id + " of " + m.Name}
+			}
+		default:
+			verb := "start"
+			if u.Changing() { // a start would wait while systemd retries a unit that fails
+				verb = "restart"
+			}
+			if err := actOnUserUnit(ctx, w, m, verb, u); err != nil {
+				return err
+			}
+		}
+	}
+	return gone
+}
+
+// runningServed lists the running services that get their sockets from a unit.
+func runningServed(find lookup, socket string) ([]string, error) {
+	found, err := find(socket)
+	if err != nil {
+		return nil, err
+	}
+	return runningOf(find, found[socket].Triggers)
+}
+
+// actOnUserUnit starts, restarts or reloads a unit by its present files.
+func actOnUserUnit(ctx context.Context, w *port.World, m *systemd.UserManager, verb string, u *systemd.Unit) (err error) {
+	if u.NeedReload || !u.Known() {
+		err = m.Change(ctx, w, "daemon-reload")
+	}
+	if err == nil && u.Active == "failed" {
+		err = m.Change(ctx, w, "reset-failed", "--", u.Name)
+	}
+	if err != nil {
+		return fmt.Errorf("%s %s of %s: %w", verb, u.Name, m.Name, err)
+	}
+	return m.Act(ctx, w, verb, u.Name)
+}
+
+// changeLinks removes links and restores others, and has the user's systemd read them.
+func changeLinks(ctx context.Context, w *port.World, m *systemd.UserManager, take, put, dirs []systemd.Link) error {
+	if len(take)+len(put) == 0 {
+		return nil
+	}
+	if err := writeLinks(w, take, put, dirs); err != nil {
+		return err
+	}
+	return m.Change(ctx, w, "daemon-reload")
+}
+
+// writeLinks removes links of a user's units and restores others.
+func writeLinks(w *port.World, take, put, dirs []systemd.Link) error {
+	defer func(was bool) { w.Host.UnitFilesChanged = was }(w.Host.UnitFilesChanged) // the system's own systemd reads none of them
+	for _, l := range take {
+		if err := systemd.RemoveLink(w.Host, l); err != nil {
+			return err
+		}
+	}
+	return restoreLinks(w, put, dirs)
+}

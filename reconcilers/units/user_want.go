@@ -1,0 +1,205 @@
+package units
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+	"golem/reconcilers/single"
+)
+
+// Want works out how a user's unit is to be.
+func (userUnits) Want(ctx context.Context, w *port.World, v userUnitView) (userUnitTarget, error) {
+	a, now := v.Glyph.Attrs, v.Now
+	user, name := port.Str(a, "user"), declaredName(v.Glyph)
+	t := userUnitTarget{To: now, RunsPrograms: true, SawBeyond: true, Volatile: now.Unknown}
+	if _, err := passwd.UserID(w, v.Glyph, "user", user); err != nil {
+		return t, err
+	}
+	want := wishOf(v.Glyph)
+	t.To.declare(want)
+	t.To.settleOthers(w, now, want.state)
+	relinks := t.To.Enabled != now.Enabled || t.To.Masked != now.Masked
+	switch {
+	case now.Unknown:
+		why := fmt.Errorf("the systemd of %s runs only while that user is logged in. Declare user %[1]q { linger = true } before this glyph", user)
+		if lingers, _ := w.Lstat(systemd.LingerDir + "/" + user); lingers.Type == host.File && now.manager != nil { // it only chooses the message
+			why = fmt.Errorf("%s lingers, but somebody stopped that user's systemd, or it failed. Run: systemctl start %s", user, systemd.UserUnitOf(now.manager.UID))
+		}
+		t.Unknown = &port.Unknown{
+			Subject: "state", Err: &port.UnavailableError{Err: &port.AttrError{Attr: "user", Summary: "The user's systemd does not run", Err: why}},
+			From: func(earlier *port.Turn) bool { return earlier.RunsPrograms && len(earlier.Set) > 0 },
+		}
+	case now.unit == nil: // a recovery comes first
+	case !now.unit.Known() && now.unit.File == "" && !t.To.Masked:
+		t.Missing = &port.AttrError{Attr: "unit", Summary: "No such unit", Err: fmt.Errorf(
+			"the systemd of %s has no %s. Declare its file in ~%[1]s/.config/systemd/user before this glyph", user, name)}
+	case now.unit.File == "static" && t.To.Enabled: // this run may write its file
+		t.Missing = &port.AttrError{Attr: "enabled", Summary: "Unit cannot be enabled", Err: fmt.Errorf(
+			"%s has no section [Install]. Add one with WantedBy=default.target, or remove enabled", name)}
+	case t.To.Masked && t.To.Running && !now.Running:
+		return t, &port.AttrError{Attr: "state", Summary: "Unit is masked", Err: errors.New("a masked unit cannot start. Write masked = false")}
+	case t.To.Masked && t.To.Enabled && !now.Enabled:
+		return t, &port.AttrError{Attr: "enabled", Summary: "Unit is masked", Err: errors.New("a masked unit cannot be enabled. Write masked = false")}
+	case relinks && now.unit.File != "":
+		also, err := now.manager.Also(ctx, w, now.unit)
+		if t.To.Family = append(also, now.unit.ID); err != nil {
+			return t, err
+		}
+	}
+	if t.Missing == nil && now.unit != nil && !now.unit.NeedReload {
+		t.Missing = refuseState(now.unit, want.state)
+	}
+	if relinks {
+		t.To.Family = allOf(now.Family, t.To.Family, []string{name})
+		if t.To.Original == nil {
+			t.To.Original = &userUnit{Enabled: now.Enabled, Masked: now.Masked, Links: now.Links, Dirs: now.Dirs}
+		}
+	}
+	t.Effect, t.Reason = describeUserUnit(now, t.To)
+	t.ReadsChanges = t.To.Running && !now.Running
+	return t, nil
+}
+
+// declare changes a unit as a glyph says. What the glyph no longer says is as it was before golem.
+func (u *userUnit) declare(want wish) {
+	u.declareState(want.state)
+	enabled := u.Enabled
+	if u.Unknown = false; u.Original != nil {
+		u.Enabled, u.Masked = u.Original.Enabled, u.Original.Masked
+	}
+	if want.masked != nil {
+		u.Masked = *want.masked
+	}
+	if want.enabled != nil {
+		u.Enabled = *want.enabled
+	} else if u.Masked { // nothing enables a masked unit
+		u.Enabled = u.Enabled && enabled
+	}
+}
+
+// declareState starts or stops a unit. Without a state, one that golem started stops, unless a declared unit needs it.
+func (u *userUnit) declareState(state string) {
+	switch {
+	case state == "running":
+		u.Started, u.Running, u.Loops = u.Started || !u.up(), true, false
+	case state == "stopped" || u.Started && !u.needed:
+		u.Started, u.Running, u.Loops = false, false, false
+	}
+}
+
+// Undeclare stops a unit that golem started, and restores its links. It starts nothing.
+func (userUnits) Undeclare(_ context.Context, w *port.World, v userUnitView) (userUnitTarget, error) {
+	now := v.Now
+	t := userUnitTarget{To: now, RunsPrograms: true, SawBeyond: true}
+	t.To.declareState("")
+	t.To.settleOthers(w, now, "")
+	if was := now.Original; was != nil && !slices.EqualFunc(familyLinks(was.Links, now.Family), familyLinks(now.Links, now.Family), sameLink) {
+		t.To.Restores, t.To.Enabled, t.To.Masked, t.To.Links, t.To.Dirs = true, was.Enabled, was.Masked, was.Links, was.Dirs
+	}
+	t.Effect, t.Reason = describeUserUnit(now, t.To)
+	stopped, err := stoppedSince(w)
+	_, startsAgain := stopped[v.Resource]
+	switch {
+	case t.Reason == "" && startsAgain && !now.Running:
+		t.Reason = "the rollback starts it again"
+	case t.To.Restores && t.Reason == "":
+		t.Effect, t.Reason = port.EffectRestore, "its links are restored"
+	case t.Reason == "" && v.Found.up() && !now.up():
+		t.Reason = "stays stopped; start it yourself if you need it"
+	}
+	return t, err
+}
+
+// familyLinks returns the links that enable, alias or mask some units.
+func familyLinks(links []systemd.Link, family []string) []systemd.Link {
+	return slices.DeleteFunc(slices.Clone(links), func(l systemd.Link) bool {
+		return !slices.Contains(family, path.Base(l.Path)) && !slices.Contains(family, path.Base(string(l.Node.Target)))
+	})
+}
+
+func sameLink(a, b systemd.Link) bool { return a.Path == b.Path && a.Node.Target == b.Node.Target }
+
+// describeUserUnit tells what becomes of a unit. The last fact names the effect.
+func describeUserUnit(now, to userUnit) (effect port.Effect, reason string) {
+	var facts []string
+	for _, fact := range []struct {
+		holds        bool
+		effect, text string
+	}{
+		{now.Masked && !to.Masked, "unmask", "unmasked"},
+		{!now.Masked && to.Masked, "mask", "masked"},
+		{!now.Enabled && to.Enabled, "enable", "enabled"},
+		{now.Enabled && !to.Enabled, "disable", "disabled"},
+		{!now.Running && to.Running, "start", "stopped → running"},
+		{now.up() && !to.up(), "stop", "running → stopped"},
+		{!now.up() && len(except(now.Others, to.Others)) > 0 && !to.Running, "stop", "stops " + port.AndList(except(now.Others, to.Others))},
+		{now.Running && len(except(to.Others, now.Others)) > 0, "start", "starts " + port.AndList(except(to.Others, now.Others))},
+	} {
+		if fact.holds {
+			facts, effect = append(facts, fact.text), port.Effect(fact.effect)
+		}
+	}
+	if effect == "" {
+		effect = port.EffectWrite
+	}
+	return effect, strings.Join(facts, "; ")
+}
+
+// Prepare names the units that the change starts and stops.
+func (userUnits) Prepare(w *port.World, t *port.Turn, c single.Change[userUnit]) error {
+	if c.To.Restores && !w.Applying {
+		if err := planLinkRemoval(w, c); err != nil {
+			return err
+		}
+	}
+	user, name := splitResource(c.Resource)
+	for _, id := range allOf(c.From.running(name), c.To.running(name)) {
+		if runs := slices.Contains(c.To.running(name), id); runs != slices.Contains(c.From.running(name), id) {
+			systemd.SetPlanned(w, runs, user+"/"+id)
+		}
+	}
+	if c.Glyph == nil { // Sweep has told it
+		return nil
+	}
+	if t.Units = tellOthers(c); c.From.Running == c.To.Running && c.From.Loops == c.To.Loops {
+		return nil
+	}
+	effect := port.UnitEffect{Do: "start", Unit: shownName(t.Resource), Key: c.Glyph.Key, Reason: "declared running"}
+	if !c.To.Running {
+		if effect.Do, effect.Reason = "stop", "golem started it"; wishOf(c.Glyph).state == "stopped" {
+			effect.Reason = "declared stopped"
+		}
+	}
+	t.Units = slices.Insert(t.Units, 0, effect)
+	return nil
+}
+
+// planLinkRemoval notes the links that a removal takes away, and the directories of wants that this empties.
+func planLinkRemoval(w *port.World, c single.Change[userUnit]) error {
+	kept := func(all []systemd.Link, at string) bool {
+		return slices.ContainsFunc(all, func(l systemd.Link) bool { return l.Path == at })
+	}
+	for _, l := range familyLinks(c.From.Links, c.From.Family) {
+		if kept(c.To.Links, l.Path) {
+			continue
+		}
+		w.SetPlanned(l.Path, host.Nothing())
+		dir := path.Dir(l.Path)
+		left, err := w.Names(dir)
+		if err != nil {
+			return err
+		}
+		if len(left) == 0 && !kept(c.To.Dirs, dir) {
+			w.SetPlanned(dir, host.Nothing())
+		}
+	}
+	return nil
+}
