@@ -28,7 +28,7 @@ func TestACutAtAnyStepLosesNothing(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			m := bootOnDisks(t, tree)
-			m.startServer(s.server)
+			m.startFor(s)
 			m.declare(sampleScroll(1, s))
 			m.apply(s.commandLine()...) // a past, with a journal and the caches of programs
 			m.destroy(s.commandLine()...)
@@ -44,7 +44,7 @@ func TestACutAtAnyStepLosesNothing(t *testing.T) {
 			for i, c := range cuts {
 				t.Run(c.name, func(t *testing.T) {
 					m := bootOnDisks(t, tree, c.images...)
-					m.startServer(s.server)
+					m.startFor(s)
 					m.golem(0, s.commandLine("recover")...)
 					m.golem(0, s.commandLine("state", "check")...)
 					if i%2 == 0 {

@@ -41,7 +41,7 @@ func TestACutAfterSuccessChangesNothing(t *testing.T) {
 	m.subtest("control", testACutLosesAnUnsyncedFile)
 	for _, s := range kindSamples(t) {
 		m.subtest(s.name, func(_ *testing.T, m diskMachine) {
-			if m.startServer(s.server); s.server != "" {
+			if m.startFor(s); s.server != "" {
 				defer m.must("systemctl", "stop", serverUnit(s.server))
 			}
 			for _, version := range []int{1, 2} {

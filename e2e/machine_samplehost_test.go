@@ -24,8 +24,11 @@ type kindSample struct {
 	server  string         // the engine of a database server that has to run; "" for none
 	prepare func(*machine) // host set-up that a script cannot do; may be nil
 	setup   string         // host set-up, as a shell script
+	start   string         // a shell line that starts what the sample needs after a boot
 	text    string         // the glyph; <a|b> stands for a in version 1 and for b in version 2
 	drift   string         // a shell line after which either version needs a repair
+	// arguments, where set, are those that this form of a kind treats in its own way. Another sample stands for the rest.
+	arguments []string
 
 	// Paths are those of version 1, as the machine sees them.
 	files []string // text files that the glyph creates
@@ -80,7 +83,7 @@ func builtKinds(t testing.TB) []string {
 // kind has no sample.
 func kindSamples(t testing.TB, needs ...sampleNeed) []kindSample {
 	t.Helper()
-	all := slices.Concat(sampleTable, serverSamples())
+	all := slices.Concat(sampleTable, userUnitSamples, serverSamples())
 	for _, kind := range builtKinds(t) {
 		if !slices.ContainsFunc(all, func(s kindSample) bool { return s.kind == kind }) {
 			t.Fatalf("the kind %s has no sample: add one to e2e/machine_samples_test.go", kind)
@@ -119,6 +122,15 @@ func (m *machine) setUpSamples(samples ...kindSample) {
 		if s.setup != "" {
 			m.sh(s.setup)
 		}
+		m.startFor(s)
+	}
+}
+
+// startFor starts the programs that a sample needs, on a host that was set up for it.
+func (m *machine) startFor(s kindSample) {
+	m.t.Helper()
+	if m.startServer(s.server); s.start != "" {
+		m.sh(s.start)
 	}
 }
 

@@ -358,3 +358,28 @@ func serverSamples() []kindSample {
 		}},
 	})
 }
+
+// userUnitSamples are the samples of the forms that service and user have for a user's own units.
+var userUnitSamples = []kindSample{{
+	name: "user_unit", kind: "service", arguments: []string{"unit", "user"},
+	setup: withLogind + `useradd -m una; mkdir -p /home/una/.config/systemd/user; touch /var/lib/systemd/linger/una
+printf '` + sleeps + `[Install]\nWantedBy=default.target\n' >/home/una/.config/systemd/user/own.service; chown -R una: /home/una`,
+	start: `systemctl start systemd-logind user@$(id -u una)`,
+	text: `service "own.service" {
+  user    = "una"
+  state   = "running"
+  enabled = <true|false>
+}`,
+	drift: `runuser -u una -- env XDG_RUNTIME_DIR=/run/user/$(id -u una) systemctl --user stop own.service`,
+	others: []othersWrite{{
+		write: `cd /home/una/.config/systemd/user; install -d -o una -g una default.target.wants; ln -s /MARK.service default.target.wants/`,
+		read:  `ls /home/una/.config/systemd/user/default.target.wants`, remove: `rm /home/una/.config/systemd/user/default.target.wants/MARK.service`,
+	}},
+}, {
+	name: "linger", kind: "user", arguments: []string{"name"},
+	setup:  withLogind + `useradd -m lin`,
+	start:  `systemctl start systemd-logind`,
+	text:   `user "lin" { linger = <true|false> }`,
+	drift:  `rm /var/lib/systemd/linger/lin || touch /var/lib/systemd/linger/lin`,
+	others: []othersWrite{{write: `echo MARK >/home/lin/MARK`, read: `cat /home/lin/MARK`, remove: `rm /home/lin/MARK`}},
+}}

@@ -74,7 +74,7 @@ func (m *machine) secretCases(samples []kindSample) []secretCase {
 		arguments := schema.Kinds[s.kind].Properties
 		for _, name := range slices.Sorted(maps.Keys(arguments)) {
 			value, isText := bare[fmt.Sprint(arguments[name].Type)]
-			if !isText {
+			if !isText || s.arguments != nil && !slices.Contains(s.arguments, name) {
 				continue
 			}
 			c := secretCase{sample: s.name, argument: name, block: withArgument(s.glyph(1), name, value), tree: s.needs == needsTree}
