@@ -132,6 +132,9 @@ func (l *LeafReport) sentence() string {
 		}
 	case Skipped:
 		text = "not reached, " + plan.Count(l.count(func(g GlyphReport) bool { return g.Outcome == NotReached }), "glyph", "glyphs") + " to apply"
+		if len(l.Glyphs) == 0 && len(l.Failures) > 0 {
+			text = "not planned; the next run tries again"
+		}
 		if len(l.UnmetNeeds) > 0 {
 			text = "left as it is, because " + end + "; the next run applies it"
 		}

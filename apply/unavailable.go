@@ -24,6 +24,9 @@ func (e *engine) observeAvailable(ctx context.Context) error {
 		e.Choice = choice
 		return e.observeOnline(ctx)
 	})
+	if err == nil && e.plan != nil {
+		e.plan.Lack(e.lacking)
+	}
 	return err
 }
 

@@ -36,6 +36,8 @@ func TestNoNetworkStopsOnlyTheLeafThatNeedsIt(t *testing.T) {
 		if said := fmt.Sprint(Failures(r)); !strings.Contains(said, "refresh apt's lists") {
 			t.Errorf("%s: it says %s", run, said)
 		}
+		Says(t, PlanText(t, r.Plan), "Not planned, because")
+		Says(t, ReportText(t, r), "not planned; the next run tries again")
 		h.Content(t, "etc/files", "x")
 		h.Content(t, "etc/lacks", "")
 	}

@@ -84,6 +84,7 @@ func TestAFleetOfRealHosts(t *testing.T) {
 		{"CtrlCBeginsNoFurtherHost", testCtrlCBeginsNoFurtherHost},
 		{"AKilledRunIsRecovered", testAKilledRunIsRecovered},
 		{"ABundleKeepsItsModes", testABundleKeepsItsModes},
+		{"AnArchiveThatIsAwayStopsOnlyItsLeaf", testAnArchiveThatIsAwayStopsOnlyItsLeaf},
 		{"EachHostMakesItsOwnSecret", testEachHostMakesItsOwnSecret},
 		{"TryHasTheUsersTerminal", testTryHasTheUsersTerminal},
 		{"TryReadsAScriptFromAPipe", testTryReadsAScriptFromAPipe},
@@ -223,6 +224,21 @@ func testABundleKeepsItsModes(f *bootedFleet) {
 	f.on(0, "web2", "apply", "--auto-approve", "bundle.hcl")
 	says(f.t, f.hosts["web2"].must("stat", "-c", "%a", "/usr/local/lib/golem/app/helper"), "755")
 	f.on(0, "web2", "plan", "--detailed-exitcode", "bundle.hcl")
+}
+
+func testAnArchiveThatIsAwayStopsOnlyItsLeaf(f *bootedFleet) {
+	f.scroll("away", `scroll "archive" {
+  repository "none" {
+    url    = "file:/srv/none"
+    suites = ["./"]
+  }
+}
+scroll "file" {
+  file "/etc/reached" { content = "yes" }
+}
+`)
+	saysAll(f.t, f.on(3, "web2", "apply", "--auto-approve", "away.hcl").stdout, "Not planned", "partly done")
+	says(f.t, f.hosts["web2"].read("/etc/reached"), "yes")
 }
 
 func testEachHostMakesItsOwnSecret(f *bootedFleet) {
