@@ -66,6 +66,10 @@ func drawUserUnits(b *suite.Bench) func() string {
 
 // drawUserStep draws a first or a second step on a user's unit, which may stop it; nil if there is nothing to do.
 func drawUserStep(b *suite.Bench) *port.Turn {
+	if rapid.IntRange(0, 3).Draw(b.T, "the socket") == 0 {
+		b.Declare(ofAda(scrolls.Attrs{"unit": "web.socket", "state": "stopped"}))
+		return b.Turn(nil, false)
+	}
 	b.Declare(ofAda(sampleAny(b.T)))
 	turn := b.Turn(nil, false)
 	if !rapid.Bool().Draw(b.T, "second step") {

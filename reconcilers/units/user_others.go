@@ -69,10 +69,13 @@ func (u *userUnit) readOthers(ctx context.Context, w *port.World, notes userUnit
 		return err
 	}
 	u.rivals = slices.Sorted(maps.Keys(rivals))
-	if u.Idle, err = pulledBy(find, u.unit); err != nil {
+	served, err := servedBy(find, u.unit)
+	if err != nil {
 		return err
 	}
-	u.Idle = slices.DeleteFunc(u.Idle, func(id string) bool { return systemd.Suffix(id) == "slice" }) // a slice holds other units, too
+	if u.Idle, err = idleFor(find, allOf(served, []string{u.unit.ID})); err != nil {
+		return err
+	}
 	noted, err := find(slices.Concat(notes.With, notes.Pulled)...)
 	if err != nil {
 		return err
@@ -88,8 +91,33 @@ func (u *userUnit) readOthers(ctx context.Context, w *port.World, notes userUnit
 		return o.Running() && o.ID != u.unit.ID && !slices.Contains(u.dependents, o.ID)
 	})
 	u.unneeded = slices.Sorted(maps.Keys(unneeded))
-	u.Others = allOf(u.triggers, u.dependents, u.rivals, u.unneeded, running(notes.With))
+	u.Others = allOf(served, u.triggers, u.dependents, u.rivals, u.unneeded, running(notes.With))
 	return err
+}
+
+// idleFor lists the units that do not run, and that a start of some units may pull in. It leaves out slices, which hold other units, too.
+func idleFor(find lookup, ids []string) (idle []string, err error) {
+	found, err := find(ids...)
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range found {
+		pulls, err := pulledBy(find, u)
+		if err != nil {
+			return nil, err
+		}
+		idle = allOf(idle, pulls)
+	}
+	return slices.DeleteFunc(except(idle, ids), func(id string) bool { return systemd.Suffix(id) == "slice" }), nil
+}
+
+// servedBy lists the running services of a socket, and the running units that need them; nil for another type of unit.
+func servedBy(find lookup, u *systemd.Unit) ([]string, error) {
+	if u.Suffix() != "socket" {
+		return nil, nil
+	}
+	served, err := besideOf(find, u, u.Triggers)
+	return slices.Sorted(maps.Keys(served)), err
 }
 
 // settleOthers works out which other units run once a unit has changed from now to u. state is the declared one.

@@ -44,22 +44,19 @@ func startUserUnits(ctx context.Context, w *port.World, m *systemd.UserManager, 
 			return fmt.Errorf("start again %s: %w", shownName(c.Resource), err)
 		}
 	}
-	found, err := m.FindAll(ctx, w, ids...)
-	if err != nil {
-		return err
-	}
 	var masks []systemd.Link
-	if c.Undo {
+	if c.Undo && len(ids) > 0 {
+		ids = c.To.running(name) // an earlier try may have stopped a service for its socket
 		masks = slices.DeleteFunc(slices.Clone(c.To.Links), func(l systemd.Link) bool {
 			return string(l.Node.Target) != os.DevNull || !slices.Contains(ids, path.Base(l.Path))
 		})
 	}
-	down := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return found[id].Running() })
-	if len(down) > 0 {
+	running, err := runningOf(ofUser(ctx, w, m), ids)
+	if err == nil && len(running) < len(ids) {
 		if err := changeLinks(ctx, w, m, masks, nil, nil); err != nil {
 			return err
 		}
-		err = startInOrderFor(ctx, w, m, down, name, c.Reverse)
+		err = startInOrderFor(ctx, w, m, ids, name, c.Reverse)
 	}
 	if err != nil && !port.IsGone(err) {
 		return err
@@ -72,11 +69,16 @@ func startUserUnits(ctx context.Context, w *port.World, m *systemd.UserManager, 
 
 // startInOrderFor is startInOrder for a user's units. With reverse, a unit that is gone does not keep the others from starting.
 func startInOrderFor(ctx context.Context, w *port.World, m *systemd.UserManager, ids []string, name string, reverse bool) (gone error) {
-	for _, id := range slices.Clone(ids) {
-		if systemd.Suffix(id) != "socket" {
+	find := ofUser(ctx, w, m)
+	found, err := find(ids...)
+	if err != nil {
+		return err
+	}
+	for _, u := range found {
+		if u.Running() {
 			continue
 		}
-		busy, err := runningServed(ofUser(ctx, w, m), id) // a socket cannot start beside its running service
+		busy, err := servedBy(find, u) // a socket cannot start beside its running service
 		if err == nil {
 			err = stopUserUnits(ctx, w, m, busy)
 		}
@@ -105,15 +107,6 @@ func startInOrderFor(ctx context.Context, w *port.World, m *systemd.UserManager,
 		}
 	}
 	return gone
-}
-
-// runningServed lists the running services that get their sockets from a unit.
-func runningServed(find lookup, socket string) ([]string, error) {
-	found, err := find(socket)
-	if err != nil {
-		return nil, err
-	}
-	return runningOf(find, found[socket].Triggers)
 }
 
 // actOnUserUnit starts, restarts or reloads a unit by its present files.
