@@ -92,6 +92,8 @@ type engine struct {
 	// blocked has the record key of each resource that a step could not be undone on, and the step's leaf.
 	blocked map[string]string
 
+	// undoing has the plan's leaves that undo a command; nil until a leaf begins.
+	undoing []*plan.Leaf
 	// lacking has the leaves that were left out, each with what it could not have.
 	lacking map[string]error
 

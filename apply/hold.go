@@ -54,7 +54,10 @@ func (e *engine) lastStuck() (last scrolls.Key) {
 			last = key
 		}
 	}
-	for _, leaf := range e.plan.Leaves {
+	if e.undoing == nil {
+		e.undoing = slices.DeleteFunc(append([]*plan.Leaf{}, e.plan.Leaves...), func(l *plan.Leaf) bool { return !slices.ContainsFunc(l.Turns, undoHasNeeds) })
+	}
+	for _, leaf := range e.undoing {
 		if r := e.report.leaf(leaf.Path); !r.ended || r.Outcome == Settled {
 			continue
 		}
@@ -74,6 +77,16 @@ func (e *engine) lastStuck() (last scrolls.Key) {
 		}
 	}
 	return last
+}
+
+// undoHasNeeds reports whether a turn undoes a glyph that may need the glyphs before it for that.
+func undoHasNeeds(t *port.Turn) bool {
+	for _, g := range t.Drop {
+		if reconcilers.UndoNeeds(g) {
+			return true
+		}
+	}
+	return false
 }
 
 // A heldError says why something stays for now.

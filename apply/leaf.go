@@ -208,9 +208,12 @@ func (e *engine) endPart(ctx context.Context, leaf *plan.Leaf, done []*state.Ste
 	return e.do(func(tx *state.Tx) error { return journalDone(tx, done) })
 }
 
-// countLeaf counts what all parts of a leaf are about.
+// countLeaf counts the glyphs in all parts of a leaf, given its first part.
 func (e *engine) countLeaf(leaf *plan.Leaf) int {
 	n := countGlyphs(leaf.Turns)
+	if !leaf.GoesOn {
+		return n
+	}
 	for _, part := range e.plan.Leaves {
 		if part != leaf && part.Path == leaf.Path {
 			n += countGlyphs(part.Turns)

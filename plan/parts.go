@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 
 	"golem/reconcilers"
@@ -16,6 +17,8 @@ type leafTurns struct {
 	left    []*port.Turn // what only the journal drops
 	// derived has removes of any leaf that work out anew what was derived from files of this one.
 	derived []remove
+	// lastPlace is at least the highest place of a remove in this leaf and in those after it.
+	lastPlace int
 }
 
 // A remove is a turn of which nothing stays declared.
@@ -90,6 +93,12 @@ func (m *maker) sortTurns() []leafTurns {
 			leaf.sets = append(leaf.sets, t)
 		}
 	}
+	for i, last := len(leaves)-1, math.MinInt; i >= 0; i-- {
+		for _, r := range leaves[i].removes {
+			last = max(last, r.place)
+		}
+		leaves[i].lastPlace = last
+	}
 	return leaves
 }
 
@@ -100,7 +109,7 @@ func removesAt(leaves []leafTurns, at int) []remove {
 	acts := slices.DeleteFunc(slices.Clone(now), func(r remove) bool { return !r.Acts })
 	if len(acts) > 0 {
 		first := slices.MinFunc(acts, func(a, b remove) int { return cmp.Compare(a.place, b.place) }).place
-		for i := at + 1; i < len(leaves); i++ {
+		for i := at + 1; i < len(leaves) && leaves[i].lastPlace > first; i++ {
 			early := func(r remove) bool { return !r.shares && r.place > first }
 			now = append(now, slices.DeleteFunc(slices.Clone(leaves[i].removes), func(r remove) bool { return !early(r) })...)
 			leaves[i].removes = slices.DeleteFunc(leaves[i].removes, early)
@@ -127,6 +136,9 @@ func postponed(leaves []leafTurns, at int, r remove) bool {
 		}
 		if i > at && slices.ContainsFunc(leaf.removes, func(f remove) bool { return undoOf(r.Turn).Waits(undoOf(f.Turn)) }) {
 			leaf.removes = append(leaf.removes, r)
+			for j := at; j <= i; j++ {
+				leaves[j].lastPlace = max(leaves[j].lastPlace, r.place)
+			}
 			return true
 		}
 	}

@@ -12,10 +12,16 @@ import (
 // deepest first, then users and groups, and at last what lies above the users' homes.
 func SortWave(turns []*port.Turn) {
 	ranks := map[*port.Turn]int{}
+	others := map[string][]*port.Turn{} // by the sort that they are not of
 	for _, t := range turns {
-		if r, ok := Reconcilers[t.Sort].(port.Ranker); ok {
-			ranks[t] = r.Rank(t, turns)
+		r, ok := Reconcilers[t.Sort].(port.Ranker)
+		if !ok {
+			continue
 		}
+		if others[t.Sort] == nil {
+			others[t.Sort] = slices.DeleteFunc(slices.Clone(turns), func(o *port.Turn) bool { return o.Sort == t.Sort })
+		}
+		ranks[t] = r.Rank(t, others[t.Sort])
 	}
 	slices.SortStableFunc(turns, func(a, b *port.Turn) int {
 		return cmp.Or(ranks[a]-ranks[b], strings.Compare(a.Sort, b.Sort), strings.Compare(b.Resource, a.Resource))

@@ -165,7 +165,7 @@ type LastFirer interface {
 
 // A Ranker has turns that must wait for others. It is called for each of its turns when the last wave is sorted.
 type Ranker interface {
-	// Rank returns one of the Rank constants, or 0. wave has all turns of the last wave.
+	// Rank returns one of the Rank constants, or 0. wave has the last wave's turns of other sorts.
 	Rank(t *Turn, wave []*Turn) int
 }
 
