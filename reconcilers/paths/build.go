@@ -142,7 +142,7 @@ func (t *turn) putAll(content []byte) error {
 		put, quickly := adder.Put(layer.Glyph, content, hint)
 		if !quickly {
 			var err error
-			if put, err = kindOf(layer.Glyph).Edit.Put(edit.AsPut(layer), slices.Clip(content), hint); err != nil {
+			if put, err = kindOf(layer.Glyph).Edit.Put(t.toPut(layer), slices.Clip(content), hint); err != nil {
 				return t.placed(layer.Glyph, err)
 			}
 		}
@@ -164,6 +164,14 @@ func (t *turn) putAll(content []byte) error {
 	return nil
 }
 
+// toPut returns the glyph of an edit, spelled as it was last time. On another base it takes its style from that.
+func (t *turn) toPut(layer *state.Layer) *scrolls.Glyph {
+	if is, was := t.base, t.surface.base; (is == nil) != (was == nil) || is != nil && !sameLayer(*is, *was) {
+		return layer.Glyph
+	}
+	return edit.AsPut(layer)
+}
+
 // putOn says whether an edit changed the content when it was put on, and returns the diff.
 func (t *turn) putOn(key scrolls.Key) (diff string, changed bool) {
 	r := memoOf(t.Turn)
@@ -177,7 +185,7 @@ func (t *turn) putOn(key scrolls.Key) (diff string, changed bool) {
 	// An earlier turn put the edit on and made no diff. The texts before and after are made again.
 	content, err := t.read(r.on)
 	for j := 0; err == nil; j++ {
-		g := edit.AsPut(&t.edits[j])
+		g := t.toPut(&t.edits[j])
 		var put port.PutResult
 		if put, err = kindOf(g).Edit.Put(g, content, r.hints[j]); err == nil && j == i {
 			return t.editDiff(content, put.Content), true

@@ -77,3 +77,12 @@ func TestTheOrderOfEditsDoesNotDependOnEarlierScrolls(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEntryTakesItsQuotesFromTheFileThatComesBack(t *testing.T) {
+	h := HostWith(t, map[string]string{"/etc/app.env": "OPTS=\"--a --b\"\n"})
+	entry := Glyph("entry", scrolls.Attrs{"path": "/etc/app.env", "format": "env", "key": "OPTS", "value": "fast"})
+	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/etc/app.env", "OPTS=\n"), entry)))
+	h.Content(t, "/etc/app.env", "OPTS=fast\n")
+	h.MustApply(t, ScrollOf(LeafOf("one", entry)))
+	h.Content(t, "/etc/app.env", "OPTS=\"fast\"\n")
+}
