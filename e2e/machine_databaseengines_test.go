@@ -17,6 +17,7 @@ var (
 		{"APasswordLeavesTheSocketLogin", testAPasswordLeavesTheSocketLogin},
 		{"AGrantHidesNoWiderOne", testAGrantHidesNoWiderOne},
 		{"TheDefinerOfAViewStays", testTheDefinerOfAViewStays},
+		{"APlanDoesNotStartTheServerThroughItsSocket", testAPlanDoesNotStartTheServerThroughItsSocket},
 	}
 )
 
@@ -139,4 +140,17 @@ func testTheDefinerOfAViewStays(t *testing.T, h dbHost) {
 	says(t, h.apply().stdout, "golem closed it, and opens it again")
 	says(t, h.may("shop", "pw", "shop", "SELECT * FROM one"), "1")
 	says(t, h.destroy().stdout, "3 removed")
+}
+
+func testAPlanDoesNotStartTheServerThroughItsSocket(t *testing.T, h dbHost) {
+	h.sh("systemctl stop mariadb.service; systemctl start mariadb.socket")
+	defer h.startServer(h.engine)
+	h.scroll("service \"mariadb\" { state = \"running\" }\n" + shopScroll("shop", "pw", ""))
+	says(t, h.plan(), "state known during the run, after service:mariadb.service")
+	if state := h.active("mariadb.service"); state != "inactive" {
+		t.Errorf("after a plan, the server is %s", state)
+	}
+	saysAll(t, h.apply().stdout, "3 created", "1 started")
+	h.settled()
+	h.destroy()
 }

@@ -13,13 +13,15 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
 
-// Where Debian's MariaDB has its sockets and its program.
+// Where Debian's MariaDB has its sockets, its pid files and its program.
 const (
 	mariaSockets = "/run/mysqld/*.sock"
+	mariaPIDs    = "/run/mysqld/*.pid"
 	mariaProgram = "/usr/sbin/mariadbd"
 )
 
@@ -39,6 +41,11 @@ type mariaClient struct {
 
 func (mariaEngine) find(ctx context.Context, w *port.World, number, lastPort int) (client, error) {
 	sockets := glob(w, mariaSockets)
+	if len(sockets) > 0 && !w.Applying {
+		if err := refuseToWake(ctx, w); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case len(sockets) == 0 && len(glob(w, mariaProgram)) == 0:
 		return nil, mariaMissing()
@@ -65,6 +72,22 @@ func (mariaEngine) find(ctx context.Context, w *port.World, number, lastPort int
 		}
 	}
 	return nil, why
+}
+
+// refuseToWake reports a stopped server as down if systemd listens in its place, because a connection would start it.
+func refuseToWake(ctx context.Context, w *port.World) error {
+	if len(glob(w, mariaPIDs)) > 0 || !w.Host.Systemd() {
+		return nil
+	}
+	const socket, service = "mariadb.socket", "mariadb.service"
+	units, err := systemd.FindAll(ctx, w, socket, service)
+	if err != nil {
+		return failed(err, "find out whether MariaDB runs")
+	}
+	if units[socket].Running() && !units[service].Running() {
+		return mariaDown("MariaDB is not running")
+	}
+	return nil
 }
 
 func mariaMissing() *serverError {
