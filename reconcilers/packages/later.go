@@ -79,6 +79,9 @@ func (t *turn) leaveToRun(w *port.World, out *port.Turn) error {
 	}
 	if failed != nil && (follows || t.lacks != nil) {
 		u.Err = unavailable(failed, t.Set)
+	} else if archive := t.unreadArchive(); archive != "" {
+		u.Err = unavailable(&port.AttrError{Attr: "name", Summary: "Package is not available now", Err: host.ErrText(
+			"the package " + t.Resource + " may come from " + string(archive) + ", which cannot be read. Fix that archive first")}, t.Set)
 	}
 	u.From = func(earlier *port.Turn) bool {
 		return changesChoice(earlier) || u.Err != nil && failed != nil && touchesApt(earlier) || t.lacks != nil && installsFile(earlier)
@@ -98,6 +101,19 @@ func (t *turn) leaveToRun(w *port.World, out *port.Turn) error {
 	return w.Defer(out, port.Unknown{Subject: u.Subject, From: func(earlier *port.Turn) bool {
 		return earlier.Sort == port.PackageSort && earlier.Deferred != nil
 	}})
+}
+
+// unreadArchive returns an earlier archive that cannot be read, and so may have the version that apt lacks; "" for none.
+func (t *turn) unreadArchive() scrolls.Key {
+	if t.lacks == nil {
+		return ""
+	}
+	for _, above := range t.w.Above(t.Set[0]) {
+		if t.unread[above.Key] != nil {
+			return above.Key
+		}
+	}
+	return ""
 }
 
 // isOpen reports whether this is a plan that cannot know yet what apt does to install the package.

@@ -149,3 +149,16 @@ func TestWhatNoStepOfTheRunBringsIsAnErrorOfThePlan(t *testing.T) {
 		}
 	}
 }
+
+// TestAPackageOfAnUnreadableArchiveStopsOnlyItsLeaf has a package that no other archive knows, so that it looks like a typo.
+func TestAPackageOfAnUnreadableArchiveStopsOnlyItsLeaf(t *testing.T) {
+	t.Parallel()
+	h := lateHost(t)
+	vendor := LeafOf("vendor", append([]*scrolls.Glyph{lateArchive()}, apts("far")...)...)
+	report, err := h.Apply(ScrollOf(vendor, LeafOf("base", FileGlyph("/etc/after", "x"))), "run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	Says(t, ReportText(t, report), "vendor: not planned", "does not have a Release file", "far may come from repository:late, which cannot be read")
+	h.Content(t, "/etc/after", "x")
+}
