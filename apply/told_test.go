@@ -31,3 +31,14 @@ func TestThePlanSaysThatAPackageMayBringAFilesMode(t *testing.T) {
 	}
 	Says(t, PlanText(t, p), "file:/etc/app/app.conf  create   mode 0644, or as apt:app brings it\n", "file:/etc/other         create\n")
 }
+
+// apt installs neighbouring packages together, and the plan lists the dependencies of all under the first.
+func TestThePlanDoesNotCreditTheFirstPackageWithAllOthers(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("git", "1.0"), Pkg("app", "1.0", "depends app-common"), Pkg("app-common", "1.0")})
+	git, app := Glyph("apt", scrolls.Attrs{"name": "git"}), Glyph("apt", scrolls.Attrs{"name": "app"})
+	p, _, err := h.Planned(Once(git, app, FileGlyph("/etc/app/app.conf", "x")), "run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	Says(t, PlanText(t, p), "version 1.0; together with app, also installs app-common 1.0", "mode 0644, or as apt:app brings it\n")
+}

@@ -21,7 +21,7 @@ func MayBring(w *port.World, file string, onlyAlike bool) string {
 	if c.db == nil || !isShippable(file) {
 		return ""
 	}
-	all, alike := map[scrolls.Key]bool{}, map[scrolls.Key]bool{}
+	all, alike, declared := map[scrolls.Key]bool{}, map[scrolls.Key]bool{}, map[scrolls.Key]bool{}
 	for _, resource := range c.touched {
 		if !c.predicted[resource].Installed() || c.db.state(resource).Installed() {
 			continue
@@ -29,7 +29,13 @@ func MayBring(w *port.World, file string, onlyAlike bool) string {
 		key := c.askedBy[resource]
 		if all[key] = true; isNamedLike(resource, file) {
 			alike[key] = true
+			for _, g := range c.declared[resource] {
+				declared[g.Key] = true
+			}
 		}
+	}
+	if len(declared) > 0 { // askedBy has only the first glyph of a transaction
+		alike = declared
 	}
 	if len(alike) > 0 || onlyAlike {
 		all = alike

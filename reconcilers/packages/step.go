@@ -163,6 +163,25 @@ func (t *turn) drift() string {
 	return "its hold was changed"
 }
 
+// company names the other declared packages that the transaction installs, because the new dependencies may be theirs.
+// It returns "" if there are none, and for other side effects than "installs".
+func (t *turn) company(sideEffect string) string {
+	const most = 3
+	var others []string
+	for _, e := range t.tx.effects {
+		if e.Own && e.Resource != t.Resource && e.To.Installed() && e.To.Version != e.From.Version {
+			others = append(others, e.Resource)
+		}
+	}
+	switch {
+	case sideEffect != "installs" || len(others) == 0:
+		return ""
+	case len(others) > most:
+		return fmt.Sprintf("together with %d other packages, ", len(others))
+	}
+	return "together with " + port.AndList(others) + ", "
+}
+
 // addSideEffects tells, with the first glyph, what the transaction does to other packages.
 func (t *turn) addSideEffects(out *port.Turn) {
 	if !t.leads || len(out.Changes) == 0 {
@@ -192,7 +211,7 @@ func (t *turn) addSideEffects(out *port.Turn) {
 	}
 	for _, what := range []string{"installs", "upgrades", "removes", "restores"} {
 		if len(names[what]) > 0 {
-			c.Reason += "; also " + what + " " + strings.Join(names[what], ", ")
+			c.Reason += "; " + t.company(what) + "also " + what + " " + strings.Join(names[what], ", ")
 			if port.Fields(c.After) == nil {
 				c.After = map[string]any{}
 			}
