@@ -170,7 +170,7 @@ func TestAPackageThatIsDeclaredAbsentComesBack(t *testing.T) {
 	if diff := Compare(was, h.Print(t)); diff != "" {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
-	if _, err := h.Apply(ScrollOf(LeafOf("one", absent("lib"))), "run"); err == nil || !strings.Contains(err.Error(), "needs lib; to remove both") {
+	if _, err := h.Apply(ScrollOf(LeafOf("one", absent("lib"))), "run"); err == nil || !strings.Contains(err.Error(), "package app needs lib; to remove both") {
 		t.Errorf("what another package needs: %v", err)
 	}
 	h.MustApply(t, ScrollOf(LeafOf("one", absent("app"), absent("lib"))))
