@@ -90,10 +90,10 @@ func (t *turn) stopText() string {
 	return text
 }
 
-// linksText tells what taking or putting links means for the unit.
+// linksText tells what taking or putting links means for the unit. The stop link of an init script enables nothing.
 func linksText(a action) []string {
 	masked := slices.ContainsFunc(a.links, systemd.Link.IsMask)
-	enabled := slices.ContainsFunc(a.links, func(l systemd.Link) bool { return !l.IsMask() })
+	enabled := slices.ContainsFunc(a.links, func(l systemd.Link) bool { return !l.IsMask() && !l.StopsScript() })
 	var parts []string
 	if enabled {
 		parts = append(parts, map[string]string{"take": "disabled again", "put": "enabled again"}[a.do])
