@@ -54,10 +54,13 @@ func (r *Report) Text(out *plan.Printer) error {
 		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(text), out.Columns(0)), "\n")))
 	}
 	if p := r.Pending; p != nil && r.recorded {
-		fmt.Fprintf(b, "%s run golem confirm to keep it, or it is rolled back at %s.\n", out.Warn("Not confirmed yet:"), p.Clock())
+		const label = "Not confirmed yet:"
+		lines := plan.Wrap(fmt.Sprintf("%s run golem confirm to keep it, or it is rolled back at %s.", label, p.Clock()), out.Columns(0))
+		fmt.Fprintf(b, "%s\n", strings.Replace(strings.Join(lines, "\n"), label, out.Warn(label), 1))
 	}
 	if r.Plan.Back != 0 && r.recorded {
-		b.WriteString("The scroll's files did not change: the next apply of them brings the newer version back.\n")
+		const text = "The scroll's files did not change: the next apply of them brings the newer version back."
+		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(text, out.Columns(0)), "\n"))
 	}
 	return out.Printf("%s", b.String())
 }

@@ -239,3 +239,20 @@ func TestARunWhoseOnlyChangesAreUndoneSaysRolledBack(t *testing.T) {
 	}
 	Says(t, ReportText(t, r), "Rolled back in")
 }
+
+func TestTheNotesBelowAReportFitTheTerminal(t *testing.T) {
+	r := mixedRun(t)
+	r.Plan.Back, r.Pending = 1, &plan.PendingJSON{Until: "2031-12-31T23:59:59Z"}
+	const width = 60
+	b := &strings.Builder{}
+	if err := r.Text(plan.NewPrinter(b, plan.Style{Width: width})); err != nil {
+		t.Fatal(err)
+	}
+	_, notes, _ := strings.Cut(b.String(), "\nNot confirmed yet:")
+	Says(t, notes, "golem confirm", "The scroll's files did not change")
+	for line := range strings.Lines("Not confirmed yet:" + notes) {
+		if len(line)-1 > width {
+			t.Errorf("this line is wider than %d columns: %s", width, line)
+		}
+	}
+}
