@@ -75,6 +75,7 @@ func otherFlags() map[string]string {
 		"generate-config-out": "golem adopt KIND ID prints the scroll for what is there",
 		"dry-run":             "golem plan shows what apply would do",
 		"yes":                 "--auto-approve",
+		"y":                   "--auto-approve",
 		"force":               "use --auto-approve; a policy allows many removals",
 		"verbose":             "golem plan, apply and show have it",
 	}
@@ -113,7 +114,11 @@ func misusedFlag(c *cli.Command, wrong error) error {
 	text := wrong.Error()
 	if name, ok := strings.CutPrefix(text, "flag provided but not defined: -"); ok {
 		name, _, _ = strings.Cut(strings.TrimLeft(name, "-"), "=")
-		err := misuse(c, "there is no flag --%s", name)
+		dashes := "--"
+		if len(name) == 1 {
+			dashes = "-"
+		}
+		err := misuse(c, "there is no flag %s%s", dashes, name)
 		if way := otherFlags()[name]; way != "" {
 			err.Next = way
 			return err
