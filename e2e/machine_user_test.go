@@ -391,7 +391,7 @@ func TestUserOfAPackageIsFound(t *testing.T) {
 	m.apply()
 	says(t, m.must("id", "-Gn", "madeup"), "madeup adm")
 	m.declare("apt \"daemon\" {}\n")
-	says(t, m.plan(), "- user:madeup restore the package daemon created it, and it goes if that is purged: leaves adm")
+	says(t, m.plan(), "- user:madeup restore leaves adm; the package daemon created it, and it goes if that package is purged")
 	m.apply()
 	if groups := strings.TrimSpace(m.must("id", "-Gn", "madeup")); groups != "madeup" {
 		t.Errorf("madeup is in %s", groups)

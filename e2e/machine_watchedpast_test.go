@@ -25,7 +25,7 @@ func testAPlanSaysThatAUserGoesWithItsPackage(t *testing.T, m *machine) {
 		m.apply()
 		m.declare(scroll)
 		m.apply()
-		saysAll(t, m.destroy().stdout, "the package app created it, and it goes if that is purged: leaves adm", "the user app goes")
+		saysAll(t, m.destroy().stdout, "leaves adm; the package app created it, and it goes if that package is purged", "the user app goes")
 		m.same("after destroy", found)
 	}
 }

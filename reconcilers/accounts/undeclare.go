@@ -36,10 +36,13 @@ func (u users) Undeclare(_ context.Context, w *port.World, v userView) (userTarg
 	}
 	g := userTarget{To: t.to, Effect: port.EffectRestore}
 	origin, err := packageOrigin(w, "user "+host.Quoted(v.Resource))
-	if len(t.said) > 0 {
-		g.Reason = cmp.Or(origin, "the user was there before golem and stays") + ": " + strings.Join(t.said, ", ")
-	} else {
+	switch said := strings.Join(t.said, ", "); {
+	case said == "":
 		g.Reason = cmp.Or(origin, leftAsFound)
+	case origin == "":
+		g.Reason = "the user was there before golem and stays: " + said
+	default:
+		g.Reason = said + "; " + origin
 	}
 	return g, err
 }
@@ -52,7 +55,7 @@ func packageOrigin(w *port.World, account string) (string, error) {
 	if maker == "" {
 		return "", err
 	}
-	return "the package " + maker + " created it, and it goes if that is purged", nil
+	return "the package " + maker + " created it, and it goes if that package is purged", nil
 }
 
 // restore takes back what golem changed of a user that was there before.
