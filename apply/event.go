@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"slices"
 	"time"
 
 	"golem/plan"
@@ -67,7 +68,9 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 		}
 		for _, left := range t.Remains {
 			name, why := e.Host.Secrets.Redact(host.Quoted(left.Name)), e.Host.Secrets.Redact(left.Why)
-			e.report.Remains = append(e.report.Remains, plan.Remaining{Name: name, Reason: why})
+			if remains := (plan.Remaining{Name: name, Reason: why}); !slices.Contains(e.report.Remains, remains) {
+				e.report.Remains = append(e.report.Remains, remains) // a package and its dependency may both leave it
+			}
 		}
 		for _, part := range t.Step.Glyphs {
 			e.report.mark(leaf, part, Applied)

@@ -1,12 +1,16 @@
 package e2e
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // TestPackagesMeetOthersWork has one host for rules of packages whose changes meet those of glyphs, services and people.
 func TestPackagesMeetOthersWork(t *testing.T) {
 	t.Parallel()
 	boot(t).rules(
 		rule{"APlanSaysThatAUserGoesWithItsPackage", testAPlanSaysThatAUserGoesWithItsPackage},
+		rule{"DataThatStaysIsReportedOnce", testDataThatStaysIsReportedOnce},
 		rule{"AUserStaysWithDataThoughARemovalDeletesIt", testAUserStaysWithDataThoughARemovalDeletesIt},
 		rule{"GeneratedMountsGoWithTheirPackage", testGeneratedMountsGoWithTheirPackage},
 		rule{"APackageThatWasPurgedByHandLeavesNothing", testAPackageThatWasPurgedByHandLeavesNothing},
@@ -143,4 +147,18 @@ func testTheStateOfAHookGoesWithItsPackage(_ *testing.T, m *machine) {
 	m.apply()
 	m.destroy()
 	m.same("after destroy", found)
+}
+
+// The program saves its data as it stops, and both the package and its dependency stay for that data.
+func testDataThatStaysIsReportedOnce(t *testing.T, m *machine) {
+	m.repo(messy("store"), tiny{Name: "store-server", Depends: "store", Postrm: "systemctl daemon-reload\n", Files: map[string]string{
+		"/lib/systemd/system/store@.service": "[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'echo saved >/var/lib/store/dump'\n",
+	}})
+	m.declare(aptBlock("store-server", false))
+	m.apply()
+	m.must("systemctl", "start", "store@main")
+	if said := m.destroy().stdout; strings.Count(said, "left /var/lib/store: it holds data") != 1 {
+		t.Errorf("the report does not name the data exactly once:\n%s", said)
+	}
+	m.sh("rm -r /var/lib/store /var/log/store /etc/store/key; dpkg --purge store-server store; dpkg-statoverride --remove /var/log/store; userdel store")
 }
