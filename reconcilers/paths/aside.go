@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -85,20 +86,34 @@ func goneAbove(w *port.World, p string) bool {
 	return false
 }
 
-// comingBack returns the directory above a path that comes back in this run with all that was in it; "" for none.
-func comingBack(w *port.World, p string) string {
+// asideAbove returns the directory above a path that golem moved aside, and the layer that did so; nil for none.
+func asideAbove(w *port.World, p string) (dir string, base *state.Layer) {
 	for dir, _ := host.Split(p); dir != "/"; dir, _ = host.Split(dir) {
 		rec := w.Record(port.PathSort, dir)
 		if rec == nil {
 			continue
 		}
-		s, err := readSurface(dir, rec)
-		if err != nil || s.base == nil || !isNothing(s.base.Glyph) || s.under.Aside == "" {
-			continue
-		}
-		if g := w.InForce(s.base.Key); g == nil || !isNothing(g) {
-			return dir
+		if s, err := readSurface(dir, rec); err == nil && s.base != nil && isNothing(s.base.Glyph) && s.under.Aside != "" {
+			return dir, s.base
 		}
 	}
-	return ""
+	return "", nil
 }
+
+// refuseInAside refuses a path in a directory that lies aside: it comes back in this run, or a new one would take its place.
+func (t *turn) refuseInAside(p string) error {
+	dir, base := asideAbove(t.w, t.Resource)
+	if base == nil {
+		return nil
+	}
+	if g := t.w.InForce(base.Key); g == nil || !isNothing(g) {
+		return fmt.Errorf("%s comes back in this run with all that was in it; apply the scroll once without %s, and then with it", host.Quoted(dir), p)
+	}
+	if t.now.Type == host.Absent && slices.ContainsFunc(t.Set, putsSomething) {
+		return fmt.Errorf("%s is declared absent by the scroll %q, so nothing can be declared in it", host.Quoted(dir), base.Lineage)
+	}
+	return nil
+}
+
+// putsSomething reports whether a glyph needs its path to exist.
+func putsSomething(g *scrolls.Glyph) bool { return !port.Absent(g.Attrs) && !port.IsTrue(g, "absent") }

@@ -169,7 +169,7 @@ func insideAbsent(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) [
 			continue
 		}
 		for _, g := range glyphs {
-			if host.Beneath(spots[g].Resource, spots[dir].Resource) && !port.Absent(g.Attrs) && !port.IsTrue(g, "absent") {
+			if host.Beneath(spots[g].Resource, spots[dir].Resource) && putsSomething(g) {
 				mistakes = append(mistakes, port.Mistake{Glyph: g, Other: dir, Problem: scrolls.Problem{
 					Attr: "path", Summary: conflictOverLine.Summary,
 					Detail: fmt.Sprintf("%s is declared absent, so nothing can be declared in it. Remove one of the two.", host.Quoted(spots[dir].Resource)),

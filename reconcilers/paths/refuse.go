@@ -45,8 +45,8 @@ func (t *turn) refuse() error {
 	if t.bares() {
 		return nil
 	}
-	if dir := comingBack(t.w, t.Resource); dir != "" {
-		return fmt.Errorf("%s comes back in this run with all that was in it; apply the scroll once without %s, and then with it", host.Quoted(dir), p)
+	if err := t.refuseInAside(p); err != nil {
+		return err
 	}
 	for _, h := range t.w.HoldersOf(t.Resource) {
 		if h.Entry.Type != host.Dir && archives.InForce(t.w, h.Layer) {
