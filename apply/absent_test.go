@@ -180,6 +180,39 @@ func TestAPackageThatIsDeclaredAbsentComesBack(t *testing.T) {
 	}
 }
 
+func TestNoInstallationPullsInAnAbsentPackage(t *testing.T) {
+	fan := Pkg("fan", "1.0")
+	lib := Pkg("lib", "1.0")
+	fan.Recommends, lib.Provides = "lib", "role"
+	h := AptHost(t, []*fake.Package{lib, Pkg("app", "1.0", "depends lib"), fan})
+	found := h.Print(t)
+	absent, apt := Glyph("apt", scrolls.Attrs{"name": "lib", "ensure": "absent"}), func(name string) *scrolls.Glyph { return Glyph("apt", scrolls.Attrs{"name": name}) }
+	if _, err := h.Apply(ScrollOf(LeafOf("one", absent, apt("app"))), "run"); err == nil || !strings.Contains(err.Error(), "lib, which is declared absent") {
+		t.Errorf("a dependency: %v", err)
+	}
+	if _, err := h.Apply(ScrollOf(LeafOf("one", absent), LeafOf("two", apt("role"))), "run"); err == nil || !strings.Contains(err.Error(), "apt:role means this package") {
+		t.Errorf("a name that it provides: %v", err)
+	}
+	s := ScrollOf(LeafOf("one", absent, apt("fan")))
+	h.MustApply(t, s)
+	if r := h.MustApply(t, s); !r.Plan.Empty() {
+		t.Errorf("a recommended package is left to do: %s", Changes(r))
+	}
+	h.MustApply(t, ScrollOf(LeafOf("one", apt("fan"), apt("app")))) // in the run that no longer keeps it absent
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
+
+func TestNoScrollTakesThePlaceOfADirectoryThatAnotherMovedAside(t *testing.T) {
+	h := HostWith(t, map[string]string{"/srv/full/x": "x"})
+	h.MustApply(t, ScrollOf(LeafOf("one", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true}))))
+	if _, err := h.Apply(ScrollOf(LeafOf("one", FileGlyph("/srv/full/y", "y"))), "other"); err == nil || !strings.Contains(err.Error(), `absent by the scroll "run"`) {
+		t.Errorf("a file in it: %v", err)
+	}
+}
+
 // A unit that is declared absent neither runs nor starts at boot, and need not exist.
 func TestAUnitThatIsDeclaredAbsentNeedNotExist(t *testing.T) {
 	h := NewUnitHost(t)

@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -39,6 +40,46 @@ func (t *turn) declareAbsent() error {
 		t.want, t.reason = removedState(t.now.Version), t.reason+"; its configuration and data stay"
 	}
 	return nil
+}
+
+// findAbsentProviders finds packages that are declared absent, and that provide a name which another glyph declares.
+func (l *locator) findAbsentProviders(glyphs []*scrolls.Glyph) {
+	for _, g := range glyphs {
+		for _, other := range l.declared[l.spots[g].Resource] {
+			if isAbsent(g) && l.db.named(other) != l.spots[g].Resource {
+				l.clash(g, other, "ensure", "Package is declared, too", fmt.Sprintf("%s means this package on this host. Remove one of the two.", other.Key))
+			}
+		}
+	}
+}
+
+// staysAway reports whether the package is not installed before and after the turn. It shares no transaction with installations,
+// which may need the package.
+func (t *turn) staysAway() bool { return !t.now.Installed() && !t.want.Installed() }
+
+// avoidAbsent has apt simulate the batch again without the absent packages that it would pull in. It fails if one is needed.
+func (b *batch) avoidAbsent(actions []action) ([]action, error) {
+	for {
+		at := slices.IndexFunc(actions, func(a action) bool {
+			g := b.w.Declares(port.PackageSort, a.resource)
+			return a.version != "" && g != nil && isAbsent(g) && !b.state(a.resource).Installed()
+		})
+		if at < 0 {
+			return actions, nil
+		}
+		name := actions[at].resource
+		needed := b.at(b.leader(), fmt.Errorf("this would install %s, which is declared absent: remove one of the two", name))
+		if slices.Contains(b.avoided, name) {
+			return nil, needed
+		}
+		b.avoided = append(b.avoided, name)
+		var err error
+		if actions, err = b.ask(b.turns); errors.As(err, new(*AptError)) {
+			return nil, needed
+		} else if err != nil {
+			return nil, err
+		}
+	}
 }
 
 // bringBack gives back a package that golem had removed because it was declared absent.

@@ -17,6 +17,8 @@ type batch struct {
 	// dependents are dependencies that golem installed and that cannot stay without what the
 	// batch removes. They are removed with it.
 	dependents []string
+	// avoided are packages that are declared absent, and that apt would install for the batch.
+	avoided []string
 	// returning are packages that had been removed for what the batch removes now. They are
 	// installed again, unless apt cannot do both at once: then alone is set.
 	returning []*turn
@@ -44,7 +46,7 @@ func (Reconciler) Batch(turns []*port.Turn) int {
 		case i > 0 && (t.undownloaded != nil || first.undownloaded != nil): // the packages before it may bring the certificate
 			return i
 		case !t.cleanup:
-			installs, removes, open = installs || t.installs() && !t.isOpen(), removes || t.removes() || t.leftovers, open || t.isOpen()
+			installs, removes, open = installs || t.installs() && !t.isOpen(), removes || t.removes() || t.leftovers || t.staysAway(), open || t.isOpen()
 			if installs && removes || open && (installs || removes) {
 				return i
 			}

@@ -51,6 +51,7 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 		}
 		l.declared[spot.Resource] = append(l.declared[spot.Resource], g)
 	}
+	l.findAbsentProviders(glyphs)
 	return l.spots, l.mistakes, nil
 }
 

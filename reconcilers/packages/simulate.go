@@ -67,7 +67,7 @@ func (b *batch) ask(turns []*turn) ([]action, error) {
 		}
 		args = append(args, arg)
 	}
-	for _, resource := range b.dependents {
+	for _, resource := range slices.Concat(b.dependents, b.avoided) {
 		args = append(args, resource+"-")
 	}
 	if !slices.ContainsFunc(turns, (*turn).installs) && len(b.returning) == 0 {
@@ -97,6 +97,9 @@ func (b *batch) simulateAll() error {
 	actions, err := b.ask(b.turns)
 	if err != nil {
 		return b.blame(err)
+	}
+	if actions, err = b.avoidAbsent(actions); err != nil {
+		return err
 	}
 	var arriving []string
 	for _, a := range actions {
