@@ -68,8 +68,8 @@ func reportDisagreements(output string) (all []string) {
 	var report struct {
 		Type    string
 		Changes []struct {
-			Leaf, Key, Op, Effect string
-			Open                  bool `json:"known_during_run"`
+			Leaf, Key, Op, Effect, Reason string
+			Open                          bool `json:"known_during_run"`
 		}
 		Leaves []struct {
 			Leaf, Outcome string
@@ -89,7 +89,8 @@ func reportDisagreements(output string) (all []string) {
 			continue
 		}
 		for _, c := range report.Changes {
-			if open[c.Key] = open[c.Key] || c.Open; c.Leaf == leaf.Leaf && !c.Open {
+			byScript := c.Effect == "start" && strings.HasPrefix(c.Reason, "comes with apt:") // the package may start its unit itself
+			if open[c.Key] = open[c.Key] || c.Open || byScript || openResult.MatchString(c.Reason); c.Leaf == leaf.Leaf && !open[c.Key] {
 				planned = append(planned, fmt.Sprintf("%s %s, changed %t", c.Op, c.Key, c.Effect != "forget" && c.Effect != "record"))
 			}
 		}
