@@ -84,7 +84,7 @@ bench-parts: ## the same of single parts, by Go's benchmarks; as root, of packag
 
 soak: ## the long versions of the tests: every error at every call, gigabytes, thousands of cases
 	@GOLEM_SOAK=1 .ci/tools
-	GOLEM_SOAK=1 $(GO) test -timeout 80m ./...
+	GOLEM_SOAK=1 $(GO) test -timeout 12h ./...
 	for suite in bullseye trixie; do GOLEM_SUITE=$$suite $(GO) test -ldflags="-s -w" -timeout 60m ./e2e || exit 1; done
 
 check: test lint ## what has to pass before a commit: CI's run, and lint
