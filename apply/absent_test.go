@@ -227,3 +227,59 @@ func TestAUnitThatIsDeclaredAbsentNeedNotExist(t *testing.T) {
 		t.Error("the unit is gone")
 	}
 }
+
+// TestADirectoryGoesAsideWithNothingOfGolemsInIt: whichever of the two leaves comes first, the run is refused or is undone exactly.
+func TestADirectoryGoesAsideWithNothingOfGolemsInIt(t *testing.T) {
+	purge := func(leaf string) *scrolls.Leaf {
+		return LeafOf(leaf, Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true}))
+	}
+	stays := func() *scrolls.Glyph { return LineGlyph("/etc/f", "x") }
+	for name, inside := range map[string]func() *scrolls.Glyph{
+		"a line":         func() *scrolls.Glyph { return LineGlyph("/srv/full/x", "y") },
+		"a new file":     func() *scrolls.Glyph { return Glyph("file", scrolls.Attrs{"path": "/srv/full/new", "content": "y"}) },
+		"an absent file": func() *scrolls.Glyph { return Glyph("file", scrolls.Attrs{"path": "/srv/full/x", "ensure": "absent"}) },
+	} {
+		h := HostWith(t, map[string]string{"/srv/full/x": "x\n", "/srv/full/other": "", "/etc/f": ""})
+		found := h.Fingerprint(t, true)
+		h.MustApply(t, ScrollOf(LeafOf("m", inside(), stays())))
+		if _, err := h.Apply(ScrollOf(purge("a"), LeafOf("m", stays())), "run"); err == nil || !strings.Contains(err.Error(), "undoes that only later") {
+			t.Errorf("%s, undone later: %v", name, err)
+		}
+		h.MustApply(t, ScrollOf(LeafOf("m", stays()), purge("z")))
+		h.MustApply(t, nil)
+		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+			t.Errorf("%s: destroy did not give the host back:\n%s", name, diff)
+		}
+	}
+}
+
+func TestAParentThatGolemCreatedComesBackFromAsideWithOthersFiles(t *testing.T) {
+	h := HostWith(t, map[string]string{"/srv/other": ""})
+	h.MustApply(t, ScrollOf(LeafOf("one", LineGlyph("/srv/full/x", "y"))))
+	h.WriteFile(t, "/srv/full/data", "somebody's")
+	h.MustApply(t, ScrollOf(LeafOf("one", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true}))))
+	h.MustApply(t, nil)
+	h.Content(t, "/srv/full/data", "somebody's")
+}
+
+func TestAFileComesBackOnlyWithItsDirectoryThatLiesAside(t *testing.T) {
+	file := func(leaf string) *scrolls.Leaf {
+		return LeafOf(leaf, Glyph("file", scrolls.Attrs{"path": "/srv/full/x", "ensure": "absent"}))
+	}
+	dir := func() *scrolls.Leaf {
+		return LeafOf("m", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true}))
+	}
+	for _, both := range []*scrolls.Scroll{ScrollOf(file("a"), dir()), ScrollOf(dir(), file("a"))} {
+		h := HostWith(t, map[string]string{"/srv/full/x": "x\n", "/srv/full/other": ""})
+		found := h.Fingerprint(t, true)
+		h.MustApply(t, ScrollOf(file("a")))
+		h.MustApply(t, both)
+		if _, err := h.Apply(ScrollOf(dir()), "run"); err == nil || !strings.Contains(err.Error(), "lies aside") {
+			t.Errorf("the file alone: %v", err)
+		}
+		h.MustApply(t, nil)
+		if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+			t.Errorf("destroy did not give the host back:\n%s", diff)
+		}
+	}
+}

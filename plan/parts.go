@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 )
 
@@ -93,6 +94,7 @@ func (m *maker) sortTurns() []leafTurns {
 			leaf.sets = append(leaf.sets, t)
 		}
 	}
+	raiseDirectories(leaves)
 	for i, last := len(leaves)-1, math.MinInt; i >= 0; i-- {
 		for _, r := range leaves[i].removes {
 			last = max(last, r.place)
@@ -100,6 +102,30 @@ func (m *maker) sortTurns() []leafTurns {
 		leaves[i].lastPlace = last
 	}
 	return leaves
+}
+
+// raiseDirectories lets a directory come back before what comes back in it, wherever the scroll had the two.
+func raiseDirectories(leaves []leafTurns) {
+	var back []*remove
+	dirs := map[string]*remove{}
+	for _, leaf := range leaves {
+		for i := range leaf.removes {
+			r := &leaf.removes[i]
+			if r.Replacement == nil || r.Replacement.From.Type != host.Absent || r.Replacement.To.Type == host.Absent {
+				continue
+			}
+			if back = append(back, r); r.Replacement.To.Type == host.Dir {
+				dirs[r.Resource] = r
+			}
+		}
+	}
+	for _, r := range back {
+		for up, dir := range host.Ancestors(r.Resource) {
+			if d := dirs[dir]; d != nil {
+				d.place = max(d.place, r.place+up+1)
+			}
+		}
+	}
 }
 
 // removesAt takes the removes that run when a leaf's turn has come, in reverse of the scroll's order: its own, and

@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -40,9 +41,9 @@ func (t *turn) moveAside() error {
 	return nil
 }
 
-// noteAside makes a directory that golem managed, and now moves aside, the one that comes back.
+// noteAside makes a directory that golem managed or created, and now moves aside, the one that comes back.
 func (t *turn) noteAside() {
-	if t.now.Aside == "" || t.surface.base == nil || isNothing(t.surface.base.Glyph) || t.beneath.Aside != "" {
+	if t.now.Aside == "" || t.surface.base != nil && isNothing(t.surface.base.Glyph) || t.beneath.Aside != "" {
 		return
 	}
 	if t.beneath.Type != host.Dir {
@@ -61,10 +62,28 @@ func checkAside(w *port.World, dir string) error {
 	if slices.ContainsFunc(slices.Collect(maps.Values(w.Ledger)), func(e *state.Entry) bool { return e != nil && inside(e.Sort, e.Resource) }) {
 		return fmt.Errorf("%s holds directories that golem created and removes only at the end of a run; apply the scroll once without this, and then with it", p)
 	}
+	if key := leavingIn(w, dir); key != "" {
+		return fmt.Errorf("%s holds what %s changed, and this run undoes that only later; apply the scroll once without this, and then with it", p, key)
+	}
 	if user, found := passwd.HomeIn(w.Host, dir); found {
 		return fmt.Errorf("%s is the home of %s, or holds it; golem removes no home", p, host.Quoted(user))
 	}
 	return nil
+}
+
+// leavingIn returns a glyph in a directory that the run has yet to undo; "" for none.
+func leavingIn(w *port.World, dir string) scrolls.Key {
+	for _, rec := range w.RecordsOf(port.PathSort) {
+		if _, done := w.Planned(rec.Resource); done || !host.Beneath(rec.Resource, dir) {
+			continue
+		}
+		for _, layer := range rec.Layers {
+			if w.InForce(layer.Key) == nil {
+				return layer.Key
+			}
+		}
+	}
+	return ""
 }
 
 // asideText says where a directory lies that was moved aside; "" for one that was not.
@@ -111,6 +130,17 @@ func (t *turn) refuseInAside(p string) error {
 	}
 	if t.now.Type == host.Absent && slices.ContainsFunc(t.Set, putsSomething) {
 		return fmt.Errorf("%s is declared absent by the scroll %q, so nothing can be declared in it", host.Quoted(dir), base.Lineage)
+	}
+	return nil
+}
+
+// checkParents refuses to create a parent in the place of a directory that lies aside, which could then never come back.
+func checkParents(w *port.World, sh *swap.Replacement) error {
+	if len(sh.Parents) == 0 {
+		return nil
+	}
+	if dir, base := asideAbove(w, sh.Path); base != nil && sh.Parents[0].Path == dir {
+		return fmt.Errorf("%s cannot come back while %s lies aside; undo %s first", host.Quoted(sh.Path), host.Quoted(dir), base.Key)
 	}
 	return nil
 }

@@ -92,22 +92,8 @@ func (s Reconciler) overtaken(w *port.World, t *port.Turn) error {
 func prepareChange(w *port.World, t *port.Turn) error {
 	sh := t.Replacement
 	if sh.From.Type == host.Dir && sh.To.Type != host.Dir && !t.LastWave {
-		if inside := foreseenIn(w, sh.Path); inside != "" {
-			return fmt.Errorf("%s is to hold %s, so it cannot be a %s; declare another path", host.Quoted(sh.Path), host.Quoted(inside), sh.To.Type)
-		}
-		names, err := w.Names(sh.Path)
-		if err != nil {
+		if err := checkReplaced(w, t); err != nil {
 			return err
-		}
-		switch {
-		case sh.From.Aside != "":
-			if err := checkAside(w, sh.Path); err != nil {
-				return err
-			}
-		case len(names) > 0 && slices.ContainsFunc(t.Set, isNothing):
-			return fmt.Errorf("%w; purge = true removes it all the same", notEmpty(w, sh.Path, names))
-		case len(names) > 0:
-			return notEmpty(w, sh.Path, names)
 		}
 	}
 	if err := host.CheckFlags(sh.Path, sh.From); err != nil {
@@ -116,7 +102,32 @@ func prepareChange(w *port.World, t *port.Turn) error {
 	if err := place.FindParents(w, t); err != nil {
 		return err
 	}
+	if err := checkParents(w, sh); err != nil {
+		return err
+	}
 	return place.CheckWritable(w, t)
+}
+
+// checkReplaced refuses to remove a directory with something in it, unless it moves aside.
+func checkReplaced(w *port.World, t *port.Turn) error {
+	sh := t.Replacement
+	if sh.From.Aside != "" {
+		return checkAside(w, sh.Path)
+	}
+	switch inside := foreseenIn(w, sh.Path); {
+	case inside != "" && sh.To.Type == host.Absent:
+		return fmt.Errorf("%s is to hold %s, so it cannot be removed; apply the scroll once without this, and then with it", host.Quoted(sh.Path), host.Quoted(inside))
+	case inside != "":
+		return fmt.Errorf("%s is to hold %s, so it cannot be a %s; declare another path", host.Quoted(sh.Path), host.Quoted(inside), sh.To.Type)
+	}
+	names, err := w.Names(sh.Path)
+	switch {
+	case err != nil || len(names) == 0:
+		return err
+	case slices.ContainsFunc(t.Set, isNothing):
+		return fmt.Errorf("%w; purge = true removes it all the same", notEmpty(w, sh.Path, names))
+	}
+	return notEmpty(w, sh.Path, names)
 }
 
 // foreseenIn returns what the run will have put into a directory by now; "" for nothing.
