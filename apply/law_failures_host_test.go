@@ -221,7 +221,7 @@ func undoing() bool {
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs)])
 	for {
 		frame, more := frames.Next()
-		if strings.HasSuffix(frame.Function, ".Undo") {
+		if strings.HasSuffix(frame.Function, ".Undo") || strings.HasSuffix(frame.Function, ".Halt") {
 			return true
 		}
 		if !more {
