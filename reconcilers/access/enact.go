@@ -46,15 +46,15 @@ func (grants) Enact(ctx context.Context, w *port.World, _ port.Store, m change) 
 
 // merged returns what a path's ACLs become if they are not as they were seen.
 func merged(m change, now, was, next pathACLs) pathACLs {
-	if now.same(next) {
-		return now
-	}
 	one := func(a, was, next host.ACL, isDefault bool) host.ACL {
+		if slices.Equal(a, was) || slices.Equal(a, next) { // the two ACLs are written one after the other
+			return next
+		}
 		for _, s := range []State{m.From, m.To} {
 			had, gets := was.Perm(s.Tag, s.ID), next.Perm(s.Tag, s.ID)
 			switch {
 			case had == gets || a == nil && gets < 0:
-			case gets >= 0 && !m.Reverse:
+			case gets >= 0 && (!m.Reverse || m.Undo && had < 0):
 				if a == nil {
 					a = next.Base()
 				}

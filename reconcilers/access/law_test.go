@@ -236,6 +236,38 @@ func TestAListThatWasTakenAwayIsRepairedOnce(t *testing.T) {
 	}
 }
 
+func TestAGrantOnANewFileOutlastsTheGrantThatWidenedItsMask(t *testing.T) {
+	h := grantHost(t, nil)
+	defer h.Remove()
+	narrow := func() *scrolls.Glyph { return access("/d", "group:1001", "w", "default", true, "recursive", true) }
+	both := ScrollOf(LeafOf("one", access("/d", "user:1002", "rwx", "recursive", true), narrow()))
+	h.MustApply(t, both)
+	if err := os.WriteFile(h.RootDir+"/d/in/new", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h.MustApply(t, both)
+	h.MustApply(t, ScrollOf(LeafOf("one", narrow())))
+	if r := h.MustApply(t, ScrollOf(LeafOf("one", narrow()))); !r.Plan.Empty() {
+		t.Fatalf("it does not come to rest:\n%s", PlanText(t, r.Plan))
+	}
+}
+
+func TestARemovalThatStopsBetweenTheTwoListsIsUndone(t *testing.T) {
+	h := grantHost(t, nil)
+	defer h.Remove()
+	h.MustApply(t, ScrollOf(LeafOf("one", access("/d", "user:1001", "rwx", "default", true))))
+	was := h.Fingerprint(t, false)
+	r, err := h.ApplyWith(nil, "run", func(op, _ string) error {
+		if op == "default acl" {
+			return unix.ENOSPC
+		}
+		return nil
+	})
+	if diff := Compare(was, h.Fingerprint(t, false)); err != nil || !r.Partial() || diff != "" {
+		t.Fatalf("%v %+v\n%s", err, Failures(r), diff)
+	}
+}
+
 // grantStory is what an act of the story declares: "access one", "access two", else nothing.
 func grantStory(act string) *scrolls.Scroll {
 	switch act {

@@ -57,6 +57,8 @@ func (grants) Want(_ context.Context, w *port.World, v view) (target, error) {
 	}
 	t.to.Found, t.to.Record = &t.found, &t.keeps
 	t.to.Reason = t.reason()
+	// An earlier grant of the run may have widened the mask for this one, too. Its record must have the path when that one goes.
+	t.to.Journals = v.Planned != nil && v.Planned.Acts
 	return t.to, nil
 }
 

@@ -62,7 +62,7 @@ func (r Reconciler[S]) judge(t *port.Turn, v View[S], target Target[S]) {
 // judgeDeclared completes the step of a declared glyph.
 func (r Reconciler[S]) judgeDeclared(t *port.Turn, v View[S], target Target[S], c port.Change) {
 	old := t.OnlyLayer()
-	if !t.Judge(r.kind, old, v.Glyph, t.Acts, &c, target.Reason) {
+	if !t.Judge(r.kind, old, v.Glyph, t.Acts || target.Journals, &c, target.Reason) {
 		t.Step = nil
 		return
 	}

@@ -95,6 +95,8 @@ type Target[S any] struct {
 	// Unknown, where set, is an answer that the target lacks. The plan leaves it to the run, or refuses the step: see
 	// port.World.Defer.
 	Unknown *port.Unknown
+	// Journals makes a step of a glyph that holds as it is, so that its record is written anew.
+	Journals bool
 	// Found, where set, is recorded as the thing before golem, in place of what was seen.
 	Found *S
 	// Record, where set, is recorded as what golem left, in place of To: a part of To is not
