@@ -11,6 +11,8 @@ import (
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
 )
 
 // wantNoUser works out how a user goes that is declared absent. Every file that golem did not make stays, the home included.
@@ -92,6 +94,7 @@ func comeBack(w *port.World, v userView) (to userState, taken string, err error)
 		return to, "", err
 	}
 	to.notes, to.Moved, to.Returns = notes{}, nil, true
+	to.KeysBefore = &keysFound{to.home(), to.Keys, to.KeysTime}
 	to.Behind = map[string][]string{}
 	for file, at := range v.Found.Places {
 		for _, other := range removedUsers(w, v.Resource, file) {
@@ -113,6 +116,42 @@ func bringUserBack(w *port.World, v userView) (userTarget, error) {
 		return userTarget{Forget: true, Reason: fmt.Sprintf("stays removed: its uid, %d, now belongs to %s", v.Found.uid(), taken)}, nil
 	}
 	return userTarget{To: to, Effect: port.EffectRestore, Reason: fmt.Sprintf("it was there before golem, and comes back with the uid %d", v.Found.uid())}, err
+}
+
+// uidsOfReturning finds glyphs that ask for the uid of a user that golem removed, and that comes back in this run.
+func uidsOfReturning(w *port.World, glyphs []*scrolls.Glyph, names []string) []port.Mistake {
+	declared, asks := map[string]*scrolls.Glyph{}, map[int]*scrolls.Glyph{}
+	for _, g := range glyphs {
+		declared[port.Str(g.Attrs, "name")] = g
+		if uid, given := numberAttr(g.Attrs, "uid"); given {
+			asks[uid] = g
+		}
+	}
+	var mistakes []port.Mistake
+	for _, name := range names {
+		found, removed := removedUser(w.Record(UserSort, name))
+		own, g := declared[name], asks[found.uid()]
+		if !removed || g == nil || g == own || own != nil && port.Absent(own.Attrs) {
+			continue
+		}
+		if _, unknown := w.Host.UserID(port.Str(g.Attrs, "name")); unknown == nil {
+			continue // it has the uid already, and the other one stays removed
+		}
+		mistakes = append(mistakes, port.Mistake{Glyph: g, Problem: scrolls.Problem{
+			Attr: "uid", Summary: "Number is taken",
+			Detail: fmt.Sprintf("The user %s comes back in this run with the uid %d. Choose another uid, or keep %[1]s declared absent.", name, found.uid()),
+		}})
+	}
+	return mistakes
+}
+
+// removedUser returns the original of a user that golem removed.
+func removedUser(rec *state.Record) (found userState, removed bool) {
+	var left userState
+	if rec == nil || json.Unmarshal(rec.Found, &found) != nil || json.Unmarshal(rec.After, &left) != nil {
+		return found, false
+	}
+	return found, found.There && !left.There
 }
 
 // A gap is where the lines of a removed user stood in a file.

@@ -64,11 +64,14 @@ func (t *turn) newHome(home string, system bool) error {
 	case n.Type == host.Dir && !system && isMadeParent(t.w, at.Real):
 		t.to.MadeHome = at.Real
 		t.sayHome(home, homeTakenOver)
-		return observeHome(t.w, &t.to)
+		err := observeHome(t.w, &t.to)
+		t.to.KeysBefore = &keysFound{home, t.to.Keys, t.to.KeysTime}
+		return err
 	case n.Type == host.Dir:
 		t.sayHome(home, homeFound)
 		err := observeHome(t.w, &t.to)
 		t.to.FoundKeys = &keysFound{home, t.to.Keys, t.to.KeysTime}
+		t.to.KeysBefore = t.to.FoundKeys
 		return err
 	case n.Type != host.Absent:
 		return attrError("home", "Home cannot be there", "%s is a %s", host.Quoted(home), n.Type)

@@ -63,17 +63,20 @@ func drawUserScroll(t *rapid.T) *scrolls.Scroll {
 		groups = append(groups, "crew")
 	}
 	var there []any
+	catLives := false
 	for i, name := range []string{"ada", "bob", "cat", "dan"} {
 		if rapid.IntRange(0, 2).Draw(t, "declares "+name) == 0 {
 			continue
 		}
 		there = append(there, name)
-		add(Glyph("user", drawUserAttrs(t, name, 600+i, groups)))
+		attrs := drawUserAttrs(t, name, 600+i, groups)
+		catLives = catLives || name == "cat" && attrs["ensure"] == nil
+		add(Glyph("user", attrs))
 	}
 	for _, p := range []string{"/srv/x", "/srv/deep/y", "/home/ada/notes", "/home/cat/.profile", "/home/cat/.config/deep/z"} {
 		// What stands in the place of the skeleton's goes with its user: it would be found
 		// otherwise if it came before.
-		if p == "/home/cat/.profile" && !slices.Contains(there, any("cat")) {
+		if p == "/home/cat/.profile" && !catLives {
 			continue
 		}
 		if rapid.IntRange(0, 2).Draw(t, p) == 0 {
@@ -381,5 +384,51 @@ func TestUserOfALeafThatFailedStays(t *testing.T) {
 	}
 	if passwd, err = os.ReadFile(h.RootDir + "/etc/passwd"); err != nil || strings.Contains(string(passwd), "ada:") {
 		t.Fatalf("ada is still there: %v\n%s", err, passwd)
+	}
+}
+
+// TestAUserThatIsRolledBackLeavesTheKeysOfItsHome: the home was there before the step, without its user.
+func TestAUserThatIsRolledBackLeavesTheKeysOfItsHome(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root gives files to others")
+	}
+	for name, before := range map[string]func(h *UserHost){
+		"a new user": func(*UserHost) {},
+		"a user that golem had removed": func(h *UserHost) {
+			h.WriteFile(t, "/etc/passwd", h.ReadFile(t, "/etc/passwd")+"ada:x:600:100::/home/ada:/bin/sh\n")
+			if r, err := h.Apply(ScrollOf(LeafOf("one", Glyph("user", scrolls.Attrs{"name": "ada", "ensure": "absent"}))), "run"); err != nil || r.Partial() {
+				t.Fatal(err, Failures(r))
+			}
+		},
+	} {
+		h := NewUserHost(t)
+		defer h.Remove()
+		h.WriteFile(t, "/home/ada/.ssh/authorized_keys", "# hers\n")
+		before(h)
+		was := printUsers(h, t)
+		leaf := LeafOf("one", Glyph("user", scrolls.Attrs{"name": "ada", "authorized_keys": []any{LawKeyText + "one"}}), FileGlyph("/srv/other", "x"))
+		r, err := h.ApplyWith(ScrollOf(leaf), "run", func(_, path string) error {
+			if path == "/srv/other" {
+				return unix.ENOSPC
+			}
+			return nil
+		})
+		if err != nil || !r.Partial() {
+			t.Fatalf("%s: %v %s", name, err, r.Outcome)
+		}
+		sameUsers(h, t, name+" was rolled back to another host", was)
+	}
+}
+
+func TestTheUIDOfAUserThatComesBackIsTaken(t *testing.T) {
+	h := NewUserHost(t)
+	defer h.Remove()
+	h.WriteFile(t, "/etc/passwd", h.ReadFile(t, "/etc/passwd")+"bob:x:600:100::/home/bob:/bin/sh\n")
+	if r, err := h.Apply(ScrollOf(LeafOf("one", Glyph("user", scrolls.Attrs{"name": "bob", "ensure": "absent"}))), "run"); err != nil || r.Partial() {
+		t.Fatal(err, Failures(r))
+	}
+	_, err := h.Apply(ScrollOf(LeafOf("one", Glyph("user", scrolls.Attrs{"name": "ada", "uid": json.Number("600")}))), "run")
+	if !errors.As(err, new(*scrolls.Diagnostics)) || !strings.Contains(err.Error(), "bob comes back") {
+		t.Errorf("%T: %v", err, err)
 	}
 }

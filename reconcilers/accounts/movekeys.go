@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 
 	"golem/reconcilers/internal/passwd"
@@ -108,7 +109,12 @@ type keysEdit struct {
 
 // keysEditOf returns the edit of a user that keeps its home.
 func keysEditOf(m userChange) keysEdit {
-	return keysEdit{from: m.From.Keys, to: m.To.Keys, time: m.To.KeysTime, unmakes: m.From.MadeSSH && !m.To.MadeSSH}
+	e := keysEdit{from: m.From.Keys, to: m.To.Keys, time: m.To.KeysTime, unmakes: m.From.MadeSSH && !m.To.MadeSSH}
+	// The state without the user says nothing of its home. Steps of released golems have FoundKeys only.
+	if before := cmp.Or(m.From.KeysBefore, m.From.FoundKeys); m.Undo && !m.To.There && before != nil {
+		e.to, e.time = before.Keys, before.Time
+	}
+	return e
 }
 
 // keysEdits returns the edits that a change makes, in all homes that it concerns.

@@ -76,6 +76,8 @@ type userState struct {
 	Handovers []handover      `json:"hands,omitempty"`
 	// Moved says what happens to golem's keys in a step that gives the user another home.
 	Moved *keysMove `json:"moved,omitempty"`
+	// KeysBefore is set by a step that creates the user in a home that exists. Its undo leaves these keys there.
+	KeysBefore *keysFound `json:"keys_before,omitempty"`
 	// Closed is set by the step that closes the user. Revoked are the files with rights (keys, crontab, linger) that the step
 	// removes, and Restored those that it writes again.
 	Closed   *closedUser     `json:"closed,omitempty"`
@@ -163,7 +165,7 @@ func (users) Name(g *scrolls.Glyph) string { return port.Str(g.Attrs, "name") }
 func (users) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {
 	noteNames(w, UserSort, resources)
 	mistakes, err := checkTools(ctx, w, glyphs, "useradd", "A user")
-	return append(mistakes, duplicateNumbers(glyphs, "uid")...), err
+	return slices.Concat(mistakes, duplicateNumbers(glyphs, "uid"), uidsOfReturning(w, glyphs, resources)), err
 }
 
 // checkTools returns a mistake for every glyph if the host lacks the tool that its kind needs.

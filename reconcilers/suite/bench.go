@@ -150,6 +150,7 @@ func (b *Bench) lose() {
 		_, _ = b.World.Host.Run(context.Background(), time.Minute, b.subject.Lose...) // it may be gone already
 	}
 	b.World.Forget()
+	b.World.Host.ForgetNames()
 }
 
 // sweep removes by-products.
