@@ -17,7 +17,7 @@ type staleness struct {
 	strayed     bool            // a leaf failed, or a step changed more than a plain file or directory
 	// previous has the turn that was worked out last on each resource with several in this run.
 	previous map[string]*port.Turn
-	// first has the plan's first turn on each resource; nil until one is looked for.
+	// first has the plan's first turn with a step on each resource; nil until one is looked for.
 	first map[string]*port.Turn
 }
 
@@ -58,14 +58,16 @@ func isPlain(t *port.Turn) bool {
 		len(t.Touches) == 0 && !t.RunsPrograms && !host.HoldsNames(t.Resource)
 }
 
-// firstTurn is the plan's first turn on the resource of a turn. It saw the resource as the host had it. If
+// firstTurn is the plan's first turn with a step on the resource of a turn. It saw the resource as the host had it. If
 // this run has not changed the resource, an earlier leaf that was to do so has failed.
 func (s *staleness) firstTurn(p *plan.Plan, planned *port.Turn) *port.Turn {
 	if s.first == nil {
 		s.first = map[string]*port.Turn{}
 		for _, leaf := range slices.Backward(p.Leaves) {
 			for _, t := range slices.Backward(leaf.Turns) {
-				s.first[host.RecordKey(t.Sort, t.Resource)] = t
+				if t.Step != nil {
+					s.first[host.RecordKey(t.Sort, t.Resource)] = t
+				}
 			}
 		}
 	}
