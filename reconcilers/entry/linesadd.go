@@ -26,7 +26,7 @@ func (d *lineFormat) addOp(s *sheet, t target, w Wish, found []int) (op, error) 
 	if err != nil {
 		return op{}, err
 	}
-	if i := d.stood(s, blk, w); i >= 0 {
+	if i := d.stood(s, blk, w, found); i >= 0 {
 		where, near = s.offset(i), s.near(blk, i)
 	}
 	o, err := s.insert(where, "", false, d.line(s, near, t, raw), raw)
@@ -44,8 +44,8 @@ func (d *lineFormat) line(s *sheet, near *row, t target, raw string) string {
 }
 
 // stood is the row in front of which a row of a block was before, -1 where it cannot be
-// there again.
-func (d *lineFormat) stood(s *sheet, blk int, w Wish) int {
+// there again. One more row of a key that is found stands beside those, wherever they are.
+func (d *lineFormat) stood(s *sheet, blk int, w Wish, found []int) int {
 	i := s.rowAt(w)
 	if i < 0 || w.Before != nil || w.After != nil {
 		return -1
@@ -54,7 +54,7 @@ func (d *lineFormat) stood(s *sheet, blk int, w Wish) int {
 	if i > 0 {
 		in = s.rows[i-1].block
 	}
-	if ahead := d.ahead(s, blk); in != blk || ahead >= 0 && i > ahead {
+	if ahead := d.ahead(s, blk); in != blk || len(found) == 0 && ahead >= 0 && i > ahead {
 		return -1
 	}
 	return i

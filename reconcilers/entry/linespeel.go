@@ -195,9 +195,9 @@ func (d *lineFormat) unadd(s *sheet, t target, w Wish, o op) []byte {
 }
 
 // alone says that a block holds nothing but one row; blank lines aside, and comments that
-// were there before it was made or that stand behind a blank line at the next block's head.
+// were there before it was made, that stand behind those, or behind a blank line at the next block's head.
 func (s *sheet) alone(i int, there []string) bool {
-	blank := false
+	blank, behindOld := false, false
 	for k, r := range s.rows {
 		switch {
 		case r.block != s.rows[i].block || k == i || r.kind == headRow:
@@ -205,7 +205,9 @@ func (s *sheet) alone(i int, there []string) bool {
 			blank = blank || k > i
 		case r.kind != commentRow || k < i:
 			return false
-		case !slices.Contains(there, s.context(k)) && (!blank || r.block == len(s.blocks)-1):
+		case behindOld || slices.Contains(there, s.context(k)):
+			behindOld = true
+		case !blank || r.block == len(s.blocks)-1:
 			return false
 		}
 	}

@@ -163,7 +163,7 @@ func (e *tomlEdit) addRow() (mark, error) {
 			if err != nil {
 				return mark{}, err
 			}
-			if i := tomlLines.stood(s, blk, e.w); i >= 0 {
+			if i := tomlLines.stood(s, blk, e.w, nil); i >= 0 {
 				where, near = s.offset(i), s.near(blk, i)
 			}
 			return e.addPair(blk, where, near, steps[k:], raw)
@@ -171,7 +171,7 @@ func (e *tomlEdit) addRow() (mark, error) {
 		if i := e.dotted(steps[:k]); i >= 0 {
 			r := s.rows[i]
 			where := r.end
-			if i := tomlLines.stood(s, r.block, e.w); i >= 0 {
+			if i := tomlLines.stood(s, r.block, e.w, nil); i >= 0 {
 				where = s.offset(i)
 			}
 			return e.addPair(r.block, where, &s.rows[i], steps[len(s.blocks[r.block].path):], raw)

@@ -14,6 +14,14 @@ import (
 type anchors struct {
 	at   map[scrolls.Key]int
 	rank []scrolls.Key // the edits in the order in which they stood
+	// inside has the places that lay in the text of another edit, like an entry's in a region.
+	inside map[scrolls.Key]innerPlace
+}
+
+// An innerPlace lies so many bytes before the end of the text of an edit.
+type innerPlace struct {
+	of      scrolls.Key
+	fromEnd int
 }
 
 // take notes where an edit was. Taking it off made to out of from; tail bytes lie behind the place.
@@ -41,7 +49,7 @@ func (t *turn) anchors(content []byte) *anchors {
 		return &anchors{}
 	}
 	stood := t.stood()
-	return &anchors{at: maps.Clone(stood.at), rank: slices.Clone(stood.rank)}
+	return &anchors{at: maps.Clone(stood.at), rank: slices.Clone(stood.rank), inside: maps.Clone(stood.inside)}
 }
 
 // rename keeps the place of an edit that has another key now.
@@ -87,7 +95,10 @@ func (s *anchors) move(key scrolls.Key, from, to []byte) (behind map[scrolls.Key
 	for i, other := range s.rank {
 		at := s.at[other]
 		here := first <= at && at <= head // the new text may lie before this place or behind it
-		switch {
+		switch in := s.inside[other]; {
+		case in.of == key && first >= 0 && more > in.fromEnd:
+			s.at[other] = first + more - in.fromEnd
+			delete(s.inside, other)
 		case first < 0 && at >= len(from)-tail:
 			s.at[other], behind[other] = at+more, true
 		case first < 0 && at > head:
@@ -97,6 +108,10 @@ func (s *anchors) move(key scrolls.Key, from, to []byte) (behind map[scrolls.Key
 			s.at[other], behind[other] = at+more, true
 		default: // the place was in the text that went
 			s.at[other], behind[other] = first, true
+			if s.inside == nil {
+				s.inside = map[scrolls.Key]innerPlace{}
+			}
+			s.inside[other] = innerPlace{key, first - more - at}
 		}
 	}
 	return behind

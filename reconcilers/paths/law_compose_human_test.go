@@ -192,15 +192,33 @@ func (c *craft) elsewhere(e humanEdit, host, alone string) bool {
 	return strings.TrimSpace(said) != "" && !strings.Contains(host, said)
 }
 
+// blurred says that a line which golem took out lost a neighbour, and has a new comment beside it. Then no text tells on which
+// side of the comment it belongs: one that took the neighbour's place looks the same as one that took the other neighbour's.
+func (c *craft) blurred(found, host, alone string) bool {
+	was, is, left := textLines(found), textLines(alone), textLines(host)
+	beside := func(lines []string, i int) []string { return lines[max(i-1, 0):min(i+2, len(lines))] }
+	for i, line := range is {
+		at := c.find(was, c.says(line))
+		if at < 0 || c.find(left, c.says(line)) >= 0 || !strings.Contains(strings.Join(beside(is, i), ""), c.comment+" human") {
+			continue
+		}
+		gone := slices.DeleteFunc(slices.Clone(beside(was, at)), func(old string) bool { return slices.Contains(is, old) })
+		if len(gone) > 1 || len(gone) == 1 && !strings.HasPrefix(strings.TrimSpace(gone[0]), c.comment) {
+			return true
+		}
+	}
+	return false
+}
+
 // human makes one edit of both texts. What he does has to leave either readable.
-func (c *craft) human(t *rapid.T, n int, host, alone string) (string, string) {
+func (c *craft) human(t *rapid.T, n int, found, host, alone string) (string, string) {
 	e, ok := c.drawEdit(t, n, host, alone)
 	if !ok || c.elsewhere(e, host, alone) {
 		return host, alone
 	}
 	h, ok1 := c.edit(host, e)
 	a, ok2 := c.edit(alone, e)
-	if !ok1 || !ok2 || !c.readable(h) || !c.readable(a) {
+	if !ok1 || !ok2 || !c.readable(h) || !c.readable(a) || c.blurred(found, h, a) {
 		return host, alone
 	}
 	t.Logf("he: %s\n%s\n-- alone --\n%s", e, h, a)

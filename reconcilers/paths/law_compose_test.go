@@ -122,7 +122,7 @@ func TestLawComposeWithHumans(t *testing.T) {
 		alone, there := c.drawText(t)
 		putText(h, t, alone, there)
 		t.Logf("-- found --\n%s", alone)
-		list := c.drawDeclared(t)
+		found, list := alone, c.drawDeclared(t)
 		var tokens []string
 		for n := range rapid.IntRange(1, 4).Draw(t, "rounds") {
 			list = c.drawNext(t, list)
@@ -133,7 +133,7 @@ func TestLawComposeWithHumans(t *testing.T) {
 			t.Logf("-- now --\n%s", now)
 			if is && there {
 				for j := range rapid.IntRange(0, 3).Draw(t, "edits") {
-					now, alone = c.human(t, 10*n+j+1, now, alone)
+					now, alone = c.human(t, 10*n+j+1, found, now, alone)
 				}
 				if rapid.IntRange(0, 2).Draw(t, "meddle") == 0 {
 					var wrote string

@@ -1,0 +1,47 @@
+package paths_test
+
+import (
+	"strings"
+	"testing"
+
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+)
+
+// TestAChangedValueMovesNoOtherEdit, in a file that a person has changed.
+func TestAChangedValueMovesNoOtherEdit(t *testing.T) {
+	entry := func(format string, a scrolls.Attrs) *scrolls.Glyph {
+		a["path"], a["format"] = "/etc/conf", format
+		return Glyph("entry", a)
+	}
+	for name, c := range map[string]struct {
+		format, found, old, new string
+		others                  func() []*scrolls.Glyph
+	}{
+		"a member behind a new comment": {
+			"keyword", "Include /etc/more\nHostKey /a\nchanges v0\n", "HostKey /a\n", "HostKey /a\n# mine\n",
+			func() []*scrolls.Glyph {
+				return []*scrolls.Glyph{entry("keyword", scrolls.Attrs{"key": "HostKey", "member": "/b"})}
+			},
+		},
+		"an entry in a region": {
+			"env", "changes=v0\n", "changes=", "# mine\nchanges=",
+			func() []*scrolls.Glyph {
+				region := Glyph("region", scrolls.Attrs{"path": "/etc/conf", "name": "r", "content": "A=1\n"})
+				return []*scrolls.Glyph{region, entry("env", scrolls.Attrs{"key": "B", "value": "2"})}
+			},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := HostWith(t, map[string]string{"/etc/conf": c.found})
+			with := func(value string) *scrolls.Scroll {
+				return ScrollOf(LeafOf("one", append(c.others(), entry(c.format, scrolls.Attrs{"key": "changes", "value": value}))...))
+			}
+			h.MustApply(t, with("v1"))
+			edited := strings.Replace(h.ReadFile(t, "/etc/conf"), c.old, c.new, 1)
+			h.WriteFile(t, "/etc/conf", edited)
+			h.MustApply(t, with("v2"))
+			h.Content(t, "/etc/conf", strings.Replace(edited, "v1", "v2", 1))
+		})
+	}
+}
