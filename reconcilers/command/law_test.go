@@ -283,3 +283,13 @@ func TestCommandsFailAtEveryCall(t *testing.T) {
 		})
 	}
 }
+
+func TestAChangedCommandThatNeverRanAsksItsGuardInThePlan(t *testing.T) {
+	h := ProgramsAt(HostWith(t, map[string]string{"/found/a": "found"}))
+	for _, text := range []string{"x", "y"} {
+		r := h.MustApply(t, ScrollOf(LeafOf("one", Command("a", "run", "put /found/a "+text, "undo", "take /found/a", "creates", "/found/a"))))
+		if said := PlanText(t, r.Plan); len(h.Ran) > 0 || !strings.Contains(said, "not run: /found/a is there") {
+			t.Fatalf("it ran %q, and the plan said\n%s", h.Ran, said)
+		}
+	}
+}

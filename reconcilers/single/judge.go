@@ -104,7 +104,7 @@ func (r Reconciler[S]) judgeRemoval(t *port.Turn, c port.Change) {
 // tells it.
 func (r Reconciler[S]) judgeRetired(t *port.Turn, target Target[S]) {
 	if !t.Acts {
-		t.Step = nil
+		t.Step, t.Leaves = nil, nil // the other one looks at the host itself
 		return
 	}
 	t.Step.After = t.NewRecord(nil, target.To, t.Record.Layers...)
