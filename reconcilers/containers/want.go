@@ -50,6 +50,7 @@ func (containers) Want(ctx context.Context, w *port.World, v view) (target, erro
 	if err != nil {
 		return t.to, err
 	}
+	t.to.SawBeyond = len(networksOf(v.Glyph)) > 0 // a network that is created anew connects it
 	changed := !madeAlike(v.Old, v.Glyph)
 	fits := false // the original one is as declared now
 	if t.was != nil && (!v.Now.There() || changed && t.isOwn()) {
