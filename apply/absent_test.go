@@ -180,6 +180,17 @@ func TestAPackageThatIsDeclaredAbsentComesBack(t *testing.T) {
 	}
 }
 
+func TestAPackageThatGolemInstalledGoesWholeWhenItIsDeclaredAbsent(t *testing.T) {
+	for purge, config := range map[string]string{"auto": "", "false": "shipped\n"} {
+		h := AptHost(t, []*fake.Package{{Name: "tool", Version: "1.0", Arch: "all", Conffiles: map[string]string{"/etc/tool.conf": "shipped\n"}}})
+		h.MustApply(t, ScrollOf(LeafOf("one", Glyph("apt", scrolls.Attrs{"name": "tool", "purge": purge}))))
+		h.MustApply(t, ScrollOf(LeafOf("one", Glyph("apt", scrolls.Attrs{"name": "tool", "ensure": "absent"}))))
+		if text, err := os.ReadFile(h.RootDir + "/etc/tool.conf"); string(text) != config {
+			t.Errorf("with purge = %s, its configuration is %q, %v", purge, text, err)
+		}
+	}
+}
+
 func TestNoInstallationPullsInAnAbsentPackage(t *testing.T) {
 	fan := Pkg("fan", "1.0")
 	lib := Pkg("lib", "1.0")

@@ -12,6 +12,9 @@ import (
 
 // Run answers one command. An error is Step's: the command was killed.
 func (m *Machine) Run(argv []string, dir string) (Answer, error) {
+	if err := m.readRestoredMarks(); err != nil {
+		return Answer{}, err
+	}
 	a, err := m.run(argv, dir)
 	var dead killed
 	if errors.As(err, &dead) {

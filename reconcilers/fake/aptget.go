@@ -161,6 +161,12 @@ func (r *request) marks() (map[string]bool, error) {
 		}
 		return auto, nil
 	}
+	return r.m.marksIn(file)
+}
+
+// marksIn reads a file of marks.
+func (m *Machine) marksIn(file string) (map[string]bool, error) {
+	auto := map[string]bool{}
 	text, err := os.ReadFile(file)
 	for _, stanza := range strings.Split(string(text), "\n\n") {
 		name := ""
@@ -168,7 +174,7 @@ func (r *request) marks() (map[string]bool, error) {
 			if n, ok := strings.CutPrefix(line, "Package: "); ok {
 				name = n
 			}
-			if a, ok := strings.CutPrefix(line, "Architecture: "); ok && a != r.m.Native {
+			if a, ok := strings.CutPrefix(line, "Architecture: "); ok && a != m.Native {
 				name += ":" + a
 			}
 			auto[name] = auto[name] || line == "Auto-Installed: 1"

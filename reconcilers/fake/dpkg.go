@@ -60,6 +60,8 @@ type Machine struct {
 	// Unreachable says that nothing can be fetched.
 	Unreachable bool
 	Runs        [][]string // what was run that changes the host
+
+	noMarks bool // the file of marks was last saved empty
 }
 
 // New makes a machine with dpkg on it and nothing else.
@@ -102,9 +104,25 @@ func (m *Machine) Save() error {
 		i := m.Packages[id]
 		status.WriteString(i.stanza("Status: "+i.Want+" ok "+i.Status+"\n") + "\n")
 	}
+	m.noMarks = marks.Len() == 0
 	err := errors.Join(m.write("/var/lib/apt/extended_states", marks.String()), m.write("/var/lib/dpkg/status", status.String()))
 	now := time.Now() // a file system's clock may tick once for several changes, and the real dpkg takes longer than that
 	return errors.Join(err, os.Chtimes(m.path("/var/lib/apt/extended_states"), now, now), os.Chtimes(m.path("/var/lib/dpkg/status"), now, now))
+}
+
+// readRestoredMarks takes the marks from apt's file, if the machine left that empty and golem has put a copy back.
+func (m *Machine) readRestoredMarks() error {
+	if !m.noMarks {
+		return nil
+	}
+	auto, err := m.marksIn(m.path("/var/lib/apt/extended_states"))
+	for id, i := range m.Packages {
+		i.Auto = i.Auto || auto[id]
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 // stanza is what a package says of itself.
@@ -196,6 +214,9 @@ func (i *Installed) unfinished() bool {
 // Print is the machine's fingerprint: every package's state, and every file that is not
 // dpkg's own.
 func (m *Machine) Print() (map[string]string, error) {
+	if err := m.readRestoredMarks(); err != nil {
+		return nil, err
+	}
 	prints := map[string]string{}
 	for id, i := range m.Packages {
 		if i.Status == "not-installed" && i.Want != "hold" {

@@ -12,7 +12,8 @@ import (
 
 func isAbsent(g *scrolls.Glyph) bool { return port.Absent(g.Attrs) }
 
-// declareAbsent works out how a package goes that is declared absent. Its configuration and its data stay.
+// declareAbsent works out how a package goes that is declared absent. Its data stays. So does its configuration, unless golem
+// installed it: then it goes as if its glyph went.
 func (t *turn) declareAbsent() error {
 	refuse := func(summary, format string, args ...any) error {
 		return &port.AttrError{Attr: "ensure", Summary: summary, Err: fmt.Errorf(format, args...)}
@@ -35,11 +36,28 @@ func (t *turn) declareAbsent() error {
 	case t.now.Hold:
 		return refuse("Package is on hold", "package %s is on hold at %s; lift that with: apt-mark unhold %[1]s", t.Resource, t.now.Version)
 	}
+	if t.installedByGolem() {
+		t.remove(*t.record.found)
+		return nil
+	}
 	t.want, t.effect, t.reason = absentState(), "remove", "version "+t.now.Version
 	if p != nil && p.leavesTrace(t.w) {
 		t.want, t.reason = removedState(t.now.Version), t.reason+"; its configuration and data stay"
 	}
 	return nil
+}
+
+// installedByGolem says whether a glyph of the record installed the package, on a host that had nothing of it.
+func (t *turn) installedByGolem() bool {
+	return t.record.found != nil && t.record.found.Status == notInstalled && t.record.Left.Installed() && t.record.changed()
+}
+
+// purgeWhenAbsent returns how a package is purged that is declared absent.
+func (t *turn) purgeWhenAbsent() string {
+	if !t.installedByGolem() || slices.ContainsFunc(t.record.layers, func(l state.Layer) bool { return purgeOf(l.Glyph) == purgeFalse }) {
+		return purgeFalse
+	}
+	return purgeAuto
 }
 
 // findAbsentProviders finds packages that are declared absent, and that provide a name which another glyph declares.

@@ -31,8 +31,6 @@ func (b *batch) modes() map[string]string {
 			continue
 		}
 		switch t := turnOn(b.turns, e.Resource); {
-		case t != nil && len(t.Set) > 0: // it is declared absent
-			going[e.Resource] = purgeFalse
 		case t != nil && !t.cleanup:
 			going[e.Resource] = t.purge()
 		default:

@@ -50,7 +50,7 @@ var Kind = port.Kind{
 				"does that unless the package holds data. `true` moves the data to the backups first. `false` leaves all of it."},
 			{Name: "allow_removal", Type: cty.Bool, Default: "`false`", Doc: "Whether golem may remove other packages to install this one."},
 			{Name: "allow_downgrade", Type: cty.Bool, Default: "`false`", Doc: "Whether golem may install an older version than the current one."},
-			port.EnsureAttr("removes the package, but not its configuration or data. It comes back when you remove the glyph from the scroll."),
+			port.EnsureAttr("removes the package, but not its data, nor the configuration of one that was there before golem. That one comes back when you remove the glyph from the scroll."),
 		},
 		Identity:  func(a scrolls.Attrs) []string { return strings.SplitN(port.Str(a, "name"), ":", 2) },
 		Check:     check,

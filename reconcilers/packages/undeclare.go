@@ -149,8 +149,11 @@ func (t *turn) remove(found State) {
 	}
 }
 
-// purge returns the purge of the glyphs that are undeclared.
+// purge returns how the package is purged: as the glyphs say that are undeclared.
 func (t *turn) purge() string {
+	if len(t.Set) > 0 {
+		return t.purgeWhenAbsent()
+	}
 	purge := purgeAuto
 	for _, key := range t.dropped() {
 		if p := purgeOf(t.Drop[key]); p != purgeAuto {
