@@ -132,7 +132,7 @@ func play(root, script string) {
 			misbehave(o.Do, a, b)
 		}
 		for _, at := range []string{a, b} {
-			if st, err := os.Lstat(at); err == nil && st.Mode().IsRegular() && o.Do != "touch" && o.Do != "large" {
+			if st, err := os.Stat(at); err == nil && st.Mode().IsRegular() && o.Do != "touch" && o.Do != "large" {
 				_ = os.Chtimes(at, old, old.Add(time.Duration(o.N)*time.Second))
 			}
 		}
@@ -384,10 +384,8 @@ func TestLawLiveAndTheCopyFindTheSameChanges(t *testing.T) {
 		}
 		return all
 	}
-	rapid.Check(t, func(rt *rapid.T) {
-		// Live, a file that was there is known by the name that was written to, and not by its other names.
-		found := slices.DeleteFunc(drawOps(rt, "found", 15), func(o op) bool { return o.Do == "link" })
-		script, ctx := drawOps(rt, "script", 15), context.Background()
+	law := func(fatalf func(string, ...any), found, script []op) {
+		ctx := context.Background()
 		b.clear(t)
 		play(b.h.Root, string(host.Encode(found)))
 		before := b.print(t)
@@ -403,14 +401,22 @@ func TestLawLiveAndTheCopyFindTheSameChanges(t *testing.T) {
 		live, err := ReadLive(ctx, b.h, log, baseline)
 		must(t, err)
 		if got := spell(live.Paths); !slices.Equal(got, want) {
-			rt.Fatalf("live, it changed\n%s\nand in the copy\n%s", got, want)
+			fatalf("live, it changed\n%s\nand in the copy\n%s", got, want)
 		}
 		for i := range live.Paths {
 			live.Paths[i].Packed = live.Paths[i].Before.Src != nil // the log has the original
 		}
-		must(t, errors.Join(b.undo(live.Paths), RemoveLog(log)))
-		if now := b.print(t); now != before {
-			rt.Fatalf("undone, it is\n%s\nand was\n%s", now, before)
+		if err := errors.Join(b.undo(live.Paths), RemoveLog(log)); err != nil {
+			fatalf("undo: %v", err)
 		}
+		if now := b.print(t); now != before {
+			fatalf("undone, it is\n%s\nand was\n%s", now, before)
+		}
+	}
+	law(t.Fatalf, []op{{"write", "/data/a", "", 28}}, []op{{"link", "/data/a", "/data/b", 1}, {"append", "/data/b", "", 2}}) // through a new name
+	rapid.Check(t, func(rt *rapid.T) {
+		// Live, a file that was there is known by the name that was written to, and not by its other names.
+		found := slices.DeleteFunc(drawOps(rt, "found", 15), func(o op) bool { return o.Do == "link" })
+		law(rt.Fatalf, found, drawOps(rt, "script", 15))
 	})
 }

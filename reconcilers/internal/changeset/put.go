@@ -37,9 +37,10 @@ func run(ctx context.Context, b *swap.Batch, paths []Path) error {
 }
 
 // arrange puts changes in order, in two parts. The first has what is in the way of something of another type, and
-// all that goes, if anything is. Then come directories, files, further names of files, and what goes.
+// all that goes, if anything is. Then come directories, files, further names of files, and what goes. A file that is written in
+// place comes after its other names, which would change with it.
 func arrange(h *host.Host, paths []Path) [][]*swap.Replacement {
-	var clear, dirs, files, names, gone, last []*swap.Replacement
+	var clear, dirs, files, names, gone, over, last []*swap.Replacement
 	for i := range paths {
 		p := &paths[i]
 		s := &swap.Replacement{
@@ -68,6 +69,8 @@ func arrange(h *host.Host, paths []Path) [][]*swap.Replacement {
 			dirs = append(dirs, s)
 		case s.LinkTo != "":
 			names = append(names, s)
+		case s.Way() == swap.WayOver:
+			over = append(over, s)
 		default:
 			files = append(files, s)
 		}
@@ -75,9 +78,9 @@ func arrange(h *host.Host, paths []Path) [][]*swap.Replacement {
 	slices.Reverse(last) // what is in a directory before it
 	slices.Reverse(clear)
 	if len(clear) > 0 {
-		return [][]*swap.Replacement{slices.Concat(gone, withIn(last, clear)), slices.Concat(dirs, files, names)}
+		return [][]*swap.Replacement{slices.Concat(gone, withIn(last, clear)), slices.Concat(dirs, files, names, over)}
 	}
-	return [][]*swap.Replacement{slices.Concat(dirs, files, names, gone, last)}
+	return [][]*swap.Replacement{slices.Concat(dirs, files, names, gone, over, last)}
 }
 
 // withIn merges directories that go and things that make way, so that what is in a directory goes before it.
