@@ -14,7 +14,7 @@ func TestTheCacheWatchesTheFileThatWasRead(t *testing.T) {
 		"through a link":        {".", "current/../site", "current/../vars"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x := &remembered{t, t.TempDir()}
+			x := &remembered{T: t, dir: t.TempDir()}
 			for _, release := range []string{"1", "2"} {
 				x.write("releases/"+release+"/note", release)
 				x.write("releases/"+release+"/vars", `word = "old"`)

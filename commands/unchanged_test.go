@@ -24,6 +24,8 @@ import (
 type remembered struct {
 	*testing.T
 	dir string
+	// mayFail says that a change to the files need not be possible.
+	mayFail bool
 }
 
 // rememberedFiles are the scroll and its host. Their names end in .hcl, or begin with the host's root.
@@ -78,7 +80,7 @@ func (x *remembered) path(name string) string { return filepath.Join(x.dir, name
 
 func (x *remembered) must(err error) {
 	x.Helper()
-	if err != nil {
+	if err != nil && !x.mayFail {
 		x.Fatal(err)
 	}
 }
@@ -147,9 +149,11 @@ func (x *remembered) remembers(command ...string) bool {
 func (x *remembered) sameTimes(name string, change func(old []byte)) {
 	path := x.path(name)
 	st, err := os.Stat(path)
-	x.must(err)
-	text, err := os.ReadFile(path)
-	x.must(err)
+	text, unread := os.ReadFile(path)
+	if err = errors.Join(err, unread); err != nil {
+		x.must(err)
+		return
+	}
 	change(text)
 	x.must(os.WriteFile(path, text, 0o644))
 	x.must(os.Chtimes(path, st.ModTime(), st.ModTime()))
@@ -212,7 +216,7 @@ func (x *remembered) edits() map[string]func() {
 		},
 		"another scroll": func() {
 			if code, _, errs := x.golem("apply", "--auto-approve", x.path("other")); code != 0 {
-				x.Fatal(errs)
+				x.must(errors.New(errs))
 			}
 		},
 		"the journal is gone": rename("journal/planroom.db", "journal/gone"),
@@ -242,7 +246,7 @@ func (x *remembered) damage(how func([]byte) []byte) {
 
 // newRemembered makes the host and the scroll, and settles it.
 func newRemembered(t *testing.T) *remembered {
-	x := &remembered{t, t.TempDir()}
+	x := &remembered{T: t, dir: t.TempDir()}
 	for name, text := range rememberedFiles {
 		x.write(name, text)
 	}
@@ -281,10 +285,9 @@ func TestAPlanWithAMemoryIsThePlanWithoutIt(t *testing.T) {
 				x.compare(name, []string{"--json", "--verbose"}[i%2], "--drift")
 			}
 			if other := names[(i+1)%len(names)]; rounds > 1 && !strings.Contains(name+other, "memory") {
-				func() {
-					defer func() { _ = recover() }() // it may not be possible after the first
-					edits[other]()
-				}()
+				x.mayFail = true // after the first
+				edits[other]()
+				x.mayFail = false
 				x.compare(name+", then "+other, "--json", "--verbose")
 			}
 		}
@@ -309,7 +312,7 @@ func TestAnApplyFromMemorySaysTheSameJSON(t *testing.T) {
 }
 
 func TestAnApplyThatChangedALargeScrollLeavesAMemoryForPlanAndDrift(t *testing.T) {
-	x := &remembered{t, t.TempDir()}
+	x := &remembered{T: t, dir: t.TempDir()}
 	x.write("root/etc/hostname", "one\n")
 	for _, content := range []string{"first", "second"} {
 		x.write("scroll/main.hcl", `name = "many"

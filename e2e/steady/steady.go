@@ -7,6 +7,7 @@ package steady
 import (
 	"flag"
 	"os"
+	"runtime/debug"
 	"strconv"
 
 	_ "pgregory.net/rapid" // registers the flags that are set here
@@ -25,6 +26,7 @@ func Every(nth int) int {
 
 func init() {
 	if Soaking {
+		debug.SetGCPercent(400) // a law's cases are small, and take a sixth longer without it
 		return
 	}
 	set("rapid.seed", "2")
