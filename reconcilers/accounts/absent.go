@@ -87,7 +87,7 @@ func comeBack(w *port.World, v userView) (to userState, taken string, err error)
 	if err != nil {
 		return to, "", err
 	}
-	if taken = all.NameOf(passwd.PasswdFile, v.Found.uid()); taken != "" {
+	if taken = all.NameOf(passwd.PasswdFile, v.Found.uid()); taken != "" && !goneByNow(w, taken) {
 		return to, taken, nil
 	}
 	if to, err = withHome(w, v.Found, v.Found.home()); err != nil {
@@ -109,11 +109,21 @@ func comeBack(w *port.World, v userView) (to userState, taken string, err error)
 	return to, "", nil
 }
 
-// bringUserBack returns a user that golem had removed because it was declared absent, as it was.
+// goneByNow says whether the plan has removed a user by this turn.
+func goneByNow(w *port.World, name string) bool {
+	s, planned := UserReconciler.Foreseen(w, name)
+	return planned && !s.There
+}
+
+// bringUserBack returns a user that golem had removed because it was declared absent, as it was. It waits for the end of the run if
+// a user that goes has its uid.
 func bringUserBack(w *port.World, v userView) (userTarget, error) {
 	to, taken, err := comeBack(w, v)
 	if taken != "" {
-		return userTarget{Forget: true, Reason: fmt.Sprintf("stays removed: its uid, %d, now belongs to %s", v.Found.uid(), taken)}, nil
+		goes := w.Record(UserSort, taken) != nil && w.Declares(UserSort, taken) == nil
+		return userTarget{
+			Forget: true, Reason: fmt.Sprintf("stays removed: its uid, %d, now belongs to %s", v.Found.uid(), taken), Postpone: goes && !v.LastWave && !w.Applying,
+		}, nil
 	}
 	return userTarget{To: to, Effect: port.EffectRestore, Reason: fmt.Sprintf("it was there before golem, and comes back with the uid %d", v.Found.uid())}, err
 }

@@ -432,3 +432,54 @@ func TestTheUIDOfAUserThatComesBackIsTaken(t *testing.T) {
 		t.Errorf("%T: %v", err, err)
 	}
 }
+
+func TestARemovedUserComesBackAfterTheUserThatGotItsUID(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root gives files to others")
+	}
+	old := func() *scrolls.Glyph { return Glyph("user", scrolls.Attrs{"name": "bob", "ensure": "absent"}) }
+	next := func() *scrolls.Glyph { return Glyph("user", scrolls.Attrs{"name": "ada", "uid": json.Number("600")}) }
+	for _, both := range []*scrolls.Leaf{LeafOf("one", old(), next()), LeafOf("one", next(), old())} {
+		h := NewUserHost(t)
+		defer h.Remove()
+		h.WriteFile(t, "/etc/passwd", h.ReadFile(t, "/etc/passwd")+"bob:x:600:100::/home/bob:/bin/sh\n")
+		found := printUsers(h, t)
+		for _, s := range []*scrolls.Scroll{ScrollOf(LeafOf("one", old())), ScrollOf(both), nil} {
+			r, err := h.Apply(s, "run")
+			if err != nil || r.Partial() {
+				t.Fatal(err, Failures(r))
+			}
+			if said := PlanText(t, r.Plan); s == nil && !strings.Contains(said, "comes back with the uid 600") {
+				t.Errorf("the plan says\n%s", said)
+			}
+		}
+		sameUsers(h, t, "destroy did not give the host back", found)
+	}
+}
+
+// TestAHomeThatARollbackCreatesAgainGoesAgain: the file's leaf is rolled back after another leaf has removed the user.
+func TestAHomeThatARollbackCreatesAgainGoesAgain(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root gives files to others")
+	}
+	h := NewUserHost(t)
+	defer h.Remove()
+	found := printUsers(h, t)
+	if r, err := h.Apply(ScrollOf(LeafOf("one", Glyph("user", scrolls.Attrs{"name": "cat"})), LeafOf("two", FileGlyph("/home/cat/x", "x"))), "run"); err != nil || r.Partial() {
+		t.Fatal(err, Failures(r))
+	}
+	r, err := h.ApplyWith(ScrollOf(LeafOf("one"), LeafOf("two", FileGlyph("/other", "x"))), "run", func(_, path string) error {
+		if path == "/other" {
+			return unix.ENOSPC
+		}
+		return nil
+	})
+	if err != nil || !r.Partial() || h.ReadFile(t, "/home/cat/x") != "x" {
+		t.Fatal(err, r.Outcome)
+	}
+	if r, err := h.Apply(nil, "run"); err != nil || r.Partial() {
+		t.Fatal(err, Failures(r))
+	}
+	sameUsers(h, t, "destroy did not give the host back", found)
+	h.CheckJournal(t)
+}

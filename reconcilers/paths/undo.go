@@ -32,7 +32,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if before.Type == exp.Node.Type && host.Differs(before, exp.Node) == "" && len(exp.Parents) == 0 {
 		return nil // the step did not touch the host
 	}
-	u := swap.Reversal{Path: s.Resource, Before: before, After: exp.Node, Temp: exp.Temp, Around: w.Around}
+	u := swap.Reversal{Path: s.Resource, Before: before, After: exp.Node, Temp: exp.Temp, Around: remakeParents(w, s)}
 	for _, up := range exp.Parents {
 		u.Made = append(u.Made, string(up.Path))
 	}
@@ -44,6 +44,19 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 		}
 	}
 	return swap.Undo(ctx, w.Host, w.Blobs, port.KeeperFor(store, s), u)
+}
+
+// remakeParents is World.Around for the undo of a step. A directory that the journal no longer knows went with something else of
+// golem's, like a user's home. It comes back as a parent that golem created, so that it goes again.
+func remakeParents(w *port.World, s *state.Step) func(string, host.Node) host.Node {
+	return func(dir string, above host.Node) host.Node {
+		n := w.Around(dir, above)
+		if _, known := w.MadeDir(dir); !known && !w.HasPathRecord(dir) {
+			made := &state.Entry{Sort: port.PathSort, Resource: dir, Body: host.Encode(port.LedgerBody{Made: true, Node: n})}
+			s.Ledger = append(s.Ledger, state.LedgerChange{Sort: port.PathSort, Resource: dir, Before: made}) // the undo journals Before
+		}
+		return n
+	}
 }
 
 // Foresee implements port.Reconciler.

@@ -84,7 +84,8 @@ func DrawUsers(t *rapid.T) func(h *UserHost) error {
 		if crew {
 			do("groupadd", "--gid", "700", "crew")
 		}
-		for i, f := range all {
+		for _, f := range all {
+			i := map[string]int{"bob": 1}[f.name] // as the laws declare them
 			id := fmt.Sprint(600 + i)
 			do("groupadd", "--gid", id, f.name)
 			do("useradd", "--uid", id, "--gid", f.name, "--home-dir", "/home/"+f.name, "--shell", "/bin/sh", "--groups", f.groups, f.name)
