@@ -45,11 +45,10 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 	if err := l.checkPinned(glyphs); err != nil {
 		return nil, nil, err
 	}
-	for g, spot := range l.spots {
-		if isAbsent(g) {
-			continue
+	for _, g := range glyphs { // in order: the plan names the first, and a saved plan has to say the same again
+		if spot, located := l.spots[g]; located && !isAbsent(g) {
+			l.declared[spot.Resource] = append(l.declared[spot.Resource], g)
 		}
-		l.declared[spot.Resource] = append(l.declared[spot.Resource], g)
 	}
 	l.findAbsentProviders(glyphs)
 	return l.spots, l.mistakes, nil

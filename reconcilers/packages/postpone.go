@@ -56,19 +56,21 @@ func (b *batch) blockers(t *turn) (who []string, said string, err error) {
 	return who, "", nil
 }
 
-// keepVersion leaves a package in the version that it has now.
+// keepVersion leaves a package in the version that it has now, or removed.
 func (b *batch) keepVersion(t *turn, blockers []string, said string) {
-	found, now := t.want.Version, t.now.Version
-	t.want.Version = now
+	found, now := t.want.Version, "at "+t.now.Version
+	if t.want.Version = t.now.Version; !t.now.Installed() {
+		t.want, now = t.now, "removed"
+	}
 	if !t.acts() {
 		t.effect = port.EffectForget
 	}
 	if len(blockers) == 0 {
-		t.reason = fmt.Sprintf("it was there before golem; its original version %s cannot be restored, so it stays at %s: %s", found, now, said)
+		t.reason = fmt.Sprintf("it was there before golem; its original version %s cannot be restored, so it stays %s: %s", found, now, said)
 		t.irreversible = append(t.irreversible, fmt.Sprintf("its original version %s cannot be restored", found))
 		return
 	}
-	t.reason = fmt.Sprintf("it was there before golem; %s would have to go to restore version %s, so it stays at %s", strings.Join(blockers, ", "), found, now)
+	t.reason = fmt.Sprintf("it was there before golem; %s would have to go to restore version %s, so it stays %s", strings.Join(blockers, ", "), found, now)
 	if len(t.remaining()) > 0 || !slices.ContainsFunc(blockers, b.isGolems) {
 		t.irreversible = append(t.irreversible, fmt.Sprintf("its original version %s is not restored", found))
 		return

@@ -53,6 +53,9 @@ func readRecord(w *port.World, r port.Request, now State) (*record, error) {
 		return rec, nil
 	}
 	rec.layers = r.Record.Layers
+	if b, ok := byProductOf(w, r.Resource); ok && b.Found.Installed() && !now.Installed() && slices.ContainsFunc(r.Set, isAbsent) {
+		rec.inherited = true // an earlier turn removed it for another package
+	}
 	if len(r.Record.After) > 0 {
 		if err := json.Unmarshal(r.Record.After, &rec.trace); err != nil {
 			return nil, fmt.Errorf("read what was left of %s: %w", r.Resource, err)

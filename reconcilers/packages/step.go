@@ -230,7 +230,7 @@ func (t *turn) after(out *port.Turn) *state.Record {
 			layers = append(layers, out.NewLayer(g, t.record.inherited))
 		}
 		layers[at].Glyph = g
-		layers[at].Changed = layers[at].Changed || t.acts()
+		layers[at].Changed = layers[at].Changed || t.acts() || t.record.inherited
 	}
 	if len(layers) == 0 {
 		return nil
