@@ -294,3 +294,26 @@ func TestAFileComesBackOnlyWithItsDirectoryThatLiesAside(t *testing.T) {
 		}
 	}
 }
+
+func TestNoGlyphLeadsThroughALinkInAnAbsentDirectory(t *testing.T) {
+	h := HostWith(t, map[string]string{"/srv/full/x": "", "/etc/f": ""})
+	if err := os.Symlink("/etc/f", h.RootDir+"/srv/full/f"); err != nil {
+		t.Fatal(err)
+	}
+	dir := Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true})
+	if _, err := h.Apply(ScrollOf(LeafOf("one", dir, LineGlyph("/srv/full/f", "y"))), "run"); err == nil || !strings.Contains(err.Error(), "nothing can be declared in it") {
+		t.Errorf("a line through it: %v", err)
+	}
+}
+
+func TestAnAbsentPackageComesBackThoughAConflictRemovedIt(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("old", "1.0"), Pkg("new", "1.0", "conflicts old")}, "old=1.0!")
+	was := h.Print(t)
+	h.MustApply(t, WantsOf("old"))
+	h.MustApply(t, ScrollOf(LeafOf("a",
+		Glyph("apt", scrolls.Attrs{"name": "new", "allow_removal": true}), Glyph("apt", scrolls.Attrs{"name": "old", "ensure": "absent"}))))
+	h.MustApply(t, nil)
+	if diff := Compare(was, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}

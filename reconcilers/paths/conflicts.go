@@ -3,6 +3,7 @@ package paths
 import (
 	"fmt"
 	"regexp"
+	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/paths/internal/edit"
@@ -161,7 +162,7 @@ func marks(g *scrolls.Glyph) []string {
 	return []string{begin, end}
 }
 
-// insideAbsent finds glyphs that put something into a directory that is declared absent. No run could fulfil both.
+// insideAbsent finds glyphs that put something into a directory that is declared absent, or lead through a link in it. No run could fulfil both.
 func insideAbsent(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) []port.Mistake {
 	var mistakes []port.Mistake
 	for _, dir := range glyphs {
@@ -169,7 +170,8 @@ func insideAbsent(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) [
 			continue
 		}
 		for _, g := range glyphs {
-			if host.Beneath(spots[g].Resource, spots[dir].Resource) && putsSomething(g) {
+			inside := func(p string) bool { return host.Beneath(p, spots[dir].Resource) }
+			if (inside(spots[g].Resource) || slices.ContainsFunc(spots[g].Via, inside)) && putsSomething(g) {
 				mistakes = append(mistakes, port.Mistake{Glyph: g, Other: dir, Problem: scrolls.Problem{
 					Attr: "path", Summary: conflictOverLine.Summary,
 					Detail: fmt.Sprintf("%s is declared absent, so nothing can be declared in it. Remove one of the two.", host.Quoted(spots[dir].Resource)),
