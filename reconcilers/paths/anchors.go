@@ -95,8 +95,8 @@ func (s *anchors) move(key scrolls.Key, from, to []byte) (behind map[scrolls.Key
 	for i, other := range s.rank {
 		at := s.at[other]
 		here := first <= at && at <= head // the new text may lie before this place or behind it
-		switch in := s.inside[other]; {
-		case in.of == key && first >= 0 && more > in.fromEnd:
+		switch in, inner := s.inside[other]; {
+		case inner && in.of == key && first >= 0 && more > in.fromEnd:
 			s.at[other] = first + more - in.fromEnd
 			delete(s.inside, other)
 		case first < 0 && at >= len(from)-tail:

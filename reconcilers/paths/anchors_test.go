@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -44,4 +46,20 @@ func TestAChangedValueMovesNoOtherEdit(t *testing.T) {
 			h.Content(t, "/etc/conf", strings.Replace(edited, "v1", "v2", 1))
 		})
 	}
+}
+
+func TestARollbackPutsAnEditBackInItsPlaceBehindOthersLines(t *testing.T) {
+	h := HostWith(t, map[string]string{"/etc/conf": "a\nb\n"})
+	h.MustApply(t, ScrollOf(LeafOf("one", Glyph("line", scrolls.Attrs{"path": "/etc/conf", "line": "golem's"}))))
+	r, err := h.ApplyWith(ScrollOf(LeafOf("one", LineGlyph("/etc/conf", "next"), FileGlyph("/etc/later/f", "x"))), "run", func(op, path string) error {
+		if op != "rename" || path != "/etc/later/f" {
+			return nil
+		}
+		h.WriteFile(t, "/etc/conf", "his\n"+h.ReadFile(t, "/etc/conf"))
+		return unix.ENOSPC
+	})
+	if err != nil || !r.Partial() {
+		t.Fatal(err, r.Outcome)
+	}
+	h.Content(t, "/etc/conf", "his\na\nb\ngolem's\n")
 }
