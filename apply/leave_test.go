@@ -80,3 +80,14 @@ func TestLawLeaveSome(t *testing.T) {
 		h.RunChecked(t, nil, "law")
 	})
 }
+
+func TestAnEditThatIsToBeLeftGoesFromAFileThatStaysDeclared(t *testing.T) {
+	h := HostWith(t, map[string]string{"/etc/other": ""})
+	h.MustApply(t, leave(ScrollOf(LeafOf("one", FileGlyph("/etc/f", "a\n"), LineGlyph("/etc/f", "b"))), func(g *scrolls.Glyph) bool { return g.Kind == "line" }))
+	s := ScrollOf(LeafOf("one", FileGlyph("/etc/f", "a\n")))
+	h.MustApply(t, s)
+	h.Content(t, "/etc/f", "a\n")
+	if r := h.MustApply(t, s); !r.Plan.Empty() {
+		t.Errorf("there is more to do: %s", Changes(r))
+	}
+}

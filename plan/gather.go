@@ -173,6 +173,13 @@ func (r *resource) dropWithBase() {
 	if len(r.wants) == 1 && len(r.wants[0].leave) == 0 {
 		return
 	}
+	if slices.ContainsFunc(r.wants, func(w *want) bool { return slices.ContainsFunc(w.Set, isBase) }) {
+		for _, w := range r.wants {
+			if !hasBase(w.leave) {
+				move(&w.Drop, w.leave) // an edit that is left in a declared file would be its drift
+			}
+		}
+	}
 	var into *want
 	for _, w := range r.wants {
 		if into == nil {
