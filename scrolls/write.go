@@ -1,6 +1,7 @@
 package scrolls
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -34,7 +35,11 @@ func WriteGlyph(kind Kind, label string, attrs Attrs, secret ...string) []byte {
 		}
 		body.SetAttributeRaw(spec.Name, tokens)
 	}
-	return hclwrite.Format(f.Bytes())
+	text := hclwrite.Format(f.Bytes())
+	if len(body.Attributes()) == 0 {
+		return append(bytes.TrimSuffix(text, []byte("\n}\n")), "}\n"...)
+	}
+	return text
 }
 
 // Spellable says whether HCL can hold a text as it is: UTF-8 in Unicode's normal form C, without a NUL byte.
