@@ -188,8 +188,7 @@ func TestLawReturn(t *testing.T) {
 			}
 			return
 		}
-		back, err := h.TakenBack(nil)
-		if err != nil || back == nil {
+		if back, err := h.TakenBack(nil); err != nil || back == nil && !r.Partial() { // a run whose only changes failed is back already
 			t.Fatalf("take back: %+v %v", back, err)
 		}
 		SameBut(t, was, h.Print(), nil)

@@ -156,7 +156,7 @@ func shape(text []byte) []string {
 		if name, value, ok := strings.Cut(line, "="); ok && !strings.Contains(name, " ") { // systemd lists units in any order
 			line = name + "=" + strings.Join(slices.Sorted(slices.Values(strings.Fields(value))), " ")
 		}
-		all = append(all, digits.ReplaceAllString(strings.Join(strings.Fields(line), " "), "0"))
+		all = append(all, digits.ReplaceAllString(longID.ReplaceAllString(strings.Join(strings.Fields(line), " "), "ID"), "0"))
 	}
 	return all
 }
@@ -167,6 +167,7 @@ func names(at string, value any) []string {
 	switch v := value.(type) {
 	case map[string]any:
 		for name, inner := range v {
+			name = longID.ReplaceAllString(name, "ID") // which one it gets depends on the other questions
 			all = append(append(all, at+"."+name), names(at+"."+name, inner)...)
 		}
 	case []any:
