@@ -317,3 +317,12 @@ func TestAnAbsentPackageComesBackThoughAConflictRemovedIt(t *testing.T) {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
 }
+
+func TestAnAbsentPackageThatIsDeclaredAgainHasItsVersion(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("tool", "1.0"), Pkg("tool", "2.0")}, "tool=1.0!")
+	h.MustApply(t, ScrollOf(LeafOf("a", Glyph("apt", scrolls.Attrs{"name": "tool", "ensure": "absent"}))))
+	h.MustApply(t, WantsOf("tool"))
+	if version := h.Machine.Packages["tool"].Version; version != "1.0" {
+		t.Errorf("it has version %s", version)
+	}
+}

@@ -102,10 +102,7 @@ func (b *batch) avoidAbsent(actions []action) ([]action, error) {
 
 // bringBack gives back a package that golem had removed because it was declared absent.
 func (t *turn) bringBack(found State) error {
-	has, err := t.cachedDeb(t.Resource, found.Version) != "", error(nil)
-	if !has {
-		has, err = t.available(found.Version)
-	}
+	has, err := t.canGet(found.Version)
 	if err != nil {
 		return err
 	}
@@ -116,6 +113,27 @@ func (t *turn) bringBack(found State) error {
 	}
 	t.want, t.effect, t.reason = found, port.EffectRestore, "it was there before golem; version "+found.Version+" comes back"
 	return nil
+}
+
+// canGet says whether a version of the package is kept, or in the archive.
+func (t *turn) canGet(version string) (bool, error) {
+	if t.cachedDeb(t.Resource, version) != "" {
+		return true, nil
+	}
+	return t.available(version)
+}
+
+// returningVersion returns the original version of a package that was declared absent and is declared again, as if it had
+// never gone; "" if that version does not fit, or cannot be had.
+func (t *turn) returningVersion(wish string) (string, error) {
+	found := t.record.found
+	if t.now.Installed() || !t.removedByGolem() || found == nil || !found.Installed() || !versionFits(wish, found.Version) {
+		return "", nil
+	}
+	if has, err := t.canGet(found.Version); err != nil || !has {
+		return "", err
+	}
+	return found.Version, nil
 }
 
 // removedByGolem says whether the package is gone because a glyph of the record declares it absent.

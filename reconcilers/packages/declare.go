@@ -108,6 +108,9 @@ func (t *turn) chooseVersion(wish string) (string, error) {
 	if wish == latest {
 		return t.newestVersion()
 	}
+	if version, err := t.returningVersion(wish); version != "" || err != nil {
+		return version, err
+	}
 	if wish == "" && t.unpinned() {
 		if t.record.found.Installed() {
 			return t.record.found.Version, nil // as if it had never been pinned

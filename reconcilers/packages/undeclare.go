@@ -79,10 +79,7 @@ func (t *turn) restore(found State) error {
 	var what []string
 	lost := ""
 	if left.Version != found.Version && t.now.Version == left.Version {
-		has, err := t.cachedDeb(t.Resource, found.Version) != "", error(nil)
-		if !has {
-			has, err = t.available(found.Version)
-		}
+		has, err := t.canGet(found.Version)
 		if err != nil {
 			return err
 		}
