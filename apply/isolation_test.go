@@ -1,6 +1,7 @@
 package apply_test
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -171,5 +172,20 @@ func TestKeptIsWhatComesBeforeASecondFailureToo(t *testing.T) {
 	}
 	if keys := len(h.Snapshot(t).Applied); keys != 1 {
 		t.Errorf("%d keys are in force", keys)
+	}
+}
+
+// TestALeafThatFailsKeepsTheDirectoryThatItWasToLose: the directory's turn is in a part of its own, before the first leaf.
+func TestALeafThatFailsKeepsTheDirectoryThatItWasToLose(t *testing.T) {
+	h := HostWith(t, map[string]string{"/etc/other": ""})
+	h.MustApply(t, ScrollOf(LeafOf("one", FileGlyph("/etc/a", "a")), LeafOf("two", Glyph("directory", scrolls.Attrs{"path": "/etc/d"}))))
+	r, err := h.ApplyWith(ScrollOf(LeafOf("one"), LeafOf("two", FileGlyph("/etc/b", "b"))), "run", func(_, path string) error {
+		if path == "/etc/b" {
+			return unix.ENOSPC
+		}
+		return nil
+	})
+	if _, gone := os.Stat(h.RootDir + "/etc/d"); err != nil || !r.Partial() || gone != nil {
+		t.Errorf("%v, %s, %v", err, r.Outcome, gone)
 	}
 }

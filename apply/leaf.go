@@ -66,6 +66,7 @@ func (e *engine) runLastWave(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return nil
 	}
+	e.keepPostponed()
 	e.listInForce()
 	turns := slices.DeleteFunc(slices.Clone(e.plan.Wave), func(t *port.Turn) bool {
 		return t.ByProduct() || e.needed(port.ResourceName(t.Sort, t.Resource))
@@ -116,6 +117,15 @@ func (e *engine) keepPaths(turns []*port.Turn) {
 		e.remaining = append(e.remaining, port.ResourceName(t.Sort, t.Resource))
 		for _, layer := range record.Layers {
 			e.remaining = append(e.remaining, reconcilers.Keeps(e.w, record.Resource, layer.Glyph)...)
+		}
+	}
+}
+
+// keepPostponed keeps what a leaf that failed had left to the last wave. A part of a leaf that has nothing else is never run.
+func (e *engine) keepPostponed() {
+	for _, part := range e.plan.Leaves {
+		if r := e.report.at[part.Path]; r != nil && (r.Outcome == RolledBack || r.Outcome == Kept) {
+			e.keepPaths(slices.DeleteFunc(slices.Clone(part.Turns), func(t *port.Turn) bool { return !t.Postpone }))
 		}
 	}
 }
