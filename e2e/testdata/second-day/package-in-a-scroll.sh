@@ -25,6 +25,7 @@ END
 	is "$(xargs </var/lib/shop/db)" '1 2'
 	dpkg -s unrelated | grep 'ok installed'
 	dpkg --purge unrelated
-	rm -r /var/lib/shop /run/shop.runs
+	rm -r /var/lib/shop
+	rm -f /run/shop.runs # the undo of a live run has removed it
 done
 rm -r /root/site

@@ -13,4 +13,4 @@ dpkg -s unrelated | grep 'ok installed'
 g destroy --name shop
 dpkg -s unrelated | grep 'ok installed'
 dpkg --purge unrelated
-rm /run/shop.runs
+rm -f /run/shop.runs # the undo of a live run has removed it
