@@ -326,3 +326,13 @@ func TestAnAbsentPackageThatIsDeclaredAgainHasItsVersion(t *testing.T) {
 		t.Errorf("it has version %s", version)
 	}
 }
+
+func TestNoDirectoryGoesAsideWithAnEditedFile(t *testing.T) {
+	h := HostWith(t, map[string]string{"/srv/full/x": "a\nb\n"})
+	line := Glyph("line", scrolls.Attrs{"path": "/srv/full/x", "line": "a", "ensure": "absent"})
+	dir := Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true})
+	if _, err := h.Apply(ScrollOf(LeafOf("one", line, dir)), "run"); err == nil || !strings.Contains(err.Error(), "could not undo there") {
+		t.Errorf("it is not refused: %v", err)
+	}
+	h.Content(t, "/srv/full/x", "a\nb\n")
+}

@@ -65,6 +65,9 @@ func checkAside(w *port.World, dir string) error {
 	if key := leavingIn(w, dir); key != "" {
 		return fmt.Errorf("%s holds what %s changed, and this run undoes that only later; apply the scroll once without this, and then with it", p, key)
 	}
+	if key := editedIn(w, dir); key != "" {
+		return fmt.Errorf("%s holds a file that %s edits, which golem could not undo there; apply the scroll once without the two, and then with this", p, key)
+	}
 	if user, found := passwd.HomeIn(w.Host, dir); found {
 		return fmt.Errorf("%s is the home of %s, or holds it; golem removes no home", p, host.Quoted(user))
 	}
@@ -79,6 +82,24 @@ func leavingIn(w *port.World, dir string) scrolls.Key {
 		}
 		for _, layer := range rec.Layers {
 			if w.InForce(layer.Key) == nil {
+				return layer.Key
+			}
+		}
+	}
+	return ""
+}
+
+// editedIn returns a glyph that stays, and that has changed a file in a directory by now; "" for none.
+func editedIn(w *port.World, dir string) scrolls.Key {
+	records := slices.Clone(w.RecordsOf(port.PathSort))
+	for _, t := range w.Earlier {
+		if t.Sort == port.PathSort && t.Step != nil && t.Step.After != nil {
+			records = append(records, t.Step.After)
+		}
+	}
+	for _, rec := range records {
+		for _, layer := range rec.Layers {
+			if host.Beneath(rec.Resource, dir) && layer.Changed && !isBaseLayer(layer) && w.InForce(layer.Key) != nil {
 				return layer.Key
 			}
 		}
