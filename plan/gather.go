@@ -208,6 +208,11 @@ func (r *resource) dropWithBase() {
 
 func isBase(g *scrolls.Glyph) bool { return reconcilers.FormOf(g).IsBase() }
 
+// isPart says whether a glyph sets only the mode or owner of a file. A record has it before all edits, whenever it came.
+func isPart(sort string, g *scrolls.Glyph) bool {
+	return sort == port.PathSort && !isBase(g) && reconcilers.FormOf(g).Edit == nil
+}
+
 func hasBase(glyphs map[scrolls.Key]*scrolls.Glyph) bool {
 	for _, g := range glyphs {
 		if isBase(g) {
@@ -257,11 +262,12 @@ func (m *maker) layerOrder(r *resource) []scrolls.Key {
 	slices.SortFunc(own, m.bySource)
 	var before, after []scrolls.Key // of other lineages
 	var was []scrolls.Key
+	came := false
 	for _, layer := range r.record.Layers {
 		switch {
 		case layer.Lineage == m.Lineage:
-			was = append(was, layer.Key)
-		case len(was) == 0:
+			was, came = append(was, layer.Key), came || !isPart(r.sort, layer.Glyph)
+		case !came:
 			before = append(before, layer.Key)
 		default:
 			after = append(after, layer.Key)

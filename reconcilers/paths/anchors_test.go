@@ -63,3 +63,15 @@ func TestARollbackPutsAnEditBackInItsPlaceBehindOthersLines(t *testing.T) {
 	}
 	h.Content(t, "/etc/conf", "his\na\nb\ngolem's\n")
 }
+
+func TestAModeMovesNoEditOfItsScrollBeforeThoseOfAnother(t *testing.T) {
+	h := HostWith(t, map[string]string{"/etc/conf": "a\n"})
+	if _, err := h.Apply(ScrollOf(LeafOf("one", LineGlyph("/etc/conf", "first"))), "other"); err != nil {
+		t.Fatal(err)
+	}
+	s := ScrollOf(LeafOf("one", Glyph("file", scrolls.Attrs{"path": "/etc/conf", "mode": "0600"}), LineGlyph("/etc/conf", "second")))
+	h.MustApply(t, s)
+	if r := h.MustApply(t, s); !r.Plan.Empty() {
+		t.Errorf("there is more to do: %s", Changes(r))
+	}
+}
