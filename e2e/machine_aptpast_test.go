@@ -76,6 +76,7 @@ func TestArchivesOnAHostWithAPast(t *testing.T) {
 		{"ADownloadsCertificateMayComeInTheSameRun", testACertificateMayComeInTheSameRun},
 		{"APackagesServerThatIsAwayStopsOnlyItsLeaf", testAPackagesServerIsAway},
 		{"APatternKeepsPackagesAbsent", testAPatternKeepsPackagesAbsent},
+		{"AnAbsentPackageDependsOnNoScrollBefore", testAnAbsentPackageDependsOnNoScrollBefore},
 		{"AHostWithoutListsGetsThem", testAHostWithoutListsGetsThem},
 	}
 	for i, r := range all {

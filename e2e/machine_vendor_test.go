@@ -123,3 +123,22 @@ func testAPatternKeepsPackagesAbsent(t *testing.T, m *machine) {
 	m.declare("apt \"old-*\" {}\napt \"*\" { ensure = \"absent\" }\n")
 	saysAll(t, m.applyFails(1), "Name each package to install", "matches nearly every package")
 }
+
+// testAnAbsentPackageDependsOnNoScrollBefore: one that golem installed goes whole. One that was there comes back after its rival.
+func testAnAbsentPackageDependsOnNoScrollBefore(t *testing.T, m *machine) {
+	m.repo(tiny{Name: "former"}, tiny{Name: "rival", Conflicts: "former"}, tiny{
+		Name: "passing", Files: map[string]string{"/etc/passing.conf": "shipped\n"}, Conffiles: []string{"/etc/passing.conf"},
+		Postinst: "echo made >/etc/passing.made\n",
+	})
+	m.sh("apt-get install -y -qq former")
+	m.declare("apt \"passing\" {}\napt \"former\" { ensure = \"absent\" }\n")
+	m.apply()
+	m.declare("apt \"passing\" { ensure = \"absent\" }\napt \"rival\" {}\napt \"former\" { ensure = \"absent\" }\n")
+	m.apply()
+	m.settled()
+	if m.exists("/etc/passing.conf") || m.exists("/etc/passing.made") {
+		t.Error("the package that golem installed left files")
+	}
+	m.destroy()
+	says(t, m.sh(`echo [ $(dpkg-query -W -f '${db:Status-Abbrev}${Package}\n' | grep -E ' (former|rival|passing)$') ]`), "[ ii former ]")
+}
