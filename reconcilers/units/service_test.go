@@ -159,7 +159,9 @@ func TestWhatStartsAndDiesIsNotStarted(t *testing.T) {
 		t.Run(unit, func(t *testing.T) {
 			h := NewUnitHost(t)
 			was := h.Print()
-			r, err := h.Apply(ScrollOf(LeafOf("units", Service(unit, "state", "running"))), "run")
+			leaf := LeafOf("units", Service(unit, "state", "running"))
+			leaf.Policy.Retry.JitterFraction = 0 // chance would decide whether the last try meets systemd's start limit
+			r, err := h.Apply(ScrollOf(leaf), "run")
 			if err != nil || r.Outcome != "rolled_back" {
 				t.Fatalf("%v %+v", err, r)
 			}
