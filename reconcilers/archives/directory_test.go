@@ -29,3 +29,25 @@ func TestAnArchivesDirectoryThatAnEarlierLeafChanges(t *testing.T) {
 	}
 	h.CheckJournal(t)
 }
+
+// What the plan foresaw for the second archive in a directory is what the run finds, though the first one had nothing to do.
+func TestAnArchiveBesideOneThatStaysHasNotMoved(t *testing.T) {
+	plug, app := Archive("/new/app", "plug.tar.xz", nil), Archive("/new/app", "app-3.zip", nil)
+	link := Glyph("link", scrolls.Attrs{"path": "/new/app/cur", "target": "own"})
+	closed := Glyph("directory", scrolls.Attrs{"path": "/new/app", "mode": "0750"})
+	for name, then := range map[string]*scrolls.Scroll{
+		"right behind it":                     ScrollOf(LeafOf("a", link, plug), LeafOf("c", app)),
+		"behind a leaf that changes the mode": ScrollOf(LeafOf("a", link, plug), LeafOf("b", closed), LeafOf("c", app)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := NewTempHost(t)
+			defer h.Remove()
+			for i, s := range []*scrolls.Scroll{ScrollOf(LeafOf("a", plug, link)), then, nil} {
+				if r, err := h.Apply(s, "law"); err != nil || r.Partial() {
+					t.Fatalf("run %d: %v %+v", i, err, Failures(r))
+				}
+			}
+			h.CheckJournal(t)
+		})
+	}
+}

@@ -325,7 +325,9 @@ func (t *turn) setLeaves() {
 		maps.Copy(after.Now, before.Now)
 	}
 	for _, p := range t.order {
-		after.Now[p.abs] = p.to
+		if after.Now[p.abs] = p.to; !p.changes() {
+			after.Now[p.abs] = p.now // as it was seen, which the run compares with the host
+		}
 	}
 	t.Leaves = after
 }
