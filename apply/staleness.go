@@ -46,9 +46,13 @@ func (s *staleness) leafEnded(outcome state.Outcome) { s.strayed = s.strayed || 
 func (s *staleness) onPlan() bool { return !s.strayed }
 
 // hostMoved reports whether somebody else changed a resource since the plan. now is the planned turn, worked out again.
+// It has to see what the plan foresaw for it or, after a leaf that failed, what the plan found.
 func (s *staleness) hostMoved(p *plan.Plan, planned, now *port.Turn) bool {
 	mayDiffer := s.programsRan || s.changed[host.RecordKey(planned.Sort, planned.Resource)] || now.SawBeyond && len(s.changed) > 0
-	return !mayDiffer && now.Moved(s.firstTurn(p, planned))
+	if mayDiffer || planned.Seen != nil && !now.Moved(planned) {
+		return false
+	}
+	return now.Moved(s.firstTurn(p, planned))
 }
 
 // isPlain reports whether a turn changes a file or directory, and nothing that a file's turn may rest on.
