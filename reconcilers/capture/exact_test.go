@@ -108,3 +108,11 @@ func TestManyNewFilesAreMovedAsOne(t *testing.T) {
 		t.Errorf("120 new files took %d changes to the host", all)
 	}
 }
+
+func TestAFileThatIsWrittenKeepsItsOtherNames(t *testing.T) {
+	b := newBench(t)
+	found := []op{{"write", "/data/a", "", 7}, {"link", "/data/a", "/data/b", 1}}
+	for _, name := range []string{"/data/a", "/data/b"} {
+		b.exact(t, t.Fatalf, found, []op{{"append", name, "", 2}})
+	}
+}

@@ -41,6 +41,12 @@ func run(ctx context.Context, b *swap.Batch, paths []Path) error {
 // place comes after its other names, which would change with it.
 func arrange(h *host.Host, paths []Path) [][]*swap.Replacement {
 	var clear, dirs, files, names, gone, over, last []*swap.Replacement
+	replaced := map[host.Bytes]bool{} // they get a new file, which their other names have to follow
+	for _, p := range paths {
+		if !p.InPlace && p.Before.Links > 1 && !p.Before.SameContent(p.After) {
+			replaced[p.Path] = true
+		}
+	}
 	for i := range paths {
 		p := &paths[i]
 		s := &swap.Replacement{
@@ -49,7 +55,8 @@ func arrange(h *host.Host, paths []Path) [][]*swap.Replacement {
 		if !p.InPlace {
 			s.From.Links = 1
 		}
-		if p.LinkAfter != "" && (s.To.Type == host.File || s.To.Type == host.Link) && !areOne(h, string(p.Path), string(p.LinkAfter)) {
+		if p.LinkAfter != "" && (s.To.Type == host.File || s.To.Type == host.Link) &&
+			(replaced[p.LinkAfter] || !areOne(h, string(p.Path), string(p.LinkAfter))) {
 			s.LinkTo = string(p.LinkAfter)
 		}
 		switch {
