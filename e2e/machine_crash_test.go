@@ -213,6 +213,32 @@ func testDpkgKilledUnderAptIsSettled(t *testing.T, m *machine) {
 	}
 }
 
+// When dpkg fails with a purge still to do, apt writes a dummy package into dpkg's list of available ones.
+func TestAPurgeThatFailsLeavesNoDummyPackage(t *testing.T) {
+	t.Parallel()
+	m := lawHost(t)
+	m.write("/etc/apt/apt.conf.d/99fails", "Dir::Bin::dpkg \"/usr/local/bin/dpkg\";\n")
+	m.write("/usr/local/bin/dpkg", `#!/bin/sh
+case "$*" in
+*--merge-avail*) touch /dev/shm/merged ;;
+*'--no-triggers --configure --pending') rm /dev/shm/fail 2>/dev/null && kill -9 $$ ;;
+esac
+exec /usr/bin/dpkg "$@"
+`)
+	m.must("chmod", "755", "/usr/local/bin/dpkg")
+	m.declare("apt \"law-a\" {}\napt \"law-d\" {}\n")
+	found := m.print()
+	m.apply()
+	m.write("/dev/shm/fail", "")
+	a := m.run("golem", "destroy", "--auto-approve", site)
+	if !m.exists("/dev/shm/merged") {
+		t.Fatalf("apt wrote no dummy package:\n%s%s", a.stdout, a.stderr)
+	}
+	m.apply()
+	m.destroy()
+	m.same("after a destroy that failed, and one that did not", found)
+}
+
 // everyKindInOneLeaf is a scroll over what lawHost has.
 const everyKindInOneLeaf = `
 group "law-g" {}

@@ -107,8 +107,10 @@ func (t *takeBack) prepareReversal() error {
 		}
 	}
 	changes := changesOf(by, r.group)
-	for _, c := range t.log.Changes { // dpkg removed these for packages that have no list now
-		if c.Author == "" && c.Before.Type == host.Dir && c.After.Type == host.Absent && !t.before.has(c.Path) {
+	for _, c := range t.log.Changes {
+		// dpkg removed such a directory for a package that has no list now
+		unlisted := c.Before.Type == host.Dir && c.After.Type == host.Absent && !t.before.has(c.Path)
+		if c.Author == "" && (unlisted || c.Path == availableFile) {
 			changes = append(changes, c)
 		}
 	}

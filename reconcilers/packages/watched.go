@@ -37,7 +37,9 @@ var toolFiles = sync.OnceValue(func() []string {
 })
 
 // These lists of dpkg are undone like any text. dpkg refuses all work if one of its overrides names a user that is gone.
+// When dpkg fails in a purge, apt adds a dummy package to its list of available ones.
 const (
+	availableFile  = "/var/lib/dpkg/available"
 	statOverrides  = "/var/lib/dpkg/statoverride"
 	diversionsFile = "/var/lib/dpkg/diversions"
 )
@@ -85,7 +87,7 @@ type watcher struct {
 // record.
 func newWatcher(w *port.World, s *state.Step, suffix string, shipped *shipment, resources []string) *watcher {
 	o := watch.Options{
-		Skip: toolFiles(), Except: []string{statOverrides, diversionsFile},
+		Skip: toolFiles(), Except: []string{availableFile, statOverrides, diversionsFile},
 		SkipSuffixes: []string{".dpkg-new", ".dpkg-tmp"}, Author: scriptVariable, MaxSize: maxOriginal,
 	}
 	for _, resource := range resources {
