@@ -224,7 +224,12 @@ func (f jsonFormat) uncut(text []byte, w Wish, r *jsonReceipt) []byte {
 		return apply(text, splice{from, to, r.Was})
 	}
 	if !anew {
-		if out, ok := f.between(text, w, from, to, r); ok {
+		if after != nil || r.Prev == nil {
+			if out, ok := f.between(text, w, from, to, r); ok {
+				return out
+			}
+		}
+		if out, ok := f.amongLines(text, w, level, after, r); ok {
 			return out
 		}
 	}
@@ -266,6 +271,38 @@ func (f jsonFormat) between(text []byte, w Wish, from, to int, r *jsonReceipt) (
 	out := apply(text, splice{from + at, from + at, put})
 	path, err := f.find(out, w)
 	return out, err == nil && path.member(len(w.Steps)) != nil && bytes.Contains(out, r.Old)
+}
+
+// amongLines puts a member back that had lines of its own, though somebody has changed the lines on both sides of it. after holds the
+// member before it; nil for none.
+func (f jsonFormat) amongLines(text []byte, w Wish, level, after *jsonLevel, r *jsonReceipt) ([]byte, bool) {
+	head, _ := common(r.Was, r.Left)
+	head = bytes.LastIndexByte(r.Was[:head], '\n') + 1
+	end := head + len(r.Was) - len(r.Left)
+	if head == 0 || end <= head || r.Was[end-1] != '\n' || !bytes.Equal(r.Was[end:], r.Left[head:]) {
+		return nil, false
+	}
+	from, to := level.open+1, level.close
+	if after != nil {
+		from = after.hit.end
+	}
+	if before := f.neighbour(text, w.Steps[:len(w.Steps)-1], r.Next); before != nil && before.hit.name > from {
+		to = before.hit.name
+	} else if after == nil && r.Prev != nil {
+		return nil, false
+	}
+	const tries = 8 // a place may lie in a comment, or in another member
+	places := gap{r.Left[:head], r.Left[head:], after != nil || r.Prev == nil}.placesIn(text[from:to])
+	for _, at := range places[:min(tries, len(places))] {
+		if at == 0 {
+			continue // it is in the line of what stands before
+		}
+		out := apply(text, splice{from + at, from + at, r.Was[head:end]})
+		if path, err := f.find(out, w); err == nil && path.member(len(w.Steps)) != nil && path.levels[len(w.Steps)-1].next != nil {
+			return out, true
+		}
+	}
+	return nil, false
 }
 
 // common is how many bytes two texts have in common at their beginning, and at their end.

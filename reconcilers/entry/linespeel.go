@@ -281,69 +281,6 @@ func (d *lineFormat) mayReturn(s *sheet, t target, o op, i, floor int) bool {
 	return d.alike(s, s.blocks[blk].name, t.block) && (t.which == nil || d.chosen(s, blk, t))
 }
 
-// gapOf finds the place between the neighbours that rows had when they were cut, -1 for none.
-func (d *lineFormat) gapOf(s *sheet, t target, o op, floor int) int {
-	where, best, far := -1, 0, 0
-	for i := 0; i <= len(s.rows); i++ {
-		if !d.mayReturn(s, t, o, i, floor) {
-			continue
-		}
-		blk := 0
-		if i > 0 {
-			blk = s.rows[i-1].block
-		}
-		score := s.likeness(o.Above, o.AboveKeys, blk, func(k int) int { return i - 1 - k }) + s.likeness(o.Below, o.BelowKeys, blk, func(k int) int { return i + k })
-		if away := max(i-o.Row, o.Row-i); score > best || score > 0 && score == best && away < far {
-			best, far, where = score, away, s.offset(i)
-		}
-	}
-	return where
-}
-
-// likeness is how much rows are like those that were seen: those next to the place count most,
-// though their values may be others, and behind one that is another, those that say something. Rows that people have
-// put between them may count as if they were not there.
-func (s *sheet) likeness(seen, keys []string, blk int, row func(k int) int) int {
-	var old []int
-	for k := 0; len(old) < len(seen) && k < 2*len(seen); k++ {
-		if i := row(k); !s.isNew(i, seen, keys) {
-			old = append(old, i)
-		}
-	}
-	score := s.likeRows(seen, keys, blk, row)
-	if len(old) == len(seen) {
-		score = max(score, s.likeRows(seen, keys, blk, func(k int) int { return old[k] }))
-	}
-	return score
-}
-
-// isNew says whether a row was not among those that were seen.
-func (s *sheet) isNew(i int, seen, keys []string) bool {
-	if i < 0 || i >= len(s.rows) || s.rows[i].kind == blankRow || s.rows[i].kind == headRow {
-		return false
-	}
-	return !slices.Contains(seen, s.context(i)) && (s.rows[i].kind != pairRow || !slices.Contains(keys, s.rows[i].key))
-}
-
-// likeRows is likeness with certain rows.
-func (s *sheet) likeRows(seen, keys []string, blk int, row func(k int) int) int {
-	score, whole := 0, true
-	for k, name := range seen {
-		i := row(k)
-		same := s.context(i) == name
-		key := k < len(keys) && keys[k] != "" && i >= 0 && i < len(s.rows) && s.rows[i].key == keys[k] && s.keyOf(i, blk) != ""
-		switch whole = whole && (same || key); {
-		case whole && same:
-			score += 2 * nearby
-		case whole:
-			score += 2*nearby - 1
-		case same && i >= 0 && i < len(s.rows) && s.rows[i].kind != blankRow:
-			score++
-		}
-	}
-	return score
-}
-
 // keyOf is the key of a row of a block, where no other row of that has it; else "".
 func (s *sheet) keyOf(i, blk int) string {
 	if i < 0 || i >= len(s.rows) || s.rows[i].kind != pairRow || s.rows[i].block != blk {

@@ -36,6 +36,8 @@ type yamlReceipt struct {
 	Next  *jsonName `json:"next,omitempty"`
 	Above []byte    `json:"above,omitempty"`
 	Below []byte    `json:"below,omitempty"`
+	// Top says that it was the first member, and that Above has all comments right above it. Older receipts have neither.
+	Top bool `json:"top,omitempty"`
 	// Also are the keys that have the value by an alias, and change with it.
 	Also []string `json:"also,omitempty"`
 	// Indent is how the text was indented where Old has several lines.

@@ -342,6 +342,8 @@ func (e *yamlEdit) cut() ([]byte, *yamlReceipt, error) {
 	r.Old = e.text[from:to]
 	if r.Prev != nil {
 		r.Above = e.text[min(from, e.nextLine(n.entries[l.i-1].value.end)):from]
+	} else if e.lineStart(from) == from {
+		r.Above, r.Top = e.text[e.commentsAbove(from):from], true
 	}
 	if r.Next != nil {
 		r.Below = e.text[to:max(to, e.lineStart(n.entries[l.i+1].key))]

@@ -242,7 +242,12 @@ func (p *yamlPeel) refill() []splice {
 	if void := p.r.Did == "void" && p.r.Depth == 0; !cut && !void {
 		return nil
 	}
-	return []splice{{p.limit, p.limit, p.whole(p.r.Old, p.limit, p.limit)}}
+	pos := p.limit
+	if cut && len(p.r.Above)+len(p.r.Below) > 0 && p.lineStart(pos) == pos {
+		from := p.commentsAbove(pos)
+		pos = from + gap{p.r.Above, p.r.Below, p.r.Top}.placesIn(p.text[from:pos])[0]
+	}
+	return []splice{{pos, pos, p.whole(p.r.Old, pos, pos)}}
 }
 
 // unvoid gives a mapping its last member back, where it is still empty.
@@ -289,28 +294,17 @@ func (p *yamlPeel) uncut() []splice {
 	if !bytes.HasSuffix(p.r.Old, []byte(" ")) { // that stood behind a dash
 		p.indentAs(n)
 	}
-	switch {
-	case prev >= 0:
-		pos := p.nextLine(max(n.entries[prev].value.end, n.entries[prev].from))
-		if bytes.HasPrefix(p.text[pos:], p.r.Above) {
-			pos += len(p.r.Above)
-		}
-		return []splice{{pos, pos, p.whole(p.r.Old, pos, pos)}}
-	case next >= 0:
-		pos := n.entries[next].key
-		if p.text[max(pos-1, 0)] == ' ' && len(bytes.Trim(p.text[p.lineStart(pos):pos], " ")) > 0 {
-			return []splice{{pos, pos, p.r.Old}} // behind a dash
-		}
-		pos = p.lineStart(pos)
-		if bytes.HasSuffix(p.text[:pos], p.r.Below) {
-			pos -= len(p.r.Below)
-		}
-		if p.lineStart(pos) != pos {
-			return []splice{{pos, pos, p.r.Old}} // behind a dash, in front of a comment
-		}
-		return []splice{{pos, pos, p.whole(p.r.Old, pos, pos)}}
-	}
 	pos := p.nextLine(n.end)
+	switch {
+	case prev < 0 && next >= 0 && !p.beginsLine(n.entries[next].key):
+		pos = n.entries[next].key
+		return []splice{{pos, pos, p.r.Old}} // behind a dash
+	case prev >= 0 || next >= 0 || p.r.Top || len(p.r.Above)+len(p.r.Below) > 0:
+		pos = p.gapBetween(n, prev, next)
+	}
+	if p.lineStart(pos) != pos && pos < len(p.text) {
+		return []splice{{pos, pos, p.r.Old}} // behind a dash, in front of a comment
+	}
 	return []splice{{pos, pos, p.whole(p.r.Old, pos, pos)}}
 }
 

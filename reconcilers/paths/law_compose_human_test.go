@@ -192,19 +192,33 @@ func (c *craft) elsewhere(e humanEdit, host, alone string) bool {
 	return strings.TrimSpace(said) != "" && !strings.Contains(host, said)
 }
 
-// blurred says that a line which golem took out lost a neighbour, and has a new comment beside it. Then no text tells on which
-// side of the comment it belongs: one that took the neighbour's place looks the same as one that took the other neighbour's.
+// blurred says that lines which golem took out lost a neighbour, and have a new line beside them. Then no text tells on which
+// side of it they belong: one that took the neighbour's place looks the same as one that took the other neighbour's. A new
+// setting is told by the neighbour that stays.
 func (c *craft) blurred(found, host, alone string) bool {
-	was, is, left := textLines(found), textLines(alone), textLines(host)
-	beside := func(lines []string, i int) []string { return lines[max(i-1, 0):min(i+2, len(lines))] }
-	for i, line := range is {
-		at := c.find(was, c.says(line))
-		if at < 0 || c.find(left, c.says(line)) >= 0 || !strings.Contains(strings.Join(beside(is, i), ""), c.comment+" human") {
-			continue
+	unvalued := func(text string) []string { // a setting with another value is the same neighbour
+		lines := textLines(text)
+		for i, line := range lines {
+			if m := numberIn.FindStringSubmatch(c.says(line)); m != nil {
+				lines[i] = m[1] + "\n"
+			}
 		}
-		gone := slices.DeleteFunc(slices.Clone(beside(was, at)), func(old string) bool { return slices.Contains(is, old) })
-		if len(gone) > 1 || len(gone) == 1 && !strings.HasPrefix(strings.TrimSpace(gone[0]), c.comment) {
-			return true
+		return lines
+	}
+	was, is, left := unvalued(found), unvalued(alone), unvalued(host)
+	out := func(i int) bool {
+		return i < len(is) && c.find(was, c.says(is[i])) >= 0 && c.find(left, c.says(is[i])) < 0
+	}
+	beside := func(lines []string, first, last int) []string { return lines[max(first-1, 0):min(last+2, len(lines))] }
+	for i := range is {
+		for j := i; out(j); j++ {
+			from, to := c.find(was, c.says(is[i])), c.find(was, c.says(is[j]))
+			now := strings.Join(beside(is, i, j), "")
+			gone := slices.DeleteFunc(slices.Clone(beside(was, from, max(from, to))), func(old string) bool { return slices.Contains(is, old) })
+			if len(gone) > 1 && strings.Contains(strings.ToLower(now), "human") ||
+				len(gone) == 1 && strings.Contains(now, c.comment+" human") && !strings.HasPrefix(strings.TrimSpace(gone[0]), c.comment) {
+				return true
+			}
 		}
 	}
 	return false

@@ -1,0 +1,57 @@
+package entry
+
+import (
+	"bytes"
+	"slices"
+)
+
+// gapBetween finds the place of a member that was cut, between its neighbours in a block. A neighbour that is gone is -1.
+func (p *yamlPeel) gapBetween(n *yamlNode, prev, next int) int {
+	first := n.entries[0].key
+	from, to := p.commentsAbove(p.lineStart(first)), p.commentsBelow(p.nextLine(n.end))
+	if next > prev {
+		to = p.lineStart(n.entries[next].key)
+	}
+	if prev >= 0 {
+		from = p.nextLine(max(n.entries[prev].value.end, n.entries[prev].from))
+		if bytes.HasPrefix(p.text[from:], p.r.Above) {
+			return from + len(p.r.Above)
+		}
+	} else if next >= 0 && bytes.HasSuffix(p.text[:to], p.r.Below) {
+		return to - len(p.r.Below)
+	}
+	for _, at := range (gap{p.r.Above, p.r.Below, prev >= 0 || p.r.Top}).placesIn(p.text[from:max(from, to)]) {
+		at += from
+		inside := func(e *yamlEntry) bool { return p.lineStart(e.key) < at && at < e.value.end }
+		if !slices.ContainsFunc(n.entries, inside) && (at > first || p.beginsLine(first)) {
+			return at
+		}
+	}
+	return to
+}
+
+// beginsLine says whether only indentation stands before a place in its line.
+func (d *yamlDoc) beginsLine(pos int) bool {
+	return len(bytes.Trim(d.text[max(d.lineStart(pos), min(pos, textStart(d.text))):pos], " ")) == 0
+}
+
+// commentsAbove is where the comments and blank lines begin that stand right above a line.
+func (d *yamlDoc) commentsAbove(pos int) int {
+	for pos > d.from && saysNothing(d.text[d.lineStart(pos-1):pos]) {
+		pos = d.lineStart(pos - 1)
+	}
+	return pos
+}
+
+// commentsBelow is where the comments and blank lines end that begin at a line.
+func (d *yamlDoc) commentsBelow(pos int) int {
+	for pos < d.limit && saysNothing(d.text[pos:d.nextLine(pos+1)]) {
+		pos = d.nextLine(pos + 1)
+	}
+	return pos
+}
+
+func saysNothing(line []byte) bool {
+	line = bytes.TrimSpace(line)
+	return len(line) == 0 || line[0] == '#'
+}
