@@ -191,8 +191,9 @@ func (c *craft) bump(t *rapid.T, h *TempHost, list []declared) (refused bool) {
 	}
 	want := strings.ReplaceAll(before, was, stamp(list[i].i, list[i].version))
 	// How it is spaced follows its neighbours, which others may have changed.
-	plain := strings.NewReplacer(" ", "", "\t", "", "export", "", "\r", "", "\n\n\n", "\n", "\n\n", "\n")
-	if have, _ := craftText(h, t); plain.Replace(have) != plain.Replace(want) {
+	spaces, blanks := strings.NewReplacer(" ", "", "\t", "", "export", "", "\r", ""), strings.NewReplacer("\n\n\n", "\n", "\n\n", "\n")
+	plain := func(text string) string { return blanks.Replace(spaces.Replace(text)) }
+	if have, _ := craftText(h, t); plain(have) != plain(want) {
 		t.Fatalf("a changed value of %s changed more:\n%s\n-- not --\n%s", was, have, want)
 	}
 	return false
