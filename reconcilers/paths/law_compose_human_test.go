@@ -224,6 +224,14 @@ func (c *craft) blurred(found, host, alone string) bool {
 	return false
 }
 
+// endsAnew says that a text without a last line ending has two new lines at its end. Then no text tells whether the last is the
+// one that golem gave an ending, or one that came with its own.
+func endsAnew(found, alone string) bool {
+	was, is := textLines("\n"+found), textLines("\n"+alone)
+	differs := func(back int) bool { return len(was) >= back && len(is) >= back && was[len(was)-back] != is[len(is)-back] }
+	return !strings.HasSuffix(alone, "\n") && differs(1) && differs(2)
+}
+
 // human makes one edit of both texts. What he does has to leave either readable.
 func (c *craft) human(t *rapid.T, n int, found, host, alone string) (string, string) {
 	e, ok := c.drawEdit(t, n, host, alone)
@@ -232,7 +240,7 @@ func (c *craft) human(t *rapid.T, n int, found, host, alone string) (string, str
 	}
 	h, ok1 := c.edit(host, e)
 	a, ok2 := c.edit(alone, e)
-	if !ok1 || !ok2 || !c.readable(h) || !c.readable(a) || c.blurred(found, h, a) {
+	if !ok1 || !ok2 || !c.readable(h) || !c.readable(a) || c.blurred(found, h, a) || endsAnew(found, a) {
 		return host, alone
 	}
 	t.Logf("he: %s\n%s\n-- alone --\n%s", e, h, a)
