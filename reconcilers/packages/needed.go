@@ -116,7 +116,9 @@ func (b *batch) findReturning(gone map[string]bool) error {
 			continue
 		}
 		isGone := func(other string) bool { return gone[other] }
-		blocks := func(other string) bool { return !gone[other] && p.removedFor(other, b.state(other)) }
+		blocks := func(other string) bool {
+			return !gone[other] && p.removedFor(other, b.state(other)) || slices.Contains(p.For, other+"=")
+		}
 		if !slices.ContainsFunc(p.names(), isGone) || slices.ContainsFunc(p.names(), blocks) {
 			continue
 		}

@@ -65,6 +65,14 @@ func (b *batch) keepVersion(t *turn, blockers []string, said string) {
 	if !t.acts() {
 		t.effect = port.EffectForget
 	}
+	if len(blockers) == 0 && len(b.avoided) > 0 && !t.now.Installed() && len(t.remaining()) == 0 {
+		t.reason = fmt.Sprintf("it was there before golem; version %s comes back when %s is no longer declared absent", found, port.AndList(b.avoided))
+		t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found}
+		for _, needed := range b.avoided {
+			t.becomes.For = append(t.becomes.For, needed+"=")
+		}
+		return
+	}
 	if len(blockers) == 0 {
 		t.reason = fmt.Sprintf("it was there before golem; its original version %s cannot be restored, so it stays %s: %s", found, now, said)
 		t.irreversible = append(t.irreversible, fmt.Sprintf("its original version %s cannot be restored", found))

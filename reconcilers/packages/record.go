@@ -82,7 +82,7 @@ type byProduct struct {
 	trace
 	Found State `json:"found"`
 	// For names, as "name=version", the packages that this one was removed for. It is empty for a
-	// package that was installed.
+	// package that was installed. Without a version, it names one that is declared absent, and that this one needs.
 	For []string `json:"for,omitempty"`
 	// Purge is the purge of the glyphs that it was installed for; "" for auto.
 	Purge string `json:"purge,omitempty"`

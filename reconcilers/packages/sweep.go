@@ -79,6 +79,9 @@ func (s *sweeper) turn(resource string, to State) *turn {
 	entry, _ := byProductOf(s.w, resource)
 	t := s.restoring(resource, entry, s.state(resource))
 	t.want, t.LastWave, t.cleanup = to, true, true
+	if len(entry.For) > 0 && strings.HasSuffix(entry.For[0], "=") {
+		t.needed = entry.names()[0]
+	}
 	return t
 }
 
@@ -314,6 +317,9 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 	b := &port.ByProduct{
 		Title: byProductsTitle, Name: string(KeyOf(told.Resource)),
 		Op: state.Replace, Why: "version " + t.want.Version + " comes back: it was removed for a package that goes",
+	}
+	if t.needed != "" {
+		b.Why = "version " + t.want.Version + " comes back: " + t.needed + ", which it needs, is back"
 	}
 	if t.leftovers {
 		b.Op, b.Why = state.Remove, t.reason

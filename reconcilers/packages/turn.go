@@ -63,6 +63,8 @@ type turn struct {
 	incidental bool
 	// cleanup says that Sweep made the turn.
 	cleanup bool
+	// needed is the absent package that one which Sweep restores has waited for.
+	needed string
 	// leftovers reports that the package is gone, and that the turn undoes what its scripts left.
 	leftovers bool
 }

@@ -192,3 +192,24 @@ func TestAByProductThatCannotBeRemovedHoldsUpItsOwnScrollAlone(t *testing.T) {
 	}
 	h.CheckJournal(t)
 }
+
+func TestAPackageWaitsForTheAbsentOneThatItNeeds(t *testing.T) {
+	absent := func(name string) *scrolls.Leaf {
+		return LeafOf(name, Glyph("apt", scrolls.Attrs{"name": name, "ensure": "absent"}))
+	}
+	h := AptHost(t, []*fake.Package{Pkg("lib", "1.0"), Pkg("tool", "1.0", "depends lib"), Pkg("other", "1.0")}, "lib=1.0", "tool=1.0!", "other=1.0!")
+	found := h.Print(t)
+	h.MustApply(t, ScrollOf(absent("tool"), absent("lib"), absent("other")))
+	h.MustApply(t, ScrollOf(absent("lib"), absent("other")))
+	if is := h.Print(t)["package tool"]; is != "" {
+		t.Fatalf("without the package that it needs, tool is %q", is)
+	}
+	h.MustApply(t, ScrollOf(absent("other")))
+	if is, was := h.Print(t)["package tool"], found["package tool"]; is != was {
+		t.Errorf("with that package back, tool is %q, not %q", is, was)
+	}
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
