@@ -77,6 +77,7 @@ func TestArchivesOnAHostWithAPast(t *testing.T) {
 		{"APackagesServerThatIsAwayStopsOnlyItsLeaf", testAPackagesServerIsAway},
 		{"APatternKeepsPackagesAbsent", testAPatternKeepsPackagesAbsent},
 		{"AnAbsentPackageDependsOnNoScrollBefore", testAnAbsentPackageDependsOnNoScrollBefore},
+		{"AbsentPackagesComeBackInAnyOrder", testAbsentPackagesComeBackInAnyOrder},
 		{"AHostWithoutListsGetsThem", testAHostWithoutListsGetsThem},
 	}
 	for i, r := range all {

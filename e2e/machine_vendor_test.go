@@ -142,3 +142,24 @@ func testAnAbsentPackageDependsOnNoScrollBefore(t *testing.T, m *machine) {
 	m.destroy()
 	says(t, m.sh(`echo [ $(dpkg-query -W -f '${db:Status-Abbrev}${Package}\n' | grep -E ' (former|rival|passing)$') ]`), "[ ii former ]")
 }
+
+// testAbsentPackagesComeBackInAnyOrder: one waits for the absent one that it needs. A dependency that golem installed goes whole.
+func testAbsentPackagesComeBackInAnyOrder(t *testing.T, m *machine) {
+	m.repo(tiny{Name: "needed"}, tiny{Name: "needy", Depends: "needed"}, tiny{Name: "bringer", Depends: "brought"}, tiny{
+		Name: "brought", Files: map[string]string{"/etc/brought.conf": "shipped\n"}, Conffiles: []string{"/etc/brought.conf"},
+	})
+	m.sh("apt-get install -y -qq needy")
+	found := m.packages()
+	m.declare("apt \"bringer\" {}\napt \"needy\" { ensure = \"absent\" }\napt \"needed\" { ensure = \"absent\" }\n")
+	m.apply()
+	m.declare("apt \"brought\" { ensure = \"absent\" }\napt \"needed\" { ensure = \"absent\" }\n")
+	says(t, m.apply().stdout, "no longer declared absent")
+	m.settled()
+	if m.exists("/etc/brought.conf") {
+		t.Error("the dependency that golem installed left its configuration")
+	}
+	m.destroy()
+	if diff := difference(found, m.packages()); diff != "" {
+		t.Errorf("destroy did not give the packages back:\n%s", diff)
+	}
+}

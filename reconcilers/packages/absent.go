@@ -47,14 +47,18 @@ func (t *turn) declareAbsent() error {
 	return nil
 }
 
-// installedByGolem says whether a glyph of the record installed the package, on a host that had nothing of it.
+// installedByGolem says whether golem installed the package, for a glyph or as a dependency, on a host that had nothing of it.
 func (t *turn) installedByGolem() bool {
-	return t.record.found != nil && t.record.found.Status == notInstalled && t.record.Left.Installed() && t.record.changed()
+	return t.record.found != nil && t.record.found.Status == notInstalled &&
+		(t.record.Left.Installed() && t.record.changed() || t.record.inherited && isDependency(t.w, t.Resource, t.now))
 }
 
 // purgeWhenAbsent returns how a package is purged that is declared absent.
 func (t *turn) purgeWhenAbsent() string {
 	if !t.installedByGolem() || slices.ContainsFunc(t.record.layers, func(l state.Layer) bool { return purgeOf(l.Glyph) == purgeFalse }) {
+		return purgeFalse
+	}
+	if entry, ok := byProductOf(t.w, t.Resource); ok && entry.purge(t.w, t.Resource) == purgeFalse {
 		return purgeFalse
 	}
 	return purgeAuto
@@ -134,6 +138,12 @@ func (t *turn) returningVersion(wish string) (string, error) {
 		return "", err
 	}
 	return found.Version, nil
+}
+
+// returns says whether the turn installs a package as it was before golem: it is undeclared, or declared after it was absent.
+func (t *turn) returns() bool {
+	found := t.record.found
+	return t.installs() && (len(t.Set) == 0 || t.removedByGolem() && found != nil && found.Installed() && found.Version == t.want.Version)
 }
 
 // removedByGolem says whether the package is gone because a glyph of the record declares it absent.

@@ -184,7 +184,7 @@ func (b *batch) finish() error {
 	for _, t := range b.turns {
 		if b.tx.effect(t.Resource) == nil {
 			b.predict(t.Resource, t.want)
-		} else if len(t.Set) == 0 && t.installs() {
+		} else if t.returns() {
 			b.restored[t.Resource] = true
 		}
 	}

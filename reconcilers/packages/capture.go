@@ -263,7 +263,8 @@ func (tr *trace) capture(e *effect, replacesFound bool) {
 func (t *turn) note(turns []*port.Turn, controls map[string]*control) {
 	tx, restored := t.tx, map[string]*Package{}
 	for _, out := range turns {
-		if c := controls[out.Resource]; c != nil && len(out.Set) == 0 {
+		own, ok := out.Work.(*turn)
+		if c := controls[out.Resource]; c != nil && (len(out.Set) == 0 || ok && own.returns()) {
 			restored[out.Resource] = c.Package
 		}
 	}

@@ -193,10 +193,37 @@ func TestAByProductThatCannotBeRemovedHoldsUpItsOwnScrollAlone(t *testing.T) {
 	h.CheckJournal(t)
 }
 
-func TestAPackageWaitsForTheAbsentOneThatItNeeds(t *testing.T) {
-	absent := func(name string) *scrolls.Leaf {
-		return LeafOf(name, Glyph("apt", scrolls.Attrs{"name": name, "ensure": "absent"}))
+// absent is a leaf that declares a package absent.
+func absent(name string) *scrolls.Leaf {
+	return LeafOf(name, Glyph("apt", scrolls.Attrs{"name": name, "ensure": "absent"}))
+}
+
+func TestADependencyThatGolemInstalledGoesWholeWhenItIsDeclaredAbsent(t *testing.T) {
+	lib := Pkg("lib", "1.0")
+	lib.Conffiles = map[string]string{"/etc/lib.conf": "shipped\n"}
+	h := AptHost(t, []*fake.Package{lib, Pkg("tool", "1.0", "depends lib")})
+	found := h.Print(t)
+	h.MustApply(t, WantsOf("tool"))
+	h.MustApply(t, ScrollOf(absent("lib")))
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("the dependency left something:\n%s", diff)
 	}
+}
+
+func TestAPackageThatWasAbsentKeepsNothingThatItWasWithout(t *testing.T) {
+	tool := Pkg("tool", "1.0")
+	tool.Recommends = "extra"
+	h := AptHost(t, []*fake.Package{Pkg("extra", "1.0"), tool}, "tool=1.0!")
+	found := h.Print(t)
+	for _, s := range []*scrolls.Scroll{ScrollOf(absent("tool")), WantsOf("tool"), nil} {
+		h.MustApply(t, s)
+	}
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
+
+func TestAPackageWaitsForTheAbsentOneThatItNeeds(t *testing.T) {
 	h := AptHost(t, []*fake.Package{Pkg("lib", "1.0"), Pkg("tool", "1.0", "depends lib"), Pkg("other", "1.0")}, "lib=1.0", "tool=1.0!", "other=1.0!")
 	found := h.Print(t)
 	h.MustApply(t, ScrollOf(absent("tool"), absent("lib"), absent("other")))
