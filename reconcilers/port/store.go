@@ -55,12 +55,17 @@ func (w *World) StoreFiles(store Store, files []swap.PathNode) error {
 }
 
 // PutFiles makes paths what they are to be. A file in the way that is not known was made by someone
-// else, and is kept first. A directory is never replaced, and one that is gone above a path is made again.
+// else, and is kept first. A directory is never replaced, and one that is gone above a path is made again. It removes what a golem
+// that died in an earlier call left beside the paths.
 func (w *World) PutFiles(ctx context.Context, keep swap.Keeper, files []swap.PathNode, known func(path string, n host.Node) bool) error {
 	b := swap.NewBatch(w.Host, w.Blobs, keep, len(files))
 	defer b.Close()
 	b.Around = w.Around
 	for _, f := range files {
+		temp := swap.TempNameOf(f.Path)
+		if err := b.ClearTemp(swap.Reversal{Path: f.Path, Before: f.Node, After: f.Node, Temp: temp}); err != nil {
+			return err
+		}
 		now, err := w.Host.Observe(b.Dirs, f.Path, 0)
 		if err != nil {
 			return err
@@ -77,7 +82,7 @@ func (w *World) PutFiles(ctx context.Context, keep swap.Keeper, files []swap.Pat
 		if now.Links > 1 || now.Mount {
 			to.Links, to.Mount = now.Links, now.Mount // written over, not replaced
 		}
-		if _, err := b.Run(ctx, []*swap.Replacement{{Path: f.Path, From: now, To: to, Temp: swap.TempName()}}); err != nil {
+		if _, err := b.Run(ctx, []*swap.Replacement{{Path: f.Path, From: now, To: to, Temp: temp}}); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ package swap
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/hex"
 	"os"
 
@@ -110,6 +111,12 @@ func TempName() string {
 	var b [6]byte
 	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
 	return TempPrefix + hex.EncodeToString(b[:])
+}
+
+// TempNameOf returns a name for Replacement.Temp that no step has to record: it is always the same for a path.
+func TempNameOf(path string) string {
+	sum := sha256.Sum256([]byte(path))
+	return TempPrefix + hex.EncodeToString(sum[:6])
 }
 
 // A Keeper stores something that golem displaces in the journal, before it is gone. It is durable
