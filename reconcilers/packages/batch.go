@@ -211,7 +211,7 @@ func (b *batch) settleFiles(leader *turn) error {
 			found, before = dep.Found, dep.Before
 		}
 		if t := turnOn(b.turns, e.Resource); t != nil && t.record.found != nil {
-			if len(t.Set) > 0 {
+			if len(t.Set) > 0 && t.want.Installed() {
 				continue // it is declared, and dpkg sees to its files
 			}
 			found, before = *t.record.found, t.record.Before

@@ -240,3 +240,19 @@ func TestAPackageWaitsForTheAbsentOneThatItNeeds(t *testing.T) {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
 }
+
+func TestConfigurationThatWasThereComesBackWhenItsPackageIsDeclaredAbsent(t *testing.T) {
+	old, next := Pkg("tool", "1.0"), Pkg("tool", "2.0")
+	old.Conffiles, next.Conffiles = map[string]string{"/etc/tool.conf": "old\n"}, map[string]string{"/etc/tool.conf": "new\n"}
+	h := AptHost(t, []*fake.Package{old, next}, "tool=1.0!")
+	if a, err := h.Machine.Run([]string{"dpkg", "--remove", "tool"}, ""); err != nil || a.Code != 0 {
+		t.Fatal(err, a.Err)
+	}
+	found := h.Print(t)
+	for _, s := range []*scrolls.Scroll{WantsOf("tool"), ScrollOf(absent("tool")), nil} {
+		h.MustApply(t, s)
+	}
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
