@@ -33,8 +33,8 @@ var Kind = port.Kind{
 			"scroll. A missing package is installed with its dependencies. When you remove the glyph from the scroll, golem " +
 			"removes a package that it installed, with the dependencies that nothing else needs. A package that was there " +
 			"before golem stays. Its version, auto/manual mark and hold are restored, if they still are what golem set. A " +
-			"package that something else needs now also stays. golem watches the package's scripts, and undoes what they changed, " +
-			"like files and users. Data stays.",
+			"package that something else needs now also stays, in its version. golem watches the package's scripts, and undoes what " +
+			"they changed, like files and users. Data stays.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The package, with an architecture (`libc6:i386`) if that is not the host's own. A name that another package " +
 				"provides means that package. With `ensure = \"absent\"`, a `*` stands for any text. Defaults to the label."},

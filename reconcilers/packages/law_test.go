@@ -17,6 +17,7 @@ import (
 	"golem/plan"
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
+	"golem/reconcilers/port"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
@@ -96,13 +97,23 @@ func TestLawPackagesPathIndependence(t *testing.T) {
 		for _, p := range long.Machine.Archive {
 			t.Logf("archive: %+v", *p)
 		}
-		t.Logf("found: %v", long.Print(t))
+		found := long.Print(t)
+		t.Logf("found: %v", found)
+		var earlier []*scrolls.Glyph
 		for range rapid.IntRange(1, 3).Draw(t, "scrolls before") {
-			long.RunChecked(t, long.DrawPackageScroll(t, "law", Everything), "law")
+			s := long.DrawPackageScroll(t, "law", Everything)
+			long.RunChecked(t, s, "law")
+			earlier = append(earlier, s.Glyphs()...)
 		}
 		last := long.DrawPackageScroll(t, "law", Everything)
 		if long.RunChecked(t, last, "law") || short.RunChecked(t, last, "law") {
 			return
+		}
+		for _, g := range earlier { // a package that golem installed in some version, and that stays as a dependency, keeps it
+			name, _, _ := strings.Cut(port.Str(g.Attrs, "name"), ":")
+			if g.Attrs["version"] != nil && !strings.Contains(found["package "+name], " installed") && strings.HasSuffix(long.Print(t)["package "+name], " auto") {
+				long.Stays[name] = true
+			}
 		}
 		maps.Copy(long.Stays, short.Stays)
 		short.Stays = long.Stays
