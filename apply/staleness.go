@@ -13,6 +13,7 @@ import (
 // if the run may have changed it.
 type staleness struct {
 	changed     map[string]bool // record keys of resources that this run's steps changed
+	trees       []string        // directories that this run's steps moved aside or back, with all that is in them
 	programsRan bool            // a program ran that may have changed any resource
 	strayed     bool            // a leaf failed, or a step changed more than a plain file or directory
 	// previous has the turn that was worked out last on each resource with several in this run.
@@ -33,6 +34,9 @@ func (s *staleness) intended(turns []*port.Turn) {
 		for _, name := range t.Touched() {
 			s.changed[name] = true
 		}
+		if r := t.Replacement; r != nil && (r.From.Aside != "" || r.To.Aside != "") {
+			s.trees = append(s.trees, r.Path)
+		}
 	}
 }
 
@@ -49,7 +53,8 @@ func (s *staleness) onPlan() bool { return !s.strayed }
 // It has to see what the plan foresaw for it or, after a leaf that failed, what the plan found.
 func (s *staleness) hostMoved(p *plan.Plan, planned, now *port.Turn) bool {
 	mayDiffer := s.programsRan || s.changed[host.RecordKey(planned.Sort, planned.Resource)] || now.SawBeyond && len(s.changed) > 0
-	if mayDiffer || planned.Seen != nil && !now.Moved(planned) {
+	inTree := func(dir string) bool { return host.Beneath(planned.Resource, dir) }
+	if mayDiffer || slices.ContainsFunc(s.trees, inTree) || planned.Seen != nil && !now.Moved(planned) {
 		return false
 	}
 	return now.Moved(s.firstTurn(p, planned))
