@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/scrolls"
 	"golem/state"
@@ -119,10 +120,32 @@ func commitInForce(tx *state.Tx, rev *state.Revision, rules rules, order []scrol
 		}
 		rev.Declared[at].Glyphs = append(rev.Declared[at].Glyphs, a.Glyph)
 	}
+	sortLeaves(rev.Declared, keys)
 	if err := tx.SetOrder(rev.Lineage, keys); err != nil {
 		return err
 	}
 	return tx.Commit(rev)
+}
+
+// sortLeaves puts each leaf behind what its last command may need. A run of a part can leave the glyphs of leaves mixed in the
+// order of keys, and a rollback applies them leaf by leaf.
+func sortLeaves(leaves []state.Declared, keys []scrolls.Key) {
+	if !slices.ContainsFunc(leaves, func(d state.Declared) bool { return slices.ContainsFunc(d.Glyphs, reconcilers.UndoNeeds) }) {
+		return
+	}
+	places := make(map[scrolls.Key]int, len(keys))
+	for i, key := range keys {
+		places[key] = i
+	}
+	place := func(d state.Declared) int {
+		for _, g := range slices.Backward(d.Glyphs) {
+			if reconcilers.UndoNeeds(g) {
+				return places[g.Key]
+			}
+		}
+		return places[d.Glyphs[0].Key]
+	}
+	slices.SortStableFunc(leaves, func(a, b state.Declared) int { return place(a) - place(b) })
 }
 
 // sortInForce returns glyphs in an order of keys, and behind them those that it lacks, as they stand.

@@ -260,3 +260,21 @@ func TestWhatALeafWithoutANetworkNeedsStays(t *testing.T) {
 	}
 	h.CheckJournal(t)
 }
+
+// A run of a part leaves a command of the second leaf in force, and with it a file that stood before the first leaf's package.
+func TestARollbackToARunOfAPartHasWhatItsCommandsNeed(t *testing.T) {
+	h := newNeedyHost(t)
+	defer h.Remove()
+	by := func(tool, name string) *scrolls.Glyph {
+		return Command(name, "run", tool+" put /made/"+name+" x", "undo", tool+" take /made/"+name)
+	}
+	kit := func() *scrolls.Glyph { return Glyph("apt", scrolls.Attrs{"name": packageTool}) }
+	h.MustApply(t, ScrollOf(LeafOf("two", FileGlyph(fileTool, "v1"), kit(), by(fileTool, "a"))))
+	next := ScrollOf(LeafOf("one", kit()), LeafOf("two", by(packageTool, "b")))
+	if r, err := applyOnly(h.PkgHost.TempHost, next, "run", "apt:kit", "command:b"); err != nil || r.Partial() {
+		t.Fatalf("a part: %v %+v", err, Failures(r))
+	}
+	h.MustApply(t, nil)
+	mustGoBack(h.PkgHost.TempHost, t, 2)
+	h.Content(t, "/made/b", "x")
+}
