@@ -215,6 +215,26 @@ func TestAReturnStartsASocketWhoseServiceRunsMasked(t *testing.T) {
 	h.Same("taken back", was)
 }
 
+// The first step on the file changes only the journal. The second one has to know the file's time all the same.
+func TestAFileThatTwoStepsShareComesBackWithItsTime(t *testing.T) {
+	h := NewUnitHost(t)
+	line := func(attrs scrolls.Attrs) *scrolls.Glyph {
+		attrs["path"] = "/etc/list"
+		return Glyph("line", attrs)
+	}
+	h.MustApply(t, ScrollOf(LeafOf("b", line(scrolls.Attrs{"line": "one"})), LeafOf("a", line(scrolls.Attrs{"line": "two", "ensure": "absent"}))))
+	was := h.Fingerprint(t, true)
+	if _, err := h.Unconfirmed(ScrollOf(LeafOf("b", FileGlyph("/etc/other", "x"))), nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := h.TakenBack(nil); err != nil {
+		t.Fatal(err)
+	}
+	if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
+		t.Errorf("the run shows after it was taken back:\n%s", diff)
+	}
+}
+
 // TestLawReturnOfPaths is the same over files, lines, links and directories, to the last
 // byte and time.
 func TestLawReturnOfPaths(t *testing.T) {

@@ -228,7 +228,9 @@ func (c *craft) blurred(found, host, alone string) bool {
 // one that golem gave an ending, or one that came with its own.
 func endsAnew(found, alone string) bool {
 	was, is := textLines("\n"+found), textLines("\n"+alone)
-	differs := func(back int) bool { return len(was) >= back && len(is) >= back && was[len(was)-back] != is[len(is)-back] }
+	differs := func(back int) bool {
+		return len(was) >= back && len(is) >= back && was[len(was)-back] != is[len(is)-back]
+	}
 	return !strings.HasSuffix(alone, "\n") && differs(1) && differs(2)
 }
 

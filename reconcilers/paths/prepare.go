@@ -50,6 +50,9 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 		}
 	}
 	w.Overlay[sh.Path] = &sh.To // without a copy
+	if w.Applying && sh.Way() == swap.WayNone {
+		w.Overlay[sh.Path] = &sh.From // with what To leaves open, like the time: the next turn's undo restores that
+	}
 	return nil
 }
 
