@@ -304,6 +304,16 @@ func (h *failHost) count(tr *trouble) {
 	}
 }
 
+// failures counts those of a leaf so far.
+func (h *failHost) failures(leaf string) (n int) {
+	for _, tr := range h.troubles {
+		if tr.leaf == leaf {
+			n += tr.hits
+		}
+	}
+	return n
+}
+
 // told follows the run.
 func (h *failHost) told(ev apply.Event) {
 	h.events = append(h.events, ev)
@@ -315,6 +325,9 @@ func (h *failHost) told(ev apply.Event) {
 		}
 		h.leaf, h.back = ev.Leaf, ""
 	case "retrying":
+		if tr := h.last[ev.Leaf]; tr != nil && tr.thing == "check" && h.failures(ev.Leaf) == 1 {
+			h.first[ev.Leaf] = h.now // a check has failed only when the leaf's units have stayed up
+		}
 		if h.back == "" {
 			h.back = "again"
 		}
