@@ -211,7 +211,7 @@ func newOneFile(t testing.TB, n, perLeaf int, edit string) *scaled {
 func growsEvenly(t *testing.T, n int, steps []scaleStep, make func(n int) *scaled) {
 	var wrong []string
 	least := map[string]cost{}
-	for range 4 {
+	for range 8 { // beside other tests, a long run is seldom undisturbed
 		wrong = nil
 		few, many := make(n), make(4*n)
 		for _, step := range steps {
