@@ -87,6 +87,9 @@ func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, r
 		if err := s.packages.remove(ctx, w); err != nil {
 			return err
 		}
+		if err := s.packages.unmask(ctx, w); err != nil {
+			return err
+		}
 	}
 	unlock, err := lockDpkg(ctx, w, s.back.Paths)
 	if err != nil {

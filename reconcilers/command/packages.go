@@ -71,6 +71,8 @@ type packageUndo struct {
 	stays map[string]string
 	// newStays says that a package stays which the command installed.
 	newStays bool
+	// units has the package of each unit that goes.
+	units map[string]string
 }
 
 // decidePackages finds the packages of a set that can go.
@@ -108,6 +110,13 @@ func decidePackages(w *port.World, resource string, held *Held) (*packageUndo, e
 	}
 	u.going = slices.DeleteFunc(u.going, func(name string) bool { return u.stays[name] != "" })
 	u.newStays = slices.ContainsFunc(slices.Collect(maps.Values(u.stays)), func(why string) bool { return why != "" })
+	u.units = map[string]string{}
+	for _, p := range held.paths() {
+		dir, name := path.Split(string(p.Path))
+		if _, stays := u.stays[p.Package]; p.Package != "" && !stays && p.Made() && strings.HasSuffix(dir, "/lib/systemd/system/") {
+			u.units[name] = p.Package
+		}
+	}
 	return u, nil
 }
 
@@ -230,6 +239,29 @@ func (u *packageUndo) remove(ctx context.Context, w *port.World) error {
 	}
 	if _, err := w.Host.Do(ctx, c); err != nil {
 		return fmt.Errorf("remove its packages: %w", err)
+	}
+	return nil
+}
+
+// maskedDir has a file for each unit that a package's script has masked.
+const maskedDir = "/var/lib/systemd/deb-systemd-helper-masked"
+
+// unmask does what a purge does about units. Up to Debian 11 a removal masks them, and only a purge takes that back.
+func (u *packageUndo) unmask(ctx context.Context, w *port.World) error {
+	masked, err := w.Host.ReadDir(maskedDir)
+	if err != nil {
+		return err
+	}
+	for _, unit := range masked {
+		if u.units[unit] == "" {
+			continue
+		}
+		c := host.Command{
+			Argv: []string{"deb-systemd-helper", "unmask", unit}, Env: []string{"DPKG_MAINTSCRIPT_PACKAGE=" + u.units[unit]}, Changes: true, Timeout: w.Timeout,
+		}
+		if _, err := w.Host.Do(ctx, c); err != nil {
+			return fmt.Errorf("unmask %s: %w", unit, err)
+		}
 	}
 	return nil
 }
