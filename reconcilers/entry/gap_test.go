@@ -13,6 +13,10 @@ func TestARemovedKeyComesBackOnItsSideOfTheLinesThatStay(t *testing.T) {
 			"{\n\t\"a\": 1,\n\t\"old\": 1,\n\t\"z\": 2\n}",
 		},
 		{"both neighbours are deleted", "toml", "v = 2\nr = 1\nold = 1\nh = 1\n\n[log]\nl = 1\n", "v = 2\n\n[log]\nl = 1\n", "v = 2\nold = 1\n\n[log]\nl = 1\n"},
+		{
+			"the blank lines around it are deleted", "toml", "a = 1\n\n[b]\nk = 1\n\n[old]\nk = 1\n\n[c]\nk = 2\n", "a = 2\n\n[b]\nk = 1\n[c]\nk = 2\n# x\n",
+			"a = 2\n\n[b]\nk = 1\n[old]\nk = 1\n[c]\nk = 2\n# x\n",
+		},
 		{"the first line, and the next is deleted", "keyword", "old 22\nUsePAM yes\nHostKey /a\n", "# x\nNew 1\nHostKey /a\n", "old 22\n# x\nNew 1\nHostKey /a\n"},
 		{"a key among the comments below", "yaml", "old: 1\n# a\n# b\nz: 1\n", "# a\nnew: 1\n# b\nz: 1\n", "old: 1\n# a\nnew: 1\n# b\nz: 1\n"},
 		{"the first key, and the next is deleted", "yaml", "# a\nold: 1\nz: 1\n", "# a\nnew: 1\n", "# a\nold: 1\nnew: 1\n"},

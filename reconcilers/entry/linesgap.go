@@ -2,6 +2,9 @@ package entry
 
 import "slices"
 
+// blankName is what a receipt calls a blank row.
+var blankName = shortHash(nil)
+
 // A side is the rows that stood above or below rows that were cut, nearest first.
 type side struct {
 	names, keys []string
@@ -96,6 +99,8 @@ func (s *sheet) likeEdited(d side, blk, i int, isNew func(int) bool) int {
 			k++
 		case added < 2*nearby && isNew(i):
 			added, i = added+1, i+d.step
+		case d.names[k] == blankName:
+			k++ // it may be gone, though others look like it
 		default:
 			return score
 		}
