@@ -55,6 +55,9 @@ func statOf(w *port.World, p string) (st unix.Stat_t, err error) {
 	return st, err
 }
 
+// movedByInstaller is a program that debootstrap moves away while it works, and back when dpkg is done.
+const movedByInstaller = "/usr/sbin/start-stop-daemon"
+
 // changedFiles proposes the changed files of packages. It only notes those that still have the bytes that dpkg
 // wrote.
 func (s *scanner) changedFiles() error {
@@ -81,7 +84,9 @@ func (s *scanner) changedFiles() error {
 			return err
 		}
 		if want := sums[owner][p]; want == "" || want == sum {
-			s.noteMetadata(merged(p), owner, n)
+			if merged(p) != movedByInstaller || !isPlain(n) || len(n.Xattrs) > 0 {
+				s.noteMetadata(merged(p), owner, n)
+			}
 			continue
 		}
 		s.proposeFile(merged(p), n, "changed since "+owner+" brought it")
@@ -137,7 +142,7 @@ func (s *scanner) changedDirectories() error {
 	return nil
 }
 
-// isPlain says whether a directory has the usual mode and owner.
+// isPlain says whether a directory or a program has the usual mode and owner.
 func isPlain(n host.Node) bool { return n.Mode == host.DefaultDirMode && n.UID == 0 && n.GID == 0 }
 
 // merged returns where a package's path really is, now that /bin, /sbin and /lib are links into /usr.
