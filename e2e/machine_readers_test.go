@@ -47,7 +47,7 @@ var readers = []readFile{
 		path: "/etc/gitconfig",
 		text: "# theirs\n[user]\n\tname = Ann \"the #1\"   ; hers\n[remote \"origin\"]\n\turl = https://example.org/a.git\n\tfetch = +refs/heads/*:refs/remotes/origin/*\n" +
 			"[alias]\n  lg = log --graph \\\n\t--oneline\n[core]\n\tbare\n[remote \"other\"]\n\turl=x",
-		read: `git config --file "$1" --list`,
+		read: `git config --file "$1" --list | tr '\t' ' '`, // newer ones keep a tab
 		edits: []readEdit{
 			{
 				"entry|key = [\"remote \\\"origin\\\"\", \"url\"]\nvalue = \"git@example.org:a#b; c\"",
@@ -110,9 +110,9 @@ var readers = []readFile{
 	{
 		path: "/etc/php.ini",
 		text: "; About this file\n[PHP]\nmemory_limit = 128M\n;max_execution_time = 30\nextension=curl\ndisable_functions =\nerror_log = \"/var/log/php;x.log\" ; quoted\n[Date]\n;date.timezone =\n[Session]\nsession.name=SID",
-		read: `php8.2 -n -r 'foreach (parse_ini_file($argv[1], true, INI_SCANNER_RAW) as $s => $all) foreach ($all as $k => $v) echo "$s $k=$v\n";' "$1"`,
+		read: `php -n -r 'foreach (parse_ini_file($argv[1], true, INI_SCANNER_RAW) as $s => $all) foreach ($all as $k => $v) echo "$s $k=$v\n";' "$1"`,
 		edits: []readEdit{
-			{"entry|key = [\"PHP\", \"memory_limit\"]\nvalue = \"256M\"\nvalidate = [\"php8.2\", \"-c\", \"%s\", \"-r\", \"exit(ini_get('memory_limit') === '256M' ? 0 : 1);\"]", []string{"PHP memory_limit=128M"}, []string{"PHP memory_limit=256M"}},
+			{"entry|key = [\"PHP\", \"memory_limit\"]\nvalue = \"256M\"\nvalidate = [\"php\", \"-c\", \"%s\", \"-r\", \"exit(ini_get('memory_limit') === '256M' ? 0 : 1);\"]", []string{"PHP memory_limit=128M"}, []string{"PHP memory_limit=256M"}},
 			{"entry|key = [\"PHP\", \"max_execution_time\"]\nvalue = 60", nil, []string{"PHP max_execution_time=60"}},
 			{"entry|key = [\"Date\", \"date.timezone\"]\nvalue = \"Europe/Berlin\"", nil, []string{"Date date.timezone=Europe/Berlin"}},
 			{"entry|key = [\"Session\", \"session.name\"]\nabsent = true", []string{"Session session.name=SID"}, nil},
@@ -182,11 +182,9 @@ var readers = []readFile{
 	},
 }
 
-// programs are the packages of the archive that have the readers, with what those need to
-// run. They are only unpacked: nothing is started, and nothing is configured.
-const programs = "git python3-minimal python3.11-minimal libpython3.11-minimal libpython3.11-stdlib python3.11 python3-yaml libyaml-0-2 sudo " +
-	"unbound libevent-2.1-7 libnghttp2-14 libprotobuf-c1 libpython3.11 php8.2-cli libargon2-1 libsodium23 libxml2 libicu72 libedit2 " +
-	"mariadb-client-core samba-common-bin samba-libs libldap-2.5-0 libldb2 libpopt0 libsasl2-2 libtalloc2 libtdb1 libtevent0 libglib2.0-0"
+// programs are patterns of the packages of the archive that have the readers, and of the libraries that those need to run, in any
+// release. They are only unpacked: nothing is started, and nothing is configured.
+const programs = "git python3-minimal python3.* python3-yaml sudo unbound php*-cli mariadb-client-core* samba-common-bin samba-libs lib*"
 
 // programsTree is the tree of all hosts with the readers' programs over it: a layer that is kept beside it.
 var programsTree = sync.OnceValues(func() (string, error) {
@@ -204,8 +202,11 @@ const unpacks = `umask 022
 cd "$1"
 for name in *; do [ ! -L "$name" ] || cp -P "$name" "$2"; done
 mkdir -p "$2/usr/bin" "$2/usr/sbin" "$2/usr/lib" "$2/usr/lib64"
-for name in $3; do
-	dpkg-deb --fsys-tarfile srv/repo/${name}_[0-9]*.deb >"$2/tar"
+set -f
+for deb in $(for name in $3; do set +f; ls srv/repo/${name}_[0-9]*.deb; done); do
+	name=${deb##*/}
+	! grep -qxF "Package: ${name%%_*}" var/lib/dpkg/status || continue
+	dpkg-deb --fsys-tarfile "$deb" >"$2/tar"
 	tar -x -C "$2" --keep-directory-symlink -f "$2/tar"
 done
 rm "$2/tar"
@@ -221,8 +222,15 @@ func TestEveryReaderReadsWhatWasDeclared(t *testing.T) {
 	if err != nil {
 		t.Fatalf("no tree with the readers' programs: %v", err)
 	}
+	readers := readers
+	if treeRecipe.suite == "bullseye" {
+		t.Log("TOML and sysctl are left out: Debian 11 has no tomllib, and no sysctl --dry-run")
+		readers = slices.DeleteFunc(slices.Clone(readers), func(r readFile) bool {
+			return strings.Contains(r.read, "tomllib") || strings.Contains(r.read, "--dry-run")
+		})
+	}
 	m := bootOver(t, tree)
-	m.must("ldconfig")
+	m.sh("ldconfig; ln -s /usr/bin/php[0-9]* /usr/local/bin/php")
 	m.write("/etc/systemd/system/theirs.service", "[Service]\nExecStart=/bin/true\n")
 	most, then := 0, time.Unix(1_600_000_000, 123456789)
 	for i, r := range readers {
