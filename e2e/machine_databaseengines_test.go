@@ -22,6 +22,11 @@ var (
 )
 
 func testAStoredHashIsComparedWithThePassword(t *testing.T, h dbHost) {
+	h.admin("ALTER SYSTEM SET password_encryption = 'scram-sha-256'") // the default since PostgreSQL 14
+	h.admin("SELECT pg_reload_conf()")
+	h.until("the server has read that", func() bool { return h.admin("SHOW password_encryption") == "scram-sha-256" })
+	defer h.admin("SELECT pg_reload_conf()")
+	defer h.admin("ALTER SYSTEM RESET password_encryption")
 	h.admin("CREATE USER salted PASSWORD 'pw'; SET password_encryption = md5; CREATE USER old PASSWORD 'pw'")
 	hash := h.admin("SELECT rolpassword FROM pg_authid WHERE rolname = 'salted'")
 	h.scroll(fmt.Sprintf(`

@@ -206,7 +206,7 @@ for n in 1 2; do echo $n >version; tar czf /root/site/sample-$n.tar.gz helper li
 		setup:  `mkdir -p /etc/containers/networks`,
 		text:   `network "sample" { subnet = "10.77.<1|2>.0/24" }`,
 		drift:  `podman network rm sample`,
-		others: []othersWrite{{write: `podman network create MARK`, read: `ls /etc/containers/networks`, remove: `podman network rm MARK`}},
+		others: []othersWrite{{write: `podman network create MARK`, read: `podman network ls`, remove: `podman network rm MARK`}},
 	},
 	{
 		name: "user", kind: "user",

@@ -26,6 +26,9 @@ printf 'Origin: ` + origin + `\nDate: %s\nSHA256:\n %s %s Packages\n' "$(date -R
 	const accept = "apt-get update --allow-releaseinfo-change"
 	saysAll(t, m.applyFails(1), "changed its 'Origin' value", accept)
 	m.sh(accept)
+	if treeRecipe.suite == "bullseye" { // its apt takes the old lists for those of the release that it has refused once
+		m.sh("rm /var/lib/apt/lists/127.*")
+	}
 	m.apply()
 	m.has("tool=2")
 }
