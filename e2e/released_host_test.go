@@ -23,6 +23,13 @@ func TestReleasedHostsStay(t *testing.T) {
 		t.Fatalf("there is no released host in %s: %v", releases, err)
 	}
 	scrolls = slices.DeleteFunc(scrolls, func(scroll string) bool { return filepath.Base(filepath.Dir(scroll)) == "make" })
+	if treeRecipe.suite == "bullseye" {
+		t.Log("releases with a network are left out: their golem could not create one with podman 3")
+		scrolls = slices.DeleteFunc(scrolls, func(scroll string) bool {
+			text, err := os.ReadFile(scroll)
+			return err == nil && strings.Contains(string(text), `network "`)
+		})
+	}
 	slices.SortStableFunc(scrolls, func(a, b string) int { return releasedAt(t, a) - releasedAt(t, b) })
 	hosts := map[string][]string{} // releases that begin with the same host share one
 	for _, scroll := range scrolls {
