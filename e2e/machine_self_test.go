@@ -53,7 +53,7 @@ func TestMachinePrintHoldsStillAndShowsEveryChange(t *testing.T) {
 		{"a new file", "touch /etc/x", `"/etc/x"`, "rm /etc/x"},
 		{"a file's time", "cp -p /etc/hosts /root/h && touch /etc/hosts", `"/etc/hosts"`, "cp -p /root/h /etc/hosts && rm /root/h"},
 		{"a mode", "chmod 0600 /etc/fstab", `"/etc/fstab"`, "chmod 0644 /etc/fstab"},
-		{"a mode by another name", "chmod 0700 /usr/bin/gunzip", `"/usr/bin/uncompress"`, "chmod 0755 /usr/bin/gunzip"},
+		{"a mode by another name", "chmod 0700 /usr/bin/perl", `"/usr/bin/perl5.`, "chmod 0755 /usr/bin/perl"},
 		{"an attribute", "chattr +i /etc/issue", `"/etc/issue"`, "chattr -i /etc/issue"},
 		{"a hold", "apt-mark hold nftables", "package nftables:amd64 hold ok installed", "apt-mark unhold nftables"},
 		{"a mark", "apt-mark auto nftables", "automatic nftables:amd64", "apt-mark manual nftables"},
@@ -67,6 +67,10 @@ func TestMachinePrintHoldsStillAndShowsEveryChange(t *testing.T) {
 		{"a user", "useradd --system somebody", `"/etc/passwd"`, "userdel somebody"},
 		{"a debconf answer", "echo 'man-db man-db/auto-update boolean true' | debconf-set-selections", "debconf config man-db/auto-update", "echo PURGE | DEBIAN_FRONTEND=noninteractive debconf-communicate man-db"},
 	} {
+		if treeRecipe.suite == "trixie" && strings.HasPrefix(change.do, "chattr") {
+			t.Logf("%s is not tried: this Debian comes without chattr", change.name)
+			continue
+		}
 		m.sh(change.do)
 		if diff := difference(before, m.print()); !strings.Contains(diff, change.shows) {
 			t.Errorf("%s does not show:\n%s", change.name, diff)
