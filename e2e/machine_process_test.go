@@ -145,7 +145,7 @@ func TestProcessRefusesWhatIsThereAlready(t *testing.T) {
 	found := m.print()
 	for name, why := range map[string]string{
 		"mine": "unit mine.service (/etc/systemd/system/mine.service) is there already",
-		"ssh":  "unit ssh.service (/lib/systemd/system/ssh.service) is there already",
+		"ssh":  "/lib/systemd/system/ssh.service) is there already", // in /usr since Debian 13
 	} {
 		m.declare(fmt.Sprintf("process %q {\n  command = [\"/bin/true\"]\n}\n", name))
 		a := m.golem(1, "apply", "--auto-approve", "/root/site")
