@@ -32,7 +32,7 @@ func (p *yamlPeel) gapBetween(n *yamlNode, prev, next int) int {
 
 // beginsLine says whether only indentation stands before a place in its line.
 func (d *yamlDoc) beginsLine(pos int) bool {
-	return len(bytes.Trim(d.text[max(d.lineStart(pos), min(pos, textStart(d.text))):pos], " ")) == 0
+	return len(bytes.Trim(d.text[d.lineStart(pos):pos], " ")) == 0
 }
 
 // commentsAbove is where the comments and blank lines begin that stand right above a line.

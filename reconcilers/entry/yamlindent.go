@@ -52,8 +52,8 @@ func (p *yamlPeel) shifted(lines []byte, from, to int) (out []byte) {
 func (p *yamlPeel) indentAs(n *yamlNode) {
 	column := -1
 	for _, e := range n.entries {
-		if start := p.lineStart(e.key); len(bytes.Trim(p.text[start:e.key], " ")) == 0 {
-			column = e.key - start
+		if p.beginsLine(e.key) {
+			column = e.key - p.lineStart(e.key)
 		}
 	}
 	was := -1

@@ -114,7 +114,7 @@ func (d *yamlDoc) openEnd(n *yamlNode) int {
 		leaf = leaf.entries[len(leaf.entries)-1].value
 	}
 	head, _, several := bytes.Cut(d.text[leaf.start:leaf.end], []byte("\n"))
-	own := len(bytes.Trim(d.text[d.lineStart(n.entries[last].key):n.entries[last].key], " ")) == 0
+	own := d.beginsLine(n.entries[last].key)
 	if leaf.kind != yamlScalar || !several || !has("|>", head[0]) || bytes.IndexByte(head, '-') >= 0 || !own || n.list(d.text) {
 		return -1
 	}
