@@ -67,10 +67,6 @@ func TestMachinePrintHoldsStillAndShowsEveryChange(t *testing.T) {
 		{"a user", "useradd --system somebody", `"/etc/passwd"`, "userdel somebody"},
 		{"a debconf answer", "echo 'man-db man-db/auto-update boolean true' | debconf-set-selections", "debconf config man-db/auto-update", "echo PURGE | DEBIAN_FRONTEND=noninteractive debconf-communicate man-db"},
 	} {
-		if treeRecipe.suite == "trixie" && strings.HasPrefix(change.do, "chattr") {
-			t.Logf("%s is not tried: this Debian comes without chattr", change.name)
-			continue
-		}
 		m.sh(change.do)
 		if diff := difference(before, m.print()); !strings.Contains(diff, change.shows) {
 			t.Errorf("%s does not show:\n%s", change.name, diff)

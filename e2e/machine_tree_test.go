@@ -40,7 +40,7 @@ var treeRecipe = struct {
 }{
 	version:  "10",
 	suite:    cmp.Or(os.Getenv("GOLEM_SUITE"), "bookworm"),
-	packages: []string{"systemd", "systemd-sysv", "dbus", "apt", "ca-certificates", "procps", "iproute2", "openssh-server", "openssh-client", "nftables"},
+	packages: []string{"systemd", "systemd-sysv", "dbus", "apt", "ca-certificates", "procps", "iproute2", "openssh-server", "openssh-client", "nftables", "e2fsprogs"},
 	archive: append([]string{
 		"nginx-light", "cron", "git", "python3", "python3-yaml", "sudo", "unbound", "php-cli", "mariadb-client-core", "samba-common-bin", "libglib2.0-0", "locales",
 	}, soakArchive()...),
