@@ -132,14 +132,8 @@ func (m *maker) openFile(t *port.Turn) string {
 		return ""
 	}
 	file, ok := host.NodeIn(t.Leaves)
-	if !ok || !worldReadable(file) {
+	if !ok || !worldReadable(file) || !m.World.OpenToAll(path.Dir(t.Resource)) {
 		return ""
-	}
-	for dir := path.Dir(t.Resource); len(dir) > 1; dir = path.Dir(dir) {
-		// A directory that cannot be examined counts as open.
-		if n, err := m.World.Look(dir); err == nil && n.Type == host.Dir && n.Mode&0o001 == 0 {
-			return ""
-		}
 	}
 	text := host.Quoted(t.Resource)
 	if file.Mode != host.Any {

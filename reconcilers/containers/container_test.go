@@ -50,6 +50,42 @@ func TestSensitiveEnvironmentStandsOnNoCommandLine(t *testing.T) {
 	}
 }
 
+// podman 5.4.2 was seen to make its database with mode 0644, in directories with 0755; 4.3.1 makes none.
+func TestThePlanWarnsOfASensitiveEnvironmentInAnOpenDatabase(t *testing.T) {
+	const storage = "/var/lib/containers/storage"
+	for name, c := range map[string]struct {
+		engine       string
+		secret       []string
+		dir, db      os.FileMode
+		wantsWarning bool
+	}{
+		"open":             {"podman", []string{"env"}, 0o755, 0o644, true},
+		"closed file":      {"podman", []string{"env"}, 0o755, 0o600, false},
+		"closed directory": {"podman", []string{"env"}, 0o700, 0o644, false},
+		"no database":      {"podman", []string{"env"}, 0o755, 0, false},
+		"no secret":        {"podman", nil, 0o755, 0o644, false},
+		"docker":           {"docker", []string{"env"}, 0o755, 0o644, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := NewPodHost(t)
+			dir := h.RootDir + storage
+			err := errors.Join(os.MkdirAll(dir, 0o755), os.Chmod(dir, c.dir))
+			if c.db != 0 {
+				err = errors.Join(err, os.WriteFile(dir+"/db.sql", nil, c.db))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			g := Container("web", "app:2", "env", map[string]any{"WORD": "hush hush"}, "engine", c.engine)
+			g.Secret = c.secret
+			said := PlanText(t, h.MustApply(t, ScrollOf(LeafOf("one", g))).Plan)
+			if strings.Contains(said, storage+"/db.sql") != c.wantsWarning {
+				t.Errorf("the plan says:\n%s", said)
+			}
+		})
+	}
+}
+
 // A container that does not stay up is its leaf's failure, with what it said last.
 func TestContainerThatEndsAtOnceFailsWithItsLastWords(t *testing.T) {
 	h := NewPodHost(t)

@@ -9,7 +9,8 @@
 //   - kind.go says what a scroll may declare, and finds the mistakes that need no host.
 //   - state.go looks at the container. engine.go and inspect.go ask podman or docker for it.
 //   - want.go works out what a declared container is to become, with the comparison in compare.go.
-//     undeclare.go does the same for one that the scroll no longer declares.
+//     undeclare.go does the same for one that the scroll no longer declares. exposed.go warns of secrets that
+//     podman leaves open.
 //   - prepare.go checks that everything a new container needs will be there by then. ports.go has
 //     the ports of the host.
 //   - enact.go makes the change, and create.go a new container. rollback.go takes a step back.

@@ -111,6 +111,9 @@ func (t *turn) makeNew(ctx context.Context) (string, error) {
 		return "", refuse("image", "Image is not there", "%s has no image with the id %s, and by its id none can be pulled. "+
 			"Write its name, with @sha256: and its digest if it has to be that very one", t.e.name, shortID(strings.TrimPrefix(image, "sha256:")))
 	}
+	if err := t.warnOfEnv(ctx); err != nil {
+		return "", err
+	}
 	text := "made"
 	if !slices.Contains(g.Secret, "image") {
 		text += " from " + image

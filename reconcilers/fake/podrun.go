@@ -58,6 +58,9 @@ func (r *podRun) act(args []string) (string, error) {
 		a, _ := Replay(said, r.engine, "version", "--format", "{{.Client.Version}}")
 		return a.Out, err
 	case "info": // where it keeps its images
+		if options["format"][0] == "{{.Store.GraphRoot}}" {
+			return "/var/lib/containers/storage\n", nil
+		}
 		return `[["Backing Filesystem","extfs"],["Supports d_type","true"]]` + "\n", nil
 	case "logs":
 		return "its last words\n", nil

@@ -185,6 +185,16 @@ func (w *World) Look(p string) (host.Node, error) {
 	return n, err
 }
 
+// OpenToAll reports whether every user can get into a directory by now. One that is missing or cannot be examined counts as open.
+func (w *World) OpenToAll(dir string) bool {
+	for ; len(dir) > 1; dir = path.Dir(dir) {
+		if n, err := w.Look(dir); err == nil && n.Type == host.Dir && n.Mode&0o001 == 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // nothing is seen at very many paths.
 var nothing = host.Nothing()
 
