@@ -70,7 +70,7 @@ func TestAdoptScanFindsWhatSomebodyMadeOfTheHost(t *testing.T) {
 			"/usr/bin/tool": "#!/bin/sh\n", "/usr/bin/tool2": "#!/bin/sh\n",
 			"/etc/tool.conf": "shipped\n", "/etc/tool.d/gone.conf": "shipped\n", "/etc/tool.d/mode.conf": "shipped\n", "/etc/tool.d/as.conf": "shipped\n",
 		},
-		Conffiles: []string{"/etc/tool.conf", "/etc/tool.d/gone.conf", "/etc/tool.d/mode.conf", "/etc/tool.d/as.conf"},
+		Conffiles: []string{"/etc/tool.conf", "/etc/tool.d/gone.conf", "/etc/tool.d/mode.conf", "/etc/tool.d/as.conf", "remove-on-upgrade /etc/tool.d/dropped.conf"},
 	})
 	m.sh("rm -r " + leanParts() + " " + leanApt + " " + unasked) // which the tests' hosts have, and no installer writes
 	fresh := m.golem(0, "adopt", "--scan").stdout
@@ -114,7 +114,7 @@ func TestAdoptScanFindsWhatSomebodyMadeOfTheHost(t *testing.T) {
 			t.Errorf("the scan does not say %s", want)
 		}
 	}
-	for _, not := range []string{"hunter2", "/etc/tool.d/as.conf", `file "/etc/ssh/ssh_host`, `service "fstrim.service"`, `directory "/usr/local/many"`, `file "/usr/bin/tool.shipped"`, `directory "/etc/apt"`, `since adduser brought it`, `service "ssh.service"`} {
+	for _, not := range []string{"hunter2", "/etc/tool.d/as.conf", "/etc/tool.d/dropped.conf", `file "/etc/ssh/ssh_host`, `service "fstrim.service"`, `directory "/usr/local/many"`, `file "/usr/bin/tool.shipped"`, `directory "/etc/apt"`, `since adduser brought it`, `service "ssh.service"`} {
 		if strings.Contains(scan, not) {
 			t.Errorf("the scan says %s", not)
 		}

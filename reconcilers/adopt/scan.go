@@ -108,7 +108,10 @@ type scanner struct {
 }
 
 // A conffile is a configuration file as its package brought it.
-type conffile struct{ sum, owner string }
+type conffile struct {
+	sum, owner string
+	dropped    bool // the package no longer ships it
+}
 
 func (s *scanner) propose(kind, id, why string) {
 	s.proposals = append(s.proposals, Proposal{kind, id, why})

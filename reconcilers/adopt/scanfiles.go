@@ -26,7 +26,7 @@ func (s *scanner) files() error {
 	for _, p := range slices.Sorted(maps.Keys(s.conffiles)) {
 		if n, err := s.w.Look(p); err != nil {
 			return err
-		} else if n.Type == host.Absent {
+		} else if n.Type == host.Absent && !s.conffiles[p].dropped {
 			s.note("%s of %s was removed by hand", host.Quoted(p), s.conffiles[p].owner)
 		}
 	}

@@ -55,7 +55,7 @@ func (s *scanner) readPackages() error {
 		p := s.dpkg.Packages[resource]
 		for _, c := range p.Conffiles {
 			if p.Installed() {
-				s.conffiles[c.Path] = conffile{c.MD5, p.Name}
+				s.conffiles[c.Path] = conffile{c.MD5, p.Name, slices.Contains(p.Dropped, c.Path)}
 			}
 		}
 	}

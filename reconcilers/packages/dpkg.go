@@ -25,6 +25,8 @@ type Package struct {
 	// Depends lists what the package cannot do without.
 	Depends, Recommends, suggests [][]Relation
 	Conffiles                     []Conffile
+	// Dropped lists the Conffiles that the package no longer ships, and that dpkg removes in an upgrade.
+	Dropped []string
 }
 
 // A Conffile is a configuration file that dpkg watches, with the MD5 sum that the package
@@ -110,6 +112,9 @@ func newPackage(field func(name string) string) *Package {
 	for _, line := range strings.Split(field("Conffiles"), "\n") {
 		if part := strings.Fields(line); len(part) >= 2 && part[len(part)-1] != "obsolete" {
 			p.Conffiles = append(p.Conffiles, Conffile{part[0], part[1]})
+			if part[len(part)-1] == "remove-on-upgrade" {
+				p.Dropped = append(p.Dropped, part[0])
+			}
 		}
 	}
 	return p
