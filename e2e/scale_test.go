@@ -142,10 +142,18 @@ func among(steps []scaleStep, names ...string) []scaleStep {
 	return slices.DeleteFunc(slices.Clone(steps), func(s scaleStep) bool { return !slices.Contains(names, s.name) })
 }
 
+// aloneInASoak runs a test that measures before a soak's other tests. They fill the processors' caches, and their memory would count
+// as golem's (ownPeak).
+func aloneInASoak(t *testing.T) {
+	if !steady.Soaking {
+		t.Parallel()
+	}
+}
+
 // TestNoStepIsQuadratic: four times as many glyphs take at most five times the work and the
 // memory, in whatever step: few to a leaf, and many to a leaf.
 func TestNoStepIsQuadratic(t *testing.T) {
-	t.Parallel()
+	aloneInASoak(t)
 	look := among(scaleSteps, "plan", "plan a part")
 	act := among(scaleSteps, "apply", "apply again", "plan of drift", "plan a part of what is in force", "destroy")
 	for _, shape := range []struct {
@@ -165,7 +173,7 @@ func TestNoStepIsQuadratic(t *testing.T) {
 // though each is put on a file that grows with them, that must not show. Whether one leaf has
 // them or each its own, all of them are not put anew for each.
 func TestManyEditsOfOneFile(t *testing.T) {
-	t.Parallel()
+	aloneInASoak(t)
 	for name, shape := range map[string]struct {
 		perLeaf, n int
 		edit       string
