@@ -336,3 +336,35 @@ func TestNoDirectoryGoesAsideWithAnEditedFile(t *testing.T) {
 	}
 	h.Content(t, "/srv/full/x", "a\nb\n")
 }
+
+func TestLeavesShareAFileInADirectoryThatLiesAside(t *testing.T) {
+	leaves := map[rune]func() *scrolls.Leaf{
+		'a': func() *scrolls.Leaf {
+			return LeafOf("a", Glyph("line", scrolls.Attrs{"path": "/srv/full/x", "line": "one", "ensure": "absent"}))
+		},
+		'b': func() *scrolls.Leaf {
+			return LeafOf("b", Glyph("line", scrolls.Attrs{"path": "/srv/full/x", "line": "two", "ensure": "absent"}))
+		},
+		'd': func() *scrolls.Leaf {
+			return LeafOf("d", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true}))
+		},
+	}
+	// Each word is a scroll, and each letter a leaf.
+	for runs, text := range map[string]string{"abd": "three\n", "adb": "two\n", "dab": "one\ntwo\n", "d abd": "one\ntwo\n", "d abd ad": "one\ntwo\n"} {
+		t.Run(runs, func(t *testing.T) {
+			h := HostWith(t, map[string]string{"/srv/full/x": text})
+			found := h.Fingerprint(t, true)
+			for run := range strings.FieldsSeq(runs) {
+				var all []*scrolls.Leaf
+				for _, name := range run {
+					all = append(all, leaves[name]())
+				}
+				h.MustApply(t, ScrollOf(all...))
+			}
+			h.MustApply(t, nil)
+			if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+				t.Errorf("destroy did not give the host back:\n%s", diff)
+			}
+		})
+	}
+}

@@ -143,7 +143,7 @@ func asideAbove(w *port.World, p string) (dir string, base *state.Layer) {
 // refuseInAside refuses a path in a directory that lies aside: it comes back in this run, or a new one would take its place.
 func (t *turn) refuseInAside(p string) error {
 	dir, base := asideAbove(t.w, t.Resource)
-	if base == nil {
+	if base == nil || len(t.Set) == 0 {
 		return nil
 	}
 	if g := t.w.InForce(base.Key); g == nil || !isNothing(g) {

@@ -67,7 +67,7 @@ func (t *turn) makeBase() error {
 // putEdits puts the edits on the wanted file, the oldest first, and notes the new inverse of each.
 func (t *turn) putEdits() error {
 	t.dropForeignEdits()
-	if len(t.edits) == 0 {
+	if len(t.edits) == 0 || t.leavesIdleEdits() {
 		return nil
 	}
 	content, made := []byte{}, t.made
@@ -105,6 +105,13 @@ func (t *turn) putEdits() error {
 		t.want = edited
 	}
 	return nil
+}
+
+// leavesIdleEdits reports whether the turn only undoes, and the edits that remain found no file, created none, and go later in the
+// run. They are not put on a file that has come since, as with a directory that lay aside.
+func (t *turn) leavesIdleEdits() bool {
+	return len(t.Set) == 0 && t.base == nil && t.surface.base == nil && t.surface.found.Type == host.Absent && !t.made &&
+		!slices.ContainsFunc(t.edits, func(l state.Layer) bool { return l.Changed || t.w.InForce(l.Key) != nil })
 }
 
 // putAll puts the edits on content, each on the result of the one before. It takes over what the
