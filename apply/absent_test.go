@@ -368,3 +368,16 @@ func TestLeavesShareAFileInADirectoryThatLiesAside(t *testing.T) {
 		})
 	}
 }
+
+func TestThePlanRefusesToMoveAFileAsideThatALaterLeafUndoes(t *testing.T) {
+	h := HostWith(t, map[string]string{"/srv/full/x": "x\n", "/etc/f": ""})
+	h.MustApply(t, ScrollOf(LeafOf("z", LineGlyph("/srv/full/x", "y"), LineGlyph("/etc/f", "x"))))
+	_, _, err := h.Planned(ScrollOf(
+		LeafOf("a", Glyph("line", scrolls.Attrs{"path": "/srv/full/x", "line": "none", "ensure": "absent"})),
+		LeafOf("m", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true})),
+		LeafOf("z", LineGlyph("/etc/f", "x")),
+	), "run")
+	if err == nil || !strings.Contains(err.Error(), "undoes that only later") {
+		t.Errorf("the plan ends with %v", err)
+	}
+}

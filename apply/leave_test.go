@@ -69,11 +69,13 @@ func TestLawLeaveSome(t *testing.T) {
 		}
 		next, before := DrawScroll(t, "law", Everything), h.Fingerprint(t, true)
 		var under *reconcilers.LeaveError
-		switch _, err := h.Apply(next, "law"); {
+		switch r, err := h.Apply(next, "law"); {
 		case errors.As(err, &under):
 			if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
 				t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
 			}
+		case err == nil && r.Partial():
+			t.Fatalf("apply %s: %s: %+v", Describe(next), r.Outcome, Failures(r))
 		case err == nil:
 			h.Settled(t, next, "law")
 		}

@@ -74,19 +74,28 @@ func checkAside(w *port.World, dir string) error {
 	return nil
 }
 
-// leavingIn returns a glyph in a directory that the run has yet to undo; "" for none.
+// leavingIn returns a glyph in a directory whose change the run has yet to undo; "" for none.
 func leavingIn(w *port.World, dir string) scrolls.Key {
 	for _, rec := range w.RecordsOf(port.PathSort) {
-		if _, done := w.Planned(rec.Resource); done || !host.Beneath(rec.Resource, dir) {
+		if !host.Beneath(rec.Resource, dir) {
 			continue
 		}
 		for _, layer := range rec.Layers {
-			if w.InForce(layer.Key) == nil {
+			if layer.Changed && w.InForce(layer.Key) == nil && !undoneEarlier(w, rec.Resource, layer.Key) {
 				return layer.Key
 			}
 		}
 	}
 	return ""
+}
+
+// undoneEarlier reports whether an earlier turn takes a glyph off a path, although the journal still has it.
+func undoneEarlier(w *port.World, p string, key scrolls.Key) bool {
+	if w.Applying { // the journal has all but the turns of this batch
+		_, planned := w.Planned(p)
+		return planned
+	}
+	return slices.ContainsFunc(w.Earlier, func(t *port.Turn) bool { return t.Drop[key] != nil })
 }
 
 // editedIn returns a glyph that stays, and that has changed a file in a directory by now; "" for none.
