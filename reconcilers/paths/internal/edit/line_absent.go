@@ -103,6 +103,9 @@ func (s exchange) fit(content []byte, at int) []byte {
 // the neighbours that the lines had, and prefers the place nearest to the old line number.
 func (inv lineInverse) findGaps(content []byte) []int {
 	places := inv.certainPlaces(content)
+	if last := len(places) - 1; last >= 0 && inv.Swaps[last].At == inv.Len && places[last] == len(content) {
+		places[last] = -1 // that nothing follows is true of every text's end
+	}
 	if slices.Contains(places, -1) {
 		inv.searchGaps(content, places)
 	}
@@ -124,7 +127,11 @@ func (inv lineInverse) searchGaps(content []byte, places []int) {
 		byN[s.N] = append(byN[s.N], i)
 	}
 	total := countRows(content)
+	beneath := map[string][]int{} // the places beneath each line that a gap had above it
 	look := func(n, at int, above, below string) {
+		if byPrev[above] != nil {
+			beneath[above] = append(beneath[above], at)
+		}
 		for _, i := range slices.Concat(byPrev[above], byNext[below], byN[n]) {
 			s := inv.Swaps[i]
 			g := gap{at: at, far: min(abs(n-s.N), abs(total-n-s.Rest))}
@@ -146,6 +153,11 @@ func (inv lineInverse) searchGaps(content []byte, places []int) {
 		above, n = here, i+1
 	}
 	look(n, len(content), above, "-")
+	for _, i := range byNext["-"] { // people append, so the end says less than a neighbour that is there only once
+		if at := beneath[inv.Swaps[i].Prev]; len(at) == 1 {
+			best[i].at = at[0]
+		}
+	}
 	next := len(content)
 	for i, at := range slices.Backward(places) {
 		if at < 0 {

@@ -119,6 +119,7 @@ var strangerCases = []struct {
 	{"he takes the lines beside a gap", scrolls.Attrs{"line": "x", "ensure": "absent"}, "a\nb\nx\nc\nd\n", "a\nd\n", "a\nd\nx\n", ""},
 	{"he converts what is around a gap", scrolls.Attrs{"line": "x", "ensure": "absent"}, "a\nx\nx\nb\n", "a\r\nb\r\n", "a\r\nx\r\nx\r\nb\r\n", ""},
 	{"he takes the final newline", scrolls.Attrs{"line": "x", "ensure": "absent"}, "a\nx\n", "a", "a\nx\n", ""},
+	{"he writes at both ends", scrolls.Attrs{"line": "x", "ensure": "absent"}, "a\nx\n", "first\na\nlast\n", "first\na\nx\nlast\n", ""},
 	{"he puts the line back", scrolls.Attrs{"line": "x", "ensure": "absent"}, "a\nx\nb\n", "a\nx\nb\n", "a\nx\nb\n", ""},
 }
 
