@@ -134,6 +134,16 @@ func (h *failHost) pass(d time.Duration) {
 	h.sd.Sleep(d)
 }
 
+// isLastReload reports whether a command reloads a unit that the scroll no longer declares. That is in no leaf's turn.
+func (h *failHost) isLastReload(line string) bool {
+	for path, leaf := range h.wish.leaves {
+		if slices.Contains(leaf.order, "u") && strings.HasSuffix(line, " "+filepath.Base(path)+"-u.service") {
+			return false
+		}
+	}
+	return strings.Contains(line, " reload -- ")
+}
+
 // exec answers a command, and fails where that is its fate.
 func (h *failHost) exec(c theHost.Command) (theHost.Output, error) {
 	line := strings.Join(c.Argv, " ")
@@ -147,7 +157,11 @@ func (h *failHost) exec(c theHost.Command) (theHost.Output, error) {
 	if !c.Changes {
 		return h.answer(c)
 	}
-	if want := h.wish.policy(h.leaf).Timeout; h.leaf != plan.WaveLeaf && h.leaf != "" && c.Timeout != want {
+	want := h.wish.policy(h.leaf).Timeout
+	if h.isLastReload(line) && c.Timeout != want { // it comes before the last leaf is told to have ended
+		want = h.wish.policy("").Timeout
+	}
+	if h.leaf != plan.WaveLeaf && h.leaf != "" && c.Timeout != want {
 		h.wrong = append(h.wrong, fmt.Sprintf("%s may take %s in %s, want %s", line, c.Timeout, h.leaf, want))
 	}
 	tr := h.struck("exec", line)
