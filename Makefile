@@ -82,9 +82,13 @@ bench: build ## what golem costs beside the bare system calls and other tools; B
 bench-parts: ## the same of single parts, by Go's benchmarks; as root, of packages and units on a booted host, too
 	$(GO) test -run '^$$' -bench . -timeout 30m ./...
 
+# These compare the processor time of small and large runs. Other tests beside them slow the large ones more.
+ALONE := TestNoStepIsQuadratic|TestManyEditsOfOneFile
+
 soak: ## the long versions of the tests: every error at every call, gigabytes, thousands of cases
 	@GOLEM_SOAK=1 .ci/tools
-	GOLEM_SOAK=1 $(GO) test -timeout 12h ./...
+	GOLEM_SOAK=1 $(GO) test -timeout 1h -run '$(ALONE)' ./e2e
+	GOLEM_SOAK=1 $(GO) test -timeout 12h -skip '$(ALONE)' ./...
 	for suite in bullseye trixie; do GOLEM_SUITE=$$suite $(GO) test -ldflags="-s -w" -timeout 60m ./e2e || exit 1; done
 
 check: test lint ## what has to pass before a commit: CI's run, and lint

@@ -142,8 +142,7 @@ func among(steps []scaleStep, names ...string) []scaleStep {
 	return slices.DeleteFunc(slices.Clone(steps), func(s scaleStep) bool { return !slices.Contains(names, s.name) })
 }
 
-// aloneInASoak runs a test that measures before a soak's other tests. They fill the processors' caches, and their memory would count
-// as golem's (ownPeak).
+// aloneInASoak keeps a test that measures from running beside another one in a soak, whose runs are large.
 func aloneInASoak(t *testing.T) {
 	if !steady.Soaking {
 		t.Parallel()
