@@ -335,6 +335,9 @@ service "shut" {
 func TestAServiceWithAnInitScriptToo(t *testing.T) {
 	t.Parallel()
 	m := boot(t)
+	if treeRecipe.suite == "trixie" { // its systemd may lose a running ssh when the alias comes back: docs/kinds/service.md
+		m.must("systemctl", "stop", "ssh")
+	}
 	before := m.print()
 	m.declare("service \"ssh\" { enabled = false }\n")
 	m.apply()
