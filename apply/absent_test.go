@@ -381,3 +381,15 @@ func TestThePlanRefusesToMoveAFileAsideThatALaterLeafUndoes(t *testing.T) {
 		t.Errorf("the plan ends with %v", err)
 	}
 }
+
+func TestNothingIsDeclaredInAnEmptyDirectoryThatAnotherScrollRemoved(t *testing.T) {
+	h := HostWith(t, map[string]string{"/srv/other": ""})
+	if err := os.Mkdir(h.RootDir+"/srv/empty", 0o750); err != nil {
+		t.Fatal(err)
+	}
+	h.MustApply(t, ScrollOf(LeafOf("one", Glyph("directory", scrolls.Attrs{"path": "/srv/empty", "ensure": "absent"}))))
+	_, err := h.Apply(ScrollOf(LeafOf("one", FileGlyph("/srv/empty/x", "x"))), "other")
+	if err == nil || !strings.Contains(err.Error(), "nothing can be declared in it") {
+		t.Errorf("the other scroll ends with %v", err)
+	}
+}

@@ -135,30 +135,34 @@ func goneAbove(w *port.World, p string) bool {
 	return false
 }
 
-// asideAbove returns the directory above a path that golem moved aside, and the layer that did so; nil for none.
-func asideAbove(w *port.World, p string) (dir string, base *state.Layer) {
-	for dir, _ := host.Split(p); dir != "/"; dir, _ = host.Split(dir) {
-		rec := w.Record(port.PathSort, dir)
+// removedAbove returns the directory above a path that golem removed, the layer that did so, and whether the directory lies aside.
+// The layer is nil for none.
+func removedAbove(w *port.World, p string) (dir string, base *state.Layer, aside bool) {
+	for up, _ := host.Split(p); up != "/" && !aside; up, _ = host.Split(up) {
+		rec := w.Record(port.PathSort, up)
 		if rec == nil {
 			continue
 		}
-		if s, err := readSurface(dir, rec); err == nil && s.base != nil && isNothing(s.base.Glyph) && s.under.Aside != "" {
-			return dir, s.base
+		if s, err := readSurface(up, rec); err == nil && s.base != nil && isNothing(s.base.Glyph) && s.under.Type == host.Dir {
+			dir, base, aside = up, s.base, s.under.Aside != ""
 		}
 	}
-	return "", nil
+	return dir, base, aside
 }
 
-// refuseInAside refuses a path in a directory that lies aside: it comes back in this run, or a new one would take its place.
-func (t *turn) refuseInAside(p string) error {
-	dir, base := asideAbove(t.w, t.Resource)
+// refuseInRemoved refuses a path in a directory that golem removed: a new one would take its place, or it comes back from aside in
+// this run.
+func (t *turn) refuseInRemoved(p string) error {
+	dir, base, aside := removedAbove(t.w, t.Resource)
 	if base == nil || len(t.Set) == 0 {
 		return nil
 	}
-	if g := t.w.InForce(base.Key); g == nil || !isNothing(g) {
+	g := t.w.InForce(base.Key)
+	stays := g != nil && isNothing(g)
+	switch {
+	case aside && !stays:
 		return fmt.Errorf("%s comes back in this run with all that was in it; apply the scroll once without %s, and then with it", host.Quoted(dir), p)
-	}
-	if t.now.Type == host.Absent && slices.ContainsFunc(t.Set, putsSomething) {
+	case stays && t.now.Type == host.Absent && slices.ContainsFunc(t.Set, putsSomething):
 		return fmt.Errorf("%s is declared absent by the scroll %q, so nothing can be declared in it", host.Quoted(dir), base.Lineage)
 	}
 	return nil
@@ -169,7 +173,7 @@ func checkParents(w *port.World, sh *swap.Replacement) error {
 	if len(sh.Parents) == 0 {
 		return nil
 	}
-	if dir, base := asideAbove(w, sh.Path); base != nil && sh.Parents[0].Path == dir {
+	if dir, base, aside := removedAbove(w, sh.Path); aside && sh.Parents[0].Path == dir {
 		return fmt.Errorf("%s cannot come back while %s lies aside; undo %s first", host.Quoted(sh.Path), host.Quoted(dir), base.Key)
 	}
 	return nil

@@ -45,7 +45,7 @@ func (t *turn) refuse() error {
 	if t.bares() {
 		return nil
 	}
-	if err := t.refuseInAside(p); err != nil {
+	if err := t.refuseInRemoved(p); err != nil {
 		return err
 	}
 	for _, h := range t.w.HoldersOf(t.Resource) {
