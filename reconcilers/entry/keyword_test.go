@@ -179,6 +179,18 @@ func TestKeywordLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { lineLaws(t, keyword, keywordText, keywordWish, readKeywordText) })
 }
 
+func TestAStrangersLineBehindTwoEqualOnesKeepsItsEnding(t *testing.T) {
+	w := Wish{Steps: []Step{{Name: "Match User git"}, {Name: "Port"}}, Value: "22"}
+	out, receipt, err := keyword.Put([]byte("Port 22\nPort 22"), w)
+	if err != nil {
+		t.Fatal(err)
+	}
+	changed := strings.Replace(string(out), "22\n\n", "22\n# his\n\n", 1)
+	if got := string(keyword.Peel([]byte(changed), w, receipt)); got != "Port 22\nPort 22\n# his\n" {
+		t.Errorf("%q became %q", changed, got)
+	}
+}
+
 // lineLaws are the laws on one drawn text, with an independent reader.
 func lineLaws(t *rapid.T, d *lineFormat, texts *rapid.Generator[[]byte], wishes *rapid.Generator[Wish], read func(text string) [][3]string) {
 	text, w := texts.Draw(t, "text"), wishes.Draw(t, "wish")

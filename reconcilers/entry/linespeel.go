@@ -179,8 +179,7 @@ func (d *lineFormat) unadd(s *sheet, t target, w Wish, o op) []byte {
 		}
 	}
 	start, last := s.rows[first].start, i == len(s.rows)-1
-	same := s.context(first-1) == o.Prev || len(o.Above) > 1 && first > 0 && s.context(first-2) == o.Above[1] // it was changed
-	if o.Sep != "" && last && same {
+	if o.Sep != "" && last && s.followsAsBefore(first, o) {
 		// The line before had no ending: it loses golem's.
 		content, end := start, start
 		if bytes.HasSuffix(s.text[:start], []byte("\n")) {
@@ -192,6 +191,17 @@ func (d *lineFormat) unadd(s *sheet, t target, w Wish, o op) []byte {
 		splices = append([]splice{{At: content, End: end}}, splices...)
 	}
 	return apply(s.text, splices...)
+}
+
+// followsAsBefore reports whether a row follows the one that an op was made behind, even if somebody changed that.
+func (s *sheet) followsAsBefore(i int, o op) bool {
+	if s.context(i-1) == o.Prev {
+		return true
+	}
+	if len(o.Above) < 2 || i == 0 || s.context(i-2) != o.Above[1] {
+		return false
+	}
+	return o.Above[1] != o.Prev || i < 2 || s.context(i-3) != o.Prev // else two equal rows are both there, and a new one
 }
 
 // alone says that a block holds nothing but one row; blank lines aside, and comments that
