@@ -49,7 +49,7 @@ file "/data/scratch/deep/in/it" { content = "hello\n" }
 	for scroll, want := range map[string]string{
 		"mount \"/srv/full\" {\n  source = \"tmpfs\"\n  type   = \"tmpfs\"\n}\n": "/srv/full/file is in it, and the mount would hide that",
 		"mount \"/run\" {\n  source = \"LABEL=no\"\n}\n":                         "Something is mounted there already",
-		"mount \"/run/lock\" {\n  source = \"LABEL=no\"\n}\n":                    "Something is mounted there already",
+		"mount \"/dev/shm\" {\n  source = \"LABEL=no\"\n}\n":                     "Something is mounted there already",
 		"mount \"/data\" {\n  source = \"LABEL=no\"\n}\n":                        "There is no LABEL=no on this host",
 		"mount \"/data\" {\n  source = \"tmpfs\"\n  type = \"tmpfs\"\n}\nline \"x\" {\n  path = \"/etc/fstab\"\n  line = \"/dev/sdb /data ext4 defaults 0 2\"\n}\n": "Two glyphs for one line",
 	} {
