@@ -195,6 +195,15 @@ func TestNetworkGoesAfterAContainerThatWasFoundIsOffIt(t *testing.T) {
 	h.Same("after all", found)
 }
 
+func TestAContainerThatMakesRoomLeavesTheNetworksThatGolemPutItOn(t *testing.T) {
+	h := NewPodHost(t)
+	found := h.Less()
+	h.MustApply(t, ScrollOf(LeafOf("one", Glyph("container", scrolls.Attrs{"name": "mine", "adopt": true, "networks": []any{"found"}}))))
+	h.MustApply(t, ScrollOf(LeafOf("one", Container("mine", "app:2", "adopt", true))))
+	h.MustApply(t, nil)
+	h.Same("after destroy", found)
+}
+
 // What is changed in place leaves no trace of how it came about: the label says what a
 // container was made as.
 func TestStateIsNoPartOfWhatAContainerWasMadeAs(t *testing.T) {

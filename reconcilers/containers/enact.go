@@ -116,6 +116,9 @@ func (o *operation) makeRoom(ctx context.Context, there *container, makes bool) 
 		if err := o.holdBack(ctx, c); err != nil {
 			return err
 		}
+		if err := o.disconnect(ctx, c, o.To.AsideLeaves); err != nil {
+			return err
+		}
 	}
 	if err := o.stop(ctx, c); err != nil {
 		return err
@@ -200,8 +203,16 @@ func (o *operation) connect(ctx context.Context, c *container, made bool) error 
 			return err
 		}
 	}
-	for _, n := range without(o.From.Networks, o.To.Networks) {
-		if made || !slices.Contains(c.networks(), n) {
+	if made {
+		return nil
+	}
+	return o.disconnect(ctx, c, without(o.From.Networks, o.To.Networks))
+}
+
+// disconnect takes a container off those of some networks that it is on.
+func (o *operation) disconnect(ctx context.Context, c *container, networks []string) error {
+	for _, n := range networks {
+		if !slices.Contains(c.networks(), n) {
 			continue
 		}
 		if err := o.e.do(ctx, "take the container "+o.name+" off the network "+n, "network", "disconnect", n, c.ID); err != nil {

@@ -59,6 +59,9 @@ type containerState struct {
 	// somebody started it since.
 	Aside     string `json:"aside,omitempty"`
 	AsideRuns bool   `json:"aside_runs,omitempty"`
+	// AsideLeaves are the networks on which golem had put the original container, and which that leaves when it makes room. They
+	// are never compared.
+	AsideLeaves []string `json:"aside_leaves,omitempty"`
 	// Restart is when the engine starts a container that golem did not make; "" for never. It is kept for one that makes
 	// room, and never compared: whoever made the container may change it.
 	Restart string `json:"restart,omitempty"`
@@ -88,7 +91,7 @@ type containers struct{}
 
 // Compared returns a state without what is only kept.
 func (containers) Compared(s containerState) any {
-	s.Restart = ""
+	s.Restart, s.AsideLeaves = "", nil
 	return s
 }
 

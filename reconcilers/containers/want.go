@@ -254,7 +254,9 @@ func (t *turn) adopt(ctx context.Context) error {
 		return err
 	}
 	made, err := t.makeNew(ctx)
-	t.to.To.Aside = v.Now.ID
+	if t.to.To.Aside = v.Now.ID; known {
+		t.to.To.AsideLeaves = t.addedNetworks()
+	}
 	t.to.Reason = fmt.Sprintf("the container found differs in %s: it is stopped and kept as %s, a new one is %s",
 		port.AndList(differs), asideName(t.name), made)
 	return err
