@@ -69,6 +69,7 @@ func TestExamplesOfAServerComeChangeAndGo(t *testing.T) {
 		t.Parallel()
 		m := boot(t)
 		m.sh("apt-get install -y -qq sudo >/dev/null 2>&1") // it refuses to be removed, and its example says so
+		m.mountTmp()
 		network := m.network()
 		m.tryModules(serverModules)
 		if now := m.network(); now != network {

@@ -77,8 +77,13 @@ func serverHost(t testing.TB) *machine {
 	}
 	m := bootOver(t, tree)
 	m.check(os.Remove(m.inside("/etc/systemd/system-generators/systemd-sysv-generator")))
-	if m.exists("/usr/lib/systemd/system/tmp.mount") { // Debian 13 mounts it at a full boot; here the first PrivateTmp would
+	m.mountTmp()
+	return m
+}
+
+// mountTmp mounts /tmp where a full boot does, as on Debian 13. Otherwise the first unit with PrivateTmp would.
+func (m *machine) mountTmp() {
+	if m.exists("/usr/lib/systemd/system/tmp.mount") {
 		m.must("systemctl", "start", "tmp.mount")
 	}
-	return m
 }
