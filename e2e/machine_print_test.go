@@ -81,6 +81,7 @@ var moving = []struct {
 	{"/var/tmp/systemd-private-*/**", nowhere, "a service's private /var/tmp has a random name"},
 	{"/var/log/journal/**", nowhere, "the log of systemd-journald"},
 	{"/var/log/apt/**", nowhere, "apt's log of what it did"},
+	{"/var/log/wtmp.db", nowhere, "Debian 13's sshd notes each login there"},
 	{"/var/log/**", presence, "logs grow"},
 	{"/var/lib/systemd/random-seed", nowhere, "random"},
 	{"/var/lib/systemd/timers", nowhere, "systemd makes it for the stamp of the first timer"},
