@@ -393,3 +393,14 @@ func TestNothingIsDeclaredInAnEmptyDirectoryThatAnotherScrollRemoved(t *testing.
 		t.Errorf("the other scroll ends with %v", err)
 	}
 }
+
+func TestAnAbsentPackageThatComesBackAsADependencyIsTheOriginal(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("lib", "1.0"), Pkg("app", "1.0", "depends lib")}, "lib=1.0!")
+	found := h.Print(t)
+	h.MustApply(t, ScrollOf(LeafOf("z", Glyph("apt", scrolls.Attrs{"name": "lib", "ensure": "absent"}))))
+	h.MustApply(t, ScrollOf(LeafOf("a", Glyph("apt", scrolls.Attrs{"name": "app"})), LeafOf("z")))
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}

@@ -152,6 +152,14 @@ func (t *turn) removedByGolem() bool {
 		slices.ContainsFunc(t.record.layers, func(l state.Layer) bool { return isAbsent(l.Glyph) })
 }
 
+// cameBackAsDependency says whether golem had removed the package, and an earlier turn installed it for another one. It is the
+// original then, and not golem's to remove.
+func (t *turn) cameBackAsDependency() bool {
+	entry, ok := byProductOf(t.w, t.Resource)
+	found := t.record.found
+	return ok && !entry.Found.Installed() && t.now.Installed() && found != nil && found.Installed() && t.removedByGolem()
+}
+
 // withoutAbsent leaves out the packages that are declared absent: nothing has to be known of them.
 func withoutAbsent(glyphs []*scrolls.Glyph) []*scrolls.Glyph {
 	return slices.DeleteFunc(slices.Clone(glyphs), isAbsent)

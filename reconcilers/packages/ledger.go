@@ -94,7 +94,7 @@ func (t *turn) updateOwnEntry(out *port.Turn) {
 		setByProduct(out, t.w, t.Resource, t.becomes)
 		return
 	}
-	if _, ok := byProductOf(t.w, t.Resource); ok && (len(t.Set) > 0 || !t.want.Installed() || t.cleanup) {
+	if _, ok := byProductOf(t.w, t.Resource); ok && (len(t.Set) > 0 || !t.want.Installed() || t.cleanup || t.cameBackAsDependency()) {
 		setByProduct(out, t.w, t.Resource, nil)
 	}
 }

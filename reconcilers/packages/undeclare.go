@@ -76,6 +76,9 @@ func (t *turn) restore(found State) error {
 		}
 		return nil
 	}
+	if t.cameBackAsDependency() {
+		left = t.now
+	}
 	var what []string
 	lost := ""
 	if left.Version != found.Version && t.now.Version == left.Version {
