@@ -85,8 +85,8 @@ func placedBy(t *port.Turn) []*scrolls.Glyph {
 			all = append(all, part.New)
 		}
 	}
-	if was, ok := host.NodeIn(t.Seen); ok && was.Type == host.File && !worldReadable(was) && t.Step.After != nil {
-		if next, ok := host.NodeIn(t.Leaves); ok && worldReadable(next) {
+	if was, ok := host.NodeIn(t.Seen); ok && was.Type == host.File && !was.WorldReadable() && t.Step.After != nil {
+		if next, ok := host.NodeIn(t.Leaves); ok && next.WorldReadable() {
 			for _, layer := range t.Step.After.Layers {
 				all = append(all, layer.Glyph)
 			}
@@ -132,7 +132,7 @@ func (m *maker) openFile(t *port.Turn) string {
 		return ""
 	}
 	file, ok := host.NodeIn(t.Leaves)
-	if !ok || !worldReadable(file) || !m.World.OpenToAll(path.Dir(t.Resource)) {
+	if !ok || !file.WorldReadable() || !m.World.OpenToAll(path.Dir(t.Resource)) {
 		return ""
 	}
 	text := host.Quoted(t.Resource)
@@ -141,8 +141,6 @@ func (m *maker) openFile(t *port.Turn) string {
 	}
 	return m.plan.secrets.Redact(text)
 }
-
-func worldReadable(n host.Node) bool { return n.Type == host.File && n.Mode&0o004 != 0 }
 
 // warnings writes the section of warnings.
 func (out *Printer) warnings(b *strings.Builder, all []Warning) {

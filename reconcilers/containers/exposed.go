@@ -39,7 +39,7 @@ func (t *turn) warnOfEnv(ctx context.Context) error {
 	}
 	var message string
 	switch {
-	case file.Type == host.File && file.Mode&0o004 != 0:
+	case file.WorldReadable():
 		message = fmt.Sprintf("every user of the host can read it in %s (mode %s)", host.Quoted(at.Real), host.ModeText(file.Mode))
 	case file.Type == host.Absent && comes:
 		message = "with podman 4.8 or later every user of the host can read it in " + host.Quoted(at.Real)

@@ -222,6 +222,9 @@ func Untouched(a, b Node) bool {
 	return a.Type == Absent || Differs(a, b) == "" && Differs(b, a) == ""
 }
 
+// WorldReadable reports whether the node is a file whose mode lets every user read it.
+func (n Node) WorldReadable() bool { return n.Type == File && n.Mode&0o004 != 0 }
+
 // SameNode says whether two looks saw the same, whenever it was written.
 func SameNode(a, b Node) bool {
 	return a.SameContent(b) && a.Mode == b.Mode && a.UID == b.UID && a.GID == b.GID && bytes.Equal(Encode(a.Xattrs), Encode(b.Xattrs))
