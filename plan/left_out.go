@@ -154,9 +154,12 @@ func (l *LeftOut) Sentences() []string {
 	if l == nil || len(l.Glyphs) == 0 {
 		return nil
 	}
-	names := slices.Clone(l.Leaves)
+	names, whole := slices.Clone(l.Leaves), make(map[string]bool, len(l.Leaves))
+	for _, leaf := range l.Leaves {
+		whole[leaf] = true
+	}
 	for _, k := range l.Glyphs {
-		if !slices.Contains(l.Leaves, k.Leaf) {
+		if !whole[k.Leaf] {
 			names = append(names, string(k.Key))
 		}
 	}
