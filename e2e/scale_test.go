@@ -216,6 +216,9 @@ func newOneFile(t testing.TB, n, perLeaf int, edit string) *scaled {
 // growsEvenly has steps done with n glyphs and with four times as many, which may take five
 // times as much. The best of some rounds counts: what disturbs only adds.
 func growsEvenly(t *testing.T, n int, steps []scaleStep, make func(n int) *scaled) {
+	if steady.Soaking { // at its own pace, golem hardly collects garbage in the small run, and often in the large one
+		t.Setenv("GOGC", "100")
+	}
 	var wrong []string
 	least := map[string]cost{}
 	for range 8 { // beside other tests, a long run is seldom undisturbed
@@ -230,6 +233,7 @@ func growsEvenly(t *testing.T, n int, steps []scaleStep, make func(n int) *scale
 				least[name] = c
 			}
 			a, b := least[step.name+"few"], least[step.name+"many"]
+			t.Logf("%s: %.1f times the work, %.1f times the memory", step.name, float64(b.cpu)/float64(a.cpu), float64(b.memory)/float64(a.memory))
 			if b.cpu > 5*a.cpu || b.memory > 5*a.memory {
 				wrong = append(wrong, fmt.Sprintf("%s: of %d glyphs %v, %d MB, of %d %v, %d MB", step.name, n, a.cpu, a.memory>>20, 4*n, b.cpu, b.memory>>20))
 			}
