@@ -2,10 +2,7 @@ package checks
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"strings"
 	"time"
 
@@ -62,9 +59,9 @@ func Arm(ctx context.Context, h *host.Host, r Rollback) error {
 		return fmt.Errorf("arm the return: the pinned golem does not run: %w", err)
 	}
 	service, timer := r.Name+".service", r.Name+".timer"
-	err := writeFile(h, systemd.Dir+"/"+service, r.serviceText())
+	err := systemd.WriteFile(h, systemd.Dir+"/"+service, r.serviceText())
 	if err == nil {
-		err = writeFile(h, systemd.Dir+"/"+timer, r.timerText())
+		err = systemd.WriteFile(h, systemd.Dir+"/"+timer, r.timerText())
 	}
 	if err == nil {
 		err = systemd.RestoreLink(h, bootLink(h, r.Name), nil)
@@ -133,7 +130,7 @@ func disarm(ctx context.Context, h *host.Host, name string, waiting bool) error 
 		return err
 	}
 	for _, file := range []string{timer, service} {
-		if err := removeFile(h, systemd.Dir+"/"+file); err != nil {
+		if err := systemd.RemoveFile(h, systemd.Dir+"/"+file); err != nil {
 			return err
 		}
 	}
@@ -178,63 +175,6 @@ func (r Rollback) serviceText() string {
 func (r Rollback) timerText() string {
 	return "# Made by golem apply --confirm-within; golem confirm removes it.\n[Unit]\nDescription=Roll back " + systemd.Literal(r.About) + " unless somebody confirms it\n\n" +
 		fmt.Sprintf("[Timer]\nOnActiveSec=%dms\nAccuracySec=100ms\n", r.Delay.Milliseconds())
-}
-
-// writeFile writes a unit file, durably and at once.
-func writeFile(h *host.Host, p, text string) error {
-	if err := h.MayChange("own", p); err != nil {
-		return err
-	}
-	d := h.NewDirs()
-	defer d.Close()
-	dir, name := host.Split(p)
-	fd, err := d.Fd(dir)
-	if err != nil {
-		return fmt.Errorf("open %s: %w", dir, err)
-	}
-	fresh := "." + name + ".new"
-	if err := unix.Unlinkat(fd, fresh, 0); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("write %s: %w", p, err)
-	}
-	file, err := unix.Openat(fd, fresh, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
-	if err != nil {
-		return fmt.Errorf("write %s: %w", p, err)
-	}
-	f := os.NewFile(uintptr(file), p)
-	_, err = f.WriteString(text)
-	if err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close()); err == nil {
-		err = unix.Renameat(fd, fresh, fd, name)
-	}
-	if err == nil {
-		err = unix.Fsync(fd)
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", p, err)
-	}
-	return nil
-}
-
-// removeFile removes a unit file, durably, if it is there.
-func removeFile(h *host.Host, p string) error {
-	if err := h.MayChange("own", p); err != nil {
-		return err
-	}
-	d := h.NewDirs()
-	defer d.Close()
-	dir, name := host.Split(p)
-	fd, err := d.Fd(dir)
-	if err != nil {
-		return fmt.Errorf("open %s: %w", dir, err)
-	}
-	for _, n := range []string{name, "." + name + ".new"} {
-		if err := unix.Unlinkat(fd, n, 0); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("remove %s: %w", p, err)
-		}
-	}
-	if err := unix.Fsync(fd); err != nil {
-		return fmt.Errorf("sync %s: %w", dir, err)
-	}
-	return nil
 }
 
 // Uptime is the time since the machine started, including sleep. Setting the clock does not
