@@ -115,10 +115,27 @@ func TestLawPackagesPathIndependence(t *testing.T) {
 		}
 		maps.Copy(long.Stays, short.Stays)
 		short.Stays = long.Stays
-		if diff := Compare(short.Print(t), long.Print(t)); diff != "" {
+		if diff := Compare(withLastConfiguration(short.Print(t), found, short.Machine, long.Machine), long.Print(t)); diff != "" {
 			t.Fatalf("the way there shows:\n%s", diff)
 		}
 	})
+}
+
+// withLastConfiguration returns what the long way is to leave. A package that was found, and is declared absent, leaves the
+// unedited configuration of the version that it had last (ADR 0069).
+func withLastConfiguration(want, found map[string]string, short, long *fake.Machine) map[string]string {
+	for id, last := range long.Packages {
+		first := short.Packages[id]
+		if first == nil || first.Status != "config-files" || last.Status != "config-files" || !strings.Contains(found["package "+id], " installed") {
+			continue
+		}
+		for path, text := range last.Shipped {
+			if want[path] == first.Shipped[path] {
+				want[path] = text
+			}
+		}
+	}
+	return want
 }
 
 // keepsPinnedDependency says that an earlier glyph made a choice that a dependency leaves: golem installed a version for it, and the

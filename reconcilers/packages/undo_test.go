@@ -256,3 +256,21 @@ func TestConfigurationThatWasThereComesBackWhenItsPackageIsDeclaredAbsent(t *tes
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
 }
+
+func TestAnAbsentPackageLeavesConfigurationThatDpkgKnowsAsUnedited(t *testing.T) {
+	old, next := Pkg("tool", "1.0"), Pkg("tool", "2.0")
+	old.Conffiles, next.Conffiles = map[string]string{"/etc/tool.conf": "old\n"}, map[string]string{"/etc/tool.conf": "new\n"}
+	h := AptHost(t, []*fake.Package{old, next}, "tool=1.0!")
+	found := h.Print(t)
+	upgraded, gone := ScrollOf(LeafOf("tool", Glyph("apt", scrolls.Attrs{"name": "tool", "version": "2.0"}))), ScrollOf(absent("tool"))
+	for i, s := range []*scrolls.Scroll{upgraded, gone, upgraded, gone} {
+		h.MustApply(t, s)
+		if is := h.Print(t)["/etc/tool.conf"]; is != "new\n" {
+			t.Fatalf("after scroll %d, the configuration is %q", i+1, is)
+		}
+	}
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
