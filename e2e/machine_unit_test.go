@@ -335,9 +335,6 @@ service "shut" {
 func TestAServiceWithAnInitScriptToo(t *testing.T) {
 	t.Parallel()
 	m := boot(t)
-	if treeRecipe.suite == "trixie" { // its systemd may lose a running ssh when the alias comes back: docs/kinds/service.md
-		m.must("systemctl", "stop", "ssh")
-	}
 	before := m.print()
 	m.declare("service \"ssh\" { enabled = false }\n")
 	m.apply()
@@ -356,4 +353,34 @@ func TestAServiceWithAnInitScriptToo(t *testing.T) {
 	m.declare("")
 	m.apply()
 	m.same("enabled and undeclared", before)
+}
+
+// systemd loses the unit only for some orders of its units, so there are many aliases.
+func TestARunningUnitThatGetsItsAliasesStaysActive(t *testing.T) {
+	t.Parallel()
+	m := boot(t)
+	m.must("sh", "-ec", `
+		names=$(seq -f 'other%g.service' 30 | xargs)
+		printf '[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\nAlias=%s\n' "$names" >/etc/systemd/system/many.service
+		printf '[Unit]\nAfter=%s\n[Service]\nExecStart=/bin/sleep infinity\n' "$names" >/etc/systemd/system/names.service
+		systemctl start many names`)
+	state := func() string {
+		return m.must("systemctl", "show", "-p", "ActiveState,MainPID", "many") + m.must("ls", "-A", "/run/systemd/system")
+	}
+	found := state()
+	step := func(scroll, enabled string) {
+		t.Helper()
+		m.declare(scroll)
+		m.apply()
+		if is, file := state(), m.enabled("many"); is != found || file != enabled {
+			t.Fatalf("after %q, it is %s, not %s, or\n%s\nis not\n%s", scroll, file, enabled, is, found)
+		}
+	}
+	step("service \"many\" { enabled = true }\n", "enabled")
+	step("", "disabled")
+
+	m.must("sh", "-ec", "systemctl stop many; systemctl enable --now many")
+	found = state()
+	step("service \"many\" { enabled = false }\n", "disabled")
+	step("", "enabled")
 }

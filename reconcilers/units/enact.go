@@ -104,7 +104,9 @@ func (t *turn) relink(ctx context.Context, a action, did *effects) error {
 	case "take":
 		err = t.take(a.links)
 	case "put":
-		err = restoreLinks(t.w, a.links, t.found.Dirs)
+		err = putBack(ctx, t.w, t.unit.ID, a.links, t.found.Dirs)
+	case "enable":
+		err = t.enable(ctx)
 	case "disable":
 		err = t.disable(ctx, before)
 	default:

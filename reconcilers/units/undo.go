@@ -40,7 +40,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, _ port.Store, s *stat
 			return gone
 		}
 	}
-	if err := undoTaken(w, s.Resource, before); err != nil {
+	if err := undoTaken(ctx, w, s.Resource, before); err != nil {
 		return err
 	}
 	return cmp.Or(systemd.RereadFiles(ctx, w), gone)
@@ -98,6 +98,9 @@ func undoStart(ctx context.Context, w *port.World, id string, before unitState, 
 
 // undoMade removes the links that a step made.
 func undoMade(w *port.World, id string, before unitState) error {
+	if err := systemd.DropStandIns(w); err != nil {
+		return err
+	}
 	now, err := linksOf(w, id, effects{Made: before.Links})
 	if err != nil {
 		return err
@@ -119,13 +122,13 @@ func undoMade(w *port.World, id string, before unitState) error {
 
 // undoTaken puts back the links that a step removed. This comes last, since a mask among them
 // would prevent a start.
-func undoTaken(w *port.World, id string, before unitState) error {
+func undoTaken(ctx context.Context, w *port.World, id string, before unitState) error {
 	now, err := linksOf(w, id, effects{Made: before.Links})
 	if err != nil {
 		return err
 	}
 	defer systemd.Invalidate(w)
-	return restoreLinks(w, slices.Concat(notIn(before.Links, now.Links), before.Masks), before.Dirs)
+	return putBack(ctx, w, id, slices.Concat(notIn(before.Links, now.Links), before.Masks), before.Dirs)
 }
 
 // undoStop starts what a step stopped: the unit, if it ran, and those beside it.

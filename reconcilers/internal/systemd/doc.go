@@ -6,5 +6,6 @@
 //   - watch.go checks that a unit stays up, and explains a failure with its log.
 //   - reload.go runs daemon-reload when unit files changed.
 //   - links.go reads the links that enable and mask units, and relink.go restores them.
+//   - standin.go keeps a new alias from spoiling a running unit. ownfiles.go writes the files of golem's own units.
 //   - names.go and unitfile.go have the syntax of unit names and unit files.
 package systemd
