@@ -204,6 +204,20 @@ func TestAContainerThatMakesRoomLeavesTheNetworksThatGolemPutItOn(t *testing.T) 
 	h.Same("after destroy", found)
 }
 
+func TestAContainerThatMakesRoomAgainAfterAFailureLeavesTheNewNetworks(t *testing.T) {
+	h := NewPodHost(t)
+	found := h.Less()
+	h.MustApply(t, ScrollOf(LeafOf("one", Container("mine", "app:2", "adopt", true))))
+	original := Glyph("container", scrolls.Attrs{"name": "mine", "adopt": true, "networks": []any{"found"}})
+	r, err := h.Apply(ScrollOf(LeafOf("one", original, Container("web", "app:3", "command", []any{"end", "3"}))), "run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	Says(t, ReportText(t, r), "it ended at once")
+	h.MustApply(t, nil)
+	h.Same("after destroy", found)
+}
+
 // What is changed in place leaves no trace of how it came about: the label says what a
 // container was made as.
 func TestStateIsNoPartOfWhatAContainerWasMadeAs(t *testing.T) {

@@ -116,7 +116,11 @@ func (o *operation) makeRoom(ctx context.Context, there *container, makes bool) 
 		if err := o.holdBack(ctx, c); err != nil {
 			return err
 		}
-		if err := o.disconnect(ctx, c, o.To.AsideLeaves); err != nil {
+		leaves := o.To.AsideLeaves
+		if o.Undo && o.From.ID == c.ID {
+			leaves = o.From.AsideLeaves
+		}
+		if err := o.disconnect(ctx, c, leaves); err != nil {
 			return err
 		}
 	}

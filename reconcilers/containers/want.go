@@ -266,6 +266,7 @@ func (t *turn) adopt(ctx context.Context) error {
 func (t *turn) putBack() {
 	t.to.To, t.to.Effect = t.declared(t.v.Found), port.EffectRestore
 	t.to.To.Aside, t.to.To.AsideRuns = "", false
+	t.to.To.AsideLeaves = without(networksOf(t.v.Glyph), t.v.Found.Networks) // if the step is undone
 	t.to.Reason = fmt.Sprintf("%s, which golem found, is as declared now: it gets its name back", asideName(t.name))
 	if t.isOwn() {
 		t.to.Reason += ", and golem's own is removed"
