@@ -34,13 +34,7 @@ func (e *engine) commit() error {
 		if err := errors.Join(e.writeUpdates(tx), e.journalPending(tx)); err != nil {
 			return err
 		}
-		return commitInForce(tx, rev, rules, e.plan.Order(func(key scrolls.Key, leaf string) bool {
-			l := e.report.at[leaf]
-			if l == nil || l.Outcome != Kept {
-				return l != nil && l.Outcome != Settled
-			}
-			return l.byKey[key] != nil && l.byKey[key].Outcome != Applied
-		}))
+		return commitInForce(tx, rev, rules, e.plan.Order(e.staysAsItWas))
 	})
 	if err != nil {
 		return err
@@ -50,6 +44,30 @@ func (e *engine) commit() error {
 	for _, leaf := range e.report.Leaves {
 		if !leaf.ended {
 			e.ended(leaf.Leaf, leaf.Outcome)
+		}
+	}
+	return nil
+}
+
+// staysAsItWas reports whether a key is in force as before the run, since its leaf failed.
+func (e *engine) staysAsItWas(key scrolls.Key, leaf string) bool {
+	l := e.report.at[leaf]
+	if l == nil || l.Outcome != Kept {
+		return l != nil && l.Outcome != Settled
+	}
+	return l.byKey[key] != nil && l.byKey[key].Outcome != Applied
+}
+
+// journalOrder journals the order of the keys as far as the run has got, if steps put a glyph in force whose undo depends on it.
+// The run may die before its commit, and the steps stay.
+func (e *engine) journalOrder(tx *state.Tx, done []*state.Step) error {
+	for _, s := range done {
+		for _, part := range s.Glyphs {
+			if part.New != nil && reconcilers.UndoNeeds(part.New) {
+				return tx.SetOrder(e.Lineage, e.plan.Order(func(key scrolls.Key, leaf string) bool {
+					return e.report.at[leaf] == nil || e.staysAsItWas(key, leaf)
+				}))
+			}
 		}
 	}
 	return nil

@@ -278,3 +278,28 @@ func TestARollbackToARunOfAPartHasWhatItsCommandsNeed(t *testing.T) {
 	mustGoBack(h.PkgHost.TempHost, t, 2)
 	h.Content(t, "/made/b", "x")
 }
+
+// A run dies after a leaf has settled, whose command needs a package that used to stand behind it.
+func TestALeafThatSettledKeepsItsOrderThoughTheRunDies(t *testing.T) {
+	type of = []*scrolls.Glyph
+	kit := Glyph("apt", scrolls.Attrs{"name": packageTool})
+	with := func(tool string) *scrolls.Glyph { return Command("a", "run", tool+" put /made/a x", "undo", tool+" take /made/a") }
+	h := newNeedyHost(t)
+	defer h.Remove()
+	found := h.Print(t)
+	h.MustApply(t, Leaves(of{FileGlyph(fileTool, "v1"), with(fileTool), kit}))
+	dead := false
+	_, err := h.ApplyWith(Leaves(of{FileGlyph(fileTool, "v1"), kit, with(packageTool)}, of{FileGlyph("/other", "x")}), "run", func(_, path string) error {
+		if dead = dead || path == "/other"; dead {
+			return unix.EIO
+		}
+		return nil
+	})
+	if err == nil {
+		t.Fatal("the run did not die")
+	}
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy left another host:\n%s", diff)
+	}
+}

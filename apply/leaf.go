@@ -332,6 +332,9 @@ func (e *engine) journalEnd(tx *state.Tx, leaf string, outcome state.Outcome, do
 	if err := journalDone(tx, done); err != nil || !e.begun {
 		return err
 	}
+	if err := e.journalOrder(tx, done); err != nil {
+		return err
+	}
 	return tx.LeafEnd(e.Run.ID, state.LeafOutcome{Leaf: leaf, Outcome: outcome, Failures: failures})
 }
 
