@@ -42,7 +42,9 @@ func (t *turn) declare() error {
 		if slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return g.Key == l.Key }) {
 			continue
 		}
-		wish = cmp.Or(wish, port.Str(l.Glyph.Attrs, "version"))
+		if l.Lineage != t.Lineage || t.providesNames() { // else the pin goes later in this run: checkPinned has seen to that
+			wish = cmp.Or(wish, port.Str(l.Glyph.Attrs, "version"))
+		}
 		if h, ok := l.Glyph.Attrs["hold"].(bool); ok && !slices.ContainsFunc(t.Set, saysHold) {
 			hold = h
 		}
@@ -113,7 +115,7 @@ func (t *turn) chooseVersion(wish string) (string, error) {
 	}
 	if wish == "" && t.unpinned() {
 		if t.record.found.Installed() {
-			return t.record.found.Version, nil // as if it had never been pinned
+			return t.unpinnedVersion()
 		}
 	} else if t.now.Installed() && versionFits(wish, t.now.Version) && t.providesNames() {
 		return t.now.Version, nil
@@ -181,17 +183,6 @@ func (t *turn) lack(err error) error {
 func (t *turn) providesNames() bool {
 	return t.db.state(t.Resource).Version != t.now.Version || !slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool {
 		return t.db.named(g) != t.Resource && !t.db.provides(t.Resource, g)
-	})
-}
-
-// unpinned says that golem installed the present version for a glyph that no longer asks for one.
-func (t *turn) unpinned() bool {
-	if t.record.found == nil || !t.now.Installed() || t.now.Version != t.record.Left.Version || t.record.found.Version == t.now.Version {
-		return false
-	}
-	return slices.ContainsFunc(t.record.layers, func(l state.Layer) bool {
-		pin := port.Str(l.Glyph.Attrs, "version")
-		return l.Lineage == t.Lineage && (pin != "" && pin != latest || hasSource(l.Glyph))
 	})
 }
 

@@ -7,7 +7,7 @@
 //     a declared package. A plan alone skips this.
 //   - Locate (locate.go) finds the package that each glyph names. Expand (pattern.go) replaces patterns before that.
 //   - Turn (turn.go) works out what one package is to become: declare.go for a package that is
-//     declared, undeclare.go for one that no longer is.
+//     declared, undeclare.go for one that no longer is, pin.go for one that loses its pin.
 //   - PlanBatch (batch.go) puts the turns of a batch into one transaction. It has apt simulate
 //     them (simulate.go), keeps what other packages need (needed.go), and refuses what nobody
 //     agreed to (check.go).

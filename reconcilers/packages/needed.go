@@ -165,7 +165,7 @@ func (b *batch) keep(t *turn, who string) {
 	case b.isGolems(who) || b.replacesAnother(t.Resource):
 		t.want.Auto = true
 		t.effect, t.reason = "mark", string(b.keyOf(who))+" needs it: marked as automatically installed again"
-		t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found}
+		t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found, Pinned: t.unpinned()}
 	default:
 		t.reason = who + " needs it now; left as it is"
 	}

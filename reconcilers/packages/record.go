@@ -38,6 +38,8 @@ type record struct {
 	layers []state.Layer
 	// inherited says that golem had installed the package before for another's sake.
 	inherited bool
+	// pinned says that it is inherited in a version that an earlier glyph chose.
+	pinned bool
 }
 
 // readRecord decodes the record of a package. Without one, the package is found as it is now;
@@ -48,7 +50,7 @@ func readRecord(w *port.World, r port.Request, now State) (*record, error) {
 		found, before := originalOf(w, r.Resource, now)
 		rec.found, rec.trace = &found, before
 		if b, ok := byProductOf(w, r.Resource); ok {
-			rec.inherited, rec.found, rec.trace = true, &b.Found, b.trace
+			rec.inherited, rec.pinned, rec.found, rec.trace = true, b.Pinned, &b.Found, b.trace
 		}
 		return rec, nil
 	}
@@ -86,6 +88,8 @@ type byProduct struct {
 	For []string `json:"for,omitempty"`
 	// Purge is the purge of the glyphs that it was installed for; "" for auto.
 	Purge string `json:"purge,omitempty"`
+	// Pinned says that its version was chosen by a glyph that is gone.
+	Pinned bool `json:"pinned,omitempty"`
 	// With names the declared packages that brought this one. What apt never removes by itself goes with the last of them.
 	With []string `json:"with,omitempty"`
 	// Asked has the purge with which each of the packages that pulled this one in was undeclared.

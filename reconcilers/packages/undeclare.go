@@ -15,7 +15,7 @@ func (t *turn) undeclare() error {
 	rest := t.remaining()
 	switch found := t.record.found; {
 	case len(rest) > 0:
-		t.handOver(rest)
+		return t.handOver(rest)
 	case found == nil:
 		t.reason = "golem does not know its original state; left as it is"
 	case isDeclared(t.w, t.Resource):
@@ -39,10 +39,10 @@ func (t *turn) undeclare() error {
 
 // handOver leaves a package to the glyphs that still declare it. What none of them asks for is
 // restored.
-func (t *turn) handOver(rest []state.Layer) {
+func (t *turn) handOver(rest []state.Layer) error {
 	t.reason = fmt.Sprintf("%s is the same package", rest[0].Key)
 	if t.record.found == nil || !t.now.Installed() {
-		return
+		return nil
 	}
 	wish := ""
 	t.want.Hold = t.foundHold()
@@ -53,11 +53,15 @@ func (t *turn) handOver(rest []state.Layer) {
 		}
 	}
 	if wish == "" && t.record.found.Installed() && t.unpinned() {
-		t.want.Version = t.record.found.Version
+		var err error
+		if t.want.Version, err = t.unpinnedVersion(); err != nil {
+			return err
+		}
 	}
 	if t.acts() {
 		t.effect = port.EffectRestore
 	}
+	return nil
 }
 
 // restore gives a package that was there before golem its version, mark and hold back. Each is
