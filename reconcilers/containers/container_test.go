@@ -218,6 +218,18 @@ func TestAContainerThatMakesRoomAgainAfterAFailureLeavesTheNewNetworks(t *testin
 	h.Same("after destroy", found)
 }
 
+// The new network puts the container back on it, as its old glyph says. That is no move of the host.
+func TestAContainerThatWasTakenOffANetworkChangesAfterThatIsMadeAnew(t *testing.T) {
+	for name, next := range map[string]*scrolls.Glyph{"replaced": Container("web", "app:2"), "removed": Container("other", "app:2")} {
+		t.Run(name, func(t *testing.T) {
+			h := NewPodHost(t)
+			h.MustApply(t, ScrollOf(LeafOf("two", Network("lan", "10.6.0.0/24"), Container("web", "app:1", "networks", []any{"lan"}))))
+			h.Host("podman", "network", "disconnect", "lan", "web")
+			h.MustApply(t, ScrollOf(LeafOf("one", Network("lan", "10.7.0.0/24")), LeafOf("two", next)))
+		})
+	}
+}
+
 // What is changed in place leaves no trace of how it came about: the label says what a
 // container was made as.
 func TestStateIsNoPartOfWhatAContainerWasMadeAs(t *testing.T) {

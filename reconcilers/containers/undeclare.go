@@ -14,18 +14,25 @@ func (containers) Undeclare(ctx context.Context, w *port.World, v view) (target,
 	if err != nil {
 		return t.to, err
 	}
+	to := t.undeclare()
+	to.SawBeyond = t.hasNetworks()
+	return to, nil
+}
+
+func (t *turn) undeclare() target {
+	v := t.v
 	found, own := v.Found, t.isOwn()
 	switch adopted := v.Left.Make == "" && v.Now.ID != "" && v.Now.ID == found.ID; {
 	case adopted && !v.Record.Layers[0].Changed:
-		return target{Forget: true, Reason: "it was there before golem; left as it is"}, nil
+		return target{Forget: true, Reason: "it was there before golem; left as it is"}
 	case adopted:
 		to := v.Now
 		to.Running, to.Paused, to.Networks, to.Name = found.Running, found.Paused, without(v.Now.Networks, t.addedNetworks()), ""
 		t.changeInPlace(to)
 		t.to.Effect, t.to.Reason = port.EffectRestore, "it was there before golem: "+found.word()+" again, as it was found"
-		return t.to, nil
+		return t.to
 	case v.Now.There() && !own:
-		return target{Forget: true, Reason: "golem did not create the container that is there now; left as it is"}, nil
+		return target{Forget: true, Reason: "golem did not create the container that is there now; left as it is"}
 	}
 	to := target{To: containerState{Aside: v.Now.Aside, AsideRuns: v.Now.AsideRuns}, Effect: port.EffectDelete}
 	switch {
@@ -51,5 +58,5 @@ func (containers) Undeclare(ctx context.Context, w *port.World, v view) (target,
 		}
 		to.Irreversible = []string{t.lost()}
 	}
-	return to, nil
+	return to
 }

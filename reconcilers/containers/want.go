@@ -43,6 +43,11 @@ func (t *turn) isOwn() bool {
 	return !t.v.First() && t.v.Left.Make != "" && t.v.Now.Make == t.v.Left.Make
 }
 
+// hasNetworks says whether the glyph names a network, or did so. A network that is created anew connects the container.
+func (t *turn) hasNetworks() bool {
+	return len(networksOf(t.v.Glyph)) > 0 || t.v.Old != nil && len(networksOf(t.v.Old)) > 0
+}
+
 // Want decides what becomes of a declared container: golem makes it, replaces it, takes it over, or
 // puts the original one back.
 func (containers) Want(ctx context.Context, w *port.World, v view) (target, error) {
@@ -50,7 +55,7 @@ func (containers) Want(ctx context.Context, w *port.World, v view) (target, erro
 	if err != nil {
 		return t.to, err
 	}
-	t.to.SawBeyond = len(networksOf(v.Glyph)) > 0 // a network that is created anew connects it
+	t.to.SawBeyond = t.hasNetworks()
 	changed := !madeAlike(v.Old, v.Glyph)
 	fits := false // the original one is as declared now
 	if t.was != nil && (!v.Now.There() || changed && t.isOwn()) {
