@@ -18,11 +18,13 @@ func (t *turn) undeclare() error {
 		return t.handOver(rest)
 	case found == nil:
 		t.reason = "golem does not know its original state; left as it is"
+		t.awaitReturn()
 	case isDeclared(t.w, t.Resource):
 		t.reason = "another glyph of this scroll is the same package"
 		t.becomes = &byProduct{trace: t.record.trace, Found: *found}
 	case !t.record.changed():
 		t.reason = "it was like this before golem; left as it is"
+		t.awaitReturn()
 	case found.Installed():
 		return t.restore(*found)
 	case found.Status == notInstalled && t.hasLeftovers(t.purge()):
@@ -35,6 +37,17 @@ func (t *turn) undeclare() error {
 		t.remove(*found)
 	}
 	return nil
+}
+
+// awaitReturn keeps the ledger's entry about a package that an earlier turn removed for another one, and says whether there is one.
+func (t *turn) awaitReturn() bool {
+	entry, ok := byProductOf(t.w, t.Resource)
+	if !ok || len(entry.For) == 0 || t.now.Installed() {
+		return false
+	}
+	t.reason = fmt.Sprintf("it was removed for %s, and comes back when that is removed", strings.Join(entry.names(), ", "))
+	t.becomes = &entry
+	return true
 }
 
 // handOver leaves a package to the glyphs that still declare it. What none of them asks for is
@@ -73,10 +86,8 @@ func (t *turn) restore(found State) error {
 	}
 	if !t.now.Installed() {
 		t.reason = "removed by hand; stays removed"
-		if entry, ok := byProductOf(t.w, t.Resource); ok && len(entry.For) > 0 {
-			t.reason = fmt.Sprintf("it was removed for %s, and comes back when that is removed", strings.Join(entry.names(), ", "))
-			entry.Found = found
-			t.becomes = &entry
+		if t.awaitReturn() {
+			t.becomes.Found = found
 		}
 		return nil
 	}
