@@ -198,6 +198,9 @@ func (c *failCase) givenUp(leaf string) state.Outcome {
 // one's step waits to be taken back.
 func (c *failCase) barred(leaf string) bool {
 	for _, l := range c.before.Leaves {
+		if !slices.ContainsFunc(l.Turns, func(t *port.Turn) bool { return t.Resource == "/etc/hosts" }) {
+			continue // a leaf's removes may be a part of their own
+		}
 		if l.Path == leaf {
 			return false
 		}
