@@ -404,3 +404,25 @@ func TestAnAbsentPackageThatComesBackAsADependencyIsTheOriginal(t *testing.T) {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
 }
+
+func TestADirectoryThatGoesAsideAgainAfterAFailureHasItsMode(t *testing.T) {
+	h := HostWith(t, map[string]string{"/srv/full/x": "x"})
+	h.MustApply(t, ScrollOf(LeafOf("one", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true}))))
+	was := h.Fingerprint(t, true)
+	open := LeafOf("one", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "mode": "0777"}), FileGlyph("/etc/bad", "x"))
+	open.Policy.Retry.MaxAttempts = 1
+	failed := false
+	r, err := h.ApplyWith(ScrollOf(open), "run", func(_, path string) error {
+		if !failed && path == "/etc/bad" {
+			failed = true
+			return os.ErrPermission
+		}
+		return nil
+	})
+	if err != nil || !r.Partial() {
+		t.Fatalf("the leaf did not fail: %v", err)
+	}
+	if diff := Compare(was, h.Fingerprint(t, true)); diff != "" {
+		t.Errorf("the leaf was not undone exactly:\n%s", diff)
+	}
+}

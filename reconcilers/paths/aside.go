@@ -52,6 +52,19 @@ func (t *turn) noteAside() {
 	t.beneath.Aside = t.now.Aside
 }
 
+// noteAsideWas notes how a directory that comes back lies aside, for an undo.
+func (t *turn) noteAsideWas() error {
+	if t.want.Aside == "" || t.now.Type != host.Absent {
+		return nil
+	}
+	dir, _ := host.Split(t.Resource)
+	n, err := t.w.Host.Observe(t.w.Dirs, path.Join(dir, t.want.Aside), 0)
+	if err == nil && n.Type == host.Dir {
+		t.Replacement.AsideWas = new(host.Stored(n))
+	}
+	return err
+}
+
 // checkAside refuses to move a directory aside that golem keeps something in, or that is a user's home.
 func checkAside(w *port.World, dir string) error {
 	p := host.Quoted(dir)

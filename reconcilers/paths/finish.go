@@ -46,6 +46,9 @@ func (t *turn) finish() error {
 	if len(t.Replacement.Tests) > 0 {
 		t.Replacement.Temp += extension(t.Resource) // some programs judge a file by it
 	}
+	if err := t.noteAsideWas(); err != nil {
+		return err
+	}
 	t.tellTests(t.Replacement)
 	if t.simple() {
 		t.Seen, t.Leaves = &t.Replacement.From, &t.Replacement.To
@@ -65,7 +68,7 @@ func encodeStep(t *port.Turn) {
 	}
 	t.Step.Inverse = now.JSON()
 	want := t.Replacement.To
-	exp := expectation{Node: want, Temp: t.Replacement.Temp}
+	exp := expectation{Node: want, Temp: t.Replacement.Temp, AsideWas: t.Replacement.AsideWas}
 	if writesOverEdited(t) {
 		exp.Node = host.Stored(want)
 	}

@@ -24,6 +24,8 @@ type expectation struct {
 	Node    host.Node           `json:"node"`
 	Temp    string              `json:"temp"`
 	Parents []swap.ParentRecord `json:"parents,omitempty"` // outermost first
+	// AsideWas is the directory that the step brings back, as it lay aside.
+	AsideWas *host.Node `json:"aside_was,omitempty"`
 }
 
 // around spells a node between two texts.
@@ -64,7 +66,7 @@ func decodeAfter(text json.RawMessage) (port.PathAfter, error) {
 }
 
 func encodeExpectation(exp expectation) json.RawMessage {
-	if len(exp.Parents) > 0 {
+	if len(exp.Parents) > 0 || exp.AsideWas != nil {
 		return host.Encode(exp)
 	}
 	return around(`{"node":`, &exp.Node, `,"temp":`+string(quickjson.AppendText(make([]byte, 0, 32), exp.Temp))+"}")

@@ -32,7 +32,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if before.Type == exp.Node.Type && host.Differs(before, exp.Node) == "" && len(exp.Parents) == 0 {
 		return nil // the step did not touch the host
 	}
-	u := swap.Reversal{Path: s.Resource, Before: before, After: exp.Node, Temp: exp.Temp, Around: remakeParents(w, s)}
+	u := swap.Reversal{Path: s.Resource, Before: before, After: exp.Node, Temp: exp.Temp, AsideWas: exp.AsideWas, Around: remakeParents(w, s)}
 	for _, up := range exp.Parents {
 		u.Made = append(u.Made, string(up.Path))
 	}

@@ -40,6 +40,8 @@ type Replacement struct {
 	Temp     string     // the name beside the path: see TempName
 	Parents  []PathNode // directories to make first, outermost first
 	Tests    []Test     // what must accept the new file before it takes its place
+	// AsideWas is the directory that comes back from To.Aside, as it lies there; nil for none.
+	AsideWas *host.Node
 	// MayStay says that it is no error if a directory which is to go is not empty. It stays
 	// then.
 	MayStay bool

@@ -16,6 +16,8 @@ type Reversal struct {
 	Before, After host.Node
 	Temp          string   // the name beside the path that the step used
 	Made          []string // directories that the step made, outermost first
+	// AsideWas is that of the step's Replacement.
+	AsideWas *host.Node
 	// Around is that of a Batch.
 	Around func(dir string, above host.Node) host.Node
 }
@@ -39,7 +41,9 @@ func Undo(ctx context.Context, h *host.Host, blobs host.Blobs, keep Keeper, u Re
 		return err
 	}
 	if now.Type == host.Dir && u.Before.Type == host.Absent {
-		now.Aside = u.After.Aside
+		if now, err = b.readyForAside(ctx, u, now); err != nil {
+			return err
+		}
 	}
 	s := &Replacement{Path: u.Path, From: now, To: u.Before, Temp: u.Temp}
 	switch {
@@ -57,6 +61,22 @@ func Undo(ctx context.Context, h *host.Host, blobs host.Blobs, keep Keeper, u Re
 		}
 	}
 	return b.RemoveMade(u.Made)
+}
+
+// readyForAside gives a directory that the step brought back the mode and owner with which it lay aside, and returns it with its
+// name there.
+func (b *Batch) readyForAside(ctx context.Context, u Reversal, now host.Node) (host.Node, error) {
+	if u.AsideWas != nil {
+		if _, err := b.Run(ctx, []*Replacement{{Path: u.Path, From: now, To: *u.AsideWas, Temp: u.Temp}}); err != nil {
+			return now, b.explain(u.Path, err)
+		}
+		var err error
+		if now, err = b.Host.Observe(b.Dirs, u.Path, 0); err != nil {
+			return now, err
+		}
+	}
+	now.Aside = u.After.Aside
+	return now, nil
 }
 
 // explain says which flag of a path, or of its directory, forbids what failed.
