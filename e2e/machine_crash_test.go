@@ -213,6 +213,25 @@ func testDpkgKilledUnderAptIsSettled(t *testing.T, m *machine) {
 	}
 }
 
+// A removal that ends in the package's postrm leaves it half installed, and dpkg does not flag it for apt to reinstall.
+func TestAPackageThatIsHalfRemovedComesBack(t *testing.T) {
+	t.Parallel()
+	m := boot(t)
+	m.repo(tiny{Name: "half", Files: map[string]string{"/usr/share/half": "whole"}, Postrm: "[ \"$1\" != remove ] || [ ! -e /dev/shm/fail ]\n"})
+	found := m.print()
+	m.declare("policy {\n  retry { max_attempts = 1 }\n}\napt \"half\" {}\n")
+	m.apply()
+	m.write("/dev/shm/fail", "")
+	if a := m.run("golem", "destroy", "--auto-approve", site); a.code == 0 {
+		t.Fatalf("the removal did not fail:\n%s", a.stdout)
+	}
+	says(t, m.installed("half"), "install ok installed 1.0")
+	says(t, m.read("/usr/share/half"), "whole")
+	m.must("rm", "/dev/shm/fail")
+	m.destroy()
+	m.same("after destroy", found)
+}
+
 // When dpkg fails with a purge still to do, apt writes a dummy package into dpkg's list of available ones.
 func TestAPurgeThatFailsLeavesNoDummyPackage(t *testing.T) {
 	t.Parallel()

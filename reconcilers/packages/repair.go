@@ -55,7 +55,7 @@ func (r *restorer) hasUpdates() bool {
 // canReinstall says that all packages that are broken were there before, and can be reinstalled.
 func (r *restorer) canReinstall() bool {
 	for resource, p := range r.db.Packages {
-		if t := r.targets[resource]; p.unfinished() && (t == nil || !t.Installed() || p.Status != "half-installed") {
+		if t := r.targets[resource]; p.unfinished() && (t == nil || !t.Installed() || p.Status != halfInstalled) {
 			return false
 		}
 	}

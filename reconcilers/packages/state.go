@@ -15,6 +15,8 @@ const (
 	// leaving is golem's own word: the package is installed, and dpkg was told to remove it the
 	// next time.
 	leaving = "to be removed"
+	// halfInstalled is what dpkg leaves if it ends while it unpacks or removes a package.
+	halfInstalled = "half-installed"
 )
 
 // A State is the state of one package, as dpkg and apt have it. It is recorded in the journal.

@@ -161,6 +161,8 @@ func (v view) callFor(tx *transaction, dir string) (*call, error) {
 			delete(flags, "--no-remove")
 		} else if e.From.Installed() && compareVersions(e.To.Version, e.From.Version) < 0 {
 			flags["--allow-downgrades"] = true
+		} else if e.From.Status == halfInstalled { // after a removal that failed, apt takes the version for installed
+			flags["--reinstall"] = true
 		}
 	}
 	if onlyPurges {
