@@ -301,8 +301,10 @@ func TestNoGlyphLeadsThroughALinkInAnAbsentDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true})
-	if _, err := h.Apply(ScrollOf(LeafOf("one", dir, LineGlyph("/srv/full/f", "y"))), "run"); err == nil || !strings.Contains(err.Error(), "nothing can be declared in it") {
-		t.Errorf("a line through it: %v", err)
+	for _, g := range []*scrolls.Glyph{LineGlyph("/srv/full/f", "y"), Glyph("line", scrolls.Attrs{"path": "/srv/full/f", "line": "y", "ensure": "absent"})} {
+		if _, err := h.Apply(ScrollOf(LeafOf("one", dir, g)), "run"); err == nil || !strings.Contains(err.Error(), "nothing can be declared in it") {
+			t.Errorf("%s through it: %v", g.Key, err)
+		}
 	}
 }
 
