@@ -59,6 +59,15 @@ type spent struct {
 	peak, bytes int64
 }
 
+func newLife(t *testing.T, settings string, perDay int) *life {
+	l := &life{T: t, dir: t.TempDir(), perDay: perDay, chance: rand.New(rand.NewPCG(1, 1))}
+	l.write("tmp/x", "")
+	l.write("tree/etc/golem/golem.hcl", settings)
+	l.write("tree/etc/hosts", "127.0.0.1 localhost\n10.1.1.1 web")
+	l.write("tree/etc/motd", "found\n")
+	return l
+}
+
 // golem runs golem on some day, and kills it after a time, if that is not 0.
 func (l *life) golem(day int, kill time.Duration, args ...string) (code int, out string, took spent) {
 	l.Helper()
@@ -229,20 +238,19 @@ func TestALongLife(t *testing.T) {
 			continue
 		}
 		t.Run(way.name, func(t *testing.T) {
-			l := &life{T: t, dir: t.TempDir(), perDay: perDay, chance: rand.New(rand.NewPCG(1, 1))}
-			l.write("tmp/x", "")
-			l.write("tree/etc/golem/golem.hcl", way.settings)
-			l.write("tree/etc/hosts", "127.0.0.1 localhost\n10.1.1.1 web")
-			l.write("tree/etc/motd", "found\n")
+			l, young := newLife(t, way.settings, perDay), newLife(t, way.settings, perDay)
 			found := l.print()
 			for n := range applies {
 				l.apply(n)
+				if since := n - applies*4/5; steady.Soaking && since >= 0 { // under the same load of the machine
+					young.apply(since)
+				}
 			}
 			day := applies/perDay + 1
 			l.must(day, "apply", "--auto-approve", l.dir+"/scroll.hcl")
 			l.check(day, found, way.settings != "")
 			if steady.Soaking {
-				l.grew(way.settings != "")
+				l.grew(young, way.settings != "")
 			}
 		})
 	}
@@ -282,21 +290,22 @@ func (l *life) check(day int, found string, retained bool) {
 	}
 }
 
-// grew compares what applies took early and at the end.
-func (l *life) grew(retained bool) {
+// grew compares what applies took early and at the end. The early times are those of a young life that ran beside that end.
+func (l *life) grew(young *life, retained bool) {
 	l.Helper()
 	fifth := len(l.spent) / 5
 	early, late := l.spent[fifth:2*fifth], l.spent[4*fifth:]
 	for _, what := range []struct {
-		name string
-		of   func(spent) int64
-		most int64 // percent
+		name  string
+		early []spent
+		of    func(spent) int64
+		most  int64 // percent
 	}{
-		{"processor time", func(s spent) int64 { return int64(s.cpu) }, 130},
-		{"memory", func(s spent) int64 { return s.peak }, 120},
-		{"size of the journal", func(s spent) int64 { return s.bytes }, 120},
+		{"processor time", young.spent, func(s spent) int64 { return int64(s.cpu) }, 130},
+		{"memory", early, func(s spent) int64 { return s.peak }, 120},
+		{"size of the journal", early, func(s spent) int64 { return s.bytes }, 120},
 	} {
-		was, is := middle(early, what.of), middle(late, what.of)
+		was, is := middle(what.early, what.of), middle(late, what.of)
 		l.Logf("%s of an apply: %d early, %d late", what.name, was, is)
 		if what.name == "size of the journal" && !retained {
 			continue // the whole history is there
