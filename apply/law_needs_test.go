@@ -283,7 +283,9 @@ func TestARollbackToARunOfAPartHasWhatItsCommandsNeed(t *testing.T) {
 func TestALeafThatSettledKeepsItsOrderThoughTheRunDies(t *testing.T) {
 	type of = []*scrolls.Glyph
 	kit := Glyph("apt", scrolls.Attrs{"name": packageTool})
-	with := func(tool string) *scrolls.Glyph { return Command("a", "run", tool+" put /made/a x", "undo", tool+" take /made/a") }
+	with := func(tool string) *scrolls.Glyph {
+		return Command("a", "run", tool+" put /made/a x", "undo", tool+" take /made/a")
+	}
 	h := newNeedyHost(t)
 	defer h.Remove()
 	found := h.Print(t)

@@ -13,7 +13,9 @@ func pinned(name, version string) *scrolls.Leaf {
 	return LeafOf(name, Glyph("apt", scrolls.Attrs{"name": name, "version": version}))
 }
 
-func unpinned(name string) *scrolls.Leaf { return LeafOf(name, Glyph("apt", scrolls.Attrs{"name": name})) }
+func unpinned(name string) *scrolls.Leaf {
+	return LeafOf(name, Glyph("apt", scrolls.Attrs{"name": name}))
+}
 
 func TestAPinThatGoesLeavesAVersionThatProvidesWhatIsDeclared(t *testing.T) {
 	for name, way := range map[string][]*scrolls.Scroll{

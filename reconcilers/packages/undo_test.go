@@ -278,7 +278,9 @@ func TestAnAbsentPackageLeavesConfigurationThatDpkgKnowsAsUnedited(t *testing.T)
 func TestAFoundPackageReturnsThoughAConflictRemovesItBeforeItsGlyphGoes(t *testing.T) {
 	h := AptHost(t, []*fake.Package{Pkg("old", "1.0", "conflicts new"), Pkg("new", "1.0"), Pkg("other", "1.0")}, "old=1.0!")
 	found := h.Print(t)
-	apt := func(name string) *scrolls.Glyph { return Glyph("apt", scrolls.Attrs{"name": name, "allow_removal": true}) }
+	apt := func(name string) *scrolls.Glyph {
+		return Glyph("apt", scrolls.Attrs{"name": name, "allow_removal": true})
+	}
 	h.MustApply(t, ScrollOf(LeafOf("b", apt("old"))))
 	h.MustApply(t, ScrollOf(LeafOf("a", apt("new")), LeafOf("b", apt("other"))))
 	h.MustApply(t, nil)
