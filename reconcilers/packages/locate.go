@@ -178,6 +178,13 @@ func (l *locator) takeProvider(g *scrolls.Glyph, resource string) {
 	l.spots[g] = port.Spot{Resource: resource}
 }
 
+// wouldProvide says whether apt has a version of a package that fits, and that provides a glyph's name.
+func (v view) wouldProvide(resource string, g *scrolls.Glyph, fits func(version string) bool) (bool, error) {
+	name, _, _ := strings.Cut(port.Str(g.Attrs, "name"), ":")
+	all, err := v.providers(name)
+	return slices.ContainsFunc(all, func(r Relation) bool { return r.Name == resource && fits(r.version) }), err
+}
+
 // candidates returns the packages that provide a name in the version that apt would install.
 func (v view) candidates(name string) ([]string, error) {
 	all, err := v.providers(name)
@@ -246,12 +253,12 @@ func (l *locator) checkPinned(glyphs []*scrolls.Glyph) error {
 		if is := l.state(resource); is.Installed() && versionFits(wish, is.Version) && l.db.provides(resource, g) {
 			continue
 		}
-		name, _, _ := strings.Cut(port.Str(g.Attrs, "name"), ":")
-		all, err := l.providers(name)
+		provides, err := l.wouldProvide(resource, g, func(version string) bool { return versionFits(wish, version) })
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(all, func(r Relation) bool { return r.Name == resource && versionFits(wish, r.version) }) {
+		if !provides {
+			name, _, _ := strings.Cut(port.Str(g.Attrs, "name"), ":")
 			l.clash(g, pin, "name", "Not provided in the version that is declared", fmt.Sprintf(
 				"%s would provide %s, but not in version %s, which is declared of it.", resource, name, wish))
 		}

@@ -2,7 +2,6 @@ package packages
 
 import (
 	"slices"
-	"strings"
 
 	"golem/reconcilers/port"
 	"golem/state"
@@ -32,13 +31,9 @@ func (t *turn) unpinnedVersion() (string, error) {
 		if t.db.named(g) == t.Resource {
 			continue
 		}
-		name, _, _ := strings.Cut(port.Str(g.Attrs, "name"), ":")
-		all, err := t.providers(name)
-		if err != nil {
-			return "", err
-		}
-		if !slices.ContainsFunc(all, func(r Relation) bool { return r.Name == t.Resource && r.version == t.record.found.Version }) {
-			return t.now.Version, nil
+		provides, err := t.wouldProvide(t.Resource, g, func(version string) bool { return version == t.record.found.Version })
+		if err != nil || !provides {
+			return t.now.Version, err
 		}
 	}
 	return t.record.found.Version, nil

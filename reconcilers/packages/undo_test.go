@@ -262,7 +262,7 @@ func TestAnAbsentPackageLeavesConfigurationThatDpkgKnowsAsUnedited(t *testing.T)
 	old.Conffiles, next.Conffiles = map[string]string{"/etc/tool.conf": "old\n"}, map[string]string{"/etc/tool.conf": "new\n"}
 	h := AptHost(t, []*fake.Package{old, next}, "tool=1.0!")
 	found := h.Print(t)
-	upgraded, gone := ScrollOf(LeafOf("tool", Glyph("apt", scrolls.Attrs{"name": "tool", "version": "2.0"}))), ScrollOf(absent("tool"))
+	upgraded, gone := ScrollOf(pinned("tool", "2.0")), ScrollOf(absent("tool"))
 	for i, s := range []*scrolls.Scroll{upgraded, gone, upgraded, gone} {
 		h.MustApply(t, s)
 		if is := h.Print(t)["/etc/tool.conf"]; is != "new\n" {
