@@ -12,7 +12,10 @@ import (
 
 // LinkDirs are where enabling and masking make links: permanent ones, and ones that last
 // until the next boot.
-var LinkDirs = []string{Dir, "/run/systemd/system"}
+var LinkDirs = []string{Dir, runDir}
+
+// runDir holds the units and links that last until the next boot.
+const runDir = "/run/systemd/system"
 
 // scriptDirs hold the links of init scripts. Enabling or disabling a unit also renames the
 // links of a script with the same name: S01ssh becomes K01ssh.

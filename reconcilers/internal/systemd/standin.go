@@ -14,10 +14,7 @@ import (
 // unit, the next reload may give the running unit the dead one's state: its process runs on, and systemd calls it inactive
 // (https://github.com/systemd/systemd/issues/38817). So golem first makes the name an alias of a stand-in, which takes that state.
 
-const (
-	runDir      = "/run/systemd/system"
-	standInName = "golem-stand-in."
-)
+const standInName = "golem-stand-in."
 
 // StandIn makes names safe to become aliases of a running unit. Call DropStandIns before the step ends, and when it is undone.
 // An alias in Dir overrides the stand-in's.
