@@ -241,7 +241,7 @@ func (e *engine) makePlan(ctx context.Context, w *port.World, snap *state.Snapsh
 		return err
 	}
 	e.w.Ledger, e.w.LeftTo = snap.Ledger, plan.LeftTo(snap, e.Lineage)
-	e.w.Needed, e.w.Declares, e.w.InForce, e.w.Claims = e.needed, p.Declares, p.InForce, p.Claims
+	e.w.Needed, e.w.Declares, e.w.InForce, e.w.Claims, e.w.Leads = e.needed, p.Declares, p.InForce, p.Claims, p.Leads
 	e.w.Applying = true
 	if e.target != nil {
 		e.w.RollsBack, e.w.TakenBack = true, e.target.Since

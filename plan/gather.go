@@ -107,6 +107,7 @@ func (m *maker) gather() {
 	slices.Sort(m.plan.needed)
 	w := m.World
 	w.Needed, w.Declares, w.InForce, w.Claims, w.Located = m.plan.Needed, m.plan.Declares, m.plan.InForce, m.plan.Claims, true
+	m.plan.before, w.Leads = w.Before, m.plan.Leads
 }
 
 // occupy notes that a glyph will be in force on a resource, and what has to be there for it.

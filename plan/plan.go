@@ -70,6 +70,8 @@ type Plan struct {
 	needed  []string                       // paths and other port.ResourceNames, sorted
 	inForce map[scrolls.Key]*scrolls.Glyph // by key
 	claims  map[string][]scrolls.Key       // by port.ResourceName
+
+	before func(key, other scrolls.Key) bool // as port.World.Before
 }
 
 // WaveLeaf is the name under which the journal has the steps of the last wave. The wave fails alone, as
@@ -245,6 +247,21 @@ func (p *Plan) Empty() bool {
 // Needed says whether something at or beneath a path is declared when the run is over. A resource of
 // another sort goes by its port.ResourceName.
 func (p *Plan) Needed(path string) bool { return Covers(p.needed, path) }
+
+// Leads says whether the scroll has a key's glyph before everything that will be declared in a directory.
+func (p *Plan) Leads(key scrolls.Key, dir string) bool {
+	inside, _ := slices.BinarySearch(p.needed, dir+"/")
+	for _, path := range p.needed[inside:] {
+		if !strings.HasPrefix(path, dir+"/") {
+			break
+		}
+		keys := p.claims[path] // none for what a glyph only keeps, like a user's home
+		if len(keys) == 0 || slices.ContainsFunc(keys, func(other scrolls.Key) bool { return !p.before(key, other) }) {
+			return false
+		}
+	}
+	return true
+}
 
 // Declares returns the glyph that will be in force on a resource that has but one; nil for none.
 func (p *Plan) Declares(sort, resource string) *scrolls.Glyph {

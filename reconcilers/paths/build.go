@@ -36,13 +36,7 @@ func (t *turn) makeBase() error {
 		if t.surface.base != nil {
 			was = t.surface.base.Glyph
 		}
-		bare := t.bare
-		if body, ok := t.w.MadeDir(t.Resource); ok && t.inherits() && body.Node.UID == host.Any {
-			bare = host.Nothing() // an archive made the directory; its mode and owner do not count here
-		} else if t.releasedFile() != nil {
-			bare = t.beneath // nor do those of an archive's file
-		}
-		want, err := kind.Base.Make(t.w, t.base.Glyph, was, t.beneath, bare)
+		want, err := kind.Base.Make(t.w, t.base.Glyph, was, t.beneath, t.standing())
 		if err != nil {
 			return err
 		}
@@ -62,6 +56,26 @@ func (t *turn) makeBase() error {
 	}
 	t.unedited = t.want
 	return nil
+}
+
+// standing returns whose mode and owner stay where the base declares none.
+func (t *turn) standing() host.Node {
+	n := t.bare
+	switch parent, _ := t.w.MadeDir(t.Resource); {
+	case t.inherits() && parent.Node.UID == host.Any:
+		return host.Nothing() // an archive made the directory; its mode and owner do not count here
+	case t.releasedFile() != nil:
+		return t.beneath // nor do those of an archive's file
+	case t.inherits() && t.w.Leads(t.base.Key, t.Resource):
+		// This scroll alone would have made the directory, and no parent. Only what somebody set by hand stays.
+		if n.UID == parent.Node.UID {
+			n.UID = t.w.Host.UID
+		}
+		if n.GID == parent.Node.GID {
+			n.GID = host.Any
+		}
+	}
+	return n
 }
 
 // putEdits puts the edits on the wanted file, the oldest first, and notes the new inverse of each.

@@ -26,7 +26,9 @@ var directoryWords = scrolls.Kind{
 	Name: "directory", Version: 1, LabelAttr: "path",
 	Doc: "A directory, without its contents. Directories that the system needs, like `/root`, can get a mode, an owner and a " +
 		"group; golem neither creates nor removes them. With `ensure = \"absent\"`, golem removes an empty directory. With " +
-		"`purge = true`, it refuses while the directory holds what another glyph changed: undo that glyph in an earlier leaf or run. When you " +
+		"`purge = true`, it refuses while the directory holds what another glyph changed: undo that glyph in an earlier leaf or run. " +
+		"A directory that golem created as a parent counts as new when you declare it, unless an earlier glyph or another scroll has " +
+		"something in it. Then it keeps the owner that it took from the directory above; set `owner` to be sure of one. When you " +
 		"remove the glyph from the scroll, golem removes the directory only if golem created it and it is empty. That happens " +
 		"at the end of the run; the plan names what the directory still holds. A directory that existed before golem gets " +
 		"back its mode, owner and group.",

@@ -1,8 +1,11 @@
 package paths_test
 
 import (
+	"fmt"
 	"os"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
@@ -31,5 +34,61 @@ func TestADirectoryAndAFileInItOfDifferentOwnersCanBeMadeAnew(t *testing.T) {
 	h.MustApply(t, nil)
 	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
+
+// TestADeclaredParentGetsTheOwnerThatTheScrollAloneGivesIt: a parent has the owner of the directory above, and a new directory golem's.
+func TestADeclaredParentGetsTheOwnerThatTheScrollAloneGivesIt(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root gives files away")
+	}
+	file := func() *scrolls.Glyph {
+		return Glyph("file", scrolls.Attrs{"path": "/srv/app/conf/f", "content": "x\n"})
+	}
+	dir := func() *scrolls.Glyph {
+		return Glyph("directory", scrolls.Attrs{"path": "/srv/app/conf", "mode": "0750"})
+	}
+	for _, c := range []struct {
+		name, lineage string
+		glyphs        []*scrolls.Glyph
+		byHand        int
+		want          string
+	}{
+		{"before its file", "own", []*scrolls.Glyph{dir(), file()}, -1, "0:0"},
+		{"without its file", "own", []*scrolls.Glyph{dir()}, -1, "0:0"},
+		{"behind its file", "own", []*scrolls.Glyph{file(), dir()}, -1, "8:8"},
+		{"with the file of another scroll", "other", []*scrolls.Glyph{dir()}, -1, "8:8"},
+		{"with a group set by hand", "own", []*scrolls.Glyph{dir(), file()}, 33, "0:33"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			h := HostWith(t, map[string]string{"/srv/app/found": ""})
+			if err := os.Chown(h.RootDir+"/srv/app", 8, 8); err != nil {
+				t.Fatal(err)
+			}
+			found := h.Fingerprint(t, true)
+			run := func(s *scrolls.Scroll, lineage string) {
+				t.Helper()
+				if r, err := h.Apply(s, lineage); err != nil || r.Partial() {
+					t.Fatalf("apply: %v %+v", err, Failures(r))
+				}
+			}
+			run(ScrollOf(LeafOf("a", file())), c.lineage)
+			if err := os.Chown(h.RootDir+"/srv/app/conf", -1, c.byHand); err != nil {
+				t.Fatal(err)
+			}
+			run(ScrollOf(LeafOf("a", c.glyphs...)), "own")
+			var st unix.Stat_t
+			if err := unix.Stat(h.RootDir+"/srv/app/conf", &st); err != nil {
+				t.Fatal(err)
+			}
+			if got := fmt.Sprintf("%d:%d", st.Uid, st.Gid); got != c.want {
+				t.Errorf("the directory belongs to %s, want %s", got, c.want)
+			}
+			run(nil, "own")
+			run(nil, c.lineage)
+			if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
+				t.Errorf("destroy did not give the host back:\n%s", diff)
+			}
+		})
 	}
 }

@@ -46,6 +46,8 @@ type World struct {
 	InForce func(key scrolls.Key) *scrolls.Glyph
 	// Before says whether the scroll has one key's glyph before another's.
 	Before func(key, other scrolls.Key) bool
+	// Leads says whether the scroll has a key's glyph before everything that will be declared in a directory, by any lineage.
+	Leads func(key scrolls.Key, dir string) bool
 	// Glyphs are the declared glyphs that the run is about, in source order. It is set for a plan only.
 	Glyphs []*scrolls.Glyph
 	// Earlier lists the turns before this one that change the host. It is set for a plan only.
@@ -109,6 +111,7 @@ func NewWorld(h *host.Host, blobs host.Blobs) *World {
 		ResourceOf: func(scrolls.Key) string { return "" },
 		Declares:   func(string, string) *scrolls.Glyph { return nil },
 		Before:     func(key, other scrolls.Key) bool { return false },
+		Leads:      func(scrolls.Key, string) bool { return false },
 		Claims:     func(string) []scrolls.Key { return nil },
 		LeafNeeds:  func(leaf, other string) bool { return false },
 		InForce:    func(scrolls.Key) *scrolls.Glyph { return nil },
