@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
 )
 
 // eachCraft tries a law on every format.
@@ -163,11 +164,12 @@ func TestLawComposeWithHumans(t *testing.T) {
 	})
 }
 
-// bodied says whether a text has whole lines, and more in them than comments.
+// bodied says whether a text has whole lines, and more in them than comments. In YAML the key that golem removes does not count:
+// as the only one it leaves an empty mapping, which the next write puts there.
 func (c *craft) bodied(text string) bool {
 	return strings.HasSuffix(text, "\n") && slices.ContainsFunc(textLines(text), func(line string) bool {
 		said := strings.TrimSpace(line)
-		return said != "" && !strings.HasPrefix(said, c.comment) && !strings.HasPrefix(said, "---")
+		return said != "" && !strings.HasPrefix(said, c.comment) && !strings.HasPrefix(said, "---") && (c.format != "yaml" || !strings.HasPrefix(line, "old:"))
 	})
 }
 
@@ -197,4 +199,21 @@ func (c *craft) bump(t *rapid.T, h *TempHost, list []declared) (refused bool) {
 		t.Fatalf("a changed value of %s changed more:\n%s\n-- not --\n%s", was, have, want)
 	}
 	return false
+}
+
+// TestARemovedKeyThatPeopleMadeTheOnlyOneLeavesAnEmptyMapping: the next write makes of their text what a first run would.
+func TestARemovedKeyThatPeopleMadeTheOnlyOneLeavesAnEmptyMapping(t *testing.T) {
+	c, h := crafts["yaml"], HostWith(t, map[string]string{craftPath: "old: 1\ndebug: true\n"})
+	const removal = 6
+	scroll := func(version int) *scrolls.Scroll {
+		return c.scroll([]declared{{i: removal}, {i: c.count() - 1, version: version}}, "")
+	}
+	h.MustApply(t, scroll(1))
+	h.WriteFile(t, craftPath, strings.Replace(h.ReadFile(t, craftPath), "debug: true\n", "", 1))
+	h.MustApply(t, scroll(2))
+	fresh := HostWith(t, map[string]string{craftPath: "old: 1\n"})
+	fresh.MustApply(t, scroll(2))
+	h.Content(t, craftPath, fresh.ReadFile(t, craftPath))
+	h.MustApply(t, nil)
+	h.Content(t, craftPath, "old: 1\n")
 }
