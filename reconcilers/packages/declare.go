@@ -87,10 +87,10 @@ func (t *turn) checkLineages() error {
 }
 
 // foundHold returns the hold that the package has if no glyph sets one: the one that is there, or
-// the one before golem if golem set the present one for a glyph that no longer does.
+// the one before golem if golem set the present one for a glyph that no longer does, or removed the package.
 func (t *turn) foundHold() bool {
 	set := slices.ContainsFunc(t.record.layers, func(l state.Layer) bool { return saysHold(l.Glyph) && l.Lineage == t.Lineage })
-	if set && t.record.found != nil && t.now.Hold == t.record.Left.Hold {
+	if (set || t.removedByGolem()) && t.record.found != nil && t.now.Hold == t.record.Left.Hold {
 		return t.record.found.Hold
 	}
 	return t.now.Hold

@@ -288,3 +288,23 @@ func TestAFoundPackageReturnsThoughAConflictRemovesItBeforeItsGlyphGoes(t *testi
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
 }
+
+func TestAPackageThatWasAbsentComesBackOnHoldAsItWasFound(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("tool", "1.0")}, "tool=1.0!")
+	h.Machine.Packages["tool"].Want = "hold"
+	if err := h.Machine.Save(); err != nil {
+		t.Fatal(err)
+	}
+	found := h.Print(t)
+	if !strings.HasPrefix(found["package tool"], "hold") {
+		t.Fatalf("it is found as %q", found["package tool"])
+	}
+	h.MustApply(t, ScrollOf(LeafOf("a", Glyph("apt", scrolls.Attrs{"name": "tool", "hold": false}))))
+	h.MustApply(t, ScrollOf(absent("tool")))
+	for _, s := range []*scrolls.Scroll{WantsOf("tool"), nil} {
+		h.MustApply(t, s)
+		if diff := Compare(found, h.Print(t)); diff != "" {
+			t.Errorf("it is not as it was found:\n%s", diff)
+		}
+	}
+}
