@@ -90,18 +90,23 @@ func (b *batch) avoidAbsent(actions []action) ([]action, error) {
 			return actions, nil
 		}
 		name := actions[at].resource
-		needed := b.at(b.leader(), fmt.Errorf("this would install %s, which is declared absent: remove one of the two", name))
 		if slices.Contains(b.avoided, name) {
-			return nil, needed
+			return nil, b.needsAbsent(name)
 		}
 		b.avoided = append(b.avoided, name)
 		var err error
 		if actions, err = b.ask(b.turns); errors.As(err, new(*AptError)) {
-			return nil, needed
+			return nil, b.needsAbsent(name)
 		} else if err != nil {
 			return nil, err
 		}
 	}
+}
+
+// needsAbsent returns the error of a batch that cannot do without an avoided package.
+func (b *batch) needsAbsent(name string) error {
+	needy := b.cause(func(_ []action, err error) bool { return errors.As(err, new(*AptError)) })
+	return b.at(needy, fmt.Errorf("this would install %s, which is declared absent: remove one of the two", name))
 }
 
 // bringBack gives back a package that golem had removed because it was declared absent.

@@ -15,6 +15,19 @@ func (b *batch) at(t *turn, err error) error {
 	return &port.TurnError{At: slices.Index(b.turns, t), Err: err}
 }
 
+// cause returns the first declared turn for which alone apt's answer shows what is wrong with the batch; else the leader.
+func (b *batch) cause(shows func(actions []action, err error) bool) *turn {
+	asking := slices.DeleteFunc(slices.Clone(b.turns), func(t *turn) bool { return !t.needsApt() })
+	lone := *b
+	lone.returning = nil
+	for _, t := range asking {
+		if len(asking) > 1 && len(t.Set) > 0 && shows(lone.ask([]*turn{t})) {
+			return t
+		}
+	}
+	return b.leader()
+}
+
 // check refuses a transaction that does more than glyphs allow.
 func (b *batch) check() error {
 	allowsRemoval := slices.ContainsFunc(b.turns, func(t *turn) bool { return t.allowRemoval })
@@ -24,7 +37,9 @@ func (b *batch) check() error {
 			err = b.checkSideEffect(e, allowsRemoval)
 		}
 		if err != nil {
-			return b.at(b.leader(), err)
+			return b.at(b.cause(func(actions []action, _ error) bool {
+				return slices.ContainsFunc(actions, func(a action) bool { return a.resource == e.Resource })
+			}), err)
 		}
 	}
 	return nil

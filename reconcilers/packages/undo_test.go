@@ -2,6 +2,7 @@ package packages_test
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"strings"
 	"testing"
@@ -306,5 +307,27 @@ func TestAPackageThatWasAbsentComesBackOnHoldAsItWasFound(t *testing.T) {
 		if diff := Compare(found, h.Print(t)); diff != "" {
 			t.Errorf("it is not as it was found:\n%s", diff)
 		}
+	}
+}
+
+// TestARefusedTransactionNamesTheGlyphThatCausesIt: before it stand a package that gets its old version back, and a harmless one.
+func TestARefusedTransactionNamesTheGlyphThatCausesIt(t *testing.T) {
+	for name, want := range map[string]string{
+		"needy": "apt:needy: This would install lib, which is declared absent",
+		"rival": "apt:rival: This would remove found",
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := AptHost(t, []*fake.Package{
+				Pkg("old", "1.0"), Pkg("old", "2.0"), Pkg("found", "1.0"), Pkg("lib", "1.0"), Pkg("harmless", "1.0", "recommends lib"),
+				Pkg("needy", "1.0", "depends lib"), Pkg("rival", "1.0", "conflicts found"),
+			}, "old=1.0!", "found=1.0!")
+			apt := func(name string) *scrolls.Glyph { return Glyph("apt", scrolls.Attrs{"name": name}) }
+			h.MustApply(t, ScrollOf(LeafOf("a", Glyph("apt", scrolls.Attrs{"name": "old", "version": "2.0"}))))
+			_, err := h.Apply(ScrollOf(LeafOf("a", apt("harmless"), apt(name)), absent("lib")), "run")
+			if _, placed := errors.AsType[*scrolls.Diagnostics](err); !placed {
+				t.Fatalf("the error has no place in the scroll: %v", err)
+			}
+			Says(t, err.Error(), want)
+		})
 	}
 }
