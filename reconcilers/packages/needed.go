@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 // keepNeeded leaves out of the batch the packages that others need, and finds the dependencies
@@ -40,7 +41,9 @@ func (b *batch) keepNeeded() error {
 		}
 		if len(blocked) > 0 {
 			for _, resource := range slices.Sorted(maps.Keys(blocked)) {
-				b.keep(turnOn(b.turns, resource), blocked[resource])
+				if err := b.keep(turnOn(b.turns, resource), blocked[resource]); err != nil {
+					return err
+				}
 			}
 			continue
 		}
@@ -151,9 +154,13 @@ func versionsOf(turns []*turn) map[string]string {
 	return versions
 }
 
-// keep leaves a package installed that another one needs. If that is one of golem's, the package
+// keep leaves a package installed that another one needs. If that is golem's doing, the package
 // becomes a dependency, which golem removes later. Otherwise golem forgets it.
-func (b *batch) keep(t *turn, who string) {
+func (b *batch) keep(t *turn, who string) error {
+	standsIn, err := b.standsIn(t.Resource, who)
+	if err != nil {
+		return err
+	}
 	t.want, t.irreversible, t.effect = t.now, nil, port.EffectForget
 	if t.now.Hold && t.record.Left.Hold && !t.record.found.Hold {
 		t.want.Hold = false
@@ -162,13 +169,62 @@ func (b *batch) keep(t *turn, who string) {
 	case t.cleanup:
 		entry, _ := byProductOf(b.w, t.Resource)
 		t.becomes = &entry
-	case b.isGolems(who) || b.replacesAnother(t.Resource):
+	case b.isGolems(who) || b.replacesAnother(t.Resource) || standsIn:
 		t.want.Auto = true
 		t.effect, t.reason = "mark", string(b.keyOf(who))+" needs it: marked as automatically installed again"
 		t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found, Pinned: t.unpinned()}
 	default:
 		t.reason = who + " needs it now; left as it is"
 	}
+	return nil
+}
+
+// standsIn says whether a package meets a dependency of another in place of one that golem removed.
+func (b *batch) standsIn(resource, who string) (bool, error) {
+	away := b.away()
+	if len(away) == 0 {
+		return false, nil
+	}
+	there, err := b.packages(b.arriving)
+	if err != nil {
+		return false, err
+	}
+	for _, any := range there[who].Depends {
+		if !slices.ContainsFunc(any, there[resource].satisfies) {
+			continue
+		}
+		for _, r := range any {
+			providers, err := b.providers(r.Name)
+			if err != nil {
+				return false, err
+			}
+			if away[r.Name] || slices.ContainsFunc(providers, func(p Relation) bool { return away[p.Name] }) {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
+// away returns the packages that golem has removed for another, or because they are declared absent, this batch included.
+func (b *batch) away() map[string]bool {
+	away := map[string]bool{}
+	for resource, p := range byProducts(b.w) {
+		if p.Found.Installed() && !b.state(resource).Installed() {
+			away[resource] = true
+		}
+	}
+	for _, r := range b.w.RecordsOf(port.PackageSort) {
+		if slices.ContainsFunc(r.Layers, func(l state.Layer) bool { return isAbsent(l.Glyph) && l.Changed }) {
+			away[r.Resource] = true
+		}
+	}
+	for _, t := range b.turns {
+		if len(t.Set) > 0 && t.removes() {
+			away[t.Resource] = true
+		}
+	}
+	return away
 }
 
 // replacesAnother says that another package was removed for this one, and is to return. Whatever

@@ -331,3 +331,27 @@ func TestARefusedTransactionNamesTheGlyphThatCausesIt(t *testing.T) {
 		})
 	}
 }
+
+// TestAPackageThatStoodInForAnAbsentOneGoesWhenThatIsBack: what needs it meanwhile did without it before golem.
+func TestAPackageThatStoodInForAnAbsentOneGoesWhenThatIsBack(t *testing.T) {
+	for name, needs := range map[string]string{"as an alternative": "old | new", "by a name that both provide": "role"} {
+		for when, leaf := range map[string]string{"in an earlier run": "old", "in the same transaction": "b"} {
+			t.Run(name+", "+when, func(t *testing.T) {
+				app := Pkg("app", "1.0")
+				app.Depends = needs
+				h := AptHost(t, []*fake.Package{app, Pkg("old", "1.0", "provides role"), Pkg("new", "1.0", "provides role")}, "app=1.0!", "old=1.0")
+				found := h.Print(t)
+				standIn := func() *scrolls.Leaf { return LeafOf("b", Glyph("apt", scrolls.Attrs{"name": "new"})) }
+				h.MustApply(t, ScrollOf(standIn()))
+				if leaf == "old" {
+					h.MustApply(t, ScrollOf(absent("old"), standIn()))
+				}
+				h.MustApply(t, ScrollOf(LeafOf(leaf, absent("old").Glyphs...)))
+				h.MustApply(t, nil)
+				if diff := Compare(found, h.Print(t)); diff != "" {
+					t.Errorf("destroy did not give the host back:\n%s", diff)
+				}
+			})
+		}
+	}
+}
