@@ -68,6 +68,7 @@ func TestLawPackagesExactReturn(t *testing.T) {
 // copyOf is another host with the same packages.
 func copyOf(h *PkgHost, t Tester) *PkgHost {
 	c := NewPkgHost(t)
+	c.Found = h.Found
 	data, err := json.Marshal(h.Machine)
 	if err == nil {
 		c.Machine = &fake.Machine{}
@@ -114,7 +115,8 @@ func TestLawPackagesPathIndependence(t *testing.T) {
 			return
 		}
 		maps.Copy(long.Stays, short.Stays)
-		short.Stays = long.Stays
+		maps.Copy(long.Needed, short.Needed)
+		short.Stays, short.Needed = long.Stays, long.Needed
 		if diff := Compare(withLastConfiguration(short.Print(t), found, short.Machine, long.Machine), long.Print(t)); diff != "" {
 			t.Fatalf("the way there shows:\n%s", diff)
 		}

@@ -97,7 +97,10 @@ func (h *PkgHost) DrawPackages(t *rapid.T, plain bool) {
 			run("apt-get", "purge", id)
 		}
 	}
-	h.Machine.Runs = nil
+	h.Machine.Runs, h.Found = nil, map[string]bool{}
+	for id, i := range h.Machine.Packages {
+		h.Found[id] = i.Status == "installed"
+	}
 }
 
 // newest is the newest version of a package in the archive.

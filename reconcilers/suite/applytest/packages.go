@@ -42,11 +42,15 @@ type PkgHost struct {
 	// Stays are packages that a transaction upgraded for another's sake, as the plan
 	// said.
 	Stays map[string]bool
+	// Found are the packages that were installed before golem, on a host that was drawn.
+	Found map[string]bool
+	// Needed are other packages that those upgrades need, and that stay with them.
+	Needed map[string]bool
 }
 
 // NewPkgHost makes a host with an empty package archive.
 func NewPkgHost(t Tester) *PkgHost {
-	h := &PkgHost{TempHost: NewTempHost(t), Stays: map[string]bool{}}
+	h := &PkgHost{TempHost: NewTempHost(t), Stays: map[string]bool{}, Needed: map[string]bool{}}
 	h.Machine = fake.New(h.RootDir)
 	if err := h.Machine.Save(); err != nil {
 		t.Fatal(err)
@@ -109,6 +113,22 @@ func (h *PkgHost) Note(r *apply.Report) {
 		for _, u := range upgrades {
 			id, _, _ := strings.Cut(u, " ")
 			h.Stays[id] = true
+			h.noteNeeds(id)
+		}
+	}
+}
+
+// noteNeeds notes the packages that golem installed, and that one leads to.
+func (h *PkgHost) noteNeeds(id string) {
+	p := h.Machine.Packages[id]
+	if p == nil || h.Found == nil {
+		return
+	}
+	names := strings.Fields(p.Depends + " " + p.Recommends)
+	for other, q := range h.Machine.Packages {
+		if q.Status == "installed" && !h.Found[other] && !h.Needed[other] && (slices.Contains(names, q.Name) || slices.Contains(names, q.Provides)) {
+			h.Needed[other] = true
+			h.noteNeeds(other)
 		}
 	}
 }
@@ -117,6 +137,9 @@ func (h *PkgHost) Note(r *apply.Report) {
 func (h *PkgHost) Less(prints map[string]string) map[string]string {
 	out := map[string]string{}
 	for name, text := range prints {
+		if h.Needed[strings.TrimPrefix(name, "package ")] || h.Needed[strings.TrimSuffix(strings.TrimPrefix(name, "/etc/"), ".conf")] {
+			continue
+		}
 		if id, ok := strings.CutPrefix(name, "package "); ok && h.Stays[id] {
 			text = strings.Join(slices.Delete(strings.Fields(text), 2, 3), " ")
 		}
