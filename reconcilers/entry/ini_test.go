@@ -285,3 +285,21 @@ func FuzzINI(f *testing.F) {
 	f.Add([]byte("[a]\r\nk = 1\r\n  deeper"), "a", "k", "x", byte(0))
 	fuzzLines(f, ini, true)
 }
+
+// TestAnEditComesOffThoughOthersMadeItsLineUnclear: golem edits no such line, but knows its own bytes.
+func TestAnEditComesOffThoughOthersMadeItsLineUnclear(t *testing.T) {
+	for _, c := range []struct{ name, key, old, edited, want string }{
+		{"a new key, below one that is indented less", "n", "[a]\n", "[a]\nx = 0\n", "[a]\nx = 0\n\tk = 1\n"},
+		{"a value, below a key that is indented less", "k", "[a]\n", "[a]\nx = 0\n", "[a]\nx = 0\n\tk = 1\n"},
+		{"a new key, above one that is indented more", "n", "golem\n", "golem\n\t\tx = 0\n", "[a]\n\tk = 1\n\t\tx = 0\n"},
+		{"not with somebody's value", "n", "1\n\tn = golem", "1\n\t\tn = his", "[a]\n\tk = 1\n\t\tn = his\n"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f, w := Formats["ini"], Wish{Steps: steps("a", c.key), Value: "golem"}
+			out, receipt := putLaws(t, f, []byte("[a]\n\tk = 1\n"), w)
+			if got := f.Peel([]byte(strings.Replace(string(out), c.old, c.edited, 1)), w, receipt); string(got) != c.want {
+				t.Fatalf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}

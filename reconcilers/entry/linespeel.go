@@ -75,12 +75,15 @@ func (d *lineFormat) peelChanged(f Format, text []byte, w Wish, m mark) []byte {
 func (d *lineFormat) ours(s *sheet, t target, w Wish, o op) int {
 	found, best := -1, 0
 	for i, r := range s.rows {
-		if r.kind != pairRow || r.doubt != "" || r.bare && !o.Naked || !d.sameKey(s, r.key, t.key) || !d.alike(s, s.blocks[r.block].name, t.block) {
+		if r.kind != pairRow || r.bare && !o.Naked || !d.sameKey(s, r.key, t.key) || !d.alike(s, s.blocks[r.block].name, t.block) {
 			continue
 		}
 		score := len(s.rows) + 1 - max(i-o.Row, o.Row-i)
 		near := s.context(i-1) == o.Prev
 		said := o.Inner == nil && bytes.Equal(noCR(s.text[r.val:r.valEnd]), noCR(o.Raw))
+		if r.doubt != "" && (!said || len(bytes.TrimSpace(s.text[r.valEnd:r.end])) > 0) {
+			continue // whatever such a row means, it is golem's only with golem's very bytes
+		}
 		there := d.chosen(s, r.block, t)
 		if !there && !(near && said) || o.Inner == nil && w.Member && !said {
 			continue
