@@ -116,3 +116,11 @@ func TestAFileThatIsWrittenKeepsItsOtherNames(t *testing.T) {
 		b.exact(t, t.Fatalf, found, []op{{"append", name, "", 2}})
 	}
 }
+
+func TestALinkThatIsReplacedGetsItsOtherNamesBack(t *testing.T) {
+	b := newBench(t)
+	found := []op{{"symlink", "/data/b", "/data/b", 1}, {"link", "/data/b", "/data/a", 1}}
+	for _, do := range []string{"remake", "remove"} {
+		b.exact(t, t.Fatalf, found, []op{{do, "/data/b", "/data/c", 22}})
+	}
+}

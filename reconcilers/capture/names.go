@@ -86,7 +86,7 @@ func (c *comparison) findOthers() error {
 	members := map[inode][]string{}
 	lacks := map[uint64]bool{}
 	for _, at := range c.order {
-		if p := c.found[at]; p.Before.Type == host.File && p.Before.Links > 1 {
+		if p := c.found[at]; isNamed(p.Before) {
 			members[inodeOf(p.Before)] = append(members[inodeOf(p.Before)], at)
 		}
 	}
