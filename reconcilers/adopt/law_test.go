@@ -121,10 +121,10 @@ func plansNothing(h *TempHost, t Tester, text string) *scrolls.Scroll {
 // host is as it was.
 func adoptLaw(h *TempHost, t *rapid.T, ids map[string][]string) map[string]int {
 	text, kinds := adoptAll(h, t, ids)
-	s := plansNothing(h, t, text)
-	if len(s.Glyphs()) == 0 {
+	if len(kinds) == 0 { // a text without a glyph is no scroll
 		return kinds
 	}
+	s := plansNothing(h, t, text)
 	before := h.Fingerprint(t, true)
 	for _, next := range []*scrolls.Scroll{s, nil} {
 		if _, err := h.Apply(next, "law"); err != nil {
