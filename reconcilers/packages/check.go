@@ -18,10 +18,11 @@ func (b *batch) at(t *turn, err error) error {
 // cause returns the first declared turn for which alone apt's answer shows what is wrong with the batch; else the leader.
 func (b *batch) cause(shows func(actions []action, err error) bool) *turn {
 	asking := slices.DeleteFunc(slices.Clone(b.turns), func(t *turn) bool { return !t.needsApt() })
-	lone := *b
-	lone.returning = nil
+	if len(asking) < 2 {
+		return b.leader()
+	}
 	for _, t := range asking {
-		if len(asking) > 1 && len(t.Set) > 0 && shows(lone.ask([]*turn{t})) {
+		if len(t.Set) > 0 && shows(b.askAlone(t)) {
 			return t
 		}
 	}

@@ -157,26 +157,35 @@ func versionsOf(turns []*turn) map[string]string {
 // keep leaves a package installed that another one needs. If that is golem's doing, the package
 // becomes a dependency, which golem removes later. Otherwise golem forgets it.
 func (b *batch) keep(t *turn, who string) error {
-	standsIn, err := b.standsIn(t.Resource, who)
-	if err != nil {
-		return err
-	}
 	t.want, t.irreversible, t.effect = t.now, nil, port.EffectForget
 	if t.now.Hold && t.record.Left.Hold && !t.record.found.Hold {
 		t.want.Hold = false
 	}
-	switch {
-	case t.cleanup:
+	if t.cleanup {
 		entry, _ := byProductOf(b.w, t.Resource)
 		t.becomes = &entry
-	case b.isGolems(who) || b.replacesAnother(t.Resource) || standsIn:
-		t.want.Auto = true
-		t.effect, t.reason = "mark", string(b.keyOf(who))+" needs it: marked as automatically installed again"
-		t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found, Pinned: t.unpinned()}
-	default:
-		t.reason = who + " needs it now; left as it is"
+		return nil
 	}
+	caused, err := b.causedNeed(t.Resource, who)
+	if err != nil {
+		return err
+	}
+	if !caused {
+		t.reason = who + " needs it now; left as it is"
+		return nil
+	}
+	t.want.Auto = true
+	t.effect, t.reason = "mark", string(b.keyOf(who))+" needs it: marked as automatically installed again"
+	t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found, Pinned: t.unpinned()}
 	return nil
+}
+
+// causedNeed says whether it is golem's doing that another package needs one. apt is asked only if the journal does not tell.
+func (b *batch) causedNeed(resource, who string) (bool, error) {
+	if b.isGolems(who) || b.replacesAnother(resource) {
+		return true, nil
+	}
+	return b.standsIn(resource, who)
 }
 
 // standsIn says whether a package meets a dependency of another in place of one that golem removed.

@@ -33,9 +33,7 @@ func (b *batch) postpone() (bool, error) {
 // blockers lists the packages that would have to be removed, or changed though they are on hold,
 // for a package to get its old version back. If apt cannot do it at all, it returns what apt says.
 func (b *batch) blockers(t *turn) (who []string, said string, err error) {
-	lone := *b
-	lone.returning = nil
-	actions, err := lone.ask([]*turn{t})
+	actions, err := b.askAlone(t)
 	var refused *AptError
 	if errors.As(err, &refused) {
 		return nil, refused.Said, nil

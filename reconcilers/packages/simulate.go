@@ -92,6 +92,13 @@ func (b *batch) ask(turns []*turn) ([]action, error) {
 	return actions, err
 }
 
+// askAlone has apt simulate one turn, without the packages that return with the batch.
+func (b *batch) askAlone(t *turn) ([]action, error) {
+	lone := *b
+	lone.returning = nil
+	return lone.ask([]*turn{t})
+}
+
 // simulateAll has apt simulate the whole batch, and makes a transaction of what it says.
 func (b *batch) simulateAll() error {
 	actions, err := b.ask(b.turns)
