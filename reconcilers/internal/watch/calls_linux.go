@@ -18,6 +18,7 @@ const (
 	alters                 // it changes the size or metadata of an existing path
 	creates                // it fails if the path exists
 	makesDir               // like creates, for a directory
+	links                  // like creates, for the file that the arguments before it name
 	unlinks
 	removesDir
 	renames // to the path in the next arguments
@@ -44,7 +45,7 @@ var calls = func() map[uint32]call {
 		unix.SYS_TRUNCATE:      {alters, none, 0, none, true},
 		unix.SYS_MKDIRAT:       {makesDir, 0, 1, none, false},
 		unix.SYS_MKNODAT:       {creates, 0, 1, none, false},
-		unix.SYS_LINKAT:        {creates, 2, 3, none, false},
+		unix.SYS_LINKAT:        {links, 2, 3, 4, false},
 		unix.SYS_SYMLINKAT:     {creates, 1, 2, none, false},
 		unix.SYS_UNLINKAT:      {unlinks, 0, 1, 2, false},
 		unix.SYS_RENAMEAT:      {renames, 0, 1, none, false},

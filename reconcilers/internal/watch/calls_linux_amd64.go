@@ -13,7 +13,7 @@ var olderCalls = map[uint32]call{
 	unix.SYS_CREAT:     {opens, none, 0, none, true},
 	unix.SYS_MKDIR:     {makesDir, none, 0, none, false},
 	unix.SYS_MKNOD:     {creates, none, 0, none, false},
-	unix.SYS_LINK:      {creates, none, 1, none, false},
+	unix.SYS_LINK:      {links, none, 1, none, false},
 	unix.SYS_SYMLINK:   {creates, none, 1, none, false},
 	unix.SYS_UNLINK:    {unlinks, none, 0, none, false},
 	unix.SYS_RMDIR:     {removesDir, none, 0, none, false},

@@ -58,18 +58,30 @@ func (r *recorder) targets(n *notification) ([]target, error) {
 	if c.effect == renames {
 		return r.renamed(n, c, full, flags&unix.RENAME_EXCHANGE != 0)
 	}
+	if c.effect == links {
+		if err := r.noteLink(n, c, flags&unix.AT_SYMLINK_FOLLOW != 0); err != nil {
+			return nil, err
+		}
+	}
 	at, ok := r.inside(full)
-	if !ok {
+	if !ok && len(r.linked) == 0 {
 		return nil, nil
 	}
 	st, err := os.Lstat(full)
-	if err != nil && !host.NoDir(err) {
+	if ok && err != nil && !host.NoDir(err) {
 		return nil, err
 	}
 	if !c.changes(full, st, flags) {
 		return nil, nil
 	}
-	return []target{{at, st == nil && c.effect != makesDir}}, nil
+	var all []target
+	if ok {
+		all = append(all, target{at, st == nil && c.effect != makesDir})
+	}
+	if st != nil && (c.effect == opens || c.effect == alters) {
+		all = append(all, r.olderNames(st)...)
+	}
+	return all, nil
 }
 
 // changes reports whether a call can change a path that has the status st, or nil if it does not exist.
@@ -77,7 +89,7 @@ func (c call) changes(full string, st fs.FileInfo, flags uint64) bool {
 	switch c.effect {
 	case opens:
 		return st == nil && flags&unix.O_CREAT != 0 || st != nil && st.Mode().IsRegular()
-	case creates, makesDir, binds:
+	case creates, makesDir, links, binds:
 		return st == nil
 	case unlinks:
 		return st != nil && !st.IsDir()

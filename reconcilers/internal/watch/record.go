@@ -29,6 +29,8 @@ type recorder struct {
 	// skip and skipFiles are the Options' lists as sets.
 	skip, skipFiles map[string]bool
 	gaps            map[string]bool
+	// linked has, by inode, the paths to which the command gave another name.
+	linked map[uint64][]string
 	// unlogged reports that even a gap could not be written.
 	unlogged bool
 }
@@ -39,7 +41,10 @@ func openRecorder(o order) (*recorder, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &recorder{order: o, log: log, authors: map[string]string{}, skip: setOf(o.Skip), skipFiles: setOf(o.SkipFiles), gaps: map[string]bool{}}
+	r := &recorder{
+		order: o, log: log, authors: map[string]string{}, skip: setOf(o.Skip), skipFiles: setOf(o.SkipFiles),
+		gaps: map[string]bool{}, linked: map[uint64][]string{},
+	}
 	for _, e := range entries {
 		switch {
 		case e.End:

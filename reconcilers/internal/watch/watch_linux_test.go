@@ -187,6 +187,23 @@ func TestALineThatOthersAddDuringTheCommandIsNotItsOwn(t *testing.T) {
 	b.wants("/shared 0 0+ours")
 }
 
+func TestAWriteThroughANewNameCountsForTheOldOne(t *testing.T) {
+	b := newBox(t, "echo 0 >old; echo 0 >opened; echo 0 >far; ln -s far near; mkdir skipped")
+	b.watch(`ln old new; ln new newer; echo ours >>newer
+		ln -L near skipped/name; echo ours >>skipped/name
+		ln opened name; exec 3>>name; sleep 0.2; echo ours >&3`, // long enough for the listener to look for writers
+		Options{Skip: []string{"/skipped"}})
+	b.wants("/old 0 0+ours", "/new - 0+ours", "/newer - 0+ours", "/far 0 0+ours", "/opened 0 0+ours", "/name - 0+ours")
+}
+
+func TestAFileThatOnlyGetsANewNameIsNotCopied(t *testing.T) {
+	b := newBox(t, "echo larger than the limit >cached")
+	b.watch("ln cached installed; ln cached gone; rm gone", Options{MaxSize: 4, Strict: true})
+	if l := b.wants("/installed - larger+than+the+limit"); len(l.Gaps) > 0 {
+		t.Errorf("gaps: %q", l.Gaps)
+	}
+}
+
 func TestEachAuthorHasItsOwnChange(t *testing.T) {
 	b := newBox(t, "echo 0 >shared; echo 0 >listed; echo 0 >edited; echo 0 >foreign; mkdir cache")
 	b.watch(`BY=a sh -c 'echo a >>shared; env -i sh -c "echo a >cleared"; echo a >edited; true'; BY=b sh -c 'echo b >>shared; echo b >cache/f'

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"golem/reconcilers/host"
 )
 
@@ -45,7 +47,12 @@ func (w *writers) check() {
 		if slices.ContainsFunc(processes, func(p process) bool { return p.mayWrite(w.recorder.outside(at)) }) {
 			continue
 		}
-		if delete(w.files, at); w.recorder.write(entry{Path: host.Bytes(at), Result: true}) == nil { // else the end tries again
+		delete(w.files, at)
+		var st unix.Stat_t
+		if unix.Lstat(w.recorder.outside(at), &st) == nil && st.Nlink > 1 {
+			continue // the command may write to it under another name, so its result waits for the end
+		}
+		if w.recorder.write(entry{Path: host.Bytes(at), Result: true}) == nil { // else the end tries again
 			delete(w.recorder.authors, at)
 		}
 	}

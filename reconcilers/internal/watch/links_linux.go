@@ -1,0 +1,54 @@
+//go:build amd64 || arm64
+
+package watch
+
+import (
+	"io/fs"
+	"os"
+	"slices"
+	"syscall"
+
+	"golem/reconcilers/host"
+)
+
+// noteLink remembers the path to which a call gives another name. Its original is recorded only if the file then changes:
+// installers link whole trees out of a cache, and leave them as they are.
+func (r *recorder) noteLink(n *notification, c call, follow bool) error {
+	if c.name--; c.dir != none {
+		c.dir, c.name = c.dir-2, c.name-1
+	}
+	name, err := n.nameOf(c)
+	if err != nil || name == "" { // a file without a name, from its descriptor
+		return err
+	}
+	full, err := process(n.pid).resolve(n.dirOf(c), name, follow)
+	at, ok := r.inside(full)
+	if err != nil || !ok {
+		return err
+	}
+	st, err := os.Lstat(full)
+	if host.NoDir(err) {
+		return nil
+	}
+	if err == nil && !slices.Contains(r.linked[inode(st)], at) {
+		r.linked[inode(st)] = append(r.linked[inode(st)], at)
+	}
+	return err
+}
+
+// olderNames returns the paths that change with a file because the command linked it to them.
+func (r *recorder) olderNames(file fs.FileInfo) (all []target) {
+	for _, at := range r.linked[inode(file)] {
+		if st, err := os.Lstat(r.outside(at)); err == nil && os.SameFile(st, file) {
+			all = append(all, target{path: at})
+		}
+	}
+	return all
+}
+
+func inode(st fs.FileInfo) uint64 {
+	if sys, ok := st.Sys().(*syscall.Stat_t); ok {
+		return sys.Ino
+	}
+	return 0
+}
