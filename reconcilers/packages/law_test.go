@@ -232,9 +232,6 @@ func killedAt(h *PkgHost, t *rapid.T, s *scrolls.Scroll, n int, way string) (at 
 			panic(why)
 		}
 		_ = journal.Close() // as the kernel does
-		if err := h.Machine.Save(); err != nil {
-			t.Fatal(err)
-		}
 	}()
 	_, _ = apply.Run(context.Background(), apply.Options{
 		Scroll: s, Lineage: "law", Journal: journal, Host: host, HostName: "law", Destroy: s == nil,
