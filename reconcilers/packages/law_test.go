@@ -223,6 +223,7 @@ func killedAt(h *PkgHost, t *rapid.T, s *scrolls.Scroll, n int, way string) (at 
 	if err != nil {
 		t.Fatal(err)
 	}
+	var approved *plan.Plan
 	armed = true
 	defer func() {
 		armed = false
@@ -232,10 +233,13 @@ func killedAt(h *PkgHost, t *rapid.T, s *scrolls.Scroll, n int, way string) (at 
 			panic(why)
 		}
 		_ = journal.Close() // as the kernel does
+		if approved != nil {
+			h.Note(&apply.Report{Plan: approved})
+		}
 	}()
 	_, _ = apply.Run(context.Background(), apply.Options{
 		Scroll: s, Lineage: "law", Journal: journal, Host: host, HostName: "law", Destroy: s == nil,
-		Approve: func(*plan.Plan) (bool, error) { return true, nil },
+		Approve: func(p *plan.Plan) (bool, error) { approved = p; return true, nil },
 	})
 	return at
 }
