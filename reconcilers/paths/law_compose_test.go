@@ -125,6 +125,7 @@ func TestLawComposeWithHumans(t *testing.T) {
 		t.Logf("-- found --\n%s", alone)
 		found, list := alone, c.drawDeclared(t)
 		var tokens []string
+		edited := false
 		for n := range rapid.IntRange(1, 4).Draw(t, "rounds") {
 			list = c.drawNext(t, list)
 			if h.RunChecked(t, c.scroll(list, ""), "law") {
@@ -135,6 +136,7 @@ func TestLawComposeWithHumans(t *testing.T) {
 			if is && there {
 				for j := range rapid.IntRange(0, 3).Draw(t, "edits") {
 					now, alone = c.human(t, 10*n+j+1, found, now, alone)
+					edited = edited || alone != found
 				}
 				if rapid.IntRange(0, 2).Draw(t, "meddle") == 0 {
 					var wrote string
@@ -144,7 +146,11 @@ func TestLawComposeWithHumans(t *testing.T) {
 				}
 				putText(h, t, now, true)
 			}
-			if rapid.Bool().Draw(t, "bump") && c.bodied(alone) && c.bump(t, h, list) {
+			var restored *string
+			if edited && alone == found {
+				restored = &found
+			}
+			if rapid.Bool().Draw(t, "bump") && c.bodied(alone) && c.bump(t, h, list, restored) {
 				return
 			}
 		}
@@ -173,8 +179,9 @@ func (c *craft) bodied(text string) bool {
 	})
 }
 
-// bump changes the value of one entry or the region: nothing else in the file may change.
-func (c *craft) bump(t *rapid.T, h *TempHost, list []declared) (refused bool) {
+// bump changes the value of one entry or the region: nothing else in the file may change. restored is the original text if the
+// human has taken all his edits back, else nil. The file may then become what a first run makes of that text.
+func (c *craft) bump(t *rapid.T, h *TempHost, list []declared, restored *string) (refused bool) {
 	if len(list) == 0 {
 		return false
 	}
@@ -195,10 +202,39 @@ func (c *craft) bump(t *rapid.T, h *TempHost, list []declared) (refused bool) {
 	// How it is spaced follows its neighbours, which others may have changed.
 	spaces, blanks := strings.NewReplacer(" ", "", "\t", "", "export", "", "\r", ""), strings.NewReplacer("\n\n\n", "\n", "\n\n", "\n")
 	plain := func(text string) string { return blanks.Replace(spaces.Replace(text)) }
-	if have, _ := craftText(h, t); plain(have) != plain(want) {
+	if have, _ := craftText(h, t); plain(have) != plain(want) && (restored == nil || have != c.firstRun(t, *restored, list)) {
 		t.Fatalf("a changed value of %s changed more:\n%s\n-- not --\n%s", was, have, want)
 	}
 	return false
+}
+
+// firstRun returns what a scroll makes of a text on a fresh host.
+func (c *craft) firstRun(t *rapid.T, text string, list []declared) string {
+	h := NewTempHost(t)
+	defer h.Remove()
+	putText(h, t, text, true)
+	h.RunChecked(t, c.scroll(list, ""), "law")
+	made, _ := craftText(h, t)
+	return made
+}
+
+// TestEditsKeepTheirPlacesOnlyWhilePeopleHaveTextInTheFile: without it, the next write lays them out as a first run would.
+func TestEditsKeepTheirPlacesOnlyWhilePeopleHaveTextInTheFile(t *testing.T) {
+	c, h := crafts["keyword"], HostWith(t, map[string]string{craftPath: "Port 22\n"})
+	scroll := func(version int, keys ...int) *scrolls.Scroll {
+		var list []declared
+		for _, i := range keys {
+			list = append(list, declared{i: i, version: version})
+		}
+		return c.scroll(list, "")
+	}
+	h.MustApply(t, scroll(1, 0, 1))
+	h.WriteFile(t, craftPath, "# ours\n"+h.ReadFile(t, craftPath))
+	h.MustApply(t, scroll(2, 1, 0))
+	h.Content(t, craftPath, "# ours\nPort 22\nPermitRootLogin golem-0-v2\nBanner golem-1-v2\n")
+	h.WriteFile(t, craftPath, strings.TrimPrefix(h.ReadFile(t, craftPath), "# ours\n"))
+	h.MustApply(t, scroll(3, 1, 0))
+	h.Content(t, craftPath, "Port 22\nBanner golem-1-v3\nPermitRootLogin golem-0-v3\n")
 }
 
 // TestARemovedKeyThatPeopleMadeTheOnlyOneLeavesAnEmptyMapping: the next write makes of their text what a first run would.
