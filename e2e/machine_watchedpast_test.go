@@ -14,6 +14,7 @@ func TestPackagesMeetOthersWork(t *testing.T) {
 		rule{"AUserStaysWithDataThoughARemovalDeletesIt", testAUserStaysWithDataThoughARemovalDeletesIt},
 		rule{"GeneratedMountsGoWithTheirPackage", testGeneratedMountsGoWithTheirPackage},
 		rule{"APackageThatWasPurgedByHandLeavesNothing", testAPackageThatWasPurgedByHandLeavesNothing},
+		rule{"APurgeThatWasUndoneIsFinishedWithoutDpkg", testAPurgeThatWasUndoneIsFinishedWithoutDpkg},
 		rule{"APackageAndACommandShareAFileInAnyOrder", testAPackageAndACommandShareAFileInAnyOrder},
 		rule{"RuntimeFilesThatAScriptDeletesDoNotComeBack", testRuntimeFilesThatAScriptDeletesDoNotComeBack},
 		rule{"TheStateOfAHookGoesWithItsPackage", testTheStateOfAHookGoesWithItsPackage},
@@ -97,6 +98,23 @@ func testAPackageThatWasPurgedByHandLeavesNothing(t *testing.T, m *machine) {
 	m.apply()
 	m.destroy()
 	m.same("after a purge of its data", found)
+}
+
+// testAPurgeThatWasUndoneIsFinishedWithoutDpkg: the package was removed before, so dpkg does not list the files that come back.
+func testAPurgeThatWasUndoneIsFinishedWithoutDpkg(t *testing.T, m *machine) {
+	m.repo(messy("app"))
+	found := m.print()
+	m.declare(unmadeLeaf("true", aptBlock("app", false)))
+	m.apply()
+	m.must("apt-get", "remove", "-qy", "app")
+	m.declare(unmadeLeaf("false", "file \"/etc/other\" {\n  content = \"x\"\n}"))
+	for range 2 { // the second time, golem undoes its removal of the files
+		m.golem(3, "apply", "--auto-approve", site)
+		m.holds("/etc/app/conf", "shipped\n")
+		m.holds("/etc/app/key", "generated\n")
+	}
+	says(t, m.destroy().stdout, "apt:app remove already gone; removes its configuration too; the user app goes")
+	m.same("after destroy", found)
 }
 
 func testAPackageAndACommandShareAFileInAnyOrder(_ *testing.T, m *machine) {

@@ -165,7 +165,7 @@ func (t *turn) captureDebs(store port.Store, dir string) error {
 // captureFiles captures the configuration files of one package, those of its new version
 // included. It also decides how an undo would remove the package.
 func (t *turn) captureFiles(store port.Store, e *effect, c *control, turns []*port.Turn) error {
-	paths := t.db.Packages[e.Resource].conffilePaths()
+	paths := append(t.db.Packages[e.Resource].conffilePaths(), e.orphans()...)
 	if c != nil {
 		paths = append(paths, c.conffiles...)
 	}

@@ -31,7 +31,7 @@
 //     changeset; accounts.go and alternatives.go help it. overreach.go restores what a mere removal should not have deleted.
 //   - commands.go shares the originals of files with captured commands.
 //   - runtime.go sorts out the files of services that a removal script deletes.
-//   - leftovers.go undoes the history of a package that somebody purged by hand.
+//   - leftovers.go undoes what is left of a package that dpkg has forgotten.
 //   - takeback.go does the same for a step that is undone, from the step's log.
 //
 // What always holds:

@@ -63,6 +63,9 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 		noteAccounts(turns[lead], w.Host.Names().AddedSince(accounts))
 		err = v.mark(want)
 	}
+	if err == nil {
+		err = v.noteShipped(turns, turns[lead], tx)
+	}
 	for _, e := range tx.effects {
 		if err == nil {
 			err = w.PutFiles(ctx, port.KeeperFor(store, turns[lead].Step), e.After, func(string, host.Node) bool { return true })

@@ -98,7 +98,7 @@ func (b *batch) holdForData() error {
 	promised := promiseOf(b.w.Host)
 	var v *verdict
 	if !b.w.Applying {
-		s, err := b.survey()
+		s, err := b.survey(b.tx.effects)
 		if err == nil {
 			err = b.addLater(going)
 		}

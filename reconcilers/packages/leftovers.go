@@ -1,27 +1,91 @@
 package packages
 
-import "slices"
+import (
+	"maps"
+	"slices"
 
-// dpkg forgets a package that somebody purged by hand, but the files and users of its scripts may still be there. Their undo is
-// a transaction in which apt has nothing to do.
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
 
-// leftoversReason tells of such an undo.
-const leftoversReason = "removed by hand; undoes what its scripts left"
+// dpkg forgets a package that is purged, but something of it may still be there. After a purge by hand, these are the files and
+// users of its scripts. If golem undid the purge of a package that was removed before, it is the configuration, too: the files
+// came back, but only an installation makes dpkg list them. Their undo is a transaction in which apt has nothing to do.
 
-// hasLeftovers reports whether somebody else removed a package that golem installed, and whose scripts changed the host.
-func (t *turn) hasLeftovers(purge string) bool {
-	if purge == purgeFalse || t.now.Status != notInstalled || t.db.state(t.Resource).Status != notInstalled || !isKnown(t.w, t.Resource) {
+// noteLeftovers finds out whether a package that golem installed is gone and has left something, and tells what.
+func (t *turn) noteLeftovers(purge string) bool {
+	if purge == purgeFalse || t.now.Status != notInstalled || t.db.state(t.Resource).Status != notInstalled {
 		return false
 	}
 	h := historyOf(t.w, t.Resource)
-	return !h.Removed && slices.ContainsFunc(h.Layers, func(l layer) bool { return len(l.Summary) > 0 })
+	switch {
+	case len(t.orphans()) > 0:
+		t.leftovers, t.reason = true, "already gone; removes its configuration too"
+	case isKnown(t.w, t.Resource) && !h.Removed && slices.ContainsFunc(h.Layers, func(l layer) bool { return len(l.Summary) > 0 }):
+		t.leftovers, t.reason = true, "removed by hand; undoes what its scripts left"
+	}
+	return t.leftovers
+}
+
+// orphans returns the removal of the package's configuration files that are still as it shipped them, and belong to nobody.
+func (t *turn) orphans() []swap.PathNode {
+	var files []swap.PathNode
+	for _, name := range slices.Sorted(maps.Keys(t.record.Shipped)) {
+		at, err := t.w.Resolve(name, false)
+		if err != nil {
+			continue // golem would not write there
+		}
+		if sum, err := MD5(t.w.Host, at.Real); err == nil && sum == t.record.Shipped[name] && !t.isClaimed(name, at.Real) {
+			files = append(files, swap.PathNode{Path: at.Real, Node: host.Nothing()})
+		}
+	}
+	return files
+}
+
+// isClaimed reports whether a configuration file was there before golem, or belongs to a glyph or to another package.
+func (t *turn) isClaimed(name, at string) bool {
+	found := func(f swap.PathNode) bool { return f.Path == at && f.Node.Type != host.Absent }
+	lists := func(p *Package) bool { return slices.Contains(p.conffilePaths(), name) }
+	return slices.ContainsFunc(t.record.Before, found) || t.w.HasPathRecord(at) || t.w.UnpackedAt(at) ||
+		slices.ContainsFunc(slices.Collect(maps.Values(t.db.Packages)), lists)
+}
+
+// noteShipped records the configuration files of the packages that a transaction has installed, and that were not there before golem.
+func (v view) noteShipped(turns []*port.Turn, lead *port.Turn, tx *transaction) error {
+	db, err := readDpkg(v.ctx, v.w.Host)
+	if err != nil {
+		return err
+	}
+	for _, e := range tx.effects {
+		p := db.Packages[e.Resource]
+		if p == nil || !e.To.Installed() {
+			continue
+		}
+		sums := map[string]string{}
+		for _, c := range p.Conffiles {
+			sums[c.Path] = c.MD5
+		}
+		if entry, ok := byProductOf(v.w, e.Resource); ok && !entry.Found.Installed() && !maps.Equal(entry.Shipped, sums) {
+			entry.Shipped = sums
+			setByProduct(lead, v.w, e.Resource, &entry)
+		}
+		for _, out := range turns {
+			t := out.Work.(*turn)
+			if found := t.record.found; out.Resource == e.Resource && out.Step.After != nil && found != nil && !found.Installed() {
+				t.record.Shipped = sums
+				out.Step.After = t.after(out)
+			}
+		}
+	}
+	return nil
 }
 
 // addLeftovers gives each turn that only undoes leftovers its effect.
 func (b *batch) addLeftovers() {
 	for _, t := range b.turns {
 		if t.leftovers = t.leftovers && b.tx.effect(t.Resource) == nil; t.leftovers {
-			b.tx.effects = append(b.tx.effects, effect{Resource: t.Resource, From: t.now, To: t.now, Own: true})
+			b.tx.effects = append(b.tx.effects, effect{Resource: t.Resource, From: t.now, To: t.now, Own: true, After: t.orphans()})
 		}
 	}
 }
@@ -29,4 +93,14 @@ func (b *batch) addLeftovers() {
 // isLeftover reports whether an effect is about a package that dpkg has forgotten.
 func (e effect) isLeftover() bool {
 	return e.From.Status == notInstalled && e.To.Status == notInstalled
+}
+
+// orphans returns the configuration files that an effect removes in dpkg's place.
+func (e effect) orphans() (paths []string) {
+	if e.isLeftover() {
+		for _, f := range e.After {
+			paths = append(paths, f.Path)
+		}
+	}
+	return paths
 }

@@ -53,7 +53,7 @@ func (v view) observe(store port.Store, out *port.Turn, planned *transaction) (*
 		o.histories, err = openHistories(v.w)
 		return o, err
 	}
-	s, err := o.survey()
+	s, err := o.survey(tx.effects)
 	if err != nil {
 		return nil, err
 	}

@@ -23,6 +23,9 @@ type trace struct {
 	// Before are the package's configuration files as they were before golem first had apt
 	// change it; nil if it never did.
 	Before []swap.PathNode `json:"before,omitempty"`
+	// Shipped has the MD5 sum of each configuration file of the version that golem installed last, if the package was not
+	// there before.
+	Shipped map[string]string `json:"shipped,omitempty"`
 	// Without names the packages that recommend or suggest this one, and were there without it
 	// before golem installed it.
 	Without []string `json:"without,omitempty"`

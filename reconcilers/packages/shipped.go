@@ -61,13 +61,17 @@ func readShipment(h *host.Host, db *Database, only []string) (*shipment, error) 
 			if realDirs[dir] != dir {
 				name = path.Join(realDirs[dir], base)
 			}
-			s.paths[resource], s.shippers[name] = append(s.paths[resource], name), append(s.shippers[name], resource)
+			s.add(resource, name)
 		}
 		if s.generated[resource], err = generatedUnits(h, s.paths[resource]); err != nil {
 			return nil, err
 		}
 	}
 	return s, nil
+}
+
+func (s *shipment) add(resource, at string) {
+	s.paths[resource], s.shippers[at] = append(s.paths[resource], at), append(s.shippers[at], resource)
 }
 
 // generatedUnits returns the unit files that the generators among some paths wrote. By systemd's convention, such a file names

@@ -20,8 +20,8 @@ type survey struct {
 	sets map[string][]changeset.Path
 }
 
-// survey reads the histories, and the lists of all packages.
-func (v view) survey() (*survey, error) {
+// survey reads the histories, and the lists of all packages. The orphans that some effects remove count as listed.
+func (v view) survey(effects []effect) (*survey, error) {
 	s := &survey{view: v, changed: map[string]bool{}, made: map[string]bool{}, sets: map[string][]changeset.Path{}}
 	var err error
 	if s.histories, err = openHistories(v.w); err != nil {
@@ -30,8 +30,15 @@ func (v view) survey() (*survey, error) {
 	for _, h := range s.histories {
 		s.note(pathsOf(h.Layers))
 	}
-	s.shipped, err = readShipment(v.w.Host, v.db, nil)
-	return s, err
+	if s.shipped, err = readShipment(v.w.Host, v.db, nil); err != nil {
+		return nil, err
+	}
+	for _, e := range effects {
+		for _, at := range e.orphans() {
+			s.shipped.add(e.Resource, at)
+		}
+	}
+	return s, nil
 }
 
 func (s *survey) note(paths []changeset.Path) {

@@ -63,7 +63,7 @@ func (s *sweeper) classify(resource string, entry byProduct) {
 		s.idle = append(s.idle, resource)
 	case now.Installed(), now.Status == entry.Found.Status:
 		t := s.turn(resource, now) // somebody wants the package itself, or removed it
-		t.leftovers, t.reason = t.hasLeftovers(entry.purge(s.w, resource)), leftoversReason
+		t.noteLeftovers(entry.purge(s.w, resource))
 		s.add(t)
 	default:
 		to := entry.Found

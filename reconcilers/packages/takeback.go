@@ -87,7 +87,7 @@ func (t *takeBack) prepareReversal() error {
 			w.Ledger[key] = c.Before
 		}
 	}
-	s, err := view{ctx: t.ctx, w: w, cache: t.cache, watcher: t.watcher}.survey()
+	s, err := view{ctx: t.ctx, w: w, cache: t.cache, watcher: t.watcher}.survey(nil)
 	if err != nil {
 		return err
 	}

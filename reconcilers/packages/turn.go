@@ -65,7 +65,7 @@ type turn struct {
 	cleanup bool
 	// needed is the absent package that one which Sweep restores has waited for.
 	needed string
-	// leftovers reports that the package is gone, and that the turn undoes what its scripts left.
+	// leftovers reports that the package is gone, and that the turn undoes what it left.
 	leftovers bool
 }
 

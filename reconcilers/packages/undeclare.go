@@ -27,8 +27,8 @@ func (t *turn) undeclare() error {
 		t.awaitReturn()
 	case found.Installed():
 		return t.restore(*found)
-	case found.Status == notInstalled && t.hasLeftovers(t.purge()):
-		t.effect, t.reason, t.leftovers = "remove", leftoversReason, true
+	case found.Status == notInstalled && t.noteLeftovers(t.purge()):
+		t.effect = "remove"
 	case t.now.Status == found.Status && !t.now.Installed(), t.now.Status == notInstalled:
 		t.reason = "already gone"
 	case t.now.Hold && !t.record.Left.Hold:

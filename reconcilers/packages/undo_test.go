@@ -355,3 +355,47 @@ func TestAPackageThatStoodInForAnAbsentOneGoesWhenThatIsBack(t *testing.T) {
 		}
 	}
 }
+
+// TestConfigurationThatDpkgHasForgottenGoesWithItsGlyph: the leaf that purged the package failed, so the files came back.
+func TestConfigurationThatDpkgHasForgottenGoesWithItsGlyph(t *testing.T) {
+	tool, broken := Pkg("tool", "1.0"), Pkg("broken", "1.0")
+	tool.Conffiles = map[string]string{"/etc/tool.conf": "a\n", "/etc/edited.conf": "b\n", "/etc/found.conf": "c\n"}
+	broken.FailsToConfigure = true
+	h := AptHost(t, []*fake.Package{tool, broken})
+	h.WriteFile(t, "/etc/found.conf", "c\n")
+	want := h.Print(t)
+	h.MustApply(t, WantsOf("tool"))
+	if a, err := h.Machine.Run([]string{"dpkg", "--remove", "tool"}, ""); err != nil || a.Code != 0 {
+		t.Fatal(err, a.Err)
+	}
+	h.WriteFile(t, "/etc/edited.conf", "ours\n")
+	want["/etc/edited.conf"] = "ours\n"
+	for range 2 { // the second time, golem undoes its removal of the files
+		if r, err := h.Apply(WantsOf("broken"), "run"); err != nil || !r.Partial() {
+			t.Fatalf("the leaf did not fail: %v", err)
+		}
+		if now := h.Print(t); now["/etc/tool.conf"] != "a\n" || now["package tool"] != "" {
+			t.Fatalf("after the failed leaf, the host is %q", now)
+		}
+	}
+	Says(t, Changes(h.MustApply(t, nil)), "apt:tool: already gone; removes its configuration too")
+	if diff := Compare(want, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
+
+func TestConfigurationThatDpkgHasForgottenGoesWithItsDependency(t *testing.T) {
+	lib := Pkg("lib", "1.0")
+	lib.Conffiles = map[string]string{"/etc/lib.conf": "a\n"}
+	h := AptHost(t, []*fake.Package{lib, Pkg("app", "1.0", "depends lib")})
+	found := h.Print(t)
+	h.MustApply(t, WantsOf("app"))
+	if a, err := h.Machine.Run([]string{"dpkg", "--purge", "app", "lib"}, ""); err != nil || a.Code != 0 {
+		t.Fatal(err, a.Err)
+	}
+	h.WriteFile(t, "/etc/lib.conf", "a\n") // as the undo of a purge leaves it
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
