@@ -192,12 +192,15 @@ func (s *sweeper) onlyBrings() bool {
 	return len(s.unneeded(there, idle)) == 0
 }
 
-// blocked returns the packages that cannot return yet, since one that they were removed for stays.
+// blocked returns the packages that cannot return yet, since one that they were removed for stays in its version.
 func (s *sweeper) blocked(gone map[string]bool, returning []*turn) []string {
 	var blocked []string
 	for _, t := range returning {
 		entry, _ := byProductOf(s.w, t.Resource)
-		if slices.ContainsFunc(entry.names(), func(other string) bool { return entry.removedFor(other, s.state(other)) && !gone[other] }) {
+		stays := func(other string) bool {
+			return entry.removedFor(other, s.state(other)) && !gone[other] && turnOn(returning, other) == nil
+		}
+		if slices.ContainsFunc(entry.names(), stays) {
 			blocked = append(blocked, t.Resource)
 		}
 	}

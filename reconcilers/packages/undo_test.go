@@ -399,3 +399,16 @@ func TestConfigurationThatDpkgHasForgottenGoesWithItsDependency(t *testing.T) {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
 }
+
+func TestAPackageReturnsWithTheOldVersionThatNeedsIt(t *testing.T) {
+	h := AptHost(t, []*fake.Package{
+		Pkg("app", "1.0", "depends lib"), Pkg("app", "2.0"), Pkg("lib", "1.0"), Pkg("rival", "1.0", "conflicts lib"),
+	}, "app=1.0!", "lib=1.0")
+	found := h.Print(t)
+	for _, s := range []*scrolls.Scroll{WantsOf("rival", "app=2.0"), WantsOf("rival"), nil} {
+		h.MustApply(t, s)
+	}
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
