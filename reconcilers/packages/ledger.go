@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"maps"
 	"slices"
 
 	"golem/reconcilers/port"
@@ -67,24 +68,24 @@ func (b *batch) updateFor(out *port.Turn) {
 }
 
 // without lists the packages that depend on, recommend or suggest one that arrives, and were there without
-// it: those on the host, and those that are restored.
+// it: those on the host, and those that are restored. It lists all that golem has removed, since dpkg no longer says what they mention.
 func (v view) without(p *Package, restored map[string]*Package) []string {
 	mentions := func(other *Package) bool {
 		return slices.ContainsFunc(other.mentions(), func(any []Relation) bool { return slices.ContainsFunc(any, p.satisfies) })
 	}
-	var who []string
+	who := slices.Collect(maps.Keys(v.away()))
 	for other, have := range v.db.Packages {
 		if have.Installed() && v.state(other).Installed() && mentions(have) {
 			who = append(who, other)
 		}
 	}
 	for other, have := range restored {
-		if !slices.Contains(who, other) && mentions(have) {
+		if mentions(have) {
 			who = append(who, other)
 		}
 	}
 	slices.Sort(who)
-	return who
+	return slices.Compact(who)
 }
 
 // updateOwnEntry updates the ledger's entry about the turn's own package. A package that is

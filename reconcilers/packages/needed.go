@@ -191,6 +191,11 @@ func (b *batch) causedNeed(resource, who string) (bool, error) {
 // standsIn says whether a package meets a dependency of another in place of one that golem removed.
 func (b *batch) standsIn(resource, who string) (bool, error) {
 	away := b.away()
+	for _, t := range b.turns {
+		if len(t.Set) > 0 && t.removes() {
+			away[t.Resource] = true
+		}
+	}
 	if len(away) == 0 {
 		return false, nil
 	}
@@ -215,22 +220,17 @@ func (b *batch) standsIn(resource, who string) (bool, error) {
 	return false, nil
 }
 
-// away returns the packages that golem has removed for another, or because they are declared absent, this batch included.
-func (b *batch) away() map[string]bool {
+// away returns the packages that golem has removed for another, or because they are declared absent.
+func (v view) away() map[string]bool {
 	away := map[string]bool{}
-	for resource, p := range byProducts(b.w) {
-		if p.Found.Installed() && !b.state(resource).Installed() {
+	for resource, p := range byProducts(v.w) {
+		if p.Found.Installed() && !v.state(resource).Installed() {
 			away[resource] = true
 		}
 	}
-	for _, r := range b.w.RecordsOf(port.PackageSort) {
+	for _, r := range v.w.RecordsOf(port.PackageSort) {
 		if slices.ContainsFunc(r.Layers, func(l state.Layer) bool { return isAbsent(l.Glyph) && l.Changed }) {
 			away[r.Resource] = true
-		}
-	}
-	for _, t := range b.turns {
-		if len(t.Set) > 0 && t.removes() {
-			away[t.Resource] = true
 		}
 	}
 	return away

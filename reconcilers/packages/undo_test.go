@@ -412,3 +412,14 @@ func TestAPackageReturnsWithTheOldVersionThatNeedsIt(t *testing.T) {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
 }
+
+func TestAPackageThatReturnsKeepsNothingThatCameWhileItWasAway(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("tool", "1.0", "recommends lib"), Pkg("lib", "1.0"), Pkg("app", "1.0", "depends lib")}, "tool=1.0!")
+	found := h.Print(t)
+	for _, s := range []*scrolls.Scroll{ScrollOf(absent("tool"), WantsOf("app").Leaves[0]), WantsOf("app"), nil} {
+		h.MustApply(t, s)
+	}
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
