@@ -17,7 +17,8 @@
 //   - Enact (enact.go) stops the units of packages that go (running.go), runs apt, then sets marks and holds.
 //   - Sweep (sweep.go) removes, at the end of a run, dependencies that golem installed and that
 //     nothing needs any more.
-//   - Undo (undo.go) restores packages from whatever state a transaction left them in.
+//   - Undo (undo.go) restores packages from whatever state a transaction left them in. pulled.go decides about the upgrades
+//     that it pulled in.
 //
 // While it plans, golem writes dpkg's status as the turns so far will leave it to a scratch
 // directory and lets apt simulate on that (predicted.go). So a plan shows what apply will do. What dpkg and apt

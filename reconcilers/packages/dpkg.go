@@ -215,15 +215,6 @@ func (db *Database) installed() []string {
 	return all
 }
 
-// unfinished says that an interrupted or failed dpkg left a package half done.
-func (p *Package) unfinished() bool {
-	switch p.Status {
-	case installed, configFiles, notInstalled, leaving:
-		return false
-	}
-	return true
-}
-
 // unfinished lists the packages that are half done.
 func (db *Database) unfinished() []string {
 	var bad []string

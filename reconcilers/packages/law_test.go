@@ -186,7 +186,7 @@ func TestLawPackagesTwoLineages(t *testing.T) {
 // killedAt applies a scroll with a golem that dies at its n-th change, or dies with an
 // apt that dies at the n-th part of its work, or sees apt die there. It says where; ""
 // if the run ended before.
-func killedAt(h *PkgHost, t *rapid.T, s *scrolls.Scroll, n int, way string) (at string) {
+func killedAt(h *PkgHost, t Tester, s *scrolls.Scroll, n int, way string) (at string) {
 	host, err := theHost.OpenHost(h.RootDir)
 	if err != nil {
 		t.Fatal(err)

@@ -18,12 +18,13 @@ func (r *restorer) repair() (done bool, err error) {
 		names []string
 	}{{"--remove", remove}, {"--purge", purge}} {
 		if len(call.names) > 0 {
-			if err := r.try(r.dpkg(append([]string{"--force-remove-reinstreq", call.verb}, call.names...)...)); err != nil {
+			// What depends on them is half done, too.
+			if err := r.try(r.dpkg(append([]string{"--force-remove-reinstreq", "--force-depends", call.verb}, call.names...)...)); err != nil {
 				return false, err
 			}
 		}
 	}
-	for _, next := range []func() error{
+	for tried, next := range []func() error{
 		func() error { return r.dpkg("--force-confdef", "--force-confold", "--configure", "-a") },
 		func() error { return r.apt("--fix-broken", "install") },
 	} {
@@ -32,6 +33,9 @@ func (r *restorer) repair() (done bool, err error) {
 		}
 		if !r.interrupted() {
 			return len(remove)+len(purge) > 0, nil
+		}
+		if tried > 0 && r.isPulledBroken() {
+			r.takePulledAlong()
 		}
 		if !r.hasUpdates() && r.canReinstall() {
 			return false, nil
@@ -52,14 +56,24 @@ func (r *restorer) hasUpdates() bool {
 	return err == nil && slices.ContainsFunc(names, func(n string) bool { return strings.Trim(n, "0123456789") == "" })
 }
 
-// canReinstall says that all packages that are broken were there before, and can be reinstalled.
-func (r *restorer) canReinstall() bool {
+// canReinstall says that all packages that are broken were there before, and that apt has an old version to install over some.
+// A new version may never get configured: its script fails, or it needs a package that is gone again.
+func (r *restorer) canReinstall() (some bool) {
 	for resource, p := range r.db.Packages {
-		if t := r.targets[resource]; p.unfinished() && (t == nil || !t.Installed() || p.Status != halfInstalled) {
+		switch t := r.targets[resource]; {
+		case !p.unfinished():
+		case t == nil || !t.Installed():
+			return false
+		case p.Status == halfInstalled:
+			some = true
+		case p.Version == t.Version: // apt configures it after the others
+		case t.back != nil || r.inArchive(resource, t.Version):
+			some = true
+		default:
 			return false
 		}
 	}
-	return true
+	return some
 }
 
 // halfDone lists the half done packages that were not there before: those that are only removed,

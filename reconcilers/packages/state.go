@@ -44,6 +44,12 @@ func removedState(version string) State { return State{Status: configFiles, Vers
 // Installed says that the package is installed completely, and is not marked to be removed.
 func (s State) Installed() bool { return s.Status == installed }
 
+// unfinished says that an interrupted or failed dpkg left the package half done.
+func (s State) unfinished() bool { return s.hasFiles() && s.Status != installed && s.Status != leaving }
+
+// hasFiles says that the package's files are on the host, or a part of them.
+func (s State) hasFiles() bool { return s.Status != notInstalled && s.Status != configFiles }
+
 // installedVersion returns the version of an installed package; "" of any other.
 func (s State) installedVersion() string {
 	if s.Installed() {

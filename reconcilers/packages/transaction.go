@@ -159,10 +159,13 @@ func (v view) callFor(tx *transaction, dir string) (*call, error) {
 		onlyPurges, c.installs = onlyPurges && e.Purge, c.installs || e.To.Installed()
 		if !e.To.Installed() {
 			delete(flags, "--no-remove")
-		} else if e.From.Installed() && compareVersions(e.To.Version, e.From.Version) < 0 {
+		} else if e.From.hasFiles() && compareVersions(e.To.Version, e.From.Version) < 0 {
 			flags["--allow-downgrades"] = true
 		} else if e.From.Status == halfInstalled { // after a removal that failed, apt takes the version for installed
 			flags["--reinstall"] = true
+		}
+		if e.Deb != nil && e.From.unfinished() { // else apt takes no package file while a dependency is missing
+			flags["--fix-broken"] = true
 		}
 	}
 	if onlyPurges {

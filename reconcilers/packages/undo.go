@@ -51,12 +51,14 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err != nil {
 		return err
 	}
-	r := &restorer{view: view{ctx: ctx, w: w}, targets: map[string]*target{}, keep: port.KeeperFor(store, s)}
+	r := &restorer{view: view{ctx: ctx, w: w}, targets: map[string]*target{}, pulled: map[string]State{}, keep: port.KeeperFor(store, s)}
 	for _, e := range slices.Concat(exp.Effects, inv.Whole) {
-		if !e.stays() {
-			r.files = append(r.files, e.Files...)
-			r.targets[e.Resource] = &target{State: e.From, back: e.Back, purge: cmp.Or(e.Unmade, purgeAuto), asked: e.Asked}
+		if e.stays() {
+			r.pulled[e.Resource] = e.From
+			continue
 		}
+		r.files = append(r.files, e.Files...)
+		r.targets[e.Resource] = &target{State: e.From, back: e.Back, purge: cmp.Or(e.Unmade, purgeAuto), asked: e.Asked}
 	}
 	own := r.targets[s.Resource]
 	if own == nil {
@@ -79,6 +81,9 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err := w.PutFiles(ctx, r.keep, r.filesToPut(), r.isKnown); err != nil {
 		return err
 	}
+	if err := r.removeUnpackedFiles(); err != nil {
+		return err
+	}
 	if scripts != nil {
 		if err := scripts.finish(); err != nil {
 			return err
@@ -92,7 +97,8 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 type restorer struct {
 	view
 	targets map[string]*target
-	files   []swap.PathNode // configuration files as they were
+	pulled  map[string]State // what the upgrades for another's sake replaced
+	files   []swap.PathNode  // configuration files as they were
 	keep    swap.Keeper
 	refused []error // what apt and dpkg refused on the way
 }
@@ -116,7 +122,7 @@ func (r *restorer) run() error {
 		if err := r.read(); err != nil {
 			return err
 		}
-		if len(r.open()) == 0 && !r.interrupted() {
+		if r.resumePulled(); len(r.open()) == 0 && !r.interrupted() {
 			return nil
 		}
 		if err := r.round(); err != nil {
@@ -145,6 +151,12 @@ func (r *restorer) round() error {
 	tx, err := r.transaction()
 	if err != nil {
 		return err
+	}
+	if fits, err := r.fitsPulled(tx); err != nil {
+		return err
+	} else if !fits {
+		r.takePulledAlong()
+		return r.round()
 	}
 	if len(tx.effects) > 0 {
 		if err := r.keepChanged(tx); err != nil {
@@ -294,7 +306,7 @@ func (r *restorer) keepChanged(tx *transaction) error {
 func (r *restorer) removeNewFiles(tx *transaction) error {
 	own := map[string]bool{}
 	for _, e := range tx.effects {
-		if e.To.Installed() && e.From.Installed() {
+		if e.To.Installed() && e.From.hasFiles() {
 			r.addConffiles(own, e.Resource)
 		}
 	}
@@ -312,6 +324,18 @@ func (r *restorer) filesToPut() []swap.PathNode {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(r.files), func(f swap.PathNode) bool { return own[f.Path] && f.Node.Type == host.Absent })
+}
+
+// removeUnpackedFiles deletes the new configuration files of a version that dpkg unpacked and never configured. They wait
+// under another name, and the old version does not know them.
+func (r *restorer) removeUnpackedFiles() error {
+	var waiting []swap.PathNode
+	for _, f := range r.files {
+		if f.Node.Type == host.Absent && !strings.HasSuffix(f.Path, distSuffix) {
+			waiting = append(waiting, swap.PathNode{Path: f.Path + ".dpkg-new", Node: f.Node})
+		}
+	}
+	return r.w.PutFiles(r.ctx, r.keep, waiting, func(string, host.Node) bool { return true })
 }
 
 // addConffiles adds the real paths of a package's configuration files to a set.

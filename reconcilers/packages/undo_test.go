@@ -423,3 +423,25 @@ func TestAPackageThatReturnsKeepsNothingThatCameWhileItWasAway(t *testing.T) {
 		t.Errorf("destroy did not give the host back:\n%s", diff)
 	}
 }
+
+// TestAKilledUndoStillTakesAPulledInUpgradeBack: golem dies with apt at each part of the failing upgrade, and of its undo.
+func TestAKilledUndoStillTakesAPulledInUpgradeBack(t *testing.T) {
+	next := Pkg("app", "2.0", "depends lib (= 2.0)")
+	next.FailsToConfigure = true
+	s := WantsOf("app=2.0")
+	s.Leaves[0].Policy.Retry.MaxAttempts = 1
+	for n, at := 1, "start"; at != ""; n++ {
+		h := AptHost(t, []*fake.Package{
+			Pkg("app", "1.0", "depends lib (= 1.0)"), next, Pkg("lib", "1.0"), Pkg("lib", "2.0"), Pkg("other", "1.0"),
+		}, "app=1.0!", "lib=1.0", "other=1.0")
+		found := h.Print(t)
+		at = killedAt(h, t, s, n, "golem and apt")
+		if _, err := h.Apply(nil, "law"); err != nil {
+			t.Fatalf("killed at %s: %v", at, err)
+		}
+		clear(h.Stays) // more comes back than the plan promised
+		if diff := Compare(found, h.Print(t)); diff != "" {
+			t.Errorf("killed at %s, the host did not come back:\n%s\n%s", at, diff, strings.Join(RunsOf(h.Machine), "\n"))
+		}
+	}
+}
