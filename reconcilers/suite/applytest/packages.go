@@ -140,7 +140,7 @@ func (h *PkgHost) Less(prints map[string]string) map[string]string {
 		if h.Needed[strings.TrimPrefix(name, "package ")] || h.Needed[strings.TrimSuffix(strings.TrimPrefix(name, "/etc/"), ".conf")] {
 			continue
 		}
-		if id, ok := strings.CutPrefix(name, "package "); ok && h.Stays[id] {
+		if id, ok := strings.CutPrefix(name, "package "); ok && h.Stays[id] && len(strings.Fields(text)) > 2 { // a removed one has no version
 			text = strings.Join(slices.Delete(strings.Fields(text), 2, 3), " ")
 		}
 		if id, ok := strings.CutPrefix(name, "/etc/"); ok && h.Stays[strings.TrimSuffix(id, ".conf")] {
