@@ -63,9 +63,10 @@ func (b *batch) keepVersion(t *turn, blockers []string, said string) {
 	if !t.acts() {
 		t.effect = port.EffectForget
 	}
-	if len(blockers) == 0 && len(b.avoided) > 0 && !t.now.Installed() && len(t.remaining()) == 0 {
+	if len(blockers) == 0 && len(b.avoided) > 0 && len(t.remaining()) == 0 {
 		t.reason = fmt.Sprintf("it was there before golem; version %s comes back when %s is no longer declared absent", found, port.AndList(b.avoided))
 		t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found}
+		t.becomes.Left = t.want
 		for _, needed := range b.avoided {
 			t.becomes.For = append(t.becomes.For, needed+"=")
 		}

@@ -242,6 +242,17 @@ func TestAPackageWaitsForTheAbsentOneThatItNeeds(t *testing.T) {
 	}
 }
 
+func TestAnOldVersionWaitsForTheAbsentPackageThatItNeeds(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("app", "1.0", "depends lib"), Pkg("app", "2.0"), Pkg("lib", "1.0")}, "app=1.0!", "lib=1.0")
+	found := h.Print(t)
+	h.MustApply(t, ScrollOf(WantsOf("app=2.0").Leaves[0], absent("lib")))
+	Says(t, Changes(h.MustApply(t, ScrollOf(absent("lib")))), "version 1.0 comes back when lib is no longer declared absent")
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
+
 func TestConfigurationThatWasThereComesBackWhenItsPackageIsDeclaredAbsent(t *testing.T) {
 	old, next := Pkg("tool", "1.0"), Pkg("tool", "2.0")
 	old.Conffiles, next.Conffiles = map[string]string{"/etc/tool.conf": "old\n"}, map[string]string{"/etc/tool.conf": "new\n"}
