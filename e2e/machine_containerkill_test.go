@@ -43,6 +43,9 @@ func containersSurviveEveryKill(m *machine) {
 				}
 				at := fmt.Sprintf("%s at call %d (%s)", how, n, struck)
 				m.t.Log(at)
+				if how == killedMidway { // podman may have died between creating a temporary file and deleting it
+					m.sh("find /var/tmp -maxdepth 1 -type f -empty -regex '.*/[0-9]+' -delete")
+				}
 				m.golem(0, "recover")
 				// One that takes all away may have settled its leaf and died in the last wave: then it is between.
 				if now := timeless(m.print()); act.to != "" && !slices.Equal(now, hosts[act.from]) && !slices.Equal(now, hosts[act.to]) {
