@@ -386,6 +386,8 @@ func (m *machine) settleReturn(stays bool) {
 	if a := m.run("golem", "recover", "--unconfirmed"); a.code != 0 && !strings.Contains(a.stderr, "no run is waiting") {
 		m.t.Errorf("recover --unconfirmed: exit %d\n%s%s", a.code, a.stdout, a.stderr)
 	}
+	// At a boot, no systemctl of the killed golem is left to stop the unit.
+	m.until("systemctl has ended", func() bool { return m.run("sh", "-c", "grep -qsx systemctl /proc/[0-9]*/comm").code != 0 })
 	for unit := range strings.FieldsSeq(m.sh("cd /etc/systemd/system; ls | grep 'golem-return-.*service$' || true")) {
 		m.must("systemctl", "daemon-reload") // a boot reads the files anew
 		m.must("systemctl", "start", unit)
