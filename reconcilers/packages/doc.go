@@ -33,7 +33,7 @@
 //   - commands.go shares the originals of files with captured commands.
 //   - runtime.go sorts out the files of services that a removal script deletes.
 //   - leftovers.go undoes what is left of a package that dpkg has forgotten.
-//   - takeback.go does the same for a step that is undone, from the step's log.
+//   - takeback.go undoes what the scripts of an undone step changed, from the step's log.
 //
 // What always holds:
 //

@@ -61,10 +61,10 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 	w.Host.ForgetNames()
 	if err == nil {
 		noteAccounts(turns[lead], w.Host.Names().AddedSince(accounts))
-		err = v.mark(want)
-	}
-	if err == nil {
-		err = v.noteShipped(turns, turns[lead], tx)
+		var db *Database
+		if db, err = v.mark(want); err == nil {
+			noteShipped(w, db, tx, turns, turns[lead])
+		}
 	}
 	for _, e := range tx.effects {
 		if err == nil {
@@ -139,11 +139,11 @@ func (v view) transact(tx *transaction) error {
 }
 
 // mark gives packages their marks and holds, and checks that all have the state that they are to
-// have.
-func (v view) mark(want map[string]State) error {
+// have. It returns the packages as they are then.
+func (v view) mark(want map[string]State) (*Database, error) {
 	db, err := v.unmarkLeaving(want)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	calls := map[string][]string{}
 	for _, resource := range slices.Sorted(maps.Keys(want)) {
@@ -159,20 +159,20 @@ func (v view) mark(want map[string]State) error {
 	}
 	for _, verb := range slices.Sorted(maps.Keys(calls)) {
 		if err := v.aptMark(verb, calls[verb]); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if len(calls) > 0 {
 		if db, err = readDpkg(v.ctx, v.w.Host); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	for _, resource := range slices.Sorted(maps.Keys(want)) {
 		if is := db.state(resource); !is.reached(want[resource]) {
-			return fmt.Errorf("apt ended well, but left %s as %s", resource, is.text())
+			return nil, fmt.Errorf("apt ended well, but left %s as %s", resource, is.text())
 		}
 	}
-	return nil
+	return db, nil
 }
 
 // unmarkLeaving finds packages that are to stay and that dpkg was told to remove the next time, and

@@ -52,11 +52,8 @@ func (t *turn) isClaimed(name, at string) bool {
 }
 
 // noteShipped records the configuration files of the packages that a transaction has installed, and that were not there before golem.
-func (v view) noteShipped(turns []*port.Turn, lead *port.Turn, tx *transaction) error {
-	db, err := readDpkg(v.ctx, v.w.Host)
-	if err != nil {
-		return err
-	}
+func noteShipped(w *port.World, db *Database, tx *transaction, turns []*port.Turn, lead *port.Turn) {
+	shipped := map[string]map[string]string{}
 	for _, e := range tx.effects {
 		p := db.Packages[e.Resource]
 		if p == nil || !e.To.Installed() {
@@ -66,19 +63,19 @@ func (v view) noteShipped(turns []*port.Turn, lead *port.Turn, tx *transaction) 
 		for _, c := range p.Conffiles {
 			sums[c.Path] = c.MD5
 		}
-		if entry, ok := byProductOf(v.w, e.Resource); ok && !entry.Found.Installed() && !maps.Equal(entry.Shipped, sums) {
+		shipped[e.Resource] = sums
+		if entry, ok := byProductOf(w, e.Resource); ok && !entry.Found.Installed() && !maps.Equal(entry.Shipped, sums) {
 			entry.Shipped = sums
-			setByProduct(lead, v.w, e.Resource, &entry)
-		}
-		for _, out := range turns {
-			t := out.Work.(*turn)
-			if found := t.record.found; out.Resource == e.Resource && out.Step.After != nil && found != nil && !found.Installed() {
-				t.record.Shipped = sums
-				out.Step.After = t.after(out)
-			}
+			setByProduct(lead, w, e.Resource, &entry)
 		}
 	}
-	return nil
+	for _, out := range turns {
+		t := out.Work.(*turn)
+		if sums, found := shipped[out.Resource], t.record.found; sums != nil && out.Step.After != nil && found != nil && !found.Installed() {
+			t.record.Shipped = sums
+			out.Step.After = t.after(out)
+		}
+	}
 }
 
 // addLeftovers gives each turn that only undoes leftovers its effect.

@@ -27,7 +27,7 @@ type trace struct {
 	// there before.
 	Shipped map[string]string `json:"shipped,omitempty"`
 	// Without names the packages that recommend or suggest this one, and were there without it
-	// before golem installed it.
+	// before golem installed it; also all that golem had removed by then.
 	Without []string `json:"without,omitempty"`
 	// Accounts are the users and groups, as "user www", that scripts made when golem had apt
 	// install the package.

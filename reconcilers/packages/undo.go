@@ -171,7 +171,8 @@ func (r *restorer) round() error {
 	for _, resource := range r.open() {
 		want[resource] = r.targets[resource].State
 	}
-	return r.mark(want)
+	_, err = r.mark(want)
+	return err
 }
 
 // try notes a refusal of apt or dpkg: the next round may help, and if none does, the refusals are
