@@ -74,7 +74,10 @@ type Journal struct {
 	tally   tally             // of the run that this process began
 	// layers are those of each record that has many, as they were encoded last.
 	layers map[string][]encodedLayer
-	snap   *Snapshot // what the journal holds; nil: it was written since
+	// room and spare are to encode the next record and its layers in. A file that many leaves edit has a long one at each step.
+	room  []byte
+	spare []encodedLayer
+	snap  *Snapshot // what the journal holds; nil: it was written since
 }
 
 // Open opens the journal at path for writing, makes it if there is none, and brings it to this golem's

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"golem/scrolls/quickjson"
@@ -39,7 +40,7 @@ func (tx *Tx) encodeRecord(r *Record) (sql.NullString, error) {
 	if err := errors.Join(err, err1, err2); err != nil {
 		return sql.NullString{}, fmt.Errorf("journal record of %q: %w", r.Resource, err)
 	}
-	text := append(tx.room[:0], '{')
+	text := append(tx.j.room[:0], '{')
 	field := func(name string, body []byte) {
 		if len(text) > 1 {
 			text = append(text, ',')
@@ -59,13 +60,16 @@ func (tx *Tx) encodeRecord(r *Record) (sql.NullString, error) {
 	if len(r.After) > 0 {
 		field(`"after":`, after)
 	}
-	tx.room = append(text, '}')
-	return sql.NullString{String: string(tx.room), Valid: true}, nil
+	tx.j.room = append(text, '}')
+	return sql.NullString{String: string(tx.j.room), Valid: true}, nil
 }
 
-// encodeLayers encodes a record's layers. It takes those that did not change from the last time.
+// encodeLayers encodes a record's layers. It takes those that did not change from the last time. The result holds until
+// the next call.
 func (tx *Tx) encodeLayers(r *Record) ([]encodedLayer, error) {
-	was, all := tx.j.layers[r.Sort+":"+r.Resource], make([]encodedLayer, len(r.Layers))
+	was := tx.j.layers[r.Sort+":"+r.Resource]
+	tx.j.spare = slices.Grow(tx.j.spare[:0], len(r.Layers))
+	all := tx.j.spare[:len(r.Layers)]
 	at := 0 // in what was encoded last, which has the same order
 	for i := range r.Layers {
 		l := &r.Layers[i]
@@ -86,7 +90,7 @@ func (tx *Tx) encodeLayers(r *Record) ([]encodedLayer, error) {
 		all[i] = encodedLayer{*l, text}
 	}
 	if len(all) >= manyLayers {
-		tx.j.layers[r.Sort+":"+r.Resource] = all
+		tx.j.layers[r.Sort+":"+r.Resource], tx.j.spare = all, was
 	}
 	return all, nil
 }

@@ -17,7 +17,6 @@ type Tx struct {
 	numbers  map[string]int64         // of lineages
 	glyphs   map[*scrolls.Glyph]int64 // the journal's: a glyph never changes once it is loaded
 	lineages int64                    // how many there are; 0: not counted
-	room     []byte                   // to spell a record in
 	// becomes has the revision of a run that this transaction will commit, by the run's ID and its lineage's number.
 	becomes map[[2]int64]int64
 }

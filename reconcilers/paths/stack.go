@@ -60,7 +60,7 @@ func editsOf(layers []state.Layer) []state.Layer {
 func (s *surface) stack(r port.Request) (base, part *state.Layer, edits []state.Layer) {
 	var layers []state.Layer
 	if s.record != nil {
-		layers = slices.Clone(s.record.Layers)
+		layers = append(make([]state.Layer, 0, len(s.record.Layers)+len(r.Set)), s.record.Layers...)
 		if len(r.Drop) > 0 {
 			layers = slices.DeleteFunc(layers, func(l state.Layer) bool { return r.Drop[l.Key] != nil })
 		}
