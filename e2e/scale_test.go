@@ -214,25 +214,22 @@ func newOneFile(t testing.TB, n, perLeaf int, edit string) *scaled {
 }
 
 // growsEvenly has steps done with n glyphs and with four times as many, which may take five
-// times as much. The best of some rounds counts: what disturbs only adds.
+// times as much. The median of some rounds counts, not the best: beside other tests, a short run may have the
+// processor's caches to itself, and a long one never has.
 func growsEvenly(t *testing.T, n int, steps []scaleStep, make func(n int) *scaled) {
 	if steady.Soaking { // at its own pace, golem hardly collects garbage in the small run, and often in the large one
 		t.Setenv("GOGC", "100")
 	}
 	var wrong []string
-	least := map[string]cost{}
-	for range 8 { // beside other tests, a long run is seldom undisturbed
+	costs := map[string][]cost{}
+	for range 8 {
 		wrong = nil
 		few, many := make(n), make(4*n)
 		for _, step := range steps {
 			for name, x := range map[string]*scaled{"few": few, "many": many} {
-				c, name := x.golem(append(step.args, x.dir+"/scroll")...), step.name+name
-				if was, seen := least[name]; seen {
-					c.cpu, c.memory = min(c.cpu, was.cpu), min(c.memory, was.memory)
-				}
-				least[name] = c
+				costs[step.name+name] = append(costs[step.name+name], x.golem(append(step.args, x.dir+"/scroll")...))
 			}
-			a, b := least[step.name+"few"], least[step.name+"many"]
+			a, b := medianCost(costs[step.name+"few"]), medianCost(costs[step.name+"many"])
 			t.Logf("%s: %.1f times the work, %.1f times the memory", step.name, float64(b.cpu)/float64(a.cpu), float64(b.memory)/float64(a.memory))
 			if b.cpu > 5*a.cpu || b.memory > 5*a.memory {
 				wrong = append(wrong, fmt.Sprintf("%s: of %d glyphs %v, %d MB, of %d %v, %d MB", step.name, n, a.cpu, a.memory>>20, 4*n, b.cpu, b.memory>>20))
@@ -245,6 +242,18 @@ func growsEvenly(t *testing.T, n int, steps []scaleStep, make func(n int) *scale
 	for _, line := range wrong {
 		t.Error(line)
 	}
+}
+
+// medianCost returns the median of the work, and that of the memory.
+func medianCost(costs []cost) cost {
+	var cpu []time.Duration
+	var memory []int64
+	for _, c := range costs {
+		cpu, memory = append(cpu, c.cpu), append(memory, c.memory)
+	}
+	slices.Sort(cpu)
+	slices.Sort(memory)
+	return cost{cpu: cpu[len(cpu)/2], memory: memory[len(memory)/2]}
 }
 
 // BenchmarkModules times the load of 10,000 files that modules and for_each declare, their
