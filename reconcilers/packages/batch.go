@@ -171,7 +171,9 @@ func (b *batch) finish() error {
 			t.forgetHistory(b.out[i])
 		}
 	}
-	b.updateLedger(b.out[slices.Index(b.turns, leader)])
+	if err := b.updateLedger(b.out[slices.Index(b.turns, leader)]); err != nil {
+		return err
+	}
 	b.noteAsked(b.out[slices.Index(b.turns, leader)])
 	if b.w.Applying {
 		return nil

@@ -1,14 +1,16 @@
 package packages
 
 import (
+	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/port"
 )
 
 // updateLedger notes in a turn what the transaction installs and removes for another's sake.
-func (b *batch) updateLedger(out *port.Turn) {
+func (b *batch) updateLedger(out *port.Turn) error {
 	var with, installed []string
 	for _, e := range b.tx.effects {
 		if e.Own && e.To.Installed() {
@@ -34,7 +36,11 @@ func (b *batch) updateLedger(out *port.Turn) {
 		case !e.To.Installed() && known && e.To.Status == entry.Found.Status:
 			setByProduct(out, b.w, e.Resource, nil)
 		case !e.To.Installed() && !known:
-			removed := &byProduct{Found: e.From, For: installed}
+			causes, err := b.removers(e.Resource, installed)
+			if err != nil {
+				return err
+			}
+			removed := &byProduct{Found: e.From, For: causes}
 			if t := turnOn(b.turns, e.Resource); t != nil {
 				removed.Found = t.want // what its own turn restores
 			}
@@ -44,6 +50,30 @@ func (b *batch) updateLedger(out *port.Turn) {
 			setByProduct(out, b.w, e.Resource, removed)
 		}
 	}
+	return nil
+}
+
+// removers returns those of the installed packages, each as "name=version", for which alone apt would remove another; all if it
+// takes several. The other one returns once they are gone, whatever else came in the same transaction.
+func (b *batch) removers(resource string, installed []string) ([]string, error) {
+	if len(installed) < 2 {
+		return installed, nil
+	}
+	var causes []string
+	for _, pinned := range installed {
+		name, _, _ := strings.Cut(pinned, "=")
+		actions, err := b.askAlone(turnOn(b.turns, name))
+		if err != nil && !errors.As(err, new(*AptError)) { // one that apt refuses alone shows nothing
+			return nil, err
+		}
+		if slices.Contains(actions, action{resource: resource}) {
+			causes = append(causes, pinned)
+		}
+	}
+	if len(causes) == 0 {
+		return installed, nil
+	}
+	return causes, nil
 }
 
 // updateFor updates entries about packages that were removed for one which gets another version

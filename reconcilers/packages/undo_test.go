@@ -456,3 +456,14 @@ func TestAKilledUndoStillTakesAPulledInUpgradeBack(t *testing.T) {
 		}
 	}
 }
+
+func TestAPackageReturnsThoughWhatCameBesideItsRivalStays(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("mailer", "1.0"), Pkg("rival", "1.0", "conflicts mailer"), Pkg("tool", "1.0")}, "mailer=1.0!")
+	want := h.Print(t)["package mailer"]
+	for _, s := range []*scrolls.Scroll{WantsOf("tool", "rival"), WantsOf("tool")} {
+		h.MustApply(t, s)
+	}
+	if is := h.Print(t)["package mailer"]; is != want {
+		t.Errorf("mailer is %q, and was %q", is, want)
+	}
+}
