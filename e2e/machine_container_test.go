@@ -65,6 +65,7 @@ podman rmi localhost/pulled:1`)
 		{"FoundIsAdoptedAndGivenBack", foundContainerIsAdopted},
 		{"NetworkWithSomebodysContainersStays", networkWithOthersStays},
 		{"ExampleSettlesAndComesBack", containerExampleComesBack},
+		{"StopThatWasCutShortIsFinished", cutStopIsFinished},
 		{"EveryKillIsSurvived", containersSurviveEveryKill},
 	} {
 		t.Run(rule.name, func(t *testing.T) {

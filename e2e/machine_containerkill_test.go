@@ -56,3 +56,55 @@ func containersSurviveEveryKill(m *machine) {
 		}
 	}
 }
+
+// cutStopIsFinished kills podman while it waits for a container to end, which leaves the container "stopping". The run
+// that this fails gives a running container back, and a later one leaves no process of it behind.
+func cutStopIsFinished(m *machine) {
+	t := m.t
+	const standIn = "/usr/local/sbin/podman"
+	m.write(standIn, `#!/bin/sh
+[ "$1" = stop ] && rm /dev/shm/cut-stop 2>/dev/null || exec /usr/bin/podman "$@"
+said=$(/usr/bin/podman logs "$2")
+/usr/bin/podman "$@" &
+while kill -0 $! && [ "$(/usr/bin/podman logs "$2")" = "$said" ]; do sleep 0.1; done
+kill -9 $!
+wait $!
+`)
+	m.must("chmod", "755", standIn)
+	defer m.must("rm", standIn)
+	scroll := oneAttempt + fmt.Sprintf(`container "slow" {
+  image   = %q
+  command = ["linger", "80", "here"]
+  ports   = ["127.0.0.1:8080:80"]
+}
+`, podImage)
+	m.declare(scroll)
+	m.apply()
+	id := m.must("podman", "inspect", "--format", "{{.ID}}", "slow")
+
+	m.sh("touch /dev/shm/cut-stop")
+	m.declare(oneAttempt)
+	m.golem(3, "apply", "--auto-approve", site)
+	m.declare(scroll)
+	m.settled()
+	anew := id != m.must("podman", "inspect", "--format", "{{.ID}}", "slow")
+	if said := m.answers(8080); said != "here" || anew != (treeRecipe.suite == "bullseye") {
+		t.Errorf("it says %q, and was made anew: %v", said, anew)
+	}
+
+	cutByHand := func() {
+		m.sh("touch /dev/shm/cut-stop; podman stop slow || true")
+		says(t, m.must("podman", "inspect", "--format", "{{.State.Status}}", "slow"), "stopping")
+	}
+	cutByHand()
+	if anew { // nobody has agreed to lose its writable layer now
+		says(t, m.golem(3, "apply", "--auto-approve", site).stdout, "podman rm --force slow")
+	} else {
+		says(t, m.apply().stdout, "it is not running; golem starts it")
+		cutByHand()
+	}
+	m.destroy()
+	if left := m.sh("grep -las 'l[i]nger' /proc/[0-9]*/cmdline || true"); left != "" {
+		t.Errorf("its process is still there: %s", left)
+	}
+}

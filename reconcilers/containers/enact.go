@@ -51,6 +51,9 @@ func (containers) Enact(ctx context.Context, w *port.World, _ port.Store, c chan
 		c.To = containerState{}
 		return cmp.Or(containers{}.Enact(ctx, w, nil, c), err)
 	}
+	if err == nil {
+		there, err = o.giveUpStuck(ctx, there)
+	}
 	if err != nil {
 		return err
 	}
@@ -139,6 +142,9 @@ func (o *operation) rename(ctx context.Context, c *container, name string) error
 }
 
 func (o *operation) start(ctx context.Context, c *container) error {
+	if err := o.finishStop(ctx, c); err != nil {
+		return err
+	}
 	err := o.e.do(ctx, "start the container "+c.Name, "start", c.ID)
 	if err == nil {
 		c.State.Running, c.RestartCount = true, 0
@@ -148,7 +154,11 @@ func (o *operation) start(ctx context.Context, c *container) error {
 
 func (o *operation) stop(ctx context.Context, c *container) error {
 	if !c.up() {
-		return nil
+		err := o.finishStop(ctx, c)
+		if o.Undo && isStuck(err) { // the step found it so
+			return nil
+		}
+		return err
 	}
 	if err := o.unpause(ctx, c); err != nil { // no engine stops a paused container
 		return err
@@ -173,7 +183,7 @@ func (o *operation) unpause(ctx context.Context, c *container) error {
 
 // remove removes a container of golem's own, with its anonymous volumes.
 func (o *operation) remove(ctx context.Context, c *container) error {
-	if err := o.stop(ctx, c); err != nil {
+	if err := o.stop(ctx, c); err != nil && !isStuck(err) {
 		return err
 	}
 	o.all = slices.DeleteFunc(slices.Clone(o.all), func(other *container) bool { return other == c })

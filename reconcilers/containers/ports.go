@@ -133,7 +133,7 @@ func busyPorts(h *host.Host, g *scrolls.Glyph, own *container) []string {
 	var busy []string
 	taken := listening(h)
 	for _, p := range portsOf(g.Attrs) {
-		if taken.has(p) && (own == nil || !own.up() || !own.publishes(p)) {
+		if taken.has(p) && (own == nil || !own.holdsPorts() || !own.publishes(p)) {
 			busy = append(busy, p.String())
 		}
 	}
@@ -190,7 +190,7 @@ func (e engine) checkPorts(name string, c change) error {
 
 // holds says whether a running container has a port of the host.
 func (c *container) holds(p portMapping) bool {
-	return c.up() && slices.ContainsFunc(c.ports(), func(text string) bool {
+	return c.holdsPorts() && slices.ContainsFunc(c.ports(), func(text string) bool {
 		has, _ := parsePort(text)
 		return has.overlaps(p)
 	})

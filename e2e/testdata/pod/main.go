@@ -17,7 +17,7 @@ func main() {
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
 	args := append(os.Args[1:], "", "")
 	switch args[0] {
-	case "serve": // PORT TEXT
+	case "serve", "linger": // PORT TEXT
 		l, err := net.Listen("tcp", ":"+args[1])
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -41,6 +41,10 @@ func main() {
 		}
 	}
 	<-stop
+	if args[0] == "linger" { // until it is asked again
+		fmt.Println("not yet")
+		<-stop
+	}
 }
 
 func serve(l net.Listener, text string) {
