@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 // updateLedger notes in a turn what the transaction installs and removes for another's sake.
@@ -128,4 +130,24 @@ func (t *turn) updateOwnEntry(out *port.Turn) {
 	if _, ok := byProductOf(t.w, t.Resource); ok && (len(t.Set) > 0 || !t.want.Installed() || t.cleanup || t.cameBackAsDependency()) {
 		setByProduct(out, t.w, t.Resource, nil)
 	}
+}
+
+// brought returns changes whose undo puts on the ledger what apt installed for the packages that came back: another leaf has
+// removed it since the step.
+func (r *restorer) brought(s *state.Step) []state.LedgerChange {
+	if r.db == nil {
+		return nil
+	}
+	var changes []state.LedgerChange
+	for _, resource := range r.db.installed() {
+		was := r.first.state(resource)
+		_, known := byProductOf(r.w, resource)
+		if was.hasFiles() || known || r.targets[resource] != nil || r.w.Record(s.Sort, resource) != nil {
+			continue
+		}
+		found, before := originalOf(r.w, resource, was)
+		entry := &state.Entry{Sort: s.Sort, Resource: resource, Body: host.Encode(byProduct{trace: before, Found: found})}
+		changes = append(changes, state.LedgerChange{Sort: s.Sort, Resource: resource, Before: entry})
+	}
+	return changes
 }

@@ -75,7 +75,8 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err != nil {
 		return err
 	}
-	if err := r.run(); err != nil {
+	err = r.run()
+	if s.Ledger = append(s.Ledger, r.brought(s)...); err != nil {
 		return err
 	}
 	if err := w.PutFiles(ctx, r.keep, r.filesToPut(), r.isKnown); err != nil {
@@ -100,13 +101,14 @@ type restorer struct {
 	pulled  map[string]State // what the upgrades for another's sake replaced
 	files   []swap.PathNode  // configuration files as they were
 	keep    swap.Keeper
-	refused []error // what apt and dpkg refused on the way
+	refused []error   // what apt and dpkg refused on the way
+	first   *Database // the packages as the undo found them
 }
 
 // read asks dpkg for the packages as they are now.
 func (r *restorer) read() error {
 	db, err := readDpkg(r.ctx, r.w.Host)
-	r.cache = &cache{db: db, debs: map[string]*deb{}}
+	r.cache, r.first = &cache{db: db, debs: map[string]*deb{}}, cmp.Or(r.first, db)
 	for resource, t := range r.targets {
 		r.debs[resource] = t.back
 	}

@@ -467,3 +467,22 @@ func TestAPackageReturnsThoughWhatCameBesideItsRivalStays(t *testing.T) {
 		t.Errorf("mailer is %q, and was %q", is, want)
 	}
 }
+
+// TestWhatAnUndoPullsInGoesAgain: a leaf fails after its removal, and after another leaf removed what the removed package needs.
+func TestWhatAnUndoPullsInGoesAgain(t *testing.T) {
+	bad := Pkg("bad", "1.0")
+	bad.FailsToConfigure = true
+	h := AptHost(t, []*fake.Package{Pkg("lib", "1.0"), Pkg("app", "1.0", "depends lib"), bad})
+	found := h.Print(t)
+	h.MustApply(t, WantsOf("lib", "b/", "app"))
+	s := WantsOf("b/", "bad")
+	s.Leaves = s.Leaves[1:]
+	s.Leaves[0].Policy.Retry.MaxAttempts = 1
+	if report, err := h.Apply(s, "run"); err != nil || !report.Partial() || h.Print(t)["package app"] == "" {
+		t.Fatalf("app did not come back: %v", err)
+	}
+	h.MustApply(t, nil)
+	if diff := Compare(found, h.Print(t)); diff != "" {
+		t.Errorf("destroy did not give the host back:\n%s", diff)
+	}
+}
