@@ -66,6 +66,7 @@ podman rmi localhost/pulled:1`)
 		{"NetworkWithSomebodysContainersStays", networkWithOthersStays},
 		{"ExampleSettlesAndComesBack", containerExampleComesBack},
 		{"StopThatWasCutShortIsFinished", cutStopIsFinished},
+		{"HalfMadeIsRemovedUnlessItWasFound", halfMadeContainerGoes},
 		{"EveryKillIsSurvived", containersSurviveEveryKill},
 	} {
 		t.Run(rule.name, func(t *testing.T) {

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"golem/e2e/steady"
 )
@@ -107,4 +108,33 @@ wait $!
 	if left := m.sh("grep -las 'l[i]nger' /proc/[0-9]*/cmdline || true"); left != "" {
 		t.Errorf("its process is still there: %s", left)
 	}
+}
+
+// halfMadeContainerGoes has podman die between making a container's storage and noting the container in its database.
+func halfMadeContainerGoes(m *machine) {
+	const standIn = "/usr/local/sbin/podman"
+	m.write(standIn, `#!/bin/sh
+[ "$1" = create ] && rm /dev/shm/cut-create 2>/dev/null || exec /usr/bin/podman "$@"
+db=$(ls /var/lib/containers/storage/libpod/bolt_state.db /var/lib/containers/storage/db.sql 2>/dev/null)
+cp "$db" /dev/shm/db && /usr/bin/podman "$@" && cp /dev/shm/db "$db"
+kill -9 $$
+`)
+	m.must("chmod", "755", standIn)
+	defer m.must("rm", standIn)
+	hasStorage := func() bool {
+		return strings.Contains(m.must("podman", "ps", "--all", "--external", "--format", "{{.Names}}"), "half")
+	}
+	m.declare(oneAttempt + fmt.Sprintf("container \"half\" {\n  image = %q\n}\n", podImage))
+	m.sh("touch /dev/shm/cut-create")
+	m.golem(3, "apply", "--auto-approve", site)
+	if hasStorage() {
+		m.t.Error("its storage is still there")
+	}
+
+	m.sh("touch /dev/shm/cut-create; podman create --name half " + podImage + " || sleep 1")
+	says(m.t, m.golem(3, "apply", "--auto-approve", site).stdout, "already in use")
+	if !hasStorage() {
+		m.t.Fatal("somebody's storage is gone")
+	}
+	m.must("podman", "rm", "--force", "half")
 }

@@ -43,6 +43,9 @@ func newOperation(ctx context.Context, w *port.World, c change) (*operation, err
 // one fails, nothing is lost.
 func (containers) Enact(ctx context.Context, w *port.World, _ port.Store, c change) error {
 	o, err := newOperation(ctx, w, c)
+	if err == nil && c.Undo {
+		err = o.removeHalfMade(ctx)
+	}
 	if err != nil {
 		return err
 	}

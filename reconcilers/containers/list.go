@@ -15,8 +15,8 @@ var listContainers = []string{"ps", "--all", "--no-trunc", "--format", "{{json .
 
 // A listed container is one in the answer. podman has lists and objects where docker has text.
 type listed struct {
-	ID            string
-	Names, Labels json.RawMessage
+	ID                              string
+	Names, Labels, Command, Created json.RawMessage
 }
 
 // name returns the container's own name. docker adds those that other containers have for it, as "other/name".

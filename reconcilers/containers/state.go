@@ -3,11 +3,12 @@ package containers
 import (
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -222,9 +223,16 @@ func networksOf(g *scrolls.Glyph) []string {
 	return without(union(port.Strings(g.Attrs, "networks"), nil), noNetworks)
 }
 
-// newMark returns a new mark for a container or network.
+// newMark returns a new mark for a container or network: random bytes, and the time.
 func newMark() string {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
-	return hex.EncodeToString(b[:])
+	return fmt.Sprintf("%x-%d", b, time.Now().Unix())
+}
+
+// markedAt returns the time in a mark. Those of an older golem have none.
+func markedAt(mark string) (time.Time, bool) {
+	_, text, _ := strings.Cut(mark, "-")
+	seconds, err := strconv.ParseInt(text, 10, 64)
+	return time.Unix(seconds, 0), err == nil
 }

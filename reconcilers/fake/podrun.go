@@ -26,7 +26,7 @@ func podArgs(args []string, stop bool) (map[string][]string, []string) {
 			if words = append(words, args[i]); stop {
 				return options, append(words, args[i+1:]...)
 			}
-		case eq || slices.Contains([]string{"all", "no-trunc", "force", "volumes", "internal", "quiet"}, name):
+		case eq || slices.Contains([]string{"all", "external", "no-trunc", "force", "volumes", "internal", "quiet"}, name):
 			options[name] = append(options[name], value)
 		case i+1 < len(args):
 			i++
