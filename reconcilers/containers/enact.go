@@ -166,11 +166,11 @@ func (o *operation) stop(ctx context.Context, c *container) error {
 	if err := o.unpause(ctx, c); err != nil { // no engine stops a paused container
 		return err
 	}
-	err := o.e.do(ctx, "stop the container "+c.Name, "stop", c.ID)
-	if err == nil {
-		c.State.Running = false
+	if err := o.e.do(ctx, "stop the container "+c.Name, "stop", c.ID); err != nil {
+		return err
 	}
-	return err
+	c.State.Running = false
+	return o.awaitPorts(ctx, c)
 }
 
 func (o *operation) unpause(ctx context.Context, c *container) error {

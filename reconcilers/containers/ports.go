@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -184,6 +185,22 @@ func (e engine) checkPorts(name string, c change) error {
 			busy.by = by.Name
 		}
 		return &port.AttrError{Glyph: c.Glyph, Attr: "ports", Summary: "Port is in use", Err: busy}
+	}
+	return nil
+}
+
+// awaitPorts waits a while for the ports of a stopped container: podman 3's monitor has them until it has cleaned up. If one
+// stays in use, the next container's start tells of it.
+func (o *operation) awaitPorts(ctx context.Context, c *container) error {
+	const patience, pause = 5 * time.Second, 50 * time.Millisecond
+	for range patience / pause {
+		taken := listening(o.w.Host)
+		if !slices.ContainsFunc(c.ports(), func(text string) bool { p, _ := parsePort(text); return taken.has(p) }) {
+			break
+		}
+		if err := o.w.Host.Wait(ctx, pause); err != nil {
+			return err
+		}
 	}
 	return nil
 }
