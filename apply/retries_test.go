@@ -259,6 +259,22 @@ func TestATriggerThatCannotBeMendedIsFatalAtOnce(t *testing.T) {
 	}
 }
 
+func TestATriggerAfterTheUndoIsNoAttemptOfTheLeaf(t *testing.T) {
+	h := newTimedHost(t)
+	h.Ctl("start", "web.service")
+	fails := []error{fmt.Errorf("run systemctl: %w", unix.EACCES), toldToFail("systemctl"), toldToFail("systemctl")}
+	h.meets = func(line string) (err error) {
+		if len(fails) > 0 && strings.Contains(line, "reload -- web.service") {
+			err, fails = fails[0], fails[1:]
+		}
+		return err
+	}
+	r := h.run(t, watchedLeaf(steadyPolicy(nil), "new")).Leaves[0]
+	if r.Outcome != apply.RolledBack || r.Attempts != 1 || len(fails) > 0 {
+		t.Errorf("%s after %d attempts; %d failures never came", r.Outcome, r.Attempts, len(fails))
+	}
+}
+
 // A trigger that a later leaf makes due fires at the end of the run, under the policy of
 // its own leaf.
 func TestALateTriggerIsUnderItsOwnLeafsPolicy(t *testing.T) {

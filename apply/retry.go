@@ -20,6 +20,7 @@ type retries struct {
 	leaf         string
 	policy       scrolls.Retry
 	firstFailure time.Time // of the leaf; zero: none yet
+	undone       bool      // the leaf's triggers fire after its undo: those are no attempts of the leaf
 }
 
 // beginLeaf begins what is done for a leaf, or for the end of the run, under its policy.
@@ -98,6 +99,9 @@ func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.K
 // retry calls attempt as often as the leaf's policy allows.
 func (e *engine) retry(ctx context.Context, leaf string, key scrolls.Key, attempt func() error) error {
 	tries, err := e.try(ctx, leaf, func() (scrolls.Key, error) { return key, attempt() }, func() error { return nil })
+	if e.retries.undone {
+		tries = nil
+	}
 	if r := e.report.at[leaf]; r != nil { // the last wave has one only if it acts
 		r.tried(tries)
 	}

@@ -178,6 +178,8 @@ func (e *engine) failLate(leaf string, err error) {
 // refire lets what runs read the files that a rollback restored: it fires the leaf's triggers that the steps
 // had called for. What cannot be fired stays due.
 func (e *engine) refire(ctx context.Context, leaf string, steps []*state.Step) error {
+	e.retries.undone = true
+	defer func() { e.retries.undone = false }()
 	err := e.flush(ctx, leaf)
 	for _, t := range e.plan.Triggers {
 		if t.Leaf == leaf && stepperOf(t) != nil {
