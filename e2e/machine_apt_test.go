@@ -160,6 +160,14 @@ apt "rival" {
 	m.destroy()
 	m.sameButTimes("after destroy: they are back", found)
 
+	// They also come back if a package stays that was installed beside their rival.
+	m.declare("apt \"lib\" {}\napt \"rival\" {\n  allow_removal = true\n}\n")
+	m.apply()
+	m.declare(`apt "lib" {}`)
+	m.apply()
+	m.has("lib=1.0", "rival-", "core-lib=1.0", "user=1.0")
+	m.destroy()
+
 	// Undoing x after a human installed y that needs it.
 	m.declare(`apt "xx" {}`)
 	m.apply()
