@@ -51,3 +51,21 @@ func TestAnArchiveBesideOneThatStaysHasNotMoved(t *testing.T) {
 		})
 	}
 }
+
+// An archive that gives a directory up later in the run no longer sets its mode.
+func TestAnArchiveSetsTheModeOfADirectoryThatALaterOneGivesUp(t *testing.T) {
+	h := NewTempHost(t)
+	defer h.Remove()
+	h.MustApply(t, ScrollOf(LeafOf("a", Archive("/new/app", "app-3.zip", nil))))
+	h.MustApply(t, ScrollOf(
+		LeafOf("c", Archive("/new/app", "plug.tar.xz", nil)),
+		LeafOf("a", Archive("/new/app", "app-3.zip", scrolls.Attrs{"exclude": []any{"lib"}})),
+	))
+	st, err := os.Stat(h.RootDir + "/new/app/lib")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if mode := st.Mode().Perm(); mode != 0o750 {
+		t.Errorf("lib has the mode %04o, and 0750 in its only archive", mode)
+	}
+}

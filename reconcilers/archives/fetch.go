@@ -80,10 +80,7 @@ func openKept(w *port.World, g *scrolls.Glyph) (*openArchive, error) {
 // listFor lists what a glyph's archive holds, checked. It returns errNotDownloaded for an
 // archive that must be downloaded first: only an apply does that.
 func listFor(ctx context.Context, w *port.World, g *scrolls.Glyph) (*List, error) {
-	cache, id := cacheOf(w.Host), Kind.CID(g)
-	cache.mu.Lock()
-	list := cache.lists[id]
-	cache.mu.Unlock()
+	cache, id, list := cacheOf(w.Host), Kind.CID(g), cachedList(w, g)
 	if list != nil {
 		return list, nil
 	}
@@ -111,6 +108,14 @@ func listFor(ctx context.Context, w *port.World, g *scrolls.Glyph) (*List, error
 	}
 	cache.lists[id] = list
 	return list, nil
+}
+
+// cachedList returns what a glyph's archive holds, if the run has read it; else nil.
+func cachedList(w *port.World, g *scrolls.Glyph) *List {
+	cache := cacheOf(w.Host)
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	return cache.lists[Kind.CID(g)]
 }
 
 // Refresh implements port.Refresher. An apply downloads archives, and whatever else a glyph has at a URL, before it

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/place"
@@ -280,25 +281,43 @@ func (t *turn) dirNode(p *plannedPath) (host.Node, error) {
 // isSecond says whether another archive sets the permissions of the same directory: the first
 // one by key does.
 func (t *turn) isSecond(p *plannedPath) bool {
-	return slices.ContainsFunc(t.otherHolders(p), func(key scrolls.Key) bool { return key < p.glyph.Key })
+	for key, resource := range t.otherHolders(p) {
+		if key < p.glyph.Key && !t.givesUp(key, below(resource, p.abs)) {
+			return true
+		}
+	}
+	return false
 }
 
-// otherHolders lists the other archives that stay and have the same directory.
-func (t *turn) otherHolders(p *plannedPath) []scrolls.Key {
-	var all []scrolls.Key
-	add := func(key scrolls.Key) {
+// givesUp says whether an archive no longer has a directory of this name when the run is over. The plan has read every
+// archive that changes; one that it could not read keeps its directories.
+func (t *turn) givesUp(key scrolls.Key, name string) bool {
+	list := cachedList(t.w, t.w.InForce(key))
+	if list == nil {
+		return false
+	}
+	i, has := slices.BinarySearchFunc(list.Entries, name, func(e port.ArchiveEntry, name string) int {
+		return strings.Compare(string(e.Path), name)
+	})
+	return !has || list.Entries[i].Type != host.Dir
+}
+
+// otherHolders returns the other archives that stay and have the same directory, and where each is unpacked.
+func (t *turn) otherHolders(p *plannedPath) map[scrolls.Key]string {
+	all := map[scrolls.Key]string{}
+	add := func(key scrolls.Key, resource string) {
 		if t.Drop[key] == nil && t.wants[key] == nil && t.w.InForce(key) != nil {
-			all = append(all, key)
+			all[key] = resource
 		}
 	}
 	for key, held := range t.held {
 		if slices.ContainsFunc(held.Entries, func(e port.HeldEntry) bool { return e.Type == host.Dir && string(e.Path) == below(t.Resource, p.abs) }) {
-			add(key)
+			add(key, t.Resource)
 		}
 	}
 	for _, h := range t.w.HoldersOf(p.abs) {
 		if h.Resource != t.Resource && h.Entry.Type == host.Dir {
-			add(h.Layer.Key)
+			add(h.Layer.Key, h.Resource)
 		}
 	}
 	return all
