@@ -197,7 +197,7 @@ func (s *sheet) insert(where int, head string, gap bool, line, raw string) (op, 
 		if r.end == where {
 			o.Prev, o.Row, o.Above = s.context(i), i+1, s.above(i+1)
 		}
-		if head != "" && r.start >= where && r.kind == commentRow {
+		if head != "" && (r.start >= where && r.kind == commentRow || r.start == where && r.kind == blankRow) {
 			o.Below = append(o.Below, s.context(i))
 		}
 		if r.start >= where && r.kind == headRow {
@@ -205,7 +205,7 @@ func (s *sheet) insert(where int, head string, gap bool, line, raw string) (op, 
 		}
 	}
 	if where > textStart(s.text) && s.text[where-1] != '\n' {
-		o.Sep = eol
+		o.Sep, o.AboveKeys = eol, []string{s.soleKey(o.Row - 1)}
 		new.WriteString(eol)
 	}
 	if gap {

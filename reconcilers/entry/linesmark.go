@@ -32,10 +32,11 @@ type op struct {
 	Prev  string `json:"prev,omitempty"`  // names the row before
 	Row   int    `json:"row,omitempty"`   // which row it was
 	// Above names the rows above, nearest first. Below names those below one that was cut; of
-	// a new block, the comments that now stand in it.
+	// a new block, the comments that now stand in it, and a blank line right behind it.
 	Above []string `json:"above,omitempty"`
 	Below []string `json:"below,omitempty"`
 	// AboveKeys and BelowKeys are the keys of those around what was cut, "" of what is no pair.
+	// With Sep, AboveKeys has the key of the line that got the ending.
 	AboveKeys []string `json:"above_keys,omitempty"`
 	BelowKeys []string `json:"below_keys,omitempty"`
 	// Tail is how many bytes stood behind the place of what was cut, and TailSum and HeadSum are

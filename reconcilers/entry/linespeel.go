@@ -201,14 +201,28 @@ func (s *sheet) followsAsBefore(i int, o op) bool {
 	if s.context(i-1) == o.Prev {
 		return true
 	}
+	if key := s.soleKey(i - 1); key != "" && slices.Contains(o.AboveKeys, key) {
+		return true
+	}
 	if len(o.Above) < 2 || i == 0 || s.context(i-2) != o.Above[1] {
 		return false
 	}
 	return o.Above[1] != o.Prev || i < 2 || s.context(i-3) != o.Prev // else two equal rows are both there, and a new one
 }
 
-// alone says that a block holds nothing but one row; blank lines aside, and comments that
-// were there before it was made, that stand behind those, or behind a blank line at the next block's head.
+// soleKey is the key of a row, where no other row of the text has it; else "".
+func (s *sheet) soleKey(i int) string {
+	if i < 0 || s.rows[i].kind != pairRow {
+		return ""
+	}
+	if slices.ContainsFunc(s.rows, func(r row) bool { return r.kind == pairRow && r.key == s.rows[i].key && r.start != s.rows[i].start }) {
+		return ""
+	}
+	return s.rows[i].key
+}
+
+// alone says that a block holds nothing but one row; blank lines aside, and comments that were there before
+// it was made, that stand behind a row that was, or behind a blank line at the next block's head.
 func (s *sheet) alone(i int, there []string) bool {
 	blank, behindOld := false, false
 	for k, r := range s.rows {
@@ -216,6 +230,7 @@ func (s *sheet) alone(i int, there []string) bool {
 		case r.block != s.rows[i].block || k == i || r.kind == headRow:
 		case r.kind == blankRow:
 			blank = blank || k > i
+			behindOld = behindOld || k > i && slices.Contains(there, s.context(k))
 		case r.kind != commentRow || k < i:
 			return false
 		case behindOld || slices.Contains(there, s.context(k)):

@@ -45,6 +45,11 @@ func TestTOMLStrangers(t *testing.T) {
 			strings.Replace(lonelyText, "first = 'Bob'", "age = 3\nfirst = 'Bob'", 1) + "last = 'C'\n",
 			Wish{Steps: mixed("p", 2, "last"), Absent: true},
 		},
+		{
+			"a comment behind the blank line that ended the text", "[[v]]\nl = 1\n\n", "[[v]]\nl = 1\n[[v]]\nk = 1\n\n# why\n", "[[v]]\nl = 1\n\n# why\n",
+			Wish{Steps: mixed("v", 1, "k"), Value: json.Number("1")},
+		},
+		{"the last two lines, of which the last had no ending", "a = 1\nb = 2", "a = 8\nb = 9\nc = 3\n", "a = 8\nb = 9", Wish{Steps: steps("c"), Value: json.Number("3")}},
 		{"golem's table renamed", "a = 1\n", "a = 1\n\n[s]\nk = 1\n", "a = 1\n\n[s]\nk = 1\n", Wish{Steps: steps("t", "k"), Value: json.Number("1")}},
 		{"no TOML any more", "a = 1\n", "a = 2\nb\n", "a = 2\nb\n", Wish{Steps: steps("a"), Value: json.Number("2")}},
 	} {
