@@ -295,6 +295,20 @@ func TestAFileComesBackOnlyWithItsDirectoryThatLiesAside(t *testing.T) {
 	}
 }
 
+func TestAFileThatWouldComeBackBeforeItsDirectoryNamesTheTwoRuns(t *testing.T) {
+	file := Glyph("file", scrolls.Attrs{"path": "/srv/full/x", "ensure": "absent"})
+	dir := func() *scrolls.Glyph { return Glyph("directory", scrolls.Attrs{"path": "/srv/full"}) }
+	h := HostWith(t, map[string]string{"/srv/full/x": "x\n", "/srv/full/other": ""})
+	h.MustApply(t, ScrollOf(LeafOf("a", file), LeafOf("m", Glyph("directory", scrolls.Attrs{"path": "/srv/full", "ensure": "absent", "purge": true}))))
+	_, err := h.Apply(ScrollOf(LeafOf("a"), LeafOf("m", dir())), "run")
+	if want := "apply the scroll once without directory:/srv/full, and then with it"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("the error is %v, want %q", err, want)
+	}
+	h.MustApply(t, ScrollOf(LeafOf("a"), LeafOf("m")))
+	h.MustApply(t, ScrollOf(LeafOf("a"), LeafOf("m", dir())))
+	h.Content(t, "/srv/full/x", "x\n")
+}
+
 func TestNoGlyphLeadsThroughALinkInAnAbsentDirectory(t *testing.T) {
 	h := HostWith(t, map[string]string{"/srv/full/x": "", "/etc/f": ""})
 	if err := os.Symlink("/etc/f", h.RootDir+"/srv/full/f"); err != nil {

@@ -186,10 +186,15 @@ func checkParents(w *port.World, sh *swap.Replacement) error {
 	if len(sh.Parents) == 0 {
 		return nil
 	}
-	if dir, base, aside := removedAbove(w, sh.Path); aside && sh.Parents[0].Path == dir {
-		return fmt.Errorf("%s cannot come back while %s lies aside; undo %s first", host.Quoted(sh.Path), host.Quoted(dir), base.Key)
+	dir, base, aside := removedAbove(w, sh.Path)
+	if !aside || sh.Parents[0].Path != dir {
+		return nil
 	}
-	return nil
+	next := fmt.Sprintf("undo %s first", base.Key)
+	if g := w.InForce(base.Key); g != nil && !isNothing(g) { // the directory comes back later in this run
+		next = fmt.Sprintf("apply the scroll once without %s, and then with it", base.Key)
+	}
+	return fmt.Errorf("%s cannot come back while %s lies aside; %s", host.Quoted(sh.Path), host.Quoted(dir), next)
 }
 
 // putsSomething reports whether a glyph needs its path to exist.

@@ -75,7 +75,9 @@ func (h *TempHost) RunChecked(t *rapid.T, s *scrolls.Scroll, lineage string) (re
 	report, err := h.Apply(s, lineage)
 	var diags *scrolls.Diagnostics
 	switch {
-	case errors.As(err, &diags), errors.As(err, new(*port.AttrError)): // the second is about a glyph of another scroll
+	case errors.As(err, &diags),
+		errors.As(err, new(*port.AttrError)),                      // about a glyph of another scroll
+		err != nil && strings.Contains(err.Error(), "lies aside"): // about a glyph that is in no scroll any more (ADR 0067)
 		if diff := Compare(before, h.Fingerprint(t, true)); diff != "" {
 			t.Fatalf("a refused scroll changed the host: %v\n%s", err, diff)
 		}
