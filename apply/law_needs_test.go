@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
+	"golem/apply"
 	"golem/reconcilers/fake"
 	theHost "golem/reconcilers/host"
 	. "golem/reconcilers/suite/applytest"
@@ -30,6 +31,7 @@ const (
 type needyHost struct {
 	*PkgHost
 	uses map[scrolls.Key]map[scrolls.Key]bool // what each command ever needed, and the other way round
+	told string                               // the reports of the runs that failed
 }
 
 func newNeedyHost(t Tester) *needyHost {
@@ -164,8 +166,27 @@ func (h *needyHost) fails(t *rapid.T, s *scrolls.Scroll) {
 	leaf.Glyphs = slices.Insert(slices.Clone(leaf.Glyphs), rapid.IntRange(0, len(leaf.Glyphs)).Draw(t, "at"), bad)
 	leaf.Policy.OnExhaust = rapid.SampledFrom([]string{"rollback", "keep"}).Draw(t, "policy")
 	t.Logf("fails in %s (%s): %s", leaf.Path, leaf.Policy.OnExhaust, Describe(s))
-	if r, err := h.Apply(s, "run"); err == nil && !r.Partial() {
+	r, err := h.Apply(s, "run")
+	if err != nil {
+		return
+	}
+	if h.told += ReportText(t, r); !r.Partial() {
 		t.Fatalf("the run is %s, and a command of it fails", r.Outcome)
+	}
+}
+
+// goesBack rolls back. Only a command may fail of which golem has said that it can no longer run: a later run of a part
+// still declares it, without what it needs.
+func (h *needyHost) goesBack(t *rapid.T, to int) {
+	t.Logf("go back to %d", to)
+	r, err := goBack(h.PkgHost.TempHost, "run", to)
+	if err != nil {
+		t.Fatalf("roll back to %d: %v", to, err)
+	}
+	failures := Failures(r)
+	untold := slices.ContainsFunc(failures, func(f apply.Failure) bool { return !strings.Contains(h.told, string(f.Key)+" stays undone") })
+	if untold || r.Partial() && len(failures) == 0 {
+		t.Fatalf("roll back to %d: %+v", to, failures)
 	}
 }
 
@@ -179,6 +200,9 @@ func (h *needyHost) troubled(t *rapid.T, s *scrolls.Scroll) {
 		return nil
 	})
 	t.Logf("call %d fails: %v %v of %s", at, err, Failures(r), Describe(s))
+	if err == nil {
+		h.told += ReportText(t, r)
+	}
 }
 
 // TestLawAnUndoHasWhatItNeeds: commands need files, packages, archives and directories of their scroll to be undone.
@@ -216,9 +240,7 @@ func TestLawAnUndoHasWhatItNeeds(t *testing.T) {
 			case "go back":
 				settled := slices.DeleteFunc(revisionsOf(h.PkgHost.TempHost, t, "run"), func(r *state.Revision) bool { return r.Outcome != "settled" })
 				if len(settled) > 0 {
-					to := rapid.SampledFrom(settled).Draw(t, "back to").Number
-					t.Logf("go back to %d", to)
-					mustGoBack(h.PkgHost.TempHost, t, to)
+					h.goesBack(t, rapid.SampledFrom(settled).Draw(t, "back to").Number)
 				}
 			case "fail":
 				h.fails(t, s)
