@@ -249,6 +249,21 @@ func (c *craft) human(t *rapid.T, n int, found, host, alone string) (string, str
 	return h, a
 }
 
+// continues says that an INI line of golem's may be a part of the value above it, since the human wrote one with less indentation
+// there. Such a line is golem's only with golem's very bytes.
+func (c *craft) continues(text string, d declared) bool {
+	key, ok := c.glyph(d).Attrs["key"].([]any)
+	if !ok || c.format != "ini" {
+		return false
+	}
+	wish := entry.Wish{Value: "probe"}
+	for _, name := range key {
+		wish.Steps = append(wish.Steps, entry.Step{Name: fmt.Sprint(name)})
+	}
+	_, _, err := entry.Formats[c.format].Put([]byte(text), wish)
+	return err != nil && strings.Contains(err.Error(), "belongs to the value above")
+}
+
 // meddle changes golem's own text: a value of its, or what is in its region. It gives the
 // words that he wrote.
 func (c *craft) meddle(t *rapid.T, n int, host string, list []declared) (text, wrote string) {
@@ -265,7 +280,7 @@ func (c *craft) meddle(t *rapid.T, n int, host string, list []declared) (text, w
 	}
 	wrote = fmt.Sprintf("meddled-%d", n)
 	text = strings.Replace(host, tok, wrote, 1)
-	if !c.readable(text) {
+	if !c.readable(text) || c.continues(text, d) {
 		return host, ""
 	}
 	t.Logf("he writes %s in the place of %s", wrote, tok)

@@ -25,7 +25,8 @@ var EntryKind = port.Kind{
 			"If the path is a link, golem edits the real file. A missing or empty file starts as an empty document of the format. " +
 			"golem refuses what it cannot edit safely, like text that does not parse or a name that appears twice, and names the " +
 			"place. When you remove the glyph from the scroll, the key gets back exactly the bytes that it had, or is removed " +
-			"with the parents that golem created, if they are empty.",
+			"with the parents that golem created, if they are empty. golem leaves an INI line that somebody has changed, if its " +
+			"indentation may now make it a part of the value above.",
 		Attrs: []scrolls.Attr{
 			{Name: "path", Type: cty.String, Required: true, Doc: "The absolute path of the file, without `..` or double slashes."},
 			{
