@@ -67,6 +67,7 @@ podman rmi localhost/pulled:1`)
 		{"ExampleSettlesAndComesBack", containerExampleComesBack},
 		{"StopThatWasCutShortIsFinished", cutStopIsFinished},
 		{"HalfMadeIsRemovedUnlessItWasFound", halfMadeContainerGoes},
+		{"HalfRemovedIsMadeAnew", halfRemovedContainerIsMadeAnew},
 		{"EveryKillIsSurvived", containersSurviveEveryKill},
 	} {
 		t.Run(rule.name, func(t *testing.T) {

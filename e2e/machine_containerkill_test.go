@@ -138,3 +138,31 @@ kill -9 $$
 	}
 	m.must("podman", "rm", "--force", "half")
 }
+
+// halfRemovedContainerIsMadeAnew has podman die between removing a container's storage and taking the container out of its
+// database and its locks, in a change and in a destroy. The undo gives a running container of the old version back.
+func halfRemovedContainerIsMadeAnew(m *machine) {
+	const standIn = "/usr/local/sbin/podman"
+	m.write(standIn, `#!/bin/sh
+[ "$1" = rm ] && rm /dev/shm/cut-rm 2>/dev/null || exec /usr/bin/podman "$@"
+noted=$(ls /var/lib/containers/storage/libpod/bolt_state.db /var/lib/containers/storage/db.sql /dev/shm/libpod_lock 2>/dev/null)
+tar -cPf /dev/shm/noted $noted && /usr/bin/podman "$@" && tar --overwrite -xPf /dev/shm/noted
+kill -9 $$
+`)
+	m.must("chmod", "755", standIn)
+	defer m.must("rm", standIn)
+	scroll := func(word string) string {
+		return oneAttempt + fmt.Sprintf("container \"half\" {\n  image = %q\n  env   = { WORD = %q }\n}\n", podImage, word)
+	}
+	m.declare(scroll("one"))
+	m.apply()
+	for _, next := range []string{scroll("two"), oneAttempt} {
+		m.declare(next)
+		m.sh("touch /dev/shm/cut-rm")
+		m.golem(3, "apply", "--auto-approve", site)
+		now := m.must("podman", "inspect", "--type", "container", "--format", "{{.State.Status}} {{.Config.Env}}", "half")
+		says(m.t, now, "running")
+		says(m.t, now, "WORD=one")
+	}
+	m.destroy()
+}

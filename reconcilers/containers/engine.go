@@ -135,7 +135,7 @@ func (e engine) askOnce(ctx context.Context, args ...string) (string, error) {
 // existing asks the engine about things of some names, and decodes what it says of those that are there.
 func (e engine) existing(ctx context.Context, about string, answer any, args ...string) error {
 	out, err := e.ask(ctx, args...)
-	if err != nil && !isRefusal(err) {
+	if err != nil && !isRefusal(err) || lacksStorage(err) {
 		return err
 	}
 	if out = strings.TrimSpace(out); err != nil && (out == "" || out == "[]") {

@@ -185,6 +185,9 @@ func (e engine) inspect(ctx context.Context, i *inventory, which []string) error
 	}
 	var found []*container
 	err := e.existing(ctx, "containers", &found, append([]string{"inspect", "--type", "container"}, which...)...)
+	if lacksStorage(err) {
+		found, err = e.inspectEach(ctx, which)
+	}
 	if err != nil && !e.isEmpty(err) {
 		return err
 	}

@@ -26,7 +26,8 @@ var Kind = port.Kind{
 			"are lost; named volumes and directories of the host always stay. If the new container does not stay up for a second, " +
 			"the glyph fails with the container's last lines, and the old container keeps running.\n\n" +
 			"If podman is killed while it stops a container, golem stops that again before it starts or removes it. Podman 3.0 " +
-			"can only remove such a container. golem then creates its own anew if the run was about to remove it, and fails otherwise.\n\n" +
+			"can only remove such a container. golem then creates its own anew if the run was about to remove it, and fails otherwise. " +
+			"If podman is killed while it removes one of golem's, the undo removes the rest and creates it anew.\n\n" +
 			"golem refuses a container of that name that it did not create, unless `adopt` or an adopt block allows golem to take " +
 			"it over. An adopted container stays as long as it matches. When a change needs a new one, the old one is stopped and " +
 			"renamed `NAME.found`. It no longer starts with the host. Podman before 5.1 cannot change that, so golem then refuses " +

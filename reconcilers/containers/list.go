@@ -15,7 +15,7 @@ var listContainers = []string{"ps", "--all", "--no-trunc", "--format", "{{json .
 
 // A listed container is one in the answer. podman has lists and objects where docker has text.
 type listed struct {
-	ID                              string
+	ID, ImageID                     string
 	Names, Labels, Command, Created json.RawMessage
 }
 

@@ -29,13 +29,13 @@ func (o *operation) finishStop(ctx context.Context, c *container) error {
 	return err
 }
 
-// giveUpStuck removes a stuck container of golem's own if the step that is undone was about to remove it: its plan said that
-// the writable layer would be lost. It returns the container if that is still there.
+// giveUpStuck removes a stuck or half-removed container of golem's own if the step that is undone was about to remove it: its plan
+// said that the writable layer would be lost. It returns the container if that is still there.
 func (o *operation) giveUpStuck(ctx context.Context, c *container) (*container, error) {
 	if c == nil || !o.Undo || o.To.Make == "" || o.To.Make == o.From.Make {
 		return c, nil
 	}
-	if err := o.finishStop(ctx, c); !isStuck(err) {
+	if err := o.finishStop(ctx, c); !isStuck(err) && c.State.Status != statusRemoving {
 		return c, err
 	}
 	return nil, o.remove(ctx, c)

@@ -1,0 +1,48 @@
+package containers
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// statusRemoving is that of a container whose removal was interrupted. It cannot be started, only removed.
+const statusRemoving = "removing"
+
+// lacksStorage says that podman refused to inspect a container whose storage it has removed already. It says nothing of the other
+// containers of that question then.
+func lacksStorage(err error) bool {
+	return isRefusal(err) && strings.Contains(err.Error(), "container not known")
+}
+
+// inspectEach looks at containers one by one. Of one without storage it returns what the list says.
+func (e engine) inspectEach(ctx context.Context, which []string) ([]*container, error) {
+	out, err := e.ask(ctx, listContainers...)
+	if err != nil {
+		return nil, err
+	}
+	list, err := e.readList(out)
+	if err != nil {
+		return nil, err
+	}
+	var all []*container
+	for _, l := range list {
+		if !slices.Contains(which, l.ID) && !slices.Contains(which, l.name()) {
+			continue
+		}
+		var found []*container
+		err := e.existing(ctx, "containers", &found, "inspect", "--type", "container", l.ID)
+		if lacksStorage(err) {
+			c := &container{ID: l.ID, Name: l.name(), Image: l.ImageID}
+			c.State.Status = statusRemoving
+			found, err = []*container{c}, json.Unmarshal(l.Labels, &c.Config.Labels)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("look at the container %s: %w", l.name(), err)
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
