@@ -1,12 +1,14 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -132,14 +134,20 @@ func (e engine) askOnce(ctx context.Context, args ...string) (string, error) {
 	return out, err
 }
 
+// saysMissing matches the ways in which the engines say that there is no container or network of a name.
+var saysMissing = regexp.MustCompile(`(?i)no such (container|object|network)|not found`)
+
 // existing asks the engine about things of some names, and decodes what it says of those that are there.
 func (e engine) existing(ctx context.Context, about string, answer any, args ...string) error {
 	out, err := e.ask(ctx, args...)
-	if err != nil && !isRefusal(err) || lacksStorage(err) {
+	if err != nil && !isRefusal(err) {
 		return err
 	}
 	if out = strings.TrimSpace(out); err != nil && (out == "" || out == "[]") {
-		return e.checkReached(ctx)
+		if saysMissing.MatchString(err.Error()) {
+			return e.checkReached(ctx)
+		}
+		return cmp.Or(e.checkReached(ctx), fmt.Errorf("ask %s about %s: %w", e.name, about, err))
 	}
 	if jerr := json.Unmarshal([]byte(out), answer); jerr != nil {
 		return errors.Join(err, fmt.Errorf("ask %s about %s: %w", e.name, about, jerr))

@@ -2,6 +2,7 @@ package containers_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -66,5 +67,31 @@ func TestAnEngineThatIsNoUseCostsItsLeafAlone(t *testing.T) {
 			}
 			h.Same("after all", found)
 		})
+	}
+}
+
+// An engine that refuses to tell of a container, for another reason than that there is none, has not said that it is gone.
+func TestARefusedQuestionIsNoMissingContainer(t *testing.T) {
+	h := NewPodHost(t)
+	h.MustApply(t, ScrollOf(LeafOf("one", Container("web", "app:1"))))
+	arrange := h.Arrange
+	h.Arrange = func(host *theHost.Host) {
+		arrange(host)
+		run := host.Exec
+		host.Exec = func(ctx context.Context, cmd theHost.Command) (theHost.Output, error) {
+			if cmd.Argv[0] != "podman" || cmd.Argv[1] != "inspect" {
+				return run(ctx, cmd)
+			}
+			return theHost.Output{}, &theHost.CommandError{Argv: cmd.Argv, Code: 125, Message: "Error: database is locked", Err: errors.New("exit status 125")}
+		}
+	}
+	r, err := h.Apply(nil, "run")
+	said := fmt.Sprint(err)
+	if err == nil {
+		said = ReportText(t, r)
+	}
+	Says(t, said, "database is locked")
+	if _, inForce := h.Snapshot(t).InForce("container:web"); !inForce {
+		t.Error("golem forgot the container")
 	}
 }
