@@ -17,10 +17,16 @@ podman volume create hand >/dev/null
 podman run --detach --name hand --network hand --volume hand:/data ` + podImage + ` serve 80 by-hand >/dev/null`)
 }
 
-// answers is what a port of the machine says.
+// answers is what a port of the machine says, once something listens there: an undo does not wait for a container that it starts.
 func (m *machine) answers(port int) string {
 	m.t.Helper()
-	return strings.TrimSpace(m.must("bash", "-c", fmt.Sprintf("cat </dev/tcp/127.0.0.1/%d", port)))
+	var said string
+	m.until(fmt.Sprintf("port %d answers", port), func() bool {
+		r := m.run("bash", "-c", fmt.Sprintf("cat </dev/tcp/127.0.0.1/%d", port))
+		said = strings.TrimSpace(r.stdout)
+		return r.code == 0
+	})
+	return said
 }
 
 // webContainer is a scroll of a network and a container that serves a text.
