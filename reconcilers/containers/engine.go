@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -134,8 +133,13 @@ func (e engine) askOnce(ctx context.Context, args ...string) (string, error) {
 	return out, err
 }
 
-// saysMissing matches the ways in which the engines say that there is no container or network of a name.
-var saysMissing = regexp.MustCompile(`(?i)no such (container|object|network)|not found`)
+// saysMissing knows the ways in which the engines say that there is no container or network of a name.
+func saysMissing(err error) bool {
+	said := strings.ToLower(err.Error())
+	return slices.ContainsFunc([]string{"no such container", "no such object", "no such network", "not found"}, func(words string) bool {
+		return strings.Contains(said, words)
+	})
+}
 
 // existing asks the engine about things of some names, and decodes what it says of those that are there.
 func (e engine) existing(ctx context.Context, about string, answer any, args ...string) error {
@@ -144,7 +148,7 @@ func (e engine) existing(ctx context.Context, about string, answer any, args ...
 		return err
 	}
 	if out = strings.TrimSpace(out); err != nil && (out == "" || out == "[]") {
-		if saysMissing.MatchString(err.Error()) {
+		if saysMissing(err) {
 			return e.checkReached(ctx)
 		}
 		return cmp.Or(e.checkReached(ctx), fmt.Errorf("ask %s about %s: %w", e.name, about, err))
