@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -148,10 +147,10 @@ func (e engine) existing(ctx context.Context, about string, answer any, args ...
 		return err
 	}
 	if out = strings.TrimSpace(out); err != nil && (out == "" || out == "[]") {
-		if saysMissing(err) {
-			return e.checkReached(ctx)
+		if unreached := e.checkReached(ctx); unreached != nil || saysMissing(err) {
+			return unreached
 		}
-		return cmp.Or(e.checkReached(ctx), fmt.Errorf("ask %s about %s: %w", e.name, about, err))
+		return fmt.Errorf("ask %s about %s: %w", e.name, about, err)
 	}
 	if jerr := json.Unmarshal([]byte(out), answer); jerr != nil {
 		return errors.Join(err, fmt.Errorf("ask %s about %s: %w", e.name, about, jerr))

@@ -16,13 +16,9 @@ func (o *operation) removeHalfMade(ctx context.Context) error {
 	if !ok || o.e.name != "podman" || o.From.Make == o.To.Make || byName(o.all, o.name) != nil {
 		return nil
 	}
-	out, err := o.e.ask(ctx, append([]string{"ps", "--external"}, listContainers[1:]...)...)
+	all, err := o.e.askList(ctx, "--external")
 	if err != nil {
-		return fmt.Errorf("ask podman for half-made containers: %w", err)
-	}
-	all, err := o.e.readList(out)
-	if err != nil {
-		return err
+		return fmt.Errorf("look for half-made containers: %w", err)
 	}
 	for _, l := range all {
 		if l.name() == o.name && l.isStorageSince(since) {

@@ -19,11 +19,7 @@ func lacksStorage(err error) bool {
 
 // inspectEach looks at containers one by one. Of one without storage it returns what the list says.
 func (e engine) inspectEach(ctx context.Context, which []string) ([]*container, error) {
-	out, err := e.ask(ctx, listContainers...)
-	if err != nil {
-		return nil, err
-	}
-	list, err := e.readList(out)
+	list, err := e.askList(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -151,13 +151,9 @@ func (e engine) about(ctx context.Context, names ...string) ([]*container, error
 
 // list reads which containers there are.
 func (e engine) list(ctx context.Context, i *inventory) error {
-	out, err := e.ask(ctx, listContainers...)
+	all, err := e.askList(ctx)
 	if e.isEmpty(err) {
 		return nil
-	}
-	var all []listed
-	if err == nil {
-		all, err = e.readList(out)
 	}
 	if err != nil {
 		return e.unavailable(ctx, err)

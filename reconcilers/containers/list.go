@@ -2,10 +2,12 @@ package containers
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -37,6 +39,15 @@ func (l listed) name() string {
 
 // isOurs says that it bears golem's label.
 func (l listed) isOurs() bool { return bytes.Contains(l.Labels, []byte(LabelMake)) }
+
+// askList asks the engine for its containers now, with more options of ps.
+func (e engine) askList(ctx context.Context, more ...string) ([]listed, error) {
+	out, err := e.ask(ctx, slices.Insert(slices.Clone(listContainers), 1, more...)...)
+	if err != nil {
+		return nil, err
+	}
+	return e.readList(out)
+}
 
 // readList reads what listContainers asked for: one list from podman, an object a line from docker.
 func (e engine) readList(text string) ([]listed, error) {
