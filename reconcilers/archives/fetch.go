@@ -80,7 +80,8 @@ func openKept(w *port.World, g *scrolls.Glyph) (*openArchive, error) {
 // listFor lists what a glyph's archive holds, checked. It returns errNotDownloaded for an
 // archive that must be downloaded first: only an apply does that.
 func listFor(ctx context.Context, w *port.World, g *scrolls.Glyph) (*List, error) {
-	cache, id, list := cacheOf(w.Host), Kind.CID(g), cachedList(w, g)
+	cache, id := cacheOf(w.Host), Kind.CID(g)
+	list := cache.list(id)
 	if list != nil {
 		return list, nil
 	}
@@ -110,12 +111,11 @@ func listFor(ctx context.Context, w *port.World, g *scrolls.Glyph) (*List, error
 	return list, nil
 }
 
-// cachedList returns what a glyph's archive holds, if the run has read it; else nil.
-func cachedList(w *port.World, g *scrolls.Glyph) *List {
-	cache := cacheOf(w.Host)
-	cache.mu.Lock()
-	defer cache.mu.Unlock()
-	return cache.lists[Kind.CID(g)]
+// list returns what an archive holds, if the run has read it; else nil.
+func (c *cache) list(id scrolls.ContentID) *List {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lists[id]
 }
 
 // Refresh implements port.Refresher. An apply downloads archives, and whatever else a glyph has at a URL, before it

@@ -292,7 +292,7 @@ func (t *turn) isSecond(p *plannedPath) bool {
 // givesUp says whether an archive no longer has a directory of this name when the run is over. The plan has read every
 // archive that changes; one that it could not read keeps its directories.
 func (t *turn) givesUp(key scrolls.Key, name string) bool {
-	list := cachedList(t.w, t.w.InForce(key))
+	list := cacheOf(t.w.Host).list(Kind.CID(t.w.InForce(key)))
 	if list == nil {
 		return false
 	}
