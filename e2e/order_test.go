@@ -27,7 +27,7 @@ var order = []string{
 	"a kind",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/place",
 	"golem/reconcilers/single", "golem/reconcilers/fetch",
-	"golem/reconcilers/internal/changeset", "golem/reconcilers/internal/dpkgdb",
+	"golem/reconcilers/internal/changeset", "golem/reconcilers/internal/dpkg",
 	"golem/reconcilers/internal/passwd", "golem/reconcilers/internal/systemd", "golem/reconcilers/internal/installed",
 	"golem/reconcilers/internal/watch", "golem/reconcilers/internal/devices",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/host",

@@ -20,7 +20,6 @@ var pastTheHost = map[string]string{
 	"packages/accounts.go": "it looks for the processes of a user, when its package goes",
 	"packages/sweep.go":    "the kernel's release is a fact of the host",
 	"packages/deb.go":      "package files are only needed for a change",
-	"packages/debfile.go":  "package files are only needed for a change",
 	"units/schedule.go":    "it reads what another program wrote for golem",
 	"accounts/inuse.go":    "it looks for what a user left, when the user goes",
 }

@@ -12,6 +12,7 @@ import (
 
 	"golem/reconcilers"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
@@ -87,7 +88,7 @@ type scanner struct {
 
 	// What follows is read first (scanread.go).
 
-	dpkg *packages.Database
+	dpkg *dpkg.Database
 	log  *dpkgLog
 	// owners are the packages of paths, as dpkg's lists have them. conffiles are the configuration files
 	// among those paths.
@@ -139,7 +140,7 @@ func (s *scanner) packages() error {
 	if err != nil {
 		return err
 	}
-	foreign, err := packages.ForeignArchitectures(s.w.Host)
+	foreign, err := dpkg.ForeignArchitectures(s.w.Host)
 	if len(foreign) > 0 {
 		s.note("dpkg also takes packages of the architecture %s (dpkg --add-architecture)", port.AndList(foreign))
 	}
@@ -153,7 +154,7 @@ func (s *scanner) packages() error {
 		case p.Auto || isBase:
 		case asked[resource]:
 			s.propose(packages.KindName, resource, "installed by hand")
-		case !needed[p.Name] && !slices.ContainsFunc(p.Provides, func(r packages.Relation) bool { return needed[r.Name] }):
+		case !needed[p.Name] && !slices.ContainsFunc(p.Provides, func(r dpkg.Relation) bool { return needed[r.Name] }):
 			s.propose(packages.KindName, resource, "installed by hand, and no package needs it")
 		}
 	}

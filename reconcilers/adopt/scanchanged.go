@@ -3,7 +3,6 @@ package adopt
 import (
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
@@ -65,17 +64,16 @@ func (s *scanner) changedFiles() error {
 	for _, p := range s.changed {
 		owner := s.owners[p]
 		if sums[owner] == nil {
-			sums[owner] = map[string]string{}
-			err := s.lines(path.Join(dpkgInfo, owner+".md5sums"), func(line string) {
-				if sum, file, ok := strings.Cut(line, "  "); ok {
-					sums[owner]["/"+file] = sum
-				}
-			})
+			listed, err := dpkg.Info{owner}.Checksums(s.w.Host)
 			if err != nil {
 				return err
 			}
+			sums[owner] = map[string]string{}
+			for _, sum := range listed {
+				sums[owner][sum.Path] = sum.MD5
+			}
 		}
-		sum, err := packages.MD5(s.w.Host, merged(p))
+		sum, err := dpkg.MD5(s.w.Host, merged(p))
 		if err != nil {
 			return err
 		}

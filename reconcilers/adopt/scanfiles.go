@@ -1,7 +1,6 @@
 package adopt
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -10,7 +9,7 @@ import (
 
 	"golem/reconcilers"
 	"golem/reconcilers/host"
-	"golem/reconcilers/packages"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
@@ -40,15 +39,10 @@ func (s *scanner) files() error {
 
 // alternatives proposes the links that somebody chose with update-alternatives(1).
 func (s *scanner) alternatives() error {
-	const dir = "/var/lib/dpkg/alternatives"
-	names, err := s.names(dir)
-	for _, name := range names {
-		status := "" // the first line
-		if err := s.lines(path.Join(dir, name), func(line string) { status = cmp.Or(status, line) }); err != nil {
-			return err
-		}
-		if status == "manual" {
-			s.propose("link", "/etc/alternatives/"+name, "chosen by hand among the alternatives")
+	all, err := dpkg.ReadAlternatives(s.w.Host)
+	for _, a := range all {
+		if a.Manual {
+			s.propose("link", "/etc/alternatives/"+a.Name, "chosen by hand among the alternatives")
 		}
 	}
 	return err
@@ -136,7 +130,7 @@ func (s *scanner) file(p string, n host.Node) error {
 		}
 		return err
 	}
-	sum, err := packages.MD5(s.w.Host, p)
+	sum, err := dpkg.MD5(s.w.Host, p)
 	switch {
 	case err != nil:
 		return err
@@ -201,7 +195,7 @@ func (s *scanner) whyNotScripted(p string, n host.Node) (string, error) {
 	if n.Type != host.File || !known && len(samples) == 0 {
 		return byHand, nil
 	}
-	sum, err := packages.MD5(s.w.Host, p)
+	sum, err := dpkg.MD5(s.w.Host, p)
 	if err != nil || known && sum == want {
 		return "", err
 	}
@@ -210,7 +204,7 @@ func (s *scanner) whyNotScripted(p string, n host.Node) (string, error) {
 		if err != nil || at.Type != host.File || at.Size != n.Size && at.Size != 0 {
 			continue
 		}
-		if of, err := packages.MD5(s.w.Host, sample); err == nil && of == sum {
+		if of, err := dpkg.MD5(s.w.Host, sample); err == nil && of == sum {
 			return "", nil
 		}
 	}

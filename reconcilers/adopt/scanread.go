@@ -15,12 +15,10 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages"
-	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
-
-const dpkgInfo = "/var/lib/dpkg/info"
 
 // read reads what dpkg and the tools around it know of the host.
 func (s *scanner) read() (err error) {
@@ -59,33 +57,42 @@ func (s *scanner) readPackages() error {
 			}
 		}
 	}
-	names, err := s.names(dpkgInfo)
-	for _, name := range names {
-		file := path.Join(dpkgInfo, name)
-		switch owner, what, _ := port.CutLast(name, '.'); what {
+	files, err := dpkg.InfoFiles(s.w.Host)
+	for _, file := range files {
+		switch file.Kind {
 		case "list":
-			if n, err := s.w.Lstat(file); err == nil {
-				s.listed[s.resourceOf(owner)] = time.Unix(0, n.Mtime)
-			}
-			err = s.lines(file, func(p string) {
-				s.owners[p] = owner
-				if strings.HasPrefix(p, "/usr/share/") {
-					s.samples[path.Base(p)] = append(s.samples[path.Base(p)], p)
-				}
-			})
+			err = s.readList(file)
 		case "postinst", "preinst", "config":
-			var script strings.Builder
-			err = s.lines(file, func(line string) {
-				if !strings.HasPrefix(strings.TrimSpace(line), "#") {
-					script.WriteString(line + "\n")
-				}
-			})
-			s.scripts = append(s.scripts, script.String())
+			err = s.readScript(file)
 		}
 		if err != nil {
 			return err
 		}
 	}
+	return err
+}
+
+// readList notes the paths of a package, and when it was unpacked.
+func (s *scanner) readList(file dpkg.InfoFile) error {
+	if n, err := s.w.Lstat(file.Path()); err == nil {
+		s.listed[s.resourceOf(file.Owner)] = time.Unix(0, n.Mtime)
+	}
+	paths, err := dpkg.Info{file.Owner}.Paths(s.w.Host)
+	for _, p := range paths {
+		p = strings.ToValidUTF8(p, "?")
+		s.owners[p] = file.Owner
+		if strings.HasPrefix(p, "/usr/share/") {
+			s.samples[path.Base(p)] = append(s.samples[path.Base(p)], p)
+		}
+	}
+	return err
+}
+
+// readScript notes a script of a package, without its comments.
+func (s *scanner) readScript(file dpkg.InfoFile) error {
+	script, err := dpkg.Info{file.Owner}.Script(s.w.Host, file.Kind)
+	isComment := func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "#") }
+	s.scripts = append(s.scripts, strings.Join(slices.DeleteFunc(strings.Split(script, "\n"), isComment), "\n"))
 	return err
 }
 
@@ -99,17 +106,14 @@ func (s *scanner) resourceOf(name string) string {
 // readDiversions reads where files of packages were moved (dpkg-divert(1)), and notes those that somebody
 // moved by hand.
 func (s *scanner) readDiversions() error {
-	var entry []string
-	return s.lines("/var/lib/dpkg/diversions", func(line string) { // each has three: the path, where it is now, and the package
-		if entry = append(entry, line); len(entry) < 3 {
-			return
+	diversions, err := dpkg.ReadDiversions(s.w.Host)
+	for _, d := range diversions {
+		s.moved[merged(d.To)] = true
+		if d.IsLocal() {
+			s.note("%s is diverted to %s by hand (dpkg-divert --local)", host.Quoted(d.Path), host.Quoted(d.To))
 		}
-		s.moved[merged(entry[1])] = true
-		if entry[2] == ":" {
-			s.note("%s is diverted to %s by hand (dpkg-divert --local)", host.Quoted(entry[0]), host.Quoted(entry[1]))
-		}
-		entry = nil
-	})
+	}
+	return err
 }
 
 // lines reads a file line by line; nothing if it is not there. It unpacks old logs.

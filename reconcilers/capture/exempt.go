@@ -10,7 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
-	"golem/reconcilers/internal/dpkgdb"
+	"golem/reconcilers/internal/dpkg"
 )
 
 // scraps are the locks, backups and caches that tools make anew whenever they run. They are nobody's change.
@@ -18,7 +18,7 @@ var scraps = []string{
 	"/etc/.pwd.lock", "/etc/passwd-", "/etc/group-", "/etc/shadow-", "/etc/gshadow-", "/etc/subuid-", "/etc/subgid-",
 	"/var/cache/man", "/var/cache/apt/pkgcache.bin", "/var/cache/apt/srcpkgcache.bin", "/var/cache/apt/archives/lock", "/var/cache/apt/archives/partial",
 	"/var/lib/apt/lists/lock", "/var/lib/apt/lists/partial", "/var/lib/apt/lists/auxfiles", "/var/log/apt/eipp.log.xz",
-	dpkgdb.Dir + "/lock", dpkgdb.Dir + "/lock-frontend", dpkgdb.Dir + "/triggers/Lock", "/var/cache/debconf/tmp.ci",
+	dpkg.Dir + "/lock", dpkg.Dir + "/lock-frontend", dpkg.Dir + "/triggers/Lock", "/var/cache/debconf/tmp.ci",
 	"/run/systemd", "/run/user", "/run/log", "/run/credentials", "/run/sudo",
 }
 
@@ -32,7 +32,7 @@ func isNobodys(at string, before, after host.Node, packages bool) bool {
 	switch {
 	case changeset.Within(at, scraps...), isLibraryCache(at), isAppendedLog(at, before, after):
 		return true
-	case changeset.Within(at, dpkgdb.Dir, "/var/cache/debconf") && strings.HasSuffix(at, "-old"):
+	case changeset.Within(at, dpkg.Dir, "/var/cache/debconf") && strings.HasSuffix(at, "-old"):
 		return true
 	case packages && (changeset.Within(at, "/var/cache/apt") || changeset.Within(at, "/var/log/apt") || slices.Contains(packageLogs, at)):
 		return true

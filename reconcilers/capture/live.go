@@ -16,7 +16,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
-	"golem/reconcilers/internal/dpkgdb"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/swap"
@@ -64,7 +64,7 @@ func TakeBaseline(ctx context.Context, h *host.Host) (*Baseline, error) {
 			b.StateDirs = append(b.StateDirs, host.Bytes(path.Join(dir, name)))
 		}
 	}
-	packages, err := dpkgdb.Read(h)
+	packages, err := dpkg.ReadInventory(h)
 	b.Packages = packages.Versions()
 	return b, err
 }
@@ -148,7 +148,7 @@ func ReadLive(ctx context.Context, h *host.Host, log string, before *Baseline) (
 	if err != nil {
 		return nil, err
 	}
-	out := &Outcome{Gaps: recorded.Gaps, Actions: now.units().since(before.units()), Versions: dpkgdb.VersionChanges(before.Packages, now.Packages)}
+	out := &Outcome{Gaps: recorded.Gaps, Actions: now.units().since(before.units()), Versions: dpkg.VersionChanges(before.Packages, now.Packages)}
 	for _, c := range netChanges(h, recorded.Changes) {
 		switch at := string(c.Path); {
 		case isNobodys(at, c.Before, c.After, len(out.Versions) > 0):

@@ -13,11 +13,11 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
-	"golem/reconcilers/internal/dpkgdb"
+	"golem/reconcilers/internal/dpkg"
 )
 
 // A PackageChange is a package that a command installed, upgraded or removed.
-type PackageChange = dpkgdb.Change
+type PackageChange = dpkg.Change
 
 // bootPackages begin the names of the packages whose scripts write to disks and firmware, which a copy does not have.
 var bootPackages = []string{"linux-image-", "grub-pc", "grub-efi", "shim-signed", "systemd-boot", "flash-kernel", "raspi-firmware", "proxmox-kernel-"}
@@ -25,18 +25,18 @@ var bootPackages = []string{"linux-image-", "grub-pc", "grub-efi", "shim-signed"
 // findPackages notes which packages the command changed, and refuses those that a copy cannot hold.
 func (c *comparison) findPackages() error {
 	view := c.out.View()
-	if same, err := dpkgdb.SameStatus(c.h, view); same || err != nil {
+	if same, err := dpkg.SameStatus(c.h, view); same || err != nil {
 		return err
 	}
-	before, err := dpkgdb.Read(c.h)
+	before, err := dpkg.ReadInventory(c.h)
 	if err != nil {
 		return err
 	}
-	after, err := dpkgdb.Read(view)
+	after, err := dpkg.ReadInventory(view)
 	if err != nil {
 		return err
 	}
-	c.out.Versions, c.out.Packages = dpkgdb.Changes(before, after), []string{}
+	c.out.Versions, c.out.Packages = dpkg.Changes(before, after), []string{}
 	for _, change := range c.out.Versions {
 		if change.From == "" && !after[change.Name].Auto {
 			c.out.Packages = append(c.out.Packages, change.Name)
@@ -61,7 +61,7 @@ func markPackages(paths []Path, changes []PackageChange, hosts ...*host.Host) er
 		names = append(names, change.Name)
 	}
 	for _, h := range hosts {
-		owners, err := dpkgdb.Owners(h, names)
+		owners, err := dpkg.Owners(h, names)
 		if err != nil {
 			return err
 		}
@@ -132,10 +132,10 @@ func (o *Outcome) WriteLogs(h *host.Host) error {
 
 // holdPackages takes dpkg's locks, if the command changed its database.
 func (o *Outcome) holdPackages(ctx context.Context, h *host.Host) error {
-	if !slices.ContainsFunc(o.Paths, func(p Path) bool { return changeset.Within(string(p.Path), dpkgdb.Dir) }) {
+	if !slices.ContainsFunc(o.Paths, func(p Path) bool { return changeset.Within(string(p.Path), dpkg.Dir) }) {
 		return nil
 	}
-	unlock, err := dpkgdb.Lock(ctx, h)
+	unlock, err := dpkg.Lock(ctx, h)
 	if err == nil {
 		o.unlocks = append(o.unlocks, unlock)
 	}

@@ -11,7 +11,7 @@ import (
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
-	"golem/reconcilers/internal/dpkgdb"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -148,10 +148,10 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 
 // lockDpkg takes dpkg's locks, if some changes include its status.
 func lockDpkg(ctx context.Context, w *port.World, changes []changeset.Path) (unlock func(), err error) {
-	if !slices.ContainsFunc(changes, func(p changeset.Path) bool { return p.Path == dpkgdb.Status }) {
+	if !slices.ContainsFunc(changes, func(p changeset.Path) bool { return p.Path == dpkg.StatusFile }) {
 		return func() {}, nil
 	}
-	return dpkgdb.Lock(ctx, w.Host)
+	return dpkg.Lock(ctx, w.Host)
 }
 
 // afterFiles does what follows a change of files: the cache of libraries, kernel parameters, and units, in this order.

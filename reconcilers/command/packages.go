@@ -12,7 +12,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
-	"golem/reconcilers/internal/dpkgdb"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -24,7 +24,7 @@ import (
 // shippedFiles returns a function that reports whether an installed package ships a path. It reads dpkg's lists when it
 // is first asked. If they cannot be read, no path is a package's, so that golem errs towards data.
 func shippedFiles(h *host.Host) func(string) bool {
-	owners := sync.OnceValues(func() (map[string]string, error) { return dpkgdb.Owners(h, nil) })
+	owners := sync.OnceValues(func() (map[string]string, error) { return dpkg.Owners(h, nil) })
 	return func(at string) bool {
 		all, err := owners()
 		return err == nil && all[at] != ""
@@ -33,18 +33,18 @@ func shippedFiles(h *host.Host) func(string) bool {
 
 // dpkgWorkedSince reports whether a set changed dpkg's status, and something else changed it afterwards.
 func dpkgWorkedSince(h *host.Host, held *Held) (bool, error) {
-	i := slices.IndexFunc(held.paths(), func(p changeset.Path) bool { return p.Path == dpkgdb.Status })
+	i := slices.IndexFunc(held.paths(), func(p changeset.Path) bool { return p.Path == dpkg.StatusFile })
 	if i < 0 || held.DpkgWorked {
 		return i >= 0, nil
 	}
 	dirs := h.NewDirs()
 	defer dirs.Close()
-	now, err := changeset.Look(h, dirs, dpkgdb.Status)
+	now, err := changeset.Look(h, dirs, dpkg.StatusFile)
 	return !now.SameContent(held.paths()[i].After), err
 }
 
 // composePackages returns the changes of two runs as one.
-func composePackages(earlier, later []dpkgdb.Change) []dpkgdb.Change {
+func composePackages(earlier, later []dpkg.Change) []dpkg.Change {
 	before, after := map[string]string{}, map[string]string{}
 	for _, c := range slices.Concat(earlier, later) {
 		if _, known := before[c.Name]; !known {
@@ -52,14 +52,14 @@ func composePackages(earlier, later []dpkgdb.Change) []dpkgdb.Change {
 		}
 		after[c.Name] = c.To
 	}
-	return dpkgdb.VersionChanges(before, after)
+	return dpkg.VersionChanges(before, after)
 }
 
 // reversePackages returns the changes that undo some changes.
-func reversePackages(changes []dpkgdb.Change) []dpkgdb.Change {
-	all := make([]dpkgdb.Change, len(changes))
+func reversePackages(changes []dpkg.Change) []dpkg.Change {
+	all := make([]dpkg.Change, len(changes))
 	for i, c := range changes {
-		all[i] = dpkgdb.Change{Name: c.Name, From: c.To, To: c.From}
+		all[i] = dpkg.Change{Name: c.Name, From: c.To, To: c.From}
 	}
 	return all
 }
@@ -77,7 +77,7 @@ type packageUndo struct {
 
 // decidePackages finds the packages of a set that can go.
 func decidePackages(w *port.World, resource string, held *Held) (*packageUndo, error) {
-	now, err := dpkgdb.Read(w.Host)
+	now, err := dpkg.ReadInventory(w.Host)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +130,7 @@ func allStay(held *Held) *packageUndo {
 }
 
 // packageState are the directories where dpkg and its helpers keep state of all packages.
-var packageState = []string{dpkgdb.Dir, "/var/lib/ucf", "/var/lib/systemd/deb-systemd-helper-enabled", "/etc/alternatives"}
+var packageState = []string{dpkg.Dir, "/var/lib/ucf", "/var/lib/systemd/deb-systemd-helper-enabled", "/etc/alternatives"}
 
 // restrict keeps an undo away from the packages that stay. Their scripts made files that no list has, so the undo also
 // leaves all that lies in their directories or leads to their files, and the accounts.
@@ -144,7 +144,7 @@ func (u *packageUndo) restrict(rules *changeset.Rules, set []changeset.Path) {
 	leaves = func(p *changeset.Path, depth int) bool {
 		at := string(p.Path)
 		switch target := own[changeset.LinkTarget(at, p.After)]; {
-		case at == dpkgdb.Status:
+		case at == dpkg.StatusFile:
 			return false
 		case p.Package != "":
 			return stays(p.Package)
@@ -172,7 +172,7 @@ func (u *packageUndo) restrict(rules *changeset.Rules, set []changeset.Path) {
 // withPresentFiles returns a set with the files that the packages which go have now. An upgrade changed them, and that
 // is nobody's edit.
 func (u *packageUndo) withPresentFiles(h *host.Host, set []changeset.Path) ([]changeset.Path, error) {
-	owners, err := dpkgdb.Owners(h, append([]string{}, u.going...))
+	owners, err := dpkg.Owners(h, append([]string{}, u.going...))
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +191,7 @@ func (u *packageUndo) withPresentFiles(h *host.Host, set []changeset.Path) ([]ch
 		case now.Type != host.File && (now.Type != host.Link || p == nil):
 		case p == nil:
 			more = append(more, changeset.Path{Path: host.Bytes(at), Before: host.Nothing(), After: now, Temp: swap.TempName(), Package: owners[at]})
-		case p.Made() && (changeset.IsSystem(at) || changeset.Within(at, dpkgdb.Dir)):
+		case p.Made() && (changeset.IsSystem(at) || changeset.Within(at, dpkg.Dir)):
 			p.After = now
 		}
 	}
@@ -269,7 +269,7 @@ func (u *packageUndo) unmask(ctx context.Context, w *port.World) error {
 // withoutDpkgLists returns a Keeper that saves none of dpkg's lists of files. A removal rewrites them, and that is nobody's edit.
 func withoutDpkgLists(keep swap.Keeper) swap.Keeper {
 	return func(at string, n host.Node, reason string, open func() (*os.File, error)) error {
-		if host.Beneath(at, dpkgdb.Dir) && path.Ext(at) == ".list" {
+		if host.Beneath(at, dpkg.Dir) && path.Ext(at) == ".list" {
 			return nil
 		}
 		return keep(at, n, reason, open)
@@ -281,7 +281,7 @@ func filesText(back *changeset.Return, held *Held) string {
 	told := *back
 	if len(held.Packages) > 0 {
 		told.Paths = slices.DeleteFunc(slices.Clone(back.Paths), func(p changeset.Path) bool {
-			return changeset.Within(string(p.Path), dpkgdb.Dir, "/var/lib/apt")
+			return changeset.Within(string(p.Path), dpkg.Dir, "/var/lib/apt")
 		})
 	}
 	return told.Summary()

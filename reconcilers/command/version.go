@@ -6,7 +6,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
-	"golem/reconcilers/internal/dpkgdb"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -140,7 +140,7 @@ func ownDpkgStatus(w *port.World, steps []*Held) bool {
 		if step.Paths.Open(w.Blobs) != nil {
 			return false
 		}
-		if p := changeset.Index(step.paths())[dpkgdb.Status]; p != nil {
+		if p := changeset.Index(step.paths())[dpkg.StatusFile]; p != nil {
 			if last != nil && !p.Before.SameContent(status) {
 				return false
 			}

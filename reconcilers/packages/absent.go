@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -40,16 +41,16 @@ func (t *turn) declareAbsent() error {
 		t.remove(*t.record.found)
 		return nil
 	}
-	t.want, t.effect, t.reason = absentState(), "remove", "version "+t.now.Version
-	if p != nil && p.leavesTrace(t.w) {
-		t.want, t.reason = removedState(t.now.Version), t.reason+"; its configuration and data stay"
+	t.want, t.effect, t.reason = dpkg.AbsentState(), "remove", "version "+t.now.Version
+	if p != nil && leavesTrace(t.w, p) {
+		t.want, t.reason = dpkg.RemovedState(t.now.Version), t.reason+"; its configuration and data stay"
 	}
 	return nil
 }
 
 // installedByGolem says whether golem installed the package, for a glyph or as a dependency, on a host that had nothing of it.
 func (t *turn) installedByGolem() bool {
-	return t.record.found != nil && t.record.found.Status == notInstalled &&
+	return t.record.found != nil && t.record.found.Status == dpkg.NotInstalled &&
 		(t.record.Left.Installed() && t.record.changed() || t.record.inherited && isDependency(t.w, t.Resource, t.now))
 }
 
@@ -68,7 +69,7 @@ func (t *turn) purgeWhenAbsent() string {
 func (l *locator) findAbsentProviders(glyphs []*scrolls.Glyph) {
 	for _, g := range glyphs {
 		for _, other := range l.declared[l.spots[g].Resource] {
-			if isAbsent(g) && l.db.named(other) != l.spots[g].Resource {
+			if isAbsent(g) && namedBy(l.db, other) != l.spots[g].Resource {
 				l.clash(g, other, "ensure", "Package is declared, too", fmt.Sprintf("%s means this package on this host. Remove one of the two.", other.Key))
 			}
 		}
@@ -110,7 +111,7 @@ func (b *batch) needsAbsent(name string) error {
 }
 
 // bringBack gives back a package that golem had removed because it was declared absent.
-func (t *turn) bringBack(found State) error {
+func (t *turn) bringBack(found dpkg.State) error {
 	has, err := t.canGet(found.Version)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
@@ -55,15 +56,15 @@ func goingUsers(w *port.World, set []changeset.Path, undo *changeset.Return) []s
 // declares it, another package or a unit uses it, or a process runs as it. A plan does not look at processes, since the run
 // stops services first.
 func (s *survey) accountNeeds(gone map[string]bool, set []changeset.Path, planning bool) func(bool, string, int) (why, heir string) {
-	overrides := port.ReadSmall(s.w.Host, statOverrides)
-	if p := changeset.Index(set)[statOverrides]; p != nil {
+	overrides := dpkg.StatOverrides(s.w.Host)
+	if p := changeset.Index(set)[dpkg.StatOverrideFile]; p != nil {
 		overrides = changeset.TextWithout(s.w, p, overrides)
 	}
 	return func(group bool, name string, id int) (why, heir string) {
 		if g := s.w.Declares(map[bool]string{false: port.UserSort, true: port.GroupSort}[group], name); g != nil {
 			return string(g.Key) + " manages it", ""
 		}
-		for _, resource := range slices.Sorted(maps.Keys(s.shipped.paths)) {
+		for _, resource := range slices.Sorted(maps.Keys(s.shipped.Paths)) {
 			if !gone[resource] && s.cameLater(resource, gone) && s.usesAccount(resource, name) {
 				if h := s.histories[resource]; h != nil && h.Origin {
 					heir = resource
@@ -87,9 +88,9 @@ func (s *survey) accountNeeds(gone map[string]bool, set []changeset.Path, planni
 // cameLater reports whether a package was installed or upgraded after golem began with others. An older one did without their
 // accounts.
 func (s *survey) cameLater(resource string, others map[string]bool) bool {
-	p := s.db.Packages[resource]
-	for _, base := range []string{p.Name + ":" + p.arch, p.Name} {
-		if n, err := s.w.Lstat("/var/lib/dpkg/info/" + base + ".list"); err == nil && n.Type == host.File {
+	for _, owner := range s.db.Packages[resource].Info() {
+		list := dpkg.InfoFile{Owner: owner, Kind: "list"}
+		if n, err := s.w.Lstat(list.Path()); err == nil && n.Type == host.File {
 			return n.Mtime >= s.began(others)
 		}
 	}
@@ -99,12 +100,12 @@ func (s *survey) cameLater(resource string, others map[string]bool) bool {
 // usesAccount reports whether the installation scripts, units or sysusers.d files of a package name an account.
 func (s *survey) usesAccount(resource, name string) bool {
 	for _, script := range []string{"preinst", "postinst"} {
-		text, err := s.db.Packages[resource].info(s.w.Host, script)
+		text, err := s.db.Packages[resource].Info().Script(s.w.Host, script)
 		if err != nil || namesAccount(text, name) {
 			return true // in doubt the account stays
 		}
 	}
-	files := s.shipped.paths[resource]
+	files := s.shipped.Paths[resource]
 	return slices.ContainsFunc(changeset.UnitFiles(files), func(file string) bool { return namesAccount(port.ReadSmall(s.w.Host, file), name) }) ||
 		slices.ContainsFunc(files, func(file string) bool {
 			return strings.HasSuffix(path.Dir(file), "/sysusers.d") && mentions(port.ReadSmall(s.w.Host, file), name)
@@ -117,7 +118,7 @@ func (s *survey) unitOfAccount(name string) string {
 	units, _ := s.w.Names(dir) // without the directory there are none
 	for _, unit := range units {
 		at := path.Join(dir, unit)
-		if n, err := s.w.Lstat(at); err == nil && n.Type == host.File && !s.changed[at] && !s.shipped.has(at) && namesAccount(port.ReadSmall(s.w.Host, at), name) {
+		if n, err := s.w.Lstat(at); err == nil && n.Type == host.File && !s.changed[at] && !s.shipped.Has(at) && namesAccount(port.ReadSmall(s.w.Host, at), name) {
 			return unit
 		}
 	}

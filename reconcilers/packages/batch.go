@@ -98,7 +98,7 @@ func (b *batch) workOut() error {
 	if !slices.ContainsFunc(b.turns, (*turn).needsApt) {
 		return nil
 	}
-	if bad := b.db.unfinished(); len(bad) > 0 && !b.recovering {
+	if bad := b.db.Unfinished(); len(bad) > 0 && !b.recovering {
 		if locked := locked(b.w.Host); locked != nil { // another program is at work on them
 			if !b.w.Applying {
 				return unavailable(locked, nil)

@@ -23,7 +23,7 @@ func MayBring(w *port.World, file string, onlyAlike bool) string {
 	}
 	all, alike, declared := map[scrolls.Key]bool{}, map[scrolls.Key]bool{}, map[scrolls.Key]bool{}
 	for _, resource := range c.touched {
-		if !c.predicted[resource].Installed() || c.db.state(resource).Installed() {
+		if !c.predicted[resource].Installed() || c.db.State(resource).Installed() {
 			continue
 		}
 		key := c.askedBy[resource]
@@ -81,7 +81,7 @@ func MayMake(w *port.World, g *scrolls.Glyph, account string) string {
 	}
 	var all, alike []string
 	for resource, glyphs := range c.declared {
-		if c.db.state(resource).Installed() {
+		if c.db.State(resource).Installed() {
 			continue
 		}
 		for _, by := range glyphs {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -15,12 +16,12 @@ import (
 // again.
 type cache struct {
 	once sync.Once
-	db   *Database
+	db   *dpkg.Database
 	err  error
 
 	mu sync.Mutex
 	// predicted are the packages that turns so far change, as they will leave them.
-	predicted map[string]State
+	predicted map[string]dpkg.State
 	// touched lists the packages that transactions so far change, in order. askedBy has the glyph
 	// that each is changed for, and debs the package file, if the journal has the only one.
 	touched []string
@@ -45,8 +46,8 @@ type cache struct {
 	toldUnwatched bool
 	// vanishing has the directories that the undo of histories removes, by this plan.
 	vanishing map[string]bool
-	// providers has the packages of db by the names that they provide, once closure needs them.
-	providers map[string][]string
+	// graph has the dependencies among the packages of db, once closure needs them.
+	graph *dpkg.Graph
 }
 
 // A view is the host's packages as a run sees them.
@@ -75,7 +76,7 @@ func look(ctx context.Context, w *port.World) (view, error) {
 func cacheOf(w *port.World) *cache {
 	return port.Remember(w, "packages", func() *cache {
 		return &cache{
-			predicted: map[string]State{}, askedBy: map[string]scrolls.Key{}, debs: map[string]*deb{}, declared: map[string][]*scrolls.Glyph{},
+			predicted: map[string]dpkg.State{}, askedBy: map[string]scrolls.Key{}, debs: map[string]*deb{}, declared: map[string][]*scrolls.Glyph{},
 			simulated: map[string]simulation{}, restored: map[string]bool{}, unread: map[scrolls.Key]error{}, open: map[string]bool{},
 			told: map[string]bool{}, vanishing: map[string]bool{},
 		}
@@ -83,7 +84,7 @@ func cacheOf(w *port.World) *cache {
 }
 
 // Read returns what dpkg knows of the host's packages.
-func Read(ctx context.Context, w *port.World) (*Database, error) {
+func Read(ctx context.Context, w *port.World) (*dpkg.Database, error) {
 	v, err := look(ctx, w)
 	return v.db, err
 }
@@ -95,16 +96,16 @@ func IsInstalled(ctx context.Context, w *port.World, resource string) (bool, err
 }
 
 // state returns a package's state after the turns so far.
-func (c *cache) state(resource string) State {
+func (c *cache) state(resource string) dpkg.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s, ok := c.predicted[resource]; ok {
 		return s
 	}
-	return c.db.state(resource)
+	return c.db.State(resource)
 }
 
-func (c *cache) predict(resource string, s State) {
+func (c *cache) predict(resource string, s dpkg.State) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.predicted[resource] = s
@@ -127,7 +128,7 @@ func (c *cache) pending() []string {
 	defer c.mu.Unlock()
 	var names []string
 	for resource, s := range c.predicted {
-		if s.Installed() && c.db != nil && !c.db.state(resource).Installed() {
+		if s.Installed() && c.db != nil && !c.db.State(resource).Installed() {
 			names = append(names, resource)
 		}
 	}
@@ -155,7 +156,7 @@ func (c *cache) keyOf(resource string) scrolls.Key {
 }
 
 // onHost returns a package that is installed on the host now; nil if it is not.
-func (c *cache) onHost(resource string) *Package {
+func (c *cache) onHost(resource string) *dpkg.Package {
 	if p := c.db.Packages[resource]; p != nil && p.Installed() {
 		return p
 	}

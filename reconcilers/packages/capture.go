@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -109,7 +110,7 @@ func (Reconciler) Capture(ctx context.Context, w *port.World, store port.Store, 
 
 // capture captures all that the turn's transaction changes. It returns what the packages that the
 // transaction installs say of themselves.
-func (t *turn) capture(store port.Store, turns []*port.Turn) (map[string]*control, error) {
+func (t *turn) capture(store port.Store, turns []*port.Turn) (map[string]*dpkg.Deb, error) {
 	dir, err := t.w.Host.ScratchDir("debs")
 	if err != nil {
 		return nil, err
@@ -164,10 +165,10 @@ func (t *turn) captureDebs(store port.Store, dir string) error {
 
 // captureFiles captures the configuration files of one package, those of its new version
 // included. It also decides how an undo would remove the package.
-func (t *turn) captureFiles(store port.Store, e *effect, c *control, turns []*port.Turn) error {
-	paths := append(t.db.Packages[e.Resource].conffilePaths(), e.orphans()...)
+func (t *turn) captureFiles(store port.Store, e *effect, c *dpkg.Deb, turns []*port.Turn) error {
+	paths := append(t.db.Packages[e.Resource].ConffilePaths(), e.orphans()...)
 	if c != nil {
-		paths = append(paths, c.conffiles...)
+		paths = append(paths, c.ShippedConffiles...)
 	}
 	var err error
 	e.Asked = purgeAsked(turns, e)
@@ -197,7 +198,7 @@ func purgeAsked(turns []*port.Turn, e *effect) string {
 
 // fetch has apt download what the transaction installs, into apt's cache, where the transaction
 // finds it. It returns what each new package says of itself.
-func (t *turn) fetch(dir string) (map[string]*control, error) {
+func (t *turn) fetch(dir string) (map[string]*dpkg.Deb, error) {
 	c, err := t.callFor(t.tx, dir)
 	if err != nil || !c.installs {
 		return nil, err
@@ -221,7 +222,7 @@ func (t *turn) fetch(dir string) (map[string]*control, error) {
 		}
 	}
 	err = t.downloadTogether(dir, left)
-	controls := map[string]*control{}
+	controls := map[string]*dpkg.Deb{}
 	for _, e := range t.tx.effects {
 		if err != nil || !e.To.Installed() || e.stays() {
 			continue
@@ -233,7 +234,7 @@ func (t *turn) fetch(dir string) (map[string]*control, error) {
 			file, err = t.findDeb(dir, e.Resource, e.To.Version)
 		}
 		if err == nil {
-			controls[e.Resource], err = readControl(file)
+			controls[e.Resource], err = dpkg.ReadDeb(file)
 		}
 	}
 	return controls, err
@@ -260,8 +261,8 @@ func (tr *trace) capture(e *effect, replacesFound bool) {
 
 // note writes what was captured into the steps and the ledger. controls has what the arriving packages
 // say of themselves.
-func (t *turn) note(turns []*port.Turn, controls map[string]*control) {
-	tx, restored := t.tx, map[string]*Package{}
+func (t *turn) note(turns []*port.Turn, controls map[string]*dpkg.Deb) {
+	tx, restored := t.tx, map[string]*dpkg.Package{}
 	for _, out := range turns {
 		own, ok := out.Work.(*turn)
 		if c := controls[out.Resource]; c != nil && (len(out.Set) == 0 || ok && own.returns()) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 )
 
@@ -68,7 +69,7 @@ func (b *batch) checkSideEffect(e effect, allowsRemoval bool) error {
 		}
 		return &port.AttrError{Attr: "allow_removal", Summary: "Other packages would be removed", Err: host.ErrText(fmt.Sprintf(
 			"this would remove %s, which golem did not bring. Write allow_removal = true if that is meant", strings.Join(names, ", ")))}
-	case e.From.Installed() && !removes && compareVersions(e.To.Version, e.From.Version) < 0:
+	case e.From.Installed() && !removes && dpkg.CompareVersions(e.To.Version, e.From.Version) < 0:
 		return fmt.Errorf("this would bring %s from %s back to %s", e.Resource, e.From.Version, e.To.Version)
 	}
 	for _, g := range b.declared[e.Resource] {
@@ -92,14 +93,14 @@ func (b *batch) checkProvided(e effect) error {
 		return nil
 	}
 	for _, g := range b.declared[e.Resource] {
-		if b.db.named(g) == e.Resource {
+		if namedBy(b.db, g) == e.Resource {
 			continue
 		}
 		p, err := b.load(e.Resource, e.To.Version)
 		if err != nil {
 			return err
 		}
-		if name, _, _ := strings.Cut(port.Str(g.Attrs, "name"), ":"); !p.satisfies(Relation{Name: name}) {
+		if name, _, _ := strings.Cut(port.Str(g.Attrs, "name"), ":"); !p.Satisfies(dpkg.Relation{Name: name}) {
 			return fmt.Errorf("this would bring %s to %s, which does not provide %s any more (%s)", e.Resource, e.To.Version, name, g.Key)
 		}
 	}

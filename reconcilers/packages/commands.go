@@ -48,7 +48,7 @@ func (h *history) addInherited(w *port.World, resource string) error {
 func (s *survey) withCommands(rules changeset.Rules, group map[string]bool, set []changeset.Path) (changeset.Rules, error) {
 	own := changeset.Index(set)
 	newer, err := changeset.NewerOfOtherKinds(s.w, port.PackageSort, rules.Since, func(at string) bool {
-		return own[at] != nil || slices.ContainsFunc(s.shipped.shippers[at], func(resource string) bool { return group[resource] })
+		return own[at] != nil || slices.ContainsFunc(s.shipped.Shippers[at], func(resource string) bool { return group[resource] })
 	})
 	rules.Others = append(rules.Others, newer...)
 	return rules, err

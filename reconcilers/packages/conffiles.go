@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
@@ -15,17 +16,6 @@ import (
 // distSuffix ends the name under which dpkg puts its own version beside a configuration file that
 // somebody changed.
 const distSuffix = ".dpkg-dist"
-
-// conffilePaths returns the paths of a package's configuration files; none for nil.
-func (p *Package) conffilePaths() []string {
-	var paths []string
-	if p != nil {
-		for _, c := range p.Conffiles {
-			paths = append(paths, c.Path)
-		}
-	}
-	return paths
-}
 
 // lookAtFiles observes configuration files, what dpkg may put beside them, and the directories
 // that they are in. A directory comes before what is in it.
@@ -59,14 +49,14 @@ func lookAtFiles(w *port.World, paths []string) ([]swap.PathNode, error) {
 	return files, nil
 }
 
-// shipped says whether a file on the host still has the bytes that the package shipped.
-func (p *Package) shipped(w *port.World, path string) bool {
+// isAsShipped reports whether a file on the host still has the bytes that the package shipped.
+func isAsShipped(w *port.World, p *dpkg.Package, path string) bool {
 	if p == nil {
 		return false
 	}
 	for _, c := range p.Conffiles {
 		if at, err := w.Resolve(c.Path, false); err == nil && at.Real == path {
-			sum, err := MD5(w.Host, path)
+			sum, err := dpkg.MD5(w.Host, path)
 			return err == nil && sum == c.MD5
 		}
 	}
@@ -81,12 +71,12 @@ func has(files []swap.PathNode, path string) bool {
 // settleFiles works out, before a package is removed or gets an old version back, which of its
 // configuration files golem puts in place afterwards. found is the package's state before golem,
 // and before are its configuration files then.
-func settleFiles(w *port.World, p *Package, e *effect, found State, before []swap.PathNode) error {
+func settleFiles(w *port.World, p *dpkg.Package, e *effect, found dpkg.State, before []swap.PathNode) error {
 	was := map[string]host.Node{}
 	for _, f := range before {
 		was[f.Path] = f.Node
 	}
-	files, err := lookAtFiles(w, p.conffilePaths())
+	files, err := lookAtFiles(w, p.ConffilePaths())
 	if err != nil {
 		return err
 	}
@@ -101,7 +91,7 @@ func settleFiles(w *port.World, p *Package, e *effect, found State, before []swa
 			if old.Type == host.Absent && f.Node.Type != host.Absent {
 				e.After = append(e.After, swap.PathNode{Path: f.Path, Node: old})
 			}
-		case found.Status == configFiles && !e.To.Installed() && p.shipped(w, f.Path):
+		case found.Status == dpkg.ConfigFiles && !e.To.Installed() && isAsShipped(w, p, f.Path):
 			e.After = append(e.After, swap.PathNode{Path: f.Path, Node: old})
 		}
 	}
@@ -132,17 +122,17 @@ func dirsOf(looked, files []swap.PathNode) []swap.PathNode {
 
 // changedConffiles returns the configuration files that a purge deletes and that somebody
 // changed. They are kept in the journal first.
-func changedConffiles(w *port.World, p *Package, e *effect) ([]state.Kept, error) {
+func changedConffiles(w *port.World, p *dpkg.Package, e *effect) ([]state.Kept, error) {
 	if !e.Purge || p == nil {
 		return nil, nil
 	}
-	files, err := lookAtFiles(w, p.conffilePaths())
+	files, err := lookAtFiles(w, p.ConffilePaths())
 	if err != nil {
 		return nil, err
 	}
 	var keeps []state.Kept
 	for _, f := range files {
-		if !has(e.After, f.Path) && f.Node.Type == host.File && !p.shipped(w, f.Path) {
+		if !has(e.After, f.Path) && f.Node.Type == host.File && !isAsShipped(w, p, f.Path) {
 			keeps = append(keeps, port.KeptNote(f.Path, f.Node, "changed by hand, and purged with "+p.Name))
 		}
 	}

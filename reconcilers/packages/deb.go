@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 )
 
@@ -26,7 +27,7 @@ func debName(name, version, arch string) string {
 
 // writeDeb writes a package file of the journal to a directory: apt takes one only from a file.
 func (v view) writeDeb(dir, resource, version string, d deb) (string, error) {
-	name, _ := v.db.split(resource)
+	name, _ := v.db.Split(resource)
 	file := filepath.Join(dir, debName(name, version, d.Arch))
 	var src io.ReadCloser
 	src, _, err := v.w.Blobs.OpenBlob(d.Blob)
@@ -47,7 +48,7 @@ func (v view) writeDeb(dir, resource, version string, d deb) (string, error) {
 
 // cachedDeb returns the path on the host of a package file in apt's cache; "" if there is none.
 func (v view) cachedDeb(resource, version string) string {
-	name, arch := v.db.split(resource)
+	name, arch := v.db.Split(resource)
 	for _, a := range []string{arch, "all"} {
 		path := "/var/cache/apt/archives/" + debName(name, version, a)
 		if f, err := v.w.Host.OpenAt(path); err == nil {
@@ -84,7 +85,7 @@ func (v view) findDeb(dir, resource, version string) (string, error) {
 	if path := v.cachedDeb(resource, version); path != "" {
 		return filepath.Join(v.w.Host.Root, path), nil
 	}
-	name, arch := v.db.split(resource)
+	name, arch := v.db.Split(resource)
 	for _, a := range []string{arch, "all"} {
 		file := filepath.Join(dir, debName(name, version, a))
 		if _, err := os.Stat(file); err == nil {
@@ -107,7 +108,7 @@ func (v view) findDeb(dir, resource, version string) (string, error) {
 
 // captureDeb puts the package file of what is installed into the journal. If no archive has that
 // version any more there is none, as the plan said.
-func (v view) captureDeb(store port.Store, dir, resource string, p *Package) (*deb, error) {
+func (v view) captureDeb(store port.Store, dir, resource string, p *dpkg.Package) (*deb, error) {
 	file, err := v.findDeb(dir, resource, p.Version)
 	if failed := (*host.CommandError)(nil); errors.As(err, &failed) && failed.Code > 0 {
 		if has, asked := v.archived(resource, p.Version); asked == nil && !has {
@@ -126,28 +127,5 @@ func (v view) captureDeb(store port.Store, dir, resource string, p *Package) (*d
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, host.Wrap(err, "keep", p.Name+" "+p.Version)
 	}
-	return &deb{Blob: hash, Arch: p.arch}, nil
-}
-
-// A control is what golem reads out of a package file before it is installed.
-type control struct {
-	*Package
-	conffiles []string
-	postrm    string // the removal script
-}
-
-func readControl(file string) (*control, error) {
-	files, err := controlFiles(file)
-	if err != nil {
-		return nil, err
-	}
-	field := stanzaFields(files["control"])
-	c := &control{Package: newPackage(func(name string) string { return field[name] }), postrm: files["postrm"]}
-	c.State = installedState(field["Version"])
-	for _, line := range strings.Split(files["conffiles"], "\n") {
-		if at := strings.IndexByte(line, '/'); at >= 0 && !strings.HasPrefix(line, "remove-on-upgrade") {
-			c.conffiles = append(c.conffiles, strings.TrimRight(line[at:], " "))
-		}
-	}
-	return c, nil
+	return &deb{Blob: hash, Arch: p.Arch}, nil
 }

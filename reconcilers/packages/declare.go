@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -53,7 +54,7 @@ func (t *turn) declare() error {
 	if err != nil {
 		return err
 	}
-	t.want = installedState(version)
+	t.want = dpkg.InstalledState(version)
 	t.want.Hold = hold
 	t.describe()
 	return nil
@@ -73,7 +74,7 @@ func (t *turn) unchanged() bool {
 
 // checkLineages refuses a package that another lineage already declares by its own name.
 func (t *turn) checkLineages() error {
-	byOwnName := func(g *scrolls.Glyph) bool { return t.db.named(g) == t.Resource }
+	byOwnName := func(g *scrolls.Glyph) bool { return namedBy(t.db, g) == t.Resource }
 	if !slices.ContainsFunc(t.Set, byOwnName) {
 		return nil
 	}
@@ -151,7 +152,7 @@ func (t *turn) newestVersion() (string, error) {
 	}
 	version := o.pick("")
 	switch {
-	case t.now.Installed() && (version == "" || compareVersions(version, t.now.Version) <= 0):
+	case t.now.Installed() && (version == "" || dpkg.CompareVersions(version, t.now.Version) <= 0):
 		return t.now.Version, nil
 	case version == "":
 		return "", t.lack(t.noVersion("", o))
@@ -181,8 +182,8 @@ func (t *turn) lack(err error) error {
 // providesNames says whether the version that is there provides the names by which the glyphs
 // declare the package. For a version that this run installs, check has seen to that.
 func (t *turn) providesNames() bool {
-	return t.db.state(t.Resource).Version != t.now.Version || !slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool {
-		return t.db.named(g) != t.Resource && !t.db.provides(t.Resource, g)
+	return t.db.State(t.Resource).Version != t.now.Version || !slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool {
+		return namedBy(t.db, g) != t.Resource && !provides(t.db, t.Resource, g)
 	})
 }
 
@@ -212,7 +213,7 @@ func (t *turn) checkChange(version string) error {
 		return &port.AttrError{Attr: "version", Summary: "Package is on hold", Err: host.ErrText(fmt.Sprintf(
 			"package %s is on hold at %s, and this needs %s. Write hold = false to lift the hold", t.Resource, cmp.Or(t.now.Version, "none"), version))}
 	}
-	if t.now.Installed() && compareVersions(version, t.now.Version) < 0 && !t.allowDowngrade {
+	if t.now.Installed() && dpkg.CompareVersions(version, t.now.Version) < 0 && !t.allowDowngrade {
 		return &port.AttrError{Attr: "version", Summary: "Version is older than what is there", Err: host.ErrText(fmt.Sprintf(
 			"package %s is at %s, and this wants %s. Write allow_downgrade = true if that is meant", t.Resource, t.now.Version, version))}
 	}
@@ -230,7 +231,7 @@ func (t *turn) describe() {
 	case !now.Installed():
 		t.effect = "install"
 		what = append(what, "version "+want.Version)
-	case compareVersions(want.Version, now.Version) > 0:
+	case dpkg.CompareVersions(want.Version, now.Version) > 0:
 		t.effect = "upgrade"
 		what = append(what, "version "+now.Version+" → "+want.Version)
 	case now.Version != want.Version:

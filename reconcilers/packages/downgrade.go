@@ -16,7 +16,7 @@ func (s *survey) forDowngrade(r changeset.Rules, earlier []layer) changeset.Rule
 	generated := changeset.Index(compose(s.w, pathsOf(earlier)))
 	r.Explains = func(at string) bool {
 		if generated[at] == nil {
-			return s.shipped.has(at) || changeset.IsSystem(at)
+			return s.shipped.Has(at) || changeset.IsSystem(at)
 		}
 		n, err := changeset.Look(s.w.Host, s.w.Dirs, at)
 		return err == nil && generated[at].After.SameContent(n) || changeset.IsSystem(at)

@@ -4,39 +4,37 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"slices"
-	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
 // editedFiles returns backups of the files of a package that differ from dpkg's checksums, if the effect replaces or deletes
 // them. dpkg itself protects only configuration files.
-func editedFiles(w *port.World, p *Package, e *effect) ([]state.Kept, error) {
+func editedFiles(w *port.World, p *dpkg.Package, e *effect) ([]state.Kept, error) {
 	if p == nil || !e.From.Installed() || e.To.Installed() && e.To.Version == e.From.Version {
 		return nil, nil
 	}
-	sums, err := p.info(w.Host, "md5sums")
-	if err != nil || sums == "" {
+	sums, err := p.Info().Checksums(w.Host)
+	if err != nil || len(sums) == 0 {
 		return nil, err
 	}
-	owned, err := p.ownedPaths(w.Host)
+	owned, err := p.OwnedPaths(w.Host)
 	if err != nil {
 		return nil, err
 	}
 	var backups []state.Kept
-	for line := range strings.Lines(sums) {
-		sum, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "  ")
-		if !owned["/"+name] {
+	for _, sum := range sums {
+		if !owned[sum.Path] {
 			continue
 		}
-		at, err := w.Resolve("/"+name, false)
+		at, err := w.Resolve(sum.Path, false)
 		if err != nil {
 			continue // golem does not follow the links there
 		}
-		n, err := editedFile(w, at.Real, sum)
+		n, err := editedFile(w, at.Real, sum.MD5)
 		if err != nil {
 			return nil, err
 		}
@@ -55,7 +53,7 @@ func editedFile(w *port.World, path, sum string) (*host.Node, error) {
 	if n, err := w.Lstat(path); err != nil || n.Type != host.File {
 		return nil, err
 	}
-	now, err := MD5(w.Host, path)
+	now, err := dpkg.MD5(w.Host, path)
 	if errors.Is(err, fs.ErrPermission) && !w.Applying {
 		return nil, nil // an ordinary user may plan
 	}
@@ -70,29 +68,6 @@ func editedFile(w *port.World, path, sum string) (*host.Node, error) {
 		}
 	}
 	return &n, err
-}
-
-// ownedPaths returns the paths that dpkg replaces with the package: not its configuration files, and not those that another
-// package took over or that are diverted.
-func (p *Package) ownedPaths(h *host.Host) (map[string]bool, error) {
-	list, err := p.info(h, "list")
-	if err != nil {
-		return nil, err
-	}
-	owned := map[string]bool{}
-	for path := range strings.SplitSeq(list, "\n") {
-		owned[path] = true
-	}
-	for _, path := range p.conffilePaths() {
-		delete(owned, path)
-	}
-	diversions, err := readFile(h, "/var/lib/dpkg/diversions")
-	for d := range slices.Chunk(strings.Split(diversions, "\n"), 3) { // from, to, by
-		if len(d) == 3 && d[2] != p.Name {
-			delete(owned, d[0])
-		}
-	}
-	return owned, err
 }
 
 // storeBackups gives the journal the bytes of the files that the transaction displaces.

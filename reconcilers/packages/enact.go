@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 )
 
@@ -21,7 +22,7 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 	if err != nil {
 		return -1, err
 	}
-	want := map[string]State{}
+	want := map[string]dpkg.State{}
 	tx, lead := &transaction{}, 0
 	for i, out := range turns {
 		t := out.Work.(*turn)
@@ -61,7 +62,7 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 	w.Host.ForgetNames()
 	if err == nil {
 		noteAccounts(turns[lead], w.Host.Names().AddedSince(accounts))
-		var db *Database
+		var db *dpkg.Database
 		if db, err = v.mark(want); err == nil {
 			noteShipped(w, db, tx, turns, turns[lead])
 		}
@@ -140,14 +141,14 @@ func (v view) transact(tx *transaction) error {
 
 // mark gives packages their marks and holds, and checks that all have the state that they are to
 // have. It returns the packages as they are then.
-func (v view) mark(want map[string]State) (*Database, error) {
+func (v view) mark(want map[string]dpkg.State) (*dpkg.Database, error) {
 	db, err := v.unmarkLeaving(want)
 	if err != nil {
 		return nil, err
 	}
 	calls := map[string][]string{}
 	for _, resource := range slices.Sorted(maps.Keys(want)) {
-		is, to := db.state(resource), want[resource]
+		is, to := db.State(resource), want[resource]
 		if is.Installed() && to.Installed() && is.Auto != to.Auto {
 			verb := map[bool]string{true: "auto", false: "manual"}[to.Auto]
 			calls[verb] = append(calls[verb], resource)
@@ -168,8 +169,8 @@ func (v view) mark(want map[string]State) (*Database, error) {
 		}
 	}
 	for _, resource := range slices.Sorted(maps.Keys(want)) {
-		if is := db.state(resource); !is.reached(want[resource]) {
-			return nil, fmt.Errorf("apt ended well, but left %s as %s", resource, is.text())
+		if is := db.State(resource); !is.Reached(want[resource]) {
+			return nil, fmt.Errorf("apt ended well, but left %s as %s", resource, stateText(is))
 		}
 	}
 	return db, nil
@@ -177,14 +178,14 @@ func (v view) mark(want map[string]State) (*Database, error) {
 
 // unmarkLeaving finds packages that are to stay and that dpkg was told to remove the next time, and
 // takes that back. apt tells dpkg so before it removes anything, and may be killed in between.
-func (v view) unmarkLeaving(want map[string]State) (*Database, error) {
+func (v view) unmarkLeaving(want map[string]dpkg.State) (*dpkg.Database, error) {
 	db, err := readDpkg(v.ctx, v.w.Host)
 	if err != nil {
 		return nil, err
 	}
 	var names []string
 	for _, resource := range slices.Sorted(maps.Keys(want)) {
-		if want[resource].Installed() && db.state(resource).Status == leaving {
+		if want[resource].Installed() && db.State(resource).Status == dpkg.Leaving {
 			names = append(names, resource)
 		}
 	}

@@ -61,7 +61,7 @@ func (s *survey) removeData(top string) error {
 			return fs.SkipDir
 		}
 		managed := s.w.HasPathRecord(at) && s.w.Needed(at) || s.w.UnpackedAt(at)
-		if !s.shipped.has(at) && !managed && (!entry.IsDir() || at != top && (s.inMade(at) || entry.Name() != "lost+found")) {
+		if !s.shipped.Has(at) && !managed && (!entry.IsDir() || at != top && (s.inMade(at) || entry.Name() != "lost+found")) {
 			all = append(all, at)
 		}
 		return nil

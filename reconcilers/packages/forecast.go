@@ -12,6 +12,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -157,20 +158,20 @@ func (s *survey) afterPurge(group map[string]bool, v *verdict) (*port.World, map
 		}
 	}
 	for resource := range gone {
-		for _, at := range s.shipped.paths[resource] {
-			if !s.shipped.byOthers(at, gone) && (!isDir(s.w, at) || !group[resource] && len(s.shipped.shippers[at]) == 1) {
+		for _, at := range s.shipped.Paths[resource] {
+			if !s.shipped.ByOthers(at, gone) && (!isDir(s.w, at) || !group[resource] && len(s.shipped.Shippers[at]) == 1) {
 				remove(at)
 			}
 		}
 	}
-	alternatives, err := readAlternatives(w.Host)
+	alternatives, err := dpkg.ReadAlternatives(w.Host)
 	for _, a := range alternatives {
 		stays := func(choice string) bool {
-			at := realPath(w.Host, choice)
-			return s.shipped.byOthers(at, gone) || !s.shipped.has(at) && !s.inMade(at)
+			at := dpkg.RealPath(w.Host, choice)
+			return s.shipped.ByOthers(at, gone) || !s.shipped.Has(at) && !s.inMade(at)
 		}
-		if !slices.ContainsFunc(a.choices, stays) {
-			for _, link := range a.links {
+		if !slices.ContainsFunc(a.Choices, stays) {
+			for _, link := range a.Links {
 				remove(link)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
@@ -152,12 +153,12 @@ func isKnown(w *port.World, resource string) bool {
 
 // originalOf returns the state and the configuration files that a package had before golem. One that golem removed, and whose
 // configuration stayed with its data, was not installed.
-func originalOf(w *port.World, resource string, now State) (State, trace) {
-	if now.Status != configFiles {
+func originalOf(w *port.World, resource string, now dpkg.State) (dpkg.State, trace) {
+	if now.Status != dpkg.ConfigFiles {
 		return now, trace{}
 	}
 	if h := historyOf(w, resource); h != nil && h.Origin && h.Removed {
-		return absentState(), trace{Before: h.Before}
+		return dpkg.AbsentState(), trace{Before: h.Before}
 	}
 	return now, trace{}
 }

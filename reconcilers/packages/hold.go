@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 )
 
@@ -36,7 +37,7 @@ func (b *batch) modes() map[string]string {
 		default:
 			going[e.Resource] = b.asked(e.Resource).purge(b.w, e.Resource)
 		}
-		if e.To.Status == configFiles { // by the glyph, or by its removal script
+		if e.To.Status == dpkg.ConfigFiles { // by the glyph, or by its removal script
 			going[e.Resource] = purgeFalse
 		}
 	}
@@ -152,7 +153,7 @@ func (e *effect) hold() bool {
 	if !e.Purge {
 		return false
 	}
-	if e.Purge, e.To = false, removedState(e.From.Version); !e.From.Installed() {
+	if e.Purge, e.To = false, dpkg.RemovedState(e.From.Version); !e.From.Installed() {
 		e.To = e.From
 	}
 	return true
@@ -160,7 +161,7 @@ func (e *effect) hold() bool {
 
 // dropIdle drops the effects that a hold has left nothing to do.
 func (tx *transaction) dropIdle() {
-	tx.effects = slices.DeleteFunc(tx.effects, func(e effect) bool { return e.judged && e.From.same(e.To) && !e.isLeftover() })
+	tx.effects = slices.DeleteFunc(tx.effects, func(e effect) bool { return e.judged && e.From.Equal(e.To) && !e.isLeftover() })
 }
 
 // addLater adds the dependencies that the end of the run removes after the batch's packages.
@@ -192,7 +193,7 @@ func (b *batch) addLater(going map[string]string) error {
 func (t *turn) forgetHistory(out *port.Turn) {
 	_, isByProduct := byProductOf(t.w, t.Resource)
 	foundNow := t.Record == nil && !t.record.inherited && !t.cleanup && t.record.found.Status == t.now.Status
-	leftAsItIs := out.Step.After == nil && !isByProduct && t.tx.effect(t.Resource) == nil && t.want.Status != configFiles
+	leftAsItIs := out.Step.After == nil && !isByProduct && t.tx.effect(t.Resource) == nil && t.want.Status != dpkg.ConfigFiles
 	if foundNow && t.now.Installed() || leftAsItIs {
 		setHistory(out, t.w, t.Resource, nil)
 	}

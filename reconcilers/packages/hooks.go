@@ -1,6 +1,9 @@
 package packages
 
-import "golem/reconcilers/port"
+import (
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/port"
+)
 
 // The hooks that this package implements.
 var (
@@ -14,8 +17,8 @@ var (
 	_ port.ChangeLister    = Reconciler{}
 	_ port.Adopter         = Reconciler{}
 
-	_ port.Sight         = State{}
-	_ port.Fingerprinter = State{}
+	_ port.Sight         = dpkg.State{}
+	_ port.Fingerprinter = dpkg.State{}
 
 	_ port.Sight         = (*transaction)(nil)
 	_ port.Parted        = (*transaction)(nil)

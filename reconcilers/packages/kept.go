@@ -12,16 +12,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 )
 
 // What dpkg and apt answered is kept for as long as nothing that they read has changed. So an apply need not ask again what
 // its plan has asked.
 
-// The files and directories that tell what dpkg answers, what apt does, and how apt is configured.
-var (
-	toldToDpkg = []string{dpkgStatus, "/var/lib/dpkg/updates", "/var/lib/dpkg/arch"}
-	toldToApt  = append([]string{aptConfig, ListsDir, extendedStates}, toldToDpkg...)
-)
+// toldToApt are the files and directories on which apt's answers depend.
+var toldToApt = append([]string{aptConfig, ListsDir, dpkg.MarksFile}, dpkg.QueryInputs...)
 
 const aptConfig = "/etc/apt"
 
@@ -37,7 +35,7 @@ func sight(h *host.Host, paths ...string) string {
 			if at.Mode&unix.S_IFMT == unix.S_IFLNK && st.Mode&unix.S_IFMT == unix.S_IFDIR {
 				err = unix.ELOOP // nobody looks at what is in it
 			}
-			if errors.Is(err, fs.ErrNotExist) && p != dpkgStatus {
+			if errors.Is(err, fs.ErrNotExist) && p != dpkg.StatusFile {
 				err = nil
 			}
 			fmt.Fprintln(sum, file, host.StatOf(&at), host.StatOf(&st))

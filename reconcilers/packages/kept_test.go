@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 )
 
 // TestAnAnswerIsKeptUntilWhatToldItChanges changes what apt reads, one thing after the other.
@@ -35,11 +36,11 @@ func TestAnAnswerIsKeptUntilWhatToldItChanges(t *testing.T) {
 		what string
 		do   func() error
 	}{
-		{"a status file", func() error { return write(dpkgStatus, "Package: a\n") }},
-		{"a package", func() error { return write(dpkgStatus, "Package: a\n\nPackage: b\n") }},
+		{"a status file", func() error { return write(dpkg.StatusFile, "Package: a\n") }},
+		{"a package", func() error { return write(dpkg.StatusFile, "Package: a\n\nPackage: b\n") }},
 		{"dpkg at work", func() error { return write("/var/lib/dpkg/updates/0001", "") }},
 		{"another architecture", func() error { return write("/var/lib/dpkg/arch", "amd64\ni386\n") }},
-		{"a mark", func() error { return write(extendedStates, "Package: a\nAuto-Installed: 1\n") }},
+		{"a mark", func() error { return write(dpkg.MarksFile, "Package: a\nAuto-Installed: 1\n") }},
 		{"a preference", func() error { return write("/etc/apt/preferences.d/own", "Package: a\n") }},
 		{"an archive on the host", func() error {
 			return errors.Join(write("/srv/repo/Packages", "Package: a\n"), write(ListsDir+"/lock", ""), os.Symlink(at("/srv/repo/Packages"), at(ListsDir+"/_srv_repo_._Packages")))

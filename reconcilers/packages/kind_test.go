@@ -23,15 +23,3 @@ func TestAptNames(t *testing.T) {
 		}
 	}
 }
-
-// TestPackagesThatWaitForTriggersAreInstalled has what dpkg writes of one whose triggers did not run yet.
-func TestPackagesThatWaitForTriggersAreInstalled(t *testing.T) {
-	for triple, want := range map[string]bool{
-		"install ok installed": true, "install ok triggers-pending": true, "install ok triggers-awaited": true, "hold ok triggers-pending": true,
-		"install ok half-configured": false, "deinstall ok config-files": false, "install reinstreq installed": false,
-	} {
-		if got := readState(triple, "1.0").Installed(); got != want {
-			t.Errorf("%s: installed is %v", triple, got)
-		}
-	}
-}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -27,7 +28,7 @@ func (b *batch) updateLedger(out *port.Turn) error {
 		entry, known := byProductOf(b.w, e.Resource)
 		arrives := e.To.Installed() && !e.From.Installed()
 		switch {
-		case arrives && known && e.To.same(entry.Found):
+		case arrives && known && e.To.Equal(entry.Found):
 			setByProduct(out, b.w, e.Resource, nil) // it had been removed for another, and is back
 		case arrives && known && entry.Found.Installed():
 			entry.For = installed
@@ -101,9 +102,9 @@ func (b *batch) updateFor(out *port.Turn) {
 
 // without lists the packages that depend on, recommend or suggest one that arrives, and were there without
 // it: those on the host, and those that are restored. It lists all that golem has removed, since dpkg no longer says what they mention.
-func (v view) without(p *Package, restored map[string]*Package) []string {
-	mentions := func(other *Package) bool {
-		return slices.ContainsFunc(other.mentions(), func(any []Relation) bool { return slices.ContainsFunc(any, p.satisfies) })
+func (v view) without(p *dpkg.Package, restored map[string]*dpkg.Package) []string {
+	mentions := func(other *dpkg.Package) bool {
+		return slices.ContainsFunc(other.Mentions(), func(any []dpkg.Relation) bool { return slices.ContainsFunc(any, p.Satisfies) })
 	}
 	who := slices.Collect(maps.Keys(v.away()))
 	for other, have := range v.db.Packages {
@@ -139,10 +140,10 @@ func (r *restorer) brought(s *state.Step) []state.LedgerChange {
 		return nil
 	}
 	var changes []state.LedgerChange
-	for _, resource := range r.db.installed() {
-		was := r.first.state(resource)
+	for _, resource := range r.db.Installed() {
+		was := r.first.State(resource)
 		_, known := byProductOf(r.w, resource)
-		if was.hasFiles() || known || r.targets[resource] != nil || r.w.Record(s.Sort, resource) != nil {
+		if was.HasFiles() || known || r.targets[resource] != nil || r.w.Record(s.Sort, resource) != nil {
 			continue
 		}
 		found, before := originalOf(r.w, resource, was)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -15,7 +16,7 @@ import (
 
 // noteLeftovers finds out whether a package that golem installed is gone and has left something, and tells what.
 func (t *turn) noteLeftovers(purge string) bool {
-	if purge == purgeFalse || t.now.Status != notInstalled || t.db.state(t.Resource).Status != notInstalled {
+	if purge == purgeFalse || t.now.Status != dpkg.NotInstalled || t.db.State(t.Resource).Status != dpkg.NotInstalled {
 		return false
 	}
 	h := historyOf(t.w, t.Resource)
@@ -36,7 +37,7 @@ func (t *turn) orphans() []swap.PathNode {
 		if err != nil {
 			continue // golem would not write there
 		}
-		if sum, err := MD5(t.w.Host, at.Real); err == nil && sum == t.record.Shipped[name] && !t.isClaimed(name, at.Real) {
+		if sum, err := dpkg.MD5(t.w.Host, at.Real); err == nil && sum == t.record.Shipped[name] && !t.isClaimed(name, at.Real) {
 			files = append(files, swap.PathNode{Path: at.Real, Node: host.Nothing()})
 		}
 	}
@@ -46,13 +47,13 @@ func (t *turn) orphans() []swap.PathNode {
 // isClaimed reports whether a configuration file was there before golem, or belongs to a glyph or to another package.
 func (t *turn) isClaimed(name, at string) bool {
 	found := func(f swap.PathNode) bool { return f.Path == at && f.Node.Type != host.Absent }
-	lists := func(p *Package) bool { return slices.Contains(p.conffilePaths(), name) }
+	lists := func(p *dpkg.Package) bool { return slices.Contains(p.ConffilePaths(), name) }
 	return slices.ContainsFunc(t.record.Before, found) || t.w.HasPathRecord(at) || t.w.UnpackedAt(at) ||
 		slices.ContainsFunc(slices.Collect(maps.Values(t.db.Packages)), lists)
 }
 
 // noteShipped records the configuration files of the packages that a transaction has installed, and that were not there before golem.
-func noteShipped(w *port.World, db *Database, tx *transaction, turns []*port.Turn, lead *port.Turn) {
+func noteShipped(w *port.World, db *dpkg.Database, tx *transaction, turns []*port.Turn, lead *port.Turn) {
 	shipped := map[string]map[string]string{}
 	for _, e := range tx.effects {
 		p := db.Packages[e.Resource]
@@ -89,7 +90,7 @@ func (b *batch) addLeftovers() {
 
 // isLeftover reports whether an effect is about a package that dpkg has forgotten.
 func (e effect) isLeftover() bool {
-	return e.From.Status == notInstalled && e.To.Status == notInstalled
+	return e.From.Status == dpkg.NotInstalled && e.To.Status == dpkg.NotInstalled
 }
 
 // orphans returns the configuration files that an effect removes in dpkg's place.

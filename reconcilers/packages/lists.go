@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
@@ -20,7 +21,7 @@ type lists struct {
 	failed    error      // why it could not, if the run may mend that
 	caughtUp  *port.Turn // the last step whose changes the answers include; nil for none
 	offers    map[string]*offer
-	providers map[string][]Relation
+	providers map[string][]dpkg.Relation
 	stanzas   map[string]string // by "name=version"
 	expected  []string          // names of stanzas that may be asked for
 }
@@ -30,7 +31,7 @@ func listsOf(h *host.Host) *lists {
 }
 
 func newLists() *lists {
-	return &lists{offers: map[string]*offer{}, providers: map[string][]Relation{}, stanzas: map[string]string{}}
+	return &lists{offers: map[string]*offer{}, providers: map[string][]dpkg.Relation{}, stanzas: map[string]string{}}
 }
 
 // forget drops all answers: the lists changed.
@@ -115,7 +116,7 @@ func readPolicy(text string) map[string]*offer {
 		case strings.HasPrefix(line, "      "):
 			// This line is a source of the version: a priority, and where it is. dpkg's own
 			// status is no source that the version could be installed from.
-			if _, where, _ := strings.Cut(trimmed, " "); where != "/var/lib/dpkg/status" && !slices.Contains(at.versions, version) {
+			if _, where, _ := strings.Cut(trimmed, " "); where != dpkg.StatusFile && !slices.Contains(at.versions, version) {
 				at.versions = append(at.versions, version)
 			}
 		}
@@ -138,7 +139,7 @@ func (o *offer) pick(wish string) string {
 }
 
 // providers lists the packages that provide a name, each with its version that does.
-func (v view) providers(name string) ([]Relation, error) {
+func (v view) providers(name string) ([]dpkg.Relation, error) {
 	l := v.lists()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,11 +150,11 @@ func (v view) providers(name string) ([]Relation, error) {
 	if err != nil {
 		return nil, host.Wrap(err, "ask apt what provides", name)
 	}
-	var all []Relation
+	var all []dpkg.Relation
 	_, reverse, _ := strings.Cut(string(out.Stdout), "\nReverse Provides:")
 	for _, line := range strings.Split(reverse, "\n") {
 		if field := strings.Fields(line); len(field) >= 2 {
-			all = append(all, Relation{Name: field[0], op: "=", version: field[1]})
+			all = append(all, dpkg.Relation{Name: field[0], Op: "=", Version: field[1]})
 		}
 	}
 	l.providers[name] = all
@@ -185,7 +186,7 @@ func (v view) show(pinned string) (string, error) {
 			return "", err
 		}
 		for _, stanza := range strings.Split(out, "\n\n") {
-			if field := stanzaFields(stanza); field["Package"] != "" {
+			if field := dpkg.Fields(stanza); field["Package"] != "" {
 				l.stanzas[v.db.Resource(field["Package"], field["Architecture"])+"="+field["Version"]] = stanza
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -68,15 +69,15 @@ func (l *locator) clash(g, other *scrolls.Glyph, attr, summary, detail string) {
 func (l *locator) locate(glyphs []*scrolls.Glyph) error {
 	var unknown []*scrolls.Glyph
 	var names []string
-	foreign, err := ForeignArchitectures(l.w.Host)
+	foreign, err := dpkg.ForeignArchitectures(l.w.Host)
 	if err != nil {
 		return err
 	}
 	for _, g := range glyphs {
-		own := l.db.named(g)
+		own := namedBy(l.db, g)
 		if _, arch, ok := strings.Cut(own, ":"); ok && !slices.Contains(foreign, arch) {
 			l.mistake(g, "name", "Architecture is not taken", fmt.Sprintf(
-				"This host takes packages of %s alone. To have it take others: dpkg --add-architecture %s && apt-get update.", strings.Join(append([]string{l.db.native}, foreign...), ", "), arch))
+				"This host takes packages of %s alone. To have it take others: dpkg --add-architecture %s && apt-get update.", strings.Join(append([]string{l.db.Native}, foreign...), ", "), arch))
 			continue
 		}
 		if isAbsent(g) {
@@ -106,7 +107,7 @@ func (l *locator) locate(glyphs []*scrolls.Glyph) error {
 		return err
 	}
 	for _, g := range unknown {
-		if err := l.resolve(g, offers[l.db.named(g)]); err != nil {
+		if err := l.resolve(g, offers[namedBy(l.db, g)]); err != nil {
 			return err
 		}
 	}
@@ -120,7 +121,7 @@ func (l *locator) known(g *scrolls.Glyph, own string) string {
 	switch {
 	case l.state(own).Installed(), last == own:
 		return own
-	case last != "" && l.state(last).Installed() && l.db.provides(last, g):
+	case last != "" && l.state(last).Installed() && provides(l.db, last, g):
 		return last
 	}
 	return ""
@@ -128,13 +129,13 @@ func (l *locator) known(g *scrolls.Glyph, own string) string {
 
 // resolve finds the package for a name that no installed package has, from what apt offers.
 func (l *locator) resolve(g *scrolls.Glyph, o *offer) error {
-	own := l.db.named(g)
+	own := namedBy(l.db, g)
 	if o != nil && !o.virtual {
 		l.spots[g] = port.Spot{Resource: own}
 		return nil
 	}
-	for _, resource := range l.db.installed() {
-		if l.db.provides(resource, g) {
+	for _, resource := range l.db.Installed() {
+		if provides(l.db, resource, g) {
 			l.takeProvider(g, resource)
 			return nil
 		}
@@ -182,7 +183,7 @@ func (l *locator) takeProvider(g *scrolls.Glyph, resource string) {
 func (v view) wouldProvide(resource string, g *scrolls.Glyph, fits func(version string) bool) (bool, error) {
 	name, _, _ := strings.Cut(port.Str(g.Attrs, "name"), ":")
 	all, err := v.providers(name)
-	return slices.ContainsFunc(all, func(r Relation) bool { return r.Name == resource && fits(r.version) }), err
+	return slices.ContainsFunc(all, func(r dpkg.Relation) bool { return r.Name == resource && fits(r.Version) }), err
 }
 
 // candidates returns the packages that provide a name in the version that apt would install.
@@ -201,7 +202,7 @@ func (v view) candidates(name string) ([]string, error) {
 	}
 	could := map[string]bool{}
 	for _, r := range all {
-		if o := offers[r.Name]; o != nil && o.candidate == r.version {
+		if o := offers[r.Name]; o != nil && o.candidate == r.Version {
 			could[r.Name] = true
 		}
 	}
@@ -222,12 +223,12 @@ func (l *locator) findTwins(glyphs []*scrolls.Glyph) {
 	first := map[string]*scrolls.Glyph{}
 	for _, g := range glyphs {
 		spot, ok := l.spots[g]
-		if !ok || spot.Resource != l.db.named(g) {
+		if !ok || spot.Resource != namedBy(l.db, g) {
 			continue
 		}
 		if other := first[spot.Resource]; other != nil {
 			l.clash(g, other, "name", "Two glyphs for one package", fmt.Sprintf(
-				"%s and %s are one package on this host, whose architecture is %s. Remove one of the two.", port.Str(other.Attrs, "name"), port.Str(g.Attrs, "name"), l.db.native))
+				"%s and %s are one package on this host, whose architecture is %s. Remove one of the two.", port.Str(other.Attrs, "name"), port.Str(g.Attrs, "name"), l.db.Native))
 			continue
 		}
 		first[spot.Resource] = g
@@ -246,11 +247,11 @@ func (l *locator) checkPinned(glyphs []*scrolls.Glyph) error {
 	for _, g := range glyphs {
 		resource := l.spots[g].Resource
 		pin := pins[resource]
-		if pin == nil || pin == g || resource == l.db.named(g) {
+		if pin == nil || pin == g || resource == namedBy(l.db, g) {
 			continue
 		}
 		wish := port.Str(pin.Attrs, "version")
-		if is := l.state(resource); is.Installed() && versionFits(wish, is.Version) && l.db.provides(resource, g) {
+		if is := l.state(resource); is.Installed() && versionFits(wish, is.Version) && provides(l.db, resource, g) {
 			continue
 		}
 		provides, err := l.wouldProvide(resource, g, func(version string) bool { return versionFits(wish, version) })

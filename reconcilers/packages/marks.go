@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -46,7 +47,7 @@ func restoreMarks(ctx context.Context, w *port.World, keep swap.Keeper, saved *s
 }
 
 func lookAtMarks(w *port.World) (swap.PathNode, error) {
-	at, err := w.Resolve(extendedStates, true)
+	at, err := w.Resolve(dpkg.MarksFile, true)
 	if err != nil {
 		return swap.PathNode{}, err
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -138,7 +139,7 @@ func (b *batch) findReturning(gone map[string]bool) error {
 
 // restoring returns a turn that gives a package back as it was before golem changed it for
 // another's sake.
-func (v view) restoring(resource string, p byProduct, now State) *turn {
+func (v view) restoring(resource string, p byProduct, now dpkg.State) *turn {
 	return &turn{
 		view: v, Request: port.Request{Sort: port.PackageSort, Resource: resource}, now: now, want: p.Found,
 		record: &record{trace: p.trace, found: &p.Found},
@@ -204,7 +205,7 @@ func (b *batch) standsIn(resource, who string) (bool, error) {
 		return false, err
 	}
 	for _, any := range there[who].Depends {
-		if !slices.ContainsFunc(any, there[resource].satisfies) {
+		if !slices.ContainsFunc(any, there[resource].Satisfies) {
 			continue
 		}
 		for _, r := range any {
@@ -212,7 +213,7 @@ func (b *batch) standsIn(resource, who string) (bool, error) {
 			if err != nil {
 				return false, err
 			}
-			if away[r.Name] || slices.ContainsFunc(providers, func(p Relation) bool { return away[p.Name] }) {
+			if away[r.Name] || slices.ContainsFunc(providers, func(p dpkg.Relation) bool { return away[p.Name] }) {
 				return true, nil
 			}
 		}
@@ -257,7 +258,7 @@ func (b *batch) isGolems(resource string) bool {
 		return !p.Found.Installed() || p.Found.Version != b.state(resource).Version
 	}
 	record := b.w.Record(port.PackageSort, resource)
-	var found State
+	var found dpkg.State
 	return record != nil && !port.IsUnknown(record.Found) && json.Unmarshal(record.Found, &found) == nil &&
 		(!found.Installed() || found.Version != b.state(resource).Version)
 }
@@ -269,47 +270,14 @@ func (v view) broken(gone map[string]bool, arriving map[string]string) (map[stri
 	if err != nil {
 		return nil, err
 	}
-	providers := providersByName(there)
-	missing := map[string]string{}
-	for resource, p := range there {
-		if gone[resource] {
-			continue
-		}
-		for _, any := range p.Depends {
-			if lost := loses(there, providers, any, gone); lost != "" {
-				missing[resource] = lost
-				break
-			}
-		}
-	}
-	return missing, nil
-}
-
-// loses returns a package that a dependency needs and that is gone; "" if the dependency is
-// still met, or was not before.
-func loses(there map[string]*Package, providers map[string][]string, any []Relation, gone map[string]bool) string {
-	lost := ""
-	for _, r := range any {
-		for _, resource := range providers[r.Name] {
-			if !there[resource].satisfies(r) {
-				continue
-			}
-			if !gone[resource] {
-				return ""
-			}
-			if lost == "" || resource < lost {
-				lost = resource
-			}
-		}
-	}
-	return lost
+	return dpkg.NewGraph(there).Broken(gone), nil
 }
 
 // unneeded returns those of some idle packages that no other package leads to, by a dependency,
 // a recommendation or a suggestion. Those of packages that were there without an idle one before
 // do not count for it.
-func (v view) unneeded(there map[string]*Package, idle []string) map[string]bool {
-	restored := map[string]*Package{}
+func (v view) unneeded(there map[string]*dpkg.Package, idle []string) map[string]bool {
+	restored := map[string]*dpkg.Package{}
 	for resource := range v.restored {
 		if p := there[resource]; p != nil {
 			restored[resource] = p
@@ -323,29 +291,10 @@ func (v view) unneeded(there map[string]*Package, idle []string) map[string]bool
 		}
 		without[resource] = append([]string{}, p.Without...)
 	}
-	providers := providersByName(there)
-	needed := map[string]bool{}
-	var visit func(resource string)
-	visit = func(resource string) {
-		if needed[resource] {
-			return
-		}
-		needed[resource] = true
-		for _, any := range there[resource].mentions() {
-			for _, r := range any {
-				for _, other := range providers[r.Name] {
-					if there[other].satisfies(r) && !slices.Contains(without[other], resource) {
-						visit(other)
-					}
-				}
-			}
-		}
-	}
-	for resource := range there {
-		if without[resource] == nil {
-			visit(resource)
-		}
-	}
+	roots := slices.DeleteFunc(slices.Collect(maps.Keys(there)), func(resource string) bool { return without[resource] != nil })
+	needed := dpkg.NewGraph(there).Reach(roots, (*dpkg.Package).Mentions, func(from, to string, r dpkg.Relation) bool {
+		return there[to].Satisfies(r) && !slices.Contains(without[to], from)
+	})
 	gone := map[string]bool{}
 	for _, resource := range idle {
 		if !needed[resource] {

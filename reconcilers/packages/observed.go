@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 )
@@ -70,7 +71,7 @@ func (v view) observe(store port.Store, out *port.Turn, planned *transaction) (*
 
 // undoneSince returns the first layer that an effect undoes by bringing an old version back; -1 for none.
 func undoneSince(h *history, e effect) int {
-	if !e.From.Installed() || !e.To.Installed() || compareVersions(e.To.Version, e.From.Version) >= 0 && (h == nil || h.Origin) {
+	if !e.From.Installed() || !e.To.Installed() || dpkg.CompareVersions(e.To.Version, e.From.Version) >= 0 && (h == nil || h.Origin) {
 		return -1
 	}
 	return h.since(e.To.Version, e.From.Version)
@@ -103,7 +104,7 @@ func (o *observed) decide(s *survey) (err error) {
 func (o *observed) isUndone(e effect) bool {
 	ownsData := slices.ContainsFunc(o.verdict.held[e.Resource], func(d changeset.Data) bool { return slices.Contains(o.verdict.owners[d.Path], e.Resource) })
 	mode := o.tx.modes[e.Resource]
-	return mode != "" && mode != purgeFalse && e.To.Status == notInstalled && !ownsData && len(o.verdict.waits[e.Resource]) == 0
+	return mode != "" && mode != purgeFalse && e.To.Status == dpkg.NotInstalled && !ownsData && len(o.verdict.waits[e.Resource]) == 0
 }
 
 // prepareReversal collects the layers that the transaction undoes, and takes them out of their histories.
@@ -291,13 +292,13 @@ func (o *observed) addLayers(log *watch.Log, by map[string][]watch.Change) error
 			continue
 		}
 		if h == nil {
-			h = &history{Origin: e.From.Status == notInstalled && e.To.Installed(), Before: e.Files}
+			h = &history{Origin: e.From.Status == dpkg.NotInstalled && e.To.Installed(), Before: e.Files}
 		}
 		if o.histories[e.Resource], o.dirty[e.Resource] = h, true; !h.Origin && !e.To.Installed() {
 			h.Layers = nil
 			continue
 		}
-		l := layer{From: e.From.installedVersion(), To: e.To.installedVersion(), Began: o.watcher.began, Times: stampsOf(log.Changes), Gaps: log.Gaps}
+		l := layer{From: e.From.InstalledVersion(), To: e.To.InstalledVersion(), Began: o.watcher.began, Times: stampsOf(log.Changes), Gaps: log.Gaps}
 		changes, err := by[e.Resource], error(nil)
 		if !e.To.Installed() && len(h.Layers) > 0 {
 			changes, err = o.withoutRuntimeFiles(h, changes)

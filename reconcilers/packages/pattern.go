@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -37,8 +38,8 @@ func checkNameOrPattern(a scrolls.Attrs) []scrolls.Problem {
 }
 
 // matches reports whether a pattern names a package. One without an architecture means all of them.
-func (db *Database) matches(pattern, resource string) bool {
-	name, arch := db.split(resource)
+func matches(db *dpkg.Database, pattern, resource string) bool {
+	name, arch := db.Split(resource)
 	if strings.Contains(pattern, ":") {
 		name += ":" + arch
 	}
@@ -57,17 +58,17 @@ func (Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph, a
 		return nil, false, err
 	}
 	names := map[string]string{} // by resource
-	for _, resource := range db.installed() {
+	for _, resource := range db.Installed() {
 		names[resource] = resource
 	}
 	for _, old := range applied {
 		if old.Kind == KindName && isAbsent(old) {
-			names[db.named(old)] = port.Str(old.Attrs, "name")
+			names[namedBy(db, old)] = port.Str(old.Attrs, "name")
 		}
 	}
 	var all []scrolls.Attrs
 	for _, resource := range slices.Sorted(maps.Keys(names)) {
-		if db.matches(port.Str(g.Attrs, "name"), resource) {
+		if matches(db, port.Str(g.Attrs, "name"), resource) {
 			all = append(all, scrolls.Attrs{"name": names[resource], "ensure": "absent"})
 		}
 	}

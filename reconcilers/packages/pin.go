@@ -28,7 +28,7 @@ func (t *turn) unpinnedVersion() (string, error) {
 		}
 	}
 	for _, g := range glyphs {
-		if t.db.named(g) == t.Resource {
+		if namedBy(t.db, g) == t.Resource {
 			continue
 		}
 		provides, err := t.wouldProvide(t.Resource, g, func(version string) bool { return version == t.record.found.Version })

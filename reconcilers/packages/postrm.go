@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 	"golem/state"
@@ -18,23 +19,23 @@ import (
 
 // whyKept says why a package's configuration stays when golem removes the package; "" if it is purged. If golem knows what the
 // package changed, its data decides later (hold.go).
-func (p *Package) whyKept(w *port.World, resource, purge string) string {
+func whyKept(w *port.World, p *dpkg.Package, resource, purge string) string {
 	if purge != purgeFalse && isKnown(w, resource) {
 		return ""
 	}
-	return p.whyKeptUnwatched(w, purge)
+	return whyKeptUnwatched(w, p, purge)
 }
 
 // whyKeptUnwatched is whyKept without a history. Unless the glyph decides, golem does not run a script that has more than the
 // lines which debhelper generates.
-func (p *Package) whyKeptUnwatched(w *port.World, purge string) string {
+func whyKeptUnwatched(w *port.World, p *dpkg.Package, purge string) string {
 	switch purge {
 	case purgeTrue:
 		return ""
 	case purgeFalse:
 		return "purge = false"
 	}
-	script, err := p.info(w.Host, "postrm")
+	script, err := p.Info().Script(w.Host, "postrm")
 	switch {
 	case err != nil:
 		return "its removal script cannot be read: " + err.Error()
@@ -45,11 +46,11 @@ func (p *Package) whyKeptUnwatched(w *port.World, purge string) string {
 }
 
 // leavesTrace says whether a package, removed, leaves something that only a purge removes.
-func (p *Package) leavesTrace(w *port.World) bool {
-	if p.Status == configFiles || len(p.Conffiles) > 0 {
+func leavesTrace(w *port.World, p *dpkg.Package) bool {
+	if p.Status == dpkg.ConfigFiles || len(p.Conffiles) > 0 {
 		return true
 	}
-	script, err := p.info(w.Host, "postrm")
+	script, err := p.Info().Script(w.Host, "postrm")
 	return err != nil || script != ""
 }
 
@@ -87,14 +88,14 @@ func handwritten(script string) (own string, complete bool) {
 // ("true"), without ("false"), or as usual (""). Much later the package may hold data, and a purge
 // needs more care. Right after the installation there is none yet, so that a purge is safe if the
 // removal script deletes nothing that is on the host now.
-func purgeOnUndo(w *port.World, e *effect, asked string, c *control) (string, error) {
+func purgeOnUndo(w *port.World, e *effect, asked string, c *dpkg.Deb) (string, error) {
 	switch {
-	case e.From.Status != notInstalled || !e.To.Installed():
+	case e.From.Status != dpkg.NotInstalled || !e.To.Installed():
 		return "", nil
 	case asked != "" || c == nil:
 		return asked, nil
 	}
-	safe, err := deletesNothing(w, c.postrm)
+	safe, err := deletesNothing(w, c.Postrm)
 	if err != nil || !safe {
 		return "", err
 	}
@@ -136,7 +137,7 @@ func deletesNothing(w *port.World, script string) (bool, error) {
 			}
 		}
 	}
-	overridden, err := overridden(w.Host)
+	overridden, err := dpkg.OverriddenPaths(w.Host)
 	if err != nil {
 		return false, err
 	}
@@ -183,16 +184,16 @@ func isFree(w *port.World, path string) (bool, error) {
 
 // addedFiles returns the files in /etc that a package's removal script deletes at a purge, and
 // that do not belong to the package: somebody put them there after it was installed.
-func addedFiles(w *port.World, p *Package, e *effect) ([]state.Kept, error) {
+func addedFiles(w *port.World, p *dpkg.Package, e *effect) ([]state.Kept, error) {
 	if !e.Purge || p == nil {
 		return nil, nil
 	}
-	script, err := p.info(w.Host, "postrm")
+	script, err := p.Info().Script(w.Host, "postrm")
 	if err != nil {
 		return nil, err
 	}
 	own, _ := handwritten(script)
-	conffiles := p.conffilePaths()
+	conffiles := p.ConffilePaths()
 	var keeps []state.Kept
 	for _, dir := range scriptPaths(own) {
 		if !host.Beneath(dir, "/etc") {

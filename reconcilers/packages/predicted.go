@@ -6,18 +6,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/scrolls"
 )
-
-const dpkgStatus = "/var/lib/dpkg/status"
 
 // changed says whether the turns so far change what apt looks at.
 func (c *cache) changed() bool {
 	for resource, s := range c.foreseen() {
-		is := c.db.state(resource)
+		is := c.db.State(resource)
 		if is.Installed() != s.Installed() || is.Version != s.Version && s.Installed() || is.Auto != s.Auto || is.Hold != s.Hold {
 			return true
 		}
@@ -32,11 +30,11 @@ func (v view) predictedOptions(dir string) (options []string, hash string, err e
 	if !v.changed() {
 		return nil, "", nil
 	}
-	status, err := v.predictedStatus()
+	status, err := v.db.StatusAfter(v.w.Host, v.foreseen(), v.stanza)
 	if err != nil {
 		return nil, "", err
 	}
-	marks := v.predictedMarks()
+	marks := v.db.MarksAfter(v.foreseen())
 	options = []string{"-o", "Dir::Cache::pkgcache="} // apt's cache is about the host as it is now
 	for _, part := range [][2]string{{"status", status}, {"extended_states", marks}} {
 		file := filepath.Join(dir, part[0])
@@ -46,87 +44,6 @@ func (v view) predictedOptions(dir string) (options []string, hash string, err e
 		options = append(options, "-o", "Dir::State::"+part[0]+"="+file)
 	}
 	return options, host.FileNode([]byte(status + "\x00" + marks)).Hash, nil
-}
-
-// predictedStatus returns dpkg's status file as it will be after the turns so far.
-func (v view) predictedStatus() (string, error) {
-	text, err := readFile(v.w.Host, dpkgStatus)
-	if err != nil {
-		return "", err
-	}
-	rest := v.foreseen()
-	var out strings.Builder
-	for _, stanza := range strings.Split(text, "\n\n") {
-		field := stanzaFields(stanza)
-		resource := v.db.Resource(field["Package"], field["Architecture"])
-		s, changed := rest[resource]
-		switch {
-		case !changed:
-			out.WriteString(strings.TrimRight(stanza, "\n") + "\n\n")
-		case s.Installed() && s.Version == field["Version"]:
-			out.WriteString(asInstalled(stanza, s))
-			delete(rest, resource)
-		}
-	}
-	for _, resource := range slices.Sorted(maps.Keys(rest)) {
-		s := rest[resource]
-		if !s.Installed() {
-			continue
-		}
-		stanza, err := v.stanza(resource, s.Version)
-		if err != nil {
-			return "", err
-		}
-		out.WriteString(asInstalled(stanza, s))
-	}
-	return out.String(), nil
-}
-
-// predictedMarks returns apt's extended_states as they will be after the turns so far.
-func (c *cache) predictedMarks() string {
-	auto := map[string]bool{}
-	for resource, p := range c.db.Packages {
-		auto[resource] = p.Auto
-	}
-	for resource, s := range c.foreseen() {
-		auto[resource] = s.Auto
-	}
-	var b strings.Builder
-	for _, resource := range slices.Sorted(maps.Keys(auto)) {
-		if name, arch := c.db.split(resource); auto[resource] {
-			fmt.Fprintf(&b, "Package: %s\nArchitecture: %s\nAuto-Installed: 1\n\n", name, arch)
-		}
-	}
-	return b.String()
-}
-
-// stanzaFields returns the control fields of a package that take one line.
-func stanzaFields(stanza string) map[string]string {
-	field := map[string]string{}
-	for _, line := range strings.Split(stanza, "\n") {
-		if name, value, ok := strings.Cut(line, ": "); ok && line[0] != ' ' {
-			field[name] = value
-		}
-	}
-	return field
-}
-
-// asInstalled returns a package's control fields with the status of an installed one.
-func asInstalled(stanza string, s State) string {
-	want := "install"
-	if s.Hold {
-		want = "hold"
-	}
-	var out strings.Builder
-	for _, line := range strings.Split(strings.Trim(stanza, "\n"), "\n") {
-		if !strings.HasPrefix(line, "Status: ") {
-			out.WriteString(line + "\n")
-		}
-		if strings.HasPrefix(line, "Package: ") {
-			out.WriteString("Status: " + want + " ok installed\n")
-		}
-	}
-	return out.String() + "\n"
 }
 
 // stanza returns the control fields of a version that is not installed, from the journal's
@@ -150,27 +67,29 @@ func (v view) stanza(resource, version string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	files, err := controlFiles(file)
-	return files["control"], err
+	d, err := dpkg.ReadDeb(file)
+	if err != nil {
+		return "", err
+	}
+	return d.Control, nil
 }
 
 // load returns a version of a package that is not installed, as if it were.
-func (v view) load(resource, version string) (*Package, error) {
+func (v view) load(resource, version string) (*dpkg.Package, error) {
 	stanza, err := v.stanza(resource, version)
 	if err != nil {
 		return nil, err
 	}
-	field := stanzaFields(stanza)
-	p := newPackage(func(name string) string { return field[name] })
-	p.State = installedState(version)
+	p := dpkg.ParsePackage(stanza)
+	p.State = dpkg.InstalledState(version)
 	return p, nil
 }
 
 // packages returns all packages that will be installed after the turns so far, and besides them
 // some that arrive, each in a version.
-func (v view) packages(arriving map[string]string) (map[string]*Package, error) {
+func (v view) packages(arriving map[string]string) (map[string]*dpkg.Package, error) {
 	predicted := v.foreseen()
-	there := map[string]*Package{}
+	there := map[string]*dpkg.Package{}
 	for resource, p := range v.db.Packages {
 		if s, ok := predicted[resource]; p.Installed() && (!ok || s.Installed() && s.Version == p.Version) {
 			there[resource] = p
@@ -220,10 +139,10 @@ func (c *cache) until(n int) *cache {
 
 // foreseen returns the states in which the turns so far leave packages, as apt can be told of them: without the packages
 // of open transactions.
-func (c *cache) foreseen() map[string]State {
+func (c *cache) foreseen() map[string]dpkg.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := maps.Clone(c.predicted)
-	maps.DeleteFunc(all, func(resource string, _ State) bool { return c.open[resource] })
+	maps.DeleteFunc(all, func(resource string, _ dpkg.State) bool { return c.open[resource] })
 	return all
 }

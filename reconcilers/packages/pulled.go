@@ -34,7 +34,7 @@ func (r *restorer) resumePulled() {
 // isPulledBroken reports whether a pulled-in upgrade is half done.
 func (r *restorer) isPulledBroken() bool {
 	for resource := range r.pulled {
-		if p := r.db.Packages[resource]; p != nil && p.unfinished() {
+		if p := r.db.Packages[resource]; p != nil && p.Unfinished() {
 			return true
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
@@ -17,7 +18,7 @@ import (
 // A trace is what the journal keeps of a package that golem changed.
 type trace struct {
 	// Left is the state that golem left it in.
-	Left State `json:"left"`
+	Left dpkg.State `json:"left"`
 	// Debs are package files of versions that golem replaced, by version.
 	Debs map[string]deb `json:"debs,omitempty"`
 	// Before are the package's configuration files as they were before golem first had apt
@@ -37,7 +38,7 @@ type trace struct {
 // A record is the journal's record of a package, decoded.
 type record struct {
 	trace
-	found  *State // before golem's first step; nil if not known
+	found  *dpkg.State // before golem's first step; nil if not known
 	layers []state.Layer
 	// inherited says that golem had installed the package before for another's sake.
 	inherited bool
@@ -47,7 +48,7 @@ type record struct {
 
 // readRecord decodes the record of a package. Without one, the package is found as it is now;
 // but if golem changed it for another's sake, it is found as it was before that.
-func readRecord(w *port.World, r port.Request, now State) (*record, error) {
+func readRecord(w *port.World, r port.Request, now dpkg.State) (*record, error) {
 	rec := &record{}
 	if r.Record == nil {
 		found, before := originalOf(w, r.Resource, now)
@@ -69,7 +70,7 @@ func readRecord(w *port.World, r port.Request, now State) (*record, error) {
 	if port.IsUnknown(r.Record.Found) {
 		return rec, nil
 	}
-	rec.found = &State{}
+	rec.found = &dpkg.State{}
 	if err := json.Unmarshal(r.Record.Found, rec.found); err != nil {
 		return nil, fmt.Errorf("read what was found of %s: %w", r.Resource, err)
 	}
@@ -85,7 +86,7 @@ func (r *record) changed() bool {
 // for another's sake.
 type byProduct struct {
 	trace
-	Found State `json:"found"`
+	Found dpkg.State `json:"found"`
 	// For names, as "name=version", the packages that this one was removed for. It is empty for a
 	// package that was installed. Without a version, it names one that is declared absent, and that this one needs.
 	For []string `json:"for,omitempty"`
@@ -130,7 +131,7 @@ func byProducts(w *port.World) iter.Seq2[string, byProduct] {
 
 // removedFor says whether the package was removed for another one, in the state that this has
 // now.
-func (b byProduct) removedFor(resource string, now State) bool {
+func (b byProduct) removedFor(resource string, now dpkg.State) bool {
 	return now.Installed() && slices.Contains(b.For, resource+"="+now.Version)
 }
 
@@ -146,13 +147,13 @@ func (b byProduct) names() []string {
 
 // isDependency says whether golem installed a package for another's sake, and nobody has marked
 // it as installed by hand since.
-func isDependency(w *port.World, resource string, now State) bool {
+func isDependency(w *port.World, resource string, now dpkg.State) bool {
 	b, ok := byProductOf(w, resource)
 	return ok && !b.Found.Installed() && now.Auto
 }
 
 // isIdle says whether golem may remove a dependency once nothing needs it.
-func isIdle(w *port.World, resource string, now State) bool {
+func isIdle(w *port.World, resource string, now dpkg.State) bool {
 	return isDependency(w, resource, now) && !now.Hold && !isDeclared(w, resource)
 }
 
@@ -166,7 +167,7 @@ func isDeclared(w *port.World, resource string) bool {
 func FilesBefore(w *port.World) iter.Seq2[string, []swap.PathNode] {
 	return func(yield func(string, []swap.PathNode) bool) {
 		for _, r := range w.RecordsOf(port.PackageSort) {
-			var found State
+			var found dpkg.State
 			var left trace
 			if json.Unmarshal(r.Found, &found) == nil && json.Unmarshal(r.After, &left) == nil &&
 				!found.Installed() && !yield(r.Resource, left.Before) {

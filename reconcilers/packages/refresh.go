@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -52,7 +53,7 @@ func (v view) staleFor(packages []*scrolls.Glyph) ([]*scrolls.Glyph, error) {
 	var stale []*scrolls.Glyph
 	var names []string
 	missing := slices.DeleteFunc(slices.Clone(packages), func(g *scrolls.Glyph) bool {
-		is, wish := v.db.state(v.db.named(g)), port.Str(g.Attrs, "version")
+		is, wish := v.db.State(namedBy(v.db, g)), port.Str(g.Attrs, "version")
 		switch {
 		case isLatest(g):
 			if !v.w.RollsBack || !is.Installed() {
@@ -62,11 +63,11 @@ func (v view) staleFor(packages []*scrolls.Glyph) ([]*scrolls.Glyph, error) {
 		case is.Installed() && versionFits(wish, is.Version):
 			return true
 		}
-		return wish == "" && !hasSource(g) && slices.ContainsFunc(v.db.installed(), func(other string) bool { return v.db.provides(other, g) })
+		return wish == "" && !hasSource(g) && slices.ContainsFunc(v.db.Installed(), func(other string) bool { return provides(v.db, other, g) })
 	})
 	for _, g := range missing {
 		if !hasSource(g) {
-			names = append(names, v.db.named(g))
+			names = append(names, namedBy(v.db, g))
 		}
 	}
 	if _, err := v.offers(names...); err != nil { // one call for all
@@ -87,14 +88,14 @@ func (v view) staleFor(packages []*scrolls.Glyph) ([]*scrolls.Glyph, error) {
 // isListed reports whether the lists have a glyph's package, or the dependencies of its package file.
 func (v view) isListed(g *scrolls.Glyph) (bool, error) {
 	if !hasSource(g) {
-		return v.listed(v.db.named(g), port.Str(g.Attrs, "version"))
+		return v.listed(namedBy(v.db, g), port.Str(g.Attrs, "version"))
 	}
 	s, err := v.source(g)
 	if err != nil {
 		return true, nil //nolint:nilerr // Locate reports it at the glyph
 	}
 	for _, choices := range s.depends {
-		met := slices.ContainsFunc(v.db.installed(), func(other string) bool { return slices.ContainsFunc(choices, v.db.Packages[other].satisfies) })
+		met := slices.ContainsFunc(v.db.Installed(), func(other string) bool { return slices.ContainsFunc(choices, v.db.Packages[other].Satisfies) })
 		for i := 0; i < len(choices) && !met && err == nil; i++ {
 			met, err = v.listed(choices[i].Name, "")
 		}
@@ -126,10 +127,10 @@ func unavailable(err error, glyphs []*scrolls.Glyph) error {
 
 // awaitDpkg reads the packages once no other program is changing them. Packages that were left
 // half done are no reason to wait: whoever has to change something reports them.
-func (v view) awaitDpkg() (*Database, error) {
+func (v view) awaitDpkg() (*dpkg.Database, error) {
 	for left := v.w.Timeout; ; {
 		db, err := readDpkg(v.ctx, v.w.Host)
-		if err != nil || len(db.unfinished()) == 0 {
+		if err != nil || len(db.Unfinished()) == 0 {
 			return db, err
 		}
 		locked := locked(v.w.Host)

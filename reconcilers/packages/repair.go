@@ -2,7 +2,8 @@ package packages
 
 import (
 	"slices"
-	"strings"
+
+	"golem/reconcilers/internal/dpkg"
 )
 
 // repair finishes what dpkg left half done. It removes the packages that were not there before, and
@@ -37,7 +38,7 @@ func (r *restorer) repair() (done bool, err error) {
 		if tried > 0 && r.isPulledBroken() {
 			r.takePulledAlong()
 		}
-		if !r.hasUpdates() && r.canReinstall() {
+		if !dpkg.HasUpdates(r.w.Host) && r.canReinstall() {
 			return false, nil
 		}
 		if err := r.try(next()); err != nil {
@@ -48,23 +49,17 @@ func (r *restorer) repair() (done bool, err error) {
 }
 
 // interrupted says that dpkg was killed or failed on the way.
-func (r *restorer) interrupted() bool { return len(r.db.unfinished()) > 0 || r.hasUpdates() }
-
-// hasUpdates says that dpkg was killed before it had written its work into its status file.
-func (r *restorer) hasUpdates() bool {
-	names, err := r.w.Host.ReadDir("/var/lib/dpkg/updates")
-	return err == nil && slices.ContainsFunc(names, func(n string) bool { return strings.Trim(n, "0123456789") == "" })
-}
+func (r *restorer) interrupted() bool { return len(r.db.Unfinished()) > 0 || dpkg.HasUpdates(r.w.Host) }
 
 // canReinstall says that all packages that are broken were there before, and that apt has an old version to install over some.
 // A new version may never get configured: its script fails, or it needs a package that is gone again.
 func (r *restorer) canReinstall() (some bool) {
 	for resource, p := range r.db.Packages {
 		switch t := r.targets[resource]; {
-		case !p.unfinished():
+		case !p.Unfinished():
 		case t == nil || !t.Installed():
 			return false
-		case p.Status == halfInstalled:
+		case p.Status == dpkg.HalfInstalled:
 			some = true
 		case p.Version == t.Version: // apt configures it after the others
 		case t.back != nil || r.inArchive(resource, t.Version):
@@ -82,8 +77,8 @@ func (r *restorer) halfDone() (remove, purge []string) {
 	for resource, t := range r.targets {
 		p := r.db.Packages[resource]
 		switch {
-		case t.Installed() || p == nil || !p.unfinished():
-		case t.Status == notInstalled && p.whyKeptUnwatched(r.w, t.purge) == "":
+		case t.Installed() || p == nil || !p.Unfinished():
+		case t.Status == dpkg.NotInstalled && whyKeptUnwatched(r.w, p, t.purge) == "":
 			purge = append(purge, resource)
 		default:
 			remove = append(remove, resource)

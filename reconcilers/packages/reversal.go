@@ -77,7 +77,7 @@ func (r *reversal) run(changes []watch.Change, after *survey) (*changeset.Return
 	after.made, after.changed, after.histories = r.made, r.changed, r.histories
 	r.rules.Leaves, r.rules.Needs = leavesShipped(after.shipped, nil), after.accountNeeds(r.group, r.set, false)
 	explained := r.rules.Explains
-	r.rules.Explains = func(at string) bool { return after.shipped.has(at) || !r.shipped.has(at) && explained(at) }
+	r.rules.Explains = func(at string) bool { return after.shipped.Has(at) || !r.shipped.Has(at) && explained(at) }
 	done, err := r.undo(r.set, r.rules)
 	if err != nil {
 		return nil, err
@@ -137,7 +137,7 @@ func (r *reversal) isWrong(s *span, p *changeset.Path, shipped *shipment) bool {
 		return true
 	case p != nil:
 		return deleted && p.Before.Type != host.Absent && p.After.Type != host.Absent && !r.inMade(s.Path)
-	case deleted && (shipped.has(s.Path) || r.isOthers(s.Path)):
+	case deleted && (shipped.Has(s.Path) || r.isOthers(s.Path)):
 		return true
 	case r.inMade(s.Path):
 		return false
@@ -145,7 +145,7 @@ func (r *reversal) isWrong(s *span, p *changeset.Path, shipped *shipment) bool {
 		return s.Before.Mtime < r.since
 	}
 	// A directory's own times prove little. But dpkg would have created one that was missing.
-	return s.Born < r.since || s.Before.Type == host.Dir && slices.ContainsFunc(r.shipped.shippers[s.Path], func(resource string) bool { return r.asLeft[resource] })
+	return s.Born < r.since || s.Before.Type == host.Dir && slices.ContainsFunc(r.shipped.Shippers[s.Path], func(resource string) bool { return r.asLeft[resource] })
 }
 
 // isOthers reports whether a path is in the change set of a package that stays.
@@ -253,7 +253,7 @@ func (r *reversal) restoreTimes() error {
 func leavesShipped(shipped *shipment, group map[string]bool) func(*changeset.Path) bool {
 	return func(p *changeset.Path) bool {
 		at := string(p.Path)
-		return shipped.byOthers(at, group) && (p.Made() || p.Before.Type != host.Dir && !host.Beneath(at, "/etc"))
+		return shipped.ByOthers(at, group) && (p.Made() || p.Before.Type != host.Dir && !host.Beneath(at, "/etc"))
 	}
 }
 
@@ -278,7 +278,7 @@ func isToolFile(w *port.World, at string) bool {
 func (r *reversal) handOver(done *changeset.Return, changes []watch.Change, shipped *shipment) map[string][]changeset.Path {
 	handed := maps.Clone(done.Handed)
 	for _, p := range r.set {
-		for _, resource := range shipped.shippers[string(p.Path)] {
+		for _, resource := range shipped.Shippers[string(p.Path)] {
 			if h := r.histories[resource]; p.Made() && p.After.Type == host.Dir && h != nil && h.Origin && !r.group[resource] {
 				handed[resource] = append(handed[resource], p)
 			}

@@ -2,76 +2,35 @@ package packages
 
 import (
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 )
 
-// A shipment has dpkg's lists of some packages at one moment, by real paths.
+// A shipment has the paths that some packages ship at one moment, and the unit files that their generators wrote.
 type shipment struct {
-	// paths has the list of each package, and shippers the packages of each path.
-	paths, shippers map[string][]string
-	// dirs are the listed paths that have other listed paths in them.
-	dirs map[string]bool
-	// generated has the unit files that the generators of each package wrote.
+	dpkg.Shipment
 	generated map[string][]string
 }
 
-// readShipment reads the lists of the packages that dpkg has on the host. It reads those of all if only is nil.
-func readShipment(h *host.Host, db *Database, only []string) (*shipment, error) {
-	s := &shipment{paths: map[string][]string{}, shippers: map[string][]string{}, dirs: map[string]bool{}, generated: map[string][]string{}}
-	packages := db.Packages
-	if only != nil {
-		packages = map[string]*Package{}
-		for _, resource := range only {
-			packages[resource] = db.Packages[resource]
-		}
-	}
-	diverted, err := diversions(h)
+// readShipment reads the shipment of some packages or, with nil, of all.
+func readShipment(h *host.Host, db *dpkg.Database, only []string) (*shipment, error) {
+	listed, err := db.ReadShipment(h, only)
 	if err != nil {
 		return nil, err
 	}
-	realDirs := map[string]string{}
-	for resource, p := range packages {
-		if p == nil || p.Status == notInstalled {
-			continue
-		}
-		list, err := p.info(h, "list")
-		if err != nil {
-			return nil, err
-		}
-		for line := range strings.Lines(list) {
-			name := strings.TrimSuffix(line, "\n")
-			if d, ok := diverted[name]; ok && d.by != p.Name {
-				name = d.to
-			}
-			if !path.IsAbs(name) || name == "/." {
-				continue
-			}
-			dir, base := host.Split(name)
-			if realDirs[dir] == "" {
-				realDirs[dir] = realDir(h, dir)
-				s.dirs[realDirs[dir]] = true
-			}
-			if realDirs[dir] != dir {
-				name = path.Join(realDirs[dir], base)
-			}
-			s.add(resource, name)
-		}
-		if s.generated[resource], err = generatedUnits(h, s.paths[resource]); err != nil {
+	s := &shipment{listed, map[string][]string{}}
+	for resource, paths := range s.Paths {
+		if s.generated[resource], err = generatedUnits(h, paths); err != nil {
 			return nil, err
 		}
 	}
 	return s, nil
-}
-
-func (s *shipment) add(resource, at string) {
-	s.paths[resource], s.shippers[at] = append(s.paths[resource], at), append(s.shippers[at], resource)
 }
 
 // generatedUnits returns the unit files that the generators among some paths wrote. By systemd's convention, such a file names
@@ -99,39 +58,5 @@ func generatedUnits(h *host.Host, paths []string) ([]string, error) {
 
 // units returns the unit files that a package ships or generates.
 func (s *shipment) units(resource string) []string {
-	return append(changeset.UnitFiles(s.paths[resource]), s.generated[resource]...)
-}
-
-// realDir follows the links in a directory's path, like /lib on a host that has it in /usr.
-func realDir(h *host.Host, dir string) string {
-	real, err := filepath.EvalSymlinks(filepath.Join(h.Root, dir))
-	if err != nil || !host.Beneath(real, h.Root) {
-		return dir // it is gone, and so is everything that was listed in it
-	}
-	return real[len(strings.TrimSuffix(h.Root, "/")):]
-}
-
-// has reports whether a package ships a path.
-func (s *shipment) has(at string) bool { return len(s.shippers[at]) > 0 }
-
-// byOthers reports whether a package outside a group ships a path.
-func (s *shipment) byOthers(at string, group map[string]bool) bool {
-	for _, resource := range s.shippers[at] {
-		if !group[resource] {
-			return true
-		}
-	}
-	return false
-}
-
-// A diversion has dpkg put a file in another place, unless the package that made the diversion ships it.
-type diversion struct{ to, by string }
-
-func diversions(h *host.Host) (map[string]diversion, error) {
-	text, err := readFile(h, diversionsFile)
-	all := map[string]diversion{}
-	for lines := strings.Split(text, "\n"); len(lines) >= 3; lines = lines[3:] {
-		all[lines[0]] = diversion{lines[1], lines[2]}
-	}
-	return all, err
+	return append(changeset.UnitFiles(s.Paths[resource]), s.generated[resource]...)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/internal/dpkg"
 	"golem/scrolls/pattern"
 )
 
@@ -130,7 +131,7 @@ func (b *batch) simulateAll() error {
 	}
 	for i := range b.tx.effects {
 		e := &b.tx.effects[i]
-		e.Purge = e.To.Status == notInstalled && b.leavesTrace(e.Resource, e.From)
+		e.Purge = e.To.Status == dpkg.NotInstalled && b.leavesTrace(e.Resource, e.From)
 	}
 	slices.SortStableFunc(b.tx.effects, func(x, y effect) int {
 		if x.Own != y.Own {
@@ -180,15 +181,15 @@ func (b *batch) note(a action) error {
 }
 
 // outcome returns the state that an action leaves a package in.
-func (b *batch) outcome(a action) State {
+func (b *batch) outcome(a action) dpkg.State {
 	was := b.state(a.resource)
 	if a.version == "" {
 		if b.leavesTrace(a.resource, was) && !b.purgesDependency(a.resource) {
-			return removedState(was.Version)
+			return dpkg.RemovedState(was.Version)
 		}
-		return absentState()
+		return dpkg.AbsentState()
 	}
-	to := installedState(a.version)
+	to := dpkg.InstalledState(a.version)
 	to.Auto, to.Hold = !was.Installed() || was.Auto, was.Hold
 	if p, ok := byProductOf(b.w, a.resource); ok && p.Found.Installed() && !was.Installed() {
 		to.Auto = p.Found.Auto // it had been removed for another, and is back
@@ -197,12 +198,12 @@ func (b *batch) outcome(a action) State {
 }
 
 // leavesTrace says whether a package, removed, leaves something that only a purge removes.
-func (b *batch) leavesTrace(resource string, was State) bool {
-	if was.Status == configFiles {
+func (b *batch) leavesTrace(resource string, was dpkg.State) bool {
+	if was.Status == dpkg.ConfigFiles {
 		return true
 	}
 	p := b.db.Packages[resource]
-	return p != nil && p.leavesTrace(b.w)
+	return p != nil && leavesTrace(b.w, p)
 }
 
 // purgesDependency says whether a dependency that golem installed is purged when it is removed.
@@ -210,7 +211,7 @@ func (b *batch) purgesDependency(resource string) bool {
 	_, ok := byProductOf(b.w, resource)
 	dep := b.asked(resource)
 	p := b.db.Packages[resource]
-	return ok && p != nil && dep.Found.Status == notInstalled && p.whyKept(b.w, resource, dep.purge(b.w, resource)) == ""
+	return ok && p != nil && dep.Found.Status == dpkg.NotInstalled && whyKept(b.w, p, resource, dep.purge(b.w, resource)) == ""
 }
 
 // blame finds the turn that apt refuses a batch for, and what that turn conflicts with.
@@ -249,7 +250,7 @@ func (b *batch) blame(err error) error {
 // say.
 func (c *cache) heldAmong(said string) string {
 	var held []string
-	for _, resource := range c.db.installed() {
+	for _, resource := range c.db.Installed() {
 		if p := c.db.Packages[resource]; p.Hold && strings.Contains(said, " "+p.Name+" ") {
 			held = append(held, resource+" is on hold at "+p.Version)
 		}

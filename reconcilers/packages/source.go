@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -22,7 +23,7 @@ type source struct {
 	name    string // the package, as golem names it
 	version string
 	shown   string // where it comes from
-	depends [][]Relation
+	depends [][]dpkg.Relation
 }
 
 // sources has the package files of a run, by checksum.
@@ -40,7 +41,7 @@ func hasSource(g *scrolls.Glyph) bool { return g.Attrs["source"] != nil }
 // source returns the package file that a glyph names, and refuses that of another package.
 func (v view) source(g *scrolls.Glyph) (*source, error) {
 	s, err := v.readSource(g)
-	if own := v.db.named(g); err == nil && s.name != own {
+	if own := namedBy(v.db, g); err == nil && s.name != own {
 		return nil, &port.AttrError{Attr: "source", Summary: "File of another package", Err: fmt.Errorf(
 			"%s has the package %s, not %s", host.Quoted(fetch.Shown(g.Attrs)), s.name, own)}
 	}
@@ -59,12 +60,12 @@ func (v view) readSource(g *scrolls.Glyph) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := readControl(file)
+	c, err := dpkg.ReadDeb(file)
 	if err != nil || c.Name == "" || c.Version == "" {
 		return nil, &port.AttrError{Attr: "source", Summary: "Not a package file", Err: errors.Join(
 			fmt.Errorf("%s is no Debian package", fetch.Shown(g.Attrs)), err)}
 	}
-	s := &source{deb{Blob: sum, Arch: c.arch}, file, v.db.Resource(c.Name, c.arch), c.Version, fetch.Shown(g.Attrs), c.Depends}
+	s := &source{deb{Blob: sum, Arch: c.Arch}, file, v.db.Resource(c.Name, c.Arch), c.Version, fetch.Shown(g.Attrs), c.Depends}
 	known.all[sum] = s
 	return s, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -16,7 +17,7 @@ import (
 
 // An inverse is what the journal keeps with a step for undoing it.
 type inverse struct {
-	Now State `json:"now"`
+	Now dpkg.State `json:"now"`
 	// Whole is all that the transaction does. It is with the last step of the batch, which is undone
 	// first: packages that depend on each other are restored together.
 	Whole []effect `json:"whole,omitempty"`
@@ -28,7 +29,7 @@ type inverse struct {
 
 // An expectation is what the journal keeps of what a step does.
 type expectation struct {
-	Want State `json:"want"`
+	Want dpkg.State `json:"want"`
 	// Effects is what the transaction does. It is with the step that apt is run for.
 	Effects []effect `json:"effects,omitempty"`
 }
@@ -96,9 +97,9 @@ func (t *turn) addDropped(out *port.Turn, key scrolls.Key) {
 		out.Supersede(&Kind, key, t.Drop[key], "another glyph replaces it")
 		return
 	}
-	c := port.Change{Effect: t.effect, Reason: t.reason, Irreversible: t.irreversible, Before: t.now.view(t.Resource)}
+	c := port.Change{Effect: t.effect, Reason: t.reason, Irreversible: t.irreversible, Before: stateView(t.Resource, t.now)}
 	if t.acts() {
-		c.After = t.want.view(t.Resource)
+		c.After = stateView(t.Resource, t.want)
 	}
 	out.Undeclare(&Kind, key, t.Drop[key], c, t.acts())
 }
@@ -107,7 +108,7 @@ func (t *turn) addDropped(out *port.Turn, key scrolls.Key) {
 func (t *turn) addDeclared(out *port.Turn, g *scrolls.Glyph) {
 	c := port.Change{
 		Effect: t.effect, Reason: t.reason, Irreversible: t.irreversible,
-		Before: t.now.view(t.Resource), After: t.want.view(t.Resource), There: t.now.Installed(),
+		Before: stateView(t.Resource, t.now), After: stateView(t.Resource, t.want), There: t.now.Installed(),
 	}
 	old := t.replaced(g)
 	if !out.Judge(&Kind, old, g, t.acts(), &c, t.drift()+"; "+t.reason) {
@@ -119,7 +120,7 @@ func (t *turn) addDeclared(out *port.Turn, g *scrolls.Glyph) {
 	if old == nil && !t.acts() && t.now.Installed() {
 		c.Reason = "already installed (version " + t.now.Version + ")"
 	}
-	if t.db.named(g) != t.Resource {
+	if namedBy(t.db, g) != t.Resource {
 		c.Reason = strings.TrimSuffix(t.Resource+" provides it: "+c.Reason, ": ")
 		if c.Cause != "" {
 			c.Cause = t.Resource + " provides it: " + c.Cause
@@ -132,7 +133,7 @@ func (t *turn) addDeclared(out *port.Turn, g *scrolls.Glyph) {
 // spelling of the package's name. It is nil if there is none.
 func (t *turn) replaced(g *scrolls.Glyph) *state.Layer {
 	old := t.Layer(g.Key)
-	if old == nil && t.db.named(g) == t.Resource {
+	if old == nil && namedBy(t.db, g) == t.Resource {
 		for _, key := range t.dropped() {
 			if l := t.Layer(key); l != nil && !t.Moves[key] {
 				old = l

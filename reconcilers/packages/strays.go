@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
@@ -16,13 +17,13 @@ import (
 func (s *survey) straysOf(resource string) ([]changeset.Path, error) {
 	layers := s.histories[resource].Layers
 	p := changeset.Program{
-		Files: s.shipped.paths[resource], Units: s.shipped.units(resource), Users: map[int]bool{}, Since: beganOf(layers),
+		Files: s.shipped.Paths[resource], Units: s.shipped.units(resource), Users: map[int]bool{}, Since: beganOf(layers),
 		Explains: func(at string) bool {
-			return s.shipped.has(at) || s.changed[at] || changeset.Within(at, toolFiles()...)
+			return s.shipped.Has(at) || s.changed[at] || changeset.Within(at, toolFiles()...)
 		},
 		IsForeign: func(name string) bool { return name != resource && s.onHost(name) != nil && s.histories[name] == nil },
 	}
-	p.Name, _ = s.db.split(resource)
+	p.Name, _ = s.db.Split(resource)
 	for _, account := range accountsOf(s.w, compose(s.w, pathsOf(layers))) {
 		name, isUser := strings.CutPrefix(account, "user ")
 		if uid, exists := s.w.Host.Names().Users[name]; isUser && exists {
@@ -130,14 +131,14 @@ func nodeOrNothing(nodes map[string]host.Node, at string) host.Node {
 }
 
 // namerOf returns the package of a transaction whose installation scripts name a unit; "" for none.
-func namerOf(h *host.Host, db *Database, effects []effect, unit string) (string, error) {
+func namerOf(h *host.Host, db *dpkg.Database, effects []effect, unit string) (string, error) {
 	for _, e := range effects {
 		p := db.Packages[e.Resource]
 		if p == nil || !e.To.Installed() {
 			continue
 		}
 		for _, name := range []string{"preinst", "postinst"} {
-			script, err := p.info(h, name)
+			script, err := p.Info().Script(h, name)
 			if err != nil {
 				return "", err
 			}

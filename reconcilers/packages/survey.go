@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/watch"
 )
 
@@ -35,7 +36,7 @@ func (v view) survey(effects []effect) (*survey, error) {
 	}
 	for _, e := range effects {
 		for _, at := range e.orphans() {
-			s.shipped.add(e.Resource, at)
+			s.shipped.Add(e.Resource, at)
 		}
 	}
 	return s, nil
@@ -82,8 +83,8 @@ func (s *survey) rules(group map[string]bool, began int64) changeset.Rules {
 	others := maps.Clone(s.histories)
 	r := changeset.Rules{Mode: changeset.Remove, Since: began}
 	for resource := range group {
-		for _, at := range s.shipped.paths[resource] {
-			if !s.made[at] && !host.Protected[at] && !s.shipped.byOthers(at, group) && isDir(s.w, at) {
+		for _, at := range s.shipped.Paths[resource] {
+			if !s.made[at] && !host.Protected[at] && !s.shipped.ByOthers(at, group) && isDir(s.w, at) {
 				r.Dirs = append(r.Dirs, at)
 			}
 		}
@@ -93,7 +94,7 @@ func (s *survey) rules(group map[string]bool, began int64) changeset.Rules {
 		delete(others, resource)
 	}
 	r.Others = othersOf(s.w, others)
-	r.Explains = func(at string) bool { return s.shipped.has(at) || isToolFile(s.w, at) }
+	r.Explains = func(at string) bool { return s.shipped.Has(at) || isToolFile(s.w, at) }
 	return r
 }
 
@@ -145,7 +146,7 @@ func (s *survey) judge(going map[string]string) (*verdict, error) {
 			return nil, err
 		} else if evicts {
 			v.evicts = append(v.evicts, d)
-			v.freed = append(v.freed, slices.DeleteFunc(owners, func(o string) bool { return s.db.state(o).Status != notInstalled })...)
+			v.freed = append(v.freed, slices.DeleteFunc(owners, func(o string) bool { return s.db.State(o).Status != dpkg.NotInstalled })...)
 			continue
 		}
 		v.keep(d, owners, going, needs, slices.ContainsFunc(owners, func(o string) bool { return going[o] != purgeTrue && s.onHost(o) != nil }))
@@ -213,34 +214,22 @@ func (s *survey) pulledIn(resource string, recommended bool) map[string]bool {
 
 // closure returns a package with its dependencies, as far as they count.
 func (c *cache) closure(resource string, recommended bool, counts func(string) bool) map[string]bool {
-	if c.providers == nil {
-		c.providers = providersByName(c.db.Packages)
+	if c.graph == nil {
+		c.graph = dpkg.NewGraph(c.db.Packages)
 	}
-	all := map[string]bool{resource: true}
-	for open := []string{resource}; len(open) > 0; open = open[1:] {
-		p := c.db.Packages[open[0]]
-		if p == nil {
-			continue
-		}
-		relations := slices.Concat(p.Depends...)
+	relations := func(p *dpkg.Package) [][]dpkg.Relation {
 		if recommended {
-			relations = append(relations, slices.Concat(p.Recommends...)...)
+			return slices.Concat(p.Depends, p.Recommends)
 		}
-		for _, r := range relations {
-			for _, other := range c.providers[r.Name] {
-				if !all[other] && counts(other) {
-					all[other], open = true, append(open, other)
-				}
-			}
-		}
+		return p.Depends
 	}
-	return all
+	return c.graph.Reach([]string{resource}, relations, func(_, to string, _ dpkg.Relation) bool { return counts(to) })
 }
 
 // ownersOf returns the packages of a group that ship a path, or changed it.
 func (s *survey) ownersOf(at string, group map[string]bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(group)), func(resource string) bool {
-		return !slices.Contains(s.shipped.shippers[at], resource) && !slices.Contains(s.histories[resource].Data, at) &&
+		return !slices.Contains(s.shipped.Shippers[at], resource) && !slices.Contains(s.histories[resource].Data, at) &&
 			!slices.ContainsFunc(s.sets[resource], func(p changeset.Path) bool { return string(p.Path) == at })
 	})
 }
@@ -250,12 +239,12 @@ func (s *survey) ownersOf(at string, group map[string]bool) []string {
 func (s *survey) mayEvict(d changeset.Data, owners []string, going map[string]string) (bool, error) {
 	purged := map[string]bool{}
 	for _, o := range owners {
-		if h := s.histories[o]; going[o] != purgeTrue && (!h.Removed || h.Purge == purgeFalse || s.db.state(o).Status != notInstalled) {
+		if h := s.histories[o]; going[o] != purgeTrue && (!h.Removed || h.Purge == purgeFalse || s.db.State(o).Status != dpkg.NotInstalled) {
 			return false, nil
 		}
 		purged[o] = true
 	}
-	if !slices.ContainsFunc(owners, func(o string) bool { return going[o] == purgeTrue }) || s.shipped.byOthers(d.Path, purged) {
+	if !slices.ContainsFunc(owners, func(o string) bool { return going[o] == purgeTrue }) || s.shipped.ByOthers(d.Path, purged) {
 		return false, nil
 	}
 	if s.made[d.Path] {
@@ -268,7 +257,7 @@ func (s *survey) mayEvict(d changeset.Data, owners []string, going map[string]st
 func (s *survey) holdsOnlyNew(dir string, since int64) (bool, error) {
 	older := false
 	err := walk(s.w, dir, func(at string) error {
-		older = older || !s.shipped.has(at) && watch.Born(s.w.Host, at) < since
+		older = older || !s.shipped.Has(at) && watch.Born(s.w.Host, at) < since
 		return nil
 	})
 	return !older, err

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -67,7 +68,7 @@ func (s *sweeper) classify(resource string, entry byProduct) {
 		s.add(t)
 	default:
 		to := entry.Found
-		if p := s.db.Packages[resource]; to.Status == notInstalled && p != nil && p.whyKept(s.w, resource, entry.purge(s.w, resource)) != "" {
+		if p := s.db.Packages[resource]; to.Status == dpkg.NotInstalled && p != nil && whyKept(s.w, p, resource, entry.purge(s.w, resource)) != "" {
 			to = now
 		}
 		s.add(s.turn(resource, to))
@@ -75,7 +76,7 @@ func (s *sweeper) classify(resource string, entry byProduct) {
 }
 
 // turn returns a turn that gives a package a state, and ends the ledger's entry about it.
-func (s *sweeper) turn(resource string, to State) *turn {
+func (s *sweeper) turn(resource string, to dpkg.State) *turn {
 	entry, _ := byProductOf(s.w, resource)
 	t := s.restoring(resource, entry, s.state(resource))
 	t.want, t.LastWave, t.cleanup = to, true, true
@@ -182,7 +183,7 @@ func (s *sweeper) onlyBrings() bool {
 	if s.replaces {
 		return false
 	}
-	there := map[string]*Package{}
+	there := map[string]*dpkg.Package{}
 	for resource, p := range s.db.Packages {
 		if p.Installed() {
 			there[resource] = p
@@ -259,9 +260,9 @@ func (s *sweeper) finish(gone map[string]bool, returning []*turn) error {
 	}
 	for _, resource := range slices.Sorted(maps.Keys(gone)) {
 		entry, _ := byProductOf(s.w, resource)
-		to, p := absentState(), there[resource]
-		if p.leavesTrace(s.w) && (entry.Found.Status == configFiles || p.whyKept(s.w, resource, entry.purge(s.w, resource)) != "") {
-			to = removedState(s.state(resource).Version)
+		to, p := dpkg.AbsentState(), there[resource]
+		if leavesTrace(s.w, p) && (entry.Found.Status == dpkg.ConfigFiles || whyKept(s.w, p, resource, entry.purge(s.w, resource)) != "") {
+			to = dpkg.RemovedState(s.state(resource).Version)
 		}
 		s.add(s.turn(resource, to))
 	}
@@ -289,7 +290,7 @@ func (s *sweeper) protect(gone map[string]bool) error {
 	release, _ := os.ReadFile("/proc/sys/kernel/osrelease") // if it cannot be read, no package is the kernel's
 	kernel := "linux-image-" + strings.TrimSpace(string(release))
 	maps.DeleteFunc(gone, func(resource string, _ bool) bool {
-		name, _ := s.db.split(resource)
+		name, _ := s.db.Split(resource)
 		entry, _ := byProductOf(s.w, resource)
 		isThere := func(other string) bool { return s.state(other).Installed() }
 		stays := len(entry.With) == 0 || slices.ContainsFunc(entry.With, isThere)
@@ -328,7 +329,7 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 		b.Op, b.Why = state.Remove, t.reason
 	} else if t.removes() {
 		b.Op, b.Why = state.Remove, "removed: nothing needs it any more"
-		if t.want.Status == configFiles && t.record.found.Status == notInstalled {
+		if t.want.Status == dpkg.ConfigFiles && t.record.found.Status == dpkg.NotInstalled {
 			b.Why += "; its configuration stays: " + cmp.Or(t.why, "its removal script might delete data")
 		}
 	}
@@ -343,7 +344,7 @@ func (Reconciler) There(w *port.World, made *state.Entry) (bool, error) {
 	}
 	if resource, ok := strings.CutSuffix(made.Resource, historySuffix); ok {
 		h := decodeHistory(made)
-		return h != nil && h.Origin && db.state(resource).Installed(), nil
+		return h != nil && h.Origin && db.State(resource).Installed(), nil
 	}
-	return db.state(made.Resource).Installed(), nil
+	return db.State(made.Resource).Installed(), nil
 }

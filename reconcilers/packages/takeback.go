@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -99,18 +100,18 @@ func (t *takeBack) prepareReversal() error {
 	arrived := map[string]bool{}
 	for _, e := range t.effects {
 		target := t.targets[e.Resource]
-		if e.stays() || e.isLeftover() || e.From.Status == notInstalled && (target.asked == purgeFalse || len(t.log.Gaps) > 0 && target.purge != purgeTrue) {
+		if e.stays() || e.isLeftover() || e.From.Status == dpkg.NotInstalled && (target.asked == purgeFalse || len(t.log.Gaps) > 0 && target.purge != purgeTrue) {
 			continue
 		}
-		if r.group[e.Resource] = true; e.From.Status == notInstalled {
+		if r.group[e.Resource] = true; e.From.Status == dpkg.NotInstalled {
 			target.purge, arrived[e.Resource], r.asLeft[e.Resource] = purgeTrue, true, true
 		}
 	}
 	changes := changesOf(by, r.group)
 	for _, c := range t.log.Changes {
 		// dpkg removed such a directory for a package that has no list now
-		unlisted := c.Before.Type == host.Dir && c.After.Type == host.Absent && !t.before.has(c.Path)
-		if c.Author == "" && (unlisted || c.Path == availableFile) {
+		unlisted := c.Before.Type == host.Dir && c.After.Type == host.Absent && !t.before.Has(c.Path)
+		if c.Author == "" && (unlisted || c.Path == dpkg.AvailableFile) {
 			changes = append(changes, c)
 		}
 	}
@@ -146,8 +147,8 @@ func (t *takeBack) evictNewData() error {
 	r, going := t.reversal, map[string]string{}
 	var leaving []effect
 	for resource := range t.arrived {
-		if p := t.db.Packages[resource]; p != nil && p.Status != notInstalled {
-			going[resource], leaving = purgeTrue, append(leaving, effect{Resource: resource, From: installedState(p.Version), To: absentState()})
+		if p := t.db.Packages[resource]; p != nil && p.Status != dpkg.NotInstalled {
+			going[resource], leaving = purgeTrue, append(leaving, effect{Resource: resource, From: dpkg.InstalledState(p.Version), To: dpkg.AbsentState()})
 			r.histories[resource].Layers[0].Paths.Paths = r.set
 		}
 	}
@@ -178,7 +179,7 @@ func (t *takeBack) evictNewData() error {
 		}
 		made := slices.ContainsFunc(r.set, func(p changeset.Path) bool { return string(p.Path) == d.Path && p.Made() })
 		switch {
-		case !made && (!evicts || r.shipped.byOthers(d.Path, t.arrived) || slices.Contains(r.rules.Data, d.Path)):
+		case !made && (!evicts || r.shipped.ByOthers(d.Path, t.arrived) || slices.Contains(r.rules.Data, d.Path)):
 			r.protected = append(r.protected, d.Path)
 		case changeset.IsSystem(d.Path): // files of configuration are of use one by one
 			files, err := t.addedTo(d.Path)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/swap"
 )
 
@@ -21,9 +22,9 @@ type transaction struct {
 
 // An effect is what a transaction does to one package. It is recorded in the journal.
 type effect struct {
-	Resource string `json:"resource"`
-	From     State  `json:"from"`
-	To       State  `json:"to"`
+	Resource string     `json:"resource"`
+	From     dpkg.State `json:"from"`
+	To       dpkg.State `json:"to"`
 	// Purge says that the package's configuration is removed, too.
 	Purge bool `json:"purge,omitempty"`
 	// Deb is the journal's package file of the version in To, if no archive has it.
@@ -159,12 +160,12 @@ func (v view) callFor(tx *transaction, dir string) (*call, error) {
 		onlyPurges, c.installs = onlyPurges && e.Purge, c.installs || e.To.Installed()
 		if !e.To.Installed() {
 			delete(flags, "--no-remove")
-		} else if e.From.hasFiles() && compareVersions(e.To.Version, e.From.Version) < 0 {
+		} else if e.From.HasFiles() && dpkg.CompareVersions(e.To.Version, e.From.Version) < 0 {
 			flags["--allow-downgrades"] = true
-		} else if e.From.Status == halfInstalled { // after a removal that failed, apt takes the version for installed
+		} else if e.From.Status == dpkg.HalfInstalled { // after a removal that failed, apt takes the version for installed
 			flags["--reinstall"] = true
 		}
-		if e.Deb != nil && e.From.unfinished() { // else apt takes no package file while a dependency is missing
+		if e.Deb != nil && e.From.Unfinished() { // else apt takes no package file while a dependency is missing
 			flags["--fix-broken"] = true
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -29,7 +30,7 @@ type turn struct {
 	port.Request
 	record *record
 
-	now, want State
+	now, want dpkg.State
 	from      *source // the package file that a glyph names; nil for none
 	// deferred says that the plan leaves the version to the run. lacks says why the plan finds none now.
 	deferred     *port.Deferral
@@ -75,7 +76,7 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 	if err != nil {
 		return nil, err
 	}
-	now, ok := r.Foreseen.(State)
+	now, ok := r.Foreseen.(dpkg.State)
 	if !ok {
 		now = v.state(r.Resource)
 	}
@@ -89,7 +90,7 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 	return v.turn(r, now, r.PlannedDeferral())
 }
 
-func (v view) turn(r port.Request, now State, deferred *port.Deferral) (*port.Turn, error) {
+func (v view) turn(r port.Request, now dpkg.State, deferred *port.Deferral) (*port.Turn, error) {
 	rec, err := readRecord(v.w, r, now)
 	if err != nil {
 		return nil, err
@@ -122,7 +123,7 @@ func (Reconciler) Prepare(w *port.World, out *port.Turn) error {
 		}
 		return err
 	}
-	if !now.same(t.now) {
+	if !now.Equal(t.now) {
 		if err := redo(); err != nil {
 			return err
 		}
@@ -134,7 +135,7 @@ func (Reconciler) Prepare(w *port.World, out *port.Turn) error {
 }
 
 // acts says whether the turn changes the host.
-func (t *turn) acts() bool { return !t.now.same(t.want) || t.leftovers }
+func (t *turn) acts() bool { return !t.now.Equal(t.want) || t.leftovers }
 
 // installs says that apt has to install the package, or another version of it.
 func (t *turn) installs() bool {

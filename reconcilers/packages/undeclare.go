@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -27,9 +28,9 @@ func (t *turn) undeclare() error {
 		t.awaitReturn()
 	case found.Installed():
 		return t.restore(*found)
-	case found.Status == notInstalled && t.noteLeftovers(t.purge()):
+	case found.Status == dpkg.NotInstalled && t.noteLeftovers(t.purge()):
 		t.effect = "remove"
-	case t.now.Status == found.Status && !t.now.Installed(), t.now.Status == notInstalled:
+	case t.now.Status == found.Status && !t.now.Installed(), t.now.Status == dpkg.NotInstalled:
 		t.reason = "already gone"
 	case t.now.Hold && !t.record.Left.Hold:
 		t.reason = "somebody has put it on hold; left as it is"
@@ -79,7 +80,7 @@ func (t *turn) handOver(rest []state.Layer) error {
 
 // restore gives a package that was there before golem its version, mark and hold back. Each is
 // restored only if it still is what golem set.
-func (t *turn) restore(found State) error {
+func (t *turn) restore(found dpkg.State) error {
 	left := t.record.Left
 	if !t.now.Installed() && t.removedByGolem() {
 		return t.bringBack(found)
@@ -129,8 +130,8 @@ func (t *turn) restore(found State) error {
 
 // remove removes a package that was not there before golem, with its configuration if nothing
 // speaks against it.
-func (t *turn) remove(found State) {
-	t.want = absentState()
+func (t *turn) remove(found dpkg.State) {
+	t.want = dpkg.AbsentState()
 	t.liftHold = t.now.Hold // golem set it
 	t.effect, t.reason = "remove", "golem installed it"
 	for _, account := range t.record.Accounts {
@@ -139,26 +140,26 @@ func (t *turn) remove(found State) {
 		}
 	}
 	p := t.db.Packages[t.Resource]
-	if p == nil || !p.leavesTrace(t.w) {
+	if p == nil || !leavesTrace(t.w, p) {
 		return
 	}
-	if found.Status == configFiles {
+	if found.Status == dpkg.ConfigFiles {
 		t.reason = "golem installed it; its configuration was there before, and stays"
-		t.want = removedState(t.now.Version)
+		t.want = dpkg.RemovedState(t.now.Version)
 		return
 	}
-	why := p.whyKept(t.w, t.Resource, t.purge())
+	why := whyKept(t.w, p, t.Resource, t.purge())
 	switch {
 	case why == "":
 		t.effect, t.reason = "purge", t.reason+"; removes its configuration too"
-		if p.whyKept(t.w, t.Resource, purgeAuto) != "" {
+		if whyKept(t.w, p, t.Resource, purgeAuto) != "" {
 			t.irreversible = append(t.irreversible, "its own removal script decides whether its data goes; some ask first, and leave it where nobody answers")
 		}
-	case t.now.Status == configFiles:
+	case t.now.Status == dpkg.ConfigFiles:
 		t.effect, t.reason = port.EffectForget, "already gone; its configuration stays: "+why
 		t.want = t.now
 	default:
-		t.want = removedState(t.now.Version)
+		t.want = dpkg.RemovedState(t.now.Version)
 		t.reason += "; its configuration stays: " + why
 		t.irreversible = append(t.irreversible, "its configuration stays: "+why)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
@@ -19,7 +20,7 @@ import (
 
 // A target is what one package was, and is to be again.
 type target struct {
-	State
+	dpkg.State
 	back  *deb   // the journal's package file of that version
 	purge string // how the package is removed, if it was not there
 	asked string // the purge of its glyphs
@@ -51,7 +52,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err != nil {
 		return err
 	}
-	r := &restorer{view: view{ctx: ctx, w: w}, targets: map[string]*target{}, pulled: map[string]State{}, keep: port.KeeperFor(store, s)}
+	r := &restorer{view: view{ctx: ctx, w: w}, targets: map[string]*target{}, pulled: map[string]dpkg.State{}, keep: port.KeeperFor(store, s)}
 	for _, e := range slices.Concat(exp.Effects, inv.Whole) {
 		if e.stays() {
 			r.pulled[e.Resource] = e.From
@@ -98,11 +99,11 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 type restorer struct {
 	view
 	targets map[string]*target
-	pulled  map[string]State // what the upgrades for another's sake replaced
-	files   []swap.PathNode  // configuration files as they were
+	pulled  map[string]dpkg.State // what the upgrades for another's sake replaced
+	files   []swap.PathNode       // configuration files as they were
 	keep    swap.Keeper
-	refused []error   // what apt and dpkg refused on the way
-	first   *Database // the packages as the undo found them
+	refused []error        // what apt and dpkg refused on the way
+	first   *dpkg.Database // the packages as the undo found them
 }
 
 // read asks dpkg for the packages as they are now.
@@ -136,9 +137,9 @@ func (r *restorer) run() error {
 	}
 	var left []string
 	for _, resource := range r.open() {
-		left = append(left, fmt.Sprintf("%s is %s, and was %s", resource, r.state(resource).text(), r.targets[resource].text()))
+		left = append(left, fmt.Sprintf("%s is %s, and was %s", resource, stateText(r.state(resource)), stateText(r.targets[resource].State)))
 	}
-	left = append(left, r.db.unfinished()...)
+	left = append(left, r.db.Unfinished()...)
 	if len(left) == 0 {
 		return nil
 	}
@@ -169,7 +170,7 @@ func (r *restorer) round() error {
 		}
 		return r.try(r.transact(tx))
 	}
-	want := map[string]State{}
+	want := map[string]dpkg.State{}
 	for _, resource := range r.open() {
 		want[resource] = r.targets[resource].State
 	}
@@ -192,7 +193,7 @@ func (r *restorer) try(err error) error {
 func (r *restorer) open() []string {
 	var open []string
 	for resource, t := range r.targets {
-		if is := r.state(resource); !t.givenUp && !is.reached(t.State) && !r.onlyConfiguration(resource, t) {
+		if is := r.state(resource); !t.givenUp && !is.Reached(t.State) && !r.onlyConfiguration(resource, t) {
 			open = append(open, resource)
 		}
 	}
@@ -204,7 +205,8 @@ func (r *restorer) open() []string {
 // purge.
 func (r *restorer) onlyConfiguration(resource string, t *target) bool {
 	is := r.state(resource)
-	return t.Status == notInstalled && is.Status == configFiles && !is.Hold && r.db.Packages[resource].whyKeptUnwatched(r.w, t.purge) != ""
+	onlyConfigured := t.Status == dpkg.NotInstalled && is.Status == dpkg.ConfigFiles
+	return onlyConfigured && !is.Hold && whyKeptUnwatched(r.w, r.db.Packages[resource], t.purge) != ""
 }
 
 // transaction returns what apt has to do. It removes no package that another one needs, and gives
@@ -242,7 +244,7 @@ func (r *restorer) transaction() (*transaction, error) {
 		t, is, p := r.targets[resource], r.state(resource), r.db.Packages[resource]
 		e := effect{Resource: resource, From: is, To: t.State, Deb: t.back, Own: true}
 		switch {
-		case t.Installed() && is.Status == leaving && is.Version == t.Version:
+		case t.Installed() && is.Status == dpkg.Leaving && is.Version == t.Version:
 			continue // it only has to be marked
 		case t.Installed() && (!is.Installed() || is.Version != t.Version):
 			if t.back == nil && !r.inArchive(resource, t.Version) {
@@ -250,8 +252,8 @@ func (r *restorer) transaction() (*transaction, error) {
 				continue
 			}
 		case is.Installed() && gone[resource]:
-			e.Purge = t.Status == notInstalled && p.leavesTrace(r.w) && p.whyKeptUnwatched(r.w, t.purge) == ""
-		case is.Status == configFiles && t.Status == notInstalled:
+			e.Purge = t.Status == dpkg.NotInstalled && leavesTrace(r.w, p) && whyKeptUnwatched(r.w, p, t.purge) == ""
+		case is.Status == dpkg.ConfigFiles && t.Status == dpkg.NotInstalled:
 			e.Purge = true
 		default:
 			continue
@@ -309,7 +311,7 @@ func (r *restorer) keepChanged(tx *transaction) error {
 func (r *restorer) removeNewFiles(tx *transaction) error {
 	own := map[string]bool{}
 	for _, e := range tx.effects {
-		if e.To.Installed() && e.From.hasFiles() {
+		if e.To.Installed() && e.From.HasFiles() {
 			r.addConffiles(own, e.Resource)
 		}
 	}
@@ -343,7 +345,7 @@ func (r *restorer) removeUnpackedFiles() error {
 
 // addConffiles adds the real paths of a package's configuration files to a set.
 func (r *restorer) addConffiles(set map[string]bool, resource string) {
-	for _, name := range r.db.Packages[resource].conffilePaths() {
+	for _, name := range r.db.Packages[resource].ConffilePaths() {
 		if at, err := r.w.Resolve(name, false); err == nil {
 			set[at.Real] = true
 		}
@@ -356,5 +358,5 @@ func (r *restorer) isKnown(path string, n host.Node) bool {
 	if slices.ContainsFunc(r.files, func(f swap.PathNode) bool { return f.Path == path && f.Node.Hash == n.Hash }) {
 		return true
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Values(r.db.Packages)), func(p *Package) bool { return p.shipped(r.w, path) })
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.db.Packages)), func(p *dpkg.Package) bool { return isAsShipped(r.w, p, path) })
 }

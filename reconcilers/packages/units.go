@@ -53,11 +53,10 @@ func (b *batch) runningUnits(resource string, key scrolls.Key, removed bool) ([]
 	if p == nil {
 		return nil, nil
 	}
-	list, err := p.info(b.w.Host, "list")
+	files, err := p.Info().Paths(b.w.Host)
 	if err != nil {
 		return nil, err
 	}
-	files := strings.Split(list, "\n")
 	generated, err := generatedUnits(b.w.Host, files)
 	if err != nil {
 		return nil, err

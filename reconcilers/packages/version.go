@@ -1,80 +1,11 @@
 package packages
 
 import (
-	"cmp"
 	"iter"
 	"strings"
+
+	"golem/reconcilers/internal/dpkg"
 )
-
-// compareVersions orders two Debian versions as dpkg does (deb-version(7)). It returns less
-// than zero if a is older than b.
-func compareVersions(a, b string) int {
-	epochA, upA, revA := splitVersion(a)
-	epochB, upB, revB := splitVersion(b)
-	return cmp.Or(compareDigits(epochA, epochB), comparePart(upA, upB), comparePart(revA, revB))
-}
-
-// splitVersion splits a version into its parts, [epoch:]upstream[-revision].
-func splitVersion(v string) (epoch, upstream, revision string) {
-	if before, after, ok := strings.Cut(v, ":"); ok {
-		epoch, v = before, after
-	}
-	upstream = v
-	if at := strings.LastIndexByte(v, '-'); at >= 0 {
-		upstream, revision = v[:at], v[at+1:]
-	}
-	return epoch, upstream, revision
-}
-
-// comparePart compares two parts of versions. It compares digits as numbers and all else
-// character by character. "~" comes before everything, even before the end.
-func comparePart(a, b string) int {
-	for a != "" || b != "" {
-		for a != "" && !isDigit(a[0]) || b != "" && !isDigit(b[0]) {
-			if c := cmp.Compare(weight(a), weight(b)); c != 0 {
-				return c
-			}
-			a, b = a[1:], b[1:]
-		}
-		numA, numB := digits(a), digits(b)
-		if c := compareDigits(numA, numB); c != 0 {
-			return c
-		}
-		a, b = a[len(numA):], b[len(numB):]
-	}
-	return 0
-}
-
-func isDigit(c byte) bool { return c >= '0' && c <= '9' }
-
-// digits returns the digits that a string begins with.
-func digits(s string) string {
-	end := 0
-	for end < len(s) && isDigit(s[end]) {
-		end++
-	}
-	return s[:end]
-}
-
-// compareDigits compares two numbers of any length. "" counts as zero.
-func compareDigits(a, b string) int {
-	a, b = strings.TrimLeft(a, "0"), strings.TrimLeft(b, "0")
-	return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
-}
-
-// weight returns the rank of a string's first character where that is no digit.
-func weight(s string) int {
-	const marks = 256 // other characters come after all letters
-	switch {
-	case s == "" || isDigit(s[0]):
-		return 0
-	case s[0] == '~':
-		return -1
-	case s[0] >= 'a' && s[0] <= 'z' || s[0] >= 'A' && s[0] <= 'Z':
-		return int(s[0])
-	}
-	return int(s[0]) + marks
-}
 
 // latest is the version of a glyph that keeps its package current.
 const latest = "latest"
@@ -95,7 +26,7 @@ func versionFits(wish, version string) bool {
 func newest(wish string, versions iter.Seq[string]) string {
 	best := ""
 	for v := range versions {
-		if versionFits(wish, v) && (best == "" || compareVersions(v, best) > 0) {
+		if versionFits(wish, v) && (best == "" || dpkg.CompareVersions(v, best) > 0) {
 			best = v
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -36,13 +37,9 @@ var toolFiles = sync.OnceValue(func() []string {
 	return all
 })
 
-// These lists of dpkg are undone like any text. dpkg refuses all work if one of its overrides names a user that is gone.
-// When dpkg fails in a purge, apt adds a dummy package to its list of available ones.
-const (
-	availableFile  = "/var/lib/dpkg/available"
-	statOverrides  = "/var/lib/dpkg/statoverride"
-	diversionsFile = "/var/lib/dpkg/diversions"
-)
+// undoneLists are the files of dpkg that are undone like any text. dpkg refuses all work if one of its overrides names a
+// user that is gone. When dpkg fails in a purge, apt adds a dummy package to its list of available ones.
+var undoneLists = []string{dpkg.AvailableFile, dpkg.StatOverrideFile, dpkg.DiversionsFile}
 
 const (
 	// scriptVariable tells a script its package.
@@ -87,12 +84,12 @@ type watcher struct {
 // record.
 func newWatcher(w *port.World, s *state.Step, suffix string, shipped *shipment, resources []string) *watcher {
 	o := watch.Options{
-		Skip: toolFiles(), Except: []string{availableFile, statOverrides, diversionsFile},
+		Skip: toolFiles(), Except: undoneLists,
 		SkipSuffixes: []string{".dpkg-new", ".dpkg-tmp"}, Author: scriptVariable, MaxSize: maxOriginal,
 	}
 	for _, resource := range resources {
-		for _, at := range shipped.paths[resource] {
-			if !shipped.dirs[at] && !isDir(w, at) {
+		for _, at := range shipped.Paths[resource] {
+			if !shipped.Dirs[at] && !isDir(w, at) {
 				o.SkipFiles = append(o.SkipFiles, at)
 			}
 		}
@@ -226,20 +223,20 @@ func (a attribution) sort(changes []watch.Change) map[string][]watch.Change {
 
 // isDpkgs reports whether a change is about a file that dpkg itself restores or removes.
 func (a attribution) isDpkgs(c watch.Change) bool {
-	return c.Before.Type != host.Dir && c.After.Type != host.Dir && (a.before.has(c.Path) || a.after.has(c.Path))
+	return c.Before.Type != host.Dir && c.After.Type != host.Dir && (a.before.Has(c.Path) || a.after.Has(c.Path))
 }
 
 func (a attribution) owners(c watch.Change) []string {
 	author := a.resourceOf(c.Author)
-	switch shippers := slices.Concat(a.before.shippers[c.Path], a.after.shippers[c.Path]); {
+	switch shippers := slices.Concat(a.before.Shippers[c.Path], a.after.Shippers[c.Path]); {
 	case c.Author == "" && len(shippers) == 0 && path.Dir(c.Path) == "/run" && a.resourceOf(path.Base(c.Path)) != "": // by its hook in dpkg
 		return []string{a.resourceOf(path.Base(c.Path))}
 	case c.Author == "" && (c.Before.Type == host.Dir || c.After.Type == host.Dir):
 		return slices.Compact(slices.Sorted(slices.Values(shippers)))
-	case c.Author == "" && !a.before.has(c.Path) && len(shippers) > 0 && c.Before.Type != host.Absent && !host.Beneath(c.Path, "/etc"):
+	case c.Author == "" && !a.before.Has(c.Path) && len(shippers) > 0 && c.Before.Type != host.Absent && !host.Beneath(c.Path, "/etc"):
 		return shippers[:1] // dpkg overwrote a file that was not the package's
 	case c.Author == "" && path.Ext(c.Path) == ".dpkg-old": // it holds somebody's edits
-		return a.before.shippers[strings.TrimSuffix(c.Path, ".dpkg-old")]
+		return a.before.Shippers[strings.TrimSuffix(c.Path, ".dpkg-old")]
 	case a.isDpkgs(c) && (c.Author == "" || slices.Contains(shippers, author) || c.After.Type != host.File):
 		return nil
 	case author != "":

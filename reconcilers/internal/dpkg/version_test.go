@@ -1,4 +1,4 @@
-package packages
+package dpkg
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "golem/e2e/steady"
 )
 
 func TestCompareVersionsOrdersAsDpkgDoes(t *testing.T) {
@@ -15,14 +17,14 @@ func TestCompareVersionsOrdersAsDpkgDoes(t *testing.T) {
 	}
 	for i, a := range ordered {
 		for j, b := range ordered {
-			got := compareVersions(a, b)
+			got := CompareVersions(a, b)
 			if i < j && got >= 0 || i == j && got != 0 || i > j && got <= 0 {
 				t.Errorf("compare %q and %q: %d", a, b, got)
 			}
 		}
 	}
 	for _, same := range [][2]string{{"1.0", "0:1.0"}, {"1.0-0", "1.0"}, {"1.00", "1.0"}, {"1.0-01", "1.0-1"}} {
-		if c := compareVersions(same[0], same[1]); c != 0 {
+		if c := CompareVersions(same[0], same[1]); c != 0 {
 			t.Errorf("compare %q and %q: %d", same[0], same[1], c)
 		}
 	}
@@ -39,7 +41,7 @@ func TestCompareVersionsAgreesWithDpkg(t *testing.T) {
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := version.Draw(t, "a"), version.Draw(t, "b")
-		got := compareVersions(a, b)
+		got := CompareVersions(a, b)
 		op := map[bool]string{true: "lt", false: "ge"}[got < 0]
 		if got == 0 {
 			op = "eq"

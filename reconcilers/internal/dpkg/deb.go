@@ -1,4 +1,4 @@
-package packages
+package dpkg
 
 import (
 	"archive/tar"
@@ -19,15 +19,18 @@ import (
 	"golem/reconcilers/swap"
 )
 
-// A package file is an ar archive: a version, then control.tar with what dpkg has to know, then
-// data.tar with the files. Packages come by the dozen, and dpkg-deb would be started several times
-// for each. So golem reads control.tar itself.
+// A Deb has the control files of a package file.
+type Deb struct {
+	*Package // as if it were installed
+	// Control is the paragraph of control fields, and Postrm the removal script.
+	Control, Postrm string
+	// ShippedConffiles are the paths of the configuration files in the package file.
+	ShippedConffiles []string
+}
 
-// maxControl is how many bytes of control files golem reads at most.
-const maxControl = 64 << 20
-
-// controlFiles returns the control files of a package file, by name.
-func controlFiles(file string) (map[string]string, error) {
+// ReadDeb reads a package file on the machine that golem runs on. Packages come by the dozen, and dpkg-deb would have to
+// run several times for each.
+func ReadDeb(file string) (*Deb, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path.Base(file), swap.WithoutPath(err))
@@ -37,10 +40,20 @@ func controlFiles(file string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the package file %s: %w", path.Base(file), err)
 	}
-	return files, nil
+	d := &Deb{Package: ParsePackage(files["control"]), Control: files["control"], Postrm: files["postrm"]}
+	for line := range strings.SplitSeq(files["conffiles"], "\n") {
+		if at := strings.IndexByte(line, '/'); at >= 0 && !strings.HasPrefix(line, "remove-on-upgrade") {
+			d.ShippedConffiles = append(d.ShippedConffiles, strings.TrimRight(line[at:], " "))
+		}
+	}
+	return d, nil
 }
 
-// readControlTar finds control.tar and reads the files in it.
+// maxControl is the most bytes of control files that golem reads.
+const maxControl = 64 << 20
+
+// readControlTar returns the control files of a package file, by name. A package file is an ar archive of a version,
+// control.tar and data.tar.
 func readControlTar(r *bufio.Reader) (map[string]string, error) {
 	const magic, headerSize = "!<arch>\n", 60
 	head := make([]byte, headerSize)

@@ -1,0 +1,153 @@
+package dpkg
+
+import (
+	"crypto/md5"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// The files of dpkg's database.
+const (
+	Dir              = "/var/lib/dpkg"
+	StatusFile       = Dir + "/status"
+	AvailableFile    = Dir + "/available"
+	DiversionsFile   = Dir + "/diversions"
+	StatOverrideFile = Dir + "/statoverride"
+	// MarksFile is apt's list of the packages that it installed only as dependencies.
+	MarksFile = "/var/lib/apt/extended_states"
+
+	alternativesDir = Dir + "/alternatives"
+	archFile        = Dir + "/arch"
+	infoDir         = Dir + "/info"
+	updatesDir      = Dir + "/updates"
+)
+
+// readFile returns the content of a file; "" if it does not exist.
+func readFile(h *host.Host, name string) (string, error) {
+	f, err := h.OpenAt(name)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(f)
+	return string(text), host.Wrap(err, "read", name)
+}
+
+// MD5 returns the checksum of a file, as dpkg writes it.
+func MD5(h *host.Host, file string) (string, error) {
+	f, err := h.OpenAt(file)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	sum := md5.New()
+	if _, err := io.Copy(sum, f); err != nil {
+		return "", host.Wrap(err, "read", file)
+	}
+	return hex.EncodeToString(sum.Sum(nil)), nil
+}
+
+// HasUpdates reports whether dpkg was killed before it had written its work to its status file.
+func HasUpdates(h *host.Host) bool {
+	names, err := h.ReadDir(updatesDir)
+	return err == nil && slices.ContainsFunc(names, func(name string) bool { return strings.Trim(name, "0123456789") == "" })
+}
+
+// ForeignArchitectures lists the architectures that dpkg accepts besides the host's own.
+func ForeignArchitectures(h *host.Host) ([]string, error) {
+	text, err := readFile(h, archFile)
+	all := strings.Fields(text)
+	if len(all) > 0 {
+		all = all[1:] // the first is the host's own
+	}
+	return all, err
+}
+
+// A Diversion makes dpkg unpack a path in another place, unless the package By ships it.
+type Diversion struct{ Path, To, By string }
+
+// IsLocal reports whether the administrator made the diversion, and not a package.
+func (d Diversion) IsLocal() bool { return d.By == ":" }
+
+// ReadDiversions returns all diversions, in dpkg's order.
+func ReadDiversions(h *host.Host) ([]Diversion, error) {
+	text, err := readFile(h, DiversionsFile)
+	var all []Diversion
+	for lines := strings.Split(text, "\n"); len(lines) >= 3; lines = lines[3:] {
+		all = append(all, Diversion{Path: lines[0], To: lines[1], By: lines[2]})
+	}
+	return all, err
+}
+
+// StatOverrides returns the list of dpkg-statoverride, with a line "user group mode path" for each path; "" if it
+// cannot be read.
+func StatOverrides(h *host.Host) string { return port.ReadSmall(h, StatOverrideFile) }
+
+// OverriddenPaths returns the paths that have a stat override, and both ends of each diversion.
+func OverriddenPaths(h *host.Host) (map[string]bool, error) {
+	overrides, err := readFile(h, StatOverrideFile)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]bool{}
+	for line := range strings.SplitSeq(overrides, "\n") {
+		if at := strings.IndexByte(line, '/'); at >= 0 {
+			all[line[at:]] = true
+		}
+	}
+	diversions, err := ReadDiversions(h)
+	for _, d := range diversions {
+		all[d.Path], all[d.To] = true, true
+	}
+	return all, err
+}
+
+// An Alternative is a group of links that update-alternatives keeps.
+type Alternative struct {
+	Name   string
+	Manual bool // the administrator made the choice
+	// Links are real paths. Choices are the files that the first link can point to.
+	Links, Choices []string
+}
+
+// ReadAlternatives returns all groups, sorted by name.
+func ReadAlternatives(h *host.Host) ([]Alternative, error) {
+	names, err := h.ReadDir(alternativesDir)
+	if err != nil {
+		return nil, err
+	}
+	var all []Alternative
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		text, err := readFile(h, path.Join(alternativesDir, name))
+		if err != nil {
+			return nil, err
+		}
+		// The head has the mode and the main link, then a name and a link for each other link. After an empty line, each
+		// choice has its file, its priority and a line for each other link.
+		head, rest, _ := strings.Cut(text, "\n\n")
+		a := Alternative{Name: name, Manual: strings.HasPrefix(head, "manual\n")}
+		for pair := range slices.Chunk(strings.Split(head, "\n"), 2) {
+			a.Links = append(a.Links, RealPath(h, pair[len(pair)-1]))
+		}
+		for choice := range slices.Chunk(strings.Split(rest, "\n"), len(a.Links)+1) {
+			if path.IsAbs(choice[0]) {
+				a.Choices = append(a.Choices, choice[0])
+			}
+		}
+		all = append(all, a)
+	}
+	return all, nil
+}

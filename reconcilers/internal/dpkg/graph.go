@@ -1,0 +1,88 @@
+package dpkg
+
+import (
+	"maps"
+	"slices"
+)
+
+// A Graph follows the dependencies among a set of packages.
+type Graph struct {
+	packages map[string]*Package
+	// providers has the keys of the packages that have or provide each name, sorted.
+	providers map[string][]string
+}
+
+// NewGraph indexes some packages. The graph's methods name them by their keys in the map.
+func NewGraph(packages map[string]*Package) *Graph {
+	g := &Graph{packages, map[string][]string{}}
+	for _, key := range slices.Sorted(maps.Keys(packages)) {
+		p := packages[key]
+		g.providers[p.Name] = append(g.providers[p.Name], key)
+		for _, r := range p.Provides {
+			g.providers[r.Name] = append(g.providers[r.Name], key)
+		}
+	}
+	return g
+}
+
+// Reach returns the roots and all packages that their relations lead to. It offers follows each package that has or
+// provides a relation's name, in whatever version.
+func (g *Graph) Reach(
+	roots []string, relations func(*Package) [][]Relation, follows func(from, to string, r Relation) bool,
+) map[string]bool {
+	reached := map[string]bool{}
+	for _, root := range roots {
+		reached[root] = true
+	}
+	for queue := slices.Clone(roots); len(queue) > 0; queue = queue[1:] {
+		from := queue[0]
+		if g.packages[from] == nil {
+			continue
+		}
+		for _, r := range slices.Concat(relations(g.packages[from])...) {
+			for _, to := range g.providers[r.Name] {
+				if !reached[to] && follows(from, to, r) {
+					reached[to] = true
+					queue = append(queue, to)
+				}
+			}
+		}
+	}
+	return reached
+}
+
+// Broken returns the packages that lose a dependency when others are gone, each with a package that it loses.
+func (g *Graph) Broken(gone map[string]bool) map[string]string {
+	broken := map[string]string{}
+	for key, p := range g.packages {
+		if gone[key] {
+			continue
+		}
+		for _, alternatives := range p.Depends {
+			if lost := g.lost(alternatives, gone); lost != "" {
+				broken[key] = lost
+				break
+			}
+		}
+	}
+	return broken
+}
+
+// lost returns the first, by key, of the gone packages that met a dependency; "" if it is still met, or never was.
+func (g *Graph) lost(alternatives []Relation, gone map[string]bool) string {
+	lost := ""
+	for _, r := range alternatives {
+		for _, key := range g.providers[r.Name] {
+			if !g.packages[key].Satisfies(r) {
+				continue
+			}
+			if !gone[key] {
+				return ""
+			}
+			if lost == "" || key < lost {
+				lost = key
+			}
+		}
+	}
+	return lost
+}

@@ -1,0 +1,91 @@
+package dpkg
+
+import (
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+)
+
+// A Shipment has the paths that some packages ship at one moment, with diversions and links to directories followed.
+type Shipment struct {
+	// Paths has the paths of each package, and Shippers the packages of each path.
+	Paths, Shippers map[string][]string
+	// Dirs are the listed paths that contain other listed paths.
+	Dirs map[string]bool
+}
+
+// ReadShipment reads the lists of some packages or, with nil, of all.
+func (db *Database) ReadShipment(h *host.Host, resources []string) (Shipment, error) {
+	if resources == nil {
+		resources = slices.Collect(maps.Keys(db.Packages))
+	}
+	diversions, err := ReadDiversions(h)
+	if err != nil {
+		return Shipment{}, err
+	}
+	diverted := map[string]Diversion{}
+	for _, d := range diversions {
+		diverted[d.Path] = d
+	}
+	s := Shipment{Paths: map[string][]string{}, Shippers: map[string][]string{}, Dirs: map[string]bool{}}
+	realDirs := map[string]string{}
+	for _, resource := range slices.Compact(slices.Sorted(slices.Values(resources))) {
+		p := db.Packages[resource]
+		if p == nil || p.Status == NotInstalled {
+			continue
+		}
+		paths, err := p.Info().Paths(h)
+		if err != nil {
+			return Shipment{}, err
+		}
+		for _, at := range paths {
+			if d, ok := diverted[at]; ok && d.By != p.Name {
+				at = d.To
+			}
+			if !path.IsAbs(at) || at == "/." {
+				continue
+			}
+			dir, base := host.Split(at)
+			if realDirs[dir] == "" {
+				realDirs[dir] = realDir(h, dir)
+				s.Dirs[realDirs[dir]] = true
+			}
+			if realDirs[dir] != dir {
+				at = path.Join(realDirs[dir], base)
+			}
+			s.Add(resource, at)
+		}
+	}
+	return s, nil
+}
+
+// Add notes that a package ships a path.
+func (s *Shipment) Add(resource, at string) {
+	s.Paths[resource] = append(s.Paths[resource], at)
+	s.Shippers[at] = append(s.Shippers[at], resource)
+}
+
+// Has reports whether a package ships a path.
+func (s *Shipment) Has(at string) bool { return len(s.Shippers[at]) > 0 }
+
+// ByOthers reports whether a package outside a group ships a path.
+func (s *Shipment) ByOthers(at string, group map[string]bool) bool {
+	return slices.ContainsFunc(s.Shippers[at], func(resource string) bool { return !group[resource] })
+}
+
+// RealPath follows the links in the directory of a listed path, like /lib on a host that has it in /usr.
+func RealPath(h *host.Host, at string) string {
+	return path.Join(realDir(h, path.Dir(at)), path.Base(at))
+}
+
+func realDir(h *host.Host, dir string) string {
+	resolved, err := filepath.EvalSymlinks(filepath.Join(h.Root, dir))
+	if err != nil || !host.Beneath(resolved, h.Root) {
+		return dir // it is gone, and so is everything that was listed in it
+	}
+	return resolved[len(strings.TrimSuffix(h.Root, "/")):]
+}
