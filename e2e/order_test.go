@@ -25,6 +25,7 @@ var order = []string{
 	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged", "golem/reconcilers/adopt", "golem/reconcilers",
 	"golem/reconcilers/checks", "golem/reconcilers/facts",
 	"a kind",
+	"golem/reconcilers/packages/internal/apt",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/place",
 	"golem/reconcilers/single", "golem/reconcilers/fetch",
 	"golem/reconcilers/internal/changeset", "golem/reconcilers/internal/dpkg",

@@ -16,7 +16,6 @@ import (
 // depends on it.
 var pastTheHost = map[string]string{
 	"paths/from_url.go":    "what was downloaded is known by its checksum",
-	"packages/lock.go":     "it names who holds apt's lock, which only a change needs",
 	"packages/accounts.go": "it looks for the processes of a user, when its package goes",
 	"packages/sweep.go":    "the kernel's release is a fact of the host",
 	"packages/deb.go":      "package files are only needed for a change",

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -81,22 +82,22 @@ func (l *locator) findAbsentProviders(glyphs []*scrolls.Glyph) {
 func (t *turn) staysAway() bool { return !t.now.Installed() && !t.want.Installed() }
 
 // avoidAbsent has apt simulate the batch again without the absent packages that it would pull in. It fails if one is needed.
-func (b *batch) avoidAbsent(actions []action) ([]action, error) {
+func (b *batch) avoidAbsent(actions []apt.Action) ([]apt.Action, error) {
 	for {
-		at := slices.IndexFunc(actions, func(a action) bool {
-			g := b.w.Declares(port.PackageSort, a.resource)
-			return a.version != "" && g != nil && isAbsent(g) && !b.state(a.resource).Installed()
+		at := slices.IndexFunc(actions, func(a apt.Action) bool {
+			g := b.w.Declares(port.PackageSort, a.Resource)
+			return a.Version != "" && g != nil && isAbsent(g) && !b.state(a.Resource).Installed()
 		})
 		if at < 0 {
 			return actions, nil
 		}
-		name := actions[at].resource
+		name := actions[at].Resource
 		if slices.Contains(b.avoided, name) {
 			return nil, b.needsAbsent(name)
 		}
 		b.avoided = append(b.avoided, name)
 		var err error
-		if actions, err = b.ask(b.turns); errors.As(err, new(*AptError)) {
+		if actions, err = b.ask(b.turns); errors.As(err, new(*apt.Error)) {
 			return nil, b.needsAbsent(name)
 		} else if err != nil {
 			return nil, err
@@ -106,7 +107,7 @@ func (b *batch) avoidAbsent(actions []action) ([]action, error) {
 
 // needsAbsent returns the error of a batch that cannot do without an avoided package.
 func (b *batch) needsAbsent(name string) error {
-	needy := b.cause(func(_ []action, err error) bool { return errors.As(err, new(*AptError)) })
+	needy := b.cause(func(_ []apt.Action, err error) bool { return errors.As(err, new(*apt.Error)) })
 	return b.at(needy, fmt.Errorf("this would install %s, which is declared absent: remove one of the two", name))
 }
 

@@ -23,7 +23,7 @@ func (r *reversal) removeDeadAlternatives() error {
 			} else if n.Type != host.Absent {
 				continue
 			}
-			if _, err := r.change("update-alternatives", "--quiet", "--remove", a.Name, choice); err != nil {
+			if _, err := r.apt().Change("update-alternatives", "--quiet", "--remove", a.Name, choice); err != nil {
 				return err
 			}
 		}

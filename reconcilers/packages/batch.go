@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -99,7 +100,7 @@ func (b *batch) workOut() error {
 		return nil
 	}
 	if bad := b.db.Unfinished(); len(bad) > 0 && !b.recovering {
-		if locked := locked(b.w.Host); locked != nil { // another program is at work on them
+		if locked := apt.Locked(b.w.Host); locked != nil { // another program is at work on them
 			if !b.w.Applying {
 				return unavailable(locked, nil)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -59,6 +60,9 @@ type view struct {
 	watcher *watcher
 }
 
+// apt returns the client that runs apt for the view, under its watcher.
+func (v view) apt() apt.Client { return apt.New(v.ctx, v.w, v.run) }
+
 // look returns a view. It asks dpkg only if nobody did before.
 func look(ctx context.Context, w *port.World) (view, error) {
 	v := view{ctx: ctx, w: w, cache: cacheOf(w)}
@@ -67,7 +71,7 @@ func look(ctx context.Context, w *port.World) (view, error) {
 			v.err = host.ErrText("a package needs a live Debian host, not a file tree")
 			return
 		}
-		v.db, v.err = readDpkg(ctx, w.Host)
+		v.db, v.err = apt.ReadDpkg(ctx, w.Host)
 	})
 	return v, v.err
 }

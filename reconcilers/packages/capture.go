@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -37,7 +38,7 @@ func (b *batch) findWaysBack() error {
 		if e.Back = b.keptDeb(t, e); e.Back != nil || b.cachedDeb(e.Resource, p.Version) != "" {
 			continue
 		}
-		has, err := b.archived(e.Resource, e.From.Version)
+		has, err := b.apt().Archived(e.Resource, e.From.Version)
 		if err != nil {
 			return err
 		}
@@ -69,7 +70,7 @@ func (b *batch) askForGoing() error {
 			names = append(names, resource)
 		}
 	}
-	_, err := b.offers(names...)
+	_, err := b.apt().Offers(names...)
 	return err
 }
 
@@ -146,7 +147,7 @@ func (t *turn) captureDebs(store port.Store, dir string) error {
 		}
 		going = append(going, e)
 		if t.cachedDeb(e.Resource, p.Version) == "" {
-			if has, err := t.archived(e.Resource, p.Version); err == nil && has {
+			if has, err := t.apt().Archived(e.Resource, p.Version); err == nil && has {
 				fetch = append(fetch, e.Resource+"="+p.Version)
 			}
 		}
@@ -203,13 +204,13 @@ func (t *turn) fetch(dir string) (map[string]*dpkg.Deb, error) {
 	if err != nil || !c.installs {
 		return nil, err
 	}
-	err = t.download(c)
-	var said *AptError
-	if errors.As(err, &said) && strings.Contains(said.Said, "Failed to fetch") && !listsOf(t.w.Host).updated {
+	err = t.apt().Prefetch(c.flags, c.install)
+	var said *apt.Error
+	if errors.As(err, &said) && strings.Contains(said.Said, "Failed to fetch") && !apt.ListsOf(t.w.Host).Updated {
 		// The archive has changed since apt's lists were updated. Another version than the one that
 		// was shown is not installed.
-		if err = t.update(); err == nil {
-			err = t.download(c)
+		if err = t.apt().Update(); err == nil {
+			err = t.apt().Prefetch(c.flags, c.install)
 		}
 	}
 	if err != nil {
@@ -238,14 +239,6 @@ func (t *turn) fetch(dir string) (map[string]*dpkg.Deb, error) {
 		}
 	}
 	return controls, err
-}
-
-// download has apt download what a call needs. If golem is killed meanwhile, the next run waits
-// for apt: it holds a lock that an undo needs.
-func (t *turn) download(c *call) error {
-	argv := append(append(aptGet(c.flags...), "--download-only", "install"), c.install...)
-	out, err := t.patiently(host.Command{Argv: argv, Env: quiet, Awaited: true, Timeout: t.w.Timeout})
-	return t.whyFailed(out, err)
 }
 
 // capture notes what was captured of a package. replacesFound says that the version which the

@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 )
 
@@ -17,7 +18,7 @@ func (b *batch) at(t *turn, err error) error {
 }
 
 // cause returns the first declared turn for which alone apt's answer shows what is wrong with the batch; else the leader.
-func (b *batch) cause(shows func(actions []action, err error) bool) *turn {
+func (b *batch) cause(shows func(actions []apt.Action, err error) bool) *turn {
 	asking := slices.DeleteFunc(slices.Clone(b.turns), func(t *turn) bool { return !t.needsApt() })
 	if len(asking) < 2 {
 		return b.leader()
@@ -39,8 +40,8 @@ func (b *batch) check() error {
 			err = b.checkSideEffect(e, allowsRemoval)
 		}
 		if err != nil {
-			return b.at(b.cause(func(actions []action, _ error) bool {
-				return slices.ContainsFunc(actions, func(a action) bool { return a.resource == e.Resource })
+			return b.at(b.cause(func(actions []apt.Action, _ error) bool {
+				return slices.ContainsFunc(actions, func(a apt.Action) bool { return a.Resource == e.Resource })
 			}), err)
 		}
 	}

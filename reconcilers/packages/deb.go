@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 )
 
@@ -59,21 +60,14 @@ func (v view) cachedDeb(resource, version string) string {
 	return ""
 }
 
-// downloadDebs has apt download several package files to a directory, in one call. They are named as
-// "name=version".
-func (v view) downloadDebs(dir string, pinned ...string) error {
-	out, err := v.patiently(host.Command{Argv: append([]string{"apt-get", "-q", "download"}, pinned...), Dir: dir, Changes: true, Timeout: v.w.Timeout})
-	return v.whyFailed(out, err)
-}
-
 // downloadTogether has apt download several package files at once. Where apt refuses, findDeb asks it about each of them, and
 // says which one it is.
 func (v view) downloadTogether(dir string, pinned []string) error {
 	if len(pinned) < 2 {
 		return nil
 	}
-	err := v.downloadDebs(dir, pinned...)
-	if said := (*AptError)(nil); errors.As(err, &said) {
+	err := v.apt().Download(dir, pinned...)
+	if said := (*apt.Error)(nil); errors.As(err, &said) {
 		return nil
 	}
 	return err
@@ -96,7 +90,7 @@ func (v view) findDeb(dir, resource, version string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("fetch %s %s: %w", resource, version, err)
 	}
-	if err := v.downloadDebs(dir, resource+"="+version); err != nil {
+	if err := v.apt().Download(dir, resource+"="+version); err != nil {
 		return "", err
 	}
 	found, err := filepath.Glob(filepath.Join(dir, "*.deb"))
@@ -111,7 +105,7 @@ func (v view) findDeb(dir, resource, version string) (string, error) {
 func (v view) captureDeb(store port.Store, dir, resource string, p *dpkg.Package) (*deb, error) {
 	file, err := v.findDeb(dir, resource, p.Version)
 	if failed := (*host.CommandError)(nil); errors.As(err, &failed) && failed.Code > 0 {
-		if has, asked := v.archived(resource, p.Version); asked == nil && !has {
+		if has, asked := v.apt().Archived(resource, p.Version); asked == nil && !has {
 			return nil, nil
 		}
 		return nil, fmt.Errorf("fetch %s %s, so that it can be brought back: %w", p.Name, p.Version, err)

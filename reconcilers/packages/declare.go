@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -124,11 +125,11 @@ func (t *turn) chooseVersion(wish string) (string, error) {
 	if t.deferred != nil && !t.w.Applying {
 		return "", nil
 	}
-	o, err := t.offer(t.Resource)
+	o, err := t.apt().Offer(t.Resource)
 	if err != nil {
 		return "", err
 	}
-	version := o.pick(wish)
+	version := pick(o, wish)
 	if version == "" && wish != "" {
 		version = newest(wish, maps.Keys(t.record.Debs))
 	}
@@ -146,18 +147,18 @@ func (t *turn) newestVersion() (string, error) {
 	if t.deferred != nil && t.listsFailure() != nil {
 		return "", t.listsFailure()
 	}
-	o, err := t.offer(t.Resource)
+	o, err := t.apt().Offer(t.Resource)
 	if err != nil {
 		return "", err
 	}
-	version := o.pick("")
+	version := pick(o, "")
 	switch {
 	case t.now.Installed() && (version == "" || dpkg.CompareVersions(version, t.now.Version) <= 0):
 		return t.now.Version, nil
 	case version == "":
 		return "", t.lack(t.noVersion("", o))
-	case t.now.Installed() && slices.Contains(o.phased, version):
-		if takes, err := t.upgradeTakes(t.Resource); err != nil || !takes {
+	case t.now.Installed() && slices.Contains(o.Phased, version):
+		if takes, err := t.apt().UpgradeTakes(t.Resource); err != nil || !takes {
 			return t.now.Version, err
 		}
 	}
@@ -169,7 +170,7 @@ func (t *turn) lack(err error) error {
 	if t.w.Applying {
 		return cmp.Or(t.listsFailure(), err)
 	}
-	if !listsOf(t.w.Host).updated { // an apply updates them
+	if !apt.ListsOf(t.w.Host).Updated { // an apply updates them
 		err = unavailable(err, t.Set)
 	}
 	if !t.mayLearn(t.Set[0]) {
@@ -188,21 +189,21 @@ func (t *turn) providesNames() bool {
 }
 
 // noVersion says that no version fits, and which there are.
-func (t *turn) noVersion(wish string, o *offer) error {
+func (t *turn) noVersion(wish string, o *apt.Offer) error {
 	switch {
-	case t.deferred != nil && (o == nil || len(o.versions) == 0):
+	case t.deferred != nil && (o == nil || len(o.Versions) == 0):
 		return t.noPackage()
-	case (o == nil || o.virtual) && t.w.ResourceOf(t.key()) == "" && !t.now.Installed():
+	case (o == nil || o.Virtual) && t.w.ResourceOf(t.key()) == "" && !t.now.Installed():
 		return &port.AttrError{Attr: "name", Summary: "Unknown package", Err: host.ErrText(strings.TrimSuffix(t.whyUnknown(t.Resource), "."))}
-	case o == nil || len(o.versions) == 0:
+	case o == nil || len(o.Versions) == 0:
 		return &port.AttrError{Attr: "name", Summary: "Package cannot be had", Err: host.ErrText(fmt.Sprintf(
 			"no archive on this host has %s any more. If the lists are old, run apt-get update", t.Resource))}
 	case wish == "":
 		return &port.AttrError{Attr: "name", Summary: "Package cannot be had", Err: host.ErrText(fmt.Sprintf(
-			"apt would install no version of %s: its preferences (see apt-cache policy %s) forbid %s", t.Resource, t.Resource, strings.Join(o.versions, ", ")))}
+			"apt would install no version of %s: its preferences (see apt-cache policy %s) forbid %s", t.Resource, t.Resource, strings.Join(o.Versions, ", ")))}
 	}
 	return &port.AttrError{Attr: "version", Summary: "Version cannot be had", Err: host.ErrText(fmt.Sprintf(
-		"no archive on this host has %s %s; there is %s. If the lists are old, run apt-get update", t.Resource, wish, strings.Join(o.versions, ", ")))}
+		"no archive on this host has %s %s; there is %s. If the lists are old, run apt-get update", t.Resource, wish, strings.Join(o.Versions, ", ")))}
 }
 
 // checkChange refuses to change a package that is on hold, or to install an older version, unless

@@ -22,7 +22,7 @@
 //
 // While it plans, golem writes dpkg's status as the turns so far will leave it to a scratch
 // directory and lets apt simulate on that (predicted.go). So a plan shows what apply will do. What dpkg and apt
-// answered serves the apply, too, until a file changes that they read (kept.go).
+// answered serves the apply, too, until a file changes that they read (package apt).
 //
 // apt runs under a watcher (watched.go). What scripts change becomes the history of their package (history.go):
 //

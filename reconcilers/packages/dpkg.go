@@ -1,27 +1,13 @@
 package packages
 
 import (
-	"context"
 	"slices"
 	"strings"
-	"time"
 
-	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
-
-const dpkgTimeout = time.Minute
-
-// readDpkg reads all packages, and apt's marks.
-func readDpkg(ctx context.Context, h *host.Host) (*dpkg.Database, error) {
-	all, err := kept(h, "dpkg's packages", dpkg.QueryInputs, func() ([]dpkg.Package, error) { return dpkg.Query(ctx, h) })
-	if err != nil {
-		return nil, err
-	}
-	return dpkg.NewDatabase(h, all)
-}
 
 // namedBy returns the package that has exactly the name which a glyph declares.
 func namedBy(db *dpkg.Database, g *scrolls.Glyph) string {

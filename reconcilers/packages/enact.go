@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 )
 
@@ -92,7 +93,7 @@ func (v view) nameHung(err error) error {
 	if !ok || failed.Code >= 0 {
 		return err
 	}
-	db, again := readDpkg(v.ctx, v.w.Host)
+	db, again := apt.ReadDpkg(v.ctx, v.w.Host)
 	if again != nil {
 		return err
 	}
@@ -125,16 +126,16 @@ func (v view) transact(tx *transaction) error {
 	defer os.RemoveAll(dir)
 	c, err := v.callFor(tx, dir)
 	if err == nil && len(c.install) > 0 {
-		err = v.apt(slices.Concat(c.flags, []string{"install"}, c.install)...)
+		err = v.apt().Get(slices.Concat(c.flags, []string{"install"}, c.install)...)
 	}
 	if err == nil && len(c.purge) > 0 {
 		var flags []string
 		for _, flag := range c.flags {
-			if flag == changeHeld || flag == removeEssential {
+			if flag == apt.ChangeHeld || flag == apt.RemoveEssential {
 				flags = append(flags, flag)
 			}
 		}
-		err = v.apt(slices.Concat(flags, []string{"purge"}, c.purge)...)
+		err = v.apt().Get(slices.Concat(flags, []string{"purge"}, c.purge)...)
 	}
 	return err
 }
@@ -159,12 +160,12 @@ func (v view) mark(want map[string]dpkg.State) (*dpkg.Database, error) {
 		}
 	}
 	for _, verb := range slices.Sorted(maps.Keys(calls)) {
-		if err := v.aptMark(verb, calls[verb]); err != nil {
+		if err := v.apt().Mark(verb, calls[verb]); err != nil {
 			return nil, err
 		}
 	}
 	if len(calls) > 0 {
-		if db, err = readDpkg(v.ctx, v.w.Host); err != nil {
+		if db, err = apt.ReadDpkg(v.ctx, v.w.Host); err != nil {
 			return nil, err
 		}
 	}
@@ -179,7 +180,7 @@ func (v view) mark(want map[string]dpkg.State) (*dpkg.Database, error) {
 // unmarkLeaving finds packages that are to stay and that dpkg was told to remove the next time, and
 // takes that back. apt tells dpkg so before it removes anything, and may be killed in between.
 func (v view) unmarkLeaving(want map[string]dpkg.State) (*dpkg.Database, error) {
-	db, err := readDpkg(v.ctx, v.w.Host)
+	db, err := apt.ReadDpkg(v.ctx, v.w.Host)
 	if err != nil {
 		return nil, err
 	}
@@ -192,8 +193,8 @@ func (v view) unmarkLeaving(want map[string]dpkg.State) (*dpkg.Database, error) 
 	if len(names) == 0 {
 		return db, nil
 	}
-	if err := v.aptMark("install", names); err != nil {
+	if err := v.apt().Mark("install", names); err != nil {
 		return nil, err
 	}
-	return readDpkg(v.ctx, v.w.Host)
+	return apt.ReadDpkg(v.ctx, v.w.Host)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -28,17 +29,17 @@ var (
 
 // configuresApt reports whether a glyph declares an archive, or a file of apt's configuration.
 func configuresApt(g *scrolls.Glyph) bool {
-	return g.Kind == "repository" || host.Beneath(port.Str(g.Attrs, "path"), aptConfig)
+	return g.Kind == "repository" || host.Beneath(port.Str(g.Attrs, "path"), apt.ConfigDir)
 }
 
 // touchesApt reports whether a turn changes a file of apt's configuration.
 func touchesApt(t *port.Turn) bool {
-	return slices.ContainsFunc(append(slices.Clip(t.Touches), t.Resource), func(p string) bool { return host.Beneath(p, aptConfig) })
+	return slices.ContainsFunc(append(slices.Clip(t.Touches), t.Resource), func(p string) bool { return host.Beneath(p, apt.ConfigDir) })
 }
 
 // mayLearn reports whether the run may teach apt a package or version that it lacks now. Prepare finds out for sure.
 func (v view) mayLearn(g *scrolls.Glyph) bool {
-	return !v.w.Applying && (listsOf(v.w.Host).failed != nil || slices.ContainsFunc(v.w.Above(g), func(above *scrolls.Glyph) bool {
+	return !v.w.Applying && (apt.ListsOf(v.w.Host).Failed != nil || slices.ContainsFunc(v.w.Above(g), func(above *scrolls.Glyph) bool {
 		path := port.Str(above.Attrs, "path")
 		return v.unread[above.Key] != nil || sourcePath().MatchString(path) || pinPath().MatchString(path) ||
 			above.Kind == KindName && hasSource(above)
@@ -56,7 +57,7 @@ func changesChoice(t *port.Turn) bool {
 		return true
 	}
 	r := t.Replacement
-	return strings.HasPrefix(t.Resource, aptConfig+"/apt.conf") && r != nil && (choiceSetting().Match(r.From.Data) || choiceSetting().Match(r.To.Data))
+	return strings.HasPrefix(t.Resource, apt.ConfigDir+"/apt.conf") && r != nil && (choiceSetting().Match(r.From.Data) || choiceSetting().Match(r.To.Data))
 }
 
 // installsFile reports whether a turn installs a package file. A vendor's may bring a source.
@@ -72,7 +73,7 @@ func (t *turn) leaveToRun(w *port.World, out *port.Turn) error {
 	if len(t.Set) == 0 || !t.installs() && !follows {
 		return nil
 	}
-	failed := listsOf(t.w.Host).failed
+	failed := apt.ListsOf(t.w.Host).Failed
 	u := port.Unknown{Subject: "version", Err: t.lacks, Requires: true}
 	if t.from != nil {
 		u.Subject = "dependencies"
@@ -134,25 +135,25 @@ func (b *batch) leaveOpen() {
 // catchUp drops apt's answers from before the steps that a deferred turn has waited for. It updates the lists if those steps
 // may have brought or mended a source.
 func (v view) catchUp(d *port.Deferral) {
-	l, last := listsOf(v.w.Host), d.After[len(d.After)-1]
-	if l.caughtUp == last {
+	l, last := apt.ListsOf(v.w.Host), d.After[len(d.After)-1]
+	if l.CaughtUp == last {
 		return
 	}
-	l.caughtUp = last
-	ForgetLists(v.w)
-	if d.Requires && (l.failed != nil || slices.ContainsFunc(d.After, func(t *port.Turn) bool { return sourcePath().MatchString(t.Resource) || installsFile(t) })) {
-		l.updated = false
-		l.failed = v.update() // it fails only the packages that need it
+	l.CaughtUp = last
+	l.Forget()
+	if d.Requires && (l.Failed != nil || slices.ContainsFunc(d.After, func(t *port.Turn) bool { return sourcePath().MatchString(t.Resource) || installsFile(t) })) {
+		l.Updated = false
+		l.Failed = v.apt().Update() // it fails only the packages that need it
 	}
 }
 
 // listsFailure returns why this run could not update the lists; nil if it could, or did not try. The next attempt tries again.
 func (v view) listsFailure() error {
-	l := listsOf(v.w.Host)
-	if l.failed != nil {
-		l.caughtUp = nil
+	l := apt.ListsOf(v.w.Host)
+	if l.Failed != nil {
+		l.CaughtUp = nil
 	}
-	return l.failed
+	return l.Failed
 }
 
 // noPackage says that a package is in no archive even after the steps that it has waited for.

@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -66,10 +67,10 @@ func (b *batch) removers(resource string, installed []string) ([]string, error) 
 	for _, pinned := range installed {
 		name, _, _ := strings.Cut(pinned, "=")
 		actions, err := b.askAlone(turnOn(b.turns, name))
-		if err != nil && !errors.As(err, new(*AptError)) { // one that apt refuses alone shows nothing
+		if err != nil && !errors.As(err, new(*apt.Error)) { // one that apt refuses alone shows nothing
 			return nil, err
 		}
-		if slices.Contains(actions, action{resource: resource}) {
+		if slices.Contains(actions, apt.Action{Resource: resource}) {
 			causes = append(causes, pinned)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -39,7 +40,7 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 	if err := l.locate(glyphs); err != nil {
 		return nil, nil, err
 	}
-	if slices.ContainsFunc(glyphs, isLatest) && !listsOf(w.Host).updated && listsOf(w.Host).failed == nil && !w.RollsBack {
+	if slices.ContainsFunc(glyphs, isLatest) && !apt.ListsOf(w.Host).Updated && apt.ListsOf(w.Host).Failed == nil && !w.RollsBack {
 		w.Notes = append(w.Notes, `This plan uses apt's lists as they are. golem apply updates them first, and may find a newer "latest" version.`)
 	}
 	l.findTwins(glyphs)
@@ -102,7 +103,7 @@ func (l *locator) locate(glyphs []*scrolls.Glyph) error {
 	if len(names) == 0 {
 		return nil
 	}
-	offers, err := l.offers(names...)
+	offers, err := l.apt().Offers(names...)
 	if err != nil {
 		return err
 	}
@@ -128,9 +129,9 @@ func (l *locator) known(g *scrolls.Glyph, own string) string {
 }
 
 // resolve finds the package for a name that no installed package has, from what apt offers.
-func (l *locator) resolve(g *scrolls.Glyph, o *offer) error {
+func (l *locator) resolve(g *scrolls.Glyph, o *apt.Offer) error {
 	own := namedBy(l.db, g)
-	if o != nil && !o.virtual {
+	if o != nil && !o.Virtual {
 		l.spots[g] = port.Spot{Resource: own}
 		return nil
 	}
@@ -157,11 +158,11 @@ func (l *locator) resolve(g *scrolls.Glyph, o *offer) error {
 		l.spots[g] = port.Spot{Resource: own}
 	case len(could) == 0:
 		why := l.whyUnknown(own)
-		if o != nil && l.hasLists() {
+		if o != nil && l.apt().HasLists() {
 			why = fmt.Sprintf("%s is only a name that other packages mention; nothing that can be installed is called so or provides it.", own)
 		}
 		l.mistake(g, "name", "Unknown package", why)
-		l.mistakes[len(l.mistakes)-1].ForNow = !listsOf(l.w.Host).updated // an apply updates them
+		l.mistakes[len(l.mistakes)-1].ForNow = !apt.ListsOf(l.w.Host).Updated // an apply updates them
 	default:
 		l.mistake(g, "name", "Several packages provide this", fmt.Sprintf("No package is called %s; these provide it: %s. Name the one that is meant.", own, strings.Join(could, ", ")))
 	}
@@ -182,13 +183,13 @@ func (l *locator) takeProvider(g *scrolls.Glyph, resource string) {
 // wouldProvide says whether apt has a version of a package that fits, and that provides a glyph's name.
 func (v view) wouldProvide(resource string, g *scrolls.Glyph, fits func(version string) bool) (bool, error) {
 	name, _, _ := strings.Cut(port.Str(g.Attrs, "name"), ":")
-	all, err := v.providers(name)
+	all, err := v.apt().Providers(name)
 	return slices.ContainsFunc(all, func(r dpkg.Relation) bool { return r.Name == resource && fits(r.Version) }), err
 }
 
 // candidates returns the packages that provide a name in the version that apt would install.
 func (v view) candidates(name string) ([]string, error) {
-	all, err := v.providers(name)
+	all, err := v.apt().Providers(name)
 	if err != nil {
 		return nil, err
 	}
@@ -196,13 +197,13 @@ func (v view) candidates(name string) ([]string, error) {
 	for _, r := range all {
 		names = append(names, r.Name)
 	}
-	offers, err := v.offers(names...)
+	offers, err := v.apt().Offers(names...)
 	if err != nil {
 		return nil, err
 	}
 	could := map[string]bool{}
 	for _, r := range all {
-		if o := offers[r.Name]; o != nil && o.candidate == r.Version {
+		if o := offers[r.Name]; o != nil && o.Candidate == r.Version {
 			could[r.Name] = true
 		}
 	}
@@ -212,7 +213,7 @@ func (v view) candidates(name string) ([]string, error) {
 // whyUnknown says why a name may not be known, and what to do.
 func (v view) whyUnknown(own string) string {
 	why := fmt.Sprintf("Neither dpkg nor apt's package lists know %s.", own)
-	if !v.hasLists() {
+	if !v.apt().HasLists() {
 		return why + " There are no lists on this host: run apt-get update first."
 	}
 	return why + " See that it is spelled right; if it is new in the archive, run apt-get update first."

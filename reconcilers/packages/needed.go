@@ -209,7 +209,7 @@ func (b *batch) standsIn(resource, who string) (bool, error) {
 			continue
 		}
 		for _, r := range any {
-			providers, err := b.providers(r.Name)
+			providers, err := b.apt().Providers(r.Name)
 			if err != nil {
 				return false, err
 			}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -53,7 +54,7 @@ func (Reconciler) Expand(ctx context.Context, w *port.World, g *scrolls.Glyph, a
 	if !isPattern(g.Attrs) || !w.Host.Booted { // Locate refuses a file tree
 		return nil, false, nil
 	}
-	db, err := readDpkg(ctx, w.Host)
+	db, err := apt.ReadDpkg(ctx, w.Host)
 	if err != nil {
 		return nil, false, err
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 )
 
@@ -34,7 +35,7 @@ func (b *batch) postpone() (bool, error) {
 // for a package to get its old version back. If apt cannot do it at all, it returns what apt says.
 func (b *batch) blockers(t *turn) (who []string, said string, err error) {
 	actions, err := b.askAlone(t)
-	var refused *AptError
+	var refused *apt.Error
 	if errors.As(err, &refused) {
 		return nil, refused.Said, nil
 	}
@@ -42,12 +43,12 @@ func (b *batch) blockers(t *turn) (who []string, said string, err error) {
 		return nil, "", err
 	}
 	for _, a := range actions {
-		removed := a.version == "" && !slices.Contains(b.dependents, a.resource)
-		if own := turnOn(b.turns, a.resource); own != nil && own.removes() {
+		removed := a.Version == "" && !slices.Contains(b.dependents, a.Resource)
+		if own := turnOn(b.turns, a.Resource); own != nil && own.removes() {
 			removed = false
 		}
-		if a.resource != t.Resource && (removed || b.state(a.resource).Hold) {
-			who = append(who, a.resource)
+		if a.Resource != t.Resource && (removed || b.state(a.Resource).Hold) {
+			who = append(who, a.Resource)
 		}
 	}
 	slices.Sort(who)

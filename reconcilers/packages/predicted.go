@@ -56,7 +56,7 @@ func (v view) stanza(resource, version string) (string, error) {
 		}
 	}
 	if kept == nil {
-		return v.show(resource + "=" + version)
+		return v.apt().Show(v.db, resource+"="+version)
 	}
 	dir, err := v.w.Host.ScratchDir("debs")
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"slices"
+
+	"golem/reconcilers/packages/internal/apt"
 )
 
 // An undo leaves the upgrades that a transaction pulled in, unless it cannot end with them: one of them cannot be configured, or
@@ -55,9 +57,9 @@ func (r *restorer) fitsPulled(tx *transaction) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	actions, err := r.simulate(slices.Concat(c.flags, c.install)...)
-	if _, refused := errors.AsType[*AptError](err); refused {
+	actions, err := r.apt().Simulate(r.db, slices.Concat(c.flags, c.install)...)
+	if _, refused := errors.AsType[*apt.Error](err); refused {
 		return false, nil
 	}
-	return !slices.ContainsFunc(actions, func(a action) bool { return tx.effect(a.resource) == nil }), err
+	return !slices.ContainsFunc(actions, func(a apt.Action) bool { return tx.effect(a.Resource) == nil }), err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -21,7 +22,7 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, applied 
 	}
 	v := view{ctx: ctx, w: w, cache: cacheOf(w)}
 	db, err := v.awaitDpkg()
-	if errors.As(err, new(*LockedError)) {
+	if errors.As(err, new(*apt.LockedError)) {
 		return unavailable(err, slices.Concat(packages, slices.DeleteFunc(slices.Clone(applied), isOther)))
 	}
 	if err != nil {
@@ -32,16 +33,16 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, applied 
 	if err != nil || len(stale) == 0 {
 		return err
 	}
-	l := listsOf(w.Host)
-	l.failed = nil
-	if err = v.update(); err == nil || ctx.Err() != nil {
+	l := apt.ListsOf(w.Host)
+	l.Failed = nil
+	if err = v.apt().Update(); err == nil || ctx.Err() != nil {
 		return err
 	}
 	stale = slices.DeleteFunc(stale, hasSource) // the run may bring a file's dependencies
 	if len(stale) > 0 && !slices.ContainsFunc(slices.Concat(declared, applied), configuresApt) {
 		return unavailable(err, stale)
 	}
-	l.failed = err // the run may mend the source, or bring the packages from another
+	l.Failed = err // the run may mend the source, or bring the packages from another
 	return nil
 }
 
@@ -70,7 +71,7 @@ func (v view) staleFor(packages []*scrolls.Glyph) ([]*scrolls.Glyph, error) {
 			names = append(names, namedBy(v.db, g))
 		}
 	}
-	if _, err := v.offers(names...); err != nil { // one call for all
+	if _, err := v.apt().Offers(names...); err != nil { // one call for all
 		return nil, err
 	}
 	for _, g := range missing {
@@ -108,9 +109,9 @@ func (v view) isListed(g *scrolls.Glyph) (bool, error) {
 
 // listed reports whether the lists have a version of a package, or a package that provides its name.
 func (v view) listed(name, wish string) (bool, error) {
-	o, err := v.offer(name)
-	if err != nil || o == nil || !o.virtual {
-		return o.pick(wish) != "", err
+	o, err := v.apt().Offer(name)
+	if err != nil || o == nil || !o.Virtual {
+		return pick(o, wish) != "", err
 	}
 	providers, err := v.candidates(name)
 	return len(providers) > 0, err
@@ -129,15 +130,15 @@ func unavailable(err error, glyphs []*scrolls.Glyph) error {
 // half done are no reason to wait: whoever has to change something reports them.
 func (v view) awaitDpkg() (*dpkg.Database, error) {
 	for left := v.w.Timeout; ; {
-		db, err := readDpkg(v.ctx, v.w.Host)
+		db, err := apt.ReadDpkg(v.ctx, v.w.Host)
 		if err != nil || len(db.Unfinished()) == 0 {
 			return db, err
 		}
-		locked := locked(v.w.Host)
+		locked := apt.Locked(v.w.Host)
 		if locked == nil {
 			return db, nil
 		}
-		if !v.awaitRelease(locked, &left) {
+		if !v.apt().AwaitRelease(locked, &left) {
 			return nil, cmp.Or(v.ctx.Err(), error(locked))
 		}
 	}

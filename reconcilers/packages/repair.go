@@ -20,14 +20,14 @@ func (r *restorer) repair() (done bool, err error) {
 	}{{"--remove", remove}, {"--purge", purge}} {
 		if len(call.names) > 0 {
 			// What depends on them is half done, too.
-			if err := r.try(r.dpkg(append([]string{"--force-remove-reinstreq", "--force-depends", call.verb}, call.names...)...)); err != nil {
+			if err := r.try(r.apt().Dpkg(append([]string{"--force-remove-reinstreq", "--force-depends", call.verb}, call.names...)...)); err != nil {
 				return false, err
 			}
 		}
 	}
 	for tried, next := range []func() error{
-		func() error { return r.dpkg("--force-confdef", "--force-confold", "--configure", "-a") },
-		func() error { return r.apt("--fix-broken", "install") },
+		func() error { return r.apt().Dpkg("--force-confdef", "--force-confold", "--configure", "-a") },
+		func() error { return r.apt().Get("--fix-broken", "install") },
 	} {
 		if err := r.read(); err != nil {
 			return false, err
@@ -87,10 +87,4 @@ func (r *restorer) halfDone() (remove, purge []string) {
 	slices.Sort(remove)
 	slices.Sort(purge)
 	return remove, purge
-}
-
-// dpkg runs dpkg.
-func (r *restorer) dpkg(args ...string) error {
-	out, err := r.change(append([]string{"dpkg"}, args...)...)
-	return r.whyFailed(out, err)
 }

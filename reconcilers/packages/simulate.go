@@ -9,49 +9,17 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/dpkg"
-	"golem/scrolls/pattern"
+	"golem/reconcilers/packages/internal/apt"
 )
-
-// An action is what apt says it would do to one package.
-type action struct {
-	resource string
-	version  string // "" for a removal
-}
-
-var actionLine = pattern.Of(`^(Inst|Remv|Purg) (\S+)(?: \[([^\]]*)\])?(?: \((\S+) .*\[([^\]]+)\]\))?`)
 
 // A simulation is apt's answer to one question.
 type simulation struct {
-	actions []action
+	actions []apt.Action
 	err     error
 }
 
-// simulate asks apt what an install would do. It allows apt everything: golem itself refuses
-// what nobody agreed to, with better messages.
-func (v view) simulate(args ...string) ([]action, error) {
-	argv := aptGet("-s", "-o", "APT::Get::Show-User-Simulation-Note=false", "--allow-downgrades", changeHeld, removeEssential, "install")
-	out, err := v.query(append(argv, args...)...)
-	if err != nil {
-		return nil, aptSaid(out, err)
-	}
-	var actions []action
-	for _, line := range strings.Split(string(out.Stdout), "\n") {
-		m := actionLine().FindStringSubmatch(line)
-		if m == nil {
-			continue
-		}
-		name, arch, _ := strings.Cut(m[2], ":")
-		a := action{resource: v.db.Resource(name, cmp.Or(arch, m[5]))}
-		if m[1] == "Inst" {
-			a.version = m[4]
-		}
-		actions = append(actions, a)
-	}
-	return actions, nil
-}
-
 // ask has apt simulate some turns, after all that earlier transactions of the run do.
-func (b *batch) ask(turns []*turn) ([]action, error) {
+func (b *batch) ask(turns []*turn) ([]apt.Action, error) {
 	dir, err := b.w.Host.ScratchDir("apt")
 	if err != nil {
 		return nil, fmt.Errorf("ask apt: %w", err)
@@ -85,8 +53,7 @@ func (b *batch) ask(turns []*turn) ([]action, error) {
 	if said, asked := b.answered(question); asked {
 		return said.actions, said.err
 	}
-	ask := func() ([]action, error) { return b.simulate(append(options, args...)...) }
-	actions, err := kept(b.w.Host, "apt-get -s\x00"+b.preview()+"\x00"+question, toldToApt, ask)
+	actions, err := b.apt().KeptSimulation(question, func() ([]apt.Action, error) { return b.apt().Simulate(b.db, append(options, args...)...) })
 	if b.ctx.Err() == nil {
 		b.answer(question, simulation{actions, err})
 	}
@@ -94,7 +61,7 @@ func (b *batch) ask(turns []*turn) ([]action, error) {
 }
 
 // askAlone has apt simulate one turn, without the packages that return with the batch.
-func (b *batch) askAlone(t *turn) ([]action, error) {
+func (b *batch) askAlone(t *turn) ([]apt.Action, error) {
 	lone := *b
 	lone.returning = nil
 	return lone.ask([]*turn{t})
@@ -111,11 +78,11 @@ func (b *batch) simulateAll() error {
 	}
 	var arriving []string
 	for _, a := range actions {
-		if a.version != "" && !b.keepsDeb(a) {
-			arriving = append(arriving, a.resource+"="+a.version)
+		if a.Version != "" && !b.keepsDeb(a) {
+			arriving = append(arriving, a.Resource+"="+a.Version)
 		}
 	}
-	b.lists().expect(arriving)
+	b.apt().Expect(arriving)
 	for _, a := range actions {
 		if err := b.note(a); err != nil {
 			return err
@@ -143,24 +110,24 @@ func (b *batch) simulateAll() error {
 }
 
 // keepsDeb says whether the journal has the package file of what an action installs, so that apt need not be asked about it.
-func (b *batch) keepsDeb(a action) bool {
-	entry, _ := byProductOf(b.w, a.resource)
-	_, kept := entry.Debs[a.version]
-	t := turnOn(b.turns, a.resource)
-	return kept || b.debs[a.resource] != nil || t != nil && t.from != nil
+func (b *batch) keepsDeb(a apt.Action) bool {
+	entry, _ := byProductOf(b.w, a.Resource)
+	_, kept := entry.Debs[a.Version]
+	t := turnOn(b.turns, a.Resource)
+	return kept || b.debs[a.Resource] != nil || t != nil && t.from != nil
 }
 
 // note adds an action to the transaction. It refuses one that is not what a turn asks for.
-func (b *batch) note(a action) error {
-	was, to := b.state(a.resource), b.outcome(a)
+func (b *batch) note(a apt.Action) error {
+	was, to := b.state(a.Resource), b.outcome(a)
 	if !to.Installed() && !was.Installed() {
 		return nil
 	}
-	e := effect{Resource: a.resource, From: was, To: to}
-	t := turnOn(b.turns, a.resource)
+	e := effect{Resource: a.Resource, From: was, To: to}
+	t := turnOn(b.turns, a.Resource)
 	switch {
 	case t == nil:
-		if back := turnOn(b.returning, a.resource); back != nil && back.want.Version == to.Version {
+		if back := turnOn(b.returning, a.Resource); back != nil && back.want.Version == to.Version {
 			e.To, e.Deb = back.want, back.onlyDeb()
 		}
 	case !t.installs() && !t.removes():
@@ -173,7 +140,7 @@ func (b *batch) note(a action) error {
 	default:
 		e.To, e.Own = t.want, true
 		if e.To.Version != to.Version && to.Installed() || e.To.Installed() != to.Installed() {
-			return b.at(t, fmt.Errorf("apt would not do what is declared for %s: it would leave %s", a.resource, cmp.Or(a.version, "none")))
+			return b.at(t, fmt.Errorf("apt would not do what is declared for %s: it would leave %s", a.Resource, cmp.Or(a.Version, "none")))
 		}
 	}
 	b.tx.effects = append(b.tx.effects, e)
@@ -181,17 +148,17 @@ func (b *batch) note(a action) error {
 }
 
 // outcome returns the state that an action leaves a package in.
-func (b *batch) outcome(a action) dpkg.State {
-	was := b.state(a.resource)
-	if a.version == "" {
-		if b.leavesTrace(a.resource, was) && !b.purgesDependency(a.resource) {
+func (b *batch) outcome(a apt.Action) dpkg.State {
+	was := b.state(a.Resource)
+	if a.Version == "" {
+		if b.leavesTrace(a.Resource, was) && !b.purgesDependency(a.Resource) {
 			return dpkg.RemovedState(was.Version)
 		}
 		return dpkg.AbsentState()
 	}
-	to := dpkg.InstalledState(a.version)
+	to := dpkg.InstalledState(a.Version)
 	to.Auto, to.Hold = !was.Installed() || was.Auto, was.Hold
-	if p, ok := byProductOf(b.w, a.resource); ok && p.Found.Installed() && !was.Installed() {
+	if p, ok := byProductOf(b.w, a.Resource); ok && p.Found.Installed() && !was.Installed() {
 		to.Auto = p.Found.Auto // it had been removed for another, and is back
 	}
 	return to
@@ -216,14 +183,14 @@ func (b *batch) purgesDependency(resource string) bool {
 
 // blame finds the turn that apt refuses a batch for, and what that turn conflicts with.
 func (b *batch) blame(err error) error {
-	var said *AptError
+	var said *apt.Error
 	if !errors.As(err, &said) {
 		return err
 	}
 	if held := b.heldAmong(said.Said); held != "" {
 		said.Said += "; " + held
 	}
-	if !b.w.Applying && !b.hasLists() && b.preview() == "" {
+	if !b.w.Applying && !b.apt().HasLists() && !b.apt().HasPreview() {
 		said.Said += ". There are no package lists on this host: golem apply updates them, and so does apt-get update"
 	}
 	if b.recovering {

@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -106,7 +107,7 @@ const afterDownload = "package file"
 func (v view) updateForFiles(glyphs []*scrolls.Glyph) error {
 	stale, err := v.staleFor(glyphs)
 	if err == nil && len(stale) > 0 {
-		listsOf(v.w.Host).failed = v.update() // the other sources may have the dependencies
+		apt.ListsOf(v.w.Host).Failed = v.apt().Update() // the other sources may have the dependencies
 	}
 	return err
 }

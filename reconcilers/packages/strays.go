@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 )
 
@@ -88,7 +89,7 @@ func (v view) noteNamedLinks(before map[string]host.Node, effects []effect) erro
 	if err != nil {
 		return err
 	}
-	db, err := readDpkg(v.ctx, v.w.Host)
+	db, err := apt.ReadDpkg(v.ctx, v.w.Host)
 	if err != nil {
 		return err
 	}

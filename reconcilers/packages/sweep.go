@@ -13,6 +13,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -243,7 +244,7 @@ func (s *sweeper) isExact(gone map[string]bool, returning []*turn) (bool, error)
 	}
 	b := &batch{view: s.view, dependents: slices.Sorted(maps.Keys(gone))}
 	actions, err := b.ask(returning)
-	if said := (*AptError)(nil); errors.As(err, &said) {
+	if said := (*apt.Error)(nil); errors.As(err, &said) {
 		return false, nil
 	}
 	return len(actions) == len(gone)+len(returning), err
@@ -275,17 +276,9 @@ func (s *sweeper) finish(gone map[string]bool, returning []*turn) error {
 // protect spares the running kernel, and packages that apt is configured never to remove on its own: an old PostgreSQL with
 // its databases, say, once the newer one is there. They go with the package that brought them.
 func (s *sweeper) protect(gone map[string]bool) error {
-	said, err := neverRemoved(s.ctx, s.w.Host)
+	never, err := s.apt().NeverRemoved()
 	if err != nil {
-		return fmt.Errorf("ask apt what it never removes: %w", err)
-	}
-	var never []*regexp.Regexp
-	for _, line := range strings.Split(said, "\n") {
-		_, quoted, _ := strings.Cut(line, " \"")
-		pattern, _, ok := strings.Cut(quoted, "\";")
-		if r, err := regexp.CompilePOSIX(pattern); ok && pattern != "" && err == nil {
-			never = append(never, r)
-		}
+		return err
 	}
 	release, _ := os.ReadFile("/proc/sys/kernel/osrelease") // if it cannot be read, no package is the kernel's
 	kernel := "linux-image-" + strings.TrimSpace(string(release))
@@ -338,7 +331,7 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 
 // There implements port.Lasting.
 func (Reconciler) There(w *port.World, made *state.Entry) (bool, error) {
-	db, err := readDpkg(context.Background(), w.Host)
+	db, err := apt.ReadDpkg(context.Background(), w.Host)
 	if err != nil {
 		return false, err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/swap"
 )
 
@@ -120,12 +121,6 @@ func (v view) arg(e effect, dir string) (string, error) {
 	return e.Resource + "=" + e.To.Version, nil
 }
 
-// These flags let apt do what the plan has shown, and nobody is asked again.
-const (
-	changeHeld      = "--allow-change-held-packages"
-	removeEssential = "--allow-remove-essential"
-)
-
 // A call is how apt is run for a transaction.
 type call struct {
 	flags, install []string
@@ -154,7 +149,7 @@ func (v view) callFor(tx *transaction, dir string) (*call, error) {
 		}
 		if p := v.db.Packages[e.Resource]; !e.To.Installed() && p != nil && p.Essential {
 			// check allows that for what golem brought: packages of other architectures bring some that are protected.
-			flags[removeEssential] = true
+			flags[apt.RemoveEssential] = true
 		}
 		c.install = append(c.install, arg)
 		onlyPurges, c.installs = onlyPurges && e.Purge, c.installs || e.To.Installed()
@@ -173,7 +168,7 @@ func (v view) callFor(tx *transaction, dir string) (*call, error) {
 		c.install = nil
 	}
 	if tx.changesHeld {
-		flags[changeHeld] = true
+		flags[apt.ChangeHeld] = true
 	}
 	c.flags = slices.Sorted(maps.Keys(flags))
 	return c, nil

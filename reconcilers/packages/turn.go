@@ -173,7 +173,7 @@ func (t *turn) available(version string) (bool, error) {
 	if _, kept := t.record.Debs[version]; kept {
 		return true, nil
 	}
-	return t.archived(t.Resource, version)
+	return t.apt().Archived(t.Resource, version)
 }
 
 // onlyDeb returns the package file of the version that is wanted: the one that a glyph names, or the journal's if no archive
@@ -186,7 +186,7 @@ func (t *turn) onlyDeb() *deb {
 	if !kept {
 		return nil
 	}
-	if has, err := t.archived(t.Resource, t.want.Version); err == nil && has {
+	if has, err := t.apt().Archived(t.Resource, t.want.Version); err == nil && has {
 		return nil
 	}
 	return &d

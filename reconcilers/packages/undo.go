@@ -13,6 +13,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
@@ -108,7 +109,7 @@ type restorer struct {
 
 // read asks dpkg for the packages as they are now.
 func (r *restorer) read() error {
-	db, err := readDpkg(r.ctx, r.w.Host)
+	db, err := apt.ReadDpkg(r.ctx, r.w.Host)
 	r.cache, r.first = &cache{db: db, debs: map[string]*deb{}}, cmp.Or(r.first, db)
 	for resource, t := range r.targets {
 		r.debs[resource] = t.back
@@ -181,7 +182,7 @@ func (r *restorer) round() error {
 // try notes a refusal of apt or dpkg: the next round may help, and if none does, the refusals are
 // reported. Any other error ends the undo.
 func (r *restorer) try(err error) error {
-	var said *AptError
+	var said *apt.Error
 	if errors.As(err, &said) {
 		r.refused = append(r.refused, err)
 		return nil
@@ -265,7 +266,7 @@ func (r *restorer) transaction() (*transaction, error) {
 }
 
 func (r *restorer) inArchive(resource, version string) bool {
-	has, err := r.archived(resource, version)
+	has, err := r.apt().Archived(resource, version)
 	return err == nil && has
 }
 

@@ -2,9 +2,11 @@ package packages
 
 import (
 	"iter"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 )
 
 // latest is the version of a glyph that keeps its package current.
@@ -31,4 +33,18 @@ func newest(wish string, versions iter.Seq[string]) string {
 		}
 	}
 	return best
+}
+
+// pick chooses a version that fits a wish: apt's candidate, or else the newest. It returns ""
+// if none fits.
+func pick(o *apt.Offer, wish string) string {
+	switch {
+	case o == nil:
+		return ""
+	case o.Candidate != "" && versionFits(wish, o.Candidate) && slices.Contains(o.Versions, o.Candidate):
+		return o.Candidate
+	case wish == "":
+		return ""
+	}
+	return newest(wish, slices.Values(o.Versions))
 }

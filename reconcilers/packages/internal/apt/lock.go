@@ -1,16 +1,18 @@
-package packages
+package apt
 
 import (
 	"bytes"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 )
 
 // A LockedError says that another program is at work on the packages.
@@ -36,52 +38,54 @@ func (*LockedError) Hint() string {
 	return "wait until it is done and run golem again"
 }
 
-var dpkgLocks = []string{"/var/lib/dpkg/lock-frontend", "/var/lib/dpkg/lock", "/var/cache/apt/archives/lock", "/var/lib/apt/lists/lock"}
+// dpkgLocks are dpkg's two locks, then apt's own.
+var dpkgLocks = []string{dpkg.Dir + "/lock-frontend", dpkg.Dir + "/lock", "/var/cache/apt/archives/lock", ListsDir + "/lock"}
 
-// patiently runs a program of apt's or dpkg's, and again once another program has released the lock that it needs.
-// golem itself waits: apt knows no waiting for some of its locks, and tells nobody whom it waits for. It waits as long as
-// one command may take.
-func (v view) patiently(c host.Command) (host.Output, error) {
-	const mostFree = 5 // how often in a row nobody may hold the lock: then it cannot be had for another reason
+// patiently runs a program of apt or dpkg. If another program holds a lock, it waits and tries again, for as long as one
+// command may take. apt itself cannot wait for all of its locks, and does not report whom it waits for.
+func (c Client) patiently(command host.Command) (host.Output, error) {
+	const mostFree = 5 // failures in a row while nobody holds the lock; then the reason is another
 	free := 0
-	for left := v.w.Timeout; ; {
-		out, err := v.run(c)
+	for left := c.w.Timeout; ; {
+		out, err := c.run(command)
 		if err == nil {
 			return out, nil
 		}
-		locked, ok := errors.AsType[*LockedError](lockedOut(v.w.Host, out))
+		locked, ok := errors.AsType[*LockedError](lockedOut(c.w.Host, out))
 		if !ok {
 			return out, err
 		}
-		if free++; holderOf(v.w.Host, locked.Path) != nil {
+		free++
+		if holderOf(c.w.Host, locked.Path) != nil {
 			free = 0
 		}
-		if free > mostFree || !v.awaitRelease(locked, &left) {
-			if v.ctx.Err() != nil {
-				return host.Output{}, v.ctx.Err()
+		if free > mostFree || !c.AwaitRelease(locked, &left) {
+			if c.ctx.Err() != nil {
+				return host.Output{}, c.ctx.Err()
 			}
 			return out, err
 		}
 	}
 }
 
-// awaitRelease waits until another program has released a lock, and says so. It returns false if the time that is left
-// does not do, or on an interrupt.
-func (v view) awaitRelease(locked *LockedError, left *time.Duration) bool {
+// AwaitRelease waits until another program has released a lock, and subtracts the wait from the time that is left. It
+// returns false if that time runs out, or on an interrupt.
+func (c Client) AwaitRelease(locked *LockedError, left *time.Duration) bool {
 	const pause = 500 * time.Millisecond
-	defer v.w.Host.Waiting("for the packages: " + strings.TrimPrefix(locked.Error(), "the packages are "))()
+	defer c.w.Host.Waiting("for the packages: " + strings.TrimPrefix(locked.Error(), "the packages are "))()
 	for {
-		if *left -= pause; *left < 0 || v.w.Host.Wait(v.ctx, pause) != nil {
+		*left -= pause
+		if *left < 0 || c.w.Host.Wait(c.ctx, pause) != nil {
 			return false
 		}
-		if holderOf(v.w.Host, locked.Path) == nil {
+		if holderOf(c.w.Host, locked.Path) == nil {
 			return true
 		}
 	}
 }
 
-// locked says which other program is changing the packages now; nil for none.
-func locked(h *host.Host) *LockedError {
+// Locked returns the other program that is changing the packages now; nil for none.
+func Locked(h *host.Host) *LockedError {
 	for _, path := range dpkgLocks[:2] {
 		if e := holderOf(h, path); e != nil {
 			return e
@@ -104,15 +108,17 @@ func (*NotRootError) Hint() string { return "run golem with sudo" }
 // has it.
 func lockedOut(h *host.Host, out host.Output) error {
 	said := string(out.Stderr)
-	if h.UID != 0 && (strings.Contains(said, "are you root?") || strings.Contains(said, "Permission denied") || strings.Contains(said, "superuser privilege")) {
+	says := func(texts ...string) bool {
+		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(said, text) })
+	}
+	if h.UID != 0 && says("are you root?", "Permission denied", "superuser privilege") {
 		return &NotRootError{}
 	}
-	if !strings.Contains(said, "Could not get lock") && !strings.Contains(said, "Unable to lock") &&
-		!strings.Contains(said, "Unable to acquire the dpkg frontend lock") && !strings.Contains(said, "was locked by another process") {
+	if !says("Could not get lock", "Unable to lock", "Unable to acquire the dpkg frontend lock", "was locked by another process") {
 		return nil
 	}
 	for _, path := range dpkgLocks {
-		if strings.Contains(said, path) || path == dpkgLocks[0] && strings.Contains(said, "frontend lock") {
+		if says(path) || (path == dpkgLocks[0] && says("frontend lock")) {
 			if e := holderOf(h, path); e != nil {
 				return e
 			}
@@ -122,7 +128,7 @@ func lockedOut(h *host.Host, out host.Output) error {
 	return &LockedError{Path: dpkgLocks[1]}
 }
 
-// holderOf says which process holds a lock; nil if none does.
+// holderOf returns the process that holds a lock; nil if none does.
 func holderOf(h *host.Host, path string) *LockedError {
 	f, err := h.OpenAt(path)
 	if err != nil {

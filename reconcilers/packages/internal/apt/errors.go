@@ -1,4 +1,4 @@
-package packages
+package apt
 
 import (
 	"errors"
@@ -9,69 +9,41 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// quiet keeps packages from asking questions, and from restarting services on their own.
-var quiet = []string{
-	"DEBIAN_FRONTEND=noninteractive", "DEBIAN_PRIORITY=critical", "DEBCONF_NONINTERACTIVE_SEEN=true",
-	"NEEDRESTART_MODE=l", "NEEDRESTART_SUSPEND=1", "APT_LISTCHANGES_FRONTEND=none", "UCF_FORCE_CONFFOLD=1",
-}
-
-// change runs a program that changes the host's packages.
-func (v view) change(argv ...string) (host.Output, error) {
-	return v.patiently(host.Command{Argv: argv, Env: quiet, Changes: true, Timeout: v.w.Timeout})
-}
-
-// aptGet returns a call of apt-get. It asks no questions, and removes nothing on its own.
-func aptGet(more ...string) []string {
-	return append([]string{"apt-get", "-y", "-q", "-o", "APT::Get::AutomaticRemove=false"}, more...)
-}
-
-// apt has apt-get change the host. Configuration files that somebody changed stay as they are.
-func (v view) apt(args ...string) error {
-	options := aptGet("-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold",
-		"-o", "DPkg::Lock::Timeout=0")
-	out, err := v.change(append(options, args...)...)
-	return v.whyFailed(out, err)
-}
-
-func (v view) aptMark(verb string, names []string) error {
-	out, err := v.change(append([]string{"apt-mark", "-q", verb}, names...)...)
-	return aptSaid(out, err)
-}
-
-// whyFailed finds out why apt failed: another program holds a lock, or what it printed.
-func (v view) whyFailed(out host.Output, err error) error {
+// whyFailed returns the reason for a failed call: a lock that another program holds, or apt's own words.
+func (c Client) whyFailed(out host.Output, err error) error {
 	if err == nil {
 		return nil
 	}
-	if locked := lockedOut(v.w.Host, out); locked != nil {
+	if locked := lockedOut(c.w.Host, out); locked != nil {
 		return locked
 	}
-	return aptSaid(out, err)
+	return refusal(out, err)
 }
 
-// An AptError is a refusal of apt, in its own words.
-type AptError struct {
+// An Error is a refusal of apt, in its own words.
+type Error struct {
 	Said string
 	Err  error
 }
 
-func (e *AptError) Error() string { return "apt refuses: " + e.Said }
+func (e *Error) Error() string { return "apt refuses: " + e.Said }
 
-func (e *AptError) Unwrap() error { return e.Err }
+func (e *Error) Unwrap() error { return e.Err }
 
-// Diagnose returns what apt printed, without the lines that it always prints.
-func (e *AptError) Diagnose() (cause string, found []host.Diagnostic) {
+// Diagnose returns apt's output, without the lines that it always prints.
+func (e *Error) Diagnose() (cause string, found []host.Diagnostic) {
 	_, all := host.Diagnose(e.Err)
 	for _, d := range all {
-		if d.Lines = slices.DeleteFunc(d.Lines, host.IsNoise); len(d.Lines) > 0 {
+		d.Lines = slices.DeleteFunc(d.Lines, host.IsNoise)
+		if len(d.Lines) > 0 {
 			found = append(found, d)
 		}
 	}
 	return e.Error(), found
 }
 
-// aptSaid finds the reason for an error in what apt, dpkg and the packages' scripts printed.
-func aptSaid(out host.Output, err error) error {
+// refusal finds the reason for an error in the output of apt, dpkg and the packages' scripts.
+func refusal(out host.Output, err error) error {
 	var failed *host.CommandError
 	if !errors.As(err, &failed) || failed.Code < 0 {
 		return err
@@ -87,7 +59,7 @@ func aptSaid(out host.Output, err error) error {
 		case isError:
 			said, hasReason = append(said, e), strings.HasSuffix(e, ":")
 		case hasReason && strings.HasPrefix(line, " "):
-			said[len(said)-1] += " " + text // what stands below a colon is why
+			said[len(said)-1] += " " + text // the lines below a colon give the reason
 		case len(said) == 0 && text != "" && !host.IsNoise(text):
 			said = append(said, text)
 		}
@@ -98,7 +70,7 @@ func aptSaid(out host.Output, err error) error {
 	for i := range said {
 		said[i] = host.ShortenLine(strings.TrimSuffix(said[i], "."))
 	}
-	return &AptError{strings.Join(said, "; "), err}
+	return &Error{strings.Join(said, "; "), err}
 }
 
 // unmet returns the dependencies that apt says cannot be met.

@@ -1,4 +1,4 @@
-package packages
+package apt
 
 import (
 	"errors"
@@ -23,7 +23,7 @@ func TestAnAnswerIsKeptUntilWhatToldItChanges(t *testing.T) {
 	}
 	asked := 0
 	ask := func(fails error) int {
-		said, err := kept(h, "it", toldToApt, func() (int, error) { asked++; return asked, fails })
+		said, err := kept(h, "it", simulationInputs, func() (int, error) { asked++; return asked, fails })
 		if !errors.Is(err, fails) {
 			t.Errorf("it is told as %v, not as %v", err, fails)
 		}

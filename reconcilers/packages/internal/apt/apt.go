@@ -1,0 +1,100 @@
+// Package apt runs apt's programs and parses their answers. It decides nothing: package packages says which packages
+// come and go.
+//
+//   - apt.go has the calls that change the host. They wait for apt's locks (lock.go), and errors.go finds the reason for
+//     a failure in their output.
+//   - simulate.go asks what a transaction would do, and lists.go which versions the archives have.
+//   - kept.go keeps an answer until a file changes on which it depends, so an apply does not repeat the questions of its plan.
+//   - preview.go lets a plan see the packages of archives that its run will add.
+package apt
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// The places where apt has its configuration, sources and lists.
+const (
+	ConfigDir  = "/etc/apt"
+	SourcesDir = ConfigDir + "/sources.list.d"
+	ListsDir   = "/var/lib/apt/lists"
+)
+
+// These flags let apt do what it would otherwise ask about.
+const (
+	ChangeHeld      = "--allow-change-held-packages"
+	RemoveEssential = "--allow-remove-essential"
+)
+
+const queryTimeout = time.Minute
+
+// quiet keeps packages from asking questions, and from restarting services on their own.
+var quiet = []string{
+	"DEBIAN_FRONTEND=noninteractive", "DEBIAN_PRIORITY=critical", "DEBCONF_NONINTERACTIVE_SEEN=true",
+	"NEEDRESTART_MODE=l", "NEEDRESTART_SUSPEND=1", "APT_LISTCHANGES_FRONTEND=none", "UCF_FORCE_CONFFOLD=1",
+}
+
+// A Client runs apt on the host of a World. It has no state of its own: the Host keeps the answers.
+type Client struct {
+	ctx context.Context
+	w   *port.World
+	run func(host.Command) (host.Output, error)
+}
+
+// New returns a client. run starts the programs that take apt's locks, so that the caller can watch them.
+func New(ctx context.Context, w *port.World, run func(host.Command) (host.Output, error)) Client {
+	return Client{ctx, w, run}
+}
+
+// getCommand returns a command line of apt-get that asks no questions, and removes nothing on its own.
+func getCommand(args ...string) []string {
+	return append([]string{"apt-get", "-y", "-q", "-o", "APT::Get::AutomaticRemove=false"}, args...)
+}
+
+// Change runs a program that changes the host's packages.
+func (c Client) Change(argv ...string) (host.Output, error) {
+	return c.patiently(host.Command{Argv: argv, Env: quiet, Changes: true, Timeout: c.w.Timeout})
+}
+
+// Get runs a transaction of apt-get. Configuration files that somebody changed stay as they are.
+func (c Client) Get(args ...string) error {
+	argv := getCommand("-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold",
+		"-o", "DPkg::Lock::Timeout=0")
+	return c.whyFailed(c.Change(append(argv, args...)...))
+}
+
+// Mark runs apt-mark.
+func (c Client) Mark(verb string, names []string) error {
+	return refusal(c.Change(append([]string{"apt-mark", "-q", verb}, names...)...))
+}
+
+// Dpkg runs dpkg itself, for the repairs that apt refuses.
+func (c Client) Dpkg(args ...string) error {
+	return c.whyFailed(c.Change(append([]string{"dpkg"}, args...)...))
+}
+
+// Prefetch downloads the package files of an installation into apt's cache. If golem is killed meanwhile, the next run
+// waits for apt, because apt holds a lock that an undo needs.
+func (c Client) Prefetch(flags, args []string) error {
+	argv := slices.Concat(getCommand(flags...), []string{"--download-only", "install"}, args)
+	return c.whyFailed(c.patiently(host.Command{Argv: argv, Env: quiet, Awaited: true, Timeout: c.w.Timeout}))
+}
+
+// Download downloads package files, named as "name=version", into a directory.
+func (c Client) Download(dir string, pinned ...string) error {
+	argv := append([]string{"apt-get", "-q", "download"}, pinned...)
+	return c.whyFailed(c.patiently(host.Command{Argv: argv, Dir: dir, Changes: true, Timeout: c.w.Timeout}))
+}
+
+// query asks apt a question. In a plan, apt also sees the archives that the run adds.
+func (c Client) query(argv ...string) (host.Output, error) {
+	command := host.Command{Argv: argv, Timeout: queryTimeout}
+	if config := c.previewConfig(); config != "" {
+		command.Env = []string{"APT_CONFIG=" + config}
+	}
+	return c.w.Host.Do(c.ctx, command)
+}

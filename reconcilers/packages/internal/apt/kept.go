@@ -1,0 +1,99 @@
+package apt
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+)
+
+// simulationInputs are the files and directories on which apt's answers depend.
+var simulationInputs = append([]string{ConfigDir, ListsDir, dpkg.MarksFile}, dpkg.QueryInputs...)
+
+// fingerprint returns a text that changes with any file at or below some paths; "" if a change could go unnoticed.
+func fingerprint(h *host.Host, paths ...string) string {
+	sum := sha256.New()
+	for _, p := range paths {
+		err := filepath.WalkDir(filepath.Join(h.Root, p), func(file string, _ fs.DirEntry, err error) error {
+			var at, st unix.Stat_t
+			if err == nil {
+				err = errors.Join(unix.Lstat(file, &at), unix.Stat(file, &st)) // lists of an archive on the host are links
+			}
+			if at.Mode&unix.S_IFMT == unix.S_IFLNK && st.Mode&unix.S_IFMT == unix.S_IFDIR {
+				err = unix.ELOOP // the walk does not enter it
+			}
+			if errors.Is(err, fs.ErrNotExist) && p != dpkg.StatusFile {
+				err = nil
+			}
+			fmt.Fprintln(sum, file, host.StatOf(&at), host.StatOf(&st))
+			return err
+		})
+		if err != nil {
+			return ""
+		}
+	}
+	return string(sum.Sum(nil))
+}
+
+// A keeper has the newest answer to one question, and the fingerprint from before it was asked.
+type keeper[T any] struct {
+	mu     sync.Mutex
+	seen   string
+	answer T
+}
+
+// kept returns the earlier answer to a question. It asks again if one of the inputs has changed since.
+func kept[T any](h *host.Host, name string, inputs []string, ask func() (T, error)) (T, error) {
+	k := host.Remember(&h.Cache, name, func() *keeper[T] { return &keeper[T]{} })
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := fingerprint(h, inputs...)
+	if now != "" && now == k.seen {
+		return k.answer, nil
+	}
+	answer, err := ask()
+	k.seen = ""
+	if err == nil {
+		k.seen, k.answer = now, answer
+	}
+	return answer, err
+}
+
+// ReadDpkg returns all packages with apt's marks. It asks dpkg only if its state has changed.
+func ReadDpkg(ctx context.Context, h *host.Host) (*dpkg.Database, error) {
+	all, err := kept(h, "dpkg's packages", dpkg.QueryInputs, func() ([]dpkg.Package, error) { return dpkg.Query(ctx, h) })
+	if err != nil {
+		return nil, err
+	}
+	return dpkg.NewDatabase(h, all)
+}
+
+// NeverRemoved returns the patterns of the packages that apt never removes on its own.
+func (c Client) NeverRemoved() ([]*regexp.Regexp, error) {
+	said, err := kept(c.w.Host, "apt's NeverAutoRemove", []string{ConfigDir}, func() (string, error) {
+		out, err := c.w.Host.Run(c.ctx, queryTimeout, "apt-config", "dump", "APT::NeverAutoRemove")
+		return string(out.Stdout), err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("ask apt what it never removes: %w", err)
+	}
+	var never []*regexp.Regexp
+	for line := range strings.SplitSeq(said, "\n") {
+		_, quoted, _ := strings.Cut(line, " \"")
+		pattern, _, ok := strings.Cut(quoted, "\";")
+		if r, err := regexp.CompilePOSIX(pattern); ok && pattern != "" && err == nil {
+			never = append(never, r)
+		}
+	}
+	return never, nil
+}

@@ -1,0 +1,228 @@
+package apt
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
+)
+
+// Lists has the answers of apt's package lists to golem's questions. The Host keeps it, because only an update changes
+// the lists.
+type Lists struct {
+	Updated  bool       // this run has updated them
+	Failed   error      // why the update failed, if the run may fix that
+	CaughtUp *port.Turn // the last step whose changes the answers include; nil for none
+
+	mu        sync.Mutex
+	offers    map[string]*Offer
+	providers map[string][]dpkg.Relation
+	stanzas   map[string]string // by "name=version"
+	expected  []string          // names of stanzas that may be asked for
+}
+
+// ListsOf returns the answers of the host's own lists.
+func ListsOf(h *host.Host) *Lists {
+	return host.Remember(&h.Cache, "apt", newLists)
+}
+
+func newLists() *Lists {
+	return &Lists{offers: map[string]*Offer{}, providers: map[string][]dpkg.Relation{}, stanzas: map[string]string{}}
+}
+
+// Forget drops all answers, after the lists have changed.
+func (l *Lists) Forget() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	clear(l.offers)
+	clear(l.providers)
+	clear(l.stanzas)
+}
+
+// An Offer has the versions that the archives have under one name.
+type Offer struct {
+	Candidate string // the version that apt would install; "" if it would install none
+	Versions  []string
+	Phased    []string // versions that only some hosts get for now
+	Virtual   bool     // no package has the name, but others provide it
+}
+
+// Offers asks apt about names, in one call. A name that apt does not know has no offer: nil.
+func (c Client) Offers(names ...string) (map[string]*Offer, error) {
+	l := c.lists()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var ask []string
+	for _, name := range names {
+		if _, known := l.offers[name]; !known && !slices.Contains(ask, name) {
+			ask = append(ask, name)
+		}
+	}
+	if len(ask) > 0 {
+		slices.Sort(ask)
+		out, err := c.query(append([]string{"apt-cache", "policy", "--"}, ask...)...)
+		if err != nil {
+			return nil, host.Wrap(err, "ask apt about", strings.Join(ask, ", "))
+		}
+		said := readPolicy(string(out.Stdout))
+		for _, name := range ask {
+			l.offers[name] = said[name]
+		}
+	}
+	all := map[string]*Offer{}
+	for _, name := range names {
+		all[name] = l.offers[name]
+	}
+	return all, nil
+}
+
+// Offer is Offers for one name.
+func (c Client) Offer(name string) (*Offer, error) {
+	all, err := c.Offers(name)
+	return all[name], err
+}
+
+// Archived reports whether an archive has a version of a package.
+func (c Client) Archived(resource, version string) (bool, error) {
+	o, err := c.Offer(resource)
+	return o != nil && slices.Contains(o.Versions, version), err
+}
+
+// readPolicy reads the answer of apt-cache policy.
+func readPolicy(text string) map[string]*Offer {
+	all := map[string]*Offer{}
+	var at *Offer
+	version := ""
+	for _, line := range strings.Split(text, "\n") {
+		trimmed := strings.TrimSpace(line)
+		switch {
+		case trimmed == "":
+		case line[0] != ' ':
+			at = &Offer{Virtual: true}
+			all[strings.TrimSuffix(line, ":")] = at
+		case at == nil:
+		case strings.HasPrefix(line, "  Candidate: "):
+			if candidate := strings.TrimPrefix(line, "  Candidate: "); candidate != "(none)" {
+				at.Candidate = candidate
+			}
+		case strings.HasPrefix(line, " *** "), strings.HasPrefix(line, "     ") && line[5] != ' ':
+			version, _, _ = strings.Cut(strings.TrimPrefix(trimmed, "*** "), " ")
+			at.Virtual = false
+			if strings.Contains(line, "(phased ") {
+				at.Phased = append(at.Phased, version)
+			}
+		case strings.HasPrefix(line, "      "):
+			// This line is a source of the version: a priority, and where it is. dpkg's own
+			// status is no source that the version could be installed from.
+			_, where, _ := strings.Cut(trimmed, " ")
+			if where != dpkg.StatusFile && !slices.Contains(at.Versions, version) {
+				at.Versions = append(at.Versions, version)
+			}
+		}
+	}
+	return all
+}
+
+// Providers lists the packages that provide a name, each with its version that does.
+func (c Client) Providers(name string) ([]dpkg.Relation, error) {
+	l := c.lists()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if all, ok := l.providers[name]; ok {
+		return all, nil
+	}
+	out, err := c.query("apt-cache", "showpkg", "--", name)
+	if err != nil {
+		return nil, host.Wrap(err, "ask apt what provides", name)
+	}
+	var all []dpkg.Relation
+	_, reverse, _ := strings.Cut(string(out.Stdout), "\nReverse Provides:")
+	for _, line := range strings.Split(reverse, "\n") {
+		if field := strings.Fields(line); len(field) >= 2 {
+			all = append(all, dpkg.Relation{Name: field[0], Op: "=", Version: field[1]})
+		}
+	}
+	l.providers[name] = all
+	return all, nil
+}
+
+// Expect notes versions, named as "name=version", that Show may be asked about. The first such question asks apt about all.
+func (c Client) Expect(pinned []string) {
+	l := c.lists()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expected = append(l.expected, pinned...)
+}
+
+// Show returns the control fields of one version of a package, named as "name=version".
+func (c Client) Show(db *dpkg.Database, pinned string) (string, error) {
+	l := c.lists()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if stanza, ok := l.stanzas[pinned]; ok {
+		return stanza, nil
+	}
+	if slices.Contains(l.expected, pinned) {
+		ask := slices.DeleteFunc(l.expected, func(one string) bool { _, known := l.stanzas[one]; return known })
+		slices.Sort(ask)
+		l.expected = nil
+		out, err := c.askToShow(slices.Compact(ask)...)
+		if said := new(host.CommandError); err != nil && !errors.As(err, &said) {
+			return "", err
+		}
+		for _, stanza := range strings.Split(out, "\n\n") {
+			if field := dpkg.Fields(stanza); field["Package"] != "" {
+				l.stanzas[db.Resource(field["Package"], field["Architecture"])+"="+field["Version"]] = stanza
+			}
+		}
+		if stanza, ok := l.stanzas[pinned]; ok {
+			return stanza, nil
+		}
+	}
+	out, err := c.askToShow(pinned)
+	if err != nil {
+		return "", err
+	}
+	stanza, _, _ := strings.Cut(out, "\n\n")
+	l.stanzas[pinned] = stanza
+	return stanza, nil
+}
+
+// askToShow returns the control fields of some versions. If apt does not know one, it still prints the others.
+func (c Client) askToShow(pinned ...string) (string, error) {
+	out, err := c.query(append([]string{"apt-cache", "show", "--no-all-versions"}, pinned...)...)
+	return string(out.Stdout), host.Wrap(err, "ask apt about", strings.Join(pinned, ", "))
+}
+
+// HasLists reports whether apt has any package list, or they cannot be listed.
+func (c Client) HasLists() bool {
+	names, err := c.w.Host.ReadDir(ListsDir)
+	return err != nil || slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, "Packages") })
+}
+
+var releaseChange = pattern.Of(`(?m)^E: Repository .* changed its '\w+' value`)
+
+// Update has apt update its lists, once a run.
+func (c Client) Update() error {
+	l := ListsOf(c.w.Host)
+	if l.Updated {
+		return nil
+	}
+	if out, err := c.Change("apt-get", "-q", "-o", "APT::Update::Error-Mode=any", "update"); err != nil {
+		err = fmt.Errorf("refresh apt's lists: %w", c.whyFailed(out, err))
+		l.Forget() // apt has updated the other sources
+		if releaseChange().Match(out.Stderr) {
+			err = fmt.Errorf("%w. If the archive's owner has announced that, accept it: apt-get update --allow-releaseinfo-change", err)
+		}
+		return err
+	}
+	l.Updated = true
+	l.Forget()
+	return nil
+}

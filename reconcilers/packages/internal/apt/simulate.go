@@ -1,0 +1,59 @@
+package apt
+
+import (
+	"cmp"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+	"golem/scrolls/pattern"
+)
+
+// An Action is one package that apt would install or remove.
+type Action struct {
+	Resource string
+	Version  string // "" for a removal
+}
+
+var actionLine = pattern.Of(`^(Inst|Remv|Purg) (\S+)(?: \[([^\]]*)\])?(?: \((\S+) .*\[([^\]]+)\]\))?`)
+
+// Simulate asks what "apt-get install" would do. It allows apt everything, because golem itself refuses what nobody
+// agreed to, with better messages. db only names the packages.
+func (c Client) Simulate(db *dpkg.Database, args ...string) ([]Action, error) {
+	argv := getCommand("-s", "-o", "APT::Get::Show-User-Simulation-Note=false",
+		"--allow-downgrades", ChangeHeld, RemoveEssential, "install")
+	out, err := c.query(append(argv, args...)...)
+	if err != nil {
+		return nil, refusal(out, err)
+	}
+	var actions []Action
+	for line := range strings.SplitSeq(string(out.Stdout), "\n") {
+		m := actionLine().FindStringSubmatch(line)
+		if m == nil {
+			continue
+		}
+		name, arch, _ := strings.Cut(m[2], ":")
+		a := Action{Resource: db.Resource(name, cmp.Or(arch, m[5]))}
+		if m[1] == "Inst" {
+			a.Version = m[4]
+		}
+		actions = append(actions, a)
+	}
+	return actions, nil
+}
+
+// KeptSimulation returns the earlier answer to a question, unless dpkg's state or apt's lists, marks or configuration
+// have changed. Otherwise it calls simulate.
+func (c Client) KeptSimulation(question string, simulate func() ([]Action, error)) ([]Action, error) {
+	return kept(c.w.Host, "apt-get -s\x00"+c.previewConfig()+"\x00"+question, simulationInputs, simulate)
+}
+
+// UpgradeTakes reports whether an upgrade of the whole host would include a package. apt keeps phased updates back there,
+// but installs one that is named.
+func (c Client) UpgradeTakes(resource string) (bool, error) {
+	out, err := c.query(getCommand("-s", "dist-upgrade")...)
+	if err != nil {
+		return false, host.Wrap(refusal(out, err), "ask apt about the phased update of", resource)
+	}
+	return strings.Contains("\n"+string(out.Stdout), "\nInst "+resource+" "), nil
+}
