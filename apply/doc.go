@@ -25,7 +25,9 @@
 //   - A leaf fails alone, and is undone whole unless its policy says on_exhaust = "keep".
 //   - Nothing is done that nobody approved: if the host changed since the plan, the leaf fails.
 //   - The engine imports no kind: it reaches them through port.Reconciler and the hooks in port. It
-//     knows one sort by name, port.PathSort: paths sync themselves, and may skip the second look.
+//     names four sorts. Paths sync themselves, and may skip the second look. For paths, packages and
+//     units, approved.go knows what a removal takes away. A rollback reads the later steps of units,
+//     a user's too.
 //
 // # Tests
 //
