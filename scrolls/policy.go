@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// A Policy says how a leaf is enacted and what happens when that fails. Each knob is inherited on its own, nearest
-// wins (seeds/reversible-reconcile.txt, "Failure stops at the leaf").
+// A Policy says how a leaf is enacted and what happens when that fails. Each setting is inherited on its own,
+// and the nearest one wins.
 type Policy struct {
 	OnExhaust  string        `json:"OnExhaust"`  // "rollback" or "keep"
 	Timeout    time.Duration `json:"Timeout"`    // for one external command
-	MaxRemoves int           `json:"MaxRemoves"` // removes an unattended run may make; -1: the built-in guard
+	MaxRemoves int           `json:"MaxRemoves"` // the most glyphs that an unattended run may remove; -1: the built-in guard
 	Retry      Retry         `json:"Retry"`
 	// StaysUp is 0 for the built-in time, as in older journals, and negative for none. Read it with UpTime.
 	StaysUp time.Duration `json:"StaysUp,omitempty"`

@@ -55,7 +55,8 @@ type Request struct {
 }
 
 // A Turn is what one leaf does to one resource in one run: the step as the journal will have it,
-// and how a person is told. A reconciler makes it (see step.go); the engine only reads it.
+// and how a person is told. A reconciler makes it (see step.go). The engine adds the run, lineage and
+// leaf, marks the changes of a deferred turn, and clears Memo and BatchPlan when they no longer apply.
 type Turn struct {
 	Request
 	// Step is nil if there is nothing to do and nothing to record.
