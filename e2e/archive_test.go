@@ -57,9 +57,9 @@ func sumOf(data []byte) string {
 
 // TestArchiveIsRefusedWhereAnotherGlyphHasItsFile: no path has two owners.
 func TestArchiveIsRefusedWhereAnotherGlyphHasItsFile(t *testing.T) {
-	s := newStage(t)
-	s.write(t, "opt/.keep", "")
-	home := filepath.Dir(s.scroll)
+	s := NewStage(t)
+	s.Write(t, "opt/.keep", "")
+	home := filepath.Dir(s.Scroll)
 	for name, data := range map[string][]byte{
 		"a.tgz": tgz(t, "bin/run", "a", "conf", "a"), "b.tgz": tgz(t, "conf", "b", "bin/other", "b"), "up.tgz": tgz(t, "fine", "x", "../up", "x"),
 		"dir.tgz": tgz(t, "lib/x/y", "deep"),
@@ -71,7 +71,7 @@ func TestArchiveIsRefusedWhereAnotherGlyphHasItsFile(t *testing.T) {
 	archive := func(path, name, more string) string {
 		return fmt.Sprintf("archive %q {\n  source = %q\n%s}\n", path, name, more)
 	}
-	before := treeLines(t, s.root)
+	before := treeLines(t, s.Root)
 	for what, c := range map[string]struct{ scroll, says string }{
 		"a file":        {archive("/opt/app", "a.tgz", "") + "file \"/opt/app/conf\" {\n  content = \"\"\n}\n", `/opt/app/conf is in the archive, and belongs to file:/opt/app/conf, too; leave it out of the archive: exclude = ["conf"]`},
 		"a line":        {"line \"l\" {\n  path = \"/opt/app/conf\"\n  line = \"x\"\n}\n" + archive("/opt/app", "a.tgz", ""), "belongs to line:/opt/app/conf:x, too"},
@@ -92,52 +92,52 @@ func TestArchiveIsRefusedWhereAnotherGlyphHasItsFile(t *testing.T) {
 		"in a file":     {archive("/etc/hostname", "a.tgz", ""), "/etc/hostname is a file, and a directory in the archive"},
 		"in the kernel": {archive("/proc/x", "a.tgz", ""), "Path is protected"},
 	} {
-		s.declare(t, "name = \"web\"\n"+c.scroll)
+		s.Declare(t, "name = \"web\"\n"+c.scroll)
 		switch what {
 		case "one above":
-			if a := (call{}).golem(t, append([]string{"plan"}, s.args...)...); a.code != 0 {
-				t.Errorf("two archives that have no file in common: exit %d\n%s", a.code, a.stderr)
+			if a := (Call{}).Golem(t, append([]string{"plan"}, s.Args...)...); a.Code != 0 {
+				t.Errorf("two archives that have no file in common: exit %d\n%s", a.Code, a.Stderr)
 			}
 			continue
 		case "hostile":
 			c.says = `"../up" leads out of the directory`
 		}
-		a := call{}.golem(t, append([]string{"apply", "--auto-approve"}, s.args...)...)
-		if said := strings.Join(strings.Fields(strings.NewReplacer("│", " ", "╷", " ", "╵", " ").Replace(a.stderr)), " "); a.code != 1 || !strings.Contains(said, c.says) {
-			t.Errorf("%s: exit %d, not %q:\n%s%s", what, a.code, c.says, a.stdout, a.stderr)
+		a := Call{}.Golem(t, append([]string{"apply", "--auto-approve"}, s.Args...)...)
+		if said := strings.Join(strings.Fields(strings.NewReplacer("│", " ", "╷", " ", "╵", " ").Replace(a.Stderr)), " "); a.Code != 1 || !strings.Contains(said, c.says) {
+			t.Errorf("%s: exit %d, not %q:\n%s%s", what, a.Code, c.says, a.Stdout, a.Stderr)
 		}
-		sameLines(t, what, before, treeLines(t, s.root))
+		sameLines(t, what, before, treeLines(t, s.Root))
 	}
 }
 
 // TestArchiveOfAnotherLineageKeepsItsFiles: a later scroll cannot take them.
 func TestArchiveOfAnotherLineageKeepsItsFiles(t *testing.T) {
-	s := newStage(t)
-	if err := os.WriteFile(filepath.Join(filepath.Dir(s.scroll), "a.tgz"), tgz(t, "conf", "a"), 0o644); err != nil {
+	s := NewStage(t)
+	if err := os.WriteFile(filepath.Join(filepath.Dir(s.Scroll), "a.tgz"), tgz(t, "conf", "a"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	s.declare(t, "name = \"one\"\narchive \"/opt/app\" {\n  source = \"a.tgz\"\n}\n")
-	s.run(t, 0, "apply", "--auto-approve")
+	s.Declare(t, "name = \"one\"\narchive \"/opt/app\" {\n  source = \"a.tgz\"\n}\n")
+	s.Run(t, 0, "apply", "--auto-approve")
 	for _, other := range []string{"file \"/opt/app/conf\" {\n  content = \"\"\n}\n", "line \"l\" {\n  path = \"/opt/app/conf\"\n  line = \"x\"\n}\n"} {
-		s.declare(t, "name = \"two\"\n"+other)
-		says(t, strings.NewReplacer("│", "", "\n", " ").Replace(s.run(t, 1, "plan").stderr), `belongs to archive:/opt/app:a.tgz of the scroll "one"`)
+		s.Declare(t, "name = \"two\"\n"+other)
+		Says(t, strings.NewReplacer("│", "", "\n", " ").Replace(s.Run(t, 1, "plan").Stderr), `belongs to archive:/opt/app:a.tgz of the scroll "one"`)
 	}
-	s.declare(t, "name = \"two\"\narchive \"/opt\" {\n  source = \"a.tgz\"\n}\narchive \"x\" {\n  path   = \"/opt/app\"\n  source = \"b.tgz\"\n}\n")
-	if err := os.WriteFile(filepath.Join(filepath.Dir(s.scroll), "b.tgz"), tgz(t, "conf", "b"), 0o644); err != nil {
+	s.Declare(t, "name = \"two\"\narchive \"/opt\" {\n  source = \"a.tgz\"\n}\narchive \"x\" {\n  path   = \"/opt/app\"\n  source = \"b.tgz\"\n}\n")
+	if err := os.WriteFile(filepath.Join(filepath.Dir(s.Scroll), "b.tgz"), tgz(t, "conf", "b"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	says(t, strings.NewReplacer("│", "", "\n", " ").Replace(s.run(t, 1, "plan").stderr), "Both this one and archive:/opt/app:a.tgz have /opt/app/conf")
+	Says(t, strings.NewReplacer("│", "", "\n", " ").Replace(s.Run(t, 1, "plan").Stderr), "Both this one and archive:/opt/app:a.tgz have /opt/app/conf")
 }
 
 // TestFilesMoveBetweenAnArchiveAndAGlyph: what leaves the archive for a file of its own,
 // and comes back, has what was found beneath it all the time.
 func TestFilesMoveBetweenAnArchiveAndAGlyph(t *testing.T) {
-	s := newStage(t)
-	s.write(t, "opt/app/conf", "found\n")
-	if err := os.WriteFile(filepath.Join(filepath.Dir(s.scroll), "a.tgz"), tgz(t, "conf", "a", "bin/run", "r"), 0o644); err != nil {
+	s := NewStage(t)
+	s.Write(t, "opt/app/conf", "found\n")
+	if err := os.WriteFile(filepath.Join(filepath.Dir(s.Scroll), "a.tgz"), tgz(t, "conf", "a", "bin/run", "r"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	before := treeLines(t, s.root)
+	before := treeLines(t, s.Root)
 	const whole, less = "archive \"/opt/app\" {\n  source = \"a.tgz\"\n}\n", "archive \"/opt/app\" {\n  source  = \"a.tgz\"\n  exclude = [\"conf\"]\n}\n"
 	const file = "file \"/opt/app/conf\" {\n  content = \"mine\\n\"\n}\n"
 	leaf := func(name, text string) string { return "scroll \"" + name + "\" {\n" + text + "}\n" }
@@ -145,21 +145,21 @@ func TestFilesMoveBetweenAnArchiveAndAGlyph(t *testing.T) {
 		leaf("a", whole), leaf("b", file) + leaf("a", less), leaf("a", whole), leaf("a", less) + leaf("b", file), leaf("a", less+file),
 		leaf("a", whole), leaf("a", file+less), leaf("b", less) + leaf("a", file),
 	} {
-		s.declare(t, "name = \"web\"\n"+scroll)
-		s.run(t, 0, "apply", "--auto-approve")
-		if a := s.run(t, 0, "plan", "--detailed-exitcode"); !strings.Contains(a.stdout, "No changes") {
-			t.Errorf("after %s:\n%s", scroll, a.stdout)
+		s.Declare(t, "name = \"web\"\n"+scroll)
+		s.Run(t, 0, "apply", "--auto-approve")
+		if a := s.Run(t, 0, "plan", "--detailed-exitcode"); !strings.Contains(a.Stdout, "No changes") {
+			t.Errorf("after %s:\n%s", scroll, a.Stdout)
 		}
 		want := "a"
 		if strings.Contains(scroll, "mine") {
 			want = "mine\n"
 		}
-		if got := readTree(t, s.root, "opt/app/conf"); got != want {
+		if got := readTree(t, s.Root, "opt/app/conf"); got != want {
 			t.Errorf("after %s: %q", scroll, got)
 		}
 	}
-	s.run(t, 0, "destroy", "--auto-approve")
-	sameLines(t, "after destroy", before, treeLines(t, s.root))
+	s.Run(t, 0, "destroy", "--auto-approve")
+	sameLines(t, "after destroy", before, treeLines(t, s.Root))
 }
 
 // A shop serves archives over https with a certificate of its own.
@@ -205,15 +205,15 @@ func TestArchiveOverHTTPS(t *testing.T) {
 			http.NotFound(w, r)
 		}
 	})
-	s := newStage(t)
-	before := treeLines(t, s.root)
-	c := call{env: server.env}
-	run := func(code int, args ...string) answer {
+	s := NewStage(t)
+	before := treeLines(t, s.Root)
+	c := Call{Env: server.env}
+	run := func(code int, args ...string) Answer {
 		t.Helper()
-		return c.must(t, code, append(args, s.args...)...)
+		return c.Must(t, code, append(args, s.Args...)...)
 	}
 	declare := func(path, sum string) {
-		s.declare(t, fmt.Sprintf("name = \"web\"\npolicy {\n  retry {\n    max_attempts = 2\n    base_delay   = \"10ms\"\n  }\n}\narchive \"/opt/app\" {\n  source = \"%s%s\"\n  sha256 = %q\n}\n", server.URL, path, sum))
+		s.Declare(t, fmt.Sprintf("name = \"web\"\npolicy {\n  retry {\n    max_attempts = 2\n    base_delay   = \"10ms\"\n  }\n}\narchive \"/opt/app\" {\n  source = \"%s%s\"\n  sha256 = %q\n}\n", server.URL, path, sum))
 	}
 	for what, x := range map[string]struct{ path, sum, says string }{
 		"another checksum": {"/moved", sumOf(bad), "has the sha256 " + sumOf(good) + ", not " + sumOf(bad)},
@@ -222,72 +222,72 @@ func TestArchiveOverHTTPS(t *testing.T) {
 		"plain http":       {"/plain.tgz", sumOf(good), "it redirects to what is not https"},
 	} {
 		declare(x.path, x.sum)
-		says(t, run(0, "plan").stdout, "apply downloads it and checks its sha256")
+		Says(t, run(0, "plan").Stdout, "apply downloads it and checks its sha256")
 		a := run(1, "apply", "--auto-approve")
-		if !strings.Contains(strings.Join(strings.Fields(a.stdout+a.stderr), " "), x.says) {
-			t.Errorf("%s: not %q:\n%s%s", what, x.says, a.stdout, a.stderr)
+		if !strings.Contains(strings.Join(strings.Fields(a.Stdout+a.Stderr), " "), x.says) {
+			t.Errorf("%s: not %q:\n%s%s", what, x.says, a.Stdout, a.Stderr)
 		}
-		sameLines(t, what, before, treeLines(t, s.root))
+		sameLines(t, what, before, treeLines(t, s.Root))
 	}
 	// What is in its way is found before anything is touched, an earlier leaf's files included.
-	s.declare(t, fmt.Sprintf("name = \"web\"\nscroll \"first\" {\n  file \"/etc/first\" {\n    content = \"x\"\n  }\n}\nscroll \"app\" {\n  file \"/opt/app/conf\" {\n    content = \"y\"\n  }\n"+
+	s.Declare(t, fmt.Sprintf("name = \"web\"\nscroll \"first\" {\n  file \"/etc/first\" {\n    content = \"x\"\n  }\n}\nscroll \"app\" {\n  file \"/opt/app/conf\" {\n    content = \"y\"\n  }\n"+
 		"  archive \"/opt/app\" {\n    source = \"%s/moved\"\n    sha256 = %q\n  }\n}\n", server.URL, sumOf(good)))
-	says(t, run(0, "plan").stdout, "apply downloads it")
-	says(t, run(1, "apply", "--auto-approve").stderr, `/opt/app/conf is in the archive, and belongs to file:/opt/app/conf, too`)
-	sameLines(t, "in the way of another glyph", before, treeLines(t, s.root))
+	Says(t, run(0, "plan").Stdout, "apply downloads it")
+	Says(t, run(1, "apply", "--auto-approve").Stderr, `/opt/app/conf is in the archive, and belongs to file:/opt/app/conf, too`)
+	sameLines(t, "in the way of another glyph", before, treeLines(t, s.Root))
 
-	c.env = []string{"SSL_CERT_FILE=/dev/null", "SSL_CERT_DIR=/nonexistent"}
+	c.Env = []string{"SSL_CERT_FILE=/dev/null", "SSL_CERT_DIR=/nonexistent"}
 	declare("/v1/app.tgz", strings.ToUpper(sumOf(good)))
 	a := run(1, "apply", "--auto-approve")
-	says(t, a.stdout+a.stderr, "certificate")
-	sameLines(t, "a certificate nobody vouches for", before, treeLines(t, s.root))
+	Says(t, a.Stdout+a.Stderr, "certificate")
+	sameLines(t, "a certificate nobody vouches for", before, treeLines(t, s.Root))
 
-	c.env = server.env
+	c.Env = server.env
 	run(0, "apply", "--auto-approve")
-	if got := readTree(t, s.root, "opt/app/bin/run"); got != strings.Repeat("run ", 30000) {
+	if got := readTree(t, s.Root, "opt/app/bin/run"); got != strings.Repeat("run ", 30000) {
 		t.Errorf("what was unpacked has %d bytes", len(got))
 	}
 	asked := server.asked.Load()
 	server.Close()
 	run(0, "plan", "--detailed-exitcode")
-	if err := os.Remove(filepath.Join(s.root, "opt/app/bin/run")); err != nil {
+	if err := os.Remove(filepath.Join(s.Root, "opt/app/bin/run")); err != nil {
 		t.Fatal(err)
 	}
-	says(t, run(0, "plan").stdout, "! archive:/opt/app:app.tgz repair bin/run is gone")
+	Says(t, run(0, "plan").Stdout, "! archive:/opt/app:app.tgz repair bin/run is gone")
 	run(0, "apply", "--auto-approve")
-	if got := readTree(t, s.root, "opt/app/bin/run"); len(got) != 120000 || server.asked.Load() != asked {
+	if got := readTree(t, s.Root, "opt/app/bin/run"); len(got) != 120000 || server.asked.Load() != asked {
 		t.Errorf("the repair: %d bytes, %d more requests", len(got), server.asked.Load()-asked)
 	}
 	declare("/v2/app2.tgz", sumOf(bad))
 	a = run(1, "apply", "--auto-approve")
-	says(t, a.stdout+a.stderr, "connection refused")
-	if got := readTree(t, s.root, "opt/app/conf"); got != "x" {
+	Says(t, a.Stdout+a.Stderr, "connection refused")
+	if got := readTree(t, s.Root, "opt/app/conf"); got != "x" {
 		t.Errorf("without a network, conf is %q", got)
 	}
-	if left, err := filepath.Glob(filepath.Dir(s.scroll) + "/planroom.db.scratch/*"); err != nil || len(left) > 0 {
+	if left, err := filepath.Glob(filepath.Dir(s.Scroll) + "/planroom.db.scratch/*"); err != nil || len(left) > 0 {
 		t.Errorf("downloads were left: %v %v", left, err)
 	}
 	run(0, "destroy", "--auto-approve")
-	sameLines(t, "after destroy", before, treeLines(t, s.root))
+	sameLines(t, "after destroy", before, treeLines(t, s.Root))
 }
 
 // TestArchiveInJSONTellsEveryFile: the text has the first few, JSON has all.
 func TestArchiveInJSONTellsEveryFile(t *testing.T) {
-	s := newStage(t)
+	s := NewStage(t)
 	var files, names []string
 	for i := range 20 {
 		names = append(names, fmt.Sprintf("d/f%02d", i))
 		files = append(files, names[i], "x")
 	}
-	if err := os.WriteFile(filepath.Join(filepath.Dir(s.scroll), "a.tgz"), tgz(t, append(files, "l", "→d/f00")...), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(filepath.Dir(s.Scroll), "a.tgz"), tgz(t, append(files, "l", "→d/f00")...), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	s.declare(t, "name = \"web\"\narchive \"/opt/app\" {\n  source = \"a.tgz\"\n}\n")
-	s.run(t, 0, "apply", "--auto-approve")
+	s.Declare(t, "name = \"web\"\narchive \"/opt/app\" {\n  source = \"a.tgz\"\n}\n")
+	s.Run(t, 0, "apply", "--auto-approve")
 	for _, name := range names[:12] {
-		s.write(t, "opt/app/"+name, "by hand")
+		s.Write(t, "opt/app/"+name, "by hand")
 	}
-	says(t, s.run(t, 0, "plan").stdout, "d/f00 was changed by hand, d/f01 was changed by hand, d/f02 was changed by hand and 9 more; 12 of its 22 paths")
+	Says(t, s.Run(t, 0, "plan").Stdout, "d/f00 was changed by hand, d/f01 was changed by hand, d/f02 was changed by hand and 9 more; 12 of its 22 paths")
 	var doc struct {
 		Changes []struct {
 			After struct {
@@ -297,7 +297,7 @@ func TestArchiveInJSONTellsEveryFile(t *testing.T) {
 			} `json:"after"`
 		} `json:"changes"`
 	}
-	if err := json.Unmarshal([]byte(s.run(t, 0, "plan", "--json").stdout), &doc); err != nil {
+	if err := json.Unmarshal([]byte(s.Run(t, 0, "plan", "--json").Stdout), &doc); err != nil {
 		t.Fatal(err)
 	}
 	if after := doc.Changes[0].After; !slices.Equal(after.Changed, names[:12]) || len(after.Drift) != 12 || after.Files != 21 {

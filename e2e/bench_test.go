@@ -25,7 +25,7 @@ type benched struct {
 }
 
 func newBenched(b *testing.B, n int, scroll string) *benched {
-	bin, err := built()
+	bin, err := Binary()
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -262,7 +262,7 @@ func BenchmarkJSON50MB(b *testing.B) {
 		x.must(exec.Command("cmp", file, source).Run())
 		x.must(os.RemoveAll(x.dir))
 	}
-	if most <= ownPeak() {
+	if most <= OwnPeak() {
 		b.Log("golem held less than this process did before")
 	} else {
 		b.ReportMetric(float64(most)/1e6, "MB-peak")
@@ -284,6 +284,6 @@ func (x *benched) peak(most *int64, args ...string) time.Duration {
 	}
 	took := time.Since(start)
 	x.used = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	*most = max(*most, maxRSS(cmd))
+	*most = max(*most, MaxRSS(cmd))
 	return took
 }

@@ -41,9 +41,9 @@ func TestShellsComplete(t *testing.T) {
 				t.Skip(err)
 			}
 			home := t.TempDir() // what a shell writes is no file that another one completes
-			term := newTerminal(t, 200)
+			term := NewTerminal(t, 200)
 			cmd := exec.Command(sh.argv[0], sh.argv[1:]...)
-			cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = r.dir, term.tty, term.tty, term.tty
+			cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = r.dir, term.Tty, term.Tty, term.Tty
 			cmd.Env = []string{"PATH=" + r.dir + "/bin:" + os.Getenv("PATH"), "HOME=" + home, "TERM=xterm", "LC_ALL=C.UTF-8", "XDG_DATA_HOME=" + home, "NO_COLOR=1"}
 			cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 			if err := cmd.Start(); err != nil {
@@ -53,8 +53,8 @@ func TestShellsComplete(t *testing.T) {
 				_ = cmd.Process.Kill()
 				_ = cmd.Wait()
 			})
-			term.typeIn(sh.setUp + "; echo set''up\n")
-			term.await("setup")
+			term.TypeIn(sh.setUp + "; echo set''up\n")
+			term.Await("setup")
 			for _, line := range []struct {
 				typed, says string
 				split       bool // at more than blanks, or it is a file
@@ -73,10 +73,10 @@ func TestShellsComplete(t *testing.T) {
 				if !line.split && name != "bash" && !steady.Soaking {
 					continue
 				}
-				from := len(term.shown())
-				term.typeIn(line.typed + "echo rea''dy " + filepath.Base(r.dir) + "\n")
-				term.awaitAfter(from, line.says)
-				term.awaitAfter(from, "ready ")
+				from := len(term.Shown())
+				term.TypeIn(line.typed + "echo rea''dy " + filepath.Base(r.dir) + "\n")
+				term.AwaitAfter(from, line.says)
+				term.AwaitAfter(from, "ready ")
 			}
 		})
 	}

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"golem/e2e/steady"
-
 	"golang.org/x/sys/unix"
+
+	"golem/e2e/steady"
 )
 
 // manyFiles declares so many files in leaves of a hundred, some over found ones.
@@ -30,27 +30,27 @@ func manyFiles(n int, version string) string {
 }
 
 // crowded is a box with found files and a scroll that replaces them, among many others.
-func crowded(t *testing.T) *box {
-	b := newBox(t)
+func crowded(t *testing.T) *Box {
+	b := NewBox(t)
 	for i := 0; i < 600; i += 7 {
-		b.write(fmt.Sprintf("tree/srv/d%d/f%d", i/100, i), fmt.Sprintf("found %d", i))
+		b.Write(fmt.Sprintf("tree/srv/d%d/f%d", i/100, i), fmt.Sprintf("found %d", i))
 	}
-	b.declare(manyFiles(600, "v1"))
+	b.Declare(manyFiles(600, "v1"))
 	return b
 }
 
 // during starts golem and calls fn when a file of the tree looks as fn waits for.
-func (b *box) during(ready func() bool, fn func(*exec.Cmd), args ...string) *exec.Cmd {
-	b.t.Helper()
-	cmd := b.command(args...)
-	out, err := os.Create(filepath.Join(b.dir, "out"))
-	b.must(err)
+func (b *Box) during(ready func() bool, fn func(*exec.Cmd), args ...string) *exec.Cmd {
+	b.T.Helper()
+	cmd := b.Command(args...)
+	out, err := os.Create(filepath.Join(b.Dir, "out"))
+	b.Must(err)
 	defer out.Close()
 	cmd.Stdout, cmd.Stderr = out, out
-	b.must(cmd.Start())
-	for deadline := time.Now().Add(patience); !ready(); time.Sleep(200 * time.Microsecond) {
+	b.Must(cmd.Start())
+	for deadline := time.Now().Add(Patience); !ready(); time.Sleep(200 * time.Microsecond) {
 		if time.Now().After(deadline) {
-			b.t.Fatalf("golem %v came not so far:\n%s", args, b.read("out"))
+			b.T.Fatalf("golem %v came not so far:\n%s", args, b.Read("out"))
 		}
 	}
 	fn(cmd)
@@ -59,9 +59,9 @@ func (b *box) during(ready func() bool, fn func(*exec.Cmd), args ...string) *exe
 }
 
 // there says that a file of the crowded box is there, or with holds "" that it is gone.
-func (b *box) there(i int, holds string) func() bool {
+func (b *Box) there(i int, holds string) func() bool {
 	return func() bool {
-		data, err := os.ReadFile(filepath.Join(b.tree, fmt.Sprintf("srv/d%d/f%d", i/100, i)))
+		data, err := os.ReadFile(filepath.Join(b.Tree, fmt.Sprintf("srv/d%d/f%d", i/100, i)))
 		return holds == "" && err != nil || err == nil && holds != "" && strings.HasPrefix(string(data), holds)
 	}
 }
@@ -71,23 +71,23 @@ func TestASignalDuringALargeApply(t *testing.T) {
 	for _, sig := range []unix.Signal{unix.SIGINT, unix.SIGTERM, unix.SIGHUP} {
 		t.Run(sig.String(), func(t *testing.T) {
 			b := crowded(t)
-			before := b.print()
-			send := func(cmd *exec.Cmd) { b.must(cmd.Process.Signal(sig)) }
+			before := b.Print()
+			send := func(cmd *exec.Cmd) { b.Must(cmd.Process.Signal(sig)) }
 			code := 0
 			for range 20 { // until golem is not done before the signal is there
-				if code = b.during(b.there(150, "v1"), send, "apply", "--auto-approve", b.scroll).ProcessState.ExitCode(); code != 0 {
+				if code = b.during(b.there(150, "v1"), send, "apply", "--auto-approve", b.Scroll).ProcessState.ExitCode(); code != 0 {
 					break
 				}
-				b.destroy()
+				b.Destroy()
 			}
 			if code != 130 {
-				t.Fatalf("exit %d, want 130:\n%s", code, b.read("out"))
+				t.Fatalf("exit %d, want 130:\n%s", code, b.Read("out"))
 			}
 			how := "interrupted; the unfinished part was undone"
-			if !strings.Contains(b.read("out"), ": rolled back\n") { // the report has another word if the leaf had changed nothing yet
+			if !strings.Contains(b.Read("out"), ": rolled back\n") { // the report has another word if the leaf had changed nothing yet
 				how = "interrupted before everything was done" // the signal came just between two leaves
 			}
-			says(t, b.read("out"), how)
+			Says(t, b.Read("out"), how)
 			// Every leaf is all there, or not at all.
 			for leaf := range 6 {
 				first, last := b.there(leaf*100+1, "v1")(), b.there(leaf*100+99, "v1")()
@@ -95,22 +95,22 @@ func TestASignalDuringALargeApply(t *testing.T) {
 					t.Errorf("leaf %d is half there", leaf)
 				}
 			}
-			if stray := strayFiles(t, b.tree); stray != nil {
+			if stray := StrayFiles(t, b.Tree); stray != nil {
 				t.Errorf("left behind: %v", stray)
 			}
 			if sig != unix.SIGINT && !steady.Soaking {
 				return // whichever signal it was, what follows is the same
 			}
-			says(t, b.want(0, "history").stdout, "web@1")
-			a := b.want(2, "plan", "--detailed-exitcode", b.scroll)
-			if strings.Contains(a.stdout, "was interrupted") {
-				t.Errorf("the next plan would recover what is settled:\n%.300s", a.stdout)
+			Says(t, b.Want(0, "history").Stdout, "web@1")
+			a := b.Want(2, "plan", "--detailed-exitcode", b.Scroll)
+			if strings.Contains(a.Stdout, "was interrupted") {
+				t.Errorf("the next plan would recover what is settled:\n%.300s", a.Stdout)
 			}
-			b.apply()
-			b.want(0, "plan", "--detailed-exitcode", b.scroll)
-			b.destroy()
-			b.same("after destroy", before)
-			b.want(0, "state", "check")
+			b.Apply()
+			b.Want(0, "plan", "--detailed-exitcode", b.Scroll)
+			b.Destroy()
+			b.Same("after destroy", before)
+			b.Want(0, "state", "check")
 		})
 	}
 }
@@ -118,23 +118,23 @@ func TestASignalDuringALargeApply(t *testing.T) {
 func TestASecondSignalEndsItAndTheNextRunSettles(t *testing.T) {
 	t.Parallel()
 	b := crowded(t)
-	before := b.print()
+	before := b.Print()
 	b.during(b.there(150, "v1"), func(cmd *exec.Cmd) {
 		_ = cmd.Process.Signal(unix.SIGINT)
 		time.Sleep(time.Millisecond)
 		_ = cmd.Process.Signal(unix.SIGINT)
-	}, "apply", "--auto-approve", b.scroll)
-	b.apply()
-	b.destroy()
-	b.same("after destroy", before)
+	}, "apply", "--auto-approve", b.Scroll)
+	b.Apply()
+	b.Destroy()
+	b.Same("after destroy", before)
 }
 
 // killed is a crowded box whose golem was killed in the middle of an apply.
-func killed(t *testing.T, at int) (b *box, before []string) {
+func killed(t *testing.T, at int) (b *Box, before []string) {
 	b = crowded(t)
-	before = b.print()
-	kill := func(cmd *exec.Cmd) { b.must(cmd.Process.Kill()) }
-	b.during(b.there(at, "v1"), kill, "apply", "--auto-approve", b.scroll)
+	before = b.Print()
+	kill := func(cmd *exec.Cmd) { b.Must(cmd.Process.Kill()) }
+	b.during(b.there(at, "v1"), kill, "apply", "--auto-approve", b.Scroll)
 	return b, before
 }
 
@@ -150,15 +150,15 @@ func TestKilledInTheMiddleOfAnApply(t *testing.T) {
 				b, before := killed(t, at)
 				switch next {
 				case "recover":
-					b.want(0, "recover")
-					says(t, b.want(0, "recover").stdout, "Nothing to recover")
+					b.Want(0, "recover")
+					Says(t, b.Want(0, "recover").Stdout, "Nothing to recover")
 				case "apply":
-					b.apply()
-					b.want(0, "plan", "--detailed-exitcode", b.scroll)
+					b.Apply()
+					b.Want(0, "plan", "--detailed-exitcode", b.Scroll)
 				}
-				b.destroy()
-				b.same("after destroy", before)
-				b.want(0, "state", "check")
+				b.Destroy()
+				b.Same("after destroy", before)
+				b.Want(0, "state", "check")
 			})
 		}
 	}
@@ -167,41 +167,41 @@ func TestKilledInTheMiddleOfAnApply(t *testing.T) {
 func TestKilledInTheMiddleOfADestroyAndOfARecovery(t *testing.T) {
 	t.Parallel()
 	b := crowded(t)
-	before := b.print()
-	b.apply()
-	kill := func(cmd *exec.Cmd) { b.must(cmd.Process.Kill()) }
-	b.during(b.there(501, ""), kill, "destroy", "--auto-approve", b.scroll)
+	before := b.Print()
+	b.Apply()
+	kill := func(cmd *exec.Cmd) { b.Must(cmd.Process.Kill()) }
+	b.during(b.there(501, ""), kill, "destroy", "--auto-approve", b.Scroll)
 	for i := range 4 { // a recovery that dies, too
-		cmd := b.command("recover")
-		b.must(cmd.Start())
+		cmd := b.Command("recover")
+		b.Must(cmd.Start())
 		time.Sleep(time.Duration(3+4*i) * time.Millisecond)
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	}
-	b.destroy()
-	b.same("after destroy", before)
-	b.want(0, "state", "check")
+	b.Destroy()
+	b.Same("after destroy", before)
+	b.Want(0, "state", "check")
 }
 
 func TestAPlanAfterACrashSaysWhatItRecoversAndWritesNothing(t *testing.T) {
 	t.Parallel()
 	for range 8 { // until the kill falls into a leaf
 		b, _ := killed(t, 150)
-		tree, journal := b.print(), b.journalPrint()
-		a := b.want(0, "plan", b.scroll)
-		b.same("after plan", tree)
-		if diff := difference(journal, b.journalPrint()); diff != "" {
+		tree, journal := b.Print(), b.journalPrint()
+		a := b.Want(0, "plan", b.Scroll)
+		b.Same("after plan", tree)
+		if diff := Difference(journal, b.journalPrint()); diff != "" {
 			t.Errorf("plan wrote to the journal:\n%s", diff)
 		}
-		if !strings.Contains(a.stdout, "was interrupted. This run first undoes what that left unfinished") {
+		if !strings.Contains(a.Stdout, "was interrupted. This run first undoes what that left unfinished") {
 			continue
 		}
-		says(t, b.want(0, "plan", "--json", b.scroll).stdout, `"recovers": { "command": "apply"`)
-		if a := b.want(0, "recover"); !strings.Contains(a.stdout, "Recovered: the apply of ") {
-			t.Errorf("recover says:\n%s", a.stdout)
+		Says(t, b.Want(0, "plan", "--json", b.Scroll).Stdout, `"recovers": { "command": "apply"`)
+		if a := b.Want(0, "recover"); !strings.Contains(a.Stdout, "Recovered: the apply of ") {
+			t.Errorf("recover says:\n%s", a.Stdout)
 		}
-		if a := b.want(0, "plan", b.scroll); strings.Contains(a.stdout, "was interrupted") {
-			t.Errorf("after recover, plan says:\n%.300s", a.stdout)
+		if a := b.Want(0, "plan", b.Scroll); strings.Contains(a.Stdout, "was interrupted") {
+			t.Errorf("after recover, plan says:\n%.300s", a.Stdout)
 		}
 		return
 	}
@@ -214,21 +214,21 @@ func TestANoAfterACrash(t *testing.T) {
 	t.Parallel()
 	for range 8 { // until the kill falls into a leaf
 		b, _ := killed(t, 150)
-		if !strings.Contains(b.want(0, "plan", b.scroll).stdout, "was interrupted") {
+		if !strings.Contains(b.Want(0, "plan", b.Scroll).Stdout, "was interrupted") {
 			continue
 		}
-		tree, journal := b.print(), b.journalPrint()
-		a := b.want(1, "apply", b.scroll)
-		says(t, a.stdout, "was interrupted. This run first undoes what that left unfinished")
-		says(t, a.stderr, "use --auto-approve to apply without asking")
-		b.same("without a terminal", tree)
-		if diff := difference(journal, b.journalPrint()); diff != "" {
+		tree, journal := b.Print(), b.journalPrint()
+		a := b.Want(1, "apply", b.Scroll)
+		Says(t, a.Stdout, "was interrupted. This run first undoes what that left unfinished")
+		Says(t, a.Stderr, "use --auto-approve to apply without asking")
+		b.Same("without a terminal", tree)
+		if diff := Difference(journal, b.journalPrint()); diff != "" {
 			t.Errorf("a run that nobody approved wrote to the journal:\n%s", diff)
 		}
-		cmd, term := b.atPrompt("apply", b.scroll)
-		term.typeIn("no\n")
-		b.ends(cmd, 3, term.shown)
-		says(t, term.ended(), "Recovered: the apply of ")
+		cmd, term := b.atPrompt("apply", b.Scroll)
+		term.TypeIn("no\n")
+		b.Ends(cmd, 3, term.Shown)
+		Says(t, term.Ended(), "Recovered: the apply of ")
 		return
 	}
 	t.Error("no kill ever left something to take back")
@@ -236,10 +236,10 @@ func TestANoAfterACrash(t *testing.T) {
 
 // journalPrint is the journal's directory, byte for byte; the shared memory that
 // readers of the database use between themselves is no part of what it holds.
-func (b *box) journalPrint() []string {
-	b.t.Helper()
-	lines, err := fingerprint(filepath.Dir(b.journal))
-	b.must(err)
+func (b *Box) journalPrint() []string {
+	b.T.Helper()
+	lines, err := Fingerprint(filepath.Dir(b.Journal))
+	b.Must(err)
 	var kept []string
 	for _, line := range lines {
 		if !strings.HasPrefix(line, `"planroom.db-shm"`) {
@@ -275,17 +275,17 @@ func TestABrokenJournalIsRefusedWithAWayOut(t *testing.T) {
 	t.Parallel()
 	for i, how := range breakages {
 		t.Run(how.name, func(t *testing.T) {
-			b := newBox(t)
-			b.declare(oneFile)
-			b.apply()
-			data, err := os.ReadFile(b.journal)
-			b.must(err)
-			b.must(os.WriteFile(b.journal, how.do(data), 0o600))
-			tree, journal := b.print(), b.journalPrint()
+			b := NewBox(t)
+			b.Declare(oneFile)
+			b.Apply()
+			data, err := os.ReadFile(b.Journal)
+			b.Must(err)
+			b.Must(os.WriteFile(b.Journal, how.do(data), 0o600))
+			tree, journal := b.Print(), b.journalPrint()
 			all := [][]string{
 				{"state", "check"},
-				{"plan", b.scroll},
-				{"apply", "--auto-approve", b.scroll},
+				{"plan", b.Scroll},
+				{"apply", "--auto-approve", b.Scroll},
 				{"destroy", "--auto-approve", "--name", "web"},
 				{"history"},
 				{"state", "list"},
@@ -296,22 +296,22 @@ func TestABrokenJournalIsRefusedWithAWayOut(t *testing.T) {
 				all = all[:3] // the others open it as these do
 			}
 			for _, args := range all {
-				a := b.want(1, args...)
-				if args[0] == "state" && args[1] == "check" && a.stderr == "" {
-					says(t, a.stdout, "damage")
+				a := b.Want(1, args...)
+				if args[0] == "state" && args[1] == "check" && a.Stderr == "" {
+					Says(t, a.Stdout, "damage")
 					continue
 				}
-				says(t, a.stderr, how.error)
-				says(t, a.stderr, "hint: ")
-				says(t, a.stderr, how.hint)
+				Says(t, a.Stderr, how.error)
+				Says(t, a.Stderr, "hint: ")
+				Says(t, a.Stderr, how.hint)
 				for _, raw := range []string{"SQL", "sqlite", "malformed", "goroutine", "(11)", "(26)"} {
-					if strings.Contains(a.stderr, raw) {
-						t.Errorf("golem %v tells what the database said:\n%s", args, a.stderr)
+					if strings.Contains(a.Stderr, raw) {
+						t.Errorf("golem %v tells what the database said:\n%s", args, a.Stderr)
 					}
 				}
 			}
-			b.same("with a broken journal", tree)
-			if diff := difference(journal, b.journalPrint()); diff != "" {
+			b.Same("with a broken journal", tree)
+			if diff := Difference(journal, b.journalPrint()); diff != "" {
 				t.Errorf("the broken journal was written to:\n%s", diff)
 			}
 		})
@@ -322,56 +322,56 @@ func TestABrokenJournalIsRefusedWithAWayOut(t *testing.T) {
 func TestATornWriteAtTheEndOfTheLog(t *testing.T) {
 	t.Parallel()
 	b, before := killed(t, 150)
-	f, err := os.OpenFile(b.journal+"-wal", os.O_WRONLY|os.O_APPEND, 0)
-	b.must(err)
+	f, err := os.OpenFile(b.Journal+"-wal", os.O_WRONLY|os.O_APPEND, 0)
+	b.Must(err)
 	_, err = f.Write(make([]byte, 3000))
-	b.must(err)
-	b.must(f.Close())
-	b.want(0, "plan", b.scroll)
-	b.apply()
-	b.destroy()
-	b.same("after destroy", before)
-	b.want(0, "state", "check")
+	b.Must(err)
+	b.Must(f.Close())
+	b.Want(0, "plan", b.Scroll)
+	b.Apply()
+	b.Destroy()
+	b.Same("after destroy", before)
+	b.Want(0, "state", "check")
 }
 
 // A log that lost its end is an older journal, never a broken one.
 func TestALogThatLostItsEndIsReadable(t *testing.T) {
 	t.Parallel()
 	b, _ := killed(t, 150)
-	wal := b.journal + "-wal"
+	wal := b.Journal + "-wal"
 	st, err := os.Stat(wal)
-	b.must(err)
+	b.Must(err)
 	for _, cut := range []int64{100, 5000, st.Size() / 2, st.Size() - 40, st.Size()} {
-		b.must(os.Truncate(wal, max(st.Size()-cut, 0)))
-		b.want(0, "plan", b.scroll)
+		b.Must(os.Truncate(wal, max(st.Size()-cut, 0)))
+		b.Want(0, "plan", b.Scroll)
 		if cut == st.Size()/2 || steady.Soaking {
-			b.want(0, "history")
-			b.want(0, "state", "list")
+			b.Want(0, "history")
+			b.Want(0, "state", "list")
 		}
 	}
 }
 
 func TestPlanReadsAJournalThatItCannotWrite(t *testing.T) {
 	t.Parallel()
-	asRoot(t, "be another user")
-	b := newBox(t)
-	b.declare(oneFile)
-	b.apply()
-	b.uid = 65534
+	AsRoot(t, "be another user")
+	b := NewBox(t)
+	b.Declare(oneFile)
+	b.Apply()
+	b.Uid = 65534
 
 	// A journal is for its owner alone: another user gets an error, not an empty plan.
-	a := b.want(1, "plan", b.scroll)
-	says(t, a.stderr, "planroom.db")
+	a := b.Want(1, "plan", b.Scroll)
+	Says(t, a.Stderr, "planroom.db")
 
 	// One that may read it gets the plan, and writes nothing.
-	b.must(os.Chmod(filepath.Dir(b.journal), 0o755))
-	b.must(os.Chmod(b.journal, 0o644))
-	tree, journal := b.print(), b.journalPrint()
-	says(t, b.want(0, "plan", "--detailed-exitcode", b.scroll).stdout, "No changes.")
-	says(t, b.want(0, "history").stdout, "web@1")
-	b.want(1, "apply", "--auto-approve", "--name", "other", b.scroll)
-	b.same("after plan", tree)
-	if diff := difference(journal, b.journalPrint()); diff != "" {
+	b.Must(os.Chmod(filepath.Dir(b.Journal), 0o755))
+	b.Must(os.Chmod(b.Journal, 0o644))
+	tree, journal := b.Print(), b.journalPrint()
+	Says(t, b.Want(0, "plan", "--detailed-exitcode", b.Scroll).Stdout, "No changes.")
+	Says(t, b.Want(0, "history").Stdout, "web@1")
+	b.Want(1, "apply", "--auto-approve", "--name", "other", b.Scroll)
+	b.Same("after plan", tree)
+	if diff := Difference(journal, b.journalPrint()); diff != "" {
 		t.Errorf("another user's plan wrote to the journal:\n%s", diff)
 	}
 }

@@ -25,7 +25,7 @@ type disk struct {
 
 const diskSize = 256 << 20
 
-func noError(t testing.TB, err error) {
+func NoError(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func noError(t testing.TB, err error) {
 // needDisks skips a test that cannot have loop devices; with CI=true it fails.
 func needDisks(t testing.TB) {
 	t.Helper()
-	needMachines(t)
+	Need(t)
 	if err := unix.Access("/dev/loop-control", unix.W_OK); err != nil {
 		if os.Getenv("CI") == "true" {
 			t.Fatalf("no loop devices: %v", err)
@@ -51,17 +51,17 @@ func openPath(f *os.File) string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpi
 func emptyImage(t testing.TB) *os.File {
 	t.Helper()
 	fd, err := unix.MemfdCreate("disk", unix.MFD_CLOEXEC)
-	noError(t, err)
+	NoError(t, err)
 	image := os.NewFile(uintptr(fd), "disk")
 	t.Cleanup(func() { image.Close() })
-	noError(t, image.Truncate(diskSize))
+	NoError(t, image.Truncate(diskSize))
 	return image
 }
 
 func formattedImage(t testing.TB) *os.File {
 	t.Helper()
 	image := emptyImage(t)
-	noError(t, quiet(exec.Command("/sbin/mkfs.ext4", "-q", "-b", "4096", "-I", "256", "-N", "8192", "-J", "size=4", openPath(image))))
+	NoError(t, Quiet(exec.Command("/sbin/mkfs.ext4", "-q", "-b", "4096", "-I", "256", "-N", "8192", "-J", "size=4", openPath(image))))
 	return image
 }
 
@@ -70,18 +70,18 @@ func mountDisk(t testing.TB, image *os.File) *disk {
 	t.Helper()
 	d := &disk{t: t, image: image, at: t.TempDir()}
 	control, err := os.Open("/dev/loop-control")
-	noError(t, err)
+	NoError(t, err)
 	defer control.Close()
 	for d.device == "" {
 		n, err := unix.IoctlRetInt(int(control.Fd()), unix.LOOP_CTL_GET_FREE)
-		noError(t, err)
+		NoError(t, err)
 		if err := d.mountAs(fmt.Sprint("loop", n)); !errors.Is(err, unix.EBUSY) { // another test was faster
-			noError(t, err)
+			NoError(t, err)
 		}
 	}
 	t.Cleanup(d.close)
 	d.root, err = os.Open(d.at)
-	noError(t, err)
+	NoError(t, err)
 	return d
 }
 
@@ -105,7 +105,7 @@ func (d *disk) mountAs(device string) error {
 // hide takes the disk out of the tests' mount table, so that no other test's golem syncs it.
 func (d *disk) hide() {
 	if d.at != "" {
-		noError(d.t, unix.Unmount(d.at, unix.MNT_DETACH))
+		NoError(d.t, unix.Unmount(d.at, unix.MNT_DETACH))
 		d.at = ""
 	}
 }
@@ -125,7 +125,7 @@ func sectorsWritten(disks []*disk) string {
 	for _, d := range disks {
 		for ; ; time.Sleep(time.Millisecond) {
 			text, err := os.ReadFile("/sys/block/" + d.device + "/stat")
-			noError(d.t, err)
+			NoError(d.t, err)
 			if fields := strings.Fields(string(text)); fields[inFlight] == "0" {
 				counts += " " + fields[written]
 				break
@@ -143,7 +143,7 @@ func cutImages(t testing.TB, disks []*disk) []*os.File {
 		var images []*os.File
 		for _, d := range disks {
 			image := emptyImage(t)
-			noError(t, copySparse(image, d.image))
+			NoError(t, copySparse(image, d.image))
 			images = append(images, image)
 		}
 		if sectorsWritten(disks) == before {

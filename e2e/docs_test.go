@@ -15,8 +15,8 @@ import (
 
 var updateDocs = flag.Bool("update-docs", false, "write the plans in docs/output.md and README.md anew from what golem prints")
 
-// block finds the fenced block that follows a marker, and returns where its text is.
-func block(text, marker string) (from, to int, err error) {
+// MarkedBlock finds the fenced block that follows a marker, and returns where its text is.
+func MarkedBlock(text, marker string) (from, to int, err error) {
 	at := strings.Index(text, marker)
 	if at < 0 {
 		return 0, 0, fmt.Errorf("there is no %q", marker)
@@ -37,8 +37,8 @@ func block(text, marker string) (from, to int, err error) {
 // TestTheOutputPagesPlanIsWhatGolemPrints makes the host that docs/output.md tells of, and plans the page's scroll on it.
 func TestTheOutputPagesPlanIsWhatGolemPrints(t *testing.T) {
 	const name = "../docs/output.md"
-	page := readPage(t, name)
-	from, to, err := block(page, "<!-- scroll -->")
+	page := ReadPage(t, name)
+	from, to, err := MarkedBlock(page, "<!-- scroll -->")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,20 +47,20 @@ func TestTheOutputPagesPlanIsWhatGolemPrints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newStage(t)
-	s.write(t, "etc/hosts", "127.0.0.1 localhost\n")
-	s.write(t, "etc/motd", "Welcome to Debian GNU/Linux 12.\n")
-	s.write(t, "etc/aliases", "postmaster: root\n")
-	s.write(t, "srv/.keep", "")
-	if err := os.Symlink("/usr/share/zoneinfo/Etc/UTC", filepath.Join(s.root, "etc/localtime")); err != nil {
+	s := NewStage(t)
+	s.Write(t, "etc/hosts", "127.0.0.1 localhost\n")
+	s.Write(t, "etc/motd", "Welcome to Debian GNU/Linux 12.\n")
+	s.Write(t, "etc/aliases", "postmaster: root\n")
+	s.Write(t, "srv/.keep", "")
+	if err := os.Symlink("/usr/share/zoneinfo/Etc/UTC", filepath.Join(s.Root, "etc/localtime")); err != nil {
 		t.Fatal(err)
 	}
-	s.declare(t, string(before))
-	s.run(t, 0, "apply", "--auto-approve")
-	s.write(t, "etc/sysctl.d/60-web.conf", "net.core.somaxconn = 128\n")
-	s.declare(t, scroll)
-	plan := s.run(t, 0, "plan").stdout
-	if from, to, err = block(page, "<!-- plan"); err != nil {
+	s.Declare(t, string(before))
+	s.Run(t, 0, "apply", "--auto-approve")
+	s.Write(t, "etc/sysctl.d/60-web.conf", "net.core.somaxconn = 128\n")
+	s.Declare(t, scroll)
+	plan := s.Run(t, 0, "plan").Stdout
+	if from, to, err = MarkedBlock(page, "<!-- plan"); err != nil {
 		t.Fatal(err)
 	}
 	if *updateDocs {
@@ -95,7 +95,7 @@ func pages(t *testing.T) []string {
 	return list
 }
 
-func readPage(t testing.TB, page string) string {
+func ReadPage(t testing.TB, page string) string {
 	t.Helper()
 	data, err := os.ReadFile(page)
 	if err != nil {
@@ -107,7 +107,7 @@ func readPage(t testing.TB, page string) string {
 func TestEveryLinkInThePagesLeadsSomewhere(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)#\s]*)(#[^)]*)?\)`)
 	for _, page := range pages(t) {
-		for _, m := range link.FindAllStringSubmatch(readPage(t, page), -1) {
+		for _, m := range link.FindAllStringSubmatch(ReadPage(t, page), -1) {
 			if strings.Contains(m[1], "://") {
 				continue
 			}
@@ -117,7 +117,7 @@ func TestEveryLinkInThePagesLeadsSomewhere(t *testing.T) {
 			}
 			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s: %v", page, err)
-			} else if m[2] != "" && !slices.Contains(anchors(readPage(t, target)), m[2]) {
+			} else if m[2] != "" && !slices.Contains(anchors(ReadPage(t, target)), m[2]) {
 				t.Errorf("%s: %s has no heading %s", page, target, m[2])
 			}
 		}
@@ -138,7 +138,7 @@ func TestEveryHCLBlockInThePagesIsFormatted(t *testing.T) {
 	fence := regexp.MustCompile("(?ms)^```hcl\n(.*?)^```")
 	n, dir := 0, t.TempDir()
 	for _, page := range pages(t) {
-		for _, m := range fence.FindAllStringSubmatch(readPage(t, page), -1) {
+		for _, m := range fence.FindAllStringSubmatch(ReadPage(t, page), -1) {
 			n++
 			name := fmt.Sprintf("%d of %s.hcl", n, strings.ReplaceAll(strings.TrimPrefix(page, "../"), "/", "_"))
 			if err := os.WriteFile(filepath.Join(dir, name), []byte(m[1]), 0o644); err != nil {
@@ -146,8 +146,8 @@ func TestEveryHCLBlockInThePagesIsFormatted(t *testing.T) {
 			}
 		}
 	}
-	if a := (call{}).golem(t, "fmt", "--check", "--diff", dir); a.code != 0 {
-		t.Errorf("not formatted:\n%s%s", a.stdout, a.stderr)
+	if a := (Call{}).Golem(t, "fmt", "--check", "--diff", dir); a.Code != 0 {
+		t.Errorf("not formatted:\n%s%s", a.Stdout, a.Stderr)
 	}
 	if n < 3 {
 		t.Fatalf("only %d HCL blocks in the pages", n)
@@ -160,7 +160,7 @@ func helpOf(t *testing.T, name string) string {
 	if said, ok := helps.Load(name); ok {
 		return said.(string)
 	}
-	said := call{}.must(t, 0, append(strings.Fields(name), "--help")...).stdout
+	said := Call{}.Must(t, 0, append(strings.Fields(name), "--help")...).Stdout
 	helps.Store(name, said)
 	return said
 }
@@ -195,7 +195,7 @@ func commands(t *testing.T) []string {
 var flagName = regexp.MustCompile(`--[a-z][a-z-]+`)
 
 func TestCommandsPageHasEveryCommandAndFlagAndNoOther(t *testing.T) {
-	page := regexp.MustCompile(`\]\([^)]*\)`).ReplaceAllString(readPage(t, "../docs/commands.md"), "]") // anchors look like flags
+	page := regexp.MustCompile(`\]\([^)]*\)`).ReplaceAllString(ReadPage(t, "../docs/commands.md"), "]") // anchors look like flags
 	known := map[string]bool{}
 	for _, name := range append(commands(t), "") {
 		for _, f := range flagName.FindAllString(helpOf(t, name), -1) {
@@ -228,7 +228,7 @@ func TestCommandsPageHasEveryCommandAndFlagAndNoOther(t *testing.T) {
 
 // The page lists functions between two markers, each in backquotes.
 func TestEveryFunctionOnTheLanguagePageIsThere(t *testing.T) {
-	page := readPage(t, "../docs/language.md")
+	page := ReadPage(t, "../docs/language.md")
 	_, list, ok := strings.Cut(page, "<!-- functions -->")
 	list, _, ok2 := strings.Cut(list, "<!-- /functions -->")
 	names := regexp.MustCompile("`([a-z0-9]+)`").FindAllStringSubmatch(list, -1)
@@ -247,7 +247,7 @@ func TestEveryFunctionOnTheLanguagePageIsThere(t *testing.T) {
 			t.Errorf("an unknown function is not told in the words this test looks for:\n%s", said)
 		}
 	}
-	for _, name := range functionsInTheSource(t) {
+	for _, name := range FunctionsInTheSource(t) {
 		if !strings.Contains(list, "`"+name+"`") {
 			t.Errorf("docs/language.md does not have the function %s", name)
 		}
@@ -266,12 +266,12 @@ func callEach(t *testing.T, names [][]string) string {
 	if err := os.WriteFile(file, []byte(scroll.String()), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	said := call{}.must(t, 1, "validate", file).stderr
+	said := Call{}.Must(t, 1, "validate", file).Stderr
 	return strings.Join(strings.Fields(said), " ")
 }
 
-// functionsInTheSource are the names under which functions are put into the language.
-func functionsInTheSource(t *testing.T) []string {
+// FunctionsInTheSource are the names under which functions are put into the language.
+func FunctionsInTheSource(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("../scrolls/*.go")
 	if err != nil {
@@ -290,7 +290,7 @@ func functionsInTheSource(t *testing.T) []string {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}
-		for _, m := range named.FindAllStringSubmatch(readPage(t, file), -1) {
+		for _, m := range named.FindAllStringSubmatch(ReadPage(t, file), -1) {
 			names = append(names, m[1]+m[2])
 		}
 	}
@@ -305,7 +305,7 @@ func functionsInTheSource(t *testing.T) []string {
 func TestEveryYesOfTheTerraformPageHasItsTest(t *testing.T) {
 	tests := testNames(t)
 	rows := 0
-	for _, line := range strings.Split(readPage(t, "../docs/terraform.md"), "\n") {
+	for _, line := range strings.Split(ReadPage(t, "../docs/terraform.md"), "\n") {
 		if !strings.HasPrefix(line, "| ") || strings.HasPrefix(line, "| terraform |") {
 			continue
 		}
@@ -341,7 +341,7 @@ func testNames(t *testing.T) map[string]bool {
 		case err != nil:
 			return err
 		case strings.HasSuffix(path, "_test.go"):
-			for _, m := range declared.FindAllStringSubmatch(readPage(t, path), -1) {
+			for _, m := range declared.FindAllStringSubmatch(ReadPage(t, path), -1) {
 				names[m[1]] = true
 			}
 		case strings.HasSuffix(path, ".txtar"):
@@ -358,7 +358,7 @@ func testNames(t *testing.T) map[string]bool {
 // TestModulesOfTheLanguagePageLoad writes the page's own example into a directory, with a
 // module that the page leaves out, and validates it.
 func TestModulesOfTheLanguagePageLoad(t *testing.T) {
-	_, page, ok := strings.Cut(readPage(t, "../docs/language.md"), "\n## Modules\n")
+	_, page, ok := strings.Cut(ReadPage(t, "../docs/language.md"), "\n## Modules\n")
 	if !ok {
 		t.Fatal("docs/language.md has no section about modules")
 	}
@@ -379,15 +379,15 @@ func TestModulesOfTheLanguagePageLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s := newStage(t)
-	out := call{}.must(t, 0, "plan", "--root", s.root, filepath.Join(dir, "page")).stdout
+	s := NewStage(t)
+	out := Call{}.Must(t, 0, "plan", "--root", s.Root, filepath.Join(dir, "page")).Stdout
 	if !strings.Contains(out, "web[\"b\"]") || !strings.Contains(out, "127.0.0.1:5432") {
 		t.Errorf("golem plan says\n%s", out)
 	}
 }
 
 func TestCommandsPageHasEveryExitCode(t *testing.T) {
-	page := readPage(t, "../docs/commands.md")
+	page := ReadPage(t, "../docs/commands.md")
 	for _, code := range []string{"0", "1", "2", "3", "4", "5", "130"} {
 		if !strings.Contains(page, "\n| "+code+" |") {
 			t.Errorf("docs/commands.md's table has no exit code %s", code)

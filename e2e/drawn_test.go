@@ -12,12 +12,12 @@ import (
 	"golem/e2e/steady"
 )
 
-// patience is how long a test waits for a fact: longer than that takes on any machine, however busy.
-const patience = 2 * time.Minute
+// Patience is how long a test waits for a fact: longer than that takes on any machine, however busy.
+const Patience = 2 * time.Minute
 
-// randomly is a source of chance: the same one at every run, and in a soak a new one, which can be had again by the
+// Randomly is a source of chance: the same one at every run, and in a soak a new one, which can be had again by the
 // seed that it logs.
-func randomly(t testing.TB, n uint64) *rand.Rand {
+func Randomly(t testing.TB, n uint64) *rand.Rand {
 	seed := uint64(1)
 	if steady.Soaking {
 		seed = uint64(time.Now().UnixNano())
@@ -34,9 +34,9 @@ func randomly(t testing.TB, n uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, n^name.Sum64()))
 }
 
-// drawn returns which of some cases to try: a few that chance picked once, and in a soak all of them.
-func drawn(t testing.TB, cases, few int) []int {
-	all := randomly(t, uint64(cases)).Perm(cases)
+// Drawn returns which of some cases to try: a few that chance picked once, and in a soak all of them.
+func Drawn(t testing.TB, cases, few int) []int {
+	all := Randomly(t, uint64(cases)).Perm(cases)
 	if !steady.Soaking {
 		all = all[:min(few, cases)]
 	}

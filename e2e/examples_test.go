@@ -19,52 +19,52 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A call is one run of golem.
-type call struct {
-	uid int // 0: whoever runs the tests
-	env []string
-	dir string
-	// stdin is what it reads; "" for nothing.
-	stdin string
+// A Call is one run of golem.
+type Call struct {
+	Uid int // 0: whoever runs the tests
+	Env []string
+	Dir string
+	// Stdin is what it reads; "" for nothing.
+	Stdin string
 }
 
-// An answer is what a run of golem said.
-type answer struct {
-	stdout, stderr string
-	code           int
+// An Answer is what a run of golem said.
+type Answer struct {
+	Stdout, Stderr string
+	Code           int
 }
 
-// golem runs the binary; its state is under HOME only if the environment says so.
-func (c call) golem(t *testing.T, args ...string) answer {
+// Golem runs the binary; its state is under HOME only if the environment says so.
+func (c Call) Golem(t *testing.T, args ...string) Answer {
 	t.Helper()
-	bin, err := built()
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(bin, args...)
 	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr, cmd.Dir = &stdout, &stderr, c.dir
-	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TERM=dumb", "HOME=/nonexistent"}, c.env...)
-	if c.stdin != "" {
-		cmd.Stdin = strings.NewReader(c.stdin)
+	cmd.Stdout, cmd.Stderr, cmd.Dir = &stdout, &stderr, c.Dir
+	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TERM=dumb", "HOME=/nonexistent"}, c.Env...)
+	if c.Stdin != "" {
+		cmd.Stdin = strings.NewReader(c.Stdin)
 	}
-	if c.uid != 0 {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(c.uid), Gid: uint32(c.uid)}}
+	if c.Uid != 0 {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(c.Uid), Gid: uint32(c.Uid)}}
 	}
 	err = cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
 	}
-	return answer{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
+	return Answer{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
-// must runs the binary and wants an exit code.
-func (c call) must(t *testing.T, code int, args ...string) answer {
+// Must runs the binary and wants an exit code.
+func (c Call) Must(t *testing.T, code int, args ...string) Answer {
 	t.Helper()
-	a := c.golem(t, args...)
-	if a.code != code {
-		t.Fatalf("golem %s: exit %d, want %d\n%s%s", strings.Join(args, " "), a.code, code, a.stdout, a.stderr)
+	a := c.Golem(t, args...)
+	if a.Code != code {
+		t.Fatalf("golem %s: exit %d, want %d\n%s%s", strings.Join(args, " "), a.Code, code, a.Stdout, a.Stderr)
 	}
 	return a
 }
@@ -74,33 +74,33 @@ var somethingNew = regexp.MustCompile(`(?m)^Plan: .*\b[1-9]\d* to (create|add|in
 
 // settles proves the promise of a scroll on a tree: it applies, a second plan sees
 // nothing to do, a second apply says nothing, and destroy gives the tree back.
-func (c call) settles(t *testing.T, tree string, look func(), args ...string) {
+func (c Call) settles(t *testing.T, tree string, look func(), args ...string) {
 	t.Helper()
 	with := func(command ...string) []string { return append(command, args...) }
 	before := treeLines(t, tree)
-	if a := c.must(t, 2, with("plan", "--detailed-exitcode")...); !somethingNew.MatchString(a.stdout) {
-		t.Errorf("the first plan installs nothing:\n%s", a.stdout)
+	if a := c.Must(t, 2, with("plan", "--detailed-exitcode")...); !somethingNew.MatchString(a.Stdout) {
+		t.Errorf("the first plan installs nothing:\n%s", a.Stdout)
 	}
 	sameLines(t, "after plan", before, treeLines(t, tree))
-	c.must(t, 0, with("apply", "--auto-approve")...)
-	c.must(t, 0, with("plan", "--detailed-exitcode")...)
+	c.Must(t, 0, with("apply", "--auto-approve")...)
+	c.Must(t, 0, with("plan", "--detailed-exitcode")...)
 	applied := treeLines(t, tree)
 	if slices.Equal(before, applied) {
 		t.Error("apply changed nothing")
 	}
-	if a := c.must(t, 0, with("apply", "--auto-approve", "--quiet")...); a.stdout+a.stderr != "" {
-		t.Errorf("a second apply --quiet says:\n%s%s", a.stdout, a.stderr)
+	if a := c.Must(t, 0, with("apply", "--auto-approve", "--quiet")...); a.Stdout+a.Stderr != "" {
+		t.Errorf("a second apply --quiet says:\n%s%s", a.Stdout, a.Stderr)
 	}
 	sameLines(t, "after a second apply", applied, treeLines(t, tree))
 	look()
-	c.must(t, 0, with("destroy", "--auto-approve")...)
+	c.Must(t, 0, with("destroy", "--auto-approve")...)
 	sameLines(t, "after destroy", before, treeLines(t, tree))
 }
 
 func TestHardenedServerSettlesAndComesBack(t *testing.T) {
 	root := debianTree(t)
 	state := filepath.Join(t.TempDir(), "planroom.db")
-	call{}.settles(t, root, func() {
+	Call{}.settles(t, root, func() {
 		hosts := readTree(t, root, "etc/hosts")
 		if n := strings.Count(hosts, "10.0.0.9 logs.internal\n"); n != 1 {
 			t.Errorf("the hosts file has the line %d times:\n%s", n, hosts)
@@ -115,13 +115,13 @@ func TestHardenedServerSettlesAndComesBack(t *testing.T) {
 }
 
 func TestDotfilesSettleAndComeBackForAnOrdinaryUser(t *testing.T) {
-	c := call{}
+	c := Call{}
 	if os.Getuid() == 0 {
-		c.uid = 65534
+		c.Uid = 65534
 	}
-	home := homeTree(t, c.uid)
-	c.env = []string{"HOME=" + home, "XDG_STATE_HOME=" + filepath.Join(filepath.Dir(home), "state")}
-	c.dir = home
+	home := homeTree(t, c.Uid)
+	c.Env = []string{"HOME=" + home, "XDG_STATE_HOME=" + filepath.Join(filepath.Dir(home), "state")}
+	c.Dir = home
 	scroll := shared(t, "../examples/dotfiles")
 	c.settles(t, home, func() {
 		if target, err := os.Readlink(filepath.Join(home, ".vimrc")); err != nil || target != ".config/vim/vimrc" {
@@ -134,7 +134,7 @@ func TestDotfilesSettleAndComeBackForAnOrdinaryUser(t *testing.T) {
 		if err != nil || st.Mode().Perm() != 0o600 {
 			t.Errorf("~/.ssh/config: %v %v", st, err)
 		}
-		if uid := int(st.Sys().(*syscall.Stat_t).Uid); c.uid != 0 && uid != c.uid {
+		if uid := int(st.Sys().(*syscall.Stat_t).Uid); c.Uid != 0 && uid != c.Uid {
 			t.Errorf("~/.ssh/config belongs to %d", uid)
 		}
 	}, "--var", "home="+home, "--var", "email=me@example.org", scroll)
@@ -147,7 +147,7 @@ func TestImageSettlesAndComesBackWithTheImagesOwnUsers(t *testing.T) {
 	}
 	root := debianTree(t)
 	addUser(t, root, user, uid)
-	c := call{}
+	c := Call{}
 	args := []string{"--root", root, "--state", filepath.Join(t.TempDir(), "planroom.db"), "--var", "user=" + user, "../examples/image"}
 	c.settles(t, root, func() {
 		st, err := os.Stat(filepath.Join(root, "srv/data"))
@@ -170,7 +170,7 @@ func TestImageSettlesAndComesBackWithTheImagesOwnUsers(t *testing.T) {
 func TestReleaseSettlesGoesToItsNextVersionAndComesBack(t *testing.T) {
 	root := debianTree(t)
 	args := []string{"--root", root, "--state", filepath.Join(t.TempDir(), "planroom.db"), "../examples/release"}
-	c := call{}
+	c := Call{}
 	c.settles(t, root, func() {
 		if page := readTree(t, root, "srv/www/handbook/index.html"); !strings.Contains(page, "Handbook 1.0") {
 			t.Errorf("the page is\n%s", page)
@@ -179,10 +179,10 @@ func TestReleaseSettlesGoesToItsNextVersionAndComesBack(t *testing.T) {
 			t.Errorf("the configuration is\n%s", conf)
 		}
 		first := treeLines(t, root)
-		says(t, c.must(t, 0, append([]string{"apply", "--auto-approve", "--var", "version=1.1"}, args...)...).stdout,
+		Says(t, c.Must(t, 0, append([]string{"apply", "--auto-approve", "--var", "version=1.1"}, args...)...).Stdout,
 			"files: 1 new (first-steps.html), 1 changed (index.html), 1 removed (start.html), 1 as before")
-		c.must(t, 0, append([]string{"plan", "--detailed-exitcode", "--var", "version=1.1"}, args...)...)
-		c.must(t, 0, append([]string{"rollback", "--auto-approve"}, args...)...)
+		c.Must(t, 0, append([]string{"plan", "--detailed-exitcode", "--var", "version=1.1"}, args...)...)
+		c.Must(t, 0, append([]string{"rollback", "--auto-approve"}, args...)...)
 		sameLines(t, "after the rollback", first, treeLines(t, root))
 	}, args...)
 }
@@ -191,14 +191,14 @@ func TestReleaseSettlesGoesToItsNextVersionAndComesBack(t *testing.T) {
 func TestTheImagesJournalLiesInTheImage(t *testing.T) {
 	root := debianTree(t)
 	addUser(t, root, "me", os.Getuid())
-	c := call{}
+	c := Call{}
 	before := treeLines(t, root)
-	c.must(t, 0, "apply", "--auto-approve", "--root", root, "--var", "user=me", "../examples/image")
+	c.Must(t, 0, "apply", "--auto-approve", "--root", root, "--var", "user=me", "../examples/image")
 	journal := filepath.Join(root, "var/lib/golem")
 	if st, err := os.Stat(filepath.Join(journal, "planroom.db")); err != nil || st.Mode().Perm() != 0o600 {
 		t.Fatalf("journal in the image: %v %v", st, err)
 	}
-	c.must(t, 0, "destroy", "--auto-approve", "--root", root, "--var", "user=me", "../examples/image")
+	c.Must(t, 0, "destroy", "--auto-approve", "--root", root, "--var", "user=me", "../examples/image")
 	if err := os.RemoveAll(journal); err != nil {
 		t.Fatal(err)
 	}
@@ -210,16 +210,16 @@ func TestExamplesAreFormattedAndTheirVariablesRequired(t *testing.T) {
 		"hardened-server", "dotfiles", "image", "nginx-site", "sshd", "release", "hardening", "firewall", "admins", "binary-service", "web-sites",
 		"auto-updates", "postgresql", "web-app", "compose",
 	} {
-		call{}.must(t, 0, "fmt", "--check", "../examples/"+name)
+		Call{}.Must(t, 0, "fmt", "--check", "../examples/"+name)
 		if _, err := os.Stat("../examples/" + name + "/README.md"); err != nil {
 			t.Error(err)
 		}
 	}
-	if a := (call{}).must(t, 1, "validate", "../examples/dotfiles"); !strings.Contains(a.stderr, "Variable is missing") {
-		t.Errorf("dotfiles without a home: %s", a.stderr)
+	if a := (Call{}).Must(t, 1, "validate", "../examples/dotfiles"); !strings.Contains(a.Stderr, "Variable is missing") {
+		t.Errorf("dotfiles without a home: %s", a.Stderr)
 	}
-	if a := (call{}).must(t, 1, "validate", "../examples/dotfiles", "--var", "home=me"); !strings.Contains(a.stderr, "from the root") {
-		t.Errorf("dotfiles with a relative home: %s", a.stderr)
+	if a := (Call{}).Must(t, 1, "validate", "../examples/dotfiles", "--var", "home=me"); !strings.Contains(a.Stderr, "from the root") {
+		t.Errorf("dotfiles with a relative home: %s", a.Stderr)
 	}
 }
 
@@ -422,14 +422,14 @@ func treeLines(t *testing.T, root string) []string {
 			return err
 		}
 		rel, _ := filepath.Rel(root, path)
-		line := fmt.Sprintf("%q %06o %d:%d %s", rel, st.Mode, st.Uid, st.Gid, xattrLine(path))
+		line := fmt.Sprintf("%q %06o %d:%d %s", rel, st.Mode, st.Uid, st.Gid, XattrLine(path))
 		switch entry.Type() {
 		case 0:
 			data, err := os.ReadFile(path)
 			if err != nil {
 				return err
 			}
-			line += fmt.Sprintf(" links %d size %d sha256 %x mtime %d.%09d flags %x", st.Nlink, st.Size, sha256.Sum256(data), st.Mtim.Sec, st.Mtim.Nsec, inodeFlags(path))
+			line += fmt.Sprintf(" links %d size %d sha256 %x mtime %d.%09d flags %x", st.Nlink, st.Size, sha256.Sum256(data), st.Mtim.Sec, st.Mtim.Nsec, InodeFlags(path))
 		case fs.ModeSymlink:
 			target, err := os.Readlink(path)
 			if err != nil {
@@ -446,7 +446,7 @@ func treeLines(t *testing.T, root string) []string {
 	return lines
 }
 
-func xattrLine(path string) string {
+func XattrLine(path string) string {
 	if n, err := unix.Llistxattr(path, nil); err != nil || n == 0 {
 		return "-"
 	}
@@ -466,7 +466,7 @@ func xattrLine(path string) string {
 	return strings.Join(all, ",")
 }
 
-func inodeFlags(path string) int {
+func InodeFlags(path string) int {
 	f, err := os.Open(path)
 	if err != nil {
 		return -1

@@ -41,14 +41,14 @@ var expressions = [][2]string{
 // TestExpressionsAnswerAsTerraformsDo asks them all of one console, some over several lines.
 func TestExpressionsAnswerAsTerraformsDo(t *testing.T) {
 	t.Parallel()
-	s := newStage(t)
+	s := NewStage(t)
 	var typed, want strings.Builder
 	for _, e := range expressions {
 		typed.WriteString(e[0] + "\n")
 		want.WriteString(e[1] + " ")
 	}
-	a := call{stdin: typed.String()}.must(t, 0, "console", "--root", s.root)
-	if have := strings.Join(strings.Fields(a.stdout), " "); have != strings.TrimSpace(want.String()) {
+	a := Call{Stdin: typed.String()}.Must(t, 0, "console", "--root", s.Root)
+	if have := strings.Join(strings.Fields(a.Stdout), " "); have != strings.TrimSpace(want.String()) {
 		t.Errorf("it answers\n%s\nwant\n%s", have, want.String())
 	}
 }

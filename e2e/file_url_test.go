@@ -18,40 +18,40 @@ func TestAFileFromAURLIsKnownByItsChecksum(t *testing.T) {
 		}
 		_, _ = w.Write([]byte(text))
 	})
-	s := newStage(t)
-	before := treeLines(t, s.root)
-	c := call{env: server.env}
-	run := func(code int, args ...string) answer {
+	s := NewStage(t)
+	before := treeLines(t, s.Root)
+	c := Call{Env: server.env}
+	run := func(code int, args ...string) Answer {
 		t.Helper()
-		return c.must(t, code, append(args, s.args...)...)
+		return c.Must(t, code, append(args, s.Args...)...)
 	}
 	declare := func(url string, sum any, more string) {
-		s.declare(t, fmt.Sprintf("name = \"web\"\npolicy {\n  retry { max_attempts = 1 }\n}\nfile \"/usr/local/bin/tool\" {\n  source = %q\n  sha256 = \"%x\"\n  mode   = \"0755\"\n}\n%s", url, sum, more))
+		s.Declare(t, fmt.Sprintf("name = \"web\"\npolicy {\n  retry { max_attempts = 1 }\n}\nfile \"/usr/local/bin/tool\" {\n  source = %q\n  sha256 = \"%x\"\n  mode   = \"0755\"\n}\n%s", url, sum, more))
 	}
 	sum := sha256.Sum256([]byte(text))
 	declare(server.URL+"/tool", sha256.Sum256(nil), "")
 	a := run(1, "apply", "--auto-approve")
-	says(t, a.stdout+a.stderr, "has the sha256 "+fmt.Sprintf("%x", sum))
+	Says(t, a.Stdout+a.Stderr, "has the sha256 "+fmt.Sprintf("%x", sum))
 	declare(strings.Replace(server.URL, "https", "http", 1)+"/tool", sum, "")
-	says(t, run(1, "plan").stderr, "Not an https URL")
-	s.declare(t, fmt.Sprintf("name = \"web\"\nfile \"/x\" { source = %q }\n", server.URL+"/tool"))
-	says(t, run(1, "plan").stderr, "File without a checksum")
-	sameLines(t, "after what was refused", before, treeLines(t, s.root))
+	Says(t, run(1, "plan").Stderr, "Not an https URL")
+	s.Declare(t, fmt.Sprintf("name = \"web\"\nfile \"/x\" { source = %q }\n", server.URL+"/tool"))
+	Says(t, run(1, "plan").Stderr, "File without a checksum")
+	sameLines(t, "after what was refused", before, treeLines(t, s.Root))
 
 	declare(server.URL+"/tool", sum, "")
-	says(t, run(0, "plan").stdout, "+ file:/usr/local/bin/tool create")
+	Says(t, run(0, "plan").Stdout, "+ file:/usr/local/bin/tool create")
 	run(0, "apply", "--auto-approve")
-	if got := readTree(t, s.root, "usr/local/bin/tool"); got != text {
+	if got := readTree(t, s.Root, "usr/local/bin/tool"); got != text {
 		t.Errorf("the file has %q", got)
 	}
 	asked := server.asked.Load()
 	server.Close()
-	says(t, run(0, "plan").stdout, "No changes.")
-	s.write(t, "usr/local/bin/tool", "by hand")
+	Says(t, run(0, "plan").Stdout, "No changes.")
+	s.Write(t, "usr/local/bin/tool", "by hand")
 	run(0, "apply", "--auto-approve")
-	if got := readTree(t, s.root, "usr/local/bin/tool"); got != text || server.asked.Load() != asked {
+	if got := readTree(t, s.Root, "usr/local/bin/tool"); got != text || server.asked.Load() != asked {
 		t.Errorf("the repair left %q, after %d more requests", got, server.asked.Load()-asked)
 	}
 	run(0, "destroy", "--auto-approve")
-	sameLines(t, "after destroy", before, treeLines(t, s.root))
+	sameLines(t, "after destroy", before, treeLines(t, s.Root))
 }

@@ -19,16 +19,16 @@ var awkward = []string{
 }
 
 // awkwardScroll declares a file of each name, in modules whose keys are as awkward.
-func awkwardScroll(t *testing.T) *stage {
+func awkwardScroll(t *testing.T) *Stage {
 	t.Helper()
-	s := newStage(t)
+	s := NewStage(t)
 	var scroll strings.Builder
 	scroll.WriteString("name = \"a b-c\"\nscroll \"plain\" {\n")
 	for _, name := range awkward {
 		scroll.WriteString("  file " + strings.NewReplacer("%%{", "%%%{").Replace(strconv.Quote(name)) + " { content = \"\" }\n")
 	}
 	scroll.WriteString("}\nscroll \"each\" {\n  for_each = toset([\"a/b\", \"c\\\"d\", \"e]f\"])\n  file \"f\" {\n    path = \"/etc/each-${md5(each.key)}\"\n    content = \"\"\n  }\n}\n")
-	s.declare(t, strings.Replace(scroll.String(), "a b-c", "abc", 1))
+	s.Declare(t, strings.Replace(scroll.String(), "a b-c", "abc", 1))
 	return s
 }
 
@@ -37,7 +37,7 @@ func awkwardScroll(t *testing.T) *stage {
 func TestMermaidOfAwkwardNamesIsOneNodeEach(t *testing.T) {
 	t.Parallel()
 	s := awkwardScroll(t)
-	lines := strings.Split(strings.TrimSpace(s.run(t, 0, "graph").stdout), "\n")
+	lines := strings.Split(strings.TrimSpace(s.Run(t, 0, "graph").Stdout), "\n")
 	if lines[0] != "flowchart LR" {
 		t.Fatalf("it begins with %q", lines[0])
 	}
@@ -93,7 +93,7 @@ func keyPart(path string) string {
 func TestDotOfAwkwardNamesIsDrawn(t *testing.T) {
 	t.Parallel()
 	s := awkwardScroll(t)
-	text := s.run(t, 0, "graph", "--format", "dot").stdout
+	text := s.Run(t, 0, "graph", "--format", "dot").Stdout
 	label := regexp.MustCompile(`^  n\d+ \[label = "(?:[^"\\]|\\\\|\\")*"(?:, fillcolor = "#[0-9a-f]{6}", tooltip = "[a-z]+")?\]$`)
 	edge := regexp.MustCompile(`^  n\d+ -> n\d+$`)
 	lines := strings.Split(strings.TrimSpace(text), "\n")

@@ -103,7 +103,7 @@ func TestEveryExampleOfEveryHelpRuns(t *testing.T) {
 func exampleRunner(t *testing.T) *runner {
 	t.Helper()
 	r := newRunner(t)
-	bin := readPage(t, filepath.Join(r.dir, "bin/golem"))
+	bin := ReadPage(t, filepath.Join(r.dir, "bin/golem"))
 	approved := strings.Replace(bin, "exec", "case \"$1\" in apply|destroy|rollback) set -- \"$@\" --auto-approve;; esac\nexec", 1)
 	r.write(t, "bin/golem", approved, 0o755)
 	for _, dir := range []string{"etc/bash_completion.d", "usr/local/share/zsh/site-functions", "root/.config/fish/completions"} {
@@ -127,7 +127,7 @@ func exampleRunner(t *testing.T) *runner {
 // code and addresses, and every argument is there.
 func TestExplainIsWrappedAtATerminal(t *testing.T) {
 	t.Parallel()
-	bin, err := built()
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,16 +138,16 @@ func TestExplainIsWrappedAtATerminal(t *testing.T) {
 	argument := regexp.MustCompile("(?m)^\\| (`[a-z_0-9]+`) \\|")
 	for _, page := range append(pages, "") {
 		kind := strings.TrimSuffix(filepath.Base(page), ".md")
-		term := newTerminal(t, 80)
+		term := NewTerminal(t, 80)
 		cmd := exec.Command(bin, "explain", kind)
 		if page == "" {
 			cmd.Args = cmd.Args[:2]
 		}
-		cmd.Stdout, cmd.Stderr = term.tty, term.tty
+		cmd.Stdout, cmd.Stderr = term.Tty, term.Tty
 		if err := cmd.Run(); err != nil {
 			t.Fatal(err)
 		}
-		shown, fenced := term.ended(), false
+		shown, fenced := term.Ended(), false
 		for _, line := range strings.Split(shown, "\n") {
 			if fenced = fenced != strings.HasPrefix(line, "```"); !fenced && utf8.RuneCountInString(line) > 80 {
 				t.Errorf("golem explain %s has a line of %d columns: %s", kind, utf8.RuneCountInString(line), line)
@@ -156,7 +156,7 @@ func TestExplainIsWrappedAtATerminal(t *testing.T) {
 		if page == "" {
 			continue
 		}
-		for _, m := range argument.FindAllStringSubmatch(readPage(t, page), -1) {
+		for _, m := range argument.FindAllStringSubmatch(ReadPage(t, page), -1) {
 			if !strings.Contains(shown, "\n"+m[1]+": ") {
 				t.Errorf("golem explain %s does not show %s", kind, m[1])
 			}

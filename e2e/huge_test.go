@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"golem/e2e/steady"
-
 	"golang.org/x/sys/unix"
+
+	"golem/e2e/steady"
 )
 
 // Most memory that golem may hold, however large a file is.
@@ -20,44 +20,44 @@ func TestAHugeFileStreams(t *testing.T) {
 	if steady.Soaking {
 		size = 3 << 30
 	}
-	b := newBox(t)
+	b := NewBox(t)
 	var free unix.Statfs_t
-	b.must(unix.Statfs(b.dir, &free))
+	b.Must(unix.Statfs(b.Dir, &free))
 	if int64(free.Bavail)*free.Bsize < 6*size {
-		t.Skipf("%s has no room for five copies of %d bytes", b.dir, size)
+		t.Skipf("%s has no room for five copies of %d bytes", b.Dir, size)
 	}
-	b.must(os.MkdirAll(b.tree+"/srv", 0o755))
-	found, source := b.tree+"/srv/image", filepath.Join(b.dir, "source.img")
-	sparse(t, found, size)
-	sparse(t, source, size+4096)
-	before := b.print()
+	b.Must(os.MkdirAll(b.Tree+"/srv", 0o755))
+	found, source := b.Tree+"/srv/image", filepath.Join(b.Dir, "source.img")
+	Sparse(t, found, size)
+	Sparse(t, source, size+4096)
+	before := b.Print()
 
 	// It is the found target and the source at once.
-	b.declare("file \"/srv/image\" {\n  source = \"source.img\"\n}\n")
+	b.Declare("file \"/srv/image\" {\n  source = \"source.img\"\n}\n")
 	for _, args := range [][]string{
-		{"apply", "--auto-approve", b.scroll},
-		{"plan", "--detailed-exitcode", b.scroll},
-		{"destroy", "--auto-approve", b.scroll},
-		{"plan", "--out", filepath.Join(b.dir, "huge.plan"), b.scroll},
-		{"apply", filepath.Join(b.dir, "huge.plan")},
-		{"destroy", "--auto-approve", b.scroll},
+		{"apply", "--auto-approve", b.Scroll},
+		{"plan", "--detailed-exitcode", b.Scroll},
+		{"destroy", "--auto-approve", b.Scroll},
+		{"plan", "--out", filepath.Join(b.Dir, "huge.plan"), b.Scroll},
+		{"apply", filepath.Join(b.Dir, "huge.plan")},
+		{"destroy", "--auto-approve", b.Scroll},
 	} {
-		cmd := b.command(args...)
-		a := b.finish(cmd)
-		if a.code != 0 {
-			t.Fatalf("golem %v: exit %d\n%s%s", args, a.code, a.stdout, a.stderr)
+		cmd := b.Command(args...)
+		a := b.Finish(cmd)
+		if a.Code != 0 {
+			t.Fatalf("golem %v: exit %d\n%s%s", args, a.Code, a.Stdout, a.Stderr)
 		}
-		if rss := maxRSS(cmd); rss > max(mostMemory, ownPeak()) {
+		if rss := MaxRSS(cmd); rss > max(mostMemory, OwnPeak()) {
 			t.Errorf("golem %v held %d MiB", args, rss>>20)
 		}
-		if strings.Contains(a.stdout, "\n      -") || strings.Contains(a.stdout, "\n      +") {
-			t.Errorf("golem %v shows a diff:\n%.500s", args, a.stdout)
+		if strings.Contains(a.Stdout, "\n      -") || strings.Contains(a.Stdout, "\n      +") {
+			t.Errorf("golem %v shows a diff:\n%.500s", args, a.Stdout)
 		}
 	}
-	b.same("after destroy", before)
+	b.Same("after destroy", before)
 
 	// An edit of it is refused.
-	b.declare("line \"x\" {\n  path = \"/srv/image\"\n  line = \"x\"\n}\n")
-	says(t, b.want(1, "plan", b.scroll).stderr, "too large to be edited")
-	b.same("after the refusal", before)
+	b.Declare("line \"x\" {\n  path = \"/srv/image\"\n  line = \"x\"\n}\n")
+	Says(t, b.Want(1, "plan", b.Scroll).Stderr, "too large to be edited")
+	b.Same("after the refusal", before)
 }

@@ -49,7 +49,7 @@ func TestKilledOrFailedBySystemCall(t *testing.T) {
 					t.Parallel()
 					soak := steady.Soaking
 					var hits []int
-					for _, i := range randomly(t, 0).Perm(len(s.when)) {
+					for _, i := range Randomly(t, 0).Perm(len(s.when)) {
 						if injected(t, act, s.call, how, s.when[i]) {
 							hits = append(hits, s.when[i])
 						}
@@ -86,10 +86,10 @@ func injected(t *testing.T, act, call, how string, when int) (hit bool) {
 	cmd, out := x.strace([]string{"-e", "trace=" + call, "-e", inject}, act, scroll, "--auto-approve")
 	hit = x.checkEnd(inject, cmd, out, before)
 	x.settled("apply", scroll, "--auto-approve")
-	says(t, string(x.output("plan", scroll)), "No changes.")
+	Says(t, string(x.output("plan", scroll)), "No changes.")
 	x.settled("state", "check")
 	x.settled("destroy", scroll, "--auto-approve")
-	if diff := difference(found, x.print()); diff != "" {
+	if diff := Difference(found, x.print()); diff != "" {
 		t.Fatalf("%s: the tree is not as it was:\n%s", inject, diff)
 	}
 	return hit
@@ -123,7 +123,7 @@ func (x *traced) checkEnd(inject string, cmd *exec.Cmd, out string, before []str
 		if !diskTrouble.MatchString(out) {
 			x.t.Fatalf("%s: exit %d does not tell why:\n%s", inject, code, out)
 		}
-		if diff := difference(before, x.print()); diff != "" && code == 1 {
+		if diff := Difference(before, x.print()); diff != "" && code == 1 {
 			x.t.Fatalf("%s: exit 1, and the tree is not as it was:\n%s\n%s", inject, diff, out)
 		}
 	default:

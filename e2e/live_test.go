@@ -72,24 +72,24 @@ func (s *screen) line() string {
 }
 
 // screen is what the terminal shows.
-func (x *terminal) screen() *screen {
-	x.t.Helper()
-	x.mu.Lock()
-	defer x.mu.Unlock()
+func (x *Terminal) screen() *screen {
+	x.T.Helper()
+	x.Mu.Lock()
+	defer x.Mu.Unlock()
 	s := &screen{}
-	s.write(x.t, strings.ReplaceAll(x.text.String(), "\r\r\n", "\r\n"))
+	s.write(x.T, strings.ReplaceAll(x.Text.String(), "\r\r\n", "\r\n"))
 	return s
 }
 
 func (s *screen) String() string { return strings.TrimRight(strings.Join(s.lines, "\n"), "\n") }
 
 // awaitLine waits until a line of the screen matches.
-func (x *terminal) awaitLine(pattern string) {
-	x.t.Helper()
+func (x *Terminal) awaitLine(pattern string) {
+	x.T.Helper()
 	want := regexp.MustCompile("(?m)" + pattern)
-	for deadline := time.Now().Add(patience); !want.MatchString(x.screen().String()); {
+	for deadline := time.Now().Add(Patience); !want.MatchString(x.screen().String()); {
 		if time.Now().After(deadline) {
-			x.t.Fatalf("the terminal never shows a line like %q:\n%s", pattern, x.screen())
+			x.T.Fatalf("the terminal never shows a line like %q:\n%s", pattern, x.screen())
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
@@ -122,35 +122,35 @@ scroll "a-leaf-with-a-rather-long-name" {
 }
 
 // live starts an apply at a terminal.
-func (b *box) live(columns uint16, env []string, args ...string) (ends func(code int) string, x *terminal, release func()) {
-	b.t.Helper()
-	b.declare("scroll \"idle\" {\n  file \"/etc/idle\" { content = \"idle\\n\" }\n}\n")
-	b.apply()
-	b.declare(waiting(b.dir + "/go"))
-	b.env = env
-	x = newTerminal(b.t, columns)
-	cmd := b.command(append([]string{"apply", "--auto-approve"}, append(args, b.scroll)...)...)
-	cmd.Stdout, cmd.Stderr = x.tty, x.tty
-	b.must(cmd.Start())
-	b.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+func (b *Box) live(columns uint16, env []string, args ...string) (ends func(code int) string, x *Terminal, release func()) {
+	b.T.Helper()
+	b.Declare("scroll \"idle\" {\n  file \"/etc/idle\" { content = \"idle\\n\" }\n}\n")
+	b.Apply()
+	b.Declare(waiting(b.Dir + "/go"))
+	b.Env = env
+	x = NewTerminal(b.T, columns)
+	cmd := b.Command(append([]string{"apply", "--auto-approve"}, append(args, b.Scroll)...)...)
+	cmd.Stdout, cmd.Stderr = x.Tty, x.Tty
+	b.Must(cmd.Start())
+	b.T.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 	ends = func(code int) string {
-		b.t.Helper()
-		b.ends(cmd, code, x.shown)
-		x.ended()
+		b.T.Helper()
+		b.Ends(cmd, code, x.Shown)
+		x.Ended()
 		return x.screen().String()
 	}
-	return ends, x, func() { b.t.Helper(); b.write("go", ""); b.gone("go") }
+	return ends, x, func() { b.T.Helper(); b.Write("go", ""); b.gone("go") }
 }
 
 // gone waits until a file is taken.
-func (b *box) gone(name string) {
-	b.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
-		if _, err := os.Lstat(b.dir + "/" + name); err != nil {
+func (b *Box) gone(name string) {
+	b.T.Helper()
+	for deadline := time.Now().Add(Patience); ; time.Sleep(5 * time.Millisecond) {
+		if _, err := os.Lstat(b.Dir + "/" + name); err != nil {
 			return
 		}
 		if time.Now().After(deadline) {
-			b.t.Fatalf("nobody takes %s", name)
+			b.T.Fatalf("nobody takes %s", name)
 		}
 	}
 }
@@ -165,7 +165,7 @@ Partly applied as revision 2 in TIME: 2 created.`
 
 func TestALeafsLineIsDrawnInPlaceAndGoes(t *testing.T) {
 	t.Parallel()
-	b := newBox(t)
+	b := NewBox(t)
 	ends, x, release := b.live(80, nil)
 	x.awaitLine(`^✓ first +2 of 2$`)
 	x.awaitLine(`^▸ a-leaf-with-a-rather-lo…  1 of 1  1s  sh -c "until \[ -e `)
@@ -174,17 +174,17 @@ func TestALeafsLineIsDrawnInPlaceAndGoes(t *testing.T) {
 		t.Errorf("the leaf has %d lines:\n%s", n, x.screen())
 	}
 	// A narrower terminal gets narrower lines, and nothing is left of the wide ones.
-	b.must(unix.IoctlSetWinsize(int(x.ctrl.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 30}))
+	b.Must(unix.IoctlSetWinsize(int(x.Ctrl.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 30}))
 	x.awaitLine(`^▸ a-leaf-wi…  1 of 1  \d+s`)
-	b.must(unix.IoctlSetWinsize(int(x.ctrl.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}))
+	b.Must(unix.IoctlSetWinsize(int(x.Ctrl.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}))
 	release()
 	x.awaitLine(`1 of 1  .*attempt 2: sh -c "until`)
 	release()
-	shown := tookTime.ReplaceAllString(ends(3), "${1}TIME")
+	shown := TookTime.ReplaceAllString(ends(3), "${1}TIME")
 	if !strings.HasSuffix(shown, "\n\n"+liveReport) || strings.ContainsAny(shown, "✓✗▸") {
 		t.Errorf("at the end it shows\n%s\nand not only\n%s", shown, liveReport)
 	}
-	if !strings.ContainsRune(x.shown(), '\x1b') {
+	if !strings.ContainsRune(x.Shown(), '\x1b') {
 		t.Error("it has no colours")
 	}
 }
@@ -192,14 +192,14 @@ func TestALeafsLineIsDrawnInPlaceAndGoes(t *testing.T) {
 func TestLiveLinesWithoutColours(t *testing.T) {
 	t.Parallel()
 	for _, how := range []struct{ env, args []string }{{env: []string{"NO_COLOR=1"}}, {args: []string{"--no-color"}}} {
-		b := newBox(t)
+		b := NewBox(t)
 		ends, x, release := b.live(120, how.env, how.args...)
 		x.awaitLine(`^▸ a-leaf-with-a-rather-lo…  1 of 1`)
 		release()
 		release()
 		ends(3)
-		if strings.Contains(escapes.FindString(x.shown()), "m") {
-			t.Errorf("%v has colours:\n%q", how, x.shown())
+		if strings.Contains(escapes.FindString(x.Shown()), "m") {
+			t.Errorf("%v has colours:\n%q", how, x.Shown())
 		}
 	}
 }
@@ -211,16 +211,16 @@ func TestADumbTerminalGetsLinesAndAQuietRunNone(t *testing.T) {
 		env, args []string
 		lines     bool
 	}{{env: []string{"TERM=dumb"}, lines: true}, {args: []string{"--quiet"}}} {
-		b := newBox(t)
+		b := NewBox(t)
 		ends, x, release := b.live(80, how.env, how.args...)
 		if how.lines {
-			x.await("a-leaf-with-a-rather-long-name: created file:/etc/c\n")
+			x.Await("a-leaf-with-a-rather-long-name: created file:/etc/c\n")
 		}
 		release()
 		release()
-		shown := tookTime.ReplaceAllString(ends(3), "${1}TIME")
-		if strings.Contains(shown, "first: created file:/etc/a") != how.lines || strings.Contains(escapes.ReplaceAllString(x.shown(), ""), "\x1b") {
-			t.Errorf("%v: it shows\n%q", how, x.shown())
+		shown := TookTime.ReplaceAllString(ends(3), "${1}TIME")
+		if strings.Contains(shown, "first: created file:/etc/a") != how.lines || strings.Contains(escapes.ReplaceAllString(x.Shown(), ""), "\x1b") {
+			t.Errorf("%v: it shows\n%q", how, x.Shown())
 		}
 		if !strings.HasSuffix(shown, liveReport) {
 			t.Errorf("%v: at the end it shows\n%s", how, shown)
@@ -231,8 +231,8 @@ func TestADumbTerminalGetsLinesAndAQuietRunNone(t *testing.T) {
 // An interrupt leaves a clean screen, too.
 func TestAnInterruptLeavesNoLiveLine(t *testing.T) {
 	t.Parallel()
-	b := newBox(t)
-	b.declare(`
+	b := NewBox(t)
+	b.Declare(`
 scroll "waits" {
   file "/etc/c" { content = "c\n" }
   check "unit" { unit = "none" }
@@ -242,20 +242,20 @@ scroll "waits" {
   }
 }
 `)
-	x := newTerminal(t, 80)
-	cmd := b.command("apply", "--auto-approve", b.scroll)
-	cmd.Stdout, cmd.Stderr = x.tty, x.tty
-	b.must(cmd.Start())
+	x := NewTerminal(t, 80)
+	cmd := b.Command("apply", "--auto-approve", b.Scroll)
+	cmd.Stdout, cmd.Stderr = x.Tty, x.Tty
+	b.Must(cmd.Start())
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 	x.awaitLine(`^▸ waits  1 of 1 .*sleep 30`)
-	b.must(cmd.Process.Signal(unix.SIGINT))
-	b.ends(cmd, 130, x.shown)
-	x.ended()
+	b.Must(cmd.Process.Signal(unix.SIGINT))
+	b.Ends(cmd, 130, x.Shown)
+	x.Ended()
 	shown := x.screen().String()
 	if strings.ContainsAny(shown, "✓✗▸") {
 		t.Errorf("at the end it shows\n%s", shown)
 	}
-	says(t, shown, "rolled back waits: it was interrupted; its changes were undone")
-	says(t, shown, "interrupted; finishing")
-	says(t, shown, "Press Ctrl-C again to quit at once")
+	Says(t, shown, "rolled back waits: it was interrupted; its changes were undone")
+	Says(t, shown, "interrupted; finishing")
+	Says(t, shown, "Press Ctrl-C again to quit at once")
 }

@@ -36,9 +36,9 @@ func holdLock() bool {
 	return true
 }
 
-// lockHolder starts another process that holds a journal's lock. It returns its pid and
+// LockHolder starts another process that holds a journal's lock. It returns its pid and
 // what makes it let go.
-func lockHolder(t *testing.T, journal string) (pid int, release func()) {
+func LockHolder(t *testing.T, journal string) (pid int, release func()) {
 	t.Helper()
 	cmd := exec.Command("/proc/self/exe")
 	cmd.Env = append(os.Environ(), lockFile+"="+journal+".lock")

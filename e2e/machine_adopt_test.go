@@ -64,16 +64,16 @@ systemctl daemon-reload
 // golem has in force is not proposed again.
 func TestAdoptScanFindsWhatSomebodyMadeOfTheHost(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.repo(unitPackage("daemon"), unitPackage("quiet"), tiny{
+	m := Boot(t)
+	m.Repo(UnitPackage("daemon"), UnitPackage("quiet"), Package{
 		Name: "tool", Files: map[string]string{
 			"/usr/bin/tool": "#!/bin/sh\n", "/usr/bin/tool2": "#!/bin/sh\n",
 			"/etc/tool.conf": "shipped\n", "/etc/tool.d/gone.conf": "shipped\n", "/etc/tool.d/mode.conf": "shipped\n", "/etc/tool.d/as.conf": "shipped\n",
 		},
 		Conffiles: []string{"/etc/tool.conf", "/etc/tool.d/gone.conf", "/etc/tool.d/mode.conf", "/etc/tool.d/as.conf", "remove-on-upgrade /etc/tool.d/dropped.conf"},
 	})
-	m.sh("rm -r " + leanParts() + " " + leanApt + " " + unasked) // which the tests' hosts have, and no installer writes
-	fresh := m.golem(0, "adopt", "--scan").stdout
+	m.Sh("rm -r " + LeanParts() + " " + LeanApt + " " + Unasked) // which the tests' hosts have, and no installer writes
+	fresh := m.Golem(0, "adopt", "--scan").Stdout
 	for line := range strings.Lines(fresh) {
 		if block := regexp.MustCompile(`^  (\w+ "[^"]+")`).FindStringSubmatch(line); block != nil && !freshScan.MatchString(block[1]) {
 			t.Errorf("of a fresh host the scan proposes %s", block[1])
@@ -84,10 +84,10 @@ func TestAdoptScanFindsWhatSomebodyMadeOfTheHost(t *testing.T) {
 		t.Errorf("of a fresh host the scan has the notes %q", notes)
 	}
 
-	m.sh(handMade)
-	found := m.print()
-	scan := m.golem(0, "adopt", "--scan").stdout
-	m.same("after the scan", found)
+	m.Sh(handMade)
+	found := m.Print()
+	scan := m.Golem(0, "adopt", "--scan").Stdout
+	m.Same("after the scan", found)
 	for _, want := range []string{
 		`apt "daemon" {`, `apt "quiet" {`, "# held", "hold = true", `apt "tool" {`, "# Not proposed: dpkg also takes packages of the architecture s390x",
 		`file "/etc/tool.conf" {`, "# changed since tool brought it", `file "/etc/tool.d/mode.conf" {`, "# its mode or owner was changed since tool brought it",
@@ -122,8 +122,8 @@ func TestAdoptScanFindsWhatSomebodyMadeOfTheHost(t *testing.T) {
 	if t.Failed() {
 		t.Fatal(scan)
 	}
-	m.write("/root/site/main.hcl", scan)
-	changes, _ := m.planJSON()["changes"].([]any)
+	m.Write("/root/site/main.hcl", scan)
+	changes, _ := m.PlanJSON()["changes"].([]any)
 	if len(changes) < 30 {
 		t.Errorf("the plan has %d changes", len(changes))
 	}
@@ -133,14 +133,14 @@ func TestAdoptScanFindsWhatSomebodyMadeOfTheHost(t *testing.T) {
 			t.Errorf("%v: %v, %v", change["key"], change["effect"], change["reason"])
 		}
 	}
-	m.golem(0, "apply", "--auto-approve", "/root/site")
-	m.same("after the apply", found)
-	says(t, m.golem(0, "plan", "/root/site").stdout, "No changes.")
-	if again := m.golem(0, "adopt", "--scan").stdout; strings.Contains(again, "scroll ") {
+	m.Golem(0, "apply", "--auto-approve", "/root/site")
+	m.Same("after the apply", found)
+	Says(t, m.Golem(0, "plan", "/root/site").Stdout, "No changes.")
+	if again := m.Golem(0, "adopt", "--scan").Stdout; strings.Contains(again, "scroll ") {
 		t.Errorf("what golem has in force is proposed again: %s", again)
 	}
-	m.golem(0, "destroy", "--auto-approve", "/root/site")
-	m.same("after the destroy", found)
+	m.Golem(0, "destroy", "--auto-approve", "/root/site")
+	m.Same("after the destroy", found)
 }
 
 // freshScan is what a scan may propose of the machine as it boots: what its recipe wrote by
@@ -152,17 +152,17 @@ var freshScan = regexp.MustCompile(`^(file "/etc/(apt/sources\.list|fstab|hostna
 // them leaves them.
 func TestAdoptRecordsWhatIsThere(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.repo(unitPackage("daemon"), unitPackage("quiet"))
-	m.sh(`apt-get install -y -qq daemon >/dev/null 2>&1; printf 'by hand\n' > /etc/motd; mkdir /srv/data; useradd ada
+	m := Boot(t)
+	m.Repo(UnitPackage("daemon"), UnitPackage("quiet"))
+	m.Sh(`apt-get install -y -qq daemon >/dev/null 2>&1; printf 'by hand\n' > /etc/motd; mkdir /srv/data; useradd ada
 printf 'net.core.somaxconn = 600\n' > /etc/sysctl.d/91-net.conf; sysctl -q -p /etc/sysctl.d/91-net.conf
 mkdir /srv/own /srv/mine; cp /srv/repo/Packages /srv/own/; printf 'Types: deb\nURIs: file:/srv/own\nSuites: ./\nTrusted: yes\n' > /etc/apt/sources.list.d/own.sources; apt-get update -qq
 printf 'tmpfs /srv/mine tmpfs size=1m 0 0\n' >> /etc/fstab; systemctl daemon-reload; mount /srv/mine
 echo 'own own/colour string green' | debconf-set-selections`)
-	m.write("/root/acl/main.hcl", "name = \"acl\"\naccess \"/srv/data\" {\n  user  = \"ada\"\n  perms = \"rx\"\n}\n")
-	m.golem(0, "apply", "--auto-approve", "/root/acl")
-	m.golem(0, "state", "forget", "access:/srv/data:user:ada") // so that it is somebody's
-	found := m.print()
+	m.Write("/root/acl/main.hcl", "name = \"acl\"\naccess \"/srv/data\" {\n  user  = \"ada\"\n  perms = \"rx\"\n}\n")
+	m.Golem(0, "apply", "--auto-approve", "/root/acl")
+	m.Golem(0, "state", "forget", "access:/srv/data:user:ada") // so that it is somebody's
+	found := m.Print()
 	scroll := "name = \"web\"\n"
 	for _, args := range [][]string{
 		{"apt", "daemon"},
@@ -177,41 +177,41 @@ echo 'own own/colour string green' | debconf-set-selections`)
 		{"hostname", "host"},
 		{"debconf", "own/colour"},
 	} {
-		scroll += m.golem(0, append([]string{"adopt", "--name", "web"}, args...)...).stdout
+		scroll += m.Golem(0, append([]string{"adopt", "--name", "web"}, args...)...).Stdout
 	}
-	m.same("after adopting", found)
-	m.write("/root/site/main.hcl", scroll)
-	says(t, m.golem(0, "plan", "--detailed-exitcode", "/root/site").stdout, "No changes. 12 glyphs match the scroll.")
-	m.golem(0, "destroy", "--auto-approve", "--name", "web")
-	m.same("after taking back what was adopted", found)
+	m.Same("after adopting", found)
+	m.Write("/root/site/main.hcl", scroll)
+	Says(t, m.Golem(0, "plan", "--detailed-exitcode", "/root/site").Stdout, "No changes. 12 glyphs match the scroll.")
+	m.Golem(0, "destroy", "--auto-approve", "--name", "web")
+	m.Same("after taking back what was adopted", found)
 
 	// The same by adopt blocks, and what is not there is told at the block.
 	blocks := "adopt {\n  for_each = toset([\"apt:daemon\", \"service:daemon.service\", \"user:ada\", \"group:ada\", \"access:/srv/data:user:ada\"])\n  key      = each.value\n}\n"
 	glyphs := "apt \"daemon\" {}\nservice \"daemon.service\" { enabled = true }\nuser \"ada\" {}\ngroup \"ada\" {}\naccess \"/srv/data\" {\n  user  = \"ada\"\n  perms = \"rx\"\n}\n"
-	m.write("/root/site/main.hcl", "name = \"web\"\n"+blocks+glyphs)
-	saysAll(t, m.golem(0, "plan", "/root/site").stdout, "Adopted: 5 existing glyphs.", "service:daemon.service", "adopted: already correct")
-	m.golem(0, "apply", "--auto-approve", "/root/site")
-	m.same("after adopting by blocks", found)
-	m.write("/root/site/main.hcl", "name = \"web\"\n"+glyphs)
-	says(t, m.golem(0, "plan", "--detailed-exitcode", "/root/site").stdout, "No changes. 5 glyphs match the scroll.")
-	m.golem(0, "destroy", "--auto-approve", "--name", "web")
-	m.same("after taking back what blocks adopted", found)
-	m.write("/root/site/main.hcl", "name = \"web\"\napt \"quiet\" {}\ngroup \"bob\" {}\nuser \"bob\" {}\naccess \"/srv/data\" {\n  group = \"ada\"\n  perms = \"rx\"\n}\n"+
+	m.Write("/root/site/main.hcl", "name = \"web\"\n"+blocks+glyphs)
+	SaysAll(t, m.Golem(0, "plan", "/root/site").Stdout, "Adopted: 5 existing glyphs.", "service:daemon.service", "adopted: already correct")
+	m.Golem(0, "apply", "--auto-approve", "/root/site")
+	m.Same("after adopting by blocks", found)
+	m.Write("/root/site/main.hcl", "name = \"web\"\n"+glyphs)
+	Says(t, m.Golem(0, "plan", "--detailed-exitcode", "/root/site").Stdout, "No changes. 5 glyphs match the scroll.")
+	m.Golem(0, "destroy", "--auto-approve", "--name", "web")
+	m.Same("after taking back what blocks adopted", found)
+	m.Write("/root/site/main.hcl", "name = \"web\"\napt \"quiet\" {}\ngroup \"bob\" {}\nuser \"bob\" {}\naccess \"/srv/data\" {\n  group = \"ada\"\n  perms = \"rx\"\n}\n"+
 		"adopt { key = \"apt:quiet\" }\nadopt { key = \"user:bob\" }\nadopt { key = \"group:bob\" }\nadopt { key = \"access:/srv/data:group:ada\" }\n")
-	refused := m.golem(1, "plan", "/root/site").stderr
-	saysAll(t, refused, "main.hcl line 9, in adopt", "no apt:quiet to take over", "no user:bob to take over", "no group:bob to take over", "no access:/srv/data:group:ada to")
+	refused := m.Golem(1, "plan", "/root/site").Stderr
+	SaysAll(t, refused, "main.hcl line 9, in adopt", "no apt:quiet to take over", "no user:bob to take over", "no group:bob to take over", "no access:/srv/data:group:ada to")
 	if strings.Contains(refused, "Unknown") {
 		t.Errorf("more is refused: %s", refused)
 	}
 	// What waits for its socket is not stopped for good.
-	m.sh("cd /etc/systemd/system; printf '[Socket]\nListenStream=/run/waits.sock\n' | tee waits.socket > idle.socket; printf '[Service]\nExecStart=/bin/sleep 9\n' | tee idle.service > waits.service; " +
+	m.Sh("cd /etc/systemd/system; printf '[Socket]\nListenStream=/run/waits.sock\n' | tee waits.socket > idle.socket; printf '[Service]\nExecStart=/bin/sleep 9\n' | tee idle.service > waits.service; " +
 		"printf '[Install]\nWantedBy=multi-user.target\n' >> waits.service; sed -i s/waits/idle/ idle.socket; systemctl daemon-reload; systemctl start waits.socket idle.socket")
-	m.write("/root/site/main.hcl", "name = \"web\"\n"+m.golem(0, "adopt", "--name", "web", "service", "waits").stdout)
-	says(t, m.golem(0, "plan", "--detailed-exitcode", "/root/site").stdout, "No changes. 1 glyph matches the scroll.")
-	says(t, m.golem(1, "adopt", "--name", "web", "service", "idle").stderr, "it waits for idle.socket to start it; adopt that")
-	m.golem(0, "destroy", "--auto-approve", "--name", "web")
-	m.sh("systemctl stop waits.socket idle.socket; cd /etc/systemd/system; rm waits.* idle.* /run/waits.sock /run/idle.sock; systemctl daemon-reload")
-	says(t, m.golem(1, "adopt", "--name", "web", "service", "nosuch").stderr, "adopt service nosuch: systemd knows no such unit")
-	says(t, m.golem(1, "adopt", "--name", "web", "apt", "nosuch").stderr, "dpkg knows no such package here")
-	m.same("after what was refused", found)
+	m.Write("/root/site/main.hcl", "name = \"web\"\n"+m.Golem(0, "adopt", "--name", "web", "service", "waits").Stdout)
+	Says(t, m.Golem(0, "plan", "--detailed-exitcode", "/root/site").Stdout, "No changes. 1 glyph matches the scroll.")
+	Says(t, m.Golem(1, "adopt", "--name", "web", "service", "idle").Stderr, "it waits for idle.socket to start it; adopt that")
+	m.Golem(0, "destroy", "--auto-approve", "--name", "web")
+	m.Sh("systemctl stop waits.socket idle.socket; cd /etc/systemd/system; rm waits.* idle.* /run/waits.sock /run/idle.sock; systemctl daemon-reload")
+	Says(t, m.Golem(1, "adopt", "--name", "web", "service", "nosuch").Stderr, "adopt service nosuch: systemd knows no such unit")
+	Says(t, m.Golem(1, "adopt", "--name", "web", "apt", "nosuch").Stderr, "dpkg knows no such package here")
+	m.Same("after what was refused", found)
 }

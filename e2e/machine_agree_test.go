@@ -24,9 +24,9 @@ var (
 	openResult = regexp.MustCompile(`known during the run|it (stays|goes) if|apply (asks again|decides)|golem decides|once it is there|removed if \S+ brings it`)
 )
 
-// disagreements compares the plan in the output of a run with the changes that the run reports. It returns none for output
+// Disagreements compares the plan in the output of a run with the changes that the run reports. It returns none for output
 // without both, like JSON.
-func disagreements(output string) (all []string) {
+func Disagreements(output string) (all []string) {
 	plan, report, _ := strings.Cut(output, "\nPlan: ")
 	if !strings.Contains(report, ": started") {
 		return nil
@@ -62,9 +62,9 @@ func isEffect(word string) bool {
 	return false
 }
 
-// reportDisagreements compares the changes in the JSON report of a run with what its settled leaves did. It returns none for
+// ReportDisagreements compares the changes in the JSON report of a run with what its settled leaves did. It returns none for
 // other output.
-func reportDisagreements(output string) (all []string) {
+func ReportDisagreements(output string) (all []string) {
 	var report struct {
 		Type    string
 		Changes []struct {
@@ -100,24 +100,24 @@ func reportDisagreements(output string) (all []string) {
 			}
 		}
 	}
-	for _, line := range without(planned, done) {
+	for _, line := range Without(planned, done) {
 		all = append(all, "only the plan has: "+line)
 	}
-	for _, line := range without(done, planned) {
+	for _, line := range Without(done, planned) {
 		all = append(all, "only the run has: "+line)
 	}
 	return all
 }
 
 // checkAgreement wants a run to report the keys and effects of its plan. Of a run that failed, JSON tells which leaves settled.
-func (m *machine) checkAgreement(a answer) {
-	m.t.Helper()
-	all := reportDisagreements(a.stdout)
-	if a.code == 0 {
-		all = append(all, disagreements(a.stdout)...)
+func (m *Machine) checkAgreement(a Answer) {
+	m.T.Helper()
+	all := ReportDisagreements(a.Stdout)
+	if a.Code == 0 {
+		all = append(all, Disagreements(a.Stdout)...)
 	}
 	if len(all) > 0 {
-		m.t.Errorf("the run and its plan disagree:\n%s\n\n%s", strings.Join(all, "\n"), a.stdout)
+		m.T.Errorf("the run and its plan disagree:\n%s\n\n%s", strings.Join(all, "\n"), a.Stdout)
 	}
 }
 
@@ -136,14 +136,14 @@ web: removed file:/etc/a b
 web: stopped service:cron.service
 `
 	want := []string{`git:/srv/app: the plan says "forget", the run ["removed"]`, `service:cron.service: the plan lacks it, the run says ["stopped"]`}
-	if got := disagreements(output); !slices.Equal(got, want) {
+	if got := Disagreements(output); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	const events = `{"type":"leaf_ended"}
 {"type":"report","changes":[{"leaf":"a","key":"git:/a","op":"remove","effect":"forget"},{"leaf":"b","key":"apt:b","op":"install"}],` +
 		`"leaves":[{"leaf":"a","outcome":"settled","glyphs":[{"key":"git:/a","op":"remove","changed":true}]},{"leaf":"b","outcome":"skipped"}]}`
 	want = []string{"only the plan has: remove git:/a, changed false", "only the run has: remove git:/a, changed true"}
-	if got := reportDisagreements(events); !slices.Equal(got, want) {
+	if got := ReportDisagreements(events); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -19,26 +19,26 @@ import (
 // tests run on are held to it, and so is what reads the answers.
 const answersDir = "../reconcilers/fake/testdata/answers"
 
-// recorded asks programs on the host, each in a line for the shell, and holds what they say to what lies in the tests'
+// Recorded asks programs on the host, each in a line for the shell, and holds what they say to what lies in the tests'
 // data for this release. With -update it writes that anew.
-func (m *machine) recorded(topic string, lines ...string) {
-	m.t.Helper()
-	now := txtar.Archive{Comment: fmt.Appendf(nil, "What was said on Debian's %s. Made by: GOLEM_SUITE=%[1]s go test ./e2e -run %s -update\n", treeRecipe.suite, m.t.Name())}
+func (m *Machine) Recorded(topic string, lines ...string) {
+	m.T.Helper()
+	now := txtar.Archive{Comment: fmt.Appendf(nil, "What was said on Debian's %s. Made by: GOLEM_SUITE=%[1]s go test ./e2e -run %s -update\n", TreeRecipe.Suite, m.T.Name())}
 	for _, line := range lines {
-		a := m.run("env", "LC_ALL=C", "sh", "-c", line)
-		now.Files = append(now.Files, txtar.File{Name: line, Data: []byte(a.stdout)})
-		if a.code != 0 || a.stderr != "" {
-			now.Files = append(now.Files, txtar.File{Name: fmt.Sprintf("exit %d", a.code), Data: []byte(a.stderr)})
+		a := m.Run("env", "LC_ALL=C", "sh", "-c", line)
+		now.Files = append(now.Files, txtar.File{Name: line, Data: []byte(a.Stdout)})
+		if a.Code != 0 || a.Stderr != "" {
+			now.Files = append(now.Files, txtar.File{Name: fmt.Sprintf("exit %d", a.Code), Data: []byte(a.Stderr)})
 		}
 	}
-	text, file := unchanging(txtar.Format(&now)), filepath.Join(answersDir, treeRecipe.suite, topic+".txtar")
-	if *update {
-		m.check(os.MkdirAll(filepath.Dir(file), 0o755))
-		m.check(os.WriteFile(file, text, 0o644))
+	text, file := unchanging(txtar.Format(&now)), filepath.Join(answersDir, TreeRecipe.Suite, topic+".txtar")
+	if *Update {
+		m.Check(os.MkdirAll(filepath.Dir(file), 0o755))
+		m.Check(os.WriteFile(file, text, 0o644))
 		return
 	}
 	was, err := txtar.ParseFile(file)
-	m.check(err)
+	m.Check(err)
 	asked := false
 	was.Files = slices.DeleteFunc(was.Files, func(f txtar.File) bool {
 		if !strings.HasPrefix(f.Name, "exit ") {
@@ -48,55 +48,55 @@ func (m *machine) recorded(topic string, lines ...string) {
 	})
 	is := txtar.Parse(text)
 	if len(was.Files) != len(is.Files) {
-		m.t.Errorf("%s has %d answers, and there are %d now; -update records them anew", file, len(was.Files), len(is.Files))
+		m.T.Errorf("%s has %d answers, and there are %d now; -update records them anew", file, len(was.Files), len(is.Files))
 		return
 	}
 	for i, f := range was.Files {
 		if f.Name != is.Files[i].Name {
-			m.t.Errorf("%s has %q where there is %q now; -update records it anew", file, f.Name, is.Files[i].Name)
+			m.T.Errorf("%s has %q where there is %q now; -update records it anew", file, f.Name, is.Files[i].Name)
 		}
-		if lost := without(shape(f.Data), shape(is.Files[i].Data)); len(lost) > 0 {
-			m.t.Errorf("%s: %s: what is said now lacks\n%s", file, f.Name, strings.Join(lost, "\n"))
+		if lost := Without(shape(f.Data), shape(is.Files[i].Data)); len(lost) > 0 {
+			m.T.Errorf("%s: %s: what is said now lacks\n%s", file, f.Name, strings.Join(lost, "\n"))
 		}
 	}
 }
 
 // What golem asks apt and dpkg. The marks between fields are visible ones here.
 const (
-	simulates = "apt-get -y -q -o APT::Get::AutomaticRemove=false -s -o APT::Get::Show-User-Simulation-Note=false " +
+	Simulates = "apt-get -y -q -o APT::Get::AutomaticRemove=false -s -o APT::Get::Show-User-Simulation-Note=false " +
 		"--allow-downgrades --allow-change-held-packages --allow-remove-essential install "
-	queries = "dpkg-query -W -f '${Package}␟${Architecture}␟${Version}␟${Status}␟${Essential}␟${Protected}␟${Provides}␟${Pre-Depends}␟" +
+	Queries = "dpkg-query -W -f '${Package}␟${Architecture}␟${Version}␟${Status}␟${Essential}␟${Protected}␟${Provides}␟${Pre-Depends}␟" +
 		"${Depends}␟${Recommends}␟${Suggests}␟${Conffiles}␟${Priority}␞' "
 )
 
-// shows is what golem asks systemd about units.
-const shows = "systemctl show --no-pager --property=Id,Names,LoadState,ActiveState,SubState,Type,UnitFileState,FragmentPath,SourcePath,CanReload,NeedDaemonReload," +
+// Shows is what golem asks systemd about units.
+const Shows = "systemctl show --no-pager --property=Id,Names,LoadState,ActiveState,SubState,Type,UnitFileState,FragmentPath,SourcePath,CanReload,NeedDaemonReload," +
 	"TriggeredBy,Triggers,RequiredBy,RequisiteOf,BoundBy,ConsistsOf,WantedBy,UpheldBy,Conflicts,ConflictedBy,Requires,Wants,BindsTo,Upholds," +
 	"RemainAfterExit,ConditionResult,AssertResult,Result,ExecMainCode,ExecMainStatus,NRestarts,RefuseManualStart,RefuseManualStop,Job,After -- "
 
-// recordedEngine asks an engine that has the container web, which runs on the network lan. Each question takes a while, so only a
+// RecordedEngine asks an engine that has the container web, which runs on the network lan. Each question takes a while, so only a
 // soak asks them all.
-func (m *machine) recordedEngine(name string) {
-	m.t.Helper()
+func (m *Machine) RecordedEngine(name string) {
+	m.T.Helper()
 	var lines []string
 	for _, line := range []string{
 		"version --format '{{.Client.Version}}'",
 		"ps --all --no-trunc --format '{{json .}}'", "ps --all --no-trunc --format '{{json .}}' --filter network=lan",
 		"inspect --type container web", "inspect --type container none",
 		"network ls --format '{{.Name}}'", "network inspect lan", "network inspect none",
-		"image inspect --format '{{.Id}}' " + podImage, "image inspect --format '{{json .RepoTags}}' " + podImage, "image inspect --format '{{.Id}}' none",
-		"image inspect --format '{{json .Config.Labels}}' " + podImage, "start none", "create --name=web " + podImage, "rm web", "network create lan", "network rm lan", "network rm none",
+		"image inspect --format '{{.Id}}' " + PodImage, "image inspect --format '{{json .RepoTags}}' " + PodImage, "image inspect --format '{{.Id}}' none",
+		"image inspect --format '{{json .Config.Labels}}' " + PodImage, "start none", "create --name=web " + PodImage, "rm web", "network create lan", "network rm lan", "network rm none",
 	} {
 		lines = append(lines, name+" "+line)
 	}
-	if !*update {
+	if !*Update {
 		var some []string
-		for _, i := range drawn(m.t, len(lines), 6) {
+		for _, i := range Drawn(m.T, len(lines), 6) {
 			some = append(some, lines[i])
 		}
 		lines = some
 	}
-	m.recorded(name, lines...)
+	m.Recorded(name, lines...)
 }
 
 // changing is what every host, and every run, has another of.

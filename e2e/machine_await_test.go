@@ -16,8 +16,8 @@ import (
 // here, by its result and never by a time.
 
 // unsettled names something that systemd has yet to do or to notice; "" for nothing.
-func (m *machine) unsettled(units []listed) string {
-	m.t.Helper()
+func (m *Machine) unsettled(units []listed) string {
+	m.T.Helper()
 	var known []string
 	for _, u := range units {
 		switch {
@@ -45,10 +45,10 @@ func comparedMount(unit string) bool {
 }
 
 // mountUnits returns the sorted unit names of the kernel's mounts.
-func (m *machine) mountUnits() []string {
-	m.t.Helper()
-	table, err := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", m.leader))
-	m.check(err)
+func (m *Machine) mountUnits() []string {
+	m.T.Helper()
+	table, err := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", m.Leader))
+	m.Check(err)
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	var units []string
 	for line := range strings.Lines(string(table)) {
@@ -77,44 +77,44 @@ func mountUnit(dir string) string {
 	return string(name) + ".mount"
 }
 
-// awaitLog waits until a unit's log has a text some number of times, and returns the log.
-func (m *machine) awaitLog(unit, text string, times int) (log string) {
-	m.t.Helper()
-	m.until(unit+" logs "+strconv.Quote(text), func() bool {
-		log = m.must("journalctl", "--unit="+unit, "--output=cat", "--no-pager")
+// AwaitLog waits until a unit's log has a text some number of times, and returns the log.
+func (m *Machine) AwaitLog(unit, text string, times int) (log string) {
+	m.T.Helper()
+	m.Until(unit+" logs "+strconv.Quote(text), func() bool {
+		log = m.Must("journalctl", "--unit="+unit, "--output=cat", "--no-pager")
 		return strings.Count(log, text) >= times
 	})
 	return log
 }
 
 // awaitDeath waits until a killed process has ended, and so has released its locks.
-func (m *machine) awaitDeath(pid int) {
-	m.t.Helper()
+func (m *Machine) awaitDeath(pid int) {
+	m.T.Helper()
 	fd, err := unix.PidfdOpen(pid, 0)
 	if errors.Is(err, unix.ESRCH) || errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOENT) { // reaped, or being reaped
 		return
 	}
-	m.check(err)
+	m.Check(err)
 	defer unix.Close(fd)
 	ready, err := 0, error(unix.EINTR)
 	for errors.Is(err, unix.EINTR) {
-		ready, err = unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, int(patience.Milliseconds()))
+		ready, err = unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, int(Patience.Milliseconds()))
 	}
 	if ready != 1 {
-		m.t.Errorf("the killed process %d does not end: %v", pid, err)
+		m.T.Errorf("the killed process %d does not end: %v", pid, err)
 	}
 }
 
 // TestAFingerprintWaitsUntilSystemdKnowsTheMounts changes mounts so often that systemd pauses before it reads them again.
 func TestAFingerprintWaitsUntilSystemdKnowsTheMounts(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
+	m := Boot(t)
 	const burst = "mkdir -p /srv/burst '/srv/a b-c'; for i in $(seq 10); do mount -t tmpfs x /srv/burst; umount /srv/burst; done\n"
-	before := m.units()
-	m.sh(burst + "mount -t tmpfs x '/srv/a b-c'")
-	says(t, strings.Join(m.units(), "\n"), `unit srv-a\x20b\x2dc.mount loaded active mounted`)
-	m.sh(burst + "umount '/srv/a b-c'")
-	if diff := difference(before, m.units()); diff != "" {
+	before := m.Units()
+	m.Sh(burst + "mount -t tmpfs x '/srv/a b-c'")
+	Says(t, strings.Join(m.Units(), "\n"), `unit srv-a\x20b\x2dc.mount loaded active mounted`)
+	m.Sh(burst + "umount '/srv/a b-c'")
+	if diff := Difference(before, m.Units()); diff != "" {
 		t.Errorf("after umount:\n%s", diff)
 	}
 }

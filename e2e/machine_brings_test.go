@@ -7,22 +7,22 @@ import (
 
 // A line in a file that a package of the same run brings: the plan does not promise that
 // golem makes it.
-func testALineInTheFileOfAPackageThatComesIsToldTruly(t *testing.T, m *machine) {
-	m.repo(shipsTiny, tiny{Name: "other"})
-	found := m.print()
+func testALineInTheFileOfAPackageThatComesIsToldTruly(t *testing.T, m *Machine) {
+	m.Repo(shipsTiny, Package{Name: "other"})
+	found := m.Print()
 	line := func(path string) string {
 		return "line \"l\" {\n  path = \"" + path + "\"\n  line = \"golem's\"\n}\n"
 	}
-	m.declare("apt \"ships\" {}\n" + line("/etc/x/ships.conf"))
-	plan := strings.Join(strings.Fields(m.plan()), " ")
-	says(t, plan, "add creates the file, unless apt:ships brings it")
-	m.apply()
-	if got := m.read("/etc/x/ships.conf"); got != "# of the package\ngolem's\n" {
+	m.Declare("apt \"ships\" {}\n" + line("/etc/x/ships.conf"))
+	plan := strings.Join(strings.Fields(m.Plan()), " ")
+	Says(t, plan, "add creates the file, unless apt:ships brings it")
+	m.Apply()
+	if got := m.Read("/etc/x/ships.conf"); got != "# of the package\ngolem's\n" {
 		t.Errorf("the file is %q", got)
 	}
-	m.settled()
-	m.destroy()
-	m.same("after destroy", found)
+	m.Settled()
+	m.Destroy()
+	m.Same("after destroy", found)
 
 	// The one that is named like the path, of several; none, where none ships anything, and
 	// where the package comes after the line.
@@ -32,11 +32,11 @@ func testALineInTheFileOfAPackageThatComesIsToldTruly(t *testing.T, m *machine) 
 		{"apt \"ships\" {}\n" + line("/srv/x.conf"), ""},
 		{line("/etc/x/y.conf") + "apt \"ships\" {}\n", ""},
 	} {
-		m.declare(c[0])
-		plan := strings.Join(strings.Fields(m.plan()), " ")
-		says(t, plan, "add creates the file")
+		m.Declare(c[0])
+		plan := strings.Join(strings.Fields(m.Plan()), " ")
+		Says(t, plan, "add creates the file")
 		if c[1] != "" {
-			says(t, plan, c[1])
+			Says(t, plan, c[1])
 		} else if strings.Contains(plan, "unless") {
 			t.Errorf("it tells of a package:\n%s", plan)
 		}

@@ -33,9 +33,9 @@ const manager = dbus.ObjectPath("/org/freedesktop/systemd1")
 
 // ask asks the machine's systemd. A systemd that starts itself anew drops whoever asks it, and a unit may go while it is
 // asked about: then ask asks again.
-func (m *machine) ask(question func(*bus) error) {
-	m.t.Helper()
-	ctx, end := context.WithTimeout(context.Background(), patience)
+func (m *Machine) ask(question func(*bus) error) {
+	m.T.Helper()
+	ctx, end := context.WithTimeout(context.Background(), Patience)
 	defer end()
 	for {
 		err := m.askOnce(ctx, question)
@@ -44,16 +44,16 @@ func (m *machine) ask(question func(*bus) error) {
 		}
 		select {
 		case <-m.ended:
-			m.t.Fatalf("ask systemd: %v: the machine ended:\n%s", err, m.console())
+			m.T.Fatalf("ask systemd: %v: the machine ended:\n%s", err, m.console())
 		case <-ctx.Done():
-			m.t.Fatalf("ask systemd: %v", err)
+			m.T.Fatalf("ask systemd: %v", err)
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
 }
 
-func (m *machine) askOnce(ctx context.Context, question func(*bus) error) error {
-	conn, err := dbus.Dial("unix:path="+m.inside(busSocket), dbus.WithContext(ctx))
+func (m *Machine) askOnce(ctx context.Context, question func(*bus) error) error {
+	conn, err := dbus.Dial("unix:path="+m.Inside(busSocket), dbus.WithContext(ctx))
 	if err != nil {
 		return err
 	}
@@ -77,12 +77,12 @@ type listed struct {
 	JobPath dbus.ObjectPath
 }
 
-// units waits until systemd has nothing left to do. It returns a line for every unit that is active or failed, and for
+// Units waits until systemd has nothing left to do. It returns a line for every unit that is active or failed, and for
 // every unit whose file is newer than what systemd read. Units that are inactive come and go in systemd's memory.
-func (m *machine) units() []string {
-	m.t.Helper()
+func (m *Machine) Units() []string {
+	m.T.Helper()
 	own := m.ownUnits()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(Patience); ; time.Sleep(20 * time.Millisecond) {
 		var all []listed
 		var stale []string
 		m.ask(func(b *bus) (err error) {
@@ -96,7 +96,7 @@ func (m *machine) units() []string {
 			return unitLines(all, stale)
 		}
 		if time.Now().After(deadline) {
-			m.t.Fatalf("systemd does not come to rest: %s", pending)
+			m.T.Fatalf("systemd does not come to rest: %s", pending)
 		}
 	}
 }

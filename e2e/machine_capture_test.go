@@ -32,84 +32,84 @@ systemctl enable --now acme.service
 // TestVendorsInstallerIsShownCapturedAndUndone has one installer go all the ways that there are.
 func TestVendorsInstallerIsShownCapturedAndUndone(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.write("/root/install.sh", vendor)
-	found := m.print()
-	m.declare(`
+	m := Boot(t)
+	m.Write("/root/install.sh", vendor)
+	found := m.Print()
+	m.Declare(`
 command "acme" {
   run     = ["sh", "/root/install.sh"]
   capture = true
 }
 `)
-	says(t, m.plan(), "+ command:acme run runs sh /root/install.sh")
-	shown := m.plan("--try", "--out", "/root/site/plan")
-	says(t, shown, "+ command:acme run runs sh /root/install.sh: creates")
-	says(t, shown, "+ acme:x:")
-	says(t, shown, "+ /opt/acme/ 1 file")
-	says(t, shown, "start acme.service")
+	Says(t, m.Plan(), "+ command:acme run runs sh /root/install.sh")
+	shown := m.Plan("--try", "--out", "/root/site/plan")
+	Says(t, shown, "+ command:acme run runs sh /root/install.sh: creates")
+	Says(t, shown, "+ acme:x:")
+	Says(t, shown, "+ /opt/acme/ 1 file")
+	Says(t, shown, "start acme.service")
 	if strings.Index(shown, "/etc/systemd/system/acme.service") > strings.Index(shown, "+ /opt/acme/") {
 		t.Errorf("units do not come first:\n%s", shown)
 	}
-	if strings.Contains(shown, "acme:!") || strings.Contains(m.read("/root/site/plan"), "acme:!") {
+	if strings.Contains(shown, "acme:!") || strings.Contains(m.Read("/root/site/plan"), "acme:!") {
 		t.Error("it shows what only root may read")
 	}
-	m.same("after plan", found)
+	m.Same("after plan", found)
 
 	// What was approved is put in place, and nothing runs again.
-	m.sh("mv /root/install.sh /root/moved.sh")
-	says(t, m.golem(0, "apply", "/root/site/plan").stdout, "start it yourself: systemctl start acme.service")
-	m.sh("mv /root/moved.sh /root/install.sh; systemctl start acme.service")
-	captured := timeless(m.print())
-	if m.must("id", "-nG", "acme") != "acme adm\n" {
+	m.Sh("mv /root/install.sh /root/moved.sh")
+	Says(t, m.Golem(0, "apply", "/root/site/plan").Stdout, "start it yourself: systemctl start acme.service")
+	m.Sh("mv /root/moved.sh /root/install.sh; systemctl start acme.service")
+	captured := WithoutTimes(m.Print())
+	if m.Must("id", "-nG", "acme") != "acme adm\n" {
 		t.Error("the user is not in its groups")
 	}
-	says(t, m.plan(), "No changes.")
+	Says(t, m.Plan(), "No changes.")
 
 	// What is gone is made again.
-	m.sh("rm /opt/acme/bin/acme")
-	says(t, m.plan(), "! command:acme repair /opt/acme/bin/acme is gone; runs sh /root/install.sh")
-	m.apply()
-	if diff := difference(captured, timeless(m.print())); diff != "" {
+	m.Sh("rm /opt/acme/bin/acme")
+	Says(t, m.Plan(), "! command:acme repair /opt/acme/bin/acme is gone; runs sh /root/install.sh")
+	m.Apply()
+	if diff := Difference(captured, WithoutTimes(m.Print())); diff != "" {
 		t.Errorf("repaired, the host is not as it was:\n%s", diff)
 	}
 
 	// Others add to what the installer changed, too.
-	m.sh("useradd --no-create-home bob; usermod --append --groups adm bob; echo 10.0.0.10 other >>/etc/hosts")
-	going := m.plan("--destroy")
-	says(t, going, "stop acme.service its unit file goes")
-	says(t, going, "directories, and restores ")
-	m.destroy()
-	if got := m.run("systemctl", "is-active", "acme.service").stdout; got != "inactive\n" {
+	m.Sh("useradd --no-create-home bob; usermod --append --groups adm bob; echo 10.0.0.10 other >>/etc/hosts")
+	going := m.Plan("--destroy")
+	Says(t, going, "stop acme.service its unit file goes")
+	Says(t, going, "directories, and restores ")
+	m.Destroy()
+	if got := m.Run("systemctl", "is-active", "acme.service").Stdout; got != "inactive\n" {
 		t.Errorf("after destroy, its service is %s", got)
 	}
-	says(t, m.must("cat", "/etc/hosts"), "10.0.0.10 other")
-	if got := m.must("id", "-nG", "bob"); got != "bob adm\n" {
+	Says(t, m.Must("cat", "/etc/hosts"), "10.0.0.10 other")
+	if got := m.Must("id", "-nG", "bob"); got != "bob adm\n" {
 		t.Errorf("bob is in the groups %s", got)
 	}
-	m.sh("userdel bob; sed -i '/10.0.0.10 other/d' /etc/hosts")
-	if diff := difference(timeless(found), timeless(m.print())); diff != "" {
+	m.Sh("userdel bob; sed -i '/10.0.0.10 other/d' /etc/hosts")
+	if diff := Difference(WithoutTimes(found), WithoutTimes(m.Print())); diff != "" {
 		t.Errorf("after destroy, the host is not as it was:\n%s", diff)
 	}
-	found = m.print()
+	found = m.Print()
 
 	// What could change more than files is not tried.
-	m.declare("command \"db\" {\n  run = [\"touch\", \"/etc/reached\"]\n  capture = true\n  reach = [\"/run\"]\n}\n")
-	shown = m.plan("--try")
-	says(t, shown, "cannot be undone: what it does through /run, which it reaches")
+	m.Declare("command \"db\" {\n  run = [\"touch\", \"/etc/reached\"]\n  capture = true\n  reach = [\"/run\"]\n}\n")
+	shown = m.Plan("--try")
+	Says(t, shown, "cannot be undone: what it does through /run, which it reaches")
 	if strings.Contains(shown, "creates 1 path") {
 		t.Error("a command that reaches out of its layers was tried")
 	}
 
 	// golem try does the same for a command that is in no scroll. One that fails changes nothing.
-	says(t, m.golem(1, "try", "--auto-approve", "--", "sh", "-c", "echo half >/etc/half; exit 3").stderr, "exit status 3")
-	m.same("after a command that failed", found)
-	m.golem(0, "try", "--auto-approve", "--", "sh", "/root/install.sh")
-	m.golem(0, "destroy", "--auto-approve", "--name", "try-sh")
-	m.same("after destroy", found)
+	Says(t, m.Golem(1, "try", "--auto-approve", "--", "sh", "-c", "echo half >/etc/half; exit 3").Stderr, "exit status 3")
+	m.Same("after a command that failed", found)
+	m.Golem(0, "try", "--auto-approve", "--", "sh", "/root/install.sh")
+	m.Golem(0, "destroy", "--auto-approve", "--name", "try-sh")
+	m.Same("after destroy", found)
 
 	// Run directly, it comes to the same.
-	m.sh("sh /root/install.sh")
-	if diff := difference(captured, timeless(m.print())); diff != "" {
+	m.Sh("sh /root/install.sh")
+	if diff := Difference(captured, WithoutTimes(m.Print())); diff != "" {
 		t.Errorf("captured and run directly, it is not the same:\n%s", diff)
 	}
 }
@@ -117,9 +117,9 @@ command "acme" {
 // TestOddCommandsAreEndedAndExplained has commands that a copy of the host cannot hold, or that somebody has to answer.
 func TestOddCommandsAreEndedAndExplained(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	found := m.print()
-	m.sh(`mkdir /small /srv/small
+	m := Boot(t)
+	found := m.Print()
+	m.Sh(`mkdir /small /srv/small
 mount -t tmpfs -o size=18m tmpfs /small
 mount -t tmpfs -o size=2m tmpfs /srv/small
 head -c 10000000 /dev/zero >/etc/original`)
@@ -140,17 +140,17 @@ head -c 10000000 /dev/zero >/etc/original`)
 		if odd.state != "" {
 			args = append([]string{"--state", odd.state}, args...)
 		}
-		a := m.golem(odd.code, args...)
-		if said := a.stdout + a.stderr; !strings.Contains(said, odd.why) {
+		a := m.Golem(odd.code, args...)
+		if said := a.Stdout + a.Stderr; !strings.Contains(said, odd.why) {
 			t.Errorf("%s: it does not say %q:\n%s", odd.script, odd.why, said)
 		} else if strings.Contains(said, "hint:\n") {
 			t.Errorf("%s: its hint is empty:\n%s", odd.script, said)
 		}
 	}
-	says(t, m.run("setpriv", "--reuid=65534", "--clear-groups", "golem", "try", "--auto-approve", "--", "true").stderr, "only root can run a command on a copy of this host")
-	if size := strings.TrimSpace(m.must("stat", "-c", "%s", "/etc/original")); size != "10000000" {
+	Says(t, m.Run("setpriv", "--reuid=65534", "--clear-groups", "golem", "try", "--auto-approve", "--", "true").Stderr, "only root can run a command on a copy of this host")
+	if size := strings.TrimSpace(m.Must("stat", "-c", "%s", "/etc/original")); size != "10000000" {
 		t.Errorf("the original has %s bytes now", size)
 	}
-	m.sh("umount /small /srv/small; rmdir /small /srv/small; rm -r /etc/original /run/mount")
-	m.same("after commands that all failed", found)
+	m.Sh("umount /small /srv/small; rmdir /small /srv/small; rm -r /etc/original /run/mount")
+	m.Same("after commands that all failed", found)
 }

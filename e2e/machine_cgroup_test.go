@@ -36,7 +36,7 @@ func cgroups(name string) ([]string, error) {
 			continue
 		}
 		parent := filepath.Join(mount, fields[2])
-		forgetKilled(parent, removeCgroup)
+		ForgetKilled(parent, removeCgroup)
 		dir := filepath.Join(parent, name)
 		if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, os.ErrExist) {
 			return nil, err
@@ -54,8 +54,8 @@ func isCgroup2(dir string) bool {
 	return unix.Statfs(dir, &st) == nil && st.Type == unix.CGROUP2_SUPER_MAGIC
 }
 
-// forgetKilled removes from a directory what runs of the tests left there that were killed.
-func forgetKilled(dir string, remove func(string)) {
+// ForgetKilled removes from a directory what runs of the tests left there that were killed.
+func ForgetKilled(dir string, remove func(string)) {
 	found, _ := filepath.Glob(filepath.Join(dir, "golem-e2e-*-*"))
 	for _, name := range found {
 		pid, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(name), "golem-e2e-"), "-")

@@ -6,134 +6,134 @@ import (
 	"testing"
 )
 
-// try runs a line of bash with golem try, under a name.
-func (m *machine) try(name, line string, flags ...string) answer {
-	m.t.Helper()
-	return m.golem(0, append(append([]string{"try", "--auto-approve", "--name", name}, flags...), "--", "bash", "-ec", line)...)
+// Try runs a line of bash with golem try, under a name.
+func (m *Machine) Try(name, line string, flags ...string) Answer {
+	m.T.Helper()
+	return m.Golem(0, append(append([]string{"try", "--auto-approve", "--name", name}, flags...), "--", "bash", "-ec", line)...)
 }
 
-// untry destroys what golem try did under a name, and returns the plan and the report.
-func (m *machine) untry(name string) string {
-	m.t.Helper()
-	return m.golem(0, "destroy", "--auto-approve", "--name", name).stdout
+// Untry destroys what golem try did under a name, and returns the plan and the report.
+func (m *Machine) Untry(name string) string {
+	m.T.Helper()
+	return m.Golem(0, "destroy", "--auto-approve", "--name", name).Stdout
 }
 
-// holds wants a file with a text.
-func (m *machine) holds(file, want string) {
-	m.t.Helper()
-	if !m.exists(file) {
-		m.t.Errorf("%s is gone, want %q", file, want)
-	} else if got := m.read(file); got != want {
-		m.t.Errorf("%s has %q, want %q", file, got, want)
+// Holds wants a file with a text.
+func (m *Machine) Holds(file, want string) {
+	m.T.Helper()
+	if !m.Exists(file) {
+		m.T.Errorf("%s is gone, want %q", file, want)
+	} else if got := m.Read(file); got != want {
+		m.T.Errorf("%s has %q, want %q", file, got, want)
 	}
 }
 
-// backedUp wants a backup of a file that has a text.
-func (m *machine) backedUp(file, want string) {
-	m.t.Helper()
-	for _, b := range (&othersRun{machine: m}).backups() {
-		if b.Path == file && strings.Contains(b.text, want) {
+// BackedUp wants a backup of a file that has a text.
+func (m *Machine) BackedUp(file, want string) {
+	m.T.Helper()
+	for _, b := range (&OthersRun{Machine: m}).Backups() {
+		if b.Path == file && strings.Contains(b.Text, want) {
 			return
 		}
 	}
-	m.t.Errorf("no backup of %s has %q:\n%s", file, want, m.golem(0, "backups", "list").stdout)
+	m.T.Errorf("no backup of %s has %q:\n%s", file, want, m.Golem(0, "backups", "list").Stdout)
 }
 
 // TestChangeSets has one host for the rules of how golem undoes what a program changed.
 func TestChangeSets(t *testing.T) {
 	t.Parallel()
-	boot(t).rules(
-		rule{"AClashInOneLineCostsNoOtherLine", testAClashInOneLineCostsNoOtherLine},
-		rule{"OthersLinesStayInATextThatTheCommandCreated", testOthersLinesStayInATextThatTheCommandCreated},
-		rule{"AServiceStopsBeforeItsFilesAreLookedAt", testAServiceStopsBeforeItsFilesAreLookedAt},
-		rule{"DataStaysWholeWithItsOwner", testDataStaysWholeWithItsOwner},
-		rule{"TwoTriesOnOnePathComeBackInAnyOrder", testTwoTriesOnOnePathComeBackInAnyOrder},
-		rule{"AFileThatOnlyGotAModeMayBeGone", testAFileThatOnlyGotAModeMayBeGone},
-		rule{"InstancesAndLinkedUnitsStopWithTheirFiles", testInstancesAndLinkedUnitsStopWithTheirFiles},
-		rule{"DataOfAFailedLeafGoesToTheBackups", testDataOfAFailedLeafGoesToTheBackups},
-		rule{"ManyFilesOfDataAreOneBackup", testManyFilesOfDataAreOneBackup},
-		rule{"ANewVersionOrARepairKeepsTheData", testANewVersionOrARepairKeepsTheData},
-		rule{"ProtectStopsAChangeThatUndoesACommand", testProtectStopsAChangeThatUndoesACommand},
-		rule{"ARollbackBringsTheSameBytesBack", testARollbackBringsTheSameBytesBack},
-		rule{"CommandsThatChangeTogetherAreUndoneFromTheBottomUp", testCommandsThatChangeTogetherAreUndoneFromTheBottomUp},
+	Boot(t).Rules(
+		Rule{"AClashInOneLineCostsNoOtherLine", testAClashInOneLineCostsNoOtherLine},
+		Rule{"OthersLinesStayInATextThatTheCommandCreated", testOthersLinesStayInATextThatTheCommandCreated},
+		Rule{"AServiceStopsBeforeItsFilesAreLookedAt", testAServiceStopsBeforeItsFilesAreLookedAt},
+		Rule{"DataStaysWholeWithItsOwner", testDataStaysWholeWithItsOwner},
+		Rule{"TwoTriesOnOnePathComeBackInAnyOrder", testTwoTriesOnOnePathComeBackInAnyOrder},
+		Rule{"AFileThatOnlyGotAModeMayBeGone", testAFileThatOnlyGotAModeMayBeGone},
+		Rule{"InstancesAndLinkedUnitsStopWithTheirFiles", testInstancesAndLinkedUnitsStopWithTheirFiles},
+		Rule{"DataOfAFailedLeafGoesToTheBackups", testDataOfAFailedLeafGoesToTheBackups},
+		Rule{"ManyFilesOfDataAreOneBackup", testManyFilesOfDataAreOneBackup},
+		Rule{"ANewVersionOrARepairKeepsTheData", testANewVersionOrARepairKeepsTheData},
+		Rule{"ProtectStopsAChangeThatUndoesACommand", testProtectStopsAChangeThatUndoesACommand},
+		Rule{"ARollbackBringsTheSameBytesBack", testARollbackBringsTheSameBytesBack},
+		Rule{"CommandsThatChangeTogetherAreUndoneFromTheBottomUp", testCommandsThatChangeTogetherAreUndoneFromTheBottomUp},
 	)
 }
 
-func testAClashInOneLineCostsNoOtherLine(t *testing.T, m *machine) {
-	m.sh("useradd -m -s /bin/bash ann; printf 'Port 22\nPasswordAuthentication yes\nX11 yes\n' >/etc/s.conf")
-	m.try("d", "chsh -s /bin/sh ann; echo root:one | chpasswd; sed -i 's/22/2/; s/X11 yes/X11 no/' /etc/s.conf")
-	m.sh("usermod -c Ann ann; useradd -m dora; echo root:two | chpasswd; sed -i 's/Port 2/Port 3/; s/tion yes/tion no/' /etc/s.conf")
-	shadow := m.read("/etc/shadow")
-	said := m.untry("d")
-	says(t, said, "line 1 of /etc/s.conf stays")
-	says(t, said, "the entry of root of /etc/shadow stays")
-	says(t, m.must("getent", "passwd", "ann", "dora"), ":Ann:/home/ann:/bin/bash dora:")
-	m.holds("/etc/shadow", shadow)
-	m.holds("/etc/s.conf", "Port 3\nPasswordAuthentication no\nX11 yes\n")
+func testAClashInOneLineCostsNoOtherLine(t *testing.T, m *Machine) {
+	m.Sh("useradd -m -s /bin/bash ann; printf 'Port 22\nPasswordAuthentication yes\nX11 yes\n' >/etc/s.conf")
+	m.Try("d", "chsh -s /bin/sh ann; echo root:one | chpasswd; sed -i 's/22/2/; s/X11 yes/X11 no/' /etc/s.conf")
+	m.Sh("usermod -c Ann ann; useradd -m dora; echo root:two | chpasswd; sed -i 's/Port 2/Port 3/; s/tion yes/tion no/' /etc/s.conf")
+	shadow := m.Read("/etc/shadow")
+	said := m.Untry("d")
+	Says(t, said, "line 1 of /etc/s.conf stays")
+	Says(t, said, "the entry of root of /etc/shadow stays")
+	Says(t, m.Must("getent", "passwd", "ann", "dora"), ":Ann:/home/ann:/bin/bash dora:")
+	m.Holds("/etc/shadow", shadow)
+	m.Holds("/etc/s.conf", "Port 3\nPasswordAuthentication no\nX11 yes\n")
 }
 
-func testOthersLinesStayInATextThatTheCommandCreated(_ *testing.T, m *machine) {
-	m.try("k", "mkdir -p ~/.ssh; echo vendor >>~/.ssh/authorized_keys; echo vendor >~/.zshrc")
-	m.sh("echo mine >>~/.ssh/authorized_keys; sed -i '1i mine' ~/.zshrc")
-	m.untry("k")
-	m.holds("/root/.ssh/authorized_keys", "mine\n")
-	m.holds("/root/.zshrc", "mine\n")
+func testOthersLinesStayInATextThatTheCommandCreated(_ *testing.T, m *Machine) {
+	m.Try("k", "mkdir -p ~/.ssh; echo vendor >>~/.ssh/authorized_keys; echo vendor >~/.zshrc")
+	m.Sh("echo mine >>~/.ssh/authorized_keys; sed -i '1i mine' ~/.zshrc")
+	m.Untry("k")
+	m.Holds("/root/.ssh/authorized_keys", "mine\n")
+	m.Holds("/root/.zshrc", "mine\n")
 }
 
 // flusher installs a service that writes to its data when it stops.
 const flusher = `mkdir /var/lib/db; echo schema >/var/lib/db/data
 printf '[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c "echo flushed >>/var/lib/db/data"\n' >/etc/systemd/system/db.service`
 
-func testAServiceStopsBeforeItsFilesAreLookedAt(t *testing.T, m *machine) {
-	m.try("db", flusher)
-	m.sh("systemctl start db")
-	says(t, m.untry("db"), "if a service writes data into /var/lib/db as it stops, that directory stays")
-	m.holds("/var/lib/db/data", "schema\nflushed\n")
-	m.is("db inactive")
+func testAServiceStopsBeforeItsFilesAreLookedAt(t *testing.T, m *Machine) {
+	m.Try("db", flusher)
+	m.Sh("systemctl start db")
+	Says(t, m.Untry("db"), "if a service writes data into /var/lib/db as it stops, that directory stays")
+	m.Holds("/var/lib/db/data", "schema\nflushed\n")
+	m.Is("db inactive")
 
 	// The rollback of a failed leaf leaves the data alone, and starts the service on it.
-	m.sh("rm -r /var/lib/db")
-	m.declare(fmt.Sprintf("command \"db\" {\n  run = [\"sh\", \"-ec\", %q]\n  capture = true\n}\n", flusher))
-	m.apply()
-	m.sh("systemctl start db")
-	m.declare(oneAttempt + "command \"fails\" { run = [\"false\"] }\n")
-	m.applyFails(3)
-	m.holds("/var/lib/db/data", "schema\nflushed\n")
-	m.is("db active")
+	m.Sh("rm -r /var/lib/db")
+	m.Declare(fmt.Sprintf("command \"db\" {\n  run = [\"sh\", \"-ec\", %q]\n  capture = true\n}\n", flusher))
+	m.Apply()
+	m.Sh("systemctl start db")
+	m.Declare(OneAttempt + "command \"fails\" { run = [\"false\"] }\n")
+	m.ApplyFails(3)
+	m.Holds("/var/lib/db/data", "schema\nflushed\n")
+	m.Is("db active")
 }
 
-func testDataStaysWholeWithItsOwner(t *testing.T, m *machine) {
-	m.try("a", `useradd -r -U -G adm app; install -d -m700 -o app /var/lib/app; echo schema >/var/lib/app/db; echo 1 >/var/lib/app/version
+func testDataStaysWholeWithItsOwner(t *testing.T, m *Machine) {
+	m.Try("a", `useradd -r -U -G adm app; install -d -m700 -o app /var/lib/app; echo schema >/var/lib/app/db; echo 1 >/var/lib/app/version
 echo KEY >/etc/app.key; install -m4755 /bin/true /var/lib/app/helper; mkdir -p /etc/cron.d; echo '* * * * * root true' >/etc/cron.d/app`)
-	m.sh("echo rows >>/var/lib/app/db; setpriv --reuid=app sh -c 'echo secret >/var/lib/app/upload'")
-	plan := m.golem(0, "plan", "--destroy", "--name", "a").stdout
-	says(t, plan, "its data stays: /var/lib/app (")
-	says(t, plan, "user app stays, because it owns /var/lib/app")
-	says(t, plan, "Saved to golem backups first /etc/app.key")
-	m.untry("a")
-	m.holds("/var/lib/app/db", "schema\nrows\n")
-	m.holds("/var/lib/app/version", "1\n")
-	m.backedUp("/etc/app.key", "KEY")
-	m.sh("useradd -r next; test ! -e /etc/cron.d/app; test ! -u /var/lib/app/helper")
-	says(t, m.sh("stat -c %U /var/lib/app/upload; id -nG app; echo end"), "app app end")
-	m.sh("userdel app; rm -r /var/lib/app")
+	m.Sh("echo rows >>/var/lib/app/db; setpriv --reuid=app sh -c 'echo secret >/var/lib/app/upload'")
+	plan := m.Golem(0, "plan", "--destroy", "--name", "a").Stdout
+	Says(t, plan, "its data stays: /var/lib/app (")
+	Says(t, plan, "user app stays, because it owns /var/lib/app")
+	Says(t, plan, "Saved to golem backups first /etc/app.key")
+	m.Untry("a")
+	m.Holds("/var/lib/app/db", "schema\nrows\n")
+	m.Holds("/var/lib/app/version", "1\n")
+	m.BackedUp("/etc/app.key", "KEY")
+	m.Sh("useradd -r next; test ! -e /etc/cron.d/app; test ! -u /var/lib/app/helper")
+	Says(t, m.Sh("stat -c %U /var/lib/app/upload; id -nG app; echo end"), "app app end")
+	m.Sh("userdel app; rm -r /var/lib/app")
 }
 
-func testTwoTriesOnOnePathComeBackInAnyOrder(t *testing.T, m *machine) {
-	m.sh("echo port=1 >/etc/p.conf")
-	found := m.print()
+func testTwoTriesOnOnePathComeBackInAnyOrder(t *testing.T, m *Machine) {
+	m.Sh("echo port=1 >/etc/p.conf")
+	found := m.Print()
 	const line = `echo port=N >/etc/p.conf; useradd -M -G video uN; id svc || useradd -r svc; install -d -o svc /opt/svc; install -o svc /dev/null /opt/svc/N
 cp -p /bin/true /opt/svc/same; cp /bin/true /usr/local/bin/tN; update-alternatives --install /usr/bin/t t /usr/local/bin/tN N`
 	for _, order := range [][2]string{{"2", "3"}, {"3", "2"}} {
-		m.try("t2", strings.ReplaceAll(line, "N", "2"))
-		m.try("t3", strings.ReplaceAll(line, "N", "3"))
-		m.untry("t" + order[0])
-		m.holds("/etc/p.conf", "port="+order[1]+"\n")
-		says(t, m.sh("getent group video; id -nu svc; /opt/svc/same; readlink -e /usr/bin/t"), "video:x:44:u"+order[1]+" svc /usr/local/bin/t"+order[1])
-		m.untry("t" + order[1])
-		m.sh("rm -f /var/log/alternatives.log")
-		m.same("undone in the order "+order[0]+order[1], withoutPath(found, "/var/log/alternatives.log"))
-		m.golem(0, "state", "check")
+		m.Try("t2", strings.ReplaceAll(line, "N", "2"))
+		m.Try("t3", strings.ReplaceAll(line, "N", "3"))
+		m.Untry("t" + order[0])
+		m.Holds("/etc/p.conf", "port="+order[1]+"\n")
+		Says(t, m.Sh("getent group video; id -nu svc; /opt/svc/same; readlink -e /usr/bin/t"), "video:x:44:u"+order[1]+" svc /usr/local/bin/t"+order[1])
+		m.Untry("t" + order[1])
+		m.Sh("rm -f /var/log/alternatives.log")
+		m.Same("undone in the order "+order[0]+order[1], withoutPath(found, "/var/log/alternatives.log"))
+		m.Golem(0, "state", "check")
 	}
 }
 
@@ -148,55 +148,55 @@ func withoutPath(lines []string, name string) []string {
 	return rest
 }
 
-func testAFileThatOnlyGotAModeMayBeGone(t *testing.T, m *machine) {
-	m.sh("echo a >/srv/f; echo b >/srv/g")
-	m.try("m", "chmod 600 /srv/f /srv/g")
-	m.sh("rm /srv/f")
-	m.untry("m")
-	says(t, m.sh("test ! -e /srv/f; stat -c %a /srv/g"), "644")
+func testAFileThatOnlyGotAModeMayBeGone(t *testing.T, m *Machine) {
+	m.Sh("echo a >/srv/f; echo b >/srv/g")
+	m.Try("m", "chmod 600 /srv/f /srv/g")
+	m.Sh("rm /srv/f")
+	m.Untry("m")
+	Says(t, m.Sh("test ! -e /srv/f; stat -c %a /srv/g"), "644")
 }
 
-func testInstancesAndLinkedUnitsStopWithTheirFiles(t *testing.T, m *machine) {
-	m.try("u", `printf '[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n' | tee /opt/l.service >/etc/systemd/system/w@.service`)
-	m.sh("systemctl enable --now /opt/l.service w@1")
-	said := m.untry("u")
-	says(t, said, "stop l.service")
-	says(t, said, "stop w@1.service")
-	m.is("l inactive", "w@1 inactive")
-	if left := m.sh("find /etc/systemd/system -xtype l"); left != "" {
+func testInstancesAndLinkedUnitsStopWithTheirFiles(t *testing.T, m *Machine) {
+	m.Try("u", `printf '[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n' | tee /opt/l.service >/etc/systemd/system/w@.service`)
+	m.Sh("systemctl enable --now /opt/l.service w@1")
+	said := m.Untry("u")
+	Says(t, said, "stop l.service")
+	Says(t, said, "stop w@1.service")
+	m.Is("l inactive", "w@1 inactive")
+	if left := m.Sh("find /etc/systemd/system -xtype l"); left != "" {
 		t.Errorf("links lead nowhere: %s", left)
 	}
 }
 
-func testDataOfAFailedLeafGoesToTheBackups(_ *testing.T, m *machine) {
-	found := m.print()
-	m.declare(oneAttempt + `command "app" {
+func testDataOfAFailedLeafGoesToTheBackups(_ *testing.T, m *Machine) {
+	found := m.Print()
+	m.Declare(OneAttempt + `command "app" {
   run     = ["sh", "-ec", "useradd -r born; install -d -o born /var/lib/born"]
   capture = true
 }
 command "fill" { run = ["sh", "-c", "echo rows >/var/lib/born/db; exit 1"] }
 `)
-	m.applyFails(3)
-	m.same("after the failed leaf", found)
-	m.backedUp("/var/lib/born/db", "rows")
+	m.ApplyFails(3)
+	m.Same("after the failed leaf", found)
+	m.BackedUp("/var/lib/born/db", "rows")
 }
 
-func testManyFilesOfDataAreOneBackup(t *testing.T, m *machine) {
-	found := m.print()
-	m.declare(oneAttempt + `command "app" {
+func testManyFilesOfDataAreOneBackup(t *testing.T, m *Machine) {
+	found := m.Print()
+	m.Declare(OneAttempt + `command "app" {
   run     = ["mkdir", "/var/lib/many"]
   capture = true
 }
 command "fill" { run = ["sh", "-c", "for i in $(seq 30); do echo row $i >/var/lib/many/$i; done; exit 1"] }
 `)
-	m.applyFails(3)
-	m.same("after the failed leaf", found)
-	if list := m.golem(0, "backups", "list").stdout; strings.Count(list, "/var/lib/many") != 1 {
+	m.ApplyFails(3)
+	m.Same("after the failed leaf", found)
+	if list := m.Golem(0, "backups", "list").Stdout; strings.Count(list, "/var/lib/many") != 1 {
 		t.Errorf("the data is not one entry:\n%s", list)
 	}
-	m.golem(0, "backups", "restore", m.backupOf("/var/lib/many"))
-	m.holds("/var/lib/many/30", "row 30\n")
-	m.sh("rm -r /var/lib/many")
+	m.Golem(0, "backups", "restore", m.BackupOf("/var/lib/many"))
+	m.Holds("/var/lib/many/30", "row 30\n")
+	m.Sh("rm -r /var/lib/many")
 }
 
 // versioned is an installer that makes a key and a database once.
@@ -214,94 +214,94 @@ func versioned(version int, more string) string {
 `, more, version)
 }
 
-func testANewVersionOrARepairKeepsTheData(t *testing.T, m *machine) {
-	m.declare(versioned(1, ""))
-	m.apply()
-	m.sh("echo rows >>/var/lib/app/db")
-	key := m.read("/etc/app.env")
+func testANewVersionOrARepairKeepsTheData(t *testing.T, m *Machine) {
+	m.Declare(versioned(1, ""))
+	m.Apply()
+	m.Sh("echo rows >>/var/lib/app/db")
+	key := m.Read("/etc/app.env")
 	is := func(version string) {
 		t.Helper()
-		m.holds("/opt/app/bin", version+"\n")
-		m.holds("/var/lib/app/db", "schema\nrows\n")
-		m.holds("/etc/app.env", key)
-		says(t, m.plan(), "No changes.")
+		m.Holds("/opt/app/bin", version+"\n")
+		m.Holds("/var/lib/app/db", "schema\nrows\n")
+		m.Holds("/etc/app.env", key)
+		Says(t, m.Plan(), "No changes.")
 	}
-	m.sh("rm /opt/app/bin")
-	says(t, m.apply().stdout, "puts in place only what is missing")
+	m.Sh("rm /opt/app/bin")
+	Says(t, m.Apply().Stdout, "puts in place only what is missing")
 	is("1")
-	m.declare(versioned(2, `on_change = "rerun"`))
-	m.apply()
+	m.Declare(versioned(2, `on_change = "rerun"`))
+	m.Apply()
 	is("2")
 
 	// A replacement makes the key anew, and saves the old one.
-	m.declare(versioned(3, ""))
-	said := m.apply().stdout
-	says(t, said, "~ command:app replace")
-	says(t, said, "its data stays in place: /var/lib/app")
-	says(t, said, "/etc/app.env configuration of the data")
-	m.backedUp("/etc/app.env", key)
-	m.holds("/var/lib/app/db", "schema\nrows\n")
-	m.golem(0, "rollback", "--auto-approve")
-	m.declare(versioned(2, `on_change = "rerun"`))
+	m.Declare(versioned(3, ""))
+	said := m.Apply().Stdout
+	Says(t, said, "~ command:app replace")
+	Says(t, said, "its data stays in place: /var/lib/app")
+	Says(t, said, "/etc/app.env configuration of the data")
+	m.BackedUp("/etc/app.env", key)
+	m.Holds("/var/lib/app/db", "schema\nrows\n")
+	m.Golem(0, "rollback", "--auto-approve")
+	m.Declare(versioned(2, `on_change = "rerun"`))
 	is("2")
-	m.destroy()
-	m.holds("/var/lib/app/db", "schema\nrows\n")
-	m.sh("test ! -e /opt/app; test ! -e /etc/app.env; rm -r /var/lib/app")
+	m.Destroy()
+	m.Holds("/var/lib/app/db", "schema\nrows\n")
+	m.Sh("test ! -e /opt/app; test ! -e /etc/app.env; rm -r /var/lib/app")
 }
 
-func testProtectStopsAChangeThatUndoesACommand(t *testing.T, m *machine) {
+func testProtectStopsAChangeThatUndoesACommand(t *testing.T, m *Machine) {
 	scroll := func(mode, more string) {
-		m.declare(oneAttempt + "command \"db\" {\n  run = [\"install\", \"-d\", \"-m\", \"" + mode + "\", \"/srv/db\"]\n" + more + "\n}\n")
+		m.Declare(OneAttempt + "command \"db\" {\n  run = [\"install\", \"-d\", \"-m\", \"" + mode + "\", \"/srv/db\"]\n" + more + "\n}\n")
 	}
 	for undo, failure := range map[string]int{`undo = ["rm", "-rf", "/srv/db"]`: 3, "capture = true": 1} {
 		scroll("700", undo+"\nprotect = true")
-		m.apply()
-		m.sh("echo rows >/srv/db/rows")
+		m.Apply()
+		m.Sh("echo rows >/srv/db/rows")
 		scroll("750", undo+"\nprotect = true")
-		says(t, m.applyFails(1), "Glyph is protected")
+		Says(t, m.ApplyFails(1), "Glyph is protected")
 		scroll("750", undo)
-		says(t, m.plan(), "~ command:db replace")
+		Says(t, m.Plan(), "~ command:db replace")
 
 		// Neither a run that fails nor a rollback undoes anything.
 		scroll("nonsense", undo+"\nprotect = true\non_change = \"rerun\"")
-		m.applyFails(failure)
+		m.ApplyFails(failure)
 		scroll("750", undo+"\non_change = \"rerun\"")
-		m.apply()
-		says(t, m.sh("stat -c %a /srv/db"), "750")
+		m.Apply()
+		Says(t, m.Sh("stat -c %a /srv/db"), "750")
 		scroll("755", undo+"\non_change = \"rerun\"")
-		m.apply()
-		m.golem(0, "rollback", "--auto-approve")
-		says(t, m.sh("stat -c %a /srv/db; cat /srv/db/rows"), "750 rows")
-		m.destroy()
-		m.sh("rm -rf /srv/db")
+		m.Apply()
+		m.Golem(0, "rollback", "--auto-approve")
+		Says(t, m.Sh("stat -c %a /srv/db; cat /srv/db/rows"), "750 rows")
+		m.Destroy()
+		m.Sh("rm -rf /srv/db")
 	}
 }
 
-func testARollbackBringsTheSameBytesBack(_ *testing.T, m *machine) {
+func testARollbackBringsTheSameBytesBack(_ *testing.T, m *Machine) {
 	scroll := func(size int) {
-		m.declare(fmt.Sprintf("command \"pw\" {\n  run = [\"sh\", \"-c\", \"head -c %d /dev/urandom >/etc/c.key\"]\n  capture = true\n  creates = \"/etc/c.key\"\n}\n", size))
+		m.Declare(fmt.Sprintf("command \"pw\" {\n  run = [\"sh\", \"-c\", \"head -c %d /dev/urandom >/etc/c.key\"]\n  capture = true\n  creates = \"/etc/c.key\"\n}\n", size))
 	}
 	var keys []string
 	for _, size := range []int{16, 17, 18} {
 		scroll(size)
-		m.apply()
-		keys = append(keys, m.read("/etc/c.key"))
+		m.Apply()
+		keys = append(keys, m.Read("/etc/c.key"))
 	}
 	for _, to := range []int{1, 3, 2} {
-		m.golem(0, "rollback", "--auto-approve", "--to", fmt.Sprint(to))
-		m.holds("/etc/c.key", keys[to-1])
+		m.Golem(0, "rollback", "--auto-approve", "--to", fmt.Sprint(to))
+		m.Holds("/etc/c.key", keys[to-1])
 	}
-	m.destroy()
-	m.sh("test ! -e /etc/c.key")
-	m.golem(0, "rollback", "--auto-approve")
-	m.holds("/etc/c.key", keys[1])
-	m.destroy()
-	m.sh("test ! -e /etc/c.key")
+	m.Destroy()
+	m.Sh("test ! -e /etc/c.key")
+	m.Golem(0, "rollback", "--auto-approve")
+	m.Holds("/etc/c.key", keys[1])
+	m.Destroy()
+	m.Sh("test ! -e /etc/c.key")
 }
 
-func testCommandsThatChangeTogetherAreUndoneFromTheBottomUp(_ *testing.T, m *machine) {
+func testCommandsThatChangeTogetherAreUndoneFromTheBottomUp(_ *testing.T, m *Machine) {
 	for _, name := range []string{"shop", "app"} {
-		m.declare(oneAttempt + strings.ReplaceAll(`command "role" {
+		m.Declare(OneAttempt + strings.ReplaceAll(`command "role" {
   run  = ["mkdir", "/srv/NAME"]
   undo = ["rmdir", "/srv/NAME"]
 }
@@ -310,7 +310,7 @@ command "database" {
   undo = ["rmdir", "/srv/NAME/db"]
 }
 `, "NAME", name))
-		m.apply()
+		m.Apply()
 	}
-	m.sh("test ! -e /srv/shop; test -d /srv/app/db")
+	m.Sh("test ! -e /srv/shop; test -d /srv/app/db")
 }

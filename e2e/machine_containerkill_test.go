@@ -11,21 +11,21 @@ import (
 // containersSurviveEveryKill kills golem and podman, in a soak, in every way at every call of an apply, of a change that makes a
 // new container and a new network, and of a destroy. Recovery leaves the host as it was or as it is to be, and the next run
 // settles. Every other run has a few kills beside the other rules, and every one over fake engines.
-func containersSurviveEveryKill(m *machine) {
-	m.t.Helper()
+func containersSurviveEveryKill(m *Machine) {
+	m.T.Helper()
 	if !steady.Soaking {
-		m.t.Skip("it takes minutes: GOLEM_SOAK=1 runs it")
+		m.T.Skip("it takes minutes: GOLEM_SOAK=1 runs it")
 	}
 	scroll := func(subnet, word string) string {
-		return fmt.Sprintf("network \"lan\" {\n  subnet = %q\n}\ncontainer \"web\" {\n  image    = %q\n  networks = [\"lan\"]\n  env      = { WORD = %q }\n}\n", subnet, podImage, word)
+		return fmt.Sprintf("network \"lan\" {\n  subnet = %q\n}\ncontainer \"web\" {\n  image    = %q\n  networks = [\"lan\"]\n  env      = { WORD = %q }\n}\n", subnet, PodImage, word)
 	}
 	hosts := map[string][]string{} // as each scroll leaves it
 	settle := func(when, scroll string) {
-		m.declare(scroll)
-		m.apply()
-		now := timeless(m.print())
+		m.Declare(scroll)
+		m.Apply()
+		now := WithoutTimes(m.Print())
 		if was := hosts[scroll]; was != nil && !slices.Equal(was, now) {
-			m.t.Fatalf("%s, and after the next apply:\n%s", when, difference(was, now))
+			m.T.Fatalf("%s, and after the next apply:\n%s", when, Difference(was, now))
 		}
 		hosts[scroll] = now
 	}
@@ -34,23 +34,23 @@ func containersSurviveEveryKill(m *machine) {
 		settle("at first", scroll)
 	}
 	for _, act := range []struct{ from, to string }{{"", one}, {one, two}, {two, ""}} {
-		for _, how := range []string{killedAtStart, killedAtEnd, killedUnder, killedMidway} {
+		for _, how := range []string{KilledAtStart, KilledAtEnd, KilledUnder, KilledMidway} {
 			for n := 1; ; n++ {
 				settle("before a kill", act.from)
-				m.declare(act.to)
-				struck := saboteur{m}.at(n, how, func() { m.run("golem", "apply", "--auto-approve", site) })
+				m.Declare(act.to)
+				struck := Saboteur{m}.At(n, how, func() { m.Run("golem", "apply", "--auto-approve", Site) })
 				if struck == "" {
 					break
 				}
 				at := fmt.Sprintf("%s at call %d (%s)", how, n, struck)
-				m.t.Log(at)
-				if how == killedMidway { // podman may have died between creating a temporary file and deleting it
-					m.sh("find /var/tmp -maxdepth 1 -type f -empty -regex '.*/[0-9]+' -delete")
+				m.T.Log(at)
+				if how == KilledMidway { // podman may have died between creating a temporary file and deleting it
+					m.Sh("find /var/tmp -maxdepth 1 -type f -empty -regex '.*/[0-9]+' -delete")
 				}
-				m.golem(0, "recover")
+				m.Golem(0, "recover")
 				// One that takes all away may have settled its leaf and died in the last wave: then it is between.
-				if now := timeless(m.print()); act.to != "" && !slices.Equal(now, hosts[act.from]) && !slices.Equal(now, hosts[act.to]) {
-					m.t.Fatalf("%s: neither as before nor as after. To before:\n%sTo after:\n%s", at, difference(hosts[act.from], now), difference(hosts[act.to], now))
+				if now := WithoutTimes(m.Print()); act.to != "" && !slices.Equal(now, hosts[act.from]) && !slices.Equal(now, hosts[act.to]) {
+					m.T.Fatalf("%s: neither as before nor as after. To before:\n%sTo after:\n%s", at, Difference(hosts[act.from], now), Difference(hosts[act.to], now))
 				}
 				settle(at, act.to)
 			}
@@ -60,10 +60,10 @@ func containersSurviveEveryKill(m *machine) {
 
 // cutStopIsFinished kills podman while it waits for a container to end, which leaves the container "stopping". The run
 // that this fails gives a running container back, and a later one leaves no process of it behind.
-func cutStopIsFinished(m *machine) {
-	t := m.t
+func cutStopIsFinished(m *Machine) {
+	t := m.T
 	const standIn = "/usr/local/sbin/podman"
-	m.write(standIn, `#!/bin/sh
+	m.Write(standIn, `#!/bin/sh
 [ "$1" = stop ] && rm /dev/shm/cut-stop 2>/dev/null || exec /usr/bin/podman "$@"
 said=$(/usr/bin/podman logs "$2")
 /usr/bin/podman "$@" &
@@ -71,98 +71,98 @@ while kill -0 $! && [ "$(/usr/bin/podman logs "$2")" = "$said" ]; do sleep 0.1; 
 kill -9 $!
 wait $!
 `)
-	m.must("chmod", "755", standIn)
-	defer m.must("rm", standIn)
-	scroll := oneAttempt + fmt.Sprintf(`container "slow" {
+	m.Must("chmod", "755", standIn)
+	defer m.Must("rm", standIn)
+	scroll := OneAttempt + fmt.Sprintf(`container "slow" {
   image   = %q
   command = ["linger", "80", "here"]
   ports   = ["127.0.0.1:8080:80"]
 }
-`, podImage)
-	m.declare(scroll)
-	m.apply()
-	id := m.must("podman", "inspect", "--format", "{{.ID}}", "slow")
+`, PodImage)
+	m.Declare(scroll)
+	m.Apply()
+	id := m.Must("podman", "inspect", "--format", "{{.ID}}", "slow")
 
-	m.sh("touch /dev/shm/cut-stop")
-	m.declare(oneAttempt)
-	m.golem(3, "apply", "--auto-approve", site)
-	m.declare(scroll)
-	m.settled()
-	anew := id != m.must("podman", "inspect", "--format", "{{.ID}}", "slow")
-	if said := m.answers(8080); said != "here" || anew != (treeRecipe.suite == "bullseye") {
+	m.Sh("touch /dev/shm/cut-stop")
+	m.Declare(OneAttempt)
+	m.Golem(3, "apply", "--auto-approve", Site)
+	m.Declare(scroll)
+	m.Settled()
+	anew := id != m.Must("podman", "inspect", "--format", "{{.ID}}", "slow")
+	if said := m.answers(8080); said != "here" || anew != (TreeRecipe.Suite == "bullseye") {
 		t.Errorf("it says %q, and was made anew: %v", said, anew)
 	}
 
 	cutByHand := func() {
-		m.sh("touch /dev/shm/cut-stop; podman stop slow || true")
-		says(t, m.must("podman", "inspect", "--format", "{{.State.Status}}", "slow"), "stopping")
+		m.Sh("touch /dev/shm/cut-stop; podman stop slow || true")
+		Says(t, m.Must("podman", "inspect", "--format", "{{.State.Status}}", "slow"), "stopping")
 	}
 	cutByHand()
 	if anew { // nobody has agreed to lose its writable layer now
-		says(t, m.golem(3, "apply", "--auto-approve", site).stdout, "podman rm --force slow")
+		Says(t, m.Golem(3, "apply", "--auto-approve", Site).Stdout, "podman rm --force slow")
 	} else {
-		says(t, m.apply().stdout, "it is not running; golem starts it")
+		Says(t, m.Apply().Stdout, "it is not running; golem starts it")
 		cutByHand()
 	}
-	m.destroy()
-	if left := m.sh("grep -las 'l[i]nger' /proc/[0-9]*/cmdline || true"); left != "" {
+	m.Destroy()
+	if left := m.Sh("grep -las 'l[i]nger' /proc/[0-9]*/cmdline || true"); left != "" {
 		t.Errorf("its process is still there: %s", left)
 	}
 }
 
 // halfMadeContainerGoes has podman die between making a container's storage and noting the container in its database.
-func halfMadeContainerGoes(m *machine) {
+func halfMadeContainerGoes(m *Machine) {
 	const standIn = "/usr/local/sbin/podman"
-	m.write(standIn, `#!/bin/sh
+	m.Write(standIn, `#!/bin/sh
 [ "$1" = create ] && rm /dev/shm/cut-create 2>/dev/null || exec /usr/bin/podman "$@"
 db=$(ls /var/lib/containers/storage/libpod/bolt_state.db /var/lib/containers/storage/db.sql 2>/dev/null)
 cp "$db" /dev/shm/db && /usr/bin/podman "$@" && cp /dev/shm/db "$db"
 kill -9 $$
 `)
-	m.must("chmod", "755", standIn)
-	defer m.must("rm", standIn)
+	m.Must("chmod", "755", standIn)
+	defer m.Must("rm", standIn)
 	hasStorage := func() bool {
-		return strings.Contains(m.must("podman", "ps", "--all", "--external", "--format", "{{.Names}}"), "half")
+		return strings.Contains(m.Must("podman", "ps", "--all", "--external", "--format", "{{.Names}}"), "half")
 	}
-	m.declare(oneAttempt + fmt.Sprintf("container \"half\" {\n  image = %q\n}\n", podImage))
-	m.sh("touch /dev/shm/cut-create")
-	m.golem(3, "apply", "--auto-approve", site)
+	m.Declare(OneAttempt + fmt.Sprintf("container \"half\" {\n  image = %q\n}\n", PodImage))
+	m.Sh("touch /dev/shm/cut-create")
+	m.Golem(3, "apply", "--auto-approve", Site)
 	if hasStorage() {
-		m.t.Error("its storage is still there")
+		m.T.Error("its storage is still there")
 	}
 
-	m.sh("touch /dev/shm/cut-create; podman create --name half " + podImage + " || sleep 1")
-	says(m.t, m.golem(3, "apply", "--auto-approve", site).stdout, "already in use")
+	m.Sh("touch /dev/shm/cut-create; podman create --name half " + PodImage + " || sleep 1")
+	Says(m.T, m.Golem(3, "apply", "--auto-approve", Site).Stdout, "already in use")
 	if !hasStorage() {
-		m.t.Fatal("somebody's storage is gone")
+		m.T.Fatal("somebody's storage is gone")
 	}
-	m.must("podman", "rm", "--force", "half")
+	m.Must("podman", "rm", "--force", "half")
 }
 
 // halfRemovedContainerIsMadeAnew has podman die between removing a container's storage and taking the container out of its
 // database and its locks, in a change and in a destroy. The undo gives a running container of the old version back.
-func halfRemovedContainerIsMadeAnew(m *machine) {
+func halfRemovedContainerIsMadeAnew(m *Machine) {
 	const standIn = "/usr/local/sbin/podman"
-	m.write(standIn, `#!/bin/sh
+	m.Write(standIn, `#!/bin/sh
 [ "$1" = rm ] && rm /dev/shm/cut-rm 2>/dev/null || exec /usr/bin/podman "$@"
 noted=$(ls /var/lib/containers/storage/libpod/bolt_state.db /var/lib/containers/storage/db.sql /dev/shm/libpod_lock 2>/dev/null)
 tar -cPf /dev/shm/noted $noted && /usr/bin/podman "$@" && tar --overwrite -xPf /dev/shm/noted
 kill -9 $$
 `)
-	m.must("chmod", "755", standIn)
-	defer m.must("rm", standIn)
+	m.Must("chmod", "755", standIn)
+	defer m.Must("rm", standIn)
 	scroll := func(word string) string {
-		return oneAttempt + fmt.Sprintf("container \"half\" {\n  image = %q\n  env   = { WORD = %q }\n}\n", podImage, word)
+		return OneAttempt + fmt.Sprintf("container \"half\" {\n  image = %q\n  env   = { WORD = %q }\n}\n", PodImage, word)
 	}
-	m.declare(scroll("one"))
-	m.apply()
-	for _, next := range []string{scroll("two"), oneAttempt} {
-		m.declare(next)
-		m.sh("touch /dev/shm/cut-rm")
-		m.golem(3, "apply", "--auto-approve", site)
-		now := m.must("podman", "inspect", "--type", "container", "--format", "{{.State.Status}} {{.Config.Env}}", "half")
-		says(m.t, now, "running")
-		says(m.t, now, "WORD=one")
+	m.Declare(scroll("one"))
+	m.Apply()
+	for _, next := range []string{scroll("two"), OneAttempt} {
+		m.Declare(next)
+		m.Sh("touch /dev/shm/cut-rm")
+		m.Golem(3, "apply", "--auto-approve", Site)
+		now := m.Must("podman", "inspect", "--type", "container", "--format", "{{.State.Status}} {{.Config.Env}}", "half")
+		Says(m.T, now, "running")
+		Says(m.T, now, "WORD=one")
 	}
-	m.destroy()
+	m.Destroy()
 }

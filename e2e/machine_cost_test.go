@@ -12,16 +12,16 @@ import (
 
 // counted puts a counter before programs in the machine's PATH; what it returns gives
 // each call since, without its path.
-func (m *machine) counted(programs ...string) (calls func() []string) {
-	m.t.Helper()
+func (m *Machine) counted(programs ...string) (calls func() []string) {
+	m.T.Helper()
 	for _, name := range programs {
-		real := strings.TrimSpace(m.must("sh", "-c", "command -v "+name))
-		m.write("/usr/local/bin/"+name, "#!/bin/sh\necho \""+name+" $*\" >>/dev/shm/calls\nexec "+real+" \"$@\"\n")
-		m.must("chmod", "755", "/usr/local/bin/"+name)
+		real := strings.TrimSpace(m.Must("sh", "-c", "command -v "+name))
+		m.Write("/usr/local/bin/"+name, "#!/bin/sh\necho \""+name+" $*\" >>/dev/shm/calls\nexec "+real+" \"$@\"\n")
+		m.Must("chmod", "755", "/usr/local/bin/"+name)
 	}
 	return func() []string {
-		m.t.Helper()
-		text := m.sh("touch /dev/shm/calls; cat /dev/shm/calls; rm -f /dev/shm/calls")
+		m.T.Helper()
+		text := m.Sh("touch /dev/shm/calls; cat /dev/shm/calls; rm -f /dev/shm/calls")
 		return strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	}
 }
@@ -39,12 +39,12 @@ func tenPackagesScroll() string {
 
 func TestTenPackagesThatAreThereCostOneQueryAndNoApt(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.must(append([]string{"apt-mark", "manual"}, tenPackages...)...)
+	m := Boot(t)
+	m.Must(append([]string{"apt-mark", "manual"}, tenPackages...)...)
 	calls := m.counted("dpkg-query", "dpkg", "apt-get", "apt-cache", "apt-mark", "systemctl")
-	m.declare(tenPackagesScroll())
+	m.Declare(tenPackagesScroll())
 	for _, when := range []string{"the first apply", "a second apply"} {
-		m.apply()
+		m.Apply()
 		all := calls()
 		if when == "the first apply" { // plans once, and looks again before it writes records
 			for _, call := range all {
@@ -61,16 +61,16 @@ func TestTenPackagesThatAreThereCostOneQueryAndNoApt(t *testing.T) {
 }
 
 // fiftyUnits lists units that every test machine has, and makes the rest.
-func (m *machine) fiftyUnits() []string {
-	m.t.Helper()
+func (m *Machine) fiftyUnits() []string {
+	m.T.Helper()
 	var names []string
 	for i := range 50 {
 		name := fmt.Sprintf("unit%02d.service", i)
-		m.write("/etc/systemd/system/"+name, "[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
+		m.Write("/etc/systemd/system/"+name, "[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
 		names = append(names, name)
 	}
-	m.must("systemctl", "daemon-reload")
-	m.must(append([]string{"systemctl", "enable", "--now", "--quiet"}, names...)...)
+	m.Must("systemctl", "daemon-reload")
+	m.Must(append([]string{"systemctl", "enable", "--now", "--quiet"}, names...)...)
 	return names
 }
 
@@ -84,13 +84,13 @@ func unitsScroll(names []string) string {
 
 func TestFiftyUnitsCostOneQuery(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
+	m := Boot(t)
 	names := m.fiftyUnits()
 	calls := m.counted("dpkg-query", "apt-get", "systemctl", "journalctl")
-	m.declare(unitsScroll(names))
-	m.apply()
+	m.Declare(unitsScroll(names))
+	m.Apply()
 	calls()
-	m.apply()
+	m.Apply()
 	if all := calls(); len(all) != 1 || !strings.HasPrefix(all[0], "systemctl show ") {
 		t.Errorf("a second apply of fifty units ran %d commands, the last about %q", len(all), all[len(all)-1][strings.Index(all[len(all)-1], " -- "):])
 	}
@@ -98,56 +98,56 @@ func TestFiftyUnitsCostOneQuery(t *testing.T) {
 
 // often times a command inside the machine, many times over, so that entering the
 // machine does not count.
-func (m *machine) often(b *testing.B, command string) time.Duration {
+func (m *Machine) often(b *testing.B, command string) time.Duration {
 	const times = 20
 	start := time.Now()
-	m.sh(fmt.Sprintf("i=0; while [ $i -lt %d ]; do %s >/dev/null || exit 1; i=$((i+1)); done", times, command))
+	m.Sh(fmt.Sprintf("i=0; while [ $i -lt %d ]; do %s >/dev/null || exit 1; i=$((i+1)); done", times, command))
 	return time.Since(start) / times
 }
 
 // BenchmarkPackages times ten packages ensured that are there already, as a ratio to the
 // query of their state that it rests on.
 func BenchmarkPackages(b *testing.B) {
-	m := boot(b)
-	m.must(append([]string{"apt-mark", "manual"}, tenPackages...)...)
-	m.declare(tenPackagesScroll())
-	m.apply()
+	m := Boot(b)
+	m.Must(append([]string{"apt-mark", "manual"}, tenPackages...)...)
+	m.Declare(tenPackagesScroll())
+	m.Apply()
 	var again, query time.Duration
 	for b.Loop() {
 		query += m.often(b, "dpkg-query -W "+strings.Join(tenPackages, " "))
-		again += m.often(b, "golem apply --auto-approve "+site)
+		again += m.often(b, "golem apply --auto-approve "+Site)
 	}
 	b.ReportMetric(float64(again)/float64(query), "again/dpkg-query")
 }
 
 // withDebiansLists gives the machine the package lists of all of Debian, from this machine's own apt: how
 // long apt takes depends on them. Nothing can be fetched.
-func (m *machine) withDebiansLists(b *testing.B) {
-	mirrors := ownMirrors()
+func (m *Machine) withDebiansLists(b *testing.B) {
+	mirrors := OwnMirrors()
 	if len(mirrors) == 0 {
-		b.Skip("this machine's apt has no lists of " + treeRecipe.suite)
+		b.Skip("this machine's apt has no lists of " + TreeRecipe.Suite)
 	}
-	files, err := filepath.Glob("/var/lib/apt/lists/*_dists_" + treeRecipe.suite + "_*")
-	m.check(err)
+	files, err := filepath.Glob("/var/lib/apt/lists/*_dists_" + TreeRecipe.Suite + "_*")
+	m.Check(err)
 	for _, file := range files {
 		data, err := os.ReadFile(file)
-		m.check(err)
-		m.write(file, string(data))
+		m.Check(err)
+		m.Write(file, string(data))
 	}
-	m.write("/etc/apt/sources.list", "deb [trusted=yes] "+mirrors[0]+" "+treeRecipe.suite+" main\n")
-	m.must("apt-get", "check")
+	m.Write("/etc/apt/sources.list", "deb [trusted=yes] "+mirrors[0]+" "+TreeRecipe.Suite+" main\n")
+	m.Must("apt-get", "check")
 }
 
 // BenchmarkPlanPostgreSQL times the plan of one package that brings dozens, as a ratio to one simulation of
 // its installation.
 func BenchmarkPlanPostgreSQL(b *testing.B) {
-	m := boot(b)
+	m := Boot(b)
 	m.withDebiansLists(b)
-	m.declare("apt \"postgresql-15\" {}\n")
+	m.Declare("apt \"postgresql-15\" {}\n")
 	var plan, simulation time.Duration
 	for b.Loop() {
 		simulation += m.often(b, "apt-get -s install postgresql-15")
-		plan += m.often(b, "golem plan "+site)
+		plan += m.often(b, "golem plan "+Site)
 	}
 	b.ReportMetric(float64(plan)/float64(simulation), "plan/apt-get-s")
 }
@@ -155,14 +155,14 @@ func BenchmarkPlanPostgreSQL(b *testing.B) {
 // BenchmarkUnits times fifty units that are as declared, as a ratio to one systemctl
 // show of them all.
 func BenchmarkUnits(b *testing.B) {
-	m := boot(b)
+	m := Boot(b)
 	names := m.fiftyUnits()
-	m.declare(unitsScroll(names))
-	m.apply()
+	m.Declare(unitsScroll(names))
+	m.Apply()
 	var again, query time.Duration
 	for b.Loop() {
 		query += m.often(b, "systemctl show "+strings.Join(names, " "))
-		again += m.often(b, "golem apply --auto-approve "+site)
+		again += m.often(b, "golem apply --auto-approve "+Site)
 	}
 	b.ReportMetric(float64(again)/float64(query), "again/systemctl-show")
 }
@@ -171,11 +171,11 @@ func BenchmarkUnits(b *testing.B) {
 // installation whose script changes a file of 200 MB, as a ratio to one of 20 MB.
 func BenchmarkWatching(b *testing.B) {
 	install := func(before ...string) time.Duration {
-		m := serverHost(b)
-		defer m.cut()
-		m.declare(aptBlock("nginx", false))
+		m := ServerHost(b)
+		defer m.Cut()
+		m.Declare(aptBlock("nginx", false))
 		start := time.Now()
-		m.must(append(before, "golem", "apply", "--auto-approve", site)...)
+		m.Must(append(before, "golem", "apply", "--auto-approve", Site)...)
 		return time.Since(start)
 	}
 	var watched, unwatched time.Duration
@@ -185,13 +185,13 @@ func BenchmarkWatching(b *testing.B) {
 	}
 	b.ReportMetric(float64(watched)/float64(unwatched), "watched/unwatched")
 
-	m := boot(b)
-	m.repo(tiny{Name: "app", Postinst: "echo more >>/srv/large\n"})
-	m.declare(aptBlock("app", false))
+	m := Boot(b)
+	m.Repo(Package{Name: "app", Postinst: "echo more >>/srv/large\n"})
+	m.Declare(aptBlock("app", false))
 	memory := func(size string) float64 {
-		m.sh("head -c " + size + " /dev/urandom >/srv/large")
-		run := m.start("sh", "-ec", "golem apply --auto-approve "+site+"; golem destroy --auto-approve "+site)
-		m.check(run.Wait())
+		m.Sh("head -c " + size + " /dev/urandom >/srv/large")
+		run := m.Start("sh", "-ec", "golem apply --auto-approve "+Site+"; golem destroy --auto-approve "+Site)
+		m.Check(run.Wait())
 		return float64(run.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)
 	}
 	b.ReportMetric(memory("200MB")/memory("20MB"), "200MB/20MB")
@@ -199,21 +199,21 @@ func BenchmarkWatching(b *testing.B) {
 
 func TestAChangeLeavesAMemoryUnlessEachApplyMustUpdateTheLists(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.repo(tiny{Name: "tool"})
+	m := Boot(t)
+	m.Repo(Package{Name: "tool"})
 	calls := m.counted("dpkg-query", "apt-get")
 	declare := func(apt string) {
-		m.declare(apt + "\nfile \"f\" {\n  for_each = toset([for i in range(100) : \"f${i}\"])\n  path = \"/srv/${each.key}\"\n  content = \"\"\n}\n")
+		m.Declare(apt + "\nfile \"f\" {\n  for_each = toset([for i in range(100) : \"f${i}\"])\n  path = \"/srv/${each.key}\"\n  content = \"\"\n}\n")
 		time.Sleep(50 * time.Millisecond) // a scroll that changed just now is not remembered
-		m.apply()
+		m.Apply()
 		calls()
 	}
 	declare(`apt "tool" {}`)
-	if m.plan(); strings.Join(calls(), "") != "" {
+	if m.Plan(); strings.Join(calls(), "") != "" {
 		t.Error("a plan after the first apply asks dpkg")
 	}
 	declare(`apt "tool" { version = "latest" }` + "\nfile \"/srv/new\" { content = \"\" }")
-	if m.apply(); !strings.Contains(strings.Join(calls(), "\n"), " update") {
+	if m.Apply(); !strings.Contains(strings.Join(calls(), "\n"), " update") {
 		t.Error("the next apply does not update apt's lists")
 	}
 }

@@ -10,29 +10,29 @@ import (
 	"golem/e2e/steady"
 )
 
-// A saboteur stands before programs in the machine's PATH. It counts golem's calls of
+// A Saboteur stands before programs in the machine's PATH. It counts golem's calls of
 // them, and at one of them kills golem or the program.
-type saboteur struct{ m *machine }
+type Saboteur struct{ M *Machine }
 
 // The ways in which the n-th call goes wrong.
 const (
-	killedAtStart = "start" // golem dies as the program starts; the program goes on without it
-	killedAtEnd   = "end"   // the program has ended, and golem dies before it knows
-	killedUnder   = "under" // the program dies under golem, before it does anything
-	killedMidway  = "mid"   // the program dies under golem while it works; what it started goes on
+	KilledAtStart = "start" // golem dies as the program starts; the program goes on without it
+	KilledAtEnd   = "end"   // the program has ended, and golem dies before it knows
+	KilledUnder   = "under" // the program dies under golem, before it does anything
+	KilledMidway  = "mid"   // the program dies under golem while it works; what it started goes on
 )
 
-func newSaboteur(m *machine, programs ...string) saboteur {
-	m.t.Helper()
+func NewSaboteur(m *Machine, programs ...string) Saboteur {
+	m.T.Helper()
 	for _, name := range programs {
-		real := strings.TrimSpace(m.must("sh", "-c", "command -v "+name))
+		real := strings.TrimSpace(m.Must("sh", "-c", "command -v "+name))
 		// What only reads is left out of the count, but for a soak: a golem that dies then
 		// dies between two changes all the same.
 		reads := "*' show '*|*' is-enabled '*|*' -s '*|*' --print-'*|*' --assert-'*|*' --compare-'*|*' ps '*|*' ls '*|*' version '*|*' inspect '*|*' logs '*|*' --help '*"
 		if steady.Soaking {
 			reads = "nothing"
 		}
-		m.write("/usr/local/bin/"+name, `#!/bin/sh
+		m.Write("/usr/local/bin/"+name, `#!/bin/sh
 case " $* " in `+reads+`) exec `+real+` "$@" ;; esac
 n=$(($(cat /dev/shm/calls 2>/dev/null || echo 0) + 1))
 echo $n >/dev/shm/calls
@@ -47,14 +47,14 @@ if [ "$n" = "$(cat /dev/shm/kill-at 2>/dev/null)" ]; then
 fi
 exec `+real+` "$@"
 `)
-		m.must("chmod", "755", "/usr/local/bin/"+name)
-		m.t.Cleanup(func() { m.run("rm", "/usr/local/bin/"+name) })
+		m.Must("chmod", "755", "/usr/local/bin/"+name)
+		m.T.Cleanup(func() { m.Run("rm", "/usr/local/bin/"+name) })
 	}
-	return saboteur{m}
+	return Saboteur{m}
 }
 
-// timeless is a fingerprint without the times of files, which are new with every apply.
-func timeless(lines []string) []string {
+// WithoutTimes is a fingerprint without the times of files, which are new with every apply.
+func WithoutTimes(lines []string) []string {
 	out := make([]string, len(lines))
 	for i, line := range lines {
 		before, after, found := strings.Cut(line, " mtime ")
@@ -66,69 +66,69 @@ func timeless(lines []string) []string {
 	return out
 }
 
-// at arms the saboteur for one run of golem. It says which call it struck at, "" if the
+// At arms the saboteur for one run of golem. It says which call it struck at, "" if the
 // run had fewer.
-func (s saboteur) at(n int, how string, run func()) string {
-	s.m.t.Helper()
-	s.m.sh(fmt.Sprintf("rm -f /dev/shm/killed; echo 0 >/dev/shm/calls; echo %d >/dev/shm/kill-at; echo %s >/dev/shm/kill-how", n, how))
+func (s Saboteur) At(n int, how string, run func()) string {
+	s.M.T.Helper()
+	s.M.Sh(fmt.Sprintf("rm -f /dev/shm/killed; echo 0 >/dev/shm/calls; echo %d >/dev/shm/kill-at; echo %s >/dev/shm/kill-how", n, how))
 	run()
-	struck := s.m.sh("cat /dev/shm/killed 2>/dev/null || true; rm -f /dev/shm/kill-at")
+	struck := s.M.Sh("cat /dev/shm/killed 2>/dev/null || true; rm -f /dev/shm/kill-at")
 	return strings.TrimSpace(struck)
 }
 
-// walk kills golem and its programs at a call of an apply or of a destroy that is drawn, in a soak at
+// Walk kills golem and its programs at a call of an apply or of a destroy that is drawn, in a soak at
 // every one in every way. After each, recovery leaves the host as it was
 // before or as it is after (the scroll must be one leaf), the next apply settles, and destroy
 // gives the host back.
-func (s saboteur) walk(act, scroll string) {
-	m := s.m
-	m.t.Helper()
-	m.declare(scroll)
-	found := m.print()
-	ways := []string{killedAtStart, killedAtEnd, killedUnder, killedMidway}
+func (s Saboteur) Walk(act, scroll string) {
+	m := s.M
+	m.T.Helper()
+	m.Declare(scroll)
+	found := m.Print()
+	ways := []string{KilledAtStart, KilledAtEnd, KilledUnder, KilledMidway}
 	if !steady.Soaking {
 		const early = 5 // a call that nearly every run has: to count them first costs as much as all else
-		i := drawn(m.t, early*len(ways), 1)[0]
+		i := Drawn(m.T, early*len(ways), 1)[0]
 		n, how := i/len(ways), ways[i%len(ways)]
 		if calls := s.strike(act, how, 1+n, found, nil); calls > 0 && s.strike(act, how, 1+n%calls, found, nil) > 0 { // there were fewer
-			m.t.Errorf("%s calls less than before", act)
+			m.T.Errorf("%s calls less than before", act)
 		}
 		return
 	}
-	m.apply()
-	applied := timeless(m.print())
-	m.destroy()
-	m.same("before the walk, after destroy", found)
+	m.Apply()
+	applied := WithoutTimes(m.Print())
+	m.Destroy()
+	m.Same("before the walk, after destroy", found)
 	for _, how := range ways {
-		for n := 1; !m.t.Failed() && s.strike(act, how, n, found, applied) == 0; n++ {
+		for n := 1; !m.T.Failed() && s.strike(act, how, n, found, applied) == 0; n++ {
 		}
 	}
 }
 
 // counted is how many calls a run makes.
-func (s saboteur) counted(run func()) int {
-	s.m.t.Helper()
-	s.m.sh("echo 0 >/dev/shm/calls")
+func (s Saboteur) counted(run func()) int {
+	s.M.T.Helper()
+	s.M.Sh("echo 0 >/dev/shm/calls")
 	run()
-	return s.called()
+	return s.Called()
 }
 
-// called is how many calls were made.
-func (s saboteur) called() int {
-	s.m.t.Helper()
-	n, err := strconv.Atoi(strings.TrimSpace(s.m.read("/dev/shm/calls")))
-	s.m.check(err)
+// Called is how many calls were made.
+func (s Saboteur) Called() int {
+	s.M.T.Helper()
+	n, err := strconv.Atoi(strings.TrimSpace(s.M.Read("/dev/shm/calls")))
+	s.M.Check(err)
 	return n
 }
 
-// walks are the commands in which a walk can kill.
-var walks = []string{"apply", "destroy"}
+// Walks are the commands in which a walk can kill.
+var Walks = []string{"apply", "destroy"}
 
-// acts runs a test of an apply or of a destroy, as chance has it, and in a soak of both, each on a machine of
+// Acts runs a test of an apply or of a destroy, as chance has it, and in a soak of both, each on a machine of
 // its own.
-func acts(t *testing.T, test func(t *testing.T, act string)) {
-	for _, i := range drawn(t, len(walks), 1) {
-		act := walks[i]
+func Acts(t *testing.T, test func(t *testing.T, act string)) {
+	for _, i := range Drawn(t, len(Walks), 1) {
+		act := Walks[i]
 		t.Run(act, func(t *testing.T) {
 			t.Parallel()
 			test(t, act)
@@ -138,124 +138,124 @@ func acts(t *testing.T, test func(t *testing.T, act string)) {
 
 // strike is one step of the walk. If there was no n-th call, it says how many there were. The host that an apply without a kill
 // leaves may be left out: then the next apply's has to do.
-func (s saboteur) strike(act, how string, n int, found, applied []string) (calls int) {
-	m := s.m
-	m.t.Helper()
+func (s Saboteur) strike(act, how string, n int, found, applied []string) (calls int) {
+	m := s.M
+	m.T.Helper()
 	if act == "destroy" {
-		m.apply()
-		applied = timeless(m.print())
+		m.Apply()
+		applied = WithoutTimes(m.Print())
 	}
-	struck := s.at(n, how, func() { m.run("golem", act, "--auto-approve", site) })
+	struck := s.At(n, how, func() { m.Run("golem", act, "--auto-approve", Site) })
 	if struck == "" {
-		if calls = s.called(); calls == 0 {
-			m.t.Fatalf("%s called nothing", act)
+		if calls = s.Called(); calls == 0 {
+			m.T.Fatalf("%s called nothing", act)
 		}
-		m.destroyed()
-		m.same(act+" without a kill, after destroy", found)
+		m.Destroyed()
+		m.Same(act+" without a kill, after destroy", found)
 		return calls
 	}
 	at := fmt.Sprintf("%s, %s at call %d (%s)", act, how, n, strings.Fields(struck))
-	m.t.Log(at)
-	if a := m.run("golem", "recover"); a.code != 0 {
-		m.t.Fatalf("%s: recover: exit %d\n%s%s", at, a.code, a.stdout, a.stderr)
+	m.T.Log(at)
+	if a := m.Run("golem", "recover"); a.Code != 0 {
+		m.T.Fatalf("%s: recover: exit %d\n%s%s", at, a.Code, a.Stdout, a.Stderr)
 	}
-	now := m.print()
-	m.apply()
-	settled := timeless(m.print())
+	now := m.Print()
+	m.Apply()
+	settled := WithoutTimes(m.Print())
 	if applied == nil {
-		m.settled()
+		m.Settled()
 		applied = settled
 	}
 	// A destroy may have settled its leaf and died in the last wave: then it is between.
-	if act == "apply" && !slices.Equal(now, found) && !slices.Equal(timeless(now), applied) {
-		m.t.Errorf("%s: the host is neither as before nor as after. To before:\n%sTo after:\n%s", at, difference(found, now), difference(applied, timeless(now)))
+	if act == "apply" && !slices.Equal(now, found) && !slices.Equal(WithoutTimes(now), applied) {
+		m.T.Errorf("%s: the host is neither as before nor as after. To before:\n%sTo after:\n%s", at, Difference(found, now), Difference(applied, WithoutTimes(now)))
 	}
-	if diff := difference(applied, settled); diff != "" {
-		m.t.Errorf("%s, and after the next apply:\n%s", at, diff)
+	if diff := Difference(applied, settled); diff != "" {
+		m.T.Errorf("%s, and after the next apply:\n%s", at, diff)
 	}
-	m.destroy()
-	m.same(at+", and after destroy", found)
+	m.Destroy()
+	m.Same(at+", and after destroy", found)
 	return 0
 }
 
-// destroyed takes back what is applied, if anything is.
-func (m *machine) destroyed() {
-	m.t.Helper()
-	if strings.Contains(m.golem(0, "state", "list", "--json").stdout, `"key"`) {
-		m.destroy()
+// Destroyed takes back what is applied, if anything is.
+func (m *Machine) Destroyed() {
+	m.T.Helper()
+	if strings.Contains(m.Golem(0, "state", "list", "--json").Stdout, `"key"`) {
+		m.Destroy()
 	}
 }
 
 func TestProcessSurvivesEveryKill(t *testing.T) {
 	t.Parallel()
-	acts(t, func(t *testing.T, act string) {
-		newSaboteur(boot(t), "systemctl").walk(act, processes("one", "daily"))
+	Acts(t, func(t *testing.T, act string) {
+		NewSaboteur(Boot(t), "systemctl").Walk(act, Processes("one", "daily"))
 	})
 }
 
 // testEveryKindSurvivesEveryKill kills golem, apt, systemctl, useradd and userdel at calls
 // that change the host, of a scroll of all kinds.
-func testEveryKindSurvivesEveryKill(t *testing.T, m *machine) {
-	s := newSaboteur(m, "systemctl", "apt-get", "useradd", "userdel")
-	for _, i := range drawn(t, len(walks), 1) {
-		s.walk(walks[i], everyKindInOneLeaf)
+func testEveryKindSurvivesEveryKill(t *testing.T, m *Machine) {
+	s := NewSaboteur(m, "systemctl", "apt-get", "useradd", "userdel")
+	for _, i := range Drawn(t, len(Walks), 1) {
+		s.Walk(Walks[i], everyKindInOneLeaf)
 	}
 }
 
 // testDpkgKilledUnderAptIsSettled kills dpkg where apt calls it: before it works, while it
 // does, and apt with it.
-func testDpkgKilledUnderAptIsSettled(t *testing.T, m *machine) {
-	m.write("/etc/apt/apt.conf.d/99saboteur", "Dir::Bin::dpkg \"/usr/local/bin/dpkg\";\n")
-	t.Cleanup(func() { m.run("rm", "/etc/apt/apt.conf.d/99saboteur") })
-	s := newSaboteur(m, "dpkg")
-	for _, i := range drawn(t, len(walks), 1) {
-		s.walk(walks[i], "apt \"law-a\" {}\napt \"law-d\" {}\n")
+func testDpkgKilledUnderAptIsSettled(t *testing.T, m *Machine) {
+	m.Write("/etc/apt/apt.conf.d/99saboteur", "Dir::Bin::dpkg \"/usr/local/bin/dpkg\";\n")
+	t.Cleanup(func() { m.Run("rm", "/etc/apt/apt.conf.d/99saboteur") })
+	s := NewSaboteur(m, "dpkg")
+	for _, i := range Drawn(t, len(Walks), 1) {
+		s.Walk(Walks[i], "apt \"law-a\" {}\napt \"law-d\" {}\n")
 	}
 }
 
 // A removal that ends in the package's postrm leaves it half installed, and dpkg does not flag it for apt to reinstall.
 func TestAPackageThatIsHalfRemovedComesBack(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.repo(tiny{Name: "half", Files: map[string]string{"/usr/share/half": "whole"}, Postrm: "[ \"$1\" != remove ] || [ ! -e /dev/shm/fail ]\n"})
-	found := m.print()
-	m.declare("policy {\n  retry { max_attempts = 1 }\n}\napt \"half\" {}\n")
-	m.apply()
-	m.write("/dev/shm/fail", "")
-	if a := m.run("golem", "destroy", "--auto-approve", site); a.code == 0 {
-		t.Fatalf("the removal did not fail:\n%s", a.stdout)
+	m := Boot(t)
+	m.Repo(Package{Name: "half", Files: map[string]string{"/usr/share/half": "whole"}, Postrm: "[ \"$1\" != remove ] || [ ! -e /dev/shm/fail ]\n"})
+	found := m.Print()
+	m.Declare("policy {\n  retry { max_attempts = 1 }\n}\napt \"half\" {}\n")
+	m.Apply()
+	m.Write("/dev/shm/fail", "")
+	if a := m.Run("golem", "destroy", "--auto-approve", Site); a.Code == 0 {
+		t.Fatalf("the removal did not fail:\n%s", a.Stdout)
 	}
-	says(t, m.installed("half"), "install ok installed 1.0")
-	says(t, m.read("/usr/share/half"), "whole")
-	m.must("rm", "/dev/shm/fail")
-	m.destroy()
-	m.same("after destroy", found)
+	Says(t, m.Installed("half"), "install ok installed 1.0")
+	Says(t, m.Read("/usr/share/half"), "whole")
+	m.Must("rm", "/dev/shm/fail")
+	m.Destroy()
+	m.Same("after destroy", found)
 }
 
 // When dpkg fails with a purge still to do, apt writes a dummy package into dpkg's list of available ones.
 func TestAPurgeThatFailsLeavesNoDummyPackage(t *testing.T) {
 	t.Parallel()
 	m := lawHost(t)
-	m.write("/etc/apt/apt.conf.d/99fails", "Dir::Bin::dpkg \"/usr/local/bin/dpkg\";\n")
-	m.write("/usr/local/bin/dpkg", `#!/bin/sh
+	m.Write("/etc/apt/apt.conf.d/99fails", "Dir::Bin::dpkg \"/usr/local/bin/dpkg\";\n")
+	m.Write("/usr/local/bin/dpkg", `#!/bin/sh
 case "$*" in
 *--merge-avail*) touch /dev/shm/merged ;;
 *'--no-triggers --configure --pending') rm /dev/shm/fail 2>/dev/null && kill -9 $$ ;;
 esac
 exec /usr/bin/dpkg "$@"
 `)
-	m.must("chmod", "755", "/usr/local/bin/dpkg")
-	m.declare("apt \"law-a\" {}\napt \"law-d\" {}\n")
-	found := m.print()
-	m.apply()
-	m.write("/dev/shm/fail", "")
-	a := m.run("golem", "destroy", "--auto-approve", site)
-	if !m.exists("/dev/shm/merged") {
-		t.Fatalf("apt wrote no dummy package:\n%s%s", a.stdout, a.stderr)
+	m.Must("chmod", "755", "/usr/local/bin/dpkg")
+	m.Declare("apt \"law-a\" {}\napt \"law-d\" {}\n")
+	found := m.Print()
+	m.Apply()
+	m.Write("/dev/shm/fail", "")
+	a := m.Run("golem", "destroy", "--auto-approve", Site)
+	if !m.Exists("/dev/shm/merged") {
+		t.Fatalf("apt wrote no dummy package:\n%s%s", a.Stdout, a.Stderr)
 	}
-	m.apply()
-	m.destroy()
-	m.same("after a destroy that failed, and one that did not", found)
+	m.Apply()
+	m.Destroy()
+	m.Same("after a destroy that failed, and one that did not", found)
 }
 
 // everyKindInOneLeaf is a scroll over what lawHost has.

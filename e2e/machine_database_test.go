@@ -9,7 +9,7 @@ import (
 
 // A dbHost is a host with one running database server.
 type dbHost struct {
-	*machine
+	*Machine
 	engine string
 }
 
@@ -39,28 +39,28 @@ var longDBRules = []dbRule{
 func TestPostgreSQL(t *testing.T) {
 	t.Parallel()
 	rules := slices.Concat(dbRules, postgresRules, pastRules, postgresPastRules)
-	if withMariaDB {
+	if WithMariaDB {
 		rules = slices.Concat(rules, longDBRules, longPostgresPastRules, []dbRule{{"TwoClustersNeedAPort", testTwoClustersNeedAPort}})
 	}
-	dbHost{bootServers(t), "postgresql"}.try(rules)
+	dbHost{BootServers(t), "postgresql"}.try(rules)
 }
 
 func TestMariaDB(t *testing.T) {
-	if !withMariaDB {
+	if !WithMariaDB {
 		t.Skip("GOLEM_MARIADB=1 or GOLEM_SOAK=1 installs MariaDB, too")
 	}
 	t.Parallel()
-	dbHost{bootServers(t), "mariadb"}.try(slices.Concat(dbRules, longDBRules, mariaRules, pastRules, mariaPastRules))
+	dbHost{BootServers(t), "mariadb"}.try(slices.Concat(dbRules, longDBRules, mariaRules, pastRules, mariaPastRules))
 }
 
 // try starts the server and tests rules one after the other.
 func (h dbHost) try(rules []dbRule) {
-	h.startServer(h.engine)
-	h.write("/etc/golem/golem.hcl", oneAttempt)
+	h.StartServer(h.engine)
+	h.Write("/etc/golem/golem.hcl", OneAttempt)
 	for _, r := range rules {
-		h.t.(*testing.T).Run(r.name, func(t *testing.T) {
-			own := *h.machine
-			own.t = t
+		h.T.(*testing.T).Run(r.name, func(t *testing.T) {
+			own := *h.Machine
+			own.T = t
 			h := dbHost{&own, h.engine}
 			h.empty()
 			r.test(t, h)
@@ -78,18 +78,18 @@ func (h dbHost) of(postgresql, mariadb string) string {
 
 // admin runs statements outside any test's database, and in runs them inside one.
 func (h dbHost) admin(text string) string {
-	h.t.Helper()
-	return h.sql(h.engine, h.of("postgres", "mysql"), text)
+	h.T.Helper()
+	return h.SQL(h.engine, h.of("postgres", "mysql"), text)
 }
 
 func (h dbHost) in(database, text string) string {
-	h.t.Helper()
-	return h.sql(h.engine, database, text)
+	h.T.Helper()
+	return h.SQL(h.engine, database, text)
 }
 
 // empty removes the journal, and all databases and users that a rule left.
 func (h dbHost) empty() {
-	h.sh("rm -rf /var/lib/golem")
+	h.Sh("rm -rf /var/lib/golem")
 	h.admin(h.admin(h.of(`SELECT format('DROP DATABASE %I WITH (FORCE);', datname) FROM pg_database WHERE oid >= 16384;
 SELECT format('DROP ROLE %I;', rolname) FROM pg_roles WHERE oid >= 16384`,
 		"SELECT CONCAT('DROP DATABASE `', REPLACE(SCHEMA_NAME, '`', '``'), '`;') FROM information_schema.SCHEMATA "+
@@ -99,7 +99,7 @@ SELECT format('DROP ROLE %I;', rolname) FROM pg_roles WHERE oid >= 16384`,
 
 // scroll declares glyphs of the host's engine. MariaDB has no owners, so lines that begin with "owner" are left out.
 func (h dbHost) scroll(text string) {
-	h.t.Helper()
+	h.T.Helper()
 	var lines []string
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "database") {
@@ -109,44 +109,44 @@ func (h dbHost) scroll(text string) {
 			lines = append(lines, line)
 		}
 	}
-	h.declare(strings.Join(lines, ""))
+	h.Declare(strings.Join(lines, ""))
 }
 
 // as runs a statement as an application does: with a password.
-func (h dbHost) as(user, password, database, statement string) answer {
+func (h dbHost) as(user, password, database, statement string) Answer {
 	if h.engine == "postgresql" {
-		return h.run("env", "PGUSER="+user, "PGPASSWORD="+password, "PGDATABASE="+database, "psql", "-XwqAt", "-h", "127.0.0.1", "-c", statement)
+		return h.Run("env", "PGUSER="+user, "PGPASSWORD="+password, "PGDATABASE="+database, "psql", "-XwqAt", "-h", "127.0.0.1", "-c", statement)
 	}
-	return h.run("env", "MYSQL_PWD="+password, "mariadb", "-BN", "--default-character-set=utf8mb4", "--user="+user, "--database="+database, "-e", statement)
+	return h.Run("env", "MYSQL_PWD="+password, "mariadb", "-BN", "--default-character-set=utf8mb4", "--user="+user, "--database="+database, "-e", statement)
 }
 
 // may wants a statement to work, and returns its rows. mayNot wants it refused.
 func (h dbHost) may(user, password, database, statement string) string {
-	h.t.Helper()
+	h.T.Helper()
 	a := h.as(user, password, database, statement)
-	if a.code != 0 {
-		h.t.Fatalf("%s may not run %q: %s", user, statement, a.stderr)
+	if a.Code != 0 {
+		h.T.Fatalf("%s may not run %q: %s", user, statement, a.Stderr)
 	}
-	return strings.TrimSpace(a.stdout)
+	return strings.TrimSpace(a.Stdout)
 }
 
 func (h dbHost) mayNot(user, password, database, statement string) {
-	h.t.Helper()
+	h.T.Helper()
 	a := h.as(user, password, database, statement)
-	if said := strings.ToLower(a.stderr); a.code == 0 || !strings.Contains(said, "denied") && !strings.Contains(said, "fatal") && !strings.Contains(said, "locked") {
-		h.t.Errorf("%s was not refused %q: exit %d, %s", user, statement, a.code, a.stderr)
+	if said := strings.ToLower(a.Stderr); a.Code == 0 || !strings.Contains(said, "denied") && !strings.Contains(said, "fatal") && !strings.Contains(said, "locked") {
+		h.T.Errorf("%s was not refused %q: exit %d, %s", user, statement, a.Code, a.Stderr)
 	}
 }
 
 // sameCatalog wants the dump of the server as it was.
 func (h dbHost) sameCatalog(when string, want []string) {
-	h.t.Helper()
-	if diff := difference(want, h.catalogs()); diff != "" {
-		h.t.Errorf("%s, the catalog is not as it was:\n%s", when, diff)
+	h.T.Helper()
+	if diff := Difference(want, h.Catalogs()); diff != "" {
+		h.T.Errorf("%s, the catalog is not as it was:\n%s", when, diff)
 	}
 }
 
-const failingCheck = "check \"command\" {\n run = [\"false\"]\n timeout = \"1ms\"\n}\n"
+const FailingCheck = "check \"command\" {\n run = [\"false\"]\n timeout = \"1ms\"\n}\n"
 
 // shopScroll is a scroll with two users and their database.
 func shopScroll(owner, password, more string) string {
@@ -167,38 +167,38 @@ database "shop" {
 
 func testARowSurvivesEveryChange(t *testing.T, h dbHost) {
 	h.scroll(shopScroll("shop", "first", ""))
-	saysAll(t, h.apply().stdout, "create with a password; all on shop", "3 created")
+	SaysAll(t, h.Apply().Stdout, "create with a password; all on shop", "3 created")
 	h.may("shop", "first", "shop", "CREATE TABLE orders (item text); INSERT INTO orders VALUES ('tea')")
 	hasRow := func(password string) {
 		t.Helper()
-		says(t, h.may("shop", password, "shop", "SELECT item FROM orders"), "tea")
+		Says(t, h.may("shop", password, "shop", "SELECT item FROM orders"), "tea")
 	}
-	says(t, h.apply().stdout, "No changes.")
+	Says(t, h.Apply().Stdout, "No changes.")
 
 	h.scroll(shopScroll("next", "second", ""))
-	saysAll(t, h.apply().stdout, "change sets the password", h.of("change owner shop → next", "1 changed"))
+	SaysAll(t, h.Apply().Stdout, "change sets the password", h.of("change owner shop → next", "1 changed"))
 	hasRow("second")
 	h.mayNot("shop", "first", "shop", "SELECT 1")
 
-	before := h.catalogs()
-	h.scroll(shopScroll("shop", "third", "") + failingCheck)
-	h.golem(3, applySite...)
+	before := h.Catalogs()
+	h.scroll(shopScroll("shop", "third", "") + FailingCheck)
+	h.Golem(3, ApplySite...)
 	h.sameCatalog("after a failed leaf", before)
 
 	h.scroll(shopScroll("next", "second", h.of(`encoding = "LATIN1"`, `collation = "utf8mb4_bin"`)))
-	saysAll(t, h.golem(1, "plan", site).stderr, "Database cannot change in place", "golem never creates an existing database again")
+	SaysAll(t, h.Golem(1, "plan", Site).Stderr, "Database cannot change in place", "golem never creates an existing database again")
 
-	h.golem(0, "rollback", "--auto-approve", "--to", "1", "--name", "web")
+	h.Golem(0, "rollback", "--auto-approve", "--to", "1", "--name", "web")
 	hasRow("first")
 
-	saysAll(t, h.destroy().stdout, "forget it stays, because it holds 1 table; purge = true drops it",
+	SaysAll(t, h.Destroy().Stdout, "forget it stays, because it holds 1 table; purge = true drops it",
 		h.of("close it stays, and cannot log in, because it owns the database shop", "2 removed"))
 	h.mayNot("shop", "first", "shop", "SELECT 1")
 
 	h.scroll(shopScroll("shop", "first", "purge = true"))
-	says(t, h.apply().stdout, h.of("golem closed it, and opens it again", "2 created"))
+	Says(t, h.Apply().Stdout, h.of("golem closed it, and opens it again", "2 created"))
 	hasRow("first")
-	says(t, h.destroy().stdout, "3 removed") // they are still golem's own
+	Says(t, h.Destroy().Stdout, "3 removed") // they are still golem's own
 }
 
 func testTheCatalogIsTheSameAfterDestroy(t *testing.T, h dbHost) {
@@ -212,7 +212,7 @@ ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO bob`,
 CREATE USER bob@localhost IDENTIFIED BY 'old' ACCOUNT LOCK; CREATE DATABASE shop; CREATE TABLE shop.orders (id int);
 GRANT SELECT, INSERT, DROP ON shop.* TO ann@localhost; GRANT UPDATE ON shop.orders TO bob@localhost;
 UPDATE global_priv SET Priv = JSON_SET(Priv, '$.password_last_changed', 1600000000) WHERE User IN ('ann', 'bob'); FLUSH PRIVILEGES`))
-	found := h.catalogs()
+	found := h.Catalogs()
 	scroll := func(password, level, owner string) string {
 		return fmt.Sprintf(`
 database_user "ann" {
@@ -236,21 +236,21 @@ database "fresh" {
 }
 `, password, level, owner, h.of(`extensions = ["citext", "cube", "earthdistance"]`, ""))
 	}
-	h.scroll(scroll("new", "write", "ann") + failingCheck)
-	h.golem(3, applySite...)
+	h.scroll(scroll("new", "write", "ann") + FailingCheck)
+	h.Golem(3, ApplySite...)
 	h.sameCatalog("after a failed leaf", found)
 	for _, version := range [][3]string{{"old", "all", "ann"}, {"new", "read", "bob"}} {
 		h.scroll(scroll(version[0], version[1], version[2]))
-		h.apply()
-		says(t, h.plan(), "No changes.")
+		h.Apply()
+		Says(t, h.Plan(), "No changes.")
 		h.may("ann", version[0], "shop", "INSERT INTO orders VALUES (1)") // by the grant from before
 		h.may("bob", "old", "shop", "SELECT * FROM orders")
 	}
-	applied := h.catalogs()
-	h.declare("file \"/srv/other\" { content = \"\" }\n" + failingCheck)
-	h.golem(3, applySite...)
+	applied := h.Catalogs()
+	h.Declare("file \"/srv/other\" { content = \"\" }\n" + FailingCheck)
+	h.Golem(3, ApplySite...)
 	h.sameCatalog("after a failed removal", applied)
-	saysAll(t, h.destroy().stdout, "restores the original password; revokes all on fresh; revokes read on shop", "it can no longer log in", "golem created it, and it is empty")
+	SaysAll(t, h.Destroy().Stdout, "restores the original password; revokes all on fresh; revokes read on shop", "it can no longer log in", "golem created it, and it is empty")
 	h.sameCatalog("after destroy", found)
 }
 
@@ -260,37 +260,37 @@ func testGrantsCoverLaterTablesAndNoMore(t *testing.T, h dbHost) {
 		text += fmt.Sprintf("database_user \"can_%s\" {\npassword = \"pw\"\ngrants = { my_shop = %[1]q }\n}\n", level)
 	}
 	h.scroll(text)
-	h.apply()
+	h.Apply()
 	table := h.of("later.orders", "orders")
 	h.may("can_all", "pw", "my_shop", h.of("CREATE SCHEMA later; ", "")+"CREATE TABLE "+table+" (id serial, item text)")
 	h.in("my_shop", "CREATE TABLE of_admin (id int)")
 	h.in("myxshop", "CREATE TABLE private (id int)")
 	h.may("can_write", "pw", "my_shop", "INSERT INTO "+table+" (item) VALUES ('tea'); DELETE FROM of_admin")
-	says(t, h.may("can_read", "pw", "my_shop", "SELECT item FROM "+table), "tea")
+	Says(t, h.may("can_read", "pw", "my_shop", "SELECT item FROM "+table), "tea")
 	h.mayNot("can_read", "pw", "my_shop", "DELETE FROM "+table)
 	h.mayNot("can_write", "pw", "my_shop", "TRUNCATE "+table)
 	h.mayNot("can_all", "pw", "myxshop", "SELECT * FROM private") // "_" is no wildcard
-	says(t, h.plan(), "No changes.")
+	Says(t, h.Plan(), "No changes.")
 
 	h.in("my_shop", h.of("REVOKE ALL ON of_admin FROM golem_read_my_shop", "REVOKE SELECT ON `my\\_shop`.* FROM can_read@localhost"))
-	says(t, h.apply().stdout, "1 repaired")
+	Says(t, h.Apply().Stdout, "1 repaired")
 	h.may("can_read", "pw", "my_shop", "SELECT * FROM of_admin")
 
 	h.scroll(strings.Replace(text, `my_shop = "write"`, `my_shop = "read"`, 1))
-	says(t, h.apply().stdout, "write → read on my_shop")
+	Says(t, h.Apply().Stdout, "write → read on my_shop")
 	h.mayNot("can_write", "pw", "my_shop", "DELETE FROM of_admin")
 
 	h.in("myxshop", h.of("GRANT SELECT ON private TO can_read", "GRANT SELECT ON private TO can_read@localhost"))
-	saysAll(t, h.destroy().stdout, "it stays, and cannot log in, because it has grants that golem did not give", h.of("because it owns objects in my_shop", "2 removed"))
+	SaysAll(t, h.Destroy().Stdout, "it stays, and cannot log in, because it has grants that golem did not give", h.of("because it owns objects in my_shop", "2 removed"))
 	h.mayNot("can_read", "pw", "myxshop", "SELECT 1")
 
 	h.scroll("database_user \"typo\" {\ngrants = { shpo = \"read\" }\n}\n")
-	says(t, h.golem(1, "plan", site).stderr, `has no database "shpo"`)
+	Says(t, h.Golem(1, "plan", Site).Stderr, `has no database "shpo"`)
 }
 
 func testNamesAndPasswordsStayText(t *testing.T, h dbHost) {
 	const name, password = "-é'\"`; %_\\g :a b=c\\", "ª\u00ad'\"`;%_\\ é$1"
-	found := h.catalogs()
+	found := h.Catalogs()
 	h.admin(h.of("ALTER SYSTEM SET log_statement = 'all'; SELECT pg_reload_conf()", "SET GLOBAL general_log_file = '/var/lib/mysql/all.log', GLOBAL general_log = 1"))
 	defer h.admin(h.of("ALTER SYSTEM RESET log_statement; SELECT pg_reload_conf()", "SET GLOBAL general_log = 0"))
 	h.scroll(fmt.Sprintf(`
@@ -305,59 +305,59 @@ database "d" {
   purge = true
 }
 `, name, password))
-	said := h.apply("--verbose").stdout
+	said := h.Apply("--verbose").Stdout
 	h.may(name, password, name, "CREATE TABLE orders (item text)")
-	says(t, h.plan(), "No changes.")
-	log := h.sh(h.of("cat /var/log/postgresql/*.log", "cat /var/lib/mysql/all.log"))
-	says(t, log, "CREATE DATABASE")
+	Says(t, h.Plan(), "No changes.")
+	log := h.Sh(h.of("cat /var/log/postgresql/*.log", "cat /var/lib/mysql/all.log"))
+	Says(t, log, "CREATE DATABASE")
 	for _, secret := range []string{"é$1", "SCRAM-SHA-256$", "USING '*"} {
 		if strings.Contains(log+said, secret) {
 			t.Errorf("%q is in the server's log or in golem's output", secret)
 		}
 	}
-	h.declare("file \"/srv/other\" { content = \"\" }\n" + failingCheck)
-	h.golem(3, applySite...)
+	h.Declare("file \"/srv/other\" { content = \"\" }\n" + FailingCheck)
+	h.Golem(3, ApplySite...)
 	h.may(name, password, name, "SELECT * FROM orders")
-	h.destroy()
+	h.Destroy()
 	h.sameCatalog("after destroy", found)
 }
 
 func testPurgeSavesADumpAndAFailedLeafLoadsIt(t *testing.T, h dbHost) {
 	h.scroll(shopScroll("shop", "pw", "purge = true"))
-	h.apply()
+	h.Apply()
 	h.may("shop", "pw", "shop", "CREATE TABLE orders (item text); INSERT INTO orders VALUES ('thé')")
-	applied := h.catalogs()
-	h.declare("file \"/srv/other\" { content = \"\" }\n" + failingCheck)
-	h.golem(3, applySite...)
+	applied := h.Catalogs()
+	h.Declare("file \"/srv/other\" { content = \"\" }\n" + FailingCheck)
+	h.Golem(3, ApplySite...)
 	h.sameCatalog("after a failed removal", applied)
-	says(t, h.may("shop", "pw", "shop", "SELECT item FROM orders"), "thé")
+	Says(t, h.may("shop", "pw", "shop", "SELECT item FROM orders"), "thé")
 
-	client := h.start("sh", "-c", h.of("PGPASSWORD=pw exec psql -h 127.0.0.1 -U shop shop -c 'SELECT pg_sleep(600)'", "exec mariadb -ushop -ppw shop -e 'SELECT SLEEP(600)'"))
+	client := h.Start("sh", "-c", h.of("PGPASSWORD=pw exec psql -h 127.0.0.1 -U shop shop -c 'SELECT pg_sleep(600)'", "exec mariadb -ushop -ppw shop -e 'SELECT SLEEP(600)'"))
 	connection := h.of("SELECT pid FROM pg_stat_activity WHERE datname = 'shop'", "SELECT ID FROM information_schema.PROCESSLIST WHERE DB = 'shop'")
-	h.until("the client is connected", func() bool { return h.admin(connection) != "" })
-	saysAll(t, h.golem(1, destroySite...).stderr, "the database shop has 1 open connection, of shop", "stop the programs that use it")
+	h.Until("the client is connected", func() bool { return h.admin(connection) != "" })
+	SaysAll(t, h.Golem(1, DestroySite...).Stderr, "the database shop has 1 open connection, of shop", "stop the programs that use it")
 	h.admin(fmt.Sprintf(h.of("SELECT pg_terminate_backend(%s)", "KILL %s"), h.admin(connection)))
 	_ = client.Wait() // it fails, having lost its connection
-	h.until("the client is gone", func() bool { return h.admin(connection) == "" })
+	h.Until("the client is gone", func() bool { return h.admin(connection) == "" })
 
-	saysAll(t, h.destroy().stdout, "purged, with 1 table; golem saves a dump first", "Saved to golem backups first /var/backups/shop."+h.engine+".sql",
+	SaysAll(t, h.Destroy().Stdout, "purged, with 1 table; golem saves a dump first", "Saved to golem backups first /var/backups/shop."+h.engine+".sql",
 		"Cannot be undone", "3 removed")
 	h.scroll("database_user \"shop\" {\npassword = \"pw\"\ngrants = { shop = \"all\" }\n}\ndatabase \"shop\" {\n}\n")
-	h.apply()
+	h.Apply()
 	h.admin("DROP DATABASE shop")
-	h.admin(h.golem(0, "backups", "show", "2").stdout)
-	says(t, h.in("shop", "SELECT item FROM orders"), "thé")
+	h.admin(h.Golem(0, "backups", "show", "2").Stdout)
+	Says(t, h.in("shop", "SELECT item FROM orders"), "thé")
 }
 
 func testDataOfAFailedLeafStays(t *testing.T, h dbHost) {
 	migrate := h.of(`["env", "PGPASSWORD=pw", "psql", "-h", "127.0.0.1", "-U", "shop", "shop", "-c"`, `["mariadb", "-ushop", "-ppw", "shop", "-e"`)
-	h.scroll(shopScroll("shop", "pw", "") + "command \"migrate\" {\n run = " + migrate + ", \"CREATE TABLE orders (item text)\"]\n}\n" + failingCheck)
-	saysAll(t, h.golem(3, applySite...).stdout, "the database stays, because it holds 1 table by now", h.of("the user stays, and cannot log in", "failed"))
+	h.scroll(shopScroll("shop", "pw", "") + "command \"migrate\" {\n run = " + migrate + ", \"CREATE TABLE orders (item text)\"]\n}\n" + FailingCheck)
+	SaysAll(t, h.Golem(3, ApplySite...).Stdout, "the database stays, because it holds 1 table by now", h.of("the user stays, and cannot log in", "failed"))
 	h.mayNot("shop", "pw", "shop", "SELECT 1")
 	h.scroll(shopScroll("shop", "pw", "purge = true"))
-	h.apply()
+	h.Apply()
 	h.may("shop", "pw", "shop", "SELECT * FROM orders")
-	says(t, h.destroy().stdout, "3 removed")
+	Says(t, h.Destroy().Stdout, "3 removed")
 }
 
 func testFiftyUsersCostOneQuery(t *testing.T, h dbHost) {
@@ -375,72 +375,72 @@ func testFiftyUsersCostOneQuery(t *testing.T, h dbHost) {
 	h.admin(setUp)
 	h.scroll(text.String() + "database \"a\" {\n}\n")
 	program := h.of("psql", "mariadb")
-	h.write("/usr/local/bin/"+program, "#!/bin/sh\necho >>/tmp/calls\nexec /usr/bin/"+program+" \"$@\"\n")
-	h.sh("chmod 755 /usr/local/bin/" + program + "; install -m 666 /dev/null /tmp/calls")
-	defer h.sh("rm /usr/local/bin/" + program)
-	says(t, h.apply().stdout, "2 changed")
-	if calls := strings.Count(h.read("/tmp/calls"), "\n"); calls > 30 {
+	h.Write("/usr/local/bin/"+program, "#!/bin/sh\necho >>/tmp/calls\nexec /usr/bin/"+program+" \"$@\"\n")
+	h.Sh("chmod 755 /usr/local/bin/" + program + "; install -m 666 /dev/null /tmp/calls")
+	defer h.Sh("rm /usr/local/bin/" + program)
+	Says(t, h.Apply().Stdout, "2 changed")
+	if calls := strings.Count(h.Read("/tmp/calls"), "\n"); calls > 30 {
 		t.Errorf("two changes beside 49 records cost %d calls of %s", calls, program)
 	}
-	h.write("/tmp/calls", "")
-	says(t, h.apply().stdout, "No changes.")
-	if calls, want := strings.Count(h.read("/tmp/calls"), "\n"), len(h.of("sab", "s")); calls != want { // the server, and each database
+	h.Write("/tmp/calls", "")
+	Says(t, h.Apply().Stdout, "No changes.")
+	if calls, want := strings.Count(h.Read("/tmp/calls"), "\n"), len(h.of("sab", "s")); calls != want { // the server, and each database
 		t.Errorf("nothing to do costs %d calls of %s, want %d", calls, program, want)
 	}
 }
 
 // stopsOnlyItsLeaf applies a database and its users beside another leaf, and wants one message.
 func (h dbHost) stopsOnlyItsLeaf(message ...string) {
-	h.t.Helper()
-	h.sh("rm -rf /var/lib/golem /srv/other")
+	h.T.Helper()
+	h.Sh("rm -rf /var/lib/golem /srv/other")
 	h.scroll("scroll \"db\" {\n" + shopScroll("shop", "pw", "") + "}\nscroll \"other\" {\nfile \"/srv/other\" { content = \"\" }\n}\n")
-	planned := h.golem(1, "plan", site)
-	saysAll(h.t, planned.stdout+planned.stderr, append(message, "+ file:/srv/other", "Not planned")...)
-	if n := strings.Count(planned.stderr, "Error:"); n != 1 {
-		h.t.Errorf("%d messages:\n%s", n, planned.stderr)
+	planned := h.Golem(1, "plan", Site)
+	SaysAll(h.T, planned.Stdout+planned.Stderr, append(message, "+ file:/srv/other", "Not planned")...)
+	if n := strings.Count(planned.Stderr, "Error:"); n != 1 {
+		h.T.Errorf("%d messages:\n%s", n, planned.Stderr)
 	}
-	h.golem(3, applySite...)
-	h.must("rm", "/srv/other")
+	h.Golem(3, ApplySite...)
+	h.Must("rm", "/srv/other")
 }
 
 func testAServerInTroubleStopsOnlyItsLeaf(t *testing.T, h dbHost) {
-	found := h.catalogs()
-	h.sh("systemctl stop " + h.of("", "mariadb.socket ") + serverUnit(h.engine))
+	found := h.Catalogs()
+	h.Sh("systemctl stop " + h.of("", "mariadb.socket ") + ServerUnit(h.engine))
 	h.stopsOnlyItsLeaf("is not running", `declare service "`+h.engine+`"`)
 
 	// The run that starts the server also uses it, and its undo has the server for as long as it needs it.
-	h.scroll(fmt.Sprintf("service %q { state = \"running\" }\n", serverUnit(h.engine)) + shopScroll("shop", "pw", "") + failingCheck)
-	saysAll(t, h.golem(3, applySite...).stdout, "with a password; all on shop; state known during the run, after service:", "its changes were undone")
-	if state := h.active(serverUnit(h.engine)); state != "inactive" {
+	h.scroll(fmt.Sprintf("service %q { state = \"running\" }\n", ServerUnit(h.engine)) + shopScroll("shop", "pw", "") + FailingCheck)
+	SaysAll(t, h.Golem(3, ApplySite...).Stdout, "with a password; all on shop; state known during the run, after service:", "its changes were undone")
+	if state := h.Active(ServerUnit(h.engine)); state != "inactive" {
 		t.Errorf("the server is %s", state)
 	}
 
 	if h.engine == "postgresql" {
-		h.sh("touch /var/lib/postgresql/$(ls /var/lib/postgresql)/main/standby.signal")
+		h.Sh("touch /var/lib/postgresql/$(ls /var/lib/postgresql)/main/standby.signal")
 	}
-	h.startServer(h.engine)
+	h.StartServer(h.engine)
 	h.sameCatalog("after the failed leaf", found)
 	h.admin(h.of("", "SET GLOBAL read_only = 1"))
 	h.stopsOnlyItsLeaf("is a replica or read-only", "on the primary server")
 	h.admin(h.of("SELECT pg_promote()", "SET GLOBAL read_only = 0"))
 
 	const hba = "/etc/postgresql/*/main/pg_hba.conf"
-	h.sh(h.of("sed -i '1i local all all scram-sha-256' "+hba+"; systemctl reload "+serverUnit(h.engine), `mariadb -e "ALTER USER root@localhost IDENTIFIED BY 'root pw'"`))
+	h.Sh(h.of("sed -i '1i local all all scram-sha-256' "+hba+"; systemctl reload "+ServerUnit(h.engine), `mariadb -e "ALTER USER root@localhost IDENTIFIED BY 'root pw'"`))
 	h.stopsOnlyItsLeaf("without a password", h.of("pg_hba.conf", "/root/.my.cnf"))
-	h.sh(h.of("sed -i 1d "+hba+"; systemctl reload "+serverUnit(h.engine), `printf '[client]\npassword="root pw"\n[mysql]\ntable\nforce\n' >/root/.my.cnf`))
-	says(t, h.plan(), "3 to create")
-	h.sh(h.of("", `mariadb -e "ALTER USER root@localhost IDENTIFIED VIA unix_socket"; rm /root/.my.cnf`))
+	h.Sh(h.of("sed -i 1d "+hba+"; systemctl reload "+ServerUnit(h.engine), `printf '[client]\npassword="root pw"\n[mysql]\ntable\nforce\n' >/root/.my.cnf`))
+	Says(t, h.Plan(), "3 to create")
+	h.Sh(h.of("", `mariadb -e "ALTER USER root@localhost IDENTIFIED VIA unix_socket"; rm /root/.my.cnf`))
 }
 
 func testAdoptDeclaresADatabaseAndItsUser(t *testing.T, h dbHost) {
 	h.admin(h.of("CREATE USER ann PASSWORD 'pw'; CREATE DATABASE shop OWNER ann;\n\\c shop\nCREATE EXTENSION citext",
 		"CREATE DATABASE shop; CREATE USER ann@'%' IDENTIFIED BY 'pw'; GRANT ALL ON shop.* TO ann@'%'"))
-	found := h.catalogs()
-	text := h.golem(0, "adopt", "--name", "web", "database_user", h.of("ann", "ann@%")).stdout + h.golem(0, "adopt", "--name", "web", "database", "shop").stdout
-	saysAll(t, text, h.engine, h.of(`owner = "ann"`, `shop = "all"`), h.of(`"citext"`, `host = "%"`))
-	h.declare(text)
-	says(t, h.apply().stdout, "No changes.")
-	says(t, h.destroy().stdout, "2 only forgotten")
+	found := h.Catalogs()
+	text := h.Golem(0, "adopt", "--name", "web", "database_user", h.of("ann", "ann@%")).Stdout + h.Golem(0, "adopt", "--name", "web", "database", "shop").Stdout
+	SaysAll(t, text, h.engine, h.of(`owner = "ann"`, `shop = "all"`), h.of(`"citext"`, `host = "%"`))
+	h.Declare(text)
+	Says(t, h.Apply().Stdout, "No changes.")
+	Says(t, h.Destroy().Stdout, "2 only forgotten")
 	h.sameCatalog("after destroy", found)
-	says(t, h.golem(1, "adopt", "--print-only", "database", "nothing").stderr, "adopt database nothing")
+	Says(t, h.Golem(1, "adopt", "--print-only", "database", "nothing").Stderr, "adopt database nothing")
 }

@@ -11,12 +11,12 @@ import (
 	"golem/e2e/steady"
 )
 
-// withMariaDB reports whether this is the long run of the database tests, which uses MariaDB beside PostgreSQL.
-var withMariaDB = steady.Soaking || os.Getenv("GOLEM_MARIADB") != ""
+// WithMariaDB reports whether this is the long run of the database tests, which uses MariaDB beside PostgreSQL.
+var WithMariaDB = steady.Soaking || os.Getenv("GOLEM_MARIADB") != ""
 
 // databaseServers returns the server packages that the tree with podman has, and their units, which are disabled.
 func databaseServers() (packages, units []string) {
-	if withMariaDB {
+	if WithMariaDB {
 		return []string{"postgresql", "mariadb-server"}, []string{"postgresql.service", "mariadb.service"}
 	}
 	return []string{"postgresql"}, []string{"postgresql.service"}
@@ -32,11 +32,11 @@ func installDatabases(tree string, packages []string) error {
 	if err := os.WriteFile(policy, []byte("#!/bin/sh\nexit 101\n"), 0o755); err != nil {
 		return err
 	}
-	err := inTree(tree)(append([]string{"apt-get", "install", "--yes", "--no-install-recommends"}, packages...)...)
+	err := InTree(tree)(append([]string{"apt-get", "install", "--yes", "--no-install-recommends"}, packages...)...)
 	if err := errors.Join(err, os.Remove(policy)); err != nil {
 		return err
 	}
-	err = inTree(tree)("sh", "-ec", `cd /var/cache/apt/archives; mv postgresql*.deb /srv/repo; apt-get clean
+	err = InTree(tree)("sh", "-ec", `cd /var/cache/apt/archives; mv postgresql*.deb /srv/repo; apt-get clean
 apt-get install --yes --download-only --no-install-recommends `+strings.Join(applicationPackages, " ")+`
 for deb in *.deb; do mv -n "$deb" "/srv/repo/$(echo "$deb" | sed s/%3a/~/)"; done`)
 	if err != nil {
@@ -49,62 +49,62 @@ for deb in *.deb; do mv -n "$deb" "/srv/repo/$(echo "$deb" | sed s/%3a/~/)"; don
 	return os.WriteFile(filepath.Join(repo, "Packages"), []byte(index), 0o644)
 }
 
-// bootServers boots a host on which the database servers are installed, and stopped.
-func bootServers(t testing.TB) *machine {
+// BootServers boots a host on which the database servers are installed, and stopped.
+func BootServers(t testing.TB) *Machine {
 	t.Helper()
-	needMachines(t)
+	Need(t)
 	tree, err := podmanTree()
 	if err != nil {
 		t.Fatalf("no tree with database servers: %v", err)
 	}
-	return bootOver(t, tree)
+	return BootOver(t, tree)
 }
 
-// sql runs statements as the administrator of a server, and returns the rows.
-func (m *machine) sql(engine, database, text string) string {
-	m.t.Helper()
+// SQL runs statements as the administrator of a server, and returns the rows.
+func (m *Machine) SQL(engine, database, text string) string {
+	m.T.Helper()
 	argv := []string{"mariadb", "--batch", "--skip-column-names", "--raw", "--binary-mode", "--default-character-set=utf8mb4", "--database=" + database}
 	if engine == "postgresql" {
 		argv = []string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", "PGDATABASE=" + database, "psql", "-XqAt", "-v", "ON_ERROR_STOP=1"}
 	}
-	cmd := m.command(argv...)
+	cmd := m.Command(argv...)
 	cmd.Stdin = strings.NewReader(text)
-	a := m.finish(cmd)
-	if a.code != 0 {
-		m.t.Fatalf("%s: exit %d\n%s", text, a.code, a.stderr)
+	a := m.Finish(cmd)
+	if a.Code != 0 {
+		m.T.Fatalf("%s: exit %d\n%s", text, a.Code, a.Stderr)
 	}
-	return strings.TrimSpace(a.stdout)
+	return strings.TrimSpace(a.Stdout)
 }
 
-// serverUnit returns the unit of an engine's own process.
-func serverUnit(engine string) string {
+// ServerUnit returns the unit of an engine's own process.
+func ServerUnit(engine string) string {
 	if engine == "postgresql" {
-		return "postgresql@" + map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17"}[treeRecipe.suite] + "-main.service"
+		return "postgresql@" + map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17"}[TreeRecipe.Suite] + "-main.service"
 	}
 	return "mariadb.service"
 }
 
-// releaseServers has the part of a release's host that needs a database server. A release appends each file to its namesake.
-const releaseServers = "testdata/release-servers"
+// ReleaseServers has the part of a release's host that needs a database server. A release appends each file to its namesake.
+const ReleaseServers = "testdata/release-servers"
 
-// startServer starts an engine's server; "" is none.
-func (m *machine) startServer(engine string) {
-	m.t.Helper()
+// StartServer starts an engine's server; "" is none.
+func (m *Machine) StartServer(engine string) {
+	m.T.Helper()
 	if engine != "" {
-		m.must("systemctl", "start", serverUnit(engine))
+		m.Must("systemctl", "start", ServerUnit(engine))
 	}
 }
 
-// catalogs returns a dump of each running server: its users with their hashes, its grants, and its databases without their
+// Catalogs returns a dump of each running server: its users with their hashes, its grants, and its databases without their
 // rows. Each line names the one before it, so that their order counts.
-func (m *machine) catalogs() []string {
-	m.t.Helper()
+func (m *Machine) Catalogs() []string {
+	m.T.Helper()
 	dump := ""
-	if m.exists("/run/postgresql/.s.PGSQL.5432") {
-		dump += m.sh(`cd /; setpriv --reuid=postgres --regid=postgres --clear-groups $(ls -d /usr/lib/postgresql/*/bin)/pg_dumpall --schema-only | grep -v '^\\\(un\)\?restrict\|^--\|^$'`)
+	if m.Exists("/run/postgresql/.s.PGSQL.5432") {
+		dump += m.Sh(`cd /; setpriv --reuid=postgres --regid=postgres --clear-groups $(ls -d /usr/lib/postgresql/*/bin)/pg_dumpall --schema-only | grep -v '^\\\(un\)\?restrict\|^--\|^$'`)
 	}
-	if m.exists("/run/mysqld/mysqld.pid") {
-		dump += m.sh(`mariadb -BN mysql -e 'SELECT * FROM global_priv ORDER BY 1, 2; SELECT * FROM db ORDER BY 1, 2, 3; SELECT Host, Db, User, Table_name, Table_priv FROM tables_priv ORDER BY 1, 2, 3, 4;
+	if m.Exists("/run/mysqld/mysqld.pid") {
+		dump += m.Sh(`mariadb -BN mysql -e 'SELECT * FROM global_priv ORDER BY 1, 2; SELECT * FROM db ORDER BY 1, 2, 3; SELECT Host, Db, User, Table_name, Table_priv FROM tables_priv ORDER BY 1, 2, 3, 4;
 SELECT * FROM information_schema.SCHEMATA ORDER BY 2; SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT LIKE "%_schema" ORDER BY 1, 2'`)
 	}
 	var lines []string

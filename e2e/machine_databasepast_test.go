@@ -29,9 +29,9 @@ var (
 
 // refuses wants the plan of a scroll to fail with a message.
 func (h dbHost) refuses(scroll string, message ...string) {
-	h.t.Helper()
+	h.T.Helper()
 	h.scroll(scroll)
-	saysAll(h.t, h.golem(1, "plan", site).stderr, message...)
+	SaysAll(h.T, h.Golem(1, "plan", Site).Stderr, message...)
 }
 
 func testDatabaseMistakesAreFoundAtPlan(t *testing.T, h dbHost) {
@@ -47,20 +47,20 @@ func testDatabaseMistakesAreFoundAtPlan(t *testing.T, h dbHost) {
 	}
 	for _, right := range strings.Split(h.of(`collation = "C.UTF-8"`, "collation = \"utf8_bin\"|encoding = \"utf8mb4\"\ncollation = \"utf8mb4_bin\""), "|") {
 		h.scroll(after(right))
-		says(t, h.plan(), "2 to create")
+		Says(t, h.Plan(), "2 to create")
 	}
 }
 
 func testAnExpiredPasswordIsNamed(t *testing.T, h dbHost) {
 	h.admin(h.of("CREATE USER ann PASSWORD 'pw' VALID UNTIL '2020-01-01'", "CREATE USER ann@localhost IDENTIFIED BY 'pw' PASSWORD EXPIRE"))
 	h.scroll("database_user \"ann\" {\npassword = \"pw\"\n}\n")
-	saysAll(t, h.plan(), "The password has expired", h.of("VALID UNTIL 'infinity'", "change the password"))
+	SaysAll(t, h.Plan(), "The password has expired", h.of("VALID UNTIL 'infinity'", "change the password"))
 }
 
 func testAClosedDatabaseStopsItsLeafAtPlan(t *testing.T, h dbHost) {
 	h.admin("CREATE DATABASE archive ALLOW_CONNECTIONS false")
 	h.refuses("database_user \"ann\" {\ngrants = { archive = \"read\" }\n}\n", "database archive: it does not accept connections", "ALLOW_CONNECTIONS true")
-	h.golem(1, applySite...)
+	h.Golem(1, ApplySite...)
 	if left := h.admin("SELECT rolname FROM pg_roles WHERE oid >= 16384"); left != "" {
 		t.Errorf("the server has %s", left)
 	}
@@ -68,68 +68,68 @@ func testAClosedDatabaseStopsItsLeafAtPlan(t *testing.T, h dbHost) {
 
 func testAPoolerIsNoCluster(t *testing.T, h dbHost) {
 	const socket = "/run/postgresql/.s.PGSQL.6432"
-	h.must("perl", "-MIO::Socket::UNIX", "-e", "IO::Socket::UNIX->new(Local => shift) or die", socket)
-	defer h.must("rm", socket)
+	h.Must("perl", "-MIO::Socket::UNIX", "-e", "IO::Socket::UNIX->new(Local => shift) or die", socket)
+	defer h.Must("rm", socket)
 	h.scroll("database \"shop\" {\n}\n")
-	says(t, h.plan(), "1 to create")
+	Says(t, h.Plan(), "1 to create")
 }
 
 func testAServerIsFoundWhereverItListens(t *testing.T, h dbHost) {
-	unit := serverUnit(h.engine)
-	h.sh("systemctl start postgresql; systemctl stop " + unit)
+	unit := ServerUnit(h.engine)
+	h.Sh("systemctl start postgresql; systemctl stop " + unit)
 	h.refuses("database \"shop\" {\n}\n", fmt.Sprintf("declare service %q", strings.TrimSuffix(unit, ".service")))
 
 	const conf = "$(echo /etc/postgresql/*/main/conf.d)/other.conf"
-	h.sh("install -d -o postgres /srv/sockets; echo \"unix_socket_directories = '/srv/sockets'\" >" + conf + "; systemctl start " + unit)
-	defer h.sh("rm " + conf + "; systemctl stop postgresql " + unit + "; systemctl start " + unit)
-	h.sql(h.engine, "template1", "ALTER DATABASE postgres RENAME TO elsewhere")
-	defer h.sql(h.engine, "template1", "ALTER DATABASE elsewhere RENAME TO postgres")
+	h.Sh("install -d -o postgres /srv/sockets; echo \"unix_socket_directories = '/srv/sockets'\" >" + conf + "; systemctl start " + unit)
+	defer h.Sh("rm " + conf + "; systemctl stop postgresql " + unit + "; systemctl start " + unit)
+	h.SQL(h.engine, "template1", "ALTER DATABASE postgres RENAME TO elsewhere")
+	defer h.SQL(h.engine, "template1", "ALTER DATABASE elsewhere RENAME TO postgres")
 	h.scroll(shopScroll("shop", "pw", ""))
-	h.apply()
+	h.Apply()
 	h.may("shop", "pw", "shop", "SELECT 1")
-	says(t, h.destroy().stdout, "3 removed")
+	Says(t, h.Destroy().Stdout, "3 removed")
 }
 
 func testThePlanWarnsOfADatabaseThatLosesItsLocale(t *testing.T, h dbHost) {
-	h.sh("apt-get install -y -qq locales; cp /usr/share/i18n/locales/C /usr/share/i18n/locales/en_NZ")
+	h.Sh("apt-get install -y -qq locales; cp /usr/share/i18n/locales/C /usr/share/i18n/locales/en_NZ")
 	h.scroll("locale \"en_NZ.UTF-8\" {}\ndatabase \"shop\" {\ncollation = \"en_NZ.UTF-8\"\n}\n")
-	h.apply()
+	h.Apply()
 	h.in("shop", "CREATE TABLE orders (item text); INSERT INTO orders VALUES ('tea')")
-	says(t, h.destroy().stdout, "PostgreSQL cannot open it without locale:en_NZ.UTF-8")
-	h.apply()
-	says(t, h.in("shop", "SELECT item FROM orders"), "tea")
-	h.destroy()
+	Says(t, h.Destroy().Stdout, "PostgreSQL cannot open it without locale:en_NZ.UTF-8")
+	h.Apply()
+	Says(t, h.in("shop", "SELECT item FROM orders"), "tea")
+	h.Destroy()
 }
 
 func testAnotherUserInTheOptionFileDoesNoHarm(t *testing.T, h dbHost) {
 	h.admin("CREATE USER backup@localhost IDENTIFIED BY 'b'; GRANT SELECT, LOCK TABLES ON *.* TO backup@localhost")
-	defer h.must("rm", "/root/.my.cnf")
+	defer h.Must("rm", "/root/.my.cnf")
 	for _, password := range []string{"b", "outdated"} {
-		h.write("/root/.my.cnf", "[client]\nuser=backup\ndatabase=mysql\npassword="+password+"\n")
+		h.Write("/root/.my.cnf", "[client]\nuser=backup\ndatabase=mysql\npassword="+password+"\n")
 		h.scroll(shopScroll("", "pw", "purge = true"))
-		h.apply()
-		h.must("mariadb", "-uroot", "shop", "-e", "CREATE TABLE orders (item text)")
-		says(t, h.destroy().stdout, "3 removed")
+		h.Apply()
+		h.Must("mariadb", "-uroot", "shop", "-e", "CREATE TABLE orders (item text)")
+		Says(t, h.Destroy().Stdout, "3 removed")
 	}
-	says(t, h.golem(0, "backups", "show", "1").stdout, "CREATE TABLE `orders`")
+	Says(t, h.Golem(0, "backups", "show", "1").Stdout, "CREATE TABLE `orders`")
 }
 
 func testAdoptReadsAGrantWithAnUnderscore(t *testing.T, h dbHost) {
 	h.admin("CREATE DATABASE my_shop; CREATE USER ann@localhost IDENTIFIED BY 'pw'; GRANT ALL ON my_shop.* TO ann@localhost")
-	text := h.golem(0, "adopt", "--name", "web", "database_user", "ann").stdout
-	says(t, text, `my_shop = "all"`)
-	h.declare(text)
-	says(t, h.plan(), "No changes.")
+	text := h.Golem(0, "adopt", "--name", "web", "database_user", "ann").Stdout
+	Says(t, text, `my_shop = "all"`)
+	h.Declare(text)
+	Says(t, h.Plan(), "No changes.")
 }
 
 func testTheServersOwnRulesAreKnownAtPlan(t *testing.T, h dbHost) {
 	const conf = "/etc/mysql/conf.d/other.cnf"
-	h.write(conf, "[mysqld]\nlower_case_table_names = 1\nplugin_load_add = simple_password_check\n")
-	h.must("systemctl", "restart", "mariadb")
-	defer h.sh("rm " + conf + "; systemctl restart mariadb")
+	h.Write(conf, "[mysqld]\nlower_case_table_names = 1\nplugin_load_add = simple_password_check\n")
+	h.Must("systemctl", "restart", "mariadb")
+	defer h.Sh("rm " + conf + "; systemctl restart mariadb")
 	h.refuses("database \"Shop\" {\n}\n", "lower_case_table_names", `Write "shop"`)
 	h.stopsOnlyItsLeaf("takes no hashes", "strict_password_validation = OFF")
 	h.admin("SET GLOBAL strict_password_validation = OFF")
-	h.apply()
+	h.Apply()
 	h.may("shop", "pw", "shop", "SELECT 1")
 }

@@ -15,7 +15,7 @@ import (
 
 // A diskMachine has a disk of its own for each of diskMounts. On one disk, the journal's sync would hide a missing one.
 type diskMachine struct {
-	*machine
+	*Machine
 	disks []*disk
 }
 
@@ -23,21 +23,21 @@ type diskMachine struct {
 var diskMounts = []string{"/", "/var/lib/golem", "/data"}
 
 // asTree stops a machine and returns its files as lower layers for other machines, whose disks stay small that way.
-func (m *machine) asTree() string {
-	m.t.Helper()
-	m.sh("rm -rf /var/log/journal") // systemd-journald then logs to memory, and syncs no disk
-	m.cut()
-	layer := filepath.Join(m.dir, "layer") // the kernel does not share an upper layer that is mounted
-	m.check(os.Mkdir(layer, 0o755))
-	entries, err := os.ReadDir(filepath.Join(m.dir, "upper"))
-	m.check(err)
+func (m *Machine) asTree() string {
+	m.T.Helper()
+	m.Sh("rm -rf /var/log/journal") // systemd-journald then logs to memory, and syncs no disk
+	m.Cut()
+	layer := filepath.Join(m.Dir, "layer") // the kernel does not share an upper layer that is mounted
+	m.Check(os.Mkdir(layer, 0o755))
+	entries, err := os.ReadDir(filepath.Join(m.Dir, "upper"))
+	m.Check(err)
 	for _, entry := range entries {
-		m.check(os.Rename(filepath.Join(m.dir, "upper", entry.Name()), filepath.Join(layer, entry.Name())))
+		m.Check(os.Rename(filepath.Join(m.Dir, "upper", entry.Name()), filepath.Join(layer, entry.Name())))
 	}
-	tree := m.tree
+	tree := m.Tree
 	if tree == "" {
-		tree, err = machineTree()
-		m.check(err)
+		tree, err = BaseTree()
+		m.Check(err)
 	}
 	return layer + ":" + tree
 }
@@ -45,26 +45,26 @@ func (m *machine) asTree() string {
 // bootOnDisks boots a machine over a tree, from the images of a power cut, or on new disks if there are none.
 func bootOnDisks(t testing.TB, tree string, images ...*os.File) diskMachine {
 	t.Helper()
-	m := diskMachine{machine: &machine{t: t, name: fmt.Sprintf("golem-e2e-%d-%d", os.Getpid(), machines.Add(1)), tree: tree, dir: t.TempDir()}}
+	m := diskMachine{Machine: &Machine{T: t, Name: fmt.Sprintf("golem-e2e-%d-%d", os.Getpid(), Machines.Add(1)), Tree: tree, Dir: t.TempDir()}}
 	for i, at := range diskMounts {
 		if i == len(images) {
 			images = append(images, formattedImage(t))
 		}
 		d := mountDisk(t, images[i])
 		if err := os.Mkdir(d.path("files"), 0o755); !errors.Is(err, os.ErrExist) {
-			m.check(errors.Join(err, os.Chmod(d.path("files"), 0o755), os.Mkdir(d.path("work"), 0o700)))
+			m.Check(errors.Join(err, os.Chmod(d.path("files"), 0o755), os.Mkdir(d.path("work"), 0o700)))
 		}
 		if m.disks = append(m.disks, d); at != "/" {
-			m.args = append(m.args, "--bind="+d.at+"/files:"+at)
+			m.Args = append(m.Args, "--bind="+d.at+"/files:"+at)
 		}
 	}
-	golem, err := golemLayer()
-	m.root = filepath.Join(m.dir, "root")
-	m.check(errors.Join(err, os.Mkdir(m.root, 0o755), os.Symlink(m.disks[0].path("files"), filepath.Join(m.dir, "upper"))))
+	golem, err := GolemLayer()
+	m.Root = filepath.Join(m.Dir, "root")
+	m.Check(errors.Join(err, os.Mkdir(m.Root, 0o755), os.Symlink(m.disks[0].path("files"), filepath.Join(m.Dir, "upper"))))
 	layers := fmt.Sprintf("lowerdir=%s:%s,upperdir=%s/files,workdir=%[3]s/work,redirect_dir=on,index=off", golem, tree, m.disks[0].at)
-	m.check(unix.Mount("overlay", m.root, "overlay", unix.MS_NOATIME, layers))
-	defer m.unmount(m.root) // the machine has its own mounts by then
-	m.powerOn()
+	m.Check(unix.Mount("overlay", m.Root, "overlay", unix.MS_NOATIME, layers))
+	defer m.Unmount(m.Root) // the machine has its own mounts by then
+	m.PowerOn()
 	for _, d := range m.disks {
 		d.hide()
 	}
@@ -73,17 +73,17 @@ func bootOnDisks(t testing.TB, tree string, images ...*os.File) diskMachine {
 
 // subtest runs a test on the same machine.
 func (m diskMachine) subtest(name string, test func(t *testing.T, m diskMachine)) {
-	m.t.(*testing.T).Run(name, func(t *testing.T) {
-		own := *m.machine
-		own.t = t
+	m.T.(*testing.T).Run(name, func(t *testing.T) {
+		own := *m.Machine
+		own.T = t
 		test(t, diskMachine{&own, m.disks})
 	})
 }
 
 func (m diskMachine) syncDisks() {
-	m.t.Helper()
+	m.T.Helper()
 	for _, d := range m.disks {
-		m.check(unix.Syncfs(int(d.root.Fd())))
+		m.Check(unix.Syncfs(int(d.root.Fd())))
 	}
 }
 
@@ -95,8 +95,8 @@ func filesOn(t testing.TB, disks []*disk) []string {
 	t.Helper()
 	var all []string
 	for i, d := range disks {
-		lines, err := fingerprint(d.path("files"))
-		noError(t, err)
+		lines, err := Fingerprint(d.path("files"))
+		NoError(t, err)
 		for _, line := range lines {
 			all = append(all, diskMounts[i]+" "+line)
 		}
@@ -109,39 +109,39 @@ var ofAServer = regexp.MustCompile(`^/ "var/(lib|log)/(postgresql|mysql)[/"]`)
 
 // catalogSurvivesCut boots from a power cut at this moment, and fails if the server's catalog is another one there.
 func (m diskMachine) catalogSurvivesCut(engine string) {
-	m.t.Helper()
-	images := cutImages(m.t, m.disks)
-	want := m.catalogs()
-	after := bootOnDisks(m.t, m.tree, images...)
-	defer after.cut()
-	after.startServer(engine)
-	if diff := difference(want, after.catalogs()); diff != "" || len(want) == 0 {
-		m.t.Errorf("a power cut changes the catalog of %d lines:\n%s", len(want), diff)
+	m.T.Helper()
+	images := cutImages(m.T, m.disks)
+	want := m.Catalogs()
+	after := bootOnDisks(m.T, m.Tree, images...)
+	defer after.Cut()
+	after.StartServer(engine)
+	if diff := Difference(want, after.Catalogs()); diff != "" || len(want) == 0 {
+		m.T.Errorf("a power cut changes the catalog of %d lines:\n%s", len(want), diff)
 	}
 }
 
 // lostByCut returns how the files would differ after a power cut at this moment; "" if in nothing.
 func (m diskMachine) lostByCut() string {
-	m.t.Helper()
+	m.T.Helper()
 	var after []*disk
-	for _, image := range cutImages(m.t, m.disks) {
-		d := mountDisk(m.t, image)
+	for _, image := range cutImages(m.T, m.disks) {
+		d := mountDisk(m.T, image)
 		defer d.close()
 		d.hide()
 		after = append(after, d)
 	}
-	return difference(filesOn(m.t, m.disks), filesOn(m.t, after))
+	return Difference(filesOn(m.T, m.disks), filesOn(m.T, after))
 }
 
 // survivesCut runs golem from synced disks, and fails if a power cut right after it would change a file.
 func (m diskMachine) survivesCut(code int, args ...string) {
-	m.t.Helper()
+	m.T.Helper()
 	m.syncDisks()
 	before := sectorsWritten(m.disks)
-	m.golem(code, args...)
+	m.Golem(code, args...)
 	if lost := m.lostByCut(); lost != "" {
-		m.t.Errorf("a power cut after golem %s changes files:\n%s", strings.Join(args, " "), lost)
+		m.T.Errorf("a power cut after golem %s changes files:\n%s", strings.Join(args, " "), lost)
 	} else if sectorsWritten(m.disks) == before {
-		m.t.Errorf("golem %s wrote nothing, so the cut proves nothing", strings.Join(args, " "))
+		m.T.Errorf("golem %s wrote nothing, so the cut proves nothing", strings.Join(args, " "))
 	}
 }

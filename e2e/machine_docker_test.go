@@ -6,19 +6,19 @@ import (
 	"testing"
 )
 
-// bootDocker boots a host with podman, where docker runs, too, and has an image, podImage.
-func bootDocker(t testing.TB) *machine {
+// BootDocker boots a host with podman, where docker runs, too, and has an image, PodImage.
+func BootDocker(t testing.TB) *Machine {
 	t.Helper()
-	m := bootPodman(t, "--system-call-filter=@keyring") // docker gives each container a session of its own
-	m.sh("systemctl start docker; tar -C /srv/repo/pod -cf - pod | docker import --change 'ENTRYPOINT [\"/pod\"]' - " + podImage)
+	m := BootPodman(t, "--system-call-filter=@keyring") // docker gives each container a session of its own
+	m.Sh("systemctl start docker; tar -C /srv/repo/pod -cf - pod | docker import --change 'ENTRYPOINT [\"/pod\"]' - " + PodImage)
 	return m
 }
 
 // docked is docker's view of the host, a line for each container, network, volume and image. A network's id is left out:
 // docker makes its own one anew when it starts.
-func (m *machine) docked() []string {
-	m.t.Helper()
-	text := m.sh(`docker ps --all --quiet --no-trunc | xargs -r docker inspect --type container --format 'container {{.Id}} {{.Name}} {{.Config.Image}} {{.Config.Cmd}} {{.State.Status}} {{range $name, $v := .NetworkSettings.Networks}}{{$name}} {{end}}{{.HostConfig.RestartPolicy}} {{.HostConfig.PortBindings}} {{json .Config.Labels}}'
+func (m *Machine) docked() []string {
+	m.T.Helper()
+	text := m.Sh(`docker ps --all --quiet --no-trunc | xargs -r docker inspect --type container --format 'container {{.Id}} {{.Name}} {{.Config.Image}} {{.Config.Cmd}} {{.State.Status}} {{range $name, $v := .NetworkSettings.Networks}}{{$name}} {{end}}{{.HostConfig.RestartPolicy}} {{.HostConfig.PortBindings}} {{json .Config.Labels}}'
 docker network ls --quiet --no-trunc | xargs docker network inspect --format 'network {{.Name}} {{.Driver}} {{range .IPAM.Config}}{{.Subnet}} {{end}}{{json .Labels}}'
 docker volume ls --format 'volume {{.Name}}'
 docker images --all --no-trunc --format 'image {{.ID}} {{.Repository}}:{{.Tag}}'`)
@@ -31,87 +31,87 @@ docker images --all --no-trunc --format 'image {{.ID}} {{.Repository}}:{{.Tag}}'
 // a label of several lines, and a name that another container has for one.
 func TestContainersOfDocker(t *testing.T) {
 	t.Parallel()
-	m := bootDocker(t)
-	m.sh(`docker run --detach --name data --label 'notes=one
-two' ` + podImage + ` serve 80 data
-docker run --detach --name user --link data:db ` + podImage + ` serve 80 user
-docker run --detach --name old --restart always --publish 127.0.0.1:8081:80 ` + podImage + ` serve 80 found`)
-	m.sh("podman tag " + podImage + ` localhost/own:1
+	m := BootDocker(t)
+	m.Sh(`docker run --detach --name data --label 'notes=one
+two' ` + PodImage + ` serve 80 data
+docker run --detach --name user --link data:db ` + PodImage + ` serve 80 user
+docker run --detach --name old --restart always --publish 127.0.0.1:8081:80 ` + PodImage + ` serve 80 found`)
+	m.Sh("podman tag " + PodImage + ` localhost/own:1
 podman save --quiet --format docker-archive --output /srv/own.tar localhost/own:1
 podman save --quiet --format oci-archive --output /srv/oci.tar localhost/own:1
 podman untag localhost/own:1 localhost/own:1
 tar -C /srv/repo/pod -cf - pod | docker import --message other - localhost/own:1`)
-	found, files := m.docked(), m.print()
-	image := "  engine = \"docker\"\n  image  = \"" + podImage + "\"\n"
+	found, files := m.docked(), m.Print()
+	image := "  engine = \"docker\"\n  image  = \"" + PodImage + "\"\n"
 
 	// One container is new, one makes way, and one has an image from an archive.
-	m.declare("network \"lan\" {\n  engine  = \"docker\"\n  subnet  = \"10.77.0.0/24\"\n  options = { mtu = \"1400\" }\n}\ncontainer \"web\" {\n" + image +
+	m.Declare("network \"lan\" {\n  engine  = \"docker\"\n  subnet  = \"10.77.0.0/24\"\n  options = { mtu = \"1400\" }\n}\ncontainer \"web\" {\n" + image +
 		"  command  = [\"serve\", \"80\", \"new\"]\n  networks = [\"lan\"]\n  ports    = [\"127.0.0.1:8080:80\"]\n  restart  = \"always\"\n}\n" +
 		"container \"old\" {\n  adopt   = true\n" + image + "  command = [\"serve\", \"80\", \"mine\"]\n  ports   = [\"127.0.0.1:8081:80\"]\n  restart = \"always\"\n}\n" +
 		"container \"own\" {\n  engine  = \"docker\"\n  image   = \"docker-archive:/srv/own.tar\"\n  command = [\"env\"]\n  state   = \"stopped\"\n}\n")
-	says(t, m.apply().stdout, "the old image localhost/own:1 is kept as localhost/own:1.found")
-	says(t, m.must("docker", "network", "inspect", "lan"), `"com.docker.network.driver.mtu": "1400"`)
-	m.recordedEngine("docker")
+	Says(t, m.Apply().Stdout, "the old image localhost/own:1 is kept as localhost/own:1.found")
+	Says(t, m.Must("docker", "network", "inspect", "lan"), `"com.docker.network.driver.mtu": "1400"`)
+	m.RecordedEngine("docker")
 
 	// What made way does not start beside the new one when docker does, and starts again once it is back.
-	m.sh("systemctl restart docker")
-	if state := strings.TrimSpace(m.must("docker", "inspect", "--format", "{{.State.Status}} {{.HostConfig.RestartPolicy.Name}}", "old.found")); state != "exited no" {
+	m.Sh("systemctl restart docker")
+	if state := strings.TrimSpace(m.Must("docker", "inspect", "--format", "{{.State.Status}} {{.HostConfig.RestartPolicy.Name}}", "old.found")); state != "exited no" {
 		t.Errorf("what made way is %s", state)
 	}
 	if said := m.answers(8080) + " " + m.answers(8081); said != "new mine" {
 		t.Errorf("they say %q", said)
 	}
-	m.settled()
-	m.destroy()
-	m.sh("docker start data user") // which nobody asked to come up again
-	if diff := difference(found, m.docked()); diff != "" {
+	m.Settled()
+	m.Destroy()
+	m.Sh("docker start data user") // which nobody asked to come up again
+	if diff := Difference(found, m.docked()); diff != "" {
 		t.Errorf("after destroy, docker has not what it had:\n%s", diff)
 	}
 	if said := m.answers(8081); said != "found" {
 		t.Errorf("given back, it says %q", said)
 	}
-	m.same("after destroy", files)
+	m.Same("after destroy", files)
 
 	// What somebody made with it is found by a scan.
-	saysAll(t, m.golem(0, "adopt", "--scan").stdout, "container \"old\" {", "engine   = \"docker\"", "of "+podImage)
-	says(t, m.golem(1, "adopt", "--print-only", "container", "none").stderr, "has no such container")
+	SaysAll(t, m.Golem(0, "adopt", "--scan").Stdout, "container \"old\" {", "engine   = \"docker\"", "of "+PodImage)
+	Says(t, m.Golem(1, "adopt", "--print-only", "container", "none").Stderr, "has no such container")
 
 	// Of an archive that docker cannot read, the plan says so. An engine that does not answer is not one without images.
-	m.declare("container \"own\" {\n  engine = \"docker\"\n  image  = \"oci-archive:/srv/oci.tar\"\n}\n")
-	says(t, m.golem(1, "plan", site).stderr, "Save the image as docker-archive")
-	m.sh("systemctl stop docker.socket docker")
-	m.declare("container \"own\" {\n" + image + "}\n")
-	says(t, m.golem(1, "plan", site).stderr, "Is the docker daemon running?")
+	m.Declare("container \"own\" {\n  engine = \"docker\"\n  image  = \"oci-archive:/srv/oci.tar\"\n}\n")
+	Says(t, m.Golem(1, "plan", Site).Stderr, "Save the image as docker-archive")
+	m.Sh("systemctl stop docker.socket docker")
+	m.Declare("container \"own\" {\n" + image + "}\n")
+	Says(t, m.Golem(1, "plan", Site).Stderr, "Is the docker daemon running?")
 }
 
 // TestContainersOfDockersNewImageStore has docker keep its images in containerd, as new installations of it do. An image's id
 // is another one then, and docker reads archives of both kinds.
 func TestContainersOfDockersNewImageStore(t *testing.T) {
 	t.Parallel()
-	if treeRecipe.suite != "trixie" {
+	if TreeRecipe.Suite != "trixie" {
 		t.Skip("docker has this store since 24.0, and of Debian 11 to 13 only 13 has such a docker; GOLEM_SUITE=trixie runs this")
 	}
-	m := bootPodman(t, "--system-call-filter=@keyring")
-	m.write("/etc/docker/daemon.json", `{"features": {"containerd-snapshotter": true}, "storage-driver": "native"}`)
-	m.sh("systemctl start docker; podman save --quiet --format docker-archive --output /srv/own.tar " + podImage + "; podman save --quiet --format oci-archive --output /srv/oci.tar " + podImage)
+	m := BootPodman(t, "--system-call-filter=@keyring")
+	m.Write("/etc/docker/daemon.json", `{"features": {"containerd-snapshotter": true}, "storage-driver": "native"}`)
+	m.Sh("systemctl start docker; podman save --quiet --format docker-archive --output /srv/own.tar " + PodImage + "; podman save --quiet --format oci-archive --output /srv/oci.tar " + PodImage)
 	// docker has another image of the name that the archives give, and would remove one that loses its only name.
-	m.sh("tar -C /srv/repo/pod -cf - pod | docker import --message other - " + podImage)
-	says(t, m.must("docker", "info", "--format", "{{json .DriverStatus}}"), "io.containerd.snapshotter")
+	m.Sh("tar -C /srv/repo/pod -cf - pod | docker import --message other - " + PodImage)
+	Says(t, m.Must("docker", "info", "--format", "{{json .DriverStatus}}"), "io.containerd.snapshotter")
 	found := m.docked()
 	for _, archive := range []string{"docker-archive:/srv/own.tar", "oci-archive:/srv/oci.tar"} {
 		scroll := func(word string) string {
 			return "container \"own\" {\n  engine  = \"docker\"\n  image   = \"" + archive + "\"\n  command = [\"serve\", \"80\", \"" + word + "\"]\n  ports   = [\"127.0.0.1:8080:80\"]\n}\n"
 		}
 		for _, word := range []string{"one", "two"} {
-			m.declare(scroll(word))
-			m.apply()
-			says(t, m.plan(), "No changes.")
+			m.Declare(scroll(word))
+			m.Apply()
+			Says(t, m.Plan(), "No changes.")
 			if said := m.answers(8080); said != word {
 				t.Errorf("%s: it says %q", archive, said)
 			}
 		}
-		m.destroy()
-		if diff := difference(found, m.docked()); diff != "" {
+		m.Destroy()
+		if diff := Difference(found, m.docked()); diff != "" {
 			t.Errorf("%s: after destroy, docker has not what it had:\n%s", archive, diff)
 		}
 	}

@@ -10,13 +10,13 @@ import (
 // declared, refuse nothing, and the files come back to the byte.
 func TestRealProgramsReadWhatGolemEdited(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.sh("systemctl start ssh.service; mkdir -p /etc/docker")
-	m.write("/etc/docker/daemon.json", "{\n  \"log-driver\": \"journald\",   \"hosts\": [\"unix:///run/docker.sock\"]\n}\n")
-	m.write("/etc/systemd/system/theirs.service", "[Unit]\nDescription=theirs\n\n[Service]\n# as they like it\nExecStart=/bin/sleep 1000000\nEnvironment=A=1\n")
-	m.sh("systemctl daemon-reload")
-	found := m.print()
-	m.declare(`
+	m := Boot(t)
+	m.Sh("systemctl start ssh.service; mkdir -p /etc/docker")
+	m.Write("/etc/docker/daemon.json", "{\n  \"log-driver\": \"journald\",   \"hosts\": [\"unix:///run/docker.sock\"]\n}\n")
+	m.Write("/etc/systemd/system/theirs.service", "[Unit]\nDescription=theirs\n\n[Service]\n# as they like it\nExecStart=/bin/sleep 1000000\nEnvironment=A=1\n")
+	m.Sh("systemctl daemon-reload")
+	found := m.Print()
+	m.Declare(`
 scroll "shared" {
   entry "root" {
     path     = "/etc/ssh/sshd_config"
@@ -75,32 +75,32 @@ scroll "web" {
   }
 }
 `)
-	a := m.run("golem", "apply", "--auto-approve", site)
-	if a.code != 0 {
-		t.Fatalf("exit %d\n%s%s", a.code, a.stdout, a.stderr)
+	a := m.Run("golem", "apply", "--auto-approve", Site)
+	if a.Code != 0 {
+		t.Fatalf("exit %d\n%s%s", a.Code, a.Stdout, a.Stderr)
 	}
-	saysAll(t, m.must("sshd", "-T"), "permitrootlogin no", "permittty yes")
-	says(t, m.must("sshd", "-T", "-C", "user=git,host=h,addr=1.2.3.4"), "permittty no")
+	SaysAll(t, m.Must("sshd", "-T"), "permitrootlogin no", "permittty yes")
+	Says(t, m.Must("sshd", "-T", "-C", "user=git,host=h,addr=1.2.3.4"), "permittty no")
 	for name, want := range map[string]string{"Nice": "5", "Environment": "A=1 B=2"} {
-		if got := strings.TrimSpace(m.must("systemctl", "show", "-P", name, "theirs.service")); got != want {
+		if got := strings.TrimSpace(m.Must("systemctl", "show", "-P", name, "theirs.service")); got != want {
 			t.Errorf("%s is %q", name, got)
 		}
 	}
 	var docker map[string]any
-	m.check(json.Unmarshal([]byte(m.read("/etc/docker/daemon.json")), &docker))
+	m.Check(json.Unmarshal([]byte(m.Read("/etc/docker/daemon.json")), &docker))
 	if got, err := json.Marshal(docker); err != nil || string(got) != `{"hosts":["unix:///run/docker.sock"],"log-driver":"journald","log-opts":{"max-size":"10m"},"registry-mirrors":["https://mirror.example"]}` {
 		t.Errorf("the daemon would read %s, %v", got, err)
 	}
-	m.must("nginx", "-t")
-	says(t, m.golem(0, "plan", site).stdout, "No changes.")
+	m.Must("nginx", "-t")
+	Says(t, m.Golem(0, "plan", Site).Stdout, "No changes.")
 
 	// What the program refuses does not come near the file.
-	was := m.read("/etc/ssh/sshd_config")
-	m.declare("scroll \"shared\" {\n  policy {\n    on_exhaust = \"keep\"\n  }\n  entry \"root\" {\n    path     = \"/etc/ssh/sshd_config\"\n    format   = \"keyword\"\n    key      = [\"PermitRootLogin\"]\n    value    = \"perhaps\"\n    validate = [\"sshd\", \"-t\", \"-f\", \"%s\"]\n  }\n}\n")
-	says(t, m.golem(3, "apply", "--auto-approve", site).stdout, "perhaps")
-	if now := m.read("/etc/ssh/sshd_config"); now != was && !strings.Contains(now, "PermitRootLogin") {
+	was := m.Read("/etc/ssh/sshd_config")
+	m.Declare("scroll \"shared\" {\n  policy {\n    on_exhaust = \"keep\"\n  }\n  entry \"root\" {\n    path     = \"/etc/ssh/sshd_config\"\n    format   = \"keyword\"\n    key      = [\"PermitRootLogin\"]\n    value    = \"perhaps\"\n    validate = [\"sshd\", \"-t\", \"-f\", \"%s\"]\n  }\n}\n")
+	Says(t, m.Golem(3, "apply", "--auto-approve", Site).Stdout, "perhaps")
+	if now := m.Read("/etc/ssh/sshd_config"); now != was && !strings.Contains(now, "PermitRootLogin") {
 		t.Errorf("sshd_config is now\n%s", now)
 	}
-	m.destroy()
-	m.same("after destroy", found)
+	m.Destroy()
+	m.Same("after destroy", found)
 }

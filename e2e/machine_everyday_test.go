@@ -10,19 +10,19 @@ import (
 // and goes to the last byte.
 func TestEverydayWorkComesAndGoesWhole(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
+	m := Boot(t)
 	unit := "[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n"
-	m.repo(tiny{Name: "old", Files: map[string]string{"/usr/share/old/x": "x", "/etc/old.conf": "on\n"}, Conffiles: []string{"/etc/old.conf"}},
-		tiny{Name: "current"}, tiny{Name: "current", Version: "1.1"}, tiny{
+	m.Repo(Package{Name: "old", Files: map[string]string{"/usr/share/old/x": "x", "/etc/old.conf": "on\n"}, Conffiles: []string{"/etc/old.conf"}},
+		Package{Name: "current"}, Package{Name: "current", Version: "1.1"}, Package{
 			Name: "madeup-server", Files: map[string]string{"/etc/madeup.d/default": "on\n", "/usr/lib/systemd/system/madeup.service": unit}, Conffiles: []string{"/etc/madeup.d/default"},
 			Postinst: "getent passwd madeup >/dev/null || useradd --system --home-dir /nonexistent madeup", Postrm: "[ \"$1\" != purge ] || userdel madeup",
 		})
-	m.sh(`apt-get install -y -q old current=1.0 && apt-mark auto old
+	m.Sh(`apt-get install -y -q old current=1.0 && apt-mark auto old
 		useradd --create-home --groups adm --comment 'Ann, once' --password '$6$salt$hash' ann && useradd --create-home bob
 		mkdir -p /srv/full/deep && echo x >/srv/full/deep/x && chmod 2750 /srv/full && chown ann: /srv/full/deep/x
 		echo hand >/etc/crontab.local && echo one >/etc/answer`)
-	found := m.print()
-	m.declare(`
+	found := m.Print()
+	m.Declare(`
 data "file" "answer" { path = "/etc/answer" }
 data "command" "kernel" { run = ["uname", "-r"] }
 
@@ -52,32 +52,32 @@ scroll "comes" {
   }
 }
 `)
-	saysAll(t, m.plan(), "madeup (comes with apt:madeup-server)", "data.file.answer.content one", "comes (needs goes)", "mode 0644 → 0600")
-	m.apply()
-	kernel := strings.TrimSpace(m.must("uname", "-r"))
-	if text := m.read("/etc/madeup.conf"); text != "one on "+kernel+"\n" {
+	SaysAll(t, m.Plan(), "madeup (comes with apt:madeup-server)", "data.file.answer.content one", "comes (needs goes)", "mode 0644 → 0600")
+	m.Apply()
+	kernel := strings.TrimSpace(m.Must("uname", "-r"))
+	if text := m.Read("/etc/madeup.conf"); text != "one on "+kernel+"\n" {
 		t.Errorf("the file has %q", text)
 	}
-	saysAll(t, m.must("stat", "-c", "%U %a", "/etc/madeup.conf", "/etc/crontab.local"), "madeup 644", "root 600")
-	if m.exists("/srv/full") || m.exists("/usr/share/old/x") || m.exists("/etc/madeup.d/default") || m.run("id", "ann").code == 0 || !m.exists("/home/ann") {
+	SaysAll(t, m.Must("stat", "-c", "%U %a", "/etc/madeup.conf", "/etc/crontab.local"), "madeup 644", "root 600")
+	if m.Exists("/srv/full") || m.Exists("/usr/share/old/x") || m.Exists("/etc/madeup.d/default") || m.Run("id", "ann").Code == 0 || !m.Exists("/home/ann") {
 		t.Error("not all is gone that is declared absent, or a home is")
 	}
-	if is := m.installed("current"); !strings.HasSuffix(is, " 1.1") {
+	if is := m.Installed("current"); !strings.HasSuffix(is, " 1.1") {
 		t.Errorf("current is %s", is)
 	}
-	says(t, m.plan(), "No changes.")
+	Says(t, m.Plan(), "No changes.")
 
-	m.write("/etc/answer", "two\n")
-	was := m.pid("sleeper.service")
-	m.write("/run/reboot-required", "")
-	m.write("/run/reboot-required.pkgs", "linux-image\n")
-	says(t, m.apply().stdout, "This host wants a reboot, for linux-image.")
-	if m.pid("sleeper.service") == was {
+	m.Write("/etc/answer", "two\n")
+	was := m.PID("sleeper.service")
+	m.Write("/run/reboot-required", "")
+	m.Write("/run/reboot-required.pkgs", "linux-image\n")
+	Says(t, m.Apply().Stdout, "This host wants a reboot, for linux-image.")
+	if m.PID("sleeper.service") == was {
 		t.Error("the program was not restarted when its file changed")
 	}
-	m.write("/etc/answer", "one\n")
-	m.sh("rm /run/reboot-required*; echo more >>/etc/crontab.local")
-	m.destroy()
-	m.sh("echo hand >/etc/crontab.local") // what was written since stays
-	m.sameButTimes("after destroy", found)
+	m.Write("/etc/answer", "one\n")
+	m.Sh("rm /run/reboot-required*; echo more >>/etc/crontab.local")
+	m.Destroy()
+	m.Sh("echo hand >/etc/crontab.local") // what was written since stays
+	m.SameButTimes("after destroy", found)
 }

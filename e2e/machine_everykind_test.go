@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"golem/e2e/steady"
-
 	"golang.org/x/sys/unix"
+
+	"golem/e2e/steady"
 )
 
 // everyKindLeaves are leaves that hold, between them, glyphs of many kinds. Each
@@ -107,7 +107,7 @@ var everyKindLeaves = []struct {
 	{"containers", `
   network "lan" { subnet = "10.77.0.0/24" }
   container "web" {
-    image    = "` + podImage + `"
+    image    = "` + PodImage + `"
     command  = ["serve", "80", "hello"]
     networks = ["lan"]
     mounts   = [{ source = "/srv/found", target = "/data", read_only = true }]
@@ -142,17 +142,17 @@ func someLeaves(pick func(name string) bool, round int) string {
 // other contents, and at the end takes all back: the whole host is as it was, and its second plan was empty each time.
 func TestEveryKindAtOnceComesBack(t *testing.T) {
 	t.Parallel()
-	m := bootPodman(t)
-	m.repo(unitPackage("daemon"))
-	m.sh(`set -e
+	m := BootPodman(t)
+	m.Repo(UnitPackage("daemon"))
+	m.Sh(`set -e
 mkdir -p /srv/found/deep /root/site /tmp/1/tool-1/bin /etc/containers/networks
 echo data >/srv/found/deep/file && chmod 640 /srv/found/deep/file
 printf '{\n    "hosts": ["a"], // c\n    "port": 1\n}\n' >/etc/app.json
 printf '#!/bin/sh\n' >/tmp/1/tool-1/bin/tool && echo lib >/tmp/1/tool-1/lib
 tar czf /root/site/tool.tar.gz -C /tmp/1 tool-1 && rm -r /tmp/1`)
-	found := m.print()
-	m.declare(someLeaves(func(string) bool { return true }, 0))
-	plan := m.plan()
+	found := m.Print()
+	m.Declare(someLeaves(func(string) bool { return true }, 0))
+	plan := m.Plan()
 	for _, kind := range []string{
 		"access", "apt", "archive", "command", "container", "directory", "entry", "file", "group", "hostname", "line", "link", "network",
 		"process", "region", "service", "user",
@@ -169,17 +169,17 @@ tar czf /root/site/tool.tar.gz -C /tmp/1 tool-1 && rm -r /tmp/1`)
 	draw := rand.New(rand.NewPCG(seed, 0))
 	for round := 0; round <= rounds; round++ {
 		if round > 0 {
-			m.declare(someLeaves(func(string) bool { return draw.IntN(3) > 0 }, round))
+			m.Declare(someLeaves(func(string) bool { return draw.IntN(3) > 0 }, round))
 		}
 		if round%2 == 0 { // killed half way
-			golem := m.start("golem", "apply", "--auto-approve", site)
-			m.sh("sleep 0." + strconv.Itoa(2+draw.IntN(7)))
-			m.signal(golem, unix.SIGKILL)
+			golem := m.Start("golem", "apply", "--auto-approve", Site)
+			m.Sh("sleep 0." + strconv.Itoa(2+draw.IntN(7)))
+			m.Signal(golem, unix.SIGKILL)
 			_ = golem.Wait()
 		}
-		m.apply()
-		m.settled()
+		m.Apply()
+		m.Settled()
 	}
-	m.destroy()
-	m.same("after destroy", found)
+	m.Destroy()
+	m.Same("after destroy", found)
 }

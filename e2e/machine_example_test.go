@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// example copies an example into the machine, and says where it lies there.
-func (m *machine) example(name string) string {
-	m.t.Helper()
+// Example copies an example into the machine, and says where it lies there.
+func (m *Machine) Example(name string) string {
+	m.T.Helper()
 	root := filepath.Join("..", "examples", name)
 	err := filepath.WalkDir(root, func(path string, entry os.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -22,83 +22,83 @@ func (m *machine) example(name string) string {
 			return err
 		}
 		text, err := os.ReadFile(path)
-		m.write("/root/"+name+"/"+rel, string(text))
+		m.Write("/root/"+name+"/"+rel, string(text))
 		return err
 	})
-	m.check(err)
+	m.Check(err)
 	return "/root/" + name
 }
 
-// page is what a web server in the machine answers.
-func (m *machine) page(port int) string {
-	m.t.Helper()
-	return m.must("bash", "-c", pageOf(port))
+// Page is what a web server in the machine answers.
+func (m *Machine) Page(port int) string {
+	m.T.Helper()
+	return m.Must("bash", "-c", PageOf(port))
 }
 
-// pageOf is a command of bash that asks a web server for its first page.
-func pageOf(port int) string {
+// PageOf is a command of bash that asks a web server for its first page.
+func PageOf(port int) string {
 	return fmt.Sprintf(`exec 3<>/dev/tcp/127.0.0.1/%d && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && cat <&3`, port)
 }
 
 func TestExampleNginxSiteServesReloadsAndComesBack(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	scroll := m.example("nginx-site")
-	found := m.print()
-	plan := m.golem(0, "plan", scroll).stdout
-	says(t, plan, "+ apt:nginx-light install version")
-	says(t, plan, "nginx-common") // pulled in, and named
-	says(t, plan, "service:nginx.service start comes with apt:nginx-light")
-	says(t, plan, "Units start nginx.service")
-	m.same("after plan", found)
-	m.golem(0, "apply", "--auto-approve", scroll)
-	says(t, m.page(8080), "<h1>It works</h1>")
-	says(t, m.golem(0, "plan", scroll).stdout, "No changes.")
+	m := Boot(t)
+	scroll := m.Example("nginx-site")
+	found := m.Print()
+	plan := m.Golem(0, "plan", scroll).Stdout
+	Says(t, plan, "+ apt:nginx-light install version")
+	Says(t, plan, "nginx-common") // pulled in, and named
+	Says(t, plan, "service:nginx.service start comes with apt:nginx-light")
+	Says(t, plan, "Units start nginx.service")
+	m.Same("after plan", found)
+	m.Golem(0, "apply", "--auto-approve", scroll)
+	Says(t, m.Page(8080), "<h1>It works</h1>")
+	Says(t, m.Golem(0, "plan", scroll).Stdout, "No changes.")
 
 	// A change is read by a reload: the server is the same process, and answers throughout.
-	pid := m.must("systemctl", "show", "-P", "MainPID", "nginx.service")
-	client := m.start("bash", "-c", `while sleep 0.02; do
+	pid := m.Must("systemctl", "show", "-P", "MainPID", "nginx.service")
+	client := m.Start("bash", "-c", `while sleep 0.02; do
 		exec 3<>/dev/tcp/127.0.0.1/80 && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && grep -q 'HTTP/1.1 200' <&3 || { echo "no answer"; exit 1; }
 		exec 3<&-
 	done`)
 	args := []string{scroll, "--var", "port=8081"}
-	says(t, m.golem(0, append([]string{"plan"}, args...)...).stdout, "reload nginx.service file:/etc/nginx/conf.d/hello.conf changes")
-	m.golem(0, append([]string{"apply", "--auto-approve"}, args...)...)
-	says(t, m.page(8081), "<h1>It works</h1>")
-	if now := m.must("systemctl", "show", "-P", "MainPID", "nginx.service"); now != pid {
+	Says(t, m.Golem(0, append([]string{"plan"}, args...)...).Stdout, "reload nginx.service file:/etc/nginx/conf.d/hello.conf changes")
+	m.Golem(0, append([]string{"apply", "--auto-approve"}, args...)...)
+	Says(t, m.Page(8081), "<h1>It works</h1>")
+	if now := m.Must("systemctl", "show", "-P", "MainPID", "nginx.service"); now != pid {
 		t.Errorf("nginx was started anew: %s, then %s", pid, now)
 	}
-	if client.ProcessState != nil || strings.Contains(client.Stdout.(*syncBuffer).String(), "no answer") {
+	if client.ProcessState != nil || strings.Contains(client.Stdout.(*SyncBuffer).String(), "no answer") {
 		t.Error("a client got no answer while the site changed")
 	}
-	m.signal(client, 9)
+	m.Signal(client, 9)
 
-	says(t, m.golem(0, "plan", "--destroy", scroll).stdout, "stop nginx.service")
-	m.golem(0, "destroy", "--auto-approve", scroll)
-	m.same("after destroy", found)
+	Says(t, m.Golem(0, "plan", "--destroy", scroll).Stdout, "stop nginx.service")
+	m.Golem(0, "destroy", "--auto-approve", scroll)
+	m.Same("after destroy", found)
 }
 
 func TestExampleSshdIsReloadedAndNeverStopped(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	scroll := m.example("sshd")
-	found := m.print()
-	pid := m.must("systemctl", "show", "-P", "MainPID", "ssh.service")
-	says(t, m.golem(0, "plan", scroll).stdout, "Units reload ssh.service")
-	m.golem(0, "apply", "--auto-approve", scroll)
-	says(t, m.must("sshd", "-T"), "passwordauthentication no")
-	if log := m.awaitLog("ssh.service", "Received SIGHUP", 1); strings.Count(log, "Received SIGHUP") != 1 {
+	m := Boot(t)
+	scroll := m.Example("sshd")
+	found := m.Print()
+	pid := m.Must("systemctl", "show", "-P", "MainPID", "ssh.service")
+	Says(t, m.Golem(0, "plan", scroll).Stdout, "Units reload ssh.service")
+	m.Golem(0, "apply", "--auto-approve", scroll)
+	Says(t, m.Must("sshd", "-T"), "passwordauthentication no")
+	if log := m.AwaitLog("ssh.service", "Received SIGHUP", 1); strings.Count(log, "Received SIGHUP") != 1 {
 		t.Errorf("sshd was not reloaded once:\n%s", log)
 	}
-	says(t, m.golem(0, "plan", "--destroy", scroll).stdout, "reload ssh.service")
-	m.golem(0, "destroy", "--auto-approve", scroll)
-	if log := m.awaitLog("ssh.service", "Received SIGHUP", 2); strings.Count(log, "Received SIGHUP") != 2 {
+	Says(t, m.Golem(0, "plan", "--destroy", scroll).Stdout, "reload ssh.service")
+	m.Golem(0, "destroy", "--auto-approve", scroll)
+	if log := m.AwaitLog("ssh.service", "Received SIGHUP", 2); strings.Count(log, "Received SIGHUP") != 2 {
 		t.Errorf("sshd was not reloaded when its files were back:\n%s", log)
 	}
-	if now := m.must("systemctl", "show", "-P", "MainPID", "ssh.service"); now != pid {
+	if now := m.Must("systemctl", "show", "-P", "MainPID", "ssh.service"); now != pid {
 		t.Errorf("sshd was started anew: %s, then %s", pid, now)
 	}
-	m.same("after destroy", found)
+	m.Same("after destroy", found)
 }
 
 // Ubuntu's generator gives ssh.socket the ports of sshd's configuration. This one does the same on Debian, which has the socket, too.
@@ -111,30 +111,30 @@ printf '[Socket]\nListenStream=\n%s\n' "$ports" >$1/ssh.socket.d/addresses.conf
 
 func TestTheRecipeForSSHSocketMovesThePort(t *testing.T) {
 	t.Parallel()
-	page := readPage(t, "../examples/sshd/README.md")
+	page := ReadPage(t, "../examples/sshd/README.md")
 	recipe := regexp.MustCompile("(?s)```hcl\n(.*?)```.*Validate with\n`(.*?)`").FindStringSubmatch(page)
 	if recipe == nil {
 		t.Fatal("the page has no recipe")
 	}
-	m := boot(t)
-	m.write("/etc/systemd/system-generators/sshd-socket", socketGenerator)
-	m.sh("chmod +x /etc/systemd/system-generators/sshd-socket; systemctl disable -q --now ssh.service; systemctl enable -q --now ssh.socket; rm -rf /run/sshd")
+	m := Boot(t)
+	m.Write("/etc/systemd/system-generators/sshd-socket", socketGenerator)
+	m.Sh("chmod +x /etc/systemd/system-generators/sshd-socket; systemctl disable -q --now ssh.service; systemctl enable -q --now ssh.socket; rm -rf /run/sshd")
 	listens := func(port string) {
 		t.Helper()
-		says(t, m.sh(`echo [ $(ss -Htln | awk '{ sub(/.*:/, "", $4); print $4 }' | sort -u) ]`), "[ "+port+" ]")
-		says(t, m.must("bash", "-c", "head -c 7 </dev/tcp/127.0.0.1/"+port), "SSH-2.0")
+		Says(t, m.Sh(`echo [ $(ss -Htln | awk '{ sub(/.*:/, "", $4); print $4 }' | sort -u) ]`), "[ "+port+" ]")
+		Says(t, m.Must("bash", "-c", "head -c 7 </dev/tcp/127.0.0.1/"+port), "SSH-2.0")
 	}
 	declare := func(port, more string) {
-		m.declare("file \"/etc/ssh/sshd_config.d/port.conf\" {\n content = \"Port " + port + "\\n\"\n validate = " + recipe[2] + "\n}\n" + recipe[1] + more)
+		m.Declare("file \"/etc/ssh/sshd_config.d/port.conf\" {\n content = \"Port " + port + "\\n\"\n validate = " + recipe[2] + "\n}\n" + recipe[1] + more)
 	}
 	for _, port := range []string{"2222", "2223"} { // before the first login, and after it
 		declare(port, "")
-		m.apply()
+		m.Apply()
 		listens(port)
 	}
-	declare("2224", failsLast)
-	m.applyFails(3)
+	declare("2224", FailsLast)
+	m.ApplyFails(3)
 	listens("2223")
-	m.destroy()
+	m.Destroy()
 	listens("22")
 }

@@ -36,16 +36,16 @@ var whatBreaks = [][2]string{
 }
 
 // failHost is a host for it.
-func failHost(t *testing.T) *machine {
-	m := boot(t)
-	m.repo(tiny{Name: "fl-a", Version: "1.0", Depends: "fl-lib", Files: map[string]string{"/etc/fl-a.conf": "1\n"}, Conffiles: []string{"/etc/fl-a.conf"}},
-		tiny{Name: "fl-a", Version: "2.0", Depends: "fl-lib, fl-more", Files: map[string]string{"/etc/fl-a.conf": "2\n"}, Conffiles: []string{"/etc/fl-a.conf"}},
-		tiny{Name: "fl-lib"}, tiny{Name: "fl-more"},
-		tiny{Name: "fl-broken", Depends: "fl-more", Postinst: "echo fl-broken cannot be set up >&2\nexit 1\n"})
-	m.unit("fl-busy.service", sleeper)
-	m.unit("fl-idle.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecReload=/bin/cp /etc/fl/conf /run/fl-idle.read\n[Install]\nWantedBy=multi-user.target\n")
-	m.unit("fl-fails.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'echo no such device; exit 1'\n")
-	m.sh("systemctl start fl-busy; ln -s found /etc/fl-found; touch -h -d @1000000000 /etc/fl-found; touch /run/fl-idle.read")
+func failHost(t *testing.T) *Machine {
+	m := Boot(t)
+	m.Repo(Package{Name: "fl-a", Version: "1.0", Depends: "fl-lib", Files: map[string]string{"/etc/fl-a.conf": "1\n"}, Conffiles: []string{"/etc/fl-a.conf"}},
+		Package{Name: "fl-a", Version: "2.0", Depends: "fl-lib, fl-more", Files: map[string]string{"/etc/fl-a.conf": "2\n"}, Conffiles: []string{"/etc/fl-a.conf"}},
+		Package{Name: "fl-lib"}, Package{Name: "fl-more"},
+		Package{Name: "fl-broken", Depends: "fl-more", Postinst: "echo fl-broken cannot be set up >&2\nexit 1\n"})
+	m.Unit("fl-busy.service", Sleeper)
+	m.Unit("fl-idle.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecReload=/bin/cp /etc/fl/conf /run/fl-idle.read\n[Install]\nWantedBy=multi-user.target\n")
+	m.Unit("fl-fails.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'echo no such device; exit 1'\n")
+	m.Sh("systemctl start fl-busy; ln -s found /etc/fl-found; touch -h -d @1000000000 /etc/fl-found; touch /run/fl-idle.read")
 	return m
 }
 
@@ -75,7 +75,7 @@ func less(lines []string) []string {
 		switch {
 		case strings.Contains(line, "/etc/sibling") || strings.Contains(line, "/etc/hosts"):
 		case strings.Contains(line, "/var/lib/dpkg/info/fl-"):
-			out = append(out, timeless([]string{line})...)
+			out = append(out, WithoutTimes([]string{line})...)
 		default:
 			out = append(out, line)
 		}
@@ -85,33 +85,33 @@ func less(lines []string) []string {
 
 // fails applies a scroll whose leaf fails with what is told, and wants the leaf's part of
 // the host as it was to the last time stamp, and the sibling's new.
-func (m *machine) fails(at, scroll, told string, sibling int, hosts, before []string) {
-	m.t.Helper()
-	m.declare(scroll)
-	a := m.golem(3, "apply", "--auto-approve", site)
-	said := strings.Join(strings.Fields(a.stdout), " ")
+func (m *Machine) fails(at, scroll, told string, sibling int, hosts, before []string) {
+	m.T.Helper()
+	m.Declare(scroll)
+	a := m.Golem(3, "apply", "--auto-approve", Site)
+	said := strings.Join(strings.Fields(a.Stdout), " ")
 	for _, want := range []string{told, "rolled back whole: it failed; its changes were undone", "done sibling:"} {
 		if !strings.Contains(said, want) {
-			m.t.Errorf("%s: it does not tell %q:\n%s", at, want, a.stdout)
+			m.T.Errorf("%s: it does not tell %q:\n%s", at, want, a.Stdout)
 		}
 	}
-	if diff := difference(before, less(m.print())); diff != "" {
-		m.t.Errorf("%s: the leaf is not what it was:\n%s", at, diff)
+	if diff := Difference(before, less(m.Print())); diff != "" {
+		m.T.Errorf("%s: the leaf is not what it was:\n%s", at, diff)
 	}
-	lines := strings.Split(m.read("/etc/hosts"), "\n")
+	lines := strings.Split(m.Read("/etc/hosts"), "\n")
 	for _, want := range append(hosts, fmt.Sprintf("10.9.9.8 sibling-%d", sibling)) {
 		if !slices.Contains(lines, want) {
-			m.t.Errorf("%s: /etc/hosts has no %q: %q", at, want, lines)
+			m.T.Errorf("%s: /etc/hosts has no %q: %q", at, want, lines)
 		}
 	}
 	if slices.ContainsFunc(lines, func(l string) bool { return strings.HasPrefix(l, "10.9.9.9") && !slices.Contains(hosts, l) }) {
-		m.t.Errorf("%s: /etc/hosts is %q", at, lines)
+		m.T.Errorf("%s: /etc/hosts is %q", at, lines)
 	}
-	if got := m.read("/etc/sibling"); got != fmt.Sprintf("sibling %d\n", sibling) {
-		m.t.Errorf("%s: the sibling's file is %q", at, got)
+	if got := m.Read("/etc/sibling"); got != fmt.Sprintf("sibling %d\n", sibling) {
+		m.T.Errorf("%s: the sibling's file is %q", at, got)
 	}
-	if leaks := m.run("sh", "-c", "find / -xdev -name '.golem-*' | grep .").stdout; leaks != "" {
-		m.t.Errorf("%s: left behind: %s", at, leaks)
+	if leaks := m.Run("sh", "-c", "find / -xdev -name '.golem-*' | grep .").Stdout; leaks != "" {
+		m.T.Errorf("%s: left behind: %s", at, leaks)
 	}
 }
 
@@ -121,57 +121,57 @@ func with(glyphs []string, at int, glyph string) []string {
 }
 
 // mended applies a scroll that nothing is wrong with any more, and takes all back.
-func (m *machine) mended(scroll string, found []string) {
-	m.t.Helper()
-	m.declare(scroll)
-	m.apply()
-	says(m.t, m.plan(), "No changes.")
-	m.destroy()
-	m.sh("systemctl start fl-busy; systemctl reset-failed") // golem starts nothing on the way out
-	m.same("mended, and destroyed", found)
+func (m *Machine) mended(scroll string, found []string) {
+	m.T.Helper()
+	m.Declare(scroll)
+	m.Apply()
+	Says(m.T, m.Plan(), "No changes.")
+	m.Destroy()
+	m.Sh("systemctl start fl-busy; systemctl reset-failed") // golem starts nothing on the way out
+	m.Same("mended, and destroyed", found)
 }
 
 // A leaf of every kind fails at every place in it, as it is installed, replaced and
 // removed: it is then what it was, and its sibling is new.
-func testALeafThatFailsAnywhereIsWhatItWas(t *testing.T, m *machine) {
-	situations := map[string]func(*machine) func(k int, broken string) ([]string, []string){
-		"fresh": func(*machine) func(int, string) ([]string, []string) {
+func testALeafThatFailsAnywhereIsWhatItWas(t *testing.T, m *Machine) {
+	situations := map[string]func(*Machine) func(k int, broken string) ([]string, []string){
+		"fresh": func(*Machine) func(int, string) ([]string, []string) {
 			return func(k int, broken string) ([]string, []string) { return with(everyGlyph("1"), k, broken), nil }
 		},
-		"replace": func(m *machine) func(int, string) ([]string, []string) {
-			m.declare(wholeScroll("rollback", everyGlyph("1"), 0))
-			m.apply()
+		"replace": func(m *Machine) func(int, string) ([]string, []string) {
+			m.Declare(wholeScroll("rollback", everyGlyph("1"), 0))
+			m.Apply()
 			return func(k int, broken string) ([]string, []string) {
 				return with(everyGlyph("2"), k, broken), []string{"10.9.9.9 fl-1"}
 			}
 		},
-		"remove": func(m *machine) func(int, string) ([]string, []string) {
-			m.declare(wholeScroll("rollback", everyGlyph("1"), 0))
-			m.apply()
+		"remove": func(m *Machine) func(int, string) ([]string, []string) {
+			m.Declare(wholeScroll("rollback", everyGlyph("1"), 0))
+			m.Apply()
 			return func(k int, broken string) ([]string, []string) { // from the k-th on they leave
 				return append(everyGlyph("1")[:k], broken), []string{"10.9.9.9 fl-1"}
 			}
 		},
 	}
 	names := slices.Sorted(maps.Keys(situations))
-	for _, i := range drawn(t, len(names), 1) {
+	for _, i := range Drawn(t, len(names), 1) {
 		name, begin := names[i], situations[names[i]]
-		found := m.print()
+		found := m.Print()
 		glyphs := begin(m)
-		before := less(m.print())
-		pid := m.must("systemctl", "show", "-P", "MainPID", "fl-busy.service")
+		before := less(m.Print())
+		pid := m.Must("systemctl", "show", "-P", "MainPID", "fl-busy.service")
 		places := len(everyGlyph("1")) + 1
-		for _, k := range drawn(t, places, 1) {
+		for _, k := range Drawn(t, places, 1) {
 			broken := whatBreaks[k%len(whatBreaks)]
 			scroll, hosts := glyphs(k, broken[0])
 			at := fmt.Sprintf("%s, %q at %d", name, broken[1], k)
 			m.fails(at, wholeScroll("rollback", scroll, k+1), broken[1], k+1, hosts, before)
 			if k < 3 || name != "replace" { // from there on it was stopped, then started again
-				if now := m.must("systemctl", "show", "-P", "MainPID", "fl-busy.service"); now != pid {
+				if now := m.Must("systemctl", "show", "-P", "MainPID", "fl-busy.service"); now != pid {
 					t.Errorf("%s: fl-busy was started anew", at)
 				}
 			}
-			if read := m.read("/run/fl-idle.read"); name == "replace" && k >= 2 && read != "conf 1\n" {
+			if read := m.Read("/run/fl-idle.read"); name == "replace" && k >= 2 && read != "conf 1\n" {
 				t.Errorf("%s: fl-idle has last read %q", at, read)
 			}
 			if t.Failed() {
@@ -184,29 +184,29 @@ func testALeafThatFailsAnywhereIsWhatItWas(t *testing.T, m *machine) {
 
 // Under keep, what stands before the glyph that failed stays, and nothing after it is
 // begun; the next run goes on from there.
-func testALeafThatIsKeptStandsUpToWhatFailed(t *testing.T, m *machine) {
-	found := m.print()
-	for _, n := range drawn(t, 3, 1) {
+func testALeafThatIsKeptStandsUpToWhatFailed(t *testing.T, m *Machine) {
+	found := m.Print()
+	for _, n := range Drawn(t, 3, 1) {
 		k := 4 * n
 		broken := whatBreaks[n]
-		m.declare(wholeScroll("keep", with(everyGlyph("1"), k, broken[0]), 1))
-		a := m.golem(3, "apply", "--auto-approve", site)
-		says(t, a.stdout, broken[1])
-		says(t, strings.Join(strings.Fields(a.stdout), " "), "done sibling:")
-		kept := timeless(m.print())
-		if n := strings.Count(m.golem(0, "state", "list", "--json").stdout, `"key"`); n != k+2 {
+		m.Declare(wholeScroll("keep", with(everyGlyph("1"), k, broken[0]), 1))
+		a := m.Golem(3, "apply", "--auto-approve", Site)
+		Says(t, a.Stdout, broken[1])
+		Says(t, strings.Join(strings.Fields(a.Stdout), " "), "done sibling:")
+		kept := WithoutTimes(m.Print())
+		if n := strings.Count(m.Golem(0, "state", "list", "--json").Stdout, `"key"`); n != k+2 {
 			t.Errorf("kept at %d: %d keys are in force", k, n)
 		}
-		m.declare(wholeScroll("keep", everyGlyph("1"), 1))
-		m.apply()
-		m.destroy()
-		m.same(fmt.Sprintf("kept at %d, mended and destroyed", k), found)
-		m.declare(wholeScroll("keep", everyGlyph("1")[:k], 1))
-		m.apply()
-		if diff := difference(timeless(m.print()), kept); diff != "" {
+		m.Declare(wholeScroll("keep", everyGlyph("1"), 1))
+		m.Apply()
+		m.Destroy()
+		m.Same(fmt.Sprintf("kept at %d, mended and destroyed", k), found)
+		m.Declare(wholeScroll("keep", everyGlyph("1")[:k], 1))
+		m.Apply()
+		if diff := Difference(WithoutTimes(m.Print()), kept); diff != "" {
 			t.Errorf("kept at %d (is), and what stands before that alone (was):\n%s", k, diff)
 		}
-		m.destroy()
+		m.Destroy()
 	}
-	m.same("in the end", found)
+	m.Same("in the end", found)
 }

@@ -7,32 +7,32 @@ import (
 
 // The archive has lost a package's file for a moment: that is tried again, though nothing is
 // changed yet; and if it stays lost, the package is what failed.
-func testAPackageThatCannotBeFetchedYetIsTriedAgain(t *testing.T, m *machine) {
-	lost := tiny{Name: "lost"}
-	m.repo(lost)
-	m.sh("apt-get clean; mkdir /srv/repo/away; mv /srv/repo/" + lost.file() + " /srv/repo/away/")
-	before := m.print()
-	m.declare("scroll \"a\" {\n  policy {\n    retry {\n      max_attempts = 2\n      base_delay = \"10ms\"\n    }\n  }\n  apt \"lost\" {}\n}\n")
-	a := m.run("golem", "apply", "--auto-approve", site)
-	said := strings.Join(strings.Fields(a.stdout+a.stderr), " ")
-	if a.code == 0 || !strings.Contains(said, "trying again") {
-		t.Errorf("exit %d, and it tells\n%s%s", a.code, a.stdout, a.stderr)
+func testAPackageThatCannotBeFetchedYetIsTriedAgain(t *testing.T, m *Machine) {
+	lost := Package{Name: "lost"}
+	m.Repo(lost)
+	m.Sh("apt-get clean; mkdir /srv/repo/away; mv /srv/repo/" + lost.File() + " /srv/repo/away/")
+	before := m.Print()
+	m.Declare("scroll \"a\" {\n  policy {\n    retry {\n      max_attempts = 2\n      base_delay = \"10ms\"\n    }\n  }\n  apt \"lost\" {}\n}\n")
+	a := m.Run("golem", "apply", "--auto-approve", Site)
+	said := strings.Join(strings.Fields(a.Stdout+a.Stderr), " ")
+	if a.Code == 0 || !strings.Contains(said, "trying again") {
+		t.Errorf("exit %d, and it tells\n%s%s", a.Code, a.Stdout, a.Stderr)
 	}
 	if strings.Contains(said, "not reached") {
-		t.Errorf("what failed is told as not reached:\n%s", a.stdout)
+		t.Errorf("what failed is told as not reached:\n%s", a.Stdout)
 	}
-	m.same("after what could not be fetched", before)
+	m.Same("after what could not be fetched", before)
 
-	m.declare("apt \"lost\" {}\n")
-	run := m.start("golem", "apply", "--auto-approve", site)
-	m.until("it waits to try again", func() bool {
-		return strings.Contains(run.Stdout.(*syncBuffer).String()+run.Stderr.(*syncBuffer).String(), "trying again")
+	m.Declare("apt \"lost\" {}\n")
+	run := m.Start("golem", "apply", "--auto-approve", Site)
+	m.Until("it waits to try again", func() bool {
+		return strings.Contains(run.Stdout.(*SyncBuffer).String()+run.Stderr.(*SyncBuffer).String(), "trying again")
 	})
-	m.sh("mv /srv/repo/away/* /srv/repo/")
+	m.Sh("mv /srv/repo/away/* /srv/repo/")
 	if err := run.Wait(); err != nil {
-		t.Errorf("%v\n%s", err, run.Stdout.(*syncBuffer).String())
+		t.Errorf("%v\n%s", err, run.Stdout.(*SyncBuffer).String())
 	}
-	m.has("lost=1.0")
-	m.settled()
-	m.destroy()
+	m.Has("lost=1.0")
+	m.Settled()
+	m.Destroy()
 }

@@ -7,15 +7,15 @@ import (
 
 func TestCheckoutsOnAHostWithAPast(t *testing.T) {
 	t.Parallel()
-	gitRules(t,
-		rule{"APasswordInTheSourceStaysPrivate", testAPasswordInTheSourceStaysPrivate},
-		rule{"GitTakesNeitherRepositoryNorUmaskFromItsCaller", testGitTakesNeitherRepositoryNorUmaskFromItsCaller},
-		rule{"TheFirstFetchGetsTheVersion", testTheFirstFetchGetsTheVersion},
-		rule{"AForcePushMakesNoWork", testAForcePushMakesNoWork},
-		rule{"ACloneKeepsItsDirectory", testACloneKeepsItsDirectory},
-		rule{"ANewUserMustOwnTheCheckout", testANewUserMustOwnTheCheckout},
-		rule{"TheConfiguredSSHCommandCounts", testTheConfiguredSSHCommandCounts},
-		rule{"APlanLeavesTheIndexAlone", testAPlanLeavesTheIndexAlone},
+	GitRules(t,
+		Rule{"APasswordInTheSourceStaysPrivate", testAPasswordInTheSourceStaysPrivate},
+		Rule{"GitTakesNeitherRepositoryNorUmaskFromItsCaller", testGitTakesNeitherRepositoryNorUmaskFromItsCaller},
+		Rule{"TheFirstFetchGetsTheVersion", testTheFirstFetchGetsTheVersion},
+		Rule{"AForcePushMakesNoWork", testAForcePushMakesNoWork},
+		Rule{"ACloneKeepsItsDirectory", testACloneKeepsItsDirectory},
+		Rule{"ANewUserMustOwnTheCheckout", testANewUserMustOwnTheCheckout},
+		Rule{"TheConfiguredSSHCommandCounts", testTheConfiguredSSHCommandCounts},
+		Rule{"APlanLeavesTheIndexAlone", testAPlanLeavesTheIndexAlone},
 	)
 }
 
@@ -34,14 +34,14 @@ while (my $c = $server->accept) {
   else { print $c "HTTP/1.0 404 No\r\n\r\n" }
 }`
 
-func testAPasswordInTheSourceStaysPrivate(t *testing.T, m *machine) {
+func testAPasswordInTheSourceStaysPrivate(t *testing.T, m *Machine) {
 	const source = "http://ci:hunter2%40x@127.0.0.1:8418/up"
-	m.write("/root/server.pl", gitServer)
-	m.sh("perl /root/server.pl >/dev/null 2>&1")
+	m.Write("/root/server.pl", gitServer)
+	m.Sh("perl /root/server.pl >/dev/null 2>&1")
 	private := func(outputs ...string) {
 		t.Helper()
-		says(t, m.read("/root/arguments"), "remote-http")
-		for _, text := range append(outputs, m.read("/root/arguments"), m.sh("find /srv/app -type f -perm /044 -exec cat {} +")) {
+		Says(t, m.Read("/root/arguments"), "remote-http")
+		for _, text := range append(outputs, m.Read("/root/arguments"), m.Sh("find /srv/app -type f -perm /044 -exec cat {} +")) {
 			for line := range strings.Lines(text) {
 				if strings.Contains(line, "hunter2") {
 					t.Fatalf("the password shows in %q", line)
@@ -49,117 +49,117 @@ func testAPasswordInTheSourceStaysPrivate(t *testing.T, m *machine) {
 			}
 		}
 	}
-	m.declare(`git "/srv/app" { source = "` + source + "\" }\n")
-	private(m.plan("--json"), m.apply().stdout, m.inApp("git fetch"))
-	says(t, m.plan(), "No changes.")
-	m.destroy()
-	m.sh("test ! -e /srv/app")
+	m.Declare(`git "/srv/app" { source = "` + source + "\" }\n")
+	private(m.Plan("--json"), m.Apply().Stdout, m.inApp("git fetch"))
+	Says(t, m.Plan(), "No changes.")
+	m.Destroy()
+	m.Sh("test ! -e /srv/app")
 
 	// A clone that has the password in its URL loses it with a move, and gets it back with the undo.
-	config := m.sh("git clone -q " + source + " /srv/app; rm /root/arguments; cat /srv/app/.git/config")
-	adopted := m.golem(0, "adopt", "--print-only", "git", "/srv/app").stdout
-	says(t, adopted, "http://127.0.0.1:8418/up")
-	m.declare("git \"/srv/app\" { source = \"http://127.0.0.1:8418/up\" }\n")
-	says(t, m.apply().stdout, "already at commit")
-	m.push("echo 2 >f")
-	private(adopted, m.apply().stdout)
-	m.destroy()
-	if now := m.read("/srv/app/.git/config"); now != config {
+	config := m.Sh("git clone -q " + source + " /srv/app; rm /root/arguments; cat /srv/app/.git/config")
+	adopted := m.Golem(0, "adopt", "--print-only", "git", "/srv/app").Stdout
+	Says(t, adopted, "http://127.0.0.1:8418/up")
+	m.Declare("git \"/srv/app\" { source = \"http://127.0.0.1:8418/up\" }\n")
+	Says(t, m.Apply().Stdout, "already at commit")
+	m.Push("echo 2 >f")
+	private(adopted, m.Apply().Stdout)
+	m.Destroy()
+	if now := m.Read("/srv/app/.git/config"); now != config {
 		t.Errorf("the configuration is\n%s\nwant\n%s", now, config)
 	}
 }
 
-func testGitTakesNeitherRepositoryNorUmaskFromItsCaller(t *testing.T, m *machine) {
+func testGitTakesNeitherRepositoryNorUmaskFromItsCaller(t *testing.T, m *Machine) {
 	const files = "find /srv/up -type f -exec cksum {} + | sort"
-	before := m.sh(files)
-	m.sh("umask 077; GIT_DIR=/srv/up/.git GIT_INDEX_FILE=/srv/up/index GIT_QUARANTINE_PATH=/srv/up golem apply --auto-approve " + site)
-	says(t, m.inApp("stat -c %a . lib f"), "755 755 644")
-	if m.sh(files) != before {
+	before := m.Sh(files)
+	m.Sh("umask 077; GIT_DIR=/srv/up/.git GIT_INDEX_FILE=/srv/up/index GIT_QUARANTINE_PATH=/srv/up golem apply --auto-approve " + Site)
+	Says(t, m.inApp("stat -c %a . lib f"), "755 755 644")
+	if m.Sh(files) != before {
 		t.Error("golem changed the caller's repository")
 	}
 }
 
-func testTheFirstFetchGetsTheVersion(t *testing.T, m *machine) {
-	m.declareVersion(m.sh("git -C /srv/up rev-parse v1")) // the id of an annotated tag
-	m.apply()
-	says(t, m.plan(), "No changes.")
+func testTheFirstFetchGetsTheVersion(t *testing.T, m *Machine) {
+	m.declareVersion(m.Sh("git -C /srv/up rev-parse v1")) // the id of an annotated tag
+	m.Apply()
+	Says(t, m.Plan(), "No changes.")
 	m.inApp("git tag mine")
-	m.push("echo 2 >f")
-	m.sh("cd /srv/up; git tag -f v1; git tag mine; git branch -m fix fix/a")
+	m.Push("echo 2 >f")
+	m.Sh("cd /srv/up; git tag -f v1; git tag mine; git branch -m fix fix/a")
 	m.declareVersion("main")
-	m.apply()
-	says(t, m.inApp("git show v1:f mine:f; cat f"), "2 1 2")
+	m.Apply()
+	Says(t, m.inApp("git show v1:f mine:f; cat f"), "2 1 2")
 
-	m.sh("rm -r /srv/app; git clone -q --depth 1 file:///srv/up /srv/app")
+	m.Sh("rm -r /srv/app; git clone -q --depth 1 file:///srv/up /srv/app")
 	m.declareVersion("fix/a")
-	m.apply()
+	m.Apply()
 	m.inApp("grep 1 f")
 }
 
-func testAForcePushMakesNoWork(t *testing.T, m *machine) {
-	m.push("echo dropped >f")
-	m.sh("git clone -q /srv/up /srv/app")
+func testAForcePushMakesNoWork(t *testing.T, m *Machine) {
+	m.Push("echo dropped >f")
+	m.Sh("git clone -q /srv/up /srv/app")
 	for _, found := range []bool{true, false} {
-		m.apply()
+		m.Apply()
 		for _, script := range []string{"git reset --hard HEAD~; echo forced >>f", "echo more >>f"} {
-			m.push(script)
-			m.apply()
+			m.Push(script)
+			m.Apply()
 		}
-		m.destroy()
+		m.Destroy()
 		if found {
-			says(t, m.inApp("git branch --show-current; cat f; rm -r /srv/app"), "main dropped")
+			Says(t, m.inApp("git branch --show-current; cat f; rm -r /srv/app"), "main dropped")
 		}
 	}
-	m.sh("test ! -e /srv/app")
+	m.Sh("test ! -e /srv/app")
 }
 
-func testACloneKeepsItsDirectory(t *testing.T, m *machine) {
+func testACloneKeepsItsDirectory(t *testing.T, m *Machine) {
 	const state = "stat -c '%U:%G %a' .; ls -A"
-	m.declare("git \"/srv/app\" {\n  source = \"/srv/up\"\n  user = \"dep\"\n}\n")
+	m.Declare("git \"/srv/app\" {\n  source = \"/srv/up\"\n  user = \"dep\"\n}\n")
 	for script, want := range map[string]string{
 		"install -d -o dep -g www-data -m 2750 /srv/app":                                   "dep:www-data 2750 .git .gitignore f",
 		"mkdir /srv/app; mount -t tmpfs -o mode=751 x /srv/app; mkdir /srv/app/lost+found": "dep:root 751 .git .gitignore f",
 	} {
-		m.sh(script)
+		m.Sh(script)
 		before := m.inApp(state)
-		m.apply()
-		says(t, m.inApp(state), want)
-		m.destroy()
+		m.Apply()
+		Says(t, m.inApp(state), want)
+		m.Destroy()
 		if now := m.inApp(state); now != before {
 			t.Errorf("the directory is %q, want %q", now, before)
 		}
-		m.sh("! mountpoint -q /srv/app || umount /srv/app; rmdir /srv/app")
+		m.Sh("! mountpoint -q /srv/app || umount /srv/app; rmdir /srv/app")
 	}
-	m.declare("directory \"/srv/app\" {\n  mode = \"0750\"\n  group = \"dep\"\n}\n" + appCheckout)
-	m.apply()
-	says(t, m.plan(), "No changes.")
-	m.destroy()
-	m.sh("test ! -e /srv/app")
+	m.Declare("directory \"/srv/app\" {\n  mode = \"0750\"\n  group = \"dep\"\n}\n" + AppCheckout)
+	m.Apply()
+	Says(t, m.Plan(), "No changes.")
+	m.Destroy()
+	m.Sh("test ! -e /srv/app")
 }
 
-func testANewUserMustOwnTheCheckout(t *testing.T, m *machine) {
-	m.apply()
-	m.declare("git \"/srv/app\" {\n  source = \"/srv/up\"\n  user = \"dep\"\n}\n")
-	says(t, m.applyFails(1), "chown -R dep: /srv/app")
-	m.push("chown -R dep: /srv/app; echo 2 >f")
-	m.apply()
-	says(t, m.inApp("stat -c %U f; cat f"), "dep 2")
+func testANewUserMustOwnTheCheckout(t *testing.T, m *Machine) {
+	m.Apply()
+	m.Declare("git \"/srv/app\" {\n  source = \"/srv/up\"\n  user = \"dep\"\n}\n")
+	Says(t, m.ApplyFails(1), "chown -R dep: /srv/app")
+	m.Push("chown -R dep: /srv/app; echo 2 >f")
+	m.Apply()
+	Says(t, m.inApp("stat -c %U f; cat f"), "dep 2")
 }
 
-func testTheConfiguredSSHCommandCounts(_ *testing.T, m *machine) {
-	m.write("/root/tunnel", `for last; do :; done; exec sh -c "$last"`)
-	m.sh("git config --global core.sshCommand 'sh /root/tunnel'")
-	m.declare("git \"/srv/app\" { source = \"localhost:/srv/up\" }\n")
-	m.apply()
+func testTheConfiguredSSHCommandCounts(_ *testing.T, m *Machine) {
+	m.Write("/root/tunnel", `for last; do :; done; exec sh -c "$last"`)
+	m.Sh("git config --global core.sshCommand 'sh /root/tunnel'")
+	m.Declare("git \"/srv/app\" { source = \"localhost:/srv/up\" }\n")
+	m.Apply()
 	m.inApp("rm /root/.gitconfig; git config core.sshCommand 'sh /root/tunnel'")
-	m.push("echo 2 >f")
-	m.apply()
+	m.Push("echo 2 >f")
+	m.Apply()
 	m.inApp("grep 2 f")
 }
 
-func testAPlanLeavesTheIndexAlone(t *testing.T, m *machine) {
-	m.apply()
+func testAPlanLeavesTheIndexAlone(t *testing.T, m *Machine) {
+	m.Apply()
 	before := m.inApp("touch -d yesterday f; cksum .git/index")
-	m.plan("--destroy")
-	says(t, m.inApp("cksum .git/index"), before)
+	m.Plan("--destroy")
+	Says(t, m.inApp("cksum .git/index"), before)
 }

@@ -12,50 +12,50 @@ func hanging(n int) string {
 }
 
 // none fails if a process with such a command line lives on.
-func (m *machine) none(what string) {
-	m.t.Helper()
-	m.sh("for i in $(seq 300); do pgrep -f '^" + what + "' >/dev/null || exit 0; sleep 0.2; done; ps axf >&2; exit 1")
+func (m *Machine) none(what string) {
+	m.T.Helper()
+	m.Sh("for i in $(seq 300); do pgrep -f '^" + what + "' >/dev/null || exit 0; sleep 0.2; done; ps axf >&2; exit 1")
 }
 
-func testAPackageScriptThatHangsIsKilledWithAllItStarted(t *testing.T, m *machine) {
-	m.repo(tiny{Name: "first"}, tiny{Name: "hangs-in", Postinst: hanging(4711)}, tiny{Name: "hangs-out", Prerm: "if test -e /run/well; then exit 0; fi\n" + hanging(4712)}, tiny{Name: "well"})
-	found := m.print()
+func testAPackageScriptThatHangsIsKilledWithAllItStarted(t *testing.T, m *Machine) {
+	m.Repo(Package{Name: "first"}, Package{Name: "hangs-in", Postinst: hanging(4711)}, Package{Name: "hangs-out", Prerm: "if test -e /run/well; then exit 0; fi\n" + hanging(4712)}, Package{Name: "well"})
+	found := m.Print()
 	policy := "policy {\n  timeout = \"4s\"\n  retry {\n    max_attempts = 1\n  }\n}\n"
-	m.declare("scroll \"bad\" {\n" + policy + "apt \"first\" {}\napt \"hangs-in\" {}\n}\nscroll \"good\" {\n  apt \"well\" {}\n}\n")
-	a := m.golem(3, "apply", "--auto-approve", site)
+	m.Declare("scroll \"bad\" {\n" + policy + "apt \"first\" {}\napt \"hangs-in\" {}\n}\nscroll \"good\" {\n  apt \"well\" {}\n}\n")
+	a := m.Golem(3, "apply", "--auto-approve", Site)
 	m.none("sleep 4711")
-	says(t, a.stdout, "still running after 4s")
-	says(t, a.stdout, "apt-get")
-	says(t, a.stdout, "done good")
-	says(t, a.stdout, "package hangs-in does not come to its end")
-	if is := m.installed("hangs-in"); is != "" {
+	Says(t, a.Stdout, "still running after 4s")
+	Says(t, a.Stdout, "apt-get")
+	Says(t, a.Stdout, "done good")
+	Says(t, a.Stdout, "package hangs-in does not come to its end")
+	if is := m.Installed("hangs-in"); is != "" {
 		t.Errorf("hangs-in is %s", is)
 	}
-	if m.installed("well") == "" {
+	if m.Installed("well") == "" {
 		t.Error("the sibling did not settle")
 	}
 
-	m.declare("scroll \"out\" {\n" + policy + "apt \"hangs-out\" {}\n}\n")
-	m.apply()
-	before := m.print()
-	m.declare(policy + "scroll \"other\" {\n  file \"/etc/other\" {\n    content = \"\"\n  }\n}\n")
-	a = m.golem(3, "apply", "--auto-approve", site)
+	m.Declare("scroll \"out\" {\n" + policy + "apt \"hangs-out\" {}\n}\n")
+	m.Apply()
+	before := m.Print()
+	m.Declare(policy + "scroll \"other\" {\n  file \"/etc/other\" {\n    content = \"\"\n  }\n}\n")
+	a = m.Golem(3, "apply", "--auto-approve", Site)
 	m.none("sleep 4712")
-	says(t, a.stdout, "still running after 4s")
-	m.sh("rm /etc/other")
-	m.same("after a removal that hung", before)
-	m.write("/run/well", "")
-	m.destroy()
-	m.sh("rm /run/well")
-	m.same("after destroy", found)
+	Says(t, a.Stdout, "still running after 4s")
+	m.Sh("rm /etc/other")
+	m.Same("after a removal that hung", before)
+	m.Write("/run/well", "")
+	m.Destroy()
+	m.Sh("rm /run/well")
+	m.Same("after destroy", found)
 }
 
 func TestAUnitThatNeverGetsReadyIsGivenUp(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.unit("hangs.service", "[Service]\nType=notify\nTimeoutStartSec=infinity\nExecStart=/bin/sh -c 'sleep 47131 & sleep 47132'\n")
-	found := m.print()
-	m.declare(`scroll "bad" {
+	m := Boot(t)
+	m.Unit("hangs.service", "[Service]\nType=notify\nTimeoutStartSec=infinity\nExecStart=/bin/sh -c 'sleep 47131 & sleep 47132'\n")
+	found := m.Print()
+	m.Declare(`scroll "bad" {
   policy {
     timeout = "2s"
     retry {
@@ -76,17 +76,17 @@ scroll "good" {
   }
 }
 `)
-	a := m.golem(3, "apply", "--auto-approve", site)
-	says(t, a.stdout, "still running after 2s")
-	says(t, a.stdout, "systemctl")
-	says(t, a.stdout, "hangs.service")
+	a := m.Golem(3, "apply", "--auto-approve", Site)
+	Says(t, a.Stdout, "still running after 2s")
+	Says(t, a.Stdout, "systemctl")
+	Says(t, a.Stdout, "hangs.service")
 	m.none("sleep 4713")
-	if state := m.active("hangs.service"); state != "inactive" {
+	if state := m.Active("hangs.service"); state != "inactive" {
 		t.Errorf("the unit is %s", state)
 	}
-	if m.exists("/etc/before") || !m.exists("/etc/good") {
+	if m.Exists("/etc/before") || !m.Exists("/etc/good") {
 		t.Error("the leaf is not what it was, or its sibling did not settle")
 	}
-	m.destroy()
-	m.same("after destroy", found)
+	m.Destroy()
+	m.Same("after destroy", found)
 }

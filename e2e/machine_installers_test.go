@@ -54,10 +54,10 @@ X
 
 // installersTree is the tree that hosts with real installers are layers over.
 var installersTree = sync.OnceValues(func() (string, error) {
-	return cachedOver("installers", func(base, tree string) error {
-		return treeOver(base, tree, func(root, mirror string) error {
-			in, release := inTree(root), " "+mirror+" "+treeRecipe.suite+" main\n"
-			return withSources(root, "deb"+release+"deb-src"+release, func() error {
+	return CachedOver("installers", func(base, tree string) error {
+		return TreeOver(base, tree, func(root, mirror string) error {
+			in, release := InTree(root), " "+mirror+" "+TreeRecipe.Suite+" main\n"
+			return WithSources(root, "deb"+release+"deb-src"+release, func() error {
 				if err := in(append([]string{"apt-get", "install", "--yes", "--no-install-recommends"}, installersRecipe.packages...)...); err != nil {
 					return err
 				}
@@ -86,20 +86,20 @@ func TestRealInstallersAreCapturedExactly(t *testing.T) {
 		t.Skip("programs are built and installed by make soak")
 	}
 	t.Parallel()
-	needMachines(t)
+	Need(t)
 	tree, err := installersTree()
 	if err != nil {
 		t.Fatalf("no tree with installers: %v", err)
 	}
-	m := bootOver(t, tree)
-	found := m.print()
+	m := BootOver(t, tree)
+	found := m.Print()
 	installed := func() []string {
 		t.Helper()
 		for _, i := range realInstallers {
-			m.sh(i.works)
+			m.Sh(i.works)
 		}
 		var lines []string
-		for _, line := range timeless(m.print()) {
+		for _, line := range WithoutTimes(m.Print()) {
 			if hasTimes.MatchString(line) {
 				continue
 			}
@@ -112,17 +112,17 @@ func TestRealInstallersAreCapturedExactly(t *testing.T) {
 	for _, i := range realInstallers {
 		fmt.Fprintf(&scroll, "command %q {\n  run     = [\"sh\", \"-c\", %q]\n  capture = true\n}\n", i.name, i.command)
 	}
-	m.declare(scroll.String())
-	m.apply()
+	m.Declare(scroll.String())
+	m.Apply()
 	captured := installed()
-	m.settled()
-	m.destroy()
-	m.same("after destroy", found)
+	m.Settled()
+	m.Destroy()
+	m.Same("after destroy", found)
 
 	for _, i := range realInstallers {
-		m.sh(i.command)
+		m.Sh(i.command)
 	}
-	if diff := difference(captured, installed()); diff != "" {
+	if diff := Difference(captured, installed()); diff != "" {
 		t.Errorf("captured and run directly, it is not the same:\n%s", diff)
 	}
 }

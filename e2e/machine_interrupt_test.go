@@ -10,13 +10,13 @@ import (
 
 // An interrupt is told as one, whatever golem was asking the host just then: never as a
 // mistake of the scroll, and never as a failure of what was asked.
-func testInterruptIsToldAsOneAtAnyMoment(t *testing.T, m *machine) {
-	m.repo(tiny{Name: "lib"}, tiny{Name: "uses", Depends: "lib"})
-	m.unit("runs.service", sleeper)
-	m.unit("rests.service", sleeper)
-	m.must("systemctl", "start", "runs")
-	found := m.print()
-	m.declare(`apt "uses" {}
+func testInterruptIsToldAsOneAtAnyMoment(t *testing.T, m *Machine) {
+	m.Repo(Package{Name: "lib"}, Package{Name: "uses", Depends: "lib"})
+	m.Unit("runs.service", Sleeper)
+	m.Unit("rests.service", Sleeper)
+	m.Must("systemctl", "start", "runs")
+	found := m.Print()
+	m.Declare(`apt "uses" {}
 service "runs" {
   state   = "stopped"
   enabled = true
@@ -25,19 +25,19 @@ service "rests" { state = "running" }
 process "own" { command = ["sleep", "infinity"] }
 `)
 	began := time.Now()
-	m.apply()
+	m.Apply()
 	whole := time.Since(began)
-	m.destroy()
-	m.must("systemctl", "start", "runs")
+	m.Destroy()
+	m.Must("systemctl", "start", "runs")
 	codes := map[int]int{}
 	const moments = 10
 	interrupt := func(after time.Duration) {
 		t.Helper()
-		cmd := m.start("golem", "apply", "--auto-approve", site)
+		cmd := m.Start("golem", "apply", "--auto-approve", Site)
 		time.Sleep(after)
-		m.signal(cmd, unix.SIGINT)
+		m.Signal(cmd, unix.SIGINT)
 		_ = cmd.Wait()
-		code, said := cmd.ProcessState.ExitCode(), cmd.Stdout.(*syncBuffer).String()+cmd.Stderr.(*syncBuffer).String()
+		code, said := cmd.ProcessState.ExitCode(), cmd.Stdout.(*SyncBuffer).String()+cmd.Stderr.(*SyncBuffer).String()
 		codes[code]++
 		if code == -1 && said == "" { // before golem's first instruction, it ends like any program
 			return
@@ -49,11 +49,11 @@ process "own" { command = ["sleep", "infinity"] }
 			t.Errorf("an interrupt is told as\n%s", said)
 		}
 		if code == 0 {
-			m.destroy()
-			m.must("systemctl", "start", "runs")
+			m.Destroy()
+			m.Must("systemctl", "start", "runs")
 		}
 	}
-	for _, n := range drawn(t, moments, 1) {
+	for _, n := range Drawn(t, moments, 1) {
 		interrupt(whole * time.Duration(n+1) / moments)
 	}
 	for after := whole / 2; codes[130] == 0 && after > time.Millisecond; after /= 2 { // golem was faster than before
@@ -62,5 +62,5 @@ process "own" { command = ["sleep", "infinity"] }
 	if codes[130] == 0 {
 		t.Errorf("no interrupt came in time: %v", codes)
 	}
-	m.same("after interrupts", found)
+	m.Same("after interrupts", found)
 }

@@ -46,21 +46,21 @@ scroll "two" {
 func TestJSONOfEveryKindFitsItsSchema(t *testing.T) {
 	t.Parallel()
 	m := lawHost(t)
-	v := newValidator()
-	m.declare(everyKind)
+	v := NewValidator()
+	m.Declare(everyKind)
 	for _, act := range []struct{ name, before string }{
 		{"apply", "true"},
 		{"apply", "systemctl stop law-idle; systemctl disable -q law-own; apt-mark auto law-a >/dev/null"},
 		{"destroy", "true"},
 	} {
-		m.sh(act.before)
-		args := []string{"plan", "--json", site}
+		m.Sh(act.before)
+		args := []string{"plan", "--json", Site}
 		if act.name == "destroy" {
 			args = append(args, "--destroy")
 		}
-		plan := v.fits(t, "plan.schema.json", m.golem(0, args...).stdout)
-		a := m.golem(0, act.name, "--auto-approve", "--json", site)
-		report := reportOf(t, v, a.stdout)
+		plan := v.Fits(t, "plan.schema.json", m.Golem(0, args...).Stdout)
+		a := m.Golem(0, act.name, "--auto-approve", "--json", Site)
+		report := ReportOf(t, v, a.Stdout)
 		for _, part := range []string{"changes", "units", "due", "by_products", "summary"} {
 			planned, _ := json.Marshal(plan[part])
 			done, _ := json.Marshal(report[part])
@@ -68,8 +68,8 @@ func TestJSONOfEveryKindFitsItsSchema(t *testing.T) {
 				t.Errorf("%s after %q: the plan's %s are\n%s\nand the report's\n%s", act.name, act.before, part, planned, done)
 			}
 		}
-		if len(plan["changes"].([]any)) == 0 || !strings.Contains(a.stdout, `"outcome":"settled"`) {
-			t.Errorf("%s after %q:\n%s", act.name, act.before, a.stdout)
+		if len(plan["changes"].([]any)) == 0 || !strings.Contains(a.Stdout, `"outcome":"settled"`) {
+			t.Errorf("%s after %q:\n%s", act.name, act.before, a.Stdout)
 		}
 	}
 }
@@ -118,11 +118,11 @@ scroll "two" {
 func TestJSONOfAFailingRunFitsItsSchema(t *testing.T) {
 	t.Parallel()
 	m := lawHost(t)
-	m.repo(tiny{Name: "law-a"}, tiny{Name: "bad", Postinst: "echo it is no good >&2\nexit 7\n"})
-	busy, idle := m.active("law-busy"), m.active("law-idle")
-	m.declare(failing)
-	a := m.golem(3, "apply", "--auto-approve", "--json", site)
-	reportOf(t, newValidator(), a.stdout)
+	m.Repo(Package{Name: "law-a"}, Package{Name: "bad", Postinst: "echo it is no good >&2\nexit 7\n"})
+	busy, idle := m.Active("law-busy"), m.Active("law-idle")
+	m.Declare(failing)
+	a := m.Golem(3, "apply", "--auto-approve", "--json", Site)
+	ReportOf(t, NewValidator(), a.Stdout)
 	var report struct {
 		Leaves []struct {
 			Leaf, Outcome string
@@ -143,8 +143,8 @@ func TestJSONOfAFailingRunFitsItsSchema(t *testing.T) {
 			TakenBack  bool `json:"taken_back"`
 		} `json:"units_done"`
 	}
-	lines := strings.Split(strings.TrimSpace(a.stdout), "\n")
-	m.check(json.Unmarshal([]byte(lines[len(lines)-1]), &report))
+	lines := strings.Split(strings.TrimSpace(a.Stdout), "\n")
+	m.Check(json.Unmarshal([]byte(lines[len(lines)-1]), &report))
 	var glyphs []string
 	for _, l := range report.Leaves {
 		for _, g := range l.Glyphs {
@@ -171,7 +171,7 @@ func TestJSONOfAFailingRunFitsItsSchema(t *testing.T) {
 			t.Errorf("of units it does not tell %q: %s", part, moved)
 		}
 	}
-	if m.active("law-busy") != busy || m.active("law-idle") != idle {
-		t.Errorf("law-busy was %s and is %s; law-idle was %s and is %s", busy, m.active("law-busy"), idle, m.active("law-idle"))
+	if m.Active("law-busy") != busy || m.Active("law-idle") != idle {
+		t.Errorf("law-busy was %s and is %s; law-idle was %s and is %s", busy, m.Active("law-busy"), idle, m.Active("law-idle"))
 	}
 }

@@ -8,100 +8,100 @@ import (
 	"golem/e2e/steady"
 )
 
-// network is what the machine's own part of the kernel is set to.
-func (m *machine) network() string {
-	m.t.Helper()
+// Network is what the machine's own part of the kernel is set to.
+func (m *Machine) Network() string {
+	m.T.Helper()
 	moves := regexp.MustCompile(`(?m)^net\.(netfilter\.nf_conntrack_count|ipv4\.tcp_fastopen_key|.*\.stable_secret).*\n`)
-	return moves.ReplaceAllString(m.must("sysctl", "-a", "-r", "^net"), "")
+	return moves.ReplaceAllString(m.Must("sysctl", "-a", "-r", "^net"), "")
 }
 
 // TestSettingsOfTheHostAreSetAndRestored tries several kinds on one host.
 func TestSettingsOfTheHostAreSetAndRestored(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
+	m := Boot(t)
 	t.Run("parameters", func(t *testing.T) { tryParameters(t, m) })
 	t.Run("answers", func(t *testing.T) { tryAnswers(t, m) })
 	t.Run("locales", func(t *testing.T) { tryLocales(t, m) })
 }
 
 // tryLocales makes a locale. Its package makes it anew when it is upgraded, and then it goes all the same.
-func tryLocales(t *testing.T, m *machine) {
-	m.declare("locale \"de_DE.UTF-8\" {}\n")
-	says(t, m.golem(1, "plan", site).stderr, "apt \"locales\" {}")
-	m.sh("apt-get install -y -qq locales >/dev/null 2>&1")
-	found := m.print()
+func tryLocales(t *testing.T, m *Machine) {
+	m.Declare("locale \"de_DE.UTF-8\" {}\n")
+	Says(t, m.Golem(1, "plan", Site).Stderr, "apt \"locales\" {}")
+	m.Sh("apt-get install -y -qq locales >/dev/null 2>&1")
+	found := m.Print()
 	scroll := "locale \"de_DE.UTF-8\" { default = true }\n"
-	m.declare(scroll)
-	m.apply()
-	m.settled()
-	says(t, m.must("env", "LC_ALL=de_DE.UTF-8", "date", "--date=2022-03-01", "+%B"), "März")
-	says(t, m.read("/etc/default/locale"), "LANG=de_DE.UTF-8")
-	m.destroy()
-	m.same("after destroy", found)
-	m.declare("file \"/etc/before\" { content = \"x\" }\nlocale \"de_XX.UTF-8\" {}\n")
-	says(t, m.golem(1, "apply", "--auto-approve", site).stderr, "no description of de_XX")
-	m.same("after what was refused", found)
+	m.Declare(scroll)
+	m.Apply()
+	m.Settled()
+	Says(t, m.Must("env", "LC_ALL=de_DE.UTF-8", "date", "--date=2022-03-01", "+%B"), "März")
+	Says(t, m.Read("/etc/default/locale"), "LANG=de_DE.UTF-8")
+	m.Destroy()
+	m.Same("after destroy", found)
+	m.Declare("file \"/etc/before\" { content = \"x\" }\nlocale \"de_XX.UTF-8\" {}\n")
+	Says(t, m.Golem(1, "apply", "--auto-approve", Site).Stderr, "no description of de_XX")
+	m.Same("after what was refused", found)
 	if steady.Soaking { // the walk applies and destroys many times; to destroy takes no program
-		newSaboteur(m, "localedef").walk("apply", scroll)
+		NewSaboteur(m, "localedef").Walk("apply", scroll)
 	}
-	m.declare(scroll)
-	m.apply()
-	m.sh("dpkg-reconfigure --frontend=noninteractive locales >/dev/null 2>&1") // as an upgrade does
-	m.settled()
-	says(t, m.golem(0, "adopt", "--print-only", "locale", "de_DE.UTF-8").stdout, "locale \"de_DE.UTF-8\" { default = true }")
-	m.destroy()
-	if all := m.must("locale", "-a"); strings.Contains(all, "de_DE") {
+	m.Declare(scroll)
+	m.Apply()
+	m.Sh("dpkg-reconfigure --frontend=noninteractive locales >/dev/null 2>&1") // as an upgrade does
+	m.Settled()
+	Says(t, m.Golem(0, "adopt", "--print-only", "locale", "de_DE.UTF-8").Stdout, "locale \"de_DE.UTF-8\" { default = true }")
+	m.Destroy()
+	if all := m.Must("locale", "-a"); strings.Contains(all, "de_DE") {
 		t.Errorf("it is still there: %s", all)
 	}
 }
 
 // tryAnswers answers questions of packages before they are there.
-func tryAnswers(t *testing.T, m *machine) {
-	asked := tiny{
+func tryAnswers(t *testing.T, m *Machine) {
+	asked := Package{
 		Name: "asks", Depends: "debconf", Config: ". /usr/share/debconf/confmodule\ndb_input high asks/colour || true\ndb_go\n",
 		Templates: "Template: asks/colour\nType: string\nDescription: Which colour?\n",
 		Postinst:  ". /usr/share/debconf/confmodule\ndb_get asks/colour\necho \"$RET\" >/etc/colour\n",
-		Postrm:    "rm -f /etc/colour\n" + generated("dh_installdebconf", "if [ \"$1\" = purge ] && [ -e /usr/share/debconf/confmodule ]; then\n\t. /usr/share/debconf/confmodule\n\tdb_purge\nfi\n"),
+		Postrm:    "rm -f /etc/colour\n" + Generated("dh_installdebconf", "if [ \"$1\" = purge ] && [ -e /usr/share/debconf/confmodule ]; then\n\t. /usr/share/debconf/confmodule\n\tdb_purge\nfi\n"),
 	}
-	m.repo(asked)
-	m.sh("echo 'other other/secret password hunter2' | debconf-set-selections")
-	found := m.print()
-	m.declare("debconf \"asks/colour\" {\n  type  = \"string\"\n  value = \"green\"\n}\ndebconf \"other/secret\" {\n  type  = \"password\"\n  value = \"hunter3\"\n}\napt \"asks\" { purge = true }\n")
-	if plan := m.plan(); strings.Contains(plan, "hunter") {
+	m.Repo(asked)
+	m.Sh("echo 'other other/secret password hunter2' | debconf-set-selections")
+	found := m.Print()
+	m.Declare("debconf \"asks/colour\" {\n  type  = \"string\"\n  value = \"green\"\n}\ndebconf \"other/secret\" {\n  type  = \"password\"\n  value = \"hunter3\"\n}\napt \"asks\" { purge = true }\n")
+	if plan := m.Plan(); strings.Contains(plan, "hunter") {
 		t.Errorf("the plan shows a secret answer:\n%s", plan)
 	}
-	m.apply()
-	m.settled()
-	if colour := m.read("/etc/colour"); colour != "green\n" {
+	m.Apply()
+	m.Settled()
+	if colour := m.Read("/etc/colour"); colour != "green\n" {
 		t.Errorf("the package was told %q", colour)
 	}
-	says(t, m.sh("echo 'GET other/secret' | debconf-communicate other"), "0 hunter3")
-	m.destroy()
-	m.same("after destroy", found)
+	Says(t, m.Sh("echo 'GET other/secret' | debconf-communicate other"), "0 hunter3")
+	m.Destroy()
+	m.Same("after destroy", found)
 }
 
 // tryParameters sets parameters of the kernel.
-func tryParameters(t *testing.T, m *machine) {
-	m.write("/etc/sysctl.d/50-found.conf", "net.core.somaxconn = 512\n")
-	m.sh("sysctl -q -p /etc/sysctl.d/50-found.conf; sysctl -q net.ipv4.conf.lo.accept_redirects=0")
-	found, network := m.print(), m.network()
-	m.declare(`
+func tryParameters(t *testing.T, m *Machine) {
+	m.Write("/etc/sysctl.d/50-found.conf", "net.core.somaxconn = 512\n")
+	m.Sh("sysctl -q -p /etc/sysctl.d/50-found.conf; sysctl -q net.ipv4.conf.lo.accept_redirects=0")
+	found, network := m.Print(), m.Network()
+	m.Declare(`
 sysctl "net.ipv4.ip_forward" { value = 1 }
 sysctl "net/ipv4/tcp_rmem" { value = "4096 131072 7000000" }
 sysctl "net.core.somaxconn" { value = 512 }
 `)
-	plan := m.plan()
-	says(t, plan, "~ sysctl:net.ipv4.ip_forward change 0 → 1, now and at boot")
-	says(t, plan, "· sysctl:net.core.somaxconn record already correct")
-	m.apply()
-	says(t, m.must("sysctl", "-n", "net.ipv4.ip_forward", "net.ipv4.tcp_rmem"), "1 4096 131072 7000000")
-	says(t, m.plan(), "No changes.")
-	m.sh("sysctl -q net.ipv4.ip_forward=0")
-	says(t, m.plan(), "! sysctl:net.ipv4.ip_forward repair 0 → 1")
-	m.destroy()
-	m.same("after destroy", found)
-	if now := m.network(); now != network {
-		t.Errorf("the parameters are not as they were:\n%s", difference(strings.Split(network, "\n"), strings.Split(now, "\n")))
+	plan := m.Plan()
+	Says(t, plan, "~ sysctl:net.ipv4.ip_forward change 0 → 1, now and at boot")
+	Says(t, plan, "· sysctl:net.core.somaxconn record already correct")
+	m.Apply()
+	Says(t, m.Must("sysctl", "-n", "net.ipv4.ip_forward", "net.ipv4.tcp_rmem"), "1 4096 131072 7000000")
+	Says(t, m.Plan(), "No changes.")
+	m.Sh("sysctl -q net.ipv4.ip_forward=0")
+	Says(t, m.Plan(), "! sysctl:net.ipv4.ip_forward repair 0 → 1")
+	m.Destroy()
+	m.Same("after destroy", found)
+	if now := m.Network(); now != network {
+		t.Errorf("the parameters are not as they were:\n%s", Difference(strings.Split(network, "\n"), strings.Split(now, "\n")))
 	}
 
 	// What this kernel lacks, or does not let anybody change, is told before anything is touched.
@@ -111,10 +111,10 @@ sysctl "net.core.somaxconn" { value = 512 }
 		`kernel_module "nosuch" {}`:                 "There is no modprobe on this host",
 		`sysctl "net.core.somaxconn" { value = 9 }`: "/etc/sysctl.d/zzz.conf sets net.core.somaxconn to 7, and is read after golem's own file",
 	} {
-		m.write("/etc/sysctl.d/zzz.conf", "net.core.somaxconn=7\n")
-		m.declare("file \"/etc/before\" { content = \"x\" }\n" + scroll + "\n")
-		says(t, m.golem(1, "apply", "--auto-approve", site).stderr, want)
+		m.Write("/etc/sysctl.d/zzz.conf", "net.core.somaxconn=7\n")
+		m.Declare("file \"/etc/before\" { content = \"x\" }\n" + scroll + "\n")
+		Says(t, m.Golem(1, "apply", "--auto-approve", Site).Stderr, want)
 	}
-	m.must("rm", "/etc/sysctl.d/zzz.conf")
-	m.same("after what was refused", found)
+	m.Must("rm", "/etc/sysctl.d/zzz.conf")
+	m.Same("after what was refused", found)
 }

@@ -12,27 +12,27 @@ import (
 
 // lawPackages are packages with something between them: two that pull in a third, one
 // with a conffile, one with a unit that its scripts enable and start.
-func lawPackages() []tiny {
-	return []tiny{
+func lawPackages() []Package {
+	return []Package{
 		{Name: "law-a", Depends: "law-c"},
 		{Name: "law-b", Depends: "law-c, law-e"},
 		{Name: "law-c"},
 		{Name: "law-d", Files: map[string]string{"/etc/law-d.conf": "# of the package\n"}, Conffiles: []string{"/etc/law-d.conf"}},
 		{Name: "law-e", Files: map[string]string{"/usr/share/law-e/data": "data\n"}},
-		unitPackage("law-u"),
+		UnitPackage("law-u"),
 	}
 }
 
 // lawHost is a host of the law's: its packages in the archive, a unit that runs and one
 // that does not, and a file.
-func lawHost(t *testing.T) *machine {
-	m := boot(t)
-	m.repo(lawPackages()...)
+func lawHost(t *testing.T) *Machine {
+	m := Boot(t)
+	m.Repo(lawPackages()...)
 	for name, enable := range map[string]string{"law-busy": "systemctl -q enable --now law-busy.service", "law-idle": "true"} {
-		m.write("/etc/systemd/system/"+name+".service", "[Service]\nExecStart=/bin/sleep infinity\nExecReload=/bin/true\n[Install]\nWantedBy=multi-user.target\n")
-		m.sh("systemctl daemon-reload; " + enable)
+		m.Write("/etc/systemd/system/"+name+".service", "[Service]\nExecStart=/bin/sleep infinity\nExecReload=/bin/true\n[Install]\nWantedBy=multi-user.target\n")
+		m.Sh("systemctl daemon-reload; " + enable)
 	}
-	m.write("/etc/law.conf", "found=1\n")
+	m.Write("/etc/law.conf", "found=1\n")
 	return m
 }
 
@@ -80,38 +80,38 @@ func lawScroll(r *rand.Rand, without string) string {
 // testLawOnARealHost: whatever scrolls come one after another, in whatever order their
 // packages, units, files and processes stand, the host after them is the host after the
 // last alone, a second apply finds nothing to do, and destroy gives the host back.
-func testLawOnARealHost(t *testing.T, m *machine) {
+func testLawOnARealHost(t *testing.T, m *Machine) {
 	rounds, most := 1, 1
 	if steady.Soaking {
 		rounds, most = 60, 3
 	}
-	r := randomly(t, 1)
-	found := m.print()
+	r := Randomly(t, 1)
+	found := m.Print()
 	for round := range rounds {
 		without := []string{`apt "law-d"`, `file "/etc/law-d.conf"`}[r.IntN(2)]
 		last := lawScroll(r, without)
 		settle := func(scroll string) {
-			m.declare(scroll)
-			m.apply()
-			if plan := m.plan(); !strings.Contains(plan, "No changes.") {
+			m.Declare(scroll)
+			m.Apply()
+			if plan := m.Plan(); !strings.Contains(plan, "No changes.") {
 				t.Fatalf("round %d: a plan after apply finds\n%s\nof\n%s", round, plan, scroll)
 			}
 		}
 		settle(last)
-		alone := timeless(m.print())
+		alone := WithoutTimes(m.Print())
 		if steady.Soaking { // else the others come upon it
-			m.destroy()
-			m.same(fmt.Sprintf("round %d, after destroy of the last alone,\n%s", round, last), found)
+			m.Destroy()
+			m.Same(fmt.Sprintf("round %d, after destroy of the last alone,\n%s", round, last), found)
 		}
 		for range 1 + r.IntN(most) {
 			settle(lawScroll(r, without))
 		}
 		settle(last)
-		if diff := difference(alone, timeless(m.print())); diff != "" {
+		if diff := Difference(alone, WithoutTimes(m.Print())); diff != "" {
 			t.Errorf("round %d: the host after several scrolls (is) is not the host after the last alone (was):\n%s\nof\n%s", round, diff, last)
 		}
-		m.destroy()
-		m.same(fmt.Sprintf("round %d, after destroy of\n%s", round, last), found)
+		m.Destroy()
+		m.Same(fmt.Sprintf("round %d, after destroy of\n%s", round, last), found)
 		if t.Failed() {
 			return
 		}
@@ -119,8 +119,8 @@ func testLawOnARealHost(t *testing.T, m *machine) {
 }
 
 // testExactReturnOfAWholeHost: nginx with a site, a process with a timer, and more packages with dependencies, in a soak ten.
-func testExactReturnOfAWholeHost(t *testing.T, m *machine) {
-	var ten []tiny
+func testExactReturnOfAWholeHost(t *testing.T, m *Machine) {
+	var ten []Package
 	var glyphs strings.Builder
 	more := 3
 	if steady.Soaking {
@@ -128,18 +128,18 @@ func testExactReturnOfAWholeHost(t *testing.T, m *machine) {
 	}
 	for i := range more {
 		name := fmt.Sprintf("ten-%d", i)
-		ten = append(ten, tiny{
+		ten = append(ten, Package{
 			Name: name, Depends: fmt.Sprintf("ten-lib-%d, law-c", i%3),
 			Files: map[string]string{"/etc/ten/" + name: "shipped\n", "/usr/share/ten/" + name: "data\n"}, Conffiles: []string{"/etc/ten/" + name},
 		})
 		fmt.Fprintf(&glyphs, "apt %q {}\n", name)
 	}
 	for i := range 3 {
-		ten = append(ten, tiny{Name: fmt.Sprintf("ten-lib-%d", i)})
+		ten = append(ten, Package{Name: fmt.Sprintf("ten-lib-%d", i)})
 	}
-	m.repo(ten...)
-	found := m.print()
-	m.declare(sitePage("old", "old") + fmt.Sprintf("scroll \"ten\" {\n%s}\n", &glyphs) + `scroll "units" {
+	m.Repo(ten...)
+	found := m.Print()
+	m.Declare(sitePage("old", "old") + fmt.Sprintf("scroll \"ten\" {\n%s}\n", &glyphs) + `scroll "units" {
   process "law-timed" {
     command  = ["/bin/true"]
     schedule = "daily"
@@ -147,9 +147,9 @@ func testExactReturnOfAWholeHost(t *testing.T, m *machine) {
   }
 }
 `)
-	m.apply()
-	says(t, m.page(8080), "old")
-	says(t, m.plan(), "No changes.")
-	m.destroy()
-	m.same("after destroy", found)
+	m.Apply()
+	Says(t, m.Page(8080), "old")
+	Says(t, m.Plan(), "No changes.")
+	m.Destroy()
+	m.Same("after destroy", found)
 }

@@ -10,11 +10,11 @@ import (
 )
 
 // leanSystemd has systemd go through less at every boot and daemon-reload: no other host here has any of it. But for links
-// that it drops, all of it is in /etc, and leanParts says where.
+// that it drops, all of it is in /etc, and LeanParts says where.
 func leanSystemd(tree string) error {
 	links, err := filepath.Glob(filepath.Join(tree, "usr/lib/systemd/system/*.wants/*"))
 	for _, link := range append(links, filepath.Join(tree, "usr/lib/systemd/system/dbus-org.freedesktop.login1.service")) {
-		if !slices.Contains(treeRecipe.started, filepath.Base(link)) {
+		if !slices.Contains(TreeRecipe.started, filepath.Base(link)) {
 			err = errors.Join(err, os.Remove(link))
 		}
 	}
@@ -27,14 +27,14 @@ func leanSystemd(tree string) error {
 			err = errors.Join(err, os.WriteFile(path, []byte(text), mode))
 		}
 	}
-	for _, name := range treeRecipe.generators {
+	for _, name := range TreeRecipe.generators {
 		write("etc/systemd/system-generators/"+name, "/dev/null", 0)
 	}
 	write("etc/systemd/system-generators/systemd-fstab-generator", fstabGenerator, 0o755)
 	for _, name := range masked {
 		write(strings.TrimPrefix(name, "/"), "/dev/null", 0)
 	}
-	for _, name := range treeRecipe.units {
+	for _, name := range TreeRecipe.units {
 		text, err2 := os.ReadFile(filepath.Join(tree, "usr/lib/systemd/system", name))
 		if err2 != nil {
 			return errors.Join(err, err2)
@@ -48,10 +48,10 @@ func leanSystemd(tree string) error {
 // it has booted.
 var masked = []string{"/etc/systemd/system/systemd-remount-fs.service", "/etc/tmpfiles.d/systemd-nologin.conf"}
 
-// leanParts are the paths of what leanSystemd writes.
-func leanParts() string {
+// LeanParts are the paths of what leanSystemd writes.
+func LeanParts() string {
 	parts := append([]string{"/etc/systemd/system-generators", "/etc/systemd/system/default.target"}, masked...)
-	for _, name := range treeRecipe.units {
+	for _, name := range TreeRecipe.units {
 		parts = append(parts, "/etc/systemd/system/"+name)
 	}
 	return strings.Join(parts, " ")
@@ -68,7 +68,7 @@ func leanUnit(text string) string {
 			continue
 		case slices.Contains([]string{"After", "Before", "Conflicts", "OnFailure", "Requires", "Sockets", "Wants"}, key):
 			units := slices.DeleteFunc(strings.Fields(value), func(unit string) bool {
-				return !strings.HasSuffix(unit, ".slice") && !slices.Contains(treeRecipe.units, unit)
+				return !strings.HasSuffix(unit, ".slice") && !slices.Contains(TreeRecipe.units, unit)
 			})
 			if len(units) == 0 {
 				continue

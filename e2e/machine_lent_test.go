@@ -6,92 +6,92 @@ import (
 )
 
 // A package that golem brought and that ships a directory of its own, with a conffile.
-var shipsTiny = tiny{
+var shipsTiny = Package{
 	Name: "ships", Files: map[string]string{"/etc/x/ships.conf": "# of the package\n"}, Conffiles: []string{"/etc/x/ships.conf"},
 }
 
-func testAFileInItsPackagesOwnDirectoryOutlivesThePackage(t *testing.T, m *machine) {
-	m.repo(shipsTiny, tiny{Name: "also", Files: map[string]string{"/etc/y/also.conf": "# of the package\n"}, Conffiles: []string{"/etc/y/also.conf"}})
-	found := m.print()
+func testAFileInItsPackagesOwnDirectoryOutlivesThePackage(t *testing.T, m *Machine) {
+	m.Repo(shipsTiny, Package{Name: "also", Files: map[string]string{"/etc/y/also.conf": "# of the package\n"}, Conffiles: []string{"/etc/y/also.conf"}})
+	found := m.Print()
 	files := []string{"/etc/x/ships.conf", "/etc/y/other.conf"} // one that the package has, and one beside that
 	scroll := ""
 	for _, name := range files {
 		scroll += "file \"" + name + "\" {\n  content = \"golem's\\n\"\n}\n"
 	}
-	m.declare("apt \"ships\" {}\napt \"also\" {}\n" + scroll)
-	m.apply()
-	m.declare(scroll)
-	m.apply()
+	m.Declare("apt \"ships\" {}\napt \"also\" {}\n" + scroll)
+	m.Apply()
+	m.Declare(scroll)
+	m.Apply()
 	for _, name := range files {
-		if got := m.read(name); got != "golem's\n" {
+		if got := m.Read(name); got != "golem's\n" {
 			t.Errorf("%s has %q", name, got)
 		}
 	}
-	m.has("ships-", "also-")
-	m.settled()
-	m.destroy()
-	m.same("after destroy", found)
+	m.Has("ships-", "also-")
+	m.Settled()
+	m.Destroy()
+	m.Same("after destroy", found)
 }
 
-func testAnUpgradeWhoseOldVersionIsNowhereHoldsNothingUp(t *testing.T, m *machine) {
-	m.repo(tiny{Name: "vv", Version: "1.0"})
-	m.must("apt-get", "install", "-qy", "vv")
-	m.sh("apt-get clean")
-	m.repoDrop("vv", "1.0")
-	m.repo(tiny{Name: "vv", Version: "2.0"})
-	m.declare("apt \"vv\" {\n  version = \"2.0\"\n}\nfile \"/etc/other\" {\n  content = \"\"\n}\n")
-	says(t, m.plan(), "cannot be undone")
-	m.apply()
-	plan := m.plan("--destroy")
-	says(t, plan, "it stays at 2.0")
-	m.destroy()
-	if m.exists("/etc/other") || m.installed("vv") != "install ok installed 2.0" {
-		t.Errorf("/etc/other is there: %v, vv is %q", m.exists("/etc/other"), m.installed("vv"))
+func testAnUpgradeWhoseOldVersionIsNowhereHoldsNothingUp(t *testing.T, m *Machine) {
+	m.Repo(Package{Name: "vv", Version: "1.0"})
+	m.Must("apt-get", "install", "-qy", "vv")
+	m.Sh("apt-get clean")
+	m.RepoDrop("vv", "1.0")
+	m.Repo(Package{Name: "vv", Version: "2.0"})
+	m.Declare("apt \"vv\" {\n  version = \"2.0\"\n}\nfile \"/etc/other\" {\n  content = \"\"\n}\n")
+	Says(t, m.Plan(), "cannot be undone")
+	m.Apply()
+	plan := m.Plan("--destroy")
+	Says(t, plan, "it stays at 2.0")
+	m.Destroy()
+	if m.Exists("/etc/other") || m.Installed("vv") != "install ok installed 2.0" {
+		t.Errorf("/etc/other is there: %v, vv is %q", m.Exists("/etc/other"), m.Installed("vv"))
 	}
 }
 
-func testTheUnitsOfAPackageAreToldTruly(t *testing.T, m *machine) {
-	m.repo(unitPackage("aa"))
-	found := m.print()
+func testTheUnitsOfAPackageAreToldTruly(t *testing.T, m *Machine) {
+	m.Repo(UnitPackage("aa"))
+	found := m.Print()
 	// Its scripts start it, and the plan does not say that nothing changes.
-	m.declare("apt \"aa\" {}\nservice \"aa\" {\n  state   = \"stopped\"\n  enabled = false\n}\n")
-	plan := m.plan()
-	says(t, plan, "service:aa.service change comes with apt:aa; set up once it is there")
-	says(t, plan, "stop aa.service declared stopped, in case its package starts it")
-	m.apply()
-	if m.active("aa.service") != "inactive" || m.enabled("aa.service") != "disabled" {
-		t.Errorf("aa is %s and %s", m.active("aa.service"), m.enabled("aa.service"))
+	m.Declare("apt \"aa\" {}\nservice \"aa\" {\n  state   = \"stopped\"\n  enabled = false\n}\n")
+	plan := m.Plan()
+	Says(t, plan, "service:aa.service change comes with apt:aa; set up once it is there")
+	Says(t, plan, "stop aa.service declared stopped, in case its package starts it")
+	m.Apply()
+	if m.Active("aa.service") != "inactive" || m.Enabled("aa.service") != "disabled" {
+		t.Errorf("aa is %s and %s", m.Active("aa.service"), m.Enabled("aa.service"))
 	}
 	// A service does not stay declared when the package that brings its unit goes.
-	m.declare("service \"aa\" {\n  state   = \"stopped\"\n  enabled = false\n}\n")
-	says(t, m.golem(1, "plan", site).stderr, "takes apt:aa away, which brings aa.service")
-	m.destroy()
-	m.same("after destroy", found)
+	m.Declare("service \"aa\" {\n  state   = \"stopped\"\n  enabled = false\n}\n")
+	Says(t, m.Golem(1, "plan", Site).Stderr, "takes apt:aa away, which brings aa.service")
+	m.Destroy()
+	m.Same("after destroy", found)
 }
 
 func TestARestartTellsWhatIsBoundToIt(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.unit("x.service", sleeper)
-	m.unit("part.service", "[Unit]\nPartOf=x.service\n"+sleeper)
-	m.unit("needs.service", "[Unit]\nRequires=x.service\n"+sleeper)
-	m.sh("systemctl start x part needs")
-	m.declare("file \"/etc/x.conf\" {\n  content = \"\"\n}\nservice \"x\" {\n  restart_on = [\"file:/etc/x.conf\"]\n}\n")
-	plan := m.plan()
+	m := Boot(t)
+	m.Unit("x.service", Sleeper)
+	m.Unit("part.service", "[Unit]\nPartOf=x.service\n"+Sleeper)
+	m.Unit("needs.service", "[Unit]\nRequires=x.service\n"+Sleeper)
+	m.Sh("systemctl start x part needs")
+	m.Declare("file \"/etc/x.conf\" {\n  content = \"\"\n}\nservice \"x\" {\n  restart_on = [\"file:/etc/x.conf\"]\n}\n")
+	plan := m.Plan()
 	for _, unit := range []string{"x", "part", "needs"} {
-		says(t, plan, "restart "+unit+".service")
+		Says(t, plan, "restart "+unit+".service")
 	}
-	report := m.apply().stdout
+	report := m.Apply().Stdout
 	for _, unit := range []string{"x", "part", "needs"} {
-		says(t, report, unit+".service restarted:")
+		Says(t, report, unit+".service restarted:")
 	}
 }
 
 // What a kept leaf's transaction could do without the package that fails is done, and is
 // not told as somebody else's doing.
-func testAKeptLeafKeepsThePackagesBeforeTheOneThatFails(t *testing.T, m *machine) {
-	m.repo(tiny{Name: "aa"}, tiny{Name: "bad", Postinst: "exit 1"})
-	m.declare(`scroll "s" {
+func testAKeptLeafKeepsThePackagesBeforeTheOneThatFails(t *testing.T, m *Machine) {
+	m.Repo(Package{Name: "aa"}, Package{Name: "bad", Postinst: "exit 1"})
+	m.Declare(`scroll "s" {
   policy {
     on_exhaust = "keep"
     retry {
@@ -102,11 +102,11 @@ func testAKeptLeafKeepsThePackagesBeforeTheOneThatFails(t *testing.T, m *machine
   apt "bad" {}
 }
 `)
-	a := m.golem(3, "apply", "--auto-approve", site)
-	if strings.Contains(a.stdout, "host moved") {
-		t.Errorf("golem takes its own doing for another's:\n%s", a.stdout)
+	a := m.Golem(3, "apply", "--auto-approve", Site)
+	if strings.Contains(a.Stdout, "host moved") {
+		t.Errorf("golem takes its own doing for another's:\n%s", a.Stdout)
 	}
-	if m.installed("bad") != "" {
-		t.Errorf("bad is %q", m.installed("bad"))
+	if m.Installed("bad") != "" {
+		t.Errorf("bad is %q", m.Installed("bad"))
 	}
 }

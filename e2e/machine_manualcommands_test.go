@@ -9,10 +9,10 @@ import (
 )
 
 // followCommands pastes the examples of the reference. "web1" is the host itself, by its own sshd.
-func followCommands(t *testing.T, m *machine, p *manualPage) {
+func followCommands(t *testing.T, m *Machine, p *manualPage) {
 	t.Helper()
-	m.sh("systemctl disable --now golem.timer; rm -r /root/web.hcl /var/lib/golem /etc/golem/host/*; echo old >/etc/motd; echo old >/etc/issue")
-	m.write("/root/web.hcl", `name = "web"
+	m.Sh("systemctl disable --now golem.timer; rm -r /root/web.hcl /var/lib/golem /etc/golem/host/*; echo old >/etc/motd; echo old >/etc/issue")
+	m.Write("/root/web.hcl", `name = "web"
 scroll "nginx" {
   file "/etc/site.conf" { content = "one" }
   service "dbus.service" { state = "running" }
@@ -22,51 +22,51 @@ scroll "login" {
 }
 `)
 	m.paste(p.snippet("saved"))
-	says(t, m.read("/etc/motd"), "one")
+	Says(t, m.Read("/etc/motd"), "one")
 
-	m.sh("sed -i s/one/two/ /root/web.hcl")
+	m.Sh("sed -i s/one/two/ /root/web.hcl")
 	m.paste(p.snippet("target"))
-	says(t, m.read("/etc/site.conf")+" "+m.read("/etc/motd"), "two old")
+	Says(t, m.Read("/etc/site.conf")+" "+m.Read("/etc/motd"), "two old")
 
-	m.golem(0, "destroy", "--auto-approve", "--name", "web")
-	m.write("/root/web.hcl", "name = \"web\"\n")
-	m.write("/etc/app.json", `{"log": {"level": "info"}}`)
+	m.Golem(0, "destroy", "--auto-approve", "--name", "web")
+	m.Write("/root/web.hcl", "name = \"web\"\n")
+	m.Write("/etc/app.json", `{"log": {"level": "info"}}`)
 	m.paste(p.snippet("adopt"))
-	says(t, m.golem(0, "plan", "/root/web.hcl").stdout, "No changes. 3 glyphs match")
+	Says(t, m.Golem(0, "plan", "/root/web.hcl").Stdout, "No changes. 3 glyphs match")
 	m.paste(p.snippet("move"))
-	says(t, m.golem(0, "state", "list", "--name", "base").stdout, "file:/etc/motd")
+	Says(t, m.Golem(0, "state", "list", "--name", "base").Stdout, "file:/etc/motd")
 	m.paste(p.snippet("prune"))
-	says(t, m.paste(p.snippet("console")), `"10.0.0.5"`)
+	Says(t, m.paste(p.snippet("console")), `"10.0.0.5"`)
 
-	m.sh(`mkdir -p /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
+	m.Sh(`mkdir -p /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 printf 'Host web1\n  HostName 127.0.0.1\n  StrictHostKeyChecking accept-new\n' >/root/.ssh/config; systemctl start ssh`)
-	m.write("/etc/golem/host/main.hcl", `file "/etc/confirmed" { content = "" }`)
-	saysAll(t, m.paste(p.snippet("confirm")), "Applied as revision 1", "Confirmed")
-	says(t, m.paste(p.snippet("report")), "All done")
+	m.Write("/etc/golem/host/main.hcl", `file "/etc/confirmed" { content = "" }`)
+	SaysAll(t, m.paste(p.snippet("confirm")), "Applied as revision 1", "Confirmed")
+	Says(t, m.paste(p.snippet("report")), "All done")
 
-	m.sh("apt-get purge -y --autoremove 'nginx*' >/dev/null; apt-get install -y make sudo >/dev/null")
-	m.write("/root/Makefile", "install:\n\ttouch /usr/local/bin/made\n")
-	m.write("/usr/local/bin/curl", "#!/bin/sh\necho touch /usr/local/bin/fetched\n") // the host has no network
-	m.must("chmod", "755", "/usr/local/bin/curl")
+	m.Sh("apt-get purge -y --autoremove 'nginx*' >/dev/null; apt-get install -y make sudo >/dev/null")
+	m.Write("/root/Makefile", "install:\n\ttouch /usr/local/bin/made\n")
+	m.Write("/usr/local/bin/curl", "#!/bin/sh\necho touch /usr/local/bin/fetched\n") // the host has no network
+	m.Must("chmod", "755", "/usr/local/bin/curl")
 	m.paste(p.snippet("try"))
-	m.must("ls", "/usr/local/bin/made", "/usr/local/bin/fetched")
-	m.is("nginx.service active")
+	m.Must("ls", "/usr/local/bin/made", "/usr/local/bin/fetched")
+	m.Is("nginx.service active")
 }
 
-// hasNewNeovim reports whether this release's Neovim is as new as the page about editors asks.
-func hasNewNeovim() bool { return treeRecipe.suite == "trixie" }
+// HasNewNeovim reports whether this release's Neovim is as new as the page about editors asks.
+func HasNewNeovim() bool { return TreeRecipe.Suite == "trixie" }
 
 func TestNeovimMarksAMistakeWithThePagesSettings(t *testing.T) {
-	if !hasNewNeovim() {
+	if !HasNewNeovim() {
 		t.Skip("it needs Debian 13's Neovim: make soak and GOLEM_SUITE=trixie run it")
 	}
 	t.Parallel()
-	m := serverHost(t)
-	m.must("apt-get", "install", "-y", "--no-install-recommends", "neovim")
-	m.write("/root/.config/nvim/init.lua", snippet(t, readPage(t, "../docs/editors.md"), "neovim"))
-	m.write("/root/site/main.hcl", "file \"/etc/motd\" {\n  contnet = \"\"\n}\n")
+	m := ServerHost(t)
+	m.Must("apt-get", "install", "-y", "--no-install-recommends", "neovim")
+	m.Write("/root/.config/nvim/init.lua", Snippet(t, ReadPage(t, "../docs/editors.md"), "neovim"))
+	m.Write("/root/site/main.hcl", "file \"/etc/motd\" {\n  contnet = \"\"\n}\n")
 	const show = `lua vim.wait(100000, function() return #vim.diagnostic.get(0) > 0 end); print(vim.inspect(vim.diagnostic.get(0)))`
-	says(t, m.sh("cd /root/site; nvim --headless main.hcl -c '"+show+"' -c quit 2>&1"), `Did you mean "content"`)
+	Says(t, m.Sh("cd /root/site; nvim --headless main.hcl -c '"+show+"' -c quit 2>&1"), `Did you mean "content"`)
 }
 
 // VS Code itself is not at hand, so this shows only that the extension is complete.
@@ -76,7 +76,7 @@ func TestThePagesExtensionForVSCodeInstalls(t *testing.T) {
 	}
 	t.Parallel()
 	const loads = `node --check extension.js; node -p "require.resolve('vscode-languageclient/node') && require('./package.json').main"`
-	cmd := exec.Command("bash", "-ec", snippet(t, readPage(t, "../docs/editors.md"), "vscode")+loads)
+	cmd := exec.Command("bash", "-ec", Snippet(t, ReadPage(t, "../docs/editors.md"), "vscode")+loads)
 	cmd.Dir = t.TempDir()
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), "extension.js\n") {
 		t.Errorf("%v\n%s", err, out)

@@ -45,7 +45,7 @@ var serverModules = []module{{
 	example: "web-sites",
 	first:   `sites = { a = { port = 8080, page = "one" } }`,
 	changed: `sites = { a = { port = 8080, page = "two" }, b = { port = 8081, page = "more" } }`,
-	steady:  "nginx.service", ask: []string{"bash", "-c", "(" + pageOf(8080) + "); (" + pageOf(8081) + ")"}, answers: [2]string{"one", "more"},
+	steady:  "nginx.service", ask: []string{"bash", "-c", "(" + PageOf(8080) + "); (" + PageOf(8081) + ")"}, answers: [2]string{"one", "more"},
 }}
 
 // dearModules take long to install.
@@ -67,13 +67,13 @@ func TestExamplesOfAServerComeChangeAndGo(t *testing.T) {
 	t.Parallel()
 	t.Run("server", func(t *testing.T) {
 		t.Parallel()
-		m := boot(t)
-		m.sh("apt-get install -y -qq sudo >/dev/null 2>&1") // it refuses to be removed, and its example says so
-		m.mountTmp()
-		network := m.network()
+		m := Boot(t)
+		m.Sh("apt-get install -y -qq sudo >/dev/null 2>&1") // it refuses to be removed, and its example says so
+		m.MountTmp()
+		network := m.Network()
 		m.tryModules(serverModules)
-		if now := m.network(); now != network {
-			t.Errorf("the parameters are not as they were:\n%s", difference(strings.Split(network, "\n"), strings.Split(now, "\n")))
+		if now := m.Network(); now != network {
+			t.Errorf("the parameters are not as they were:\n%s", Difference(strings.Split(network, "\n"), strings.Split(now, "\n")))
 		}
 	})
 	if !steady.Soaking {
@@ -81,54 +81,54 @@ func TestExamplesOfAServerComeChangeAndGo(t *testing.T) {
 	}
 	t.Run("database", func(t *testing.T) {
 		t.Parallel()
-		boot(t).tryModules(dearModules)
+		Boot(t).tryModules(dearModules)
 	})
 	t.Run("the rows of a host that had the example with dropdb stay", func(t *testing.T) {
 		t.Parallel()
-		m := boot(t)
+		m := Boot(t)
 		old, err := os.ReadFile("testdata/postgresql-that-drops/scroll.hcl")
-		m.check(err)
-		m.write("/root/postgresql/scroll.hcl", string(old))
+		m.Check(err)
+		m.Write("/root/postgresql/scroll.hcl", string(old))
 		sql := func(text string) string {
-			return m.must("runuser", "-u", "postgres", "--", "psql", "--no-align", "--command", text, "shop")
+			return m.Must("runuser", "-u", "postgres", "--", "psql", "--no-align", "--command", text, "shop")
 		}
 		run := func(verb string, args ...string) {
-			m.golem(0, append([]string{verb, "--auto-approve", "/root/postgresql"}, args...)...)
+			m.Golem(0, append([]string{verb, "--auto-approve", "/root/postgresql"}, args...)...)
 		}
 		run("apply", "--var", "database=shop")
 		sql("CREATE TABLE orders AS SELECT 'a row' AS text")
-		m.example("postgresql")
+		m.Example("postgresql")
 		for _, step := range [][]string{{"apply"}, {"apply", "--var", "database=shop"}, {"rollback"}, {"destroy"}, {"apply", "--var", "database=shop"}} {
 			run(step[0], step[1:]...)
 		}
-		says(t, sql("TABLE orders"), "a row")
+		Says(t, sql("TABLE orders"), "a row")
 	})
 	t.Run("compose", func(t *testing.T) {
 		t.Parallel()
-		m := bootDocker(t)
+		m := BootDocker(t)
 		files := func(web string) string {
-			return fmt.Sprintf("compose = <<-EOT\nversion: \"2.4\"\nservices:\n  web: { image: \"%s\", command: [serve, \"80\", %s], ports: [\"127.0.0.1:8080:80\"] }\n  db: { image: \"%[1]s\", command: [serve, \"80\", db] }\nEOT\n", podImage, web)
+			return fmt.Sprintf("compose = <<-EOT\nversion: \"2.4\"\nservices:\n  web: { image: \"%s\", command: [serve, \"80\", %s], ports: [\"127.0.0.1:8080:80\"] }\n  db: { image: \"%[1]s\", command: [serve, \"80\", db] }\nEOT\n", PodImage, web)
 		}
 		m.tryModules([]module{{
 			example: "compose", first: files("one"), changed: files("two"), steady: "docker.service",
-			ask: []string{"bash", "-c", pageOf(8080) + "; docker ps --format '{{.Names}} {{.Status}}'"}, answers: [2]string{"one", "two"},
+			ask: []string{"bash", "-c", PageOf(8080) + "; docker ps --format '{{.Names}} {{.Status}}'"}, answers: [2]string{"one", "two"},
 		}})
 	})
 }
 
 // tryModules applies examples, changes them, and takes them back.
-func (m *machine) tryModules(all []module) {
-	m.t.Helper()
+func (m *Machine) tryModules(all []module) {
+	m.T.Helper()
 	for _, mod := range all {
-		m.example(mod.example)
+		m.Example(mod.example)
 	}
-	found := m.print()
+	found := m.Print()
 	running := func() map[string]string {
 		units := map[string]string{}
 		for _, mod := range all {
 			for _, unit := range []string{mod.steady, mod.anew} {
 				if unit != "" {
-					units[unit] = m.pid(unit)
+					units[unit] = m.PID(unit)
 				}
 			}
 		}
@@ -139,15 +139,15 @@ func (m *machine) tryModules(all []module) {
 		for _, mod := range all {
 			fmt.Fprintf(&text, "scroll %q {\nsource = \"../%[1]s\"\n%s\n}\n", mod.example, inputs(mod))
 		}
-		m.declare(text.String())
-		m.apply()
-		m.settled()
+		m.Declare(text.String())
+		m.Apply()
+		m.Settled()
 	}
 	answer := func(at int) {
 		for _, mod := range all {
-			m.until(mod.example+" says "+mod.answers[at], func() bool { // what is reloaded may take a moment
-				said := m.run(mod.ask...)
-				return strings.Contains(said.stdout, mod.answers[at])
+			m.Until(mod.example+" says "+mod.answers[at], func() bool { // what is reloaded may take a moment
+				said := m.Run(mod.ask...)
+				return strings.Contains(said.Stdout, mod.answers[at])
 			})
 		}
 	}
@@ -159,14 +159,14 @@ func (m *machine) tryModules(all []module) {
 	now := running()
 	for _, mod := range all {
 		if before[mod.steady] != now[mod.steady] || mod.anew != "" && before[mod.anew] == now[mod.anew] {
-			m.t.Errorf("%s: the change stopped %q, or did not start %q anew", mod.example, mod.steady, mod.anew)
+			m.T.Errorf("%s: the change stopped %q, or did not start %q anew", mod.example, mod.steady, mod.anew)
 		}
 	}
-	goes := m.golem(0, "plan", "--destroy", site).stdout
-	m.destroy()
+	goes := m.Golem(0, "plan", "--destroy", Site).Stdout
+	m.Destroy()
 	for _, mod := range all {
-		saysAll(m.t, goes, mod.named...)
-		m.sh(mod.stays)
+		SaysAll(m.T, goes, mod.named...)
+		m.Sh(mod.stays)
 	}
-	m.sameButTimes("after destroy", found)
+	m.SameButTimes("after destroy", found)
 }

@@ -8,10 +8,10 @@ import (
 
 func TestFileSystemsAreMountedAndUnmounted(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.sh("mkdir -p /srv/site /srv/full /var/cache/mine; echo page > /srv/site/index; echo x > /srv/full/file; printf 'tmpfs\\t/var/cache/mine\\ttmpfs\\tsize=1m\\t0 0\\n' >> /etc/fstab; mount /var/cache/mine; systemctl daemon-reload")
-	found := m.print()
-	m.declare(`
+	m := Boot(t)
+	m.Sh("mkdir -p /srv/site /srv/full /var/cache/mine; echo page > /srv/site/index; echo x > /srv/full/file; printf 'tmpfs\\t/var/cache/mine\\ttmpfs\\tsize=1m\\t0 0\\n' >> /etc/fstab; mount /var/cache/mine; systemctl daemon-reload")
+	found := m.Print()
+	m.Declare(`
 mount "/data/scratch" {
   source  = "tmpfs"
   type    = "tmpfs"
@@ -28,22 +28,22 @@ mount "/var/cache/mine" {
 }
 file "/data/scratch/deep/in/it" { content = "hello\n" }
 `)
-	plan := m.plan()
-	says(t, plan, "fstab:/data/scratch")
-	says(t, plan, "+ mount:/data/scratch create tmpfs, tmpfs")
-	says(t, plan, "· mount:/var/cache/mine record already mounted")
-	m.apply()
-	says(t, m.must("findmnt", "-n", "-o", "OPTIONS", "/data/scratch"), "nodev")
-	says(t, m.read("/var/www/index"), "page")
-	says(t, m.plan(), "No changes.")
-	m.reboot()
-	says(t, m.must("findmnt", "-n", "-o", "FSTYPE", "/data/scratch"), "tmpfs")
-	m.apply() // the file went with the reboot
-	m.must("umount", "/var/www")
-	says(t, m.plan(), "! mount:/var/www repair")
-	m.apply()
-	m.destroy()
-	m.same("after destroy", found)
+	plan := m.Plan()
+	Says(t, plan, "fstab:/data/scratch")
+	Says(t, plan, "+ mount:/data/scratch create tmpfs, tmpfs")
+	Says(t, plan, "· mount:/var/cache/mine record already mounted")
+	m.Apply()
+	Says(t, m.Must("findmnt", "-n", "-o", "OPTIONS", "/data/scratch"), "nodev")
+	Says(t, m.Read("/var/www/index"), "page")
+	Says(t, m.Plan(), "No changes.")
+	m.Reboot()
+	Says(t, m.Must("findmnt", "-n", "-o", "FSTYPE", "/data/scratch"), "tmpfs")
+	m.Apply() // the file went with the reboot
+	m.Must("umount", "/var/www")
+	Says(t, m.Plan(), "! mount:/var/www repair")
+	m.Apply()
+	m.Destroy()
+	m.Same("after destroy", found)
 
 	// What would hide files, or is in use, is told before anything is touched.
 	for scroll, want := range map[string]string{
@@ -53,14 +53,14 @@ file "/data/scratch/deep/in/it" { content = "hello\n" }
 		"mount \"/data\" {\n  source = \"LABEL=no\"\n}\n":                        "There is no LABEL=no on this host",
 		"mount \"/data\" {\n  source = \"tmpfs\"\n  type = \"tmpfs\"\n}\nline \"x\" {\n  path = \"/etc/fstab\"\n  line = \"/dev/sdb /data ext4 defaults 0 2\"\n}\n": "Two glyphs for one line",
 	} {
-		m.declare("file \"/etc/before\" { content = \"x\" }\n" + scroll)
-		says(t, m.golem(1, "apply", "--auto-approve", site).stderr, want)
+		m.Declare("file \"/etc/before\" { content = \"x\" }\n" + scroll)
+		Says(t, m.Golem(1, "apply", "--auto-approve", Site).Stderr, want)
 	}
-	m.same("after what was refused", found)
+	m.Same("after what was refused", found)
 	if steady.Soaking { // each walk applies and destroys many times
-		s := newSaboteur(m, "mount", "umount")
-		s.walk("apply", "mount \"/data\" {\n  source = \"tmpfs\"\n  type   = \"tmpfs\"\n}\n")
-		s.walk("destroy", "mount \"/data\" {\n  source = \"tmpfs\"\n  type   = \"tmpfs\"\n}\n")
+		s := NewSaboteur(m, "mount", "umount")
+		s.Walk("apply", "mount \"/data\" {\n  source = \"tmpfs\"\n  type   = \"tmpfs\"\n}\n")
+		s.Walk("destroy", "mount \"/data\" {\n  source = \"tmpfs\"\n  type   = \"tmpfs\"\n}\n")
 	}
 }
 
@@ -70,27 +70,27 @@ func TestSwapSpaceIsUsedAndTakenOutOfUse(t *testing.T) {
 	if !steady.Soaking {
 		t.Skip("swap space is the whole machine's; GOLEM_SOAK=1 runs this")
 	}
-	m := boot(t, "--bind="+t.TempDir()+":/srv/disk", "--system-call-filter=@swap")
-	t.Cleanup(func() { m.run("swapoff", "/srv/disk/swap") }) // of a test that failed
-	found := m.print()
+	m := Boot(t, "--bind="+t.TempDir()+":/srv/disk", "--system-call-filter=@swap")
+	t.Cleanup(func() { m.Run("swapoff", "/srv/disk/swap") }) // of a test that failed
+	found := m.Print()
 	scroll := "swap \"/srv/disk/swap\" { size = \"4M\" }\n"
-	m.declare(scroll)
-	m.apply()
-	m.settled()
-	says(t, m.read("/proc/swaps"), "/srv/disk/swap file")
-	says(t, m.golem(0, "adopt", "--print-only", "swap", "/srv/disk/swap").stdout, "swap \"/srv/disk/swap\" {}")
-	m.must("swapoff", "/srv/disk/swap")
-	says(t, m.plan(), "! swap:/srv/disk/swap repair put to use")
-	m.apply()
-	m.destroy()
-	m.same("after destroy", found)
+	m.Declare(scroll)
+	m.Apply()
+	m.Settled()
+	Says(t, m.Read("/proc/swaps"), "/srv/disk/swap file")
+	Says(t, m.Golem(0, "adopt", "--print-only", "swap", "/srv/disk/swap").Stdout, "swap \"/srv/disk/swap\" {}")
+	m.Must("swapoff", "/srv/disk/swap")
+	Says(t, m.Plan(), "! swap:/srv/disk/swap repair put to use")
+	m.Apply()
+	m.Destroy()
+	m.Same("after destroy", found)
 
 	// The host's own file system takes none: nothing of the attempt stays.
-	m.declare("swap \"/srv/swap\" { size = \"1M\" }\n")
-	m.golem(3, "apply", "--auto-approve", site)
-	m.same("after what the kernel refused", found)
+	m.Declare("swap \"/srv/swap\" { size = \"1M\" }\n")
+	m.Golem(3, "apply", "--auto-approve", Site)
+	m.Same("after what the kernel refused", found)
 
-	s := newSaboteur(m, "mkswap", "swapon", "swapoff")
-	s.walk("apply", scroll)
-	s.walk("destroy", scroll)
+	s := NewSaboteur(m, "mkswap", "swapon", "swapoff")
+	s.Walk("apply", scroll)
+	s.Walk("destroy", scroll)
 }

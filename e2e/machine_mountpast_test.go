@@ -12,15 +12,15 @@ func mountOf(target, source, typ, options string) string {
 
 func tmpfsAt(target, options string) string { return mountOf(target, "tmpfs", "tmpfs", options) }
 
-// failsLast makes the leaf of the glyphs before it fail.
-const failsLast = oneAttempt + "command \"fails\" {\n run = [\"false\"]\n undo = [\"true\"]\n}\n"
+// FailsLast makes the leaf of the glyphs before it fail.
+const FailsLast = OneAttempt + "command \"fails\" {\n run = [\"false\"]\n undo = [\"true\"]\n}\n"
 
 // TestMountsOnAHostWithAPast has one host for rules of mounts. Each finds /mnt empty, and the first /etc/fstab.
 func TestMountsOnAHostWithAPast(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	fstab := m.read("/etc/fstab")
-	for _, r := range []rule{
+	m := Boot(t)
+	fstab := m.Read("/etc/fstab")
+	for _, r := range []Rule{
 		{"AMountHasTheOptionsThatAreDeclared", testAMountHasTheDeclaredOptions},
 		{"OptionsThatMeanTheSameRemountNothing", testOptionsThatMeanTheSame},
 		{"AFoundMountGetsItsOldOptionsBack", testAFoundMountGetsItsOptionsBack},
@@ -45,53 +45,53 @@ func TestMountsOnAHostWithAPast(t *testing.T) {
 		{"MissingSwapSpaceIsSaidInThePlan", testMissingSwapSpace},
 		{"NoautoAndOddSourcesAreToldTruly", testNoautoAndOddSources},
 	} {
-		t.Run(r.name, func(t *testing.T) {
+		t.Run(r.Name, func(t *testing.T) {
 			own := *m
-			own.t = t
-			own.sh(`cd /; findmnt -rno TARGET | grep ^/mnt/ | sort -r | xargs -r -n 1 umount -q || true; rm -rf /mnt/* /var/lib/golem`)
-			own.write("/etc/fstab", fstab)
-			r.test(t, &own)
+			own.T = t
+			own.Sh(`cd /; findmnt -rno TARGET | grep ^/mnt/ | sort -r | xargs -r -n 1 umount -q || true; rm -rf /mnt/* /var/lib/golem`)
+			own.Write("/etc/fstab", fstab)
+			r.Test(t, &own)
 		})
 	}
 }
 
 // mountFromFstab mounts a tmpfs on /mnt/x as an administrator does.
-func (m *machine) mountFromFstab(options string) {
-	m.t.Helper()
-	m.sh("mkdir /mnt/x; echo 'tmpfs /mnt/x tmpfs " + options + " 0 0' >>/etc/fstab; mount /mnt/x")
+func (m *Machine) mountFromFstab(options string) {
+	m.T.Helper()
+	m.Sh("mkdir /mnt/x; echo 'tmpfs /mnt/x tmpfs " + options + " 0 0' >>/etc/fstab; mount /mnt/x")
 }
 
-func (m *machine) mounted() []string { return mountLines(m.read("/proc/1/mountinfo")) }
+func (m *Machine) mounted() []string { return MountLines(m.Read("/proc/1/mountinfo")) }
 
-func (m *machine) sameMounts(when string, want []string) {
-	m.t.Helper()
-	if diff := difference(want, m.mounted()); diff != "" {
-		m.t.Errorf("%s, the mounts are not as they were:\n%s", when, diff)
+func (m *Machine) sameMounts(when string, want []string) {
+	m.T.Helper()
+	if diff := Difference(want, m.mounted()); diff != "" {
+		m.T.Errorf("%s, the mounts are not as they were:\n%s", when, diff)
 	}
 }
 
-func (m *machine) hasOptions(target, want string) {
-	m.t.Helper()
-	got := strings.TrimSpace(m.must("findmnt", "-n", "-o", "OPTIONS", target))
+func (m *Machine) hasOptions(target, want string) {
+	m.T.Helper()
+	got := strings.TrimSpace(m.Must("findmnt", "-n", "-o", "OPTIONS", target))
 	if got = strings.TrimSuffix(got, ",inode64"); got != want { // some kernels have that by default
-		m.t.Errorf("%s has the options %s, want %s", target, got, want)
+		m.T.Errorf("%s has the options %s, want %s", target, got, want)
 	}
 }
 
-func testAMountHasTheDeclaredOptions(t *testing.T, m *machine) {
+func testAMountHasTheDeclaredOptions(t *testing.T, m *Machine) {
 	m.mountFromFstab("size=8m,noexec")
-	m.declare(tmpfsAt("/mnt/x", "rw,size=32m,exec"))
-	says(t, m.apply().stdout, "mounted anew with rw,size=32m,exec")
+	m.Declare(tmpfsAt("/mnt/x", "rw,size=32m,exec"))
+	Says(t, m.Apply().Stdout, "mounted anew with rw,size=32m,exec")
 	m.hasOptions("/mnt/x", "rw,relatime,size=32768k")
 	for _, drift := range []string{"ro", "bind,ro", "noexec", "size=1024k"} {
-		m.must("mount", "-o", "remount,"+drift, "/mnt/x")
-		says(t, m.apply().stdout, "! mount:/mnt/x repair it has "+strings.TrimPrefix(drift, "bind,"))
+		m.Must("mount", "-o", "remount,"+drift, "/mnt/x")
+		Says(t, m.Apply().Stdout, "! mount:/mnt/x repair it has "+strings.TrimPrefix(drift, "bind,"))
 		m.hasOptions("/mnt/x", "rw,relatime,size=32768k")
 	}
-	says(t, m.plan(), "No changes.")
+	Says(t, m.Plan(), "No changes.")
 }
 
-func testOptionsThatMeanTheSame(t *testing.T, m *machine) {
+func testOptionsThatMeanTheSame(t *testing.T, m *Machine) {
 	for found, declared := range map[string]string{
 		"size=1g,mode=750,nosuid":  "nofail,mode=0750,size=1048576k,x-mine=1",
 		"defaults":                 "size=50%,rw,exec",
@@ -101,90 +101,90 @@ func testOptionsThatMeanTheSame(t *testing.T, m *machine) {
 		"size=4097,strictatime,ro": "size=8k,strictatime",
 	} {
 		m.mountFromFstab(found)
-		m.declare(tmpfsAt("/mnt/x", declared))
-		says(t, m.plan(), "mount:/mnt/x record already mounted")
-		m.sh(`umount /mnt/x; rmdir /mnt/x; sed -i '\,/mnt/x,d' /etc/fstab`)
+		m.Declare(tmpfsAt("/mnt/x", declared))
+		Says(t, m.Plan(), "mount:/mnt/x record already mounted")
+		m.Sh(`umount /mnt/x; rmdir /mnt/x; sed -i '\,/mnt/x,d' /etc/fstab`)
 	}
 }
 
-func testAFoundMountGetsItsOptionsBack(t *testing.T, m *machine) {
+func testAFoundMountGetsItsOptionsBack(t *testing.T, m *Machine) {
 	for _, options := range []string{"size=8m,noexec", "defaults", "ro,noatime"} {
 		m.mountFromFstab(options)
 		found := m.mounted()
-		m.declare(tmpfsAt("/mnt/x", "rw,size=32m,nr_inodes=99,noexec,nosuid,nodev,strictatime,sync"))
-		m.apply()
+		m.Declare(tmpfsAt("/mnt/x", "rw,size=32m,nr_inodes=99,noexec,nosuid,nodev,strictatime,sync"))
+		m.Apply()
 		m.hasOptions("/mnt/x", "rw,nosuid,nodev,noexec,sync,size=32768k,nr_inodes=99")
-		m.destroy()
+		m.Destroy()
 		m.sameMounts("after destroy", found)
-		m.sh(`umount /mnt/x; rmdir /mnt/x; sed -i '\,/mnt/x,d' /etc/fstab`)
+		m.Sh(`umount /mnt/x; rmdir /mnt/x; sed -i '\,/mnt/x,d' /etc/fstab`)
 	}
 }
 
-func testAFailedLeafRestoresOptions(_ *testing.T, m *machine) {
-	m.declare(tmpfsAt("/mnt/x", "size=8m"))
-	m.apply()
+func testAFailedLeafRestoresOptions(_ *testing.T, m *Machine) {
+	m.Declare(tmpfsAt("/mnt/x", "size=8m"))
+	m.Apply()
 	before := m.mounted()
-	m.declare(tmpfsAt("/mnt/x", "size=2m,ro,nodev") + failsLast)
-	m.applyFails(3)
+	m.Declare(tmpfsAt("/mnt/x", "size=2m,ro,nodev") + FailsLast)
+	m.ApplyFails(3)
 	m.sameMounts("after the rollback", before)
 }
 
-func testADroppedOptionGoes(t *testing.T, m *machine) {
-	m.sh("mkdir /mnt/from")
+func testADroppedOptionGoes(t *testing.T, m *Machine) {
+	m.Sh("mkdir /mnt/from")
 	declare := func(options string) {
-		m.declare(tmpfsAt("/mnt/x", "defaults"+options) + mountOf("/mnt/b", "/mnt/from", "none", "bind"+options))
-		m.apply()
+		m.Declare(tmpfsAt("/mnt/x", "defaults"+options) + mountOf("/mnt/b", "/mnt/from", "none", "bind"+options))
+		m.Apply()
 	}
 	declare("")
 	plain := m.mounted()
 	declare(",ro,noexec,noatime,size=1m")
-	says(t, m.must("findmnt", "-no", "VFS-OPTIONS", "/mnt/b"), "ro,noexec,noatime")
-	m.sh("touch /mnt/from/writable")
+	Says(t, m.Must("findmnt", "-no", "VFS-OPTIONS", "/mnt/b"), "ro,noexec,noatime")
+	m.Sh("touch /mnt/from/writable")
 	declare("")
 	m.sameMounts("without the options", plain)
-	m.declare(tmpfsAt("/mnt/x", "mode=700"))
-	says(t, m.plan(), "golem cannot check mode=700 on a mounted file system")
+	m.Declare(tmpfsAt("/mnt/x", "mode=700"))
+	Says(t, m.Plan(), "golem cannot check mode=700 on a mounted file system")
 }
 
-func testARemountIsReadBack(t *testing.T, m *machine) {
+func testARemountIsReadBack(t *testing.T, m *Machine) {
 	m.mountFromFstab("size=8m")
-	m.sh("ln -s /bin/true /usr/local/sbin/mount")
-	defer m.sh("rm /usr/local/sbin/mount")
-	m.declare(tmpfsAt("/mnt/x", "size=4m"))
-	says(t, m.applyFails(3), "it has size=8192k in place of size=4096k")
+	m.Sh("ln -s /bin/true /usr/local/sbin/mount")
+	defer m.Sh("rm /usr/local/sbin/mount")
+	m.Declare(tmpfsAt("/mnt/x", "size=4m"))
+	Says(t, m.ApplyFails(3), "it has size=8192k in place of size=4096k")
 }
 
-func testAFoundBindComesBack(t *testing.T, m *machine) {
-	m.sh("cd /mnt; mkdir share b other; mount -t tmpfs tmpfs share; mkdir share/a; echo data >share/a/f; mount --bind share/a b")
+func testAFoundBindComesBack(t *testing.T, m *Machine) {
+	m.Sh("cd /mnt; mkdir share b other; mount -t tmpfs tmpfs share; mkdir share/a; echo data >share/a/f; mount --bind share/a b")
 	found := m.mounted()
 	for _, sources := range [][]string{{"/mnt/share/a"}, {"/mnt/share/a", "/mnt/other"}} {
 		for _, source := range sources {
-			m.declare(mountOf("/mnt/b", source, "none", "bind,noexec"))
-			m.apply()
-			says(t, m.must("findmnt", "-no", "VFS-OPTIONS", "/mnt/b"), "noexec")
+			m.Declare(mountOf("/mnt/b", source, "none", "bind,noexec"))
+			m.Apply()
+			Says(t, m.Must("findmnt", "-no", "VFS-OPTIONS", "/mnt/b"), "noexec")
 		}
-		m.destroy()
+		m.Destroy()
 		m.sameMounts("after destroy", found)
-		says(t, m.read("/mnt/b/f"), "data")
+		Says(t, m.Read("/mnt/b/f"), "data")
 	}
 }
 
-func testAReleasedMountStays(t *testing.T, m *machine) {
+func testAReleasedMountStays(t *testing.T, m *Machine) {
 	m.mountFromFstab("size=8m")
-	m.sh("cd /mnt; mkdir from b; mount --bind from b")
+	m.Sh("cd /mnt; mkdir from b; mount --bind from b")
 	found := m.mounted()
-	m.declare(tmpfsAt("/mnt/x", "size=8m,nodev") + tmpfsAt("/mnt/own", "size=10%,mode=0700,nofail") + mountOf("/mnt/b", "/mnt/from", "none", "bind,noexec"))
+	m.Declare(tmpfsAt("/mnt/x", "size=8m,nodev") + tmpfsAt("/mnt/own", "size=10%,mode=0700,nofail") + mountOf("/mnt/b", "/mnt/from", "none", "bind,noexec"))
 	m.applyAsReleased()
-	says(t, m.plan(), "No changes.")
-	m.destroy()
+	Says(t, m.Plan(), "No changes.")
+	m.Destroy()
 	m.sameMounts("after destroy", found)
 }
 
-func testATrailingSlash(t *testing.T, m *machine) {
-	m.write("/etc/fstab", "tmpfs /mnt/x/ tmpfs size=1m 0 0\ntmpfs /mnt/y/ tmpfs noauto 0 0\n")
-	m.declare(tmpfsAt("/mnt/x", "size=9m,noexec") + tmpfsAt("/mnt/y", "noauto"))
-	m.apply()
-	if got := m.read("/etc/fstab"); got != "tmpfs /mnt/x tmpfs size=9m,noexec 0 0\ntmpfs /mnt/y/ tmpfs noauto 0 0\n" {
+func testATrailingSlash(t *testing.T, m *Machine) {
+	m.Write("/etc/fstab", "tmpfs /mnt/x/ tmpfs size=1m 0 0\ntmpfs /mnt/y/ tmpfs noauto 0 0\n")
+	m.Declare(tmpfsAt("/mnt/x", "size=9m,noexec") + tmpfsAt("/mnt/y", "noauto"))
+	m.Apply()
+	if got := m.Read("/etc/fstab"); got != "tmpfs /mnt/x tmpfs size=9m,noexec 0 0\ntmpfs /mnt/y/ tmpfs noauto 0 0\n" {
 		t.Errorf("the table is:\n%s", got)
 	}
 }
@@ -193,120 +193,120 @@ func fstabOf(target, source, typ, options string) string {
 	return strings.Replace(mountOf(target, source, typ, options), "mount", "fstab", 1)
 }
 
-func testALineKeepsItsLastFields(t *testing.T, m *machine) {
+func testALineKeepsItsLastFields(t *testing.T, m *Machine) {
 	const found = "UUID=0a / ext4 errors=remount-ro 0 1\nUUID=0b /mnt/a ext4 noauto 1 0\nUUID=0c /mnt/b ext4 noauto\nUUID=0d /mnt/c ext4 noauto 0 2\n"
-	m.write("/etc/fstab", found)
-	m.declare(fstabOf("/", "UUID=0a", "ext4", "noatime") + fstabOf("/mnt/a", "LABEL=a", "ext4", "noauto,ro") +
+	m.Write("/etc/fstab", found)
+	m.Declare(fstabOf("/", "UUID=0a", "ext4", "noatime") + fstabOf("/mnt/a", "LABEL=a", "ext4", "noauto,ro") +
 		fstabOf("/mnt/b", "UUID=0c", "ext4", "noauto,ro") + fstabOf("/mnt/c", "tmpfs", "tmpfs", "noauto"))
-	m.apply()
-	says(t, m.read("/etc/fstab"), "UUID=0a / ext4 noatime 0 1 LABEL=a /mnt/a ext4 noauto,ro 1 0 UUID=0c /mnt/b ext4 noauto,ro 0 0 tmpfs /mnt/c tmpfs noauto 0 0")
-	m.sh("echo '# later' >>/etc/fstab")
-	m.destroy()
-	if got := m.read("/etc/fstab"); got != found+"# later\n" {
+	m.Apply()
+	Says(t, m.Read("/etc/fstab"), "UUID=0a / ext4 noatime 0 1 LABEL=a /mnt/a ext4 noauto,ro 1 0 UUID=0c /mnt/b ext4 noauto,ro 0 0 tmpfs /mnt/c tmpfs noauto 0 0")
+	m.Sh("echo '# later' >>/etc/fstab")
+	m.Destroy()
+	if got := m.Read("/etc/fstab"); got != found+"# later\n" {
 		t.Errorf("after destroy, the table is:\n%s", got)
 	}
 }
 
-func testALineThatMayStopTheBoot(t *testing.T, m *machine) {
-	m.declare(fstabOf("/mnt/a", "tmpfs", "tmpfs", "noatim") + fstabOf("/mnt/b", "LABEL=dtaa", "ext4", "defaults") +
+func testALineThatMayStopTheBoot(t *testing.T, m *Machine) {
+	m.Declare(fstabOf("/mnt/a", "tmpfs", "tmpfs", "noatim") + fstabOf("/mnt/b", "LABEL=dtaa", "ext4", "defaults") +
 		fstabOf("/mnt/c", "LABEL=dtaa", "ext4", "nofail") + tmpfsAt("/mnt/d", "defaults"))
-	warnings := planSection(m.plan(), "Warnings")
-	saysAll(t, warnings, "fstab:/mnt/a golem has not tried this line", "fstab:/mnt/b There is no LABEL=dtaa on this host now", "emergency mode")
+	warnings := PlanSection(m.Plan(), "Warnings")
+	SaysAll(t, warnings, "fstab:/mnt/a golem has not tried this line", "fstab:/mnt/b There is no LABEL=dtaa on this host now", "emergency mode")
 	if strings.Contains(warnings, "/mnt/c") || strings.Contains(warnings, "/mnt/d") {
 		t.Errorf("it warns of a line that is optional or tried: %s", warnings)
 	}
 }
 
-func testSystemDirectories(t *testing.T, m *machine) {
-	m.sh("mount -t tmpfs -o size=1m disk /home")
-	defer m.sh("umount /home")
+func testSystemDirectories(t *testing.T, m *Machine) {
+	m.Sh("mount -t tmpfs -o size=1m disk /home")
+	defer m.Sh("umount /home")
 	found := m.mounted()
-	m.declare(mountOf("/dev/shm", "shm", "tmpfs", "nodev,nosuid,noexec") + mountOf("/proc", "proc", "proc", "hidepid=2") +
+	m.Declare(mountOf("/dev/shm", "shm", "tmpfs", "nodev,nosuid,noexec") + mountOf("/proc", "proc", "proc", "hidepid=2") +
 		mountOf("/home", "disk", "tmpfs", "noexec") + tmpfsAt("/opt", "size=1m"))
-	m.apply()
-	saysAll(t, strings.Join(m.mounted(), "\n"), "/dev/shm rw,nosuid,nodev,noexec", "hidepid=", "/home rw,noexec", "mount /opt")
-	says(t, m.plan(), "No changes.")
-	m.destroy()
+	m.Apply()
+	SaysAll(t, strings.Join(m.mounted(), "\n"), "/dev/shm rw,nosuid,nodev,noexec", "hidepid=", "/home rw,noexec", "mount /opt")
+	Says(t, m.Plan(), "No changes.")
+	m.Destroy()
 	m.sameMounts("after destroy", found)
-	m.declare(tmpfsAt("/var/log", "defaults"))
-	saysAll(t, m.applyFails(1), "the mount would hide that from the running system", "Declare a fstab")
+	m.Declare(tmpfsAt("/var/log", "defaults"))
+	SaysAll(t, m.ApplyFails(1), "the mount would hide that from the running system", "Declare a fstab")
 }
 
-func testADirectoryAboveItsMount(t *testing.T, m *machine) {
+func testADirectoryAboveItsMount(t *testing.T, m *Machine) {
 	const directory = "directory \"/mnt/x\" {\n owner = \"www-data\"\n mode = \"0750\"\n}\n"
-	m.declare(directory + tmpfsAt("/mnt/x", "size=8m"))
-	says(t, m.applyFails(1), "Put the mount first")
-	m.declare(tmpfsAt("/mnt/x", "size=8m") + directory)
-	m.apply()
-	says(t, m.must("stat", "-c", "%U %a", "/mnt/x"), "www-data 750")
-	says(t, m.plan(), "No changes.")
-	m.destroy()
-	m.sh("test ! -e /mnt/x")
+	m.Declare(directory + tmpfsAt("/mnt/x", "size=8m"))
+	Says(t, m.ApplyFails(1), "Put the mount first")
+	m.Declare(tmpfsAt("/mnt/x", "size=8m") + directory)
+	m.Apply()
+	Says(t, m.Must("stat", "-c", "%U %a", "/mnt/x"), "www-data 750")
+	Says(t, m.Plan(), "No changes.")
+	m.Destroy()
+	m.Sh("test ! -e /mnt/x")
 }
 
-func testAnRbindGoesWhole(t *testing.T, m *machine) {
-	m.sh("mkdir -p /mnt/a/sub; mount -t tmpfs tmpfs /mnt/a/sub; echo data >/mnt/a/sub/f")
+func testAnRbindGoesWhole(t *testing.T, m *Machine) {
+	m.Sh("mkdir -p /mnt/a/sub; mount -t tmpfs tmpfs /mnt/a/sub; echo data >/mnt/a/sub/f")
 	found := m.mounted()
 	for _, options := range []string{"rbind,rslave", "rbind"} {
-		m.declare(mountOf("/mnt/x", "/mnt/a", "none", options))
-		m.apply()
-		says(t, m.read("/mnt/x/sub/f"), "data")
-		says(t, m.destroy().stdout, "mount:/mnt/x remove unmounted")
+		m.Declare(mountOf("/mnt/x", "/mnt/a", "none", options))
+		m.Apply()
+		Says(t, m.Read("/mnt/x/sub/f"), "data")
+		Says(t, m.Destroy().Stdout, "mount:/mnt/x remove unmounted")
 		m.sameMounts("after destroy", found)
 	}
 }
 
-func testACommandMakesTheSource(t *testing.T, m *machine) {
+func testACommandMakesTheSource(t *testing.T, m *Machine) {
 	bind := mountOf("/mnt/x", "/mnt/made", "none", "bind")
 	for _, maker := range []string{
 		"command \"make\" {\n run = [\"mkdir\", \"/mnt/made\"]\n undo = [\"rmdir\", \"/mnt/made\"]\n}\n",
 		"directory \"/mnt/made\" {}\n",
 	} {
-		m.declare(maker + bind)
-		m.apply()
-		m.must("mountpoint", "/mnt/x")
-		m.destroy()
+		m.Declare(maker + bind)
+		m.Apply()
+		m.Must("mountpoint", "/mnt/x")
+		m.Destroy()
 	}
-	m.declare(oneAttempt + "command \"make\" {\n run = [\"true\"]\n undo = [\"true\"]\n}\n" + bind)
-	saysAll(t, m.applyFails(3), "known during the run", "there is no /mnt/made on this host")
+	m.Declare(OneAttempt + "command \"make\" {\n run = [\"true\"]\n undo = [\"true\"]\n}\n" + bind)
+	SaysAll(t, m.ApplyFails(3), "known during the run", "there is no /mnt/made on this host")
 }
 
-func testGolemIsNoUser(t *testing.T, m *machine) {
-	m.declare(tmpfsAt("/mnt/t", "size=1m") + `file "/mnt/t/x/f" { content = "x" }`)
-	m.apply()
+func testGolemIsNoUser(t *testing.T, m *Machine) {
+	m.Declare(tmpfsAt("/mnt/t", "size=1m") + `file "/mnt/t/x/f" { content = "x" }`)
+	m.Apply()
 	for range 8 { // it depended on which directories the plan had open at that moment
-		says(t, m.plan("--destroy"), "mount:/mnt/t remove unmounted")
+		Says(t, m.Plan("--destroy"), "mount:/mnt/t remove unmounted")
 	}
 }
 
-func testAMountInUseStays(t *testing.T, m *machine) {
-	m.declare(tmpfsAt("/mnt/t", "size=1m"))
-	m.apply()
-	out := m.sh("cd /mnt/t; golem destroy --auto-approve --name web")
-	says(t, out, "it stays mounted, since process")
-	m.must("mountpoint", "/mnt/t")
+func testAMountInUseStays(t *testing.T, m *Machine) {
+	m.Declare(tmpfsAt("/mnt/t", "size=1m"))
+	m.Apply()
+	out := m.Sh("cd /mnt/t; golem destroy --auto-approve --name web")
+	Says(t, out, "it stays mounted, since process")
+	m.Must("mountpoint", "/mnt/t")
 }
 
-func testDirectoriesGoFirst(t *testing.T, m *machine) {
-	m.sh("mkdir /mnt/disk; echo found >/mnt/disk/found")
+func testDirectoriesGoFirst(t *testing.T, m *Machine) {
+	m.Sh("mkdir /mnt/disk; echo found >/mnt/disk/found")
 	scroll := mountOf("/mnt/data", "/mnt/disk", "none", "bind") + `directory "/mnt/data/www" {}
 file "/mnt/data/www/deep/i" { content = "x" }
 `
-	m.declare(scroll)
-	m.apply()
-	m.declare(failsLast)
-	m.applyFails(3)
-	m.declare(scroll)
-	says(t, m.plan(), "No changes.")
-	out := m.destroy().stdout
-	saysAll(t, out, "directory:/mnt/data/www remove", "mount:/mnt/data remove unmounted", "/mnt/data removed")
-	if left := m.sh("cd /mnt; find . | sort"); left != ".\n./disk\n./disk/found\n" || strings.Contains(out, "forgotten") || strings.Contains(out, "left as it is") {
+	m.Declare(scroll)
+	m.Apply()
+	m.Declare(FailsLast)
+	m.ApplyFails(3)
+	m.Declare(scroll)
+	Says(t, m.Plan(), "No changes.")
+	out := m.Destroy().Stdout
+	SaysAll(t, out, "directory:/mnt/data/www remove", "mount:/mnt/data remove unmounted", "/mnt/data removed")
+	if left := m.Sh("cd /mnt; find . | sort"); left != ".\n./disk\n./disk/found\n" || strings.Contains(out, "forgotten") || strings.Contains(out, "left as it is") {
 		t.Errorf("after\n%s\nthere is\n%s", out, left)
 	}
 }
 
-func testNoautoAndOddSources(t *testing.T, m *machine) {
-	m.declare(tmpfsAt("/mnt/x", "noauto") + mountOf("/mnt/y", "--version", "tmpfs", "defaults"))
-	says(t, m.apply().stdout, "mount:/mnt/x record only its line, because of noauto")
-	m.must("mountpoint", "/mnt/y")
+func testNoautoAndOddSources(t *testing.T, m *Machine) {
+	m.Declare(tmpfsAt("/mnt/x", "noauto") + mountOf("/mnt/y", "--version", "tmpfs", "defaults"))
+	Says(t, m.Apply().Stdout, "mount:/mnt/x record only its line, because of noauto")
+	m.Must("mountpoint", "/mnt/y")
 }

@@ -33,13 +33,13 @@ func timeOf(b *testing.B, cmd *exec.Cmd) float64 {
 
 // BenchmarkOnAHost compares an apply that has nothing to do with a bare login, and with Ansible if that is installed.
 func BenchmarkOnAHost(b *testing.B) {
-	m, dir := boot(b), b.TempDir()
-	path := reachable(b, map[string]*machine{"web1": m})
+	m, dir := Boot(b), b.TempDir()
+	path := reachable(b, map[string]*Machine{"web1": m})
 	ssh := filepath.Join(strings.TrimPrefix(strings.Split(path, ":")[0], "PATH="), "ssh")
-	bin, _ := built()
+	bin, _ := Binary()
 	scroll, playbook := tenFiles()
-	m.check(os.WriteFile(dir+"/main.hcl", []byte(scroll), 0o644))
-	m.check(os.WriteFile(dir+"/ten.yml", []byte(playbook), 0o644))
+	m.Check(os.WriteFile(dir+"/main.hcl", []byte(scroll), 0o644))
+	m.Check(os.WriteFile(dir+"/ten.yml", []byte(playbook), 0o644))
 	run := func(argv ...string) float64 {
 		cmd := exec.Command(argv[0], argv[1:]...)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), path, "LC_ALL=C.UTF-8", "ANSIBLE_PIPELINING=1", "ANSIBLE_SSH_EXECUTABLE="+ssh,
@@ -55,7 +55,7 @@ func BenchmarkOnAHost(b *testing.B) {
 	}
 	b.ReportMetric(golem/login, "on/ssh-true")
 	if _, err := exec.LookPath("ansible-playbook"); err == nil {
-		m.must("apt-get", "install", "-y", "python3")
+		m.Must("apt-get", "install", "-y", "python3")
 		b.ReportMetric(run("ansible-playbook", "-i", "web1,", "ten.yml")/(golem/float64(b.N)), "ansible/on")
 	}
 }
@@ -72,17 +72,17 @@ printf 'Host *\n  HostName 127.0.0.1\n  StrictHostKeyChecking accept-new\n  KexA
 
 // BenchmarkOnManyTrees applies a scroll to 20 trees behind one sshd, and another one to 200.
 func BenchmarkOnManyTrees(b *testing.B) {
-	m := boot(b)
-	m.sh(manyTrees)
+	m := Boot(b)
+	m.Sh(manyTrees)
 	scroll, _ := tenFiles()
 	apply := func(hosts, round int) (perHost float64, memory int64) {
-		m.write("/root/site/main.hcl", strings.ReplaceAll(scroll, `"x"`, strconv.Quote(fmt.Sprint(hosts, round))))
-		argv := []string{"golem", "--root", "tree", "apply", "--auto-approve", "--quiet", site}
+		m.Write("/root/site/main.hcl", strings.ReplaceAll(scroll, `"x"`, strconv.Quote(fmt.Sprint(hosts, round))))
+		argv := []string{"golem", "--root", "tree", "apply", "--auto-approve", "--quiet", Site}
 		for i := range hosts {
 			argv = append(argv, "--on", fmt.Sprint("t", i+1))
 		}
-		cmd := m.command(argv...)
-		return timeOf(b, cmd) / float64(hosts), maxRSS(cmd)
+		cmd := m.Command(argv...)
+		return timeOf(b, cmd) / float64(hosts), MaxRSS(cmd)
 	}
 	apply(1, 0) // which sends golem
 	var few, many float64
@@ -94,5 +94,5 @@ func BenchmarkOnManyTrees(b *testing.B) {
 	}
 	b.ReportMetric(many/few, "200/20-a-host")
 	b.ReportMetric(float64(memory)/(1<<20), "MiB-here")
-	b.ReportMetric(float64(mostAtOnce(m.read("/srv/trees/open"))), "connections")
+	b.ReportMetric(float64(mostAtOnce(m.Read("/srv/trees/open"))), "connections")
 }

@@ -11,56 +11,56 @@ import (
 
 // A bootedFleet is examples/fleet on a laptop, with its three hosts booted. Their user deploy has sudo; on db1 with a password.
 type bootedFleet struct {
-	call
+	Call
 	t     *testing.T
-	hosts map[string]*machine
+	hosts map[string]*Machine
 }
 
 func bootFleet(t *testing.T) *bootedFleet {
 	t.Helper()
-	f := &bootedFleet{t: t, hosts: map[string]*machine{"web1": boot(t), "web2": boot(t), "db1": bootServers(t)}}
+	f := &bootedFleet{t: t, hosts: map[string]*Machine{"web1": Boot(t), "web2": Boot(t), "db1": BootServers(t)}}
 	path := reachable(t, f.hosts)
-	f.dir = filepath.Join(t.TempDir(), "fleet")
-	f.env = []string{path, "GOLEM_IDENTITY=example-key.txt", "GOLEM_SUDO_PASSWORD=it's secret"}
-	noError(t, quiet(exec.Command("cp", "-r", "../examples/fleet", f.dir)))
+	f.Dir = filepath.Join(t.TempDir(), "fleet")
+	f.Env = []string{path, "GOLEM_IDENTITY=example-key.txt", "GOLEM_SUDO_PASSWORD=it's secret"}
+	NoError(t, Quiet(exec.Command("cp", "-r", "../examples/fleet", f.Dir)))
 	for name, m := range f.hosts {
 		rights := map[bool]string{true: "ALL", false: "NOPASSWD: ALL"}[name == "db1"]
-		m.sh(`rm /usr/local/bin/golem; apt-get install -y sudo; useradd -m -s /bin/bash deploy; echo "deploy:it's secret" | chpasswd
+		m.Sh(`rm /usr/local/bin/golem; apt-get install -y sudo; useradd -m -s /bin/bash deploy; echo "deploy:it's secret" | chpasswd
 cp -r /root/.ssh /home/deploy; chown -R deploy /home/deploy; echo '127.0.0.1 localhost host1' >/etc/hosts
 echo 'deploy ALL=(ALL) ` + rights + `' >/etc/sudoers.d/deploy; sed -i '1i echo Welcome' /home/deploy/.bashrc`)
 	}
 	return f
 }
 
-func (f *bootedFleet) on(code int, hosts string, args ...string) answer {
+func (f *bootedFleet) on(code int, hosts string, args ...string) Answer {
 	f.t.Helper()
-	return f.must(f.t, code, append([]string{"--on", hosts}, args...)...)
+	return f.Must(f.t, code, append([]string{"--on", hosts}, args...)...)
 }
 
 // scroll writes a scroll beside those of the example.
 func (f *bootedFleet) scroll(name, text string) {
 	f.t.Helper()
-	noError(f.t, os.WriteFile(filepath.Join(f.dir, name+".hcl"), []byte("name = \""+name+"\"\n"+text), 0o644))
+	NoError(f.t, os.WriteFile(filepath.Join(f.Dir, name+".hcl"), []byte("name = \""+name+"\"\n"+text), 0o644))
 }
 
 // atTerminal starts golem --on at a terminal.
-func (f *bootedFleet) atTerminal(hosts string, args ...string) (*exec.Cmd, *terminal) {
+func (f *bootedFleet) atTerminal(hosts string, args ...string) (*exec.Cmd, *Terminal) {
 	f.t.Helper()
-	bin, _ := built()
+	bin, _ := Binary()
 	cmd := exec.Command(bin, append([]string{"--on", hosts}, args...)...)
-	cmd.Dir, cmd.Env = f.dir, append([]string{"TERM=xterm"}, f.env...)
-	return cmd, (&office{box: &box{t: f.t}}).atTerminal(cmd)
+	cmd.Dir, cmd.Env = f.Dir, append([]string{"TERM=xterm"}, f.Env...)
+	return cmd, (&office{Box: &Box{T: f.t}}).atTerminal(cmd)
 }
 
-func (f *bootedFleet) ends(cmd *exec.Cmd, code int, term *terminal) string {
+func (f *bootedFleet) ends(cmd *exec.Cmd, code int, term *Terminal) string {
 	f.t.Helper()
-	(&box{t: f.t}).ends(cmd, code, term.shown)
-	return term.ended()
+	(&Box{T: f.t}).Ends(cmd, code, term.Shown)
+	return term.Ended()
 }
 
 func (f *bootedFleet) eventually(what string, holds func() bool) {
 	f.t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(Patience); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			f.t.Fatal("never: " + what)
 		}
@@ -91,10 +91,10 @@ func TestAFleetOfRealHosts(t *testing.T) {
 		{"AWrongPasswordAndAMissingSudoAreTold", testAWrongPasswordAndAMissingSudoAreTold},
 	} {
 		t.Run(rule.name, func(t *testing.T) {
-			own := bootedFleet{call: fleet.call, t: t, hosts: map[string]*machine{}}
+			own := bootedFleet{Call: fleet.Call, t: t, hosts: map[string]*Machine{}}
 			for name, m := range fleet.hosts {
 				own.hosts[name] = new(*m)
-				own.hosts[name].t = t
+				own.hosts[name].T = t
 			}
 			rule.test(&own)
 		})
@@ -105,43 +105,43 @@ const shopPage = "/srv/www/shop/index.html"
 
 func testTheExampleIsAppliedByAUserWithSudo(f *bootedFleet) {
 	t, web1, db1 := f.t, f.hosts["web1"], f.hosts["db1"]
-	says(t, call{dir: f.dir}.must(t, 0, "validate").stdout, "web is valid for web1, web2")
-	f.must(t, 0, "fmt", "--check", "--recursive")
-	web1.sh("rm -r /var/lib/apt/lists/*") // as on a new server
-	web1.sh("mount -t tmpfs -o noexec tmpfs /tmp")
-	db1.must("ip", "address", "add", "10.0.0.21/32", "dev", "lo")
+	Says(t, Call{Dir: f.Dir}.Must(t, 0, "validate").Stdout, "web is valid for web1, web2")
+	f.Must(t, 0, "fmt", "--check", "--recursive")
+	web1.Sh("rm -r /var/lib/apt/lists/*") // as on a new server
+	web1.Sh("mount -t tmpfs -o noexec tmpfs /tmp")
+	db1.Must("ip", "address", "add", "10.0.0.21/32", "dev", "lo")
 
 	a := f.on(0, "@all", "apply", "--auto-approve")
-	says(t, a.stdout, "All done: 3 hosts.")
-	saysNot(t, a.stdout+a.stderr, "only-an-example")
-	web1.holds("/etc/shop/database.env", "DATABASE_URL=postgresql://shop:only-an-example@db1.internal/shop\n")
-	db1.must("ip", "address", "add", "10.0.0.12/32", "dev", "lo")
-	db1.sh("ip route replace table local local 10.0.0.21 dev lo src 10.0.0.12") // so that the client is web2
-	says(t, db1.must("psql", "-Atc", "SELECT current_user", "postgresql://shop:only-an-example@db1.internal/shop"), "shop")
-	says(t, f.on(0, "@all", "apply", "--auto-approve").stdout, "web2 web@1 unchanged 0 - db1 db@1 unchanged")
-	if left := web1.sh("ls /var/lib/golem/planroom.db.bin; ls -A /tmp; find /home/deploy -name '*golem*'"); len(strings.Fields(left)) != 1 {
+	Says(t, a.Stdout, "All done: 3 hosts.")
+	saysNot(t, a.Stdout+a.Stderr, "only-an-example")
+	web1.Holds("/etc/shop/database.env", "DATABASE_URL=postgresql://shop:only-an-example@db1.internal/shop\n")
+	db1.Must("ip", "address", "add", "10.0.0.12/32", "dev", "lo")
+	db1.Sh("ip route replace table local local 10.0.0.21 dev lo src 10.0.0.12") // so that the client is web2
+	Says(t, db1.Must("psql", "-Atc", "SELECT current_user", "postgresql://shop:only-an-example@db1.internal/shop"), "shop")
+	Says(t, f.on(0, "@all", "apply", "--auto-approve").Stdout, "web2 web@1 unchanged 0 - db1 db@1 unchanged")
+	if left := web1.Sh("ls /var/lib/golem/planroom.db.bin; ls -A /tmp; find /home/deploy -name '*golem*'"); len(strings.Fields(left)) != 1 {
 		t.Errorf("beside the journal and golem stays more:\n%s", left)
 	}
-	console := call{dir: f.dir, env: f.env, stdin: "jsonencode(host.addresses)\n"}
-	says(t, console.must(t, 0, "--on", "db1", "console").stdout, `[\"10.0.0.21\",\"10.0.0.12\"]`)
+	console := Call{Dir: f.Dir, Env: f.Env, Stdin: "jsonencode(host.addresses)\n"}
+	Says(t, console.Must(t, 0, "--on", "db1", "console").Stdout, `[\"10.0.0.21\",\"10.0.0.12\"]`)
 
 	f.on(0, "@web", "apply", "--auto-approve", "--var", "release=1.1", "--batch", "1", "--rollback-all")
-	web1.holds(shopPage, "<h1>Shop 1.1</h1>\n")
-	says(t, f.on(0, "@all", "rollback", "--auto-approve").stdout, "== db1 No changes.")
-	web1.holds(shopPage, "<h1>Shop 1.0</h1>\n")
+	web1.Holds(shopPage, "<h1>Shop 1.1</h1>\n")
+	Says(t, f.on(0, "@all", "rollback", "--auto-approve").Stdout, "== db1 No changes.")
+	web1.Holds(shopPage, "<h1>Shop 1.0</h1>\n")
 }
 
 func testABadReleaseStopsAtTheFirstHost(f *bootedFleet) {
-	module := f.dir + "/modules/site/main.hcl"
-	good := readPage(f.t, module)
-	noError(f.t, os.WriteFile(module, []byte(strings.Replace(good, "listen 8080", "lisen 8080", 1)), 0o644))
+	module := f.Dir + "/modules/site/main.hcl"
+	good := ReadPage(f.t, module)
+	NoError(f.t, os.WriteFile(module, []byte(strings.Replace(good, "listen 8080", "lisen 8080", 1)), 0o644))
 	a := f.on(3, "@web", "apply", "--auto-approve", "--var", "release=2", "--batch", "1")
-	noError(f.t, os.WriteFile(module, []byte(good), 0o644))
-	says(f.t, a.stdout, "Skipped, because web1 failed: web2.")
-	says(f.t, a.stdout, "web1 web@4 rolled back 0") // its other leaves had nothing to do
-	says(f.t, a.stdout, "web2 web@3 skipped")
+	NoError(f.t, os.WriteFile(module, []byte(good), 0o644))
+	Says(f.t, a.Stdout, "Skipped, because web1 failed: web2.")
+	Says(f.t, a.Stdout, "web1 web@4 rolled back 0") // its other leaves had nothing to do
+	Says(f.t, a.Stdout, "web2 web@3 skipped")
 	for _, name := range []string{"web1", "web2"} {
-		f.hosts[name].holds(shopPage, "<h1>Shop 1.0</h1>\n")
+		f.hosts[name].Holds(shopPage, "<h1>Shop 1.0</h1>\n")
 	}
 }
 
@@ -152,12 +152,12 @@ func testAFailureOnTheThirdUndoesTheFirstTwo(f *bootedFleet) {
 file "/etc/issue" { content = "new\n" }
 check "command" { run = ["test", host.name, "!=", "db1"] }
 `)
-	found := f.hosts["web1"].read("/etc/issue")
-	f.hosts["web1"].write("/etc/golem/golem.hcl", `on_failure = ["touch", "/root/heard"]`)
-	f.hosts["db1"].write("/etc/golem/golem.hcl", `on_failure = ["touch", "/root/heard"]`)
-	says(f.t, f.on(3, "@all", "apply", "--auto-approve", "--batch", "1", "--rollback-all", "third.hcl").stdout, "Rolled back, because db1 failed: web1, web2.")
+	found := f.hosts["web1"].Read("/etc/issue")
+	f.hosts["web1"].Write("/etc/golem/golem.hcl", `on_failure = ["touch", "/root/heard"]`)
+	f.hosts["db1"].Write("/etc/golem/golem.hcl", `on_failure = ["touch", "/root/heard"]`)
+	Says(f.t, f.on(3, "@all", "apply", "--auto-approve", "--batch", "1", "--rollback-all", "third.hcl").Stdout, "Rolled back, because db1 failed: web1, web2.")
 	for name, m := range f.hosts {
-		if m.holds("/etc/issue", found); m.exists("/root/heard") != (name == "db1") {
+		if m.Holds("/etc/issue", found); m.Exists("/root/heard") != (name == "db1") {
 			f.t.Errorf("on_failure must run on db1 alone, and %s differs", name)
 		}
 	}
@@ -166,14 +166,14 @@ check "command" { run = ["test", host.name, "!=", "db1"] }
 func testALockOutHeals(f *bootedFleet) {
 	const dropIn = "/etc/ssh/sshd_config.d/lock.conf"
 	f.scroll("lock", `file "`+dropIn+`" { content = host.name == "web1" ? "DenyUsers deploy\n" : "MaxAuthTries 5\n" }`+"\n")
-	says(f.t, f.on(0, "web2", "apply", "--auto-approve", "--confirm-within", "1h", "lock.hcl").stdout, "Confirmed by a new login: web2.")
-	says(f.t, f.on(1, "web2", "confirm").stderr, "no run is waiting")
+	Says(f.t, f.on(0, "web2", "apply", "--auto-approve", "--confirm-within", "1h", "lock.hcl").Stdout, "Confirmed by a new login: web2.")
+	Says(f.t, f.on(1, "web2", "confirm").Stderr, "no run is waiting")
 
 	a := f.on(3, "web1", "apply", "--auto-approve", "--confirm-within", "5s", "lock.hcl")
-	says(f.t, a.stdout, "web1 lock@1 unconfirmed")
-	says(f.t, a.stdout, "golem cannot log in any more")
-	f.eventually("the lock-out ends", func() bool { return !f.hosts["web1"].exists(dropIn) })
-	says(f.t, f.on(3, "web1", "apply", "--auto-approve", "--lock-timeout", "1m", "lock.hcl").stderr, "this same scroll was rolled back")
+	Says(f.t, a.Stdout, "web1 lock@1 unconfirmed")
+	Says(f.t, a.Stdout, "golem cannot log in any more")
+	f.eventually("the lock-out ends", func() bool { return !f.hosts["web1"].Exists(dropIn) })
+	Says(f.t, f.on(3, "web1", "apply", "--auto-approve", "--lock-timeout", "1m", "lock.hcl").Stderr, "this same scroll was rolled back")
 }
 
 // waitingScroll waits in a command while the host has /root/wait.
@@ -185,22 +185,22 @@ command "slow" {
 `
 
 // slowAt starts an apply of waitingScroll, and waits until a host is in its command.
-func (f *bootedFleet) slowAt(m *machine, hosts string) (*exec.Cmd, *terminal) {
+func (f *bootedFleet) slowAt(m *Machine, hosts string) (*exec.Cmd, *Terminal) {
 	f.scroll("slow", waitingScroll)
-	m.sh("touch /root/wait; rm -f /root/golem.pid")
+	m.Sh("touch /root/wait; rm -f /root/golem.pid")
 	cmd, term := f.atTerminal(hosts, "--parallel", "1", "apply", "--auto-approve", "slow.hcl")
-	f.eventually("the command runs", func() bool { return m.exists("/root/golem.pid") && m.read("/root/golem.pid") != "" })
+	f.eventually("the command runs", func() bool { return m.Exists("/root/golem.pid") && m.Read("/root/golem.pid") != "" })
 	return cmd, term
 }
 
 func testCtrlCBeginsNoFurtherHost(f *bootedFleet) {
 	cmd, term := f.slowAt(f.hosts["web1"], "@all")
-	noError(f.t, cmd.Process.Signal(os.Interrupt))
-	term.await("no other host is begun")
-	f.hosts["web1"].must("rm", "/root/wait")
-	says(f.t, f.ends(cmd, 130, term), "web2 slow@0 skipped 0 - db1 slow@0 skipped")
+	NoError(f.t, cmd.Process.Signal(os.Interrupt))
+	term.Await("no other host is begun")
+	f.hosts["web1"].Must("rm", "/root/wait")
+	Says(f.t, f.ends(cmd, 130, term), "web2 slow@0 skipped 0 - db1 slow@0 skipped")
 	for _, name := range []string{"web2", "db1"} {
-		if f.hosts[name].exists("/etc/slow") {
+		if f.hosts[name].Exists("/etc/slow") {
 			f.t.Errorf("%s was begun", name)
 		}
 	}
@@ -209,20 +209,20 @@ func testCtrlCBeginsNoFurtherHost(f *bootedFleet) {
 func testAKilledRunIsRecovered(f *bootedFleet) {
 	web2 := f.hosts["web2"]
 	cmd, term := f.slowAt(web2, "web2")
-	web2.sh("kill -KILL $(cat /root/golem.pid); rm /root/wait")
-	says(f.t, f.ends(cmd, 3, term), "web2: golem died there before the run ended")
-	says(f.t, f.on(0, "web2", "plan", "slow.hcl").stdout, "interrupted")
-	says(f.t, f.on(0, "web2", "apply", "--auto-approve", "slow.hcl").stdout, "web2 slow@2 done")
-	web2.holds("/etc/slow", "x")
+	web2.Sh("kill -KILL $(cat /root/golem.pid); rm /root/wait")
+	Says(f.t, f.ends(cmd, 3, term), "web2: golem died there before the run ended")
+	Says(f.t, f.on(0, "web2", "plan", "slow.hcl").Stdout, "interrupted")
+	Says(f.t, f.on(0, "web2", "apply", "--auto-approve", "slow.hcl").Stdout, "web2 slow@2 done")
+	web2.Holds("/etc/slow", "x")
 }
 
 func testABundleKeepsItsModes(f *bootedFleet) {
-	noError(f.t, os.Mkdir(f.dir+"/app", 0o755))
-	noError(f.t, os.WriteFile(f.dir+"/app/run", []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
-	noError(f.t, os.WriteFile(f.dir+"/app/helper", []byte("\x7fELF"), 0o755))
+	NoError(f.t, os.Mkdir(f.Dir+"/app", 0o755))
+	NoError(f.t, os.WriteFile(f.Dir+"/app/run", []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
+	NoError(f.t, os.WriteFile(f.Dir+"/app/helper", []byte("\x7fELF"), 0o755))
 	f.scroll("bundle", "process \"app\" {\n  command = [\"run\"]\n  bundle = \"app\"\n}\n")
 	f.on(0, "web2", "apply", "--auto-approve", "bundle.hcl")
-	says(f.t, f.hosts["web2"].must("stat", "-c", "%a", "/usr/local/lib/golem/app/helper"), "755")
+	Says(f.t, f.hosts["web2"].Must("stat", "-c", "%a", "/usr/local/lib/golem/app/helper"), "755")
 	f.on(0, "web2", "plan", "--detailed-exitcode", "bundle.hcl")
 }
 
@@ -237,60 +237,60 @@ scroll "file" {
   file "/etc/reached" { content = "yes" }
 }
 `)
-	saysAll(f.t, f.on(3, "web2", "apply", "--auto-approve", "away.hcl").stdout, "Not planned", "partly done")
-	says(f.t, f.hosts["web2"].read("/etc/reached"), "yes")
+	SaysAll(f.t, f.on(3, "web2", "apply", "--auto-approve", "away.hcl").Stdout, "Not planned", "partly done")
+	Says(f.t, f.hosts["web2"].Read("/etc/reached"), "yes")
 }
 
 func testEachHostMakesItsOwnSecret(f *bootedFleet) {
 	f.scroll("token", "data \"secret\" \"token\" {}\nfile \"/etc/token\" {\n  content = \"${data.secret.token.value}\\n\"\n  mode = \"0600\"\n}\n")
-	says(f.t, f.on(0, "@web", "plan", "token.hcl").stdout, "known during the run")
+	Says(f.t, f.on(0, "@web", "plan", "token.hcl").Stdout, "known during the run")
 	a := f.on(0, "@web", "apply", "--auto-approve", "token.hcl")
-	token := f.on(0, "web1", "secret", "token").stdout
-	f.hosts["web1"].holds("/etc/token", token)
-	saysNot(f.t, a.stdout+a.stderr+f.hosts["web2"].read("/etc/token"), strings.TrimSpace(token))
+	token := f.on(0, "web1", "secret", "token").Stdout
+	f.hosts["web1"].Holds("/etc/token", token)
+	saysNot(f.t, a.Stdout+a.Stderr+f.hosts["web2"].Read("/etc/token"), strings.TrimSpace(token))
 	f.on(0, "@web", "plan", "--detailed-exitcode", "token.hcl")
 }
 
 func testTryHasTheUsersTerminal(f *bootedFleet) {
 	cmd, term := f.atTerminal("web2", "try", "--name", "tried", "--", "sh", "-c", "printf 'N%s? ' ame; read name; echo $name $(stty size) >/etc/tried")
-	term.await("Name? ")
-	term.typeIn("Ada\r")
-	term.await(prompt)
-	term.typeIn("yes\r")
+	term.Await("Name? ")
+	term.TypeIn("Ada\r")
+	term.Await(Prompt)
+	term.TypeIn("yes\r")
 	f.ends(cmd, 0, term)
-	f.hosts["web2"].holds("/etc/tried", "Ada 24 80\n")
+	f.hosts["web2"].Holds("/etc/tried", "Ada 24 80\n")
 
 	cmd, term = f.atTerminal("web2", "destroy", "--name", "tried")
-	term.await(prompt)
-	term.typeIn("yes\n")
+	term.Await(Prompt)
+	term.TypeIn("yes\n")
 	f.ends(cmd, 0, term)
-	if f.hosts["web2"].exists("/etc/tried") {
+	if f.hosts["web2"].Exists("/etc/tried") {
 		f.t.Error("what was tried is still there")
 	}
 }
 
 func testTryReadsAScriptFromAPipe(f *bootedFleet) {
-	piped := f.call
-	piped.stdin = "echo piped >/etc/piped\n"
-	piped.must(f.t, 0, "--on", "db1", "try", "--auto-approve", "--", "sh") // whose sudo reads a password first
-	f.hosts["db1"].holds("/etc/piped", "piped\n")
+	piped := f.Call
+	piped.Stdin = "echo piped >/etc/piped\n"
+	piped.Must(f.t, 0, "--on", "db1", "try", "--auto-approve", "--", "sh") // whose sudo reads a password first
+	f.hosts["db1"].Holds("/etc/piped", "piped\n")
 }
 
 func testAWrongPasswordAndAMissingSudoAreTold(f *bootedFleet) {
-	f.env = append(f.env[:2:2], "GOLEM_SUDO_PASSWORD=wrong")
-	f.hosts["web2"].write("/etc/sudoers.d/deploy", "deploy ALL=(ALL) NOPASSWD: /usr/bin/true\nDefaults !authenticate\n")
+	f.Env = append(f.Env[:2:2], "GOLEM_SUDO_PASSWORD=wrong")
+	f.hosts["web2"].Write("/etc/sudoers.d/deploy", "deploy ALL=(ALL) NOPASSWD: /usr/bin/true\nDefaults !authenticate\n")
 	a := f.on(1, "@all", "history")
-	says(f.t, a.stdout, "== web1")
-	says(f.t, a.stderr, "db1: sudo refused the password")
-	says(f.t, a.stderr, "web2: Sorry, user deploy is not allowed to execute /usr/bin/sh as root")
+	Says(f.t, a.Stdout, "== web1")
+	Says(f.t, a.Stderr, "db1: sudo refused the password")
+	Says(f.t, a.Stderr, "web2: Sorry, user deploy is not allowed to execute /usr/bin/sh as root")
 
-	f.hosts["web1"].sh("hostname unresolved; echo 'Defaults requiretty' >/etc/sudoers.d/tty")
-	f.hosts["web2"].sh("rm /usr/bin/sudo")
+	f.hosts["web1"].Sh("hostname unresolved; echo 'Defaults requiretty' >/etc/sudoers.d/tty")
+	f.hosts["web2"].Sh("rm /usr/bin/sudo")
 	a = f.on(1, "@web", "history")
-	says(f.t, a.stderr, "web1: sudo: sorry, you must have a tty to run sudo hint: golem uses no terminal")
-	says(f.t, a.stderr, "web2: sudo is not installed hint:")
-	says(f.t, f.on(3, "ssh://deploy@web1:22", "rollback", "--auto-approve").stderr, "root has one in /var/lib/golem. To work with that, add --sudo")
+	Says(f.t, a.Stderr, "web1: sudo: sorry, you must have a tty to run sudo hint: golem uses no terminal")
+	Says(f.t, a.Stderr, "web2: sudo is not installed hint:")
+	Says(f.t, f.on(3, "ssh://deploy@web1:22", "rollback", "--auto-approve").Stderr, "root has one in /var/lib/golem. To work with that, add --sudo")
 
 	f.scroll("needsroot", "apt \"cron\" {}\n")
-	says(f.t, f.on(3, "ssh://deploy@web1:22", "apply", "--auto-approve", "needsroot.hcl").stdout, "hint: --sudo runs golem as root there")
+	Says(f.t, f.on(3, "ssh://deploy@web1:22", "apply", "--auto-approve", "needsroot.hcl").Stdout, "hint: --sudo runs golem as root there")
 }

@@ -13,7 +13,7 @@ import (
 
 // reachable makes an ssh for a test that knows machines by name. It is the real one, and sshd answers it, over a pipe in
 // place of a network.
-func reachable(t testing.TB, hosts map[string]*machine) (path string) {
+func reachable(t testing.TB, hosts map[string]*Machine) (path string) {
 	t.Helper()
 	dir := t.TempDir()
 	key := filepath.Join(dir, "key")
@@ -26,9 +26,9 @@ func reachable(t testing.TB, hosts map[string]*machine) (path string) {
 			config += fmt.Sprintf("Host %s\n  ProxyCommand false\n", name)
 			continue
 		}
-		m.write("/root/.ssh/authorized_keys", readPage(t, key+".pub"))
-		m.sh("chmod 700 /root/.ssh; chmod 600 /root/.ssh/authorized_keys; mkdir -p /run/sshd")
-		config += fmt.Sprintf("Host %s\n  ProxyCommand nsenter -t %d --all --root --wd -- /usr/sbin/sshd -i\n", name, m.leader)
+		m.Write("/root/.ssh/authorized_keys", ReadPage(t, key+".pub"))
+		m.Sh("chmod 700 /root/.ssh; chmod 600 /root/.ssh/authorized_keys; mkdir -p /run/sshd")
+		config += fmt.Sprintf("Host %s\n  ProxyCommand nsenter -t %d --all --root --wd -- /usr/sbin/sshd -i\n", name, m.Leader)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "config"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
@@ -47,8 +47,8 @@ func reachable(t testing.TB, hosts map[string]*machine) (path string) {
 // the plan that was shown, and nothing stays there but the journal.
 func TestOnManyHosts(t *testing.T) {
 	t.Parallel()
-	hosts := map[string]*machine{"web1": boot(t), "web2": boot(t), "web3": nil}
-	c := call{env: []string{reachable(t, hosts)}, dir: t.TempDir()}
+	hosts := map[string]*Machine{"web1": Boot(t), "web2": Boot(t), "web3": nil}
+	c := Call{Env: []string{reachable(t, hosts)}, Dir: t.TempDir()}
 	for name, text := range map[string]string{
 		"site/main.hcl": `variable "greeting" {}
 policy {
@@ -62,7 +62,7 @@ file "/etc/greeting" {
 }
 `, "name": "the office",
 	} {
-		path := filepath.Join(c.dir, name)
+		path := filepath.Join(c.Dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -70,66 +70,66 @@ file "/etc/greeting" {
 			t.Fatal(err)
 		}
 	}
-	hosts["web2"].write("/etc/broken", "")
+	hosts["web2"].Write("/etc/broken", "")
 	for _, name := range []string{"web1", "web2"} { // the first login leaves its own traces
 		cmd := exec.Command("ssh", name, "true")
-		cmd.Path = filepath.Join(strings.TrimPrefix(strings.Split(c.env[0], ":")[0], "PATH="), "ssh")
+		cmd.Path = filepath.Join(strings.TrimPrefix(strings.Split(c.Env[0], ":")[0], "PATH="), "ssh")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("log in to %s: %v\n%s", name, err, out)
 		}
 	}
-	found := map[string][]string{"web1": hosts["web1"].print(), "web2": hosts["web2"].print()}
+	found := map[string][]string{"web1": hosts["web1"].Print(), "web2": hosts["web2"].Print()}
 	on := []string{"--on", "ssh://web1", "--on", "ssh://web2", "--on", "ssh://web3", "--var", "greeting=it's me"}
 
-	piped := call{env: c.env, dir: c.dir, stdin: `greeting = "a pipe"`}
-	says(t, piped.must(t, 0, "--on", "ssh://web1", "--var-file", "-", "plan", "site").stdout, "+a pipe from the office")
+	piped := Call{Env: c.Env, Dir: c.Dir, Stdin: `greeting = "a pipe"`}
+	Says(t, piped.Must(t, 0, "--on", "ssh://web1", "--var-file", "-", "plan", "site").Stdout, "+a pipe from the office")
 
-	a := c.must(t, 1, append(on, "plan", "site")...)
-	says(t, a.stdout, "== web1, web2")
-	says(t, a.stdout, "+ file:/etc/greeting  create")
-	says(t, a.stdout, "+it's me from the office, to host1")
-	says(t, a.stderr, "web3 is left out: ")
+	a := c.Must(t, 1, append(on, "plan", "site")...)
+	Says(t, a.Stdout, "== web1, web2")
+	Says(t, a.Stdout, "+ file:/etc/greeting  create")
+	Says(t, a.Stdout, "+it's me from the office, to host1")
+	Says(t, a.Stderr, "web3 is left out: ")
 	for name, was := range found {
-		hosts[name].same("after plan, "+name, was)
+		hosts[name].Same("after plan, "+name, was)
 	}
 
-	a = c.must(t, 3, append(on, "apply", "--auto-approve", "site")...)
-	says(t, a.stdout, "web1  site@1  done ")
-	says(t, a.stdout, "web2  site@1  rolled back ")
-	says(t, a.stdout, "web2, site, file:/etc/greeting: ")
-	says(t, a.stdout, "it is broken here")
-	says(t, a.stdout, "Not done: 2 of 3 hosts.")
-	if got := hosts["web1"].read("/etc/greeting"); got != "it's me from the office, to host1\n" {
+	a = c.Must(t, 3, append(on, "apply", "--auto-approve", "site")...)
+	Says(t, a.Stdout, "web1  site@1  done ")
+	Says(t, a.Stdout, "web2  site@1  rolled back ")
+	Says(t, a.Stdout, "web2, site, file:/etc/greeting: ")
+	Says(t, a.Stdout, "it is broken here")
+	Says(t, a.Stdout, "Not done: 2 of 3 hosts.")
+	if got := hosts["web1"].Read("/etc/greeting"); got != "it's me from the office, to host1\n" {
 		t.Errorf("web1 has the greeting %q", got)
 	}
-	hosts["web2"].same("after its apply failed, web2", found["web2"])
+	hosts["web2"].Same("after its apply failed, web2", found["web2"])
 
 	// The page's loop over ssh, on hosts that have golem and the scroll.
 	for _, name := range []string{"web1", "web2"} {
-		hosts[name].write("/etc/golem/host/main.hcl", "name = \"loop\"\nfile \"/etc/loop\" {\n  content = \"x\\n\"\n}\n")
+		hosts[name].Write("/etc/golem/host/main.hcl", "name = \"loop\"\nfile \"/etc/loop\" {\n  content = \"x\\n\"\n}\n")
 	}
-	bin, err := built()
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	loop := exec.Command("sh", "-c", snippet(t, readPage(t, "../docs/fleet.md"), "many hosts"))
-	loop.Dir, loop.Env = c.dir, append(os.Environ(), c.env[0]+":"+filepath.Dir(bin))
+	loop := exec.Command("sh", "-c", Snippet(t, ReadPage(t, "../docs/fleet.md"), "many hosts"))
+	loop.Dir, loop.Env = c.Dir, append(os.Environ(), c.Env[0]+":"+filepath.Dir(bin))
 	table, err := loop.CombinedOutput()
 	if err == nil {
 		t.Error("the loop's report exits 0, and web3 does not answer")
 	}
-	says(t, string(table), "host1 loop@1 done 1")
-	says(t, string(table), "web3.json: ")
-	says(t, string(table), "Not done: 1 of 3 hosts.")
+	Says(t, string(table), "host1 loop@1 done 1")
+	Says(t, string(table), "web3.json: ")
+	Says(t, string(table), "Not done: 1 of 3 hosts.")
 	for _, name := range []string{"web1", "web2"} {
-		hosts[name].must("golem", "destroy", "--auto-approve", "/etc/golem/host")
-		hosts[name].must("rm", "-r", "/etc/golem")
+		hosts[name].Must("golem", "destroy", "--auto-approve", "/etc/golem/host")
+		hosts[name].Must("rm", "-r", "/etc/golem")
 	}
 
-	a = c.must(t, 0, append(on[:2:2], "--var", "greeting=", "destroy", "--auto-approve", "site")...)
-	says(t, a.stdout, "All done: 1 host.")
-	hosts["web1"].same("after destroy, web1", found["web1"])
-	if left := strings.TrimSpace(hosts["web1"].sh("ls -d /tmp/golem* 2>/dev/null || true")); left != "" {
+	a = c.Must(t, 0, append(on[:2:2], "--var", "greeting=", "destroy", "--auto-approve", "site")...)
+	Says(t, a.Stdout, "All done: 1 host.")
+	hosts["web1"].Same("after destroy, web1", found["web1"])
+	if left := strings.TrimSpace(hosts["web1"].Sh("ls -d /tmp/golem* 2>/dev/null || true")); left != "" {
 		t.Errorf("left on web1: %s", left)
 	}
 }
@@ -144,26 +144,26 @@ func TestClustershell(t *testing.T) {
 		t.Skip("clush is not installed: apt-get install clustershell")
 	}
 	t.Parallel()
-	hosts := map[string]*machine{"web1": boot(t), "web2": boot(t), "web3": nil}
+	hosts := map[string]*Machine{"web1": Boot(t), "web2": Boot(t), "web3": nil}
 	path := reachable(t, hosts)
 	for _, name := range []string{"web1", "web2"} {
-		hosts[name].write("/etc/golem/host/main.hcl", "name = \"fleet\"\nfile \"/etc/fleet\" {\n  content = \"x\\n\"\n}\n")
+		hosts[name].Write("/etc/golem/host/main.hcl", "name = \"fleet\"\nfile \"/etc/fleet\" {\n  content = \"x\\n\"\n}\n")
 	}
-	hosts["web2"].must("mkdir", "/etc/fleet")
-	bin, err := built()
+	hosts["web2"].Must("mkdir", "/etc/fleet")
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	line := exec.Command("sh", "-c", snippet(t, readPage(t, "../docs/fleet.md"), "clustershell"))
+	line := exec.Command("sh", "-c", Snippet(t, ReadPage(t, "../docs/fleet.md"), "clustershell"))
 	line.Dir, line.Env = t.TempDir(), append(os.Environ(), path+":"+filepath.Dir(bin))
 	out, err := line.CombinedOutput()
 	if line.ProcessState.ExitCode() != 3 {
 		t.Errorf("it exits %v, and two hosts are not done", err)
 	}
 	for _, part := range []string{"host1 fleet@1 done 1", "reports/web2: ", "reports/web3: there is no report", "Not done: 2 of 3 hosts."} {
-		says(t, string(out), part)
+		Says(t, string(out), part)
 	}
-	if got := hosts["web1"].read("/etc/fleet"); got != "x\n" {
+	if got := hosts["web1"].Read("/etc/fleet"); got != "x\n" {
 		t.Errorf("web1 has %q", got)
 	}
 }
@@ -178,13 +178,13 @@ func TestTheAnsibleRole(t *testing.T) {
 		t.Skip("ansible is not installed: apt-get install ansible-core")
 	}
 	t.Parallel()
-	hosts := map[string]*machine{"web1": boot(t), "web2": boot(t), "web3": nil}
+	hosts := map[string]*Machine{"web1": Boot(t), "web2": Boot(t), "web3": nil}
 	path := reachable(t, hosts)
 	dir := filepath.Join(t.TempDir(), "ansible")
 	if out, err := exec.Command("cp", "-r", "../examples/ansible", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	deb, err := os.ReadFile(debianPackage(t, 0))
+	deb, err := os.ReadFile(DebianPackage(t, 0))
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, "golem.deb"), deb, 0o644)
 	}
@@ -192,12 +192,12 @@ func TestTheAnsibleRole(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"web1", "web2"} {
-		hosts[name].must("apt-get", "install", "-y", "python3")
-		hosts[name].must("rm", "/usr/local/bin/golem")
+		hosts[name].Must("apt-get", "install", "-y", "python3")
+		hosts[name].Must("rm", "/usr/local/bin/golem")
 	}
-	hosts["web2"].must("rm", "/etc/motd")
-	hosts["web2"].must("mkdir", "/etc/motd")
-	bin, err := built()
+	hosts["web2"].Must("rm", "/etc/motd")
+	hosts["web2"].Must("mkdir", "/etc/motd")
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -209,9 +209,9 @@ func TestTheAnsibleRole(t *testing.T) {
 	if err == nil {
 		t.Error("the playbook exits 0, and two hosts are not done")
 	}
-	says(t, string(out), "Not done: 2 of 3 hosts.")
-	says(t, string(out), "web3.json: ansible did not get as far as golem")
-	if got := hosts["web1"].read("/etc/motd"); got != "host1 is managed by golem\n" {
+	Says(t, string(out), "Not done: 2 of 3 hosts.")
+	Says(t, string(out), "web3.json: ansible did not get as far as golem")
+	if got := hosts["web1"].Read("/etc/motd"); got != "host1 is managed by golem\n" {
 		t.Errorf("web1 has the motd %q; ansible says\n%s", got, out)
 	}
 }

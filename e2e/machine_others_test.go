@@ -9,175 +9,175 @@ import (
 	"testing"
 )
 
-// A mark is a text that somebody other than golem wrote on the host.
-type mark struct {
-	text   string
-	path   string // the file that has it; "" if it is in no file that the plan could name
-	read   string // a shell line that prints it while it is in place
-	remove string // a shell line that takes it away
-	inside bool   // it is in something that the glyph declares, not beside it
+// A Mark is a text that somebody other than golem wrote on the host.
+type Mark struct {
+	Text   string
+	Path   string // the file that has it; "" if it is in no file that the plan could name
+	Read   string // a shell line that prints it while it is in place
+	Remove string // a shell line that takes it away
+	Inside bool   // it is in something that the glyph declares, not beside it
 }
 
-// An othersRun takes one sample through its life, while somebody else writes into and beside it.
-type othersRun struct {
-	*machine
-	sample kindSample
-	marks  []mark // those that are in place
-	made   int
+// An OthersRun takes one sample through its life, while somebody else writes into and beside it.
+type OthersRun struct {
+	*Machine
+	Sample Sample
+	Marks  []Mark // those that are in place
+	Made   int
 }
 
 // TestOthersBytesSurvive writes marks before a change, a repair, a rollback and a destroy. After each run, a mark is in place,
 // or in a backup that the plan named, or the plan said that it cannot be undone.
 func TestOthersBytesSurvive(t *testing.T) {
 	t.Parallel()
-	m := bootPodman(t)
-	samples := kindSamples(t)
-	m.setUpSamples(samples...)
+	m := BootPodman(t)
+	samples := All(t)
+	m.SetUp(samples...)
 	for _, s := range samples {
-		t.Run(s.name, func(t *testing.T) {
+		t.Run(s.Name, func(t *testing.T) {
 			own := *m
-			own.t = t
-			r := &othersRun{machine: &own, sample: s}
-			r.sh("rm -rf /var/lib/golem")
-			r.declare(oneAttempt + sampleScroll(1, s))
-			r.apply(s.commandLine()...)
-			r.declare(oneAttempt + sampleScroll(2, s))
-			r.stage("change", applySite...)
-			r.sh(s.drift)
-			r.marks = slices.DeleteFunc(r.marks, func(k mark) bool { return !r.inPlace(k) }) // the drift's doing
-			r.stage("repair", applySite...)
+			own.T = t
+			r := &OthersRun{Machine: &own, Sample: s}
+			r.Sh("rm -rf /var/lib/golem")
+			r.Declare(OneAttempt + Scroll(1, s))
+			r.Apply(s.CommandLine()...)
+			r.Declare(OneAttempt + Scroll(2, s))
+			r.stage("change", ApplySite...)
+			r.Sh(s.Drift)
+			r.Marks = slices.DeleteFunc(r.Marks, func(k Mark) bool { return !r.inPlace(k) }) // the drift's doing
+			r.stage("repair", ApplySite...)
 			r.stage("rollback", "rollback", "--auto-approve", "--to", "1", "--name", "web")
-			r.stage("destroy", destroySite...)
-			if r.made == 0 {
-				t.Errorf("the sample %s has no place for a mark: give it files, dirs, edits or others", s.name)
+			r.stage("destroy", DestroySite...)
+			if r.Made == 0 {
+				t.Errorf("the sample %s has no place for a mark: give it files, dirs, edits or others", s.Name)
 			}
-			r.removeMarks(func(mark) bool { return true })
+			r.removeMarks(func(Mark) bool { return true })
 		})
 	}
 }
 
 // stage writes new marks, runs golem, and accounts for every mark. golem may refuse to go on because of a mark: then the
 // marks are taken away, those inside first, so that the next stage starts where it should.
-func (r *othersRun) stage(name string, args ...string) {
-	r.t.Helper()
+func (r *OthersRun) stage(name string, args ...string) {
+	r.T.Helper()
 	r.writeMarks(name)
-	argv := slices.Concat([]string{"golem"}, r.sample.commandLine(args...), []string{"--verbose"})
-	for _, inTheWay := range []func(mark) bool{func(k mark) bool { return k.inside }, func(mark) bool { return true }, nil} {
-		a := r.run(argv...)
+	argv := slices.Concat([]string{"golem"}, r.Sample.CommandLine(args...), []string{"--verbose"})
+	for _, inTheWay := range []func(Mark) bool{func(k Mark) bool { return k.Inside }, func(Mark) bool { return true }, nil} {
+		a := r.Run(argv...)
 		r.account(name, a)
-		if a.code == 0 {
+		if a.Code == 0 {
 			return
 		}
 		if inTheWay == nil {
-			r.t.Fatalf("the %s fails without any mark: exit %d\n%s%s", name, a.code, a.stdout, a.stderr)
+			r.T.Fatalf("the %s fails without any mark: exit %d\n%s%s", name, a.Code, a.Stdout, a.Stderr)
 		}
-		r.t.Logf("the %s stops at a mark:\n%s", name, a.stderr)
+		r.T.Logf("the %s stops at a mark:\n%s", name, a.Stderr)
 		r.removeMarks(inTheWay)
 	}
 }
 
 // writeMarks appends a mark to each file of the sample, and puts one into each of its directories and beside each of its paths.
-func (r *othersRun) writeMarks(stage string) {
-	s := r.sample
+func (r *OthersRun) writeMarks(stage string) {
+	s := r.Sample
 	text := func() string {
-		r.made++
-		return fmt.Sprintf("mark-%s-%s-%02d", strings.ReplaceAll(s.name, "_", "-"), stage, r.made)
+		r.Made++
+		return fmt.Sprintf("mark-%s-%s-%02d", strings.ReplaceAll(s.Name, "_", "-"), stage, r.Made)
 	}
-	dirs := slices.Clone(s.dirs)
-	for _, file := range slices.Concat(s.files, s.edits) {
+	dirs := slices.Clone(s.Dirs)
+	for _, file := range slices.Concat(s.Files, s.Edits) {
 		dirs = append(dirs, path.Dir(file))
-		if !r.exists(file) || slices.Contains(s.scripted, file) {
+		if !r.Exists(file) || slices.Contains(s.Scripted, file) {
 			continue
 		}
-		k := mark{text: text(), path: file, read: "cat " + file, inside: true}
-		k.remove = fmt.Sprintf("sed -i /%s/d %s", k.text, file)
-		r.write(file, r.read(file)+"# "+k.text+"\n")
-		r.marks = append(r.marks, k)
+		k := Mark{Text: text(), Path: file, Read: "cat " + file, Inside: true}
+		k.Remove = fmt.Sprintf("sed -i /%s/d %s", k.Text, file)
+		r.Write(file, r.Read(file)+"# "+k.Text+"\n")
+		r.Marks = append(r.Marks, k)
 	}
 	slices.Sort(dirs)
 	for _, dir := range slices.Compact(dirs) {
-		if !r.exists(dir) {
+		if !r.Exists(dir) {
 			continue
 		}
-		k := mark{text: text()}
-		k.path = dir + "/" + k.text + ".bak" // programs that read a whole directory skip that ending
-		places := k.path
-		if source := s.mounted[dir]; source != "" {
-			places += " " + source + "/" + path.Base(k.path)
+		k := Mark{Text: text()}
+		k.Path = dir + "/" + k.Text + ".bak" // programs that read a whole directory skip that ending
+		places := k.Path
+		if source := s.Mounted[dir]; source != "" {
+			places += " " + source + "/" + path.Base(k.Path)
 		}
-		k.read, k.remove = "cat "+places, "rm -f "+places
-		r.write(k.path, k.text+"\n")
-		r.marks = append(r.marks, k)
+		k.Read, k.Remove = "cat "+places, "rm -f "+places
+		r.Write(k.Path, k.Text+"\n")
+		r.Marks = append(r.Marks, k)
 	}
-	for _, o := range s.others {
-		k := mark{text: text(), path: o.path, inside: true}
-		with := strings.NewReplacer("MARK", k.text)
-		k.read, k.remove = with.Replace(o.read), with.Replace(o.remove)
-		r.sh(with.Replace(o.write))
+	for _, o := range s.Others {
+		k := Mark{Text: text(), Path: o.Path, Inside: true}
+		with := strings.NewReplacer("MARK", k.Text)
+		k.Read, k.Remove = with.Replace(o.Read), with.Replace(o.Remove)
+		r.Sh(with.Replace(o.Write))
 		if !r.inPlace(k) {
-			r.t.Fatalf("%q does not show what %q wrote", o.read, o.write)
+			r.T.Fatalf("%q does not show what %q wrote", o.Read, o.Write)
 		}
-		r.marks = append(r.marks, k)
+		r.Marks = append(r.Marks, k)
 	}
-	r.marks = slices.DeleteFunc(r.marks, func(k mark) bool { return !r.inPlace(k) }) // a newer mark replaced it
+	r.Marks = slices.DeleteFunc(r.Marks, func(k Mark) bool { return !r.inPlace(k) }) // a newer mark replaced it
 }
 
-func (r *othersRun) inPlace(k mark) bool {
-	if k.read == "cat "+k.path { // the usual case needs no process
-		return r.exists(k.path) && r.isFile(k.path) && strings.Contains(r.read(k.path), k.text)
+func (r *OthersRun) inPlace(k Mark) bool {
+	if k.Read == "cat "+k.Path { // the usual case needs no process
+		return r.Exists(k.Path) && r.isFile(k.Path) && strings.Contains(r.Read(k.Path), k.Text)
 	}
-	return strings.Contains(r.run("sh", "-c", k.read).stdout, k.text)
+	return strings.Contains(r.Run("sh", "-c", k.Read).Stdout, k.Text)
 }
 
-func (r *othersRun) isFile(name string) bool {
-	f, err := r.open(name, 0)
+func (r *OthersRun) isFile(name string) bool {
+	f, err := r.Open(name, 0)
 	if err != nil {
 		return false // a link to nowhere
 	}
 	defer f.Close()
 	info, err := f.Stat()
-	r.check(err)
+	r.Check(err)
 	return info.Mode().IsRegular()
 }
 
-func (r *othersRun) removeMarks(which func(mark) bool) {
+func (r *OthersRun) removeMarks(which func(Mark) bool) {
 	script := "true"
-	for _, k := range slices.Backward(r.marks) {
+	for _, k := range slices.Backward(r.Marks) {
 		if which(k) {
-			script += "\n" + k.remove
+			script += "\n" + k.Remove
 		}
 	}
-	r.sh(script)
-	r.marks = slices.DeleteFunc(r.marks, which)
+	r.Sh(script)
+	r.Marks = slices.DeleteFunc(r.Marks, which)
 }
 
 // account fails the test for each mark that a run lost without saying so.
-func (r *othersRun) account(stage string, a answer) {
-	r.t.Helper()
-	plan, _, _ := strings.Cut(a.stdout, "\nPlan:")
-	var backups []backupText
-	r.marks = slices.DeleteFunc(r.marks, func(k mark) bool {
+func (r *OthersRun) account(stage string, a Answer) {
+	r.T.Helper()
+	plan, _, _ := strings.Cut(a.Stdout, "\nPlan:")
+	var backups []BackupText
+	r.Marks = slices.DeleteFunc(r.Marks, func(k Mark) bool {
 		if r.inPlace(k) {
 			return false
 		}
 		if backups == nil {
-			backups = r.backups()
+			backups = r.Backups()
 		}
-		lost := planSection(plan, "Cannot be undone")
-		at := slices.IndexFunc(backups, func(b backupText) bool { return strings.Contains(b.text, k.text) })
+		lost := PlanSection(plan, "Cannot be undone")
+		at := slices.IndexFunc(backups, func(b BackupText) bool { return strings.Contains(b.Text, k.Text) })
 		switch {
-		case at >= 0 && strings.Contains(planSection(plan, "Saved to golem backups first"), " "+backups[at].Path+" "):
+		case at >= 0 && strings.Contains(PlanSection(plan, "Saved to golem backups first"), " "+backups[at].Path+" "):
 		case at >= 0:
-			r.t.Errorf("the %s saves %s as %s, but the plan does not say so:\n%s", stage, k.text, backups[at].Path, a.stdout)
-		case lost == "" || k.path != "" && !namesPathOrParent(lost, k.path):
-			r.t.Errorf("the %s loses %s (%s):\n%s%s", stage, k.text, k.read, a.stdout, a.stderr)
+			r.T.Errorf("the %s saves %s as %s, but the plan does not say so:\n%s", stage, k.Text, backups[at].Path, a.Stdout)
+		case lost == "" || k.Path != "" && !namesPathOrParent(lost, k.Path):
+			r.T.Errorf("the %s loses %s (%s):\n%s%s", stage, k.Text, k.Read, a.Stdout, a.Stderr)
 		}
 		return true
 	})
 }
 
-// planSection returns the lines below a heading of a plan, joined by blanks.
-func planSection(plan, heading string) string {
+// PlanSection returns the lines below a heading of a plan, joined by blanks.
+func PlanSection(plan, heading string) string {
 	_, rest, found := strings.Cut(plan, "\n"+heading+"\n")
 	if !found {
 		return ""
@@ -196,18 +196,18 @@ func namesPathOrParent(text, name string) bool {
 	return false
 }
 
-// A backupText is a backup with its content.
-type backupText struct {
+// A BackupText is a backup with its content.
+type BackupText struct {
 	ID   int
 	Path string
-	text string
+	Text string
 }
 
-func (r *othersRun) backups() []backupText {
-	list := struct{ Kept []backupText }{[]backupText{}}
-	r.check(json.Unmarshal([]byte(r.golem(0, r.sample.commandLine("backups", "list", "--json")...).stdout), &list))
+func (r *OthersRun) Backups() []BackupText {
+	list := struct{ Kept []BackupText }{[]BackupText{}}
+	r.Check(json.Unmarshal([]byte(r.Golem(0, r.Sample.CommandLine("backups", "list", "--json")...).Stdout), &list))
 	for i, b := range list.Kept {
-		list.Kept[i].text = r.golem(0, r.sample.commandLine("backups", "show", fmt.Sprint(b.ID))...).stdout
+		list.Kept[i].Text = r.Golem(0, r.Sample.CommandLine("backups", "show", fmt.Sprint(b.ID))...).Stdout
 	}
 	return list.Kept
 }

@@ -43,33 +43,33 @@ var (
 // as it plans, and the host is as before.
 func TestPairsOfKindsSettleAndComeBack(t *testing.T) {
 	t.Parallel()
-	var all []rule
+	var all []Rule
 	for _, outer := range outerParts {
 		for _, inner := range innerParts {
 			for _, past := range [][2]string{{"new", "new"}, {"found", "new"}, {"found", "found"}} {
 				name := past[1] + " " + inner.name + " in " + past[0] + " " + outer.name
 				if steady.Soaking || slices.Contains(everydayPairs, name) {
-					all = append(all, rule{name, func(_ *testing.T, m *machine) { tryPair(m, outer, inner, past[0] == "found", past[1] == "found") }})
+					all = append(all, Rule{name, func(_ *testing.T, m *Machine) { tryPair(m, outer, inner, past[0] == "found", past[1] == "found") }})
 				}
 			}
 		}
 	}
-	gitRules(t, all...)
+	GitRules(t, all...)
 }
 
-func tryPair(m *machine, outer, inner pairPart, outerFound, innerFound bool) {
-	m.sh("mkdir -p /srv/disk /run/mount") // mount(8) creates the second at its first call
+func tryPair(m *Machine, outer, inner pairPart, outerFound, innerFound bool) {
+	m.Sh("mkdir -p /srv/disk /run/mount") // mount(8) creates the second at its first call
 	if outerFound {
-		m.sh(outer.find)
-		defer m.sh(outer.clear)
+		m.Sh(outer.find)
+		defer m.Sh(outer.clear)
 	}
 	if innerFound {
-		m.sh(strings.ReplaceAll(inner.find, "DIR", outer.dir))
+		m.Sh(strings.ReplaceAll(inner.find, "DIR", outer.dir))
 	}
-	found := m.print()
-	m.declare(oneAttempt + outer.text + "\n" + strings.ReplaceAll(inner.text, "DIR", outer.dir) + "\n")
-	m.apply()
-	m.settled()
-	m.destroy()
-	m.same("after destroy", found)
+	found := m.Print()
+	m.Declare(OneAttempt + outer.text + "\n" + strings.ReplaceAll(inner.text, "DIR", outer.dir) + "\n")
+	m.Apply()
+	m.Settled()
+	m.Destroy()
+	m.Same("after destroy", found)
 }

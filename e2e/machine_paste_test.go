@@ -11,45 +11,45 @@ import (
 )
 
 // installPackage installs golem's Debian package in a soak. Building it takes a minute, so other runs lay out its files.
-func (m *machine) installPackage(t *testing.T) {
+func (m *Machine) installPackage(t *testing.T) {
 	t.Helper()
 	if !steady.Soaking {
 		m.layOutPackage()
 		return
 	}
-	m.must("rm", "/usr/local/bin/golem")
-	deb := debianPackage(t, 0)
-	m.write("/root/dist/"+filepath.Base(deb), readPage(t, deb))
-	m.must("apt-get", "install", "-y", "sudo")
-	m.paste(regexp.MustCompile(`(?m)^sudo apt-get install .*`).FindString(snippet(t, readPage(t, "../README.md"), "make")))
+	m.Must("rm", "/usr/local/bin/golem")
+	deb := DebianPackage(t, 0)
+	m.Write("/root/dist/"+filepath.Base(deb), ReadPage(t, deb))
+	m.Must("apt-get", "install", "-y", "sudo")
+	m.paste(regexp.MustCompile(`(?m)^sudo apt-get install .*`).FindString(Snippet(t, ReadPage(t, "../README.md"), "make")))
 }
 
 // layOutPackage puts the program, its units and its settings where the Debian package has them.
-func (m *machine) layOutPackage() {
-	m.t.Helper()
+func (m *Machine) layOutPackage() {
+	m.T.Helper()
 	for name, dir := range map[string]string{"golem.service": "/usr/lib/systemd/system/", "golem.timer": "/usr/lib/systemd/system/", "golem.hcl": "/etc/golem/"} {
-		m.write(dir+name, readPage(m.t, "../.ci/package/"+name))
+		m.Write(dir+name, ReadPage(m.T, "../.ci/package/"+name))
 	}
-	m.sh("mv /usr/local/bin/golem /usr/bin/; mkdir -p /etc/golem/host; systemctl daemon-reload")
+	m.Sh("mv /usr/local/bin/golem /usr/bin/; mkdir -p /etc/golem/host; systemctl daemon-reload")
 }
 
 // paste runs lines unchanged in root's shell at a terminal, answers "yes" to golem's questions, and returns what the terminal
 // showed. Every line must succeed.
-func (m *machine) paste(lines string, env ...string) string {
-	m.t.Helper()
-	m.write("/dev/shm/pasted", lines)
-	cmd := m.command("script", "--quiet", "--return", "--command", "stty cols 120 rows 50; cd; bash -e /dev/shm/pasted", "/dev/null")
+func (m *Machine) paste(lines string, env ...string) string {
+	m.T.Helper()
+	m.Write("/dev/shm/pasted", lines)
+	cmd := m.Command("script", "--quiet", "--return", "--command", "stty cols 120 rows 50; cd; bash -e /dev/shm/pasted", "/dev/null")
 	cmd.Env = append(append(cmd.Env, "TERM=dumb"), env...)
 	keys, err := cmd.StdinPipe()
-	m.check(err)
+	m.Check(err)
 	screen := &approver{keys: keys}
 	cmd.Stdout, cmd.Stderr = screen, screen
 	err = cmd.Run()
 	shown := strings.ReplaceAll(screen.shown.String(), "\r", "")
 	if err != nil {
-		m.t.Fatalf("$ %s\n%s\n%v", lines, shown, err)
+		m.T.Fatalf("$ %s\n%s\n%v", lines, shown, err)
 	}
-	m.t.Logf("$ %s\n%s", lines, shown)
+	m.T.Logf("$ %s\n%s", lines, shown)
 	return shown
 }
 
@@ -82,7 +82,7 @@ type manualPage struct {
 // openPage reads a page. The test fails at its end if it left out one of the page's blocks.
 func openPage(t *testing.T, name string) *manualPage {
 	t.Helper()
-	p := &manualPage{t, readPage(t, name), map[string]bool{}}
+	p := &manualPage{t, ReadPage(t, name), map[string]bool{}}
 	t.Cleanup(func() {
 		for _, found := range fencedBlock.FindAllStringSubmatch(p.text, -1) {
 			if !p.taken[found[2]] && !t.Failed() {
@@ -96,7 +96,7 @@ func openPage(t *testing.T, name string) *manualPage {
 // snippet returns the block that has this name in a comment above it.
 func (p *manualPage) snippet(name string) string {
 	p.t.Helper()
-	text := snippet(p.t, p.text, name)
+	text := Snippet(p.t, p.text, name)
 	p.taken[text] = true
 	return text
 }

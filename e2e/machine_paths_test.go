@@ -14,12 +14,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// paths is a line for every path.
-func (m *machine) paths() []string {
-	m.t.Helper()
-	mounts, err := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", m.leader))
-	m.check(err)
-	w := &walk{root: m.inside("/"), upper: filepath.Join(m.dir, "upper"), tree: m.tree, names: map[uint64]string{}}
+// Paths is a line for every path.
+func (m *Machine) Paths() []string {
+	m.T.Helper()
+	mounts, err := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", m.Leader))
+	m.Check(err)
+	w := &walk{root: m.Inside("/"), upper: filepath.Join(m.Dir, "upper"), tree: m.Tree, names: map[uint64]string{}}
 	for line := range strings.Lines(string(mounts)) {
 		if at := strings.Fields(line)[4]; at != "/" {
 			w.mounts = append(w.mounts, at)
@@ -27,7 +27,7 @@ func (m *machine) paths() []string {
 	}
 	walking.Lock()
 	defer walking.Unlock()
-	m.check(w.below("/", changed))
+	m.Check(w.below("/", changed))
 	return w.lines
 }
 
@@ -166,7 +166,7 @@ func (w *walk) untouchedLine(name string) error {
 
 // line adds the line of one path, if it is there.
 func (w *walk) line(name string) error {
-	line, err := pathLine(w.root+name, name, w.names, knownHash)
+	line, err := PathLine(w.root+name, name, w.names, knownHash)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (w *walk) line(name string) error {
 	w.linked = w.linked || strings.Contains(line, " one with ")
 	switch comparison(name) {
 	case untimed:
-		line = timed.ReplaceAllString(line, "")
+		line = Timed.ReplaceAllString(line, "")
 	case presence:
 		line = measured.ReplaceAllString(line, "")
 	}
@@ -206,7 +206,7 @@ func knownHash(name string, st *unix.Stat_t) (string, error) {
 	if sum, ok := knownHashes.Load(key); ok {
 		return sum.(string), nil
 	}
-	sum, err := hashOf(name, st)
+	sum, err := HashOf(name, st)
 	if err == nil && settled(st) {
 		knownHashes.Store(key, sum)
 	}

@@ -64,61 +64,61 @@ var savedMoves = []aMove{
 func TestPlanFilesOnARealHost(t *testing.T) {
 	t.Parallel()
 	m := lawHost(t)
-	m.sh("apt-get install -y -qq law-d >/dev/null 2>&1")
-	found := m.print()
+	m.Sh("apt-get install -y -qq law-d >/dev/null 2>&1")
+	found := m.Print()
 	const file = "/root/web.plan"
-	m.declare(savedScroll)
-	saysAll(t, m.golem(0, "plan", "--out", file, site).stdout, "Plan: 2 to create, 1 to add, 1 to install, 1 to start, 1 to change. 2 are only recorded.", "Saved. To apply this plan, run: golem apply /root/web.plan")
-	if got := m.sh("stat -c %a " + file + "; grep -c s3cr3t-of-golem " + file + " || true"); got != "600\n0\n" {
+	m.Declare(savedScroll)
+	SaysAll(t, m.Golem(0, "plan", "--out", file, Site).Stdout, "Plan: 2 to create, 1 to add, 1 to install, 1 to start, 1 to change. 2 are only recorded.", "Saved. To apply this plan, run: golem apply /root/web.plan")
+	if got := m.Sh("stat -c %a " + file + "; grep -c s3cr3t-of-golem " + file + " || true"); got != "600\n0\n" {
 		t.Errorf("its mode, and how often the secret is in it: %q", got)
 	}
-	before := m.print()
+	before := m.Print()
 	for _, move := range savedMoves {
-		m.sh(move.does)
-		a := m.golem(5, "apply", file)
-		says(t, a.stderr, move.told)
-		if lines := strings.Count(a.stderr, "\n  "); lines != 1 && !strings.HasPrefix(move.told, "apt:") { // one transaction has all
-			t.Errorf("%s: it names %d things:\n%s", move.name, lines, a.stderr)
+		m.Sh(move.does)
+		a := m.Golem(5, "apply", file)
+		Says(t, a.Stderr, move.told)
+		if lines := strings.Count(a.Stderr, "\n  "); lines != 1 && !strings.HasPrefix(move.told, "apt:") { // one transaction has all
+			t.Errorf("%s: it names %d things:\n%s", move.name, lines, a.Stderr)
 		}
 		if strings.Contains(move.told, "another host") {
-			saysAll(t, m.golem(1, "show", file).stderr, "golem: read the plan file /root/web.plan: it was made on another host: ")
+			SaysAll(t, m.Golem(1, "show", file).Stderr, "golem: read the plan file /root/web.plan: it was made on another host: ")
 		}
-		m.sh(move.undoes)
+		m.Sh(move.undoes)
 	}
-	m.same("after plans that were stale", before)
+	m.Same("after plans that were stale", before)
 
 	// What the archive now offers, and another lineage's line, make it stale, too.
-	m.repo(tiny{Name: "law-e", Version: "2.0"})
-	says(t, m.golem(5, "apply", file).stderr, "apt:law-e: ")
-	m.repoDrop("law-e", "2.0")
-	m.write("/root/other/main.hcl", "name = \"other\"\nline \"x\" {\n  path = \"/etc/hosts\"\n  line = \"10.2.2.2 other\"\n}\n")
-	m.golem(0, "apply", "--auto-approve", "/root/other")
-	says(t, m.golem(5, "apply", file).stderr, "line:/etc/hosts:10.9.9.9 law: its record in the journal changed")
-	m.golem(0, "destroy", "--auto-approve", "/root/other")
+	m.Repo(Package{Name: "law-e", Version: "2.0"})
+	Says(t, m.Golem(5, "apply", file).Stderr, "apt:law-e: ")
+	m.RepoDrop("law-e", "2.0")
+	m.Write("/root/other/main.hcl", "name = \"other\"\nline \"x\" {\n  path = \"/etc/hosts\"\n  line = \"10.2.2.2 other\"\n}\n")
+	m.Golem(0, "apply", "--auto-approve", "/root/other")
+	Says(t, m.Golem(5, "apply", file).Stderr, "line:/etc/hosts:10.9.9.9 law: its record in the journal changed")
+	m.Golem(0, "destroy", "--auto-approve", "/root/other")
 
 	// A run that waits to be confirmed does what was saved, without asking, though the host was
 	// booted anew; and it was once.
-	m.golem(0, "plan", "--out", file, site)
-	m.reboot()
-	saysAll(t, m.golem(0, "apply", "--confirm-within", "5m", file).stdout, ": 2 created, 1 added, 1 installed, 1 started, 1 changed; 2 only recorded.", "Not confirmed yet: ")
-	saysAll(t, m.golem(5, "apply", file).stderr, "web is at revision 1, but the plan was made at 0")
-	m.golem(0, "confirm")
-	saysAll(t, m.golem(5, "apply", file).stderr, "web is at revision 1, but the plan was made at 0")
-	m.is("law-idle active", "law-own active")
-	saysAll(t, m.plan(), "No changes.")
+	m.Golem(0, "plan", "--out", file, Site)
+	m.Reboot()
+	SaysAll(t, m.Golem(0, "apply", "--confirm-within", "5m", file).Stdout, ": 2 created, 1 added, 1 installed, 1 started, 1 changed; 2 only recorded.", "Not confirmed yet: ")
+	SaysAll(t, m.Golem(5, "apply", file).Stderr, "web is at revision 1, but the plan was made at 0")
+	m.Golem(0, "confirm")
+	SaysAll(t, m.Golem(5, "apply", file).Stderr, "web is at revision 1, but the plan was made at 0")
+	m.Is("law-idle active", "law-own active")
+	SaysAll(t, m.Plan(), "No changes.")
 
 	// One that nobody confirms is taken back, and its plan is as stale as any that was applied.
-	m.declare(strings.Replace(savedScroll, `state   = "running"`, `state   = "stopped"`, 1))
-	m.golem(0, "plan", "--out", file, site)
-	settled := m.print()
-	m.golem(0, "apply", "--confirm-within", "1s", file)
+	m.Declare(strings.Replace(savedScroll, `state   = "running"`, `state   = "stopped"`, 1))
+	m.Golem(0, "plan", "--out", file, Site)
+	settled := m.Print()
+	m.Golem(0, "apply", "--confirm-within", "1s", file)
 	m.returned()
-	m.same("after the run that nobody confirmed", settled)
-	saysAll(t, m.golem(5, "apply", file).stderr, "web is at revision ")
+	m.Same("after the run that nobody confirmed", settled)
+	SaysAll(t, m.Golem(5, "apply", file).Stderr, "web is at revision ")
 
 	// A destroy is saved as well.
-	m.golem(0, "plan", "--destroy", "--out", file, site)
-	saysAll(t, m.golem(0, "apply", file).stdout, ": 1 stopped, 1 restored, 4 removed; 2 only forgotten.")
-	m.sh("rm -rf /root/web.plan /root/other /root/site")
-	m.same("after the saved destroy", found)
+	m.Golem(0, "plan", "--destroy", "--out", file, Site)
+	SaysAll(t, m.Golem(0, "apply", file).Stdout, ": 1 stopped, 1 restored, 4 removed; 2 only forgotten.")
+	m.Sh("rm -rf /root/web.plan /root/other /root/site")
+	m.Same("after the saved destroy", found)
 }

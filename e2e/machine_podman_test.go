@@ -46,7 +46,7 @@ exit 0
 // podmanPackages are the engines with what a release has apart from them.
 func podmanPackages() []string {
 	engines := []string{"podman", "runc", "iptables", "docker.io"}
-	switch treeRecipe.suite {
+	switch TreeRecipe.Suite {
 	case "bullseye":
 		return append(engines, "containernetworking-plugins")
 	case "bookworm":
@@ -59,14 +59,14 @@ func podmanPackages() []string {
 // hosts with more in it.
 var podmanTree = sync.OnceValues(func() (string, error) {
 	servers, _ := databaseServers()
-	return cachedOver("podman", func(base, tree string) error { return treeOver(base, tree, installPodman) }, podmanRecipe, servers, applicationPackages)
+	return CachedOver("podman", func(base, tree string) error { return TreeOver(base, tree, installPodman) }, podmanRecipe, servers, applicationPackages)
 })
 
 // installPodman installs podman and the database servers from a mirror. The laws of all kinds need both on one host.
 func installPodman(tree, mirror string) error {
-	in := inTree(tree)
+	in := InTree(tree)
 	servers, units := databaseServers()
-	err := withSources(tree, "deb "+mirror+" "+treeRecipe.suite+" main\n", func() error {
+	err := WithSources(tree, "deb "+mirror+" "+TreeRecipe.Suite+" main\n", func() error {
 		if err := installDatabases(tree, servers); err != nil {
 			return err
 		}
@@ -88,35 +88,35 @@ func installPodman(tree, mirror string) error {
 
 // podBinary is the program in the tests' image.
 var podBinary = sync.OnceValues(func() (string, error) {
-	bin := filepath.Join(tools, "pod")
+	bin := filepath.Join(Tools, "pod")
 	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", bin, "./testdata/pod")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	return bin, quiet(cmd)
+	return bin, Quiet(cmd)
 })
 
-// podImage is the image that a host with podman has.
-const podImage = "localhost/pod:1"
+// PodImage is the image that a host with podman has.
+const PodImage = "localhost/pod:1"
 
-// bootPodman boots a host with podman and an image, podImage. Arguments go to systemd-nspawn.
-func bootPodman(t testing.TB, args ...string) *machine {
+// BootPodman boots a host with podman and an image, PodImage. Arguments go to systemd-nspawn.
+func BootPodman(t testing.TB, args ...string) *Machine {
 	t.Helper()
-	needMachines(t)
+	Need(t)
 	tree, err := podmanTree()
 	if err != nil {
 		t.Fatalf("no tree with podman: %v", err)
 	}
-	if _, err := built(); err != nil {
+	if _, err := Binary(); err != nil {
 		t.Fatal(err)
 	}
 	pod, err := podBinary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := bootOver(t, tree, args...)
+	m := BootOver(t, tree, args...)
 	data, err := os.ReadFile(pod)
-	m.check(err)
-	m.write("/srv/repo/pod/pod", string(data))
-	m.sh("chmod 755 /srv/repo/pod/pod; tar -C /srv/repo/pod -cf - pod | podman import --quiet --change 'ENTRYPOINT [\"/pod\"]' - " + podImage)
+	m.Check(err)
+	m.Write("/srv/repo/pod/pod", string(data))
+	m.Sh("chmod 755 /srv/repo/pod/pod; tar -C /srv/repo/pod -cf - pod | podman import --quiet --change 'ENTRYPOINT [\"/pod\"]' - " + PodImage)
 	return m
 }
 
@@ -133,7 +133,7 @@ func controllers(name string) ([]string, error) {
 		if isCgroup2(parent) || filepath.Base(parent) == "systemd" {
 			continue
 		}
-		forgetKilled(parent, removeCgroup)
+		ForgetKilled(parent, removeCgroup)
 		dir := filepath.Join(parent, name)
 		if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, os.ErrExist) {
 			return nil, err
@@ -155,13 +155,13 @@ func controllers(name string) ([]string, error) {
 	return made, nil
 }
 
-// podmanImages is where podman lists its images.
-const podmanImages = "/var/lib/containers/storage/vfs-images/images.json"
+// PodmanImages is where podman lists its images.
+const PodmanImages = "/var/lib/containers/storage/vfs-images/images.json"
 
-// pods is what podman has: containers, networks, volumes and images, one a line. Of what golem made, the id is left out,
+// Pods is what podman has: containers, networks, volumes and images, one a line. Of what golem made, the id is left out,
 // which is new whenever it is made. Only which containers run has to be asked of podman: the rest is in its files.
-func (m *machine) pods() []string {
-	m.t.Helper()
+func (m *Machine) Pods() []string {
+	m.T.Helper()
 	var lines []string
 	add := func(kind, id string, labels map[string]string, more ...any) {
 		if labels["golem.key"] != "" {
@@ -176,7 +176,7 @@ func (m *machine) pods() []string {
 		Ports                            any
 		Labels                           map[string]string
 	}
-	m.check(json.Unmarshal([]byte(m.must("podman", "ps", "--all", "--no-trunc", "--format", "json")), &containers))
+	m.Check(json.Unmarshal([]byte(m.Must("podman", "ps", "--all", "--no-trunc", "--format", "json")), &containers))
 	for _, c := range containers {
 		add("container", c.ID, c.Labels, c.Names, c.Image, c.Command, c.State, c.Networks, c.Mounts, c.Ports)
 	}
@@ -184,15 +184,15 @@ func (m *machine) pods() []string {
 		ID    string
 		Names []string
 	}
-	if m.exists(podmanImages) {
-		m.check(json.Unmarshal([]byte(m.read(podmanImages)), &images))
+	if m.Exists(PodmanImages) {
+		m.Check(json.Unmarshal([]byte(m.Read(PodmanImages)), &images))
 	}
 	for _, i := range images {
 		add("image", i.ID, nil, i.Names)
 	}
 	for _, pattern := range []string{"/etc/containers/networks/*.json", "/etc/cni/net.d/*.conflist", "/var/lib/containers/storage/volumes/*/_data"} {
-		files, err := filepath.Glob(m.inside(pattern))
-		m.check(err)
+		files, err := filepath.Glob(m.Inside(pattern))
+		m.Check(err)
 		for _, file := range files {
 			if strings.HasSuffix(file, "/_data") {
 				add("volume", filepath.Base(filepath.Dir(file)), nil)
@@ -208,8 +208,8 @@ func (m *machine) pods() []string {
 				Plugins []struct{ IPAM any }
 			}
 			data, err := os.ReadFile(file)
-			m.check(err)
-			m.check(json.Unmarshal(data, &n))
+			m.Check(err)
+			m.Check(json.Unmarshal(data, &n))
 			if n.Args.Labels != nil {
 				n.Labels = n.Args.Labels
 			}
@@ -220,14 +220,14 @@ func (m *machine) pods() []string {
 	return lines
 }
 
-// samePods wants podman to have what it had, out of a fingerprint of the whole machine.
-func (m *machine) samePods(when string, want []string) {
-	m.t.Helper()
+// SamePods wants podman to have what it had, out of a fingerprint of the whole machine.
+func (m *Machine) SamePods(when string, want []string) {
+	m.T.Helper()
 	was := slices.DeleteFunc(slices.Clone(want), func(line string) bool {
 		kind, _, _ := strings.Cut(line, " ")
 		return !slices.Contains([]string{"container", "network", "volume", "image"}, kind)
 	})
-	if diff := difference(was, m.pods()); diff != "" {
-		m.t.Errorf("%s, podman has not what it had:\n%s", when, diff)
+	if diff := Difference(was, m.Pods()); diff != "" {
+		m.T.Errorf("%s, podman has not what it had:\n%s", when, diff)
 	}
 }

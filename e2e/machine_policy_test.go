@@ -44,36 +44,36 @@ scroll "sibling" {
 
 func TestACheckThatFailsBringsTheOldPageBackWithoutAPause(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.declare(sitePage("old", "old"))
-	says(t, m.plan(), "Checks site http://127.0.0.1:8080/ answers with status 200 and \"old\"")
-	m.apply()
-	pid := m.must("systemctl", "show", "-P", "MainPID", "nginx.service")
-	client := m.start("bash", "-c", `while sleep 0.02; do
+	m := Boot(t)
+	m.Declare(sitePage("old", "old"))
+	Says(t, m.Plan(), "Checks site http://127.0.0.1:8080/ answers with status 200 and \"old\"")
+	m.Apply()
+	pid := m.Must("systemctl", "show", "-P", "MainPID", "nginx.service")
+	client := m.Start("bash", "-c", `while sleep 0.02; do
 		exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && grep -q 'HTTP/1.1 200' <&3 || { echo "no answer"; exit 1; }
 		exec 3<&-
 	done`)
-	m.declare(sitePage("new", "something else"))
-	a := m.golem(3, "apply", "--auto-approve", site)
-	says(t, a.stdout, "rolled back site: it failed; its changes were undone")
-	says(t, a.stdout, `check http: http://127.0.0.1:8080/ answers without "something else"`)
-	says(t, a.stdout, "done sibling")
-	if page := m.page(8080); !strings.Contains(page, "<h1>old</h1>") || !strings.Contains(page, "X-Word: old") {
+	m.Declare(sitePage("new", "something else"))
+	a := m.Golem(3, "apply", "--auto-approve", Site)
+	Says(t, a.Stdout, "rolled back site: it failed; its changes were undone")
+	Says(t, a.Stdout, `check http: http://127.0.0.1:8080/ answers without "something else"`)
+	Says(t, a.Stdout, "done sibling")
+	if page := m.Page(8080); !strings.Contains(page, "<h1>old</h1>") || !strings.Contains(page, "X-Word: old") {
 		t.Errorf("nginx serves\n%s", page)
 	}
-	if now := m.must("systemctl", "show", "-P", "MainPID", "nginx.service"); now != pid {
+	if now := m.Must("systemctl", "show", "-P", "MainPID", "nginx.service"); now != pid {
 		t.Errorf("nginx was started anew: %s, then %s", pid, now)
 	}
-	m.signal(client, 9)
-	if said := client.Stdout.(*syncBuffer).String(); strings.Contains(said, "no answer") {
+	m.Signal(client, 9)
+	if said := client.Stdout.(*SyncBuffer).String(); strings.Contains(said, "no answer") {
 		t.Error("a client got no answer on the way there and back")
 	}
-	if m.read("/etc/sibling") != "new\n" {
+	if m.Read("/etc/sibling") != "new\n" {
 		t.Error("the sibling did not settle")
 	}
-	m.declare(sitePage("new", "new"))
-	m.apply()
-	says(t, m.page(8080), "<h1>new</h1>")
+	m.Declare(sitePage("new", "new"))
+	m.Apply()
+	Says(t, m.Page(8080), "<h1>new</h1>")
 }
 
 // nineLeaves is the story of the failing unit: eight leaves that settle, and one whose
@@ -108,14 +108,14 @@ func nineLeaves(exec string) string {
 
 func TestTheStoryOfTheFailingUnit(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.must("mkdir", "/etc/story")
-	m.write("/etc/story/3", "found\n")
-	found := m.print()
-	m.declare(nineLeaves(`"/bin/false"`))
+	m := Boot(t)
+	m.Must("mkdir", "/etc/story")
+	m.Write("/etc/story/3", "found\n")
+	found := m.Print()
+	m.Declare(nineLeaves(`"/bin/false"`))
 	for _, when := range []string{"the first run", "again"} {
-		a := m.golem(3, "apply", "--auto-approve", "--json", site)
-		lines := strings.Split(strings.TrimSpace(a.stdout), "\n")
+		a := m.Golem(3, "apply", "--auto-approve", "--json", Site)
+		lines := strings.Split(strings.TrimSpace(a.Stdout), "\n")
 		var report struct {
 			Outcome string
 			Summary struct{ Unchanged int }
@@ -125,7 +125,7 @@ func TestTheStoryOfTheFailingUnit(t *testing.T) {
 				Failures      []struct{ Key, Message string }
 			}
 		}
-		m.check(json.Unmarshal([]byte(lines[len(lines)-1]), &report))
+		m.Check(json.Unmarshal([]byte(lines[len(lines)-1]), &report))
 		if report.Outcome != "partial" || len(report.Leaves) != 9 {
 			t.Fatalf("%s: %s, %d leaves", when, report.Outcome, len(report.Leaves))
 		}
@@ -141,17 +141,17 @@ func TestTheStoryOfTheFailingUnit(t *testing.T) {
 				t.Errorf("%s: %s is %s, want %s", when, leaf.Leaf, leaf.Outcome, want)
 			}
 		}
-		if !m.exists("/etc/story/before") || m.exists("/etc/story/after") || m.exists("/etc/systemd/system/story.service") {
+		if !m.Exists("/etc/story/before") || m.Exists("/etc/story/after") || m.Exists("/etc/systemd/system/story.service") {
 			t.Errorf("%s: the failing leaf is not as far as it came", when)
 		}
 	}
-	m.declare(nineLeaves(`"/bin/sleep", "infinity"`))
-	says(t, m.plan(), "Plan: 2 to create. 9 are unchanged.")
-	m.apply()
-	if m.active("story.service") != "active" || !m.exists("/etc/story/after") {
+	m.Declare(nineLeaves(`"/bin/sleep", "infinity"`))
+	Says(t, m.Plan(), "Plan: 2 to create. 9 are unchanged.")
+	m.Apply()
+	if m.Active("story.service") != "active" || !m.Exists("/etc/story/after") {
 		t.Error("mended, the leaf did not settle")
 	}
-	m.declare("")
-	m.apply()
-	m.same("after the empty scroll", found)
+	m.Declare("")
+	m.Apply()
+	m.Same("after the empty scroll", found)
 }

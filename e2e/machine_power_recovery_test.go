@@ -9,55 +9,55 @@ import (
 // TestACutAtAnyStepLosesNothing has the real cuts.
 func TestRecoveryRepairsWhatACutLeaves(t *testing.T) {
 	t.Parallel()
-	bootPodman(t).rules(
-		rule{"AptsMarksComeBackIfTheirFileIsEmpty", testEmptiedMarksComeBack},
-		rule{"TheEmptyFileOfANewNetworkGoes", testEmptyNetworkFileGoes},
-		rule{"WhatTheBootMountedGoesWithItsLine", testBootMountGoesWithItsLine},
+	BootPodman(t).Rules(
+		Rule{"AptsMarksComeBackIfTheirFileIsEmpty", testEmptiedMarksComeBack},
+		Rule{"TheEmptyFileOfANewNetworkGoes", testEmptyNetworkFileGoes},
+		Rule{"WhatTheBootMountedGoesWithItsLine", testBootMountGoesWithItsLine},
 	)
 }
 
 // killedBy applies the scroll with a stand-in for a program. If its arguments match a pattern, it runs a script and kills golem.
-func (m *machine) killedBy(program, pattern, script string) {
-	m.t.Helper()
+func (m *Machine) killedBy(program, pattern, script string) {
+	m.T.Helper()
 	standIn := "/usr/local/sbin/" + program
-	m.write(standIn, fmt.Sprintf("#!/bin/sh\ncase \"$*\" in %s) %s; kill -9 $PPID; exit;; esac\nexec /usr/bin/%s \"$@\"\n", pattern, script, program))
-	m.must("chmod", "+x", standIn)
-	m.run(append([]string{"golem"}, applySite...)...)
-	m.must("rm", standIn)
+	m.Write(standIn, fmt.Sprintf("#!/bin/sh\ncase \"$*\" in %s) %s; kill -9 $PPID; exit;; esac\nexec /usr/bin/%s \"$@\"\n", pattern, script, program))
+	m.Must("chmod", "+x", standIn)
+	m.Run(append([]string{"golem"}, ApplySite...)...)
+	m.Must("rm", standIn)
 }
 
-func testEmptiedMarksComeBack(t *testing.T, m *machine) {
-	m.repo(tiny{Name: "needed"}, tiny{Name: "found", Depends: "needed"}, tiny{Name: "new"})
-	m.sh("apt-get install -y -qq found")
-	automatic := m.must("apt-mark", "showauto")
-	says(t, automatic, "needed")
-	m.declare(`apt "new" {}`)
+func testEmptiedMarksComeBack(t *testing.T, m *Machine) {
+	m.Repo(Package{Name: "needed"}, Package{Name: "found", Depends: "needed"}, Package{Name: "new"})
+	m.Sh("apt-get install -y -qq found")
+	automatic := m.Must("apt-mark", "showauto")
+	Says(t, automatic, "needed")
+	m.Declare(`apt "new" {}`)
 	m.killedBy("apt-get", `*--download-only*|*--simulate*|*" -s "*) ;; *install*`, ": >/var/lib/apt/extended_states")
-	says(t, m.golem(0, "recover").stdout, "Recovered")
-	if now := m.must("apt-mark", "showauto"); now != automatic {
+	Says(t, m.Golem(0, "recover").Stdout, "Recovered")
+	if now := m.Must("apt-mark", "showauto"); now != automatic {
 		t.Errorf("the automatic packages are\n%s\nand were\n%s", now, automatic)
 	}
 }
 
-func testEmptyNetworkFileGoes(t *testing.T, m *machine) {
+func testEmptyNetworkFileGoes(t *testing.T, m *Machine) {
 	const file = "/etc/containers/networks/cut.json"
-	m.declare(`network "cut" {}`)
+	m.Declare(`network "cut" {}`)
 	m.killedBy("podman", `"network create "*`, "mkdir -p /etc/containers/networks; : >"+file)
-	says(t, m.golem(0, "recover").stdout, "Recovered")
-	if m.exists(file) {
+	Says(t, m.Golem(0, "recover").Stdout, "Recovered")
+	if m.Exists(file) {
 		t.Error("the empty file stays")
 	}
 }
 
-func testBootMountGoesWithItsLine(t *testing.T, m *machine) {
+func testBootMountGoesWithItsLine(t *testing.T, m *Machine) {
 	const target = "/srv/cut/here"
-	m.declare("fstab \"" + target + "\" {\n source = \"tmpfs\"\n type = \"tmpfs\"\n}\n" +
+	m.Declare("fstab \"" + target + "\" {\n source = \"tmpfs\"\n type = \"tmpfs\"\n}\n" +
 		"command \"cut\" {\n run = [\"sh\", \"-c\", \"kill -9 $PPID\"]\n undo = [\"true\"]\n}\n")
-	m.run(append([]string{"golem"}, applySite...)...)
-	m.reboot()
-	m.must("mountpoint", target)
-	says(t, m.golem(0, "recover").stdout, "Recovered")
-	if m.exists("/srv/cut") {
-		t.Errorf("the mount point stays:\n%s", m.must("findmnt"))
+	m.Run(append([]string{"golem"}, ApplySite...)...)
+	m.Reboot()
+	m.Must("mountpoint", target)
+	Says(t, m.Golem(0, "recover").Stdout, "Recovered")
+	if m.Exists("/srv/cut") {
+		t.Errorf("the mount point stays:\n%s", m.Must("findmnt"))
 	}
 }

@@ -24,39 +24,39 @@ func TestACutAtAnyStepLosesNothing(t *testing.T) {
 	}
 	t.Parallel()
 	tree := sampleTree(t)
-	for _, s := range kindSamples(t) {
-		t.Run(s.name, func(t *testing.T) {
+	for _, s := range All(t) {
+		t.Run(s.Name, func(t *testing.T) {
 			t.Parallel()
 			m := bootOnDisks(t, tree)
-			m.startFor(s)
-			m.declare(sampleScroll(1, s))
-			m.apply(s.commandLine()...) // a past, with a journal and the caches of programs
-			m.destroy(s.commandLine()...)
+			m.StartFor(s)
+			m.Declare(Scroll(1, s))
+			m.Apply(s.CommandLine()...) // a past, with a journal and the caches of programs
+			m.Destroy(s.CommandLine()...)
 			found := m.lastingPrint()
 			m.syncDisks()
-			cuts := m.cutsDuring(s.commandLine(applySite...))
+			cuts := m.cutsDuring(s.CommandLine(ApplySite...))
 			applied := map[string]string{}
-			for _, name := range slices.Concat(s.files, s.edits) {
-				applied[name] = m.read(name)
+			for _, name := range slices.Concat(s.Files, s.Edits) {
+				applied[name] = m.Read(name)
 			}
-			cuts = append(cuts, m.cutsDuring(s.commandLine(destroySite...))...)
-			m.cut()
+			cuts = append(cuts, m.cutsDuring(s.CommandLine(DestroySite...))...)
+			m.Cut()
 			for i, c := range cuts {
 				t.Run(c.name, func(t *testing.T) {
 					m := bootOnDisks(t, tree, c.images...)
-					m.startFor(s)
-					m.golem(0, s.commandLine("recover")...)
-					m.golem(0, s.commandLine("state", "check")...)
+					m.StartFor(s)
+					m.Golem(0, s.CommandLine("recover")...)
+					m.Golem(0, s.CommandLine("state", "check")...)
 					if i%2 == 0 {
-						m.apply(s.commandLine()...)
+						m.Apply(s.CommandLine()...)
 						for name, want := range applied {
-							if got := m.read(name); got != want {
+							if got := m.Read(name); got != want {
 								t.Errorf("after apply, %s has %q, want %q", name, got, want)
 							}
 						}
 					}
-					m.destroy(s.commandLine()...)
-					if diff := difference(found, m.lastingPrint()); diff != "" {
+					m.Destroy(s.CommandLine()...)
+					if diff := Difference(found, m.lastingPrint()); diff != "" {
 						t.Errorf("after destroy, the host is not as it was:\n%s", diff)
 					}
 				})
@@ -67,11 +67,11 @@ func TestACutAtAnyStepLosesNothing(t *testing.T) {
 
 // lastingPrint is the part of the fingerprint that outlives a boot.
 func (m diskMachine) lastingPrint() []string {
-	m.t.Helper()
-	lines := slices.Concat(m.pods(), m.catalogs(), m.packages(), m.paths())
+	m.T.Helper()
+	lines := slices.Concat(m.Pods(), m.Catalogs(), m.Packages(), m.Paths())
 	for i, line := range lines {
 		if strings.HasPrefix(line, `"/var/lib/dpkg/info/sample.list"`) { // dpkg rewrites it at each removal
-			lines[i] = timed.ReplaceAllString(line, "")
+			lines[i] = Timed.ReplaceAllString(line, "")
 		}
 	}
 	return slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, `"/run/`) })
@@ -85,57 +85,57 @@ type powerCut struct {
 
 // cutsDuring runs golem, and returns a cut for each state of the disks between its calls.
 func (m diskMachine) cutsDuring(args []string) (cuts []powerCut) {
-	m.t.Helper()
+	m.T.Helper()
 	seen := sectorsWritten(m.disks)
 	m.traceGolem(args, func(call uint64) {
 		switch call {
 		case unix.SYS_RENAMEAT2, unix.SYS_UNLINKAT, unix.SYS_MKDIRAT, unix.SYS_SYMLINKAT, unix.SYS_WAITID:
-			m.check(m.disks[0].root.Sync()) // as on a busy host: names reach the disk without their bytes
+			m.Check(m.disks[0].root.Sync()) // as on a busy host: names reach the disk without their bytes
 		case unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNCFS:
 		default:
 			return
 		}
 		if now := sectorsWritten(m.disks); now != seen {
-			seen, cuts = now, append(cuts, powerCut{fmt.Sprint(args[0], " ", len(cuts)+1), cutImages(m.t, m.disks)})
+			seen, cuts = now, append(cuts, powerCut{fmt.Sprint(args[0], " ", len(cuts)+1), cutImages(m.T, m.disks)})
 		}
 	})
 	if len(cuts) < 3 { // the intent, the change, the end
-		m.t.Fatalf("golem %s has only %d cuts", args[0], len(cuts))
+		m.T.Fatalf("golem %s has only %d cuts", args[0], len(cuts))
 	}
 	return cuts
 }
 
 // traceGolem runs golem to a successful end. It holds each thread after each system call while it calls after. The programs that
 // golem starts run freely.
-func (m *machine) traceGolem(args []string, after func(call uint64)) {
-	m.t.Helper()
-	m.traceUntil(args, func(call uint64) bool { after(call); return false })
+func (m *Machine) traceGolem(args []string, after func(call uint64)) {
+	m.T.Helper()
+	m.TraceUntil(args, func(call uint64) bool { after(call); return false })
 }
 
-// traceUntil is traceGolem, but kills golem as soon as after returns true.
-func (m *machine) traceUntil(args []string, after func(call uint64) (kill bool)) {
-	m.t.Helper()
+// TraceUntil is traceGolem, but kills golem as soon as after returns true.
+func (m *Machine) TraceUntil(args []string, after func(call uint64) (kill bool)) {
+	m.T.Helper()
 	runtime.LockOSThread() // a tracer is a thread
 	defer runtime.UnlockOSThread()
-	cmd := m.command(append([]string{"golem"}, args...)...)
+	cmd := m.Command(append([]string{"golem"}, args...)...)
 	cmd.Env, cmd.Stderr = append(cmd.Env, "GODEBUG=asyncpreemptoff=1"), os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Ptrace: true, Setpgid: true}
-	m.check(cmd.Start())
+	m.Check(cmd.Start())
 	first := cmd.Process.Pid
-	m.check(cmd.Process.Release())
+	m.Check(cmd.Process.Release())
 	calls, killed := map[int]uint64{}, false
 	for started := false; ; started = true {
 		var status unix.WaitStatus
 		thread, err := unix.Wait4(-first, &status, unix.WALL, nil)
-		m.check(err)
+		m.Check(err)
 		if !started { // nsenter forks; golem starts programs by vfork, which is not followed
-			m.check(unix.PtraceSetOptions(first, unix.PTRACE_O_TRACESYSGOOD|unix.PTRACE_O_TRACECLONE|unix.PTRACE_O_TRACEFORK|unix.PTRACE_O_EXITKILL))
+			m.Check(unix.PtraceSetOptions(first, unix.PTRACE_O_TRACESYSGOOD|unix.PTRACE_O_TRACECLONE|unix.PTRACE_O_TRACEFORK|unix.PTRACE_O_EXITKILL))
 		}
 		signal := status.StopSignal()
 		switch {
 		case !status.Stopped() && thread == first:
 			if status.ExitStatus() != 0 && !killed {
-				m.t.Fatalf("golem %v: exit %d", args, status.ExitStatus())
+				m.T.Fatalf("golem %v: exit %d", args, status.ExitStatus())
 			}
 			return
 		case !status.Stopped():
@@ -145,14 +145,14 @@ func (m *machine) traceUntil(args []string, after func(call uint64) (kill bool))
 				calls[thread] = call
 			} else if !killed && after(calls[thread]) {
 				killed = true
-				m.check(unix.Kill(thread, unix.SIGKILL))
+				m.Check(unix.Kill(thread, unix.SIGKILL))
 			}
 			signal = 0
 		case signal == unix.SIGTRAP, signal == unix.SIGSTOP:
 			signal = 0
 		}
 		if err := unix.PtraceSyscall(thread, int(signal)); !errors.Is(err, unix.ESRCH) { // it ended with its process
-			m.check(err)
+			m.Check(err)
 		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 type compared int
 
 const (
-	wholly   compared = iota // with all that pathLine tells
+	wholly   compared = iota // with all that PathLine tells
 	untimed                  // without its mtime
 	presence                 // that it is there: type, mode and owner
 	nowhere                  // not at all
@@ -150,21 +150,21 @@ func comparison(name string) compared {
 	return wholly
 }
 
-// print is the whole machine's fingerprint: every path, mount, package, mark, debconf answer,
+// Print is the whole machine's fingerprint: every path, mount, package, mark, debconf answer,
 // unit file, unit that runs or failed, unit that systemd knows an older version of, and the
 // packet filter's rules or, on a host with podman, all that podman has.
-func (m *machine) print() []string {
-	m.t.Helper()
-	units := m.units()
-	lines := append(m.paths(), m.unitFiles()...)
+func (m *Machine) Print() []string {
+	m.T.Helper()
+	units := m.Units()
+	lines := append(m.Paths(), m.unitFiles()...)
 	lines = append(lines, units...)
-	lines = append(lines, m.packages()...)
-	lines = append(lines, mountLines(m.read("/proc/1/mountinfo"))...)
-	if m.exists("/usr/bin/podman") {
-		return slices.Concat(lines, m.catalogs(), m.pods()) // its rules in the packet filter follow what runs
+	lines = append(lines, m.Packages()...)
+	lines = append(lines, MountLines(m.Read("/proc/1/mountinfo"))...)
+	if m.Exists("/usr/bin/podman") {
+		return slices.Concat(lines, m.Catalogs(), m.Pods()) // its rules in the packet filter follow what runs
 	}
-	if m.exists("/usr/sbin/nft") {
-		for line := range strings.Lines(m.must("nft", "--stateless", "list", "ruleset")) {
+	if m.Exists("/usr/sbin/nft") {
+		for line := range strings.Lines(m.Must("nft", "--stateless", "list", "ruleset")) {
 			lines = append(lines, "nft "+strings.TrimRight(line, "\n"))
 		}
 	}
@@ -175,8 +175,8 @@ func (m *machine) print() []string {
 // logins, credentials, containers and control groups, and its own windows to the machine that runs the tests.
 var fleetingMount = regexp.MustCompile(`^/(proc/|sys/|dev/(console|pts)|run/(user|credentials|host|netns|docker|containers|runc|systemd)(/|$)|var/lib/(containers|docker)(/|$))`)
 
-// mountLines returns a line for each mount in the kernel's table, with its options and those of its file system.
-func mountLines(table string) []string {
+// MountLines returns a line for each mount in the kernel's table, with its options and those of its file system.
+func MountLines(table string) []string {
 	var lines []string
 	for line := range strings.Lines(table) {
 		ofMount, ofSystem, _ := strings.Cut(strings.TrimSpace(line), " - ")
@@ -196,23 +196,23 @@ func mountLines(table string) []string {
 	return lines
 }
 
-// same wants the machine as it was.
-func (m *machine) same(when string, want []string) {
-	m.t.Helper()
-	if diff := difference(want, m.print()); diff != "" {
-		m.t.Errorf("%s, the host is not as it was:\n%s", when, diff)
+// Same wants the machine as it was.
+func (m *Machine) Same(when string, want []string) {
+	m.T.Helper()
+	if diff := Difference(want, m.Print()); diff != "" {
+		m.T.Errorf("%s, the host is not as it was:\n%s", when, diff)
 	}
 }
 
 var (
-	timed    = regexp.MustCompile(` mtime \S+`)
+	Timed    = regexp.MustCompile(` mtime \S+`)
 	measured = regexp.MustCompile(` (one with .*|links \d+) size .*$`)
 )
 
-// packages is a line for every package dpkg knows, every package that apt marked as
+// Packages is a line for every package dpkg knows, every package that apt marked as
 // installed automatically, and every question in debconf's databases.
-func (m *machine) packages() []string {
-	m.t.Helper()
+func (m *Machine) Packages() []string {
+	m.T.Helper()
 	var lines []string // of its own: what stanzas returns is everybody's
 	lines = append(lines, m.stanzas("/var/lib/dpkg/status", func(s stanza) string {
 		return fmt.Sprintf("package %s:%s %s %s stanza %s", s.field("Package"), s.field("Architecture"), s.field("Status"), s.field("Version"), s.sum())
@@ -246,16 +246,16 @@ var knownStanzas sync.Map // name and version of a file to its lines
 
 // stanzas makes a line of every stanza of a file, if it is there; of one that it has seen before, on any machine, the
 // same lines.
-func (m *machine) stanzas(name string, line func(stanza) string) []string {
-	m.t.Helper()
-	f, err := m.open(name, unix.O_RDONLY)
+func (m *Machine) stanzas(name string, line func(stanza) string) []string {
+	m.T.Helper()
+	f, err := m.Open(name, unix.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	m.check(err)
+	m.Check(err)
 	defer f.Close()
 	var st unix.Stat_t
-	m.check(unix.Fstat(int(f.Fd()), &st))
+	m.Check(unix.Fstat(int(f.Fd()), &st))
 	key := struct {
 		name string
 		version
@@ -264,7 +264,7 @@ func (m *machine) stanzas(name string, line func(stanza) string) []string {
 		return lines.([]string)
 	}
 	text, err := io.ReadAll(f)
-	m.check(err)
+	m.Check(err)
 	var lines []string
 	for text := range strings.SplitSeq(string(text), "\n\n") {
 		if text = strings.Trim(text, "\n"); text == "" {
@@ -283,11 +283,11 @@ func (m *machine) stanzas(name string, line func(stanza) string) []string {
 // unitFiles is a line for every unit file, and for every link to one, in /run: units that last until the next boot. Whether a
 // unit is enabled, masked or static follows from those and from the files that paths has. systemd would say it, too, and
 // takes half a second of the processor for that.
-func (m *machine) unitFiles() []string {
-	m.t.Helper()
+func (m *Machine) unitFiles() []string {
+	m.T.Helper()
 	var lines []string
 	for _, dir := range []string{"system", "system.control", "system.attached", "transient", "generator", "generator.early", "generator.late"} {
-		at := m.inside("/run/systemd/" + dir)
+		at := m.Inside("/run/systemd/" + dir)
 		err := filepath.WalkDir(at, func(path string, entry fs.DirEntry, err error) error {
 			name := filepath.Base(path)
 			switch {
@@ -302,7 +302,7 @@ func (m *machine) unitFiles() []string {
 			lines = append(lines, fmt.Sprintf("unit file /run/systemd/%s/%s %s", dir, strings.TrimPrefix(path, at+"/"), to))
 			return nil
 		})
-		m.check(err)
+		m.Check(err)
 	}
 	return lines
 }
@@ -310,14 +310,14 @@ func (m *machine) unitFiles() []string {
 // ownUnits are patterns of the units whose files may be others than the tree's, by what the machine's own layer and /run
 // have of them: to ask for all units takes systemd longer than all else of a fingerprint. A name would have systemd load
 // the unit, and a pattern does not.
-func (m *machine) ownUnits() []string {
-	m.t.Helper()
-	upper := filepath.Join(m.dir, "upper")
+func (m *Machine) ownUnits() []string {
+	m.T.Helper()
+	upper := filepath.Join(m.Dir, "upper")
 	var patterns []string
-	for _, dir := range []string{upper + "/etc/systemd", upper + "/usr/lib/systemd", upper + "/usr/local/lib/systemd", m.inside("/run/systemd")} {
+	for _, dir := range []string{upper + "/etc/systemd", upper + "/usr/lib/systemd", upper + "/usr/local/lib/systemd", m.Inside("/run/systemd")} {
 		for _, kind := range []string{"system*", "transient", "generator*"} {
 			files, err := filepath.Glob(filepath.Join(dir, kind, "*"))
-			m.check(err)
+			m.Check(err)
 			for _, file := range files {
 				unit := unitFile.FindStringSubmatch(filepath.Base(file))
 				if unit == nil {

@@ -188,10 +188,10 @@ const programs = "git python3-minimal python3.* python3-yaml sudo unbound php*-c
 
 // programsTree is the tree of all hosts with the readers' programs over it: a layer that is kept beside it.
 var programsTree = sync.OnceValues(func() (string, error) {
-	base, err1 := machineTree()
-	layer, err2 := cachedOver("programs", func(base, layer string) error {
-		return unsynced(layer, func(root string) error {
-			return quiet(exec.Command("sh", "-ec", unpacks, "sh", base, root, programs))
+	base, err1 := BaseTree()
+	layer, err2 := CachedOver("programs", func(base, layer string) error {
+		return Unsynced(layer, func(root string) error {
+			return Quiet(exec.Command("sh", "-ec", unpacks, "sh", base, root, programs))
 		})
 	}, unpacks, programs)
 	return layer + ":" + base, cmp.Or(err1, err2)
@@ -217,35 +217,35 @@ rm "$2/tar"
 // destroy every file is what it was.
 func TestEveryReaderReadsWhatWasDeclared(t *testing.T) {
 	t.Parallel()
-	needMachines(t)
+	Need(t)
 	tree, err := programsTree()
 	if err != nil {
 		t.Fatalf("no tree with the readers' programs: %v", err)
 	}
 	readers := readers
-	if treeRecipe.suite == "bullseye" {
+	if TreeRecipe.Suite == "bullseye" {
 		t.Log("TOML and sysctl are left out: Debian 11 has no tomllib, and no sysctl --dry-run")
 		readers = slices.DeleteFunc(slices.Clone(readers), func(r readFile) bool {
 			return strings.Contains(r.read, "tomllib") || strings.Contains(r.read, "--dry-run")
 		})
 	}
-	m := bootOver(t, tree)
-	m.sh("ldconfig; ln -s /usr/bin/php[0-9]* /usr/local/bin/php")
-	m.write("/etc/systemd/system/theirs.service", "[Service]\nExecStart=/bin/true\n")
+	m := BootOver(t, tree)
+	m.Sh("ldconfig; ln -s /usr/bin/php[0-9]* /usr/local/bin/php")
+	m.Write("/etc/systemd/system/theirs.service", "[Service]\nExecStart=/bin/true\n")
 	most, then := 0, time.Unix(1_600_000_000, 123456789)
 	for i, r := range readers {
-		m.write(r.path, r.text)
-		inside := m.inside(r.path)
-		m.check(os.Chown(inside, 1000+i, 100))
-		m.check(unix.Chmod(inside, 0o640|uint32(i%2)*4))
-		m.check(unix.Setxattr(inside, "user.whose", []byte("theirs"), 0))
-		m.check(os.Chtimes(inside, then, then))
+		m.Write(r.path, r.text)
+		inside := m.Inside(r.path)
+		m.Check(os.Chown(inside, 1000+i, 100))
+		m.Check(unix.Chmod(inside, 0o640|uint32(i%2)*4))
+		m.Check(unix.Setxattr(inside, "user.whose", []byte("theirs"), 0))
+		m.Check(os.Chtimes(inside, then, then))
 		most = max(most, len(r.edits))
 	}
 	prints := func() (lines []string) {
 		for _, r := range readers {
-			line, err := pathLine(m.inside(r.path), r.path, map[uint64]string{}, hashOf)
-			m.check(err)
+			line, err := PathLine(m.Inside(r.path), r.path, map[uint64]string{}, HashOf)
+			m.Check(err)
 			lines = append(lines, line)
 		}
 		return lines
@@ -263,22 +263,22 @@ func TestEveryReaderReadsWhatWasDeclared(t *testing.T) {
 				fmt.Fprintf(&scroll, "scroll \"s%d-%d\" {\n%s \"e\" {\npath = %q\n%s\n}\n}\n", i, n, kind, r.path, args)
 			}
 		}
-		m.declare(scroll.String())
-		m.apply()
-		says(t, m.plan(), "No changes.")
+		m.Declare(scroll.String())
+		m.Apply()
+		Says(t, m.Plan(), "No changes.")
 		for i, r := range readers {
 			if n < len(r.edits) {
 				was := read[i]
 				read[i] = m.reads(r)
 				wantLines(t, fmt.Sprintf("%s, edit %d", r.path, n), was, read[i], r.edits[n])
 				if t.Failed() {
-					t.Logf("%s is now\n%s", r.path, m.read(r.path))
+					t.Logf("%s is now\n%s", r.path, m.Read(r.path))
 				}
 			}
 		}
 	}
-	m.destroy()
-	if diff := difference(found, prints()); diff != "" {
+	m.Destroy()
+	if diff := Difference(found, prints()); diff != "" {
 		t.Errorf("after destroy:\n%s", diff)
 	}
 
@@ -290,18 +290,18 @@ func TestEveryReaderReadsWhatWasDeclared(t *testing.T) {
 		"line \"x\" {\n  path = \"/etc/unbound/app.conf\"\n  line = \"no-such-option: 1\"\n  validate = [\"unbound-checkconf\", \"%s\"]\n}\n",
 		"line \"x\" {\n  path = \"/etc/gitconfig\"\n  line = \"[broken\"\n  validate = [\"git\", \"config\", \"--list\", \"--file\", \"%s\"]\n}\n",
 	} {
-		m.declare(bad)
-		says(t, m.golem(3, "apply", "--auto-approve", site).stdout, "validate")
-		if diff := difference(found, prints()); diff != "" {
+		m.Declare(bad)
+		Says(t, m.Golem(3, "apply", "--auto-approve", Site).Stdout, "validate")
+		if diff := Difference(found, prints()); diff != "" {
 			t.Errorf("after what was refused:\n%s", diff)
 		}
 	}
 }
 
 // reads is what a program reads of its file, a line each, blank ones left out.
-func (m *machine) reads(r readFile) []string {
-	m.t.Helper()
-	return strings.FieldsFunc(m.must("sh", "-ec", r.read, "sh", r.path), func(c rune) bool { return c == '\n' })
+func (m *Machine) reads(r readFile) []string {
+	m.T.Helper()
+	return strings.FieldsFunc(m.Must("sh", "-ec", r.read, "sh", r.path), func(c rune) bool { return c == '\n' })
 }
 
 // wantLines wants two readings to differ by an edit and no more, in any order.

@@ -16,9 +16,9 @@ import (
 	"time"
 )
 
-// A tiny is a package made on the spot. Its files belong to root and have mode 0644,
+// A Package is a package made on the spot. Its files belong to root and have mode 0644,
 // or 0755 if they begin with #!; its scripts are whole files, or the body of one for sh.
-type tiny struct {
+type Package struct {
 	Name, Version, Arch string // by default 1.0, all
 	Depends, Recommends string
 	PreDepends          string
@@ -34,26 +34,26 @@ type tiny struct {
 	Triggers            string
 }
 
-// file is the name of its .deb.
-func (p tiny) file() string {
+// File is the name of its .deb.
+func (p Package) File() string {
 	return fmt.Sprintf("%s_%s_%s.deb", p.Name, strings.ReplaceAll(p.version(), ":", "~"), p.arch())
 }
 
-func (p tiny) version() string {
+func (p Package) version() string {
 	if p.Version == "" {
 		return "1.0"
 	}
 	return p.Version
 }
 
-func (p tiny) arch() string {
+func (p Package) arch() string {
 	if p.Arch == "" {
 		return "all"
 	}
 	return p.Arch
 }
 
-func (p tiny) control() string {
+func (p Package) control() string {
 	var b strings.Builder
 	yes := map[bool]string{true: "yes"}
 	for _, field := range [][2]string{
@@ -82,7 +82,7 @@ func (p tiny) control() string {
 }
 
 // members is what lies in its DEBIAN directory.
-func (p tiny) members() map[string]string {
+func (p Package) members() map[string]string {
 	all := map[string]string{"control": p.control(), "templates": p.Templates, "triggers": p.Triggers}
 	if len(p.Conffiles) > 0 {
 		all["conffiles"] = strings.Join(p.Conffiles, "\n") + "\n"
@@ -97,8 +97,8 @@ func (p tiny) members() map[string]string {
 	return all
 }
 
-// build makes its .deb in a directory, as dpkg-deb would: an ar archive with a tar of what dpkg is told, and one of the files.
-func (p tiny) build(dir string) error {
+// Build makes its .deb in a directory, as dpkg-deb would: an ar archive with a tar of what dpkg is told, and one of the files.
+func (p Package) Build(dir string) error {
 	control, err := tarred(p.members())
 	data, err2 := tarred(p.Files)
 	if err := errors.Join(err, err2); err != nil {
@@ -109,7 +109,7 @@ func (p tiny) build(dir string) error {
 		deb = fmt.Appendf(deb, "%-16s%-12d%-6d%-6d%-8s%-10d`\n%s%s", member.name, packedAt.Unix(), 0, 0, "100644", len(member.text),
 			member.text, strings.Repeat("\n", len(member.text)%2))
 	}
-	return os.WriteFile(filepath.Join(dir, p.file()), deb, 0o644)
+	return os.WriteFile(filepath.Join(dir, p.File()), deb, 0o644)
 }
 
 // packedAt is the time of all files in a package.
@@ -147,17 +147,17 @@ func tarred(files map[string]string) (string, error) {
 	return out.String(), err
 }
 
-// unitPackage ships a service that sleeps, and does with it what debhelper has a
+// UnitPackage ships a service that sleeps, and does with it what debhelper has a
 // package do: enable and start it, stop it, and forget it when purged.
-func unitPackage(name string) tiny {
+func UnitPackage(name string) Package {
 	unit := name + ".service"
-	return tiny{
+	return Package{
 		Name:    name,
 		Depends: "init-system-helpers",
 		Files: map[string]string{
 			"/lib/systemd/system/" + unit: "[Unit]\nDescription=" + name + " of a test\n\n[Service]\nExecStart=/bin/sleep infinity\n\n[Install]\nWantedBy=multi-user.target\n",
 		},
-		Postinst: generated("dh_installsystemd", `if [ "$1" = "configure" ] || [ "$1" = "abort-upgrade" ] || [ "$1" = "abort-deconfigure" ] || [ "$1" = "abort-remove" ] ; then
+		Postinst: Generated("dh_installsystemd", `if [ "$1" = "configure" ] || [ "$1" = "abort-upgrade" ] || [ "$1" = "abort-deconfigure" ] || [ "$1" = "abort-remove" ] ; then
 	deb-systemd-helper unmask '`+unit+`' >/dev/null || true
 	if deb-systemd-helper --quiet was-enabled '`+unit+`'; then
 		deb-systemd-helper enable '`+unit+`' >/dev/null || true
@@ -175,14 +175,14 @@ func unitPackage(name string) tiny {
 	fi
 fi
 `),
-		Prerm: generated("dh_installsystemd", `if [ -z "${DPKG_ROOT:-}" ] && [ "$1" = remove ] && [ -d /run/systemd/system ] ; then
+		Prerm: Generated("dh_installsystemd", `if [ -z "${DPKG_ROOT:-}" ] && [ "$1" = remove ] && [ -d /run/systemd/system ] ; then
 	deb-systemd-invoke stop '`+unit+`' >/dev/null || true
 fi
 `),
-		Postrm: generated("dh_installsystemd", `if [ "$1" = remove ] && [ -d /run/systemd/system ] ; then
+		Postrm: Generated("dh_installsystemd", `if [ "$1" = remove ] && [ -d /run/systemd/system ] ; then
 	systemctl --system daemon-reload >/dev/null || true
 fi
-`) + generated("dh_installsystemd", `if [ "$1" = "purge" ]; then
+`) + Generated("dh_installsystemd", `if [ "$1" = "purge" ]; then
 	if [ -x "/usr/bin/deb-systemd-helper" ]; then
 		deb-systemd-helper purge '`+unit+`' >/dev/null || true
 	fi
@@ -191,50 +191,50 @@ fi
 	}
 }
 
-// generated is a piece of a script between the marks of the debhelper tool that wrote it.
-func generated(tool, text string) string {
+// Generated is a piece of a script between the marks of the debhelper tool that wrote it.
+func Generated(tool, text string) string {
 	return "# Automatically added by " + tool + "/13.11.4\n" + text + "# End automatically added section\n"
 }
 
-// repo puts packages into the machine's archive, and has apt read it.
-func (m *machine) repo(packages ...tiny) {
-	m.t.Helper()
-	dir := m.inside("/srv/repo")
-	index := m.index()
+// Repo puts packages into the machine's archive, and has apt read it.
+func (m *Machine) Repo(packages ...Package) {
+	m.T.Helper()
+	dir := m.Inside("/srv/repo")
+	index := m.Index()
 	for _, p := range packages {
-		m.check(p.build(dir))
+		m.Check(p.Build(dir))
 		if p.Config != "" { // asked beforehand, as on every host
-			m.check(os.RemoveAll(m.inside(unasked)))
+			m.Check(os.RemoveAll(m.Inside(Unasked)))
 		}
-		stanza, err := archiveStanza(filepath.Join(dir, p.file()), []byte(p.control()))
-		m.check(err)
-		index[p.file()] = stanza
+		stanza, err := archiveStanza(filepath.Join(dir, p.File()), []byte(p.control()))
+		m.Check(err)
+		index[p.File()] = stanza
 	}
-	m.setIndex(index)
+	m.SetIndex(index)
 }
 
-// repoDrop takes a package's version out of the machine's archive, and has apt read it.
-func (m *machine) repoDrop(name, version string) {
-	m.t.Helper()
-	index, prefix := m.index(), name+"_"+strings.ReplaceAll(version, ":", "~")+"_"
+// RepoDrop takes a package's version out of the machine's archive, and has apt read it.
+func (m *Machine) RepoDrop(name, version string) {
+	m.T.Helper()
+	index, prefix := m.Index(), name+"_"+strings.ReplaceAll(version, ":", "~")+"_"
 	n := len(index)
 	for file := range index {
 		if strings.HasPrefix(file, prefix) {
 			delete(index, file)
-			m.check(os.Remove(filepath.Join(m.inside("/srv/repo"), file)))
+			m.Check(os.Remove(filepath.Join(m.Inside("/srv/repo"), file)))
 		}
 	}
 	if len(index) == n {
-		m.t.Fatalf("the archive has no %s %s", name, version)
+		m.T.Fatalf("the archive has no %s %s", name, version)
 	}
-	m.setIndex(index)
+	m.SetIndex(index)
 }
 
-// index is the archive's Packages file, by the names of the .debs.
-func (m *machine) index() map[string]string {
-	m.t.Helper()
+// Index is the archive's Packages file, by the names of the .debs.
+func (m *Machine) Index() map[string]string {
+	m.T.Helper()
 	index := map[string]string{}
-	for stanza := range strings.SplitSeq(m.read("/srv/repo/Packages"), "\n\n") {
+	for stanza := range strings.SplitSeq(m.Read("/srv/repo/Packages"), "\n\n") {
 		_, rest, found := strings.Cut(stanza, "\nFilename: ./")
 		if file, _, _ := strings.Cut(rest, "\n"); found {
 			index[file] = stanza + "\n\n"
@@ -243,27 +243,27 @@ func (m *machine) index() map[string]string {
 	return index
 }
 
-func (m *machine) setIndex(index map[string]string) {
-	m.t.Helper()
+func (m *Machine) SetIndex(index map[string]string) {
+	m.T.Helper()
 	var b strings.Builder
 	for _, file := range slices.Sorted(maps.Keys(index)) {
 		b.WriteString(index[file])
 	}
-	m.write("/srv/repo/Packages", b.String())
+	m.Write("/srv/repo/Packages", b.String())
 	m.rereadArchive()
 }
 
 // rereadArchive has apt's next call read the archive.
-func (m *machine) rereadArchive() {
-	m.t.Helper()
+func (m *Machine) rereadArchive() {
+	m.T.Helper()
 	const list = "/var/lib/apt/lists/_srv_repo_._Packages"
-	if !m.exists(list) {
-		m.must("apt-get", "update", "-q")
-	} else if _, err := os.Readlink(m.inside(list)); err != nil { // apt 3 makes a copy, and not a link
-		m.write(list, m.read("/srv/repo/Packages"))
+	if !m.Exists(list) {
+		m.Must("apt-get", "update", "-q")
+	} else if _, err := os.Readlink(m.Inside(list)); err != nil { // apt 3 makes a copy, and not a link
+		m.Write(list, m.Read("/srv/repo/Packages"))
 	}
 	// apt would not see a change of the same second and size.
-	m.check(errors.Join(os.RemoveAll(m.inside("/var/cache/apt/pkgcache.bin")), os.RemoveAll(m.inside("/var/cache/apt/srcpkgcache.bin"))))
+	m.Check(errors.Join(os.RemoveAll(m.Inside("/var/cache/apt/pkgcache.bin")), os.RemoveAll(m.Inside("/var/cache/apt/srcpkgcache.bin"))))
 }
 
 // archiveIndex is the Packages file of a flat archive.

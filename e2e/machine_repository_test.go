@@ -9,56 +9,56 @@ import (
 	"strings"
 	"testing"
 
-	"golem/e2e/steady"
-
 	"github.com/ProtonMail/go-crypto/openpgp"
 	"github.com/ProtonMail/go-crypto/openpgp/armor"
 	"github.com/ProtonMail/go-crypto/openpgp/clearsign"
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
+
+	"golem/e2e/steady"
 )
 
-// signedRepo makes an archive with some packages in a directory of the machine, signed by a new key. It returns the key's
+// SignedRepo makes an archive with some packages in a directory of the machine, signed by a new key. It returns the key's
 // text and its fingerprint.
-func (m *machine) signedRepo(dir string, packages ...tiny) (key, fingerprint string) {
-	m.t.Helper()
-	return m.signedRepoAs(nil, dir, packages...)
+func (m *Machine) SignedRepo(dir string, packages ...Package) (key, fingerprint string) {
+	m.T.Helper()
+	return m.SignedRepoAs(nil, dir, packages...)
 }
 
-// signedRepoAs is signedRepo with settings for the key.
-func (m *machine) signedRepoAs(config *packet.Config, dir string, packages ...tiny) (key, fingerprint string) {
-	m.t.Helper()
-	m.must("mkdir", "-p", dir)
-	at := m.inside(dir)
+// SignedRepoAs is SignedRepo with settings for the key.
+func (m *Machine) SignedRepoAs(config *packet.Config, dir string, packages ...Package) (key, fingerprint string) {
+	m.T.Helper()
+	m.Must("mkdir", "-p", dir)
+	at := m.Inside(dir)
 	for _, p := range packages {
-		m.check(p.build(at))
+		m.Check(p.Build(at))
 	}
 	index, err := archiveIndex(at)
-	m.check(err)
-	m.write(dir+"/Packages", index)
+	m.Check(err)
+	m.Write(dir+"/Packages", index)
 	owner, err := openpgp.NewEntity("Archive", "", "archive@localhost", config)
-	m.check(err)
+	m.Check(err)
 	var release, public bytes.Buffer
 	w, err := clearsign.Encode(&release, owner.PrivateKey, config)
-	m.check(err)
+	m.Check(err)
 	_, err = fmt.Fprintf(w, "Origin: tests\nDate: %s\nSHA256:\n %x %d Packages\n", "Sat, 01 Jan 2022 00:00:00 UTC", sha256.Sum256([]byte(index)), len(index))
-	m.check(err)
-	m.check(w.Close())
-	m.check(os.WriteFile(filepath.Join(at, "InRelease"), release.Bytes(), 0o644))
+	m.Check(err)
+	m.Check(w.Close())
+	m.Check(os.WriteFile(filepath.Join(at, "InRelease"), release.Bytes(), 0o644))
 	w, err = armor.Encode(&public, openpgp.PublicKeyType, nil)
-	m.check(err)
-	m.check(owner.Serialize(w))
-	m.check(w.Close())
+	m.Check(err)
+	m.Check(owner.Serialize(w))
+	m.Check(w.Close())
 	return public.String() + "\n", fmt.Sprintf("%X", owner.PrimaryKey.Fingerprint)
 }
 
 // TestAnArchiveAndItsPackagesComeInOneRun plans and applies a repository with packages from it, and takes all back.
 func TestAnArchiveAndItsPackagesComeInOneRun(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	key, fingerprint := m.signedRepo("/srv/repo/signed", tiny{Name: "far", Depends: "farther"}, tiny{Name: "farther"})
-	m.write(site+"/far.asc", key)
-	lists := m.must("ls", "/var/lib/apt/lists")
-	found := m.print()
+	m := Boot(t)
+	key, fingerprint := m.SignedRepo("/srv/repo/signed", Package{Name: "far", Depends: "farther"}, Package{Name: "farther"})
+	m.Write(Site+"/far.asc", key)
+	lists := m.Must("ls", "/var/lib/apt/lists")
+	found := m.Print()
 	scroll := fmt.Sprintf(`
 repository "far" {
   url         = "file:/srv/repo/signed"
@@ -68,48 +68,48 @@ repository "far" {
 }
 apt "far" {}
 `, fingerprint)
-	m.declare(scroll)
-	plan := m.plan()
-	says(t, plan, "+ repository:far create file:/srv/repo/signed ./, signed by "+fingerprint)
-	says(t, plan, "+ apt:far install version 1.0")
-	m.same("after the plan", found)
-	m.apply()
-	says(t, m.installed("farther"), "install ok installed 1.0")
-	says(t, m.plan(), "No changes.")
-	m.must("apt-get", "update", "-q")
-	m.destroy()
-	m.same("after destroy", found)
-	if now := m.must("ls", "/var/lib/apt/lists"); now != lists {
+	m.Declare(scroll)
+	plan := m.Plan()
+	Says(t, plan, "+ repository:far create file:/srv/repo/signed ./, signed by "+fingerprint)
+	Says(t, plan, "+ apt:far install version 1.0")
+	m.Same("after the plan", found)
+	m.Apply()
+	Says(t, m.Installed("farther"), "install ok installed 1.0")
+	Says(t, m.Plan(), "No changes.")
+	m.Must("apt-get", "update", "-q")
+	m.Destroy()
+	m.Same("after destroy", found)
+	if now := m.Must("ls", "/var/lib/apt/lists"); now != lists {
 		t.Errorf("apt's lists are\n%s\nand were\n%s", now, lists)
 	}
 
 	tryLateArchive(t, m)
 
-	m.declare(strings.Replace(scroll, fingerprint, strings.Repeat("0", 40), 1))
-	says(t, m.golem(1, "apply", "--auto-approve", site).stderr, "Key has another fingerprint")
-	other, _ := m.signedRepo("/srv/repo/other", tiny{Name: "far"})
-	m.write(site+"/far.asc", other)
-	m.declare(strings.Replace(scroll, "  fingerprint = "+fmt.Sprintf("%q", fingerprint)+"\n", "", 1))
-	says(t, m.golem(1, "plan", site).stderr, "Archive cannot be read")
-	m.same("after what was refused", found)
+	m.Declare(strings.Replace(scroll, fingerprint, strings.Repeat("0", 40), 1))
+	Says(t, m.Golem(1, "apply", "--auto-approve", Site).Stderr, "Key has another fingerprint")
+	other, _ := m.SignedRepo("/srv/repo/other", Package{Name: "far"})
+	m.Write(Site+"/far.asc", other)
+	m.Declare(strings.Replace(scroll, "  fingerprint = "+fmt.Sprintf("%q", fingerprint)+"\n", "", 1))
+	Says(t, m.Golem(1, "plan", Site).Stderr, "Archive cannot be read")
+	m.Same("after what was refused", found)
 
 	tryPackageFile(t, m)
 
-	m.write(site+"/far.asc", key)
+	m.Write(Site+"/far.asc", key)
 	if steady.Soaking { // each walk applies and destroys many times
-		s := newSaboteur(m, "apt-get")
-		s.walk("apply", scroll)
-		s.walk("destroy", scroll)
+		s := NewSaboteur(m, "apt-get")
+		s.Walk("apply", scroll)
+		s.Walk("destroy", scroll)
 		own := "apt \"own\" { source = \"own_1.0_all.deb\" }\n"
-		s.walk("apply", own)
-		s.walk("destroy", own)
+		s.Walk("apply", own)
+		s.Walk("destroy", own)
 	}
 }
 
 // tryLateArchive has an earlier glyph of the run make the path at which the archive is.
-func tryLateArchive(t *testing.T, m *machine) {
-	found := m.print()
-	m.declare(`
+func tryLateArchive(t *testing.T, m *Machine) {
+	found := m.Print()
+	m.Declare(`
 link "/srv/late" { target = "/srv/repo/signed" }
 repository "late" {
   url    = "file:/srv/late"
@@ -118,43 +118,43 @@ repository "late" {
 }
 apt "far" {}
 `)
-	says(t, m.plan(), "+ apt:far install version known during the run, after repository:late; what it depends on comes with it")
-	m.apply()
-	says(t, m.installed("farther"), "install ok installed 1.0")
-	m.settled()
-	m.destroy()
-	m.same("after the destroy of an archive that the run made readable", found)
+	Says(t, m.Plan(), "+ apt:far install version known during the run, after repository:late; what it depends on comes with it")
+	m.Apply()
+	Says(t, m.Installed("farther"), "install ok installed 1.0")
+	m.Settled()
+	m.Destroy()
+	m.Same("after the destroy of an archive that the run made readable", found)
 }
 
 // tryPackageFile installs a package that lies beside the scroll, and then a newer one.
-func tryPackageFile(t *testing.T, m *machine) {
-	m.repo(tiny{Name: "leaned-on"})
-	found := m.print()
-	for _, p := range []tiny{{Name: "own", Depends: "leaned-on", Files: map[string]string{"/usr/share/own": "one"}}, {Name: "own", Version: "2.0", Files: map[string]string{"/usr/share/own": "two"}}} {
-		m.check(p.build(m.inside(site)))
+func tryPackageFile(t *testing.T, m *Machine) {
+	m.Repo(Package{Name: "leaned-on"})
+	found := m.Print()
+	for _, p := range []Package{{Name: "own", Depends: "leaned-on", Files: map[string]string{"/usr/share/own": "one"}}, {Name: "own", Version: "2.0", Files: map[string]string{"/usr/share/own": "two"}}} {
+		m.Check(p.Build(m.Inside(Site)))
 	}
-	m.write(site+"/text.deb", "no package")
-	m.declare("apt \"own\" { source = \"own_1.0_all.deb\" }\n")
-	says(t, m.plan(), "+ apt:own install version 1.0, from own_1.0_all.deb; also installs leaned-on 1.0")
-	m.apply()
-	m.settled()
-	m.declare("apt \"own\" { source = \"own_2.0_all.deb\" }\n")
-	m.apply()
-	if text := m.read("/usr/share/own"); text != "two" {
+	m.Write(Site+"/text.deb", "no package")
+	m.Declare("apt \"own\" { source = \"own_1.0_all.deb\" }\n")
+	Says(t, m.Plan(), "+ apt:own install version 1.0, from own_1.0_all.deb; also installs leaned-on 1.0")
+	m.Apply()
+	m.Settled()
+	m.Declare("apt \"own\" { source = \"own_2.0_all.deb\" }\n")
+	m.Apply()
+	if text := m.Read("/usr/share/own"); text != "two" {
 		t.Errorf("the new file brought %q", text)
 	}
-	m.golem(0, "rollback", "--auto-approve", "--name", "web")
-	if text := m.read("/usr/share/own"); text != "one" {
+	m.Golem(0, "rollback", "--auto-approve", "--name", "web")
+	if text := m.Read("/usr/share/own"); text != "one" {
 		t.Errorf("rolled back, it has %q", text)
 	}
-	m.destroy()
-	m.same("after the destroy of a package file", found)
+	m.Destroy()
+	m.Same("after the destroy of a package file", found)
 	for scroll, want := range map[string]string{
 		`apt "other" { source = "own_1.0_all.deb" }`: "own_1.0_all.deb has the package own, not other",
 		`apt "own" { source = "text.deb" }`:          "Not a package file",
 	} {
-		m.declare("file \"/etc/before\" { content = \"x\" }\n" + scroll + "\n")
-		says(t, m.golem(1, "apply", "--auto-approve", site).stderr, want)
+		m.Declare("file \"/etc/before\" { content = \"x\" }\n" + scroll + "\n")
+		Says(t, m.Golem(1, "apply", "--auto-approve", Site).Stderr, want)
 	}
-	m.same("after what was refused", found)
+	m.Same("after what was refused", found)
 }

@@ -8,9 +8,9 @@ import (
 // testRollbackBringsARealHostBack: packages, units, files and a process as an earlier
 // revision left them; what golem stopped since runs again; and the found state is what
 // destroy still gives back.
-func testRollbackBringsARealHostBack(t *testing.T, m *machine) {
-	found := m.print()
-	m.declare(`
+func testRollbackBringsARealHostBack(t *testing.T, m *Machine) {
+	found := m.Print()
+	m.Declare(`
 scroll "one" {
   apt "law-a" {}
   file "/etc/law.conf" {
@@ -25,9 +25,9 @@ scroll "one" {
   }
 }
 `)
-	m.apply()
-	first := timeless(m.print())
-	m.declare(`
+	m.Apply()
+	first := WithoutTimes(m.Print())
+	m.Declare(`
 scroll "one" {
   file "/etc/law.conf" {
     content = "second\n"
@@ -43,23 +43,23 @@ scroll "two" {
   }
 }
 `)
-	m.apply()
-	m.declare("scroll \"two\" {\n  line \"l\" {\n    path = \"/etc/hosts\"\n    line = \"10.9.9.9 law\"\n  }\n}\n")
-	m.apply()
-	if m.active("law-busy.service") == "active" {
+	m.Apply()
+	m.Declare("scroll \"two\" {\n  line \"l\" {\n    path = \"/etc/hosts\"\n    line = \"10.9.9.9 law\"\n  }\n}\n")
+	m.Apply()
+	if m.Active("law-busy.service") == "active" {
 		t.Fatal("the unit was not stopped")
 	}
-	a := m.golem(0, "rollback", "--to", "1", "--auto-approve")
-	saysAll(t, a.stdout, "golem plan · web on host1 · revision 3 → 4 · rolls back to revision 1",
+	a := m.Golem(0, "rollback", "--to", "1", "--auto-approve")
+	SaysAll(t, a.Stdout, "golem plan · web on host1 · revision 3 → 4 · rolls back to revision 1",
 		"start law-busy.service it was running in the revision that this rolls back to",
 		"The scroll's files did not change: the next apply of them brings the newer version back.")
-	if diff := difference(first, timeless(m.print())); diff != "" {
+	if diff := Difference(first, WithoutTimes(m.Print())); diff != "" {
 		t.Errorf("rolled back, the host is not as revision 1 left it:\n%s", diff)
 	}
-	says(t, m.golem(0, "rollback", "--to", "1").stdout, "No changes.")
-	if row := m.golem(0, "history").stdout; !strings.Contains(row, "rollback to 1") {
+	Says(t, m.Golem(0, "rollback", "--to", "1").Stdout, "No changes.")
+	if row := m.Golem(0, "history").Stdout; !strings.Contains(row, "rollback to 1") {
 		t.Errorf("history says\n%s", row)
 	}
-	m.destroy()
-	m.same("after destroy", found)
+	m.Destroy()
+	m.Same("after destroy", found)
 }

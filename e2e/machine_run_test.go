@@ -18,75 +18,75 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inside is a path of the machine as seen from here. No part of it but the last may be
+// Inside is a path of the machine as seen from here. No part of it but the last may be
 // a link: that would lead out of the machine.
-func (m *machine) inside(path string) string {
-	return filepath.Join(fmt.Sprintf("/proc/%d/root", m.leader), path)
+func (m *Machine) Inside(path string) string {
+	return filepath.Join(fmt.Sprintf("/proc/%d/root", m.Leader), path)
 }
 
-// command is a command's that runs in the machine, in a bare environment.
-func (m *machine) command(argv ...string) *exec.Cmd {
+// Command is a command's that runs in the machine, in a bare environment.
+func (m *Machine) Command(argv ...string) *exec.Cmd {
 	// Its root, too: in a namespace that was made from within a chroot it is not the first.
-	cmd := exec.Command("nsenter", append([]string{"-t", strconv.Itoa(m.leader), "--all", "--root", "--wd", "--"}, argv...)...)
+	cmd := exec.Command("nsenter", append([]string{"-t", strconv.Itoa(m.Leader), "--all", "--root", "--wd", "--"}, argv...)...)
 	cmd.Env = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", "TERM=xterm"}
 	cmd.WaitDelay = 20 * time.Second // for what a command left running with its output open
 	return cmd
 }
 
-// run runs a command in the machine.
-func (m *machine) run(argv ...string) answer {
-	m.t.Helper()
-	return m.finish(m.command(argv...))
+// Run runs a command in the machine.
+func (m *Machine) Run(argv ...string) Answer {
+	m.T.Helper()
+	return m.Finish(m.Command(argv...))
 }
 
-func (m *machine) finish(cmd *exec.Cmd) answer {
-	m.t.Helper()
+func (m *Machine) Finish(cmd *exec.Cmd) Answer {
+	m.T.Helper()
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
-		m.t.Fatal(err)
+		m.T.Fatal(err)
 	}
-	return answer{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
+	return Answer{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
-// must runs a command that must succeed, and returns what it printed.
-func (m *machine) must(argv ...string) string {
-	m.t.Helper()
-	a := m.run(argv...)
-	if a.code != 0 {
-		m.t.Fatalf("%s: exit %d\n%s%s", strings.Join(argv, " "), a.code, a.stdout, a.stderr)
+// Must runs a command that must succeed, and returns what it printed.
+func (m *Machine) Must(argv ...string) string {
+	m.T.Helper()
+	a := m.Run(argv...)
+	if a.Code != 0 {
+		m.T.Fatalf("%s: exit %d\n%s%s", strings.Join(argv, " "), a.Code, a.Stdout, a.Stderr)
 	}
-	return a.stdout
+	return a.Stdout
 }
 
-// sh runs a shell script that must succeed, and returns what it printed.
-func (m *machine) sh(script string) string {
-	m.t.Helper()
-	return m.must("sh", "-ec", script)
+// Sh runs a shell script that must succeed, and returns what it printed.
+func (m *Machine) Sh(script string) string {
+	m.T.Helper()
+	return m.Must("sh", "-ec", script)
 }
 
-// start starts a command in the machine. What it prints goes to the command's Stdout
-// and Stderr, two *syncBuffer; it ends with the test at the latest.
-func (m *machine) start(argv ...string) *exec.Cmd {
-	m.t.Helper()
-	cmd := m.command(argv...)
-	cmd.Stdout, cmd.Stderr = &syncBuffer{}, &syncBuffer{}
+// Start starts a command in the machine. What it prints goes to the command's Stdout
+// and Stderr, two *SyncBuffer; it ends with the test at the latest.
+func (m *Machine) Start(argv ...string) *exec.Cmd {
+	m.T.Helper()
+	cmd := m.Command(argv...)
+	cmd.Stdout, cmd.Stderr = &SyncBuffer{}, &SyncBuffer{}
 	cmd.WaitDelay = time.Second
-	m.check(cmd.Start())
-	m.t.Cleanup(func() {
+	m.Check(cmd.Start())
+	m.T.Cleanup(func() {
 		if cmd.ProcessState == nil {
-			m.signal(cmd, unix.SIGKILL)
+			m.Signal(cmd, unix.SIGKILL)
 			_ = cmd.Wait()
 		}
 	})
 	return cmd
 }
 
-// signal sends a signal to a command in the machine that start started: nsenter, which
+// Signal sends a signal to a command in the machine that start started: nsenter, which
 // waits for it, is left alone. After SIGKILL it waits for the command's end.
-func (m *machine) signal(cmd *exec.Cmd, sig syscall.Signal) {
+func (m *Machine) Signal(cmd *exec.Cmd, sig syscall.Signal) {
 	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", cmd.Process.Pid, cmd.Process.Pid))
 	for field := range strings.FieldsSeq(string(data)) {
 		if pid, err := strconv.Atoi(field); err == nil {
@@ -97,27 +97,27 @@ func (m *machine) signal(cmd *exec.Cmd, sig syscall.Signal) {
 	}
 }
 
-// A syncBuffer can be read while a command still writes to it.
-type syncBuffer struct {
+// A SyncBuffer can be read while a command still writes to it.
+type SyncBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (b *syncBuffer) Write(p []byte) (int, error) {
+func (b *SyncBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.text.Write(p)
 }
 
-func (b *syncBuffer) String() string {
+func (b *SyncBuffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.text.String()
 }
 
-// open opens a file of the machine; links lead to where they lead inside.
-func (m *machine) open(path string, flags uint64) (*os.File, error) {
-	root, err := unix.Open(m.inside("/"), unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
+// Open opens a file of the machine; links lead to where they lead inside.
+func (m *Machine) Open(path string, flags uint64) (*os.File, error) {
+	root, err := unix.Open(m.Inside("/"), unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -133,33 +133,33 @@ func (m *machine) open(path string, flags uint64) (*os.File, error) {
 	return os.NewFile(uintptr(fd), path), nil
 }
 
-// write writes a file of the machine, in directories that are made as needed.
-func (m *machine) write(path, text string) {
-	m.t.Helper()
-	if dir := filepath.Dir(path); !m.exists(dir) {
-		m.must("mkdir", "-p", dir)
+// Write writes a file of the machine, in directories that are made as needed.
+func (m *Machine) Write(path, text string) {
+	m.T.Helper()
+	if dir := filepath.Dir(path); !m.Exists(dir) {
+		m.Must("mkdir", "-p", dir)
 	}
-	f, err := m.open(path, unix.O_WRONLY|unix.O_CREAT|unix.O_TRUNC)
-	m.check(err)
+	f, err := m.Open(path, unix.O_WRONLY|unix.O_CREAT|unix.O_TRUNC)
+	m.Check(err)
 	_, err = f.WriteString(text)
-	m.check(err)
-	m.check(f.Close())
+	m.Check(err)
+	m.Check(f.Close())
 }
 
-func (m *machine) read(path string) string {
-	m.t.Helper()
-	f, err := m.open(path, unix.O_RDONLY)
-	m.check(err)
+func (m *Machine) Read(path string) string {
+	m.T.Helper()
+	f, err := m.Open(path, unix.O_RDONLY)
+	m.Check(err)
 	defer f.Close()
 	var text bytes.Buffer
 	_, err = text.ReadFrom(f)
-	m.check(err)
+	m.Check(err)
 	return text.String()
 }
 
-// exists says that there is something at a path, were it a link to nowhere.
-func (m *machine) exists(path string) bool {
-	f, err := m.open(path, unix.O_PATH|unix.O_NOFOLLOW)
+// Exists says that there is something at a path, were it a link to nowhere.
+func (m *Machine) Exists(path string) bool {
+	f, err := m.Open(path, unix.O_PATH|unix.O_NOFOLLOW)
 	if err != nil {
 		return false
 	}
@@ -167,56 +167,56 @@ func (m *machine) exists(path string) bool {
 	return true
 }
 
-// site is where declare puts the scroll.
-const site = "/root/site"
+// Site is where declare puts the scroll.
+const Site = "/root/site"
 
-// declare writes the scroll.
-func (m *machine) declare(text string) {
-	m.t.Helper()
-	m.write(site+"/main.hcl", "name = \"web\"\n"+text)
+// Declare writes the scroll.
+func (m *Machine) Declare(text string) {
+	m.T.Helper()
+	m.Write(Site+"/main.hcl", "name = \"web\"\n"+text)
 }
 
-// golem runs golem in the machine and wants an exit code. A run must report the keys and effects of its plan.
-func (m *machine) golem(code int, args ...string) answer {
-	m.t.Helper()
-	a := m.run(append([]string{"golem"}, args...)...)
-	if a.code != code {
-		m.t.Fatalf("golem %s: exit %d, want %d\n%s%s", strings.Join(args, " "), a.code, code, a.stdout, a.stderr)
+// Golem runs golem in the machine and wants an exit code. A run must report the keys and effects of its plan.
+func (m *Machine) Golem(code int, args ...string) Answer {
+	m.T.Helper()
+	a := m.Run(append([]string{"golem"}, args...)...)
+	if a.Code != code {
+		m.T.Fatalf("golem %s: exit %d, want %d\n%s%s", strings.Join(args, " "), a.Code, code, a.Stdout, a.Stderr)
 	}
 	m.checkAgreement(a)
 	return a
 }
 
-func (m *machine) apply(args ...string) answer {
-	m.t.Helper()
-	return m.golem(0, append([]string{"apply", "--auto-approve", site}, args...)...)
+func (m *Machine) Apply(args ...string) Answer {
+	m.T.Helper()
+	return m.Golem(0, append([]string{"apply", "--auto-approve", Site}, args...)...)
 }
 
-func (m *machine) destroy(args ...string) answer {
-	m.t.Helper()
-	return m.golem(0, append([]string{"destroy", "--auto-approve", "--name", "web"}, args...)...)
+func (m *Machine) Destroy(args ...string) Answer {
+	m.T.Helper()
+	return m.Golem(0, append([]string{"destroy", "--auto-approve", "--name", "web"}, args...)...)
 }
 
-// plan is the plan's text.
-func (m *machine) plan(args ...string) string {
-	m.t.Helper()
-	return m.golem(0, append([]string{"plan", site}, args...)...).stdout
+// Plan is the plan's text.
+func (m *Machine) Plan(args ...string) string {
+	m.T.Helper()
+	return m.Golem(0, append([]string{"plan", Site}, args...)...).Stdout
 }
 
-// planJSON is the plan as JSON.
-func (m *machine) planJSON(args ...string) map[string]any {
-	m.t.Helper()
-	text := m.plan(append([]string{"--json"}, args...)...)
+// PlanJSON is the plan as JSON.
+func (m *Machine) PlanJSON(args ...string) map[string]any {
+	m.T.Helper()
+	text := m.Plan(append([]string{"--json"}, args...)...)
 	var plan map[string]any
 	if err := json.Unmarshal([]byte(text), &plan); err != nil {
-		m.t.Fatalf("plan --json: %v\n%s", err, text)
+		m.T.Fatalf("plan --json: %v\n%s", err, text)
 	}
 	return plan
 }
 
-// active is what systemd says of a unit: active, inactive, failed, activating.
-func (m *machine) active(unit string) string {
-	m.t.Helper()
+// Active is what systemd says of a unit: active, inactive, failed, activating.
+func (m *Machine) Active(unit string) string {
+	m.T.Helper()
 	if filepath.Ext(unit) == "" {
 		unit += ".service"
 	}
@@ -231,19 +231,19 @@ func (m *machine) active(unit string) string {
 	return state
 }
 
-// enabled is what systemd says of a unit file: enabled, disabled, masked, static.
-func (m *machine) enabled(unit string) string {
-	m.t.Helper()
-	return strings.TrimSpace(m.run("systemctl", "is-enabled", unit).stdout)
+// Enabled is what systemd says of a unit file: enabled, disabled, masked, static.
+func (m *Machine) Enabled(unit string) string {
+	m.T.Helper()
+	return strings.TrimSpace(m.Run("systemctl", "is-enabled", unit).Stdout)
 }
 
-// installed is a package's status and version, "install ok installed 1.0"; "" if dpkg
+// Installed is a package's status and version, "install ok installed 1.0"; "" if dpkg
 // does not know it.
-func (m *machine) installed(name string) string {
-	m.t.Helper()
-	a := m.run("dpkg-query", "-W", "-f", "${Status} ${Version}\n", name)
-	if a.code != 0 {
+func (m *Machine) Installed(name string) string {
+	m.T.Helper()
+	a := m.Run("dpkg-query", "-W", "-f", "${Status} ${Version}\n", name)
+	if a.Code != 0 {
 		return ""
 	}
-	return strings.TrimSpace(a.stdout)
+	return strings.TrimSpace(a.Stdout)
 }

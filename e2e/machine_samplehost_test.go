@@ -15,54 +15,54 @@ import (
 	"golem/e2e/steady"
 )
 
-// A kindSample is one glyph of a kind, for the laws that hold for every kind. Samples do not depend on each other, so
+// A Sample is one glyph of a kind, for the laws that hold for every kind. Samples do not depend on each other, so
 // any of them fit into one scroll, each as a leaf.
-type kindSample struct {
-	name    string // the name of its leaf: the kind, or "captured" for the captured command
-	kind    string
-	needs   sampleNeed
-	server  string         // the engine of a database server that has to run; "" for none
-	prepare func(*machine) // host set-up that a script cannot do; may be nil
+type Sample struct {
+	Name    string // the name of its leaf: the kind, or "captured" for the captured command
+	Kind    string
+	Needs   sampleNeed
+	Server  string         // the engine of a database server that has to run; "" for none
+	prepare func(*Machine) // host set-up that a script cannot do; may be nil
 	setup   string         // host set-up, as a shell script
 	start   string         // a shell line that starts what the sample needs after a boot
-	text    string         // the glyph; <a|b> stands for a in version 1 and for b in version 2
-	drift   string         // a shell line after which either version needs a repair
-	// arguments, where set, are those that this form of a kind treats in its own way. Another sample stands for the rest.
-	arguments []string
+	Text    string         // the glyph; <a|b> stands for a in version 1 and for b in version 2
+	Drift   string         // a shell line after which either version needs a repair
+	// Arguments, where set, are those that this form of a kind treats in its own way. Another sample stands for the rest.
+	Arguments []string
 
 	// Paths are those of version 1, as the machine sees them.
-	files []string // text files that the glyph creates
-	dirs  []string // directories that the glyph creates
-	edits []string // text files that exist before the glyph changes them
+	Files []string // text files that the glyph creates
+	Dirs  []string // directories that the glyph creates
+	Edits []string // text files that exist before the glyph changes them
 
 	// TestOthersBytesSurvive writes into and beside those paths. A sample without any needs others.
-	others   []othersWrite     // further ways in which somebody stores bytes in or beside the thing
-	scripted []string          // files that the scroll's own script overwrites or deletes, unseen by golem
-	mounted  map[string]string // for a mount point, the directory that has its files
+	Others   []othersWrite     // further ways in which somebody stores bytes in or beside the thing
+	Scripted []string          // files that the scroll's own script overwrites or deletes, unseen by golem
+	Mounted  map[string]string // for a mount point, the directory that has its files
 }
 
 // An othersWrite is three shell lines, in which MARK stands for a unique word.
 type othersWrite struct {
-	write, read, remove string
-	path                string // the file that has the word; "" for none
+	Write, Read, Remove string
+	Path                string // the file that has the word; "" for none
 }
 
 // A sampleNeed is where a sample can run.
 type sampleNeed int
 
 const (
-	needsHost   sampleNeed = iota // any booted machine
-	needsPodman                   // a machine from bootPodman
-	needsTree                     // golem with sampleTreeArgs: on a live host it would change the kernel that the tests run on
+	NeedsHost   sampleNeed = iota // any booted machine
+	NeedsPodman                   // a machine from BootPodman
+	NeedsTree                     // golem with TreeArgs: on a live host it would change the kernel that the tests run on
 )
 
-// sampleTreeArgs are golem's arguments for the samples that need a tree.
-var sampleTreeArgs = []string{"--root", "/srv/tree", "--state", "/var/lib/golem/tree/planroom.db"}
+// TreeArgs are golem's arguments for the samples that need a tree.
+var TreeArgs = []string{"--root", "/srv/tree", "--state", "/var/lib/golem/tree/planroom.db"}
 
-// builtKinds returns the kinds that the built binary has, sorted.
-func builtKinds(t testing.TB) []string {
+// BuiltKinds returns the kinds that the built binary has, sorted.
+func BuiltKinds(t testing.TB) []string {
 	t.Helper()
-	golem, err := built()
+	golem, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,66 +79,66 @@ func builtKinds(t testing.TB) []string {
 	return slices.Sorted(maps.Keys(schema.Kinds))
 }
 
-// kindSamples returns the samples with one of the given needs, or all samples if none is given. It fails the test if a
+// All returns the samples with one of the given needs, or all samples if none is given. It fails the test if a
 // kind has no sample.
-func kindSamples(t testing.TB, needs ...sampleNeed) []kindSample {
+func All(t testing.TB, needs ...sampleNeed) []Sample {
 	t.Helper()
 	all := slices.Concat(sampleTable, userUnitSamples, serverSamples())
-	for _, kind := range builtKinds(t) {
-		if !slices.ContainsFunc(all, func(s kindSample) bool { return s.kind == kind }) {
+	for _, kind := range BuiltKinds(t) {
+		if !slices.ContainsFunc(all, func(s Sample) bool { return s.Kind == kind }) {
 			t.Fatalf("the kind %s has no sample: add one to e2e/machine_samples_test.go", kind)
 		}
 	}
-	return slices.DeleteFunc(all, func(s kindSample) bool {
-		return len(needs) > 0 && !slices.Contains(needs, s.needs)
+	return slices.DeleteFunc(all, func(s Sample) bool {
+		return len(needs) > 0 && !slices.Contains(needs, s.Needs)
 	})
 }
 
 var sampleChoice = regexp.MustCompile(`<([^<|>]*)\|([^<|>]*)>`)
 
-// glyph returns the sample's block in version 1 or 2.
-func (s kindSample) glyph(version int) string {
-	return sampleChoice.ReplaceAllString(s.text, fmt.Sprintf("${%d}", version)) + "\n"
+// Glyph returns the sample's block in version 1 or 2.
+func (s Sample) Glyph(version int) string {
+	return sampleChoice.ReplaceAllString(s.Text, fmt.Sprintf("${%d}", version)) + "\n"
 }
 
-// sampleScroll returns a text for machine.declare, with one leaf for each sample, in version 1 or 2.
-func sampleScroll(version int, samples ...kindSample) string {
+// Scroll returns a text for machine.declare, with one leaf for each sample, in version 1 or 2.
+func Scroll(version int, samples ...Sample) string {
 	var text strings.Builder
 	for _, s := range samples {
-		fmt.Fprintf(&text, "scroll %q {\n%s}\n", s.name, s.glyph(version))
+		fmt.Fprintf(&text, "scroll %q {\n%s}\n", s.Name, s.Glyph(version))
 	}
 	return text.String()
 }
 
-// setUpSamples gives the machine what the samples expect before their first apply.
-func (m *machine) setUpSamples(samples ...kindSample) {
-	m.t.Helper()
-	m.must("mkdir", "-p", site)
+// SetUp gives the machine what the samples expect before their first apply.
+func (m *Machine) SetUp(samples ...Sample) {
+	m.T.Helper()
+	m.Must("mkdir", "-p", Site)
 	for _, s := range samples {
-		m.startServer(s.server)
+		m.StartServer(s.Server)
 		if s.prepare != nil {
 			s.prepare(m)
 		}
 		if s.setup != "" {
-			m.sh(s.setup)
+			m.Sh(s.setup)
 		}
-		m.startFor(s)
+		m.StartFor(s)
 	}
 }
 
-// startFor starts the programs that a sample needs, on a host that was set up for it.
-func (m *machine) startFor(s kindSample) {
-	m.t.Helper()
-	if m.startServer(s.server); s.start != "" {
-		m.sh(s.start)
+// StartFor starts the programs that a sample needs, on a host that was set up for it.
+func (m *Machine) StartFor(s Sample) {
+	m.T.Helper()
+	if m.StartServer(s.Server); s.start != "" {
+		m.Sh(s.start)
 	}
 }
 
 func TestEveryKindHasASample(t *testing.T) {
 	t.Parallel()
-	for _, s := range kindSamples(t) {
-		if !strings.HasPrefix(s.text, s.kind+" ") || s.glyph(1) == s.glyph(2) || s.drift == "" {
-			t.Errorf("the sample %s needs a %s block, two versions and a drift", s.name, s.kind)
+	for _, s := range All(t) {
+		if !strings.HasPrefix(s.Text, s.Kind+" ") || s.Glyph(1) == s.Glyph(2) || s.Drift == "" {
+			t.Errorf("the sample %s needs a %s block, two versions and a drift", s.Name, s.Kind)
 		}
 	}
 }
@@ -150,46 +150,46 @@ func TestSamplesDoWhatTheirTableSays(t *testing.T) {
 		t.Skip("the laws run the samples; GOLEM_SAMPLES=1 or GOLEM_SOAK=1 checks their table, too")
 	}
 	t.Parallel()
-	m := bootPodman(t)
-	m.setUpSamples(kindSamples(t)...)
-	found := m.print()
-	m.checkSamples(kindSamples(t, needsHost, needsPodman))
-	m.checkSamples(kindSamples(t, needsTree), sampleTreeArgs...)
-	m.same("after destroy", found)
+	m := BootPodman(t)
+	m.SetUp(All(t)...)
+	found := m.Print()
+	m.Check(All(t, NeedsHost, NeedsPodman))
+	m.Check(All(t, NeedsTree), TreeArgs...)
+	m.Same("after destroy", found)
 }
 
-func (m *machine) checkSamples(samples []kindSample, args ...string) {
+func (m *Machine) Check(samples []Sample, args ...string) {
 	applyChanges := func(why string) {
-		m.t.Helper()
+		m.T.Helper()
 		changed := map[string]bool{}
-		for _, c := range m.planJSON(args...)["changes"].([]any) {
+		for _, c := range m.PlanJSON(args...)["changes"].([]any) {
 			if change := c.(map[string]any); change["effect"] != "none" {
 				changed[path.Base(fmt.Sprint(change["leaf"]))] = true
 			}
 		}
 		for _, s := range samples {
-			if !changed[s.name] {
-				m.t.Errorf("%s changes nothing in the leaf %s, only in %v", why, s.name, changed)
+			if !changed[s.Name] {
+				m.T.Errorf("%s changes nothing in the leaf %s, only in %v", why, s.Name, changed)
 			}
 		}
-		m.apply(args...)
-		says(m.t, m.plan(args...), "No changes.")
+		m.Apply(args...)
+		Says(m.T, m.Plan(args...), "No changes.")
 	}
-	m.declare(sampleScroll(1, samples...))
+	m.Declare(Scroll(1, samples...))
 	applyChanges("version 1")
 	for _, s := range samples {
-		for _, name := range slices.Concat(s.files, s.dirs, s.edits) {
-			if !m.exists(name) {
-				m.t.Errorf("the sample %s has no %s", s.name, name)
+		for _, name := range slices.Concat(s.Files, s.Dirs, s.Edits) {
+			if !m.Exists(name) {
+				m.T.Errorf("the sample %s has no %s", s.Name, name)
 			}
 		}
 	}
-	m.declare(sampleScroll(2, samples...))
+	m.Declare(Scroll(2, samples...))
 	applyChanges("version 2")
 	for _, s := range samples {
-		m.sh(s.drift)
+		m.Sh(s.Drift)
 	}
 	applyChanges("the repair")
-	m.golem(0, append([]string{"rollback", "--auto-approve", "--to", "1"}, args...)...)
-	m.destroy(args...)
+	m.Golem(0, append([]string{"rollback", "--auto-approve", "--to", "1"}, args...)...)
+	m.Destroy(args...)
 }

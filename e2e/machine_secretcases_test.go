@@ -17,7 +17,7 @@ type secretCase struct {
 	data             string // a data block at the top of the scroll
 	setup            string // a shell script
 	works            bool   // the leaf has to settle
-	tree             bool   // it runs with sampleTreeArgs
+	tree             bool   // it runs with TreeArgs
 }
 
 // secret is the case's own value, which is also valid as the name of a user, a file or a variable.
@@ -61,26 +61,26 @@ var workingSecrets = map[string][2]string{
 }
 
 // secretCases returns the cases of every text argument that the binary's schema has.
-func (m *machine) secretCases(samples []kindSample) []secretCase {
+func (m *Machine) secretCases(samples []Sample) []secretCase {
 	var schema struct {
 		Kinds map[string]struct {
 			Properties map[string]struct{ Type any }
 		} `json:"$defs"`
 	}
-	m.check(json.Unmarshal([]byte(m.golem(0, "schema").stdout), &schema))
+	m.Check(json.Unmarshal([]byte(m.Golem(0, "schema").Stdout), &schema))
 	bare := map[string]string{"[array string]": `["SECRET"]`, "[object string]": `{ Word = "SECRET" }`, "string": `"SECRET"`, "<nil>": `"SECRET"`}
 	var all []secretCase
 	for _, s := range samples {
-		arguments := schema.Kinds[s.kind].Properties
+		arguments := schema.Kinds[s.Kind].Properties
 		for _, name := range slices.Sorted(maps.Keys(arguments)) {
 			value, isText := bare[fmt.Sprint(arguments[name].Type)]
-			if !isText || s.arguments != nil && !slices.Contains(s.arguments, name) {
+			if !isText || s.Arguments != nil && !slices.Contains(s.Arguments, name) {
 				continue
 			}
-			c := secretCase{sample: s.name, argument: name, block: withArgument(s.glyph(1), name, value), tree: s.needs == needsTree}
+			c := secretCase{sample: s.Name, argument: name, block: withArgument(s.Glyph(1), name, value), tree: s.Needs == NeedsTree}
 			all = append(all, c)
 			if working, ok := workingSecrets[c.String()]; ok {
-				c.block, c.setup, c.works = withArgument(s.glyph(1), name, working[0])+"\n", working[1], true
+				c.block, c.setup, c.works = withArgument(s.Glyph(1), name, working[0])+"\n", working[1], true
 				all = append(all, c)
 			}
 		}

@@ -19,22 +19,22 @@ import (
 // runs that work and that fail. If another user could read the secret in a file or an argument list, the plan has warned.
 func TestASensitiveValueShowsNowhere(t *testing.T) {
 	t.Parallel()
-	needStrace(t)
-	m := bootPodman(t)
-	samples := kindSamples(t)
-	m.setUpSamples(samples...)
-	server := m.loopbackServer(http.NotFound)
+	NeedStrace(t)
+	m := BootPodman(t)
+	samples := All(t)
+	m.SetUp(samples...)
+	server := m.LoopbackServer(http.NotFound)
 	server.Start()
 	cases := append(m.secretCases(samples), otherSecretCases(server.Listener.Addr().String())...)
-	m.write("/etc/golem/golem.hcl", "policy {\n retry { max_attempts = 1 }\n}\n")
-	m.write("/etc/apt/apt.conf.d/no-retries", "Acquire::Retries \"0\";\n")
-	m.sh("touch /dev/shm/began")
+	m.Write("/etc/golem/golem.hcl", "policy {\n retry { max_attempts = 1 }\n}\n")
+	m.Write("/etc/apt/apt.conf.d/no-retries", "Acquire::Retries \"0\";\n")
+	m.Sh("touch /dev/shm/began")
 	for _, c := range cases {
 		if c.setup != "" {
-			m.sh(strings.ReplaceAll(c.setup, "SECRET", c.secret()))
+			m.Sh(strings.ReplaceAll(c.setup, "SECRET", c.secret()))
 		}
 		if c.sample == "apt" && c.works {
-			m.repo(samplePackage("3.0+" + c.secret()))
+			m.Repo(Package("3.0+" + c.secret()))
 		}
 	}
 	var rounds []*secretRound
@@ -55,7 +55,7 @@ func TestASensitiveValueShowsNowhere(t *testing.T) {
 	for i, r := range rounds {
 		if i%steady.Every(4) == 0 { // beside the cases that fail by themselves, every leaf fails at its end
 			r.declare(`check "command" { run = ["false"] }`)
-			r.golem([]int{3}, "apply", "--auto-approve", site)
+			r.golem([]int{3}, "apply", "--auto-approve", Site)
 		}
 		exposed = append(exposed, r.run(prepared)...)
 	}
@@ -69,7 +69,7 @@ func TestASensitiveValueShowsNowhere(t *testing.T) {
 
 // A secretRound is a scroll with cases of different samples, each in a leaf of its own.
 type secretRound struct {
-	m     *machine
+	m     *Machine
 	cases []secretCase
 }
 
@@ -82,31 +82,31 @@ func (r *secretRound) declare(more string) {
 		scroll.WriteString(strings.ReplaceAll(text, "SECRET", fmt.Sprintf("${var.v%d}", i)))
 		fmt.Fprintf(&vars, "v%d = %q\n", i, c.secret())
 	}
-	r.m.declare(scroll.String())
-	r.m.write(site+"/secret.auto.vars.hcl", vars.String())
+	r.m.Declare(scroll.String())
+	r.m.Write(Site+"/secret.auto.vars.hcl", vars.String())
 }
 
 func (r *secretRound) argv(args []string) []string {
 	if r.cases[0].tree {
-		args = append(args, sampleTreeArgs...)
+		args = append(args, TreeArgs...)
 	}
 	return append([]string{"golem"}, args...)
 }
 
 // golem runs golem, and wants one of some exit codes and no secret in its output.
-func (r *secretRound) golem(codes []int, args ...string) answer {
-	return r.checked(r.m.run(r.argv(args)...), codes, args)
+func (r *secretRound) golem(codes []int, args ...string) Answer {
+	return r.checked(r.m.Run(r.argv(args)...), codes, args)
 }
 
-func (r *secretRound) checked(a answer, codes []int, args []string) answer {
-	said := a.stdout + a.stderr
-	if !slices.Contains(codes, a.code) {
-		r.m.t.Fatalf("%v: golem %v exits %d:\n%s", r.cases, args, a.code, said[max(0, len(said)-6000):])
+func (r *secretRound) checked(a Answer, codes []int, args []string) Answer {
+	said := a.Stdout + a.Stderr
+	if !slices.Contains(codes, a.Code) {
+		r.m.T.Fatalf("%v: golem %v exits %d:\n%s", r.cases, args, a.Code, said[max(0, len(said)-6000):])
 	}
 	for _, c := range r.cases {
-		for _, form := range append(forms(c.secret()), c.secret()[1:10], c.secret()[7:]) {
+		for _, form := range append(Forms(c.secret()), c.secret()[1:10], c.secret()[7:]) {
 			if at := strings.Index(said, form); at >= 0 {
-				r.m.t.Errorf("%s shows in golem %v: …%s", c, args, said[max(0, at-200):at+len(form)])
+				r.m.T.Errorf("%s shows in golem %v: …%s", c, args, said[max(0, at-200):at+len(form)])
 				break
 			}
 		}
@@ -115,18 +115,18 @@ func (r *secretRound) checked(a answer, codes []int, args []string) answer {
 }
 
 // traced is golem under strace. It also returns the argument lists of all programs that ran.
-func (r *secretRound) traced(codes []int, args ...string) (a answer, programs string) {
-	m, log := r.m, filepath.Join(r.m.t.TempDir(), "programs")
+func (r *secretRound) traced(codes []int, args ...string) (a Answer, programs string) {
+	m, log := r.m, filepath.Join(r.m.T.TempDir(), "programs")
 	// strace outlives golem while a container runs, so it is detached (-D) and holds no pipe.
-	inner := m.command(append([]string{"sh", "-c", `umask 077; exec >/root/out 2>/root/err; umask 022; exec "$@"`, "sh"}, r.argv(args)...)...)
+	inner := m.Command(append([]string{"sh", "-c", `umask 077; exec >/root/out 2>/root/err; umask 022; exec "$@"`, "sh"}, r.argv(args)...)...)
 	cmd := exec.Command("strace", append([]string{"-D", "-f", "--seccomp-bpf", "-e", "trace=execve", "-e", "signal=none", "-s", "4096", "-o", log}, inner.Args...)...)
 	cmd.Env = inner.Env
 	if err := cmd.Run(); cmd.ProcessState == nil {
-		m.check(err)
+		m.Check(err)
 	}
 	text, err := os.ReadFile(log)
-	m.check(err)
-	return r.checked(answer{m.read("/root/out"), m.read("/root/err"), cmd.ProcessState.ExitCode()}, codes, args), string(text)
+	m.Check(err)
+	return r.checked(Answer{m.Read("/root/out"), m.Read("/root/err"), cmd.ProcessState.ExitCode()}, codes, args), string(text)
 }
 
 // refused reports whether the round's only case cannot be planned. It reads that refusal in every format.
@@ -135,11 +135,11 @@ func (r *secretRound) refused() bool {
 		return false
 	}
 	r.declare("")
-	if r.golem([]int{0, 1}, "plan", site).code == 0 {
+	if r.golem([]int{0, 1}, "plan", Site).Code == 0 {
 		return false
 	}
-	if r.golem([]int{0, 1}, "validate", "--json", site).code == 0 { // the host refuses it, not the language
-		r.golem([]int{1}, "apply", "--auto-approve", "--json", site)
+	if r.golem([]int{0, 1}, "validate", "--json", Site).Code == 0 { // the host refuses it, not the language
+		r.golem([]int{1}, "apply", "--auto-approve", "--json", Site)
 	}
 	return true
 }
@@ -147,17 +147,17 @@ func (r *secretRound) refused() bool {
 // run plans, applies and destroys the round. It returns the cases that other users could read. prepared are the
 // places where the test itself has put secrets.
 func (r *secretRound) run(prepared []string) (exposed []string) {
-	t, ok := r.m.t, []int{0}
+	t, ok := r.m.T, []int{0}
 	r.declare("")
 	warned := r.warnings()
-	a, programs := r.traced([]int{0, 3}, "apply", "--auto-approve", "--json", site)
+	a, programs := r.traced([]int{0, 3}, "apply", "--auto-approve", "--json", Site)
 	var report struct {
 		Leaves []struct {
 			Leaf, Outcome string
 			Failures      any
 		}
 	}
-	r.m.check(json.Unmarshal([]byte(a.stdout[strings.LastIndex(strings.TrimSpace(a.stdout), "\n")+1:]), &report))
+	r.m.Check(json.Unmarshal([]byte(a.Stdout[strings.LastIndex(strings.TrimSpace(a.Stdout), "\n")+1:]), &report))
 	for _, leaf := range report.Leaves {
 		if leaf.Outcome != "settled" && slices.ContainsFunc(r.cases, func(c secretCase) bool { return c.sample == leaf.Leaf && c.works }) {
 			t.Errorf("%v: a leaf that should work fails: %v", r.cases, leaf)
@@ -167,14 +167,14 @@ func (r *secretRound) run(prepared []string) (exposed []string) {
 	r.golem(ok, "state", "export")
 	r.golem(ok, "show")
 	destroyed, undone := r.traced([]int{0, 3}, "destroy", "--auto-approve", "--json", "--name", "web")
-	if destroyed.code != 0 { // an undo whose program is the bare secret
+	if destroyed.Code != 0 { // an undo whose program is the bare secret
 		for _, c := range r.cases {
 			if c.argument == "undo" && !c.works {
 				r.golem(ok, "state", "forget", "command:"+strings.Split(c.block, `"`)[1])
 			}
 		}
 		r.golem(ok, "destroy", "--auto-approve", "--name", "web")
-		r.m.sh("rm -rf /srv/plain")
+		r.m.Sh("rm -rf /srv/plain")
 	}
 	places = append(places, strings.Split(programs+undone, "\n")...)
 	for _, c := range r.cases {
@@ -192,11 +192,11 @@ func (r *secretRound) warnings() map[string]bool {
 	var plan struct {
 		Warnings []struct{ Leaf, Key, Argument, Message string }
 	}
-	r.m.check(json.Unmarshal([]byte(r.golem([]int{0}, "plan", "--json", site).stdout), &plan))
+	r.m.Check(json.Unmarshal([]byte(r.golem([]int{0}, "plan", "--json", Site).Stdout), &plan))
 	for _, format := range []string{"--verbose", "--html", "--markdown"} {
-		text := html.UnescapeString(r.golem([]int{0}, "plan", format, site).stdout)
+		text := html.UnescapeString(r.golem([]int{0}, "plan", format, Site).Stdout)
 		for _, w := range plan.Warnings {
-			says(r.m.t, text, w.Key+" "+w.Message)
+			Says(r.m.T, text, w.Key+" "+w.Message)
 		}
 	}
 	warned := map[string]bool{}
@@ -212,11 +212,11 @@ func (r *secretRound) warnings() map[string]bool {
 }
 
 // openSecrets lists, as "place:secret", the secrets that the user nobody can read in new files, links and argument lists.
-func (m *machine) openSecrets() []string {
+func (m *Machine) openSecrets() []string {
 	const search = `secret='zq[0-9a-f]\{14\}'
 find /etc /home /opt /run /srv /tmp /usr/local /var -cnewer /dev/shm/began \( -type l -printf '%p:%l\n' -o -type f -exec grep -aoH "$secret" {} + \)
 grep -aoH "$secret" /proc/[0-9]*/cmdline`
 	// The exit code says nothing, since closed files are errors. The law's controls show that the search works.
-	found := m.run("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "env", "-C", "/", "sh", "-c", search).stdout
+	found := m.Run("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "env", "-C", "/", "sh", "-c", search).Stdout
 	return strings.Split(strings.ReplaceAll(found, "-:", ":"), "\n") // /etc/passwd- counts as /etc/passwd
 }

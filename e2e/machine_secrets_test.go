@@ -17,68 +17,68 @@ import (
 // TestLoginsAndPasswords has one host for rules of secrets that apt, debconf and services get.
 func TestLoginsAndPasswords(t *testing.T) {
 	t.Parallel()
-	boot(t).rules(
-		rule{"AnArchivesLoginLiesInAClosedFile", testAnArchivesLoginLiesInAClosedFile},
-		rule{"AWipedPasswordIsNotWrittenAgain", testAWipedPasswordIsNotWrittenAgain},
-		rule{"AnAnswerOfTypePasswordIsAlwaysSecret", testAnAnswerOfTypePasswordIsAlwaysSecret},
-		rule{"RunsWithoutAScrollHideAPartOfAText", testRunsWithoutAScrollHideAPartOfAText},
-		rule{"WhyDataCouldNotBeReadShowsNoSecret", testWhyDataCouldNotBeReadShowsNoSecret},
-		rule{"AFailedDownloadShowsNoSecret", testAFailedDownloadShowsNoSecret},
+	Boot(t).Rules(
+		Rule{"AnArchivesLoginLiesInAClosedFile", testAnArchivesLoginLiesInAClosedFile},
+		Rule{"AWipedPasswordIsNotWrittenAgain", testAWipedPasswordIsNotWrittenAgain},
+		Rule{"AnAnswerOfTypePasswordIsAlwaysSecret", testAnAnswerOfTypePasswordIsAlwaysSecret},
+		Rule{"RunsWithoutAScrollHideAPartOfAText", testRunsWithoutAScrollHideAPartOfAText},
+		Rule{"WhyDataCouldNotBeReadShowsNoSecret", testWhyDataCouldNotBeReadShowsNoSecret},
+		Rule{"AFailedDownloadShowsNoSecret", testAFailedDownloadShowsNoSecret},
 	)
 }
 
-// loopbackServer returns a web server, not yet started, that listens in the machine's own network.
-func (m *machine) loopbackServer(handler http.HandlerFunc) *httptest.Server {
-	m.t.Helper()
-	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", m.leader))
-	m.check(err)
+// LoopbackServer returns a web server, not yet started, that listens in the machine's own network.
+func (m *Machine) LoopbackServer(handler http.HandlerFunc) *httptest.Server {
+	m.T.Helper()
+	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", m.Leader))
+	m.Check(err)
 	defer network.Close()
 	server := &httptest.Server{Config: &http.Server{Handler: handler}}
 	// The thread has to come back: if it ended, so would the machines that it has started (Pdeathsig).
 	runtime.LockOSThread()
 	own, err := os.Open("/proc/thread-self/ns/net")
-	m.check(err)
+	m.Check(err)
 	defer own.Close()
-	m.check(unix.Setns(int(network.Fd()), unix.CLONE_NEWNET))
+	m.Check(unix.Setns(int(network.Fd()), unix.CLONE_NEWNET))
 	server.Listener, err = net.Listen("tcp4", "127.0.0.1:0")
-	m.check(unix.Setns(int(own.Fd()), unix.CLONE_NEWNET))
+	m.Check(unix.Setns(int(own.Fd()), unix.CLONE_NEWNET))
 	runtime.UnlockOSThread()
-	m.check(err)
-	m.t.Cleanup(server.Close)
+	m.Check(err)
+	m.T.Cleanup(server.Close)
 	return server
 }
 
-func testAnArchivesLoginLiesInAClosedFile(t *testing.T, m *machine) {
-	key, _ := m.signedRepo("/srv/repo/paid", tiny{Name: "paid"})
-	m.write(site+"/paid.asc", key)
-	server := m.loopbackServer(func(w http.ResponseWriter, r *http.Request) {
-		if user, password, _ := r.BasicAuth(); user != "bob" || !strings.HasPrefix(password, theSecret) {
+func testAnArchivesLoginLiesInAClosedFile(t *testing.T, m *Machine) {
+	key, _ := m.SignedRepo("/srv/repo/paid", Package{Name: "paid"})
+	m.Write(Site+"/paid.asc", key)
+	server := m.LoopbackServer(func(w http.ResponseWriter, r *http.Request) {
+		if user, password, _ := r.BasicAuth(); user != "bob" || !strings.HasPrefix(password, TheSecret) {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
-		http.FileServer(http.Dir(m.inside("/srv/repo"))).ServeHTTP(w, r)
+		http.FileServer(http.Dir(m.Inside("/srv/repo"))).ServeHTTP(w, r)
 	})
 	server.Start()
-	found, lists := m.print(), m.must("ls", "/var/lib/apt/lists")
+	found, lists := m.Print(), m.Must("ls", "/var/lib/apt/lists")
 	for _, c := range []struct{ password, file string }{
-		{theSecret, "auth.conf.d/golem-paid.conf"},
-		{theSecret + " blank", "sources.list.d/paid.sources"},
-		{theSecret + "@2", "auth.conf.d/golem-paid.conf"},
+		{TheSecret, "auth.conf.d/golem-paid.conf"},
+		{TheSecret + " blank", "sources.list.d/paid.sources"},
+		{TheSecret + "@2", "auth.conf.d/golem-paid.conf"},
 	} {
-		m.declare(fmt.Sprintf("repository \"paid\" {\n url = \"http://bob:${sensitive(%q)}@%s/paid\"\n suites = [\"./\"]\n key = file(\"paid.asc\")\n}\napt \"paid\" {}\n",
+		m.Declare(fmt.Sprintf("repository \"paid\" {\n url = \"http://bob:${sensitive(%q)}@%s/paid\"\n suites = [\"./\"]\n key = file(\"paid.asc\")\n}\napt \"paid\" {}\n",
 			url.User(c.password), server.Listener.Addr()))
-		said := m.apply().stdout
-		hides(t, theSecret, said)
-		if has := m.sh("grep -rl s3cret /etc /var/lib/apt /var/log/apt | xargs stat -c '%a %n'"); strings.TrimSpace(has) != "600 /etc/apt/"+c.file || strings.Contains(said, "Warnings") {
+		said := m.Apply().Stdout
+		Hides(t, TheSecret, said)
+		if has := m.Sh("grep -rl s3cret /etc /var/lib/apt /var/log/apt | xargs stat -c '%a %n'"); strings.TrimSpace(has) != "600 /etc/apt/"+c.file || strings.Contains(said, "Warnings") {
 			t.Errorf("the password is in %s after\n%s", has, said)
 		}
 	}
-	m.has("paid=1.0")
+	m.Has("paid=1.0")
 	server.Close()
-	says(t, m.plan(), "No changes.") // the login is no part of the lists' names, so the plan needs no server
-	m.destroy()
-	m.same("after destroy", found)
-	if now := m.must("ls", "/var/lib/apt/lists"); now != lists {
+	Says(t, m.Plan(), "No changes.") // the login is no part of the lists' names, so the plan needs no server
+	m.Destroy()
+	m.Same("after destroy", found)
+	if now := m.Must("ls", "/var/lib/apt/lists"); now != lists {
 		t.Errorf("apt's lists are\n%s\nand were\n%s", now, lists)
 	}
 }
@@ -87,47 +87,47 @@ func debconfBlock(question, typ, value string) string {
 	return fmt.Sprintf("debconf %q {\n type = %q\n value = %q\n}\n", question, typ, value)
 }
 
-func testAWipedPasswordIsNotWrittenAgain(t *testing.T, m *machine) {
-	m.repo(tiny{
+func testAWipedPasswordIsNotWrittenAgain(t *testing.T, m *Machine) {
+	m.Repo(Package{
 		Name: "wipes", Templates: "Template: wipes/password\nType: password\nDescription: Password\n",
 		Postinst: ". /usr/share/debconf/confmodule\ndb_get wipes/password\necho \"$RET\" >/dev/shm/used\ndb_set wipes/password ''\n",
 	})
 	declare := func(password string) {
-		m.declare(debconfBlock("wipes/password", "password", password) + "apt \"wipes\" {}\n")
+		m.Declare(debconfBlock("wipes/password", "password", password) + "apt \"wipes\" {}\n")
 	}
-	declare(theSecret)
-	m.apply()
-	says(t, m.read("/dev/shm/used"), theSecret)
-	says(t, m.apply().stdout, "No changes.")
-	hides(t, theSecret, m.sh("cat /var/cache/debconf/passwords.dat*"))
-	declare(theSecret + "2")
-	m.apply()
-	says(t, m.read("/var/cache/debconf/passwords.dat"), theSecret+"2")
-	m.destroy()
-	hides(t, theSecret, m.sh("cat /var/cache/debconf/passwords.dat*"))
+	declare(TheSecret)
+	m.Apply()
+	Says(t, m.Read("/dev/shm/used"), TheSecret)
+	Says(t, m.Apply().Stdout, "No changes.")
+	Hides(t, TheSecret, m.Sh("cat /var/cache/debconf/passwords.dat*"))
+	declare(TheSecret + "2")
+	m.Apply()
+	Says(t, m.Read("/var/cache/debconf/passwords.dat"), TheSecret+"2")
+	m.Destroy()
+	Hides(t, TheSecret, m.Sh("cat /var/cache/debconf/passwords.dat*"))
 }
 
-func testAnAnswerOfTypePasswordIsAlwaysSecret(t *testing.T, m *machine) {
-	m.sh("echo 'app app/found string old' | debconf-set-selections")
+func testAnAnswerOfTypePasswordIsAlwaysSecret(t *testing.T, m *Machine) {
+	m.Sh("echo 'app app/found string old' | debconf-set-selections")
 	const database = "cd /var/cache/debconf; head -n 100000 config.dat passwords.dat templates.dat"
-	found := m.sh(database)
+	found := m.Sh(database)
 	for _, question := range []string{"app/new", "app/found"} {
-		m.declare(debconfBlock(question, "string", "plain"))
-		m.apply()
-		m.declare(debconfBlock(question, "password", theSecret))
-		hides(t, theSecret, m.plan()+m.apply("--json").stdout+m.golem(0, "state", "export").stdout+m.read("/var/cache/debconf/config.dat"))
-		says(t, m.sh("echo get "+question+" | debconf-communicate"), theSecret)
-		m.destroy()
-		if m.sh(database) != found {
+		m.Declare(debconfBlock(question, "string", "plain"))
+		m.Apply()
+		m.Declare(debconfBlock(question, "password", TheSecret))
+		Hides(t, TheSecret, m.Plan()+m.Apply("--json").Stdout+m.Golem(0, "state", "export").Stdout+m.Read("/var/cache/debconf/config.dat"))
+		Says(t, m.Sh("echo get "+question+" | debconf-communicate"), TheSecret)
+		m.Destroy()
+		if m.Sh(database) != found {
 			t.Errorf("%s: debconf's database is not what it was", question)
 		}
 	}
 }
 
 // A command that is not sensitive itself prints the password that it reads in a sensitive file.
-func testRunsWithoutAScrollHideAPartOfAText(t *testing.T, m *machine) {
-	m.write("/etc/golem/golem.hcl", "policy {\n retry { max_attempts = 1 }\n}\non_failure = [\"tee\", \"/dev/shm/heard\"]\n")
-	const file = `file "/etc/login" { content = "password=${sensitive("` + theSecret + `")}\n" }` + "\n"
+func testRunsWithoutAScrollHideAPartOfAText(t *testing.T, m *Machine) {
+	m.Write("/etc/golem/golem.hcl", "policy {\n retry { max_attempts = 1 }\n}\non_failure = [\"tee\", \"/dev/shm/heard\"]\n")
+	const file = `file "/etc/login" { content = "password=${sensitive("` + TheSecret + `")}\n" }` + "\n"
 	const command = `command "login" {
   run  = ["true"]
   undo = ["sh", "-c", "test -e /dev/shm/mended || { echo denied $(cut -d= -f2 /etc/login) >&2; exit 1; }"]
@@ -135,62 +135,62 @@ func testRunsWithoutAScrollHideAPartOfAText(t *testing.T, m *machine) {
 `
 	golem := func(code int, args ...string) {
 		t.Helper()
-		a := m.golem(code, args...)
-		says(t, a.stdout+a.stderr, "denied (sensitive value)")
-		hides(t, theSecret, a.stdout+a.stderr+m.read("/dev/shm/heard"))
+		a := m.Golem(code, args...)
+		Says(t, a.Stdout+a.Stderr, "denied (sensitive value)")
+		Hides(t, TheSecret, a.Stdout+a.Stderr+m.Read("/dev/shm/heard"))
 	}
-	m.declare(file)
-	m.apply()
-	m.declare(file + command)
-	m.apply()
+	m.Declare(file)
+	m.Apply()
+	m.Declare(file + command)
+	m.Apply()
 	golem(3, "rollback", "--auto-approve", "--name", "web")
 	golem(3, "destroy", "--auto-approve", "--json", "--name", "web")
 	golem(0, "show")
 	golem(0, "history", "--json")
-	m.declare(file + command + strings.Replace(command, `"login"`, `"second"`, 1) + `check "command" { run = ["false"] }`)
-	m.plan("--out", "/dev/shm/saved")
+	m.Declare(file + command + strings.Replace(command, `"login"`, `"second"`, 1) + `check "command" { run = ["false"] }`)
+	m.Plan("--out", "/dev/shm/saved")
 	golem(3, "apply", "/dev/shm/saved")
 	golem(3, "recover")
-	m.sh("touch /dev/shm/mended; rm -r /etc/golem")
-	m.destroy()
+	m.Sh("touch /dev/shm/mended; rm -r /etc/golem")
+	m.Destroy()
 }
 
 // goneWithToken returns the expression of a URL with a login and a sensitive token. Its server answers 404.
-func (m *machine) goneWithToken(scheme string) string {
-	server := m.loopbackServer(http.NotFound)
+func (m *Machine) goneWithToken(scheme string) string {
+	server := m.LoopbackServer(http.NotFound)
 	server.Start()
-	return fmt.Sprintf(`"%s://bob:pw@%s/gone?token=${sensitive(%q)}"`, scheme, server.Listener.Addr(), theSecret)
+	return fmt.Sprintf(`"%s://bob:pw@%s/gone?token=${sensitive(%q)}"`, scheme, server.Listener.Addr(), TheSecret)
 }
 
-func testWhyDataCouldNotBeReadShowsNoSecret(t *testing.T, m *machine) {
-	m.write("/dev/shm/token", theSecret)
+func testWhyDataCouldNotBeReadShowsNoSecret(t *testing.T, m *Machine) {
+	m.Write("/dev/shm/token", TheSecret)
 	for _, c := range []struct{ kind, arguments, why string }{
 		{"http", "url = " + m.goneWithToken("http") + fmt.Sprintf("\nsha256 = %q", strings.Repeat("0", 64)), "404"},
 		{"command", "run = [\"sh\", \"-c\", \"cat /dev/shm/token >&2; exit 7\"]\nsensitive = true", "7"},
 	} {
 		declare := func(more string) {
-			m.declare(fmt.Sprintf("data %q \"x\" {\n%s\n%s}\nfile \"/etc/x\" { content = jsonencode(data.%[1]s.x) }\n", c.kind, c.arguments, more))
+			m.Declare(fmt.Sprintf("data %q \"x\" {\n%s\n%s}\nfile \"/etc/x\" { content = jsonencode(data.%[1]s.x) }\n", c.kind, c.arguments, more))
 		}
 		declare("")
-		a := m.golem(1, "plan", site)
-		says(t, a.stdout+a.stderr, c.why)
-		hides(t, theSecret, a.stdout+a.stderr)
+		a := m.Golem(1, "plan", Site)
+		Says(t, a.Stdout+a.Stderr, c.why)
+		Hides(t, TheSecret, a.Stdout+a.Stderr)
 		declare("default = \"none\"\n")
-		hides(t, theSecret, m.plan()+m.plan("--json")+m.plan("--html")+m.plan("--markdown"))
+		Hides(t, TheSecret, m.Plan()+m.Plan("--json")+m.Plan("--html")+m.Plan("--markdown"))
 	}
 }
 
-func testAFailedDownloadShowsNoSecret(t *testing.T, m *machine) {
+func testAFailedDownloadShowsNoSecret(t *testing.T, m *Machine) {
 	for _, glyph := range []string{
 		fmt.Sprintf("file \"/etc/x\" {\n source = %s\n sha256 = %q\n}\n", m.goneWithToken("https"), strings.Repeat("0", 64)),
 		fmt.Sprintf("repository \"x\" {\n url = %s\n suites = [\"./\"]\n}\n", m.goneWithToken("http")),
 	} {
-		m.declare(oneAttempt + glyph)
-		a := m.run("golem", "apply", "--auto-approve", site)
-		if a.code == 0 {
-			t.Errorf("the download works:\n%s", a.stdout)
+		m.Declare(OneAttempt + glyph)
+		a := m.Run("golem", "apply", "--auto-approve", Site)
+		if a.Code == 0 {
+			t.Errorf("the download works:\n%s", a.Stdout)
 		}
-		says(t, a.stdout+a.stderr, "(sensitive value)")
-		hides(t, theSecret, a.stdout+a.stderr)
+		Says(t, a.Stdout+a.Stderr, "(sensitive value)")
+		Hides(t, TheSecret, a.Stdout+a.Stderr)
 	}
 }

@@ -14,7 +14,7 @@ import (
 type serverTool struct {
 	name string
 	// declare writes the tool's source. Another version changes one file of nginx's configuration.
-	declare                         func(m *machine, version int)
+	declare                         func(m *Machine, version int)
 	first, idle, change, undeclared string // undeclared is "" if the tool has no undo
 }
 
@@ -44,7 +44,7 @@ func serverLines() (lines []string) {
 	return lines
 }
 
-func serverScroll(m *machine, version int) {
+func serverScroll(m *Machine, version int) {
 	var s strings.Builder
 	s.WriteString("policy { stays_up = \"0s\" }\napt \"nginx\" {}\n" + tenPackagesScroll())
 	for _, name := range serverUsers {
@@ -60,10 +60,10 @@ func serverScroll(m *machine, version int) {
 	for _, unit := range serverUnits[1:] {
 		fmt.Fprintf(&s, "service %q { state = \"running\" }\n", unit)
 	}
-	m.declare(s.String())
+	m.Declare(s.String())
 }
 
-func serverPlaybook(m *machine, version int) {
+func serverPlaybook(m *Machine, version int) {
 	var s strings.Builder
 	s.WriteString("- hosts: localhost\n  gather_facts: false\n  handlers:\n    - {name: reload, systemd: {name: nginx, state: reloaded}}\n  tasks:\n")
 	fmt.Fprintf(&s, "    - apt: {name: [nginx, %s]}\n", strings.Join(tenPackages, ", "))
@@ -82,7 +82,7 @@ func serverPlaybook(m *machine, version int) {
 	for _, unit := range serverUnits {
 		fmt.Fprintf(&s, "    - systemd: {name: %s, state: started}\n", unit)
 	}
-	m.write("/root/site.yml", s.String())
+	m.Write("/root/site.yml", s.String())
 }
 
 // bareCommands is the same work as somebody would type it who knows what is there.
@@ -101,7 +101,7 @@ func bareCommands() serverTool {
 	units := strings.Join(serverUnits, " ")
 	return serverTool{
 		name:       "bare",
-		declare:    func(m *machine, version int) { m.write("/root/site.conf", serverFiles(version)[19][1]+"\n") },
+		declare:    func(m *Machine, version int) { m.Write("/root/site.conf", serverFiles(version)[19][1]+"\n") },
 		first:      first + "systemctl start " + units + "\nsystemctl reload nginx",
 		idle:       "dpkg-query -W nginx " + strings.Join(tenPackages, " ") + "\nsystemctl show " + units + "\nstat /etc/passwd /etc/hosts" + paths,
 		change:     "cp /root/site.conf " + serverConfig + "\nsystemctl reload nginx",
@@ -110,42 +110,42 @@ func bareCommands() serverTool {
 }
 
 func serverTools() []serverTool {
-	apply := "golem apply --auto-approve " + site
+	apply := "golem apply --auto-approve " + Site
 	play := "PYTHONPATH=" + ansibleModules + " python3 -m ansible playbook -c local -i localhost, -e ansible_python_interpreter=/usr/bin/python3 /root/site.yml"
 	return []serverTool{
 		bareCommands(),
-		{name: "golem", declare: serverScroll, first: apply, idle: apply, change: apply, undeclared: "golem destroy --auto-approve " + site},
+		{name: "golem", declare: serverScroll, first: apply, idle: apply, change: apply, undeclared: "golem destroy --auto-approve " + Site},
 		{name: "Ansible", declare: serverPlaybook, first: play, idle: play, change: play},
 	}
 }
 
 // bootServer boots a machine that has the ten packages, and on which a tool can run.
-func bootServer(t testing.TB, tool string) *machine {
+func bootServer(t testing.TB, tool string) *Machine {
 	t.Helper()
-	var m *machine
+	var m *Machine
 	if tool != "Ansible" {
-		m = boot(t)
+		m = Boot(t)
 	} else {
 		if _, err := os.Stat(debianModules + "/ansible"); err != nil {
 			t.Skip("needs Debian's ansible-core: ", err)
 		}
-		m = boot(t, "--bind-ro="+debianModules+":"+ansibleModules)
-		m.sh("DEBIAN_FRONTEND=noninteractive apt-get install -y python3")
-		if a := m.run("env", "PYTHONPATH="+ansibleModules, "python3", "-c", "import ansible, apt"); a.code != 0 {
-			t.Skip("needs python3-apt, of the test host's release: ", a.stderr)
+		m = Boot(t, "--bind-ro="+debianModules+":"+ansibleModules)
+		m.Sh("DEBIAN_FRONTEND=noninteractive apt-get install -y python3")
+		if a := m.Run("env", "PYTHONPATH="+ansibleModules, "python3", "-c", "import ansible, apt"); a.Code != 0 {
+			t.Skip("needs python3-apt, of the test host's release: ", a.Stderr)
 		}
 	}
-	m.must(append([]string{"apt-mark", "manual"}, tenPackages...)...)
-	m.must("systemctl", "start", serverUnits[1])
+	m.Must(append([]string{"apt-mark", "manual"}, tenPackages...)...)
+	m.Must("systemctl", "start", serverUnits[1])
 	return m
 }
 
 // milliseconds returns the wall time of lines of bash, without the time that it takes to enter the machine.
-func (m *machine) milliseconds(lines string) float64 {
-	m.t.Helper()
-	out := m.must("bash", "-ec", "export DEBIAN_FRONTEND=noninteractive; began=${EPOCHREALTIME/./}\n{\n"+lines+"\n} >&2\necho $((${EPOCHREALTIME/./} - began))")
+func (m *Machine) milliseconds(lines string) float64 {
+	m.T.Helper()
+	out := m.Must("bash", "-ec", "export DEBIAN_FRONTEND=noninteractive; began=${EPOCHREALTIME/./}\n{\n"+lines+"\n} >&2\necho $((${EPOCHREALTIME/./} - began))")
 	microseconds, err := strconv.ParseFloat(strings.TrimSpace(out), 64)
-	m.check(err)
+	m.Check(err)
 	return microseconds / 1000
 }
 
@@ -161,7 +161,7 @@ func BenchmarkServer(b *testing.B) {
 }
 
 // measure reports the time of each run. Short runs are repeated, and their median counts.
-func (tool serverTool) measure(b *testing.B, m *machine) {
+func (tool serverTool) measure(b *testing.B, m *Machine) {
 	repeats := 7
 	if tool.name == "Ansible" {
 		repeats = 1
@@ -181,7 +181,7 @@ func (tool serverTool) measure(b *testing.B, m *machine) {
 		tool.declare(m, i+1)
 		return m.milliseconds(tool.change)
 	}), "ms/change")
-	if want := serverFiles(repeats)[19][1] + "\n"; m.read(serverConfig) != want || m.active(serverUnits[0]) != "active" {
+	if want := serverFiles(repeats)[19][1] + "\n"; m.Read(serverConfig) != want || m.Active(serverUnits[0]) != "active" {
 		b.Fatalf("%s did not set up the server", tool.name)
 	}
 	if tool.undeclared != "" {

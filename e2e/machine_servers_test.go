@@ -31,12 +31,12 @@ func TestRealServersGoWithoutATrace(t *testing.T) {
 	t.Parallel()
 	for _, name := range inCI("nginx", "apache2", "git", "haproxy", "php-fpm") {
 		t.Run(name, func(t *testing.T) {
-			m := serverHost(t)
-			found := m.print()
-			m.declare(aptBlock(name, false))
-			m.apply()
-			m.destroy()
-			m.same("after destroy", found)
+			m := ServerHost(t)
+			found := m.Print()
+			m.Declare(aptBlock(name, false))
+			m.Apply()
+			m.Destroy()
+			m.Same("after destroy", found)
 		})
 	}
 }
@@ -53,18 +53,18 @@ var realDatabases = []realDatabase{
 	{"mariadb-server", "mariadb", "/var/lib/mysql", `mariadb -e "create database d; create table d.t (v text); insert into d.t values ('kept')"`, `mariadb -Ne 'select v from d.t'`},
 }
 
-func (m *machine) hasRow(db realDatabase, when string) {
-	m.t.Helper()
-	m.until("the row is there "+when, func() bool { return strings.TrimSpace(m.run("sh", "-c", db.read).stdout) == "kept" })
+func (m *Machine) hasRow(db realDatabase, when string) {
+	m.T.Helper()
+	m.Until("the row is there "+when, func() bool { return strings.TrimSpace(m.Run("sh", "-c", db.read).Stdout) == "kept" })
 }
 
-// backupOf returns the id of the newest backup of a path.
-func (m *machine) backupOf(at string) string {
-	m.t.Helper()
-	list := m.golem(0, "backups", "list").stdout
+// BackupOf returns the id of the newest backup of a path.
+func (m *Machine) BackupOf(at string) string {
+	m.T.Helper()
+	list := m.Golem(0, "backups", "list").Stdout
 	all := regexp.MustCompile(`(?m)^\s*(\d+) .* `+regexp.QuoteMeta(at)+` `).FindAllStringSubmatch(list, -1)
 	if len(all) == 0 {
-		m.t.Fatalf("%s is not in the backups:\n%s", at, list)
+		m.T.Fatalf("%s is not in the backups:\n%s", at, list)
 	}
 	return all[len(all)-1][1]
 }
@@ -73,28 +73,28 @@ func TestARowSurvivesItsRealDatabase(t *testing.T) {
 	t.Parallel()
 	for _, db := range inCI(realDatabases...) {
 		t.Run(db.name, func(t *testing.T) {
-			m := serverHost(t)
-			found := m.print()
-			m.declare(aptBlock(db.name, false))
-			m.apply()
-			m.until("the row is written", func() bool { return m.run("sh", "-c", db.write).code == 0 })
-			said := m.destroy().stdout
-			says(t, said, db.dir)
-			says(t, said, "purge = true")
+			m := ServerHost(t)
+			found := m.Print()
+			m.Declare(aptBlock(db.name, false))
+			m.Apply()
+			m.Until("the row is written", func() bool { return m.Run("sh", "-c", db.write).Code == 0 })
+			said := m.Destroy().Stdout
+			Says(t, said, db.dir)
+			Says(t, said, "purge = true")
 
-			m.declare(aptBlock(db.name, true))
-			m.apply()
+			m.Declare(aptBlock(db.name, true))
+			m.Apply()
 			m.hasRow(db, "after a new apply")
-			m.destroy()
-			m.same("after a purge", found)
+			m.Destroy()
+			m.Same("after a purge", found)
 
-			m.must("useradd", "--system", "takes-the-number")
-			m.apply()
-			units := strings.Fields(m.must("sh", "-c", "systemctl list-units --plain --no-legend '"+db.unit+".service' | cut -d' ' -f1"))
-			m.must(append([]string{"systemctl", "stop"}, units...)...)
-			m.must("rm", "-r", db.dir)
-			m.golem(0, "backups", "restore", m.backupOf(db.dir))
-			m.must(append([]string{"systemctl", "start"}, units...)...)
+			m.Must("useradd", "--system", "takes-the-number")
+			m.Apply()
+			units := strings.Fields(m.Must("sh", "-c", "systemctl list-units --plain --no-legend '"+db.unit+".service' | cut -d' ' -f1"))
+			m.Must(append([]string{"systemctl", "stop"}, units...)...)
+			m.Must("rm", "-r", db.dir)
+			m.Golem(0, "backups", "restore", m.BackupOf(db.dir))
+			m.Must(append([]string{"systemctl", "start"}, units...)...)
 			m.hasRow(db, "after a restore")
 		})
 	}
@@ -131,18 +131,18 @@ func TestCommonPackagesComeBackExactly(t *testing.T) {
 			t.Error("more than five did not")
 		}
 	})
-	for _, name := range commonPackages {
+	for _, name := range CommonPackages {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ran.Add(1)
-			m := serverHost(t)
-			m.must("usermod", "--password", "$y$known-to-nobody", "root") // without one, sudo refuses to go
-			found := m.print()
-			m.declare(aptBlock(name, false))
-			m.apply()
-			plan := m.plan("--destroy")
-			report := m.destroy().stdout
-			diff := difference(found, m.print())
+			m := ServerHost(t)
+			m.Must("usermod", "--password", "$y$known-to-nobody", "root") // without one, sudo refuses to go
+			found := m.Print()
+			m.Declare(aptBlock(name, false))
+			m.Apply()
+			plan := m.Plan("--destroy")
+			report := m.Destroy().Stdout
+			diff := Difference(found, m.Print())
 			if diff == "" && (strings.Contains(plan, "stays, because") || strings.Contains(report, "\nleft ")) {
 				t.Errorf("nothing stays, and golem says that something does:\n%s", report)
 			}
@@ -150,17 +150,17 @@ func TestCommonPackagesComeBackExactly(t *testing.T) {
 			if hasData {
 				t.Logf("data stayed: %q", regexp.MustCompile(`its data stays: \S+|left \S+ it holds data`).FindAllString(strings.Join(strings.Fields(report), " "), -1))
 				if !strings.Contains(plan, "its data stays") {
-					says(t, plan, "as it stops, that directory stays")
+					Says(t, plan, "as it stops, that directory stays")
 				}
-				m.declare(aptBlock(name, true))
-				m.apply()
-				plan = m.plan("--destroy")
-				m.destroy()
-				diff = difference(found, m.print())
+				m.Declare(aptBlock(name, true))
+				m.Apply()
+				plan = m.Plan("--destroy")
+				m.Destroy()
+				diff = Difference(found, m.Print())
 			}
 			if diff != "" {
 				t.Logf("not exact:\n%s", diff)
-				if lines := unnamed(slices.Concat(without(found, m.print()), without(m.print(), found)), plan); len(lines) > 0 {
+				if lines := unnamed(slices.Concat(Without(found, m.Print()), Without(m.Print(), found)), plan); len(lines) > 0 {
 					t.Errorf("the plan did not name %d things that stay:\n%s", len(lines), plan)
 				}
 				return

@@ -12,10 +12,10 @@ import (
 	"golem/e2e/steady"
 )
 
-// commonPackages are a hundred packages that servers commonly have, and that all three releases of Debian know.
+// CommonPackages are a hundred packages that servers commonly have, and that all three releases of Debian know.
 //
 //nolint:misspell // mosquitto is a package
-var commonPackages = strings.Fields(`
+var CommonPackages = strings.Fields(`
 	nginx apache2 git haproxy php-fpm postgresql mariadb-server redis-server memcached postfix
 	fail2ban ufw cron logrotate rsyslog sudo curl wget vim nano
 	htop tmux screen rsync unzip zip jq tree less man-db
@@ -31,27 +31,27 @@ var commonPackages = strings.Fields(`
 var serverTree = sync.OnceValues(func() (string, error) {
 	names := []string{"nginx", "redis-server", "make"}
 	if steady.Soaking {
-		names = slices.Clone(commonPackages)
+		names = slices.Clone(CommonPackages)
 	}
 	names = append(names, "age") // for the manual
-	if hasNewNeovim() {
+	if HasNewNeovim() {
 		names = append(names, "neovim")
 	}
-	if withAnsible() {
-		names = append(names, ansiblePackage())
+	if WithAnsible() {
+		names = append(names, AnsiblePackage())
 	}
 	fill := func(base, tree string) error {
-		return treeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })
+		return TreeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })
 	}
-	return cachedOver("servers", fill, names)
+	return CachedOver("servers", fill, names)
 })
 
 // addToArchive puts packages into a tree's own archive. apt fetches each alone, because some conflict with others.
 func addToArchive(tree, mirror string, names []string) error {
 	repo := filepath.Join(tree, "srv/repo")
-	return withSources(tree, "deb "+mirror+" "+treeRecipe.suite+" main\n", func() error {
+	return WithSources(tree, "deb "+mirror+" "+TreeRecipe.Suite+" main\n", func() error {
 		for _, name := range names {
-			err := inTree(tree)("apt-get", "install", "--yes", "--download-only", "-o", "APT::Cache-HashTableSize=196613",
+			err := InTree(tree)("apt-get", "install", "--yes", "--download-only", "-o", "APT::Cache-HashTableSize=196613",
 				"-o", "Dir::Cache::pkgcache=servers.bin", name)
 			if err != nil {
 				return err
@@ -67,23 +67,23 @@ func addToArchive(tree, mirror string, names []string) error {
 	})
 }
 
-// serverHost boots a host whose archive has real servers. Some of them have only an init script, so it makes units of those.
-func serverHost(t testing.TB) *machine {
+// ServerHost boots a host whose archive has real servers. Some of them have only an init script, so it makes units of those.
+func ServerHost(t testing.TB) *Machine {
 	t.Helper()
-	needMachines(t)
+	Need(t)
 	tree, err := serverTree()
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := bootOver(t, tree)
-	m.check(os.Remove(m.inside("/etc/systemd/system-generators/systemd-sysv-generator")))
-	m.mountTmp()
+	m := BootOver(t, tree)
+	m.Check(os.Remove(m.Inside("/etc/systemd/system-generators/systemd-sysv-generator")))
+	m.MountTmp()
 	return m
 }
 
-// mountTmp mounts /tmp where a full boot does, as on Debian 13. Otherwise the first unit with PrivateTmp would.
-func (m *machine) mountTmp() {
-	if m.exists("/usr/lib/systemd/system/tmp.mount") {
-		m.must("systemctl", "start", "tmp.mount")
+// MountTmp mounts /tmp where a full boot does, as on Debian 13. Otherwise the first unit with PrivateTmp would.
+func (m *Machine) MountTmp() {
+	if m.Exists("/usr/lib/systemd/system/tmp.mount") {
+		m.Must("systemctl", "start", "tmp.mount")
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"golem/e2e/steady"
-
 	"golang.org/x/sys/unix"
+
+	"golem/e2e/steady"
 )
 
 // signalScroll is a scroll of every kind, in leaves that take about as long as each other.
@@ -45,47 +45,47 @@ scroll "units" {
 `
 
 // The ways in which somebody ends golem.
-var endings = map[string]func(m *machine, cmd *exec.Cmd){
-	"SIGINT":  func(m *machine, cmd *exec.Cmd) { m.signal(cmd, unix.SIGINT) },
-	"SIGTERM": func(m *machine, cmd *exec.Cmd) { m.signal(cmd, unix.SIGTERM) },
-	"SIGHUP":  func(m *machine, cmd *exec.Cmd) { m.signal(cmd, unix.SIGHUP) },
-	"two SIGHUPs": func(m *machine, cmd *exec.Cmd) { // as when a session ends with its terminal
-		m.signal(cmd, unix.SIGHUP)
+var endings = map[string]func(m *Machine, cmd *exec.Cmd){
+	"SIGINT":  func(m *Machine, cmd *exec.Cmd) { m.Signal(cmd, unix.SIGINT) },
+	"SIGTERM": func(m *Machine, cmd *exec.Cmd) { m.Signal(cmd, unix.SIGTERM) },
+	"SIGHUP":  func(m *Machine, cmd *exec.Cmd) { m.Signal(cmd, unix.SIGHUP) },
+	"two SIGHUPs": func(m *Machine, cmd *exec.Cmd) { // as when a session ends with its terminal
+		m.Signal(cmd, unix.SIGHUP)
 		time.Sleep(20 * time.Millisecond)
-		m.signal(cmd, unix.SIGHUP)
+		m.Signal(cmd, unix.SIGHUP)
 	},
-	"two SIGINTs": func(m *machine, cmd *exec.Cmd) {
-		m.signal(cmd, unix.SIGINT)
+	"two SIGINTs": func(m *Machine, cmd *exec.Cmd) {
+		m.Signal(cmd, unix.SIGINT)
 		time.Sleep(20 * time.Millisecond)
-		m.signal(cmd, unix.SIGINT)
+		m.Signal(cmd, unix.SIGINT)
 	},
 }
 
 // testSignalsAtRandomInstants ends applies and destroys at random: after one signal what
 // was in flight is taken back and committed, and the host is what the journal says; after
 // a second the next run settles it. In the end destroy gives the host back.
-func testSignalsAtRandomInstants(t *testing.T, m *machine) {
+func testSignalsAtRandomInstants(t *testing.T, m *Machine) {
 	times := 2
 	if steady.Soaking {
 		times = 50
 	}
 	pairs := [][]string{{"SIGINT", "two SIGINTs"}, {"SIGTERM", "SIGHUP"}, {"two SIGHUPs", "terminal"}, {"SIGINT", "SIGTERM"}}
-	for _, n := range drawn(t, len(pairs), 1) {
+	for _, n := range Drawn(t, len(pairs), 1) {
 		ways := pairs[n]
-		r := randomly(t, uint64(n))
-		m.unit("law-once.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecReload=/bin/true\n[Install]\nWantedBy=multi-user.target\n")
-		m.declare(signalScroll)
-		found := m.print()
+		r := Randomly(t, uint64(n))
+		m.Unit("law-once.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecReload=/bin/true\n[Install]\nWantedBy=multi-user.target\n")
+		m.Declare(signalScroll)
+		found := m.Print()
 		whole := map[string]time.Duration{}
 		began := time.Now()
-		m.apply()
+		m.Apply()
 		whole["apply"] = time.Since(began)
 		whole["destroy"] = whole["apply"]
 		if steady.Soaking {
 			began = time.Now()
-			m.destroy()
+			m.Destroy()
 			whole["destroy"] = time.Since(began)
-			m.same("before any signal", found)
+			m.Same("before any signal", found)
 		}
 		codes := map[string]int{}
 		for i := range times {
@@ -98,10 +98,10 @@ func testSignalsAtRandomInstants(t *testing.T, m *machine) {
 			codes[way+" "+code]++
 			m.afterSignal(fmt.Sprintf("%s, %s after %d", act, way, i), way, code)
 			if i%10 == 9 || i == times-1 {
-				m.apply()
-				says(t, m.plan(), "No changes.")
-				m.destroyed()
-				m.same(fmt.Sprintf("after %d signals", i+1), found)
+				m.Apply()
+				Says(t, m.Plan(), "No changes.")
+				m.Destroyed()
+				m.Same(fmt.Sprintf("after %d signals", i+1), found)
 			}
 			if t.Failed() {
 				return
@@ -112,53 +112,53 @@ func testSignalsAtRandomInstants(t *testing.T, m *machine) {
 }
 
 // endedBy runs golem and ends it some time later. It returns how golem ended.
-func (m *machine) endedBy(act, way string, after time.Duration) string {
-	m.t.Helper()
-	if act == "destroy" && !strings.Contains(m.golem(0, "state", "list", "--json").stdout, `"key"`) {
+func (m *Machine) endedBy(act, way string, after time.Duration) string {
+	m.T.Helper()
+	if act == "destroy" && !strings.Contains(m.Golem(0, "state", "list", "--json").Stdout, `"key"`) {
 		act = "apply"
 	}
 	if way == "terminal" {
-		m.sh("rm -f /run/ended")
-		cmd := m.start("script", "-qefc", "golem "+act+" --auto-approve "+site+" || true", "/dev/null")
+		m.Sh("rm -f /run/ended")
+		cmd := m.Start("script", "-qefc", "golem "+act+" --auto-approve "+Site+" || true", "/dev/null")
 		time.Sleep(after)
-		m.signal(cmd, unix.SIGKILL)
+		m.Signal(cmd, unix.SIGKILL)
 		_ = cmd.Wait()
-		m.sh("for i in $(seq 300); do pgrep -x golem >/dev/null || exit 0; sleep 0.1; done; exit 1")
+		m.Sh("for i in $(seq 300); do pgrep -x golem >/dev/null || exit 0; sleep 0.1; done; exit 1")
 		return "unknown"
 	}
-	cmd := m.start("golem", act, "--auto-approve", site)
+	cmd := m.Start("golem", act, "--auto-approve", Site)
 	time.Sleep(after)
 	endings[way](m, cmd)
 	_ = cmd.Wait()
 	code := cmd.ProcessState.ExitCode()
-	said := cmd.Stdout.(*syncBuffer).String() + cmd.Stderr.(*syncBuffer).String()
+	said := cmd.Stdout.(*SyncBuffer).String() + cmd.Stderr.(*SyncBuffer).String()
 	if code == 130 && !strings.Contains(said, "interrupted") || strings.Contains(said, "Error:") || strings.Contains(said, "context canceled") {
-		m.t.Errorf("%s, %s: exit %d, told as\n%s", act, way, code, said)
+		m.T.Errorf("%s, %s: exit %d, told as\n%s", act, way, code, said)
 	}
 	return strconv.Itoa(code)
 }
 
 // afterSignal looks at what a signal left.
-func (m *machine) afterSignal(at, way, code string) {
-	m.t.Helper()
+func (m *Machine) afterSignal(at, way, code string) {
+	m.T.Helper()
 	twice := way == "two SIGINTs"
 	// A signal that comes before golem's first instruction ends it: then nothing was begun,
 	// which what follows looks at.
 	early := code == "-1"
 	if code != "0" && code != "130" && code != "unknown" && !twice && !early {
-		m.t.Errorf("%s: exit %s", at, code)
+		m.T.Errorf("%s: exit %s", at, code)
 	}
-	m.golem(0, "state", "check")
+	m.Golem(0, "state", "check")
 	if twice { // the next run settles it
-		m.golem(0, "recover")
+		m.Golem(0, "recover")
 	}
-	p := m.planJSON()
+	p := m.PlanJSON()
 	if p["recovers"] != nil {
-		m.t.Errorf("%s: exit %s, and the next run has to recover %v", at, code, p["recovers"])
+		m.T.Errorf("%s: exit %s, and the next run has to recover %v", at, code, p["recovers"])
 	}
 	for _, c := range p["changes"].([]any) {
 		if c := c.(map[string]any); c["drift"] != false {
-			m.t.Errorf("%s: exit %s, and the host is not what the journal says: %v %v", at, code, c["key"], c["reason"])
+			m.T.Errorf("%s: exit %s, and the host is not what the journal says: %v %v", at, code, c["key"], c["reason"])
 		}
 	}
 }

@@ -8,9 +8,9 @@ import (
 
 func TestStaysUpSaysHowLongTheUnitsOfALeafAreWatchedTogether(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
+	m := Boot(t)
 	declare := func(staysUp, second string) {
-		m.declare(fmt.Sprintf(`policy {
+		m.Declare(fmt.Sprintf(`policy {
   stays_up = %q
   retry { max_attempts = 1 }
 }
@@ -22,19 +22,19 @@ check "command" { run = ["true"] }
 	}
 	// The second unit ends when the leaf's last glyph is there, which is after its own step.
 	declare("1m", "until [ -e /etc/last ]; do sleep 0.1; done; exit 7")
-	m.write(site+"/more.hcl", `file "/etc/last" { content = "" }`+"\n")
-	a := m.golem(3, "apply", "--auto-approve", site)
-	said := strings.Join(strings.Fields(a.stdout+a.stderr), " ")
+	m.Write(Site+"/more.hcl", `file "/etc/last" { content = "" }`+"\n")
+	a := m.Golem(3, "apply", "--auto-approve", Site)
+	said := strings.Join(strings.Fields(a.Stdout+a.Stderr), " ")
 	for _, want := range []string{"waiting until one.service and two.service have stayed up for 1m ", "process:two", "start two.service"} {
 		if !strings.Contains(said, want) {
-			t.Errorf("golem does not say %q:\n%s%s", want, a.stdout, a.stderr)
+			t.Errorf("golem does not say %q:\n%s%s", want, a.Stdout, a.Stderr)
 		}
 	}
-	if m.active("one") == "active" || m.exists("/etc/between") {
+	if m.Active("one") == "active" || m.Exists("/etc/between") {
 		t.Error("the leaf is not rolled back")
 	}
 	declare("0s", "exec sleep infinity")
-	if a := m.apply(); strings.Contains(a.stdout+a.stderr, "stayed up") || m.active("two") != "active" {
-		t.Errorf("with 0s:\n%s%s", a.stdout, a.stderr)
+	if a := m.Apply(); strings.Contains(a.Stdout+a.Stderr, "stayed up") || m.Active("two") != "active" {
+		t.Errorf("with 0s:\n%s%s", a.Stdout, a.Stderr)
 	}
 }

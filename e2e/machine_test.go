@@ -17,92 +17,92 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A machine is a Debian host of a test's own, booted with systemd, that the test may do
+// A Machine is a Debian host of a test's own, booted with systemd, that the test may do
 // anything to: a layer over the cached tree, with its own processes, network (loopback
 // and nothing else) and packages (machine_tree_test.go). It ends with the test.
-type machine struct {
-	t      testing.TB
-	name   string
-	tree   string   // what it is a layer over; "" for the tree of all
-	dir    string   // its layer, and what it wrote to its console
-	root   string   // where its file system is mounted
-	args   []string // systemd-nspawn's, beside the usual
+type Machine struct {
+	T      testing.TB
+	Name   string
+	Tree   string   // what it is a layer over; "" for the tree of all
+	Dir    string   // its layer, and what it wrote to its console
+	Root   string   // where its file system is mounted
+	Args   []string // systemd-nspawn's, beside the usual
 	nspawn *exec.Cmd
 	ended  chan struct{} // closed when nspawn has ended
-	leader int           // its process 1, as seen from here
+	Leader int           // its process 1, as seen from here
 
-	hasRefused bool // a scroll, before (refused)
+	HasRefused bool // a scroll, before (refused)
 }
 
-var machines atomic.Int64
+var Machines atomic.Int64
 
-// boot boots a machine and waits until it runs. More arguments go to systemd-nspawn.
-func boot(t testing.TB, args ...string) *machine {
+// Boot boots a machine and waits until it runs. More arguments go to systemd-nspawn.
+func Boot(t testing.TB, args ...string) *Machine {
 	t.Helper()
-	needMachines(t)
-	return bootOver(t, "", args...)
+	Need(t)
+	return BootOver(t, "", args...)
 }
 
-// bootOver boots a machine that is a layer over a tree of its own.
-func bootOver(t testing.TB, tree string, args ...string) *machine {
+// BootOver boots a machine that is a layer over a tree of its own.
+func BootOver(t testing.TB, tree string, args ...string) *Machine {
 	t.Helper()
-	m := &machine{t: t, name: fmt.Sprintf("golem-e2e-%d-%d", os.Getpid(), machines.Add(1)), tree: tree, args: args}
+	m := &Machine{T: t, Name: fmt.Sprintf("golem-e2e-%d-%d", os.Getpid(), Machines.Add(1)), Tree: tree, Args: args}
 	m.mount()
-	m.powerOn()
+	m.PowerOn()
 	return m
 }
 
-// check ends the test at an error.
-func (m *machine) check(err error) {
-	m.t.Helper()
+// Check ends the test at an error.
+func (m *Machine) Check(err error) {
+	m.T.Helper()
 	if err != nil {
-		m.t.Fatal(err)
+		m.T.Fatal(err)
 	}
 }
 
 // mount makes the machine's file system: a fresh layer over one with golem in it, over
 // the tree.
-func (m *machine) mount() {
-	m.t.Helper()
-	tree, err := machineTree()
-	m.check(err)
-	if m.tree != "" {
-		tree = m.tree
+func (m *Machine) mount() {
+	m.T.Helper()
+	tree, err := BaseTree()
+	m.Check(err)
+	if m.Tree != "" {
+		tree = m.Tree
 	}
-	golem, err := golemLayer()
-	m.check(err)
-	m.dir, err = os.MkdirTemp("", m.name+"-")
-	m.check(err)
-	m.t.Cleanup(func() {
-		if err := removeLayer(m.dir); err != nil {
-			m.t.Error(err)
+	golem, err := GolemLayer()
+	m.Check(err)
+	m.Dir, err = os.MkdirTemp("", m.Name+"-")
+	m.Check(err)
+	m.T.Cleanup(func() {
+		if err := RemoveLayer(m.Dir); err != nil {
+			m.T.Error(err)
 		}
 	})
 	var st unix.Statfs_t
-	m.check(unix.Statfs(m.dir, &st))
+	m.Check(unix.Statfs(m.Dir, &st))
 	if st.Type == unix.OVERLAYFS_SUPER_MAGIC { // the upper layer of one cannot be another
-		m.check(unix.Mount("tmpfs", m.dir, "tmpfs", 0, "mode=0700"))
-		m.t.Cleanup(func() { m.unmount(m.dir) })
+		m.Check(unix.Mount("tmpfs", m.Dir, "tmpfs", 0, "mode=0700"))
+		m.T.Cleanup(func() { m.Unmount(m.Dir) })
 	}
-	upper, work := filepath.Join(m.dir, "upper"), filepath.Join(m.dir, "work")
-	m.root = filepath.Join(m.dir, "root")
-	for _, dir := range []string{upper, work, m.root} {
-		m.check(os.Mkdir(dir, 0o755))
-		m.check(os.Chmod(dir, 0o755)) // whatever the umask: upper's mode is that of /
+	upper, work := filepath.Join(m.Dir, "upper"), filepath.Join(m.Dir, "work")
+	m.Root = filepath.Join(m.Dir, "root")
+	for _, dir := range []string{upper, work, m.Root} {
+		m.Check(os.Mkdir(dir, 0o755))
+		m.Check(os.Chmod(dir, 0o755)) // whatever the umask: upper's mode is that of /
 	}
 	// A machine's power never fails, so that nothing needs to wait for the disk; and
 	// directories of the lower layers can be renamed, as on any other file system.
 	layers := fmt.Sprintf("lowerdir=%s:%s,upperdir=%s,workdir=%s", golem, tree, upper, work)
-	err = unix.Mount("overlay", m.root, "overlay", 0, layers+",volatile,redirect_dir=on,index=on")
+	err = unix.Mount("overlay", m.Root, "overlay", 0, layers+",volatile,redirect_dir=on,index=on")
 	if errors.Is(err, unix.EINVAL) { // an older kernel
-		err = unix.Mount("overlay", m.root, "overlay", 0, layers)
+		err = unix.Mount("overlay", m.Root, "overlay", 0, layers)
 	}
-	m.check(err)
-	m.t.Cleanup(func() { m.unmount(m.root) })
+	m.Check(err)
+	m.T.Cleanup(func() { m.Unmount(m.Root) })
 }
 
-// removeLayer removes a machine's files, those among them that a test made immutable.
-func removeLayer(dir string) error {
+// RemoveLayer removes a machine's files, those among them that a test made immutable.
+func RemoveLayer(dir string) error {
 	if err := os.RemoveAll(dir); err == nil {
 		return nil
 	}
@@ -110,29 +110,29 @@ func removeLayer(dir string) error {
 	return os.RemoveAll(dir)
 }
 
-func (m *machine) unmount(dir string) {
+func (m *Machine) Unmount(dir string) {
 	if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
-		m.t.Errorf("unmount %s: %v", dir, err)
+		m.T.Errorf("unmount %s: %v", dir, err)
 	}
 }
 
-// golemLayer is a directory with golem where a machine has it.
-var golemLayer = sync.OnceValues(func() (string, error) {
-	bin, err := built()
+// GolemLayer is a directory with golem where a machine has it.
+var GolemLayer = sync.OnceValues(func() (string, error) {
+	bin, err := Binary()
 	if err != nil {
 		return "", err
 	}
-	layer := filepath.Join(tools, "layer")
+	layer := filepath.Join(Tools, "layer")
 	place := filepath.Join(layer, "usr/local/bin")
 	if err := os.MkdirAll(place, 0o755); err != nil {
 		return "", err
 	}
-	for dir := place; dir != tools; dir = filepath.Dir(dir) {
+	for dir := place; dir != Tools; dir = filepath.Dir(dir) {
 		if err := os.Chmod(dir, 0o755); err != nil { // whatever the umask
 			return "", err
 		}
 	}
-	return layer, quiet(exec.Command("cp", "--preserve=mode", bin, place))
+	return layer, Quiet(exec.Command("cp", "--preserve=mode", bin, place))
 })
 
 // intoMachine is the script that becomes systemd-nspawn: in the control groups of the
@@ -148,25 +148,25 @@ mount -t tmpfs tmpfs /run/systemd/nspawn
 exec "$@"
 `
 
-// powerOn boots the mounted machine.
-func (m *machine) powerOn() {
-	m.t.Helper()
-	log, err := os.OpenFile(filepath.Join(m.dir, "console"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	m.check(err)
+// PowerOn boots the mounted machine.
+func (m *Machine) PowerOn() {
+	m.T.Helper()
+	log, err := os.OpenFile(filepath.Join(m.Dir, "console"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	m.Check(err)
 	defer log.Close()
-	groups, err := cgroups(m.name)
-	m.check(err)
-	if m.tree != "" { // what runs containers makes groups of its own everywhere
-		more, err := controllers(m.name)
-		m.check(err)
+	groups, err := cgroups(m.Name)
+	m.Check(err)
+	if m.Tree != "" { // what runs containers makes groups of its own everywhere
+		more, err := controllers(m.Name)
+		m.Check(err)
 		groups = append(groups, more...)
 	}
 	argv := append([]string{"-ec", intoMachine, "sh"}, groups...)
-	argv = append(argv, "--", "systemd-nspawn", "--quiet", "--boot", "--directory="+m.root, "--machine="+m.name, "--hostname=host1",
+	argv = append(argv, "--", "systemd-nspawn", "--quiet", "--boot", "--directory="+m.Root, "--machine="+m.Name, "--hostname=host1",
 		"--register=no", "--keep-unit", "--console=pipe", "--private-network",
 		"--link-journal=no", "--resolv-conf=off", "--timezone=off",
 		"--setenv=SYSTEMD_SECCOMP=0") // nspawn's own filter is around them all
-	m.nspawn = exec.Command("/bin/sh", append(argv, m.args...)...)
+	m.nspawn = exec.Command("/bin/sh", append(argv, m.Args...)...)
 	// /tmp is a directory on the disk, as Debian has it.
 	m.nspawn.Env = []string{"PATH=" + os.Getenv("PATH") + ":/usr/sbin:/sbin", "SYSTEMD_NSPAWN_TMPFS_TMP=0"}
 	m.nspawn.Stdout, m.nspawn.Stderr = log, log
@@ -176,11 +176,11 @@ func (m *machine) powerOn() {
 		Cloneflags: syscall.CLONE_NEWPID, Unshareflags: syscall.CLONE_NEWNS,
 		Pdeathsig: syscall.SIGKILL, Setpgid: true,
 	}
-	m.check(m.nspawn.Start())
+	m.Check(m.nspawn.Start())
 	m.ended = make(chan struct{})
 	go func(cmd *exec.Cmd, ended chan struct{}) { _ = cmd.Wait(); close(ended) }(m.nspawn, m.ended)
-	m.t.Cleanup(func() {
-		m.cut()
+	m.T.Cleanup(func() {
+		m.Cut()
 		for _, dir := range groups {
 			removeCgroup(dir)
 		}
@@ -189,17 +189,17 @@ func (m *machine) powerOn() {
 }
 
 // awaitRunning waits for the machine's process 1, and until that says that all runs.
-func (m *machine) awaitRunning() {
-	m.t.Helper()
-	deadline := time.Now().Add(patience)
+func (m *Machine) awaitRunning() {
+	m.T.Helper()
+	deadline := time.Now().Add(Patience)
 	state := "nothing"
 	for ; time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
 		select {
 		case <-m.ended:
-			m.t.Fatalf("the machine ended while it booted:\n%s", m.console())
+			m.T.Fatalf("the machine ended while it booted:\n%s", m.console())
 		default:
 		}
-		if m.leader = leaderOf(m.nspawn.Process.Pid); m.leader == 0 || !m.exists(busSocket) {
+		if m.Leader = leaderOf(m.nspawn.Process.Pid); m.Leader == 0 || !m.Exists(busSocket) {
 			continue
 		}
 		m.ask(func(b *bus) error { return b.property(manager, "Manager", "SystemState", &state) })
@@ -208,20 +208,20 @@ func (m *machine) awaitRunning() {
 			m.isInside()
 			return
 		case "degraded":
-			m.t.Fatalf("the machine runs, but not all of it:\n%s", m.run("systemctl", "--failed", "--no-pager").stdout)
+			m.T.Fatalf("the machine runs, but not all of it:\n%s", m.Run("systemctl", "--failed", "--no-pager").Stdout)
 		}
 	}
-	m.t.Fatalf("the machine does not run after two minutes, but is %s:\n%s", state, m.console())
+	m.T.Fatalf("the machine does not run after two minutes, but is %s:\n%s", state, m.console())
 }
 
 // isInside ends the test unless commands run where files are read and written, before one
 // could do to this host what it was to do to the machine.
-func (m *machine) isInside() {
-	m.t.Helper()
+func (m *Machine) isInside() {
+	m.T.Helper()
 	var st unix.Stat_t
-	m.check(unix.Stat(m.inside("/"), &st))
-	if got, want := strings.TrimSpace(m.must("stat", "-c", "%d %i", "/")), fmt.Sprint(st.Dev, st.Ino); got != want {
-		m.t.Fatalf("commands do not run in the machine: / is %s there and %s here", got, want)
+	m.Check(unix.Stat(m.Inside("/"), &st))
+	if got, want := strings.TrimSpace(m.Must("stat", "-c", "%d %i", "/")), fmt.Sprint(st.Dev, st.Ino); got != want {
+		m.T.Fatalf("commands do not run in the machine: / is %s there and %s here", got, want)
 	}
 }
 
@@ -244,30 +244,30 @@ func leaderOf(nspawn int) int {
 }
 
 // console is what the machine wrote to its console.
-func (m *machine) console() string {
-	data, err := os.ReadFile(filepath.Join(m.dir, "console"))
+func (m *Machine) console() string {
+	data, err := os.ReadFile(filepath.Join(m.Dir, "console"))
 	if err != nil {
 		return err.Error()
 	}
 	return string(data)
 }
 
-// cut ends the machine as a power cut would, and every process in it.
-func (m *machine) cut() {
+// Cut ends the machine as a power cut would, and every process in it.
+func (m *Machine) Cut() {
 	_ = m.nspawn.Process.Kill()
 	<-m.ended
-	m.leader = 0
+	m.Leader = 0
 }
 
-// reboot shuts the machine down in good order and boots it again, on the same disk.
-func (m *machine) reboot() {
-	m.t.Helper()
-	m.check(unix.Kill(m.leader, unix.Signal(34+4))) // SIGRTMIN+4: power off
+// Reboot shuts the machine down in good order and boots it again, on the same disk.
+func (m *Machine) Reboot() {
+	m.T.Helper()
+	m.Check(unix.Kill(m.Leader, unix.Signal(34+4))) // SIGRTMIN+4: power off
 	select {
 	case <-m.ended:
 	case <-time.After(100 * time.Second):
-		m.t.Fatalf("the machine does not shut down:\n%s", m.console())
+		m.T.Fatalf("the machine does not shut down:\n%s", m.console())
 	}
-	m.cut()
-	m.powerOn()
+	m.Cut()
+	m.PowerOn()
 }

@@ -21,14 +21,14 @@ import (
 	"golem/e2e/steady"
 )
 
-// treeRecipe is all that a machine's tree is made from. Whoever changes a step below
+// TreeRecipe is all that a machine's tree is made from. Whoever changes a step below
 // raises its version, and the next run of the tests makes the tree anew.
-var treeRecipe = struct {
+var TreeRecipe = struct {
 	version  string
-	suite    string
-	packages []string // beside what minbase has
+	Suite    string
+	Packages []string // beside what minbase has
 	archive  []string // in the tree's own archive, to install from, with all they depend on
-	disabled []string // what changes a host by itself
+	Disabled []string // what changes a host by itself
 	// generators make units of things that no host here has. systemd starts each at every daemon-reload, which takes
 	// more than the reload itself.
 	generators []string
@@ -39,12 +39,12 @@ var treeRecipe = struct {
 	units []string
 }{
 	version:  "10",
-	suite:    cmp.Or(os.Getenv("GOLEM_SUITE"), "bookworm"),
-	packages: []string{"systemd", "systemd-sysv", "dbus", "apt", "ca-certificates", "procps", "iproute2", "openssh-server", "openssh-client", "nftables", "e2fsprogs"},
+	Suite:    cmp.Or(os.Getenv("GOLEM_SUITE"), "bookworm"),
+	Packages: []string{"systemd", "systemd-sysv", "dbus", "apt", "ca-certificates", "procps", "iproute2", "openssh-server", "openssh-client", "nftables", "e2fsprogs"},
 	archive: append([]string{
 		"nginx-light", "cron", "git", "python3", "python3-yaml", "sudo", "unbound", "php-cli", "mariadb-client-core", "samba-common-bin", "libglib2.0-0", "locales",
 	}, soakArchive()...),
-	disabled: []string{"apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "e2scrub_reap.service", "fstrim.timer", "getty@tty1.service", "systemd-pstore.service"},
+	Disabled: []string{"apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "e2scrub_reap.service", "fstrim.timer", "getty@tty1.service", "systemd-pstore.service"},
 	generators: []string{
 		"systemd-cryptsetup-generator", "systemd-debug-generator", "systemd-getty-generator", "systemd-gpt-auto-generator",
 		"systemd-hibernate-resume-generator", "systemd-integritysetup-generator", "systemd-rc-local-generator", "systemd-run-generator",
@@ -74,9 +74,9 @@ var renamed = map[string]map[string]string{"bullseye": {"mariadb-client-core": "
 
 // archivePackages are what the tree's own archive is made of, by the names of its release.
 func archivePackages() []string {
-	names := slices.Clone(treeRecipe.archive)
+	names := slices.Clone(TreeRecipe.archive)
 	for i, name := range names {
-		names[i] = cmp.Or(renamed[treeRecipe.suite][name], name)
+		names[i] = cmp.Or(renamed[TreeRecipe.Suite][name], name)
 	}
 	return names
 }
@@ -84,34 +84,34 @@ func archivePackages() []string {
 // archiveSource is the only source of packages that a machine knows: its own archive.
 const archiveSource = "deb [trusted=yes] file:/srv/repo ./\n"
 
-// leanApt has apt leave out what takes a third of its time and shows nothing: a log of what it asked its own planner, tables
+// LeanApt has apt leave out what takes a third of its time and shows nothing: a log of what it asked its own planner, tables
 // for a hundred thousand packages, asking dpkg for architectures, and putting off a shutdown. unasked has it ask no questions
 // before it unpacks packages, where none has any.
 const (
-	leanApt     = "/etc/apt/apt.conf.d/71tests"
-	leanAptText = "Dir::Log::Planner \"\";\nAPT::Cache-HashTableSize \"1009\";\nAPT::Architectures \"" + runtime.GOARCH + "\";\nDPkg::Inhibit-Shutdown \"0\";\n"
-	unasked     = "/etc/apt/apt.conf.d/72tests"
+	LeanApt     = "/etc/apt/apt.conf.d/71tests"
+	LeanAptText = "Dir::Log::Planner \"\";\nAPT::Cache-HashTableSize \"1009\";\nAPT::Architectures \"" + runtime.GOARCH + "\";\nDPkg::Inhibit-Shutdown \"0\";\n"
+	Unasked     = "/etc/apt/apt.conf.d/72tests"
 	unaskedText = "#clear DPkg::Pre-Install-Pkgs;\n"
 )
 
-// machineTree is the Debian tree that every machine is a layer over. It is made once
+// BaseTree is the Debian tree that every machine is a layer over. It is made once
 // and kept in the user's cache.
-var machineTree = sync.OnceValues(func() (string, error) {
-	cache, err := treeCache()
+var BaseTree = sync.OnceValues(func() (string, error) {
+	cache, err := CacheDir()
 	if err != nil {
 		return "", err
 	}
-	key := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, treeRecipe, archiveSource)))[:16]
-	tree, err := cachedTree(cache, key, makeTree)
+	key := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, TreeRecipe, archiveSource)))[:16]
+	tree, err := CachedTree(cache, key, makeTree)
 	if err == nil {
 		forgetOldTrees(cache, key)
 	}
 	return tree, err
 })
 
-// cachedTree is a tree of the cache, made if it is not there, and held as long as the
+// CachedTree is a tree of the cache, made if it is not there, and held as long as the
 // tests run.
-func cachedTree(cache, key string, make func(tree string) error) (string, error) {
+func CachedTree(cache, key string, make func(tree string) error) (string, error) {
 	lock, err := os.OpenFile(filepath.Join(cache, key+".lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return "", err
@@ -161,9 +161,9 @@ func lockedTree(lock *os.File, tree string, make func(tree string) error) (strin
 
 var heldTreeLocks sync.Map // key to file: a lock goes with its last open file
 
-// treeCache is the directory of the trees. Only root makes trees, and root without a
+// CacheDir is the directory of the trees. Only root makes trees, and root without a
 // home has the system's cache.
-func treeCache() (string, error) {
+func CacheDir() (string, error) {
 	base, err := os.UserCacheDir()
 	if err != nil {
 		base = "/var/cache"
@@ -175,9 +175,9 @@ func treeCache() (string, error) {
 // makeTree makes the tree from the first mirror that has it.
 func makeTree(tree string) error {
 	var errs []error
-	for _, mirror := range append([]string{""}, ownMirrors()...) {
-		err := unsynced(tree, func(root string) error {
-			if err := debootstrap(root, mirror); err != nil {
+	for _, mirror := range append([]string{""}, OwnMirrors()...) {
+		err := Unsynced(tree, func(root string) error {
+			if err := Debootstrap(root, mirror); err != nil {
 				return err
 			}
 			return finishTree(root)
@@ -190,17 +190,17 @@ func makeTree(tree string) error {
 	return errors.Join(errs...)
 }
 
-// debootstrap makes a bare tree; with no mirror, from the one that debootstrap knows.
-func debootstrap(tree, mirror string) error {
-	args := []string{"--variant=minbase", "--include=" + strings.Join(treeRecipe.packages, ","), treeRecipe.suite, tree}
+// Debootstrap makes a bare tree; with no mirror, from the one that debootstrap knows.
+func Debootstrap(tree, mirror string) error {
+	args := []string{"--variant=minbase", "--include=" + strings.Join(TreeRecipe.Packages, ","), TreeRecipe.Suite, tree}
 	if mirror != "" {
 		args = append(args, mirror)
 	}
-	return quiet(exec.Command("debootstrap", args...))
+	return Quiet(exec.Command("debootstrap", args...))
 }
 
-// ownMirrors is where this machine's own apt gets Debian from, if it does. Where it has one suite, there are others.
-func ownMirrors() []string {
+// OwnMirrors is where this machine's own apt gets Debian from, if it does. Where it has one suite, there are others.
+func OwnMirrors() []string {
 	out, err := exec.Command("apt-get", "indextargets", "--format", "$(RELEASE) $(COMPONENT) $(REPO_URI)", "Created-By: Packages").Output()
 	if err != nil {
 		return nil // a machine without apt has none
@@ -217,7 +217,7 @@ func ownMirrors() []string {
 
 // finishTree makes a bare tree a host that holds still and needs no network.
 func finishTree(tree string) error {
-	in := inTree(tree)
+	in := InTree(tree)
 	// What debootstrap fetched stays: a host's archive has what the host has.
 	steps := []func() error{
 		func() error { return in("apt-get", "update") },
@@ -228,7 +228,7 @@ func finishTree(tree string) error {
 		func() error { return in("apt-get", "clean") },
 		func() error { return os.RemoveAll(filepath.Join(tree, "var/lib/apt/lists")) },
 		func() error { return in("apt-get", "update") },
-		func() error { return in(append([]string{"systemctl", "disable"}, treeRecipe.disabled...)...) },
+		func() error { return in(append([]string{"systemctl", "disable"}, TreeRecipe.Disabled...)...) },
 		func() error { return leanSystemd(tree) },
 		// dpkg and apt write their databases once in the form they keep them in.
 		func() error { return in("apt-mark", "hold", "apt") },
@@ -243,12 +243,12 @@ func finishTree(tree string) error {
 	return nil
 }
 
-// inTree runs commands in a tree that is not booted.
-func inTree(tree string) func(argv ...string) error {
+// InTree runs commands in a tree that is not booted.
+func InTree(tree string) func(argv ...string) error {
 	return func(argv ...string) error {
 		cmd := exec.Command("chroot", append([]string{tree}, argv...)...)
 		cmd.Env = append(os.Environ(), "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive")
-		return quiet(cmd)
+		return Quiet(cmd)
 	}
 }
 
@@ -277,8 +277,8 @@ func fillArchive(tree string) error {
 	for path, text := range map[string]string{
 		"srv/repo/Packages":              index,
 		"etc/apt/sources.list":           archiveSource,
-		strings.TrimPrefix(leanApt, "/"): leanAptText,
-		strings.TrimPrefix(unasked, "/"): unaskedText,
+		strings.TrimPrefix(LeanApt, "/"): LeanAptText,
+		strings.TrimPrefix(Unasked, "/"): unaskedText,
 		"etc/hostname":                   "host1\n",
 		"etc/hosts":                      "127.0.0.1\tlocalhost\n127.0.1.1\thost1\n::1\tlocalhost ip6-localhost ip6-loopback\n",
 		"etc/resolv.conf":                "# this host has no network\n",
@@ -320,9 +320,9 @@ func forgetOldTrees(cache, key string) {
 	}
 }
 
-// quiet runs a command; if it fails, the error's first line has the last of what it said,
+// Quiet runs a command; if it fails, the error's first line has the last of what it said,
 // and the next ones more.
-func quiet(cmd *exec.Cmd) error {
+func Quiet(cmd *exec.Cmd) error {
 	out, err := cmd.CombinedOutput()
 	if err == nil {
 		return nil
@@ -332,8 +332,8 @@ func quiet(cmd *exec.Cmd) error {
 		strings.Join(cmd.Args, " "), strings.Join(lines[max(0, len(lines)-6):], "\n"))
 }
 
-// needMachines skips where no machine can boot, and fails where that counts.
-func needMachines(t testing.TB) {
+// Need skips where no machine can boot, and fails where that counts.
+func Need(t testing.TB) {
 	t.Helper()
 	why := noMachines()
 	switch {
@@ -350,7 +350,7 @@ var noMachines = sync.OnceValue(func() string {
 	if os.Geteuid() != 0 {
 		return "that takes root"
 	}
-	if !mountable() {
+	if !Mountable() {
 		return "there are no mount namespaces"
 	}
 	for _, tool := range []string{"debootstrap", "systemd-nspawn", "nsenter", "dpkg-deb", "chroot"} {
@@ -366,7 +366,7 @@ var noMachines = sync.OnceValue(func() string {
 	for _, dir := range groups {
 		removeCgroup(dir)
 	}
-	if _, err := machineTree(); err != nil {
+	if _, err := BaseTree(); err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		if os.Getenv("CI") == "true" {
 			first = err.Error()

@@ -10,28 +10,28 @@ import (
 	"regexp"
 )
 
-// cachedOver returns a tree that is made of that of all hosts, once for each recipe.
-func cachedOver(name string, fill func(base, tree string) error, recipe ...any) (string, error) {
-	base, err := machineTree()
+// CachedOver returns a tree that is made of that of all hosts, once for each recipe.
+func CachedOver(name string, fill func(base, tree string) error, recipe ...any) (string, error) {
+	base, err := BaseTree()
 	if err != nil {
 		return "", err
 	}
-	cache, err := treeCache()
+	cache, err := CacheDir()
 	if err != nil {
 		return "", err
 	}
 	sum := sha256.Sum256(fmt.Append(nil, append([]any{filepath.Base(base)}, recipe...)...))
-	return cachedTree(cache, fmt.Sprintf("%s-%x", name, sum[:8]), func(tree string) error { return fill(base, tree) })
+	return CachedTree(cache, fmt.Sprintf("%s-%x", name, sum[:8]), func(tree string) error { return fill(base, tree) })
 }
 
-// treeOver makes a copy of a tree with more in it, which comes from the first mirror that has it.
-func treeOver(base, tree string, install func(tree, mirror string) error) error {
-	return unsynced(tree, func(root string) error {
-		if err := quiet(exec.Command("cp", "-a", "--reflink=auto", base+"/.", root)); err != nil {
+// TreeOver makes a copy of a tree with more in it, which comes from the first mirror that has it.
+func TreeOver(base, tree string, install func(tree, mirror string) error) error {
+	return Unsynced(tree, func(root string) error {
+		if err := Quiet(exec.Command("cp", "-a", "--reflink=auto", base+"/.", root)); err != nil {
 			return err
 		}
 		var errs []error
-		for _, mirror := range append(ownMirrors(), usualMirror()...) {
+		for _, mirror := range append(OwnMirrors(), UsualMirror()...) {
 			err := install(root, mirror)
 			if err == nil {
 				return nil
@@ -42,8 +42,8 @@ func treeOver(base, tree string, install func(tree, mirror string) error) error 
 	})
 }
 
-// usualMirror is the mirror that debootstrap knows; none where it says none.
-func usualMirror() []string {
+// UsualMirror is the mirror that debootstrap knows; none where it says none.
+func UsualMirror() []string {
 	path, err := exec.LookPath("debootstrap")
 	if err != nil {
 		return nil
@@ -58,10 +58,10 @@ func usualMirror() []string {
 	return nil
 }
 
-// withSources gives a tree's apt the network and other sources while something is fetched, and leaves nothing of them
+// WithSources gives a tree's apt the network and other sources while something is fetched, and leaves nothing of them
 // behind.
-func withSources(tree, sources string, fetch func() error) error {
-	in := inTree(tree)
+func WithSources(tree, sources string, fetch func() error) error {
+	in := InTree(tree)
 	names, err := os.ReadFile("/etc/resolv.conf")
 	if err != nil {
 		return err

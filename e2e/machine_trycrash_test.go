@@ -11,31 +11,31 @@ import (
 
 var (
 	tryPackages   = []string{"try", "--auto-approve", "--name", "web", "--", "sh", "-c", "dpkg -i /srv/repo/fresh_1* /srv/repo/sample_2* >/dev/null"}
-	packagesTried = map[string][]string{"try": tryPackages, "destroy": destroySite}
+	packagesTried = map[string][]string{"try": tryPackages, "destroy": DestroySite}
 )
 
 // setUpPackages prepares for tryPackages, which installs one package and upgrades another.
-func (m *machine) setUpPackages() {
-	m.t.Helper()
-	m.repo(samplePackage("1.0"), samplePackage("2.0"), tiny{Name: "fresh", Files: map[string]string{"/usr/share/fresh/file": "1"}}, tiny{Name: "other"})
-	m.sh("dpkg -i /srv/repo/sample_1.0_all.deb /srv/repo/other_1.0_all.deb; dpkg --purge other")
-	m.golem(0, tryPackages...) // a past, with a journal and logs
-	m.destroy()
+func (m *Machine) setUpPackages() {
+	m.T.Helper()
+	m.Repo(Package("1.0"), Package("2.0"), Package{Name: "fresh", Files: map[string]string{"/usr/share/fresh/file": "1"}}, Package{Name: "other"})
+	m.Sh("dpkg -i /srv/repo/sample_1.0_all.deb /srv/repo/other_1.0_all.deb; dpkg --purge other")
+	m.Golem(0, tryPackages...) // a past, with a journal and logs
+	m.Destroy()
 }
 
 // recoverPackages runs golem after a crash. Then dpkg is in order, and has both changes of tryPackages or neither.
-func (m *machine) recoverPackages() {
-	m.t.Helper()
-	m.golem(0, "recover")
-	if said := m.sh("dpkg --audit; dpkg --verify sample"); said != "" {
-		m.t.Errorf("dpkg is not in order:\n%s", said)
+func (m *Machine) recoverPackages() {
+	m.T.Helper()
+	m.Golem(0, "recover")
+	if said := m.Sh("dpkg --audit; dpkg --verify sample"); said != "" {
+		m.T.Errorf("dpkg is not in order:\n%s", said)
 	}
-	if m.exists("/usr/share/fresh/file") {
-		m.has("fresh=1.0", "sample=2.0")
-		m.holds("/usr/share/sample/version", "2.0\n")
+	if m.Exists("/usr/share/fresh/file") {
+		m.Has("fresh=1.0", "sample=2.0")
+		m.Holds("/usr/share/sample/version", "2.0\n")
 	} else {
-		m.has("fresh-", "sample=1.0")
-		m.holds("/usr/share/sample/version", "1.0\n")
+		m.Has("fresh-", "sample=1.0")
+		m.Holds("/usr/share/sample/version", "1.0\n")
 	}
 }
 
@@ -50,15 +50,15 @@ func TestAKillWhilePackagesArePutInPlaceLeavesDpkgInOrder(t *testing.T) {
 	for act, args := range packagesTried {
 		t.Run(act, func(t *testing.T) {
 			t.Parallel()
-			m := boot(t)
+			m := Boot(t)
 			m.setUpPackages()
 			killAt := func(n int, dpkgFirst bool) (steps int) {
-				found := m.print()
+				found := m.Print()
 				if act == "destroy" {
-					m.golem(0, tryPackages...)
+					m.Golem(0, tryPackages...)
 				}
 				seen := m.packageNames()
-				m.traceUntil(args, func(call uint64) bool {
+				m.TraceUntil(args, func(call uint64) bool {
 					if slices.Contains(changesNames, call) {
 						if now := m.packageNames(); now != seen {
 							seen, steps = now, steps+1
@@ -68,17 +68,17 @@ func TestAKillWhilePackagesArePutInPlaceLeavesDpkgInOrder(t *testing.T) {
 				})
 				t.Logf("killed at step %d; dpkg works first: %t", n, dpkgFirst)
 				if dpkgFirst {
-					m.sh("dpkg -i /srv/repo/other_1.0_all.deb")
+					m.Sh("dpkg -i /srv/repo/other_1.0_all.deb")
 				}
 				m.recoverPackages()
-				m.destroyed()
+				m.Destroyed()
 				if !dpkgFirst {
-					m.same("after destroy", found)
+					m.Same("after destroy", found)
 					return steps
 				}
-				m.has("other=1.0", "fresh-")
-				m.sh("dpkg --purge other; dpkg -i /srv/repo/sample_1.0_all.deb") // after dpkg has worked, an upgrade stays
-				m.sameButTimes("after destroy", found)
+				m.Has("other=1.0", "fresh-")
+				m.Sh("dpkg --purge other; dpkg -i /srv/repo/sample_1.0_all.deb") // after dpkg has worked, an upgrade stays
+				m.SameButTimes("after destroy", found)
 				return steps
 			}
 			steps := killAt(-1, false)
@@ -95,22 +95,22 @@ func TestAKillWhilePackagesArePutInPlaceLeavesDpkgInOrder(t *testing.T) {
 
 // crashSteps returns which of some steps to crash at.
 func crashSteps(t *testing.T, steps int) []int {
-	if !withAllInstallers {
-		return drawn(t, steps, 1)
+	if !WithAllInstallers {
+		return Drawn(t, steps, 1)
 	}
-	return drawn(t, steps, steps)
+	return Drawn(t, steps, steps)
 }
 
 // packageNames lists the names and inodes in the directories that tryPackages changes.
-func (m *machine) packageNames() string {
+func (m *Machine) packageNames() string {
 	var list []byte
 	for _, dir := range []string{"/var/lib/dpkg", "/var/lib/dpkg/info", "/usr/share/fresh", "/usr/share/sample", "/etc/sample"} {
-		f, err := m.open(dir, unix.O_RDONLY)
+		f, err := m.Open(dir, unix.O_RDONLY)
 		if err != nil {
 			continue // it comes or goes with its package
 		}
 		names, err := f.Readdirnames(0)
-		m.check(err)
+		m.Check(err)
 		slices.Sort(names)
 		for _, name := range append(names, ".") {
 			var st unix.Stat_t
@@ -118,7 +118,7 @@ func (m *machine) packageNames() string {
 				list = fmt.Append(list, name, st.Ino)
 			}
 		}
-		m.check(f.Close())
+		m.Check(f.Close())
 	}
 	return string(list)
 }
@@ -127,26 +127,26 @@ func (m *machine) packageNames() string {
 func TestACutWhilePackagesArePutInPlaceLeavesDpkgInOrder(t *testing.T) {
 	t.Parallel()
 	needDisks(t)
-	base := boot(t)
+	base := Boot(t)
 	base.setUpPackages()
-	base.sh("rm -r /var/lib/golem")
+	base.Sh("rm -r /var/lib/golem")
 	tree := base.asTree()
 	m := bootOnDisks(t, tree)
 	lasting := func(m diskMachine) []string {
-		return slices.DeleteFunc(slices.Concat(m.packages(), m.paths()), func(line string) bool { return strings.HasPrefix(line, `"/run/`) })
+		return slices.DeleteFunc(slices.Concat(m.Packages(), m.Paths()), func(line string) bool { return strings.HasPrefix(line, `"/run/`) })
 	}
 	found := lasting(m)
 	m.syncDisks()
-	cuts := slices.Concat(m.cutsDuring(tryPackages), m.cutsDuring(destroySite))
-	m.cut()
+	cuts := slices.Concat(m.cutsDuring(tryPackages), m.cutsDuring(DestroySite))
+	m.Cut()
 	t.Logf("%d cuts", len(cuts))
 	for _, i := range crashSteps(t, len(cuts)) {
 		t.Run(cuts[i].name, func(t *testing.T) {
 			t.Parallel()
 			m := bootOnDisks(t, tree, cuts[i].images...)
 			m.recoverPackages()
-			m.destroyed()
-			if diff := difference(found, lasting(m)); diff != "" {
+			m.Destroyed()
+			if diff := Difference(found, lasting(m)); diff != "" {
 				t.Errorf("after destroy, the host is not as it was:\n%s", diff)
 			}
 		})

@@ -10,12 +10,12 @@ import (
 // TestTryLive has one host for the rules of commands that run on the real host, watched.
 func TestTryLive(t *testing.T) {
 	t.Parallel()
-	boot(t).rules(
-		rule{"ALiveCommandIsShownAfterwardsAndNoUndoesIt", testALiveCommandIsShownAfterwardsAndNoUndoesIt},
-		rule{"ALiveCommandThatFailsIsUndone", testALiveCommandThatFailsIsUndone},
-		rule{"ALiveCommandOfAKilledGolemIsUndone", testALiveCommandOfAKilledGolemIsUndone},
-		rule{"ALiveCommandIsReplacedAndRolledBack", testALiveCommandIsReplacedAndRolledBack},
-		rule{"LiveIsRefusedWhereGolemCannotWatch", testLiveIsRefusedWhereGolemCannotWatch},
+	Boot(t).Rules(
+		Rule{"ALiveCommandIsShownAfterwardsAndNoUndoesIt", testALiveCommandIsShownAfterwardsAndNoUndoesIt},
+		Rule{"ALiveCommandThatFailsIsUndone", testALiveCommandThatFailsIsUndone},
+		Rule{"ALiveCommandOfAKilledGolemIsUndone", testALiveCommandOfAKilledGolemIsUndone},
+		Rule{"ALiveCommandIsReplacedAndRolledBack", testALiveCommandIsReplacedAndRolledBack},
+		Rule{"LiveIsRefusedWhereGolemCannotWatch", testLiveIsRefusedWhereGolemCannotWatch},
 	)
 }
 
@@ -25,63 +25,63 @@ printf '[Service]\nUser=shop\nStateDirectory=shop\nExecStart=/bin/sh -c "echo ro
 systemctl enable --now shop; until test -s /var/lib/shop/db; do sleep .1; done; echo 10.0.0.1 shop >>/etc/hosts
 `
 
-func testALiveCommandIsShownAfterwardsAndNoUndoesIt(t *testing.T, m *machine) {
-	m.write("/root/install.sh", needsItsService)
-	found := m.print()
+func testALiveCommandIsShownAfterwardsAndNoUndoesIt(t *testing.T, m *Machine) {
+	m.Write("/root/install.sh", needsItsService)
+	found := m.Print()
 	cmd, term := m.atTerminal(t, "golem try --live --name shop -- sh -e /root/install.sh")
-	saysAll(t, answerAt(t, cmd, term, "no", 3), "on the real host", "SQL sent to a server that was there", "+ start shop.service", "+ 10.0.0.1 shop", "Keep these changes?")
-	m.same(`after "no"`, found)
-	m.backedUp("/var/lib/shop/db", "rows")
+	SaysAll(t, answerAt(t, cmd, term, "no", 3), "on the real host", "SQL sent to a server that was there", "+ start shop.service", "+ 10.0.0.1 shop", "Keep these changes?")
+	m.Same(`after "no"`, found)
+	m.BackedUp("/var/lib/shop/db", "rows")
 
 	cmd, term = m.atTerminal(t, "golem try --live --name shop -- sh -e /root/install.sh")
 	answerAt(t, cmd, term, "yes", 0)
-	m.is("shop active")
-	saysAll(t, m.untry("shop"), "stop shop.service", "its data stays: /var/lib/shop", "user shop stays")
-	m.sh("userdel shop; rm -r /var/lib/shop")
-	m.same("after destroy", found)
+	m.Is("shop active")
+	SaysAll(t, m.Untry("shop"), "stop shop.service", "its data stays: /var/lib/shop", "user shop stays")
+	m.Sh("userdel shop; rm -r /var/lib/shop")
+	m.Same("after destroy", found)
 }
 
-func testALiveCommandThatFailsIsUndone(t *testing.T, m *machine) {
-	m.repo(tiny{Name: "tool", Files: map[string]string{"/usr/share/tool/v": "1"}})
-	m.sh("echo one >/srv/one; ln /srv/one /srv/twin; touch /var/log/dpkg.log")
-	found := m.print()
-	said := m.golem(3, "try", "--live", "--auto-approve", "--", "sh", "-ec", "echo more >>/srv/one; apt-get install -y -qq tool; mv /etc/skel /etc/moved; echo why; exit 5")
-	says(t, said.stdout, "exit status 5: why")
-	m.same("after the failure", found)
+func testALiveCommandThatFailsIsUndone(t *testing.T, m *Machine) {
+	m.Repo(Package{Name: "tool", Files: map[string]string{"/usr/share/tool/v": "1"}})
+	m.Sh("echo one >/srv/one; ln /srv/one /srv/twin; touch /var/log/dpkg.log")
+	found := m.Print()
+	said := m.Golem(3, "try", "--live", "--auto-approve", "--", "sh", "-ec", "echo more >>/srv/one; apt-get install -y -qq tool; mv /etc/skel /etc/moved; echo why; exit 5")
+	Says(t, said.Stdout, "exit status 5: why")
+	m.Same("after the failure", found)
 }
 
-func testALiveCommandOfAKilledGolemIsUndone(_ *testing.T, m *machine) {
-	found := m.print()
-	cmd := m.start("golem", "try", "--live", "--auto-approve", "--", "sh", "-ec",
+func testALiveCommandOfAKilledGolemIsUndone(_ *testing.T, m *Machine) {
+	found := m.Print()
+	cmd := m.Start("golem", "try", "--live", "--auto-approve", "--", "sh", "-ec",
 		"echo x >>/etc/hosts; touch /opt/started; until test -e /dev/shm/go; do sleep .1; done; rm /dev/shm/go; echo late >/etc/late")
-	m.until("the command runs", func() bool { return m.exists("/opt/started") })
-	m.signal(cmd, unix.SIGKILL)
-	m.write("/dev/shm/go", "")
-	m.golem(0, "recover")
-	m.same("after the recovery", found)
-	m.sh("test -z \"$(find /var/lib/golem -name '*.watched.*')\"")
+	m.Until("the command runs", func() bool { return m.Exists("/opt/started") })
+	m.Signal(cmd, unix.SIGKILL)
+	m.Write("/dev/shm/go", "")
+	m.Golem(0, "recover")
+	m.Same("after the recovery", found)
+	m.Sh("test -z \"$(find /var/lib/golem -name '*.watched.*')\"")
 }
 
-func testALiveCommandIsReplacedAndRolledBack(t *testing.T, m *machine) {
-	found := m.print()
+func testALiveCommandIsReplacedAndRolledBack(t *testing.T, m *Machine) {
+	found := m.Print()
 	var keys []string
 	for _, version := range []int{1, 2} {
-		m.declare(fmt.Sprintf("command \"app\" {\n  run = [\"sh\", \"-c\", \"touch /opt/v%d; head -c 9 /dev/urandom >/etc/key\"]\n  capture = \"live\"\n}\n", version))
-		m.apply()
-		keys = append(keys, m.read("/etc/key"))
+		m.Declare(fmt.Sprintf("command \"app\" {\n  run = [\"sh\", \"-c\", \"touch /opt/v%d; head -c 9 /dev/urandom >/etc/key\"]\n  capture = \"live\"\n}\n", version))
+		m.Apply()
+		keys = append(keys, m.Read("/etc/key"))
 	}
-	says(t, m.sh("ls /opt; echo end"), "v2 end")
-	says(t, m.plan(), "No changes.")
-	m.golem(0, "rollback", "--auto-approve")
-	m.holds("/etc/key", keys[0])
-	m.sh("test -e /opt/v1; test ! -e /opt/v2")
-	m.destroy()
-	m.same("after destroy", found)
+	Says(t, m.Sh("ls /opt; echo end"), "v2 end")
+	Says(t, m.Plan(), "No changes.")
+	m.Golem(0, "rollback", "--auto-approve")
+	m.Holds("/etc/key", keys[0])
+	m.Sh("test -e /opt/v1; test ! -e /opt/v2")
+	m.Destroy()
+	m.Same("after destroy", found)
 }
 
-func testLiveIsRefusedWhereGolemCannotWatch(t *testing.T, m *machine) {
-	a := m.run("setpriv", "--bounding-set", "-sys_ptrace", "golem", "try", "--live", "--auto-approve", "--", "touch", "/opt/ran")
-	if says(t, a.stderr, "golem cannot watch a command here"); a.code != 1 || m.exists("/opt/ran") {
-		t.Errorf("it exits with %d, or the command ran", a.code)
+func testLiveIsRefusedWhereGolemCannotWatch(t *testing.T, m *Machine) {
+	a := m.Run("setpriv", "--bounding-set", "-sys_ptrace", "golem", "try", "--live", "--auto-approve", "--", "touch", "/opt/ran")
+	if Says(t, a.Stderr, "golem cannot watch a command here"); a.Code != 1 || m.Exists("/opt/ran") {
+		t.Errorf("it exits with %d, or the command ran", a.Code)
 	}
 }

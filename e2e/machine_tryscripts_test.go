@@ -14,53 +14,53 @@ import (
 	"golem/e2e/steady"
 )
 
-// withAllInstallers reports whether the tests run every script of testdata/installers, and not only the quick ones.
-var withAllInstallers = steady.Soaking || os.Getenv("GOLEM_INSTALLERS") != ""
+// WithAllInstallers reports whether the tests run every script of testdata/installers, and not only the quick ones.
+var WithAllInstallers = steady.Soaking || os.Getenv("GOLEM_INSTALLERS") != ""
 
 // scriptsTree is the tree of all hosts, with the tools that installer scripts call.
 var scriptsTree = sync.OnceValues(func() (string, error) {
 	names := []string{"curl", "sudo", "acl", "libcap2-bin"}
-	if withAllInstallers {
+	if WithAllInstallers {
 		names = append(names, "git", "ansible-core", "python3-apt")
 	}
 	install := func(root, mirror string) error {
-		return withSources(root, "deb "+mirror+" "+treeRecipe.suite+" main\n", func() error {
-			return inTree(root)(append([]string{"apt-get", "install", "--yes", "--no-install-recommends", "-o", "APT::Cache-HashTableSize=196613"}, names...)...)
+		return WithSources(root, "deb "+mirror+" "+TreeRecipe.Suite+" main\n", func() error {
+			return InTree(root)(append([]string{"apt-get", "install", "--yes", "--no-install-recommends", "-o", "APT::Cache-HashTableSize=196613"}, names...)...)
 		})
 	}
-	return cachedOver("scripts", func(base, tree string) error { return treeOver(base, tree, install) }, names)
+	return CachedOver("scripts", func(base, tree string) error { return TreeOver(base, tree, install) }, names)
 })
 
 // A vendorHost has a web server on loopback, with downloads and a signed apt repository. Its user ann may use sudo.
 type vendorHost struct {
-	*machine
+	*Machine
 	url string
 }
 
 func bootWithVendor(t *testing.T) vendorHost {
 	t.Helper()
-	needMachines(t)
+	Need(t)
 	tree, err := scriptsTree()
 	if err != nil {
 		t.Fatalf("no tree with the tools of installers: %v", err)
 	}
-	m := bootOver(t, tree)
-	server := m.loopbackServer(http.FileServer(http.Dir(m.inside("/srv/vendor"))).ServeHTTP)
+	m := BootOver(t, tree)
+	server := m.LoopbackServer(http.FileServer(http.Dir(m.Inside("/srv/vendor"))).ServeHTTP)
 	server.Start()
 	h := vendorHost{m, server.URL}
-	m.sh(h.script("testdata/vendor.sh"))
-	key, _ := m.signedRepo("/srv/vendor/apt")
-	m.write("/srv/vendor/key.asc", key)
-	m.sh("cd /srv/vendor; cp key.asc source/etc/apt/keyrings/monitor.asc; dpkg-deb -Znone --build source monitor-repo.deb")
-	m.repo(tiny{Name: "unrelated", Files: map[string]string{"/usr/share/unrelated/file": "1"}}, tiny{Name: "prerequisite"})
+	m.Sh(h.script("testdata/vendor.sh"))
+	key, _ := m.SignedRepo("/srv/vendor/apt")
+	m.Write("/srv/vendor/key.asc", key)
+	m.Sh("cd /srv/vendor; cp key.asc source/etc/apt/keyrings/monitor.asc; dpkg-deb -Znone --build source monitor-repo.deb")
+	m.Repo(Package{Name: "unrelated", Files: map[string]string{"/usr/share/unrelated/file": "1"}}, Package{Name: "prerequisite"})
 	return h
 }
 
 // script reads a file of the tests' data, with the server's address in place of @VENDOR@.
 func (h vendorHost) script(file string) string {
-	h.t.Helper()
+	h.T.Helper()
 	text, err := os.ReadFile(file)
-	h.check(err)
+	h.Check(err)
 	return strings.ReplaceAll(string(text), "@VENDOR@", h.url)
 }
 
@@ -81,9 +81,9 @@ func eachScript(t *testing.T, dir string, hosts int, test func(t *testing.T, h v
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%s has no scripts: %v", dir, err)
 	}
-	if !withAllInstallers {
+	if !WithAllInstallers {
 		hosts, files = 1, slices.DeleteFunc(files, func(file string) bool {
-			return headers(vendorHost{machine: &machine{t: t}}.script(file), "soak") != nil
+			return headers(vendorHost{Machine: &Machine{T: t}}.script(file), "soak") != nil
 		})
 	}
 	for n := range hosts {
@@ -92,9 +92,9 @@ func eachScript(t *testing.T, dir string, hosts int, test func(t *testing.T, h v
 			h := bootWithVendor(t)
 			for i := n; i < len(files); i += hosts {
 				t.Run(strings.TrimSuffix(filepath.Base(files[i]), ".sh"), func(t *testing.T) {
-					own := *h.machine
-					own.t = t
-					defer own.sh("rm -rf /var/lib/golem /root/site")
+					own := *h.Machine
+					own.T = t
+					defer own.Sh("rm -rf /var/lib/golem /root/site")
 					test(t, vendorHost{&own, h.url}, h.script(files[i]))
 				})
 			}
@@ -107,31 +107,31 @@ func eachScript(t *testing.T, dir string, hosts int, test func(t *testing.T, h v
 func TestInstallersWorkAndAreUndone(t *testing.T) {
 	t.Parallel()
 	eachScript(t, "testdata/installers", 4, func(t *testing.T, h vendorHost, script string) {
-		h.write("/srv/vendor/install.sh", script)
+		h.Write("/srv/vendor/install.sh", script)
 		h.each(script, "before")
-		found := h.print()
+		found := h.Print()
 		h.install(t, script)
 		h.uninstall(t, script)
-		h.same("after destroy", found)
+		h.Same("after destroy", found)
 		if headers(script, "once") != nil {
 			return
 		}
 
-		found = h.print()
+		found = h.Print()
 		h.install(t, script)
-		h.sh("apt-get install -y -qq unrelated")
+		h.Sh("apt-get install -y -qq unrelated")
 		h.uninstall(t, script)
-		h.has("unrelated=1.0")
-		h.sh("dpkg --purge unrelated")
-		h.sameButTimes("after destroy, with another installation in between", found)
+		h.Has("unrelated=1.0")
+		h.Sh("dpkg --purge unrelated")
+		h.SameButTimes("after destroy, with another installation in between", found)
 	})
 }
 
 // each runs the shell lines of one header of a script.
 func (h vendorHost) each(script, header string) {
-	h.t.Helper()
+	h.T.Helper()
 	for _, line := range headers(script, header) {
-		h.must("bash", "-ec", line)
+		h.Must("bash", "-ec", line)
 	}
 }
 
@@ -143,23 +143,23 @@ func (h vendorHost) install(t *testing.T, script string) {
 		line = try + command[0]
 	}
 	cmd, term := h.atTerminal(t, line+"; code=$?; echo golem has ended; exit $code")
-	for _, exchange := range append(headers(script, "asks"), prompt+" => yes") {
+	for _, exchange := range append(headers(script, "asks"), Prompt+" => yes") {
 		question, answer, _ := strings.Cut(exchange, " => ")
-		for shown := ""; !strings.Contains(shown, question); shown = term.shown() {
+		for shown := ""; !strings.Contains(shown, question); shown = term.Shown() {
 			if strings.Contains(shown, "golem has ended") {
 				t.Fatalf("nobody asked %q:\n%s", question, shown)
 			}
 			grown := len(shown)
-			h.until("the terminal shows more", func() bool { return len(term.shown()) > grown })
+			h.Until("the terminal shows more", func() bool { return len(term.Shown()) > grown })
 		}
-		term.typeIn(answer + "\n")
+		term.TypeIn(answer + "\n")
 	}
 	err := cmd.Wait()
-	shown := term.ended()
+	shown := term.Ended()
 	if t.Log(shown); err != nil {
 		t.Fatalf("golem try: %v", err)
 	}
-	saysAll(t, shown, headers(script, "shows")...)
+	SaysAll(t, shown, headers(script, "shows")...)
 	if len(headers(script, "works")) == 0 {
 		t.Error("the script does not say how to see that its program works")
 	}
@@ -169,10 +169,10 @@ func (h vendorHost) install(t *testing.T, script string) {
 
 func (h vendorHost) uninstall(t *testing.T, script string) {
 	t.Helper()
-	said := h.untry("app")
+	said := h.Untry("app")
 	t.Log(said)
 	plan, _, _ := strings.Cut(said, "Plan:")
-	saysAll(t, plan, headers(script, "stays")...)
+	SaysAll(t, plan, headers(script, "stays")...)
 	h.each(script, "tidy")
 	h.dpkgIsClean()
 }
@@ -182,11 +182,11 @@ func (h vendorHost) uninstall(t *testing.T, script string) {
 func TestTryOnTheSecondDay(t *testing.T) {
 	t.Parallel()
 	eachScript(t, "testdata/second-day", 2, func(t *testing.T, h vendorHost, script string) {
-		found := h.print()
-		a := h.run("bash", "-c", "exec 2>&1\n"+h.script("testdata/second-day/helpers.bash")+script)
-		if t.Log(a.stdout); a.code != 0 {
-			t.Fatalf("the script exits with %d", a.code)
+		found := h.Print()
+		a := h.Run("bash", "-c", "exec 2>&1\n"+h.script("testdata/second-day/helpers.bash")+script)
+		if t.Log(a.Stdout); a.Code != 0 {
+			t.Fatalf("the script exits with %d", a.Code)
 		}
-		h.sameButTimes("after the script", found)
+		h.SameButTimes("after the script", found)
 	})
 }

@@ -86,14 +86,14 @@ var stuckUndos = []struct{ way, scroll, key, breaks, mends, says string }{
 // out: what stands in the way goes, or the key is forgotten.
 func TestUndoOnARealHost(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.repo(tiny{Name: "order", Files: map[string]string{
+	m := Boot(t)
+	m.Repo(Package{Name: "order", Files: map[string]string{
 		"/usr/share/order/data": "data\n", "/lib/systemd/system/order.service": "[Service]\nExecStart=/bin/sleep infinity\n",
-	}}, tiny{Name: "resists", Prerm: "test ! -e /run/resists\n"})
-	m.unit("order-idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
-	m.sh(`printf '#!/bin/sh\n' >/usr/local/bin/it; chmod 755 /usr/local/bin/it; mkdir /opt/it /law; useradd -r it`)
-	found := m.print()
-	r := randomly(t, 2)
+	}}, Package{Name: "resists", Prerm: "test ! -e /run/resists\n"})
+	m.Unit("order-idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+	m.Sh(`printf '#!/bin/sh\n' >/usr/local/bin/it; chmod 755 /usr/local/bin/it; mkdir /opt/it /law; useradd -r it`)
+	found := m.Print()
+	r := Randomly(t, 2)
 	scrolls := 3
 	if steady.Soaking {
 		scrolls = 200
@@ -102,72 +102,72 @@ func TestUndoOnARealHost(t *testing.T) {
 	for range scrolls {
 		s := orderScroll(r.IntN)
 		fmt.Fprintf(&told, "%s\n", s)
-		m.declare(s)
-		m.apply()
+		m.Declare(s)
+		m.Apply()
 	}
-	m.destroy()
-	if m.exists("/root/missed") {
-		t.Fatalf("%sof\n%s", m.read("/root/missed"), told.String())
+	m.Destroy()
+	if m.Exists("/root/missed") {
+		t.Fatalf("%sof\n%s", m.Read("/root/missed"), told.String())
 	}
-	m.same("after destroy of\n"+told.String(), found)
+	m.Same("after destroy of\n"+told.String(), found)
 
-	m.write("/root/other/main.hcl", "name = \"other\"\nfile \"/etc/other\" {\n  content = \"\"\n}\n")
-	m.golem(0, "apply", "--auto-approve", "/root/other")
-	for _, i := range drawn(t, len(stuckUndos), 2) {
+	m.Write("/root/other/main.hcl", "name = \"other\"\nfile \"/etc/other\" {\n  content = \"\"\n}\n")
+	m.Golem(0, "apply", "--auto-approve", "/root/other")
+	for _, i := range Drawn(t, len(stuckUndos), 2) {
 		c := stuckUndos[i]
-		m.declare("policy {\n  retry {\n    max_attempts = 1\n  }\n}\n" + c.scroll + "\n")
-		m.apply()
-		m.sh(c.breaks)
+		m.Declare("policy {\n  retry {\n    max_attempts = 1\n  }\n}\n" + c.scroll + "\n")
+		m.Apply()
+		m.Sh(c.breaks)
 		for _, run := range []string{"the first run", "the next run"} {
-			a := m.run("golem", "destroy", "--auto-approve", site)
-			if a.code != 1 && a.code != 3 || !strings.Contains(a.stdout+a.stderr, c.says) {
-				t.Errorf("%s: %s ends with %d and says\n%s%s", c.way, run, a.code, a.stdout, a.stderr)
+			a := m.Run("golem", "destroy", "--auto-approve", Site)
+			if a.Code != 1 && a.Code != 3 || !strings.Contains(a.Stdout+a.Stderr, c.says) {
+				t.Errorf("%s: %s ends with %d and says\n%s%s", c.way, run, a.Code, a.Stdout, a.Stderr)
 			}
 		}
-		if a := m.golem(0, "apply", "--auto-approve", "--quiet", "/root/other"); a.stdout+a.stderr != "" {
-			t.Errorf("%s: another scroll says\n%s%s", c.way, a.stdout, a.stderr)
+		if a := m.Golem(0, "apply", "--auto-approve", "--quiet", "/root/other"); a.Stdout+a.Stderr != "" {
+			t.Errorf("%s: another scroll says\n%s%s", c.way, a.Stdout, a.Stderr)
 		}
-		m.sh(c.mends)
-		m.golem(0, "destroy", "--auto-approve", site)
-		m.apply()
-		m.sh(c.breaks)
-		m.golem(0, "state", "forget", c.key)
-		m.golem(0, "destroy", "--auto-approve", site)
-		m.sh(c.mends)
+		m.Sh(c.mends)
+		m.Golem(0, "destroy", "--auto-approve", Site)
+		m.Apply()
+		m.Sh(c.breaks)
+		m.Golem(0, "state", "forget", c.key)
+		m.Golem(0, "destroy", "--auto-approve", Site)
+		m.Sh(c.mends)
 	}
 
 	// What uses a user may go only when a command is undone. The plan cannot know that, and says so.
-	m.declare("user \"law\" {}\ncommand \"spool\" {\n  run  = [\"install\", \"-o\", \"law\", \"/dev/null\", \"/var/lib/spool-of-law\"]\n  undo = [\"rm\", \"/var/lib/spool-of-law\"]\n}\n")
-	m.apply()
-	says(t, m.golem(0, "plan", "--destroy", site).stdout, "it stays if it is still in use then: /var/lib/spool-of-law")
-	m.destroy()
-	if m.run("id", "law").code == 0 {
+	m.Declare("user \"law\" {}\ncommand \"spool\" {\n  run  = [\"install\", \"-o\", \"law\", \"/dev/null\", \"/var/lib/spool-of-law\"]\n  undo = [\"rm\", \"/var/lib/spool-of-law\"]\n}\n")
+	m.Apply()
+	Says(t, m.Golem(0, "plan", "--destroy", Site).Stdout, "it stays if it is still in use then: /var/lib/spool-of-law")
+	m.Destroy()
+	if m.Run("id", "law").Code == 0 {
 		t.Error("the user is still there, and nothing uses it")
 	}
 
 	// Where no script of a package stops its unit, golem does.
-	m.declare("apt \"order\" {}\n")
-	m.apply()
-	m.sh("systemctl start order.service")
-	m.declare("policy {\n  retry {\n    max_attempts = 1\n  }\n}\ncommand \"no\" { run = [\"false\"] }\n")
-	m.golem(3, "apply", "--auto-approve", site)
-	if is := m.active("order.service"); is != "active" {
+	m.Declare("apt \"order\" {}\n")
+	m.Apply()
+	m.Sh("systemctl start order.service")
+	m.Declare("policy {\n  retry {\n    max_attempts = 1\n  }\n}\ncommand \"no\" { run = [\"false\"] }\n")
+	m.Golem(3, "apply", "--auto-approve", Site)
+	if is := m.Active("order.service"); is != "active" {
 		t.Errorf("the removal of its package is undone, and order.service is %s", is)
 	}
-	says(t, m.destroy().stdout, "order.service")
-	if is := m.active("order.service"); is != "inactive" {
+	Says(t, m.Destroy().Stdout, "order.service")
+	if is := m.Active("order.service"); is != "inactive" {
 		t.Errorf("order.service is %s, and its package is gone", is)
 	}
 
 	// A key that is there already would let its owner in without the restrictions that the scroll declares.
-	m.sh("install -d -m 700 -o it /home/it/.ssh; usermod -d /home/it it; echo '" + deployKey + "' >/home/it/.ssh/authorized_keys; chown it /home/it /home/it/.ssh/authorized_keys")
-	m.declare("user \"it\" {\n  authorized_keys = [\"no-pty " + deployKey + "\"]\n}\n")
-	says(t, m.plan(), "in place of 1 line of the same key with other options")
+	m.Sh("install -d -m 700 -o it /home/it/.ssh; usermod -d /home/it it; echo '" + DeployKey + "' >/home/it/.ssh/authorized_keys; chown it /home/it /home/it/.ssh/authorized_keys")
+	m.Declare("user \"it\" {\n  authorized_keys = [\"no-pty " + DeployKey + "\"]\n}\n")
+	Says(t, m.Plan(), "in place of 1 line of the same key with other options")
 
 	// A mistake in a schedule is told at plan: systemd would load the timer, and never fire it.
-	m.declare("file \"/etc/systemd/system/rep.timer\" {\n  content = \"[Timer]\\nOnCalendar=dayly\\nOnBootSec=5 parsecs\\n\"\n}\n")
-	saysAll(t, m.golem(1, "plan", site).stderr, "Line 2 of the unit says OnCalendar=dayly, which systemd cannot read", "Line 3 of the unit says OnBootSec=5 parsecs")
-	m.declare("file \"/etc/systemd/system/rep.timer\" {\n  content = \"[Timer]\\nOnCalendar=daily\\nOnBootSec=5min\\n\"\n}\n")
-	m.plan()
-	m.golem(0, "state", "check")
+	m.Declare("file \"/etc/systemd/system/rep.timer\" {\n  content = \"[Timer]\\nOnCalendar=dayly\\nOnBootSec=5 parsecs\\n\"\n}\n")
+	SaysAll(t, m.Golem(1, "plan", Site).Stderr, "Line 2 of the unit says OnCalendar=dayly, which systemd cannot read", "Line 3 of the unit says OnBootSec=5 parsecs")
+	m.Declare("file \"/etc/systemd/system/rep.timer\" {\n  content = \"[Timer]\\nOnCalendar=daily\\nOnBootSec=5min\\n\"\n}\n")
+	m.Plan()
+	m.Golem(0, "state", "check")
 }

@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unsynced has a tree made beside its place, and moves it there when it is whole. Nothing
+// Unsynced has a tree made beside its place, and moves it there when it is whole. Nothing
 // waits for the disk meanwhile: dpkg syncs every file and every step that it notes, which
 // would take longer than all else.
-func unsynced(tree string, make func(root string) error) error {
+func Unsynced(tree string, make func(root string) error) error {
 	building := tree + ".building"
 	_ = unix.Unmount(filepath.Join(building, "root"), unix.MNT_DETACH) // of a run that was killed
 	if err := os.RemoveAll(building); err != nil {

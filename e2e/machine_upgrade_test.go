@@ -6,7 +6,7 @@ import (
 )
 
 // inVersion returns a package in a version, with a file and a configuration file. Each version of app names the latter anew.
-func inVersion(version string, p tiny) tiny {
+func inVersion(version string, p Package) Package {
 	conf := "/etc/" + p.Name
 	if p.Name == "app" {
 		conf += "-" + version
@@ -19,33 +19,33 @@ func inVersion(version string, p tiny) tiny {
 func TestAFailedUpgradeIsUndone(t *testing.T) {
 	t.Parallel()
 	const fails = "exit 1\n"
-	undone := func(old, next []tiny) func(*testing.T, *machine) {
-		return func(t *testing.T, m *machine) {
+	undone := func(old, next []Package) func(*testing.T, *Machine) {
+		return func(t *testing.T, m *Machine) {
 			install := []string{"apt-get", "install", "-qy"}
 			for _, p := range old {
-				m.repo(inVersion("1.0", p))
+				m.Repo(inVersion("1.0", p))
 				install = append(install, p.Name)
 			}
-			m.must(install...)
+			m.Must(install...)
 			for _, p := range next {
-				m.repo(inVersion("2.0", p))
+				m.Repo(inVersion("2.0", p))
 			}
-			found := m.print()
-			m.declare(unmadeLeaf("false", fmt.Sprintf("apt %q { version = %q }", "app", "2.0")))
-			says(t, m.golem(3, "apply", "--auto-approve", site).stdout, "its changes were undone")
-			m.sameButTimes("after the failed leaf", found)
+			found := m.Print()
+			m.Declare(unmadeLeaf("false", fmt.Sprintf("apt %q { version = %q }", "app", "2.0")))
+			Says(t, m.Golem(3, "apply", "--auto-approve", Site).Stdout, "its changes were undone")
+			m.SameButTimes("after the failed leaf", found)
 		}
 	}
-	app, lib := tiny{Name: "app"}, tiny{Name: "lib"}
-	twins := []tiny{{Name: "app", Depends: "lib (= 1.0)"}, lib}
-	boot(t).rules(
-		rule{"ItsScriptFails", undone([]tiny{app}, []tiny{{Name: "app", Postinst: fails}})},
-		rule{"ItsScriptFailsAfterANewDependencyCame", undone([]tiny{app}, []tiny{{Name: "app", Depends: "lib", Postinst: fails}, lib})},
-		rule{"TheScriptOfANewDependencyFails", undone([]tiny{app}, []tiny{{Name: "app", Depends: "lib"}, {Name: "lib", Postinst: fails}})},
-		rule{"TheScriptOfAnUpgradedDependencyFails", undone([]tiny{lib}, []tiny{{Name: "app", Depends: "lib (>= 2.0)"}, {Name: "lib", Postinst: fails}})},
-		rule{"TheOldVersionNeedsItsOldDependency", undone(twins, []tiny{{Name: "app", Depends: "lib (= 2.0)"}, lib})},
-		rule{"ItsScriptFailsAndTheOldVersionNeedsItsOldDependency", undone(twins, []tiny{{Name: "app", Depends: "lib (= 2.0)", Postinst: fails}, lib})},
-		rule{"TheNewDependencyBreaksTheOldVersion", undone([]tiny{app, lib}, []tiny{
+	app, lib := Package{Name: "app"}, Package{Name: "lib"}
+	twins := []Package{{Name: "app", Depends: "lib (= 1.0)"}, lib}
+	Boot(t).Rules(
+		Rule{"ItsScriptFails", undone([]Package{app}, []Package{{Name: "app", Postinst: fails}})},
+		Rule{"ItsScriptFailsAfterANewDependencyCame", undone([]Package{app}, []Package{{Name: "app", Depends: "lib", Postinst: fails}, lib})},
+		Rule{"TheScriptOfANewDependencyFails", undone([]Package{app}, []Package{{Name: "app", Depends: "lib"}, {Name: "lib", Postinst: fails}})},
+		Rule{"TheScriptOfAnUpgradedDependencyFails", undone([]Package{lib}, []Package{{Name: "app", Depends: "lib (>= 2.0)"}, {Name: "lib", Postinst: fails}})},
+		Rule{"TheOldVersionNeedsItsOldDependency", undone(twins, []Package{{Name: "app", Depends: "lib (= 2.0)"}, lib})},
+		Rule{"ItsScriptFailsAndTheOldVersionNeedsItsOldDependency", undone(twins, []Package{{Name: "app", Depends: "lib (= 2.0)", Postinst: fails}, lib})},
+		Rule{"TheNewDependencyBreaksTheOldVersion", undone([]Package{app, lib}, []Package{
 			{Name: "app", Depends: "lib (>= 2.0), more"}, {Name: "lib", Depends: "most", Breaks: "app (<< 2.0)"}, {Name: "more"}, {Name: "most"},
 		})},
 	)

@@ -33,7 +33,7 @@ type valueReader struct {
 	cannot []string
 	// otherwise are texts that mean something else to the program, whatever is done.
 	otherwise []string
-	read      func(m *machine, path string) []string
+	read      func(m *Machine, path string) []string
 }
 
 var sysctls = strings.Fields(`vm.swappiness vm.dirty_ratio vm.overcommit_ratio vm.max_map_count vm.min_free_kbytes vm.laptop_mode vm.page-cluster
@@ -41,19 +41,19 @@ var sysctls = strings.Fields(`vm.swappiness vm.dirty_ratio vm.overcommit_ratio v
 	vm.dirty_expire_centisecs vm.dirty_writeback_centisecs`)
 
 // printedJSON is a program's answer that is a list in JSON.
-func printedJSON(command string) func(m *machine, path string) []string {
-	return func(m *machine, path string) []string {
+func printedJSON(command string) func(m *Machine, path string) []string {
+	return func(m *Machine, path string) []string {
 		var list []string
-		m.check(json.Unmarshal([]byte(m.must("sh", "-ec", command, "sh", path)), &list))
+		m.Check(json.Unmarshal([]byte(m.Must("sh", "-ec", command, "sh", path)), &list))
 		return list
 	}
 }
 
 // eachAsked asks a program for one text after the other.
-func eachAsked(command string) func(m *machine, path string) []string {
-	return func(m *machine, path string) []string {
+func eachAsked(command string) func(m *Machine, path string) []string {
+	return func(m *Machine, path string) []string {
 		script := fmt.Sprintf("i=0; while [ $i -lt %d ]; do %s || :; printf '\\0'; i=$((i+1)); done", len(allTexts), command)
-		list := strings.Split(m.must("sh", "-ec", script, "sh", path), "\x00")
+		list := strings.Split(m.Must("sh", "-ec", script, "sh", path), "\x00")
 		for i := range list {
 			list[i] = strings.TrimSuffix(list[i], "\n")
 		}
@@ -81,8 +81,8 @@ var valueReaders = []valueReader{
 	{
 		name: "systemd", path: "/etc/systemd/system/v%d.service", text: "[Service]\nExecStart=/bin/true\n", key: func(int) string { return `key = "Unit.Description"` },
 		cannot: []string{" x "}, otherwise: []string{"", "50%"}, // it has a name of its own for none, and specifiers
-		read: func(m *machine, _ string) []string {
-			m.sh("systemctl daemon-reload")
+		read: func(m *Machine, _ string) []string {
+			m.Sh("systemctl daemon-reload")
 			return eachAsked(`systemctl show -P Description "v$i.service"`)(m, "")
 		},
 	},
@@ -112,11 +112,11 @@ print(json.dumps([p.get("sshd", "v%%d" %% i, fallback="none") for i in range(%d)
 	},
 	{
 		name: "openssl", path: "/etc/ssl/app.cnf", text: "asn1 = SEQUENCE:all\n\n[ all ]\n", key: inSection("all"), prefix: "FORMAT:UTF8,UTF8String:",
-		read: func(m *machine, path string) (list []string) {
-			der, err := base64.StdEncoding.DecodeString(strings.TrimSpace(m.must("sh", "-ec", `openssl asn1parse -genconf "$1" -noout -out /tmp/der && base64 -w0 /tmp/der`, "sh", path)))
-			m.check(err)
+		read: func(m *Machine, path string) (list []string) {
+			der, err := base64.StdEncoding.DecodeString(strings.TrimSpace(m.Must("sh", "-ec", `openssl asn1parse -genconf "$1" -noout -out /tmp/der && base64 -w0 /tmp/der`, "sh", path)))
+			m.Check(err)
 			_, err = asn1.Unmarshal(der, &list)
-			m.check(err)
+			m.Check(err)
 			return list
 		},
 	},
@@ -141,8 +141,8 @@ print(json.dumps([p.get("sshd", "v%%d" %% i, fallback="none") for i in range(%d)
 	{
 		name: "sysctl", path: "/etc/sysctl.d/70-texts.conf", text: "# kernel\n", key: func(i int) string { return fmt.Sprintf("key = %q", sysctls[i]) },
 		cannot: []string{" x "},
-		read: func(m *machine, path string) (list []string) {
-			out := m.must("sysctl", "--dry-run", "-p", path)
+		read: func(m *Machine, path string) (list []string) {
+			out := m.Must("sysctl", "--dry-run", "-p", path)
 			for _, name := range sysctls {
 				found := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + ` = (.*)$`).FindStringSubmatch(out)
 				list = append(list, slices.Concat(found, []string{"", "not read"})[1])
@@ -158,7 +158,7 @@ func spelledHCL(text string) string {
 }
 
 // testTextsStayTexts writes every text into the files of every program, and asks the program.
-func testTextsStayTexts(t *testing.T, m *machine) {
+func testTextsStayTexts(t *testing.T, m *Machine) {
 	var scroll, refused strings.Builder
 	files := map[string]string{}
 	cannot := 0
@@ -184,17 +184,17 @@ func testTextsStayTexts(t *testing.T, m *machine) {
 		}
 	}
 	for path, text := range files {
-		m.write(path, text)
+		m.Write(path, text)
 	}
-	m.declare(refused.String())
-	if said := m.golem(1, "plan", site).stderr; strings.Count(said, "The format cannot hold it") != cannot {
+	m.Declare(refused.String())
+	if said := m.Golem(1, "plan", Site).Stderr; strings.Count(said, "The format cannot hold it") != cannot {
 		t.Errorf("of %d allTexts that cannot be held the plan says\n%s", cannot, said)
 	}
-	m.declare(scroll.String())
-	m.apply()
-	says(t, m.plan(), "No changes.")
+	m.Declare(scroll.String())
+	m.Apply()
+	Says(t, m.Plan(), "No changes.")
 	asked := valueReaders
-	if treeRecipe.suite == "bullseye" {
+	if TreeRecipe.Suite == "bullseye" {
 		t.Log("the programs are not asked: those of Debian 11 do not print their settings in the ways that are used here")
 		asked = nil
 	}
@@ -206,9 +206,9 @@ func testTextsStayTexts(t *testing.T, m *machine) {
 			}
 		}
 	}
-	m.destroy()
+	m.Destroy()
 	for path, text := range files {
-		if now := m.read(path); now != text {
+		if now := m.Read(path); now != text {
 			t.Errorf("after destroy %s is\n%s", path, now)
 		}
 	}

@@ -8,52 +8,52 @@ import (
 // TestPackagesMeetOthersWork has one host for rules of packages whose changes meet those of glyphs, services and people.
 func TestPackagesMeetOthersWork(t *testing.T) {
 	t.Parallel()
-	boot(t).rules(
-		rule{"APlanSaysThatAUserGoesWithItsPackage", testAPlanSaysThatAUserGoesWithItsPackage},
-		rule{"DataThatStaysIsReportedOnce", testDataThatStaysIsReportedOnce},
-		rule{"AUserStaysWithDataThoughARemovalDeletesIt", testAUserStaysWithDataThoughARemovalDeletesIt},
-		rule{"GeneratedMountsGoWithTheirPackage", testGeneratedMountsGoWithTheirPackage},
-		rule{"APackageThatWasPurgedByHandLeavesNothing", testAPackageThatWasPurgedByHandLeavesNothing},
-		rule{"APurgeThatWasUndoneIsFinishedWithoutDpkg", testAPurgeThatWasUndoneIsFinishedWithoutDpkg},
-		rule{"APackageAndACommandShareAFileInAnyOrder", testAPackageAndACommandShareAFileInAnyOrder},
-		rule{"RuntimeFilesThatAScriptDeletesDoNotComeBack", testRuntimeFilesThatAScriptDeletesDoNotComeBack},
-		rule{"TheStateOfAHookGoesWithItsPackage", testTheStateOfAHookGoesWithItsPackage},
+	Boot(t).Rules(
+		Rule{"APlanSaysThatAUserGoesWithItsPackage", testAPlanSaysThatAUserGoesWithItsPackage},
+		Rule{"DataThatStaysIsReportedOnce", testDataThatStaysIsReportedOnce},
+		Rule{"AUserStaysWithDataThoughARemovalDeletesIt", testAUserStaysWithDataThoughARemovalDeletesIt},
+		Rule{"GeneratedMountsGoWithTheirPackage", testGeneratedMountsGoWithTheirPackage},
+		Rule{"APackageThatWasPurgedByHandLeavesNothing", testAPackageThatWasPurgedByHandLeavesNothing},
+		Rule{"APurgeThatWasUndoneIsFinishedWithoutDpkg", testAPurgeThatWasUndoneIsFinishedWithoutDpkg},
+		Rule{"APackageAndACommandShareAFileInAnyOrder", testAPackageAndACommandShareAFileInAnyOrder},
+		Rule{"RuntimeFilesThatAScriptDeletesDoNotComeBack", testRuntimeFilesThatAScriptDeletesDoNotComeBack},
+		Rule{"TheStateOfAHookGoesWithItsPackage", testTheStateOfAHookGoesWithItsPackage},
 	)
 }
 
-func testAPlanSaysThatAUserGoesWithItsPackage(t *testing.T, m *machine) {
-	m.repo(messy("app"))
-	found := m.print()
+func testAPlanSaysThatAUserGoesWithItsPackage(t *testing.T, m *Machine) {
+	m.Repo(messy("app"))
+	found := m.Print()
 	const user = "user \"app\" {\n  groups = [\"adm\"]\n}\n"
 	for _, scroll := range []string{aptBlock("app", false) + user, user + aptBlock("app", false)} {
-		m.declare(aptBlock("app", false))
-		m.apply()
-		m.declare(scroll)
-		m.apply()
-		saysAll(t, m.destroy().stdout, "leaves adm; the package app created it, and it goes if that package is purged", "the user app goes")
-		m.same("after destroy", found)
+		m.Declare(aptBlock("app", false))
+		m.Apply()
+		m.Declare(scroll)
+		m.Apply()
+		SaysAll(t, m.Destroy().Stdout, "leaves adm; the package app created it, and it goes if that package is purged", "the user app goes")
+		m.Same("after destroy", found)
 	}
 }
 
-func testAUserStaysWithDataThoughARemovalDeletesIt(t *testing.T, m *machine) {
+func testAUserStaysWithDataThoughARemovalDeletesIt(t *testing.T, m *Machine) {
 	app := messy("app")
 	app.Postrm = "dpkg-statoverride --force-all --remove /var/log/app; ! id app || userdel app\n" // at a mere removal, too
-	m.repo(app)
-	found := m.print()
-	m.declare(aptBlock("app", false))
-	m.apply()
-	ids := m.sh("echo row >/var/lib/app/rows; chown app /var/lib/app/rows; id app")
-	says(t, m.destroy().stdout, "its configuration and users stay with its data")
-	says(t, m.sh("id app || true"), ids)
-	m.declare(aptBlock("app", true))
-	m.apply()
-	m.destroy()
-	m.same("after the purge", found)
+	m.Repo(app)
+	found := m.Print()
+	m.Declare(aptBlock("app", false))
+	m.Apply()
+	ids := m.Sh("echo row >/var/lib/app/rows; chown app /var/lib/app/rows; id app")
+	Says(t, m.Destroy().Stdout, "its configuration and users stay with its data")
+	Says(t, m.Sh("id app || true"), ids)
+	m.Declare(aptBlock("app", true))
+	m.Apply()
+	m.Destroy()
+	m.Same("after the purge", found)
 }
 
-func testGeneratedMountsGoWithTheirPackage(t *testing.T, m *machine) {
+func testGeneratedMountsGoWithTheirPackage(t *testing.T, m *Machine) {
 	const generator = "/lib/systemd/system-generators/app-generator"
-	m.repo(tiny{
+	m.Repo(Package{
 		Name: "app", Postrm: "systemctl daemon-reload\n",
 		Postinst: "chmod +x " + generator + "; systemctl daemon-reload; systemctl start run-pipes.mount run-broken.mount || true\n",
 		Files: map[string]string{generator: `#!/bin/sh
@@ -62,121 +62,121 @@ printf "$unit" pipes tmpfs >"$1/run-pipes.mount"
 printf "$unit" broken no-such-type >"$1/run-broken.mount"
 `},
 	})
-	found := m.print()
-	m.declare(aptBlock("app", false))
-	m.apply()
-	m.is("run-pipes.mount active", "run-broken.mount failed")
-	says(t, m.destroy().stdout, "stop run-pipes.mount")
-	m.same("after destroy", found)
+	found := m.Print()
+	m.Declare(aptBlock("app", false))
+	m.Apply()
+	m.Is("run-pipes.mount active", "run-broken.mount failed")
+	Says(t, m.Destroy().Stdout, "stop run-pipes.mount")
+	m.Same("after destroy", found)
 }
 
-func testAPackageThatWasPurgedByHandLeavesNothing(t *testing.T, m *machine) {
-	m.repo(messy("app"), tiny{Name: "meta", Depends: "app"})
-	found := m.print()
-	m.declare(unmadeLeaf("true", aptBlock("app", false)))
-	m.apply()
-	m.must("apt-get", "purge", "-qy", "app")
-	left := m.print()
-	m.declare(unmadeLeaf("false", "file \"/etc/other\" {\n  content = \"x\"\n}"))
-	m.golem(3, "apply", "--auto-approve", site)
-	m.sameButTimes("after a failed leaf", left)
-	says(t, m.destroy().stdout, "apt:app remove removed by hand; undoes what its scripts left; the user app goes")
-	m.same("after destroy", found)
+func testAPackageThatWasPurgedByHandLeavesNothing(t *testing.T, m *Machine) {
+	m.Repo(messy("app"), Package{Name: "meta", Depends: "app"})
+	found := m.Print()
+	m.Declare(unmadeLeaf("true", aptBlock("app", false)))
+	m.Apply()
+	m.Must("apt-get", "purge", "-qy", "app")
+	left := m.Print()
+	m.Declare(unmadeLeaf("false", "file \"/etc/other\" {\n  content = \"x\"\n}"))
+	m.Golem(3, "apply", "--auto-approve", Site)
+	m.SameButTimes("after a failed leaf", left)
+	Says(t, m.Destroy().Stdout, "apt:app remove removed by hand; undoes what its scripts left; the user app goes")
+	m.Same("after destroy", found)
 
-	m.declare(aptBlock("meta", false))
-	m.apply()
-	m.must("apt-get", "purge", "-qy", "meta", "app")
-	says(t, m.destroy().stdout, "- app removed by hand; undoes what its scripts left")
-	m.same("after the destroy of a dependency", found)
+	m.Declare(aptBlock("meta", false))
+	m.Apply()
+	m.Must("apt-get", "purge", "-qy", "meta", "app")
+	Says(t, m.Destroy().Stdout, "- app removed by hand; undoes what its scripts left")
+	m.Same("after the destroy of a dependency", found)
 
-	m.declare(aptBlock("app", false))
-	m.apply()
-	m.sh("echo row >/var/lib/app/rows; apt-get purge -qy app")
-	says(t, m.destroy().stdout, "its data stays: /var/lib/app")
-	m.holds("/var/lib/app/rows", "row\n")
-	m.declare(aptBlock("app", true))
-	m.apply()
-	m.destroy()
-	m.same("after a purge of its data", found)
+	m.Declare(aptBlock("app", false))
+	m.Apply()
+	m.Sh("echo row >/var/lib/app/rows; apt-get purge -qy app")
+	Says(t, m.Destroy().Stdout, "its data stays: /var/lib/app")
+	m.Holds("/var/lib/app/rows", "row\n")
+	m.Declare(aptBlock("app", true))
+	m.Apply()
+	m.Destroy()
+	m.Same("after a purge of its data", found)
 }
 
 // testAPurgeThatWasUndoneIsFinishedWithoutDpkg: the package was removed before, so dpkg does not list the files that come back.
-func testAPurgeThatWasUndoneIsFinishedWithoutDpkg(t *testing.T, m *machine) {
-	m.repo(messy("app"))
-	found := m.print()
-	m.declare(unmadeLeaf("true", aptBlock("app", false)))
-	m.apply()
-	m.must("apt-get", "remove", "-qy", "app")
-	m.declare(unmadeLeaf("false", "file \"/etc/other\" {\n  content = \"x\"\n}"))
+func testAPurgeThatWasUndoneIsFinishedWithoutDpkg(t *testing.T, m *Machine) {
+	m.Repo(messy("app"))
+	found := m.Print()
+	m.Declare(unmadeLeaf("true", aptBlock("app", false)))
+	m.Apply()
+	m.Must("apt-get", "remove", "-qy", "app")
+	m.Declare(unmadeLeaf("false", "file \"/etc/other\" {\n  content = \"x\"\n}"))
 	for range 2 { // the second time, golem undoes its removal of the files
-		m.golem(3, "apply", "--auto-approve", site)
-		m.holds("/etc/app/conf", "shipped\n")
-		m.holds("/etc/app/key", "generated\n")
+		m.Golem(3, "apply", "--auto-approve", Site)
+		m.Holds("/etc/app/conf", "shipped\n")
+		m.Holds("/etc/app/key", "generated\n")
 	}
-	says(t, m.destroy().stdout, "apt:app remove already gone; removes its configuration too; the user app goes")
-	m.same("after destroy", found)
+	Says(t, m.Destroy().Stdout, "apt:app remove already gone; removes its configuration too; the user app goes")
+	m.Same("after destroy", found)
 }
 
-func testAPackageAndACommandShareAFileInAnyOrder(_ *testing.T, m *machine) {
+func testAPackageAndACommandShareAFileInAnyOrder(_ *testing.T, m *Machine) {
 	app := messy("app")
 	app.Postinst += "echo package >/etc/whole; [ ! -e /etc/lines ] || echo package >>/etc/lines\n"
-	m.repo(app)
-	m.sh("echo original >/etc/whole; sleep 0.05")
-	found := m.print()
-	m.declare(aptBlock("app", false))
+	m.Repo(app)
+	m.Sh("echo original >/etc/whole; sleep 0.05")
+	found := m.Print()
+	m.Declare(aptBlock("app", false))
 
-	m.apply()
-	m.try("later", "echo command | tee /etc/whole /etc/app/key >>/etc/app/conf")
-	m.destroy()
-	m.holds("/etc/whole", "command\n")
-	m.untry("later")
-	m.same("after the older package went first", found)
+	m.Apply()
+	m.Try("later", "echo command | tee /etc/whole /etc/app/key >>/etc/app/conf")
+	m.Destroy()
+	m.Holds("/etc/whole", "command\n")
+	m.Untry("later")
+	m.Same("after the older package went first", found)
 
-	m.try("earlier", "echo command | tee /etc/whole >/etc/lines")
-	m.apply()
-	m.untry("earlier")
-	m.holds("/etc/whole", "package\n")
-	m.holds("/etc/lines", "package\n")
-	m.destroy()
-	m.same("after the older command went first", found)
-	m.sh("rm /etc/whole")
+	m.Try("earlier", "echo command | tee /etc/whole >/etc/lines")
+	m.Apply()
+	m.Untry("earlier")
+	m.Holds("/etc/whole", "package\n")
+	m.Holds("/etc/lines", "package\n")
+	m.Destroy()
+	m.Same("after the older command went first", found)
+	m.Sh("rm /etc/whole")
 }
 
-func testRuntimeFilesThatAScriptDeletesDoNotComeBack(_ *testing.T, m *machine) {
+func testRuntimeFilesThatAScriptDeletesDoNotComeBack(_ *testing.T, m *Machine) {
 	app := messy("app")
 	app.Postrm = "rm -rf /var/log/app /var/agent/master\n" // at a mere removal, too
-	m.repo(app)
-	found := m.print()
-	m.declare(aptBlock("app", false))
-	m.apply()
-	m.sh("echo row >/var/lib/app/rows; echo logged >/var/log/app/app.log; mkdir /var/agent /run/app; mkfifo /var/agent/master")
-	m.destroy()
-	m.backedUp("/var/log/app/app.log", "logged")
-	m.declare(aptBlock("app", true))
-	m.apply()
-	m.destroy()
-	m.same("after the purge", found)
+	m.Repo(app)
+	found := m.Print()
+	m.Declare(aptBlock("app", false))
+	m.Apply()
+	m.Sh("echo row >/var/lib/app/rows; echo logged >/var/log/app/app.log; mkdir /var/agent /run/app; mkfifo /var/agent/master")
+	m.Destroy()
+	m.BackedUp("/var/log/app/app.log", "logged")
+	m.Declare(aptBlock("app", true))
+	m.Apply()
+	m.Destroy()
+	m.Same("after the purge", found)
 }
 
-func testTheStateOfAHookGoesWithItsPackage(_ *testing.T, m *machine) {
-	m.repo(tiny{Name: "hook", Files: map[string]string{"/etc/dpkg/dpkg.cfg.d/hook": "pre-invoke=mkdir -p /run/hook\n"}})
-	found := m.print()
-	m.declare(aptBlock("hook", false))
-	m.apply()
-	m.destroy()
-	m.same("after destroy", found)
+func testTheStateOfAHookGoesWithItsPackage(_ *testing.T, m *Machine) {
+	m.Repo(Package{Name: "hook", Files: map[string]string{"/etc/dpkg/dpkg.cfg.d/hook": "pre-invoke=mkdir -p /run/hook\n"}})
+	found := m.Print()
+	m.Declare(aptBlock("hook", false))
+	m.Apply()
+	m.Destroy()
+	m.Same("after destroy", found)
 }
 
 // The program saves its data as it stops, and both the package and its dependency stay for that data.
-func testDataThatStaysIsReportedOnce(t *testing.T, m *machine) {
-	m.repo(messy("store"), tiny{Name: "store-server", Depends: "store", Postrm: "systemctl daemon-reload\n", Files: map[string]string{
+func testDataThatStaysIsReportedOnce(t *testing.T, m *Machine) {
+	m.Repo(messy("store"), Package{Name: "store-server", Depends: "store", Postrm: "systemctl daemon-reload\n", Files: map[string]string{
 		"/lib/systemd/system/store@.service": "[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'echo saved >/var/lib/store/dump'\n",
 	}})
-	m.declare(aptBlock("store-server", false))
-	m.apply()
-	m.must("systemctl", "start", "store@main")
-	if said := m.destroy().stdout; strings.Count(said, "left /var/lib/store: it holds data") != 1 {
+	m.Declare(aptBlock("store-server", false))
+	m.Apply()
+	m.Must("systemctl", "start", "store@main")
+	if said := m.Destroy().Stdout; strings.Count(said, "left /var/lib/store: it holds data") != 1 {
 		t.Errorf("the report does not name the data exactly once:\n%s", said)
 	}
-	m.sh("rm -r /var/lib/store /var/log/store /etc/store/key; dpkg --purge store-server store; dpkg-statoverride --remove /var/log/store; userdel store")
+	m.Sh("rm -r /var/lib/store /var/log/store /etc/store/key; dpkg --purge store-server store; dpkg-statoverride --remove /var/log/store; userdel store")
 }

@@ -40,43 +40,43 @@ scroll "reader" {
 func TestEveryWayBackStartsWhatRunsOnTheOldFiles(t *testing.T) {
 	t.Parallel()
 	slow := "  check \"command\" {\n    run     = [\"sleep\", \"100\"]\n    timeout = \"100s\"\n  }"
-	ways := map[string]func(m *machine){
-		"a failed leaf": func(m *machine) {
-			m.declare(reader("new", "stopped", "  check \"command\" {\n    run = [\"false\"]\n  }"))
-			m.golem(3, "apply", "--auto-approve", site)
+	ways := map[string]func(m *Machine){
+		"a failed leaf": func(m *Machine) {
+			m.Declare(reader("new", "stopped", "  check \"command\" {\n    run = [\"false\"]\n  }"))
+			m.Golem(3, "apply", "--auto-approve", Site)
 		},
-		"a recovery": func(m *machine) {
-			m.declare(reader("new", "stopped", slow))
-			run := m.start("golem", "apply", "--auto-approve", site)
-			m.until("the check runs", func() bool { return m.run("pgrep", "-f", "^sleep 100$").code == 0 })
-			m.signal(run, 9)
-			m.sh("pkill -KILL -f '^sleep 100$' || true")
-			m.golem(0, "recover")
+		"a recovery": func(m *Machine) {
+			m.Declare(reader("new", "stopped", slow))
+			run := m.Start("golem", "apply", "--auto-approve", Site)
+			m.Until("the check runs", func() bool { return m.Run("pgrep", "-f", "^sleep 100$").Code == 0 })
+			m.Signal(run, 9)
+			m.Sh("pkill -KILL -f '^sleep 100$' || true")
+			m.Golem(0, "recover")
 		},
-		"a return": func(m *machine) {
-			m.declare(reader("new", "stopped", ""))
-			m.apply("--confirm-within", "1h")
-			m.golem(0, "recover", "--unconfirmed")
+		"a return": func(m *Machine) {
+			m.Declare(reader("new", "stopped", ""))
+			m.Apply("--confirm-within", "1h")
+			m.Golem(0, "recover", "--unconfirmed")
 		},
-		"a return after a kill": func(m *machine) {
-			m.declare(reader("new", "stopped", slow))
-			run := m.start("golem", "apply", "--auto-approve", "--confirm-within", "1h", site)
-			m.until("the check runs", func() bool { return m.run("pgrep", "-f", "^sleep 100$").code == 0 })
-			m.signal(run, 9)
-			m.sh("pkill -KILL -f '^sleep 100$' || true")
-			m.golem(0, "recover", "--unconfirmed")
+		"a return after a kill": func(m *Machine) {
+			m.Declare(reader("new", "stopped", slow))
+			run := m.Start("golem", "apply", "--auto-approve", "--confirm-within", "1h", Site)
+			m.Until("the check runs", func() bool { return m.Run("pgrep", "-f", "^sleep 100$").Code == 0 })
+			m.Signal(run, 9)
+			m.Sh("pkill -KILL -f '^sleep 100$' || true")
+			m.Golem(0, "recover", "--unconfirmed")
 		},
-		"a rollback": func(m *machine) {
-			m.declare(reader("new", "stopped", ""))
-			m.apply()
-			m.golem(0, "rollback", "--auto-approve", "--to", "1")
+		"a rollback": func(m *Machine) {
+			m.Declare(reader("new", "stopped", ""))
+			m.Apply()
+			m.Golem(0, "rollback", "--auto-approve", "--to", "1")
 		},
-		"a rollback to before the service": func(m *machine) {
-			m.declare(strings.Replace(reader("old", "running", ""), "service \"theirs.service\" {\n    state = \"running\"\n  }", "", 1))
-			m.apply() // it was found running, and is left so
-			m.declare(reader("new", "stopped", ""))
-			m.apply()
-			m.golem(0, "rollback", "--auto-approve", "--to", "2")
+		"a rollback to before the service": func(m *Machine) {
+			m.Declare(strings.Replace(reader("old", "running", ""), "service \"theirs.service\" {\n    state = \"running\"\n  }", "", 1))
+			m.Apply() // it was found running, and is left so
+			m.Declare(reader("new", "stopped", ""))
+			m.Apply()
+			m.Golem(0, "rollback", "--auto-approve", "--to", "2")
 		},
 	}
 	const fromBefore = "a rollback to before the service"
@@ -87,50 +87,50 @@ func TestEveryWayBackStartsWhatRunsOnTheOldFiles(t *testing.T) {
 	for _, names := range [][]string{left, {"a rollback", "a return"}, {fromBefore}} { // each on a host of its own
 		t.Run(names[0], func(t *testing.T) {
 			t.Parallel()
-			m := boot(t)
+			m := Boot(t)
 			if names[0] == fromBefore {
-				m.write("/etc/systemd/system/theirs.service", "[Service]\nExecStart=/bin/sh -c 'cat /etc/reader.conf > /run/theirs.read; exec sleep 1000000' old\n")
-				m.write("/etc/reader.conf", "old\n")
-				m.sh("systemctl daemon-reload; systemctl start theirs.service")
+				m.Write("/etc/systemd/system/theirs.service", "[Service]\nExecStart=/bin/sh -c 'cat /etc/reader.conf > /run/theirs.read; exec sleep 1000000' old\n")
+				m.Write("/etc/reader.conf", "old\n")
+				m.Sh("systemctl daemon-reload; systemctl start theirs.service")
 			}
-			m.declare(reader("old", "running", ""))
-			m.apply()
-			was := m.print()
+			m.Declare(reader("old", "running", ""))
+			m.Apply()
+			was := m.Print()
 			for _, name := range names {
-				m.sh("rm -f /run/own.read /run/theirs.read")
+				m.Sh("rm -f /run/own.read /run/theirs.read")
 				ways[name](m)
-				now := m.print()
+				now := m.Print()
 				if strings.Contains(name, "rollback") { // which writes the files anew
-					was, now = timeless(was), timeless(now)
+					was, now = WithoutTimes(was), WithoutTimes(now)
 				}
-				if diff := difference(was, now); diff != "" {
+				if diff := Difference(was, now); diff != "" {
 					t.Errorf("after %s, the host is not as it was:\n%s", name, diff)
 				}
 				m.runsOnTheOldFiles(name)
-				was = m.print()
+				was = m.Print()
 			}
-			says(t, m.golem(0, "plan", "--destroy", site).stdout, "Plan:")
-			m.golem(0, "state", "check")
+			Says(t, m.Golem(0, "plan", "--destroy", Site).Stdout, "Plan:")
+			m.Golem(0, "state", "check")
 		})
 	}
 }
 
 // runsOnTheOldFiles wants both units to have read what was there before a run.
-func (m *machine) runsOnTheOldFiles(after string) {
-	m.t.Helper()
+func (m *Machine) runsOnTheOldFiles(after string) {
+	m.T.Helper()
 	for _, unit := range []string{"own", "theirs"} {
-		if m.active(unit+".service") != "active" {
-			m.t.Errorf("after %s, %s does not run", after, unit)
+		if m.Active(unit+".service") != "active" {
+			m.T.Errorf("after %s, %s does not run", after, unit)
 			continue
 		}
-		m.until(unit+" has read its file", func() bool {
-			return m.run("sh", "-c", "grep -qx sleep /proc/$(systemctl show -P MainPID "+unit+".service)/comm").code == 0
+		m.Until(unit+" has read its file", func() bool {
+			return m.Run("sh", "-c", "grep -qx sleep /proc/$(systemctl show -P MainPID "+unit+".service)/comm").Code == 0
 		})
-		if read := m.sh("cat /run/" + unit + ".read"); read != "old\n" {
-			m.t.Errorf("after %s, %s runs with what it read of the files that went: %q", after, unit, read)
+		if read := m.Sh("cat /run/" + unit + ".read"); read != "old\n" {
+			m.T.Errorf("after %s, %s runs with what it read of the files that went: %q", after, unit, read)
 		}
-		if line := m.sh("tr '\\0' ' ' < /proc/$(systemctl show -P MainPID " + unit + ".service)/cmdline"); strings.Contains(line, "new") {
-			m.t.Errorf("after %s, %s runs as %q", after, unit, line)
+		if line := m.Sh("tr '\\0' ' ' < /proc/$(systemctl show -P MainPID " + unit + ".service)/cmdline"); strings.Contains(line, "new") {
+			m.T.Errorf("after %s, %s runs as %q", after, unit, line)
 		}
 	}
 }
@@ -139,15 +139,15 @@ func (m *machine) runsOnTheOldFiles(after string) {
 // start with: the way back puts that right before it starts it.
 func TestSSHDComesBackOnItsOwnConfiguration(t *testing.T) {
 	t.Parallel()
-	m := boot(t)
-	m.sh("systemctl start ssh.service")
-	was := m.print()
+	m := Boot(t)
+	m.Sh("systemctl start ssh.service")
+	was := m.Print()
 	bad := "scroll \"ssh\" {\n  policy {\n    retry {\n      max_attempts = 1\n    }\n  }\n  file \"/etc/ssh/sshd_config.d/00-x.conf\" {\n    content = \"BrokenOption yes\\n\"\n  }\n  service \"ssh.service\" {\n    state = \"stopped\"\n  }\n%s}\n"
-	m.declare(strings.Replace(bad, "%s", "  check \"command\" {\n    run = [\"false\"]\n  }\n", 1))
-	m.golem(3, "apply", "--auto-approve", site)
-	m.same("rolled back", was)
-	m.declare(strings.Replace(bad, "%s", "", 1))
-	m.apply("--confirm-within", "1s")
+	m.Declare(strings.Replace(bad, "%s", "  check \"command\" {\n    run = [\"false\"]\n  }\n", 1))
+	m.Golem(3, "apply", "--auto-approve", Site)
+	m.Same("rolled back", was)
+	m.Declare(strings.Replace(bad, "%s", "", 1))
+	m.Apply("--confirm-within", "1s")
 	m.returned()
-	m.same("taken back", was)
+	m.Same("taken back", was)
 }

@@ -19,8 +19,8 @@ import (
 	"testing"
 )
 
-// tools is where the tests' own binaries lie; ordinary users can run them.
-var tools string
+// Tools is where the tests' own binaries lie; ordinary users can run them.
+var Tools string
 
 func TestMain(m *testing.M) {
 	if signal.Ignored(syscall.SIGHUP) { // as under nohup, which every golem would inherit
@@ -38,13 +38,13 @@ func TestMain(m *testing.M) {
 // inNamespace tells a run of the tests that it has a mount namespace of its own.
 const inNamespace = "GOLEM_E2E_NAMESPACE"
 
-// mountable says that the tests may mount.
-func mountable() bool { return os.Getenv(inNamespace) != "" }
+// Mountable says that the tests may mount.
+func Mountable() bool { return os.Getenv(inNamespace) != "" }
 
 // namespaced runs the tests once more in a mount namespace of their own, where that
 // can be had.
 func namespaced() (code int, done bool) {
-	if os.Geteuid() != 0 || mountable() {
+	if os.Geteuid() != 0 || Mountable() {
 		return 0, false
 	}
 	// Twice as many at once as there are cores: a test that boots a host waits for half of its time.
@@ -63,23 +63,23 @@ func namespaced() (code int, done bool) {
 
 func run(m *testing.M) int {
 	var err error
-	forgetKilled(os.TempDir(), func(dir string) { _ = removeLayer(dir) })
-	if tools, err = os.MkdirTemp("", fmt.Sprintf("golem-e2e-%d-tools-", os.Getpid())); err == nil {
-		err = os.Chmod(tools, 0o755)
+	ForgetKilled(os.TempDir(), func(dir string) { _ = RemoveLayer(dir) })
+	if Tools, err = os.MkdirTemp("", fmt.Sprintf("golem-e2e-%d-tools-", os.Getpid())); err == nil {
+		err = os.Chmod(Tools, 0o755)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	defer os.RemoveAll(tools)
+	defer os.RemoveAll(Tools)
 	return m.Run()
 }
 
-// built is golem's binary, built once for all tests that want it. GOLEM_BINARY names another binary to test.
-var built = sync.OnceValues(func() (string, error) {
-	bin := filepath.Join(tools, "golem")
+// Binary is golem's binary, built once for all tests that want it. GOLEM_BINARY names another binary to test.
+var Binary = sync.OnceValues(func() (string, error) {
+	bin := filepath.Join(Tools, "golem")
 	if given := os.Getenv("GOLEM_BINARY"); given != "" {
-		return bin, quiet(exec.Command("install", "-m", "0755", given, bin))
+		return bin, Quiet(exec.Command("install", "-m", "0755", given, bin))
 	}
 	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", bin, ".")
 	cmd.Dir, cmd.Env = "..", append(os.Environ(), "CGO_ENABLED=0")

@@ -16,7 +16,7 @@ import (
 
 // An office is a repository of scrolls, and hosts that are file trees. Its ssh starts the far end in a host's directory.
 type office struct {
-	*box
+	*Box
 	repo string
 }
 
@@ -34,7 +34,7 @@ exec env -i PATH="$PWD/bin:$PATH" HOME="$PWD" XDG_CACHE_HOME="$cache" "$@"
 
 // storedName is what hosts call golem's binary.
 var storedName = sync.OnceValues(func() (string, error) {
-	bin, err := built()
+	bin, err := Binary()
 	if err != nil {
 		return "", err
 	}
@@ -48,7 +48,7 @@ func storeGolem(dir string) (cache string, err error) {
 	if err != nil {
 		return "", err
 	}
-	bin, _ := built()
+	bin, _ := Binary()
 	cache = filepath.Join(dir, "cache")
 	if err := os.MkdirAll(cache+"/golem", 0o700); err != nil {
 		return "", err
@@ -58,61 +58,61 @@ func storeGolem(dir string) (cache string, err error) {
 
 func newOffice(t *testing.T, hosts ...string) *office {
 	t.Helper()
-	o := &office{box: newBox(t)}
-	o.repo = filepath.Join(o.dir, "repo")
-	cache, err := storeGolem(o.dir)
-	o.must(err)
-	o.program("bin/ssh", fmt.Sprintf(officeSSH, o.dir, cache))
-	o.write("logins", "")
-	o.must(os.Mkdir(o.repo, 0o755))
+	o := &office{Box: NewBox(t)}
+	o.repo = filepath.Join(o.Dir, "repo")
+	cache, err := storeGolem(o.Dir)
+	o.Must(err)
+	o.program("bin/ssh", fmt.Sprintf(officeSSH, o.Dir, cache))
+	o.Write("logins", "")
+	o.Must(os.Mkdir(o.repo, 0o755))
 	for _, host := range hosts {
-		o.write("hosts/"+host+"/tree/etc/hostname", host+"\n")
+		o.Write("hosts/"+host+"/tree/etc/hostname", host+"\n")
 	}
 	return o
 }
 
 func (o *office) program(name, text string) {
-	o.t.Helper()
-	o.write(name, text)
-	o.must(os.Chmod(filepath.Join(o.dir, name), 0o755))
+	o.T.Helper()
+	o.Write(name, text)
+	o.Must(os.Chmod(filepath.Join(o.Dir, name), 0o755))
 }
 
 // files writes files of the repository: names and texts by turns.
 func (o *office) files(pairs ...string) {
-	o.t.Helper()
+	o.T.Helper()
 	for pair := range slices.Chunk(pairs, 2) {
-		o.write("repo/"+pair[0], pair[1])
+		o.Write("repo/"+pair[0], pair[1])
 	}
 }
 
 // on is golem with --on, in the repository. hosts are joined by commas.
 func (o *office) on(hosts string, args ...string) *exec.Cmd {
-	bin, _ := built()
+	bin, _ := Binary()
 	cmd := exec.Command(bin, append([]string{"--root", "tree", "--state", "state/planroom.db", "--on", hosts}, args...)...)
-	cmd.Env = append([]string{"PATH=" + o.dir + "/bin:" + os.Getenv("PATH"), "TERM=xterm", "HOME=" + o.dir}, o.env...)
+	cmd.Env = append([]string{"PATH=" + o.Dir + "/bin:" + os.Getenv("PATH"), "TERM=xterm", "HOME=" + o.Dir}, o.Env...)
 	cmd.Dir = o.repo
 	return cmd
 }
 
 // want runs golem with --on, and wants an exit code.
-func (o *office) want(code int, hosts string, args ...string) answer {
-	o.t.Helper()
-	a := o.finish(o.on(hosts, args...))
-	if a.code != code {
-		o.t.Fatalf("golem --on %s %s: exit %d, want %d\n%s%s", hosts, strings.Join(args, " "), a.code, code, a.stdout, a.stderr)
+func (o *office) want(code int, hosts string, args ...string) Answer {
+	o.T.Helper()
+	a := o.Finish(o.on(hosts, args...))
+	if a.Code != code {
+		o.T.Fatalf("golem --on %s %s: exit %d, want %d\n%s%s", hosts, strings.Join(args, " "), a.Code, code, a.Stdout, a.Stderr)
 	}
 	return a
 }
 
-func (o *office) apply(code int, hosts string, args ...string) answer {
-	o.t.Helper()
+func (o *office) apply(code int, hosts string, args ...string) Answer {
+	o.T.Helper()
 	return o.want(code, hosts, append([]string{"apply", "--auto-approve"}, args...)...)
 }
 
 // there runs golem on a host itself, without --on.
-func (o *office) there(code int, host string, args ...string) answer {
-	o.t.Helper()
-	return call{dir: filepath.Join(o.dir, "hosts", host)}.must(o.t, code, append([]string{"--root", "tree", "--state", "state/planroom.db"}, args...)...)
+func (o *office) there(code int, host string, args ...string) Answer {
+	o.T.Helper()
+	return Call{Dir: filepath.Join(o.Dir, "hosts", host)}.Must(o.T, code, append([]string{"--root", "tree", "--state", "state/planroom.db"}, args...)...)
 }
 
 // absent stands for a file that is not there.
@@ -120,22 +120,22 @@ const absent = "(absent)"
 
 // has wants a file's text on each of some hosts.
 func (o *office) has(hosts, path, want string) {
-	o.t.Helper()
+	o.T.Helper()
 	for host := range strings.SplitSeq(hosts, ",") {
-		got, err := os.ReadFile(filepath.Join(o.dir, "hosts", host, "tree", path))
+		got, err := os.ReadFile(filepath.Join(o.Dir, "hosts", host, "tree", path))
 		if os.IsNotExist(err) {
 			got = []byte(absent)
 		}
 		if string(got) != want {
-			o.t.Errorf("%s has %q in %s, want %q", host, got, path, want)
+			o.T.Errorf("%s has %q in %s, want %q", host, got, path, want)
 		}
 	}
 }
 
 // logins returns the hosts that were logged in to since the last call, sorted.
 func (o *office) logins() string {
-	all := strings.Fields(o.read("logins"))
-	o.write("logins", "")
+	all := strings.Fields(o.Read("logins"))
+	o.Write("logins", "")
 	slices.Sort(all)
 	return strings.Join(all, " ")
 }
@@ -149,24 +149,24 @@ type hostResult struct {
 	Plan, Report, Rollback, Result json.RawMessage
 }
 
-func hostResults(t testing.TB, a answer) []hostResult {
+func hostResults(t testing.TB, a Answer) []hostResult {
 	t.Helper()
 	var doc struct{ Hosts []hostResult }
-	if err := json.NewDecoder(bytes.NewBufferString(a.stdout)).Decode(&doc); err != nil {
-		t.Fatalf("%v\n%s%s", err, a.stdout, a.stderr)
+	if err := json.NewDecoder(bytes.NewBufferString(a.Stdout)).Decode(&doc); err != nil {
+		t.Fatalf("%v\n%s%s", err, a.Stdout, a.Stderr)
 	}
 	return doc.Hosts
 }
 
 // ended wants the outcomes of --json, like "web1=settled web2=skipped".
-func ended(t testing.TB, a answer, want string) {
+func ended(t testing.TB, a Answer, want string) {
 	t.Helper()
 	var all []string
 	for _, h := range hostResults(t, a) {
 		all = append(all, h.Host+"="+h.Outcome)
 	}
 	if got := strings.Join(all, " "); got != want {
-		t.Errorf("the hosts ended as %s, want %s\n%s%s", got, want, a.stdout, a.stderr)
+		t.Errorf("the hosts ended as %s, want %s\n%s%s", got, want, a.Stdout, a.Stderr)
 	}
 }
 

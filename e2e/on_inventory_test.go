@@ -52,9 +52,9 @@ host "db1" { scroll = "db" }
 		"web1=settled web2=settled stranger=settled")
 	o.has("web1.example", "etc/vars", "auto web eu flag var-file")
 	o.has("stranger", "etc/host", `["stranger","stranger",[],[]]`)
-	says(t, o.apply(1, "@wbe").stderr, "--on @wbe: golem.hosts.hcl has no such group hint: did you mean @web?")
-	says(t, o.apply(1, "wbe1").stderr, "--on wbe1: golem.hosts.hcl has no such host, and the current directory has no scroll hint: did you mean web1?")
-	says(t, o.apply(3, "eu", "site").stderr, "Could not resolve hostname eu: Name or service not known hint: did you mean @eu?")
+	Says(t, o.apply(1, "@wbe").Stderr, "--on @wbe: golem.hosts.hcl has no such group hint: did you mean @web?")
+	Says(t, o.apply(1, "wbe1").Stderr, "--on wbe1: golem.hosts.hcl has no such host, and the current directory has no scroll hint: did you mean web1?")
+	Says(t, o.apply(3, "eu", "site").Stderr, "Could not resolve hostname eu: Name or service not known hint: did you mean @eu?")
 
 	// On the host itself the scroll means the same, and a plan that was remembered does not outlive the inventory.
 	local := []string{"apply", "--auto-approve", "--inventory", o.repo + "/golem.hosts.hcl", o.repo + "/site"}
@@ -78,8 +78,8 @@ func TestAnsiblesInventoriesWork(t *testing.T) {
 	ended(t, o.apply(0, "@prod", "--inventory", "hosts.ini", "--json"), "web1=settled web2=settled")
 	o.has("10.0.0.1", "etc/vars", "prod own default default default")
 	o.has("10.0.0.1", "etc/host", `["web1","10.0.0.1",["prod","web"],[]]`)
-	hosts := o.read("hosts/web2/tree/etc/hosts.json")
-	says(t, hosts, `"address":"ssh://deploy@10.0.0.1:2222"`)
+	hosts := o.Read("hosts/web2/tree/etc/hosts.json")
+	Says(t, hosts, `"address":"ssh://deploy@10.0.0.1:2222"`)
 	saysNot(t, hosts, "secret")
 }
 
@@ -102,13 +102,13 @@ func TestSSHGetsTheKeyAndTheOptionsOfAnsiblesInventory(t *testing.T) {
 	o.files("hosts.ini", "")
 	o.program("bin/ansible-inventory", ansibleLists)
 	o.program("bin/ssh", "#!/bin/sh\nprintf '[%s]' \"$@\" >../arguments; exit 255\n")
-	o.env = []string{"GOLEM_VAR_token=a-secret", "GOLEM_SUDO_PASSWORD=a-secret"}
-	history := func(host string) string { return o.want(1, host, "--inventory", "hosts.ini", "history").stderr }
+	o.Env = []string{"GOLEM_VAR_token=a-secret", "GOLEM_SUDO_PASSWORD=a-secret"}
+	history := func(host string) string { return o.want(1, host, "--inventory", "hosts.ini", "history").Stderr }
 	history("web1")
-	says(t, o.read("arguments"), "[-l][deploy][-o][ProxyCommand=ssh -W %h:%p jump][-tt][-i][~/keys/deploy][-T][--][web1.example]")
-	saysNot(t, o.read("environment"), "a-secret")
-	says(t, history("filtered"), "host filtered: its address, user or port is a Jinja template that golem cannot expand hint: write the value")
-	says(t, history("unquoted"), "host unquoted: a shell could not split its ansible_ssh_common_args")
+	Says(t, o.Read("arguments"), "[-l][deploy][-o][ProxyCommand=ssh -W %h:%p jump][-tt][-i][~/keys/deploy][-T][--][web1.example]")
+	saysNot(t, o.Read("environment"), "a-secret")
+	Says(t, history("filtered"), "host filtered: its address, user or port is a Jinja template that golem cannot expand hint: write the value")
+	Says(t, history("unquoted"), "host unquoted: a shell could not split its ansible_ssh_common_args")
 }
 
 func TestHelpShowsOnlyTheFlagsForHostsThatACommandHeeds(t *testing.T) {
@@ -121,7 +121,7 @@ func TestHelpShowsOnlyTheFlagsForHostsThatACommandHeeds(t *testing.T) {
 		for _, args := range [][]string{
 			slices.Concat(words, []string{"--help"}), slices.Concat([]string{"help"}, words), slices.Concat([]string{"complete", "--"}, words, []string{"--"}),
 		} {
-			shown := regexp.MustCompile(`(?m)^ *--(on|inventory|sudo|parallel)\b`).FindAllString(call{}.must(t, 0, args...).stdout, -1)
+			shown := regexp.MustCompile(`(?m)^ *--(on|inventory|sudo|parallel)\b`).FindAllString(Call{}.Must(t, 0, args...).Stdout, -1)
 			if got := strings.Join(strings.Fields(strings.Join(shown, " ")), " "); got != want {
 				t.Errorf("golem %s shows %q, want %q", strings.Join(args, " "), got, want)
 			}

@@ -31,16 +31,16 @@ var notWithOn = []struct{ script, line, why string }{
 func TestOnIsLocal(t *testing.T) {
 	dir := t.TempDir()
 	cache, err := storeGolem(dir)
-	noError(t, err)
-	noError(t, os.Mkdir(dir+"/bin", 0o755))
-	noError(t, os.WriteFile(dir+"/bin/ssh", []byte("#!/bin/sh\nfor line; do :; done\nXDG_CACHE_HOME="+cache+" exec sh -c \"$line\"\n"), 0o755))
+	NoError(t, err)
+	NoError(t, os.Mkdir(dir+"/bin", 0o755))
+	NoError(t, os.WriteFile(dir+"/bin/ssh", []byte("#!/bin/sh\nfor line; do :; done\nXDG_CACHE_HOME="+cache+" exec sh -c \"$line\"\n"), 0o755))
 	files, err := filepath.Glob("testdata/script/*.txtar")
-	noError(t, err)
-	params := scriptParams(t)
+	NoError(t, err)
+	params := ScriptParams(t)
 	params.Dir, params.UpdateScripts = "", false
 	golemLine := regexp.MustCompile(`(?m)^((?:\[\S+\] )*)(?:exec|exits (\d+)) golem ((?:.* )?(?:plan|apply|destroy|rollback|graph)(?: .*[^&\n])?)$`)
 	for _, file := range files {
-		name, script := strings.TrimSuffix(filepath.Base(file), ".txtar"), readPage(t, file)
+		name, script := strings.TrimSuffix(filepath.Base(file), ".txtar"), ReadPage(t, file)
 		if !golemLine.MatchString(script) || !steady.Soaking && !strings.HasPrefix(name, "story_") {
 			continue
 		}
@@ -54,7 +54,7 @@ func TestOnIsLocal(t *testing.T) {
 			second.WriteString(line)
 		}
 		params.Files = append(params.Files, filepath.Join(dir, name+".txtar"))
-		noError(t, os.WriteFile(filepath.Join(dir, name+".txtar"), []byte(second.String()), 0o644))
+		NoError(t, os.WriteFile(filepath.Join(dir, name+".txtar"), []byte(second.String()), 0o644))
 	}
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {

@@ -14,7 +14,7 @@ import (
 // farEndSays is a host that plays along until golem should run, and then answers with a shell command.
 func farEndSays(t *testing.T, answer string) string {
 	t.Helper()
-	version := strings.Fields(call{}.must(t, 0, "version").stdout)[1]
+	version := strings.Fields(Call{}.Must(t, 0, "version").Stdout)[1]
 	return `echo "golem-far-end: system $(uname -s -m)"; read x; echo "golem-far-end: ready ` + version + `"; ` + answer
 }
 
@@ -22,12 +22,12 @@ func TestAHostThatMisbehavesIsToldAndTheOthersGoOn(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t, "greets", "newer", "liar")
 	o.files("main.hcl", oneScroll)
-	o.write("hosts/greets/ssh", `printf 'Welcome\nno line break'; echo a warning >&2; exec sh -c "$1"`)
-	o.write("hosts/liar/tree/etc/hostname", "../db1\n")
+	o.Write("hosts/greets/ssh", `printf 'Welcome\nno line break'; echo a warning >&2; exec sh -c "$1"`)
+	o.Write("hosts/liar/tree/etc/hostname", "../db1\n")
 	o.there(0, "newer", "apply", "--auto-approve", o.repo)
-	journal := []byte(o.read("hosts/newer/state/planroom.db"))
+	journal := []byte(o.Read("hosts/newer/state/planroom.db"))
 	journal[62] = 3 // the schema's version
-	o.write("hosts/newer/state/planroom.db", string(journal))
+	o.Write("hosts/newer/state/planroom.db", string(journal))
 
 	hosts := []struct{ name, ssh, outcome, why string }{
 		{"unknown", "", "not_reached", "Could not resolve hostname"},
@@ -49,7 +49,7 @@ func TestAHostThatMisbehavesIsToldAndTheOthersGoOn(t *testing.T) {
 	var names []string
 	for _, h := range hosts {
 		if names = append(names, h.name); h.ssh != "" {
-			o.write("hosts/"+h.name+"/ssh", h.ssh)
+			o.Write("hosts/"+h.name+"/ssh", h.ssh)
 		}
 	}
 	a := o.apply(3, strings.Join(names, ","), "--json")
@@ -62,14 +62,14 @@ func TestAHostThatMisbehavesIsToldAndTheOthersGoOn(t *testing.T) {
 			t.Errorf("%s is %s: %s\nwant %s: %s", h.name, got.Outcome, told, h.outcome, h.why)
 		}
 	}
-	saysNot(t, a.stdout+a.stderr, "\x1b")
+	saysNot(t, a.Stdout+a.Stderr, "\x1b")
 	o.has("greets", "etc/one", "1\n")
 	o.want(1, "mute", "plan") // 2 is not taken for changes
 }
 
 func TestGolemIsSentOnceToWhereItMayRun(t *testing.T) {
 	t.Parallel()
-	if !mountable() {
+	if !Mountable() {
 		t.Skip("only root can mount a disk that is full, or where no program may run")
 	}
 	o := newOffice(t, "web1", "noexec", "nowhere", "full")
@@ -78,29 +78,29 @@ func TestGolemIsSentOnceToWhereItMayRun(t *testing.T) {
 		flags uintptr
 		size  string
 	}{"noexec/state": {unix.MS_NOEXEC, "9m"}, "nowhere/state": {unix.MS_NOEXEC, "9m"}, "nowhere/cache": {unix.MS_NOEXEC, "9m"}, "full/state": {0, "1m"}} {
-		path := filepath.Join(o.dir, "hosts", dir)
-		o.must(os.Mkdir(path, 0o700))
-		o.must(unix.Mount("tmpfs", path, "tmpfs", m.flags, "mode=0700,size="+m.size))
-		t.Cleanup(func() { o.must(unix.Unmount(path, unix.MNT_DETACH)) })
+		path := filepath.Join(o.Dir, "hosts", dir)
+		o.Must(os.Mkdir(path, 0o700))
+		o.Must(unix.Mount("tmpfs", path, "tmpfs", m.flags, "mode=0700,size="+m.size))
+		t.Cleanup(func() { o.Must(unix.Unmount(path, unix.MNT_DETACH)) })
 	}
 	for _, host := range []string{"web1", "noexec", "nowhere", "full"} {
-		o.write("hosts/"+host+"/bare", "")
+		o.Write("hosts/"+host+"/bare", "")
 	}
 	a := o.want(1, "web1,noexec,nowhere,full", "plan")
-	says(t, a.stdout, "== web1, noexec")
-	says(t, a.stderr, "nowhere is left out: no program may run in state/planroom.db.bin (noexec)")
-	says(t, a.stderr, "No space left on device; cannot store golem in state/planroom.db.bin hint: make room")
+	Says(t, a.Stdout, "== web1, noexec")
+	Says(t, a.Stderr, "nowhere is left out: no program may run in state/planroom.db.bin (noexec)")
+	Says(t, a.Stderr, "No space left on device; cannot store golem in state/planroom.db.bin hint: make room")
 	name, _ := storedName()
-	written, _ := filepath.Glob(o.dir + "/hosts/*/[cs]*/*/*")
-	journals, _ := filepath.Glob(o.dir + "/hosts/*/state/planroom.db")
-	want := o.dir + "/hosts/noexec/cache/golem/" + name + " " + o.dir + "/hosts/web1/state/planroom.db.bin/" + name
+	written, _ := filepath.Glob(o.Dir + "/hosts/*/[cs]*/*/*")
+	journals, _ := filepath.Glob(o.Dir + "/hosts/*/state/planroom.db")
+	want := o.Dir + "/hosts/noexec/cache/golem/" + name + " " + o.Dir + "/hosts/web1/state/planroom.db.bin/" + name
 	if got := strings.Join(append(written, journals...), " "); got != want {
 		t.Errorf("a plan wrote %s, want %s", got, want)
 	}
 
-	o.write("hosts/web1/ssh", `tee received | sh -c "$1"`)
+	o.Write("hosts/web1/ssh", `tee received | sh -c "$1"`)
 	o.apply(0, "web1")
-	if size := len(o.read("hosts/web1/received")); size > 100_000 {
+	if size := len(o.Read("hosts/web1/received")); size > 100_000 {
 		t.Errorf("the second run sends %d bytes", size)
 	}
 }
@@ -114,13 +114,13 @@ func TestEachHostGetsTheBinaryForItsProcessor(t *testing.T) {
 		arch, machine = "amd64", "x86_64"
 	}
 	o.program("hosts/other/bin/uname", "#!/bin/sh\necho Linux "+machine+"\n")
-	bin, _ := built()
-	o.must(os.MkdirAll(o.dir+"/usr/bin", 0o755))
-	o.must(os.Link(bin, o.dir+"/usr/bin/golem"))
+	bin, _ := Binary()
+	o.Must(os.MkdirAll(o.Dir+"/usr/bin", 0o755))
+	o.Must(os.Link(bin, o.Dir+"/usr/bin/golem"))
 	o.program("usr/lib/golem/golem_linux_"+arch, "#!/bin/sh\necho golem-far-end: ready 0-other\n")
 	cmd := o.on("other", "plan")
-	cmd.Path = o.dir + "/usr/bin/golem"
-	says(t, o.finish(cmd).stderr, "the binary for Linux "+machine+" is golem 0-other")
+	cmd.Path = o.Dir + "/usr/bin/golem"
+	Says(t, o.Finish(cmd).Stderr, "the binary for Linux "+machine+" is golem 0-other")
 }
 
 // sudoStandIn reads a password as sudo -S does, unless the host has none. Real sudo runs on the booted hosts.
@@ -141,35 +141,35 @@ func TestSudoGetsItsPasswordOnlyIfItAsks(t *testing.T) {
 		o.program("hosts/"+host+"/bin/sudo", sudoStandIn)
 		o.program("hosts/"+host+"/bin/id", "#!/bin/sh\necho 1000\n")
 	}
-	o.write("hosts/web1/password", "it's secret")
-	o.write("hosts/web2/password", "it's secret")
-	o.write("hosts/db1/ssh", `tee -a received | sh -c "$1"`)
-	says(t, o.apply(3, three, "--sudo").stderr, "web1, web2 are left out: sudo wants a password, and there is no terminal to ask at hint: set GOLEM_SUDO_PASSWORD")
+	o.Write("hosts/web1/password", "it's secret")
+	o.Write("hosts/web2/password", "it's secret")
+	o.Write("hosts/db1/ssh", `tee -a received | sh -c "$1"`)
+	Says(t, o.apply(3, three, "--sudo").Stderr, "web1, web2 are left out: sudo wants a password, and there is no terminal to ask at hint: set GOLEM_SUDO_PASSWORD")
 
 	cmd := o.on(three, "--sudo", "--parallel", "1", "apply", "--auto-approve")
 	term := o.atTerminal(cmd)
-	term.await("Password for sudo on web1 and the other hosts: ")
+	term.Await("Password for sudo on web1 and the other hosts: ")
 	awaitNoEcho(t, term)
-	term.typeIn("it's secret\n")
-	o.ends(cmd, 0, term.shown)
-	if shown := term.ended(); strings.Count(shown, "Password") != 1 || strings.Contains(shown, "it's secret") {
+	term.TypeIn("it's secret\n")
+	o.Ends(cmd, 0, term.Shown)
+	if shown := term.Ended(); strings.Count(shown, "Password") != 1 || strings.Contains(shown, "it's secret") {
 		t.Errorf("the password is asked for twice, or shown:\n%s", shown)
 	}
 
-	o.write("hosts/web2/password", "another")
-	o.env = []string{"GOLEM_SUDO_PASSWORD=it's secret"}
+	o.Write("hosts/web2/password", "another")
+	o.Env = []string{"GOLEM_SUDO_PASSWORD=it's secret"}
 	a := o.apply(3, three, "--sudo", "--var", "v=2")
-	says(t, a.stderr, "web2 is left out: sudo refused the password")
+	Says(t, a.Stderr, "web2 is left out: sudo refused the password")
 	o.has("web1,db1", "etc/one", "2\n")
-	saysNot(t, o.read("hosts/db1/received"), "it's secret")
+	saysNot(t, o.Read("hosts/db1/received"), "it's secret")
 }
 
 // awaitNoEcho waits until a terminal hides what is typed.
-func awaitNoEcho(t *testing.T, term *terminal) {
+func awaitNoEcho(t *testing.T, term *Terminal) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		modes, err := unix.IoctlGetTermios(int(term.tty.Fd()), unix.TCGETS)
-		if noError(t, err); modes.Lflag&unix.ECHO == 0 {
+	for deadline := time.Now().Add(Patience); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+		modes, err := unix.IoctlGetTermios(int(term.Tty.Fd()), unix.TCGETS)
+		if NoError(t, err); modes.Lflag&unix.ECHO == 0 {
 			return
 		}
 	}

@@ -17,30 +17,30 @@ func TestTheFleetPageFromTheKeyToASavedPlan(t *testing.T) {
 		t.Skip("age is not installed: .ci/tools installs it")
 	}
 	o := newOffice(t, "web1.example", "web2")
-	page, scroll := readPage(t, "../docs/fleet.md"), snippet(t, readPage(t, "../docs/secrets.md"), "scroll")
-	o.files("web/main.hcl", scroll, "golem.hosts.hcl", snippet(t, page, "inventory")+"host \"web2\" { groups = [\"web\"] }\n")
+	page, scroll := ReadPage(t, "../docs/fleet.md"), Snippet(t, ReadPage(t, "../docs/secrets.md"), "scroll")
+	o.files("web/main.hcl", scroll, "golem.hosts.hcl", Snippet(t, page, "inventory")+"host \"web2\" { groups = [\"web\"] }\n")
 	o.program("hosts/web1.example/bin/sudo", sudoStandIn)
-	bin, _ := built()
+	bin, _ := Binary()
 	o.program("bin/golem", "#!/bin/sh\nexec "+bin+" --root tree --state state/planroom.db \"$@\"\n")
-	paste := func(name string) (*exec.Cmd, *terminal) {
-		cmd := exec.Command("sh", "-ec", snippet(t, page, name))
+	paste := func(name string) (*exec.Cmd, *Terminal) {
+		cmd := exec.Command("sh", "-ec", Snippet(t, page, name))
 		cmd.Dir, cmd.Env = o.repo, o.on("").Env
 		return cmd, o.atTerminal(cmd)
 	}
 
 	cmd, term := paste("secret")
-	term.await(prompt)
-	term.typeIn("yes\n")
-	o.ends(cmd, 0, term.shown)
-	saysNot(t, term.ended(), "change me")
+	term.Await(Prompt)
+	term.TypeIn("yes\n")
+	o.Ends(cmd, 0, term.Shown)
+	saysNot(t, term.Ended(), "change me")
 	o.has("web1.example,web2", "etc/app/token", "change me\n")
 
-	o.files("web/main.hcl", scroll+snippet(t, page, "backends")+`variable "workers" {}
+	o.files("web/main.hcl", scroll+Snippet(t, page, "backends")+`variable "workers" {}
 file "/etc/later" { content = "${join(" ", local.backends)}: ${var.workers}" }
 `)
-	o.env = []string{"GOLEM_IDENTITY=" + o.dir + "/golem-key.txt"}
+	o.Env = []string{"GOLEM_IDENTITY=" + o.Dir + "/golem-key.txt"}
 	cmd, term = paste("saved plan")
-	o.ends(cmd, 0, term.shown)
+	o.Ends(cmd, 0, term.Shown)
 	o.has("web1.example", "etc/later", "web1 web2: 8")
 	o.has("web2", "etc/later", "web1 web2: 4")
 }
@@ -48,33 +48,33 @@ file "/etc/later" { content = "${join(" ", local.backends)}: ${var.workers}" }
 // paste runs a snippet of the page at a terminal of its own, and answers some questions with "yes".
 func (f *bootedFleet) paste(name string, questions int, env ...string) string {
 	f.t.Helper()
-	bin, _ := built()
-	cmd := exec.Command("sh", "-ec", snippet(f.t, readPage(f.t, "../docs/fleet.md"), name))
-	path := "PATH=" + f.dir + "/bin:" + filepath.Dir(bin) + ":" + strings.TrimPrefix(f.env[0], "PATH=")
-	cmd.Dir, cmd.Env = f.dir, slices.Concat(f.env, env, []string{"TERM=xterm", path})
+	bin, _ := Binary()
+	cmd := exec.Command("sh", "-ec", Snippet(f.t, ReadPage(f.t, "../docs/fleet.md"), name))
+	path := "PATH=" + f.Dir + "/bin:" + filepath.Dir(bin) + ":" + strings.TrimPrefix(f.Env[0], "PATH=")
+	cmd.Dir, cmd.Env = f.Dir, slices.Concat(f.Env, env, []string{"TERM=xterm", path})
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	term := (&office{box: &box{t: f.t}}).atTerminal(cmd)
+	term := (&office{Box: &Box{T: f.t}}).atTerminal(cmd)
 	for asked := range questions {
-		f.eventually("a question", func() bool { return strings.Count(term.shown(), prompt) > asked })
-		term.typeIn("yes\n")
+		f.eventually("a question", func() bool { return strings.Count(term.Shown(), Prompt) > asked })
+		term.TypeIn("yes\n")
 	}
 	return f.ends(cmd, 0, term)
 }
 
 func testThePagesFirstSteps(f *bootedFleet) {
 	web1 := f.hosts["web1"]
-	noError(f.t, os.WriteFile(f.dir+"/web.hcl", []byte("name = \"first\"\nfile \"/etc/first\" { content = \"x\" }\n"), 0o644))
+	NoError(f.t, os.WriteFile(f.Dir+"/web.hcl", []byte("name = \"first\"\nfile \"/etc/first\" { content = \"x\" }\n"), 0o644))
 	shown := f.paste("first steps", 3, "GOLEM_VAR_release=3")
-	says(f.t, shown, "Confirmed by a new login: web1, web2.")
-	web1.holds("/etc/first", "x")
-	web1.holds(shopPage, "<h1>Shop 1.0</h1>\n")
+	Says(f.t, shown, "Confirmed by a new login: web1, web2.")
+	web1.Holds("/etc/first", "x")
+	web1.Holds(shopPage, "<h1>Shop 1.0</h1>\n")
 }
 
 // The script comes by the pipe, and the answer by the terminal.
 func testThePagesPipes(f *bootedFleet) {
-	noError(f.t, os.Mkdir(f.dir+"/bin", 0o755))
-	noError(f.t, os.WriteFile(f.dir+"/bin/curl", []byte("#!/bin/sh\necho 'echo installed >/etc/installed'\n"), 0o755))
+	NoError(f.t, os.Mkdir(f.Dir+"/bin", 0o755))
+	NoError(f.t, os.WriteFile(f.Dir+"/bin/curl", []byte("#!/bin/sh\necho 'echo installed >/etc/installed'\n"), 0o755))
 	f.paste("pipes", 1)
-	f.hosts["web1"].holds("/etc/installed", "installed\n")
-	says(f.t, readPage(f.t, f.dir+"/web1.backup"), "/etc/installed")
+	f.hosts["web1"].Holds("/etc/installed", "installed\n")
+	Says(f.t, ReadPage(f.t, f.Dir+"/web1.backup"), "/etc/installed")
 }

@@ -24,21 +24,21 @@ func TestAHostWithNothingToDoIsDoneWithOneLogin(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
 	o.apply(0, three)
-	o.write("hosts/web2/tree/etc/one", "by hand\n")
+	o.Write("hosts/web2/tree/etc/one", "by hand\n")
 	o.logins()
 	a := o.apply(0, three)
 	for _, part := range []string{"web1 one@1 unchanged 0 -", "web2 one@2 done 1", "backup /etc/one: golem backups show 1", "web2: one: repaired file:/etc/one", "All done: 3 hosts."} {
-		says(t, a.stdout, part)
+		Says(t, a.Stdout, part)
 	}
 	if got := o.logins(); got != "db1 web1 web2" {
 		t.Errorf("golem logs in to %s", got)
 	}
 	a = o.apply(0, three, "--json")
 	ended(t, a, "web1=settled web2=settled db1=settled")
-	says(t, string(hostResults(t, a)[0].Report), `"type": "report"`)
+	Says(t, string(hostResults(t, a)[0].Report), `"type": "report"`)
 
 	a = o.want(0, three, "plan", "--var", "v=2")
-	says(t, a.stdout, "== web1, web2, db1 golem plan · one · revision 1 → 2 · web1, db1 golem plan · one · revision 2 → 3 · web2")
+	Says(t, a.Stdout, "== web1, web2, db1 golem plan · one · revision 1 → 2 · web1, db1 golem plan · one · revision 2 → 3 · web2")
 }
 
 // mostAtOnce returns how many sessions were open at most, by a "+" for each beginning and a "-" for each end.
@@ -55,11 +55,11 @@ func TestNoMoreConnectionsThanParallelAllows(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
 	for host := range strings.SplitSeq(three, ",") {
-		o.write("hosts/"+host+"/ssh", `echo + >>../../open; sh -c "$1"; echo - >>../../open`)
+		o.Write("hosts/"+host+"/ssh", `echo + >>../../open; sh -c "$1"; echo - >>../../open`)
 	}
 	o.apply(0, three, "--parallel", "2")
 	o.has(three, "etc/one", "1\n")
-	if got, most := o.logins(), mostAtOnce(o.read("open")); most > 2 || got != "db1 db1 web1 web1 web2 web2" {
+	if got, most := o.logins(), mostAtOnce(o.Read("open")); most > 2 || got != "db1 db1 web1 web1 web2 web2" {
 		t.Errorf("%d connections at once, and logins to %s", most, got)
 	}
 }
@@ -67,9 +67,9 @@ func TestNoMoreConnectionsThanParallelAllows(t *testing.T) {
 func TestARolloutStopsAfterTooManyFailures(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
-	o.write("hosts/web1/broken", "")
+	o.Write("hosts/web1/broken", "")
 	a := o.apply(3, three, "--batch", "1")
-	says(t, a.stdout, "Skipped, because web1 failed: web2, db1.")
+	Says(t, a.Stdout, "Skipped, because web1 failed: web2, db1.")
 	o.has(three, "etc/one", absent)
 	for i, c := range []struct{ hosts, flags, want string }{
 		{three, "--batch 2", "web1=rolled_back web2=settled db1=skipped"},
@@ -86,34 +86,34 @@ func TestARolloutStopsAfterTooManyFailures(t *testing.T) {
 func TestRollbackAllUndoesTheHostsThatHadSucceeded(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
-	o.write("hosts/web2/tree/etc/one", "the original\n")
+	o.Write("hosts/web2/tree/etc/one", "the original\n")
 	o.apply(0, "web1")
-	o.write("hosts/db1/broken", "")
+	o.Write("hosts/db1/broken", "")
 	a := o.apply(3, three, "--batch", "1", "--rollback-all", "--var", "v=2")
-	says(t, a.stdout, "Rolled back, because db1 failed: web1, web2.")
-	says(t, a.stdout, "web1 one@3 rolled back 0")
+	Says(t, a.Stdout, "Rolled back, because db1 failed: web1, web2.")
+	Says(t, a.Stdout, "web1 one@3 rolled back 0")
 	o.has("web1", "etc/one", "1\n")
 	o.has("web2", "etc/one", "the original\n") // it was its first run
 	o.has("db1", "etc/one", absent)
 
 	a = o.apply(3, three, "--parallel", "1", "--rollback-all", "--var", "v=3", "--json")
 	ended(t, a, "web1=rolled_back web2=rolled_back db1=rolled_back")
-	says(t, string(hostResults(t, a)[0].Rollback), `"rollback_to": 3`)
+	Says(t, string(hostResults(t, a)[0].Rollback), `"rollback_to": 3`)
 	o.has("web2", "etc/one", "the original\n")
 }
 
 func TestRollbackUndoesTheNewestRunOnTheHostsThatItChanged(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
-	rollback := func(code int) answer { t.Helper(); return o.want(code, three, "rollback", "--auto-approve") }
+	rollback := func(code int) Answer { t.Helper(); return o.want(code, three, "rollback", "--auto-approve") }
 	o.apply(0, "web1,web2")
-	says(t, rollback(3).stderr, "there is no revision to roll back to")
+	Says(t, rollback(3).Stderr, "there is no revision to roll back to")
 	o.apply(0, "web1", "--var", "v=2")
-	o.write("hosts/web2/broken", "")
+	o.Write("hosts/web2/broken", "")
 	o.apply(3, three, "--var", "v=3")
-	o.must(os.Remove(o.dir + "/hosts/web2/broken"))
+	o.Must(os.Remove(o.Dir + "/hosts/web2/broken"))
 
-	says(t, rollback(0).stdout, "== web2 No changes. The newest run changed nothing here.")
+	Says(t, rollback(0).Stdout, "== web2 No changes. The newest run changed nothing here.")
 	o.has("web1", "etc/one", "2\n")
 	o.has("web2", "etc/one", "1\n")
 	o.has("db1", "etc/one", absent) // the run had added it
@@ -126,41 +126,41 @@ func TestRollbackUndoesTheNewestRunOnTheHostsThatItChanged(t *testing.T) {
 }
 
 // atTerminal starts a command at a terminal.
-func (o *office) atTerminal(cmd *exec.Cmd) *terminal {
-	o.t.Helper()
-	term := newTerminal(o.t, 80)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = term.tty, term.tty, term.tty
-	o.must(cmd.Start())
-	o.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+func (o *office) atTerminal(cmd *exec.Cmd) *Terminal {
+	o.T.Helper()
+	term := NewTerminal(o.T, 80)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = term.Tty, term.Tty, term.Tty
+	o.Must(cmd.Start())
+	o.T.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 	return term
 }
 
 func TestAHostAppliesOnlyThePlanThatWasShownAndHoldsNoLockMeanwhile(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
-	says(t, o.want(1, three, "apply").stderr, "there is no terminal to ask")
+	Says(t, o.want(1, three, "apply").Stderr, "there is no terminal to ask")
 	cmd := o.on(three, "apply")
 	term := o.atTerminal(cmd)
-	term.await("Apply these changes to 3 hosts?")
-	term.typeIn("no\n")
-	o.ends(cmd, 1, term.shown)
+	term.Await("Apply these changes to 3 hosts?")
+	term.TypeIn("no\n")
+	o.Ends(cmd, 1, term.Shown)
 	o.has(three, "etc/one", absent)
 
 	cmd = o.on(three, "apply")
 	term = o.atTerminal(cmd)
-	term.await(prompt)
+	term.Await(Prompt)
 	o.there(0, "web2", "apply", "--auto-approve", "--var", "v=meanwhile", o.repo)
-	lock, err := os.Open(o.dir + "/hosts/db1/state/planroom.db.lock")
-	o.must(err)
+	lock, err := os.Open(o.Dir + "/hosts/db1/state/planroom.db.lock")
+	o.Must(err)
 	defer lock.Close()
-	o.must(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB))
-	term.typeIn("yes\n")
-	o.ends(cmd, 3, term.shown)
-	shown := term.ended()
-	says(t, shown, "web2 one@1 stale")
-	says(t, shown, "db1 - locked")
-	says(t, shown, "web2: the plan that you approved is out of date, and nothing was changed: file:/etc/one: its record in the journal changed")
-	says(t, shown, "hint: run the command again")
+	o.Must(syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB))
+	term.TypeIn("yes\n")
+	o.Ends(cmd, 3, term.Shown)
+	shown := term.Ended()
+	Says(t, shown, "web2 one@1 stale")
+	Says(t, shown, "db1 - locked")
+	Says(t, shown, "web2: the plan that you approved is out of date, and nothing was changed: file:/etc/one: its record in the journal changed")
+	Says(t, shown, "hint: run the command again")
 	o.has("web1", "etc/one", "1\n")
 	o.has("web2", "etc/one", "meanwhile\n")
 }
@@ -169,12 +169,12 @@ func TestAHostAppliesOnlyThePlanThatWasShownAndHoldsNoLockMeanwhile(t *testing.T
 const pauses = "touch paused; until test -e go; do sleep 0.05; done"
 
 func (o *office) await(name string) {
-	o.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
-		if _, err := os.Stat(filepath.Join(o.dir, name)); err == nil {
+	o.T.Helper()
+	for deadline := time.Now().Add(Patience); ; time.Sleep(10 * time.Millisecond) {
+		if _, err := os.Stat(filepath.Join(o.Dir, name)); err == nil {
 			return
 		} else if time.Now().After(deadline) {
-			o.t.Fatal(err)
+			o.T.Fatal(err)
 		}
 	}
 }
@@ -182,54 +182,54 @@ func (o *office) await(name string) {
 func TestAfterCtrlCNoFurtherHostIsBegun(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
-	o.write("hosts/web1/hook", pauses)
+	o.Write("hosts/web1/hook", pauses)
 	cmd := o.on(three, "--parallel", "1", "apply", "--auto-approve")
 	term := o.atTerminal(cmd)
 	o.await("hosts/web1/paused")
-	term.await("· db1   waiting") // each host has a live line
-	term.await("web1  one: ")
-	o.must(cmd.Process.Signal(os.Interrupt))
-	term.await("interrupted; no other host is begun. Waiting for web1")
-	o.write("hosts/web1/go", "")
-	o.ends(cmd, 130, term.shown)
-	says(t, term.ended(), "web2 one@0 skipped 0 - db1 one@0 skipped")
+	term.Await("· db1   waiting") // each host has a live line
+	term.Await("web1  one: ")
+	o.Must(cmd.Process.Signal(os.Interrupt))
+	term.Await("interrupted; no other host is begun. Waiting for web1")
+	o.Write("hosts/web1/go", "")
+	o.Ends(cmd, 130, term.Shown)
+	Says(t, term.Ended(), "web2 one@0 skipped 0 - db1 one@0 skipped")
 	o.has(three, "etc/one", absent)
 }
 
 func TestARunWhoseConnectionDropsEndsAndItsResultIsFetched(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
-	o.write("hosts/web1/hook", "touch paused; until test $(wc -l <sessions) = 2; do sleep 0.05; done")
-	o.write("hosts/web1/ssh", `echo $$ >>sessions; exec 3<&0; setsid sh -c "$1" <&3 2>/dev/null | cat`)
+	o.Write("hosts/web1/hook", "touch paused; until test $(wc -l <sessions) = 2; do sleep 0.05; done")
+	o.Write("hosts/web1/ssh", `echo $$ >>sessions; exec 3<&0; setsid sh -c "$1" <&3 2>/dev/null | cat`)
 	cmd := o.on("web1", "apply", "--auto-approve")
 	term := o.atTerminal(cmd)
 	o.await("hosts/web1/paused")
 	var ssh int
-	_, err := fmt.Sscan(o.read("hosts/web1/sessions"), &ssh)
-	o.must(err)
-	o.must(syscall.Kill(-ssh, syscall.SIGKILL))
-	o.ends(cmd, 0, term.shown)
-	says(t, term.ended(), "web1 one@1 done 1")
+	_, err := fmt.Sscan(o.Read("hosts/web1/sessions"), &ssh)
+	o.Must(err)
+	o.Must(syscall.Kill(-ssh, syscall.SIGKILL))
+	o.Ends(cmd, 0, term.Shown)
+	Says(t, term.Ended(), "web1 one@1 done 1")
 }
 
 func TestTheNextApplyRecoversARunThatDied(t *testing.T) {
 	t.Parallel()
 	o := threeTrees(t)
 	o.files("main.hcl", oneScroll+`file "/etc/sent" { source = "sent" }`+"\n", "sent", "a secret")
-	o.write("hosts/web2/hook", "rm hook; kill -KILL $PPID")
+	o.Write("hosts/web2/hook", "rm hook; kill -KILL $PPID")
 	a := o.apply(3, three)
-	says(t, a.stdout, "web2 one@0 cut short")
-	says(t, a.stdout, "web2: golem died there before the run ended")
-	if left, _ := filepath.Glob(o.dir + "/cache/golem/*"); len(left) != 1 {
+	Says(t, a.Stdout, "web2 one@0 cut short")
+	Says(t, a.Stdout, "web2: golem died there before the run ended")
+	if left, _ := filepath.Glob(o.Dir + "/cache/golem/*"); len(left) != 1 {
 		t.Errorf("beside golem stays more: %v", left)
 	}
-	says(t, o.want(0, "web2", "plan").stdout, "interrupted")
+	Says(t, o.want(0, "web2", "plan").Stdout, "interrupted")
 	a = o.apply(0, three, "--json")
 	ended(t, a, "web1=settled web2=settled db1=settled")
-	says(t, string(hostResults(t, a)[1].Report), `"recovered": {`)
+	Says(t, string(hostResults(t, a)[1].Report), `"recovered": {`)
 	o.has(three, "etc/one", "1\n")
 
-	o.write("hosts/web2/hook", "rm hook; kill -KILL $PPID")
+	o.Write("hosts/web2/hook", "rm hook; kill -KILL $PPID")
 	o.apply(3, three, "--batch", "1", "--rollback-all", "--var", "v=2")
 	o.has(three, "etc/one", "1\n")
 }

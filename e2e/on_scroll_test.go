@@ -42,11 +42,11 @@ scroll "app" {
 `, "vars/web1.yaml", "port: 1\n", "hostfiles/all/common", "", "hostfiles/web1/own", "", "files/db.conf", "db",
 		"modules/app/main.hcl", "variable \"port\" {}\nfile \"/etc/motd\" { content = templatefile(\"motd.tpl\", { port = var.port }) }\n",
 		"modules/app/motd.tpl", "port ${port}")
-	o.must(os.Symlink("../modules", o.repo+"/web/modules"))
+	o.Must(os.Symlink("../modules", o.repo+"/web/modules"))
 
 	o.there(0, "web1", "apply", "--auto-approve", o.repo+"/web")
 	a := o.apply(0, "web1,db1", "web")
-	says(t, a.stdout, "web1 site@1 unchanged 0 -")
+	Says(t, a.Stdout, "web1 site@1 unchanged 0 -")
 	o.has("web1", "etc/port", "1")
 	o.has("web1", "etc/own", "x")
 	o.has("db1", "etc/port", "80")
@@ -68,25 +68,25 @@ file "/etc/read" {
 file "/etc/copied" { source = "/proc/self/cwd/own/a" }
 file "/etc/sent" { source = "own/a" }
 `)
-	o.write("hosts/web1/own/a", "the host's")
-	o.write("hosts/web1/tree/etc/seen", "data")
+	o.Write("hosts/web1/own/a", "the host's")
+	o.Write("hosts/web1/tree/etc/seen", "data")
 	o.apply(0, "web1")
 	o.has("web1", "etc/read", "the host's, false, a, data")
 	o.has("web1", "etc/copied", "the host's")
 	o.has("web1", "etc/sent", "the laptop's")
 
-	o.write("hosts/web1/tree/etc/golem/golem.hcl", "policy { max_removes = 0 }\n")
+	o.Write("hosts/web1/tree/etc/golem/golem.hcl", "policy { max_removes = 0 }\n")
 	o.files("main.hcl", "name = \"site\"\nfile \"/etc/sent\" { source = \"own/a\" }\n")
-	says(t, o.apply(3, "web1").stderr, "web1 is left out: apply: this would remove 2 of 3 glyphs")
+	Says(t, o.apply(3, "web1").Stderr, "web1 is left out: apply: this would remove 2 of 3 glyphs")
 }
 
 func TestAFileThatDidNotArriveNeverLooksAbsent(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t, "web1")
 	o.files("main.hcl", "name = \"site\"\nfile \"/etc/a\" { content = try(file(\"/proc/self/cwd/large\"), \"default\") }\n")
-	o.write("hosts/web1/large", strings.Repeat("x", 100_000))
-	o.write("hosts/web1/ssh", `sh -c "$1" | { dd bs=1 count=5000 2>/dev/null; kill -TERM -$$; }`)
-	says(t, o.apply(3, "web1").stderr, "web1 is left out: the connection was lost")
+	o.Write("hosts/web1/large", strings.Repeat("x", 100_000))
+	o.Write("hosts/web1/ssh", `sh -c "$1" | { dd bs=1 count=5000 2>/dev/null; kill -TERM -$$; }`)
+	Says(t, o.apply(3, "web1").Stderr, "web1 is left out: the connection was lost")
 	o.has("web1", "etc/a", absent)
 }
 
@@ -96,7 +96,7 @@ func TestTheGuardOfManyRemovalsHoldsWithOn(t *testing.T) {
 	o.files("main.hcl", "name = \"many\"\nvariable \"n\" { default = 30 }\n"+
 		"file \"f\" {\n  for_each = toset([for i in range(var.n) : tostring(i)])\n  path = \"/etc/f${each.key}\"\n  content = \"x\"\n}\n")
 	o.apply(0, "web1")
-	says(t, o.apply(3, "web1", "--var", "n=0").stderr, "would remove 30 of 30 glyphs")
+	Says(t, o.apply(3, "web1", "--var", "n=0").Stderr, "would remove 30 of 30 glyphs")
 	o.has("web1", "etc/f7", "x")
 }
 
@@ -104,13 +104,13 @@ func TestTheGuardOfManyRemovalsHoldsWithOn(t *testing.T) {
 func sealed(t *testing.T, text string) (file, key string) {
 	t.Helper()
 	id, err := age.GenerateX25519Identity()
-	noError(t, err)
+	NoError(t, err)
 	var out bytes.Buffer
 	w, err := age.Encrypt(&out, id.Recipient())
-	noError(t, err)
+	NoError(t, err)
 	_, err = w.Write([]byte(text))
-	noError(t, err)
-	noError(t, w.Close())
+	NoError(t, err)
+	NoError(t, w.Close())
 	return out.String(), id.String()
 }
 
@@ -130,32 +130,32 @@ file "/etc/password" {
 }
 file "/etc/conf" { source = host.name == "db1" ? "db-only/tls.key" : "web.conf" }
 `)
-	o.write("hosts/web1/ssh", `echo "$1" >>received; tee -a received | sh -c "$1"`)
-	o.env = []string{"GOLEM_VAR_db-name=NOT-environment", "GOLEM_SUDO_PASSWORD=NOT-sudo"}
+	o.Write("hosts/web1/ssh", `echo "$1" >>received; tee -a received | sh -c "$1"`)
+	o.Env = []string{"GOLEM_VAR_db-name=NOT-environment", "GOLEM_SUDO_PASSWORD=NOT-sudo"}
 
 	cmd := o.on("@all", "apply", "--auto-approve", "--identity", "/dev/stdin", "--var", "unused=NOT-flag")
 	cmd.Stdin = strings.NewReader(key) // a pipe, which two loads cannot both read
-	a := o.finish(cmd)
-	says(t, a.stdout, "All done: 2 hosts.")
-	saysNot(t, a.stdout+a.stderr, "the-web-password")
+	a := o.Finish(cmd)
+	Says(t, a.Stdout, "All done: 2 hosts.")
+	saysNot(t, a.Stdout+a.Stderr, "the-web-password")
 	o.has("web1", "etc/password", "the-web-password")
 	o.has("db1", "etc/password", "NOT-db-password")
 
-	received := o.read("hosts/web1/received")
-	says(t, received, "the-web-password")
-	says(t, received, "the-web-file")
+	received := o.Read("hosts/web1/received")
+	Says(t, received, "the-web-password")
+	Says(t, received, "the-web-file")
 	for _, part := range []string{"NOT-", key, key[20:40], "age-encryption.org", "key.txt", base64.StdEncoding.EncodeToString([]byte("NOT"))} {
 		saysNot(t, received, part)
 	}
-	if left, _ := filepath.Glob(o.dir + "/cache/golem/*"); len(left) != 1 {
+	if left, _ := filepath.Glob(o.Dir + "/cache/golem/*"); len(left) != 1 {
 		t.Errorf("beside golem stays more: %v", left)
 	}
 
-	o.write("hosts/web1/received", "")
+	o.Write("hosts/web1/received", "")
 	o.apply(0, "web1", "--identity", "key.txt")
-	saysNot(t, o.read("hosts/web1/received"), "the-web-file") // the journal has it
+	saysNot(t, o.Read("hosts/web1/received"), "the-web-file") // the journal has it
 
-	says(t, o.apply(1, "@all").stderr, "it is encrypted, and no key was given")
+	Says(t, o.apply(1, "@all").Stderr, "it is encrypted, and no key was given")
 }
 
 func TestAMistakeIsToldOnceAtItsPlaceHere(t *testing.T) {
@@ -163,18 +163,18 @@ func TestAMistakeIsToldOnceAtItsPlaceHere(t *testing.T) {
 	o := newOffice(t, "web1", "web2", "db1")
 	o.files("web/main.hcl", "name = \"web\"\nfile \"/etc/a\" {\n  content = \"a\"\n  owner   = host.name == \"db1\" ? null : \"nobody-here\"\n}\n")
 	a := o.apply(3, "web1,web2,db1", "web") // only the hosts can find that
-	says(t, a.stderr, "web1, web2 are left out:")
-	says(t, a.stderr, `on web/main.hcl line 4, in file "/etc/a": 4: owner = host.name`)
-	if n := strings.Count(a.stdout+a.stderr, "web/main.hcl"); n != 1 {
-		t.Errorf("the mistake is told %d times:\n%s%s", n, a.stdout, a.stderr)
+	Says(t, a.Stderr, "web1, web2 are left out:")
+	Says(t, a.Stderr, `on web/main.hcl line 4, in file "/etc/a": 4: owner = host.name`)
+	if n := strings.Count(a.Stdout+a.Stderr, "web/main.hcl"); n != 1 {
+		t.Errorf("the mistake is told %d times:\n%s%s", n, a.Stdout, a.Stderr)
 	}
-	says(t, a.stdout, "web1 - failed 0 -")
+	Says(t, a.Stdout, "web1 - failed 0 -")
 	o.has("db1", "etc/a", "a")
 
 	o.files("web/main.hcl", "file \"/etc/a\" { content = var.none }\n")
-	says(t, o.want(1, "web1,web2", "plan", "web").stderr, "web1, web2 are left out: Error: Undeclared variable on web/main.hcl line 1")
+	Says(t, o.want(1, "web1,web2", "plan", "web").Stderr, "web1, web2 are left out: Error: Undeclared variable on web/main.hcl line 1")
 	o.logins()
-	says(t, o.apply(1, "web1", "nowhere").stderr, "read scroll nowhere: no such file")
+	Says(t, o.apply(1, "web1", "nowhere").Stderr, "read scroll nowhere: no such file")
 	if got := o.logins(); got != "" {
 		t.Errorf("without a scroll, golem logs in to %s", got)
 	}
@@ -185,34 +185,34 @@ func TestEachFlagWorksWithOnOrIsRefused(t *testing.T) {
 	o := newOffice(t, "web1", "web2")
 	o.files("one/main.hcl", oneScroll)
 	local := func(args ...string) string {
-		return o.there(0, "web1", append(args, o.repo+"/one")...).stdout
+		return o.there(0, "web1", append(args, o.repo+"/one")...).Stdout
 	}
 	for _, flag := range []string{"--markdown", "--html"} {
-		if got, want := o.want(0, "web1", "plan", flag, "one").stdout, local("plan", flag); got != want {
+		if got, want := o.want(0, "web1", "plan", flag, "one").Stdout, local("plan", flag); got != want {
 			t.Errorf("plan %s prints\n%s\nand on the host\n%s", flag, got, want)
 		}
 	}
-	says(t, o.want(0, "web1,web2", "plan", "--markdown", "one").stdout, "## `web2` ### golem plan")
-	if page := o.want(0, "web1,web2", "plan", "--html", "one").stdout; strings.Count(page, "<title>") != 1 || strings.Count(page, "<h1>") != 2 {
+	Says(t, o.want(0, "web1,web2", "plan", "--markdown", "one").Stdout, "## `web2` ### golem plan")
+	if page := o.want(0, "web1,web2", "plan", "--html", "one").Stdout; strings.Count(page, "<title>") != 1 || strings.Count(page, "<h1>") != 2 {
 		t.Errorf("two plans are not one page:\n%s", page)
 	}
 	h := hostResults(t, o.want(2, "web1", "plan", "--json", "--detailed-exitcode", "one"))[0]
 	var got, want bytes.Buffer
-	noError(t, json.Compact(&got, h.Plan))
-	noError(t, json.Compact(&want, []byte(local("plan", "--json"))))
+	NoError(t, json.Compact(&got, h.Plan))
+	NoError(t, json.Compact(&want, []byte(local("plan", "--json"))))
 	if h.Outcome != "planned" || h.Changes != 1 || h.Name != "one" || got.String() != want.String() {
 		t.Errorf("plan --json has %+v\nand on the host\n%s", h, &want)
 	}
-	says(t, o.want(0, "web1", "plan", "--verbose", "--target", "file:/etc/one", "one").stdout, "0644")
-	says(t, o.want(0, "web1", "graph", "--format", "dot", "one").stdout, "digraph")
+	Says(t, o.want(0, "web1", "plan", "--verbose", "--target", "file:/etc/one", "one").Stdout, "0644")
+	Says(t, o.want(0, "web1", "graph", "--format", "dot", "one").Stdout, "digraph")
 
 	o.apply(0, "web1,web2", "one")
-	if a := o.apply(0, "web1,web2", "--quiet", "--no-cache", "one"); a.stdout+a.stderr != "" {
-		t.Errorf("with nothing to do, --quiet prints:\n%s%s", a.stdout, a.stderr)
+	if a := o.apply(0, "web1,web2", "--quiet", "--no-cache", "one"); a.Stdout+a.Stderr != "" {
+		t.Errorf("with nothing to do, --quiet prints:\n%s%s", a.Stdout, a.Stderr)
 	}
-	o.write("hosts/web2/tree/etc/one", "by hand\n")
-	says(t, o.want(2, "web2", "plan", "--drift", "--detailed-exitcode", "--name", "one").stdout, "golem plan --drift · one on web2")
-	says(t, o.want(0, "web1", "plan", "--destroy", "--name", "one").stdout, "- file:/etc/one")
+	o.Write("hosts/web2/tree/etc/one", "by hand\n")
+	Says(t, o.want(2, "web2", "plan", "--drift", "--detailed-exitcode", "--name", "one").Stdout, "golem plan --drift · one on web2")
+	Says(t, o.want(0, "web1", "plan", "--destroy", "--name", "one").Stdout, "- file:/etc/one")
 	o.want(0, "web1,web2", "destroy", "--auto-approve", "--name", "one")
 	o.has("web1", "etc/one", absent)
 
@@ -224,9 +224,9 @@ func TestEachFlagWorksWithOnOrIsRefused(t *testing.T) {
 		"it works on one host, and --on names": {"try", "--", "true"},
 		`--to "x" is not a revision`:           {"rollback", "--to", "x"},
 	} {
-		says(t, o.want(1, "web1,web2", args...).stderr, why)
+		Says(t, o.want(1, "web1,web2", args...).Stderr, why)
 	}
-	says(t, o.there(1, "web1", "apply", "--rollback-all", o.repo+"/one").stderr, "--rollback-all goes with --on")
+	Says(t, o.there(1, "web1", "apply", "--rollback-all", o.repo+"/one").Stderr, "--rollback-all goes with --on")
 }
 
 func TestEveryCommandOfTheJournalTakesOn(t *testing.T) {
@@ -234,47 +234,47 @@ func TestEveryCommandOfTheJournalTakesOn(t *testing.T) {
 	o := newOffice(t, "web1", "web2")
 	o.files("main.hcl", oneScroll)
 	for _, line := range []string{"init -q", "add .", "-c user.name=a -c user.email=a@example.org commit -qm one"} {
-		noError(t, quiet(exec.Command("git", append([]string{"-C", o.repo}, strings.Fields(line)...)...)))
+		NoError(t, Quiet(exec.Command("git", append([]string{"-C", o.repo}, strings.Fields(line)...)...)))
 	}
 	commit, err := exec.Command("git", "-C", o.repo, "rev-parse", "--short=9", "HEAD").Output()
-	noError(t, err)
+	NoError(t, err)
 	machine, err := os.Hostname()
-	noError(t, err)
+	NoError(t, err)
 	o.apply(0, "web1,web2")
-	o.write("hosts/web1/tree/etc/one", "by \xff hand\x1b[2J")
+	o.Write("hosts/web1/tree/etc/one", "by \xff hand\x1b[2J")
 	o.files("new", "")
 	o.apply(0, "web1,web2", "--var", "v=2")
 
 	from := fmt.Sprintf("@%s %[1]s:%s at %s", machine, o.repo, bytes.TrimSpace(commit))
-	history := o.want(0, "web1,web2", "history").stdout
-	says(t, history, from+" one@2")
-	says(t, history, from+"-dirty")
+	history := o.want(0, "web1,web2", "history").Stdout
+	Says(t, history, from+" one@2")
+	Says(t, history, from+"-dirty")
 	var runs []string
 	for _, h := range hostResults(t, o.want(0, "web1,web2", "show", "--json", "2")) {
 		var doc struct {
 			Revision struct{ Origin struct{ Run string } }
 		}
-		noError(t, json.Unmarshal(h.Result, &doc))
+		NoError(t, json.Unmarshal(h.Result, &doc))
 		runs = append(runs, doc.Revision.Origin.Run)
 	}
 	if runs[0] == "" || runs[0] != runs[1] {
 		t.Errorf("the run has the ids %q", runs)
 	}
-	if got := o.want(0, "web1", "backups", "show", "1").stdout; got != "by \xff hand\x1b[2J" {
+	if got := o.want(0, "web1", "backups", "show", "1").Stdout; got != "by \xff hand\x1b[2J" {
 		t.Errorf("one host's backup arrives as %q", got)
 	}
 	a := o.want(1, "web1,web2", "backups", "show", "1")
-	says(t, a.stdout, `== web1 by \xff hand\u001b[2J`)
-	says(t, a.stderr, "web2: find backup 1: there is none")
-	says(t, o.want(0, "web1,web2", "state", "list").stdout, "== web1, web2")
-	says(t, o.want(0, "web1,web2", "recover").stdout, "Nothing to recover")
-	says(t, o.want(1, "web1,web2", "confirm").stderr, "web1, web2: no run is waiting for confirmation")
-	says(t, o.want(0, "web1", "adopt", "--name", "mine", "file", "/etc/hostname").stdout, `file "/etc/hostname"`)
-	says(t, o.want(3, "web1,web2", "state", "forget", "file:/etc/hostname").stdout, "Forgotten: file:/etc/hostname")
+	Says(t, a.Stdout, `== web1 by \xff hand\u001b[2J`)
+	Says(t, a.Stderr, "web2: find backup 1: there is none")
+	Says(t, o.want(0, "web1,web2", "state", "list").Stdout, "== web1, web2")
+	Says(t, o.want(0, "web1,web2", "recover").Stdout, "Nothing to recover")
+	Says(t, o.want(1, "web1,web2", "confirm").Stderr, "web1, web2: no run is waiting for confirmation")
+	Says(t, o.want(0, "web1", "adopt", "--name", "mine", "file", "/etc/hostname").Stdout, `file "/etc/hostname"`)
+	Says(t, o.want(3, "web1,web2", "state", "forget", "file:/etc/hostname").Stdout, "Forgotten: file:/etc/hostname")
 
 	console := o.on("web2", "console")
 	console.Stdin = strings.NewReader("\"${host.hostname} ${var.v}\"\n")
-	says(t, o.finish(console).stdout, `"web2 1"`)
+	Says(t, o.Finish(console).Stdout, `"web2 1"`)
 }
 
 func TestABackupOfTheJournalTravelsByPipes(t *testing.T) {
@@ -282,19 +282,19 @@ func TestABackupOfTheJournalTravelsByPipes(t *testing.T) {
 	o := threeTrees(t)
 	original := make([]byte, 3<<20) // more than may be on its way at once
 	_, err := rand.Read(original)
-	o.must(err)
-	o.write("hosts/web1/tree/etc/one", string(original))
+	o.Must(err)
+	o.Write("hosts/web1/tree/etc/one", string(original))
 	o.apply(0, "web1", "--brief")
-	backup := o.want(0, "web1", "state", "backup", "-").stdout
-	says(t, o.want(1, three, "state", "backup", "-").stderr, "it works on one host")
-	o.must(os.RemoveAll(o.dir + "/hosts/web1/state"))
+	backup := o.want(0, "web1", "state", "backup", "-").Stdout
+	Says(t, o.want(1, three, "state", "backup", "-").Stderr, "it works on one host")
+	o.Must(os.RemoveAll(o.Dir + "/hosts/web1/state"))
 
 	restore := o.on("web1", "state", "restore", "-")
 	restore.Stdin = strings.NewReader(backup)
-	a := o.finish(restore)
-	says(t, a.stdout+a.stderr, "Restored")
+	a := o.Finish(restore)
+	Says(t, a.Stdout+a.Stderr, "Restored")
 	o.want(0, "web1", "destroy", "--auto-approve", "--brief", "--name", "one")
-	if o.read("hosts/web1/tree/etc/one") != string(original) {
+	if o.Read("hosts/web1/tree/etc/one") != string(original) {
 		t.Error("the original did not come back")
 	}
 }
@@ -302,15 +302,15 @@ func TestABackupOfTheJournalTravelsByPipes(t *testing.T) {
 func TestAScrollThatGolemWritesForAHostLiesHere(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t, "web1")
-	o.write("hosts/web1/tree/etc/debian_version", "12\n")
-	o.write("hosts/web1/main.hcl", oneScroll) // where the login begins
-	says(t, o.want(0, "web1", "new", "site").stdout, "golem wrote site/main.hcl. Edit it; golem --on web1")
-	says(t, o.read("repo/site/main.hcl"), `name = "site"`)
-	says(t, o.read("repo/site/main.hcl"), `apt "curl"`)
-	says(t, o.want(1, "web1", "new", "site").stderr, "there is a scroll already")
+	o.Write("hosts/web1/tree/etc/debian_version", "12\n")
+	o.Write("hosts/web1/main.hcl", oneScroll) // where the login begins
+	Says(t, o.want(0, "web1", "new", "site").Stdout, "golem wrote site/main.hcl. Edit it; golem --on web1")
+	Says(t, o.Read("repo/site/main.hcl"), `name = "site"`)
+	Says(t, o.Read("repo/site/main.hcl"), `apt "curl"`)
+	Says(t, o.want(1, "web1", "new", "site").Stderr, "there is a scroll already")
 	o.apply(0, "web1", "site")
-	says(t, o.want(1, "web1", "new", "--name", "site").stderr, `web1: new: golem manages a scroll named "site" on this host already`)
+	Says(t, o.want(1, "web1", "new", "--name", "site").Stderr, `web1: new: golem manages a scroll named "site" on this host already`)
 
 	o.want(0, "web1", "try", "--hcl", "tried", "--", "true")
-	says(t, o.read("repo/tried/main.hcl"), `/hosts/web1"`)
+	Says(t, o.Read("repo/tried/main.hcl"), `/hosts/web1"`)
 }

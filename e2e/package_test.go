@@ -13,8 +13,8 @@ import (
 	"golem/e2e/steady"
 )
 
-// debianPackage builds the package as make deb does, as if its commit were so many hours older.
-func debianPackage(t *testing.T, hours int) string {
+// DebianPackage builds the package as make deb does, as if its commit were so many hours older.
+func DebianPackage(t *testing.T, hours int) string {
 	t.Helper()
 	at, err := exec.Command("git", "log", "-1", "--format=%ct").Output()
 	if err != nil {
@@ -44,87 +44,87 @@ func TestThePackage(t *testing.T) {
 		t.Skip("the package is built and installed by make soak")
 	}
 	t.Parallel()
-	old, now := debianPackage(t, 1), debianPackage(t, 0)
+	old, now := DebianPackage(t, 1), DebianPackage(t, 0)
 	one, err1 := os.ReadFile(now)
-	two, err2 := os.ReadFile(debianPackage(t, 0))
+	two, err2 := os.ReadFile(DebianPackage(t, 0))
 	if err1 != nil || err2 != nil || !bytes.Equal(one, two) {
 		t.Errorf("two builds of one commit are not the same bytes (%v, %v)", err1, err2)
 	}
-	m := boot(t)
-	m.must("rm", "/usr/local/bin/golem")
-	found := m.print()
+	m := Boot(t)
+	m.Must("rm", "/usr/local/bin/golem")
+	found := m.Print()
 	for from, to := range map[string]string{old: "/root/old.deb", now: "/root/new.deb"} {
 		data, err := os.ReadFile(from)
-		m.check(err)
-		m.write(to, string(data))
+		m.Check(err)
+		m.Write(to, string(data))
 	}
 	install := func(deb string) string {
-		return m.sh("DEBIAN_FRONTEND=noninteractive apt-get install -y " + deb + " 2>&1")
+		return m.Sh("DEBIAN_FRONTEND=noninteractive apt-get install -y " + deb + " 2>&1")
 	}
 	install("/root/old.deb")
 	for file, has := range map[string]string{
 		"/usr/share/bash-completion/completions/golem": "-F _golem golem", "/usr/share/zsh/vendor-completions/_golem": "golem",
 		"/usr/share/fish/vendor_completions.d/golem.fish": "golem", "/etc/golem/golem.hcl": "retention {",
 	} {
-		says(t, m.read(file), has)
+		Says(t, m.Read(file), has)
 	}
-	says(t, m.sh("ls /usr/lib/golem"), "golem_linux_arm64") // for --on
-	says(t, m.sh("zcat /usr/share/man/man1/golem-apply.1.gz"), `.TH "GOLEM\-APPLY" "1"`)
-	if got := m.enabled("golem.timer"); got != "disabled" {
+	Says(t, m.Sh("ls /usr/lib/golem"), "golem_linux_arm64") // for --on
+	Says(t, m.Sh("zcat /usr/share/man/man1/golem-apply.1.gz"), `.TH "GOLEM\-APPLY" "1"`)
+	if got := m.Enabled("golem.timer"); got != "disabled" {
 		t.Errorf("the timer is %s after the installation", got)
 	}
 
 	// The timer applies the scroll in /etc/golem/host, and the system's log has what it did.
-	m.write("/etc/golem/host/host.hcl", "name = \"host\"\nfile \"/etc/motd\" {\n  content = \"by the timer\\n\"\n}\n")
-	m.must("systemctl", "enable", "--now", "golem.timer")
-	m.must("systemctl", "start", "golem.service")
-	if got := m.read("/etc/motd"); got != "by the timer\n" {
+	m.Write("/etc/golem/host/host.hcl", "name = \"host\"\nfile \"/etc/motd\" {\n  content = \"by the timer\\n\"\n}\n")
+	m.Must("systemctl", "enable", "--now", "golem.timer")
+	m.Must("systemctl", "start", "golem.service")
+	if got := m.Read("/etc/motd"); got != "by the timer\n" {
 		t.Errorf("/etc/motd holds %q", got)
 	}
-	says(t, m.must("journalctl", "-u", "golem.service", "--no-pager"), "Applied as revision 1")
+	Says(t, m.Must("journalctl", "-u", "golem.service", "--no-pager"), "Applied as revision 1")
 
 	// Somebody hears of a run that fails, and of none that does not.
-	settings := m.read("/etc/golem/golem.hcl")
-	m.write("/etc/golem/golem.hcl", settings+"on_failure = [\"sh\", \"-c\", \"golem report - > /root/heard\"]\n")
-	m.must("systemctl", "start", "golem.service")
-	if m.exists("/root/heard") {
+	settings := m.Read("/etc/golem/golem.hcl")
+	m.Write("/etc/golem/golem.hcl", settings+"on_failure = [\"sh\", \"-c\", \"golem report - > /root/heard\"]\n")
+	m.Must("systemctl", "start", "golem.service")
+	if m.Exists("/root/heard") {
 		t.Error("on_failure ran after a run that settled")
 	}
-	m.write("/etc/golem/host/host.hcl", "name = \"host\"\npolicy {\n  retry {\n    max_attempts = 1\n  }\n}\ncommand \"no\" {\n  run = [\"sh\", \"-c\", \"echo the disk is on fire >&2; exit 1\"]\n}\n")
-	if a := m.run("systemctl", "start", "golem.service"); a.code == 0 {
+	m.Write("/etc/golem/host/host.hcl", "name = \"host\"\npolicy {\n  retry {\n    max_attempts = 1\n  }\n}\ncommand \"no\" {\n  run = [\"sh\", \"-c\", \"echo the disk is on fire >&2; exit 1\"]\n}\n")
+	if a := m.Run("systemctl", "start", "golem.service"); a.Code == 0 {
 		t.Error("the unit is well, and its run failed")
 	}
-	says(t, m.read("/root/heard"), "the disk is on fire")
-	says(t, m.read("/root/heard"), "Not done: 1 of 1 host.")
+	Says(t, m.Read("/root/heard"), "the disk is on fire")
+	Says(t, m.Read("/root/heard"), "Not done: 1 of 1 host.")
 
 	// An upgrade keeps the journal, the timer and the settings.
 	install("/root/new.deb")
-	if got := m.enabled("golem.timer"); got != "enabled" {
+	if got := m.Enabled("golem.timer"); got != "enabled" {
 		t.Errorf("the timer is %s after the upgrade", got)
 	}
-	says(t, m.must("/usr/bin/golem", "history"), "host@1")
-	says(t, m.read("/etc/golem/golem.hcl"), "/root/heard")
+	Says(t, m.Must("/usr/bin/golem", "history"), "host@1")
+	Says(t, m.Read("/etc/golem/golem.hcl"), "/root/heard")
 
 	// A purge leaves a journal with something to undo, and the next golem undoes it.
-	says(t, m.must("apt-get", "purge", "-y", "golem"), "golem's journal stays in /var/lib/golem")
-	if got := m.read("/etc/motd"); got != "by the timer\n" {
+	Says(t, m.Must("apt-get", "purge", "-y", "golem"), "golem's journal stays in /var/lib/golem")
+	if got := m.Read("/etc/motd"); got != "by the timer\n" {
 		t.Errorf("after a purge, /etc/motd holds %q", got)
 	}
 	install("/root/new.deb")
-	m.must("/usr/bin/golem", "destroy", "--auto-approve", "--name", "host")
-	m.must("rm", "/etc/golem/host/host.hcl", "/root/heard", "/root/old.deb", "/root/new.deb")
-	m.must("apt-get", "remove", "-y", "golem")
-	says(t, m.must("apt-get", "purge", "-y", "golem"), "golem's journal stays in /var/lib/golem")
-	if !m.exists("/var/lib/golem/planroom.db") {
+	m.Must("/usr/bin/golem", "destroy", "--auto-approve", "--name", "host")
+	m.Must("rm", "/etc/golem/host/host.hcl", "/root/heard", "/root/old.deb", "/root/new.deb")
+	m.Must("apt-get", "remove", "-y", "golem")
+	Says(t, m.Must("apt-get", "purge", "-y", "golem"), "golem's journal stays in /var/lib/golem")
+	if !m.Exists("/var/lib/golem/planroom.db") {
 		t.Error("the purge deleted the journal")
 	}
-	m.must("rmdir", "/var/lib/systemd/timers") // systemd's own, and empty
-	m.same("after the purge", found)
+	m.Must("rmdir", "/var/lib/systemd/timers") // systemd's own, and empty
+	m.Same("after the purge", found)
 }
 
 // TestThePackagesUnitNeverKillsDpkg: a stop reaches golem alone, which waits for the program that runs.
 func TestThePackagesUnitNeverKillsDpkg(t *testing.T) {
-	unit := readPage(t, "../.ci/package/golem.service")
+	unit := ReadPage(t, "../.ci/package/golem.service")
 	for _, line := range []string{"KillMode=process", "TimeoutStopSec=infinity", "SendSIGKILL=no"} {
 		if !strings.Contains(unit, "\n"+line+"\n") {
 			t.Errorf("golem.service has no %s", line)
@@ -155,5 +155,5 @@ func TestGoInstallKnowsItsVersion(t *testing.T) {
 	top := run(".", "git", "rev-parse", "--show-toplevel")
 	run(dir, "git", "clone", "-q", "file://"+top, "clone")
 	run(dir+"/clone", "go", "install", ".")
-	says(t, run(dir, dir+"/bin/golem", "version"), run(dir+"/clone", "git", "rev-parse", "HEAD")[:12])
+	Says(t, run(dir, dir+"/bin/golem", "version"), run(dir+"/clone", "git", "rev-parse", "HEAD")[:12])
 }

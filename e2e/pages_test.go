@@ -23,7 +23,7 @@ func TestTheExamplesOfThePagesDoWhatTheySay(t *testing.T) {
 	}
 	tried := map[string]bool{}
 	for _, file := range files {
-		page := readPage(t, file)
+		page := ReadPage(t, file)
 		shown := pageFile.FindAllStringSubmatch(page, -1)
 		scroll := pageScroll.FindStringSubmatch(page)
 		if len(shown) == 0 || scroll == nil {
@@ -32,23 +32,23 @@ func TestTheExamplesOfThePagesDoWhatTheySay(t *testing.T) {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
 		tried[name] = true
 		t.Run(name, func(t *testing.T) {
-			b := newBox(t)
+			b := NewBox(t)
 			for _, m := range shown {
 				if m[1] == "before" {
-					b.write("tree"+m[2], m[3])
+					b.Write("tree"+m[2], m[3])
 				}
 			}
-			before := b.print()
-			b.declare(scroll[1])
-			b.apply()
+			before := b.Print()
+			b.Declare(scroll[1])
+			b.Apply()
 			for _, m := range shown {
-				if now := b.read("tree" + m[2]); m[1] == "after" && now != m[3] {
+				if now := b.Read("tree" + m[2]); m[1] == "after" && now != m[3] {
 					t.Errorf("%s is\n%s\nand the page shows\n%s", m[2], now, m[3])
 				}
 			}
-			says(t, b.want(0, "plan", b.scroll).stdout, "No changes.")
-			b.destroy()
-			b.same("after destroy", before)
+			Says(t, b.Want(0, "plan", b.Scroll).Stdout, "No changes.")
+			b.Destroy()
+			b.Same("after destroy", before)
 		})
 	}
 	for _, name := range []string{"line", "region", "entry", "file", "sysctl", "kernel_module", "fstab", "mount", "swap"} {

@@ -8,7 +8,7 @@ import (
 // TestMakeTryShowsThatTheTreeComesBack runs what the README has people begin with.
 func TestMakeTryShowsThatTheTreeComesBack(t *testing.T) {
 	t.Parallel()
-	bin, err := built()
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -17,5 +17,5 @@ func TestMakeTryShowsThatTheTreeComesBack(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	says(t, string(out), "Applied as revision 1")
+	Says(t, string(out), "Applied as revision 1")
 }

@@ -108,35 +108,35 @@ func TestReleasedEntriesAreTakenOver(t *testing.T) {
 		}
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			golem := releasedGolem(t, commit)
+			golem := ReleasedGolem(t, commit)
 			b := olderBox(t, golem)
 			for _, f := range olderEntries {
-				b.write("tree"+f.path, "# by hand\n"+b.read("tree"+f.path))
+				b.Write("tree"+f.path, "# by hand\n"+b.Read("tree"+f.path))
 			}
-			b.destroy()
+			b.Destroy()
 			wantOlder(b, "undone beneath a line by hand", func(f olderEntry) string { return "# by hand\n" + f.text })
 
 			b = olderBox(t, golem)
 			left := map[string]string{}
 			for _, f := range olderEntries {
-				left[f.path] = b.read("tree" + f.path)
+				left[f.path] = b.Read("tree" + f.path)
 			}
-			b.apply()
+			b.Apply()
 			wantOlder(b, "taken over", func(f olderEntry) string { return strings.NewReplacer(f.anew...).Replace(left[f.path]) })
-			says(t, b.want(0, "plan", "--detailed-exitcode", b.scroll).stdout, "No changes.")
-			b.destroy()
+			Says(t, b.Want(0, "plan", "--detailed-exitcode", b.Scroll).Stdout, "No changes.")
+			b.Destroy()
 			wantOlder(b, "undone", func(f olderEntry) string { return f.text })
 		})
 	}
 }
 
 // olderBox is a tree whose files a released golem has edited.
-func olderBox(t *testing.T, golem string) *box {
+func olderBox(t *testing.T, golem string) *Box {
 	t.Helper()
-	b := newBox(t)
+	b := NewBox(t)
 	var scroll strings.Builder
 	for _, f := range olderEntries {
-		b.write("tree"+f.path, f.text)
+		b.Write("tree"+f.path, f.text)
 		for i, e := range f.entries {
 			fmt.Fprintf(&scroll, "entry %q {\n  path = %q\n  key  = %s\n  %s\n", fmt.Sprint(f.path, i), f.path, e[0], e[1])
 			if f.format != "" {
@@ -145,21 +145,21 @@ func olderBox(t *testing.T, golem string) *box {
 			scroll.WriteString("}\n")
 		}
 	}
-	b.declare(scroll.String())
-	cmd := b.command("apply", "--auto-approve", b.scroll)
+	b.Declare(scroll.String())
+	cmd := b.Command("apply", "--auto-approve", b.Scroll)
 	cmd.Path = golem
-	if a := b.finish(cmd); a.code != 0 {
-		t.Fatalf("the released golem: exit %d\n%s%s", a.code, a.stdout, a.stderr)
+	if a := b.Finish(cmd); a.Code != 0 {
+		t.Fatalf("the released golem: exit %d\n%s%s", a.Code, a.Stdout, a.Stderr)
 	}
 	return b
 }
 
 // wantOlder wants a text in each file.
-func wantOlder(b *box, when string, want func(f olderEntry) string) {
-	b.t.Helper()
+func wantOlder(b *Box, when string, want func(f olderEntry) string) {
+	b.T.Helper()
 	for _, f := range olderEntries {
-		if now := b.read("tree" + f.path); now != want(f) {
-			b.t.Errorf("%s, %s is\n%s\nand was to be\n%s", when, f.path, now, want(f))
+		if now := b.Read("tree" + f.path); now != want(f) {
+			b.T.Errorf("%s, %s is\n%s\nand was to be\n%s", when, f.path, now, want(f))
 		}
 	}
 }

@@ -17,13 +17,13 @@ import (
 // rolls it back, and gives back the whole host.
 func TestReleasedHostsStay(t *testing.T) {
 	t.Parallel()
-	needMachines(t)
+	Need(t)
 	scrolls, err := filepath.Glob(releases + "/*/host.hcl")
 	if err != nil || len(scrolls) < 2 { // one is that of the next release
 		t.Fatalf("there is no released host in %s: %v", releases, err)
 	}
 	scrolls = slices.DeleteFunc(scrolls, func(scroll string) bool { return filepath.Base(filepath.Dir(scroll)) == "make" })
-	if treeRecipe.suite == "bullseye" {
+	if TreeRecipe.Suite == "bullseye" {
 		t.Log("releases with a network are left out: their golem could not create one with podman 3")
 		scrolls = slices.DeleteFunc(scrolls, func(scroll string) bool {
 			text, err := os.ReadFile(scroll)
@@ -44,10 +44,10 @@ func TestReleasedHostsStay(t *testing.T) {
 		t.Run("from "+filepath.Base(filepath.Dir(scrolls[0])), func(t *testing.T) {
 			t.Parallel()
 			m := hostFor(t, scrolls[0])
-			m.repo(unitPackage("found"), unitPackage("daemon"))
-			m.write(site+"/host.sh", script)
-			m.sh("cd " + site + " && sh -eu host.sh")
-			found := m.print()
+			m.Repo(UnitPackage("found"), UnitPackage("daemon"))
+			m.Write(Site+"/host.sh", script)
+			m.Sh("cd " + Site + " && sh -eu host.sh")
+			found := m.Print()
 			inTurn := [][]string{scrolls} // each release goes on from the one before, in a soak also from a host without golem
 			if steady.Soaking && len(scrolls) > 1 {
 				for _, scroll := range scrolls {
@@ -58,7 +58,7 @@ func TestReleasedHostsStay(t *testing.T) {
 				last := scrolls[len(scrolls)-1]
 				t.Run(filepath.Base(filepath.Dir(last)), func(t *testing.T) {
 					own := *m
-					own.t = t
+					own.T = t
 					own.goesOnFrom(t, scrolls, found, last == whole || steady.Soaking)
 				})
 			}
@@ -67,43 +67,43 @@ func TestReleasedHostsStay(t *testing.T) {
 }
 
 // goesOnFrom has releases' golems put their scrolls on the host, one after the other, and today's go on from there.
-func (m *machine) goesOnFrom(t *testing.T, scrolls []string, found []string, wholly bool) {
-	m.sh("rm -rf /var/lib/golem") // no golem was here
+func (m *Machine) goesOnFrom(t *testing.T, scrolls []string, found []string, wholly bool) {
+	m.Sh("rm -rf /var/lib/golem") // no golem was here
 	for i, scroll := range scrolls {
-		m.copyIn(releasedGolem(t, filepath.Base(filepath.Dir(scroll))), oldGolem)
-		m.must("chmod", "755", oldGolem)
-		m.copyIn(scroll, site+"/main.hcl")
+		m.CopyIn(ReleasedGolem(t, filepath.Base(filepath.Dir(scroll))), oldGolem)
+		m.Must("chmod", "755", oldGolem)
+		m.CopyIn(scroll, Site+"/main.hcl")
 		if wholly || i < len(scrolls)-1 {
-			m.must(oldGolem, "apply", "--auto-approve", "--var", "version=1", site)
+			m.Must(oldGolem, "apply", "--auto-approve", "--var", "version=1", Site)
 		}
 	}
-	m.must(oldGolem, "apply", "--auto-approve", site)
-	m.golem(0, "state", "check")
-	m.golem(0, "plan", "--detailed-exitcode", site)
+	m.Must(oldGolem, "apply", "--auto-approve", Site)
+	m.Golem(0, "state", "check")
+	m.Golem(0, "plan", "--detailed-exitcode", Site)
 	if wholly {
 		for _, args := range [][]string{
 			{"state", "export"},
 			{"history", "--json"},
 			{"show", "--json", "web@2"},
-			{"plan", "--json", "--var", "version=3", site},
-			{"plan", "--json", "--destroy", site},
+			{"plan", "--json", "--var", "version=3", Site},
+			{"plan", "--json", "--destroy", Site},
 		} {
-			releasedAnswer{Args: args, Output: m.must(append([]string{oldGolem}, args...)...)}.compare(t, m.golem(0, args...).stdout)
+			releasedAnswer{Args: args, Output: m.Must(append([]string{oldGolem}, args...)...)}.compare(t, m.Golem(0, args...).Stdout)
 		}
-		m.apply("--var", "version=3")
-		m.golem(0, "rollback", "--auto-approve")
-		m.golem(0, "plan", "--detailed-exitcode", site)
+		m.Apply("--var", "version=3")
+		m.Golem(0, "rollback", "--auto-approve")
+		m.Golem(0, "plan", "--detailed-exitcode", Site)
 	}
-	m.destroy()
-	m.same("after destroy", found)
+	m.Destroy()
+	m.Same("after destroy", found)
 }
 
 // releasedAt is how many commits a scroll's release has: those of a later one are more.
 func releasedAt(t *testing.T, scroll string) int {
 	t.Helper()
 	commit := filepath.Base(filepath.Dir(scroll))
-	releasedGolem(t, commit) // it says what a clone without the commit lacks
-	out, err := ofHistory("rev-list", "--count", commit).Output()
+	ReleasedGolem(t, commit) // it says what a clone without the commit lacks
+	out, err := OfHistory("rev-list", "--count", commit).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,25 +115,25 @@ func releasedAt(t *testing.T, scroll string) int {
 }
 
 // hostFor boots a host with podman only where a scroll needs that.
-func hostFor(t *testing.T, scroll string) *machine {
+func hostFor(t *testing.T, scroll string) *Machine {
 	t.Helper()
 	data, err := os.ReadFile(scroll)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if strings.Contains(string(data), "\n  container ") {
-		return bootPodman(t)
+		return BootPodman(t)
 	}
-	return boot(t)
+	return Boot(t)
 }
 
 // oldGolem is where a machine has a released golem: no part of what is compared.
 const oldGolem = "/srv/repo/released/golem"
 
-// copyIn copies a file of this machine into the test's.
-func (m *machine) copyIn(from, to string) {
-	m.t.Helper()
+// CopyIn copies a file of this machine into the test's.
+func (m *Machine) CopyIn(from, to string) {
+	m.T.Helper()
 	data, err := os.ReadFile(from)
-	m.check(err)
-	m.write(to, string(data))
+	m.Check(err)
+	m.Write(to, string(data))
 }

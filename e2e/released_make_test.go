@@ -24,10 +24,10 @@ const madeIn = "/srv"
 // it is there.
 func makeRelease(t *testing.T, commit string) {
 	t.Helper()
-	if !mountable() {
+	if !Mountable() {
 		t.Fatal("making a release takes a mount namespace")
 	}
-	golem := releasedGolem(t, commit)
+	golem := ReleasedGolem(t, commit)
 	folder := filepath.Join(releases, commit)
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func makeRelease(t *testing.T, commit string) {
 	for _, name := range []string{"host.sh", "host.hcl"} { // TestReleasedHostsStay's
 		data, err := os.ReadFile(filepath.Join(releases, "make", name))
 		if err == nil {
-			err = os.WriteFile(filepath.Join(folder, name), append(data, readPage(t, filepath.Join(releaseServers, name))...), 0o644)
+			err = os.WriteFile(filepath.Join(folder, name), append(data, ReadPage(t, filepath.Join(ReleaseServers, name))...), 0o644)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -47,48 +47,48 @@ func makeRelease(t *testing.T, commit string) {
 	}
 	for _, list := range lists {
 		dir := t.TempDir()
-		b := &box{t: t, dir: dir, tree: filepath.Join(dir, "tree")}
+		b := &Box{T: t, Dir: dir, Tree: filepath.Join(dir, "tree")}
 		b.makeTree(golem, strings.TrimSuffix(list, ".txt")+".sh")
 
 		// What it says is asked of a copy, as it will be of later golems.
 		archive := filepath.Join(folder, strings.TrimSuffix(filepath.Base(list), ".txt")+".tar.gz")
-		b.must(pack(b.dir, archive))
-		asked := newBox(t)
-		b.must(os.RemoveAll(asked.tree))
-		b.must(unpack(archive, asked.dir))
+		b.Must(pack(b.Dir, archive))
+		asked := NewBox(t)
+		b.Must(os.RemoveAll(asked.Tree))
+		b.Must(unpack(archive, asked.Dir))
 		answers, err := json.Marshal(asked.answersTo(golem, list))
-		b.must(err)
-		b.write("answers", string(answers))
-		b.must(pack(b.dir, archive))
-		asked.same("after all was undone by the release itself", strings.Split(strings.TrimSpace(b.read("found")), "\n"))
+		b.Must(err)
+		b.Write("answers", string(answers))
+		b.Must(pack(b.Dir, archive))
+		asked.Same("after all was undone by the release itself", strings.Split(strings.TrimSpace(b.Read("found")), "\n"))
 	}
 }
 
 // makeTree makes a box's tree, journal and scrolls with a released golem.
-func (b *box) makeTree(golem, script string) {
-	b.t.Helper()
+func (b *Box) makeTree(golem, script string) {
+	b.T.Helper()
 	recipe, err := filepath.Abs(releases + "/make")
-	b.must(err)
-	b.must(unix.Mount(b.dir, madeIn, "", unix.MS_BIND, ""))
-	defer func() { b.must(unix.Unmount(madeIn, unix.MNT_DETACH)) }()
+	b.Must(err)
+	b.Must(unix.Mount(b.Dir, madeIn, "", unix.MS_BIND, ""))
+	defer func() { b.Must(unix.Unmount(madeIn, unix.MNT_DETACH)) }()
 	sh := func(script string) {
-		b.t.Helper()
+		b.T.Helper()
 		cmd := exec.Command("sh", "-eu", script)
 		cmd.Dir, cmd.Env = madeIn, []string{"GOLEM=" + golem, "PATH=" + os.Getenv("PATH") + ":/usr/sbin:/sbin", "LC_ALL=C.UTF-8"}
-		b.must(quiet(cmd))
+		b.Must(Quiet(cmd))
 	}
 	sh(filepath.Join(recipe, "found.sh"))
-	b.write("found", strings.Join(b.print(), "\n")+"\n")
-	b.must(os.CopyFS(filepath.Join(b.dir, "scrolls"), os.DirFS(filepath.Join(recipe, "scrolls"))))
+	b.Write("found", strings.Join(b.Print(), "\n")+"\n")
+	b.Must(os.CopyFS(filepath.Join(b.Dir, "scrolls"), os.DirFS(filepath.Join(recipe, "scrolls"))))
 	sh(filepath.Join(recipe, filepath.Base(script)))
 }
 
 // answersTo are golem's answers to a list of commands, each a line with the exit code that it
 // has to end with.
-func (b *box) answersTo(golem, list string) []releasedAnswer {
-	b.t.Helper()
+func (b *Box) answersTo(golem, list string) []releasedAnswer {
+	b.T.Helper()
 	text, err := os.ReadFile(list)
-	b.must(err)
+	b.Must(err)
 	var answers []releasedAnswer
 	for line := range strings.Lines(string(text)) {
 		words := strings.Fields(line)
@@ -96,7 +96,7 @@ func (b *box) answersTo(golem, list string) []releasedAnswer {
 			continue
 		}
 		exit, err := strconv.Atoi(words[0])
-		b.must(err)
+		b.Must(err)
 		r := releasedAnswer{Args: words[1:], Exit: exit}
 		r.Output = r.ask(b, golem)
 		answers = append(answers, r)
@@ -104,51 +104,51 @@ func (b *box) answersTo(golem, list string) []releasedAnswer {
 	return answers
 }
 
-// releasedGolem is the golem of a released commit: built once, from the repository's history,
+// ReleasedGolem is the golem of a released commit: built once, from the repository's history,
 // and kept in the tests' cache.
-func releasedGolem(t testing.TB, commit string) string {
+func ReleasedGolem(t testing.TB, commit string) string {
 	t.Helper()
-	if err := quiet(ofHistory("cat-file", "-e", commit+"^{commit}")); err != nil {
+	if err := Quiet(OfHistory("cat-file", "-e", commit+"^{commit}")); err != nil {
 		why := fmt.Sprintf("the released commit %s is not in this clone's history: git fetch --unshallow gets it (%v)", commit, err)
 		if os.Getenv("CI") == "true" {
 			t.Fatal(why)
 		}
 		t.Skip(why)
 	}
-	cache, err := treeCache()
+	cache, err := CacheDir()
 	if err != nil {
 		t.Fatal(err)
 	}
-	golem, err := cachedTree(cache, "golem-"+commit, func(golem string) error { return buildReleased(commit, golem) })
+	golem, err := CachedTree(cache, "golem-"+commit, func(golem string) error { return buildReleased(commit, golem) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	return golem
 }
 
-// ofHistory is git on this repository, whoever it belongs to.
-func ofHistory(args ...string) *exec.Cmd {
+// OfHistory is git on this repository, whoever it belongs to.
+func OfHistory(args ...string) *exec.Cmd {
 	cmd := exec.Command("git", append([]string{"-c", "safe.directory=*"}, args...)...)
 	cmd.Dir = ".."
 	return cmd
 }
 
 func buildReleased(commit, golem string) error {
-	sources, err := os.MkdirTemp(tools, "released-")
+	sources, err := os.MkdirTemp(Tools, "released-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(sources)
 	all := filepath.Join(sources, "all.tar")
-	if err := quiet(ofHistory("archive", "--output="+all, commit)); err != nil {
+	if err := Quiet(OfHistory("archive", "--output="+all, commit)); err != nil {
 		return err
 	}
-	if err := quiet(exec.Command("tar", "-C", sources, "-xf", all)); err != nil {
+	if err := Quiet(exec.Command("tar", "-C", sources, "-xf", all)); err != nil {
 		return err
 	}
 	build := exec.Command("go", "build", "-buildvcs=false", "-o", golem+".building", ".")
 	build.Dir, build.Env = sources, slices.Concat(os.Environ(), []string{"CGO_ENABLED=0"})
-	if err := quiet(build); err != nil {
+	if err := Quiet(build); err != nil {
 		return err
 	}
 	return os.Rename(golem+".building", golem)

@@ -31,8 +31,8 @@ var makeReleased = flag.String("make-released", "", "make testdata/released/COMM
 // answers every command with the same exit code and, in JSON, with all that the release
 // said; and in the end the tree is as it was before any golem.
 func TestReleasedTreesStay(t *testing.T) {
-	asRoot(t, "give files to their owners")
-	golem, err := built()
+	AsRoot(t, "give files to their owners")
+	golem, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,16 +51,16 @@ func TestReleasedTreesStay(t *testing.T) {
 		name, _ := filepath.Rel(releases, strings.TrimSuffix(archive, ".tar.gz"))
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newBox(t)
-			b.must(os.RemoveAll(b.tree))
-			b.must(unpack(archive, b.dir))
+			b := NewBox(t)
+			b.Must(os.RemoveAll(b.Tree))
+			b.Must(unpack(archive, b.Dir))
 			for _, released := range releasedAnswers(b) {
 				if released.onlyShows() && archive != whole[filepath.Base(archive)] && !steady.Soaking {
 					continue
 				}
 				released.compare(t, released.ask(b, golem))
 			}
-			b.same("after all was undone", strings.Split(strings.TrimSpace(b.read("found")), "\n"))
+			b.Same("after all was undone", strings.Split(strings.TrimSpace(b.Read("found")), "\n"))
 		})
 	}
 }
@@ -86,24 +86,24 @@ func (r releasedAnswer) onlyShows() bool {
 	return false
 }
 
-func releasedAnswers(b *box) []releasedAnswer {
-	b.t.Helper()
+func releasedAnswers(b *Box) []releasedAnswer {
+	b.T.Helper()
 	var answers []releasedAnswer
-	b.must(json.Unmarshal([]byte(b.read("answers")), &answers))
+	b.Must(json.Unmarshal([]byte(b.Read("answers")), &answers))
 	return answers
 }
 
 // ask runs the command again, and wants the same exit code. Where it runs is no part of the
 // answer.
-func (r releasedAnswer) ask(b *box, golem string) string {
-	b.t.Helper()
-	cmd := b.command(r.Args...)
+func (r releasedAnswer) ask(b *Box, golem string) string {
+	b.T.Helper()
+	cmd := b.Command(r.Args...)
 	cmd.Path = golem
-	a := b.finish(cmd)
-	if a.code != r.Exit {
-		b.t.Fatalf("golem %s: exit %d, and %d when it was released\n%s%s", strings.Join(r.Args, " "), a.code, r.Exit, a.stdout, a.stderr)
+	a := b.Finish(cmd)
+	if a.Code != r.Exit {
+		b.T.Fatalf("golem %s: exit %d, and %d when it was released\n%s%s", strings.Join(r.Args, " "), a.Code, r.Exit, a.Stdout, a.Stderr)
 	}
-	return strings.ReplaceAll(a.stdout, b.dir, madeIn)
+	return strings.ReplaceAll(a.Stdout, b.Dir, madeIn)
 }
 
 // compare wants what the release said in what golem says today: of JSON every field and

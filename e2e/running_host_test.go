@@ -6,57 +6,57 @@ import (
 	"testing"
 )
 
-// pagesOnALiveHost runs what help and docs/running.md say of a live host: the examples that
+// PagesOnALiveHost runs what help and docs/running.md say of a live host: the examples that
 // need systemd, the timer, and the line of cron as cron runs it.
-func pagesOnALiveHost(t *testing.T, m *machine) {
+func PagesOnALiveHost(t *testing.T, m *Machine) {
 	t.Helper()
-	page := readPage(t, "../docs/running.md")
-	m.repo(tiny{Name: "app"})
-	m.write("/etc/golem/host/web.hcl", "name = \"web\"\n\nscroll \"app\" {\n  apt \"app\" {}\n  process \"daemon\" {\n    command = [\"sleep\", \"1000\"]\n  }\n}\n\nscroll \"base\" {\n  user \"ann\" {\n    shell = \"/bin/sh\"\n  }\n  file \"/etc/motd\" {\n    content = \"hello\\n\"\n  }\n}\n")
+	page := ReadPage(t, "../docs/running.md")
+	m.Repo(Package{Name: "app"})
+	m.Write("/etc/golem/host/web.hcl", "name = \"web\"\n\nscroll \"app\" {\n  apt \"app\" {}\n  process \"daemon\" {\n    command = [\"sleep\", \"1000\"]\n  }\n}\n\nscroll \"base\" {\n  user \"ann\" {\n    shell = \"/bin/sh\"\n  }\n  file \"/etc/motd\" {\n    content = \"hello\\n\"\n  }\n}\n")
 
 	// Cron: no terminal, nothing to read, another PATH, and a mail for each output.
 	m.layOutPackage()
-	m.must("mkdir", "-p", "/etc/cron.d") // cron's package has it
-	m.sh(snippet(t, page, "cron"))
-	line := regexp.MustCompile(`(?m)^17 \* \* \* \* root (.*)$`).FindStringSubmatch(m.read("/etc/cron.d/golem"))
+	m.Must("mkdir", "-p", "/etc/cron.d") // cron's package has it
+	m.Sh(Snippet(t, page, "cron"))
+	line := regexp.MustCompile(`(?m)^17 \* \* \* \* root (.*)$`).FindStringSubmatch(m.Read("/etc/cron.d/golem"))
 	if line == nil {
 		t.Fatal("there is no line for cron")
 	}
 	cron := func() string {
 		t.Helper()
-		return m.must("setsid", "--wait", "env", "-i", "HOME=/root", "LOGNAME=root", "SHELL=/bin/sh", "PATH=/usr/bin:/bin",
+		return m.Must("setsid", "--wait", "env", "-i", "HOME=/root", "LOGNAME=root", "SHELL=/bin/sh", "PATH=/usr/bin:/bin",
 			"sh", "-c", "cd; { "+line[1]+"; } </dev/null 2>&1")
 	}
-	says(t, cron(), "+ apt:app")
+	Says(t, cron(), "+ apt:app")
 	if said := cron(); said != "" {
 		t.Errorf("a run with nothing to do writes a mail:\n%s", said)
 	}
 
-	drift := "cd /root\n" + snippet(t, page, "drift")
-	if said := m.sh(drift); said != "" {
+	drift := "cd /root\n" + Snippet(t, page, "drift")
+	if said := m.Sh(drift); said != "" {
 		t.Errorf("without drift, the line for drift writes a mail:\n%s", said)
 	}
 	driftOfALiveHost(t, m)
-	says(t, m.sh(drift), "changed by hand")
+	Says(t, m.Sh(drift), "changed by hand")
 
 	// The timer, with the page's settings.
-	from, to, err := block(page, "<!-- file: golem.hcl -->")
-	m.check(err)
-	m.write("/etc/golem/golem.hcl", page[from:to])
-	if said := m.sh("systemd-analyze verify --man=no golem.timer golem.service 2>&1 | grep -a golem || true"); said != "" {
+	from, to, err := MarkedBlock(page, "<!-- file: golem.hcl -->")
+	m.Check(err)
+	m.Write("/etc/golem/golem.hcl", page[from:to])
+	if said := m.Sh("systemd-analyze verify --man=no golem.timer golem.service 2>&1 | grep -a golem || true"); said != "" {
 		t.Errorf("systemd-analyze verify says\n%s", said)
 	}
-	says(t, m.sh(snippet(t, page, "timer")), "Applied as revision")
-	if text := m.read("/etc/motd"); text != "hello\n" {
+	Says(t, m.Sh(Snippet(t, page, "timer")), "Applied as revision")
+	if text := m.Read("/etc/motd"); text != "hello\n" {
 		t.Errorf("after the timer's run the file holds %q", text)
 	}
-	says(t, m.golem(0, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").stdout, "No drift. 4 glyphs match revision")
-	says(t, m.must("systemctl", "list-timers", "--all", "--no-legend", "golem.timer"), "golem.service")
-	m.sh("systemctl disable --quiet --now golem.timer; rm /etc/golem/golem.hcl /etc/cron.d/golem")
-	m.golem(0, "destroy", "--auto-approve", "/etc/golem/host")
+	Says(t, m.Golem(0, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").Stdout, "No drift. 4 glyphs match revision")
+	Says(t, m.Must("systemctl", "list-timers", "--all", "--no-legend", "golem.timer"), "golem.service")
+	m.Sh("systemctl disable --quiet --now golem.timer; rm /etc/golem/golem.hcl /etc/cron.d/golem")
+	m.Golem(0, "destroy", "--auto-approve", "/etc/golem/host")
 
 	// What help shows for a live host.
-	m.write("/root/web.hcl", exampleScroll)
+	m.Write("/root/web.hcl", exampleScroll)
 	ran := 0
 	for _, name := range []string{"apply", "confirm", "recover", "adopt"} {
 		for _, line := range helpExamples(t, name) {
@@ -65,12 +65,12 @@ func pagesOnALiveHost(t *testing.T, m *machine) {
 			}
 			ran++
 			if name == "recover" {
-				m.golem(0, "apply", "--auto-approve", "--confirm-within", "5m", "/root/web.hcl")
+				m.Golem(0, "apply", "--auto-approve", "--confirm-within", "5m", "/root/web.hcl")
 			}
-			m.sh("cd /root; golem() { case $1 in apply) set -- \"$@\" --auto-approve;; esac; command golem \"$@\"; }; " + line)
+			m.Sh("cd /root; golem() { case $1 in apply) set -- \"$@\" --auto-approve;; esac; command golem \"$@\"; }; " + line)
 			if name != "recover" && strings.Contains(line, "--confirm-within") {
-				m.run("golem", "confirm")
-				m.golem(0, "destroy", "--auto-approve", "/root/web.hcl")
+				m.Run("golem", "confirm")
+				m.Golem(0, "destroy", "--auto-approve", "/root/web.hcl")
 			}
 		}
 	}
@@ -81,27 +81,27 @@ func pagesOnALiveHost(t *testing.T, m *machine) {
 
 // driftOfALiveHost moves a package, a unit, an account and a file by hand, and two of them in
 // the scroll as well.
-func driftOfALiveHost(t *testing.T, m *machine) {
+func driftOfALiveHost(t *testing.T, m *Machine) {
 	t.Helper()
 	const scroll = "/etc/golem/host/web.hcl"
-	as := m.read(scroll)
-	says(t, m.golem(0, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").stdout, "No drift. 4 glyphs match revision")
-	m.sh("dpkg --remove app >/dev/null; usermod --shell /bin/bash ann; systemctl stop daemon.service; echo by hand >/etc/motd")
-	said := m.golem(2, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").stdout
+	as := m.Read(scroll)
+	Says(t, m.Golem(0, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").Stdout, "No drift. 4 glyphs match revision")
+	m.Sh("dpkg --remove app >/dev/null; usermod --shell /bin/bash ann; systemctl stop daemon.service; echo by hand >/etc/motd")
+	said := m.Golem(2, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").Stdout
 	for _, key := range []string{"apt:app", "process:daemon", "user:ann", "file:/etc/motd"} {
 		if !regexp.MustCompile(`(?m)^          !   ` + regexp.QuoteMeta(key) + ` +\S`).MatchString(said) {
 			t.Errorf("the host moved %s, and it says\n%s", key, said)
 		}
 	}
-	says(t, said, "Changed: 0 in the scroll, 4 on the host, 0 in both; 0 unchanged.")
+	Says(t, said, "Changed: 0 in the scroll, 4 on the host, 0 in both; 0 unchanged.")
 
-	m.write(scroll, strings.NewReplacer("hello", "hi", `"1000"`, `"2000"`, "user \"ann\" {\n    shell = \"/bin/sh\"\n  }", "file \"/etc/new\" {\n    content = \"\"\n  }").Replace(as))
-	said = m.golem(2, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").stdout
+	m.Write(scroll, strings.NewReplacer("hello", "hi", `"1000"`, `"2000"`, "user \"ann\" {\n    shell = \"/bin/sh\"\n  }", "file \"/etc/new\" {\n    content = \"\"\n  }").Replace(as))
+	said = m.Golem(2, "plan", "--drift", "--detailed-exitcode", "/etc/golem/host").Stdout
 	for _, row := range []string{`          !   apt:app`, `   ~      !   process:daemon`, `   ~      !   file:/etc/motd`, `   -      !   user:ann`, `   \+          file:/etc/new`} {
 		if !regexp.MustCompile(`(?m)^` + row + ` +\S`).MatchString(said) {
 			t.Errorf("%s is not a row of\n%s", row, said)
 		}
 	}
-	says(t, said, "Changed: 1 in the scroll, 1 on the host, 3 in both; 0 unchanged.")
-	m.write(scroll, as)
+	Says(t, said, "Changed: 1 in the scroll, 1 on the host, 3 in both; 0 unchanged.")
+	m.Write(scroll, as)
 }

@@ -17,7 +17,7 @@ type runner struct{ dir string }
 
 func newRunner(t *testing.T) *runner {
 	t.Helper()
-	bin, err := built()
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,10 +75,10 @@ func (r *runner) kept(t *testing.T) (back func(*testing.T)) {
 	}
 }
 
-// snippet is the block of a page behind a marker.
-func snippet(t *testing.T, page, name string) string {
+// Snippet is the block of a page behind a marker.
+func Snippet(t *testing.T, page, name string) string {
 	t.Helper()
-	from, to, err := block(page, "<!-- run: "+name+" -->")
+	from, to, err := MarkedBlock(page, "<!-- run: "+name+" -->")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,9 +86,9 @@ func snippet(t *testing.T, page, name string) string {
 }
 
 // TestRunningPagesSnippetsDoWhatThePageSays runs the snippets of docs/running.md and docs/editors.md that need no
-// live host. pagesOnALiveHost runs those that write to /etc.
+// live host. PagesOnALiveHost runs those that write to /etc.
 func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
-	page := readPage(t, "../docs/running.md")
+	page := ReadPage(t, "../docs/running.md")
 	t.Run("pull request", func(t *testing.T) {
 		r := newRunner(t)
 		var job struct {
@@ -99,7 +99,7 @@ func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
 				}
 			}
 		}
-		if err := yaml.Unmarshal([]byte(snippet(t, page, "pull request")), &job); err != nil {
+		if err := yaml.Unmarshal([]byte(Snippet(t, page, "pull request")), &job); err != nil {
 			t.Fatal(err)
 		}
 		said := ""
@@ -114,11 +114,11 @@ func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
 	})
 	t.Run("editors", func(t *testing.T) {
 		r := newRunner(t)
-		editors := readPage(t, "../docs/editors.md")
-		r.sh(t, snippet(t, editors, "editors"))
-		r.sh(t, "git init -q\n"+snippet(t, editors, "hook"))
+		editors := ReadPage(t, "../docs/editors.md")
+		r.sh(t, Snippet(t, editors, "editors"))
+		r.sh(t, "git init -q\n"+Snippet(t, editors, "hook"))
 		var known map[string]struct{ Body []string }
-		if err := json.Unmarshal([]byte(readPage(t, filepath.Join(r.dir, ".vscode/golem.code-snippets"))), &known); err != nil {
+		if err := json.Unmarshal([]byte(ReadPage(t, filepath.Join(r.dir, ".vscode/golem.code-snippets"))), &known); err != nil {
 			t.Fatal(err)
 		}
 		if body := known["file"].Body; len(body) == 0 || body[0] != `file "/etc/motd" {` {
@@ -133,8 +133,8 @@ func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
 	})
 	t.Run("approval", func(t *testing.T) {
 		r := newRunner(t)
-		r.sh(t, snippet(t, page, "approval"))
-		if got := readPage(t, filepath.Join(r.dir, "tree/etc/motd")); got != "hello\n" {
+		r.sh(t, Snippet(t, page, "approval"))
+		if got := ReadPage(t, filepath.Join(r.dir, "tree/etc/motd")); got != "hello\n" {
 			t.Errorf("the file holds %q", got)
 		}
 	})

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"golem/e2e/steady"
-
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"golem/e2e/steady"
 )
 
 // A scaled is a scroll whose modules and for_each make many glyphs, and a host.
@@ -64,7 +64,7 @@ output "dir" { value = local.dir }
 
 // scaledOf writes files of a scroll and a host.
 func scaledOf(t testing.TB, files map[string]string) *scaled {
-	bin, err := built()
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func (x *scaled) golem(args ...string) cost {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		x.t.Fatalf("golem %v: %v\n%.2000s", args, err, out)
 	}
-	return cost{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), time.Since(start), maxRSS(cmd)}
+	return cost{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), time.Since(start), MaxRSS(cmd)}
 }
 
 // scaleSteps are what is done one after another, each as its arguments before the scroll.

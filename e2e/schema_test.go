@@ -15,26 +15,26 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// A stage is a host tree with a journal and a scroll on it.
-type stage struct {
-	root, scroll string
-	args         []string
+// A Stage is a host tree with a journal and a scroll on it.
+type Stage struct {
+	Root, Scroll string
+	Args         []string
 }
 
-func newStage(t *testing.T) *stage {
+func NewStage(t *testing.T) *Stage {
 	dir := t.TempDir()
-	s := &stage{root: filepath.Join(dir, "root"), scroll: filepath.Join(dir, "s.hcl")}
-	s.args = []string{"--root", s.root, "--state", filepath.Join(dir, "planroom.db"), s.scroll}
-	s.write(t, "etc/passwd", fmt.Sprintf("root:x:%d:%d::/root:/bin/sh\n", os.Getuid(), os.Getgid()))
-	s.write(t, "etc/group", fmt.Sprintf("root:x:%d:\n", os.Getgid()))
-	s.write(t, "etc/hostname", "web1\n")
+	s := &Stage{Root: filepath.Join(dir, "root"), Scroll: filepath.Join(dir, "s.hcl")}
+	s.Args = []string{"--root", s.Root, "--state", filepath.Join(dir, "planroom.db"), s.Scroll}
+	s.Write(t, "etc/passwd", fmt.Sprintf("root:x:%d:%d::/root:/bin/sh\n", os.Getuid(), os.Getgid()))
+	s.Write(t, "etc/group", fmt.Sprintf("root:x:%d:\n", os.Getgid()))
+	s.Write(t, "etc/hostname", "web1\n")
 	return s
 }
 
-// write writes a file of the tree.
-func (s *stage) write(t *testing.T, name, text string) {
+// Write writes a file of the tree.
+func (s *Stage) Write(t *testing.T, name, text string) {
 	t.Helper()
-	path := filepath.Join(s.root, name)
+	path := filepath.Join(s.Root, name)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -46,18 +46,18 @@ func (s *stage) write(t *testing.T, name, text string) {
 	}
 }
 
-// declare writes the scroll.
-func (s *stage) declare(t *testing.T, text string) {
+// Declare writes the scroll.
+func (s *Stage) Declare(t *testing.T, text string) {
 	t.Helper()
-	if err := os.WriteFile(s.scroll, []byte(text), 0o644); err != nil {
+	if err := os.WriteFile(s.Scroll, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// run runs golem on the stage and wants an exit code.
-func (s *stage) run(t *testing.T, code int, command ...string) answer {
+// Run runs golem on the stage and wants an exit code.
+func (s *Stage) Run(t *testing.T, code int, command ...string) Answer {
 	t.Helper()
-	return call{}.must(t, code, append(command, s.args...)...)
+	return Call{}.Must(t, code, append(command, s.Args...)...)
 }
 
 // everyOp has, on a stage where everyOpBefore was applied and the motd changed by hand,
@@ -93,21 +93,21 @@ scroll "b" {
 `
 
 // stageEveryOp prepares a stage for everyOp.
-func stageEveryOp(t *testing.T) *stage {
-	s := newStage(t)
-	s.write(t, "etc/hosts", "127.0.0.1 localhost\n")
-	s.write(t, "etc/conf", "found\n")
-	s.declare(t, everyOpBefore)
-	s.run(t, 0, "apply", "--auto-approve")
-	s.write(t, "etc/motd", "by hand\n")
-	s.declare(t, everyOp)
+func stageEveryOp(t *testing.T) *Stage {
+	s := NewStage(t)
+	s.Write(t, "etc/hosts", "127.0.0.1 localhost\n")
+	s.Write(t, "etc/conf", "found\n")
+	s.Declare(t, everyOpBefore)
+	s.Run(t, 0, "apply", "--auto-approve")
+	s.Write(t, "etc/motd", "by hand\n")
+	s.Declare(t, everyOp)
 	return s
 }
 
 func TestPlanJSONFitsItsSchema(t *testing.T) {
-	v := newValidator()
+	v := NewValidator()
 	s := stageEveryOp(t)
-	doc := v.fits(t, "plan.schema.json", s.run(t, 0, "plan", "--json").stdout)
+	doc := v.Fits(t, "plan.schema.json", s.Run(t, 0, "plan", "--json").Stdout)
 	ops := map[any]bool{}
 	for _, c := range doc["changes"].([]any) {
 		ops[c.(map[string]any)["op"]] = true
@@ -120,9 +120,9 @@ func TestPlanJSONFitsItsSchema(t *testing.T) {
 	if text := fmt.Sprint(doc); strings.Contains(text, "hush") {
 		t.Error("the secret is in the JSON")
 	}
-	s.run(t, 0, "apply", "--auto-approve")
+	s.Run(t, 0, "apply", "--auto-approve")
 	for _, flag := range []string{"--json", "--destroy", "--no-observe"} {
-		doc := v.fits(t, "plan.schema.json", s.run(t, 0, "plan", "--json", flag).stdout)
+		doc := v.Fits(t, "plan.schema.json", s.Run(t, 0, "plan", "--json", flag).Stdout)
 		if changes := len(doc["changes"].([]any)); (changes == 0) != (flag != "--destroy") {
 			t.Errorf("plan %s has %d changes", flag, changes)
 		}
@@ -130,9 +130,9 @@ func TestPlanJSONFitsItsSchema(t *testing.T) {
 }
 
 func TestValidateAndDriftJSONFitTheirSchemas(t *testing.T) {
-	v := newValidator()
+	v := NewValidator()
 	s := stageEveryOp(t)
-	d := v.fits(t, "drift.schema.json", s.run(t, 0, "plan", "--drift", "--json").stdout)
+	d := v.Fits(t, "drift.schema.json", s.Run(t, 0, "plan", "--drift", "--json").Stdout)
 	moved := map[any]bool{}
 	for _, m := range d["moved"].([]any) {
 		moved[m.(map[string]any)["by"]] = true
@@ -140,24 +140,24 @@ func TestValidateAndDriftJSONFitTheirSchemas(t *testing.T) {
 	if !moved["scroll"] || !moved["host"] && !moved["both"] {
 		t.Errorf("the drift is %v, so the schema was not tried on all", d)
 	}
-	ok := v.fits(t, "validate.schema.json", s.run(t, 0, "validate", "--json").stdout)
+	ok := v.Fits(t, "validate.schema.json", s.Run(t, 0, "validate", "--json").Stdout)
 	if ok["valid"] != true || ok["glyphs"] == 0.0 {
 		t.Errorf("of a valid scroll it says %v", ok)
 	}
-	s.declare(t, "file \"/etc/a\" {\n  contnet = 1\n}\nfile \"/etc/b\" { content = [] }\n")
-	bad := v.fits(t, "validate.schema.json", s.run(t, 1, "validate", "--json").stdout)
+	s.Declare(t, "file \"/etc/a\" {\n  contnet = 1\n}\nfile \"/etc/b\" { content = [] }\n")
+	bad := v.Fits(t, "validate.schema.json", s.Run(t, 1, "validate", "--json").Stdout)
 	if n := len(bad["diagnostics"].([]any)); n < 2 || bad["valid"] != false {
 		t.Errorf("of a wrong scroll it says %v", bad)
 	}
 }
 
-// reportOf checks every line of an apply, and returns the last.
-func reportOf(t *testing.T, v *validator, stdout string) map[string]any {
+// ReportOf checks every line of an apply, and returns the last.
+func ReportOf(t *testing.T, v *Validator, stdout string) map[string]any {
 	t.Helper()
 	lines := strings.Split(strings.TrimSuffix(stdout, "\n"), "\n")
 	var last map[string]any
 	for i, line := range lines {
-		last = v.fits(t, "report.schema.json", line)
+		last = v.Fits(t, "report.schema.json", line)
 		if seq := last["seq"]; seq != float64(i+1) {
 			t.Errorf("line %d has seq %v", i+1, seq)
 		}
@@ -169,66 +169,66 @@ func reportOf(t *testing.T, v *validator, stdout string) map[string]any {
 }
 
 func TestApplyJSONFitsItsSchema(t *testing.T) {
-	v := newValidator()
+	v := NewValidator()
 	s := stageEveryOp(t)
-	report := reportOf(t, v, s.run(t, 0, "apply", "--auto-approve", "--json").stdout)
+	report := ReportOf(t, v, s.Run(t, 0, "apply", "--auto-approve", "--json").Stdout)
 	if report["outcome"] != "settled" || report["revision"] != 2.0 {
 		t.Errorf("the report says %v, revision %v", report["outcome"], report["revision"])
 	}
-	report = reportOf(t, v, s.run(t, 0, "apply", "--auto-approve", "--json").stdout)
+	report = ReportOf(t, v, s.Run(t, 0, "apply", "--auto-approve", "--json").Stdout)
 	if report["revision"] != 2.0 || len(report["changes"].([]any)) != 0 {
 		t.Errorf("a second apply reports %v", report)
 	}
-	report = reportOf(t, v, s.run(t, 0, "destroy", "--auto-approve", "--json").stdout)
+	report = ReportOf(t, v, s.Run(t, 0, "destroy", "--auto-approve", "--json").Stdout)
 	if report["outcome"] != "settled" || report["revision"] != 3.0 {
 		t.Errorf("the report of destroy says %v, revision %v", report["outcome"], report["revision"])
 	}
 }
 
 // injected runs apply on the stage with a fault in the system call that moves files in.
-func (s *stage) injected(t *testing.T, fault string) answer {
+func (s *Stage) injected(t *testing.T, fault string) Answer {
 	t.Helper()
-	needStrace(t)
-	bin, err := built()
+	NeedStrace(t)
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	args := append([]string{"-f", "-qq", "-o", "/dev/null", "-e", "trace=renameat2", "-e", "inject=renameat2:" + fault, bin, "apply", "--auto-approve", "--json"}, s.args...)
+	args := append([]string{"-f", "-qq", "-o", "/dev/null", "-e", "trace=renameat2", "-e", "inject=renameat2:" + fault, bin, "apply", "--auto-approve", "--json"}, s.Args...)
 	cmd := exec.Command("strace", args...)
 	var stdout, stderr strings.Builder
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		t.Fatal(err)
 	}
-	return answer{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
+	return Answer{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
 func TestAFailedLeafsReportFitsItsSchema(t *testing.T) {
-	v := newValidator()
-	s := newStage(t)
-	s.declare(t, everyOpBefore)
-	before := treeLines(t, s.root)
+	v := NewValidator()
+	s := NewStage(t)
+	s.Declare(t, everyOpBefore)
+	before := treeLines(t, s.Root)
 	a := s.injected(t, "error=EIO")
-	if a.code != 3 {
-		t.Fatalf("exit %d, want 3\n%s%s", a.code, a.stdout, a.stderr)
+	if a.Code != 3 {
+		t.Fatalf("exit %d, want 3\n%s%s", a.Code, a.Stdout, a.Stderr)
 	}
-	report := reportOf(t, v, a.stdout)
-	if report["outcome"] != "rolled_back" || !strings.Contains(a.stdout, `"type":"failed"`) {
-		t.Errorf("the report of a failed run:\n%s", a.stdout)
+	report := ReportOf(t, v, a.Stdout)
+	if report["outcome"] != "rolled_back" || !strings.Contains(a.Stdout, `"type":"failed"`) {
+		t.Errorf("the report of a failed run:\n%s", a.Stdout)
 	}
-	sameLines(t, "after the rollback", before, treeLines(t, s.root))
+	sameLines(t, "after the rollback", before, treeLines(t, s.Root))
 }
 
 func TestARecoverysReportFitsItsSchema(t *testing.T) {
-	v := newValidator()
-	s := newStage(t)
-	s.declare(t, everyOpBefore)
+	v := NewValidator()
+	s := NewStage(t)
+	s.Declare(t, everyOpBefore)
 	s.injected(t, "signal=SIGKILL")
-	doc := v.fits(t, "plan.schema.json", s.run(t, 0, "plan", "--json").stdout)
+	doc := v.Fits(t, "plan.schema.json", s.Run(t, 0, "plan", "--json").Stdout)
 	if doc["recovers"] == nil {
 		t.Error("the plan after a kill has nothing to recover")
 	}
-	report := reportOf(t, v, s.run(t, 0, "apply", "--auto-approve", "--json").stdout)
+	report := ReportOf(t, v, s.Run(t, 0, "apply", "--auto-approve", "--json").Stdout)
 	if report["recovered"] == nil || report["outcome"] != "settled" {
 		t.Errorf("the report after a kill: %v", report)
 	}
@@ -237,7 +237,7 @@ func TestARecoverysReportFitsItsSchema(t *testing.T) {
 // fits SCHEMA checks every line of the last command's output against a schema.
 func fitsSchema(ts *testscript.TestScript, neg bool, args []string) {
 	need(ts, neg, args, 1, 1, "fits SCHEMA")
-	v := newValidator()
+	v := NewValidator()
 	all := json.NewDecoder(strings.NewReader(ts.ReadFile("stdout")))
 	for {
 		var value any
@@ -246,7 +246,7 @@ func fitsSchema(ts *testscript.TestScript, neg bool, args []string) {
 			return
 		}
 		ts.Check(err)
-		if wrong := v.check(args[0], value); wrong != "" {
+		if wrong := v.Check(args[0], value); wrong != "" {
 			ts.Fatalf("%s: %s in %v", args[0], wrong, value)
 		}
 	}
@@ -281,13 +281,13 @@ scroll "kept" {
 `
 
 func TestTheReportOfEveryEndFitsItsSchema(t *testing.T) {
-	v := newValidator()
-	s := newStage(t)
-	s.declare(t, "name = \"web\"\nscroll \"a\" {\n  file \"/etc/motd\" { content = \"hello\\n\" }\n}\n")
-	s.run(t, 0, "apply", "--auto-approve")
-	s.declare(t, everyEnd)
-	a := s.run(t, 3, "apply", "--auto-approve", "--json")
-	report := reportOf(t, v, a.stdout)
+	v := NewValidator()
+	s := NewStage(t)
+	s.Declare(t, "name = \"web\"\nscroll \"a\" {\n  file \"/etc/motd\" { content = \"hello\\n\" }\n}\n")
+	s.Run(t, 0, "apply", "--auto-approve")
+	s.Declare(t, everyEnd)
+	a := s.Run(t, 3, "apply", "--auto-approve", "--json")
+	report := ReportOf(t, v, a.Stdout)
 	type leaf struct {
 		Leaf, Outcome       string
 		Attempts, Unchanged int
@@ -323,19 +323,19 @@ func TestTheReportOfEveryEndFitsItsSchema(t *testing.T) {
 		t.Errorf("the failure is %+v", f)
 	}
 	for _, event := range []string{"leaf_started", "enacting", "enacted", "checking", "retrying", "failed", "leaf_ended"} {
-		if !strings.Contains(a.stdout, fmt.Sprintf("{\"type\":%q,", event)) {
-			t.Errorf("no event is %s:\n%s", event, a.stdout)
+		if !strings.Contains(a.Stdout, fmt.Sprintf("{\"type\":%q,", event)) {
+			t.Errorf("no event is %s:\n%s", event, a.Stdout)
 		}
 	}
 }
 
 func TestASignOfLifeFitsItsSchema(t *testing.T) {
 	t.Parallel()
-	s := newStage(t)
-	s.declare(t, "name = \"web\"\nfile \"/etc/a\" { content = \"a\" }\ncheck \"command\" {\n  run     = [\"sleep\", \"10.5\"]\n  timeout = \"1m\"\n}\n")
-	a := s.run(t, 0, "apply", "--auto-approve", "--json")
-	reportOf(t, newValidator(), a.stdout)
-	if n := strings.Count(a.stdout, `"type":"alive"`); n != 1 || !strings.Contains(a.stdout, `"leaf":"web","key":"","elapsed":10,"message":"sleep 10.5"`) {
-		t.Errorf("%d signs of life:\n%s", n, a.stdout)
+	s := NewStage(t)
+	s.Declare(t, "name = \"web\"\nfile \"/etc/a\" { content = \"a\" }\ncheck \"command\" {\n  run     = [\"sleep\", \"10.5\"]\n  timeout = \"1m\"\n}\n")
+	a := s.Run(t, 0, "apply", "--auto-approve", "--json")
+	ReportOf(t, NewValidator(), a.Stdout)
+	if n := strings.Count(a.Stdout, `"type":"alive"`); n != 1 || !strings.Contains(a.Stdout, `"leaf":"web","key":"","elapsed":10,"message":"sleep 10.5"`) {
+		t.Errorf("%d signs of life:\n%s", n, a.Stdout)
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// A validator checks values against the JSON Schemas in docs/, by their files' names. It is
+// A Validator checks values against the JSON Schemas in docs/, by their files' names. It is
 // strict: a property that no schema describes is a mistake.
-type validator struct{ schemas map[string]*jsonschema.Schema }
+type Validator struct{ schemas map[string]*jsonschema.Schema }
 
-// newValidator is the one validator; a schema that is none itself ends the tests.
-var newValidator = sync.OnceValue(func() *validator {
+// NewValidator is the one validator; a schema that is none itself ends the tests.
+var NewValidator = sync.OnceValue(func() *Validator {
 	v, err := readSchemas("../docs")
 	if err != nil {
 		panic(err)
@@ -25,7 +25,7 @@ var newValidator = sync.OnceValue(func() *validator {
 	return v
 })
 
-func readSchemas(dir string) (*validator, error) {
+func readSchemas(dir string) (*Validator, error) {
 	const base = "docs:///"
 	c := jsonschema.NewCompiler()
 	files, err := filepath.Glob(filepath.Join(dir, "*.schema.json"))
@@ -45,7 +45,7 @@ func readSchemas(dir string) (*validator, error) {
 			return nil, err
 		}
 	}
-	v := &validator{map[string]*jsonschema.Schema{}}
+	v := &Validator{map[string]*jsonschema.Schema{}}
 	for _, file := range files {
 		name := filepath.Base(file)
 		if v.schemas[name], err = c.Compile(base + name); err != nil {
@@ -73,8 +73,8 @@ func strict(schema any) any {
 	return schema
 }
 
-// check says what is wrong with a value; "" if nothing is.
-func (v *validator) check(file string, value any) string {
+// Check says what is wrong with a value; "" if nothing is.
+func (v *Validator) Check(file string, value any) string {
 	schema := v.schemas[file]
 	if schema == nil {
 		return "there is no docs/" + file
@@ -85,14 +85,14 @@ func (v *validator) check(file string, value any) string {
 	return ""
 }
 
-// fits checks one JSON text against a schema file and returns its value.
-func (v *validator) fits(t *testing.T, file, text string) map[string]any {
+// Fits checks one JSON text against a schema file and returns its value.
+func (v *Validator) Fits(t *testing.T, file, text string) map[string]any {
 	t.Helper()
 	var value map[string]any
 	if err := json.Unmarshal([]byte(text), &value); err != nil {
 		t.Fatalf("%v in\n%s", err, text)
 	}
-	if wrong := v.check(file, value); wrong != "" {
+	if wrong := v.Check(file, value); wrong != "" {
 		t.Errorf("%s: %s", file, wrong)
 	}
 	return value
@@ -100,10 +100,10 @@ func (v *validator) fits(t *testing.T, file, text string) map[string]any {
 
 // A validator that finds nothing wrong with anything would prove nothing.
 func TestTheValidatorFindsMistakes(t *testing.T) {
-	good := newStage(t)
-	good.declare(t, `file "/etc/motd" { content = "x" }`)
-	text := good.run(t, 0, "plan", "--json").stdout
-	v := newValidator()
+	good := NewStage(t)
+	good.Declare(t, `file "/etc/motd" { content = "x" }`)
+	text := good.Run(t, 0, "plan", "--json").Stdout
+	v := NewValidator()
 	for name, spoil := range map[string]func(doc map[string]any){
 		"a field too many":   func(doc map[string]any) { doc["more"] = 1.0 },
 		"a field too few":    func(doc map[string]any) { delete(doc, "summary") },
@@ -120,11 +120,11 @@ func TestTheValidatorFindsMistakes(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &doc); err != nil {
 			t.Fatal(err)
 		}
-		if wrong := v.check("plan.schema.json", doc); wrong != "" {
+		if wrong := v.Check("plan.schema.json", doc); wrong != "" {
 			t.Fatal(wrong)
 		}
 		spoil(doc)
-		if wrong := v.check("plan.schema.json", doc); wrong == "" {
+		if wrong := v.Check("plan.schema.json", doc); wrong == "" {
 			t.Errorf("%s: not found", name)
 		}
 	}

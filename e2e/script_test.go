@@ -18,21 +18,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-var update = flag.Bool("update", false, "rewrite the expected outputs in testdata/script")
+var Update = flag.Bool("update", false, "rewrite the expected outputs in testdata/script")
 
 // TestScript runs every script in testdata/script. A script finds golem on its PATH and
 // its journal named in GOLEM_STATE; its host is the directory tree, its user's home
 // is home. In the tree, whoever runs the tests is called me.
-func TestScript(t *testing.T) { testscript.Run(t, scriptParams(t)) }
+func TestScript(t *testing.T) { testscript.Run(t, ScriptParams(t)) }
 
-func scriptParams(t *testing.T) testscript.Params {
+func ScriptParams(t *testing.T) testscript.Params {
 	t.Helper()
-	bin, err := built()
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return testscript.Params{
-		Dir: "testdata/script", UpdateScripts: *update, RequireExplicitExec: true, RequireUniqueNames: true,
+		Dir: "testdata/script", UpdateScripts: *Update, RequireExplicitExec: true, RequireUniqueNames: true,
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("PATH", filepath.Dir(bin)+":"+os.Getenv("PATH")+":/usr/sbin:/sbin")
 			env.Setenv("GOLEM_STATE", filepath.Join(env.WorkDir, "planroom.db"))
@@ -68,7 +68,7 @@ func condition(cond string) (bool, error) {
 	case "root":
 		return os.Geteuid() == 0, nil
 	case "mount":
-		return mountable(), nil
+		return Mountable(), nil
 	}
 	return false, fmt.Errorf("there is no condition %q", cond)
 }
@@ -100,7 +100,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 // fingerprint NAME [PATH] remembers a tree.
 func takePrint(ts *testscript.TestScript, neg bool, args []string) {
 	need(ts, neg, args, 1, 2, "fingerprint NAME [PATH]")
-	lines, err := fingerprint(ts.MkAbs(append(args, "tree")[1]))
+	lines, err := Fingerprint(ts.MkAbs(append(args, "tree")[1]))
 	ts.Check(err)
 	ts.Value(printsKey{}).(map[string][]string)[args[0]] = lines
 }
@@ -114,9 +114,9 @@ func unchanged(ts *testscript.TestScript, neg bool, args []string) {
 	if !ok {
 		ts.Fatalf("no fingerprint is called %q", args[0])
 	}
-	got, err := fingerprint(ts.MkAbs(append(args, "tree")[1]))
+	got, err := Fingerprint(ts.MkAbs(append(args, "tree")[1]))
 	ts.Check(err)
-	switch diff := difference(want, got); {
+	switch diff := Difference(want, got); {
 	case neg && diff == "":
 		ts.Fatalf("the tree is as it was")
 	case !neg && diff != "":
@@ -191,13 +191,13 @@ func links(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// tookTime is how a report tells how long a run took.
-var tookTime = regexp.MustCompile(`(as revision \d+ in )[\d.hms]+`)
+// TookTime is how a report tells how long a run took.
+var TookTime = regexp.MustCompile(`(as revision \d+ in )[\d.hms]+`)
 
 // untimed FILE writes what the last command printed, without how long it took.
 func saidUntimed(ts *testscript.TestScript, neg bool, args []string) {
 	need(ts, neg, args, 1, 1, "untimed FILE")
-	said := tookTime.ReplaceAllString(ts.ReadFile("stdout"), "${1}TIME")
+	said := TookTime.ReplaceAllString(ts.ReadFile("stdout"), "${1}TIME")
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(said), 0o644))
 }
 

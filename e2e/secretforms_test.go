@@ -20,9 +20,9 @@ import (
 	"golem/e2e/steady"
 )
 
-// forms are the shapes in which a secret could show: itself, encoded, hashed, alone and
+// Forms are the shapes in which a secret could show: itself, encoded, hashed, alone and
 // with the end of its line.
-func forms(secret string) []string {
+func Forms(secret string) []string {
 	quoted, _ := json.Marshal(secret)
 	all := []string{
 		secret, strings.ReplaceAll(secret, "/", `\/`), strings.ReplaceAll(secret, "/", "%2F"), url.QueryEscape(secret), url.PathEscape(secret),
@@ -44,18 +44,18 @@ func forms(secret string) []string {
 	return all
 }
 
-// joints are what stands between the parts of a text that was wrapped: blanks, frames, and the
+// Joints are what stands between the parts of a text that was wrapped: blanks, frames, and the
 // quotes and commas of a list.
-var joints = regexp.MustCompile(`[\s│|>+-]+`)
+var Joints = regexp.MustCompile(`[\s│|>+-]+`)
 
-// hides wants no form of a secret in what golem printed or wrote, split over lines neither.
-func hides(t *testing.T, secret, said string) {
+// Hides wants no form of a secret in what golem printed or wrote, split over lines neither.
+func Hides(t *testing.T, secret, said string) {
 	t.Helper()
-	joined := joints.ReplaceAllString(said, "")
-	for _, form := range forms(secret) {
+	joined := Joints.ReplaceAllString(said, "")
+	for _, form := range Forms(secret) {
 		if at := strings.Index(said, form); at >= 0 {
 			t.Errorf("%q is in what golem printed: …%s", form, said[max(0, at-300):min(len(said), at+len(form)+40)])
-		} else if form := joints.ReplaceAllString(form, ""); len(form) > 6 && strings.Contains(joined, form) {
+		} else if form := Joints.ReplaceAllString(form, ""); len(form) > 6 && strings.Contains(joined, form) {
 			t.Errorf("%q is in what golem printed, in parts:\n%s", form, said)
 		}
 	}
@@ -68,11 +68,11 @@ func TestFormsFindASecretInEveryShape(t *testing.T) {
 		secret, base64.StdEncoding.EncodeToString([]byte("ab" + secret + "cd")), base64.URLEncoding.EncodeToString([]byte("a" + secret + "c")),
 		hex.EncodeToString([]byte(secret)), url.QueryEscape(secret), fmt.Sprintf("%x", sha256.Sum256([]byte(secret)))[:12],
 	} {
-		if !slices.ContainsFunc(forms(secret), func(form string) bool { return strings.Contains(text, form) }) {
+		if !slices.ContainsFunc(Forms(secret), func(form string) bool { return strings.Contains(text, form) }) {
 			t.Errorf("nothing finds %s", text)
 		}
 	}
-	if joined := joints.ReplaceAllString("s3cret-\n  Value-9/+x", ""); !strings.Contains(joined, joints.ReplaceAllString(secret, "")) {
+	if joined := Joints.ReplaceAllString("s3cret-\n  Value-9/+x", ""); !strings.Contains(joined, Joints.ReplaceAllString(secret, "")) {
 		t.Errorf("nothing finds one that is split: %s", joined)
 	}
 }
@@ -80,16 +80,16 @@ func TestFormsFindASecretInEveryShape(t *testing.T) {
 // secretValues are expressions of many types with a secret in them.
 var secretValues = []string{
 	"var.pw", "[var.pw]", "{ a = var.pw }", "{ (var.pw) = \"x\" }", "{ a = [var.pw] }", "[{ source = var.pw }]",
-	"\"/etc/${var.pw}\"", "\"%s${var.pw}\"", "sensitive(\"" + theSecret + "\")",
+	"\"/etc/${var.pw}\"", "\"%s${var.pw}\"", "sensitive(\"" + TheSecret + "\")",
 }
 
-const secretVariable = "name = \"web\"\nvariable \"pw\" {\n  type = string\n  sensitive = true\n  default = \"" + theSecret + "\"\n}\n"
+const secretVariable = "name = \"web\"\nvariable \"pw\" {\n  type = string\n  sensitive = true\n  default = \"" + TheSecret + "\"\n}\n"
 
 // TestNoArgumentOfAnyKindShowsASecret gives every argument of every kind values with a secret
 // in them, right and wrong ones, and reads what golem makes of it.
 func TestNoArgumentOfAnyKindShowsASecret(t *testing.T) {
 	t.Parallel()
-	s := newStage(t)
+	s := NewStage(t)
 	row := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|")
 	pages, err := filepath.Glob("../docs/kinds/*.md")
 	if err != nil || len(pages) < 10 {
@@ -98,7 +98,7 @@ func TestNoArgumentOfAnyKindShowsASecret(t *testing.T) {
 	for n, page := range pages {
 		kind := strings.TrimSuffix(filepath.Base(page), ".md")
 		args := []string{"for_each", "when", "on_undeclare", "protect", "moved_from"}
-		for _, m := range row.FindAllStringSubmatch(readPage(t, page), -1) {
+		for _, m := range row.FindAllStringSubmatch(ReadPage(t, page), -1) {
 			args = append(args, m[1])
 		}
 		var scroll strings.Builder
@@ -113,14 +113,14 @@ func TestNoArgumentOfAnyKindShowsASecret(t *testing.T) {
 				fmt.Fprintf(&scroll, "%s %q {\n%s  %s = %s\n}\n", kind, label, path, arg, value)
 			}
 		}
-		s.declare(t, scroll.String())
+		s.Declare(t, scroll.String())
 		commands := [][]string{{"plan"}, {"validate", "--json"}}
 		if n%steady.Every(4) != 0 {
 			commands = commands[:1] // JSON tells the same mistakes, whatever the kind
 		}
 		for _, command := range commands {
-			a := s.run(t, 1, command...)
-			hides(t, theSecret, a.stdout+a.stderr)
+			a := s.Run(t, 1, command...)
+			Hides(t, TheSecret, a.Stdout+a.Stderr)
 		}
 	}
 }
@@ -129,37 +129,37 @@ func TestNoArgumentOfAnyKindShowsASecret(t *testing.T) {
 // in the lines that go with a mistake.
 func TestASecretThatIsSpelledOutStandsInNoSnippet(t *testing.T) {
 	t.Parallel()
-	s := newStage(t)
-	const lines = "<<-EOT\n    " + theSecret + "\n    " + theSecret + "\n  EOT\n"
+	s := NewStage(t)
+	const lines = "<<-EOT\n    " + TheSecret + "\n    " + TheSecret + "\n  EOT\n"
 	for name, scroll := range map[string]string{
-		"a file's content":   "file \"/etc/a\" {\n  content = [\"" + theSecret + "\"]\n  sensitive = true\n}\n",
+		"a file's content":   "file \"/etc/a\" {\n  content = [\"" + TheSecret + "\"]\n  sensitive = true\n}\n",
 		"two contents":       "file \"/etc/a\" {\n  content = " + lines + "  content_base64 = " + lines + "  sensitive = true\n}\n",
-		"a call":             "file \"/etc/a\" { content = upper([\"x\", sensitive(\"" + theSecret + "\")]) }\n",
-		"two calls":          "file \"/etc/a\" { content = sensitive(\"" + theSecret + "\") + sensitive(\"" + theSecret + "\") }\n",
-		"a call within":      "file \"/etc/a\" {\n  content = upper(sensitive(\"" + theSecret + "\"), 1)\n  sensitive = true\n}\n",
-		"a variable's value": "variable \"pw\" {\n  type = number\n  default = \"" + theSecret + "\"\n  sensitive = true\n}\n",
+		"a call":             "file \"/etc/a\" { content = upper([\"x\", sensitive(\"" + TheSecret + "\")]) }\n",
+		"two calls":          "file \"/etc/a\" { content = sensitive(\"" + TheSecret + "\") + sensitive(\"" + TheSecret + "\") }\n",
+		"a call within":      "file \"/etc/a\" {\n  content = upper(sensitive(\"" + TheSecret + "\"), 1)\n  sensitive = true\n}\n",
+		"a variable's value": "variable \"pw\" {\n  type = number\n  default = \"" + TheSecret + "\"\n  sensitive = true\n}\n",
 		"a validation": secretVariable[strings.Index(secretVariable, "variable"):strings.LastIndex(secretVariable, "}")] +
 			"  validation {\n    condition = length(var.pw) > 99\n    error_message = \"${var.pw} is too short.\"\n  }\n}\n",
-		"a password":           "user \"ann\" { password = [\"" + theSecret + "\"] }\n",
-		"a local":              "locals {\n  a = upper([sensitive(\"" + theSecret + "\")])\n}\nfile \"/etc/a\" { content = local.a }\n",
-		"a for_each":           "file \"a\" {\n  for_each = [sensitive(\"" + theSecret + "\")]\n  path = each.value\n  content = \"\"\n}\n",
-		"a key":                "file \"a\" {\n  for_each = toset([sensitive(\"" + theSecret + "\")])\n  path = \"/etc/${each.key}\"\n  content = \"\"\n}\n",
-		"an open quote":        "file \"/etc/a\" {\n  content = \"" + theSecret + "\n  sensitive = true\n}\n",
-		"a quote too late":     "file \"/etc/a\" {\n  content = " + theSecret + "\"\n  sensitive = true\n}\n",
-		"single quotes":        "variable \"pw\" {\n  default = '" + theSecret + "'\n  sensitive = true\n}\n",
-		"no equals sign":       "user \"ann\" {\n  password \"" + theSecret + "\"\n}\n",
-		"no brackets":          "locals {\n  a = sensitive \"" + theSecret + "\"\n}\n",
-		"a label without end":  "variable \"pw {\n  sensitive = true\n  default = \"" + theSecret + "\"\n}\n",
-		"an open brace":        "file \"/etc/a\" {\n  sensitive = true\n  content = <<EOT\nkey \"a\" {\n" + theSecret + " ${ x\n}\nEOT\n}\n",
-		"all on one line":      "variable \"pw\" { sensitive = true default = \"" + theSecret + "\" }\n",
-		"a list without comma": "command \"a\" {\n  sensitive = true\n  run = [\"a\" \"" + theSecret + "\"]\n}\n",
+		"a password":           "user \"ann\" { password = [\"" + TheSecret + "\"] }\n",
+		"a local":              "locals {\n  a = upper([sensitive(\"" + TheSecret + "\")])\n}\nfile \"/etc/a\" { content = local.a }\n",
+		"a for_each":           "file \"a\" {\n  for_each = [sensitive(\"" + TheSecret + "\")]\n  path = each.value\n  content = \"\"\n}\n",
+		"a key":                "file \"a\" {\n  for_each = toset([sensitive(\"" + TheSecret + "\")])\n  path = \"/etc/${each.key}\"\n  content = \"\"\n}\n",
+		"an open quote":        "file \"/etc/a\" {\n  content = \"" + TheSecret + "\n  sensitive = true\n}\n",
+		"a quote too late":     "file \"/etc/a\" {\n  content = " + TheSecret + "\"\n  sensitive = true\n}\n",
+		"single quotes":        "variable \"pw\" {\n  default = '" + TheSecret + "'\n  sensitive = true\n}\n",
+		"no equals sign":       "user \"ann\" {\n  password \"" + TheSecret + "\"\n}\n",
+		"no brackets":          "locals {\n  a = sensitive \"" + TheSecret + "\"\n}\n",
+		"a label without end":  "variable \"pw {\n  sensitive = true\n  default = \"" + TheSecret + "\"\n}\n",
+		"an open brace":        "file \"/etc/a\" {\n  sensitive = true\n  content = <<EOT\nkey \"a\" {\n" + TheSecret + " ${ x\n}\nEOT\n}\n",
+		"all on one line":      "variable \"pw\" { sensitive = true default = \"" + TheSecret + "\" }\n",
+		"a list without comma": "command \"a\" {\n  sensitive = true\n  run = [\"a\" \"" + TheSecret + "\"]\n}\n",
 	} {
-		s.declare(t, "name = \"web\"\n"+scroll)
-		a := s.run(t, 1, "plan")
-		if !strings.Contains(a.stderr, "Error: ") {
-			t.Errorf("%s: golem plan says\n%s", name, a.stderr)
+		s.Declare(t, "name = \"web\"\n"+scroll)
+		a := s.Run(t, 1, "plan")
+		if !strings.Contains(a.Stderr, "Error: ") {
+			t.Errorf("%s: golem plan says\n%s", name, a.Stderr)
 		}
-		hides(t, theSecret, a.stdout+a.stderr)
+		Hides(t, TheSecret, a.Stdout+a.Stderr)
 	}
 }
 
@@ -167,11 +167,11 @@ func TestASecretThatIsSpelledOutStandsInNoSnippet(t *testing.T) {
 // other arguments, in one console.
 func TestNoFunctionShowsASecretInItsMistakes(t *testing.T) {
 	t.Parallel()
-	s := newStage(t)
-	s.declare(t, secretVariable+"locals {\n  m = { a = 1 }\n  obj = { (nonsensitive(\"x\")) = var.pw }\n}\n")
+	s := NewStage(t)
+	s.Declare(t, secretVariable+"locals {\n  m = { a = 1 }\n  obj = { (nonsensitive(\"x\")) = var.pw }\n}\n")
 	values := []string{"var.pw", "[var.pw]", "{ a = var.pw }", "local.obj", "1", "\"x\""}
 	var lines strings.Builder
-	for _, f := range functionsInTheSource(t) {
+	for _, f := range FunctionsInTheSource(t) {
 		if f == "nonsensitive" {
 			continue // it is there to show one
 		}
@@ -189,9 +189,9 @@ func TestNoFunctionShowsASecretInItsMistakes(t *testing.T) {
 	} {
 		lines.WriteString(e + "\n")
 	}
-	a := call{stdin: lines.String()}.golem(t, "console", "--root", s.root, s.scroll)
-	if a.code != 1 || !strings.Contains(a.stdout, "(sensitive value)") || strings.Count(a.stderr, "Error: ") < 1000 {
-		t.Fatalf("exit %d, %d answers, %d mistakes", a.code, strings.Count(a.stdout, "\n"), strings.Count(a.stderr, "Error: "))
+	a := Call{Stdin: lines.String()}.Golem(t, "console", "--root", s.Root, s.Scroll)
+	if a.Code != 1 || !strings.Contains(a.Stdout, "(sensitive value)") || strings.Count(a.Stderr, "Error: ") < 1000 {
+		t.Fatalf("exit %d, %d answers, %d mistakes", a.Code, strings.Count(a.Stdout, "\n"), strings.Count(a.Stderr, "Error: "))
 	}
-	hides(t, theSecret, a.stdout+a.stderr)
+	Hides(t, TheSecret, a.Stdout+a.Stderr)
 }

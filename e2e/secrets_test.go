@@ -11,8 +11,8 @@ import (
 	"golem/e2e/steady"
 )
 
-// theSecret stands in every place where a scroll can have one, and nowhere else.
-const theSecret = "s3cret-Value-9/+x"
+// TheSecret stands in every place where a scroll can have one, and nowhere else.
+const TheSecret = "s3cret-Value-9/+x"
 
 // secretScroll has it in files, lines, blocks, entries, templates, for_each's values,
 // inputs and outputs of modules, arguments of functions, and validation.
@@ -87,8 +87,8 @@ output "url" { value = "db://${var.password}@host" }
 // every file that was written, but for the journal and the host itself.
 func TestSecretsAreInNothingThatGolemPrintsOrWrites(t *testing.T) {
 	t.Parallel()
-	s := newStage(t)
-	dir := filepath.Dir(s.root)
+	s := NewStage(t)
+	dir := filepath.Dir(s.Root)
 	scroll := filepath.Join(dir, "site")
 	for name, text := range secretScroll {
 		path := filepath.Join(scroll, name)
@@ -99,18 +99,18 @@ func TestSecretsAreInNothingThatGolemPrintsOrWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.write(t, "etc/shared", "one\npassword=f0und-Value\ntwo\n")
-	s.write(t, "etc/app.json", "{\n  \"auth\": {\"user\": \"x\"}\n}\n")
-	common := []string{"--root", s.root, "--state", filepath.Join(dir, "journal", "planroom.db")}
+	s.Write(t, "etc/shared", "one\npassword=f0und-Value\ntwo\n")
+	s.Write(t, "etc/app.json", "{\n  \"auth\": {\"user\": \"x\"}\n}\n")
+	common := []string{"--root", s.Root, "--state", filepath.Join(dir, "journal", "planroom.db")}
 	var said strings.Builder
 	golem := func(code int, args ...string) {
 		t.Helper()
 		all := append(slices.Clone(common), args...)
-		a := call{env: []string{"GOLEM_VAR_password=" + theSecret}, stdin: "var.password\nlocal.users\nnosuch(var.password)\n"}.golem(t, all...)
-		if a.code != code {
-			t.Errorf("golem %s exits %d, not %d:\n%s%s", strings.Join(args, " "), a.code, code, a.stdout, a.stderr)
+		a := Call{Env: []string{"GOLEM_VAR_password=" + TheSecret}, Stdin: "var.password\nlocal.users\nnosuch(var.password)\n"}.Golem(t, all...)
+		if a.Code != code {
+			t.Errorf("golem %s exits %d, not %d:\n%s%s", strings.Join(args, " "), a.Code, code, a.Stdout, a.Stderr)
 		}
-		said.WriteString("$ golem " + strings.Join(args, " ") + "\n" + a.stdout + a.stderr)
+		said.WriteString("$ golem " + strings.Join(args, " ") + "\n" + a.Stdout + a.Stderr)
 	}
 	saved := filepath.Join(dir, "out", "web.plan")
 	if err := os.Mkdir(filepath.Dir(saved), 0o700); err != nil {
@@ -129,12 +129,12 @@ func TestSecretsAreInNothingThatGolemPrintsOrWrites(t *testing.T) {
 	golem(0, "show", "--json", saved)
 	golem(0, "apply", "--auto-approve", saved)
 	golem(5, "apply", "--auto-approve", saved)
-	s.write(t, "etc/token", "h4nd-Value\n")
-	s.write(t, "etc/shared", "one\npassword=h4nd-Value\ntwo\n")
-	if err := os.Remove(filepath.Join(s.root, "etc/linked")); err != nil {
+	s.Write(t, "etc/token", "h4nd-Value\n")
+	s.Write(t, "etc/shared", "one\npassword=h4nd-Value\ntwo\n")
+	if err := os.Remove(filepath.Join(s.Root, "etc/linked")); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Symlink("h4nd-Value", filepath.Join(s.root, "etc/linked")); err != nil {
+	if err := os.Symlink("h4nd-Value", filepath.Join(s.Root, "etc/linked")); err != nil {
 		t.Fatal(err)
 	}
 	golem(0, "plan", "--drift", scroll)
@@ -175,15 +175,15 @@ func TestSecretsAreInNothingThatGolemPrintsOrWrites(t *testing.T) {
 			t.Errorf("%s is nowhere in what golem printed", shown)
 		}
 	}
-	for _, secret := range []string{theSecret, "f0und-Value", "h4nd-Value"} {
-		hides(t, secret, said.String())
+	for _, secret := range []string{TheSecret, "f0und-Value", "h4nd-Value"} {
+		Hides(t, secret, said.String())
 	}
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || strings.HasPrefix(path, filepath.Join(dir, "journal")) || strings.HasPrefix(path, s.root) {
+		if err != nil || entry.IsDir() || strings.HasPrefix(path, filepath.Join(dir, "journal")) || strings.HasPrefix(path, s.Root) {
 			return err
 		}
 		data, err := os.ReadFile(path)
-		hides(t, theSecret, string(data))
+		Hides(t, TheSecret, string(data))
 		return err
 	})
 	if err != nil {

@@ -81,25 +81,25 @@ scroll "container" {
 
 // secretsOfALiveHost looks for them in all that golem says, in what other users see of the
 // programs that it starts, and in all that it wrote but the journal and what it was told to.
-func secretsOfALiveHost(t *testing.T, m *machine) {
+func secretsOfALiveHost(t *testing.T, m *Machine) {
 	t.Helper()
 	const hash = "$6$abcdefgh$s3cretHash1s3cretHash2s3cretHash3"
 	given := []string{"--var-file", "/root/vars"} // --var would be in the list of processes
-	m.sh("umask 077; printf 'pw = \"%s\"\\nhash = \"%s\"\\n' '" + theSecret + "' '" + hash + "' >/root/vars")
+	m.Sh("umask 077; printf 'pw = \"%s\"\\nhash = \"%s\"\\n' '" + TheSecret + "' '" + hash + "' >/root/vars")
 	var said strings.Builder
 	golem := func(code int, args ...string) {
 		t.Helper()
-		a := m.golem(code, append(args, given...)...)
-		said.WriteString(a.stdout + a.stderr)
+		a := m.Golem(code, append(args, given...)...)
+		said.WriteString(a.Stdout + a.Stderr)
 	}
-	m.declare(liveSecrets)
+	m.Declare(liveSecrets)
 	golem(1, "plan", "/root/site")
-	m.declare(strings.Split(liveSecrets, `scroll "container"`)[0])
+	m.Declare(strings.Split(liveSecrets, `scroll "container"`)[0])
 	golem(0, "plan", "/root/site")
 	golem(0, "plan", "--json", "/root/site")
 	golem(3, "apply", "--auto-approve", "/root/site")
 	golem(3, "apply", "--auto-approve", "--json", "/root/site")
-	m.sh("echo by hand >>/etc/tested; usermod -p '$6$other$hand' ann; systemctl stop daemon.service")
+	m.Sh("echo by hand >>/etc/tested; usermod -p '$6$other$hand' ann; systemctl stop daemon.service")
 	golem(0, "plan", "--drift", "/root/site")
 	golem(0, "plan", "/root/site")
 	golem(0, "plan", "--markdown", "/root/site")
@@ -120,16 +120,16 @@ func secretsOfALiveHost(t *testing.T, m *machine) {
 	} {
 		golem(0, args...)
 	}
-	said.WriteString(m.sh("cat /run/args /root/site.plan; systemctl show daemon.service; cat /etc/systemd/system/daemon.service; journalctl --no-pager -t golem"))
+	said.WriteString(m.Sh("cat /run/args /root/site.plan; systemctl show daemon.service; cat /etc/systemd/system/daemon.service; journalctl --no-pager -t golem"))
 	golem(0, "destroy", "--auto-approve", "/root/site")
 	for _, leaf := range []string{"words", "env", "test", "process"} {
-		says(t, said.String(), leaf)
+		Says(t, said.String(), leaf)
 	}
-	says(t, said.String(), "its log is not shown")
+	Says(t, said.String(), "its log is not shown")
 	for _, code := range []string{"4", "5", "6"} {
-		says(t, said.String(), "exit status "+code)
+		Says(t, said.String(), "exit status "+code)
 	}
-	hides(t, theSecret, said.String())
-	hides(t, hash, said.String())
-	hides(t, "$6$other$hand", said.String())
+	Hides(t, TheSecret, said.String())
+	Hides(t, hash, said.String())
+	Hides(t, "$6$other$hand", said.String())
 }

@@ -10,7 +10,7 @@ import (
 
 // TestEveryClaimOfSecurityNamesItsTest: a claim without a test is a hope.
 func TestEveryClaimOfSecurityNamesItsTest(t *testing.T) {
-	page := readPage(t, "../SECURITY.md")
+	page := ReadPage(t, "../SECURITY.md")
 	names := regexp.MustCompile(`<!-- (\w+) -->`).FindAllStringSubmatch(page, -1)
 	if len(names) < 10 {
 		t.Fatalf("SECURITY.md names %d tests", len(names))
@@ -28,12 +28,12 @@ func TestEveryClaimOfSecurityNamesItsTest(t *testing.T) {
 // TestLoadingAScrollRunsNothing: validate and fmt start no program and write nothing, whatever a scroll holds.
 func TestLoadingAScrollRunsNothing(t *testing.T) {
 	t.Parallel()
-	b := newBox(t)
-	b.declare("command \"x\" {\n  run    = [\"true\"]\n  unless = [\"false\"]\n}\ncheck \"command\" {\n  run = [\"true\"]\n}\n" +
+	b := NewBox(t)
+	b.Declare("command \"x\" {\n  run    = [\"true\"]\n  unless = [\"false\"]\n}\ncheck \"command\" {\n  run = [\"true\"]\n}\n" +
 		"data \"command\" \"x\" {\n  run = [\"true\"]\n}\n")
-	before, tree := b.print(), b.tree
-	b.tree = "/" // a live host, on which golem would run these
-	for _, args := range [][]string{{"validate", b.scroll}, {"fmt", "--check", b.scroll}} {
+	before, tree := b.Print(), b.Tree
+	b.Tree = "/" // a live host, on which golem would run these
+	for _, args := range [][]string{{"validate", b.Scroll}, {"fmt", "--check", b.Scroll}} {
 		programs := 0
 		for _, line := range b.traced("execve,openat,unlinkat,renameat2,mkdirat", args...) {
 			switch {
@@ -47,6 +47,6 @@ func TestLoadingAScrollRunsNothing(t *testing.T) {
 			t.Errorf("golem %v started %d programs, and is one itself", args, programs)
 		}
 	}
-	b.tree = tree
-	b.same("after validate and fmt", before)
+	b.Tree = tree
+	b.Same("after validate and fmt", before)
 }

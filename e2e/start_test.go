@@ -26,7 +26,7 @@ const (
 
 // TestLittleIsSetUpAtEachStart holds golem to what it takes today before its first command, which cron and every test pay for.
 func TestLittleIsSetUpAtEachStart(t *testing.T) {
-	golem, err := built()
+	golem, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,8 +20,8 @@ type traced struct {
 	bin, dir, root, log string
 }
 
-// needStrace skips where no system call can be seen, and fails where that counts.
-func needStrace(t *testing.T) {
+// NeedStrace skips where no system call can be seen, and fails where that counts.
+func NeedStrace(t *testing.T) {
 	t.Helper()
 	out, err := exec.Command("strace", "-o", os.DevNull, "true").CombinedOutput()
 	if err == nil {
@@ -37,8 +37,8 @@ func needStrace(t *testing.T) {
 // Without strace there is no proof, which fails where it counts.
 func tracer(t *testing.T, files, perLeaf int) *traced {
 	t.Helper()
-	needStrace(t)
-	bin, err := built()
+	NeedStrace(t)
+	bin, err := Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -283,10 +283,10 @@ func (x *traced) rounds(allowed int) []round {
 
 // bounded runs a round, tells what it took, and holds it to what it may.
 func (x *traced) bounded(run round) {
-	allowed := max(int64(boundedFiles)*(512<<20)/10_000, ownPeak())
+	allowed := max(int64(boundedFiles)*(512<<20)/10_000, OwnPeak())
 	cmd := x.trace(syncCalls, run.args...)
 	syncs := len(x.calls())
-	resident := maxRSS(cmd) // strace waits for golem, so golem's is in it
+	resident := MaxRSS(cmd) // strace waits for golem, so golem's is in it
 	x.t.Logf("%s: %d syncs, %d MiB resident", run.name, syncs, resident>>20)
 	if syncs > run.allowed {
 		x.t.Errorf("%s: %d syncs, %d are allowed", run.name, syncs, run.allowed)
@@ -311,7 +311,7 @@ func (x *traced) output(args ...string) []byte {
 
 func (x *traced) print() []string {
 	x.t.Helper()
-	lines, err := fingerprint(x.root)
+	lines, err := Fingerprint(x.root)
 	if err != nil {
 		x.t.Fatal(err)
 	}

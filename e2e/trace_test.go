@@ -10,18 +10,18 @@ import (
 
 // traced runs golem under strace and returns the calls, one a line, in order, with the
 // paths of descriptors written out.
-func (b *box) traced(calls string, args ...string) []string {
-	b.t.Helper()
-	needStrace(b.t)
-	out := filepath.Join(b.dir, "trace")
-	cmd := b.command(args...)
+func (b *Box) traced(calls string, args ...string) []string {
+	b.T.Helper()
+	NeedStrace(b.T)
+	out := filepath.Join(b.Dir, "trace")
+	cmd := b.Command(args...)
 	cmd.Args = append([]string{"sh", "-c", `umask 000; exec "$@"`, "sh", "strace", "-f", "-y", "-s", "0", "-o", out, "-e", "trace=" + calls}, cmd.Args...)
 	cmd.Path = "/bin/sh"
-	if a := b.finish(cmd); a.code != 0 {
-		b.t.Fatalf("golem %v under strace: exit %d\n%s%s", args, a.code, a.stdout, a.stderr)
+	if a := b.Finish(cmd); a.Code != 0 {
+		b.T.Fatalf("golem %v under strace: exit %d\n%s%s", args, a.Code, a.Stdout, a.Stderr)
 	}
 	data, err := os.ReadFile(out)
-	b.must(err)
+	b.Must(err)
 	return whole(strings.Split(string(data), "\n"))
 }
 
@@ -49,9 +49,9 @@ func whole(lines []string) []string {
 // is made 0600, has its whole content, and only then gets the mode it is to have.
 func TestASecretFileIsNeverReadable(t *testing.T) {
 	t.Parallel()
-	b := newBox(t)
-	b.declare("file \"/etc/secret\" {\n  content = \"s3cr3t\\n\"\n  mode = \"0444\"\n  sensitive = true\n}\n")
-	calls := b.traced("openat,openat2,creat,write,pwrite64,copy_file_range,fchmod,fchmodat,chmod,renameat,renameat2,rename,linkat", "apply", "--auto-approve", b.scroll)
+	b := NewBox(t)
+	b.Declare("file \"/etc/secret\" {\n  content = \"s3cr3t\\n\"\n  mode = \"0444\"\n  sensitive = true\n}\n")
+	calls := b.traced("openat,openat2,creat,write,pwrite64,copy_file_range,fchmod,fchmodat,chmod,renameat,renameat2,rename,linkat", "apply", "--auto-approve", b.Scroll)
 
 	made := regexp.MustCompile(`^openat.*tree/etc.*O_CREAT.*= (\d+)<(.*/tree/etc/[^>]*)>`)
 	fd, temp, state := "", "", ""
@@ -91,10 +91,10 @@ func TestASecretFileIsNeverReadable(t *testing.T) {
 		t.Errorf("the temporary file (%q, %q) ended as %q:\n%s", fd, temp, state, strings.Join(calls, "\n"))
 	}
 	for name, want := range map[string]os.FileMode{
-		b.journal: 0o600, b.journal + ".lock": 0o600, filepath.Dir(b.journal): 0o700, b.tree + "/etc/secret": 0o444,
+		b.Journal: 0o600, b.Journal + ".lock": 0o600, filepath.Dir(b.Journal): 0o700, b.Tree + "/etc/secret": 0o444,
 	} {
 		st, err := os.Stat(name)
-		b.must(err)
+		b.Must(err)
 		if st.Mode().Perm() != want {
 			t.Errorf("%s has mode %v, want %v", name, st.Mode().Perm(), want)
 		}

@@ -10,21 +10,21 @@ import (
 // A run by root never reaches through what another user could plant.
 func TestUnsafePathsAreRefused(t *testing.T) {
 	t.Parallel()
-	asRoot(t, "give files to others")
-	b := newBox(t)
-	b.write("tree/home/ada/mine", "ada's\n")
-	b.write("tree/etc/shadow", "root's\n")
-	b.write("tree/srv/open/x", "x\n")
-	b.must(os.Chmod(b.tree+"/srv/open", 0o777))
-	b.must(os.MkdirAll(b.tree+"/tmp", 0o755))
-	b.must(os.Chmod(b.tree+"/tmp", 0o777|os.ModeSticky))
-	b.must(os.Chown(b.tree+"/home/ada", 1000, 1000))
-	b.must(os.Chown(b.tree+"/home/ada/mine", 1000, 1000))
-	b.must(os.Symlink("../../etc/shadow", b.tree+"/home/ada/rc"))
-	b.must(os.Symlink("../../etc", b.tree+"/home/ada/dir"))
-	b.must(exec.Command("cp", b.tree+"/etc/shadow", b.tree+"/home/ada/third").Run())
-	b.must(os.Chown(b.tree+"/home/ada/third", 4242, 4242))
-	before := b.print()
+	AsRoot(t, "give files to others")
+	b := NewBox(t)
+	b.Write("tree/home/ada/mine", "ada's\n")
+	b.Write("tree/etc/shadow", "root's\n")
+	b.Write("tree/srv/open/x", "x\n")
+	b.Must(os.Chmod(b.Tree+"/srv/open", 0o777))
+	b.Must(os.MkdirAll(b.Tree+"/tmp", 0o755))
+	b.Must(os.Chmod(b.Tree+"/tmp", 0o777|os.ModeSticky))
+	b.Must(os.Chown(b.Tree+"/home/ada", 1000, 1000))
+	b.Must(os.Chown(b.Tree+"/home/ada/mine", 1000, 1000))
+	b.Must(os.Symlink("../../etc/shadow", b.Tree+"/home/ada/rc"))
+	b.Must(os.Symlink("../../etc", b.Tree+"/home/ada/dir"))
+	b.Must(exec.Command("cp", b.Tree+"/etc/shadow", b.Tree+"/home/ada/third").Run())
+	b.Must(os.Chown(b.Tree+"/home/ada/third", 4242, 4242))
+	before := b.Print()
 	for name, scroll := range map[string]string{
 		"below a world-writable directory":       "file \"/srv/open/y\" {\n  content = \"y\\n\"\n}\n",
 		"deeper below it":                        "file \"/srv/open/a/b\" {\n  content = \"y\\n\"\n}\n",
@@ -34,16 +34,16 @@ func TestUnsafePathsAreRefused(t *testing.T) {
 		"below a linked directory in ada's home": "file \"/home/ada/dir/passwd\" {\n  content = \"y\\n\"\n}\n",
 		"a third user's file in ada's home":      "file \"/home/ada/third\" {\n  content = \"y\\n\"\n}\n",
 	} {
-		b.declare(scroll)
-		if a := b.run("apply", "--auto-approve", b.scroll); a.code != 1 || !strings.Contains(a.stderr, "site.hcl line") {
-			t.Errorf("%s: apply exits %d\n%s%s", name, a.code, a.stdout, a.stderr)
+		b.Declare(scroll)
+		if a := b.Run("apply", "--auto-approve", b.Scroll); a.Code != 1 || !strings.Contains(a.Stderr, "site.hcl line") {
+			t.Errorf("%s: apply exits %d\n%s%s", name, a.Code, a.Stdout, a.Stderr)
 		}
-		b.same(name, before)
+		b.Same(name, before)
 	}
 
 	// Ada's own files, and a world-writable directory with the sticky bit, are fine.
-	b.declare("file \"/home/ada/mine\" {\n  content = \"y\\n\"\n}\nfile \"/home/ada/new\" {\n  content = \"y\\n\"\n}\nfile \"/tmp/y\" {\n  content = \"y\\n\"\n}\n")
-	b.apply()
-	b.destroy()
-	b.same("after destroy", before)
+	b.Declare("file \"/home/ada/mine\" {\n  content = \"y\\n\"\n}\nfile \"/home/ada/new\" {\n  content = \"y\\n\"\n}\nfile \"/tmp/y\" {\n  content = \"y\\n\"\n}\n")
+	b.Apply()
+	b.Destroy()
+	b.Same("after destroy", before)
 }

@@ -47,14 +47,14 @@ swap "/swapfile" {
 		sysctlOf("kernel.kexec_load_disabled", "1") + sysctlOf("kernel.unprivileged_bpf_disabled", "1") +
 		mountOf("/srv/d", "LABEL=data", "ext4", "noatime,nosuid,discard,commit=30") + mountOf("/dev/shm", "tmpfs", "tmpfs", "nosuid,nodev,noexec,size=10%") +
 		`file "/srv/d/www/index" { content = "x" }`)
-	says(t, planSection(applied, "Cannot be undone"), "sysctl:kernel.kexec_load_disabled the kernel keeps this value until the next boot")
+	Says(t, PlanSection(applied, "Cannot be undone"), "sysctl:kernel.kexec_load_disabled the kernel keeps this value until the next boot")
 	v.cut()
 	v.powerOn()
-	says(t, v.sh("golem plan --no-cache --detailed-exitcode "+site+"; cat /boot/efi/config.txt"), "gpu=1 b=2")
-	says(t, planSection(v.destroy(), "Cannot be undone"), "sysctl:kernel.kexec_load_disabled the kernel keeps the value until the next boot")
+	Says(t, v.sh("golem plan --no-cache --detailed-exitcode "+Site+"; cat /boot/efi/config.txt"), "gpu=1 b=2")
+	Says(t, PlanSection(v.destroy(), "Cannot be undone"), "sysctl:kernel.kexec_load_disabled the kernel keeps the value until the next boot")
 	v.cut()
 	v.powerOn()
-	if diff := difference(found, v.print()); diff != "" {
+	if diff := Difference(found, v.print()); diff != "" {
 		t.Errorf("after destroy and a boot, the machine is not as it was:\n%s", diff)
 	}
 }
@@ -73,14 +73,14 @@ func (v *vm) comesBack(scroll, show string, applied func(output string)) (destro
 
 func testPartnersComeBack(t *testing.T, v *vm) {
 	scroll := sysctlOf("vm.dirty_bytes", "50000000") + sysctlOf("vm.dirty_background_bytes", "9000000") + sysctlOf("vm.overcommit_kbytes", "900000")
-	v.comesBack(scroll, "sysctl -a -r '^vm.(dirty|overcommit)'", func(out string) { says(t, out, "vm.dirty_ratio = 0") })
+	v.comesBack(scroll, "sysctl -a -r '^vm.(dirty|overcommit)'", func(out string) { Says(t, out, "vm.dirty_ratio = 0") })
 }
 
 func testADisksOptionsComeBack(t *testing.T, v *vm) {
 	v.sh("cp -p /etc/fstab /run/fstab; mkdir /srv/d; echo 'LABEL=data /srv/d ext4 defaults 0 0' >>/etc/fstab; mount /srv/d")
 	defer v.sh("umount /srv/d; rmdir /srv/d; cp -p /run/fstab /etc/fstab; systemctl daemon-reload")
 	v.comesBack(mountOf("/srv/d", "LABEL=data", "ext4", "noexec,nosuid,noatime,discard,commit=30,errors=remount-ro"), "grep /srv/d /proc/mounts", func(out string) {
-		says(t, out, "rw,nosuid,noexec,noatime,discard,errors=remount-ro,commit=30")
+		Says(t, out, "rw,nosuid,noexec,noatime,discard,errors=remount-ro,commit=30")
 	})
 }
 
@@ -90,13 +90,13 @@ func testMkfsThenMount(t *testing.T, v *vm) {
   undo = ["sh", "-ec", "mkfs.ext4 -qF -L data $(findfs LABEL=fresh); udevadm settle"]
 }
 `
-	v.comesBack(format+mountOf("/srv/d", "LABEL=fresh", "ext4", "defaults"), "findmnt /srv/d || true", func(out string) { says(t, out, "/srv/d /dev/vd") })
+	v.comesBack(format+mountOf("/srv/d", "LABEL=fresh", "ext4", "defaults"), "findmnt /srv/d || true", func(out string) { Says(t, out, "/srv/d /dev/vd") })
 }
 
 func testAutomount(t *testing.T, v *vm) {
 	v.comesBack(mountOf("/mnt", "LABEL=data", "ext4", "x-systemd.automount"), "cat /etc/fstab; findmnt -t ext4 /mnt || true", func(string) {
-		const plan = "golem plan --no-cache --detailed-exitcode " + site
-		says(t, v.sh("umount /mnt; systemctl daemon-reload; systemctl start mnt.automount; "+plan+"; grep ' /mnt ' /proc/mounts"), "autofs")
+		const plan = "golem plan --no-cache --detailed-exitcode " + Site
+		Says(t, v.sh("umount /mnt; systemctl daemon-reload; systemctl start mnt.automount; "+plan+"; grep ' /mnt ' /proc/mounts"), "autofs")
 		v.sh("ls /mnt/; " + plan)
 	})
 	v.sh("systemctl stop mnt.automount")
@@ -109,29 +109,29 @@ func swapOf(file, options string) string {
 func testSwapOptionsCountNow(t *testing.T, v *vm) {
 	const show = "swapon --noheadings --show=NAME,PRIO"
 	v.comesBack(swapOf("/swapfile", "pri=10,discard"), show, func(out string) {
-		says(t, out, "/swapfile 10")
-		says(t, v.apply(swapOf("/swapfile", "pri=3"))+v.sh(show), "/swapfile 3")
-		says(t, v.apply(swapOf("/swapfile", "sw"))+v.sh(show), "/swapfile -2")
+		Says(t, out, "/swapfile 10")
+		Says(t, v.apply(swapOf("/swapfile", "pri=3"))+v.sh(show), "/swapfile 3")
+		Says(t, v.apply(swapOf("/swapfile", "sw"))+v.sh(show), "/swapfile -2")
 	})
 	v.sh("fallocate -l 16M /found; chmod 600 /found; mkswap /found; swapon -p 7 /found")
 	defer v.sh("swapoff /found; rm /found")
-	v.comesBack(`swap "/found" { options = "pri=1" }`, show, func(out string) { says(t, out, "/found 1") })
+	v.comesBack(`swap "/found" { options = "pri=1" }`, show, func(out string) { Says(t, out, "/found 1") })
 }
 
 func testSwapOnBtrfs(t *testing.T, v *vm) {
 	scroll := mountOf("/srv/pool", "LABEL=pool", "btrfs", "compress=zstd") + swapOf("/srv/pool/swap", "sw")
-	v.comesBack(scroll, "cat /proc/swaps; ls /srv", func(out string) { says(t, out, "/srv/pool/swap file") })
+	v.comesBack(scroll, "cat /proc/swaps; ls /srv", func(out string) { Says(t, out, "/srv/pool/swap file") })
 }
 
 const showModules = "cut -d' ' -f1 /proc/modules | sort"
 
 func testModuleAlias(t *testing.T, v *vm) {
-	v.comesBack(`kernel_module "rtnl-link-dummy" {}`, showModules, func(out string) { says(t, out, "\ndummy\n") })
+	v.comesBack(`kernel_module "rtnl-link-dummy" {}`, showModules, func(out string) { Says(t, out, "\ndummy\n") })
 }
 
 func testFreedModules(t *testing.T, v *vm) {
 	scroll := "kernel_module \"ip_vs\" {}\nkernel_module \"ip_vs_rr\" {}\nkernel_module \"tcp_bbr\" {}\n" + sysctlOf("net.ipv4.tcp_congestion_control", "bbr")
-	out := v.comesBack(scroll, showModules, func(out string) { says(t, out, "\nip_vs_rr\n") })
+	out := v.comesBack(scroll, showModules, func(out string) { Says(t, out, "\nip_vs_rr\n") })
 	if strings.Contains(out, "stays loaded") {
 		t.Errorf("the plan keeps a module that the run unloads:\n%s", out)
 	}
@@ -139,8 +139,8 @@ func testFreedModules(t *testing.T, v *vm) {
 
 func testParameterOfAModuleByHand(t *testing.T, v *vm) {
 	v.sh("modprobe br_netfilter")
-	says(t, v.apply(sysctlOf("net.bridge.bridge-nf-call-arptables", "0")), `Declare kernel_module "br_netfilter" {} before it`)
+	Says(t, v.apply(sysctlOf("net.bridge.bridge-nf-call-arptables", "0")), `Declare kernel_module "br_netfilter" {} before it`)
 	v.sh("rmmod br_netfilter")
-	says(t, v.exits(1, "golem plan "+site), "no longer has the parameter")
+	Says(t, v.exits(1, "golem plan "+Site), "no longer has the parameter")
 	v.destroy()
 }

@@ -30,7 +30,7 @@ var vmRecipe = struct {
 }{
 	version:  "1",
 	packages: []string{"linux-image-amd64", "udev", "kmod", "zstd", "dosfstools"},
-	masked:   append([]string{"getty.target", "systemd-logind.service", "ssh.service", "ssh.socket"}, treeRecipe.disabled...),
+	masked:   append([]string{"getty.target", "systemd-logind.service", "ssh.service", "ssh.socket"}, TreeRecipe.Disabled...),
 	files: map[string]string{
 		"etc/hostname":                      "box\n",
 		"etc/fstab":                         "LABEL=root / ext4 errors=remount-ro 0 1\nLABEL=golem /usr/local/bin ext4 ro 0 0\nLABEL=EFI /boot/efi vfat umask=0077 0 2\n",
@@ -57,15 +57,15 @@ done
 
 // vmImages is the cached directory with a kernel, its initrd and a root disk.
 var vmImages = sync.OnceValues(func() (string, error) {
-	cache, err := treeCache()
+	cache, err := CacheDir()
 	if err != nil {
 		return "", err
 	}
-	key := fmt.Sprintf("vm-%.8x", sha256.Sum256(fmt.Append(nil, vmRecipe, treeRecipe.suite, treeRecipe.packages)))
-	return cachedTree(cache, key, func(images string) error {
+	key := fmt.Sprintf("vm-%.8x", sha256.Sum256(fmt.Append(nil, vmRecipe, TreeRecipe.Suite, TreeRecipe.Packages)))
+	return CachedTree(cache, key, func(images string) error {
 		var errs []error
-		for _, mirror := range append(ownMirrors(), usualMirror()...) {
-			err := unsynced(images, func(dir string) error { return makeVMImages(dir, mirror) })
+		for _, mirror := range append(OwnMirrors(), UsualMirror()...) {
+			err := Unsynced(images, func(dir string) error { return makeVMImages(dir, mirror) })
 			if err == nil {
 				return nil
 			}
@@ -77,7 +77,7 @@ var vmImages = sync.OnceValues(func() (string, error) {
 
 func makeVMImages(dir, mirror string) error {
 	tree := filepath.Join(dir, "tree")
-	if err := debootstrap(tree, mirror); err != nil {
+	if err := Debootstrap(tree, mirror); err != nil {
 		return err
 	}
 	for name, text := range vmRecipe.files {
@@ -86,8 +86,8 @@ func makeVMImages(dir, mirror string) error {
 			return err
 		}
 	}
-	in := inTree(tree)
-	err := withSources(tree, "deb "+mirror+" "+treeRecipe.suite+" main\n", func() error {
+	in := InTree(tree)
+	err := WithSources(tree, "deb "+mirror+" "+TreeRecipe.Suite+" main\n", func() error {
 		return in(append([]string{"apt-get", "install", "--yes", "--no-install-recommends", "-o", "Dpkg::Options::=--force-confold"}, vmRecipe.packages...)...)
 	})
 	if err != nil {
@@ -102,7 +102,7 @@ func makeVMImages(dir, mirror string) error {
 func shellIn(dir, script string, args ...string) error {
 	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")
-	return quiet(cmd)
+	return Quiet(cmd)
 }
 
 // A vm is Debian with a kernel of its own, under qemu without acceleration and without a network device. Beside its root it has
@@ -128,13 +128,13 @@ func bootVM(t *testing.T) *vm {
 	if !steady.Soaking || runtime.GOARCH != "amd64" {
 		t.Skip("an emulated amd64 machine takes minutes: make soak boots it")
 	}
-	needMachines(t)
+	Need(t)
 	images, err := vmImages()
-	noError(t, err)
-	golem, err := built()
-	noError(t, err)
+	NoError(t, err)
+	golem, err := Binary()
+	NoError(t, err)
 	v := &vm{t: t, images: images, dir: t.TempDir()}
-	noError(t, shellIn(v.dir, vmDisks, images, golem))
+	NoError(t, shellIn(v.dir, vmDisks, images, golem))
 	t.Cleanup(v.cut)
 	v.powerOn()
 	return v
@@ -150,13 +150,13 @@ func (v *vm) powerOn() {
 	v.qemu = exec.Command("qemu-system-x86_64", append(args, "-kernel", v.images+"/vmlinuz", "-initrd", v.images+"/initrd", "-append",
 		"root=LABEL=root ro console=ttyS0 loglevel=3 mitigations=off cryptomgr.notests no_timer_check init_on_alloc=0")...)
 	said, says, err := os.Pipe()
-	noError(v.t, err)
+	NoError(v.t, err)
 	defer says.Close()
 	v.qemu.Dir, v.qemu.Stdout, v.qemu.Stderr = v.dir, says, os.Stderr
 	v.qemu.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	v.serial, err = v.qemu.StdinPipe()
-	noError(v.t, err)
-	noError(v.t, v.qemu.Start())
+	NoError(v.t, err)
+	NoError(v.t, v.qemu.Start())
 	v.said, v.lines = said, bufio.NewReader(said)
 	v.answer()
 	state := v.sh(`while state=$(systemctl is-system-running); case $state in running|degraded|maintenance) false;; esac; do sleep 2; done; echo $state`)
@@ -178,7 +178,7 @@ func (v *vm) cut() {
 // answer reads what a script printed, and its exit code.
 func (v *vm) answer() (string, int) {
 	v.t.Helper()
-	noError(v.t, v.said.SetReadDeadline(time.Now().Add(15*time.Minute)))
+	NoError(v.t, v.said.SetReadDeadline(time.Now().Add(15*time.Minute)))
 	var text strings.Builder
 	for {
 		line, err := v.lines.ReadString('\n')
@@ -188,7 +188,7 @@ func (v *vm) answer() (string, int) {
 		}
 		if rest, ends := strings.CutPrefix(line, "@@"); ends {
 			code, err := strconv.Atoi(strings.TrimSpace(rest))
-			noError(v.t, err)
+			NoError(v.t, err)
 			return text.String(), code
 		}
 		text.WriteString(line)
@@ -199,7 +199,7 @@ func (v *vm) answer() (string, int) {
 func (v *vm) exits(want int, script string) string {
 	v.t.Helper()
 	_, err := fmt.Fprintln(v.serial, base64.StdEncoding.EncodeToString([]byte(script)))
-	noError(v.t, err)
+	NoError(v.t, err)
 	text, code := v.answer()
 	if code != want {
 		v.t.Fatalf("%s: exit %d, want %d\n%s", script, code, want, text)
@@ -214,25 +214,25 @@ func (v *vm) sh(script string) string {
 
 func (v *vm) declare(text string) {
 	v.t.Helper()
-	v.sh("mkdir -p " + site + "; cat >" + site + "/main.hcl <<'END'\nname = \"web\"\n" + text + "\nEND")
+	v.sh("mkdir -p " + Site + "; cat >" + Site + "/main.hcl <<'END'\nname = \"web\"\n" + text + "\nEND")
 }
 
 // apply applies a scroll, and wants the next plan to be empty.
 func (v *vm) apply(text string) string {
 	v.t.Helper()
 	v.declare(text)
-	return v.sh("golem " + strings.Join(applySite, " ") + "; golem plan --detailed-exitcode " + site)
+	return v.sh("golem " + strings.Join(ApplySite, " ") + "; golem plan --detailed-exitcode " + Site)
 }
 
 func (v *vm) destroy() string {
 	v.t.Helper()
-	return v.sh("golem " + strings.Join(destroySite, " "))
+	return v.sh("golem " + strings.Join(DestroySite, " "))
 }
 
 // print is the fingerprint of the kernel and of the files that the boot reads.
 func (v *vm) print() []string {
 	v.t.Helper()
-	return append(mountLines(v.sh("cat /proc/1/mountinfo")), strings.Split(v.sh(`hostname; cut -d' ' -f1 /proc/modules | sort; cat /proc/swaps
+	return append(MountLines(v.sh("cat /proc/1/mountinfo")), strings.Split(v.sh(`hostname; cut -d' ' -f1 /proc/modules | sort; cat /proc/swaps
 sysctl -a -r '^(vm\.(dirty|overcommit|swappiness)|kernel\.(kexec|unprivileged)|net\.(ipv4\.(conf|ip_|tcp_[ac])|core\.(somax|default)))'
 find /etc/fstab /etc/hostname /etc/sysctl.d /etc/modules-load.d /boot/efi /srv -type f -exec sha256sum {} + -o -print | sort`), "\n")...)
 }

@@ -38,33 +38,33 @@ func webHost(t *testing.T) map[string]string {
 const webHostSecret = "hunter2 & co"
 
 // newWebHost is a host as it is before the scroll.
-func newWebHost(t *testing.T) *box {
-	b := newBox(t)
-	b.env = []string{"GOLEM_VAR_database_password=" + webHostSecret}
-	b.write("tree/etc/motd", "welcome\n")
-	b.write("tree/etc/hosts", "127.0.0.1 localhost\n::1 localhost")
-	b.write("tree/etc/ssh/sshd_config", "Port 22\n#PermitRootLogin prohibit-password\nX11Forwarding yes\nSubsystem sftp internal-sftp\n")
-	b.write("tree/etc/nginx/nginx.conf", "worker_processes 1;\n")
-	b.write("tree/etc/default/collector", "#ENABLED=0\r\nARGS=\r\n")
-	b.must(os.MkdirAll(filepath.Join(b.tree, "etc/nginx/sites-enabled"), 0o755))
-	b.must(os.Symlink("../sites-available/debian", filepath.Join(b.tree, "etc/nginx/sites-enabled/default")))
+func newWebHost(t *testing.T) *Box {
+	b := NewBox(t)
+	b.Env = []string{"GOLEM_VAR_database_password=" + webHostSecret}
+	b.Write("tree/etc/motd", "welcome\n")
+	b.Write("tree/etc/hosts", "127.0.0.1 localhost\n::1 localhost")
+	b.Write("tree/etc/ssh/sshd_config", "Port 22\n#PermitRootLogin prohibit-password\nX11Forwarding yes\nSubsystem sftp internal-sftp\n")
+	b.Write("tree/etc/nginx/nginx.conf", "worker_processes 1;\n")
+	b.Write("tree/etc/default/collector", "#ENABLED=0\r\nARGS=\r\n")
+	b.Must(os.MkdirAll(filepath.Join(b.Tree, "etc/nginx/sites-enabled"), 0o755))
+	b.Must(os.Symlink("../sites-available/debian", filepath.Join(b.Tree, "etc/nginx/sites-enabled/default")))
 	return b
 }
 
 // in is the same box in a subtest.
-func (b *box) in(t *testing.T) *box {
+func (b *Box) in(t *testing.T) *Box {
 	inner := *b
-	inner.t = t
+	inner.T = t
 	return &inner
 }
 
 // lay puts the scroll's files in the place of those that were there.
-func (b *box) lay(files map[string]string) string {
-	b.t.Helper()
-	dir := filepath.Join(b.dir, "scroll")
-	b.must(os.RemoveAll(dir))
+func (b *Box) lay(files map[string]string) string {
+	b.T.Helper()
+	dir := filepath.Join(b.Dir, "scroll")
+	b.Must(os.RemoveAll(dir))
 	for name, text := range files {
-		b.write(filepath.Join("scroll", name), text)
+		b.Write(filepath.Join("scroll", name), text)
 	}
 	return dir
 }
@@ -79,26 +79,26 @@ type planned struct {
 	Summary map[string]int    `json:"summary"`
 }
 
-func (b *box) planned(args ...string) planned {
-	b.t.Helper()
+func (b *Box) planned(args ...string) planned {
+	b.T.Helper()
 	var p planned
-	a := b.want(0, append([]string{"plan", "--json"}, args...)...)
-	b.must(json.Unmarshal([]byte(a.stdout), &p))
+	a := b.Want(0, append([]string{"plan", "--json"}, args...)...)
+	b.Must(json.Unmarshal([]byte(a.Stdout), &p))
 	return p
 }
 
 func TestScrollOfAWebHostGivesThePlanThatItsAuthorExpects(t *testing.T) {
 	b := newWebHost(t)
-	before := b.print()
+	before := b.Print()
 	dir := b.lay(webHost(t))
 
-	text := foundOwner.ReplaceAllString(b.want(0, "plan", dir).stdout, "$1 me:me")
+	text := foundOwner.ReplaceAllString(b.Want(0, "plan", dir).Stdout, "$1 me:me")
 	const golden = "testdata/webhost.plan"
-	if *update {
-		b.must(os.WriteFile(golden, []byte(text), 0o644))
+	if *Update {
+		b.Must(os.WriteFile(golden, []byte(text), 0o644))
 	}
 	want, err := os.ReadFile(golden)
-	b.must(err)
+	b.Must(err)
 	if diff := cmp.Diff(string(want), text); diff != "" {
 		t.Errorf("the plan has changed (-want +got):\n%s", diff)
 	}
@@ -107,24 +107,24 @@ func TestScrollOfAWebHostGivesThePlanThatItsAuthorExpects(t *testing.T) {
 		t.Error(diff)
 	}
 
-	applied := b.want(0, "apply", "--auto-approve", dir)
-	says(t, b.read("tree/etc/sites/shop.env"), "DATABASE_URL=postgres://web:hunter2+%26+co@db.internal:5432/shop\n")
-	says(t, b.read("tree/etc/default/collector"), "ENABLED=1\r\nARGS=\r\n")
+	applied := b.Want(0, "apply", "--auto-approve", dir)
+	Says(t, b.Read("tree/etc/sites/shop.env"), "DATABASE_URL=postgres://web:hunter2+%26+co@db.internal:5432/shop\n")
+	Says(t, b.Read("tree/etc/default/collector"), "ENABLED=1\r\nARGS=\r\n")
 	summary["install"], summary["unchanged"] = 0, 39
 	if diff := cmp.Diff(summary, b.planned(dir).Summary); diff != "" {
 		t.Error(diff)
 	}
 
-	refused := b.want(1, "destroy", "--auto-approve", dir)
-	says(t, refused.stderr, "/etc/issue.net")
+	refused := b.Want(1, "destroy", "--auto-approve", dir)
+	Says(t, refused.Stderr, "/etc/issue.net")
 	released := webHost(t)
 	swap(t, released, "main.hcl", "      protect = true\n", "")
 	swap(t, released, "main.hcl", "    on_undeclare = \"leave\"\n", "")
-	b.want(0, "apply", "--auto-approve", b.lay(released))
-	destroyed := b.want(0, "destroy", "--auto-approve", dir)
-	b.same("after destroy", before)
+	b.Want(0, "apply", "--auto-approve", b.lay(released))
+	destroyed := b.Want(0, "destroy", "--auto-approve", dir)
+	b.Same("after destroy", before)
 
-	for _, said := range []string{text, applied.stdout, refused.stderr, destroyed.stdout} {
+	for _, said := range []string{text, applied.Stdout, refused.Stderr, destroyed.Stdout} {
 		if strings.Contains(said, "hunter2") {
 			t.Errorf("the password is shown:\n%s", said)
 		}
@@ -237,9 +237,9 @@ locals {
 
 func TestScrollOfAWebHostWrittenOtherwiseIsTheSame(t *testing.T) {
 	b := newWebHost(t)
-	before := b.print()
-	b.want(0, "apply", "--auto-approve", b.lay(webHost(t)))
-	applied := b.print()
+	before := b.Print()
+	b.Want(0, "apply", "--auto-approve", b.lay(webHost(t)))
+	applied := b.Print()
 	// What the journal brings up to date: glyphs whose leaf is called otherwise.
 	updates := map[string]int{
 		"labels renamed": 34, "leaves regrouped": 3, "glyphs moved into a module": 0, "a module written out": 0,
@@ -251,7 +251,7 @@ func TestScrollOfAWebHostWrittenOtherwiseIsTheSame(t *testing.T) {
 			files := webHost(t)
 			webHostAsWell[name](t, files)
 			dir := b.lay(files)
-			b.want(0, "plan", "--detailed-exitcode", dir)
+			b.Want(0, "plan", "--detailed-exitcode", dir)
 			p := b.planned(dir)
 			if len(p.Changes) > 0 || p.Summary["unchanged"] != 39 {
 				t.Errorf("it plans %s", p.Changes)
@@ -270,12 +270,12 @@ func TestScrollOfAWebHostWrittenOtherwiseIsTheSame(t *testing.T) {
 			webHostAsWell[name](t, files)
 		}
 		dir := b.lay(files)
-		b.want(0, "apply", "--auto-approve", dir)
-		b.same("after an apply of the same", applied)
+		b.Want(0, "apply", "--auto-approve", dir)
+		b.Same("after an apply of the same", applied)
 		if p := b.planned(dir); p.Updates != 0 || len(p.Changes) > 0 {
 			t.Errorf("it plans %d updates and %s", p.Updates, p.Changes)
 		}
-		b.want(0, "destroy", "--auto-approve", dir)
-		b.same("after destroy", before)
+		b.Want(0, "destroy", "--auto-approve", dir)
+		b.Same("after destroy", before)
 	})
 }

@@ -58,7 +58,7 @@ func TestGolemSaysNoInternalWord(t *testing.T) {
 		if forDevelopers.MatchString(page) {
 			continue
 		}
-		for _, paragraph := range regexp.MustCompile(`\n\n|\n[|-] `).Split(code.ReplaceAllString(readPage(t, page), ""), -1) {
+		for _, paragraph := range regexp.MustCompile(`\n\n|\n[|-] `).Split(code.ReplaceAllString(ReadPage(t, page), ""), -1) {
 			check(page, strings.Join(strings.Fields(paragraph), " "))
 		}
 	}
