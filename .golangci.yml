@@ -14,7 +14,7 @@ linters:
     - rowserrcheck # rows that broke off half way look like fewer rows
     - sqlclosecheck # rows left open hold the journal's read lock
     - misspell # docs are part of the product
-    - depguard # commands > apply > plan > reconcilers > state > scrolls; e2e/order_test.go has every package
+    - depguard # commands > apply > plan > reconcilers > state > scrolls; e2e/source/order_test.go has every package
     - forbidigo # only main prints, and only main exits
   settings:
     errcheck:
@@ -89,9 +89,9 @@ linters:
             - {pkg: database/sql, desc: "only state speaks SQL"}
             - {pkg: github.com/urfave/cli, desc: "only commands knows the command line"}
         e2e:
-          files: ["**/e2e/*.go"]
+          files: ["**/e2e/**/*.go", "!**/e2e/testdata/**"]
           list-mode: lax
-          allow: [golem/e2e/steady]
+          allow: [golem/e2e/steady, golem/e2e/internal]
           deny:
             - {pkg: golem, desc: "e2e runs the binary and imports nothing of it"}
         everywhere:
@@ -110,6 +110,7 @@ linters:
     rules:
       - {path: 'state/conn\.go', linters: [sqlclosecheck]} # statements are prepared once and closed with the connection
       - {path: '^(e2e/bench/)?main\.go$', linters: [forbidigo]} # the one place that exits
+      - {path: '^e2e/internal/harness/(main|lock)\.go$', linters: [forbidigo]} # TestMain exits
       - {path: '_test\.go$', linters: [errcheck, forbidigo]} # a child process of a test exits; clean-up may fail
 issues:
   max-issues-per-linter: 0

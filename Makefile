@@ -87,9 +87,9 @@ ALONE := TestNoStepIsQuadratic|TestManyEditsOfOneFile
 
 soak: ## the long versions of the tests: every error at every call, gigabytes, thousands of cases
 	@GOLEM_SOAK=1 .ci/tools
-	GOLEM_SOAK=1 $(GO) test -timeout 1h -run '$(ALONE)' ./e2e
+	GOLEM_SOAK=1 $(GO) test -timeout 1h -run '$(ALONE)' ./e2e/cli
 	GOLEM_SOAK=1 $(GO) test -timeout 12h -skip '$(ALONE)' ./...
-	for suite in bullseye trixie; do GOLEM_SUITE=$$suite $(GO) test -ldflags="-s -w" -timeout 60m ./e2e || exit 1; done
+	for suite in bullseye trixie; do GOLEM_SUITE=$$suite $(GO) test -ldflags="-s -w" -timeout 60m ./e2e/... || exit 1; done
 
 check: test lint ## what has to pass before a commit: CI's run, and lint
 

@@ -13,8 +13,8 @@ const needsHost = "a test host, which only root can boot"
 // bootedGoals has Go's benchmarks measure packages, units and --on, on hosts that they boot.
 func bootedGoals() (all []goal, err error) {
 	said := ""
-	for _, b := range [][2]string{{"Packages|Units|Watching|OnAHost", "5x"}, {"OnManyTrees", "1x"}} {
-		more, err := goTool("test", "golem/e2e", "-vet=off", "-run", "^$", "-bench", "^Benchmark("+b[0]+")$", "-benchtime", b[1])
+	for _, b := range [][3]string{{"packages", "Packages|Units|Watching", "5x"}, {"fleet", "OnAHost", "5x"}, {"fleet", "OnManyTrees", "1x"}} {
+		more, err := goTool("test", "golem/e2e/"+b[0], "-vet=off", "-run", "^$", "-bench", "^Benchmark("+b[1]+")$", "-benchtime", b[2])
 		if err != nil {
 			return nil, err
 		}

@@ -20,7 +20,7 @@ var serverRuns = []struct {
 
 // serverTable measures a real server on booted hosts, three times for each tool.
 func serverTable() (string, error) {
-	said, err := goTool("test", "golem/e2e", "-vet=off", "-run", "^$", "-bench", "^BenchmarkServer$", "-benchtime", "1x", "-count", "3", "-timeout", "30m")
+	said, err := goTool("test", "golem/e2e/packages", "-vet=off", "-run", "^$", "-bench", "^BenchmarkServer$", "-benchtime", "1x", "-count", "3", "-timeout", "30m")
 	if err != nil {
 		return "", err
 	}

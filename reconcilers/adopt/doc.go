@@ -22,5 +22,5 @@
 //
 // # Tests
 //
-// law_test.go adopts random things and applies them. e2e/machine_adopt_test.go scans a real host.
+// law_test.go adopts random things and applies them. e2e/host/adopt_test.go scans a real host.
 package adopt

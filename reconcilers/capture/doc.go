@@ -26,5 +26,5 @@
 // # Tests
 //
 // law_test.go runs random scripts of file operations directly and through a capture, and stops the way
-// in place at every change. They need root. e2e/machine_capture_test.go has installers on a booted host.
+// in place at every change. They need root. e2e/capture/installer_test.go has installers on a booted host.
 package capture

@@ -8,5 +8,5 @@
 // somebody confirms it. They run even if golem died, and after a reboot.
 //
 // What always holds: each try ends in time, and no message shows the password in a URL. The deep tests are
-// apply/confirm_test.go and e2e/machine_confirm_test.go.
+// apply/confirm_test.go and e2e/runs/confirm_test.go.
 package checks

@@ -29,5 +29,5 @@
 // # Tests
 //
 // The deep tests are law_test.go, where random commands are applied, undone and
-// interrupted, and e2e/machine_command_test.go.
+// interrupted, and e2e/capture/command_test.go.
 package command

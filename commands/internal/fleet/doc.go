@@ -22,5 +22,5 @@
 //   - A host applies only the plan that was shown, and holds no lock while the question waits.
 //   - A run that has begun ends by itself, whatever becomes of the connection.
 //
-// The deep tests are in golem/e2e: on_*_test.go with file trees, and machine_on*_test.go with booted hosts.
+// The deep tests are in golem/e2e/fleet, with file trees and with booted hosts.
 package fleet

@@ -24,5 +24,5 @@
 // # Tests
 //
 // The tests here undo sets on a file tree. Package capture has the laws over random scripts, and
-// e2e/machine_changeset_test.go has real programs on a booted host.
+// e2e/capture/change_sets_test.go has real programs on a booted host.
 package changeset

@@ -1,0 +1,82 @@
+package fleet
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golem/e2e/internal/harness"
+)
+
+// TestTheFleetPageFromTheKeyToASavedPlan pastes the page's snippets at a terminal, with the scroll of the page on secrets.
+func TestTheFleetPageFromTheKeyToASavedPlan(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("age-keygen"); err != nil {
+		t.Skip("age is not installed: .ci/tools installs it")
+	}
+	o := newOffice(t, "web1.example", "web2")
+	page, scroll := harness.ReadPage(t, "../../docs/fleet.md"), harness.Snippet(t, harness.ReadPage(t, "../../docs/secrets.md"), "scroll")
+	o.files("web/main.hcl", scroll, "golem.hosts.hcl", harness.Snippet(t, page, "inventory")+"host \"web2\" { groups = [\"web\"] }\n")
+	o.program("hosts/web1.example/bin/sudo", sudoStandIn)
+	bin, _ := harness.Binary()
+	o.program("bin/golem", "#!/bin/sh\nexec "+bin+" --root tree --state state/planroom.db \"$@\"\n")
+	paste := func(name string) (*exec.Cmd, *harness.Terminal) {
+		cmd := exec.Command("sh", "-ec", harness.Snippet(t, page, name))
+		cmd.Dir, cmd.Env = o.repo, o.on("").Env
+		return cmd, o.atTerminal(cmd)
+	}
+
+	cmd, term := paste("secret")
+	term.Await(harness.Prompt)
+	term.TypeIn("yes\n")
+	o.Ends(cmd, 0, term.Shown)
+	saysNot(t, term.Ended(), "change me")
+	o.has("web1.example,web2", "etc/app/token", "change me\n")
+
+	o.files("web/main.hcl", scroll+harness.Snippet(t, page, "backends")+`variable "workers" {}
+file "/etc/later" { content = "${join(" ", local.backends)}: ${var.workers}" }
+`)
+	o.Env = []string{"GOLEM_IDENTITY=" + o.Dir + "/golem-key.txt"}
+	cmd, term = paste("saved plan")
+	o.Ends(cmd, 0, term.Shown)
+	o.has("web1.example", "etc/later", "web1 web2: 8")
+	o.has("web2", "etc/later", "web1 web2: 4")
+}
+
+// paste runs a snippet of the page at a terminal of its own, and answers some questions with "yes".
+func (f *bootedFleet) paste(name string, questions int, env ...string) string {
+	f.t.Helper()
+	bin, _ := harness.Binary()
+	cmd := exec.Command("sh", "-ec", harness.Snippet(f.t, harness.ReadPage(f.t, "../../docs/fleet.md"), name))
+	path := "PATH=" + f.Dir + "/bin:" + filepath.Dir(bin) + ":" + strings.TrimPrefix(f.Env[0], "PATH=")
+	cmd.Dir, cmd.Env = f.Dir, slices.Concat(f.Env, env, []string{"TERM=xterm", path})
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	term := (&office{Box: &harness.Box{T: f.t}}).atTerminal(cmd)
+	for asked := range questions {
+		f.eventually("a question", func() bool { return strings.Count(term.Shown(), harness.Prompt) > asked })
+		term.TypeIn("yes\n")
+	}
+	return f.ends(cmd, 0, term)
+}
+
+func testThePagesFirstSteps(f *bootedFleet) {
+	web1 := f.hosts["web1"]
+	harness.NoError(f.t, os.WriteFile(f.Dir+"/web.hcl", []byte("name = \"first\"\nfile \"/etc/first\" { content = \"x\" }\n"), 0o644))
+	shown := f.paste("first steps", 3, "GOLEM_VAR_release=3")
+	harness.Says(f.t, shown, "Confirmed by a new login: web1, web2.")
+	web1.Holds("/etc/first", "x")
+	web1.Holds(shopPage, "<h1>Shop 1.0</h1>\n")
+}
+
+// The script comes by the pipe, and the answer by the terminal.
+func testThePagesPipes(f *bootedFleet) {
+	harness.NoError(f.t, os.Mkdir(f.Dir+"/bin", 0o755))
+	harness.NoError(f.t, os.WriteFile(f.Dir+"/bin/curl", []byte("#!/bin/sh\necho 'echo installed >/etc/installed'\n"), 0o755))
+	f.paste("pipes", 1)
+	f.hosts["web1"].Holds("/etc/installed", "installed\n")
+	harness.Says(f.t, harness.ReadPage(f.t, f.Dir+"/web1.backup"), "/etc/installed")
+}

@@ -1,0 +1,121 @@
+package machine
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golem/e2e/steady"
+)
+
+// WithMariaDB reports whether this is the long run of the database tests, which uses MariaDB beside PostgreSQL.
+var WithMariaDB = steady.Soaking || os.Getenv("GOLEM_MARIADB") != ""
+
+// databaseServers returns the server packages that the tree with podman has, and their units, which are disabled.
+func databaseServers() (packages, units []string) {
+	if WithMariaDB {
+		return []string{"postgresql", "mariadb-server"}, []string{"postgresql.service", "mariadb.service"}
+	}
+	return []string{"postgresql"}, []string{"postgresql.service"}
+}
+
+// applicationPackages are in the archive of the tree with the servers, for the tests of whole applications.
+var applicationPackages = []string{"python3-psycopg2", "libpam-systemd", "wireguard-tools"}
+
+// installDatabases installs the servers into a tree without starting them. PostgreSQL's own packages also go into the
+// tree's archive, so that a test can remove the server and let golem install it.
+func installDatabases(tree string, packages []string) error {
+	policy, repo := filepath.Join(tree, "usr/sbin/policy-rc.d"), filepath.Join(tree, "srv/repo")
+	if err := os.WriteFile(policy, []byte("#!/bin/sh\nexit 101\n"), 0o755); err != nil {
+		return err
+	}
+	err := InTree(tree)(append([]string{"apt-get", "install", "--yes", "--no-install-recommends"}, packages...)...)
+	if err := errors.Join(err, os.Remove(policy)); err != nil {
+		return err
+	}
+	err = InTree(tree)("sh", "-ec", `cd /var/cache/apt/archives; mv postgresql*.deb /srv/repo; apt-get clean
+apt-get install --yes --download-only --no-install-recommends `+strings.Join(applicationPackages, " ")+`
+for deb in *.deb; do mv -n "$deb" "/srv/repo/$(echo "$deb" | sed s/%3a/~/)"; done`)
+	if err != nil {
+		return err
+	}
+	index, err := archiveIndex(repo)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(repo, "Packages"), []byte(index), 0o644)
+}
+
+// BootServers boots a host on which the database servers are installed, and stopped.
+func BootServers(t testing.TB) *Machine {
+	t.Helper()
+	Need(t)
+	tree, err := podmanTree()
+	if err != nil {
+		t.Fatalf("no tree with database servers: %v", err)
+	}
+	return BootOver(t, tree)
+}
+
+// SQL runs statements as the administrator of a server, and returns the rows.
+func (m *Machine) SQL(engine, database, text string) string {
+	m.T.Helper()
+	argv := []string{"mariadb", "--batch", "--skip-column-names", "--raw", "--binary-mode", "--default-character-set=utf8mb4", "--database=" + database}
+	if engine == "postgresql" {
+		argv = []string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", "PGDATABASE=" + database, "psql", "-XqAt", "-v", "ON_ERROR_STOP=1"}
+	}
+	cmd := m.Command(argv...)
+	cmd.Stdin = strings.NewReader(text)
+	a := m.Finish(cmd)
+	if a.Code != 0 {
+		m.T.Fatalf("%s: exit %d\n%s", text, a.Code, a.Stderr)
+	}
+	return strings.TrimSpace(a.Stdout)
+}
+
+// ServerUnit returns the unit of an engine's own process.
+func ServerUnit(engine string) string {
+	if engine == "postgresql" {
+		return "postgresql@" + map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17"}[Suite] + "-main.service"
+	}
+	return "mariadb.service"
+}
+
+// ReleaseServers has the part of a release's host that needs a database server. A release appends each file to its namesake.
+const ReleaseServers = "../testdata/release-servers"
+
+// StartServer starts an engine's server; "" is none.
+func (m *Machine) StartServer(engine string) {
+	m.T.Helper()
+	if engine != "" {
+		m.Must("systemctl", "start", ServerUnit(engine))
+	}
+}
+
+// Catalogs returns a dump of each running server: its users with their hashes, its grants, and its databases without their
+// rows. Each line names the one before it, so that their order counts.
+func (m *Machine) Catalogs() []string {
+	m.T.Helper()
+	dump := ""
+	if m.Exists("/run/postgresql/.s.PGSQL.5432") {
+		dump += m.Sh(`cd /; setpriv --reuid=postgres --regid=postgres --clear-groups $(ls -d /usr/lib/postgresql/*/bin)/pg_dumpall --schema-only | grep -v '^\\\(un\)\?restrict\|^--\|^$'`)
+	}
+	if m.Exists("/run/mysqld/mysqld.pid") {
+		dump += m.Sh(`mariadb -BN mysql -e 'SELECT * FROM global_priv ORDER BY 1, 2; SELECT * FROM db ORDER BY 1, 2, 3; SELECT Host, Db, User, Table_name, Table_priv FROM tables_priv ORDER BY 1, 2, 3, 4;
+SELECT * FROM information_schema.SCHEMATA ORDER BY 2; SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT LIKE "%_schema" ORDER BY 1, 2'`)
+	}
+	var lines []string
+	previous := ""
+	for line := range strings.Lines(dump) {
+		if line = strings.TrimSpace(line); strings.Contains(line, "golem_") { // golem's own roles come in any order
+			lines = append(lines, "catalog "+line)
+			continue
+		}
+		lines, previous = append(lines, "catalog "+line+" after "+previous), line[:min(len(line), 60)]
+	}
+	slices.Sort(lines)
+	return lines
+}

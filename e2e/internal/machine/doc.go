@@ -1,0 +1,32 @@
+// Package machine gives a test in e2e a Debian host of its own: systemd-nspawn boots it in under a second, without a
+// network, and it ends with the test. That takes root. Package harness has the rules of e2e.
+//
+// A test on a host:
+//
+//	func TestAPackageComesAndGoes(t *testing.T) {
+//		t.Parallel()
+//		m := machine.Boot(t)
+//		m.Repo(machine.Package{Name: "tool", Postinst: "echo made >/etc/tool.conf"})
+//		before := m.Print()
+//		m.Declare(`apt "tool" {}`)
+//		m.Apply()
+//		m.Holds("/etc/tool.conf", "made\n")
+//		m.Destroy()
+//		m.Same("after destroy", before)
+//	}
+//
+// A method that returns no error fails the test instead. Short tests that leave the host as they found it share
+// one, through [Machine.Rules].
+//
+// Where to look:
+//
+//	machine.go, cgroup.go        boot, reboot, power cut
+//	run.go, golem.go             commands and files in the host; apply, plan, destroy
+//	expect.go, units.go          what a test can want of the host; backups.go, await.go have more
+//	fingerprint*.go              the whole host as lines, and the paths that are not compared
+//	agreement.go                 every run must do what its plan said
+//	archive*.go                  packages that are made on the spot, and the host's own archive
+//	saboteur.go, ptrace.go       kills at a program's call, or at a system call
+//	tree*.go                     the cached Debian trees that hosts are overlays on
+//	podman.go, databases.go      hosts with containers and database servers
+package machine

@@ -1,0 +1,70 @@
+package machine
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"golem/e2e/internal/harness"
+)
+
+// CopyIn copies a file of this machine into the test's.
+func (m *Machine) CopyIn(from, to string) {
+	m.T.Helper()
+	data, err := os.ReadFile(from)
+	m.Check(err)
+	m.Write(to, string(data))
+}
+
+// ReleasedGolem is the golem of a released commit: built once, from the repository's history,
+// and kept in the tests' cache.
+func ReleasedGolem(t testing.TB, commit string) string {
+	t.Helper()
+	if err := harness.Quiet(OfHistory("cat-file", "-e", commit+"^{commit}")); err != nil {
+		why := fmt.Sprintf("the released commit %s is not in this clone's history: git fetch --unshallow gets it (%v)", commit, err)
+		if os.Getenv("CI") == "true" {
+			t.Fatal(why)
+		}
+		t.Skip(why)
+	}
+	cache, err := harness.CacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	golem, err := CachedTree(cache, "golem-"+commit, func(golem string) error { return buildReleased(commit, golem) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return golem
+}
+
+// OfHistory is git on this repository, whoever it belongs to.
+func OfHistory(args ...string) *exec.Cmd {
+	cmd := exec.Command("git", append([]string{"-c", "safe.directory=*"}, args...)...)
+	cmd.Dir = "../.."
+	return cmd
+}
+
+func buildReleased(commit, golem string) error {
+	sources, err := os.MkdirTemp(harness.Tools, "released-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(sources)
+	all := filepath.Join(sources, "all.tar")
+	if err := harness.Quiet(OfHistory("archive", "--output="+all, commit)); err != nil {
+		return err
+	}
+	if err := harness.Quiet(exec.Command("tar", "-C", sources, "-xf", all)); err != nil {
+		return err
+	}
+	build := exec.Command("go", "build", "-buildvcs=false", "-o", golem+".building", ".")
+	build.Dir, build.Env = sources, slices.Concat(os.Environ(), []string{"CGO_ENABLED=0"})
+	if err := harness.Quiet(build); err != nil {
+		return err
+	}
+	return os.Rename(golem+".building", golem)
+}

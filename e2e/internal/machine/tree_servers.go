@@ -1,0 +1,103 @@
+package machine
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"golem/e2e/steady"
+)
+
+// CommonPackages are a hundred packages that servers commonly have, and that all three releases of Debian know.
+//
+//nolint:misspell // mosquitto is a package
+var CommonPackages = strings.Fields(`
+	nginx apache2 git haproxy php-fpm postgresql mariadb-server redis-server memcached postfix
+	fail2ban ufw cron logrotate rsyslog sudo curl wget vim nano
+	htop tmux screen rsync unzip zip jq tree less man-db
+	lsof strace tcpdump net-tools bind9-dnsutils iputils-ping traceroute mtr-tiny netcat-openbsd socat
+	nmap iptables ipset wireguard-tools openvpn chrony unattended-upgrades needrestart apt-listchanges gnupg
+	python3 python3-pip python3-venv make perl ruby sqlite3 postgresql-client mariadb-client certbot
+	bind9 unbound dnsmasq squid varnish lighttpd vsftpd dovecot-imapd exim4 msmtp
+	mosquitto supervisor monit munin-node snmpd sysstat smartmontools iotop ncdu pv
+	acl attr at anacron bash-completion zsh locales file bzip2 xz-utils
+	zstd borgbackup restic etckeeper keepalived pgbouncer prometheus-node-exporter nfs-common cifs-utils lvm2`)
+
+// serverTree is the tree of all hosts, with real servers in its archive, and all that they recommend.
+var serverTree = sync.OnceValues(func() (string, error) {
+	names := []string{"nginx", "redis-server", "make"}
+	if steady.Soaking {
+		names = slices.Clone(CommonPackages)
+	}
+	names = append(names, "age") // for the manual
+	if HasNewNeovim() {
+		names = append(names, "neovim")
+	}
+	if WithAnsible() {
+		names = append(names, AnsiblePackage())
+	}
+	fill := func(base, tree string) error {
+		return TreeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })
+	}
+	return CachedOver("servers", fill, names)
+})
+
+// addToArchive puts packages into a tree's own archive. apt fetches each alone, because some conflict with others.
+func addToArchive(tree, mirror string, names []string) error {
+	repo := filepath.Join(tree, "srv/repo")
+	return WithSources(tree, "deb "+mirror+" "+Suite+" main\n", func() error {
+		for _, name := range names {
+			err := InTree(tree)("apt-get", "install", "--yes", "--download-only", "-o", "APT::Cache-HashTableSize=196613",
+				"-o", "Dir::Cache::pkgcache=servers.bin", name)
+			if err != nil {
+				return err
+			}
+		}
+		debs, err := filepath.Glob(filepath.Join(tree, "var/cache/apt/archives/*.deb"))
+		for _, deb := range debs {
+			err = errors.Join(err, os.Rename(deb, filepath.Join(repo, strings.ReplaceAll(filepath.Base(deb), "%3a", "~"))))
+		}
+		index, indexErr := archiveIndex(repo)
+		return errors.Join(err, indexErr, os.WriteFile(filepath.Join(repo, "Packages"), []byte(index), 0o644),
+			os.RemoveAll(filepath.Join(tree, "var/cache/apt/servers.bin")))
+	})
+}
+
+// ServerHost boots a host whose archive has real servers. Some of them have only an init script, so it makes units of those.
+func ServerHost(t testing.TB) *Machine {
+	t.Helper()
+	Need(t)
+	tree, err := serverTree()
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := BootOver(t, tree)
+	m.Check(os.Remove(m.Inside("/etc/systemd/system-generators/systemd-sysv-generator")))
+	m.MountTmp()
+	return m
+}
+
+// MountTmp mounts /tmp where a full boot does, as on Debian 13. Otherwise the first unit with PrivateTmp would.
+func (m *Machine) MountTmp() {
+	if m.Exists("/usr/lib/systemd/system/tmp.mount") {
+		m.Must("systemctl", "start", "tmp.mount")
+	}
+}
+
+// WithAnsible reports whether this run installs Ansible, which takes longer than the rest of the manual.
+func WithAnsible() bool { return steady.Soaking || os.Getenv("GOLEM_ANSIBLE") != "" }
+
+// AnsiblePackage returns the smallest package of this release that has ansible-playbook.
+func AnsiblePackage() string {
+	if Suite == "bullseye" {
+		return "ansible"
+	}
+	return "ansible-core"
+}
+
+// HasNewNeovim reports whether this release's Neovim is as new as the page about editors asks.
+func HasNewNeovim() bool { return Suite == "trixie" }

@@ -1,0 +1,104 @@
+package manual
+
+import (
+	"io"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
+)
+
+// installPackage installs golem's Debian package in a soak. Building it takes a minute, so other runs lay out its files.
+func installPackage(m *machine.Machine, t *testing.T) {
+	t.Helper()
+	if !steady.Soaking {
+		layOutPackage(m)
+		return
+	}
+	m.Must("rm", "/usr/local/bin/golem")
+	deb := machine.DebianPackage(t, 0)
+	m.Write("/root/dist/"+filepath.Base(deb), harness.ReadPage(t, deb))
+	m.Must("apt-get", "install", "-y", "sudo")
+	paste(m, regexp.MustCompile(`(?m)^sudo apt-get install .*`).FindString(harness.Snippet(t, harness.ReadPage(t, "../../README.md"), "make")))
+}
+
+// layOutPackage puts the program, its units and its settings where the Debian package has them.
+func layOutPackage(m *machine.Machine) {
+	m.T.Helper()
+	for name, dir := range map[string]string{"golem.service": "/usr/lib/systemd/system/", "golem.timer": "/usr/lib/systemd/system/", "golem.hcl": "/etc/golem/"} {
+		m.Write(dir+name, harness.ReadPage(m.T, "../../.ci/package/"+name))
+	}
+	m.Sh("mv /usr/local/bin/golem /usr/bin/; mkdir -p /etc/golem/host; systemctl daemon-reload")
+}
+
+// paste runs lines unchanged in root's shell at a terminal, answers "yes" to golem's questions, and returns what the terminal
+// showed. Every line must succeed.
+func paste(m *machine.Machine, lines string, env ...string) string {
+	m.T.Helper()
+	m.Write("/dev/shm/pasted", lines)
+	cmd := m.Command("script", "--quiet", "--return", "--command", "stty cols 120 rows 50; cd; bash -e /dev/shm/pasted", "/dev/null")
+	cmd.Env = append(append(cmd.Env, "TERM=dumb"), env...)
+	keys, err := cmd.StdinPipe()
+	m.Check(err)
+	screen := &approver{keys: keys}
+	cmd.Stdout, cmd.Stderr = screen, screen
+	err = cmd.Run()
+	shown := strings.ReplaceAll(screen.shown.String(), "\r", "")
+	if err != nil {
+		m.T.Fatalf("$ %s\n%s\n%v", lines, shown, err)
+	}
+	m.T.Logf("$ %s\n%s", lines, shown)
+	return shown
+}
+
+// An approver reads a terminal, and types "yes" at each of golem's questions.
+type approver struct {
+	keys     io.Writer
+	shown    strings.Builder
+	answered int
+}
+
+func (a *approver) Write(p []byte) (int, error) {
+	a.shown.Write(p)
+	for ; a.answered < strings.Count(a.shown.String(), `Type "yes"`); a.answered++ {
+		if _, err := io.WriteString(a.keys, "yes\n"); err != nil {
+			return 0, err
+		}
+	}
+	return len(p), nil
+}
+
+var fencedBlock = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
+
+// A manualPage hands out the fenced blocks of a page, and counts them.
+type manualPage struct {
+	t     *testing.T
+	text  string
+	taken map[string]bool
+}
+
+// openPage reads a page. The test fails at its end if it left out one of the page's blocks.
+func openPage(t *testing.T, name string) *manualPage {
+	t.Helper()
+	p := &manualPage{t, harness.ReadPage(t, name), map[string]bool{}}
+	t.Cleanup(func() {
+		for _, found := range fencedBlock.FindAllStringSubmatch(p.text, -1) {
+			if !p.taken[found[2]] && !t.Failed() {
+				t.Errorf("no test runs this block of %s:\n%s", name, found[2])
+			}
+		}
+	})
+	return p
+}
+
+// snippet returns the block that has this name in a comment above it.
+func (p *manualPage) snippet(name string) string {
+	p.t.Helper()
+	text := harness.Snippet(p.t, p.text, name)
+	p.taken[text] = true
+	return text
+}

@@ -1,0 +1,83 @@
+package manual
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
+)
+
+// followCommands pastes the examples of the reference. "web1" is the host itself, by its own sshd.
+func followCommands(t *testing.T, m *machine.Machine, p *manualPage) {
+	t.Helper()
+	m.Sh("systemctl disable --now golem.timer; rm -r /root/web.hcl /var/lib/golem /etc/golem/host/*; echo old >/etc/motd; echo old >/etc/issue")
+	m.Write("/root/web.hcl", `name = "web"
+scroll "nginx" {
+  file "/etc/site.conf" { content = "one" }
+  service "dbus.service" { state = "running" }
+}
+scroll "login" {
+  file "/etc/motd" { content = "one" }
+}
+`)
+	paste(m, p.snippet("saved"))
+	harness.Says(t, m.Read("/etc/motd"), "one")
+
+	m.Sh("sed -i s/one/two/ /root/web.hcl")
+	paste(m, p.snippet("target"))
+	harness.Says(t, m.Read("/etc/site.conf")+" "+m.Read("/etc/motd"), "two old")
+
+	m.Golem(0, "destroy", "--auto-approve", "--name", "web")
+	m.Write("/root/web.hcl", "name = \"web\"\n")
+	m.Write("/etc/app.json", `{"log": {"level": "info"}}`)
+	paste(m, p.snippet("adopt"))
+	harness.Says(t, m.Golem(0, "plan", "/root/web.hcl").Stdout, "No changes. 3 glyphs match")
+	paste(m, p.snippet("move"))
+	harness.Says(t, m.Golem(0, "state", "list", "--name", "base").Stdout, "file:/etc/motd")
+	paste(m, p.snippet("prune"))
+	harness.Says(t, paste(m, p.snippet("console")), `"10.0.0.5"`)
+
+	m.Sh(`mkdir -p /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
+printf 'Host web1\n  HostName 127.0.0.1\n  StrictHostKeyChecking accept-new\n' >/root/.ssh/config; systemctl start ssh`)
+	m.Write("/etc/golem/host/main.hcl", `file "/etc/confirmed" { content = "" }`)
+	harness.SaysAll(t, paste(m, p.snippet("confirm")), "Applied as revision 1", "Confirmed")
+	harness.Says(t, paste(m, p.snippet("report")), "All done")
+
+	m.Sh("apt-get purge -y --autoremove 'nginx*' >/dev/null; apt-get install -y make sudo >/dev/null")
+	m.Write("/root/Makefile", "install:\n\ttouch /usr/local/bin/made\n")
+	m.Write("/usr/local/bin/curl", "#!/bin/sh\necho touch /usr/local/bin/fetched\n") // the host has no network
+	m.Must("chmod", "755", "/usr/local/bin/curl")
+	paste(m, p.snippet("try"))
+	m.Must("ls", "/usr/local/bin/made", "/usr/local/bin/fetched")
+	m.Is("nginx.service active")
+}
+
+func TestNeovimMarksAMistakeWithThePagesSettings(t *testing.T) {
+	if !machine.HasNewNeovim() {
+		t.Skip("it needs Debian 13's Neovim: make soak and GOLEM_SUITE=trixie run it")
+	}
+	t.Parallel()
+	m := machine.ServerHost(t)
+	m.Must("apt-get", "install", "-y", "--no-install-recommends", "neovim")
+	m.Write("/root/.config/nvim/init.lua", harness.Snippet(t, harness.ReadPage(t, "../../docs/editors.md"), "neovim"))
+	m.Write("/root/site/main.hcl", "file \"/etc/motd\" {\n  contnet = \"\"\n}\n")
+	const show = `lua vim.wait(100000, function() return #vim.diagnostic.get(0) > 0 end); print(vim.inspect(vim.diagnostic.get(0)))`
+	harness.Says(t, m.Sh("cd /root/site; nvim --headless main.hcl -c '"+show+"' -c quit 2>&1"), `Did you mean "content"`)
+}
+
+// VS Code itself is not at hand, so this shows only that the extension is complete.
+func TestThePagesExtensionForVSCodeInstalls(t *testing.T) {
+	if !steady.Soaking {
+		t.Skip("it needs npm and its registry: GOLEM_SOAK=1 runs it")
+	}
+	t.Parallel()
+	const loads = `node --check extension.js; node -p "require.resolve('vscode-languageclient/node') && require('./package.json').main"`
+	cmd := exec.Command("bash", "-ec", harness.Snippet(t, harness.ReadPage(t, "../../docs/editors.md"), "vscode")+loads)
+	cmd.Dir = t.TempDir()
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), "extension.js\n") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

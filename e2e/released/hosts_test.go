@@ -1,0 +1,132 @@
+package released
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
+)
+
+// TestReleasedHostsStay: a released golem, built from this repository's history, puts on a
+// booted host what no file tree can have, in two versions. Today's golem goes on from there:
+// it plans no change, tells all that the release tells of it in JSON, brings a third version,
+// rolls it back, and gives back the whole host.
+func TestReleasedHostsStay(t *testing.T) {
+	t.Parallel()
+	machine.Need(t)
+	scrolls, err := filepath.Glob(releases + "/*/host.hcl")
+	if err != nil || len(scrolls) < 2 { // one is that of the next release
+		t.Fatalf("there is no released host in %s: %v", releases, err)
+	}
+	scrolls = slices.DeleteFunc(scrolls, func(scroll string) bool { return filepath.Base(filepath.Dir(scroll)) == "make" })
+	if machine.Suite == "bullseye" {
+		t.Log("releases with a network are left out: their golem could not create one with podman 3")
+		scrolls = slices.DeleteFunc(scrolls, func(scroll string) bool {
+			text, err := os.ReadFile(scroll)
+			return err == nil && strings.Contains(string(text), `network "`)
+		})
+	}
+	slices.SortStableFunc(scrolls, func(a, b string) int { return releasedAt(t, a) - releasedAt(t, b) })
+	hosts := map[string][]string{} // releases that begin with the same host share one
+	for _, scroll := range scrolls {
+		script, err := os.ReadFile(filepath.Join(filepath.Dir(scroll), "host.sh"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		hosts[string(script)] = append(hosts[string(script)], scroll)
+	}
+	whole := scrolls[len(scrolls)-1] // the others go on to a plan and to destroy, but for a soak
+	for script, scrolls := range hosts {
+		t.Run("from "+filepath.Base(filepath.Dir(scrolls[0])), func(t *testing.T) {
+			t.Parallel()
+			m := hostFor(t, scrolls[0])
+			m.Repo(machine.UnitPackage("found"), machine.UnitPackage("daemon"))
+			m.Write(machine.Site+"/host.sh", script)
+			m.Sh("cd " + machine.Site + " && sh -eu host.sh")
+			found := m.Print()
+			inTurn := [][]string{scrolls} // each release goes on from the one before, in a soak also from a host without golem
+			if steady.Soaking && len(scrolls) > 1 {
+				for _, scroll := range scrolls {
+					inTurn = append(inTurn, []string{scroll})
+				}
+			}
+			for _, scrolls := range inTurn {
+				last := scrolls[len(scrolls)-1]
+				t.Run(filepath.Base(filepath.Dir(last)), func(t *testing.T) {
+					own := *m
+					own.T = t
+					goesOnFrom(&own, t, scrolls, found, last == whole || steady.Soaking)
+				})
+			}
+		})
+	}
+}
+
+// goesOnFrom has releases' golems put their scrolls on the host, one after the other, and today's go on from there.
+func goesOnFrom(m *machine.Machine, t *testing.T, scrolls []string, found []string, wholly bool) {
+	m.Sh("rm -rf /var/lib/golem") // no golem was here
+	for i, scroll := range scrolls {
+		m.CopyIn(machine.ReleasedGolem(t, filepath.Base(filepath.Dir(scroll))), oldGolem)
+		m.Must("chmod", "755", oldGolem)
+		m.CopyIn(scroll, machine.Site+"/main.hcl")
+		if wholly || i < len(scrolls)-1 {
+			m.Must(oldGolem, "apply", "--auto-approve", "--var", "version=1", machine.Site)
+		}
+	}
+	m.Must(oldGolem, "apply", "--auto-approve", machine.Site)
+	m.Golem(0, "state", "check")
+	m.Golem(0, "plan", "--detailed-exitcode", machine.Site)
+	if wholly {
+		for _, args := range [][]string{
+			{"state", "export"},
+			{"history", "--json"},
+			{"show", "--json", "web@2"},
+			{"plan", "--json", "--var", "version=3", machine.Site},
+			{"plan", "--json", "--destroy", machine.Site},
+		} {
+			releasedAnswer{Args: args, Output: m.Must(append([]string{oldGolem}, args...)...)}.compare(t, m.Golem(0, args...).Stdout)
+		}
+		m.Apply("--var", "version=3")
+		m.Golem(0, "rollback", "--auto-approve")
+		m.Golem(0, "plan", "--detailed-exitcode", machine.Site)
+	}
+	m.Destroy()
+	m.Same("after destroy", found)
+}
+
+// releasedAt is how many commits a scroll's release has: those of a later one are more.
+func releasedAt(t *testing.T, scroll string) int {
+	t.Helper()
+	commit := filepath.Base(filepath.Dir(scroll))
+	machine.ReleasedGolem(t, commit) // it says what a clone without the commit lacks
+	out, err := machine.OfHistory("rev-list", "--count", commit).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+// hostFor boots a host with podman only where a scroll needs that.
+func hostFor(t *testing.T, scroll string) *machine.Machine {
+	t.Helper()
+	data, err := os.ReadFile(scroll)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(string(data), "\n  container ") {
+		return machine.BootPodman(t)
+	}
+	return machine.Boot(t)
+}
+
+// oldGolem is where a machine has a released golem: no part of what is compared.
+const oldGolem = "/srv/repo/released/golem"

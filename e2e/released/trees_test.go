@@ -1,0 +1,138 @@
+package released
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
+)
+
+// releases is where what released golems left lies: a folder for each release, called as its
+// commit, with an archive for each tree that it worked on. An archive holds
+//
+//	tree      the tree as that golem left it
+//	state     its journal
+//	found     the tree's fingerprint before the first run of any golem
+//	answers   what that golem said of the journal, and did with it from there on
+//
+// and the scrolls. make_test.go makes them.
+const releases = "../testdata/released"
+
+var makeReleased = flag.String("make-released", "", "make testdata/released/COMMIT with the golem of that `COMMIT`")
+
+// TestReleasedTreesStay: a tree, its journal and its scrolls are copied to another place, as
+// somebody would who builds images, and today's golem takes over from a released one. It
+// answers every command with the same exit code and, in JSON, with all that the release
+// said; and in the end the tree is as it was before any golem.
+func TestReleasedTreesStay(t *testing.T) {
+	harness.AsRoot(t, "give files to their owners")
+	golem, err := harness.Binary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if *makeReleased != "" {
+		makeRelease(t, *makeReleased)
+	}
+	archives, err := filepath.Glob(releases + "/*/*.tar.gz")
+	if err != nil || len(archives) == 0 {
+		t.Fatalf("there is no released tree in %s: %v", releases, err)
+	}
+	whole := map[string]string{} // by what is in it, the archive that is asked everything
+	for _, archive := range archives {
+		whole[filepath.Base(archive)] = archive
+	}
+	for _, archive := range archives {
+		name, _ := filepath.Rel(releases, strings.TrimSuffix(archive, ".tar.gz"))
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := harness.NewBox(t)
+			b.Must(os.RemoveAll(b.Tree))
+			b.Must(unpack(archive, b.Dir))
+			for _, released := range releasedAnswers(b) {
+				if released.onlyShows() && archive != whole[filepath.Base(archive)] && !steady.Soaking {
+					continue
+				}
+				released.compare(t, released.ask(b, golem))
+			}
+			b.Same("after all was undone", strings.Split(strings.TrimSpace(b.Read("found")), "\n"))
+		})
+	}
+}
+
+// A releasedAnswer is what golem said to one command.
+type releasedAnswer struct {
+	Args   []string `json:"args"`
+	Exit   int      `json:"exit"`
+	Output string   `json:"output"`
+}
+
+// onlyShows says that a command changes nothing, and shows what is in an export or a plan of all as well. One release is asked
+// that at every run.
+func (r releasedAnswer) onlyShows() bool {
+	switch r.Args[0] {
+	case "show", "kept", "validate":
+		return true
+	case "state":
+		return r.Args[1] == "list" || r.Args[1] == "show"
+	case "plan":
+		return slices.ContainsFunc([]string{"--no-observe", "--drift", "--destroy", "--var"}, func(flag string) bool { return slices.Contains(r.Args, flag) })
+	}
+	return false
+}
+
+func releasedAnswers(b *harness.Box) []releasedAnswer {
+	b.T.Helper()
+	var answers []releasedAnswer
+	b.Must(json.Unmarshal([]byte(b.Read("answers")), &answers))
+	return answers
+}
+
+// ask runs the command again, and wants the same exit code. Where it runs is no part of the
+// answer.
+func (r releasedAnswer) ask(b *harness.Box, golem string) string {
+	b.T.Helper()
+	cmd := b.Command(r.Args...)
+	cmd.Path = golem
+	a := b.Finish(cmd)
+	if a.Code != r.Exit {
+		b.T.Fatalf("golem %s: exit %d, and %d when it was released\n%s%s", strings.Join(r.Args, " "), a.Code, r.Exit, a.Stdout, a.Stderr)
+	}
+	return strings.ReplaceAll(a.Stdout, b.Dir, madeIn)
+}
+
+// compare wants what the release said in what golem says today: of JSON every field and
+// value, of a kept file all bytes. A text for people may change.
+func (r releasedAnswer) compare(t *testing.T, output string) {
+	t.Helper()
+	command := "golem " + strings.Join(r.Args, " ")
+	switch {
+	case slices.Contains(r.Args, "--json") || slices.Contains(r.Args, "export"):
+		if lost := lostFields("", documents(t, command, r.Output), documents(t, command, output)); len(lost) > 0 {
+			t.Errorf("%s: it is not what it was when it was released:\n%s", command, strings.Join(lost[:min(len(lost), 20)], "\n"))
+		}
+	case r.Args[0] == "kept" && output != r.Output:
+		t.Errorf("%s: it is %q, and was %q when it was released", command, output, r.Output)
+	}
+}
+
+// documents are the JSON documents of an output.
+func documents(t *testing.T, command, output string) []any {
+	t.Helper()
+	var all []any
+	for d := json.NewDecoder(bytes.NewReader([]byte(output))); d.More(); {
+		d.UseNumber()
+		var v any
+		if err := d.Decode(&v); err != nil {
+			t.Fatalf("%s: %v in\n%s", command, err, output)
+		}
+		all = append(all, v)
+	}
+	return all
+}

@@ -1,0 +1,136 @@
+package runs
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
+)
+
+// TestGeneratedSecrets has one host for the rules of data "secret".
+func TestGeneratedSecrets(t *testing.T) {
+	t.Parallel()
+	machine.BootServers(t).Rules(
+		machine.Rule{Name: "ASecretIsUsedInTheFirstRunAndStays", Test: testASecretIsUsedInTheFirstRunAndStays},
+		machine.Rule{Name: "TheCommandPrintsTheVersionInUse", Test: testTheCommandPrintsTheVersionInUse},
+		machine.Rule{Name: "ASavedPlanHasTheRealSecret", Test: testASavedPlanHasTheRealSecret},
+		machine.Rule{Name: "AWireGuardKeyIsGeneratedInOneRun", Test: testAWireGuardKeyIsGeneratedInOneRun},
+		machine.Rule{Name: "MistakesInASecretAreRefused", Test: testMistakesInASecretAreRefused},
+	)
+}
+
+// secretFile is a scroll that writes a secret with some arguments to /etc/pw.
+func secretFile(label, arguments string) string {
+	return "data \"secret\" \"" + label + "\" {\n" + arguments + "\n}\nfile \"/etc/pw\" {\n content = \"${data.secret." + label + ".value}\\n\"\n mode = \"0600\"\n}\n"
+}
+
+func testASecretIsUsedInTheFirstRunAndStays(t *testing.T, m *machine.Machine) {
+	m.Declare(secretFile("db", ""))
+	harness.SaysAll(t, m.Plan(), "data.secret.db (known during the run)", "+ file:/etc/pw")
+	harness.Says(t, m.Plan("--json"), `"pending": true`)
+	harness.Says(t, m.Golem(1, "secret", "db").Stderr, "this host has none yet")
+	if m.Exists("/var/lib/golem") {
+		t.Error("a plan wrote a journal")
+	}
+	said := m.Apply("--verbose").Stdout
+	value := m.Read("/etc/pw")
+	if !regexp.MustCompile(`^[A-Za-z0-9]{32}\n$`).MatchString(value) || m.Golem(0, "secret", "db").Stdout != value {
+		t.Fatalf("the file has %q, and golem secret prints %q", value, m.Golem(0, "secret", "db").Stdout)
+	}
+	journal := m.Sh("cat /var/lib/golem/planroom.db* 2>/dev/null | sha256sum")
+	harness.Says(t, m.Apply().Stdout, "No changes.")
+	if m.Sh("cat /var/lib/golem/planroom.db* 2>/dev/null | sha256sum") != journal {
+		t.Error("a second apply wrote to the journal")
+	}
+	harness.Hides(t, strings.TrimSpace(value), said+m.Plan("--json")+m.Golem(0, "state", "export").Stdout+m.Golem(0, "show").Stdout)
+
+	m.Destroy()
+	m.Write("/root/other/main.hcl", "name = \"other\"\nscroll \"app\" { source = \"./app\" }\n")
+	m.Write("/root/other/app/main.hcl", secretFile("renamed", `id = "db"`))
+	m.Golem(0, "apply", "--auto-approve", "/root/other")
+	if now := m.Read("/etc/pw"); now != value || m.Golem(0, "secret", "renamed").Stdout != value || m.Golem(0, "secret").Stdout != "db\n" {
+		t.Errorf("after destroy, another scroll gets %q for the id, not %q", now, value)
+	}
+	m.Golem(0, "destroy", "--auto-approve", "/root/other")
+
+	m.Sh("rm -r /var/lib/golem /root/other")
+	if m.Apply(); m.Read("/etc/pw") == value {
+		t.Error("another journal has the same secret")
+	}
+}
+
+func testTheCommandPrintsTheVersionInUse(t *testing.T, m *machine.Machine) {
+	inUse := func(when string) string {
+		t.Helper()
+		printed := m.Golem(0, "secret", "db").Stdout
+		if printed != m.Read("/etc/pw") {
+			t.Errorf("%s, golem secret prints another value than the file has", when)
+		}
+		return printed
+	}
+	m.Declare(secretFile("db", "length = 8\nformat = \"hex\""))
+	m.Apply()
+	first := inUse("at first")
+	m.Declare(secretFile("db", "length = 8\nformat = \"hex\"\nversion = 2") + machine.FailingCheck)
+	m.Golem(3, machine.ApplySite...)
+	inUse("after a failed leaf")
+	m.Declare(secretFile("db", "length = 8\nformat = \"hex\"\nversion = 2"))
+	m.Apply()
+	if second := inUse("with version 2"); second == first || len(second) != 17 {
+		t.Errorf("version 2 is %q, and version 1 %q", second, first)
+	}
+	m.Golem(0, "rollback", "--auto-approve", "--to", "1", "--name", "web")
+	if inUse("after a rollback") != first {
+		t.Error("the rollback has another secret")
+	}
+	harness.Says(t, m.Golem(1, "secret", "nothing").Stderr, "golem secret lists the ids")
+}
+
+func testASavedPlanHasTheRealSecret(t *testing.T, m *machine.Machine) {
+	m.Declare(secretFile("db", ""))
+	m.Plan("--out", "/dev/shm/web.plan")
+	m.Golem(0, "apply", "/dev/shm/web.plan")
+	harness.Says(t, m.Plan(), "No changes.")
+	if value := m.Read("/etc/pw"); m.Golem(0, "secret", "db").Stdout != value || strings.Contains(m.Read("/dev/shm/web.plan"), strings.TrimSpace(value)) {
+		t.Error("golem secret prints another value, or the plan file shows it")
+	}
+}
+
+func testAWireGuardKeyIsGeneratedInOneRun(t *testing.T, m *machine.Machine) {
+	m.Declare(`
+data "secret" "wg0" { format = "base64" }
+apt "wireguard-tools" {}
+file "/etc/wireguard/wg0.conf" {
+  content = "[Interface]\nPrivateKey = ${data.secret.wg0.value}\nListenPort = 51820\n"
+  mode    = "0600"
+}`)
+	m.Apply()
+	if public := m.Sh("wg-quick strip wg0 | sed -n 's/^PrivateKey = //p' | wg pubkey"); len(public) != 45 || public != m.Sh("golem secret wg0 | wg pubkey") {
+		t.Errorf("the public key is %q", public)
+	}
+	harness.Says(t, m.Plan(), "No changes.")
+}
+
+func testMistakesInASecretAreRefused(t *testing.T, m *machine.Machine) {
+	for arguments, want := range map[string]string{
+		"length = 0":       "Not a length",
+		`format = "words"`: "Unknown format",
+		`default = "x"`:    "A secret always has a value",
+		"}\ndata \"secret\" \"again\" {\nid = \"db\"": `Duplicate secret`,
+	} {
+		m.Declare(secretFile("db", arguments))
+		harness.Says(t, m.Golem(1, "validate", machine.Site).Stderr, want)
+	}
+	m.Write(machine.Site+"/app/main.hcl", "data \"secret\" \"db\" {}\n")
+	m.Declare("scroll \"a\" { source = \"./app\" }\nscroll \"b\" { source = \"./app\" }\n")
+	harness.Says(t, m.Golem(1, "validate", machine.Site).Stderr, "give each its own id")
+
+	m.Sh("mkdir -p /dev/shm/tree/etc")
+	m.Declare("scroll \"other\" {\n directory \"/srv/other\" {}\n}\ndata \"secret\" \"db\" {}\n")
+	harness.Says(t, m.Golem(1, "apply", "--auto-approve", "--root", "/dev/shm/tree", machine.Site).Stderr, "every copy of the tree would have the same secrets")
+	if left := m.Sh("cd /dev/shm/tree; find . -mindepth 1"); left != "./etc\n" {
+		t.Errorf("the tree has\n%s", left)
+	}
+}
