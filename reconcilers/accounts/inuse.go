@@ -13,6 +13,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 )
@@ -117,7 +118,7 @@ func goesWithParent(w *port.World, p string) bool {
 
 // keepsNoAccount reports whether a path is one of golem's backups, or a log or cache that no glyph manages.
 func keepsNoAccount(w *port.World, p string) bool {
-	if host.Beneath(p, "/var/log") || host.Beneath(p, "/var/cache") {
+	if pathclass.KeepsNoUser.Has(path.Dir(p)) {
 		return !w.Needed(p) && !w.HasPathRecord(p)
 	}
 	return slices.ContainsFunc(w.Host.OwnFiles, func(own string) bool { return host.Beneath(p, own) })

@@ -3,7 +3,6 @@ package capture
 import (
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -11,30 +10,17 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
 )
-
-// scraps are the locks, backups and caches that tools make anew whenever they run. They are nobody's change.
-var scraps = []string{
-	"/etc/.pwd.lock", "/etc/passwd-", "/etc/group-", "/etc/shadow-", "/etc/gshadow-", "/etc/subuid-", "/etc/subgid-",
-	"/var/cache/man", "/var/cache/apt/pkgcache.bin", "/var/cache/apt/srcpkgcache.bin", "/var/cache/apt/archives/lock", "/var/cache/apt/archives/partial",
-	"/var/lib/apt/lists/lock", "/var/lib/apt/lists/partial", "/var/lib/apt/lists/auxfiles", "/var/log/apt/eipp.log.xz",
-	dpkg.Dir + "/lock", dpkg.Dir + "/lock-frontend", dpkg.Dir + "/triggers/Lock", "/var/cache/debconf/tmp.ci",
-	"/run/systemd", "/run/user", "/run/log", "/run/credentials", "/run/sudo",
-}
-
-// isLibraryCache reports whether ldconfig makes a path.
-func isLibraryCache(at string) bool {
-	return changeset.Within(at, "/etc/ld.so.cache", "/var/cache/ldconfig")
-}
 
 // isNobodys reports whether a change is no part of a command's set. packages says that the command ran dpkg.
 func isNobodys(at string, before, after host.Node, packages bool) bool {
 	switch {
-	case changeset.Within(at, scraps...), isLibraryCache(at), isAppendedLog(at, before, after):
+	case (pathclass.Scrap | pathclass.LibraryCache).Has(at), isAppendedLog(at, before, after):
 		return true
 	case changeset.Within(at, dpkg.Dir, "/var/cache/debconf") && strings.HasSuffix(at, "-old"):
 		return true
-	case packages && (changeset.Within(at, "/var/cache/apt") || changeset.Within(at, "/var/log/apt") || slices.Contains(packageLogs, at)):
+	case packages && pathclass.AptOutput.Has(at):
 		return true
 	}
 	return changeset.Within(at, "/run") && (before.Type != host.Absent || after.Type != host.Dir) // only new directories are made
@@ -43,7 +29,7 @@ func isNobodys(at string, before, after host.Node, packages bool) bool {
 // isAppendedLog reports whether a command only wrote to one of the host's logs.
 func isAppendedLog(at string, before, after host.Node) bool {
 	after.Mtime = before.Mtime
-	return changeset.Within(at, "/var/log") && before.Type == host.File && after.Type == host.File && host.MetaDiffers(before, after) == "" &&
+	return pathclass.Log.Has(at) && before.Type == host.File && after.Type == host.File && host.MetaDiffers(before, after) == "" &&
 		after.Size >= before.Size
 }
 
@@ -51,8 +37,8 @@ func isAppendedLog(at string, before, after host.Node) bool {
 func (c *comparison) counts(i int, rel, at string, before, after host.Node) (bool, error) {
 	switch {
 	case isNobodys(at, before, after, c.out.Packages != nil):
-		c.out.Libraries = c.out.Libraries || isLibraryCache(at)
-		if changeset.Within(at, "/run") && !changeset.Within(at, scraps...) && after.Type == host.File && after.Size > 0 {
+		c.out.Libraries = c.out.Libraries || pathclass.LibraryCache.Has(at)
+		if changeset.Within(at, "/run") && !pathclass.Scrap.Has(at) && after.Type == host.File && after.Size > 0 {
 			c.out.Transient = append(c.out.Transient, at)
 		}
 		return false, nil

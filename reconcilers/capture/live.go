@@ -17,6 +17,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/swap"
@@ -104,7 +105,7 @@ func CanWatch(h *host.Host) error { return watch.Probe(h) }
 func RunLive(ctx context.Context, h *host.Host, c host.Command, log string) (left []string, said host.Output, err error) {
 	streams := &liveStreams{h: h}
 	c.Cage = streams
-	o := watch.Options{Skip: slices.Concat(scraps, []string{"/var/cache/apt", "/var/log/journal"}), SkipSuffixes: []string{".dpkg-new", ".dpkg-tmp"}}
+	o := watch.Options{Skip: (pathclass.Scrap | pathclass.NotLive).Paths(), SkipSuffixes: []string{".dpkg-new", ".dpkg-tmp"}}
 	result, err := watch.Run(ctx, h, c, log, o)
 	if failed, ok := errors.AsType[*host.CommandError](err); ok && SessionOf(h).Output != nil {
 		withExitStatus(failed, streams.said.String())
@@ -152,7 +153,7 @@ func ReadLive(ctx context.Context, h *host.Host, log string, before *Baseline) (
 	for _, c := range netChanges(h, recorded.Changes) {
 		switch at := string(c.Path); {
 		case isNobodys(at, c.Before, c.After, len(out.Versions) > 0):
-			out.Libraries = out.Libraries || isLibraryCache(at)
+			out.Libraries = out.Libraries || pathclass.LibraryCache.Has(at)
 		case c.Before.Type == host.Special || c.After.Type == host.Special:
 			if c.Before.Type != host.Absent {
 				out.Gaps = append(out.Gaps, host.Quoted(at)+" was or became a device, a socket or a pipe")

@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -248,7 +249,7 @@ func overwritten(w *port.World, changes []changeset.Path, was *Held, found *chan
 	var all []backup
 	for i := range changes {
 		p, at := &changes[i], string(changes[i].Path)
-		reason, ours := reasons[at], slices.Contains(found.Edited, at) || own[at] == nil && changeset.Within(at, data...) && !changeset.IsCache(at)
+		reason, ours := reasons[at], slices.Contains(found.Edited, at) || own[at] == nil && changeset.Within(at, data...) && !pathclass.IsCache(at)
 		if reason == "" && ours && changeset.Overwrites(w, own[at], p) {
 			reason = "changed since the command ran, and overwritten by its new version"
 		}

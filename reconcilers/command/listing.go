@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 )
 
@@ -115,7 +116,7 @@ func list(w *port.World, names *host.Host, out *capture.Outcome, acts bool) (str
 		if why == "" && (host.Beneath(at, folded) || isPackagesOwn(out, p)) {
 			continue
 		}
-		if p.Made() && p.After.Type == host.Dir && !host.Beneath(at, folded) && !changeset.IsPassing(at) {
+		if p.Made() && p.After.Type == host.Dir && !host.Beneath(at, folded) && !pathclass.IsPassing(at) {
 			folded = at
 		}
 		if err := l.add(i, why); err != nil {
@@ -181,7 +182,7 @@ func (l *lister) add(i int, why string) (err error) {
 	}
 	meta := metaText(l.names, p)
 	switch {
-	case why == "" && changeset.IsPassing(e.at) && p.After.Type != host.Absent && (p.Made() || meta == ""):
+	case why == "" && pathclass.IsPassing(e.at) && p.After.Type != host.Absent && (p.Made() || meta == ""):
 		if p.After.Type != host.Dir {
 			l.passing++
 		}

@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -129,9 +130,6 @@ func allStay(held *Held) *packageUndo {
 	return u
 }
 
-// packageState are the directories where dpkg and its helpers keep state of all packages.
-var packageState = []string{dpkg.Dir, "/var/lib/ucf", "/var/lib/systemd/deb-systemd-helper-enabled", "/etc/alternatives"}
-
 // restrict keeps an undo away from the packages that stay. Their scripts made files that no list has, so the undo also
 // leaves all that lies in their directories or leads to their files, and the accounts.
 func (u *packageUndo) restrict(rules *changeset.Rules, set []changeset.Path) {
@@ -150,7 +148,7 @@ func (u *packageUndo) restrict(rules *changeset.Rules, set []changeset.Path) {
 			return stays(p.Package)
 		case p.After.Type == host.Link && target != nil && depth < 4 && leaves(target, depth+1):
 			return true
-		case changeset.Within(at, packageState...):
+		case pathclass.PackageState.Has(at):
 			return u.newStays || !p.Made()
 		case u.newStays && host.Beneath(at, "/etc") && strings.HasPrefix(at, "/etc/rc"):
 			return true

@@ -5,6 +5,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/pathclass"
 )
 
 // This file has the rules for undoing an upgrade, whose scripts may have migrated data.
@@ -40,12 +41,9 @@ func (s *survey) withState(r changeset.Rules, set []changeset.Path, earlier []la
 	return r
 }
 
-// toolStateDirs hold the notes of tools that scripts call, and no data.
-var toolStateDirs = []string{"/var/lib/dpkg", "/var/lib/systemd", "/var/lib/ucf", "/var/lib/pam"}
-
 // stateDirOf returns the directory of one program's state that a path lies in, like /var/lib/app; "" for none.
 func stateDirOf(at string) string {
-	if !changeset.Within(at, "/var", "/srv", "/home") || changeset.IsPassing(at) || changeset.Within(at, toolStateDirs...) {
+	if !changeset.Within(at, "/var", "/srv", "/home") || pathclass.IsPassing(at) || pathclass.ToolNotes.Has(at) {
 		return ""
 	}
 	for _, dir := range slices.Backward(host.Ancestors(at)) {

@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -94,7 +95,7 @@ func (b *batch) tellRest(s *survey, going map[string]string, v *verdict) error {
 	for _, p := range r.Paths {
 		b.vanishing[string(p.Path)] = p.Before.Type == host.Dir && p.After.Type == host.Absent
 	}
-	r.Dirs = slices.DeleteFunc(r.Dirs, func(dir string) bool { return changeset.Within(dir, toolStateDirs...) })
+	r.Dirs = slices.DeleteFunc(r.Dirs, pathclass.ToolNotes.Has)
 	t := b.leader()
 	if users := goingUsers(b.w, set, r); len(users) == 1 {
 		t.reason += "; the user " + users[0] + " goes"

@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
@@ -159,7 +160,7 @@ func (r *reversal) isOthers(at string) bool {
 func (r *reversal) backUp(s *span, p *changeset.Path) error {
 	was := s.Before
 	edited := s.After.Type == host.File && (p == nil || p.After.Blob != "") // the script only took its own lines out
-	if was.Src == nil || was.Size == 0 || was.SameContent(s.After) || edited || changeset.IsCache(s.Path) || s.Author == byGolem ||
+	if was.Src == nil || was.Size == 0 || was.SameContent(s.After) || edited || pathclass.IsCache(s.Path) || s.Author == byGolem ||
 		p != nil && was.SameContent(p.Before) {
 		return nil
 	}
@@ -167,7 +168,7 @@ func (r *reversal) backUp(s *span, p *changeset.Path) error {
 		return err
 	}
 	why := "changed since, and purged with " + s.Author
-	if changeset.IsLog(s.Path) {
+	if pathclass.IsLog(s.Path) {
 		why = "a log, purged with " + s.Author
 	} else if p == nil {
 		why = "put there since, and purged with " + s.Author
@@ -180,7 +181,7 @@ func (r *reversal) backUp(s *span, p *changeset.Path) error {
 func (r *reversal) takeEdits() error {
 	for i := range r.set {
 		p, at := &r.set[i], string(r.set[i].Path)
-		if !r.thorough || !p.Made() || p.After.Type != host.File || !r.inMade(at) || changeset.IsPassing(at) || changeset.Within(at, r.protected...) ||
+		if !r.thorough || !p.Made() || p.After.Type != host.File || !r.inMade(at) || pathclass.IsPassing(at) || changeset.Within(at, r.protected...) ||
 			r.w.HasPathRecord(at) || !changeset.IsSystem(at) {
 			continue
 		}
@@ -270,7 +271,7 @@ func isGoneSince(w *port.World, p *changeset.Path) bool {
 func isToolFile(w *port.World, at string) bool {
 	n, err := w.Lstat(at)
 	beside := slices.Contains([]string{distSuffix, ".dpkg-old", ".dpkg-bak", ".ucf-dist", ".ucf-old"}, path.Ext(at))
-	return beside || changeset.Within(at, toolFiles()...) || err == nil && host.Beneath(string(n.Target), "/etc/alternatives")
+	return beside || pathclass.ToolOwned.Has(at) || err == nil && host.Beneath(string(n.Target), "/etc/alternatives")
 }
 
 // handOver returns the paths that the histories of the packages that stay take over, by package: the originals that the undo

@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 )
@@ -51,7 +52,7 @@ func (o *observed) addEmptiedDirs(l *watch.Log, by map[string][]watch.Change) er
 
 // isRuntimeFile reports whether a change is about a log, a cache or a socket.
 func isRuntimeFile(c watch.Change) bool {
-	return changeset.IsPassing(c.Path) && c.Before.Type != host.Absent || c.Before.Type == host.Special
+	return pathclass.IsPassing(c.Path) && c.Before.Type != host.Absent || c.Before.Type == host.Special
 }
 
 // isUnclaimed reports whether a path belongs to no package of the transaction, and to no glyph.

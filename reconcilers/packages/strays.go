@@ -8,6 +8,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/packages/internal/apt"
@@ -20,7 +21,7 @@ func (s *survey) straysOf(resource string) ([]changeset.Path, error) {
 	p := changeset.Program{
 		Files: s.shipped.Paths[resource], Units: s.shipped.units(resource), Users: map[int]bool{}, Since: beganOf(layers),
 		Explains: func(at string) bool {
-			return s.shipped.Has(at) || s.changed[at] || changeset.Within(at, toolFiles()...)
+			return s.shipped.Has(at) || s.changed[at] || pathclass.ToolOwned.Has(at)
 		},
 		IsForeign: func(name string) bool { return name != resource && s.onHost(name) != nil && s.histories[name] == nil },
 	}

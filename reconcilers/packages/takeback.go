@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -200,7 +201,7 @@ func (t *takeBack) addedTo(dir string) (files []changeset.Data, err error) {
 	r := t.reversal
 	err = walk(r.w, dir, func(at string) error {
 		n, err := r.w.Lstat(at)
-		if n.Type == host.File && !r.changed[at] && !r.rules.Explains(at) && !changeset.IsCache(at) {
+		if n.Type == host.File && !r.changed[at] && !r.rules.Explains(at) && !pathclass.IsCache(at) {
 			files = append(files, changeset.Data{Path: at, Size: n.Size})
 		}
 		return err

@@ -2,40 +2,21 @@ package packages
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"path"
 	"slices"
 	"strings"
-	"sync"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
 )
-
-// toolFiles belong to dpkg, apt and the tools that scripts call. Each tool keeps its own files right, so golem never puts
-// one back.
-var toolFiles = sync.OnceValue(func() []string {
-	all := []string{
-		"/var/lib/dpkg", "/var/lib/apt", "/var/cache/apt", "/var/cache/debconf", "/etc/alternatives", "/run/systemd",
-		"/etc/ld.so.cache", "/etc/ld.so.cache~", "/var/cache/ldconfig",
-		"/var/log/apt", "/var/log/dpkg.log", "/var/log/alternatives.log", "/var/log/journal",
-		"/var/log/lastlog", "/var/log/faillog", "/var/log/tallylog", "/var/log/wtmp", "/var/log/btmp", "/run/utmp", "/etc/.pwd.lock",
-	}
-	for _, name := range []string{"passwd", "group", "shadow", "gshadow", "subuid", "subgid"} {
-		all = append(all, "/etc/"+name+"-", "/etc/"+name+"+", "/etc/"+name+".lock")
-	}
-	for n := range 8 { // ucf's backups
-		all = append(all, fmt.Sprint("/var/lib/ucf/hashfile.", n), fmt.Sprint("/var/lib/ucf/registry.", n))
-	}
-	return all
-})
 
 // undoneLists are the files of dpkg that are undone like any text. dpkg refuses all work if one of its overrides names a
 // user that is gone. When dpkg fails in a purge, apt adds a dummy package to its list of available ones.
@@ -84,7 +65,7 @@ type watcher struct {
 // record.
 func newWatcher(w *port.World, s *state.Step, suffix string, shipped *shipment, resources []string) *watcher {
 	o := watch.Options{
-		Skip: toolFiles(), Except: undoneLists,
+		Skip: pathclass.ToolOwned.Paths(), Except: undoneLists,
 		SkipSuffixes: []string{".dpkg-new", ".dpkg-tmp"}, Author: scriptVariable, MaxSize: maxOriginal,
 	}
 	for _, resource := range resources {
@@ -126,7 +107,7 @@ func (t *watcher) read(h *host.Host) (*watch.Log, error) {
 	}
 	l.Changes = slices.DeleteFunc(l.Changes, func(c watch.Change) bool {
 		isAlternative := func(n host.Node) bool { return host.Beneath(string(n.Target), "/etc/alternatives") }
-		grew := changeset.IsLog(c.Path) && c.Before.Type == host.File && c.After.Type == host.File && c.After.Size > c.Before.Size &&
+		grew := pathclass.IsLog(c.Path) && c.Before.Type == host.File && c.After.Type == host.File && c.After.Size > c.Before.Size &&
 			c.Born < l.Began
 		return isAlternative(c.Before) || isAlternative(c.After) || grew
 	})
@@ -182,7 +163,7 @@ func stampsOf(changes []watch.Change) []stamp {
 	var all []stamp
 	seen := map[string]bool{}
 	for _, c := range changes {
-		if !seen[c.Path] && c.Before.Type == host.File && !changeset.IsPassing(c.Path) {
+		if !seen[c.Path] && c.Before.Type == host.File && !pathclass.IsPassing(c.Path) {
 			all = append(all, stamp{host.Bytes(c.Path), c.Before.Hash, c.Before.Mtime})
 		}
 		seen[c.Path] = true

@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 )
 
@@ -179,7 +180,7 @@ func (pl *planner) staysOwned(at string, group bool, number int) bool {
 	if pl.h.Scratch != "" {
 		own = append(own, "/"+strings.TrimPrefix(strings.TrimPrefix(pl.h.Scratch, pl.h.Root), "/"))
 	}
-	if IsCache(at) || Within(at, "/var/log") || Within(at, own...) || slices.Contains(pl.sockets, at) {
+	if pathclass.IsCache(at) || pathclass.Log.Has(at) || Within(at, own...) || slices.Contains(pl.sockets, at) {
 		return false
 	}
 	to, changes := pl.to[at]

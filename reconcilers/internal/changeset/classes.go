@@ -6,42 +6,11 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/pathclass"
 )
-
-// hasElement reports whether a path, or a directory above it, has one of some names.
-func hasElement(at string, names ...string) bool {
-	for name := range strings.SplitSeq(at, "/") {
-		if slices.Contains(names, name) {
-			return true
-		}
-	}
-	return false
-}
-
-// IsLog reports whether a path is a log. Databases number their write-ahead logs, and those are data.
-func IsLog(at string) bool {
-	if Within(at, "/var/log") {
-		return true
-	}
-	name := path.Base(at)
-	stem, _, _ := strings.Cut(name, ".")
-	if strings.Trim(stem, "0123456789") == "" {
-		return false
-	}
-	return strings.HasSuffix(name, ".log") || strings.Contains(name, ".log.") || hasElement(path.Dir(at), "_logs")
-}
-
-// IsCache reports whether a path is a cache or a lock, which its program makes anew.
-func IsCache(at string) bool {
-	return Within(at, "/run", "/var/cache", "/var/lib/apt/lists") || hasElement(at, ".cache", "_cacache", "__pycache__") ||
-		slices.Contains([]string{".pyc", ".pid", ".sock"}, path.Ext(at))
-}
 
 // isLock reports whether a file is a lock by its name and size. A lock holds a pid at most, unlike yarn.lock.
 func isLock(at string, size int64) bool { return path.Ext(at) == ".lock" && size <= 32 }
-
-// IsPassing reports whether a path may go without anybody missing it.
-func IsPassing(at string) bool { return IsLog(at) || IsCache(at) || Within(at, "/tmp", "/var/tmp") }
 
 // IsSystem reports whether a path lies among the configuration and the programs, where an edit makes no data.
 func IsSystem(at string) bool { return Within(at, "/etc", "/usr") }
@@ -106,7 +75,7 @@ func goesWhole(p *Path) bool {
 // mayBeShared reports whether others may add their own lines to a text that a program created.
 func mayBeShared(p *Path) bool {
 	at := string(p.Path)
-	if p.After.Type != host.File || p.After.Size > maxText || goesWhole(p) || IsPassing(at) || p.Package != "" && !Within(at, "/etc") {
+	if p.After.Type != host.File || p.After.Size > maxText || goesWhole(p) || pathclass.IsPassing(at) || p.Package != "" && !Within(at, "/etc") {
 		return false
 	}
 	return givesRights(at) || IsStartFile(at) || Within(at, "/etc", "/usr/local/etc") || !Within(at, "/usr", "/opt", "/var/lib")

@@ -8,6 +8,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 )
 
@@ -65,7 +66,7 @@ func (pl *planner) findData() error {
 	for i := range pl.set {
 		p := &pl.set[i]
 		at, now := string(p.Path), pl.now[string(p.Path)]
-		if now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before) && !IsPassing(at) && !isTable(at) && !pl.explains(at) {
+		if now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before) && !pathclass.IsPassing(at) && !isTable(at) && !pl.explains(at) {
 			pl.Edited = append(pl.Edited, at)
 		}
 		if now.Type != host.File || pl.inData(at) || pl.rules.Mode == Evict {
@@ -151,7 +152,7 @@ const gitSort, mountSort = "git", "mount"
 
 // isContent reports whether a file may hold data.
 func isContent(at string, size int64) bool {
-	return size > 0 && !IsLog(at) && !IsCache(at) && !isLock(at, size) && !givesRights(at)
+	return size > 0 && !pathclass.IsLog(at) && !pathclass.IsCache(at) && !isLock(at, size) && !givesRights(at)
 }
 
 // isRewritten reports whether somebody changed a file of the set in a way that makes it data.
@@ -211,7 +212,7 @@ func (pl *planner) undoExtras() error {
 			continue
 		}
 		evicts := pl.rules.Mode == Evict && pl.inData(e.at)
-		passing := IsLog(e.at) || IsCache(e.at) || isLock(e.at, e.size) || IsState(e.at) && e.is(unix.S_IFREG) && e.size == 0
+		passing := pathclass.IsLog(e.at) || pathclass.IsCache(e.at) || isLock(e.at, e.size) || IsState(e.at) && e.is(unix.S_IFREG) && e.size == 0
 		switch {
 		case e.explained:
 			continue
@@ -258,7 +259,7 @@ func Missing(w *port.World, set []Path, rules Rules) ([]string, error) {
 	var gone []string
 	for i := range set {
 		p, at := &set[i], string(set[i].Path)
-		if !p.Made() || IsPassing(at) || rules.Leaves != nil && rules.Leaves(p) {
+		if !p.Made() || pathclass.IsPassing(at) || rules.Leaves != nil && rules.Leaves(p) {
 			continue
 		}
 		if there, err := IsThere(w.Host, dirs, at); err != nil {

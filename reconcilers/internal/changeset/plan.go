@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -209,7 +210,7 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 	}
 	edited := now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before)
 	evicts := pl.rules.Mode == Evict && pl.inData(at) && p.Made() && !givesRights(at) && (edited || !Within(at, "/opt", "/usr"))
-	switch passing := (IsLog(at) || IsCache(at)) && !isTable(at); {
+	switch passing := (pathclass.IsLog(at) || pathclass.IsCache(at)) && !isTable(at); {
 	case evicts && now.Type != host.Special:
 		pl.displace(at, host.Nothing(), dataReason)
 		return
@@ -239,11 +240,11 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 // isConfiguration reports whether a program wrote a file that its data may be of no use without.
 func isConfiguration(p *Path) bool {
 	at := string(p.Path)
-	if p.After.Type != host.File || p.After.Size == 0 || IsAccounts(at) || p.Package != "" || givesRights(at) || IsPassing(at) {
+	if p.After.Type != host.File || p.After.Size == 0 || IsAccounts(at) || p.Package != "" || givesRights(at) || pathclass.IsPassing(at) {
 		return false
 	}
 	const othersRead = 0o004
-	return Within(at, "/etc", "/usr/local/etc") && !Within(at, "/etc/apt") || hasElement(at, ".config") ||
+	return Within(at, "/etc", "/usr/local/etc") && !Within(at, "/etc/apt") || pathclass.HasElement(at, ".config") ||
 		slices.Contains([]string{".env", ".key", ".pem"}, path.Ext(at)) && !IsSystem(at) || p.After.Mode&othersRead == 0
 }
 
@@ -267,7 +268,7 @@ func (pl *planner) displace(at string, to host.Node, why string) {
 
 // discard removes a log, a cache or a lock. A log goes to the backups.
 func (pl *planner) discard(at string) {
-	if pl.change(at, host.Nothing()); IsLog(at) {
+	if pl.change(at, host.Nothing()); pathclass.IsLog(at) {
 		pl.displace(at, host.Nothing(), "a log of the program")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
@@ -68,7 +69,7 @@ func (p *Program) Strays(w *port.World, more ...string) ([]Path, error) {
 		if err != nil {
 			return nil, err
 		}
-		if n.Type == host.File && IsLog(at) {
+		if n.Type == host.File && pathclass.IsLog(at) {
 			n = host.WithContent(n, nil) // its lines came later, so they go to the backups
 		}
 		if n.Type != host.Absent && !n.Mount {

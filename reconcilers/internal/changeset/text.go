@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 )
 
@@ -73,7 +74,7 @@ func (r *Return) Remains(stops []string) []string {
 	}
 	var open []string
 	for _, dir := range r.Dirs {
-		if !r.inData(dir) && !IsSystem(dir) && !IsPassing(dir) {
+		if !r.inData(dir) && !IsSystem(dir) && !pathclass.IsPassing(dir) {
 			open = append(open, dir)
 		}
 	}
