@@ -68,7 +68,7 @@ func settleNoUser(w *port.World, v userView) error {
 		if n, foreseen := w.Planned(f.Path); foreseen && n.Type == host.Absent || f.Path == v.Now.MadeHome || w.Needed(f.Path) {
 			continue
 		}
-		if w.HasPathRecord(f.Path) || isMadeParent(w, f.Path) {
+		if w.Owners(f.Path).Any(port.ByGlyph | port.AsMadeParent) {
 			return attrError("ensure", "Home is in use", "golem created %s, and removes %s in it only later in this run; apply the scroll once without %s, and then with it",
 				host.Quoted(v.Now.MadeHome), host.Quoted(f.Path), v.Glyph.Key)
 		}

@@ -139,10 +139,7 @@ func tree(w *port.World, dir string) ([]swap.PathNode, error) {
 
 // isMadeParent says whether golem made a directory only because something else was to lie in
 // it.
-func isMadeParent(w *port.World, dir string) bool {
-	body, ok := w.MadeDir(dir)
-	return ok && body.Made
-}
+func isMadeParent(w *port.World, dir string) bool { return w.Owners(dir).Any(port.AsMadeParent) }
 
 // homeContents says whose the things in a home are that golem made.
 type homeContents struct {
@@ -190,7 +187,7 @@ func contentsOf(w *port.World, s userState, needed func(path string) bool) (home
 		}
 		switch {
 		case n.Type == host.Absent, goesWithParent(w, f.Path):
-		case needed(f.Path) && n.Type != host.Dir, needed(f.Path) && (w.HasPathRecord(f.Path) || len(w.HoldersOf(f.Path)) > 0):
+		case needed(f.Path) && n.Type != host.Dir, needed(f.Path) && w.Owners(f.Path).Any(port.ByGlyph|port.ByArchive):
 			contents.declared = append(contents.declared, host.Quoted(f.Path))
 		case needed(f.Path) && (rel || isMadeParent(w, f.Path) || f.Path == dir && s.MadeSSH):
 			contents.parents = append(contents.parents, f.Path)

@@ -25,8 +25,8 @@ func setsMode(w *port.World, g *scrolls.Glyph, dir string) bool {
 	if n, err := w.Look(dir); err != nil || n.Type == host.Absent {
 		return err == nil
 	}
-	body, ok := w.MadeDir(dir)
-	return ok && body.Made && !w.HasPathRecord(dir) && !slices.ContainsFunc(w.HoldersOf(dir), func(h port.Holder) bool { return h.Entry.Type == host.Dir && h.Layer.Key < g.Key })
+	setsFirst := func(h port.Holder) bool { return h.Entry.Type == host.Dir && h.Layer.Key < g.Key }
+	return isOnlyParent(w, dir) && !slices.ContainsFunc(w.HoldersOf(dir), setsFirst)
 }
 
 // A dirClaim says which archive sets the permissions of a directory.

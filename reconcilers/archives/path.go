@@ -53,7 +53,7 @@ func (t *turn) refuse(p *plannedPath, ours bool) error {
 		return fmt.Errorf("%s is golem's own journal, and in the archive", at)
 	case p.now.Type == host.Special:
 		return fmt.Errorf("%s is a device, a socket or a pipe, and a %s in the archive; golem replaces none", at, p.want.Type)
-	case p.now.Type == host.Dir && (p.old == nil || p.old.Type != host.Dir || !t.madeDir(p.abs)):
+	case p.now.Type == host.Dir && (p.old == nil || p.old.Type != host.Dir || !isOnlyParent(t.w, p.abs)):
 		return fmt.Errorf("%s is a directory, and a %s in the archive; golem replaces no directory that was there", at, p.want.Type)
 	case p.want.Type == host.Link && p.now.Type == host.File && p.now.Links > 1 && !ours:
 		return fmt.Errorf("%s has %d names (hard links); a link in its place would part it from the others for good", at, p.now.Links)
@@ -61,10 +61,9 @@ func (t *turn) refuse(p *plannedPath, ours bool) error {
 	return host.CheckFlags(p.abs, p.now)
 }
 
-// madeDir says whether golem made a directory, and no glyph declares it.
-func (t *turn) madeDir(dir string) bool {
-	body, ok := t.w.MadeDir(dir)
-	return ok && body.Made && !t.w.HasPathRecord(dir)
+// isOnlyParent reports whether golem made a directory, and no glyph declares it.
+func isOnlyParent(w *port.World, dir string) bool {
+	return w.Owners(dir)&(port.AsMadeParent|port.ByGlyph) == port.AsMadeParent
 }
 
 // reach makes sure that a path's directory is where it seems to be, and that golem may touch
@@ -248,7 +247,7 @@ func (t *turn) dir(p *plannedPath) error {
 			p.to = body.Node // it was found once, and somebody removed it
 		}
 	case host.Dir:
-		if !declared && t.madeDir(p.abs) && !t.isSecond(p) {
+		if !declared && isOnlyParent(t.w, p.abs) && !t.isSecond(p) {
 			p.to.Mode, p.to.UID, p.to.GID = want.Mode, want.UID, want.GID
 			p.to.Xattrs, p.to.Flags, p.to.Mtime = nil, host.Any, 0
 		}

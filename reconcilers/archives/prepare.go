@@ -174,7 +174,7 @@ func (t *turn) prepareOne(s *swap.Replacement) error {
 // loses those that go. The archive decides about their owner, so that is not noted.
 func (t *turn) noteDirs() {
 	for _, p := range t.order {
-		if p.want == nil || p.want.Type != host.Dir || p.now.Type != host.Dir || !t.madeDir(p.abs) {
+		if p.want == nil || p.want.Type != host.Dir || p.now.Type != host.Dir || !isOnlyParent(t.w, p.abs) {
 			continue
 		}
 		if body, _ := t.w.MadeDir(p.abs); body.Node.UID != host.Any || body.Node.Mode != p.want.Mode {
@@ -210,7 +210,7 @@ func (t *turn) releaseDirs() error {
 			continue
 		}
 		p.to = p.now
-		if p.now.Type != host.Dir || !t.madeDir(p.abs) || len(t.w.Claims(p.abs)) > 0 {
+		if p.now.Type != host.Dir || !isOnlyParent(t.w, p.abs) || len(t.w.Claims(p.abs)) > 0 {
 			continue
 		}
 		if t.w.Needed(p.abs) {

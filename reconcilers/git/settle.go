@@ -143,9 +143,7 @@ func (r runner) checkMove(ctx context.Context, v view, to Checkout) (*blockedErr
 }
 
 // manages reports whether another glyph manages a path.
-func (r runner) manages(path string) bool {
-	return r.w.HasPathRecord(path) || len(r.w.HoldersOf(path)) > 0
-}
+func (r runner) manages(path string) bool { return r.w.Owners(path).Any(port.ByGlyph | port.ByArchive) }
 
 // checkIdle refuses a move while somebody else's git works in the checkout.
 func (r runner) checkIdle(from, to string) (*blockedError, error) {

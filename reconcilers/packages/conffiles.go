@@ -82,7 +82,7 @@ func settleFiles(w *port.World, p *dpkg.Package, e *effect, found dpkg.State, be
 	}
 	for _, f := range files {
 		old, known := was[f.Path]
-		declared := w.HasPathRecord(f.Path) || w.UnpackedAt(f.Path)
+		declared := w.Owners(f.Path).Any(port.ByGlyph | port.ByArchiveFile)
 		switch {
 		case e.Purge && f.Node.Type != host.Absent && (declared || known && old.Type != host.Absent):
 			e.After = append(e.After, f) // it is declared, or was there before the package: the purge must not take it

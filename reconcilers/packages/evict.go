@@ -60,8 +60,7 @@ func (s *survey) removeData(top string) error {
 		if s.w.Record("git", at) != nil && s.w.Needed(at) && entry.IsDir() {
 			return fs.SkipDir
 		}
-		managed := s.w.HasPathRecord(at) && s.w.Needed(at) || s.w.UnpackedAt(at)
-		if !s.shipped.Has(at) && !managed && (!entry.IsDir() || at != top && (s.inMade(at) || entry.Name() != "lost+found")) {
+		if !s.shipped.Has(at) && !s.w.WillManage(at) && (!entry.IsDir() || at != top && (s.inMade(at) || entry.Name() != "lost+found")) {
 			all = append(all, at)
 		}
 		return nil

@@ -48,7 +48,7 @@ func (t *turn) orphans() []swap.PathNode {
 func (t *turn) isClaimed(name, at string) bool {
 	found := func(f swap.PathNode) bool { return f.Path == at && f.Node.Type != host.Absent }
 	lists := func(p *dpkg.Package) bool { return slices.Contains(p.ConffilePaths(), name) }
-	return slices.ContainsFunc(t.record.Before, found) || t.w.HasPathRecord(at) || t.w.UnpackedAt(at) ||
+	return slices.ContainsFunc(t.record.Before, found) || t.w.Owners(at).Any(port.ByGlyph|port.ByArchiveFile) ||
 		slices.ContainsFunc(slices.Collect(maps.Values(t.db.Packages)), lists)
 }
 

@@ -134,7 +134,7 @@ func (r *reversal) isWrong(s *span, p *changeset.Path, shipped *shipment) bool {
 		return true
 	case s.Before.Type == host.Absent, s.Before.Type == host.Special:
 		return false
-	case deleted && (changeset.Within(s.Path, r.protected...) || r.w.HasPathRecord(s.Path) && r.w.Needed(s.Path) || r.w.UnpackedAt(s.Path)):
+	case deleted && (changeset.Within(s.Path, r.protected...) || r.w.WillManage(s.Path)):
 		return true
 	case p != nil:
 		return deleted && p.Before.Type != host.Absent && p.After.Type != host.Absent && !r.inMade(s.Path)

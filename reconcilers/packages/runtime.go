@@ -57,8 +57,7 @@ func isRuntimeFile(c watch.Change) bool {
 
 // isUnclaimed reports whether a path belongs to no package of the transaction, and to no glyph.
 func (o *observed) isUnclaimed(at string) bool {
-	_, isParent := o.w.MadeDir(at)
-	return !host.Protected[at] && !o.before.Has(at) && !isParent && !o.w.HasPathRecord(at) && !o.w.UnpackedAt(at)
+	return !host.Protected[at] && !o.before.Has(at) && !o.w.Owners(at).Any(port.ByGlyph|port.ByArchiveFile|port.AsParent)
 }
 
 // withoutRuntimeFiles returns the changes of a removal without the deletions of young logs, caches and sockets. It backs the logs up.

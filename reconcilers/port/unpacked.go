@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
-	"slices"
 
 	"golem/reconcilers/host"
 	"golem/state"
@@ -90,6 +89,4 @@ func (w *World) HoldersOf(p string) []Holder {
 }
 
 // UnpackedAt says whether an archive in force has a file or a link at a path.
-func (w *World) UnpackedAt(p string) bool {
-	return slices.ContainsFunc(w.HoldersOf(p), func(h Holder) bool { return h.Entry.Type != host.Dir })
-}
+func (w *World) UnpackedAt(p string) bool { return w.Owners(p).Any(ByArchiveFile) }

@@ -158,7 +158,7 @@ func (t *turn) refuseTaken(ctx context.Context, w *port.World) error {
 			continue
 		}
 		// A parent directory that an earlier run made, and could not remove yet, is golem's.
-		if body, ok := w.MadeDir(path.Join(dir, name)); !ok || !body.Made {
+		if !w.Owners(path.Join(dir, name)).Any(port.AsMadeParent) {
 			return taken(dir)
 		}
 	}

@@ -138,7 +138,7 @@ func (pl *planner) scanDir(dir string, s *scan) error {
 				s.extras = append(s.extras, e)
 			}
 		}
-		if e.is(unix.S_IFDIR) && pl.w.Record(gitSort, at) == nil {
+		if e.is(unix.S_IFDIR) && !pl.w.Owners(at).Any(port.ByCheckout) {
 			if err := pl.scanDir(at, s); err != nil {
 				return err
 			}
@@ -146,9 +146,6 @@ func (pl *planner) scanDir(dir string, s *scan) error {
 	}
 	return nil
 }
-
-// The sorts of the records that explain a whole directory.
-const gitSort, mountSort = "git", "mount"
 
 // isContent reports whether a file may hold data.
 func isContent(at string, size int64) bool {
@@ -164,11 +161,7 @@ func (pl *planner) isRewritten(p *Path) bool {
 
 // explains reports whether golem or a package manager put a path there as it is.
 func (pl *planner) explains(at string) bool {
-	w := pl.w
-	if _, foreseen := w.Planned(at); foreseen || w.HasPathRecord(at) || len(w.HoldersOf(at)) > 0 || w.Record(gitSort, at) != nil || w.Record(mountSort, at) != nil {
-		return true
-	}
-	if body, ok := w.MadeDir(at); ok && body.Made {
+	if _, foreseen := pl.w.Planned(at); foreseen || pl.w.Owners(at)&^port.AsFoundParent != 0 {
 		return true
 	}
 	if others := pl.shared[at]; len(others) > 0 {

@@ -1,0 +1,48 @@
+package port
+
+import "golem/reconcilers/host"
+
+// Owners is the set of ways in which the journal has a path as golem's.
+type Owners uint
+
+const (
+	ByGlyph       Owners = 1 << iota // the path has a record of its own
+	ByArchiveFile                    // a file or link of a managed archive
+	ByArchiveDir                     // a directory of a managed archive
+	AsMadeParent                     // a directory that golem created for something in it
+	AsFoundParent                    // a directory that golem found above something, and noted
+	ByCheckout                       // the top directory of a checkout
+	ByMount                          // a mount point
+
+	ByArchive = ByArchiveFile | ByArchiveDir
+	AsParent  = AsMadeParent | AsFoundParent
+)
+
+// Any reports whether the two sets share an owner.
+func (o Owners) Any(of Owners) bool { return o&of != 0 }
+
+// Owners returns the ways in which a real path is golem's by now. World.Needed says whether it stays so.
+func (w *World) Owners(path string) (all Owners) {
+	add := func(owner Owners, holds bool) {
+		if holds {
+			all |= owner
+		}
+	}
+	add(ByGlyph, w.HasPathRecord(path))
+	for _, h := range w.HoldersOf(path) {
+		add(ByArchiveFile, h.Entry.Type != host.Dir)
+		add(ByArchiveDir, h.Entry.Type == host.Dir)
+	}
+	parent, noted := w.MadeDir(path)
+	add(AsMadeParent, parent.Made)
+	add(AsFoundParent, noted && !parent.Made)
+	add(ByCheckout, w.Record("git", path) != nil)
+	add(ByMount, w.Record(MountSort, path) != nil)
+	return all
+}
+
+// WillManage reports whether a glyph keeps managing a path after this run, or an archive has a file there.
+func (w *World) WillManage(path string) bool {
+	owners := w.Owners(path)
+	return owners.Any(ByArchiveFile) || (owners.Any(ByGlyph) && w.Needed(path))
+}
