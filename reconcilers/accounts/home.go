@@ -110,31 +110,17 @@ func homeMode(w *port.World) int {
 	return 0o777 &^ int(umask)
 }
 
-// tree lists a directory and everything in it; each directory comes before what it holds. No
-// link is followed.
-func tree(w *port.World, dir string) ([]swap.PathNode, error) {
-	n, err := w.Host.Observe(w.Dirs, dir, 0)
-	if err != nil || n.Type == host.Absent {
-		return nil, err
-	}
-	n.Links = 0
-	files := []swap.PathNode{{Path: dir, Node: n}}
-	if n.Type != host.Dir {
-		return files, nil
-	}
-	names, err := w.Host.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		below, err := tree(w, path.Join(dir, name))
-		if err != nil {
-			return nil, err
+// tree observes a directory and everything in it, in the order of host.Walk.
+func tree(w *port.World, dir string) (files []swap.PathNode, err error) {
+	err = host.Walk(w.Dirs, dir, func(p string, _ host.Node) error {
+		n, err := w.Host.Observe(w.Dirs, p, 0)
+		if err == nil && n.Type != host.Absent {
+			n.Links = 0
+			files = append(files, swap.PathNode{Path: p, Node: n})
 		}
-		files = append(files, below...)
-	}
-	return files, nil
+		return err
+	})
+	return files, err
 }
 
 // isMadeParent says whether golem made a directory only because something else was to lie in

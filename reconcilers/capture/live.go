@@ -3,6 +3,7 @@ package capture
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -53,7 +54,7 @@ func TakeBaseline(ctx context.Context, h *host.Host) (*Baseline, error) {
 			b.Running[id] = u["InvocationID"]
 		}
 	}
-	if b.Links, err = unitLinks(h, enabledDir); err != nil {
+	if b.Links, err = unitLinks(h); err != nil {
 		return nil, err
 	}
 	for _, dir := range stateParents {
@@ -70,31 +71,23 @@ func TakeBaseline(ctx context.Context, h *host.Host) (*Baseline, error) {
 	return b, err
 }
 
-// unitLinks lists the links in a directory of systemd, and its directories of links.
-func unitLinks(h *host.Host, dir string) ([]swap.PathNode, error) {
-	names, err := h.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
+// unitLinks lists the links in systemd's directory, and its directories of links with the links in them.
+func unitLinks(h *host.Host) (all []swap.PathNode, err error) {
 	dirs := h.NewDirs()
 	defer dirs.Close()
-	var all []swap.PathNode
-	for _, name := range names {
-		at := path.Join(dir, name)
+	err = host.Walk(dirs, enabledDir, func(at string, n host.Node) error {
+		wants := n.Type == host.Dir && path.Dir(at) == enabledDir && systemd.IsWantDir(at)
+		switch {
+		case at == enabledDir:
+			return nil
+		case !wants && n.Type != host.Link:
+			return fs.SkipDir
+		}
 		n, err := changeset.Look(h, dirs, at)
-		var inner []swap.PathNode
-		wants := n.Type == host.Dir && dir == enabledDir && systemd.IsWantDir(at)
-		if err == nil && wants {
-			inner, err = unitLinks(h, at)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if wants || n.Type == host.Link {
-			all = append(append(all, swap.PathNode{Path: at, Node: n}), inner...)
-		}
-	}
-	return all, nil
+		all = append(all, swap.PathNode{Path: at, Node: n})
+		return err
+	})
+	return all, err
 }
 
 // CanWatch returns the reason why no command can run live on a host; nil if one can.

@@ -52,7 +52,7 @@ func (e editor) backUp(path string) error {
 
 // displace backs up the files at and below a path, and removes it.
 func (e editor) displace(top string) error {
-	if err := walk(e.w, top, func(path string, _ host.Node) error { return e.backUp(path) }); err != nil {
+	if err := host.Walk(e.w, top, func(path string, _ host.Node) error { return e.backUp(path) }); err != nil {
 		return err
 	}
 	return e.removeAll(top)
@@ -72,7 +72,7 @@ func (e editor) backUpWhole() (err error) {
 	defer f.Close()
 	sum := sha256.New()
 	archive := tar.NewWriter(io.MultiWriter(f, sum))
-	if err = walk(e.w, e.dir, func(path string, n host.Node) error { return e.pack(archive, path, n) }); err == nil {
+	if err = host.Walk(e.w, e.dir, func(path string, n host.Node) error { return e.pack(archive, path, n) }); err == nil {
 		err = archive.Close()
 	}
 	n := host.Node{Type: host.File, Mode: 0o600, UID: e.w.Host.UID, GID: e.w.Host.GID, Hash: hex.EncodeToString(sum.Sum(nil))}

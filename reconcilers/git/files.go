@@ -8,16 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/linux"
-	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
 
@@ -42,31 +39,6 @@ func (r runner) exists(path string) (bool, error) {
 
 // relative returns a path as git names it in the checkout.
 func (r runner) relative(path string) string { return strings.TrimPrefix(path, r.dir+"/") }
-
-// walk visits a path and everything below it, as earlier turns leave them. visit may return fs.SkipDir.
-func walk(w *port.World, path string, visit func(path string, n host.Node) error) error {
-	n, err := w.Look(path)
-	if err != nil || n.Type == host.Absent {
-		return err
-	}
-	if err = visit(path, n); errors.Is(err, fs.SkipDir) {
-		return nil
-	}
-	if err != nil || n.Type != host.Dir {
-		return err
-	}
-	names, err := w.Names(path)
-	if err != nil {
-		return err
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		if err := walk(w, path+"/"+name, visit); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // holds reports whether a path, as earlier turns leave it, has the content of an entry.
 func (r runner) holds(path string, want entry) (bool, error) {
@@ -155,10 +127,8 @@ func (e editor) removeEmpty(path string) error {
 	if n, err := e.w.Lstat(path); err != nil || n.Type != host.Dir {
 		return err
 	}
-	if names, err := e.w.Names(path); err != nil || len(names) > 0 {
-		return err
-	}
-	return e.change("remove", path, func(fd int, name string) error { return unix.Unlinkat(fd, name, unix.AT_REMOVEDIR) })
+	defer e.w.Forget()
+	return host.Remove(e.w.Dirs, path)
 }
 
 // mkdir makes a directory for the user that runs git. It inherits from its parent like any other directory.

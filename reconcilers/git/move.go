@@ -208,7 +208,7 @@ func (e editor) recoverMove(ctx context.Context) error {
 // repairGitDir removes the locks of a git that died, and the files whose bytes never reached the disk.
 func (e editor) repairGitDir(ctx context.Context, note moveNote) error {
 	for _, top := range slices.Compact([]string{e.gitDir, e.commonDir}) {
-		err := walk(e.w, top, func(path string, n host.Node) error {
+		err := host.Walk(e.w, top, func(path string, n host.Node) error {
 			name, locked := strings.CutSuffix(strings.TrimPrefix(path, top+"/"), ".lock")
 			if name == "modules" || name == "worktrees" {
 				return fs.SkipDir

@@ -64,7 +64,7 @@ func (r runner) planRemoval(ctx context.Context, v view, t target) (target, erro
 		return stays(found.repository), err
 	}
 	managed := ""
-	err = walk(r.w, r.dir, func(path string, _ host.Node) error {
+	err = host.Walk(r.w, r.dir, func(path string, _ host.Node) error {
 		if keys := r.w.Claims(path); len(keys) > 0 && (path != r.dir || t.To.Dir == nil) {
 			managed = cmp.Or(managed, string(keys[0]))
 		}
@@ -189,7 +189,7 @@ func (checkouts) Prepare(w *port.World, t *port.Turn, c single.Change[Checkout])
 
 func foreseeRemoval(w *port.World, c single.Change[Checkout]) error {
 	var gone []string
-	err := walk(w, c.Resource, func(path string, _ host.Node) error {
+	err := host.Walk(w, c.Resource, func(path string, _ host.Node) error {
 		if c.To.Dir == nil || path != c.Resource && path != c.Resource+"/"+lostAndFound {
 			gone = append(gone, path)
 		}

@@ -165,7 +165,7 @@ func (r runner) ownGitFile(ctx context.Context) (found string, err error) {
 	if err != nil {
 		return "", err
 	}
-	err = walk(r.w, r.dir+"/.git", func(file string, n host.Node) error {
+	err = host.Walk(r.w, r.dir+"/.git", func(file string, n host.Node) error {
 		switch name := strings.TrimPrefix(file, r.dir+"/.git/"); {
 		case found != "":
 			return fs.SkipDir
@@ -241,7 +241,7 @@ func (r runner) ownSetting(ctx context.Context) (string, error) {
 
 // mountInside returns a mount point below the checkout's directory; "" for none.
 func (r runner) mountInside() (found string, err error) {
-	err = walk(r.w, r.dir, func(path string, n host.Node) error {
+	err = host.Walk(r.w, r.dir, func(path string, n host.Node) error {
 		if n.Type != host.Dir || path == r.dir {
 			return nil
 		}

@@ -106,7 +106,7 @@ func members(set map[string]bool) []string {
 // untracked lists the files and links at and below a path that the index lacks. golem walks the tree itself: git shows
 // neither the files in a submodule's directory nor those in a directory named .git.
 func (r runner) untracked(t worktree, top string) (files []string, err error) {
-	err = walk(r.w, top, func(path string, n host.Node) error {
+	err = host.Walk(r.w, top, func(path string, n host.Node) error {
 		if path == r.dir+"/.git" {
 			return fs.SkipDir
 		}

@@ -1,8 +1,7 @@
 package mounts
 
 import (
-	"path"
-	"slices"
+	"io/fs"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -17,21 +16,16 @@ func fileInMemory(w *port.World, target string, mounted words) (string, error) {
 }
 
 // firstFile returns a file below a directory that earlier turns leave there; "" for none.
-func firstFile(w *port.World, dir string) (string, error) {
+func firstFile(w *port.World, dir string) (file string, err error) {
 	defer w.Dirs.Close() // open directories would keep the file system in use
-	names, err := w.Names(dir)
-	slices.Sort(names)
-	for _, name := range names {
-		file := path.Join(dir, name)
-		n, err := w.Look(file)
-		if err != nil || n.Type == host.File {
-			return file, err
+	err = host.Walk(w, dir, func(path string, n host.Node) error {
+		if file != "" {
+			return fs.SkipDir
 		}
-		if n.Type == host.Dir {
-			if file, err = firstFile(w, file); err != nil || file != "" {
-				return file, err
-			}
+		if n.Type == host.File && path != dir {
+			file = path
 		}
-	}
-	return "", err
+		return nil
+	})
+	return file, err
 }

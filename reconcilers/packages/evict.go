@@ -2,14 +2,10 @@ package packages
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
+	"path"
 	"slices"
-
-	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
@@ -50,47 +46,26 @@ func (s *survey) evict(store port.Store, step *state.Step, data []changeset.Data
 
 // removeData empties a directory, except for the paths of dpkg and of glyphs. The undo of the change set removes the rest.
 func (s *survey) removeData(top string) error {
-	h := s.w.Host
+	dirs := s.w.Host.NewDirs()
+	defer dirs.Close()
 	var all []string
-	err := filepath.WalkDir(filepath.Join(h.Root, top), func(full string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		at := top + full[len(filepath.Join(h.Root, top)):]
-		if s.w.Record("git", at) != nil && s.w.Needed(at) && entry.IsDir() {
+	err := host.Walk(dirs, top, func(at string, n host.Node) error {
+		if n.Type == host.Dir && s.w.Owners(at).Any(port.ByCheckout) && s.w.Needed(at) {
 			return fs.SkipDir
 		}
-		if !s.shipped.Has(at) && !s.w.WillManage(at) && (!entry.IsDir() || at != top && (s.inMade(at) || entry.Name() != "lost+found")) {
+		isLostAndFound := path.Base(at) == "lost+found" && !s.inMade(at)
+		dirStays := n.Type == host.Dir && (at == top || isLostAndFound)
+		if !s.shipped.Has(at) && !s.w.WillManage(at) && !dirStays {
 			all = append(all, at)
 		}
 		return nil
 	})
-	dirs := h.NewDirs()
-	defer dirs.Close()
 	for _, at := range slices.Backward(all) {
 		if err == nil {
-			err = removePath(h, dirs, at)
+			err = host.Remove(dirs, at)
 		}
 	}
 	return host.Wrap(err, "remove the data in", top)
-}
-
-// removePath removes a file or an empty directory, and follows no link on the way to it.
-func removePath(h *host.Host, dirs *host.Dirs, at string) error {
-	dir, name := host.Split(at)
-	fd, err := dirs.Fd(dir)
-	if err == nil {
-		err = h.MayChange("unlink", at)
-	}
-	if err == nil {
-		if err = unix.Unlinkat(fd, name, 0); errors.Is(err, unix.EISDIR) {
-			err = unix.Unlinkat(fd, name, unix.AT_REMOVEDIR)
-		}
-	}
-	if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ENOTEMPTY) || errors.Is(err, unix.EBUSY) {
-		return nil // a glyph's file or a mount keeps it
-	}
-	return host.Wrap(err, "remove", at)
 }
 
 // restoreEvicted brings the data back that a step moved to the backups, and returns its directories.

@@ -1,9 +1,6 @@
 package packages
 
 import (
-	"errors"
-	"io/fs"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -222,17 +219,12 @@ func walk(w *port.World, dir string, visit func(path string) error) error {
 	if err != nil {
 		return nil // golem does not follow the links there, and no package's script leads there
 	}
-	return filepath.WalkDir(filepath.Join(w.Host.Root, at.Real), func(full string, entry fs.DirEntry, err error) error {
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
+	dirs := w.Host.NewDirs()
+	defer dirs.Close()
+	return host.Walk(dirs, at.Real, func(path string, n host.Node) error {
+		if n.Type == host.Dir {
 			return nil
-		case err != nil || entry.IsDir():
-			return err
 		}
-		rel, err := filepath.Rel(w.Host.Root, full)
-		if err != nil {
-			return err
-		}
-		return visit("/" + rel)
+		return visit(path)
 	})
 }

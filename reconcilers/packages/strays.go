@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -62,25 +63,16 @@ func unitLinks(h *host.Host) (map[string]host.Node, error) {
 	all := map[string]host.Node{}
 	d := h.NewDirs()
 	defer d.Close()
-	for dirs := []string{systemd.Dir}; len(dirs) > 0; dirs = dirs[1:] {
-		names, err := h.ReadDir(dirs[0])
-		if err != nil {
-			return nil, err
+	return all, host.Walk(d, systemd.Dir, func(at string, n host.Node) (err error) {
+		switch {
+		case at == systemd.Dir:
+		case n.Type == host.Link, n.Type == host.Dir && systemd.IsWantDir(path.Base(at)):
+			all[at], err = h.Observe(d, at, 0)
+		default:
+			err = fs.SkipDir
 		}
-		for _, name := range names {
-			at := path.Join(dirs[0], name)
-			n, err := h.Observe(d, at, 0)
-			if err != nil {
-				return nil, err
-			}
-			if n.Type == host.Dir && systemd.IsWantDir(name) {
-				all[at], dirs = n, append(dirs, at)
-			} else if n.Type == host.Link {
-				all[at] = n
-			}
-		}
-	}
-	return all, nil
+		return err
+	})
 }
 
 // noteNamedLinks adds to the log the links that systemd changed since before, for units that a script of the transaction

@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -57,19 +56,20 @@ func (c *counter) Write(p []byte) (int, error) {
 }
 
 func pack(h *host.Host, top string, to io.Writer) error {
-	out, base := tar.NewWriter(to), filepath.Join(h.Root, top)
+	out, dirs := tar.NewWriter(to), h.NewDirs()
+	defer dirs.Close()
 	names := map[[2]uint64]string{} // of files with several
-	err := filepath.Walk(base, func(full string, info fs.FileInfo, err error) error {
-		if err != nil || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe|fs.ModeDevice) != 0 {
-			return err
+	err := host.Walk(dirs, top, func(at string, n host.Node) error {
+		if n.Type == host.Special {
+			return nil
 		}
-		header, err := headerOf(h, full, info)
+		header, err := headerOf(h, at, n)
 		if err != nil {
 			return err
 		}
-		header.Name = "." + full[len(base):]
-		if st := info.Sys().(*syscall.Stat_t); info.Mode().IsRegular() && st.Nlink > 1 {
-			id := [2]uint64{uint64(st.Dev), st.Ino}
+		header.Name = "." + at[len(top):]
+		if n.Type == host.File && n.Links > 1 {
+			id := [2]uint64{n.Dev, n.Ino}
 			if first := names[id]; first != "" {
 				header.Typeflag, header.Linkname, header.Size = tar.TypeLink, first, 0
 			} else {
@@ -79,32 +79,31 @@ func pack(h *host.Host, top string, to io.Writer) error {
 		if err := out.WriteHeader(header); err != nil || header.Size == 0 {
 			return err
 		}
-		f, err := h.OpenAt(path.Join(top, header.Name))
+		f, err := h.OpenAt(at)
 		if err != nil {
 			return err
 		}
 		defer f.Close()
 		_, err = io.Copy(out, f)
-		return host.Wrap(err, "read", full)
+		return host.Wrap(err, "read", at)
 	})
 	return errors.Join(err, out.Close())
 }
 
-func headerOf(h *host.Host, full string, info fs.FileInfo) (*tar.Header, error) {
-	st := info.Sys().(*syscall.Stat_t)
+func headerOf(h *host.Host, at string, n host.Node) (*tar.Header, error) {
 	header := &tar.Header{
-		Format: tar.FormatPAX, Typeflag: tar.TypeDir, Mode: int64(st.Mode & 0o7777), ModTime: info.ModTime(), PAXRecords: map[string]string{},
-		Uid: int(st.Uid), Gid: int(st.Gid), Uname: h.UserName(int(st.Uid)), Gname: h.GroupName(int(st.Gid)),
+		Format: tar.FormatPAX, Typeflag: tar.TypeDir, Mode: int64(n.Mode), ModTime: time.Unix(0, n.Mtime),
+		Uid: n.UID, Gid: n.GID, Uname: h.UserName(n.UID), Gname: h.GroupName(n.GID), PAXRecords: map[string]string{},
 	}
-	attrs, err := host.ReadXattrs(host.LinkXattrs{Path: full})
+	attrs, err := host.ReadXattrs(host.LinkXattrs{Path: filepath.Join(h.Root, at)})
 	for name, value := range attrs {
 		header.PAXRecords[xattrPrefix+name] = string(value)
 	}
-	if info.Mode().IsRegular() {
-		header.Typeflag, header.Size = tar.TypeReg, info.Size()
-	} else if err == nil && !info.IsDir() {
-		header.Typeflag = tar.TypeSymlink
-		header.Linkname, err = os.Readlink(full)
+	switch n.Type {
+	case host.File:
+		header.Typeflag, header.Size = tar.TypeReg, n.Size
+	case host.Link:
+		header.Typeflag, header.Linkname = tar.TypeSymlink, string(n.Target)
 	}
 	return header, err
 }

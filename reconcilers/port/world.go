@@ -1,13 +1,9 @@
 package port
 
 import (
-	"errors"
-	"fmt"
 	"io"
 	"path"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/scrolls"
@@ -212,55 +208,10 @@ func (w *World) goneAround(p string) bool {
 // link. It does not see what this run leaves at the path itself, but it does see that the directory
 // around it goes or comes.
 func (w *World) Lstat(p string) (host.Node, error) {
-	var st unix.Stat_t
-	if p == "/" {
-		err := unix.Fstat(w.Host.Rootfd, &st)
-		w.Host.Trace.Saw(p, &st, err)
-		return typed(&st), err
-	}
 	if w.goneAround(p) {
 		return host.Nothing(), nil
 	}
-	dir, name := host.Split(p)
-	fd, err := w.Dirs.Find(dir)
-	if err == nil {
-		err = unix.Fstatat(fd, name, &st, unix.AT_SYMLINK_NOFOLLOW)
-	}
-	w.Host.Trace.Saw(p, &st, err)
-	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP) {
-		return host.Nothing(), nil
-	}
-	if err != nil {
-		return host.Node{}, fmt.Errorf("look at %s: %w", host.Quoted(p), err)
-	}
-	if n, ok := w.Host.Recognize(p, &st); ok {
-		return n, nil
-	}
-	n := typed(&st)
-	if n.Type == host.Link {
-		target, err := host.Readlinkat(fd, name)
-		if err != nil {
-			return host.Node{}, fmt.Errorf("read link %s: %w", host.Quoted(p), err)
-		}
-		n.Target = host.Bytes(target)
-	}
-	return n, nil
-}
-
-func typed(st *unix.Stat_t) host.Node {
-	n := host.StatNode(st)
-	n.Size = st.Size
-	switch st.Mode & unix.S_IFMT {
-	case unix.S_IFREG:
-		n.Type = host.File
-	case unix.S_IFDIR:
-		n.Type = host.Dir
-	case unix.S_IFLNK:
-		n.Type = host.Link
-	default:
-		n.Type = host.Special
-	}
-	return n
+	return w.Dirs.Look(p)
 }
 
 // Names lists what is in a directory on the host, without what the run takes away by now.

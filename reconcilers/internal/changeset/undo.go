@@ -2,14 +2,11 @@ package changeset
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"slices"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
@@ -51,7 +48,7 @@ func (r *Return) Put(ctx context.Context, h *host.Host, blobs host.Blobs, keep s
 	b := swap.NewBatch(h, blobs, keep, len(r.Paths))
 	defer b.Close()
 	for _, at := range r.sockets {
-		if err := removeSocket(h, b.Dirs, at); err != nil {
+		if err := host.Remove(b.Dirs, at); err != nil { // a stopped service left it; it holds nothing
 			return err
 		}
 	}
@@ -60,22 +57,6 @@ func (r *Return) Put(ctx context.Context, h *host.Host, blobs host.Blobs, keep s
 		return fmt.Errorf("undo: %w", err)
 	}
 	return nil
-}
-
-// removeSocket removes a socket that a stopped service left. It holds nothing.
-func removeSocket(h *host.Host, dirs *host.Dirs, at string) error {
-	dir, name := host.Split(at)
-	fd, err := dirs.Fd(dir)
-	if err == nil {
-		err = h.MayChange("unlink", at)
-	}
-	if err == nil {
-		err = unix.Unlinkat(fd, name, 0)
-	}
-	if errors.Is(err, unix.ENOENT) {
-		return nil
-	}
-	return host.Wrap(err, "remove", at)
 }
 
 // Finish stops the services whose files go, and then carries the undo out. If a service stopped, or ran says that a
