@@ -15,12 +15,10 @@ import (
 // pastTheHost are the files of traced kinds that read the machine without the Host, with why no plan with nothing to do
 // depends on it.
 var pastTheHost = map[string]string{
-	"paths/from_url.go":    "what was downloaded is known by its checksum",
-	"packages/accounts.go": "it looks for the processes of a user, when its package goes",
-	"packages/sweep.go":    "the kernel's release is a fact of the host",
-	"packages/deb.go":      "package files are only needed for a change",
-	"units/schedule.go":    "it reads what another program wrote for golem",
-	"accounts/inuse.go":    "it looks for what a user left, when the user goes",
+	"paths/from_url.go": "what was downloaded is known by its checksum",
+	"packages/sweep.go": "the kernel's release is a fact of the host",
+	"packages/deb.go":   "package files are only needed for a change",
+	"units/schedule.go": "it reads what another program wrote for golem",
 }
 
 // TestATracedKindReadsOnlyThroughTheHost: what is read past the Host is not in its Trace, and golem would say that nothing has

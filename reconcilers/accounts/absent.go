@@ -9,7 +9,6 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
-	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -51,12 +50,7 @@ func (u users) wantNoUser(w *port.World, v userView) (userTarget, error) {
 // settleNoUser refuses to remove a user that something runs as, unless what runs before may end that, and one whose home
 // golem created, but can remove only later in the run.
 func settleNoUser(w *port.World, v userView) error {
-	var use []string
-	for _, p := range processes(w.Host) {
-		if running, planned := systemd.Planned(w, p.unit); !(planned && !running) && slices.Contains(p.uids, v.Now.uid()) {
-			use = append(use, fmt.Sprintf("process %d (%s)", p.pid, host.Quoted(p.name)))
-		}
-	}
+	use := runningAs(w, passwd.Processes(w.Host), passwd.ID{Number: v.Now.uid()})
 	if len(use) > 0 && (w.Applying || !w.AfterPrograms) {
 		return &InUseError{"user " + v.Resource, use}
 	}

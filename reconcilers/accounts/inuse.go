@@ -2,14 +2,9 @@ package accounts
 
 import (
 	"fmt"
-	"os"
 	"path"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
-
-	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
@@ -21,19 +16,11 @@ import (
 // maxOwned is how many paths are noted of one user or group.
 const maxOwned = 10000
 
-// A usage is what was found of some users and groups: the paths that belong to them, by number,
-// and all processes.
+// A usage has the paths that some users and groups own, and all processes.
 type usage struct {
-	uids, gids map[int][]string
-	procs      []proc
-	err        error
-}
-
-// A proc is a process with all its numbers.
-type proc struct {
-	pid        int
-	name, unit string
-	uids, gids []int
+	owned map[passwd.ID][]string
+	procs []passwd.Process
+	err   error
 }
 
 // A cache remembers which users and groups a run is about, and what they use.
@@ -80,19 +67,12 @@ func freedReason(use []string) string {
 // inUse lists what uses a user or group at this point of the run: processes, and files outside
 // its home. A number of -1 asks for nobody.
 func inUse(w *port.World, uid, gid int, home string) ([]string, error) {
-	u, err := usageOf(w, uid, gid)
+	ids := slices.DeleteFunc([]passwd.ID{{Number: uid}, {Group: true, Number: gid}}, isNobody)
+	u, err := usageOf(w, ids)
 	if err != nil {
 		return nil, err
 	}
-	var use []string
-	for _, p := range u.procs {
-		if running, planned := systemd.Planned(w, p.unit); planned && !running {
-			continue
-		}
-		if uid >= 0 && slices.Contains(p.uids, uid) || gid >= 0 && slices.Contains(p.gids, gid) {
-			use = append(use, fmt.Sprintf("process %d (%s)", p.pid, host.Quoted(p.name)))
-		}
-	}
+	use := runningAs(w, u.procs, ids...)
 	stays := func(p string) bool {
 		if home != "" && (p == home || host.Beneath(p, home)) || goesWithParent(w, p) {
 			return false
@@ -100,12 +80,27 @@ func inUse(w *port.World, uid, gid int, home string) ([]string, error) {
 		n, foreseen := w.Planned(p)
 		return !foreseen || n.Type != host.Absent && (uid >= 0 && n.UID == uid || gid >= 0 && n.GID == gid)
 	}
-	for _, p := range slices.Concat(u.uids[uid], u.gids[gid]) {
-		if stays(p) {
-			use = append(use, host.Quoted(p))
+	for _, id := range ids {
+		for _, p := range u.owned[id] {
+			if stays(p) {
+				use = append(use, host.Quoted(p))
+			}
 		}
 	}
 	return use, nil
+}
+
+func isNobody(id passwd.ID) bool { return id.Number < 0 }
+
+// runningAs names the processes that run as one of some accounts, unless the run stops their unit by this point.
+func runningAs(w *port.World, procs []passwd.Process, ids ...passwd.ID) (use []string) {
+	for _, p := range procs {
+		running, planned := systemd.Planned(w, p.Unit)
+		if (running || !planned) && slices.ContainsFunc(ids, func(id passwd.ID) bool { return slices.Contains(p.IDs, id) }) {
+			use = append(use, fmt.Sprintf("process %d (%s)", p.PID, host.Quoted(p.Name)))
+		}
+	}
+	return use
 }
 
 // goesWithParent reports whether the run removes a directory above a path by this point.
@@ -125,7 +120,7 @@ func keepsNoAccount(w *port.World, p string) bool {
 }
 
 // usageOf searches the whole host, once for all users and groups of the run.
-func usageOf(w *port.World, uid, gid int) (*usage, error) {
+func usageOf(w *port.World, ids []passwd.ID) (*usage, error) {
 	all, err := passwd.Read(w)
 	if err != nil {
 		return nil, err
@@ -133,94 +128,28 @@ func usageOf(w *port.World, uid, gid int) (*usage, error) {
 	c := cacheOf(w)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if u := c.usage; u != nil {
-		_, knowsUser := u.uids[uid]
-		_, knowsGroup := u.gids[gid]
-		if (uid < 0 || knowsUser) && (gid < 0 || knowsGroup) {
-			return u, u.err
-		}
+	isUnknown := func(id passwd.ID) bool { return c.usage.owned[id] == nil }
+	if c.usage != nil && !slices.ContainsFunc(ids, isUnknown) {
+		return c.usage, c.usage.err
 	}
-	u := &usage{uids: map[int][]string{}, gids: map[int][]string{}}
+	ids = slices.Clone(ids)
 	for _, name := range c.names[UserSort] {
 		line, _ := all.Line(passwd.PasswdFile, name)
-		u.uids[passwd.Number(line, passwd.PasswdUID)] = nil
+		ids = append(ids, passwd.ID{Number: passwd.Number(line, passwd.PasswdUID)})
 	}
 	for _, name := range c.names[GroupSort] {
 		line, _ := all.Line(passwd.GroupFile, name)
-		u.gids[passwd.Number(line, passwd.GroupGID)] = nil
+		ids = append(ids, passwd.ID{Group: true, Number: passwd.Number(line, passwd.GroupGID)})
 	}
-	u.uids[uid], u.gids[gid] = nil, nil
-	delete(u.uids, -1)
-	delete(u.gids, -1)
-	u.procs = processes(w.Host)
-	u.err = passwd.WalkFiles(w.Host, func(p string, st *unix.Stat_t) {
-		if !keepsNoAccount(w, p) {
-			u.note(p, st)
+	u := &usage{owned: map[passwd.ID][]string{}, procs: passwd.Processes(w.Host)}
+	for _, id := range ids {
+		u.owned[id] = []string{}
+	}
+	u.err = passwd.WalkOwned(w.Host, u.owned, func(id passwd.ID, p string) {
+		if len(u.owned[id]) < maxOwned && !keepsNoAccount(w, p) {
+			u.owned[id] = append(u.owned[id], p)
 		}
 	})
 	c.usage = u
 	return u, u.err
-}
-
-// note notes a path if it belongs to one of the users or groups.
-func (u *usage) note(p string, st *unix.Stat_t) {
-	if paths, ok := u.uids[int(st.Uid)]; ok && len(paths) < maxOwned {
-		u.uids[int(st.Uid)] = append(paths, p)
-	}
-	if paths, ok := u.gids[int(st.Gid)]; ok && len(paths) < maxOwned {
-		u.gids[int(st.Gid)] = append(paths, p)
-	}
-}
-
-// processes lists the running processes. One that ends meanwhile is left out, and so is one in a container: its numbers are
-// those of users there.
-func processes(h *host.Host) []proc {
-	names, err := h.ReadDir("/proc")
-	if err != nil {
-		return nil
-	}
-	contained := func(pid string) bool {
-		own, err := os.Readlink(path.Join(h.Root, "proc/self/ns/pid"))
-		theirs, terr := os.Readlink(path.Join(h.Root, "proc", pid, "ns/pid"))
-		return err == nil && terr == nil && own != theirs
-	}
-	var all []proc
-	for _, name := range names {
-		pid, err := strconv.Atoi(name)
-		if err != nil {
-			continue
-		}
-		text, err := os.ReadFile(path.Join(h.Root, "proc", name, "status"))
-		if err != nil || contained(name) {
-			continue
-		}
-		p := proc{pid: pid}
-		for line := range strings.Lines(string(text)) {
-			word, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-			switch word {
-			case "Name":
-				p.name = strings.TrimSpace(rest)
-			case "Uid":
-				p.uids = numbers(rest)
-			case "Gid":
-				p.gids = append(p.gids, numbers(rest)...)
-			case "Groups":
-				p.gids = append(p.gids, numbers(rest)...)
-			}
-		}
-		p.unit = host.ServiceOf(path.Join(h.Root, "proc", name, "cgroup"))
-		all = append(all, p)
-	}
-	slices.SortFunc(all, func(a, b proc) int { return a.pid - b.pid })
-	return all
-}
-
-func numbers(text string) []int {
-	var all []int
-	for word := range strings.FieldsSeq(text) {
-		if n, err := strconv.Atoi(word); err == nil {
-			all = append(all, n)
-		}
-	}
-	return all
 }

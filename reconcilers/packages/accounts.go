@@ -3,15 +3,14 @@ package packages
 import (
 	"fmt"
 	"maps"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
@@ -78,8 +77,13 @@ func (s *survey) accountNeeds(gone map[string]bool, set []changeset.Path, planni
 		if unit := s.unitOfAccount(name); unit != "" {
 			return host.Quoted(unit) + " runs as it", ""
 		}
-		if pid := processOf(id); !group && !planning && pid != "" {
-			return "process " + pid + " runs as it", ""
+		if group || planning {
+			return "", ""
+		}
+		for _, p := range passwd.Processes(s.w.Host) {
+			if !p.Zombie && slices.Index(p.IDs, passwd.ID{Number: id}) == 0 {
+				return fmt.Sprintf("process %d runs as it", p.PID), ""
+			}
 		}
 		return "", ""
 	}
@@ -132,20 +136,4 @@ func namesAccount(text, name string) bool {
 		}
 	}
 	return false
-}
-
-// processOf returns a live process of a user, outside containers; "" for none.
-func processOf(uid int) string {
-	own, _ := os.Readlink("/proc/self/ns/pid")
-	files, _ := filepath.Glob("/proc/[0-9]*/status") // the pattern is valid
-	for _, file := range files {
-		status, _ := os.ReadFile(file) // it may have ended
-		if !strings.Contains(string(status), fmt.Sprintf("\nUid:\t%d\t", uid)) || strings.Contains(string(status), "\nState:\tZ") {
-			continue
-		}
-		if ns, _ := os.Readlink(path.Dir(file) + "/ns/pid"); ns == own {
-			return path.Base(path.Dir(file))
-		}
-	}
-	return ""
 }

@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/internal/pathclass"
@@ -80,25 +78,18 @@ func (pl *planner) undoAccounts() error {
 
 // findOwners finds the accounts of the program that still own a file after the undo, or are a user's primary group.
 func (pl *planner) findOwners(users, groups map[string]int) error {
-	type id struct {
-		group  bool
-		number int
-	}
-	accounts, owns := map[id]account{}, map[account]string{}
+	accounts, owns := map[passwd.ID]account{}, map[account]string{}
 	for name, uid := range users {
-		accounts[id{false, uid}] = account{false, name}
+		accounts[passwd.ID{Number: uid}] = account{false, name}
 	}
 	for name, gid := range groups {
-		accounts[id{true, gid}] = account{true, name}
+		accounts[passwd.ID{Group: true, Number: gid}] = account{true, name}
 	}
-	err := passwd.WalkFiles(pl.h, func(at string, st *unix.Stat_t) {
-		for _, one := range []id{{false, int(st.Uid)}, {true, int(st.Gid)}} {
-			a, ours := accounts[one]
-			if !ours || owns[a] != "" && pl.heirs[a] == "" || !pl.staysOwned(at, one.group, one.number) {
-				continue
-			}
-			pl.heirs[a] = pl.heirOf(at)
-			owns[a] = at
+	err := passwd.WalkOwned(pl.h, accounts, func(id passwd.ID, at string) {
+		a := accounts[id]
+		staysForGood := owns[a] != "" && pl.heirs[a] == ""
+		if !staysForGood && pl.staysOwned(at, id.Group, id.Number) {
+			pl.heirs[a], owns[a] = pl.heirOf(at), at
 		}
 	})
 	if err != nil {

@@ -15,10 +15,22 @@ import (
 // imageDirs hold images and containers, whose files have the numbers of users of their own.
 var imageDirs = []string{"/var/lib/containers", "/var/lib/docker", "/var/lib/containerd", "/var/lib/machines", "/var/lib/lxc"}
 
-// WalkFiles visits every path that a local account can own. It skips images, and file systems that hold no files of
-// this host.
-func WalkFiles(h *host.Host, visit func(path string, st *unix.Stat_t)) error {
-	return walk(h, "/", 0, visit)
+// An ID is the number of a user, or of a group.
+type ID struct {
+	Group  bool
+	Number int
+}
+
+// WalkOwned visits every path that one of some accounts owns, once for its user and once for its group. It skips images,
+// and file systems that hold no files of this host.
+func WalkOwned[T any](h *host.Host, accounts map[ID]T, visit func(owner ID, path string)) error {
+	return walk(h, "/", 0, func(p string, st *unix.Stat_t) {
+		for _, id := range []ID{{false, int(st.Uid)}, {true, int(st.Gid)}} {
+			if _, asked := accounts[id]; asked {
+				visit(id, p)
+			}
+		}
+	})
 }
 
 func walk(h *host.Host, dir string, dev uint64, visit func(string, *unix.Stat_t)) error {

@@ -1,0 +1,66 @@
+package passwd
+
+import (
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/reconcilers/host"
+)
+
+// A Process is a running process with the accounts that it runs as.
+type Process struct {
+	PID  int
+	Name string
+	// Unit is the service that it belongs to; "" for none.
+	Unit   string
+	Zombie bool
+	// IDs has all its users and groups. The real user comes first.
+	IDs []ID
+}
+
+// Processes lists the running processes by pid. One that ends meanwhile is left out, and so is one in a container: its
+// numbers are those of users there.
+func Processes(h *host.Host) (all []Process) {
+	names, _ := h.ReadDir("/proc") // a tree without it has no processes
+	own, _ := os.Readlink(path.Join(h.Root, "proc/self/ns/pid"))
+	for _, name := range names {
+		pid, err := strconv.Atoi(name)
+		if err != nil {
+			continue
+		}
+		dir := path.Join(h.Root, "proc", name)
+		status, err := os.ReadFile(dir + "/status")
+		theirs, _ := os.Readlink(dir + "/ns/pid") // only root may read those of other users
+		contained := own != "" && theirs != "" && own != theirs
+		if err == nil && !contained {
+			p := parseStatus(string(status))
+			p.PID, p.Unit = pid, host.ServiceOf(dir+"/cgroup")
+			all = append(all, p)
+		}
+	}
+	slices.SortFunc(all, func(a, b Process) int { return a.PID - b.PID })
+	return all
+}
+
+// parseStatus reads the text of /proc/PID/status.
+func parseStatus(text string) (p Process) {
+	for line := range strings.Lines(text) {
+		field, value, _ := strings.Cut(line, ":")
+		switch field {
+		case "Name":
+			p.Name = strings.TrimSpace(value)
+		case "State":
+			p.Zombie = strings.HasPrefix(strings.TrimSpace(value), "Z")
+		case "Uid", "Gid", "Groups":
+			for word := range strings.FieldsSeq(value) {
+				if n, err := strconv.Atoi(word); err == nil {
+					p.IDs = append(p.IDs, ID{Group: field != "Uid", Number: n})
+				}
+			}
+		}
+	}
+	return p
+}
