@@ -265,16 +265,13 @@ func handOver(ctx context.Context, w *port.World, keep swap.Keeper, dirs []hando
 	b := swap.NewBatch(w.Host, w.Blobs, keep, 1)
 	defer b.Close()
 	for _, h := range dirs {
-		now, err := w.Host.Observe(w.Dirs, h.Path, 0)
+		err := b.Put(ctx, h.Path, swap.TempName(), func(s *swap.Replacement) {
+			asLeft := s.From.UID == h.Was.UID && s.From.GID == h.Was.GID && s.From.Mode == h.Was.Mode
+			if s.From.Type == host.Dir && asLeft {
+				s.To.UID, s.To.GID, s.To.Mode = h.Is.UID, h.Is.GID, h.Is.Mode
+			}
+		})
 		if err != nil {
-			return err
-		}
-		if now.Type != host.Dir || now.UID != h.Was.UID || now.GID != h.Was.GID || now.Mode != h.Was.Mode {
-			continue
-		}
-		to := now
-		to.UID, to.GID, to.Mode = h.Is.UID, h.Is.GID, h.Is.Mode
-		if _, err := b.Run(ctx, []*swap.Replacement{{Path: h.Path, From: now, To: to, Temp: swap.TempName()}}); err != nil {
 			return err
 		}
 	}

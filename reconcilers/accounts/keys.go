@@ -248,41 +248,31 @@ func writeKeyFile(ctx context.Context, w *port.World, store port.Store, step *st
 		return err
 	}
 	dir, _ := host.Split(file)
-	s := &swap.Replacement{Path: file, To: host.Nothing(), Temp: swap.TempPrefix + keysName}
-	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, step), 1)
-	defer b.Close()
 	there, err := w.Look(dir)
 	if err != nil {
 		return err
 	}
-	if there.Type == host.Dir {
-		if err := b.ClearStale(s.Path, s.Temp); err != nil {
-			return err
+	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, step), 1)
+	defer b.Close()
+	err = b.Put(ctx, file, swap.TempNameAfter(file), func(s *swap.Replacement) {
+		if now.Keys != nil {
+			s.Known = host.FileNode([]byte(*now.Keys)).Hash // the step has the keys that go
 		}
-	}
-	if same {
-		return nil
-	}
-	from, err := w.Host.Observe(w.Dirs, file, host.MaxEditSize)
-	if err != nil {
-		return err
-	}
-	s.From = from
-	if text != nil {
-		s.To = host.FileNode([]byte(*text))
-		s.To.Mode, s.To.UID, s.To.GID = 0o600, now.uid(), now.gid()
-		if from.Type == host.File {
-			s.To = host.WithContent(from, []byte(*text))
+		switch {
+		case same:
+		case text == nil:
+			s.To = host.Nothing()
+		default:
+			s.Write([]byte(*text), now.uid(), now.gid())
+			if sameKeys(text, e.to) {
+				s.To.Mtime = e.time
+			}
+			if there.Type != host.Dir {
+				s.Parents = []swap.PathNode{{Path: dir, Node: dirNode(0o700, now.uid(), now.gid())}}
+			}
 		}
-		s.To.Mtime = 0
-		if sameKeys(text, e.to) {
-			s.To.Mtime = e.time
-		}
-		if there.Type != host.Dir {
-			s.Parents = []swap.PathNode{{Path: dir, Node: dirNode(0o700, now.uid(), now.gid())}}
-		}
-	}
-	if _, err := b.Run(ctx, []*swap.Replacement{s}); err != nil || !unmakes {
+	})
+	if err != nil || !unmakes {
 		return err
 	}
 	return b.RemoveMade([]string{dir})

@@ -98,12 +98,12 @@ func moveRights(ctx context.Context, w *port.World, store port.Store, m userChan
 	defer b.Close()
 	b.Around = w.Around
 	for _, f := range remove {
-		if err := replaceRight(ctx, w, b, f, host.Nothing()); err != nil {
+		if err := replaceRight(ctx, b, f, host.Nothing()); err != nil {
 			return err
 		}
 	}
 	for _, f := range write {
-		if err := replaceRight(ctx, w, b, f, f.Node); err != nil {
+		if err := replaceRight(ctx, b, f, f.Node); err != nil {
 			return err
 		}
 	}
@@ -111,22 +111,10 @@ func moveRights(ctx context.Context, w *port.World, store port.Store, m userChan
 }
 
 // replaceRight makes the path of a known file what to says. Other content that it finds there goes to the backups.
-func replaceRight(ctx context.Context, w *port.World, b *swap.Batch, known swap.PathNode, to host.Node) error {
-	temp := swap.TempPrefix + path.Base(known.Path)
-	if w.DirExists(path.Dir(known.Path)) {
-		if err := b.ClearStale(known.Path, temp); err != nil {
-			return err
+func replaceRight(ctx context.Context, b *swap.Batch, known swap.PathNode, to host.Node) error {
+	return b.Put(ctx, known.Path, swap.TempNameAfter(known.Path), func(s *swap.Replacement) {
+		if s.From.Type == host.File || s.From.Type == host.Absent {
+			s.To, s.Known = to, known.Node.Hash
 		}
-	}
-	now, err := w.Host.Observe(w.Dirs, known.Path, 0)
-	if err != nil || host.Differs(now, to) == "" || now.Type != host.File && now.Type != host.Absent {
-		return err
-	}
-	if now.Type == host.File && now.Hash != known.Node.Hash {
-		if err := b.KeepAt(known.Path, now); err != nil {
-			return err
-		}
-	}
-	_, err = b.Run(ctx, []*swap.Replacement{{Path: known.Path, From: now, To: to, Temp: temp}})
-	return err
+	})
 }

@@ -3,12 +3,9 @@ package accounts
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
@@ -24,7 +21,7 @@ func editFiles(ctx context.Context, w *port.World, store port.Store, step *state
 	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, step), 1)
 	defer b.Close()
 	for _, file := range passwd.AllFiles {
-		if err := b.ClearStale(file, tempName(file)); err != nil {
+		if err := b.ClearStale(file, swap.TempNameAfter(file)); err != nil {
 			return err
 		}
 	}
@@ -46,14 +43,14 @@ func editFiles(ctx context.Context, w *port.World, store port.Store, step *state
 		return err
 	}
 	for _, file := range passwd.AllFiles {
-		s := &swap.Replacement{Path: file, From: nodes[file], Temp: tempName(file)}
 		if slices.Equal(now[file], next[file]) {
 			continue
 		}
-		text := strings.Join(append(next[file], ""), "\n")
-		s.To = host.WithContent(s.From, []byte(text))
-		s.To.Mtime = 0
-		if _, err := b.Run(ctx, []*swap.Replacement{s}); err != nil {
+		err := b.Put(ctx, file, swap.TempNameAfter(file), func(s *swap.Replacement) {
+			s.Write([]byte(strings.Join(append(next[file], ""), "\n")), w.Host.UID, w.Host.GID)
+			s.Known = nodes[file].Hash // the step has the lines that change
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -73,13 +70,6 @@ func edited(w *port.World, edit func(passwd.Lines)) (now, next passwd.Lines, nod
 	return now, next, nodes, nil
 }
 
-// tempName is where the new version of an account file is written. The name is fixed, so that
-// what an interrupted run left is found and removed.
-func tempName(file string) string {
-	_, name := host.Split(file)
-	return swap.TempPrefix + name
-}
-
 // clearToolFiles removes what a killed tool left beside the account files: its own lock files,
 // and a new version that it did not rename any more. The caller holds the lock that all tools
 // take, so none of them is at work.
@@ -87,15 +77,8 @@ func clearToolFiles(w *port.World) error {
 	d := w.Host.NewDirs()
 	defer d.Close()
 	for _, file := range passwd.AllFiles {
-		dir, name := host.Split(file)
-		fd, err := d.Fd(dir)
-		if err != nil {
-			return fmt.Errorf("open %s: %w", dir, err)
-		}
-		for _, left := range []string{name + ".lock", name + "+"} {
-			if err := unix.Unlinkat(fd, left, 0); err != nil && !errors.Is(err, unix.ENOENT) {
-				return fmt.Errorf("clear %s/%s: %w", dir, left, err)
-			}
+		if err := errors.Join(host.Remove(d, file+".lock"), host.Remove(d, file+"+")); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -89,9 +89,7 @@ func read(w *port.World, file, name string) (stanza, error) {
 func write(ctx context.Context, w *port.World, store port.Store, step *state.Step, file, name string, want stanza) error {
 	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, step), 1)
 	defer b.Close()
-	_, base := host.Split(file)
-	r := &swap.Replacement{Path: file, Temp: swap.TempPrefix + base, Edits: true}
-	if err := b.ClearStale(r.Path, r.Temp); err != nil && !host.NoDir(err) {
+	if err := b.ClearStale(file, swap.TempNameAfter(file)); err != nil {
 		return err
 	}
 	if now, err := read(w, file, name); err != nil || now == want {
@@ -102,23 +100,15 @@ func write(ctx context.Context, w *port.World, store port.Store, step *state.Ste
 		return err
 	}
 	defer unlock()
-	if r.From, err = w.Host.Observe(b.Dirs, file, host.MaxEditSize); err != nil {
-		return err
-	}
-	text := string(r.From.Data)
-	_, from, to := find(text, name)
-	next := text[:from]
-	if want != "" {
-		next += string(want) + "\n"
-	}
-	r.To = host.WithContent(r.From, []byte(next+text[to:]))
-	r.To.Mtime = 0
-	if r.From.Type == host.Absent {
-		r.To = host.FileNode([]byte(next + text[to:]))
-		r.To.Mode, r.To.UID, r.To.GID = 0o600, w.Host.UID, w.Host.GID
-	}
-	_, err = b.Run(ctx, []*swap.Replacement{r})
-	return err
+	return b.Put(ctx, file, swap.TempNameAfter(file), func(s *swap.Replacement) {
+		text := string(s.From.Data)
+		_, from, to := find(text, name)
+		if want != "" {
+			want += "\n"
+		}
+		s.Write([]byte(text[:from]+string(want)+text[to:]), w.Host.UID, w.Host.GID)
+		s.Edits, s.Known = true, s.From.Hash // the step has the old stanza, and all others stay
+	})
 }
 
 // lockTime is how long golem waits for a package's scripts that ask questions.

@@ -112,9 +112,7 @@ func (e editor) clone(ctx context.Context, now, to Checkout) error {
 	}
 	r := e.at(temp)
 	if now.Dir != nil && now.Dir.UID != r.user().UID { // git works only in its user's directory
-		owned := *now.Dir
-		owned.UID = r.user().UID
-		if err := e.replace(ctx, e.dir, *now.Dir, owned); err != nil {
+		if err := e.put(ctx, e.dir, func(s *swap.Replacement) { s.To.UID = r.user().UID }); err != nil {
 			return err
 		}
 	}
@@ -251,8 +249,5 @@ func (e editor) restoreDir(ctx context.Context, original host.Node) error {
 		original = now
 		original.UID = owner
 	}
-	if host.MetaDiffers(now, original) == "" {
-		return nil
-	}
-	return e.replace(ctx, e.dir, now, original)
+	return e.put(ctx, e.dir, func(s *swap.Replacement) { s.To = original })
 }

@@ -75,28 +75,18 @@ type editor struct {
 
 // write replaces a file of the repository, durably. Only the checkout's owner may read a new one.
 func (e editor) write(ctx context.Context, path, text string) error {
-	from, err := e.observe(path)
-	if err != nil {
-		return err
-	}
-	to := host.FileNode([]byte(text))
-	to.Mode, to.UID, to.GID = 0o600, e.user().UID, e.user().GID
-	if from.Type == host.File {
-		to.Mode, to.UID, to.GID = from.Mode, from.UID, from.GID
-	}
-	return e.replace(ctx, path, from, to)
+	return e.put(ctx, path, func(s *swap.Replacement) {
+		s.Write([]byte(text), e.user().UID, e.user().GID)
+		s.Known = s.From.Hash // git's own state, which the step and the note of a move have
+	})
 }
 
-func (e editor) replace(ctx context.Context, path string, from, to host.Node) error {
+// put is swap.Batch.Put for a path of the checkout.
+func (e editor) put(ctx context.Context, path string, decide func(*swap.Replacement)) error {
 	defer e.w.Forget()
 	b := swap.NewBatch(e.w.Host, e.w.Blobs, e.keep, 1)
 	defer b.Close()
-	_, name := host.Split(path)
-	if err := b.ClearStale(path, swap.TempPrefix+name); err != nil {
-		return err
-	}
-	_, err := b.Run(ctx, []*swap.Replacement{{Path: path, From: from, To: to, Temp: swap.TempPrefix + name}})
-	return err
+	return b.Put(ctx, path, swap.TempNameAfter(path), decide)
 }
 
 // change makes one change to a name in its open directory.

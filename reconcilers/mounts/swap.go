@@ -243,8 +243,7 @@ func (swaps) Enact(ctx context.Context, w *port.World, store port.Store, c singl
 	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, c.Step), 1)
 	defer b.Close()
 	b.Around = w.Around
-	_, name := host.Split(c.Resource)
-	if err := b.ClearStale(c.Resource, swap.TempPrefix+name); err != nil && !host.NoDir(err) {
+	if err := b.ClearStale(c.Resource, swap.TempNameAfter(c.Resource)); err != nil {
 		return err
 	}
 	remade := c.From.Size != c.To.Size && now.Size != c.To.Size
@@ -275,20 +274,17 @@ func (swaps) Enact(ctx context.Context, w *port.World, store port.Store, c singl
 
 // makeFile makes a file with swap space beside its place, and renames it in. With no size, it removes the file.
 func makeFile(b *swap.Batch, h *host.Host, file string, size int64, run func(...string) error) error {
+	if size == 0 {
+		return host.Remove(b.Dirs, file)
+	}
 	dir, name := host.Split(file)
-	temp := swap.TempPrefix + name
+	temp := swap.TempNameAfter(file)
 	at, err := b.Dirs.Fd(dir)
 	if err != nil {
 		return host.Wrap(err, "open", dir)
 	}
 	if err := h.MayChange("swap file", file); err != nil {
 		return err
-	}
-	if size == 0 {
-		if err := unix.Unlinkat(at, name, 0); err != nil && !errors.Is(err, unix.ENOENT) {
-			return host.Wrap(err, "remove", file)
-		}
-		return nil
 	}
 	fd, err := unix.Openat(at, temp, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
 	if err != nil {

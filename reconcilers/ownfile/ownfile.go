@@ -115,7 +115,7 @@ type Change struct {
 
 // Prepare is the function Prepare for a change. It also tells the plan of the backup that Enact will make.
 func (c Change) Prepare(w *port.World, t *port.Turn) error {
-	if !c.From.Same(c.To) && c.From.There() && !c.knows(c.From) {
+	if !c.From.Same(c.To) && c.From.There() && !c.From.Same(c.known()) {
 		t.BacksUp = append(t.BacksUp, port.KeptNote(c.Path, c.From.Node, "changed by hand since golem wrote it"))
 	}
 	return Prepare(w, t, c.Path, c.From, c.To)
@@ -130,35 +130,22 @@ func (c Change) Enact(ctx context.Context, w *port.World, store port.Store) erro
 	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, c.Step), 1)
 	defer b.Close()
 	b.Around = w.Around
-	_, name := host.Split(c.Path)
-	r := &swap.Replacement{Path: c.Path, To: c.To.whole(), Temp: swap.TempPrefix + name}
-	if err := b.ClearStale(r.Path, r.Temp); err != nil && !host.NoDir(err) {
-		return err
-	}
-	var err error
-	if r.From, err = w.Host.Observe(b.Dirs, c.Path, host.InlineSize); err != nil {
-		return err
-	}
-	if now := (File{r.From, host.Bytes(r.From.Data)}); !now.Same(c.To) {
-		if now.There() && !c.knows(now) {
-			if err := b.KeepAt(c.Path, r.From); err != nil {
-				return err
-			}
+	err := b.Put(ctx, c.Path, swap.TempNameAfter(c.Path), func(s *swap.Replacement) {
+		s.Known = c.known().Node.Hash
+		if !c.To.Same(File{s.From, host.Bytes(s.From.Data)}) {
+			s.To = c.To.whole()
 		}
-		if _, err := b.Run(ctx, []*swap.Replacement{r}); err != nil {
-			return err
-		}
-	}
-	if !c.Undo {
-		return nil
+	})
+	if err != nil || !c.Undo {
+		return err
 	}
 	return b.RemoveMade(place.MadeBy(c.Step))
 }
 
-// knows says whether the journal has the bytes of what is at the path: as the original, or as golem's own.
-func (c Change) knows(now File) bool {
+// known returns the version of the file that the journal has: the original, or golem's own.
+func (c Change) known() File {
 	if c.Undo || c.Left.Node.Type == "" {
-		return now.Same(c.From)
+		return c.From
 	}
-	return now.Same(c.Left)
+	return c.Left
 }

@@ -66,23 +66,15 @@ func (w *World) PutFiles(ctx context.Context, keep swap.Keeper, files []swap.Pat
 		if err := b.ClearTemp(swap.Reversal{Path: f.Path, Before: f.Node, After: f.Node, Temp: temp}); err != nil {
 			return err
 		}
-		now, err := w.Host.Observe(b.Dirs, f.Path, 0)
-		if err != nil {
-			return err
-		}
-		if host.Differs(now, f.Node) == "" || now.Type == host.Dir && f.Node.Type != host.Dir || f.Node.Type == host.Dir && now.Type != host.Absent {
-			continue
-		}
-		if now.Type == host.File && !known(f.Path, now) {
-			if err := b.KeepAt(f.Path, now); err != nil {
-				return err
+		err := b.Put(ctx, f.Path, temp, func(s *swap.Replacement) {
+			if s.From.Type == host.Absent || (s.From.Type != host.Dir && f.Node.Type != host.Dir) {
+				s.To = f.Node
 			}
-		}
-		to := f.Node
-		if now.Links > 1 || now.Mount {
-			to.Links, to.Mount = now.Links, now.Mount // written over, not replaced
-		}
-		if _, err := b.Run(ctx, []*swap.Replacement{{Path: f.Path, From: now, To: to, Temp: temp}}); err != nil {
+			if s.From.Type == host.File && s.Way() != swap.WayNone && known(f.Path, s.From) {
+				s.Known = s.From.Hash
+			}
+		})
+		if err != nil {
 			return err
 		}
 	}

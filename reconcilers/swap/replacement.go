@@ -8,7 +8,8 @@
 //
 // A caller makes a Batch, and gives it Replacements (replacement.go). Batch.Run (batch.go) makes the
 // new objects (make.go, metadata.go), lets commands test them (validate.go), moves them in
-// (commit.go) and syncs (sync.go). Undo (undo.go) takes one path back, from wherever a step ended.
+// (commit.go) and syncs (sync.go). Batch.Put (put.go) does that for one path that it observes itself.
+// Undo and Batch.UndoAll (undo.go) take paths back, from wherever a step ended.
 //
 // The package knows nothing of glyphs and steps. batch_test.go tests it with a crash at every
 // change to the host (Host.MayChange).
@@ -48,6 +49,8 @@ type Replacement struct {
 	// Edits says that To was made of the bytes of From. If others wrote to the path since, their bytes
 	// stay there, and the replacement fails.
 	Edits bool
+	// Known is the hash of content that golem can make again for this path, so that it needs no backup.
+	Known string
 	// StreamOrder is the place of a file whose bytes come from a stream, like an archive.
 	StreamOrder int
 	// Take is a file of golem's own with the new content. It is moved, not copied, where the file system can.
@@ -119,6 +122,12 @@ func TempName() string {
 func TempNameOf(path string) string {
 	sum := sha256.Sum256([]byte(path))
 	return TempPrefix + hex.EncodeToString(sum[:6])
+}
+
+// TempNameAfter is TempNameOf for the kinds whose recovery looks for the path's own name after TempPrefix.
+func TempNameAfter(path string) string {
+	_, name := host.Split(path)
+	return TempPrefix + name
 }
 
 // A Keeper stores something that golem displaces in the journal, before it is gone. It is durable

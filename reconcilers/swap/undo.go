@@ -119,20 +119,6 @@ func (b *Batch) KeepForeign(u Reversal, now host.Node) error {
 	return b.KeepAt(u.Path, now)
 }
 
-// ClearStale removes what a killed run left beside a path under a temporary name that only this path
-// has.
-func (b *Batch) ClearStale(path, temp string) error {
-	dir, _ := host.Split(path)
-	fd, err := b.Dirs.Fd(dir)
-	if err == nil {
-		err = unix.Unlinkat(fd, temp, 0)
-	}
-	if err != nil && !errors.Is(err, unix.ENOENT) {
-		return fmt.Errorf("clear %s: %w", host.Quoted(dir+"/"+temp), err)
-	}
-	return nil
-}
-
 // ClearTemp removes what a dead or failed attempt left beside the path: the new object, or the old
 // one that it displaced. If it is anything else, it came off the path in a race: it is kept, or goes
 // back to its place.

@@ -51,6 +51,7 @@ func arrange(h *host.Host, paths []Path) [][]*swap.Replacement {
 		p := &paths[i]
 		s := &swap.Replacement{
 			Path: string(p.Path), From: p.Before, To: p.After, Temp: p.Temp, Edits: p.Before.Type == host.File, Take: p.Take,
+			Known: p.Before.Hash, // the change set makes its own backups
 		}
 		if !p.InPlace {
 			s.From.Links = 1
