@@ -240,20 +240,21 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 			Path: string(before.Paths[i].Path), Before: before.Paths[i].Node, After: after.Paths[i].Node, Temp: after.Paths[i].Temp,
 		})
 	}
-	slices.SortFunc(back, func(a, b swap.Reversal) int { return cmp.Compare(a.Path, b.Path) })
-	if err := removeMade(ctx, b, back); err != nil {
-		return err
-	}
 	made := make([]string, len(after.Made))
 	for i, dir := range after.Made {
 		made[i] = string(dir)
 	}
-	if err := b.RemoveMade(made); err != nil {
-		return err
-	}
 	feeds := &undoSources{ctx: ctx, w: w, s: s}
 	defer feeds.close()
-	return restore(ctx, b, back, feeds)
+	return b.UndoAll(ctx, back, made, func(on []*swap.Replacement) error {
+		for _, s := range on {
+			if err := feeds.supply(s); err != nil {
+				return err
+			}
+		}
+		inOrder(on)
+		return nil
+	})
 }
 
 // undoSources give the bytes of files that come back, if an archive has them.
@@ -277,7 +278,8 @@ func (f *undoSources) close() {
 
 // supply connects a file with the archive that brought it.
 func (f *undoSources) supply(s *swap.Replacement) error {
-	if s.To.Type != host.File || s.To.Blob != "" || s.To.Size == 0 {
+	hasBytes := s.To.Blob != "" || s.To.Size == 0 || s.Way() == swap.WayMeta
+	if s.To.Type != host.File || hasBytes {
 		return nil
 	}
 	if f.held == nil && f.s.Before != nil {
@@ -311,75 +313,6 @@ func (f *undoSources) supply(s *swap.Replacement) error {
 		return nil
 	}
 	return fmt.Errorf("restore %s: no archive has its content", host.Quoted(s.Path))
-}
-
-// removeMade removes the files and links that a step made where there was nothing, or a
-// directory. What an interrupted step left beside them goes, too.
-func removeMade(ctx context.Context, b *swap.Batch, back []swap.Reversal) error {
-	var off []*swap.Replacement
-	for _, u := range back {
-		if err := b.ClearTemp(u); err != nil {
-			return err
-		}
-		now, err := b.Host.Observe(b.Dirs, u.Path, 0)
-		if err != nil {
-			return err
-		}
-		if u.Before.Type != host.Absent && (u.Before.Type != host.Dir || now.Type == host.Dir) || now.Type == host.Dir || now.Type == host.Absent || u.Foreign(now) {
-			continue
-		}
-		if err := b.KeepForeign(u, now); err != nil {
-			return err
-		}
-		off = append(off, &swap.Replacement{Path: u.Path, From: now, To: host.Nothing(), Temp: u.Temp})
-	}
-	if len(off) == 0 {
-		return nil
-	}
-	_, err := b.Run(ctx, off)
-	return err
-}
-
-// restore puts back what was there before a step. Directories come before what is in them.
-func restore(ctx context.Context, b *swap.Batch, back []swap.Reversal, feeds *undoSources) error {
-	var on []*swap.Replacement
-	for _, u := range back {
-		if u.Before.Type == host.Absent {
-			continue
-		}
-		now, err := b.Host.Observe(b.Dirs, u.Path, 0)
-		if err != nil {
-			return err
-		}
-		s := &swap.Replacement{Path: u.Path, From: now, To: u.Before, Temp: u.Temp}
-		switch {
-		case s.Way() == swap.WayNone:
-			continue
-		case u.Foreign(now), now.Type == host.Dir && u.Before.Type != host.Dir:
-			if u.Before.Type == host.File && u.Before.Blob == "" {
-				continue // the archive's bytes, and nobody's else
-			}
-			if err := b.KeepBefore(u, now); err != nil {
-				return err
-			}
-			continue
-		}
-		if s.Way() != swap.WayMeta {
-			if err := feeds.supply(s); err != nil {
-				return err
-			}
-		}
-		if err := b.KeepForeign(u, now); err != nil {
-			return err
-		}
-		on = append(on, s)
-	}
-	if len(on) == 0 {
-		return nil
-	}
-	inOrder(on)
-	_, err := b.Run(ctx, on)
-	return err
 }
 
 // Foresee implements port.Reconciler.

@@ -24,18 +24,20 @@ func (process) Enact(ctx context.Context, w *port.World, store port.Store, m sin
 		return err
 	}
 	restarts := func(unit string) bool { return unit == m.To.turn.restart }
+	size := len(m.To.Paths)
+	if !m.Undo {
+		size = len(m.To.turn.replacements)
+	}
+	b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, m.Step), size)
+	defer b.Close()
 	if m.Undo {
-		changed, err := undoPaths(ctx, w, store, m)
+		changed, err := undoPaths(ctx, w, b, m)
 		if err != nil {
 			return err
 		}
 		restarts = func(string) bool { return changed }
-	} else {
-		b := swap.NewBatch(w.Host, w.Blobs, port.KeeperFor(store, m.Step), len(m.To.turn.replacements))
-		defer b.Close()
-		if _, err := b.Run(ctx, m.To.turn.replacements); err != nil {
-			return err
-		}
+	} else if _, err := b.Run(ctx, m.To.turn.replacements); err != nil {
+		return err
 	}
 	if err := systemd.RereadFiles(ctx, w); err != nil {
 		return err
@@ -117,10 +119,10 @@ func start(ctx context.Context, w *port.World, unit string, m single.Change[Stat
 	return err
 }
 
-// undoPaths puts back what stood at every path before a step, the last one first. It says
-// whether anything had to change.
-func undoPaths(ctx context.Context, w *port.World, store port.Store, m single.Change[State]) (changed bool, err error) {
-	for i, before := range slices.Backward(m.To.Paths) {
+// undoPaths puts back what stood at every path before a step. It reports whether anything had to change.
+func undoPaths(ctx context.Context, w *port.World, b *swap.Batch, m single.Change[State]) (changed bool, err error) {
+	var all []swap.Reversal
+	for _, before := range m.To.Paths {
 		now, err := w.Host.Observe(w.Dirs, before.Path, 0)
 		if err != nil {
 			return changed, err
@@ -129,22 +131,17 @@ func undoPaths(ctx context.Context, w *port.World, store port.Store, m single.Ch
 		if after == nil {
 			return changed, fmt.Errorf("read the step on process %s: %s has no end", m.Resource, before.Path)
 		}
-		u := swap.Reversal{Path: before.Path, Before: before.Node, After: after.Node, Temp: after.Temp, Around: w.Around}
+		u := swap.Reversal{Path: before.Path, Before: before.Node, After: after.Node, Temp: cmp.Or(after.Temp, swap.TempPrefix+"none")}
 		if before.Path == stampOf(m.Resource) {
 			u.After = now // it is systemd's own, and nothing worth keeping
 		}
-		if u.Temp == "" {
-			u.Temp = swap.TempPrefix + "none"
-		}
-		if i == 0 {
-			for _, up := range m.From.Made {
-				u.Made = append(u.Made, string(up.Path))
-			}
-		}
 		changed = changed || host.Differs(now, before.Node) != ""
-		if err := swap.Undo(ctx, w.Host, w.Blobs, port.KeeperFor(store, m.Step), u); err != nil {
-			return changed, err
-		}
+		all = append(all, u)
 	}
-	return changed, nil
+	var made []string
+	for _, up := range m.From.Made {
+		made = append(made, string(up.Path))
+	}
+	b.Around = w.Around
+	return changed, b.UndoAll(ctx, all, made, nil)
 }

@@ -1,9 +1,11 @@
 package swap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -45,33 +47,102 @@ func Undo(ctx context.Context, h *host.Host, blobs host.Blobs, keep Keeper, u Re
 			return err
 		}
 	}
-	s := &Replacement{Path: u.Path, From: now, To: u.Before, Temp: u.Temp}
-	switch {
-	case s.Way() == WayNone:
-	case u.Foreign(now):
-		if err := b.KeepBefore(u, now); err != nil {
-			return err
-		}
-	default:
-		if err := b.KeepForeign(u, now); err != nil {
-			return err
-		}
-		if _, err := b.Run(ctx, []*Replacement{s}); err != nil {
-			return b.explain(u.Path, err)
-		}
+	back, err := b.revert(nil, u, now)
+	if err == nil {
+		err = b.runBack(ctx, back)
+	}
+	if err != nil {
+		return err
 	}
 	return b.RemoveMade(u.Made)
+}
+
+// UndoAll is Undo for the paths of one step, which share their syncs. The files that the step made go first, then the
+// directories in made. Then the originals come back; supply, where set, may order them and say where their bytes are. No
+// other directory is removed.
+func (b *Batch) UndoAll(ctx context.Context, all []Reversal, made []string, supply func([]*Replacement) error) error {
+	slices.SortFunc(all, func(a, b Reversal) int { return cmp.Compare(a.Path, b.Path) })
+	for _, u := range all {
+		if err := b.ClearTemp(u); err != nil {
+			return err
+		}
+	}
+	off, err := b.revertAll(all, func(u *Reversal, now host.Node) bool {
+		hadNoFile := u.Before.Type == host.Absent || u.Before.Type == host.Dir
+		u.Before = host.Nothing()
+		return hadNoFile && now.Type != host.Dir
+	})
+	if err == nil {
+		err = b.runBack(ctx, off)
+	}
+	if err == nil {
+		err = b.RemoveMade(made)
+	}
+	if err != nil {
+		return err
+	}
+	on, err := b.revertAll(all, func(u *Reversal, now host.Node) bool {
+		if now.Type == host.Dir {
+			u.After = host.Nothing() // a directory that is still there holds somebody's files
+		}
+		onlySupplied := u.Before.Type == host.File && u.Before.Blob == "" // such bytes need no backup
+		return u.Before.Type != host.Absent && !(onlySupplied && u.Foreign(now))
+	})
+	if err == nil && supply != nil {
+		err = supply(on)
+	}
+	if err != nil {
+		return err
+	}
+	return b.runBack(ctx, on)
+}
+
+// revertAll is revert for the paths that pick chooses. pick may change its copy of the Reversal.
+func (b *Batch) revertAll(all []Reversal, pick func(*Reversal, host.Node) bool) (back []*Replacement, err error) {
+	for _, u := range all {
+		now, err := b.Host.Observe(b.Dirs, u.Path, 0)
+		if err == nil && pick(&u, now) {
+			back, err = b.revert(back, u, now)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return back, nil
+}
+
+// revert appends the replacement that leads a path from now to u.Before, if there is one. It makes the backups.
+func (b *Batch) revert(back []*Replacement, u Reversal, now host.Node) ([]*Replacement, error) {
+	s := &Replacement{Path: u.Path, From: now, To: u.Before, Temp: u.Temp, Known: u.After.Hash}
+	switch {
+	case s.Way() == WayNone:
+		return back, nil
+	case u.Foreign(now):
+		return back, b.KeepBefore(u, now)
+	}
+	return append(back, s), b.KeepForeign(u, now)
+}
+
+// runBack runs the replacements of an undo.
+func (b *Batch) runBack(ctx context.Context, back []*Replacement) error {
+	if len(back) == 0 {
+		return nil
+	}
+	if failed, err := b.Run(ctx, back); err != nil {
+		return b.explain(back[failed].Path, err)
+	}
+	return nil
 }
 
 // readyForAside gives a directory that the step brought back the mode and owner with which it lay aside, and returns it with its
 // name there.
 func (b *Batch) readyForAside(ctx context.Context, u Reversal, now host.Node) (host.Node, error) {
 	if u.AsideWas != nil {
-		if _, err := b.Run(ctx, []*Replacement{{Path: u.Path, From: now, To: *u.AsideWas, Temp: u.Temp}}); err != nil {
-			return now, b.explain(u.Path, err)
+		err := b.runBack(ctx, []*Replacement{{Path: u.Path, From: now, To: *u.AsideWas, Temp: u.Temp}})
+		if err == nil {
+			now, err = b.Host.Observe(b.Dirs, u.Path, 0)
 		}
-		var err error
-		if now, err = b.Host.Observe(b.Dirs, u.Path, 0); err != nil {
+		if err != nil {
 			return now, err
 		}
 	}
