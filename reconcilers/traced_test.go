@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,68 +16,104 @@ import (
 // pastTheHost are the files of traced kinds that read the machine without the Host, with why no plan with nothing to do
 // depends on it.
 var pastTheHost = map[string]string{
-	"paths/from_url.go": "what was downloaded is known by its checksum",
-	"packages/sweep.go": "the kernel's release is a fact of the host",
-	"packages/deb.go":   "package files are only needed for a change",
-	"units/schedule.go": "it reads what another program wrote for golem",
+	"paths/from_url.go":            "what was downloaded is known by its checksum",
+	"packages/sweep.go":            "the kernel's release is a fact of the host",
+	"packages/deb.go":              "package files are only needed for a change",
+	"internal/passwd/walk.go":      "it looks for the files of an account, when the account goes",
+	"internal/passwd/processes.go": "it looks for the processes of an account, when the account goes",
+	"port/store.go":                "it stores a source file for a change",
+	"units/schedule.go":            "it reads what another program wrote for golem",
 }
 
 // TestATracedKindReadsOnlyThroughTheHost: what is read past the Host is not in its Trace, and golem would say that nothing has
 // changed where something has. Read through port.World or its Host. If no plan with nothing to do can depend on it, add the
 // file above.
 func TestATracedKindReadsOnlyThroughTheHost(t *testing.T) {
-	reads := map[string][]string{
-		"os": {"Open", "OpenFile", "ReadFile", "ReadDir", "Stat", "Lstat", "Readlink", "DirFS"}, "exec": {"Command", "CommandContext"},
-		"http": {"Get", "NewRequest", "NewRequestWithContext"}, "net": {"Dial", "DialTimeout", "Interfaces", "LookupHost"},
-	}
-	traced := 0
-	for _, dir := range tracedPackages(t) {
-		files, err := filepath.Glob(dir + "/*.go")
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, file := range files {
-			if strings.HasSuffix(file, "_test.go") {
-				continue
-			}
-			traced++
-			parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
-			if err != nil {
-				t.Fatal(err)
-			}
-			ast.Inspect(parsed, func(n ast.Node) bool {
-				if call, ok := n.(*ast.SelectorExpr); ok {
-					if pkg, ok := call.X.(*ast.Ident); ok && slices.Contains(reads[pkg.Name], call.Sel.Name) && pastTheHost[file] == "" {
-						t.Errorf("%s calls %s.%s, which no Trace notices", file, pkg.Name, call.Sel.Name)
-					}
-				}
-				return true
-			})
+	reads := strings.Fields(`os.Open os.OpenFile os.ReadFile os.ReadDir os.Stat os.Lstat os.Readlink os.DirFS
+		exec.Command exec.CommandContext http.Get http.NewRequest http.NewRequestWithContext
+		net.Dial net.DialTimeout net.Interfaces net.LookupHost`)
+	dirs := tracedPackages(t)
+	for _, dir := range []string{"paths/internal/edit", "internal/systemd", "internal/passwd", "internal/changeset"} {
+		if !slices.Contains(dirs, dir) {
+			t.Errorf("the test does not see %s", dir)
 		}
 	}
-	if traced == 0 {
-		t.Error("no kind is traced")
+	for file, parsed := range productFiles(t) {
+		if !slices.Contains(dirs, filepath.Dir(file)) || pastTheHost[file] != "" {
+			continue
+		}
+		for _, use := range usesOf(parsed) {
+			if slices.Contains(reads, use) {
+				t.Errorf("%s calls %s, which no Trace notices", file, use)
+			}
+		}
 	}
 }
 
+// notTraced are packages that traced kinds import and that may read as they like: the Host itself, those that only a change
+// needs, and archives, which is no traced kind.
+var notTraced = []string{"host", "swap", "fetch", "internal/watch", "archives"}
+
 var tracedKind = regexp.MustCompile(`Traced:\s+true`)
 
-// tracedPackages are the packages that declare a traced kind, and those that they share.
-func tracedPackages(t *testing.T) []string {
-	dirs := []string{"place", "single", "entry"}
-	files, err := filepath.Glob("*/*.go")
-	if err != nil {
-		t.Fatal(err)
+// tracedPackages are the packages that declare a traced kind, and all below reconcilers that those import.
+func tracedPackages(t *testing.T) (dirs []string) {
+	files := productFiles(t)
+	add := func(dir string) {
+		if !slices.Contains(dirs, dir) && !slices.Contains(notTraced, dir) {
+			dirs = append(dirs, dir)
+		}
 	}
-	for _, file := range files {
+	for file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if tracedKind.Match(text) {
-			dirs = append(dirs, filepath.Dir(file))
+			add(filepath.Dir(file))
 		}
 	}
-	slices.Sort(dirs)
-	return slices.Compact(dirs)
+	for i := 0; i < len(dirs); i++ {
+		for file, parsed := range files {
+			for _, spec := range parsed.Imports {
+				dir, ours := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`), "golem/reconcilers/")
+				if ours && filepath.Dir(file) == dirs[i] {
+					add(dir)
+				}
+			}
+		}
+	}
+	return dirs
+}
+
+// productFiles parses the Go files in and below this directory, except tests and the packages that only tests use.
+func productFiles(t *testing.T) map[string]*ast.File {
+	files := map[string]*ast.File{}
+	err := filepath.WalkDir(".", func(file string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+		case file == "fake" || file == "suite" || entry.Name() == "testdata":
+			err = fs.SkipDir
+		case strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go"):
+			files[file], err = parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// usesOf lists the names of other packages that a file uses, as "os.Open".
+func usesOf(file *ast.File) (uses []string) {
+	ast.Inspect(file, func(n ast.Node) bool {
+		if selector, ok := n.(*ast.SelectorExpr); ok {
+			if pkg, ok := selector.X.(*ast.Ident); ok {
+				uses = append(uses, pkg.Name+"."+selector.Sel.Name)
+			}
+		}
+		return true
+	})
+	return uses
 }
