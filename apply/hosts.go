@@ -113,9 +113,9 @@ func (run *HostRun) take(last told) {
 	case last.FormatVersion != "" && last.Changes != nil:
 		run.Outcome, run.Changes = planned, len(last.Changes)
 	}
-	run.Undone = slices.ContainsFunc(last.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack })
+	run.Undone = plan.RolledBackWhole(last.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack },
+		func(l *LeafReport) bool { return l.Outcome == Settled && len(l.Glyphs) == 0 })
 	for _, leaf := range last.Leaves {
-		run.Undone = run.Undone && (leaf.Outcome == RolledBack || leaf.Outcome == Settled && len(leaf.Glyphs) == 0)
 		run.Changes += leaf.count(func(g GlyphReport) bool { return g.Changed })
 		for _, f := range leaf.Failures {
 			failure := HostFailure{Leaf: leaf.Leaf, Key: f.Key, Cause: f.Cause, Hint: f.Hint}

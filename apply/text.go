@@ -294,8 +294,8 @@ func (r *Report) units(out *plan.Printer, b *strings.Builder) {
 // onlyRolledBack reports whether every leaf that had something to do was rolled back. The outcome is "partial" all the same if
 // there are unchanged leaves.
 func (r *Report) onlyRolledBack() bool {
-	return slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack && l.told() }) &&
-		!slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome != RolledBack && l.told() })
+	return plan.RolledBackWhole(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack && l.told() },
+		func(l *LeafReport) bool { return !l.told() })
 }
 
 // verdict is the report's last line.

@@ -73,12 +73,18 @@ func RevisionTable(out *Printer, rows []RevisionRow) error {
 
 // ended says how a revision ended. A run is "partial" also if only its unchanged leaves settled; a person reads "rolled back".
 func (r RevisionRow) ended() string {
-	failed := slices.DeleteFunc(slices.Clone(r.Leaves), func(l state.LeafOutcome) bool { return l.Outcome == state.Settled })
-	undone := len(failed) > 0 && !slices.ContainsFunc(failed, func(l state.LeafOutcome) bool { return l.Outcome != "rolled_back" })
+	undone := RolledBackWhole(r.Leaves, func(l state.LeafOutcome) bool { return l.Outcome == "rolled_back" },
+		func(l state.LeafOutcome) bool { return l.Outcome == state.Settled })
 	if r.Outcome == "partial" && undone && countsText(r.Counts) == noChanges {
 		return Ended("rolled_back")
 	}
 	return Ended(r.Outcome)
+}
+
+// RolledBackWhole reports whether a leaf was rolled back, and all leaves that were not were idle.
+func RolledBackWhole[Leaf any](leaves []Leaf, rolledBack, idle func(Leaf) bool) bool {
+	remains := func(l Leaf) bool { return !rolledBack(l) && !idle(l) }
+	return slices.ContainsFunc(leaves, rolledBack) && !slices.ContainsFunc(leaves, remains)
 }
 
 // from names the scroll, and its commit if that is known.
