@@ -197,17 +197,7 @@ func (b *Batch) letGo(dirfd int, name string, s *Replacement) error {
 			return err
 		}
 	}
-	flag := 0
-	if was.Type == host.Dir {
-		flag = unix.AT_REMOVEDIR
-	}
-	if err := b.Host.MayChange("unlink", s.Path); err != nil {
-		return err
-	}
-	if err := unix.Unlinkat(dirfd, s.Temp, flag); err != nil {
-		return fmt.Errorf("remove what was at %s: %w", host.Quoted(s.Path), err)
-	}
-	return nil
+	return b.unlinkTemp(dirfd, s.Path, s.Temp, was.Type)
 }
 
 // displaced returns what was displaced. seen says that it is what was seen before.

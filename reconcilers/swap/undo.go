@@ -214,7 +214,7 @@ func (b *Batch) ClearTemp(u Reversal) error {
 		if err := b.keepRaced(fd, u, left); err != nil {
 			return err
 		}
-		err := b.unlinkTemp(fd, u, left.Type)
+		err := b.unlinkTemp(fd, u.Path, u.Temp, left.Type)
 		if !errors.Is(err, unix.ENOTEMPTY) {
 			return err
 		}
@@ -225,21 +225,19 @@ func (b *Batch) ClearTemp(u Reversal) error {
 	if left, err = host.ObserveAt(fd, u.Temp, 0); err != nil || left.Type == host.Absent {
 		return err
 	}
-	return b.unlinkTemp(fd, u, left.Type)
+	return b.unlinkTemp(fd, u.Path, u.Temp, left.Type)
 }
 
-func (b *Batch) unlinkTemp(dirfd int, u Reversal, is host.Type) error {
+// unlinkTemp removes the object with a path's temporary name.
+func (b *Batch) unlinkTemp(dirfd int, path, temp string, is host.Type) error {
 	flag := 0
 	if is == host.Dir {
 		flag = unix.AT_REMOVEDIR
 	}
-	if err := b.Host.MayChange("unlink", u.Path); err != nil {
+	if err := b.Host.MayChange("unlink", path); err != nil {
 		return err
 	}
-	if err := unix.Unlinkat(dirfd, u.Temp, flag); err != nil {
-		return fmt.Errorf("remove what was left beside %s: %w", host.Quoted(u.Path), err)
-	}
-	return nil
+	return host.Wrap(unix.Unlinkat(dirfd, temp, flag), "remove what was left beside", path)
 }
 
 // keepRaced keeps what has the temporary name, if it came off the path in a race.

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"golem/reconcilers/host"
 	"golem/scrolls"
 )
@@ -59,10 +57,7 @@ func (b *Batch) testNew(ctx context.Context, dirfd int, s *Replacement) error {
 	if !over {
 		return nil
 	}
-	if err := b.Host.MayChange("unlink", s.Path); err != nil {
-		return err
-	}
-	return host.Wrap(unix.Unlinkat(dirfd, s.Temp, 0), "remove what was tested for", s.Path)
+	return b.unlinkTemp(dirfd, s.Path, s.Temp, host.File)
 }
 
 // runTests runs the tests one after another, and checks that none changed the new file.
