@@ -10,20 +10,24 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golem/reconcilers/internal/watch"
 )
 
 // A Package is one version of a package.
 type Package struct {
 	Name, Version, Arch            string
 	Depends, Recommends, Conflicts string            `json:",omitempty"`
-	Provides                       string            `json:",omitempty"`
+	Provides, Replaces             string            `json:",omitempty"`
 	Essential                      bool              `json:",omitempty"`
 	Conffiles                      map[string]string `json:",omitempty"` // what it ships
-	// Postrm is its removal script, of which a purge runs every "rm -rf PATH"; Makes is what
-	// its other scripts make.
-	Postrm                          string            `json:",omitempty"`
+	// Ships are its other files, with their content. Files are only listed.
+	Ships map[string]string `json:",omitempty"`
+	Files []string          `json:",omitempty"`
+	// Postinst runs when it is configured, Prerm when it is removed, and Postrm when it is purged; see script.go. Makes are
+	// files that its Postinst writes, too.
+	Postinst, Prerm, Postrm         string            `json:",omitempty"`
 	Makes                           map[string]string `json:",omitempty"`
-	Files                           []string          `json:",omitempty"`
 	FailsToConfigure, FailsToRemove bool              `json:",omitempty"`
 }
 
@@ -47,6 +51,9 @@ type Machine struct {
 	// there, as a kill does.
 	Step func(what string) error `json:"-"`
 
+	// Announce, where set, is told of each change of a path before it is made. An error refuses the change.
+	Announce func(watch.Announcement) error `json:"-"`
+
 	Native string
 	// Archive are the packages that the lists know; Next, where set, takes its place
 	// with an update.
@@ -61,7 +68,11 @@ type Machine struct {
 	Unreachable bool
 	Runs        [][]string // what was run that changes the host
 
-	noMarks bool // the file of marks was last saved empty
+	// Keys counts the keys that scripts have generated.
+	Keys int
+
+	author  string // the package whose script runs
+	noMarks bool   // the file of marks was last saved empty
 }
 
 // New makes a machine with dpkg on it and nothing else.
@@ -77,15 +88,12 @@ func (m *Machine) Install(p *Package, auto bool) {
 	i := m.Packages[m.id(p)]
 	i.Want, i.Status, i.Auto = "install", "installed", auto
 	i.Shipped = maps.Clone(p.Conffiles)
+	err := m.unpackFiles(m.id(p), p, nil)
 	for name, text := range p.Conffiles {
-		if err := m.write(name, text); err != nil {
-			panic(err) // a test's own directory
-		}
+		err = errors.Join(err, m.write(name, text))
 	}
-	if p.Postrm != "" {
-		if err := m.write("/var/lib/dpkg/info/"+m.id(p)+".postrm", p.Postrm); err != nil {
-			panic(err)
-		}
+	if err := errors.Join(err, m.script(p, p.Postinst)); err != nil {
+		panic(err) // a test's own directory
 	}
 }
 
@@ -128,7 +136,7 @@ func (m *Machine) readRestoredMarks() error {
 // stanza is what a package says of itself.
 func (p *Package) stanza(more string) string {
 	text := "Package: " + p.Name + "\n" + more + "Architecture: " + p.Arch + "\nVersion: " + p.Version + "\n"
-	for _, field := range [][2]string{{"Depends", p.Depends}, {"Recommends", p.Recommends}, {"Conflicts", p.Conflicts}, {"Provides", p.Provides}} {
+	for _, field := range [][2]string{{"Depends", p.Depends}, {"Recommends", p.Recommends}, {"Conflicts", p.Conflicts}, {"Provides", p.Provides}, {"Replaces", p.Replaces}} {
 		if field[1] != "" {
 			text += field[0] + ": " + field[1] + "\n"
 		}
@@ -161,6 +169,8 @@ func readStatus(text string) map[string]*Installed {
 				i.Conflicts = value
 			case "Provides":
 				i.Provides = value
+			case "Replaces":
+				i.Replaces = value
 			case "Essential":
 				i.Essential = value == "yes"
 			case "Status":
@@ -181,13 +191,6 @@ func (m *Machine) realArch(p *Package) string {
 		return m.Native
 	}
 	return p.Arch
-}
-
-func (m *Machine) write(p, text string) error {
-	if err := os.MkdirAll(filepath.Dir(m.path(p)), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(m.path(p), []byte(text), 0o644)
 }
 
 // id is how dpkg and apt call a package here.
@@ -245,6 +248,9 @@ func (m *Machine) Print() (map[string]string, error) {
 		}
 		return nil
 	})
+	if diversions, more := m.lines(DiversionsFile); len(diversions) > 0 {
+		prints[DiversionsFile], err = joinLines(diversions), errors.Join(err, more)
+	}
 	return prints, err
 }
 
@@ -265,126 +271,4 @@ func (m *Machine) step(what string) error {
 		return killed{err}
 	}
 	return nil
-}
-
-// put notes a package as unpacked, with what dpkg keeps of it.
-func (m *Machine) put(id string, p *Package) {
-	was := m.Packages[id]
-	i := &Installed{Package: p, Want: "install", Status: "unpacked"}
-	if was != nil {
-		i.Auto, i.Shipped = was.Auto, was.Shipped
-	}
-	m.Packages[id] = i
-}
-
-// unpack is dpkg --unpack.
-func (m *Machine) unpack(id string, p *Package) error {
-	m.put(id, p)
-	m.Packages[id].Status = "half-installed"
-	if err := m.step("unpack " + id); err != nil {
-		return err
-	}
-	m.Packages[id].Status = "unpacked"
-	base := "/var/lib/dpkg/info/" + id
-	err := m.write(base+".list", strings.Join(p.Files, "\n"))
-	if p.Postrm != "" {
-		return errors.Join(err, m.write(base+".postrm", p.Postrm))
-	}
-	return errors.Join(err, m.drop(base+".postrm"))
-}
-
-func (m *Machine) drop(p string) error {
-	err := os.Remove(m.path(p))
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
-		return nil
-	}
-	return err
-}
-
-// configure is dpkg --configure of one package. What it says is told on an error.
-func (m *Machine) configure(id string) (said string, err error) {
-	i := m.Packages[id]
-	i.Status = "half-configured"
-	if err := m.step("configure " + id); err != nil {
-		return "", err
-	}
-	for p, text := range i.Conffiles {
-		if err := m.conffile(i, p, text); err != nil {
-			return "", err
-		}
-	}
-	if i.FailsToConfigure {
-		return "dpkg: error processing package " + id + " (--configure):\n installed " + id + " package post-installation script subprocess returned error exit status 3\n", nil
-	}
-	for p, text := range i.Makes {
-		if err := m.write(p, text); err != nil {
-			return "", err
-		}
-	}
-	i.Status = "installed"
-	return "", nil
-}
-
-// conffile puts a configuration file in place, as --force-confdef --force-confold do:
-// what somebody changed, or had before, stays.
-func (m *Machine) conffile(i *Installed, p, text string) error {
-	have, err := os.ReadFile(m.path(p))
-	shipped, known := i.Shipped[p]
-	if i.Shipped == nil {
-		i.Shipped = map[string]string{}
-	}
-	i.Shipped[p] = text
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && known && shipped == text:
-		return nil // somebody removed it: that stays so
-	case errors.Is(err, fs.ErrNotExist):
-		return m.write(p, text)
-	case err != nil:
-		return err
-	case string(have) == text:
-		return nil
-	case known && string(have) == shipped:
-		return m.write(p, text)
-	case known && shipped == text:
-		return nil // somebody changed it, and the package did not
-	}
-	return m.write(p+".dpkg-dist", text)
-}
-
-// remove is dpkg --remove, and with purge --purge.
-func (m *Machine) remove(id string, purge bool) error {
-	i := m.Packages[id]
-	if i.Status != "config-files" {
-		i.Status = "half-configured"
-		if err := m.step("remove " + id); err != nil {
-			return err
-		}
-		i.Want, i.Status, i.Auto = "deinstall", "config-files", false
-		if len(i.Shipped) == 0 && i.Postrm == "" {
-			purge = true // nothing is left of it
-		}
-	}
-	if !purge {
-		return m.drop("/var/lib/dpkg/info/" + id + ".list")
-	}
-	if err := m.step("purge " + id); err != nil {
-		return err
-	}
-	for p := range i.Shipped {
-		if err := errors.Join(m.drop(p), m.drop(p+".dpkg-dist")); err != nil {
-			return err
-		}
-		for dir := filepath.Dir(p); dir != "/" && dir != "/etc" && os.Remove(m.path(dir)) == nil; dir = filepath.Dir(dir) {
-			continue // nothing else is in it
-		}
-	}
-	for line := range strings.Lines(i.Postrm) {
-		if p, ok := strings.CutPrefix(strings.TrimSpace(line), "rm -rf "); ok {
-			if err := os.RemoveAll(m.path(p)); err != nil {
-				return err
-			}
-		}
-	}
-	delete(m.Packages, id)
-	return errors.Join(m.drop("/var/lib/dpkg/info/"+id+".list"), m.drop("/var/lib/dpkg/info/"+id+".postrm"))
 }

@@ -24,6 +24,21 @@ import (
 	"golem/state"
 )
 
+// tryBothWays tries a law on hosts where golem watches the scripts of packages, and on hosts where it cannot.
+func tryBothWays(t *testing.T, law func(t *rapid.T, h *PkgHost)) {
+	t.Parallel()
+	for name, watched := range map[string]bool{"watched": true, "unwatched": false} {
+		t.Run(name, func(t *testing.T) {
+			TryLaw(t, 4, func(t *rapid.T) {
+				h := NewPkgHost(t)
+				defer h.Remove()
+				h.Watched = watched
+				law(t, h)
+			})
+		})
+	}
+}
+
 // packagesSettled fails unless a second apply finds nothing to do, and starts no apt to learn it.
 func packagesSettled(h *PkgHost, t *rapid.T, s *scrolls.Scroll, lineage string) {
 	before, runs := h.Print(t), len(h.Machine.Runs)
@@ -42,9 +57,7 @@ func packagesSettled(h *PkgHost, t *rapid.T, s *scrolls.Scroll, lineage string) 
 // TestLawPackagesExactReturn: whatever scrolls were applied, destroy gives the host's
 // packages back: which are there, their versions, marks and holds.
 func TestLawPackagesExactReturn(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := NewPkgHost(t)
-		defer h.Remove()
+	tryBothWays(t, func(t *rapid.T, h *PkgHost) {
 		h.DrawPackages(t, false)
 		found := h.Print(t)
 		t.Logf("found: %v", found)
@@ -68,20 +81,14 @@ func TestLawPackagesExactReturn(t *testing.T) {
 // copyOf is another host with the same packages.
 func copyOf(h *PkgHost, t Tester) *PkgHost {
 	c := NewPkgHost(t)
-	c.Found = h.Found
+	c.Found, c.Watched = h.Found, h.Watched
 	data, err := json.Marshal(h.Machine)
 	if err == nil {
 		c.Machine = &fake.Machine{}
 		err = json.Unmarshal(data, c.Machine)
 		c.Machine.Root = c.RootDir
 	}
-	prints, more := h.Machine.Print()
-	for name, text := range prints {
-		if strings.HasPrefix(name, "/") {
-			more = errors.Join(more, os.MkdirAll(filepath.Dir(c.RootDir+name), 0o755), os.WriteFile(c.RootDir+name, []byte(text), 0o644))
-		}
-	}
-	if err := errors.Join(err, more, c.Machine.Save()); err != nil {
+	if err := errors.Join(err, os.RemoveAll(c.RootDir), os.CopyFS(c.RootDir, os.DirFS(h.RootDir))); err != nil {
 		t.Fatal(err)
 	}
 	return c
@@ -90,9 +97,7 @@ func copyOf(h *PkgHost, t Tester) *PkgHost {
 // TestLawPackagesPathIndependence: the packages after S1 … Sn are those after Sn alone,
 // where no dependency leaves a choice.
 func TestLawPackagesPathIndependence(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		long := NewPkgHost(t)
-		defer long.Remove()
+	tryBothWays(t, func(t *rapid.T, long *PkgHost) {
 		long.DrawPackages(t, true)
 		short := copyOf(long, t)
 		defer short.Remove()
@@ -167,9 +172,7 @@ func keepsPinnedDependency(earlier []*scrolls.Glyph, found, long, short map[stri
 // TestLawPackagesTwoLineages: two scrolls on one host, applied and destroyed in any
 // order: what one brought along and the other needs stays until neither does.
 func TestLawPackagesTwoLineages(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := NewPkgHost(t)
-		defer h.Remove()
+	tryBothWays(t, func(t *rapid.T, h *PkgHost) {
 		h.DrawPackages(t, false)
 		found := h.Print(t)
 		for _, p := range h.Machine.Archive {
@@ -262,9 +265,7 @@ func killedAt(h *PkgHost, t Tester, s *scrolls.Scroll, n int, way string) (at st
 // run takes the leaf in flight back and goes on; in the end the host is as if nothing had
 // happened, and destroy gives it back.
 func TestLawPackagesCrash(t *testing.T) {
-	TryLaw(t, 4, func(t *rapid.T) {
-		h := NewPkgHost(t)
-		defer h.Remove()
+	tryBothWays(t, func(t *rapid.T, h *PkgHost) {
 		h.DrawPackages(t, false)
 		found := h.Print(t)
 		for _, p := range h.Machine.Archive {

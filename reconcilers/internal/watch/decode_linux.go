@@ -155,7 +155,7 @@ func (r *recorder) originals(p process, targets []target, writers *writers) erro
 		return p.inherited(r.Author, process(r.PID))
 	})
 	for _, t := range targets {
-		if _, seen := r.authors[t.path]; !seen && (t.newFile && r.Author != "" || r.skipFiles[t.path]) && author() == "" {
+		if r.isPlainWork(t.path, t.newFile, author) {
 			continue
 		}
 		_, seen := r.authors[t.path]

@@ -87,6 +87,13 @@ func (r *recorder) isTemporary(name string) bool {
 	return slices.ContainsFunc(r.SkipSuffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
+// isPlainWork reports whether the options skip a change because it has no author, like dpkg's work on the files of a package.
+func (r *recorder) isPlainWork(p string, newFile bool, author func() string) bool {
+	_, seen := r.authors[p]
+	needsAuthor := (newFile && r.Author != "") || r.skipFiles[p]
+	return !seen && needsAuthor && author() == ""
+}
+
 // original records a path as it is now, unless its author changed it last.
 func (r *recorder) original(p, author string) error {
 	if last, seen := r.authors[p]; seen && last == author {

@@ -109,17 +109,6 @@ func closeIfOpen(f *os.File) error {
 	return f.Close()
 }
 
-// endEarlier ends an abandoned command in the log, so that the listener does not take it for its own. It also records
-// when this one begins.
-func (s *session) endEarlier() error {
-	r, err := openRecorder(s.order)
-	if err != nil {
-		return err
-	}
-	r.log.dirty = true
-	return errors.Join(r.endAbandoned(), r.log.add(entry{Time: Now()}, nil), r.log.sync(), r.log.Close())
-}
-
 // receive takes the filter's descriptor and the command's process id from the starter; nil if that never started.
 func (s *session) receive(socket *os.File) (*os.File, error) {
 	var pid [4]byte

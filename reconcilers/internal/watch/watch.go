@@ -72,6 +72,9 @@ func Inside(args []string) (code int, did bool) {
 
 // Probe returns the reason why commands cannot be watched on a host, or nil if they can.
 func Probe(h *host.Host) error {
+	if h.Running != "" && h.Cache.Recall(standInKey) != nil {
+		return nil
+	}
 	if h.Exec != nil || h.Running == "" || !dispatches.Load() {
 		return ErrUnsupported
 	}
@@ -135,6 +138,17 @@ type session struct {
 	left     []string
 	unlogged bool
 	err      error
+}
+
+// endEarlier ends an abandoned command in the log, so that the listener does not take it for its own. It also records
+// when this one begins.
+func (s *session) endEarlier() error {
+	r, err := openRecorder(s.order)
+	if err != nil {
+		return err
+	}
+	r.log.dirty = true
+	return errors.Join(r.endAbandoned(), r.log.add(entry{Time: Now()}, nil), r.log.sync(), r.log.Close())
 }
 
 // An order tells a listener what to record.

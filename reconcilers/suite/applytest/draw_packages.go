@@ -11,13 +11,37 @@ import (
 	"golem/scrolls"
 )
 
-// drawArchive draws packages that need, suggest, provide and exclude each other.
-func drawArchive(t *rapid.T, plain bool) []*fake.Package {
+// habitsOf lists the habits that scripts are drawn from. Those of a plain archive leave the same files in any order.
+func habitsOf(plain bool) []fake.Habit {
+	all := []fake.Habit{fake.GeneratesConfiguration, fake.PurgesItsDirectory, fake.WritesIndex}
+	if plain {
+		return all
+	}
+	return append(all, fake.AddsLine, fake.TidiesLine, fake.AddsUser, fake.Diverts)
+}
+
+// DrawHabits draws some habits of one package. It has at most one line in the shared file.
+func DrawHabits(t *rapid.T, from []fake.Habit) []fake.Habit {
+	sort := func(h fake.Habit) fake.Habit {
+		if h == fake.TidiesLine {
+			return fake.AddsLine
+		}
+		return h
+	}
+	return rapid.SliceOfNDistinct(rapid.SampledFrom(from), 0, min(4, len(from)), sort).Draw(t, "habits")
+}
+
+// drawArchive draws packages that need, suggest, provide and exclude each other. Only a watcher can undo their scripts.
+func drawArchive(t *rapid.T, plain, scripted bool) []*fake.Package {
 	var all []*fake.Package
 	n := rapid.IntRange(2, 7).Draw(t, "packages")
 	for i := range n {
 		versions := rapid.IntRange(1, 2).Draw(t, "versions")
 		conffile := rapid.Bool().Draw(t, "conffile")
+		var habits []fake.Habit
+		if scripted {
+			habits = DrawHabits(t, habitsOf(plain))
+		}
 		other := func(what string) string {
 			if i == 0 || rapid.IntRange(0, 2).Draw(t, what) == 0 {
 				return ""
@@ -54,7 +78,7 @@ func drawArchive(t *rapid.T, plain bool) []*fake.Package {
 			if conffile {
 				p.Conffiles = map[string]string{"/etc/" + p.Name + ".conf": "shipped by " + p.Name + " " + p.Version + "\n"}
 			}
-			all = append(all, p)
+			all = append(all, p.With(habits...))
 		}
 	}
 	return all
@@ -62,7 +86,10 @@ func drawArchive(t *rapid.T, plain bool) []*fake.Package {
 
 // DrawPackages draws what is on the host before golem.
 func (h *PkgHost) DrawPackages(t *rapid.T, plain bool) {
-	h.Machine.Archive = drawArchive(t, plain)
+	h.Machine.Archive = drawArchive(t, plain, h.Watched)
+	if h.Watched {
+		h.InstallBase(t)
+	}
 	run := func(argv ...string) {
 		if _, err := h.Machine.Run(argv, ""); err != nil {
 			t.Fatal(err)
@@ -78,7 +105,7 @@ func (h *PkgHost) DrawPackages(t *rapid.T, plain bool) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(h.Machine.Packages)) {
 		i := h.Machine.Packages[id]
-		if id == "dpkg" || i == nil || i.Status != "installed" {
+		if i == nil || i.Essential || i.Status != "installed" {
 			continue
 		}
 		switch rapid.IntRange(0, 6).Draw(t, "fate of "+id) {
@@ -100,6 +127,14 @@ func (h *PkgHost) DrawPackages(t *rapid.T, plain bool) {
 	h.Machine.Runs, h.Found = nil, map[string]bool{}
 	for id, i := range h.Machine.Packages {
 		h.Found[id] = i.Status == "installed"
+	}
+}
+
+// InstallBase gives the host the files that the scripts of packages share.
+func (h *PkgHost) InstallBase(t Tester) {
+	h.Machine.Install(fake.Base(), false)
+	if err := h.Machine.Save(); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -8,12 +8,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
 	"golem/apply"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -26,12 +28,28 @@ func RunByApt(opened *host.Host, m *fake.Machine) {
 		if c.Argv[0] == "apt-get" && !slices.Contains(c.Argv, "-s") && !c.Changes && !c.Awaited {
 			return host.Output{}, fmt.Errorf("the next run would not wait for %q", c.Argv)
 		}
-		a, err := m.Run(c.Argv, c.Dir)
+		var a fake.Answer
+		err := watch.RunStandIn(c, func(announce func(watch.Announcement) error) (err error) {
+			m.Announce = announce
+			defer func() { m.Announce = nil }()
+			a, err = m.Run(c.Argv, c.Dir)
+			return err
+		})
+		if c.Cage != nil {
+			letFilesAge()
+		}
 		out := host.Output{Stdout: []byte(a.Out), Stderr: []byte(a.Err)}
 		if err == nil && a.Code != 0 {
 			err = &host.CommandError{Argv: c.Argv, Code: a.Code, Message: a.Err, Err: fmt.Errorf("exit status %d", a.Code)}
 		}
 		return out, err
+	}
+}
+
+// letFilesAge returns once the files so far are older than the next watched command. The real apt takes longer than that.
+func letFilesAge() {
+	for written := time.Now().UnixNano(); watch.Now() <= written; {
+		time.Sleep(time.Duration(written - watch.Now()))
 	}
 }
 
@@ -46,6 +64,8 @@ type PkgHost struct {
 	Found map[string]bool
 	// Needed are other packages that those upgrades need, and that stay with them.
 	Needed map[string]bool
+	// Watched says that golem records what scripts change, as on Debian 12 and later.
+	Watched bool
 }
 
 // NewPkgHost makes a host with an empty package archive.
@@ -55,7 +75,14 @@ func NewPkgHost(t Tester) *PkgHost {
 	if err := h.Machine.Save(); err != nil {
 		t.Fatal(err)
 	}
-	h.Arrange = func(opened *host.Host) { RunByApt(opened, h.Machine) }
+	h.Arrange = func(opened *host.Host) {
+		RunByApt(opened, h.Machine)
+		if h.Watched {
+			opened.Running = h.Dir + "/journal/planroom.db.running"
+			watch.TrustStandIns(opened)
+			letFilesAge()
+		}
+	}
 	return h
 }
 
@@ -182,6 +209,8 @@ func Pkg(name, version string, more ...string) *fake.Package {
 			p.Conflicts = value
 		case "provides":
 			p.Provides = value
+		case "replaces":
+			p.Replaces = value
 		case "recommends":
 			p.Recommends = value
 		}
