@@ -55,17 +55,6 @@ func (t *turn) installedByGolem() bool {
 		(t.record.Left.Installed() && t.record.changed() || t.record.inherited && isDependency(t.w, t.Resource, t.now))
 }
 
-// purgeWhenAbsent returns how a package is purged that is declared absent.
-func (t *turn) purgeWhenAbsent() string {
-	if !t.installedByGolem() || slices.ContainsFunc(t.record.layers, func(l state.Layer) bool { return purgeOf(l.Glyph) == purgeFalse }) {
-		return purgeFalse
-	}
-	if entry, ok := byProductOf(t.w, t.Resource); ok && entry.purge(t.w, t.Resource) == purgeFalse {
-		return purgeFalse
-	}
-	return purgeAuto
-}
-
 // findAbsentProviders finds packages that are declared absent, and that provide a name which another glyph declares.
 func (l *locator) findAbsentProviders(glyphs []*scrolls.Glyph) {
 	for _, g := range glyphs {
@@ -162,9 +151,9 @@ func (t *turn) removedByGolem() bool {
 // cameBackAsDependency says whether golem had removed the package, and an earlier turn installed it for another one. It is the
 // original then, and not golem's to remove.
 func (t *turn) cameBackAsDependency() bool {
-	entry, ok := byProductOf(t.w, t.Resource)
-	found := t.record.found
-	return ok && !entry.Found.Installed() && t.now.Installed() && found != nil && found.Installed() && t.removedByGolem()
+	wasThere := t.record.found != nil && t.record.found.Installed()
+	isBack := journaledOf(t.w, t.Resource).wasPulledIn() && t.now.Installed()
+	return wasThere && isBack && t.removedByGolem()
 }
 
 // withoutAbsent leaves out the packages that are declared absent: nothing has to be known of them.

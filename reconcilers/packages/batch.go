@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -14,7 +15,7 @@ type batch struct {
 	view
 	out   []*port.Turn
 	turns []*turn // the same, as this package has them
-	tx    *transaction
+	tx    *txn.Transaction
 	// dependents are dependencies that golem installed and that cannot stay without what the
 	// batch removes. They are removed with it.
 	dependents []string
@@ -62,7 +63,7 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Tu
 	if err != nil {
 		return err
 	}
-	b := &batch{view: v, out: turns, tx: &transaction{}}
+	b := &batch{view: v, out: turns, tx: &txn.Transaction{}}
 	for _, out := range turns {
 		t := out.Work.(*turn)
 		t.view = v // an earlier transaction may have made its own out of date
@@ -70,17 +71,16 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Tu
 	}
 	err = b.workOut()
 	if err != nil && len(b.returning) > 0 {
-		b.alone, b.tx = true, &transaction{} // they return at the end of the run, if they can
+		b.alone, b.tx = true, &txn.Transaction{} // they return at the end of the run, if they can
 		err = b.workOut()
 	}
 	if err != nil {
 		return err
 	}
 	b.addLeftovers()
-	if err := b.holdForData(); err != nil {
+	if err := b.forecast(); err != nil {
 		return err
 	}
-	b.tellUnwatched()
 	if err := b.noteRunning(); err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (b *batch) workOut() error {
 	if !postponed {
 		return err
 	}
-	b.tx = &transaction{}
+	b.tx = &txn.Transaction{}
 	return b.workOut()
 }
 
@@ -159,7 +159,7 @@ func (b *batch) finish() error {
 		return err
 	}
 	for _, t := range b.turns {
-		b.tx.changesHeld = b.tx.changesHeld || t.needsApt() && t.now.Hold
+		b.tx.ChangesHeld = b.tx.ChangesHeld || t.needsApt() && t.now.Hold
 	}
 	for i, t := range b.turns {
 		t.tx, t.leads, t.last = b.tx, t == leader, i == len(b.turns)-1
@@ -179,13 +179,13 @@ func (b *batch) finish() error {
 	if b.w.Applying {
 		return nil
 	}
-	for _, e := range b.tx.effects {
+	for _, e := range b.tx.Effects {
 		b.predict(e.Resource, e.To)
 		b.touch(e, leader.key())
-		b.open[e.Resource] = b.tx.open
+		b.open[e.Resource] = b.tx.Open
 	}
 	for _, t := range b.turns {
-		if b.tx.effect(t.Resource) == nil {
+		if b.tx.Effect(t.Resource) == nil {
 			b.predict(t.Resource, t.want)
 		} else if t.returns() {
 			b.restored[t.Resource] = true
@@ -198,8 +198,8 @@ func (b *batch) finish() error {
 // get an old version back. It also finds the files that need a backup.
 func (b *batch) settleFiles(leader *turn) error {
 	leader.keeps = nil
-	for i := range b.tx.effects {
-		e := &b.tx.effects[i]
+	for i := range b.tx.Effects {
+		e := &b.tx.Effects[i]
 		p := b.db.Packages[e.Resource]
 		if p == nil {
 			continue
@@ -210,7 +210,7 @@ func (b *batch) settleFiles(leader *turn) error {
 		}
 		leader.keeps = append(leader.keeps, edited...)
 		found, before := e.To, []swap.PathNode(nil)
-		if dep, ok := byProductOf(b.w, e.Resource); ok {
+		if dep := journaledOf(b.w, e.Resource); dep.isByProduct {
 			found, before = dep.Found, dep.Before
 		}
 		if t := turnOn(b.turns, e.Resource); t != nil && t.record.found != nil {

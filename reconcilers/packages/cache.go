@@ -8,6 +8,8 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -27,7 +29,7 @@ type cache struct {
 	// that each is changed for, and debs the package file, if the journal has the only one.
 	touched []string
 	askedBy map[string]scrolls.Key
-	debs    map[string]*deb
+	debs    map[string]*txn.Deb
 	// replaces says that transactions so far remove packages, or change their version. restored are those
 	// that get back what was there before golem.
 	replaces bool
@@ -42,13 +44,8 @@ type cache struct {
 	// them.
 	unread map[scrolls.Key]error
 	open   map[string]bool
-	// told has the packages whose removal the plan has described, and toldUnwatched reports that it said it cannot watch.
-	told          map[string]bool
-	toldUnwatched bool
-	// vanishing has the directories that the undo of histories removes, by this plan.
-	vanishing map[string]bool
-	// graph has the dependencies among the packages of db, once closure needs them.
-	graph *dpkg.Graph
+	// dependencies has those among the packages of db, once graph needs them.
+	dependencies *dpkg.Graph
 }
 
 // A view is the host's packages as a run sees them.
@@ -56,12 +53,28 @@ type view struct {
 	ctx context.Context
 	w   *port.World
 	*cache
-	// watcher records what apt and dpkg change; nil if nobody does.
-	watcher *watcher
+	// session runs apt and dpkg in a transaction or an undo; nil outside one.
+	session scripts.Session
 }
 
-// apt returns the client that runs apt for the view, under its watcher.
-func (v view) apt() apt.Client { return apt.New(v.ctx, v.w, v.run) }
+// apt returns the client that runs apt for the view, in its session.
+func (v view) apt() apt.Client {
+	if v.session == nil {
+		return apt.New(v.ctx, v.w, func(c host.Command) (host.Output, error) { return v.w.Host.Do(v.ctx, c) })
+	}
+	return apt.New(v.ctx, v.w, v.session.Run)
+}
+
+// recorder returns the host's way to follow the scripts of packages.
+func (v view) recorder() scripts.Recorder { return scripts.For(v.ctx, v.w, v.db) }
+
+// graph returns the dependencies among the packages on the host.
+func (c *cache) graph() *dpkg.Graph {
+	if c.dependencies == nil {
+		c.dependencies = dpkg.NewGraph(c.db.Packages)
+	}
+	return c.dependencies
+}
 
 // look returns a view. It asks dpkg only if nobody did before.
 func look(ctx context.Context, w *port.World) (view, error) {
@@ -80,9 +93,8 @@ func look(ctx context.Context, w *port.World) (view, error) {
 func cacheOf(w *port.World) *cache {
 	return port.Remember(w, "packages", func() *cache {
 		return &cache{
-			predicted: map[string]dpkg.State{}, askedBy: map[string]scrolls.Key{}, debs: map[string]*deb{}, declared: map[string][]*scrolls.Glyph{},
+			predicted: map[string]dpkg.State{}, askedBy: map[string]scrolls.Key{}, debs: map[string]*txn.Deb{}, declared: map[string][]*scrolls.Glyph{},
 			simulated: map[string]simulation{}, restored: map[string]bool{}, unread: map[scrolls.Key]error{}, open: map[string]bool{},
-			told: map[string]bool{}, vanishing: map[string]bool{},
 		}
 	})
 }
@@ -116,7 +128,7 @@ func (c *cache) predict(resource string, s dpkg.State) {
 }
 
 // touch notes that a transaction changes a package, and for which glyph.
-func (c *cache) touch(e effect, key scrolls.Key) {
+func (c *cache) touch(e txn.Effect, key scrolls.Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !slices.Contains(c.touched, e.Resource) {

@@ -2,7 +2,6 @@ package packages
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +10,9 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -22,8 +24,8 @@ func (b *batch) findWaysBack() error {
 	if err := b.askForGoing(); err != nil {
 		return err
 	}
-	for i := range b.tx.effects {
-		e := &b.tx.effects[i]
+	for i := range b.tx.Effects {
+		e := &b.tx.Effects[i]
 		t := turnOn(b.turns, e.Resource)
 		if t != nil && t.want.Installed() {
 			e.Deb = t.onlyDeb()
@@ -56,8 +58,8 @@ func (b *batch) findWaysBack() error {
 // that the end of the run may take away.
 func (b *batch) askForGoing() error {
 	var names []string
-	for i := range b.tx.effects {
-		e := &b.tx.effects[i]
+	for i := range b.tx.Effects {
+		e := &b.tx.Effects[i]
 		if e.From.Installed() && (!e.To.Installed() || e.Own) && b.keptDeb(turnOn(b.turns, e.Resource), e) == nil && b.cachedDeb(e.Resource, e.From.Version) == "" {
 			names = append(names, e.Resource)
 		}
@@ -75,9 +77,8 @@ func (b *batch) askForGoing() error {
 }
 
 // keptDeb returns the package file that the journal already has of a version that goes.
-func (b *batch) keptDeb(t *turn, e *effect) *deb {
-	entry, _ := byProductOf(b.w, e.Resource)
-	debs := entry.Debs
+func (b *batch) keptDeb(t *turn, e *txn.Effect) *txn.Deb {
+	debs := journaledOf(b.w, e.Resource).Debs
 	if t != nil {
 		debs = t.record.Debs
 	}
@@ -124,8 +125,8 @@ func (t *turn) capture(store port.Store, turns []*port.Turn) (map[string]*dpkg.D
 	if err != nil {
 		return nil, err
 	}
-	for i := range t.tx.effects {
-		if e := &t.tx.effects[i]; !e.stays() {
+	for i := range t.tx.Effects {
+		if e := &t.tx.Effects[i]; !e.Stays() {
 			if err := t.captureFiles(store, e, controls[e.Resource], turns); err != nil {
 				return nil, err
 			}
@@ -137,10 +138,10 @@ func (t *turn) capture(store port.Store, turns []*port.Turn) (map[string]*dpkg.D
 // captureDebs captures the package files of the versions that go. It has apt download at once all that
 // are not on the host.
 func (t *turn) captureDebs(store port.Store, dir string) error {
-	var going []*effect
+	var going []*txn.Effect
 	var fetch []string
-	for i := range t.tx.effects {
-		e := &t.tx.effects[i]
+	for i := range t.tx.Effects {
+		e := &t.tx.Effects[i]
 		p := t.onHost(e.Resource)
 		if e.Back != nil || !e.From.Installed() || e.To.Installed() && !e.Own || p == nil {
 			continue
@@ -166,15 +167,21 @@ func (t *turn) captureDebs(store port.Store, dir string) error {
 
 // captureFiles captures the configuration files of one package, those of its new version
 // included. It also decides how an undo would remove the package.
-func (t *turn) captureFiles(store port.Store, e *effect, c *dpkg.Deb, turns []*port.Turn) error {
-	paths := append(t.db.Packages[e.Resource].ConffilePaths(), e.orphans()...)
+func (t *turn) captureFiles(store port.Store, e *txn.Effect, c *dpkg.Deb, turns []*port.Turn) error {
+	paths := append(t.db.Packages[e.Resource].ConffilePaths(), e.Orphans()...)
 	if c != nil {
 		paths = append(paths, c.ShippedConffiles...)
 	}
 	var err error
 	e.Asked = purgeAsked(turns, e)
-	if e.Unmade, err = purgeOnUndo(t.w, e, e.Asked, c); err != nil {
-		return err
+	if e.Arrives() {
+		harmless := false
+		if c != nil {
+			if harmless, err = scripts.DeletesNothing(t.w, c.Postrm); err != nil {
+				return err
+			}
+		}
+		e.Unmade = purge.OfFailedInstall(e.Asked, harmless)
 	}
 	if e.Files, err = lookAtFiles(t.w, paths); err != nil {
 		return err
@@ -187,14 +194,14 @@ func (t *turn) captureFiles(store port.Store, e *effect, c *dpkg.Deb, turns []*p
 
 // purgeAsked returns the purge of the glyphs that a package is installed for: its own, or for a
 // dependency those of the whole batch.
-func purgeAsked(turns []*port.Turn, e *effect) string {
+func purgeAsked(turns []*port.Turn, e *txn.Effect) purge.Mode {
 	var glyphs []*scrolls.Glyph
 	for _, out := range turns {
 		if !e.Own || out.Resource == e.Resource {
 			glyphs = append(glyphs, out.Set...)
 		}
 	}
-	return purgeMode(glyphs)
+	return installMode(glyphs)
 }
 
 // fetch has apt download what the transaction installs, into apt's cache, where the transaction
@@ -217,15 +224,15 @@ func (t *turn) fetch(dir string) (map[string]*dpkg.Deb, error) {
 		return nil, err
 	}
 	var left []string // of an archive on the host, apt takes them from there
-	for _, e := range t.tx.effects {
-		if e.Deb == nil && e.To.Installed() && !e.stays() && t.cachedDeb(e.Resource, e.To.Version) == "" {
+	for _, e := range t.tx.Effects {
+		if e.Deb == nil && e.To.Installed() && !e.Stays() && t.cachedDeb(e.Resource, e.To.Version) == "" {
 			left = append(left, e.Resource+"="+e.To.Version)
 		}
 	}
 	err = t.downloadTogether(dir, left)
 	controls := map[string]*dpkg.Deb{}
-	for _, e := range t.tx.effects {
-		if err != nil || !e.To.Installed() || e.stays() {
+	for _, e := range t.tx.Effects {
+		if err != nil || !e.To.Installed() || e.Stays() {
 			continue
 		}
 		var file string
@@ -243,9 +250,9 @@ func (t *turn) fetch(dir string) (map[string]*dpkg.Deb, error) {
 
 // capture notes what was captured of a package. replacesFound says that the version which the
 // transaction replaces or removes is the one that was there before golem.
-func (tr *trace) capture(e *effect, replacesFound bool) {
+func (tr *trace) capture(e *txn.Effect, replacesFound bool) {
 	if replacesFound && e.Back != nil {
-		tr.Debs = map[string]deb{e.From.Version: *e.Back}
+		tr.Debs = map[string]txn.Deb{e.From.Version: *e.Back}
 	}
 	if tr.Before == nil {
 		tr.Before = append([]swap.PathNode{}, e.Files...)
@@ -263,7 +270,7 @@ func (t *turn) note(turns []*port.Turn, controls map[string]*dpkg.Deb) {
 		}
 	}
 	// arrival notes in a trace which packages were there without one that is installed.
-	arrival := func(tr *trace, e *effect) {
+	arrival := func(tr *trace, e *txn.Effect) {
 		if c := controls[e.Resource]; c != nil && tr.Without == nil && !e.From.Installed() {
 			tr.Without = t.without(c.Package, restored)
 		}
@@ -273,7 +280,7 @@ func (t *turn) note(turns []*port.Turn, controls map[string]*dpkg.Deb) {
 		if !ok {
 			continue
 		}
-		if e := tx.effect(out.Resource); e != nil && out.Step.After != nil && t.record.found != nil {
+		if e := tx.Effect(out.Resource); e != nil && out.Step.After != nil && t.record.found != nil {
 			t.record.capture(e, t.record.found.Version == e.From.Version)
 			arrival(&t.record.trace, e)
 			out.Step.After = t.after(out)
@@ -281,9 +288,9 @@ func (t *turn) note(turns []*port.Turn, controls map[string]*dpkg.Deb) {
 		t.encode(out)
 		for i := range out.Step.Ledger {
 			change := &out.Step.Ledger[i]
-			e := tx.effect(change.Resource)
-			var entry byProduct
-			if e == nil || change.After == nil || json.Unmarshal(change.After.Body, &entry) != nil {
+			e := tx.Effect(change.Resource)
+			entry, isByProduct := decodeByProduct(change.After)
+			if e == nil || !isByProduct {
 				continue
 			}
 			entry.capture(e, entry.Found.Installed())

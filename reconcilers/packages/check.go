@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 )
 
@@ -34,7 +35,7 @@ func (b *batch) cause(shows func(actions []apt.Action, err error) bool) *turn {
 // check refuses a transaction that does more than glyphs allow.
 func (b *batch) check() error {
 	allowsRemoval := slices.ContainsFunc(b.turns, func(t *turn) bool { return t.allowRemoval })
-	for _, e := range b.tx.effects {
+	for _, e := range b.tx.Effects {
 		err := b.checkProvided(e)
 		if err == nil && !e.Own {
 			err = b.checkSideEffect(e, allowsRemoval)
@@ -49,7 +50,7 @@ func (b *batch) check() error {
 }
 
 // checkSideEffect refuses what a transaction would do to a package for another's sake.
-func (b *batch) checkSideEffect(e effect, allowsRemoval bool) error {
+func (b *batch) checkSideEffect(e txn.Effect, allowsRemoval bool) error {
 	p := b.db.Packages[e.Resource]
 	removes := !e.To.Installed()
 	switch {
@@ -63,7 +64,7 @@ func (b *batch) checkSideEffect(e effect, allowsRemoval bool) error {
 		return fmt.Errorf("this would remove %s, which %s brings earlier in this run", e.Resource, b.installer(e.Resource))
 	case !allowsRemoval && b.removesOthers(e):
 		var names []string
-		for _, e := range b.tx.effects {
+		for _, e := range b.tx.Effects {
 			if b.removesOthers(e) {
 				names = append(names, strings.TrimSpace(e.Resource+" "+e.From.Version))
 			}
@@ -83,13 +84,13 @@ func (b *batch) checkSideEffect(e effect, allowsRemoval bool) error {
 
 // removesOthers says whether an effect removes a package that golem did not install, and that no
 // turn is about.
-func (b *batch) removesOthers(e effect) bool {
+func (b *batch) removesOthers(e txn.Effect) bool {
 	return !e.To.Installed() && !e.Own && !slices.Contains(b.dependents, e.Resource) && !isDependency(b.w, e.Resource, e.From)
 }
 
 // checkProvided refuses a version that no longer provides the name by which a glyph declares the
 // package.
-func (b *batch) checkProvided(e effect) error {
+func (b *batch) checkProvided(e txn.Effect) error {
 	if !e.To.Installed() {
 		return nil
 	}

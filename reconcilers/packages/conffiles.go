@@ -8,21 +8,19 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
 )
-
-// distSuffix ends the name under which dpkg puts its own version beside a configuration file that
-// somebody changed.
-const distSuffix = ".dpkg-dist"
 
 // lookAtFiles observes configuration files, what dpkg may put beside them, and the directories
 // that they are in. A directory comes before what is in it.
 func lookAtFiles(w *port.World, paths []string) ([]swap.PathNode, error) {
 	names := map[string]bool{}
 	for _, p := range paths {
-		names[p], names[p+distSuffix] = true, true
+		names[p], names[p+scripts.DistSuffix] = true, true
 		for _, dir := range host.Ancestors(p) {
 			if !host.Protected[dir] {
 				names[dir] = true
@@ -60,7 +58,7 @@ func isAsShipped(w *port.World, p *dpkg.Package, path string) bool {
 			return err == nil && sum == c.MD5
 		}
 	}
-	return strings.HasSuffix(path, distSuffix)
+	return strings.HasSuffix(path, scripts.DistSuffix)
 }
 
 // has says whether files contain a path.
@@ -71,7 +69,7 @@ func has(files []swap.PathNode, path string) bool {
 // settleFiles works out, before a package is removed or gets an old version back, which of its
 // configuration files golem puts in place afterwards. found is the package's state before golem,
 // and before are its configuration files then.
-func settleFiles(w *port.World, p *dpkg.Package, e *effect, found dpkg.State, before []swap.PathNode) error {
+func settleFiles(w *port.World, p *dpkg.Package, e *txn.Effect, found dpkg.State, before []swap.PathNode) error {
 	was := map[string]host.Node{}
 	for _, f := range before {
 		was[f.Path] = f.Node
@@ -87,7 +85,7 @@ func settleFiles(w *port.World, p *dpkg.Package, e *effect, found dpkg.State, be
 		case e.Purge && f.Node.Type != host.Absent && (declared || known && old.Type != host.Absent):
 			e.After = append(e.After, f) // it is declared, or was there before the package: the purge must not take it
 		case e.Purge || !known || f.Node.Type == host.Dir || declared:
-		case strings.HasSuffix(f.Path, distSuffix):
+		case strings.HasSuffix(f.Path, scripts.DistSuffix):
 			if old.Type == host.Absent && f.Node.Type != host.Absent {
 				e.After = append(e.After, swap.PathNode{Path: f.Path, Node: old})
 			}
@@ -98,7 +96,7 @@ func settleFiles(w *port.World, p *dpkg.Package, e *effect, found dpkg.State, be
 	e.After = append(e.After, dirsOf(files, e.After)...)
 	if found.Installed() && e.To.Installed() {
 		for _, f := range before {
-			if strings.HasSuffix(f.Path, distSuffix) && f.Node.Type == host.Absent && !has(e.After, f.Path) {
+			if strings.HasSuffix(f.Path, scripts.DistSuffix) && f.Node.Type == host.Absent && !has(e.After, f.Path) {
 				e.After = append(e.After, f)
 			}
 		}
@@ -122,7 +120,7 @@ func dirsOf(looked, files []swap.PathNode) []swap.PathNode {
 
 // changedConffiles returns the configuration files that a purge deletes and that somebody
 // changed. They are kept in the journal first.
-func changedConffiles(w *port.World, p *dpkg.Package, e *effect) ([]state.Kept, error) {
+func changedConffiles(w *port.World, p *dpkg.Package, e *txn.Effect) ([]state.Kept, error) {
 	if !e.Purge || p == nil {
 		return nil, nil
 	}

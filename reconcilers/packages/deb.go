@@ -11,15 +11,9 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 )
-
-// A deb is a package file in the journal. golem keeps one of every version that it replaces or
-// removes, since an archive may drop it.
-type deb struct {
-	Blob string `json:"blob"`
-	Arch string `json:"arch"`
-}
 
 // debName is the name of a package file in apt's cache.
 func debName(name, version, arch string) string {
@@ -27,7 +21,7 @@ func debName(name, version, arch string) string {
 }
 
 // writeDeb writes a package file of the journal to a directory: apt takes one only from a file.
-func (v view) writeDeb(dir, resource, version string, d deb) (string, error) {
+func (v view) writeDeb(dir, resource, version string, d txn.Deb) (string, error) {
 	name, _ := v.db.Split(resource)
 	file := filepath.Join(dir, debName(name, version, d.Arch))
 	var src io.ReadCloser
@@ -102,7 +96,7 @@ func (v view) findDeb(dir, resource, version string) (string, error) {
 
 // captureDeb puts the package file of what is installed into the journal. If no archive has that
 // version any more there is none, as the plan said.
-func (v view) captureDeb(store port.Store, dir, resource string, p *dpkg.Package) (*deb, error) {
+func (v view) captureDeb(store port.Store, dir, resource string, p *dpkg.Package) (*txn.Deb, error) {
 	file, err := v.findDeb(dir, resource, p.Version)
 	if failed := (*host.CommandError)(nil); errors.As(err, &failed) && failed.Code > 0 {
 		if has, asked := v.apt().Archived(resource, p.Version); asked == nil && !has {
@@ -121,5 +115,5 @@ func (v view) captureDeb(store port.Store, dir, resource string, p *dpkg.Package
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, host.Wrap(err, "keep", p.Name+" "+p.Version)
 	}
-	return &deb{Blob: hash, Arch: p.Arch}, nil
+	return &txn.Deb{Blob: hash, Arch: p.Arch}, nil
 }

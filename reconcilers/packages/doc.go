@@ -14,7 +14,7 @@
 //     If an archive becomes readable only in the run, the apply works its packages out (later.go).
 //   - Capture (capture.go) puts into the journal what an undo needs: package files that no
 //     archive may have later, and configuration files.
-//   - Enact (enact.go) stops the units of packages that go (running.go), runs apt, then sets marks and holds.
+//   - Enact (enact.go) stops the units of packages that go (running.go), runs apt (call.go), then sets marks and holds.
 //   - Sweep (sweep.go) removes, at the end of a run, dependencies that golem installed and that
 //     nothing needs any more.
 //   - Undo (undo.go) restores packages from whatever state a transaction left them in. pulled.go decides about the upgrades
@@ -24,26 +24,19 @@
 // directory and lets apt simulate on that (predicted.go). So a plan shows what apply will do. What dpkg and apt
 // answered serves the apply, too, until a file changes that they read (package apt).
 //
-// apt runs under a watcher (watched.go). What scripts change becomes the history of their package (history.go):
-//
-//   - survey.go finds the data of packages that go, and strays.go the files of their services. hold.go takes the purge
-//     out of a plan for data, and evict.go moves data to the backups.
-//   - observed.go is a watched transaction. reversal.go undoes histories after a purge or a downgrade, through package
-//     changeset; accounts.go and alternatives.go help it. overreach.go restores what a mere removal should not have deleted.
-//   - commands.go shares the originals of files with captured commands.
-//   - runtime.go sorts out the files of services that a removal script deletes.
-//   - leftovers.go undoes what is left of a package that dpkg has forgotten.
-//   - takeback.go undoes what the scripts of an undone step changed, from the step's log.
+// journaled.go decodes all that the journal has of a package. removal.go collects the facts by which package purge decides how
+// one goes, and leftovers.go undoes what is left of one that dpkg has forgotten. Package scripts records what the scripts of
+// packages change, and undoes it. Package txn has the values of a transaction.
 //
 // What always holds:
 //
 //   - apt is told every package and version by name. What runs is what the plan showed.
 //   - golem removes only packages that it installed, unless a glyph allows more.
 //   - A package that golem did not install gets its version, mark and hold back.
-//   - A package with data is purged only if the glyph says so. Without a history, its removal script decides (postrm.go).
+//   - A package with data is purged only if the glyph says so. Without a history, its removal script decides.
 //   - A file that somebody changed is in the journal, or in the step's log, before a purge deletes it.
 //
 // The deep tests are the laws in law_test.go, which draw scrolls and archives at
-// random and run them on the simulated apt and dpkg of reconcilers/fake. The tests of apt in
+// random and run them on the simulated apt and dpkg of reconcilers/fake, watched and unwatched. The tests of apt in
 // golem/e2e run the real ones on a booted host.
 package packages

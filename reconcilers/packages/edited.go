@@ -7,13 +7,14 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
 // editedFiles returns backups of the files of a package that differ from dpkg's checksums, if the effect replaces or deletes
 // them. dpkg itself protects only configuration files.
-func editedFiles(w *port.World, p *dpkg.Package, e *effect) ([]state.Kept, error) {
+func editedFiles(w *port.World, p *dpkg.Package, e *txn.Effect) ([]state.Kept, error) {
 	if p == nil || !e.From.Installed() || e.To.Installed() && e.To.Version == e.From.Version {
 		return nil, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 )
 
@@ -24,7 +25,7 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 		return -1, err
 	}
 	want := map[string]dpkg.State{}
-	tx, lead := &transaction{}, 0
+	tx, lead := &txn.Transaction{}, 0
 	for i, out := range turns {
 		t := out.Work.(*turn)
 		if t.leads {
@@ -34,57 +35,54 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 			want[out.Resource] = t.want
 		}
 	}
-	if len(want)+len(tx.effects) == 0 {
+	if len(want)+len(tx.Effects) == 0 {
 		return -1, nil
 	}
-	planned := tx
-	var o *observed
-	if last := turns[len(turns)-1]; len(tx.effects) > 0 && canWatch(w) {
-		last.Remains = nil // of an earlier attempt
-		if o, err = v.observe(store, last, tx); err != nil {
-			return lead, err
+	if err := v.enact(store, turns, turns[lead], *tx, want); err != nil {
+		// apt may name the package that failed.
+		isNamed := func(t *port.Turn) bool { return strings.Contains(err.Error(), "package "+t.Resource+" ") }
+		if failed := slices.IndexFunc(turns, isNamed); failed >= 0 {
+			return failed, err
 		}
-		v, tx = o.view, o.tx
-	} else if err := v.stopInstances(tx); err != nil {
 		return lead, err
 	}
-	for _, e := range planned.effects { // data may have left nothing to do for one
+	return -1, nil
+}
+
+// enact runs a transaction, and gives packages the states that the turns want. The session may take purges out of its copy.
+func (v view) enact(store port.Store, turns []*port.Turn, lead *port.Turn, tx txn.Transaction, want map[string]dpkg.State) (err error) {
+	for _, e := range tx.Effects { // data may leave nothing to do for one
 		want[e.Resource] = e.From
 	}
-	for _, e := range tx.effects {
+	tx.Effects = slices.Clone(tx.Effects)
+	if v.session, err = v.recorder().Begin(store, turns[len(turns)-1], &tx); err != nil {
+		return err
+	}
+	for _, e := range tx.Effects {
 		want[e.Resource] = e.To
 	}
-	w.Host.ForgetNames()
-	accounts := w.Host.Names()
-	err = v.nameHung(v.transact(tx))
+	v.w.Host.ForgetNames()
+	accounts := v.w.Host.Names()
+	err = v.nameHung(v.transact(&tx))
 	if err == nil {
-		err = v.stopLeft(tx)
+		err = v.stopLeft(&tx)
 	}
-	w.Host.ForgetNames()
-	if err == nil {
-		noteAccounts(turns[lead], w.Host.Names().AddedSince(accounts))
-		var db *dpkg.Database
-		if db, err = v.mark(want); err == nil {
-			noteShipped(w, db, tx, turns, turns[lead])
+	v.w.Host.ForgetNames()
+	if err != nil {
+		return err
+	}
+	noteAccounts(lead, v.w.Host.Names().AddedSince(accounts))
+	db, err := v.mark(want)
+	if err != nil {
+		return err
+	}
+	noteShipped(v.w, db, &tx, turns, lead)
+	for _, e := range tx.Effects {
+		if err := v.w.PutFiles(v.ctx, port.KeeperFor(store, lead.Step), e.After, func(string, host.Node) bool { return true }); err != nil {
+			return err
 		}
 	}
-	for _, e := range tx.effects {
-		if err == nil {
-			err = w.PutFiles(ctx, port.KeeperFor(store, turns[lead].Step), e.After, func(string, host.Node) bool { return true })
-		}
-	}
-	if err == nil && o != nil {
-		err = o.finish()
-	}
-	if err == nil {
-		return -1, nil
-	}
-	// apt may name the package that failed.
-	failed := slices.IndexFunc(turns, func(t *port.Turn) bool { return strings.Contains(err.Error(), "package "+t.Resource+" ") })
-	if failed < 0 {
-		failed = lead
-	}
-	return failed, err
+	return v.session.Finish()
 }
 
 // nameHung names the package whose script apt was killed in, since it took too long: dpkg has left it half done.
@@ -115,8 +113,8 @@ func noteAccounts(out *port.Turn, made []string) {
 }
 
 // transact runs apt for a transaction.
-func (v view) transact(tx *transaction) error {
-	if len(tx.effects) == 0 {
+func (v view) transact(tx *txn.Transaction) error {
+	if len(tx.Effects) == 0 {
 		return nil
 	}
 	dir, err := v.w.Host.ScratchDir("debs")

@@ -19,8 +19,4 @@ var (
 
 	_ port.Sight         = dpkg.State{}
 	_ port.Fingerprinter = dpkg.State{}
-
-	_ port.Sight         = (*transaction)(nil)
-	_ port.Parted        = (*transaction)(nil)
-	_ port.Fingerprinter = (*transaction)(nil)
 )

@@ -1,7 +1,6 @@
 package packages
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,16 +8,11 @@ import (
 
 	"github.com/zclconf/go-cty/cty"
 
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
-)
-
-// The values of purge: whether a package's configuration is removed with it.
-const (
-	purgeAuto  = "auto" // unless it holds data
-	purgeTrue  = "true"
-	purgeFalse = "false"
 )
 
 // KindName is the name of the kind.
@@ -74,7 +68,7 @@ func check(a scrolls.Attrs) []scrolls.Problem {
 		})
 	}
 	switch p, ok := a["purge"].(string); {
-	case !ok, p == purgeAuto, p == purgeTrue, p == purgeFalse:
+	case !ok, slices.Contains([]purge.Mode{purge.Auto, purge.Always, purge.Never}, purge.Mode(p)):
 	default:
 		problems = append(problems, scrolls.Problem{
 			Attr: "purge", Summary: "Not a way to purge", Detail: fmt.Sprintf("%q is neither true, false nor \"auto\".", p),
@@ -118,21 +112,6 @@ func canonical(a scrolls.Attrs) scrolls.Attrs {
 	return c
 }
 
-// purgeOf returns a glyph's purge, which is "auto" unless it says otherwise.
-func purgeOf(g *scrolls.Glyph) string { return cmp.Or(port.Str(g.Attrs, "purge"), purgeAuto) }
-
-// purgeMode returns what glyphs say of how packages are removed: "" if they all leave it to
-// golem, and "true" if they disagree.
-func purgeMode(glyphs []*scrolls.Glyph) string {
-	mode := ""
-	for _, g := range glyphs {
-		if m := purgeOf(g); m == purgeTrue || m == purgeFalse && mode == "" {
-			mode = m
-		}
-	}
-	return mode
-}
-
 // allows says whether a glyph sets an attribute that allows something.
 func allows(g *scrolls.Glyph, attr string) bool {
 	yes, _ := g.Attrs[attr].(bool)
@@ -140,6 +119,4 @@ func allows(g *scrolls.Glyph, attr string) bool {
 }
 
 // KeyOf returns the key of a glyph that names a package.
-func KeyOf(resource string) scrolls.Key {
-	return scrolls.MakeKey(KindName, strings.SplitN(resource, ":", 2)...)
-}
+func KeyOf(resource string) scrolls.Key { return txn.KeyOf(resource) }

@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -124,10 +125,10 @@ func (t *turn) isOpen() bool {
 
 // leaveOpen makes a transaction that has only the packages of the turns.
 func (b *batch) leaveOpen() {
-	b.tx.open = true
+	b.tx.Open = true
 	for _, t := range b.turns {
 		if t.installs() {
-			b.tx.effects = append(b.tx.effects, effect{Resource: t.Resource, From: t.now, To: t.want, Own: true})
+			b.tx.Effects = append(b.tx.Effects, txn.Effect{Resource: t.Resource, From: t.now, To: t.want, Own: true})
 		}
 	}
 }

@@ -4,38 +4,40 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
 // updateLedger notes in a turn what the transaction installs and removes for another's sake.
 func (b *batch) updateLedger(out *port.Turn) error {
-	var with, installed []string
-	for _, e := range b.tx.effects {
+	var with []string
+	var installed []blocker
+	for _, e := range b.tx.Effects {
 		if e.Own && e.To.Installed() {
-			with, installed = append(with, e.Resource), append(installed, e.Resource+"="+e.To.Version)
+			with, installed = append(with, e.Resource), append(installed, blocker{e.Resource, e.To.Version})
 		}
 	}
 	b.updateFor(out)
-	for _, e := range b.tx.effects {
+	for _, e := range b.tx.Effects {
 		if e.Own {
 			continue
 		}
-		entry, known := byProductOf(b.w, e.Resource)
+		entry := journaledOf(b.w, e.Resource)
+		known := entry.isByProduct
 		arrives := e.To.Installed() && !e.From.Installed()
 		switch {
 		case arrives && known && e.To.Equal(entry.Found):
 			setByProduct(out, b.w, e.Resource, nil) // it had been removed for another, and is back
 		case arrives && known && entry.Found.Installed():
 			entry.For = installed
-			setByProduct(out, b.w, e.Resource, &entry)
+			setByProduct(out, b.w, e.Resource, &entry.byProduct)
 		case arrives && !known:
-			found, before := originalOf(b.w, e.Resource, e.From)
+			found, before := entry.original(e.From)
 			setByProduct(out, b.w, e.Resource, &byProduct{trace: before, Found: found, Purge: purgeAsked(b.out, &e), With: with})
 		case !e.To.Installed() && known && e.To.Status == entry.Found.Status:
 			setByProduct(out, b.w, e.Resource, nil)
@@ -49,7 +51,7 @@ func (b *batch) updateLedger(out *port.Turn) error {
 				removed.Found = t.want // what its own turn restores
 			}
 			if e.Back != nil {
-				removed.Debs = map[string]deb{e.From.Version: *e.Back}
+				removed.Debs = map[string]txn.Deb{e.From.Version: *e.Back}
 			}
 			setByProduct(out, b.w, e.Resource, removed)
 		}
@@ -57,21 +59,20 @@ func (b *batch) updateLedger(out *port.Turn) error {
 	return nil
 }
 
-// removers returns those of the installed packages, each as "name=version", for which alone apt would remove another; all if it
+// removers returns those of the installed packages for which alone apt would remove another; all if it
 // takes several. The other one returns once they are gone, whatever else came in the same transaction.
-func (b *batch) removers(resource string, installed []string) ([]string, error) {
+func (b *batch) removers(resource string, installed []blocker) ([]blocker, error) {
 	if len(installed) < 2 {
 		return installed, nil
 	}
-	var causes []string
-	for _, pinned := range installed {
-		name, _, _ := strings.Cut(pinned, "=")
-		actions, err := b.askAlone(turnOn(b.turns, name))
+	var causes []blocker
+	for _, other := range installed {
+		actions, err := b.askAlone(turnOn(b.turns, other.resource))
 		if err != nil && !errors.As(err, new(*apt.Error)) { // one that apt refuses alone shows nothing
 			return nil, err
 		}
 		if slices.Contains(actions, apt.Action{Resource: resource}) {
-			causes = append(causes, pinned)
+			causes = append(causes, other)
 		}
 	}
 	if len(causes) == 0 {
@@ -85,18 +86,18 @@ func (b *batch) removers(resource string, installed []string) ([]string, error) 
 func (b *batch) updateFor(out *port.Turn) {
 	for resource, entry := range byProducts(b.w) {
 		changed := false
-		for i, name := range entry.names() {
-			e := b.tx.effect(name)
+		for i, name := range entry.blockers() {
+			e := b.tx.Effect(name)
 			if e == nil || !e.To.Installed() || !entry.removedFor(name, e.From) {
 				continue
 			}
 			if t := turnOn(b.turns, name); t != nil && (len(t.Set) == 0 || t.record.found != nil && t.record.found.Version == e.To.Version) {
 				continue // it gets its old version back, with which the removed package can be together
 			}
-			entry.For[i], changed = name+"="+e.To.Version, true
+			entry.For[i].version, changed = e.To.Version, true
 		}
 		if changed {
-			setByProduct(out, b.w, resource, &entry)
+			setByProduct(out, b.w, resource, &entry.byProduct)
 		}
 	}
 }
@@ -129,7 +130,8 @@ func (t *turn) updateOwnEntry(out *port.Turn) {
 		setByProduct(out, t.w, t.Resource, t.becomes)
 		return
 	}
-	if _, ok := byProductOf(t.w, t.Resource); ok && (len(t.Set) > 0 || !t.want.Installed() || t.cleanup || t.cameBackAsDependency()) {
+	isSettled := len(t.Set) > 0 || !t.want.Installed() || t.cleanup
+	if journaledOf(t.w, t.Resource).isByProduct && (isSettled || t.cameBackAsDependency()) {
 		setByProduct(out, t.w, t.Resource, nil)
 	}
 }
@@ -143,11 +145,12 @@ func (r *restorer) brought(s *state.Step) []state.LedgerChange {
 	var changes []state.LedgerChange
 	for _, resource := range r.db.Installed() {
 		was := r.first.State(resource)
-		_, known := byProductOf(r.w, resource)
-		if was.HasFiles() || known || r.targets[resource] != nil || r.w.Record(s.Sort, resource) != nil {
+		j := journaledOf(r.w, resource)
+		isKnown := j.isByProduct || r.targets[resource] != nil || r.w.Record(s.Sort, resource) != nil
+		if was.HasFiles() || isKnown {
 			continue
 		}
-		found, before := originalOf(r.w, resource, was)
+		found, before := j.original(was)
 		entry := &state.Entry{Sort: s.Sort, Resource: resource, Body: host.Encode(byProduct{trace: before, Found: found})}
 		changes = append(changes, state.LedgerChange{Sort: s.Sort, Resource: resource, Before: entry})
 	}

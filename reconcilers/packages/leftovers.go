@@ -6,6 +6,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -15,15 +17,15 @@ import (
 // came back, but only an installation makes dpkg list them. Their undo is a transaction in which apt has nothing to do.
 
 // noteLeftovers finds out whether a package that golem installed is gone and has left something, and tells what.
-func (t *turn) noteLeftovers(purge string) bool {
-	if purge == purgeFalse || t.now.Status != dpkg.NotInstalled || t.db.State(t.Resource).Status != dpkg.NotInstalled {
+func (t *turn) noteLeftovers(mode purge.Mode) bool {
+	if !mode.Purges() || t.now.Status != dpkg.NotInstalled || t.db.State(t.Resource).Status != dpkg.NotInstalled {
 		return false
 	}
-	h := historyOf(t.w, t.Resource)
+	h := journaledOf(t.w, t.Resource).history
 	switch {
 	case len(t.orphans()) > 0:
 		t.leftovers, t.reason = true, "already gone; removes its configuration too"
-	case isKnown(t.w, t.Resource) && !h.Removed && slices.ContainsFunc(h.Layers, func(l layer) bool { return len(l.Summary) > 0 }):
+	case h.Recorded && h.Changed && !h.Removed:
 		t.leftovers, t.reason = true, "removed by hand; undoes what its scripts left"
 	}
 	return t.leftovers
@@ -53,9 +55,9 @@ func (t *turn) isClaimed(name, at string) bool {
 }
 
 // noteShipped records the configuration files of the packages that a transaction has installed, and that were not there before golem.
-func noteShipped(w *port.World, db *dpkg.Database, tx *transaction, turns []*port.Turn, lead *port.Turn) {
+func noteShipped(w *port.World, db *dpkg.Database, tx *txn.Transaction, turns []*port.Turn, lead *port.Turn) {
 	shipped := map[string]map[string]string{}
-	for _, e := range tx.effects {
+	for _, e := range tx.Effects {
 		p := db.Packages[e.Resource]
 		if p == nil || !e.To.Installed() {
 			continue
@@ -65,9 +67,9 @@ func noteShipped(w *port.World, db *dpkg.Database, tx *transaction, turns []*por
 			sums[c.Path] = c.MD5
 		}
 		shipped[e.Resource] = sums
-		if entry, ok := byProductOf(w, e.Resource); ok && !entry.Found.Installed() && !maps.Equal(entry.Shipped, sums) {
+		if entry := journaledOf(w, e.Resource); entry.wasPulledIn() && !maps.Equal(entry.Shipped, sums) {
 			entry.Shipped = sums
-			setByProduct(lead, w, e.Resource, &entry)
+			setByProduct(lead, w, e.Resource, &entry.byProduct)
 		}
 	}
 	for _, out := range turns {
@@ -82,23 +84,9 @@ func noteShipped(w *port.World, db *dpkg.Database, tx *transaction, turns []*por
 // addLeftovers gives each turn that only undoes leftovers its effect.
 func (b *batch) addLeftovers() {
 	for _, t := range b.turns {
-		if t.leftovers = t.leftovers && b.tx.effect(t.Resource) == nil; t.leftovers {
-			b.tx.effects = append(b.tx.effects, effect{Resource: t.Resource, From: t.now, To: t.now, Own: true, After: t.orphans()})
+		t.leftovers = t.leftovers && b.tx.Effect(t.Resource) == nil
+		if t.leftovers {
+			b.tx.Effects = append(b.tx.Effects, txn.Effect{Resource: t.Resource, From: t.now, To: t.now, Own: true, After: t.orphans()})
 		}
 	}
-}
-
-// isLeftover reports whether an effect is about a package that dpkg has forgotten.
-func (e effect) isLeftover() bool {
-	return e.From.Status == dpkg.NotInstalled && e.To.Status == dpkg.NotInstalled
-}
-
-// orphans returns the configuration files that an effect removes in dpkg's place.
-func (e effect) orphans() (paths []string) {
-	if e.isLeftover() {
-		for _, f := range e.After {
-			paths = append(paths, f.Path)
-		}
-	}
-	return paths
 }

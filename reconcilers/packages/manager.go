@@ -3,10 +3,15 @@ package packages
 import (
 	"context"
 	"iter"
+	"slices"
 
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/packages/internal/scripts"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // KeyOf implements port.PackageManager.
@@ -33,4 +38,25 @@ func (Reconciler) MayMake(w *port.World, g *scrolls.Glyph, account string) strin
 // FilesBefore implements port.PackageManager.
 func (Reconciler) FilesBefore(w *port.World) iter.Seq2[string, []swap.PathNode] {
 	return FilesBefore(w)
+}
+
+// MakerOf implements port.AccountMaker.
+func (Reconciler) MakerOf(w *port.World, account string) (string, error) {
+	return scripts.MakerOf(w, account)
+}
+
+// ChangeSets returns the change sets of the packages that golem installed. It is a changeset.Lister.
+func ChangeSets(w *port.World) ([]changeset.Other, error) { return scripts.ChangeSets(w) }
+
+// ListChanges implements port.ChangeLister. It includes the dependencies that came with the package.
+func (Reconciler) ListChanges(rec *state.Record, ledger map[string]*state.Entry) []string {
+	lines := scripts.Summary(ledger, rec.Resource)
+	for _, resource := range byProductsIn(ledger) {
+		if b, _ := decodeByProduct(ledger[host.RecordKey(port.PackageSort, resource)]); slices.Contains(b.With, rec.Resource) {
+			for _, line := range scripts.Summary(ledger, resource) {
+				lines = append(lines, line+" ("+resource+")")
+			}
+		}
+	}
+	return lines
 }

@@ -1,7 +1,7 @@
 package packages
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -89,19 +89,25 @@ func (b *batch) removable(who string, gone map[string]bool) (bool, error) {
 	if !isIdle(b.w, who, b.state(who)) {
 		return false, nil
 	}
-	there, err := b.packages(nil)
+	unneeded, err := b.unneededWithout(gone)
+	return unneeded[who], err
+}
+
+// unneededWithout returns the dependencies that golem installed, and that nothing needs once some packages are gone.
+func (v view) unneededWithout(gone map[string]bool) (map[string]bool, error) {
+	there, err := v.packages(nil)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	var idle []string
 	for resource := range there {
 		if gone[resource] {
 			delete(there, resource)
-		} else if isIdle(b.w, resource, b.state(resource)) {
+		} else if isIdle(v.w, resource, v.state(resource)) {
 			idle = append(idle, resource)
 		}
 	}
-	return b.unneeded(there, idle)[who], nil
+	return v.unneeded(there, idle), nil
 }
 
 // findReturning finds the packages that were removed for what is gone now. An undo of one
@@ -119,14 +125,14 @@ func (b *batch) findReturning(gone map[string]bool) error {
 		if !p.Found.Installed() || now.Installed() || isDeclared(b.w, resource) {
 			continue
 		}
-		isGone := func(other string) bool { return gone[other] }
-		blocks := func(other string) bool {
-			return !gone[other] && p.removedFor(other, b.state(other)) || slices.Contains(p.For, other+"=")
+		isGone := func(other blocker) bool { return gone[other.resource] }
+		blocks := func(other blocker) bool {
+			return other.isAbsent() || (!isGone(other) && p.removedFor(other.resource, b.state(other.resource)))
 		}
-		if !slices.ContainsFunc(p.names(), isGone) || slices.ContainsFunc(p.names(), blocks) {
+		if !slices.ContainsFunc(p.For, isGone) || slices.ContainsFunc(p.For, blocks) {
 			continue
 		}
-		t := b.restoring(resource, p, now)
+		t := b.restoring(resource, p.byProduct, now)
 		if available, err := t.available(t.want.Version); err != nil {
 			return err
 		} else if available {
@@ -163,8 +169,8 @@ func (b *batch) keep(t *turn, who string) error {
 		t.want.Hold = false
 	}
 	if t.cleanup {
-		entry, _ := byProductOf(b.w, t.Resource)
-		t.becomes = &entry
+		entry := journaledOf(b.w, t.Resource)
+		t.becomes = &entry.byProduct
 		return nil
 	}
 	caused, err := b.causedNeed(t.Resource, who)
@@ -241,7 +247,7 @@ func (v view) away() map[string]bool {
 // needs this one now may have needed that one before.
 func (b *batch) replacesAnother(resource string) bool {
 	for _, p := range byProducts(b.w) {
-		if slices.Contains(p.names(), resource) {
+		if slices.Contains(p.blockers(), resource) {
 			return true
 		}
 	}
@@ -254,13 +260,12 @@ func (b *batch) isGolems(resource string) bool {
 	if isDeclared(b.w, resource) || b.installer(resource) != "" {
 		return true
 	}
-	if p, ok := byProductOf(b.w, resource); ok {
-		return !p.Found.Installed() || p.Found.Version != b.state(resource).Version
+	j := journaledOf(b.w, resource)
+	found := &j.Found
+	if !j.isByProduct {
+		found = cmp.Or(j.record, &record{}).found
 	}
-	record := b.w.Record(port.PackageSort, resource)
-	var found dpkg.State
-	return record != nil && !port.IsUnknown(record.Found) && json.Unmarshal(record.Found, &found) == nil &&
-		(!found.Installed() || found.Version != b.state(resource).Version)
+	return found != nil && (!found.Installed() || found.Version != b.state(resource).Version)
 }
 
 // broken finds the packages that would lack a dependency once others are gone, each with one that
@@ -285,7 +290,7 @@ func (v view) unneeded(there map[string]*dpkg.Package, idle []string) map[string
 	}
 	without := map[string][]string{}
 	for _, resource := range idle {
-		p, _ := byProductOf(v.w, resource)
+		p := journaledOf(v.w, resource)
 		if p.Without == nil && v.onHost(resource) == nil { // this plan has it installed; what is captured then is not known yet
 			p.Without = v.without(there[resource], restored)
 		}

@@ -69,7 +69,7 @@ func (b *batch) keepVersion(t *turn, blockers []string, said string) {
 		t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found}
 		t.becomes.Left = t.want
 		for _, needed := range b.avoided {
-			t.becomes.For = append(t.becomes.For, needed+"=")
+			t.becomes.For = append(t.becomes.For, blocker{resource: needed})
 		}
 		return
 	}
@@ -87,6 +87,6 @@ func (b *batch) keepVersion(t *turn, blockers []string, said string) {
 	t.becomes = &byProduct{trace: t.record.trace, Found: *t.record.found}
 	t.becomes.Left = t.want
 	for _, other := range blockers {
-		t.becomes.For = append(t.becomes.For, other+"="+b.state(other).Version)
+		t.becomes.For = append(t.becomes.For, blocker{other, b.state(other).Version})
 	}
 }

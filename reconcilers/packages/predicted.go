@@ -50,10 +50,8 @@ func (v view) predictedOptions(dir string) (options []string, hash string, err e
 // package file or from apt's lists.
 func (v view) stanza(resource, version string) (string, error) {
 	kept := v.debs[resource]
-	if b, ok := byProductOf(v.w, resource); ok && kept == nil {
-		if d, ok := b.Debs[version]; ok {
-			kept = &d
-		}
+	if d, ok := journaledOf(v.w, resource).Debs[version]; ok && kept == nil {
+		kept = &d
 	}
 	if kept == nil {
 		return v.apt().Show(v.db, resource+"="+version)

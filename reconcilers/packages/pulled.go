@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 )
 
 // An undo leaves the upgrades that a transaction pulled in, unless it cannot end with them: one of them cannot be configured, or
@@ -15,12 +16,12 @@ import (
 func (r *restorer) takePulledAlong() {
 	for resource, was := range r.pulled {
 		if r.targets[resource] == nil && r.inArchive(resource, was.Version) {
-			r.targets[resource] = &target{State: was}
+			r.targets[resource] = &txn.Target{State: was}
 		}
 	}
 	clear(r.pulled)
 	for _, t := range r.targets {
-		t.givenUp = false // what only those upgrades needed can go now
+		t.GivenUp = false // what only those upgrades needed can go now
 	}
 }
 
@@ -28,7 +29,7 @@ func (r *restorer) takePulledAlong() {
 func (r *restorer) resumePulled() {
 	for resource, was := range r.pulled {
 		if is := r.state(resource); r.targets[resource] == nil && is.Installed() && is.Version == was.Version {
-			r.targets[resource] = &target{State: was}
+			r.targets[resource] = &txn.Target{State: was}
 		}
 	}
 }
@@ -44,8 +45,8 @@ func (r *restorer) isPulledBroken() bool {
 }
 
 // fitsPulled reports whether apt can bring the old versions of a transaction back without changing any other package.
-func (r *restorer) fitsPulled(tx *transaction) (bool, error) {
-	if len(r.pulled) == 0 || !slices.ContainsFunc(tx.effects, func(e effect) bool { return e.To.Installed() }) {
+func (r *restorer) fitsPulled(tx *txn.Transaction) (bool, error) {
+	if len(r.pulled) == 0 || !slices.ContainsFunc(tx.Effects, func(e txn.Effect) bool { return e.To.Installed() }) {
 		return true, nil
 	}
 	dir, err := r.w.Host.ScratchDir("debs")
@@ -61,5 +62,5 @@ func (r *restorer) fitsPulled(tx *transaction) (bool, error) {
 	if _, refused := errors.AsType[*apt.Error](err); refused {
 		return false, nil
 	}
-	return !slices.ContainsFunc(actions, func(a apt.Action) bool { return tx.effect(a.Resource) == nil }), err
+	return !slices.ContainsFunc(actions, func(a apt.Action) bool { return tx.Effect(a.Resource) == nil }), err
 }

@@ -13,11 +13,11 @@ func (r *restorer) repair() (done bool, err error) {
 	if !r.interrupted() {
 		return false, nil
 	}
-	remove, purge := r.halfDone()
+	remove, purged := r.halfDone()
 	for _, call := range []struct {
 		verb  string
 		names []string
-	}{{"--remove", remove}, {"--purge", purge}} {
+	}{{"--remove", remove}, {"--purge", purged}} {
 		if len(call.names) > 0 {
 			// What depends on them is half done, too.
 			if err := r.try(r.apt().Dpkg(append([]string{"--force-remove-reinstreq", "--force-depends", call.verb}, call.names...)...)); err != nil {
@@ -33,7 +33,7 @@ func (r *restorer) repair() (done bool, err error) {
 			return false, err
 		}
 		if !r.interrupted() {
-			return len(remove)+len(purge) > 0, nil
+			return len(remove)+len(purged) > 0, nil
 		}
 		if tried > 0 && r.isPulledBroken() {
 			r.takePulledAlong()
@@ -62,7 +62,7 @@ func (r *restorer) canReinstall() (some bool) {
 		case p.Status == dpkg.HalfInstalled:
 			some = true
 		case p.Version == t.Version: // apt configures it after the others
-		case t.back != nil || r.inArchive(resource, t.Version):
+		case t.Back != nil || r.inArchive(resource, t.Version):
 			some = true
 		default:
 			return false
@@ -73,18 +73,18 @@ func (r *restorer) canReinstall() (some bool) {
 
 // halfDone lists the half done packages that were not there before: those that are only removed,
 // and those that are purged.
-func (r *restorer) halfDone() (remove, purge []string) {
+func (r *restorer) halfDone() (remove, purged []string) {
 	for resource, t := range r.targets {
 		p := r.db.Packages[resource]
 		switch {
 		case t.Installed() || p == nil || !p.Unfinished():
-		case t.Status == dpkg.NotInstalled && whyKeptUnwatched(r.w, p, t.purge) == "":
-			purge = append(purge, resource)
+		case r.purges(p, t):
+			purged = append(purged, resource)
 		default:
 			remove = append(remove, resource)
 		}
 	}
 	slices.Sort(remove)
-	slices.Sort(purge)
-	return remove, purge
+	slices.Sort(purged)
+	return remove, purged
 }

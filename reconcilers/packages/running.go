@@ -1,13 +1,10 @@
 package packages
 
 import (
-	"path"
 	"slices"
-	"strings"
 
-	"golem/reconcilers/host"
-	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/packages/internal/txn"
 )
 
 // A package's scripts usually stop its units before it goes. Where none does, a unit would run on without a file.
@@ -17,8 +14,8 @@ func (b *batch) noteRunning() error {
 	if !b.w.Host.Systemd() {
 		return nil
 	}
-	for i := range b.tx.effects {
-		e := &b.tx.effects[i]
+	for i := range b.tx.Effects {
+		e := &b.tx.Effects[i]
 		if !e.From.Installed() || e.To.Installed() {
 			continue
 		}
@@ -31,20 +28,9 @@ func (b *batch) noteRunning() error {
 	return nil
 }
 
-// unitsOf lists the units that ran when packages went.
-func unitsOf(effects []effect) []string {
-	var ids []string
-	for _, e := range effects {
-		if !e.To.Installed() {
-			ids = append(ids, e.Units...)
-		}
-	}
-	return ids
-}
-
 // stopLeft stops the units that still run though their package is gone.
-func (v view) stopLeft(tx *transaction) error {
-	left, err := v.stillRunning(unitsOf(tx.effects))
+func (v view) stopLeft(tx *txn.Transaction) error {
+	left, err := v.stillRunning(txn.UnitsOf(tx.Effects))
 	if err != nil || len(left) == 0 {
 		return err
 	}
@@ -69,8 +55,8 @@ func (v view) stillRunning(ids []string) ([]string, error) {
 }
 
 // startLeft starts what ran when packages went that are back.
-func (v view) startLeft(effects []effect) error {
-	ids := unitsOf(effects)
+func (v view) startLeft(effects []txn.Effect) error {
+	ids := txn.UnitsOf(effects)
 	if len(ids) == 0 {
 		return nil
 	}
@@ -86,75 +72,4 @@ func (v view) startLeft(effects []effect) error {
 		}
 	}
 	return err
-}
-
-// unitPattern returns the pattern for a unit file's units: a template stands for its instances.
-func unitPattern(file string) string { return strings.Replace(path.Base(file), "@.", "@*.", 1) }
-
-// unitPatterns returns the patterns for the units of some packages.
-func (s *shipment) unitPatterns(group map[string]bool) []string {
-	var all []string
-	for resource := range group {
-		for _, file := range s.units(resource) {
-			all = append(all, unitPattern(file))
-		}
-	}
-	slices.Sort(all)
-	return all
-}
-
-// stopPatterns returns the patterns for the units that stop before some packages go. A mount outside /run and /proc may hold
-// data, which golem has to see.
-func (s *shipment) stopPatterns(group map[string]bool) []string {
-	return slices.DeleteFunc(s.unitPatterns(group), func(unit string) bool {
-		if systemd.Suffix(unit) == "mount" {
-			return !strings.HasPrefix(unit, "run-") && !strings.HasPrefix(unit, "proc-")
-		}
-		return !slices.Contains([]string{"service", "socket", "timer", "path"}, systemd.Suffix(unit))
-	})
-}
-
-// leavingOf returns the packages that some effects remove.
-func leavingOf(effects []effect) map[string]bool {
-	all := map[string]bool{}
-	for _, e := range effects {
-		if e.From.Installed() && !e.To.Installed() {
-			all[e.Resource] = true
-		}
-	}
-	return all
-}
-
-// stopUnits stops the units of the packages that go, while their programs are still there. Stopping may write data.
-func (v view) stopUnits(shipped *shipment, effects []effect) error {
-	running, err := changeset.RunningUnits(v.ctx, v.w, shipped.stopPatterns(leavingOf(effects)))
-	if err != nil || len(running) == 0 {
-		return err
-	}
-	found, err := systemd.FindAll(v.ctx, v.w, running...)
-	if err != nil {
-		return err
-	}
-	own := host.ServiceOf("/proc/self/cgroup") // its package's script decides about the service that golem runs in
-	running = slices.DeleteFunc(running, func(id string) bool { return found[id].RefuseStop || id == own })
-	var sockets []string // they would start their services again
-	for _, id := range running {
-		sockets = append(sockets, slices.DeleteFunc(slices.Clone(found[id].TriggeredBy), func(by string) bool { return systemd.Suffix(by) != "socket" })...)
-	}
-	if len(running) == 0 {
-		return nil
-	}
-	// A unit that something starts again at once is left to its package's script. stopLeft checks that it is down in the end.
-	return systemd.Change(v.ctx, v.w, slices.Concat([]string{"stop", "--"}, sockets, running)...)
-}
-
-// stopInstances stops the instances of the templates that go. No script of a package knows their names.
-func (v view) stopInstances(tx *transaction) error {
-	instances := slices.DeleteFunc(unitsOf(tx.effects), func(id string) bool { return !strings.Contains(id, "@") })
-	return systemd.Stop(v.ctx, v.w, instances...)
-}
-
-// forgetFailures has systemd forget the failed units of the packages that went. It would list them for ever.
-func (v view) forgetFailures(shipped *shipment, effects []effect) error {
-	return changeset.ForgetFailures(v.ctx, v.w, shipped.unitPatterns(leavingOf(effects)))
 }

@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 )
 
 // A simulation is apt's answer to one question.
@@ -30,7 +31,7 @@ func (b *batch) ask(turns []*turn) ([]apt.Action, error) {
 		if !t.installs() && (!t.removes() || !t.now.Installed()) {
 			continue
 		}
-		arg, err := b.arg(effect{Resource: t.Resource, To: t.want, Deb: t.onlyDeb()}, dir)
+		arg, err := b.arg(txn.Effect{Resource: t.Resource, To: t.want, Deb: t.onlyDeb()}, dir)
 		if err != nil {
 			return nil, err
 		}
@@ -91,16 +92,16 @@ func (b *batch) simulateAll() error {
 	for _, t := range b.turns {
 		switch {
 		case t.removes() && !t.now.Installed(): // only its configuration is left, of which apt says nothing
-			b.tx.effects = append(b.tx.effects, effect{Resource: t.Resource, From: t.now, To: t.want, Own: true})
-		case (t.removes() || t.installs()) && b.tx.effect(t.Resource) == nil:
+			b.tx.Effects = append(b.tx.Effects, txn.Effect{Resource: t.Resource, From: t.now, To: t.want, Own: true})
+		case (t.removes() || t.installs()) && b.tx.Effect(t.Resource) == nil:
 			return b.at(t, fmt.Errorf("apt would do nothing about %s", t.Resource))
 		}
 	}
-	for i := range b.tx.effects {
-		e := &b.tx.effects[i]
+	for i := range b.tx.Effects {
+		e := &b.tx.Effects[i]
 		e.Purge = e.To.Status == dpkg.NotInstalled && b.leavesTrace(e.Resource, e.From)
 	}
-	slices.SortStableFunc(b.tx.effects, func(x, y effect) int {
+	slices.SortStableFunc(b.tx.Effects, func(x, y txn.Effect) int {
 		if x.Own != y.Own {
 			return map[bool]int{true: -1, false: 1}[x.Own]
 		}
@@ -111,7 +112,7 @@ func (b *batch) simulateAll() error {
 
 // keepsDeb says whether the journal has the package file of what an action installs, so that apt need not be asked about it.
 func (b *batch) keepsDeb(a apt.Action) bool {
-	entry, _ := byProductOf(b.w, a.Resource)
+	entry := journaledOf(b.w, a.Resource)
 	_, kept := entry.Debs[a.Version]
 	t := turnOn(b.turns, a.Resource)
 	return kept || b.debs[a.Resource] != nil || t != nil && t.from != nil
@@ -123,7 +124,7 @@ func (b *batch) note(a apt.Action) error {
 	if !to.Installed() && !was.Installed() {
 		return nil
 	}
-	e := effect{Resource: a.Resource, From: was, To: to}
+	e := txn.Effect{Resource: a.Resource, From: was, To: to}
 	t := turnOn(b.turns, a.Resource)
 	switch {
 	case t == nil:
@@ -143,7 +144,7 @@ func (b *batch) note(a apt.Action) error {
 			return b.at(t, fmt.Errorf("apt would not do what is declared for %s: it would leave %s", a.Resource, cmp.Or(a.Version, "none")))
 		}
 	}
-	b.tx.effects = append(b.tx.effects, e)
+	b.tx.Effects = append(b.tx.Effects, e)
 	return nil
 }
 
@@ -151,14 +152,14 @@ func (b *batch) note(a apt.Action) error {
 func (b *batch) outcome(a apt.Action) dpkg.State {
 	was := b.state(a.Resource)
 	if a.Version == "" {
-		if b.leavesTrace(a.Resource, was) && !b.purgesDependency(a.Resource) {
+		if b.leavesTrace(a.Resource, was) && !b.purgesDependency(b.db.Packages[a.Resource], b.asked(a.Resource)) {
 			return dpkg.RemovedState(was.Version)
 		}
 		return dpkg.AbsentState()
 	}
 	to := dpkg.InstalledState(a.Version)
 	to.Auto, to.Hold = !was.Installed() || was.Auto, was.Hold
-	if p, ok := byProductOf(b.w, a.Resource); ok && p.Found.Installed() && !was.Installed() {
+	if p := journaledOf(b.w, a.Resource); p.Found.Installed() && !was.Installed() {
 		to.Auto = p.Found.Auto // it had been removed for another, and is back
 	}
 	return to
@@ -171,14 +172,6 @@ func (b *batch) leavesTrace(resource string, was dpkg.State) bool {
 	}
 	p := b.db.Packages[resource]
 	return p != nil && leavesTrace(b.w, p)
-}
-
-// purgesDependency says whether a dependency that golem installed is purged when it is removed.
-func (b *batch) purgesDependency(resource string) bool {
-	_, ok := byProductOf(b.w, resource)
-	dep := b.asked(resource)
-	p := b.db.Packages[resource]
-	return ok && p != nil && dep.Found.Status == dpkg.NotInstalled && whyKept(b.w, p, resource, dep.purge(b.w, resource)) == ""
 }
 
 // blame finds the turn that apt refuses a batch for, and what that turn conflicts with.

@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -19,7 +20,7 @@ import (
 
 // A source is the package file that a glyph names.
 type source struct {
-	deb
+	txn.Deb
 	file    string // on the machine that golem runs on
 	name    string // the package, as golem names it
 	version string
@@ -66,7 +67,7 @@ func (v view) readSource(g *scrolls.Glyph) (*source, error) {
 		return nil, &port.AttrError{Attr: "source", Summary: "Not a package file", Err: errors.Join(
 			fmt.Errorf("%s is no Debian package", fetch.Shown(g.Attrs)), err)}
 	}
-	s := &source{deb{Blob: sum, Arch: c.Arch}, file, v.db.Resource(c.Name, c.Arch), c.Version, fetch.Shown(g.Attrs), c.Depends}
+	s := &source{txn.Deb{Blob: sum, Arch: c.Arch}, file, v.db.Resource(c.Name, c.Arch), c.Version, fetch.Shown(g.Attrs), c.Depends}
 	known.all[sum] = s
 	return s, nil
 }
@@ -129,11 +130,11 @@ func (t *turn) sourceVersion() (string, error) {
 }
 
 // keepSources gives the journal the package files that the turns install.
-func keepSources(store port.Store, w *port.World, tx *transaction) error {
+func keepSources(store port.Store, w *port.World, tx *txn.Transaction) error {
 	known := sourcesOf(w.Host)
 	known.mu.Lock()
 	defer known.mu.Unlock()
-	for _, e := range tx.effects {
+	for _, e := range tx.Effects {
 		if e.Deb == nil || known.all[e.Deb.Blob] == nil {
 			continue
 		}
@@ -145,7 +146,7 @@ func keepSources(store port.Store, w *port.World, tx *transaction) error {
 }
 
 // fileOf returns the file that has a package file which the journal does not have yet; "" for none.
-func (s *sources) fileOf(d deb) string {
+func (s *sources) fileOf(d txn.Deb) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if known := s.all[d.Blob]; known != nil {

@@ -9,6 +9,8 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -20,9 +22,9 @@ type inverse struct {
 	Now dpkg.State `json:"now"`
 	// Whole is all that the transaction does. It is with the last step of the batch, which is undone
 	// first: packages that depend on each other are restored together.
-	Whole []effect `json:"whole,omitempty"`
+	Whole []txn.Effect `json:"whole,omitempty"`
 	// Purge is the purge of a package that was not there.
-	Purge string `json:"purge,omitempty"`
+	Purge purge.Mode `json:"purge,omitempty"`
 	// Marks is apt's list of automatic packages before the step.
 	Marks *swap.PathNode `json:"marks,omitempty"`
 }
@@ -31,17 +33,17 @@ type inverse struct {
 type expectation struct {
 	Want dpkg.State `json:"want"`
 	// Effects is what the transaction does. It is with the step that apt is run for.
-	Effects []effect `json:"effects,omitempty"`
+	Effects []txn.Effect `json:"effects,omitempty"`
 }
 
 // encode writes the inverse and the expectation into the turn's step.
 func (t *turn) encode(out *port.Turn) {
-	inv, exp := inverse{Now: t.now, Purge: cmp.Or(purgeMode(t.Set), purgeAuto), Marks: t.marks}, expectation{Want: t.want}
+	inv, exp := inverse{Now: t.now, Purge: cmp.Or(installMode(t.Set), purge.Auto), Marks: t.marks}, expectation{Want: t.want}
 	if t.last {
-		inv.Whole = t.tx.effects
+		inv.Whole = t.tx.Effects
 	}
 	if t.leads {
-		exp.Effects = t.tx.effects
+		exp.Effects = t.tx.Effects
 	}
 	out.Step.Inverse, out.Step.Expect = host.Encode(inv), host.Encode(exp)
 }
@@ -169,7 +171,7 @@ func (t *turn) drift() string {
 func (t *turn) company(sideEffect string) string {
 	const most = 3
 	var others []string
-	for _, e := range t.tx.effects {
+	for _, e := range t.tx.Effects {
 		if e.Own && e.Resource != t.Resource && e.To.Installed() && e.To.Version != e.From.Version {
 			others = append(others, e.Resource)
 		}
@@ -189,14 +191,14 @@ func (t *turn) addSideEffects(out *port.Turn) {
 		return
 	}
 	c := &out.Changes[0]
-	if t.tx.open {
+	if t.tx.Open {
 		c.Reason += "; what it depends on comes with it"
 		c.Irreversible = append(slices.Clone(c.Irreversible), "other packages that are upgraded with it keep their new version")
 	}
 	names := map[string][]string{}
 	add := func(what, name string) { names[what] = append(names[what], name) }
-	for _, e := range t.tx.effects {
-		switch entry, _ := byProductOf(t.w, e.Resource); {
+	for _, e := range t.tx.Effects {
+		switch entry := journaledOf(t.w, e.Resource); {
 		case e.Own:
 		case !e.To.Installed():
 			add("removes", strings.TrimSpace(e.Resource+" "+e.From.Version))
@@ -242,7 +244,7 @@ func (t *turn) after(out *port.Turn) *state.Record {
 	left := t.record.trace
 	left.Left = t.want
 	if t.from != nil && t.installs() {
-		left.Debs = map[string]deb{t.want.Version: t.from.deb}
+		left.Debs = map[string]txn.Deb{t.want.Version: t.from.Deb}
 		if found := t.record.found; found != nil && found.Installed() {
 			if d, kept := t.record.Debs[found.Version]; kept && found.Version != t.want.Version {
 				left.Debs[found.Version] = d

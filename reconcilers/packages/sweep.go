@@ -14,6 +14,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/scripts"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -52,7 +53,7 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 }
 
 // classify finds out what an entry of the ledger calls for.
-func (s *sweeper) classify(resource string, entry byProduct) {
+func (s *sweeper) classify(resource string, entry journaled) {
 	now := s.state(resource)
 	idle := entry.Found.Installed() || isIdle(s.w, resource, now)
 	switch other := s.w.LeftTo[host.RecordKey(port.PackageSort, resource)]; {
@@ -65,11 +66,11 @@ func (s *sweeper) classify(resource string, entry byProduct) {
 		s.idle = append(s.idle, resource)
 	case now.Installed(), now.Status == entry.Found.Status:
 		t := s.turn(resource, now) // somebody wants the package itself, or removed it
-		t.noteLeftovers(entry.purge(s.w, resource))
+		t.noteLeftovers(entry.dependencyMode())
 		s.add(t)
 	default:
 		to := entry.Found
-		if p := s.db.Packages[resource]; to.Status == dpkg.NotInstalled && p != nil && whyKept(s.w, p, resource, entry.purge(s.w, resource)) != "" {
+		if p := s.db.Packages[resource]; to.Status == dpkg.NotInstalled && p != nil && !s.purgesDependency(p, entry) {
 			to = now
 		}
 		s.add(s.turn(resource, to))
@@ -78,11 +79,11 @@ func (s *sweeper) classify(resource string, entry byProduct) {
 
 // turn returns a turn that gives a package a state, and ends the ledger's entry about it.
 func (s *sweeper) turn(resource string, to dpkg.State) *turn {
-	entry, _ := byProductOf(s.w, resource)
-	t := s.restoring(resource, entry, s.state(resource))
+	entry := journaledOf(s.w, resource)
+	t := s.restoring(resource, entry.byProduct, s.state(resource))
 	t.want, t.LastWave, t.cleanup = to, true, true
-	if len(entry.For) > 0 && strings.HasSuffix(entry.For[0], "=") {
-		t.needed = entry.names()[0]
+	if len(entry.For) > 0 && entry.For[0].isAbsent() {
+		t.needed = entry.For[0].resource
 	}
 	return t
 }
@@ -124,7 +125,7 @@ func (s *sweeper) workOut() error {
 func (s *sweeper) returning() ([]*turn, error) {
 	var returning []*turn
 	for _, resource := range s.away {
-		entry, _ := byProductOf(s.w, resource)
+		entry := journaledOf(s.w, resource)
 		now := s.state(resource)
 		if now.Installed() && (now.Version == entry.Found.Version || entry.Left.Installed() && now.Version != entry.Left.Version) {
 			s.add(s.turn(resource, now)) // it is back, or somebody installed another version
@@ -198,11 +199,11 @@ func (s *sweeper) onlyBrings() bool {
 func (s *sweeper) blocked(gone map[string]bool, returning []*turn) []string {
 	var blocked []string
 	for _, t := range returning {
-		entry, _ := byProductOf(s.w, t.Resource)
+		entry := journaledOf(s.w, t.Resource)
 		stays := func(other string) bool {
 			return entry.removedFor(other, s.state(other)) && !gone[other] && turnOn(returning, other) == nil
 		}
-		if slices.ContainsFunc(entry.names(), stays) {
+		if slices.ContainsFunc(entry.blockers(), stays) {
 			blocked = append(blocked, t.Resource)
 		}
 	}
@@ -260,9 +261,8 @@ func (s *sweeper) finish(gone map[string]bool, returning []*turn) error {
 		return err
 	}
 	for _, resource := range slices.Sorted(maps.Keys(gone)) {
-		entry, _ := byProductOf(s.w, resource)
 		to, p := dpkg.AbsentState(), there[resource]
-		if leavesTrace(s.w, p) && (entry.Found.Status == dpkg.ConfigFiles || whyKept(s.w, p, resource, entry.purge(s.w, resource)) != "") {
+		if leavesTrace(s.w, p) && !s.purgesDependency(p, journaledOf(s.w, resource)) {
 			to = dpkg.RemovedState(s.state(resource).Version)
 		}
 		s.add(s.turn(resource, to))
@@ -284,7 +284,7 @@ func (s *sweeper) protect(gone map[string]bool) error {
 	kernel := "linux-image-" + strings.TrimSpace(string(release))
 	maps.DeleteFunc(gone, func(resource string, _ bool) bool {
 		name, _ := s.db.Split(resource)
-		entry, _ := byProductOf(s.w, resource)
+		entry := journaledOf(s.w, resource)
 		isThere := func(other string) bool { return s.state(other).Installed() }
 		stays := len(entry.With) == 0 || slices.ContainsFunc(entry.With, isThere)
 		return name == kernel || stays && slices.ContainsFunc(never, func(r *regexp.Regexp) bool { return r.MatchString(name) })
@@ -335,9 +335,8 @@ func (Reconciler) There(w *port.World, made *state.Entry) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if resource, ok := strings.CutSuffix(made.Resource, historySuffix); ok {
-		h := decodeHistory(made)
-		return h != nil && h.Origin && db.State(resource).Installed(), nil
+	if resource, ok := scripts.PackageOf(made); ok {
+		return scripts.IsOrigin(made) && db.State(resource).Installed(), nil
 	}
 	return db.State(made.Resource).Installed(), nil
 }

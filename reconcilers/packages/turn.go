@@ -8,6 +8,7 @@ import (
 	"golem/reconcilers/fetch"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -49,7 +50,7 @@ type turn struct {
 
 	// tx is the transaction that the turns of a batch share. The one that leads holds it, and tells
 	// what it does to other packages. An undo begins with the last.
-	tx          *transaction
+	tx          *txn.Transaction
 	leads, last bool
 	// keeps are files that the transaction deletes and that somebody changed.
 	keeps []state.Kept
@@ -178,9 +179,9 @@ func (t *turn) available(version string) (bool, error) {
 
 // onlyDeb returns the package file of the version that is wanted: the one that a glyph names, or the journal's if no archive
 // has it.
-func (t *turn) onlyDeb() *deb {
+func (t *turn) onlyDeb() *txn.Deb {
 	if t.from != nil && t.want.Version == t.from.version {
-		return &t.from.deb
+		return &t.from.Deb
 	}
 	d, kept := t.record.Debs[t.want.Version]
 	if !kept {

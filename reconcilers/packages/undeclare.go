@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/purge"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -28,7 +29,7 @@ func (t *turn) undeclare() error {
 		t.awaitReturn()
 	case found.Installed():
 		return t.restore(*found)
-	case found.Status == dpkg.NotInstalled && t.noteLeftovers(t.purge()):
+	case found.Status == dpkg.NotInstalled && t.noteLeftovers(t.mode()):
 		t.effect = "remove"
 	case t.now.Status == found.Status && !t.now.Installed(), t.now.Status == dpkg.NotInstalled:
 		t.reason = "already gone"
@@ -42,12 +43,12 @@ func (t *turn) undeclare() error {
 
 // awaitReturn keeps the ledger's entry about a package that an earlier turn removed for another one, and says whether there is one.
 func (t *turn) awaitReturn() bool {
-	entry, ok := byProductOf(t.w, t.Resource)
-	if !ok || len(entry.For) == 0 || t.now.Installed() {
+	entry := journaledOf(t.w, t.Resource)
+	if len(entry.For) == 0 || t.now.Installed() {
 		return false
 	}
-	t.reason = fmt.Sprintf("it was removed for %s, and comes back when that is removed", strings.Join(entry.names(), ", "))
-	t.becomes = &entry
+	t.reason = fmt.Sprintf("it was removed for %s, and comes back when that is removed", strings.Join(entry.blockers(), ", "))
+	t.becomes = &entry.byProduct
 	return true
 }
 
@@ -135,7 +136,7 @@ func (t *turn) remove(found dpkg.State) {
 	t.liftHold = t.now.Hold // golem set it
 	t.effect, t.reason = "remove", "golem installed it"
 	for _, account := range t.record.Accounts {
-		if !isKnown(t.w, t.Resource) || t.purge() == purgeFalse {
+		if !journaledOf(t.w, t.Resource).history.Recorded || !t.mode().Purges() {
 			t.irreversible = append(t.irreversible, "the "+account+", which its install scripts created, stays unless its removal scripts remove it")
 		}
 	}
@@ -143,38 +144,20 @@ func (t *turn) remove(found dpkg.State) {
 	if p == nil || !leavesTrace(t.w, p) {
 		return
 	}
-	if found.Status == dpkg.ConfigFiles {
-		t.reason = "golem installed it; its configuration was there before, and stays"
-		t.want = dpkg.RemovedState(t.now.Version)
-		return
-	}
-	why := whyKept(t.w, p, t.Resource, t.purge())
-	switch {
-	case why == "":
+	action, why := purge.Decide(t.purgeFacts(p, t.mode(), found))
+	switch stays := "its configuration stays: " + string(why); {
+	case why == purge.HadConfiguration:
+		t.want, t.reason = dpkg.RemovedState(t.now.Version), "golem installed it; "+string(why)+", and stays"
+	case action != purge.Remove:
 		t.effect, t.reason = "purge", t.reason+"; removes its configuration too"
-		if whyKept(t.w, p, t.Resource, purgeAuto) != "" {
-			t.irreversible = append(t.irreversible, "its own removal script decides whether its data goes; some ask first, and leave it where nobody answers")
+		if !t.purgeFacts(p, purge.Auto, found).Purges() {
+			t.irreversible = append(t.irreversible,
+				"its own removal script decides whether its data goes; some ask first, and leave it where nobody answers")
 		}
 	case t.now.Status == dpkg.ConfigFiles:
-		t.effect, t.reason = port.EffectForget, "already gone; its configuration stays: "+why
-		t.want = t.now
+		t.want, t.effect, t.reason = t.now, port.EffectForget, "already gone; "+stays
 	default:
-		t.want = dpkg.RemovedState(t.now.Version)
-		t.reason += "; its configuration stays: " + why
-		t.irreversible = append(t.irreversible, "its configuration stays: "+why)
+		t.want, t.reason = dpkg.RemovedState(t.now.Version), t.reason+"; "+stays
+		t.irreversible = append(t.irreversible, stays)
 	}
-}
-
-// purge returns how the package is purged: as the glyphs say that are undeclared.
-func (t *turn) purge() string {
-	if len(t.Set) > 0 {
-		return t.purgeWhenAbsent()
-	}
-	purge := purgeAuto
-	for _, key := range t.dropped() {
-		if p := purgeOf(t.Drop[key]); p != purgeAuto {
-			purge = p
-		}
-	}
-	return purge
 }

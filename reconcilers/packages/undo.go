@@ -14,21 +14,12 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/state"
 )
-
-// A target is what one package was, and is to be again.
-type target struct {
-	dpkg.State
-	back  *deb   // the journal's package file of that version
-	purge string // how the package is removed, if it was not there
-	asked string // the purge of its glyphs
-	// givenUp says that the package stays as it is: something needs it, or its version cannot be
-	// had any more.
-	givenUp bool
-}
 
 // Foresee implements port.Reconciler.
 func (Reconciler) Foresee(w *port.World, s *state.Step) error {
@@ -39,7 +30,7 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 	c := cacheOf(w)
 	c.recovering = true
 	for _, e := range inv.Whole {
-		if !e.stays() {
+		if !e.Stays() {
 			c.predict(e.Resource, e.From)
 		}
 	}
@@ -53,18 +44,18 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err != nil {
 		return err
 	}
-	r := &restorer{view: view{ctx: ctx, w: w}, targets: map[string]*target{}, pulled: map[string]dpkg.State{}, keep: port.KeeperFor(store, s)}
+	r := &restorer{view: view{ctx: ctx, w: w}, targets: map[string]*txn.Target{}, pulled: map[string]dpkg.State{}, keep: port.KeeperFor(store, s)}
 	for _, e := range slices.Concat(exp.Effects, inv.Whole) {
-		if e.stays() {
+		if e.Stays() {
 			r.pulled[e.Resource] = e.From
 			continue
 		}
 		r.files = append(r.files, e.Files...)
-		r.targets[e.Resource] = &target{State: e.From, back: e.Back, purge: cmp.Or(e.Unmade, purgeAuto), asked: e.Asked}
+		r.targets[e.Resource] = &txn.Target{State: e.From, Back: e.Back, Purge: e.Unmade, Asked: e.Asked}
 	}
 	own := r.targets[s.Resource]
 	if own == nil {
-		own = &target{purge: inv.Purge}
+		own = &txn.Target{Purge: inv.Purge}
 		r.targets[s.Resource] = own
 	}
 	own.State = inv.Now
@@ -73,12 +64,12 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err := restoreMarks(ctx, w, r.keep, inv.Marks); err != nil {
 		return err
 	}
-	scripts, err := r.beginTakeBack(store, s, inv.Whole)
-	if err != nil {
+	if r.session, err = scripts.For(ctx, w, nil).BeginUndo(store, s, inv.Whole, r.targets); err != nil {
 		return err
 	}
 	err = r.run()
-	if s.Ledger = append(s.Ledger, r.brought(s)...); err != nil {
+	s.Ledger = append(s.Ledger, r.brought(s)...)
+	if err != nil {
 		return err
 	}
 	if err := w.PutFiles(ctx, r.keep, r.filesToPut(), r.isKnown); err != nil {
@@ -87,10 +78,8 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err := r.removeUnpackedFiles(); err != nil {
 		return err
 	}
-	if scripts != nil {
-		if err := scripts.finish(); err != nil {
-			return err
-		}
+	if err := r.session.Finish(); err != nil {
+		return err
 	}
 	return r.startLeft(slices.Concat(exp.Effects, inv.Whole))
 }
@@ -99,7 +88,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 // in, even if it was killed.
 type restorer struct {
 	view
-	targets map[string]*target
+	targets map[string]*txn.Target
 	pulled  map[string]dpkg.State // what the upgrades for another's sake replaced
 	files   []swap.PathNode       // configuration files as they were
 	keep    swap.Keeper
@@ -110,9 +99,9 @@ type restorer struct {
 // read asks dpkg for the packages as they are now.
 func (r *restorer) read() error {
 	db, err := apt.ReadDpkg(r.ctx, r.w.Host)
-	r.cache, r.first = &cache{db: db, debs: map[string]*deb{}}, cmp.Or(r.first, db)
+	r.cache, r.first = &cache{db: db, debs: map[string]*txn.Deb{}}, cmp.Or(r.first, db)
 	for resource, t := range r.targets {
-		r.debs[resource] = t.back
+		r.debs[resource] = t.Back
 	}
 	return err
 }
@@ -162,7 +151,7 @@ func (r *restorer) round() error {
 		r.takePulledAlong()
 		return r.round()
 	}
-	if len(tx.effects) > 0 {
+	if len(tx.Effects) > 0 {
 		if err := r.keepChanged(tx); err != nil {
 			return err
 		}
@@ -194,7 +183,7 @@ func (r *restorer) try(err error) error {
 func (r *restorer) open() []string {
 	var open []string
 	for resource, t := range r.targets {
-		if is := r.state(resource); !t.givenUp && !is.Reached(t.State) && !r.onlyConfiguration(resource, t) {
+		if is := r.state(resource); !t.GivenUp && !is.Reached(t.State) && !r.onlyConfiguration(resource, t) {
 			open = append(open, resource)
 		}
 	}
@@ -204,15 +193,22 @@ func (r *restorer) open() []string {
 
 // onlyConfiguration says that all that is left of a package is configuration that golem does not
 // purge.
-func (r *restorer) onlyConfiguration(resource string, t *target) bool {
+func (r *restorer) onlyConfiguration(resource string, t *txn.Target) bool {
 	is := r.state(resource)
 	onlyConfigured := t.Status == dpkg.NotInstalled && is.Status == dpkg.ConfigFiles
-	return onlyConfigured && !is.Hold && whyKeptUnwatched(r.w, r.db.Packages[resource], t.purge) != ""
+	return onlyConfigured && !is.Hold && !r.purges(r.db.Packages[resource], t)
+}
+
+// purges reports whether the undo purges a package that it removes. No history counts: the undo has the step's own log.
+func (r *restorer) purges(p *dpkg.Package, t *txn.Target) bool {
+	facts := r.purgeFacts(p, t.Purge, t.State)
+	facts.Recorded = false
+	return facts.Purges()
 }
 
 // transaction returns what apt has to do. It removes no package that another one needs, and gives
 // up on versions that cannot be had any more, as the plan said.
-func (r *restorer) transaction() (*transaction, error) {
+func (r *restorer) transaction() (*txn.Transaction, error) {
 	gone, arriving := map[string]bool{}, map[string]string{}
 	for _, resource := range r.open() {
 		t, is := r.targets[resource], r.state(resource)
@@ -236,31 +232,31 @@ func (r *restorer) transaction() (*transaction, error) {
 		for who, needs := range broken {
 			if t := r.targets[who]; t == nil || t.Installed() {
 				delete(gone, needs)
-				r.targets[needs].givenUp = true
+				r.targets[needs].GivenUp = true
 			}
 		}
 	}
-	tx := &transaction{}
+	tx := &txn.Transaction{}
 	for _, resource := range r.open() {
 		t, is, p := r.targets[resource], r.state(resource), r.db.Packages[resource]
-		e := effect{Resource: resource, From: is, To: t.State, Deb: t.back, Own: true}
+		e := txn.Effect{Resource: resource, From: is, To: t.State, Deb: t.Back, Own: true}
 		switch {
 		case t.Installed() && is.Status == dpkg.Leaving && is.Version == t.Version:
 			continue // it only has to be marked
 		case t.Installed() && (!is.Installed() || is.Version != t.Version):
-			if t.back == nil && !r.inArchive(resource, t.Version) {
-				t.givenUp = true
+			if t.Back == nil && !r.inArchive(resource, t.Version) {
+				t.GivenUp = true
 				continue
 			}
 		case is.Installed() && gone[resource]:
-			e.Purge = t.Status == dpkg.NotInstalled && leavesTrace(r.w, p) && whyKeptUnwatched(r.w, p, t.purge) == ""
+			e.Purge = leavesTrace(r.w, p) && r.purges(p, t)
 		case is.Status == dpkg.ConfigFiles && t.Status == dpkg.NotInstalled:
 			e.Purge = true
 		default:
 			continue
 		}
-		tx.effects = append(tx.effects, e)
-		tx.changesHeld = tx.changesHeld || is.Hold
+		tx.Effects = append(tx.Effects, e)
+		tx.ChangesHeld = tx.ChangesHeld || is.Hold
 	}
 	return tx, nil
 }
@@ -272,17 +268,17 @@ func (r *restorer) inArchive(resource, version string) bool {
 
 // keepChanged keeps the files that the transaction is about to replace or delete, and that somebody
 // changed or added.
-func (r *restorer) keepChanged(tx *transaction) error {
-	for i := range tx.effects {
-		e := &tx.effects[i]
+func (r *restorer) keepChanged(tx *txn.Transaction) error {
+	for i := range tx.Effects {
+		e := &tx.Effects[i]
 		p := r.db.Packages[e.Resource]
 		changed, err := changedConffiles(r.w, p, e)
 		if err != nil {
 			return err
 		}
 		var added []state.Kept
-		if r.watcher == nil { // a watcher sees what the script deletes
-			if added, err = addedFiles(r.w, p, e); err != nil {
+		if e.Purge && p != nil {
+			if added, err = r.session.Unseen(p); err != nil {
 				return err
 			}
 		}
@@ -309,9 +305,9 @@ func (r *restorer) keepChanged(tx *transaction) error {
 // removeNewFiles deletes configuration files that were not there before, of packages that get an
 // old version back. If one stayed, dpkg would list it as the package's for good, and take it for
 // deleted by somebody once it is gone.
-func (r *restorer) removeNewFiles(tx *transaction) error {
+func (r *restorer) removeNewFiles(tx *txn.Transaction) error {
 	own := map[string]bool{}
-	for _, e := range tx.effects {
+	for _, e := range tx.Effects {
 		if e.To.Installed() && e.From.HasFiles() {
 			r.addConffiles(own, e.Resource)
 		}
@@ -325,7 +321,7 @@ func (r *restorer) removeNewFiles(tx *transaction) error {
 func (r *restorer) filesToPut() []swap.PathNode {
 	own := map[string]bool{}
 	for resource, t := range r.targets {
-		if r.db.Packages[resource] != nil && (t.givenUp || r.onlyConfiguration(resource, t)) {
+		if r.db.Packages[resource] != nil && (t.GivenUp || r.onlyConfiguration(resource, t)) {
 			r.addConffiles(own, resource)
 		}
 	}
@@ -337,7 +333,7 @@ func (r *restorer) filesToPut() []swap.PathNode {
 func (r *restorer) removeUnpackedFiles() error {
 	var waiting []swap.PathNode
 	for _, f := range r.files {
-		if f.Node.Type == host.Absent && !strings.HasSuffix(f.Path, distSuffix) {
+		if f.Node.Type == host.Absent && !strings.HasSuffix(f.Path, scripts.DistSuffix) {
 			waiting = append(waiting, swap.PathNode{Path: f.Path + ".dpkg-new", Node: f.Node})
 		}
 	}

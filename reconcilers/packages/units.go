@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/packages/internal/scripts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -21,7 +22,7 @@ func (b *batch) listUnits() error {
 	for _, out := range b.out {
 		out.Units = nil
 	}
-	for _, e := range b.tx.effects {
+	for _, e := range b.tx.Effects {
 		if !e.From.Installed() || e.To.Installed() && e.To.Version == e.From.Version {
 			continue
 		}
@@ -57,16 +58,15 @@ func (b *batch) runningUnits(resource string, key scrolls.Key, removed bool) ([]
 	if err != nil {
 		return nil, err
 	}
-	generated, err := generatedUnits(b.w.Host, files)
-	if err != nil {
+	if files, err = scripts.UnitFiles(b.w.Host, files); err != nil {
 		return nil, err
 	}
 	var names, templates []string
-	for _, file := range append(changeset.UnitFiles(files), generated...) {
+	for _, file := range files {
 		switch name := path.Base(file); {
 		case slices.Contains(names, name):
 		case strings.Contains(name, "@."):
-			templates = append(templates, unitPattern(name))
+			templates = append(templates, scripts.UnitPattern(name))
 		default:
 			names = append(names, name)
 		}

@@ -51,14 +51,14 @@ func (pl *planner) newAccounts(file string) map[string]int {
 // undoAccounts decides the account files. An account stays while it owns a file.
 func (pl *planner) undoAccounts() error {
 	users, groups := pl.newAccounts(passwd.PasswdFile), pl.newAccounts(passwd.GroupFile)
-	pl.staying, pl.heirs = map[account]bool{}, map[account]string{}
+	pl.staying, pl.heirs = map[Account]bool{}, map[Account]string{}
 	if len(users)+len(groups) > 0 && pl.rules.Mode != Plain {
 		if err := pl.findOwners(users, groups); err != nil {
 			return err
 		}
 	}
 	for name := range users {
-		if !pl.staying[account{false, name}] && (pl.keeps == nil || !pl.keeps(passwd.PasswdFile, name)) {
+		if !pl.staying[Account{false, name}] && (pl.keeps == nil || !pl.keeps(passwd.PasswdFile, name)) {
 			pl.gone = append(pl.gone, name)
 		}
 	}
@@ -78,12 +78,12 @@ func (pl *planner) undoAccounts() error {
 
 // findOwners finds the accounts of the program that still own a file after the undo, or are a user's primary group.
 func (pl *planner) findOwners(users, groups map[string]int) error {
-	accounts, owns := map[passwd.ID]account{}, map[account]string{}
+	accounts, owns := map[passwd.ID]Account{}, map[Account]string{}
 	for name, uid := range users {
-		accounts[passwd.ID{Number: uid}] = account{false, name}
+		accounts[passwd.ID{Number: uid}] = Account{false, name}
 	}
 	for name, gid := range groups {
-		accounts[passwd.ID{Group: true, Number: gid}] = account{true, name}
+		accounts[passwd.ID{Group: true, Number: gid}] = Account{true, name}
 	}
 	err := passwd.WalkOwned(pl.h, accounts, func(id passwd.ID, at string) {
 		a := accounts[id]
@@ -97,7 +97,7 @@ func (pl *planner) findOwners(users, groups map[string]int) error {
 	}
 	for _, a := range slices.SortedFunc(maps.Keys(owns), compareAccounts) {
 		pl.staying[a] = true
-		if user := (account{false, a.name}); !a.group || owns[user] == "" { // a user's own group goes without saying
+		if user := (Account{false, a.Name}); !a.Group || owns[user] == "" { // a user's own group goes without saying
 			pl.Stays = append(pl.Stays, Stay{a.String(), "it owns " + host.Quoted(owns[a]), pl.heirs[a] != ""})
 		}
 	}
@@ -110,20 +110,20 @@ func (pl *planner) findOwners(users, groups map[string]int) error {
 // keepNeeded keeps the users or groups that the rules need.
 func (pl *planner) keepNeeded(group bool, ids map[string]int) {
 	for _, name := range slices.Sorted(maps.Keys(ids)) {
-		a := account{group, name}
+		a := Account{group, name}
 		if pl.rules.Needs == nil || pl.staying[a] {
 			continue
 		}
 		if why, heir := pl.rules.Needs(group, name, ids[name]); why != "" {
-			if pl.staying[a], pl.heirs[a] = true, heir; !group || !pl.staying[account{false, name}] {
+			if pl.staying[a], pl.heirs[a] = true, heir; !group || !pl.staying[Account{false, name}] {
 				pl.Stays = append(pl.Stays, Stay{a.String(), why, heir != ""})
 			}
 		}
 	}
 }
 
-// NewAccounts lists the users or groups that the change of a path created, as "user app" or "group app".
-func NewAccounts(w *port.World, p *Path) []string {
+// NewAccounts lists the users or groups that the change of a path created.
+func NewAccounts(w *port.World, p *Path) []Account {
 	at := string(p.Path)
 	if at != passwd.PasswdFile && at != passwd.GroupFile {
 		return nil
@@ -131,10 +131,10 @@ func NewAccounts(w *port.World, p *Path) []string {
 	before, hasBefore := readSmall(w.Host, w.Blobs, at, p.Before)
 	after, hasAfter := readSmall(w.Host, w.Blobs, at, p.After)
 	was := numbers(before, idField)
-	var all []string
+	var all []Account
 	for _, name := range slices.Sorted(maps.Keys(numbers(after, idField))) {
 		if _, existed := was[name]; !existed && hasBefore && hasAfter {
-			all = append(all, account{at == passwd.GroupFile, name}.String())
+			all = append(all, Account{at == passwd.GroupFile, name})
 		}
 	}
 	return all
@@ -155,8 +155,8 @@ func (pl *planner) keepPrimaryGroups(users, groups map[string]int) {
 	primary := numbers(text, primaryGroupField)
 	for _, user := range slices.Sorted(maps.Keys(primary)) {
 		for name, gid := range groups {
-			if a := (account{true, name}); gid == primary[user] && !pl.staying[a] {
-				pl.staying[a], pl.heirs[a] = true, pl.heirs[account{false, user}]
+			if a := (Account{true, name}); gid == primary[user] && !pl.staying[a] {
+				pl.staying[a], pl.heirs[a] = true, pl.heirs[Account{false, user}]
 				if _, ours := users[user]; !ours {
 					pl.stay(a.String(), "it is the group of user "+user)
 				}
@@ -181,17 +181,17 @@ func (pl *planner) staysOwned(at string, group bool, number int) bool {
 	return !changes || to.Type != host.Absent && (group && to.GID == number || !group && to.UID == number)
 }
 
-func (a account) String() string {
-	if a.group {
-		return "group " + host.Quoted(a.name)
+func (a Account) String() string {
+	if a.Group {
+		return "group " + host.Quoted(a.Name)
 	}
-	return "user " + host.Quoted(a.name)
+	return "user " + host.Quoted(a.Name)
 }
 
 // compareAccounts sorts users before groups.
-func compareAccounts(a, b account) int {
-	if a.group != b.group {
+func compareAccounts(a, b Account) int {
+	if a.Group != b.Group {
 		return -cmp.Compare(a.String(), b.String())
 	}
-	return cmp.Compare(a.name, b.name)
+	return cmp.Compare(a.Name, b.Name)
 }

@@ -76,10 +76,10 @@ func byID(all []entry) map[string]entry {
 	return index
 }
 
-// An account is a user or a group, by its name.
-type account struct {
-	group bool
-	name  string
+// An Account is a user or a group, by its name.
+type Account struct {
+	Group bool   `json:"group,omitempty"`
+	Name  string `json:"name"`
 }
 
 // merge takes a program's change off a table. stays reports whether an entry stays as it is; added says that the program

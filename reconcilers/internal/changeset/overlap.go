@@ -142,7 +142,7 @@ func (pl *planner) handOver() {
 func (pl *planner) inheritedBy(owner string) *reverter {
 	r := pl.reverter
 	r.staying = maps.Clone(r.staying)
-	maps.DeleteFunc(r.staying, func(a account, _ bool) bool { return pl.heirs[a] == owner })
+	maps.DeleteFunc(r.staying, func(a Account, _ bool) bool { return pl.heirs[a] == owner })
 	return &r
 }
 

@@ -98,7 +98,7 @@ type planner struct {
 	to     map[string]host.Node // of the paths that the undo changes
 	shared map[string][]holder  // the other sets on each path, oldest first
 	extras []extra              // in the program's directories, and not of the set
-	heirs  map[account]string   // the set that each staying account passes to
+	heirs  map[Account]string   // the set that each staying account passes to
 }
 
 func newPlanner(w *port.World, set []Path, rules Rules) *planner {

@@ -13,7 +13,7 @@ type reverter struct {
 	h     *host.Host
 	blobs host.Blobs
 	// staying has the accounts of the program that stay, and gone its users that go.
-	staying map[account]bool
+	staying map[Account]bool
 	gone    []string
 	keeps   func(file, name string) bool // Rules.KeepsEntry
 }
@@ -118,7 +118,7 @@ func (r *reverter) merge(p *Path, now host.Node) (v verdict, ok bool) {
 	if t, known := tables[string(p.Path)]; known {
 		var names []string
 		text, names = t.merge(before, after, is, r.gone, func(name string, added bool) bool {
-			return added && !t.stanzas && r.staying[account{t.groups, name}] || r.keeps != nil && r.keeps(string(p.Path), name)
+			return added && !t.stanzas && r.staying[Account{t.groups, name}] || r.keeps != nil && r.keeps(string(p.Path), name)
 		})
 		v.clash = clashText("the entry of", "the entries of", names)
 	} else {

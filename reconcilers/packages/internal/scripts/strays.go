@@ -1,4 +1,4 @@
-package packages
+package scripts
 
 import (
 	"io/fs"
@@ -12,7 +12,7 @@ import (
 	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
-	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 )
 
@@ -20,16 +20,15 @@ import (
 func (s *survey) straysOf(resource string) ([]changeset.Path, error) {
 	layers := s.histories[resource].Layers
 	p := changeset.Program{
-		Files: s.shipped.Paths[resource], Units: s.shipped.units(resource), Users: map[int]bool{}, Since: beganOf(layers),
+		Files: s.shipped.Paths[resource], Units: s.shipped.units[resource], Users: map[int]bool{}, Since: beganOf(layers),
 		Explains: func(at string) bool {
 			return s.shipped.Has(at) || s.changed[at] || pathclass.ToolOwned.Has(at)
 		},
-		IsForeign: func(name string) bool { return name != resource && s.onHost(name) != nil && s.histories[name] == nil },
+		IsForeign: func(name string) bool { return name != resource && s.isInstalled(name) && s.histories[name] == nil },
 	}
 	p.Name, _ = s.db.Split(resource)
 	for _, account := range accountsOf(s.w, compose(s.w, pathsOf(layers))) {
-		name, isUser := strings.CutPrefix(account, "user ")
-		if uid, exists := s.w.Host.Names().Users[name]; isUser && exists {
+		if uid, exists := s.w.Host.Names().Users[account.Name]; exists && !account.Group {
 			p.Users[uid] = true
 		}
 	}
@@ -75,14 +74,10 @@ func unitLinks(h *host.Host) (map[string]host.Node, error) {
 	})
 }
 
-// noteNamedLinks adds to the log the links that systemd changed since before, for units that a script of the transaction
+// logNamedLinks adds to a log the links that systemd changed since before, for units that a script of the transaction
 // names. Links of other units are somebody else's work.
-func (v view) noteNamedLinks(before map[string]host.Node, effects []effect) error {
+func (v view) logNamedLinks(log string, before map[string]host.Node, effects []txn.Effect) error {
 	after, err := unitLinks(v.w.Host)
-	if err != nil {
-		return err
-	}
-	db, err := apt.ReadDpkg(v.ctx, v.w.Host)
 	if err != nil {
 		return err
 	}
@@ -91,7 +86,7 @@ func (v view) noteNamedLinks(before map[string]host.Node, effects []effect) erro
 	for _, at := range changedLinks(before, after) {
 		was, is := nodeOrNothing(before, at), nodeOrNothing(after, at)
 		if was.Type != host.Dir && is.Type != host.Dir {
-			if authors[at], err = namerOf(v.w.Host, db, effects, path.Base(at)); err != nil {
+			if authors[at], err = namerOf(v.w.Host, v.db, effects, path.Base(at)); err != nil {
 				return err
 			}
 		}
@@ -100,7 +95,7 @@ func (v view) noteNamedLinks(before map[string]host.Node, effects []effect) erro
 			changes = append(changes, watch.Change{Path: at, Author: authors[at], Before: was, After: is})
 		}
 	}
-	return watch.Append(v.watcher.log, changes)
+	return watch.Append(log, changes)
 }
 
 // changedLinks lists the paths that differ, each directory after its links.
@@ -125,7 +120,7 @@ func nodeOrNothing(nodes map[string]host.Node, at string) host.Node {
 }
 
 // namerOf returns the package of a transaction whose installation scripts name a unit; "" for none.
-func namerOf(h *host.Host, db *dpkg.Database, effects []effect, unit string) (string, error) {
+func namerOf(h *host.Host, db *dpkg.Database, effects []txn.Effect, unit string) (string, error) {
 	for _, e := range effects {
 		p := db.Packages[e.Resource]
 		if p == nil || !e.To.Installed() {

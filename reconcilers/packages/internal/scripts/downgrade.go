@@ -1,14 +1,27 @@
-package packages
+package scripts
 
 import (
 	"slices"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/pathclass"
+	"golem/reconcilers/packages/internal/txn"
 )
 
 // This file has the rules for undoing an upgrade, whose scripts may have migrated data.
+
+// firstDowngraded returns the first layer that an effect undoes by bringing an old version back; -1 for none.
+func firstDowngraded(h *history, e txn.Effect) int {
+	if h == nil || !e.From.Installed() || !e.To.Installed() {
+		return -1
+	}
+	if h.Origin && dpkg.CompareVersions(e.To.Version, e.From.Version) >= 0 {
+		return -1
+	}
+	return h.layerFrom(e.To.Version, e.From.Version)
+}
 
 // forDowngrade changes the rules for a set that an upgrade made. Everything in a directory of data stays, however old it is: an
 // old version of one file is of no use among newer ones.
@@ -16,11 +29,14 @@ func (s *survey) forDowngrade(r changeset.Rules, earlier []layer) changeset.Rule
 	r.Mode, r.Since = changeset.Downgrade, 0
 	generated := changeset.Index(compose(s.w, pathsOf(earlier)))
 	r.Explains = func(at string) bool {
+		if changeset.IsSystem(at) {
+			return true
+		}
 		if generated[at] == nil {
-			return s.shipped.Has(at) || changeset.IsSystem(at)
+			return s.shipped.Has(at)
 		}
 		n, err := changeset.Look(s.w.Host, s.w.Dirs, at)
-		return err == nil && generated[at].After.SameContent(n) || changeset.IsSystem(at)
+		return err == nil && generated[at].After.SameContent(n)
 	}
 	return r
 }
@@ -34,7 +50,9 @@ func (s *survey) withState(r changeset.Rules, set []changeset.Path, earlier []la
 		if dir == "" {
 			continue
 		}
-		if r.Dirs = append(r.Dirs, dir); p.Before.Type == host.File && p.Before.Size > 0 && (was == nil || !was.After.SameContent(p.Before)) {
+		r.Dirs = append(r.Dirs, dir)
+		wasGenerated := was != nil && was.After.SameContent(p.Before)
+		if p.Before.Type == host.File && p.Before.Size > 0 && !wasGenerated {
 			r.Data = append(r.Data, dir)
 		}
 	}

@@ -1,4 +1,4 @@
-package packages
+package scripts
 
 import (
 	"encoding/json"

@@ -1,9 +1,7 @@
-package packages
+package scripts
 
 import (
-	"maps"
 	"os"
-	"path"
 	"slices"
 	"strings"
 
@@ -17,73 +15,79 @@ import (
 	"golem/reconcilers/swap"
 )
 
-// A reversal undoes a change set of packages, after apt has purged them or brought their old versions back. Their scripts have
-// done a part of the work by then, and may have done more than they should.
-type reversal struct {
-	// survey is the look before apt ran.
-	*survey
-	store port.Store
-	keep  swap.Keeper
+// An undoing is the changes of some packages that are to be undone.
+type undoing struct {
 	// group has the packages, set their changes, and times the files that were rewritten with them.
 	group map[string]bool
 	set   []changeset.Path
 	times []stamp
 	// since is when the oldest of the changes began.
 	since int64
-	rules changeset.Rules
-	// protected is data that stays: no script may delete in it.
-	protected []string
-	// thorough reports that a glyph asks for the purge. Then lines of others do not keep a file in the packages' own directories.
-	thorough bool
+	// purges reports that one of the packages goes. Otherwise all get an old version back.
+	purges bool
+	// upgrades is the part of the set that upgrades made, and earlier has the layers before those.
+	upgrades []changeset.Path
+	earlier  []layer
 	// asLeft has the packages that still had the version that golem installed.
 	asLeft map[string]bool
 }
 
-// A span is all that scripts did to one path while apt ran.
-type span struct {
-	watch.Change
-	parts []watch.Change
+// A reversal undoes changes of packages, after apt has purged them or brought their old versions back. Their scripts have done a
+// part of the work by then, and may have done more than they should.
+type reversal struct {
+	// survey is the look before apt ran.
+	*survey
+	undoing
+	watcher *watcher
+	rules   changeset.Rules
+	// protected is data that stays: no script may delete in it.
+	protected []string
+	// thorough reports that a glyph asks for the purge. Then lines of others do not keep a file in the packages' own directories.
+	thorough bool
 }
 
-func spansOf(changes []watch.Change) []*span {
-	var all []*span
-	by := map[string]*span{}
-	for _, c := range changes {
-		if by[c.Path] == nil {
-			by[c.Path] = &span{Change: c}
-			all = append(all, by[c.Path])
-		}
-		by[c.Path].After, by[c.Path].parts = c.After, append(by[c.Path].parts, c)
+// newReversal returns a reversal whose own changes go into a watcher's log. data stayed after an earlier removal.
+func (s *survey) newReversal(t *watcher, u undoing, data []string) *reversal {
+	rules := s.rules(u.group, u.since)
+	rules.Data = data
+	rules = s.withState(rules, u.upgrades, u.earlier)
+	if !u.purges {
+		rules = s.forDowngrade(rules, u.earlier)
 	}
-	return all
+	return &reversal{survey: s, undoing: u, watcher: t, rules: rules}
 }
 
-// run finishes the undo. changes are those of the group's scripts, and after is a look at the packages as they are now.
-func (r *reversal) run(changes []watch.Change, after *survey) (*changeset.Return, error) {
+// run finishes the undo. changes is the part of the log that the group's scripts made. It also returns a look at the packages as
+// they are now.
+func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Return, *survey, error) {
 	r.w.Forget()
-	if err := r.removeDeadAlternatives(); err != nil {
-		return nil, err
-	}
-	back, err := r.sortOut(spansOf(changes), after.shipped)
-	if err == nil {
-		_, err = r.undo(back, changeset.Rules{Mode: changeset.Plain})
-	}
+	r.times = append(r.times, stampsOf(log.Changes)...)
+	after, err := r.afterwards()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
+	}
+	if err := r.removeDeadAlternatives(); err != nil {
+		return nil, nil, err
+	}
+	wrong, err := r.sortOut(spansOf(changes), after.shipped)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := r.watcher.revert(r.w, wrong); err != nil {
+		return nil, nil, err
 	}
 	r.set = slices.DeleteFunc(r.set, func(p changeset.Path) bool { return isGoneSince(r.w, &p) })
 	if err := r.takeEdits(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	after.made, after.changed, after.histories = r.made, r.changed, r.histories
 	r.rules.Leaves, r.rules.Needs = leavesShipped(after.shipped, nil), after.accountNeeds(r.group, r.set, false)
 	explained := r.rules.Explains
-	r.rules.Explains = func(at string) bool { return after.shipped.Has(at) || !r.shipped.Has(at) && explained(at) }
-	done, err := r.undo(r.set, r.rules)
+	r.rules.Explains = func(at string) bool { return after.shipped.Has(at) || (!r.shipped.Has(at) && explained(at)) }
+	done, err := r.watcher.undo(r.w, r.set, r.rules)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return done, r.restoreTimes()
+	return done, after, r.restoreTimes()
 }
 
 // sortOut brings the change set up to what the scripts left. It backs up the work of others that they destroyed, and returns
@@ -96,8 +100,9 @@ func (r *reversal) sortOut(spans []*span, shipped *shipment) ([]changeset.Path, 
 		p := own[s.Path]
 		switch {
 		case r.isWrong(s, p, shipped):
-			for _, at := range append(host.Ancestors(s.Path), s.Path) {
-				wrong[at] = wrong[at] || at == s.Path || s.After.Type == host.Absent
+			wrong[s.Path] = true
+			for _, dir := range host.Ancestors(s.Path) {
+				wrong[dir] = wrong[dir] || s.After.Type == host.Absent
 			}
 			continue
 		case p == nil && s.Before.Type == host.Absent:
@@ -111,7 +116,7 @@ func (r *reversal) sortOut(spans []*span, shipped *shipment) ([]changeset.Path, 
 		case p != nil && s.After.Type == host.File && p.After.Blob == "":
 			dropped[p.Path] = true // a cache that others rebuilt since, and the script once more
 		}
-		if err := r.backUp(s, p); err != nil {
+		if err := r.watcher.backUp(s, p); err != nil {
 			return nil, err
 		}
 	}
@@ -123,7 +128,7 @@ func (r *reversal) sortOut(spans []*span, shipped *shipment) ([]changeset.Path, 
 			changes = append(changes, s.parts...)
 		}
 	}
-	return r.watcher.load(r.w, r.store, "", changes)
+	return r.watcher.load("", changes)
 }
 
 // isWrong reports whether golem takes a change of the scripts back. p is the path in the change set, or nil.
@@ -137,7 +142,8 @@ func (r *reversal) isWrong(s *span, p *changeset.Path, shipped *shipment) bool {
 	case deleted && (changeset.Within(s.Path, r.protected...) || r.w.WillManage(s.Path)):
 		return true
 	case p != nil:
-		return deleted && p.Before.Type != host.Absent && p.After.Type != host.Absent && !r.inMade(s.Path)
+		onlyEdited := p.Before.Type != host.Absent && p.After.Type != host.Absent
+		return deleted && onlyEdited && !r.inMade(s.Path)
 	case deleted && (shipped.Has(s.Path) || r.isOthers(s.Path)):
 		return true
 	case r.inMade(s.Path):
@@ -146,7 +152,8 @@ func (r *reversal) isWrong(s *span, p *changeset.Path, shipped *shipment) bool {
 		return s.Before.Mtime < r.since
 	}
 	// A directory's own times prove little. But dpkg would have created one that was missing.
-	return s.Born < r.since || s.Before.Type == host.Dir && slices.ContainsFunc(r.shipped.Shippers[s.Path], func(resource string) bool { return r.asLeft[resource] })
+	cameInto := slices.ContainsFunc(r.shipped.Shippers[s.Path], func(resource string) bool { return r.asLeft[resource] })
+	return s.Born < r.since || (s.Before.Type == host.Dir && cameInto)
 }
 
 // isOthers reports whether a path is in the change set of a package that stays.
@@ -156,15 +163,20 @@ func (r *reversal) isOthers(at string) bool {
 	})
 }
 
-// backUp saves a file that a script deleted or replaced, and that holds the work of others or a log.
-func (r *reversal) backUp(s *span, p *changeset.Path) error {
+// backUp saves a file that a script deleted or replaced, and that holds the work of others or a log. p is its path in the
+// change set, or nil.
+func (t *watcher) backUp(s *span, p *changeset.Path) error {
 	was := s.Before
-	edited := s.After.Type == host.File && (p == nil || p.After.Blob != "") // the script only took its own lines out
-	if was.Src == nil || was.Size == 0 || was.SameContent(s.After) || edited || pathclass.IsCache(s.Path) || s.Author == byGolem ||
-		p != nil && was.SameContent(p.Before) {
+	holdsNothing := was.Src == nil || was.Size == 0 || pathclass.IsCache(s.Path)
+	staysKnown := was.SameContent(s.After) || (p != nil && was.SameContent(p.Before))
+	onlyLostOwnLines := s.After.Type == host.File && (p == nil || p.After.Blob != "")
+	if holdsNothing || staysKnown {
 		return nil
 	}
-	if err := storeBytes(r.store, s.Path, was); err != nil {
+	if onlyLostOwnLines || s.Author == byGolem {
+		return nil
+	}
+	if err := storeBytes(t.store, s.Path, was); err != nil {
 		return err
 	}
 	why := "changed since, and purged with " + s.Author
@@ -174,15 +186,17 @@ func (r *reversal) backUp(s *span, p *changeset.Path) error {
 		why = "put there since, and purged with " + s.Author
 	}
 	was.Src = nil
-	return r.keep(s.Path, was, strings.TrimSuffix(why, " with "), nil)
+	return t.keeper()(s.Path, was, strings.TrimSuffix(why, " with "), nil)
 }
 
 // takeEdits backs up the generated files that others edited in the packages' own directories, and has them go whole.
 func (r *reversal) takeEdits() error {
 	for i := range r.set {
 		p, at := &r.set[i], string(r.set[i].Path)
-		if !r.thorough || !p.Made() || p.After.Type != host.File || !r.inMade(at) || pathclass.IsPassing(at) || changeset.Within(at, r.protected...) ||
-			r.w.HasPathRecord(at) || !changeset.IsSystem(at) {
+		isGenerated := p.Made() && p.After.Type == host.File && !pathclass.IsPassing(at)
+		inOwnDir := r.inMade(at) && changeset.IsSystem(at)
+		mustStay := changeset.Within(at, r.protected...) || r.w.HasPathRecord(at)
+		if !r.thorough || !isGenerated || !inOwnDir || mustStay {
 			continue
 		}
 		now, err := changeset.Look(r.w.Host, r.w.Dirs, at)
@@ -192,7 +206,8 @@ func (r *reversal) takeEdits() error {
 		if now.Type != host.File || now.SameContent(p.After) || r.isOthers(at) {
 			continue
 		}
-		if err := r.keep(at, now, "changed since, and purged", func() (*os.File, error) { return r.w.Host.OpenAt(at) }); err != nil {
+		open := func() (*os.File, error) { return r.w.Host.OpenAt(at) }
+		if err := r.watcher.keeper()(at, now, "changed since, and purged", open); err != nil {
 			return err
 		}
 		p.After = now
@@ -200,28 +215,34 @@ func (r *reversal) takeEdits() error {
 	return nil
 }
 
+// revert undoes some changes, and looks at no other path.
+func (t *watcher) revert(w *port.World, set []changeset.Path) error {
+	_, err := t.undo(w, set, changeset.Rules{Mode: changeset.Plain})
+	return err
+}
+
 // undo undoes a change set. It logs its own changes first, so that they can be taken back, too.
-func (r *reversal) undo(set []changeset.Path, rules changeset.Rules) (*changeset.Return, error) {
-	r.w.Forget()
+func (t *watcher) undo(w *port.World, set []changeset.Path, rules changeset.Rules) (*changeset.Return, error) {
+	w.Forget()
 	if slices.ContainsFunc(changeset.Names(set), changeset.IsAccounts) {
-		unlock, err := passwd.Lock(r.ctx, r.w.Host)
+		unlock, err := passwd.Lock(t.ctx, w.Host)
 		if err != nil {
 			return nil, err
 		}
 		defer unlock()
 	}
-	done, err := changeset.Prepare(r.ctx, r.w, set, rules)
+	done, err := changeset.Prepare(t.ctx, w, set, rules)
 	if err != nil {
 		return nil, err
 	}
 	names := changeset.Names(done.Paths)
-	err = watch.Record(r.w.Host, r.watcher.log, byGolem, names, func() error { return done.Do(r.ctx, r.w, r.keep) })
+	err = watch.Record(w.Host, t.log, byGolem, names, func() error { return done.Do(t.ctx, w, t.keeper()) })
 	if err == nil && slices.ContainsFunc(names, host.HoldsUnits) {
-		r.w.Host.UnitFilesChanged = true
-		err = systemd.RereadFiles(r.ctx, r.w)
+		w.Host.UnitFilesChanged = true
+		err = systemd.RereadFiles(t.ctx, w)
 	}
 	if err == nil && slices.ContainsFunc(names, func(at string) bool { return strings.HasPrefix(at, "/etc/ld.so.conf") }) {
-		err = changeset.Refresh(r.ctx, r.w.Host, r.w.Timeout)
+		err = changeset.Refresh(t.ctx, w.Host, w.Timeout)
 	}
 	return done, err
 }
@@ -230,31 +251,32 @@ func (r *reversal) undo(set []changeset.Path, rules changeset.Rules) (*changeset
 func (r *reversal) restoreTimes() error {
 	r.w.Forget()
 	var set []changeset.Path
-	seen := map[host.Bytes]bool{}
+	settled := map[host.Bytes]bool{}
 	for _, was := range r.times {
-		if seen[was.Path] {
+		if settled[was.Path] {
 			continue
 		}
 		now, err := changeset.Look(r.w.Host, r.w.Dirs, string(was.Path))
 		if err != nil {
 			return err
 		}
-		if seen[was.Path] = now.Hash == was.Hash; now.Hash == was.Hash && now.Mtime != was.Mtime {
+		settled[was.Path] = now.Hash == was.Hash
+		if now.Hash == was.Hash && now.Mtime != was.Mtime {
 			p := changeset.Path{Path: was.Path, Before: now, After: now, Temp: swap.TempName()}
 			p.Before.Mtime = was.Mtime
 			set = append(set, p)
 		}
 	}
 	changeset.Sort(set)
-	_, err := r.undo(set, changeset.Rules{Mode: changeset.Plain})
-	return err
+	return r.watcher.revert(r.w, set)
 }
 
 // leavesShipped returns the rule that leaves to dpkg what packages outside a group ship: new paths, and their programs.
 func leavesShipped(shipped *shipment, group map[string]bool) func(*changeset.Path) bool {
 	return func(p *changeset.Path) bool {
 		at := string(p.Path)
-		return shipped.ByOthers(at, group) && (p.Made() || p.Before.Type != host.Dir && !host.Beneath(at, "/etc"))
+		isProgram := p.Before.Type != host.Dir && !host.Beneath(at, "/etc")
+		return shipped.ByOthers(at, group) && (p.Made() || isProgram)
 	}
 }
 
@@ -265,42 +287,4 @@ func isGoneSince(w *port.World, p *changeset.Path) bool {
 	}
 	n, err := w.Look(string(p.Path))
 	return err == nil && n.Type == host.Absent
-}
-
-// isToolFile reports whether a path belongs to a tool that scripts call.
-func isToolFile(w *port.World, at string) bool {
-	n, err := w.Lstat(at)
-	beside := slices.Contains([]string{distSuffix, ".dpkg-old", ".dpkg-bak", ".ucf-dist", ".ucf-old"}, path.Ext(at))
-	return beside || pathclass.ToolOwned.Has(at) || err == nil && host.Beneath(string(n.Target), "/etc/alternatives")
-}
-
-// handOver returns the paths that the histories of the packages that stay take over, by package: the originals that the undo
-// passes on, the directories that they ship, and the new content of their own files.
-func (r *reversal) handOver(done *changeset.Return, changes []watch.Change, shipped *shipment) map[string][]changeset.Path {
-	handed := maps.Clone(done.Handed)
-	for _, p := range r.set {
-		for _, resource := range shipped.Shippers[string(p.Path)] {
-			if h := r.histories[resource]; p.Made() && p.After.Type == host.Dir && h != nil && h.Origin && !r.group[resource] {
-				handed[resource] = append(handed[resource], p)
-			}
-		}
-	}
-	touched := map[string]*span{}
-	for _, s := range spansOf(changes) {
-		touched[s.Path] = s
-	}
-	for _, o := range r.rules.Others {
-		has := changeset.Index(handed[o.Owner])
-		for _, p := range o.Paths {
-			s := touched[string(p.Path)]
-			if s == nil || has[s.Path] != nil || !p.Made() || !s.Before.SameContent(p.After) {
-				continue
-			}
-			if now, err := changeset.Look(r.w.Host, r.w.Dirs, s.Path); err == nil && now.Type == host.File {
-				p.After = now
-				handed[o.Owner] = append(handed[o.Owner], p)
-			}
-		}
-	}
-	return handed
 }

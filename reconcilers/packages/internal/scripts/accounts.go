@@ -1,4 +1,4 @@
-package packages
+package scripts
 
 import (
 	"fmt"
@@ -18,20 +18,21 @@ import (
 // accountLine matches the lines of scripts and units that create an account, or run as one.
 var accountLine = pattern.Of(`^\s*(User|Group|SupplementaryGroups)=|\b(adduser|useradd|addgroup|groupadd|usermod|getent|chown|chgrp)\b`)
 
-// MakerOf implements port.AccountMaker.
-func (Reconciler) MakerOf(w *port.World, account string) (string, error) {
+// MakerOf returns the package whose scripts created an account, like "user app"; "" for none.
+func MakerOf(w *port.World, account string) (string, error) {
+	isIt := func(a changeset.Account) bool { return a.String() == account }
 	histories, err := openHistories(w)
 	for _, resource := range slices.Sorted(maps.Keys(histories)) {
-		if h := histories[resource]; h.Origin && slices.Contains(accountsOf(w, pathsOf(h.Layers)), account) {
+		if h := histories[resource]; h.Origin && slices.ContainsFunc(accountsOf(w, pathsOf(h.Layers)), isIt) {
 			return resource, nil
 		}
 	}
 	return "", err
 }
 
-// accountsOf lists the users and groups that some changes created, as "user app".
-func accountsOf(w *port.World, changes []changeset.Path) []string {
-	var all []string
+// accountsOf lists the users and groups that some changes created.
+func accountsOf(w *port.World, changes []changeset.Path) []changeset.Account {
+	var all []changeset.Account
 	for i := range changes {
 		all = append(all, changeset.NewAccounts(w, &changes[i])...)
 	}
@@ -42,10 +43,10 @@ func accountsOf(w *port.World, changes []changeset.Path) []string {
 func goingUsers(w *port.World, set []changeset.Path, undo *changeset.Return) []string {
 	var all []string
 	for _, account := range accountsOf(w, set) {
-		name, isUser := strings.CutPrefix(account, "user ")
-		_, exists := w.Host.Names().Users[name]
-		if isUser && exists && !slices.ContainsFunc(undo.Stays, func(s changeset.Stay) bool { return s.What == account }) {
-			all = append(all, name)
+		_, exists := w.Host.Names().Users[account.Name]
+		stays := slices.ContainsFunc(undo.Stays, func(s changeset.Stay) bool { return s.What == account.String() })
+		if !account.Group && exists && !stays {
+			all = append(all, account.Name)
 		}
 	}
 	return all

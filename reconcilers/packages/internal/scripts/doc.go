@@ -1,0 +1,24 @@
+// Package scripts knows what the scripts of packages change beyond dpkg's lists, and undoes it.
+//
+// For returns a Recorder: it forecasts a transaction, begins it, and begins its undo; a Session runs apt and finishes. The
+// watched recorder runs apt under package watch (watcher.go). The unwatched one can only read removal scripts (unwatched.go,
+// postrm.go).
+//
+// # The watched way
+//
+//   - attribution.go sorts a log's changes by package. They become a layer of the package's history (history.go, layers.go).
+//   - survey.go reads the histories and dpkg's lists, and strays.go adds the files of a package's services. verdict.go finds the
+//     data of packages that go, forecast.go tells the plan, and evict.go moves data to the backups.
+//   - transaction.go runs a transaction. reversal.go then undoes the layers of packages that were purged or downgraded, through
+//     package changeset; accounts.go, alternatives.go, downgrade.go and units.go help it.
+//   - restore_data.go and runtime.go deal with what the script of a mere removal deletes.
+//   - inherit.go passes originals between packages, and to captured commands.
+//   - takeback.go undoes a step from its log alone.
+//
+// # What always holds
+//
+//   - An apply may purge less than its plan showed, and never more.
+//   - A file that somebody changed is in the journal, or in the step's log, before a purge deletes it.
+//
+// The laws in reconcilers/packages run on both recorders.
+package scripts

@@ -1,0 +1,281 @@
+package scripts
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// A promise is what the plans on a host said about data. The apply keeps to it.
+type promise struct {
+	// held are the packages that are only removed.
+	held map[string]bool
+	// unsaved is the data that goes without a backup, because there is no room for one.
+	unsaved map[string]bool
+}
+
+func promiseOf(h *host.Host) *promise {
+	return host.Remember(&h.Cache, "data of packages", func() *promise { return &promise{map[string]bool{}, map[string]bool{}} })
+}
+
+// told is what the earlier batches of a plan have said.
+type told struct {
+	// removals has the packages whose removal is described.
+	removals map[string]bool
+	// vanishing has the directories that the undo of histories removes.
+	vanishing map[string]bool
+	// unwatched reports that the plan said that golem cannot watch.
+	unwatched bool
+}
+
+func toldIn(w *port.World) *told {
+	return port.Remember(w, "told of scripts", func() *told { return &told{removals: map[string]bool{}, vanishing: map[string]bool{}} })
+}
+
+// A forecaster works out the Forecast of a batch in a plan.
+type forecaster struct {
+	*survey
+	*Forecast
+	Batch
+	told *told
+	// going has the packages that the batch removes, and the dependencies that go after them.
+	going   map[string]purge.Mode
+	verdict *verdict
+}
+
+// Forecast implements Recorder. An apply repeats what its plan decided.
+func (r watched) Forecast(b Batch) (*Forecast, error) {
+	f := &forecaster{Forecast: newForecast(), Batch: b, told: toldIn(r.w), going: maps.Clone(b.Tx.Modes), verdict: &verdict{}}
+	if len(f.going) == 0 {
+		return f.Forecast, nil
+	}
+	if !r.w.Applying {
+		if err := f.workOut(r.view); err != nil {
+			return nil, err
+		}
+	}
+	for resource, mode := range b.Tx.Modes {
+		e := b.Tx.Effect(resource)
+		e.Judged = true
+		if mode.Purges() && !promiseOf(r.w.Host).held[resource] {
+			continue
+		}
+		wasPurge := e.Spare()
+		f.Spared[resource] = Spared{WasPurge: wasPurge, To: e.To, Data: dataText(f.verdict.held[resource]...)}
+	}
+	b.Tx.DropIdle()
+	return f.Forecast, r.foreseeEmptied(b.Tx)
+}
+
+func (f *forecaster) workOut(v view) (err error) {
+	if f.survey, err = v.survey(f.Tx.Effects); err != nil {
+		return err
+	}
+	later, err := f.Later()
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(later, func(resource string, _ purge.Mode) bool { return f.told.removals[resource] })
+	maps.Copy(f.going, later)
+	if f.verdict, err = f.judge(f.going); err != nil {
+		return err
+	}
+	for resource := range f.going {
+		promiseOf(f.w.Host).held[resource] = len(f.verdict.held[resource]) > 0
+	}
+	f.tellData()
+	return f.tellUndo()
+}
+
+// teller returns the first turn whose package is one of some owners, or pulled one in; else the leader.
+func (f *forecaster) teller(owners []string) string {
+	for _, resource := range f.Turns {
+		pulled := f.pulledIn(resource, Wants)
+		if f.going[resource] != purge.Unset && slices.ContainsFunc(owners, func(owner string) bool { return pulled[owner] }) {
+			return resource
+		}
+	}
+	return f.Leader
+}
+
+// tellData says what becomes of the data.
+func (f *forecaster) tellData() {
+	for _, d := range f.verdict.stays {
+		resource, advice := f.teller(f.verdict.owners[d.Path]), "purge = true moves it to the backups and removes the rest"
+		if f.going[resource].TakesData() {
+			advice = "another package uses the directory, or it holds files from before golem"
+		}
+		n := f.noteOf(resource)
+		n.Irreversible = append(n.Irreversible, "its data stays: "+dataText(d)+"; "+advice)
+	}
+	room := freeSpace(f.w.Host)
+	for _, d := range f.verdict.evicts {
+		n := f.noteOf(f.teller(f.verdict.owners[d.Path]))
+		if d.Size > room {
+			promiseOf(f.w.Host).unsaved[d.Path] = true
+			n.Irreversible = append(n.Irreversible, "its data is deleted, and the journal's disk has no room for a backup: "+dataText(d))
+			continue
+		}
+		room -= d.Size
+		n.Reason += "; its data goes to the backups: " + dataText(d)
+		n.BacksUp = append(n.BacksUp, state.Kept{Path: d.Path, Reason: dataReason})
+	}
+}
+
+// tellUndo works out the undo that follows the purge, and says what that leaves and backs up.
+func (f *forecaster) tellUndo() error {
+	group := map[string]bool{}
+	for resource, mode := range f.going {
+		if f.verdict.purges(resource, mode) && !f.told.removals[resource] {
+			group[resource] = true
+		}
+		f.told.removals[resource] = true
+	}
+	if len(group) == 0 {
+		return nil
+	}
+	set, r, err := f.planUndo(group)
+	if err != nil {
+		return err
+	}
+	r.SetHandedToOtherKinds(f.w)
+	stops, err := changeset.RunningUnits(f.ctx, f.w, f.shipped.stopPatterns(group))
+	if err != nil {
+		return err
+	}
+	for _, p := range r.Paths {
+		f.told.vanishing[string(p.Path)] = p.Before.Type == host.Dir && p.After.Type == host.Absent
+	}
+	r.Dirs = slices.DeleteFunc(r.Dirs, pathclass.ToolNotes.Has)
+	n := f.noteOf(f.Leader)
+	if users := goingUsers(f.w, set, r); len(users) == 1 {
+		n.Reason += "; the user " + users[0] + " goes"
+	} else if len(users) > 1 {
+		n.Reason += "; the users " + port.AndList(users) + " go"
+	}
+	r.Data = slices.DeleteFunc(r.Data, func(d changeset.Data) bool { return slices.Contains(f.verdict.stays, d) })
+	if len(f.verdict.evicts) > 0 || f.going[f.Leader].TakesData() {
+		stops = nil // what they write goes to the backups
+	}
+	n.Irreversible, n.BacksUp = append(n.Irreversible, r.Remains(stops)...), append(n.BacksUp, r.Backups()...)
+	return nil
+}
+
+// planUndo returns the change set of a group, and its undo on the host as the purge will leave it.
+func (f *forecaster) planUndo(group map[string]bool) ([]changeset.Path, *changeset.Return, error) {
+	set, err := f.setOf(group)
+	if err != nil {
+		return nil, nil, err
+	}
+	w := f.w.Fork()
+	defer w.Close()
+	w.Overlay = maps.Clone(w.Overlay)
+	gone, err := f.foreseePurge(w, group)
+	if err != nil {
+		return nil, nil, err
+	}
+	rules, err := f.withCommands(f.rules(group, f.began(group)), group, set)
+	if err != nil {
+		return nil, nil, err
+	}
+	rules.Leaves, rules.Needs = leavesShipped(f.shipped, gone), f.accountNeeds(gone, set, true)
+	rules.Others = slices.DeleteFunc(rules.Others, func(o changeset.Other) bool { return gone[o.Owner] })
+	set = slices.DeleteFunc(set, func(p changeset.Path) bool { return isGoneSince(w, &p) })
+	r, err := changeset.Plan(w, set, rules)
+	return set, r, err
+}
+
+// goneWith returns a group with all other packages that the run purges.
+func (f *forecaster) goneWith(group map[string]bool) map[string]bool {
+	var staying []string
+	for resource := range f.db.Packages {
+		if !f.histories[resource].isOrigin() || f.isDeclared(resource) {
+			staying = append(staying, resource)
+		}
+	}
+	needed := f.graph.Reach(staying, Wants, func(_, other string, _ dpkg.Relation) bool { return f.histories[other] != nil })
+	gone := maps.Clone(group)
+	for resource, h := range f.histories {
+		if !needed[resource] && !h.Removed && len(f.verdict.held[resource]) == 0 {
+			gone[resource] = true
+		}
+	}
+	return gone
+}
+
+// foreseePurge removes the files of a group from a world, with their data, and those of all other packages that the run purges.
+// It returns all those packages.
+func (f *forecaster) foreseePurge(w *port.World, group map[string]bool) (map[string]bool, error) {
+	gone := f.goneWith(group)
+	var paths []string
+	for resource := range gone {
+		for _, p := range pathsOf(f.histories[resource].Layers) {
+			if !group[resource] && p.Made() && p.After.Type != host.Dir {
+				paths = append(paths, string(p.Path))
+			}
+		}
+		for _, at := range f.shipped.Paths[resource] {
+			onlyItsOwn := !group[resource] && len(f.shipped.Shippers[at]) == 1
+			if !f.shipped.ByOthers(at, gone) && (!f.isDir(at) || onlyItsOwn) {
+				paths = append(paths, at)
+			}
+		}
+	}
+	links, err := f.deadAlternatives(gone)
+	for _, d := range f.verdict.evicts {
+		err = errors.Join(err, walkFiles(f.w, d.Path, func(at string) error { paths = append(paths, at); return nil }))
+	}
+	for _, at := range slices.Concat(paths, links) {
+		if _, planned := w.Planned(at); !planned && (!w.HasPathRecord(at) || !w.Needed(at)) {
+			w.SetPlanned(at, host.Nothing())
+		}
+	}
+	return gone, err
+}
+
+// foreseeEmptied tells the plan that the purges of a transaction empty the directories which packages created above files of
+// glyphs. Otherwise it would say that they stay.
+func (v view) foreseeEmptied(tx *txn.Transaction) error {
+	for dir, goes := range toldIn(v.w).vanishing {
+		body, _ := v.w.MadeDir(dir)
+		e := tx.Effect(body.BroughtBy)
+		isPurged := e != nil && e.Purge
+		if !goes || !isPurged || v.w.Needed(dir) {
+			continue
+		}
+		names, err := v.w.Names(dir)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			if at := path.Join(dir, name); !v.w.HasPathRecord(at) {
+				v.w.SetPlanned(at, host.Nothing())
+			}
+		}
+	}
+	return nil
+}
+
+// freeSpace returns the room for backups.
+func freeSpace(h *host.Host) int64 {
+	const reserve = 16 << 20 // for the journal itself
+	var st unix.Statfs_t
+	for dir := filepath.Dir(cmp.Or(h.Running, "/")); unix.Statfs(dir, &st) != nil && dir != "/"; {
+		dir = filepath.Dir(dir)
+	}
+	return int64(st.Bavail)*int64(st.Bsize) - reserve
+}

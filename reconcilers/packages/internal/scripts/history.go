@@ -1,0 +1,190 @@
+package scripts
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/state"
+)
+
+// A history is the ledger's entry about what a package changed beyond dpkg's lists. It is apart from the package's record,
+// because other packages' steps add to it, and because it outlives the record while data keeps the package's configuration.
+type history struct {
+	// Origin reports that golem installed the package, and watched that.
+	Origin bool `json:"origin,omitempty"`
+	// Removed reports that golem removed the package without undoing its changes. Purge is the mode of that removal, and
+	// Data the data that stayed.
+	Removed bool       `json:"removed,omitempty"`
+	Purge   purge.Mode `json:"purge,omitempty"`
+	Data    []string   `json:"data,omitempty"`
+	// Before are its configuration files before golem installed it.
+	Before []swap.PathNode `json:"before,omitempty"`
+	// Layers has one change set for each transaction that changed the package, oldest first.
+	Layers []layer `json:"layers"`
+}
+
+// A History is the part of a package's history that others decide by. It is empty for a package without one.
+type History struct {
+	Exists bool
+	// Judged reports that golem installed the package, and can look for its data. Recorded reports that it also knows all that
+	// the scripts changed.
+	Judged, Recorded bool
+	// Changed reports that the scripts changed something.
+	Changed bool
+	// Removed reports that golem installed the package, and removed it without a purge. Before are its configuration files
+	// before that installation.
+	Removed bool
+	Before  []swap.PathNode
+}
+
+// HistoryOf returns what golem knows of a package's scripts.
+func HistoryOf(w *port.World, resource string) History {
+	h := historyOf(w, resource)
+	if h == nil {
+		return History{}
+	}
+	hasGaps := slices.ContainsFunc(h.Layers, func(l layer) bool { return len(l.Gaps) > 0 })
+	judged := h.Origin && whyUnwatched(w) == nil
+	return History{
+		Exists: true, Judged: judged, Recorded: judged && !hasGaps, Removed: h.Origin && h.Removed, Before: h.Before,
+		Changed: slices.ContainsFunc(h.Layers, func(l layer) bool { return len(l.Summary) > 0 }),
+	}
+}
+
+// historySuffix follows a package's resource in the name of its history. No package has a slash in its name.
+const historySuffix = "/changes"
+
+// HistoryKey returns the key of a package's history in the ledger.
+func HistoryKey(resource string) string {
+	return host.RecordKey(port.PackageSort, resource+historySuffix)
+}
+
+// PackageOf returns the package whose history an entry of the ledger is; false for any other entry.
+func PackageOf(entry *state.Entry) (resource string, ok bool) {
+	if entry == nil || entry.Sort != port.PackageSort {
+		return "", false
+	}
+	return strings.CutSuffix(entry.Resource, historySuffix)
+}
+
+// IsOrigin reports whether an entry of the ledger is the history of a package that golem installed.
+func IsOrigin(entry *state.Entry) bool {
+	h := decodeHistory(entry)
+	return h != nil && h.Origin
+}
+
+func decodeHistory(entry *state.Entry) *history {
+	h := &history{}
+	if entry == nil || json.Unmarshal(entry.Body, h) != nil {
+		return nil
+	}
+	return h
+}
+
+// historyOf returns a package's history, without opening its paths; nil if it has none.
+func historyOf(w *port.World, resource string) *history {
+	return decodeHistory(w.Ledger[HistoryKey(resource)])
+}
+
+// Forget drops a package's history as a part of a turn.
+func Forget(t *port.Turn, w *port.World, resource string) { setHistory(t, w, resource, nil) }
+
+// setHistory changes a package's history as a part of a turn. One without layers is removed.
+func setHistory(t *port.Turn, w *port.World, resource string, h *history) {
+	if h != nil && len(h.Layers) == 0 {
+		h = nil
+	}
+	port.SetLedgerEntry(t, w, port.PackageSort, resource+historySuffix, h)
+	changeset.Disinherit(w, t, HistoryKey(resource)) // an opened history has all that it inherited
+}
+
+// openHistories returns all histories with their paths, by package.
+func openHistories(w *port.World) (map[string]*history, error) {
+	all := map[string]*history{}
+	for _, entry := range w.Ledger {
+		resource, ok := PackageOf(entry)
+		if !ok {
+			continue
+		}
+		h := decodeHistory(entry)
+		if h == nil {
+			return nil, fmt.Errorf("read what %s changed: this golem does not know the form", resource)
+		}
+		for i := range h.Layers {
+			if err := h.Layers[i].Paths.Open(w.Blobs); err != nil {
+				return nil, fmt.Errorf("read what %s changed: %w", resource, err)
+			}
+		}
+		if err := h.addInherited(w, resource); err != nil {
+			return nil, err
+		}
+		all[resource] = h
+	}
+	return all, nil
+}
+
+// isOrigin reports whether golem installed the package. h may be nil.
+func (h *history) isOrigin() bool { return h != nil && h.Origin }
+
+// replace puts paths into the first layer, in the place of those that the history has.
+func (h *history) replace(paths []changeset.Path) {
+	replaced := changeset.Index(paths)
+	isReplaced := func(p changeset.Path) bool { return replaced[string(p.Path)] != nil }
+	for i := range h.Layers {
+		l := &h.Layers[i]
+		set := slices.DeleteFunc(slices.Clone(l.Paths.Paths), isReplaced)
+		if i == 0 {
+			for _, p := range replaced {
+				set = append(set, *p)
+			}
+		} else if len(set) == len(l.Paths.Paths) {
+			continue
+		}
+		changeset.Sort(set)
+		l.Paths.Paths, l.edited = set, true
+	}
+}
+
+// record gives the journal the paths of the layers that were edited.
+func (h *history) record(w *port.World, store port.Store) error {
+	for i := range h.Layers {
+		if l := &h.Layers[i]; l.edited {
+			if err := l.setPaths(w, store, l.Paths.Paths); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// layerFrom returns the index of the layer that took the package from one version, if the later ones took it to another; else -1.
+func (h *history) layerFrom(from, to string) int {
+	if h == nil || len(h.Layers) == 0 || h.Layers[len(h.Layers)-1].To != to {
+		return -1
+	}
+	for i, l := range slices.Backward(h.Layers) {
+		if l.From == from {
+			return i
+		}
+	}
+	return -1
+}
+
+// Summary lists, for people, what the scripts of a package changed.
+func Summary(ledger map[string]*state.Entry, resource string) (lines []string) {
+	for _, l := range cmp.Or(decodeHistory(ledger[HistoryKey(resource)]), &history{}).Layers {
+		lines = append(lines, l.Summary...)
+		for _, gap := range l.Gaps {
+			lines = append(lines, "not recorded: "+gap)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,102 @@
+package scripts
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/port"
+)
+
+// Two packages, or a package and a captured command, may change the same file. The one that goes first hands its original to
+// the other: to a package in its history, and to a command through the ledger (see changeset.Return.Bequeath).
+
+// ChangeSets returns the change sets of the packages that golem installed. It is a changeset.Lister.
+func ChangeSets(w *port.World) ([]changeset.Other, error) {
+	histories, err := openHistories(w)
+	var all []changeset.Other
+	for _, resource := range slices.Sorted(maps.Keys(histories)) {
+		if h := histories[resource]; h.Origin && len(h.Layers) > 0 {
+			o := h.asHeir(resource)
+			o.Paths = compose(w, pathsOf(h.Layers))
+			all = append(all, o)
+		}
+	}
+	return all, err
+}
+
+// asHeir returns the names by which commands know a history. Its version lasts as long as the installation.
+func (h *history) asHeir(resource string) changeset.Other {
+	since := beganOf(h.Layers)
+	return changeset.Other{Owner: HistoryKey(resource), Version: strconv.FormatInt(since, 10), Since: since}
+}
+
+// addInherited puts the originals that a history has inherited from commands into its layers.
+func (h *history) addInherited(w *port.World, resource string) error {
+	if len(h.Layers) == 0 {
+		return nil
+	}
+	inherited, _, err := changeset.InForce(w, h.asHeir(resource))
+	if len(inherited.Paths) > 0 {
+		h.replace(inherited.Paths)
+	}
+	return err
+}
+
+// inherit puts paths into a history, with their first times.
+func (h *history) inherit(paths []changeset.Path, times []stamp) {
+	h.replace(paths)
+	if len(h.Layers) > 0 {
+		replaced := changeset.Index(paths)
+		times = slices.DeleteFunc(slices.Clone(times), func(s stamp) bool { return replaced[string(s.Path)] == nil })
+		h.Layers[0].Times = timesOf([]layer{h.Layers[0], {Times: times}})
+	}
+}
+
+// withCommands adds the commands to some rules that changed the files of a group after golem installed it.
+func (s *survey) withCommands(rules changeset.Rules, group map[string]bool, set []changeset.Path) (changeset.Rules, error) {
+	own := changeset.Index(set)
+	newer, err := changeset.NewerOfOtherKinds(s.w, port.PackageSort, rules.Since, func(at string) bool {
+		return own[at] != nil || slices.ContainsFunc(s.shipped.Shippers[at], func(resource string) bool { return group[resource] })
+	})
+	rules.Others = append(rules.Others, newer...)
+	return rules, err
+}
+
+// handOver returns the paths that the histories of the packages that stay take over, by package: the originals that the undo
+// passes on, the directories that they ship, and the new content of their own files.
+func (r *reversal) handOver(done *changeset.Return, changes []watch.Change, shipped *shipment) map[string][]changeset.Path {
+	handed := maps.Clone(done.Handed)
+	for _, p := range r.set {
+		if !p.Made() || p.After.Type != host.Dir {
+			continue
+		}
+		for _, resource := range shipped.Shippers[string(p.Path)] {
+			if r.histories[resource].isOrigin() && !r.group[resource] {
+				handed[resource] = append(handed[resource], p)
+			}
+		}
+	}
+	touched := map[string]*span{}
+	for _, s := range spansOf(changes) {
+		touched[s.Path] = s
+	}
+	for _, o := range r.rules.Others {
+		has := changeset.Index(handed[o.Owner])
+		for _, p := range o.Paths {
+			s := touched[string(p.Path)]
+			wasAsLeft := s != nil && p.Made() && s.Before.SameContent(p.After)
+			if !wasAsLeft || has[s.Path] != nil {
+				continue
+			}
+			if now, err := changeset.Look(r.w.Host, r.w.Dirs, s.Path); err == nil && now.Type == host.File {
+				p.After = now
+				handed[o.Owner] = append(handed[o.Owner], p)
+			}
+		}
+	}
+	return handed
+}

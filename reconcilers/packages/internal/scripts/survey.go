@@ -1,0 +1,155 @@
+package scripts
+
+import (
+	"maps"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/packages/internal/txn"
+)
+
+// A survey is a look at the packages that golem installed, and at their files.
+type survey struct {
+	view
+	histories map[string]*history
+	shipped   *shipment
+	graph     *dpkg.Graph
+	// changed has the paths of all histories, and made the directories that they created.
+	changed, made map[string]bool
+	// sets has the change set of each package that was looked at, with its strays.
+	sets map[string][]changeset.Path
+}
+
+// survey reads the histories, and the lists of all packages. The orphans that some effects remove count as listed.
+func (v view) survey(effects []txn.Effect) (*survey, error) {
+	s := &survey{
+		view: v, graph: dpkg.NewGraph(v.db.Packages),
+		changed: map[string]bool{}, made: map[string]bool{}, sets: map[string][]changeset.Path{},
+	}
+	var err error
+	if s.histories, err = openHistories(v.w); err != nil {
+		return nil, err
+	}
+	for _, h := range s.histories {
+		s.note(pathsOf(h.Layers))
+	}
+	if s.shipped, err = v.readShipment(nil); err != nil {
+		return nil, err
+	}
+	for _, e := range effects {
+		for _, at := range e.Orphans() {
+			s.shipped.Add(e.Resource, at)
+		}
+	}
+	return s, nil
+}
+
+// afterwards returns the survey with the packages and their lists as they are now.
+func (s survey) afterwards() (_ *survey, err error) {
+	if s.view, err = s.again(); err != nil {
+		return nil, err
+	}
+	s.shipped, err = s.readShipment(nil)
+	return &s, err
+}
+
+func (s *survey) note(paths []changeset.Path) {
+	for _, p := range paths {
+		s.changed[string(p.Path)] = true
+		if p.Before.Type != host.Dir && p.After.Type == host.Dir {
+			s.made[string(p.Path)] = true
+		}
+	}
+}
+
+// setOf returns the change set of some packages that golem installed, with their strays.
+func (s *survey) setOf(group map[string]bool) ([]changeset.Path, error) {
+	var all []changeset.Path
+	for _, resource := range slices.Sorted(maps.Keys(group)) {
+		if _, known := s.sets[resource]; !known {
+			strays, err := s.straysOf(resource)
+			if err != nil {
+				return nil, err
+			}
+			s.note(strays)
+			s.sets[resource] = append(pathsOf(s.histories[resource].Layers), strays...)
+		}
+		all = append(all, s.sets[resource]...)
+	}
+	made, seen := map[string]bool{}, map[host.Bytes]bool{}
+	for _, p := range inOrder(all) {
+		if !seen[p.Path] && p.Made() && p.After.Type == host.Dir { // a script may have deleted it since
+			made[string(p.Path)] = true
+		}
+		seen[p.Path] = true
+	}
+	// Nothing in a directory that the packages created was there before them. Whoever put it there, it is not theirs to restore.
+	return slices.DeleteFunc(compose(s.w, all), func(p changeset.Path) bool {
+		return p.Before.Type != host.Absent && liesIn(string(p.Path), made)
+	}), nil
+}
+
+// liesIn reports whether one of some directories is above a path.
+func liesIn(at string, dirs map[string]bool) bool {
+	return slices.ContainsFunc(host.Ancestors(at), func(dir string) bool { return dirs[dir] })
+}
+
+// inMade reports whether a path is a directory that a package created, or lies in one.
+func (s *survey) inMade(at string) bool { return s.made[at] || liesIn(at, s.made) }
+
+// rules returns how the change set of some packages is undone. began is when golem first changed one of them.
+func (s *survey) rules(group map[string]bool, began int64) changeset.Rules {
+	r := changeset.Rules{Mode: changeset.Remove, Since: began}
+	for resource := range group {
+		for _, at := range s.shipped.Paths[resource] {
+			isTheirs := !host.Protected[at] && !s.shipped.ByOthers(at, group)
+			if isTheirs && !s.made[at] && s.isDir(at) {
+				r.Dirs = append(r.Dirs, at)
+			}
+		}
+	}
+	for _, resource := range slices.Sorted(maps.Keys(s.histories)) {
+		switch h := s.histories[resource]; {
+		case group[resource]:
+			r.Data = append(r.Data, h.Data...)
+		case len(h.Layers) > 0:
+			r.Others = append(r.Others, changeset.Other{Owner: resource, Paths: compose(s.w, pathsOf(h.Layers))})
+		}
+	}
+	r.Explains = func(at string) bool { return s.shipped.Has(at) || s.isToolFile(at) }
+	return r
+}
+
+// began returns when golem first changed one of some packages.
+func (s *survey) began(group map[string]bool) int64 {
+	var layers []layer
+	for resource := range group {
+		layers = append(layers, s.histories[resource].Layers...)
+	}
+	return beganOf(layers)
+}
+
+func depends(p *dpkg.Package) [][]dpkg.Relation { return p.Depends }
+
+// Wants returns the dependencies and recommendations of a package.
+func Wants(p *dpkg.Package) [][]dpkg.Relation { return slices.Concat(p.Depends, p.Recommends) }
+
+// pulledIn returns a package with those that golem installed for some of its relations, and that no glyph declares.
+func (s *survey) pulledIn(resource string, relations func(*dpkg.Package) [][]dpkg.Relation) map[string]bool {
+	return s.graph.Reach([]string{resource}, relations, func(_, other string, _ dpkg.Relation) bool {
+		return s.histories[other].isOrigin() && !s.isDeclared(other)
+	})
+}
+
+// holdsOnlyNew reports whether all files in a directory are younger than a time, except those of packages.
+func (s *survey) holdsOnlyNew(dir string, since int64) (bool, error) {
+	older := false
+	err := walkFiles(s.w, dir, func(at string) error {
+		older = older || (!s.shipped.Has(at) && watch.Born(s.w.Host, at) < since)
+		return nil
+	})
+	return !older, err
+}

@@ -1,0 +1,293 @@
+package scripts
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A takeBack is the Session of the undo of a watched step. It needs only the step's log, so a recovery can do the same. The undo
+// has a log of its own, and may be interrupted and run again.
+type takeBack struct {
+	*watcher
+	tx      *txn.Transaction
+	targets map[string]*txn.Target
+	// forward is the watcher of the step itself, and before has the lists of its packages as the undo found them.
+	forward *watcher
+	before  *shipment
+	// arrived has the packages that the step installed and that go without a trace. leaving are those of them that are still there.
+	arrived map[string]bool
+	leaving []txn.Effect
+	// pathsBy has the paths of each package.
+	pathsBy map[string][]string
+	// reversal has the step's changes.
+	reversal *reversal
+}
+
+// BeginUndo implements Recorder. It puts back what the step removed, so that the scripts of returning packages find it, and
+// moves the data that was born in the step to the backups.
+func (r watched) BeginUndo(store port.Store, s *state.Step, effects []txn.Effect, targets map[string]*txn.Target) (Session, error) {
+	evicted, err := restoreEvicted(r.w, store, s)
+	if err != nil || len(effects) == 0 {
+		return unwatched{view: r.view}, err
+	}
+	t := &takeBack{
+		tx: &txn.Transaction{Effects: effects}, targets: targets, forward: r.newWatcher(store, s, "", &shipment{}),
+		arrived: map[string]bool{}, pathsBy: map[string][]string{},
+	}
+	log, err := t.forward.read()
+	if err != nil || log.Began == 0 {
+		return unwatched{view: r.view}, err
+	}
+	now, err := r.again()
+	if err != nil {
+		return nil, err
+	}
+	if t.before, err = now.readShipment(t.tx.Resources()); err != nil {
+		return nil, err
+	}
+	t.watcher = now.newWatcher(store, s, undoSuffix, t.before)
+	t.beStrict()
+	if err := t.prepareReversal(log); err != nil {
+		return nil, err
+	}
+	t.reversal.protected = evicted
+	if slices.ContainsFunc(effects, func(e txn.Effect) bool { return !e.To.Installed() }) {
+		removed := slices.DeleteFunc(slices.Clone(t.reversal.set), func(p changeset.Path) bool { return p.Before.Type == host.Absent })
+		if err := t.revert(t.reversal.w, removed); err != nil {
+			return nil, err
+		}
+	}
+	return t, t.evictNewData()
+}
+
+// surveyBefore returns a survey of the journal as it was before the step, in a world of its own.
+func (t *takeBack) surveyBefore(began int64) (*survey, error) {
+	v := t.view
+	v.w = t.w.Fork()
+	v.w.InForce = func(scrolls.Key) *scrolls.Glyph { return nil } // the leaf's glyphs are undone, too
+	v.w.Declares = func(string, string) *scrolls.Glyph { return nil }
+	v.w.Needed = func(string) bool { return false }
+	v.w.Ledger = maps.Clone(v.w.Ledger)
+	for _, c := range slices.Backward(t.step.Ledger) {
+		if key := host.RecordKey(c.Sort, c.Resource); c.Before == nil {
+			delete(v.w.Ledger, key)
+		} else {
+			v.w.Ledger[key] = c.Before
+		}
+	}
+	s, err := v.survey(nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, h := range s.histories { // later steps are undone by now
+		h.Layers = slices.DeleteFunc(h.Layers, func(l layer) bool { return l.Began >= began })
+	}
+	return s, nil
+}
+
+// chooseGroup returns the packages whose changes the undo takes back, and has the new ones among them purged. A package that
+// keeps its configuration keeps what its scripts made, too.
+func (t *takeBack) chooseGroup(log *watch.Log) map[string]bool {
+	group := map[string]bool{byGolem: true}
+	for _, e := range t.tx.Effects {
+		if e.Stays() || e.IsLeftover() {
+			continue
+		}
+		if target := t.targets[e.Resource]; e.From.Status == dpkg.NotInstalled {
+			harmless := len(log.Gaps) == 0 || target.Purge == purge.Always
+			if purge.OfFailedInstall(target.Asked, harmless) != purge.Always {
+				continue
+			}
+			target.Purge, t.arrived[e.Resource] = purge.Always, true
+		}
+		group[e.Resource] = true
+	}
+	return group
+}
+
+// prepareReversal collects the changes that the undo takes back.
+func (t *takeBack) prepareReversal(log *watch.Log) error {
+	s, err := t.surveyBefore(log.Began)
+	if err != nil {
+		return err
+	}
+	u := undoing{group: t.chooseGroup(log), since: log.Began, times: stampsOf(log.Changes), asLeft: t.arrived}
+	u.purges = len(t.arrived) > 0
+	by := attribution{t.tx.Effects, &shipment{}, t.before, s.histories}.sort(log.Changes)
+	changes := by.of(u.group)
+	for _, c := range log.Changes {
+		// dpkg removed such a directory for a package that has no list now
+		unlisted := c.Before.Type == host.Dir && c.After.Type == host.Absent && !t.before.Has(c.Path)
+		if c.Author == "" && (unlisted || c.Path == dpkg.AvailableFile) {
+			changes = append(changes, c)
+		}
+	}
+	if u.set, err = t.forward.load("dpkg", changes); err != nil {
+		return err
+	}
+	s.note(u.set)
+	upgraded := map[string]bool{} // the paths of the packages that were there before the step
+	var data []string
+	for resource := range u.group {
+		if h := s.histories[resource]; h != nil {
+			u.earlier, data = append(u.earlier, h.Layers...), append(data, h.Data...)
+		}
+		for _, c := range by[resource] {
+			upgraded[c.Path] = upgraded[c.Path] || !t.arrived[resource]
+			t.pathsBy[resource] = append(t.pathsBy[resource], c.Path)
+		}
+	}
+	u.upgrades = slices.DeleteFunc(slices.Clone(u.set), func(p changeset.Path) bool { return !upgraded[string(p.Path)] })
+	t.reversal = s.newReversal(t.watcher, u, data)
+	for resource := range u.group {
+		if s.histories[resource] == nil || t.arrived[resource] {
+			s.histories[resource] = &history{Layers: []layer{{Began: u.since}}}
+		}
+	}
+	return nil
+}
+
+// evictNewData stops the services of the packages that go, and moves the data that they wrote to the backups.
+func (t *takeBack) evictNewData() error {
+	r, going := t.reversal, map[string]bool{}
+	var leaving []txn.Effect
+	for resource := range t.arrived {
+		if is := t.db.State(resource); is.Status != dpkg.NotInstalled {
+			going[resource] = true
+			leaving = append(leaving, txn.Effect{Resource: resource, From: dpkg.InstalledState(is.Version), To: dpkg.AbsentState()})
+			r.histories[resource].Layers[0].Paths.Paths = r.set
+		}
+	}
+	if len(going) == 0 || t.neededByOthers(going) {
+		return nil
+	}
+	if err := t.stopUnits(t.before, leaving); err != nil {
+		return err
+	}
+	for resource := range going {
+		strays, err := r.straysOf(resource)
+		if err != nil {
+			return err
+		}
+		r.note(strays)
+		r.set, t.pathsBy[resource] = append(r.set, strays...), append(t.pathsBy[resource], changeset.Names(strays)...)
+	}
+	changeset.Sort(r.set)
+	born, err := t.bornData()
+	if err != nil {
+		return err
+	}
+	t.leaving = leaving
+	return r.evict(t.store, t.step, born, true)
+}
+
+// bornData returns the data that was born in the step. It protects all other data.
+func (t *takeBack) bornData() (born []changeset.Data, err error) {
+	r := t.reversal
+	found, err := changeset.FindData(r.w, r.set, r.rules)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range found.Data {
+		onlyNew, err := r.holdsOnlyNew(d.Path, r.since)
+		if err != nil {
+			return nil, err
+		}
+		made := slices.ContainsFunc(r.set, func(p changeset.Path) bool { return string(p.Path) == d.Path && p.Made() })
+		hasPast := !onlyNew || r.shipped.ByOthers(d.Path, t.arrived) || slices.Contains(r.rules.Data, d.Path)
+		switch {
+		case hasPast && !made:
+			r.protected = append(r.protected, d.Path)
+		case changeset.IsSystem(d.Path): // files of configuration are of use one by one
+			files, err := t.addedTo(d.Path)
+			if err != nil {
+				return nil, err
+			}
+			born = append(born, files...)
+		default:
+			born = append(born, d)
+		}
+	}
+	return born, nil
+}
+
+// addedTo returns the files in a directory that neither dpkg nor a script put there.
+func (t *takeBack) addedTo(dir string) (files []changeset.Data, err error) {
+	r := t.reversal
+	err = walkFiles(r.w, dir, func(at string) error {
+		n, err := r.w.Lstat(at)
+		isExplained := r.changed[at] || r.rules.Explains(at) || pathclass.IsCache(at)
+		if n.Type == host.File && !isExplained {
+			files = append(files, changeset.Data{Path: at, Size: n.Size})
+		}
+		return err
+	})
+	return files, err
+}
+
+// neededByOthers reports whether a package that somebody installed since keeps one of those that go.
+func (t *takeBack) neededByOthers(going map[string]bool) bool {
+	installed := maps.Clone(t.db.Packages)
+	maps.DeleteFunc(installed, func(_ string, p *dpkg.Package) bool { return !p.Installed() })
+	broken := slices.Collect(maps.Keys(dpkg.NewGraph(installed).Broken(going)))
+	return slices.ContainsFunc(broken, func(who string) bool { return t.targets[who] == nil })
+}
+
+// spareGivenUp takes the packages out of the undo that stay as the step left them, with their paths and strays.
+func (t *takeBack) spareGivenUp() {
+	r, spared := t.reversal, map[string]bool{}
+	for resource, target := range t.targets {
+		if !target.GivenUp {
+			continue
+		}
+		delete(r.group, resource)
+		for _, at := range t.pathsBy[resource] {
+			spared[at] = true
+		}
+	}
+	r.set = slices.DeleteFunc(r.set, func(p changeset.Path) bool { return spared[string(p.Path)] })
+}
+
+// Finish implements Session. It removes the logs.
+func (t *takeBack) Finish() error {
+	r := t.reversal
+	defer r.w.Close()
+	log, err := t.read()
+	if err != nil {
+		return err
+	}
+	now, err := t.again()
+	if err != nil {
+		return err
+	}
+	after, err := now.readShipment(t.tx.Resources())
+	if err != nil {
+		return err
+	}
+	changes := attribution{t.tx.Effects, t.before, after, nil}.sort(log.Changes).of(r.group)
+	t.spareGivenUp()
+	if _, _, err := r.run(log, changes); err != nil {
+		return err
+	}
+	if err := t.forgetFailures(t.before, t.leaving); err != nil {
+		return err
+	}
+	t.w.Host.MarkUnsynced()
+	if err := t.w.Host.Sync(); err != nil { // without the logs, nobody could do it again
+		return err
+	}
+	return errors.Join(os.Remove(t.forward.log), os.RemoveAll(t.log), t.store.NoteUndo(t.step.ID, ""))
+}

@@ -1,0 +1,289 @@
+package scripts
+
+import (
+	"maps"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/port"
+)
+
+// watched is the Recorder of a host where golem can watch.
+type watched struct{ view }
+
+// A transaction is the Session of a watched step. It ends with the histories of its packages up to date: a package that goes or
+// gets an old version back has its layers undone, and any other gets a new one.
+type transaction struct {
+	*watcher
+	out *port.Turn
+	tx  *txn.Transaction
+
+	before *shipment
+	links  map[string]host.Node
+	// histories has those that the transaction may change, and dirty the ones that it did.
+	histories map[string]*history
+	dirty     map[string]bool
+	verdict   *verdict
+	// reversal undoes layers; nil if there are none to undo.
+	reversal *reversal
+	// undone has the first layer that is undone, by package.
+	undone map[string]int
+}
+
+// Begin implements Recorder. It moves data to the backups if the glyphs ask for that.
+func (r watched) Begin(store port.Store, last *port.Turn, tx *txn.Transaction) (_ Session, err error) {
+	if len(tx.Effects) == 0 {
+		return unwatched{view: r.view}, nil
+	}
+	last.Remains = nil // of an earlier attempt
+	t := &transaction{out: last, tx: tx, dirty: map[string]bool{}, verdict: &verdict{}, undone: map[string]int{}}
+	if t.before, err = r.readShipment(tx.Resources()); err != nil {
+		return nil, err
+	}
+	t.watcher = r.newWatcher(store, last.Step, "", t.before)
+	if t.links, err = unitLinks(r.w.Host); err != nil {
+		return nil, err
+	}
+	if err := r.stopUnits(t.before, tx.Effects); err != nil {
+		return nil, err
+	}
+	goesBack := func(e txn.Effect) bool { return firstDowngraded(historyOf(r.w, e.Resource), e) >= 0 }
+	if len(tx.Modes) == 0 && !slices.ContainsFunc(tx.Effects, goesBack) {
+		t.histories, err = openHistories(r.w)
+		return t, err
+	}
+	s, err := r.survey(tx.Effects)
+	if err != nil {
+		return nil, err
+	}
+	t.histories = s.histories
+	if err := t.judgeAgain(s); err != nil {
+		return nil, err
+	}
+	if err := t.prepareReversal(s); err != nil {
+		return nil, err
+	}
+	return t, s.evict(store, last.Step, t.verdict.evicts, false)
+}
+
+// judgeAgain looks at the data, now that the services have stopped, and takes the purges out that it forbids.
+func (t *transaction) judgeAgain(s *survey) (err error) {
+	if len(t.tx.Modes) == 0 {
+		return nil
+	}
+	if t.verdict, err = s.judge(t.tx.Modes); err != nil {
+		return err
+	}
+	var late []changeset.Data
+	for i := range t.tx.Effects {
+		if e := &t.tx.Effects[i]; len(t.verdict.held[e.Resource]) > 0 && e.Spare() {
+			late = append(late, t.verdict.held[e.Resource]...)
+		}
+	}
+	t.tx.DropIdle()
+	for _, d := range t.verdict.stays {
+		t.beStrict()
+		if slices.Contains(late, d) {
+			t.remains(d.Path, "it holds data ("+port.BytesText(d.Size)+
+				"), so its packages keep their configuration and users; purge = true moves it to the backups")
+		}
+	}
+	return nil
+}
+
+// remains has the report name something that stays.
+func (t *transaction) remains(name, why string) {
+	t.out.Remains = append(t.out.Remains, port.Remain{Name: name, Why: why})
+}
+
+// isUndone reports whether a package goes with all its changes.
+func (t *transaction) isUndone(e txn.Effect) bool {
+	mode, judged := t.tx.Modes[e.Resource]
+	ownsData := slices.ContainsFunc(t.verdict.held[e.Resource], func(d changeset.Data) bool { return t.verdict.owns(e.Resource, d) })
+	isPurged := judged && purge.Package{Mode: mode, Recorded: true, HoldsData: ownsData}.Purges()
+	return isPurged && e.To.Status == dpkg.NotInstalled && len(t.verdict.waits[e.Resource]) == 0
+}
+
+// prepareReversal collects the layers that the transaction undoes.
+func (t *transaction) prepareReversal(s *survey) error {
+	gone, asLeft := map[string]bool{}, map[string]bool{}
+	for _, resource := range t.verdict.freed {
+		gone[resource], t.undone[resource] = true, 0
+	}
+	var upgrades []changeset.Path
+	for _, e := range t.tx.Effects {
+		h := s.histories[e.Resource]
+		if i := firstDowngraded(h, e); i >= 0 {
+			t.undone[e.Resource], upgrades = i, append(upgrades, pathsOf(h.Layers[i:])...)
+		} else if t.isUndone(e) {
+			gone[e.Resource], t.undone[e.Resource] = true, 0
+			asLeft[e.Resource] = slices.ContainsFunc(h.Layers, func(l layer) bool { return l.To == e.From.Version })
+		}
+	}
+	if len(t.undone) == 0 {
+		return nil
+	}
+	u := undoing{group: map[string]bool{}, asLeft: asLeft, upgrades: upgrades, purges: len(gone) > 0}
+	var layers []layer
+	thorough := false
+	for _, resource := range slices.Sorted(maps.Keys(t.undone)) {
+		all, first := s.histories[resource].Layers, t.undone[resource]
+		u.group[resource], layers, u.earlier = true, append(layers, all[first:]...), append(u.earlier, all[:first]...)
+		thorough = thorough || t.tx.Modes[resource].TakesData()
+	}
+	set, err := s.setOf(gone)
+	if err != nil {
+		return err
+	}
+	u.set, u.since, u.times = compose(t.w, append(set, upgrades...)), beganOf(layers), timesOf(layers)
+	r := s.newReversal(t.watcher, u, nil)
+	r.protected, r.thorough = dataPaths(t.verdict.stays), thorough
+	if u.purges {
+		t.beStrict()
+	}
+	r.rules, err = s.withCommands(r.rules, gone, set)
+	r.rules.Dirs = append(r.rules.Dirs, dataPaths(t.verdict.evicts)...)
+	t.reversal = r
+	return err
+}
+
+// Finish implements Session.
+func (t *transaction) Finish() error {
+	t.w.Forget()
+	now, err := t.again()
+	if err != nil {
+		return err
+	}
+	if err := now.logNamedLinks(t.log, t.links, t.tx.Effects); err != nil {
+		return err
+	}
+	log, err := t.read()
+	if err != nil {
+		return err
+	}
+	after, err := now.readShipment(t.tx.Resources())
+	if err != nil {
+		return err
+	}
+	by := attribution{t.tx.Effects, t.before, after, t.histories}.sort(log.Changes)
+	for _, phase := range []func(*watch.Log, byPackage) error{t.addEmptiedDirs, t.reverse, t.restoreData, t.restoreAccounts, t.addLayers} {
+		if err := phase(log, by); err != nil {
+			return err
+		}
+	}
+	if err := t.forgetFailures(t.before, t.tx.Effects); err != nil {
+		return err
+	}
+	for _, resource := range slices.Sorted(maps.Keys(t.dirty)) {
+		if err := t.histories[resource].record(t.w, t.store); err != nil {
+			return err
+		}
+		setHistory(t.out, t.w, resource, t.histories[resource])
+	}
+	for _, process := range t.left {
+		t.remains(process, "a package's script started it; what it changes is not recorded")
+	}
+	if len(log.Gaps) > 0 {
+		t.remains(string(txn.KeyOf(t.out.Resource)), "its record is not whole: "+log.Gaps[0])
+	}
+	return nil
+}
+
+// reverse undoes the layers that go, and hands their originals on.
+func (t *transaction) reverse(log *watch.Log, by byPackage) error {
+	r := t.reversal
+	if r == nil {
+		return nil
+	}
+	changes := by.of(r.group)
+	done, after, err := r.run(log, changes)
+	if err != nil {
+		return err
+	}
+	for resource, paths := range r.handOver(done, changes, after.shipped) {
+		if h := t.histories[resource]; h != nil {
+			h.inherit(paths, r.times)
+			t.dirty[resource] = true
+			delete(done.Handed, resource)
+		}
+	}
+	if err := done.Bequeath(t.w, t.store, t.out); err != nil { // to commands
+		return err
+	}
+	for resource, first := range t.undone {
+		t.histories[resource].Layers, t.dirty[resource] = t.histories[resource].Layers[:first], true
+	}
+	for _, stay := range done.Stays {
+		if !stay.Passes {
+			t.remains(stay.What, stay.Why)
+		}
+	}
+	return nil
+}
+
+func (t *transaction) undoes(resource string) bool {
+	_, undone := t.undone[resource]
+	return undone
+}
+
+// addLayers records the changes of the packages that stay golem's.
+func (t *transaction) addLayers(log *watch.Log, by byPackage) error {
+	for _, e := range t.tx.Effects {
+		if t.undoes(e.Resource) || (e.Stays() && !t.histories[e.Resource].isOrigin()) {
+			continue
+		}
+		if err := t.addLayer(e, log, by[e.Resource]); err != nil {
+			return err
+		}
+	}
+	for resource, changes := range by { // of triggers
+		if h := t.histories[resource]; h != nil && len(h.Layers) > 0 && t.tx.Effect(resource) == nil {
+			if err := t.addChanges(&h.Layers[len(h.Layers)-1], resource, changes); err != nil {
+				return err
+			}
+			t.dirty[resource] = true
+		}
+	}
+	return nil
+}
+
+func (t *transaction) addLayer(e txn.Effect, log *watch.Log, changes []watch.Change) (err error) {
+	h := t.histories[e.Resource]
+	if h == nil {
+		h = &history{Origin: e.Arrives(), Before: e.Files}
+	}
+	t.histories[e.Resource], t.dirty[e.Resource] = h, true
+	removed := !e.To.Installed()
+	if removed && !h.Origin {
+		h.Layers = nil
+		return nil
+	}
+	if removed && len(h.Layers) > 0 {
+		if changes, err = t.withoutRuntimeFiles(h, changes); err != nil {
+			return err
+		}
+	}
+	l := layer{From: e.From.InstalledVersion(), To: e.To.InstalledVersion(), Began: t.began, Times: stampsOf(log.Changes), Gaps: log.Gaps}
+	if err := t.addChanges(&l, e.Resource, changes); err != nil {
+		return err
+	}
+	h.Layers, h.Removed, h.Purge = append(h.Layers, l), removed, t.tx.Modes[e.Resource]
+	if removed {
+		data := slices.Concat(t.verdict.held[e.Resource], t.verdict.waits[e.Resource])
+		h.Data = dataPaths(slices.DeleteFunc(data, func(d changeset.Data) bool { return !t.verdict.owns(e.Resource, d) }))
+	}
+	return nil
+}
+
+func (t *transaction) addChanges(l *layer, resource string, changes []watch.Change) error {
+	set, err := t.load(resource, changes)
+	if err != nil {
+		return err
+	}
+	return l.setPaths(t.w, t.store, compose(t.w, append(set, l.Paths.Paths...)))
+}

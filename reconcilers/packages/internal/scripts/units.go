@@ -1,0 +1,124 @@
+package scripts
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/port"
+)
+
+// A shipment has the paths that some packages ship at one moment, and the unit files that they ship or generate.
+type shipment struct {
+	dpkg.Shipment
+	units map[string][]string
+}
+
+// readShipment reads the shipment of some packages or, with nil, of all.
+func (v view) readShipment(only []string) (*shipment, error) {
+	listed, err := v.db.ReadShipment(v.w.Host, only)
+	if err != nil {
+		return nil, err
+	}
+	s := &shipment{listed, map[string][]string{}}
+	for resource, paths := range s.Paths {
+		if s.units[resource], err = UnitFiles(v.w.Host, paths); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// UnitFiles returns the unit files among some paths, and those that the generators among them wrote. By systemd's convention,
+// such a file names its generator in its first line.
+func UnitFiles(h *host.Host, paths []string) ([]string, error) {
+	const dir = "/run/systemd/generator"
+	all := changeset.UnitFiles(paths)
+	for _, generator := range paths {
+		if !strings.HasSuffix(path.Dir(generator), "/systemd/system-generators") {
+			continue
+		}
+		names, err := h.ReadDir(dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range slices.Sorted(slices.Values(names)) {
+			first, _, _ := strings.Cut(port.ReadSmall(h, path.Join(dir, name)), "\n")
+			if systemd.Suffix(name) != "" && strings.HasPrefix(first, "#") && mentions(first, path.Base(generator)) {
+				all = append(all, path.Join(dir, name))
+			}
+		}
+	}
+	return all, nil
+}
+
+// UnitPattern returns the pattern for a unit file's units: a template stands for its instances.
+func UnitPattern(file string) string { return strings.Replace(path.Base(file), "@.", "@*.", 1) }
+
+// unitPatterns returns the patterns for the units of some packages.
+func (s *shipment) unitPatterns(group map[string]bool) []string {
+	var all []string
+	for resource := range group {
+		for _, file := range s.units[resource] {
+			all = append(all, UnitPattern(file))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// stopPatterns returns the patterns for the units that stop before some packages go. A mount outside /run and /proc may hold
+// data, which golem has to see.
+func (s *shipment) stopPatterns(group map[string]bool) []string {
+	return slices.DeleteFunc(s.unitPatterns(group), func(unit string) bool {
+		if systemd.Suffix(unit) == "mount" {
+			return !strings.HasPrefix(unit, "run-") && !strings.HasPrefix(unit, "proc-")
+		}
+		return !slices.Contains([]string{"service", "socket", "timer", "path"}, systemd.Suffix(unit))
+	})
+}
+
+// leavingOf returns the packages that some effects remove.
+func leavingOf(effects []txn.Effect) map[string]bool {
+	all := map[string]bool{}
+	for _, e := range effects {
+		if e.Leaves() {
+			all[e.Resource] = true
+		}
+	}
+	return all
+}
+
+// stopUnits stops the units of the packages that go, while their programs are still there. Stopping may write data.
+func (v view) stopUnits(shipped *shipment, effects []txn.Effect) error {
+	running, err := changeset.RunningUnits(v.ctx, v.w, shipped.stopPatterns(leavingOf(effects)))
+	if err != nil || len(running) == 0 {
+		return err
+	}
+	found, err := systemd.FindAll(v.ctx, v.w, running...)
+	if err != nil {
+		return err
+	}
+	own := host.ServiceOf("/proc/self/cgroup") // its package's script decides about the service that golem runs in
+	running = slices.DeleteFunc(running, func(id string) bool { return found[id].RefuseStop || id == own })
+	if len(running) == 0 {
+		return nil
+	}
+	var sockets []string // they would start their services again
+	for _, id := range running {
+		sockets = append(sockets, found[id].TriggeredBy...)
+	}
+	sockets = slices.DeleteFunc(sockets, func(id string) bool { return systemd.Suffix(id) != "socket" })
+	// A unit that something starts again at once is left to its package's script. The transaction checks that it is down in the end.
+	return systemd.Change(v.ctx, v.w, slices.Concat([]string{"stop", "--"}, sockets, running)...)
+}
+
+// forgetFailures has systemd forget the failed units of the packages that went. It would list them for ever.
+func (v view) forgetFailures(shipped *shipment, effects []txn.Effect) error {
+	return changeset.ForgetFailures(v.ctx, v.w, shipped.unitPatterns(leavingOf(effects)))
+}

@@ -1,0 +1,151 @@
+package scripts
+
+import (
+	"maps"
+	"slices"
+
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/purge"
+)
+
+// A verdict says which of the packages that go have data, and what becomes of it.
+type verdict struct {
+	// found is all data. stays is the part that stays for the packages that go, and evicts the part that goes to the backups.
+	found, stays, evicts []changeset.Data
+	// held has the packages that are only removed, each with the data that it stays for.
+	held map[string][]changeset.Data
+	// waits has the purged packages whose changes stay for now, because a package that stays shares their data.
+	waits map[string][]changeset.Data
+	// owners has the packages of each directory of data.
+	owners map[string][]string
+	// freed are the packages that golem removed earlier, and whose data goes now.
+	freed []string
+}
+
+// judge finds the data of the packages that go, each with its mode of purging. A package is judged with all that it pulled in.
+func (s *survey) judge(going map[string]purge.Mode) (*verdict, error) {
+	v := &verdict{held: map[string][]changeset.Data{}, waits: map[string][]changeset.Data{}, owners: map[string][]string{}}
+	group, needs := map[string]bool{}, map[string]map[string]bool{}
+	for resource := range going {
+		needs[resource] = s.pulledIn(resource, depends)
+		maps.Copy(group, needs[resource])
+	}
+	for resource, h := range s.histories {
+		if h.Origin && h.Removed {
+			group[resource] = true
+		}
+	}
+	set, err := s.setOf(group)
+	if err != nil {
+		return nil, err
+	}
+	found, err := changeset.FindData(s.w, set, s.rules(group, s.began(group)))
+	if err != nil {
+		return nil, err
+	}
+	v.found = found.Data
+	for _, d := range v.found {
+		owners := s.ownersOf(d.Path, group)
+		v.owners[d.Path] = slices.Clone(owners)
+		evicts, err := s.mayEvict(d, owners, going)
+		if err != nil {
+			return nil, err
+		}
+		if evicts {
+			v.evicts = append(v.evicts, d)
+			v.freed = append(v.freed, slices.DeleteFunc(owners, s.isKnownToDpkg)...)
+			continue
+		}
+		shared := slices.ContainsFunc(owners, func(o string) bool { return !going[o].TakesData() && s.isInstalled(o) })
+		v.keep(d, going, needs, shared)
+	}
+	s.holdAccounts(v, going)
+	return v, nil
+}
+
+func (s *survey) isKnownToDpkg(resource string) bool {
+	return s.db.State(resource).Status != dpkg.NotInstalled
+}
+
+// keep notes data that stays, and the packages that stay for it. shared reports that an owner is not purged now.
+func (v *verdict) keep(d changeset.Data, going map[string]purge.Mode, needs map[string]map[string]bool, shared bool) {
+	concerns := false
+	for resource, mode := range going {
+		if !slices.ContainsFunc(v.owners[d.Path], func(o string) bool { return needs[resource][o] }) {
+			continue
+		}
+		concerns = true
+		if !mode.TakesData() {
+			v.held[resource] = append(v.held[resource], d)
+		} else if shared && v.owns(resource, d) {
+			v.waits[resource] = append(v.waits[resource], d)
+		}
+	}
+	if concerns {
+		v.stays = append(v.stays, d)
+	}
+}
+
+func (v *verdict) owns(resource string, d changeset.Data) bool {
+	return slices.Contains(v.owners[d.Path], resource)
+}
+
+// purges reports whether a package that goes with a mode is purged, now that its data is known.
+func (v *verdict) purges(resource string, mode purge.Mode) bool {
+	return purge.Package{Mode: mode, Recorded: true, HoldsData: len(v.held[resource]) > 0}.Purges()
+}
+
+// holdAccounts holds the dependencies of held packages that created an account. The program of the data may be a member of
+// that group, and a package's script arranges that only at its first installation.
+func (s *survey) holdAccounts(v *verdict, going map[string]purge.Mode) {
+	held := maps.Clone(v.held)
+	for resource, h := range s.histories {
+		if h.Removed && h.Purge == purge.Auto {
+			held[resource] = slices.DeleteFunc(slices.Clone(v.found), func(d changeset.Data) bool {
+				return !v.owns(resource, d) || slices.Contains(v.evicts, d)
+			})
+		}
+	}
+	for _, resource := range slices.Sorted(maps.Keys(held)) {
+		for other := range s.pulledIn(resource, depends) {
+			wouldBePurged := going[other] == purge.Auto && len(v.held[other]) == 0
+			if wouldBePurged && len(held[resource]) > 0 && len(accountsOf(s.w, s.sets[other])) > 0 {
+				v.held[other] = held[resource]
+			}
+		}
+	}
+}
+
+// ownersOf returns the packages of a group that ship a path, or changed it.
+func (s *survey) ownersOf(at string, group map[string]bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(group)), func(resource string) bool {
+		return !slices.Contains(s.shipped.Shippers[at], resource) && !slices.Contains(s.histories[resource].Data, at) &&
+			!slices.ContainsFunc(s.sets[resource], func(p changeset.Path) bool { return string(p.Path) == at })
+	})
+}
+
+// mayEvict reports whether data goes to the backups now: all its owners are purged by request or gone, and it holds nothing that
+// was there before them.
+func (s *survey) mayEvict(d changeset.Data, owners []string, going map[string]purge.Mode) (bool, error) {
+	purged, asked := map[string]bool{}, false
+	for _, o := range owners {
+		h := s.histories[o]
+		isGone := h.Removed && h.Purge.Purges() && !s.isKnownToDpkg(o)
+		if !going[o].TakesData() && !isGone {
+			return false, nil
+		}
+		purged[o], asked = true, asked || going[o].TakesData()
+	}
+	if !asked || s.shipped.ByOthers(d.Path, purged) {
+		return false, nil
+	}
+	if s.made[d.Path] {
+		return true, nil
+	}
+	return s.holdsOnlyNew(d.Path, s.began(purged))
+}
+
+func dataPaths(data []changeset.Data) []string { return (&changeset.Return{Data: data}).DataPaths() }
+
+func dataText(data ...changeset.Data) string { return (&changeset.Return{Data: data}).DataText() }

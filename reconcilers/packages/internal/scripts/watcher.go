@@ -1,0 +1,172 @@
+package scripts
+
+import (
+	"io"
+	"path"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/state"
+)
+
+// undoneLists are the files of dpkg that golem undoes. dpkg refuses all work if one of its overrides names a user that is gone.
+// When dpkg fails in a purge, apt adds a dummy package to its list of available ones.
+var undoneLists = []string{dpkg.AvailableFile, dpkg.StatOverrideFile, dpkg.DiversionsFile}
+
+const (
+	// scriptVariable tells a script its package.
+	scriptVariable = "DPKG_MAINTSCRIPT_PACKAGE"
+	// byGolem is the author of golem's own changes in a log. No package can have this name.
+	byGolem = "(golem)"
+	// maxOriginal is the largest file whose original an installation records. A larger one is a database.
+	maxOriginal = 256 << 20
+	// undoSuffix follows the name of a step's log in that of its undo.
+	undoSuffix = ".undo"
+	// DistSuffix ends the name under which dpkg puts its own version beside a configuration file that somebody changed.
+	DistSuffix = ".dpkg-dist"
+)
+
+// A watcher runs apt and dpkg for one step, or for its undo, and has the log of their changes.
+type watcher struct {
+	view
+	store   port.Store
+	step    *state.Step
+	log     string
+	options watch.Options
+	began   int64
+	// left names the processes that scripts left running.
+	left []string
+	// unlogged reports that the log lacks entries.
+	unlogged bool
+}
+
+// newWatcher returns a watcher whose log has a suffix. dpkg's own work on the shipped files needs no record.
+func (v view) newWatcher(store port.Store, s *state.Step, suffix string, shipped *shipment) *watcher {
+	o := watch.Options{
+		Skip: pathclass.ToolOwned.Paths(), Except: undoneLists,
+		SkipSuffixes: []string{".dpkg-new", ".dpkg-tmp"}, Author: scriptVariable, MaxSize: maxOriginal,
+	}
+	for at := range shipped.Shippers {
+		if !shipped.Dirs[at] && !v.isDir(at) {
+			o.SkipFiles = append(o.SkipFiles, at)
+		}
+	}
+	return &watcher{view: v, store: store, step: s, log: watch.StepLog(v.w.Host, s.ID, suffix), options: o, began: watch.Now()}
+}
+
+// beStrict has the watcher refuse a deletion that it cannot record, however large the file is.
+func (t *watcher) beStrict() { t.options.Strict, t.options.MaxSize = true, 0 }
+
+// Run implements Session.
+func (t *watcher) Run(c host.Command) (host.Output, error) {
+	if !c.Changes || c.Argv[0] == "apt-mark" {
+		return t.w.Host.Do(t.ctx, c)
+	}
+	r, err := watch.Run(t.ctx, t.w.Host, c, t.log, t.options)
+	t.left, t.unlogged = append(t.left, r.Left...), t.unlogged || r.Unlogged
+	return r.Output, err
+}
+
+// Unseen implements Session. A watcher sees all that a script deletes.
+func (*watcher) Unseen(*dpkg.Package) ([]state.Kept, error) { return nil, nil }
+
+func (t *watcher) keeper() swap.Keeper { return port.KeeperFor(t.store, t.step) }
+
+// read returns the changes so far, without the links of alternatives and the logs that only grew.
+func (t *watcher) read() (*watch.Log, error) {
+	l, err := watch.Read(t.w.Host, t.log)
+	if err != nil {
+		return nil, err
+	}
+	if t.unlogged {
+		l.Gaps = append(l.Gaps, "the disk of the journal was full")
+	}
+	l.Changes = slices.DeleteFunc(l.Changes, func(c watch.Change) bool {
+		grew := c.Before.Type == host.File && c.After.Type == host.File && c.After.Size > c.Before.Size
+		isOldLog := pathclass.IsLog(c.Path) && c.Born < l.Began
+		return isAlternative(c.Before) || isAlternative(c.After) || (isOldLog && grew)
+	})
+	return l, nil
+}
+
+func isAlternative(n host.Node) bool { return host.Beneath(string(n.Target), "/etc/alternatives") }
+
+// isToolFile reports whether a path belongs to a tool that scripts call.
+func (v view) isToolFile(at string) bool {
+	isBeside := slices.Contains([]string{DistSuffix, ".dpkg-old", ".dpkg-bak", ".ucf-dist", ".ucf-old"}, path.Ext(at))
+	n, err := v.w.Lstat(at)
+	return isBeside || pathclass.ToolOwned.Has(at) || (err == nil && isAlternative(n))
+}
+
+// load turns changes into a change set, and gives the journal the bytes that its undo needs. It marks dpkg's own changes with a
+// package.
+func (t *watcher) load(resource string, changes []watch.Change) ([]changeset.Path, error) {
+	const stepShift = 24 // leaves room for the changes of one step
+	paths := make([]changeset.Path, len(changes))
+	for i, c := range changes {
+		p := changeset.Path{
+			Path: host.Bytes(c.Path), Before: c.Before, After: c.After, Temp: swap.TempName(), Seq: int(t.step.ID<<stepShift) + c.Number,
+		}
+		p.Before.Src = nil
+		if c.Author == "" {
+			p.Package = resource
+		}
+		if c.Before.Src != nil && !c.Before.SameContent(c.After) {
+			if err := storeBytes(t.store, c.Path, c.Before); err != nil {
+				return nil, err
+			}
+			p.Before = host.Stored(p.Before)
+		}
+		paths[i] = p
+	}
+	changeset.Sort(paths)
+	err := changeset.Keep(t.w, t.store, paths)
+	for i := range paths {
+		paths[i].After.Src = nil
+	}
+	return compose(t.w, paths), err
+}
+
+// storeBytes gives the journal the bytes of a file in a log.
+func storeBytes(store port.Store, at string, n host.Node) error {
+	src, err := n.Src()
+	if err != nil {
+		return host.Wrap(err, "keep", at)
+	}
+	defer src.Close()
+	if n.Size > host.InlineSize {
+		_, err = store.PutStream(src)
+		return host.Wrap(err, "keep", at)
+	}
+	data, err := io.ReadAll(src)
+	if err == nil {
+		_, err = store.Put(data)
+	}
+	return host.Wrap(err, "keep", at)
+}
+
+// A span is all that scripts did to one path while apt ran.
+type span struct {
+	watch.Change
+	parts []watch.Change
+}
+
+func spansOf(changes []watch.Change) []*span {
+	var all []*span
+	byPath := map[string]*span{}
+	for _, c := range changes {
+		s := byPath[c.Path]
+		if s == nil {
+			s = &span{Change: c}
+			byPath[c.Path], all = s, append(all, s)
+		}
+		s.After, s.parts = c.After, append(s.parts, c)
+	}
+	return all
+}

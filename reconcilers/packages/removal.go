@@ -1,0 +1,199 @@
+package packages
+
+import (
+	"maps"
+	"slices"
+
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// Package purge decides how a package goes. This file collects the facts that it decides by, and tells the turns the result.
+
+// modeOf returns a glyph's purge.
+func modeOf(g *scrolls.Glyph) purge.Mode {
+	if mode := port.Str(g.Attrs, "purge"); mode != "" {
+		return purge.Mode(mode)
+	}
+	return purge.Auto
+}
+
+// installMode returns the purge of a package that is installed for some glyphs.
+func installMode(glyphs []*scrolls.Glyph) purge.Mode {
+	var modes []purge.Mode
+	for _, g := range glyphs {
+		modes = append(modes, modeOf(g))
+	}
+	return purge.OfInstalled(modes)
+}
+
+// mode returns the purge of a package that is undeclared, or declared absent.
+func (t *turn) mode() purge.Mode {
+	var modes []purge.Mode
+	if len(t.Set) == 0 {
+		for _, key := range t.dropped() {
+			modes = append(modes, modeOf(t.Drop[key]))
+		}
+		return purge.OfUndeclared(modes)
+	}
+	for _, l := range t.record.layers {
+		modes = append(modes, modeOf(l.Glyph))
+	}
+	return purge.OfAbsent(t.installedByGolem(), append(modes, journaledOf(t.w, t.Resource).dependencyMode()))
+}
+
+// dependencyMode returns the purge of a package that golem installed for others.
+func (j journaled) dependencyMode() purge.Mode {
+	return purge.OfDependency(j.history.Recorded, j.Purge, slices.Collect(maps.Values(j.Asked)))
+}
+
+// purgeFacts returns what decides about the purge of a package that golem found in some state. Its data is judged with the
+// whole transaction.
+func (v view) purgeFacts(p *dpkg.Package, mode purge.Mode, found dpkg.State) purge.Package {
+	return purge.Package{
+		Mode: mode, HadConfiguration: found.Status != dpkg.NotInstalled, Script: scripts.ReadRemovalScript(v.w.Host, p),
+		Recorded: journaledOf(v.w, v.db.Resource(p.Name, p.Arch)).history.Recorded,
+	}
+}
+
+// purgesDependency reports whether a package that golem installed for others is purged when it goes.
+func (v view) purgesDependency(p *dpkg.Package, j journaled) bool {
+	return j.isByProduct && p != nil && v.purgeFacts(p, j.dependencyMode(), j.Found).Purges()
+}
+
+// leavesTrace reports whether a package, removed, leaves something that only a purge removes.
+func leavesTrace(w *port.World, p *dpkg.Package) bool {
+	if p.Status == dpkg.ConfigFiles || len(p.Conffiles) > 0 {
+		return true
+	}
+	script, err := p.Info().Script(w.Host, "postrm")
+	return err != nil || script != ""
+}
+
+// asked returns what the journal has of a dependency, with the purge of the batch's glyphs that pulled it in.
+func (b *batch) asked(resource string) journaled {
+	if b.pulled == nil {
+		b.pulled = map[*turn]map[string]bool{}
+		hasHistory := func(_, other string, _ dpkg.Relation) bool { return journaledOf(b.w, other).history.Exists }
+		for _, t := range b.turns {
+			if t.removes() && len(t.Drop) > 0 && len(t.Set) == 0 {
+				b.pulled[t] = b.graph().Reach([]string{t.Resource}, scripts.Wants, hasHistory)
+			}
+		}
+	}
+	j := journaledOf(b.w, resource)
+	for t, pulled := range b.pulled {
+		if !pulled[resource] {
+			continue
+		}
+		if j.Asked == nil {
+			j.Asked = map[string]purge.Mode{}
+		}
+		j.Asked[t.Resource] = t.mode()
+	}
+	return j
+}
+
+// noteAsked tells the dependencies that go later how the glyphs that pulled them in were purged.
+func (b *batch) noteAsked(out *port.Turn) {
+	for resource, was := range byProducts(b.w) {
+		if j := b.asked(resource); !maps.Equal(j.Asked, was.Asked) {
+			setByProduct(out, b.w, resource, &j.byProduct)
+		}
+	}
+}
+
+// modes returns the purge of each package that the batch removes, and whose data golem can judge.
+func (b *batch) modes() map[string]purge.Mode {
+	going := map[string]purge.Mode{}
+	for _, e := range b.tx.Effects {
+		switch t := turnOn(b.turns, e.Resource); {
+		case e.To.Installed() || !journaledOf(b.w, e.Resource).history.Judged:
+		case e.To.Status == dpkg.ConfigFiles: // its purge is refused already
+			going[e.Resource] = purge.Never
+		case t != nil && !t.cleanup:
+			going[e.Resource] = t.mode()
+		default:
+			going[e.Resource] = b.asked(e.Resource).dependencyMode()
+		}
+	}
+	return going
+}
+
+// laterModes returns the purge of each dependency that the end of the run removes after the batch's packages.
+func (b *batch) laterModes() (map[string]purge.Mode, error) {
+	if b.turns[0].cleanup {
+		return nil, nil
+	}
+	gone := map[string]bool{}
+	for _, e := range b.tx.Effects {
+		gone[e.Resource] = !e.To.Installed()
+	}
+	unneeded, err := b.unneededWithout(gone)
+	later := map[string]purge.Mode{}
+	for resource := range unneeded {
+		if j := b.asked(resource); j.history.Recorded && len(j.Asked) > 0 {
+			later[resource] = j.dependencyMode()
+		}
+	}
+	return later, err
+}
+
+const staysWithData = "its configuration and users stay with its data"
+
+// forecast has the recorder judge the data of the packages that go, and tells the turns what it says.
+func (b *batch) forecast() error {
+	b.tx.Modes = b.modes()
+	asked := scripts.Batch{Tx: b.tx, Leader: b.leader().Resource, Later: b.laterModes}
+	for _, t := range b.turns {
+		asked.Turns = append(asked.Turns, t.Resource)
+	}
+	f, err := b.recorder().Forecast(asked)
+	if err != nil {
+		return err
+	}
+	for _, t := range b.turns {
+		if n := f.Notes[t.Resource]; n != nil {
+			t.reason += n.Reason
+			t.irreversible, t.backsUp = append(t.irreversible, n.Irreversible...), append(t.backsUp, n.BacksUp...)
+		}
+		if spared, ok := f.Spared[t.Resource]; ok {
+			t.spare(spared)
+		}
+	}
+	return nil
+}
+
+// spare tells that the turn's package is only removed.
+func (t *turn) spare(s scripts.Spared) {
+	if journaledOf(t.w, t.Resource).history.Recorded {
+		t.why = string(purge.Forbidden)
+	}
+	if t.leftovers {
+		t.reason = "removed by hand; " + staysWithData
+	}
+	if !s.WasPurge {
+		return
+	}
+	t.want, t.effect, t.reason = s.To, "remove", "golem installed it; "+staysWithData
+	if s.Data != "" {
+		t.why = "it belongs to the data in " + s.Data
+	}
+	if !t.acts() {
+		t.effect, t.reason = port.EffectForget, "already gone; "+staysWithData
+	}
+}
+
+// forgetHistory drops the history of a package that is not golem's any more, or not yet.
+func (t *turn) forgetHistory(out *port.Turn) {
+	isNew := t.Record == nil && !t.record.inherited && !t.cleanup
+	isFoundInstalled := isNew && t.record.found.Status == t.now.Status && t.now.Installed()
+	isForgotten := out.Step.After == nil && !journaledOf(t.w, t.Resource).isByProduct
+	isUntouched := t.tx.Effect(t.Resource) == nil && t.want.Status != dpkg.ConfigFiles
+	if isFoundInstalled || (isForgotten && isUntouched) {
+		scripts.Forget(out, t.w, t.Resource)
+	}
+}
