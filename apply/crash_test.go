@@ -199,7 +199,7 @@ func TestCrashInRecovery(t *testing.T) {
 				t.Fatalf("killed at %d, the recovery could be killed at %d of its calls only", most, again)
 			}
 			for _, n := range SomeOf(t, calls, 100) {
-				crashTwice(t, a.before, a.act, n, 60, want)
+				crashTwice(t, a.before, a.act, n, HowMuch(60, 1), want) // the first kill is sharded, so the second is not
 			}
 		})
 	}

@@ -312,7 +312,7 @@ func TestLawFailures(t *testing.T) {
 		return !slices.ContainsFunc(toMeet, func(what string) bool { return seen[what] == 0 })
 	}
 	TryLawUntil(t, 5, all, func(t *rapid.T) { failLaw(t, seen) })
-	if !t.Failed() && !all() {
+	if !t.Failed() && !all() && !steady.Search.Runs() { // a new seed may miss something by chance
 		t.Errorf("there is something that no draw ever saw: %v", seen)
 	}
 	t.Log(seen)
@@ -348,7 +348,9 @@ func failLaw(t *rapid.T, seen map[string]int) {
 			}
 		}
 	}()
-	if seen["whole"] >= 3 && !steady.Soaking && !slices.ContainsFunc(toMeet, news) && !slices.ContainsFunc(c.troubles, func(tr *trouble) bool { return tr.backHits > 0 }) {
+	hitAnUndo := slices.ContainsFunc(c.troubles, func(tr *trouble) bool { return tr.backHits > 0 })
+	showsMore := hitAnUndo || slices.ContainsFunc(toMeet, news)
+	if seen["whole"] >= steady.Tries(3, 100) && !showsMore {
 		return // these hosts are drawn only for what none has shown yet
 	}
 	saw["whole"] = 1

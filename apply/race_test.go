@@ -73,7 +73,7 @@ func TestRaceLosesNothing(t *testing.T) {
 	for i, race := range races {
 		for j, stranger := range strangers {
 			for k, after := range afters {
-				if k != (i+j)%len(afters) && !steady.Soaking {
+				if k != (i+j)%len(afters) && !steady.InShard(t, i*len(strangers)+j) {
 					continue // each race and each stranger meets each failure, but not all three at once
 				}
 				name := race.name + "/" + stranger.name

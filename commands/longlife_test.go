@@ -225,14 +225,14 @@ func TestALongLife(t *testing.T) {
 	t.Parallel()
 	for _, way := range []struct {
 		name, settings string
-		applies, soak  int // 0: none
+		applies, large int // 0: none
 	}{
 		{"retention", "retention {\n  keep      = \"7d\"\n  revisions = 5\n}\n", 10, 2000},
 		{"whole history", "", 0, 2000},
 	} {
 		applies, perDay := way.applies, 1
-		if steady.Soaking {
-			applies, perDay = way.soak, 10
+		if steady.Large.Runs() {
+			applies, perDay = way.large, 10
 		}
 		if applies == 0 {
 			continue
@@ -242,14 +242,14 @@ func TestALongLife(t *testing.T) {
 			found := l.print()
 			for n := range applies {
 				l.apply(n)
-				if since := n - applies*4/5; steady.Soaking && since >= 0 { // under the same load of the machine
+				if since := n - applies*4/5; steady.Large.Runs() && since >= 0 { // under the same load of the machine
 					young.apply(since)
 				}
 			}
 			day := applies/perDay + 1
 			l.must(day, "apply", "--auto-approve", l.dir+"/scroll.hcl")
 			l.check(day, found, way.settings != "")
-			if steady.Soaking {
+			if steady.Large.Runs() {
 				l.grew(young, way.settings != "")
 			}
 		})

@@ -268,23 +268,23 @@ func TestAPlanWithAMemoryIsThePlanWithoutIt(t *testing.T) {
 			}
 		}
 	})
-	rounds := 1
-	if steady.Soaking {
-		rounds = 40
-	}
-	for range rounds {
+	for round := range steady.Pick(steady.Soak, 1, 40) {
 		rnd.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+		long := steady.InShard(t, round)
+		if round > 0 && !long {
+			continue
+		}
 		for i, name := range names {
 			x.restore(whole)
 			x.must(os.Setenv("GOLEM_VAR_env", "none"))
 			[]func(){x.settle, x.settleByAChange}[i/2%2]()
 			edits[name]()
-			if rounds > 1 {
+			if long {
 				x.compare(name, "--json", "--verbose", "--drift")
 			} else {
 				x.compare(name, []string{"--json", "--verbose"}[i%2], "--drift")
 			}
-			if other := names[(i+1)%len(names)]; rounds > 1 && !strings.Contains(name+other, "memory") {
+			if other := names[(i+1)%len(names)]; long && !strings.Contains(name+other, "memory") {
 				x.mayFail = true // after the first
 				edits[other]()
 				x.mayFail = false

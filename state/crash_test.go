@@ -119,7 +119,7 @@ func told(out string) map[string]int {
 
 func TestDieAnywhere(t *testing.T) {
 	t.Parallel()
-	for at := 1; ; at += steady.Every(3) {
+	for at := range steady.Steps(t, 1, 3) {
 		if at > 100 {
 			t.Fatal("the story does not end")
 		}
@@ -224,7 +224,7 @@ func TestFailAnywhere(t *testing.T) {
 	t.Parallel()
 	causes := []error{syscall.ENOSPC, syscall.EIO, syscall.EROFS}
 	for i, cause := range causes {
-		for at := 1 + i; ; at += steady.Every(len(causes)) { // each point fails, for one cause or for all
+		for at := range steady.Steps(t, 1+i, len(causes)) { // each point fails for one cause, in a soak for all
 			path := filepath.Join(t.TempDir(), "golem", "planroom.db")
 			n := at
 			var lines []string

@@ -141,10 +141,7 @@ func TestFlippedBytesNeverPanic(t *testing.T) {
 	}
 	rnd := rand.New(rand.NewPCG(1, 2))
 	path := filepath.Join(dir, "planroom.db")
-	found, journals := 0, 40
-	if steady.Soaking {
-		journals = 1000
-	}
+	found, journals := 0, steady.Pick(steady.Soak, 40, 1000)
 	for i := range journals {
 		data := append([]byte{}, whole...)
 		for range 1 + rnd.IntN(4) {

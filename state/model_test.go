@@ -395,7 +395,7 @@ func (m *model) checkDead(t *rapid.T, dead *Dead) {
 }
 
 func TestJournalIsWhatItsStepsAddUpTo(t *testing.T) {
-	t.Cleanup(steady.Cases(12, 1000))
+	t.Cleanup(steady.Cases(12, 50))
 	rapid.Check(t, func(rt *rapid.T) {
 		base, err := os.MkdirTemp("", "golem-model")
 		if err != nil {

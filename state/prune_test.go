@@ -351,7 +351,7 @@ func undamaged(t *testing.T, j *Journal, at string) {
 
 func TestDieWhileArranging(t *testing.T) {
 	t.Parallel()
-	for at := 1; ; at += steady.Every(3) {
+	for at := range steady.Steps(t, 1, 3) {
 		path := told3(t)
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), pathEnv+"="+path, arrangeEnv+"=yes", fmt.Sprintf("%s=%d", dieEnv, at))
@@ -374,7 +374,7 @@ func TestDieWhileArranging(t *testing.T) {
 func TestArrangingFailsAnywhere(t *testing.T) {
 	t.Parallel()
 	no := errors.New("no")
-	for at := 1; ; at += steady.Every(2) {
+	for at := range steady.Steps(t, 1, 2) {
 		path := told3(t)
 		n, where := 0, ""
 		said := map[string]int{}

@@ -84,9 +84,7 @@ var hasTimes = regexp.MustCompile(`^"/root/\.npm/(_logs|_cacache)/|__pycache__/`
 // TestRealInstallersAreCapturedExactly has programs that people install by hand go both ways: captured by golem, and
 // run directly. The host is the same. In between, destroy gives it back as it was.
 func TestRealInstallersAreCapturedExactly(t *testing.T) {
-	if !steady.Soaking {
-		t.Skip("programs are built and installed by make soak")
-	}
+	steady.Programs.Only(t, "it builds and installs real programs")
 	t.Parallel()
 	machine.Need(t)
 	tree, err := installersTree()

@@ -72,7 +72,7 @@ func headers(script, name string) (values []string) {
 	return values
 }
 
-// eachScript runs a test for each script of a directory, on hosts that share the scripts out. Scripts that say "# soak: why" run
+// eachScript runs a test for each script of a directory, on hosts that share the scripts out. Scripts that say "# slow: why" run
 // only with all installers.
 func eachScript(t *testing.T, dir string, hosts int, test func(t *testing.T, h vendorHost, script string)) {
 	files, err := filepath.Glob(dir + "/*.sh")
@@ -81,7 +81,7 @@ func eachScript(t *testing.T, dir string, hosts int, test func(t *testing.T, h v
 	}
 	if !machine.WithAllInstallers {
 		hosts, files = 1, slices.DeleteFunc(files, func(file string) bool {
-			return headers(vendorHost{Machine: &machine.Machine{T: t}}.script(file), "soak") != nil
+			return headers(vendorHost{Machine: &machine.Machine{T: t}}.script(file), "slow") != nil
 		})
 	}
 	for n := range hosts {

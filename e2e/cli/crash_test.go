@@ -99,7 +99,7 @@ func TestASignalDuringALargeApply(t *testing.T) {
 			if stray := harness.StrayFiles(t, b.Tree); stray != nil {
 				t.Errorf("left behind: %v", stray)
 			}
-			if sig != unix.SIGINT && !steady.Soaking {
+			if sig != unix.SIGINT && !steady.Soak.Runs() {
 				return // whichever signal it was, what follows is the same
 			}
 			harness.Says(t, b.Want(0, "history").Stdout, "web@1")
@@ -143,10 +143,10 @@ func TestKilledInTheMiddleOfAnApply(t *testing.T) {
 	t.Parallel()
 	for n, next := range []string{"recover", "apply", "destroy"} {
 		places := []int{1, 250, 590}
-		if !steady.Soaking {
-			places = places[n : n+1]
-		}
-		for _, at := range places {
+		for i, at := range places {
+			if i != n && !steady.InShard(t, n*len(places)+i) {
+				continue
+			}
 			t.Run(fmt.Sprintf("%s after file %d", next, at), func(t *testing.T) {
 				b, before := killed(t, at)
 				switch next {
@@ -293,7 +293,7 @@ func TestABrokenJournalIsRefusedWithAWayOut(t *testing.T) {
 				{"kept", "list"},
 				{"recover"},
 			}
-			if i > 0 && !steady.Soaking {
+			if i > 0 && !steady.Soak.Runs() {
 				all = all[:3] // the others open it as these do
 			}
 			for _, args := range all {
@@ -345,7 +345,7 @@ func TestALogThatLostItsEndIsReadable(t *testing.T) {
 	for _, cut := range []int64{100, 5000, st.Size() / 2, st.Size() - 40, st.Size()} {
 		b.Must(os.Truncate(wal, max(st.Size()-cut, 0)))
 		b.Want(0, "plan", b.Scroll)
-		if cut == st.Size()/2 || steady.Soaking {
+		if cut == st.Size()/2 || steady.Soak.Runs() {
 			b.Want(0, "history")
 			b.Want(0, "state", "list")
 		}

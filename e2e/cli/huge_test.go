@@ -17,10 +17,7 @@ const mostMemory = 64 << 20
 
 func TestAHugeFileStreams(t *testing.T) {
 	t.Parallel()
-	size := int64(72 << 20)
-	if steady.Soaking {
-		size = 3 << 30
-	}
+	size := steady.Pick(steady.Large, int64(72<<20), 3<<30)
 	b := harness.NewBox(t)
 	var free unix.Statfs_t
 	b.Must(unix.Statfs(b.Dir, &free))

@@ -135,17 +135,17 @@ var oneFileSteps = []scaleStep{
 	{"destroy", []string{"destroy", "--auto-approve"}},
 }
 
-// among are the steps of those names: a plan loads, and an apply plans. A soak takes each step by itself, too.
+// among are the steps of those names: a plan loads, and an apply plans. A large run takes each step by itself, too.
 func among(steps []scaleStep, names ...string) []scaleStep {
-	if steady.Soaking {
+	if steady.Large.Runs() {
 		return steps
 	}
 	return slices.DeleteFunc(slices.Clone(steps), func(s scaleStep) bool { return !slices.Contains(names, s.name) })
 }
 
-// aloneInASoak keeps a test that measures from running beside another one in a soak, whose runs are large.
-func aloneInASoak(t *testing.T) {
-	if !steady.Soaking {
+// aloneIfLarge keeps a test that measures from running beside another one when its runs are large.
+func aloneIfLarge(t *testing.T) {
+	if !steady.Large.Runs() {
 		t.Parallel()
 	}
 }
@@ -153,14 +153,14 @@ func aloneInASoak(t *testing.T) {
 // TestNoStepIsQuadratic: four times as many glyphs take at most five times the work and the
 // memory, in whatever step: few to a leaf, and many to a leaf.
 func TestNoStepIsQuadratic(t *testing.T) {
-	aloneInASoak(t)
+	aloneIfLarge(t)
 	look := among(scaleSteps, "plan", "plan a part")
 	act := among(scaleSteps, "apply", "apply again", "plan of drift", "plan a part of what is in force", "destroy")
 	for _, shape := range []struct {
 		perLeaf, n int
 		steps      []scaleStep
 	}{{1, 300, look}, {25, 400, look}, {5, 125, act}} {
-		if steady.Soaking {
+		if steady.Large.Runs() {
 			shape.n = 2500
 		}
 		t.Run(fmt.Sprintf("%d to a leaf", shape.perLeaf), func(t *testing.T) {
@@ -173,7 +173,7 @@ func TestNoStepIsQuadratic(t *testing.T) {
 // though each is put on a file that grows with them, that must not show. Whether one leaf has
 // them or each its own, all of them are not put anew for each.
 func TestManyEditsOfOneFile(t *testing.T) {
-	aloneInASoak(t)
+	aloneIfLarge(t)
 	for name, shape := range map[string]struct {
 		perLeaf, n int
 		edit       string
@@ -218,7 +218,7 @@ func newOneFile(t testing.TB, n, perLeaf int, edit string) *scaled {
 // times as much. The median of some rounds counts, not the best: beside other tests, a short run may have the
 // processor's caches to itself, and a long one never has.
 func growsEvenly(t *testing.T, n int, steps []scaleStep, make func(n int) *scaled) {
-	if steady.Soaking { // at its own pace, golem hardly collects garbage in the small run, and often in the large one
+	if steady.Large.Runs() { // at its own pace, golem hardly collects garbage in the small run, and often in the large one
 		t.Setenv("GOGC", "100")
 	}
 	var wrong []string

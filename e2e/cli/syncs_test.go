@@ -230,7 +230,7 @@ func (x *traced) inOrder(leaves bool) {
 
 // boundedFiles is how many files golem's bounds on syncs and memory are stated for. A normal run tries fewer, with as much
 // less memory.
-var boundedFiles = map[bool]int{true: 10_000, false: 2000}[steady.Soaking]
+var boundedFiles = steady.Pick(steady.Soak, 2000, 10_000)
 
 // TestSyncsAndMemoryOfManyFiles holds golem to at most 16 syncs for 10,000 files, four more than for one, and to bounded memory.
 func TestSyncsAndMemoryOfManyFiles(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 )
 
 // samples are the system calls at which golem is killed, or which fail, by the number
-// of the call. strace counts them for each thread. A normal run tries each in its usual way, a soak in all.
+// of the call. strace counts them for each thread. A normal run tries each in its usual way, the shards of a soak in all.
 var samples = []struct {
 	call  string
 	when  []int
@@ -37,20 +37,22 @@ var samples = []struct {
 // destroy gives back the tree.
 func TestKilledOrFailedBySystemCall(t *testing.T) {
 	t.Parallel()
+	cases := 0
 	for _, act := range []string{"apply", "destroy"} {
 		for _, s := range samples {
 			if act == "destroy" && s.call == "mkdirat" {
 				continue // it makes none
 			}
 			for _, how := range []string{"signal=SIGKILL", "error=ENOSPC"} {
-				if act+" "+how != s.usual && !steady.Soaking {
+				cases++
+				soak := steady.InShard(t, cases)
+				if act+" "+how != s.usual && !soak {
 					continue
 				}
 				t.Run(act+" "+s.call+" "+how, func(t *testing.T) {
 					t.Parallel()
-					soak := steady.Soaking
 					var hits []int
-					for _, i := range harness.Randomly(t, 0).Perm(len(s.when)) {
+					for _, i := range steady.Rand(t, 0).Perm(len(s.when)) {
 						if injected(t, act, s.call, how, s.when[i]) {
 							hits = append(hits, s.when[i])
 						}

@@ -139,9 +139,7 @@ file "/etc/greeting" {
 // TestClustershell runs the page's line with the real clush, where that is installed: one host is done, one fails, one does not
 // answer.
 func TestClustershell(t *testing.T) {
-	if !steady.Soaking {
-		t.Skip("clustershell is run by make soak")
-	}
+	steady.Programs.Only(t, "it runs clustershell")
 	if _, err := exec.LookPath("clush"); err != nil {
 		t.Skip("clush is not installed: apt-get install clustershell")
 	}
@@ -173,9 +171,7 @@ func TestClustershell(t *testing.T) {
 // TestTheAnsibleRole runs the example with the real ansible, where that is installed: one host is done, one fails, one does
 // not answer.
 func TestTheAnsibleRole(t *testing.T) {
-	if !steady.Soaking {
-		t.Skip("ansible is run by make soak")
-	}
+	steady.Programs.Only(t, "it runs Ansible")
 	if _, err := exec.LookPath("ansible-playbook"); err != nil {
 		t.Skip("ansible is not installed: apt-get install ansible-core")
 	}

@@ -40,9 +40,10 @@ func TestOnIsLocal(t *testing.T) {
 	params := harness.ScriptParams(t)
 	params.Dir, params.UpdateScripts = "", false
 	golemLine := regexp.MustCompile(`(?m)^((?:\[\S+\] )*)(?:exec|exits (\d+)) golem ((?:.* )?(?:plan|apply|destroy|rollback|graph)(?: .*[^&\n])?)$`)
-	for _, file := range files {
+	for i, file := range files {
 		name, script := strings.TrimSuffix(filepath.Base(file), ".txtar"), harness.ReadPage(t, file)
-		if !golemLine.MatchString(script) || !steady.Soaking && !strings.HasPrefix(name, "story_") {
+		isTaken := strings.HasPrefix(name, "story_") || steady.InShard(t, i)
+		if !isTaken || !golemLine.MatchString(script) {
 			continue
 		}
 		var second strings.Builder

@@ -15,9 +15,7 @@ import (
 // settles. Every other run has a few kills beside the other rules, and every one over fake engines.
 func containersSurviveEveryKill(m *machine.Machine) {
 	m.T.Helper()
-	if !steady.Soaking {
-		m.T.Skip("it takes minutes: GOLEM_SOAK=1 runs it")
-	}
+	steady.Soak.Only(m.T, "it takes minutes")
 	scroll := func(subnet, word string) string {
 		return fmt.Sprintf("network \"lan\" {\n  subnet = %q\n}\ncontainer \"web\" {\n  image    = %q\n  networks = [\"lan\"]\n  env      = { WORD = %q }\n}\n", subnet, machine.PodImage, word)
 	}
@@ -36,26 +34,24 @@ func containersSurviveEveryKill(m *machine.Machine) {
 		settle("at first", scroll)
 	}
 	for _, act := range []struct{ from, to string }{{"", one}, {one, two}, {two, ""}} {
-		for _, how := range []string{machine.KilledAtStart, machine.KilledAtEnd, machine.KilledUnder, machine.KilledMidway} {
-			for n := 1; ; n++ {
-				settle("before a kill", act.from)
-				m.Declare(act.to)
-				struck := machine.Saboteur{M: m}.At(n, how, func() { m.Run("golem", "apply", "--auto-approve", machine.Site) })
-				if struck == "" {
-					break
-				}
-				at := fmt.Sprintf("%s at call %d (%s)", how, n, struck)
-				m.T.Log(at)
-				if how == machine.KilledMidway { // podman may have died between creating a temporary file and deleting it
-					m.Sh("find /var/tmp -maxdepth 1 -type f -empty -regex '.*/[0-9]+' -delete")
-				}
-				m.Golem(0, "recover")
-				// One that takes all away may have settled its leaf and died in the last wave: then it is between.
-				if now := machine.WithoutTimes(m.Print()); act.to != "" && !slices.Equal(now, hosts[act.from]) && !slices.Equal(now, hosts[act.to]) {
-					m.T.Fatalf("%s: neither as before nor as after. To before:\n%sTo after:\n%s", at, harness.Difference(hosts[act.from], now), harness.Difference(hosts[act.to], now))
-				}
-				settle(at, act.to)
+		for n, how := range machine.KillsOfShard(m.T) {
+			settle("before a kill", act.from)
+			m.Declare(act.to)
+			struck := machine.Saboteur{M: m}.At(n, how, func() { m.Run("golem", "apply", "--auto-approve", machine.Site) })
+			if struck == "" {
+				break
 			}
+			at := fmt.Sprintf("%s at call %d (%s)", how, n, struck)
+			m.T.Log(at)
+			if how == machine.KilledMidway { // podman may have died between creating a temporary file and deleting it
+				m.Sh("find /var/tmp -maxdepth 1 -type f -empty -regex '.*/[0-9]+' -delete")
+			}
+			m.Golem(0, "recover")
+			// One that takes all away may have settled its leaf and died in the last wave: then it is between.
+			if now := machine.WithoutTimes(m.Print()); act.to != "" && !slices.Equal(now, hosts[act.from]) && !slices.Equal(now, hosts[act.to]) {
+				m.T.Fatalf("%s: neither as before nor as after. To before:\n%sTo after:\n%s", at, harness.Difference(hosts[act.from], now), harness.Difference(hosts[act.to], now))
+			}
+			settle(at, act.to)
 		}
 	}
 }

@@ -42,15 +42,15 @@ var longDBRules = []dbRule{
 func TestPostgreSQL(t *testing.T) {
 	t.Parallel()
 	rules := slices.Concat(dbRules, postgresRules, pastRules, postgresPastRules)
-	if machine.WithMariaDB {
+	if machine.LongDatabases(t) {
 		rules = slices.Concat(rules, longDBRules, longPostgresPastRules, []dbRule{{"TwoClustersNeedAPort", testTwoClustersNeedAPort}})
 	}
 	dbHost{machine.BootServers(t), "postgresql"}.try(rules)
 }
 
 func TestMariaDB(t *testing.T) {
-	if !machine.WithMariaDB {
-		t.Skip("GOLEM_MARIADB=1 or GOLEM_SOAK=1 installs MariaDB, too")
+	if !machine.LongDatabases(t) {
+		t.Skip("it needs MariaDB: GOLEM_MARIADB=1 and one shard of make soak run it")
 	}
 	t.Parallel()
 	dbHost{machine.BootServers(t), "mariadb"}.try(slices.Concat(dbRules, longDBRules, mariaRules, pastRules, mariaPastRules))

@@ -74,6 +74,7 @@ func testACheckoutThatHoldsWorkStays(t *testing.T, m *machine.Machine) {
 }
 
 func testACheckoutOfAReleasedGolemGoesOnlyWithoutWork(t *testing.T, m *machine.Machine) {
+	machine.NeedReleased(t)
 	applyAsReleased(m)
 	harness.Says(t, m.Plan(), "No changes.")
 	inApp(m, "git tag hotfix")

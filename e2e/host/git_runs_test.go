@@ -110,7 +110,8 @@ func testAFoundClonesSubmodulesComeBack(t *testing.T, m *machine.Machine) {
 	harness.Says(t, inApp(m, "git branch --show-current; cat sub/f sub/same"), "main 1 mine")
 }
 
-func testAnUpgradeOfGolemChecksOutNoSubmodule(_ *testing.T, m *machine.Machine) {
+func testAnUpgradeOfGolemChecksOutNoSubmodule(t *testing.T, m *machine.Machine) {
+	machine.NeedReleased(t)
 	addSubmodule(m)
 	applyAsReleased(m)
 	m.Settled()

@@ -57,7 +57,7 @@ cd /srv/repo/work; echo '` + text + `' >` + file + `; git add .; git -c user.nam
 		t.Errorf("the checkout is not as it was: %s", now)
 	}
 	m.Sh("rm -r /srv/mine")
-	if steady.Soaking { // each walk applies and destroys many times
+	if steady.Soak.Runs() { // each walk applies and destroys many times
 		s := machine.NewSaboteur(m, "git")
 		s.Walk("apply", "git \"/srv/www/app\" { source = \"/srv/repo/app.git\" }\n")
 		s.Walk("destroy", "git \"/srv/www/app\" { source = \"/srv/repo/app.git\" }\n")

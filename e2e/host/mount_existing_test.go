@@ -170,6 +170,7 @@ func testAFoundBindComesBack(t *testing.T, m *machine.Machine) {
 }
 
 func testAReleasedMountStays(t *testing.T, m *machine.Machine) {
+	machine.NeedReleased(t)
 	mountFromFstab(m, "size=8m")
 	m.Sh("cd /mnt; mkdir from b; mount --bind from b")
 	found := mounted(m)

@@ -59,7 +59,7 @@ file "/data/scratch/deep/in/it" { content = "hello\n" }
 		harness.Says(t, m.Golem(1, "apply", "--auto-approve", machine.Site).Stderr, want)
 	}
 	m.Same("after what was refused", found)
-	if steady.Soaking { // each walk applies and destroys many times
+	if steady.Soak.Runs() { // each walk applies and destroys many times
 		s := machine.NewSaboteur(m, "mount", "umount")
 		s.Walk("apply", "mount \"/data\" {\n  source = \"tmpfs\"\n  type   = \"tmpfs\"\n}\n")
 		s.Walk("destroy", "mount \"/data\" {\n  source = \"tmpfs\"\n  type   = \"tmpfs\"\n}\n")
@@ -69,9 +69,7 @@ file "/data/scratch/deep/in/it" { content = "hello\n" }
 // TestSwapSpaceIsUsedAndTakenOutOfUse has a file system under the host that can hold swap space, which its own cannot.
 func TestSwapSpaceIsUsedAndTakenOutOfUse(t *testing.T) {
 	t.Parallel()
-	if !steady.Soaking {
-		t.Skip("swap space is the whole machine's; GOLEM_SOAK=1 runs this")
-	}
+	steady.Soak.Only(t, "swap space is the whole machine's")
 	m := machine.Boot(t, "--bind="+t.TempDir()+":/srv/disk", "--system-call-filter=@swap")
 	t.Cleanup(func() { m.Run("swapoff", "/srv/disk/swap") }) // of a test that failed
 	found := m.Print()

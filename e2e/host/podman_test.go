@@ -8,6 +8,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // bystanders are somebody's container, network and volume, with which golem has nothing to
@@ -126,7 +127,7 @@ podman rmi localhost/pulled:1`)
 	// A change makes a new one, and says what that loses. If golem dies in it, recovery gives back what was there.
 	m.Declare(webContainer("two", ""))
 	was := m.Pods()
-	i := harness.Drawn(t, 10, 1)[0]
+	i := steady.Some(t, 10, 1)[0]
 	struck := s.At(1+i/2, []string{machine.KilledAtStart, machine.KilledAtEnd}[i%2], func() { m.Run("golem", "apply", "--auto-approve", machine.Site) })
 	m.Golem(0, "recover")
 	if diff := harness.Difference(was, m.Pods()); struck == "" || diff != "" {

@@ -78,10 +78,7 @@ func TestProcessUndeclaredRedeclaredAndChangedAgainAndAgain(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
 	found := m.Print()
-	times := 4
-	if steady.Soaking {
-		times = 10
-	}
+	times := steady.Pick(steady.Soak, 4, 10)
 	for i := range times {
 		m.Declare(machine.Processes(fmt.Sprint("word", i), "daily"))
 		m.Apply()

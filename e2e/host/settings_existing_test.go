@@ -61,6 +61,7 @@ func testParametersBootInOrder(t *testing.T, m *machine.Machine) {
 }
 
 func testReleasedParameterFiles(t *testing.T, m *machine.Machine) {
+	machine.NeedReleased(t)
 	m.Declare(forwardAll + sysctlOf("net.ipv4.conf.lo.forwarding", "1"))
 	applyAsReleased(m)
 	harness.Says(t, m.Plan(), "No changes.")

@@ -35,7 +35,7 @@ func tryLocales(t *testing.T, m *machine.Machine) {
 	m.Declare("file \"/etc/before\" { content = \"x\" }\nlocale \"de_XX.UTF-8\" {}\n")
 	harness.Says(t, m.Golem(1, "apply", "--auto-approve", machine.Site).Stderr, "no description of de_XX")
 	m.Same("after what was refused", found)
-	if steady.Soaking { // the walk applies and destroys many times; to destroy takes no program
+	if steady.Soak.Runs() { // the walk applies and destroys many times; to destroy takes no program
 		machine.NewSaboteur(m, "localedef").Walk("apply", scroll)
 	}
 	m.Declare(scroll)

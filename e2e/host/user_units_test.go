@@ -249,11 +249,14 @@ func testAUsersUnitSurvivesEveryKill(t *testing.T, m *machine.Machine) {
 	m.Destroy()
 	const calls = 24 // fewer than either run has
 	first := 1
-	if !steady.Soaking {
-		first += harness.Drawn(t, calls, 1)[0]
+	if !steady.Soak.Runs() {
+		first += steady.Some(t, calls, 1)[0]
 	}
-	for _, act := range harness.Drawn(t, len(machine.Walks), 1) {
+	for _, act := range steady.Outer(t, len(machine.Walks), 1) {
 		for n, killed := first, true; killed && !t.Failed(); n += 6 { // most calls only wait for an answer
+			if steady.Soak.Runs() && !steady.InShard(t, act+n/6) {
+				continue
+			}
 			if machine.Walks[act] == "destroy" {
 				m.Apply()
 			}
@@ -272,7 +275,7 @@ func testAUsersUnitSurvivesEveryKill(t *testing.T, m *machine.Machine) {
 			if now := state(); now != found {
 				t.Errorf("%s, killed at call %d, leaves after destroy:\n%s", machine.Walks[act], n, now)
 			}
-			killed = left <= 0 && steady.Soaking
+			killed = left <= 0 && steady.Soak.Runs()
 		}
 	}
 }

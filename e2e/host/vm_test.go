@@ -124,11 +124,12 @@ mkfs.vfat -n EFI -C efi.img 40000
 mkfs.ext4 -q -L data data.img 64M
 truncate -s 320M pool.img; mkfs.btrfs -q -L pool pool.img`
 
-// bootVM boots a new virtual machine, in a soak.
+// bootVM boots a new virtual machine.
 func bootVM(t *testing.T) *vm {
 	t.Helper()
-	if !steady.Soaking || runtime.GOARCH != "amd64" {
-		t.Skip("an emulated amd64 machine takes minutes: make soak boots it")
+	steady.Qemu.Only(t, "an emulated machine takes minutes")
+	if runtime.GOARCH != "amd64" {
+		t.Skip("the virtual machine is an amd64")
 	}
 	machine.Need(t)
 	images, err := vmImages()

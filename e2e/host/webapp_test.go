@@ -39,7 +39,7 @@ cp -r ` + dir + `/app /srv/repo/shop; cd /srv/repo/shop; git init -q; git add .;
 	harness.Says(t, m.Page(8080), "visits: 2")
 	logsIn()
 
-	if !machine.WithMariaDB { // removing the packages and installing them again takes longer than all above
+	if !machine.LongDatabases(t) { // removing the packages and installing them again takes longer than all above
 		return
 	}
 	gone := m.Golem(0, "destroy", "--auto-approve", "--name", "web-app").Stdout

@@ -71,7 +71,7 @@ func TestShellsComplete(t *testing.T) {
 				{"golem graph --format d\ts.hcl\n", "digraph \"web\"", false},                     // a flag's own words
 				{"golem completion f\t | head -n 1\n", "# Completion of golem for fish", false},
 			} {
-				if !line.split && name != "bash" && !steady.Soaking {
+				if !line.split && name != "bash" && !steady.Soak.Runs() {
 					continue
 				}
 				from := len(term.Shown())

@@ -16,9 +16,7 @@ import (
 // TestThePackage installs golem as an administrator does: apt, the manual, the timer's run with somebody who hears of a
 // failure, an upgrade, removal and purge. The host is as it was then, but for the journal.
 func TestThePackage(t *testing.T) {
-	if !steady.Soaking {
-		t.Skip("the package is built and installed by make soak")
-	}
+	steady.Programs.Only(t, "it builds and installs the package")
 	t.Parallel()
 	old, now := machine.DebianPackage(t, 1), machine.DebianPackage(t, 0)
 	one, err1 := os.ReadFile(now)
@@ -113,9 +111,7 @@ func TestThePackagesUnitNeverKillsDpkg(t *testing.T) {
 
 // TestGoInstallKnowsItsVersion: in a clone, go install makes a golem that says which commit it is of.
 func TestGoInstallKnowsItsVersion(t *testing.T) {
-	if !steady.Soaking {
-		t.Skip("golem is linked once more by make soak")
-	}
+	steady.Programs.Only(t, "it links golem once more, in a clone")
 	t.Parallel()
 	dir := t.TempDir()
 	run := func(in, name string, args ...string) string {

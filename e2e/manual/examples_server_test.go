@@ -78,7 +78,7 @@ func TestExamplesOfAServerComeChangeAndGo(t *testing.T) {
 			t.Errorf("the parameters are not as they were:\n%s", harness.Difference(strings.Split(network, "\n"), strings.Split(now, "\n")))
 		}
 	})
-	if !steady.Soaking {
+	if !steady.InShard(t, 0) {
 		return
 	}
 	t.Run("database", func(t *testing.T) {

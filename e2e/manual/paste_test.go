@@ -12,10 +12,10 @@ import (
 	"golem/e2e/steady"
 )
 
-// installPackage installs golem's Debian package in a soak. Building it takes a minute, so other runs lay out its files.
+// installPackage installs golem's Debian package before a release. Building it takes a minute, so other runs lay out its files.
 func installPackage(m *machine.Machine, t *testing.T) {
 	t.Helper()
-	if !steady.Soaking {
+	if !steady.Programs.Runs() {
 		layOutPackage(m)
 		return
 	}

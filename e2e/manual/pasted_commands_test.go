@@ -57,7 +57,7 @@ printf 'Host web1\n  HostName 127.0.0.1\n  StrictHostKeyChecking accept-new\n' >
 
 func TestNeovimMarksAMistakeWithThePagesSettings(t *testing.T) {
 	if !machine.HasNewNeovim() {
-		t.Skip("it needs Debian 13's Neovim: make soak and GOLEM_SUITE=trixie run it")
+		t.Skip("it needs Debian 13's Neovim: make release-test PARTS=debian13 runs it")
 	}
 	t.Parallel()
 	m := machine.ServerHost(t)
@@ -70,9 +70,7 @@ func TestNeovimMarksAMistakeWithThePagesSettings(t *testing.T) {
 
 // VS Code itself is not at hand, so this shows only that the extension is complete.
 func TestThePagesExtensionForVSCodeInstalls(t *testing.T) {
-	if !steady.Soaking {
-		t.Skip("it needs npm and its registry: GOLEM_SOAK=1 runs it")
-	}
+	steady.Programs.Only(t, "it needs npm and its registry")
 	t.Parallel()
 	const loads = `node --check extension.js; node -p "require.resolve('vscode-languageclient/node') && require('./package.json').main"`
 	cmd := exec.Command("bash", "-ec", harness.Snippet(t, harness.ReadPage(t, "../../docs/editors.md"), "vscode")+loads)

@@ -144,7 +144,7 @@ func followAnsible(t *testing.T, m *machine.Machine, p *manualPage) {
 	try, untry := p.snippet("try"), p.snippet("untry")
 	t.Run("playbook", func(t *testing.T) {
 		if !machine.WithAnsible() {
-			t.Skip("make soak and GOLEM_ANSIBLE=1 install Ansible")
+			t.Skip("make release-test PARTS=programs and GOLEM_ANSIBLE=1 install Ansible")
 		}
 		own := *m
 		own.T = t

@@ -21,13 +21,8 @@ func aptBlock(name string, purge bool) string {
 	return fmt.Sprintf("apt %q {}\n", name)
 }
 
-// inCI returns the first of some cases, and in a soak all of them.
-func inCI[T any](all ...T) []T {
-	if steady.Soaking {
-		return all
-	}
-	return all[:1]
-}
+// inCI returns the first of some packages, and all of them before a release.
+func inCI[T any](all ...T) []T { return steady.Pick(steady.Packages, all[:1], all) }
 
 func TestRealServersGoWithoutATrace(t *testing.T) {
 	t.Parallel()
@@ -112,9 +107,7 @@ func unnamed(lines []string, text string) []string {
 
 // Each package is applied and destroyed alone. Only one whose data stayed is then purged with purge = true.
 func TestCommonPackagesComeBackExactly(t *testing.T) {
-	if !steady.Soaking {
-		t.Skip("it takes a quarter of an hour: GOLEM_SOAK=1 runs it")
-	}
+	steady.Packages.Only(t, "it takes a quarter of an hour")
 	var ran, exact, purged atomic.Int64
 	t.Cleanup(func() {
 		t.Logf("%d of %d packages came back exactly, %d of them with purge = true", exact.Load(), ran.Load(), purged.Load())

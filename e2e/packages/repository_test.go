@@ -55,7 +55,7 @@ apt "far" {}
 	tryPackageFile(t, m)
 
 	m.Write(machine.Site+"/far.asc", key)
-	if steady.Soaking { // each walk applies and destroys many times
+	if steady.Soak.Runs() { // each walk applies and destroys many times
 		s := machine.NewSaboteur(m, "apt-get")
 		s.Walk("apply", scroll)
 		s.Walk("destroy", scroll)

@@ -47,7 +47,7 @@ func unmade(m *machine.Machine, ways int, packages ...string) {
 	m.T.Helper()
 	found := m.Print()
 	all := slices.Sorted(maps.Keys(unmadeBy))
-	for _, i := range harness.Drawn(m.T, len(all), ways) {
+	for _, i := range steady.Some(m.T, len(all), ways) {
 		unmadeBy[all[i]](m, packages)
 		m.Same(all[i], found)
 		if m.T.Failed() {
@@ -75,7 +75,7 @@ func testAPackageOfARunThatIsTakenBackIsAsIfItNeverWas(t *testing.T, m *machine.
 
 	// Several in one transaction. cron's scripts make a group, and its service files in /run; nginx's make a first page.
 	several := []string{`apt "app" {}`, `apt "cron" {}`}
-	if steady.Soaking {
+	if steady.Soak.Runs() {
 		several = append(several, `apt "nginx-light" {}`)
 	}
 	unmade(m, 1, several...)

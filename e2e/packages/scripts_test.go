@@ -8,6 +8,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // TestPackageScriptsAreUndone has one host for rules of what the scripts of packages change.
@@ -250,7 +251,7 @@ func testKillsOfGolemAndOfItsListenerAreSettled(t *testing.T, m *machine.Machine
 			all = append(all, kill{point, victims})
 		}
 	}
-	for _, i := range harness.Drawn(t, len(all), 2) {
+	for _, i := range steady.Some(t, len(all), 2) {
 		k, command := all[i], "apply"
 		if strings.HasSuffix(k.point, "rm") {
 			m.Apply()

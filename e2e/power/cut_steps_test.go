@@ -18,12 +18,13 @@ import (
 // TestACutAtAnyStepLosesNothing boots from each state that the disks have during an apply and a destroy. The journal must be
 // whole, every other time an apply must give the applied host, and destroy must give the original one.
 func TestACutAtAnyStepLosesNothing(t *testing.T) {
-	if !steady.Soaking {
-		t.Skip("it boots hundreds of hosts: make soak runs it")
-	}
+	steady.Soak.Only(t, "it boots hundreds of hosts")
 	t.Parallel()
 	tree := sampleTree(t)
-	for _, s := range samples.All(t) {
+	for i, s := range samples.All(t) {
+		if !steady.InShard(t, i) { // a sample with all its cuts, since their number differs from run to run
+			continue
+		}
 		t.Run(s.Name, func(t *testing.T) {
 			t.Parallel()
 			m := bootOnDisks(t, tree)

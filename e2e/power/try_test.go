@@ -11,6 +11,7 @@ import (
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/internal/samples"
+	"golem/e2e/steady"
 )
 
 var (
@@ -89,20 +90,12 @@ func TestAKillWhilePackagesArePutInPlaceLeavesDpkgInOrder(t *testing.T) {
 			if t.Logf("%d steps", steps); steps < 5 {
 				t.Fatalf("golem %s has only %d steps", act, steps)
 			}
-			for _, i := range crashSteps(t, steps) {
+			for _, i := range steady.Some(t, steps, 1) {
 				killAt(i+1, false)
 				killAt(i+1, true)
 			}
 		})
 	}
-}
-
-// crashSteps returns which of some steps to crash at.
-func crashSteps(t *testing.T, steps int) []int {
-	if !machine.WithAllInstallers {
-		return harness.Drawn(t, steps, 1)
-	}
-	return harness.Drawn(t, steps, steps)
 }
 
 // packageNames lists the names and inodes in the directories that tryPackages changes.
@@ -144,7 +137,7 @@ func TestACutWhilePackagesArePutInPlaceLeavesDpkgInOrder(t *testing.T) {
 	cuts := slices.Concat(m.cutsDuring(tryPackages), m.cutsDuring(machine.DestroySite))
 	m.Cut()
 	t.Logf("%d cuts", len(cuts))
-	for _, i := range crashSteps(t, len(cuts)) {
+	for _, i := range steady.Some(t, len(cuts), 1) {
 		t.Run(cuts[i].name, func(t *testing.T) {
 			t.Parallel()
 			m := bootOnDisks(t, tree, cuts[i].images...)

@@ -2,6 +2,7 @@ package released
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -100,6 +101,10 @@ var olderEntries = []olderEntry{
 // Today's writes anew only what a program reads otherwise than declared, and undoes all of it exactly, also beneath
 // lines that people have written.
 func TestReleasedEntriesAreTakenOver(t *testing.T) {
+	harness.AsRoot(t, "give files to their owners")
+	if *makeReleased != "" {
+		recordEntries(t, *makeReleased)
+	}
 	folders, err := filepath.Glob(releases + "/*/host.hcl")
 	if err != nil || len(folders) < 2 {
 		t.Fatalf("there is no release in %s: %v", releases, err)
@@ -111,15 +116,14 @@ func TestReleasedEntriesAreTakenOver(t *testing.T) {
 		}
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			golem := machine.ReleasedGolem(t, commit)
-			b := olderBox(t, golem)
+			b := olderBox(t, commit)
 			for _, f := range olderEntries {
 				b.Write("tree"+f.path, "# by hand\n"+b.Read("tree"+f.path))
 			}
 			b.Destroy()
 			wantOlder(b, "undone beneath a line by hand", func(f olderEntry) string { return "# by hand\n" + f.text })
 
-			b = olderBox(t, golem)
+			b = olderBox(t, commit)
 			left := map[string]string{}
 			for _, f := range olderEntries {
 				left[f.path] = b.Read("tree" + f.path)
@@ -133,8 +137,21 @@ func TestReleasedEntriesAreTakenOver(t *testing.T) {
 	}
 }
 
-// olderBox is a tree whose files a released golem has edited.
-func olderBox(t *testing.T, golem string) *harness.Box {
+// entriesOf returns the archive with the tree, the scroll and the journal of a release that has edited olderEntries.
+func entriesOf(commit string) string { return "../testdata/released-entries/" + commit + ".tar.gz" }
+
+// olderBox returns a tree whose files a released golem has edited.
+func olderBox(t *testing.T, commit string) *harness.Box {
+	t.Helper()
+	b := harness.NewBox(t)
+	b.Must(os.RemoveAll(b.Tree))
+	b.Must(unpack(entriesOf(commit), b.Dir))
+	b.Want(0, "state", "rebind")
+	return b
+}
+
+// recordEntries has a released golem edit olderEntries, and packs the result.
+func recordEntries(t *testing.T, commit string) {
 	t.Helper()
 	b := harness.NewBox(t)
 	var scroll strings.Builder
@@ -150,11 +167,11 @@ func olderBox(t *testing.T, golem string) *harness.Box {
 	}
 	b.Declare(scroll.String())
 	cmd := b.Command("apply", "--auto-approve", b.Scroll)
-	cmd.Path = golem
+	cmd.Path = machine.ReleasedGolem(t, commit)
 	if a := b.Finish(cmd); a.Code != 0 {
 		t.Fatalf("the released golem: exit %d\n%s%s", a.Code, a.Stdout, a.Stderr)
 	}
-	return b
+	b.Must(pack(b.Dir, entriesOf(commit)))
 }
 
 // wantOlder wants a text in each file.

@@ -3,11 +3,13 @@ package released
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/steady"
 )
@@ -15,8 +17,9 @@ import (
 // TestReleasedHostsStay: a released golem, built from this repository's history, puts on a
 // booted host what no file tree can have, in two versions. Today's golem goes on from there:
 // it plans no change, tells all that the release tells of it in JSON, brings a third version,
-// rolls it back, and gives back the whole host.
+// rolls it back, and gives back the whole host. A soak takes only the newest release.
 func TestReleasedHostsStay(t *testing.T) {
+	machine.NeedReleased(t)
 	t.Parallel()
 	machine.Need(t)
 	scrolls, err := filepath.Glob(releases + "/*/host.hcl")
@@ -32,6 +35,9 @@ func TestReleasedHostsStay(t *testing.T) {
 		})
 	}
 	slices.SortStableFunc(scrolls, func(a, b string) int { return releasedAt(t, a) - releasedAt(t, b) })
+	if !steady.Upgrades.Runs() {
+		scrolls = scrolls[len(scrolls)-1:]
+	}
 	hosts := map[string][]string{} // releases that begin with the same host share one
 	for _, scroll := range scrolls {
 		script, err := os.ReadFile(filepath.Join(filepath.Dir(scroll), "host.sh"))
@@ -40,7 +46,6 @@ func TestReleasedHostsStay(t *testing.T) {
 		}
 		hosts[string(script)] = append(hosts[string(script)], scroll)
 	}
-	whole := scrolls[len(scrolls)-1] // the others go on to a plan and to destroy, but for a soak
 	for script, scrolls := range hosts {
 		t.Run("from "+filepath.Base(filepath.Dir(scrolls[0])), func(t *testing.T) {
 			t.Parallel()
@@ -49,8 +54,8 @@ func TestReleasedHostsStay(t *testing.T) {
 			m.Write(machine.Site+"/host.sh", script)
 			m.Sh("cd " + machine.Site + " && sh -eu host.sh")
 			found := m.Print()
-			inTurn := [][]string{scrolls} // each release goes on from the one before, in a soak also from a host without golem
-			if steady.Soaking && len(scrolls) > 1 {
+			inTurn := [][]string{scrolls} // each release goes on from the one before, and also from a host without golem
+			if len(scrolls) > 1 {
 				for _, scroll := range scrolls {
 					inTurn = append(inTurn, []string{scroll})
 				}
@@ -60,7 +65,7 @@ func TestReleasedHostsStay(t *testing.T) {
 				t.Run(filepath.Base(filepath.Dir(last)), func(t *testing.T) {
 					own := *m
 					own.T = t
-					goesOnFrom(&own, t, scrolls, found, last == whole || steady.Soaking)
+					goesOnFrom(&own, t, scrolls, found)
 				})
 			}
 		})
@@ -68,42 +73,53 @@ func TestReleasedHostsStay(t *testing.T) {
 }
 
 // goesOnFrom has releases' golems put their scrolls on the host, one after the other, and today's go on from there.
-func goesOnFrom(m *machine.Machine, t *testing.T, scrolls []string, found []string, wholly bool) {
+func goesOnFrom(m *machine.Machine, t *testing.T, scrolls []string, found []string) {
 	m.Sh("rm -rf /var/lib/golem") // no golem was here
-	for i, scroll := range scrolls {
+	for _, scroll := range scrolls {
 		m.CopyIn(machine.ReleasedGolem(t, filepath.Base(filepath.Dir(scroll))), oldGolem)
 		m.Must("chmod", "755", oldGolem)
 		m.CopyIn(scroll, machine.Site+"/main.hcl")
-		if wholly || i < len(scrolls)-1 {
-			m.Must(oldGolem, "apply", "--auto-approve", "--var", "version=1", machine.Site)
-		}
+		m.Must(oldGolem, "apply", "--auto-approve", "--var", "version=1", machine.Site)
 	}
 	m.Must(oldGolem, "apply", "--auto-approve", machine.Site)
 	m.Golem(0, "state", "check")
 	m.Golem(0, "plan", "--detailed-exitcode", machine.Site)
-	if wholly {
-		for _, args := range [][]string{
-			{"state", "export"},
-			{"history", "--json"},
-			{"show", "--json", "web@2"},
-			{"plan", "--json", "--var", "version=3", machine.Site},
-			{"plan", "--json", "--destroy", machine.Site},
-		} {
-			releasedAnswer{Args: args, Output: m.Must(append([]string{oldGolem}, args...)...)}.compare(t, m.Golem(0, args...).Stdout)
-		}
-		m.Apply("--var", "version=3")
-		m.Golem(0, "rollback", "--auto-approve")
-		m.Golem(0, "plan", "--detailed-exitcode", machine.Site)
+	for _, args := range [][]string{
+		{"state", "export"},
+		{"history", "--json"},
+		{"show", "--json", "web@2"},
+		{"plan", "--json", "--var", "version=3", machine.Site},
+		{"plan", "--json", "--destroy", machine.Site},
+	} {
+		releasedAnswer{Args: args, Output: m.Must(append([]string{oldGolem}, args...)...)}.compare(t, m.Golem(0, args...).Stdout)
 	}
+	m.Apply("--var", "version=3")
+	m.Golem(0, "rollback", "--auto-approve")
+	m.Golem(0, "plan", "--detailed-exitcode", machine.Site)
 	m.Destroy()
-	m.Same("after destroy", found)
+	if diff := harness.Difference(withoutListTimes(found), withoutListTimes(m.Print())); diff != "" {
+		t.Errorf("after destroy, the host is not as it was:\n%s", diff)
+	}
+}
+
+// reinstalled matches dpkg's lists of the packages that a release removes and destroy installs again. dpkg writes them anew.
+var reinstalled = regexp.MustCompile(`^"/var/lib/dpkg/info/(old-a|old-b|rival)\.(list|md5sums)" `)
+
+func withoutListTimes(lines []string) []string {
+	lines = slices.Clone(lines)
+	for i, line := range lines {
+		if reinstalled.MatchString(line) {
+			lines[i] = machine.Timed.ReplaceAllString(line, "")
+		}
+	}
+	return lines
 }
 
 // releasedAt is how many commits a scroll's release has: those of a later one are more.
 func releasedAt(t *testing.T, scroll string) int {
 	t.Helper()
 	commit := filepath.Base(filepath.Dir(scroll))
-	machine.ReleasedGolem(t, commit) // it says what a clone without the commit lacks
+	machine.NeedCommit(t, commit)
 	out, err := machine.OfHistory("rev-list", "--count", commit).Output()
 	if err != nil {
 		t.Fatal(err)

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
-	"golem/e2e/steady"
 )
 
 // releases is where what released golems left lies: a folder for each release, called as its
@@ -44,10 +43,6 @@ func TestReleasedTreesStay(t *testing.T) {
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("there is no released tree in %s: %v", releases, err)
 	}
-	whole := map[string]string{} // by what is in it, the archive that is asked everything
-	for _, archive := range archives {
-		whole[filepath.Base(archive)] = archive
-	}
 	for _, archive := range archives {
 		name, _ := filepath.Rel(releases, strings.TrimSuffix(archive, ".tar.gz"))
 		t.Run(name, func(t *testing.T) {
@@ -56,9 +51,6 @@ func TestReleasedTreesStay(t *testing.T) {
 			b.Must(os.RemoveAll(b.Tree))
 			b.Must(unpack(archive, b.Dir))
 			for _, released := range releasedAnswers(b) {
-				if released.onlyShows() && archive != whole[filepath.Base(archive)] && !steady.Soaking {
-					continue
-				}
 				released.compare(t, released.ask(b, golem))
 			}
 			b.Same("after all was undone", strings.Split(strings.TrimSpace(b.Read("found")), "\n"))
@@ -71,20 +63,6 @@ type releasedAnswer struct {
 	Args   []string `json:"args"`
 	Exit   int      `json:"exit"`
 	Output string   `json:"output"`
-}
-
-// onlyShows says that a command changes nothing, and shows what is in an export or a plan of all as well. One release is asked
-// that at every run.
-func (r releasedAnswer) onlyShows() bool {
-	switch r.Args[0] {
-	case "show", "kept", "validate":
-		return true
-	case "state":
-		return r.Args[1] == "list" || r.Args[1] == "show"
-	case "plan":
-		return slices.ContainsFunc([]string{"--no-observe", "--drift", "--destroy", "--var"}, func(flag string) bool { return slices.Contains(r.Args, flag) })
-	}
-	return false
 }
 
 func releasedAnswers(b *harness.Box) []releasedAnswer {

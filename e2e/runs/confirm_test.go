@@ -8,6 +8,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // returned waits until an unconfirmed run is taken back and nothing stands ready any more.
@@ -245,7 +246,7 @@ func TestSSHDBrokenOrStoppedComesBackByItself(t *testing.T) {
 		{"stopped, and a reboot", stoppedSSHD, true, false},
 		{"stopped, and cut at that moment", stoppedSSHD, false, true},
 	}
-	for _, i := range harness.Drawn(t, len(cases), 2) {
+	for _, i := range steady.Some(t, len(cases), 2) {
 		c := cases[i]
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -332,7 +333,7 @@ func lets(m *machine.Machine) bool { return m.Run("ssh", "root@127.0.0.1", "true
 // something that stands ready to take that back, and what stands ready goes in the end.
 func TestConfirmSurvivesEveryKill(t *testing.T) {
 	t.Parallel()
-	for _, i := range harness.Drawn(t, 3, 1) {
+	for _, i := range steady.Outer(t, 3, 1) {
 		act := []string{"apply", "confirm", "recover"}[i]
 		t.Run(act, func(t *testing.T) {
 			t.Parallel()
@@ -358,7 +359,7 @@ func TestConfirmSurvivesEveryKill(t *testing.T) {
 			if calls < 3 {
 				t.Errorf("%s called systemctl %d times", act, calls)
 			}
-			for _, i := range harness.Drawn(t, calls*len(ways), 2) {
+			for _, i := range steady.Some(t, calls*len(ways), 2) {
 				run()
 				at := s.At(1+i/len(ways), ways[i%len(ways)], func() { m.Run(args...) })
 				if at != "" && act == "apply" && m.Read("/etc/motd") == "new\n" && strings.Count(returnUnits(m), "\n") < 4 {

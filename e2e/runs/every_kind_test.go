@@ -2,7 +2,6 @@ package runs
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -139,7 +138,7 @@ func someLeaves(pick func(name string) bool, round int) string {
 	).Replace(text)
 }
 
-// TestEveryKindAtOnceComesBack applies a scroll of all kinds, killed half way at first, in a soak then random parts of it with
+// TestEveryKindAtOnceComesBack applies a scroll of all kinds, killed half way at first, in a search then random parts of it with
 // other contents, and at the end takes all back: the whole host is as it was, and its second plan was empty each time.
 func TestEveryKindAtOnceComesBack(t *testing.T) {
 	t.Parallel()
@@ -162,12 +161,7 @@ tar czf /root/site/tool.tar.gz -C /tmp/1 tool-1 && rm -r /tmp/1`)
 			t.Errorf("the scroll has no %s", kind)
 		}
 	}
-	rounds, seed := 0, uint64(7)
-	if steady.Soaking {
-		rounds, seed = 20, rand.Uint64()
-		t.Logf("seed %d", seed)
-	}
-	draw := rand.New(rand.NewPCG(seed, 0))
+	rounds, draw := steady.Tries(0, 4), steady.Rand(t, 0)
 	for round := 0; round <= rounds; round++ {
 		if round > 0 {
 			m.Declare(someLeaves(func(string) bool { return draw.IntN(3) > 0 }, round))

@@ -9,6 +9,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // everyGlyph are the glyphs of a leaf that holds every kind, in one of two versions: each is
@@ -157,14 +158,14 @@ func testALeafThatFailsAnywhereIsWhatItWas(t *testing.T, m *machine.Machine) {
 		},
 	}
 	names := slices.Sorted(maps.Keys(situations))
-	for _, i := range harness.Drawn(t, len(names), 1) {
+	for _, i := range steady.Outer(t, len(names), 1) {
 		name, begin := names[i], situations[names[i]]
 		found := m.Print()
 		glyphs := begin(m)
 		before := less(m.Print())
 		pid := m.Must("systemctl", "show", "-P", "MainPID", "fl-busy.service")
 		places := len(everyGlyph("1")) + 1
-		for _, k := range harness.Drawn(t, places, 1) {
+		for _, k := range steady.Some(t, places, 1) {
 			broken := whatBreaks[k%len(whatBreaks)]
 			scroll, hosts := glyphs(k, broken[0])
 			at := fmt.Sprintf("%s, %q at %d", name, broken[1], k)
@@ -189,7 +190,7 @@ func testALeafThatFailsAnywhereIsWhatItWas(t *testing.T, m *machine.Machine) {
 // begun; the next run goes on from there.
 func testALeafThatIsKeptStandsUpToWhatFailed(t *testing.T, m *machine.Machine) {
 	found := m.Print()
-	for _, n := range harness.Drawn(t, 3, 1) {
+	for _, n := range steady.Some(t, 3, 1) {
 		k := 4 * n
 		broken := whatBreaks[n]
 		m.Declare(wholeScroll("keep", with(everyGlyph("1"), k, broken[0]), 1))

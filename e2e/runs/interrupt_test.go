@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // An interrupt is told as one, whatever golem was asking the host just then: never as a
@@ -56,7 +56,7 @@ process "own" { command = ["sleep", "infinity"] }
 			m.Must("systemctl", "start", "runs")
 		}
 	}
-	for _, n := range harness.Drawn(t, moments, 1) {
+	for _, n := range steady.Some(t, moments, 1) {
 		interrupt(whole * time.Duration(n+1) / moments)
 	}
 	for after := whole / 2; codes[130] == 0 && after > time.Millisecond; after /= 2 { // golem was faster than before

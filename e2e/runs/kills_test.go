@@ -5,6 +5,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // counted is how many calls a run makes.
@@ -26,7 +27,7 @@ func TestProcessSurvivesEveryKill(t *testing.T) {
 // that change the host, of a scroll of all kinds.
 func testEveryKindSurvivesEveryKill(t *testing.T, m *machine.Machine) {
 	s := machine.NewSaboteur(m, "systemctl", "apt-get", "useradd", "userdel")
-	for _, i := range harness.Drawn(t, len(machine.Walks), 1) {
+	for _, i := range steady.Outer(t, len(machine.Walks), 1) {
 		s.Walk(machine.Walks[i], everyKindInOneLeaf)
 	}
 }
@@ -37,7 +38,7 @@ func testDpkgKilledUnderAptIsSettled(t *testing.T, m *machine.Machine) {
 	m.Write("/etc/apt/apt.conf.d/99saboteur", "Dir::Bin::dpkg \"/usr/local/bin/dpkg\";\n")
 	t.Cleanup(func() { m.Run("rm", "/etc/apt/apt.conf.d/99saboteur") })
 	s := machine.NewSaboteur(m, "dpkg")
-	for _, i := range harness.Drawn(t, len(machine.Walks), 1) {
+	for _, i := range steady.Outer(t, len(machine.Walks), 1) {
 		s.Walk(machine.Walks[i], "apt \"law-a\" {}\napt \"law-d\" {}\n")
 	}
 }

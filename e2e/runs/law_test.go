@@ -83,11 +83,8 @@ func lawScroll(r *rand.Rand, without string) string {
 // packages, units, files and processes stand, the host after them is the host after the
 // last alone, a second apply finds nothing to do, and destroy gives the host back.
 func testLawOnARealHost(t *testing.T, m *machine.Machine) {
-	rounds, most := 1, 1
-	if steady.Soaking {
-		rounds, most = 60, 3
-	}
-	r := harness.Randomly(t, 1)
+	rounds, most := steady.Tries(1, 3), steady.Tries(1, 3)
+	r := steady.Rand(t, 1)
 	found := m.Print()
 	for round := range rounds {
 		without := []string{`apt "law-d"`, `file "/etc/law-d.conf"`}[r.IntN(2)]
@@ -101,7 +98,7 @@ func testLawOnARealHost(t *testing.T, m *machine.Machine) {
 		}
 		settle(last)
 		alone := machine.WithoutTimes(m.Print())
-		if steady.Soaking { // else the others come upon it
+		if steady.Search.Runs() { // else the others come upon it
 			m.Destroy()
 			m.Same(fmt.Sprintf("round %d, after destroy of the last alone,\n%s", round, last), found)
 		}
@@ -124,10 +121,7 @@ func testLawOnARealHost(t *testing.T, m *machine.Machine) {
 func testExactReturnOfAWholeHost(t *testing.T, m *machine.Machine) {
 	var ten []machine.Package
 	var glyphs strings.Builder
-	more := 3
-	if steady.Soaking {
-		more = 10
-	}
+	more := steady.Pick(steady.Soak, 3, 10)
 	for i := range more {
 		name := fmt.Sprintf("ten-%d", i)
 		ten = append(ten, machine.Package{

@@ -33,7 +33,7 @@ var (
 		{name: "line", text: "line \"l\" {\n  path = \"DIR/in\"\n  line = \"new\"\n}", find: "echo old >DIR/in"},
 		{name: "checkout", text: `git "DIR/in" { source = "/srv/up" }`, find: "git clone -q /srv/up DIR/in"},
 	}
-	// everydayPairs are those of a normal run. A soak has all.
+	// everydayPairs are those of a normal run. The shards of a soak have all.
 	everydayPairs = []string{
 		"new file in new checkout", "new checkout in new home", "new directory in new mount", "found line in found checkout",
 		"new checkout in found directory",
@@ -45,11 +45,13 @@ var (
 func TestPairsOfKindsSettleAndComeBack(t *testing.T) {
 	t.Parallel()
 	var all []machine.Rule
+	pairs := 0
 	for _, outer := range outerParts {
 		for _, inner := range innerParts {
 			for _, past := range [][2]string{{"new", "new"}, {"found", "new"}, {"found", "found"}} {
 				name := past[1] + " " + inner.name + " in " + past[0] + " " + outer.name
-				if steady.Soaking || slices.Contains(everydayPairs, name) {
+				pairs++
+				if steady.InShard(t, pairs) || slices.Contains(everydayPairs, name) {
 					all = append(all, machine.Rule{Name: name, Test: func(_ *testing.T, m *machine.Machine) {
 						tryPair(m, outer, inner, past[0] == "found", past[1] == "found")
 					}})

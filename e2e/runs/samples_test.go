@@ -22,8 +22,8 @@ func TestEveryKindHasASample(t *testing.T) {
 // TestSamplesDoWhatTheirTableSays checks the table itself: the paths exist, version 2 is a change, the drift needs a
 // repair, and destroy restores the host.
 func TestSamplesDoWhatTheirTableSays(t *testing.T) {
-	if !steady.Soaking && os.Getenv("GOLEM_SAMPLES") == "" {
-		t.Skip("the laws run the samples; GOLEM_SAMPLES=1 or GOLEM_SOAK=1 checks their table, too")
+	if os.Getenv("GOLEM_SAMPLES") == "" {
+		steady.OneShard(t, "the laws run the samples, and GOLEM_SAMPLES=1 checks their table")
 	}
 	t.Parallel()
 	m := machine.BootPodman(t)

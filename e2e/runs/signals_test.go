@@ -67,14 +67,11 @@ var endings = map[string]func(m *machine.Machine, cmd *exec.Cmd){
 // was in flight is taken back and committed, and the host is what the journal says; after
 // a second the next run settles it. In the end destroy gives the host back.
 func testSignalsAtRandomInstants(t *testing.T, m *machine.Machine) {
-	times := 2
-	if steady.Soaking {
-		times = 50
-	}
+	times := steady.Tries(2, 12)
 	pairs := [][]string{{"SIGINT", "two SIGINTs"}, {"SIGTERM", "SIGHUP"}, {"two SIGHUPs", "terminal"}, {"SIGINT", "SIGTERM"}}
-	for _, n := range harness.Drawn(t, len(pairs), 1) {
+	for _, n := range steady.Some(t, len(pairs), 1) {
 		ways := pairs[n]
-		r := harness.Randomly(t, uint64(n))
+		r := steady.Rand(t, uint64(n))
 		m.Unit("law-once.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecReload=/bin/true\n[Install]\nWantedBy=multi-user.target\n")
 		m.Declare(signalScroll)
 		found := m.Print()
@@ -83,7 +80,7 @@ func testSignalsAtRandomInstants(t *testing.T, m *machine.Machine) {
 		m.Apply()
 		whole["apply"] = time.Since(began)
 		whole["destroy"] = whole["apply"]
-		if steady.Soaking {
+		if steady.Search.Runs() {
 			began = time.Now()
 			m.Destroy()
 			whole["destroy"] = time.Since(began)
@@ -92,7 +89,7 @@ func testSignalsAtRandomInstants(t *testing.T, m *machine.Machine) {
 		codes := map[string]int{}
 		for i := range times {
 			act := []string{"destroy", "apply"}[i%2]
-			if steady.Soaking {
+			if steady.Search.Runs() {
 				act = []string{"apply", "apply", "destroy"}[r.IntN(3)]
 			}
 			way := ways[i%len(ways)]

@@ -95,11 +95,8 @@ func TestUndoOnARealHost(t *testing.T) {
 	m.Unit("order-idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
 	m.Sh(`printf '#!/bin/sh\n' >/usr/local/bin/it; chmod 755 /usr/local/bin/it; mkdir /opt/it /law; useradd -r it`)
 	found := m.Print()
-	r := harness.Randomly(t, 2)
-	scrolls := 3
-	if steady.Soaking {
-		scrolls = 200
-	}
+	r := steady.Rand(t, 2)
+	scrolls := steady.Tries(3, 20)
 	var told strings.Builder
 	for range scrolls {
 		s := orderScroll(r.IntN)
@@ -115,7 +112,7 @@ func TestUndoOnARealHost(t *testing.T) {
 
 	m.Write("/root/other/main.hcl", "name = \"other\"\nfile \"/etc/other\" {\n  content = \"\"\n}\n")
 	m.Golem(0, "apply", "--auto-approve", "/root/other")
-	for _, i := range harness.Drawn(t, len(stuckUndos), 2) {
+	for _, i := range steady.Some(t, len(stuckUndos), 2) {
 		c := stuckUndos[i]
 		m.Declare("policy {\n  retry {\n    max_attempts = 1\n  }\n}\n" + c.scroll + "\n")
 		m.Apply()

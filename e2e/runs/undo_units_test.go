@@ -83,7 +83,7 @@ func TestEveryWayBackStartsWhatRunsOnTheOldFiles(t *testing.T) {
 	}
 	const fromBefore = "a rollback to before the service"
 	left := []string{"a failed leaf", "a recovery"}
-	if steady.Soaking { // this is a recovery and a return in one
+	if steady.Soak.Runs() { // this is a recovery and a return in one
 		left = append(left, "a return after a kill")
 	}
 	for _, names := range [][]string{left, {"a rollback", "a return"}, {fromBefore}} { // each on a host of its own

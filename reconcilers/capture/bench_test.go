@@ -16,7 +16,7 @@ import (
 // the bare command, and overhead/copy the same as a ratio to a copy of what it changed.
 func BenchmarkCapture(b *testing.B) {
 	files, large := 5_000, 200
-	if steady.Soaking {
+	if steady.Large.Runs() {
 		files, large = 50_000, 2_000
 	}
 	for name, script := range map[string][]op{

@@ -78,10 +78,7 @@ func TestManyNewFilesAreMovedAsOne(t *testing.T) {
 	b.exact(t, t.Fatalf, found, script)
 	before := b.print(t)
 	all := 0
-	step := 4
-	if steady.Soaking {
-		step = 1
-	}
+	step := steady.Every(4)
 	for end := 1; end <= all+step; end += step {
 		out := b.capture(t, script, Options{})
 		must(t, Keep(b.w, b.store, out.Paths))

@@ -43,15 +43,7 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	flag.Parse()
-	checks := "8" // each lays layers
-	if steady.Soaking {
-		checks = "1000"
-	}
-	if f := flag.Lookup("rapid.checks"); f.Value.String() == f.DefValue {
-		if err := f.Value.Set(checks); err != nil {
-			panic(err)
-		}
-	}
+	steady.Cases(8, 50) // each lays layers
 	os.Exit(m.Run())
 }
 

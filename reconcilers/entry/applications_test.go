@@ -56,10 +56,6 @@ func pyprojectFiles(t *testing.T) []suiteDoc {
 // TestTheLawsHoldOnFilesOfApplications edits the files that people edit most: each edit reads as
 // wished by another parser, moves no other line, and comes back to the byte.
 func TestTheLawsHoldOnFilesOfApplications(t *testing.T) {
-	more := 1
-	if steady.Soaking {
-		more = 60
-	}
 	for _, c := range []struct {
 		name          string
 		fewest, draws int
@@ -80,7 +76,11 @@ func TestTheLawsHoldOnFilesOfApplications(t *testing.T) {
 				}
 				files++
 				r := rand.New(rand.NewSource(int64(n)))
-				for range c.draws * more {
+				draws := c.draws
+				if steady.InShard(t, n) {
+					draws *= 60
+				}
+				for range draws {
 					edits += realEdits(t, doc.name, c.f, doc.text, v, c.read, r, refused)
 				}
 				linesStay(t, c.f, doc, v, r)

@@ -78,7 +78,7 @@ func TestEnvReadersAgree(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "env")
 	line := rapid.SampledFrom([]string{"", "# it's a note", "A=1", "A='x y'", "B=\"q\\$r\"", "B=\"x\ny\"", "D=", "E=\"a\\\nb\"", "  A=\"\\`\""})
 	value := rapid.StringOf(rapid.RuneFrom([]rune(" ab\"'\\#;=$`!~*?&|<>()[]{}\t\n\u00e4%")))
-	t.Cleanup(steady.Cases(40, 20_000))
+	t.Cleanup(steady.Cases(40, 1000))
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(line, 0, 6).Draw(t, "lines"), "\n")
 		w := Wish{Steps: steps(rapid.SampledFrom([]string{"A", "B", "NEW"}).Draw(t, "key")), Value: value.Draw(t, "value")}

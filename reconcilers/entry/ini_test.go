@@ -226,7 +226,7 @@ func TestINIGitAgrees(t *testing.T) {
 		"\tl = a  b", "[User]",
 	})
 	value := rapid.StringOf(rapid.RuneFrom([]rune(" ab\"'\\#;=[]\t\n\u00e4")))
-	t.Cleanup(steady.Cases(40, 20_000))
+	t.Cleanup(steady.Cases(40, 1000))
 	rapid.Check(t, func(t *rapid.T) {
 		text := "[user]\n\tname = x\n" + strings.Join(rapid.SliceOfN(line, 0, 8).Draw(t, "lines"), "\n")
 		w := Wish{Steps: steps(rapid.SampledFrom([]string{"user", `remote "o"`, "core", `branch "A.b"`}).Draw(t, "section"),

@@ -334,7 +334,7 @@ func TestKeywordSSHAgrees(t *testing.T) {
 		text := []byte(strings.Join(rapid.SliceOfN(line, 0, 8).Draw(t, "lines"), "\n"))
 		key := rapid.SampledFrom([]string{"User", "IdentityAgent", "ProxyCommand"}).Draw(t, "key")
 		w := Wish{Steps: steps(key), Value: value.Draw(t, "value")}
-		if asked++; asked > 25 && !steady.Soaking {
+		if asked++; asked > 25 && !steady.Search.Runs() {
 			return // it takes a while to answer
 		}
 		before := reads(t, text)

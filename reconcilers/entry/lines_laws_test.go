@@ -226,7 +226,7 @@ func pileLaws(t *rapid.T, f Format, text []byte, wishes []Wish) {
 
 // realFiles are the regular files of this machine and of the booted host's tree under some
 // folders, that a test takes; with sizes that an editor of lines meets. They are some hundred,
-// spread over all, and in a soak each.
+// spread over all, and in a soak those of its shard.
 func realFiles(t *testing.T, take func(path string) bool, folders ...string) []string {
 	t.Helper()
 	roots := []string{""}
@@ -258,7 +258,7 @@ func realFiles(t *testing.T, take func(path string) bool, folders ...string) []s
 	}
 	var files []string
 	seen := map[[sha256.Size]byte]bool{}
-	for _, path := range fewOf(found) {
+	for _, path := range fewOf(t, found) {
 		if info, err := os.Stat(path); err != nil || info.Size() >= 64<<10 {
 			continue
 		}
@@ -283,7 +283,7 @@ func filesBelow(dir string) []string {
 		if err == nil && e.Type().IsRegular() {
 			files = append(files, path)
 		}
-		if len(files) >= 15_000 && !steady.Soaking {
+		if len(files) >= 15_000 && !steady.Soak.Runs() {
 			return fs.SkipAll
 		}
 		return nil
@@ -301,15 +301,18 @@ func madeAt(path string) string {
 	return info.ModTime().UTC().Format(time.RFC3339Nano)
 }
 
-// fewOf is some hundred of many files, spread over them all, and in a soak each.
-func fewOf(files []string) []string {
+// fewOf returns some of many files, spread over them all, and in a soak also those of its shard.
+func fewOf(t *testing.T, files []string) []string {
 	const few = 80
-	if len(files) <= few || steady.Soaking {
+	if len(files) <= few {
 		return files
 	}
 	some := make([]string, few)
 	for i := range some {
 		some[i] = files[i*len(files)/few]
+	}
+	for _, i := range steady.First(t, len(files), 0) {
+		some = append(some, files[i])
 	}
 	return some
 }

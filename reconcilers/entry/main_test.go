@@ -8,9 +8,9 @@ import (
 	"golem/e2e/steady"
 )
 
-// TestMain draws more in the property tests where time is no matter.
+// TestMain draws more in the property tests in a search.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	steady.Cases(100, 20_000)
+	steady.Cases(100, 1000)
 	os.Exit(m.Run())
 }

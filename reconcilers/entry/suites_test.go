@@ -131,10 +131,6 @@ const mostTaken = 12
 // and TOML. One that is valid reads as wished by another parser and comes back to the byte;
 // one that is not is refused with its place, or keeps the same laws.
 func TestTheLawsHoldOnPublicTestSuites(t *testing.T) {
-	draws := 1
-	if steady.Soaking {
-		draws = 100
-	}
 	for _, c := range []struct {
 		name string
 		f    Format
@@ -158,6 +154,10 @@ func TestTheLawsHoldOnPublicTestSuites(t *testing.T) {
 					unread++
 				default:
 					invalid++
+				}
+				draws := 1
+				if steady.InShard(t, n) {
+					draws = 100
 				}
 				t.Run(doc.name, func(t *testing.T) {
 					r := rand.New(rand.NewSource(int64(n)))

@@ -78,7 +78,7 @@ find srv -name '*golem-*' -o -name '*.lock'; test ! -e srv/app/.git || git -C sr
 		return checkouts{}.Enact(g.t.Context(), g.w, noBackups{}, c)
 	}
 	before := g.sh(fingerprint)
-	for at := 1; ; at += stride {
+	for at := range steady.Steps(g.t, 1, stride) {
 		writes := 0
 		g.w.Host.Fault = func(string, string) error {
 			if writes++; writes >= at {
@@ -107,10 +107,7 @@ mkdir dir; echo 1 | tee f dir/a file gone >same; ln -s f link; commit
 rm -r dir file gone link; mkdir file; echo 2 | tee f dir file/b >link; chmod +x same; commit`))
 	one := Checkout{Commit: commits[0], Source: g.w.Host.Root + "/up"}
 	two := Checkout{Commit: commits[1], Source: "file://" + one.Source}
-	stride := 3
-	if steady.Soaking {
-		stride = 1
-	}
+	const stride = 3
 	g.crashEverywhere(Checkout{}, one, stride)
 	g.crashEverywhere(one, two, stride)
 	g.crashEverywhere(two, Checkout{}, 1)

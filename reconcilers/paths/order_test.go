@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"golem/e2e/steady"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -42,7 +43,7 @@ func TestGolemsOwnLayersStandAsTheLastScrollPutsThem(t *testing.T) {
 // The same holds for drawn scrolls, on files whose last line has no ending.
 func TestTheOrderOfEditsDoesNotDependOnEarlierScrolls(t *testing.T) {
 	for path, found := range map[string]string{"/a.yaml": "a: 0\nc:\n  n0: 1", "/b.yaml": "c:\n  n0: 1\nz: 0", "/c.yaml": "a: 0", "/a.env": "# top\nn0=1"} {
-		for seed := range HowMuch(3, 100) {
+		for _, seed := range steady.First(t, 100, 3) {
 			draw := rand.New(rand.NewPCG(uint64(seed), 0))
 			var all []*scrolls.Glyph
 			next := func() *scrolls.Scroll {

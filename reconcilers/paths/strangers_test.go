@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
+	"golem/e2e/steady"
 	"golem/reconcilers/host"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
@@ -195,14 +196,14 @@ func mustRecover(h *UnitHost, fault func(op, path string) error) error {
 // TestRecoveryOfAnEditedFileMayDieAnywhere kills the recovery before each of its changes: the next one
 // takes off what is left of golem's part, and nothing twice.
 func TestRecoveryOfAnEditedFileMayDieAnywhere(t *testing.T) {
-	every := HowMuch(6, 1)
+	const every = 6
 	for i, c := range strangersEdits {
 		for _, names := range []int{1, 2} {
 			if names == 2 && c.found == "" {
 				continue
 			}
 			t.Run(fmt.Sprintf("%s, names %d", c.name, names), func(t *testing.T) {
-				for n, more := 1+(i+3*names)%every, true; more; n += every {
+				for n := range steady.Steps(t, 1+(i+3*names)%every, every) {
 					h := NewUnitHost(t)
 					if c.found != "" {
 						h.WriteFile(t, c.path, c.found)
@@ -225,7 +226,8 @@ func TestRecoveryOfAnEditedFileMayDieAnywhere(t *testing.T) {
 						}
 						return nil
 					})
-					if more = where != ""; more && err == nil && !strings.Contains(where, "journal") {
+					killed := where != ""
+					if killed && err == nil && !strings.Contains(where, "journal") {
 						t.Errorf("not killed at%s", where)
 					}
 					if err := mustRecover(h, nil); err != nil {
@@ -236,6 +238,9 @@ func TestRecoveryOfAnEditedFileMayDieAnywhere(t *testing.T) {
 					}
 					h.NoTemps(t)
 					h.CheckJournal(t)
+					if !killed {
+						break
+					}
 				}
 			})
 		}

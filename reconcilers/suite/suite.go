@@ -140,7 +140,7 @@ var laws = []struct {
 
 // Run tries all laws on each kind of a reconciler.
 func Run(t *testing.T, s Subject) {
-	t.Cleanup(steady.Cases(6, 100)) // for each law
+	t.Cleanup(steady.Cases(6, 10)) // for each law
 	kinds := s.Reconciler.Kinds()
 	if s.Form != nil {
 		kinds = []*port.Kind{s.Form}

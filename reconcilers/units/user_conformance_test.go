@@ -87,7 +87,7 @@ func drawUserStep(b *suite.Bench) *port.Turn {
 }
 
 func TestAUsersUnitIsUndoneWhereverItsStepAndItsUndoDie(t *testing.T) {
-	t.Cleanup(steady.Cases(35, 1000))
+	t.Cleanup(steady.Cases(35, 50))
 	rapid.Check(t, func(t *rapid.T) {
 		b := suite.New(t, userSubject, &userForm)
 		defer b.Close()
@@ -117,7 +117,7 @@ func TestAUsersUnitIsUndoneWhereverItsStepAndItsUndoDie(t *testing.T) {
 }
 
 func TestARollbackStartsTheUnitsOfAUserThatGolemStopped(t *testing.T) {
-	t.Cleanup(steady.Cases(15, 500))
+	t.Cleanup(steady.Cases(15, 25))
 	rapid.Check(t, func(t *rapid.T) {
 		b := suite.New(t, userSubject, &userForm)
 		defer b.Close()

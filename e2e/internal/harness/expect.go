@@ -3,6 +3,7 @@ package harness
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func NoError(t testing.TB, err error) {
@@ -27,3 +28,6 @@ func SaysAll(t testing.TB, text string, parts ...string) {
 		Says(t, text, part)
 	}
 }
+
+// Patience is how long a test waits for a fact: longer than that takes on any machine, however busy.
+const Patience = 2 * time.Minute

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
 )
 
 // answersDir has what programs were seen to say, a folder for each release of Debian. The stand-ins that golem's other
@@ -80,7 +81,7 @@ const Shows = "systemctl show --no-pager --property=Id,Names,LoadState,ActiveSta
 	"RemainAfterExit,ConditionResult,AssertResult,Result,ExecMainCode,ExecMainStatus,NRestarts,RefuseManualStart,RefuseManualStop,Job,After -- "
 
 // RecordedEngine asks an engine that has the container web, which runs on the network lan. Each question takes a while, so only a
-// soak asks them all.
+// soak also asks those of its shard.
 func (m *Machine) RecordedEngine(name string) {
 	m.T.Helper()
 	var lines []string
@@ -96,7 +97,7 @@ func (m *Machine) RecordedEngine(name string) {
 	}
 	if !*harness.Update {
 		var some []string
-		for _, i := range harness.Drawn(m.T, len(lines), 6) {
+		for _, i := range steady.Some(m.T, len(lines), 6) {
 			some = append(some, lines[i])
 		}
 		lines = some

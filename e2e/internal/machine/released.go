@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
 )
 
 // CopyIn copies a file of this machine into the test's.
@@ -19,9 +20,16 @@ func (m *Machine) CopyIn(from, to string) {
 	m.Write(to, string(data))
 }
 
-// ReleasedGolem is the golem of a released commit: built once, from the repository's history,
-// and kept in the tests' cache.
-func ReleasedGolem(t testing.TB, commit string) string {
+// NeedReleased skips a test that runs a released golem, except in the jobs that have the time to build one.
+func NeedReleased(t testing.TB) {
+	t.Helper()
+	if !steady.Upgrades.Runs() {
+		steady.Soak.Only(t, "it builds a released golem")
+	}
+}
+
+// NeedCommit skips a test where git's history lacks a commit, and fails where that counts.
+func NeedCommit(t testing.TB, commit string) {
 	t.Helper()
 	if err := harness.Quiet(OfHistory("cat-file", "-e", commit+"^{commit}")); err != nil {
 		why := fmt.Sprintf("the released commit %s is not in this clone's history: git fetch --unshallow gets it (%v)", commit, err)
@@ -30,6 +38,13 @@ func ReleasedGolem(t testing.TB, commit string) string {
 		}
 		t.Skip(why)
 	}
+}
+
+// ReleasedGolem is the golem of a released commit: built once, from the repository's history,
+// and kept in the tests' cache.
+func ReleasedGolem(t testing.TB, commit string) string {
+	t.Helper()
+	NeedCommit(t, commit)
 	cache, err := harness.CacheDir()
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +76,7 @@ func buildReleased(commit, golem string) error {
 	if err := harness.Quiet(exec.Command("tar", "-C", sources, "-xf", all)); err != nil {
 		return err
 	}
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", golem+".building", ".")
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", golem+".building", ".")
 	build.Dir, build.Env = sources, slices.Concat(os.Environ(), []string{"CGO_ENABLED=0"})
 	if err := harness.Quiet(build); err != nil {
 		return err

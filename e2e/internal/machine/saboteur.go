@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,7 +31,7 @@ func NewSaboteur(m *Machine, programs ...string) Saboteur {
 		// What only reads is left out of the count, but for a soak: a golem that dies then
 		// dies between two changes all the same.
 		reads := "*' show '*|*' is-enabled '*|*' -s '*|*' --print-'*|*' --assert-'*|*' --compare-'*|*' ps '*|*' ls '*|*' version '*|*' inspect '*|*' logs '*|*' --help '*"
-		if steady.Soaking {
+		if steady.Soak.Runs() {
 			reads = "nothing"
 		}
 		m.Write("/usr/local/bin/"+name, `#!/bin/sh
@@ -65,7 +66,7 @@ func (s Saboteur) At(n int, how string, run func()) string {
 }
 
 // Walk kills golem and its programs at a call of an apply or of a destroy that is drawn, in a soak at
-// every one in every way. After each, recovery leaves the host as it was
+// those of its shard. After each, recovery leaves the host as it was
 // before or as it is after (the scroll must be one leaf), the next apply settles, and destroy
 // gives the host back.
 func (s Saboteur) Walk(act, scroll string) {
@@ -73,11 +74,10 @@ func (s Saboteur) Walk(act, scroll string) {
 	m.T.Helper()
 	m.Declare(scroll)
 	found := m.Print()
-	ways := []string{KilledAtStart, KilledAtEnd, KilledUnder, KilledMidway}
-	if !steady.Soaking {
+	if !steady.Soak.Runs() {
 		const early = 5 // a call that nearly every run has: to count them first costs as much as all else
-		i := harness.Drawn(m.T, early*len(ways), 1)[0]
-		n, how := i/len(ways), ways[i%len(ways)]
+		i := steady.Some(m.T, early*len(killWays), 1)[0]
+		n, how := i/len(killWays), killWays[i%len(killWays)]
 		if calls := s.strike(act, how, 1+n, found, nil); calls > 0 && s.strike(act, how, 1+n%calls, found, nil) > 0 { // there were fewer
 			m.T.Errorf("%s calls less than before", act)
 		}
@@ -87,8 +87,24 @@ func (s Saboteur) Walk(act, scroll string) {
 	applied := WithoutTimes(m.Print())
 	m.Destroy()
 	m.Same("before the walk, after destroy", found)
-	for _, how := range ways {
-		for n := 1; !m.T.Failed() && s.strike(act, how, n, found, applied) == 0; n++ {
+	for n, how := range KillsOfShard(m.T) {
+		if m.T.Failed() || s.strike(act, how, n, found, applied) > 0 {
+			return
+		}
+	}
+}
+
+var killWays = []string{KilledAtStart, KilledAtEnd, KilledUnder, KilledMidway}
+
+// KillsOfShard yields the calls and ways of the kills in this shard of a soak. The loop stops at a call that the run does not have.
+func KillsOfShard(t testing.TB) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		for n := 1; steady.Soak.Runs(); n++ {
+			for i, how := range killWays {
+				if steady.InShard(t, n+2*i) && !yield(n, how) { // each shard has all ways, at different calls
+					return
+				}
+			}
 		}
 	}
 }
@@ -107,7 +123,7 @@ var Walks = []string{"apply", "destroy"}
 // Acts runs a test of an apply or of a destroy, as chance has it, and in a soak of both, each on a machine of
 // its own.
 func Acts(t *testing.T, test func(t *testing.T, act string)) {
-	for _, i := range harness.Drawn(t, len(Walks), 1) {
+	for _, i := range steady.Outer(t, len(Walks), 1) {
 		act := Walks[i]
 		t.Run(act, func(t *testing.T) {
 			t.Parallel()

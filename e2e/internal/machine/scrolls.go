@@ -32,6 +32,6 @@ process "tick" {
 }
 
 // WithAllInstallers reports whether the tests run every script of testdata/installers, and not only the quick ones.
-var WithAllInstallers = steady.Soaking || os.Getenv("GOLEM_INSTALLERS") != ""
+var WithAllInstallers = steady.Programs.Runs() || os.Getenv("GOLEM_INSTALLERS") != ""
 
 const DeployKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHk2p9zqf0b1m3n5o7q9s1u3w5y7a9c1e3g5i7k9m1o3 deploy@desk"

@@ -66,7 +66,7 @@ var TreeRecipe = struct {
 
 // soakArchive is what only a soak installs.
 func soakArchive() []string {
-	if !steady.Soaking {
+	if !steady.SoakTrees {
 		return nil
 	}
 	return []string{"postgresql", "docker-compose", "unattended-upgrades", "kmod"}

@@ -30,7 +30,7 @@ var CommonPackages = strings.Fields(`
 // serverTree is the tree of all hosts, with real servers in its archive, and all that they recommend.
 var serverTree = sync.OnceValues(func() (string, error) {
 	names := []string{"nginx", "redis-server", "make"}
-	if steady.Soaking {
+	if steady.Packages.Runs() {
 		names = slices.Clone(CommonPackages)
 	}
 	names = append(names, "age") // for the manual
@@ -89,7 +89,7 @@ func (m *Machine) MountTmp() {
 }
 
 // WithAnsible reports whether this run installs Ansible, which takes longer than the rest of the manual.
-func WithAnsible() bool { return steady.Soaking || os.Getenv("GOLEM_ANSIBLE") != "" }
+func WithAnsible() bool { return steady.Programs.Runs() || os.Getenv("GOLEM_ANSIBLE") != "" }
 
 // AnsiblePackage returns the smallest package of this release that has ansible-playbook.
 func AnsiblePackage() string {

@@ -1,5 +1,5 @@
 # Modelled on Xray's: installs a missing tool, unpacks an archive, adds a unit with a drop-in and logs, starts it and checks that.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # shell: bash
 # shows: + start relay.service
 # works: systemctl is-active relay; systemctl show -P User relay | grep nobody

@@ -1,5 +1,5 @@
 # Modelled on rclone's: unpacks an archive, renames a binary into place, and adds a manual page.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # shows: + /usr/bin/syncer
 # works: syncer | grep 1.0
 set -e

@@ -1,5 +1,5 @@
 # Modelled on uv's: a binary in ~/.local/bin, a receipt, and lines in the start files of shells, some of them new.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # flags: --user ann
 # shows: /home/ann/.zshrc
 # works: runuser -l ann -c packer | grep 1.0

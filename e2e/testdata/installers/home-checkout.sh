@@ -1,5 +1,5 @@
 # Modelled on nvm's: clones into the home, packs the checkout, and adds to a start file.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # flags: --user ann
 # shell: bash
 # shows: /home/ann/.bashrc

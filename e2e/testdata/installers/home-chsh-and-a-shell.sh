@@ -1,5 +1,5 @@
 # Modelled on Oh My Zsh's: clones, replaces a start file, changes the login shell with sudo, and ends in a shell.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # flags: --user ann
 # asks: Change your shell? => y
 # asks: themed> => exit

@@ -1,5 +1,5 @@
 # Modelled on Miniforge's: asks for a licence and a prefix, links files from a cache of packages, and adds a block to a start file.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # flags: --user ann
 # shell: bash
 # asks: Accept the licence? => yes

@@ -1,5 +1,5 @@
 # Modelled on LAMP scripts: installs a web server and a database, asks for a password, sends it to the database, and restarts.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # flags: --live
 # asks: Database password: => sesame
 # shows: + package sqld 1.0

@@ -1,5 +1,5 @@
 # Modelled on Coolify's: installs an engine, configures and restarts it, adds a key for root, and waits until the engine answers.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # flags: --live
 # shows: + package engine 1.0
 # shows: /root/.ssh/authorized_keys

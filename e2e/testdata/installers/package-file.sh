@@ -1,5 +1,5 @@
 # Modelled on code-server's: keeps a package file in a cache, runs dpkg -i, and leaves the service to you.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # shows: + package editor 1.0
 # works: systemctl start editor@ann; systemctl is-active editor@ann
 set -eu

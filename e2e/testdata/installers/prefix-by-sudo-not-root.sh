@@ -1,5 +1,5 @@
 # Modelled on Homebrew's: refuses root, has sudo create a prefix for the user, and fetches a checkout into it.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # flags: --user ann
 # shell: bash
 # asks: Press RETURN => go

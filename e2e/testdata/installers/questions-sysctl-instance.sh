@@ -1,5 +1,5 @@
 # Modelled on wireguard-install: asks, installs, writes keys and a sysctl file, starts an instance, and warns if that does not run.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # shell: bash
 # asks: Interface name: => tun7
 # shows: + start tunnel@tun7.service

@@ -1,5 +1,5 @@
 # A playbook with a package, a template, a service and a handler.
-# soak: Ansible is large and slow
+# slow: Ansible is large and slow
 # before: mkdir -p /srv/play; sed -n 's/^#|//p' /srv/vendor/install.sh >/srv/play/site.yml
 # before: echo 'server { listen {{ port }}; return 200 "from {{ inventory_hostname }}"; }' >/srv/play/site.j2
 # command: ansible-playbook -c local -i localhost, /srv/play/site.yml

@@ -1,5 +1,5 @@
 # apt-get asks its own question, and nginx answers after "yes".
-# soak: TestTryWithPackages installs nginx, too
+# slow: TestTryWithPackages installs nginx, too
 # command: apt-get install nginx
 # asks: Do you want to continue? => y
 # shows: + package nginx 1.

@@ -1,5 +1,5 @@
 # Modelled on NodeSource's: installs missing tools, and adds a repository with a pin. The package has alternatives.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # shell: bash
 # shows: + package prerequisite 1.0
 # shows: + package runtime 1.0

@@ -1,5 +1,5 @@
 # Modelled on Netdata's: a package file adds the repository. It asks, installs a service with a user, and links a cron job.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # asks: Install monitor? => y
 # shows: + package monitor-repo 1.0
 # shows: + package monitor 1.0

@@ -1,5 +1,5 @@
 # Modelled on Docker's: adds a repository, installs, enables the service, and asks it something that may fail.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # shows: + package engine 1.0
 # shows: + start engine.service
 # shows: /etc/apt/sources.list.d/engine.list

@@ -1,5 +1,5 @@
 # Modelled on Caddy's: adds a repository, and the package adds a user and starts a daemon that logs.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # shows: + package proxy 1.0
 # shows: + start proxy.service
 # works: systemctl is-active proxy; id proxyd | grep www-data; until test -s /var/log/proxy/access.log; do sleep .1; done

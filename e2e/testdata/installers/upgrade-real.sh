@@ -1,5 +1,5 @@
 # Debian's own apt, libc-bin, openssl, dbus and openssh-server get a higher version, so that an upgrade runs their real scripts.
-# soak: it rewrites a thousand files
+# slow: it rewrites a thousand files
 # once: after dpkg has worked, upgrades stay
 # before: sh -e /srv/vendor/install.sh
 # command: apt-get upgrade -y

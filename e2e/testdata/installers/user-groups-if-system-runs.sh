@@ -1,5 +1,5 @@
 # Modelled on Ollama's: unpacks a tree, adds a user with groups, and enables its service only if systemd runs.
-# soak: quick scripts have its steps
+# slow: quick scripts have its steps
 # shows: + start models.service
 # works: systemctl is-active models; systemctl is-enabled models; id models | grep video; id ann | grep models
 set -eu

@@ -1,5 +1,5 @@
 # Nested mounts below a directory that nobody may write to, and links and files in /, are in the copy as on the host.
-# soak: quick tests of the copy have nested mounts, too
+# slow: quick tests of the copy have nested mounts, too
 mkdir -m 555 /closed
 mkdir /closed/boot
 mount -t tmpfs -o mode=750 none /closed/boot

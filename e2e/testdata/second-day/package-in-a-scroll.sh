@@ -1,5 +1,5 @@
 # A captured command with a package changes, with each on_change, after dpkg has worked and data was written.
-# soak: it runs golem many times
+# slow: it runs golem many times
 for how in replace rerun; do
 	for version in 1 2; do
 		deb shop $version

@@ -1,5 +1,5 @@
 # A package gets a newer version by the same --name, goes back, and is destroyed. Its data and an edit survive all that.
-# soak: it runs golem many times
+# slow: it runs golem many times
 for live in '' --live; do
 	deb shop 1
 	g try $live --name shop -- dpkg -i /var/cache/apt/shop.deb

@@ -1,5 +1,5 @@
 # A tried purge comes back with its edited configuration. Two tries with packages are destroyed oldest first.
-# soak: it runs apt four times
+# slow: it runs apt four times
 deb shop 1
 dpkg -i /var/cache/apt/shop.deb
 echo edited >>/etc/shop/conf

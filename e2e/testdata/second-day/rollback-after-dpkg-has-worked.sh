@@ -1,5 +1,5 @@
 # A rollback of a newer package, after an unrelated installation, leaves dpkg true to the files and forgets no package.
-# soak: it runs golem many times
+# slow: it runs golem many times
 deb shop 1
 g try --name shop -- dpkg -i /var/cache/apt/shop.deb
 deb shop 2

@@ -1,5 +1,5 @@
 # A program in a home updates itself and gets plugins. Its installer runs again, goes back, and is destroyed.
-# soak: it runs golem many times
+# slow: it runs golem many times
 installer() { echo "mkdir -p ~/.kit/bin; echo $1 >~/.kit/bin/kit; grep -q kit/env ~/.bashrc || echo '. ~/.kit/env' >>~/.bashrc"; }
 cp -p ~ann/.bashrc /dev/shm/bashrc
 installer 1 | g try --user ann --name kit -- sh

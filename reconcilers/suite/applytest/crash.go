@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"golem/e2e/steady"
 	"golem/scrolls"
 )
 
@@ -93,10 +94,9 @@ func (h *TempHost) MustDie(t *testing.T, act string, n int) {
 }
 
 // SomeOf draws at which of a run's calls a test disturbs it: at one of every so many, and in
-// a soak at each.
+// a soak also at those of its shard.
 func SomeOf(t *testing.T, calls, every int) []int {
 	t.Helper()
-	every = HowMuch(every, 1)
 	seed, err := strconv.ParseUint(flag.Lookup("rapid.seed").Value.String(), 0, 64)
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +106,13 @@ func SomeOf(t *testing.T, calls, every int) []int {
 	draw := rand.New(rand.NewPCG(seed, name.Sum64()))
 	var some []int
 	for first := 1; first <= calls; first += every {
-		some = append(some, first+draw.IntN(min(every, calls-first+1)))
+		length := min(every, calls-first+1)
+		drawn := first + draw.IntN(length)
+		for n := first; n < first+length; n++ {
+			if n == drawn || steady.InShard(t, n) {
+				some = append(some, n)
+			}
+		}
 	}
 	t.Logf("of %d calls, disturbed at %v; -rapid.seed=%d draws the same", calls, some, seed)
 	return some

@@ -25,14 +25,14 @@ import (
 // another reader sees the wanted value and every other value as it was.
 func TestEditsOnFilesOfManyPackages(t *testing.T) {
 	files := corpus(t)
-	draws := 1
-	if steady.Soaking {
-		draws = 6
-	}
 	sum := corpusSum{}
 	for i, f := range files {
 		rare := slices.Contains([]string{".json", ".yaml", ".yml", ".toml"}, path.Ext(f.path))
-		if i%steady.Every(12) > 0 && (!rare || i%steady.Every(4) > 0) {
+		isUsual := i%12 == 0 || (rare && i%4 == 0)
+		draws := 1
+		if steady.InShard(t, i) {
+			draws = 6
+		} else if !isUsual {
 			continue
 		}
 		h := fnv.New64a()

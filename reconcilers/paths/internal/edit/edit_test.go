@@ -95,7 +95,7 @@ func drawEdit(t *rapid.T) *scrolls.Glyph {
 // manyDraws lets a property be tried on some hundreds of draws, and on many more where
 // there is time.
 func manyDraws(t *testing.T) {
-	t.Cleanup(steady.Cases(300, 200_000))
+	t.Cleanup(steady.Cases(300, 10_000))
 }
 
 // TestPeelGivesBackWhatPutFound is the law of edits, over texts of every sort.

@@ -1,0 +1,78 @@
+package steady
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A Job is a run of the tests other than make test.
+type Job string
+
+// The jobs. All after Search are parts of make release-test.
+const (
+	Soak   Job = "soak"
+	Search Job = "search"
+
+	Qemu     Job = "qemu"     // a virtual machine with a kernel of its own
+	Packages Job = "packages" // a hundred of Debian's packages
+	Programs Job = "programs" // golem's Debian package, and other people's programs around golem
+	Upgrades Job = "upgrades" // released golems, built from git's history
+	Large    Job = "large"    // gigabytes and thousands of runs, on an idle machine
+)
+
+var releaseParts = []Job{Qemu, Packages, Programs, Upgrades, Large}
+
+// running has the jobs that the environment asks for.
+var running = must(jobsIn(os.Getenv))
+
+func jobsIn(getenv func(string) string) (map[Job]bool, error) {
+	jobs := map[Job]bool{Soak: getenv("GOLEM_SOAK") != "", Search: getenv("GOLEM_SEARCH") != ""}
+	for part := range strings.FieldsSeq(getenv("GOLEM_RELEASE")) {
+		if !slices.Contains(releaseParts, Job(part)) {
+			return nil, fmt.Errorf("read GOLEM_RELEASE: %q is none of %v", part, releaseParts)
+		}
+		jobs[Job(part)] = true
+	}
+	return jobs, nil
+}
+
+// must stops the tests if the environment is wrong, since they would pass without the cases that were asked for.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// SoakTrees reports whether the hosts' Debian trees have what only a soak needs. Unlike Soak.Runs, it does not put each test
+// that boots a host into the soak.
+var SoakTrees = Soak.Runs()
+
+// Runs reports whether this run of the tests is the job.
+func (j Job) Runs() bool { return running[j] }
+
+// Only skips a test unless the job runs, and says why and what runs it.
+func (j Job) Only(t testing.TB, why string) {
+	t.Helper()
+	if !j.Runs() {
+		t.Skipf("%s: %s runs it", why, j.command())
+	}
+}
+
+func (j Job) command() string {
+	if slices.Contains(releaseParts, j) {
+		return "make release-test PARTS=" + string(j)
+	}
+	return "make " + string(j)
+}
+
+// Pick returns long if the job runs, and usual otherwise.
+func Pick[T any](j Job, usual, long T) T {
+	if j.Runs() {
+		return long
+	}
+	return usual
+}
