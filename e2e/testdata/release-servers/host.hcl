@@ -10,4 +10,16 @@ scroll "databases" {
     extensions = ["citext"]
   }
   database "made" { owner = var.version == 1 ? "found" : "made" }
+  database_user "admin" {
+    engine = "postgresql"
+    port   = 5432
+    grants = { purged = "all" }
+  }
+  database "purged" {
+    engine    = "postgresql"
+    port      = 5432
+    encoding  = "UTF8"
+    collation = "C"
+    purge     = true
+  }
 }

@@ -21,6 +21,10 @@ printf '[Interface]\nAddress = 10.0.0.1/24\n\n# desk\n[Peer]\nPublicKey = a=\nAl
 printf '[client]\nport = 3306 # usual\n\n[mysqld]\nuser = mysql\n' >etc/app/my.cnf
 printf 'GRUB_CMDLINE_LINUX="quiet  splash"\n' >etc/app/grub.env
 printf '#PermitRootLogin prohibit-password\nX11Forwarding yes\n\nMatch User git\n\tAllowTcpForwarding no\n' >etc/ssh/sshd_config
+printf 'port 6379\nmaxmemory 1gb\nsave 900 1\nmaxmemory 2gb\n' >etc/app/redis.conf
+printf 'kind: a\n---\nkind: b\nhosts:\n  - one\n  - two\n' >etc/app/stream.yaml
+printf 'MODULES="a,b"\n' >etc/app/words.env
+printf '[main]\nlevel 1\nlevel 2\n[other]\n' >etc/app/levels
 printf 'a token that was here first\n' >etc/app/token
 yes "a large file that was here first" | head -n 3000 >var/lib/app/large
 yes "another large one, behind a link" | head -n 3000 >usr/share/large

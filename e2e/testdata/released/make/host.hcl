@@ -5,12 +5,37 @@ variable "version" {
   default = 2
 }
 
+policy {
+  stays_up = "200ms"
+}
+
+data "secret" "token" {
+  length  = 16
+  format  = "hex"
+  version = var.version
+  id      = "web-token"
+}
+
 scroll "name" {
   hostname "web" { name = "web${var.version}" }
 }
 
 scroll "people" {
   group "web" {}
+  group "worker" {
+    gid    = 880
+    system = true
+  }
+  user "worker" {
+    uid       = 880
+    system    = true
+    group     = "worker"
+    home      = "/srv/worker"
+    groups    = ["web"]
+    exclusive = true
+    locked    = true
+    expires   = "209${var.version}-12-31"
+  }
   user "deploy" {
     comment         = "Deploys ${var.version}"
     groups          = ["web"]
@@ -32,6 +57,10 @@ scroll "files" {
   file "/srv/app/conf" {
     owner   = "deploy"
     content = "version ${var.version}\n"
+  }
+  file "/srv/app/token" {
+    content = data.secret.token.value
+    mode    = "0600"
   }
   link "/etc/app" {
     target = "/srv/app/conf"
@@ -59,12 +88,53 @@ scroll "packages" {
   }
 }
 
+scroll "scripts" {
+  apt "scripted" {
+    version         = "${var.version}.0"
+    allow_downgrade = true
+  }
+  apt "store" { purge = true }
+}
+
+scroll "choices" {
+  apt "current" { version = "latest" }
+  apt "successor" { allow_removal = true }
+  apt "old-*" { ensure = "absent" }
+  apt "own" { source = "own_1.0_all.deb" }
+}
+
+scroll "own-units" {
+  user "eve" { linger = true }
+  user "sam" { linger = true }
+  file "/home/eve/.config/systemd/user/sync.service" {
+    content = "[Service]\nExecStart=/bin/sleep ${var.version}d\nExecReload=/bin/true\n[Install]\nWantedBy=default.target\n"
+    owner   = "eve"
+  }
+  file "/home/eve/sync.conf" { content = "version ${var.version}\n" }
+  service "sync" {
+    unit      = "sync.service"
+    user      = "eve"
+    state     = "running"
+    enabled   = true
+    reload_on = ["file:/home/eve/sync.conf"]
+  }
+}
+
 scroll "processes" {
   process "nap" {
     user    = "deploy"
     command = ["/bin/sleep", "infinity"]
     bundle  = { "note.txt" = "version ${var.version}\n" }
     env     = { TOKEN = sensitive("open sesame") }
+  }
+  process "worker" {
+    command  = ["/bin/sleep", "${var.version}d"]
+    dir      = "/srv/found"
+    after    = ["daemon"]
+    requires = ["found"]
+    restart  = "always"
+    limits   = { tasks = 10 + var.version }
+    settings = { Nice = "5" }
   }
   process "tick" {
     command  = ["/bin/true"]
@@ -91,16 +161,37 @@ scroll "commands" {
     undo    = ["rm", "-f", "/etc/mark-${var.version}"]
     creates = "/etc/mark-${var.version}"
   }
+  command "count" {
+    run       = ["sh", "-c", "echo ${var.version} >>count"]
+    undo      = ["rm", "-f", "count"]
+    dir       = "/srv/app"
+    on_change = "rerun"
+    unless    = ["grep", "-qsx", "${var.version}", "count"]
+    timeout   = "5m"
+  }
 }
 
 scroll "containers" {
   network "lan" {
     subnet = "10.77.0.0/24"
   }
+  network "inner" {
+    engine   = "podman"
+    driver   = "bridge"
+    subnet   = "10.78.0.0/24"
+    gateway  = "10.78.0.254"
+    internal = true
+    labels   = { tier = "inner" }
+  }
   container "web" {
     image    = "localhost/pod:1"
     command  = ["serve", "80", "version ${var.version}"]
     networks = ["lan"]
+    engine   = "podman"
+    adopt    = true
+    ports    = ["127.0.0.1:8080:80"]
+    restart  = "on-failure"
+    labels   = { tier = "web" }
     mounts   = [{ source = "/srv/found", target = "/data", read_only = true }]
   }
 }
@@ -111,6 +202,12 @@ scroll "settings" {
   debconf "found/question" {
     type  = "string"
     value = "answer ${var.version}"
+  }
+  debconf "other" {
+    question = "shared/other"
+    package  = "found"
+    type     = "string"
+    value    = "other"
   }
   mount "/data" {
     source  = "tmpfs"
@@ -155,6 +252,35 @@ scroll "captured" {
   }
   command "installer" {
     run     = ["sh", "-c", "echo ${var.version} >/etc/found.conf; mkdir -p /opt/made; echo made >/opt/made/file-${var.version}"]
+    capture = true
+  }
+}
+
+scroll "captured-more" {
+  command "live" {
+    run     = ["sh", "-ec", "mkdir -p /opt/live; echo ${var.version} >/opt/live/version"]
+    capture = "live"
+  }
+  command "unit" {
+    run     = ["sh", "-ec", "printf '[Service]\\nExecStart=/bin/sleep infinity\\n' >/etc/systemd/system/vendor.service; systemctl daemon-reload; systemctl start vendor"]
+    capture = true
+    units   = true
+  }
+  command "rerun" {
+    run       = ["sh", "-c", "echo ${var.version} >>/opt/rerun"]
+    capture   = ["/opt"]
+    on_change = "rerun"
+  }
+  file "/etc/table" { content = "version ${var.version}\n" }
+  command "table" {
+    run          = ["cp", "/etc/table", "/etc/table.db"]
+    triggered_by = ["file:/etc/table"]
+    onlyif       = ["sh", "-c", "! cmp -s /etc/table /etc/table.db"]
+    capture      = true
+  }
+  command "reach" {
+    run     = ["touch", "/etc/reached"]
+    reach   = ["/run/dbus"]
     capture = true
   }
 }

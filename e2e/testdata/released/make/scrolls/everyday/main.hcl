@@ -17,6 +17,60 @@ scroll "parts" {
   file "/opt/tool/bin/tool" { owner = "ada" }
 }
 
+scroll "places" {
+  entry "redis" {
+    path    = "/etc/app/redis.conf"
+    format  = "keyword"
+    dialect = "redis"
+    key     = "maxmemory"
+    value   = "${var.version}00mb"
+  }
+  entry "second-document" {
+    path     = "/etc/app/stream.yaml"
+    document = 1
+    key      = "hosts"
+    member   = "web${var.version}"
+    after    = "one"
+  }
+  entry "separated" {
+    path      = "/etc/app/words.env"
+    key       = "MODULES"
+    word      = "m${var.version}"
+    separator = ","
+  }
+  line "last" {
+    path    = "/etc/app/levels"
+    match   = "^level "
+    line    = "level 1${var.version}"
+    on_many = "last"
+  }
+  line "placed" {
+    path  = "/etc/app/levels"
+    line  = "first"
+    after = "^.main.$"
+  }
+  region "marked" {
+    path         = "/etc/app/levels"
+    content      = "version ${var.version}"
+    marker_begin = "; begin"
+    marker_end   = "; end"
+    indent       = 2
+    after        = "^.other.$"
+  }
+}
+
+scroll "sums" {
+  file "/etc/app/summed" {
+    source = "main.hcl"
+    sha256 = filesha256("main.hcl")
+  }
+  archive "/opt/part" {
+    source  = "part.tar"
+    sha256  = filesha256("part.tar")
+    include = ["app/*.env"]
+  }
+}
+
 scroll "absent" {
   file "/etc/issue" { ensure = "absent" }
   link "/etc/banner" { ensure = "absent" }
