@@ -10,25 +10,26 @@ GOFUMPT  := mvdan.cc/gofumpt@v0.12.0
 APIDIFF  := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 VULN     := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
-# No C compiler is needed, and a checkout that belongs to somebody else still builds.
+# No C compiler is needed, and a checkout that belongs to somebody else still builds. All targets, and the tests that call go,
+# have the same flags, so they share their compiled packages.
 export CGO_ENABLED ?= 0
-export GOFLAGS := $(GOFLAGS) -buildvcs=false
+export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 
 .DEFAULT_GOAL := build
-.PHONY: build build-hosts cross try test race e2e lint api api-baseline fmt fuzz bench bench-parts soak check vuln tools clean install deb release
+.PHONY: build build-hosts cross try test race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install deb release
 
 build: ## bin/golem
-	$(GO) build -trimpath -ldflags "$(LDFLAGS)" -o bin/golem .
+	$(GO) build -ldflags "$(LDFLAGS)" -o bin/golem .
 
 build-hosts: build ## also bin/golem_linux_ARCH, which --on sends to hosts of another system or processor
 	@for arch in $(filter-out $(shell $(GO) env GOOS GOARCH | paste -sd/ -),$(HOSTS)); do \
 	  echo "build for $$arch"; \
-	  GOOS=linux GOARCH=$${arch#*/} $(GO) build -trimpath -ldflags "$(LDFLAGS)" -o bin/golem_linux_$${arch#*/} . || exit 1; \
+	  GOOS=linux GOARCH=$${arch#*/} $(GO) build -ldflags "$(LDFLAGS)" -o bin/golem_linux_$${arch#*/} . || exit 1; \
 	done
 
 cross: ## compile for macOS and for arm64, where no test runs
-	GOOS=darwin GOARCH=arm64 $(GO) build -trimpath -o /dev/null .
-	GOOS=linux GOARCH=arm64 $(GO) build -trimpath -o /dev/null .
+	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null .
+	GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null .
 
 install: build-hosts ## to PREFIX (/usr/local), beneath DESTDIR: the programs, the manual, completions and examples
 	@.ci/package/stage bin/golem "$(DESTDIR)" "$(or $(PREFIX),/usr/local)"
@@ -45,8 +46,17 @@ try: build ## plan, apply, plan, destroy on a throw-away tree, and the proof tha
 tools:
 	@.ci/tools
 
-test: tools ## every package, as CI runs it; what vet finds, lint finds, too
-	$(GO) test -vet=off -ldflags="-s -w" -timeout 60m ./...
+# RUNNER is go test with a short report, on one built golem. What vet finds, lint finds, too.
+RUNNER := GOLEM_BINARY="$(CURDIR)/bin/golem" $(GO) run ./e2e/internal/runner
+QUICK  := -vet=off -ldflags="-s -w"
+# The packages start in this order. The longest room makes the hosts' Debian trees while the quick packages compile and run.
+# The other long rooms come before the short ones.
+PKG    := ./e2e/host ./apply/... ./commands/... ./plan/... ./reconcilers/... ./scrolls/... ./state/... \
+	./e2e/runs ./e2e/packages ./e2e/manual ./e2e/power ./e2e/capture ./e2e/fleet ./...
+RUN    :=
+
+test: tools build ## every package, as CI runs it; or those in PKG, and the tests that match RUN
+	@$(RUNNER) -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 60m
 
 race: tools ## the same under the race detector; needs a C compiler
 	CGO_ENABLED=1 $(GO) test -race -timeout 30m ./...
@@ -82,14 +92,40 @@ bench: build ## what golem costs beside the bare system calls and other tools; B
 bench-parts: ## the same of single parts, by Go's benchmarks; as root, of packages and units on a booted host, too
 	$(GO) test -run '^$$' -bench . -timeout 30m ./...
 
-# These compare the processor time of small and large runs. Other tests beside them slow the large ones more.
-ALONE := TestNoStepIsQuadratic|TestManyEditsOfOneFile
+GOLEM_SHARD ?= 1/8
 
-soak: ## the long versions of the tests: every error at every call, gigabytes, thousands of cases
-	@GOLEM_SOAK=1 .ci/tools
-	GOLEM_SOAK=1 $(GO) test -timeout 1h -run '$(ALONE)' ./e2e/cli
-	GOLEM_SOAK=1 $(GO) test -timeout 12h -skip '$(ALONE)' ./...
-	for suite in bullseye trixie; do GOLEM_SUITE=$$suite $(GO) test -ldflags="-s -w" -timeout 60m ./e2e/... || exit 1; done
+soak: tools build ## the part GOLEM_SHARD of every kill and cut; 1/1 is all of them
+	@echo "shard $(GOLEM_SHARD)"
+	@GOLEM_SOAK=1 GOLEM_SHARD=$(GOLEM_SHARD) $(RUNNER) -using steady.Soak -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 6h
+
+# A law is a test that reaches one of these.
+LAWS := rapid.Check rapid.MakeCheck steady.Rand
+FOR  := 10m
+
+search: tools build ## the laws with new seeds, FOR some time; no gate
+	@$(RUNNER) -using '$(LAWS)' -for $(FOR) -run '$(value RUN)' $(PKG) -- $(QUICK)
+
+PARTS := large upgrades programs packages qemu debian11 debian13
+
+release-test: build ## what takes an idle machine, the net or much time; PARTS names some of it
+	@failed=; for part in $(PARTS); do \
+	  echo "== $$part"; $(MAKE) --no-print-directory release-test-$$part || failed="$$failed $$part"; \
+	done; test -z "$$failed" || { echo "these parts failed:$$failed"; exit 1; }
+
+# part runs the tests that name a part of e2e/steady, one package at a time, with their logs.
+part = export GOLEM_RELEASE=$(1); .ci/tools && \
+	$(RUNNER) -v -using steady.$(2) -run '$(value RUN)' $(PKG) -- $(QUICK) -p 1 -timeout 3h $(3)
+# suite runs e2e on hosts with another release of Debian.
+suite = export GOLEM_SUITE=$(1) GOLEM_RELEASE=upgrades; .ci/tools && \
+	$(RUNNER) -run '$(value RUN)' ./e2e/... -- $(QUICK) -timeout 3h
+
+release-test-large:    ; @$(call part,large,Large,-parallel 1)
+release-test-upgrades: ; @$(call part,upgrades,Upgrades)
+release-test-programs: ; @$(call part,programs,Programs)
+release-test-packages: ; @$(call part,packages,Packages)
+release-test-qemu:     ; @$(call part,qemu,Qemu)
+release-test-debian11: ; @$(call suite,bullseye)
+release-test-debian13: ; @$(call suite,trixie)
 
 check: test lint ## what has to pass before a commit: CI's run, and lint
 

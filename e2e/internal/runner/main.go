@@ -1,0 +1,101 @@
+// Runner runs go test for the Makefile's jobs, and reports each package as it ends.
+//
+//	runner [-v] [-using NAMES] [-run REGEXP] [-for DURATION] PACKAGE... [-- FLAGS OF GO TEST]
+//
+// With -for, it searches: it runs the tests in rounds, each with a new seed, until the time is over.
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+func main() {
+	if err := run(".", os.Args[1:], os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// A job is what the command line asks for.
+type job struct {
+	dir      string // where the go command runs
+	patterns []string
+	flags    []string // of go test
+	using    []string
+	run      *regexp.Regexp
+	duration time.Duration
+	verbose  bool
+}
+
+func parseJob(dir string, args []string) (job, error) {
+	j := job{dir: dir}
+	if at := slices.Index(args, "--"); at >= 0 {
+		args, j.flags = args[:at], args[at+1:]
+	}
+	set := flag.NewFlagSet("runner", flag.ContinueOnError)
+	using := set.String("using", "", "run only the tests that reach one of these `names`, like steady.Qemu")
+	pattern := set.String("run", "", "run only the test functions that match this `regexp`")
+	set.DurationVar(&j.duration, "for", 0, "search with new seeds for this `time`")
+	set.BoolVar(&j.verbose, "v", false, "print the logs of tests that pass, too")
+	if err := set.Parse(args); err != nil {
+		return j, err
+	}
+	j.patterns, j.using = set.Args(), strings.Fields(*using)
+	var err error
+	if j.run, err = regexp.Compile(*pattern); err != nil {
+		return j, fmt.Errorf("read -run: %w", err)
+	}
+	return j, nil
+}
+
+func run(dir string, args []string, out io.Writer) error {
+	j, err := parseJob(dir, args)
+	if err != nil {
+		return err
+	}
+	r := newReport(out, j.verbose)
+	if j.duration > 0 {
+		err = j.search(r)
+	} else {
+		err = j.test(r)
+	}
+	return errors.Join(r.finish(), err)
+}
+
+// test runs the job's tests once.
+func (j job) test(r *report) error {
+	pattern, packages := j.run.String(), j.patterns
+	if len(j.using) > 0 {
+		selected, err := j.selectTests()
+		if err != nil {
+			return err
+		}
+		var names []string
+		packages = nil
+		for _, s := range selected {
+			names, packages = append(names, s.tests...), append(packages, s.path)
+		}
+		pattern = anyOf(names)
+	}
+	// -count=1, because go test cannot see that the golem which a test runs has changed.
+	args := slices.Concat([]string{"test", "-json", "-count=1", "-run=" + pattern}, packages, j.flags)
+	return r.follow(j.goCommand(args...))
+}
+
+func (j job) goCommand(args ...string) *exec.Cmd {
+	cmd := exec.Command("go", args...)
+	cmd.Dir = j.dir
+	return cmd
+}
+
+// anyOf returns the pattern for -run that matches these tests.
+func anyOf(tests []string) string { return "^(" + strings.Join(tests, "|") + ")$" }

@@ -1,0 +1,226 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// slowest is how many tests the report names for their time.
+const slowest = 10
+
+// An event is a line of go test -json.
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64
+}
+
+// A report prints what happens in runs of go test, and sums them up.
+type report struct {
+	verbose bool
+	began   time.Time
+
+	mu      sync.Mutex
+	out     io.Writer
+	quiet   bool           // no line for a package that passes
+	counts  map[string]int // by the action that ended a test; subtests count
+	failed  []string
+	skipped map[string][]string // tests by reason
+	seconds map[string]float64  // by test function
+}
+
+func newReport(out io.Writer, verbose bool) *report {
+	return &report{
+		out: out, verbose: verbose, began: time.Now(),
+		counts: map[string]int{}, skipped: map[string][]string{}, seconds: map[string]float64{},
+	}
+}
+
+func (r *report) printf(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	fmt.Fprintf(r.out, format, args...)
+}
+
+// follow runs a command that prints the events of tests, and reports them.
+func (r *report) follow(cmd *exec.Cmd) error {
+	pipe, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	cmd.Stderr = cmd.Stdout
+	if err := cmd.Start(); err != nil {
+		return fmt.Errorf("run go: %w", err)
+	}
+	if err := errors.Join(r.read(pipe), cmd.Wait()); err != nil {
+		return fmt.Errorf("run the tests: %w", err)
+	}
+	return nil
+}
+
+// read reports a stream of events. It prints a line that is no event as it is.
+func (r *report) read(stream io.Reader) error {
+	packages := map[string]*packageRun{}
+	for lines := bufio.NewReader(stream); ; {
+		line, err := lines.ReadBytes('\n')
+		var e event
+		switch {
+		case json.Unmarshal(line, &e) != nil:
+			r.printf("%s", line)
+		case e.Package == "": // the compiler's
+			r.printf("%s", e.Output)
+		default:
+			if packages[e.Package] == nil {
+				packages[e.Package] = &packageRun{report: r, path: e.Package, open: map[string]*testRun{}}
+			}
+			packages[e.Package].take(e)
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
+// A packageRun is one run of a package's tests.
+type packageRun struct {
+	*report
+	path   string
+	output strings.Builder     // outside of any test
+	open   map[string]*testRun // begun, and not ended
+	tests  int
+}
+
+type testRun struct {
+	output   strings.Builder
+	parallel bool
+	subtests float64 // the seconds of its parallel subtests, which go test leaves out of its own
+}
+
+// progress matches the lines with which go test says what the report says itself.
+var progress = regexp.MustCompile(`^\s*(=== (RUN|PAUSE|CONT|NAME) |--- (PASS|FAIL|SKIP): )`)
+
+func (p *packageRun) take(e event) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	ends := slices.Contains([]string{"pass", "fail", "skip"}, e.Action)
+	if e.Action == "run" {
+		p.open[e.Test] = &testRun{}
+	}
+	t := p.open[e.Test]
+	switch {
+	case progress.MatchString(e.Output):
+	case e.Test == "" && ends:
+		p.endPackage(e)
+	case t == nil:
+		p.output.WriteString(e.Output)
+	case ends:
+		p.endTest(e, t)
+	case e.Action == "pause":
+		t.parallel = true
+	default:
+		t.output.WriteString(e.Output)
+	}
+}
+
+// unreadCase is what rapid logs of a saved case that it cannot read. It lets the test pass then.
+const unreadCase = "[rapid] ignoring fail file"
+
+// logPlace matches the file and line with which a test's message begins.
+var logPlace = regexp.MustCompile(`(?m)^ +\S+\.go:\d+: `)
+
+func (p *packageRun) endTest(e event, t *testRun) {
+	delete(p.open, e.Test)
+	name, output, action := p.path+" "+e.Test, t.output.String(), e.Action
+	if action == "pass" && strings.Contains(output, unreadCase) {
+		action = "fail"
+		output += "    a saved case was not replayed: delete its lines that begin with #, or search for it again\n"
+	}
+	p.tests++
+	p.counts[action]++
+	switch {
+	case action == "fail":
+		p.failed = append(p.failed, name)
+		fmt.Fprintf(p.out, "--- FAIL: %s (%.1fs)\n%s", name, e.Elapsed, output)
+	case action == "skip":
+		messages := logPlace.Split(output, -1)
+		reason := cmp.Or(strings.TrimSpace(messages[len(messages)-1]), "no reason given")
+		if !slices.Contains(p.skipped[reason], name) {
+			p.skipped[reason] = append(p.skipped[reason], name)
+		}
+	case p.verbose && output != "":
+		fmt.Fprintf(p.out, "--- PASS: %s (%.1fs)\n%s", name, e.Elapsed, output)
+	}
+	seconds := e.Elapsed + t.subtests
+	if parent := p.parent(e.Test); parent == nil {
+		p.seconds[name] += seconds
+	} else if t.parallel {
+		parent.subtests += seconds
+	}
+}
+
+// parent returns the test that started a subtest, whose own name may have slashes; nil for a test function.
+func (p *packageRun) parent(name string) *testRun {
+	for at := strings.LastIndex(name, "/"); at >= 0; at = strings.LastIndex(name[:at], "/") {
+		if t := p.open[name[:at]]; t != nil {
+			return t
+		}
+	}
+	return nil
+}
+
+func (p *packageRun) endPackage(e event) {
+	switch {
+	case e.Action == "fail":
+		for _, name := range slices.Sorted(maps.Keys(p.open)) { // after a panic, an exit or a timeout
+			if output := p.open[name].output.String(); output != "" {
+				fmt.Fprintf(p.out, "--- DID NOT END: %s %s\n%s", p.path, name, output)
+			}
+		}
+		p.failed = append(p.failed, p.path)
+		fmt.Fprintf(p.out, "%sFAIL %6.1fs %5d tests  %s\n", p.output.String(), e.Elapsed, p.tests, p.path)
+	case e.Action == "pass" && !p.quiet:
+		fmt.Fprintf(p.out, "ok   %6.1fs %5d tests  %s\n", e.Elapsed, p.tests, p.path)
+	}
+}
+
+// finish prints the sums. It returns an error if something failed, or if no test ran.
+func (r *report) finish() error {
+	if len(r.skipped) > 0 {
+		r.printf("\nSkipped:\n")
+	}
+	for _, reason := range slices.Sorted(maps.Keys(r.skipped)) {
+		r.printf("  %s\n    %s\n", reason, strings.Join(slices.Sorted(slices.Values(r.skipped[reason])), "\n    "))
+	}
+	bySeconds := func(a, b string) int { return cmp.Or(cmp.Compare(r.seconds[b], r.seconds[a]), cmp.Compare(a, b)) }
+	names := slices.SortedFunc(maps.Keys(r.seconds), bySeconds)
+	if len(names) > 0 {
+		r.printf("\nSlowest:\n")
+	}
+	for _, name := range names[:min(slowest, len(names))] {
+		r.printf("  %6.1fs  %s\n", r.seconds[name], name)
+	}
+	if len(r.failed) > 0 {
+		r.printf("\nFailed:\n  %s\n", strings.Join(r.failed, "\n  "))
+	}
+	r.printf("\n%d test functions in %s. With their subtests: %d passed, %d failed, %d skipped.\n",
+		len(names), time.Since(r.began).Round(time.Second), r.counts["pass"], r.counts["fail"], r.counts["skip"])
+	switch {
+	case len(r.failed) > 0:
+		return errors.New("tests failed")
+	case r.counts["pass"] == 0:
+		return errors.New("no test ran")
+	}
+	return nil
+}
