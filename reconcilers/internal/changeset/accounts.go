@@ -98,7 +98,7 @@ func (pl *planner) findOwners(users, groups map[string]int) error {
 	for _, a := range slices.SortedFunc(maps.Keys(owns), compareAccounts) {
 		pl.staying[a] = true
 		if user := (Account{false, a.Name}); !a.Group || owns[user] == "" { // a user's own group goes without saying
-			pl.Stays = append(pl.Stays, Stay{a.String(), "it owns " + host.Quoted(owns[a]), pl.heirs[a] != ""})
+			pl.Stays = append(pl.Stays, Stay{What: a.String(), Why: "it owns " + host.Quoted(owns[a]), Passes: pl.heirs[a] != ""})
 		}
 	}
 	pl.keepNeeded(false, users)
@@ -116,7 +116,7 @@ func (pl *planner) keepNeeded(group bool, ids map[string]int) {
 		}
 		if why, heir := pl.rules.Needs(group, name, ids[name]); why != "" {
 			if pl.staying[a], pl.heirs[a] = true, heir; !group || !pl.staying[Account{false, name}] {
-				pl.Stays = append(pl.Stays, Stay{a.String(), why, heir != ""})
+				pl.Stays = append(pl.Stays, Stay{What: a.String(), Why: why, Passes: heir != ""})
 			}
 		}
 	}
@@ -158,7 +158,7 @@ func (pl *planner) keepPrimaryGroups(users, groups map[string]int) {
 			if a := (Account{true, name}); gid == primary[user] && !pl.staying[a] {
 				pl.staying[a], pl.heirs[a] = true, pl.heirs[Account{false, user}]
 				if _, ours := users[user]; !ours {
-					pl.stay(a.String(), "it is the group of user "+user)
+					pl.Stays = append(pl.Stays, Stay{What: a.String(), Why: "it is the group of user " + user})
 				}
 			}
 		}

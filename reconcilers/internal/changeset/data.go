@@ -66,7 +66,7 @@ func (pl *planner) findData() error {
 	for i := range pl.set {
 		p := &pl.set[i]
 		at, now := string(p.Path), pl.now[string(p.Path)]
-		if now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before) && !pathclass.IsPassing(at) && !isTable(at) && !pl.explains(at) {
+		if now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before) && !pathclass.IsPassing(at) && !IsTable(at) && !pl.explains(at) {
 			pl.Edited = append(pl.Edited, at)
 		}
 		if now.Type != host.File || pl.inData(at) || pl.rules.Mode == Evict {
@@ -149,19 +149,23 @@ func (pl *planner) scanDir(dir string, s *scan) error {
 
 // isContent reports whether a file may hold data.
 func isContent(at string, size int64) bool {
-	return size > 0 && !pathclass.IsLog(at) && !pathclass.IsCache(at) && !isLock(at, size) && !givesRights(at)
+	isPassing := pathclass.IsLog(at) || pathclass.IsCache(at) || isLock(at, size)
+	return size > 0 && !isPassing && !givesRights(at) && !pathclass.ToolWritten.Has(at)
 }
 
 // isRewritten reports whether somebody changed a file of the set in a way that makes it data.
 func (pl *planner) isRewritten(p *Path) bool {
 	at, now := string(p.Path), pl.now[string(p.Path)]
 	return now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before) && !IsSystem(at) && isContent(at, now.Size) &&
-		!IsStartFile(at) && !isTable(at) && !pl.explains(at)
+		!IsStartFile(at) && !IsTable(at) && !pl.explains(at)
 }
 
 // explains reports whether golem or a package manager put a path there as it is.
 func (pl *planner) explains(at string) bool {
 	if _, foreseen := pl.w.Planned(at); foreseen || pl.w.Owners(at)&^port.AsFoundParent != 0 {
+		return true
+	}
+	if pl.rules.Regenerated[at] {
 		return true
 	}
 	if others := pl.shared[at]; len(others) > 0 {

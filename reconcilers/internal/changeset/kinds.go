@@ -34,7 +34,7 @@ func NewerOfOtherKinds(w *port.World, sort string, since int64, shares func(at s
 		for _, o := range sets {
 			o.Paths = slices.DeleteFunc(slices.Clone(o.Paths), func(p Path) bool {
 				at := string(p.Path)
-				return p.Before.Type != host.File && p.Before.Type != host.Link || !shares(at) || isTable(at) || pathclass.IsPassing(at)
+				return p.Before.Type != host.File && p.Before.Type != host.Link || !shares(at) || IsTable(at) || pathclass.IsPassing(at)
 			})
 			if o.Newer = true; o.Since > since && len(o.Paths) > 0 {
 				all = append(all, o)

@@ -99,6 +99,10 @@ func (m *lineMerge) align() {
 
 // undo takes one hunk of the program's change off: its lines go, and the lines that it removed come back.
 func (m *lineMerge) undo(d lcs.Diff) {
+	if isBlock(m.after[d.Start:d.End]) && !m.locateBlock(d) {
+		m.leaveBlock(d)
+		return
+	}
 	old := m.before[d.ReplStart:d.ReplEnd]
 	successor := pairLines(old, m.after[d.Start:d.End])
 	place := m.near[d.Start]

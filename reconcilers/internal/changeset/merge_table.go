@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/passwd"
 )
 
@@ -12,6 +13,8 @@ import (
 type table struct {
 	// stanzas says that an entry is a paragraph, and not a line of fields.
 	stanzas bool
+	// lines, where set, is how many lines an entry of dpkg takes. It is named by the first path in it.
+	lines int
 	// groups says that the entries are groups, and not users.
 	groups bool
 	// lists are the fields that list users.
@@ -25,9 +28,12 @@ var tables = map[string]table{
 	"/var/lib/dpkg/status": {stanzas: true}, "/var/lib/apt/extended_states": {stanzas: true},
 	"/var/cache/debconf/config.dat": {stanzas: true}, "/var/cache/debconf/templates.dat": {stanzas: true},
 	"/var/cache/debconf/passwords.dat": {stanzas: true},
+
+	dpkg.DiversionsFile: {lines: 3}, dpkg.StatOverrideFile: {lines: 1},
 }
 
-func isTable(at string) bool {
+// IsTable reports whether a file is merged by the names of its entries.
+func IsTable(at string) bool {
 	_, ok := tables[at]
 	return ok
 }
@@ -35,8 +41,10 @@ func isTable(at string) bool {
 // IsAccounts reports whether a path is a file with users or groups.
 func IsAccounts(at string) bool {
 	t, ok := tables[at]
-	return ok && !t.stanzas
+	return ok && t.hasAccounts()
 }
+
+func (t table) hasAccounts() bool { return !t.stanzas && t.lines == 0 }
 
 // An entry is one user, group, package or question of a table.
 type entry struct {
@@ -50,9 +58,18 @@ func (t table) parse(text []byte) []entry {
 	if t.stanzas {
 		parts = slices.DeleteFunc(strings.Split(string(text), "\n\n"), func(part string) bool { return strings.TrimSpace(part) == "" })
 	}
+	if t.lines > 1 {
+		parts = nil
+		for lines := range slices.Chunk(splitLines(text), t.lines) {
+			parts = append(parts, strings.Join(lines, "\n"))
+		}
+	}
 	all, seen := make([]entry, len(parts)), map[string]int{}
 	for i, part := range parts {
 		name, _, _ := strings.Cut(part, ":")
+		if t.lines > 0 {
+			name, _, _ = strings.Cut(part[max(0, strings.IndexByte(part, '/')):], "\n")
+		}
 		id := name
 		if t.stanzas {
 			part = strings.Trim(part, "\n")
@@ -118,7 +135,7 @@ func (t table) merge(before, after, now []byte, gone []string, stays func(name s
 	return joinLines(texts, nil, nil, nil), clashes
 }
 
-// restoreEntries adds the entries that the program removed, each after the one that it followed.
+// restoreEntries adds the entries that the program removed, each after the nearest one that it followed.
 func restoreEntries(all, old []entry, left map[string]entry) []entry {
 	there := byID(all)
 	for i, e := range old {
@@ -126,9 +143,9 @@ func restoreEntries(all, old []entry, left map[string]entry) []entry {
 			continue
 		}
 		place := 0
-		if i > 0 {
-			if place = slices.IndexFunc(all, func(other entry) bool { return other.id == old[i-1].id }) + 1; place == 0 {
-				place = len(all)
+		for _, earlier := range slices.Backward(old[:i]) {
+			if place = slices.IndexFunc(all, func(other entry) bool { return other.id == earlier.id }) + 1; place > 0 {
+				break
 			}
 		}
 		all = slices.Insert(all, place, e)
@@ -142,7 +159,7 @@ func (t table) mergeEntry(before, after, now string) (text string, clash bool) {
 		return before, false
 	}
 	b, a, n := strings.Split(before, ":"), strings.Split(after, ":"), strings.Split(now, ":")
-	if t.stanzas || len(b) != len(n) || len(a) != len(n) {
+	if !t.hasAccounts() || len(b) != len(n) || len(a) != len(n) {
 		return now, true
 	}
 	const password, lastChange = 1, 2

@@ -43,6 +43,14 @@ type Rules struct {
 	Needs func(group bool, name string, id int) (why, heir string)
 	// KeepsEntry reports whether an entry of a table stays as it is: an account, a package or a question. It may be nil.
 	KeepsEntry func(file, name string) bool
+	// Regenerated has the files that the removal of the program wrote anew, with the entries of others. They stay as they are.
+	Regenerated map[string]bool
+	// GoesWhole reports whether a file that the program created goes to the backups once somebody has edited it, and not line by
+	// line. It may be nil.
+	GoesWhole func(p *Path) bool
+	// KeepsNewer leaves a file that the program changed, that others changed again, and that cannot be merged. Otherwise the
+	// original comes back, and their version goes to the backups.
+	KeepsNewer bool
 	// Others are the other sets that stay in force.
 	Others []Other
 	// KeepTree backs up a directory as one entry, for the mode Evict. Without it, each file of data is an entry.
@@ -82,6 +90,8 @@ type Return struct {
 type Stay struct {
 	What string // "user app", "line 3 of /etc/hosts"
 	Why  string // "it owns /var/lib/app"
+	// Path is the file or directory that it is about; "" for an account.
+	Path string
 	// Passes reports that another set takes it over, and that it goes with that set.
 	Passes bool
 }
@@ -160,7 +170,7 @@ func (pl *planner) leaves(p *Path) bool {
 		return false
 	}
 	if key := pl.managedBy(at); key != "" {
-		pl.stay(host.Quoted(at), key+" manages it")
+		pl.stay(at, "", key+" manages it")
 		return true
 	}
 	return false
@@ -180,7 +190,14 @@ func (pl *planner) managedBy(at string) string {
 	return ""
 }
 
-func (pl *planner) stay(what, why string) { pl.Stays = append(pl.Stays, Stay{What: what, Why: why}) }
+// stay notes that a path stays, or a part of it, like "line 3".
+func (pl *planner) stay(at, part, why string) {
+	what := host.Quoted(at)
+	if part != "" {
+		what = part + " of " + what
+	}
+	pl.Stays = append(pl.Stays, Stay{What: what, Why: why, Path: at})
+}
 
 // undoFiles decides every path of the set, except the account files.
 func (pl *planner) undoFiles() error {
@@ -188,7 +205,7 @@ func (pl *planner) undoFiles() error {
 		p := &pl.set[i]
 		at, now := string(p.Path), pl.now[string(p.Path)]
 		switch {
-		case IsAccounts(at) || pl.leaves(p):
+		case IsAccounts(at) || pl.leaves(p) || pl.rules.Regenerated[at]:
 		case pl.staysAsData(p):
 			pl.change(at, withoutPrivileges(p, now))
 		case len(pl.newer(p)) > 0:
@@ -210,7 +227,7 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 	}
 	edited := now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before)
 	evicts := pl.rules.Mode == Evict && pl.inData(at) && p.Made() && !givesRights(at) && (edited || !Within(at, "/opt", "/usr"))
-	switch passing := (pathclass.IsLog(at) || pathclass.IsCache(at)) && !isTable(at); {
+	switch passing := (pathclass.IsLog(at) || pathclass.IsCache(at)) && !IsTable(at); {
 	case evicts && now.Type != host.Special:
 		pl.displace(at, host.Nothing(), dataReason)
 		return
@@ -219,10 +236,18 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 	case edited && passing:
 		pl.discard(at)
 		return
+	case edited && p.Made() && pl.rules.GoesWhole != nil && pl.rules.GoesWhole(p):
+		pl.displace(at, host.Nothing(), "changed since, and purged")
+		return
 	}
 	v := pl.revert(p, now)
+	isNewer := v.foreign && edited && !p.Made()
+	if v.rewritten || (isNewer && pl.rules.KeepsNewer) {
+		pl.stay(at, "", "it was written anew since")
+		return
+	}
 	if v.clash != "" {
-		pl.stay(v.clash+" of "+host.Quoted(at), "somebody changed it since")
+		pl.stay(at, v.clash, "somebody changed it since")
 	}
 	if v.lost {
 		pl.lose(p, now)
@@ -311,7 +336,7 @@ func (pl *planner) keepFullDirs() error {
 		slices.Sort(names)
 		others := func(name string) bool { return !full[path.Join(dir, name)] && !pl.inData(path.Join(dir, name)) }
 		if i := slices.IndexFunc(names, others); !pl.passDir(p) && i >= 0 {
-			pl.stay(host.Quoted(dir), "it holds "+host.Quoted(names[i]))
+			pl.stay(dir, "", "it holds "+host.Quoted(names[i]))
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 )
 
@@ -27,6 +28,8 @@ type verdict struct {
 	lost bool
 	// clash names the part that both the program and others changed, and that stays: "line 3".
 	clash string
+	// rewritten says that the file stays, because its tool has written it anew.
+	rewritten bool
 }
 
 // revert takes the change of p off now, which is at the same path at some later time.
@@ -58,6 +61,9 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 	case now.Type == host.Link && left.Type == host.Link:
 		return verdict{to: now, clash: "its target", lost: true}
 	}
+	if pathclass.ToolWritten.Has(string(p.Path)) && !IsTable(string(p.Path)) && now.Type == host.File {
+		return verdict{to: now, rewritten: true}
+	}
 	if v, ok := r.merge(p, now); ok {
 		return v
 	}
@@ -66,7 +72,7 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 
 // mayKeepEntries reports whether a path is a table of which some of the program's entries may stay.
 func (r *reverter) mayKeepEntries(at string) bool {
-	return len(r.staying) > 0 && IsAccounts(at) || r.keeps != nil && isTable(at)
+	return len(r.staying) > 0 && IsAccounts(at) || r.keeps != nil && IsTable(at)
 }
 
 // revertMeta takes a change of owner, mode or times off a path. Metadata that somebody changed again stays.
@@ -118,7 +124,7 @@ func (r *reverter) merge(p *Path, now host.Node) (v verdict, ok bool) {
 	if t, known := tables[string(p.Path)]; known {
 		var names []string
 		text, names = t.merge(before, after, is, r.gone, func(name string, added bool) bool {
-			return added && !t.stanzas && r.staying[Account{t.groups, name}] || r.keeps != nil && r.keeps(string(p.Path), name)
+			return added && t.hasAccounts() && r.staying[Account{t.groups, name}] || r.keeps != nil && r.keeps(string(p.Path), name)
 		})
 		v.clash = clashText("the entry of", "the entries of", names)
 	} else {
@@ -163,7 +169,7 @@ func clashText(one, many string, names []string) string {
 // Undone reports whether nothing of the program's change of a path is left on the host.
 func Undone(w *port.World, p *Path, now host.Node) bool {
 	v := (&reverter{h: w.Host, blobs: w.Blobs}).revert(p, now)
-	return !v.foreign && host.Differs(now, withoutTime(v.to)) == ""
+	return !v.foreign && !v.rewritten && host.Differs(now, withoutTime(v.to)) == ""
 }
 
 // Overwrites reports whether a newer change of a path loses bytes that others wrote after the program's change p. p is
@@ -191,4 +197,12 @@ func TextWithout(w *port.World, p *Path, text string) string {
 		return text
 	}
 	return string(rest)
+}
+
+// OnlyAdds reports whether a later version of a file has every line of an earlier one. It reports false if it cannot tell.
+func OnlyAdds(w *port.World, at string, earlier, later host.Node) bool {
+	before, known := readSmall(w.Host, w.Blobs, at, earlier)
+	after, readable := readSmall(w.Host, w.Blobs, at, later)
+	areTexts := known && readable && !isBinary(before, after)
+	return earlier.SameContent(later) || (areTexts && holdsLines(after, before))
 }

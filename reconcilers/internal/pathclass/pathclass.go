@@ -19,6 +19,7 @@ const (
 	KeepsNoUser                    // its files do not keep the account of a user or group glyph
 	ToolOwned                      // kept right by dpkg, apt or a tool that scripts call; the undo of a package never restores it
 	ToolNotes                      // notes of tools that scripts call, and no data
+	ToolWritten                    // written as a whole by dpkg, debconf or PAM; never merged by line
 	PackageState                   // the state that dpkg and its helpers keep of all packages
 	Scrap                          // a lock, backup or cache that a tool makes anew at each run; no change of a captured command
 	NotLive                        // like Scrap, for a command that runs on the host itself
@@ -39,6 +40,8 @@ var table = []struct {
 	{ToolOwned | PackageState, []string{"/etc/alternatives"}},
 	{ToolNotes | PackageState, []string{"/var/lib/ucf"}},
 	{ToolNotes, []string{"/var/lib/systemd", "/var/lib/pam"}},
+	{ToolWritten, []string{"/var/lib/dpkg", "/var/cache/debconf", "/var/lib/pam"}},
+	{ToolWritten, join("/etc/pam.d/common-", "account auth password session session-noninteractive", "")},
 	{PackageState, []string{"/var/lib/systemd/deb-systemd-helper-enabled"}},
 	{ToolOwned | LibraryCache, []string{"/etc/ld.so.cache", "/var/cache/ldconfig"}},
 	{ToolOwned | NotLive | AptOutput, []string{"/var/cache/apt"}},

@@ -193,6 +193,7 @@ func (f *forecaster) planUndo(group map[string]bool) ([]changeset.Path, *changes
 		return nil, nil, err
 	}
 	rules.Leaves, rules.Needs = leavesShipped(f.shipped, gone), f.accountNeeds(gone, set, true)
+	rules.GoesWhole = func(p *changeset.Path) bool { return f.isOwnConfiguration(p, group) }
 	rules.Others = slices.DeleteFunc(rules.Others, func(o changeset.Other) bool { return gone[o.Owner] })
 	set = slices.DeleteFunc(set, func(p changeset.Path) bool { return isGoneSince(w, &p) })
 	r, err := changeset.Plan(w, set, rules)

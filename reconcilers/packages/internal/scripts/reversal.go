@@ -1,7 +1,6 @@
 package scripts
 
 import (
-	"os"
 	"slices"
 	"strings"
 
@@ -25,6 +24,8 @@ type undoing struct {
 	since int64
 	// purges reports that one of the packages goes. Otherwise all get an old version back.
 	purges bool
+	// isAlone reports that the transaction changes no other package.
+	isAlone bool
 	// upgrades is the part of the set that upgrades made, and earlier has the layers before those.
 	upgrades []changeset.Path
 	earlier  []layer
@@ -42,8 +43,6 @@ type reversal struct {
 	rules   changeset.Rules
 	// protected is data that stays: no script may delete in it.
 	protected []string
-	// thorough reports that a glyph asks for the purge. Then lines of others do not keep a file in the packages' own directories.
-	thorough bool
 }
 
 // newReversal returns a reversal whose own changes go into a watcher's log. data stayed after an earlier removal.
@@ -69,6 +68,7 @@ func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Retur
 	if err := r.removeDeadAlternatives(); err != nil {
 		return nil, nil, err
 	}
+	rewrites := r.findRewrites(log)
 	wrong, err := r.sortOut(spansOf(changes), after.shipped)
 	if err != nil {
 		return nil, nil, err
@@ -76,10 +76,8 @@ func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Retur
 	if err := r.watcher.revert(r.w, wrong); err != nil {
 		return nil, nil, err
 	}
-	r.set = slices.DeleteFunc(r.set, func(p changeset.Path) bool { return isGoneSince(r.w, &p) })
-	if err := r.takeEdits(); err != nil {
-		return nil, nil, err
-	}
+	r.set = slices.DeleteFunc(rewrites.applyTo(r.set), func(p changeset.Path) bool { return isGoneSince(r.w, &p) })
+	r.rules.Regenerated, r.rules.GoesWhole = rewrites.regenerated, r.goesWhole
 	r.rules.Leaves, r.rules.Needs = leavesShipped(after.shipped, nil), after.accountNeeds(r.group, r.set, false)
 	explained := r.rules.Explains
 	r.rules.Explains = func(at string) bool { return after.shipped.Has(at) || (!r.shipped.Has(at) && explained(at)) }
@@ -94,7 +92,7 @@ func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Retur
 // the changes that they should not have made.
 func (r *reversal) sortOut(spans []*span, shipped *shipment) ([]changeset.Path, error) {
 	own := changeset.Index(r.set)
-	wrong, dropped := map[string]bool{}, map[host.Bytes]bool{}
+	wrong := map[string]bool{}
 	var made []changeset.Path
 	for _, s := range spans {
 		p := own[s.Path]
@@ -113,14 +111,12 @@ func (r *reversal) sortOut(spans []*span, shipped *shipment) ([]changeset.Path, 
 				p.After, p.After.Src = s.After, nil
 			}
 			continue
-		case p != nil && s.After.Type == host.File && p.After.Blob == "":
-			dropped[p.Path] = true // a cache that others rebuilt since, and the script once more
 		}
 		if err := r.watcher.backUp(s, p); err != nil {
 			return nil, err
 		}
 	}
-	r.set = append(slices.DeleteFunc(r.set, func(p changeset.Path) bool { return dropped[p.Path] }), made...)
+	r.set = append(r.set, made...)
 	changeset.Sort(r.set)
 	var changes []watch.Change
 	for _, s := range spans {
@@ -187,32 +183,6 @@ func (t *watcher) backUp(s *span, p *changeset.Path) error {
 	}
 	was.Src = nil
 	return t.keeper()(s.Path, was, strings.TrimSuffix(why, " with "), nil)
-}
-
-// takeEdits backs up the generated files that others edited in the packages' own directories, and has them go whole.
-func (r *reversal) takeEdits() error {
-	for i := range r.set {
-		p, at := &r.set[i], string(r.set[i].Path)
-		isGenerated := p.Made() && p.After.Type == host.File && !pathclass.IsPassing(at)
-		inOwnDir := r.inMade(at) && changeset.IsSystem(at)
-		mustStay := changeset.Within(at, r.protected...) || r.w.HasPathRecord(at)
-		if !r.thorough || !isGenerated || !inOwnDir || mustStay {
-			continue
-		}
-		now, err := changeset.Look(r.w.Host, r.w.Dirs, at)
-		if err != nil {
-			return err
-		}
-		if now.Type != host.File || now.SameContent(p.After) || r.isOthers(at) {
-			continue
-		}
-		open := func() (*os.File, error) { return r.w.Host.OpenAt(at) }
-		if err := r.watcher.keeper()(at, now, "changed since, and purged", open); err != nil {
-			return err
-		}
-		p.After = now
-	}
-	return nil
 }
 
 // revert undoes some changes, and looks at no other path.

@@ -102,7 +102,7 @@ func (s *survey) inMade(at string) bool { return s.made[at] || liesIn(at, s.made
 
 // rules returns how the change set of some packages is undone. began is when golem first changed one of them.
 func (s *survey) rules(group map[string]bool, began int64) changeset.Rules {
-	r := changeset.Rules{Mode: changeset.Remove, Since: began}
+	r := changeset.Rules{Mode: changeset.Remove, Since: began, KeepsNewer: true}
 	for resource := range group {
 		for _, at := range s.shipped.Paths[resource] {
 			isTheirs := !host.Protected[at] && !s.shipped.ByOthers(at, group)

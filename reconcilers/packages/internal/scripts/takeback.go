@@ -126,6 +126,7 @@ func (t *takeBack) prepareReversal(log *watch.Log) error {
 	}
 	u := undoing{group: t.chooseGroup(log), since: log.Began, times: stampsOf(log.Changes), asLeft: t.arrived}
 	u.purges = len(t.arrived) > 0
+	u.isAlone = !slices.ContainsFunc(t.tx.Effects, func(e txn.Effect) bool { return !u.group[e.Resource] })
 	by := attribution{t.tx.Effects, &shipment{}, t.before, s.histories}.sort(log.Changes)
 	changes := by.of(u.group)
 	for _, c := range log.Changes {

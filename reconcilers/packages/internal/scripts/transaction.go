@@ -130,19 +130,18 @@ func (t *transaction) prepareReversal(s *survey) error {
 	}
 	u := undoing{group: map[string]bool{}, asLeft: asLeft, upgrades: upgrades, purges: len(gone) > 0}
 	var layers []layer
-	thorough := false
 	for _, resource := range slices.Sorted(maps.Keys(t.undone)) {
 		all, first := s.histories[resource].Layers, t.undone[resource]
 		u.group[resource], layers, u.earlier = true, append(layers, all[first:]...), append(u.earlier, all[:first]...)
-		thorough = thorough || t.tx.Modes[resource].TakesData()
 	}
+	u.isAlone = !slices.ContainsFunc(t.tx.Effects, func(e txn.Effect) bool { return !u.group[e.Resource] })
 	set, err := s.setOf(gone)
 	if err != nil {
 		return err
 	}
 	u.set, u.since, u.times = compose(t.w, append(set, upgrades...)), beganOf(layers), timesOf(layers)
 	r := s.newReversal(t.watcher, u, nil)
-	r.protected, r.thorough = dataPaths(t.verdict.stays), thorough
+	r.protected = dataPaths(t.verdict.stays)
 	if u.purges {
 		t.beStrict()
 	}
