@@ -77,7 +77,11 @@ func settleRemoval(w *port.World, v view, to target, held *Held, rules changeset
 	default:
 		to.Reason += "; then " + does
 	}
-	if to.Irreversible = slices.Concat(to.Irreversible, s.back.Remains(s.allStops())); s.packages != nil {
+	if len(s.allStops()) > 0 {
+		to.Reason = port.JoinReasons(to.Reason, s.back.MayRemain())
+	}
+	to.Irreversible = slices.Concat(to.Irreversible, s.back.Remains())
+	if s.packages != nil {
 		to.Irreversible = append(to.Irreversible, s.packages.remains()...)
 	}
 	to.RunsPrograms = to.RunsPrograms || len(held.Packages) > 0
@@ -146,7 +150,10 @@ func settleVersion(w *port.World, v view, to target, held *Held, rules changeset
 		since = composeActions(composeActions(since, stops(step.Stopped)), step.Units)
 	}
 	err = s.planUnits(w, reverseActions(since))
-	to.Irreversible = s.back.Remains(s.allStops())
+	if len(s.allStops()) > 0 {
+		to.Reason = port.JoinReasons(to.Reason, s.back.MayRemain())
+	}
+	to.Irreversible = s.back.Remains()
 	return to, err
 }
 

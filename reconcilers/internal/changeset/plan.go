@@ -80,6 +80,7 @@ type Return struct {
 	Dirs []string
 
 	set     []Path
+	merged  []string // the files that others changed since, and that stay
 	rules   Rules
 	reasons map[host.Bytes]string // of Foreign
 	sockets []string              // in directories that go
@@ -366,7 +367,20 @@ func (pl *planner) finish() {
 		}
 	}
 	pl.units = UnitsThatGo(pl.w, pl.Paths)
+	for i := range pl.set {
+		p, at := &pl.set[i], string(pl.set[i].Path)
+		now := pl.now[at]
+		isChanged := now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before)
+		isTools := IsTable(at) || pathclass.IsPassing(at) || (pathclass.ToolNotes.Has(at) && !pathclass.ToolWritten.Has(at))
+		stays := !pl.goes(at) && !pl.inData(at)
+		if isChanged && stays && !isTools {
+			pl.merged = append(pl.merged, at)
+		}
+	}
 }
+
+// ChangedSince lists the files of the set that others changed since, and that stay.
+func (r *Return) ChangedSince() []string { return r.merged }
 
 // A forecast has what the sets that a plan has undone so far leave.
 type forecast struct {

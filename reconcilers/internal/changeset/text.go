@@ -2,6 +2,7 @@ package changeset
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -59,8 +60,8 @@ func (r *Return) DataText() string {
 // maxStays is how many things that stay a plan names one by one.
 const maxStays = 10
 
-// Remains says what stays after the undo, one sentence each. stops are the units that stop before it.
-func (r *Return) Remains(stops []string) []string {
+// Remains says what stays after the undo, one sentence each.
+func (r *Return) Remains() []string {
 	var all []string
 	if len(r.Data) > 0 && r.rules.Mode != Evict {
 		all = append(all, "its data stays: "+r.DataText())
@@ -72,14 +73,17 @@ func (r *Return) Remains(stops []string) []string {
 		}
 		all = append(all, s.What+" stays, because "+s.Why)
 	}
-	var open []string
-	for _, dir := range r.Dirs {
-		if !r.inData(dir) && !IsSystem(dir) && !pathclass.IsPassing(dir) {
-			open = append(open, dir)
-		}
-	}
-	if len(stops) > 0 && len(open) > 0 && r.rules.Mode != Evict {
-		all = append(all, "if a service writes data into "+port.SomeNames(open)+" as it stops, that directory stays")
-	}
 	return all
+}
+
+// MayRemain names the directories that become data if a service writes into them as it stops; "" for none.
+func (r *Return) MayRemain() string {
+	open := slices.DeleteFunc(slices.Clone(r.Dirs), func(dir string) bool {
+		holdsNoData := IsSystem(dir) || pathclass.IsPassing(dir) || pathclass.ToolNotes.Has(dir)
+		return holdsNoData || r.inData(dir)
+	})
+	if len(open) == 0 || r.rules.Mode == Evict {
+		return ""
+	}
+	return "if a service writes data into " + port.SomeNames(open) + " as it stops, that directory stays"
 }

@@ -39,26 +39,17 @@ func accountsOf(w *port.World, changes []changeset.Path) []changeset.Account {
 	return all
 }
 
-// goingUsers lists the users that go with the undo of a change set.
-func goingUsers(w *port.World, set []changeset.Path, undo *changeset.Return) []string {
-	var all []string
-	for _, account := range accountsOf(w, set) {
-		_, exists := w.Host.Names().Users[account.Name]
-		stays := slices.ContainsFunc(undo.Stays, func(s changeset.Stay) bool { return s.What == account.String() })
-		if !account.Group && exists && !stays {
-			all = append(all, account.Name)
-		}
-	}
-	return all
-}
-
 // accountNeeds returns a function that says why an account has to stay although the packages that are gone created it: a glyph
-// declares it, another package or a unit uses it, or a process runs as it. A plan does not look at processes, since the run
-// stops services first.
+// declares it, another package or a unit uses it, people rely on it, or a process runs as it. A plan does not look at processes,
+// since the run stops services first.
 func (s *survey) accountNeeds(gone map[string]bool, set []changeset.Path, planning bool) func(bool, string, int) (why, heir string) {
 	overrides := dpkg.StatOverrides(s.w.Host)
 	if p := changeset.Index(set)[dpkg.StatOverrideFile]; p != nil {
 		overrides = changeset.TextWithout(s.w, p, overrides)
+	}
+	reliance := changeset.Reliance{World: s.w, Recorded: slices.Clone(set), IsShipped: s.shipped.Has}
+	for _, h := range s.histories {
+		reliance.Recorded = append(reliance.Recorded, pathsOf(h.Layers)...)
 	}
 	return func(group bool, name string, id int) (why, heir string) {
 		if g := s.w.Declares(map[bool]string{false: port.UserSort, true: port.GroupSort}[group], name); g != nil {
@@ -77,6 +68,10 @@ func (s *survey) accountNeeds(gone map[string]bool, set []changeset.Path, planni
 		}
 		if unit := s.unitOfAccount(name); unit != "" {
 			return host.Quoted(unit) + " runs as it", ""
+		}
+		reliance.Since = s.began(gone)
+		if why := reliance.On(changeset.Account{Group: group, Name: name}); why != "" {
+			return why, ""
 		}
 		if group || planning {
 			return "", ""
@@ -123,7 +118,9 @@ func (s *survey) unitOfAccount(name string) string {
 	units, _ := s.w.Names(dir) // without the directory there are none
 	for _, unit := range units {
 		at := path.Join(dir, unit)
-		if n, err := s.w.Lstat(at); err == nil && n.Type == host.File && !s.changed[at] && !s.shipped.Has(at) && namesAccount(port.ReadSmall(s.w.Host, at), name) {
+		n, err := s.w.Lstat(at)
+		isFile, isPackages := err == nil && n.Type == host.File, s.changed[at] || s.shipped.Has(at)
+		if isFile && !isPackages && namesAccount(port.ReadSmall(s.w.Host, at), name) {
 			return unit
 		}
 	}

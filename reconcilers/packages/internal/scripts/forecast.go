@@ -13,7 +13,6 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
-	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/packages/internal/purge"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
@@ -101,8 +100,13 @@ func (f *forecaster) workOut(v view) (err error) {
 	return f.tellUndo()
 }
 
-// teller returns the first turn whose package is one of some owners, or pulled one in; else the leader.
+// teller returns the first turn whose package is one of some owners, else one that pulled an owner in, else the leader.
 func (f *forecaster) teller(owners []string) string {
+	for _, resource := range f.Turns {
+		if slices.Contains(owners, resource) && f.going[resource] != purge.Unset {
+			return resource
+		}
+	}
 	for _, resource := range f.Turns {
 		pulled := f.pulledIn(resource, Wants)
 		if f.going[resource] != purge.Unset && slices.ContainsFunc(owners, func(owner string) bool { return pulled[owner] }) {
@@ -148,56 +152,51 @@ func (f *forecaster) tellUndo() error {
 	if len(group) == 0 {
 		return nil
 	}
-	set, r, err := f.planUndo(group)
+	r, err := f.planUndo(group)
 	if err != nil {
 		return err
 	}
 	r.SetHandedToOtherKinds(f.w)
-	stops, err := changeset.RunningUnits(f.ctx, f.w, f.shipped.stopPatterns(group))
-	if err != nil {
-		return err
-	}
 	for _, p := range r.Paths {
 		f.told.vanishing[string(p.Path)] = p.Before.Type == host.Dir && p.After.Type == host.Absent
 	}
-	r.Dirs = slices.DeleteFunc(r.Dirs, pathclass.ToolNotes.Has)
-	n := f.noteOf(f.Leader)
-	if users := goingUsers(f.w, set, r); len(users) == 1 {
-		n.Reason += "; the user " + users[0] + " goes"
-	} else if len(users) > 1 {
-		n.Reason += "; the users " + port.AndList(users) + " go"
-	}
 	r.Data = slices.DeleteFunc(r.Data, func(d changeset.Data) bool { return slices.Contains(f.verdict.stays, d) })
-	if len(f.verdict.evicts) > 0 || f.going[f.Leader].TakesData() {
-		stops = nil // what they write goes to the backups
+	shares, err := f.share(group, r)
+	if err != nil {
+		return err
 	}
-	n.Irreversible, n.BacksUp = append(n.Irreversible, r.Remains(stops)...), append(n.BacksUp, r.Backups()...)
+	for _, resource := range f.Turns {
+		if shares[resource] != nil {
+			if err := f.tellShare(resource, shares[resource]); err != nil {
+				return err
+			}
+		}
+	}
 	return nil
 }
 
-// planUndo returns the change set of a group, and its undo on the host as the purge will leave it.
-func (f *forecaster) planUndo(group map[string]bool) ([]changeset.Path, *changeset.Return, error) {
+// planUndo returns the undo of a group on the host as the purge will leave it.
+func (f *forecaster) planUndo(group map[string]bool) (*changeset.Return, error) {
 	set, err := f.setOf(group)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	w := f.w.Fork()
 	defer w.Close()
 	w.Overlay = maps.Clone(w.Overlay)
 	gone, err := f.foreseePurge(w, group)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	rules, err := f.withCommands(f.rules(group, f.began(group)), group, set)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	rules.Leaves, rules.Needs = leavesShipped(f.shipped, gone), f.accountNeeds(gone, set, true)
 	rules.GoesWhole = func(p *changeset.Path) bool { return f.isOwnConfiguration(p, group) }
 	rules.Others = slices.DeleteFunc(rules.Others, func(o changeset.Other) bool { return gone[o.Owner] })
 	set = slices.DeleteFunc(set, func(p changeset.Path) bool { return isGoneSince(w, &p) })
-	r, err := changeset.Plan(w, set, rules)
-	return set, r, err
+	return changeset.Plan(w, set, rules)
 }
 
 // goneWith returns a group with all other packages that the run purges.
@@ -241,7 +240,8 @@ func (f *forecaster) foreseePurge(w *port.World, group map[string]bool) (map[str
 		err = errors.Join(err, walkFiles(f.w, d.Path, func(at string) error { paths = append(paths, at); return nil }))
 	}
 	for _, at := range slices.Concat(paths, links) {
-		if _, planned := w.Planned(at); !planned && (!w.HasPathRecord(at) || !w.Needed(at)) {
+		_, planned := w.Planned(at)
+		if isGlyphs := planned || w.HasPathRecord(at); !isGlyphs || !w.Needed(at) {
 			w.SetPlanned(at, host.Nothing())
 		}
 	}

@@ -1,0 +1,170 @@
+package scripts
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// The packages of a batch are undone together. The plan tells each part of that undo at the glyph that it belongs to.
+
+// A share is the part of an undo that belongs to one turn: to its package, and to those that it pulled in.
+type share struct {
+	// undo has the data, the directories and the things that stay for certain.
+	undo     changeset.Return
+	packages map[string]bool
+	users    []string
+	// undecided are the paths that a removal script may yet empty or write anew.
+	undecided []string
+	backsUp   []state.Kept
+}
+
+// A sharer divides the undo of a group among the turns.
+type sharer struct {
+	*forecaster
+	group  map[string]bool
+	shares map[string]*share
+	// tellers has the turn of each package, and changers the first package that changed or ships each path.
+	tellers, changers map[string]string
+}
+
+// of returns the share that a package belongs to; the leader's for "".
+func (s *sharer) of(resource string) *share {
+	teller := cmp.Or(s.tellers[resource], s.Leader)
+	if s.shares[teller] == nil {
+		s.shares[teller] = &share{packages: map[string]bool{}}
+	}
+	return s.shares[teller]
+}
+
+// changerOf returns the package that changed or ships a path, or the nearest directory above it.
+func (s *sharer) changerOf(at string) string {
+	for s.changers[at] == "" && at != "/" {
+		at = path.Dir(at)
+	}
+	return s.changers[at]
+}
+
+// share divides the undo of a group among the turns.
+func (f *forecaster) share(group map[string]bool, r *changeset.Return) (map[string]*share, error) {
+	s := &sharer{f, group, map[string]*share{}, map[string]string{}, map[string]string{}}
+	scripted := map[string]bool{}
+	for _, resource := range slices.Sorted(maps.Keys(group)) {
+		s.tellers[resource] = f.teller([]string{resource})
+		s.of(resource).packages[resource] = true
+		for _, at := range slices.Concat(changeset.Names(f.sets[resource]), f.shipped.Paths[resource]) {
+			s.changers[at] = cmp.Or(s.changers[at], resource)
+		}
+		var err error
+		if scripted[resource], err = f.hasRemovalScript(resource); err != nil {
+			return nil, err
+		}
+	}
+	s.shareAccounts(r)
+	undecided := map[string]bool{}
+	for _, at := range r.ChangedSince() {
+		undecided[at] = scripted[s.changerOf(at)]
+	}
+	for _, stay := range r.Stays {
+		resource := s.changerOf(cmp.Or(stay.Path, "/"))
+		switch {
+		case stay.Path == "":
+		case undecided[stay.Path] || (scripted[resource] && f.isDir(stay.Path) && !f.w.Needed(stay.Path)):
+			undecided[stay.Path] = true
+		default:
+			s.of(resource).undo.Stays = append(s.of(resource).undo.Stays, stay)
+		}
+	}
+	for at, isUndecided := range undecided {
+		if own := s.of(s.changerOf(at)); isUndecided {
+			own.undecided = append(own.undecided, at)
+		}
+	}
+	for _, d := range r.Data {
+		own := s.of(s.changerOf(d.Path))
+		own.undo.Data = append(own.undo.Data, d)
+	}
+	for _, dir := range slices.DeleteFunc(r.Dirs, func(dir string) bool { return changeset.Within(dir, dataPaths(f.verdict.found)...) }) {
+		own := s.of(s.changerOf(dir))
+		own.undo.Dirs = append(own.undo.Dirs, dir)
+	}
+	for _, k := range r.Backups() {
+		own := s.of(s.changerOf(k.Path))
+		own.backsUp = append(own.backsUp, k)
+	}
+	return s.shares, nil
+}
+
+// shareAccounts gives each account to the package that created it.
+func (s *sharer) shareAccounts(r *changeset.Return) {
+	seen := map[string]bool{}
+	for _, resource := range slices.Sorted(maps.Keys(s.group)) {
+		own := s.of(resource)
+		for _, account := range accountsOf(s.w, compose(s.w, s.sets[resource])) {
+			_, exists := s.w.Host.Names().Users[account.Name]
+			i := slices.IndexFunc(r.Stays, func(stay changeset.Stay) bool { return stay.What == account.String() })
+			switch {
+			case seen[account.String()]:
+			case i >= 0:
+				own.undo.Stays = append(own.undo.Stays, r.Stays[i])
+			case exists && !account.Group:
+				own.users = append(own.users, account.Name)
+			}
+			seen[account.String()] = true
+		}
+	}
+}
+
+// hasRemovalScript reports whether a package on the host has lines of its own in the scripts that run when it goes.
+func (v view) hasRemovalScript(resource string) (bool, error) {
+	p := v.db.Packages[resource]
+	if p == nil {
+		return false, nil
+	}
+	prerm, err := p.Info().Script(v.w.Host, "prerm")
+	postrm := ReadRemovalScript(v.w.Host, p)
+	return !generated(prerm) || postrm.Handwritten, errors.Join(err, postrm.Err)
+}
+
+// tellShare writes a share into the note of its turn. Only what will stay is irreversible.
+func (f *forecaster) tellShare(resource string, s *share) error {
+	n := f.noteOf(resource)
+	if len(s.users) == 1 {
+		n.Reason += "; the user " + s.users[0] + " goes"
+	} else if len(s.users) > 1 {
+		n.Reason += "; the users " + port.AndList(slices.Sorted(slices.Values(s.users))) + " go"
+	}
+	if len(s.undecided) > 0 {
+		n.Reason += "; may stay as a removal script leaves it: " + quotedList(s.undecided)
+	}
+	n.Irreversible, n.BacksUp = append(n.Irreversible, s.undo.Remains()...), append(n.BacksUp, s.backsUp...)
+	if s.undo.MayRemain() == "" || f.going[resource].TakesData() { // then what services write goes to the backups
+		return nil
+	}
+	stops, err := changeset.RunningUnits(f.ctx, f.w, f.shipped.stopPatterns(s.packages))
+	if len(stops) > 0 {
+		n.Reason += "; " + s.undo.MayRemain()
+	}
+	return err
+}
+
+// quotedList names each of some paths, up to a number that a person still reads.
+func quotedList(paths []string) string {
+	const most = 10
+	var names []string
+	for _, at := range slices.Sorted(slices.Values(paths))[:min(len(paths), most)] {
+		names = append(names, host.Quoted(at))
+	}
+	if len(paths) > most {
+		names = append(names, fmt.Sprintf("%d more", len(paths)-most))
+	}
+	return port.AndList(names)
+}
