@@ -205,7 +205,7 @@ func (e *engine) restoreRecords(steps []*state.Step, undoErrs map[*state.Step]er
 // restoreRecord brings the live record and ledger back to what was before a step.
 func (e *engine) restoreRecord(s *state.Step) {
 	e.w.SetRecord(s, s.Before)
-	for _, change := range s.Ledger {
+	for _, change := range slices.Backward(s.Ledger) { // a step may change an entry twice
 		name := host.RecordKey(change.Sort, change.Resource)
 		if change.Overtaken(e.w.Ledger[name]) {
 			continue

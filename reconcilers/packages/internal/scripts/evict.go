@@ -18,7 +18,7 @@ const dataReason = "data of a purged package"
 
 // evict moves data to the backups, each directory as one entry. It deletes nothing before all backups are on the disk, and
 // before the step's undo can find them.
-func (s *survey) evict(store port.Store, step *state.Step, data []changeset.Data, forUndo bool) error {
+func (s *survey) evict(store port.Store, step *state.Step, data []changeset.Data, forUndo bool) (trees []tree, err error) {
 	var saved []state.Kept
 	for _, d := range data {
 		if promiseOf(s.w.Host).unsaved[d.Path] {
@@ -26,22 +26,27 @@ func (s *survey) evict(store port.Store, step *state.Step, data []changeset.Data
 		}
 		k, err := port.KeepTree(s.w, store, step, d.Path, dataReason)
 		if err != nil {
-			return port.WithHint(fmt.Sprintf("back up the data in %s: %v; nothing was purged", host.Quoted(d.Path), err),
+			return nil, port.WithHint(fmt.Sprintf("back up the data in %s: %v; nothing was purged", host.Quoted(d.Path), err),
 				"make room on the journal's disk, or remove the package without purge = true")
 		}
-		saved = append(saved, k)
+		moved := tree{Path: host.Bytes(d.Path), Backup: k.Blob, Size: d.Size}
+		if err := json.Unmarshal(k.Node, &moved.Node); err != nil {
+			return nil, fmt.Errorf("read the backup of %s: %w", host.Quoted(d.Path), err)
+		}
+		moved.Node.Blob = ""
+		saved, trees = append(saved, k), append(trees, moved)
 	}
 	if len(saved) > 0 && !forUndo {
 		if err := store.NoteUndo(step.ID, string(host.Encode(saved))); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	for _, d := range data {
 		if err := s.removeData(d.Path); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return trees, nil
 }
 
 // removeData empties a directory, except for the paths of dpkg and of glyphs. The undo of the change set removes the rest.

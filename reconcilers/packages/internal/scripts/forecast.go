@@ -59,8 +59,8 @@ type forecaster struct {
 // Forecast implements Recorder. An apply repeats what its plan decided.
 func (r watched) Forecast(b Batch) (*Forecast, error) {
 	f := &forecaster{Forecast: newForecast(), Batch: b, told: toldIn(r.w), going: maps.Clone(b.Tx.Modes), verdict: &verdict{}}
-	if len(f.going) == 0 {
-		return f.Forecast, nil
+	if err := f.tellComebacks(r.view); err != nil || len(f.going) == 0 {
+		return f.Forecast, err
 	}
 	if !r.w.Applying {
 		if err := f.workOut(r.view); err != nil {

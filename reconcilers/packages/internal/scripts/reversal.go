@@ -81,11 +81,11 @@ func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Retur
 	r.rules.Leaves, r.rules.Needs = leavesShipped(after.shipped, nil), after.accountNeeds(r.group, r.set, false)
 	explained := r.rules.Explains
 	r.rules.Explains = func(at string) bool { return after.shipped.Has(at) || (!r.shipped.Has(at) && explained(at)) }
-	done, err := r.watcher.undo(r.w, r.set, r.rules)
+	done, err := r.watcher.undo(r.w, byGolem, r.set, r.rules)
 	if err != nil {
 		return nil, nil, err
 	}
-	return done, after, r.restoreTimes()
+	return done, after, r.watcher.restoreTimes(r.w, r.times)
 }
 
 // sortOut brings the change set up to what the scripts left. It backs up the work of others that they destroyed, and returns
@@ -187,12 +187,18 @@ func (t *watcher) backUp(s *span, p *changeset.Path) error {
 
 // revert undoes some changes, and looks at no other path.
 func (t *watcher) revert(w *port.World, set []changeset.Path) error {
-	_, err := t.undo(w, set, changeset.Rules{Mode: changeset.Plain})
+	_, err := t.undo(w, byGolem, set, changeset.Rules{Mode: changeset.Plain})
+	return err
+}
+
+// revertAs is revert in the name of a package, whose history gets the changes.
+func (t *watcher) revertAs(author string, set []changeset.Path) error {
+	_, err := t.undo(t.w, author, set, changeset.Rules{Mode: changeset.Plain})
 	return err
 }
 
 // undo undoes a change set. It logs its own changes first, so that they can be taken back, too.
-func (t *watcher) undo(w *port.World, set []changeset.Path, rules changeset.Rules) (*changeset.Return, error) {
+func (t *watcher) undo(w *port.World, author string, set []changeset.Path, rules changeset.Rules) (*changeset.Return, error) {
 	w.Forget()
 	if slices.ContainsFunc(changeset.Names(set), changeset.IsAccounts) {
 		unlock, err := passwd.Lock(t.ctx, w.Host)
@@ -206,7 +212,7 @@ func (t *watcher) undo(w *port.World, set []changeset.Path, rules changeset.Rule
 		return nil, err
 	}
 	names := changeset.Names(done.Paths)
-	err = watch.Record(w.Host, t.log, byGolem, names, func() error { return done.Do(t.ctx, w, t.keeper()) })
+	err = watch.Record(w.Host, t.log, author, names, func() error { return done.Do(t.ctx, w, t.keeper()) })
 	if err == nil && slices.ContainsFunc(names, host.HoldsUnits) {
 		w.Host.UnitFilesChanged = true
 		err = systemd.RereadFiles(t.ctx, w)
@@ -218,15 +224,15 @@ func (t *watcher) undo(w *port.World, set []changeset.Path, rules changeset.Rule
 }
 
 // restoreTimes gives each file that has its original content again its original time.
-func (r *reversal) restoreTimes() error {
-	r.w.Forget()
+func (t *watcher) restoreTimes(w *port.World, times []stamp) error {
+	w.Forget()
 	var set []changeset.Path
 	settled := map[host.Bytes]bool{}
-	for _, was := range r.times {
+	for _, was := range times {
 		if settled[was.Path] {
 			continue
 		}
-		now, err := changeset.Look(r.w.Host, r.w.Dirs, string(was.Path))
+		now, err := changeset.Look(w.Host, w.Dirs, string(was.Path))
 		if err != nil {
 			return err
 		}
@@ -238,7 +244,7 @@ func (r *reversal) restoreTimes() error {
 		}
 	}
 	changeset.Sort(set)
-	return r.watcher.revert(r.w, set)
+	return t.revert(w, set)
 }
 
 // leavesShipped returns the rule that leaves to dpkg what packages outside a group ship: new paths, and their programs.

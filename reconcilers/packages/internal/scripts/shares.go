@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"path"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 	"golem/state"
 )
 
@@ -24,6 +26,9 @@ type share struct {
 	users    []string
 	// undecided are the paths that a removal script may yet empty or write anew.
 	undecided []string
+	// generated are the generated files that go to the backups. The journal has the unlisted ones for a rollback only.
+	generated []string
+	unlisted  int
 	backsUp   []state.Kept
 }
 
@@ -69,6 +74,9 @@ func (f *forecaster) share(group map[string]bool, r *changeset.Return) (map[stri
 		}
 	}
 	s.shareAccounts(r)
+	if err := s.shareGenerated(r); err != nil {
+		return nil, err
+	}
 	undecided := map[string]bool{}
 	for _, at := range r.ChangedSince() {
 		undecided[at] = scripted[s.changerOf(at)]
@@ -123,6 +131,36 @@ func (s *sharer) shareAccounts(r *changeset.Return) {
 	}
 }
 
+// shareGenerated gives each package the files that its scripts generated, and that go.
+func (s *sharer) shareGenerated(r *changeset.Return) error {
+	sums, err := s.checksumsOf(slices.Collect(maps.Keys(s.group)))
+	if err != nil {
+		return err
+	}
+	changes, edited := changeset.Index(r.Paths), changeset.Index(r.Foreign)
+	for _, resource := range slices.Sorted(maps.Keys(s.group)) {
+		var files []swap.PathNode
+		for _, p := range compose(s.w, s.sets[resource]) {
+			at := string(p.Path)
+			goes := changes[at] != nil && changes[at].After.Type == host.Absent
+			if isGenerated(&p) && goes && edited[at] == nil {
+				n := changes[at].Before
+				n.Src = func() (io.ReadCloser, error) { return s.w.Host.OpenAt(at) }
+				files = append(files, swap.PathNode{Path: at, Node: n})
+				delete(changes, at)
+			}
+		}
+		listed, unlisted := worthListing(files, sums)
+		own := s.of(resource)
+		own.unlisted += unlisted
+		for _, f := range listed {
+			own.generated = append(own.generated, f.Path)
+			own.backsUp = append(own.backsUp, port.KeptNote(f.Path, withoutSource(f.Node), generatedReason(resource)))
+		}
+	}
+	return nil
+}
+
 // hasRemovalScript reports whether a package on the host has lines of its own in the scripts that run when it goes.
 func (v view) hasRemovalScript(resource string) (bool, error) {
 	p := v.db.Packages[resource]
@@ -141,6 +179,12 @@ func (f *forecaster) tellShare(resource string, s *share) error {
 		n.Reason += "; the user " + s.users[0] + " goes"
 	} else if len(s.users) > 1 {
 		n.Reason += "; the users " + port.AndList(slices.Sorted(slices.Values(s.users))) + " go"
+	}
+	if len(s.generated) > 0 {
+		n.Reason += "; generated files go to the backups: " + quotedList(s.generated)
+	}
+	if s.unlisted > 0 {
+		n.Reason += "; the journal keeps " + port.Counted(s.unlisted, "more generated file") + " for a rollback"
 	}
 	if len(s.undecided) > 0 {
 		n.Reason += "; may stay as a removal script leaves it: " + quotedList(s.undecided)

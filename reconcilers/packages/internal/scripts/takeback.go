@@ -192,7 +192,8 @@ func (t *takeBack) evictNewData() error {
 		return err
 	}
 	t.leaving = leaving
-	return r.evict(t.store, t.step, born, true)
+	_, err = r.evict(t.store, t.step, born, true)
+	return err
 }
 
 // bornData returns the data that was born in the step. It protects all other data.
@@ -283,6 +284,9 @@ func (t *takeBack) Finish() error {
 	if _, _, err := r.run(log, changes); err != nil {
 		return err
 	}
+	if _, err := t.saveOriginals(); err != nil {
+		return err
+	}
 	if err := t.forgetFailures(t.before, t.leaving); err != nil {
 		return err
 	}
@@ -290,5 +294,8 @@ func (t *takeBack) Finish() error {
 	if err := t.w.Host.Sync(); err != nil { // without the logs, nobody could do it again
 		return err
 	}
-	return errors.Join(os.Remove(t.forward.log), os.RemoveAll(t.log), t.store.NoteUndo(t.step.ID, ""))
+	if err := t.store.NoteUndo(t.step.ID, ""); err != nil { // with the originals
+		return err
+	}
+	return errors.Join(os.Remove(t.forward.log), os.RemoveAll(t.log))
 }

@@ -33,6 +33,13 @@ type transaction struct {
 	reversal *reversal
 	// undone has the first layer that is undone, by package.
 	undone map[string]int
+
+	// departures are the packages that go, shippedSums the checksums of their files, and evicted their data in the backups.
+	departures  []*departure
+	shippedSums map[string]bool
+	evicted     []tree
+	// returning is what a rollback brings back with the packages that arrive.
+	returning []*comeback
 }
 
 // Begin implements Recorder. It moves data to the backups if the glyphs ask for that.
@@ -52,23 +59,37 @@ func (r watched) Begin(store port.Store, last *port.Turn, tx *txn.Transaction) (
 	if err := r.stopUnits(t.before, tx.Effects); err != nil {
 		return nil, err
 	}
-	goesBack := func(e txn.Effect) bool { return firstDowngraded(historyOf(r.w, e.Resource), e) >= 0 }
-	if len(tx.Modes) == 0 && !slices.ContainsFunc(tx.Effects, goesBack) {
-		t.histories, err = openHistories(r.w)
-		return t, err
+	for _, phase := range []func() error{t.prepare, t.noteDepartures, t.putBack} {
+		if err := phase(); err != nil {
+			return nil, err
+		}
 	}
-	s, err := r.survey(tx.Effects)
+	return t, nil
+}
+
+// prepare opens the histories, and works out which of their layers the transaction undoes.
+func (t *transaction) prepare() (err error) {
+	if slices.ContainsFunc(t.tx.Effects, func(e txn.Effect) bool { return !e.To.Installed() }) {
+		t.beStrict()
+	}
+	goesBack := func(e txn.Effect) bool { return firstDowngraded(historyOf(t.w, e.Resource), e) >= 0 }
+	if len(t.tx.Modes) == 0 && !slices.ContainsFunc(t.tx.Effects, goesBack) {
+		t.histories, err = openHistories(t.w)
+		return err
+	}
+	s, err := t.survey(t.tx.Effects)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	t.histories = s.histories
 	if err := t.judgeAgain(s); err != nil {
-		return nil, err
+		return err
 	}
 	if err := t.prepareReversal(s); err != nil {
-		return nil, err
+		return err
 	}
-	return t, s.evict(store, last.Step, t.verdict.evicts, false)
+	t.evicted, err = s.evict(t.store, t.step, t.verdict.evicts, false)
+	return err
 }
 
 // judgeAgain looks at the data, now that the services have stopped, and takes the purges out that it forbids.
@@ -87,7 +108,6 @@ func (t *transaction) judgeAgain(s *survey) (err error) {
 	}
 	t.tx.DropIdle()
 	for _, d := range t.verdict.stays {
-		t.beStrict()
 		if slices.Contains(late, d) {
 			t.remains(d.Path, "it holds data ("+port.BytesText(d.Size)+
 				"), so its packages keep their configuration and users; purge = true moves it to the backups")
@@ -142,9 +162,6 @@ func (t *transaction) prepareReversal(s *survey) error {
 	u.set, u.since, u.times = compose(t.w, append(set, upgrades...)), beganOf(layers), timesOf(layers)
 	r := s.newReversal(t.watcher, u, nil)
 	r.protected = dataPaths(t.verdict.stays)
-	if u.purges {
-		t.beStrict()
-	}
 	r.rules, err = s.withCommands(r.rules, gone, set)
 	r.rules.Dirs = append(r.rules.Dirs, dataPaths(t.verdict.evicts)...)
 	t.reversal = r
@@ -153,6 +170,9 @@ func (t *transaction) prepareReversal(s *survey) error {
 
 // Finish implements Session.
 func (t *transaction) Finish() error {
+	if err := t.finishComebacks(); err != nil {
+		return err
+	}
 	t.w.Forget()
 	now, err := t.again()
 	if err != nil {
@@ -170,7 +190,9 @@ func (t *transaction) Finish() error {
 		return err
 	}
 	by := attribution{t.tx.Effects, t.before, after, t.histories}.sort(log.Changes)
-	for _, phase := range []func(*watch.Log, byPackage) error{t.addEmptiedDirs, t.reverse, t.restoreData, t.restoreAccounts, t.addLayers} {
+	for _, phase := range []func(*watch.Log, byPackage) error{
+		t.addEmptiedDirs, t.reverse, t.restoreData, t.restoreAccounts, t.addLayers, t.recordRemovals,
+	} {
 		if err := phase(log, by); err != nil {
 			return err
 		}

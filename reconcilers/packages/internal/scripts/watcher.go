@@ -2,6 +2,7 @@ package scripts
 
 import (
 	"io"
+	"os"
 	"path"
 	"slices"
 
@@ -44,6 +45,8 @@ type watcher struct {
 	left []string
 	// unlogged reports that the log lacks entries.
 	unlogged bool
+	// backedUp has the paths that went to the backups.
+	backedUp map[string]bool
 }
 
 // newWatcher returns a watcher whose log has a suffix. dpkg's own work on the shipped files needs no record.
@@ -57,7 +60,10 @@ func (v view) newWatcher(store port.Store, s *state.Step, suffix string, shipped
 			o.SkipFiles = append(o.SkipFiles, at)
 		}
 	}
-	return &watcher{view: v, store: store, step: s, log: watch.StepLog(v.w.Host, s.ID, suffix), options: o, began: watch.Now()}
+	return &watcher{
+		view: v, store: store, step: s, log: watch.StepLog(v.w.Host, s.ID, suffix), options: o, began: watch.Now(),
+		backedUp: map[string]bool{},
+	}
 }
 
 // beStrict has the watcher refuse a deletion that it cannot record, however large the file is.
@@ -76,7 +82,14 @@ func (t *watcher) Run(c host.Command) (host.Output, error) {
 // Unseen implements Session. A watcher sees all that a script deletes.
 func (*watcher) Unseen(*dpkg.Package) ([]state.Kept, error) { return nil, nil }
 
-func (t *watcher) keeper() swap.Keeper { return port.KeeperFor(t.store, t.step) }
+// keeper returns the way into the backups.
+func (t *watcher) keeper() swap.Keeper {
+	keep := port.KeeperFor(t.store, t.step)
+	return func(at string, n host.Node, reason string, open func() (*os.File, error)) error {
+		t.backedUp[at] = true
+		return keep(at, n, reason, open)
+	}
+}
 
 // read returns the changes so far, without the links of alternatives and the logs that only grew.
 func (t *watcher) read() (*watch.Log, error) {

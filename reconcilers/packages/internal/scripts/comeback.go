@@ -1,0 +1,275 @@
+package scripts
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
+
+// A rollback installs a package that golem removed on what it had before: its accounts, its files and its data are back when its
+// scripts run, as after an apt remove. They are logged as the package's own changes, so they go with it the next time.
+
+// A comeback is the part of a removal that can come back on the host as it is.
+type comeback struct {
+	*removal
+	effect txn.Effect
+	// paths and trees have a free place, and their bytes are in the journal.
+	paths []changeset.Path
+	trees []tree
+	// absent are the paths that were missing, and still are. The installation must not leave them.
+	absent []changeset.Path
+	// lost says what cannot come back, one sentence each.
+	lost []string
+	// renumbered has the new numbers of its accounts.
+	renumbered map[passwd.ID]int
+}
+
+// comebacks returns what comes back with the packages that some effects install. Nothing is overwritten.
+func (v view) comebacks(effects []txn.Effect) (all []*comeback, err error) {
+	removals, err := removalsOf(v.w)
+	if err != nil {
+		return nil, err
+	}
+	seen := map[host.Bytes]bool{} // packages share directories and data
+	for _, e := range effects {
+		own := removals[e.Resource]
+		if e.From.Installed() || !e.To.Installed() || own == nil {
+			continue
+		}
+		for _, resource := range slices.Sorted(maps.Keys(removals)) {
+			r := removals[resource]
+			isPredecessor := r.WasGone && r.Began != 0 && r.Began == own.Began
+			if r != own && !isPredecessor {
+				continue
+			}
+			delete(removals, resource)
+			c := &comeback{removal: r, effect: e}
+			if err := c.findPlaces(v, seen); err != nil {
+				return nil, err
+			}
+			all = append(all, c)
+		}
+	}
+	return all, nil
+}
+
+const (
+	placeTaken    = "something else is in its place"
+	backupDeleted = "its backup was deleted"
+)
+
+func (c *comeback) lose(at host.Bytes, why string) {
+	c.lost = append(c.lost, host.Quoted(string(at))+" does not come back, because "+why)
+}
+
+func (c *comeback) findPlaces(v view, seen map[host.Bytes]bool) error {
+	_, c.renumbered = changeset.AccountsBack(v.w, c.AccountFiles, c.Accounts)
+	var data []string
+	for _, t := range c.Trees {
+		data = append(data, string(t.Path))
+		if seen[t.Path] {
+			continue
+		}
+		seen[t.Path] = true
+		switch taken, err := v.isTaken(string(t.Path), len(c.renumbered) > 0); {
+		case err != nil:
+			return err
+		case taken:
+			c.lose(t.Path, placeTaken+"; it stays in the backups")
+		case !v.hasBlob(t.Backup):
+			c.lose(t.Path, backupDeleted)
+		default:
+			c.trees = append(c.trees, t)
+		}
+	}
+	for _, p := range c.Deleted.Paths {
+		if seen[p.Path] || changeset.Within(string(p.Path), data...) {
+			continue
+		}
+		seen[p.Path] = true
+		now, err := changeset.Look(v.w.Host, v.w.Dirs, string(p.Path))
+		switch {
+		case err != nil:
+			return err
+		case now.SameContent(p.Before):
+		case now.Type != host.Absent:
+			c.lose(p.Path, placeTaken)
+		case p.Before.Type == host.File && !v.hasBlob(p.Before.Hash):
+			c.lose(p.Path, backupDeleted)
+		default:
+			p.Before, p.Temp = c.withNewOwner(host.Stored(p.Before)), swap.TempName()
+			c.paths = append(c.paths, p)
+		}
+	}
+	return c.findAbsent(v)
+}
+
+func (c *comeback) findAbsent(v view) error {
+	missing, restored := slices.Clone(c.Missing), changeset.Index(c.paths)
+	for _, p := range c.paths {
+		if p.Before.Type == host.File { // dpkg and ucf take a restored file for a stranger's, and put their own beside it
+			missing = append(missing, p.Path+DistSuffix, p.Path+".ucf-dist")
+		}
+	}
+	for _, at := range missing {
+		now, err := v.w.Lstat(string(at))
+		if err != nil {
+			return err
+		}
+		if now.Type == host.Absent && restored[string(at)] == nil {
+			c.absent = append(c.absent, changeset.Path{Path: at, Before: now})
+		}
+	}
+	return nil
+}
+
+func (c *comeback) withNewOwner(n host.Node) host.Node {
+	if id, changes := c.renumbered[passwd.ID{Number: n.UID}]; changes {
+		n.UID = id
+	}
+	if id, changes := c.renumbered[passwd.ID{Group: true, Number: n.GID}]; changes {
+		n.GID = id
+	}
+	return n
+}
+
+func (v view) hasBlob(hash string) bool {
+	src, _, err := v.w.Blobs.OpenBlob(hash)
+	return err == nil && src.Close() == nil
+}
+
+// isTaken reports whether the place of data holds a file that no glyph manages or, with mustBeEmpty, anything.
+func (v view) isTaken(top string, mustBeEmpty bool) (taken bool, err error) {
+	if mustBeEmpty && v.isDir(top) {
+		names, err := v.w.Host.ReadDir(top)
+		return len(names) > 0, err
+	}
+	err = walkFiles(v.w, top, func(at string) error {
+		taken = taken || !v.w.HasPathRecord(at)
+		return nil
+	})
+	return taken, err
+}
+
+// tellComebacks says in the plan what comes back with the packages of a batch, and what does not.
+func (f *forecaster) tellComebacks(v view) error {
+	all, err := v.comebacks(f.Tx.Effects)
+	for _, c := range all {
+		if slices.Contains(f.Turns, c.effect.Resource) {
+			c.tell(f.noteOf(c.effect.Resource))
+		} else {
+			c.tell(f.noteOf(f.Leader))
+		}
+	}
+	return err
+}
+
+func (c *comeback) tell(n *Note) {
+	var files []string
+	for _, p := range c.paths {
+		if p.Before.Type == host.File {
+			files = append(files, string(p.Path))
+		}
+	}
+	if len(files) > 0 {
+		n.Reason += "; restores " + quotedList(files)
+	}
+	for _, t := range c.trees {
+		n.Reason += "; its data comes back: " + dataText(changeset.Data{Path: string(t.Path), Size: t.Size})
+	}
+	if len(c.lost) > maxListed {
+		c.lost = append(c.lost[:maxListed], fmt.Sprintf("%d more files do not come back", len(c.lost)-maxListed))
+	}
+	n.Irreversible = append(n.Irreversible, c.lost...)
+}
+
+// putBack restores the accounts, the files and the data of packages before their scripts run.
+func (t *transaction) putBack() (err error) {
+	if t.returning, err = t.comebacks(t.tx.Effects); err != nil {
+		return err
+	}
+	for _, c := range t.returning {
+		author, _ := t.db.Split(c.effect.Resource)
+		accounts, _ := changeset.AccountsBack(t.w, c.AccountFiles, c.Accounts)
+		// A script fails if it cannot create its link, and dpkg creates the directories that hold nothing.
+		paths := slices.DeleteFunc(slices.Clone(c.paths), func(p changeset.Path) bool {
+			return p.Before.Type == host.Link || (p.Before.Type == host.Dir && !c.holdsSomething(string(p.Path)))
+		})
+		for _, set := range [][]changeset.Path{accounts, paths} {
+			if err := t.revertAs(author, set); err != nil {
+				return err
+			}
+		}
+		if err := t.restoreTimes(t.w, c.Times); err != nil {
+			return err
+		}
+		for _, data := range c.trees {
+			restore := func() error { return t.restoreTree(data) }
+			if err := watch.Record(t.w.Host, t.log, author, []string{string(data.Path)}, restore); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// holdsSomething reports whether a file or data comes back in a directory.
+func (c *comeback) holdsSomething(dir string) bool {
+	isFileInIt := func(p changeset.Path) bool { return p.Before.Type == host.File && host.Beneath(string(p.Path), dir) }
+	return slices.ContainsFunc(c.paths, isFileInIt) ||
+		slices.ContainsFunc(c.trees, func(t tree) bool { return host.Beneath(string(t.Path), dir) })
+}
+
+// restoreTree restores data. It finds the owners by name, unless the directory holds the files of glyphs.
+func (v view) restoreTree(t tree) error {
+	k := port.KeptNote(string(t.Path), t.Node, dataReason)
+	k.Blob = t.Backup
+	if names, err := v.w.Host.ReadDir(k.Path); err == nil && len(names) > 0 {
+		return port.RefillTree(v.w.Host, v.w.Blobs, &k)
+	}
+	return port.RestoreKept(v.w.Host, v.w.Blobs, &k, k.Path)
+}
+
+// finishComebacks makes the files of packages that have their old version what they were, where the scripts left them otherwise.
+func (t *transaction) finishComebacks() error {
+	for _, c := range t.returning {
+		if c.effect.To.Version != c.Version {
+			continue
+		}
+		set, err := t.changedSince(slices.Concat(c.paths, c.absent))
+		if err != nil {
+			return err
+		}
+		author, _ := t.db.Split(c.effect.Resource)
+		if err := t.revertAs(author, set); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// changedSince returns the change set from the Before of some paths to what the transaction made of them. It leaves out state,
+// which a service may have changed since it started.
+func (t *transaction) changedSince(paths []changeset.Path) (set []changeset.Path, err error) {
+	t.w.Forget()
+	for _, p := range paths {
+		if p.After, err = changeset.Look(t.w.Host, t.w.Dirs, string(p.Path)); err != nil {
+			return nil, err
+		}
+		isInUse := changeset.IsState(string(p.Path)) && p.After.Type == host.File
+		if !p.After.SameContent(p.Before) && !isInUse {
+			p.Temp = swap.TempName()
+			set = append(set, p)
+		}
+	}
+	changeset.Sort(set)
+	return set, nil
+}
