@@ -39,8 +39,7 @@ func (t *turn) declareAbsent() error {
 		return refuse("Package is on hold", "package %s is on hold at %s; lift that with: apt-mark unhold %[1]s", t.Resource, t.now.Version)
 	}
 	if t.installedByGolem() {
-		t.remove(*t.record.found)
-		return nil
+		return t.remove(*t.record.found)
 	}
 	t.want, t.effect, t.reason = dpkg.AbsentState(), "remove", "version "+t.now.Version
 	if p != nil && leavesTrace(t.w, p) {

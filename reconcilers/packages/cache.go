@@ -8,6 +8,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/purge"
 	"golem/reconcilers/packages/internal/scripts"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
@@ -44,6 +45,8 @@ type cache struct {
 	// them.
 	unread map[scrolls.Key]error
 	open   map[string]bool
+	// following has the successors that go with packages of the run, each with the purge of its package.
+	following map[string]purge.Mode
 	// dependencies has those among the packages of db, once graph needs them.
 	dependencies *dpkg.Graph
 }
@@ -95,6 +98,7 @@ func cacheOf(w *port.World) *cache {
 		return &cache{
 			predicted: map[string]dpkg.State{}, askedBy: map[string]scrolls.Key{}, debs: map[string]*txn.Deb{}, declared: map[string][]*scrolls.Glyph{},
 			simulated: map[string]simulation{}, restored: map[string]bool{}, unread: map[scrolls.Key]error{}, open: map[string]bool{},
+			following: map[string]purge.Mode{},
 		}
 	})
 }

@@ -24,7 +24,7 @@ func (b *batch) updateLedger(out *port.Turn) error {
 	}
 	b.updateFor(out)
 	for _, e := range b.tx.Effects {
-		if e.Own {
+		if e.Own || b.isFollower(e.Resource) {
 			continue
 		}
 		entry := journaledOf(b.w, e.Resource)

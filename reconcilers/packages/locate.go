@@ -91,7 +91,11 @@ func (l *locator) locate(glyphs []*scrolls.Glyph) error {
 			}
 			continue
 		}
-		if resource := l.known(g, own); resource != "" {
+		resource, err := l.known(g, own)
+		if err != nil {
+			return err
+		}
+		if resource != "" {
 			l.spots[g] = port.Spot{Resource: resource}
 			if is := l.state(resource); !is.Installed() || port.Str(g.Attrs, "version") == latest || !versionFits(port.Str(g.Attrs, "version"), is.Version) {
 				names = append(names, resource) // Turn will ask about it
@@ -115,17 +119,26 @@ func (l *locator) locate(glyphs []*scrolls.Glyph) error {
 	return nil
 }
 
-// known finds a glyph's package without asking apt: the one that has its name, if it is installed,
-// or the one that the journal has the glyph on. It returns "" if there is none.
-func (l *locator) known(g *scrolls.Glyph, own string) string {
+// known finds a glyph's package without asking apt: the one that has its name, if it is installed, or the one that the journal
+// has the glyph on, or a successor of that which provides the name. It returns "" if there is none.
+func (l *locator) known(g *scrolls.Glyph, own string) (string, error) {
 	last := l.w.ResourceOf(g.Key)
+	isProvider := func(resource string) bool { return l.state(resource).Installed() && provides(l.db, resource, g) }
 	switch {
-	case l.state(own).Installed(), last == own:
-		return own
-	case last != "" && l.state(last).Installed() && provides(l.db, last, g):
-		return last
+	case l.state(own).Installed():
+		return own, nil
+	case last != "" && isProvider(last):
+		return last, nil
+	case last != own:
+		return "", nil
+	case !slices.ContainsFunc(l.db.Installed(), isProvider) || saysHold(g) || g.Attrs["version"] != nil:
+		return own, nil
 	}
-	return ""
+	successors, err := l.successors(own)
+	if i := slices.IndexFunc(successors, isProvider); i >= 0 {
+		return successors[i], err
+	}
+	return "", err // apt knows whether the package itself is still to be had
 }
 
 // resolve finds the package for a name that no installed package has, from what apt offers.

@@ -20,7 +20,9 @@ func (b *batch) keepNeeded() error {
 		gone, cause := map[string]bool{}, map[string]string{}
 		for _, t := range b.turns {
 			if t.removes() && t.now.Installed() {
-				gone[t.Resource], cause[t.Resource] = true, t.Resource
+				for _, resource := range append(t.followers, t.Resource) {
+					gone[resource], cause[resource] = true, t.Resource
+				}
 			}
 		}
 		b.dependents, b.returning, b.arriving = nil, nil, nil
@@ -94,7 +96,8 @@ func (b *batch) removable(who string, gone map[string]bool) (bool, error) {
 }
 
 // unneededWithout returns the dependencies that golem installed, and that nothing needs once some packages are gone.
-func (v view) unneededWithout(gone map[string]bool) (map[string]bool, error) {
+// The packages in more count as such dependencies.
+func (v view) unneededWithout(gone map[string]bool, more ...string) (map[string]bool, error) {
 	there, err := v.packages(nil)
 	if err != nil {
 		return nil, err
@@ -103,7 +106,7 @@ func (v view) unneededWithout(gone map[string]bool) (map[string]bool, error) {
 	for resource := range there {
 		if gone[resource] {
 			delete(there, resource)
-		} else if isIdle(v.w, resource, v.state(resource)) {
+		} else if slices.Contains(more, resource) || isIdle(v.w, resource, v.state(resource)) {
 			idle = append(idle, resource)
 		}
 	}

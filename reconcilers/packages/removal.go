@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -53,14 +54,18 @@ func (j journaled) dependencyMode() purge.Mode {
 // purgeFacts returns what decides about the purge of a package that golem found in some state. Its data is judged with the
 // whole transaction.
 func (v view) purgeFacts(p *dpkg.Package, mode purge.Mode, found dpkg.State) purge.Package {
+	resource := v.db.Resource(p.Name, p.Arch)
 	return purge.Package{
 		Mode: mode, HadConfiguration: found.Status != dpkg.NotInstalled, Script: scripts.ReadRemovalScript(v.w.Host, p),
-		Recorded: journaledOf(v.w, v.db.Resource(p.Name, p.Arch)).history.Recorded,
+		Recorded: journaledOf(v.w, resource).history.Recorded, Successor: v.stayingSuccessor(resource),
 	}
 }
 
 // purgesDependency reports whether a package that golem installed for others is purged when it goes.
 func (v view) purgesDependency(p *dpkg.Package, j journaled) bool {
+	if p != nil && v.isFollower(v.db.Resource(p.Name, p.Arch)) {
+		return v.followerFacts(p).Purges()
+	}
 	return j.isByProduct && p != nil && v.purgeFacts(p, j.dependencyMode(), j.Found).Purges()
 }
 
@@ -86,7 +91,8 @@ func (b *batch) asked(resource string) journaled {
 	}
 	j := journaledOf(b.w, resource)
 	for t, pulled := range b.pulled {
-		if !pulled[resource] {
+		wasReplaced := slices.Contains(j.With, t.Resource) && !b.db.State(resource).Installed()
+		if !pulled[resource] && !wasReplaced {
 			continue
 		}
 		if j.Asked == nil {
@@ -133,13 +139,23 @@ func (b *batch) laterModes() (map[string]purge.Mode, error) {
 		gone[e.Resource] = !e.To.Installed()
 	}
 	unneeded, err := b.unneededWithout(gone)
+	if err != nil {
+		return nil, err
+	}
+	stays := func(other string) bool { return !gone[other] && b.state(other).Installed() }
+	for resource, j := range byProducts(b.w) {
+		isReplaced := j.wasPulledIn() && !b.db.State(resource).Installed() && !slices.ContainsFunc(j.With, stays)
+		if isReplaced && b.stayingSuccessor(resource) == (purge.Successor{}) {
+			unneeded[resource] = true
+		}
+	}
 	later := map[string]purge.Mode{}
 	for resource := range unneeded {
 		if j := b.asked(resource); j.history.Recorded && len(j.Asked) > 0 {
 			later[resource] = j.dependencyMode()
 		}
 	}
-	return later, err
+	return later, nil
 }
 
 const staysWithData = "its configuration and users stay with its data"
@@ -169,11 +185,12 @@ func (b *batch) forecast() error {
 
 // spare tells that the turn's package is only removed.
 func (t *turn) spare(s scripts.Spared) {
-	if journaledOf(t.w, t.Resource).history.Recorded {
-		t.why = string(purge.Forbidden)
+	if j, p := journaledOf(t.w, t.Resource), t.db.Packages[t.Resource]; j.history.Recorded && p != nil {
+		_, why := purge.Decide(t.purgeFacts(p, j.dependencyMode(), j.Found))
+		t.why = string(cmp.Or(why, purge.Forbidden))
 	}
 	if t.leftovers {
-		t.reason = "removed by hand; " + staysWithData
+		t.reason = "already gone; " + staysWithData
 	}
 	if !s.WasPurge {
 		return
@@ -193,7 +210,7 @@ func (t *turn) forgetHistory(out *port.Turn) {
 	isFoundInstalled := isNew && t.record.found.Status == t.now.Status && t.now.Installed()
 	isForgotten := out.Step.After == nil && !journaledOf(t.w, t.Resource).isByProduct
 	isUntouched := t.tx.Effect(t.Resource) == nil && t.want.Status != dpkg.ConfigFiles
-	if isFoundInstalled || (isForgotten && isUntouched) {
+	if t.succeeded || isFoundInstalled || (isForgotten && isUntouched) {
 		scripts.Forget(out, t.w, t.Resource)
 	}
 }

@@ -64,17 +64,23 @@ func (s *sweeper) classify(resource string, entry journaled) {
 		s.away = append(s.away, resource)
 	case idle:
 		s.idle = append(s.idle, resource)
-	case now.Installed(), now.Status == entry.Found.Status:
-		t := s.turn(resource, now) // somebody wants the package itself, or removed it
-		t.noteLeftovers(entry.dependencyMode())
-		s.add(t)
+	case s.isWaiting(resource, entry):
 	default:
-		to := entry.Found
-		if p := s.db.Packages[resource]; to.Status == dpkg.NotInstalled && p != nil && !s.purgesDependency(p, entry) {
-			to = now
-		}
-		s.add(s.turn(resource, to))
+		s.add(s.release(resource, entry))
 	}
+}
+
+// release returns the turn on a dependency that somebody else wants for itself, or has removed.
+func (s *sweeper) release(resource string, entry journaled) *turn {
+	t := s.turn(resource, s.state(resource))
+	switch p := s.db.Packages[resource]; {
+	case t.now.Installed(), t.noteSucceeded():
+	case t.now.Status == entry.Found.Status:
+		t.noteLeftovers(entry.dependencyMode())
+	case entry.Found.Status != dpkg.NotInstalled || p == nil || s.purgesDependency(p, entry):
+		t.want = entry.Found
+	}
+	return t
 }
 
 // turn returns a turn that gives a package a state, and ends the ledger's entry about it.
@@ -308,7 +314,7 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 		}
 	}
 	t, ok := told.Work.(*turn)
-	if !ok || !told.Acts {
+	if !ok || (!told.Acts && !t.succeeded) {
 		return nil
 	}
 	b := &port.ByProduct{
@@ -318,7 +324,9 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 	if t.needed != "" {
 		b.Why = "version " + t.want.Version + " comes back: " + t.needed + ", which it needs, is back"
 	}
-	if t.leftovers {
+	if t.succeeded {
+		b.Op, b.Why = state.Noop, t.reason
+	} else if t.leftovers {
 		b.Op, b.Why = state.Remove, t.reason
 	} else if t.removes() {
 		b.Op, b.Why = state.Remove, "removed: nothing needs it any more"

@@ -69,6 +69,10 @@ type turn struct {
 	needed string
 	// leftovers reports that the package is gone, and that the turn undoes what it left.
 	leftovers bool
+	// succeeded reports that the package is gone, and that a successor keeps what it left.
+	succeeded bool
+	// followers are the successors that go with the package.
+	followers []string
 }
 
 // Turn implements port.Reconciler.

@@ -29,6 +29,7 @@ func (t *turn) undeclare() error {
 		t.awaitReturn()
 	case found.Installed():
 		return t.restore(*found)
+	case t.noteSucceeded():
 	case found.Status == dpkg.NotInstalled && t.noteLeftovers(t.mode()):
 		t.effect = "remove"
 	case t.now.Status == found.Status && !t.now.Installed(), t.now.Status == dpkg.NotInstalled:
@@ -36,7 +37,7 @@ func (t *turn) undeclare() error {
 	case t.now.Hold && !t.record.Left.Hold:
 		t.reason = "somebody has put it on hold; left as it is"
 	default:
-		t.remove(*found)
+		return t.remove(*found)
 	}
 	return nil
 }
@@ -131,7 +132,7 @@ func (t *turn) restore(found dpkg.State) error {
 
 // remove removes a package that was not there before golem, with its configuration if nothing
 // speaks against it.
-func (t *turn) remove(found dpkg.State) {
+func (t *turn) remove(found dpkg.State) error {
 	t.want = dpkg.AbsentState()
 	t.liftHold = t.now.Hold // golem set it
 	t.effect, t.reason = "remove", "golem installed it"
@@ -140,10 +141,17 @@ func (t *turn) remove(found dpkg.State) {
 			t.irreversible = append(t.irreversible, "the "+account+", which its install scripts created, stays unless its removal scripts remove it")
 		}
 	}
-	p := t.db.Packages[t.Resource]
-	if p == nil || !leavesTrace(t.w, p) {
-		return
+	if err := t.findFollowers(); err != nil {
+		return err
 	}
+	if p := t.db.Packages[t.Resource]; p != nil && leavesTrace(t.w, p) {
+		t.decidePurge(p, found)
+	}
+	return nil
+}
+
+// decidePurge tells what becomes of the configuration of a package that goes.
+func (t *turn) decidePurge(p *dpkg.Package, found dpkg.State) {
 	action, why := purge.Decide(t.purgeFacts(p, t.mode(), found))
 	switch stays := "its configuration stays: " + string(why); {
 	case why == purge.HadConfiguration:

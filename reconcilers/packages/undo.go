@@ -14,6 +14,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/purge"
 	"golem/reconcilers/packages/internal/scripts"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
@@ -201,9 +202,8 @@ func (r *restorer) onlyConfiguration(resource string, t *txn.Target) bool {
 
 // purges reports whether the undo purges a package that it removes. No history counts: the undo has the step's own log.
 func (r *restorer) purges(p *dpkg.Package, t *txn.Target) bool {
-	facts := r.purgeFacts(p, t.Purge, t.State)
-	facts.Recorded = false
-	return facts.Purges()
+	script := scripts.ReadRemovalScript(r.w.Host, p)
+	return purge.Package{Mode: t.Purge, HadConfiguration: t.Status != dpkg.NotInstalled, Script: script}.Purges()
 }
 
 // transaction returns what apt has to do. It removes no package that another one needs, and gives

@@ -13,6 +13,8 @@ type Package struct {
 	Essential bool
 	Priority  string // required, important, standard, optional or extra
 	Provides  []Relation
+	// Replaces is set only where the package was read from a file. Query leaves it out.
+	Replaces []Relation
 	// Depends has the Pre-Depends, then the Depends. Each entry of the three lists has its alternatives.
 	Depends, Recommends, Suggests [][]Relation
 	preDepends                    int // how many of Depends are Pre-Depends
@@ -58,6 +60,7 @@ func newPackage(fields map[string]string) *Package {
 		Essential:  fields["Essential"] == "yes" || fields["Protected"] == "yes",
 		Priority:   fields["Priority"],
 		Provides:   slices.Concat(parseRelations(fields["Provides"])...),
+		Replaces:   slices.Concat(parseRelations(fields["Replaces"])...),
 		Depends:    append(preDepends, parseRelations(fields["Depends"])...),
 		Recommends: parseRelations(fields["Recommends"]),
 		Suggests:   parseRelations(fields["Suggests"]),

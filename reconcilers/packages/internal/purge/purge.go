@@ -34,6 +34,7 @@ const (
 	Forbidden        Reason = "purge = false"
 	HoldsData        Reason = "it holds data"
 	RiskyScript      Reason = "its removal script might delete data; purge = true runs it"
+	UnknownSuccessor Reason = "golem cannot tell whether another package uses its files"
 	UnreadableScript Reason = "its removal script cannot be read"
 )
 
@@ -47,8 +48,18 @@ type Package struct {
 	Recorded bool
 	// HoldsData reports that golem found data of the package, or of one that it pulled in.
 	HoldsData bool
+	// Successor is a package that took its place, and that stays.
+	Successor Successor
 	// Script is what golem read in its removal script.
 	Script Script
+}
+
+// A Successor keeps the files and accounts of the package that it replaced.
+type Successor struct {
+	// Name is "" for none.
+	Name string
+	// Err is why golem could not look for one.
+	Err error
 }
 
 // A Script is the judgement of a removal script. It counts only for a package that is not recorded.
@@ -66,6 +77,10 @@ func Decide(p Package) (Action, Reason) {
 		return Remove, HadConfiguration
 	case p.Mode == Never:
 		return Remove, Forbidden
+	case p.Successor.Err != nil:
+		return Remove, UnknownSuccessor + ": " + Reason(p.Successor.Err.Error())
+	case p.Successor.Name != "":
+		return Remove, Reason(p.Successor.Name + " took its place, and keeps its files")
 	case p.HoldsData && p.Mode == Always:
 		return PurgeWithBackup, ""
 	case p.HoldsData:

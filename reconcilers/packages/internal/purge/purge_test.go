@@ -15,6 +15,12 @@ func TestDecide(t *testing.T) {
 		"configuration from before golem stays, whatever the glyph says": {
 			Package{Mode: Always, Recorded: true, HadConfiguration: true}, Remove, HadConfiguration,
 		},
+		"a successor keeps its files, whatever the glyph says": {
+			Package{Mode: Always, Recorded: true, Successor: Successor{Name: "app2"}}, Remove, "app2 took its place, and keeps its files",
+		},
+		"in doubt of a successor it is only removed": {
+			Package{Mode: Always, Successor: Successor{Err: errors.New("denied")}}, Remove, UnknownSuccessor + ": denied",
+		},
 		"false never purges":                  {Package{Mode: Never, Recorded: true}, Remove, Forbidden},
 		"false is the reason, and not data":   {Package{Mode: Never, Recorded: true, HoldsData: true}, Remove, Forbidden},
 		"auto purges a recorded package":      {Package{Mode: Auto, Recorded: true, Script: handwritten}, Purge, ""},

@@ -88,13 +88,7 @@ func (s *survey) accountNeeds(gone map[string]bool, set []changeset.Path, planni
 // cameLater reports whether a package was installed or upgraded after golem began with others. An older one did without their
 // accounts.
 func (s *survey) cameLater(resource string, others map[string]bool) bool {
-	for _, owner := range s.db.Packages[resource].Info() {
-		list := dpkg.InfoFile{Owner: owner, Kind: "list"}
-		if n, err := s.w.Lstat(list.Path()); err == nil && n.Type == host.File {
-			return n.Mtime >= s.began(others)
-		}
-	}
-	return false
+	return s.installTime(resource) >= s.began(others)
 }
 
 // usesAccount reports whether the installation scripts, units or sysusers.d files of a package name an account.

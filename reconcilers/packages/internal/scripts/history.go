@@ -134,6 +134,12 @@ func openHistories(w *port.World) (map[string]*history, error) {
 // isOrigin reports whether golem installed the package. h may be nil.
 func (h *history) isOrigin() bool { return h != nil && h.Origin }
 
+// cameWith reports whether one of the package's transactions installed another package. h may be nil.
+func (h *history) cameWith(other *history) bool {
+	return h != nil && len(other.Layers) > 0 &&
+		slices.ContainsFunc(h.Layers, func(l layer) bool { return l.Began == other.Layers[0].Began })
+}
+
 // replace puts paths into the first layer, in the place of those that the history has.
 func (h *history) replace(paths []changeset.Path) {
 	replaced := changeset.Index(paths)

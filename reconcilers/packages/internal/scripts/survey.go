@@ -137,9 +137,17 @@ func depends(p *dpkg.Package) [][]dpkg.Relation { return p.Depends }
 // Wants returns the dependencies and recommendations of a package.
 func Wants(p *dpkg.Package) [][]dpkg.Relation { return slices.Concat(p.Depends, p.Recommends) }
 
-// pulledIn returns a package with those that golem installed for some of its relations, and that no glyph declares.
+// pulledIn returns a package with those that golem installed for some of its relations, and that no glyph declares. One that
+// came with it, and that an upgrade has replaced since, still counts.
 func (s *survey) pulledIn(resource string, relations func(*dpkg.Package) [][]dpkg.Relation) map[string]bool {
-	return s.graph.Reach([]string{resource}, relations, func(_, other string, _ dpkg.Relation) bool {
+	roots := []string{resource}
+	for other, h := range s.histories {
+		isReplaced := h.Origin && !h.Removed && !s.isInstalled(other)
+		if isReplaced && !s.isDeclared(other) && s.histories[resource].cameWith(h) {
+			roots = append(roots, other)
+		}
+	}
+	return s.graph.Reach(roots, relations, func(_, other string, _ dpkg.Relation) bool {
 		return s.histories[other].isOrigin() && !s.isDeclared(other)
 	})
 }
