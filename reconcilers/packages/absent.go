@@ -106,6 +106,11 @@ func (t *turn) bringBack(found dpkg.State) error {
 		return err
 	}
 	if !has {
+		t.want = found
+		if takes, err := t.takeNewer(unavailableOriginal); takes || err != nil {
+			return err
+		}
+		t.want = t.now
 		lost := fmt.Sprintf("version %s, the original, is no longer available; it stays removed", found.Version)
 		t.reason, t.irreversible = lost, append(t.irreversible, lost)
 		return nil

@@ -179,6 +179,9 @@ func (b *batch) finish() error {
 	if b.w.Applying {
 		return nil
 	}
+	if err := b.warnOfOld(b.out[slices.Index(b.turns, leader)]); err != nil {
+		return err
+	}
 	for _, e := range b.tx.Effects {
 		b.predict(e.Resource, e.To)
 		b.touch(e, leader.key())

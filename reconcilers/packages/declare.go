@@ -170,7 +170,9 @@ func (t *turn) lack(err error) error {
 	if t.w.Applying {
 		return cmp.Or(t.listsFailure(), err)
 	}
-	if !apt.ListsOf(t.w.Host).Updated { // an apply updates them
+	// A version that was to be had when the glyph was applied is no mistake in the scroll.
+	isOvertaken := t.now.Installed() && (t.unchanged() || t.w.RollsBack)
+	if isOvertaken || !apt.ListsOf(t.w.Host).Updated { // an apply updates them
 		err = unavailable(err, t.Set)
 	}
 	if !t.mayLearn(t.Set[0]) {
@@ -202,8 +204,12 @@ func (t *turn) noVersion(wish string, o *apt.Offer) error {
 		return &port.AttrError{Attr: "name", Summary: "Package cannot be had", Err: host.ErrText(fmt.Sprintf(
 			"apt would install no version of %s: its preferences (see apt-cache policy %s) forbid %s", t.Resource, t.Resource, strings.Join(o.Versions, ", ")))}
 	}
-	return &port.AttrError{Attr: "version", Summary: "Version cannot be had", Err: host.ErrText(fmt.Sprintf(
-		"no archive on this host has %s %s; there is %s. If the lists are old, run apt-get update", t.Resource, wish, strings.Join(o.Versions, ", ")))}
+	advice := "If the lists are old, run apt-get update"
+	if t.now.Installed() {
+		advice = "Version " + t.now.Version + " is installed: write that or, if the lists are old, run apt-get update"
+	}
+	return &port.AttrError{Attr: "version", Summary: "Version cannot be had", Err: fmt.Errorf(
+		"no archive on this host has %s %s; there is %s. %s", t.Resource, wish, strings.Join(o.Versions, ", "), advice)}
 }
 
 // checkChange refuses to change a package that is on hold, or to install an older version, unless

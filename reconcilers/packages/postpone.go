@@ -23,10 +23,20 @@ func (b *batch) postpone() (bool, error) {
 		if err != nil {
 			return found, err
 		}
-		if len(blockers) > 0 || said != "" {
-			b.keepVersion(t, blockers, said)
-			found = true
+		if len(blockers) == 0 && said == "" {
+			continue
 		}
+		found = true
+		isForGood := len(b.avoided) == 0 && !slices.ContainsFunc(blockers, b.isGolems)
+		if isForGood {
+			if takes, err := t.takeNewer(unfitOriginal); err != nil {
+				return found, err
+			} else if takes {
+				continue
+			}
+		}
+		t.want.Version = t.record.found.Version
+		b.keepVersion(t, blockers, said)
 	}
 	return found, nil
 }

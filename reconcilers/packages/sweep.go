@@ -29,6 +29,8 @@ type sweeper struct {
 	away []string
 	// tried are those of either kind that have to stay as they are.
 	tried map[string]bool
+	// unfit are the removed packages whose original version apt cannot install any more.
+	unfit map[string]bool
 }
 
 // Sweep implements port.Reconciler. It removes dependencies that golem installed and that nothing
@@ -42,7 +44,7 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 	if err != nil {
 		return nil, err
 	}
-	s := &sweeper{view: v, tried: map[string]bool{}}
+	s := &sweeper{view: v, tried: map[string]bool{}, unfit: map[string]bool{}}
 	for _, resource := range slices.Sorted(maps.Keys(entries)) {
 		s.classify(resource, entries[resource])
 	}
@@ -120,6 +122,11 @@ func (s *sweeper) workOut() error {
 			if blocked, err = s.culprits(gone, returning); err != nil {
 				return err
 			}
+			blocked = slices.DeleteFunc(blocked, func(resource string) bool { // the archive's version gets a try
+				isFirstTry := turnOn(returning, resource) != nil && !s.unfit[resource]
+				s.unfit[resource] = true
+				return isFirstTry
+			})
 		}
 		for _, resource := range blocked {
 			s.tried[resource] = true
@@ -142,6 +149,13 @@ func (s *sweeper) returning() ([]*turn, error) {
 		}
 		t := s.turn(resource, entry.Found)
 		available, err := t.available(t.want.Version)
+		switch {
+		case err != nil:
+		case !available:
+			available, err = t.takeNewer(unavailableOriginal)
+		case s.unfit[resource]:
+			available, err = t.takeNewer(unfitOriginal)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -321,7 +335,9 @@ func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
 		Title: byProductsTitle, Name: string(KeyOf(told.Resource)),
 		Op: state.Replace, Why: "version " + t.want.Version + " comes back: it was removed for a package that goes",
 	}
-	if t.needed != "" {
+	if t.want.Installed() && t.reason != "" {
+		b.Why = t.reason
+	} else if t.needed != "" {
 		b.Why = "version " + t.want.Version + " comes back: " + t.needed + ", which it needs, is back"
 	}
 	if t.succeeded {

@@ -1,0 +1,66 @@
+package packages
+
+import (
+	"cmp"
+	"fmt"
+
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/port"
+)
+
+// While golem keeps a package removed, the archive moves on, and so do the packages that it depends on.
+
+// newerVersion returns the version that the archive has in the place of a package's original one; "" if it has no newer one.
+func (t *turn) newerVersion(original string) (string, error) {
+	o, err := t.apt().Offer(t.Resource)
+	if err != nil || o == nil || o.Candidate == "" {
+		return "", err
+	}
+	if dpkg.CompareVersions(o.Candidate, original) <= 0 {
+		return "", nil
+	}
+	return o.Candidate, nil
+}
+
+// takeNewer has a removed package return in the archive's version, since its original cannot. It reports whether there is a newer
+// one that was not tried yet.
+func (t *turn) takeNewer(why string) (bool, error) {
+	original := t.record.found.Version
+	if t.now.Installed() || t.want.Version != original {
+		return false, nil
+	}
+	newer, err := t.newerVersion(original)
+	if newer == "" {
+		return false, err
+	}
+	t.want.Version, t.effect = newer, port.EffectRestore
+	t.reason = fmt.Sprintf("it was there before golem; its original version %s %s, so the archive's version %s comes back", original, why, newer)
+	return true, nil
+}
+
+// The reasons why an original version does not come back.
+const (
+	unavailableOriginal = "is no longer available"
+	unfitOriginal       = "no longer fits the other packages"
+)
+
+// warnOfOld warns of the originals that come back although the archive has replaced them, as it does in a security update.
+func (b *batch) warnOfOld(out *port.Turn) error {
+	for _, e := range b.tx.Effects {
+		t := cmp.Or(turnOn(b.turns, e.Resource), turnOn(b.returning, e.Resource))
+		isOriginal := t != nil && len(t.Set) == 0 && e.To.Installed()
+		if e.From.Installed() || !isOriginal {
+			continue
+		}
+		newer, err := t.newerVersion(e.To.Version)
+		if err != nil {
+			return err
+		}
+		if newer != "" {
+			out.Warnings = append(out.Warnings, port.Warning{Message: fmt.Sprintf(
+				"%s comes back in its original version %s, and the archive has %s by now. Upgrade it afterwards: apt-get install %[1]s",
+				e.Resource, e.To.Version, newer)})
+		}
+	}
+	return nil
+}
