@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/port"
@@ -35,6 +36,10 @@ func withStrays(w *port.World, held *Held) ([]changeset.Path, error) {
 	}
 	var more []changeset.Path
 	for _, pkg := range slices.Sorted(maps.Keys(files)) {
+		isUpgraded := func(c capture.PackageChange) bool { return c.From != "" && c.Name == strings.Split(pkg, ":")[0] }
+		if slices.ContainsFunc(held.Packages, isUpgraded) {
+			continue // it stays, and so do its services
+		}
 		p := changeset.Program{
 			Files: files[pkg], Units: slices.DeleteFunc(changeset.UnitFiles(files[pkg]), overrides), Since: held.Since,
 			Explains: func(at string) bool { return own[at] != nil || isShipped(at) },

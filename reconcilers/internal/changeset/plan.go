@@ -110,6 +110,8 @@ type planner struct {
 	shared map[string][]holder  // the other sets on each path, oldest first
 	extras []extra              // in the program's directories, and not of the set
 	heirs  map[Account]string   // the set that each staying account passes to
+
+	runtimeDirs []string // in /run, that others use; nil until isInUse needs them
 }
 
 func newPlanner(w *port.World, set []Path, rules Rules) *planner {
@@ -161,7 +163,8 @@ func (pl *planner) look() (err error) {
 // leaves reports whether a path of the set stays as it is, because it is somebody else's by now.
 func (pl *planner) leaves(p *Path) bool {
 	at := string(p.Path)
-	if pl.rules.Leaves != nil && pl.rules.Leaves(p) || pl.now[at].Mount && pl.now[at].Type != p.Before.Type {
+	isLeft, isMountedOver := pl.rules.Leaves != nil && pl.rules.Leaves(p), pl.now[at].Mount && pl.now[at].Type != p.Before.Type
+	if isLeft || isMountedOver || pl.isInUse(at) {
 		return true
 	}
 	if p.madeDir() && slices.ContainsFunc(pl.shared[at], func(h holder) bool { return h.path.madeDir() }) {

@@ -13,18 +13,19 @@ import (
 type Class uint
 
 const (
-	Cache        Class = 1 << iota // made anew by its program
-	Log                            // the host's logs
-	Temp                           // temporary files
-	KeepsNoUser                    // its files do not keep the account of a user or group glyph
-	ToolOwned                      // kept right by dpkg, apt or a tool that scripts call; the undo of a package never restores it
-	ToolNotes                      // notes of tools that scripts call, and no data
-	ToolWritten                    // written as a whole by dpkg, debconf or PAM; never merged by line
-	PackageState                   // the state that dpkg and its helpers keep of all packages
-	Scrap                          // a lock, backup or cache that a tool makes anew at each run; no change of a captured command
-	NotLive                        // like Scrap, for a command that runs on the host itself
-	AptOutput                      // like Scrap, for a command that ran dpkg
-	LibraryCache                   // made by ldconfig
+	Cache         Class = 1 << iota // made anew by its program
+	Log                             // the host's logs
+	Temp                            // temporary files
+	KeepsNoUser                     // its files do not keep the account of a user or group glyph
+	ToolOwned                       // kept right by dpkg, apt or a tool that scripts call; the undo of a package never restores it
+	ToolNotes                       // notes of tools that scripts call, and no data
+	ToolWritten                     // written as a whole by dpkg, debconf or PAM; never merged by line
+	PackageState                    // the state that dpkg and its helpers keep of all packages
+	Scrap                           // a lock, backup or cache that a tool makes anew at each run; no change of a captured command
+	NotLive                         // like Scrap, for a command that runs on the host itself
+	AptOutput                       // like Scrap, for a command that ran dpkg
+	SystemRuntime                   // the runtime files of systemd and its helpers; no undo removes them
+	LibraryCache                    // made by ldconfig
 )
 
 // table gives paths, and all that lies below them, their classes.
@@ -35,6 +36,7 @@ var table = []struct {
 	{Cache, []string{"/run", "/var/lib/apt/lists"}},
 	{Cache | KeepsNoUser, []string{"/var/cache"}},
 	{Log | KeepsNoUser, []string{"/var/log"}},
+	{SystemRuntime, join("/run/", "systemd udev dbus user log credentials", "")},
 	{Temp, []string{"/tmp", "/var/tmp"}},
 	{ToolOwned | ToolNotes | PackageState, []string{"/var/lib/dpkg"}},
 	{ToolOwned | PackageState, []string{"/etc/alternatives"}},
