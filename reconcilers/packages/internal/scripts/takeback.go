@@ -172,7 +172,7 @@ func (t *takeBack) evictNewData() error {
 			r.histories[resource].Layers[0].Paths.Paths = r.set
 		}
 	}
-	if len(going) == 0 || t.neededByOthers(going) {
+	if len(t.arrived) == 0 || t.neededByOthers(going) { // a rollback restores data before its packages arrive
 		return nil
 	}
 	if err := t.stopUnits(t.before, leaving); err != nil {
