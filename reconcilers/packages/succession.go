@@ -93,26 +93,33 @@ func (t *turn) findFollowers() error {
 	}
 	for _, other := range pulled {
 		if following[other] {
-			t.follow(other)
+			err = errors.Join(err, t.follow(other))
 		} else if unneeded[other] {
-			t.irreversible = append(t.irreversible,
-				other+" stays: golem did not install it; nothing needs it then, so apt autoremove removes it")
+			t.irreversible = append(t.irreversible, other+" stays, because golem did not install it; apt autoremove removes it")
 		}
 	}
-	return nil
+	return err
 }
 
-// follow has a successor go with the turn's package.
-func (t *turn) follow(successor string) {
+// follow has a successor go with the turn's package. It names the configuration that stays of it, and of those before it.
+func (t *turn) follow(successor string) error {
 	t.followers = append(t.followers, successor)
 	mode := t.mode()
 	t.mu.Lock()
 	t.following[successor] = mode
 	t.mu.Unlock()
 	p := t.db.Packages[successor]
+	staying, err := scripts.Replaced(t.w, p)
+	staying = slices.DeleteFunc(staying, func(other string) bool {
+		return t.state(other).Status != dpkg.ConfigFiles || journaledOf(t.w, other).isByProduct
+	})
 	if leavesTrace(t.w, p) && !t.followerFacts(p).Purges() {
-		t.irreversible = append(t.irreversible, "the configuration of "+successor+" stays; apt purge removes it")
+		staying = append(staying, successor)
 	}
+	for _, other := range staying {
+		t.irreversible = append(t.irreversible, "the configuration of "+other+" stays; apt purge removes it")
+	}
+	return err
 }
 
 // isFollower reports whether a successor goes with a package of the run.

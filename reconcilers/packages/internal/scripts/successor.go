@@ -1,6 +1,8 @@
 package scripts
 
 import (
+	"cmp"
+	"errors"
 	"maps"
 	"path"
 	"slices"
@@ -8,12 +10,12 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
-	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 )
 
 // Successors returns the installed packages that took the place of one that golem installed: they came later, by somebody else's
-// doing, and replace it, provide it, or ship a directory in which its scripts generated a file. version is its last one.
+// doing, and replace it, provide it, or use a file that its scripts generated: they ship its directory, or their own scripts name
+// it. version is the package's last one.
 func Successors(w *port.World, db *dpkg.Database, resource, version string) ([]string, error) {
 	name, _ := db.Split(resource)
 	old, h := &dpkg.Package{Name: name, State: dpkg.InstalledState(version)}, historyOf(w, resource)
@@ -25,7 +27,7 @@ func Successors(w *port.World, db *dpkg.Database, resource, version string) ([]s
 	if len(later) == 0 {
 		return nil, nil
 	}
-	inventory, err := once(w, "inventory of packages", func() (dpkg.Inventory, error) { return dpkg.ReadInventory(w.Host) })
+	inventory, err := inventoryOf(w)
 	if err != nil {
 		return nil, err
 	}
@@ -36,23 +38,57 @@ func Successors(w *port.World, db *dpkg.Database, resource, version string) ([]s
 	if !isRecorded {
 		return slices.DeleteFunc(later, func(other string) bool { return !replaces(other) }), nil
 	}
-	dirs, err := h.generatedDirs(w)
+	files, err := h.generatedFiles(w)
 	if err != nil {
 		return nil, err
 	}
-	shipped := dpkg.Shipment{}
-	if len(dirs) > 0 {
-		shipped, err = once(w, "lists of packages", func() (dpkg.Shipment, error) { return db.ReadShipment(w.Host, nil) })
+	old.Version = h.Layers[0].To
+	var successors []string
+	for _, other := range later {
+		provides := slices.ContainsFunc(db.Packages[other].Provides, func(r dpkg.Relation) bool { return r.Name == name })
+		uses, err := usesOne(w, db.Packages[other], files)
 		if err != nil {
 			return nil, err
 		}
+		if replaces(other) || provides || uses {
+			successors = append(successors, other)
+		}
 	}
-	old.Version = h.Layers[0].To
-	return slices.DeleteFunc(later, func(other string) bool {
-		provides := slices.ContainsFunc(db.Packages[other].Provides, func(r dpkg.Relation) bool { return r.Name == name })
-		shipsDir := slices.ContainsFunc(dirs, func(dir string) bool { return slices.Contains(shipped.Shippers[dir], other) })
-		return !replaces(other) && !provides && !shipsDir
-	}), nil
+	return successors, nil
+}
+
+// Replaced lists the names of the packages that an installed one replaces.
+func Replaced(w *port.World, p *dpkg.Package) (names []string, err error) {
+	inventory, err := inventoryOf(w)
+	for _, r := range cmp.Or(inventory[p.Name], p).Replaces {
+		names = append(names, r.Name)
+	}
+	return names, err
+}
+
+func inventoryOf(w *port.World) (dpkg.Inventory, error) {
+	return once(w, "inventory of packages", func() (dpkg.Inventory, error) { return dpkg.ReadInventory(w.Host) })
+}
+
+// usesOne reports whether a package ships the directory of one of some files, or names one in its installation script.
+func usesOne(w *port.World, p *dpkg.Package, files []string) (bool, error) {
+	if len(files) == 0 {
+		return false, nil
+	}
+	used, err := once(w, "paths used by "+p.Name+":"+p.Arch, func() (map[string]bool, error) {
+		shipped, err := p.Info().Paths(w.Host)
+		script, unread := p.Info().Script(w.Host, "postinst")
+		own, _ := handwritten(script)
+		used := map[string]bool{}
+		for _, at := range shipped {
+			used[at+"/"] = true
+		}
+		for _, at := range scriptPaths(own) {
+			used[at] = true
+		}
+		return used, errors.Join(err, unread)
+	})
+	return slices.ContainsFunc(files, func(at string) bool { return used[at] || used[path.Dir(at)+"/"] }), err
 }
 
 // CameAfter lists the packages that were installed or upgraded after golem installed one; none if it has no history of that.
@@ -95,8 +131,8 @@ func once[T any](w *port.World, name string, read func() (T, error)) (T, error) 
 	return port.Remember(w, name, func() func() (T, error) { return sync.OnceValues(read) })()
 }
 
-// generatedDirs returns the directories that a package created, and in which its scripts generated a file.
-func (h *history) generatedDirs(w *port.World) (dirs []string, err error) {
+// generatedFiles returns the files that the scripts of a package generated in the directories which it created.
+func (h *history) generatedFiles(w *port.World) (files []string, err error) {
 	for i := range h.Layers {
 		if err := h.Layers[i].Paths.Open(w.Blobs); err != nil {
 			return nil, err
@@ -107,10 +143,9 @@ func (h *history) generatedDirs(w *port.World) (dirs []string, err error) {
 		made[string(p.Path)] = made[string(p.Path)] || (p.Made() && p.After.Type == host.Dir)
 	}
 	for _, p := range paths {
-		dir := path.Dir(string(p.Path))
-		if isGenerated(&p) && made[dir] && !pathclass.ToolNotes.Has(dir) {
-			dirs = append(dirs, dir)
+		if at := string(p.Path); isGenerated(&p) && made[path.Dir(at)] {
+			files = append(files, at)
 		}
 	}
-	return slices.Compact(dirs), nil
+	return files, nil
 }
