@@ -139,7 +139,7 @@ func (tr *tree) undo(name string, mode Mode) string {
 	}
 	tr.must(Undo(context.Background(), tr.w, keep, tr.sets[name], rules))
 	delete(tr.sets, name)
-	return strings.Join(r.Remains(nil), "\n")
+	return strings.Join(r.Remains(), "\n")
 }
 
 // has fails unless the tree is the found one with some more files.

@@ -51,6 +51,27 @@ func (h *TempHost) Backups(t Tester) []string {
 	return all
 }
 
+// DeleteBackups does what golem backups delete does, with all of them.
+func (h *TempHost) DeleteBackups(t Tester) {
+	r := h.Reader(t)
+	list, err := r.KeptList()
+	if err := errors.Join(err, r.Close()); err != nil {
+		t.Fatal(err)
+	}
+	var ids []int64
+	for _, k := range list {
+		ids = append(ids, k.ID)
+	}
+	journal, err := state.Open(filepath.Join(h.Dir, "journal", "planroom.db"), state.Options{Root: h.RootDir, LockTimeout: 10 * time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = journal.DropKept(ids)
+	if err := errors.Join(err, journal.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // CheckJournal fails on a damaged journal.
 func (h *TempHost) CheckJournal(t Tester) {
 	r := h.Reader(t)

@@ -1,0 +1,279 @@
+package packages_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"golem/apply"
+	"golem/reconcilers/fake"
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+)
+
+// watchedHost is a host with the shared files of package fake, on which golem watches scripts.
+func watchedHost(t *testing.T, archive ...*fake.Package) *PkgHost {
+	t.Helper()
+	t.Parallel()
+	h := AptHost(t, archive)
+	h.Watched = true
+	h.InstallBase(t)
+	return h
+}
+
+// byHand runs apt outside golem.
+func byHand(t Tester, h *PkgHost, words ...string) {
+	if a, err := h.Machine.Run(append([]string{"apt-get"}, words...), ""); err != nil || a.Code != 0 {
+		t.Fatalf("apt-get %s: %v %s%s", words, err, a.Out, a.Err)
+	}
+}
+
+// destroy returns the plan's text on one line.
+func destroy(t *testing.T, h *PkgHost) string {
+	t.Helper()
+	return strings.Join(strings.Fields(PlanText(t, h.MustApply(t, nil).Plan)), " ")
+}
+
+func rollBack(t Tester, h *PkgHost) string {
+	report, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil)
+	if err != nil || report.Partial() {
+		t.Fatalf("rollback: %v %+v", err, Failures(report))
+	}
+	return strings.Join(strings.Fields(PlanText(t, report.Plan)), " ")
+}
+
+func wantSame(t *testing.T, h *PkgHost, want map[string]string) {
+	t.Helper()
+	if diff := Compare(want, h.Print(t)); diff != "" {
+		t.Fatalf("the host differs:\n%s", diff)
+	}
+	h.CheckJournal(t)
+}
+
+func wantBackup(t *testing.T, h *PkgHost, text string) {
+	t.Helper()
+	if all := h.Backups(t); !slices.Contains(all, text) {
+		t.Errorf("the backups %q lack %q", all, text)
+	}
+}
+
+func purged(name string) *scrolls.Scroll {
+	return Leaves([]*scrolls.Glyph{Glyph("apt", scrolls.Attrs{"name": name, "purge": "true"})})
+}
+
+func TestADestroyUndoesWhatScriptsChanged(t *testing.T) {
+	h := watchedHost(t, Pkg("app", "1.0").With(fake.GeneratesConfiguration, fake.AddsLine, fake.AddsUser, fake.WritesIndex, fake.Diverts))
+	found := h.Print(t)
+	h.MustApply(t, WantsOf("app"))
+	h.Content(t, "/etc/app.d/made", "made by app\n")
+	destroy(t, h)
+	wantSame(t, h, found)
+}
+
+func TestAFileThatARemovalScriptWroteAnewStaysAsItLeftIt(t *testing.T) {
+	h := watchedHost(t, Pkg("one", "1.0").With(fake.WritesIndex, fake.Diverts), Pkg("two", "1.0").With(fake.WritesIndex, fake.Diverts))
+	twin := copyOf(h, t)
+	defer twin.Remove()
+	h.MustApply(t, WantsOf("one"))
+	byHand(t, h, "install", "two")
+	byHand(t, twin, "install", "two")
+	if said := destroy(t, h); strings.Contains(said, "Cannot be undone") {
+		t.Errorf("nothing stays, and the plan says: %s", said)
+	}
+	wantSame(t, h, twin.Print(t))
+}
+
+func TestTheLineOfAnUntidyPackageGoesBesideThatOfATidyOne(t *testing.T) {
+	h := watchedHost(t, Pkg("tidy", "1.0").With(fake.TidiesLine), Pkg("untidy", "1.0").With(fake.AddsLine))
+	h.MustApply(t, WantsOf("tidy", "untidy"))
+	h.WriteFile(t, fake.SharedFile, h.ReadFile(t, fake.SharedFile)+"10.0.0.9 mine\n")
+	destroy(t, h)
+	h.Content(t, fake.SharedFile, "127.0.0.1 localhost\n10.0.0.9 mine\n")
+}
+
+func TestAnEditedFileOfAPurgedPackageLeavesNoStump(t *testing.T) {
+	h := watchedHost(t, Pkg("app", "1.0").With(fake.GeneratesConfiguration))
+	found := h.Print(t)
+	h.MustApply(t, WantsOf("app"))
+	h.WriteFile(t, "/etc/app.d/made", "made by app\nmine = 1\n")
+	destroy(t, h)
+	wantSame(t, h, found)
+	wantBackup(t, h, "made by app\nmine = 1\n")
+}
+
+func TestAnAccountThatPeopleRelyOnStays(t *testing.T) {
+	for name, c := range map[string]struct{ file, line, says, stays string }{
+		"a cron job": {"/etc/cron.d/mine", "17 * * * * app true\n", "user app stays, because /etc/cron.d/mine names it", "/etc/passwd"},
+		"sudoers":    {"/etc/sudoers.d/mine", "%app ALL=(ALL) ALL\n", "group app stays, because /etc/sudoers.d/mine names it", "/etc/group"},
+		"a member":   {"/etc/group", "root:x:0:\napp:x:100:root\n", "group app stays, because root joined it", "/etc/group"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := watchedHost(t, Pkg("app", "1.0").With(fake.AddsUser))
+			h.MustApply(t, WantsOf("app"))
+			h.WriteFile(t, c.file, c.line)
+			Says(t, destroy(t, h), c.says)
+			Says(t, h.ReadFile(t, c.stays), "app:x:100:")
+		})
+	}
+}
+
+var keeper = []fake.Habit{fake.GeneratesKey, fake.AddsUser, fake.AddsLine, fake.PurgesItsDirectory}
+
+func TestASuccessorKeepsTheFilesThatItUses(t *testing.T) {
+	for name, habits := range map[string][]fake.Habit{"of a package that left its configuration": keeper, "of one that dpkg forgot": keeper[:3]} {
+		t.Run(name, func(t *testing.T) {
+			h := watchedHost(t,
+				Pkg("store", "1.0", "depends store1"), Pkg("store1", "1.0").WithAs("store", habits...))
+			found := h.Print(t)
+			h.MustApply(t, WantsOf("store"))
+			h.Machine.Archive = append(h.Machine.Archive,
+				Pkg("store", "2.0", "depends store2"), Pkg("store2", "2.0", "conflicts store1", "replaces store1").WithAs("store", keeper[:3]...))
+			byHand(t, h, "install", "store")
+			upgraded := h.Print(t)
+			h.MustApply(t, WantsOf("store"))
+			wantSame(t, h, upgraded)
+
+			Says(t, destroy(t, h), "also removes store2", "/etc/store.d/key")
+			wantSame(t, h, found)
+			wantBackup(t, h, "key 1\n")
+			rollBack(t, h)
+			h.Content(t, "/etc/store.d/key", "key 1\n")
+		})
+	}
+}
+
+func TestFollowingARenameKeepsTheSuccessorsFiles(t *testing.T) {
+	h := watchedHost(t,
+		Pkg("agent4", "4.0").WithAs("agent", keeper...), Pkg("agent5", "5.0", "conflicts agent4", "replaces agent4").WithAs("agent", keeper...))
+	h.MustApply(t, WantsOf("agent4"))
+	byHand(t, h, "install", "agent5")
+	renamed := h.Print(t)
+	Says(t, Changes(h.MustApply(t, WantsOf("agent5"))), "agent5 took its place")
+	wantSame(t, h, renamed)
+}
+
+func TestAPackageIsNotPurgedBesideASuccessorThatStays(t *testing.T) {
+	shipsItsDirectory := Pkg("next", "1.0")
+	shipsItsDirectory.Ships = map[string]string{"/etc/app.d/next": "shipped\n"}
+	for name, next := range map[string]*fake.Package{
+		"it ships its directory":   shipsItsDirectory,
+		"its script names the key": Pkg("next", "1.0").WithAs("app", fake.GeneratesKey),
+		"it provides it":           Pkg("next", "1.0", "provides app"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := watchedHost(t, Pkg("app", "1.0").With(keeper...), next)
+			h.MustApply(t, WantsOf("app"))
+			byHand(t, h, "install", "next")
+			Says(t, destroy(t, h), "next took its place")
+			h.Content(t, "/etc/app.d/key", "key 1\n")
+		})
+	}
+}
+
+func TestAProviderSatisfiesTheGlyphOfARenamedPackage(t *testing.T) {
+	h := watchedHost(t, Pkg("lib", "1.0"))
+	h.MustApply(t, WantsOf("lib"))
+	h.Machine.Archive = []*fake.Package{Pkg("libt64", "2.0", "provides lib", "conflicts lib", "replaces lib")}
+	byHand(t, h, "install", "libt64")
+	renamed := h.Print(t)
+	h.MustApply(t, WantsOf("lib"))
+	wantSame(t, h, renamed)
+	if again := h.MustApply(t, WantsOf("lib")); !again.Plan.Empty() {
+		t.Errorf("a second apply finds something to do: %s", Changes(again))
+	}
+}
+
+func TestThePlanNamesADependencyThatAnUpgradePulledIn(t *testing.T) {
+	h := watchedHost(t, Pkg("app", "1.0"))
+	h.MustApply(t, WantsOf("app"))
+	h.Machine.Archive = []*fake.Package{Pkg("app", "2.0", "depends lib"), Pkg("lib", "1.0")}
+	byHand(t, h, "install", "app")
+	Says(t, destroy(t, h), "lib stays, because golem did not install it")
+}
+
+func TestAnOriginalThatNoLongerFitsComesFromTheArchive(t *testing.T) {
+	release := func(version string) []*fake.Package {
+		needs := "depends common (= " + version + ")"
+		return []*fake.Package{Pkg("common", version), Pkg("editor", version, needs), Pkg("logger", version, needs), Pkg("pager", version)}
+	}
+	h := watchedHost(t, append(release("1.0"), Pkg("syslog", "1.0", "conflicts logger"))...)
+	byHand(t, h, "install", "common", "editor", "logger", "pager")
+	s := WantsOf("syslog")
+	for _, name := range []string{"editor", "pager"} {
+		s.Leaves[0].Glyphs = append(s.Leaves[0].Glyphs, Glyph("apt", scrolls.Attrs{"name": name, "ensure": "absent"}))
+	}
+	h.MustApply(t, Leaves(s.Leaves[0].Glyphs))
+	h.Machine.Archive = append(release("2.0"), Pkg("syslog", "1.0", "conflicts logger"))
+	byHand(t, h, "install", "common")
+	Says(t, destroy(t, h), "pager comes back in its original version 1.0, and the archive has 2.0")
+	prints := h.Print(t)
+	for name, version := range map[string]string{"editor": "2.0", "logger": "2.0", "pager": "1.0"} {
+		Says(t, prints["package "+name], "installed "+version)
+	}
+}
+
+func TestARemovalCanBeRolledBack(t *testing.T) {
+	app := Pkg("app", "1.0", "depends lib").With(keeper...)
+	app.Conffiles = map[string]string{"/etc/app.conf": "shipped\n", "/etc/app.example": "shipped\n"}
+	used := func(t *testing.T) (*PkgHost, map[string]string) {
+		h := watchedHost(t, app, Pkg("lib", "1.0").With(fake.GeneratesKey))
+		h.MustApply(t, purged("app"))
+		h.WriteFile(t, "/var/lib/app/rows", "1,2,3\n")
+		h.WriteFile(t, "/etc/app.conf", "mine\n")
+		if err := errors.Join(h.Machine.AddUser("later"), os.Remove(h.RootDir+"/etc/app.example")); err != nil {
+			t.Fatal(err)
+		}
+		before := h.Print(t)
+		Says(t, destroy(t, h), "generated files go to the backups: /etc/app.d/key and /etc/lib.d/key")
+		h.Content(t, "/var/lib/app/rows", "")
+		return h, before
+	}
+	t.Run("with the same keys, accounts and data", func(t *testing.T) {
+		h, before := used(t)
+		Says(t, rollBack(t, h), "its data comes back: /var/lib/app")
+		wantSame(t, h, before)
+		destroy(t, h)
+		for _, at := range []string{"/etc/app.d/key", "/etc/lib.d/key", "/var/lib/app/rows"} {
+			h.Content(t, at, "")
+		}
+		h.Content(t, "/etc/passwd", "root:x:0:0::/root:/bin/sh\nlater:x:101:101::/nonexistent:/usr/sbin/nologin\n")
+	})
+	t.Run("over nothing that is in the place", func(t *testing.T) {
+		h, _ := used(t)
+		h.WriteFile(t, "/var/lib/app/rows", "new\n")
+		h.WriteFile(t, "/etc/app.d/key", "new\n")
+		Says(t, rollBack(t, h), "/var/lib/app does not come back", "/etc/app.d/key does not come back")
+		h.Content(t, "/var/lib/app/rows", "new\n")
+		h.Content(t, "/etc/app.d/key", "new\n")
+	})
+	t.Run("under a free number if another account has the old one", func(t *testing.T) {
+		h, _ := used(t)
+		if err := h.Machine.AddUser("squatter"); err != nil {
+			t.Fatal(err)
+		}
+		rollBack(t, h)
+		Says(t, h.ReadFile(t, "/etc/passwd"), "app:x:102:102:", "squatter:x:100:100:")
+	})
+	t.Run("without data whose backup was deleted", func(t *testing.T) {
+		h, _ := used(t)
+		h.DeleteBackups(t)
+		Says(t, rollBack(t, h), "/var/lib/app does not come back, because its backup was deleted")
+	})
+	t.Run("and the rollback can fail", func(t *testing.T) {
+		h, before := used(t)
+		gone := h.Print(t)
+		h.Machine.Deny = "no"
+		if report, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil); err != nil || !report.Partial() {
+			t.Fatalf("the rollback did not fail in its leaf: %v", err)
+		}
+		wantSame(t, h, gone)
+		h.Machine.Deny = ""
+		if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{To: 1}}, nil); err != nil {
+			t.Fatal(err)
+		}
+		wantSame(t, h, before)
+	})
+}
