@@ -25,7 +25,8 @@
 // answered serves the apply, too, until a file changes that they read (package apt).
 //
 // journaled.go decodes all that the journal has of a package. removal.go collects the facts by which package purge decides how
-// one goes, and leftovers.go undoes what is left of one that dpkg has forgotten. Package scripts records what the scripts of
+// one goes, and leftovers.go undoes what is left of one that dpkg has forgotten. succession.go deals with packages that an upgrade put in the
+// place of golem's, and overtaken.go with originals that the archive has replaced. Package scripts records what the scripts of
 // packages change, and undoes it. Package txn has the values of a transaction.
 //
 // What always holds:

@@ -9,8 +9,10 @@
 //   - path.go and list.go are the set, as the journal has it. strays.go adds what the program's services created.
 //   - plan.go works out the undo, a Return. data.go finds the data that stays, accounts.go the accounts that stay with
 //     it, and classes.go says which paths are logs, caches and rights.
-//   - revert.go takes the program's change off one path. merge_lines.go does that for a text, and merge_table.go for
+//   - revert.go takes the program's change off one path. merge_lines.go and merge_blocks.go do that for a text, and merge_table.go for
 //     files of named entries, like /etc/passwd.
+//   - reliance.go finds the people who rely on an account, and runtime.go the runtime files that others use.
+//     accounts_back.go brings removed accounts back.
 //   - overlap.go hands the originals of a set to a newer one on the same paths. kinds.go finds those of another kind.
 //   - units.go stops the services whose files go. undo.go carries a Return out, through put.go. text.go tells it.
 //

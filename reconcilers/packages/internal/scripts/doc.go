@@ -8,9 +8,11 @@
 //
 //   - attribution.go sorts a log's changes by package. They become a layer of the package's history (history.go, layers.go).
 //   - survey.go reads the histories and dpkg's lists, and strays.go adds the files of a package's services. verdict.go finds the
-//     data of packages that go, forecast.go tells the plan, and evict.go moves data to the backups.
+//     data of packages that go, and successor.go the packages that took their place. forecast.go and shares.go tell the plan.
+//     evict.go moves data to the backups.
 //   - transaction.go runs a transaction. reversal.go then undoes the layers of packages that were purged or downgraded, through
-//     package changeset; accounts.go, alternatives.go, downgrade.go and units.go help it.
+//     package changeset; regenerated.go, accounts.go, alternatives.go, downgrade.go and units.go help it.
+//   - removal.go saves what went with a package, and comeback.go restores it in a rollback.
 //   - restore_data.go and runtime.go deal with what the script of a mere removal deletes.
 //   - inherit.go passes originals between packages, and to captured commands.
 //   - takeback.go undoes a step from its log alone.
@@ -18,7 +20,7 @@
 // # What always holds
 //
 //   - An apply may purge less than its plan showed, and never more.
-//   - A file that somebody changed is in the journal, or in the step's log, before a purge deletes it.
+//   - Bytes are in the step's log before a script deletes them, and in the journal before the step is done.
 //
 // The laws in reconcilers/packages run on both recorders.
 package scripts
