@@ -3,7 +3,6 @@ package packages
 import (
 	"fmt"
 
-	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -32,8 +31,9 @@ func (t *turn) revisionVersion(wish string) (string, error) {
 		t.allowDowngrade = true
 		return had, t.checkChange(had)
 	case wish == latest && t.now.Installed():
-		return "", unavailable(&port.AttrError{Attr: "version", Summary: "Version cannot be had", Err: host.ErrText(fmt.Sprintf(
-			"the revision had %s %s, which neither an archive nor the journal has. Roll back the rest with --exclude %s", t.Resource, had, t.key()))}, t.Set)
+		return "", unavailable(&port.AttrError{Attr: "version", Summary: "Version cannot be had", Err: fmt.Errorf(
+			"the revision had %s %s, which neither an archive nor the journal has; %s is installed. Roll back the rest with --exclude %s",
+			t.Resource, had, t.now.Version, t.key())}, t.Set)
 	}
 	return "", nil
 }

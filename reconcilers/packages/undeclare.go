@@ -26,6 +26,9 @@ func (t *turn) undeclare() error {
 		t.becomes = &byProduct{trace: t.record.trace, Found: *found}
 	case !t.record.changed():
 		t.reason = "it was like this before golem; left as it is"
+		if t.now.Installed() && namedBy(t.db, t.Drop[t.key()]) != t.Resource {
+			t.reason = t.Resource + " provides it, and stays: golem did not install it"
+		}
 		t.awaitReturn()
 	case found.Installed():
 		return t.restore(*found)
