@@ -26,7 +26,7 @@ func (t *turn) noteLeftovers(mode purge.Mode) bool {
 	case len(t.orphans()) > 0:
 		t.leftovers, t.reason = true, "already gone; removes its configuration too"
 	case h.Recorded && h.Changed && !h.Removed:
-		t.leftovers, t.reason = true, "already gone; undoes what its scripts left"
+		t.leftovers, t.reason = true, t.whyGone()+"; undoes what its scripts left"
 	}
 	return t.leftovers
 }

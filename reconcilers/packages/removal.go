@@ -190,7 +190,7 @@ func (t *turn) spare(s scripts.Spared) {
 		t.why = string(cmp.Or(why, purge.Forbidden))
 	}
 	if t.leftovers {
-		t.reason = "already gone; " + staysWithData
+		t.reason = t.whyGone() + "; " + staysWithData
 	}
 	if !s.WasPurge {
 		return

@@ -151,7 +151,7 @@ func (t *turn) drift() string {
 	case !t.want.Installed():
 		return "installed by hand"
 	case !t.now.Installed():
-		return "removed by hand"
+		return t.whyGone()
 	case t.now.Version != t.want.Version && t.w.RollsBack:
 		return "the revision had another version"
 	case t.want.Version == "" && slices.ContainsFunc(t.Set, isLatest):

@@ -31,6 +31,18 @@ func (v view) stayingSuccessor(resource string) purge.Successor {
 	return purge.Successor{Err: err}
 }
 
+// whyGone says who removed a package that is gone. Only people remove a declared package that has no successor; an upgrade may
+// drop a dependency.
+func (t *turn) whyGone() string {
+	switch successors, err := t.successors(t.Resource); {
+	case len(successors) > 0:
+		return "replaced by " + successors[0] + " " + t.state(successors[0]).Version
+	case err != nil || t.cleanup:
+		return "already gone"
+	}
+	return "removed by hand"
+}
+
 // noteSucceeded finds out whether a package that is gone has a successor which stays. Then golem only forgets the package.
 func (t *turn) noteSucceeded() bool {
 	if t.now.Installed() {

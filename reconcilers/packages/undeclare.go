@@ -91,7 +91,7 @@ func (t *turn) restore(found dpkg.State) error {
 		return t.bringBack(found)
 	}
 	if !t.now.Installed() {
-		t.reason = "removed by hand; stays removed"
+		t.reason = t.whyGone() + "; stays removed"
 		if t.awaitReturn() {
 			t.becomes.Found = found
 		}

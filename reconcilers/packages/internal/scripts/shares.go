@@ -79,7 +79,7 @@ func (f *forecaster) share(group map[string]bool, r *changeset.Return) (map[stri
 	}
 	undecided := map[string]bool{}
 	for _, at := range r.ChangedSince() {
-		undecided[at] = scripted[s.changerOf(at)]
+		undecided[at] = scripted[s.changerOf(at)] && !f.w.WillManage(at)
 	}
 	for _, stay := range r.Stays {
 		resource := s.changerOf(cmp.Or(stay.Path, "/"))
