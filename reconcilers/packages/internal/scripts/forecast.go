@@ -228,6 +228,10 @@ func (f *forecaster) foreseePurge(w *port.World, group map[string]bool) (map[str
 				paths = append(paths, string(p.Path))
 			}
 		}
+		for _, conffile := range f.db.Packages[resource].ConffilePaths() { // dpkg purges the versions beside it, too
+			at := dpkg.RealPath(w.Host, conffile)
+			paths = append(paths, at+DistSuffix, at+".dpkg-old")
+		}
 		for _, at := range f.shipped.Paths[resource] {
 			onlyItsOwn := !group[resource] && len(f.shipped.Shippers[at]) == 1
 			if !f.shipped.ByOthers(at, gone) && (!f.isDir(at) || onlyItsOwn) {
