@@ -42,7 +42,7 @@ var table = []struct {
 	{ToolOwned | PackageState, []string{"/etc/alternatives"}},
 	{ToolNotes | PackageState, []string{"/var/lib/ucf"}},
 	{ToolNotes, []string{"/var/lib/systemd", "/var/lib/pam"}},
-	{ToolWritten, []string{"/var/lib/dpkg", "/var/cache/debconf", "/var/lib/pam"}},
+	{ToolWritten, append(join("/var/lib/dpkg/", "alternatives triggers available arch", ""), "/var/cache/debconf", "/var/lib/pam")},
 	{ToolWritten, join("/etc/pam.d/common-", "account auth password session session-noninteractive", "")},
 	{PackageState, []string{"/var/lib/systemd/deb-systemd-helper-enabled"}},
 	{ToolOwned | LibraryCache, []string{"/etc/ld.so.cache", "/var/cache/ldconfig"}},
