@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -21,9 +22,34 @@ import (
 // golemWord has the test binary play a golem that watches a script.
 const golemWord = "play-golem"
 
+// mapperWord has the test binary play a program that writes to a file through a mapping.
+const mapperWord = "play-mapper"
+
+// writeThroughMapping maps a file, closes it, and later changes its first byte to 1.
+func writeThroughMapping(name string) error {
+	f, err := os.OpenFile(name, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	data, err := unix.Mmap(int(f.Fd()), 0, 1, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	time.Sleep(20 * checkEvery) // long enough for the listener to look for writers
+	data[0] = '1'
+	return nil
+}
+
 func TestMain(m *testing.M) {
 	if code, did := Inside(os.Args); did {
 		os.Exit(code)
+	}
+	if len(os.Args) == 3 && os.Args[1] == mapperWord {
+		if err := writeThroughMapping(os.Args[2]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
 	}
 	if len(os.Args) == 5 && os.Args[1] == golemWord {
 		h, err := host.OpenHost(os.Args[2])
@@ -194,6 +220,14 @@ func TestAWriteThroughANewNameCountsForTheOldOne(t *testing.T) {
 		ln opened name; exec 3>>name; sleep 0.2; echo ours >&3`, // long enough for the listener to look for writers
 		Options{Skip: []string{"/skipped"}})
 	b.wants("/old 0 0+ours", "/new - 0+ours", "/newer - 0+ours", "/far 0 0+ours", "/opened 0 0+ours", "/name - 0+ours")
+}
+
+func TestAWriteThroughAMappingOfAClosedFileIsRecorded(t *testing.T) {
+	b := newBox(t, "echo 0 >plain; echo 0 >'two\nlines'")
+	self, err := os.Executable()
+	b.check(err)
+	b.watch(fmt.Sprintf("%s %s plain; %[1]s %[2]s 'two\nlines'", self, mapperWord), Options{})
+	b.wants("/plain 0 1", "/two\nlines 0 1")
 }
 
 func TestAFileThatOnlyGetsANewNameIsNotCopied(t *testing.T) {

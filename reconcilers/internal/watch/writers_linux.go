@@ -59,7 +59,7 @@ func (w *writers) check() {
 	w.checked = time.Now()
 }
 
-// mayWrite reports whether the process has a file open, or may not have finished its watched call.
+// mayWrite reports whether the process has a file open or mapped, or may not have finished its watched call.
 func (p process) mayWrite(file string) bool {
 	state, err := os.ReadFile(p.file("syscall"))
 	if err != nil {
@@ -71,8 +71,24 @@ func (p process) mayWrite(file string) bool {
 		return true
 	}
 	fds, _ := os.ReadDir(p.file("fd")) // one that has ended has none
-	return slices.ContainsFunc(fds, func(fd os.DirEntry) bool {
+	open := slices.ContainsFunc(fds, func(fd os.DirEntry) bool {
 		to, _ := os.Readlink(p.file("fd/" + fd.Name()))
 		return to == file
 	})
+	return open || p.sharesMapping(file) // in this order, since a process maps a file before it closes it
+}
+
+// sharesMapping reports whether the process has a shared mapping of a file. A read-only one counts: it can become writable.
+func (p process) sharesMapping(file string) bool {
+	maps, err := os.ReadFile(p.file("maps"))
+	if err != nil {
+		return !os.IsNotExist(err)
+	}
+	ending := " " + strings.ReplaceAll(file, "\n", `\012`) + "\n" // as the kernel escapes it
+	for line := range strings.Lines(string(maps)) {
+		if strings.HasSuffix(line, ending) && strings.HasSuffix(strings.Fields(line)[1], "s") { // as in "rw-s"
+			return true
+		}
+	}
+	return false
 }
