@@ -304,7 +304,7 @@ func testAnUndoSparesThePackageThatOthersNeedByNow(t *testing.T, m *machine.Mach
 func testADaemonOfAScriptIsNamedAndWorksOn(t *testing.T, m *machine.Machine) {
 	m.Repo(machine.Package{Name: "app", Postinst: "mkfifo /dev/shm/go\nsetsid sh -c 'read x </dev/shm/go; echo late >/dev/shm/late' </dev/null >/dev/null 2>&1 &\n"})
 	m.Declare(aptBlock("app", false))
-	harness.SaysAll(t, m.Apply().Stdout, "left sh (process", "a package's script started it")
+	harness.SaysAll(t, m.Apply().Stdout, "left sh (process", "a package's script started it. Restart it", "golem-listener")
 	m.Sh("echo >/dev/shm/go")
 	m.Until("the daemon writes", func() bool { return m.Exists("/dev/shm/late") })
 	m.Until("the listener ends with it", func() bool { return m.Run("pgrep", "-xf", "golem-listener").Code == 1 })

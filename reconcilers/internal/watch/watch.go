@@ -44,6 +44,10 @@ type Result struct {
 	Unlogged bool
 }
 
+// RestartAdvice is what a report says of a process in Result.Left. No process can get rid of a seccomp filter.
+const RestartAdvice = "Restart it: until then it cannot use io_uring, and can change files only while the process " +
+	listenerName + " runs. Its changes are not recorded"
+
 // ErrUnsupported reports that the host cannot be asked at all: its commands are a test's, or the program that embeds golem does
 // not call Inside.
 var ErrUnsupported = errors.New("this program cannot watch commands")

@@ -207,7 +207,7 @@ func (t *transaction) Finish() error {
 		setHistory(t.out, t.w, resource, t.histories[resource])
 	}
 	for _, process := range t.left {
-		t.remains(process, "a package's script started it; what it changes is not recorded")
+		t.remains(process, "a package's script started it. "+watch.RestartAdvice)
 	}
 	if len(log.Gaps) > 0 {
 		t.remains(string(txn.KeyOf(t.out.Resource)), "its record is not whole: "+log.Gaps[0])
