@@ -158,7 +158,7 @@ func bootLink(h *host.Host, name string) systemd.Link {
 
 // systemctl changes golem's own units. It comes to its end even if ctx is done.
 func systemctl(ctx context.Context, h *host.Host, args ...string) error {
-	return systemd.ChangeHost(ctx, h, callTime, args...)
+	return systemd.System.ChangeHost(ctx, h, callTime, args...)
 }
 
 // serviceText is the text of the service's file. No unit waits for the service, so that it can

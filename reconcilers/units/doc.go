@@ -18,7 +18,8 @@
 //   - sweep.go stops what was started only because another unit needed it.
 //
 // A service with a user is another sort of resource, on the engine in reconcilers/single (ADR 0068). user_want.go and
-// user_others.go decide, and the other files user_*.go talk to that user's systemd. related.go has the rules that both sorts share.
+// user_others.go decide, and the other files user_*.go change units through that user's systemd.Manager. related.go has
+// the rules that both sorts share.
 //
 // What must always hold:
 //

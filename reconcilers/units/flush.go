@@ -20,35 +20,32 @@ func (Reconciler) Flush(ctx context.Context, w *port.World) error {
 	if !w.Applying || !w.Host.Systemd() {
 		return nil
 	}
-	id, err := brokenInUse(w, ofSystem(ctx, w), files, func(id string) bool { return w.Declares(Sort, id) != nil })
-	if err != nil || id == "" {
-		return err
-	}
-	return systemd.Explain(ctx, w, "load", id, errUnreadable)
+	return checkLoads(ctx, w, systemd.System, files, func(id string) bool { return w.Declares(Sort, id) != nil })
 }
 
-var errUnreadable = systemd.Final(errors.New("systemd cannot read its file"))
-
-// brokenInUse returns a unit of some files that systemd cannot load, and that runs, has a running trigger or is declared; "" for none.
-func brokenInUse(w *port.World, find lookup, files []string, declared func(id string) bool) (string, error) {
+// checkLoads fails if systemd cannot load a unit of some files that runs, has a running trigger or is declared.
+func checkLoads(ctx context.Context, w *port.World, m *systemd.Manager, files []string, declared func(string) bool) error {
 	files = slices.DeleteFunc(slices.Clone(files), func(p string) bool { // golem does not check original files
 		rec := w.Record(port.PathSort, p)
 		return rec == nil || len(rec.Layers) == 0
 	})
 	ids := systemd.UnitsOf(files)
-	found, err := find(ids...)
+	found, err := m.FindAll(ctx, w, ids...)
 	if err != nil {
-		return "", err
+		return err
 	}
 	for _, id := range ids {
 		u := found[id]
 		if !u.Broken() {
 			continue
 		}
-		triggers, err := runningOf(find, u.TriggeredBy)
-		if err != nil || u.Running() || len(triggers) > 0 || declared(id) {
-			return id, err
+		triggers, err := m.RunningOf(ctx, w, u.TriggeredBy)
+		if err != nil {
+			return err
+		}
+		if u.Running() || len(triggers) > 0 || declared(id) {
+			return m.Explain(ctx, w, "load", id, systemd.Final(errors.New("systemd cannot read its file")))
 		}
 	}
-	return "", nil
+	return nil
 }

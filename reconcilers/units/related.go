@@ -13,22 +13,13 @@ import (
 // A lookup asks one systemd about units, by name.
 type lookup func(names ...string) (map[string]*systemd.Unit, error)
 
-// ofSystem returns the lookup of the system's systemd.
-func ofSystem(ctx context.Context, w *port.World) lookup {
-	return func(names ...string) (map[string]*systemd.Unit, error) { return systemd.FindAll(ctx, w, names...) }
+// lookupOf returns the lookup of the system's systemd, or of a user's.
+func lookupOf(ctx context.Context, w *port.World, m *systemd.Manager) lookup {
+	return func(names ...string) (map[string]*systemd.Unit, error) { return m.FindAll(ctx, w, names...) }
 }
 
 // isBusy reports whether a unit runs, is between two states, or waits to be started.
 func isBusy(u *systemd.Unit) bool { return u.Running() || u.Changing() || u.Job != "" }
-
-// runningOf lists those of some units that run.
-func runningOf(find lookup, ids []string) ([]string, error) {
-	found, err := find(ids...)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return !found[id].Running() }), nil
-}
 
 // besideOf finds which of some units run, and which running units need those, and so on.
 // What triggers u is found even if it does not run.

@@ -76,7 +76,7 @@ func stateOf(ctx context.Context, w *port.World, u *systemd.Unit, did effects, s
 		return s, err
 	}
 	s.Active, s.Sub, s.File = u.Active, u.Sub, u.File
-	beside, err := besideOf(ofSystem(ctx, w), u, slices.Concat(u.TriggeredBy, u.RequiredBy))
+	beside, err := besideOf(lookupOf(ctx, w, systemd.System), u, slices.Concat(u.TriggeredBy, u.RequiredBy))
 	if err != nil {
 		return s, err
 	}
@@ -109,12 +109,12 @@ func stateOf(ctx context.Context, w *port.World, u *systemd.Unit, did effects, s
 	if !starts {
 		return s, nil
 	}
-	rivals, err := besideOf(ofSystem(ctx, w), u, u.Rivals())
+	rivals, err := besideOf(lookupOf(ctx, w, systemd.System), u, u.Rivals())
 	if err != nil {
 		return s, err
 	}
 	s.Rivals = slices.Sorted(maps.Keys(rivals))
-	s.Pulls, err = pulledBy(ofSystem(ctx, w), u)
+	s.Pulls, err = pulledBy(lookupOf(ctx, w, systemd.System), u)
 	return s, err
 }
 

@@ -50,7 +50,7 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 			}
 		}
 	}
-	if err := spareNeeded(ofSystem(ctx, w), unneeded, func(u *systemd.Unit) bool { return willRun(w, u) }); err != nil {
+	if err := spareNeeded(lookupOf(ctx, w, systemd.System), unneeded, func(u *systemd.Unit) bool { return willRun(w, u) }); err != nil {
 		return nil, err
 	}
 	for _, id := range ids {

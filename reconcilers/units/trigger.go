@@ -91,7 +91,7 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 		return false, err
 	}
 	if u.Active == "failed" {
-		if err := systemd.ResetFailed(ctx, w, u.ID); err != nil {
+		if err := systemd.System.ResetFailed(ctx, w, u.ID); err != nil {
 			return false, err
 		}
 	}

@@ -231,7 +231,7 @@ func dropGone(ctx context.Context, w *port.World, ids []string) (left []string, 
 // undoPulls stops units that did not run before the step and started with those that it
 // brought back, unless something else needs them.
 func undoPulls(ctx context.Context, w *port.World, before unitState) error {
-	up, err := pulledInVain(ofSystem(ctx, w), before.Pulls)
+	up, err := pulledInVain(lookupOf(ctx, w, systemd.System), before.Pulls)
 	if err != nil {
 		return err
 	}

@@ -77,7 +77,7 @@ func (userUnits) Enact(ctx context.Context, w *port.World, _ port.Store, c singl
 	if err := startUserUnits(ctx, w, m, c); err != nil || !c.Undo || c.From.up() == c.To.up() && slices.Equal(c.From.Others, c.To.Others) {
 		return err
 	}
-	pulled, err := pulledInVain(ofUser(ctx, w, m), c.To.Idle)
+	pulled, err := pulledInVain(lookupOf(ctx, w, m), c.To.Idle)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (userUnits) Enact(ctx context.Context, w *port.World, _ port.Store, c singl
 }
 
 // relinkUserUnit has the user's systemd enable, disable, mask or unmask a unit.
-func relinkUserUnit(ctx context.Context, w *port.World, m *systemd.UserManager, now, to userUnit) error {
+func relinkUserUnit(ctx context.Context, w *port.World, m *systemd.Manager, now, to userUnit) error {
 	if now.Masked && to.Masked { // systemctl disables no masked unit
 		if to.Enabled {
 			return nil
@@ -108,22 +108,22 @@ func relinkUserUnit(ctx context.Context, w *port.World, m *systemd.UserManager, 
 	}
 	for _, args := range calls {
 		if err := m.Change(ctx, w, append(args, "--", id)...); err != nil {
-			return fmt.Errorf("%s %s of %s: %w", args[0], id, m.Name, err)
+			return fmt.Errorf("%s %s: %w", args[0], m.Label(id), err)
 		}
 	}
 	if now.Enabled == to.Enabled || to.Masked {
 		return nil
 	}
-	u, err := m.Show(ctx, w, id)
+	u, err := m.Inspect(ctx, w, id)
 	if err == nil && (u.File == "enabled") != to.Enabled {
-		err = port.WithHint(fmt.Sprintf("%s %s of %s: it is %s afterwards", verb, id, m.Name, cmp.Or(u.File, "without a file")),
+		err = port.WithHint(fmt.Sprintf("%s %s: it is %s afterwards", verb, m.Label(id), cmp.Or(u.File, "without a file")),
 			"a unit needs a section [Install] to be enabled; one that is enabled for all users can only be masked")
 	}
 	return err
 }
 
 // restoreUserLinks makes the links of a unit what a state has, and removes the empty directories that it does not have.
-func restoreUserLinks(ctx context.Context, w *port.World, m *systemd.UserManager, now userUnit, c single.Change[userUnit]) error {
+func restoreUserLinks(ctx context.Context, w *port.World, m *systemd.Manager, now userUnit, c single.Change[userUnit]) error {
 	if c.From.Enabled == c.To.Enabled && c.From.Masked == c.To.Masked && c.From.Restores == c.To.Restores {
 		return nil
 	}
@@ -152,7 +152,7 @@ func restoreUserLinks(ctx context.Context, w *port.World, m *systemd.UserManager
 	if now.Unknown {
 		return nil
 	}
-	return m.Change(ctx, w, "daemon-reload")
+	return m.Reread(ctx, w)
 }
 
 // Foretell implements port.Firer. Only a unit that runs by then is reloaded or restarted.

@@ -3,7 +3,6 @@ package units
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -48,7 +47,7 @@ func flushUser(ctx context.Context, w *port.World, uid int) error {
 	if m == nil || err != nil {
 		return err
 	}
-	m.Name = w.Host.UserName(uid)
+	m.User = w.Host.UserName(uid)
 	files := slices.DeleteFunc(slices.Clone(w.Host.UserUnitFiles), func(p string) bool {
 		home, _ := host.UserUnitsHome(p)
 		return home != "" && home != m.Home
@@ -56,25 +55,8 @@ func flushUser(ctx context.Context, w *port.World, uid int) error {
 	if len(files) == 0 {
 		return nil
 	}
-	find := ofUser(ctx, w, m)
-	before, err := find(systemd.UnitsOf(files)...)
-	if err != nil {
+	if err := m.Reread(ctx, w, files...); err != nil {
 		return err
 	}
-	if err := m.Change(ctx, w, "daemon-reload"); err != nil {
-		return fmt.Errorf("have the systemd of %s read its units again: %w", m.Name, err)
-	}
-	id, err := brokenInUse(w, find, files, func(id string) bool { return w.Declares(userSort, m.Name+"/"+id) != nil })
-	if err != nil {
-		return err
-	}
-	if id != "" {
-		return m.Explain(ctx, w, "load", id, errUnreadable)
-	}
-	for id, u := range before {
-		if u.Suffix() == "timer" && u.Broken() && u.Running() { // it works out only at its start when it fires next
-			err = errors.Join(err, m.Change(ctx, w, "try-restart", "--", id))
-		}
-	}
-	return err
+	return checkLoads(ctx, w, m, files, func(id string) bool { return w.Declares(userSort, m.User+"/"+id) != nil })
 }

@@ -21,11 +21,6 @@ type related struct {
 	needed     bool     // a dependent is declared running
 }
 
-// ofUser returns the lookup of a user's systemd.
-func ofUser(ctx context.Context, w *port.World, m *systemd.UserManager) lookup {
-	return func(names ...string) (map[string]*systemd.Unit, error) { return m.FindAll(ctx, w, names...) }
-}
-
 // declaredStateOf returns the state that any scroll declares for a user's unit; "" for none.
 func declaredStateOf(w *port.World, user, id string) string {
 	return wishOf(w.Declares(userSort, user+"/"+id)).state
@@ -49,7 +44,7 @@ func (userUnits) LookFor(ctx context.Context, w *port.World, v userUnitView) (us
 
 // readOthers reads the units that a start or a stop of the unit affects.
 func (u *userUnit) readOthers(ctx context.Context, w *port.World, notes userUnitNotes) error {
-	find, user := ofUser(ctx, w, u.manager), u.manager.Name
+	find, user := lookupOf(ctx, w, u.manager), u.manager.User
 	declaredRunning := func(id string) bool { return declaredStateOf(w, user, id) == "running" }
 	beside, err := besideOf(find, u.unit, slices.Concat(u.unit.TriggeredBy, u.unit.RequiredBy))
 	if err != nil {
@@ -139,7 +134,7 @@ func (u *userUnit) settleOthers(w *port.World, now userUnit, state string) {
 		}
 		// A socket cannot start beside its running service.
 		starts = slices.DeleteFunc(slices.Clone(now.With), func(id string) bool {
-			return declaredStateOf(w, now.manager.Name, id) != "" || now.Running && systemd.Suffix(id) == "socket"
+			return declaredStateOf(w, now.manager.User, id) != "" || now.Running && systemd.Suffix(id) == "socket"
 		})
 		u.With = nil
 	}

@@ -13,30 +13,25 @@ import (
 )
 
 // stopUserUnits stops units with one command, and leaves no failure behind.
-func stopUserUnits(ctx context.Context, w *port.World, m *systemd.UserManager, ids []string) error {
-	for _, verb := range []string{"stop", "reset-failed"} {
-		found, err := m.FindAll(ctx, w, ids...)
-		if err != nil {
+func stopUserUnits(ctx context.Context, w *port.World, m *systemd.Manager, ids []string) error {
+	found, err := m.FindAll(ctx, w, ids...)
+	if err != nil {
+		return err
+	}
+	if busy := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return !isBusy(found[id]) }); len(busy) > 0 {
+		if err := m.Change(ctx, w, append([]string{"stop", "--"}, busy...)...); err != nil {
+			return fmt.Errorf("stop %s: %w", m.Label(port.AndList(busy)), err)
+		}
+		if found, err = m.FindAll(ctx, w, ids...); err != nil {
 			return err
 		}
-		some := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
-			if verb == "stop" {
-				return !isBusy(found[id])
-			}
-			return found[id].Active != "failed"
-		})
-		if len(some) == 0 {
-			continue
-		}
-		if err := m.Change(ctx, w, append([]string{verb, "--"}, some...)...); err != nil {
-			return fmt.Errorf("stop %s of %s: %w", port.AndList(some), m.Name, err)
-		}
 	}
-	return nil
+	failed := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return found[id].Active != "failed" })
+	return m.ResetFailed(ctx, w, failed...)
 }
 
 // startUserUnits starts the units that a change starts. An undo also starts one that ran in spite of its mask.
-func startUserUnits(ctx context.Context, w *port.World, m *systemd.UserManager, c single.Change[userUnit]) error {
+func startUserUnits(ctx context.Context, w *port.World, m *systemd.Manager, c single.Change[userUnit]) error {
 	_, name := unitOf(c)
 	ids := except(c.To.running(name), c.From.running(name))
 	if c.To.Loops && !c.From.Loops { // it will end again, and nobody waits for it
@@ -51,7 +46,7 @@ func startUserUnits(ctx context.Context, w *port.World, m *systemd.UserManager, 
 			return string(l.Node.Target) != os.DevNull || !slices.Contains(ids, path.Base(l.Path))
 		})
 	}
-	running, err := runningOf(ofUser(ctx, w, m), ids)
+	running, err := m.RunningOf(ctx, w, ids)
 	if err == nil && len(running) < len(ids) {
 		if err := changeLinks(ctx, w, m, masks, nil, nil); err != nil {
 			return err
@@ -68,8 +63,8 @@ func startUserUnits(ctx context.Context, w *port.World, m *systemd.UserManager, 
 }
 
 // startInOrderFor is startInOrder for a user's units. With reverse, a unit that is gone does not keep the others from starting.
-func startInOrderFor(ctx context.Context, w *port.World, m *systemd.UserManager, ids []string, name string, reverse bool) (gone error) {
-	find := ofUser(ctx, w, m)
+func startInOrderFor(ctx context.Context, w *port.World, m *systemd.Manager, ids []string, name string, reverse bool) (gone error) {
+	find := lookupOf(ctx, w, m)
 	found, err := find(ids...)
 	if err != nil {
 		return err
@@ -87,14 +82,14 @@ func startInOrderFor(ctx context.Context, w *port.World, m *systemd.UserManager,
 		}
 	}
 	for _, id := range startOrder(ids, name) {
-		u, err := m.Show(ctx, w, id)
+		u, err := m.Inspect(ctx, w, id)
 		switch {
 		case err != nil:
 			return err
 		case u.Running():
 		case u.File == "" && !u.Known() && (reverse || id != name):
 			if reverse {
-				gone = &port.GoneError{What: "start " + id + " of " + m.Name}
+				gone = &port.GoneError{What: "start " + m.Label(id)}
 			}
 		default:
 			verb := "start"
@@ -109,29 +104,32 @@ func startInOrderFor(ctx context.Context, w *port.World, m *systemd.UserManager,
 	return gone
 }
 
-// actOnUserUnit starts, restarts or reloads a unit by its present files.
-func actOnUserUnit(ctx context.Context, w *port.World, m *systemd.UserManager, verb string, u *systemd.Unit) (err error) {
+// actOnUserUnit starts, restarts or reloads a unit by its present files, and watches that it stays up.
+func actOnUserUnit(ctx context.Context, w *port.World, m *systemd.Manager, verb string, u *systemd.Unit) (err error) {
 	if u.NeedReload || !u.Known() {
-		err = m.Change(ctx, w, "daemon-reload")
+		err = m.Reread(ctx, w)
 	}
 	if err == nil && u.Active == "failed" {
-		err = m.Change(ctx, w, "reset-failed", "--", u.Name)
+		err = m.ResetFailed(ctx, w, u.Name)
 	}
-	if err != nil {
-		return fmt.Errorf("%s %s of %s: %w", verb, u.Name, m.Name, err)
+	if err == nil {
+		err = m.Act(ctx, w, verb, u.Name)
 	}
-	return m.Act(ctx, w, verb, u.Name)
+	if err == nil {
+		_, err = m.StaysUp(ctx, w, verb, u.Name)
+	}
+	return err
 }
 
 // changeLinks removes links and restores others, and has the user's systemd read them.
-func changeLinks(ctx context.Context, w *port.World, m *systemd.UserManager, take, put, dirs []systemd.Link) error {
+func changeLinks(ctx context.Context, w *port.World, m *systemd.Manager, take, put, dirs []systemd.Link) error {
 	if len(take)+len(put) == 0 {
 		return nil
 	}
 	if err := writeLinks(w, take, put, dirs); err != nil {
 		return err
 	}
-	return m.Change(ctx, w, "daemon-reload")
+	return m.Reread(ctx, w)
 }
 
 // writeLinks removes links of a user's units and restores others.

@@ -44,8 +44,8 @@ type userUnit struct {
 
 	// A state from the journal has none of these.
 	related
-	manager *systemd.UserManager // nil if there is no such user
-	unit    *systemd.Unit        // nil if Unknown
+	manager *systemd.Manager // nil if there is no such user
+	unit    *systemd.Unit    // nil if Unknown
 }
 
 // up reports whether the unit runs, or is about to.
@@ -108,13 +108,13 @@ func (userUnits) Preload(_ context.Context, w *port.World, glyphs []*scrolls.Gly
 }
 
 // managerOf returns the systemd of a resource's user, and the unit's name. It is nil if there is no such user.
-func managerOf(ctx context.Context, w *port.World, resource string) (m *systemd.UserManager, unit string, err error) {
+func managerOf(ctx context.Context, w *port.World, resource string) (m *systemd.Manager, unit string, err error) {
 	name, unit := splitResource(resource)
 	uid, unknown := w.Host.UserID(name)
 	if unknown != nil {
 		return nil, unit, nil //nolint:nilerr // Want says what is wrong with that
 	}
-	m = &systemd.UserManager{Name: name, UID: uid}
+	m = &systemd.Manager{User: name, UID: uid}
 	var env []string
 	if m.As, env, err = passwd.RunAs(ctx, w, name); err != nil {
 		return nil, unit, err
@@ -137,7 +137,7 @@ func (userUnits) Look(ctx context.Context, w *port.World, resource string) (user
 	if runs, err := m.Runs(ctx, w); err != nil || !runs {
 		return now, err
 	}
-	if now.unit, err = m.Show(ctx, w, name); err != nil {
+	if now.unit, err = m.Inspect(ctx, w, name); err != nil {
 		return now, err
 	}
 	now.Unknown, now.Running, now.Loops = false, now.unit.Running(), now.unit.Active == "activating"
@@ -157,7 +157,7 @@ func (u userUnit) enabling() []systemd.Link {
 }
 
 // readLinks reads the links of all the user's units, and the directories that enabling would otherwise create.
-func (u *userUnit) readLinks(w *port.World, m *systemd.UserManager) error {
+func (u *userUnit) readLinks(w *port.World, m *systemd.Manager) error {
 	for dir := m.Dir(); host.Beneath(dir, m.Home); dir = path.Dir(dir) {
 		n, err := w.Lstat(dir)
 		if err != nil {

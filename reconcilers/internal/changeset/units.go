@@ -139,7 +139,7 @@ func ForgetFailures(ctx context.Context, w *port.World, patterns []string) error
 	failed, err := listUnits(ctx, w, "failed", patterns)
 	for _, id := range failed {
 		if err == nil {
-			err = systemd.ResetFailed(ctx, w, id)
+			err = systemd.System.ResetFailed(ctx, w, id)
 		}
 	}
 	return err

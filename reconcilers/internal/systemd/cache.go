@@ -31,10 +31,18 @@ func cacheOf(w *port.World) *cache {
 	})
 }
 
-// FindAll looks units up by name. It asks systemd once, about all units that the World
-// does not know yet.
+// FindAll calls System.FindAll.
 func FindAll(ctx context.Context, w *port.World, names ...string) (map[string]*Unit, error) {
+	return System.FindAll(ctx, w, names...)
+}
+
+// FindAll looks units up by name. It asks systemd once, about all units that the World
+// does not know yet. The World keeps only the answers of System.
+func (m *Manager) FindAll(ctx context.Context, w *port.World, names ...string) (map[string]*Unit, error) {
 	c := cacheOf(w)
+	if m != System {
+		c = &cache{seen: map[string]*Unit{}}
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var ask []string
@@ -45,20 +53,17 @@ func FindAll(ctx context.Context, w *port.World, names ...string) (map[string]*U
 			asked[name] = true
 		}
 	}
-	if len(ask) > 0 {
-		fresh, err := Show(ctx, w.Host, ask)
-		if err != nil {
-			return nil, err
+	fresh, err := m.show(ctx, w.Host, ask)
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range fresh {
+		if u.Load == "masked" {
+			m.readBeneathMask(w, u)
 		}
-		for _, u := range fresh {
-			if u.Load == "masked" { // systemd does not read the file beneath a mask
-				u.Pulls = append(u.Pulls, NamesIn(w, u.ID, "Unit", "Requires", "Wants", "BindsTo", "Upholds")...)
-				u.Conflicts = append(u.Conflicts, NamesIn(w, u.ID, "Unit", "Conflicts")...)
-			}
-			c.seen[u.Name] = u
-			if c.seen[u.ID] == nil {
-				c.seen[u.ID] = u
-			}
+		c.seen[u.Name] = u
+		if c.seen[u.ID] == nil {
+			c.seen[u.ID] = u
 		}
 	}
 	found := map[string]*Unit{}
@@ -68,9 +73,25 @@ func FindAll(ctx context.Context, w *port.World, names ...string) (map[string]*U
 	return found, nil
 }
 
-// Find looks one unit up by name.
+// readBeneathMask adds the dependencies that the file of a masked unit names. systemd does not read that file.
+func (m *Manager) readBeneathMask(w *port.World, u *Unit) {
+	pulls := []string{"Requires", "Wants", "BindsTo", "Upholds"}
+	if m != System {
+		u.Pulls = append(u.Pulls, namesOf(m.beneathMask(w, u.ID), pulls...)...)
+		return
+	}
+	u.Pulls = append(u.Pulls, NamesIn(w, u.ID, "Unit", pulls...)...)
+	u.Conflicts = append(u.Conflicts, NamesIn(w, u.ID, "Unit", "Conflicts")...)
+}
+
+// Find calls System.Find.
 func Find(ctx context.Context, w *port.World, name string) (*Unit, error) {
-	found, err := FindAll(ctx, w, name)
+	return System.Find(ctx, w, name)
+}
+
+// Find looks one unit up by name.
+func (m *Manager) Find(ctx context.Context, w *port.World, name string) (*Unit, error) {
+	found, err := m.FindAll(ctx, w, name)
 	return found[name], err
 }
 
@@ -137,9 +158,14 @@ func BroughtBy(w *port.World, id string) string {
 	return c.coming[id]
 }
 
-// RunningOf lists those of some units that run.
+// RunningOf calls System.RunningOf.
 func RunningOf(ctx context.Context, w *port.World, ids []string) ([]string, error) {
-	found, err := FindAll(ctx, w, ids...)
+	return System.RunningOf(ctx, w, ids)
+}
+
+// RunningOf lists those of some units that run.
+func (m *Manager) RunningOf(ctx context.Context, w *port.World, ids []string) ([]string, error) {
+	found, err := m.FindAll(ctx, w, ids...)
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func Start(ctx context.Context, w *port.World, id string) error {
 		return err
 	}
 	if u.Active == "failed" || u.Loops() {
-		if err := ResetFailed(ctx, w, id); err != nil {
+		if err := System.ResetFailed(ctx, w, id); err != nil {
 			return err
 		}
 	}
@@ -53,24 +53,40 @@ func Start(ctx context.Context, w *port.World, id string) error {
 // Restart restarts a unit, or starts it if it does not run.
 func Restart(ctx context.Context, w *port.World, id string) error { return Act(ctx, w, "restart", id) }
 
-// Act starts, restarts or reloads a unit. An error has the unit's log. If golem gives up, it cancels systemd's
-// job, so that the job cannot run later.
+// Act calls System.Act.
 func Act(ctx context.Context, w *port.World, verb, id string) error {
-	if err := checkDeadlock(ctx, w, id); err != nil {
-		return err
+	return System.Act(ctx, w, verb, id)
+}
+
+// Act starts, restarts or reloads a unit. An error has the unit's log. If golem gives up on a unit of System, it
+// cancels systemd's job, so that the job cannot run later.
+func (m *Manager) Act(ctx context.Context, w *port.World, verb, id string) error {
+	if m == System {
+		if err := checkDeadlock(ctx, w, id); err != nil {
+			return err
+		}
 	}
-	err := Change(ctx, w, verb, "--", id)
+	err := m.Change(ctx, w, verb, "--", id)
 	if err == nil {
 		return nil
 	}
-	err = Explain(ctx, w, verb, id, err)
-	ctx = context.WithoutCancel(ctx)
-	if u, lookErr := Find(ctx, w, id); lookErr != nil || u.Job == "" {
-		return errors.Join(err, lookErr)
-	} else if cancelErr := Change(ctx, w, "cancel", u.Job); cancelErr != nil && !saysOneOf(cancelErr, []string{"does not exist"}) {
-		return errors.Join(err, fmt.Errorf("have systemd give up %s: %w", id, cancelErr))
+	err = m.Explain(ctx, w, verb, id, err)
+	if m != System {
+		return err
 	}
-	return err
+	return errors.Join(err, cancelJob(context.WithoutCancel(ctx), w, id))
+}
+
+// cancelJob cancels the pending job of a unit, if it has one.
+func cancelJob(ctx context.Context, w *port.World, id string) error {
+	u, err := Find(ctx, w, id)
+	if err != nil || u.Job == "" {
+		return err
+	}
+	if err := Change(ctx, w, "cancel", u.Job); err != nil && !saysOneOf(err, []string{"does not exist"}) {
+		return fmt.Errorf("have systemd give up %s: %w", id, err)
+	}
+	return nil
 }
 
 // ForgetFailure has systemd forget that a unit failed when golem stopped it. before is the
@@ -80,13 +96,16 @@ func ForgetFailure(ctx context.Context, w *port.World, before, id string) error 
 	if err != nil || u.Active != "failed" || before == "failed" {
 		return err
 	}
-	return ResetFailed(ctx, w, id)
+	return System.ResetFailed(ctx, w, id)
 }
 
-// ResetFailed has systemd forget that a unit failed.
-func ResetFailed(ctx context.Context, w *port.World, id string) error {
-	if err := Change(ctx, w, "reset-failed", "--", id); err != nil {
-		return fmt.Errorf("reset the failure of %s: %w", id, err)
+// ResetFailed has systemd forget that units failed.
+func (m *Manager) ResetFailed(ctx context.Context, w *port.World, ids ...string) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	if err := m.Change(ctx, w, append([]string{"reset-failed", "--"}, ids...)...); err != nil {
+		return fmt.Errorf("reset the failure of %s: %w", m.Label(port.AndList(ids)), err)
 	}
 	return nil
 }

@@ -1,5 +1,6 @@
 // Package systemd is golem's client of systemd. Every kind that asks about units or changes them goes through it.
 //
+//   - manager.go has the scope of a call: the system's systemd, or a user's. user.go has what only a user's needs.
 //   - systemctl.go runs systemctl, and retries when systemd drops the connection.
 //   - unit.go parses `systemctl show`. cache.go keeps the answers in the World, with the changes that the run plans.
 //   - control.go starts and stops units. deadlock.go refuses a start that would wait for golem's own end.

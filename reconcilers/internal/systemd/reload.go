@@ -22,14 +22,7 @@ func RereadFiles(ctx context.Context, w *port.World, units ...*Unit) error {
 		return nil
 	}
 	if w.Host.Systemd() {
-		broken, err := brokenTimers(ctx, w)
-		if err != nil {
-			return err
-		}
-		if err := Change(ctx, w, "daemon-reload"); err != nil {
-			return fmt.Errorf("have systemd read its units again: %w", err)
-		}
-		if err := wakeTimers(ctx, w, broken); err != nil {
+		if err := System.Reread(ctx, w, w.Host.UnitFiles...); err != nil {
 			return err
 		}
 	}
@@ -37,37 +30,27 @@ func RereadFiles(ctx context.Context, w *port.World, units ...*Unit) error {
 	return nil
 }
 
-// brokenTimers lists the running timers whose files golem changed, and that systemd could not load
-// before that. Such a timer never fires.
-func brokenTimers(ctx context.Context, w *port.World) ([]string, error) {
-	timers := slices.DeleteFunc(UnitsOf(w.Host.UnitFiles), func(id string) bool { return Suffix(id) != "timer" })
-	if len(timers) == 0 {
-		return nil, nil
-	}
-	found, err := Show(ctx, w.Host, timers)
-	if err != nil {
-		return nil, err
-	}
-	var broken []string
-	for _, u := range found {
-		if u.Broken() && u.Running() {
-			broken = append(broken, u.ID)
-		}
-	}
-	return broken, nil
-}
-
-// wakeTimers restarts timers that systemd can load again. It works out only then when they fire next.
-func wakeTimers(ctx context.Context, w *port.World, broken []string) error {
-	found, err := FindAll(ctx, w, broken...)
+// Reread runs daemon-reload. changed are the unit files that golem wrote. If that mends a running timer, Reread
+// restarts it: a timer works out only at its start when it fires next.
+func (m *Manager) Reread(ctx context.Context, w *port.World, changed ...string) error {
+	timers := slices.DeleteFunc(UnitsOf(changed), func(id string) bool { return Suffix(id) != "timer" })
+	before, err := m.show(ctx, w.Host, timers)
 	if err != nil {
 		return err
 	}
-	for _, id := range broken {
-		if u := found[id]; u.Running() && !u.Broken() {
-			if err := Restart(ctx, w, id); err != nil {
-				return err
-			}
+	if err := m.Change(ctx, w, "daemon-reload"); err != nil {
+		return fmt.Errorf("have %s read its units again: %w", m, err)
+	}
+	for _, was := range before {
+		if !was.Broken() || !was.Running() {
+			continue
+		}
+		u, err := m.Find(ctx, w, was.ID)
+		if err == nil && u.Running() && !u.Broken() {
+			err = m.Act(ctx, w, "restart", u.ID)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

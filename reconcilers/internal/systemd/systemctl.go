@@ -49,19 +49,29 @@ func saysOneOf(err error, words []string) bool {
 
 // Query asks systemd a question.
 func Query(ctx context.Context, h *host.Host, args ...string) (host.Output, error) {
-	return Systemctl(ctx, h, host.Command{Argv: append([]string{"systemctl"}, args...), Timeout: host.QueryTimeout})
+	return System.query(ctx, h, args...)
+}
+
+func (m *Manager) query(ctx context.Context, h *host.Host, args ...string) (host.Output, error) {
+	return Systemctl(ctx, h, m.command(args...))
+}
+
+// Change calls System.Change.
+func Change(ctx context.Context, w *port.World, args ...string) error {
+	return System.Change(ctx, w, args...)
 }
 
 // Change has systemd change something, and drops the World's cached answers.
-func Change(ctx context.Context, w *port.World, args ...string) error {
+func (m *Manager) Change(ctx context.Context, w *port.World, args ...string) error {
 	defer Invalidate(w)
-	return ChangeHost(ctx, w.Host, w.Timeout, args...)
+	return m.ChangeHost(ctx, w.Host, w.Timeout, args...)
 }
 
 // ChangeHost is Change for callers without a World. It finishes even if ctx is canceled.
-func ChangeHost(ctx context.Context, h *host.Host, timeout time.Duration, args ...string) error {
-	argv := append([]string{"systemctl", "--no-ask-password"}, args...)
-	_, err := Systemctl(ctx, h, host.Command{Argv: argv, Changes: true, Timeout: timeout})
+func (m *Manager) ChangeHost(ctx context.Context, h *host.Host, timeout time.Duration, args ...string) error {
+	c := m.command(append([]string{"--no-ask-password"}, args...)...)
+	c.Changes, c.Timeout = true, timeout
+	_, err := Systemctl(ctx, h, c)
 	if saysOneOf(err, refused) {
 		return &finalError{err}
 	}

@@ -143,27 +143,31 @@ const maxAsked = 300
 // Show asks systemd about units. The answers are in the order of the names. Only callers
 // without a World use it; Find and FindAll remember the answers.
 func Show(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
+	return System.show(ctx, h, names)
+}
+
+func (m *Manager) show(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
 	var all []*Unit
-	for len(names) > 0 {
-		some := names[:min(len(names), maxAsked)]
-		names = names[len(some):]
+	for some := range slices.Chunk(names, maxAsked) {
 		args := append([]string{"show", "--no-pager", "--property=" + strings.Join(properties, ","), "--"}, some...)
-		out, err := Query(ctx, h, args...)
+		out, err := m.query(ctx, h, args...)
 		if err != nil {
-			return nil, fmt.Errorf("ask systemd about %s: %w", port.SomeNames(append([]string(nil), some...)), err)
+			return nil, fmt.Errorf("ask %s about %s: %w", m, port.SomeNames(slices.Clone(some)), err)
 		}
 		blocks := strings.Split(strings.TrimSpace(string(out.Stdout)), "\n\n")
 		if len(blocks) != len(some) {
-			return nil, fmt.Errorf("ask systemd about %d units: it answered about %d", len(some), len(blocks))
+			return nil, fmt.Errorf("ask %s about %d units: it answered about %d", m, len(some), len(blocks))
 		}
 		asked := make([]*Unit, len(some))
 		for i, name := range some {
 			if asked[i] = readUnit(name, blocks[i]); asked[i].ID == "" || asked[i].Active == "" {
-				return nil, fmt.Errorf("ask systemd about %s: it did not say its name and state", host.Quoted(name))
+				return nil, fmt.Errorf("ask %s about %s: it did not say its name and state", m, host.Quoted(name))
 			}
 		}
-		if err := fileStates(ctx, h, asked); err != nil {
-			return nil, err
+		if m == System { // for a user's unit, Inspect does that
+			if err := fileStates(ctx, h, asked); err != nil {
+				return nil, err
+			}
 		}
 		all = append(all, asked...)
 	}
@@ -181,7 +185,7 @@ func fileStates(ctx context.Context, h *host.Host, units []*Unit) error {
 	var ask []*Unit
 	for _, u := range units {
 		if u.File == "generated" && u.FromScript() { // the links of the script say whether it starts at boot
-			states, err := isEnabled(ctx, h, u)
+			states, err := System.isEnabled(ctx, h, u)
 			if err != nil {
 				return err
 			}
@@ -197,7 +201,7 @@ func fileStates(ctx context.Context, h *host.Host, units []*Unit) error {
 	if len(ask) == 0 {
 		return nil
 	}
-	states, err := isEnabled(ctx, h, ask...)
+	states, err := System.isEnabled(ctx, h, ask...)
 	if err != nil {
 		return err
 	}
@@ -209,7 +213,7 @@ func fileStates(ctx context.Context, h *host.Host, units []*Unit) error {
 	}
 	// The answer ends at a unit that has lost its file. So ask about each alone.
 	for _, u := range ask {
-		states, err := isEnabled(ctx, h, u)
+		states, err := System.isEnabled(ctx, h, u)
 		if err != nil {
 			return err
 		}
@@ -221,15 +225,15 @@ func fileStates(ctx context.Context, h *host.Host, units []*Unit) error {
 }
 
 // isEnabled reads from the disk whether units are enabled.
-func isEnabled(ctx context.Context, h *host.Host, units ...*Unit) ([]string, error) {
+func (m *Manager) isEnabled(ctx context.Context, h *host.Host, units ...*Unit) ([]string, error) {
 	args := []string{"is-enabled", "--"}
 	for _, u := range units {
 		args = append(args, u.ID)
 	}
-	out, err := Query(ctx, h, args...)
+	out, err := m.query(ctx, h, args...)
 	var failed *host.CommandError
 	if err != nil && (!errors.As(err, &failed) || failed.Code < 0) {
-		return nil, fmt.Errorf("ask systemd what is enabled: %w", err)
+		return nil, fmt.Errorf("ask %s what is enabled: %w", m, err)
 	}
 	// The command also fails if a unit is not enabled. Of one that has lost its file it says nothing, and since systemd 257
 	// this.

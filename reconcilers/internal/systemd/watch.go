@@ -22,11 +22,18 @@ const downTime = 1500 * time.Millisecond
 // Watch makes sure that units which were just started stay up for w.UpTime. It looks at them once. If the world collects
 // started units, the engine calls Await for the rest; otherwise Watch does. An error comes with the unit's index.
 func Watch(ctx context.Context, w *port.World, units ...port.StartedUnit) (failed int, err error) {
+	return System.watch(ctx, w, "start", units, w.Started)
+}
+
+// watch is Watch in any scope. verb names what was done to the units. With a nil collected, it waits itself.
+func (m *Manager) watch(
+	ctx context.Context, w *port.World, verb string, units []port.StartedUnit, collected *port.StartedUnits,
+) (failed int, err error) {
 	if len(units) == 0 {
 		return -1, nil
 	}
 	Invalidate(w)
-	found, err := FindAll(ctx, w, idsOf(units)...)
+	found, err := m.FindAll(ctx, w, idsOf(units)...)
 	if err != nil {
 		return 0, err
 	}
@@ -34,37 +41,47 @@ func Watch(ctx context.Context, w *port.World, units ...port.StartedUnit) (faile
 	for i, started := range units {
 		u := found[started.Unit]
 		if why := WhyDown(u, u.Restarts); why != "" {
-			return i, Explain(ctx, w, "start", u.ID, errors.New(why))
+			return i, m.Explain(ctx, w, verb, u.ID, errors.New(why))
 		}
-		if started.Restarts = u.Restarts; u.Suffix() == "service" && u.Sub != "exited" && w.UpTime > 0 {
+		started.Restarts = u.Restarts
+		if u.Suffix() == "service" && u.Sub != "exited" && w.UpTime > 0 {
 			running = append(running, started)
 		}
 	}
-	if w.Started != nil {
+	if collected != nil {
 		for _, started := range running {
-			w.Started.Add(started)
+			collected.Add(started)
 		}
 		return -1, nil
 	}
-	if i, err := Await(ctx, w, running, 0); err != nil {
+	if i, err := m.await(ctx, w, verb, running, 0); err != nil {
 		return slices.Index(idsOf(units), running[i].Unit), err
 	}
 	return -1, nil
 }
 
-// StaysUp is Watch for a caller that judges a failure itself. It always waits for the whole time.
+// StaysUp calls System.StaysUp for units that were started.
 func StaysUp(ctx context.Context, w *port.World, ids ...string) (failed int, err error) {
-	defer func(collected *port.StartedUnits) { w.Started = collected }(w.Started)
-	w.Started = nil
+	return System.StaysUp(ctx, w, "start", ids...)
+}
+
+// StaysUp is Watch for a caller that judges a failure itself. It always waits for the whole time.
+func (m *Manager) StaysUp(ctx context.Context, w *port.World, verb string, ids ...string) (failed int, err error) {
 	units := make([]port.StartedUnit, len(ids))
 	for i, id := range ids {
 		units[i].Unit = id
 	}
-	return Watch(ctx, w, units...)
+	return m.watch(ctx, w, verb, units, nil)
 }
 
 // Await watches units for the rest of w.UpTime, and looks at least once. An error comes with the unit's index.
 func Await(ctx context.Context, w *port.World, units []port.StartedUnit, waited time.Duration) (failed int, err error) {
+	return System.await(ctx, w, "start", units, waited)
+}
+
+func (m *Manager) await(
+	ctx context.Context, w *port.World, verb string, units []port.StartedUnit, waited time.Duration,
+) (failed int, err error) {
 	if len(units) == 0 {
 		return -1, nil
 	}
@@ -72,7 +89,7 @@ func Await(ctx context.Context, w *port.World, units []port.StartedUnit, waited 
 	if waited < w.UpTime {
 		have := map[bool]string{true: "has", false: "have"}[len(ids) == 1]
 		long := strings.Replace(w.UpTime.String(), "m0s", "m", 1)
-		defer w.Host.Waiting(fmt.Sprintf("until %s %s stayed up for %s", someOf(ids), have, long))()
+		defer w.Host.Waiting(fmt.Sprintf("until %s %s stayed up for %s", m.Label(someOf(ids)), have, long))()
 	}
 	for {
 		if waited < w.UpTime {
@@ -81,14 +98,14 @@ func Await(ctx context.Context, w *port.World, units []port.StartedUnit, waited 
 			}
 		}
 		Invalidate(w)
-		found, err := FindAll(ctx, w, ids...)
+		found, err := m.FindAll(ctx, w, ids...)
 		if err != nil {
 			return 0, err
 		}
 		for i, started := range units {
 			u := found[started.Unit]
 			if why := WhyDown(u, started.Restarts); why != "" {
-				return i, Explain(ctx, w, "start", u.ID, errors.New(why))
+				return i, m.Explain(ctx, w, verb, u.ID, errors.New(why))
 			}
 		}
 		if waited >= w.UpTime {
@@ -241,13 +258,18 @@ func (e *Error) Diagnose() (cause string, found []host.Diagnostic) {
 // logLines is how many lines of a unit's log a report shows.
 const logLines = 10
 
+// Explain calls System.Explain.
+func Explain(ctx context.Context, w *port.World, verb, id string, cause error) error {
+	return System.Explain(ctx, w, verb, id, cause)
+}
+
 // Explain turns the reason why a unit failed into an Error, with the unit's result and log.
 // Call it before anything is undone, since that may lose them.
-func Explain(ctx context.Context, w *port.World, verb, id string, cause error) error {
+func (m *Manager) Explain(ctx context.Context, w *port.World, verb, id string, cause error) error {
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s %s: %w", verb, id, cause)
+		return fmt.Errorf("%s %s: %w", verb, m.Label(id), cause)
 	}
-	e := &Error{Verb: verb, Unit: id, Err: cause}
+	e := &Error{Verb: verb, Unit: m.Label(id), Err: cause}
 	var failed *host.CommandError
 	if errors.As(cause, &failed) && failed.Message != "" {
 		e.Cause = cause
@@ -258,14 +280,16 @@ func Explain(ctx context.Context, w *port.World, verb, id string, cause error) e
 		}
 	}
 	Invalidate(w)
-	if u, err := Find(ctx, w, id); err == nil {
+	if u, err := m.Find(ctx, w, id); err == nil {
 		e.Result = resultText(u)
 	}
-	if g := w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(id, "."+Suffix(id)))); g != nil && port.Secret(g) {
+	process := w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(id, "."+Suffix(id))))
+	if m == System && process != nil && port.Secret(process) {
 		e.Lines = []string{"(its log is not shown: what it runs with is sensitive)"}
 		return e
 	}
-	out, err := w.Host.Run(ctx, host.QueryTimeout, "journalctl", "--unit="+id, fmt.Sprintf("--lines=%d", logLines), "--no-pager", "--output=cat", "--quiet")
+	options := []string{fmt.Sprintf("--lines=%d", logLines), "--no-pager", "--output=cat", "--quiet"}
+	out, err := w.Host.Run(ctx, host.QueryTimeout, slices.Concat([]string{"journalctl"}, m.logMatches(id), options)...)
 	if err != nil {
 		e.Lines = []string{"(its log cannot be read: " + err.Error() + ")"}
 		return e
