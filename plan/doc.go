@@ -25,6 +25,7 @@
 //   - Every mistake of a phase is told at once, at its place in the scroll.
 //   - No text and no JSON shows a sensitive value.
 //
-// The package's own tests cover Make, patterns and plan files. The deep ones are the laws in golem/apply, which
-// plan random scrolls and run them, and the scripts in golem/e2e, which compare the text.
+// The package's own tests have its rules as tables, on plain values or on a file tree in memory (tree_test.go). The deep
+// ones are the laws in golem/apply, which plan random scrolls and run them, and the scripts in golem/e2e, which compare
+// the text.
 package plan

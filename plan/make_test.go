@@ -6,118 +6,15 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"golem/apply" //nolint:depguard // the tests need a journal with a past, and only a run writes one
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
-	"golem/state"
 )
-
-// A tree is a file tree with a journal, to plan for.
-type tree struct {
-	*testing.T
-	root, journal string
-}
-
-func newTree(t *testing.T) tree {
-	dir := t.TempDir()
-	h := tree{t, filepath.Join(dir, "root"), filepath.Join(dir, "planroom.db")}
-	h.must(os.Mkdir(h.root, 0o755))
-	return h
-}
-
-func (h tree) must(err error) {
-	h.Helper()
-	if err != nil {
-		h.Fatal(err)
-	}
-}
-
-func (h tree) write(name, text string) {
-	h.Helper()
-	h.must(os.WriteFile(h.root+name, []byte(text), 0o644))
-}
-
-func (h tree) load(text string) *scrolls.Scroll {
-	h.Helper()
-	scroll, err := scrolls.LoadText("name = \"web\"\n"+text+"\n", scrolls.Options{Kinds: reconcilers.Kinds()})
-	h.must(err)
-	return scroll
-}
-
-func (h tree) open() *host.Host {
-	h.Helper()
-	machine, err := host.OpenHost(h.root)
-	h.must(err)
-	h.Cleanup(func() { machine.Close() })
-	return machine
-}
-
-func (h tree) apply(text string) {
-	h.Helper()
-	journal, err := state.Open(h.journal, state.Options{Root: h.root})
-	h.must(err)
-	defer journal.Close()
-	report, err := apply.Run(h.Context(), apply.Options{
-		Journal: journal, Host: h.open(), Scroll: h.load(text), Lineage: "web", Run: state.Run{Command: "apply"},
-		Approve: func(*plan.Plan) (bool, error) { return true, nil },
-	})
-	if h.must(err); report.Partial() {
-		h.Fatalf("the apply is partial: %+v", report)
-	}
-}
-
-// make calls plan.Make. Each of with may change the input first.
-func (h tree) make(text string, with ...func(*plan.Input)) (*plan.Plan, error) {
-	h.Helper()
-	journal, err := state.Read(h.journal, state.Options{Root: h.root})
-	h.must(err)
-	defer journal.Close()
-	snap, err := journal.Snapshot()
-	h.must(err)
-	in := plan.Input{Scroll: h.load(text), Lineage: "web", Snapshot: snap, World: port.NewWorld(h.open(), journal)}
-	defer in.World.Close()
-	for _, change := range with {
-		change(&in)
-	}
-	return plan.Make(in)
-}
-
-func (h tree) plan(text string, with ...func(*plan.Input)) *plan.Plan {
-	h.Helper()
-	p, err := h.make(text, with...)
-	h.must(err)
-	return p
-}
-
-// steps lists a plan's changes in the order of the run, like "a +/x", and then the turns of its last wave.
-func steps(p *plan.Plan) string {
-	var all []string
-	for _, c := range p.Changes() {
-		all = append(all, c.Leaf+" "+plan.Mark(c.Op)+strings.TrimPrefix(string(c.Key), "file:"))
-	}
-	for _, t := range p.Wave {
-		all = append(all, "wave "+t.Resource)
-	}
-	return strings.Join(all, ", ")
-}
-
-// leaf is a leaf of files. "/x=2" has the content 2, and "/x" the content 1.
-func leaf(name string, files ...string) string {
-	text := fmt.Sprintf("scroll %q {\n", name)
-	for _, file := range files {
-		path, content, _ := strings.Cut(file+"=1", "=")
-		text += fmt.Sprintf("file %q { content = %q }\n", path, content[:1])
-	}
-	return text + "}\n"
-}
 
 func TestMakeOrdersTheRun(t *testing.T) {
 	for _, c := range []struct{ rule, was, is, want string }{
@@ -238,6 +135,15 @@ func TestMakeHidesSensitiveValues(t *testing.T) {
 	h.must(errors.Join(p.Text(plan.NewPrinter(&text, plan.Style{Verbose: true})), p.JSON(&text), p.Markdown(&text), p.HTML(&text)))
 	if strings.Contains(text.String(), "hunter2") || strings.Count(text.String(), "it is ") < 4 {
 		t.Errorf("the plan is\n%s", &text)
+	}
+}
+
+func TestMakeNotesAScrollOfTheSameNameFromAnotherDirectory(t *testing.T) {
+	h := newTree(t)
+	h.apply(leaf("a", "/x"))
+	for source, want := range map[string]string{"/srv/web": "", "/srv/web/b.hcl": "", "/home/a.hcl": "/srv/web/a.hcl"} {
+		p := h.plan("", func(in *plan.Input) { in.Source, in.Snapshot.Lineages["web"].Source = source, "/srv/web/a.hcl" })
+		equal(t, "the last source for "+source, p.LastSource, want)
 	}
 }
 
