@@ -118,15 +118,22 @@ func Moved(was, is []Fingerprint) []string {
 		return nil
 	}
 	key := func(p Fingerprint) string { return p.Leaf + "\x00" + p.Name }
-	now := map[string]Fingerprint{}
+	now := map[string][]Fingerprint{} // a leaf may have several turns on a resource
 	for _, p := range is {
-		now[key(p)] = p
+		now[key(p)] = append(now[key(p)], p)
+	}
+	take := func(like Fingerprint) (next Fingerprint, there bool) {
+		turns := now[key(like)]
+		if len(turns) == 0 {
+			return next, false
+		}
+		now[key(like)] = turns[1:]
+		return turns[0], true
 	}
 	var all []string
 	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	for _, w := range was {
-		i, there := now[key(w)]
-		delete(now, key(w))
+		i, there := take(w)
 		switch {
 		case !there:
 			add("%s: there is nothing left to do", w.What)
@@ -139,8 +146,8 @@ func Moved(was, is []Fingerprint) []string {
 		}
 	}
 	for _, p := range is {
-		if _, fresh := now[key(p)]; fresh {
-			add("%s: the plan does not include it", p.What)
+		if fresh, there := take(p); there {
+			add("%s: the plan does not include it", fresh.What)
 		}
 	}
 	if n := len(all); n > 1 && strings.HasPrefix(all[n-1], "pending triggers") {

@@ -56,6 +56,15 @@ func TestASavedPlanIsStaleIfTheRunWouldDoMore(t *testing.T) {
 	says(t, strings.Join(plan.Moved(was, h.prints(scroll)), "\n"), "file:/n: the plan does not include it")
 }
 
+func TestAStalePlanDoesNotBlameAResourceForHavingTwoTurns(t *testing.T) {
+	h := newBootedTree(t)
+	h.apply(file("/x", "1") + command("c", "1") + file("/k", "1"))
+	saved := command("c", "2") + file("/k", "2") // the command's old version is undone in a turn of its own
+	was := h.prints(saved)
+	h.write("/k", "3")
+	equal(t, "the reasons", plan.Moved(was, h.prints(saved)), "[file:/k: it changed on the host]")
+}
+
 func TestSavingAPlanReplacesOnlyAPlanFile(t *testing.T) {
 	older, key := savedFile(t)
 	head := plan.SavedHead{Lineage: "newer", View: &plan.View{}}
