@@ -86,9 +86,9 @@ func TestAPlanFileTellsThatItWasTouched(t *testing.T) {
 	if data, err := os.ReadFile(at); err != nil || string(data) != "the bytes" || filepath.Dir(at) != dir {
 		t.Errorf("%s holds %q, %v", at, data, err)
 	}
+	touched := filepath.Join(newTree(t).root, "touched.plan") // in memory: it is written thousands of times
 	try := func(what string, data []byte) {
 		t.Helper()
-		touched := filepath.Join(t.TempDir(), "touched.plan")
 		if err := os.WriteFile(touched, data, 0o600); err != nil {
 			t.Fatal(err)
 		}
