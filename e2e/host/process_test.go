@@ -72,8 +72,7 @@ func contains(list []string, word string) bool {
 	return false
 }
 
-// An undeclared process failed every apply on its node once
-// (seeds/give-back-the-found-state.txt): it must come and go as often as one likes.
+// A process can come and go as often as one likes.
 func TestProcessUndeclaredRedeclaredAndChangedAgainAndAgain(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
