@@ -24,8 +24,19 @@ func SortWave(turns []*port.Turn) {
 		ranks[t] = r.Rank(t, others[t.Sort])
 	}
 	slices.SortStableFunc(turns, func(a, b *port.Turn) int {
-		return cmp.Or(ranks[a]-ranks[b], strings.Compare(a.Sort, b.Sort), strings.Compare(b.Resource, a.Resource))
+		return cmp.Or(
+			ranks[a]-ranks[b], strings.Compare(a.Sort, b.Sort), strings.Compare(b.Resource, a.Resource),
+			afterByProduct(a)-afterByProduct(b),
+		)
 	})
+}
+
+// afterByProduct ranks the turns on one path: a parent directory goes before an original takes its place.
+func afterByProduct(t *port.Turn) int {
+	if t.Sort == port.PathSort && !t.ByProduct() {
+		return 1
+	}
+	return 0
 }
 
 // TellByProduct says what becomes of a by-product that a turn is about; nil where the plan has

@@ -22,7 +22,7 @@ func (t *turn) finish() error {
 	if t.now.Type == host.File && t.want.Type == host.File && (t.now.Links > 1 || t.now.Mount) {
 		t.want.Links, t.want.Mount = t.now.Links, t.now.Mount // it is written in place
 	}
-	want := t.regrant(t.want)
+	want := t.withParent(t.regrant(t.want))
 	t.Acts = host.Differs(t.onHost, want) != ""
 	if t.Acts {
 		if err := host.CheckFlags(t.Resource, t.now); err != nil {
@@ -190,12 +190,15 @@ func (t *turn) leave() error {
 	t.want, t.unedited, t.bare = t.now, t.now, t.now
 	t.Begin()
 	why, lost := fmt.Sprintf("there is a %s now that golem did not create", t.now.Type), host.PlaceTaken(t.now.Type)
+	if t.now.Type == host.Dir && t.surface.base != nil && isNothing(t.surface.base.Glyph) {
+		why = "a directory is in its place" // which may be a parent that golem created
+	}
 	if t.now.Type == host.Absent {
 		why = place.MovedOff(t.w, t.Resource)
 		lost = place.NotRestored + why
 	}
 	reason := "left as it is: " + why
-	if found := t.surface.found; found.Type == host.File && found.Blob != "" {
+	if found := t.surface.found; found.Type == host.Link || (found.Type == host.File && found.Blob != "") {
 		t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, found, lost))
 		reason += "; the original is kept as a backup"
 	}
@@ -245,9 +248,14 @@ func (t *turn) postpones() bool {
 		t.LastWave = true // it goes now, as it would then: only if it is empty
 		return false
 	}
+	t.postpone()
+	return true
+}
+
+// postpone leaves the turn to the run's last wave.
+func (t *turn) postpone() {
 	t.Postpone, t.Acts = true, false
 	t.Seen, t.Leaves = t.now, t.onHost
-	return true
 }
 
 // keepsDir says whether golem made the directory, its glyph goes, and something declared is still
@@ -257,13 +265,25 @@ func (t *turn) keepsDir() bool {
 		t.surface.under.Type == host.Absent && t.w.Needed(t.Resource)
 }
 
+// takesParentOver reports whether a parent directory at the turn's path is no by-product afterwards: a glyph manages
+// the path, or the directory is the original again.
+func takesParentOver(t *port.Turn) bool {
+	isAbsent := func(r *state.Record) bool { return r != nil && isNothing(r.Layers[0].Glyph) }
+	if t.Step.After == nil {
+		return t.Replacement.To.Type == host.Dir && isAbsent(t.Step.Before) && slices.ContainsFunc(t.Changes, restores)
+	}
+	return t.Replacement.To.Type != host.Dir || !isAbsent(t.Step.After)
+}
+
+func restores(c port.Change) bool { return c.Effect == port.EffectRestore }
+
 // updateLedger brings the ledger's entry of the turn's path up to date. A path with a record needs
 // none. A directory that still holds something declared stays as a parent that golem made, with
 // the mode and owner of one.
 func updateLedger(w *port.World, t *port.Turn) error {
 	dir := t.Resource
 	if !t.KeptAsParent {
-		if _, ok := w.MadeDir(dir); ok && t.Step.After != nil {
+		if _, ok := w.MadeDir(dir); ok && takesParentOver(t) {
 			t.SetLedger(w, dir, nil)
 		}
 		return nil

@@ -57,6 +57,12 @@ func (Reconciler) Sweep(_ context.Context, w *port.World) ([]*port.Turn, error) 
 	return append(turns, last), err
 }
 
+// parentStep returns a step on a parent directory. It keeps the path's record: a glyph may declare a file absent there.
+func parentStep(w *port.World, dir string) *state.Step {
+	record := w.Record(port.PathSort, dir)
+	return &state.Step{Sort: port.PathSort, Resource: dir, Before: record, After: record}
+}
+
 // forgetDirs returns a turn that drops directories from the ledger and changes nothing on the host.
 func forgetDirs(w *port.World, dirs []string) (*port.Turn, error) {
 	sort.Strings(dirs)
@@ -66,7 +72,7 @@ func forgetDirs(w *port.World, dirs []string) (*port.Turn, error) {
 		return nil, err
 	}
 	t := &port.Turn{Request: port.Request{Sort: port.PathSort, LastWave: true, Resource: first}}
-	t.Step = &state.Step{Sort: port.PathSort, Resource: first}
+	t.Step = parentStep(w, first)
 	t.Replacement = &swap.Replacement{Path: first, From: is, To: is, Temp: swap.TempPrefix + "none"}
 	for _, dir := range dirs {
 		t.SetLedger(w, dir, nil)
@@ -108,7 +114,7 @@ func ownerTurn(w *port.World, dir string, body port.LedgerBody) (*port.Turn, err
 	to := now
 	to.UID, to.GID = uid, gid
 	t := &port.Turn{Request: port.Request{Sort: port.PathSort, Resource: dir, LastWave: true}, Acts: true, Seen: now, Leaves: to}
-	t.Step = &state.Step{Sort: port.PathSort, Resource: dir}
+	t.Step = parentStep(w, dir)
 	t.Replacement = &swap.Replacement{Path: dir, From: now, To: to, Temp: swap.TempName()}
 	body.Node.UID, body.Node.GID = uid, gid
 	t.SetLedger(w, dir, &body)
@@ -129,7 +135,7 @@ func sweepTurn(w *port.World, dir string) (*port.Turn, error) {
 		to = now // it is gone, or somebody put something else there
 	}
 	t := &port.Turn{Request: port.Request{Sort: port.PathSort, Resource: dir, LastWave: true}, Acts: to.Type != now.Type}
-	t.Step = &state.Step{Sort: port.PathSort, Resource: dir}
+	t.Step = parentStep(w, dir)
 	t.Replacement = &swap.Replacement{Path: dir, From: now, To: to, Temp: swap.TempName(), MayStay: true}
 	t.Seen, t.Leaves = now, to
 	t.SetLedger(w, dir, nil)

@@ -61,6 +61,8 @@ type turn struct {
 	steady map[scrolls.Key]bool
 	// parted says that a glyph leaves for another path.
 	parted bool
+	// hidesParent says that onHost is a directory which the layers do not see.
+	hidesParent bool
 	// glanced is onHost, if that was known before the turn; else nil.
 	glanced *host.Node
 	// orphan is the file of a package that is gone, if edits lie on it.
@@ -110,6 +112,11 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 	}
 	if err := t.withoutBringer(); err != nil {
 		return nil, err
+	}
+	t.hideParent()
+	if t.waitsForParent() {
+		t.postpone()
+		return t.Turn, nil
 	}
 	if t.foreign() {
 		return t.Turn, t.leave()
