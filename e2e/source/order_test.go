@@ -30,7 +30,7 @@ var order = []string{
 	"golem/reconcilers/packages/internal/txn", "golem/reconcilers/packages/internal/purge",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/place",
 	"golem/reconcilers/single", "golem/reconcilers/fetch",
-	"golem/reconcilers/internal/changeset", "golem/reconcilers/internal/dpkg",
+	"golem/reconcilers/internal/changeset", "golem/reconcilers/internal/original", "golem/reconcilers/internal/dpkg",
 	"golem/reconcilers/internal/passwd", "golem/reconcilers/internal/systemd", "golem/reconcilers/internal/installed",
 	"golem/reconcilers/internal/watch", "golem/reconcilers/internal/devices",
 	"golem/reconcilers/port", "golem/reconcilers/swap", "golem/reconcilers/internal/pathclass", "golem/reconcilers/host",

@@ -1,0 +1,158 @@
+package original
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+	"sync"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/port"
+)
+
+// ucf treats a file that a package generates like a conffile. These are its files.
+const (
+	ucfSums     = "/var/lib/ucf/hashfile"
+	ucfRegistry = "/var/lib/ucf/registry"
+	ucfCache    = "/var/lib/ucf/cache/"
+)
+
+// unpackaged are the trees in which no package ships a file.
+var unpackaged = []string{"/home", "/root", "/run", "/tmp", "/mnt", "/media"}
+
+// A catalog knows which package ships a path. Turns that are worked out at once share it.
+type catalog struct {
+	mu      sync.Mutex
+	stamp   stamp
+	origins *dpkg.Origins // nil on a host without dpkg
+	ucf     map[string]dpkg.Origin
+}
+
+// A stamp has the inode, size and modification time of each file that changes when a catalog's answers do.
+type stamp [4][3]int64
+
+// catalogOf returns the host's catalog; nil if the host has no dpkg, or this user may not read its files. It checks
+// that the catalog is current once between two changes to the host.
+func catalogOf(w *port.World) (*catalog, error) {
+	c := host.Remember(&w.Host.Cache, "catalog of packages' paths", func() *catalog { return &catalog{} })
+	current := port.Remember(w, "catalog of packages' paths", func() func() error {
+		return sync.OnceValue(func() error { return c.refresh(w) })
+	})
+	if err := unlessForbidden(current()); err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.origins == nil {
+		return nil, nil
+	}
+	return c, nil
+}
+
+// unlessForbidden drops the error of a user who may not read dpkg's files. The recorded original counts then.
+func unlessForbidden(err error) error {
+	if errors.Is(err, fs.ErrPermission) {
+		return nil
+	}
+	return err
+}
+
+func (c *catalog) refresh(w *port.World) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var now stamp
+	for i, file := range []string{dpkg.StatusFile, dpkg.DiversionsFile, ucfSums, ucfRegistry} {
+		n, err := w.Lstat(file)
+		if err != nil {
+			return err
+		}
+		now[i] = [3]int64{int64(n.Ino), n.Size, n.Mtime}
+	}
+	if now == c.stamp {
+		return nil
+	}
+	c.stamp, c.origins = stamp{}, nil
+	if hasStatus := now[0][1] > 0; !hasStatus {
+		return nil
+	}
+	origins, err := dpkg.ReadOrigins(w.Host)
+	if err != nil {
+		return err
+	}
+	if c.ucf, err = readUcf(w.Host, origins); err != nil {
+		return err
+	}
+	c.stamp, c.origins = now, origins
+	return nil
+}
+
+// readUcf returns the files that packages have registered with ucf.
+func readUcf(h *host.Host, origins *dpkg.Origins) (map[string]dpkg.Origin, error) {
+	sums, err := readPairs(h, ucfSums)
+	if err != nil {
+		return nil, err
+	}
+	owners, err := readPairs(h, ucfRegistry)
+	all := map[string]dpkg.Origin{}
+	for at, name := range owners {
+		if version := origins.State(name).Version; version != "" {
+			all[at] = dpkg.Origin{Package: name, Version: version, MD5: sums[at], Conffile: true}
+		}
+	}
+	return all, err
+}
+
+// readPairs reads lines of a word and a path, and returns the words by path.
+func readPairs(h *host.Host, file string) (map[string]string, error) {
+	f, err := h.OpenAt(file)
+	if host.NoDir(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(f)
+	words := map[string]string{}
+	for line := range strings.SplitSeq(string(text), "\n") {
+		if at := strings.IndexByte(line, '/'); at > 0 {
+			words[line[at:]] = strings.TrimSpace(line[:at])
+		}
+	}
+	return words, host.Wrap(err, "read", file)
+}
+
+// mayBeShipped reports whether it is worth asking for a path. With onlyConffiles it has to lie in /etc.
+func mayBeShipped(at string, onlyConffiles bool) bool {
+	if onlyConffiles {
+		return host.Beneath(at, "/etc")
+	}
+	return !slices.ContainsFunc(unpackaged, func(dir string) bool { return host.Beneath(at, dir) })
+}
+
+// origin returns the package that ships a path. With onlyConffiles it does not read the packages' lists.
+func (c *catalog) origin(at string, onlyConffiles bool) (dpkg.Origin, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if origin := c.origins.Conffile(at); origin.Package != "" && !origin.Obsolete {
+		return origin, nil
+	}
+	if origin, ok := c.ucf[at]; ok {
+		return origin, nil
+	}
+	if onlyConffiles {
+		return c.origins.Conffile(at), nil
+	}
+	return c.origins.Of(at)
+}
+
+// whereabouts returns the state of a package, and where a diversion has put its file instead of a path.
+func (c *catalog) whereabouts(at, name string) (state dpkg.State, divertedTo string, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	divertedTo, err = c.origins.DivertedTo(at, name)
+	return c.origins.State(name), divertedTo, err
+}
