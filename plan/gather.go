@@ -97,7 +97,7 @@ func (m *maker) gather() {
 		if was.Lineage != m.Lineage || !m.picks.Has(was.Key) {
 			m.occupy(was.Sort, was.Resource, was.Glyph) // this run leaves it alone
 		} else if g := m.successors[i]; g == nil || m.spots[g].Resource != was.Resource {
-			m.drop(was, g, movedTo[was.Key])
+			m.drop(m.followMove(was), g, movedTo[was.Key])
 		}
 	}
 	for _, r := range m.order {
@@ -121,6 +121,24 @@ func (m *maker) occupy(sort, resource string, g *scrolls.Glyph) {
 		m.plan.needed = append(m.plan.needed, name)
 	}
 	m.plan.needed = append(m.plan.needed, reconcilers.Keeps(m.World, resource, g)...)
+}
+
+// followMove returns a glyph that goes, with the resource that Locate found it on. If that is another one than the
+// journal has, the old one only drops it.
+func (m *maker) followMove(was state.Applied) state.Applied {
+	spot, moved := m.spots[was.Glyph]
+	if !moved || m.declared(was.Key) != nil {
+		return was
+	}
+	m.resource(was.Sort, spot.Resource) // first, so that the undo is done before the old record goes
+	old := m.resource(was.Sort, was.Resource).want(m.leafAt[was.Leaf])
+	if len(old.Set) == 0 {
+		old.place = min(old.place, m.placeWas(was.Key))
+	}
+	put(&old.Drop, was.Key, was.Glyph)
+	put(&old.Moves, was.Key, true)
+	was.Resource = spot.Resource
+	return was
 }
 
 // drop takes in a glyph that goes from a resource. Its key may still be declared, on another resource:

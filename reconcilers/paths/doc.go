@@ -12,6 +12,8 @@
 //   - turn.go works out what one leaf's turn does to one path. It looks (observe.go), takes golem's
 //     edits off what is there, says what golem will not do (refuse.go), and puts the declared layers
 //     on (build.go).
+//   - packaged.go lets the original follow its package, and moved.go the record its file. absent_parent.go has the
+//     directory in the place of an absent file.
 //   - finish.go makes the step for the journal, judge.go and remove.go describe it, with the words of text.go.
 //   - prepare.go looks for everything around the path that would stop the turn half way.
 //   - enact.go carries the turns of a batch out, by package swap. undo.go undoes a step, and unedit.go one

@@ -89,7 +89,11 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 	changes := make([]*swap.Replacement, 0, len(turns))
 	at := make([]int, 0, len(turns))
 	for i, t := range turns {
-		if t.Step == nil || t.Replacement.Way() == swap.WayNone && len(t.Replacement.Parents) == 0 {
+		if t.Step == nil {
+			continue
+		}
+		dist := distOf(t)
+		if t.Replacement.Way() == swap.WayNone && len(t.Replacement.Parents) == 0 && dist == nil {
 			continue
 		}
 		if err := tryAgain(w, store, t); err != nil {
@@ -98,6 +102,9 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 		t.Replacement.MayStay = t.LastWave
 		t.Replacement.Edits = editsOnly(t.Step, t.Replacement.From, t.Replacement.To)
 		changes, at = append(changes, t.Replacement), append(at, i)
+		if dist != nil {
+			changes, at = append(changes, dist), append(at, i)
+		}
 	}
 	if len(changes) == 0 {
 		return -1, nil

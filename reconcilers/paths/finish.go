@@ -29,12 +29,15 @@ func (t *turn) finish() error {
 			return err
 		}
 	}
+	t.Acts = t.Acts || distOf(t.Turn) != nil
 	if t.postpones() {
 		return nil
 	}
 	t.OnlyMeta = t.partAlone() && t.now.SameContent(t.want)
 	t.Begin()
 	t.judge()
+	t.tellMoved()
+	t.tellPackage()
 	if len(t.Step.Glyphs) == 0 && !t.parted {
 		t.Step, t.Acts = nil, false
 		t.Seen, t.Leaves = t.now, t.onHost
@@ -75,6 +78,9 @@ func encodeStep(t *port.Turn) {
 	for _, up := range t.Replacement.Parents {
 		exp.Parents = append(exp.Parents, swap.ParentRecord{Path: host.Bytes(up.Path), Node: up.Node})
 	}
+	if dist := distOf(t); dist != nil {
+		exp.Dist = &removedFile{Path: host.Bytes(dist.Path), Node: host.Stored(dist.From), Temp: dist.Temp}
+	}
 	t.Step.Expect = encodeExpectation(exp)
 }
 
@@ -103,16 +109,20 @@ func (t *turn) record() *state.Record {
 		layers = append(layers, *t.part)
 	}
 	layers = append(layers, t.edits...)
-	after := encodeAfter(port.PathAfter{Node: host.Fingerprint(t.want), Made: made})
+	left := port.PathAfter{Node: host.Fingerprint(t.want), Made: made}
+	after := encodeAfter(recordAfter{PathAfter: left, Shipped: t.surface.note})
 	return &state.Record{Sort: t.Sort, Resource: t.Resource, Found: t.foundText(), After: after, Layers: layers}
 }
 
 // foundText returns what was at the path before golem, as its record has it.
 func (t *turn) foundText() json.RawMessage {
-	if t.Record != nil {
-		return t.Record.Found
+	found := t.surface.found
+	switch {
+	case t.surface.record == nil:
+		found = t.foundNow()
+	case !t.today.Follows():
+		return t.surface.record.Found
 	}
-	found := t.foundNow()
 	if !t.OnlyMeta {
 		found = host.Stored(found)
 	}
@@ -170,7 +180,7 @@ func (t *turn) keepLost() {
 		}
 		n := lostLines(t.w.Host, off.Lost)
 		t.Lost = append(t.Lost, n)
-		t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, n, noPlace))
+		t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, n, t.noPlaceReason()))
 	}
 }
 

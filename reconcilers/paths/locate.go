@@ -1,6 +1,7 @@
 package paths
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,15 +14,16 @@ import (
 )
 
 // Locate implements port.Reconciler. It follows links as this run leaves them: a declared link counts as
-// made, and one that goes as gone.
+// made, and one that goes as gone. A glyph that goes gets a Spot, too, if its file has moved.
 func (s Reconciler) Locate(_ context.Context, w *port.World, glyphs []*scrolls.Glyph, gone []port.Gone) (map[*scrolls.Glyph]port.Spot, []port.Mistake, error) {
+	moved := movedSpots(w, gone)
 	if len(glyphs) == 0 {
-		return map[*scrolls.Glyph]port.Spot{}, nil, nil
+		return moved, nil, nil
 	}
 	seen := make(map[string]*host.Node, len(glyphs)+len(glyphs)/16) // with room for their directories
 	maps.Copy(seen, w.Seen)
 	w.Seen = seen
-	final := after(w, gone)
+	final := after(w, gone, moved)
 	spots := map[*scrolls.Glyph]port.Spot{}
 	var mistakes []port.Mistake
 	// A declared link may lie on the way to another glyph's path, in any order. So all paths are resolved
@@ -60,11 +62,12 @@ func (s Reconciler) Locate(_ context.Context, w *port.World, glyphs []*scrolls.G
 			w.Seen[p] = n
 		}
 	}
+	maps.Copy(spots, moved)
 	return spots, mistakes, nil
 }
 
 // after returns a world in which the originals are back in place of the glyphs that go.
-func after(w *port.World, gone []port.Gone) *port.World {
+func after(w *port.World, gone []port.Gone, moved map[*scrolls.Glyph]port.Spot) *port.World {
 	final := *w
 	final.Overlay = maps.Clone(w.Overlay)
 	for p, link := range archives.PlannedLinks(w) {
@@ -78,7 +81,7 @@ func after(w *port.World, gone []port.Gone) *port.World {
 		if err != nil || s.base == nil || !s.base.Changed {
 			continue // Turn reads it too, and reports what is wrong
 		}
-		final.SetPlanned(g.Resource, s.under)
+		final.SetPlanned(cmp.Or(moved[g.Glyph].Resource, g.Resource), s.under)
 	}
 	return &final
 }
@@ -90,7 +93,11 @@ func locate(w *port.World, ways port.Ways, g *scrolls.Glyph) (port.Place, error)
 	if g.Kind == FstabKind.Name {
 		path = host.Fstab
 	}
-	return ways.Resolve(w, path, follow || edits(g))
+	at, err := ways.Resolve(w, path, follow || edits(g))
+	if err == nil && g.Kind == FileKind.Name && followsItsFile(w, g, at.Real) {
+		return w.Resolve(path, true)
+	}
+	return at, err
 }
 
 // declare notes the declared bases in the world. It says whether that may change where other paths lead.

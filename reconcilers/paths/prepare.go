@@ -21,6 +21,12 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	if err := awaitFile(w, t); err != nil {
 		return err
 	}
+	if err := awaitPackage(w, t); err != nil {
+		return err
+	}
+	if dist := distOf(t); dist != nil {
+		w.SetPlanned(dist.Path, dist.To)
+	}
 	tellBrought(w, t)
 	warnOfBoot(w, t)
 	warnOfRivals(w, t)

@@ -41,10 +41,7 @@ func (t *turn) removeBase(layer state.Layer) (effect port.Effect, reason string)
 	if !layer.Changed {
 		return port.EffectForget, "it was like this before golem; left as it is"
 	}
-	drift := ""
-	if left := t.left(); t.now.Type == host.File && left.Type == host.File && left.Hash != t.now.Hash {
-		drift = "; a backup keeps what was changed by hand"
-	}
+	drift := t.lostDrift()
 	switch t.unedited.Type {
 	case host.Absent:
 		if t.now.Type == host.Absent {
@@ -61,12 +58,25 @@ func (t *turn) removeBase(layer state.Layer) (effect port.Effect, reason string)
 		}
 		return port.EffectRestore, fmt.Sprintf("the original comes back (%s%04o %s)%s", size, t.unedited.Mode, t.ownerText(t.unedited), drift)
 	case host.Link:
+		if t.today.Follows() && !t.Acts {
+			return port.EffectForget, "it is the original already"
+		}
 		return port.EffectRestore, "the original link comes back (→ " + t.targetText(t.unedited, layer.Glyph) + ")" + drift
 	}
 	if t.now.Type == host.Absent {
 		return port.EffectRestore, fmt.Sprintf("the original directory comes back (%04o %s)", t.unedited.Mode, t.ownerText(t.unedited))
 	}
 	return port.EffectRestore, fmt.Sprintf("its original mode and owner come back (%04o %s)", t.unedited.Mode, t.ownerText(t.unedited))
+}
+
+// lostDrift returns the end of a reason if the turn overwrites a person's changes to golem's file; else "".
+func (t *turn) lostDrift() string {
+	left := t.left()
+	changed := t.now.Type == host.File && left.Type == host.File && left.Hash != t.now.Hash
+	if !changed || t.today.Cause != "" {
+		return ""
+	}
+	return "; a backup keeps what was changed by hand"
 }
 
 // removeEdit says what becomes of the file when an edit is taken off. back describes the text that is restored.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/original"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls/quickjson"
@@ -18,6 +19,19 @@ type baseInverse struct {
 	Made    bool      `json:"made,omitempty"` // golem's own edits had made what it covers
 }
 
+// A recordAfter is what a record says of golem's last step on its path.
+type recordAfter struct {
+	port.PathAfter
+	Shipped *original.Note `json:"shipped,omitempty"` // the package of the original
+}
+
+// A removedFile is a file beside the path that a step removes.
+type removedFile struct {
+	Path host.Bytes `json:"path"`
+	Node host.Node  `json:"node"`
+	Temp string     `json:"temp"`
+}
+
 // An expectation is what a step leaves: the object, the temporary name used beside it, and the
 // parent directories that it makes.
 type expectation struct {
@@ -26,6 +40,8 @@ type expectation struct {
 	Parents []swap.ParentRecord `json:"parents,omitempty"` // outermost first
 	// AsideWas is the directory that the step brings back, as it lay aside.
 	AsideWas *host.Node `json:"aside_was,omitempty"`
+	// Dist is the file that the original comes from, like a .dpkg-dist.
+	Dist *removedFile `json:"dist,omitempty"`
 }
 
 // around spells a node between two texts.
@@ -49,24 +65,24 @@ func decodeBase(text json.RawMessage) (baseInverse, error) {
 	return inv, err
 }
 
-func encodeAfter(after port.PathAfter) json.RawMessage {
-	if after.Made {
+func encodeAfter(after recordAfter) json.RawMessage {
+	if after.Made || after.Shipped != nil {
 		return host.Encode(after)
 	}
 	return around(`{"node":`, &after.Node, "}")
 }
 
-func decodeAfter(text json.RawMessage) (port.PathAfter, error) {
+func decodeAfter(text json.RawMessage) (recordAfter, error) {
 	if n, ok := host.QuickNode(text, `{"node":`, "}"); ok {
-		return port.PathAfter{Node: n}, nil
+		return recordAfter{PathAfter: port.PathAfter{Node: n}}, nil
 	}
-	var after port.PathAfter
+	var after recordAfter
 	err := json.Unmarshal(text, &after)
 	return after, err
 }
 
 func encodeExpectation(exp expectation) json.RawMessage {
-	if len(exp.Parents) > 0 || exp.AsideWas != nil {
+	if len(exp.Parents) > 0 || exp.AsideWas != nil || exp.Dist != nil {
 		return host.Encode(exp)
 	}
 	return around(`{"node":`, &exp.Node, `,"temp":`+string(quickjson.AppendText(make([]byte, 0, 32), exp.Temp))+"}")

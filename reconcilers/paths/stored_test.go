@@ -49,7 +49,7 @@ func TestAPathIsStoredAsTheLibrarySpellsIt(t *testing.T) {
 		exp := expectation{Node: n, Temp: `.golem-0."é`}
 		spelled(encodeExpectation(exp), exp)
 		for _, made := range []bool{false, true} {
-			base, after := baseInverse{n, made}, port.PathAfter{Node: n, Made: made}
+			base, after := baseInverse{n, made}, recordAfter{PathAfter: port.PathAfter{Node: n, Made: made}}
 			if got, err := decodeBase(spelled(encodeBase(base), base)); err != nil || !reflect.DeepEqual(got, base) {
 				t.Errorf("%+v comes back as %+v: %v", base, got, err)
 			}

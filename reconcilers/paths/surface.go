@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/original"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -22,6 +23,8 @@ type surface struct {
 	made   bool          // golem made the file that the edits lie on
 	under  host.Node     // what lay beneath the base when it was put on
 	left   host.Node     // what golem left, once readLeft was called
+	// note has the package of the original, once readLeft was called; nil for none.
+	note *original.Note
 }
 
 // surfaceOf is readSurface for a run, which asks about most records a few times. It decodes each once, but for those that take next
@@ -62,7 +65,8 @@ func (s *surface) readLeft(path string) error {
 	if err != nil {
 		return fmt.Errorf("read what was left at %s: %w", host.Quoted(path), err)
 	}
-	if s.left = after.Node; s.base == nil {
+	s.left, s.note = after.Node, after.Shipped
+	if s.base == nil {
 		s.made = after.Made
 	}
 	return nil

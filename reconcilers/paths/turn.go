@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/access"
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/original"
 	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -67,6 +68,8 @@ type turn struct {
 	glanced *host.Node
 	// orphan is the file of a package that is gone, if edits lie on it.
 	orphan host.Node
+	// today is what packages have made of the original.
+	today original.Answer
 }
 
 // Turn implements port.Reconciler. Most files are as they are declared, and a glance tells that.
@@ -84,7 +87,11 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 
 // workOut returns no turn if a glance was not enough.
 func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*port.Turn, error) {
-	s, err := surfaceOf(w, r.Resource, r.Record, r.Planned != nil)
+	if vacates(w, &r) {
+		return vacate(w, r)
+	}
+	record, from := withMovedLayers(w, &r)
+	s, err := surfaceOf(w, r.Resource, record, r.Planned != nil)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +101,10 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 		memoOf(t.Turn).inherit(last)
 	}
 	t.base, t.part, t.edits = s.stack(r)
-	t.same = len(r.Drop) == 0 && s.sameStack(t.base, t.part, t.edits)
+	t.same = len(r.Drop) == 0 && from == nil && s.sameStack(t.base, t.part, t.edits)
+	if from != nil {
+		workOf(t.Turn).movedFrom = from
+	}
 	if r.NoObserve && t.same {
 		t.noops()
 		return t.Turn, nil
@@ -139,6 +149,9 @@ func workOut(ctx context.Context, w *port.World, r port.Request, glance bool) (*
 	if err := t.surface.readLeft(r.Resource); err != nil {
 		return nil, err
 	}
+	if err := t.followPackage(); err != nil {
+		return nil, err
+	}
 	if err := t.build(); err != nil {
 		return nil, err
 	}
@@ -152,6 +165,9 @@ func planStillValid(w *port.World, r *port.Request) bool {
 	if !r.Steady || p == nil || p.Step == nil || p.Replacement == nil || p.Record != r.Record || p.Leaf != r.Leaf || r.Shares ||
 		p.Foreseen != nil || p.LastWave || p.KeptAsParent || p.Awaits || p.OnlyMeta || p.BroughtBy != "" || slices.ContainsFunc(r.Set, isRemote) {
 		return false
+	}
+	if distOf(p) != nil {
+		return false // it rests on a second path
 	}
 	from, to := &p.Replacement.From, &p.Replacement.To
 	if to.Type != host.File && to.Type != host.Absent || !w.Host.Unchanged(w.Dirs, r.Resource, from) {

@@ -29,6 +29,9 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err != nil {
 		return err
 	}
+	if err := restoreDist(ctx, w, store, s, exp.Dist); err != nil {
+		return err
+	}
 	if before.Type == exp.Node.Type && host.Differs(before, exp.Node) == "" && len(exp.Parents) == 0 {
 		return nil // the step did not touch the host
 	}
@@ -42,6 +45,19 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 		if done, err := e.undo(ctx, store, u); done || err != nil {
 			return err
 		}
+	}
+	return swap.Undo(ctx, w.Host, w.Blobs, port.KeeperFor(store, s), u)
+}
+
+// restoreDist puts back the file that a step took its original from; nil for none.
+func restoreDist(ctx context.Context, w *port.World, store port.Store, s *state.Step, dist *removedFile) error {
+	if dist == nil {
+		return nil
+	}
+	defer w.Forget()
+	u := swap.Reversal{
+		Path: string(dist.Path), Before: dist.Node.Whole(), After: host.Nothing(),
+		Temp: dist.Temp, Around: remakeParents(w, s),
 	}
 	return swap.Undo(ctx, w.Host, w.Blobs, port.KeeperFor(store, s), u)
 }
@@ -64,6 +80,9 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 	before, exp, err := readStep(s)
 	if err != nil {
 		return err
+	}
+	if exp.Dist != nil {
+		w.SetPlanned(string(exp.Dist.Path), exp.Dist.Node.Whole())
 	}
 	if before.Type == host.File && before.Hash == exp.Node.Hash && exp.Node.Type == host.File {
 		return nil // the file on the host has these bytes, and can be read there

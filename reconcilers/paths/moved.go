@@ -1,0 +1,211 @@
+package paths
+
+import (
+	"fmt"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// An upgrade may move a file and leave a link in its place. Then the record moves, too, with its original: the turn on
+// the new path takes the layers over, and the turn on the old path only drops them. The plan finds the move, and the
+// apply takes it from the plan.
+
+// movedTo returns the file that a link in the place of a record's file leads to; "" if the record's file has not moved.
+//
+// Edits follow any link. A file that golem would overwrite or chmod has to be the very one that golem left, and both
+// paths have to lie in /etc: elsewhere such a link more likely leads to somebody's own copy.
+func movedTo(w *port.World, rec *state.Record) string {
+	if rec == nil || !isLink(w, rec.Resource) {
+		return ""
+	}
+	s, err := readSurface(rec.Resource, rec)
+	if err != nil || s.left.Type != host.File {
+		return "" // Turn reports the error
+	}
+	at, err := w.Resolve(rec.Resource, true)
+	if err != nil || w.CheckPlace(at) != nil {
+		return ""
+	}
+	there, err := w.Host.Glance(w.Dirs, at.Real)
+	if err != nil || there.Type != host.File {
+		return ""
+	}
+	if s.base == nil && s.part == nil {
+		return at.Real
+	}
+	inEtc := host.Beneath(rec.Resource, "/etc") && host.Beneath(at.Real, "/etc")
+	isGolems := s.found.Type == host.File && there.SameContent(s.left)
+	if !inEtc || !isGolems || w.HasPathRecord(at.Real) {
+		return ""
+	}
+	return at.Real
+}
+
+func isLink(w *port.World, path string) bool {
+	n, err := w.Look(path)
+	return err == nil && n.Type == host.Link
+}
+
+// movedSpots returns where the files of glyphs that go have moved to.
+func movedSpots(w *port.World, gone []port.Gone) map[*scrolls.Glyph]port.Spot {
+	spots, known := map[*scrolls.Glyph]port.Spot{}, map[*state.Record]string{}
+	for _, g := range gone {
+		if g.Glyph.OnUndeclare == "leave" || g.Record == nil {
+			continue
+		}
+		if found, err := port.FoundAt(g.Resource, g.Record); err == nil && found.Type != host.File && !edits(g.Glyph) {
+			continue // there may be thousands that golem created
+		}
+		if _, ok := known[g.Record]; !ok {
+			known[g.Record] = movedTo(w, g.Record)
+		}
+		if to := known[g.Record]; to != "" {
+			spots[g.Glyph] = port.Spot{Resource: to}
+		}
+	}
+	return spots
+}
+
+// followsItsFile reports whether a file glyph without follow stays with its file, which has moved behind a link at path.
+func followsItsFile(w *port.World, g *scrolls.Glyph, path string) bool {
+	was := w.ResourceOf(g.Key)
+	if was == "" || !isLink(w, path) || isNothing(g) {
+		return false
+	}
+	rec := w.Record(port.PathSort, was)
+	if was == path {
+		return movedTo(w, rec) != ""
+	}
+	at, err := w.Resolve(path, true)
+	layer := (&port.Request{Record: rec}).Layer(g.Key)
+	return err == nil && at.Real == was && layer != nil && !port.IsTrue(layer.Glyph, "follow")
+}
+
+// movedFrom returns the record of the path from which the file of a request's glyphs has moved; nil for none.
+func movedFrom(w *port.World, r *port.Request) *state.Record {
+	if r.Planned != nil {
+		if own, ok := r.Planned.Work.(*work); ok {
+			return own.movedFrom
+		}
+		return nil
+	}
+	from := func(key scrolls.Key) *state.Record {
+		was := w.ResourceOf(key)
+		if was == "" || was == r.Resource {
+			return nil
+		}
+		if rec := w.Record(port.PathSort, was); movedTo(w, rec) == r.Resource {
+			return rec
+		}
+		return nil
+	}
+	for _, g := range r.Set {
+		if rec := from(g.Key); rec != nil {
+			return rec
+		}
+	}
+	for key := range r.Drop {
+		if rec := from(key); rec != nil {
+			return rec
+		}
+	}
+	return nil
+}
+
+// withMovedLayers returns a request's record with the layers that it takes over, and the record that they come from.
+// The first turn takes all that this run moves, so that none of them looks like a stranger's change.
+func withMovedLayers(w *port.World, r *port.Request) (record, from *state.Record) {
+	if from = movedFrom(w, r); from == nil {
+		return r.Record, nil
+	}
+	record = &state.Record{Sort: r.Sort, Resource: r.Resource, Found: from.Found, After: from.After}
+	if r.Record != nil {
+		record.Found, record.After, record.Layers = r.Record.Found, r.Record.After, slices.Clone(r.Record.Layers)
+	} else if after, err := decodeAfter(from.After); err == nil { // movedTo has read it
+		after.Shipped = nil // the note was about the old path
+		record.After = encodeAfter(after)
+	}
+	for _, layer := range from.Layers {
+		isSet := slices.ContainsFunc(r.Set, func(g *scrolls.Glyph) bool { return g.Key == layer.Key })
+		inTurn := isSet || r.Drop[layer.Key] != nil
+		comesLater := r.Record == nil && layer.Lineage == r.Lineage && goesTo(w, layer, r.Resource)
+		if (inTurn || comesLater) && r.Layer(layer.Key) == nil {
+			record.Layers = append(record.Layers, layer)
+		}
+	}
+	return record, from
+}
+
+// goesTo reports whether the run declares a layer's glyph at the path that its file has moved to, or undoes it there.
+func goesTo(w *port.World, layer state.Layer, path string) bool {
+	if w.InForce(layer.Key) == nil {
+		return layer.Glyph.OnUndeclare != "leave"
+	}
+	return slices.Contains(w.Claims(path), layer.Key)
+}
+
+// tellMoved tells of a move, and gives a step to the glyphs that only move: the journal has them at the old path.
+func (t *turn) tellMoved() {
+	own, ok := t.Work.(*work)
+	if !ok || own.movedFrom == nil {
+		return
+	}
+	old := port.Request{Record: own.movedFrom}
+	moved := fmt.Sprintf("the file has moved from %s to %s", host.Quoted(own.movedFrom.Resource), host.Quoted(t.Resource))
+	for i := range t.Changes {
+		if old.Layer(t.Changes[i].Key) != nil {
+			t.Changes[i].AddNote(moved)
+		}
+	}
+	for _, g := range t.Set {
+		layer := old.Layer(g.Key)
+		if layer == nil || !slices.Contains(t.Noops, g.Key) {
+			continue
+		}
+		t.Noops = slices.DeleteFunc(t.Noops, func(key scrolls.Key) bool { return key == g.Key })
+		c := port.Change{Op: state.Repair, Effect: port.EffectRecord, Drift: true, Reason: moved}
+		c.AddNote("its original moves with it")
+		t.Declare(kindOf(g), layer, g, c, false)
+	}
+}
+
+// vacates reports whether a request only drops layers that the turn on their file's new path takes over.
+func vacates(w *port.World, r *port.Request) bool {
+	if len(r.Set) > 0 || len(r.Moves) == 0 || r.Record == nil {
+		return false
+	}
+	if r.Planned != nil {
+		own, ok := r.Planned.Work.(*work)
+		return ok && own.vacates
+	}
+	to := movedTo(w, w.Record(port.PathSort, r.Resource))
+	for key := range r.Drop {
+		if layer := r.Layer(key); to == "" || !r.Moves[key] || (layer != nil && !goesTo(w, *layer, to)) {
+			return false
+		}
+	}
+	return true
+}
+
+// vacate returns the turn that drops layers from the record of a path, and leaves the link there alone.
+func vacate(w *port.World, r port.Request) (*port.Turn, error) {
+	link, err := w.Host.Observe(w.Dirs, r.Resource, 0)
+	if err != nil {
+		return nil, err
+	}
+	t := &port.Turn{Request: r, Seen: link, Leaves: link, Work: &work{vacates: true}}
+	t.Previous = nil
+	t.Begin()
+	t.Replacement = &swap.Replacement{Path: r.Resource, From: link, To: link, Temp: swap.TempName()}
+	after := *r.Record
+	after.Layers = slices.DeleteFunc(slices.Clone(after.Layers), func(l state.Layer) bool { return r.Drop[l.Key] != nil })
+	if len(after.Layers) > 0 {
+		t.Step.After = &after
+	}
+	return t, nil
+}

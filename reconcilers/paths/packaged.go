@@ -1,0 +1,275 @@
+package paths
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/original"
+	"golem/reconcilers/place"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/state"
+)
+
+// An original follows its package (ADR 0077). A turn that has work to do asks package original what the recorded one
+// has become, and goes on as if it had found that.
+
+// followPackage brings the original and its note up to date.
+func (t *turn) followPackage() (err error) {
+	if t.surface.record == nil {
+		t.surface.note, err = original.Find(t.w, t.Resource, t.beneath.Type)
+		return err
+	}
+	if !t.needsOriginal() {
+		return nil
+	}
+	q := original.Question{Path: t.Resource, Was: t.beneath, Note: t.surface.note, Left: t.left(), Now: t.now}
+	today, err := original.Today(t.w, q)
+	if err != nil {
+		return fmt.Errorf("find the package of %s: %w", host.Quoted(t.Resource), err)
+	}
+	if today.Fate == original.Updated && !t.takesUpdate() {
+		return nil
+	}
+	if today.Fate != original.Updated && t.Steady && t.Planned != nil && distOf(t.Planned) != nil {
+		return fmt.Errorf("restore %s from %s: %w", host.Quoted(t.Resource), host.Quoted(distOf(t.Planned).Path), swap.ErrMoved)
+	}
+	if today.Fate == original.Gone && t.surface.base == nil && t.now.Type != host.Absent {
+		// Edits come off whatever file is there.
+		today = original.Answer{Note: q.Note, Cause: today.Cause, Remarks: append([]string{today.Why}, today.Remarks...)}
+	}
+	t.today, t.surface.note = today, today.Note
+	if today.Follows() {
+		t.takeOriginal()
+	}
+	if today.Package != "" && t.BroughtBy == "" && t.restoresContent() {
+		workOf(t.Turn).dependsOn = today.Package
+	}
+	return nil
+}
+
+// needsOriginal reports whether the original has any bearing on the turn or on the record that it leaves.
+func (t *turn) needsOriginal() bool {
+	if t.orphan.Type != "" {
+		t.surface.note = nil // the original is what was there before golem's package
+		return false
+	}
+	if t.bares() {
+		return slices.ContainsFunc(t.surface.record.Layers, func(l state.Layer) bool { return l.Changed })
+	}
+	return !t.hidesParent
+}
+
+// takesUpdate reports whether the turn puts the conffile in place that dpkg has held back.
+func (t *turn) takesUpdate() bool {
+	if !t.restoresContent() {
+		return false // it lies beside the path until then
+	}
+	if t.beneath.Type == host.Absent && place.Provenances(t.w)[t.Resource] != nil {
+		return false // golem installed the package over its own file, and the package's undo keeps what is there (ADR 0011)
+	}
+	if t.Planned == nil || t.Planned.Deferred != nil {
+		return true
+	}
+	planned, ok := t.Planned.Work.(*work)
+	return ok && planned.updates
+}
+
+// restoresContent reports whether the turn takes the base off, or the last edit of a file without one.
+func (t *turn) restoresContent() bool {
+	if t.base != nil {
+		return false
+	}
+	return t.surface.base != nil || (len(t.surface.edits) > 0 && len(t.edits) == 0)
+}
+
+// takeOriginal puts today's original in the place of the recorded one.
+func (t *turn) takeOriginal() {
+	n := t.today.Node
+	n.Provenance = t.provenanceToday()
+	if t.backsUpOriginal() {
+		t.Displaces = append(t.Displaces, port.KeptNote(t.Resource, t.beneath, "the original; "+t.today.Why))
+	}
+	if t.today.Fate == original.Replaced { // none of golem's edits is in that file, even if it has equal lines
+		_, t.peels = t.surface.peelAll(t.ctx, nil)
+		t.bare = t.now
+		if t.surface.base == nil {
+			t.bare = n
+		}
+	}
+	t.surface.found, t.surface.under, t.beneath, t.made = n, n, n, false
+	if t.today.Fate == original.Updated {
+		workOf(t.Turn).updates = true
+		t.Lost = append(t.Lost, n) // Capture stores it, for the record and for the undo of the step
+	}
+	dist := t.today.Dist
+	if dist.Path != "" && !t.w.HasPathRecord(dist.Path) && len(t.w.Claims(dist.Path)) == 0 {
+		workOf(t.Turn).dist = &swap.Replacement{Path: dist.Path, From: dist.Node, To: host.Nothing(), Temp: swap.TempName()}
+		t.Touches = append(t.Touches, dist.Path)
+	}
+}
+
+// backsUpOriginal reports whether the recorded original gives way, and only the journal has it.
+func (t *turn) backsUpOriginal() bool {
+	return t.today.BackUp && t.surface.base != nil && t.surface.base.Changed
+}
+
+// provenanceToday returns the Provenance of a new original. If golem has installed its package since, the recorded
+// original counts again when that package is gone.
+func (t *turn) provenanceToday() *host.Provenance {
+	was := t.surface.found
+	if t.surface.base != nil {
+		was = t.surface.under
+	}
+	if was.Provenance != nil || t.today.Fate != original.Replaced {
+		return was.Provenance
+	}
+	if p := place.Provenances(t.w)[t.Resource]; p != nil && p.Package != "" && p.Before.Type == host.Absent {
+		return &host.Provenance{Package: p.Package, Before: was}
+	}
+	return nil
+}
+
+// tellPackage rewrites the turn's changes with what a package did to the path.
+func (t *turn) tellPackage() {
+	toldUndo := false
+	for i := range t.Changes {
+		c := &t.Changes[i]
+		switch {
+		case c.Op == state.Repair && t.today.Cause != "":
+			c.SetCause(t.today.Cause)
+			t.tellRepair(c)
+		case c.Op == state.Replace && t.today.Cause != "":
+			c.AddNote(t.today.Cause)
+			t.tellRepair(c)
+		case t.undoes(c) && !toldUndo:
+			t.tellUndo(c)
+			toldUndo = true
+		default:
+			continue
+		}
+		if at := slices.IndexFunc(t.Step.Glyphs, func(g state.StepGlyph) bool { return g.Key == c.Key }); at >= 0 {
+			t.Step.Glyphs[at].Reason = c.Reason
+		}
+	}
+}
+
+// undoes reports whether a change is the one that brings the original back.
+func (t *turn) undoes(c *port.Change) bool {
+	if !t.today.Follows() && len(t.today.Remarks) == 0 {
+		return false
+	}
+	if !t.restoresContent() && !t.bares() {
+		return false
+	}
+	at := slices.IndexFunc(t.surface.record.Layers, func(l state.Layer) bool { return l.Key == c.Key })
+	isNowPart := t.part != nil && t.part.Key == c.Key
+	return at >= 0 && t.surface.record.Layers[at].Changed && (c.Op == state.Remove || isNowPart)
+}
+
+func (t *turn) tellRepair(c *port.Change) {
+	switch {
+	case t.today.Fate == original.Replaced:
+		c.AddNote("that " + string(t.now.Type) + " is the original from now on")
+	case t.today.Fate == original.Gone && t.want.Type == host.File && len(t.Warnings) == 0:
+		message := fmt.Sprintf("golem creates %s again, but %s. Check that a program still reads it, "+
+			"or remove the glyph from the scroll.", host.Quoted(t.Resource), t.today.Why)
+		t.Warnings = append(t.Warnings, port.Warning{Key: c.Key, Argument: "path", Message: message})
+	}
+	for _, remark := range t.today.Remarks {
+		c.AddNote(remark)
+	}
+}
+
+func (t *turn) tellUndo(c *port.Change) {
+	switch why := t.today.Why; {
+	case t.today.Fate == original.Updated:
+		t.tellUpdated(c)
+	case why != "" && c.Effect == port.EffectForget && t.now.Type == host.Absent:
+		c.SetCause("nothing comes back: " + why)
+	case why != "" && c.Effect == port.EffectForget:
+		c.SetCause("left as it is: " + why)
+	}
+	if t.backsUpOriginal() {
+		c.AddNote("the original is kept as a backup")
+	}
+	for _, remark := range t.today.Remarks {
+		c.AddNote(remark)
+	}
+}
+
+// tellUpdated tells that the installed version's conffile comes instead of the one that golem found.
+func (t *turn) tellUpdated(c *port.Change) {
+	why := t.today.Why
+	if dist := workOf(t.Turn).dist; dist != nil {
+		why += ", moved from " + host.Quoted(dist.Path)
+	}
+	switch {
+	case c.Op != state.Remove: // the glyph keeps only its mode or owner
+		c.AddNote(why)
+	case t.surface.base != nil:
+		c.SetCause(why + t.lostDrift())
+	default:
+		c.SetCause(why)
+		c.Effect, c.Verb = port.EffectRestore, ""
+		if !c.Secret && !t.NoDiff {
+			c.Diff = t.editDiff(t.now.Data, t.want.Data)
+		}
+	}
+}
+
+// noPlaceReason is why lines are kept that an edit had replaced.
+func (t *turn) noPlaceReason() string {
+	if t.today.Cause == "" {
+		return noPlace
+	}
+	return "lines that golem had replaced, and that have no place any more: " + t.today.Cause
+}
+
+// awaitPackage leaves the original to the run if an earlier turn changes its package.
+func awaitPackage(w *port.World, t *port.Turn) error {
+	own, ok := t.Work.(*work)
+	if !ok || own.dependsOn == "" {
+		return nil
+	}
+	changesIt := func(earlier *port.Turn) bool {
+		name, _, _ := strings.Cut(earlier.Resource, ":")
+		return earlier.Sort == port.PackageSort && name == own.dependsOn
+	}
+	if err := w.Defer(t, port.Unknown{Subject: "original", From: changesIt}); err != nil || t.Deferred == nil {
+		return err
+	}
+	for i := range t.Changes {
+		t.Changes[i].AddNote(t.Deferred.Text())
+	}
+	return nil
+}
+
+// A work is the Work of a turn whose original is not simply the recorded one.
+type work struct {
+	dist      *swap.Replacement // removes the file that the original comes from, like a .dpkg-dist; nil for none
+	updates   bool              // the original is a conffile that dpkg has held back
+	dependsOn string            // the package that the original belongs to
+	movedFrom *state.Record     // the record of the path that the file moved from; nil for none
+	vacates   bool              // the turn only drops layers whose file has moved
+}
+
+// workOf returns the work of a turn, and makes it first if there is none.
+func workOf(t *port.Turn) *work {
+	own, ok := t.Work.(*work)
+	if !ok {
+		own = &work{}
+		t.Work = own
+	}
+	return own
+}
+
+// distOf returns the removal of the file that a turn's original comes from; nil for none.
+func distOf(t *port.Turn) *swap.Replacement {
+	if own, ok := t.Work.(*work); ok {
+		return own.dist
+	}
+	return nil
+}
