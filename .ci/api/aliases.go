@@ -1,0 +1,118 @@
+// This program proves that released types still work as they did, now that they are aliases of internal types. apidiff
+// reports such a type as changed, and every signature that has it. check accepts that for each name in an "accept" line,
+// if this program compiles. So use every released field and method of the name here, with its exact type.
+package main
+
+import (
+	"context"
+
+	"golem/reconcilers/capture"
+	"golem/reconcilers/command"
+	"golem/reconcilers/host"
+	"golem/reconcilers/packages"
+	"golem/reconcilers/port"
+)
+
+// field compiles only if a field has exactly the type T.
+func field[T any](*T) {}
+
+// keyed compiles only if a type can still be compared and be a map's key.
+func keyed[T comparable]() {}
+
+// accept: reconcilers/packages.State
+func _(s packages.State) {
+	keyed[packages.State]()
+	_ = packages.State(struct {
+		Status, Triple, Version string
+		Auto, Hold              bool
+	}{})
+	var _ interface {
+		Installed() bool
+		Print() string
+		Same(any) bool
+	} = s
+}
+
+// accept: reconcilers/packages.Relation
+// accept: reconcilers/packages.Conffile
+func _(r packages.Relation) {
+	keyed[packages.Relation]()
+	field[string](&r.Name)
+	keyed[packages.Conffile]()
+	_ = packages.Conffile(struct{ Path, MD5 string }{})
+}
+
+// accept: reconcilers/packages.Package
+func _(p packages.Package) {
+	field[packages.State](&p.State)
+	field[string](&p.Name)
+	field[bool](&p.Essential)
+	field[string](&p.Priority)
+	field[[]packages.Relation](&p.Provides)
+	field[[][]packages.Relation](&p.Depends)
+	field[[][]packages.Relation](&p.Recommends)
+	field[[]packages.Conffile](&p.Conffiles)
+	field[[]string](&p.Dropped)
+	p.State = packages.State{Status: p.Status, Triple: p.Triple, Version: p.Version, Auto: p.Auto, Hold: p.Hold}
+	var _ interface {
+		Installed() bool
+		Print() string
+		Same(any) bool
+	} = p
+}
+
+// accept: reconcilers/packages.Database
+// accept: reconcilers/packages.Read
+func _(db packages.Database) {
+	field[map[string]*packages.Package](&db.Packages)
+	var _ func(*packages.Database, string, string) string = (*packages.Database).Resource
+	var _ func(context.Context, *port.World) (*packages.Database, error) = packages.Read
+}
+
+// accept: reconcilers/packages.AptError
+func _(e *packages.AptError) {
+	keyed[packages.AptError]()
+	*e = packages.AptError(struct {
+		Said string
+		Err  error
+	}{})
+	var _ interface {
+		error
+		Unwrap() error
+		Diagnose() (string, []host.Diagnostic)
+	} = e
+}
+
+// accept: reconcilers/packages.LockedError
+// accept: reconcilers/packages.NotRootError
+func _(locked *packages.LockedError, notRoot *packages.NotRootError) {
+	keyed[packages.LockedError]()
+	*locked = packages.LockedError(struct {
+		Path    string
+		PID     int
+		Command string
+	}{})
+	*notRoot = packages.NotRootError(struct{}{})
+	_ = []interface {
+		error
+		Hint() string
+	}{locked, notRoot}
+}
+
+// accept: reconcilers/packages.NewSource
+// accept: reconcilers/packages.Preview
+func _() {
+	_ = packages.NewSource(struct{ Name, Text, KeyFile, Key string }{})
+	var _ func(context.Context, *port.World, []packages.NewSource) error = packages.Preview
+}
+
+// accept: reconcilers/capture.PackageChange
+// accept: reconcilers/capture.Outcome.Versions
+// accept: reconcilers/command.Held.Packages
+func _(out capture.Outcome, held command.Held) {
+	_ = capture.PackageChange(struct{ Name, From, To string }{})
+	field[[]capture.PackageChange](&out.Versions)
+	field[[]capture.PackageChange](&held.Packages)
+}
+
+func main() {}
