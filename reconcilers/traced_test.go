@@ -16,15 +16,16 @@ import (
 // pastTheHost are the files of traced kinds that read the machine without the Host, with why no plan with nothing to do
 // depends on it.
 var pastTheHost = map[string]string{
-	"paths/from_url.go":             "what was downloaded is known by its checksum",
-	"packages/sweep.go":             "the kernel's release is a fact of the host",
-	"packages/deb.go":               "package files are only needed for a change",
-	"internal/passwd/walk.go":       "it looks for the files of an account, when the account goes",
-	"internal/passwd/processes.go":  "it looks for the processes of an account, when the account goes",
-	"internal/dpkg/deb.go":          "package files are only needed for a change",
-	"packages/internal/apt/lock.go": "it names the holder of a lock, for a change",
-	"port/store.go":                 "it stores a source file for a change",
-	"units/schedule.go":             "it reads what another program wrote for golem",
+	"paths/from_url.go":                "what was downloaded is known by its checksum",
+	"packages/sweep.go":                "the kernel's release is a fact of the host",
+	"packages/deb.go":                  "package files are only needed for a change",
+	"internal/passwd/walk.go":          "it looks for the files of an account, when the account goes",
+	"internal/passwd/processes.go":     "it looks for the processes of an account, when the account goes",
+	"internal/dpkg/deb.go":             "package files are only needed for a change",
+	"packages/internal/apt/lock.go":    "it names the holder of a lock, for a change",
+	"packages/internal/apt/excerpt.go": "an excerpt of the lists is only needed for a change",
+	"port/store.go":                    "it stores a source file for a change",
+	"units/schedule.go":                "it reads what another program wrote for golem",
 }
 
 // TestATracedKindReadsOnlyThroughTheHost: what is read past the Host is not in its Trace, and golem would say that nothing has

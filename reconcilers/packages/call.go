@@ -24,6 +24,8 @@ func (v view) arg(e txn.Effect, dir string) (string, error) {
 // A call is how apt is run for a transaction.
 type call struct {
 	flags, install []string
+	// remove are the packages that install takes away.
+	remove []string
 	// purge are the packages to purge. That takes a call of its own, unless nothing else is to be
 	// done.
 	purge []string
@@ -34,7 +36,7 @@ type call struct {
 // callFor returns the call for a transaction. It names every version, so that apt does just
 // what was shown: recommended packages are among the effects, and need not be found anew.
 func (v view) callFor(tx *txn.Transaction, dir string) (*call, error) {
-	c, flags := &call{}, map[string]bool{"--no-remove": true, "--no-install-recommends": true}
+	c, flags := &call{}, map[string]bool{apt.NoRemove: true, apt.NoRecommends: true}
 	onlyPurges := true
 	for _, e := range tx.Effects {
 		if e.Purge {
@@ -54,7 +56,8 @@ func (v view) callFor(tx *txn.Transaction, dir string) (*call, error) {
 		c.install = append(c.install, arg)
 		onlyPurges, c.installs = onlyPurges && e.Purge, c.installs || e.To.Installed()
 		if !e.To.Installed() {
-			delete(flags, "--no-remove")
+			delete(flags, apt.NoRemove)
+			c.remove = append(c.remove, e.Resource)
 		} else if e.From.HasFiles() && dpkg.CompareVersions(e.To.Version, e.From.Version) < 0 {
 			flags["--allow-downgrades"] = true
 		} else if e.From.Status == dpkg.HalfInstalled { // after a removal that failed, apt takes the version for installed

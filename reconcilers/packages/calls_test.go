@@ -14,6 +14,7 @@ import (
 
 // However many packages a declared one brings, they are planned, installed and removed with as many
 // programs as for one. An apply asks nothing again that its plan has asked, until something has changed.
+// Removals and marks load no lists.
 func TestProgramsAreStartedOnceForAllPackages(t *testing.T) {
 	ran := func(libs int) (phases [3][]string) {
 		var archive []*fake.Package
@@ -39,6 +40,9 @@ func TestProgramsAreStartedOnceForAllPackages(t *testing.T) {
 						break
 					}
 				}
+				if slices.Contains(c.Argv, "Dir::Etc::sourcelist=/dev/null") {
+					call += ", no lists"
+				}
 				phases[phase] = append(phases[phase], call)
 				return answer(ctx, c)
 			}
@@ -56,10 +60,11 @@ func TestProgramsAreStartedOnceForAllPackages(t *testing.T) {
 	plan := []string{"dpkg-query", "apt-cache policy", "apt-get -s"}
 	want := [3][]string{
 		plan,
-		append(plan, "apt-get --download-only", "apt-get download", "apt-get install", "dpkg-query", "apt-mark auto", "dpkg-query"),
+		append(plan, "apt-get --download-only", "apt-get download", "apt-get install", "dpkg-query", "apt-mark auto, no lists", "dpkg-query"),
 		{
-			"dpkg-query", "apt-get -s", "apt-cache policy", "apt-config", "apt-get -s", "apt-get download", "apt-get install", "dpkg-query",
-			"apt-get -s", "apt-get download", "apt-get purge", "dpkg-query",
+			"dpkg-query", "apt-get -s, no lists", "apt-cache policy", "apt-config", "apt-get -s, no lists",
+			"apt-get download", "apt-get install, no lists", "dpkg-query",
+			"apt-get -s, no lists", "apt-get download", "apt-get purge, no lists", "dpkg-query",
 		},
 	}
 	for phase, what := range []string{"a plan", "an install", "a removal"} {

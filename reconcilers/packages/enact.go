@@ -123,8 +123,10 @@ func (v view) transact(tx *txn.Transaction) error {
 	}
 	defer os.RemoveAll(dir)
 	c, err := v.callFor(tx, dir)
-	if err == nil && len(c.install) > 0 {
-		err = v.apt().Get(slices.Concat(c.flags, []string{"install"}, c.install)...)
+	if err == nil && c.installs {
+		err = v.apt().Install(c.flags, c.install)
+	} else if err == nil && len(c.install) > 0 {
+		err = v.apt().Remove(c.flags, c.remove)
 	}
 	if err == nil && len(c.purge) > 0 {
 		var flags []string
@@ -133,7 +135,7 @@ func (v view) transact(tx *txn.Transaction) error {
 				flags = append(flags, flag)
 			}
 		}
-		err = v.apt().Get(slices.Concat(flags, []string{"purge"}, c.purge)...)
+		err = v.apt().Purge(flags, c.purge)
 	}
 	return err
 }

@@ -26,35 +26,39 @@ func (b *batch) ask(turns []*turn) ([]apt.Action, error) {
 		return nil, fmt.Errorf("ask apt: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	var args []string
+	var args, going []string
 	for _, t := range slices.Concat(turns, b.returning) {
-		if !t.installs() && (!t.removes() || !t.now.Installed()) {
-			continue
+		switch {
+		case t.installs():
+			arg, err := b.arg(txn.Effect{Resource: t.Resource, To: t.want, Deb: t.onlyDeb()}, dir)
+			if err != nil {
+				return nil, err
+			}
+			args = append(args, arg)
+		case t.removes() && t.now.Installed():
+			args, going = append(args, t.Resource+"-"), append(going, t.Resource)
 		}
-		arg, err := b.arg(txn.Effect{Resource: t.Resource, To: t.want, Deb: t.onlyDeb()}, dir)
-		if err != nil {
-			return nil, err
-		}
-		args = append(args, arg)
 	}
 	for _, resource := range slices.Concat(b.dependents, b.avoided) {
-		args = append(args, resource+"-")
+		args, going = append(args, resource+"-"), append(going, resource)
 	}
-	if !slices.ContainsFunc(turns, (*turn).installs) && len(b.returning) == 0 {
-		slices.Sort(args) // the order means nothing then, and what was asked in another one is known
-	}
-	options, host, err := b.predictedOptions(dir)
+	options, predicted, err := b.predictedOptions(dir)
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(turns, func(t *turn) bool { return t.installs() && len(t.Set) > 0 }) {
-		options = append(options, "--no-install-recommends") // what is restored did without them
+	simulate := func() ([]apt.Action, error) { return b.apt().Simulate(b.db, append(options, args...)...) }
+	switch {
+	case len(going) == len(args):
+		slices.Sort(args) // the order means nothing, so all orders share one answer
+		simulate = func() ([]apt.Action, error) { return b.apt().SimulateRemoval(b.db, options, going) }
+	case !slices.ContainsFunc(turns, func(t *turn) bool { return t.installs() && len(t.Set) > 0 }):
+		options = append(options, apt.NoRecommends) // a package that is restored did without them
 	}
-	question := strings.Join(append(args, host, fmt.Sprint(len(options))), "\x00")
+	question := strings.Join(append(args, predicted, fmt.Sprint(len(options))), "\x00")
 	if said, asked := b.answered(question); asked {
 		return said.actions, said.err
 	}
-	actions, err := b.apt().KeptSimulation(question, func() ([]apt.Action, error) { return b.apt().Simulate(b.db, append(options, args...)...) })
+	actions, err := b.apt().KeptSimulation(question, simulate)
 	if b.ctx.Err() == nil {
 		b.answer(question, simulation{actions, err})
 	}

@@ -4,6 +4,7 @@
 //   - apt.go has the calls that change the host. They wait for apt's locks (lock.go), and errors.go finds the reason for
 //     a failure in their output.
 //   - simulate.go asks what a transaction would do, and lists.go which versions the archives have.
+//   - removal.go gives apt no lists for a removal, and excerpt.go only a part of them for an installation.
 //   - kept.go keeps an answer until a file changes on which it depends, so an apply does not repeat the questions of its plan.
 //   - preview.go lets a plan see the packages of archives that its run will add.
 package apt
@@ -24,11 +25,16 @@ const (
 	ListsDir   = "/var/lib/apt/lists"
 )
 
-// These flags let apt do what it would otherwise ask about.
+// Flags of apt-get.
 const (
 	ChangeHeld      = "--allow-change-held-packages"
 	RemoveEssential = "--allow-remove-essential"
+	NoRecommends    = "--no-install-recommends"
+	NoRemove        = "--no-remove"
 )
+
+// withoutCaches keep apt from reading or replacing its binary caches, which describe the host's own lists and status.
+var withoutCaches = []string{"-o", "Dir::Cache::pkgcache=", "-o", "Dir::Cache::srcpkgcache="}
 
 const queryTimeout = time.Minute
 
@@ -61,27 +67,26 @@ func (c Client) Change(argv ...string) (host.Output, error) {
 }
 
 // Get runs a transaction of apt-get. Configuration files that somebody changed stay as they are.
-func (c Client) Get(args ...string) error {
+func (c Client) Get(args ...string) error { return c.whyFailed(c.patiently(c.transaction(args))) }
+
+func (c Client) transaction(args []string) host.Command {
 	argv := getCommand("-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold",
 		"-o", "DPkg::Lock::Timeout=0")
-	return c.whyFailed(c.Change(append(argv, args...)...))
+	return host.Command{Argv: append(argv, args...), Env: quiet, Changes: true, Timeout: c.w.Timeout}
 }
 
 // Mark runs apt-mark.
 func (c Client) Mark(verb string, names []string) error {
-	return refusal(c.Change(append([]string{"apt-mark", "-q", verb}, names...)...))
+	argv := []string{"apt-mark", "-q"}
+	if verb == "auto" || verb == "manual" { // only installed packages have these marks
+		argv = append(argv, withoutLists...)
+	}
+	return refusal(c.Change(slices.Concat(argv, []string{verb}, names)...))
 }
 
 // Dpkg runs dpkg itself, for the repairs that apt refuses.
 func (c Client) Dpkg(args ...string) error {
 	return c.whyFailed(c.Change(append([]string{"dpkg"}, args...)...))
-}
-
-// Prefetch downloads the package files of an installation into apt's cache. If golem is killed meanwhile, the next run
-// waits for apt, because apt holds a lock that an undo needs.
-func (c Client) Prefetch(flags, args []string) error {
-	argv := slices.Concat(getCommand(flags...), []string{"--download-only", "install"}, args)
-	return c.whyFailed(c.patiently(host.Command{Argv: argv, Env: quiet, Awaited: true, Timeout: c.w.Timeout}))
 }
 
 // Download downloads package files, named as "name=version", into a directory.

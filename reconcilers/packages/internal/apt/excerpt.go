@@ -1,0 +1,168 @@
+package apt
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/scrolls/pattern"
+)
+
+// An excerpt is a copy of apt's lists with only the packages of one installation. A simulation has found them all, so
+// apt need not build a dependency tree of the whole archive again, once to download and once to install them.
+type excerpt struct {
+	dir string // "" until there is one
+	// pinned are the versions that apt has downloaded from it, and seen the fingerprint of apt's inputs before that.
+	pinned []string
+	seen   string
+}
+
+func excerptOf(h *host.Host) *excerpt {
+	return host.Remember(&h.Cache, "apt's excerpt", func() *excerpt { return &excerpt{} })
+}
+
+func (e *excerpt) options() []string {
+	return append([]string{"-o", "Dir::State::lists=" + e.dir}, withoutCaches...)
+}
+
+// Prefetch downloads the package files of an installation into apt's cache. args are "name=version", "name-" or files.
+// If golem is killed meanwhile, the next run waits for apt, because apt holds a lock that an undo needs.
+func (c Client) Prefetch(flags, args []string) error {
+	fetch := func(options []string) error {
+		argv := slices.Concat(getCommand(options...), flags, []string{"--download-only", "install"}, args)
+		return c.whyFailed(c.patiently(host.Command{Argv: argv, Env: quiet, Awaited: true, Timeout: c.w.Timeout}))
+	}
+	e, seen := excerptOf(c.w.Host), fingerprint(c.w.Host, simulationInputs...)
+	e.seen = ""
+	// With NoRemove, a package that the excerpt lacks can only make apt refuse. Then the whole lists decide, as they do if
+	// the excerpt cannot be written.
+	if slices.Contains(flags, NoRemove) && c.writeExcerpt(e, pinnedOf(args)) == nil {
+		err := fetch(e.options())
+		if err == nil {
+			e.pinned, e.seen = pinnedOf(args), seen
+		}
+		if !errors.As(err, new(*Error)) {
+			return err
+		}
+	}
+	return fetch(nil)
+}
+
+// Install installs packages. It uses the excerpt from which Prefetch has downloaded them, unless dpkg's state or apt's
+// lists, marks or configuration have changed since.
+func (c Client) Install(flags, args []string) error {
+	e := excerptOf(c.w.Host)
+	isFetched := e.seen != "" && slices.Equal(e.pinned, pinnedOf(args))
+	if isFetched && slices.Contains(flags, NoRemove) && e.seen == fingerprint(c.w.Host, simulationInputs...) {
+		flags = append(e.options(), flags...)
+	}
+	return c.Get(slices.Concat(flags, []string{"install"}, args)...)
+}
+
+// pinnedOf returns the arguments that have the form "name=version".
+func pinnedOf(args []string) []string {
+	return slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return filepath.IsAbs(arg) || !strings.Contains(arg, "=") })
+}
+
+var (
+	packagesList = pattern.Of(`^(.*_Packages)(\.(lz4|gz|xz|zst|bz2|lzma))?$`)
+	// releaseFile matches the files that tell apt whether it trusts an archive.
+	releaseFile = pattern.Of(`_(InRelease|Release|Release\.gpg)$`)
+)
+
+// writeExcerpt replaces the excerpt's lists. They keep their names and all versions of each package, so apt takes the
+// same files from the same archives.
+func (c Client) writeExcerpt(e *excerpt, pinned []string) error {
+	h := c.w.Host
+	files, err := h.ReadDir(ListsDir)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(files, packagesList().MatchString) {
+		return errors.New("apt has no lists")
+	}
+	if e.dir == "" {
+		h.AtClose = append(h.AtClose, func() error { return os.RemoveAll(e.dir) })
+	} else if err := os.RemoveAll(e.dir); err != nil {
+		return err
+	}
+	if e.dir, err = h.ScratchDir("lists"); err != nil {
+		return err
+	}
+	names := map[string]bool{}
+	for _, arg := range pinned {
+		names[arg[:strings.IndexAny(arg, ":=")]] = true
+	}
+	for _, file := range files {
+		source := filepath.Join(h.Root, ListsDir, file)
+		if m := packagesList().FindStringSubmatch(file); m != nil {
+			err = c.filterList(source, m[2] != "", filepath.Join(e.dir, m[1]), names)
+		} else if releaseFile().MatchString(file) {
+			err = os.Symlink(source, filepath.Join(e.dir, file))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	// apt downloads as a user who cannot enter the scratch directory. If it cannot create auxfiles, it puts a list of
+	// mirrors into a temporary directory of its own.
+	return os.WriteFile(filepath.Join(e.dir, "auxfiles"), nil, 0o644)
+}
+
+// filterList copies the paragraphs of some packages from one list to another.
+func (c Client) filterList(source string, compressed bool, target string, names map[string]bool) error {
+	filter := &paragraphFilter{names: names}
+	if compressed {
+		argv := []string{"/usr/lib/apt/apt-helper", "cat-file", source}
+		if _, err := c.w.Host.Do(c.ctx, host.Command{Argv: argv, Sink: filter, Timeout: queryTimeout}); err != nil {
+			return err
+		}
+	} else {
+		f, err := os.Open(source) // it is a link if the archive is on the host
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if _, err := io.Copy(filter, f); err != nil {
+			return err
+		}
+	}
+	filter.take(filter.rest)
+	return os.WriteFile(target, filter.kept, 0o644)
+}
+
+// A paragraphFilter is a writer that keeps only the paragraphs of some packages.
+type paragraphFilter struct {
+	names      map[string]bool
+	kept, rest []byte // rest is the paragraph that has not ended yet
+}
+
+func (f *paragraphFilter) Write(data []byte) (int, error) {
+	f.rest = append(f.rest, data...)
+	text := f.rest
+	for {
+		paragraph, after, ended := bytes.Cut(text, []byte("\n\n"))
+		if !ended {
+			f.rest = f.rest[:copy(f.rest, text)]
+			return len(data), nil
+		}
+		f.take(paragraph)
+		text = after
+	}
+}
+
+func (f *paragraphFilter) take(paragraph []byte) {
+	for line := range bytes.Lines(paragraph) {
+		if name, ok := bytes.CutPrefix(line, []byte("Package:")); ok {
+			if f.names[string(bytes.TrimSpace(name))] {
+				f.kept = append(append(f.kept, bytes.Trim(paragraph, "\n")...), "\n\n"...)
+			}
+			return
+		}
+	}
+}
