@@ -1,7 +1,8 @@
 // Command bench prints tables in Markdown: what golem costs beside the bare system calls of the same work, and beside other
 // tools that are installed. make bench runs it.
 //
-// The real server (server.go) is measured in wall time, and BENCH=server measures nothing else. Files are measured in the
+// The real server (server.go) and nginx with Debian's lists are measured in wall time. BENCH=server or BENCH=lists
+// measures nothing else. Files are measured in the
 // processor's time of whole processes. Each figure is the median of a few runs.
 //
 // workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others. start.go measures
@@ -105,12 +106,22 @@ func report(golem string) error {
 		return err
 	}
 	fmt.Printf("Linux %s, %d processors, %s, %s.\n\n", strings.TrimSpace(string(kernel)), runtime.NumCPU(), processor(), time.Now().Format(time.DateOnly))
-	server, err := serverTable()
-	if err != nil {
-		return err
-	}
-	if fmt.Println(server); os.Getenv("BENCH") == "server" {
-		return nil
+	only := os.Getenv("BENCH")
+	for _, part := range []struct {
+		name  string
+		table func() (string, error)
+	}{{"server", serverTable}, {"lists", listsTable}} {
+		if only == "lists" && part.name != only {
+			continue
+		}
+		text, err := part.table()
+		if err != nil {
+			return err
+		}
+		fmt.Println(text)
+		if only == part.name {
+			return nil
+		}
 	}
 	start, err := startGoals(golem)
 	if err != nil {

@@ -29,27 +29,54 @@ func serverTable() (string, error) {
 
 // serverText makes the table of the benchmark's output.
 func serverText(said string) string {
-	if medianOf(said, "golem", "ms/first") == 0 {
+	if medianOf(said, "Server/golem", "ms/first") == 0 {
 		return "The real server is not measured: it needs a test host, which only root can boot.\n"
 	}
 	text := "| a real server | bare commands, ms | golem / bare | Ansible / bare | goal | reached |\n|---|---:|---:|---:|---:|---|\n"
 	for _, r := range serverRuns {
-		bare, ansible := medianOf(said, "bare", r.unit), "–"
-		if took := medianOf(said, "Ansible", r.unit); took > 0 {
+		bare, ansible := medianOf(said, "Server/bare", r.unit), "–"
+		if took := medianOf(said, "Server/Ansible", r.unit); took > 0 {
 			ansible = fmt.Sprintf("%.1f", took/bare)
 		}
-		golem := medianOf(said, "golem", r.unit) / bare
+		golem := medianOf(said, "Server/golem", r.unit) / bare
 		text += fmt.Sprintf("| %s | %.0f | %.1f | %s | ≤ %g | %s |\n", r.name, bare, golem, ansible, r.goal, yesNo(golem <= r.goal))
 	}
 	return text
 }
 
-// medianOf returns the median of a tool's figures with a unit; 0 if it has none.
-func medianOf(said, tool, unit string) float64 {
+// listsTable measures nginx alone, on a host whose apt has all of Debian's lists.
+func listsTable() (string, error) {
+	said, err := goTool("test", "golem/e2e/packages", "-vet=off", "-run", "^$", "-bench", "^BenchmarkDebiansLists$", "-benchtime", "3x")
+	if err != nil {
+		return "", err
+	}
+	return listsText(said), nil
+}
+
+// listsText makes the table of the benchmark's output.
+func listsText(said string) string {
+	figure := func(unit string) float64 { return medianOf(said, "DebiansLists", unit) }
+	if figure("wall/first") == 0 {
+		return "Debian's lists are not measured: that needs " + needsHost + ", and this machine's apt to have them.\n"
+	}
+	text := "| `apt \"nginx\"`, with Debian's lists | bare commands, ms | golem / bare | in processor time | goal | reached |\n" +
+		"|---|---:|---:|---:|---:|---|\n"
+	for _, r := range serverRuns {
+		run := strings.TrimPrefix(r.unit, "ms/")
+		if wall := figure("wall/" + run); wall > 0 {
+			text += fmt.Sprintf("| %s | %.0f | %.1f | %.1f | ≤ %g | %s |\n",
+				r.name, figure("bare-ms/"+run), wall, figure("cpu/"+run), r.goal, yesNo(wall <= r.goal))
+		}
+	}
+	return text
+}
+
+// medianOf returns the median of a benchmark's figures with a unit; 0 if it has none.
+func medianOf(said, benchmark, unit string) float64 {
 	var all []float64
 	for line := range strings.Lines(said) {
 		words := strings.Fields(line)
-		if at := slices.Index(words, unit); at > 0 && strings.HasPrefix(line, "BenchmarkServer/"+tool) {
+		if at := slices.Index(words, unit); at > 0 && strings.HasPrefix(line, "Benchmark"+benchmark) {
 			if figure, err := strconv.ParseFloat(words[at-1], 64); err == nil {
 				all = append(all, figure)
 			}

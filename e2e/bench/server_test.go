@@ -21,3 +21,12 @@ BenchmarkServer/Ansible-2 1  9 ns/op  8000 ms/change  20000 ms/first  7000 ms/id
 		}
 	}
 }
+
+func TestTheTableOfDebiansListsJudgesByTheClock(t *testing.T) {
+	text := listsText("BenchmarkDebiansLists-2 3 9 ns/op 1000 bare-ms/destroy 3000 bare-ms/first " +
+		"1.900 cpu/destroy 1.600 cpu/first 2.100 wall/destroy 1.400 wall/first\n")
+	want := "|\n| first apply | 3000 | 1.4 | 1.6 | ≤ 1.5 | yes |\n| destroy | 1000 | 2.1 | 1.9 | ≤ 2 | no |\n"
+	if !strings.HasSuffix(text, want) {
+		t.Errorf("the table is\n%s", text)
+	}
+}

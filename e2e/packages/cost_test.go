@@ -2,8 +2,6 @@ package packages
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -120,24 +118,6 @@ func BenchmarkPackages(b *testing.B) {
 		again += often(m, b, "golem apply --auto-approve "+machine.Site)
 	}
 	b.ReportMetric(float64(again)/float64(query), "again/dpkg-query")
-}
-
-// withDebiansLists gives the machine the package lists of all of Debian, from this machine's own apt: how
-// long apt takes depends on them. Nothing can be fetched.
-func withDebiansLists(m *machine.Machine, b *testing.B) {
-	mirrors := machine.OwnMirrors()
-	if len(mirrors) == 0 {
-		b.Skip("this machine's apt has no lists of " + machine.Suite)
-	}
-	files, err := filepath.Glob("/var/lib/apt/lists/*_dists_" + machine.Suite + "_*")
-	m.Check(err)
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		m.Check(err)
-		m.Write(file, string(data))
-	}
-	m.Write("/etc/apt/sources.list", "deb [trusted=yes] "+mirrors[0]+" "+machine.Suite+" main\n")
-	m.Must("apt-get", "check")
 }
 
 // BenchmarkPlanPostgreSQL times the plan of one package that brings dozens, as a ratio to one simulation of
