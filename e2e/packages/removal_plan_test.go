@@ -1,0 +1,126 @@
+package packages
+
+import (
+	"strings"
+	"testing"
+
+	"golem/e2e/internal/harness"
+	"golem/e2e/internal/machine"
+)
+
+// TestThePlanOfARemovalIsTrue has one host for rules of what a plan says will stay, and of accounts that others came to use.
+func TestThePlanOfARemovalIsTrue(t *testing.T) {
+	t.Parallel()
+	machine.Boot(t).Rules(
+		machine.Rule{Name: "AGroupWithMembersOfOthersStays", Test: testAGroupWithMembersOfOthersStays},
+		machine.Rule{Name: "AUserThatACronJobNamesStays", Test: testAUserThatACronJobNamesStays},
+		machine.Rule{Name: "ADirectoryThatAScriptEmptiesIsNotSaidToStay", Test: testADirectoryThatAScriptEmptiesIsNotSaidToStay},
+		machine.Rule{Name: "ADirectoryWithAManagedConffileIsNotSaidToStay", Test: testADirectoryWithAManagedConffileIsNotSaidToStay},
+		machine.Rule{Name: "EachNoteStandsAtItsPackage", Test: testEachNoteStandsAtItsPackage},
+		machine.Rule{Name: "CannotBeUndoneHasOnlyWhatWillStay", Test: testCannotBeUndoneHasOnlyWhatWillStay},
+	)
+}
+
+func testAGroupWithMembersOfOthersStays(t *testing.T, m *machine.Machine) {
+	p := toy{name: "grpd", traits: []string{"account"}, sloppy: true}.version(1)
+	p.Postinst += "getent group shared >/dev/null || addgroup --quiet --system shared\n"
+	m.Repo(p)
+	m.Declare(aptBlock("grpd", false))
+	m.Apply()
+	group := m.Sh("useradd joiner; usermod -aG shared joiner; getent group shared")
+	said := m.Destroy().Stdout
+	harness.Says(t, m.Sh("getent group shared || true"), group)
+	if !saysItStays(said, "shared") {
+		t.Errorf("the plan does not say that the group shared stays:\n%s", said)
+	}
+	if m.Run("id", "grpd").Code == 0 {
+		t.Errorf("the user grpd, which nothing uses, stayed:\n%s", said)
+	}
+}
+
+func testAUserThatACronJobNamesStays(t *testing.T, m *machine.Machine) {
+	m.Repo(toy{name: "jobd", traits: []string{"account"}, sloppy: true}.version(1))
+	m.Declare(aptBlock("jobd", false))
+	m.Apply()
+	m.Write("/etc/cron.d/mine", "17 * * * * jobd /bin/true\n")
+	user := m.Must("id", "jobd")
+	said := m.Destroy().Stdout
+	harness.Says(t, m.Sh("id jobd || true"), user)
+	saysNot(t, said, "jobd goes")
+	if !saysItStays(said, "/etc/cron.d/mine") {
+		t.Errorf("the plan does not say that jobd stays for its cron job:\n%s", said)
+	}
+}
+
+// goesUnannounced destroys, and wants a directory gone of which the plan did not say that it stays. "may stay" is true.
+func goesUnannounced(t *testing.T, m *machine.Machine, dir string) {
+	t.Helper()
+	said := m.Destroy().Stdout
+	if m.Exists(dir) {
+		t.Errorf("%s stayed:\n%s", dir, said)
+	}
+	saysNot(t, said, dir+" stays")
+}
+
+// testADirectoryThatAScriptEmptiesIsNotSaidToStay has a package like molly-guard, which diverts a program into its own directory.
+func testADirectoryThatAScriptEmptiesIsNotSaidToStay(t *testing.T, m *machine.Machine) {
+	const divert = "dpkg-divert --package guard --divert /usr/lib/guard/stop --rename "
+	m.Repo(
+		machine.Package{Name: "stop", Files: map[string]string{"/usr/sbin/stop": "#!/bin/sh\necho stopped\n"}},
+		machine.Package{
+			Name:    "guard",
+			Files:   map[string]string{"/usr/sbin/stop": "#!/bin/sh\necho sure?\n", "/usr/lib/guard/guard": "#!/bin/sh\n"},
+			Preinst: "mkdir -p /usr/lib/guard\n" + divert + "--add /usr/sbin/stop\n",
+			Postrm:  "[ \"$1\" != remove ] || " + divert + "--remove /usr/sbin/stop\n",
+		},
+	)
+	byHand(m, "install stop")
+	m.Declare(aptBlock("guard", false))
+	m.Apply()
+	goesUnannounced(t, m, "/usr/lib/guard")
+	harness.Says(t, m.Must("stop"), "stopped")
+}
+
+func testADirectoryWithAManagedConffileIsNotSaidToStay(t *testing.T, m *machine.Machine) {
+	web := toy{name: "webd", traits: []string{"conffile"}}
+	m.Repo(web.version(1))
+	m.Declare(aptBlock("webd", false) + "file \"/etc/webd/webd.conf\" { content = \"port = 2\\n\" }\n")
+	m.Apply()
+	m.Repo(web.version(2))
+	byHand(m, "dist-upgrade")
+	goesUnannounced(t, m, "/etc/webd")
+}
+
+func testEachNoteStandsAtItsPackage(t *testing.T, m *machine.Machine) {
+	names := []string{"queued", "proxyd"}
+	scroll := ""
+	for _, name := range names {
+		m.Repo(keeper(name).version(1))
+		scroll += aptBlock(name, false)
+	}
+	m.Declare(scroll)
+	m.Apply()
+	plan := m.Plan("--destroy")
+	for i, name := range names {
+		own := ""
+		for _, entry := range planEntries(plan) {
+			if strings.HasPrefix(entry, "- apt:"+name+" ") {
+				own = entry
+			}
+		}
+		harness.Says(t, own, "the user "+name+" goes")
+		saysNot(t, own, names[1-i])
+	}
+}
+
+func testCannotBeUndoneHasOnlyWhatWillStay(t *testing.T, m *machine.Machine) {
+	found := m.Print()
+	m.Declare(aptBlock("nginx-light", false))
+	m.Apply()
+	plan := strings.Join(planEntries(m.Destroy().Stdout), "\n")
+	m.Same("after destroy", found)
+	saysNot(t, strings.ToLower(plan), "cannot be undone")
+	if n := strings.Count(plan, "/var/lib/nginx"); n > 1 {
+		t.Errorf("the plan speaks of /var/lib/nginx %d times:\n%s", n, plan)
+	}
+}
