@@ -80,6 +80,7 @@ func settleRemoval(w *port.World, v view, to target, held *Held, rules changeset
 	if len(s.allStops()) > 0 {
 		to.Reason = port.JoinReasons(to.Reason, s.back.MayRemain())
 	}
+	to.Reason = port.JoinReasons(to.Reason, s.back.PackageNotes())
 	to.Irreversible = slices.Concat(to.Irreversible, s.back.Remains())
 	if s.packages != nil {
 		to.Irreversible = append(to.Irreversible, s.packages.remains()...)

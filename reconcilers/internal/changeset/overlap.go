@@ -125,7 +125,7 @@ func (pl *planner) handOver() {
 			if q.After = pl.beneath(p, q.After); k > 0 {
 				q.Before = pl.beneath(p, q.Before)
 			} else if v := pl.inheritedBy(h.owner).revert(p, q.Before); !v.foreign {
-				q.Before, q.LinkBefore = v.to, p.LinkBefore
+				q.Before, q.LinkBefore, q.Note = v.to, p.LinkBefore, p.Note
 			}
 			if k == len(newer)-1 && pl.now[at].SameContent(p.After) && !IsAccounts(at) {
 				q.After = pl.beneath(p, pl.now[at]) // the program wrote last, in a later run
@@ -225,6 +225,7 @@ func Compose(h *host.Host, blobs host.Blobs, earlier, later []Path) []Path {
 			if v.to.Hash != q.Before.Hash || v.to.Type != q.Before.Type {
 				q.Packed = p.Packed && v.to.Hash == p.Before.Hash
 			}
+			q.Note = p.Note
 			q.Before, q.LinkBefore, q.Seq, q.Package = v.to, p.LinkBefore, p.Seq, cmp.Or(q.Package, p.Package)
 			if q.After.Hash == p.After.Hash && q.After.Blob == "" {
 				q.After.Blob = p.After.Blob

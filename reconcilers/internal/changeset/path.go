@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/original"
 	"golem/reconcilers/swap"
 )
 
@@ -29,6 +30,8 @@ type Path struct {
 	InPlace bool `json:"in_place,omitempty"`
 	// Package is the package that ships the path; "" for none.
 	Package string `json:"package,omitempty"`
+	// Note says which package shipped the original when the program changed it; nil for none, and in older records.
+	Note *original.Note `json:"note,omitempty"`
 
 	// Take is a file of golem's own with the bytes of After. Put moves it in place, where the file system can.
 	Take string `json:"-"`

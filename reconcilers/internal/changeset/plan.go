@@ -76,10 +76,13 @@ type Return struct {
 	Handed map[string][]Path
 	// Edited lists the files of the set whose content somebody changed since, except logs and caches.
 	Edited []string
+	// Updated lists the files that get the version which their package held back, in the place of their original.
+	Updated []string
 	// Dirs are the directories of the program, topmost only.
 	Dirs []string
 
 	set     []Path
+	remarks []string // on the originals that packages ship
 	merged  []string // the files that others changed since, and that stay
 	rules   Rules
 	reasons map[host.Bytes]string // of Foreign
@@ -111,7 +114,8 @@ type planner struct {
 	extras []extra              // in the program's directories, and not of the set
 	heirs  map[Account]string   // the set that each staying account passes to
 
-	runtimeDirs []string // in /run, that others use; nil until isInUse needs them
+	followed    map[string]bool // the paths whose original is their package's of today
+	runtimeDirs []string        // in /run, that others use; nil until isInUse needs them
 }
 
 func newPlanner(w *port.World, set []Path, rules Rules) *planner {
@@ -119,6 +123,7 @@ func newPlanner(w *port.World, set []Path, rules Rules) *planner {
 		reverter: reverter{h: w.Host, blobs: w.Blobs, keeps: rules.KeepsEntry}, w: w, dirs: w.Host.NewDirs(),
 		Return: &Return{set: set, rules: rules, reasons: map[host.Bytes]string{}, Handed: map[string][]Path{}},
 		own:    Index(set), now: make(map[string]host.Node, len(set)), to: map[string]host.Node{}, shared: holders(rules.Others),
+		followed: map[string]bool{},
 	}
 }
 
@@ -126,7 +131,7 @@ func newPlanner(w *port.World, set []Path, rules Rules) *planner {
 func Plan(w *port.World, set []Path, rules Rules) (*Return, error) {
 	pl := newPlanner(w, set, rules)
 	defer pl.dirs.Close()
-	for _, phase := range []func() error{pl.look, pl.findData, pl.undoFiles, pl.undoExtras, pl.undoUnitLinks, pl.keepFullDirs, pl.undoAccounts} {
+	for _, phase := range []func() error{pl.look, pl.followPackages, pl.findData, pl.undoFiles, pl.undoExtras, pl.undoUnitLinks, pl.keepFullDirs, pl.undoAccounts} {
 		if err := phase(); err != nil {
 			return nil, err
 		}
@@ -209,7 +214,8 @@ func (pl *planner) undoFiles() error {
 		p := &pl.set[i]
 		at, now := string(p.Path), pl.now[string(p.Path)]
 		switch {
-		case IsAccounts(at) || pl.leaves(p) || pl.rules.Regenerated[at]:
+		case pl.followed[at], pl.rules.Regenerated[at]:
+		case IsAccounts(at) || pl.leaves(p):
 		case pl.staysAsData(p):
 			pl.change(at, withoutPrivileges(p, now))
 		case len(pl.newer(p)) > 0:
@@ -375,7 +381,7 @@ func (pl *planner) finish() {
 		now := pl.now[at]
 		isChanged := now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before)
 		isTools := IsTable(at) || pathclass.IsPassing(at) || (pathclass.ToolNotes.Has(at) && !pathclass.ToolWritten.Has(at))
-		stays := !pl.goes(at) && !pl.inData(at)
+		stays := !pl.goes(at) && !pl.inData(at) && !pl.followed[at]
 		if isChanged && stays && !isTools {
 			pl.merged = append(pl.merged, at)
 		}

@@ -141,5 +141,5 @@ func keepOriginal(w *port.World, store port.Store, p *Path) error {
 		return err
 	}
 	p.Before = host.Stored(p.Before)
-	return nil
+	return NoteOrigin(w, p)
 }

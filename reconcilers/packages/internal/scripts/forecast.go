@@ -161,6 +161,9 @@ func (f *forecaster) tellUndo() error {
 		f.told.vanishing[string(p.Path)] = p.Before.Type == host.Dir && p.After.Type == host.Absent
 	}
 	r.Data = slices.DeleteFunc(r.Data, func(d changeset.Data) bool { return slices.Contains(f.verdict.stays, d) })
+	if notes := r.PackageNotes(); notes != "" {
+		f.noteOf(f.Leader).Reason += "; " + notes
+	}
 	shares, err := f.share(group, r)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/original"
 	"golem/reconcilers/internal/watch"
 )
 
@@ -24,11 +25,17 @@ type rewrite struct {
 }
 
 // findRewrites compares the log of a removal with the change set.
-func (r *reversal) findRewrites(log *watch.Log) rewrite {
+func (r *reversal) findRewrites(log *watch.Log) (rewrite, error) {
 	found := rewrite{map[string]bool{}, map[string]host.Node{}, map[string][]changeset.Path{}}
 	own := changeset.Index(r.set)
 	for _, s := range spansOf(log.Changes) {
 		p := own[s.Path]
+		if gaveBack, err := r.gaveNewerBack(s, p); err != nil {
+			return found, err
+		} else if gaveBack {
+			found.regenerated[s.Path] = true
+			continue
+		}
 		isRewritten := s.Before.Type == host.File && s.After.Type == host.File && !changeset.IsTable(s.Path)
 		if p == nil || !isRewritten || r.goesWhole(p) {
 			continue
@@ -48,7 +55,18 @@ func (r *reversal) findRewrites(log *watch.Log) rewrite {
 			found.regenerated[s.Path] = true
 		}
 	}
-	return found
+	return found, nil
+}
+
+// gaveNewerBack reports whether a script put another package's file back that was upgraded meanwhile, as the end of a diversion
+// does. p is its path in the change set, or nil.
+func (r *reversal) gaveNewerBack(s *span, p *changeset.Path) (bool, error) {
+	if p == nil || p.Made() || s.After.Type != host.File {
+		return false, nil
+	}
+	a, err := p.Today(r.w, s.After)
+	isUpgraded := r.db.Packages[a.Package] != nil && r.installTime(a.Package) >= r.since
+	return a.Fate == original.Replaced && isUpgraded && !s.After.SameContent(p.Before), err
 }
 
 // applyTo returns a change set as the rewrites leave it.

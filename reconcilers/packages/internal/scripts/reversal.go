@@ -68,7 +68,10 @@ func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Retur
 	if err := r.removeDeadAlternatives(); err != nil {
 		return nil, nil, err
 	}
-	rewrites := r.findRewrites(log)
+	rewrites, err := r.findRewrites(log)
+	if err != nil {
+		return nil, nil, err
+	}
 	wrong, err := r.sortOut(spansOf(changes), after.shipped)
 	if err != nil {
 		return nil, nil, err

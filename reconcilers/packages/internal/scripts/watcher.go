@@ -135,6 +135,9 @@ func (t *watcher) load(resource string, changes []watch.Change) ([]changeset.Pat
 				return nil, err
 			}
 			p.Before = host.Stored(p.Before)
+			if err := changeset.NoteOrigin(t.w, &p); err != nil {
+				return nil, err
+			}
 		}
 		paths[i] = p
 	}
