@@ -100,13 +100,14 @@ func (b *batch) workOut() error {
 		return nil
 	}
 	if bad := b.db.Unfinished(); len(bad) > 0 && !b.recovering {
+		var err error = &UnfinishedError{bad}
 		if locked := apt.Locked(b.w.Host); locked != nil { // another program is at work on them
-			if !b.w.Applying {
-				return unavailable(locked, nil)
-			}
-			return locked
+			err = locked
 		}
-		return &UnfinishedError{bad}
+		if !b.w.Applying {
+			return unavailable(err, nil)
+		}
+		return err
 	}
 	if slices.ContainsFunc(b.turns, (*turn).isOpen) {
 		b.leaveOpen()

@@ -277,3 +277,21 @@ func TestARemovalCanBeRolledBack(t *testing.T) {
 		wantSame(t, h, before)
 	})
 }
+
+func TestAHalfConfiguredPackageStopsOnlyTheLeavesThatNeedApt(t *testing.T) {
+	h := watchedHost(t, Pkg("app", "1.0").With(keeper...), Pkg("other", "1.0"))
+	note := func(text string) []*scrolls.Glyph { return []*scrolls.Glyph{FileGlyph("/etc/note", text)} }
+	h.MustApply(t, Leaves(note("first"), WantsOf("app").Glyphs()))
+	byHand(t, h, "install", "other")
+	h.Machine.Packages["other"].Status = "half-configured"
+	if err := h.Machine.Save(); err != nil {
+		t.Fatal(err)
+	}
+	report, err := h.Apply(Leaves(note("second")), "run")
+	if err != nil || !report.Partial() {
+		t.Fatalf("the apply was not partial: %v", err)
+	}
+	Says(t, ReportText(t, report), "other (install ok half-configured)")
+	h.Content(t, "/etc/note", "second")
+	h.Content(t, "/etc/app.d/key", "key 1\n")
+}
