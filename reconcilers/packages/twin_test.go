@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -107,7 +108,8 @@ func (w *twinned) upgrade(renamed bool) {
 	})
 }
 
-// apply runs golem, and fails unless the files that tools write are as those would write them.
+// apply runs golem, and fails unless the files that tools write are as those would write them, and the journal has
+// all bytes that went.
 func (w *twinned) apply(s *scrolls.Scroll) {
 	t, before := w.t, w.host.Print(w.t)
 	report := w.host.MustApply(t, s)
@@ -121,8 +123,15 @@ func (w *twinned) apply(s *scrolls.Scroll) {
 	if strings.Count(now[fake.DiversionsFile], "\n")%3 != 0 {
 		t.Fatalf("dpkg cannot read its diversions: %q", now[fake.DiversionsFile])
 	}
-	backups := w.host.Backups(t)
+	backups, journal := w.host.Backups(t), w.host.Reader(t)
+	defer journal.Close()
 	for at, text := range before {
+		isShipped := strings.HasPrefix(at, "/usr/bin/")
+		if strings.HasPrefix(at, "/") && now[at] != text && !isShipped {
+			if _, err := journal.ReadBlob(host.FileNode([]byte(text)).Hash); err != nil {
+				t.Fatalf("the journal lacks what %s held: %v", at, err)
+			}
+		}
 		isLost := strings.HasSuffix(at, "/key") && now[at] != text && !slices.Contains(backups, text)
 		if isLost {
 			t.Fatalf("%s is gone, and not in the backups", at)
