@@ -200,10 +200,15 @@ func TestLawPackagesTwoLineages(t *testing.T) {
 	})
 }
 
-// killedAt applies a scroll with a golem that dies at its n-th change, or dies with an
+// killedAt applies a scroll; nil is a destroy. See killedIn.
+func killedAt(h *PkgHost, t Tester, s *scrolls.Scroll, n int, way string) (at string) {
+	return killedIn(h, t, apply.Options{Scroll: s, Lineage: "law", Destroy: s == nil}, n, way)
+}
+
+// killedIn makes a run with a golem that dies at its n-th change, or dies with an
 // apt that dies at the n-th part of its work, or sees apt die there. It says where; ""
 // if the run ended before.
-func killedAt(h *PkgHost, t Tester, s *scrolls.Scroll, n int, way string) (at string) {
+func killedIn(h *PkgHost, t Tester, o apply.Options, n int, way string) (at string) {
 	host, err := theHost.OpenHost(h.RootDir)
 	if err != nil {
 		t.Fatal(err)
@@ -254,10 +259,9 @@ func killedAt(h *PkgHost, t Tester, s *scrolls.Scroll, n int, way string) (at st
 			h.Note(&apply.Report{Plan: approved})
 		}
 	}()
-	_, _ = apply.Run(context.Background(), apply.Options{
-		Scroll: s, Lineage: "law", Journal: journal, Host: host, HostName: "law", Destroy: s == nil,
-		Approve: func(p *plan.Plan) (bool, error) { approved = p; return true, nil },
-	})
+	o.Journal, o.Host, o.HostName = journal, host, "law"
+	o.Approve = func(p *plan.Plan) (bool, error) { approved = p; return true, nil }
+	_, _ = apply.Run(context.Background(), o)
 	return at
 }
 

@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -215,7 +216,11 @@ func (t *watcher) undo(w *port.World, author string, set []changeset.Path, rules
 		return nil, err
 	}
 	names := changeset.Names(done.Paths)
-	err = watch.Record(w.Host, t.log, author, names, func() error { return done.Do(t.ctx, w, t.keeper()) })
+	logged := slices.Clone(names)
+	for _, p := range done.Paths { // no step has these names, and a kill may leave them behind
+		logged = append(logged, path.Join(path.Dir(string(p.Path)), p.Temp))
+	}
+	err = watch.Record(w.Host, t.log, author, logged, func() error { return done.Do(t.ctx, w, t.keeper()) })
 	if err == nil && slices.ContainsFunc(names, host.HoldsUnits) {
 		w.Host.UnitFilesChanged = true
 		err = systemd.RereadFiles(t.ctx, w)
