@@ -1,9 +1,6 @@
 package packages
 
-import (
-	"golem/reconcilers/internal/dpkg"
-	"golem/reconcilers/port"
-)
+import "golem/reconcilers/port"
 
 // The hooks that this package implements.
 var (
@@ -16,7 +13,4 @@ var (
 	_ port.Teller          = Reconciler{}
 	_ port.ChangeLister    = Reconciler{}
 	_ port.Adopter         = Reconciler{}
-
-	_ port.Sight         = dpkg.State{}
-	_ port.Fingerprinter = dpkg.State{}
 )

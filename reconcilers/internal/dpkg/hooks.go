@@ -1,0 +1,9 @@
+package dpkg
+
+import "golem/reconcilers/port"
+
+// The hooks that this package implements.
+var (
+	_ port.Sight         = State{}
+	_ port.Fingerprinter = State{}
+)
