@@ -25,7 +25,7 @@ func (d *Diagnostics) Error() string {
 	for _, one := range d.All {
 		told := *one
 		told.Detail = d.detail(one)
-		lines = append(lines, told.Error())
+		lines = append(lines, strings.TrimPrefix(told.Error(), "<nil>: ")) // hcl's name for no place
 	}
 	return strings.Join(lines, "\n")
 }
