@@ -57,11 +57,13 @@ func TestAPlansFirstAndLastLinesSumItUp(t *testing.T) {
 		{"nothing to roll back", 3, 2, 2, nil, "revision 3 · rolls back to revision 2", "No changes. 2 glyphs match revision 2."},
 		{"the first run", 0, 0, 0, []port.Change{stops, creates, creates}, "first revision", "Plan: 2 to create, 1 to stop."},
 		{
-			"the host and the journal", 3, 0, 2, []port.Change{creates, records},
+			"the host and the journal", 3, 0, 2,
+			[]port.Change{creates, records},
 			"revision 3 → 4", "Plan: 1 to create. 1 is only recorded, 2 are unchanged.",
 		},
 		{
-			"only the journal", 3, 0, 0, []port.Change{records, records},
+			"only the journal", 3, 0, 0,
+			[]port.Change{records, records},
 			"revision 3 → 4", "Plan: nothing changes on the host. 2 glyphs are only recorded.",
 		},
 	} {
