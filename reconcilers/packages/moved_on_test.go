@@ -295,3 +295,18 @@ func TestAHalfConfiguredPackageStopsOnlyTheLeavesThatNeedApt(t *testing.T) {
 	h.Content(t, "/etc/note", "second")
 	h.Content(t, "/etc/app.d/key", "key 1\n")
 }
+
+func TestAnEntryThatAPurgeByHandRemovedDoesNotComeBack(t *testing.T) {
+	t.Parallel()
+	for _, habit := range []fake.Habit{fake.Diverts, fake.WritesIndex, fake.TidiesLine} {
+		t.Run(string(habit), func(t *testing.T) {
+			h := watchedHost(t, Pkg("alder", "1.0").With(habit), Pkg("birch", "1.0").With(habit), Pkg("cedar", "1.0", "depends birch"))
+			found := h.Print(t)
+			h.MustApply(t, WantsOf("alder", "cedar"))
+			byHand(t, h, "purge", "alder")
+			h.MustApply(t, WantsOf("alder", "cedar"))
+			destroy(t, h)
+			wantSame(t, h, found)
+		})
+	}
+}

@@ -41,7 +41,7 @@ func (r *reversal) findRewrites(log *watch.Log) (rewrite, error) {
 			continue
 		}
 		byGroup := !slices.ContainsFunc(s.parts, func(c watch.Change) bool { return !r.isAuthor(c.Author) })
-		if s.Before.SameContent(p.After) && (byGroup || r.isAlone) {
+		if s.Before.SameContent(p.After) && (byGroup || r.isAlone) && !r.isInterleaved(p) {
 			found.untouched[s.Path] = withoutSource(s.After)
 			continue
 		}

@@ -111,7 +111,7 @@ func (r *reversal) sortOut(spans []*span, shipped *shipment) ([]changeset.Path, 
 			s.After.Src = nil
 			made = append(made, changeset.Path{Path: host.Bytes(s.Path), Before: s.Before, After: s.After, Temp: swap.TempName()})
 		case p != nil && s.Before.SameContent(p.After):
-			if s.After.Type != host.Absent || !p.Made() {
+			if (s.After.Type != host.Absent || !p.Made()) && !r.isInterleaved(p) {
 				p.After, p.After.Src = s.After, nil
 			}
 			continue
@@ -129,6 +129,14 @@ func (r *reversal) sortOut(spans []*span, shipped *shipment) ([]changeset.Path, 
 		}
 	}
 	return r.watcher.load("", changes)
+}
+
+// isInterleaved reports whether a set that stays changed a file after the group first did. Its original then holds the group's
+// change, which only the change as it was recorded can take off.
+func (r *reversal) isInterleaved(p *changeset.Path) bool {
+	isLater := func(q changeset.Path) bool { return q.Path == p.Path && q.Seq > p.Seq }
+	hasLater := func(o changeset.Other) bool { return slices.ContainsFunc(o.Paths, isLater) }
+	return p.Before.Type == host.File && p.After.Type == host.File && slices.ContainsFunc(r.rules.Others, hasLater)
 }
 
 // isWrong reports whether golem takes a change of the scripts back. p is the path in the change set, or nil.
