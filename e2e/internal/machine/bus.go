@@ -59,7 +59,7 @@ func (m *Machine) askOnce(ctx context.Context, question func(*bus) error) error 
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }() // the answer is in, or the error is told
 	if err := conn.Auth(nil); err != nil {
 		return err
 	}
