@@ -312,7 +312,9 @@ func removeHome(ctx context.Context, w *port.World, store port.Store, m userChan
 	defer b.Close()
 	w.Dirs.Drop(now.MadeHome)
 	for _, f := range files {
-		if _, err := b.Run(ctx, []*swap.Replacement{{Path: f.Path, From: f.Node, To: host.Nothing(), Temp: swap.TempName(), MayStay: true}}); err != nil {
+		s := &swap.Replacement{Path: f.Path, From: f.Node, To: host.Nothing(), Temp: swap.TempName(), MayStay: true}
+		s.Known = f.Node.Hash // the skeleton's, or golem's keys
+		if _, err := b.Run(ctx, []*swap.Replacement{s}); err != nil {
 			return err
 		}
 	}

@@ -154,7 +154,8 @@ func (lingers) Enact(ctx context.Context, w *port.World, store port.Store, c sin
 	case unknown != nil && c.To.On:
 		return unknown
 	case unknown != nil: // logind knows no user by that name, and a new one would inherit the file
-		return w.PutFiles(ctx, port.KeeperFor(store, c.Step), []swap.PathNode{{Path: lingerDir + "/" + c.Resource, Node: host.Nothing()}}, func(string, host.Node) bool { return true })
+		file := swap.PathNode{Path: lingerDir + "/" + c.Resource, Node: host.Nothing()}
+		return w.PutFiles(ctx, port.KeeperFor(store, c.Step), []swap.PathNode{file}, swap.Exempt)
 	}
 	stays := loggedIn(w, uid)
 	if now != c.To {

@@ -114,6 +114,7 @@ func (Reconciler) Capture(_ context.Context, w *port.World, store port.Store, tu
 		}
 		for _, s := range k.replacements {
 			if k.hasArchiveBytes(k.paths[below(k.Resource, s.Path)], s.From) {
+				s.Known = s.From.Hash
 				continue
 			}
 			if err := w.StoreNode(store, s.Path, s.From); err != nil {

@@ -112,7 +112,7 @@ func (e *unedit) try(ctx context.Context, store port.Store, u swap.Reversal) (do
 			return false, err
 		}
 	}
-	s := &swap.Replacement{Path: u.Path, From: now, To: want, Temp: u.Temp, Edits: true}
+	s := &swap.Replacement{Path: u.Path, From: now, To: want, Temp: u.Temp, Edits: true, Known: now.Hash} // the step has golem's lines
 	if s.Way() != swap.WayNone || len(lost) > 0 {
 		if err := e.run(ctx, store, b, s); err != nil {
 			return false, err

@@ -32,7 +32,7 @@ type Batch struct {
 	objects []string
 }
 
-// NewBatch makes a batch for some size replacements.
+// NewBatch makes a batch for some size replacements. Without a Keeper it saves nothing.
 func NewBatch(h *host.Host, blobs host.Blobs, keep Keeper, size int) *Batch {
 	return &Batch{Host: h, Dirs: h.NewDirs(), blobs: blobs, keep: keep, each: size <= 2, dirty: map[string]bool{}, made: map[string]string{}, owners: map[string]owner{}}
 }
@@ -40,10 +40,15 @@ func NewBatch(h *host.Host, blobs host.Blobs, keep Keeper, size int) *Batch {
 // Close lets go of the directories that the batch holds open.
 func (b *Batch) Close() { b.Dirs.Close() }
 
-// Run makes all new objects beside their targets and syncs them, then moves them in, in order, and
-// syncs again. It stops at the first error and returns which replacement failed. The caller then
-// undoes what was done.
+// Run saves the bytes that would be lost (door.go). It makes all new objects beside their targets and
+// syncs them, then moves them in, in order, and syncs again. It stops at the first error and returns
+// which replacement failed. The caller then undoes what was done.
 func (b *Batch) Run(ctx context.Context, all []*Replacement) (failed int, err error) {
+	for i, s := range all {
+		if err := b.admit(s); err != nil {
+			return i, err
+		}
+	}
 	for i, s := range all {
 		if err := ctx.Err(); err != nil {
 			return i, err

@@ -69,6 +69,17 @@ func (x *tree) must(err error) {
 	}
 }
 
+// captured is a journal that has the bytes of the original, as after a step's Capture.
+type captured struct{}
+
+func (captured) OpenBlob(hash string) (io.ReadCloser, int64, error) {
+	const text = "the original"
+	if hash != host.FileNode([]byte(text)).Hash {
+		return nil, 0, fs.ErrNotExist
+	}
+	return io.NopCloser(strings.NewReader(text)), int64(len(text)), nil
+}
+
 // keep is a Keeper.
 func (x *tree) keep(_ string, n host.Node, _ string, open func() (*os.File, error)) error {
 	if open == nil {
@@ -121,7 +132,7 @@ func (x *tree) plan(path string, to host.Node) *Replacement {
 }
 
 func (x *tree) run(all ...*Replacement) (failed int, err error) {
-	b := NewBatch(x.h, host.NoBlobs{}, x.keep, len(all))
+	b := NewBatch(x.h, captured{}, x.keep, len(all))
 	defer b.Close()
 	b.Timeout = time.Minute
 	return b.Run(context.Background(), all)

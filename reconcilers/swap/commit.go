@@ -193,7 +193,7 @@ func (b *Batch) letGo(dirfd int, name string, s *Replacement) error {
 		return fmt.Errorf("replace %s: %w: it is a %s", host.Quoted(s.Path), ErrMoved, was.Type)
 	}
 	if !seen && Keepable(was.Type) {
-		if err := b.keepOpen(dirfd, s.Temp, s.Path, was); err != nil {
+		if err := b.keepOpen(dirfd, s.Temp, s.Path, was, inTheWay); err != nil {
 			return err
 		}
 	}
@@ -236,16 +236,18 @@ func (b *Batch) putBack(dirfd int, name, path, temp string) error {
 const inTheWay = "was there when golem came to write, and was not what it had seen"
 
 // KeepAt keeps what stands at a path: n, as it was observed.
-func (b *Batch) KeepAt(path string, n host.Node) error {
+func (b *Batch) KeepAt(path string, n host.Node) error { return b.keepAt(path, n, inTheWay) }
+
+func (b *Batch) keepAt(path string, n host.Node, reason string) error {
 	fd, name, err := b.dirOf(path)
 	if err != nil {
 		return err
 	}
-	return b.keepOpen(fd, name, path, n)
+	return b.keepOpen(fd, name, path, n, reason)
 }
 
 // keepOpen keeps an object of an open directory. path is where it came from.
-func (b *Batch) keepOpen(dirfd int, name, path string, n host.Node) error {
+func (b *Batch) keepOpen(dirfd int, name, path string, n host.Node, reason string) error {
 	var open func() (*os.File, error)
 	if n.Type == host.File {
 		open = func() (*os.File, error) {
@@ -256,7 +258,7 @@ func (b *Batch) keepOpen(dirfd int, name, path string, n host.Node) error {
 			return os.NewFile(uintptr(fd), name), nil
 		}
 	}
-	return b.keep(path, n, inTheWay, open)
+	return b.keep(path, n, reason, open)
 }
 
 // writeOver writes new content into the inode that is there. The journal has the old content by now.

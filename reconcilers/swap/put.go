@@ -24,10 +24,11 @@ func (b *Batch) Put(ctx context.Context, path, temp string, decide func(s *Repla
 	if s.Way() == WayNone {
 		return nil
 	}
-	if s.losesUnknown() {
+	if s.losesUnknown() { // no step names these bytes, so a blob that the journal has by chance does not count
 		if err := b.KeepAt(path, now); err != nil {
 			return err
 		}
+		s.Known = now.Hash
 	}
 	_, err = b.Run(ctx, []*Replacement{s})
 	return err
@@ -42,11 +43,6 @@ func (s *Replacement) Write(content []byte, uid, gid int) {
 	}
 	s.To = host.WithContent(s.To, content)
 	s.To.Mtime = 0
-}
-
-// losesUnknown reports whether the replacement deletes or overwrites a file whose content is not Known.
-func (s *Replacement) losesUnknown() bool {
-	return s.From.Type == host.File && !s.From.SameContent(s.To) && s.From.Hash != s.Known
 }
 
 // ClearStale removes what a killed run left beside a path under a temporary name that only this path has.

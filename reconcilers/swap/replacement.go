@@ -6,6 +6,9 @@
 // if it is what the plan saw; anything else was made by someone else, and is kept in the journal
 // first.
 //
+// It is the one door for bytes that go (door.go): a file that is deleted or overwritten is in the journal first, whatever
+// the caller did. reconcilers/door_test.go fails for code that goes round it.
+//
 // A caller makes a Batch, and gives it Replacements (replacement.go). Batch.Run (batch.go) makes the
 // new objects (make.go, metadata.go), lets commands test them (validate.go), moves them in
 // (commit.go) and syncs (sync.go). Batch.Put (put.go) does that for one path that it observes itself.
@@ -49,7 +52,8 @@ type Replacement struct {
 	// Edits says that To was made of the bytes of From. If others wrote to the path since, their bytes
 	// stay there, and the replacement fails.
 	Edits bool
-	// Known is the hash of content that golem can make again for this path, so that it needs no backup.
+	// Known is the hash of content that needs no blob of its own: the journal has it in another form, like a text of the
+	// step or an entry of an archive; a package ships it; or the plan listed it under "Cannot be undone".
 	Known string
 	// StreamOrder is the place of a file whose bytes come from a stream, like an archive.
 	StreamOrder int

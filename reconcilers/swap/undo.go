@@ -113,7 +113,7 @@ func (b *Batch) revertAll(all []Reversal, pick func(*Reversal, host.Node) bool) 
 
 // revert appends the replacement that leads a path from now to u.Before, if there is one. It makes the backups.
 func (b *Batch) revert(back []*Replacement, u Reversal, now host.Node) ([]*Replacement, error) {
-	s := &Replacement{Path: u.Path, From: now, To: u.Before, Temp: u.Temp, Known: u.After.Hash}
+	s := &Replacement{Path: u.Path, From: now, To: u.Before, Temp: u.Temp, Known: now.Hash} // golem's own, or kept below
 	switch {
 	case s.Way() == WayNone:
 		return back, nil
@@ -257,7 +257,7 @@ func (b *Batch) keepRaced(dirfd int, u Reversal, left host.Node) error {
 			return nil
 		}
 	}
-	return b.keepOpen(dirfd, u.Temp, u.Path, left)
+	return b.keepOpen(dirfd, u.Temp, u.Path, left, inTheWay)
 }
 
 // RemoveMade removes the directories that a step made, innermost first, where they are empty.
