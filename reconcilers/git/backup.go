@@ -1,18 +1,12 @@
 package git
 
 import (
-	"archive/tar"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"errors"
-	"io"
 	"os"
-	"path/filepath"
-	"strings"
-	"time"
+	"path"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 )
 
 // maxSingleBackups is how many files of a checkout become backups of their own. More go into one archive.
@@ -25,7 +19,7 @@ func (e editor) backUpWork(ctx context.Context, now Checkout, fetched string) er
 		return unreadable(e.dir, err)
 	}
 	if found.repository != "" || len(found.files) > maxSingleBackups {
-		return e.backUpWhole()
+		return e.backUpWhole("a checkout with local work, whose clone was undone")
 	}
 	for _, path := range found.files {
 		if err := e.backUp(path); err != nil {
@@ -59,53 +53,11 @@ func (e editor) displace(top string) error {
 }
 
 // backUpWhole backs up the checkout with its .git as one archive, under the checkout's path with ".tar".
-func (e editor) backUpWhole() (err error) {
-	scratch, err := e.w.Host.ScratchDir("git")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	f, err := os.Create(filepath.Join(scratch, "checkout.tar"))
+func (e editor) backUpWhole(reason string) (err error) {
+	n := host.Node{Type: host.File, Mode: 0o600, UID: e.w.Host.UID, GID: e.w.Host.GID}
+	n.Hash, n.Size, err = port.StoreTree(e.w.Host, e.store, e.dir, path.Base(e.dir), e.commonDir+"/"+loginFile)
 	if err != nil {
 		return host.Wrap(err, "back up", e.dir)
 	}
-	defer f.Close()
-	sum := sha256.New()
-	archive := tar.NewWriter(io.MultiWriter(f, sum))
-	if err = host.Walk(e.w, e.dir, func(path string, n host.Node) error { return e.pack(archive, path, n) }); err == nil {
-		err = archive.Close()
-	}
-	n := host.Node{Type: host.File, Mode: 0o600, UID: e.w.Host.UID, GID: e.w.Host.GID, Hash: hex.EncodeToString(sum.Sum(nil))}
-	if err == nil {
-		n.Size, err = f.Seek(0, io.SeekCurrent)
-	}
-	if err != nil {
-		return host.Wrap(err, "back up", e.dir)
-	}
-	return e.keep(e.dir+".tar", n, "a checkout with local work, whose clone was undone", func() (*os.File, error) { return os.Open(f.Name()) })
-}
-
-// pack adds one path to an archive.
-func (e editor) pack(archive *tar.Writer, path string, n host.Node) error {
-	kind, ok := map[host.Type]byte{host.File: tar.TypeReg, host.Dir: tar.TypeDir, host.Link: tar.TypeSymlink}[n.Type]
-	if !ok || path == e.commonDir+"/"+loginFile {
-		return nil
-	}
-	h := &tar.Header{
-		Typeflag: kind, Name: filepath.Base(e.dir) + strings.TrimPrefix(path, e.dir), Linkname: string(n.Target),
-		Mode: int64(n.Mode), Uid: n.UID, Gid: n.GID, ModTime: time.Unix(0, n.Mtime), Format: tar.FormatGNU,
-	}
-	if n.Type != host.File {
-		return archive.WriteHeader(h)
-	}
-	f, err := e.w.Host.OpenAt(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	h.Size = n.Size
-	if err = archive.WriteHeader(h); err == nil {
-		_, err = io.CopyN(archive, f, n.Size)
-	}
-	return err
+	return e.keep(e.dir+".tar", n, reason, nil)
 }

@@ -30,7 +30,7 @@ func (e editor) outerTemp() string {
 func (checkouts) Enact(ctx context.Context, w *port.World, store port.Store, c single.Change[Checkout]) error {
 	ctx = context.WithoutCancel(ctx) // on an interrupt, the step comes to its end first
 	w.Forget()
-	e, err := openEditor(ctx, w, port.KeeperFor(store, c.Step), c.Resource)
+	e, err := openEditor(ctx, w, journal{store, port.KeeperFor(store, c.Step)}, c.Resource)
 	if err != nil {
 		return err
 	}
@@ -61,8 +61,8 @@ func (checkouts) Enact(ctx context.Context, w *port.World, store port.Store, c s
 }
 
 // openEditor returns the editor of a path. It first settles the clone, move or removal that an earlier attempt left.
-func openEditor(ctx context.Context, w *port.World, keep swap.Keeper, dir string) (editor, error) {
-	e := editor{runner{w: w, dir: dir}, keep}
+func openEditor(ctx context.Context, w *port.World, j journal, dir string) (editor, error) {
+	e := editor{runner{w: w, dir: dir}, j}
 	for _, temp := range []string{e.outerTemp(), dir + "/" + innerTemp} {
 		if err := e.removeAll(temp); err != nil {
 			return e, err
@@ -83,7 +83,7 @@ func openEditor(ctx context.Context, w *port.World, keep swap.Keeper, dir string
 	}
 	submodules, err := e.submodules(ctx)
 	for _, s := range submodules {
-		if _, err := openEditor(ctx, w, keep, s.dir); err != nil {
+		if _, err := openEditor(ctx, w, j, s.dir); err != nil {
 			return e, err
 		}
 	}
@@ -116,7 +116,7 @@ func (e editor) clone(ctx context.Context, now, to Checkout) error {
 			return err
 		}
 	}
-	if err := (editor{r, e.keep}).create(ctx, to); err != nil {
+	if err := (editor{r, e.journal}).create(ctx, to); err != nil {
 		return err
 	}
 	if err := e.rename(temp, whole); err != nil {

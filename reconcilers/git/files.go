@@ -15,6 +15,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/linux"
+	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
 
@@ -70,7 +71,13 @@ func (r runner) holds(path string, want entry) (bool, error) {
 // An editor changes a checkout, and backs up the files that it displaces.
 type editor struct {
 	runner
-	keep swap.Keeper
+	journal
+}
+
+// A journal takes the bytes that an editor displaces.
+type journal struct {
+	store port.Store
+	keep  swap.Keeper
 }
 
 // write replaces a file of the repository, durably. Only the checkout's owner may read a new one.

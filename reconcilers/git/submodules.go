@@ -139,7 +139,7 @@ func (e editor) followSubmodule(ctx context.Context, s submodule, parent Checkou
 	if !isLocal(parent.Source) { // a server must not have golem clone the host's own files
 		online.env = append(online.env, "GIT_PROTOCOL_FROM_USER=0")
 	}
-	sub, to := editor{online.at(s.dir), e.keep}, now
+	sub, to := editor{online.at(s.dir), e.journal}, now
 	to.Commit, to.Submodules = s.commit, parent.Submodules.below(s.path)
 	if now.is() {
 		if now.Commit != to.Commit {
@@ -202,7 +202,7 @@ func (e editor) dropSubmodule(ctx context.Context, s submodule, undo bool) error
 		return err
 	}
 	empty := single.Change[Checkout]{From: Checkout{Commit: s.commit}, To: Checkout{Dir: &host.Node{}}}
-	if err := (editor{r, e.keep}).remove(ctx, now, empty); err != nil {
+	if err := (editor{r, e.journal}).remove(ctx, now, empty); err != nil {
 		return err
 	}
 	if err := e.unset(ctx, s.name+".url"); err != nil {

@@ -150,7 +150,7 @@ func RestoreKept(h *host.Host, blobs host.Blobs, k *state.Kept, path string) err
 		return err
 	}
 	if n.Type == host.Dir && n.Blob != "" && (now.Type == host.Absent || now.Type == host.Dir) {
-		return restoreTree(h, blobs, k, at.Real)
+		return RestoreTree(h, blobs, k, at.Real)
 	}
 	if now.Type != host.Absent {
 		return &OccupiedError{Path: at.Real, ID: k.ID}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -34,15 +35,23 @@ func KeepTree(w *World, store Store, step *state.Step, at, reason string) (state
 	if k.Run = step.Run; n.Type != host.Dir {
 		return k, store.Keep(k, func() (*os.File, error) { return w.Host.OpenAt(at) })
 	}
-	from, to := io.Pipe()
-	packed := &counter{Writer: to}
-	go func() { to.CloseWithError(pack(w.Host, at, packed)) }()
-	k.Blob, err = store.PutStream(from)
-	if from.CloseWithError(err); err != nil {
+	if k.Blob, k.Size, err = StoreTree(w.Host, store, at, "."); err != nil {
 		return k, err
 	}
-	k.Size = packed.n
 	return k, store.Keep(k, nil)
+}
+
+// StoreTree gives the journal a directory as one archive, and lists no backup. name is what the archive calls the directory.
+// The paths in without are left out.
+func StoreTree(h *host.Host, store Store, top, name string, without ...string) (hash string, size int64, err error) {
+	from, to := io.Pipe()
+	packed := &counter{Writer: to}
+	go func() { to.CloseWithError(pack(h, top, name, without, packed)) }()
+	hash, err = store.PutStream(from)
+	if from.CloseWithError(err); err != nil {
+		return "", 0, err
+	}
+	return hash, packed.n, nil
 }
 
 type counter struct {
@@ -55,19 +64,19 @@ func (c *counter) Write(p []byte) (int, error) {
 	return c.Writer.Write(p)
 }
 
-func pack(h *host.Host, top string, to io.Writer) error {
+func pack(h *host.Host, top, name string, without []string, to io.Writer) error {
 	out, dirs := tar.NewWriter(to), h.NewDirs()
 	defer dirs.Close()
 	names := map[[2]uint64]string{} // of files with several
 	err := host.Walk(dirs, top, func(at string, n host.Node) error {
-		if n.Type == host.Special {
-			return nil
+		if n.Type == host.Special || slices.Contains(without, at) {
+			return fs.SkipDir
 		}
 		header, err := headerOf(h, at, n)
 		if err != nil {
 			return err
 		}
-		header.Name = "." + at[len(top):]
+		header.Name = name + at[len(top):]
 		if n.Type == host.File && n.Links > 1 {
 			id := [2]uint64{n.Dev, n.Ino}
 			if first := names[id]; first != "" {
@@ -126,9 +135,9 @@ func RefillTree(h *host.Host, blobs host.Blobs, k *state.Kept) error {
 	return unpack(h, blobs, k, k.Path, func(header *tar.Header) (int, int) { return header.Uid, header.Gid })
 }
 
-// restoreTree writes a backup of a directory to a path where nothing stands, or an empty directory. It finds the owners by
+// RestoreTree writes a backup of a directory to a path where nothing stands, or an empty directory. It finds the owners by
 // name. An owner that is gone keeps its number, unless another account has that by now: then the files are root's.
-func restoreTree(h *host.Host, blobs host.Blobs, k *state.Kept, to string) error {
+func RestoreTree(h *host.Host, blobs host.Blobs, k *state.Kept, to string) error {
 	if names, err := h.ReadDir(to); err != nil {
 		return err
 	} else if len(names) > 0 {
