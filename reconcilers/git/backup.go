@@ -2,11 +2,13 @@ package git
 
 import (
 	"context"
+	"encoding/json"
 	"os"
 	"path"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/reconcilers/single"
 )
 
 // maxSingleBackups is how many files of a checkout become backups of their own. More go into one archive.
@@ -60,4 +62,32 @@ func (e editor) backUpWhole(reason string) (err error) {
 		return host.Wrap(err, "back up", e.dir)
 	}
 	return e.keep(e.dir+".tar", n, reason, nil)
+}
+
+// Capture saves a checkout that goes. Its source may have lost the commit, or be gone, when somebody wants it back.
+func (checkouts) Capture(_ context.Context, w *port.World, store port.Store, c single.Change[Checkout]) (err error) {
+	if !c.From.is() || c.To.is() {
+		return nil
+	}
+	c.From.Saved, _, err = port.StoreTree(w.Host, store, c.Resource, ".", c.Resource+"/"+lostAndFound)
+	c.Step.Inverse = host.Encode(c.From)
+	return host.Wrap(err, "save", c.Resource)
+}
+
+// savedFor returns the archive of the very checkout that a rollback asks for; "" if none of the steps that it undoes saved one.
+func savedFor(w *port.World, c single.Change[Checkout]) (string, error) {
+	for _, s := range w.StepsSince(Kind.Sort, c.Resource) {
+		if s.Before == nil || len(s.Before.Layers) == 0 || !Kind.SameContent(s.Before.Layers[0].Glyph, c.Glyph) {
+			continue
+		}
+		var was Checkout
+		if err := json.Unmarshal(s.Inverse, &was); len(s.Inverse) > 0 && err != nil {
+			return "", host.Wrap(err, "read the step on", c.Resource)
+		}
+		sameSource := was.Source == c.To.Source && was.PrivateLogin == c.To.PrivateLogin
+		if was.Saved != "" && was.Commit == c.To.Commit && sameSource && len(was.astray()) == 0 {
+			return was.Saved, nil
+		}
+	}
+	return "", nil
 }

@@ -35,6 +35,8 @@ type Checkout struct {
 
 	// Dir is an empty directory that is there in its place.
 	Dir *host.Node `json:"dir,omitempty"`
+	// Saved is the whole checkout as an archive in the journal. Only the inverse of a step that removes it has one.
+	Saved string `json:"blob,omitempty"`
 
 	other    string // what is there and is no checkout; "" for nothing
 	observed bool   // git read the checkout on the host; false for one that a plan only foresees
@@ -108,6 +110,7 @@ func readCheckout(ctx context.Context, w *port.World, path string) (Checkout, er
 
 // Compared takes a state of an older golem for one whose submodules follow.
 func (checkouts) Compared(c Checkout) any {
+	c.Saved = ""
 	if len(c.astray()) == 0 {
 		c.Submodules = nil
 	}

@@ -11,6 +11,7 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
+	"golem/state"
 )
 
 // A checkout is cloned and deleted under a temporary name, so that a crash leaves a whole checkout or none. That name is
@@ -95,6 +96,11 @@ func (e editor) cloneAs(ctx context.Context, now Checkout, c single.Change[Check
 	if e.runner, err = runnerFor(ctx, e.w, c.GlyphOf(), e.dir); err != nil {
 		return err
 	}
+	if !c.Reverse {
+		if c.To.Saved, err = savedFor(e.w, c); err != nil {
+			return err
+		}
+	}
 	if err := e.clone(ctx, now, c.To); err != nil {
 		return fmt.Errorf("clone %s: %w", sourceText(c.GlyphOf(), c.To), err)
 	}
@@ -128,8 +134,12 @@ func (e editor) clone(ctx context.Context, now, to Checkout) error {
 	return e.emptyTransit()
 }
 
-// create makes the editor's directory, with a durable checkout in it.
+// create makes the editor's directory, with a durable checkout in it: the one that the journal saved, or a new clone.
 func (e editor) create(ctx context.Context, to Checkout) error {
+	if to.Saved != "" {
+		defer e.w.Forget()
+		return port.RestoreTree(e.w.Host, e.w.Blobs, &state.Kept{Path: e.dir, Blob: to.Saved}, e.dir)
+	}
 	if err := e.mkdir(e.dir); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ var (
 	_ single.Verifier[Checkout]  = checkouts{}
 	_ single.Replanner[Checkout] = checkouts{}
 	_ single.Preparer[Checkout]  = checkouts{}
+	_ single.Capturer[Checkout]  = checkouts{}
 	_ single.Adopter             = checkouts{}
 	_ port.FileAdopter           = checkouts{}
 )

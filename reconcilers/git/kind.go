@@ -4,7 +4,8 @@
 // holds work, which work.go and worktree.go find. enact.go clones and removes, and move.go moves and recovers. repository.go
 // runs git, remote.go fetches, and login.go keeps passwords out of URLs. submodules.go does all that for submodules.
 //
-// A checkout never costs work: a planned step leaves work in place, and an undo backs it up first (backup.go).
+// A checkout never costs work: a planned step leaves work in place, and an undo backs it up first. A checkout that
+// goes is saved whole, for the undo and for a rollback (backup.go).
 package git
 
 import (

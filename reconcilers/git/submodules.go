@@ -201,6 +201,11 @@ func (e editor) dropSubmodule(ctx context.Context, s submodule, undo bool) error
 	if err != nil || !undo && (found.repository != "" || len(found.files) > 0) {
 		return err
 	}
+	if !undo { // its repository goes with it, and no step has that
+		if err := (editor{r, e.journal}).backUpWhole("a submodule that the checkout's new commit does not have"); err != nil {
+			return err
+		}
+	}
 	empty := single.Change[Checkout]{From: Checkout{Commit: s.commit}, To: Checkout{Dir: &host.Node{}}}
 	if err := (editor{r, e.journal}).remove(ctx, now, empty); err != nil {
 		return err
