@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"golem/e2e/steady"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
 	"golem/reconcilers/paths"
@@ -108,5 +109,34 @@ func TestSwapConformance(t *testing.T) {
 				return strings.Join(lines, "\n")
 			}
 		},
+	})
+}
+
+func TestAnUndoBacksUpAFileThatTookThePlaceOfSwapSpace(t *testing.T) {
+	t.Cleanup(steady.Cases(1, 1))
+	subject := suite.Subject{
+		Reconciler: SwapReconciler, InMemory: true,
+		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
+			"swap": func(*rapid.T) scrolls.Attrs { return scrolls.Attrs{"path": "/srv/swap", "size": "1M"} },
+		},
+		Host: func(b *suite.Bench) func() string {
+			write(b, fake.Swaps, fake.SwapsHead)
+			suite.Programs(b.World.Host, kernel(b))
+			return nil
+		},
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		b := suite.New(t, subject, &SwapKind)
+		defer b.Close()
+		made := b.Turn(nil, false)
+		b.Enact(made)
+		removed := b.Turn(made.Step.After, true)
+		b.Enact(removed)
+		const theirs = "somebody's data"
+		write(b, "/srv/swap", theirs)
+		b.Undo(removed.Step)
+		if saved := b.Store[host.FileNode([]byte(theirs)).Hash]; string(saved) != theirs || !hasSwap(b.World.Host, "/srv/swap") {
+			t.Fatalf("the journal has %q of the file, and swap space is back: %t", saved, hasSwap(b.World.Host, "/srv/swap"))
+		}
 	})
 }

@@ -257,6 +257,16 @@ func (swaps) Enact(ctx context.Context, w *port.World, store port.Store, c singl
 		if _, err := b.MakeAround(c.Resource); err != nil {
 			return err
 		}
+		if now.other != "" { // somebody's file took the place since; Put backs it up
+			err := b.Put(ctx, c.Resource, swap.TempNameAfter(c.Resource), func(s *swap.Replacement) {
+				if s.From.Type == host.File {
+					s.To = host.Nothing()
+				}
+			})
+			if err != nil {
+				return err
+			}
+		}
 		if err := makeFile(b, w.Host, c.Resource, c.To.Size, run); err != nil {
 			return err
 		}
