@@ -1,0 +1,129 @@
+package reconcilers
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// destroys has the names with which code can delete or overwrite bytes past swap.Batch.Run, or tell it that bytes need no
+// backup.
+var destroys = strings.Fields(`os.Remove os.RemoveAll os.Rename os.WriteFile os.Create os.Truncate host.Remove host.ReplaceFile
+	Unlink Unlinkat Rename Renameat Renameat2 Truncate Ftruncate O_WRONLY O_RDWR O_TRUNC Known PutFiles NoKeeper`)
+
+const scratchCalls = "os.Remove os.RemoveAll os.WriteFile os.Create O_WRONLY O_TRUNC "
+
+// pastTheDoor has the files and directories that may use some of those names, and why no bytes are lost by it.
+var pastTheDoor = []struct{ where, names, why string }{
+	{"swap host internal/linux", strings.Join(destroys, " "), "the door and its tools"},
+
+	{"fetch containers/create.go archives/enact.go internal/databases/drop.go packages", scratchCalls, "golem's scratch files"},
+	{"capture internal/watch", scratchCalls + "O_RDWR Renameat2", "golem's layers, logs and terminals"},
+	{"internal/systemd", "Renameat Unlinkat NoKeeper", "golem's own units; links that the step records"},
+	{"port/kept_tree.go", "Unlinkat Renameat", "a restore renames its own temporary file to a free name"},
+	{"internal/dpkg internal/passwd/lock.go", "O_RDWR", "locks"},
+	{"accounts/write.go", "host.Remove", "the locks and half-written files of a killed tool"},
+	{"containers/networkenact.go", "os.Remove", "an empty file"},
+	{"kernel/procsys.go command/boot.go", "os.WriteFile O_WRONLY O_TRUNC", "parameters of the kernel"},
+	{"repository/lists.go", "os.Remove", "apt's lists are a cache"},
+	{"mounts/swap.go", "host.Remove Renameat", "swap space that is out of use; any other file passes the door first"},
+	{"locales", "os.RemoveAll os.Rename", "localedef compiles a locale again; other files in it are backed up first"},
+	{"git/files.go", "os.RemoveAll host.Remove Renameat Renameat2 Known", "git's own state, and files that a commit or backup.go has"},
+	{"packages internal/changeset", "host.Remove", "data after port.KeepTree; sockets"},
+
+	{"accounts debconf/database.go ownfile paths", "Known", "the step has the text, or the lines that change"},
+	{"archives/reconciler.go", "Known", "the journal has the archive"},
+	{"accounts/enact.go accounts/linger.go port/store.go", "PutFiles Known", "only empty files are called known"},
+	{"packages internal/changeset", "PutFiles Known", "a package ships the file, or the change set saves it by its own rules"},
+}
+
+// destroyersIn lists the names of destroys that a file uses. Opening a new file, or appending to one, destroys nothing.
+func destroyersIn(file *ast.File) (found []string) {
+	note := func(name string) {
+		if slices.Contains(destroys, name) {
+			found = append(found, name)
+		}
+	}
+	ast.Inspect(file, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.BinaryExpr:
+			flags := types.ExprString(n)
+			return n.Op != token.OR || !(strings.Contains(flags, "O_EXCL") || strings.Contains(flags, "O_APPEND"))
+		case *ast.CallExpr:
+			callee := types.ExprString(n.Fun)
+			if callee == "swap.NewBatch" && types.ExprString(n.Args[2]) == "nil" {
+				note("NoKeeper")
+			}
+		case *ast.AssignStmt:
+			for _, target := range n.Lhs {
+				if field, ok := target.(*ast.SelectorExpr); ok && field.Sel.Name == "Known" {
+					note("Known")
+				}
+			}
+		case *ast.KeyValueExpr:
+			if types.ExprString(n.Key) == "Known" {
+				note("Known")
+			}
+		case *ast.SelectorExpr:
+			pkg := types.ExprString(n.X)
+			note(pkg + "." + n.Sel.Name)
+			isSystems := slices.Contains([]string{"unix", "syscall", "linux"}, pkg)
+			if isSystems || n.Sel.Name == "PutFiles" || strings.HasPrefix(n.Sel.Name, "O_") {
+				note(n.Sel.Name)
+			}
+		}
+		return true
+	})
+	return found
+}
+
+// TestNoCodeGoesRoundTheDoor: change a file through swap.Batch, which saves what would be lost. If nothing can be lost, add
+// the file to pastTheDoor with the reason.
+func TestNoCodeGoesRoundTheDoor(t *testing.T) {
+	used := map[int]bool{}
+	for file, parsed := range productFiles(t) {
+		holds := func(where string) bool { return file == where || strings.HasPrefix(file, where+"/") }
+		for _, name := range destroyersIn(parsed) {
+			allowed := false
+			for i, e := range pastTheDoor {
+				if slices.ContainsFunc(strings.Fields(e.where), holds) && slices.Contains(strings.Fields(e.names), name) {
+					allowed, used[i] = true, true
+				}
+			}
+			if !allowed {
+				t.Errorf("%s uses %s, which goes round the door", file, name)
+			}
+		}
+	}
+	for i, e := range pastTheDoor {
+		if !used[i] {
+			t.Errorf("no code needs the exception for %s (%s)", e.where, e.why)
+		}
+	}
+}
+
+func TestEachWayRoundTheDoorIsSeen(t *testing.T) {
+	for code, want := range map[string]string{
+		`os.Remove(p)`:                                "os.Remove",
+		`unix.Unlinkat(fd, name, 0)`:                  "Unlinkat",
+		`os.OpenFile(p, os.O_WRONLY|os.O_CREATE, 0)`:  "O_WRONLY",
+		`s.To, s.Known = to, hash`:                    "Known",
+		`_ = swap.Replacement{Known: hash}`:           "Known",
+		`w.PutFiles(ctx, keep, files, all)`:           "PutFiles",
+		`swap.NewBatch(h, blobs, nil, 1)`:             "NoKeeper",
+		`os.OpenFile(p, os.O_WRONLY|os.O_EXCL, 0600)`: "",
+		`_ = unit.Known()`:                            "",
+	} {
+		file, err := parser.ParseFile(token.NewFileSet(), "", "package p\nfunc f() {"+code+"}", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(destroyersIn(file), " "); got != want {
+			t.Errorf("%s: found %q, want %q", code, got, want)
+		}
+	}
+}
