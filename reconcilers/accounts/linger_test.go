@@ -15,6 +15,7 @@ import (
 
 func TestLingerConforms(t *testing.T) {
 	suite.Run(t, suite.Subject{
+		ToolState:  []string{"/var/lib/systemd/linger"},
 		Reconciler: LingerReconciler,
 		Form:       &lingerForm,
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{"user": func(t *rapid.T) scrolls.Attrs {

@@ -19,6 +19,7 @@ import (
 func TestConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
 		Reconciler: Reconciler, Sweepers: []port.Reconciler{paths.Reconciler{}}, Lost: []string{"/srv/app"}, InMemory: true,
+		ToolState: []string{"/srv/app/.git/HEAD"},
 		Samples: map[string]func(t *rapid.T) scrolls.Attrs{
 			"git": func(t *rapid.T) scrolls.Attrs {
 				a := scrolls.Attrs{"path": "/srv/app", "source": "/repo"}

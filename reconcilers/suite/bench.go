@@ -3,6 +3,7 @@ package suite
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"time"
 
@@ -82,11 +83,17 @@ func (b *Bench) Declare(attrs scrolls.Attrs) {
 // Turn works out what the glyph needs. record is what an earlier step left in the journal; nil for
 // nothing. drop removes the glyph from the scroll.
 func (b *Bench) Turn(record *state.Record, drop bool) *port.Turn {
+	t, err := b.turn(record, drop)
+	b.Must(err)
+	return t
+}
+
+func (b *Bench) turn(record *state.Record, drop bool) (*port.Turn, error) {
 	b.World.Forget()
 	rec := b.subject.Reconciler
 	spots, mistakes, err := rec.Locate(context.Background(), b.World, []*scrolls.Glyph{b.Glyph}, nil)
 	if err != nil || len(mistakes) > 0 {
-		b.Fatalf("locate: %v %v", mistakes, err)
+		return nil, errors.Join(fmt.Errorf("locate: %v", mistakes), err)
 	}
 	r := port.Request{Lineage: "suite", Leaf: "leaf", Sort: rec.Sort(), Resource: spots[b.Glyph].Resource, Record: record, Set: []*scrolls.Glyph{b.Glyph}}
 	if drop {
@@ -94,17 +101,18 @@ func (b *Bench) Turn(record *state.Record, drop bool) *port.Turn {
 		r.Resource = record.Resource
 	}
 	t, err := rec.Turn(context.Background(), b.World, r)
-	b.Must(err)
-	b.prepare(rec, t)
-	return t
+	if err != nil {
+		return nil, err
+	}
+	return t, b.prepare(rec, t)
 }
 
 // prepare completes a turn, as a batch of its own.
-func (b *Bench) prepare(rec port.Reconciler, t *port.Turn) {
-	b.Must(rec.Prepare(b.World, t))
-	if t.Step != nil {
-		b.Must(rec.PlanBatch(context.Background(), b.World, []*port.Turn{t}))
+func (b *Bench) prepare(rec port.Reconciler, t *port.Turn) error {
+	if err := rec.Prepare(b.World, t); err != nil || t.Step == nil {
+		return err
 	}
+	return rec.PlanBatch(context.Background(), b.World, []*port.Turn{t})
 }
 
 // Capture stores what an undo of the turn needs.
@@ -159,7 +167,7 @@ func (b *Bench) sweep() {
 		swept, err := rec.Sweep(context.Background(), b.World)
 		b.Must(err)
 		for _, t := range swept {
-			b.prepare(rec, t)
+			b.Must(b.prepare(rec, t))
 			b.enact(rec, t)
 		}
 	}

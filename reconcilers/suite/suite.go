@@ -43,6 +43,9 @@ type Subject struct {
 	// glyphs are about, and what is around it. Lose, where set, is a command that removes more.
 	Lost []string
 	Lose []string
+	// ToolState are files and directories in which a fake or a tool keeps its own state. Nobody edits them by hand, and
+	// golem need not save them.
+	ToolState []string
 	// InMemory says that the host's files need no extended attributes, and may lie in memory.
 	InMemory bool
 }
@@ -136,6 +139,7 @@ var laws = []struct {
 		b.sweep()
 		b.Same("undeclaring did not give the host back", was)
 	}},
+	{"WhatAStepTakesIsInTheJournal", holdTheDoor},
 }
 
 // Run tries all laws on each kind of a reconciler.
