@@ -24,13 +24,16 @@ type Origins struct {
 	paragraphs map[string]string // of the status file, by package name
 	diversions map[string]Diversion
 	conffiles  map[string]Origin
-	listed     map[string]*listing // nil until the lists are read
+	lists      []*listing // nil until they are read
+	searches   int
+	listed     map[string]*listing // nil until a search is no longer cheaper
 	merged     map[string]bool     // whether a directory like /lib is a link into /usr
 }
 
 // A listing is one package's list of paths.
 type listing struct {
 	owner string            // as an InfoFile has it
+	text  string            // each path ends with a newline
 	sums  map[string]string // nil until they are read
 }
 
@@ -116,7 +119,7 @@ func (o *Origins) Of(at string) (Origin, error) {
 		return Origin{}, err
 	}
 	for _, name := range names {
-		if l := o.listed[name]; l != nil {
+		if l := o.listingOf(name); l != nil {
 			return o.originIn(l, name)
 		}
 	}
@@ -158,28 +161,67 @@ func (o *Origins) namesOf(at string) ([]string, error) {
 }
 
 func (o *Origins) readLists() error {
-	if o.listed != nil {
+	if o.lists != nil {
 		return nil
 	}
 	files, err := InfoFiles(o.h)
 	if err != nil {
 		return err
 	}
-	listed := map[string]*listing{}
+	lists := []*listing{}
 	for _, file := range files {
 		if file.Kind != "list" {
 			continue
 		}
-		paths, err := Info{file.Owner}.Paths(o.h)
+		text, err := readFile(o.h, file.Path())
 		if err != nil {
 			return err
 		}
-		l := &listing{owner: file.Owner}
-		for _, at := range paths {
-			listed[o.placeOf(at, l.name())] = l
+		if !strings.HasSuffix(text, "\n") {
+			text += "\n"
+		}
+		lists = append(lists, &listing{owner: file.Owner, text: text})
+	}
+	o.lists = lists
+	return nil
+}
+
+// fewSearches is how many paths are searched for in the lists, before an index of all paths pays.
+const fewSearches = 16
+
+// listingOf returns the list of the package that dpkg unpacks a path from; nil for none.
+func (o *Origins) listingOf(at string) *listing {
+	o.searches++
+	if o.searches <= fewSearches {
+		return o.search(at)
+	}
+	if o.listed == nil {
+		o.listed = map[string]*listing{}
+		for _, l := range o.lists {
+			name := l.name()
+			for listed := range strings.SplitSeq(l.text, "\n") {
+				o.listed[o.placeOf(listed, name)] = l
+			}
 		}
 	}
-	o.listed = listed
+	return o.listed[at]
+}
+
+func (o *Origins) search(at string) *listing {
+	names := []string{at}
+	for _, d := range o.diversions {
+		if d.To == at {
+			names = append(names, d.Path)
+		}
+	}
+	for _, l := range slices.Backward(o.lists) { // of several, the index has the last one, too
+		for _, listed := range names {
+			isListed := strings.HasPrefix(l.text, listed+"\n") || strings.Contains(l.text, "\n"+listed+"\n")
+			if isListed && o.placeOf(listed, l.name()) == at {
+				return l
+			}
+		}
+	}
 	return nil
 }
 
