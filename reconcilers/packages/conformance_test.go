@@ -17,6 +17,7 @@ import (
 
 func TestConformance(t *testing.T) {
 	suite.Run(t, suite.Subject{
+		ToolState:  []string{"/var/lib/dpkg", "/var/lib/apt"},
 		Reconciler: Reconciler{},
 		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"apt": samplePackage},
 		Host:       bootApt,
