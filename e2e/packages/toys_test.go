@@ -177,8 +177,9 @@ func basePackage(version int, toys ...string) machine.Package {
 		Postinst: "mkdir -p /etc/base /var/lib/base\nupdate-index plugins /var/lib/base/plugins\n" +
 			"[ \"$1\" = triggered ] || update-index menu /etc/base/menu\n",
 		Files: map[string]string{
-			"/usr/share/base/plugins/base": "0\n",
-			"/usr/share/base/menu/base":    "0\n",
+			"/usr/local/share/ca-certificates/README": "Without this file, dpkg removes the directory with the last toy.\n",
+			"/usr/share/base/plugins/base":            "0\n",
+			"/usr/share/base/menu/base":               "0\n",
 			"/usr/sbin/update-index": `#!/bin/sh
 for file in /usr/share/base/$1/*; do
 	printf 'entry {\n  name = %s\n  version = %s\n  enabled = yes\n}\n' "${file##*/}" "$(cat "$file")"
