@@ -6,6 +6,7 @@ package main
 import (
 	"context"
 
+	"golem/reconcilers"
 	"golem/reconcilers/capture"
 	"golem/reconcilers/command"
 	"golem/reconcilers/host"
@@ -97,6 +98,13 @@ func _(locked *packages.LockedError, notRoot *packages.NotRootError) {
 		error
 		Hint() string
 	}{locked, notRoot}
+}
+
+// accept: reconcilers.AptError
+// accept: reconcilers.DpkgLockedError
+func _(failed *reconcilers.AptError, locked *reconcilers.DpkgLockedError) {
+	field[packages.AptError](failed)
+	field[packages.LockedError](locked)
 }
 
 // accept: reconcilers/packages.NewSource
