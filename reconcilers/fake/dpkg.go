@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"golem/reconcilers/internal/watch"
 )
 
 // A Package is one version of a package.
@@ -52,7 +50,7 @@ type Machine struct {
 	Step func(what string) error `json:"-"`
 
 	// Announce, where set, is told of each change of a path before it is made. An error refuses the change.
-	Announce func(watch.Announcement) error `json:"-"`
+	Announce func(at, author string, isDir bool) error `json:"-"`
 
 	Native string
 	// Archive are the packages that the lists know; Next, where set, takes its place

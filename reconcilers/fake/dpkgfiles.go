@@ -9,8 +9,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-
-	"golem/reconcilers/host"
 )
 
 // put notes a package as unpacked, with what dpkg keeps of it.
@@ -47,7 +45,9 @@ func (m *Machine) unpackFiles(id string, p *Package, old []string) error {
 	var sums strings.Builder
 	var err error
 	for _, at := range files {
-		list = append(list, host.Ancestors(at)...)
+		for dir := path.Dir(at); len(dir) > 1; dir = path.Dir(dir) {
+			list = append(list, dir)
+		}
 		if !slices.Contains(p.Files, at) {
 			err = errors.Join(err, m.mkdirAll(path.Dir(at)))
 		}

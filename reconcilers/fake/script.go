@@ -8,8 +8,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-
-	"golem/reconcilers/internal/watch"
 )
 
 // script runs a script of a package. It knows these lines, and skips all others:
@@ -191,7 +189,7 @@ func (m *Machine) announce(at string, isDir bool) error {
 	if m.Announce == nil {
 		return nil
 	}
-	return m.Announce(watch.Announcement{Path: at, Author: m.author, IsDir: isDir})
+	return m.Announce(at, m.author, isDir)
 }
 
 func (m *Machine) mkdirAll(dir string) error {

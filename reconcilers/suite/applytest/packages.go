@@ -30,7 +30,9 @@ func RunByApt(opened *host.Host, m *fake.Machine) {
 		}
 		var a fake.Answer
 		err := watch.RunStandIn(c, func(announce func(watch.Announcement) error) (err error) {
-			m.Announce = announce
+			m.Announce = func(at, author string, isDir bool) error {
+				return announce(watch.Announcement{Path: at, Author: author, IsDir: isDir})
+			}
 			defer func() { m.Announce = nil }()
 			a, err = m.Run(c.Argv, c.Dir)
 			return err
