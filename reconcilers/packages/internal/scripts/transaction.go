@@ -94,6 +94,7 @@ func (t *transaction) prepare() (err error) {
 
 // judgeAgain looks at the data, now that the services have stopped, and takes the purges out that it forbids.
 func (t *transaction) judgeAgain(s *survey) (err error) {
+	t.spareForgotten()
 	if len(t.tx.Modes) == 0 {
 		return nil
 	}
@@ -114,6 +115,22 @@ func (t *transaction) judgeAgain(s *survey) (err error) {
 		}
 	}
 	return nil
+}
+
+// spareForgotten takes the purge of each package out whose history is gone since the plan. Without it, no data can be judged.
+func (t *transaction) spareForgotten() {
+	t.tx.Modes = maps.Clone(t.tx.Modes)
+	spared := false
+	for i := range t.tx.Effects {
+		e := &t.tx.Effects[i]
+		if _, judged := t.tx.Modes[e.Resource]; judged && t.histories[e.Resource] == nil {
+			delete(t.tx.Modes, e.Resource)
+			spared = e.Spare() || spared
+		}
+	}
+	if spared {
+		t.tx.DropIdle()
+	}
 }
 
 // remains has the report name something that stays.
