@@ -4,6 +4,8 @@
 // command succeeds, a unit stays up. They run when the leaf's changes are made. If one does not
 // hold, the leaf fails.
 //
+// services.go has golem's own check: the services that ran before an upgrade or a reboot run after it.
+//
 // rollback.go is for `golem apply --confirm-within`: units of systemd that undo the run unless
 // somebody confirms it. They run even if golem died, and after a reboot.
 //
