@@ -168,25 +168,41 @@ func commands(t *testing.T) []string {
 
 var flagName = regexp.MustCompile(`--[a-z][a-z-]+`)
 
+// reference returns the text of the pages that describe the commands and their flags.
+func reference(t *testing.T) string {
+	t.Helper()
+	var all strings.Builder
+	for _, name := range []string{
+		"commands.md",
+		"adopt.md",
+		"journal.md",
+		"plan-files.md",
+		"try.md",
+	} {
+		all.WriteString(harness.ReadPage(t, "../../docs/"+name))
+	}
+	return all.String()
+}
+
 func TestCommandsPageHasEveryCommandAndFlagAndNoOther(t *testing.T) {
-	page := regexp.MustCompile(`\]\([^)]*\)`).ReplaceAllString(harness.ReadPage(t, "../../docs/commands.md"), "]") // anchors look like flags
+	page := regexp.MustCompile(`\]\([^)]*\)`).ReplaceAllString(reference(t), "]") // anchors look like flags
 	known := map[string]bool{}
 	for _, name := range append(commands(t), "") {
 		for _, f := range flagName.FindAllString(helpOf(t, name), -1) {
 			known[f] = true
 		}
 		if name != "" && !strings.Contains(page, "`golem "+name) {
-			t.Errorf("docs/commands.md does not have golem %s", name)
+			t.Errorf("the reference does not have golem %s", name)
 		}
 	}
 	for f := range known {
 		if !strings.Contains(page, "`"+f) {
-			t.Errorf("docs/commands.md does not have %s", f)
+			t.Errorf("the reference does not have %s", f)
 		}
 	}
 	for _, f := range flagName.FindAllString(page, -1) {
 		if !known[f] {
-			t.Errorf("docs/commands.md has %s, which no command takes", f)
+			t.Errorf("the reference has %s, which no command takes", f)
 		}
 	}
 	for _, m := range regexp.MustCompile("`golem ([a-z]+(?: [a-z]+)?)").FindAllStringSubmatch(page, -1) {
@@ -195,7 +211,7 @@ func TestCommandsPageHasEveryCommandAndFlagAndNoOther(t *testing.T) {
 			name = first
 		}
 		if !slices.Contains(commands(t), name) {
-			t.Errorf("docs/commands.md has golem %s, which is no command", name)
+			t.Errorf("the reference has golem %s, which is no command", name)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"golem/e2e/steady"
 )
 
-// followCommands pastes the examples of the reference. "web1" is the host itself, by its own sshd.
-func followCommands(t *testing.T, m *machine.Machine, p *manualPage) {
+// followPlanFiles begins with an empty journal, and leaves the scroll "web" applied.
+func followPlanFiles(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	m.Sh("systemctl disable --now golem.timer; rm -r /root/web.hcl /var/lib/golem /etc/golem/host/*; echo old >/etc/motd; echo old >/etc/issue")
 	m.Write("/root/web.hcl", `name = "web"
@@ -25,19 +25,15 @@ scroll "login" {
 `)
 	paste(m, p.snippet("saved"))
 	harness.Says(t, m.Read("/etc/motd"), "one")
+}
 
+// followCommands continues with the scroll "web". "web1" is the host itself, by its own sshd.
+func followCommands(t *testing.T, m *machine.Machine, p *manualPage) {
+	t.Helper()
 	m.Sh("sed -i s/one/two/ /root/web.hcl")
 	paste(m, p.snippet("target"))
 	harness.Says(t, m.Read("/etc/site.conf")+" "+m.Read("/etc/motd"), "two old")
 
-	m.Golem(0, "destroy", "--auto-approve", "--name", "web")
-	m.Write("/root/web.hcl", "name = \"web\"\n")
-	m.Write("/etc/app.json", `{"log": {"level": "info"}}`)
-	paste(m, p.snippet("adopt"))
-	harness.Says(t, m.Golem(0, "plan", "/root/web.hcl").Stdout, "No changes. 3 glyphs match")
-	paste(m, p.snippet("move"))
-	harness.Says(t, m.Golem(0, "state", "list", "--name", "base").Stdout, "file:/etc/motd")
-	paste(m, p.snippet("prune"))
 	harness.Says(t, paste(m, p.snippet("console")), `"10.0.0.5"`)
 
 	m.Sh(`mkdir -p /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
@@ -45,7 +41,29 @@ printf 'Host web1\n  HostName 127.0.0.1\n  StrictHostKeyChecking accept-new\n' >
 	m.Write("/etc/golem/host/main.hcl", `file "/etc/confirmed" { content = "" }`)
 	harness.SaysAll(t, paste(m, p.snippet("confirm")), "Applied as revision 1", "Confirmed")
 	harness.Says(t, paste(m, p.snippet("report")), "All done")
+}
 
+// followAdopt destroys the scroll "web", and makes it anew from what is on the host.
+func followAdopt(t *testing.T, m *machine.Machine, p *manualPage) {
+	t.Helper()
+	m.Golem(0, "destroy", "--auto-approve", "--name", "web")
+	m.Write("/root/web.hcl", "name = \"web\"\n")
+	m.Write("/etc/app.json", `{"log": {"level": "info"}}`)
+	paste(m, p.snippet("adopt"))
+	harness.Says(t, m.Golem(0, "plan", "/root/web.hcl").Stdout, "No changes. 3 glyphs match")
+}
+
+// followJournal continues with the adopted /etc/motd.
+func followJournal(t *testing.T, m *machine.Machine, p *manualPage) {
+	t.Helper()
+	paste(m, p.snippet("move"))
+	harness.Says(t, m.Golem(0, "state", "list", "--name", "base").Stdout, "file:/etc/motd")
+	paste(m, p.snippet("prune"))
+}
+
+// followTry tries the three commands of the page.
+func followTry(t *testing.T, m *machine.Machine, p *manualPage) {
+	t.Helper()
 	m.Sh("apt-get purge -y --autoremove 'nginx*' >/dev/null; apt-get install -y make sudo >/dev/null")
 	m.Write("/root/Makefile", "install:\n\ttouch /usr/local/bin/made\n")
 	m.Write("/usr/local/bin/curl", "#!/bin/sh\necho touch /usr/local/bin/fetched\n") // the host has no network

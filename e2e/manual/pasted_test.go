@@ -26,7 +26,11 @@ func TestTheManualWorksAsPasted(t *testing.T) {
 		{"docs/troubleshooting.md", followTroubleshooting},
 		{"docs/ansible.md", followAnsible},
 		{"docs/secrets.md", followSecrets},
+		{"docs/plan-files.md", followPlanFiles},
 		{"docs/commands.md", followCommands},
+		{"docs/adopt.md", followAdopt},
+		{"docs/journal.md", followJournal},
+		{"docs/try.md", followTry},
 	} {
 		t.Run(page.name, func(t *testing.T) {
 			own := *m
