@@ -58,7 +58,7 @@ func (s *session) try(ctx context.Context) error {
 		return err
 	}
 	if s.IsSet("hcl") {
-		return s.writeTried(text)
+		return s.writeTried(strings.Replace(text, "\n\n", "\n\n"+tryInputsComment, 1))
 	}
 	defer s.attend()()
 	g := goal{command: "try", lineage: name, tries: true}

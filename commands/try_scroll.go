@@ -127,6 +127,12 @@ func (s *session) tryScroll(name string, revision int, argv []string) (string, e
 	return fmt.Sprintf("name = %q\n\n%s", name, scrolls.WriteGlyph(reconcilers.KindOf("command").Kind, name, attrs)), nil
 }
 
+// tryInputsComment stands above the command in the scroll of golem try --hcl.
+const tryInputsComment = `# golem runs this command again only when this block changes. An edit of a script or playbook that it reads reruns nothing,
+# and neither does an edit of a file that it wrote. To name such inputs, add their sums to the block:
+#   env = { INPUTS = filesha256("/path/to/script") }
+`
+
 // tryPolicy lets a tried command run once: it may have read its input.
 const tryPolicy = "policy {\n  retry {\n    max_attempts = 1\n  }\n}\n"
 
