@@ -22,10 +22,12 @@ func (a *app) adoptCommand() *cli.Command {
 		Name: "adopt", Usage: "let golem manage existing things, and print the scroll for them", ArgsUsage: "KIND ID…",
 		Description: "Adopting changes nothing on the host. golem then manages these things under the\nscroll name that --name gives; " +
 			"put the printed text into that scroll. If you\nremove it there later, they stay as they are. --scan proposes a " +
-			"scroll for\neverything that differs from the host's packages, and records nothing.",
+			"scroll for\neverything that differs from the host's packages, and records nothing.\n" +
+			"With --out, long texts and secrets go into files beside that scroll.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "print-only", Usage: "print the scroll, but record nothing"},
 			&cli.BoolFlag{Name: "scan", Usage: "print a scroll for all that differs from the host's packages"},
+			&cli.StringFlag{Name: "out", Usage: "with --scan, write the scroll and its files into `DIR`"},
 		},
 		Action: a.act((*session).adopt),
 	}
@@ -40,6 +42,8 @@ func (s *session) adopt(ctx context.Context) error {
 		return misuse(s.Command, "--scan takes no arguments")
 	case s.Bool("scan"):
 		return s.scan(ctx)
+	case s.IsSet("out"):
+		return misuse(s.Command, "--out goes with --scan")
 	case s.Args().Len() < 2:
 		return misuse(s.Command, "it needs a kind and an ID: `golem adopt file /etc/hosts`")
 	case reconcilers.KindOf(kind) == nil:

@@ -39,6 +39,8 @@ var mistakes = []struct{ line, says string }{
 	{`--no-colour plan`, `^golem: there is no flag --no-colour; did you mean --no-color\?$`},
 	{`plan --lock-timeout soon`, `^golem: plan: --lock-timeout soon: write a duration, like 30s or 5m$`},
 	{`plan --out`, `^golem: plan: --out needs a value$`},
+	{`adopt --root tree --out d file /etc/motd`, `--out goes with --scan`},
+	{`adopt --root tree --scan --out host.hcl`, `--out takes a directory`},
 	{`history x`, `^golem: history: it takes no arguments, but got "x"$`},
 	{`version x`, `takes no argument`},
 	{`completion tcsh`, `it needs the name of a shell: bash, zsh, fish`},

@@ -67,7 +67,7 @@ func (s *session) onHosts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(f.Hosts) > 1 && (s.Name == "try" || s.Name == "console" || s.Name == "new" || s.streamsJournal()) {
+	if len(f.Hosts) > 1 && (s.Name == "try" || s.Name == "console" || s.Name == "new" || s.streamsJournal() || (s.Name == "adopt" && s.IsSet("out"))) {
 		return misuse(s.Command, "it works on one host, and --on names %d", len(f.Hosts))
 	}
 	if s.namesSavedPlan() {
@@ -87,6 +87,13 @@ func (s *session) onHosts(ctx context.Context) error {
 	case "try":
 		if run = f.Try; s.IsSet("hcl") {
 			run = func(ctx context.Context) (int, error) { return f.Fetch(ctx, s.writeTried) }
+		}
+	case "adopt":
+		if s.IsSet("out") {
+			if err := s.checkScanDir(); err != nil {
+				return err
+			}
+			run = func(ctx context.Context) (int, error) { return f.Fetch(ctx, s.receiveScan) }
 		}
 	case "new":
 		dir, name, err := s.newPlace()

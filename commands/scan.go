@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"unicode"
@@ -22,85 +23,100 @@ import (
 // scan proposes a scroll for what differs from the host's packages. It leaves out what golem manages already, and
 // what a plan would change.
 func (s *session) scan(ctx context.Context) error {
+	if s.IsSet("out") && s.job == nil {
+		if err := s.checkScanDir(); err != nil {
+			return err
+		}
+	}
 	snap, err := s.snapshot()
+	if err != nil {
+		return err
+	}
+	name, err := s.scanName(snap.Applied)
 	if err != nil {
 		return err
 	}
 	world := port.NewWorld(s.host, nil)
 	defer world.Close()
-	found, err := adopt.Scan(ctx, world, snap.Applied)
+	draft, err := adopt.Compose(ctx, world, snap.Applied, adopt.Options{Name: name, Hostname: facts.Hostname(s.host), WithFiles: s.IsSet("out")})
 	if err != nil {
 		return err
 	}
-	p := &proposal{name: lineageName(facts.Hostname(s.host)), notes: found.Notes}
-	for _, part := range found.Parts {
-		for _, one := range part.Proposals {
-			adopted, err := adopt.Adopt(ctx, world, one.Kind, one.ID)
-			if err != nil {
-				p.notes = append(p.notes, err.Error())
-				continue
-			}
-			p.all = append(p.all, proposed{part.Leaf, adopted.Key(), one.Why, string(adopted.Text())})
-		}
-	}
-	if err := p.settle(ctx, s); err != nil {
+	bad, err := s.misfits(ctx, draft, draft.Keys())
+	if err != nil {
 		return err
 	}
-	laid, err := scrolls.Format([]byte(p.text(facts.Hostname(s.host))), "the scroll")
-	if err != nil {
-		return fmt.Errorf("lay out the scroll: %w", err)
+	for _, key := range slices.Sorted(maps.Keys(bad)) {
+		draft.Drop(key, "golem would change it: "+strings.TrimSuffix(bad[key], "."))
 	}
-	_, err = s.out.Write(laid)
+	files, err := draft.Files()
+	switch {
+	case err != nil:
+		return err
+	case s.IsSet("out"):
+		return s.deliverScan(scanned{files, draft.Leaves(), draft.Notes()})
+	}
+	_, err = s.out.Write(files[0].Data)
 	return err
 }
 
-// A proposed is one glyph of a proposal.
-type proposed struct {
-	leaf      string
-	key       scrolls.Key
-	why, text string
-}
-
-// A proposal is a scroll that a scan proposes.
-type proposal struct {
-	name  string
-	all   []proposed
-	notes []string
-}
-
-// settle takes out what a plan refuses or would change, and notes why: the scroll is to change nothing.
-func (p *proposal) settle(ctx context.Context, s *session) error {
-	bad, err := s.changed(ctx, p.text(""))
-	if refusal := (*scrolls.Diagnostics)(nil); errors.As(err, &refusal) { // of one of them: which
-		bad = map[scrolls.Key]string{}
-		for _, one := range p.all {
-			alone := &proposal{name: p.name, all: []proposed{one}}
-			more, err := s.changed(ctx, alone.text(""))
-			if errors.As(err, &refusal) {
-				more = map[scrolls.Key]string{one.key: refusal.All[0].Detail}
-			} else if err != nil {
-				return err
-			}
-			maps.Copy(bad, more)
-		}
-	} else if err != nil {
-		return err
+// scanName returns the name of the scanned scroll. Applying it under the name of another scroll would undo that one.
+func (s *session) scanName(applied []state.Applied) (string, error) {
+	isTaken := func(name string) bool {
+		return slices.ContainsFunc(applied, func(a state.Applied) bool { return a.Lineage == name })
 	}
-	p.all = slices.DeleteFunc(p.all, func(one proposed) bool {
-		why := bad[one.key]
-		if why != "" {
-			p.notes = append(p.notes, fmt.Sprintf("%s (%s): golem would change it: %s", one.key, one.why, strings.TrimSuffix(why, ".")))
-		}
-		return why != ""
-	})
-	return nil
+	if name := s.String("name"); isTaken(name) {
+		return "", port.WithHint(fmt.Sprintf("scan the host: golem manages a scroll named %q on this host already", name), "take another --name")
+	} else if name != "" {
+		return name, scrolls.CheckName(name)
+	}
+	own := lineageName(facts.Hostname(s.host))
+	name := own
+	for i := 2; isTaken(name); i++ {
+		name = fmt.Sprint(own[:min(len(own), 60)], "-", i)
+	}
+	return name, nil
 }
 
-// changed plans a scroll on the host without a journal. It returns what the plan would change, and how.
-func (s *session) changed(ctx context.Context, text string) (map[scrolls.Key]string, error) {
-	scroll, err := scrolls.LoadText(text, scrolls.Options{Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Facts: facts.Of(s.host)})
+// misfits returns those of some glyphs that a plan refuses or would change, each with the reason. A refusal does not say its key, so
+// it halves the glyphs until one is left.
+func (s *session) misfits(ctx context.Context, draft *adopt.Draft, keys []scrolls.Key) (map[scrolls.Key]string, error) {
+	bad, err := s.changed(ctx, draft.Only(keys))
+	refusal, isRefused := errors.AsType[*scrolls.Diagnostics](err)
+	switch {
+	case !isRefused || len(keys) == 0:
+		return bad, err
+	case len(keys) == 1:
+		return map[scrolls.Key]string{keys[0]: refusal.All[0].Detail}, nil
+	}
+	bad = map[scrolls.Key]string{}
+	for half := range slices.Chunk(keys, (len(keys)+1)/2) {
+		more, err := s.misfits(ctx, draft, half)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(bad, more)
+	}
+	return bad, nil
+}
+
+// changed plans a draft on the host without a journal. It returns the keys that the plan would change, and how.
+func (s *session) changed(ctx context.Context, draft *adopt.Draft) (map[scrolls.Key]string, error) {
+	files, err := draft.Files()
 	if err != nil {
-		return nil, fmt.Errorf("read the proposal: %w", err)
+		return nil, err
+	}
+	dir, err := s.host.ScratchDir("scan")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	if err := writeScanFiles(dir, files); err != nil {
+		return nil, fmt.Errorf("check the scanned scroll: %w", err)
+	}
+	scroll, err := scrolls.Load(dir, scrolls.Options{Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Facts: facts.Of(s.host), Interrupt: ctx.Done()})
+	if err != nil {
+		return nil, fmt.Errorf("check the scanned scroll: %w", err)
 	}
 	world := port.NewWorld(s.host, nil)
 	defer world.Close()
@@ -116,28 +132,6 @@ func (s *session) changed(ctx context.Context, text string) (map[scrolls.Key]str
 	}
 	return bad, nil
 }
-
-// text is the scroll, with what is not in it in comments.
-func (p *proposal) text(host string) string {
-	var text strings.Builder
-	fmt.Fprintf(&text, "# What differs on %s from its packages, found by golem adopt --scan. It changes nothing: read it,\n# keep what is meant, and delete the rest.\nname = %q\n", host, p.name)
-	for i, one := range p.all {
-		if i == 0 || p.all[i-1].leaf != one.leaf {
-			fmt.Fprintf(&text, "\nscroll %q {", one.leaf)
-		}
-		fmt.Fprintf(&text, "\n# %s\n%s", comment(one.why), one.text)
-		if i == len(p.all)-1 || p.all[i+1].leaf != one.leaf {
-			text.WriteString("}\n")
-		}
-	}
-	for _, note := range p.notes {
-		fmt.Fprintf(&text, "\n# Not proposed: %s\n", comment(note))
-	}
-	return text.String()
-}
-
-// comment is a text of one line, without what steers a terminal.
-func comment(text string) string { return plan.Printable(strings.Join(strings.Fields(text), " ")) }
 
 // lineageName makes a lineage's name of a host's.
 func lineageName(host string) string {

@@ -21,7 +21,7 @@ const scratchCalls = "os.Remove os.RemoveAll os.WriteFile os.Create O_WRONLY O_T
 var pastTheDoor = []struct{ where, names, why string }{
 	{"swap host internal/linux", strings.Join(destroys, " "), "the door and its tools"},
 
-	{"fetch containers/create.go archives/enact.go internal/databases/purge.go packages", scratchCalls, "golem's scratch files"},
+	{"fetch adopt/scanshipped.go containers/create.go archives/enact.go internal/databases/purge.go packages", scratchCalls, "golem's scratch files"},
 	{"packages/rescue.go", "os.Rename", "a step's own copy of a package"},
 	{"capture internal/watch", scratchCalls + "O_RDWR Renameat2", "golem's layers, logs and terminals"},
 	{"internal/systemd", "Renameat Unlinkat NoKeeper", "golem's own units; links that the step records"},

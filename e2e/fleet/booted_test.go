@@ -213,3 +213,19 @@ func TestTheAnsibleRole(t *testing.T) {
 		t.Errorf("web1 has the motd %q; ansible says\n%s", got, out)
 	}
 }
+
+func TestAScanOnAnotherHostIsWrittenOnThisMachine(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.Sh("echo hunter2 > /etc/closed; chmod 0600 /etc/closed; seq 100 > /etc/long")
+	c := harness.Call{Env: []string{reachable(t, map[string]*machine.Machine{"web1": m})}, Dir: t.TempDir()}
+	golem := func(args ...string) string {
+		return c.Must(t, 0, append([]string{"--on", "ssh://web1"}, args...)...).Stdout
+	}
+	harness.Says(t, golem("adopt", "--scan", "--out", "site"), "golem wrote site/main.hcl")
+	harness.Says(t, harness.ReadPage(t, filepath.Join(c.Dir, "site/secrets.auto.vars.hcl")), "hunter2")
+	harness.SaysAll(t, golem("plan", "site"), "file:/etc/long", "file:/etc/fstab", "nothing changes on the host")
+	if m.Exists("/root/site") {
+		t.Error("the scan wrote on the host")
+	}
+}

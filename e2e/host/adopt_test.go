@@ -95,7 +95,7 @@ func TestAdoptScanFindsWhatSomebodyMadeOfTheHost(t *testing.T) {
 		`apt "daemon" {`, `apt "quiet" {`, "# held", "hold = true", `apt "tool" {`, "# Not proposed: dpkg also takes packages of the architecture s390x",
 		`file "/etc/tool.conf" {`, "# changed since tool brought it", `file "/etc/tool.d/mode.conf" {`, "# its mode or owner was changed since tool brought it",
 		"# Not proposed: /usr/bin/tool of tool: its mode, owner or attributes were changed, it is 4755 root:root now",
-		`file "/etc/ssh/sshd_config" {`, "# changed since a package's script made it",
+		`entry "Port" {`, `service "ssh.service" {`, "# changed since a package's script made it",
 		"# Not proposed: /usr/bin/tool2 is diverted to /usr/bin/tool.shipped by hand",
 		`file "/etc/sysctl.d/90-own.conf" {`, `sysctl "net.core.somaxconn" {`, `repository "own" {`, `file "/usr/local/bin/own" {`, `content_base64 = "Y2Fm6Qo="`, `link "/etc/own-link" {`, `link "/etc/tmpfiles.d/x11.conf" {`, `link "/etc/alternatives/pick" {`,
 		`directory "/etc/own.d" {`,
@@ -111,13 +111,13 @@ func TestAdoptScanFindsWhatSomebodyMadeOfTheHost(t *testing.T) {
 		`link "/etc/systemd/user/default.target.wants/each.service" {`, `link "/etc/systemd/user/none.service" {`, `file "/var/lib/systemd/linger/ada" {`,
 		`directory "/etc/ssh" {`, "its mode, owner or attributes were changed, it is 2755 root:root now",
 		"# Not proposed: /etc/own-pipe (no package has it): a pipe, a socket or a device", "# Not proposed: /opt/own (no package has it): what lies in /opt is not looked into",
-		`# Not proposed: /etc/tool.d/gone.conf of tool was removed by hand`, `# Not proposed: /etc/own-secret (no package has it): not everybody may read it`,
+		"# /etc/tool.d/gone.conf of tool was removed by hand\n  file \"/etc/tool.d/gone.conf\" {\n    ensure = \"absent\"", `# Not proposed: /etc/own-secret (no package has it): not everybody may read it`,
 	} {
 		if !strings.Contains(scan, want) {
 			t.Errorf("the scan does not say %s", want)
 		}
 	}
-	for _, not := range []string{"hunter2", "/etc/tool.d/as.conf", "/etc/tool.d/dropped.conf", `file "/etc/ssh/ssh_host`, `service "fstrim.service"`, `directory "/usr/local/many"`, `file "/usr/bin/tool.shipped"`, `directory "/etc/apt"`, `since adduser brought it`, `service "ssh.service"`} {
+	for _, not := range []string{"hunter2", "/etc/tool.d/as.conf", "/etc/tool.d/dropped.conf", `file "/etc/ssh/ssh_host`, `service "fstrim.service"`, `directory "/usr/local/many"`, `file "/usr/bin/tool.shipped"`, `directory "/etc/apt"`, `since adduser brought it`, `file "/etc/ssh/sshd_config"`} {
 		if strings.Contains(scan, not) {
 			t.Errorf("the scan says %s", not)
 		}

@@ -51,6 +51,7 @@ func followAdopt(t *testing.T, m *machine.Machine, p *manualPage) {
 	m.Write("/etc/app.json", `{"log": {"level": "info"}}`)
 	paste(m, p.snippet("adopt"))
 	harness.Says(t, m.Golem(0, "plan", "/root/web.hcl").Stdout, "No changes. 3 glyphs match")
+	harness.SaysAll(t, paste(m, p.snippet("scan")), "golem wrote host/main.hcl", "Plan: nothing changes on the host")
 }
 
 // followJournal continues with the adopted /etc/motd.

@@ -23,7 +23,8 @@ import (
 var order = []string{
 	"golem", "golem/commands",
 	"golem/commands/internal/fleet", "golem/commands/internal/display", "golem/commands/internal/help", "golem/commands/internal/modules",
-	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged", "golem/reconcilers/adopt", "golem/reconcilers",
+	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged", "golem/reconcilers/adopt",
+	"golem/reconcilers/adopt/internal/edits", "golem/reconcilers/adopt/internal/secrets", "golem/reconcilers",
 	"golem/reconcilers/checks", "golem/reconcilers/facts",
 	"a kind",
 	"golem/reconcilers/packages/internal/scripts", "golem/reconcilers/packages/internal/apt",

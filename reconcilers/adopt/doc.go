@@ -3,8 +3,8 @@
 //
 //   - Adopt (adopt.go) returns the glyph that declares one thing just as it is, so that applying
 //     it changes nothing.
-//   - Scan (scan.go) looks through a whole Debian host for what differs from its packages, and proposes what
-//     to adopt.
+//   - Compose (compose.go) looks through a whole Debian host for what differs from its packages, and returns the Draft of a scroll
+//     (draft.go). Scan (scan.go) is only the first half: a list by kind.
 //
 // # How a scan tells packages from people
 //
@@ -18,9 +18,17 @@
 //   - scanunits.go finds units that are not enabled as their packages left them.
 //   - scancontainers.go finds containers and networks.
 //
-// What differs but cannot be declared, or is secret, becomes a note.
+// # How findings become a scroll
+//
+// Compose runs these steps in order (ADR 0095). What cannot be declared becomes a note.
+//
+//   - composefiles.go reads each file, and compares it with the shipped one (scanshipped.go, internal/edits).
+//   - composeleaves.go gives each finding the leaf of its program.
+//   - composereferences.go follows the paths that settings name, to sites, programs and their directories.
+//   - composeservices.go adds services and their triggers, and composepackages.go the packages that each leaf needs.
+//   - composespell.go writes each text into the scroll, beside it, or into a variable (internal/secrets).
 //
 // # Tests
 //
-// law_test.go adopts random things and applies them. e2e/host/adopt_test.go scans a real host.
+// law_test.go adopts random things and applies them. adopt_test.go and scan*_test.go in e2e/host scan real hosts.
 package adopt

@@ -6,18 +6,16 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
-	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
-	"golem/reconcilers/units"
-	"golem/scrolls"
 	"golem/state"
 )
 
@@ -37,14 +35,50 @@ type Scanned struct {
 	Notes []string
 }
 
-// Scan looks through a Debian host for what somebody made of it. It leaves out what golem manages: applied.
+// Scan lists what somebody made of a Debian host, by kind. It leaves out what golem manages: applied. Compose makes a scroll of it.
 func Scan(ctx context.Context, w *port.World, applied []state.Applied) (*Scanned, error) {
-	if !w.Host.Booted || !w.Host.Systemd() {
-		return nil, errors.New("scan the host: that needs a Debian host that systemd runs, and no other root")
+	s, parts, err := scan(ctx, w, applied)
+	if err != nil {
+		return nil, err
 	}
-	s := &scanner{ctx: ctx, w: w, managed: managed(w, applied)}
+	for i := range parts {
+		parts[i].Proposals = slices.DeleteFunc(parts[i].Proposals, func(p Proposal) bool { return s.managed.has(p.Kind, p.ID) || s.withholds(p) })
+	}
+	for _, p := range s.removed {
+		s.note("%s of %s was removed by hand", host.Quoted(p), s.conffiles[p].owner)
+	}
+	for _, p := range s.unexplored {
+		s.noteUnexplored(p)
+	}
+	return &Scanned{parts, s.notes}, nil
+}
+
+// withholds notes a proposed file whose bytes are not for printing, and reports whether it is one.
+func (s *scanner) withholds(p Proposal) bool {
+	if p.Kind != "file" || host.Beneath(p.ID, crontabDir) {
+		return false
+	}
+	switch n, err := s.w.Look(p.ID); {
+	case err != nil:
+		s.note("%v", err)
+	case !n.WorldReadable():
+		s.note("%s (%s): not everybody may read it, so its bytes are not printed", host.Quoted(p.ID), p.Why)
+	case n.Size > maxPrinted:
+		s.note("%s (%s): its %s are too many for a scroll", host.Quoted(p.ID), p.Why, port.BytesText(n.Size))
+	default:
+		return false
+	}
+	return true
+}
+
+// scan returns all that differs from the host's packages, also what golem manages.
+func scan(ctx context.Context, w *port.World, applied []state.Applied) (*scanner, []Part, error) {
+	if !w.Host.Booted || !w.Host.Systemd() {
+		return nil, nil, errors.New("scan the host: that needs a Debian host that systemd runs, and no other root")
+	}
+	s := &scanner{ctx: ctx, w: w, managed: readManaged(w, applied)}
 	if err := s.read(); err != nil {
-		return nil, fmt.Errorf("scan the host: %w", err)
+		return nil, nil, fmt.Errorf("scan the host: %w", err)
 	}
 	var parts []Part
 	for _, part := range []struct {
@@ -55,48 +89,41 @@ func Scan(ctx context.Context, w *port.World, applied []state.Applied) (*Scanned
 	} {
 		s.proposals = nil
 		if err := part.look(); err != nil {
-			return nil, fmt.Errorf("scan the host's %s: %w", part.leaf, err)
+			return nil, nil, fmt.Errorf("scan the host's %s: %w", part.leaf, err)
 		}
-		parts = append(parts, Part{part.leaf, slices.DeleteFunc(s.proposals, func(p Proposal) bool { return s.managed(p.Kind, p.ID) })})
+		parts = append(parts, Part{part.leaf, s.proposals})
 	}
-	return &Scanned{parts, s.notes}, nil
-}
-
-// managed returns a function that says whether golem manages a thing.
-func managed(w *port.World, applied []state.Applied) func(kind, id string) bool {
-	known := map[string]bool{} // keys, and resources by their names
-	for _, a := range applied {
-		known[string(a.Key)], known[port.ResourceName(a.Sort, a.Resource)] = true, true
-		for _, p := range reconcilers.Keeps(w, a.Resource, a.Glyph) {
-			known[p] = true
-		}
-	}
-	return func(kind, id string) bool {
-		return known[id] || kind == units.Kind.Name && known[systemd.Dir+"/"+id] ||
-			known[string(scrolls.MakeKey(kind, strings.Split(id, ":")...))]
-	}
+	return s, parts, nil
 }
 
 // A scanner is one look through a host.
 type scanner struct {
 	ctx       context.Context
 	w         *port.World
-	managed   func(kind, id string) bool
+	managed   *managed
 	proposals []Proposal // for the leaf that is being looked for
 	notes     []string
 	golem     string // this program's own file
+	// removed are the configuration files of packages that are gone, and unexplored the paths in /opt and /srv of no package.
+	removed, unexplored []string
+	shipments           map[string]shipment // the packages that were fetched, by their names (scanshipped.go)
+	isOffline           bool                // a download timed out
 
 	// What follows is read first (scanread.go).
 
 	dpkg *dpkg.Database
 	log  *dpkgLog
+	// asked are the packages that somebody named to apt to install, and unwanted those of the base that somebody had it remove.
+	asked, unwanted map[string]bool
 	// owners are the packages of paths, as dpkg's lists have them. conffiles are the configuration files
 	// among those paths.
 	owners    map[string]string
 	conffiles map[string]conffile
+	shippers  map[string][]string // all packages of each path in /etc
+	overrides map[string][]string // of dpkg-statoverride(1), by path: user, group and mode
 	// samples are the files in /usr/share by their last name: scripts of packages copy them.
 	samples map[string][]string
-	scripts []string             // of packages, without comments
+	scripts []script
 	ucf     map[string]string    // the sums of files that ucf(1) made
 	listed  map[string]time.Time // when each package was last unpacked, by its resource
 	moved   map[string]bool      // where dpkg-divert(1) moved files of packages
@@ -112,6 +139,22 @@ type scanner struct {
 type conffile struct {
 	sum, owner string
 	dropped    bool // the package no longer ships it
+}
+
+// A script is one that a package runs when it is installed.
+type script struct {
+	owner string
+	text  string // without comments
+}
+
+// has reports whether a script has all of some words.
+func (sc script) has(words ...string) bool {
+	return !slices.ContainsFunc(words, func(word string) bool {
+		if !utf8.ValidString(word) || !strings.Contains(sc.text, word) {
+			return true
+		}
+		return !regexp.MustCompile(`(^|[^\w.-])` + regexp.QuoteMeta(word) + `($|[^\w.-])`).MatchString(sc.text)
+	})
 }
 
 func (s *scanner) propose(kind, id, why string) {
@@ -136,7 +179,6 @@ func (s *scanner) packages() error {
 			}
 		}
 	}
-	asked := s.askedOfApt()
 	foreign, err := dpkg.ForeignArchitectures(s.w.Host)
 	if len(foreign) > 0 {
 		s.note("dpkg also takes packages of the architecture %s (dpkg --add-architecture)", port.AndList(foreign))
@@ -148,9 +190,10 @@ func (s *scanner) packages() error {
 		case !p.Installed():
 		case p.Hold:
 			s.propose(packages.KindName, resource, "held")
-		case p.Auto || isBase:
-		case asked[resource]:
+		case p.Auto:
+		case s.asked[resource] && !p.Essential:
 			s.propose(packages.KindName, resource, "installed by hand")
+		case isBase:
 		case !needed[p.Name] && !slices.ContainsFunc(p.Provides, func(r dpkg.Relation) bool { return needed[r.Name] }):
 			s.propose(packages.KindName, resource, "installed by hand, and no package needs it")
 		}
@@ -158,12 +201,13 @@ func (s *scanner) packages() error {
 	return err
 }
 
+const crontabDir = "/var/spool/cron/crontabs"
+
 // crontabs proposes the crontabs of users.
 func (s *scanner) crontabs() error {
-	const dir = "/var/spool/cron/crontabs"
-	names, err := s.names(dir)
+	names, err := s.names(crontabDir)
 	for _, name := range names {
-		s.propose("file", path.Join(dir, name), "the crontab of "+name)
+		s.propose("file", path.Join(crontabDir, name), "the crontab of "+name)
 	}
 	return err
 }

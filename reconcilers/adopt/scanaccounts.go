@@ -1,7 +1,7 @@
 package adopt
 
 import (
-	"regexp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,6 +10,8 @@ import (
 	"golem/reconcilers/port"
 	"golem/scrolls/pattern"
 )
+
+const madeByHand = "no package made it"
 
 // accounts proposes the users and groups that no package made, and users of packages that somebody changed.
 func (s *scanner) accounts() error {
@@ -26,7 +28,7 @@ func (s *scanner) accounts() error {
 		user, _ := all.Line(passwd.PasswdFile, name)
 		comesWithUser := user != "" && passwd.Number(line, passwd.GroupGID) == passwd.Number(user, passwd.PasswdGID)
 		if accounts.NamePattern().MatchString(name) && !known.groups[name] && !comesWithUser && !s.scriptNames(name) {
-			s.propose("group", name, "no package made it")
+			s.propose("group", name, madeByHand)
 		}
 	}
 	for _, line := range all[passwd.PasswdFile] {
@@ -51,7 +53,7 @@ func (s *scanner) whyUser(all passwd.Lines, line string, known *knownAccounts) s
 	base, isKnown := known.users[name]
 	switch {
 	case !isKnown && (passwd.Number(line, passwd.PasswdUID) >= 1000 || !s.scriptNames(name)):
-		return "no package made it"
+		return madeByHand
 	case len(joined) > 0:
 		return "in " + port.NounNames("group", joined) + ", and by no package"
 	case base != "" && (differs(passwd.PasswdShell) || differs(passwd.PasswdHome)):
@@ -67,17 +69,22 @@ type knownAccounts struct {
 	users   map[string]string // by name; the line in the base's passwd(5), or "" for those of other packages
 	groups  map[string]bool
 	members map[string]bool // "user group"
+	base    map[string]bool // the users and groups that every Debian has
 }
 
 // knownAccounts reads what base-passwd and sysusers.d(5) declare.
 func (s *scanner) knownAccounts() (*knownAccounts, error) {
-	k := &knownAccounts{map[string]string{}, map[string]bool{}, map[string]bool{}}
+	k := &knownAccounts{map[string]string{}, map[string]bool{}, map[string]bool{}, map[string]bool{}}
 	const base = "/usr/share/base-passwd/"
 	if err := s.lines(base+"passwd.master", func(line string) { k.users[passwd.Field(line, 0)] = line }); err != nil {
 		return nil, err
 	}
 	if err := s.lines(base+"group.master", func(line string) { k.groups[passwd.Field(line, 0)] = true }); err != nil {
 		return nil, err
+	}
+	maps.Copy(k.base, k.groups)
+	for name := range k.users {
+		k.base[name] = true
 	}
 	return k, s.linesIn(func(line string) {
 		f := strings.Fields(line)
@@ -105,10 +112,14 @@ var makesAccounts = pattern.Of(`\b(adduser|useradd|addgroup|groupadd|usermod|gpa
 
 // scriptNames says whether a script of a package that makes accounts has all of some words: the name of a user,
 // or a user and a group.
-func (s *scanner) scriptNames(words ...string) bool {
-	return slices.ContainsFunc(s.scripts, func(script string) bool {
-		return makesAccounts().MatchString(script) && !slices.ContainsFunc(words, func(word string) bool {
-			return !regexp.MustCompile(`(^|[^\w.-])` + regexp.QuoteMeta(word) + `($|[^\w.-])`).MatchString(script)
-		})
-	})
+func (s *scanner) scriptNames(words ...string) bool { return s.packageNaming(words...) != "" }
+
+// packageNaming returns the first package with such a script; "" for none.
+func (s *scanner) packageNaming(words ...string) string {
+	for _, script := range s.scripts {
+		if script.has(words...) && makesAccounts().MatchString(script.text) {
+			return script.owner
+		}
+	}
+	return ""
 }

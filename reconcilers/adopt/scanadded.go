@@ -43,8 +43,8 @@ func (s *scanner) addedFiles() error {
 			return err
 		}
 		for _, name := range names {
-			if p := path.Join(dir, name); s.owner(p) == "" && !s.managed(paths.DirectoryKind.Name, p) && !s.proposeParts(p, "no package has it") {
-				s.note("%s (no package has it): what lies in %s is not looked into; an archive may hold it, or directories and files", host.Quoted(p), dir)
+			if p := path.Join(dir, name); s.owner(p) == "" && !s.managed.has(paths.DirectoryKind.Name, p) && !s.proposeParts(p, "no package has it") {
+				s.unexplored = append(s.unexplored, p)
 			}
 		}
 	}
@@ -54,6 +54,10 @@ func (s *scanner) addedFiles() error {
 		s.propose("file", path.Join(linger, name), "units of the user "+name+" run without a login")
 	}
 	return err
+}
+
+func (s *scanner) noteUnexplored(p string) {
+	s.note("%s (no package has it): what lies in %s is not looked into, unless a service or a job names it; an archive may hold it", host.Quoted(p), path.Dir(p))
 }
 
 // addedFile proposes a file that no package has, unless a script of a package may have made it.

@@ -82,7 +82,8 @@ func (s *scanner) changedFiles() error {
 			return err
 		}
 		if want := sums[owner][p]; want == "" || want == sum {
-			if merged(p) != movedByInstaller || !isPlain(n) || len(n.Xattrs) > 0 {
+			isAsInstalled := (merged(p) == movedByInstaller && isPlain(n)) || s.hasShippedMode(merged(p), owner, n)
+			if !isAsInstalled || len(n.Xattrs) > 0 {
 				s.noteMetadata(merged(p), owner, n)
 			}
 			continue

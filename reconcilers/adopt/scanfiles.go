@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"golem/reconcilers"
@@ -26,7 +27,7 @@ func (s *scanner) files() error {
 		if n, err := s.w.Look(p); err != nil {
 			return err
 		} else if n.Type == host.Absent && !s.conffiles[p].dropped {
-			s.note("%s of %s was removed by hand", host.Quoted(p), s.conffiles[p].owner)
+			s.removed = append(s.removed, p)
 		}
 	}
 	for _, more := range []func() error{s.alternatives, s.changedFiles, s.changedDirectories, s.addedFiles} {
@@ -75,12 +76,17 @@ func (s *scanner) walk(dir string) (known bool, err error) {
 var (
 	// localBase are the directories in /usr/local that every Debian has.
 	localBase = pattern.Of(`^/usr/local/(bin|etc|games|include|lib|man|sbin|share|share/man|src)$`)
-	// versioned are the directories in which tools like etckeeper keep the history of /etc.
-	versioned = []string{"/etc/.git", "/etc/.hg", "/etc/.bzr", "/etc/.svn"}
+	// versioned are the directories in which people, and tools like etckeeper, keep the history of files.
+	versioned = []string{".git", ".hg", ".bzr", ".svn"}
 	// generated are files in /etc that programs write by themselves.
 	generated = pattern.Of(`^/etc/(passwd|shadow|group|gshadow|subuid|subgid)-?$|^/etc/security/opasswd$|` +
 		`^/etc/(machine-id|mtab|adjtime|ld\.so\.cache|\.pwd\.lock|\.updated|resolv\.conf|ld\.so\.conf\.d/.*)$|^/etc/ssh/ssh_host_.*_key(\.pub)?$|` +
-		`^/etc/(alternatives|ssl/certs|rc[0-9S]\.d|containers/networks)/|^/etc/.*\.(dpkg-[a-z]+|ucf-[a-z]+)$|^/etc/(golem)/|^/etc/(ca-certificates\.conf|shells|.*~)$`)
+		`^/etc/(alternatives|ssl/certs/java|rc[0-9S]\.d|containers/networks)/|^/etc/.*\.(dpkg-[a-z]+|ucf-[a-z]+)$|^/etc/(golem)/|^/etc/(ca-certificates\.conf|shells|.*~)$|` +
+		`^/etc/ssl/(certs/ca-certificates\.crt|.*/ssl-cert-snakeoil\.(pem|key))$|^/etc/(lvm/(archive|backup)|apparmor\.d/cache)/|` +
+		`^/etc/(\.etckeeper|\.gitignore|console-setup/cached_.*|blkid\.tab.*|docker/key\.json|systemd/system/snap[.-].*)$`)
+	certbots = pattern.Of(`^/etc/letsencrypt/(live|archive|keys|csr|accounts|renewal)$`)
+	// leftover are the copies that people and editors leave beside a file.
+	leftover = pattern.Of(`[.-](bak|backup|orig|old|save|swp|rej)([.-]?[\d-]+)?$`)
 	// unitLinks are where the links of enabled units are. scanunits.go looks at those.
 	unitLinks = pattern.Of(`^/etc/systemd/(system|user)/`)
 )
@@ -89,7 +95,11 @@ var (
 // makes it as it is.
 func (s *scanner) directory(p string, n host.Node) error {
 	const most = 100 // proposals in a directory that no package has
-	if generated().MatchString(p+"/") || slices.Contains(versioned, p) {
+	if generated().MatchString(p+"/") || slices.Contains(versioned, path.Base(p)) {
+		return nil
+	}
+	if certbots().MatchString(p) {
+		s.note("%s: certbot renews what is in it, and golem would undo that; run certbot on a new host", p)
 		return nil
 	}
 	at, notes := len(s.proposals), len(s.notes)
@@ -118,14 +128,16 @@ func (s *scanner) file(p string, n host.Node) error {
 	case !isLink && n.Type != host.File:
 		s.note("%s (no package has it): a pipe, a socket or a device, which golem does not declare", host.Quoted(p))
 		return nil
-	case isLink && unitLinks().MatchString(p):
+	case isLink && (unitLinks().MatchString(p) || path.Dir(p) == "/etc/ssl/certs"):
 		return nil
 	case isConf && isLink:
 		s.proposeFile(p, n, "a link, where "+conf.owner+" has a file")
 		return nil
 	case !isConf:
 		why, err := s.whyNotScripted(p, n)
-		if why != "" {
+		if isLeftover := leftover().MatchString(p) && !strings.HasSuffix(path.Dir(p), "-enabled"); why != "" && isLeftover {
+			s.note("%s (%s): by its name it is a backup", host.Quoted(p), why)
+		} else if why != "" {
 			s.proposeFile(p, n, why)
 		}
 		return err
@@ -136,29 +148,24 @@ func (s *scanner) file(p string, n host.Node) error {
 		return err
 	case sum != conf.sum:
 		s.proposeFile(p, n, "changed since "+conf.owner+" brought it")
-	case s.changedSince(p, conf.owner):
+	case s.changedSince(p, conf.owner) && !s.hasShippedMode(p, conf.owner, n):
 		s.proposeFile(p, n, fmt.Sprintf("its mode or owner was changed since %s brought it", conf.owner))
 	}
 	return nil
 }
 
-// proposeFile proposes a file or link. It only notes a file whose bytes are secret or too many, or that has
-// several names.
+// maxPrinted is the size of the largest file that a scroll spells out.
+const maxPrinted = 64 << 10
+
+// proposeFile proposes a file or link. It only notes a file that has several names.
 func (s *scanner) proposeFile(p string, n host.Node, why string) {
-	const maxSize = 64 << 10
 	switch {
 	case n.Type == host.Link:
 		s.propose("link", p, why)
-	case n.Mode&0o004 == 0:
-		s.note("%s (%s): not everybody may read it, so its bytes are not printed; declare it with sensitive = true, from a source", host.Quoted(p), why)
-	case n.Size > maxSize:
-		s.note("%s (%s): its %s are too many for a scroll; copy it beside the scroll, and declare it with a source", host.Quoted(p), why, port.BytesText(n.Size))
 	case n.Links > 1:
 		s.note("%s (%s): it has other names (hard links)", host.Quoted(p), why)
-	default:
-		if !s.proposeParts(p, why) {
-			s.propose("file", p, why)
-		}
+	case !n.WorldReadable() || n.Size > maxPrinted || !s.proposeParts(p, why):
+		s.propose("file", p, why)
 	}
 }
 
@@ -187,7 +194,7 @@ func (s *scanner) proposeParts(p, why string) bool {
 // sample in /usr/share.
 func (s *scanner) whyNotScripted(p string, n host.Node) (string, error) {
 	const byHand = "no package has it"
-	if s.log.ran(time.Unix(0, n.Mtime)) {
+	if s.writtenByScript(p, n) {
 		return "", nil
 	}
 	want, known := s.ucf[p]
@@ -212,4 +219,31 @@ func (s *scanner) whyNotScripted(p string, n host.Node) (string, error) {
 		return "changed since a package's script made it", nil
 	}
 	return byHand, nil
+}
+
+// writtenByScript reports whether a script of a package last wrote a path. dpkg's log counts in seconds, so a playbook's next task
+// may share one with apt. In such a second, a file is a script's only if a script names it.
+func (s *scanner) writtenByScript(p string, n host.Node) bool {
+	at := time.Unix(0, n.Mtime)
+	if !s.log.ran(at) {
+		return false
+	}
+	if !s.log.beganOrEnded(at, s.asked) {
+		return true
+	}
+	if log, err := s.w.Lstat(dpkg.LogFile); err == nil && log.Size > 0 && n.Mtime > log.Mtime {
+		return false
+	}
+	dir := path.Dir(p)
+	if n.Type == host.Link {
+		to, err := s.w.Resolve(p, true)
+		return err != nil || s.owner(to.Real) != "" || s.ucf[to.Real] != "" || s.namedInScript(p)
+	}
+	isScriptsDir := host.Beneath(dir, "/etc") && s.owners[dir] == "" && s.namedInScript(dir)
+	return s.ucf[p] == "" && (isScriptsDir || s.namedInScript(p) || s.namedInScript(dir, path.Base(p)))
+}
+
+// namedInScript reports whether one script of a package has all of some paths or names, each as a word.
+func (s *scanner) namedInScript(names ...string) bool {
+	return slices.ContainsFunc(s.scripts, func(sc script) bool { return sc.has(names...) })
 }

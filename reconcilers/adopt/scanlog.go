@@ -128,3 +128,20 @@ func (l *dpkgLog) ran(at time.Time) bool {
 	at = at.Truncate(time.Second)
 	return slices.ContainsFunc(l.runs, func(r *dpkgRun) bool { return !at.Before(r.from) && !at.After(r.to) })
 }
+
+// beganOrEnded reports whether a time is in the first or last second of a run that installed one of some packages, and within no run.
+func (l *dpkgLog) beganOrEnded(at time.Time, packages map[string]bool) bool {
+	at = at.Truncate(time.Second)
+	found := false
+	for _, r := range l.runs {
+		if at.After(r.from) && at.Before(r.to) {
+			return false
+		}
+		if at.Equal(r.from) || at.Equal(r.to) {
+			for resource := range r.unpacked {
+				found = found || packages[resource]
+			}
+		}
+	}
+	return found
+}

@@ -21,6 +21,7 @@ import (
 func (s *scanner) read() (err error) {
 	s.owners, s.conffiles, s.samples = map[string]string{}, map[string]conffile{}, map[string][]string{}
 	s.ucf, s.listed, s.moved, s.crowded = map[string]string{}, map[string]time.Time{}, map[string]bool{}, map[string]bool{}
+	s.shippers, s.overrides, s.shipments = map[string][]string{}, map[string][]string{}, map[string]shipment{}
 	if s.golem, err = os.Executable(); err != nil {
 		return err
 	}
@@ -31,6 +32,12 @@ func (s *scanner) read() (err error) {
 		return err
 	}
 	s.log = s.readLog()
+	s.readHistory()
+	for line := range strings.Lines(dpkg.StatOverrides(s.w.Host)) {
+		if f := strings.SplitN(strings.TrimSpace(line), " ", 4); len(f) == 4 {
+			s.overrides[merged(f[3])] = f[:3]
+		}
+	}
 	if err := s.readDiversions(); err != nil {
 		return err
 	}
@@ -76,6 +83,9 @@ func (s *scanner) readList(file dpkg.InfoFile) error {
 	for _, p := range paths {
 		p = strings.ToValidUTF8(p, "?")
 		s.owners[p] = file.Owner
+		if strings.HasPrefix(p, "/etc/") {
+			s.shippers[p] = append(s.shippers[p], file.Owner)
+		}
 		if strings.HasPrefix(p, "/usr/share/") {
 			s.samples[path.Base(p)] = append(s.samples[path.Base(p)], p)
 		}
@@ -85,9 +95,9 @@ func (s *scanner) readList(file dpkg.InfoFile) error {
 
 // readScript notes a script of a package, without its comments.
 func (s *scanner) readScript(file dpkg.InfoFile) error {
-	script, err := dpkg.Info{file.Owner}.Script(s.w.Host, file.Kind)
+	text, err := dpkg.Info{file.Owner}.Script(s.w.Host, file.Kind)
 	isComment := func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "#") }
-	s.scripts = append(s.scripts, strings.Join(slices.DeleteFunc(strings.Split(script, "\n"), isComment), "\n"))
+	s.scripts = append(s.scripts, script{file.Owner, strings.Join(slices.DeleteFunc(strings.Split(text, "\n"), isComment), "\n")})
 	return err
 }
 
@@ -163,19 +173,28 @@ func (s *scanner) logLines(log string, take func(file, line string)) {
 	}
 }
 
-// askedOfApt returns the packages that somebody named to apt, as far back as its history goes.
-func (s *scanner) askedOfApt() map[string]bool {
-	asked := map[string]bool{}
+// readHistory reads which packages somebody named to apt, as far back as its history goes.
+func (s *scanner) readHistory() {
+	s.asked, s.unwanted = map[string]bool{}, map[string]bool{}
+	installed := map[string]bool{}
+	var named []string // on the command line of the run that is being read
 	s.logLines("/var/log/apt/history.log", func(_, line string) {
-		list, ok := strings.CutPrefix(line, "Install: ")
-		if !ok {
-			return
+		field, list, _ := strings.Cut(line, ": ")
+		if field == "Start-Date" || field == "Commandline" {
+			named = strings.Fields(list)
 		}
 		for one := range strings.SplitSeq(list, "), ") {
-			if name, version, _ := strings.Cut(one, " ("); !strings.Contains(version, ", automatic") {
-				asked[s.resourceOf(name)] = true
+			name, version, _ := strings.Cut(one, " (")
+			switch resource := s.resourceOf(name); field {
+			case "Install":
+				installed[resource] = true
+				s.asked[resource] = s.asked[resource] || !strings.Contains(version, ", automatic")
+			case "Remove", "Purge":
+				s.unwanted[resource] = s.unwanted[resource] || slices.Contains(named, resource)
 			}
 		}
 	})
-	return asked
+	maps.DeleteFunc(s.unwanted, func(resource string, wasNamed bool) bool {
+		return !wasNamed || installed[resource] || s.dpkg.State(resource).HasFiles()
+	})
 }

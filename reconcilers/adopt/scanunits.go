@@ -63,7 +63,7 @@ func (s *scanner) leftEnabled() (map[string]bool, error) {
 	left := map[string]bool{}
 	enables := regexp.MustCompile(`systemctl [^\n#]*\benable ([^\s|;&"']+)`)
 	for _, script := range s.scripts { // some do not use deb-systemd-helper
-		for _, m := range enables.FindAllStringSubmatch(script, -1) {
+		for _, m := range enables.FindAllStringSubmatch(script.text, -1) {
 			left[m[1]] = true
 		}
 	}

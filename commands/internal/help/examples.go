@@ -64,6 +64,7 @@ var examples = []struct {
 		"golem adopt --name web file /etc/issue >> web.hcl",
 		"golem adopt --print-only file /etc/issue",
 		"golem adopt --scan > host.hcl",
+		"golem adopt --scan --out host",
 	}},
 	{"golem history", []string{"golem history --name web"}},
 	{"golem show", []string{

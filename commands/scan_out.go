@@ -1,0 +1,152 @@
+package commands
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golem/commands/internal/display"
+	"golem/plan"
+	"golem/reconcilers/adopt"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// scanned is the result of adopt --scan --out. The far end of --on prints it as JSON, for the other machine to write.
+type scanned struct {
+	Files  []adopt.File `json:"files"`
+	Leaves []string     `json:"leaves"`
+	Notes  []string     `json:"notes"`
+}
+
+// checkScanDir refuses a directory in which the scan would overwrite something, or become a part of another scroll.
+func (s *session) checkScanDir() error {
+	dir := s.String("out")
+	switch {
+	case !s.Bool("scan"):
+		return misuse(s.Command, "--out goes with --scan")
+	case dir == "":
+		return misuse(s.Command, "--out is empty; perhaps a variable in it is not set")
+	case strings.HasSuffix(dir, ".hcl"):
+		return misuse(s.Command, "--out takes a directory; for one file, run golem adopt --scan > %s", host.Quoted(dir))
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("write the scanned scroll: %w", err)
+	}
+	for _, e := range entries {
+		name := e.Name()
+		isScroll := strings.HasSuffix(name, ".hcl") && !strings.HasPrefix(name, ".") && name != "golem.hosts.hcl"
+		if isScroll || name == adopt.FilesDir || (name == adopt.IgnoreFile && !ignoresSecrets(dir)) {
+			return port.WithHint(fmt.Sprintf("write the scanned scroll: %s exists, and golem overwrites nothing", host.Quoted(filepath.Join(dir, name))),
+				"give --out a new directory, and compare the two with diff -r")
+		}
+	}
+	return nil
+}
+
+// ignoresSecrets reports whether a directory has a .gitignore that names the file of secrets.
+func ignoresSecrets(dir string) bool {
+	text, err := os.ReadFile(filepath.Join(dir, adopt.IgnoreFile))
+	return err == nil && slices.Contains(strings.Fields(string(text)), adopt.SecretsFile)
+}
+
+// receiveScan writes what the far end of --on has scanned.
+func (s *session) receiveScan(text string) error {
+	var result scanned
+	if err := json.Unmarshal([]byte(text), &result); err != nil {
+		return fmt.Errorf("read the host's scan: %w", err)
+	}
+	return s.deliverScan(result)
+}
+
+// deliverScan writes the files of a scan, and says what they hold and lack.
+func (s *session) deliverScan(result scanned) error {
+	if s.job != nil {
+		return json.NewEncoder(s.out).Encode(result)
+	}
+	dir := s.String("out")
+	if ignoresSecrets(dir) {
+		result.Files = slices.DeleteFunc(result.Files, func(f adopt.File) bool { return f.Name == adopt.IgnoreFile })
+	}
+	if err := writeScanFiles(dir, result.Files); err != nil {
+		return fmt.Errorf("write the scanned scroll: %w", err)
+	}
+	wrote := "golem wrote " + filepath.Join(dir, adopt.ScrollFile)
+	if len(result.Leaves) > 0 {
+		wrote += ": " + port.AndList(result.Leaves)
+	}
+	sentences := []string{wrote + "."}
+	if slices.ContainsFunc(result.Files, func(f adopt.File) bool { return f.Name == adopt.SecretsFile }) {
+		sentences = append(sentences, fmt.Sprintf("Secrets are in %s, which only you can read and git ignores.", filepath.Join(dir, adopt.SecretsFile)))
+	}
+	for _, note := range result.Notes {
+		sentences = append(sentences, "Not proposed: "+note)
+	}
+	sentences = append(sentences, fmt.Sprintf("Read the scroll before you share it: golem may have missed a secret. %s shows that it changes nothing.", s.planCommandFor(dir)))
+	for _, sentence := range sentences {
+		if err := display.Sentence(plan.Printable(sentence))(s.printer()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeScanFiles creates files in a directory: all of them, or none. A directory that it creates is closed to other users, because
+// the scroll has texts like crontabs, which they cannot read on the host.
+func writeScanFiles(dir string, files []adopt.File) (err error) {
+	var made []string
+	defer func() {
+		if err != nil {
+			for _, p := range slices.Backward(made) {
+				os.Remove(p)
+			}
+		}
+	}()
+	for _, f := range files {
+		if !filepath.IsLocal(f.Name) {
+			return fmt.Errorf("%s is outside of the directory", host.Quoted(f.Name))
+		}
+		file, mode := filepath.Join(dir, f.Name), fs.FileMode(0o644)
+		if f.Name == adopt.SecretsFile {
+			mode = 0o600
+		}
+		if err := makeDirs(filepath.Dir(file), filepath.Clean(dir), &made); err != nil {
+			return err
+		}
+		to, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+		if err != nil {
+			return err
+		}
+		made = append(made, file)
+		_, err = to.Write(f.Data)
+		if err = errors.Join(err, to.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// makeDirs creates a directory and its missing parents, and appends them to made. Of those, closed gets the mode 0700.
+func makeDirs(dir, closed string, made *[]string) error {
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeDirs(filepath.Dir(dir), closed, made); err != nil {
+		return err
+	}
+	mode := fs.FileMode(0o755)
+	if dir == closed {
+		mode = 0o700
+	}
+	if err := os.Mkdir(dir, mode); err != nil {
+		return err
+	}
+	*made = append(*made, dir)
+	return nil
+}

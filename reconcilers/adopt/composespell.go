@@ -1,0 +1,332 @@
+package adopt
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/adopt/internal/edits"
+	"golem/reconcilers/adopt/internal/secrets"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+)
+
+const keptByOut = "it is a secret, which --out keeps in a file of variables"
+
+// A variable holds one secret.
+type variable struct{ name, about, value string }
+
+// spell decides how each file is written: as edits, in the scroll, beside it, or in a variable.
+func (c *composer) spell() {
+	found := c.items
+	for _, it := range found {
+		c.learnSecrets(it)
+	}
+	c.items = nil
+	for _, it := range found {
+		switch {
+		case it.content == nil && c.hasSecret(it.attrs):
+			c.note("%s %s (%s): one of its arguments seems to be a secret", it.kind.Name, host.Quoted(c.hidden(it.label)), it.why)
+		case it.content == nil:
+			c.items = append(c.items, it)
+		case len(it.content.edits) > 0 && !slices.ContainsFunc(it.content.edits, func(e edits.Edit) bool { return !c.canSpell(it.content, e) }):
+			c.spellEdits(it)
+		case len(c.managed.edits[it.path()]) > 0:
+			c.note("%s (%s): golem manages a part of it, and the rest cannot be written as entries or lines", host.Quoted(it.path()), it.why)
+		case c.spellFile(it):
+			if it.content.isCrontab {
+				it.asCrontabCommand()
+			}
+			c.items = append(c.items, it)
+		}
+	}
+	for i := range c.notes {
+		c.notes[i] = c.hidden(c.notes[i])
+	}
+}
+
+// learnSecrets remembers the secrets of a file, because a script may repeat one under no telling name.
+func (c *composer) learnSecrets(it *item) {
+	if it.content == nil {
+		return
+	}
+	text := string(it.content.data)
+	var values []string
+	for _, s := range c.secretsIn(text) {
+		values = append(values, text[s.From:s.To])
+	}
+	if bare := strings.TrimSpace(text); (it.content.isPrivate || secrets.IsKeyFile(it.path())) && len(strings.Fields(bare)) == 1 {
+		values = append(values, bare)
+	}
+	for _, value := range values {
+		if secrets.Distinctive(value) && !bytes.Contains(it.content.shipped, []byte(value)) && !slices.Contains(c.known, value) {
+			c.known = append(c.known, value)
+		}
+	}
+}
+
+// secretsIn returns the secrets in a text. A compiled program is full of words that only look like settings.
+func (c *composer) secretsIn(text string) []secrets.Span {
+	if strings.HasPrefix(text, elfMagic) {
+		return nil
+	}
+	return secrets.Find(text, c.known...)
+}
+
+// hasSecret reports whether a text in a value has a secret.
+func (c *composer) hasSecret(a scrolls.Attrs) bool {
+	return !scrolls.AllTexts(map[string]any(port.Without(a, "path", "target", "authorized_keys")), func(text string) bool { return len(c.secretsIn(text)) == 0 }) ||
+		len(c.secretsIn(strings.Join(port.Strings(a, "command"), " "))) > 0
+}
+
+// hidden returns a message without the known secrets.
+func (c *composer) hidden(text string) string {
+	for _, secret := range c.known {
+		text = strings.ReplaceAll(text, secret, "(secret)")
+	}
+	return text
+}
+
+// secretAttrOf returns the argument of an edit that is a secret; "" for none. In a protected file, every new word is one.
+func (c *composer) secretAttrOf(body *content, e edits.Edit) string {
+	attr, text := "line", port.Str(e.Attrs, "line")
+	whole := text
+	if value, isEntry := e.Attrs["value"]; isEntry {
+		attr, text = "value", port.Str(e.Attrs, "value")
+		if _, isText := value.(string); !isText {
+			encoded, _ := json.Marshal(value) // it is a plain value
+			text = string(encoded)
+		}
+		whole = e.Label + " = " + text
+	}
+	isNew := body.isPrivate && !secrets.Plain(text, string(body.shipped))
+	if port.Absent(e.Attrs) || text == "" || (!isNew && len(c.secretsIn(whole)) == 0) {
+		return ""
+	}
+	return attr
+}
+
+// canSpell reports whether an edit can stand in a scroll without showing a secret. A key is always shown.
+func (c *composer) canSpell(body *content, e edits.Edit) bool {
+	attr := c.secretAttrOf(body, e)
+	_, isText := e.Attrs[attr].(string)
+	if (attr != "" && !isText) || (attr == "line" && e.Attrs["match"] == nil) || !scrolls.AllTexts(map[string]any(e.Attrs), isWritable) {
+		return false
+	}
+	for _, name := range []string{"match", "after", "before"} {
+		words := inExpression().ReplaceAllStringFunc(port.Str(e.Attrs, name), func(sign string) string {
+			if len(sign) == 2 && sign != `\s` {
+				return sign[1:]
+			}
+			return " "
+		})
+		if len(c.secretsIn(words)) > 0 || (body.isPrivate && !secrets.Plain(words, string(body.shipped))) {
+			return false
+		}
+	}
+	isOddKey := body.isPrivate && !settingName().MatchString(e.Label)
+	return !isOddKey && len(c.secretsIn(e.Label)) == 0
+}
+
+var (
+	// inExpression is what a regular expression of package edits has beside its words.
+	inExpression = pattern.Of(`^\^|\$$|\\s[*+]?|\\.`)
+	settingName  = pattern.Of(`^[A-Za-z_][A-Za-z_.-]*\d{0,3}[A-Za-z_.-]*$`)
+)
+
+// spellEdits declares a file by its edits, and by its mode if that is not its package's.
+func (c *composer) spellEdits(file *item) {
+	for _, e := range file.content.edits {
+		it := &item{leaf: file.leaf, kind: e.Kind, label: e.Label, attrs: e.Attrs, why: file.why, expressions: map[string]string{}}
+		if attr := c.secretAttrOf(file.content, e); attr != "" {
+			where := e.Label + " in " + host.Quoted(file.path())
+			if !c.WithFiles {
+				c.note("%s: %s", where, keptByOut)
+				continue
+			}
+			it.expressions[attr] = c.use(it, port.Str(e.Attrs, attr), variableName(file, e.Label), where)
+		}
+		c.addValidate(it)
+		c.items = append(c.items, it)
+	}
+	if file.content.hasOwnMode {
+		file.content = nil
+		c.items = append(c.items, file)
+	}
+}
+
+// addValidate lets visudo check a file of sudo, where one mistake locks every administrator out.
+func (c *composer) addValidate(it *item) {
+	if isSudoers(it.path()) && c.exists("/usr/sbin/visudo") {
+		it.attrs["validate"] = port.AnyList([]string{"visudo", "-cqf", "%s"})
+	}
+}
+
+// spellFile gives a file its content, and reports whether it can have one.
+func (c *composer) spellFile(it *item) bool {
+	const mostLines, mostBytes = 12, 800 // of a text that reads better in the scroll than beside it
+	p, text := it.path(), string(it.content.data)
+	spans := slices.DeleteFunc(c.secretsIn(text), func(s secrets.Span) bool { return isShippedLine(text, s, it.content.shipped) })
+	isUTF16 := strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
+	isAllSecret := it.content.isPrivate || secrets.IsKeyFile(p) || (isUTF16 && len(c.secretsIn(strings.ReplaceAll(text[2:], "\x00", ""))) > 0)
+	isAllSecret = isAllSecret && strings.TrimSpace(text) != ""
+	c.addValidate(it)
+	if !scrolls.Spellable(text) && (c.WithFiles || len(text) <= maxPrinted) {
+		it.why += "; it is no UTF-8 text"
+	}
+	switch {
+	case !c.WithFiles:
+		return c.spellAlone(it, isAllSecret || len(spans) > 0)
+	case isAllSecret || (len(spans) > 0 && !c.spellTemplate(it, spans)):
+		attr, value := contentAttr(text)
+		it.why += "; all of it is kept as a secret"
+		it.expressions[attr] = c.use(it, value, variableName(it, path.Base(p)), "The content of "+host.Quoted(p)+".")
+	case len(spans) > 0:
+	case isWritable(text) && len(text) <= mostBytes && strings.Count(text, "\n") <= mostLines && isPlainText(text):
+		it.attrs["content"] = text
+	default:
+		it.beside = c.besideFile(it, "", it.content.data)
+		it.attrs["source"] = it.beside.Name
+	}
+	return true
+}
+
+// isShippedLine reports whether a secret stands in a line that the package ships, like an example in a comment.
+func isShippedLine(text string, s secrets.Span, shipped []byte) bool {
+	from := strings.LastIndexByte(text[:s.From], '\n') + 1
+	rest, _, _ := strings.Cut(text[s.To:], "\n")
+	return bytes.Contains(shipped, []byte(text[from:s.To]+rest+"\n"))
+}
+
+// isPlainText reports whether a text reads well in a scroll: one line, or whole lines without signs that the eye would miss.
+func isPlainText(text string) bool {
+	if strings.Count(text, "\n") > 1 {
+		return strings.HasPrefix(textExpression(text, ""), "<<")
+	}
+	return !strings.ContainsAny(text, "\r\ufeff\x1b")
+}
+
+// contentAttr returns the argument of a file that can hold a text, and its value.
+func contentAttr(text string) (attr, value string) {
+	if isWritable(text) {
+		return "content", text
+	}
+	return "content_base64", base64.StdEncoding.EncodeToString([]byte(text))
+}
+
+// spellAlone gives a file its content in a scroll that has no files beside it.
+func (c *composer) spellAlone(it *item, isSecret bool) bool {
+	where := fmt.Sprintf("%s (%s)", host.Quoted(it.path()), it.why)
+	switch size := len(it.content.data); {
+	case isSecret && it.content.isPrivate:
+		c.note("%s: not everybody may read it, so its bytes are not printed; --out keeps them in a file of variables", where)
+	case isSecret:
+		c.note("%s: it holds a password or a key, so its bytes are not printed; --out keeps those in a file of variables", where)
+	case size > maxPrinted:
+		c.note("%s: its %s are too many for a scroll; --out copies it", where, port.BytesText(int64(size)))
+	default:
+		attr, value := contentAttr(string(it.content.data))
+		it.attrs[attr] = value
+		if host.Beneath(it.path(), crontabDir) {
+			it.attrs["sensitive"] = true
+		}
+		return true
+	}
+	return false
+}
+
+// spellTemplate makes a file a template with a variable for each secret, and reports whether a template can give its bytes.
+func (c *composer) spellTemplate(it *item, spans []secrets.Span) bool {
+	text := string(it.content.data)
+	isAfterSign := func(s secrets.Span) bool { return s.From > 0 && strings.ContainsRune("$%", rune(text[s.From-1])) }
+	isCutOff := func(s secrets.Span) bool { return !scrolls.Spellable(text[s.From:s.To]) }
+	isAll := len(spans) == 1 && spans[0].To-spans[0].From == len(strings.TrimSpace(text))
+	if isAll || !isWritable(text) || strings.HasPrefix(text, "\ufeff") || slices.ContainsFunc(spans, isAfterSign) || slices.ContainsFunc(spans, isCutOff) {
+		return false
+	}
+	escape := strings.NewReplacer("${", "$${", "%{", "%%{").Replace
+	var template strings.Builder
+	var inputs []string
+	done := 0
+	for _, s := range spans {
+		use := c.use(it, text[s.From:s.To], variableName(it, s.Name), s.Name+" in "+host.Quoted(it.path()))
+		name := strings.TrimPrefix(use, "var.")
+		fmt.Fprintf(&template, "%s${%s}", escape(text[done:s.From]), name)
+		if done = s.To; !slices.Contains(inputs, name+" = "+use) {
+			inputs = append(inputs, name+" = "+use)
+		}
+	}
+	template.WriteString(escape(text[done:]))
+	it.beside = c.besideFile(it, ".tftpl", []byte(template.String()))
+	it.why += "; it holds a secret"
+	it.expressions["content"] = fmt.Sprintf("templatefile(%q, {\n%s\n})", it.beside.Name, strings.Join(inputs, "\n"))
+	return true
+}
+
+var (
+	// notInFileName is what git, a shell or another system would stumble over in the name of a copy.
+	notInFileName = pattern.Of(`[^\w/.@+-]|(^|/)\.`)
+	notInVariable = pattern.Of(`[^a-z0-9]+`)
+)
+
+// besideFile returns the copy of a file that lies beside the scroll, under a name of its own.
+func (c *composer) besideFile(it *item, suffix string, data []byte) *File {
+	plain := FilesDir + notInFileName().ReplaceAllStringFunc(it.path(), func(odd string) string {
+		if odd == "/." {
+			return "/dot-"
+		}
+		return "_"
+	})
+	isTaken := func(name string) bool {
+		return slices.ContainsFunc(c.items, func(other *item) bool {
+			return other.beside != nil && (strings.EqualFold(other.beside.Name, name) || host.Beneath(other.beside.Name, name))
+		})
+	}
+	name := plain + suffix
+	for i := 2; isTaken(name); i++ {
+		name = fmt.Sprintf("%s-%d%s", plain, i, suffix)
+	}
+	return &File{Name: name, Data: data}
+}
+
+// variableName returns a name like redis_requirepass.
+func variableName(it *item, what string) string {
+	name := strings.ToLower(what)
+	if it.leaf.rank != filesRank && !strings.HasPrefix(name, it.leaf.name) {
+		name = strings.ToLower(it.leaf.name) + "_" + name
+	}
+	return name
+}
+
+// use returns the expression by which an item gets a secret. Equal secrets share a variable.
+func (c *composer) use(it *item, value, name, about string) string {
+	v := c.variables[value]
+	if v == nil {
+		plain := strings.Trim(notInVariable().ReplaceAllString(c.hidden(name), "_"), "_")
+		if plain == "" || plain[0] <= '9' {
+			plain = "secret_" + plain
+		}
+		v = &variable{plain, about, value}
+		for i := 2; c.isVariable(v.name); i++ {
+			v.name = fmt.Sprint(plain, "_", i)
+		}
+		c.variables[value] = v
+	}
+	it.uses = append(it.uses, v)
+	return "var." + v.name
+}
+
+func (c *composer) isVariable(name string) bool {
+	for _, v := range c.variables {
+		if v.name == name {
+			return true
+		}
+	}
+	return false
+}

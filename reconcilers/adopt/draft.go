@@ -1,0 +1,264 @@
+package adopt
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// The names in the directory of a draft.
+const (
+	ScrollFile  = "main.hcl"
+	FilesDir    = "files"
+	SecretsFile = "secrets.auto.vars.hcl"
+	IgnoreFile  = ".gitignore"
+)
+
+// A File is one file of a draft, by its path in the draft's directory.
+type File struct {
+	Name string `json:"name"`
+	Data []byte `json:"data"`
+}
+
+// A Draft is the scroll of a scan.
+type Draft struct {
+	options   Options
+	items     []*item // in the order of the scroll
+	notes     []string
+	machineID string
+}
+
+// draft puts the items in order: leaves by rank, and in each the packages, accounts, paths and services.
+func (c *composer) draft() *Draft {
+	order := [][]string{{"apt"}, {"group"}, {"user"}, {"directory", "git"}, {"file", "entry", "line"}, {"link"}, {"command"}, {"network"}, {"container"}, {"service"}}
+	place := func(it *item) int { // other kinds, like sysctl, stand after the packages
+		return max(0, slices.IndexFunc(order, func(kinds []string) bool { return it.is(kinds...) }))
+	}
+	items := slices.Clone(c.items)
+	slices.SortStableFunc(items, func(a, b *item) int {
+		return cmp.Or(compareLeaves(a.leaf, b.leaf), cmp.Compare(place(a), place(b)), cmp.Compare(a.path(), b.path()))
+	})
+	return &Draft{c.Options, items, c.notes, port.ReadSmall(c.w.Host, machineIDFile)}
+}
+
+const machineIDFile = "/etc/machine-id"
+
+// Keys returns the keys of the draft's glyphs.
+func (d *Draft) Keys() []scrolls.Key {
+	var keys []scrolls.Key
+	for _, it := range d.items {
+		keys = append(keys, it.key())
+	}
+	return slices.Compact(slices.Sorted(slices.Values(keys)))
+}
+
+// Notes returns the sentences about the things that the draft does not declare.
+func (d *Draft) Notes() []string {
+	var notes []string
+	for _, note := range d.notes {
+		if note = comment(note); !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	return notes
+}
+
+// Leaves returns the names of the draft's leaves, in order.
+func (d *Draft) Leaves() []string {
+	var names []string
+	for _, it := range d.items {
+		names = append(names, it.leaf.name)
+	}
+	return slices.Compact(names)
+}
+
+// Only returns a draft with some of the glyphs.
+func (d *Draft) Only(keys []scrolls.Key) *Draft {
+	part := *d
+	part.items = slices.DeleteFunc(slices.Clone(d.items), func(it *item) bool { return !slices.Contains(keys, it.key()) })
+	return &part
+}
+
+// Drop takes a glyph out, and notes why.
+func (d *Draft) Drop(key scrolls.Key, why string) {
+	d.items = slices.DeleteFunc(d.items, func(it *item) bool {
+		if it.key() == key {
+			d.notes = append(d.notes, fmt.Sprintf("%s (%s): %s", key, cmp.Or(it.why, "of the leaf "+it.leaf.name), why))
+		}
+		return it.key() == key
+	})
+}
+
+// Files returns the files of the draft's directory. The scroll is the last one, and without Options.WithFiles the only one.
+func (d *Draft) Files() ([]File, error) {
+	var files []File
+	var variables []*variable
+	for _, it := range d.items {
+		if it.beside != nil {
+			files = append(files, *it.beside)
+		}
+		for _, v := range it.uses {
+			if !slices.Contains(variables, v) {
+				variables = append(variables, v)
+			}
+		}
+	}
+	if d.options.WithFiles {
+		files = append(files, File{IgnoreFile, []byte(SecretsFile + "\n")})
+	}
+	if len(variables) > 0 {
+		text := "# The secrets of main.hcl, in clear text. Keep this file out of git, or encrypt it: golem explain secrets\n"
+		for _, v := range variables {
+			text += fmt.Sprintf("\n%s = %s\n", v.name, textExpression(v.value, "  "))
+		}
+		files = append(files, File{SecretsFile, []byte(text)})
+	}
+	text, err := scrolls.Format([]byte(d.text(variables)), ScrollFile)
+	if err != nil {
+		return nil, fmt.Errorf("lay out the scanned scroll: %w", err)
+	}
+	return append(files, File{ScrollFile, text}), nil
+}
+
+func (d *Draft) text(variables []*variable) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "# What differs on %s from its packages, found by golem adopt --scan. It changes nothing there: read it,\n", comment(d.options.Hostname))
+	fmt.Fprintf(&b, "# keep what is meant, and delete the rest. The end names what is not declared.\nname = %q\n", d.options.Name)
+	for i, v := range variables {
+		if b.WriteString("\n"); i == 0 {
+			fmt.Fprintf(&b, "# The values are in %s.\n", SecretsFile)
+		}
+		fmt.Fprintf(&b, "variable %q {\ndescription = %s\ntype = string\nsensitive = true\n}\n", v.name, quoted(comment(v.about)))
+	}
+	for rest := d.items; len(rest) > 0; {
+		end := 1
+		for end < len(rest) && rest[end].leaf == rest[0].leaf {
+			end++
+		}
+		d.writeLeaf(&b, rest[:end])
+		rest = rest[end:]
+	}
+	for _, note := range d.Notes() {
+		fmt.Fprintf(&b, "\n# Not proposed: %s\n", note)
+	}
+	return b.String()
+}
+
+// writeLeaf writes the items of one leaf. Neighbours with the same reason share its comment.
+func (d *Draft) writeLeaf(b *strings.Builder, items []*item) {
+	l := items[0].leaf
+	if b.WriteString("\n"); l.about != "" {
+		fmt.Fprintf(b, "# %s\n", l.about)
+	}
+	fmt.Fprintf(b, "scroll %q {\n", l.name)
+	if l.rank == machineRank { // the id itself is not for others to know
+		fmt.Fprintf(b, "when = startswith(try(filesha256(%q), \"\"), \"%.6x\")\n\n", machineIDFile, sha256.Sum256([]byte(d.machineID)))
+	}
+	wasShort := false
+	for i, it := range items {
+		text := d.block(it)
+		isShort, hasNewReason := strings.Count(text, "\n") == 1, i == 0 || it.why != items[i-1].why
+		if i > 0 && (hasNewReason || !isShort || !wasShort) {
+			b.WriteString("\n")
+		}
+		if hasNewReason && it.why != "" {
+			fmt.Fprintf(b, "# %s\n", comment(it.why))
+		}
+		b.WriteString(text)
+		wasShort = isShort
+	}
+	b.WriteString("}\n")
+}
+
+// block returns the text of an item.
+func (d *Draft) block(it *item) string {
+	attrs, expressions := maps.Clone(it.attrs), maps.Clone(it.expressions)
+	if it.watch != nil {
+		reload, restart := it.watch.triggers(d.items)
+		for attr, keys := range map[string][]string{"reload_on": reload, "restart_on": restart} {
+			if len(keys) > 0 {
+				expressions[attr] = listOf(keys)
+			}
+		}
+	}
+	if keys := port.Strings(attrs, "authorized_keys"); len(keys) > 1 {
+		expressions["authorized_keys"] = listOf(keys)
+	}
+	if text, ok := attrs["content"].(string); ok {
+		expressions["content"] = textExpression(text, "      ")
+	}
+	// An expression takes the place of a text that the block has nowhere else.
+	for attr := range expressions {
+		delete(attrs, attr)
+	}
+	mark := "expression"
+	for plain := string(scrolls.WriteGlyph(it.kind.Kind, it.label, attrs)) + fmt.Sprint(expressions); strings.Contains(plain, mark); {
+		mark += "_"
+	}
+	var pairs []string
+	for attr, expression := range expressions {
+		attrs[attr] = mark + attr
+		pairs = append(pairs, `"`+mark+attr+`"`, expression)
+	}
+	return strings.NewReplacer(pairs...).Replace(string(scrolls.WriteGlyph(it.kind.Kind, it.label, attrs)))
+}
+
+// listOf spells a list of texts, one a line if they are long.
+func listOf(texts []string) string {
+	const width = 80
+	all := make([]string, len(texts))
+	for i, text := range texts {
+		all[i] = quoted(text)
+	}
+	if line := strings.Join(all, ", "); len(line) <= width {
+		return "[" + line + "]"
+	}
+	return "[\n" + strings.Join(all, ",\n") + ",\n]"
+}
+
+// textExpression spells a text: as an indented heredoc if that gives its very bytes, or else in quotes.
+func textExpression(text, indent string) string {
+	const end = "EOT"
+	isHidden := func(r rune) bool { return r != '\n' && r != '\t' && (!unicode.IsPrint(r) || unicode.IsMark(r)) }
+	isFlush := strings.TrimLeft(text, " \t\n") == text // HCL removes the indentation that all lines share
+	if strings.Count(text, "\n") < 2 || !strings.HasSuffix(text, "\n") || !isFlush || strings.ContainsFunc(text, isHidden) {
+		return quoted(text)
+	}
+	var b strings.Builder
+	for line := range strings.Lines(strings.NewReplacer("${", "$${", "%{", "%%{").Replace(text)) {
+		switch bare := strings.TrimSpace(line); {
+		case bare == end || (bare == "" && line != "\n"):
+			return quoted(text)
+		case bare != "":
+			b.WriteString(indent)
+		}
+		b.WriteString(line)
+	}
+	return "<<-" + end + "\n" + b.String() + strings.TrimPrefix(indent, "  ") + end
+}
+
+// quoted spells a text in HCL's quotes.
+func quoted(text string) string {
+	kind := scrolls.Kind{Name: "k", Attrs: []scrolls.Attr{{Name: "list", Type: cty.List(cty.String)}}}
+	block := string(scrolls.WriteGlyph(kind, "l", scrolls.Attrs{"list": []any{text}}))
+	return block[strings.IndexByte(block, '[')+1 : strings.LastIndexByte(block, ']')]
+}
+
+// comment returns a text on one line, without the characters that steer a terminal.
+func comment(text string) string {
+	return strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, strings.Join(strings.Fields(text), " "))
+}

@@ -1,0 +1,128 @@
+// Package edits says how a file differs from the one that its package ships, as entry and line glyphs. It guesses them from the
+// texts, and proves each guess with the editors that an apply uses. It knows no host.
+package edits
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// An Edit is one entry or line.
+type Edit struct {
+	Kind  *port.Kind
+	Label string
+	Attrs scrolls.Attrs
+}
+
+func (e Edit) glyph() *scrolls.Glyph {
+	return &scrolls.Glyph{Kind: e.Kind.Name, Key: e.Kind.KeyOf(e.Attrs), Attrs: e.Attrs, Version: e.Kind.Version}
+}
+
+// holds reports whether a text has the edit already.
+func (e Edit) holds(text string) bool {
+	if len(e.Kind.Check(e.Attrs)) > 0 {
+		return false
+	}
+	put, err := e.Kind.Edit.Put(e.glyph(), []byte(text), -1)
+	return err == nil && string(put.Content) == text
+}
+
+// putAll returns a text with edits; false if one of them is refused.
+func putAll(all []Edit, text string) (string, bool) {
+	for _, e := range all {
+		put, err := e.Kind.Edit.Put(e.glyph(), []byte(text), -1)
+		if err != nil {
+			return "", false
+		}
+		text = string(put.Content)
+	}
+	return text, true
+}
+
+// Between returns the edits that give the shipped text the settings of the present one, and change nothing of the present one.
+// Comments and empty lines may stay as shipped. It returns false if the file is better declared whole.
+func Between(path string, shipped, present []byte) ([]Edit, bool) {
+	const most = 25
+	was, now := string(shipped), string(present)
+	if !scrolls.Spellable(was) || !scrolls.Spellable(now) || !encodedAlike(shipped, present) {
+		return nil, false
+	}
+	for _, find := range []func(path, was, now string) ([]Edit, bool){documentEntries, entriesAndLines, onlyLines} {
+		all, ok := find(path, was, now)
+		if ok && len(all) <= most && isFew(len(all), was) && areSound(all, now) {
+			return all, true
+		}
+	}
+	return nil, false
+}
+
+// SameSettings reports whether two texts differ at most in comments, empty lines and empty sections.
+func SameSettings(a, b []byte) bool {
+	read := func(text []byte) []row {
+		return slices.DeleteFunc(rowsOf(string(text)), func(r row) bool { return r.isHead })
+	}
+	return slices.Equal(read(a), read(b))
+}
+
+// isFew reports whether a number of edits leaves most of a text alone.
+func isFew(edits int, shipped string) bool { return 2*edits <= strings.Count(shipped, "\n")+1 }
+
+// encodedAlike reports whether two texts agree in their line endings and byte-order marks, which no edit changes.
+func encodedAlike(a, b []byte) bool {
+	const mark = "\ufeff"
+	return bytes.ContainsRune(a, '\r') == bytes.ContainsRune(b, '\r') && bytes.HasPrefix(a, []byte(mark)) == bytes.HasPrefix(b, []byte(mark))
+}
+
+// areSound reports whether edits have keys of their own, and a text has them all.
+func areSound(all []Edit, now string) bool {
+	keys := map[scrolls.Key]bool{}
+	for _, e := range all {
+		keys[e.glyph().Key] = true
+	}
+	return len(keys) == len(all) && !slices.ContainsFunc(all, func(e Edit) bool { return !e.holds(now) })
+}
+
+// A row is a line that is neither empty nor a comment.
+type row struct {
+	text    string // without its ending
+	section string // the INI section or the Match block that it stands in
+	isHead  bool   // it opens that section
+}
+
+// rowsOf returns the lines of a text that a program reads.
+func rowsOf(text string) []row {
+	var rows []row
+	section := ""
+	for _, line := range linesOf(text) {
+		bare := strings.TrimSpace(line)
+		isComment := strings.HasPrefix(bare, "#") || strings.HasPrefix(bare, ";") || strings.HasPrefix(bare, "//")
+		isDirective := strings.HasPrefix(bare, "#!") || strings.HasPrefix(bare, "#include") || strings.HasPrefix(bare, ";;")
+		if bare == "" || (isComment && !isDirective) {
+			continue
+		}
+		words := strings.Fields(bare)
+		isHead := true
+		switch {
+		case bare[0] == '[' && strings.HasSuffix(bare, "]"):
+			section = strings.TrimSpace(bare[1 : len(bare)-1])
+		case strings.EqualFold(words[0], "Match") || words[0] == "Host":
+			section = strings.Join(words, " ")
+		default:
+			isHead = false
+		}
+		rows = append(rows, row{line, section, isHead})
+	}
+	return rows
+}
+
+func linesOf(text string) []string {
+	var lines []string
+	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+		lines = append(lines, strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r"))
+	}
+	return lines
+}

@@ -1,0 +1,115 @@
+package secrets
+
+import (
+	"strings"
+
+	"golem/scrolls/pattern"
+)
+
+var (
+	identifier = pattern.Of(`[A-Za-z_][\w.-]*`)
+	secretName = pattern.Of(`passw(or)?d|passphrase|secret|token|credential|api[_-]?key|` +
+		`(pass|[_.-]pwd|[_.-]pw|rootpw|bindpw|masterauth|psk|community|salt|key)\d*$`)
+	// otherName has the settings that only sound like secrets.
+	otherName = pattern.Of(`(proxy|cgi|uwsgi|grpc|memcached|by|com)_?pass$|tokens$|pub(lic)?[_-]?key$|cache_key$|` +
+		`nopasswd$|(encryption|method|type|length|file|path|dir|timeout|ttl|program|chat|maps|authentication|format|command|\.so|\.conf)$`)
+	// assignment is what stands between a name and its value, in most languages.
+	assignment = pattern.Of(`^(["']?\]?[ \t]*(=>|:=|=|:)[ \t]*|["'],[ \t]*|>)`)
+	lastWord   = pattern.Of(`^[ \t]+("(\\.|[^"\\])*"|'[^']*'|\S+?)[ \t]*;?[ \t]*([ \t]#.*)?$`)
+	lineStart  = pattern.Of(`^\x{feff}?[ \t#;/-]*(export +)?$`)
+	lineEnd    = pattern.Of(`[ \t]*([ \t]#.*)?$`)
+
+	isSwitch    = pattern.Of(`^(?i:yes|no|on|off|true|false|null|nil|none|always|never|auto|required|optional|files|compat|all|\d{1,3})[;,]?$`)
+	isPath      = pattern.Of(`^/(etc|var|run|usr|opt|srv|home|root|dev|tmp|mnt|data|bin|sbin|lib)(/[\w.@+*-]*)*$`)
+	isReference = pattern.Of(`^(\$([A-Z_]+|[a-z_]+|\d|\{[\w:-]+\}))+$|^\$\(|^[A-Za-z_.]+(\(.*\)|\[.*\])[;,]?$|^<(/|input|.*>$)|^[{\[|>]$`)
+)
+
+// IsSetting reports whether a setting is a secret, by its name and its value.
+func IsSetting(name, value string) bool {
+	name = strings.ToLower(name)
+	if !secretName().MatchString(name) || otherName().MatchString(name) {
+		return false
+	}
+	if strings.HasSuffix(name, "key") && len(value) < 8 { // many things have keys, like maps
+		return false
+	}
+	return len(value) >= 3 && !isSwitch().MatchString(value) && !isPath().MatchString(value) && !isReference().MatchString(value)
+}
+
+// byName finds the values of settings whose names say that they are secret, also in comments.
+func byName(text string) []Span {
+	var all []Span
+	isScript := strings.HasPrefix(text, "#!")
+	offset := 0
+	for whole := range strings.Lines(text) {
+		line := strings.TrimRight(whole, "\r\n")
+		for _, m := range identifier().FindAllStringIndex(line, -1) {
+			name := line[m[0]:m[1]]
+			if !secretName().MatchString(strings.ToLower(name)) {
+				continue
+			}
+			if from, to := valueAfter(line, m[0], m[1], isScript); IsSetting(name, line[from:to]) {
+				all = append(all, Span{offset + from, offset + to, name})
+			}
+		}
+		offset += len(whole)
+	}
+	return all
+}
+
+// valueAfter returns the place of the value that follows a name in a line; an empty one if the name is only a word there.
+func valueAfter(line string, start, end int, isScript bool) (from, to int) {
+	before, rest := line[:start], line[end:]
+	isFirst := lineStart().MatchString(before)
+	isProse := !isFirst && strings.Contains(before, "#")
+	sign := assignment().FindString(rest)
+	switch {
+	case sign == ">" && !strings.HasSuffix(before, "<"):
+		return 0, 0
+	case sign == ">": // XML
+		value, _, _ := strings.Cut(rest[1:], "<")
+		return end + 1, end + 1 + len(value)
+	case sign != "":
+		from = end + len(sign)
+	case strings.HasSuffix(before, "--") && strings.HasPrefix(rest, " ") && !strings.HasPrefix(rest, " -"):
+		from, isFirst = end+1, false
+	case !isProse && !isScript && !strings.HasSuffix(before, "=") && lastWord().MatchString(rest):
+		m := lastWord().FindStringSubmatchIndex(rest)
+		return unquoted(line, end+m[2], end+m[3])
+	default:
+		return 0, 0
+	}
+	value := line[from:]
+	switch {
+	case value == "":
+		return 0, 0
+	case isQuote(value[0]):
+		return unquoted(line, from, from+quotedLength(value))
+	case isFirst && !isScript:
+		return from, from + lineEnd().FindStringIndex(value)[0]
+	}
+	if stop := strings.IndexAny(value, " \t\"'"); stop >= 0 {
+		return from, from + stop
+	}
+	return from, len(line)
+}
+
+// quotedLength returns how long the quoted text at the start of a value is, with its quotes.
+func quotedLength(value string) int {
+	for i := 1; i < len(value); i++ {
+		switch value[i] {
+		case '\\':
+			i++
+		case value[0]:
+			return i + 1
+		}
+	}
+	return len(value)
+}
+
+func unquoted(line string, from, to int) (int, int) {
+	if to-from >= 2 && isQuote(line[from]) && line[to-1] == line[from] {
+		return from + 1, to - 1
+	}
+	return from, to
+}

@@ -1,0 +1,115 @@
+// Package secrets finds passwords, tokens and keys in texts, by their names and their forms. It errs towards a secret: a false
+// alarm costs a variable, and a miss publishes a password.
+package secrets
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+	"unicode"
+
+	"golem/scrolls/pattern"
+)
+
+// A Span is the place of a secret in a text.
+type Span struct {
+	From, To int
+	Name     string // the setting that has it, or else a noun like "password"
+}
+
+// Find returns the secrets in a text, in order and without overlaps. known are secrets that were found elsewhere.
+func Find(text string, known ...string) []Span {
+	all := slices.Concat(byName(text), byForm(text))
+	for _, secret := range known {
+		for from := 0; ; {
+			at := strings.Index(text[from:], secret)
+			if at < 0 {
+				break
+			}
+			from += at + len(secret)
+			all = append(all, Span{from - len(secret), from, "secret"})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
+	var merged []Span
+	for _, s := range all {
+		if last := len(merged) - 1; last >= 0 && s.From <= merged[last].To {
+			merged[last].To = max(merged[last].To, s.To)
+		} else {
+			merged = append(merged, s)
+		}
+	}
+	return merged
+}
+
+// Distinctive reports whether a secret is worth looking for in other texts. A password like "postgres" is a word, too.
+func Distinctive(secret string) bool {
+	if strings.Contains(secret, "\n") || isPath().MatchString(secret) {
+		return false
+	}
+	isMixed := strings.ContainsFunc(secret, unicode.IsDigit) && strings.ContainsFunc(secret, unicode.IsLetter)
+	return len(secret) >= 12 || (len(secret) >= 6 && isMixed)
+}
+
+// IsKeyFile reports whether a file's name says that all of it is secret.
+func IsKeyFile(file string) bool { return keyFile().MatchString(strings.ToLower(path.Base(file))) }
+
+var (
+	keyFile = pattern.Of(`\.(key|p12|pfx|jks|keystore|keytab|kdbx|secrets?|token|pass|passwd|password|pw)$|htpasswd|htdigest|` +
+		`^\.?(netrc|pgpass|secring\.gpg|secrets?|token|passwords?|sasl_passwd(\.db)?|credentials|id_(rsa|dsa|ecdsa|ed25519))$`)
+	// form has one group for each form of secret, named by its noun.
+	form = pattern.Of(`(?P<key>-----BEGIN [A-Z0-9 ]*(?:PRIVATE KEY|Static key)(?s:.*?)(?:-----END [^-\n]*-----|\z))` +
+		`|(?P<key>AGE-SECRET-KEY-1\w+)` +
+		`|://[^/\s:@]*:(?P<password>[^\s/"']+)@` +
+		`|https?://(?P<token>[\w-]{20,})@` +
+		`|(?i:bearer|authorization["']?:? +["']?(?:basic|token)) +(?P<token>[\w.~+/=-]{6,})` +
+		`|(?P<hash>\$(?:1|2[abxy]?|5|6|7|g?y|apr1|argon2\w*)\$[\w./$=,+-]{8,}|\{S?SHA\d*\}[\w+/=]{20,})` +
+		`|\b(?P<token>gh[pousr]_\w{20,}|github_pat_\w{20,}|glpat-[\w-]{16,}|xox[a-z]-[\w-]{10,}|[sr]k_(?:live|test)_\w{10,}|AKIA[A-Z0-9]{16}|eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]+)` +
+		`|(?:hooks\.slack\.com/services|discord(?:app)?\.com/api/webhooks|hc-ping\.com|api\.telegram\.org)/(?P<token>[\w/:-]{10,})` +
+		`|\b(?:mysql|mariadb)[\w-]*(?: [^\n|;]*?)? -p(?P<password>` + word + `)` +
+		`|\b(?:redis-cli(?: [^\n|;]*?)? -a|sshpass -p) *(?P<password>` + word + `)` +
+		`|\bcurl(?: [^\n|;]*?)? (?:-u|--user) *["']?[^\s:]+:(?P<password>[^\s"']+)` +
+		`|(?m:^user \S+ [^\n]*?>)(?P<password>\S+)`)
+)
+
+// word is one argument of a command.
+const word = `"[^"\n]*"|'[^'\n]*'|[^\s"']+`
+
+// byForm finds the secrets that are known by their looks, or by the command that takes them.
+func byForm(text string) []Span {
+	var all []Span
+	names := form().SubexpNames()
+	for _, m := range form().FindAllStringSubmatchIndex(text, -1) {
+		for i, name := range names {
+			from, to := m[2*i], m[2*i+1]
+			if name == "" || from < 0 {
+				continue
+			}
+			if isQuote(text[from]) {
+				from, to = from+1, to-1
+			}
+			if from < to && !isReference().MatchString(text[from:to]) {
+				all = append(all, Span{from, to, name})
+			}
+		}
+	}
+	return all
+}
+
+func isQuote(c byte) bool { return c == '"' || c == '\'' }
+
+// Plain reports whether a text from a protected file says nothing new: each word of it is a number, an address, a path, or
+// stands in a public text, like the file as its package ships it.
+func Plain(text, public string) bool {
+	public = strings.ToLower(public)
+	isBreak := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`"',;=[]{}`, r) }
+	for _, w := range strings.FieldsFunc(text, isBreak) {
+		if !isMeasure().MatchString(w) && !isPath().MatchString(w) && !isSwitch().MatchString(w) && !strings.Contains(public, strings.ToLower(w)) {
+			return false
+		}
+	}
+	return true
+}
+
+var isMeasure = pattern.Of(`^(?i:-?\d{1,5}(\.\d+)?([kmgt]i?b?|m?s|min|[hd%])?|-?(\d{1,3}\.){3}\d{1,3}([:/]\d{1,5})?|-?[0-9a-f:]*::[0-9a-f:]*(/\d+)?|\*)$`)

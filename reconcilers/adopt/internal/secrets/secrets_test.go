@@ -1,0 +1,80 @@
+package secrets
+
+import (
+	"slices"
+	"testing"
+)
+
+func found(text string, known ...string) []string {
+	var all []string
+	for _, s := range Find(text, known...) {
+		all = append(all, text[s.From:s.To])
+	}
+	return all
+}
+
+func TestASecretIsFoundByItsNameOrItsForm(t *testing.T) {
+	const key = "-----BEGIN OPENSSH PRIVATE KEY-----\nb3Blbn\n-----END OPENSSH PRIVATE KEY-----"
+	for text, want := range map[string]string{
+		"requirepass foobared\n":                           "foobared",
+		"# requirepass old-one\n":                          "old-one",
+		"DB_PASSWORD=two words # why\r\n":                  "two words",
+		"\ufeffpassword = hunter\n":                        "hunter",
+		"export SECRET_KEY_BASE='a b'":                     "a b",
+		"#!/bin/sh\nPGPASSWORD=s3cret pg_dump shop\n":      "s3cret",
+		`{"apiKey": "abc\"defgh", "port": 1}`:              `abc\"defgh`,
+		"  db_pass: 123456\n":                              "123456",
+		"define('DB_PASSWORD', 'pa${ss}');":                "pa${ss}",
+		`Environment="API_TOKEN=abcdef" "A=1"`:             "abcdef",
+		"ExecStart=/bin/app --password hunter2 --port 1":   "hunter2",
+		"ExecStart=/bin/app --auth-token=hunter2 --port 1": "hunter2",
+		"\tproxy_set_header X-Api-Key \"abcdefgh\";\n":     "abcdefgh",
+		"\tfastcgi_param DB_PASSWORD hunter;\n":            "hunter",
+		"<password>hunter</password>":                      "hunter",
+		"url = postgres://shop:p@ss@db/shop":               "p@ss",
+		`curl -H "Authorization: Bearer abc.def" x`:        "abc.def",
+		"0 1 * * * root mysqldump -u root -phunter shop":   "hunter",
+		"curl -fs -u ada:hunter https://example.org":       "hunter",
+		"ada:$apr1$abcd$efghijkl\n":                        "$apr1$abcd$efghijkl",
+		"user ada on >hunter ~* +@all\n":                   "hunter",
+		"PrivateKey = /K8sabcdefgh=\n":                     "/K8sabcdefgh=",
+		"cert\n" + key + "\n":                              key,
+	} {
+		if got := found(text); !slices.Equal(got, []string{want}) {
+			t.Errorf("in %q, the secrets are %q, not %q", text, got, want)
+		}
+	}
+}
+
+func TestASettingThatOnlySoundsSecretIsNone(t *testing.T) {
+	for _, text := range []string{
+		"PasswordAuthentication no", "PermitRootLogin prohibit-password", "HostKey /etc/ssh/ssh_host_rsa_key", "\tproxy_pass http://127.0.0.1:3000;",
+		"ssl_certificate_key /etc/ssl/private/a.key;", "ServerTokens Prod", "password requisite pam_deny.so", "passwd: files", "PASSWORD=${DB_PASSWORD}",
+		"password = os.environ[\"X\"]", "ada ALL=(ALL) NOPASSWD: ALL", "ada ALL=(ALL) NOPASSWD:ALL", "ada ALL=NOPASSWD: /usr/bin/a, /usr/bin/b", "PASS_MAX_DAYS 99999",
+		"# The password is stored elsewhere", "PublicKey = abcdefghijk=", "mysql -p\"$PASSWORD\" shop", "password_encryption = scram-sha-256", "<input type=password name=x>",
+	} {
+		if got := found(text); got != nil {
+			t.Errorf("in %q, %q is taken for a secret", text, got)
+		}
+	}
+}
+
+func TestAKnownSecretIsFoundUnderAnyName(t *testing.T) {
+	if got := found("login hunter2 twice hunter2", "hunter2"); len(got) != 2 {
+		t.Errorf("found %q", got)
+	}
+	if !Distinctive("hunter2") || Distinctive("postgres") || Distinctive("/etc/app/secret-1") {
+		t.Error("a word or a path is looked for in other texts, or a password is not")
+	}
+}
+
+func TestAProtectedValueIsPlainOnlyIfItSaysNothingNew(t *testing.T) {
+	const shipped = "# maxmemory-policy allkeys-lru or noeviction\n"
+	for text, want := range map[string]bool{
+		"allkeys-lru": true, "64mb": true, "0.0.0.0 -::1": true, "/var/lib/redis": true, "yes": true, "hunter": false, "12345678": false, "6380 hunter": false,
+	} {
+		if Plain(text, shipped) != want {
+			t.Errorf("%q is plain: %v", text, !want)
+		}
+	}
+}
