@@ -34,6 +34,8 @@ type Options struct {
 	Back      *Back        // the earlier revision that takes the scroll's place; nil: none
 	Confirm   *Confirm     // undoes the run unless somebody confirms it; nil: it stands at once
 	Destroy   bool
+	// Reboots says that a Rebooter may undo the run after it has ended.
+	Reboots bool
 	// Try asks for what can be tried to be tried before the plan is shown, so that the plan has what came of it.
 	Try bool
 	// Refreshed says that the run which showed the plan has updated what it rests on, like apt's lists.
@@ -306,12 +308,22 @@ func (e *engine) approve(ctx context.Context) error {
 		order = e.plan.Reordered()
 	}
 	switch {
-	case e.plan.Empty() && (e.plan.Pending != nil || len(e.plan.Updates) == 0 && order == nil):
+	case e.plan.Empty() && e.plan.Pending != nil:
 		return nil // updates wait for the confirmation, too
 	case e.plan.Pending != nil:
 		return &PendingError{e.plan.Pending}
 	case e.plan.Empty():
+		checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision)
+		hasNews := hasNewChecks || len(e.plan.Updates) > 0 || order != nil
+		if err != nil || !hasNews {
+			return err
+		}
 		return e.Journal.Do(func(tx *state.Tx) error {
+			if hasNewChecks {
+				if err := tx.SetMeta(checksMeta+e.Lineage, checks); err != nil {
+					return err
+				}
+			}
 			if order != nil { // the undo goes by it
 				if err := tx.SetOrder(e.Lineage, order); err != nil {
 					return err
@@ -320,7 +332,7 @@ func (e *engine) approve(ctx context.Context) error {
 			return e.writeUpdates(tx)
 		})
 	}
-	if err := errors.Join(e.checkRemoves(), e.checkReturned()); err != nil {
+	if err := errors.Join(e.checkRemoves(), e.checkReturned(), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
 		return err
 	}
 	yes, err := e.Approve(e.plan)
@@ -331,6 +343,9 @@ func (e *engine) approve(ctx context.Context) error {
 		return ErrDeclined
 	}
 	e.report.began = e.Now()
+	if err := dropReboot(ctx, e.Options); err != nil {
+		return err
+	}
 	return e.arm(ctx)
 }
 

@@ -29,6 +29,13 @@ func (e *engine) commit() error {
 	if err != nil {
 		return err
 	}
+	checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision+1)
+	if err != nil {
+		return err
+	}
+	if hasNewChecks && rev.Outcome == Settled {
+		e.enqueue(func(tx *state.Tx) error { return tx.SetMeta(checksMeta+e.Lineage, checks) })
+	}
 	e.queue = slices.Insert(e.queue, 0, func(tx *state.Tx) error { return tx.WillCommit(&e.Run) })
 	err = e.do(func(tx *state.Tx) error {
 		if err := errors.Join(e.writeUpdates(tx), e.journalPending(tx)); err != nil {

@@ -95,7 +95,7 @@ func (e *engine) disarmIdle(ctx context.Context) error {
 	return e.disarm(context.WithoutCancel(ctx), e.armed.Unit, true)
 }
 
-// disarmLeftover removes what a confirmation or a return that died has left behind.
+// disarmLeftover removes what a confirmation, a return or a reboot that died has left behind.
 func (e *engine) disarmLeftover(ctx context.Context) error {
 	if !e.Journal.Pinned() || checks.CanRollBack(e.Host) != nil {
 		return nil
@@ -103,6 +103,15 @@ func (e *engine) disarmLeftover(ctx context.Context) error {
 	snap, err := e.Journal.Snapshot()
 	if err != nil || snap.Pending != nil {
 		return err
+	}
+	reboots, err := readRebootLog(e.Journal)
+	if err != nil || reboots.isArmed() {
+		return err
+	}
+	if len(reboots) > 0 {
+		if err := checks.Disarm(ctx, e.Host, rebootUnit(e.Journal.Path()), true); err != nil {
+			return err
+		}
 	}
 	return e.disarm(ctx, pendingUnit(e.Journal.Path()), true)
 }
@@ -114,6 +123,9 @@ func (e *engine) disarm(ctx context.Context, unit string, waiting bool) error {
 	}
 	if err := e.Host.Sync(); err != nil {
 		return err
+	}
+	if reboots, err := readRebootLog(e.Journal); err != nil || reboots.isArmed() {
+		return err // the next boot runs the same copy
 	}
 	return e.Journal.Unpin()
 }
@@ -157,23 +169,35 @@ func checkPending(snap *state.Snapshot) error {
 	return &PendingError{p}
 }
 
-// A ReturnedError says that a scroll was undone because nobody confirmed it.
+// A ReturnedError says that a scroll was undone because nobody confirmed it, or because a check failed after its reboot.
 type ReturnedError struct{ Revision *state.Revision }
 
 func (e *ReturnedError) Error() string {
-	return fmt.Sprintf("not applied: this same scroll was rolled back at %s, because nobody confirmed it (%s@%d)",
-		clockText(e.Revision.At), e.Revision.Lineage, e.Revision.Number)
+	why := "nobody confirmed it"
+	if failedAfterReboot(e.Revision) {
+		why = errFailedAfterReboot.Error()
+	}
+	return fmt.Sprintf("not applied: this same scroll was rolled back at %s, because %s (%s@%d)",
+		clockText(e.Revision.At), why, e.Revision.Lineage, e.Revision.Number)
 }
 
 // Hint says how it is applied all the same.
-func (*ReturnedError) Hint() string {
+func (e *ReturnedError) Hint() string {
+	if failedAfterReboot(e.Revision) {
+		return "golem history shows what failed; change the scroll, or approve it at a terminal"
+	}
 	return "change the scroll, approve it at a terminal, or apply it with --confirm-within again"
 }
 
-// checkReturned refuses an unattended run of a scroll that was undone because nobody confirmed it: cron must
+// failedAfterReboot reports whether a return undid its run for the checks after a reboot.
+func failedAfterReboot(rev *state.Revision) bool {
+	return slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return slices.Contains(l.Failures, errFailedAfterReboot.Error()) })
+}
+
+// checkReturned refuses an unattended run of a scroll that was rolled back automatically: cron must
 // not bring it back. A "yes" of somebody since then allows it.
 func (e *engine) checkReturned() error {
-	if !e.Unattended || e.Confirm != nil || e.Run.Digest == "" || e.Destroy {
+	if !e.Unattended || e.Run.Digest == "" || e.Destroy {
 		return nil
 	}
 	all, err := e.Journal.RevisionsOf(e.Lineage, e.Run.Digest)
@@ -183,6 +207,8 @@ func (e *engine) checkReturned() error {
 	for _, rev := range slices.Backward(all) {
 		switch {
 		case rev.Run.Command == "destroy":
+		case rev.Run.Command == state.CommandReturn && e.Confirm != nil && !failedAfterReboot(rev):
+			return nil // somebody can confirm it this time
 		case rev.Run.Command == state.CommandReturn:
 			return &ReturnedError{rev}
 		case rev.Outcome == Settled || rev.Outcome == partial:
@@ -225,10 +251,10 @@ func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 		return nil, err
 	}
 	undone := slices.DeleteFunc(steps, func(s *state.Step) bool {
-		return s.Status != state.Reversed || s.Detail != errUnconfirmed.Error()
+		return s.Status != state.Reversed || s.Detail != whyReturned(p).Error()
 	})
 	rev := &state.Revision{Lineage: p.Lineage, Outcome: partial}
-	rev.Leaves, _ = listUnconfirmed(undone)
+	rev.Leaves, _ = listReturned(undone, p)
 	// From this commit on, nothing undoes the run: a return that begins later finds nothing that waits.
 	err = e.Journal.Do(func(tx *state.Tx) error {
 		if err := tx.SetPending(nil); err != nil || len(undone) == 0 {

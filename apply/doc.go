@@ -5,6 +5,7 @@
 //   - Run brings the host to a scroll, to an earlier revision, or to the empty scroll.
 //   - Recover settles a run that died. All others do that first, or refuse until it is done.
 //   - ConfirmRun keeps a run that was made with --confirm-within; Return undoes it.
+//   - A Rebooter reboots the host after a run, and has Return undo the run if a check of health.go fails then.
 //   - Adopt, Forget, Move, Rename and Prune change only the journal.
 //
 // # The way of a run

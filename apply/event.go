@@ -66,6 +66,9 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 				g.verb = plan.VerbOf(c)
 			}
 		}
+		if t.Reboot != "" {
+			e.report.rebootFor = append(e.report.rebootFor, e.Host.Secrets.Redact(t.Reboot))
+		}
 		for _, left := range t.Remains {
 			name, why := e.Host.Secrets.Redact(host.Quoted(left.Name)), e.Host.Secrets.Redact(left.Why)
 			if remains := (plan.Remaining{Name: name, Reason: why}); !slices.Contains(e.report.Remains, remains) {

@@ -54,7 +54,7 @@ func (e *engine) enact(ctx context.Context) error {
 	if err := e.commit(); err != nil {
 		return e.journalFailed(err)
 	}
-	if err := e.clearStepLogs(e.armed != nil); err != nil {
+	if err := e.clearStepLogs(e.armed != nil || (e.Reboots && !e.report.Partial())); err != nil {
 		return e.journalFailed(err)
 	}
 	return ctx.Err()

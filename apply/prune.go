@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"golem/plan"
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -32,6 +33,11 @@ func pruned(j *state.Journal, what string, drop func() (*state.Pruned, error)) (
 	}
 	if err != nil {
 		return nil, err
+	}
+	if awaits, err := AwaitsReboot(j); err != nil {
+		return nil, err
+	} else if awaits {
+		return nil, port.WithHint(what+": the checks after a reboot may still roll back the last run", "try again when golem history shows their result")
 	}
 	p, err := drop()
 	if err != nil {

@@ -86,10 +86,13 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 }
 
 // clearStepLogs removes the logs of watched commands, unless an undo may still need one. pending reports that a run waits to be
-// confirmed.
+// confirmed, or for its reboot.
 func (e *engine) clearStepLogs(pending bool) error {
 	if pending || len(e.blocked)+len(e.notUndone) > 0 {
 		return nil
+	}
+	if awaits, err := AwaitsReboot(e.Journal); err != nil || awaits {
+		return err
 	}
 	return reconcilers.ClearStepLogs(e.Host)
 }

@@ -54,6 +54,7 @@ type Report struct {
 	secrets   *scrolls.Secrets // nil in a report that no run made
 	recorded  bool             // the run is a revision
 	untouched bool             // nothing was written, on the host or in the journal
+	rebootFor []string         // why the enacted turns need a reboot
 	// obstacles has, for each of Remains, the part of its reason that names the thing which keeps it there.
 	obstacles map[plan.Remaining]string
 }

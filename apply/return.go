@@ -22,6 +22,8 @@ type Returned struct {
 	As       int                 `json:"as"`       // the revision that says so
 	Leaves   []state.LeafOutcome `json:"leaves"`
 	Keys     []string            `json:"keys"`
+
+	afterReboot bool // a check failed after the run's reboot
 }
 
 // Sentence tells it to a person.
@@ -30,12 +32,26 @@ func (r *Returned) Sentence() string {
 	if len(r.Keys) == 1 {
 		are = "is as it was"
 	}
-	return fmt.Sprintf("Rolled back: nobody confirmed revision %d of %s. %d of its glyphs %s before it; this is revision %d.",
-		r.Revision, r.Lineage, len(r.Keys), are, r.As)
+	why := "nobody confirmed"
+	if r.afterReboot {
+		why = "a check failed after the reboot of"
+	}
+	return fmt.Sprintf("Rolled back: %s revision %d of %s. %d of its glyphs %s before it; this is revision %d.",
+		why, r.Revision, r.Lineage, len(r.Keys), are, r.As)
 }
 
-// errUnconfirmed is also how the journal knows the steps that Return undid.
-var errUnconfirmed = errors.New("nobody confirmed the run")
+// These are also how the journal knows the steps that Return undid.
+var (
+	errUnconfirmed       = errors.New("nobody confirmed the run")
+	errFailedAfterReboot = errors.New("a check failed after the reboot")
+)
+
+func whyReturned(p *plan.Pending) error {
+	if p.Failed != "" {
+		return errFailedAfterReboot
+	}
+	return errUnconfirmed
+}
 
 // Wait returns the journal once the time to confirm a run is over, or if no run waits. open opens the
 // journal. Wait closes it while time passes, so that the run can go on and somebody can confirm it.
@@ -126,7 +142,7 @@ func (e *engine) undoPending(snap *state.Snapshot, p *plan.Pending) (*Returned, 
 		return e.commitReturn(p, was, steps, slices.DeleteFunc(all, func(s *state.Step) bool { return !wentBack(s) }), failed)
 	}
 	err = e.do(func(tx *state.Tx) error {
-		if err := journalUndone(tx, undone, nil, errUnconfirmed); err != nil {
+		if err := journalUndone(tx, undone, nil, whyReturned(p)); err != nil {
 			return err
 		}
 		return e.settleDue(tx, undone, failed)
@@ -143,15 +159,15 @@ func (e *engine) undoPending(snap *state.Snapshot, p *plan.Pending) (*Returned, 
 // wentBack says that a step of an unconfirmed run was undone after the run: by Return, by an earlier one that
 // did not come to its end, or by a recovery.
 func wentBack(s *state.Step) bool {
-	return s.Status == state.Done || s.Status == state.Reversed &&
-		slices.Contains([]string{errUnconfirmed.Error(), errInterrupted.Error(), errOwed.Error()}, s.Detail)
+	afterTheRun := []string{errUnconfirmed.Error(), errFailedAfterReboot.Error(), errInterrupted.Error(), errOwed.Error()}
+	return s.Status == state.Done || (s.Status == state.Reversed && slices.Contains(afterTheRun, s.Detail))
 }
 
 // commitReturn journals in one commit that the run is undone. If golem dies before it, the next Return begins
 // anew: every undo may be done twice. all has the steps that were undone earlier, too.
 func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, steps, all []*state.Step, failed []failedTrigger) (*Returned, error) {
-	r := &Returned{Lineage: p.Lineage, Revision: p.Revision}
-	r.Leaves, r.Keys = listUnconfirmed(all)
+	r := &Returned{Lineage: p.Lineage, Revision: p.Revision, afterReboot: p.Failed != ""}
+	r.Leaves, r.Keys = listReturned(all, p)
 	for _, s := range steps {
 		if stays := reconcilers.Stays(s, true); stays != "" {
 			i := slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf })
@@ -172,7 +188,7 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, steps, all [
 		if err := tx.Begin(&e.Run); err != nil {
 			return err
 		}
-		if err := journalUndone(tx, steps, nil, errUnconfirmed); err != nil {
+		if err := journalUndone(tx, steps, nil, whyReturned(p)); err != nil {
 			return err
 		}
 		if err := e.settleDue(tx, steps, failed); err != nil {
@@ -188,13 +204,17 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, steps, all [
 	return r, err
 }
 
-// listUnconfirmed lists the leaves and keys of steps that were undone because nobody confirmed them.
-func listUnconfirmed(steps []*state.Step) (leaves []state.LeafOutcome, keys []string) {
+// listReturned lists the leaves and keys of the undone steps of a run that waited.
+func listReturned(steps []*state.Step, p *plan.Pending) (leaves []state.LeafOutcome, keys []string) {
 	leaves, keys = []state.LeafOutcome{}, []string{}
 	seen := map[scrolls.Key]bool{}
 	for _, s := range steps {
 		if !slices.ContainsFunc(leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf }) {
-			leaves = append(leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: []string{errUnconfirmed.Error()}})
+			why := []string{whyReturned(p).Error()}
+			if p.Failed != "" && len(leaves) == 0 {
+				why = append(why, p.Failed)
+			}
+			leaves = append(leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: why})
 		}
 		for _, part := range s.Glyphs {
 			if !seen[part.Key] {
@@ -245,7 +265,8 @@ func triggersOf(snap *state.Snapshot, lineage string, steps []*state.Step) []pla
 			if part.New != nil {
 				add(part.New, s.Leaf, s.Sort, s.Resource)
 			}
-			if part.Old != nil && (part.New == nil || part.Old.Shares != nil) && reconcilers.FiresLast(part.Old) {
+			wasLetGo := part.Old != nil && (part.New == nil || part.Old.Shares != nil)
+			if wasLetGo && reconcilers.FiresLast(part.Old) {
 				add(part.Old, s.Leaf, s.Sort, s.Resource) // it read what the steps left
 			}
 		}
@@ -260,7 +281,9 @@ func withCalled(all []plan.Trigger, snap *state.Snapshot, lineage string, steps 
 		i := strings.LastIndexByte(d.Name, ' ')
 		by := slices.IndexFunc(steps, func(s *state.Step) bool { return s.ID == d.Step })
 		a, inForce := snap.InForce(scrolls.Key(d.Name[:max(i, 0)]))
-		if d.Lineage != lineage || by < 0 || !inForce || slices.Contains(a.Leaves(), d.Leaf) {
+		isCalled := d.Lineage == lineage && by >= 0
+		isJoining := inForce && !slices.Contains(a.Leaves(), d.Leaf)
+		if !isCalled || !isJoining {
 			continue
 		}
 		at := slices.IndexFunc(all, func(t plan.Trigger) bool { return t.Name() == d.Name })

@@ -51,7 +51,7 @@ func (r *Report) Text(out *plan.Printer) error {
 		fmt.Fprintf(b, "%s %s: golem backups show %d\n", out.Warn("backup"), plan.Printable(k.Path), k.ID)
 	}
 	b.WriteString(r.verdict(out) + "\n")
-	if text := r.Reboot.Sentence(); text != "" {
+	if text := r.Reboot.Sentence(); text != "" && r.Reboots == nil {
 		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(text), out.Columns(0)), "\n")))
 	}
 	if p := r.Pending; p != nil && r.recorded {

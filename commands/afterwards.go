@@ -31,15 +31,14 @@ const retainedMeta = "retained"
 const retainEvery = 24 * time.Hour
 
 // retain drops the history that the host's retention block no longer keeps.
-func (s *session) retain(journal *state.Journal, report *apply.Report) error {
-	if !report.Ran() {
-		return nil
-	}
+func (s *session) retain(journal *state.Journal) {
 	settings, err := scrolls.ReadHostSettings(s.hostPolicy(), facts.Of(s.host))
-	if err != nil || settings.Retention == nil {
-		return err
+	if err == nil && settings.Retention != nil {
+		err = dropOld(journal, *settings.Retention, clock())
 	}
-	return dropOld(journal, *settings.Retention, clock())
+	if err != nil {
+		s.print(fmt.Errorf("drop old history: %w", err))
+	}
 }
 
 // dropOld drops old history, at most once a day. A journal with its first revision is a new one.
@@ -50,6 +49,9 @@ func dropOld(journal *state.Journal, r scrolls.Retention, now time.Time) error {
 	}
 	snap, err := journal.Snapshot()
 	if err != nil || snap.Unsettled() || snap.Pending != nil {
+		return err
+	}
+	if awaits, err := apply.AwaitsReboot(journal); err != nil || awaits {
 		return err
 	}
 	if last == "" {
@@ -88,6 +90,11 @@ func (s *session) tellFailure(ctx context.Context, failed error) error {
 	if s.job != nil && (s.job.Watched || errors.Is(failed, fleet.ErrHeld)) {
 		return failed
 	}
+	s.runFailureHook(ctx, failed)
+	return failed
+}
+
+func (s *session) runFailureHook(ctx context.Context, failed error) {
 	settings, err := scrolls.ReadHostSettings(s.hostPolicy(), facts.Of(s.host))
 	if err == nil && settings.OnFailure != nil {
 		_, err = s.host.Do(context.WithoutCancel(ctx), host.Command{
@@ -97,7 +104,6 @@ func (s *session) tellFailure(ctx context.Context, failed error) error {
 	if err != nil {
 		s.print(fmt.Errorf("run on_failure of %s: %w", s.hostPolicy(), err))
 	}
-	return failed
 }
 
 // failureReport is the last line that --json prints of a run, or one of type error.

@@ -3,7 +3,7 @@ package commands
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v3"
 
@@ -26,7 +26,7 @@ func (a *app) applyCommand() *cli.Command {
 		Description: "Shows the plan, asks for approval, and applies it. Without a terminal it needs\n--auto-approve.\nExit codes: 0 " +
 			"done, 1 error and nothing changed, 3 partly done: a leaf was\nrolled back or could not be undone, 4 another run " +
 			"is using the journal,\n5 the saved plan is out of date, 130 interrupted.",
-		Flags: append(runFlags(), noCacheFlag()), Action: a.withFailureHook((*session).apply),
+		Flags: slices.Concat(runFlags(), rebootFlags(), []cli.Flag{noCacheFlag()}), Action: a.withFailureHook((*session).apply),
 	}
 }
 
@@ -58,6 +58,10 @@ func (s *session) apply(ctx context.Context) error {
 func (s *session) enact(ctx context.Context, g goal) error {
 	if g.saved == nil && s.Bool("json") && !s.Bool("auto-approve") {
 		return misuse(s.Command, "--json cannot ask for approval; add --auto-approve")
+	}
+	reboot, err := newReboot(s)
+	if err != nil {
+		return err
 	}
 	confirm, err := s.confirming()
 	unable, is := errors.AsType[*checks.NoSystemdError](err)
@@ -117,7 +121,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 	}
 	o.Approve = notingSecrets(journal, g.wanted(), o.Approve)
 	heeded := events.WatchInterrupt(ctx)
-	report, err := apply.Run(ctx, o)
+	report, err := reboot.run(ctx, o)
 	heeded()
 	if err == nil && report.Plan != nil && report.Plan.Empty() { // nothing was there to approve
 		err = noteSecrets(journal, g.wanted())
@@ -126,17 +130,22 @@ func (s *session) enact(ctx context.Context, g goal) error {
 		err = failed
 	}
 	s.report = report
-	if old := s.retain(journal, report); old != nil {
-		s.print(fmt.Errorf("drop old history: %w", old))
+	if report.Ran() {
+		s.retain(journal)
 	}
 	err = s.conclude(events, report, errors.Join(err, report.Closed(journal.Close())))
 	if err == nil {
 		s.remember(ctx, g.wanted(), report)
 	}
-	if err == nil && s.IsSet("confirm-within") && report.Plan.Empty() && report.Plan.Pending == nil && !events.Quiet && !events.JSON {
+	if err != nil {
+		return err
+	}
+	isIdle := report.Plan.Empty() && report.Plan.Pending == nil && report.Reboots == nil
+	isTold := !events.Quiet && !events.JSON
+	if s.IsSet("confirm-within") && isIdle && isTold {
 		return s.printer().Printf("There is nothing to confirm.\n")
 	}
-	return err
+	return reboot.begin(ctx)
 }
 
 // idle says whether a run would have nothing to do.

@@ -69,7 +69,11 @@ func (s *session) approve(ctx context.Context, p *plan.Plan, events *display.Run
 	if !s.canAsk() {
 		return false, errNoTerminal
 	}
-	yes, err := s.ask(ctx, "Apply these changes?")
+	question := "Apply these changes?"
+	if p.Empty() {
+		question = "Reboot this host?"
+	}
+	yes, err := s.ask(ctx, question)
 	events.Asked = true
 	return yes, err
 }

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/urfave/cli/v3"
 
+	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
@@ -105,30 +105,13 @@ func (s *session) checkedScrolls(ctx context.Context) (all []*scrolls.Scroll, er
 			all = append(all, named)
 			return nil
 		}
-		for _, lineage := range slices.Sorted(maps.Keys(snap.Lineages)) {
-			isWanted := name == "" || name == lineage
-			if !isWanted || snap.Revision(lineage) == 0 {
-				continue
-			}
-			rev, err := r.Revision(lineage, snap.Revision(lineage))
-			if err != nil {
-				return err
-			}
-			all = append(all, checksOf(rev))
-			plan.LearnSecrets(&s.host.Secrets, all[len(all)-1], snap, nil)
+		all, err = apply.AppliedChecks(r, snap, name)
+		for _, scroll := range all {
+			plan.LearnSecrets(&s.host.Secrets, scroll, nil, nil)
 		}
-		return nil
+		return err
 	})
 	return all, err
-}
-
-// checksOf returns a scroll with only the checks of a revision.
-func checksOf(rev *state.Revision) *scrolls.Scroll {
-	scroll := &scrolls.Scroll{Name: rev.Lineage}
-	for _, d := range rev.Declared {
-		scroll.Leaves = append(scroll.Leaves, &scrolls.Leaf{Path: d.Leaf, Checks: d.Checks, Policy: *cmp.Or(d.Policy, &scrolls.BuiltinPolicy)})
-	}
-	return scroll
 }
 
 func showChecks(out *plan.Printer, results []checkResult) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/state"
@@ -36,7 +37,19 @@ func (s *session) history(r *state.Reader) error {
 		return err
 	}
 	rows := plan.Revisions(revisions, snap.Pending)
-	return s.tell(s.Bool("json"), "revisions", rows, func(out *plan.Printer) error { return plan.RevisionTable(out, rows) })
+	reboots, err := apply.Reboots(r)
+	if err != nil {
+		return err
+	}
+	if s.IsSet("name") {
+		reboots = slices.DeleteFunc(reboots, func(b apply.Reboot) bool { return b.Lineage != s.String("name") })
+	}
+	if s.Bool("json") && len(reboots) > 0 {
+		return plan.WriteJSON(s.out, map[string]any{"format_version": plan.FormatVersion, "revisions": rows, "reboots": reboots})
+	}
+	return s.tell(s.Bool("json"), "revisions", rows, func(out *plan.Printer) error {
+		return errors.Join(plan.RevisionTable(out, rows), showReboots(out, reboots))
+	})
 }
 
 func (a *app) showCommand() *cli.Command {

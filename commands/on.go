@@ -41,7 +41,7 @@ func rolloutFlags() []cli.Flag {
 
 var (
 	// needOn are the flags that mean nothing without --on.
-	needOn = []string{"sudo", "batch", "max-failures", "rollback-all"}
+	needOn = []string{"sudo", "batch", "max-failures", "rollback-all", "reboot-timeout"}
 	// stayHere are the flags that no host is told: it gets the loaded scroll, and no variable.
 	stayHere = slices.Concat(needOn, []string{"on", "inventory", "parallel", "var", "var-file", "identity", "no-color", "name", "help", "version"})
 	// onlyRead are the commands, beside plan, that change nothing on a host.
@@ -67,7 +67,9 @@ func (s *session) onHosts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(f.Hosts) > 1 && (s.Name == "try" || s.Name == "console" || s.Name == "new" || s.streamsJournal() || (s.Name == "adopt" && s.IsSet("out"))) {
+	writesHere := s.Name == "adopt" && s.IsSet("out")
+	takesOneHost := slices.Contains([]string{"try", "console", "new"}, s.Name) || s.streamsJournal() || writesHere
+	if len(f.Hosts) > 1 && takesOneHost {
 		return misuse(s.Command, "it works on one host, and --on names %d", len(f.Hosts))
 	}
 	if s.namesSavedPlan() {
@@ -123,12 +125,13 @@ func (s *session) onHosts(ctx context.Context) error {
 // checkOn refuses a command line that cannot work with --on, before any host is reached.
 func (s *session) checkOn() error {
 	runs := slices.Contains([]string{"apply", "destroy", "rollback", "try"}, s.Name)
+	asks := runs && !s.namesSavedPlan() && !s.IsSet("hcl")
 	switch {
-	case s.Name == "return" || s.Name == "lsp":
+	case slices.Contains([]string{"return", "begin-reboot", "finish-reboot", "lsp"}, s.Name):
 		return misuse(s.Command, "it works on this machine only, so it does not go with --on")
 	case s.IsSet("out") && s.String("out") == "":
 		return misuse(s.Command, "--out is empty; perhaps a variable in it is not set")
-	case runs && !s.namesSavedPlan() && !s.IsSet("hcl") && s.Bool("json") && !s.Bool("auto-approve"):
+	case asks && s.Bool("json") && !s.Bool("auto-approve"):
 		return misuse(s.Command, "--json cannot ask for approval; add --auto-approve")
 	case s.Int("parallel") < 1:
 		return misuse(s.Command, "--parallel is how many hosts work at once, 1 or more")
@@ -137,7 +140,7 @@ func (s *session) checkOn() error {
 	case s.Name == "rollback" && s.IsSet("name") && s.Args().Present():
 		return misuse(s.Command, "use either --name or the path of a scroll, not both")
 	}
-	return cmp.Or(s.checkJournalStream(), s.checkConfirmTime())
+	return cmp.Or(s.checkJournalStream(), s.checkConfirmTime(), checkRebootFlags(s.Command, true))
 }
 
 // namedHosts returns the hosts of --on.
@@ -176,7 +179,7 @@ func (s *session) newFleet(ctx context.Context) (*fleet.Fleet, error) {
 	f := &fleet.Fleet{
 		Hosts: hosts, Command: s.remoteCommand(), Version: version, State: s.String("state"), Root: s.String("root"),
 		Parallel: s.Int("parallel"), Batch: batch, MaxFailures: s.Int("max-failures"), RollbackAll: s.Bool("rollback-all"),
-		SaveTo: s.String("out"), Naming: s.naming(),
+		RebootTimeout: s.Duration("reboot-timeout"), SaveTo: s.String("out"), Naming: s.naming(),
 		Screen: fleet.Screen{
 			Stdin: s.stdin, Out: s.out, Err: s.err, Printer: s.printer, Color: s.color(s.out), Columns: columns(s.out),
 			Say: func(text string) { s.say("golem: ", text) }, Print: s.print, Secrets: s.secrets,
@@ -265,10 +268,11 @@ func (s *session) takesScroll() bool {
 func (s *session) fleetLoader(ctx context.Context, hosts []*fleet.Host) (func(context.Context, *fleet.Host, fleet.Remote) (*scrolls.Scroll, error), error) {
 	undoes := s.undoes()
 	journalKnows := (s.Name == "rollback" || s.Name == "check") && !s.Args().Present()
-	if !s.takesScroll() || (undoes && s.IsSet("name")) || journalKnows {
+	needsNone := !s.takesScroll() || (undoes && s.IsSet("name"))
+	if needsNone || journalKnows {
 		return nil, nil
 	}
-	optional := s.Bool("drift") && s.IsSet("name") || s.Name == "console"
+	optional := (s.Bool("drift") && s.IsSet("name")) || s.Name == "console"
 	if err := s.readOnce(); err != nil {
 		return nil, err
 	}
@@ -281,7 +285,8 @@ func (s *session) fleetLoader(ctx context.Context, hosts []*fleet.Host) (func(co
 		if !checked[path] && !optional {
 			checked[path], err = true, scrolls.CheckPath(path)
 		}
-		if errors.Is(err, scrolls.ErrNoScroll) && h.Member == nil && s.inventory != nil && !s.Args().Present() {
+		isUnlisted := h.Member == nil && s.inventory != nil
+		if errors.Is(err, scrolls.ErrNoScroll) && isUnlisted && !s.Args().Present() {
 			return nil, unlisted(h, s.inventory)
 		}
 		if err != nil {

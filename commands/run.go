@@ -226,6 +226,8 @@ func (a *app) commands(only string) []*cli.Command {
 		{"confirm", (*app).confirmCommand},
 		{"check", (*app).checkCommand},
 		{"return", (*app).returnCommand},
+		{"begin-reboot", (*app).beginRebootCommand},
+		{"finish-reboot", (*app).finishRebootCommand},
 		{"far-end", (*app).farEndCommand},
 		{"try", (*app).tryCommand},
 		{"new", (*app).newCommand},

@@ -42,7 +42,7 @@ func (w *watch) note(path string) {
 
 // ordinary says whether the command plans a whole scroll as any other run of it would. Only such a plan is remembered.
 func (s *session) ordinary() bool {
-	if s.Bool("no-cache") || s.Bool("no-observe") || s.Bool("destroy") || s.String("out") != "" || s.Duration("confirm-within") != 0 ||
+	if slices.ContainsFunc([]string{"no-cache", "no-observe", "destroy", "reboot"}, s.Bool) || s.String("out") != "" || s.Duration("confirm-within") != 0 ||
 		len(s.StringSlice("target"))+len(s.StringSlice("exclude")) > 0 || slices.ContainsFunc(s.StringSlice("var-file"), isPipe) {
 		return false
 	}

@@ -19,6 +19,8 @@ type Pending struct {
 	Boot     string        `json:"boot"`     // the boot that it was begun in
 	Due      time.Duration `json:"due"`      // that boot's uptime when it is taken back
 	Until    time.Time     `json:"until"`    // the same moment, as clocks showed it
+	// Failed has a line for each check that failed after a reboot. Such a run waits only for its rollback.
+	Failed string `json:"failed,omitempty"`
 }
 
 // Lasting is a duration as a person writes it: 5m, and not 5m0s.
@@ -47,6 +49,9 @@ func ReadPending(p *state.Pending) (*Pending, error) {
 
 // Sentence tells what waits, and until when.
 func (p *Pending) Sentence() string {
+	if p.Failed != "" {
+		return fmt.Sprintf("the %s of %s (revision %d) failed a check after its reboot, and is being rolled back", p.Command, p.Lineage, p.Revision)
+	}
 	says := "waits to be confirmed until %s"
 	if time.Now().After(p.Until) {
 		says = "was not confirmed by %s, and is being rolled back"

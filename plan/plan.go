@@ -32,6 +32,8 @@ type Head struct {
 	LeftOut *LeftOut      `json:"LeftOut"` // what the run is not about; nil if it is about everything
 	Data    []DataView    `json:"Data"`    // what the scroll read from the host
 	Reboot  *facts.Reboot `json:"Reboot"`  // that the host wants one; nil for none
+	// Reboots is set for a run with --reboot that will or may reboot the host.
+	Reboots *Reboots `json:"Reboots,omitempty"`
 	// Notes say how far the plan can be trusted.
 	Notes []string `json:"Notes,omitempty"`
 	// Unplanned are leaves that could not be planned: what they need is not to be had now.

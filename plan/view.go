@@ -162,7 +162,9 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 	for _, note := range v.Notes {
 		fmt.Fprintf(b, "\n%s\n", out.width.Wrapped(Printable(note)))
 	}
-	if text := v.Reboot.Sentence(); text != "" {
+	if v.Reboots != nil {
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(v.Reboots.Sentence()))))
+	} else if text := v.Reboot.Sentence(); text != "" {
 		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(text))))
 	}
 	if adopted > 0 {

@@ -7,7 +7,7 @@
 // services.go has golem's own check: the services that ran before an upgrade or a reboot run after it.
 //
 // rollback.go is for `golem apply --confirm-within`: units of systemd that undo the run unless
-// somebody confirms it. They run even if golem died, and after a reboot.
+// somebody confirms it. They run even if golem died, and after a reboot. reboot.go has what --reboot needs besides.
 //
 // What always holds: each try ends in time, and no message shows the password in a URL. The deep tests are
 // apply/confirm_test.go and e2e/runs/confirm_test.go.

@@ -20,6 +20,8 @@ type Rollback struct {
 	Argv  []string // the copy of golem that does it, and its arguments
 	About string   // what it undoes, for the units' descriptions
 	Delay time.Duration
+	// AfterBoot leaves out the timer: the service runs the checks after a reboot (--reboot).
+	AfterBoot bool
 }
 
 const (
@@ -55,12 +57,16 @@ func CanRollBack(h *host.Host) error {
 // Arm installs a Rollback. From then on the run is undone after the delay, or at the next
 // boot, whatever becomes of golem.
 func Arm(ctx context.Context, h *host.Host, r Rollback) error {
+	what := "arm the return"
+	if r.AfterBoot {
+		what = "set up the checks after the reboot"
+	}
 	if _, err := h.Run(ctx, callTime, r.Argv[0], "version"); err != nil {
-		return fmt.Errorf("arm the return: the pinned golem does not run: %w", err)
+		return fmt.Errorf("%s: the pinned golem does not run: %w", what, err)
 	}
 	service, timer := r.Name+".service", r.Name+".timer"
 	err := systemd.WriteFile(h, systemd.Dir+"/"+service, r.serviceText())
-	if err == nil {
+	if err == nil && !r.AfterBoot {
 		err = systemd.WriteFile(h, systemd.Dir+"/"+timer, r.timerText())
 	}
 	if err == nil {
@@ -69,17 +75,16 @@ func Arm(ctx context.Context, h *host.Host, r Rollback) error {
 	if err == nil {
 		err = systemctl(ctx, h, "daemon-reload")
 	}
-	if err == nil {
-		err = systemctl(ctx, h, "restart", "--", timer)
-	}
-	if err == nil {
-		err = armed(ctx, h, timer)
+	if err == nil && !r.AfterBoot {
+		if err = systemctl(ctx, h, "restart", "--", timer); err == nil {
+			err = armed(ctx, h, timer)
+		}
 	}
 	if err == nil {
 		err = h.Sync()
 	}
 	if err != nil {
-		return fmt.Errorf("arm the return: %w", err)
+		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
 }
@@ -161,15 +166,22 @@ func systemctl(ctx context.Context, h *host.Host, args ...string) error {
 	return systemd.System.ChangeHost(ctx, h, callTime, args...)
 }
 
-// serviceText is the text of the service's file. No unit waits for the service, so that it can
-// start and stop any of them during a boot.
+// serviceText is the text of the service's file.
 func (r Rollback) serviceText() string {
+	if r.AfterBoot {
+		return r.afterBootText()
+	}
 	return "# Made by golem apply --confirm-within; golem confirm removes it.\n[Unit]\nDescription=Roll back " + systemd.Literal(r.About) + ", which nobody confirmed\n" +
-		"DefaultDependencies=no\nAfter=sysinit.target local-fs.target basic.target\n" +
+		r.orderText() + "[Service]\nType=oneshot\nExecStart=" + systemd.CommandLine(r.Argv) + "\nTimeoutStartSec=infinity\n" + serviceEnd
+}
+
+const serviceEnd = "Restart=on-failure\nRestartSec=15s\n\n[Install]\nWantedBy=multi-user.target\n"
+
+// orderText is the rest of the section Unit. No unit waits for the service, so that it can start and stop any of them during a boot.
+func (r Rollback) orderText() string {
+	return "DefaultDependencies=no\nAfter=sysinit.target local-fs.target basic.target\n" +
 		"RequiresMountsFor=" + systemd.Quote(r.Argv[0]) + "\nConditionFileIsExecutable=" + systemd.Literal(r.Argv[0]) + "\n" +
-		"Conflicts=shutdown.target\nBefore=shutdown.target\nStartLimitIntervalSec=0\n\n" +
-		"[Service]\nType=oneshot\nExecStart=" + systemd.CommandLine(r.Argv) + "\n" +
-		"TimeoutStartSec=infinity\nRestart=on-failure\nRestartSec=15s\n\n[Install]\nWantedBy=multi-user.target\n"
+		"Conflicts=shutdown.target\nBefore=shutdown.target\nStartLimitIntervalSec=0\n\n"
 }
 
 func (r Rollback) timerText() string {

@@ -19,8 +19,8 @@ import (
 type Service struct {
 	Unit    string   `json:"unit"`
 	Aliases []string `json:"aliases,omitempty"`
-	// Runtime reports that a link in /run enabled it, which a boot need not bring back.
-	Runtime bool `json:"runtime,omitempty"`
+	// MayGo reports that it must run only while it is enabled. A boot need not bring back a link in /run.
+	MayGo bool `json:"may_go,omitempty"`
 }
 
 // A DownService is a service that ran, and does not run now.
@@ -58,7 +58,7 @@ func RunningServices(ctx context.Context, w *port.World) ([]Service, error) {
 	for _, u := range units {
 		if unsteady[u.ID] == "" {
 			aliases := slices.DeleteFunc(u.Names, func(name string) bool { return name == u.ID })
-			all = append(all, Service{Unit: u.ID, Aliases: aliases, Runtime: u.File == "enabled-runtime"})
+			all = append(all, Service{Unit: u.ID, Aliases: aliases, MayGo: u.File == "enabled-runtime"})
 		}
 	}
 	return all, nil
@@ -88,7 +88,7 @@ func DownServices(ctx context.Context, w *port.World, before []Service) ([]DownS
 	for i, s := range before {
 		if next := successor(s, units[i], others); next != nil {
 			watched = append(watched, next.ID)
-		} else if !s.Runtime || isEnabled(units[i]) {
+		} else if !s.MayGo || isEnabled(units[i]) {
 			watched = append(watched, s.Unit)
 		}
 	}

@@ -194,6 +194,7 @@ func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
 	if key := work.Change.Glyph.Key; s.reboot != "" {
 		t.Warnings = append(t.Warnings, port.Warning{Key: key, Message: s.reboot})
 		t.Remains = []port.Remain{{Name: string(key), Why: s.reboot}}
+		t.Reboot = "the undo of " + string(key) + " replaces programs that are in use"
 	}
 	switch {
 	case s.back != nil:

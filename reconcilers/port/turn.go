@@ -94,6 +94,8 @@ type Turn struct {
 	BacksUp []state.Kept
 	// Remains lists what Enact found that it has to leave. The report names it.
 	Remains []Remain
+	// Reboot says why the host needs a reboot after the turn, as a clause; "" if it needs none. --reboot heeds it.
+	Reboot string
 
 	// Warnings are shown in the plan if the turn has a step, or if they are standing.
 	Warnings []Warning

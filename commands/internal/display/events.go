@@ -175,7 +175,7 @@ func (w *Run) Report(r *apply.Report) error {
 		return plan.WriteJSONLine(w.Out, ReportLine{Seq: w.seq + 1, Time: time.Now().UTC().Format(time.RFC3339Nano), Report: r.ForJSON()})
 	}
 	if !r.Ran() {
-		if r.Plan.Empty() && !w.Quiet {
+		if r.Plan.Empty() && !w.Quiet && !w.planned && r.Reboots == nil {
 			return r.Plan.Text(w.Printer())
 		}
 		return nil

@@ -9,7 +9,8 @@
 //     starts the program that program.go chose for it; refusal.go says why that failed. conn.go asks the host, in the
 //     frames of wire.go.
 //   - fleet.go works on many hosts at once, and load.go loads and sends each one's scroll.
-//   - rollout.go plans, asks once and applies. undo.go rolls a run back. pass.go has all other commands.
+//   - rollout.go plans, asks once and applies. reboot.go waits for a reboot, and undo.go rolls a run back.
+//     pass.go has all other commands.
 //   - stages.go orders the hosts, drain.go runs the commands around each, and overview.go shows both above the question.
 //   - saved.go collects the hosts' saved plans, in the format of planfile.go. input.go passes on standard input.
 //   - show.go prints the results, and board.go the live lines.

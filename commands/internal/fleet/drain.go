@@ -74,11 +74,7 @@ func (f *Fleet) bringBack(ctx context.Context, p *part) {
 
 func (f *Fleet) runAround(ctx context.Context, p *part, argument string, commands [][]string) error {
 	for _, words := range commands {
-		activity := argument + ": " + host.CommandText(words)
-		f.board.set(p.Host, activity)
-		if f.logs() {
-			f.board.log(plan.Printable(p.Name + ": " + activity))
-		}
+		f.tell(p, argument+": "+host.CommandText(words))
 		out, err := runHere(ctx, host.Command{
 			Argv: words, Env: p.environment(), Dir: p.rollout().Dir, OwnLocale: true, ClipOutput: true, Timeout: drainTime,
 		})
@@ -109,6 +105,8 @@ func (p *part) isWhole() bool {
 		return true
 	case p.err != nil || (o.Pending && !p.confirmed):
 		return false
+	case p.reboot != nil:
+		return p.reboot.isWhole()
 	case o.Code == codeDone:
 		return true
 	case !o.Ran:

@@ -33,8 +33,10 @@ type Fleet struct {
 	Batch       Batch
 	MaxFailures int // after more failed hosts, the rest is skipped; negative: no limit
 	RollbackAll bool
-	SaveTo      string    // plan --out
-	Saved       *PlanFile // the command's argument; nil if that is no saved plan
+	// RebootTimeout is how long a host may be away for a reboot.
+	RebootTimeout time.Duration
+	SaveTo        string    // plan --out
+	Saved         *PlanFile // the command's argument; nil if that is no saved plan
 
 	parts    []*part
 	programs programs
@@ -125,6 +127,8 @@ type part struct {
 	undo   *Outcome // of the run that rolled that back
 	err    error    // why there is no outcome
 	after  []error  // what went wrong after the run: its confirmation, its rollback, or its command of after
+
+	reboot *rebooted // nil: the host was not told to reboot
 
 	begun     bool // the host was told to apply
 	spared    bool // a rollback is not about it

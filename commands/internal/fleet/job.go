@@ -253,9 +253,9 @@ func (j *Job) Conclude(r *apply.Report, held bool) (err error) {
 	}
 	o := &j.Outcome
 	o.Run, o.Ran, o.Pending = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
-	o.Undone = o.Run.Undone
+	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
 	if held {
-		j.shown.Recovered = r.Recovered
+		j.shown.Recovered, o.Reboots = r.Recovered, r.Plan.Reboots
 		o.Shown, err = json.Marshal(j.shown)
 	}
 	return err

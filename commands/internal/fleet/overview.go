@@ -21,7 +21,7 @@ func (f *Fleet) showOverview(batches [][]*part) error {
 	}
 	out := f.Screen.Printer()
 	var err error
-	if len(f.parts) > 1 {
+	if len(f.parts) > 1 || f.mayReboot() {
 		header, rows := f.overview(batches)
 		err = errors.Join(out.Table(header, rows, ""), out.Printf("\n"))
 	}
@@ -31,21 +31,39 @@ func (f *Fleet) showOverview(batches [][]*part) error {
 // overview has a row for the hosts of one batch that have equal plans, and one for those that do not change.
 func (f *Fleet) overview(batches [][]*part) (header []string, rows [][]string) {
 	for i, batch := range batches {
-		for _, g := range groupBy(batch, (*part).planSum) {
-			rows = append(rows, []string{fmt.Sprint(i + 1), someNames(g.parts), g.key})
+		for _, g := range groupBy(batch, func(p *part) string { return p.rebootSum() + p.planSum() }) {
+			rows = append(rows, []string{fmt.Sprint(i + 1), someNames(g.parts), g.parts[0].rebootSum(), g.parts[0].planSum()})
 		}
 	}
 	if idle := f.those(func(p *part) bool { return !p.held() && !p.failed() }); len(idle) > 0 {
-		rows = append(rows, []string{"-", someNames(idle), "no changes"})
+		rows = append(rows, []string{"-", someNames(idle), "no", "no changes"})
 	}
-	header = []string{"BATCH", "HOSTS", "PLAN"}
-	if len(batches) > 1 {
-		return header, rows
-	}
+	rows = slices.Insert(rows, 0, []string{"BATCH", "HOSTS", "REBOOT", "PLAN"})
+	mayReboot := f.mayReboot()
 	for i := range rows {
-		rows[i] = rows[i][1:]
+		if !mayReboot {
+			rows[i] = slices.Delete(rows[i], 2, 3)
+		}
+		if len(batches) <= 1 {
+			rows[i] = rows[i][1:]
+		}
 	}
-	return header[1:], rows
+	return rows[0], rows[1:]
+}
+
+func (f *Fleet) mayReboot() bool {
+	return slices.ContainsFunc(f.parts, func(p *part) bool { return p.rebootSum() != "no" })
+}
+
+// rebootSum says in a word whether a host's plan has a reboot.
+func (p *part) rebootSum() string {
+	switch {
+	case !p.held() || p.first.Reboots == nil:
+		return "no"
+	case p.first.Reboots.Certain:
+		return "yes"
+	}
+	return "maybe"
 }
 
 // planSum says in a few words what a host's plan has.
@@ -58,6 +76,8 @@ func (p *part) planSum() string {
 	if at := strings.LastIndex(text, "\nPlan: "); at >= 0 {
 		sentence, _, _ := strings.Cut(text[at+len("\nPlan: "):], ".")
 		sum = plan.Printable(strings.Join(strings.Fields(sentence), " "))
+	} else if strings.Contains(text, "\nNo changes.") {
+		sum = "no changes"
 	}
 	if slices.ContainsFunc(sections(text), isIrreversible) {
 		sum += "; not all can be undone"

@@ -24,6 +24,7 @@ const (
 	outcomeStale      state.Outcome = "stale"       // it changed after its plan was shown
 	outcomeCutShort   state.Outcome = "cut_short"   // the run began, and its end is not known
 	outcomeUnsure     state.Outcome = "unconfirmed" // it rolls itself back
+	outcomeNotBack    state.Outcome = "not_back"    // it did not answer after its reboot
 )
 
 // last returns the outcome that counts; nil if there is none.
@@ -49,7 +50,7 @@ func (p *part) code() int {
 	switch {
 	case is:
 		return cmp.Or(refused.Code, codeError)
-	case p.err != nil && p.begun, len(p.after) > 0:
+	case p.err != nil && p.begun, len(p.after) > 0, p.reboot.failed():
 		return codePartial
 	case p.spared:
 		return codeDone
@@ -202,6 +203,7 @@ func (f *Fleet) hostRun(p *part, mistakes bool) apply.HostRun {
 			run.Outcome, run.Changes = apply.RolledBack, 0
 		}
 	}
+	p.reboot.amend(&run)
 	return run
 }
 

@@ -183,7 +183,7 @@ func (f *Fleet) rollBack(ctx context.Context, batches [][]*part, applying *sync.
 	}
 }
 
-// apply applies one host's held plan between its before and after, and confirms the run if it waits for that.
+// apply applies one host's held plan between its before and after. It confirms the run if that waits, and then reboots the host.
 func (f *Fleet) apply(ctx context.Context, p *part) {
 	if p.err = f.drain(ctx, p); p.err != nil {
 		return
@@ -193,6 +193,7 @@ func (f *Fleet) apply(ctx context.Context, p *part) {
 	if p.err == nil && p.second.Pending {
 		f.confirm(ctx, p)
 	}
+	f.rebootIfDue(ctx, p, p.second)
 	if p.isWhole() {
 		f.bringBack(ctx, p)
 	}

@@ -176,6 +176,11 @@ func look(here Local, r request, a *answer) (unread, failed error) {
 			a.Runs, err = apply.ReadPastRuns(journal, *r.Runs)
 			return err
 		})
+	case r.Reboot:
+		failed = here.Journal(func(journal *state.Reader) (err error) {
+			a.Reboot, err = apply.ReadRebootProgress(journal)
+			return err
+		})
 	case r.Lacks != nil:
 		failed = here.Journal(func(journal *state.Reader) error {
 			for _, hash := range r.Lacks {

@@ -214,7 +214,7 @@ func (f *Fleet) showResults() {
 		err = errors.Join(err, showBlock(out, g.parts, harmless([]byte(g.key))))
 	}
 	f.sayConfirmed()
-	err = errors.Join(err, f.showStops(out))
+	err = errors.Join(err, f.showRebooted(out), f.showStops(out))
 	runs := make([]apply.HostRun, len(f.parts))
 	for i, p := range f.parts {
 		runs[i] = f.hostRun(p, p.begun)
@@ -252,6 +252,7 @@ type hostJSON struct {
 	ExitCode  int             `json:"exit_code"`
 	Confirmed bool            `json:"confirmed,omitempty"`
 	Drained   bool            `json:"drained,omitempty"` // its before has run, and its after has not
+	Reboot    *apply.Reboot   `json:"reboot,omitempty"`
 	Needs     []string        `json:"needs,omitempty"`
 	Before    [][]string      `json:"before,omitempty"`
 	After     [][]string      `json:"after,omitempty"`
@@ -269,6 +270,9 @@ func (f *Fleet) showJSON() error {
 			p.first.Run.Failures = nil
 		}
 		h := hostJSON{HostRun: f.hostRun(p, true), ExitCode: p.code(), Confirmed: p.confirmed, Rollback: p.undo.document()}
+		if p.reboot != nil {
+			h.Reboot = p.reboot.result
+		}
 		r := p.rollout()
 		h.Drained, h.Needs, h.Before, h.After = p.drained.Load(), r.Needs, r.Before, r.After
 		if planning || p.first != nil && p.first.Held && p.second.document() == nil {

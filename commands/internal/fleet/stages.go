@@ -18,8 +18,9 @@ type Batch struct {
 func ParseBatch(text string) (Batch, error) {
 	digits, isShare := strings.CutSuffix(text, "%")
 	n, err := strconv.Atoi(digits)
+	isInRange := n >= 1 && (!isShare || n <= 100)
 	switch {
-	case err != nil || n < 1 || (isShare && n > 100):
+	case err != nil || !isInRange:
 		return Batch{}, errors.New("--batch is how many hosts are applied at a time, 1 or more, or a share like 25%")
 	case isShare:
 		return Batch{percent: n}, nil

@@ -111,8 +111,10 @@ func started(r *apply.PastRun) time.Time {
 
 // undo rolls this run back on one host, for --rollback-all.
 func (f *Fleet) undo(ctx context.Context, p *part) {
-	if p.second != nil && (!p.second.Ran || p.second.Pending && !p.confirmed) {
-		return // it was not touched, or rolls itself back
+	isUntouched := p.second != nil && !p.second.Ran
+	isUnconfirmed := p.second != nil && p.second.Pending && !p.confirmed
+	if isUntouched || isUnconfirmed || p.reboot.failed() {
+		return // the last two have rolled themselves back, or will, or cannot
 	}
 	err := f.tryUndo(ctx, p)
 	if err == nil && (p.undo != nil || !p.isWhole()) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/plan"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -89,13 +90,14 @@ type request struct {
 	// Args is the command line. Its flags name the host's root and journal.
 	Args []scrolls.ExactText `json:",omitempty"`
 
-	Facts bool               `json:",omitempty"`
-	Disk  *scrolls.DiskQuery `json:",omitempty"`
-	Data  *dataQuery         `json:",omitempty"`
-	Lacks []string           `json:",omitempty"` // which of these files, by hash, must be sent
-	Runs  *string            `json:",omitempty"` // of the scroll of this name; "" for all
-	Fetch string             `json:",omitempty"` // the outcome of an earlier order, by its ticket
-	Order *Order             `json:",omitempty"`
+	Facts  bool               `json:",omitempty"`
+	Disk   *scrolls.DiskQuery `json:",omitempty"`
+	Data   *dataQuery         `json:",omitempty"`
+	Lacks  []string           `json:",omitempty"` // which of these files, by hash, must be sent
+	Runs   *string            `json:",omitempty"` // of the scroll of this name; "" for all
+	Reboot bool               `json:",omitempty"` // how far the last reboot is
+	Fetch  string             `json:",omitempty"` // the outcome of an earlier order, by its ticket
+	Order  *Order             `json:",omitempty"`
 	// Scroll is the packed scroll of this order and all later ones.
 	Scroll json.RawMessage `json:",omitempty"`
 }
@@ -111,13 +113,14 @@ type answer struct {
 	Failed *Outcome `json:",omitempty"` // the request itself
 	Error  string   `json:",omitempty"` // why a file or data could not be read
 
-	Facts   map[string]any     `json:",omitempty"`
-	Policy  scrolls.ExactText  `json:",omitempty"` // the path of golem.hcl; Disk has the file
-	Disk    scrolls.DiskAnswer `json:",omitzero"`
-	Values  map[string]string  `json:",omitempty"`
-	Lacks   []string           `json:",omitempty"`
-	Runs    *apply.PastRuns    `json:",omitempty"`
-	Outcome *Outcome           `json:",omitempty"`
+	Facts   map[string]any        `json:",omitempty"`
+	Policy  scrolls.ExactText     `json:",omitempty"` // the path of golem.hcl; Disk has the file
+	Disk    scrolls.DiskAnswer    `json:",omitzero"`
+	Values  map[string]string     `json:",omitempty"`
+	Lacks   []string              `json:",omitempty"`
+	Runs    *apply.PastRuns       `json:",omitempty"`
+	Reboot  *apply.RebootProgress `json:",omitempty"`
+	Outcome *Outcome              `json:",omitempty"`
 }
 
 // An Order says how the far end runs a command line.
@@ -164,6 +167,7 @@ type Outcome struct {
 	Ran      bool           `json:",omitempty"` // it began to apply its plan
 	Undone   bool           `json:",omitempty"` // Run.Undone, which its JSON lacks
 	Pending  bool           `json:",omitempty"` // it is rolled back unless it is confirmed
+	Reboots  *plan.Reboots  `json:",omitempty"` // of the held plan, or of a run whose reboot is due
 	Hostname string         `json:",omitempty"` // as its output has it
 	User     bool           `json:",omitempty"` // golem did not run as root
 }

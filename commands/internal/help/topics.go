@@ -15,6 +15,7 @@ type topic struct {
 // topics maps the words that people look for, many of them from other tools, to their place in the manual.
 func topics() map[string]topic {
 	secrets := topic{page: "secrets", title: "Secrets"}
+	rebooting := topic{page: "rebooting", title: "Rebooting"}
 	sudo := topic{page: "ansible", title: "sudo and become", isSection: true}
 	templates := topic{page: "ansible", title: "Templates and handlers", isSection: true}
 	return map[string]topic{
@@ -25,6 +26,8 @@ func topics() map[string]topic {
 		"fleet":           {page: "fleet", title: "Many hosts"},
 		"handler":         templates,
 		"inventory":       {page: "fleet", title: "Naming hosts", isSection: true},
+		"reboot":          rebooting,
+		"rebooting":       rebooting,
 		"running":         {page: "running", title: "Running golem"},
 		"secret":          secrets,
 		"secrets":         secrets,

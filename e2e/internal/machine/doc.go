@@ -20,7 +20,7 @@
 //
 // Where to look:
 //
-//	machine.go, cgroup.go        boot, reboot, power cut
+//	machine.go, cgroup.go        boot, reboot, power cut; reboot.go: a host that reboots itself
 //	run.go, golem.go             commands and files in the host; apply, plan, destroy
 //	expect.go, units.go          what a test can want of the host; backups.go, await.go have more
 //	fingerprint*.go              the whole host as lines, and the paths that are not compared

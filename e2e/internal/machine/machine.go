@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -152,6 +153,12 @@ exec "$@"
 // PowerOn boots the mounted machine.
 func (m *Machine) PowerOn() {
 	m.T.Helper()
+	m.start()
+	m.awaitBoot("running")
+}
+
+func (m *Machine) start() {
+	m.T.Helper()
 	log, err := os.OpenFile(filepath.Join(m.Dir, "console"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	m.Check(err)
 	defer log.Close()
@@ -186,11 +193,10 @@ func (m *Machine) PowerOn() {
 			removeCgroup(dir)
 		}
 	})
-	m.awaitRunning()
 }
 
-// awaitRunning waits for the machine's process 1, and until that says that all runs.
-func (m *Machine) awaitRunning() {
+// awaitBoot waits for the machine's process 1, and until that is in one of some states.
+func (m *Machine) awaitBoot(states ...string) {
 	m.T.Helper()
 	deadline := time.Now().Add(harness.Patience)
 	state := "nothing"
@@ -204,11 +210,11 @@ func (m *Machine) awaitRunning() {
 			continue
 		}
 		m.ask(func(b *bus) error { return b.property(manager, "Manager", "SystemState", &state) })
-		switch state {
-		case "running":
+		switch {
+		case slices.Contains(states, state):
 			m.isInside()
 			return
-		case "degraded":
+		case state == "degraded":
 			m.T.Fatalf("the machine runs, but not all of it:\n%s", m.Run("systemctl", "--failed", "--no-pager").Stdout)
 		}
 	}

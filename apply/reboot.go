@@ -1,0 +1,328 @@
+package apply
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/plan"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/facts"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// A Rebooter reboots a host after a run of any lineage (--reboot). Each of its steps ends in one commit, and may be repeated:
+//
+//	Note    the run is done, and the host wants a reboot: due
+//	Arm     the checks' results are noted, and a unit will start at the next boot: rebooting
+//	Finish  that unit runs the checks: passed, or failed; or rolling_back, rebooting_again, and after the next boot rolled_back
+//
+// The run is undone as an unconfirmed one is, by return.go. The caller reboots the host, once it has closed the journal.
+type Rebooter struct {
+	Options
+	log rebootLog
+}
+
+// NewRebooter reads the journal's reboots. o needs only the journal, the host and the run.
+func NewRebooter(o Options) (*Rebooter, error) {
+	log, err := readRebootLog(o.Journal)
+	return &Rebooter{newEngine(o).Options, log}, err
+}
+
+func rebootUnit(journal string) string {
+	return strings.Replace(pendingUnit(journal), "return", "reboot", 1)
+}
+
+func (r *Rebooter) save() error { return r.Journal.Do(r.log.write) }
+
+// Reasons says why the host wants a reboot now; none if it does not. A reboot that golem owes since an earlier run counts.
+func (r *Rebooter) Reasons() (why []string, err error) {
+	if wants := facts.WantsReboot(r.Host); wants != nil && len(wants.Packages) > 0 {
+		why = append(why, "it is required for "+port.SomeNames(wants.Packages))
+	} else if wants != nil {
+		why = append(why, "/run/reboot-required exists")
+	}
+	kernels, err := facts.NewKernels(r.Host, checks.Uptime(r.Host))
+	if len(kernels) > 0 {
+		why = append(why, "kernel "+port.AndList(kernels)+" was installed since it booted")
+	}
+	owed, owedErr := r.owed()
+	if owed != nil && len(why) == 0 {
+		why = owed.Why
+	}
+	return why, errors.Join(err, owedErr)
+}
+
+// owed returns the reboot that an earlier golem was to begin in this boot, if its run is still the newest; nil for none.
+func (r *Rebooter) owed() (*loggedReboot, error) {
+	open := r.log.open()
+	if open == nil || open.Boot != host.BootID() {
+		return nil, nil
+	}
+	if open.Outcome != RebootDue && open.Outcome != Rebooting {
+		return nil, nil
+	}
+	if rev, err := r.newestRevision(open.Run); err != nil || (rev == nil && open.Run != 0) {
+		return nil, err
+	}
+	return open, nil
+}
+
+// newestRevision returns the revision of a run, if no scroll has a later one; nil otherwise.
+func (r *Rebooter) newestRevision(run int64) (*state.Revision, error) {
+	all, err := r.Journal.Revisions("")
+	if n := len(all); err == nil && n > 0 && all[n-1].Run.ID == run {
+		return all[n-1], nil
+	}
+	return nil, err
+}
+
+// RebootsFor lists why the turns of a plan will need a reboot.
+func RebootsFor(p *plan.Plan) (why []string) {
+	for _, leaf := range p.Leaves {
+		for _, t := range leaf.Turns {
+			if t.Reboot != "" {
+				why = append(why, t.Reboot)
+			}
+		}
+	}
+	return why
+}
+
+// Note journals that a reboot is due after a run that is done, and returns why; none if the host wants no reboot. planned are the
+// reasons that the plan showed.
+func (r *Rebooter) Note(report *Report, planned []string) (why []string, err error) {
+	if why, err = r.Reasons(); err != nil {
+		return nil, err
+	}
+	for _, reason := range report.rebootFor {
+		if !slices.Contains(why, reason) {
+			why = append(why, reason)
+		}
+	}
+	if len(why) == 0 {
+		why = planned
+	}
+	if len(why) == 0 {
+		return nil, newEngine(r.Options).clearStepLogs(report.Pending != nil)
+	}
+	if owed, err := r.owed(); err != nil || owed != nil {
+		return why, err // this run changed nothing, and the checks may still undo the one before it
+	}
+	if open := r.log.open(); open != nil {
+		open.Outcome = RebootDropped
+	}
+	due := newLoggedReboot(report.Name, why, r.Now())
+	if report.HostRun().Changes > 0 {
+		rev, err := r.Journal.Revision(report.Name, report.Revision)
+		if err != nil {
+			return nil, err
+		}
+		due.Revision, due.Run = rev.Number, rev.Run.ID
+	}
+	r.log = append(r.log, due)
+	return why, r.save()
+}
+
+// Arm notes how well the host is, and has systemd start a copy of program with args at the next boot. That is to call Finish.
+func (r *Rebooter) Arm(ctx context.Context, program string, args ...string) error {
+	snap, err := r.Journal.Outline()
+	if err == nil {
+		err = checkPending(snap)
+	}
+	if err != nil {
+		return err
+	}
+	due, err := r.owed()
+	if err != nil {
+		return err
+	}
+	if due == nil {
+		return port.WithHint("reboot: another run came between this one and its reboot", "run the command again")
+	}
+	if due.Before, err = readHealth(ctx, r.Journal, r.Host); err != nil {
+		return fmt.Errorf("run the checks before the reboot: %w", err)
+	}
+	pinned, err := r.Journal.Pin(program)
+	if err == nil {
+		err = checks.Arm(ctx, r.Host, checks.Rollback{Name: rebootUnit(r.Journal.Path()), Argv: append([]string{pinned}, args...), AfterBoot: true})
+	}
+	if err != nil {
+		return errors.Join(err, r.Disarm(ctx))
+	}
+	due.Outcome, due.At = Rebooting, clockText(r.Now())
+	return r.save()
+}
+
+// Disarm takes Arm back, if the host did not reboot. The reboot stays due.
+func (r *Rebooter) Disarm(ctx context.Context) error {
+	if open := r.log.open(); open != nil && open.Outcome == Rebooting {
+		open.Outcome = RebootDue
+		if err := r.save(); err != nil {
+			return err
+		}
+	}
+	return r.removeUnit(ctx, true)
+}
+
+// removeUnit removes the unit and the copy of golem. waiting is that of checks.Disarm.
+func (r *Rebooter) removeUnit(ctx context.Context, waiting bool) error {
+	return newEngine(r.Options).disarm(context.WithoutCancel(ctx), rebootUnit(r.Journal.Path()), waiting)
+}
+
+// Finish is the work of the unit, after a boot has ended. It returns the reboot, and nil if it had nothing to do. If the outcome is
+// RebootingAgain, the caller reboots the host. After an error, the unit calls it again.
+func (r *Rebooter) Finish(ctx context.Context) (*Reboot, error) {
+	if !r.log.isArmed() {
+		return nil, r.removeUnit(ctx, false)
+	}
+	open := r.log.open()
+	var err error
+	switch hasBooted := open.Boot != host.BootID(); {
+	case open.Outcome == Rebooting && !hasBooted:
+		return nil, nil // somebody started the unit
+	case open.Outcome == Rebooting:
+		err = r.judge(ctx, open)
+	case open.Outcome == RebootingAgain && hasBooted:
+		err = r.judgeAgain(ctx, open)
+	}
+	if err == nil && open.Outcome == RebootUndoing {
+		err = r.undo(ctx, open)
+	}
+	if err == nil && open.IsOver() {
+		err = r.removeUnit(ctx, false)
+	}
+	return &open.Reboot, err
+}
+
+// worse runs the checks. A host that shuts down meanwhile has no result.
+func (r *Rebooter) worse(ctx context.Context, before health) (failures []string, passed int, err error) {
+	failures, passed, err = before.worse(ctx, r.Journal, r.Host)
+	if err == nil && len(failures) > 0 && checks.IsShuttingDown(ctx, r.Host) {
+		err = context.Canceled
+	}
+	return failures, passed, err
+}
+
+// judge runs the checks after the first reboot. If the run is to be undone, the same commit makes it one whose time is over.
+func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) (err error) {
+	if open.Failures, open.Checks, err = r.worse(ctx, open.Before); err != nil {
+		return err
+	}
+	if open.Services = len(open.Before.Services); len(open.Failures) == 0 {
+		open.Outcome = RebootPassed
+		return errors.Join(r.save(), newEngine(r.Options).clearStepLogs(false))
+	}
+	rev, err := r.newestRevision(open.Run)
+	if err == nil {
+		open.NotUndone, err = r.whyItStays(open, rev)
+	}
+	if err != nil {
+		return err
+	}
+	if open.NotUndone != "" {
+		open.Outcome = Failed
+		return r.save()
+	}
+	open.Outcome, open.Lineage = RebootUndoing, rev.Lineage
+	body, err := json.Marshal(plan.Pending{
+		Lineage: rev.Lineage, Command: rev.Run.Command, Revision: rev.Number, Unit: pendingUnit(r.Journal.Path()), Until: r.Now(),
+		Failed: strings.Join(open.Failures, "\n"),
+	})
+	if err != nil {
+		return fmt.Errorf("journal that the run is to be rolled back: %w", err)
+	}
+	return r.Journal.Do(func(tx *state.Tx) error {
+		return errors.Join(tx.SetPending(&state.Pending{Run: open.Run, Body: body}), r.log.write(tx))
+	})
+}
+
+// whyItStays decides whether golem undoes a run unasked, after a check has failed. It says why not; "" if it does. rev is the run's
+// revision, if that is still the newest.
+func (r *Rebooter) whyItStays(open *loggedReboot, rev *state.Revision) (string, error) {
+	snap, err := r.Journal.Outline()
+	switch {
+	case err != nil:
+		return "", err
+	case open.Run == 0:
+		return "the run had changed nothing", nil
+	case rev == nil || snap.Dead != nil || snap.Pending != nil:
+		return "another run came after it", nil
+	}
+	return "", nil
+}
+
+// undo undoes the run, unless another golem has done that, or somebody has confirmed what is left of it.
+func (r *Rebooter) undo(ctx context.Context, open *loggedReboot) error {
+	if _, err := Return(ctx, r.Options, true); err != nil {
+		open.NotUndone = r.Host.Secrets.RedactMessage(err.Error())
+		return errors.Join(err, r.save())
+	}
+	next, err := r.Journal.Revision(open.Lineage, open.Revision+1)
+	switch {
+	case err != nil && !errors.Is(err, state.ErrMissing):
+		return err
+	case err != nil || next.Run.Command != state.CommandReturn:
+		open.Outcome, open.NotUndone = Failed, "somebody confirmed the run"
+	default:
+		open.Outcome, open.NotUndone, open.RolledBackAs, open.Boot = RebootingAgain, "", next.Number, host.BootID()
+	}
+	return r.save()
+}
+
+// judgeAgain runs the checks after the second reboot. Their result changes nothing.
+func (r *Rebooter) judgeAgain(ctx context.Context, open *loggedReboot) (err error) {
+	for i := range open.Before.Services {
+		open.Before.Services[i].MayGo = true // the undone run may have brought it
+	}
+	if open.StillFailing, open.Checks, err = r.worse(ctx, open.Before); err != nil {
+		return err
+	}
+	open.Outcome = RolledBack
+	return errors.Join(r.save(), newEngine(r.Options).clearStepLogs(false))
+}
+
+// A RebootingError says that a run has to wait for a reboot, or for the checks after it.
+type RebootingError struct{ Unit string }
+
+func (*RebootingError) Error() string {
+	return "not applied: golem is rebooting this host, and the checks after the boot have not ended"
+}
+
+// Hint says how to see their end.
+func (e *RebootingError) Hint() string {
+	return "try again when golem history shows their result; systemctl stop " + e.Unit + " gives them up"
+}
+
+// CheckNoReboot refuses a run while the host goes down for a reboot of golem's, and until the checks after it have ended.
+func CheckNoReboot(ctx context.Context, j *state.Journal, h *host.Host) error {
+	log, err := readRebootLog(j)
+	if err != nil || !log.isArmed() || checks.CanReboot(h) != nil {
+		return err
+	}
+	unit := rebootUnit(j.Path())
+	isAtWork, err := checks.IsAtWork(ctx, h, unit)
+	if err == nil && (isAtWork || checks.IsShuttingDown(ctx, h)) {
+		return &RebootingError{unit}
+	}
+	return err
+}
+
+// dropReboot gives up a reboot that nothing goes on with, before another run changes the host.
+func dropReboot(ctx context.Context, o Options) error {
+	r, err := NewRebooter(o)
+	if err != nil || r.log.open() == nil {
+		return err
+	}
+	wasArmed := r.log.isArmed()
+	r.log.open().Outcome = RebootDropped
+	if err := r.save(); err != nil || !wasArmed || checks.CanReboot(o.Host) != nil {
+		return err
+	}
+	return r.removeUnit(ctx, true)
+}

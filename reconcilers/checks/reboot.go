@@ -1,0 +1,74 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+)
+
+// bootTime limits the wait for the end of a boot. A job that hangs must not keep the checks from running.
+const bootTime = 5 * time.Minute
+
+// CanReboot says why golem cannot reboot this host; nil if it can.
+func CanReboot(h *host.Host) error {
+	why := ""
+	switch {
+	case !h.Booted:
+		why = "this is a file tree, not a running host"
+	case !h.Systemd():
+		why = "this host does not run systemd, which would have to run the checks after the boot"
+	case h.UID != 0:
+		why = "only root can reboot the host"
+	default:
+		return nil
+	}
+	return port.WithHint("--reboot: "+why, "run the command without --reboot")
+}
+
+// Reboot has systemd reboot the host. It returns when that has begun.
+func Reboot(ctx context.Context, h *host.Host) error {
+	ctx = context.WithoutCancel(ctx) // the shutdown signals golem, too
+	if err := systemctl(ctx, h, "reboot"); err != nil && !IsShuttingDown(ctx, h) {
+		return fmt.Errorf("reboot: %w", err)
+	}
+	return nil
+}
+
+// IsShuttingDown reports whether systemd is stopping the host.
+func IsShuttingDown(ctx context.Context, h *host.Host) bool {
+	out, err := systemd.Query(ctx, h, "is-system-running") // it fails while the answer is not "running"
+	isAnswer := err == nil || errors.As(err, new(*host.CommandError))
+	return isAnswer && strings.TrimSpace(string(out.Stdout)) == "stopping"
+}
+
+// AwaitBoot waits until the boot has ended, or for bootTime.
+func AwaitBoot(ctx context.Context, h *host.Host) error {
+	for waited := time.Duration(0); waited < bootTime && h.Starting(ctx); waited += systemd.LookEvery {
+		if err := h.Wait(ctx, systemd.LookEvery); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// IsAtWork reports whether the service of a Rollback runs, or is about to.
+func IsAtWork(ctx context.Context, h *host.Host, name string) (bool, error) {
+	found, err := systemd.Show(ctx, h, []string{name + ".service"})
+	if err != nil {
+		return false, err
+	}
+	return found[0].Running() || found[0].Changing() || found[0].Job != "", nil
+}
+
+// afterBootText is the text of the service's file for a Rollback with AfterBoot. Its type is exec: the boot would not end
+// before a oneshot, which waits for that end.
+func (r Rollback) afterBootText() string {
+	return "# Made by golem --reboot; it removes itself.\n[Unit]\nDescription=Run golem's checks after the reboot\n" + r.orderText() +
+		"[Service]\nType=exec\nExecStart=" + systemd.CommandLine(r.Argv) + "\n" + serviceEnd
+}

@@ -1,0 +1,58 @@
+package facts
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// NewKernels returns the versions of the kernels that were installed since the host booted. uptime is the machine's.
+func NewKernels(h *host.Host, uptime time.Duration) ([]string, error) {
+	names, err := h.ReadDir("/boot")
+	if err != nil || len(names) == 0 {
+		return nil, err
+	}
+	dir, err := h.OpenDir("/boot")
+	if err != nil {
+		return nil, fmt.Errorf("open /boot: %w", err)
+	}
+	defer unix.Close(dir)
+	now := time.Now()
+	booted := now.Add(initStart(h) - uptime)
+	var versions []string
+	for _, name := range names {
+		stem, version, _ := strings.Cut(name, "-")
+		if (stem != "vmlinuz" && stem != "vmlinux") || version == "" {
+			continue
+		}
+		var st unix.Stat_t
+		if err := unix.Fstatat(dir, name, &st, unix.AT_SYMLINK_NOFOLLOW); err != nil {
+			return nil, fmt.Errorf("look at /boot/%s: %w", name, err)
+		}
+		// dpkg keeps the package's mtime. A time in the future would ask for a reboot after every reboot.
+		if installed := time.Unix(0, st.Ctim.Nano()); installed.After(booted) && !installed.After(now) {
+			versions = append(versions, version)
+		}
+	}
+	slices.Sort(versions)
+	return versions, nil
+}
+
+// initStart is the machine's uptime when process 1 started: a container boots later than its kernel.
+func initStart(h *host.Host) time.Duration {
+	const startField, tick = 19, 10 * time.Millisecond // after the name, as in proc(5)
+	stat := port.ReadSmall(h, "/proc/1/stat")
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
+	if len(fields) <= startField {
+		return 0
+	}
+	ticks, _ := strconv.ParseInt(fields[startField], 10, 64) // 0 is the kernel's own start
+	return time.Duration(ticks) * tick
+}
