@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +13,8 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-// A bootedFleet is examples/fleet on a laptop, with its three hosts booted. Their user deploy has sudo; on db1 with a password.
+// A bootedFleet is examples/fleet on a laptop, with the web servers and the database booted. Their user deploy has sudo; on db1 with a
+// password. It has no order and no balancer: rebootingFleet has those.
 type bootedFleet struct {
 	harness.Call
 	t     *testing.T
@@ -26,6 +28,9 @@ func bootFleet(t *testing.T) *bootedFleet {
 	f.Dir = filepath.Join(t.TempDir(), "fleet")
 	f.Env = []string{path, "GOLEM_IDENTITY=example-key.txt", "GOLEM_SUDO_PASSWORD=it's secret"}
 	harness.NoError(t, harness.Quiet(exec.Command("cp", "-r", "../../examples/fleet", f.Dir)))
+	inventory, _, _ := strings.Cut(harness.ReadPage(t, f.Dir+"/golem.hosts.hcl"), "\nhost \"lb1\"")
+	inventory = regexp.MustCompile(`(?m)^  (needs|before|after) .*\n`).ReplaceAllString(inventory, "")
+	harness.NoError(t, os.WriteFile(f.Dir+"/golem.hosts.hcl", []byte(inventory), 0o644))
 	for name, m := range f.hosts {
 		rights := map[bool]string{true: "ALL", false: "NOPASSWD: ALL"}[name == "db1"]
 		m.Sh(`rm /usr/local/bin/golem; apt-get install -y sudo; useradd -m -s /bin/bash deploy; echo "deploy:it's secret" | chpasswd

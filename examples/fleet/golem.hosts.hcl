@@ -1,4 +1,4 @@
-# Two web servers and a database. Each label is a host that ssh knows; an address may name another one.
+# Two web servers, a load balancer and a database. Each label is a host that ssh knows; an address may name another one.
 group "all" {
   sudo      = true
   var_files = ["secrets/shop.age"]
@@ -6,6 +6,13 @@ group "all" {
 
 group "web" {
   scroll = "./web"
+  needs  = ["db", "lb"]
+  before = ["./balancer.sh", "drain"]
+  after  = ["./balancer.sh", "ready"]
+}
+
+group "lb" {
+  scroll = "./lb"
 }
 
 group "db" {
@@ -28,4 +35,10 @@ host "db1" {
   address = "ssh://deploy@db1"
   groups  = ["db"]
   vars    = { ip = "10.0.0.21" }
+}
+
+host "lb1" {
+  address = "ssh://deploy@lb1"
+  groups  = ["lb"]
+  vars    = { ip = "10.0.0.1" }
 }

@@ -1,0 +1,50 @@
+name = "lb"
+
+locals {
+  servers = [for name, h in hosts : "server ${name} ${h.vars.ip}:8080 check" if contains(h.groups, "web")]
+}
+
+scroll "base" {
+  source = "../modules/base"
+}
+
+scroll "haproxy" {
+  apt "haproxy" {
+    purge = true
+  }
+
+  # balancer.sh talks to haproxy through it.
+  apt "socat" {}
+
+  # A web server that joins the inventory gets requests after the next apply.
+  file "/etc/haproxy/haproxy.cfg" {
+    content  = <<-END
+      global
+        user haproxy
+        group haproxy
+        stats socket /run/haproxy/admin.sock mode 600 level admin
+
+      defaults
+        mode http
+        timeout connect 5s
+        timeout client 30s
+        timeout server 30s
+
+      listen web
+        bind :80
+        option httpchk GET /
+        ${join("\n  ", local.servers)}
+    END
+    validate = ["haproxy", "-c", "-f", "%s"]
+  }
+
+  service "haproxy.service" {
+    state     = "running"
+    enabled   = true
+    reload_on = ["file:/etc/haproxy/haproxy.cfg"]
+  }
+
+  check "tcp" {
+    address = "127.0.0.1:80"
+  }
+}
