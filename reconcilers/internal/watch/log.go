@@ -26,6 +26,7 @@ type entry struct {
 	Node   *host.Node `json:"node,omitempty"`
 	Born   int64      `json:"born,omitempty"`
 	Bytes  bool       `json:"bytes,omitempty"`
+	Ahead  bool       `json:"ahead,omitempty"`
 	// Result marks the state of a path after the command. Any other entry with a path is an original.
 	Result bool `json:"result,omitempty"`
 	// Gap says what could not be recorded.
@@ -54,12 +55,16 @@ type Change struct {
 	Before, After host.Node
 	// Born is the earliest time at which the original is known to have existed, in nanoseconds.
 	Born int64
+	// Ahead reports that the path is one of Options.Ahead.
+	Ahead bool
 }
 
 // A Log is what watched commands changed.
 type Log struct {
 	// Changes are in the order of their first calls. Paths that ended as they began are left out.
 	Changes []Change
+	// Others are the paths that were left out there, and those without a result.
+	Others []Change
 	// Gaps say what could not be recorded.
 	Gaps []string
 	// Signalled are the processes that were sent SIGHUP, SIGUSR1 or SIGUSR2.
@@ -109,10 +114,15 @@ func Append(file string, changes []Change) error {
 
 // Record runs a change that golem makes itself, and appends some paths to a log as if a command had changed them.
 func Record(h *host.Host, file, author string, paths []string, change func() error) error {
+	return Options{}.Record(h, file, author, paths, change)
+}
+
+// Record is the function of that name, with options.
+func (o Options) Record(h *host.Host, file, author string, paths []string, change func() error) error {
 	if len(paths) == 0 {
 		return change()
 	}
-	r, err := openRecorder(newOrder(h, file, Options{}))
+	r, err := openRecorder(newOrder(h, file, o))
 	if err != nil {
 		return err
 	}
@@ -157,10 +167,18 @@ func assemble(file string, entries []entry) *Log {
 		}
 		if !e.Result {
 			open[e.Path] = len(l.Changes)
-			l.Changes = append(l.Changes, Change{Number: len(l.Changes), Path: string(e.Path), Author: e.Author, Before: n, After: n, Born: e.Born})
+			l.Changes = append(l.Changes, Change{
+				Number: len(l.Changes), Path: string(e.Path), Author: e.Author, Before: n, After: n, Born: e.Born, Ahead: e.Ahead,
+			})
 		}
 	}
-	l.Changes = slices.DeleteFunc(l.Changes, func(c Change) bool { return host.Untouched(c.Before, c.After) })
+	l.Changes = slices.DeleteFunc(l.Changes, func(c Change) bool {
+		isUntouched := host.Untouched(c.Before, c.After)
+		if isUntouched {
+			l.Others = append(l.Others, c)
+		}
+		return isUntouched
+	})
 	return l
 }
 

@@ -131,7 +131,11 @@ func (r *recorder) write(e entry) error {
 	if !e.Result && r.Reserve > 0 && roomAt(r.Log) < st.Size()+r.Reserve+EntrySize*int64(len(r.authors)) {
 		return unix.ENOSPC
 	}
-	n, err := observe(full)
+	keep := int64(maxText)
+	if slices.ContainsFunc(r.Unmerged, func(dir string) bool { return host.Beneath(string(e.Path), dir) }) {
+		keep = 0
+	}
+	n, err := observe(full, keep)
 	if err != nil {
 		return err
 	}
@@ -154,14 +158,14 @@ func (r *recorder) write(e entry) error {
 	return r.log.add(e, f)
 }
 
-func observe(full string) (host.Node, error) {
+func observe(full string, keep int64) (host.Node, error) {
 	dir, name := host.Split(full)
 	f, err := os.Open(dir)
 	if err != nil {
 		return host.Node{}, err
 	}
 	defer f.Close()
-	return host.ObserveAt(int(f.Fd()), name, maxText)
+	return host.ObserveAt(int(f.Fd()), name, keep)
 }
 
 // gap records that something could not be recorded.

@@ -59,6 +59,9 @@ func (s *session) Enter(cmd *exec.Cmd) (leave func(), err error) {
 	if err := s.endEarlier(); err != nil && s.order.Strict {
 		return nil, err
 	}
+	if err := s.recordAhead(); err != nil {
+		return nil, err
+	}
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, fmt.Errorf("make a socket: %w", err)

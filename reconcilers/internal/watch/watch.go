@@ -38,6 +38,11 @@ type Options struct {
 	Strict bool
 	// Reserve is the room that originals leave free on the log's disk, beside the room for the results; 0 for none.
 	Reserve int64
+	// Ahead lists paths that the command is known to change. They are recorded before it starts, with one sync and whatever their
+	// size. If that fails, it does not start.
+	Ahead []string `json:"-"`
+	// Unmerged lists directories whose texts no undo merges, so that the log needs no bytes of their results.
+	Unmerged []string
 }
 
 // EntrySize is about the room that a path takes in a log, without its bytes.
@@ -172,6 +177,25 @@ func (s *session) endEarlier() error {
 	}
 	r.log.dirty = true
 	return errors.Join(r.endAbandoned(), r.log.add(entry{Time: Now()}, nil), r.log.sync(), r.log.Close())
+}
+
+// recordAhead records the originals of Options.Ahead, as the first changes of the command that is about to start.
+func (s *session) recordAhead() (err error) {
+	if len(s.order.Ahead) == 0 {
+		return nil
+	}
+	r, err := openRecorder(s.order)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.log.Close()) }()
+	r.MaxSize = 0
+	for _, p := range s.order.Ahead {
+		if err := r.write(entry{Path: host.Bytes(p), Ahead: true}); err != nil {
+			return host.Wrap(err, "record", p)
+		}
+	}
+	return host.Wrap(r.log.sync(), "write", r.Log)
 }
 
 // An order tells a listener what to record.
