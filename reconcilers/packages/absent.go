@@ -133,7 +133,7 @@ func (t *turn) canGet(version string) (bool, error) {
 // never gone; "" if that version does not fit, or cannot be had.
 func (t *turn) returningVersion(wish string) (string, error) {
 	found := t.record.found
-	if t.now.Installed() || !t.removedByGolem() || found == nil || !found.Installed() || !versionFits(wish, found.Version) {
+	if t.now.Installed() || !t.removedByGolem() || found == nil || !found.Installed() || !dpkg.Fits(wish, found.Version) {
 		return "", nil
 	}
 	if has, err := t.canGet(found.Version); err != nil || !has {

@@ -75,7 +75,7 @@ func (b *batch) checkSideEffect(e txn.Effect, allowsRemoval bool) error {
 		return fmt.Errorf("this would bring %s from %s back to %s", e.Resource, e.From.Version, e.To.Version)
 	}
 	for _, g := range b.declared[e.Resource] {
-		if wish := port.Str(g.Attrs, "version"); !removes && !versionFits(wish, e.To.Version) {
+		if wish := port.Str(g.Attrs, "version"); !removes && !dpkg.Fits(wish, e.To.Version) {
 			return fmt.Errorf("this would bring %s to %s, and %s wants %s", e.Resource, e.To.Version, g.Key, wish)
 		}
 	}

@@ -120,7 +120,7 @@ func (t *turn) chooseVersion(wish string) (string, error) {
 		if t.record.found.Installed() {
 			return t.unpinnedVersion()
 		}
-	} else if t.now.Installed() && versionFits(wish, t.now.Version) && t.providesNames() {
+	} else if t.now.Installed() && dpkg.Fits(wish, t.now.Version) && t.providesNames() {
 		return t.now.Version, nil
 	}
 	if t.deferred != nil && !t.w.Applying {

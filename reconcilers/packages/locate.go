@@ -97,7 +97,7 @@ func (l *locator) locate(glyphs []*scrolls.Glyph) error {
 		}
 		if resource != "" {
 			l.spots[g] = port.Spot{Resource: resource}
-			if is := l.state(resource); !is.Installed() || port.Str(g.Attrs, "version") == latest || !versionFits(port.Str(g.Attrs, "version"), is.Version) {
+			if is := l.state(resource); !is.Installed() || port.Str(g.Attrs, "version") == latest || !dpkg.Fits(port.Str(g.Attrs, "version"), is.Version) {
 				names = append(names, resource) // Turn will ask about it
 			}
 			continue
@@ -265,10 +265,10 @@ func (l *locator) checkPinned(glyphs []*scrolls.Glyph) error {
 			continue
 		}
 		wish := port.Str(pin.Attrs, "version")
-		if is := l.state(resource); is.Installed() && versionFits(wish, is.Version) && provides(l.db, resource, g) {
+		if is := l.state(resource); is.Installed() && dpkg.Fits(wish, is.Version) && provides(l.db, resource, g) {
 			continue
 		}
-		provides, err := l.wouldProvide(resource, g, func(version string) bool { return versionFits(wish, version) })
+		provides, err := l.wouldProvide(resource, g, func(version string) bool { return dpkg.Fits(wish, version) })
 		if err != nil {
 			return err
 		}

@@ -61,7 +61,7 @@ func (v view) staleFor(packages []*scrolls.Glyph) ([]*scrolls.Glyph, error) {
 				stale = append(stale, g)
 			}
 			return true
-		case is.Installed() && versionFits(wish, is.Version):
+		case is.Installed() && dpkg.Fits(wish, is.Version):
 			return true
 		}
 		return wish == "" && !hasSource(g) && slices.ContainsFunc(v.db.Installed(), func(other string) bool { return provides(v.db, other, g) })

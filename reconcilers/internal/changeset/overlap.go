@@ -243,6 +243,24 @@ func Compose(h *host.Host, blobs host.Blobs, earlier, later []Path) []Path {
 	return all
 }
 
+// ComposeAll returns the one set that undoes several changes of the same paths, the oldest first.
+func ComposeAll(h *host.Host, blobs host.Blobs, paths []Path) (set []Path) {
+	var rounds [][]Path // the first change of each path, the second, and so on
+	count := map[host.Bytes]int{}
+	for _, p := range paths {
+		n := count[p.Path]
+		count[p.Path]++
+		if n == len(rounds) {
+			rounds = append(rounds, nil)
+		}
+		rounds[n] = append(rounds[n], p)
+	}
+	for _, later := range rounds {
+		set = Compose(h, blobs, set, later)
+	}
+	return set
+}
+
 // overlay returns a set in which some paths are replaced or added.
 func overlay(set, paths []Path) []Path {
 	if len(paths) == 0 {

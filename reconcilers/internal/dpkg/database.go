@@ -20,7 +20,7 @@ type Database struct {
 }
 
 // QueryInputs are the files and directories on which the answer of Query depends.
-var QueryInputs = []string{StatusFile, updatesDir, archFile}
+var QueryInputs = []string{StatusFile, UpdatesDir, archFile}
 
 var queryFields = []string{
 	"Package", "Architecture", "Version", "Status", "Essential", "Protected", "Provides",

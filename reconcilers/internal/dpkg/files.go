@@ -26,10 +26,12 @@ const (
 	// MarksFile is apt's list of the packages that it installed only as dependencies.
 	MarksFile = "/var/lib/apt/extended_states"
 
-	alternativesDir = Dir + "/alternatives"
-	archFile        = Dir + "/arch"
-	infoDir         = Dir + "/info"
-	updatesDir      = Dir + "/updates"
+	AlternativesDir = Dir + "/alternatives"
+	InfoDir         = Dir + "/info"
+	UpdatesDir      = Dir + "/updates"
+	TriggersDir     = Dir + "/triggers"
+
+	archFile = Dir + "/arch"
 )
 
 // readFile returns the content of a file; "" if it does not exist.
@@ -62,7 +64,7 @@ func MD5(h *host.Host, file string) (string, error) {
 
 // HasUpdates reports whether dpkg was killed before it had written its work to its status file.
 func HasUpdates(h *host.Host) bool {
-	names, err := h.ReadDir(updatesDir)
+	names, err := h.ReadDir(UpdatesDir)
 	return err == nil && slices.ContainsFunc(names, func(name string) bool { return strings.Trim(name, "0123456789") == "" })
 }
 
@@ -125,13 +127,13 @@ type Alternative struct {
 
 // ReadAlternatives returns all groups, sorted by name.
 func ReadAlternatives(h *host.Host) ([]Alternative, error) {
-	names, err := h.ReadDir(alternativesDir)
+	names, err := h.ReadDir(AlternativesDir)
 	if err != nil {
 		return nil, err
 	}
 	var all []Alternative
 	for _, name := range slices.Sorted(slices.Values(names)) {
-		text, err := readFile(h, path.Join(alternativesDir, name))
+		text, err := readFile(h, path.Join(AlternativesDir, name))
 		if err != nil {
 			return nil, err
 		}
@@ -150,4 +152,38 @@ func ReadAlternatives(h *host.Host) ([]Alternative, error) {
 		all = append(all, a)
 	}
 	return all, nil
+}
+
+// Installations parses the file of a group of alternatives. It returns, for each choice, the arguments with which
+// update-alternatives installs it.
+func Installations(name, text string) map[string][]string {
+	head, rest, _ := strings.Cut(text, "\n\n")
+	links := strings.Split(head, "\n") // the mode, the main link, then a name and a link for each other one
+	others, all := len(links)/2-1, map[string][]string{}
+	if others < 0 {
+		return all
+	}
+	for choice := range slices.Chunk(strings.Split(rest, "\n"), others+2) {
+		if len(choice) < others+2 || !path.IsAbs(choice[0]) {
+			continue
+		}
+		args := []string{"--install", links[1], name, choice[0], choice[1]}
+		for i, file := range choice[2:] {
+			if file != "" {
+				args = append(args, "--slave", links[3+2*i], links[2+2*i], file)
+			}
+		}
+		all[choice[0]] = args
+	}
+	return all
+}
+
+// FileTriggers lists the paths whose changes a package is interested in.
+func FileTriggers(h *host.Host) (all []string, err error) {
+	text, err := readFile(h, TriggersDir+"/File")
+	for line := range strings.Lines(text) {
+		at, _, _ := strings.Cut(line, " ")
+		all = append(all, at)
+	}
+	return all, err
 }

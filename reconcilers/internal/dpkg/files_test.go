@@ -34,18 +34,18 @@ func must[T any](value T, err error) T {
 }
 
 var sampleFiles = map[string]string{
-	infoDir + "/format":               "1\n",
-	infoDir + "/tool.list":            "/.\n/bin\n/bin/tool\n/etc/tool.conf\n/opt/theirs\n/opt/own\n/opt/a  b\n",
-	infoDir + "/tool.md5sums":         "11  bin/tool\n22  opt/a  b\n",
-	infoDir + "/tool.postrm":          "#!/bin/sh\n",
-	infoDir + "/lib2.0:amd64.list":    "/opt/own\n/lib/a.so",
-	infoDir + "/lib2.0:i386.list":     "/lib/b.so\n",
+	InfoDir + "/format":               "1\n",
+	InfoDir + "/tool.list":            "/.\n/bin\n/bin/tool\n/etc/tool.conf\n/opt/theirs\n/opt/own\n/opt/a  b\n",
+	InfoDir + "/tool.md5sums":         "11  bin/tool\n22  opt/a  b\n",
+	InfoDir + "/tool.postrm":          "#!/bin/sh\n",
+	InfoDir + "/lib2.0:amd64.list":    "/opt/own\n/lib/a.so",
+	InfoDir + "/lib2.0:i386.list":     "/lib/b.so\n",
 	DiversionsFile:                    "/opt/theirs\n/opt/theirs.orig\n:\n/opt/own\n/opt/own.lib\ntool\n",
 	StatOverrideFile:                  "root crontab 2755 /usr/bin/cron tab\n",
 	archFile:                          "amd64\ni386\n",
-	alternativesDir + "/pager":        "auto\n/bin/pager\n\n/bin/more\n50\n\n",
-	alternativesDir + "/editor":       "manual\n/opt/editor\neditor.1\n/opt/editor.1\n\n/bin/ed\n-100\n/opt/ed.1\n/bin/vi\n30\n\n\n",
-	updatesDir + "/tmp.i":             "",
+	AlternativesDir + "/pager":        "auto\n/bin/pager\n\n/bin/more\n50\n\n",
+	AlternativesDir + "/editor":       "manual\n/opt/editor\neditor.1\n/opt/editor.1\n\n/bin/ed\n-100\n/opt/ed.1\n/bin/vi\n30\n\n\n",
+	UpdatesDir + "/tmp.i":             "",
 	"/usr/bin/so-that-the-dir-exists": "",
 }
 
@@ -61,7 +61,7 @@ func TestTheFilesOfAPackageAreFoundWithAndWithoutItsArchitecture(t *testing.T) {
 	equal(t, "owned paths", must(sampleTool.OwnedPaths(h)),
 		map[string]bool{"/.": true, "/bin": true, "/bin/tool": true, "/opt/own": true, "/opt/a  b": true})
 	equal(t, "owners", must(Owners(h, []string{"lib2.0"})), map[string]string{
-		infoDir + "/lib2.0:amd64.list": "lib2.0", infoDir + "/lib2.0:i386.list": "lib2.0", "/opt/own": "lib2.0",
+		InfoDir + "/lib2.0:amd64.list": "lib2.0", InfoDir + "/lib2.0:i386.list": "lib2.0", "/opt/own": "lib2.0",
 		"/lib/a.so": "lib2.0", "/usr/lib/a.so": "lib2.0", "/lib/b.so": "lib2.0", "/usr/lib/b.so": "lib2.0",
 	})
 	equal(t, "the owner among all", must(Owners(h, nil))["/usr/bin/tool"], "tool")
@@ -81,7 +81,7 @@ func TestTheSharedListsAreParsed(t *testing.T) {
 		{"pager", false, []string{"/bin/pager"}, []string{"/bin/more"}},
 	})
 	equal(t, "a temporary update", HasUpdates(h), false)
-	equal(t, "a numbered update", HasUpdates(hostWith(t, map[string]string{updatesDir + "/0001": ""})), true)
+	equal(t, "a numbered update", HasUpdates(hostWith(t, map[string]string{UpdatesDir + "/0001": ""})), true)
 }
 
 func TestAHostWithoutDpkgHasNothing(t *testing.T) {

@@ -17,7 +17,7 @@ type InfoFile struct {
 
 // InfoFiles lists the files of all packages, sorted by file name.
 func InfoFiles(h *host.Host) ([]InfoFile, error) {
-	names, err := h.ReadDir(infoDir)
+	names, err := h.ReadDir(InfoDir)
 	var all []InfoFile
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		if owner, kind, ok := port.CutLast(name, '.'); ok {
@@ -28,7 +28,7 @@ func InfoFiles(h *host.Host) ([]InfoFile, error) {
 }
 
 // Path returns the file's path on the host.
-func (f InfoFile) Path() string { return path.Join(infoDir, f.Owner+"."+f.Kind) }
+func (f InfoFile) Path() string { return path.Join(InfoDir, f.Owner+"."+f.Kind) }
 
 // An Info reads the InfoFiles of one package. It has the owner names to try, in order.
 type Info []string

@@ -13,8 +13,8 @@ type Package struct {
 	Essential bool
 	Priority  string // required, important, standard, optional or extra
 	Provides  []Relation
-	// Replaces is set only where the package was read from a file. Query leaves it out.
-	Replaces []Relation
+	// Replaces and Conflicts, which has the Breaks too, are set only where the package was read from a file. Query leaves them out.
+	Replaces, Conflicts []Relation
 	// Depends has the Pre-Depends, then the Depends. Each entry of the three lists has its alternatives.
 	Depends, Recommends, Suggests [][]Relation
 	preDepends                    int // how many of Depends are Pre-Depends
@@ -61,6 +61,7 @@ func newPackage(fields map[string]string) *Package {
 		Priority:   fields["Priority"],
 		Provides:   slices.Concat(parseRelations(fields["Provides"])...),
 		Replaces:   slices.Concat(parseRelations(fields["Replaces"])...),
+		Conflicts:  slices.Concat(parseRelations(fields["Conflicts"] + "," + fields["Breaks"])...),
 		Depends:    append(preDepends, parseRelations(fields["Depends"])...),
 		Recommends: parseRelations(fields["Recommends"]),
 		Suggests:   parseRelations(fields["Suggests"]),

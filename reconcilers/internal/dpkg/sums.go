@@ -11,7 +11,7 @@ import (
 type Sums map[string]string
 
 // IsSumsFile reports whether a path is a package's list of sums.
-func IsSumsFile(at string) bool { return path.Dir(at) == infoDir && path.Ext(at) == ".md5sums" }
+func IsSumsFile(at string) bool { return path.Dir(at) == InfoDir && path.Ext(at) == ".md5sums" }
 
 // Add adds the sums in the text of the status file, or of a list in the format of md5sum.
 func (s Sums) Add(file, text string) {

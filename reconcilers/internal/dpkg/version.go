@@ -76,3 +76,12 @@ func weight(s string) int {
 	}
 	return int(s[0]) + marks
 }
+
+// Fits reports whether a version is one that a scroll wishes for: that very one, one with the beginning before a star, or any for ""
+// and "latest".
+func Fits(wish, version string) bool {
+	if prefix, glob := strings.CutSuffix(wish, "*"); glob {
+		return strings.HasPrefix(version, prefix)
+	}
+	return wish == "" || wish == "latest" || wish == version
+}

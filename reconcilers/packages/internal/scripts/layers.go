@@ -83,21 +83,7 @@ func stampsOf(changes []watch.Change) []stamp {
 
 // compose returns the one change set that undoes several changes of the same paths, in the order of their numbers.
 func compose(w *port.World, paths []changeset.Path) []changeset.Path {
-	var rounds [][]changeset.Path // the first change of each path, the second, and so on
-	count := map[host.Bytes]int{}
-	for _, p := range inOrder(paths) {
-		n := count[p.Path]
-		count[p.Path]++
-		if n == len(rounds) {
-			rounds = append(rounds, nil)
-		}
-		rounds[n] = append(rounds[n], p)
-	}
-	var set []changeset.Path
-	for _, later := range rounds {
-		set = changeset.Compose(w.Host, w.Blobs, set, later)
-	}
-	return set
+	return changeset.ComposeAll(w.Host, w.Blobs, inOrder(paths))
 }
 
 // inOrder returns changes in the order in which they were made.
