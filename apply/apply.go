@@ -170,6 +170,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		return e.report, touched(err)
 	}
 	err = e.enact(ctx)
+	warnOfUpgrade(ctx, e.w, e.report)
 	return e.report, errors.Join(err, e.disarmIdle(ctx))
 }
 
@@ -332,7 +333,7 @@ func (e *engine) approve(ctx context.Context) error {
 			return e.writeUpdates(tx)
 		})
 	}
-	if err := errors.Join(e.checkRemoves(), e.checkReturned(), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
+	if err := errors.Join(e.checkRemoves(), e.checkReturned(), checkUpgradeUndone(e.Options, e.plan), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
 		return err
 	}
 	yes, err := e.Approve(e.plan)

@@ -24,7 +24,7 @@ func (e *engine) commit() error {
 		e.report.untouched = e.report.Recovered == nil
 		return e.report.firstFailure()
 	}
-	rev := &state.Revision{Lineage: e.Lineage, Run: e.Run, Outcome: e.report.outcome(), Leaves: e.report.outcomes()}
+	rev := &state.Revision{Lineage: e.Lineage, Run: e.Run, Outcome: e.report.outcome(), Leaves: e.report.outcomes(), Counts: e.report.upgradeCounts()}
 	rules, err := e.rules()
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@
 //   - trigger_queue.go has the pending triggers and checks. triggers.go fires a leaf's triggers, and
 //     check.go makes its checks.
 //   - failure.go undoes a leaf that failed, or keeps what it did. brought.go undoes what may not stay alone.
+//   - upgrade.go compares the host's health around an upgrade of its packages.
 //   - commit.go makes the run a revision. report.go, text.go and units.go tell how it ended.
 //
 // # What always holds

@@ -75,7 +75,7 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 				e.report.Remains = append(e.report.Remains, remains) // a package and its dependency may both leave it
 			}
 		}
-		for _, part := range t.Step.Glyphs {
+		for _, part := range reconcilers.PartsOf(t.Step) {
 			e.report.mark(leaf, part, Applied)
 			ev := Event{Type: "enacted", Leaf: leaf, Key: string(part.Key), Op: string(part.Op), Unchanged: !part.Changed}
 			if g := e.report.glyph(leaf, part.Key); g != nil {
@@ -96,7 +96,7 @@ func (e *engine) reportBroken(leaf string, turns []*port.Turn, failed int, err e
 		turns = turns[:failed+1]
 	}
 	for i, t := range turns {
-		for _, part := range t.Step.Glyphs {
+		for _, part := range reconcilers.PartsOf(t.Step) {
 			outcome := RolledBack
 			if i == failed && part.Key == culprit(t, err) && !Interrupted(err) {
 				outcome = Failed

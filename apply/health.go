@@ -130,6 +130,14 @@ func (c appliedCheck) name() string {
 	return fmt.Sprintf("%s %s %s %s", c.lineage, c.leaf.Path, c.glyph.Key, checks.Text(c.glyph))
 }
 
+// place names the check's scroll and leaf, for people.
+func (c appliedCheck) place() string {
+	if c.leaf.Path == c.lineage {
+		return "scroll " + c.lineage
+	}
+	return fmt.Sprintf("scroll %s, leaf %s", c.lineage, c.leaf.Path)
+}
+
 // A checkup runs the checks of all scrolls, and golem's own.
 type checkup struct {
 	w      *port.World
@@ -182,8 +190,8 @@ func readHealth(ctx context.Context, j *state.Journal, h *host.Host) (now health
 // warmUpTime is the least time in which a check may still fail after a boot: caches are cold, and all services start at once.
 const warmUpTime = 15 * time.Second
 
-// worse says what fails now and did not before, and counts the scrolls' checks that pass.
-func (before health) worse(ctx context.Context, j *state.Journal, h *host.Host) (failures []string, passed int, err error) {
+// worse says what fails now and did not before, and counts the scrolls' checks that pass. A check is tried for at least warmUp.
+func (before health) worse(ctx context.Context, j *state.Journal, h *host.Host, warmUp time.Duration) (failures []string, passed int, err error) {
 	c, err := newCheckup(j, h)
 	if err != nil {
 		return nil, 0, err
@@ -201,8 +209,8 @@ func (before health) worse(ctx context.Context, j *state.Journal, h *host.Host) 
 		if slices.Contains(before.Failing, check.name()) {
 			continue
 		}
-		if err := c.retry(ctx, check, began+warmUpTime); err != nil {
-			failures = append(failures, fmt.Sprintf("%s, %s: %v", check.lineage, check.leaf.Path, err))
+		if err := c.retry(ctx, check, began+warmUp); err != nil {
+			failures = append(failures, fmt.Sprintf("%s: %v", check.place(), err))
 		} else {
 			passed++
 		}

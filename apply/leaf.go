@@ -63,7 +63,7 @@ func (e *engine) enact(ctx context.Context) error {
 // runLastWave removes the directories that golem made and that nothing needs any more, deepest first. What a
 // leaf that failed or was not reached may need stays, so by-products are looked up again.
 func (e *engine) runLastWave(ctx context.Context) error {
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || e.Lineage == port.UpgradeLineage {
 		return nil
 	}
 	e.keepPostponed()
@@ -157,6 +157,10 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 	if begun := e.begunLeaves[leaf.Path]; begun != nil && !begun.retries.firstFailure.IsZero() {
 		e.retries.firstFailure = begun.retries.firstFailure.Add(e.Now().Sub(begun.at)) // it does not answer for other leaves' time
 	}
+	guard, err := guardHealth(ctx, e.Options, leaf)
+	if err != nil {
+		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	}
 	for len(rest) > 0 {
 		if rest[0].Step == nil {
 			rest = rest[1:]
@@ -184,6 +188,9 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 		return e.endPart(ctx, leaf, done)
 	}
 	if err := e.fireDue(ctx, leaf.Path, &done); err != nil {
+		return e.endFailed(ctx, leaf, nil, done, nil, err)
+	}
+	if err := guard.compare(ctx, e.report, leaf.Path, done); err != nil {
 		return e.endFailed(ctx, leaf, nil, done, nil, err)
 	}
 	if err := e.syncLeaf(leaf.Path); err != nil {
@@ -243,7 +250,7 @@ func countGlyphs(turns []*port.Turn) int {
 	n := 0
 	for _, t := range turns {
 		if t.Step != nil {
-			n += len(t.Step.Glyphs)
+			n += len(reconcilers.PartsOf(t.Step))
 		}
 	}
 	return n

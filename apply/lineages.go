@@ -35,7 +35,7 @@ func checkSettled(what string, snap *state.Snapshot) error {
 func CheckRename(snap *state.Snapshot, old, name string) error {
 	what := fmt.Sprintf("rename %q to %q", old, name)
 	switch {
-	case snap.Lineages[old] == nil:
+	case snap.Lineages[old] == nil, old == port.UpgradeLineage:
 		return port.WithHint(fmt.Sprintf("%s: there is no scroll named %q here", what, old), "golem history lists the names there are")
 	case scrolls.CheckName(name) != nil:
 		return fmt.Errorf("%s: %w", what, scrolls.CheckName(name))

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
@@ -202,7 +203,7 @@ func (r *Rebooter) Finish(ctx context.Context) (*Reboot, error) {
 
 // worse runs the checks. A host that shuts down meanwhile has no result.
 func (r *Rebooter) worse(ctx context.Context, before health) (failures []string, passed int, err error) {
-	failures, passed, err = before.worse(ctx, r.Journal, r.Host)
+	failures, passed, err = before.worse(ctx, r.Journal, r.Host, warmUpTime)
 	if err == nil && len(failures) > 0 && checks.IsShuttingDown(ctx, r.Host) {
 		err = context.Canceled
 	}
@@ -254,7 +255,13 @@ func (r *Rebooter) whyItStays(open *loggedReboot, rev *state.Revision) (string, 
 	case rev == nil || snap.Dead != nil || snap.Pending != nil:
 		return "another run came after it", nil
 	}
-	return "", nil
+	steps, err := r.Journal.StepsOf(open.Run)
+	for _, s := range steps {
+		if why := reconcilers.WhyItStays(s); why != nil {
+			return why.Error() + "; " + port.HintOf(why), nil
+		}
+	}
+	return "", err
 }
 
 // undo undoes the run, unless another golem has done that, or somebody has confirmed what is left of it.

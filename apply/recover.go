@@ -241,7 +241,7 @@ func describeDead(dead *state.Dead, undoErrs map[*state.Step]error, failed []fai
 			text := string(keyOfStep(s)) + ": " + stays
 			leaf.Failures, r.Stays = append(leaf.Failures, text), append(r.Stays, text)
 		} else {
-			for _, part := range s.Glyphs {
+			for _, part := range reconcilers.PartsOf(s) {
 				r.Keys = append(r.Keys, string(part.Key))
 			}
 		}

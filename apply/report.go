@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -44,6 +45,7 @@ type Report struct {
 	Outcome       state.Outcome `json:"outcome"` // settled, partial, rolled_back
 	Elapsed       float64       `json:"elapsed"` // seconds since the plan was approved
 	Recovered     *Recovered    `json:"recovered"`
+	Notes         []string      `json:"notes,omitempty"` // sentences for people
 	Kept          []state.Kept  `json:"-"`
 
 	Plan *plan.Plan `json:"-"`
@@ -302,7 +304,7 @@ func (r *Report) mark(leaf string, part state.StepGlyph, outcome state.Outcome) 
 func (r *Report) markUndone(leaf string, steps []*state.Step) {
 	r.leaf(leaf).undone += len(steps)
 	for _, s := range steps {
-		for _, part := range s.Glyphs {
+		for _, part := range reconcilers.PartsOf(s) {
 			if g := r.glyph(leaf, part.Key); g != nil && g.Outcome == Applied {
 				g.Outcome, g.Changed = RolledBack, false
 			}
@@ -312,7 +314,7 @@ func (r *Report) markUndone(leaf string, steps []*state.Step) {
 
 // markNotUndone reports that a step could not be undone.
 func (r *Report) markNotUndone(leaf string, s *state.Step) {
-	for _, part := range s.Glyphs {
+	for _, part := range reconcilers.PartsOf(s) {
 		if g := r.glyph(leaf, part.Key); g != nil {
 			g.Outcome, g.Changed, g.notUndone = Failed, true, true
 		}
@@ -321,7 +323,7 @@ func (r *Report) markNotUndone(leaf string, s *state.Step) {
 
 // markStanding reports that what a step did stands, though its leaf was undone.
 func (r *Report) markStanding(leaf string, s *state.Step) {
-	for _, part := range s.Glyphs {
+	for _, part := range reconcilers.PartsOf(s) {
 		r.mark(leaf, part, Applied)
 	}
 }

@@ -216,7 +216,7 @@ func listReturned(steps []*state.Step, p *plan.Pending) (leaves []state.LeafOutc
 			}
 			leaves = append(leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: why})
 		}
-		for _, part := range s.Glyphs {
+		for _, part := range reconcilers.PartsOf(s) {
 			if !seen[part.Key] {
 				seen[part.Key] = true
 				keys = append(keys, string(part.Key))

@@ -297,15 +297,18 @@ func inLeaf(g *scrolls.Glyph, leaf string) *scrolls.Glyph {
 func OnlyLineage(snap *state.Snapshot) (string, error) {
 	var names []string
 	for name, l := range snap.Lineages {
-		if l.Revision > 0 || snap.Dead != nil && snap.Dead.Run.Lineage == name {
+		hasRun := l.Revision > 0 || (snap.Dead != nil && snap.Dead.Run.Lineage == name)
+		if hasRun && name != port.UpgradeLineage {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
-	switch len(names) {
-	case 0:
+	switch {
+	case len(names) == 0 && snap.Lineages[port.UpgradeLineage] != nil:
+		return "", port.WithHint("roll back: no scroll was applied here yet", "golem rollback --upgrade rolls the newest upgrade back")
+	case len(names) == 0:
 		return "", errors.New("roll back: nothing was applied here yet")
-	case 1:
+	case len(names) == 1:
 		return names[0], nil
 	}
 	return "", port.WithHint(

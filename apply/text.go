@@ -51,6 +51,9 @@ func (r *Report) Text(out *plan.Printer) error {
 		fmt.Fprintf(b, "%s %s: golem backups show %d\n", out.Warn("backup"), plan.Printable(k.Path), k.ID)
 	}
 	b.WriteString(r.verdict(out) + "\n")
+	for _, note := range r.Notes {
+		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(note), out.Columns(0)), "\n")))
+	}
 	if text := r.Reboot.Sentence(); text != "" && r.Reboots == nil {
 		fmt.Fprintf(b, "%s\n", out.Warn(strings.Join(plan.Wrap(plan.Printable(text), out.Columns(0)), "\n")))
 	}

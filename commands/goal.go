@@ -7,6 +7,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/facts"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -47,6 +48,9 @@ func (g goal) snapshot(journal *state.Reader) (*state.Snapshot, error) {
 
 // goal reads the scroll that a command acts on. To destroy a lineage by its name needs no readable scroll.
 func (s *session) goal(ctx context.Context, command string, destroy bool) (goal, error) {
+	if upgrades(s.Command) {
+		return s.upgradeGoal()
+	}
 	g := goal{command: command, lineage: s.String("name"), destroy: destroy}
 	var err error
 	if destroy && g.lineage != "" {
@@ -73,6 +77,9 @@ func (s *session) goal(ctx context.Context, command string, destroy bool) (goal,
 // checkLineage refuses a name that another directory's scroll has. It also refuses to destroy or roll back what
 // was never applied, which would only make a journal.
 func (s *session) checkLineage(g goal) error {
+	if g.lineage == port.UpgradeLineage && !upgrades(s.Command) {
+		return errUpgradesAreNoScroll
+	}
 	var snap *state.Snapshot
 	err := s.reading(func(r *state.Reader) (err error) {
 		snap, err = r.Names()

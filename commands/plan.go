@@ -21,7 +21,7 @@ func (a *app) planCommand() *cli.Command {
 			"without asking again.\nExit codes: 0 done (with --detailed-exitcode: no changes), 1 error,\n2 changes (only with " +
 			"--detailed-exitcode), 130 interrupted.\nIf a leaf cannot be planned now, the plan names it, shows the rest, and " +
 			"exits 1.",
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			jsonFlag(), briefFlag(), verboseFlag(), showSensitiveFlag(), noObserveFlag(), noCacheFlag(), targetFlag(), excludeFlag(),
 			&cli.BoolFlag{Name: "destroy", Usage: "show what golem destroy would do"},
 			&cli.StringFlag{Name: "out", Usage: "save the plan to `FILE`, for golem apply FILE"},
@@ -30,7 +30,8 @@ func (a *app) planCommand() *cli.Command {
 			&cli.BoolFlag{Name: "try", Usage: "run captured commands on a copy; show their changes"},
 			&cli.BoolFlag{Name: "markdown", Usage: "print Markdown, for a comment on a pull request"},
 			&cli.BoolFlag{Name: "detailed-exitcode", Usage: "exit 2 when there are changes"},
-		},
+			&cli.BoolFlag{Name: "upgrade", Usage: "show what golem upgrade would do"},
+		}, upgradeFlags()...),
 		Action: a.act((*session).showPlan),
 	}
 }
@@ -196,5 +197,8 @@ func (s *session) planOn(ctx context.Context, g goal, journal *state.Reader, sna
 
 // choice returns the part of the scroll that the flags name.
 func (s *session) choice() *plan.Choice {
+	if upgrades(s.Command) { // they name packages
+		return nil
+	}
 	return plan.MakeChoice(s.StringSlice("target"), s.StringSlice("exclude"))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,9 +21,10 @@ func (a *app) rollbackCommand() *cli.Command {
 			"ignoring rollbacks and what they undid. The scroll is\nthat of PATH, of --name, of the current directory, or the " +
 			"only one. Its files do\nnot change: the next apply of them brings the newer version back.\nExit codes are those " +
 			"of apply.",
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "roll back to `REV`, as golem history has it: 4, or web@4"},
-		}, runFlags()...),
+			&cli.BoolFlag{Name: "upgrade", Usage: "roll back the newest upgrade of packages instead"},
+		}, runFlags(), rebootFlags()),
 		Action: a.withFailureHook(func(s *session, ctx context.Context) error {
 			collectAt(pace{least: whileLoading})
 			g, err := s.rollbackGoal(ctx)
@@ -42,6 +44,9 @@ func isRevision(word string) bool {
 
 // rollbackGoal finds where a rollback goes, and of which lineage.
 func (s *session) rollbackGoal(ctx context.Context) (goal, error) {
+	if upgrades(s.Command) {
+		return s.upgradeGoal()
+	}
 	g := goal{command: "rollback", lineage: s.String("name"), back: &apply.Back{}}
 	to := s.String("to")
 	if name, rev, ok := strings.Cut(to, "@"); ok {

@@ -221,6 +221,7 @@ func (a *app) commands(only string) []*cli.Command {
 		{"plan", (*app).planCommand},
 		{"apply", (*app).applyCommand},
 		{"destroy", (*app).destroyCommand},
+		{"upgrade", (*app).upgradeCommand},
 		{"rollback", (*app).rollbackCommand},
 		{"recover", (*app).recoverCommand},
 		{"confirm", (*app).confirmCommand},

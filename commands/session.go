@@ -107,7 +107,7 @@ func (a *app) openHostless(c *cli.Command) (*session, error) {
 		}
 	}
 	a.secrets = &scrolls.Secrets{}
-	return &session{app: a, Command: c}, nil
+	return &session{app: a, Command: c}, checkUpgradeFlags(c)
 }
 
 // openAt is open without a command.

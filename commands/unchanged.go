@@ -47,7 +47,8 @@ func (s *session) ordinary() bool {
 		return false
 	}
 	asks := s.Bool("json") && !s.Bool("auto-approve") // which is a mistake of an apply, whatever there is to do
-	return (s.Name == "plan" || s.Name == "apply" && !asks) && s.Args().Len() <= 1 && !plan.IsSaved(s.Args().First())
+	isOfScroll := !upgrades(s.Command) && s.Args().Len() <= 1 && !plan.IsSaved(s.Args().First())
+	return isOfScroll && (s.Name == "plan" || (s.Name == "apply" && !asks))
 }
 
 // unchanged returns the plan with nothing to do that an earlier apply made, if all that it was made of is as it was. Else it

@@ -115,6 +115,9 @@ func withLead(lead, text string) string {
 // wave works out the run's last wave: turns that had to wait for all others, and by-products that nothing
 // needs any more.
 func (m *maker) wave() {
+	if m.Lineage == port.UpgradeLineage { // the by-products are the scrolls' to remove
+		return
+	}
 	postponed := map[string]*port.Turn{}
 	var turns []*port.Turn
 	for _, leaf := range m.plan.Leaves {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -76,7 +77,7 @@ func (p *Plan) told() []byte {
 
 // isTraced says whether the Host's trace has all that this plan was made of: every kind in it says so of itself.
 func (m *maker) isTraced() bool {
-	sorts := map[string]bool{}
+	sorts := map[string]bool{port.UpgradeSort: true} // no plan of a scroll reads the upgrades
 	for _, kind := range reconcilers.All {
 		sorts[kind.Sort] = sorts[kind.Sort] || kind.Traced
 	}

@@ -135,6 +135,7 @@ func Make(in Input) (*Plan, error) {
 		}
 	}
 	m.updates()
+	m.tellUpgrade()
 	m.plan.Notes = in.World.Notes
 	m.plan.traced = m.isTraced()
 	m.redact()

@@ -34,6 +34,8 @@ type Head struct {
 	Reboot  *facts.Reboot `json:"Reboot"`  // that the host wants one; nil for none
 	// Reboots is set for a run with --reboot that will or may reboot the host.
 	Reboots *Reboots `json:"Reboots,omitempty"`
+	// Upgrade is set for an upgrade of the host, and for its way back.
+	Upgrade *port.Upgrade `json:"Upgrade,omitempty"`
 	// Notes say how far the plan can be trusted.
 	Notes []string `json:"Notes,omitempty"`
 	// Unplanned are leaves that could not be planned: what they need is not to be had now.

@@ -90,11 +90,14 @@ func (m *maker) foresee() error {
 		for _, change := range step.Ledger {
 			restore(m.snap.Ledger, host.RecordKey(change.Sort, change.Resource), change.Before)
 		}
-		if told.Owed && len(step.Glyphs) == 0 { // a by-product
+		parts := reconcilers.PartsOf(step)
+		if told.Owed && len(parts) == 0 { // a by-product
 			told.Keys = append(told.Keys, scrolls.Key(step.Resource))
 		}
-		for _, part := range step.Glyphs {
+		for _, part := range parts {
 			told.Keys = append(told.Keys, part.Key)
+		}
+		for _, part := range step.Glyphs {
 			if step.Status == state.Done {
 				m.snap.Applied = unapply(m.snap.Applied, step, part)
 			}

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"golem/plan/internal/layout"
+	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -155,7 +157,7 @@ func ShowRevision(r *state.Revision, steps []*state.Step, was *state.Revision) *
 		doc.Against = fmt.Sprintf("%s@%d", was.Lineage, was.Number)
 	}
 	for _, s := range steps {
-		for _, part := range s.Glyphs {
+		for _, part := range reconcilers.PartsOf(s) {
 			if part.New != nil {
 				part.Leaf = s.Leaf // a shared key stands in its first leaf, whichever changed it
 			}
@@ -206,6 +208,9 @@ func (d *RevisionDoc) Text(out *Printer) error {
 		changes = append(changes, strings.TrimRight(line, " "))
 	}
 	layout.Section(b, "Changes", changes)
+	if d.Lineage == port.UpgradeLineage { // it declares nothing
+		return out.Printf("%s", b.String())
+	}
 	d.against(out, b)
 	b.WriteString("\nManaged after it\n")
 	for _, leaf := range d.Declared {

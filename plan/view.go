@@ -134,6 +134,7 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 		}
 	}
 	out.byProducts(b, v.ByProducts)
+	out.keptBack(b, v.Upgrade)
 	for _, r := range v.Runs {
 		runs = append(runs, fmt.Sprintf("  %s %s", out.Good(r.Action), out.width.Beside(Printable(string(r.Key)), Printable(r.Reason), 3+len(r.Action))))
 	}
@@ -159,6 +160,7 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 	}
 	out.leftOut(b, v.LeftOut)
 	out.unplanned(b, v.Unplanned)
+	out.upgradeNotes(b, v.Upgrade, v.Reboots != nil && v.Reboots.Certain)
 	for _, note := range v.Notes {
 		fmt.Fprintf(b, "\n%s\n", out.width.Wrapped(Printable(note)))
 	}
@@ -190,7 +192,7 @@ func (v *View) heading(out *Printer) string {
 	if v.Back != 0 {
 		next += fmt.Sprintf(" · rolls back to revision %d", v.Back)
 	}
-	return fmt.Sprintf("%s · %s on %s · %s", out.Bold("golem plan"), Printable(v.Name), Printable(v.Host), next)
+	return fmt.Sprintf("%s · %s on %s · %s", out.Bold("golem plan"), Printable(v.title()), Printable(v.Host), next)
 }
 
 // verdict is the plan's last line.
@@ -200,6 +202,9 @@ func (v *View) verdict(out *Printer) string {
 		for verb, n := range tallyOf(leaf.Changes) {
 			tally[verb] += n
 		}
+	}
+	if v.Empty && v.Upgrade != nil {
+		return noUpgrade(v.Upgrade)
 	}
 	if len(tally) == 0 && v.Empty {
 		as := "the scroll"

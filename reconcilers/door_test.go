@@ -23,6 +23,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 
 	{"fetch adopt/scanshipped.go containers/create.go archives/enact.go internal/databases/purge.go packages", scratchCalls, "golem's scratch files"},
 	{"packages/rescue.go", "os.Rename", "a step's own copy of a package"},
+	{"packages/internal/upgrade/originals.go", "os.Rename", "golem's logs"},
 	{"capture internal/watch", scratchCalls + "O_RDWR Renameat2", "golem's layers, logs and terminals"},
 	{"internal/systemd", "Renameat Unlinkat NoKeeper", "golem's own units; links that the step records"},
 	{"port/kept_tree.go", "Unlinkat Renameat", "a restore renames its own temporary file to a free name"},

@@ -45,6 +45,7 @@ var list = []port.Reconciler{
 	paths.Reconciler{},
 	trees.Reconciler{},
 	packages.Reconciler{},
+	packages.UpgradeReconciler,
 	repository.Reconciler,
 	units.Reconciler{},
 	units.UserReconciler,
@@ -84,6 +85,7 @@ var (
 func init() {
 	installed.Use(list)
 	changeset.Use(map[string]changeset.Lister{port.PackageSort: packages.ChangeSets, command.Sort: command.ChangeSets})
+	byName[packages.UpgradeKind.Name] = packages.UpgradeKind
 	for _, rec := range list {
 		Reconcilers[rec.Sort()] = rec
 		for _, kind := range rec.Kinds() {

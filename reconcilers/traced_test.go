@@ -27,6 +27,7 @@ var pastTheHost = map[string]string{
 	"internal/dpkg/shipment.go":        "it follows links for the scripts of a package that comes or goes, and for a command",
 	"packages/internal/apt/lock.go":    "it names the holder of a lock, for a change",
 	"packages/internal/apt/excerpt.go": "an excerpt of the lists is only needed for a change",
+	"packages/internal/apt/upgrade.go": "apt's preferences are only needed for an upgrade",
 	"port/store.go":                    "it stores a source file for a change",
 	"units/schedule.go":                "it reads what another program wrote for golem",
 }
@@ -57,8 +58,8 @@ func TestATracedKindReadsOnlyThroughTheHost(t *testing.T) {
 }
 
 // notTraced are packages that traced kinds import and that may read as they like: the Host itself, those that only a change
-// needs, and archives and trees, which are no traced kinds.
-var notTraced = []string{"host", "swap", "fetch", "internal/watch", "archives", "internal/trees"}
+// needs, and archives, trees and upgrades, which are no traced kinds.
+var notTraced = []string{"host", "swap", "fetch", "internal/watch", "archives", "internal/trees", "packages/internal/upgrade"}
 
 var tracedKind = regexp.MustCompile(`Traced:\s+true`)
 

@@ -19,6 +19,7 @@ import (
 // HostSettings are what a host's golem.hcl says beside its policy.
 type HostSettings struct {
 	Retention *Retention // nil: the journal keeps all of its history
+	Upgrades  int        // how many upgrades keep their originals; 0: DefaultUpgrades
 	OnFailure []string   // a command with its arguments, for a run that nobody watches; nil for none
 }
 
@@ -27,6 +28,9 @@ type Retention struct {
 	Keep      time.Duration // younger revisions stay
 	Revisions int           // so many of each scroll stay, however old
 }
+
+// DefaultUpgrades keep their originals where no retention block says how many.
+const DefaultUpgrades = 3
 
 // defaultRevisions stay where a retention block does not say how many.
 const defaultRevisions = 50
@@ -123,10 +127,10 @@ func (l *loader) hostFile() (Policy, HostSettings, error) {
 	for _, block := range body.Blocks {
 		switch {
 		case block.Type == "policy":
-		case block.Type == "retention" && settings.Retention != nil:
+		case block.Type == "retention" && (settings.Retention != nil || settings.Upgrades > 0):
 			l.fail("Duplicate retention", "A host has one retention block.", block.DefRange())
 		case block.Type == "retention":
-			settings.Retention = l.retention(block)
+			settings.Retention, settings.Upgrades = l.retention(block)
 		case reserved[block.Type]:
 			l.fail("Not available in this version", fmt.Sprintf("%q is reserved for a later golem.", block.Type), block.DefRange())
 		default:
@@ -159,8 +163,9 @@ func (l *loader) onFailure(attr *hclsyntax.Attribute) []string {
 	return command
 }
 
-// retention reads which history may go by itself.
-func (l *loader) retention(block *hclsyntax.Block) *Retention {
+// retention reads which history may go by itself, and how many upgrades keep their originals. A block with only the latter keeps all
+// history.
+func (l *loader) retention(block *hclsyntax.Block) (_ *Retention, upgrades int) {
 	l.noLabel(block, "A retention block has no label.")
 	l.noBlocks(block.Body, "A retention block has no blocks in it.")
 	r := &Retention{Revisions: defaultRevisions}
@@ -185,14 +190,22 @@ func (l *loader) retention(block *hclsyntax.Block) *Retention {
 			if gocty.FromCtyValue(value, &r.Revisions) != nil || r.Revisions < 1 {
 				l.fail("Retention is not valid", "revisions: it is a whole number, 1 or more.", attr.Expr.Range())
 			}
+		case "upgrades":
+			if gocty.FromCtyValue(value, &upgrades) != nil || upgrades < 1 {
+				l.fail("Retention is not valid", "upgrades: it is a whole number, 1 or more.", attr.Expr.Range())
+			}
 		default:
-			l.fail("Unsupported argument", fmt.Sprintf("A retention block has no argument %q.%s", name, insteadOf(name, []string{"keep", "revisions"})), attr.NameRange)
+			meant := insteadOf(name, []string{"keep", "revisions", "upgrades"})
+			l.fail("Unsupported argument", fmt.Sprintf("A retention block has no argument %q.%s", name, meant), attr.NameRange)
 		}
+	}
+	if len(block.Body.Attributes) == 1 && block.Body.Attributes["upgrades"] != nil {
+		return nil, upgrades
 	}
 	if block.Body.Attributes["keep"] == nil {
 		l.fail("Missing required argument", `A retention block says how long history stays: keep = "90d".`, block.DefRange())
 	}
-	return r
+	return r, upgrades
 }
 
 // ParseAge reads a duration as a person writes it: also in days (30d) and weeks (4w).

@@ -43,8 +43,8 @@ func helpExamples(t *testing.T, name string) []string {
 
 // needsSystemd are examples of what only a live host can do.
 func needsSystemd(line string) bool {
-	return slices.ContainsFunc([]string{"--confirm-within", "--unconfirmed", "--scan", "golem try -- ", "golem try --user", "golem try --live"},
-		func(flag string) bool { return strings.Contains(line, flag) })
+	live := []string{"--confirm-within", "--unconfirmed", "--scan", "golem try -- ", "golem try --user", "golem try --live", "golem upgrade"}
+	return slices.ContainsFunc(live, func(flag string) bool { return strings.Contains(line, flag) })
 }
 
 const exampleScroll = `name = "web"

@@ -12,11 +12,14 @@ import (
 )
 
 // Waiting says that golem waits for something outside, until ended is called: "for the network".
-func (h *Host) Waiting(what string) (ended func()) {
+func (h *Host) Waiting(what string) (ended func()) { return h.Doing("waiting " + what) }
+
+// Doing says that golem is at some long work, until ended is called: "restoring the files".
+func (h *Host) Doing(what string) (ended func()) {
 	if h.Waits == nil {
 		return func() {}
 	}
-	return h.Waits("waiting " + what)
+	return h.Waits(what)
 }
 
 // Starting says whether the host is still booting, so that what it lacks may be there soon.

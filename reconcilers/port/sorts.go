@@ -8,6 +8,7 @@ const (
 	PathSort     = "path"      // a resource is a real path
 	ArchiveSort  = "archive"   // what archives are unpacked into: the real path of a directory
 	PackageSort  = "package"   // a resource is a package's name, with its architecture where that is another
+	UpgradeSort  = "upgrade"   // one resource, the host's packages; the ledger has each upgrade that can be taken back
 	MountSort    = "mount"     // a resource is a mount point
 	UnitSort     = "unit"      // a resource is a systemd unit's own name
 	UserUnitSort = "user unit" // a resource is USER/UNIT

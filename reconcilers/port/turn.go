@@ -97,6 +97,9 @@ type Turn struct {
 	// Reboot says why the host needs a reboot after the turn, as a clause; "" if it needs none. --reboot heeds it.
 	Reboot string
 
+	// Upgrade is what the plan tells of an upgrade of the host beside its changes; nil for any other turn.
+	Upgrade *Upgrade
+
 	// Warnings are shown in the plan if the turn has a step, or if they are standing.
 	Warnings []Warning
 	// Marked reports that the resource has no record, but a mark on the host shows that golem made or changed it.

@@ -35,6 +35,11 @@ var examples = []struct {
 		"golem destroy --target file:/etc/motd web.hcl",
 		"golem destroy --name web    # needs no readable scroll",
 	}},
+	{"golem upgrade", []string{
+		"golem upgrade",
+		"golem upgrade --exclude 'linux-*'",
+		"golem upgrade --auto-approve --quiet --reboot   # from a timer",
+	}},
 	{"golem rollback", []string{
 		"golem rollback              # to the previous revision",
 		"golem rollback --to web@1",

@@ -15,6 +15,7 @@ type topic struct {
 // topics maps the words that people look for, many of them from other tools, to their place in the manual.
 func topics() map[string]topic {
 	secrets := topic{page: "secrets", title: "Secrets"}
+	patching := topic{page: "patching", title: "Patching"}
 	rebooting := topic{page: "rebooting", title: "Rebooting"}
 	sudo := topic{page: "ansible", title: "sudo and become", isSection: true}
 	templates := topic{page: "ansible", title: "Templates and handlers", isSection: true}
@@ -26,6 +27,7 @@ func topics() map[string]topic {
 		"fleet":           {page: "fleet", title: "Many hosts"},
 		"handler":         templates,
 		"inventory":       {page: "fleet", title: "Naming hosts", isSection: true},
+		"patching":        patching,
 		"reboot":          rebooting,
 		"rebooting":       rebooting,
 		"running":         {page: "running", title: "Running golem"},
@@ -37,6 +39,7 @@ func topics() map[string]topic {
 		"timer":           {page: "running", title: "The timer", isSection: true},
 		"troubleshooting": {page: "troubleshooting", title: "When a run went wrong"},
 		"undo":            {page: "undo", title: "Undo"},
+		"upgrade":         patching,
 		"vault":           secrets,
 	}
 }

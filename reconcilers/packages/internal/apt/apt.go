@@ -6,6 +6,7 @@
 //   - simulate.go asks what a transaction would do, and lists.go which versions the archives have.
 //   - removal.go gives apt no lists for a removal, and excerpt.go only a part of them for an installation.
 //   - kept.go keeps an answer until a file changes on which it depends, so an apply does not repeat the questions of its plan.
+//   - upgrade.go simulates, downloads and runs an upgrade of the whole host.
 //   - preview.go lets a plan see the packages of archives that its run will add.
 package apt
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -51,6 +52,9 @@ type Offer struct {
 	Versions  []string
 	Phased    []string // versions that only some hosts get for now
 	Virtual   bool     // no package has the name, but others provide it
+	// Priority and Sources have the pin priority of each version, and the package files that list it.
+	Priority map[string]int
+	Sources  map[string][]string
 }
 
 // Offers asks apt about names, in one call. A name that apt does not know has no offer: nil.
@@ -104,7 +108,7 @@ func readPolicy(text string) map[string]*Offer {
 		switch {
 		case trimmed == "":
 		case line[0] != ' ':
-			at = &Offer{Virtual: true}
+			at = &Offer{Virtual: true, Priority: map[string]int{}, Sources: map[string][]string{}}
 			all[strings.TrimSuffix(line, ":")] = at
 		case at == nil:
 		case strings.HasPrefix(line, "  Candidate: "):
@@ -112,7 +116,9 @@ func readPolicy(text string) map[string]*Offer {
 				at.Candidate = candidate
 			}
 		case strings.HasPrefix(line, " *** "), strings.HasPrefix(line, "     ") && line[5] != ' ':
-			version, _, _ = strings.Cut(strings.TrimPrefix(trimmed, "*** "), " ")
+			words := append(strings.Fields(strings.TrimPrefix(trimmed, "*** ")), "")
+			version = words[0]
+			at.Priority[version], _ = strconv.Atoi(words[1]) // an apt that prints none has no pins
 			at.Virtual = false
 			if strings.Contains(line, "(phased ") {
 				at.Phased = append(at.Phased, version)
@@ -121,6 +127,7 @@ func readPolicy(text string) map[string]*Offer {
 			// This line is a source of the version: a priority, and where it is. dpkg's own
 			// status is no source that the version could be installed from.
 			_, where, _ := strings.Cut(trimmed, " ")
+			at.Sources[version] = append(at.Sources[version], where)
 			if where != dpkg.StatusFile && !slices.Contains(at.Versions, version) {
 				at.Versions = append(at.Versions, version)
 			}

@@ -26,8 +26,12 @@ func (c Client) Simulate(db *dpkg.Database, args ...string) ([]Action, error) {
 	if err != nil {
 		return nil, refusal(out, err)
 	}
-	var actions []Action
-	for line := range strings.SplitSeq(string(out.Stdout), "\n") {
+	return readActions(db, string(out.Stdout)), nil
+}
+
+// readActions reads the output of a simulation.
+func readActions(db *dpkg.Database, text string) (actions []Action) {
+	for line := range strings.SplitSeq(text, "\n") {
 		m := actionLine().FindStringSubmatch(line)
 		if m == nil {
 			continue
@@ -39,7 +43,7 @@ func (c Client) Simulate(db *dpkg.Database, args ...string) ([]Action, error) {
 		}
 		actions = append(actions, a)
 	}
-	return actions, nil
+	return actions
 }
 
 // KeptSimulation returns the earlier answer to a question, unless dpkg's state or apt's lists, marks or configuration

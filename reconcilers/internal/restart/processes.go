@@ -1,0 +1,150 @@
+package restart
+
+import (
+	"bytes"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/swap"
+)
+
+// A process is one that runs in a service, or systemd itself. One that ends while it is read uses nothing.
+type process struct {
+	pid     int
+	unit    string
+	started int64 // in nanoseconds
+	// isGuest reports that it runs in a container, whose paths are not the host's.
+	isGuest bool
+}
+
+// manager is the unit of process 1.
+const manager = "init.scope"
+
+func (p process) read(name string) []byte {
+	text, _ := os.ReadFile(path.Join("/proc", strconv.Itoa(p.pid), name))
+	return text
+}
+
+// listProcesses returns the processes of each service.
+func listProcesses() (map[string][]process, error) {
+	entries, err := os.ReadDir("/proc")
+	if err != nil {
+		return nil, host.Wrap(err, "list", "/proc")
+	}
+	uptime, err := os.ReadFile("/proc/uptime")
+	if err != nil {
+		return nil, host.Wrap(err, "read", "/proc/uptime")
+	}
+	seconds, _, _ := strings.Cut(string(uptime), " ")
+	up, err := time.ParseDuration(seconds + "s")
+	if err != nil {
+		return nil, host.Wrap(err, "read", "/proc/uptime")
+	}
+	booted := time.Now().Add(-up).UnixNano()
+	ownSpace, _ := os.Readlink("/proc/self/ns/pid") // a kernel without namespaces has no containers
+	all := map[string][]process{}
+	for _, e := range entries {
+		pid, err := strconv.Atoi(e.Name())
+		if err != nil {
+			continue
+		}
+		p := process{pid: pid}
+		stat := p.read("stat")
+		fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+		const startField, tick = 19, int64(10 * time.Millisecond)
+		if p.unit = unitOf(string(p.read("cgroup"))); pid == 1 {
+			p.unit = manager
+		}
+		if p.unit == "" || len(fields) <= startField {
+			continue
+		}
+		ticks, _ := strconv.ParseInt(string(fields[startField]), 10, 64) // the kernel writes a number
+		space, err := os.Readlink(path.Join("/proc", e.Name(), "ns/pid"))
+		p.started, p.isGuest = booted+ticks*tick, err == nil && space != ownSpace
+		all[p.unit] = append(all[p.unit], p)
+	}
+	return all, nil
+}
+
+// unitOf returns the system's service that a process's control groups name; "" for none.
+func unitOf(cgroups string) string {
+	for line := range strings.Lines(cgroups) {
+		if !strings.HasPrefix(line, "0::") && !strings.Contains(line, ":name=systemd:") {
+			continue
+		}
+		for name := range strings.SplitSeq(strings.TrimSpace(line), "/") {
+			if strings.HasSuffix(name, ".service") {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// A use is a file that a process runs.
+type use struct {
+	file    string
+	deleted bool
+}
+
+// uses lists the programs and libraries that a process has mapped, and the scripts on its command line.
+func (p process) uses() (all []use) {
+	for line := range strings.Lines(string(p.read("maps"))) {
+		if at := strings.IndexByte(line, '/'); at >= 0 && strings.Contains(strings.Fields(line)[1], "x") {
+			file, deleted := strings.CutSuffix(strings.TrimSuffix(line[at:], "\n"), " (deleted)")
+			all = append(all, use{strings.TrimSuffix(strings.TrimSuffix(file, ".dpkg-new"), ".dpkg-tmp"), deleted})
+		}
+	}
+	for arg := range strings.SplitSeq(string(p.read("cmdline")), "\x00") {
+		if path.IsAbs(arg) && !host.Beneath(arg, "/etc") {
+			all = append(all, use{file: arg}, use{file: "/usr" + arg}) // /bin may lead to /usr/bin
+		}
+	}
+	return all
+}
+
+// A finder tells which of some files a process uses.
+type finder struct {
+	Query
+	// names has each file by its own path, and by the temporary one under which golem deletes it.
+	names map[string]string
+}
+
+func newFinder(q Query) finder {
+	f := finder{q, make(map[string]string, 2*len(q.Files))}
+	for _, file := range q.Files {
+		f.names[file], f.names[path.Join(path.Dir(file), swap.TempNameOf(file))] = file, file
+	}
+	return f
+}
+
+// usedBy returns one of the files that a process uses in its old version; "" for none.
+func (f finder) usedBy(p process) string {
+	if p.isGuest {
+		return ""
+	}
+	uses := p.uses()
+	at := slices.IndexFunc(uses, func(u use) bool {
+		file := f.names[u.file]
+		return file != "" && (!f.AreReplaced || u.deleted || isYounger(file, p.started))
+	})
+	if at < 0 {
+		return ""
+	}
+	return f.names[uses[at].file]
+}
+
+// isYounger reports whether a file is gone, or came after a time. A script is not mapped, and an overlay does not always mark a
+// replaced file as deleted.
+func isYounger(file string, than int64) bool {
+	const precision = int64(20 * time.Millisecond) // of the start of a process
+	var st unix.Stat_t
+	return unix.Lstat(file, &st) != nil || st.Ctim.Nano() > than+precision
+}

@@ -1,0 +1,200 @@
+// Package restart finds the services that still run replaced files, and restarts them.
+//
+// It decides as needrestart does: by the programs and libraries that a process has mapped, and by the script on its command line. It
+// does not see the modules that an interpreter has loaded. A service is spared if its restart would end sessions or containers,
+// or cut the network.
+package restart
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+)
+
+// A Query says which services to look for.
+type Query struct {
+	// Files are real paths. AreReplaced reports that they have been replaced, so that a process with the new ones does not count.
+	Files       []string
+	AreReplaced bool
+	// Units are names and patterns of services that count whatever files they use.
+	Units []string
+}
+
+// A Service is one that needs a restart.
+type Service struct {
+	Unit string
+	// File is one of the files that it uses; "" if the Query named the service.
+	File string
+	// Spared says why golem does not restart it; "" if it does.
+	Spared string
+}
+
+// IsManager reports whether it is systemd itself, which executes itself anew.
+func (s Service) IsManager() bool { return s.Unit == manager }
+
+// spared has the beginnings of the names of services that golem leaves running, with the reason.
+var spared = []struct{ why, names string }{
+	{"a restart would end sessions", "dbus systemd-logind elogind user@ getty@ serial-getty@ console-getty container-getty@ ssh@ sshd@ " +
+		"gdm sddm lightdm xdm xrdp emergency rescue"},
+	{"a restart would end containers or virtual machines", "docker containerd podman crio lxc lxd incus snap.lxd libvirt virtlo xendomains " +
+		"systemd-nspawn@ k3s kubelet"},
+	{"a restart would cut the network", "networking ifup@ NetworkManager ModemManager wpa_supplicant openvpn bird frr tinc strongswan ipsec"},
+	{"it may be upgrading packages", "apt-daily unattended-upgrades"},
+}
+
+func whySpared(unit string) string {
+	for _, group := range spared {
+		if slices.ContainsFunc(strings.Fields(group.names), func(name string) bool { return strings.HasPrefix(unit, name) }) {
+			return group.why
+		}
+	}
+	return ""
+}
+
+// Find returns the services that need a restart, sorted. A host without systemd has none.
+func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
+	if !h.Systemd() {
+		return nil, nil
+	}
+	running, err := listProcesses()
+	if err != nil {
+		return nil, err
+	}
+	f := newFinder(q)
+	users := map[string]map[int]string{} // the used file, by unit and process
+	for unit, processes := range running {
+		isNamed := slices.ContainsFunc(q.Units, func(pattern string) bool { ok, _ := path.Match(pattern, unit); return ok })
+		for _, p := range processes {
+			if file := f.usedBy(p); file != "" || isNamed {
+				if users[unit] == nil {
+					users[unit] = map[int]string{}
+				}
+				users[unit][p.pid] = file
+			}
+		}
+	}
+	ids := slices.Sorted(maps.Keys(users))
+	settings, err := show(ctx, h, ids)
+	if err != nil {
+		return nil, err
+	}
+	var all []Service
+	for i, id := range ids {
+		if s, needs := judge(id, settings[i], users[id], running); needs {
+			all = append(all, s)
+		}
+	}
+	return all, nil
+}
+
+// judge reports whether a service needs a restart, and whether it gets one. users has its processes that use old files.
+func judge(id string, set map[string]string, users map[int]string, running map[string][]process) (_ Service, needs bool) {
+	s := Service{Unit: id, File: slices.Max(slices.Collect(maps.Values(users))), Spared: whySpared(id)}
+	leavesChildren := set["KillMode"] == "process" // like the sessions of sshd, which no restart ends
+	main, _ := strconv.Atoi(set["MainPID"])        // 0 for none
+	if _, isOld := users[main]; (leavesChildren && !isOld) || set["Type"] == "oneshot" {
+		return s, false
+	}
+	if s.Spared != "" || s.IsManager() {
+		return s, true
+	}
+	dependents := strings.Fields(set["RequiredBy"] + " " + set["BoundBy"] + " " + set["ConsistsOf"])
+	takesAlong := slices.IndexFunc(dependents, func(other string) bool { return running[other] != nil && whySpared(other) != "" })
+	switch {
+	case set["RefuseManualStop"] == "yes" || set["RefuseManualStart"] == "yes":
+		s.Spared = "it refuses a restart"
+	case set["Transient"] == "yes":
+		s.Spared = "it is transient, so a restart would repeat its job"
+	case takesAlong >= 0:
+		s.Spared = "a restart would take " + dependents[takesAlong] + " along"
+	case leavesChildren:
+	case slices.ContainsFunc(running[id], func(p process) bool { return p.pid == os.Getpid() }):
+		s.Spared = "golem runs in it"
+	case slices.ContainsFunc(running[id], func(p process) bool { return p.isGuest }):
+		s.Spared = "a restart would end its container"
+	}
+	return s, true
+}
+
+// show returns the settings of each unit.
+func show(ctx context.Context, h *host.Host, ids []string) ([]map[string]string, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	const properties = "--property=Id,Type,KillMode,MainPID,Transient,RefuseManualStop,RefuseManualStart,RequiredBy,BoundBy,ConsistsOf"
+	out, err := systemd.Query(ctx, h, append([]string{"show", "--no-pager", properties, "--"}, ids...)...)
+	if err != nil {
+		return nil, fmt.Errorf("ask systemd about the services that use replaced files: %w", err)
+	}
+	var all []map[string]string
+	for block := range strings.SplitSeq(strings.TrimSpace(string(out.Stdout)), "\n\n") {
+		set := map[string]string{}
+		for line := range strings.Lines(block) {
+			key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+			set[key] = value
+		}
+		all = append(all, set)
+	}
+	if len(all) != len(ids) {
+		return nil, fmt.Errorf("ask systemd about %d services: it told of %d", len(ids), len(all))
+	}
+	return all, nil
+}
+
+// Started returns the services that run, each with the start of its oldest process, in nanoseconds.
+func Started(h *host.Host) (map[string]int64, error) {
+	if !h.Systemd() {
+		return nil, nil
+	}
+	running, err := listProcesses()
+	delete(running, manager)
+	all := map[string]int64{}
+	for unit, processes := range running {
+		all[unit] = slices.MinFunc(processes, func(a, b process) int { return int(a.started - b.started) }).started
+	}
+	return all, err
+}
+
+// All restarts the services that are not spared, systemd first. It returns the error of each one that did not come up again.
+func All(ctx context.Context, w *port.World, services []Service) (failed map[string]error, err error) {
+	var ids []string
+	for _, s := range services {
+		if s.IsManager() {
+			if err := systemd.Change(ctx, w, "daemon-reexec"); err != nil {
+				return nil, fmt.Errorf("have systemd execute itself anew: %w", err)
+			}
+		} else if s.Spared == "" {
+			ids = append(ids, s.Unit)
+		}
+	}
+	return Together(ctx, w, "try-restart", ids)
+}
+
+// Together starts or restarts services with one command, so that systemd orders them. It returns the error of each one that does
+// not run afterwards.
+func Together(ctx context.Context, w *port.World, verb string, ids []string) (failed map[string]error, err error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	cause := systemd.Change(ctx, w, append([]string{verb, "--"}, ids...)...)
+	if cause == nil {
+		return nil, nil
+	}
+	units, err := systemd.Show(ctx, w.Host, ids)
+	failed = map[string]error{}
+	for _, u := range units {
+		if !u.Running() {
+			failed[u.Name] = systemd.Explain(ctx, w, strings.TrimPrefix(verb, "try-"), u.Name, cause)
+		}
+	}
+	return failed, err
+}

@@ -1,0 +1,157 @@
+package apt
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+)
+
+// An Upgrade is one call of apt that upgrades the host. The simulation, the download and the run get the same arguments, so that
+// apt moves its marks as it does for a person.
+type Upgrade struct {
+	// Full allows removals.
+	Full bool
+	// Only names the packages to upgrade; nil for all.
+	Only []string
+	// Barred are versions that apt must not take, as "name=version". The version "*" bars a package.
+	Barred []string
+}
+
+// withUpgrade calls do with the arguments of apt-get for an upgrade.
+func (c Client) withUpgrade(u Upgrade, do func(args []string) error) error {
+	args := []string{"--allow-downgrades"} // a pin may ask for one, and the plan shows it
+	if len(u.Barred) > 0 {
+		dir, err := c.w.Host.ScratchDir("pins")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(dir)
+		file := path.Join(dir, "preferences")
+		if err := c.writePins(file, u.Barred); err != nil {
+			return fmt.Errorf("write apt's pins: %w", err)
+		}
+		args = append(args, "-o", "Dir::Etc::Preferences="+file)
+	}
+	switch {
+	case u.Only != nil:
+		args = append(append(args, "--only-upgrade", "install"), u.Only...)
+	case u.Full:
+		args = append(args, "dist-upgrade")
+	default:
+		args = append(args, "--with-new-pkgs", "upgrade")
+	}
+	return do(args)
+}
+
+// writePins writes the host's own preferences below the barred versions. apt takes the first pin that fits.
+func (c Client) writePins(file string, barred []string) error {
+	var text []byte
+	for _, one := range barred {
+		name, version, _ := strings.Cut(one, "=")
+		text = fmt.Appendf(text, "Package: %s\nPin: version %s\nPin-Priority: -1\n\n", name, version)
+	}
+	own, err := os.ReadFile(path.Join(c.w.Host.Root, ConfigDir, "preferences"))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return os.WriteFile(file, append(text, own...), 0o600)
+}
+
+// SimulateUpgrade asks what an upgrade would do.
+func (c Client) SimulateUpgrade(db *dpkg.Database, u Upgrade) ([]Action, error) {
+	return c.KeptSimulation(fmt.Sprint("upgrade ", u), func() (actions []Action, err error) {
+		err = c.withUpgrade(u, func(args []string) error {
+			out, err := c.query(append(getCommand("-s", "-o", "APT::Get::Show-User-Simulation-Note=false"), args...)...)
+			actions = readActions(db, string(out.Stdout))
+			return refusal(out, err)
+		})
+		return actions, err
+	})
+}
+
+// FetchUpgrade downloads the package files of an upgrade into apt's cache.
+func (c Client) FetchUpgrade(u Upgrade) error {
+	return c.withUpgrade(u, func(args []string) error {
+		argv := append(getCommand("--download-only"), args...)
+		return c.whyFailed(c.patiently(host.Command{Argv: argv, Env: quiet, Awaited: true, Timeout: c.w.Timeout}))
+	})
+}
+
+// RunUpgrade carries an upgrade out.
+func (c Client) RunUpgrade(u Upgrade) error {
+	return c.withUpgrade(u, func(args []string) error {
+		command := c.transaction(args)
+		command.ClipOutput, command.DefaultUmask = true, true
+		return c.whyFailed(c.patiently(command))
+	})
+}
+
+// WasLockedOut reports whether a call of apt ended at once, because another program had one of its locks.
+func WasLockedOut(h *host.Host, out host.Output) bool {
+	locked, ok := errors.AsType[*LockedError](lockedOut(h, out))
+	return ok && locked.Path != dpkg.Dir+"/lock" && !strings.Contains(string(out.Stdout), "(Reading database")
+}
+
+// SecuritySources lists the package files of the security archives, as Offer.Sources has them. Debian labels its archive; the
+// suites of Debian and Ubuntu end in "-security", those of Ubuntu's ESM too.
+func (c Client) SecuritySources() ([]string, error) {
+	out, err := c.query("apt-cache", "policy")
+	if err != nil {
+		return nil, fmt.Errorf("ask apt about its archives: %w", err)
+	}
+	return readSecuritySources(string(out.Stdout)), nil
+}
+
+func readSecuritySources(policy string) (all []string) {
+	source := ""
+	isSecurity := func(field string) bool {
+		key, value, _ := strings.Cut(field, "=")
+		return slices.Contains([]string{"a", "n", "l"}, key) && strings.HasSuffix(strings.ToLower(value), "-security")
+	}
+	for line := range strings.Lines(policy) {
+		first, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if first != "release" {
+			source = rest
+		} else if slices.ContainsFunc(strings.Split(rest, ","), isSecurity) {
+			all = append(all, source)
+		}
+	}
+	return all
+}
+
+// FetchedFile returns the package file of a version that apt has downloaded, named as "name=version".
+func (c Client) FetchedFile(pinned string) (string, error) {
+	out, err := c.query("apt-get", "-q", "--print-uris", "download", pinned)
+	if err != nil {
+		return "", host.Wrap(refusal(out, err), "ask apt for the file of", pinned)
+	}
+	for line := range strings.Lines(string(out.Stdout)) {
+		words := strings.Fields(line) // 'URI' name size sum
+		if len(words) < 2 || !strings.HasPrefix(words[0], "'") {
+			continue
+		}
+		if local, isLocal := strings.CutPrefix(strings.Trim(words[0], "'"), "file:"); isLocal { // apt does not copy it
+			return url.PathUnescape(local)
+		}
+		return "/var/cache/apt/archives/" + words[1], nil
+	}
+	return "", fmt.Errorf("ask apt for the file of %s: it names none", pinned)
+}
+
+// UpgradesUnattended reports whether apt's timer is set to run unattended-upgrades.
+func (c Client) UpgradesUnattended() (bool, error) {
+	out, err := c.query("apt-config", "dump", "--format", "%v%n", "APT::Periodic::Unattended-Upgrade")
+	if err != nil {
+		return false, fmt.Errorf("ask apt about unattended upgrades: %w", err)
+	}
+	interval := strings.TrimSpace(string(out.Stdout))
+	return interval != "" && interval != "0", nil
+}

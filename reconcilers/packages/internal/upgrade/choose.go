@@ -1,0 +1,280 @@
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A chooser works out what apt is to upgrade.
+type chooser struct {
+	Wish
+	host   *host.Host
+	apt    apt.Client
+	db     *dpkg.Database
+	offers map[string]*apt.Offer // of the installed packages
+	// declared has the packages of all scrolls.
+	declared map[string]state.Layer
+	asked    []string // the packages of the command line; nil for all
+
+	call     apt.Upgrade
+	packages []Package
+	// stanzas has the control fields of each version that comes.
+	stanzas map[string]string
+	// limits says why golem keeps a package from a version, by "name=version".
+	limits map[string]string
+	// successors has the package that takes the place of a declared one.
+	successors map[string]string
+}
+
+// notSecurity is the limit of a version that --security leaves out.
+const notSecurity = "it is no security update"
+
+func choose(ctx context.Context, w *port.World, wish Wish) (*chooser, error) {
+	c := &chooser{
+		Wish: wish, host: w.Host, apt: plainApt(ctx, w), declared: declaredPackages(w), limits: map[string]string{},
+		call: apt.Upgrade{Full: wish.Full},
+	}
+	var err error
+	if c.db, err = readWhole(ctx, w.Host); err != nil {
+		return nil, err
+	}
+	if c.offers, err = c.apt.Offers(c.db.Installed()...); err != nil {
+		return nil, err
+	}
+	for _, phase := range []func() error{c.limitToScrolls, c.limitToSecurity, c.limitToNames, c.simulate, c.keepDeclared} {
+		if err := phase(); err != nil {
+			return nil, err
+		}
+	}
+	return c, nil
+}
+
+// readWhole reads the packages, and refuses a host on which dpkg has work left.
+func readWhole(ctx context.Context, h *host.Host) (*dpkg.Database, error) {
+	db, err := apt.ReadDpkg(ctx, h)
+	if err != nil || (len(db.Unfinished()) == 0 && !dpkg.HasUpdates(h)) {
+		return db, err
+	}
+	if locked := apt.Locked(h); locked != nil {
+		return nil, locked
+	}
+	return nil, port.WithHint(strings.TrimSuffix("dpkg has left packages half done: "+strings.Join(db.Unfinished(), ", "), ": "),
+		"finish its work with dpkg --configure -a, then run golem again")
+}
+
+// declaredPackages returns the packages that the scrolls of the host manage, by resource.
+func declaredPackages(w *port.World) map[string]state.Layer {
+	all := map[string]state.Layer{}
+	for _, r := range w.RecordsOf(port.PackageSort) {
+		if len(r.Layers) > 0 {
+			all[r.Resource] = r.Layers[0]
+		}
+	}
+	return all
+}
+
+// newer lists the versions of a package that the archives have above the installed one.
+func (c *chooser) newer(name string) []string {
+	if c.offers[name] == nil {
+		return nil
+	}
+	isOld := func(version string) bool { return dpkg.CompareVersions(version, c.db.State(name).Version) <= 0 }
+	return slices.DeleteFunc(slices.Clone(c.offers[name].Versions), isOld)
+}
+
+func (c *chooser) bar(name, version, why string) {
+	if pinned := name + "=" + version; c.limits[pinned] == "" {
+		c.limits[pinned], c.call.Barred = why, append(c.call.Barred, pinned)
+	}
+}
+
+// limitToScrolls bars the versions that a scroll does not allow, and the packages that it declares absent.
+func (c *chooser) limitToScrolls() error {
+	for _, name := range slices.Sorted(maps.Keys(c.declared)) {
+		layer := c.declared[name]
+		if port.Absent(layer.Glyph.Attrs) && !c.db.State(name).Installed() {
+			c.bar(name, "*", "")
+		}
+		for _, version := range c.newer(name) {
+			if why := whyNot(layer.Glyph, version); why != "" {
+				c.bar(name, version, fmt.Sprintf("the scroll %s %s", layer.Lineage, why))
+			}
+		}
+	}
+	return nil
+}
+
+// whyNot says what keeps a glyph's package from a version; "" if nothing does.
+func whyNot(g *scrolls.Glyph, version string) string {
+	wish := port.Str(g.Attrs, "version")
+	switch {
+	case g.Attrs["source"] != nil:
+		return "installs it from a file"
+	case dpkg.Fits(wish, version):
+		return ""
+	}
+	return fmt.Sprintf("declares version %q", wish)
+}
+
+// limitToSecurity bars the newer versions that no security archive has.
+func (c *chooser) limitToSecurity() error {
+	if !c.Security {
+		return nil
+	}
+	sources, err := c.apt.SecuritySources()
+	if err != nil {
+		return err
+	}
+	if len(sources) == 0 {
+		return port.WithHint("apt has no list of a security archive, so --security would find nothing",
+			"add your release's security archive to apt's sources, or upgrade without --security")
+	}
+	for _, name := range c.db.Installed() {
+		for _, version := range c.newer(name) {
+			if !slices.ContainsFunc(c.offers[name].Sources[version], func(source string) bool { return slices.Contains(sources, source) }) {
+				c.bar(name, version, notSecurity)
+			}
+		}
+	}
+	return nil
+}
+
+// installedOf returns the installed packages that some names, patterns or keys stand for.
+func (c *chooser) installedOf(words []string) (all []string, unknown string) {
+	for _, word := range words {
+		name, arch, _ := strings.Cut(strings.TrimPrefix(word, txn.KindName+":"), ":")
+		found := slices.DeleteFunc(c.db.Installed(), func(installed string) bool {
+			ok, _ := path.Match(c.db.Resource(name, arch), installed) // a bad pattern matches nothing
+			return !ok
+		})
+		if all = append(all, found...); len(found) == 0 {
+			unknown = word
+		}
+	}
+	return all, unknown
+}
+
+// limitToNames takes the packages of the command line. apt would refuse one that is on hold, or has no version left. An excluded
+// package need not be installed: the hosts of a fleet differ.
+func (c *chooser) limitToNames() error {
+	excluded, _ := c.installedOf(c.Excluded)
+	for _, name := range excluded {
+		for _, version := range c.newer(name) {
+			c.bar(name, version, "--exclude names it")
+		}
+	}
+	if len(c.Packages) == 0 {
+		return nil
+	}
+	var unknown string
+	if c.asked, unknown = c.installedOf(c.Packages); unknown != "" {
+		return port.WithHint(host.Quoted(unknown)+" is not installed", "golem upgrade takes the names of installed packages; a scroll installs others")
+	}
+	c.call.Only = slices.DeleteFunc(slices.Clone(c.asked), func(name string) bool {
+		isAllowed := func(version string) bool { return c.limits[name+"="+version] == "" }
+		return c.db.State(name).Hold || !slices.ContainsFunc(c.newer(name), isAllowed)
+	})
+	return nil
+}
+
+// simulate asks apt what the call does.
+func (c *chooser) simulate() error {
+	if c.call.Only != nil && len(c.call.Only) == 0 {
+		return nil
+	}
+	actions, err := c.apt.SimulateUpgrade(c.db, c.call)
+	if err != nil {
+		return err
+	}
+	c.packages, c.stanzas = packagesOf(c.db, actions), map[string]string{}
+	var pinned []string
+	for _, p := range c.packages {
+		if p.To != "" {
+			pinned = append(pinned, p.pinned())
+		} else if !c.Full {
+			return port.WithHint("apt would have to remove "+p.Name, "--full allows removals")
+		}
+	}
+	c.apt.Expect(pinned)
+	for _, p := range c.packages {
+		if p.To == "" {
+			continue
+		}
+		if c.stanzas[p.Name], err = c.apt.Show(c.db, p.pinned()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// packagesOf returns the result of a simulation, sorted. apt may remove a package for a moment, and install it again.
+func packagesOf(db *dpkg.Database, actions []apt.Action) (all []Package) {
+	versions := map[string]string{}
+	for _, a := range actions {
+		versions[a.Resource] = a.Version
+	}
+	for _, name := range slices.Sorted(maps.Keys(versions)) {
+		if p := (Package{name, db.State(name).InstalledVersion(), versions[name]}); p.From != p.To {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// keptBack lists the packages that do not get their newest version, and counts those that --security leaves out.
+func (c *chooser) keptBack() (all []port.KeptBack, others int) {
+	all = []port.KeptBack{}
+	for _, name := range c.db.Installed() {
+		isUnasked := c.asked != nil && !slices.Contains(c.asked, name)
+		newer := c.newer(name)
+		if isUnasked || len(newer) == 0 || slices.ContainsFunc(c.packages, func(p Package) bool { return p.Name == name }) {
+			continue
+		}
+		available := c.offers[name].Candidate
+		if !slices.Contains(newer, available) {
+			available = slices.MaxFunc(newer, dpkg.CompareVersions)
+		}
+		switch why := c.whyKept(name, available); why {
+		case "":
+		case notSecurity:
+			others++
+		default:
+			all = append(all, port.KeptBack{Name: name, Version: c.db.State(name).Version, Available: available, Reason: why})
+		}
+	}
+	return all, others
+}
+
+// whyKept says why a package does not get a version; "" if apt would never take that, as with a backport.
+func (c *chooser) whyKept(name, version string) string {
+	const usual = 500 // the priority of an archive
+	offer, is := c.offers[name], c.db.State(name)
+	isPinned := offer.Priority[version] < 0 || offer.Priority[is.Version] > usual
+	switch {
+	case slices.Contains(offer.Phased, version):
+		return "it is a phased update, which this host gets later"
+	case offer.Candidate != version && isPinned:
+		return "apt's preferences pin it"
+	case offer.Candidate != version:
+		return ""
+	case is.Hold:
+		return "it is on hold"
+	case c.limits[name+"="+version] != "":
+		return c.limits[name+"="+version]
+	case !c.Full:
+		return "it needs a removal, which --full allows, or a package that is kept back"
+	}
+	return "it needs a package that is kept back, or not to be had"
+}

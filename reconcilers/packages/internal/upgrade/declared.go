@@ -1,0 +1,93 @@
+package upgrade
+
+import (
+	"fmt"
+	"slices"
+
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/port"
+)
+
+// keepDeclared bars the versions for which apt would remove a declared package without a successor, until it removes none.
+func (c *chooser) keepDeclared() error {
+	for {
+		lost := c.findSuccessors()
+		if len(lost) == 0 {
+			return nil
+		}
+		why := fmt.Sprintf("would remove %s, which the scroll %s declares", lost[0], c.declared[lost[0]].Lineage)
+		rivals, err := c.rivalsOf(lost[0])
+		if err != nil {
+			return err
+		}
+		barred := len(c.call.Barred)
+		for _, p := range rivals {
+			c.bar(p.Name, p.To, "it "+why)
+		}
+		if len(c.call.Barred) == barred || c.call.Only != nil {
+			return port.WithHint("apt "+why, "take it out of that scroll first, or upgrade without --full")
+		}
+		if err := c.simulate(); err != nil {
+			return err
+		}
+	}
+}
+
+// rivalsOf returns the new versions that a package cannot stay with: they conflict with it or with a package that it needs, or no
+// longer meet a dependency.
+func (c *chooser) rivalsOf(name string) (rivals []Package, err error) {
+	entries, _, err := dpkg.ReadEntries(c.host, c.db.Native) // they have the conflicts, too
+	if err != nil {
+		return nil, err
+	}
+	today, after := entries.Database(c.db.Native), entries.Database(c.db.Native)
+	needs := dpkg.NewGraph(today.Packages).Reach([]string{name}, func(p *dpkg.Package) [][]dpkg.Relation { return p.Depends },
+		func(_, _ string, _ dpkg.Relation) bool { return true })
+	stays := map[string]bool{}
+	for _, p := range c.packages {
+		_, isNeeded := needs[p.Name]
+		switch {
+		case p.To != "":
+			after.Packages[p.Name] = dpkg.ParsePackage(c.stanzas[p.Name])
+		case isNeeded || p.Name == name:
+			stays[p.Name] = true
+		default:
+			delete(after.Packages, p.Name)
+		}
+	}
+	faults := after.Faults()
+	for _, p := range c.packages {
+		isRival := func(f dpkg.Fault) bool {
+			if !f.Clashes {
+				return stays[f.Package] && today.Packages[p.Name] != nil && today.Packages[p.Name].Satisfies(f.Other)
+			}
+			return f.Package == p.Name || (stays[f.Package] && after.Packages[p.Name].Satisfies(f.Other))
+		}
+		if p.To != "" && slices.ContainsFunc(faults, isRival) {
+			rivals = append(rivals, p)
+		}
+	}
+	return rivals, nil
+}
+
+// findSuccessors notes the successors of the declared packages that go, and returns those that have none.
+func (c *chooser) findSuccessors() (lost []string) {
+	c.successors = map[string]string{}
+	for _, gone := range c.packages {
+		layer, isDeclared := c.declared[gone.Name]
+		if gone.To != "" || !isDeclared || port.Absent(layer.Glyph.Attrs) {
+			continue
+		}
+		name, _ := c.db.Split(gone.Name)
+		for _, p := range c.packages {
+			next := dpkg.ParsePackage(c.stanzas[p.Name])
+			if slices.ContainsFunc(slices.Concat(next.Provides, next.Replaces), func(r dpkg.Relation) bool { return r.Name == name }) {
+				c.successors[gone.Name] = p.Name
+			}
+		}
+		if c.successors[gone.Name] == "" {
+			lost = append(lost, gone.Name)
+		}
+	}
+	return lost
+}

@@ -1,0 +1,20 @@
+// Package upgrade upgrades the host's packages, and takes an upgrade back (ADR 0093).
+//
+// Either way is one step of the lineage port.UpgradeLineage. Its scroll has one glyph, which carries the Wish and is never
+// in force. So the engine gives an upgrade its intent, recovery and history, and no scroll sees it.
+//
+//   - reconciler.go is the contract with the engine. record.go has what the journal keeps, and originals.go the logs beside it.
+//   - choose.go asks apt what to upgrade, within the scrolls' limits (declared.go). turn.go tells that, with the risks of risks.go. room.go
+//     checks the disks, and enact.go runs apt under package watch, while progress.go tells how far it is.
+//   - back.go plans and carries out the way back, unless obstacles.go refuses it.
+//   - restore.go works out which files come back, and status.go which of dpkg's entries. regenerate.go has tools make anew what
+//     others have changed since, and services.go restarts what runs.
+//
+// What always holds:
+//
+//   - All files of the packages are in the log, and on the disk, before apt starts.
+//   - The way back logs what it replaces. So one function undoes both steps, wherever they stopped, and may run twice.
+//   - That function needs no package file, and runs no program before the files are back.
+//
+// The tests on booted hosts are e2e/packages/patch_*_test.go.
+package upgrade

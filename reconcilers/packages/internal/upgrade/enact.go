@@ -1,0 +1,217 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
+	"golem/reconcilers/internal/restart"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
+
+// checkUnmoved refuses a step if the packages, or apt's answer, are no longer as planned.
+func (k *work) checkUnmoved(ctx context.Context, w *port.World) error {
+	db, err := readWhole(ctx, w.Host)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(k.record.Packages, func(p Package) bool { return db.State(p.Name).InstalledVersion() != p.From }) {
+		return swap.ErrMoved
+	}
+	if k.wish.Back {
+		return nil
+	}
+	actions, err := plainApt(ctx, w).SimulateUpgrade(db, k.call)
+	if err == nil && !slices.Equal(packagesOf(db, actions), k.record.Packages) {
+		return swap.ErrMoved
+	}
+	return err
+}
+
+// bePatient gives apt the time of one command for every twenty packages, until the returned function is called.
+func (k *work) bePatient(w *port.World) (end func()) {
+	const together = 20
+	one := w.Timeout
+	w.Timeout *= time.Duration(1 + len(k.record.Packages)/together)
+	return func() { w.Timeout = one }
+}
+
+// fetch downloads the packages, and checks the room that is left then.
+func (k *work) fetch(ctx context.Context, w *port.World) error {
+	defer k.bePatient(w)()
+	if err := plainApt(ctx, w).FetchUpgrade(k.call); err != nil {
+		return fmt.Errorf("download the packages: %w", err)
+	}
+	if err := k.measureKernels(ctx, w); err != nil {
+		return err
+	}
+	return k.checkRoom(w.Host)
+}
+
+// rebootFlag is there while the host wants a reboot. The names of the packages stand in the file beside it.
+const rebootFlag = "/run/reboot-required"
+
+// watchOptions leave out what a way back does not restore: systemd's runtime files, the logs and caches of apt and dpkg, and their locks.
+func watchOptions(ahead []string) watch.Options {
+	const largestOriginal = 256 << 20 // a larger file that a script changes is a database
+	return watch.Options{
+		Skip: slices.Concat((pathclass.Temp | pathclass.Scrap | pathclass.NotLive | pathclass.AptOutput | pathclass.SystemRuntime).Paths(),
+			[]string{apt.ListsDir, dpkg.UpdatesDir, "/var/log/lastlog", "/var/log/faillog", "/var/log/wtmp"}),
+		MaxSize: largestOriginal, Reserve: spare / 2,
+		Ahead: ahead, Unmerged: []string{"/usr", "/boot", dpkg.InfoDir},
+	}
+}
+
+// upgrade runs apt, restarts services, and records the upgrade in the ledger.
+func (k *work) upgrade(ctx context.Context, w *port.World, t *port.Turn) error {
+	db, err := apt.ReadDpkg(ctx, w.Host)
+	if err != nil {
+		return err
+	}
+	files, err := k.shippedFiles(w.Host, db)
+	if err != nil {
+		return err
+	}
+	began := watch.Now()
+	if err := k.runApt(ctx, w, t, db, files); err != nil {
+		return err
+	}
+	if err := k.verify(ctx, w); err != nil {
+		return err
+	}
+	k.nameNewConffiles(w.Host, t, db, began)
+	services, err := restart.Find(ctx, w.Host, restart.Query{Files: files, AreReplaced: true})
+	if err != nil {
+		return err
+	}
+	failed, err := restart.All(ctx, w, services)
+	if err != nil {
+		return err
+	}
+	kept := k.record
+	kept.Number, kept.At = t.Step.ID, time.Now().Unix()
+	if kept.Restarted, err = restartedSince(w.Host, began); err != nil {
+		return err
+	}
+	k.reportServices(t, services, kept.Restarted, failed)
+	return k.keep(w, t, kept)
+}
+
+// runApt runs the upgrade, watched if the host allows that.
+func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg.Database, files []string) error {
+	defer k.bePatient(w)()
+	defer w.Host.ForgetNames()
+	defer k.showProgress(w.Host)()
+	infos, err := infoFiles(w.Host, db, k.record.names())
+	if err != nil {
+		return err
+	}
+	ahead := slices.Concat([]string{dpkg.StatusFile}, infos, files)
+	err = apt.New(ctx, w, func(c host.Command) (host.Output, error) {
+		if err := k.checkUnmoved(ctx, w); err != nil { // golem may have waited for another apt
+			return host.Output{}, err
+		}
+		out, err := k.run(ctx, w, t, c, ahead)
+		if err != nil && apt.WasLockedOut(w.Host, out) { // the log would have the other program's work
+			if gone := os.Remove(stepLog(w.Host, t.Step.ID)); !errors.Is(gone, fs.ErrNotExist) {
+				err = errors.Join(err, gone)
+			}
+		}
+		return out, err
+	}).RunUpgrade(k.call)
+	// apt marks a package as manually installed if the command line names it.
+	automatic := slices.DeleteFunc(slices.Clone(k.call.Only), func(name string) bool { return !db.State(name).Auto })
+	if err != nil || len(automatic) == 0 {
+		return err
+	}
+	return k.watchedApt(ctx, w, t).Mark("auto", automatic)
+}
+
+// watchedApt returns a client whose programs add to the step's log.
+func (k *work) watchedApt(ctx context.Context, w *port.World, t *port.Turn) apt.Client {
+	return apt.New(ctx, w, func(c host.Command) (host.Output, error) { return k.run(ctx, w, t, c, nil) })
+}
+
+// run runs a program of a step. ahead are the paths that it is known to change.
+func (k *work) run(ctx context.Context, w *port.World, t *port.Turn, c host.Command, ahead []string) (host.Output, error) {
+	if k.record.Unwatched != "" {
+		return w.Host.Do(ctx, c)
+	}
+	r, err := watch.Run(ctx, w.Host, c, stepLog(w.Host, t.Step.ID), watchOptions(ahead))
+	for _, process := range r.Left {
+		t.Remains = append(t.Remains, port.Remain{Name: process, Why: "a package's script started it. " + watch.RestartAdvice})
+	}
+	if r.Unlogged {
+		t.Remains = append(t.Remains, port.Remain{Name: "the way back", Why: "it is not whole: the disk of the journal was full"})
+	}
+	return r.Output, err
+}
+
+// infoFiles lists the files that dpkg keeps for some packages.
+func infoFiles(h *host.Host, db *dpkg.Database, packages []string) (all []string, err error) {
+	infos, err := dpkg.InfoFiles(h)
+	for _, f := range infos {
+		if slices.Contains(packages, db.OwnerOf(f.Path())) {
+			all = append(all, f.Path())
+		}
+	}
+	return all, err
+}
+
+// verify reads the packages back.
+func (k *work) verify(ctx context.Context, w *port.World) error {
+	db, err := apt.ReadDpkg(ctx, w.Host)
+	if err != nil {
+		return err
+	}
+	if left := db.Unfinished(); len(left) > 0 {
+		return fmt.Errorf("dpkg has left packages half done: %s", strings.Join(left, ", "))
+	}
+	for _, p := range k.record.Packages {
+		if is := db.State(p.Name).InstalledVersion(); is != p.To {
+			return fmt.Errorf("%s has the version %q afterwards, and not %q", p.Name, is, p.To)
+		}
+	}
+	return nil
+}
+
+// nameNewConffiles has the report name the configuration files that dpkg put beside edited ones.
+func (k *work) nameNewConffiles(h *host.Host, t *port.Turn, before *dpkg.Database, began int64) {
+	dirs := h.NewDirs()
+	defer dirs.Close()
+	for _, p := range k.record.Packages {
+		for _, file := range before.Packages[p.Name].ConffilePaths() {
+			n, err := h.Observe(dirs, dpkg.RealPath(h, file)+distSuffix, 0)
+			if err == nil && n.Type == host.File && n.Changed >= began {
+				t.Remains = append(t.Remains, port.Remain{Name: file, Why: "it was edited; the package's new one is " + host.Quoted(file+distSuffix)})
+			}
+		}
+	}
+}
+
+// keep records an upgrade for its way back, and drops the originals of the oldest ones.
+func (k *work) keep(w *port.World, t *port.Turn, r Record) error {
+	earlier, err := InLedger(w.Ledger)
+	if err != nil {
+		return err
+	}
+	for _, old := range earlier[:max(0, len(earlier)+1-k.wish.Kept)] {
+		if err := dropLog(w.Host, t.Step.ID, old.Number); err != nil {
+			return err
+		}
+		setLedger(t, w, old.Number, nil)
+	}
+	setLedger(t, w, r.Number, &r)
+	return keepLog(w.Host, t.Step.ID)
+}

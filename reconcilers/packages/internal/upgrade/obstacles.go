@@ -1,0 +1,119 @@
+package upgrade
+
+import (
+	"fmt"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/port"
+)
+
+// checkVersions refuses a way back if a package has got another version since. It leaves the packages that were removed since, and
+// a boot loader.
+func (r *restorer) checkVersions() error {
+	for _, p := range r.Packages {
+		is := r.db.State(p.Name)
+		switch version := is.InstalledVersion(); {
+		case isBootLoader(p.Name), version == "" && p.To != "", version == p.From && p.To == "":
+			r.leave(p.Name)
+		case p.To == "" && is.Status == dpkg.NotInstalled && r.status.after.Package(p.Name).Status == dpkg.ConfigFiles:
+			r.leave(p.Name) // somebody has purged it since, so its configuration is gone
+		case version == p.To:
+		case p.To == "":
+			return port.WithHint(fmt.Sprintf("%s was installed again since, as %s", p.Name, version), "remove it first")
+		default:
+			return port.WithHint(fmt.Sprintf("%s was upgraded again since, from %s to %s", p.Name, p.To, version),
+				fmt.Sprintf("golem rolls back only what it left; apt-get install %s restores that, if an archive has it", p.pinned()))
+		}
+	}
+	return nil
+}
+
+// checkRelations refuses a way back after which a package would lack a dependency, or conflict with another.
+func (r *restorer) checkRelations() error {
+	today := r.db.Faults()
+	for _, f := range r.status.merged(r.back, r.stay).Database(r.Native).Faults() {
+		switch {
+		case slices.Contains(today, f):
+		case f.Clashes:
+			return port.WithHint(fmt.Sprintf("%s would conflict with %s", f.Package, f.Other), "remove the one that came after the upgrade first")
+		case r.back[f.Package]:
+			return port.WithHint(fmt.Sprintf("the old %s needs %s, which was removed or replaced since", f.Package, f.Other), "install that first")
+		case isBootLoader(f.Package):
+			return port.WithHint(fmt.Sprintf("the boot loader is never rolled back, and its package %s needs %s", f.Package, f.Other),
+				"install its old version with apt first, if an archive has it")
+		default:
+			return port.WithHint(fmt.Sprintf("%s needs %s, which the upgrade brought", f.Package, f.Other), "remove "+f.Package+" first")
+		}
+	}
+	return nil
+}
+
+// checkScrolls refuses a way back that a scroll contradicts.
+func (r *restorer) checkScrolls() error {
+	declared := declaredPackages(r.w)
+	for _, p := range r.Packages {
+		layer, isDeclared := declared[p.Name]
+		if !isDeclared || !r.back[p.Name] {
+			continue
+		}
+		isAbsent, wish := port.Absent(layer.Glyph.Attrs), port.Str(layer.Glyph.Attrs, "version")
+		switch {
+		case isAbsent && p.From != "" && p.To == "":
+			return port.WithHint(fmt.Sprintf("%s would come back, and the scroll %s declares it absent", p.Name, layer.Lineage), "change that scroll first")
+		case !isAbsent && p.From == "":
+			return port.WithHint(fmt.Sprintf("%s would go, and the scroll %s declares it", p.Name, layer.Lineage), "take it out of that scroll first")
+		case !isAbsent && dpkg.Fits(wish, p.To) && !dpkg.Fits(wish, p.From):
+			return port.WithHint(fmt.Sprintf("%s would return to %s, and the scroll %s declares version %q", p.Name, p.From, layer.Lineage, wish),
+				"change that scroll first")
+		}
+	}
+	return nil
+}
+
+// runningKernelPackage returns the package that goes back with the kernel which runs; "" for none.
+func (r *restorer) runningKernelPackage() string {
+	release := runningKernel(r.w.Host)
+	at := slices.IndexFunc(r.log.Changes, func(c watch.Change) bool {
+		isOldOne := c.Before.Type != host.Absent && r.Boot == host.BootID() // the host has not booted the new one yet
+		return kernelRelease(c.Path) == release && c.After.Type != host.Absent && !c.Before.SameContent(c.After) && !isOldOne
+	})
+	if at < 0 {
+		return ""
+	}
+	for _, name := range r.shipment.Shippers[r.log.Changes[at].Path] {
+		if r.back[name] {
+			return name
+		}
+	}
+	return ""
+}
+
+// leaveIfSound lets an installed package stay in an undo, unless that would break its dependencies: an undo cannot be refused.
+func (r *restorer) leaveIfSound(names ...string) {
+	names = slices.DeleteFunc(names, func(name string) bool { return !r.back[name] || !r.db.State(name).Installed() })
+	for _, name := range names {
+		r.leave(name)
+	}
+	if len(names) > 0 && r.checkRelations() != nil {
+		for _, name := range names {
+			delete(r.stay, name)
+			r.back[name] = true
+		}
+	}
+}
+
+// cameSince reports whether dpkg has installed, upgraded or removed other packages since the step.
+func (r *restorer) cameSince() bool {
+	for _, entries := range []dpkg.Entries{r.status.before, r.status.now} {
+		for name := range entries {
+			was, is := r.status.before.Package(name), r.db.State(name)
+			if !r.back[name] && was.InstalledVersion() != is.InstalledVersion() {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,133 @@
+package upgrade
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/port"
+)
+
+// A generated file comes back as bytes if nobody has written it since. Otherwise it has the work of other packages in it, and only
+// its tool can make it right.
+
+// regenerate runs those tools, once the files are back.
+func (r *restorer) regenerate(client apt.Client) error {
+	commands := r.kernelHooks()
+	if r.cameSince() || !r.isWhole {
+		alternatives, err := r.alternativeCommands()
+		if err != nil {
+			return err
+		}
+		commands = append(commands, alternatives...)
+	}
+	if r.cameSince() {
+		triggers, err := r.triggers()
+		if err != nil {
+			return err
+		}
+		for _, name := range triggers {
+			commands = append(commands, []string{"dpkg-trigger", "--no-await", name})
+		}
+		commands = append(commands, []string{"ldconfig"}, []string{"dpkg", "--triggers-only", "--pending"})
+	}
+	for _, argv := range commands {
+		if _, err := client.Change(argv...); err != nil {
+			return fmt.Errorf("make generated files anew: %w", err)
+		}
+	}
+	return nil
+}
+
+// kernelHooks returns the commands by which the boot loader's menu loses the kernels that went, and gets those that came back.
+func (r *restorer) kernelHooks() (all [][]string) {
+	for _, p := range r.undo.Paths {
+		release, dir, action := kernelRelease(string(p.Path)), "/etc/kernel/postrm.d", "remove"
+		if p.Before.Type == host.Absent {
+			dir, action = "/etc/kernel/postinst.d", "configure"
+		}
+		comesOrGoes := (p.Before.Type == host.Absent) != (p.After.Type == host.Absent)
+		if _, err := lstat(r.w.Host, dir); err == nil && release != "" && comesOrGoes {
+			all = append(all, []string{"env", "DEB_MAINT_PARAMS=" + action, "run-parts", "--exit-on-error", "--arg=" + release, "--arg=" + string(p.Path), dir})
+		}
+	}
+	return all
+}
+
+// triggers lists the triggers that dpkg would activate if it installed the old versions.
+func (r *restorer) triggers() ([]string, error) {
+	h, all := r.w.Host, map[string]bool{}
+	restored := changeset.Names(r.undo.Paths)
+	interests, err := dpkg.FileTriggers(h)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range interests {
+		dir := dpkg.RealPath(h, name)
+		if slices.ContainsFunc(restored, func(at string) bool { return changeset.Within(at, dir) }) {
+			all[name] = true
+		}
+	}
+	for _, c := range slices.Concat(r.log.Changes, r.log.Others) {
+		if !r.back[r.db.OwnerOf(c.Path)] || path.Ext(c.Path) != ".triggers" {
+			continue
+		}
+		text, err := textOf(c.Before)
+		if err != nil {
+			return nil, err
+		}
+		for line := range strings.Lines(text) { // a package's own interests count too: its old version generates otherwise
+			if words := strings.Fields(line); len(words) == 2 && !strings.HasPrefix(words[0], "#") {
+				all[words[1]] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(all)), nil
+}
+
+// alternativeCommands returns the commands that take the step's changes out of the groups of alternatives that others have
+// changed since.
+func (r *restorer) alternativeCommands() (all [][]string, err error) {
+	first := map[string]watch.Change{}
+	for _, c := range r.log.Changes {
+		if earlier, seen := first[c.Path]; seen {
+			c.Before = earlier.Before
+		}
+		if path.Dir(c.Path) == dpkg.AlternativesDir && path.Ext(c.Path) != ".dpkg-tmp" {
+			first[c.Path] = c
+		}
+	}
+	for _, file := range slices.Sorted(maps.Keys(first)) {
+		name := path.Base(file)
+		before, err := textOf(first[file].Before)
+		if err != nil {
+			return nil, err
+		}
+		after, err := textOf(first[file].After)
+		if err != nil {
+			return nil, err
+		}
+		if port.ReadSmall(r.w.Host, file) == before {
+			continue
+		}
+		was, left := dpkg.Installations(name, before), dpkg.Installations(name, after)
+		for _, choice := range slices.Sorted(maps.Keys(left)) {
+			if was[choice] == nil {
+				all = append(all, []string{"update-alternatives", "--remove", name, choice})
+			}
+		}
+		for _, choice := range slices.Sorted(maps.Keys(was)) {
+			if _, gone := lstat(r.w.Host, choice); gone == nil && !slices.Equal(was[choice], left[choice]) {
+				all = append(all, append([]string{"update-alternatives"}, was[choice]...))
+			}
+		}
+	}
+	return all, nil
+}

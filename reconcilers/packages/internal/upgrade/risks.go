@@ -1,0 +1,120 @@
+package upgrade
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// This file knows packages by name: boot loaders, kernels, and servers that convert their data.
+
+// matches reports whether a package has one of some patterns, which spaces separate.
+func matches(resource, patterns string) bool {
+	name, _, _ := strings.Cut(resource, ":")
+	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok })
+}
+
+func isBootLoader(name string) bool {
+	return matches(name, "grub grub-* grub2 grub2-* shim shim-* systemd-boot systemd-boot-* u-boot u-boot-* extlinux syslinux syslinux-* refind lilo")
+}
+
+// bootLoaderDirs hold what a boot loader's scripts install, beside the sectors that golem cannot see.
+func bootLoaderDirs() []string {
+	return []string{"/boot/grub", "/boot/grub2", "/boot/efi", "/boot/EFI", "/efi", "/boot/loader", "/boot/extlinux", "/boot/syslinux"}
+}
+
+func isKernel(name string) bool { return matches(name, "linux-image-* proxmox-kernel-* pve-kernel-*") }
+
+// takesEffectAtBoot reports whether a package's new version is in use only after a reboot.
+func takesEffectAtBoot(name string) bool {
+	return isKernel(name) || matches(name, "libc6 dbus dbus-daemon dbus-broker systemd *-microcode linux-firmware")
+}
+
+// kernelRelease returns the release of the kernel at a path; "" for any other path.
+func kernelRelease(at string) string {
+	for _, prefix := range []string{"/boot/vmlinuz-", "/boot/vmlinux-"} {
+		if release, isKernel := strings.CutPrefix(at, prefix); isKernel && !strings.Contains(release, ".dpkg-") {
+			return release
+		}
+	}
+	return ""
+}
+
+func runningKernel(h *host.Host) string {
+	return strings.TrimSpace(port.ReadSmall(h, "/proc/sys/kernel/osrelease"))
+}
+
+// servers keep their data in a form that changes with a series: so many first parts of the version. An older series may not
+// read what a newer one has converted.
+var servers = []struct {
+	packages, data string
+	series         int
+}{
+	{"postgresql postgresql-[0-9] postgresql-[0-9][0-9]", "/var/lib/postgresql", 1},
+	{"mariadb-server mariadb-server-[0-9]* mysql-server mysql-server-[0-9]* mysql-community-server percona-server-server*", "/var/lib/mysql", 2},
+	{"redis-server", "/var/lib/redis", 2},
+	{"valkey-server", "/var/lib/valkey", 2},
+	{"mongodb-server mongodb-org-server", "/var/lib/mongodb", 2},
+	{"slapd", "/var/lib/ldap", 2},
+	{"rabbitmq-server", "/var/lib/rabbitmq", 2},
+	{"etcd etcd-server", "/var/lib/etcd", 2},
+	{"elasticsearch", "/var/lib/elasticsearch", 3},
+	{"opensearch", "/var/lib/opensearch", 3},
+	{"influxdb influxdb2", "/var/lib/influxdb", 2},
+	{"prometheus", "/var/lib/prometheus", 1},
+	{"grafana grafana-enterprise", "/var/lib/grafana", 2},
+	{"clickhouse-server", "/var/lib/clickhouse", 2},
+	{"gitlab-ce gitlab-ee", "/var/opt/gitlab", 2},
+}
+
+// convertsData returns the directory whose data a package's new version may convert; "" for none.
+func convertsData(w *port.World, p Package) string {
+	for _, s := range servers {
+		if !matches(p.Name, s.packages) || p.To == "" {
+			continue
+		}
+		// A server that is named after its series comes as a new package. PostgreSQL's then starts a cluster of its own.
+		isNewSeries := p.From == "" && !strings.HasPrefix(p.Name, "postgresql")
+		isNewSeries = isNewSeries || (p.From != "" && seriesOf(p.From, s.series) != seriesOf(p.To, s.series))
+		if isNewSeries && holdsData(w, s.data) {
+			return s.data
+		}
+	}
+	return ""
+}
+
+// seriesOf returns the first numbers of a version, without its epoch.
+func seriesOf(version string, parts int) string {
+	version = version[strings.IndexByte(version, ':')+1:]
+	if end := strings.IndexAny(version, "-+~"); end >= 0 {
+		version = version[:end]
+	}
+	numbers := strings.Split(version, ".")
+	return strings.Join(numbers[:min(parts, len(numbers))], ".")
+}
+
+// holdsData reports whether a directory has entries. One that golem may not read has.
+func holdsData(w *port.World, dir string) bool {
+	at, err := w.Resolve(dir, true)
+	if err != nil {
+		return true
+	}
+	names, err := w.Host.ReadDir(at.Real)
+	return err != nil || len(names) > 0
+}
+
+// WhyItStays says why golem does not take a finished upgrade back by itself, and what there is to do; nil if it does.
+func (r *Record) WhyItStays() error {
+	switch {
+	case r.Unwatched != "":
+		return port.WithHint("golem could not watch the upgrade, so it stays", "mend the host by hand, or have apt install the old versions")
+	case len(r.Converts) > 0:
+		return port.WithHint(fmt.Sprintf("the upgrade stays, because %s may be converted by now", port.AndList(r.Converts)),
+			"mend the host as it is, or run golem rollback --upgrade and restore that data from your own backup")
+	}
+	return nil
+}

@@ -1,0 +1,114 @@
+package upgrade
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/swap"
+)
+
+// A status has dpkg's entries at three moments. It is merged by package, and never by line.
+type status struct {
+	before, now dpkg.Entries
+	after       dpkg.Entries // nil if the step stopped before that was recorded
+	// original is the file before the step, and updates are the files of an interrupted dpkg, whose entries are in now.
+	original host.Node
+	updates  []string
+}
+
+// readStatus reads the entries of a log and of the host. It returns nil if the step had not come to record them.
+func readStatus(h *host.Host, native string, log *watch.Log) (*status, error) {
+	isStatus := func(c watch.Change) bool { return c.Path == dpkg.StatusFile }
+	all := slices.DeleteFunc(slices.Concat(log.Changes, log.Others), func(c watch.Change) bool { return !isStatus(c) })
+	if len(all) == 0 {
+		return nil, nil
+	}
+	slices.SortFunc(all, func(a, b watch.Change) int { return a.Number - b.Number })
+	s := &status{original: all[0].Before}
+	text, err := textOf(s.original)
+	if err != nil {
+		return nil, err
+	}
+	s.before = dpkg.ParseEntries(native, text)
+	if last := all[len(all)-1].After; last.Src != nil && !last.SameContent(s.original) {
+		if text, err = textOf(last); err != nil {
+			return nil, err
+		}
+		s.after = dpkg.ParseEntries(native, text)
+	}
+	s.now, s.updates, err = dpkg.ReadEntries(h, native)
+	return s, err
+}
+
+// textOf returns the bytes of a file in a log; "" if that does not have them.
+func textOf(n host.Node) (string, error) {
+	if n.Src == nil {
+		return "", nil
+	}
+	src, err := n.Src()
+	if err != nil {
+		return "", fmt.Errorf("read the originals: %w", err)
+	}
+	defer src.Close()
+	text, err := io.ReadAll(src)
+	if err != nil {
+		return "", fmt.Errorf("read the originals: %w", err)
+	}
+	if host.FileNode(text).Hash != n.Hash {
+		return "", fmt.Errorf("read the originals: the bytes %s are damaged", host.ShortHash(n.Hash))
+	}
+	return string(text), nil
+}
+
+// merged returns the entries once some packages are back. Another package's entry goes back only if nothing but the step changed
+// it: it lost a file to a new version, or waits for a trigger.
+func (s *status) merged(back, stay map[string]bool) dpkg.Entries {
+	all := maps.Clone(s.now)
+	for name := range back {
+		all.Take(s.before, name)
+	}
+	for name, entry := range s.before {
+		if back[name] || stay[name] || s.now[name] == entry {
+			continue
+		}
+		was, is := s.before.Package(name), s.now.Package(name)
+		isStepsWork := s.after != nil && s.now[name] == s.after[name]
+		isInterrupted := is.Version == was.Version && (is.Unfinished() || strings.Contains(is.Triple, " triggers-"))
+		if isStepsWork || isInterrupted {
+			all.Take(s.before, name)
+		}
+	}
+	return all
+}
+
+// changes returns the paths that give dpkg some entries.
+func (s *status) changes(h *host.Host, entries dpkg.Entries) ([]changeset.Path, error) {
+	dirs := h.NewDirs()
+	defer dirs.Close()
+	var all []changeset.Path
+	for _, at := range append([]string{dpkg.StatusFile}, s.updates...) {
+		now, err := changeset.Look(h, dirs, at)
+		if err != nil {
+			return nil, err
+		}
+		to := host.Nothing()
+		if at == dpkg.StatusFile {
+			if to = s.original; !maps.Equal(entries, s.before) {
+				to = host.WithContent(s.original, []byte(entries.Text()))
+				to.Src, to.Mtime = nil, 0
+			}
+			to.Links = 0
+		}
+		if host.Differs(now, to) != "" {
+			all = append(all, changeset.Path{Path: host.Bytes(at), Before: now, After: to, Temp: swap.TempNameOf(at)})
+		}
+	}
+	return all, nil
+}

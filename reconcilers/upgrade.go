@@ -1,0 +1,60 @@
+package reconcilers
+
+import (
+	"context"
+
+	"golem/reconcilers/packages"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// This file has what the commands and the engine need of upgrades. An upgrade is a run of the lineage port.UpgradeLineage.
+
+type (
+	// An UpgradeWish is what a command line asks of an upgrade, or of its way back.
+	UpgradeWish = packages.UpgradeWish
+	// An UpgradeRecord is what the journal has of either.
+	UpgradeRecord = packages.UpgradeRecord
+)
+
+// UpgradeScroll returns the scroll whose run carries a wish out.
+func UpgradeScroll(wish UpgradeWish, policy scrolls.Policy) *scrolls.Scroll {
+	return packages.UpgradeScroll(wish, policy)
+}
+
+// Upgrades returns the upgrades that can be taken back, the oldest first.
+func Upgrades(snap *state.Snapshot) ([]UpgradeRecord, error) { return packages.Upgrades(snap.Ledger) }
+
+// UpgradeOf returns the record of an upgrade's step, or of its way back; nil for any other step, and for one that was pruned.
+func UpgradeOf(s *state.Step) *UpgradeRecord {
+	if s == nil || s.Sort != port.UpgradeSort {
+		return nil
+	}
+	r, err := packages.UpgradeOf(s)
+	if err != nil {
+		return nil
+	}
+	return &r
+}
+
+// PartsOf returns what people are told that a step changes: its glyphs, or the packages of an upgrade.
+func PartsOf(s *state.Step) []state.StepGlyph {
+	if r := UpgradeOf(s); r != nil {
+		return r.Parts()
+	}
+	return s.Glyphs
+}
+
+// WhyItStays says why golem does not take a finished step back unasked; nil if it does.
+func WhyItStays(s *state.Step) error {
+	if r := UpgradeOf(s); r != nil {
+		return r.WhyItStays()
+	}
+	return nil
+}
+
+// WarnOfUpgrade says what may install the versions of an upgrade again that was taken back; "" for nothing.
+func WarnOfUpgrade(ctx context.Context, w *port.World, r UpgradeRecord) (string, error) {
+	return packages.WarnOfUpgrade(ctx, w, r)
+}
