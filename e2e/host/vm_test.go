@@ -30,7 +30,7 @@ var vmRecipe = struct {
 	masked   []string
 	files    map[string]string
 }{
-	version:  "1",
+	version:  "2",
 	packages: []string{"linux-image-amd64", "udev", "kmod", "zstd", "dosfstools"},
 	masked:   append([]string{"getty.target", "systemd-logind.service", "ssh.service", "ssh.socket"}, machine.TreeRecipe.Disabled...),
 	files: map[string]string{
@@ -77,6 +77,10 @@ var vmImages = sync.OnceValues(func() (string, error) {
 	})
 })
 
+// fetchesOtherKernel puts the package of a second, small kernel into /srv/kernel.
+const fetchesOtherKernel = `mkdir -p /srv/kernel; cd /srv/kernel
+apt-get download $(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: //p')`
+
 func makeVMImages(dir, mirror string) error {
 	tree := filepath.Join(dir, "tree")
 	if err := machine.Debootstrap(tree, mirror); err != nil {
@@ -90,7 +94,8 @@ func makeVMImages(dir, mirror string) error {
 	}
 	in := machine.InTree(tree)
 	err := machine.WithSources(tree, "deb "+mirror+" "+machine.Suite+" main\n", func() error {
-		return in(append([]string{"apt-get", "install", "--yes", "--no-install-recommends", "-o", "Dpkg::Options::=--force-confold"}, vmRecipe.packages...)...)
+		install := []string{"apt-get", "install", "--yes", "--no-install-recommends", "-o", "Dpkg::Options::=--force-confold"}
+		return errors.Join(in(append(install, vmRecipe.packages...)...), in("sh", "-ec", fetchesOtherKernel))
 	})
 	if err != nil {
 		return err
@@ -98,7 +103,7 @@ func makeVMImages(dir, mirror string) error {
 	if err := in("sh", "-ec", "mkdir /boot/efi; systemctl enable answer; systemctl mask "+strings.Join(vmRecipe.masked, " ")); err != nil {
 		return err
 	}
-	return shellIn(dir, "mv tree/boot/vmlinuz-* vmlinuz; mv tree/boot/initrd.img-* initrd; mkfs.ext4 -q -L root -d tree root.img 2G; rm -r tree")
+	return shellIn(dir, "cp tree/boot/vmlinuz-* vmlinuz; cp tree/boot/initrd.img-* initrd; mkfs.ext4 -q -L root -d tree root.img 3G; rm -r tree")
 }
 
 func shellIn(dir, script string, args ...string) error {
@@ -112,6 +117,7 @@ func shellIn(dir, script string, args ...string) error {
 type vm struct {
 	t           *testing.T
 	images, dir string
+	kernel      string // the directory with the kernel and the initrd to boot
 	qemu        *exec.Cmd
 	serial      io.Writer
 	said        *os.File
@@ -136,7 +142,7 @@ func bootVM(t *testing.T) *vm {
 	harness.NoError(t, err)
 	golem, err := harness.Binary()
 	harness.NoError(t, err)
-	v := &vm{t: t, images: images, dir: t.TempDir()}
+	v := &vm{t: t, images: images, kernel: images, dir: t.TempDir()}
 	harness.NoError(t, shellIn(v.dir, vmDisks, images, golem))
 	t.Cleanup(v.cut)
 	v.powerOn()
@@ -150,7 +156,7 @@ func (v *vm) powerOn() {
 	for _, disk := range []string{"golem", "efi", "data", "pool"} {
 		args = append(args, "-drive", "file="+disk+".img,format=raw,if=virtio")
 	}
-	v.qemu = exec.Command("qemu-system-x86_64", append(args, "-kernel", v.images+"/vmlinuz", "-initrd", v.images+"/initrd", "-append",
+	v.qemu = exec.Command("qemu-system-x86_64", append(args, "-kernel", v.kernel+"/vmlinuz", "-initrd", v.kernel+"/initrd", "-append",
 		"root=LABEL=root ro console=ttyS0 loglevel=3 mitigations=off cryptomgr.notests no_timer_check init_on_alloc=0")...)
 	said, says, err := os.Pipe()
 	harness.NoError(v.t, err)
@@ -166,6 +172,24 @@ func (v *vm) powerOn() {
 	if strings.TrimSpace(state) != "running" {
 		v.t.Fatalf("the boot ends in the state %s%s", state, v.sh("systemctl --failed"))
 	}
+}
+
+// takesNewestKernel copies the newest kernel out of the root disk, as a boot loader would choose it.
+const takesNewestKernel = `qemu-img convert -O raw root.qcow2 now.img
+release=$(debugfs -R 'ls -p /boot' now.img | sed -n 's,.*/vmlinuz-\([^/]*\)/.*,\1,p' | sort -V | tail -1)
+debugfs -R "dump /boot/vmlinuz-$release vmlinuz" now.img; debugfs -R "dump /boot/initrd.img-$release initrd" now.img
+rm now.img`
+
+// comeBack waits for the machine's own reboot, and boots the newest kernel in its /boot.
+func (v *vm) comeBack() {
+	v.t.Helper()
+	harness.NoError(v.t, v.said.SetReadDeadline(time.Now().Add(15*time.Minute)))
+	_, err := io.Copy(io.Discard, v.lines)
+	harness.NoError(v.t, err)
+	v.cut()
+	harness.NoError(v.t, shellIn(v.dir, takesNewestKernel))
+	v.kernel = v.dir
+	v.powerOn()
 }
 
 // cut ends the machine as a power cut does: what it has not sent to its disks is gone.

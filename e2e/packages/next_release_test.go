@@ -204,3 +204,37 @@ func TestTheUndoOfAnUpgradeOfDebianKeepsTheHostRunning(t *testing.T) {
 		t.Errorf("the packages are not as before the upgrade:\n%s", diff)
 	}
 }
+
+func TestDebian13ComesAndGoesByGolemUpgrade(t *testing.T) {
+	steady.Debian12To13.Only(t, "it upgrades a host")
+	t.Parallel()
+	m := bootDebian12(t)
+	byHand(m, "install nginx-light")
+	m.UseNextRelease()
+	answers := func(release, when string) {
+		t.Helper()
+		isDebian(m, release, when)
+		harness.Says(t, m.Page(80), "nginx")
+		harness.Says(t, m.Must("ssh-keyscan", "localhost"), "ssh-ed25519")
+	}
+	m.Reboot()
+	before := m.Print()
+	upgraded := patch(m, 0, "--full")
+	t.Log(upgraded)
+	harness.Says(t, upgraded, "packages are unpacked")
+	answers("13", "after the upgrade")
+	m.Reboot()
+	answers("13", "after the reboot")
+	m.Sh("rm " + machine.NextArchive + "/*.deb")
+
+	said := unpatch(m, 0)
+	t.Log(said)
+	answers("12", "after the way back")
+	harness.Says(t, said, "This host wants a reboot")
+	m.Reboot()
+	answers("12", "after the last reboot")
+	isArchive := func(line string) bool { return strings.HasPrefix(line, `"`+machine.NextArchive) }
+	if diff := harness.Difference(slices.DeleteFunc(before, isArchive), slices.DeleteFunc(m.Print(), isArchive)); diff != "" {
+		t.Errorf("the host is not Debian 12 as it was:\n%s", diff)
+	}
+}

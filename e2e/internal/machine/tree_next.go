@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// nextArchive is where a tree has the packages of Debian 13.
-const nextArchive = "/srv/repo/next"
+// NextArchive is where a tree has the packages of Debian 13.
+const NextArchive = "/srv/repo/next"
 
 // UpgradableTree returns a tree of Debian 12 with two archives. The first has the packages old, and is in use. The second has
 // Debian 13's version of the tree itself and of the packages next; UseNextRelease changes to it.
@@ -35,7 +35,7 @@ func UpgradableTree(t testing.TB, old, next []string) string {
 }
 
 func addNextRelease(tree, mirror string, names []string) error {
-	repo := filepath.Join(tree, nextArchive)
+	repo := filepath.Join(tree, NextArchive)
 	if err := os.MkdirAll(repo, 0o755); err != nil {
 		return err
 	}
@@ -71,6 +71,6 @@ func moveToArchive(tree, repo string) error {
 // UseNextRelease gives a host of an UpgradableTree the sources of Debian 13, and no others.
 func (m *Machine) UseNextRelease() {
 	m.T.Helper()
-	m.Write("/etc/apt/sources.list", "deb [trusted=yes] file:"+nextArchive+" ./\n")
+	m.Write("/etc/apt/sources.list", "deb [trusted=yes] file:"+NextArchive+" ./\n")
 	m.Must("apt-get", "update", "-q")
 }
