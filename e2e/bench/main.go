@@ -112,8 +112,8 @@ func report(golem string) error {
 	for _, part := range []struct {
 		name  string
 		table func() (string, error)
-	}{{"server", serverTable}, {"lists", listsTable}, {"purge", purgeTable}, {"growth", func() (string, error) { return growthTable(golem) }}} {
-		if (only == "lists" || only == "purge" || only == "growth") && part.name != only {
+	}{{"server", serverTable}, {"lists", listsTable}, {"purge", purgeTable}, {"upgrade", upgradeTable}, {"growth", func() (string, error) { return growthTable(golem) }}} {
+		if slices.Contains([]string{"lists", "purge", "upgrade", "growth"}, only) && part.name != only {
 			continue
 		}
 		text, err := part.table()
