@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/plan/internal/layout"
@@ -39,11 +40,17 @@ func (out *Printer) upgradeNotes(b *strings.Builder, u *port.Upgrade, isTold boo
 	if u == nil {
 		return
 	}
+	width := layout.Column(u.NotRestarted, func(s port.NotRestarted) string { return s.Unit })
+	var lines []string
+	for _, s := range u.NotRestarted {
+		lines = append(lines, "  "+out.width.Beside(layout.Pad(Printable(s.Unit), width), Printable(s.Reason), 2))
+	}
+	layout.Section(b, out.Bold("Not restarted"), lines)
 	for _, note := range u.Notes {
 		fmt.Fprintf(b, "\n%s\n", out.width.Wrapped(Printable(note)))
 	}
 	if u.RebootLikely && !isTold {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable("A reboot is likely, for "+port.AndList(u.RebootFor)+"."))))
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable("A reboot is likely, for "+port.SomeNames(slices.Clone(u.RebootFor))+"."))))
 	}
 }
 

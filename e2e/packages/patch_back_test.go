@@ -18,6 +18,7 @@ func TestTheWayBackOfAnUpgrade(t *testing.T) {
 		machine.Rule{Name: "APackageThatWasPurgedSinceStaysAway", Test: testWayBackOfAPurgedPackage},
 		machine.Rule{Name: "DataThatWasWrittenSinceStaysWhole", Test: testWayBackKeepsData},
 		machine.Rule{Name: "EditsStayOrGoToTheBackups", Test: testWayBackKeepsEdits},
+		machine.Rule{Name: "UnitsThatWentRunAgainAndThoseThatCameStop", Test: testWayBackOfUnits},
 		machine.Rule{Name: "ABootLoaderNeverGoesBack", Test: testWayBackKeepsTheBootLoader},
 		machine.Rule{Name: "AKernelLeavesTheMenuAndTheRunningOneNeedsAReboot", Test: testWayBackOfKernels},
 		machine.Rule{Name: "OnlyTheNewestUpgradesKeepTheirOriginals", Test: testUpgradeRetention},
@@ -169,4 +170,28 @@ func testUpgradeRetention(t *testing.T, m *machine.Machine) {
 	m.Has("tool=4")
 	logs(0)
 	harness.Says(t, unpatch(m, 1), "retention { upgrades = N }")
+}
+
+func testWayBackOfUnits(t *testing.T, m *machine.Machine) {
+	outdated(m, "tool")
+	m.Repo(daemon("old", "1", serves("old", "1")))
+	byHand(m, "install old")
+	m.Must("systemctl", "disable", "--quiet", "old.service") // an enabled one would have to run on
+	next := daemon("next", "1", serves("next", "1"))
+	next.Conflicts = "old"
+	m.Repo(next, with(release("tool", "2"), func(p *machine.Package) { p.Depends = "next" }))
+	runsVersion(m, "old", "1")
+	patch(m, 0, "--full")
+	runsVersion(m, "next", "1")
+	m.Must("rm", "/run/next.version")
+
+	// The way back fails after it has stopped a unit.
+	m.Write("/etc/systemd/system/next.service.d/freeze.conf", "[Service]\nExecStopPost=/bin/mount -o remount,bind,ro /usr/bin\n")
+	m.Sh("mount --bind /usr/bin /usr/bin; systemctl daemon-reload")
+	unpatch(m, 3)
+	runsVersion(m, "next", "1")
+	m.Sh("umount -l /usr/bin; rm -r /etc/systemd/system/next.service.d; systemctl daemon-reload")
+
+	harness.SaysAll(t, unpatch(m, 0), "stop next.service it came with the upgrade", "start old.service it ran before the upgrade")
+	m.Is("old.service active", "next.service inactive")
 }

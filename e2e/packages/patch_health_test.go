@@ -78,7 +78,7 @@ func testRestarts(t *testing.T, m *machine.Machine) {
 
 	plan, report, _ := strings.Cut(patch(m, 0), "\nPlan: ")
 	harness.SaysAll(t, plan, "restart user.service it uses /usr/lib/libtoy.so", "a restart would end containers")
-	harness.SaysAll(t, report, "user.service restarted", "docker.service not restarted", "app.service restarted by its package")
+	harness.SaysAll(t, report, "user.service restarted", "docker.service: not restarted", "app.service restarted by its package")
 	runsVersion(m, "app", "2")
 	m.Holds("/run/app.starts", "start\n")
 	if m.PID("user.service") == user || m.PID("docker.service") != docker || m.PID("other.service") != other {

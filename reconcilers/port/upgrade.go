@@ -9,6 +9,8 @@ type Upgrade struct {
 	Back bool `json:"back"`
 	// KeptBack are the packages that have a newer version and do not get it.
 	KeptBack []KeptBack `json:"kept_back"`
+	// NotRestarted are the services that go on running replaced files.
+	NotRestarted []NotRestarted `json:"not_restarted"`
 	// RebootLikely reports that the host will probably want a reboot, because of the packages in RebootFor.
 	RebootLikely bool     `json:"reboot_likely"`
 	RebootFor    []string `json:"reboot_for"`
@@ -22,4 +24,10 @@ type KeptBack struct {
 	Version   string `json:"version"`
 	Available string `json:"available"`
 	Reason    string `json:"reason"`
+}
+
+// A NotRestarted is a service that uses a replaced file, and that golem leaves running.
+type NotRestarted struct {
+	Unit   string `json:"unit"`
+	Reason string `json:"reason"`
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,11 +12,9 @@ import (
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/restart"
-	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
-	"golem/state"
 )
 
 // openWayBack reads the upgrade that is to go back, and refuses it if something stands in the way.
@@ -72,6 +69,11 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 	if len(k.turn.Changes) == 0 {
 		return port.WithHint("none of its packages can be rolled back", "each is a boot loader, or was removed since")
 	}
+	if !k.turn.Upgrade.RebootLikely && r.rebootedFor() {
+		for _, name := range k.record.names() {
+			k.expectReboot(name)
+		}
+	}
 	if k.turn.Upgrade.RebootLikely {
 		k.turn.Reboot = "it is required for " + port.SomeNames(slices.Clone(k.turn.Upgrade.RebootFor))
 	}
@@ -103,12 +105,15 @@ func (k *work) tellBack(r *restorer, p Package) {
 	}
 	back := Package{Name: p.Name, From: p.To, To: p.From}
 	k.record.Packages, k.turn.Changes = append(k.record.Packages, back), append(k.turn.Changes, back.change())
-	hasBooted := r.Boot != host.BootID()
-	wasFlagged := slices.ContainsFunc(r.log.Changes, func(c watch.Change) bool { return c.Path == rebootFlag && c.Before.Type == host.Absent })
-	isFirst := len(k.record.Packages) == 1
-	if p.Name == r.runningKernelPackage() || (hasBooted && (takesEffectAtBoot(p.Name) || (wasFlagged && isFirst))) {
+	if p.Name == r.runningKernelPackage() || (r.Boot != host.BootID() && takesEffectAtBoot(p.Name)) {
 		k.expectReboot(p.Name)
 	}
+}
+
+// rebootedFor reports whether the step asked for a reboot, and the host has had one since. Then its way back needs one, too.
+func (r *restorer) rebootedFor() bool {
+	asks := func(c watch.Change) bool { return c.Path == rebootFlag && c.Before.Type == host.Absent }
+	return r.Boot != host.BootID() && slices.ContainsFunc(r.log.Changes, asks)
 }
 
 // tellServices lists the services that the way back stops, restarts and starts.
@@ -117,18 +122,22 @@ func (k *work) tellServices(ctx context.Context, r *restorer) error {
 	if err != nil {
 		return err
 	}
-	starts, err := r.toStart(ctx, true)
+	r.stopped = stops
+	starts, err := r.toStart(ctx)
 	if err != nil {
 		return err
 	}
 	services, err := restart.Find(ctx, r.w.Host, r.affected(false))
-	k.turn.Units = k.unitEffects(slices.DeleteFunc(services, func(s restart.Service) bool { return slices.Contains(stops, s.Unit) }))
+	k.planRestarts(slices.DeleteFunc(services, func(s restart.Service) bool { return slices.Contains(stops, s.Unit) }))
 	key := k.turn.Changes[0].Key
-	for _, unit := range stops {
-		k.turn.Units = append(k.turn.Units, port.UnitEffect{Do: "stop", Unit: unit, Key: key, Reason: "it came with the upgrade"})
-	}
-	for _, unit := range starts {
-		k.turn.Units = append(k.turn.Units, port.UnitEffect{Do: "start", Unit: unit, Key: key, Reason: "it ran before the upgrade"})
+	for _, unit := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(stops, starts)))) {
+		e := port.UnitEffect{Do: "restart", Unit: unit, Key: key, Reason: "its unit file came with the upgrade"}
+		if !slices.Contains(stops, unit) {
+			e.Do, e.Reason = "start", "it ran before the upgrade"
+		} else if !slices.Contains(starts, unit) {
+			e.Do, e.Reason = "stop", "it came with the upgrade"
+		}
+		k.turn.Units = append(k.turn.Units, e)
 	}
 	return err
 }
@@ -143,7 +152,7 @@ func (k *work) goBack(ctx context.Context, w *port.World, store port.Store, t *p
 			err = r.plan(ctx, true)
 		}
 		if err == nil {
-			starts, err = r.toStart(ctx, true)
+			starts, err = r.toStart(ctx)
 		}
 		if err != nil {
 			return nil, err
@@ -170,7 +179,7 @@ func (k *work) goBack(ctx context.Context, w *port.World, store port.Store, t *p
 	if err != nil {
 		return err
 	}
-	k.reportServices(t, services, nil, failed)
+	k.reportServices(t, services, starts, failed)
 	t.Remains = append(t.Remains, r.remains()...)
 	setLedger(t, w, k.undone.Number, nil)
 	return errors.Join(askForReboot(w.Host, k.turn.Upgrade.RebootFor), dropLog(w.Host, t.Step.ID, k.undone.Number))
@@ -185,87 +194,6 @@ func underLock(ctx context.Context, h *host.Host, do func() (*restorer, error)) 
 	defer unlock()
 	defer h.Doing("restoring the files of the packages")()
 	return do()
-}
-
-// Undo implements port.Reconciler, for an upgrade and for a way back.
-func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
-	defer w.Forget()
-	ctx = context.WithoutCancel(ctx)
-	record, err := RecordOf(s)
-	if err == nil {
-		err = returnLogs(w.Host, s.ID)
-	}
-	switch {
-	case err != nil:
-		return err
-	case record.Unwatched != "":
-		s.Stays = "golem could not watch apt, so the packages that it upgraded stay"
-		return plainApt(ctx, w).Dpkg("--force-confdef", "--force-confold", "--configure", "-a")
-	case s.Status == state.Done && !hasLog(stepLog(w.Host, s.ID)):
-		return errors.New("its originals are gone")
-	}
-	r, err := underLock(ctx, w.Host, func() (*restorer, error) {
-		r, err := openRestorer(w, record, stepLog(w.Host, s.ID), false)
-		if err != nil || r == nil {
-			return nil, err
-		}
-		keep := port.KeeperFor(store, s)
-		if err := errors.Join(r.prepareUndo(s), r.clearTemps(keep)); err != nil {
-			return nil, err
-		}
-		if err := r.plan(ctx, true); err != nil {
-			return nil, err
-		}
-		return r, r.put(ctx, keep)
-	})
-	if err != nil || r == nil {
-		return err
-	}
-	if err := r.regenerate(plainApt(ctx, w)); err != nil {
-		return err
-	}
-	w.Host.UnitFilesChanged = true // an undo that was killed may have restored them
-	if err := systemd.RereadFiles(ctx, w); err != nil {
-		return err
-	}
-	starts, err := r.toStart(ctx, false)
-	if err != nil {
-		return err
-	}
-	_, failed, err := r.revive(ctx, starts)
-	s.Stays = r.whatStays(failed)
-	if name := r.runningKernelPackage(); err == nil && name != "" {
-		return askForReboot(w.Host, []string{name})
-	}
-	return err
-}
-
-// prepareUndo leaves the packages that an undo must not take, and finds the services that the step restarted.
-func (r *restorer) prepareUndo(s *state.Step) (err error) {
-	r.leaveIfSound(slices.DeleteFunc(r.names(), func(name string) bool { return !isBootLoader(name) || r.Back })...)
-	if s.Status != state.Done { // a finished step is undone because the host failed after its reboot
-		r.leaveIfSound(r.runningKernelPackage())
-	}
-	if r.Boot == host.BootID() {
-		r.Restarted, err = restartedSince(r.w.Host, r.log.Began)
-	}
-	return err
-}
-
-// whatStays tells what an undo had to leave; "" for nothing.
-func (r *restorer) whatStays(down map[string]error) string {
-	var all []string
-	for _, name := range slices.Sorted(maps.Keys(r.stay)) {
-		all = append(all, name+" stays in its new version, since the host boots with it")
-	}
-	for _, left := range r.remains() {
-		all = append(all, left.Name+" stays: "+left.Why)
-	}
-	for _, unit := range slices.Sorted(maps.Keys(down)) {
-		cause, _ := host.Diagnose(down[unit])
-		all = append(all, cause)
-	}
-	return strings.Join(all, "; ")
 }
 
 // Warn says that unattended-upgrades may undo a way back; "" if it is not set to run.

@@ -129,7 +129,9 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 		return spots, nil, err
 	}
 	k := port.Remember(w, workName, func() *work { return &work{wish: wish, turn: &port.Turn{}} })
-	k.turn.Upgrade = &port.Upgrade{Back: wish.Back, KeptBack: []port.KeptBack{}, RebootFor: []string{}, Notes: []string{}}
+	k.turn.Upgrade = &port.Upgrade{
+		Back: wish.Back, KeptBack: []port.KeptBack{}, NotRestarted: []port.NotRestarted{}, RebootFor: []string{}, Notes: []string{},
+	}
 	switch {
 	case *awaitsRecovery(w):
 		k.note("What comes after that shows once it is done: golem recover.")
@@ -182,7 +184,7 @@ func (Reconciler) Capture(ctx context.Context, w *port.World, _ port.Store, turn
 	}
 	if err == nil {
 		k.record.Boot = host.BootID()
-		k.record.Ran, err = runningServices(w.Host)
+		k.record.Ran, err = runningUnits(ctx, w)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", k.wish.verb(), err)
@@ -197,16 +199,11 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 	t := turns[0]
 	k := t.Work.(*work)
 	ctx = context.WithoutCancel(ctx) // an interrupt is heeded once the packages are whole
-	var err error
+	t.Planned.Units = nil            // the report tells what happens to them
 	if k.wish.Back {
-		err = k.goBack(ctx, w, store, t)
-	} else {
-		err = k.upgrade(ctx, w, t)
+		return 0, k.goBack(ctx, w, store, t)
 	}
-	if err != nil {
-		return 0, fmt.Errorf("%s: %w", k.wish.verb(), err)
-	}
-	return -1, nil
+	return 0, k.upgrade(ctx, w, t)
 }
 
 // Foresee implements port.Reconciler. The packages are half done until the step is undone, so apt cannot be asked.

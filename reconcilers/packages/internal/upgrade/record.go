@@ -26,7 +26,7 @@ type Record struct {
 	// Unwatched says why golem could not watch apt; "" if it could.
 	Unwatched string `json:"unwatched,omitempty"`
 
-	// Boot is the boot in which the step began, and Ran are the services that ran then.
+	// Boot is the boot in which the step began, and Ran are the units that ran then.
 	Boot string   `json:"boot,omitempty"`
 	Ran  []string `json:"ran,omitempty"`
 	// Restarted are the services that were restarted in the step. Only the ledger has them, and At, the step's time in seconds.

@@ -39,6 +39,7 @@ type restorer struct {
 	// overwritten are the shipped files that somebody changed since.
 	overwritten []changeset.Path
 	undo        *changeset.Return
+	stopped     []string // the units whose files go
 }
 
 // openRestorer reads a log. It returns nil if the step had changed nothing yet.
@@ -78,9 +79,10 @@ func (r *restorer) plan(ctx context.Context, stops bool) error {
 		Mode: changeset.Downgrade, Dirs: r.stateDirs(set), Since: r.log.Began, KeepsNewer: true, Leaves: r.leaves,
 		Explains: func(at string) bool { return r.shipment.Has(at) || pathclass.ToolNotes.Has(at) },
 	}
-	if stops {
-		r.undo, err = changeset.Prepare(ctx, r.w, set, rules)
-	} else {
+	if r.undo, err = changeset.Plan(r.w, set, rules); err == nil && stops {
+		stops, err = r.stopUnits(ctx)
+	}
+	if err == nil && stops { // a service may write data as it stops
 		r.undo, err = changeset.Plan(r.w, set, rules)
 	}
 	if err != nil {

@@ -2,6 +2,8 @@ package upgrade
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"path"
@@ -15,7 +17,10 @@ import (
 	"golem/reconcilers/port"
 )
 
-func runningServices(h *host.Host) ([]string, error) { return restartedSince(h, 0) }
+// runningUnits lists the units that a package's script may stop.
+func runningUnits(ctx context.Context, w *port.World) ([]string, error) {
+	return changeset.RunningUnits(ctx, w, []string{"*.service", "*.socket", "*.timer", "*.path"})
+}
 
 // restartedSince lists the services that run, and that began after a time.
 func restartedSince(h *host.Host, since int64) ([]string, error) {
@@ -24,15 +29,47 @@ func restartedSince(h *host.Host, since int64) ([]string, error) {
 	return slices.Sorted(maps.Keys(started)), err
 }
 
-// reportServices gives the report what became of services, in place of what the plan expected. restarted has those that a
-// script may have restarted before golem could.
+// sortServices returns the restarts of some services, and the services that golem spares.
+func (k *work) sortServices(services []restart.Service) (restarts []port.UnitEffect, spared []port.Remain) {
+	for _, s := range services {
+		e := port.UnitEffect{Do: "restart", Unit: s.Unit, Key: k.turn.Changes[0].Key, Reason: "it uses " + host.Quoted(s.File)}
+		if s.File == "" {
+			e.Reason = "it started with the version that goes"
+		}
+		if s.IsManager() {
+			e.Unit, e.Reason = "systemd", e.Reason+", and executes itself anew"
+		}
+		if s.Spared != "" {
+			spared = append(spared, port.Remain{Name: s.Unit, Why: e.Reason + ", but " + s.Spared})
+		} else {
+			restarts = append(restarts, e)
+		}
+	}
+	return restarts, spared
+}
+
+// planRestarts has the plan tell what becomes of the services that use the packages' files.
+func (k *work) planRestarts(services []restart.Service) {
+	restarts, spared := k.sortServices(services)
+	k.turn.Units = restarts
+	for _, s := range spared {
+		k.turn.Upgrade.NotRestarted = append(k.turn.Upgrade.NotRestarted, port.NotRestarted{Unit: s.Name, Reason: s.Why})
+	}
+}
+
+// reportServices gives the report what became of services, in place of what the plan expected. restarted has the others that were
+// started in the step: by a package's script, or by the way back.
 func (k *work) reportServices(t *port.Turn, services []restart.Service, restarted []string, failed map[string]error) {
-	done := k.unitEffects(slices.DeleteFunc(slices.Clone(services), func(s restart.Service) bool { return failed[s.Unit] != nil }))
-	for _, planned := range t.Planned.Units {
+	done, spared := k.sortServices(slices.DeleteFunc(slices.Clone(services), func(s restart.Service) bool { return failed[s.Unit] != nil }))
+	for _, s := range spared {
+		t.Remains = append(t.Remains, port.Remain{Name: s.Name, Why: "not restarted: " + s.Why + "; restart it yourself, or reboot"})
+	}
+	for _, planned := range k.turn.Units {
 		isTold := slices.ContainsFunc(done, func(e port.UnitEffect) bool { return e.Unit == planned.Unit })
-		if planned.Do == "stop" || (planned.Do == "start" && failed[planned.Unit] == nil) {
+		isStarted := k.wish.Back && slices.Contains(restarted, planned.Unit) && failed[planned.Unit] == nil
+		if planned.Do == "stop" || isStarted {
 			done = append(done, planned)
-		} else if !isTold && slices.Contains(restarted, planned.Unit) {
+		} else if !isTold && !k.wish.Back && slices.Contains(restarted, planned.Unit) {
 			planned.Do, planned.Done = "restart", "restarted by its package"
 			done = append(done, planned)
 		}
@@ -59,48 +96,102 @@ func (r *restorer) affected(areReplaced bool) restart.Query {
 	return q
 }
 
-// toStart lists the services that ran before the step and have to be started again. After a step that stood for a while, a person
-// may have stopped one on purpose: only those that failed or had lost their unit count then.
-func (r *restorer) toStart(ctx context.Context, hasStood bool) ([]string, error) {
-	if !r.w.Host.Systemd() {
+// stopUnits stops the units whose files go, and reports whether there were any. A socket may start one again at once; revive
+// sees to that.
+func (r *restorer) stopUnits(ctx context.Context) (_ bool, err error) {
+	if r.stopped, err = r.undo.Running(ctx, r.w); err != nil || len(r.stopped) == 0 {
+		return false, err
+	}
+	if err := systemd.Change(ctx, r.w, append([]string{"stop", "--"}, r.stopped...)...); err != nil {
+		return false, fmt.Errorf("stop %s: %w", port.AndList(r.stopped), err)
+	}
+	return true, nil
+}
+
+// downSince returns the units that ran before a step, do not run now, and would run by themselves: in the same boot, or since
+// they are enabled.
+func (r *Record) downSince(ctx context.Context, w *port.World) ([]*systemd.Unit, error) {
+	if !w.Host.Systemd() {
 		return nil, nil
 	}
-	units, err := systemd.Show(ctx, r.w.Host, r.Ran)
-	var ids []string
-	for _, u := range units {
+	units, err := systemd.Show(ctx, w.Host, r.Ran)
+	return slices.DeleteFunc(units, func(u *systemd.Unit) bool {
+		isJob := u.Type == "oneshot" && !u.RemainAfterExit
+		wouldRun := r.Boot == host.BootID() || u.File == "enabled" || !u.Known()
+		isStarting := u.Changing() && !u.Loops()
+		return u.Running() || isStarting || isJob || !wouldRun || u.RefuseStart || u.Load == "masked"
+	}), err
+}
+
+// toStart lists the units that ran before the step and have to be started again. After a step that stood for a while, a person may
+// have stopped one on purpose: only those that failed or had lost their unit count then. A unit that golem stops may have
+// another file to run by, like an init script.
+func (r *restorer) toStart(ctx context.Context) ([]string, error) {
+	down, err := r.downSince(ctx, r.w)
+	ids := slices.DeleteFunc(slices.Clone(r.stopped), func(id string) bool { return !slices.Contains(r.Ran, id) })
+	for _, u := range down {
 		isReturning := slices.ContainsFunc(r.undo.Paths, func(p changeset.Path) bool {
 			return p.Before.Type == host.Absent && path.Base(string(p.Path)) == u.Name
 		})
 		isBroken := u.Active == "failed" || u.Loops()
-		isLasting := u.Type != "oneshot" && (isReturning || strings.HasPrefix(u.File, "enabled") || r.Boot == host.BootID())
-		if isLasting && !u.Running() && (isReturning || isBroken || (!hasStood && u.Known() && u.Load != "masked")) {
+		if (isReturning || isBroken || (!r.isWhole && u.Known())) && !slices.Contains(ids, u.Name) {
 			ids = append(ids, u.Name)
 		}
 	}
 	return ids, err
 }
 
-// revive has the services run the restored files. It returns those that needed a restart, and the errors of those that are down.
+// revive has the services run the restored files, and starts some units. It returns the services that needed a restart, and the
+// errors of those that are down.
 func (r *restorer) revive(ctx context.Context, starts []string) (services []restart.Service, failed map[string]error, err error) {
 	w := r.w
 	if err := systemd.RereadFiles(ctx, w); err != nil {
 		return nil, nil, err
 	}
-	if services, err = restart.Find(ctx, w.Host, r.affected(true)); err != nil {
+	gone := slices.DeleteFunc(slices.Clone(r.stopped), func(id string) bool { return slices.Contains(starts, id) })
+	again, err := changeset.RunningUnits(ctx, w, gone)
+	if err == nil {
+		err = errors.Join(systemd.Stop(ctx, w, again...), changeset.ForgetFailures(ctx, w, gone))
+	}
+	if err == nil {
+		services, err = restart.Find(ctx, w.Host, r.affected(true))
+	}
+	if err != nil {
 		return nil, nil, err
 	}
-	if failed, err = restart.All(ctx, w, services); err != nil {
+	services = slices.DeleteFunc(services, func(s restart.Service) bool { return slices.Contains(starts, s.Unit) })
+	failed = map[string]error{}
+	notRestarted, err := restart.All(ctx, w, services)
+	if maps.Copy(failed, notRestarted); err != nil {
 		return nil, nil, err
 	}
-	if err := changeset.ForgetFailures(ctx, w, starts); err != nil { // systemd may refuse to start them so soon again
-		return nil, nil, err
-	}
-	notStarted, err := restart.Together(ctx, w, "restart", starts)
-	if failed == nil {
-		return services, notStarted, err
-	}
+	notStarted, err := startAnew(ctx, w, starts)
 	maps.Copy(failed, notStarted)
 	return services, failed, err
+}
+
+// startAnew starts units, also those that have failed too often for systemd. It returns the errors of those that are down.
+func startAnew(ctx context.Context, w *port.World, ids []string) (map[string]error, error) {
+	if err := changeset.ForgetFailures(ctx, w, ids); err != nil {
+		return nil, err
+	}
+	return restart.Together(ctx, w, "restart", ids)
+}
+
+// startStopped starts the units that a step had stopped before it changed any file.
+func (r *Record) startStopped(ctx context.Context, w *port.World) error {
+	down, err := r.downSince(ctx, w)
+	if err != nil {
+		return err
+	}
+	var ids []string
+	for _, u := range down {
+		if u.Known() {
+			ids = append(ids, u.Name)
+		}
+	}
+	failed, err := startAnew(ctx, w, ids)
+	return errors.Join(append(slices.Collect(maps.Values(failed)), err)...)
 }
 
 // askForReboot makes the host want a reboot for some packages, as Debian's packages do.

@@ -55,7 +55,7 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 		return err
 	}
 	services, err := restart.Find(ctx, w.Host, restart.Query{Files: files})
-	k.turn.Units = k.unitEffects(services)
+	k.planRestarts(services)
 	return err
 }
 
@@ -140,23 +140,4 @@ func (k *work) shippedFiles(h *host.Host, db *dpkg.Database) ([]string, error) {
 	}
 	slices.Sort(files)
 	return files, nil
-}
-
-// unitEffects tells what becomes of the services that use the packages' files.
-func (k *work) unitEffects(services []restart.Service) (all []port.UnitEffect) {
-	for _, s := range services {
-		e := port.UnitEffect{Do: "restart", Unit: s.Unit, Key: k.turn.Changes[0].Key, Reason: "it uses " + host.Quoted(s.File)}
-		if s.File == "" {
-			e.Reason = "it started with the version that goes"
-		}
-		switch {
-		case s.IsManager():
-			e.Unit, e.Reason = "systemd", e.Reason+", and executes itself anew"
-		case s.Spared != "":
-			e.Do, e.Reason = "forget", e.Reason+", but "+s.Spared
-			e.Done = "not restarted: " + e.Reason + "; restart it yourself, or reboot"
-		}
-		all = append(all, e)
-	}
-	return all
 }
