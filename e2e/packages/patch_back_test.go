@@ -183,13 +183,12 @@ func testWayBackOfUnits(t *testing.T, m *machine.Machine) {
 	runsVersion(m, "old", "1")
 	patch(m, 0, "--full")
 	runsVersion(m, "next", "1")
-	m.Must("rm", "/run/next.version")
 
 	// The way back fails after it has stopped a unit.
 	m.Write("/etc/systemd/system/next.service.d/freeze.conf", "[Service]\nExecStopPost=/bin/mount -o remount,bind,ro /usr/bin\n")
 	m.Sh("mount --bind /usr/bin /usr/bin; systemctl daemon-reload")
-	unpatch(m, 3)
-	runsVersion(m, "next", "1")
+	harness.SaysAll(t, unpatch(m, 3), "read-only file system", "its changes were undone")
+	m.Is("next.service active")
 	m.Sh("umount -l /usr/bin; rm -r /etc/systemd/system/next.service.d; systemctl daemon-reload")
 
 	harness.SaysAll(t, unpatch(m, 0), "stop next.service it came with the upgrade", "start old.service it ran before the upgrade")

@@ -289,7 +289,11 @@ func (r *restorer) clearTemps(keep swap.Keeper) error {
 	b := swap.NewBatch(r.w.Host, r.w.Blobs, keep, 0)
 	defer b.Close()
 	for _, c := range slices.Concat(r.log.Changes, r.log.Others) {
-		if err := b.ClearStale(c.Path, swap.TempNameOf(c.Path)); err != nil {
+		temp := swap.TempNameOf(c.Path)
+		if _, err := lstat(r.w.Host, path.Join(path.Dir(c.Path), temp)); err != nil {
+			continue // a disk that is read-only refuses to remove even what is not there
+		}
+		if err := b.ClearStale(c.Path, temp); err != nil {
 			return err
 		}
 	}
