@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"golem/reconcilers/host"
 )
@@ -29,39 +30,43 @@ const (
 	AccountBackup                   // an account file before its last change; only its owner and mode are a captured command's change
 )
 
-// table gives paths, and all that lies below them, their classes.
-var table = []struct {
+// A row gives paths, and all that lies below them, their classes.
+type row struct {
 	class Class
 	paths []string
-}{
-	{Cache, []string{"/run", "/var/lib/apt/lists"}},
-	{Cache | KeepsNoUser, []string{"/var/cache"}},
-	{Log | KeepsNoUser, []string{"/var/log"}},
-	{SystemRuntime, join("/run/", "systemd udev dbus user log credentials", "")},
-	{Temp, []string{"/tmp", "/var/tmp"}},
-	{ToolOwned | ToolNotes | PackageState, []string{"/var/lib/dpkg"}},
-	{ToolOwned | PackageState, []string{"/etc/alternatives"}},
-	{ToolNotes | PackageState, []string{"/var/lib/ucf"}},
-	{ToolNotes, []string{"/var/lib/systemd", "/var/lib/pam"}},
-	{ToolWritten, append(join("/var/lib/dpkg/", "alternatives triggers available arch", ""), "/var/cache/debconf", "/var/lib/pam")},
-	{ToolWritten, join("/etc/pam.d/common-", "account auth password session session-noninteractive", "")},
-	{PackageState, []string{"/var/lib/systemd/deb-systemd-helper-enabled"}},
-	{ToolOwned | LibraryCache, []string{"/etc/ld.so.cache", "/var/cache/ldconfig"}},
-	{ToolOwned | NotLive | AptOutput, []string{"/var/cache/apt"}},
-	{ToolOwned | NotLive, []string{"/var/log/journal"}},
-	{ToolOwned | AptOutput, []string{"/var/log/apt", "/var/log/dpkg.log", "/var/log/alternatives.log"}},
-	{ToolOwned, []string{"/var/lib/apt", "/var/cache/debconf", "/etc/ld.so.cache~", "/run/utmp"}},
-	{ToolOwned, join("/var/log/", "lastlog faillog tallylog wtmp btmp", "")},
-	{ToolOwned, join("/var/lib/ucf/", "hashfile registry", ".0 .1 .2 .3 .4 .5 .6 .7")},
-	{ToolOwned, join("/etc/", accountFiles, "+ .lock")},
-	{ToolOwned | AccountBackup, join("/etc/", accountFiles, "-")},
-	{ToolOwned | Scrap, []string{"/etc/.pwd.lock", "/run/systemd"}},
-	{Scrap, []string{"/var/cache/man", "/var/cache/debconf/tmp.ci", "/var/log/apt/eipp.log.xz"}},
-	{Scrap, join("/var/cache/apt/", "pkgcache.bin srcpkgcache.bin archives/lock archives/partial", "")},
-	{Scrap, join("/var/lib/apt/lists/", "lock partial auxfiles", "")},
-	{Scrap, join("/var/lib/dpkg/", "lock lock-frontend triggers/Lock", "")},
-	{Scrap, join("/run/", "user log credentials sudo", "")},
 }
+
+var table = sync.OnceValue(func() []row {
+	return []row{
+		{Cache, []string{"/run", "/var/lib/apt/lists"}},
+		{Cache | KeepsNoUser, []string{"/var/cache"}},
+		{Log | KeepsNoUser, []string{"/var/log"}},
+		{SystemRuntime, join("/run/", "systemd udev dbus user log credentials", "")},
+		{Temp, []string{"/tmp", "/var/tmp"}},
+		{ToolOwned | ToolNotes | PackageState, []string{"/var/lib/dpkg"}},
+		{ToolOwned | PackageState, []string{"/etc/alternatives"}},
+		{ToolNotes | PackageState, []string{"/var/lib/ucf"}},
+		{ToolNotes, []string{"/var/lib/systemd", "/var/lib/pam"}},
+		{ToolWritten, append(join("/var/lib/dpkg/", "alternatives triggers available arch", ""), "/var/cache/debconf", "/var/lib/pam")},
+		{ToolWritten, join("/etc/pam.d/common-", "account auth password session session-noninteractive", "")},
+		{PackageState, []string{"/var/lib/systemd/deb-systemd-helper-enabled"}},
+		{ToolOwned | LibraryCache, []string{"/etc/ld.so.cache", "/var/cache/ldconfig"}},
+		{ToolOwned | NotLive | AptOutput, []string{"/var/cache/apt"}},
+		{ToolOwned | NotLive, []string{"/var/log/journal"}},
+		{ToolOwned | AptOutput, []string{"/var/log/apt", "/var/log/dpkg.log", "/var/log/alternatives.log"}},
+		{ToolOwned, []string{"/var/lib/apt", "/var/cache/debconf", "/etc/ld.so.cache~", "/run/utmp"}},
+		{ToolOwned, join("/var/log/", "lastlog faillog tallylog wtmp btmp", "")},
+		{ToolOwned, join("/var/lib/ucf/", "hashfile registry", ".0 .1 .2 .3 .4 .5 .6 .7")},
+		{ToolOwned, join("/etc/", accountFiles, "+ .lock")},
+		{ToolOwned | AccountBackup, join("/etc/", accountFiles, "-")},
+		{ToolOwned | Scrap, []string{"/etc/.pwd.lock", "/run/systemd"}},
+		{Scrap, []string{"/var/cache/man", "/var/cache/debconf/tmp.ci", "/var/log/apt/eipp.log.xz"}},
+		{Scrap, join("/var/cache/apt/", "pkgcache.bin srcpkgcache.bin archives/lock archives/partial", "")},
+		{Scrap, join("/var/lib/apt/lists/", "lock partial auxfiles", "")},
+		{Scrap, join("/var/lib/dpkg/", "lock lock-frontend triggers/Lock", "")},
+		{Scrap, join("/run/", "user log credentials sudo", "")},
+	}
+})
 
 const accountFiles = "passwd group shadow gshadow subuid subgid"
 
@@ -78,7 +83,7 @@ func join(dir, names, suffixes string) (paths []string) {
 // Has reports whether a path is in one of the columns, or lies below one that is.
 func (c Class) Has(at string) bool {
 	holds := func(top string) bool { return at == top || host.Beneath(at, top) }
-	for _, r := range table {
+	for _, r := range table() {
 		if r.class&c != 0 && slices.ContainsFunc(r.paths, holds) {
 			return true
 		}
@@ -88,7 +93,7 @@ func (c Class) Has(at string) bool {
 
 // Paths lists the paths in the columns.
 func (c Class) Paths() (paths []string) {
-	for _, r := range table {
+	for _, r := range table() {
 		if r.class&c != 0 {
 			paths = append(paths, r.paths...)
 		}
