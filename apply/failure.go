@@ -19,7 +19,7 @@ import (
 // steps of earlier batches, failed those of the batch that failed.
 func (e *engine) endFailed(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
 	e.endSharedWatch()
-	if (leaf.Policy.OnExhaust == "keep" && ctx.Err() == nil) || mustStay(done) {
+	if (leaf.Policy.OnExhaust == "keep" && ctx.Err() == nil) || mustStay(done, failure) {
 		return e.keepLeaf(ctx, leaf, batch, done, failed, failure)
 	}
 	steps := append(done, failed...)
@@ -58,8 +58,8 @@ func (e *engine) endFailed(ctx context.Context, leaf *plan.Leaf, batch []*port.T
 }
 
 // mustStay reports whether one of some finished steps must not be undone unasked.
-func mustStay(done []*state.Step) bool {
-	return slices.ContainsFunc(done, func(s *state.Step) bool { return reconcilers.WhyItStays(s) != nil })
+func mustStay(done []*state.Step, failure error) bool {
+	return errors.As(failure, new(*staysError)) || slices.ContainsFunc(done, func(s *state.Step) bool { return reconcilers.WhyItStays(s) != nil })
 }
 
 // fail reports and tells what stopped a leaf, or what went wrong afterwards.

@@ -331,6 +331,10 @@ func (r *Report) verdict(out *plan.Printer) string {
 	case RolledBack:
 		word, head = "Rolled back", out.Bad
 	}
+	isStuck := func(l *LeafReport) bool { return l.count(func(g GlyphReport) bool { return g.notUndone }) > 0 }
+	if r.Name == port.UpgradeLineage && slices.ContainsFunc(r.Leaves, isStuck) { // dpkg may have work left
+		word = "Not rolled back"
+	}
 	text := fmt.Sprintf("%s as revision %d in %s", word, r.Revision, plan.Seconds(r.Elapsed))
 	done, rest := did.Done(), did.Rest()
 	switch {

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -28,18 +30,19 @@ func upgradeIn(turns []*port.Turn) (*state.Step, *reconcilers.UpgradeRecord) {
 type healthGuard struct {
 	Options
 	before health
+	turn   *port.Turn
 }
 
-// guardHealth notes the host's health before a leaf that upgrades it. It returns nil for any other leaf.
+// guardHealth notes the host's health before a leaf that upgrades it, or rolls that back. It returns nil for any other leaf.
 func guardHealth(ctx context.Context, o Options, leaf *plan.Leaf) (*healthGuard, error) {
-	if _, upgrade := upgradeIn(leaf.Turns); upgrade == nil || upgrade.Back {
+	if _, upgrade := upgradeIn(leaf.Turns); upgrade == nil {
 		return nil, nil
 	}
 	before, err := readHealth(ctx, o.Journal, o.Host)
 	if err != nil {
 		return nil, fmt.Errorf("run the checks before the upgrade: %w", err)
 	}
-	return &healthGuard{o, before}, nil
+	return &healthGuard{o, before, leaf.Turns[0]}, nil
 }
 
 // compare returns an error if the host is worse than before. done are the leaf's steps.
@@ -47,22 +50,45 @@ func (g *healthGuard) compare(ctx context.Context, report *Report, leaf string, 
 	if g == nil || len(done) == 0 {
 		return nil
 	}
-	failures, passed, err := g.before.worse(ctx, g.Journal, g.Host, 0)
+	warmUp := time.Duration(0)
+	if len(g.turn.Units) > 0 {
+		warmUp = warmUpTime
+	}
+	failures, passed, err := g.expected().worse(ctx, g.Journal, g.Host, warmUp)
 	if err != nil {
 		return err
 	}
 	report.leaf(leaf).held += passed
 	if n := len(g.before.Failing); n > 0 {
-		report.Notes = append(report.Notes, plan.Count(n, "check", "checks")+" failed before the upgrade, and did not count: golem check shows why.")
+		report.Notes = append(report.Notes, plan.Count(n, "check", "checks")+" failed before this run, and did not count: golem check shows why.")
 	}
 	if len(failures) == 0 {
 		return nil
 	}
 	worse := errors.New(strings.Join(failures, "\n"))
+	if g.turn.Upgrade.Back {
+		return &staysError{worse, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
+	}
 	if why := reconcilers.WhyItStays(done[0]); why != nil {
 		return &staysError{worse, why}
 	}
 	return port.WithHint(worse.Error(), "to find the package, upgrade some at a time: golem upgrade PACKAGE…, or --exclude PACKAGE")
+}
+
+// expected returns the health from before, with the successors of services. A way back may stop the services that the upgrade
+// brought.
+func (g *healthGuard) expected() health {
+	want := health{Failing: g.before.Failing}
+	for _, s := range g.before.Services {
+		isStopped := slices.ContainsFunc(g.turn.Units, func(e port.UnitEffect) bool { return e.Do == "stop" && e.Unit == s.Unit })
+		if next := g.turn.Upgrade.Successors[s.Unit]; next != "" {
+			s = checks.Service{Unit: next}
+		}
+		if !isStopped || !g.turn.Upgrade.Back {
+			want.Services = append(want.Services, s)
+		}
+	}
+	return want
 }
 
 // A staysError is a failure after which golem must not undo the leaf unasked.
@@ -97,7 +123,7 @@ func checkUpgradeUndone(o Options, p *plan.Plan) error {
 		}
 		for _, s := range steps {
 			was := reconcilers.UpgradeOf(s)
-			wasInterrupted := s.Detail == errInterrupted.Error() || s.Detail == context.Canceled.Error()
+			wasInterrupted := s.Detail == errInterrupted.Error() || strings.Contains(s.Detail, context.Canceled.Error())
 			switch {
 			case was == nil, wasInterrupted:
 			case was.Back:
@@ -108,7 +134,8 @@ func checkUpgradeUndone(o Options, p *plan.Plan) error {
 				}
 			case now.Repeats(*was, upgradedSince):
 				return port.WithHint(
-					fmt.Sprintf("upgrade: %s@%d had these versions and was rolled back, so an unattended run does not repeat it", rev.Lineage, rev.Number),
+					fmt.Sprintf("upgrade: %s@%d had these versions of %s and was rolled back, so an unattended run does not repeat it",
+						rev.Lineage, rev.Number, port.SomeNames(was.Names())),
 					"wait for newer versions, leave the bad package out with --exclude or apt-mark hold, or run golem upgrade at a terminal and answer yes")
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -127,7 +128,10 @@ func showChecks(out *plan.Printer, results []checkResult) error {
 	err := out.Table([]string{"OUTCOME", "SCROLL", "LEAF", "CHECK"}, rows, "")
 	for _, r := range results {
 		if r.Outcome == checkFailed {
-			err = errors.Join(err, out.Printf("\n"), out.Say("%s", plan.Printable(r.Leaf+": "+r.Cause)))
+			err = errors.Join(err, out.Printf("\n"))
+			for line := range strings.SplitSeq(r.Leaf+": "+r.Cause, "\n") { // a unit's log follows its failure
+				err = errors.Join(err, out.Say("%s", plan.Printable(line)))
+			}
 		}
 	}
 	verdict := out.Good("Passed") + ": " + plan.Count(count[checkPassed], "check", "checks") + "."

@@ -54,9 +54,6 @@ func checkUpgradeFlags(c *cli.Command) error {
 		return nil
 	}
 	refused := []string{"name", "var", "var-file", "destroy", "drift", "try", "out", "to"}
-	if isBack {
-		refused = append(refused, "target", "exclude")
-	}
 	for _, flag := range refused {
 		if c.IsSet(flag) {
 			return misuse(c, "--%s does not go with an upgrade, which is of the whole host and needs no scroll", flag)
@@ -65,8 +62,8 @@ func checkUpgradeFlags(c *cli.Command) error {
 	switch {
 	case c.IsSet("root"):
 		return misuse(c, "--root does not go with an upgrade: packages need a running host")
-	case isBack && c.Args().Present():
-		return misuse(c, "--upgrade rolls back the whole of the newest upgrade, and takes no argument")
+	case isBack && (c.Args().Present() || c.IsSet("target") || c.IsSet("exclude")):
+		return misuse(c, "--upgrade rolls back the whole of the newest upgrade, so it takes no argument, --target or --exclude")
 	case slices.Contains(slices.Concat(c.Args().Slice(), c.StringSlice("target"), c.StringSlice("exclude")), ""):
 		return misuse(c, "the name of a package is empty; perhaps a variable in it is not set")
 	}

@@ -22,7 +22,8 @@ type Recovery struct {
 	// Owed says that no run was interrupted: one that ended could not take these back.
 	Owed bool `json:"owed"`
 
-	others []string // the scrolls that could not, if none of it is this one's
+	isUpgrade bool     // the interrupted run was an upgrade of the host, or its rollback
+	others    []string // the scrolls that could not, if none of it is this one's
 }
 
 // elsewhere says that only other scrolls are concerned.
@@ -39,6 +40,9 @@ func (r *Recovery) sentence() string {
 	}
 	if r.Owed {
 		return fmt.Sprintf("An earlier run could not undo %s in %s. This run tries that again first.", what, strings.Join(r.Leaves, ", "))
+	}
+	if r.isUpgrade {
+		return fmt.Sprintf("The %s of %s was interrupted. This run first restores the packages from before it: %s.", r.Command, r.Started, joinKeys(r.Keys))
 	}
 	return fmt.Sprintf("The %s of %s was interrupted. This run first undoes what that left unfinished: %s in %s.",
 		r.Command, r.Started, what, strings.Join(r.Leaves, ", "))
@@ -63,7 +67,7 @@ func (m *maker) foresee() error {
 	dead, steps := m.snap.Dead, m.snap.Owed
 	told := &Recovery{Leaves: []string{}, Keys: []scrolls.Key{}, Owed: dead == nil}
 	if dead != nil {
-		told.Command, told.Started = dead.Run.Command, stamp(dead.Run.Started)
+		told.Command, told.Started, told.isUpgrade = dead.Run.Command, stamp(dead.Run.Started), dead.Run.Lineage == port.UpgradeLineage
 		steps = slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return s.Run == dead.Run.ID })
 		steps = append(steps, dead.Steps...)
 	} else if len(steps) == 0 {

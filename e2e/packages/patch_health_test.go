@@ -129,7 +129,7 @@ func testCheckThatFailedBefore(t *testing.T, m *machine.Machine) {
 	m.Declare(checksVersion)
 	m.Apply()
 	byHand(m, "install tool")
-	harness.Says(t, patch(m, 0), "1 check failed before the upgrade")
+	harness.Says(t, patch(m, 0), "1 check failed before this run")
 	m.Has("other=2")
 }
 

@@ -187,7 +187,7 @@ func testUpgradeKeepsConffiles(t *testing.T, m *machine.Machine) {
 	m.Write("/etc/tool", "mine\n")
 	m.Repo(inVersion("2", machine.Package{Name: "tool"}))
 	before := m.Print()
-	harness.SaysAll(t, patch(m, 0), "the edited /etc/tool stays", "the package's new one is /etc/tool.dpkg-dist")
+	harness.SaysAll(t, patch(m, 0), "The edited /etc/tool stays", "the package's new one is /etc/tool.dpkg-dist")
 	m.Holds("/etc/tool", "mine\n")
 	m.Holds("/etc/tool.dpkg-dist", "2")
 	unpatch(m, 0)

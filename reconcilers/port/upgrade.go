@@ -16,6 +16,8 @@ type Upgrade struct {
 	RebootFor    []string `json:"reboot_for"`
 	// Notes are sentences for the person who approves it.
 	Notes []string `json:"notes"`
+	// Successors has the service that runs in the place of one that went, once the upgrade is done.
+	Successors map[string]string `json:"-"`
 }
 
 // A KeptBack is a package that an upgrade leaves in its version.

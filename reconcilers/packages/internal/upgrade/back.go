@@ -30,7 +30,7 @@ func (k *work) openWayBack(w *port.World) (*restorer, error) {
 	if r == nil {
 		return nil, port.WithHint("its originals are gone: "+file, "restore that file from a backup, or have apt install the old versions")
 	}
-	for _, check := range []func() error{r.checkVersions, r.checkScrolls, r.checkRelations} {
+	for _, check := range []func() error{r.checkVersions, r.checkScrolls, r.checkRelations, r.checkFiles} {
 		if err := check(); err != nil {
 			return nil, err
 		}
@@ -70,7 +70,7 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 		return port.WithHint("none of its packages can be rolled back", "each is a boot loader, or was removed since")
 	}
 	if !k.turn.Upgrade.RebootLikely && r.rebootedFor() {
-		for _, name := range k.record.names() {
+		for _, name := range k.record.Names() {
 			k.expectReboot(name)
 		}
 	}
@@ -85,8 +85,8 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 		k.note("%s stays: %s.", left.Name, left.Why)
 	}
 	k.turn.BacksUp = r.undo.Backups()
-	for _, p := range r.overwritten {
-		k.turn.BacksUp = append(k.turn.BacksUp, port.KeptNote(string(p.Path), p.Before, "changed since the upgrade"))
+	for _, b := range r.backups {
+		k.turn.BacksUp = append(k.turn.BacksUp, port.KeptNote(string(b.Path.Path), b.Before, b.why))
 	}
 	for _, p := range r.undo.Paths {
 		k.sizes.old, k.sizes.new, k.sizes.paths = k.sizes.old+p.Before.Size, k.sizes.new+p.After.Size, k.sizes.paths+1
@@ -206,7 +206,7 @@ func Warn(ctx context.Context, w *port.World, r Record) (string, error) {
 	if err != nil || !runs {
 		return "", err
 	}
-	held := slices.DeleteFunc(r.names(), func(name string) bool { return !db.State(name).Installed() })
+	held := slices.DeleteFunc(r.Names(), func(name string) bool { return !db.State(name).Installed() })
 	const most = 5
 	if len(held) > most {
 		held = []string{"PACKAGE…"}

@@ -7,7 +7,7 @@
 //   - choose.go asks apt what to upgrade, within the scrolls' limits (declared.go). turn.go tells that, with the risks of risks.go. room.go
 //     checks the disks, and enact.go runs apt under package watch, while progress.go tells how far it is.
 //   - back.go plans and carries out the way back, unless obstacles.go refuses it. undo.go undoes either step.
-//   - restore.go works out which files come back, and status.go which of dpkg's entries. regenerate.go has tools make anew what
+//   - restore.go puts the files back. paths.go and data.go work out which, and status.go which of dpkg's entries. regenerate.go has tools make anew what
 //     others have changed since, and services.go restarts what runs.
 //
 // What always holds:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -90,7 +91,9 @@ func (k *work) upgrade(ctx context.Context, w *port.World, t *port.Turn) error {
 	if err := k.verify(ctx, w); err != nil {
 		return err
 	}
-	k.nameNewConffiles(w.Host, t, db, began)
+	if err := k.reportSideEffects(ctx, w, t, db); err != nil {
+		return err
+	}
 	services, err := restart.Find(ctx, w.Host, restart.Query{Files: files, AreReplaced: true})
 	if err != nil {
 		return err
@@ -104,7 +107,14 @@ func (k *work) upgrade(ctx context.Context, w *port.World, t *port.Turn) error {
 	if kept.Restarted, err = restartedSince(w.Host, began); err != nil {
 		return err
 	}
+	diversions, err := dpkg.ReadDiversions(w.Host)
+	for _, d := range diversions {
+		kept.Diverted = append(kept.Diverted, d.Path)
+	}
 	k.reportServices(t, services, kept.Restarted, failed)
+	if err := errors.Join(err, k.findSuccessors(w.Host, kept.Restarted)); err != nil {
+		return err
+	}
 	return k.keep(w, t, kept)
 }
 
@@ -113,11 +123,13 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 	defer k.bePatient(w)()
 	defer w.Host.ForgetNames()
 	defer k.showProgress(w.Host)()
-	infos, err := infoFiles(w.Host, db, k.record.names())
+	infos, err := infoFiles(w.Host, db, k.record.Names())
 	if err != nil {
 		return err
 	}
-	ahead := slices.Concat([]string{dpkg.StatusFile}, infos, files)
+	// A configuration file is recorded only if dpkg or a script changes it: a person may edit it meanwhile.
+	conffiles := k.conffiles(w.Host, db)
+	ahead := slices.DeleteFunc(slices.Concat([]string{dpkg.StatusFile}, infos, files), func(at string) bool { return conffiles[at] })
 	err = apt.New(ctx, w, func(c host.Command) (host.Output, error) {
 		if err := k.checkUnmoved(ctx, w); err != nil { // golem may have waited for another apt
 			return host.Output{}, err
@@ -186,18 +198,37 @@ func (k *work) verify(ctx context.Context, w *port.World) error {
 	return nil
 }
 
-// nameNewConffiles has the report name the configuration files that dpkg put beside edited ones.
-func (k *work) nameNewConffiles(h *host.Host, t *port.Turn, before *dpkg.Database, began int64) {
-	dirs := h.NewDirs()
-	defer dirs.Close()
-	for _, p := range k.record.Packages {
-		for _, file := range before.Packages[p.Name].ConffilePaths() {
-			n, err := h.Observe(dirs, dpkg.RealPath(h, file)+distSuffix, 0)
-			if err == nil && n.Type == host.File && n.Changed >= began {
-				t.Remains = append(t.Remains, port.Remain{Name: file, Why: "it was edited; the package's new one is " + host.Quoted(file+distSuffix)})
-			}
+// reportSideEffects has the report name what no plan can know: new configuration files beside edited ones, edited ones that a
+// script has moved, and packages that dpkg dropped.
+func (k *work) reportSideEffects(ctx context.Context, w *port.World, t *port.Turn, before *dpkg.Database) error {
+	name := func(what, why string) { t.Remains = append(t.Remains, port.Remain{Name: what, Why: why}) }
+	log, err := watch.Read(w.Host, stepLog(w.Host, t.Step.ID))
+	if err != nil {
+		return err
+	}
+	for _, c := range log.Changes {
+		if suffix := path.Ext(c.Path); c.After.Type == host.File && (suffix == distSuffix || suffix == ".ucf-dist") {
+			name(strings.TrimSuffix(c.Path, suffix), "it stays as you have it; the package's new one is "+host.Quoted(c.Path))
 		}
 	}
+	for _, file := range k.edited {
+		if _, err := lstat(w.Host, file); host.NoDir(err) {
+			name(file, "it was edited, and its package has moved it to a new place, or to "+host.Quoted(file+".dpkg-bak"))
+		}
+	}
+	if len(log.Gaps) > 0 {
+		name("the way back", "it is not whole: "+log.Gaps[0])
+	}
+	after, err := apt.ReadDpkg(ctx, w.Host)
+	if err != nil {
+		return err
+	}
+	for _, gone := range before.Installed() {
+		if !after.State(gone).Installed() && !slices.Contains(k.record.Names(), gone) {
+			name(gone, "dpkg has dropped this package, since others have taken all its files")
+		}
+	}
+	return nil
 }
 
 // keep records an upgrade for its way back, and drops the originals of the oldest ones.

@@ -1,7 +1,9 @@
 package upgrade
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -24,11 +26,47 @@ func (r *restorer) checkVersions() error {
 		case p.To == "":
 			return port.WithHint(fmt.Sprintf("%s was installed again since, as %s", p.Name, version), "remove it first")
 		default:
-			return port.WithHint(fmt.Sprintf("%s was upgraded again since, from %s to %s", p.Name, p.To, version),
-				fmt.Sprintf("golem rolls back only what it left; apt-get install %s restores that, if an archive has it", p.pinned()))
+			return otherVersion(p, version)
 		}
 	}
 	return nil
+}
+
+// otherVersion says that a package has got another version since the step.
+func otherVersion(p Package, version string) error {
+	how := "upgraded again"
+	if dpkg.CompareVersions(version, p.To) < 0 {
+		how = "downgraded"
+	}
+	return port.WithHint(fmt.Sprintf("%s was %s since, from %s to %s", p.Name, how, p.To, version),
+		fmt.Sprintf("golem rolls back only what it left; apt-get install %s restores that, if an archive has it", p.pinned()))
+}
+
+// checkFiles refuses a way back if another package has a file of an old version now, and does not declare that it replaces it.
+func (r *restorer) checkFiles() error {
+	for _, name := range slices.Sorted(maps.Keys(r.back)) {
+		taken, old := r.takenFrom(name), r.status.before.Package(name)
+		for _, at := range slices.Sorted(maps.Keys(taken)) {
+			if !slices.ContainsFunc(r.db.Packages[taken[at]].Replaces, old.Satisfies) {
+				return port.WithHint(fmt.Sprintf("%s has %s now, and so has the old %s", taken[at], host.Quoted(at), name), "remove "+taken[at]+" first")
+			}
+		}
+	}
+	return nil
+}
+
+// checkOvertaken says why an undo would break what others have done with packages since the step stopped; nil if it would not.
+func (r *restorer) checkOvertaken() error {
+	for _, p := range r.Packages {
+		is := r.db.State(p.Name)
+		if r.back[p.Name] && is.HasFiles() && is.Version != p.From && is.Version != p.To {
+			return otherVersion(p, is.Version)
+		}
+	}
+	if !r.cameSince() {
+		return nil
+	}
+	return cmp.Or(r.checkRelations(), r.checkFiles())
 }
 
 // checkRelations refuses a way back after which a package would lack a dependency, or conflict with another.
@@ -110,7 +148,8 @@ func (r *restorer) cameSince() bool {
 	for _, entries := range []dpkg.Entries{r.status.before, r.status.now} {
 		for name := range entries {
 			was, is := r.status.before.Package(name), r.db.State(name)
-			if !r.back[name] && was.InstalledVersion() != is.InstalledVersion() {
+			isOthers := !r.back[name] && !r.stay[name]
+			if isOthers && (was.HasFiles() != is.HasFiles() || was.Version != is.Version) {
 				return true
 			}
 		}

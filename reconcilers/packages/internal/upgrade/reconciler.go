@@ -88,7 +88,11 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, _ []*scr
 	if wish.Back {
 		return nil
 	}
-	return client.Update()
+	err = client.Update()
+	if err != nil && port.HintOf(err) == "" && ctx.Err() == nil {
+		return port.WithHint(err.Error(), "nothing was changed; run it again once the mirror answers, or mend apt's sources")
+	}
+	return err
 }
 
 // verb begins the errors of a wish.
@@ -110,6 +114,8 @@ type work struct {
 	record Record
 	call   apt.Upgrade
 	sizes  sizes
+	edited []string            // the configuration files that are not as shipped
+	units  map[string][]string // of each package, before the upgrade
 	// undone is the upgrade that a way back takes back.
 	undone Record
 	// turn is the turn as Locate worked it out. An error there is no mistake in a scroll.

@@ -29,7 +29,9 @@ type Record struct {
 	// Boot is the boot in which the step began, and Ran are the units that ran then.
 	Boot string   `json:"boot,omitempty"`
 	Ran  []string `json:"ran,omitempty"`
-	// Restarted are the services that were restarted in the step. Only the ledger has them, and At, the step's time in seconds.
+	// Only the ledger has what follows: the services that the step restarted, the paths that were diverted after it, and its time
+	// in seconds.
+	Diverted  []string `json:"diverted,omitempty"`
 	Restarted []string `json:"restarted,omitempty"`
 	At        int64    `json:"at,omitempty"`
 }
@@ -75,7 +77,8 @@ func (p Package) change() port.Change {
 	return c
 }
 
-func (r *Record) names() []string {
+// Names lists the packages.
+func (r *Record) Names() []string {
 	all := make([]string, len(r.Packages))
 	for i, p := range r.Packages {
 		all[i] = p.Name

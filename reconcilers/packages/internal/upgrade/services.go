@@ -12,6 +12,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/restart"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
@@ -213,4 +214,45 @@ func askForReboot(h *host.Host, packages []string) error {
 		}
 	}
 	return nil
+}
+
+// unitsOf returns the services that each of some packages ships, except templates.
+func unitsOf(h *host.Host, db *dpkg.Database, packages []string) (map[string][]string, error) {
+	shipment, err := db.ReadShipment(h, packages)
+	all := map[string][]string{}
+	for name, paths := range shipment.Paths {
+		for _, file := range changeset.UnitFiles(paths) {
+			if unit := path.Base(file); path.Ext(unit) == ".service" && !strings.Contains(unit, "@.") {
+				all[name] = append(all[name], unit)
+			}
+		}
+	}
+	return all, err
+}
+
+// findSuccessors notes the new service that runs in the place of each one that went: its package is the same, or replaces that.
+func (k *work) findSuccessors(h *host.Host, started []string) error {
+	entries, _, err := dpkg.ReadEntries(h, k.record.Native)
+	if err != nil {
+		return err
+	}
+	db := entries.Database(k.record.Native)
+	now, err := unitsOf(h, db, k.record.Names())
+	before, after := slices.Concat(slices.Collect(maps.Values(k.units))...), slices.Concat(slices.Collect(maps.Values(now))...)
+	k.turn.Upgrade.Successors = map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(now)) {
+		at := slices.IndexFunc(now[name], func(unit string) bool { return slices.Contains(started, unit) && !slices.Contains(before, unit) })
+		if at < 0 {
+			continue
+		}
+		p := db.Packages[name]
+		for _, replaced := range slices.Concat(p.Replaces, p.Provides, []dpkg.Relation{{Name: name}}) {
+			for _, unit := range k.units[replaced.Name] {
+				if !slices.Contains(after, unit) {
+					k.turn.Upgrade.Successors[unit] = now[name][at]
+				}
+			}
+		}
+	}
+	return err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/restart"
 	"golem/reconcilers/internal/watch"
@@ -54,8 +55,56 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 	if err := k.checkRoom(w.Host); err != nil {
 		return err
 	}
+	k.tellOverwritten(w, c.db, files)
+	return k.planUnits(ctx, w, c.db, files)
+}
+
+// tellOverwritten names the files that a scroll manages and that dpkg replaces.
+func (k *work) tellOverwritten(w *port.World, db *dpkg.Database, files []string) {
+	conffiles := k.conffiles(w.Host, db)
+	managed := slices.DeleteFunc(slices.Clone(files), func(at string) bool { return !w.HasPathRecord(at) || conffiles[at] })
+	if len(managed) > 0 {
+		k.note("A scroll manages %s, which dpkg overwrites. Its next apply repairs that.", port.SomeNames(managed))
+	}
+}
+
+// conffiles returns the real paths of the packages' configuration files.
+func (k *work) conffiles(h *host.Host, db *dpkg.Database) map[string]bool {
+	all := map[string]bool{}
+	for _, p := range k.record.Packages {
+		for _, at := range db.Packages[p.Name].ConffilePaths() {
+			all[dpkg.RealPath(h, at)] = true
+		}
+	}
+	return all
+}
+
+// planUnits tells which services restart, and which go with their packages.
+func (k *work) planUnits(ctx context.Context, w *port.World, db *dpkg.Database, files []string) (err error) {
+	if w.Host.UID != 0 {
+		k.note("Only root sees all the services that will restart.")
+	}
+	if k.units, err = unitsOf(w.Host, db, k.record.Names()); err != nil {
+		return err
+	}
+	var going []string
+	for _, p := range k.record.Packages {
+		if p.To == "" {
+			going = append(going, k.units[p.Name]...)
+		}
+	}
+	stops, err := changeset.RunningUnits(ctx, w, going)
+	if err != nil {
+		return err
+	}
 	services, err := restart.Find(ctx, w.Host, restart.Query{Files: files})
-	k.planRestarts(services)
+	k.planRestarts(slices.DeleteFunc(services, func(s restart.Service) bool { return slices.Contains(stops, s.Unit) }))
+	for _, unit := range stops {
+		k.turn.Units = append(k.turn.Units, port.UnitEffect{
+			Do: "stop", Unit: unit, Key: k.turn.Changes[0].Key, Done: "stopped: its package is removed",
+			Reason: "its package goes; unless it is disabled or has a successor, that fails the upgrade",
+		})
+	}
 	return err
 }
 
@@ -71,8 +120,9 @@ func (k *work) tell(w *port.World, c *chooser, p Package) (port.Change, error) {
 			return change, err
 		}
 		for _, file := range edited {
-			change.AddNote(fmt.Sprintf("the edited %[1]s stays, and a new one comes as %[1]s%[2]s", host.Quoted(file), distSuffix))
+			k.note("The edited %[1]s stays. If %[2]s brings a new one, that comes as %[1]s%[3]s.", host.Quoted(file), p.Name, distSuffix)
 		}
+		k.edited = append(k.edited, edited...)
 	}
 	if isBootLoader(p.Name) {
 		change.Irreversible = append(change.Irreversible, "a boot loader is never rolled back")
@@ -112,8 +162,11 @@ const distSuffix = ".dpkg-dist"
 func editedConffiles(h *host.Host, p *dpkg.Package) (all []string, err error) {
 	for _, c := range p.Conffiles {
 		n, err := lstat(h, dpkg.RealPath(h, c.Path))
+		if err == nil && !n.Mode().IsRegular() {
+			all = append(all, c.Path)
+		}
 		if err != nil || !n.Mode().IsRegular() {
-			continue // dpkg asks nothing about one that is gone
+			continue // one that was deleted stays away
 		}
 		sum, err := dpkg.MD5(h, dpkg.RealPath(h, c.Path))
 		if err != nil && !errors.Is(err, fs.ErrPermission) {
@@ -128,7 +181,7 @@ func editedConffiles(h *host.Host, p *dpkg.Package) (all []string, err error) {
 
 // shippedFiles lists the real paths that the packages have now, without directories.
 func (k *work) shippedFiles(h *host.Host, db *dpkg.Database) ([]string, error) {
-	shipment, err := db.ReadShipment(h, k.record.names())
+	shipment, err := db.ReadShipment(h, k.record.Names())
 	if err != nil {
 		return nil, err
 	}

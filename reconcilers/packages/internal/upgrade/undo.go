@@ -16,7 +16,14 @@ import (
 // Undo implements port.Reconciler, for an upgrade and for a way back.
 func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	defer w.Forget()
-	ctx = context.WithoutCancel(ctx)
+	err := undo(context.WithoutCancel(ctx), w, store, s)
+	if err == nil || port.HintOf(err) != "" {
+		return err
+	}
+	return port.WithHint(err.Error(), "dpkg may have work left; mend the cause, then run golem recover")
+}
+
+func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	record, err := RecordOf(s)
 	if err == nil {
 		err = returnLogs(w.Host, s.ID)
@@ -30,6 +37,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	case s.Status == state.Done && !hasLog(stepLog(w.Host, s.ID)):
 		return errors.New("its originals are gone")
 	}
+	var overtaken error
 	r, err := underLock(ctx, w.Host, func() (*restorer, error) {
 		r, err := openRestorer(w, record, stepLog(w.Host, s.ID), false)
 		if err != nil || r == nil {
@@ -39,39 +47,79 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 		if err := errors.Join(r.prepareUndo(s), r.clearTemps(keep)); err != nil {
 			return nil, err
 		}
+		if overtaken = r.checkOvertaken(); overtaken != nil {
+			return r, nil
+		}
 		if err := r.plan(ctx, true); err != nil {
 			return nil, err
 		}
 		return r, r.put(ctx, keep)
 	})
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
-	}
-	if r == nil {
+	case r == nil:
 		return record.startStopped(ctx, w)
+	case overtaken != nil:
+		s.Stays = "the packages stay as dpkg has them, since somebody has gone on from there: " + overtaken.Error()
+		return nil
 	}
+	s.Stays, err = r.finishUndo(ctx)
+	return err
+}
+
+// finishUndo does all that follows the files of an undo. It tells what stays; "" for nothing.
+func (r *restorer) finishUndo(ctx context.Context) (stays string, err error) {
+	w := r.w
 	if err := r.regenerate(plainApt(ctx, w)); err != nil {
-		return err
+		return "", err
 	}
 	w.Host.UnitFilesChanged = true // an undo that was killed may have restored them
 	if err := systemd.RereadFiles(ctx, w); err != nil {
-		return err
+		return "", err
 	}
 	starts, err := r.toStart(ctx)
 	if err != nil {
+		return "", err
+	}
+	services, failed, err := r.revive(ctx, starts)
+	if err != nil {
+		return "", err
+	}
+	for _, s := range services {
+		if s.Spared == "" && !s.IsManager() {
+			starts = append(starts, s.Unit)
+		}
+	}
+	if err := watchStarted(ctx, w, starts, failed); err != nil {
+		return "", err
+	}
+	if name := r.runningKernelPackage(); name != "" {
+		err = askForReboot(w.Host, []string{name})
+	}
+	return r.whatStays(failed), err
+}
+
+// watchStarted adds the units to failed that do not stay up.
+func watchStarted(ctx context.Context, w *port.World, ids []string, failed map[string]error) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	if err := w.Host.Wait(ctx, w.UpTime); err != nil {
 		return err
 	}
-	_, failed, err := r.revive(ctx, starts)
-	s.Stays = r.whatStays(failed)
-	if name := r.runningKernelPackage(); err == nil && name != "" {
-		return askForReboot(w.Host, []string{name})
+	units, err := systemd.Show(ctx, w.Host, ids)
+	for _, u := range units {
+		if failed[u.Name] == nil && (u.Active == "failed" || u.Loops()) {
+			failed[u.Name] = systemd.Explain(ctx, w, "restart", u.Name, errors.New("it does not run in its old version either"))
+		}
 	}
 	return err
 }
 
 // prepareUndo leaves the packages that an undo must not take, and finds the services that the step restarted.
 func (r *restorer) prepareUndo(s *state.Step) (err error) {
-	r.leaveIfSound(slices.DeleteFunc(r.names(), func(name string) bool { return !isBootLoader(name) || r.Back })...)
+	r.leaveIfSound(slices.DeleteFunc(r.Names(), func(name string) bool { return !isBootLoader(name) || r.Back })...)
 	if s.Status != state.Done { // a finished step is undone because the host failed after its reboot
 		r.leaveIfSound(r.runningKernelPackage())
 	}

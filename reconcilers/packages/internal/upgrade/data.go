@@ -1,0 +1,109 @@
+package upgrade
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
+	"golem/reconcilers/port"
+)
+
+// This file decides which bytes stay in place as data, and which go to the backups.
+
+// isRemade reports whether a tool keeps a path right, or nobody misses it.
+func isRemade(at string) bool {
+	const tools = pathclass.ToolNotes | pathclass.ToolOwned | pathclass.ToolWritten
+	return tools.Has(at) || pathclass.IsPassing(at) || changeset.IsTable(at)
+}
+
+// isProgram reports whether a path lies among the programs of packages, where scripts only write what they can make again.
+func isProgram(at string) bool {
+	return changeset.Within(at, "/usr", "/boot") && !host.Beneath(at, "/usr/local")
+}
+
+// dataDirOf returns the directory of the program that a path belongs to, like /var/lib/app or /srv/app; "" if it is no place for data.
+func dataDirOf(at string) string {
+	names, depth := strings.Split(at, "/"), 2
+	switch {
+	case isRemade(at) || isProgram(at) || host.Beneath(at, "/etc"):
+		return ""
+	case host.Beneath(at, "/usr/local"):
+		depth = 4
+	case changeset.Within(at, "/var/lib", "/var/spool", "/var/opt", "/var/local", "/home"):
+		depth = 3
+	}
+	if len(names) <= depth+1 {
+		return ""
+	}
+	return strings.Join(names[:depth+1], "/")
+}
+
+// dataDirs lists the directories in which scripts changed files. If a program has written there since, that is data, which stays whole.
+func (r *restorer) dataDirs(set []changeset.Path) (dirs []string) {
+	for _, at := range changeset.Names(set) {
+		if dir := dataDirOf(at); dir != "" && !r.shipped[at] {
+			dirs = append(dirs, dir)
+		}
+	}
+	return slices.Compact(dirs)
+}
+
+// isData reports whether a path is a file that stays with the data around it.
+func (r *restorer) isData(p *changeset.Path) bool {
+	at := string(p.Path)
+	isFile := p.Before.Type == host.File || p.After.Type == host.File
+	return isFile && !r.shipped[at] && !changeset.IsUnit(at) && !changeset.IsKeys(at) && slices.Contains(r.data, dataDirOf(at))
+}
+
+// A backup is a file that an undo replaces, and that golem could not make again.
+type backup struct {
+	changeset.Path
+	why string
+}
+
+// generated lists the files that the undo replaces or removes, and that no package ships. A script made them, and one may be a key.
+// A person who edits a file while a script does cannot be told from it.
+func (r *restorer) generated() (all []backup) {
+	asShipped, isSaved := map[string]string{}, changeset.Index(r.undo.Foreign)
+	for name := range r.back {
+		for _, c := range r.status.now.Package(name).Conffiles {
+			asShipped[dpkg.RealPath(r.w.Host, c.Path)] = c.MD5
+		}
+	}
+	for _, p := range r.undo.Paths {
+		at := string(p.Path)
+		losesBytes := p.Before.Type == host.File && p.Before.Size > 0 && !p.Before.SameContent(p.After)
+		isDpkgs := slices.Contains([]string{distSuffix, ".ucf-dist", ".dpkg-new", ".dpkg-tmp"}, path.Ext(at))
+		isKnown := r.shipped[at] || isRemade(at) || isProgram(at) || isDpkgs || isSaved[at] != nil
+		if !losesBytes || isKnown || r.Back {
+			continue
+		}
+		if sum, err := dpkg.MD5(r.w.Host, at); err != nil || sum != asShipped[at] {
+			all = append(all, backup{p, "a script of the upgrade wrote it"})
+		}
+	}
+	return all
+}
+
+// newerConffiles names the configuration files that stay as the new version ships them. The upgrade had left an edited one there.
+func (r *restorer) newerConffiles() (all []port.Remain) {
+	changes := changeset.Index(r.undo.Paths)
+	for _, p := range r.Packages {
+		old := r.status.before.Package(p.Name).Conffiles
+		for _, c := range r.status.now.Package(p.Name).Conffiles {
+			at := dpkg.RealPath(r.w.Host, c.Path)
+			isReplaced := slices.ContainsFunc(old, func(was dpkg.Conffile) bool { return was.Path == c.Path && was.MD5 != c.MD5 })
+			if !r.back[p.Name] || !isReplaced || changes[at] != nil {
+				continue
+			}
+			if sum, err := dpkg.MD5(r.w.Host, at); err == nil && sum == c.MD5 {
+				all = append(all, port.Remain{Name: c.Path, Why: "it is the file of " + p.Name + " " + p.To + ", which came there after the upgrade"})
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,258 @@
+package upgrade
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/packages/internal/txn"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
+
+// This file makes a change set of a step's log, for the host as it is now.
+
+// readLists reads the paths that the packages had before the step, and finds those that another package has taken since.
+func (r *restorer) readLists() error {
+	r.lists, r.taken = map[string][]string{}, map[string]string{}
+	for _, c := range slices.Concat(r.log.Changes, r.log.Others) {
+		name := r.db.OwnerOf(c.Path)
+		if !r.back[name] || path.Ext(c.Path) != ".list" || r.lists[name] != nil {
+			continue
+		}
+		list, err := textOf(c.Before)
+		if err != nil {
+			return err
+		}
+		r.lists[name] = strings.Split(strings.TrimSuffix(list, "\n"), "\n")
+	}
+	for _, c := range slices.Concat(r.log.Changes, r.log.Others) {
+		isNewer := func(name string) bool {
+			return !r.back[name] && r.status.before.Package(name).Version != r.db.State(name).Version
+		}
+		if at := slices.IndexFunc(r.shipment.Shippers[c.Path], isNewer); at >= 0 && c.Ahead {
+			r.taken[c.Path] = r.shipment.Shippers[c.Path][at]
+		}
+	}
+	return nil
+}
+
+// takenFrom returns the listed paths of a package's old version that other packages have now, with the name of each.
+func (r *restorer) takenFrom(name string) map[string]string {
+	all := map[string]string{}
+	for i := 0; i < len(r.lists[name]) && len(r.taken) > 0; i++ {
+		listed := r.lists[name][i]
+		other := r.taken[dpkg.RealPath(r.w.Host, listed)]
+		if own, _ := r.db.Split(name); other != "" && r.db.Packages[other].Name != own { // architectures share files
+			all[listed] = other
+		}
+	}
+	return all
+}
+
+// sortPaths finds the paths of the packages that go back, and of those that stay.
+func (r *restorer) sortPaths() error {
+	r.shipped, r.left = map[string]bool{}, map[string]bool{}
+	for _, c := range slices.Concat(r.log.Changes, r.log.Others) {
+		if c.Ahead {
+			r.shipped[c.Path] = true
+		}
+	}
+	infos, err := infoFiles(r.w.Host, r.db, slices.Collect(maps.Keys(r.back)))
+	for _, at := range infos {
+		r.shipped[at] = true
+	}
+	for name := range r.stay {
+		for _, at := range slices.Concat(r.shipment.Paths[name], r.lists[name]) {
+			r.left[dpkg.RealPath(r.w.Host, at)] = true
+		}
+	}
+	for name := range r.back {
+		for _, at := range r.shipment.Paths[name] {
+			r.shipped[at] = true
+		}
+	}
+	for name := range r.back {
+		for _, at := range slices.Concat(r.status.before.Package(name).ConffilePaths(), r.status.now.Package(name).ConffilePaths()) {
+			delete(r.shipped, dpkg.RealPath(r.w.Host, at))
+		}
+	}
+	return err
+}
+
+// changeSet returns the step's changes, with the present state of each shipped file as the step's result.
+func (r *restorer) changeSet() ([]changeset.Path, error) {
+	h := r.w.Host
+	changes, err := r.loggedChanges()
+	if err != nil {
+		return nil, err
+	}
+	dirs := h.NewDirs()
+	defer dirs.Close()
+	set := changeset.ComposeAll(h, r.w.Blobs, changes)
+	firstName := map[string]host.Bytes{}
+	r.backups = nil
+	for i := range set {
+		p, at := &set[i], string(set[i].Path)
+		if was := p.Before; was.Type == host.File && was.Links > 1 && r.shipped[at] {
+			file := fmt.Sprint(was.Hash, was.Mtime, was.Mode, was.Links)
+			if p.LinkBefore = firstName[file]; p.LinkBefore == "" {
+				firstName[file] = p.Path
+			}
+		}
+		r.keepLaterChanges(p)
+		if !r.shipped[at] || r.leaves(p) || r.isAsLeft(dirs, p) {
+			continue
+		}
+		now, err := changeset.Look(h, dirs, at)
+		if err != nil {
+			return nil, err
+		}
+		if now.Type == host.Dir || now.Type == host.Special {
+			continue
+		}
+		isEdited := now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before)
+		if isEdited && !swap.Exempt(at, now) && !host.Beneath(at, dpkg.Dir) {
+			r.backups = append(r.backups, backup{changeset.Path{Path: p.Path, Before: now}, "changed since the upgrade"})
+		}
+		p.After = now
+	}
+	return set, nil
+}
+
+// keepLaterChanges gives an original what others have changed of its file since: its owner and mode, and in a package's list the
+// files that another package took.
+func (r *restorer) keepLaterChanges(p *changeset.Path) {
+	at := string(p.Path)
+	if name := r.db.OwnerOf(at); name != "" && path.Ext(at) == ".list" {
+		if taken := r.takenFrom(name); len(taken) > 0 {
+			list := slices.DeleteFunc(slices.Clone(r.lists[name]), func(listed string) bool { return taken[listed] != "" })
+			p.Before, p.Packed = host.WithContent(p.Before, []byte(strings.Join(list, "\n")+"\n")), false
+		}
+	}
+	st, err := lstat(r.w.Host, at)
+	isReplacedFile := p.Before.Type == host.File && p.After.Type == host.File
+	if err != nil || !st.Mode().IsRegular() || !isReplacedFile {
+		return
+	}
+	const modeBits = 0o7777
+	now := st.Sys().(*syscall.Stat_t)
+	if mode := int(now.Mode) & modeBits; mode != p.After.Mode {
+		p.Before.Mode = mode
+	}
+	if int(now.Uid) != p.After.UID || int(now.Gid) != p.After.GID {
+		p.Before.UID, p.Before.GID = int(now.Uid), int(now.Gid)
+	}
+}
+
+// isAsLeft reports whether a path has the size and time with which the step left it. The plan of the undo reads it in any case.
+func (r *restorer) isAsLeft(dirs *host.Dirs, p *changeset.Path) bool {
+	st, err := lstat(r.w.Host, string(p.Path))
+	if err != nil {
+		n, err := dirs.Look(string(p.Path))
+		return err == nil && n.Type == host.Absent && p.After.Type == host.Absent
+	}
+	return st.Mode().IsRegular() && st.Size() == p.After.Size && st.ModTime().UnixNano() == p.After.Mtime
+}
+
+// loggedChanges returns the changes of the log. The log of an interrupted upgrade may lack the results of shipped files, and the
+// names of new ones.
+func (r *restorer) loggedChanges() (all []changeset.Path, err error) {
+	diverted, err := r.divertedSince()
+	add := func(c watch.Change) {
+		if to := diverted[c.Path]; to != "" && (c.Ahead || r.shipped[to]) {
+			c.Path, r.shipped[to] = to, true
+		}
+		all = append(all, changeset.Path{
+			Path: host.Bytes(c.Path), Before: c.Before, After: c.After, Packed: c.Before.Src != nil, Temp: swap.TempNameOf(c.Path),
+			Package: txn.KindName, // so the change set leaves the backups of configuration to generated
+		})
+	}
+	logged := map[string]bool{dpkg.StatusFile: true}
+	for _, c := range r.log.Changes {
+		logged[c.Path] = true
+		if c.Path != dpkg.StatusFile && !r.isOfTheMoment(c) {
+			add(c)
+		}
+	}
+	if r.isWhole || r.Back {
+		return all, err
+	}
+	for _, c := range r.log.Others {
+		if !logged[c.Path] && r.shipped[c.Path] {
+			add(c)
+		}
+		logged[c.Path] = true
+	}
+	for at := range r.shipped {
+		if st, err := lstat(r.w.Host, at); err == nil && !logged[at] && !st.IsDir() && !r.shipment.ByOthers(at, r.back) {
+			add(watch.Change{Path: at, Before: host.Nothing(), After: host.Nothing()})
+		}
+	}
+	return all, err
+}
+
+// isOfTheMoment reports whether a change stays because time has gone on: a log got lines, or a runtime file may be in use. Of
+// /run, only the locks that the step made go, and its request for a reboot.
+func (r *restorer) isOfTheMoment(c watch.Change) bool {
+	if !host.Beneath(c.Path, "/run") {
+		return pathclass.IsLog(c.Path) && c.Before.Type == host.File && !r.shipped[c.Path]
+	}
+	isLock := c.Before.Type == host.Absent && c.After.Type == host.File && c.After.Size == 0
+	return r.Boot != host.BootID() || (!isLock && !strings.HasPrefix(c.Path, rebootFlag))
+}
+
+// divertedSince returns the places to which people, and packages that came after the step, have diverted files.
+func (r *restorer) divertedSince() (map[string]string, error) {
+	all, err := dpkg.ReadDiversions(r.w.Host)
+	places := map[string]string{}
+	for _, d := range all {
+		isOfTheStep := r.back[d.By] || r.stay[d.By]
+		isLater := !d.IsLocal() && r.status.before[d.By] == ""
+		if r.isWhole {
+			isLater = !slices.Contains(r.Diverted, d.Path)
+		}
+		if isLater && !isOfTheStep {
+			places[dpkg.RealPath(r.w.Host, d.Path)] = dpkg.RealPath(r.w.Host, d.To)
+		}
+	}
+	return places, err
+}
+
+// leaves reports whether a path stays as it is: it is of a package that stays or came later, or a scroll has written it since, or
+// a person has deleted it.
+func (r *restorer) leaves(p *changeset.Path) bool {
+	at := string(p.Path)
+	isDir := p.Before.Type == host.Dir || p.After.Type == host.Dir
+	isLeft := r.stay[r.db.OwnerOf(at)] || (r.left[at] && !isDir)
+	cameLater := func(name string) bool { return !r.back[name] && r.status.before[name] == "" }
+	isTaken := r.taken[at] != "" || (!isDir && slices.ContainsFunc(r.shipment.Shippers[at], cameLater))
+	if isLeft || isTaken || changeset.Within(at, bootLoaderDirs()...) {
+		return true
+	}
+	if p.Made() && isDir {
+		return r.shipment.ByOthers(at, r.back)
+	}
+	if !r.isWhole || p.After.Type == host.Absent || (r.shipped[at] && !r.w.HasPathRecord(at)) {
+		return false
+	}
+	st, err := lstat(r.w.Host, at)
+	if host.NoDir(err) {
+		return true
+	}
+	return err == nil && r.isDeclared(at) && st.ModTime().UnixNano() != p.After.Mtime
+}
+
+// isDeclared reports whether a scroll declares the whole of a file.
+func (r *restorer) isDeclared(at string) bool {
+	record := r.w.Record(port.PathSort, at)
+	return record != nil && len(record.Layers) > 0 && record.Layers[0].Glyph.Attrs["content"] != nil
+}
