@@ -40,11 +40,15 @@ func settles(m *machine.Machine, when string, prints ...[]string) (which int) {
 	m.Sh(`[ -z "$(dpkg --audit)" ] && apt-get -q check`)
 	m.Golem(0, "state", "check")
 	now := withoutKeys(m.Print())
-	which = slices.IndexFunc(prints, func(want []string) bool { return harness.Difference(withoutKeys(want), now) == "" })
-	if which < 0 {
-		m.T.Fatalf("%s, the host is neither as before nor as after:\n%s\n%s", when, harness.Difference(withoutKeys(prints[0]), now), said)
+	var diffs []string
+	for _, want := range prints {
+		diffs = append(diffs, harness.Difference(withoutKeys(want), now))
 	}
-	return which
+	nearest := slices.MinFunc(diffs, func(a, b string) int { return len(a) - len(b) })
+	if nearest != "" {
+		m.T.Fatalf("%s, the host is neither as before nor as after:\n%s\n%s", when, nearest, said)
+	}
+	return slices.Index(diffs, "")
 }
 
 // withoutKeys leaves out what each upgrade makes anew: times, and the key of birch.
@@ -143,7 +147,9 @@ func TestAnUpgradeThatFailsAfterItsRebootGoesBack(t *testing.T) {
 	m.Start("golem", "upgrade", "--auto-approve", "--reboot")
 	m.ComeBack()
 	m.ComeBack()
-	m.Until("the checks are over", func() bool { return m.Sh("ls /etc/systemd/system | grep golem-reboot || true") == "" })
+	m.Until("the checks are over", func() bool {
+		return m.Sh("{ ls /etc/systemd/system; systemctl list-units --all; } | grep golem-reboot || true") == ""
+	})
 	runsVersion(m, "app", "1")
 	m.SameButTimes("after the second reboot", before)
 	harness.Says(t, patch(m, 1, "--reboot"), "does not repeat it")

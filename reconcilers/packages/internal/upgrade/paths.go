@@ -193,7 +193,7 @@ func (r *restorer) loggedChanges() (all []changeset.Path, err error) {
 		logged[c.Path] = true
 	}
 	for at := range r.shipped {
-		if st, err := lstat(r.w.Host, at); err == nil && !logged[at] && !st.IsDir() && !r.shipment.ByOthers(at, r.back) {
+		if !logged[at] && isFile(r.w.Host, at) && !r.shipment.ByOthers(at, r.back) {
 			add(watch.Change{Path: at, Before: host.Nothing(), After: host.Nothing()})
 		}
 	}
@@ -206,7 +206,7 @@ func (r *restorer) isOfTheMoment(c watch.Change) bool {
 	if !host.Beneath(c.Path, "/run") {
 		return pathclass.IsLog(c.Path) && c.Before.Type == host.File && !r.shipped[c.Path]
 	}
-	isLock := c.Before.Type == host.Absent && c.After.Type == host.File && c.After.Size == 0
+	isLock := r.Back || (c.Before.Type == host.Absent && c.After.Type == host.File && c.After.Size == 0) // a way back removes no other
 	return r.Boot != host.BootID() || (!isLock && !strings.HasPrefix(c.Path, rebootFlag))
 }
 

@@ -52,5 +52,5 @@ func (r *Record) progress(now dpkg.Entries) (text string, tenths int) {
 		}
 	}
 	all := len(r.Packages)
-	return fmt.Sprintf("upgrading: %d of %d packages are unpacked, %d are set up", unpacked, all, done), 10 * (unpacked + done) / (2 * all)
+	return fmt.Sprintf("%d of %d packages are unpacked, %d are set up", unpacked, all, done), 10 * (unpacked + done) / (2 * all)
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -187,10 +189,17 @@ func (k *work) shippedFiles(h *host.Host, db *dpkg.Database) ([]string, error) {
 	}
 	var files []string
 	for at := range shipment.Shippers {
-		if st, err := lstat(h, at); err == nil && !st.IsDir() {
+		if isFile(h, at) {
 			files = append(files, at)
 		}
 	}
 	slices.Sort(files)
 	return files, nil
+}
+
+// isFile reports whether a listed path is there, and is no directory. dpkg takes a link to one for the directory, as with /lib.
+func isFile(h *host.Host, at string) bool {
+	_, missing := lstat(h, at)
+	st, err := os.Stat(path.Join(h.Root, at))
+	return missing == nil && (err != nil || !st.IsDir())
 }

@@ -20,7 +20,7 @@ func entries(lines ...string) dpkg.Entries {
 func TestProgressCountsUnpackedAndConfiguredPackages(t *testing.T) {
 	r := Record{Packages: []Package{{"a", "1", "2"}, {"b", "1", "2"}, {"c", "1", "2"}, {"d", "", "1"}, {"e", "1", ""}}}
 	text, tenths := r.progress(entries("a 2 install ok installed", "b 2 install ok unpacked", "c 1 install ok installed"))
-	if want := "upgrading: 3 of 5 packages are unpacked, 2 are set up"; text != want || tenths != 5 {
+	if want := "3 of 5 packages are unpacked, 2 are set up"; text != want || tenths != 5 {
 		t.Errorf("the progress is %q, %d tenths", text, tenths)
 	}
 }
