@@ -57,7 +57,8 @@ func heredocable(text string) bool {
 // heredoc spells a text as a heredoc, under a word that is no line of it.
 func heredoc(text string) hclwrite.Tokens {
 	word := "EOT"
-	for strings.Contains("\n"+text, "\n"+word+"\n") || strings.Contains(text, "\t"+word+"\n") || strings.Contains(text, " "+word+"\n") {
+	endsIt := func(line string) bool { return strings.TrimSpace(line) == word }
+	for slices.ContainsFunc(strings.Split(text, "\n"), endsIt) {
 		word += "_"
 	}
 	body := strings.NewReplacer("${", "$${", "%{", "%%{").Replace(text)

@@ -55,3 +55,15 @@ func TestWrittenGlyphLoadsAsItWas(t *testing.T) {
 		}
 	})
 }
+
+func TestAHeredocDoesNotEndAtItsWordBetweenBlanks(t *testing.T) {
+	const content = "a\nEOT \n\tEOT_\t\nb\n"
+	text := WriteGlyph(testKinds()[0], "/etc/a", Attrs{"path": "/etc/a", "content": content})
+	scroll, err := LoadText(string(text), Options{Kinds: testKinds(), Name: "a"})
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	if got := scroll.Leaves[0].Glyphs[0].Attrs["content"]; got != content {
+		t.Errorf("the content is %q", got)
+	}
+}
