@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
+	"golem/reconcilers/paths/internal/edit"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -17,11 +18,11 @@ func tellBrought(w *port.World, t *port.Turn) {
 		return
 	}
 	for _, g := range t.Set {
-		if edits(g) {
+		if edits(g) && !edit.OnlyRemoves(g) {
 			continue // there may be thousands
 		}
 		c := changeOf(t, g.Key)
-		if isNothing(g) && c != nil {
+		if (edits(g) || isNothing(g)) && c != nil {
 			if who := installed.MayBring(w, t.Resource, true); who != "" {
 				c.AddNote("removed if " + who + " brings it")
 			}
