@@ -168,6 +168,19 @@ entry "port" {
 		}
 		harness.Says(t, leafOf(t, scroll, "tool"), `file "/etc/default/tool" { mode = "0755" owner`)
 	})
+	m.RepoDrop("tool", "1.0")
+	m.Sh(`echo 'shape round' >> /etc/tool/tool.conf; apt-get remove -y -qq nftables >/dev/null 2>&1
+systemctl disable -q --now ssh.service; systemctl enable -q --now ssh.socket`)
+	later := m.Golem(0, "adopt", "--scan").Stdout
+	t.Run("a package of no archive is named, and its file declared whole", func(t *testing.T) {
+		harness.SaysAll(t, leafOf(t, later, "tool"), "no archive of this host has it", `file "/etc/tool/tool.conf" { content =`)
+	})
+	t.Run("a removed package is absent", func(t *testing.T) {
+		harness.Says(t, leafOf(t, later, "packages"), `apt "nftables" { ensure = "absent" }`)
+	})
+	t.Run("a service under its socket is restarted, and not started", func(t *testing.T) {
+		harness.SaysAll(t, leafOf(t, later, "ssh"), "ssh.socket starts it", `service "ssh.service" { enabled = false restart_on =`, `service "ssh.socket"`)
+	})
 	t.Run("it overwrites nothing", func(t *testing.T) {
 		for _, there := range []string{"main.hcl", "other.hcl", "files", "secrets.auto.vars.hcl", ".gitignore"} {
 			m.Sh("rm -rf /root/out; mkdir /root/out; echo mine > /root/out/" + there)

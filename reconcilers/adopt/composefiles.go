@@ -191,9 +191,15 @@ func (c *composer) addRemoved() error {
 		}
 		link := m[1] + "-enabled/" + m[3]
 		noted := path.Join("/var/lib/apache2", strings.Replace(m[2], "mod", "module", 1), "disabled_by_admin", strings.TrimSuffix(m[3], path.Ext(m[3])))
-		if !c.exists(link) && (c.namedInScript(link) || (host.Beneath(p, "/etc/apache2") && c.exists(noted))) {
+		if !c.exists(link) && (c.linkedByScript(link) || (host.Beneath(p, "/etc/apache2") && c.exists(noted))) {
 			absent("link", "path", link, c.conffiles[p].owner+" makes this link, and it was removed by hand")
 		}
 	}
 	return nil
+}
+
+// linkedByScript reports whether a script of a package has a command that makes a link.
+func (c *composer) linkedByScript(link string) bool {
+	makes := regexp.MustCompile(`\bln -\w*s(?:[^\n]|\\\n)*` + regexp.QuoteMeta(link) + `\b`)
+	return slices.ContainsFunc(c.scripts, func(sc script) bool { return strings.Contains(sc.text, link) && makes.MatchString(sc.text) })
 }

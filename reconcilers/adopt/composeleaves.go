@@ -196,11 +196,11 @@ func (c *composer) assignLeaves() error {
 // leafOfPath returns the leaf that a path belongs to by its package or its place; nil for none.
 func (c *composer) leafOfPath(p string) *leaf {
 	unit, setting := unitPath().FindStringSubmatch(p), systemdSetting().FindStringSubmatch(p)
-	_, isConf := c.conffiles[p]
+	owner := cmp.Or(c.conffiles[p].owner, c.ucfOwners[p])
 	switch {
 	case machinePaths().MatchString(p):
 		return c.leaf(machineLeaf)
-	case host.Beneath(p, "/etc/apt") && !strings.Contains(p, "unattended"), host.Beneath(p, "/usr/share/keyrings"):
+	case host.Beneath(p, "/etc/apt") && (owner == "" || c.leafOfPackage(owner).rank == systemRank), host.Beneath(p, "/usr/share/keyrings"):
 		return c.leaf(aptLeaf)
 	case host.Beneath(p, "/var/lib/systemd/linger"):
 		return c.leaf(accountsLeaf)
@@ -212,8 +212,8 @@ func (c *composer) leafOfPath(p string) *leaf {
 		return c.leafOfUnit(unit[1])
 	case setting != nil && c.dpkg.State("systemd-"+setting[1]).Installed():
 		return c.leafOfPackage("systemd-" + setting[1])
-	case isConf:
-		return c.leafOfPackage(c.conffiles[p].owner)
+	case owner != "":
+		return c.leafOfPackage(owner)
 	case c.owner(p) != "" && len(c.shippers[p]) <= 1:
 		return c.leafOfPackage(c.owner(p))
 	case systemDirs().MatchString(p):

@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -63,7 +64,7 @@ func accountsOf(it *item) []string {
 
 // isDeclaredOrBase reports whether a fresh host has an account without any further package.
 func (c *composer) isDeclaredOrBase(name string, known *knownAccounts) bool {
-	return known.base[name] || slices.ContainsFunc(c.items, func(it *item) bool {
+	return known.base[name] || c.managed.has("user", name) || c.managed.has("group", name) || slices.ContainsFunc(c.items, func(it *item) bool {
 		return it.is("user", "group") && it.name() == name && strings.HasPrefix(it.why, madeByHand)
 	})
 }
@@ -88,7 +89,12 @@ func (c *composer) require(l *leaf, pkg, why string) {
 		return
 	}
 	for _, it := range c.items {
-		if it.is("apt") && it.name() == name && compareLeaves(it.leaf, l) <= 0 {
+		switch {
+		case !it.is("apt") || it.name() != name:
+		case compareLeaves(it.leaf, l) <= 0:
+			return
+		case it.leaf.rank == packagesRank:
+			it.leaf, it.why = l, cmp.Or(why, it.why)
 			return
 		}
 	}

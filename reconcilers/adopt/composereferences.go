@@ -13,13 +13,16 @@ import (
 
 var (
 	// reference is a path in a text. The first group says that output goes there.
-	reference = pattern.Of(`(?m)(?:(>>? *["']?|append:|file:)|^|[\s"'=:(,@!+|-])(/(?:etc|opt|srv|var|usr/local|home|root|data)/[\pL\d_.@+/-]*[\pL\d_])`)
+	reference = pattern.Of(`(?m)(?:(>>? *["']?|=append:|=file:|=truncate:)|^|[\s"'=:(,@!+|-])(/(?:etc|opt|srv|var|usr/local|home|root|data)/[\pL\d_.@+/-]*[\pL\d_])`)
 	// treeRoot is the directory of one application or site.
 	treeRoot = pattern.Of(`^/(opt|srv|var/www)/[^/]+`)
 	// dataName is a file or directory that programs write as they run. A scroll that declared it would overwrite their work.
 	dataName = pattern.Of(`(^|/)(data|db|logs?|uploads?|caches?|te?mp|backups?|sessions?|storage|spool|state|run|__pycache__|\.git)$|` +
 		`\.(log(\.\d+)?(\.gz)?|out|pid|lock|sock|db|sqlite3?|rdb|aof|dump|state|pyc)(-wal|-shm|-journal)?$`)
-	volatile = pattern.Of(`^/var/(run|lock|tmp|spool/cron)(/|$)`)
+	// libraries are directories that a package manager fills.
+	libraries = pattern.Of(`/(\.?venv|node_modules|vendor|site-packages)(/|$)`)
+	stateDir  = pattern.Of(`^/var/lib/[^/]+`)
+	volatile  = pattern.Of(`^/var/(run|lock|tmp|spool/cron)(/|$)`)
 )
 
 // references returns the paths that an item names, and which of them get output.
@@ -86,11 +89,17 @@ func (c *composer) followReferences() error {
 		return err
 	}
 	c.items = slices.DeleteFunc(c.items, func(it *item) bool {
-		isOutput := it.content != nil && outputs[it.path()] && c.reached[it.path()]
-		if isOutput {
-			c.noteWritten(it.path())
+		if it.content == nil || !outputs[it.path()] {
+			return false
 		}
-		return isOutput
+		if c.reached[it.path()] {
+			c.noteWritten(it.path())
+			return true
+		}
+		if it.content.shipped == nil { // a setting, which its reader needs from the start
+			it.attrs["overwrite"], it.why = false, it.why+"; a job or a script writes it"
+		}
+		return false
 	})
 	for _, p := range c.unexplored {
 		if !c.reached[p] {
@@ -121,7 +130,7 @@ func (c *composer) follow(p string, by *leaf) error {
 	}
 	var err error
 	switch root := treeRoot().FindString(p); {
-	case localBase().MatchString(p) || volatile().MatchString(p) || (c.owner(p) != "" && root == ""):
+	case localBase().MatchString(p) || volatile().MatchString(p) || (c.owner(p) != "" && root == "") || c.owner(stateDir().FindString(p)) != "":
 		return nil
 	case host.Beneath(p, "/etc") || host.Beneath(p, "/usr/local"): // the scan has been there
 	case root != "":
@@ -173,7 +182,7 @@ func (c *composer) addTree(root string, by *leaf) error {
 		return nil
 	}
 	c.proposals = nil
-	if c.proposeParts(root, by.name+" uses it") {
+	if c.proposeParts(root, usedBy(by)) {
 		c.reached[root], c.crowded[root] = true, true
 		c.addFor(by, c.proposals[0])
 		return nil
@@ -183,7 +192,7 @@ func (c *composer) addTree(root string, by *leaf) error {
 		return err
 	}
 	if len(found) > most {
-		c.note("%s (%s uses it): it has more than %d files, too many to propose each; an archive or a git checkout may hold them", host.Quoted(root), by.name, most)
+		c.note("%s (%s): it has more than %d files, too many to propose each; an archive or a git checkout may hold them", host.Quoted(root), usedBy(by), most)
 		found = []string{root}
 	}
 	for _, p := range found {
@@ -197,7 +206,7 @@ func (c *composer) addTree(root string, by *leaf) error {
 // list appends a path and all beneath it, except the contents of data directories. It stops when it has more than most.
 func (c *composer) list(p string, found *[]string, most int) error {
 	*found = append(*found, p)
-	if dataName().MatchString(p) {
+	if dataName().MatchString(p) || libraries().MatchString(p) {
 		return nil
 	}
 	names, err := c.names(p)
@@ -236,7 +245,7 @@ func (c *composer) addPath(p string, by *leaf) error {
 	names, err := c.names(p)
 	isLeftOut := func(name string) bool { return !c.reached[path.Join(p, name)] }
 	if it := c.find("directory", p); it != nil && slices.ContainsFunc(names, isLeftOut) && !dataName().MatchString(p) {
-		it.why = by.name + " uses it; not all of its contents are declared"
+		it.why = usedBy(by) + "; not all of its contents are declared"
 	}
 	return err
 }
@@ -254,10 +263,13 @@ func (c *composer) addReached(p string, by *leaf) error {
 	if (n.Type == host.Dir && isPlain(n) && c.namedInScript(p)) || (n.Type != host.Dir && c.writtenByScript(p, n)) {
 		return nil
 	}
-	why := by.name + " uses it"
+	why := usedBy(by)
 	isState := host.Beneath(p, "/var") && !host.Beneath(p, "/var/www")
 	isData := n.Mode&0o111 == 0 && (isState || slices.ContainsFunc(append(host.Ancestors(p), p), dataName().MatchString))
 	switch {
+	case libraries().MatchString(path.Dir(p)):
+	case libraries().MatchString(p):
+		c.note("%s: by its name it holds libraries; install them with a command", host.Quoted(p))
 	case n.Type == host.Dir:
 		c.addFor(by, Proposal{"directory", p, why})
 		if names, _ := c.names(p); len(names) > 0 && dataName().MatchString(p) { // addPath reports a directory that cannot be read
@@ -272,6 +284,13 @@ func (c *composer) addReached(p string, by *leaf) error {
 		c.addFor(by, Proposal{"file", p, why})
 	}
 	return nil
+}
+
+func usedBy(l *leaf) string {
+	if l.rank == filesRank {
+		return "another file names it"
+	}
+	return l.name + " uses it"
 }
 
 func (c *composer) noteWritten(p string) {

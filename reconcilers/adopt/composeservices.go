@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -38,9 +39,10 @@ func (c *composer) addServices() error {
 		}
 		it.watch = c.watchOf(name, it.leaf)
 		it.watch.canReload = u.CanReload
-		if u.File == "disabled" && len(u.TriggeredBy) > 0 { // its socket has the port, and a reload can end sshd then
+		if u.File == "disabled" && slices.ContainsFunc(u.TriggeredBy, c.isListening) { // its socket has the port, and a reload can end sshd then
 			delete(it.attrs, "state")
 			it.watch.canReload = false
+			it.why = fmt.Sprintf("%s starts it and has its port: a new port needs a restart of that, too", port.AndList(u.TriggeredBy))
 		}
 	}
 	return c.noteFailed()
@@ -91,7 +93,7 @@ func (c *composer) candidateUnits() (map[string]*systemd.Unit, error) {
 // addService declares a unit that runs or is meant to; nil for any other.
 func (c *composer) addService(u *systemd.Unit) *item {
 	l := c.leafOfUnit(u.Name)
-	isWoken := u.File == "disabled" && slices.ContainsFunc(u.TriggeredBy, c.isRunning)
+	isWoken := u.File == "disabled" && slices.ContainsFunc(u.TriggeredBy, c.isListening)
 	isMeant := u.Running() || (isDaemon(u) && (isWoken || (u.File == "enabled" && !u.Unmet)))
 	isHelper := u.File == "static" && l.ships != "" // another unit of its package starts it
 	if u.ID != u.Name || !isMeant || isHelper {
@@ -115,9 +117,10 @@ func (c *composer) addService(u *systemd.Unit) *item {
 	return it
 }
 
-func (c *composer) isRunning(unit string) bool {
+// isListening reports whether a unit is a socket that is open.
+func (c *composer) isListening(unit string) bool {
 	u, err := systemd.Find(c.ctx, c.w, unit)
-	return err == nil && u.Running()
+	return err == nil && u.Suffix() == "socket" && u.Running()
 }
 
 // watchOf returns what a unit reads: its own files, and the settings of its leaf. A unit of no package may read all that its leaf
@@ -160,7 +163,7 @@ func (c *composer) watchOf(unit string, l *leaf) *watch {
 }
 
 // unwatched are the files that cron reads by itself, and those of other tools that a program's package ships.
-var unwatched = pattern.Of(`^/etc/(cron[.t]|logrotate\.d/|pam\.d/|ufw/applications\.d/|ssh/ssh_config)`)
+var unwatched = pattern.Of(`^/etc/(apt/|cron[.t]|logrotate\.d/|pam\.d/|ufw/applications\.d/|ssh/ssh_config)`)
 
 // reads reports whether a change of a path in a leaf concerns a unit of that leaf.
 func reads(unit string, l *leaf, p string) bool {
@@ -224,7 +227,7 @@ func (w *watch) triggers(items []*item) (reload, restart []string) {
 	return reload, restart
 }
 
-var readAtStart = pattern.Of(`^/etc/default/|[./]env(ironment)?$|^/(opt|srv|home|usr/local/(s?bin|lib))/.*\.(py|js|rb|php|pl|jar)$`)
+var readAtStart = pattern.Of(`^/etc/default/|[./]env(ironment)?$|\.(service|socket|timer)$|^/(opt|srv|home|usr/local/(s?bin|lib))/.*\.(py|js|rb|php|pl|jar)$`)
 
 // isReadAtStart reports whether an item is a unit, its environment or its program, which no reload reads.
 func isReadAtStart(it *item) bool {

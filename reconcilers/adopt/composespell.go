@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/adopt/internal/edits"
 	"golem/reconcilers/adopt/internal/secrets"
 	"golem/reconcilers/host"
+	"golem/reconcilers/paths"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -59,7 +60,9 @@ func (c *composer) learnSecrets(it *item) {
 	text := string(it.content.data)
 	var values []string
 	for _, s := range c.secretsIn(text) {
-		values = append(values, text[s.From:s.To])
+		if start := strings.LastIndexByte(text[:s.From], '\n') + 1; !secrets.IsComment(text[start:s.To]) {
+			values = append(values, text[s.From:s.To])
+		}
 	}
 	if bare := strings.TrimSpace(text); (it.content.isPrivate || secrets.IsKeyFile(it.path())) && len(strings.Fields(bare)) == 1 {
 		values = append(values, bare)
@@ -105,8 +108,10 @@ func (c *composer) secretAttrOf(body *content, e edits.Edit) string {
 		}
 		whole = e.Label + " = " + text
 	}
+	// A value is also secret under a secret name further up.
+	isNamed := attr == "value" && slices.ContainsFunc(paths.StepTexts(e.Attrs), func(step string) bool { return secrets.IsSetting(step, text) })
 	isNew := body.isPrivate && !secrets.Plain(text, string(body.shipped))
-	if port.Absent(e.Attrs) || text == "" || (!isNew && len(c.secretsIn(whole)) == 0) {
+	if port.Absent(e.Attrs) || text == "" || (!isNew && !isNamed && len(c.secretsIn(whole)) == 0) {
 		return ""
 	}
 	return attr
@@ -174,7 +179,8 @@ func (c *composer) spellFile(it *item) bool {
 	p, text := it.path(), string(it.content.data)
 	spans := slices.DeleteFunc(c.secretsIn(text), func(s secrets.Span) bool { return isShippedLine(text, s, it.content.shipped) })
 	isUTF16 := strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
-	isAllSecret := it.content.isPrivate || secrets.IsKeyFile(p) || (isUTF16 && len(c.secretsIn(strings.ReplaceAll(text[2:], "\x00", ""))) > 0)
+	isPrivate := it.content.isPrivate && (len(spans) > 0 || !c.hasOnlyPublicWords(p, text))
+	isAllSecret := isPrivate || secrets.IsKeyFile(p) || (isUTF16 && len(c.secretsIn(strings.ReplaceAll(text[2:], "\x00", ""))) > 0)
 	isAllSecret = isAllSecret && strings.TrimSpace(text) != ""
 	c.addValidate(it)
 	if !scrolls.Spellable(text) && (c.WithFiles || len(text) <= maxPrinted) {
@@ -195,6 +201,25 @@ func (c *composer) spellFile(it *item) bool {
 		it.attrs["source"] = it.beside.Name
 	}
 	return true
+}
+
+// hasOnlyPublicWords reports whether a protected drop-in has only settings that the readable files of its program spell out, too, like
+// "PermitRootLogin no". A scroll without files prints no protected file at all.
+func (c *composer) hasOnlyPublicWords(p, text string) bool {
+	top := path.Dir(path.Dir(p))
+	names, err := c.names(top)
+	if !c.WithFiles || path.Dir(top) != "/etc" || err != nil {
+		return false
+	}
+	var public []byte
+	for _, name := range names {
+		file := path.Join(top, name)
+		if n, err := c.w.Look(file); err == nil && n.WorldReadable() && (c.owners[file] != "" || c.ucf[file] != "") {
+			public = append(public, port.ReadSmall(c.w.Host, file)...)
+		}
+	}
+	isLoneWord := func(line string) bool { return len(strings.Fields(line)) == 1 }
+	return len(public) > 0 && !slices.ContainsFunc(strings.Split(text, "\n"), isLoneWord) && secrets.Plain(text, string(public))
 }
 
 // isShippedLine reports whether a secret stands in a line that the package ships, like an example in a comment.

@@ -122,11 +122,12 @@ type scanner struct {
 	shippers  map[string][]string // all packages of each path in /etc
 	overrides map[string][]string // of dpkg-statoverride(1), by path: user, group and mode
 	// samples are the files in /usr/share by their last name: scripts of packages copy them.
-	samples map[string][]string
-	scripts []script
-	ucf     map[string]string    // the sums of files that ucf(1) made
-	listed  map[string]time.Time // when each package was last unpacked, by its resource
-	moved   map[string]bool      // where dpkg-divert(1) moved files of packages
+	samples   map[string][]string
+	scripts   []script
+	ucf       map[string]string    // the sums of files that ucf(1) made
+	ucfOwners map[string]string    // their packages
+	listed    map[string]time.Time // when each package was last unpacked, by its resource
+	moved     map[string]bool      // where dpkg-divert(1) moved files of packages
 	// changed are the files of packages outside of /etc that somebody changed after dpkg was done with them.
 	changed []string
 	// copied says that those are too many for anybody's hands: the host was copied, so its times say nothing.

@@ -26,7 +26,12 @@ func (s *scanner) files() error {
 	for _, p := range slices.Sorted(maps.Keys(s.conffiles)) {
 		if n, err := s.w.Look(p); err != nil {
 			return err
-		} else if n.Type == host.Absent && !s.conffiles[p].dropped {
+		} else if n.Type != host.Absent || s.conffiles[p].dropped {
+			continue
+		}
+		if at, err := s.w.Resolve(p, false); err == nil && at.Real != p {
+			s.note("%s of %s: a link has replaced a directory above it, and leads to %s", host.Quoted(p), s.conffiles[p].owner, host.Quoted(path.Dir(at.Real)))
+		} else {
 			s.removed = append(s.removed, p)
 		}
 	}

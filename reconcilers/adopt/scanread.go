@@ -42,6 +42,15 @@ func (s *scanner) read() (err error) {
 		return err
 	}
 	s.findChanged()
+	s.ucfOwners = map[string]string{}
+	err = s.lines("/var/lib/ucf/registry", func(line string) {
+		if at := strings.IndexByte(line, '/'); at > 0 {
+			s.ucfOwners[line[at:]] = strings.TrimSpace(line[:at])
+		}
+	})
+	if err != nil {
+		return err
+	}
 	return s.lines("/var/lib/ucf/hashfile", func(line string) {
 		if sum, file, ok := strings.Cut(line, "  "); ok {
 			s.ucf[file] = sum

@@ -53,7 +53,7 @@ func (s *scanner) shippedText(p string) ([]byte, bool) {
 	}
 	isShipped := func(text []byte) bool { return fmt.Sprintf("%x", md5.Sum(text)) == sum }
 	copies := []string{"/var/lib/ucf/cache/" + strings.ReplaceAll(p, "/", ":"), p + ".dpkg-dist", p + ".ucf-dist", p + ".orig", p + ".bak"}
-	for _, at := range slices.Concat(copies, s.samples[path.Base(p)]) {
+	for _, at := range slices.Concat(copies, s.samples[path.Base(p)], s.templates(p, sum)) {
 		if n, err := s.w.Host.Observe(s.w.Dirs, at, maxText); err == nil && n.Type == host.File && isShipped(n.Data) {
 			return n.Data, true
 		}
@@ -63,6 +63,23 @@ func (s *scanner) shippedText(p string) ([]byte, bool) {
 	}
 	text := s.shipment(owner)[p].Data
 	return text, isShipped(text)
+}
+
+// templates returns the files of packages that ucf may have copied to a path, like php.ini-production.
+func (s *scanner) templates(p, sum string) []string {
+	if s.ucfOwners[p] == "" {
+		return nil
+	}
+	var all []string
+	for _, resource := range s.dpkg.Installed() {
+		listed, _ := s.dpkg.Packages[resource].Info().Checksums(s.w.Host) // without them, the file is declared whole
+		for _, one := range listed {
+			if one.MD5 == sum {
+				all = append(all, merged(one.Path))
+			}
+		}
+	}
+	return all
 }
 
 // hasShippedMode reports whether a file has the mode and owner that its package gives it. Without the package file, the usual

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -93,7 +94,13 @@ func (s *scanner) exists(p string) bool {
 func (s *scanner) isByHand(unit string) bool {
 	p := path.Join(systemd.Dir, unit)
 	n, err := s.w.Look(p)
-	return err == nil && n.Type == host.File && s.owners[p] == ""
+	return err == nil && s.owners[p] == "" && (n.Type == host.File || s.liesElsewhere(systemd.Link{Path: p, Node: n}))
+}
+
+// liesElsewhere reports whether a link leads to a unit of its name outside of systemd's directories, as systemctl link makes it.
+func (s *scanner) liesElsewhere(l systemd.Link) bool {
+	dir, name := path.Split(string(l.Node.Target))
+	return l.Node.Type == host.Link && path.IsAbs(dir) && name == path.Base(l.Path) && !slices.Contains(host.UnitDirs, path.Clean(dir))
 }
 
 // hasInstall says whether a unit's file says how to enable the unit. systemd knows it of a file that cannot be
@@ -101,7 +108,11 @@ func (s *scanner) isByHand(unit string) bool {
 func (s *scanner) hasInstall(unit string) bool {
 	found := false
 	for _, dir := range []string{systemd.Dir, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"} {
-		p := path.Join(dir, unit)
+		at, err := s.w.Resolve(path.Join(dir, unit), true)
+		if err != nil {
+			continue
+		}
+		p := at.Real
 		if n, err := s.w.Look(p); found || err != nil || n.Type != host.File {
 			continue
 		}
@@ -164,7 +175,7 @@ func (s *scanner) unitLinks(states map[string]string, left map[string]bool) erro
 		switch is := states[unit]; {
 		case dir == systemd.Dir && unit == "default.target":
 			s.propose("link", l.Path, "the host starts into it")
-		case dir == systemd.Dir && is == "linked":
+		case dir == systemd.Dir && (is == "linked" || s.liesElsewhere(l)):
 			s.propose("link", l.Path, "a unit that lies elsewhere")
 		case dir == systemd.Dir || left[unit]: // an alias, made with its unit, or what a package enabled
 		case instance != "":

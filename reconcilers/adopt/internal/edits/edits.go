@@ -51,7 +51,11 @@ func Between(path string, shipped, present []byte) ([]Edit, bool) {
 	if !scrolls.Spellable(was) || !scrolls.Spellable(now) || !encodedAlike(shipped, present) {
 		return nil, false
 	}
-	for _, find := range []func(path, was, now string) ([]Edit, bool){documentEntries, entriesAndLines, onlyLines} {
+	finders := []func(path, was, now string) ([]Edit, bool){entriesAndLines, onlyLines}
+	if documentFormat(path) != "" {
+		finders = append(finders[:0], documentEntries)
+	}
+	for _, find := range finders {
 		all, ok := find(path, was, now)
 		if ok && len(all) <= most && isFew(len(all), was) && areSound(all, now) {
 			return all, true

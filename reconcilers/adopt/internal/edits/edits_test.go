@@ -40,12 +40,13 @@ func TestAFewChangesBecomeEntriesOrLines(t *testing.T) {
 			"entry key=PHP.x value=2\nline line=extension=b after=^extension=a$",
 		},
 		{"a variable", "/etc/default/app", "OPTS=\"\"\n", "OPTS=\"-a -b\"\n", "entry key=OPTS value=-a -b"},
-		{"a kernel parameter", "/etc/sysctl.conf", "#a.b=1\n", "net.ipv4.ip_forward=1\n", "entry key=[net.ipv4.ip_forward] value=1"},
+		{"a kernel parameter", "/etc/sysctl.conf", "#a.b=1\n", "net.ipv4.ip_forward=1\n", "entry key=net.ipv4.ip_forward value=1"},
 		{"a document", "/etc/app.yaml", "a:\n  b: 1\n  c: x\n", "a:\n  b: 2\nd: [1]\n", "entry key=a.b value=2\nentry key=a.c absent=true\nentry key=d value=[1]"},
 		{
 			"a line in a block", "/etc/nginx/nginx.conf", "a {\n\tb 1;\n}\nc {\n\td 1;\n}\n", "a {\n\tb 2;\n\te 1;\n}\nc {\n}\n",
 			"line line=\tb 2; match=^\\s*b\\s\nline line=\te 1; match=^\\s*e\\s after=^\\s*b\\s\nline ensure=absent line=\td 1;",
 		},
+		{"an indented twin", "/etc/apache2/ports.conf", "Listen 80\n<If a>\n\tListen 443\n</If>\n", "Listen 81\n<If a>\n\tListen 443\n</If>\n", "line line=Listen 81 match=^Listen\\s"},
 		{"no final newline", "/etc/app.conf", "a 1\nb 1", "a 1\nb 2", "line line=b 2 match=^\\s*b\\s"},
 		{"a changed comment alone", "/etc/app.conf", "a 1\n", "a 1\n# mine\n", "line line=# mine"},
 	} {
@@ -53,6 +54,13 @@ func TestAFewChangesBecomeEntriesOrLines(t *testing.T) {
 		if got := told(all); !ok || got != c.want {
 			t.Errorf("%s: %v\n%s\nwant\n%s", c.rule, ok, got, c.want)
 		}
+	}
+}
+
+func TestJSONBecomesEntries(t *testing.T) {
+	all, ok := Between("/etc/a.json", []byte("{\n\"a\": 1,\n\"b\": {}\n}\n"), []byte(`{"a": 2, "b": {"c.d": true}}`))
+	if got := told(all); !ok || got != "entry key=a value=2\nentry key=[b c.d] value=true" {
+		t.Errorf("%v\n%s", ok, got)
 	}
 }
 

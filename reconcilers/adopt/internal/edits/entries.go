@@ -1,6 +1,7 @@
 package edits
 
 import (
+	"encoding/json"
 	"maps"
 	"path"
 	"reflect"
@@ -13,10 +14,22 @@ import (
 	"golem/scrolls"
 )
 
-// documentEntries compares two documents of JSON, YAML or TOML by their values.
+// documentFormat returns the format of a file of nested values; "" for any other.
+func documentFormat(file string) string {
+	return map[string]string{".json": "json", ".yaml": "yaml", ".yml": "yaml", ".toml": "toml"}[path.Ext(file)]
+}
+
+// documentEntries compares two documents by their values.
 func documentEntries(file, was, now string) ([]Edit, bool) {
-	format := map[string]string{".json": "json", ".yaml": "yaml", ".yml": "yaml", ".toml": "toml"}[path.Ext(file)]
+	format := documentFormat(file)
 	read := func(text string) (map[string]any, bool) {
+		if format == "json" {
+			var object map[string]any
+			d := json.NewDecoder(strings.NewReader(text))
+			d.UseNumber()
+			err := d.Decode(&object)
+			return object, err == nil && object != nil
+		}
 		value, _, err := entry.Get(format, []byte(text), entry.Wish{})
 		_, hasMore, _ := entry.Get(format, []byte(text), entry.Wish{Document: 1})
 		object, isObject := value.(map[string]any)
@@ -44,11 +57,12 @@ func differences(file string, steps []string, before, after map[string]any) []Ed
 		value, isThere := after[name]
 		oldObject, wasObject := old.(map[string]any)
 		object, isObject := value.(map[string]any)
+		_, hasEmptyName := object[""] // no key can have it as a step
 		switch {
 		case !isThere:
 			all = append(all, newEntry(file, key, "absent", true))
 		case wasThere && reflect.DeepEqual(old, value):
-		case isObject && len(object) > 0 && (wasObject || !wasThere):
+		case isObject && len(object) > 0 && !hasEmptyName && (wasObject || !wasThere):
 			all = append(all, differences(file, key, oldObject, object)...)
 		default:
 			all = append(all, newEntry(file, key, "value", value))
@@ -61,6 +75,9 @@ func newEntry(file string, steps []string, attr string, value any) Edit {
 	a := scrolls.Attrs{"path": file, "key": port.AnyList(steps), attr: value}
 	if !slices.ContainsFunc(steps, func(step string) bool { return step == "" || strings.ContainsAny(step, ". ") }) {
 		a["key"] = strings.Join(steps, ".")
+	}
+	if len(steps) == 1 && strings.HasPrefix(file, "/etc/sysctl.") { // its names have dots, and no sections
+		a["key"] = steps[0]
 	}
 	if isRedis(file) {
 		a["format"] = "keyword"
@@ -148,23 +165,18 @@ func entryFor(file string, s setting, before, after []string, now string) (Edit,
 	}
 	for _, key := range keys {
 		if len(after) == 0 {
-			if e := newEntry(file, key, "absent", true); isFlat(file) && e.holds(now) {
+			if e := newEntry(file, key, "absent", true); e.holds(now) {
 				return e, true
 			}
 			continue
 		}
 		for _, value := range readings(after[len(after)-1]) {
-			if e := newEntry(file, key, "value", value); isFlat(file) && e.holds(now) {
+			if e := newEntry(file, key, "value", value); e.holds(now) {
 				return e, true
 			}
 		}
 	}
 	return Edit{}, false
-}
-
-// isFlat reports whether a file's name allows that each row is one setting.
-func isFlat(file string) bool {
-	return !slices.Contains([]string{".json", ".yaml", ".yml", ".toml"}, path.Ext(file))
 }
 
 // readings returns what a spelled value may mean, the plainest first.

@@ -138,15 +138,16 @@ func startsOf(line string) []string {
 	name, _, assigns := strings.Cut(line, "=")
 	words := strings.Fields(name)
 	var all []string
-	start := `^\s*`
-	for i, word := range words[:min(len(words), most)] {
-		start += regexp.QuoteMeta(word)
-		if i < len(words)-1 {
-			all = append(all, start+`\s`)
-		} else if assigns {
-			all = append(all, start+`\s*=`)
+	for _, start := range []string{`^\s*`, "^" + line[:len(line)-len(strings.TrimLeft(line, " \t"))]} { // only the indentation may tell lines apart
+		for i, word := range words[:min(len(words), most)] {
+			start += regexp.QuoteMeta(word)
+			if i < len(words)-1 {
+				all = append(all, start+`\s`)
+			} else if assigns {
+				all = append(all, start+`\s*=`)
+			}
+			start += `\s+`
 		}
-		start += `\s+`
 	}
 	return all
 }

@@ -9,7 +9,7 @@ import (
 var (
 	identifier = pattern.Of(`[A-Za-z_][\w.-]*`)
 	secretName = pattern.Of(`passw(or)?d|passphrase|secret|token|credential|api[_-]?key|` +
-		`(pass|[_.-]pwd|[_.-]pw|rootpw|bindpw|masterauth|psk|community|salt|key)\d*$`)
+		`(pass|[_.-]pwd|[_.-]pw|rootpw|bindpw|auth|psk|community|salt|key)\d*$`)
 	// otherName has the settings that only sound like secrets.
 	otherName = pattern.Of(`(proxy|cgi|uwsgi|grpc|memcached|by|com)_?pass$|tokens$|pub(lic)?[_-]?key$|cache_key$|` +
 		`nopasswd$|(encryption|method|type|length|file|path|dir|timeout|ttl|program|chat|maps|authentication|format|command|\.so|\.conf)$`)
@@ -17,11 +17,14 @@ var (
 	assignment = pattern.Of(`^(["']?\]?[ \t]*(=>|:=|=|:)[ \t]*|["'],[ \t]*|>)`)
 	lastWord   = pattern.Of(`^[ \t]+("(\\.|[^"\\])*"|'[^']*'|\S+?)[ \t]*;?[ \t]*([ \t]#.*)?$`)
 	lineStart  = pattern.Of(`^\x{feff}?[ \t#;/-]*(export +)?$`)
-	lineEnd    = pattern.Of(`[ \t]*([ \t]#.*)?$`)
+	// opensValues follows a name whose values stand in the next lines, and memberStart stands before each of those.
+	opensValues = pattern.Of(`^["']?[ \t]*[:=][ \t]*([|>][+-]?|[\[{])?[ \t]*$`)
+	memberStart = pattern.Of(`^[ \t]*(- +)?(["']?[\w.-]+["']?:( +|$))?`)
+	lineEnd     = pattern.Of(`[ \t]*([ \t]#.*)?$`)
 
 	isSwitch    = pattern.Of(`^(?i:yes|no|on|off|true|false|null|nil|none|always|never|auto|required|optional|files|compat|all|\d{1,3})[;,]?$`)
 	isPath      = pattern.Of(`^/(etc|var|run|usr|opt|srv|home|root|dev|tmp|mnt|data|bin|sbin|lib)(/[\w.@+*-]*)*$`)
-	isReference = pattern.Of(`^(\$([A-Z_]+|[a-z_]+|\d|\{[\w:-]+\}))+$|^\$\(|^[A-Za-z_.]+(\(.*\)|\[.*\])[;,]?$|^<(/|input|.*>$)|^[{\[|>]$`)
+	isReference = pattern.Of(`^(\$([A-Z_]+|[a-z_]+|\d|\{[\w:-]+\}))+$|^\$\(|^[A-Za-z_.]+(\(.*\)|\[.*\])[;,]?$|^<(/|input|.*>$)|^([{\[]|\[\]|[|>][+-]?)$`)
 )
 
 // IsSetting reports whether a setting is a secret, by its name and its value.
@@ -30,7 +33,8 @@ func IsSetting(name, value string) bool {
 	if !secretName().MatchString(name) || otherName().MatchString(name) {
 		return false
 	}
-	if strings.HasSuffix(name, "key") && len(value) < 8 { // many things have keys, like maps
+	isVague := strings.HasSuffix(name, "key") || (strings.HasSuffix(name, "auth") && name != "masterauth")
+	if isVague && len(value) < 8 { // maps have keys, too
 		return false
 	}
 	return len(value) >= 3 && !isSwitch().MatchString(value) && !isPath().MatchString(value) && !isReference().MatchString(value)
@@ -48,9 +52,39 @@ func byName(text string) []Span {
 			if !secretName().MatchString(strings.ToLower(name)) {
 				continue
 			}
-			if from, to := valueAfter(line, m[0], m[1], isScript); IsSetting(name, line[from:to]) {
+			from, to := valueAfter(line, m[0], m[1], isScript)
+			isProse := IsComment(line) && (strings.ContainsAny(line[from:to], " \t") || strings.HasSuffix(line[from:to], "."))
+			if IsSetting(name, line[from:to]) && !isProse {
 				all = append(all, Span{offset + from, offset + to, name})
+			} else if opensValues().MatchString(line[m[1]:]) && !IsComment(line) {
+				all = append(all, valuesBelow(text, offset+len(whole), name, indentOf(line))...)
 			}
+		}
+		offset += len(whole)
+	}
+	return all
+}
+
+// IsComment reports whether a line is a comment in most languages.
+func IsComment(line string) bool {
+	bare := strings.TrimSpace(line)
+	return strings.HasPrefix(bare, "#") || strings.HasPrefix(bare, ";") || strings.HasPrefix(bare, "//")
+}
+
+func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " \t")) }
+
+// valuesBelow finds the values of a list, a map or a long text under a secret name, in the lines from an offset on.
+func valuesBelow(text string, offset int, name string, indent int) []Span {
+	var all []Span
+	for whole := range strings.Lines(text[offset:]) {
+		line := strings.TrimRight(whole, " ,\r\n")
+		isMember := indentOf(line) == indent && strings.HasPrefix(line[indent:], "- ")
+		if line != "" && indentOf(line) <= indent && !isMember {
+			break
+		}
+		from, to := unquoted(line, len(memberStart().FindString(line)), len(line))
+		if IsSetting(name, line[from:to]) && !IsComment(line) {
+			all = append(all, Span{offset + from, offset + to, name})
 		}
 		offset += len(whole)
 	}
@@ -85,6 +119,8 @@ func valueAfter(line string, start, end int, isScript bool) (from, to int) {
 		return 0, 0
 	case isQuote(value[0]):
 		return unquoted(line, from, from+quotedLength(value))
+	case value[0] == '[' && strings.Contains(value, "]"):
+		return from, from + strings.LastIndexByte(value, ']') + 1
 	case isFirst && !isScript:
 		return from, from + lineEnd().FindStringIndex(value)[0]
 	}

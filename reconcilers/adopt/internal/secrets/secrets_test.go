@@ -38,6 +38,11 @@ func TestASecretIsFoundByItsNameOrItsForm(t *testing.T) {
 		"ada:$apr1$abcd$efghijkl\n":                        "$apr1$abcd$efghijkl",
 		"user ada on >hunter ~* +@all\n":                   "hunter",
 		"PrivateKey = /K8sabcdefgh=\n":                     "/K8sabcdefgh=",
+		"\tstats auth admin:hunter\n":                      "admin:hunter",
+		"passwords:\n- hunter\nport: 8080\n":               "hunter",
+		"a:\n  token: |\n    hunter\n  b: public\n":        "hunter",
+		"\"secrets\": {\n  \"db\": \"hunter\",\n}\n":       "hunter",
+		`{"passwords": ["a", "b"]}`:                        `["a", "b"]`,
 		"cert\n" + key + "\n":                              key,
 	} {
 		if got := found(text); !slices.Equal(got, []string{want}) {
@@ -51,7 +56,7 @@ func TestASettingThatOnlySoundsSecretIsNone(t *testing.T) {
 		"PasswordAuthentication no", "PermitRootLogin prohibit-password", "HostKey /etc/ssh/ssh_host_rsa_key", "\tproxy_pass http://127.0.0.1:3000;",
 		"ssl_certificate_key /etc/ssl/private/a.key;", "ServerTokens Prod", "password requisite pam_deny.so", "passwd: files", "PASSWORD=${DB_PASSWORD}",
 		"password = os.environ[\"X\"]", "ada ALL=(ALL) NOPASSWD: ALL", "ada ALL=(ALL) NOPASSWD:ALL", "ada ALL=NOPASSWD: /usr/bin/a, /usr/bin/b", "PASS_MAX_DAYS 99999",
-		"# The password is stored elsewhere", "PublicKey = abcdefghijk=", "mysql -p\"$PASSWORD\" shop", "password_encryption = scram-sha-256", "<input type=password name=x>",
+		"# The password is stored elsewhere", "PublicKey = abcdefghijk=", "mysql -p\"$PASSWORD\" shop", "password_encryption = scram-sha-256", "; pass values.", "; secret = Not yet implemented", "auth required pam_unix.so", "<input type=password name=x>",
 	} {
 		if got := found(text); got != nil {
 			t.Errorf("in %q, %q is taken for a secret", text, got)
