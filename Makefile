@@ -1,13 +1,14 @@
 # Everything needs Go and make; make test also sees to a few small programs (.ci/tools).
 
 GO      ?= go
-VERSION := $(shell git describe --always --dirty 2>/dev/null || echo dev)
+VERSION := $(shell .ci/package/version)
 LDFLAGS := -s -w -X main.version=$(VERSION)
 HOSTS   ?= linux/amd64 linux/arm64
 
 GOLANGCI := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOFUMPT  := mvdan.cc/gofumpt@v0.12.0
 APIDIFF  := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
+ACTIONS  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 VULN     := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
 # No C compiler is needed, and a checkout that belongs to somebody else still builds. All targets, and the tests that call go,
@@ -16,7 +17,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 
 .DEFAULT_GOAL := build
-.PHONY: build build-hosts cross try test race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install deb release
+.PHONY: build build-hosts cross try test race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows
 
 build: ## bin/golem
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/golem .
@@ -31,14 +32,17 @@ cross: ## compile for macOS and for arm64, where no test runs
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null .
 	GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null .
 
-install: build-hosts ## to PREFIX (/usr/local), beneath DESTDIR: the programs, the manual, completions and examples
-	@.ci/package/stage bin/golem "$(DESTDIR)" "$(or $(PREFIX),/usr/local)"
+install: build-hosts ## to PREFIX (/usr/local), beneath DESTDIR: the programs, the manual, completions, examples, and the timer, disabled
+	@.ci/package/install bin/golem "$(DESTDIR)" "$(or $(PREFIX),/usr/local)"
+
+uninstall: ## remove what make install wrote to PREFIX; never a journal or /etc/golem
+	@.ci/package/uninstall "$(DESTDIR)" "$(or $(PREFIX),/usr/local)"
 
 deb: ## dist/golem_VERSION_ARCH.deb for amd64 and arm64
 	@GO="$(GO)" .ci/package/build dist
 
-release: ## dist: packages, static binaries, what is in them, and checksums
-	@GO="$(GO)" .ci/package/release dist
+release: ## dist: an archive for each system, packages, static binaries, what is in them, and checksums; or only for SYSTEMS
+	@GO="$(GO)" .ci/package/release dist $(SYSTEMS)
 
 try: build ## plan, apply, plan, destroy on a throw-away tree, and the proof that it came back
 	@examples/try.sh bin/golem
@@ -70,7 +74,10 @@ api: ## fail if an exported Go name of the last release changed incompatibly
 api-baseline: ## record the exported Go names of the release COMMIT, for make api
 	@APIDIFF="$(GO) run $(APIDIFF)" .ci/api/record $(COMMIT)
 
-lint: api cross ## the released Go names, other systems, golangci-lint with .golangci.yml, and gofumpt's layout
+workflows: ## check GitHub's workflows, with the same result whether shellcheck is installed or not
+	$(GO) run $(ACTIONS) -shellcheck= -pyflakes= .github/workflows/*.yml
+
+lint: api cross workflows ## the released Go names, other systems, the workflows, golangci-lint with .golangci.yml, and gofumpt's layout
 	$(GO) run $(GOLANGCI) run ./...
 	@left=$$($(GO) run $(GOFUMPT) -l .); test -z "$$left" || { echo "make fmt would change:"; echo "$$left"; exit 1; }
 

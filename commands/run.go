@@ -33,7 +33,6 @@ import (
 	"log"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -50,9 +49,6 @@ import (
 	"golem/scrolls"
 	"golem/state"
 )
-
-// version is that of this golem; main says it.
-var version = "dev"
 
 // Exit codes, as docs/commands.md lists them.
 const (
@@ -102,17 +98,6 @@ func (a *app) run(ctx context.Context, args []string) error {
 	a.args = inOrder(root, args[first:])
 	err := root.Run(ctx, slices.Concat(args[:first], a.args))
 	return cmp.Or(err, a.noHelp)
-}
-
-// builtVersion is the version that make gave, or the one that go install notes.
-func builtVersion(given string) string {
-	if given != "dev" {
-		return given
-	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
-	}
-	return given
 }
 
 // wholePath adds the usual directories to a search path. That of cron has neither useradd nor what dpkg needs.

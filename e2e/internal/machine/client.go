@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"os/exec"
 	"strconv"
 	"strings"
 
@@ -70,4 +71,14 @@ func (c Client) IsRefused(address string, ports ...int) {
 			c.m.T.Errorf("port %d of %s does not refuse the client: exit %d\n%s", port, address, a.Code, a.Stderr)
 		}
 	}
+}
+
+// Connect joins another machine to this one by a cable. This one gets HostAddress, and the other ClientAddress.
+func (m *Machine) Connect(other *Machine) {
+	m.T.Helper()
+	// It stays among the tests' own process ids, where both leaders have one.
+	m.Check(harness.Quiet(exec.Command("nsenter", "-t", strconv.Itoa(m.Leader), "--net", "--mount", "--root", "--wd", "--",
+		"/bin/ip", "link", "add", "lan", "type", "veth", "peer", "name", "lan", "netns", strconv.Itoa(other.Leader))))
+	m.Sh("ip address add " + HostAddress + "/24 dev lan; ip link set lan up")
+	other.Sh("ip address add " + ClientAddress + "/24 dev lan; ip link set lan up")
 }

@@ -61,14 +61,15 @@ func addToArchive(tree, mirror string, names []string) error {
 }
 
 // ServerHost boots a host whose archive has real servers. Some of them have only an init script, so it makes units of those.
-func ServerHost(t testing.TB) *Machine {
+// Arguments go to systemd-nspawn.
+func ServerHost(t testing.TB, args ...string) *Machine {
 	t.Helper()
 	Need(t)
 	tree, err := serverTree()
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := BootOver(t, tree)
+	m := BootOver(t, tree, args...)
 	m.Check(os.Remove(m.Inside("/etc/systemd/system-generators/systemd-sysv-generator")))
 	m.MountTmp()
 	return m
