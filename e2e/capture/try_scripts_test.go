@@ -22,7 +22,7 @@ var scriptsTree = sync.OnceValues(func() (string, error) {
 		names = append(names, "git", "ansible-core", "python3-apt")
 	}
 	install := func(root, mirror string) error {
-		return machine.WithSources(root, "deb "+mirror+" "+machine.Suite+" main\n", func() error {
+		return machine.WithSources(root, machine.Source(mirror), func() error {
 			return machine.InTree(root)(append([]string{"apt-get", "install", "--yes", "--no-install-recommends", "-o", "APT::Cache-HashTableSize=196613"}, names...)...)
 		})
 	}

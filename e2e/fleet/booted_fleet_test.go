@@ -286,6 +286,9 @@ func testTryReadsAScriptFromAPipe(f *bootedFleet) {
 }
 
 func testAWrongPasswordAndAMissingSudoAreTold(f *bootedFleet) {
+	if machine.HasRustTools {
+		f.t.Skip("sudo-rs has other settings and words: the room ubuntu tests its refusals")
+	}
 	f.Env = append(f.Env[:2:2], "GOLEM_SUDO_PASSWORD=wrong")
 	f.hosts["web2"].Write("/etc/sudoers.d/deploy", "deploy ALL=(ALL) NOPASSWD: /usr/bin/true\nDefaults !authenticate\n")
 	a := f.on(1, "@all", "history")

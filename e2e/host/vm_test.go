@@ -93,7 +93,7 @@ func makeVMImages(dir, mirror string) error {
 		}
 	}
 	in := machine.InTree(tree)
-	err := machine.WithSources(tree, "deb "+mirror+" "+machine.Suite+" main\n", func() error {
+	err := machine.WithSources(tree, machine.Source(mirror), func() error {
 		install := []string{"apt-get", "install", "--yes", "--no-install-recommends", "-o", "Dpkg::Options::=--force-confold"}
 		return errors.Join(in(append(install, vmRecipe.packages...)...), in("sh", "-ec", fetchesOtherKernel))
 	})

@@ -1,7 +1,7 @@
 package machine
 
 import (
-	"os/exec"
+	"os"
 	"strconv"
 	"strings"
 
@@ -76,9 +76,12 @@ func (c Client) IsRefused(address string, ports ...int) {
 // Connect joins another machine to this one by a cable. This one gets HostAddress, and the other ClientAddress.
 func (m *Machine) Connect(other *Machine) {
 	m.T.Helper()
-	// It stays among the tests' own process ids, where both leaders have one.
-	m.Check(harness.Quiet(exec.Command("nsenter", "-t", strconv.Itoa(m.Leader), "--net", "--mount", "--root", "--wd", "--",
-		"/bin/ip", "link", "add", "lan", "type", "veth", "peer", "name", "lan", "netns", strconv.Itoa(other.Leader))))
+	network, err := os.Open("/proc/" + strconv.Itoa(other.Leader) + "/ns/net")
+	m.Check(err)
+	defer network.Close()
+	cmd := m.Command("ip", "link", "add", "lan", "type", "veth", "peer", "name", "lan", "netns", "/proc/self/fd/3")
+	cmd.ExtraFiles = []*os.File{network}
+	m.Check(harness.Quiet(cmd))
 	m.Sh("ip address add " + HostAddress + "/24 dev lan; ip link set lan up")
 	other.Sh("ip address add " + ClientAddress + "/24 dev lan; ip link set lan up")
 }

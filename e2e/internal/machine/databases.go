@@ -84,7 +84,8 @@ func (m *Machine) SQL(engine, database, text string) string {
 // ServerUnit returns the unit of an engine's own process.
 func ServerUnit(engine string) string {
 	if engine == "postgresql" {
-		return "postgresql@" + map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17"}[Suite] + "-main.service"
+		versions := map[string]string{"bullseye": "13", "bookworm": "15", "trixie": "17", "jammy": "14", "noble": "16", "resolute": "18"}
+		return "postgresql@" + versions[Suite] + "-main.service"
 	}
 	return "mariadb.service"
 }

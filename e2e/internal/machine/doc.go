@@ -28,5 +28,6 @@
 //	archive*.go                  packages that are made on the spot, and the host's own archive
 //	saboteur.go, ptrace.go       kills at a program's call, or at a system call
 //	tree*.go                     the cached Debian trees that hosts are overlays on
+//	ubuntu_*.sh                  Ubuntu's ways, for tree_ubuntu.go
 //	podman.go, databases.go      hosts with containers and database servers
 package machine

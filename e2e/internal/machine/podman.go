@@ -49,9 +49,9 @@ exit 0
 func podmanPackages() []string {
 	engines := []string{"podman", "runc", "iptables", "docker.io"}
 	switch Suite {
-	case "bullseye":
+	case "bullseye", "jammy":
 		return append(engines, "containernetworking-plugins")
-	case "bookworm":
+	case "bookworm", "noble":
 		return append(engines, "netavark", "aardvark-dns")
 	}
 	return append(engines, "netavark", "aardvark-dns", "docker-cli")
@@ -68,7 +68,7 @@ var podmanTree = sync.OnceValues(func() (string, error) {
 func installPodman(tree, mirror string) error {
 	in := InTree(tree)
 	servers, units := databaseServers()
-	err := WithSources(tree, "deb "+mirror+" "+Suite+" main\n", func() error {
+	err := WithSources(tree, Source(mirror), func() error {
 		if err := installDatabases(tree, servers); err != nil {
 			return err
 		}

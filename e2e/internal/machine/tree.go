@@ -21,9 +21,6 @@ import (
 	"golem/e2e/steady"
 )
 
-// Suite is the release of Debian that machines run.
-var Suite = cmp.Or(os.Getenv("GOLEM_SUITE"), "bookworm")
-
 // TreeRecipe is all that a machine's tree is made from. Whoever changes a step below
 // raises its version, and the next run of the tests makes the tree anew.
 var TreeRecipe = struct {
@@ -73,7 +70,10 @@ func soakArchive() []string {
 }
 
 // renamed has what packages of the recipe are called in older releases.
-var renamed = map[string]map[string]string{"bullseye": {"mariadb-client-core": "mariadb-client-core-10.5"}}
+var renamed = map[string]map[string]string{
+	"bullseye": {"mariadb-client-core": "mariadb-client-core-10.5"},
+	"jammy":    {"mariadb-client-core": "mariadb-client-core-10.6"},
+}
 
 // archivePackages are what the tree's own archive is made of, by the names of its release.
 func archivePackages() []string {
@@ -106,10 +106,14 @@ var BaseTree = sync.OnceValues(func() (string, error) {
 	}
 	key := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, TreeRecipe, archiveSource)))[:16]
 	tree, err := CachedTree(cache, key, makeTree)
-	if err == nil {
-		forgetOldTrees(cache, key)
+	if err != nil {
+		return "", err
 	}
-	return tree, err
+	forgetOldTrees(cache, key)
+	if HasUbuntusWays {
+		return ubuntuTree(cache, tree)
+	}
+	return tree, nil
 })
 
 // CachedTree is a tree of the cache, made if it is not there, and held as long as the
@@ -152,8 +156,14 @@ var heldTreeLocks sync.Map // key to file: a lock goes with its last open file
 
 // makeTree makes the tree from the first mirror that has it.
 func makeTree(tree string) error {
+	mirrors := append([]string{""}, OwnMirrors()...)
+	if namedMirror != "" {
+		mirrors = []string{namedMirror}
+	} else if IsUbuntu {
+		return fmt.Errorf("make a tree of %s: GOLEM_MIRROR must name a mirror of Ubuntu", Suite)
+	}
 	var errs []error
-	for _, mirror := range append([]string{""}, OwnMirrors()...) {
+	for _, mirror := range mirrors {
 		err := Unsynced(tree, func(root string) error {
 			if err := Debootstrap(root, mirror); err != nil {
 				return err
@@ -174,11 +184,20 @@ func Debootstrap(tree, mirror string) error {
 	if mirror != "" {
 		args = append(args, mirror)
 	}
+	if IsUbuntu { // all its releases have the script of this one, and an older debootstrap lacks their names
+		args = slices.Concat([]string{"--components=main,universe"}, args, []string{"gutsy"})
+	}
 	return harness.Quiet(exec.Command("debootstrap", args...))
 }
 
+// namedMirror is the only mirror to use, if it is not empty.
+var namedMirror = os.Getenv("GOLEM_MIRROR")
+
 // OwnMirrors is where this machine's own apt gets Debian from, if it does. Where it has one suite, there are others.
 func OwnMirrors() []string {
+	if namedMirror != "" {
+		return []string{namedMirror}
+	}
 	out, err := exec.Command("apt-get", "indextargets", "--format", "$(RELEASE) $(COMPONENT) $(REPO_URI)", "Created-By: Packages").Output()
 	if err != nil {
 		return nil // a machine without apt has none
@@ -224,7 +243,11 @@ func finishTree(tree string) error {
 // InTree runs commands in a tree that is not booted.
 func InTree(tree string) func(argv ...string) error {
 	return func(argv ...string) error {
-		cmd := exec.Command("chroot", append([]string{tree}, argv...)...)
+		enter := []string{"chroot", tree}
+		if HasRustTools { // their stat reads the table of mounts
+			enter = append([]string{"unshare", "--mount-proc=" + filepath.Join(tree, "proc")}, enter...)
+		}
+		cmd := exec.Command(enter[0], append(enter[1:], argv...)...)
 		cmd.Env = append(os.Environ(), "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive")
 		return harness.Quiet(cmd)
 	}

@@ -63,6 +63,7 @@ func moveToArchive(tree, repo string) error {
 	for _, deb := range debs {
 		err = errors.Join(err, os.Rename(deb, filepath.Join(repo, strings.ReplaceAll(filepath.Base(deb), "%3a", "~"))))
 	}
+	err = errors.Join(err, repackLikeUbuntu(tree))
 	index, indexErr := archiveIndex(repo)
 	return errors.Join(err, indexErr, os.WriteFile(filepath.Join(repo, "Packages"), []byte(index), 0o644),
 		os.RemoveAll(filepath.Join(tree, "var/cache/apt/servers.bin")))

@@ -44,10 +44,10 @@ func TreeOver(base, tree string, install func(tree, mirror string) error) error 
 	})
 }
 
-// UsualMirror is the mirror that debootstrap knows; none where it says none.
+// UsualMirror is the mirror that debootstrap knows; none where it says none, or where GOLEM_MIRROR names one.
 func UsualMirror() []string {
 	path, err := exec.LookPath("debootstrap")
-	if err != nil {
+	if err != nil || namedMirror != "" {
 		return nil
 	}
 	text, err := os.ReadFile(path)

@@ -48,7 +48,7 @@ var serverTree = sync.OnceValues(func() (string, error) {
 // addToArchive puts packages into a tree's own archive. apt fetches each alone, because some conflict with others.
 func addToArchive(tree, mirror string, names []string) error {
 	repo := filepath.Join(tree, "srv/repo")
-	return WithSources(tree, "deb "+mirror+" "+Suite+" main\n", func() error {
+	return WithSources(tree, Source(mirror), func() error {
 		for _, name := range names {
 			err := InTree(tree)("apt-get", "install", "--yes", "--download-only", "-o", "APT::Cache-HashTableSize=196613",
 				"-o", "Dir::Cache::pkgcache=servers.bin", name)
