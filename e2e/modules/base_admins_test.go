@@ -45,7 +45,8 @@ func TestAdminsHaveSudoAndALeaverIsLockedOut(t *testing.T) {
 	if hasSession() || m.Run("id", "eve").Code == 0 || strings.Contains(m.Must("id", "cy"), "sudo") {
 		t.Errorf("cy has a session or a group, or eve an account:\n%s", m.Sh("ps -ef; cat /etc/group"))
 	}
-	harness.Says(t, m.Must("sudo", "--list", "--other-user=bob"), "not allowed")
+	rights := m.Run("sudo", "--list", "--other-user=bob") // sudo-rs answers with an error
+	harness.Says(t, rights.Stdout+rights.Stderr, "not allowed")
 	m.Holds("/home/bob/notes", "notes\n")
 
 	m.Destroy()

@@ -53,6 +53,7 @@ func TestTheFirewallOpensOnlyItsPortsAndFlushesNobody(t *testing.T) {
   { tcp = [5434], udp = [5434], from = ["192.0.2.3", "2001:db8::3"] },
 ]`)...))
 	}
+	awaitSshd(m, 22) // under ssh.socket, the first client starts it
 	found := m.Print()
 	scroll()
 	m.Apply()

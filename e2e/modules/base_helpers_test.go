@@ -38,7 +38,7 @@ func newDesk(m *machine.Machine) desk {
 	m.Write("/srv/desk/askpass", "#!/bin/sh\necho "+loginPassword+"\n")
 	m.Sh("chmod 755 /srv/desk/askpass; rm -f /run/nologin") // the unit that removes it does not start on these hosts
 	// Newer versions of sshd shut out an address from which several logins have failed.
-	m.Sh(`if sshd -T -o PerSourcePenalties=no >/dev/null 2>&1; then
+	m.Sh(`mkdir -p /run/sshd; if sshd -T -o PerSourcePenalties=no >/dev/null 2>&1; then
 	echo PerSourcePenalties no >/etc/ssh/sshd_config.d/90-desk.conf; systemctl restart ssh
 fi`)
 	return desk{m.Client(), m}

@@ -11,6 +11,9 @@ import (
 
 const sshdDropIn = "/etc/ssh/sshd_config.d/00-golem.conf"
 
+// withoutSocket makes sshd a plain service on a host that has it under ssh.socket.
+const withoutSocket = "if systemctl is-enabled -q ssh.socket; then systemctl disable -q --now ssh.socket; systemctl enable -q --now ssh.service; fi"
+
 func TestSshdDoesNotLockOutWhoAppliesIt(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
@@ -46,7 +49,7 @@ func TestSshdDoesNotLockOutWhoAppliesIt(t *testing.T) {
 	m.Declare(hurried + useModule("sshd"))
 	_, report, _ := strings.Cut(m.ApplyFails(3), "sshd: failed:")
 	harness.Says(t, report, "This would lock root out")
-	m.Sh("rm /etc/ssh/sshd_config.d/60-codes.conf; systemctl reload ssh")
+	m.Sh("rm /etc/ssh/sshd_config.d/60-codes.conf; systemctl restart ssh")
 	awaitSshd(m, 22)
 
 	listenOn(m, 2222)
@@ -82,6 +85,7 @@ func awaitSshd(m *machine.Machine, port int) {
 func TestSshdIsReloadedAndNeverStopped(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
+	m.Sh(withoutSocket)
 	m.AddModules("sshd")
 	m.Declare(useModule("sshd"))
 	found := m.Print()
@@ -106,7 +110,7 @@ func TestSshdIsReloadedAndNeverStopped(t *testing.T) {
 func TestSshdMovesItsPortAndTheFirewallFollows(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]string{
-		"ssh.service": "",
+		"ssh.service": withoutSocket,
 		"ssh.socket":  "systemctl disable -q --now ssh.service; systemctl enable -q --now ssh.socket; rm -rf /run/sshd",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -125,7 +129,8 @@ func TestSshdMovesItsPortAndTheFirewallFollows(t *testing.T) {
 			}
 			firewall := useModule("firewall", "tcp = [2222]")
 			m.Declare(hurried + useModule("sshd", "port = 2222") + firewall) // before the first login
-			m.Apply()
+			// sudo-rs keeps a user's umask, and sshd refuses a /run/sshd that its group may write to.
+			m.Sh("umask 002; golem " + strings.Join(machine.ApplySite, " "))
 			m.Settled()
 			isAt(2222)
 

@@ -15,6 +15,7 @@ func TestASiteHasTLSInTheFirstRunAndItsKeyStays(t *testing.T) {
 	m := machine.Boot(t)
 	m.Write("/srv/www/index.html", "the page\n")
 	m.Write("/srv/www/.env", "a secret\n")
+	awaitSshd(m, 22) // under ssh.socket, the first client starts it
 	found := m.Print()
 	declare := func(domains string, more ...string) {
 		m.Declare(use(m, "tls", "certificate", "domains = "+domains) +

@@ -25,7 +25,7 @@ ssh_addresses() {
 	if is_used ssh.socket; then
 		systemctl show --property=Listen --value ssh.socket | cut -d' ' -f1
 	elif is_used ssh.service; then
-		mkdir -p /run/sshd
+		mkdir -p -m 755 /run/sshd
 		sshd -T | sed -n 's/^listenaddress //p'
 		ss -Htlnp | awk -v pid="pid=$(systemctl show --property=MainPID --value ssh.service)," 'index($0, pid) { print $4 }'
 	fi

@@ -4,7 +4,7 @@ data "secret" "password" {
 }
 
 locals {
-  versions = { bullseye = 13, bookworm = 15, trixie = 17, jammy = 14, noble = 16 }
+  versions = { bullseye = 13, bookworm = 15, trixie = 17, jammy = 14, noble = 16, resolute = 18 }
   version  = coalesce(var.server_version, lookup(local.versions, host.os.codename, 0))
   conf     = "/etc/postgresql/${local.version}/main/conf.d/50-${var.name}"
   files = {

@@ -121,9 +121,20 @@ is_port_of_sshd() {
 		{ systemctl is-active --quiet ssh.socket && systemctl show --property=Listen --value ssh.socket | grep -q ":$1 "; }
 }
 
+# ufw_closes PORT reports whether ufw is on, and opens a TCP port to nobody.
+ufw_closes() {
+	ufw status verbose 2>/dev/null | grep -qE '^Default: (deny|reject) \(incoming\)' || return 1
+	! awk -v port="$1" '$2 == "tuple" && $4 ~ /^(allow|limit)/ && $5 ~ /^(tcp|any)$/ && $0 ~ / in(_[^ ]+)?( comment=[^ ]*)?$/ {
+		for (i = split($6, ports, ","); i > 0; i--) {
+			n = split(ports[i], range, ":")
+			if ($6 == "any" || (port >= range[1] + 0 && port <= range[n] + 0)) print
+		}
+	}' /etc/ufw/user.rules /etc/ufw/user6.rules | grep -q .
+}
+
 command -v sshd >/dev/null || fail 'sshd is not installed. Declare apt "openssh-server" above this module.'
 grep -q "$include" "$main" || fail "$main does not read drop-ins. Make this its first line: Include $drop_ins/*.conf"
-mkdir -p /run/sshd # under ssh.socket it is missing until the first login
+mkdir -p -m 755 /run/sshd # under ssh.socket it is missing until the first login
 
 new=${1:-$drop_in}
 config=$(settings "$new")
@@ -143,6 +154,9 @@ fi
 
 if [ -n "$port" ] && is_listening "$port" && ! is_port_of_sshd "$port"; then
 	fail "Another program listens on port $port, so sshd could not start. Choose another port."
+fi
+if [ -n "$port" ] && ! is_port_of_sshd "$port" && ufw_closes "$port"; then
+	fail "ufw closes port $port, so this would lock you out. First run: ufw allow $port/tcp"
 fi
 address=$(client 2>/dev/null)
 users="${SUDO_USER:-} $(logname 2>/dev/null || true)"

@@ -12,7 +12,7 @@ locals {
   # systemd does not start a socket while its service runs. Open sessions outlive the stop.
   restart_socket = <<-EOT
     systemctl is-enabled --quiet ssh.socket || exit 0
-    mkdir -p /run/sshd
+    mkdir -p -m 755 /run/sshd
     sshd -t
     systemctl daemon-reload
     systemctl stop ssh.socket ssh.service
