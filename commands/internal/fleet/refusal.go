@@ -58,7 +58,7 @@ func (h *Host) hintFor(said string) string {
 		return "install it there, or log in as root"
 	case has("must have a tty"):
 		return "golem uses no terminal; add to its sudoers: Defaults:USER !requiretty"
-	case has("not in the sudoers", "is not allowed to execute", "may not run sudo"):
+	case has("not in the sudoers", "is not allowed to execute", "may not run sudo", "I'm afraid I can't do that"): // the last is sudo-rs's
 		return "the user must be allowed to run sh as root; in sudoers: USER ALL=(root) ALL"
 	case has("No space left on device", "Disk quota exceeded"):
 		return "make room on that disk"
