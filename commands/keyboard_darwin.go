@@ -12,3 +12,6 @@ func inputWaits(tty int) bool {
 
 // dropInput discards what was typed at a terminal and not read.
 func dropInput(tty int) error { return unix.IoctlSetPointerInt(tty, unix.TIOCFLUSH, unix.TCIFLUSH) }
+
+// allowJobControl is only needed on Linux, for sudo-rs.
+func allowJobControl() {}

@@ -1,6 +1,10 @@
 package commands
 
-import "golang.org/x/sys/unix"
+import (
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
 
 // inputWaits reports whether a read from a terminal would return at once.
 func inputWaits(tty int) bool {
@@ -10,3 +14,14 @@ func inputWaits(tty int) bool {
 
 // dropInput discards what was typed at a terminal and not read.
 func dropInput(tty int) error { return unix.IoctlSetInt(tty, unix.TCFLSH, unix.TCIFLUSH) }
+
+// allowJobControl gives SIGTTIN and SIGTTOU their default action, which os/signal cannot do. In a pipe, sudo keeps its command in
+// the background until one of them stops it. sudo-rs 0.2.5 starts it with both ignored, so a read from the terminal would fail.
+func allowJobControl() {
+	const maskSize = 8
+	var byDefault [4]uint64 // the kernel's struct sigaction, with SIG_DFL
+	for _, sig := range []unix.Signal{unix.SIGTTIN, unix.SIGTTOU} {
+		// If a sandbox refuses this, the read reports the error.
+		_, _, _ = unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&byDefault)), 0, maskSize, 0, 0)
+	}
+}

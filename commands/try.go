@@ -122,6 +122,7 @@ func (s *session) attend() (done func()) {
 	done = func() {}
 	if isatty.IsTerminal(s.err.Fd()) || isatty.IsTerminal(s.out.Fd()) {
 		if tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil { // from cron there is none
+			allowJobControl()
 			s.host.Terminal, s.stdin, done = tty, tty, func() { tty.Close() }
 		}
 	}
