@@ -103,6 +103,7 @@ func (t *turn) addDropped(out *port.Turn, key scrolls.Key) {
 	if t.acts() {
 		c.After = stateView(t.Resource, t.want)
 	}
+	t.addSnap(&c)
 	out.Undeclare(&Kind, key, t.Drop[key], c, t.acts())
 }
 
@@ -112,6 +113,7 @@ func (t *turn) addDeclared(out *port.Turn, g *scrolls.Glyph) {
 		Effect: t.effect, Reason: t.reason, Irreversible: t.irreversible,
 		Before: stateView(t.Resource, t.now), After: stateView(t.Resource, t.want), There: t.now.Installed(),
 	}
+	t.addSnap(&c)
 	old := t.replaced(g)
 	if !out.Judge(&Kind, old, g, t.acts(), &c, t.drift()+"; "+t.reason) {
 		return

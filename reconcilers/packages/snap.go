@@ -1,0 +1,22 @@
+package packages
+
+import (
+	"slices"
+
+	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
+)
+
+// snapVersion matches the versions that Ubuntu gives to a package that only installs a snap, like 1:1snap1-0ubuntu5.
+var snapVersion = pattern.Of(`^\d+:\d+snap\d`)
+
+// addSnap warns that a snap stays, if the turn installs or removes its package. snapd installs the snap, so golem's record
+// of the package's scripts lacks it.
+func (t *turn) addSnap(c *port.Change) {
+	if t.now.Installed() == t.want.Installed() {
+		return
+	}
+	if snapVersion().MatchString(t.now.Version) || snapVersion().MatchString(t.want.Version) {
+		c.Irreversible = append(slices.Clone(c.Irreversible), "it only installs a snap, which stays when the package goes; snap remove removes it")
+	}
+}
