@@ -112,7 +112,7 @@ FOR  := 10m
 search: tools build ## the laws with new seeds, FOR some time; no gate
 	@$(RUNNER) -using '$(LAWS)' -for $(FOR) -run '$(value RUN)' $(PKG) -- $(QUICK)
 
-PARTS := large upgrades programs packages qemu debian11 debian13 debian12to13
+PARTS := large upgrades programs packages qemu debian11 debian13 debian12to13 ubuntu
 
 release-test: build ## what takes an idle machine, the net or much time; PARTS names some of it
 	@failed=; for part in $(PARTS); do \
@@ -134,6 +134,16 @@ release-test-qemu:     ; @$(call part,qemu,Qemu)
 release-test-debian11: ; @$(call suite,bullseye)
 release-test-debian13: ; @$(call suite,trixie)
 release-test-debian12to13: ; @$(call part,debian12to13,Debian12To13)
+
+# UBUNTU is the hosts' suite: a Debian 13 with Ubuntu's ways, or jammy, noble or resolute from the mirror in GOLEM_MIRROR.
+UBUNTU    := ubuntu-like
+ON_UBUNTU := TestSshd|TestAdminsHave|TestTheFirewallOpens|TestRulesThatWouldCloseSsh|TestASiteHasTLS|TestADatabaseHasAPassword
+ON_UBUNTU := $(ON_UBUNTU)|TestOnManyHosts|TestAFleetOfRealHosts|TestRealServersGo|TestTheManualWorksAsPasted
+
+release-test-ubuntu:
+	@export GOLEM_SUITE=$(UBUNTU); .ci/tools && failed= && \
+	{ $(RUNNER) -run '$(value RUN)' ./e2e/ubuntu -- $(QUICK) -timeout 1h || failed=1; } && \
+	$(RUNNER) -run '$(or $(value RUN),$(ON_UBUNTU))' ./e2e/modules ./e2e/fleet ./e2e/packages ./e2e/manual -- $(QUICK) -timeout 2h && test -z "$$failed"
 
 check: test lint ## what has to pass before a commit: CI's run, and lint
 
