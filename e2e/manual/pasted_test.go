@@ -73,6 +73,7 @@ func followREADME(t *testing.T, m *machine.Machine, p *manualPage) {
 	}
 
 	followModules(t, p.snippet("modules"))
+	followScan(t, p.snippet("scan"))
 
 	m.Sh("rm -r /var/lib/golem; apt-get install -y nginx-light sudo 2>&1")
 	m.Must("mkdir", "-p", "/var/lib/systemd/timers", "/etc/systemd/system/timers.target.wants") // as on a host with Debian's own timers
@@ -100,6 +101,16 @@ func followModules(t *testing.T, lines string) {
 		`-verify_return_error -verify_hostname example.org -CAfile /etc/certificates/example.org/current/fullchain.pem 2>&1 || true`
 	harness.Says(t, m.Sh(ask), "Server: nginx")
 	harness.Says(t, m.Must("nft", "list", "table", "inet", "golem"), "proto-dst 443 accept")
+}
+
+// followScan takes over a host that was set up by hand, and changes a setting through its scroll.
+func followScan(t *testing.T, lines string) {
+	t.Helper()
+	m := machine.Boot(t)
+	m.Write("/etc/app.conf", "colour = red\n")
+	harness.SaysAll(t, paste(m, lines), "nothing changes on the host", "Applied as revision 1")
+	paste(m, "sed -i 's/colour = red/colour = blue/' host/main.hcl; golem apply host")
+	m.Holds("/etc/app.conf", "colour = blue\n")
 }
 
 // followTroubleshooting breaks the README's web server in each way that the page has a cure for.
@@ -179,6 +190,9 @@ func followAnsible(t *testing.T, m *machine.Machine, p *manualPage) {
 func followSecrets(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	paste(m, p.snippet("key"))
+	m.Write("/etc/golem/host/secrets.auto.vars.hcl", "api_token = \"from a scan\"\n")
+	paste(m, "cd /etc/golem/host\n"+p.snippet("encrypt a file"))
+	harness.Says(t, m.Sh("cd /etc/golem/host; age -d -i ../key.txt secrets.auto.vars.hcl; rm secrets.auto.vars.hcl"), "from a scan")
 	paste(m, p.snippet("encrypt"))
 	m.Write("/etc/golem/host/main.hcl", p.snippet("scroll"))
 	shown := paste(m, p.snippet("apply"))
