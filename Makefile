@@ -139,6 +139,7 @@ release-test-debian12to13: ; @$(call part,debian12to13,Debian12To13)
 UBUNTU    := ubuntu-like
 ON_UBUNTU := TestSshd|TestAdminsHave|TestTheFirewallOpens|TestRulesThatWouldCloseSsh|TestASiteHasTLS|TestADatabaseHasAPassword
 ON_UBUNTU := $(ON_UBUNTU)|TestOnManyHosts|TestAFleetOfRealHosts|TestRealServersGo|TestTheManualWorksAsPasted
+ON_UBUNTU := $(ON_UBUNTU)|TestThePageOnPatching|TestTheHealthOfAnUpgradedHost|TestTheWayBackOfAnUpgrade
 
 release-test-ubuntu:
 	@export GOLEM_SUITE=$(UBUNTU); .ci/tools && failed= && \

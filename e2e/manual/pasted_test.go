@@ -73,7 +73,7 @@ func followREADME(t *testing.T, m *machine.Machine, p *manualPage) {
 	}
 
 	followModules(t, p.snippet("modules"))
-	followScan(t, p.snippet("scan"))
+	followPatchDayAndScan(t, p)
 
 	m.Sh("rm -r /var/lib/golem; apt-get install -y nginx-light sudo 2>&1")
 	m.Must("mkdir", "-p", "/var/lib/systemd/timers", "/etc/systemd/system/timers.target.wants") // as on a host with Debian's own timers
@@ -103,12 +103,19 @@ func followModules(t *testing.T, lines string) {
 	harness.Says(t, m.Must("nft", "list", "table", "inet", "golem"), "proto-dst 443 accept")
 }
 
-// followScan takes over a host that was set up by hand, and changes a setting through its scroll.
-func followScan(t *testing.T, lines string) {
+// followPatchDayAndScan has a host that was set up by hand. It upgrades a package, and then changes a setting through the scan's scroll.
+func followPatchDayAndScan(t *testing.T, p *manualPage) {
 	t.Helper()
 	m := machine.Boot(t)
+	m.Repo(machine.Package{Name: "tool", Version: "1"})
+	m.Must("apt-get", "install", "-qy", "tool")
+	m.RepoDrop("tool", "1")
+	m.Repo(machine.Package{Name: "tool", Version: "2"})
+	harness.SaysAll(t, paste(m, p.snippet("upgrade")), "1 upgraded", "1 downgraded")
+	m.Has("tool=1")
+
 	m.Write("/etc/app.conf", "colour = red\n")
-	harness.SaysAll(t, paste(m, lines), "nothing changes on the host", "Applied as revision 1")
+	harness.SaysAll(t, paste(m, p.snippet("scan")), "nothing changes on the host", "Applied as revision 1")
 	paste(m, "sed -i 's/colour = red/colour = blue/' host/main.hcl; golem apply host")
 	m.Holds("/etc/app.conf", "colour = blue\n")
 }

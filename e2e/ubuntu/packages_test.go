@@ -36,7 +36,7 @@ func TestNeedrestartRestartsNothingThatThePlanDoesNotName(t *testing.T) {
 	m := boot(t)
 	m.Repo(daemon(m, "1.0"), daemon(m, "2.0"), daemon(m, "3.0"))
 	m.Write("/etc/needrestart/conf.d/zz-restart.conf", "$nrconf{restart} = 'a';\n") // 22.04 would ask
-	m.Unit("daemon.service", "[Service]\nExecStart=/usr/bin/daemon -c 'sleep infinity; true'\n")
+	m.Unit("daemon.service", "[Service]\nExecStartPre=/bin/sh -c 'echo started >>/run/daemon.starts'\nExecStart=/usr/bin/daemon -c 'sleep infinity; true'\n")
 	m.Sh("apt-get install -y daemon=1.0; systemctl start daemon")
 	first := m.PID("daemon.service")
 
@@ -50,6 +50,14 @@ func TestNeedrestartRestartsNothingThatThePlanDoesNotName(t *testing.T) {
 	if m.PID("daemon.service") == first {
 		t.Errorf("needrestart restarts nothing after apt by hand either, so this test shows nothing:\n%s", said)
 	}
+
+	// golem upgrade restarts it by itself, and needrestart does not do so again.
+	m.Golem(0, "state", "forget", "apt:daemon")
+	m.Repo(daemon(m, "4.0"))
+	m.Sh("rm /run/daemon.starts")
+	m.Golem(0, "upgrade", "--auto-approve")
+	m.Has("daemon=4.0")
+	m.Holds("/run/daemon.starts", "started\n")
 }
 
 func TestGolemWaitsForUnattendedUpgradesAndLeavesTheirWork(t *testing.T) {
