@@ -69,6 +69,9 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 	if len(k.turn.Changes) == 0 {
 		return port.WithHint("none of its packages can be rolled back", "each is a boot loader, or was removed since")
 	}
+	if name := r.runningKernelPackage(); name != "" && !slices.Contains(k.turn.Upgrade.RebootFor, name) {
+		k.expectReboot(name)
+	}
 	if !k.turn.Upgrade.RebootLikely && r.rebootedFor() {
 		for _, name := range k.record.Names() {
 			k.expectReboot(name)
@@ -105,7 +108,7 @@ func (k *work) tellBack(r *restorer, p Package) {
 	}
 	back := Package{Name: p.Name, From: p.To, To: p.From}
 	k.record.Packages, k.turn.Changes = append(k.record.Packages, back), append(k.turn.Changes, back.change())
-	if p.Name == r.runningKernelPackage() || (r.Boot != host.BootID() && takesEffectAtBoot(p.Name)) {
+	if r.hasBooted && takesEffectAtBoot(p.Name) {
 		k.expectReboot(p.Name)
 	}
 }
@@ -113,7 +116,7 @@ func (k *work) tellBack(r *restorer, p Package) {
 // rebootedFor reports whether the step asked for a reboot, and the host has had one since. Then its way back needs one, too.
 func (r *restorer) rebootedFor() bool {
 	asks := func(c watch.Change) bool { return c.Path == rebootFlag && c.Before.Type == host.Absent }
-	return r.Boot != host.BootID() && slices.ContainsFunc(r.log.Changes, asks)
+	return r.hasBooted && slices.ContainsFunc(r.log.Changes, asks)
 }
 
 // tellServices lists the services that the way back stops, restarts and starts.

@@ -115,10 +115,10 @@ func (r *restorer) checkScrolls() error {
 func (r *restorer) runningKernelPackage() string {
 	release := runningKernel(r.w.Host)
 	at := slices.IndexFunc(r.log.Changes, func(c watch.Change) bool {
-		isOldOne := c.Before.Type != host.Absent && r.Boot == host.BootID() // the host has not booted the new one yet
+		isOldOne := c.Before.Type != host.Absent && !r.hasBooted // the host has not booted the new one yet
 		return kernelRelease(c.Path) == release && c.After.Type != host.Absent && !c.Before.SameContent(c.After) && !isOldOne
 	})
-	if at < 0 {
+	if at < 0 || release == "" {
 		return ""
 	}
 	for _, name := range r.shipment.Shippers[r.log.Changes[at].Path] {

@@ -207,7 +207,7 @@ func (r *restorer) isOfTheMoment(c watch.Change) bool {
 		return pathclass.IsLog(c.Path) && c.Before.Type == host.File && !r.shipped[c.Path]
 	}
 	isLock := r.Back || (c.Before.Type == host.Absent && c.After.Type == host.File && c.After.Size == 0) // a way back removes no other
-	return r.Boot != host.BootID() || (!isLock && !strings.HasPrefix(c.Path, rebootFlag))
+	return r.hasBooted || (!isLock && !strings.HasPrefix(c.Path, rebootFlag))
 }
 
 // divertedSince returns the places to which people, and packages that came after the step, have diverted files.

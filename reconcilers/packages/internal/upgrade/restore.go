@@ -27,6 +27,8 @@ type restorer struct {
 	status *status
 	// isWhole reports that the step came to its end, so that the log has all results.
 	isWhole bool
+	// hasBooted reports that the host has booted since the step.
+	hasBooted bool
 	// back and stay part the step's packages.
 	back, stay map[string]bool
 
@@ -51,6 +53,7 @@ func openRestorer(w *port.World, record Record, file string, isWhole bool) (*res
 		return nil, err
 	}
 	r := &restorer{Record: record, w: w, log: log, isWhole: isWhole, back: map[string]bool{}, stay: map[string]bool{}}
+	r.hasBooted = record.Boot != host.BootID()
 	if r.status, err = readStatus(w.Host, record.Native, log); err != nil || r.status == nil {
 		return nil, err
 	}

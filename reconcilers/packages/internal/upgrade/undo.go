@@ -123,7 +123,7 @@ func (r *restorer) prepareUndo(s *state.Step) (err error) {
 	if s.Status != state.Done { // a finished step is undone because the host failed after its reboot
 		r.leaveIfSound(r.runningKernelPackage())
 	}
-	if r.Boot == host.BootID() {
+	if !r.hasBooted {
 		r.Restarted, err = restartedSince(r.w.Host, r.log.Began)
 	}
 	return err
