@@ -219,22 +219,11 @@ func Compose(h *host.Host, blobs host.Blobs, earlier, later []Path) []Path {
 	r, was := &reverter{h: h, blobs: blobs}, Index(earlier)
 	all := make([]Path, 0, len(earlier)+len(later))
 	for _, q := range later {
-		if p := was[string(q.Path)]; p != nil {
-			delete(was, string(q.Path))
-			v := r.revert(p, q.Before)
-			if v.to.Hash != q.Before.Hash || v.to.Type != q.Before.Type {
-				q.Packed = p.Packed && v.to.Hash == p.Before.Hash
-			}
-			q.Note = p.Note
-			q.Before, q.LinkBefore, q.Seq, q.Package = v.to, p.LinkBefore, p.Seq, cmp.Or(q.Package, p.Package)
-			if q.After.Hash == p.After.Hash && q.After.Blob == "" {
-				q.After.Blob = p.After.Blob
-			}
-			if host.Untouched(q.Before.Whole(), q.After.Whole()) {
-				continue
-			}
+		p := was[string(q.Path)]
+		delete(was, string(q.Path))
+		if p == nil || r.joins(p, &q) {
+			all = append(all, q)
 		}
-		all = append(all, q)
 	}
 	for _, p := range was {
 		all = append(all, *p)
@@ -243,20 +232,32 @@ func Compose(h *host.Host, blobs host.Blobs, earlier, later []Path) []Path {
 	return all
 }
 
+// joins makes q the change that undoes both an earlier change p of its path and itself. It reports false if they cancel out.
+func (r *reverter) joins(p, q *Path) bool {
+	v := r.revert(p, q.Before)
+	if v.to.Hash != q.Before.Hash || v.to.Type != q.Before.Type {
+		q.Packed = p.Packed && v.to.Hash == p.Before.Hash
+	}
+	q.Note = p.Note
+	q.Before, q.LinkBefore, q.Seq, q.Package = v.to, p.LinkBefore, p.Seq, cmp.Or(q.Package, p.Package)
+	if q.After.Hash == p.After.Hash && q.After.Blob == "" {
+		q.After.Blob = p.After.Blob
+	}
+	return !host.Untouched(q.Before.Whole(), q.After.Whole())
+}
+
 // ComposeAll returns the one set that undoes several changes of the same paths, the oldest first.
 func ComposeAll(h *host.Host, blobs host.Blobs, paths []Path) (set []Path) {
-	var rounds [][]Path // the first change of each path, the second, and so on
-	count := map[host.Bytes]int{}
-	for _, p := range paths {
-		n := count[p.Path]
-		count[p.Path]++
-		if n == len(rounds) {
-			rounds = append(rounds, nil)
+	r, net := &reverter{h: h, blobs: blobs}, map[host.Bytes]*Path{}
+	for _, q := range paths {
+		p := net[q.Path]
+		delete(net, q.Path)
+		if p == nil || r.joins(p, &q) {
+			net[q.Path] = &q
 		}
-		rounds[n] = append(rounds[n], p)
 	}
-	for _, later := range rounds {
-		set = Compose(h, blobs, set, later)
+	for _, at := range slices.SortedFunc(maps.Keys(net), func(a, b host.Bytes) int { return Compare(string(a), string(b)) }) {
+		set = append(set, *net[at])
 	}
 	return set
 }
