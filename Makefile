@@ -140,11 +140,13 @@ UBUNTU    := ubuntu-like
 ON_UBUNTU := TestSshd|TestAdminsHave|TestTheFirewallOpens|TestRulesThatWouldCloseSsh|TestASiteHasTLS|TestADatabaseHasAPassword
 ON_UBUNTU := $(ON_UBUNTU)|TestOnManyHosts|TestAFleetOfRealHosts|TestRealServersGo|TestTheManualWorksAsPasted
 ON_UBUNTU := $(ON_UBUNTU)|TestThePageOnPatching|TestTheHealthOfAnUpgradedHost|TestTheWayBackOfAnUpgrade
+# This rule begins on a host without unattended-upgrades, which these hosts have.
+NOT_ON_UBUNTU := TestTheHealthOfAnUpgradedHost/TheReportWarnsOfUnattendedUpgrades
 
 release-test-ubuntu:
 	@export GOLEM_SUITE=$(UBUNTU); .ci/tools && failed= && \
 	{ $(RUNNER) -run '$(value RUN)' ./e2e/ubuntu -- $(QUICK) -timeout 1h || failed=1; } && \
-	$(RUNNER) -run '$(or $(value RUN),$(ON_UBUNTU))' ./e2e/modules ./e2e/fleet ./e2e/packages ./e2e/manual -- $(QUICK) -timeout 2h && test -z "$$failed"
+	$(RUNNER) -run '$(or $(value RUN),$(ON_UBUNTU))' ./e2e/modules ./e2e/fleet ./e2e/packages ./e2e/manual -- $(QUICK) -timeout 2h -skip '$(NOT_ON_UBUNTU)' && test -z "$$failed"
 
 check: test lint ## what has to pass before a commit: CI's run, and lint
 
