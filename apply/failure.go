@@ -226,28 +226,3 @@ func (e *engine) restoreRecord(s *state.Step) {
 		}
 	}
 }
-
-// An undoError says that a step could not be undone.
-type undoError struct {
-	step *state.Step
-	err  error
-}
-
-func (e *undoError) Error() string { return fmt.Sprintf("undo %s: %v", about(e.step), e.err) }
-func (e *undoError) Unwrap() error { return e.err }
-
-// Hint says how it goes on, and the way out: what the step did stays then.
-func (e *undoError) Hint() string {
-	if hint := port.HintOf(e.err); hint != "" {
-		return hint
-	}
-	return fmt.Sprintf("the next run tries again; to leave %[2]s as it is, run: golem state forget %[1]s", keyOfStep(e.step), about(e.step))
-}
-
-// about names what a step is about: its glyph, or its resource where several glyphs share that.
-func about(s *state.Step) string {
-	if reconcilers.Shared(s.Sort) {
-		return s.Resource
-	}
-	return string(keyOfStep(s))
-}

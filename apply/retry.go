@@ -151,7 +151,7 @@ func (e *engine) undoAttempt(ctx context.Context, turns []*port.Turn) error {
 	defer e.writing()()
 	for _, t := range slices.Backward(turns) {
 		if err := reconcilers.OfStep(t.Step).Undo(ctx, e.w, e.store, t.Step); err != nil && !port.IsGone(err) {
-			return fmt.Errorf("undo %s before trying again: %w", about(t.Step), err)
+			return &attemptError{t.Step, err}
 		}
 	}
 	return nil

@@ -84,7 +84,7 @@ func (l *LeafReport) text(out *plan.Printer, b *strings.Builder, width int) {
 	line := fmt.Sprintf("%-*s %s", width, plan.LeafName(l.Leaf)+":", l.sentence())
 	lines := plan.Wrap(line, out.Columns(textIndent))
 	fmt.Fprintf(b, "%s  %s\n", label, strings.Join(lines, "\n"+indent(textIndent)))
-	for _, f := range l.Failures {
+	for _, f := range joinUndoFailures(l.Failures) {
 		if !Interrupted(f.err) && !f.isNotKept() && !errors.As(f.err, new(*plan.NeedsError)) { // which the line says
 			f.text(out, b)
 		}

@@ -18,6 +18,7 @@ func TestARemovalThatFailsStopsOnlyItsLeaf(t *testing.T) {
 		machine.Rule{Name: "AVersionWithoutAFileOutlivesAFailingUpgrade", Test: testAVersionWithoutAFileOutlivesAFailingUpgrade},
 		machine.Rule{Name: "AKeyStaysThatTheJournalHasNoRoomFor", Test: testAKeyStaysThatTheJournalHasNoRoomFor},
 		machine.Rule{Name: "AFullDiskDoesNotStopTheUndoOfAPurge", Test: testAFullDiskDoesNotStopTheUndoOfAPurge},
+		machine.Rule{Name: "AStuckUndoIsSaidOnce", Test: testAStuckUndoIsSaidOnce},
 		machine.Rule{Name: "AHalfConfiguredPackageIsNamedOnce", Test: testAHalfConfiguredPackageIsNamedOnce},
 	)
 }
@@ -87,6 +88,24 @@ func testAScriptThatAlwaysFailsLeavesNothingHalfInstalled(t *testing.T, m *machi
 	m.Must("rm", "/run/refuse")
 	m.Destroy()
 	m.Has("sealer-")
+}
+
+// testAStuckUndoIsSaidOnce has a package that can be neither installed nor removed, in one transaction with another.
+func testAStuckUndoIsSaidOnce(t *testing.T, m *machine.Machine) {
+	m.Repo(machine.Package{Name: "jam", Postinst: refuses, Postrm: refuses}, machine.Package{Name: "other"})
+	m.Write("/run/refuse", "")
+	m.Declare(aptBlock("jam", false) + aptBlock("other", false))
+	for _, run := range []string{"that gets stuck", "after it"} {
+		said := strings.Join(strings.Fields(m.Golem(3, machine.ApplySite...).Stdout), " ")
+		for _, part := range []string{"bring packages back", "post-removal script", "undo apt:jam and apt:other:", "hint: the next run tries again"} {
+			if n := strings.Count(said, part); n != 1 {
+				t.Errorf("the run %s says %q %d times:\n%s", run, part, n, said)
+			}
+		}
+	}
+	m.Must("rm", "/run/refuse")
+	m.Golem(0, "recover")
+	m.Has("jam-", "other-")
 }
 
 func testAVersionWithoutAFileOutlivesAFailingUpgrade(_ *testing.T, m *machine.Machine) {

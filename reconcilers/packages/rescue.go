@@ -136,9 +136,16 @@ func (r *restorer) rescue(s *state.Step, failure error) error {
 }
 
 // A stuckError says that the rounds of an undo have not brought all packages back.
-type stuckError struct{ error }
+type stuckError struct {
+	error
+	// byScript reports that the last round ended at a script of a package.
+	byScript bool
+}
 
 func (e *stuckError) Unwrap() error { return e.error }
+
+// Retryable is for host.Retryable. A script that fails has had a try in each round.
+func (e *stuckError) Retryable() bool { return !e.byScript && host.Retryable(e.error) }
 
 // A removalError says that the script of a package refused its removal. golem does not try again, since it would have to install
 // the package and start its services before each attempt.

@@ -94,6 +94,7 @@ type restorer struct {
 	files   []swap.PathNode       // configuration files as they were
 	keep    swap.Keeper
 	refused []error        // what apt and dpkg refused on the way
+	last    *apt.Error     // the latest refusal
 	first   *dpkg.Database // the packages as the undo found them
 }
 
@@ -126,15 +127,26 @@ func (r *restorer) run() error {
 	if err := r.read(); err != nil {
 		return err
 	}
+	return r.whyStuck()
+}
+
+// whyStuck names each package that is not back, once; nil if there is none.
+func (r *restorer) whyStuck() error {
 	var left []string
-	for _, resource := range r.open() {
+	open := r.open()
+	for _, resource := range open {
 		left = append(left, fmt.Sprintf("%s is %s, and was %s", resource, stateText(r.state(resource)), stateText(r.targets[resource].State)))
 	}
-	left = append(left, r.db.Unfinished()...)
+	for _, unfinished := range r.db.Unfinished() {
+		if resource, _, _ := strings.Cut(unfinished, " "); !slices.Contains(open, resource) {
+			left = append(left, unfinished)
+		}
+	}
 	if len(left) == 0 {
 		return nil
 	}
-	return &stuckError{errors.Join(append([]error{fmt.Errorf("bring packages back: %s", strings.Join(left, "; "))}, r.refused...)...)}
+	err := errors.Join(append([]error{fmt.Errorf("bring packages back: %s", strings.Join(left, "; "))}, r.refused...)...)
+	return &stuckError{err, r.last != nil && r.last.Script() != ""}
 }
 
 // round does what can be done next: it repairs what is half done, or runs apt, or sets marks.
@@ -176,7 +188,12 @@ func (r *restorer) try(err error) error {
 	if !errors.As(err, &said) {
 		return err
 	}
-	if !slices.ContainsFunc(r.refused, func(earlier error) bool { return earlier.Error() == err.Error() }) {
+	r.last = said
+	isSame := func(earlier error) bool {
+		was, _ := errors.AsType[*apt.Error](earlier)
+		return cmp.Or(was.Script(), earlier.Error()) == cmp.Or(said.Script(), err.Error())
+	}
+	if !slices.ContainsFunc(r.refused, isSame) {
 		r.refused = append(r.refused, err)
 	}
 	return nil

@@ -33,14 +33,25 @@ func (e *Error) Unwrap() error { return e.Err }
 // IsRemovalScripts reports whether the error is that of a script which dpkg ran to remove or purge its package.
 func (e *Error) IsRemovalScripts() bool {
 	isRemoval := strings.Contains(e.Said, " (--remove): ") || strings.Contains(e.Said, " (--purge): ")
-	return isRemoval && strings.Contains(e.Said, " script subprocess ")
+	return isRemoval && e.Script() != ""
+}
+
+// Script names the first script of a package that failed, in dpkg's words; "" for none.
+func (e *Error) Script() string {
+	before, _, found := strings.Cut(e.Said, " script subprocess ")
+	if !found {
+		return ""
+	}
+	return strings.TrimSpace(before[strings.LastIndex(before, ": ")+1:])
 }
 
 // Diagnose returns apt's output, without the lines that it always prints.
 func (e *Error) Diagnose() (cause string, found []host.Diagnostic) {
 	_, all := host.Diagnose(e.Err)
 	for _, d := range all {
-		d.Lines = slices.DeleteFunc(d.Lines, host.IsNoise)
+		d.Lines = slices.DeleteFunc(d.Lines, func(line string) bool {
+			return host.IsNoise(line) || line == "Errors were encountered while processing:"
+		})
 		if len(d.Lines) > 0 {
 			found = append(found, d)
 		}
