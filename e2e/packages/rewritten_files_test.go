@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -18,6 +19,9 @@ func TestFilesThatToolsWriteAnew(t *testing.T) {
 		machine.Rule{Name: "PAMStillTakesCorrectPasswords", Test: testPAMStillTakesCorrectPasswords},
 		machine.Rule{Name: "TheStateOfPAMIsNoData", Test: testTheStateOfPAMIsNoData},
 		machine.Rule{Name: "DpkgKeepsTheDiversionsOfOthers", Test: testDpkgKeepsTheDiversionsOfOthers},
+		machine.Rule{Name: "NoOriginalBringsBackTheEntryOfAPurgedPackage", Test: testNoOriginalBringsBackTheEntryOfAPurgedPackage},
+		machine.Rule{Name: "AScriptThatKeepsATextOwnsNoLineOfOthers", Test: testAScriptThatKeepsATextOwnsNoLineOfOthers},
+		machine.Rule{Name: "AnUpgradeMakesNoOriginalOfPAMsStack", Test: testAnUpgradeMakesNoOriginalOfPAMsStack},
 	)
 }
 
@@ -105,4 +109,61 @@ func testADivertedConffileComesBackInItsNewVersion(t *testing.T, m *machine.Mach
 	if left := strings.TrimSpace(m.Sh("dpkg --verify base; find /etc/base /usr/bin -name '*site*.orig'")); left != "" {
 		t.Errorf("base is not as its version 2 ships it:\n%s", left)
 	}
+}
+
+// rewritesAlike is a line of a script that writes two shared files anew, as they are.
+const rewritesAlike = "sed -i /no-such-line/d /etc/hosts /var/lib/ucf/hashfile\n"
+
+// testNoOriginalBringsBackTheEntryOfAPurgedPackage has packages like libsensors5, sysstat and postgresql-common. The first two
+// go and come again while the third stays.
+func testNoOriginalBringsBackTheEntryOfAPurgedPackage(t *testing.T, m *machine.Machine) {
+	traits := []string{"ucf", "line"}
+	m.Repo(machine.Package{Name: "sensors", Postinst: rewritesAlike}, toy{name: "first", traits: []string{"ucf"}}.version(1),
+		toy{name: "stats", traits: traits, depends: "sensors"}.version(1), toy{name: "server", traits: traits}.version(1))
+	byHand(m, "install first")
+	found := m.Print()
+	two, server := aptBlock("sensors", false)+aptBlock("stats", false), aptBlock("server", false)
+	for _, scroll := range []string{two, two + server, server} {
+		m.Declare(scroll)
+		m.Apply()
+	}
+	saysNot(t, m.Plan("--destroy"), "may stay")
+	m.Declare(two + server)
+	m.Apply()
+	m.Destroy()
+	m.Same("after destroy", found)
+}
+
+// upgradeByGolem has golem install the first version of a package and then the second. Others work in between.
+func upgradeByGolem(m *machine.Machine, first, second machine.Package, between func()) {
+	m.T.Helper()
+	m.Repo(first, second)
+	m.Declare(fmt.Sprintf("apt %q { version = %q }\n", first.Name, first.Version))
+	m.Apply()
+	between()
+	m.Declare(fmt.Sprintf("apt %q { version = %q }\n", second.Name, second.Version))
+	m.Apply()
+}
+
+func testAScriptThatKeepsATextOwnsNoLineOfOthers(_ *testing.T, m *machine.Machine) {
+	y, hosts := toy{name: "namer", traits: []string{"line"}, sloppy: true}, m.Read("/etc/hosts")
+	second := y.version(2)
+	second.Postinst += "sed -i /no-such-line/d /etc/hosts\n"
+	upgradeByGolem(m, y.version(1), second, func() { m.Sh("echo 192.0.2.1 earlier >>/etc/hosts") })
+	m.Sh("sed -i '1i 192.0.2.2 later' /etc/hosts; echo 192.0.2.3 last >>/etc/hosts")
+	m.Destroy()
+	m.Holds("/etc/hosts", "192.0.2.2 later\n"+hosts+"192.0.2.1 earlier\n192.0.2.3 last\n")
+}
+
+func testAnUpgradeMakesNoOriginalOfPAMsStack(t *testing.T, m *machine.Machine) {
+	own, later := twoToys("stack", "pam")
+	second := toy{name: own.Name, traits: []string{"pam"}}.version(2)
+	second.Files["/usr/share/pam-configs/"+own.Name] += "\toptional\tpam_echo.so new\n"
+	m.Repo(later)
+	upgradeByGolem(m, own, second, func() { byHand(m, "install "+later.Name) })
+	m.Destroy()
+	works(m, "after destroy")
+	stack := m.Read("/etc/pam.d/common-auth") + m.Read("/var/lib/pam/auth")
+	saysNot(t, stack, own.Name)
+	harness.Says(t, stack, later.Name)
 }

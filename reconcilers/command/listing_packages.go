@@ -47,8 +47,6 @@ type attribution struct {
 	missing []changeset.Path
 }
 
-const ucfSums = "/var/lib/ucf/hashfile"
-
 // attribute finds the author of each path, if the command changed packages.
 func (l *lister) attribute() error {
 	l.authors, l.isLate, l.out.OfPackages = map[string]author{}, map[string]bool{}, map[string]bool{}
@@ -94,14 +92,14 @@ func (a *attribution) readSums() error {
 	a.ended = a.changedAt(dpkg.StatusFile)
 	for i := range a.l.set {
 		p, at := &a.l.set[i], string(a.l.set[i].Path)
-		if !dpkg.IsSumsFile(at) && at != dpkg.StatusFile && at != ucfSums {
+		if !dpkg.IsSumsFile(at) && at != dpkg.StatusFile && at != dpkg.UcfSumsFile {
 			continue
 		}
 		before, after, err := a.l.sides(p)
 		if err != nil {
 			return err
 		}
-		if at == ucfSums {
+		if at == dpkg.UcfSumsFile {
 			a.generated.Add(at, string(after))
 			continue
 		}

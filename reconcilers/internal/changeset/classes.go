@@ -78,5 +78,8 @@ func mayBeShared(p *Path) bool {
 	if p.After.Type != host.File || p.After.Size > maxText || goesWhole(p) || pathclass.IsPassing(at) || p.Package != "" && !Within(at, "/etc") {
 		return false
 	}
-	return givesRights(at) || IsStartFile(at) || Within(at, "/etc", "/usr/local/etc") || !Within(at, "/usr", "/opt", "/var/lib")
+	return isSharedAnywhere(at) || Within(at, "/etc", "/usr/local/etc") || !Within(at, "/usr", "/opt", "/var/lib")
 }
+
+// isSharedAnywhere reports whether others add to a file even if it lies in a directory of the program.
+func isSharedAnywhere(at string) bool { return givesRights(at) || IsStartFile(at) || IsTable(at) }

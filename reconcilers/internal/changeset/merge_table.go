@@ -13,7 +13,7 @@ import (
 type table struct {
 	// stanzas says that an entry is a paragraph, and not a line of fields.
 	stanzas bool
-	// lines, where set, is how many lines an entry of dpkg takes. It is named by the first path in it.
+	// lines, where set, is how many lines an entry of dpkg or ucf takes. It is named by the first path in it.
 	lines int
 	// groups says that the entries are groups, and not users.
 	groups bool
@@ -30,6 +30,7 @@ var tables = map[string]table{
 	"/var/cache/debconf/passwords.dat": {stanzas: true},
 
 	dpkg.DiversionsFile: {lines: 3}, dpkg.StatOverrideFile: {lines: 1},
+	dpkg.UcfSumsFile: {lines: 1}, dpkg.UcfOwnersFile: {lines: 1},
 }
 
 // IsTable reports whether a file is merged by the names of its entries.

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/e2e/steady"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/passwd"
 )
 
@@ -92,6 +93,9 @@ func TestAccountFilesAreMergedByNameAndField(t *testing.T) {
 		"a user that goes leaves every group": {passwd.GroupFile, "a:x:4:\n", "a:x:4:\napp:x:9:\n", "a:x:4:app\napp:x:9:\n", "a:x:4:\n", ""},
 		"a user that stays":                   {passwd.PasswdFile, "a:x\n", "a:x\ndb:x\napp:x\n", "a:x\ndb:x\napp:x\n", "a:x\ndb:x\n", ""},
 		"a user that we removed":              {passwd.PasswdFile, "a:x\nb:x\n", "a:x\n", "a:x\nc:x\n", "a:x\nb:x\nc:x\n", ""},
+		"a file of ucf that an upgrade gave another sum": {
+			dpkg.UcfSumsFile, "1  /etc/a\n", "1  /etc/a\n2  /etc/ours\n", "4  /etc/theirs\n3  /etc/ours\n1  /etc/a\n", "4  /etc/theirs\n1  /etc/a\n", "",
+		},
 		"a package": {
 			"/var/lib/dpkg/status", "Package: a\n\n", "Package: a\n\nPackage: b\nStatus: ok\n\n", "Package: a\n\nPackage: b\nStatus: ok\n\nPackage: c\nStatus: ok\n\n",
 			"Package: a\n\nPackage: c\nStatus: ok\n\n", "",

@@ -114,9 +114,9 @@ func (pl *planner) beneath(p *Path, n host.Node) host.Node {
 // files of another set to that set.
 func (pl *planner) handOver() {
 	for i := range pl.set {
-		p := &pl.set[i]
-		at := string(p.Path)
-		if pl.rules.Leaves != nil && pl.rules.Leaves(p) || pl.staysAsData(p) {
+		at := string(pl.set[i].Path)
+		p := cmp.Or(pl.rules.Whole[at], &pl.set[i])
+		if (pl.rules.Leaves != nil && pl.rules.Leaves(p)) || pl.staysAsData(p) {
 			continue
 		}
 		newer := pl.newer(p)
@@ -252,6 +252,7 @@ func ComposeAll(h *host.Host, blobs host.Blobs, paths []Path) (set []Path) {
 	for _, q := range paths {
 		p := net[q.Path]
 		delete(net, q.Path)
+		q = following(p, q)
 		if p == nil || r.joins(p, &q) {
 			net[q.Path] = &q
 		}
@@ -260,6 +261,22 @@ func ComposeAll(h *host.Host, blobs host.Blobs, paths []Path) (set []Path) {
 		set = append(set, *net[at])
 	}
 	return set
+}
+
+// following returns a later change of a file as it is composed with an earlier one, which may be nil. Others may have changed the
+// file between the two. Their part cannot be told apart if the later change kept the content, of which no record has the bytes
+// then, or if the file is never merged. Only its owner and mode count then, and the file reads as changed since the earlier one.
+func following(earlier *Path, later Path) Path {
+	if earlier == nil || earlier.Before.SameContent(earlier.After) {
+		return later
+	}
+	areFiles := earlier.After.Type == host.File && later.Before.Type == host.File && later.After.Type == host.File
+	othersChanged := !later.Before.SameContent(earlier.After) && !later.Before.SameContent(earlier.Before)
+	isInseparable := later.Before.SameContent(later.After) || isNeverMerged(string(later.Path))
+	if areFiles && othersChanged && isInseparable {
+		later.Before, later.After = later.Before.With(earlier.After), later.After.With(earlier.After)
+	}
+	return later
 }
 
 // overlay returns a set in which some paths are replaced or added.

@@ -119,7 +119,7 @@ func Keep(w *port.World, store port.Store, paths []Path) error {
 				return err
 			}
 		}
-		shared := p.Made() && mayBeShared(p) && (!host.Beneath(at, inOwnDir) || givesRights(at) || IsStartFile(at))
+		shared := p.Made() && mayBeShared(p) && (!host.Beneath(at, inOwnDir) || isSharedAnywhere(at))
 		if !p.IsText() && !shared || p.After.Blob != "" {
 			continue
 		}

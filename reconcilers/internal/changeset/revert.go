@@ -63,15 +63,20 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 	case now.Type == host.Link && left.Type == host.Link:
 		return verdict{to: now, clash: "the target", lost: true}
 	}
-	if pathclass.ToolWritten.Has(string(p.Path)) && !IsTable(string(p.Path)) && now.Type == host.File {
-		return verdict{to: now, rewritten: true}
+	if !isNeverMerged(string(p.Path)) {
+		if v, ok := r.merge(p, now); ok {
+			v.isMerged = true
+			return v
+		}
 	}
-	if v, ok := r.merge(p, now); ok {
-		v.isMerged = true
-		return v
+	if pathclass.ToolWritten.Has(string(p.Path)) && now.Type == host.File {
+		return verdict{to: now, rewritten: true}
 	}
 	return verdict{to: was, foreign: true}
 }
+
+// isNeverMerged reports whether only its tool can take a program's change off a file that others changed since.
+func isNeverMerged(at string) bool { return pathclass.ToolWritten.Has(at) && !IsTable(at) }
 
 // mayKeepEntries reports whether a path is a table of which some of the program's entries may stay.
 func (r *reverter) mayKeepEntries(at string) bool {

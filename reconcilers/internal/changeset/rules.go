@@ -39,6 +39,9 @@ type Rules struct {
 	KeepsEntry func(file, name string) bool
 	// Regenerated has the files that the removal of the program wrote anew, with the entries of others. They stay as they are.
 	Regenerated map[string]bool
+	// Whole has the program's whole change of each file for which the set has only the part that its removal left. Newer sets
+	// inherit their originals without all of it.
+	Whole map[string]*Path
 	// GoesWhole reports whether a file that the program created goes to the backups once somebody has edited it, and not line by
 	// line. It may be nil.
 	GoesWhole func(p *Path) bool

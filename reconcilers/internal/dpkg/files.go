@@ -25,6 +25,9 @@ const (
 	StatOverrideFile = Dir + "/statoverride"
 	// MarksFile is apt's list of the packages that it installed only as dependencies.
 	MarksFile = "/var/lib/apt/extended_states"
+	// UcfSumsFile has the sum of each file that ucf treats like a conffile, and UcfOwnersFile its package.
+	UcfSumsFile   = "/var/lib/ucf/hashfile"
+	UcfOwnersFile = "/var/lib/ucf/registry"
 
 	AlternativesDir = Dir + "/alternatives"
 	InfoDir         = Dir + "/info"

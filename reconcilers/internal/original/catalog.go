@@ -13,12 +13,8 @@ import (
 	"golem/reconcilers/port"
 )
 
-// ucf treats a file that a package generates like a conffile. These are its files.
-const (
-	ucfSums     = "/var/lib/ucf/hashfile"
-	ucfRegistry = "/var/lib/ucf/registry"
-	ucfCache    = "/var/lib/ucf/cache/"
-)
+// ucfCache has the packages' versions of the files that ucf treats like conffiles.
+const ucfCache = "/var/lib/ucf/cache/"
 
 // unpackaged are the trees in which no package ships a file.
 var unpackaged = []string{"/home", "/root", "/run", "/tmp", "/mnt", "/media"}
@@ -64,7 +60,7 @@ func (c *catalog) refresh(w *port.World) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var now stamp
-	for i, file := range []string{dpkg.StatusFile, dpkg.DiversionsFile, ucfSums, ucfRegistry} {
+	for i, file := range []string{dpkg.StatusFile, dpkg.DiversionsFile, dpkg.UcfSumsFile, dpkg.UcfOwnersFile} {
 		n, err := w.Lstat(file)
 		if err != nil {
 			return err
@@ -91,11 +87,11 @@ func (c *catalog) refresh(w *port.World) error {
 
 // readUcf returns the files that packages have registered with ucf.
 func readUcf(h *host.Host, origins *dpkg.Origins) (map[string]dpkg.Origin, error) {
-	sums, err := readPairs(h, ucfSums)
+	sums, err := readPairs(h, dpkg.UcfSumsFile)
 	if err != nil {
 		return nil, err
 	}
-	owners, err := readPairs(h, ucfRegistry)
+	owners, err := readPairs(h, dpkg.UcfOwnersFile)
 	all := map[string]dpkg.Origin{}
 	for at, name := range owners {
 		if version := origins.State(name).Version; version != "" {

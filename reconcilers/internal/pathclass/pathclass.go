@@ -20,7 +20,7 @@ const (
 	KeepsNoUser                     // its files do not keep the account of a user or group glyph
 	ToolOwned                       // kept right by dpkg, apt or a tool that scripts call; the undo of a package never restores it
 	ToolNotes                       // notes of tools that scripts call, and no data
-	ToolWritten                     // written as a whole by dpkg, debconf or PAM; never merged by line
+	ToolWritten                     // written as a whole by dpkg, debconf, ucf or PAM; never merged by line
 	PackageState                    // the state that dpkg and its helpers keep of all packages
 	Scrap                           // a lock, backup or cache that a tool makes anew at each run; no change of a captured command
 	NotLive                         // like Scrap, for a command that runs on the host itself
@@ -48,6 +48,7 @@ var table = sync.OnceValue(func() []row {
 		{ToolNotes | PackageState, []string{"/var/lib/ucf"}},
 		{ToolNotes, []string{"/var/lib/systemd", "/var/lib/pam"}},
 		{ToolWritten, append(join("/var/lib/dpkg/", "alternatives triggers available arch", ""), "/var/cache/debconf", "/var/lib/pam")},
+		{ToolWritten, join("/var/lib/ucf/", "hashfile registry", "")},
 		{ToolWritten, join("/etc/pam.d/common-", "account auth password session session-noninteractive", "")},
 		{PackageState, []string{"/var/lib/systemd/deb-systemd-helper-enabled"}},
 		{ToolOwned | LibraryCache, []string{"/etc/ld.so.cache", "/var/cache/ldconfig"}},

@@ -13,7 +13,7 @@ func TestAPathHasTheClassesOfAllRowsAboveIt(t *testing.T) {
 		"/run/user/1000/bus":          Cache | Scrap | SystemRuntime,
 		"/var/lib/dpkg/status":        ToolOwned | ToolNotes | PackageState,
 		"/var/lib/dpkg/triggers/Lock": ToolOwned | ToolNotes | PackageState | Scrap | ToolWritten,
-		"/var/lib/ucf/hashfile":       ToolNotes | PackageState,
+		"/var/lib/ucf/hashfile":       ToolNotes | PackageState | ToolWritten,
 		"/var/lib/ucf/hashfile.7":     ToolNotes | PackageState | ToolOwned,
 		"/var/log/wtmp":               Log | KeepsNoUser | ToolOwned,
 		"/var/cache/apt/archives/a":   Cache | KeepsNoUser | ToolOwned | NotLive | AptOutput,

@@ -22,11 +22,13 @@ type rewrite struct {
 	untouched map[string]host.Node
 	// rest has the changes that other packages of the group made to a file from which one only took its lines.
 	rest map[string][]changeset.Path
+	// whole has the changes of the whole group to those files.
+	whole map[string]*changeset.Path
 }
 
 // findRewrites compares the log of a removal with the change set.
 func (r *reversal) findRewrites(log *watch.Log) (rewrite, error) {
-	found := rewrite{map[string]bool{}, map[string]host.Node{}, map[string][]changeset.Path{}}
+	found := rewrite{map[string]bool{}, map[string]host.Node{}, map[string][]changeset.Path{}, map[string]*changeset.Path{}}
 	own := changeset.Index(r.set)
 	for _, s := range spansOf(log.Changes) {
 		p := own[s.Path]
@@ -49,8 +51,9 @@ func (r *reversal) findRewrites(log *watch.Log) (rewrite, error) {
 			continue
 		}
 		onlyDeletes := changeset.OnlyAdds(r.w, s.Path, s.After, s.Before)
-		if rest := r.additionsOfOthers(s); byGroup && onlyDeletes && len(rest) > 0 {
-			found.rest[s.Path] = compose(r.w, rest)
+		if rest := compose(r.w, r.additionsOfOthers(s)); byGroup && onlyDeletes && len(rest) > 0 {
+			whole := *p // applyTo takes p out of the set
+			found.rest[s.Path], found.whole[s.Path] = rest, &whole
 		} else {
 			found.regenerated[s.Path] = true
 		}
