@@ -96,17 +96,12 @@ func testAPurgedDatabaseIsThereOrComesBack(t *testing.T, h dbHost) {
 	}
 	for i := range steady.Tries(draws, 15) {
 		fate := []string{"is killed", "succeeds", "fails"}[i%3]
-		t.Run(fmt.Sprint(i, " ", fate), func(t *testing.T) {
-			own := *h.Machine
-			own.T = t
-			dbHost{&own, h.engine}.purgeDrawn(steady.Rand(t, uint64(i)), fate)
-		})
+		h.subtest(fmt.Sprint(i, " ", fate), func(t *testing.T, h dbHost) { h.purgeDrawn(steady.Rand(t, uint64(i)), fate) })
 	}
 }
 
 // purgeDrawn purges a drawn database under drawn options, in a leaf with a fate.
 func (h dbHost) purgeDrawn(r *rand.Rand, fate string) {
-	h.empty()
 	parts, options := strings.Join(drawSome(r, databaseParts[h.engine]), ";\n"), drawSome(r, dumpOptions[h.engine])
 	h.T.Logf("the database:\n%s\nthe options: %q", parts, options)
 	h.fillShop(parts)

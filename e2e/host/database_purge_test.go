@@ -30,20 +30,11 @@ var (
 )
 
 func TestPurgeOnPostgreSQL(t *testing.T) {
-	t.Parallel()
-	rules := slices.Concat(purgeRules, postgresPurgeRules)
-	if machine.LongDatabases(t) {
-		rules = slices.Concat(rules, longPurgeRules, longPostgresPurgeRules)
-	}
-	dbHost{machine.BootServers(t), "postgresql"}.try(rules)
+	tryOnPostgreSQL(t, slices.Concat(purgeRules, postgresPurgeRules), slices.Concat(longPurgeRules, longPostgresPurgeRules))
 }
 
 func TestPurgeOnMariaDB(t *testing.T) {
-	if !machine.LongDatabases(t) {
-		t.Skip("it needs MariaDB: GOLEM_MARIADB=1 and one shard of make soak run it")
-	}
-	t.Parallel()
-	dbHost{machine.BootServers(t), "mariadb"}.try(slices.Concat(purgeRules, longPurgeRules, mariaPurgeRules))
+	tryOnMariaDB(t, slices.Concat(purgeRules, longPurgeRules, mariaPurgeRules))
 }
 
 // purgedShop is a database with purge, between its owner and a reader.

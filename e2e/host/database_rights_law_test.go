@@ -49,11 +49,7 @@ func testAUserCanDoWhatTheLastPlanSaid(t *testing.T, h dbHost) {
 		lives, steps = 6, 6
 	}
 	for i := range steady.Tries(lives, 15) {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			own := *h.Machine
-			own.T = t
-			h := dbHost{&own, h.engine}
-			h.empty()
+		h.subtest(fmt.Sprint(i), func(t *testing.T, h dbHost) {
 			defer h.admin(h.of("", "DROP ROLE IF EXISTS staff"))
 			h.declareDrawnLevels(steady.Rand(t, uint64(i)), steps, otherRights[h.engine][i%len(otherRights[h.engine])])
 		})

@@ -33,20 +33,11 @@ var (
 )
 
 func TestRightsOnPostgreSQL(t *testing.T) {
-	t.Parallel()
-	rules := rightsRules
-	if machine.LongDatabases(t) {
-		rules = slices.Concat(rules, longRightsRules, postgresRightsRules)
-	}
-	dbHost{machine.BootServers(t), "postgresql"}.try(rules)
+	tryOnPostgreSQL(t, rightsRules, slices.Concat(longRightsRules, postgresRightsRules))
 }
 
 func TestRightsOnMariaDB(t *testing.T) {
-	if !machine.LongDatabases(t) {
-		t.Skip("it needs MariaDB: GOLEM_MARIADB=1 and one shard of make soak run it")
-	}
-	t.Parallel()
-	dbHost{machine.BootServers(t), "mariadb"}.try(slices.Concat(rightsRules, longRightsRules, mariaRightsRules))
+	tryOnMariaDB(t, slices.Concat(rightsRules, longRightsRules, mariaRightsRules))
 }
 
 // userWith declares a user with a level on shop; "" is none.
