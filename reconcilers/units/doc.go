@@ -6,7 +6,7 @@
 // A run passes through these files:
 //
 //   - locate.go finds the unit that each glyph is about, with one question to systemd.
-//   - turn.go works out what a leaf's turn does to a unit, as a list of actions.
+//   - turn.go reads the unit and its record for a leaf's turn, and decide.go works out the list of actions.
 //     refuse.go says what cannot be done.
 //   - step.go writes that down for the journal, and text.go for people.
 //   - prepare.go checks the turn against what the run does before it, and notes in the

@@ -1,0 +1,207 @@
+package units
+
+import (
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+)
+
+// decide works out the actions, for each fact alone. What the glyph says is made so. Where it
+// says nothing, golem's own changes are undone.
+func (t *turn) decide() error {
+	canGiveBack := t.found != nil && t.layer != nil && t.layer.Changed
+	if t.glyph == nil && !canGiveBack {
+		return nil // golem does not know how the unit was, or never changed it
+	}
+	u := t.unit
+	isBetweenStates := u.Known() && u.Changing() && !u.Loops()
+	if t.want.state != "" && isBetweenStates {
+		return refusal("state", "Unit is between two states", "%s is %s (%s) and did not finish in %s; see what it waits for with: systemctl status %s",
+			u.ID, u.Active, u.Sub, systemd.ChangeTime, u.ID)
+	}
+	if t.found != nil {
+		t.decideLinks()
+	}
+	t.decideMask()
+	t.decideEnabled()
+	if err := t.decideState(); err != nil {
+		return err
+	}
+	slices.SortStableFunc(t.acts, func(a, b action) int {
+		return slices.Index(actionOrder, a.do) - slices.Index(actionOrder, b.do)
+	})
+	return t.refuseMasked()
+}
+
+func (t *turn) add(do string, links ...systemd.Link) { t.acts = append(t.acts, action{do, links}) }
+
+// does says whether an action is part of the turn.
+func (t *turn) does(do string) bool {
+	return slices.ContainsFunc(t.acts, func(a action) bool { return a.do == do })
+}
+
+// decideLinks undoes golem's own changes of links, if the glyph says nothing about them.
+// Links that golem removed come back also if the glyph asks for what they do.
+func (t *turn) decideLinks() {
+	var take, put []systemd.Link
+	for _, l := range t.did.Made {
+		if t.want.about(l) == nil && has(t.now.Links, l) {
+			take = append(take, l)
+		}
+	}
+	for _, l := range t.did.Taken {
+		wanted := t.want.about(l)
+		comesBack := wanted == nil || (*wanted && !l.StopsScript())
+		if comesBack && !hasPath(t.now.Links, l) {
+			put = append(put, l)
+		}
+	}
+	if len(take) > 0 {
+		t.add("take", take...)
+	}
+	if len(put) > 0 {
+		t.add("put", put...)
+	}
+}
+
+// puts are the links that the turn puts back.
+func (t *turn) puts() []systemd.Link {
+	for _, a := range t.acts {
+		if a.do == "put" {
+			return slices.Clone(a.links)
+		}
+	}
+	return nil
+}
+
+// masks are the links that mask the unit before the turn.
+func (t *turn) masks() []systemd.Link { return t.now.masksOf(t.unit.ID) }
+
+func (t *turn) decideMask() {
+	if t.want.masked == nil {
+		return
+	}
+	masks := t.masks()
+	lasting := slices.ContainsFunc(append(t.puts(), masks...), func(l systemd.Link) bool { return l.IsMask() && !l.IsRuntime() })
+	switch {
+	case *t.want.masked && !lasting:
+		t.add("mask")
+	case !*t.want.masked && len(masks) > 0:
+		t.add("unmask", masks...)
+	}
+}
+
+// enabling are the links that enable the unit: a target wants it, or it has another name.
+func (t *turn) enabling() []systemd.Link {
+	return slices.DeleteFunc(slices.Clone(t.now.Links), func(l systemd.Link) bool {
+		dir, name := host.Split(l.Path)
+		isUnitFile := name == t.unit.ID && slices.Contains(systemd.LinkDirs, dir)
+		return l.IsMask() || l.OfScript() || isUnitFile
+	})
+}
+
+func (t *turn) decideEnabled() {
+	if t.want.enabled == nil {
+		return
+	}
+	file := t.unit.File
+	masked := strings.HasPrefix(file, "masked")
+	if !*t.want.enabled {
+		isEnabled := file == "enabled" || file == "enabled-runtime"
+		if isEnabled || (masked && t.wanted(true)) {
+			t.add("disable")
+		}
+		return
+	}
+	whole := true // all links that golem made are still there
+	for _, l := range t.did.Made {
+		whole = whole && (l.IsMask() || has(t.now.Links, l))
+	}
+	back := t.found != nil && t.found.File == "enabled" && len(t.puts()) > 0
+	isEnabled := file == "enabled" || (masked && t.wanted(false))
+	if back || (isEnabled && whole) {
+		return
+	}
+	if t.unit.Known() {
+		t.cannotEnable = t.refuseEnabling(file)
+	}
+	t.add("enable")
+}
+
+// wanted says whether a target wants the unit, be it masked or not. runtime counts links that
+// last until the next boot, too.
+func (t *turn) wanted(runtime bool) bool {
+	return slices.ContainsFunc(t.enabling(), func(l systemd.Link) bool {
+		dir, name := host.Split(l.Path)
+		counts := runtime || !l.IsRuntime()
+		return counts && name == t.unit.ID && !slices.Contains(systemd.LinkDirs, dir)
+	})
+}
+
+func (t *turn) decideState() error {
+	switch t.want.state {
+	case "running":
+		for _, id := range t.did.With {
+			if t.stillStopped(id) {
+				t.restarts = append(t.restarts, id)
+			}
+		}
+		if !t.unit.Running() || len(t.restarts) > 0 {
+			t.add("start")
+		}
+	case "stopped":
+		if t.up() || len(t.triggers()) > 0 {
+			t.add("stop")
+		}
+	default:
+		if t.runsByGolem() && t.neededBy() == "" {
+			t.add("stop")
+			return nil
+		}
+		return t.decideRollback()
+	}
+	return nil
+}
+
+// up says whether the unit runs, or is about to.
+func (t *turn) up() bool { return t.unit.Running() || t.unit.Active == "activating" }
+
+// triggers lists the sockets, timers and paths that are up and would start the unit again.
+func (t *turn) triggers() []string {
+	return slices.DeleteFunc(t.now.up(), func(id string) bool { return !slices.Contains(t.unit.TriggeredBy, id) })
+}
+
+// dependents lists the running units that need this one. They stop when it stops.
+func (t *turn) dependents() []string {
+	return slices.DeleteFunc(t.now.up(), func(id string) bool { return slices.Contains(t.unit.TriggeredBy, id) })
+}
+
+// runsByGolem says whether the unit runs because golem started it.
+func (t *turn) runsByGolem() bool {
+	return t.found != nil && !t.found.running() && t.did.Started && t.up()
+}
+
+// neededBy is a declared unit that would stop together with this one, if golem would
+// otherwise stop this one; "" for none.
+func (t *turn) neededBy() string {
+	if t.want.state != "" || !t.runsByGolem() {
+		return ""
+	}
+	for _, id := range t.dependents() {
+		if t.w.Needed(host.RecordKey(Sort, id)) {
+			return id
+		}
+	}
+	return ""
+}
+
+// stillStopped says whether a unit that golem stopped with this one can start again with it.
+func (t *turn) stillStopped(id string) bool {
+	if systemd.IsUp(t.now.Beside[id]) || declaredState(t.w, id) != "" {
+		return false // it is up, or its own glyph decides
+	}
+	// A socket cannot start beside its running service.
+	return t.w.Ledger[host.RecordKey(Sort, id)] != nil && !(t.unit.Running() && systemd.Suffix(id) == "socket")
+}
