@@ -52,7 +52,8 @@ func (p *Plan) graph() []markup.Node {
 			}
 		}
 		for _, s := range p.shares[leaf.Path] {
-			if s.Declares() && slices.Contains(leaf.Turns, s.Turn) && !s.changes() && !slices.Contains(s.Turn.Noops, s.Key) {
+			isDeclaredHere := s.Declares() && slices.Contains(leaf.Turns, s.Turn)
+			if isDeclaredHere && !s.changes() && !slices.Contains(s.Turn.Noops, s.Key) {
 				add(under, string(s.Key), state.Noop)
 			}
 		}

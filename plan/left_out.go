@@ -98,7 +98,8 @@ func (m *maker) displaced() {
 	held := map[string]scrolls.Key{} // by resource
 	for _, a := range m.own {
 		k := m.plan.shared[a.Key]
-		if stays := !m.picks.Has(a.Key) || (k != nil && !k.goes()); stays && reconcilers.Occupies(a.Glyph) {
+		stays := !m.picks.Has(a.Key) || (k != nil && !k.goes())
+		if stays && reconcilers.Occupies(a.Glyph) {
 			held[host.RecordKey(a.Sort, a.Resource)] = a.Key
 		}
 	}

@@ -14,7 +14,10 @@ import (
 // glyphs, has something to do: nobody needs a trace of what it reads.
 func (m *maker) compare() {
 	for i, g := range m.successors {
-		if was := &m.snap.Applied[i]; g != nil && !m.plan.IsShared(g.Key) && (was.Leaf != g.Leaf || !sameWritten(was.Glyph, g)) {
+		if g == nil || m.plan.IsShared(g.Key) {
+			continue
+		}
+		if was := &m.snap.Applied[i]; was.Leaf != g.Leaf || !sameWritten(was.Glyph, g) {
 			put(&m.rewritten, g.Key, g)
 		}
 	}
@@ -38,8 +41,8 @@ func (m *maker) updates() {
 
 // sameWritten says whether two glyphs of one content id are written alike.
 func sameWritten(a, b *scrolls.Glyph) bool {
-	return a.Protect == b.Protect && a.OnUndeclare == b.OnUndeclare && hideAlike(a, b) &&
-		(port.WrittenAlike(a.Attrs, b.Attrs) || reflect.DeepEqual(withoutSources(a.Attrs), withoutSources(b.Attrs)))
+	areTreatedAlike := a.Protect == b.Protect && a.OnUndeclare == b.OnUndeclare && hideAlike(a, b)
+	return areTreatedAlike && (port.WrittenAlike(a.Attrs, b.Attrs) || reflect.DeepEqual(withoutSources(a.Attrs), withoutSources(b.Attrs)))
 }
 
 // hideAlike says whether the journal's glyph hides what the scroll's does. One that hides a whole map may stay: an older golem

@@ -170,21 +170,22 @@ func contentsOf(w *port.World, s userState, needed func(path string) bool) (home
 	hasStamps := slices.ContainsFunc(files, func(f swap.PathNode) bool { return f.Path == stamps })
 	for _, f := range files[1:] {
 		forStamps := hasStamps && isForStamps(f, stamps)
-		is, rel := skel[strings.TrimPrefix(f.Path, s.MadeHome)]
-		rel = rel && !slices.Contains(s.FoundSkeleton, f.Path)
+		is, fromSkeleton := skel[strings.TrimPrefix(f.Path, s.MadeHome)]
+		fromSkeleton = fromSkeleton && !slices.Contains(s.FoundSkeleton, f.Path)
 		n := f.Node
 		if over, foreseen := w.Planned(f.Path); foreseen {
 			n = over
 		}
+		isMadeSSH := f.Path == dir && s.MadeSSH
+		cameWithUser := fromSkeleton || forStamps || isMadeSSH
 		switch {
 		case n.Type == host.Absent, goesWithParent(w, f.Path):
-		case needed(f.Path) && n.Type != host.Dir, needed(f.Path) && w.Owners(f.Path).Any(port.ByGlyph|port.ByArchive):
+		case needed(f.Path) && (n.Type != host.Dir || w.Owners(f.Path).Any(port.ByGlyph|port.ByArchive)):
 			contents.declared = append(contents.declared, host.Quoted(f.Path))
-		case needed(f.Path) && (rel || forStamps || isMadeParent(w, f.Path) || f.Path == dir && s.MadeSSH):
+		case needed(f.Path) && (cameWithUser || isMadeParent(w, f.Path)):
 			contents.parents = append(contents.parents, f.Path)
 		case strings.HasPrefix(path.Base(f.Path), swap.TempPrefix), forStamps,
-			rel && is.Type == n.Type && is.Hash == n.Hash && is.Target == n.Target,
-			f.Path == keys && added, f.Path == dir && s.MadeSSH && n.Type == host.Dir:
+			fromSkeleton && is.SameContent(n), f.Path == keys && added, isMadeSSH && n.Type == host.Dir:
 			contents.own = append(contents.own, f)
 		default:
 			contents.foreign = append(contents.foreign, host.Quoted(f.Path))
@@ -209,7 +210,8 @@ func skeleton(w *port.World) (map[string]host.Node, error) {
 	}
 	skel := map[string]host.Node{}
 	for _, f := range files {
-		if f.Path != skelDir && (f.Node.Type == host.Dir || f.Node.Type == host.File || f.Node.Type == host.Link) {
+		isCopied := f.Node.Type == host.Dir || f.Node.Type == host.File || f.Node.Type == host.Link
+		if f.Path != skelDir && isCopied {
 			skel[strings.TrimPrefix(f.Path, skelDir)] = f.Node
 		}
 	}

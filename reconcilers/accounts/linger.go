@@ -143,7 +143,8 @@ func (lingers) Undeclare(_ context.Context, w *port.World, v single.View[linger]
 func comesBack(w *port.World, v single.View[linger]) bool {
 	_, removed := removedUser(w.Record(UserSort, v.Resource))
 	g := w.Declares(UserSort, v.Resource)
-	return removed && !w.Applying && (g == nil || !port.Absent(g.Attrs))
+	isDeclaredAbsent := g != nil && port.Absent(g.Attrs)
+	return removed && !w.Applying && !isDeclaredAbsent
 }
 
 // loggedIn reports whether a user has a session, which keeps the user's systemd running.

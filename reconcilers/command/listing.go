@@ -225,8 +225,9 @@ func (l *lister) add(i int, why string) (err error) {
 		e.rank += rankLate
 	}
 	meta := metaText(l.names, p)
+	isOnlyWritten := p.After.Type != host.Absent && (p.Made() || meta == "")
 	switch {
-	case why == "" && pathclass.IsPassing(e.at) && p.After.Type != host.Absent && (p.Made() || meta == ""):
+	case why == "" && pathclass.IsPassing(e.at) && isOnlyWritten:
 		if p.After.Type != host.Dir {
 			l.passing++
 		}
@@ -248,7 +249,8 @@ func (l *lister) add(i int, why string) (err error) {
 		return nil
 	default:
 		isRewritten := p.Before.Type == host.File && p.After.Type == host.File && p.Before.Hash != p.After.Hash
-		if e.line = "~ " + at + meta; isRewritten && !p.IsText() && !l.onlyPaths {
+		e.line = "~ " + at + meta
+		if isRewritten && !p.IsText() && !l.onlyPaths {
 			e.line += fmt.Sprintf("  %s → %s", port.BytesText(p.Before.Size), port.BytesText(p.After.Size))
 		}
 	}
@@ -263,7 +265,8 @@ func (l *lister) add(i int, why string) (err error) {
 	case l.out.OfPackages[e.at], who == retouched, isSkeleton, l.onlyPaths:
 	case p.IsText(), p.Made() && matters:
 		e.diff, err = l.diffOf(p)
-		if isShipped := who == altered && p.Made(); isShipped && why == "" && !l.h.Shows.All {
+		isShipped := who == altered && p.Made()
+		if isShipped && why == "" && !l.h.Shows.All {
 			e.diff = withoutComments(e.diff)
 		}
 	case isSmall(p):
