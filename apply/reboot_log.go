@@ -15,7 +15,7 @@ import (
 
 // The outcomes of a reboot, in the order in which it can have them. RolledBack and Failed are two more last ones.
 const (
-	RebootDue      state.Outcome = "due"             // the run is done, and the host has not been told yet
+	RebootDue      state.Outcome = "pending"         // the run is done, and the host has not been told yet
 	Rebooting      state.Outcome = "rebooting"       // the checks have not ended
 	RebootUndoing  state.Outcome = "rolling_back"    // a check failed
 	RebootingAgain state.Outcome = "rebooting_again" // the run is undone

@@ -209,7 +209,7 @@ func TestARebootThatIsKilledOrRefusedIsGoneOnWith(t *testing.T) {
 	killed("*daemon-reload")
 	m.Must("touch", "/root/refuses")
 	harness.Says(t, m.Golem(3, applyAndReboot...).Stderr, "Operation inhibited")
-	rebootEnds(m, "due")
+	rebootEnds(m, "pending")
 	m.Must("rm", "/root/refuses", "/run/reboot-required")
 	killed("* reboot")
 
