@@ -117,6 +117,9 @@ func testTheExampleIsAppliedByAUserWithSudo(f *bootedFleet) {
 	harness.Says(t, harness.Call{Dir: f.Dir}.Must(t, 0, "validate").Stdout, "web is valid for web1, web2")
 	f.Must(t, 0, "fmt", "--check", "--recursive")
 	web1.Sh("rm -r /var/lib/apt/lists/*") // as on a new server
+	unplanned := f.on(1, "web1", "plan")
+	harness.Says(t, unplanned.Stderr, "There are no lists on this host yet. An apply fetches them before it shows its plan.")
+	saysNot(t, unplanned.Stdout+unplanned.Stderr, "apt-get update")
 	web1.Sh("mount -t tmpfs -o noexec tmpfs /tmp")
 	db1.Must("ip", "address", "add", "10.0.0.21/32", "dev", "lo")
 

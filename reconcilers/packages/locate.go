@@ -226,10 +226,15 @@ func (v view) candidates(name string) ([]string, error) {
 // whyUnknown says why a name may not be known, and what to do.
 func (v view) whyUnknown(own string) string {
 	why := fmt.Sprintf("Neither dpkg nor apt's package lists know %s.", own)
-	if !v.apt().HasLists() {
-		return why + " There are no lists on this host: run apt-get update first."
+	switch hasLists, updated := v.apt().HasLists(), apt.ListsOf(v.w.Host).Updated; {
+	case !hasLists && updated:
+		return why + " There are no lists on this host, even after apt-get update: look at its sources."
+	case !hasLists:
+		return why + " There are no lists on this host yet. An apply fetches them before it shows its plan."
+	case updated:
+		return why + " See that it is spelled right."
 	}
-	return why + " See that it is spelled right; if it is new in the archive, run apt-get update first."
+	return why + " See that it is spelled right. If it is new in the archive, an apply finds it: that updates the lists first."
 }
 
 // findTwins finds packages that are declared under two spellings of their own name.
