@@ -50,3 +50,21 @@ func TestClosingAndOpeningAUserSurviveEveryKill(t *testing.T) {
 	}
 	h.CheckJournal(t)
 }
+
+func TestAKeyMayEndWithTheLineBreakOfItsFile(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root gives files to others")
+	}
+	h := NewUserHost(t)
+	defer h.Remove()
+	const key = LawKeyText + "ada"
+	for i, keys := range [][]any{{key + "\n"}, {key + "\r\n", key}, {key}} {
+		r, err := h.Apply(ScrollOf(LeafOf("accounts", Glyph("user", scrolls.Attrs{"name": "ada", "authorized_keys": keys}))), "run")
+		if err != nil || r.Partial() || r.Plan.Empty() != (i > 0) {
+			t.Fatalf("%q: %v %+v", keys, err, r)
+		}
+		if text, err := os.ReadFile(h.RootDir + "/home/ada/.ssh/authorized_keys"); string(text) != key+"\n" {
+			t.Errorf("%q: the file has %q: %v", keys, text, err)
+		}
+	}
+}

@@ -137,7 +137,7 @@ func HasKeys(ctx context.Context, w *port.World, name string) bool {
 
 // authorizedKeys works out the SSH keys that open the user.
 func (t *turn) authorizedKeys() error {
-	want := port.Strings(t.v.Glyph.Attrs, "authorized_keys")
+	want := declaredKeys(t.v.Glyph.Attrs)
 	madeSSH := t.to.MadeSSH
 	t.removeUndeclaredKeys()
 	if len(want) == 0 {
@@ -193,7 +193,7 @@ func (t *turn) authorizedKeys() error {
 
 // removeUndeclaredKeys removes the keys that golem added and that the glyph no longer declares.
 func (t *turn) removeUndeclaredKeys() {
-	want := port.Strings(t.v.Glyph.Attrs, "authorized_keys")
+	want := declaredKeys(t.v.Glyph.Attrs)
 	t.removeKeys(slices.DeleteFunc(slices.Clone(t.to.AddedKeys), func(key string) bool { return slices.Contains(want, key) }))
 }
 

@@ -3,12 +3,29 @@ package accounts
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
+	"strings"
 
+	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/scrolls/pattern"
 )
 
 // publicKey matches a line of authorized_keys that holds a key.
 var publicKey = pattern.Of(`(?:^|[ ,"])((?:sk-)?(?:ssh|ecdsa)-[a-z0-9@.-]+) ([A-Za-z0-9+/]{16,}={0,3})(?: |$)`)
+
+// declaredKeys returns a user's authorized_keys, each without the line break that ends a .pub file.
+func declaredKeys(a scrolls.Attrs) []string {
+	written := port.Strings(a, "authorized_keys")
+	var keys []string
+	for _, key := range written {
+		line := strings.TrimRight(key, "\r\n")
+		if isRepeated := line != key && (slices.Contains(written, line) || slices.Contains(keys, line)); !isRepeated {
+			keys = append(keys, line)
+		}
+	}
+	return keys
+}
 
 // wholeKey says whether the key in such a line is of the type that stands before it, and not cut
 // short: its data is fields with their lengths, the type first (RFC 4253, section 6.6).

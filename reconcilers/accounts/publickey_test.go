@@ -15,7 +15,7 @@ func TestPublicKeyHasToBeWhole(t *testing.T) {
 		}
 		return summaries
 	}
-	for _, key := range []string{whole, whole + " ann@desk", `restrict,command="/bin/true x" ` + whole + " ann"} {
+	for _, key := range []string{whole, whole + " ann@desk", whole + " ann@desk\n", `restrict,command="/bin/true x" ` + whole + " ann"} {
 		if got := said(key); got != "" {
 			t.Errorf("%s: %s", key, got)
 		}

@@ -155,7 +155,7 @@ func checkUser(a scrolls.Attrs) []scrolls.Problem {
 		// At the block, so that the line with the password is not shown.
 		wrong("", "Password is not a hash", "golem takes a password only as a hash, as mkpasswd or openssl passwd -6 print it: a text that begins like \"$6$\" or \"$y$\".")
 	}
-	for _, key := range port.Strings(a, "authorized_keys") {
+	for _, key := range declaredKeys(a) {
 		switch {
 		case strings.Contains(key, "PRIVATE KEY"):
 			wrong("", "Private key", "One of authorized_keys is a private key. Write the public one, and take the private one out of the scroll.")
@@ -197,6 +197,9 @@ func canonicalUser(a scrolls.Attrs) scrolls.Attrs {
 		if c[name] == false {
 			delete(c, name)
 		}
+	}
+	if _, given := c["authorized_keys"]; given {
+		c["authorized_keys"] = port.AnyList(declaredKeys(a))
 	}
 	if _, given := c["groups"]; given {
 		names := port.Strings(a, "groups")
