@@ -293,6 +293,9 @@ func (s *session) fleetLoader(ctx context.Context, hosts []*fleet.Host) (func(co
 			return nil, s.unloaded(err, undoes)
 		}
 	}
+	if err := s.lacksKey(ctx, hosts); err != nil && !optional {
+		return nil, s.unloaded(err, undoes)
+	}
 	return func(_ context.Context, h *fleet.Host, r fleet.Remote) (*scrolls.Scroll, error) {
 		path, _ := s.scrollOf(h.Member) // it was checked
 		o := s.remoteOptions(ctx, h, r)
@@ -310,6 +313,17 @@ func (s *session) fleetLoader(ctx context.Context, hosts []*fleet.Host) (func(co
 		}
 		return scroll, nil
 	}, nil
+}
+
+// lacksKey returns an error if no host's scroll can be loaded without an age key, and none was given.
+func (s *session) lacksKey(ctx context.Context, hosts []*fleet.Host) (err error) {
+	for _, h := range slices.Backward(hosts) {
+		path, _ := s.scrollOf(h.Member) // it was checked
+		if err = scrolls.CheckKey(path, s.offlineOptions(ctx, h.Member)); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // unloaded adds the next step to the error of a scroll that cannot be loaded.

@@ -43,7 +43,7 @@ func (a *app) validateCommand() *cli.Command {
 func describeValid(scroll *scrolls.Scroll, open string) string {
 	all := plan.Count(len(scroll.Glyphs())+scroll.Open, "glyph", "glyphs")
 	if scroll.Open > 0 {
-		return fmt.Sprintf("%s, %d with data %s", all, scroll.Open, open)
+		return fmt.Sprintf("%s, %d with %s", all, scroll.Open, open)
 	}
 	return all + " in " + plan.Count(len(scroll.Leaves), "leaf", "leaves")
 }
@@ -129,5 +129,5 @@ func (s *session) tellValid(scroll *scrolls.Scroll, err error) error {
 	case warnings != nil:
 		s.print(warnings)
 	}
-	return s.printer().Printf("%s is valid: %s.\n", plan.Printable(scroll.Name), describeValid(scroll, "that only a plan reads"))
+	return s.printer().Printf("%s is valid: %s.\n", plan.Printable(scroll.Name), describeValid(scroll, "data that only a plan reads"))
 }

@@ -91,7 +91,11 @@ func (s *session) validateHosts(ctx context.Context, hosts []*fleet.Host) error 
 		if c.err != nil {
 			result = c.err.Error()
 		} else {
-			result = c.scroll.Name + ": " + describeValid(c.scroll, "that only the host can tell")
+			open := "data that only the host can tell"
+			if s.lacksKey(ctx, []*fleet.Host{h}) != nil {
+				open = "values that need the age key or the host"
+			}
+			result = c.scroll.Name + ": " + describeValid(c.scroll, open)
 			c.scroll = &scrolls.Scroll{Name: c.scroll.Name}
 		}
 		isNewDoubt := doubts != nil && !doubted[doubts.Error()]

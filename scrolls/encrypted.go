@@ -53,13 +53,38 @@ func (l *loader) readVariables(name string) (src []byte, sealed bool, err error)
 	return unixLines(src), sealed, err
 }
 
+func noKeyError(name string) error {
+	return &sealedError{
+		fmt.Sprintf("read variables %s: it is encrypted, and no key was given", name),
+		"name the file with your age key: --identity FILE, or GOLEM_IDENTITY",
+	}
+}
+
+// CheckKey returns the error that Load would, if the scroll at a path has an encrypted file of variables and the options have no
+// key. It leaves all other errors to Load.
+func CheckKey(path string, o Options) error {
+	if o.Identity != "" {
+		return nil
+	}
+	l := &loader{s: &Scroll{}, o: o}
+	_, files, _ := l.find(path)
+	if o.Member != nil {
+		for _, source := range o.Member.vars {
+			files = append(files, source.files...)
+		}
+	}
+	for _, name := range append(files, o.VarFiles...) {
+		if _, sealed, _ := l.readVariables(name); sealed {
+			return noKeyError(name)
+		}
+	}
+	return nil
+}
+
 // unseal decrypts a file of variables.
 func (l *loader) unseal(name string, src []byte) ([]byte, error) {
 	if l.o.Identity == "" {
-		return nil, &sealedError{
-			fmt.Sprintf("read variables %s: it is encrypted, and no key was given", name),
-			"name the file with your age key: --identity FILE, or GOLEM_IDENTITY",
-		}
+		return nil, noKeyError(name)
 	}
 	l.note(l.o.Identity)
 	keys, err := l.identities()
