@@ -10,7 +10,9 @@ import (
 	"strings"
 
 	"golem/plan"
+	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/scrolls/pattern"
 	"golem/state"
 )
 
@@ -164,6 +166,11 @@ func (run HostRun) title() string {
 
 // HostTable shows the runs of many hosts, and then why some did not settle.
 func HostTable(out *plan.Printer, runs []HostRun) error {
+	return HostTableWith(out, runs, func(hint string, _ []int) string { return hint })
+}
+
+// HostTableWith is HostTable. hintFor words a hint for the runs of some indexes.
+func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, runs []int) string) error {
 	var rows [][]string
 	fine := 0
 	for _, run := range runs {
@@ -186,15 +193,17 @@ func HostTable(out *plan.Printer, runs []HostRun) error {
 		rows = append(rows, []string{run.title(), scroll, outcome, changes, took})
 	}
 	err := out.Table([]string{"HOST", "SCROLL", "OUTCOME", "CHANGES", "TIME"}, rows, "There is no report.")
-	for _, run := range runs {
-		for _, f := range run.Failures {
-			err = errors.Join(err, out.Printf("\n"), out.Say("%s", plan.Printable(f.sentence(run.title()))))
-			if f.Point != "" {
-				err = errors.Join(err, out.Say("  %s", plan.Printable(f.Point)))
-			}
-			if f.Hint != "" {
-				err = errors.Join(err, out.Say("  hint: %s", plan.Printable(f.Hint)))
-			}
+	for _, f := range sharedFailures(runs) {
+		var hosts []string
+		for _, i := range f.runs {
+			hosts = append(hosts, runs[i].title())
+		}
+		err = errors.Join(err, out.Printf("\n"), out.Say("%s", plan.Printable(f.sentence(port.AndList(hosts)))))
+		if f.Point != "" {
+			err = errors.Join(err, out.Say("  %s", plan.Printable(f.Point)))
+		}
+		if f.Hint != "" {
+			err = errors.Join(err, out.Say("  hint: %s", plan.Printable(hintFor(f.Hint, f.runs))))
 		}
 	}
 	verdict := out.Good("All done") + fmt.Sprintf(": %s.", plan.Count(len(runs), "host", "hosts"))
@@ -202,6 +211,38 @@ func HostTable(out *plan.Printer, runs []HostRun) error {
 		verdict = out.Bad("Not done") + fmt.Sprintf(": %d of %s.", len(runs)-fine, plan.Count(len(runs), "host", "hosts"))
 	}
 	return errors.Join(err, out.Printf("\n%s\n", verdict))
+}
+
+// A sharedFailure is a failure with the indexes of the runs that have it.
+type sharedFailure struct {
+	HostFailure
+	runs []int
+}
+
+// sharedFailures lists the failures of runs, each once.
+func sharedFailures(runs []HostRun) (all []*sharedFailure) {
+	byGist := map[string]*sharedFailure{}
+	for i, run := range runs {
+		for _, f := range run.Failures {
+			gist := Gist(strings.Join([]string{f.Leaf, f.Key, f.Cause, f.Point, f.Hint}, "\x00"))
+			if byGist[gist] == nil {
+				byGist[gist] = &sharedFailure{HostFailure: f}
+				all = append(all, byGist[gist])
+			}
+			if shared := byGist[gist]; !slices.Contains(shared.runs, i) {
+				shared.runs = append(shared.runs, i)
+			}
+		}
+	}
+	return all
+}
+
+// stamps match the time and the process id with which programs begin a message.
+var stamps = pattern.Of(`\d{4}[/-]\d\d[/-]\d\d[ T]\d\d:\d\d:\d\d\S*|\b\d+#\d+:`)
+
+// Gist returns a text without what differs when several hosts say the same: times, process ids, and where its lines end.
+func Gist(text string) string {
+	return stamps().ReplaceAllString(strings.Join(strings.Fields(text), " "), "")
 }
 
 // sentence says what went wrong, and where.

@@ -179,7 +179,7 @@ func (s *session) newFleet(ctx context.Context) (*fleet.Fleet, error) {
 	f := &fleet.Fleet{
 		Hosts: hosts, Command: s.remoteCommand(), Version: version, State: s.String("state"), Root: s.String("root"),
 		Parallel: s.Int("parallel"), Batch: batch, MaxFailures: s.Int("max-failures"), RollbackAll: s.Bool("rollback-all"),
-		RebootTimeout: s.Duration("reboot-timeout"), SaveTo: s.String("out"), Naming: s.naming(),
+		RebootTimeout: s.Duration("reboot-timeout"), SaveTo: s.String("out"), Naming: s.naming(), Reach: reachFlags(s.Command),
 		Screen: fleet.Screen{
 			Stdin: s.stdin, Out: s.out, Err: s.err, Printer: s.printer, Color: s.color(s.out), Columns: columns(s.out),
 			Say: func(text string) { s.say("golem: ", text) }, Print: s.print, Secrets: s.secrets,
@@ -203,15 +203,20 @@ func (s *session) naming() string {
 	for _, on := range s.StringSlice("on") {
 		words = append(words, "--on", on)
 	}
+	return host.CommandText(append(words, reachFlags(s.Command)...))
+}
+
+// reachFlags are those of naming beside --on.
+func reachFlags(c *cli.Command) (words []string) {
 	for _, name := range []string{"inventory", "state", "root"} {
-		if s.IsSet(name) {
-			words = append(words, "--"+name, s.String(name))
+		if c.IsSet(name) {
+			words = append(words, "--"+name, c.String(name))
 		}
 	}
-	if s.Bool("sudo") {
+	if c.Bool("sudo") {
 		words = append(words, "--sudo")
 	}
-	return host.CommandText(words)
+	return words
 }
 
 // remoteCommand is this command line as a host gets it. It passes on every flag that does not stay here, so that none is lost.

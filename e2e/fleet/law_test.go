@@ -81,7 +81,7 @@ func golemOn(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	stdout, stderr := ts.ReadFile("stdout"), ts.ReadFile("stderr")
 	if on != nil {
-		stdout, stderr, code = hostsAnswer(stdout, stderr, code)
+		stdout, stderr, code = hostsAnswer(hostsHint.ReplaceAllString(stdout, "golem "), hostsHint.ReplaceAllString(stderr, "golem "), code)
 		machine, _ := os.Hostname()
 		stdout, stderr = strings.ReplaceAll(stdout, machine+":/", "/"), strings.ReplaceAll(stderr, machine+":/", "/")
 	}
@@ -100,10 +100,11 @@ func staysLocal(args []string) bool {
 	return first < 0 || first > 0 && !strings.HasPrefix(args[0], "-") || slices.Contains(args, "--help") || slices.Contains(args, "--on")
 }
 
-// Around one host's answer, --on prints its name and a table.
+// Around one host's answer, --on prints its name and a table. A command that the host suggests gets --on.
 var (
 	hostsTitle = regexp.MustCompile(`(?m)^(\x1b\[1m)?== there(\x1b\[0m)?\n|^there: `)
 	hostsTable = regexp.MustCompile(`(?s)(^|\n)(\x1b\[\d+m)?HOST .*`)
+	hostsHint  = regexp.MustCompile(`golem --on there( --(state|root) ('[^']*'|\S+))* `)
 	hostsError = regexp.MustCompile(`(?m)^golem: there( is left out)?:\n|there( is left out)?: `)
 )
 

@@ -29,7 +29,7 @@ func TestAHostWithNothingToDoIsDoneWithOneLogin(t *testing.T) {
 	o.Write("hosts/web2/tree/etc/one", "by hand\n")
 	o.logins()
 	a := o.apply(0, three)
-	for _, part := range []string{"web1 one@1 unchanged 0 -", "web2 one@2 done 1", "backup /etc/one: golem backups show 1", "web2: one: repaired file:/etc/one", "All done: 3 hosts."} {
+	for _, part := range []string{"web1 one@1 unchanged 0 -", "web2 one@2 done 1", "backup /etc/one: golem --on web2 --state state/planroom.db --root tree backups show 1", "web2: one: repaired file:/etc/one", "All done: 3 hosts."} {
 		harness.Says(t, a.Stdout, part)
 	}
 	if got := o.logins(); got != "db1 web1 web2" {

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -15,4 +16,33 @@ func TestAMissingAgeKeyIsToldBeforeAnyLogin(t *testing.T) {
 		t.Errorf("golem logged in to %s", logins)
 	}
 	ended(t, o.apply(3, "web1,web2", "--json"), "web1=failed web2=settled") // a host that needs no key goes on
+}
+
+func TestTheCommandsThatAHostSuggestsHaveOn(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	const reach = " --state state/planroom.db --root tree "
+	o.apply(0, "web1,ana@web2")
+	harness.Says(t, o.want(3, "web1,ana@web2", "rollback", "--auto-approve").Stderr, "golem --on web1,ana@web2"+reach+"rollback --to REV")
+	o.Write("hosts/web1/tree/etc/one", "by hand\n")
+	harness.Says(t, o.apply(0, "web1").Stdout, "golem --on web1"+reach+"backups show 1")
+}
+
+func TestAnErrorThatSeveralHostsHaveIsToldOnce(t *testing.T) {
+	t.Parallel()
+	o := threeTrees(t)
+	o.files("main.hcl", `name = "one"
+policy {
+  retry { max_attempts = 1 }
+}
+file "/etc/one" {
+  content  = "1"
+  validate = ["sh", "-c", "echo 2031/01/02 03:04:05 [emerg] $$#$$: unknown word in $0 >&2; exit 1", "%s"]
+}
+`)
+	said := o.apply(3, "web1,web2,db1", "--quiet").Stdout
+	harness.Says(t, said, "web1, web2 and db1, one, file:/etc/one: validate")
+	if n := strings.Count(said, "unknown word in /etc/one"); n != 2 {
+		t.Errorf("the error is told %d times, and not once in the report and once below the table:\n%s", n, said)
+	}
 }

@@ -13,7 +13,7 @@
 //     pass.go has all other commands.
 //   - stages.go orders the hosts, drain.go runs the commands around each, and overview.go shows both above the question.
 //   - saved.go collects the hosts' saved plans, in the format of planfile.go. input.go passes on standard input.
-//   - show.go prints the results, and board.go the live lines.
+//   - show.go prints the results, and board.go the live lines. hints.go adds --on to the commands that a host suggests.
 //
 // The far end: serve.go answers, job.go runs a command, and store.go keeps the files beside the program.
 //

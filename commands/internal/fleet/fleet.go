@@ -26,10 +26,11 @@ type Fleet struct {
 	// Load returns a host's scroll. It is nil, or returns nil, if the command needs none.
 	Load func(context.Context, *Host, Remote) (*scrolls.Scroll, error)
 
-	Version     string // golem's
-	Naming      string // the flags that named the hosts, for a command line that golem suggests
-	State, Root string // as the flags give them; paths on the hosts
-	Parallel    int    // the most connections at once
+	Version     string   // golem's
+	Naming      string   // the flags that named the hosts, for a command line that golem suggests
+	Reach       []string // those of them beside --on
+	State, Root string   // as the flags give them; paths on the hosts
+	Parallel    int      // the most connections at once
 	Batch       Batch
 	MaxFailures int // after more failed hosts, the rest is skipped; negative: no limit
 	RollbackAll bool

@@ -168,7 +168,7 @@ func (f *Fleet) sayErrors(parts []*part, subject func([]*part) string) {
 				f.Screen.Say(subject(g.parts) + ":")
 				f.Screen.Print(err)
 			} else {
-				f.Screen.Print(port.WithHint(subject(g.parts)+": "+err.Error(), port.HintOf(err)))
+				f.Screen.Print(port.WithHint(subject(g.parts)+": "+err.Error(), f.withOn(port.HintOf(err), g.parts...)))
 			}
 		}
 	}
@@ -207,11 +207,13 @@ func (f *Fleet) showResults() {
 	if f.board.logged {
 		err = out.Printf("\n")
 	}
-	for _, g := range groupBy(applied, func(p *part) string { return ownFigures().ReplaceAllString(string(p.second.Stdout), "") }) {
-		if len(g.parts) == 1 {
-			g.key = string(g.parts[0].second.Stdout)
+	withoutFigures := func(p *part) string { return ownFigures().ReplaceAllString(string(p.second.Stdout), "") }
+	for _, g := range groupBy(applied, func(p *part) string { return apply.Gist(withoutFigures(p)) }) {
+		text := string(g.parts[0].second.Stdout)
+		if len(g.parts) > 1 {
+			text = withoutFigures(g.parts[0])
 		}
-		err = errors.Join(err, showBlock(out, g.parts, harmless([]byte(g.key))))
+		err = errors.Join(err, showBlock(out, g.parts, harmless([]byte(f.withOn(text, g.parts...)))))
 	}
 	f.sayConfirmed()
 	err = errors.Join(err, f.showRebooted(out), f.showStops(out))
@@ -219,7 +221,14 @@ func (f *Fleet) showResults() {
 	for i, p := range f.parts {
 		runs[i] = f.hostRun(p, p.begun)
 	}
-	f.warnUnprinted(errors.Join(err, apply.HostTable(out, runs), f.showDrained(out)))
+	hintFor := func(hint string, hosts []int) string {
+		var parts []*part
+		for _, i := range hosts {
+			parts = append(parts, f.parts[i])
+		}
+		return f.withOn(hint, parts...)
+	}
+	f.warnUnprinted(errors.Join(err, apply.HostTableWith(out, runs, hintFor), f.showDrained(out)))
 }
 
 func (f *Fleet) sayConfirmed() {
@@ -272,6 +281,9 @@ func (f *Fleet) showJSON() error {
 		h := hostJSON{HostRun: f.hostRun(p, true), ExitCode: p.code(), Confirmed: p.confirmed, Rollback: p.undo.document()}
 		if p.reboot != nil {
 			h.Reboot = p.reboot.result
+		}
+		for n := range h.Failures {
+			h.Failures[n].Hint = f.withOn(h.Failures[n].Hint, p)
 		}
 		r := p.rollout()
 		h.Drained, h.Needs, h.Before, h.After = p.drained.Load(), r.Needs, r.Before, r.After
