@@ -414,3 +414,24 @@ func TestAReturnHasAUnitReadItsRestoredFiles(t *testing.T) {
 		t.Errorf("%d reloads: %v", reloads, err)
 	}
 }
+
+func TestHistoryCountsWhatAReturnChanged(t *testing.T) {
+	h := NewUnitHost(t)
+	h.Declare(FileGlyph("/etc/a", "old"), FileGlyph("/etc/gone", "old"))
+	if _, err := h.Unconfirmed(ScrollOf(LeafOf("units", FileGlyph("/etc/a", "new"), FileGlyph("/etc/b", "new"), FileGlyph("/etc/c", "new"))), nil); err != nil {
+		t.Fatal(err)
+	}
+	back, err := h.TakenBack(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	journal := h.Reader(t)
+	defer journal.Close()
+	rev, err := journal.Revision(back.Lineage, back.As)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if counts := rev.Counts; counts[state.Install] != 1 || counts[state.Replace] != 1 || counts[state.Remove] != 2 {
+		t.Errorf("the return counts %v", counts)
+	}
+}

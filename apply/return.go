@@ -183,7 +183,7 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, steps, all [
 	if was.Run.Command == "apply" {
 		e.Run.Digest = was.Run.Digest // by which an unattended run knows not to apply that scroll again
 	}
-	rev := &state.Revision{Lineage: p.Lineage, Outcome: RolledBack, Leaves: r.Leaves}
+	rev := &state.Revision{Lineage: p.Lineage, Outcome: RolledBack, Leaves: r.Leaves, Counts: countUndone(all)}
 	err := e.do(func(tx *state.Tx) error {
 		if err := tx.Begin(&e.Run); err != nil {
 			return err
@@ -202,6 +202,25 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, steps, all [
 	})
 	r.As = rev.Number
 	return r, err
+}
+
+// countUndone counts what the undo of steps did to their glyphs, by op.
+func countUndone(steps []*state.Step) map[state.Op]int {
+	counts := map[state.Op]int{}
+	for _, s := range steps {
+		for _, part := range s.Glyphs {
+			switch part.Op {
+			case state.Install:
+				counts[state.Remove]++
+			case state.Remove:
+				counts[state.Install]++
+			case state.Replace, state.Repair:
+				counts[state.Replace]++
+			case state.Noop:
+			}
+		}
+	}
+	return counts
 }
 
 // listReturned lists the leaves and keys of the undone steps of a run that waited.
