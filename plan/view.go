@@ -224,7 +224,7 @@ func (v *View) verdict(out *Printer) string {
 	if rest != "" {
 		text += " " + rest + "."
 	}
-	return out.Bold("Plan:") + strings.TrimPrefix(out.width.Wrapped(text), "Plan:")
+	return out.Bold("Plan:") + strings.TrimPrefix(out.width.WrappedAtStops(text), "Plan:")
 }
 
 // acts says whether something changes on the host beside the glyphs.

@@ -213,3 +213,16 @@ func TestATimeToConfirmIsWrittenAsAPersonWould(t *testing.T) {
 		equal(t, "the time", plan.Lasting(d), text)
 	}
 }
+
+func TestASumKeepsEachNumberWithItsWords(t *testing.T) {
+	v := viewOf(creates, port.Change{Op: state.Remove, Effect: "stop"}, port.Change{Op: state.Install, Effect: port.EffectRecord})
+	v.Summary.Unchanged = 12
+	for width := 40; width <= 80; width++ {
+		text := printed(t, plan.Style{Width: width}, v.Text)
+		for _, part := range []string{"1 to create,", "1 to stop.", "1 is only recorded,", "12 are unchanged."} {
+			if !strings.Contains(text, part) {
+				t.Errorf("at %d columns, %q is torn apart:\n%s", width, part, text)
+			}
+		}
+	}
+}

@@ -77,6 +77,21 @@ func (w Width) Wrapped(text string) string {
 	return strings.Join(Wrap(text, w.Columns(0)), "\n")
 }
 
+// WrappedAtStops is Wrapped for sums: a line ends after a comma or a full stop, so that a number stays with its words.
+func (w Width) WrappedAtStops(text string) string {
+	columns := w.Columns(0)
+	var lines []string
+	for part := range strings.SplitSeq(strings.NewReplacer(", ", ",\n", ". ", ".\n").Replace(text), "\n") {
+		n := len(lines)
+		if fits := n > 0 && (columns == 0 || runewidth.StringWidth(lines[n-1]+" "+part) <= columns); fits {
+			lines[n-1] += " " + part
+		} else {
+			lines = append(lines, Wrap(part, columns)...)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
 // Hanging folds a text that begins at one column and goes on at another.
 func (w Width) Hanging(text string, first, rest int) string {
 	return strings.Join(fold(text, w.Columns(max(first, rest))), "\n"+strings.Repeat(" ", rest))
