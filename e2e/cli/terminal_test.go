@@ -280,7 +280,7 @@ func TestALockThatAnotherProgramHolds(t *testing.T) {
 // redraws are those with which a run draws its live lines.
 var (
 	escapes = regexp.MustCompile("\x1b\\[[0-9;]*m")
-	redraws = regexp.MustCompile("\x1b\\[[0-9]*[JA]")
+	redraws = regexp.MustCompile("\x1b\\[[0-9]*[JAKC]")
 )
 
 func TestOnATerminalItIsColouredAndNoLineIsTooWide(t *testing.T) {

@@ -22,6 +22,10 @@ const (
 	maxLeafName  = 24 // columns
 )
 
+// ClearBelow clears the cursor's line and all below it. It clears those from the second column: from the screen's top left corner,
+// tmux would take that for clearing the screen, and keep each frame in its scrollback.
+const ClearBelow = "\r\x1b[K\x1b[C\x1b[J\r"
+
 // A live shows a run on a terminal while it lasts: a line for each leaf, or for the last ones if there are many.
 //
 // The cursor rests at the beginning of the first line. Terminals that fold lines when they become narrower take it
@@ -130,7 +134,7 @@ func (v *live) clear() {
 	v.writing.Lock()
 	defer v.writing.Unlock()
 	if v.frame != "" {
-		_, _ = io.WriteString(v.out, "\r\x1b[J")
+		_, _ = io.WriteString(v.out, ClearBelow)
 		v.frame = ""
 	}
 }
@@ -152,7 +156,7 @@ func (v *live) draw(stop chan struct{}) {
 		return
 	}
 	v.frame, v.width = frame, columns
-	frame = "\r\x1b[J" + frame
+	frame = ClearBelow + frame
 	if n := len(lines) - 1; n > 0 {
 		frame += fmt.Sprintf("\x1b[%dA", n)
 	}

@@ -180,12 +180,12 @@ func TestTenThousandGlyphsAreDrawnTenTimesASecond(t *testing.T) {
 		if more := len(screen.sofar()) - drawn; more > 1 {
 			t.Errorf("a minute in which nothing happens is drawn %d times", more)
 		}
-		if last := screen.last(); last != "\r\x1b[J▸ big  10000 of 10000\r" {
+		if last := screen.last(); last != ClearBelow+"▸ big  10000 of 10000\r" {
 			t.Errorf("it draws %q", last)
 		}
 		v.clear()
 		v.clear()
-		if last := screen.last(); last != "\r\x1b[J" {
+		if last := screen.last(); last != ClearBelow {
 			t.Errorf("it clears by %q", last)
 		}
 		cleared := len(screen.sofar())
@@ -228,4 +228,12 @@ func TestAHaltedTerminalDoesNotHoldUpTheRun(t *testing.T) {
 		v.clear()
 		_ = r.Close()
 	})
+}
+
+// TestTheScreenIsNeverClearedFromItsFirstColumn: tmux moves the screen to its scrollback if that happens in the top row.
+func TestTheScreenIsNeverClearedFromItsFirstColumn(t *testing.T) {
+	before, _, _ := strings.Cut(ClearBelow, "\x1b[J")
+	if !strings.HasSuffix(before, "\x1b[K\x1b[C") {
+		t.Errorf("the cursor has not left a cleared first column after %q", before)
+	}
 }

@@ -106,7 +106,7 @@ func (b *board) pause(do func()) {
 	b.writing.Lock()
 	defer b.writing.Unlock()
 	if b.frame != "" {
-		_, _ = io.WriteString(b.screen.Out, "\r\x1b[J")
+		_, _ = io.WriteString(b.screen.Out, display.ClearBelow)
 		b.frame = ""
 	}
 	do()
@@ -164,7 +164,7 @@ func (b *board) draw() {
 	if n := len(lines) - 1; n > 0 {
 		frame += fmt.Sprintf("\x1b[%dA", n)
 	}
-	_, _ = io.WriteString(b.screen.Out, "\r\x1b[J"+frame+"\r")
+	_, _ = io.WriteString(b.screen.Out, display.ClearBelow+frame+"\r")
 }
 
 // layOut returns the lines, none as wide as the screen. If there are too many hosts, those that work have lines, and one
