@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/commands/internal/modules"
 	"golem/docs"
 	"golem/plan"
 	"golem/reconcilers"
@@ -14,7 +15,7 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// Explain returns the text on a kind, a word of the language, a topic, or a function; "" for any other name.
+// Explain returns the text on a kind, a word of the language, a topic, a module of golem add, or a function; "" for any other name.
 func Explain(name string) (string, error) {
 	if reconcilers.KindOf(name) != nil {
 		return Page("kinds/" + name + ".md")
@@ -26,7 +27,11 @@ func Explain(name string) (string, error) {
 	if topic, ok := topics()[name]; ok {
 		return topic.text()
 	}
-	return scrolls.ExplainFunction(name), nil
+	all, err := modules.All()
+	if i := slices.IndexFunc(all, func(m modules.Module) bool { return m.Name == name }); i >= 0 {
+		return all[i].Readme + "\nThis is a module. To copy it beside your scroll: golem add " + name + "\n", nil
+	}
+	return scrolls.ExplainFunction(name), err
 }
 
 // LanguageWords are those of the language that explain knows beside the kinds, each with the heading that it stands under in

@@ -17,12 +17,17 @@ func topics() map[string]topic {
 	secrets := topic{page: "secrets", title: "Secrets"}
 	patching := topic{page: "patching", title: "Patching"}
 	rebooting := topic{page: "rebooting", title: "Rebooting"}
+	rollouts := topic{page: "ansible", title: "serial, run_once and delegate_to", isSection: true}
 	sudo := topic{page: "ansible", title: "sudo and become", isSection: true}
 	templates := topic{page: "ansible", title: "Templates and handlers", isSection: true}
 	return map[string]topic{
 		"ansible":         {page: "ansible", title: "Coming from Ansible"},
 		"become":          sudo,
 		"copy":            {page: "ansible", title: "Copy a directory", isSection: true},
+		"delegate_to":     rollouts,
+		"hosts":           {page: "fleet", title: "What a scroll sees", isSection: true},
+		"run_once":        rollouts,
+		"serial":          rollouts,
 		"cron":            {page: "ansible", title: "Cron jobs", isSection: true},
 		"fleet":           {page: "fleet", title: "Many hosts"},
 		"handler":         templates,

@@ -25,6 +25,9 @@ type Module struct {
 	// Block is a scroll block that uses the module.
 	Block string `json:"block"`
 
+	// Readme is the text of its file of that name.
+	Readme string `json:"-"`
+
 	files fs.FS
 }
 
@@ -53,7 +56,7 @@ func read(name string) (Module, error) {
 		return Module{}, err
 	}
 	return Module{
-		Name: name, files: files,
+		Name: name, Readme: string(readme), files: files,
 		Summary: strings.Join(strings.Fields(between(string(readme), "\n\n", "\n\n")), " "),
 		Block:   between(string(readme), "```hcl\n", "```\n"),
 	}, nil
