@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -26,20 +28,25 @@ type PastRun struct {
 	Changed  bool
 	Started  time.Time
 	Origin   state.Origin
+	// Stays says why golem does not undo the run unasked; "" if it does.
+	Stays string `json:",omitempty"`
 }
 
 // maxUndone bounds PastRuns.Undone for each scroll.
 const maxUndone = 100
 
-// ReadPastRuns reads the runs of one scroll, or with an empty name of all.
+// ReadPastRuns reads the runs of one scroll, or with an empty name of all. Upgrades are no scroll, and are read only by their name.
 func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
+	if name == port.UpgradeLineage {
+		return readPastUpgrades(journal)
+	}
 	snap, err := journal.Outline()
 	if err != nil {
 		return nil, err
 	}
 	past := &PastRuns{}
 	for _, lineage := range slices.Sorted(maps.Keys(snap.Lineages)) {
-		if name != "" && lineage != name {
+		if lineage == port.UpgradeLineage || (name != "" && lineage != name) {
 			continue
 		}
 		all, err := journal.Revisions(lineage)
@@ -67,6 +74,42 @@ func ReadPastRuns(journal *state.Reader, name string) (*PastRuns, error) {
 		}
 	}
 	return past, nil
+}
+
+// readPastUpgrades returns the run that rollback --upgrade would undo, as Undoable.
+func readPastUpgrades(journal *state.Reader) (*PastRuns, error) {
+	snap, err := journal.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	if dead := snap.Dead; dead != nil && dead.Run.Lineage == port.UpgradeLineage {
+		run := PastRun{Lineage: port.UpgradeLineage, Changed: true, Started: dead.Run.Started, Origin: dead.Run.Origin}
+		return &PastRuns{Undoable: []PastRun{run}}, nil
+	}
+	kept, err := reconcilers.Upgrades(snap)
+	if err != nil || len(kept) == 0 {
+		return &PastRuns{}, err
+	}
+	newest := kept[len(kept)-1]
+	run := PastRun{Lineage: port.UpgradeLineage, Changed: true} // without an origin, if its revision was pruned
+	if why := newest.WhyItStays(); why != nil {
+		run.Stays = why.Error()
+	}
+	all, err := journal.Revisions(port.UpgradeLineage)
+	if err != nil {
+		return nil, err
+	}
+	for _, rev := range slices.Backward(all) {
+		steps, err := journal.StepsOf(rev.Run.ID)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(steps, func(s *state.Step) bool { return s.ID == newest.Number }) {
+			run.Revision, run.Started, run.Origin = rev.Number, rev.Run.Started, rev.Run.Origin
+			break
+		}
+	}
+	return &PastRuns{Undoable: []PastRun{run}}, nil
 }
 
 func pastRun(rev *state.Revision, before int) PastRun {

@@ -208,7 +208,7 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, steps, all [
 func countUndone(steps []*state.Step) map[state.Op]int {
 	counts := map[state.Op]int{}
 	for _, s := range steps {
-		for _, part := range s.Glyphs {
+		for _, part := range reconcilers.PartsOf(s) {
 			switch part.Op {
 			case state.Install:
 				counts[state.Remove]++

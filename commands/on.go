@@ -84,7 +84,7 @@ func (s *session) onHosts(ctx context.Context) error {
 	switch strings.Join(f.Command.Words, " ") {
 	case "plan":
 		run = f.Plan
-	case "apply", "destroy", "rollback":
+	case "apply", "destroy", "rollback", "upgrade":
 		run = f.Apply
 	case "try":
 		if run = f.Try; s.IsSet("hcl") {
@@ -124,7 +124,7 @@ func (s *session) onHosts(ctx context.Context) error {
 
 // checkOn refuses a command line that cannot work with --on, before any host is reached.
 func (s *session) checkOn() error {
-	runs := slices.Contains([]string{"apply", "destroy", "rollback", "try"}, s.Name)
+	runs := slices.Contains([]string{"apply", "destroy", "rollback", "try", "upgrade"}, s.Name)
 	asks := runs && !s.namesSavedPlan() && !s.IsSet("hcl")
 	switch {
 	case slices.Contains([]string{"return", "begin-reboot", "finish-reboot", "lsp"}, s.Name):
@@ -137,6 +137,8 @@ func (s *session) checkOn() error {
 		return misuse(s.Command, "--parallel is how many hosts work at once, 1 or more")
 	case s.Int("max-failures") < 0:
 		return misuse(s.Command, "--max-failures is how many hosts may fail, 0 or more")
+	case s.Bool("upgrade") && s.Bool("rollback-all"):
+		return misuse(s.Command, "--rollback-all does not go with --upgrade: only a new upgrade undoes the rollback of one")
 	case s.Name == "rollback" && s.IsSet("name") && s.Args().Present():
 		return misuse(s.Command, "use either --name or the path of a scroll, not both")
 	}
@@ -225,7 +227,7 @@ func (s *session) remoteCommand() fleet.Command {
 		Words: strings.Fields(s.FullName())[1:], Name: s.String("name"), Quiet: s.Bool("quiet"), Unattended: s.Bool("auto-approve"),
 		Confirm: s.Duration("confirm-within"), NewestRun: s.Name == "rollback" && !s.IsSet("to"),
 	}
-	c.Undoes = s.undoes()
+	c.Undoes, c.Upgrades, c.Reboots = s.undoes(), upgrades(s.Command), s.Bool("reboot")
 	c.ReadOnly = slices.Contains(onlyRead, strings.Join(c.Words, " ")) || s.Bool("print-only") || s.Bool("scan")
 	if s.streamsJournal() {
 		c.ReadOnly, c.ReadsInput = s.Name == "backup", s.Name == "restore"
@@ -265,7 +267,7 @@ func (s *session) undoes() bool {
 
 // takesScroll reports whether the command's argument is the path of a scroll.
 func (s *session) takesScroll() bool {
-	return slices.Contains([]string{"plan", "apply", "destroy", "rollback", "check", "graph", "console"}, s.Name)
+	return !upgrades(s.Command) && slices.Contains([]string{"plan", "apply", "destroy", "rollback", "check", "graph", "console"}, s.Name)
 }
 
 // fleetLoader returns what loads each host's scroll; nil if the command needs none. It refuses now what would fail for

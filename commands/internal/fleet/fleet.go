@@ -67,6 +67,8 @@ type Command struct {
 	Confirm    time.Duration // --confirm-within
 	NewestRun  bool          // it is a rollback without --to
 	Undoes     bool          // it is a destroy or a rollback, or the plan of one
+	Upgrades   bool          // it is about upgrades, and no scroll
+	Reboots    bool          // --reboot
 	ReadOnly   bool
 	ReadsInput bool // it reads standard input
 }

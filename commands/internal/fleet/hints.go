@@ -11,7 +11,7 @@ import (
 // A host suggests commands as if the user sat there. Pasted on this machine, they need --on.
 
 // suggested matches the beginning of such a command, also across the end of a line.
-var suggested = pattern.Of(`\bgolem(\s+(?:backups|confirm|destroy|history|kept|recover|rollback|show|state)\b)`)
+var suggested = pattern.Of(`\bgolem(\s+(?:backups|check|confirm|destroy|history|kept|recover|rollback|show|state|upgrade)\b)`)
 
 // withOn makes the commands that a text suggests work on some hosts.
 func (f *Fleet) withOn(text string, parts ...*part) string {

@@ -258,6 +258,12 @@ func (j *Job) Conclude(r *apply.Report, held bool) (err error) {
 		j.shown.Recovered, o.Reboots = r.Recovered, r.Plan.Reboots
 		o.Shown, err = json.Marshal(j.shown)
 	}
+	if upgrade := r.Plan.Upgrade; held && upgrade != nil {
+		o.RebootLikely = upgrade.RebootLikely
+		for c := range r.Plan.EachChange {
+			o.Packages = append(o.Packages, strings.Join(c.Key.Parts(), ":"))
+		}
+	}
 	return err
 }
 

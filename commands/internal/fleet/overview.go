@@ -10,6 +10,7 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 )
 
 // This file has what stands between the hosts' plans and the question.
@@ -31,7 +32,7 @@ func (f *Fleet) showOverview(batches [][]*part) error {
 // overview has a row for the hosts of one batch that have equal plans, and one for those that do not change.
 func (f *Fleet) overview(batches [][]*part) (header []string, rows [][]string) {
 	for i, batch := range batches {
-		for _, g := range groupBy(batch, func(p *part) string { return p.rebootSum() + p.planSum() }) {
+		for _, g := range groupBy(batch, func(p *part) string { return p.rebootSum() + p.planSum() + strings.Join(p.packages(), " ") }) {
 			rows = append(rows, []string{fmt.Sprint(i + 1), someNames(g.parts), g.parts[0].rebootSum(), g.parts[0].planSum()})
 		}
 	}
@@ -62,6 +63,8 @@ func (p *part) rebootSum() string {
 		return "no"
 	case p.first.Reboots.Certain:
 		return "yes"
+	case p.first.RebootLikely:
+		return "likely"
 	}
 	return "maybe"
 }
@@ -79,10 +82,21 @@ func (p *part) planSum() string {
 	} else if strings.Contains(text, "\nNo changes.") {
 		sum = "no changes"
 	}
+	if packages := p.packages(); len(packages) > 0 {
+		sum += ": " + plan.Printable(port.SomeNames(slices.Clone(packages)))
+	}
 	if slices.ContainsFunc(sections(text), isIrreversible) {
 		sum += "; not all can be undone"
 	}
 	return sum
+}
+
+// packages lists those that the host's upgrade changes.
+func (p *part) packages() []string {
+	if !p.held() {
+		return nil
+	}
+	return p.first.Packages
 }
 
 // someNames names the first hosts, and counts the others.

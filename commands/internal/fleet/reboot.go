@@ -28,15 +28,14 @@ const (
 	checkingTime = time.Hour
 )
 
-// rebootIfDue reboots a host if the outcome of its run says so, and the run stands.
-func (f *Fleet) rebootIfDue(ctx context.Context, p *part, run *Outcome) {
-	isDone := p.err == nil && len(p.after) == 0 && run != nil && run.Code == codeDone
-	if !isDone || run.Reboots == nil {
-		return
+// rebootIfDue reboots a host if the outcome of a run says so, and waits for the result. It returns false if that reboot could not begin.
+func (f *Fleet) rebootIfDue(ctx context.Context, p *part, run *Outcome) bool {
+	if run == nil || run.Code != codeDone || run.Reboots == nil {
+		return true
 	}
 	if ctx.Err() != nil {
 		p.after = append(p.after, port.WithHint("not rebooted, because golem was interrupted", "run the command again"))
-		return
+		return false
 	}
 	f.tell(p, "rebooting")
 	o, err := f.order(ctx, p, p.command.other("begin-reboot"), Order{}, "rebooting")
@@ -45,10 +44,11 @@ func (f *Fleet) rebootIfDue(ctx context.Context, p *part, run *Outcome) {
 	}
 	if err != nil && !errors.As(err, new(*lostError)) { // the shutdown may be faster than the answer
 		p.after = append(p.after, port.WithHint("not rebooted: "+err.Error(), "run the command again"))
-		return
+		return false
 	}
 	p.reboot = &rebooted{}
 	p.reboot.err = f.awaitReboot(ctx, p)
+	return true
 }
 
 // tell shows what a host is at.

@@ -54,7 +54,7 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 	return codeDone, nil
 }
 
-// Apply runs apply, destroy or rollback: it shows each host's plan, asks once, and applies the plans that were shown.
+// Apply runs apply, destroy, rollback or upgrade: it shows each host's plan, asks once, and applies the plans that were shown.
 func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	defer f.begin()()
 	if f.Command.Words[0] == "rollback" {
@@ -193,7 +193,9 @@ func (f *Fleet) apply(ctx context.Context, p *part) {
 	if p.err == nil && p.second.Pending {
 		f.confirm(ctx, p)
 	}
-	f.rebootIfDue(ctx, p, p.second)
+	if stands := p.err == nil && len(p.after) == 0; stands {
+		f.rebootIfDue(ctx, p, p.second)
+	}
 	if p.isWhole() {
 		f.bringBack(ctx, p)
 	}

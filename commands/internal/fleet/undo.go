@@ -27,6 +27,10 @@ func (f *Fleet) pastRuns(ctx context.Context, p *part, name string) (*apply.Past
 
 // aimRollback gives each host the command that a rollback of all hosts means for it.
 func (f *Fleet) aimRollback(ctx context.Context) {
+	if f.Command.Upgrades {
+		f.aimAtUpgrade(ctx)
+		return
+	}
 	if f.Load == nil && !f.Command.NewestRun {
 		return
 	}
@@ -60,6 +64,31 @@ func (f *Fleet) aimRollback(ctx context.Context) {
 		case goesBack:
 			p.command.Words = []string{"destroy"}
 		}
+	}
+}
+
+// aimAtUpgrade spares the hosts that the newest upgrade has not changed: they would lose an older one. Upgrades that were started on
+// the hosts themselves have no id, and count as one run.
+func (f *Fleet) aimAtUpgrade(ctx context.Context) {
+	runs := make([]*apply.PastRun, len(f.parts))
+	f.each(ctx, f.parts, nil, func(p *part) {
+		var past *apply.PastRuns
+		if past, p.err = f.pastRuns(ctx, p, port.UpgradeLineage); p.err == nil && len(past.Undoable) > 0 {
+			runs[slices.Index(f.parts, p)] = &past.Undoable[0]
+		}
+	})
+	var newest *apply.PastRun
+	for _, r := range runs {
+		if r != nil && (newest == nil || started(r).After(started(newest))) {
+			newest = r
+		}
+	}
+	if newest == nil {
+		return // each host says why there is nothing to roll back
+	}
+	for i, p := range f.parts {
+		isChanged := runs[i] != nil && runs[i].Origin.Run == newest.Origin.Run
+		p.spared, p.origin.Undoes = p.err == nil && !isChanged, newest.Origin.Run
 	}
 }
 
@@ -117,7 +146,8 @@ func (f *Fleet) undo(ctx context.Context, p *part) {
 		return // the last two have rolled themselves back, or will, or cannot
 	}
 	err := f.tryUndo(ctx, p)
-	if err == nil && (p.undo != nil || !p.isWhole()) {
+	isBack := err == nil && f.rebootIfDue(ctx, p, p.undo) && p.reboot.isWhole()
+	if isBack && (p.undo != nil || !p.isWhole()) {
 		f.bringBack(ctx, p)
 	}
 	if err != nil {
@@ -139,24 +169,16 @@ func (f *Fleet) tryUndo(ctx context.Context, p *part) error {
 			return err
 		}
 	}
-	name := ""
-	if p.first.Run != nil {
-		name = p.first.Run.Name
+	undoCommand := f.scrollUndo
+	if f.Command.Upgrades {
+		undoCommand = f.upgradeUndo
 	}
-	past, err := f.pastRuns(ctx, p, name)
-	if err != nil {
+	c, err := undoCommand(ctx, p)
+	if err != nil || c == nil {
 		return err
 	}
-	i := slices.IndexFunc(past.Newest, func(r apply.PastRun) bool { return r.Origin.Run == f.origin.Run })
-	switch {
-	case i < 0 && p.second != nil:
-		return errors.New("another run has changed the scroll since")
-	case i < 0 || !past.Newest[i].Changed:
-		return nil
-	}
-	c := p.command.other("destroy", "--auto-approve")
-	if before := past.Newest[i].Revision - 1; before > 0 {
-		c = p.command.other(state.CommandRollback, "--auto-approve", fmt.Sprint("--to=", before))
+	if f.Command.Reboots && c.Words[0] == state.CommandRollback {
+		c.Flags = append(c.Flags, "--reboot")
 	}
 	if f.halted.Load() && len(p.rollout().Before) > 0 && !p.drained.Load() {
 		return errors.New("another host could not be brought back, so golem drains no more")
@@ -164,9 +186,53 @@ func (f *Fleet) tryUndo(ctx context.Context, p *part) error {
 	if err := f.drain(ctx, p); err != nil {
 		return err
 	}
-	c.Name, p.origin.Undoes = name, f.origin.Run
-	if p.undo, err = run(c, "rolling back"); err == nil && p.undo.Code != codeDone {
+	p.origin.Undoes = f.origin.Run
+	if p.undo, err = run(*c, "rolling back"); err == nil && p.undo.Code != codeDone {
 		err = errors.New("the rollback is not done")
 	}
 	return err
+}
+
+// scrollUndo returns the command that undoes this run of a scroll on a host; nil if it has changed nothing there.
+func (f *Fleet) scrollUndo(ctx context.Context, p *part) (*Command, error) {
+	name := ""
+	if p.first.Run != nil {
+		name = p.first.Run.Name
+	}
+	past, err := f.pastRuns(ctx, p, name)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(past.Newest, func(r apply.PastRun) bool { return r.Origin.Run == f.origin.Run })
+	switch {
+	case i < 0 && p.second != nil:
+		return nil, errors.New("another run has changed the scroll since")
+	case i < 0 || !past.Newest[i].Changed:
+		return nil, nil
+	}
+	c := p.command.other("destroy", "--auto-approve")
+	if before := past.Newest[i].Revision - 1; before > 0 {
+		c = p.command.other(state.CommandRollback, "--auto-approve", fmt.Sprint("--to=", before))
+	}
+	c.Name = name
+	return &c, nil
+}
+
+// upgradeUndo is scrollUndo for an upgrade.
+func (f *Fleet) upgradeUndo(ctx context.Context, p *part) (*Command, error) {
+	past, err := f.pastRuns(ctx, p, port.UpgradeLineage)
+	if err != nil {
+		return nil, err
+	}
+	isNewest := len(past.Undoable) > 0 && past.Undoable[0].Origin.Run == f.origin.Run
+	hasChanges := p.second != nil && p.second.Run != nil && p.second.Run.Changes > 0
+	switch {
+	case !isNewest && hasChanges:
+		return nil, errors.New("another upgrade came since, or golem has no originals of this one")
+	case !isNewest:
+		return nil, nil
+	case past.Undoable[0].Stays != "":
+		return nil, port.WithHint(past.Undoable[0].Stays, "if its data allows that: golem rollback --upgrade")
+	}
+	return new(p.command.other(state.CommandRollback, "--upgrade", "--auto-approve")), nil
 }

@@ -163,13 +163,17 @@ type Outcome struct {
 	Held  bool            `json:",omitempty"`
 	Shown json.RawMessage `json:",omitempty"`
 	// Run sums up the report or the held plan; nil if there is neither.
-	Run      *apply.HostRun `json:",omitempty"`
-	Ran      bool           `json:",omitempty"` // it began to apply its plan
-	Undone   bool           `json:",omitempty"` // Run.Undone, which its JSON lacks
-	Pending  bool           `json:",omitempty"` // it is rolled back unless it is confirmed
-	Reboots  *plan.Reboots  `json:",omitempty"` // of the held plan, or of a run whose reboot is due
-	Hostname string         `json:",omitempty"` // as its output has it
-	User     bool           `json:",omitempty"` // golem did not run as root
+	Run     *apply.HostRun `json:",omitempty"`
+	Ran     bool           `json:",omitempty"` // it began to apply its plan
+	Undone  bool           `json:",omitempty"` // Run.Undone, which its JSON lacks
+	Pending bool           `json:",omitempty"` // it is rolled back unless it is confirmed
+	Reboots *plan.Reboots  `json:",omitempty"` // of the held plan, or of a run whose reboot is due
+	// Packages are those that the held plan of an upgrade changes, and RebootLikely says that one of them may need a reboot.
+	Packages     []string `json:",omitempty"`
+	RebootLikely bool     `json:",omitempty"`
+
+	Hostname string `json:",omitempty"` // as its output has it
+	User     bool   `json:",omitempty"` // golem did not run as root
 }
 
 // A Fault is one error of a command, redacted by the host.

@@ -28,7 +28,7 @@ func TestEveryTopicLeadsToItsPlaceInTheManual(t *testing.T) {
 
 func TestExplainKnowsTheWordsOfAFleet(t *testing.T) {
 	for word, want := range map[string]string{
-		"reboot": "--reboot", "firewall": "golem add firewall", "certificate": "golem add certificate", "hosts": "`host.groups`",
+		"reboot": "--reboot", "upgrade": "golem upgrade", "firewall": "golem add firewall", "certificate": "golem add certificate", "hosts": "`host.groups`",
 		"serial": "--batch", "run_once": "when = host.name", "delegate_to": "`before` and `after`",
 	} {
 		if text, err := Explain(word); err != nil || !strings.Contains(text, want) {
