@@ -41,17 +41,23 @@ func rebootUnit(journal string) string {
 
 func (r *Rebooter) save() error { return r.Journal.Do(r.log.write) }
 
-// Reasons says why the host wants a reboot now; none if it does not. A reboot that golem owes since an earlier run counts.
-func (r *Rebooter) Reasons() (why []string, err error) {
-	if wants := facts.WantsReboot(r.Host); wants != nil && len(wants.Packages) > 0 {
+// RebootReasons says why a host wants a reboot now; none if it does not.
+func RebootReasons(h *host.Host) (why []string, err error) {
+	if wants := facts.WantsReboot(h); wants != nil && len(wants.Packages) > 0 {
 		why = append(why, "it is required for "+port.SomeNames(wants.Packages))
 	} else if wants != nil {
 		why = append(why, "/run/reboot-required exists")
 	}
-	kernels, err := facts.NewKernels(r.Host, checks.Uptime(r.Host))
+	kernels, err := facts.NewKernels(h, checks.Uptime(h))
 	if len(kernels) > 0 {
 		why = append(why, "kernel "+port.AndList(kernels)+" was installed since it booted")
 	}
+	return why, err
+}
+
+// Reasons is RebootReasons. A reboot that golem owes since an earlier run counts, too.
+func (r *Rebooter) Reasons() (why []string, err error) {
+	why, err = RebootReasons(r.Host)
 	owed, owedErr := r.owed()
 	if owed != nil && len(why) == 0 {
 		why = owed.Why

@@ -12,6 +12,7 @@ import (
 	"github.com/mattn/go-isatty"
 	"golang.org/x/sys/unix"
 
+	"golem/apply"
 	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/port"
@@ -32,6 +33,16 @@ func (s *session) checkApproval(ctx context.Context, events *display.Run, g goal
 	p, err := s.plan(ctx, g)
 	if err != nil || p.Empty() {
 		return err
+	}
+	if s.Bool("reboot") {
+		why, err := apply.RebootReasons(s.host)
+		if err != nil {
+			return err
+		}
+		announceReboot(p, why)
+	}
+	if s.job != nil {
+		s.job.Sum(p)
 	}
 	if err := events.Plan(p); err != nil {
 		return err

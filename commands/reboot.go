@@ -103,11 +103,17 @@ func (r *reboot) announce(o apply.Options, p *plan.Plan) error {
 		return err
 	}
 	why, err := rebooter.Reasons()
-	r.planned = slices.Concat(why, apply.RebootsFor(p))
-	if len(r.planned) > 0 || !p.Empty() {
-		p.Reboots = &plan.Reboots{Certain: len(r.planned) > 0, Why: append([]string{}, r.planned...)}
-	}
+	r.planned = announceReboot(p, why)
 	return err
+}
+
+// announceReboot has a plan say that the host will or may reboot, and returns why it will. wanted are the host's own reasons.
+func announceReboot(p *plan.Plan, wanted []string) []string {
+	why := slices.Concat(wanted, apply.RebootsFor(p))
+	if len(why) > 0 || !p.Empty() {
+		p.Reboots = &plan.Reboots{Certain: len(why) > 0, Why: append([]string{}, why...)}
+	}
+	return why
 }
 
 // approveAlone has the reboot of a host approved on which nothing else is to do.

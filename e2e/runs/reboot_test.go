@@ -67,6 +67,7 @@ func TestAHostRebootsOnlyAfterARunThatIsDoneAndIfItWantsTo(t *testing.T) {
 	m.Reboot()
 	found := m.Print()
 	m.Declare(triesOnce + motd("one"))
+	harness.Says(t, m.Golem(1, "apply", "--reboot", machine.Site).Stdout, "golem may reboot this host") // nobody can approve it
 	harness.SaysAll(t, m.Golem(0, applyAndReboot...).Stdout, "golem may reboot this host", "The host wants no reboot.")
 
 	m.Write("/run/reboot-required", "")

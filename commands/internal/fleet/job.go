@@ -255,16 +255,23 @@ func (j *Job) Conclude(r *apply.Report, held bool) (err error) {
 	o.Run, o.Ran, o.Pending = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
 	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
 	if held {
-		j.shown.Recovered, o.Reboots = r.Recovered, r.Plan.Reboots
+		j.Sum(r.Plan)
+		j.shown.Recovered = r.Recovered
 		o.Shown, err = json.Marshal(j.shown)
 	}
-	if upgrade := r.Plan.Upgrade; held && upgrade != nil {
-		o.RebootLikely = upgrade.RebootLikely
-		for c := range r.Plan.EachChange {
-			o.Packages = append(o.Packages, strings.Join(c.Key.Parts(), ":"))
-		}
-	}
 	return err
+}
+
+// Sum takes note of what the table above the question tells of a plan.
+func (j *Job) Sum(p *plan.Plan) {
+	o := &j.Outcome
+	if o.Reboots = p.Reboots; p.Upgrade == nil {
+		return
+	}
+	o.RebootLikely = p.Upgrade.RebootLikely
+	for c := range p.EachChange {
+		o.Packages = append(o.Packages, strings.Join(c.Key.Parts(), ":"))
+	}
 }
 
 // LogLine sends a line about an event.
