@@ -107,21 +107,28 @@ func (l *loader) withBrought(all []*Glyph, g *Glyph) []*Glyph {
 	}
 	var after []*Glyph
 	for _, b := range kind.Brings(g.Attrs) {
-		own := l.kinds[b.Kind]
-		with := &Glyph{
-			Kind: own.Name, Version: own.Version, Key: own.KeyOf(b.Attrs), Label: g.Label, Attrs: b.Attrs, At: g.At,
-			Protect: g.Protect, OnUndeclare: g.OnUndeclare, Each: g.Each, Leaf: g.Leaf,
-		}
-		if len(g.Secret) > 0 && !b.Public { // whatever of it is made from a sensitive value
-			with.Secret, with.SecretParts = slices.Sorted(maps.Keys(b.Attrs)), g.SecretParts
-		}
-		if b.After {
-			after = append(after, with)
-		} else {
-			all = append(all, with)
+		switch {
+		case b.Joins:
+		case b.After:
+			after = append(after, l.brought(g, b))
+		default:
+			all = append(all, l.brought(g, b))
 		}
 	}
 	return append(append(all, g), after...)
+}
+
+// brought returns a glyph that g declares beside itself.
+func (l *loader) brought(g *Glyph, b Brought) *Glyph {
+	own := l.kinds[b.Kind]
+	with := &Glyph{
+		Kind: own.Name, Version: own.Version, Key: own.KeyOf(b.Attrs), Label: g.Label, Attrs: b.Attrs, At: g.At,
+		Protect: g.Protect, OnUndeclare: g.OnUndeclare, Each: g.Each, Leaf: g.Leaf,
+	}
+	if len(g.Secret) > 0 && !b.Public { // whatever of it is made from a sensitive value
+		with.Secret, with.SecretParts = slices.Sorted(maps.Keys(b.Attrs)), g.SecretParts
+	}
+	return with
 }
 
 // labelAttribute gives the label's attribute the label, if it is not written.

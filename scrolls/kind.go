@@ -63,6 +63,8 @@ type Brought struct {
 	After bool
 	// Public says that none of its attributes can come from a sensitive value.
 	Public bool
+	// Joins says that it is declared only if another leaf that shares the glyph's key brings it, too.
+	Joins bool
 }
 
 // An Attr is one attribute of a kind.

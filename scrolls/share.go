@@ -179,6 +179,28 @@ func (l *loader) checkShares(all []*Glyph, told map[[2]Place]bool) {
 	}
 }
 
+// joinBrought gives the leaves of a shared key their part in a glyph that one of them brings. So their arguments add up there, too.
+func (l *loader) joinBrought(all []*Glyph, declared map[Key]*Glyph) {
+	brings := l.kinds[all[0].Kind].Brings
+	if brings == nil {
+		return
+	}
+	for _, g := range all {
+		for _, b := range brings(g.Attrs) {
+			with := l.brought(g, b)
+			if !b.Joins || declared[with.Key] == nil {
+				continue
+			}
+			leaf := l.s.Leaves[slices.IndexFunc(l.s.Leaves, func(leaf *Leaf) bool { return leaf.Path == g.Leaf })]
+			at := slices.Index(leaf.Glyphs, g)
+			if b.After {
+				at++
+			}
+			leaf.Glyphs = slices.Insert(leaf.Glyphs, at, with)
+		}
+	}
+}
+
 func (l *loader) contradict(g, other *Glyph, attr, how string) {
 	const summary = "Leaves contradict each other"
 	at, also := g.At, other.At

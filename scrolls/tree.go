@@ -287,6 +287,7 @@ func (l *loader) checkKeys() {
 	told := map[[2]Place]bool{}
 	for _, key := range sharedKeys {
 		l.checkShares(shared[key], told)
+		l.joinBrought(shared[key], byKey)
 	}
 	l.checkMoves(byKey)
 }

@@ -66,7 +66,7 @@ func (t *turn) claimsAt(path string, typ fileType, above inherited) (own claims,
 		return own, below
 	}
 	for _, other := range t.others {
-		if other.Root == host.Bytes(path) && other.glyph != nil {
+		if other.Root == host.Bytes(path) && isRecursive(other.glyph) {
 			below.dirs.recorded |= attrsOf(other.glyph, "mode")
 			below.files.recorded |= attrsOf(other.glyph, "file_mode")
 		}

@@ -22,7 +22,7 @@ func TestConformance(t *testing.T) {
 }
 
 func sampleContents(t *rapid.T) scrolls.Attrs {
-	a := scrolls.Attrs{"path": "/d"}
+	a := scrolls.Attrs{"path": "/d", "recursive": true}
 	may := func(attr string, values ...string) {
 		if value := rapid.SampledFrom(append(values, "")).Draw(t, attr); value != "" {
 			a[attr] = value

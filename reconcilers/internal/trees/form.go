@@ -30,17 +30,20 @@ func Identity(a scrolls.Attrs) []string {
 	return []string{port.Str(a, "path")}
 }
 
-// Brings returns the glyph of a recursive directory's contents.
+// Brings returns the glyph of a directory's contents. A leaf without recursive only joins one that writes it.
 func Brings(a scrolls.Attrs) []scrolls.Brought {
-	if a["recursive"] != true {
+	if IsForm(a) || port.Absent(a) {
 		return nil
 	}
-	return []scrolls.Brought{{Kind: Form.Name, Attrs: contentsOf(a), After: true}}
+	return []scrolls.Brought{{Kind: Form.Name, Attrs: contentsOf(a), After: true, Joins: a["recursive"] != true}}
 }
+
+// isRecursive reports whether a glyph of contents sets anything. It does not while only the leaves that join it are applied.
+func isRecursive(g *scrolls.Glyph) bool { return g != nil && port.IsTrue(g, "recursive") }
 
 func contentsOf(a scrolls.Attrs) scrolls.Attrs {
 	own := scrolls.Attrs{"path": a["path"], contentsAttr: true}
-	for _, name := range []string{"owner", "group"} {
+	for _, name := range []string{"owner", "group", "recursive"} {
 		if a[name] != nil {
 			own[name] = a[name]
 		}

@@ -67,6 +67,13 @@ func (t *tally) view() map[string]any {
 }
 
 func (k *work) tellDeclared(g *scrolls.Glyph) port.Change {
+	if !isRecursive(g) {
+		c := port.Change{Effect: port.EffectWrite, Verb: "change", Reason: "waits for a leaf with recursive = true", After: k.tally.view()}
+		if k.tally.changed.count > 0 {
+			c.Reason = k.tellUndo().Reason
+		}
+		return c
+	}
 	var sets []string
 	for _, name := range []string{"owner", "group", "mode", "file_mode"} {
 		if value := port.Str(g.Attrs, name); value != "" {

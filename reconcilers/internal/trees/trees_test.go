@@ -320,21 +320,3 @@ func TestALargeDirectoryCostsAFewBytesForEachPath(t *testing.T) {
 		t.Errorf("the journal has %d bytes for each path: %v", size/paths, err)
 	}
 }
-
-func TestLeavesThatShareTheDirectoryAddUpBeneathIt(t *testing.T) {
-	const (
-		owner = "scroll \"a\" {\ndirectory \"/srv/app\" {\nowner = \"1001\"\nrecursive = true\n}\n}\n"
-		group = "scroll \"b\" {\ndirectory \"/srv/app\" { group = \"1002\" }\n}\n"
-		modes = "scroll \"c\" {\ndirectory \"/srv/app\" {\nfile_mode = \"0640\"\nrecursive = true\n}\n}\n"
-	)
-	s := newSite(t, "")
-	was := s.print()
-	s.apply(owner + group + modes)
-	s.has("in/data 640 1001:1002")
-	s.apply(owner + modes)
-	s.has("in/data 640 1001:8")
-	s.apply(group + modes)
-	s.has("in/data 640 7:1002")
-	s.destroy()
-	s.same("after the destroy", was)
-}

@@ -11,9 +11,9 @@ import (
 // Glyphs after a recursive directory may put paths into it. So may glyphs before it, in a run whose plan found it as declared.
 // They trigger another turn, so that one apply is enough.
 
-// Triggers returns the trigger of a directory's contents; none for any other directory glyph.
+// Triggers returns the trigger of a directory's contents; none for any other directory glyph, nor for a leaf that only joins.
 func Triggers(g *scrolls.Glyph) []port.Trigger {
-	if !IsForm(g.Attrs) {
+	if !IsForm(g.Attrs) || !isRecursive(g) {
 		return nil
 	}
 	path := port.Str(g.Attrs, "path")

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -106,14 +105,14 @@ func (Reconciler) Turn(ctx context.Context, w *port.World, r port.Request) (*por
 	return t, nil
 }
 
-// workOut walks the directory for a glyph; nil gives every path its original back.
+// workOut walks the directory for a glyph; nil, or one that is not recursive, gives every path its original back.
 func workOut(ctx context.Context, w *port.World, r port.Request, g *scrolls.Glyph) (*work, error) {
 	t := &turn{ctx: ctx, w: w}
 	if err := t.recall(r); err != nil {
 		return nil, err
 	}
 	want := nothingSet()
-	if g != nil {
+	if isRecursive(g) {
 		var err error
 		if want, err = t.declare(g, r); err != nil {
 			return nil, err
@@ -132,7 +131,7 @@ func workOut(ctx context.Context, w *port.World, r port.Request, g *scrolls.Glyp
 		plannedListings(w).Store(record.Hash, record.Data)
 	}
 	root := host.Bytes(t.root)
-	if g == nil {
+	if !isRecursive(g) {
 		root = t.before.Root
 	}
 	return &work{
@@ -176,12 +175,6 @@ func (t *turn) declare(g *scrolls.Glyph, r port.Request) (spec, error) {
 		return spec{}, &port.AttrError{Glyph: written, Attr: "recursive", Summary: "Directory cannot be recursive", Err: err}
 	}
 	t.root, t.glyph = at.Real, g
-	if dir := t.directoryOf(r); dir != nil {
-		sum := *g
-		sum.Attrs = contentsOf(dir.Attrs)
-		maps.Copy(sum.Attrs, g.Attrs)
-		t.glyph = &sum
-	}
 	return specOf(t.w, t.glyph)
 }
 
@@ -193,19 +186,6 @@ func isDirectorysMistake(w *port.World, resource string, err error) bool {
 }
 
 func directoryKey(path string) scrolls.Key { return Form.KeyOf(scrolls.Attrs{"path": path}) }
-
-// directoryOf returns the glyph of the directory itself; nil for none. Leaves that share it may add arguments without writing
-// recursive. If only such a leaf changes, the trigger does the work.
-func (t *turn) directoryOf(r port.Request) *scrolls.Glyph {
-	key := directoryKey(r.Resource)
-	if !t.w.Applying && !Form.Same(r.OnlyLayer(), t.glyph) {
-		return t.w.InForce(key)
-	}
-	if l := (&port.Request{Record: t.w.Record(port.PathSort, t.root)}).Layer(key); l != nil {
-		return l.Glyph
-	}
-	return nil
-}
 
 // checkRoot refuses a real directory whose contents golem must not change.
 func checkRoot(w *port.World, root string) error {
@@ -281,7 +261,7 @@ func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	if w.Applying {
 		return nil
 	}
-	if len(t.Set) > 0 && slices.ContainsFunc(w.Earlier, func(earlier *port.Turn) bool { return mayFill(t.Set[0], earlier) }) {
+	if len(t.Set) > 0 && isRecursive(t.Set[0]) && slices.ContainsFunc(w.Earlier, func(earlier *port.Turn) bool { return mayFill(t.Set[0], earlier) }) {
 		k.tally.awaits, t.Acts = true, true
 		k.judge(t, true)
 	}
