@@ -131,7 +131,7 @@ func (e *engine) lookAgain(ctx context.Context, b *batch) ([]*port.Turn, error) 
 			return turns, &stepError{keyOf(planned), err}
 		}
 		if e.sharing.standsIn(planned) {
-			e.report.add(b.leaf, t.Changes)
+			e.report.standIn(b.leaf, e.sharing.standIns[planned.Step], t)
 		}
 		if t.Step == nil && planned.Deferred != nil {
 			e.reportNeedless(b.leaf, planned)

@@ -57,6 +57,8 @@ type Report struct {
 	recorded  bool             // the run is a revision
 	untouched bool             // nothing was written, on the host or in the journal
 	rebootFor []string         // why the enacted turns need a reboot
+	// instead has the turns that leaves took in place of planned ones, by those.
+	instead map[*port.Turn]*port.Turn
 	// obstacles has, for each of Remains, the part of its reason that names the thing which keeps it there.
 	obstacles map[plan.Remaining]string
 }
@@ -143,10 +145,14 @@ func (r *Report) forget(leaf string, key scrolls.Key) {
 	r.index(l)
 }
 
-// add puts changes into a leaf's report that the plan has in another leaf.
-func (r *Report) add(leaf string, changes []port.Change) {
+// standIn notes a turn that a leaf takes in place of a planned one. The plan has its changes in another leaf.
+func (r *Report) standIn(leaf string, planned, t *port.Turn) {
+	if r.instead == nil {
+		r.instead = map[*port.Turn]*port.Turn{}
+	}
+	r.instead[planned] = t
 	l := r.leaf(leaf)
-	for _, c := range changes {
+	for _, c := range t.Changes {
 		if l.byKey[c.Key] == nil {
 			l.Glyphs = append(l.Glyphs, GlyphReport{Key: string(c.Key), Op: c.Op, Outcome: NotReached, verb: plan.VerbOf(c)})
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -80,6 +81,29 @@ func TestTheNextLeafInstallsWhatARolledBackOneWasTo(t *testing.T) {
 		t.Errorf("b reports %+v", got)
 	}
 	wantLeaves(t, h.TempHost, "apt:web", "b")
+}
+
+func TestTheReportHasTheUnitThatALeafStartsInPlaceOfAFailedOne(t *testing.T) {
+	t.Parallel()
+	web := Service("web.service", "state", "running")
+	for want, first := range map[string]glyphs{
+		"start":                   {FileGlyph("/a", "a"), web},
+		"start, start and undone": {web, FileGlyph("/a", "a")},
+	} {
+		h := NewUnitHost(t)
+		r, err := h.ApplyWith(Leaves(first, glyphs{web}), "run", failsOnceAt("/a"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.Is("web.service", "active")
+		var done []string
+		for _, u := range r.UnitsDone {
+			done = append(done, u.Do+map[bool]string{true: " and undone"}[u.TakenBack])
+		}
+		if got := strings.Join(done, ", "); got != want {
+			t.Errorf("units_done has %q, want %q", got, want)
+		}
+	}
 }
 
 func TestALeafThatJoinsOrLeavesOrIsRenamedChangesOnlyTheJournal(t *testing.T) {
@@ -310,4 +334,20 @@ func TestASavedPlanWithSharedKeysIsApplied(t *testing.T) {
 		t.Fatal(err, Failures(r))
 	}
 	wantLeaves(t, h.TempHost, "service:web.service", "a", "b")
+}
+
+// BenchmarkLeavesOnOneKey is the first run of many sites, which each reload one service for a file of their own.
+func BenchmarkLeavesOnOneKey(b *testing.B) {
+	for _, n := range []int{100, 400} {
+		b.Run(strconv.Itoa(n), func(b *testing.B) {
+			s := ScrollOf()
+			for i := range n {
+				path := "/site-" + strconv.Itoa(i)
+				s.Leaves = append(s.Leaves, LeafOf(path[1:], FileGlyph(path, "x"), Service("web.service", "state", "running", "reload_on", []any{"file:" + path})))
+			}
+			for b.Loop() {
+				NewUnitHost(b).MustApply(b, s)
+			}
+		})
+	}
 }

@@ -22,12 +22,12 @@ type UnitReport struct {
 // unitsDone lists the units whose change holds, and then those whose change was undone.
 func (r *Report) unitsDone() []UnitReport {
 	list := []UnitReport{}
-	for _, u := range r.Plan.EffectsOf(r.unitStands) {
+	for _, u := range r.Plan.EffectsWith(r.instead, r.unitStands) {
 		text := cmp.Or(u.Done, unitDone[u.Do]+": "+u.Reason)
 		list = append(list, UnitReport{Unit: u.Unit, Key: string(u.Key), Do: u.Do, Text: text})
 	}
 	texts := map[scrolls.Key]string{}
-	undone := r.Plan.EffectsOf(func(leaf string, u port.UnitEffect, fired bool) bool {
+	undone := r.Plan.EffectsWith(r.instead, func(leaf string, u port.UnitEffect, fired bool) bool {
 		text := r.unitUndone(leaf, u, fired)
 		if text != "" {
 			texts[u.Key] = text

@@ -16,10 +16,15 @@ func (p *Plan) Effects() []port.UnitEffect {
 // EffectsOf is Effects of those that came about. It asks for each with its leaf, or WaveLeaf, and whether a
 // trigger has the effect.
 func (p *Plan) EffectsOf(came func(leaf string, u port.UnitEffect, fired bool) bool) []port.UnitEffect {
+	return p.EffectsWith(nil, came)
+}
+
+// EffectsWith is EffectsOf for a run that took other turns in place of some planned ones.
+func (p *Plan) EffectsWith(instead map[*port.Turn]*port.Turn, came func(leaf string, u port.UnitEffect, fired bool) bool) []port.UnitEffect {
 	var all []unitEffect
 	for _, leaf := range p.stages() {
 		for _, t := range leaf.Turns {
-			for _, u := range t.Units {
+			for _, u := range cmp.Or(instead[t], t).Units {
 				if came(leaf.Path, u, false) {
 					all = append(all, effectOf(u))
 				}
