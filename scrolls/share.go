@@ -93,6 +93,17 @@ func (k *Kind) sameValue(a, b Attrs, attr string) bool {
 	return reflect.DeepEqual(canonical(withoutNames(*k, a)[attr]), canonical(withoutNames(*k, b)[attr]))
 }
 
+// alikeButForLists reports whether two sets of attributes write the same arguments, and differ only in members that add up.
+func (k *Kind) alikeButForLists(a, b Attrs) bool {
+	for name, value := range a {
+		other, written := b[name]
+		if !written || (k.rule(name) != AddsUp && !reflect.DeepEqual(value, other)) {
+			return false
+		}
+	}
+	return len(a) == len(b)
+}
+
 func isAbsent(a Attrs) bool { return a["ensure"] == "absent" }
 
 // problems is Check, of a kind that may have none.
@@ -117,7 +128,8 @@ func (k *Kind) contradiction(g, other *Glyph) (attr, how string, found bool) {
 	for _, name := range names {
 		_, inA := a[name]
 		_, inB := b[name]
-		if inA && inB && k.rule(name) != AddsUp && !isOpen && !k.sameValue(a, b, name) {
+		mustAgree := inA && inB && k.rule(name) != AddsUp
+		if mustAgree && !isOpen && !k.sameValue(a, b, name) {
 			return name, fmt.Sprintf("They give %s different values. Write the same in both.", name), true
 		}
 	}
@@ -160,18 +172,24 @@ func (k *Kind) fits(a Attrs, name string, value any) bool {
 // checkShares refuses the declarations of a key in several leaves that contradict each other. All hide what any of them hides.
 func (l *loader) checkShares(all []*Glyph, told map[[2]Place]bool) {
 	kind := l.kinds[all[0].Kind]
-	for i, g := range all[1:] {
+	samples := []*Glyph{all[0]}  // one of each way to declare the key: the instances of a module are all alike
+	refused := map[string]bool{} // each argument gets one message, however many leaves write it
+	for _, g := range all[1:] {
 		all[0].hideAlso(g)
-		for _, other := range all[:i+1] {
+		for _, other := range samples {
 			attr, how, found := kind.contradiction(g, other)
 			if !found {
 				continue
 			}
-			if pair := [2]Place{g.At, other.At}; !told[pair] { // a glyph may bring another one, from the same block
-				told[pair] = true
+			pair := [2]Place{g.At, other.At} // a glyph may bring another one, from the same block
+			if !told[pair] && !refused[attr] {
 				l.contradict(g, other, attr, how)
 			}
+			told[pair], refused[attr] = true, true
 			break
+		}
+		if !slices.ContainsFunc(samples, func(other *Glyph) bool { return len(other.open) == 0 && kind.alikeButForLists(g.Attrs, other.Attrs) }) {
+			samples = append(samples, g)
 		}
 	}
 	for _, g := range all[1:] {
