@@ -30,22 +30,23 @@ func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 		d.Summary, d.Detail = "Variable file is empty", name+" is empty, so it sets no variable. If that is meant, write a comment in it."
 		all = append(all, d)
 	}
-	var known *knownKeys
-	var above []declaredTrigger
+	var triggers []declaredTrigger
 	for _, g := range s.Glyphs() {
 		for _, t := range reconcilers.Triggers(g) {
-			if slices.Contains(g.Secret, t.Argument()) {
-				continue
+			if !slices.Contains(g.Secret, t.Argument()) {
+				triggers = append(triggers, declaredTrigger{t, g})
 			}
-			all = append(all, brokenChains(above, declaredTrigger{t, g})...)
-			above = append(above, declaredTrigger{t, g})
-			if known == nil {
-				known = keysOf(s, applied)
-			}
-			for _, text := range t.On {
-				if !port.IsPattern(text) && !known.mayHave(text) {
-					all = append(all, idleTrigger(g, t.Argument(), text, known.nearest(text, g.Key)))
-				}
+		}
+	}
+	if len(triggers) == 0 {
+		return all
+	}
+	known := keysOf(s, applied)
+	for i, t := range triggers {
+		all = append(all, brokenChains(triggers[:i], t, triggers[i+1:])...)
+		for _, text := range t.On {
+			if !port.IsPattern(text) && !known.mayHave(text) {
+				all = append(all, idleTrigger(t.glyph, t.Argument(), text, known.nearest(text, t.glyph.Key)))
 			}
 		}
 	}
@@ -70,14 +71,18 @@ type declaredTrigger struct {
 	glyph *scrolls.Glyph
 }
 
-// brokenChains lists the triggers that name a command below them, and not the keys by which that runs.
-func brokenChains(above []declaredTrigger, leader declaredTrigger) (all []Doubt) {
+// brokenChains lists the triggers that name a command below them, and not the keys by which that runs. A shared key may
+// have the same trigger again below the command.
+func brokenChains(above []declaredTrigger, leader declaredTrigger, below []declaredTrigger) (all []Doubt) {
 	if !leads(leader.Trigger) {
 		return nil
 	}
 	for _, t := range above {
 		misses := func(text string) bool { return !slices.Contains(t.On, text) && !t.Matches(scrolls.Key(text)) }
 		if !slices.Contains(t.On, string(leader.glyph.Key)) || !slices.ContainsFunc(leader.On, misses) {
+			continue
+		}
+		if slices.ContainsFunc(below, func(o declaredTrigger) bool { return o.glyph.Key == t.glyph.Key && o.Matches(leader.glyph.Key) }) {
 			continue
 		}
 		d := Doubt{Glyph: t.glyph}

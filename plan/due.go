@@ -258,7 +258,9 @@ func (m *maker) foretell(fire []Trigger, late bool) {
 		d := m.due[t.ID()]
 		delete(m.due, t.ID())
 		for _, follower := range m.plan.Followers(t) {
-			m.makeDue(follower, t.Glyph.Key)
+			if due := m.due[follower.ID()]; due == nil || !slices.Contains(due.Because, t.Glyph.Key) { // a shared command runs in each leaf
+				m.makeDue(follower, t.Glyph.Key)
+			}
 		}
 		effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(m.World, t.Glyph, t.Resource, t.Action)
 		if err != nil {

@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"strings"
 	"testing"
 
 	. "golem/reconcilers/suite/applytest"
@@ -88,4 +89,49 @@ func TestAChainHasNoCircleAndATriggerAboveItsCommandGetsAWarning(t *testing.T) {
 	h.Did(t, "the file changed", "put /built yes", "put /deployed yes")
 	h.MustApply(t, of("two"))
 	h.Did(t, "nothing changed")
+}
+
+// sharedChain has two leaves that each declare the whole chain, for a file of their own. An empty content leaves a leaf out.
+func sharedChain(a, b string, moreInA ...*scrolls.Glyph) *scrolls.Scroll {
+	site := func(path, content string, more ...*scrolls.Glyph) []*scrolls.Glyph {
+		if content == "" {
+			return nil
+		}
+		_, build, deploy := chain("", "triggered_by", "file:"+path)
+		return append([]*scrolls.Glyph{FileGlyph(path, content), build, deploy}, more...)
+	}
+	return Leaves(site("/etc/a", a, moreInA...), site("/etc/b", b))
+}
+
+func TestASharedChainRunsInEachLeafWhoseFileChanges(t *testing.T) {
+	h := NewProgramHost(t)
+	const build, deploy = "put /built yes", "put /deployed yes"
+	fails := Command("y", "run", "fail no")
+	for _, step := range []struct {
+		when   string
+		scroll *scrolls.Scroll
+		want   []string
+	}{
+		{"at first", sharedChain("1", "1"), []string{build, deploy, build, deploy}},
+		{"the second file changed", sharedChain("1", "2"), []string{build, deploy}},
+		{"the first file changed", sharedChain("2", "2"), []string{build, deploy, deploy}}, // both leaves watch build
+		{"both changed", sharedChain("3", "3"), []string{build, deploy, build, deploy}},
+		{"nothing changed", sharedChain("3", "3"), nil},
+		{"the first leaf fails", sharedChain("4", "4", fails), []string{"fail no", build, deploy, build, deploy}},
+		{"it is as before", sharedChain("3", "4"), nil},
+		{"the first leaf goes", sharedChain("", "4"), []string{build, deploy}},
+		{"the last one goes", nil, []string{"take /deployed", "take /built"}},
+	} {
+		r, err := h.Apply(step.scroll, "run")
+		if err != nil {
+			t.Fatal(step.when, err)
+		}
+		if told := PlanText(t, r.Plan); strings.Contains(told, "Warnings") || strings.Contains(told, "other changes") {
+			t.Errorf("%s, the plan is\n%s", step.when, told)
+		}
+		h.Did(t, step.when, step.want...)
+		if due := h.Snapshot(t).Due; len(due) > 0 {
+			t.Errorf("%s: %v is pending", step.when, due)
+		}
+	}
 }
