@@ -247,7 +247,8 @@ func (l *locator) findTwins(glyphs []*scrolls.Glyph) {
 		}
 		if other := first[spot.Resource]; other != nil {
 			l.clash(g, other, "name", "Two glyphs for one package", fmt.Sprintf(
-				"%s and %s are one package on this host, whose architecture is %s. Remove one of the two.", port.Str(other.Attrs, "name"), port.Str(g.Attrs, "name"), l.db.Native))
+				"%s and %s are one package on this host, whose architecture is %s. Remove one of the two, or write one name in both leaves.",
+				port.Str(other.Attrs, "name"), port.Str(g.Attrs, "name"), l.db.Native))
 			continue
 		}
 		first[spot.Resource] = g

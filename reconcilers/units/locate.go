@@ -107,7 +107,7 @@ func duplicates(glyphs []*scrolls.Glyph, spots map[*scrolls.Glyph]port.Spot) []p
 		}
 		mistakes = append(mistakes, port.Mistake{Glyph: g, Other: other, Problem: scrolls.Problem{
 			Attr: "unit", Summary: "Two glyphs for one unit",
-			Detail: fmt.Sprintf("%s and %s are both %s on this host. Keep one of the two.", declaredName(g), declaredName(other), id),
+			Detail: fmt.Sprintf("%s and %s are both %s on this host. Keep one of the two, or write one name in both leaves.", declaredName(g), declaredName(other), id),
 		}})
 	}
 	return mistakes
