@@ -103,20 +103,27 @@ func TestRulesThatWouldCloseSshAreRefused(t *testing.T) {
 		m.Declare(hurried + useModule("firewall", append(more, "tcp = []", "rules = [{ tcp = [22], from = ["+sources+"] }]")...))
 	}
 
+	found := m.Print()
 	m.Declare(hurried + useModule("firewall", "tcp = [80, 443]", "udp = [22]"))
+	saysOnce(m, m.Golem(1, "plan", machine.Site).Stderr, "These rules would close ssh: sshd listens on port 22")
+	m.Golem(1, machine.ApplySite...)
+	m.Same("after the refusal", found)
+
+	// The apply asks again: sshd has not moved.
+	m.Declare(hurried + useModule("firewall", "tcp = [2222]", "ssh_port = 2222"))
 	saysOnce(m, d.applies(by4, 3), "These rules would close ssh: sshd listens on port 22")
 	if tables := m.Must("nft", "list", "tables"); tables != "" {
 		t.Errorf("the host has %s", tables)
 	}
 
 	sshFrom(`"192.0.2.0/24"`)
-	saysOnce(m, d.applies(by6, 3), "These rules would close ssh to "+machine.ClientAddress6)
+	saysOnce(m, d.applies(by6, 1), "These rules would close ssh to "+machine.ClientAddress6)
 	d.applies(by4, 0)
 	d.logsIn(by4)
 	d.IsRefused(machine.HostAddress6, 22)
 
 	sshFrom(`"192.0.2.128/25", "2001:db8::/64"`)
-	saysOnce(m, d.applies(by4, 3), "These rules would close ssh to "+machine.ClientAddress)
+	saysOnce(m, d.applies(by4, 1), "These rules would close ssh to "+machine.ClientAddress)
 	d.logsIn(by4)
 	sshFrom(`"192.0.2.128/25"`, `trusted_interfaces = ["lan"]`)
 	d.applies(by4, 0)

@@ -106,7 +106,7 @@ func (d desk) applies(l login, code int) string {
 		d.m.T.Fatalf("apply as %s: exit %d, want %d\n%s%s", l.user, a.Code, code, a.Stdout, a.Stderr)
 	}
 	// The plan shows the modules' scripts with all their messages, and the progress repeats the report.
-	return a.Stdout[strings.LastIndex(a.Stdout, "\n\n"):] + a.Stderr
+	return a.Stdout[strings.LastIndex(a.Stdout, "\n\n")+1:] + a.Stderr
 }
 
 // addSudoer gives the machine a user who has a password and sudo, but no key.

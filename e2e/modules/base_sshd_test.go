@@ -22,23 +22,29 @@ func TestSshdDoesNotLockOutWhoAppliesIt(t *testing.T) {
 	addSudoer(m, "ada")
 	m.Write("/etc/ssh/sshd_config.d/50-cloud-init.conf", "PasswordAuthentication yes\n")
 	byPassword, byKey := login{user: "ada"}, login{user: "ada", key: "ada"}
-	refused := func(l login, message string, inputs ...string) {
+	const inPlan, inLeaf = 1, 3 // the exit codes
+	refusedIn := func(code int, l login, message string, inputs ...string) {
 		t.Helper()
 		m.Declare(hurried + useModule("sshd", inputs...))
-		saysOnce(m, d.applies(l, 3), message)
+		saysOnce(m, d.applies(l, code), message)
 		if m.Exists(sshdDropIn) {
 			t.Fatalf("%s is in place", sshdDropIn)
 		}
 	}
+	refused := func(l login, message string, inputs ...string) {
+		t.Helper()
+		refusedIn(inLeaf, l, message, inputs...)
+	}
 	const noKey = "This would lock ada out: that user has no SSH key"
 	refused(byPassword, noKey)
+	saysOnce(m, m.Must("env", "SUDO_USER=ada", "golem", "plan", machine.Site), "this one fails. "+noKey)
 	authorize(m, "ada", `command="echo no" `+d.key("forced"))
 	refused(byPassword, noKey)
 	authorize(m, "ada", d.key("ada"))
 	m.Sh("chmod 666 /home/ada/.ssh/authorized_keys") // sshd ignores such a file
 	refused(byPassword, noKey)
 	m.Sh("chmod 600 /home/ada/.ssh/authorized_keys")
-	refused(byKey, "This would lock ada out: sshd would not admit", `users = ["bob"]`)
+	refusedIn(inPlan, byKey, "This would lock ada out: sshd would not admit", `users = ["bob"]`)
 
 	m.Write("/etc/ssh/sshd_config.d/00-earlier.conf", "PasswordAuthentication yes\n")
 	refused(byKey, `overrides "PasswordAuthentication no"`)
@@ -56,7 +62,7 @@ func TestSshdDoesNotLockOutWhoAppliesIt(t *testing.T) {
 	refused(byKey, "Another program listens on port 2222", "port = 2222")
 
 	authorize(m, "root", d.key("root"))
-	refused(login{user: "root", key: "root"}, "This would lock root out", "root_login = false")
+	refusedIn(inPlan, login{user: "root", key: "root"}, "This would lock root out", "root_login = false")
 
 	// A key that the same run adds counts.
 	m.Sh("rm /home/ada/.ssh/authorized_keys")
@@ -70,7 +76,7 @@ func TestSshdDoesNotLockOutWhoAppliesIt(t *testing.T) {
 
 	// The old drop-in, which admits ada, does not count for the new one.
 	m.Declare(hurried + useModule("admins", d.admins("ada")) + useModule("sshd", `users = ["bob"]`))
-	saysOnce(m, d.applies(byKey, 3), "This would lock ada out")
+	saysOnce(m, d.applies(byKey, inPlan), "This would lock ada out")
 	d.logsIn(byKey)
 }
 
@@ -128,7 +134,7 @@ func TestSshdMovesItsPortAndTheFirewallFollows(t *testing.T) {
 				d.Reaches(machine.HostAddress6, port)
 			}
 			firewall := useModule("firewall", "tcp = [2222]")
-			m.Declare(hurried + useModule("sshd", "port = 2222") + firewall) // before the first login
+			m.Declare(hurried + useModule("sshd", "port = 2222") + useModule("firewall", "tcp = [2222]", "ssh_port = scroll.sshd.port")) // before the first login
 			// sudo-rs keeps a user's umask, and sshd refuses a /run/sshd that its group may write to.
 			m.Sh("umask 002; golem " + strings.Join(machine.ApplySite, " "))
 			m.Settled()

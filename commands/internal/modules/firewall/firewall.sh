@@ -6,6 +6,8 @@
 #   golem-firewall unload          remove the table
 #   golem-firewall check           succeed if the table is loaded
 #   golem-firewall validate FILE   succeed if nft accepts FILE, and its rules keep ssh open
+#   golem-firewall foresee RULES [PORT]
+#                                  for a plan: print why new RULES would close ssh, if sshd listens as now, or on PORT
 set -eu
 export LC_ALL=C
 rules=/etc/golem-firewall.nft
@@ -25,7 +27,6 @@ ssh_addresses() {
 	if is_used ssh.socket; then
 		systemctl show --property=Listen --value ssh.socket | cut -d' ' -f1
 	elif is_used ssh.service; then
-		mkdir -p -m 755 /run/sshd
 		sshd -T | sed -n 's/^listenaddress //p'
 		ss -Htlnp | awk -v pid="pid=$(systemctl show --property=MainPID --value ssh.service)," 'index($0, pid) { print $4 }'
 	fi
@@ -34,16 +35,17 @@ ssh_addresses() {
 ssh_ports() { ssh_addresses | grep -vE '^(127\.|\[::1\])' | sed -n 's/.*:\([0-9][0-9]*\).*/\1/p' | sort -u; }
 
 load() {
+	mkdir -p -m 755 /run/sshd # sshd -T needs it
 	elements=$(ssh_ports | sed 's/.*/add element inet golem ssh { & }/')
 	printf 'include "%s"\n%s\n' "$rules" "$elements" | nft --file -
 }
 
-# sources FILE PORT prints the sources to which the rules open a TCP port, or "everybody".
+# sources PORT prints the sources to which the $new rules open a TCP port, or "everybody".
 sources() {
-	awk -v port="$2" '/meta l4proto tcp ct original proto-dst/ {
+	printf '%s\n' "$new" | awk -v port="$1" '/meta l4proto tcp ct original proto-dst/ {
 		n = split($(NF - 1), range, "-")
 		if (port >= range[1] + 0 && port <= range[n] + 0) print $2 == "saddr" ? $3 : "everybody"
-	}' "$1"
+	}'
 }
 
 # connection prints SSH_CONNECTION of this login. sudo drops it from the environment, so ask the parents.
@@ -55,41 +57,63 @@ connection() {
 	done
 }
 
-# is_trusted FILE ADDRESS reports whether the route to an address is over loopback or a trusted interface.
+# is_trusted ADDRESS reports whether the route to an address is over loopback or a trusted interface.
 is_trusted() {
-	interface=$(ip -o route get "${2%\%*}" | sed -n 's/.* dev \([^ ]*\).*/\1/p')
+	interface=$(ip -o route get "${1%\%*}" | sed -n 's/.* dev \([^ ]*\).*/\1/p')
 	[ "$interface" != lo ] || return 0
 	set -f
-	for pattern in $(sed -n '/chain listed/,/}/s/.*iifname "\(.*\)" accept/\1/p' "$1"); do
+	for pattern in $(printf '%s\n' "$new" | sed -n '/chain listed/,/}/s/.*iifname "\(.*\)" accept/\1/p'); do
 		case $interface in $pattern) return 0 ;; esac
 	done
 	return 1
 }
 
-# keeps_login FILE CLIENT CLIENT_PORT SERVER PORT fails if the client of this login could not come back.
+# keeps_login CLIENT CLIENT_PORT SERVER PORT reports whether the client of this login could come back to one of the $ports.
 keeps_login() {
-	session="sport = :$5 and dport = :$3"
-	if [ -z "$(ss -Htn "$session")" ] || is_trusted "$1" "$2"; then
+	session="sport = :$4 and dport = :$2"
+	if [ -z "$(ss -Htn "$session")" ] || is_trusted "$1"; then
 		return 0
 	fi
-	for source in $(for port in $(ssh_ports); do sources "$1" "$port"; done); do
+	for source in $(for port in $ports; do sources "$port"; done); do
 		case $source in
 		everybody) return 0 ;;
 		*:*) source="[$source]" ;;
 		esac
 		[ -z "$(ss -Htn "$session and dst $source")" ] || return 0
 	done
-	fail "These rules would close ssh to $2, where you are logged in from. Add that address to the rule for sshd's port."
+	return 1
+}
+
+# objection RULES PORTS ADVICE prints why the rules would close ssh on those ports; nothing if they keep it open.
+objection() {
+	new=$1 ports=$2
+	for port in $ports; do
+		if [ -z "$(sources "$port")" ]; then
+			echo "These rules would close ssh: sshd listens on port $port. Add $port to tcp, or to a rule.$3"
+			return
+		fi
+	done
+	login=$(connection 2>/dev/null)
+	if [ -n "$login" ] && [ -n "$ports" ] && ! keeps_login $login; then
+		echo "These rules would close ssh to ${login%% *}, where you are logged in from. Add that address to the rule for sshd's port."
+	fi
 }
 
 validate() {
 	nft --check --file "$1"
-	for port in $(ssh_ports); do
-		[ -n "$(sources "$1" "$port")" ] || fail "These rules would close ssh: sshd listens on port $port. Add $port to tcp, or to a rule."
-	done
-	login=$(connection 2>/dev/null)
-	if [ -n "$login" ] && [ -n "$(ssh_ports)" ]; then
-		keeps_login "$1" $login
+	mkdir -p -m 755 /run/sshd
+	message=$(objection "$(cat "$1")" "$(ssh_ports)" "")
+	[ -z "$message" ] || fail "$message"
+}
+
+# foresee changes nothing. Rules that are in place get no objection: the table has sshd's port, wherever that has moved.
+foresee() {
+	if printf %s "$1" | cmp -s - "$rules"; then
+		return
+	elif [ -n "$2" ]; then
+		objection "$1" "$2" ""
+	else
+		objection "$1" "$(ssh_ports)" " If this run moves sshd, write its new port as ssh_port."
 	fi
 }
 
@@ -99,5 +123,6 @@ refresh) if systemctl is-active --quiet golem-firewall.service; then load; fi ;;
 unload) printf 'table inet golem\ndelete table inet golem\n' | nft --file - ;;
 check) nft list chain inet golem input | grep -q 'jump listed' ;;
 validate) validate "$2" ;;
-*) fail "usage: golem-firewall load | refresh | unload | check | validate FILE" ;;
+foresee) foresee "$2" "${3:-}" ;;
+*) fail "usage: golem-firewall load | refresh | unload | check | validate FILE | foresee RULES [PORT]" ;;
 esac

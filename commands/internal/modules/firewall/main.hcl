@@ -15,6 +15,14 @@ locals {
   ]))
   tcp_openings = [for o in local.openings : o if o.protocol == "tcp"]
 
+  rules = templatefile("rules.nft.tftpl", {
+    openings       = local.openings
+    limited_tcp    = distinct([for o in local.tcp_openings : o.port if o.from != ""])
+    trusted        = var.trusted_interfaces
+    bridges        = local.bridges
+    podman_bridges = local.podman_bridges
+  })
+
   # sshd may start on another port, and nftables.service flushes all tables. So the table is loaded again after both.
   refresh = "-${local.program} refresh"
   drop_ins = {
@@ -22,6 +30,12 @@ locals {
     "ssh.socket"       = "[Socket]\nExecStartPost=${local.refresh}\n"
     "nftables.service" = "[Service]\nExecStartPost=${local.refresh}\nExecReload=${local.refresh}\nExecStopPost=${local.refresh}\n"
   }
+}
+
+# The variable tcp is refused with this message. The file's validate asks again, when the leaves above have run.
+data "command" "lockout" {
+  run     = concat(["sh", "-c", file("firewall.sh"), "golem-firewall", "foresee", local.rules], compact([var.ssh_port]))
+  default = ""
 }
 
 apt "nftables" {}
@@ -35,14 +49,8 @@ file "program" {
 }
 
 file "rules" {
-  path = local.file
-  content = templatefile("rules.nft.tftpl", {
-    openings       = local.openings
-    limited_tcp    = distinct([for o in local.tcp_openings : o.port if o.from != ""])
-    trusted        = var.trusted_interfaces
-    bridges        = local.bridges
-    podman_bridges = local.podman_bridges
-  })
+  path     = local.file
+  content  = local.rules
   validate = [local.program, "validate", "%s"]
 }
 

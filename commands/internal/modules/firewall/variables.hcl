@@ -19,6 +19,11 @@ variable "tcp" {
     condition     = length(setintersection(var.tcp, local.wrong_ports)) == 0
     error_message = "A port is a number from 1 to 65535, or a range like \"8000-8100\"; not ${join(", ", local.wrong_ports)}."
   }
+
+  validation {
+    condition     = length(concat(local.wrong_ports, local.wrong_sources)) > 0 || data.command.lockout.stdout == ""
+    error_message = data.command.lockout.stdout
+  }
 }
 
 variable "udp" {
@@ -68,5 +73,16 @@ variable "trusted_interfaces" {
   validation {
     condition     = alltrue([for name in var.trusted_interfaces : can(regex("^[A-Za-z0-9_.-]{1,15}[*]?$", name))])
     error_message = "Write the name of an interface, like \"wg0\". It may end in *."
+  }
+}
+
+variable "ssh_port" {
+  description = "The port that a leaf above moves sshd to, like the output port of the module sshd. By default, where sshd listens now."
+  type        = number
+  default     = null
+
+  validation {
+    condition     = var.ssh_port == null ? true : var.ssh_port >= 1 && var.ssh_port <= 65535 && floor(var.ssh_port) == var.ssh_port
+    error_message = "A port is a whole number from 1 to 65535."
   }
 }

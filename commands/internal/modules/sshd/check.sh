@@ -3,6 +3,8 @@
 #
 #   golem-sshd-check        succeeds if the drop-in is in effect, and its port is open
 #   golem-sshd-check FILE   succeeds if FILE can replace the drop-in without locking you out
+#   golem-sshd-check --foresee TEXT
+#                           for a plan: prints why a new drop-in with this TEXT would be refused, and changes nothing
 set -eu
 export LC_ALL=C
 main=/etc/ssh/sshd_config
@@ -10,16 +12,36 @@ drop_ins=/etc/ssh/sshd_config.d
 drop_in=$drop_ins/00-golem.conf
 include='^[[:space:]]*[Ii]nclude[[:space:]].*sshd_config\.d/\*\.conf.*'
 
-fail() {
+foresees=false
+
+# refuse MESSAGE ends with an objection to the module's own inputs.
+refuse() {
+	if $foresees; then
+		echo "$*"
+		exit 0
+	fi
 	echo "$*" >&2
 	exit 1
 }
 
-# settings FILE [OPTION...] prints sshd's settings as they are with FILE in place of the drop-in.
+# fail MESSAGE ends with an objection that a leaf above may still remove.
+fail() {
+	if $foresees; then
+		refuse "Unless a leaf above changes that, this one fails. $*"
+	fi
+	refuse "$@"
+}
+
+# settings [OPTION...] prints sshd's settings as they are with the $new text in place of the drop-in.
 settings() {
-	files=$(printf '%s\n' "$drop_ins"/*.conf "$drop_in" | sort -u | sed "s|^$drop_in\$|$1|" | tr '\n' ' ')
-	shift
-	sed "s|$include|Include $files|" "$main" | sshd -T -f /dev/stdin "$@"
+	at=$(grep -n -m1 "$include" "$main" | cut -d: -f1)
+	{
+		head -n $((at - 1)) "$main"
+		printf '%s\n' "$drop_ins"/*.conf "$drop_in" | sort -u | while read -r file; do
+			if [ "$file" = "$drop_in" ]; then printf '%s\n' "$new"; else printf 'Include "%s"\n' "$file"; fi
+		done
+		tail -n "+$at" "$main" | sed "\\|$include|d"
+	} | sshd -T -f /dev/stdin "$@"
 }
 
 # value KEY prints the words of a setting in $config.
@@ -102,14 +124,14 @@ client() {
 	echo 127.0.0.1
 }
 
-# keeps_login fails if $user can log in now, and could not with the new file.
+# keeps_login fails if $user can log in now, and could not with the $new text.
 keeps_login() {
 	connection="user=$user,host=$address,addr=$address"
 	if config=$(sshd -T -C "$connection" 2>/dev/null); then
 		is_admitted && can_authenticate || return 0
 	fi
-	config=$(settings "$new" -C "$connection")
-	is_admitted || fail "This would lock $user out: sshd would not admit that user. Change users or root_login, or apply it as another user."
+	config=$(settings -C "$connection")
+	is_admitted || refuse "This would lock $user out: sshd would not admit that user. Change users or root_login, or apply it as another user."
 	can_authenticate || fail "This would lock $user out: that user has no SSH key that sshd accepts. Add a key above this module, or apply it as a user who has one."
 }
 
@@ -132,18 +154,28 @@ ufw_closes() {
 	}' /etc/ufw/user.rules /etc/ufw/user6.rules | grep -q .
 }
 
+if [ "${1:-}" = --foresee ]; then
+	foresees=true new=$2
+	if printf %s "$new" | cmp -s - "$drop_in" || ! sshd -T >/dev/null 2>&1; then
+		exit 0 # nothing changes, or only the apply can tell
+	fi
+else
+	new=$(cat "${1:-$drop_in}")
+	mkdir -p -m 755 /run/sshd # under ssh.socket it is missing until the first login
+fi
+
 command -v sshd >/dev/null || fail 'sshd is not installed. Declare apt "openssh-server" above this module.'
 grep -q "$include" "$main" || fail "$main does not read drop-ins. Make this its first line: Include $drop_ins/*.conf"
-mkdir -p -m 755 /run/sshd # under ssh.socket it is missing until the first login
 
-new=${1:-$drop_in}
-config=$(settings "$new")
+config=$(settings)
 config=$(printf '%s\n' "$config" | sed 's/without-password/prohibit-password/')
 while read -r line; do
 	case $line in '#'* | '') continue ;; esac
 	printf '%s\n' "$config" | grep -qixF "$line" || fail "An earlier line in $main or $drop_ins overrides \"$line\". Remove that line."
-done <"$new"
-port=$(sed -n 's/^Port //p' "$new")
+done <<EOF
+$new
+EOF
+port=$(printf '%s\n' "$new" | sed -n 's/^Port //p')
 
 if [ $# = 0 ]; then
 	if [ -n "$port" ] && systemctl is-active --quiet ssh.service ssh.socket; then

@@ -3,11 +3,18 @@ data "command" "socket" {
   default = ""
 }
 
+# The plan shows this message, or refuses the variable users with it. The drop-in's validate asks again, when the leaves above have run.
+data "command" "lockout" {
+  run     = ["sh", "-c", file("check.sh"), "golem-sshd-check", "--foresee", local.settings]
+  default = ""
+}
+
 locals {
   check    = "/usr/local/sbin/golem-sshd-check"
   drop_in  = "/etc/ssh/sshd_config.d/00-golem.conf"
   listen   = "/etc/systemd/system/ssh.socket.d/golem.conf"
   socketed = data.command.socket.stdout == "enabled"
+  settings = templatefile("sshd.conf.tftpl", { port = var.port, passwords = var.passwords, root_login = var.root_login, users = var.users })
 
   # systemd does not start a socket while its service runs. Open sessions outlive the stop.
   restart_socket = <<-EOT
@@ -30,7 +37,7 @@ file "check" {
 
 file "drop-in" {
   path     = local.drop_in
-  content  = templatefile("sshd.conf.tftpl", { port = var.port, passwords = var.passwords, root_login = var.root_login, users = var.users })
+  content  = local.settings
   mode     = "0644"
   validate = [local.check, "%s"]
 }
@@ -57,4 +64,9 @@ command "restart-socket" {
 
 check "command" {
   run = [local.check]
+}
+
+output "port" {
+  description = "The port that this module gives sshd, for ssh_port of the module firewall. null if it leaves it as it is."
+  value       = var.port
 }
