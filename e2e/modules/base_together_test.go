@@ -24,6 +24,7 @@ func TestWrongInputsOfTheBaseModulesGetOneMessage(t *testing.T) {
 		{"sshd", "port = 65536", "A port is a whole number"},
 		{"sshd", `users = ["ada bob"]`, "each login name on its own"},
 		{"firewall", "tcp = [22, 0]", "not 0"},
+		{"firewall", "ssh_port = 0", "A port is a whole number"},
 		{"firewall", `udp = ["90-80"]`, "not 90-80"},
 		{"firewall", `rules = [{ tcp = [65536], from = ["::1"] }]`, "not 65536"},
 		{"firewall", `rules = [{ tcp = [80], from = ["office"] }]`, "not office"},
@@ -44,6 +45,15 @@ func TestWrongInputsOfTheBaseModulesGetOneMessage(t *testing.T) {
 			t.Errorf("%s gets %d messages:\n%s", c.inputs, n, said)
 		}
 	}
+}
+
+func TestTwoCertificatesOfOneNameContradictEachOther(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	harness.NoError(t, os.CopyFS(filepath.Join(dir, "modules"), os.DirFS(machine.ModulesDir)))
+	second := strings.Replace(useModule("certificate", `domains = ["a.test", "b.test"]`), "certificate", "second", 1)
+	harness.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(useModule("certificate", `domains = ["a.test"]`)+second), 0o644))
+	harness.Says(t, harness.Call{}.Must(t, 1, "validate", dir).Stderr, "file:/etc/certificates/a.test/manage")
 }
 
 // A baseHost has docker, a desk, and what it takes to see each of the five modules work.

@@ -27,9 +27,10 @@ scroll "key" {
     path = local.dir
   }
 
+  # It has the domains, so that two certificates of one name contradict each other, and do not replace each other in every run.
   file "manage" {
     path    = local.manage
-    content = templatefile("manage.sh.tftpl", { name = local.name, dir = local.dir, webroot = local.webroot, reload = var.reload })
+    content = templatefile("manage.sh.tftpl", { name = local.name, domains = var.domains, dir = local.dir, webroot = local.webroot, reload = var.reload })
     mode    = "0755"
   }
 
@@ -109,7 +110,9 @@ scroll "order" {
     }
   }
 
+  # With the certificate's name in its key, a certificate that gets another name is no longer renewed under the old one.
   command "order" {
+    name      = "order-${local.name}"
     run       = concat([local.manage, "order", var.email == null ? "" : var.email], local.request)
     unless    = concat([local.manage, "is-ordered"], local.request)
     undo      = [local.manage, "stop-renewing"]
