@@ -17,7 +17,9 @@ func TestADatabaseHasAPasswordSettingsAndDumpsThatStay(t *testing.T) {
 	}
 	sql := func(text string) string { return m.Must("psql", "-XAtc", text, m.Read("/root/url")) }
 	declare(`start_settings = { max_connections = 33 }`)
-	m.Apply()
+	if said := m.Apply().Stdout; strings.Contains(said, "never fires") {
+		t.Errorf("the plan warns of the file of settings that nobody wrote:\n%s", said)
+	}
 	m.Settled()
 	harness.Says(t, sql("SHOW max_connections"), "33")
 	sql("CREATE TABLE orders AS SELECT 'a row' AS text")

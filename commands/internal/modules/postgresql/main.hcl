@@ -7,12 +7,8 @@ locals {
   versions = { bullseye = 13, bookworm = 15, trixie = 17, jammy = 14, noble = 16, resolute = 18 }
   version  = coalesce(var.server_version, lookup(local.versions, host.os.codename, 0))
   conf     = "/etc/postgresql/${local.version}/main/conf.d/50-${var.name}"
-  files = {
-    for path, settings in { "${local.conf}.conf" = var.settings, "${local.conf}.start.conf" = var.start_settings } :
-    path => join("", [for key, value in settings : "${key} = '${replace(replace(value, "\\", "\\\\"), "'", "''")}'\n"])
-    if length(settings) > 0
-  }
-  dumps = "/var/backups/postgresql/${var.name}"
+  files    = { "${local.conf}.conf" = var.settings, "${local.conf}.start.conf" = var.start_settings }
+  dumps    = "/var/backups/postgresql/${var.name}"
 
   # A reload does not say that it skipped a setting.
   settings_hold = <<-EOT
@@ -27,8 +23,9 @@ apt "postgresql" {}
 
 file "settings" {
   for_each = local.files
+  when     = length(each.value) > 0
   path     = each.key
-  content  = each.value
+  content  = join("", [for key, value in each.value : "${key} = '${replace(replace(value, "\\", "\\\\"), "'", "''")}'\n"])
   validate = ["/usr/lib/postgresql/${local.version}/bin/postgres", "-C", "work_mem", "-D", "/", "--config-file=%s"]
 }
 
