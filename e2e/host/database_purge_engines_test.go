@@ -13,6 +13,7 @@ import (
 var (
 	postgresPurgeRules = []dbRule{
 		{"AFailedLeafOnlyRenamesTheDatabase", testAFailedLeafOnlyRenamesTheDatabase},
+		{"ASharedDatabaseIsPurgedOnlyIfEveryLeafSaidSo", testASharedDatabaseIsPurgedOnlyIfEveryLeafSaidSo},
 	}
 	longPostgresPurgeRules = []dbRule{
 		{"TheDumpIsTakenWithTheServersOwnProgram", testTheDumpIsTakenWithTheServersOwnProgram},
@@ -235,4 +236,36 @@ INSERT INTO pages (body) VALUES ('green leaves'); CREATE DEFINER = gone@localhos
 func testThePlanNamesABrokenView(_ *testing.T, h dbHost) {
 	h.fillShop("CREATE TABLE old (id int); CREATE VIEW stale AS SELECT id FROM old; CREATE VIEW menu AS SELECT item FROM orders; DROP TABLE old")
 	h.staysBecause("a dump cannot hold its broken view stale")
+}
+
+func testASharedDatabaseIsPurgedOnlyIfEveryLeafSaidSo(t *testing.T, h dbHost) {
+	leaf := func(name, lines string) string {
+		return "scroll \"" + name + "\" {\ndatabase \"shop\" {\n" + lines + "}\n}\n"
+	}
+	keeps, purges, agrees := leaf("a", ""), leaf("b", "purge = true\n"), leaf("a", "purge = true\n")
+	for _, c := range []struct {
+		name    string
+		scrolls []string
+		left    string
+	}{
+		{"together", []string{keeps + purges}, "shop"},
+		{"the one without purge goes first", []string{keeps + purges, purges}, "shop"},
+		{"it goes last", []string{purges + keeps, keeps}, "shop"},
+		{"it agrees before it goes", []string{keeps + purges, agrees + purges, purges}, ""},
+	} {
+		t.Log(c.name)
+		h.empty()
+		for i, scroll := range c.scrolls {
+			h.scroll(scroll)
+			h.Apply()
+			if i == 0 {
+				h.in("shop", oneOrder)
+			}
+		}
+		h.Destroy()
+		h.hasDatabases(c.left)
+		if c.left != "" {
+			harness.Says(t, h.in("shop", "SELECT item FROM orders"), "tea")
+		}
+	}
 }
