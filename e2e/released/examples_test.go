@@ -22,6 +22,12 @@ type exampleNeeds struct {
 
 func bootPodman(t testing.TB) *machine.Machine { return machine.BootPodman(t) }
 
+func bootWhole(t testing.TB) *machine.Machine {
+	m := machine.BootWhole(t)
+	m.StartDocker()
+	return m
+}
+
 // fleetHost applies a part of the example fleet as the timer of a host in its inventory does.
 func fleetHost(name, scroll string) exampleNeeds {
 	return exampleNeeds{
@@ -44,6 +50,12 @@ var needsOfExamples = map[string][]exampleNeeds{
 	"fleet":     {fleetHost("web1", "web"), fleetHost("db1", "db")},
 	"hardening": {{args: []string{"--var", `parameters={ "net.ipv4.conf.all.accept_redirects" = "0" }`}}}, // the others are the shared kernel's
 	"image":     {{prepare: "mkdir -p /srv/tree/etc; cp /etc/passwd /etc/group /srv/tree/etc", args: []string{"--root", "/srv/tree", "--state", "/var/lib/golem/tree.db"}}},
+	"server": {{boot: bootWhole, args: []string{"--var", "repository=/srv/repo/shop"}, prepare: `systemctl enable --now postgresql 2>&1
+apt-get install -y -qq --no-install-recommends git >/dev/null 2>&1
+echo '{ services: { web: { image: "` + machine.PodImage + `", command: [serve, "80", one] } } }' >compose.yaml
+mkdir /srv/repo/shop; cd /srv/repo/shop; : >requirements.txt; : >health
+echo 'import http.server as s; s.HTTPServer(("127.0.0.1", 8000), s.SimpleHTTPRequestHandler).serve_forever()' >app.py
+git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm first`}},
 	"web-app": {{boot: machine.BootServers, args: []string{"--var", "repository=/srv/repo/shop"}, prepare: `systemctl enable --now postgresql 2>&1
 apt-get install -y -qq --no-install-recommends git >/dev/null 2>&1
 cp -r app /srv/repo/shop; cd /srv/repo/shop; git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm first`}},

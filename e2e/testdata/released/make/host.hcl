@@ -103,6 +103,15 @@ scroll "choices" {
   apt "own" { source = "own_1.0_all.deb" }
 }
 
+scroll "sharing" {
+  apt "daemon" {}
+  apt "lean" { recommends = false }
+  group "web" {}
+  user "deploy" { groups = [var.version == 1 ? "worker" : "users"] }
+  file "/srv/app/more" { content = "version ${var.version}\n" }
+  service "daemon.service" { restart_on = ["file:/srv/app/more"] }
+}
+
 scroll "own-units" {
   user "eve" { linger = true }
   user "sam" { linger = true }

@@ -47,7 +47,8 @@ printf '#!/bin/sh -e\nmkdir -p /var/lib/store\necho rows >/var/lib/store/db\n' >
 printf '#!/bin/sh\n[ "$1" != purge ] || rm -rf /var/lib/store\n' >deb/DEBIAN/postrm
 deb store 1.0
 deb successor 1.0 'Conflicts: rival'
-for name in scripted-lib current rival old-a old-b own; do deb "$name" 1.0; done
+deb lean 1.0 'Recommends: extra'
+for name in extra scripted-lib current rival old-a old-b own; do deb "$name" 1.0; done
 cp /srv/repo/own_1.0_all.deb .
 apt-get update
 

@@ -71,6 +71,29 @@ scroll "sums" {
   }
 }
 
+scroll "seeds" {
+  file "/etc/app/seed" {
+    content   = "version ${var.version}\n"
+    overwrite = false
+  }
+  file "/etc/app/app.env" {
+    content   = "never written\n"
+    mode      = "064${var.version == 2 ? 0 : 4}"
+    overwrite = false
+  }
+}
+
+scroll "sharing" {
+  for_each = toset(slice(["a", "b", "c"], var.version - 1, min(var.version + 1, 3)))
+  directory "/var/lib/app" {
+    owner     = each.key == "b" ? "ada" : null
+    group     = each.key == "b" ? null : "staff"
+    file_mode = each.key == "b" ? "0640" : null
+    recursive = each.key == "b" ? true : null
+  }
+  file "/etc/app/shared" { content = "version ${var.version}\n" }
+}
+
 scroll "absent" {
   file "/etc/issue" { ensure = "absent" }
   link "/etc/banner" { ensure = "absent" }
