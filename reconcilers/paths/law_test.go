@@ -43,6 +43,9 @@ func TestLawPathIndependence(t *testing.T) {
 			long.RunChecked(t, DrawScroll(t, "law", Everything), "law")
 		}
 		last := DrawScroll(t, "law", Everything)
+		for _, g := range last.Glyphs() {
+			delete(g.Attrs, "overwrite") // it asks for the content that the way there has left
+		}
 		if long.RunChecked(t, last, "law") || short.RunChecked(t, last, "law") {
 			return // refused on one of the two: what the order of leaves does not allow
 		}

@@ -191,8 +191,11 @@ func (h *PkgHost) drawAttrs(t *rapid.T, mine func(i int) bool) scrolls.Attrs {
 		a["ensure"] = "absent"
 		return a
 	}
-	if rapid.IntRange(0, 9).Draw(t, "spelled") == 0 {
+	switch rapid.IntRange(0, 9).Draw(t, "spelled") { // one draw for both, so that the saved cases stay
+	case 0:
 		a["name"] = names[n] + ":amd64"
+	case 7, 8, 9:
+		a["recommends"] = false
 	}
 	if rapid.IntRange(0, 2).Draw(t, "pinned") == 0 {
 		a["version"] = rapid.SampledFrom([]string{versions[n], versions[n], versions[n][:2] + "*", "2.0"}).Draw(t, "version")

@@ -3,8 +3,10 @@ package applytest
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -12,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
+	"golem/reconcilers"
 	"golem/scrolls"
 )
 
@@ -171,7 +174,7 @@ func buildFile(at, content string, hard bool, mode uint32, xattr, acl bool, uid 
 	return os.Chtimes(at, mtime, mtime)
 }
 
-// DrawScroll draws a scroll of one to three leaves. owned says which of the paths and
+// DrawScroll draws a scroll of one to three leaves, which may share keys. mine says which of the paths and
 // lines it may use, so that two lineages do not claim one key.
 func DrawScroll(t *rapid.T, name string, mine func(i int) bool) *scrolls.Scroll {
 	s := &scrolls.Scroll{Name: name, Policies: map[string]scrolls.Policy{}, Dir: "/law"}
@@ -179,8 +182,9 @@ func DrawScroll(t *rapid.T, name string, mine func(i int) bool) *scrolls.Scroll 
 	seen := map[scrolls.Key]bool{}
 	leaves := rapid.IntRange(1, 3).Draw(t, "leaves")
 	order := rapid.Permutation([]string{"a", "b", "c"}).Draw(t, "leaf order")
+	var earlier []*scrolls.Glyph
 	for i := range leaves {
-		leaf := &scrolls.Leaf{Path: order[i], Policy: scrolls.BuiltinPolicy}
+		var own []*scrolls.Glyph
 		for range rapid.IntRange(0, 5).Draw(t, "glyphs") {
 			g := drawGlyph(t, mine)
 			path, _ := g.Attrs["path"].(string)
@@ -192,12 +196,27 @@ func DrawScroll(t *rapid.T, name string, mine func(i int) bool) *scrolls.Scroll 
 			if base {
 				bases[path] = true
 			}
-			g.Leaf = leaf.Path
-			leaf.Glyphs = append(leaf.Glyphs, g)
+			own = append(own, g)
 		}
-		s.Leaves = append(s.Leaves, leaf)
+		all := slices.Clone(own)
+		if len(earlier) > 0 && rapid.Bool().Draw(t, "shares a key") {
+			shared := earlier[rapid.IntRange(0, len(earlier)-1).Draw(t, "shared")]
+			all = slices.Insert(all, rapid.IntRange(0, len(all)).Draw(t, "its place"), Glyph(shared.Kind, maps.Clone(shared.Attrs)))
+		}
+		earlier, s.Leaves = append(earlier, own...), append(s.Leaves, LeafOf(order[i], withContents(all)...))
 	}
 	return s
+}
+
+// withContents puts the glyph of its contents after each recursive directory, as the loader would.
+func withContents(glyphs []*scrolls.Glyph) (all []*scrolls.Glyph) {
+	for _, g := range glyphs {
+		all = append(all, g)
+		if g.Attrs["recursive"] == true {
+			all = append(all, Glyph(g.Kind, reconcilers.KindOf(g.Kind).Brings(g.Attrs)[0].Attrs))
+		}
+	}
+	return all
 }
 
 func drawGlyph(t *rapid.T, mine func(i int) bool) *scrolls.Glyph {
@@ -218,6 +237,9 @@ func drawGlyph(t *rapid.T, mine func(i int) bool) *scrolls.Glyph {
 	switch kind {
 	case "file":
 		attrs["content"] = rapid.SampledFrom([]string{"", "v1\n", "v2\n", "one\ntwo\n", "no newline", "crlf\r\n"}).Draw(t, "content")
+		if rapid.IntRange(0, 3).Draw(t, "overwrite") == 3 {
+			attrs["overwrite"] = false
+		}
 		drawMeta(t, attrs)
 	case "part":
 		kind, attrs["mode"] = "file", rapid.SampledFrom([]string{"0600", "4711"}).Draw(t, "only mode")
@@ -237,6 +259,7 @@ func drawGlyph(t *rapid.T, mine func(i int) bool) *scrolls.Glyph {
 			attrs["path"] = rapid.SampledFrom([]string{"/srv/deep", "/new", "/new/made", "/etc/app.d"}).Draw(t, "dir")
 		}
 		drawMeta(t, attrs)
+		drawRecursive(t, attrs)
 	}
 	return Glyph(kind, attrs)
 }
@@ -315,6 +338,16 @@ func drawMeta(t *rapid.T, attrs scrolls.Attrs) {
 	}
 	if os.Geteuid() == 0 && rapid.IntRange(0, 3).Draw(t, "owner") == 0 {
 		attrs["owner"] = rapid.SampledFrom([]string{"1000", "33"}).Draw(t, "set owner")
+	}
+}
+
+func drawRecursive(t *rapid.T, attrs scrolls.Attrs) {
+	if !rapid.Bool().Draw(t, "recursive") {
+		return
+	}
+	attrs["recursive"] = true
+	if rapid.Bool().Draw(t, "file_mode") {
+		attrs["file_mode"] = rapid.SampledFrom([]string{"0640", "0755"}).Draw(t, "set file_mode")
 	}
 }
 
