@@ -240,6 +240,9 @@ func (p *Plan) FiringBefore(due func(name string) bool, leaf string, turns ...*p
 // runs reports whether the trigger runs a command. The others reload or restart a unit.
 func (t Trigger) runs() bool { return t.Action == "run" }
 
+// startsProgram reports whether the trigger may change what no plan foresees. golem checks a recursive directory by itself.
+func (t Trigger) startsProgram() bool { return t.Action != "check" }
+
 func (m *maker) isDue(name string) bool { return m.due[name] != nil }
 
 // fire notes what fires at the end of a leaf's turn, or of the run.
@@ -253,7 +256,7 @@ func (m *maker) fire(leaf string, late bool) {
 
 // foretell adds triggers that fire to the plan, with what they will do.
 func (m *maker) foretell(fire []Trigger, late bool) {
-	m.World.AfterPrograms = m.World.AfterPrograms || len(fire) > 0
+	m.World.AfterPrograms = m.World.AfterPrograms || slices.ContainsFunc(fire, Trigger.startsProgram)
 	for _, t := range fire {
 		d := m.due[t.ID()]
 		delete(m.due, t.ID())

@@ -320,3 +320,11 @@ func TestALargeDirectoryCostsAFewBytesForEachPath(t *testing.T) {
 		t.Errorf("the journal has %d bytes for each path: %v", size/paths, err)
 	}
 }
+
+func TestItsTriggerPutsNoMistakeOffUntilTheApply(t *testing.T) {
+	s := newSite(t, "")
+	text := "scroll \"a\" {\n" + app + "file \"/srv/app/new\" { content = \"\" }\n}\nscroll \"b\" {\nfile \"/missing\" { mode = \"0600\" }\n}\n"
+	if _, _, err := s.Planned(s.scroll(text), "run"); err == nil {
+		t.Error("the plan expects a program to make the file")
+	}
+}
