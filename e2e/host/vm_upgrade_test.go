@@ -20,12 +20,13 @@ for deb in *.deb; do
 	dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(stat -c %s $deb)"; echo "SHA256: $(sha256sum <$deb | cut -c-64)"; echo
 done >Packages
 rm -f /etc/apt/sources.list.d/*; echo 'deb [trusted=yes] file:/srv/kernel ./' >/etc/apt/sources.list
+echo 'APT::Install-Recommends "false";' >/etc/apt/apt.conf.d/lean # apt keeps a package back whose recommendations no archive has
 mkdir -p /etc/golem; echo 'policy { timeout = "1h" }' >/etc/golem/golem.hcl # emulation is slow`
 
 // rebootsWith runs golem to its reboot, and waits for the checks after the boot.
 func (v *vm) rebootsWith(args string) string {
 	v.t.Helper()
-	v.sh("systemd-run --quiet --collect sh -c 'golem " + args + " --auto-approve --reboot >/root/said 2>&1 || systemctl reboot'")
+	v.sh("systemd-run --quiet --collect sh -c 'golem " + args + " --auto-approve --reboot >/root/said 2>&1; grep -q Rebooting /root/said || systemctl reboot'")
 	v.comeBack()
 	return v.sh("while ls /etc/systemd/system | grep -q golem-reboot; do sleep 2; done; cat /root/said; golem history")
 }
