@@ -58,6 +58,8 @@ type view struct {
 	*cache
 	// session runs apt and dpkg in a transaction or an undo; nil outside one.
 	session scripts.Session
+	// env is added to the environment of the programs that run in the session.
+	env []string
 }
 
 // apt returns the client that runs apt for the view, in its session.
@@ -65,7 +67,10 @@ func (v view) apt() apt.Client {
 	if v.session == nil {
 		return apt.New(v.ctx, v.w, func(c host.Command) (host.Output, error) { return v.w.Host.Do(v.ctx, c) })
 	}
-	return apt.New(v.ctx, v.w, v.session.Run)
+	return apt.New(v.ctx, v.w, func(c host.Command) (host.Output, error) {
+		c.Env = slices.Concat(c.Env, v.env)
+		return v.session.Run(c)
+	})
 }
 
 // recorder returns the host's way to follow the scripts of packages.

@@ -60,6 +60,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 		r.targets[s.Resource] = own
 	}
 	own.State = inv.Now
+	r.allowRemovalOfSudo()
 	w.Forget()
 	defer w.Forget()
 	if err := restoreMarks(ctx, w, r.keep, inv.Marks); err != nil {
@@ -96,6 +97,14 @@ type restorer struct {
 	refused []error        // what apt and dpkg refused on the way
 	last    *apt.Error     // the latest refusal
 	first   *dpkg.Database // the packages as the undo found them
+}
+
+// allowRemovalOfSudo lets the undo remove a sudo that its step installed. sudo refuses that where root has no password, since it may
+// be the only way to root. It is not, if root got there without it, then and now.
+func (r *restorer) allowRemovalOfSudo() {
+	if t := r.targets["sudo"]; t != nil && !t.Installed() && host.LoginUser() == "" {
+		r.env = []string{"SUDO_FORCE_REMOVE=yes"}
+	}
 }
 
 // read asks dpkg for the packages as they are now.
