@@ -1,6 +1,7 @@
 package modules
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -53,4 +54,23 @@ func TestAdminsHaveSudoAndALeaverIsLockedOut(t *testing.T) {
 	d.isLockedOut(ada, "Permission denied")
 	d.logsIn(login{user: "cy"})
 	m.Holds("/home/bob/notes", "notes\n")
+}
+
+func TestAnAdminWhomSshdWouldRefuseIsNamed(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.AddModules("admins")
+	d := newDesk(m)
+	const name, withoutPAM = "ada.king", "/etc/ssh/sshd_config.d/60-pam.conf" // sudo ignores a file with such a name
+	m.Declare(machine.OneAttempt + useModule("admins", fmt.Sprintf("admins = { %q = [%q] }", name, d.key(name))))
+
+	m.Write(withoutPAM, "UsePAM no\n")
+	found := m.Print()
+	_, report, _ := strings.Cut(m.ApplyFails(3), "admins: failed:")
+	harness.Says(t, report, "sshd refuses ada.king")
+	m.Same("after the failure", found) // without sudo, which refuses to go where root has no password
+
+	m.Must("rm", withoutPAM)
+	m.Apply()
+	harness.Says(t, m.Must(d.ssh(login{user: name, key: name}, "sudo -n id -un")...), "root")
 }

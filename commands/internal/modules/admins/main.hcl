@@ -54,3 +54,15 @@ check "command" {
   for_each = var.admins
   run      = ["sudo", "--list", "--other-user=${each.key}", "/bin/sh"]
 }
+
+# Without PAM, sshd takes an account that has no password for locked, and refuses its keys, too.
+data "command" "sshd" {
+  run     = ["sh", "-c", "sshd -T 2>/dev/null | grep -x 'usepam no' || true"]
+  default = ""
+}
+
+check "command" {
+  for_each = var.admins
+  when     = data.command.sshd.stdout != ""
+  run      = ["sh", "-c", "! getent shadow $0 | grep -q '^[^:]*:!' || { echo \"sshd refuses $0, who has no password. Set UsePAM yes.\" >&2; exit 1; }", each.key]
+}
