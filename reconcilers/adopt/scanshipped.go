@@ -147,8 +147,7 @@ func (s *scanner) unpack(deb string) (shipment, error) {
 	r, w := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		_, err := s.w.Host.Do(s.ctx, host.Command{Argv: []string{"dpkg-deb", "--fsys-tarfile", deb}, Sink: w, Timeout: time.Minute})
-		done <- errors.Join(err, w.Close())
+		done <- errors.Join(dpkg.WriteTar(s.ctx, s.w.Host, deb, w), w.Close())
 	}()
 	files, err := s.untar(r)
 	_, rest := io.Copy(io.Discard, r)

@@ -2,10 +2,8 @@ package original
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"slices"
-	"strings"
 	"sync"
 
 	"golem/reconcilers/host"
@@ -78,47 +76,11 @@ func (c *catalog) refresh(w *port.World) error {
 	if err != nil {
 		return err
 	}
-	if c.ucf, err = readUcf(w.Host, origins); err != nil {
+	if c.ucf, err = dpkg.ReadUcf(w.Host, origins); err != nil {
 		return err
 	}
 	c.stamp, c.origins = now, origins
 	return nil
-}
-
-// readUcf returns the files that packages have registered with ucf.
-func readUcf(h *host.Host, origins *dpkg.Origins) (map[string]dpkg.Origin, error) {
-	sums, err := readPairs(h, dpkg.UcfSumsFile)
-	if err != nil {
-		return nil, err
-	}
-	owners, err := readPairs(h, dpkg.UcfOwnersFile)
-	all := map[string]dpkg.Origin{}
-	for at, name := range owners {
-		if version := origins.State(name).Version; version != "" {
-			all[at] = dpkg.Origin{Package: name, Version: version, MD5: sums[at], Conffile: true}
-		}
-	}
-	return all, err
-}
-
-// readPairs reads lines of a word and a path, and returns the words by path.
-func readPairs(h *host.Host, file string) (map[string]string, error) {
-	f, err := h.OpenAt(file)
-	if host.NoDir(err) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(f)
-	words := map[string]string{}
-	for line := range strings.SplitSeq(string(text), "\n") {
-		if at := strings.IndexByte(line, '/'); at > 0 {
-			words[line[at:]] = strings.TrimSpace(line[:at])
-		}
-	}
-	return words, host.Wrap(err, "read", file)
 }
 
 // mayBeShipped reports whether it is worth asking for a path. With onlyConffiles it has to lie in /etc.
