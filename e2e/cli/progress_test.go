@@ -27,7 +27,7 @@ type screen struct {
 
 // control is every sequence that golem may use: colours, and what moves no cursor out of
 // what it drew itself.
-var control = regexp.MustCompile("^\x1b\\[([0-9;]*)([mJA])")
+var control = regexp.MustCompile("^\x1b\\[([0-9;]*)([mJKCA])")
 
 // write takes up what a program wrote.
 func (s *screen) write(t *testing.T, text string) {
@@ -37,7 +37,13 @@ func (s *screen) write(t *testing.T, text string) {
 			text = text[len(m[0]):]
 			switch m[2] {
 			case "J":
-				s.lines = append(s.lines[:s.at], string([]rune(s.line())[:s.col]))
+				line := []rune(s.line())
+				s.lines = append(s.lines[:s.at], string(line[:min(s.col, len(line))]))
+			case "K":
+				line := []rune(s.line())
+				s.lines[s.at] = string(line[:min(s.col, len(line))])
+			case "C":
+				s.col++
 			case "A":
 				n, err := strconv.Atoi(m[1])
 				if err != nil || n > s.at {

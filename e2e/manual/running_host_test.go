@@ -78,7 +78,7 @@ func TestRunningPageAndHelpWorkOnALiveHost(t *testing.T) {
 			}
 		}
 	}
-	if ran != 4 {
+	if ran != 5 {
 		t.Errorf("%d examples for a live host", ran)
 	}
 }

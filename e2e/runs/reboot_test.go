@@ -157,7 +157,7 @@ func TestARebootAfterARunThatChangedNothingUndoesNothing(t *testing.T) {
 		t.Errorf("the plan is not shown once:\n%s", out)
 	}
 	m.ComeBack()
-	harness.Says(t, rebootEnds(m, "failed").Failures[0], "web, web: check command: ")
+	harness.Says(t, rebootEnds(m, "failed").Failures[0], "scroll web: check command: ")
 	harness.Says(t, m.Golem(0, "history").Stdout, "golem rolled nothing back: the run had changed nothing.")
 	m.Holds("/etc/a", "1")
 }
