@@ -102,8 +102,8 @@ func examplesOf(t *testing.T, commit string) string {
 	machine.NeedCommit(t, commit)
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "examples.tar")
-	// Examples link to the modules, which are below commands.
-	harness.NoError(t, harness.Quiet(machine.OfHistory("archive", "--output="+archive, commit, "examples", "commands")))
+	// Examples link to the modules, whose place differs by release.
+	harness.NoError(t, harness.Quiet(machine.OfHistory("archive", "--output="+archive, commit)))
 	harness.NoError(t, harness.Quiet(exec.Command("tar", "-C", dir, "-xf", archive)))
 	return filepath.Join(dir, "examples")
 }
