@@ -48,17 +48,36 @@ func (r *restorer) regenerate(client apt.Client) error {
 
 // kernelHooks returns the commands by which the boot loader's menu loses the kernels that went, and gets those that came back.
 func (r *restorer) kernelHooks() (all [][]string) {
-	for _, p := range r.undo.Paths {
-		release, dir, action := kernelRelease(string(p.Path)), "/etc/kernel/postrm.d", "remove"
-		if p.Before.Type == host.Absent {
+	for _, at := range r.movedKernels() {
+		dir, action := "/etc/kernel/postrm.d", "remove"
+		if isFile(r.w.Host, at) {
 			dir, action = "/etc/kernel/postinst.d", "configure"
 		}
-		comesOrGoes := (p.Before.Type == host.Absent) != (p.After.Type == host.Absent)
-		if _, err := lstat(r.w.Host, dir); err == nil && release != "" && comesOrGoes {
-			all = append(all, []string{"env", "DEB_MAINT_PARAMS=" + action, "run-parts", "--exit-on-error", "--arg=" + release, "--arg=" + string(p.Path), dir})
+		if _, err := lstat(r.w.Host, dir); err == nil {
+			all = append(all, []string{"env", "DEB_MAINT_PARAMS=" + action, "run-parts", "--exit-on-error", "--arg=" + kernelRelease(at), "--arg=" + at, dir})
 		}
 	}
 	return all
+}
+
+// movedKernels lists the kernels that this undo has removed or brought back, and those of an undo that was killed before its hooks.
+func (r *restorer) movedKernels() []string {
+	all := map[string]bool{}
+	add := func(at string, from, to host.Node) {
+		was, is := from.Type != host.Absent, to.Type != host.Absent
+		if kernelRelease(at) != "" && was != is && isFile(r.w.Host, at) == is {
+			all[at] = true
+		}
+	}
+	for _, p := range r.undo.Paths {
+		add(string(p.Path), p.Before, p.After)
+	}
+	if !r.isWhole {
+		for _, c := range r.log.Changes {
+			add(c.Path, c.After, c.Before)
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
 }
 
 // triggers lists the triggers that dpkg would activate if it installed the old versions.
