@@ -165,6 +165,9 @@ func (r *recorder) originals(p process, targets []target, writers *writers) erro
 		if err := r.original(t.path, author()); err != nil {
 			return err
 		}
+		if err := r.secureName(t.path, author()); err != nil {
+			return err
+		}
 		writers.add(t.path, p, seen)
 	}
 	return r.log.sync()

@@ -8,7 +8,9 @@
 //
 // What always holds:
 //
-//   - An original is on the disk before the call continues. A path that did not exist costs no sync of its own.
+//   - An original is on the disk before the call continues. The name of a new path follows within a tenth of a second, unless
+//     the options ask for all names (staged.go).
+//   - A result is on the disk before the log has it (durable.go).
 //   - Without a listener, every watched call fails. So the listener is a process of its own that outlives golem, and ends
 //     with the last watched process. If it dies, golem starts another one, which answers the call that was waiting.
 //   - When the command has ended, the listener records the results and unlocks the log. After that it records nothing.

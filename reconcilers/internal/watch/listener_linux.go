@@ -19,7 +19,7 @@ const (
 	notifyFd  = 3 + iota // the filter's
 	commandFd            // readable once the command has ended
 	sharedFd             // a file in memory: the call that is being answered, then the order
-	reportFd             // takes one byte when the log is complete
+	reportFd             // takes one byte when the log is complete, and the error of a disk with it
 )
 
 // sharedSize is the room for a call at the beginning of the shared file.
@@ -68,16 +68,28 @@ func runListener() int {
 	if l.serve(commandFd) != nil {
 		return 1
 	}
-	report := reportUnlogged
-	if r := l.recorder; r != nil && errors.Join(r.end(), r.log.Close()) == nil && !r.unlogged {
-		report = reportLogged
-	}
+	report := l.end()
 	l.recorder, l.refusal = nil, 0
-	_, _ = unix.Write(reportFd, []byte{report}) // golem may be dead
+	_, _ = unix.Write(reportFd, report) // golem may be dead
 	if l.serve(-1) != nil {
 		return 1
 	}
 	return 0
+}
+
+// end completes the log, and returns the report. The kernel tells only the first sync that a disk has failed, so golem must hear of it.
+func (l *listener) end() []byte {
+	r, report := l.recorder, []byte{reportUnlogged}
+	if r == nil {
+		return report
+	}
+	if err := r.syncResults(); err != nil {
+		report = append(report, err.Error()...)
+	}
+	if errors.Join(r.end(), r.log.Close()) == nil && !r.unlogged {
+		report[0] = reportLogged
+	}
+	return report
 }
 
 // serve answers calls until a descriptor is readable, or no watched process is left.
@@ -87,10 +99,15 @@ func (l *listener) serve(until int32) error {
 		timeout := -1
 		if l.recorder != nil && len(l.writers.files) > 0 {
 			timeout = int(checkEvery.Milliseconds())
+		} else if l.recorder != nil {
+			timeout = int(syncEvery.Milliseconds())
 		}
 		_, err := unix.Poll(fds, timeout)
 		if l.recorder != nil {
 			l.writers.check()
+			if err := l.recorder.tick(); err != nil {
+				l.recorder.gap(err.Error())
+			}
 		}
 		switch {
 		case errors.Is(err, unix.EINTR):

@@ -38,6 +38,8 @@ type entry struct {
 	Sum       string `json:"sum,omitempty"`
 	// Time is when a command began, in nanoseconds.
 	Time int64 `json:"time,omitempty"`
+	// Staged is the Options' list of that command.
+	Staged []string `json:"staged,omitempty"`
 	// End marks the end of a command: all its results precede it.
 	End bool `json:"end,omitempty"`
 
@@ -300,7 +302,7 @@ func (l *logFile) add(e entry, content io.Reader) error {
 
 // sync writes the originals to the disk. The names of new paths follow a few times a second, so that a power cut loses few.
 func (l *logFile) sync() error {
-	if !l.dirty && (l.size == l.syncedSize || time.Since(l.synced) < 100*time.Millisecond) {
+	if !l.dirty && (l.size == l.syncedSize || time.Since(l.synced) < syncEvery) {
 		return nil
 	}
 	if err := l.Sync(); err != nil {

@@ -30,7 +30,7 @@ func readOrder(r io.Reader) (o order, err error) {
 // texts returns the places of an order's texts. The order gets copies of its lists, so that no other order changes with it.
 func (o *order) texts() []*string {
 	all := []*string{&o.Root, &o.Log, &o.Author}
-	for _, list := range []*[]string{&o.Skip, &o.Except, &o.SkipFiles, &o.SkipSuffixes, &o.Unmerged} {
+	for _, list := range []*[]string{&o.Skip, &o.Except, &o.SkipFiles, &o.SkipSuffixes, &o.Staged, &o.Unmerged} {
 		*list = slices.Clone(*list)
 		for i := range *list {
 			all = append(all, &(*list)[i])

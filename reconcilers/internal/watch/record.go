@@ -10,7 +10,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -26,6 +25,9 @@ type recorder struct {
 	log *logFile
 	// authors has the last author of each path that the command changed.
 	authors map[string]string
+	// start is the command's first entry. known has the paths that are in the log on the disk, and their directories.
+	start entry
+	known map[string]bool
 	// skip and skipFiles are the Options' lists as sets.
 	skip, skipFiles map[string]bool
 	gaps            map[string]bool
@@ -43,16 +45,20 @@ func openRecorder(o order) (*recorder, error) {
 	}
 	r := &recorder{
 		order: o, log: log, authors: map[string]string{}, skip: setOf(o.Skip), skipFiles: setOf(o.SkipFiles),
-		gaps: map[string]bool{}, linked: map[uint64][]string{},
+		gaps: map[string]bool{}, linked: map[uint64][]string{}, known: map[string]bool{},
 	}
 	for _, e := range entries {
 		switch {
 		case e.End:
 			clear(r.authors)
+			clear(r.known)
+		case e.Time != 0:
+			r.start = e
 		case e.Result:
 			delete(r.authors, string(e.Path))
 		case e.Node != nil:
 			r.authors[string(e.Path)] = e.Author
+			r.know(string(e.Path))
 		}
 	}
 	return r, nil
@@ -190,9 +196,11 @@ func (r *recorder) end() error {
 }
 
 // endAbandoned ends a command whose listener did not, as after a power cut. A file that changed well after the listener's
-// last entry holds somebody else's work, which cannot be told from the command's. It is a gap.
+// last sign of life holds somebody else's work, which cannot be told from the command's. It is a gap.
 func (r *recorder) endAbandoned() error {
-	const slack = 5 * time.Second
+	if err := r.findStaged(); err != nil {
+		return err
+	}
 	if len(r.authors) == 0 {
 		return nil
 	}
@@ -201,6 +209,9 @@ func (r *recorder) endAbandoned() error {
 			delete(r.authors, p)
 			r.gap(fmt.Sprintf("%s changed after the command was interrupted", host.Quoted(p)))
 		}
+	}
+	if err := r.syncResults(); err != nil {
+		return err
 	}
 	return r.end()
 }

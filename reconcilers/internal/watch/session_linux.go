@@ -16,6 +16,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/port"
 )
 
 // markVariable is in the environment of a watched command. It identifies the processes that the command leaves running.
@@ -161,12 +163,17 @@ func (s *session) supervise(socket, notify *os.File) error {
 		if n == 0 {
 			_, _ = socket.Write([]byte{0}) // if the starter was killed, the listener sees the command's end
 		}
-		var said [1]byte
-		_, err = io.ReadFull(report, said[:])
-		if report.Close(); err == nil {
-			s.unlogged = said[0] != reportLogged
-			return nil
+		var said [4096]byte // a pipe takes that much in one piece
+		size, err := report.Read(said[:])
+		report.Close()
+		if err != nil {
+			continue
 		}
+		s.unlogged = said[0] != reportLogged
+		if size > 1 {
+			return port.WithHint(string(said[1:size]), "check that disk for errors (dmesg) and free space (df), then run golem again")
+		}
+		return nil
 	}
 	return errors.New("the listener keeps dying")
 }

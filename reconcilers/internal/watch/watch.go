@@ -38,9 +38,12 @@ type Options struct {
 	Strict bool
 	// Reserve is the room that originals leave free on the log's disk, beside the room for the results; 0 for none.
 	Reserve int64
-	// Ahead lists paths that the command is known to change. They are recorded before it starts, with one sync and whatever their
-	// size. If that fails, it does not start.
+	// Ahead lists paths that the command is known to change. They are recorded before it starts, in their order, with one sync and
+	// whatever their size. If that fails, it does not start.
 	Ahead []string `json:"-"`
+	// Staged lists the extensions under which the command prepares files beside their places. With it, a power cut loses no name
+	// of a new path, and each one that is not staged costs a sync.
+	Staged []string
 	// Unmerged lists directories whose texts no undo merges, so that the log needs no bytes of their results.
 	Unmerged []string
 }
@@ -176,7 +179,7 @@ func (s *session) endEarlier() error {
 		return err
 	}
 	r.log.dirty = true
-	return errors.Join(r.endAbandoned(), r.log.add(entry{Time: Now()}, nil), r.log.sync(), r.log.Close())
+	return errors.Join(r.endAbandoned(), r.log.add(entry{Time: Now(), Staged: s.order.Staged}, nil), r.log.sync(), r.log.Close())
 }
 
 // recordAhead records the originals of Options.Ahead, as the first changes of the command that is about to start.

@@ -52,7 +52,7 @@ func (w *writers) check() {
 		if unix.Lstat(w.recorder.outside(at), &st) == nil && st.Nlink > 1 {
 			continue // the command may write to it under another name, so its result waits for the end
 		}
-		if w.recorder.write(entry{Path: host.Bytes(at), Result: true}) == nil { // else the end tries again
+		if w.recorder.syncResult(at) == nil && w.recorder.write(entry{Path: host.Bytes(at), Result: true}) == nil { // else the end tries again
 			delete(w.recorder.authors, at)
 		}
 	}

@@ -1,0 +1,81 @@
+package watch
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+// playListener begins a command whose calls the test announces itself. cut drops what is not on the disk, as a power cut does.
+func (b *box) playListener(o Options) (r *recorder, cut func()) {
+	s := &session{order: newOrder(b.h, b.log, o)}
+	b.check(s.endEarlier())
+	r, err := openRecorder(s.order)
+	b.check(err)
+	b.check(r.log.sync())
+	return r, func() {
+		b.check(r.log.Truncate(r.log.syncedSize))
+		b.check(r.log.Close())
+	}
+}
+
+// call records the paths of a script and runs it, with no time passing for the log. It reports whether that cost a sync.
+func (b *box) call(r *recorder, text string, paths ...string) (synced bool) {
+	var targets []target
+	for _, p := range paths {
+		targets = append(targets, target{path: p})
+	}
+	before := r.log.syncedSize
+	r.log.synced = time.Now().Add(time.Hour)
+	b.check(r.originals(process(os.Getpid()), targets, &writers{recorder: r, files: map[string][]process{}}))
+	b.sh(text)
+	return r.log.syncedSize != before
+}
+
+func TestACutLosesNoNameOfAStagedCommand(t *testing.T) {
+	steps := []struct {
+		script, paths string
+		syncs         bool
+		changes       string
+	}{
+		{"echo 1 >d/a.new", "/d/a.new", true, "/d/a.new - 1"},
+		{"echo 2 >d/b.new", "/d/b.new", false, "/d/a.new - 1,/d/b.new - 2"},
+		{"mv d/a.new d/a", "/d/a.new /d/a", true, "/d/a - 1,/d/b.new - 2"},
+		{"mv d/b.new d/b", "/d/b.new /d/b", false, "/d/a - 1,/d/b - 2"},
+		{"mkdir d/e", "/d/e", true, "/d/a - 1,/d/b - 2,/d/e - directory"},
+		{"echo 3 >d/e/c.new", "/d/e/c.new", false, "/d/a - 1,/d/b - 2,/d/e - directory,/d/e/c.new - 3"},
+	}
+	for last := range steps {
+		t.Run(fmt.Sprint(last), func(t *testing.T) {
+			b := newBox(t, "mkdir d; echo 0 >d/older.new; sleep 0.05")
+			r, cut := b.playListener(Options{Staged: []string{".new"}})
+			for _, s := range steps[:last+1] {
+				if synced := b.call(r, s.script, strings.Fields(s.paths)...); synced != s.syncs {
+					t.Errorf("%s: synced is %t", s.script, synced)
+				}
+			}
+			b.sh("echo 0 >d/others")
+			cut()
+			b.wants(strings.Split(steps[last].changes, ",")...)
+		})
+	}
+}
+
+func TestANewNameReachesTheDiskWithoutAnotherCall(t *testing.T) {
+	b := newBox(t, "")
+	r, cut := b.playListener(Options{})
+	b.call(r, "echo 1 >f", "/f")
+	r.log.synced = time.Now().Add(-syncEvery)
+	b.check(r.tick())
+	cut()
+	b.wants("/f - 1")
+}
+
+// The time of the log tells a recovery until when the command wrote to the files that it had open.
+func TestTheLogOfAQuietCommandKeepsUpWithTheClock(t *testing.T) {
+	b := newBox(t, "echo old >f")
+	b.watch(fmt.Sprintf(`exec 3>f; touch -h -d yesterday %[1]q; until [ %[1]q -nt f ]; do sleep 0.1; done`, b.log), Options{})
+	b.wants("/f old")
+}
