@@ -38,7 +38,9 @@ func settles(m *machine.Machine, when string, prints ...[]string) (which int) {
 	m.T.Helper()
 	said := m.Golem(0, "recover").Stdout
 	m.Sh(`[ -z "$(dpkg --audit)" ] && apt-get -q check`)
-	m.Golem(0, "state", "check")
+	if m.Exists("/var/lib/golem/planroom.db") { // the first run of a host may die before it has a journal
+		m.Golem(0, "state", "check")
+	}
 	now := withoutKeys(m.Print())
 	var diffs []string
 	for _, want := range prints {
@@ -104,6 +106,34 @@ func TestAKilledUpgradeOrWayBackSettles(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestAKillWhileOriginalsAreSavedTakesNoFile kills golem when the log has some of the packages' files, and apt has not begun.
+func TestAKillWhileOriginalsAreSavedTakesNoFile(t *testing.T) {
+	t.Parallel()
+	m := crashHost(t)
+	before := m.Print()
+	killed := false
+	m.TraceUntil([]string{"upgrade", "--auto-approve", "--quiet"}, func(call uint64) bool {
+		killed = call == unix.SYS_PWRITE64 && m.Sh(`grep -ls '"/var/lib/dpkg/info/alder.list"' /var/lib/golem/*.watched.* || true`) != ""
+		return killed
+	})
+	if !killed {
+		t.Fatal("golem saved no originals")
+	}
+	settles(m, "after the kill", before)
+}
+
+func TestAKilledUndoStillTakesAKernelOutOfTheMenu(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	outdated(m, "linux-image-any")
+	m.Repo(with(release("linux-image-any", "2"), func(p *machine.Package) { p.Files["/boot/vmlinuz-9.9"], p.Postinst = "kernel", "exit 1\n" }))
+	m.Write("/etc/kernel/postrm.d/zz-menu", "#!/bin/sh\nif mkdir /run/once; then pkill -KILL -x golem; else echo \"$DEB_MAINT_PARAMS $1\" >>/run/menu; fi\n")
+	m.Sh("chmod 755 /etc/kernel/postrm.d/zz-menu; golem upgrade --auto-approve >/dev/null 2>&1 || [ $? = 137 ]")
+	m.Golem(0, "recover")
+	m.Has("linux-image-any=1")
+	m.Holds("/run/menu", "remove 9.9\n")
 }
 
 // TestAnUpgradeThatDiesWithDpkgSettles ends golem, apt, dpkg and the listener at once, in each script.

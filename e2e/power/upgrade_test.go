@@ -63,8 +63,57 @@ func (m diskMachine) cutsInScripts() (cuts []powerCut) {
 	return cuts
 }
 
-// TestACutInAnUpgradeOrItsWayBackSettles boots from states that the disks have during both. After a recovery dpkg has no work left,
-// and the host is as before or wholly upgraded. Then it can go back.
+// cutsInDpkg upgrades a host, and returns a cut for some of the states that the disks have between the calls of dpkg.
+func (m diskMachine) cutsInDpkg(takes func(n int) bool) (cuts []powerCut) {
+	m.T.Helper()
+	m.Write("/run/pauses-dpkg", "")
+	run := m.Start(append([]string{"golem"}, upgrade...)...)
+	n, seen := 0, ""
+	for _, action := range []string{"unpack", "configure"} {
+		m.Until("dpkg is about to "+action, func() bool { return m.Exists("/run/" + action) })
+		m.TraceProcess("dpkg", func() { m.Must("rm", "/run/"+action) }, func(uint64) {
+			m.Check(m.disks[0].root.Sync()) // as on a busy host: names reach the disk without their bytes
+			now := sectorsWritten(m.disks)
+			if now == seen {
+				return
+			}
+			seen, n = now, n+1
+			if takes(n) {
+				cuts = append(cuts, powerCut{fmt.Sprint(action, " ", n), cutImages(m.T, m.disks)})
+			}
+		})
+	}
+	if err := run.Wait(); err != nil || len(cuts) == 0 {
+		m.T.Fatalf("%d cuts: %v\n%s%s", len(cuts), err, run.Stdout, run.Stderr)
+	}
+	return cuts
+}
+
+// settleUpgrade boots from each cut. After a recovery dpkg has no work left, and the host is as found or wholly upgraded. Then it can
+// go back.
+func settleUpgrade(t *testing.T, tree string, found, upgraded []string, cuts []powerCut) {
+	for _, cut := range cuts {
+		t.Run(cut.name, func(t *testing.T) {
+			m := bootOnDisks(t, tree, cut.images...)
+			said := m.Golem(0, "recover").Stdout
+			if m.Exists("/var/lib/golem/planroom.db") { // the first run of a host may be cut before it has a journal
+				m.Golem(0, "state", "check")
+			}
+			m.Sh(`[ -z "$(dpkg --audit)" ]`)
+			if m.Installed("lib") != "" {
+				if diff := harness.Difference(machine.WithoutTimes(upgraded), machine.WithoutTimes(m.packagesAndFiles())); diff != "" {
+					t.Errorf("the host is not wholly upgraded:\n%s", diff)
+				}
+				m.Golem(0, wayBack...)
+			}
+			if diff := harness.Difference(found, m.packagesAndFiles()); diff != "" {
+				t.Errorf("the host is not as it was:\n%s\n%s", diff, said)
+			}
+		})
+	}
+}
+
+// TestACutInAnUpgradeOrItsWayBackSettles cuts in each script, and between golem's own calls of both ways.
 func TestACutInAnUpgradeOrItsWayBackSettles(t *testing.T) {
 	t.Parallel()
 	tree := outdatedTree(t)
@@ -72,27 +121,29 @@ func TestACutInAnUpgradeOrItsWayBackSettles(t *testing.T) {
 	found := m.packagesAndFiles()
 	m.syncDisks()
 	cuts := m.cutsInScripts()
-	upgraded := machine.WithoutTimes(m.packagesAndFiles())
-	cuts = append(cuts, m.cutsDuring(wayBack)...)
+	upgraded := m.packagesAndFiles()
+	own := m.cutsDuring(wayBack)
 	m.Sh("rm /var/lib/golem/*") // or the upgrade is not repeated
 	m.syncDisks()
-	cuts = append(cuts, m.cutsDuring(upgrade)...)
+	own = append(own, m.cutsDuring(upgrade)...)
 	m.Cut()
-	for _, i := range steady.Some(t, len(cuts), 2) {
-		t.Run(fmt.Sprint(i, " ", cuts[i].name), func(t *testing.T) {
-			m := bootOnDisks(t, tree, cuts[i].images...)
-			m.Golem(0, "recover")
-			m.Golem(0, "state", "check")
-			m.Sh(`[ -z "$(dpkg --audit)" ]`)
-			if m.Installed("lib") != "" {
-				if diff := harness.Difference(upgraded, machine.WithoutTimes(m.packagesAndFiles())); diff != "" {
-					t.Errorf("the host is not wholly upgraded:\n%s", diff)
-				}
-				m.Golem(0, wayBack...)
-			}
-			if diff := harness.Difference(found, m.packagesAndFiles()); diff != "" {
-				t.Errorf("the host is not as it was:\n%s", diff)
-			}
-		})
+	for _, i := range steady.Some(t, len(own), 2) {
+		cuts = append(cuts, own[i])
 	}
+	settleUpgrade(t, tree, found, upgraded, cuts)
+}
+
+func TestACutAtAnyCallOfDpkgInAnUpgradeSettles(t *testing.T) {
+	steady.Soak.Only(t, "it boots hundreds of hosts")
+	t.Parallel()
+	tree := outdatedTree(t)
+	m := bootOnDisks(t, tree)
+	m.Write("/etc/dpkg/dpkg.cfg.d/pause",
+		"pre-invoke=[ ! -e /run/pauses-dpkg ] || { f=/run/$DPKG_HOOK_ACTION; touch $f; while [ -e $f ]; do sleep 0.05; done; }\n")
+	found := m.packagesAndFiles()
+	m.syncDisks()
+	cuts := m.cutsInDpkg(func(n int) bool { return steady.InShard(t, n) })
+	upgraded := m.packagesAndFiles()
+	m.Cut()
+	settleUpgrade(t, tree, found, upgraded, cuts)
 }

@@ -3,7 +3,10 @@ package machine
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"runtime"
+	"strconv"
+	"strings"
 	"syscall"
 	"unsafe"
 
@@ -52,6 +55,41 @@ func (m *Machine) TraceUntil(args []string, after func(call uint64) (kill bool))
 		if err := unix.PtraceSyscall(thread, int(signal)); !errors.Is(err, unix.ESRCH) { // it ended with its process
 			m.Check(err)
 		}
+	}
+}
+
+// TraceProcess follows the one process of the machine that has a name, and a single thread, to its end. It calls attached once, and
+// holds the process after each system call while it calls after.
+func (m *Machine) TraceProcess(name string, attached func(), after func(call uint64)) {
+	m.T.Helper()
+	runtime.LockOSThread() // a tracer is a thread
+	defer runtime.UnlockOSThread()
+	found, err := exec.Command("pgrep", "--exact", "--ns", strconv.Itoa(m.Leader), "--nslist", "pid", name).Output()
+	m.Check(err)
+	pid, err := strconv.Atoi(strings.TrimSpace(string(found)))
+	m.Check(err)
+	m.Check(unix.PtraceAttach(pid))
+	for last := uint64(0); ; {
+		var status unix.WaitStatus
+		_, err := unix.Wait4(pid, &status, unix.WALL, nil)
+		m.Check(err)
+		signal := status.StopSignal()
+		switch {
+		case !status.Stopped():
+			return
+		case signal == unix.SIGSTOP:
+			m.Check(unix.PtraceSetOptions(pid, unix.PTRACE_O_TRACESYSGOOD|unix.PTRACE_O_EXITKILL))
+			attached()
+			signal = 0
+		case signal == unix.SIGTRAP|0x80:
+			if call, entering := enteredCall(pid); entering {
+				last = call
+			} else {
+				after(last)
+			}
+			signal = 0
+		}
+		m.Check(unix.PtraceSyscall(pid, int(signal)))
 	}
 }
 

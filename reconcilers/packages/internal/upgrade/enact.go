@@ -70,7 +70,7 @@ func watchOptions(ahead []string) watch.Options {
 		Skip: slices.Concat((pathclass.Temp | pathclass.Scrap | pathclass.NotLive | pathclass.AptOutput | pathclass.SystemRuntime).Paths(),
 			[]string{apt.ListsDir, dpkg.UpdatesDir, "/var/log/lastlog", "/var/log/faillog", "/var/log/wtmp"}),
 		MaxSize: largestOriginal, Reserve: spare / 2,
-		Ahead: ahead, Unmerged: []string{"/usr", "/boot", dpkg.InfoDir},
+		Ahead: ahead, Staged: []string{".dpkg-new", ".dpkg-tmp"}, Unmerged: []string{"/usr", "/boot", dpkg.InfoDir},
 	}
 }
 
@@ -129,7 +129,9 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 	}
 	// A configuration file is recorded only if dpkg or a script changes it: a person may edit it meanwhile.
 	conffiles := k.conffiles(w.Host, db)
-	ahead := slices.DeleteFunc(slices.Concat([]string{dpkg.StatusFile}, infos, files), func(at string) bool { return conffiles[at] })
+	ahead := slices.DeleteFunc(slices.Concat(infos, files), func(at string) bool { return conffiles[at] })
+	// The status comes last. An undo takes a shipped file that the log lacks for a new one, but does nothing without the status.
+	ahead = append(ahead, dpkg.StatusFile)
 	err = apt.New(ctx, w, func(c host.Command) (host.Output, error) {
 		if err := k.checkUnmoved(ctx, w); err != nil { // golem may have waited for another apt
 			return host.Output{}, err
