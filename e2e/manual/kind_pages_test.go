@@ -11,7 +11,7 @@ import (
 
 // The examples of a kind's page: files as they are before and after, and a scroll between.
 var (
-	pageFile   = regexp.MustCompile("(?ms)^<!-- (before|after) (/\\S+) -->\n+```\n(.*?)^```$")
+	pageFile   = regexp.MustCompile("(?ms)^(Before|Afterwards), `(/\\S+)` has:\n+```\n(.*?)^```$")
 	pageScroll = regexp.MustCompile("(?ms)^## Examples?\n.*?^```hcl\n(.*?)^```$")
 )
 
@@ -36,7 +36,7 @@ func TestTheExamplesOfThePagesDoWhatTheySay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := harness.NewBox(t)
 			for _, m := range shown {
-				if m[1] == "before" {
+				if m[1] == "Before" {
 					b.Write("tree"+m[2], m[3])
 				}
 			}
@@ -44,7 +44,7 @@ func TestTheExamplesOfThePagesDoWhatTheySay(t *testing.T) {
 			b.Declare(scroll[1])
 			b.Apply()
 			for _, m := range shown {
-				if now := b.Read("tree" + m[2]); m[1] == "after" && now != m[3] {
+				if now := b.Read("tree" + m[2]); m[1] == "Afterwards" && now != m[3] {
 					t.Errorf("%s is\n%s\nand the page shows\n%s", m[2], now, m[3])
 				}
 			}

@@ -4,11 +4,7 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/scrolls/pattern"
 )
-
-// fileMark is a comment that says which file the text beneath it shows.
-var fileMark = pattern.Of(`^<!-- (before|after) (\S+) -->$`)
 
 // LayOutPage lays out a kind's page for a terminal: paragraphs and lists are wrapped between words, and each row of a
 // table is an entry of its own.
@@ -21,7 +17,6 @@ func LayOutPage(page string, width int) string {
 	}
 	fenced := false
 	for _, line := range strings.Split(strings.TrimRight(page, "\n"), "\n") {
-		mark := fileMark().FindStringSubmatch(line)
 		switch {
 		case strings.HasPrefix(line, "```"):
 			flush()
@@ -30,9 +25,6 @@ func LayOutPage(page string, width int) string {
 		case fenced, line == "", strings.HasPrefix(line, "#"):
 			flush()
 			out = append(out, line)
-		case mark != nil:
-			flush()
-			out = append(out, mark[2]+", "+mark[1]+":")
 		case strings.HasPrefix(line, "| "):
 			flush()
 			out = append(out, row(line, width)...)
