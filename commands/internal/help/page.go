@@ -15,8 +15,9 @@ func LayOutPage(page string, width int) string {
 			out, block = append(out, laidOut(strings.Join(block, " "), width)), nil
 		}
 	}
-	fenced := false
-	for _, line := range strings.Split(strings.TrimRight(page, "\n"), "\n") {
+	fenced, hasDefaults := false, false
+	lines := strings.Split(strings.TrimRight(page, "\n"), "\n")
+	for i, line := range lines {
 		switch {
 		case strings.HasPrefix(line, "```"):
 			flush()
@@ -27,8 +28,9 @@ func LayOutPage(page string, width int) string {
 			out = append(out, line)
 		case strings.HasPrefix(line, "| "):
 			flush()
-			out = append(out, row(line, width)...)
+			out = append(out, row(line, width, hasDefaults)...)
 		case strings.HasPrefix(line, "|-"):
+			hasDefaults = i > 0 && strings.Contains(lines[i-1], "| default |")
 		case strings.HasPrefix(line, "- "):
 			flush()
 			block = []string{line}
@@ -55,7 +57,7 @@ func hanging(text string, width, column int) string {
 
 // row lays out a row of a table, like an argument: its name with the short cells, and beneath them the last one, which
 // says what it is. The table's head names nothing in code, and has no last cell: it is left out.
-func row(line string, width int) []string {
+func row(line string, width int, hasDefaults bool) []string {
 	cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "| "), "|"), " | ")
 	last := strings.TrimSpace(cells[len(cells)-1])
 	if last == "" && !strings.HasPrefix(cells[0], "`") {
@@ -68,7 +70,7 @@ func row(line string, width int) []string {
 			head = cell + ":"
 		case i == 1:
 			head += " " + cell
-		case strings.HasPrefix(cell, "`"):
+		case hasDefaults && strings.HasPrefix(cell, "`"):
 			head += "; by default " + cell
 		case cell != "":
 			head += "; " + cell
