@@ -78,8 +78,8 @@ func (a *app) manualCommand() *cli.Command {
 
 func (a *app) explainCommand() *cli.Command {
 	return &cli.Command{
-		Name: "explain", Usage: "explain a kind, a function, a keyword or a topic", ArgsUsage: "[WORD]",
-		Description: "Without a WORD it lists the kinds.",
+		Name: "explain", Usage: "explain a kind, a function, a keyword, a module or a topic", ArgsUsage: "[WORD]",
+		Description: "Without a WORD it lists the kinds, and the other words that it knows.",
 		Action:      a.explain,
 	}
 }

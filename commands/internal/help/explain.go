@@ -81,8 +81,17 @@ func ListKinds(out *plan.Printer, columns int) error {
 			return err
 		}
 	}
+	all, err := modules.All()
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, m := range all {
+		names = append(names, m.Name)
+	}
 	text := "golem explain KIND explains one of these. It also knows functions, like upper, and the words of the language: " +
-		strings.Join(slices.Sorted(maps.Keys(LanguageWords())), ", ") + ". Its topics are " + strings.Join(Topics(), ", ") + "."
+		strings.Join(slices.Sorted(maps.Keys(LanguageWords())), ", ") + ". Its topics are " + strings.Join(Topics(), ", ") +
+		". The modules of golem add are " + strings.Join(names, ", ") + "."
 	return out.Printf("\n%s\n", strings.Join(plan.Wrap(text, columns), "\n"))
 }
 
