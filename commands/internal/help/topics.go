@@ -7,7 +7,7 @@ import (
 
 // A topic is a page of the manual, or one section of it.
 type topic struct {
-	page      string // its name in docs without ".md", which is also the word that prints the whole page
+	page      string // its name in docs without ".md"; of a section, it is also the word that prints the whole page
 	title     string
 	isSection bool // title is a heading within the page
 }
@@ -20,11 +20,13 @@ func topics() map[string]topic {
 	rollouts := topic{page: "ansible", title: "serial, run_once and delegate_to", isSection: true}
 	sudo := topic{page: "ansible", title: "sudo and become", isSection: true}
 	templates := topic{page: "ansible", title: "Templates and handlers", isSection: true}
+	undo := topic{page: "undo", title: "Undo"}
 	return map[string]topic{
 		"ansible":         {page: "ansible", title: "Coming from Ansible"},
 		"become":          sudo,
 		"copy":            {page: "ansible", title: "Copy a directory", isSection: true},
 		"delegate_to":     rollouts,
+		"drain":           {page: "fleet", title: "Order and draining", isSection: true},
 		"hosts":           {page: "fleet", title: "What a scroll sees", isSection: true},
 		"run_once":        rollouts,
 		"serial":          rollouts,
@@ -32,10 +34,13 @@ func topics() map[string]topic {
 		"fleet":           {page: "fleet", title: "Many hosts"},
 		"handler":         templates,
 		"inventory":       {page: "fleet", title: "Naming hosts", isSection: true},
+		"notify":          templates,
 		"patching":        patching,
 		"reboot":          rebooting,
 		"rebooting":       rebooting,
+		"rollback":        undo,
 		"running":         {page: "running", title: "Running golem"},
+		"scan":            {page: "adopt", title: "The server that you already have"},
 		"secret":          secrets,
 		"secrets":         secrets,
 		"sudo":            sudo,
@@ -43,7 +48,7 @@ func topics() map[string]topic {
 		"template":        templates,
 		"timer":           {page: "running", title: "The timer", isSection: true},
 		"troubleshooting": {page: "troubleshooting", title: "When a run went wrong"},
-		"undo":            {page: "undo", title: "Undo"},
+		"undo":            undo,
 		"upgrade":         patching,
 		"vault":           secrets,
 	}
