@@ -48,8 +48,9 @@ func (s *session) confirming() (*apply.Confirm, error) {
 func (a *app) confirmCommand() *cli.Command {
 	return &cli.Command{
 		Name: "confirm", Usage: "keep the changes of a run with --confirm-within",
-		Description: "Without it, golem rolls the run back when the time is over, or at the next boot.\nExits 1 if no run is waiting for confirmation.",
-		Flags:       []cli.Flag{jsonFlag()}, Action: withoutArgs(a.act((*session).confirm)),
+		Description: "Without it, golem rolls the run back when the time is over, or at the next boot.\n" +
+			"Run it from a new login: only that shows that you can still get in.\nExits 1 if no run is waiting for confirmation.",
+		Flags: []cli.Flag{jsonFlag()}, Action: withoutArgs(a.act((*session).confirm)),
 	}
 }
 

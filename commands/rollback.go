@@ -18,8 +18,8 @@ func (a *app) rollbackCommand() *cli.Command {
 	return &cli.Command{
 		Name: "rollback", Usage: "roll back to an earlier revision", ArgsUsage: "[PATH]",
 		Description: "Shows the plan and asks for approval first. Without --to it goes to the revision\nbefore the current one, " +
-			"ignoring rollbacks and what they undid. The scroll is\nthat of PATH, of --name, of the current directory, or the " +
-			"only one. Its files do\nnot change: the next apply of them brings the newer version back.\nExit codes are those " +
+			"ignoring rollbacks and what they undid. The scroll is\nthat of PATH, of --name, the only one, or that of the " +
+			"current directory. Its files do\nnot change: the next apply of them brings the newer version back.\nExit codes are those " +
 			"of apply.",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "roll back to `REV`, as golem history has it: 4, or web@4"},
