@@ -55,7 +55,7 @@ func parseAssignments(text []byte, d dialect, loose bool) (*sheet, error) {
 		case r.keyStart == content:
 		case text[r.keyStart] == '#' || text[r.keyStart] == ';':
 			r.kind = commentRow
-		case name == r.keyStart, sign < content && text[sign] != '=', sign == content && shellWords[string(text[r.keyStart:name])]:
+		case name == r.keyStart, sign < content && text[sign] != '=', sign == content && shellWords()[string(text[r.keyStart:name])]:
 			if !loose {
 				return nil, errScript
 			}

@@ -3,6 +3,7 @@ package entry
 import (
 	"bytes"
 	"strings"
+	"sync"
 )
 
 // desktopSections are sections of desktop entries, icon themes and D-Bus services.
@@ -18,12 +19,15 @@ var unitSections = words(`Unit Install`)
 // mysqlSections are those that the programs of MySQL and MariaDB read first.
 var mysqlSections = words(`mysqld mysql client mysqldump mariadb mariadbd client-server mysqld_safe galera`)
 
-func words(list string) map[string]bool {
-	set := map[string]bool{}
-	for _, w := range strings.Fields(list) {
-		set[strings.ReplaceAll(w, "-", " ")], set[w] = true, true
-	}
-	return set
+// words returns a set that is made at its first use.
+func words(list string) func() map[string]bool {
+	return sync.OnceValue(func() map[string]bool {
+		set := map[string]bool{}
+		for _, w := range strings.Fields(list) {
+			set[strings.ReplaceAll(w, "-", " ")], set[w] = true, true
+		}
+		return set
+	})
 }
 
 // dialectOf tells a section's dialect by its name. A git section is one only if what
@@ -33,15 +37,15 @@ func dialectOf(name string, indented bool) dialect {
 	switch {
 	case sub && strings.HasPrefix(rest, `"`) && strings.HasSuffix(rest, `"`):
 		return gitINI
-	case gitSections[name] && indented:
+	case gitSections()[name] && indented:
 		return gitINI
-	case unitSections[name]:
+	case unitSections()[name]:
 		return systemdINI
-	case desktopSections[name], first == "Desktop" && strings.HasPrefix(rest, "Action "):
+	case desktopSections()[name], first == "Desktop" && strings.HasPrefix(rest, "Action "):
 		return desktopINI
 	case name == "PHP":
 		return phpINI
-	case mysqlSections[name]:
+	case mysqlSections()[name]:
 		return mysqlINI
 	}
 	return plainINI

@@ -45,7 +45,7 @@ func aimKeyword(w Wish) (target, error) {
 	if opensBlock(t.key) {
 		return t, refuse("%s opens a block and has no value of its own; name the block and a key in it", quote(t.key))
 	}
-	t.last = w.Dialect == redisConf.grammar().Name && !redisAdding[strings.ToLower(t.key)]
+	t.last = w.Dialect == redisConf.grammar().Name && !redisAdding()[strings.ToLower(t.key)]
 	return t, nil
 }
 
@@ -128,7 +128,7 @@ func readKeywordLine(text []byte, r *row, content int) {
 		r.val = skipBlank(text, r.val+1, content)
 	}
 	_, n, whole := splitWords(text[r.val:content])
-	if commands[strings.ToLower(r.key)] {
+	if commands()[strings.ToLower(r.key)] {
 		n, whole = content-r.val, true
 	}
 	r.valEnd = trimBlank(text, r.val, r.val+n)
@@ -177,7 +177,7 @@ func splitWords(raw []byte) (words []string, end int, whole bool) {
 // spellKeyword implements lineFormat.spell. A text stands as it is, words, quotes and all; a
 // list is its words.
 func spellKeyword(key string, value any) (string, error) {
-	if text, ok := value.(string); ok && commands[strings.ToLower(key)] {
+	if text, ok := value.(string); ok && commands()[strings.ToLower(key)] {
 		if strings.TrimSpace(text) != text || text == "" || text[0] == '=' {
 			return "", refuse("a command cannot be empty, or begin or end with a blank")
 		}
@@ -224,7 +224,7 @@ func readsKeyword(s *sheet, raw string, value any) bool {
 	if err != nil {
 		return false
 	}
-	if commands[strings.ToLower(s.aim.key)] {
+	if commands()[strings.ToLower(s.aim.key)] {
 		return raw == want
 	}
 	a, _, _ := splitWords([]byte(raw))

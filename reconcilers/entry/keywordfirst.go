@@ -45,7 +45,7 @@ func Overridden(format string, text []byte, w Wish) string {
 		return ""
 	}
 	t, err := keyword.aim(w)
-	if err != nil || t.block == "" && w.Dialect != "" || adding[strings.ToLower(t.key)] {
+	if err != nil || t.block == "" && w.Dialect != "" || adding()[strings.ToLower(t.key)] {
 		return ""
 	}
 	s, err := keyword.read(text, t)
