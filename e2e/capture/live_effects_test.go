@@ -81,7 +81,9 @@ func testARestartOfSystemdsOwnUnitIsUndone(t *testing.T, m *machine.Machine) {
 func testWhatSystemdsHelpersWriteIsUndone(t *testing.T, m *machine.Machine) {
 	m.Sh("useradd bob; echo PRETTY_HOSTNAME=Old >/etc/machine-info; ln -sf ../usr/share/zoneinfo/UTC /etc/localtime")
 	found := m.Paths()
-	tryLive(m, 0, "zone", "timedatectl set-timezone Asia/Tokyo; hostnamectl set-hostname --pretty New; loginctl enable-linger bob")
+	// Since systemd 257, logind refuses a caller from outside the host's control groups, as nsenter makes one.
+	m.Must("systemd-run", "--quiet", "--wait", "--pipe", "--collect", "golem", "try", "--live", "--auto-approve", "--name", "zone", "--", "sh", "-ec",
+		"timedatectl set-timezone Asia/Tokyo; hostnamectl set-hostname --pretty New; loginctl enable-linger bob")
 	tryLive(m, 3, "both", "hostnamectl set-hostname --pretty Newer; echo CHASSIS=vm >>/etc/machine-info; exit 5")
 	m.Holds("/etc/machine-info", "PRETTY_HOSTNAME=New\n")
 	m.Must("test", "-e", "/var/lib/systemd/linger/bob")
