@@ -61,6 +61,21 @@ func TestAFleetIsUpgradedAndRolledBackByRuns(t *testing.T) {
 	have("2", "2")
 }
 
+func TestRollbackAllSparesAServerThatMayHaveConvertedItsData(t *testing.T) {
+	t.Parallel()
+	db1, db2 := machine.Boot(t), machine.Boot(t)
+	c := harness.Call{Env: []string{reachable(t, map[string]*machine.Machine{"db1": db1, "db2": db2})}, Dir: t.TempDir()}
+	withToy(db1, "mariadb-server")
+	db1.Write("/var/lib/mysql/ibdata1", "rows")
+	db1.Repo(toy("mariadb-server", "2", ""))
+	withToy(db2, "app")
+	db2.Repo(toy("app", "2", "exit 1\n"))
+	a := c.Must(t, 3, "--on", "db1,db2", "upgrade", "--auto-approve", "--batch", "1", "--rollback-all")
+	harness.Says(t, a.Stdout+a.Stderr, "if its data allows that: golem --on db1 rollback --upgrade")
+	db1.Holds("/usr/share/mariadb-server", "2")
+	db2.Holds("/usr/share/app", "1")
+}
+
 func TestAnUpgradeWithRebootsLosesNoRequestAndStopsAtABadHost(t *testing.T) {
 	steady.OneShard(t, "it reboots three hosts several times")
 	t.Parallel()
