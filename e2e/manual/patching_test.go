@@ -2,6 +2,7 @@ package manual
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -32,4 +33,20 @@ func TestThePageOnPatchingWorksAsPasted(t *testing.T) {
 		paste(m, line)
 		m.Has("tool=" + version)
 	}
+}
+
+func TestThePagesOnRebootingAndOnANewGolemWorkAsPasted(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.Write("/etc/golem/host/main.hcl", "name = \"host\"\nfile \"/etc/motd\" { content = \"hello\" }\n")
+	m.Write("/run/reboot-required", "")
+	// The terminal dies with the host, so the reboot waits for the end of the paste.
+	m.Unit("pasting.service", "[Service]\nRemainAfterExit=yes\nExecStop=sh -c 'until [ -e /run/pasted ]; do sleep 0.1; done'\n")
+	m.Must("systemctl", "start", "pasting.service")
+	apply, history, _ := strings.Cut(openPage(t, "../../docs/rebooting.md").snippet("reboot"), "\n")
+	harness.Says(t, paste(m, "cd /etc/golem/host\n"+apply), "golem will reboot this host")
+	m.Write("/run/pasted", "")
+	m.ComeBack()
+	m.Until("the history has the checks", func() bool { return strings.Contains(paste(m, history), "passed") })
+	harness.Says(t, paste(m, openPage(t, "../../docs/upgrading.md").snippet("plan")), "No changes.")
 }
