@@ -2,8 +2,7 @@ package machine
 
 import (
 	"fmt"
-	"os/exec"
-	"strconv"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -60,9 +59,12 @@ func Cable(a *Machine, aAddress string, b *Machine, bAddress string) {
 	a.T.Helper()
 	end := "to" + bAddress
 	a.Run("ip", "link", "delete", end) // the kernel takes its time with that of a machine that has ended
-	// Without a's process ids, so that ip finds b's.
-	a.Check(harness.Quiet(exec.Command("nsenter", "-t", strconv.Itoa(a.Leader), "--net", "--mount", "--root", "--wd", "--",
-		"/sbin/ip", "link", "add", end, "type", "veth", "peer", "name", "to"+aAddress, "netns", strconv.Itoa(b.Leader))))
+	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", b.Leader)) // a's ip cannot see b's processes
+	a.Check(err)
+	defer network.Close()
+	add := a.Command("ip", "link", "add", end, "type", "veth", "peer", "name", "to"+aAddress, "netns", "/proc/self/fd/3")
+	add.ExtraFiles = []*os.File{network}
+	a.Check(harness.Quiet(add))
 	const plug = "ip address add %[1]s peer %[2]s dev to%[2]s; ip link set to%[2]s up"
 	a.Sh(fmt.Sprintf(plug, aAddress, bAddress))
 	b.Sh(fmt.Sprintf(plug, bAddress, aAddress))
