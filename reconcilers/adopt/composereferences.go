@@ -19,6 +19,11 @@ var (
 	// dataName is a file or directory that programs write as they run. A scroll that declared it would overwrite their work.
 	dataName = pattern.Of(`(^|/)(data|db|logs?|uploads?|caches?|te?mp|backups?|sessions?|storage|spool|state|run|__pycache__|\.git)$|` +
 		`\.(log(\.\d+)?(\.gz)?|out|pid|lock|sock|db|sqlite3?|rdb|aof|dump|state|pyc)(-wal|-shm|-journal)?$`)
+	// authored is a file that people write, by its name: code, a part of a site, or settings.
+	authored = pattern.Of(`(?i)\.(sh|bash|py|[cm]?js|[jt]sx?|rb|ru|php|p[lm]|lua|awk|go|[ch]|[jw]ar|dll|so|wasm|` +
+		`html?|s?css|map|md|tm?pl|j2|erb|ejs|twig|svg|png|jpe?g|gif|webp|ico|woff2?|ttf|` +
+		`conf|cfg|cnf|ini|toml|ya?ml|properties|htaccess|service|socket|timer)$|[./]env(ironment|\.\w+)?$|` +
+		`(config|settings)[^/]*$|/(requirements\.txt|robots\.txt|(package(-lock)?|composer)\.json|(caddy|docker|gem|make|proc)file)$`)
 	// libraries are directories that a package manager fills.
 	libraries = pattern.Of(`/(\.?venv|node_modules|vendor|site-packages)(/|$)`)
 	stateDir  = pattern.Of(`^/var/lib/[^/]+`)
@@ -281,9 +286,23 @@ func (c *composer) addReached(p string, by *leaf) error {
 	case isData:
 		c.noteWritten(p)
 	default:
-		c.addFor(by, Proposal{"file", p, why})
+		c.addReachedFile(p, n, by)
 	}
 	return nil
+}
+
+// addReachedFile declares a file outside of /etc. One that may be data is only written where it is missing.
+func (c *composer) addReachedFile(p string, n host.Node, by *leaf) {
+	it := c.add(Proposal{"file", p, usedBy(by)})
+	if it == nil {
+		return
+	}
+	it.leaf = by
+	isProgram := n.Mode&0o111 != 0 && (path.Ext(p) == "" || c.isCompiled(p)) // chmod -R makes data executable, too
+	if it.content != nil && !isProgram && !authored().MatchString(p) && !bytes.HasPrefix(it.content.data, []byte("#!")) {
+		it.attrs["overwrite"] = false
+		it.why += "; it may be data: delete overwrite to manage its content"
+	}
 }
 
 func usedBy(l *leaf) string {
