@@ -2,6 +2,7 @@ package host
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -32,5 +33,40 @@ func TestTheScannedScrollKeepsTheDataThatProgramsWriteLater(t *testing.T) {
 	m.Golem(0, "destroy", "--auto-approve", machine.Site)
 	for _, p := range data {
 		m.Holds(p, "later\n")
+	}
+}
+
+func TestTheScanLeavesGolemItselfOut(t *testing.T) {
+	t.Parallel()
+	for _, prefix := range []string{"/usr/local", "/usr"} {
+		t.Run(prefix, func(t *testing.T) {
+			m := scanHost(t)
+			files := map[string]string{
+				prefix + "/lib/systemd/system/golem.service": "[Service]\nType=oneshot\nExecStart=/bin/true\n",
+				prefix + "/lib/systemd/system/golem.timer":   "[Timer]\nOnCalendar=yearly\n[Install]\nWantedBy=timers.target\n",
+			}
+			for name := range strings.FieldsSeq(`lib/golem/golem_linux_arm64 share/doc/golem/examples/main.hcl share/man/man1/golem.1.gz
+				share/man/man1/golem-add.1.gz share/bash-completion/completions/golem share/zsh/site-functions/_golem share/fish/vendor_completions.d/golem.fish`) {
+				files[prefix+"/"+name] = "installed\n"
+			}
+			if prefix == "/usr" {
+				m.Repo(machine.Package{Name: "golem", Files: files})
+				m.Sh("apt-get install -y -qq golem")
+			} else {
+				for p, text := range files {
+					m.Write(p, text)
+				}
+			}
+			m.Write("/etc/systemd/system/golem.timer.d/own.conf", "[Timer]\nAccuracySec=1h\n")
+			m.Write("/usr/local/bin/golem-nightly", "#!/bin/sh\n")
+			m.Sh("systemctl daemon-reload; systemctl enable -q --now golem.timer")
+			_, scroll := scanInto(m)
+			harness.SaysAll(t, scroll, `file "/usr/local/bin/golem-nightly"`, "golem.timer.d/own.conf", "Not proposed: golem.timer")
+			for _, own := range []string{"/usr/local/share", "/usr/local/lib", `apt "golem"`, `service "golem.`} {
+				if strings.Contains(scroll, own) {
+					t.Errorf("the scroll has %s", own)
+				}
+			}
+		})
 	}
 }

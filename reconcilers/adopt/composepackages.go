@@ -81,7 +81,7 @@ func (c *composer) packageOfAccount(name string) string {
 
 // require makes sure that a fresh host has a package when a leaf runs. Leaves may share a package.
 func (c *composer) require(l *leaf, pkg, why string) {
-	if pkg == "" || c.leafOfPackage(pkg).rank == systemRank {
+	if pkg == "" || pkg == golemPackage || c.leafOfPackage(pkg).rank == systemRank {
 		return
 	}
 	name := c.bringer(c.resourceOf(pkg))

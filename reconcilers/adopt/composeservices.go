@@ -85,7 +85,7 @@ func (c *composer) candidateUnits() (map[string]*systemd.Unit, error) {
 		}
 	}
 	names = slices.DeleteFunc(names, func(name string) bool {
-		return strings.Contains(name, "@.") || len(systemd.CheckName("unit", name)) > 0
+		return strings.Contains(name, "@.") || c.isGolemUnit(name) || len(systemd.CheckName("unit", name)) > 0
 	})
 	return systemd.FindAll(c.ctx, c.w, slices.Compact(slices.Sorted(slices.Values(names)))...)
 }

@@ -188,7 +188,7 @@ func (s *scanner) packages() error {
 		p := s.dpkg.Packages[resource]
 		isBase := p.Essential || p.Priority == "required" || p.Priority == "important" // every Debian has it
 		switch {
-		case !p.Installed():
+		case !p.Installed(), p.Name == golemPackage:
 		case p.Hold:
 			s.propose(packages.KindName, resource, "held")
 		case p.Auto:

@@ -55,18 +55,24 @@ func (s *scanner) alternatives() error {
 }
 
 // walk looks at everything beneath a directory. It says whether anything there is proposed, or belongs to a
-// package.
+// package or to golem.
 func (s *scanner) walk(dir string) (known bool, err error) {
 	names, err := s.names(dir)
 	for _, name := range names {
 		p := path.Join(dir, name)
+		if golemFiles().MatchString(p) {
+			known = true
+			continue
+		}
 		n, err := s.w.Look(p)
 		if err != nil {
 			return known, err
 		}
 		before := len(s.proposals)
 		if n.Type == host.Dir {
-			err = s.directory(p, n)
+			var holdsKnown bool
+			holdsKnown, err = s.directory(p, n)
+			known = known || holdsKnown
 		} else {
 			err = s.file(p, n)
 		}
@@ -97,30 +103,30 @@ var (
 )
 
 // directory looks into a directory. It proposes the directory itself if no package has it, and no file in it
-// makes it as it is.
-func (s *scanner) directory(p string, n host.Node) error {
+// makes it as it is. It reports the same as walk.
+func (s *scanner) directory(p string, n host.Node) (bool, error) {
 	const most = 100 // proposals in a directory that no package has
 	if generated().MatchString(p+"/") || slices.Contains(versioned, path.Base(p)) {
-		return nil
+		return false, nil
 	}
 	if certbots().MatchString(p) {
 		s.note("%s: certbot renews what is in it, and golem would undo that; run certbot on a new host", p)
-		return nil
+		return false, nil
 	}
 	at, notes := len(s.proposals), len(s.notes)
 	known, err := s.walk(p)
 	if err != nil || s.owners[p] != "" || localBase().MatchString(p) {
-		return err
+		return known, err
 	}
 	if more := len(s.proposals) - at; more > most {
 		s.proposals, s.notes, s.crowded[p] = s.proposals[:at], s.notes[:notes], true
 		s.note("%s (no package has it): there are %d files, links and directories in it, too many to propose each; an archive may hold them", host.Quoted(p), more)
-		return nil
+		return known, nil
 	}
 	if !unitLinks().MatchString(p+"/") && !s.log.ran(time.Unix(0, n.Mtime)) && (!known || !isPlain(n)) {
 		s.proposals = slices.Insert(s.proposals, at, Proposal{"directory", p, "no package has it"})
 	}
-	return nil
+	return known, nil
 }
 
 // file proposes a file or a link if it is not as a package has it.

@@ -43,6 +43,8 @@ func (s *scanner) units() error {
 		states[unit] = is
 		switch {
 		case strings.Contains(unit, "@."): // a template
+		case is == "enabled" && s.isGolemUnit(unit):
+			s.note("%s: it is golem's own; on another host, install golem, fill /etc/golem and enable it", unit)
 		case is == "masked" && units.MaskedHere(s.w, unit) && !s.exists(helperState+"masked/"+unit): // a package that is gone may have masked it
 			s.propose("service", unit, "masked")
 		case is == "enabled" && s.isByHand(unit):
