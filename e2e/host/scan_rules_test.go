@@ -70,3 +70,19 @@ func TestTheScanLeavesGolemItselfOut(t *testing.T) {
 		})
 	}
 }
+
+func TestAFileThatItsDirectoryProtectsStaysProtectedOnAFreshHost(t *testing.T) {
+	t.Parallel()
+	m, fresh := scanHost(t), scanHost(t)
+	m.Sh("useradd -m ada; chmod 0700 /home/ada")
+	m.Write("/home/ada/app.env", "TOKEN=hunter2\n")
+	m.Write("/etc/systemd/system/app.service", "[Service]\nEnvironmentFile=/home/ada/app.env\nExecStart=/bin/true\n")
+	scanInto(m)
+	copySite(m, fresh)
+	fresh.Apply()
+	harness.Says(t, fresh.Sh("stat -c '%a %U' /home/ada /home/ada/app.env; ls -A /home/ada | grep profile"), "700 ada\n644 root\n.profile\n")
+	fresh.Golem(0, "destroy", "--auto-approve", machine.Site)
+	if fresh.Exists("/home/ada") {
+		t.Error("the undo left the home")
+	}
+}

@@ -80,6 +80,7 @@ type item struct {
 type content struct {
 	data, shipped []byte
 	isPrivate     bool // not everybody may read it
+	hasClosedMode bool // its own mode says so, whatever its directory has
 	isCrontab     bool // a command installs it
 	edits         []edits.Edit
 	hasOwnMode    bool // its mode or owner is not its package's

@@ -48,7 +48,7 @@ func (c *composer) addFile(p, why string) *item {
 	if c.needsCrontabCommand(p, n) {
 		return c.addCrontab(p, why, string(n.Data))
 	}
-	body := &content{data: n.Data, isPrivate: c.isPrivate(p, n)}
+	body := &content{data: n.Data, isPrivate: c.isPrivate(p, n), hasClosedMode: !n.WorldReadable()}
 	isEdited := false
 	if shipped, ok := c.shippedText(p); ok {
 		body.shipped, body.hasOwnMode = shipped, !c.hasShippedMode(p, owner, n)
@@ -112,10 +112,29 @@ func (c *composer) isPrivate(p string, n host.Node) bool {
 	if host.Beneath(p, crontabDir) || (c.WithFiles && isSudoers(p)) {
 		return false
 	}
-	return !n.WorldReadable() || slices.ContainsFunc(host.Ancestors(p), func(dir string) bool {
-		up, err := c.w.Look(dir)
-		return err != nil || (up.Type == host.Dir && up.Mode&0o001 == 0)
-	})
+	return !n.WorldReadable() || c.closedAbove(p) != ""
+}
+
+// closedAbove returns the nearest directory above a path that is closed to other users; "" for none.
+func (c *composer) closedAbove(p string) string {
+	for _, dir := range host.Ancestors(p) {
+		if up, err := c.w.Look(dir); err != nil || (up.Type == host.Dir && up.Mode&0o001 == 0) {
+			return dir
+		}
+	}
+	return ""
+}
+
+// addClosedDirectories declares each directory that is a file's only protection. A fresh host may create it open, like a home.
+func (c *composer) addClosedDirectories() {
+	for _, it := range slices.Clone(c.items) {
+		if it.content == nil || !it.content.isPrivate || it.content.hasClosedMode {
+			continue
+		}
+		if dir := c.closedAbove(it.path()); !host.Protected[dir] && c.find("directory", dir) == nil {
+			c.addFor(it.leaf, Proposal{"directory", dir, "its mode keeps other users from the files in it"})
+		}
+	}
 }
 
 func isSudoers(p string) bool { return p == "/etc/sudoers" || host.Beneath(p, "/etc/sudoers.d") }

@@ -111,6 +111,7 @@ func (c *composer) followReferences() error {
 			c.noteUnexplored(p)
 		}
 	}
+	c.addClosedDirectories()
 	c.liftDirectories()
 	return nil
 }
