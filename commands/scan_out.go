@@ -97,8 +97,8 @@ func (s *session) deliverScan(result scanned) error {
 	return nil
 }
 
-// writeScanFiles creates files in a directory: all of them, or none. A directory that it creates is closed to other users, because
-// the scroll has texts like crontabs, which they cannot read on the host.
+// writeScanFiles creates files in a directory: all of them, or none. They are closed to other users, and so is a directory that it
+// creates, because the scroll has texts like crontabs, which they cannot read on the host.
 func writeScanFiles(dir string, files []adopt.File) (err error) {
 	var made []string
 	defer func() {
@@ -112,9 +112,9 @@ func writeScanFiles(dir string, files []adopt.File) (err error) {
 		if !filepath.IsLocal(f.Name) {
 			return fmt.Errorf("%s is outside of the directory", host.Quoted(f.Name))
 		}
-		file, mode := filepath.Join(dir, f.Name), fs.FileMode(0o644)
-		if f.Name == adopt.SecretsFile {
-			mode = 0o600
+		file, mode := filepath.Join(dir, f.Name), fs.FileMode(0o600)
+		if f.Name == adopt.IgnoreFile { // it holds for everybody who runs git there
+			mode = 0o644
 		}
 		if err := makeDirs(filepath.Dir(file), filepath.Clean(dir), &made); err != nil {
 			return err

@@ -86,3 +86,12 @@ func TestAFileThatItsDirectoryProtectsStaysProtectedOnAFreshHost(t *testing.T) {
 		t.Error("the undo left the home")
 	}
 }
+
+func TestOtherUsersCannotReadAScanInAnOpenDirectory(t *testing.T) {
+	t.Parallel()
+	m := scanHost(t)
+	m.Write("/var/spool/cron/crontabs/root", strings.Repeat("1 1 1 1 * /bin/true\n", 20))
+	m.Sh("chmod 0600 /var/spool/cron/crontabs/root; mkdir -m 0755 /srv/site")
+	m.Golem(0, "adopt", "--scan", "--out", "/srv/site")
+	harness.Says(t, m.Sh("cd /srv/site; stat -c %a . main.hcl files/var/spool/cron/crontabs/root"), "755\n600\n600\n")
+}
