@@ -6,15 +6,20 @@ import (
 	"golem/scrolls/pattern"
 )
 
+// variant ends a name, as in DB_PASS_PROD.
+const variant = `([_.-](prod|production|live|staging|test|dev|old|new|\d+))?$`
+
 var (
 	identifier = pattern.Of(`[A-Za-z_][\w.-]*`)
 	secretName = pattern.Of(`passw(or)?d|passphrase|secret|token|credential|api[_-]?key|` +
-		`(pass|[_.-]pwd|[_.-]pw|rootpw|bindpw|auth|psk|community|salt|key)\d*$`)
+		`(pass|pwd|pw|auth|psk|community|salt|key)\d*` + variant)
+	// vagueName has the names whose short values are no secrets: maps have keys, too.
+	vagueName = pattern.Of(`(key|auth)` + variant)
 	// otherName has the settings that only sound like secrets.
 	otherName = pattern.Of(`(proxy|cgi|uwsgi|grpc|memcached|by|com)_?pass$|tokens$|pub(lic)?[_-]?key$|cache_key$|` +
 		`nopasswd$|(encryption|method|type|length|file|path|dir|timeout|ttl|program|chat|maps|authentication|format|command|\.so|\.conf)$`)
 	// assignment is what stands between a name and its value, in most languages.
-	assignment = pattern.Of(`^(["']?\]?[ \t]*(=>|:=|=|:)[ \t]*|["'],[ \t]*|>)`)
+	assignment = pattern.Of(`^(["']?\]?[ \t]*(=>|:=|=|:)[ \t]*|["'][ \t]*,[ \t]*|["'][ \t]+value=|>)`)
 	lastWord   = pattern.Of(`^[ \t]+("(\\.|[^"\\])*"|'[^']*'|\S+?)[ \t]*;?[ \t]*([ \t]#.*)?$`)
 	lineStart  = pattern.Of(`^\x{feff}?[ \t#;/-]*(export +)?$`)
 	// opensValues follows a name whose values stand in the next lines, and memberStart stands before each of those.
@@ -33,8 +38,7 @@ func IsSetting(name, value string) bool {
 	if !secretName().MatchString(name) || otherName().MatchString(name) {
 		return false
 	}
-	isVague := strings.HasSuffix(name, "key") || (strings.HasSuffix(name, "auth") && name != "masterauth")
-	if isVague && len(value) < 8 { // maps have keys, too
+	if vagueName().MatchString(name) && name != "masterauth" && len(value) < 8 {
 		return false
 	}
 	return len(value) >= 3 && !isSwitch().MatchString(value) && !isPath().MatchString(value) && !isReference().MatchString(value)

@@ -67,11 +67,20 @@ var (
 		`|(?P<hash>\$(?:1|2[abxy]?|5|6|7|g?y|apr1|argon2\w*)\$[\w./$=,+-]{8,}|\{S?SHA\d*\}[\w+/=]{20,})` +
 		`|\b(?P<token>gh[pousr]_\w{20,}|github_pat_\w{20,}|glpat-[\w-]{16,}|xox[a-z]-[\w-]{10,}|[sr]k_(?:live|test)_\w{10,}|AKIA[A-Z0-9]{16}|eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]+)` +
 		`|(?:hooks\.slack\.com/services|discord(?:app)?\.com/api/webhooks|hc-ping\.com|api\.telegram\.org)/(?P<token>[\w/:-]{10,})` +
-		`|\b(?:mysql|mariadb)[\w-]*(?: [^\n|;]*?)? -p(?P<password>` + word + `)` +
-		`|\b(?:redis-cli(?: [^\n|;]*?)? -a|sshpass -p) *(?P<password>` + word + `)` +
-		`|\bcurl(?: [^\n|;]*?)? (?:-u|--user) *["']?[^\s:]+:(?P<password>[^\s"']+)` +
+		`|\b(?:mysql|mariadb)[\w-]*` + arguments + `-p(?P<password>` + word + `)` +
+		`|\b(?:redis-cli` + arguments + `-a|sshpass -p|ldap[a-z]+` + arguments + `-w) *(?P<password>` + word + `)` +
+		`|\b(?:mongo(?:sh|dump|restore|export|import)|(?:docker|podman) login)` + arguments + `-p +(?P<password>` + word + `)` +
+		`|\b(?:curl|lftp)` + arguments + `(?:-u|--user) *["']?[^\s:,]+[:,](?P<password>[^\s"']+)` +
+		`|\bhtpasswd(?: +-\w+)* +-\w*b\w*(?: +-\w+)*(?: +[^\s|;>&]+){1,2} +(?P<password>"[^"\n]*"|'[^'\n]*'|[^\s"'|;>&]+)` +
+		`|\w:(?P<password>[^\n"'|]+?)["']? *\| *(?:sudo +)?chpasswd\b` +
+		`|\b(?i:password|identified(?: with \w+)? by) +(?P<password>'[^'\n]*')` +
+		`|\w:(?P<password>[^\s"']+)@(?:tcp|unix)\(` +
+		`|\b(?:r[ow]community6?|insecure-password)[ \t]+(?P<password>` + word + `)` +
 		`|(?m:^user \S+ [^\n]*?>)(?P<password>\S+)`)
 )
+
+// arguments stand between a command and one of its flags, also over continued lines.
+const arguments = `(?:[ \t](?:\\\n|[^\n|;])*?)??(?:[ \t]|\\\n)`
 
 // word is one argument of a command.
 const word = `"[^"\n]*"|'[^'\n]*'|[^\s"']+`

@@ -51,6 +51,29 @@ func TestASecretIsFoundByItsNameOrItsForm(t *testing.T) {
 	}
 }
 
+func TestAPasswordIsFoundAsScriptsAndApplicationsSpellIt(t *testing.T) {
+	for _, text := range []string{
+		"mysqldump -u root \\\n\t-phunter22 shop", "curl \\\n-u ada:hunter22 https://example.org", "redis-cli -p 1 \\\n  -a hunter22 ping",
+		`echo "ada:hunter22" | chpasswd`, "echo ada:hunter22 | sudo chpasswd", "htpasswd -bc /etc/users ada hunter22", "htpasswd -nb ada hunter22 > users",
+		"lftp -u ada,hunter22 example.org", "mongodump -u ada -p hunter22", "docker login -u ada -p hunter22", "ldapsearch -x -w hunter22",
+		"#!/bin/sh\n" + `psql -c "ALTER USER ada WITH PASSWORD 'hunter22'"`, `mysql -e "CREATE USER ada IDENTIFIED BY 'hunter22'"`,
+		"DBPW=hunter22", "PW=hunter22", "DB_PASS_PROD=hunter22", "AWS_KEY_2=hunter22", "Server=db;Uid=ada;Pwd=hunter22",
+		"define( 'DB_PASSWORD' , 'hunter22' );", `<property name="password" value="hunter22"/>`, `dsn = "shop:hunter22@tcp(db:3306)/shop"`,
+		"rocommunity hunter22 10.0.0.0/8", "user ada insecure-password hunter22 groups admin",
+	} {
+		if got := found(text); !slices.Equal(got, []string{"hunter22"}) {
+			t.Errorf("in %q, the secrets are %q", text, got)
+		}
+	}
+	for _, text := range []string{
+		"PWD=$(pwd)", "PWD=/opt/app", "docker run -p 80:80 mongo", "mysql shop\nmkdir -pv a", `echo "ada:$NEW" | chpasswd`, "sort_key_1 = name",
+	} {
+		if got := found(text); got != nil {
+			t.Errorf("in %q, %q is taken for a secret", text, got)
+		}
+	}
+}
+
 func TestASettingThatOnlySoundsSecretIsNone(t *testing.T) {
 	for _, text := range []string{
 		"PasswordAuthentication no", "PermitRootLogin prohibit-password", "HostKey /etc/ssh/ssh_host_rsa_key", "\tproxy_pass http://127.0.0.1:3000;",
