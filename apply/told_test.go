@@ -32,6 +32,22 @@ func TestThePlanSaysThatAPackageMayBringAFilesMode(t *testing.T) {
 	Says(t, PlanText(t, p), "file:/etc/app/app.conf  create   mode 0644, or as apt:app brings it\n", "file:/etc/other         create\n")
 }
 
+func TestAWarningOfAnOpenFileSaysThatAPackageMayDecideItsMode(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("app", "1.0")})
+	edit := Glyph("region", scrolls.Attrs{"path": "/etc/app/app.conf", "name": "login", "content": "hunter2\n"})
+	open := Glyph("file", scrolls.Attrs{"path": "/etc/app/open", "content": "hunter2", "mode": "0644"})
+	other := FileGlyph("/etc/other", "hunter2")
+	for _, g := range []*scrolls.Glyph{edit, open, other} {
+		g.Secret = []string{"content"}
+	}
+	p, _, err := h.Planned(Once(Glyph("apt", scrolls.Attrs{"name": "app"}), edit, open, other), "run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	Says(t, PlanText(t, p), "/etc/app/app.conf (mode 0644), unless apt:app brings that file with a stricter mode.",
+		"/etc/app/open (mode 0644). Give", "/etc/other (mode 0644). Give")
+}
+
 // apt installs neighbouring packages together, and the plan lists the dependencies of all under the first.
 func TestThePlanDoesNotCreditTheFirstPackageWithAllOthers(t *testing.T) {
 	h := AptHost(t, []*fake.Package{Pkg("git", "1.0"), Pkg("app", "1.0", "depends app-common"), Pkg("app-common", "1.0")})

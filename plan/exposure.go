@@ -167,6 +167,9 @@ func (m *maker) openFile(t *port.Turn) string {
 	if file.Mode != host.Any {
 		text += " (mode " + host.ModeText(file.Mode) + ")"
 	}
+	if t.ModeFrom != "" {
+		text += ", unless " + t.ModeFrom + " brings that file with a stricter mode"
+	}
 	return m.plan.secrets.Redact(text)
 }
 

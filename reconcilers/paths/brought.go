@@ -17,6 +17,9 @@ func tellBrought(w *port.World, t *port.Turn) {
 	if w.Applying || t.Replacement == nil || t.Replacement.From.Type != host.Absent {
 		return
 	}
+	if !slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return g.Attrs["mode"] != nil }) {
+		t.ModeFrom = installed.MayBring(w, t.Resource, !slices.ContainsFunc(t.Set, edits))
+	}
 	for _, g := range t.Set {
 		if edits(g) && !edit.OnlyRemoves(g) {
 			continue // there may be thousands

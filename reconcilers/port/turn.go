@@ -105,6 +105,9 @@ type Turn struct {
 	// Marked reports that the resource has no record, but a mark on the host shows that golem made or changed it.
 	Marked bool
 
+	// ModeFrom names the packages of the run that may bring the turn's new file, and so decide its mode; "" if the plan knows the mode.
+	ModeFrom string
+
 	// Work is for the reconciler alone.
 	Work any
 	// Replacement is the change of a path, for reconcilers that change one.
