@@ -48,6 +48,17 @@ func TestAWarningOfAnOpenFileSaysThatAPackageMayDecideItsMode(t *testing.T) {
 		"/etc/app/open (mode 0644). Give", "/etc/other (mode 0644). Give")
 }
 
+// The package may bring the file with that mode, and then the run only records it.
+func TestThePlanPromisesNoChangeOfModeToAnEditedFileThatAPackageMayBring(t *testing.T) {
+	h := AptHost(t, []*fake.Package{Pkg("app", "1.0")})
+	mode := Glyph("file", scrolls.Attrs{"path": "/etc/app/app.conf", "mode": "0640"})
+	p, _, err := h.Planned(Once(Glyph("apt", scrolls.Attrs{"name": "app"}), LineGlyph("/etc/app/app.conf", "a"), mode), "run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	Says(t, PlanText(t, p), "mode 0640; original known during the run, if apt:app brings the file")
+}
+
 // apt installs neighbouring packages together, and the plan lists the dependencies of all under the first.
 func TestThePlanDoesNotCreditTheFirstPackageWithAllOthers(t *testing.T) {
 	h := AptHost(t, []*fake.Package{Pkg("git", "1.0"), Pkg("app", "1.0", "depends app-common"), Pkg("app-common", "1.0")})

@@ -45,6 +45,14 @@ func tellBrought(w *port.World, t *port.Turn) {
 				c.SetCause(c.Cause + ", unless " + who + " brings it")
 			}
 		}
+		for _, g := range t.Set {
+			if kindOf(g) != &partOfFile || isInitial(g.Attrs) || t.Awaits {
+				continue
+			}
+			if c := changeOf(t, g.Key); c != nil {
+				c.AddNote("original known during the run, if " + who + " brings the file")
+			}
+		}
 	}
 }
 
