@@ -95,3 +95,23 @@ func TestOtherUsersCannotReadAScanInAnOpenDirectory(t *testing.T) {
 	m.Golem(0, "adopt", "--scan", "--out", "/srv/site")
 	harness.Says(t, m.Sh("cd /srv/site; stat -c %a . main.hcl files/var/spool/cron/crontabs/root"), "755\n600\n600\n")
 }
+
+func TestAFreshHostIsNotWarnedOfASecretInAFileThatItsPackageCloses(t *testing.T) {
+	t.Parallel()
+	m, fresh := scanHost(t), scanHost(t)
+	const conf = "/etc/store/store.conf"
+	store := machine.Package{
+		Name: "store", Files: map[string]string{conf: toolConf + "# password example\n"}, Conffiles: []string{conf},
+		Postinst: "dpkg-statoverride --update --add root daemon 640 " + conf,
+	}
+	m.Repo(store)
+	fresh.Repo(store)
+	m.Sh("apt-get install -y -qq store; echo 'password hunter2' >> " + conf)
+	_, scroll := scanInto(m)
+	harness.Says(t, scroll, `line "password"`)
+	copySite(m, fresh)
+	if said := fresh.Apply().Stdout; strings.Contains(said, "is sensitive") {
+		t.Errorf("the plan warns:\n%s", said)
+	}
+	harness.Says(t, fresh.Sh("stat -c '%a %G' "+conf+"; tail -1 "+conf), "640 daemon\npassword hunter2\n")
+}

@@ -114,7 +114,9 @@ func TestTheScanOfAServerMakesAFreshHostDoTheSameWork(t *testing.T) {
 	said, scroll := scanInto(m)
 
 	t.Run("a leaf has a program's package, changes and service", func(t *testing.T) {
-		for _, text := range []string{scroll, alone} {
+		const onlyMode = "file \"/etc/redis/redis.conf\" {\n    mode = \"0640\"\n  }"
+		harness.Says(t, scroll, onlyMode)
+		for _, text := range []string{strings.Replace(scroll, onlyMode, "", 1), alone} {
 			harness.SaysAll(t, leafOf(t, text, "nginx"), `apt "nginx" {}`, `line "worker_connections"`, `file "/var/www/shop/index.html"`,
 				`link "/etc/nginx/sites-enabled/default" { ensure = "absent" }`, `service "nginx.service"`, `reload_on = ["file:/etc/nginx/**"`)
 			harness.SaysAll(t, leafOf(t, text, "redis"), `apt "redis-server" {}`, `key = "maxmemory-policy" value = "allkeys-lru"`, `restart_on =`)
@@ -137,7 +139,9 @@ func TestTheScanOfAServerMakesAFreshHostDoTheSameWork(t *testing.T) {
 	fresh.Sh("echo 0123456789abcdef0123456789abcdef > /etc/machine-id")
 	fstab := fresh.Read("/etc/fstab")
 	copySite(m, fresh)
-	fresh.Apply()
+	if said := fresh.Apply().Stdout; strings.Contains(said, "can read it in /etc/redis") {
+		t.Errorf("the plan warns of a file that its package closes:\n%s", said)
+	}
 	if got := fresh.Sh(serverAtWork); got != work {
 		t.Errorf("the fresh host does\n%s\nand the scanned one\n%s", got, work)
 	}

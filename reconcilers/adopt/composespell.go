@@ -145,8 +145,9 @@ var (
 	settingName  = pattern.Of(`^[A-Za-z_][A-Za-z_.-]*\d{0,3}[A-Za-z_.-]*$`)
 )
 
-// spellEdits declares a file by its edits, and by its mode if that is not its package's.
+// spellEdits declares a file by its edits, and by its mode if that is not its package's or protects a secret.
 func (c *composer) spellEdits(file *item) {
+	hasSecret := false
 	for _, e := range file.content.edits {
 		it := &item{leaf: file.leaf, kind: e.Kind, label: e.Label, attrs: e.Attrs, why: file.why, expressions: map[string]string{}}
 		if attr := c.secretAttrOf(file.content, e); attr != "" {
@@ -156,14 +157,20 @@ func (c *composer) spellEdits(file *item) {
 				continue
 			}
 			it.expressions[attr] = c.use(it, port.Str(e.Attrs, attr), variableName(file, e.Label), where)
+			hasSecret = true
 		}
 		c.addValidate(it)
 		c.items = append(c.items, it)
 	}
-	if file.content.hasOwnMode {
-		file.content = nil
-		c.items = append(c.items, file)
+	switch {
+	case file.content.hasOwnMode:
+	case hasSecret && file.content.hasClosedMode: // the plan of a fresh host cannot know the package's mode
+		file.attrs, file.why = port.Without(file.attrs, "owner", "group"), "this mode protects the secret in it"
+	default:
+		return
 	}
+	file.content = nil
+	c.items = append(c.items, file)
 }
 
 // addValidate lets visudo check a file of sudo, where one mistake locks every administrator out.
