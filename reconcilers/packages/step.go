@@ -89,6 +89,7 @@ func (t *turn) build(out *port.Turn) {
 		return
 	}
 	t.addSideEffects(out)
+	t.warnOfSudo(out)
 	out.Step.After = t.after(out)
 	t.encode(out)
 }

@@ -1,0 +1,28 @@
+package packages
+
+import (
+	"slices"
+	"strings"
+
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/port"
+)
+
+// warnOfSudo warns of a removal that sudo's own script will refuse. A user who may not read root's password gets the warning, too.
+func (t *turn) warnOfSudo(out *port.Turn) {
+	if t.Resource != "sudo" || !t.now.Installed() || t.want.Installed() {
+		return
+	}
+	if accounts, err := passwd.Read(t.w); err == nil {
+		root, _ := accounts.Line(passwd.ShadowFile, "root")
+		if hash := passwd.Field(root, passwd.ShadowHash); hash != "*" && !strings.HasPrefix(hash, "!") {
+			return
+		}
+	}
+	warning := port.Warning{
+		Message: `sudo refuses its removal while root has no password, and the leaf then fails. Give root one, or first apply sudo with on_undeclare = "leave".`,
+	}
+	if !slices.Contains(out.Warnings, warning) { // a turn is built again with its batch
+		out.Warnings = append(out.Warnings, warning)
+	}
+}
