@@ -194,3 +194,24 @@ func testWayBackOfUnits(t *testing.T, m *machine.Machine) {
 	harness.SaysAll(t, unpatch(m, 0), "stop next.service it came with the upgrade", "start old.service it ran before the upgrade")
 	m.Is("old.service active", "next.service inactive")
 }
+
+func TestAnUpgradeRenewsTheFilesOfUcfThatNobodyEdited(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	version := func(v string) machine.Package {
+		return machine.Package{
+			Name: "tool", Version: v, Depends: "ucf", Files: map[string]string{"/usr/share/tool/conf": v + "\n"},
+			Postinst: "ucf /usr/share/tool/conf /etc/plain.conf\nucf /usr/share/tool/conf /etc/edited.conf\n",
+		}
+	}
+	m.Repo(version("1"))
+	byHand(m, "install tool")
+	m.Write("/etc/edited.conf", "mine\n")
+	m.Repo(version("2"))
+	before := m.Print()
+	harness.Says(t, patch(m, 0, "tool"), "/etc/edited.conf.ucf-dist")
+	m.Holds("/etc/plain.conf", "2\n")
+	m.Holds("/etc/edited.conf", "mine\n")
+	unpatch(m, 0)
+	m.Same("after the way back", before)
+}
