@@ -285,10 +285,10 @@ func (u *packageUndo) unmask(ctx context.Context, w *port.World) error {
 	return nil
 }
 
-// withoutDpkgLists returns a Keeper that saves none of dpkg's lists of files. A removal rewrites them, and that is nobody's edit.
+// withoutDpkgLists returns a Keeper that saves none of dpkg's lists of packages and files. A removal rewrites them, and that is nobody's edit.
 func withoutDpkgLists(keep swap.Keeper) swap.Keeper {
 	return func(at string, n host.Node, reason string, open func() (*os.File, error)) error {
-		if host.Beneath(at, dpkg.Dir) && path.Ext(at) == ".list" {
+		if at == dpkg.StatusFile || (host.Beneath(at, dpkg.Dir) && path.Ext(at) == ".list") {
 			return nil
 		}
 		return keep(at, n, reason, open)
