@@ -63,7 +63,8 @@ entry "lang" {
 func TestOriginalsFollowTheirPackage(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
-	const install = "DEBIAN_FRONTEND=noninteractive apt-get install -qy -o Dpkg::Options::=--force-confold "
+	// Without confdef, Debian 13's ucf keeps even a file that nobody has edited.
+	const install = "DEBIAN_FRONTEND=noninteractive apt-get install -qy -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "
 	hooky := machine.Package{Name: "hooky", Files: map[string]string{"/etc/hooky.conf": "a hook\n"}, Conffiles: []string{"/etc/hooky.conf"}}
 	m.Repo(agingPackage("own", "1"), agingPackage("twin", "1"), hooky)
 	m.Sh(install + "own twin hooky && echo MINE=1 | tee -a /etc/own/edited /etc/twin/edited")

@@ -52,7 +52,8 @@ func TestReleasedHostsStay(t *testing.T) {
 			m := hostFor(t, scrolls[0])
 			m.Repo(machine.UnitPackage("found"), machine.UnitPackage("daemon"))
 			m.Write(machine.Site+"/host.sh", script)
-			m.Sh("cd " + machine.Site + " && sh -eu host.sh")
+			// In a unit, because Debian 13's logind refuses a caller from outside the host's control groups.
+			m.Must("systemd-run", "--quiet", "--wait", "--pipe", "--collect", "--setenv=HOME=/root", "--working-directory="+machine.Site, "sh", "-eu", "host.sh")
 			found := m.Print()
 			inTurn := [][]string{scrolls} // each release goes on from the one before, and also from a host without golem
 			if len(scrolls) > 1 {

@@ -161,12 +161,17 @@ func comparison(name string) compared {
 func (m *Machine) Print() []string {
 	m.T.Helper()
 	units := m.Units()
+	var pods []string
+	hasPodman := m.Exists("/usr/bin/podman")
+	if hasPodman {
+		pods = m.Pods() // before the paths: podman's first call makes some
+	}
 	lines := append(m.Paths(), m.unitFiles()...)
 	lines = slices.Concat(lines, units, m.unitsOfUsers())
 	lines = append(lines, m.Packages()...)
 	lines = append(lines, MountLines(m.Read("/proc/1/mountinfo"))...)
-	if m.Exists("/usr/bin/podman") {
-		return slices.Concat(lines, m.Catalogs(), m.Pods()) // its rules in the packet filter follow what runs
+	if hasPodman {
+		return slices.Concat(lines, m.Catalogs(), pods) // its rules in the packet filter follow what runs
 	}
 	if m.Exists("/usr/sbin/nft") {
 		for line := range strings.Lines(m.Must("nft", "--stateless", "list", "ruleset")) {
