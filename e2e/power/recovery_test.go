@@ -14,6 +14,7 @@ func TestRecoveryRepairsWhatACutLeaves(t *testing.T) {
 	t.Parallel()
 	machine.BootPodman(t).Rules(
 		machine.Rule{Name: "AptsMarksComeBackIfTheirFileIsEmpty", Test: testEmptiedMarksComeBack},
+		machine.Rule{Name: "TheEmptyTempOfAptsMarksGoes", Test: testEmptyTempOfMarksGoes},
 		machine.Rule{Name: "TheEmptyFileOfANewNetworkGoes", Test: testEmptyNetworkFileGoes},
 		machine.Rule{Name: "WhatTheBootMountedGoesWithItsLine", Test: testBootMountGoesWithItsLine},
 	)
@@ -40,6 +41,17 @@ func testEmptiedMarksComeBack(t *testing.T, m *machine.Machine) {
 	if now := m.Must("apt-mark", "showauto"); now != automatic {
 		t.Errorf("the automatic packages are\n%s\nand were\n%s", now, automatic)
 	}
+}
+
+func testEmptyTempOfMarksGoes(t *testing.T, m *machine.Machine) {
+	const temp, copied = "/var/lib/apt/extended_states.68FAfo", "/var/lib/apt/extended_states.backup"
+	m.Write(copied, "a person's copy")
+	m.Repo(machine.Package{Name: "other"})
+	m.Declare(`apt "other" {}`)
+	killedBy(m, "apt-get", `*--download-only*|*--simulate*|*" -s "*) ;; *install*`, ": >"+temp)
+	harness.Says(t, m.Golem(0, "recover").Stdout, "Recovered")
+	m.Must("test", "!", "-e", temp)
+	m.Must("rm", copied)
 }
 
 func testEmptyNetworkFileGoes(t *testing.T, m *machine.Machine) {

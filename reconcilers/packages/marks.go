@@ -2,9 +2,11 @@ package packages
 
 import (
 	"context"
+	"path"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -44,6 +46,34 @@ func restoreMarks(ctx context.Context, w *port.World, keep swap.Keeper, saved *s
 		return err
 	}
 	return w.PutFiles(ctx, keep, []swap.PathNode{*saved}, swap.Exempt)
+}
+
+// clearMarksTemps removes the empty file that apt leaves beside that list if it is killed as it begins a new one.
+func clearMarksTemps(ctx context.Context, w *port.World, keep swap.Keeper) error {
+	dir, err := w.Resolve(path.Dir(dpkg.MarksFile), true)
+	if err != nil {
+		return err
+	}
+	names, err := w.Host.ReadDir(dir.Real)
+	if err != nil {
+		return err
+	}
+	var temps []swap.PathNode
+	for _, name := range names {
+		suffix := path.Ext(name)
+		if name != path.Base(dpkg.MarksFile)+suffix || len(suffix) != len(".XXXXXX") {
+			continue
+		}
+		at := path.Join(dir.Real, name)
+		n, err := w.Host.Observe(w.Dirs, at, 0)
+		if err != nil {
+			return err
+		}
+		if n.Type == host.File && n.Size == 0 && apt.Locked(w.Host) == nil {
+			temps = append(temps, swap.PathNode{Path: at, Node: host.Nothing()})
+		}
+	}
+	return w.PutFiles(ctx, keep, temps, swap.Exempt)
 }
 
 func lookAtMarks(w *port.World) (swap.PathNode, error) {

@@ -66,6 +66,9 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err := restoreMarks(ctx, w, r.keep, inv.Marks); err != nil {
 		return err
 	}
+	if err := clearMarksTemps(ctx, w, r.keep); err != nil {
+		return err
+	}
 	if r.session, err = scripts.For(ctx, w, nil).BeginUndo(store, s, inv.Whole, r.targets); err != nil {
 		return err
 	}
