@@ -12,7 +12,7 @@ import (
 const sshdDropIn = "/etc/ssh/sshd_config.d/00-golem.conf"
 
 // withoutSocket makes sshd a plain service on a host that has it under ssh.socket.
-const withoutSocket = "if systemctl is-enabled -q ssh.socket; then systemctl disable -q --now ssh.socket; systemctl enable -q --now ssh.service; fi"
+const withoutSocket = "if systemctl is-enabled -q ssh.socket; then systemctl stop ssh.service; systemctl disable -q --now ssh.socket; systemctl enable -q --now ssh.service; fi"
 
 func TestSshdDoesNotLockOutWhoAppliesIt(t *testing.T) {
 	t.Parallel()
