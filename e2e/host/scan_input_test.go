@@ -179,6 +179,10 @@ systemctl disable -q --now ssh.service; systemctl enable -q --now ssh.socket`)
 		harness.Says(t, leafOf(t, later, "packages"), `apt "nftables" { ensure = "absent" }`)
 	})
 	t.Run("a service under its socket is restarted, and not started", func(t *testing.T) {
+		if machine.Suite == "bullseye" { // its socket starts an instance of ssh@.service for each login, and never ssh.service
+			harness.SaysAll(t, leafOf(t, later, "ssh"), `service "ssh.service" { state = "stopped" enabled = false`, `service "ssh.socket"`)
+			return
+		}
 		harness.SaysAll(t, leafOf(t, later, "ssh"), "ssh.socket starts it", `service "ssh.service" { enabled = false restart_on =`, `service "ssh.socket"`)
 	})
 	t.Run("it overwrites nothing", func(t *testing.T) {

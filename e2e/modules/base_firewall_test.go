@@ -59,9 +59,9 @@ func TestTheFirewallOpensOnlyItsPortsAndFlushesNobody(t *testing.T) {
 	m.Apply()
 	m.Settled()
 	filters()
-	m.Sh(`nft add table inet count '{ chain after { type filter hook input priority 10; udp dport 53 counter; udp dport 54 counter; }; }'`)
+	m.Sh(`nft add table inet tally '{ chain after { type filter hook input priority 10; udp dport 53 counter; udp dport 54 counter; }; }'`)
 	c.Must("bash", "-c", "for port in 54 53; do echo >/dev/udp/"+machine.HostAddress+"/$port; done")
-	harness.SaysAll(t, m.Sh("nft list table inet count; nft delete table inet count"), "dport 53 counter packets 1", "dport 54 counter packets 0")
+	harness.SaysAll(t, m.Sh("nft list table inet tally; nft delete table inet tally"), "dport 53 counter packets 1", "dport 54 counter packets 0")
 
 	scroll(`trusted_interfaces = ["la*"]`)
 	m.Apply()

@@ -24,8 +24,8 @@ const (
 	KilledMidway  = "mid"   // the program dies under golem while it works; what it started goes on
 )
 
-// killsGolem is a kill that is root's, whichever user of the test's machine runs it.
-const killsGolem = "/usr/local/bin/saboteur-kill"
+// killsGolem is a kill that is root's, whichever user of the test's machine runs it. Debian 11's works under no other name.
+const killsGolem = "/usr/local/lib/kill"
 
 func NewSaboteur(m *Machine, programs ...string) Saboteur {
 	m.T.Helper()
