@@ -58,7 +58,7 @@ func (m *Machine) ComeBackStarting() {
 func Cable(a *Machine, aAddress string, b *Machine, bAddress string) {
 	a.T.Helper()
 	end := "to" + bAddress
-	a.Run("ip", "link", "delete", end) // the kernel takes its time with that of a machine that has ended
+	a.Run("ip", "link", "delete", end)                                // the kernel takes its time with that of a machine that has ended
 	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", b.Leader)) // a's ip cannot see b's processes
 	a.Check(err)
 	defer network.Close()
