@@ -42,10 +42,12 @@ func TestACutLosesNoNameOfAStagedCommand(t *testing.T) {
 	}{
 		{"echo 1 >d/a.new", "/d/a.new", true, "/d/a.new - 1"},
 		{"echo 2 >d/b.new", "/d/b.new", false, "/d/a.new - 1,/d/b.new - 2"},
-		{"mv d/a.new d/a", "/d/a.new /d/a", true, "/d/a - 1,/d/b.new - 2"},
-		{"mv d/b.new d/b", "/d/b.new /d/b", false, "/d/a - 1,/d/b - 2"},
-		{"mkdir d/e", "/d/e", true, "/d/a - 1,/d/b - 2,/d/e - directory"},
-		{"echo 3 >d/e/c.new", "/d/e/c.new", false, "/d/a - 1,/d/b - 2,/d/e - directory,/d/e/c.new - 3"},
+		{"echo 3 >d/c.new", "/d/c.new", false, "/d/a.new - 1,/d/b.new - 2,/d/c.new - 3"},
+		{"mv d/a.new d/a", "/d/a.new /d/a", false, "/d/a - 1,/d/b.new - 2,/d/c.new - 3"},
+		{"mv d/b.new d/b", "/d/b.new /d/b", true, "/d/a - 1,/d/b - 2,/d/c.new - 3"},
+		{"mv d/c.new d/c", "/d/c.new /d/c", false, "/d/a - 1,/d/b - 2,/d/c - 3"},
+		{"mkdir d/e", "/d/e", true, "/d/a - 1,/d/b - 2,/d/c - 3,/d/e - directory"},
+		{"echo 4 >d/e/f.new", "/d/e/f.new", false, "/d/a - 1,/d/b - 2,/d/c - 3,/d/e - directory,/d/e/f.new - 4"},
 	}
 	for last := range steps {
 		t.Run(fmt.Sprint(last), func(t *testing.T) {
@@ -61,6 +63,20 @@ func TestACutLosesNoNameOfAStagedCommand(t *testing.T) {
 			b.wants(strings.Split(steps[last].changes, ",")...)
 		})
 	}
+}
+
+// dpkg gives each file that it replaces a second name, between two renames.
+func TestReplacingARecordedFileCostsNoSync(t *testing.T) {
+	b := newBox(t, "echo old >f")
+	r, cut := b.playListener(Options{Staged: []string{".new", ".tmp"}})
+	b.call(r, "true", "/f")
+	for _, s := range [][]string{{"echo new >f.new", "/f.new"}, {"ln f f.tmp", "/f.tmp"}, {"mv f.new f", "/f.new", "/f"}} {
+		if b.call(r, s[0], s[1:]...) {
+			t.Errorf("%s costs a sync", s[0])
+		}
+	}
+	cut()
+	b.wants("/f old new", "/f.tmp - old")
 }
 
 func TestANewNameReachesTheDiskWithoutAnotherCall(t *testing.T) {

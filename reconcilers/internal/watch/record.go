@@ -28,6 +28,8 @@ type recorder struct {
 	// start is the command's first entry. known has the paths that are in the log on the disk, and their directories.
 	start entry
 	known map[string]bool
+	// ends has, for each path that this recorder has added, where its last original ends in the log.
+	ends map[string]int64
 	// skip and skipFiles are the Options' lists as sets.
 	skip, skipFiles map[string]bool
 	gaps            map[string]bool
@@ -45,7 +47,7 @@ func openRecorder(o order) (*recorder, error) {
 	}
 	r := &recorder{
 		order: o, log: log, authors: map[string]string{}, skip: setOf(o.Skip), skipFiles: setOf(o.SkipFiles),
-		gaps: map[string]bool{}, linked: map[uint64][]string{}, known: map[string]bool{},
+		gaps: map[string]bool{}, linked: map[uint64][]string{}, known: map[string]bool{}, ends: map[string]int64{},
 	}
 	for _, e := range entries {
 		switch {
@@ -113,7 +115,7 @@ func (r *recorder) original(p, author string) error {
 	if err != nil {
 		return host.Wrap(err, "record", p)
 	}
-	r.authors[p] = author
+	r.authors[p], r.ends[p] = author, r.log.size
 	return nil
 }
 

@@ -31,7 +31,7 @@ func (r *recorder) secureName(p, author string) error {
 		}
 	}
 	if !isStaged || !r.known[path.Dir(p)] {
-		r.log.dirty = r.log.dirty || r.log.size > r.log.syncedSize
+		r.log.dirty = r.log.dirty || r.ends[p] > r.log.syncedSize
 		r.know(p)
 	}
 	return nil
