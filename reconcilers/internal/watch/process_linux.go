@@ -36,9 +36,8 @@ func (p process) text(at uint64) (string, error) {
 	if at == 0 {
 		return "", nil
 	}
-	var buf [unix.PathMax]byte
-	for _, size := range []int{256, len(buf)} {
-		data, err := p.read(at, buf[:size])
+	for _, size := range []int{256, unix.PathMax} {
+		data, err := p.read(at, make([]byte, size))
 		if text, _, whole := bytes.Cut(data, []byte{0}); whole || err != nil {
 			return string(text), err
 		}
@@ -60,7 +59,11 @@ func (p process) resolve(dirfd int32, name string, follow bool) (string, error) 
 		return "", err
 	}
 	const maxLinks = 40
-	rest := strings.Split(strings.TrimRight(name, "/"), "/")
+	name = strings.TrimRight(name, "/")
+	if dir, last := path.Split(name); dir != "" && isRealDir(at+"/"+dir) {
+		at, name = path.Join(at, dir), last
+	}
+	rest := strings.Split(name, "/")
 	for links := 0; len(rest) > 0; {
 		next := path.Join(at, rest[0])
 		if rest = rest[1:]; next == "/proc/self" || next == "/proc/thread-self" {
@@ -88,6 +91,14 @@ func (p process) resolve(dirfd int32, name string, follow bool) (string, error) 
 		rest = append(strings.Split(strings.TrimRight(target, "/"), "/"), rest...)
 	}
 	return at, nil
+}
+
+// isRealDir reports whether a path leads to a directory through no link. It saves a system call for each of its parts.
+func isRealDir(dir string) bool {
+	fd, err := unix.Openat2(unix.AT_FDCWD, dir, &unix.OpenHow{
+		Flags: unix.O_PATH | unix.O_DIRECTORY | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS,
+	})
+	return err == nil && unix.Close(fd) == nil
 }
 
 // variable returns a variable of the environment that the process was started with.
