@@ -209,7 +209,7 @@ func readContent(f io.Reader, n *Node, keep int64) error {
 		return nil
 	}
 	hash := sha256.New()
-	size, err := io.Copy(hash, f)
+	size, err := io.CopyBuffer(hash, f, make([]byte, min(max(n.Size, 1<<10), 32<<10))) // most files are small
 	if err != nil {
 		return err
 	}

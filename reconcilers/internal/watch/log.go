@@ -83,15 +83,18 @@ func Read(h *host.Host, file string) (*Log, error) {
 	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
 		return &Log{}, nil
 	}
-	r, err := openRecorder(newOrder(h, file, Options{}))
+	log, entries, err := openLog(file)
 	if err != nil {
 		return nil, err
 	}
-	defer r.log.Close()
-	if err := r.endAbandoned(); err != nil {
+	defer log.Close()
+	scanned := log.size
+	if err := newRecorder(newOrder(h, file, Options{}), log, entries).endAbandoned(); err != nil {
 		return nil, err
 	}
-	entries, _, err := scan(r.log.File)
+	if log.size != scanned {
+		entries, _, err = scan(log.File)
+	}
 	return assemble(file, entries), host.Wrap(err, "read", file)
 }
 
@@ -288,7 +291,7 @@ func (l *logFile) add(e entry, content io.Reader) error {
 	size := int64(len(line))
 	if err == nil && e.Bytes {
 		var hash string
-		if hash, err = copyHashed(w, io.LimitReader(content, e.Node.Size)); err == nil && hash != e.Node.Hash {
+		if hash, err = copyHashed(w, content); err == nil && hash != e.Node.Hash {
 			err = errMoved
 		}
 		size += e.Node.Size

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/linux"
 )
 
 // maxText is the largest result whose bytes are recorded, so that an undo can tell the command's lines from later ones.
@@ -45,6 +46,11 @@ func openRecorder(o order) (*recorder, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newRecorder(o, log, entries), nil
+}
+
+// newRecorder returns the recorder of an open log that has some entries.
+func newRecorder(o order, log *logFile, entries []entry) *recorder {
 	r := &recorder{
 		order: o, log: log, authors: map[string]string{}, skip: setOf(o.Skip), skipFiles: setOf(o.SkipFiles),
 		gaps: map[string]bool{}, linked: map[uint64][]string{}, known: map[string]bool{}, ends: map[string]int64{},
@@ -63,7 +69,7 @@ func openRecorder(o order) (*recorder, error) {
 			r.know(string(e.Path))
 		}
 	}
-	return r, nil
+	return r
 }
 
 func setOf(list []string) map[string]bool {
@@ -140,7 +146,7 @@ func (r *recorder) write(e entry) error {
 		return unix.ENOSPC
 	}
 	keep := int64(maxText)
-	if slices.ContainsFunc(r.Unmerged, func(dir string) bool { return host.Beneath(string(e.Path), dir) }) {
+	if e.Result && slices.ContainsFunc(r.Unmerged, func(dir string) bool { return host.Beneath(string(e.Path), dir) }) {
 		keep = 0
 	}
 	n, err := observe(full, keep)
@@ -163,17 +169,17 @@ func (r *recorder) write(e entry) error {
 		return err
 	}
 	defer f.Close()
-	return r.log.add(e, f)
+	return r.log.add(e, io.LimitReader(f, n.Size))
 }
 
 func observe(full string, keep int64) (host.Node, error) {
 	dir, name := host.Split(full)
-	f, err := os.Open(dir)
+	fd, err := unix.Open(dir, linux.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return host.Node{}, err
+		return host.Node{}, &os.PathError{Op: "open", Path: dir, Err: err}
 	}
-	defer f.Close()
-	return host.ObserveAt(int(f.Fd()), name, keep)
+	defer unix.Close(fd)
+	return host.ObserveAt(fd, name, keep)
 }
 
 // gap records that something could not be recorded.
