@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -243,6 +244,7 @@ func copyHashed(to io.Writer, from io.Reader) (string, error) {
 // A logFile is a log that is open and locked for appending.
 type logFile struct {
 	*os.File
+	adding sync.Mutex // results are added side by side
 	// size is the length of its whole entries, and syncedSize the part that is on the disk.
 	size, syncedSize int64
 	// written is the time of its last write before it was opened, and synced that of its last sync.
@@ -286,6 +288,8 @@ var errMoved = errors.New("it keeps changing")
 func (l *logFile) add(e entry, content io.Reader) error {
 	e.Bytes = content != nil
 	line := append(host.Encode(e), '\n')
+	l.adding.Lock()
+	defer l.adding.Unlock()
 	w := io.NewOffsetWriter(l.File, l.size)
 	_, err := w.Write(line)
 	size := int64(len(line))

@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
@@ -193,9 +194,21 @@ func (r *recorder) gap(text string) {
 
 // end records the results of the command. A path without a result counts as unchanged.
 func (r *recorder) end() error {
-	for _, p := range slices.Sorted(maps.Keys(r.authors)) {
-		if err := r.write(entry{Path: host.Bytes(p), Result: true}); err != nil {
-			r.gap(host.Wrap(err, "record", p).Error())
+	const readers = 2 // the listener has that many threads
+	paths := slices.Sorted(maps.Keys(r.authors))
+	errs := make([]error, len(paths))
+	var all sync.WaitGroup
+	for first := range readers {
+		all.Go(func() {
+			for i := first; i < len(paths); i += readers {
+				errs[i] = r.write(entry{Path: host.Bytes(paths[i]), Result: true})
+			}
+		})
+	}
+	all.Wait()
+	for i, err := range errs {
+		if err != nil {
+			r.gap(host.Wrap(err, "record", paths[i]).Error())
 		}
 	}
 	clear(r.authors)
