@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"io"
 	"io/fs"
@@ -19,33 +18,6 @@ import (
 
 	"golem/reconcilers/host"
 )
-
-// An entry is one line of JSON in a log. If it has Bytes, the content of its file follows the line.
-type entry struct {
-	Path   host.Bytes `json:"path,omitempty"`
-	Author string     `json:"author,omitempty"`
-	Node   *host.Node `json:"node,omitempty"`
-	Born   int64      `json:"born,omitempty"`
-	Bytes  bool       `json:"bytes,omitempty"`
-	Ahead  bool       `json:"ahead,omitempty"`
-	// Result marks the state of a path after the command. Any other entry with a path is an original.
-	Result bool `json:"result,omitempty"`
-	// Gap says what could not be recorded.
-	Gap string `json:"gap,omitempty"`
-	// Signalled is a process that was sent a signal to reload.
-	Signalled int `json:"signalled,omitempty"`
-	// Parameter is the file of a kernel parameter that was opened for writing, and Sum the SHA-256 of its value before.
-	Parameter string `json:"parameter,omitempty"`
-	Sum       string `json:"sum,omitempty"`
-	// Time is when a command began, in nanoseconds.
-	Time int64 `json:"time,omitempty"`
-	// Staged is the Options' list of that command.
-	Staged []string `json:"staged,omitempty"`
-	// End marks the end of a command: all its results precede it.
-	End bool `json:"end,omitempty"`
-
-	at int64 // where its bytes begin
-}
 
 // A Change is what one author did to one path. If authors take turns on a path, each turn is a Change.
 type Change struct {
@@ -149,7 +121,7 @@ func (o Options) Record(h *host.Host, file, author string, paths []string, chang
 
 // assemble pairs each original with the next state of its path.
 func assemble(file string, entries []entry) *Log {
-	l := &Log{}
+	l := &Log{Changes: make([]Change, 0, len(entries)/2)}
 	open := map[host.Bytes]int{}
 	for _, e := range entries {
 		if e.Gap != "" && !slices.Contains(l.Gaps, e.Gap) {
@@ -215,8 +187,10 @@ func scan(f *os.File) (entries []entry, end int64, err error) {
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, 0, err
 		}
-		e := entry{at: end + int64(len(line))}
-		if err != nil || json.Unmarshal(line, &e) != nil || e.Bytes && (e.Node == nil || e.at+e.Node.Size > st.Size()) {
+		e, torn := parseEntry(line)
+		e.at = end + int64(len(line))
+		lacksBytes := e.Bytes && (e.Node == nil || e.at+e.Node.Size > st.Size())
+		if err != nil || torn != nil || lacksBytes {
 			break
 		}
 		last, end, entries = end, e.at, append(entries, e)
@@ -287,7 +261,7 @@ var errMoved = errors.New("it keeps changing")
 // add appends an entry, with the bytes of content if that is not nil. After an error the log is as it was.
 func (l *logFile) add(e entry, content io.Reader) error {
 	e.Bytes = content != nil
-	line := append(host.Encode(e), '\n')
+	line := e.line()
 	l.adding.Lock()
 	defer l.adding.Unlock()
 	w := io.NewOffsetWriter(l.File, l.size)

@@ -1,0 +1,84 @@
+package watch
+
+import (
+	"encoding/json"
+	"unicode/utf8"
+
+	"golem/reconcilers/host"
+	"golem/scrolls/quickjson"
+)
+
+// An entry is one line of JSON in a log. If it has Bytes, the content of its file follows the line.
+type entry struct {
+	Path   host.Bytes `json:"path,omitempty"`
+	Author string     `json:"author,omitempty"`
+	Node   *host.Node `json:"node,omitempty"`
+	Born   int64      `json:"born,omitempty"`
+	Bytes  bool       `json:"bytes,omitempty"`
+	Ahead  bool       `json:"ahead,omitempty"`
+	// Result marks the state of a path after the command. Any other entry with a path is an original.
+	Result bool `json:"result,omitempty"`
+	// Gap says what could not be recorded.
+	Gap string `json:"gap,omitempty"`
+	// Signalled is a process that was sent a signal to reload.
+	Signalled int `json:"signalled,omitempty"`
+	// Parameter is the file of a kernel parameter that was opened for writing, and Sum the SHA-256 of its value before.
+	Parameter string `json:"parameter,omitempty"`
+	Sum       string `json:"sum,omitempty"`
+	// Time is when a command began, in nanoseconds.
+	Time int64 `json:"time,omitempty"`
+	// Staged is the Options' list of that command.
+	Staged []string `json:"staged,omitempty"`
+	// End marks the end of a command: all its results precede it.
+	End bool `json:"end,omitempty"`
+
+	at int64 // where its bytes begin
+}
+
+// line returns the entry as a log has it. That of a path needs no reflection: an upgrade has tens of thousands.
+func (e *entry) line() []byte {
+	if e.Node == nil || !utf8.ValidString(string(e.Path)) {
+		return append(host.Encode(*e), '\n')
+	}
+	b := quickjson.AppendText(append(make([]byte, 0, host.NodeRoom), `{"path":`...), string(e.Path))
+	if e.Author != "" {
+		b = quickjson.AppendText(append(b, `,"author":`...), e.Author)
+	}
+	b = e.Node.AppendJSON(append(b, `,"node":`...))
+	b = quickjson.AppendField(b, `,"born":`, e.Born)
+	if e.Bytes {
+		b = append(b, `,"bytes":true`...)
+	}
+	if e.Ahead {
+		b = append(b, `,"ahead":true`...)
+	}
+	if e.Result {
+		b = append(b, `,"result":true`...)
+	}
+	return append(b, "}\n"...)
+}
+
+// parseEntry is the reverse of line.
+func parseEntry(line []byte) (entry, error) {
+	var e entry
+	r := quickjson.Read(line)
+	r.Must(`{"path":`)
+	e.Path = host.Bytes(r.Text())
+	if r.Passes(`,"author":`) {
+		e.Author = string(r.Text())
+	}
+	r.Must(`,"node":`)
+	node, isSimple := host.QuickNode(r.Value(), "", "")
+	e.Node = &node
+	e.Born = r.Field(`,"born":`)
+	e.Bytes = r.Passes(`,"bytes":true`)
+	e.Ahead = r.Passes(`,"ahead":true`)
+	e.Result = r.Passes(`,"result":true`)
+	r.Must("}\n")
+	if isSimple && r.Whole() {
+		return e, nil
+	}
+	var other entry
+	err := json.Unmarshal(line, &other)
+	return other, err
+}
