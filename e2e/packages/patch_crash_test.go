@@ -124,6 +124,19 @@ func TestAKillWhileOriginalsAreSavedTakesNoFile(t *testing.T) {
 	settles(m, "after the kill", before)
 }
 
+func TestTheBackupOfDpkgsStatusIsSavedOnce(t *testing.T) {
+	t.Parallel()
+	m := crashHost(t)
+	const backup = "/var/lib/dpkg/status-old"
+	before := m.Read(backup)
+	m.Golem(0, "upgrade", "--auto-approve")
+	if entries := m.Sh(`grep -acF '"` + backup + `"' /var/lib/golem/*.watched.*`); entries != "2\n" {
+		t.Errorf("the log has %q entries of it, want an original and a result", entries)
+	}
+	m.Golem(0, "rollback", "--upgrade", "--auto-approve")
+	m.Holds(backup, before)
+}
+
 func TestAKilledUndoStillTakesAKernelOutOfTheMenu(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)

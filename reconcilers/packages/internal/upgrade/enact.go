@@ -130,6 +130,7 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 	// A configuration file is recorded only if dpkg or a script changes it: a person may edit it meanwhile.
 	conffiles := k.conffiles(w.Host, db)
 	ahead := slices.DeleteFunc(slices.Concat(infos, files), func(at string) bool { return conffiles[at] })
+	ahead = append(ahead, dpkg.StatusFile+"-old") // else each call of dpkg would add two copies of it to the log
 	// The status comes last. An undo takes a shipped file that the log lacks for a new one, but does nothing without the status.
 	ahead = append(ahead, dpkg.StatusFile)
 	err = apt.New(ctx, w, func(c host.Command) (host.Output, error) {
