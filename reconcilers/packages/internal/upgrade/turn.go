@@ -199,7 +199,9 @@ func (k *work) shippedFiles(h *host.Host, db *dpkg.Database) ([]string, error) {
 
 // isFile reports whether a listed path is there, and is no directory. dpkg takes a link to one for the directory, as with /lib.
 func isFile(h *host.Host, at string) bool {
+	if st, err := os.Stat(path.Join(h.Root, at)); err == nil {
+		return !st.IsDir()
+	}
 	_, missing := lstat(h, at)
-	st, err := os.Stat(path.Join(h.Root, at))
-	return missing == nil && (err != nil || !st.IsDir())
+	return missing == nil
 }
