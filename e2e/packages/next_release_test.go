@@ -92,7 +92,12 @@ func upgradableTree(t testing.TB) string {
 // bootDebian12 boots a host with a past. It has the user ann, as the probes need.
 func bootDebian12(t testing.TB) *machine.Machine {
 	t.Helper()
-	m := machine.BootOver(t, upgradableTree(t))
+	return furnishDebian12(machine.BootOver(t, upgradableTree(t)))
+}
+
+// furnishDebian12 gives a machine over upgradableTree its packages and its user.
+func furnishDebian12(m *machine.Machine) *machine.Machine {
+	m.T.Helper()
 	m.Sh("rm -r " + machine.LeanParts() + " && systemctl daemon-reload")
 	m.Must("systemctl", "mask", "busybox-klogd.service") // a container may not read the kernel's log
 	byHand(m, "install "+foundPackages)

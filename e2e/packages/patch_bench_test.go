@@ -9,18 +9,25 @@ import (
 )
 
 // BenchmarkUpgrade upgrades Debian 12 to 13, on one host with apt and on another with golem, and takes golem's upgrade back. It
-// reports apt's time, and golem's as ratios to that. It also measures the memory of both ways for a package of 200 MB, as a
-// ratio to one of 20 MB.
+// reports apt's time, and golem's as ratios to that. Without syncs, apt is faster, and golem's own work weighs more.
 func BenchmarkUpgrade(b *testing.B) {
+	b.Run("Synced", func(b *testing.B) {
+		timeUpgrade(b, func() *machine.Machine { return furnishDebian12(machine.BootSyncing(b, upgradableTree(b))) })
+	})
+	b.Run("Unsynced", func(b *testing.B) { timeUpgrade(b, func() *machine.Machine { return bootDebian12(b) }) })
+	b.Run("Memory", weighUpgrade)
+}
+
+func timeUpgrade(b *testing.B, boot func() *machine.Machine) {
 	took := map[string][]float64{}
 	timed := func(m *machine.Machine, name, script string) {
-		m.Must("sync", "-f", "/")
+		syscall.Sync() // from outside, since the host may skip it
 		began := time.Now()
 		m.Sh(script)
 		took[name] = append(took[name], time.Since(began).Seconds())
 	}
 	for b.Loop() {
-		bare, m := bootDebian12(b), bootDebian12(b)
+		bare, m := boot(), boot()
 		bare.UseNextRelease()
 		m.UseNextRelease()
 		timed(bare, "apt", aptGet+"update; "+aptGet+"dist-upgrade")
@@ -32,7 +39,10 @@ func BenchmarkUpgrade(b *testing.B) {
 	b.ReportMetric(middleOf(took["apt"]), "apt-s")
 	b.ReportMetric(middleOf(took["upgrade"])/middleOf(took["apt"]), "upgrade/apt")
 	b.ReportMetric(middleOf(took["back"])/middleOf(took["apt"]), "back/apt")
+}
 
+// weighUpgrade reports the memory of both ways for a package of 200 MB, as a ratio to one of 20 MB.
+func weighUpgrade(b *testing.B) {
 	m := machine.Boot(b)
 	memory := func(name, size string) float64 {
 		// The packages are built in the host: a child of the test would count the memory of the test.

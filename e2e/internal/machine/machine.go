@@ -30,6 +30,7 @@ type Machine struct {
 	Dir    string   // its layer, and what it wrote to its console
 	Root   string   // where its file system is mounted
 	Args   []string // systemd-nspawn's, beside the usual
+	syncs  bool     // its syncs reach the disk
 	nspawn *exec.Cmd
 	ended  chan struct{} // closed when nspawn has ended
 	Leader int           // its process 1, as seen from here
@@ -51,6 +52,16 @@ func BootOver(t testing.TB, tree string, args ...string) *Machine {
 	t.Helper()
 	m := New(t, tree)
 	m.Args = args
+	m.mount()
+	m.PowerOn()
+	return m
+}
+
+// BootSyncing is BootOver for a machine whose syncs wait for the disk, as a real host's do.
+func BootSyncing(t testing.TB, tree string) *Machine {
+	t.Helper()
+	m := New(t, tree)
+	m.syncs = true
 	m.mount()
 	m.PowerOn()
 	return m
@@ -101,10 +112,12 @@ func (m *Machine) mount() {
 		m.Check(os.Mkdir(dir, 0o755))
 		m.Check(os.Chmod(dir, 0o755)) // whatever the umask: upper's mode is that of /
 	}
-	// A machine's power never fails, so that nothing needs to wait for the disk; and
-	// directories of the lower layers can be renamed, as on any other file system.
+	options := ",redirect_dir=on,index=on" // directories of the lower layers can be renamed, as on any other file system
+	if !m.syncs {
+		options += ",volatile" // its power never fails, so nothing needs to wait for the disk
+	}
 	layers := fmt.Sprintf("lowerdir=%s:%s,upperdir=%s,workdir=%s", golem, tree, upper, work)
-	err = unix.Mount("overlay", m.Root, "overlay", 0, layers+",volatile,redirect_dir=on,index=on")
+	err = unix.Mount("overlay", m.Root, "overlay", 0, layers+options)
 	if errors.Is(err, unix.EINVAL) { // an older kernel
 		err = unix.Mount("overlay", m.Root, "overlay", 0, layers)
 	}
