@@ -95,3 +95,30 @@ func TestTheLogOfAQuietCommandKeepsUpWithTheClock(t *testing.T) {
 	b.watch(fmt.Sprintf(`exec 3>f; touch -h -d yesterday %[1]q; until [ %[1]q -nt f ]; do sleep 0.1; done`, b.log), Options{})
 	b.wants("/f old")
 }
+
+func TestAResultWhoseBytesACutLostIsRecordedAgain(t *testing.T) {
+	b := newBox(t, "for name in f g h; do echo old >$name; done")
+	b.watch("exec 3>f 4>g 5>h; echo one >&3; echo two >&4; echo six >&5", Options{})
+	whole, err := os.ReadFile(b.log)
+	b.check(err)
+	for _, lost := range []string{"one", "two", "six", "one two six"} {
+		torn := strings.TrimSuffix(string(whole), `{"end":true}`+"\n")
+		for text := range strings.FieldsSeq(lost) {
+			torn = strings.ReplaceAll(torn, text+"\n", "\x00\x00\x00\x00")
+		}
+		b.check(os.WriteFile(b.log, []byte(torn), 0o600))
+		b.wants("/f old one", "/g old two", "/h old six")
+	}
+}
+
+func TestAnOriginalWhoseBytesACutLostIsNotInTheLog(t *testing.T) {
+	b := newBox(t, "echo one >f; echo two >g; echo six >h")
+	b.watch("true", Options{Ahead: []string{"/f", "/g", "/h"}})
+	whole, err := os.ReadFile(b.log)
+	b.check(err)
+	unsynced := string(whole[:strings.Index(string(whole), "six\n")+4])
+	b.check(os.WriteFile(b.log, []byte(strings.ReplaceAll(unsynced, "two\n", "\x00\x00\x00\x00")), 0o600))
+	if others := b.wants().Others; len(others) != 1 || b.spell(others[0].Before) != "one" {
+		t.Errorf("the log has %d originals, want only that of /f", len(others))
+	}
+}

@@ -31,6 +31,8 @@ type entry struct {
 	Staged []string `json:"staged,omitempty"`
 	// End marks the end of a command: all its results precede it.
 	End bool `json:"end,omitempty"`
+	// Sealed marks that all earlier entries were on the disk before this one was written. So does End.
+	Sealed bool `json:"sealed,omitempty"`
 
 	at int64 // where its bytes begin
 }

@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"bufio"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
@@ -174,41 +173,6 @@ func section(file string, at, size int64) func() (io.ReadCloser, error) {
 	}
 }
 
-// scan returns the whole entries of a log, and where they end. A crash may have left a part of another one.
-func scan(f *os.File) (entries []entry, end int64, err error) {
-	st, err := f.Stat()
-	if err != nil {
-		return nil, 0, err
-	}
-	lines := bufio.NewReader(io.NewSectionReader(f, 0, st.Size()))
-	last := int64(0) // where the last entry begins
-	for {
-		line, err := lines.ReadBytes('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
-			return nil, 0, err
-		}
-		e, torn := parseEntry(line)
-		e.at = end + int64(len(line))
-		lacksBytes := e.Bytes && (e.Node == nil || e.at+e.Node.Size > st.Size())
-		if err != nil || torn != nil || lacksBytes {
-			break
-		}
-		last, end, entries = end, e.at, append(entries, e)
-		if e.Bytes {
-			end += e.Node.Size
-			lines.Reset(io.NewSectionReader(f, end, st.Size()-end))
-		}
-	}
-	if n := len(entries); n > 0 && entries[n-1].Bytes { // a disk may have the length of a file before its bytes
-		e := entries[n-1]
-		hash, err := copyHashed(io.Discard, io.NewSectionReader(f, e.at, e.Node.Size))
-		if err != nil || hash != e.Node.Hash {
-			return entries[:n-1], last, err
-		}
-	}
-	return entries, end, nil
-}
-
 func copyHashed(to io.Writer, from io.Reader) (string, error) {
 	sum := sha256.New()
 	_, err := io.Copy(io.MultiWriter(to, sum), from)
@@ -300,4 +264,15 @@ func (l *logFile) sync() error {
 	}
 	l.dirty, l.named, l.synced, l.syncedSize = false, true, time.Now(), l.size
 	return nil
+}
+
+// seal appends a mark that cannot reach the disk before the other entries. scan does not check the bytes that precede it.
+func (l *logFile) seal(mark entry) error {
+	if l.size > l.syncedSize {
+		if err := l.Sync(); err != nil {
+			return err
+		}
+	}
+	l.dirty = true
+	return errors.Join(l.add(mark, nil), l.sync())
 }

@@ -212,8 +212,7 @@ func (r *recorder) end() error {
 		}
 	}
 	clear(r.authors)
-	r.log.dirty = true
-	return host.Wrap(errors.Join(r.log.add(entry{End: true}, nil), r.log.sync()), "write", r.Log)
+	return host.Wrap(r.log.seal(entry{End: true}), "write", r.Log)
 }
 
 // endAbandoned ends a command whose listener did not, as after a power cut. A file that changed well after the listener's

@@ -198,7 +198,7 @@ func (s *session) recordAhead() (err error) {
 			return host.Wrap(err, "record", p)
 		}
 	}
-	return host.Wrap(r.log.sync(), "write", r.Log)
+	return host.Wrap(r.log.seal(entry{Sealed: true}), "write", r.Log)
 }
 
 // An order tells a listener what to record.

@@ -1,0 +1,60 @@
+package watch
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"os"
+)
+
+// scan returns the whole entries of a log, and where they end. A crash may have left parts of others.
+func scan(f *os.File) (entries []entry, end int64, err error) {
+	st, err := f.Stat()
+	if err != nil {
+		return nil, 0, err
+	}
+	lines := bufio.NewReader(io.NewSectionReader(f, 0, st.Size()))
+	var unsealed []int64 // where the entries after the last seal begin
+	for {
+		line, err := lines.ReadBytes('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, 0, err
+		}
+		e, torn := parseEntry(line)
+		e.at = end + int64(len(line))
+		lacksBytes := e.Bytes && (e.Node == nil || e.at+e.Node.Size > st.Size())
+		if err != nil || torn != nil || lacksBytes {
+			break
+		}
+		entries, unsealed = append(entries, e), append(unsealed, end)
+		if e.End || e.Sealed {
+			unsealed = nil
+		}
+		end = e.at
+		if e.Bytes {
+			end += e.Node.Size
+			lines.Reset(io.NewSectionReader(f, end, st.Size()-end))
+		}
+	}
+	sealed := len(entries) - len(unsealed)
+	whole, err := countWhole(f, entries[sealed:])
+	if whole < len(unsealed) {
+		end = unsealed[whole]
+	}
+	return entries[:sealed+whole], end, err
+}
+
+// countWhole returns how many entries precede the first one whose bytes are wrong. A disk may have the length of a file before
+// its bytes, and later bytes before earlier ones.
+func countWhole(f *os.File, entries []entry) (int, error) {
+	for i, e := range entries {
+		if !e.Bytes {
+			continue
+		}
+		hash, err := copyHashed(io.Discard, io.NewSectionReader(f, e.at, e.Node.Size))
+		if err != nil || hash != e.Node.Hash {
+			return i, err
+		}
+	}
+	return len(entries), nil
+}
