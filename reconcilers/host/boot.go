@@ -15,6 +15,14 @@ func BootID() string {
 	return strings.TrimSpace(string(id))
 }
 
+// BootID returns the id of the host's current boot. A test controls it through Host.Boot.
+func (h *Host) BootID() string {
+	if h.Boot != nil {
+		return h.Boot()
+	}
+	return BootID()
+}
+
 // LoginUser returns the user who became root, if sudo says so; "" otherwise.
 func LoginUser() string {
 	name := os.Getenv("SUDO_USER")

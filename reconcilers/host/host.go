@@ -82,6 +82,8 @@ type Host struct {
 	Sleep func(context.Context, time.Duration) error
 	// Clock is a test's. It returns the time since the machine started.
 	Clock func() time.Duration
+	// Boot is a test's. It returns the id of the current boot.
+	Boot func() string
 
 	// Rootfd is the open root.
 	Rootfd int

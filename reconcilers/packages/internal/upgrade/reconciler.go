@@ -189,7 +189,7 @@ func (Reconciler) Capture(ctx context.Context, w *port.World, _ port.Store, turn
 		err = k.fetch(ctx, w)
 	}
 	if err == nil {
-		k.record.Boot = host.BootID()
+		k.record.Boot = w.Host.BootID()
 		k.record.Ran, err = runningUnits(ctx, w)
 	}
 	if err != nil {

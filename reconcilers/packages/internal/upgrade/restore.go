@@ -53,7 +53,7 @@ func openRestorer(w *port.World, record Record, file string, isWhole bool) (*res
 		return nil, err
 	}
 	r := &restorer{Record: record, w: w, log: log, isWhole: isWhole, back: map[string]bool{}, stay: map[string]bool{}}
-	r.hasBooted = record.Boot != host.BootID()
+	r.hasBooted = record.Boot != w.Host.BootID()
 	if r.status, err = readStatus(w.Host, record.Native, log); err != nil || r.status == nil {
 		return nil, err
 	}

@@ -118,7 +118,7 @@ func (r *Record) downSince(ctx context.Context, w *port.World) ([]*systemd.Unit,
 	units, err := systemd.Show(ctx, w.Host, r.Ran)
 	return slices.DeleteFunc(units, func(u *systemd.Unit) bool {
 		isJob := u.Type == "oneshot" && !u.RemainAfterExit
-		wouldRun := r.Boot == host.BootID() || u.File == "enabled" || !u.Known()
+		wouldRun := r.Boot == w.Host.BootID() || u.File == "enabled" || !u.Known()
 		isStarting := u.Changing() && !u.Loops()
 		return u.Running() || isStarting || isJob || !wouldRun || u.RefuseStart || u.Load == "masked"
 	}), err
