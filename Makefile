@@ -59,8 +59,11 @@ PKG    := ./e2e/host ./apply/... ./commands/... ./plan/... ./reconcilers/... ./s
 	./e2e/runs ./e2e/packages ./e2e/manual ./e2e/power ./e2e/capture ./e2e/fleet ./...
 RUN    :=
 
-test: tools build ## every package, as CI runs it; or those in PKG, and the tests that match RUN
-	@$(RUNNER) -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 60m
+test: build ## the tests that need only Go; or those in PKG that match RUN
+	@$(RUNNER) -run '$(value RUN)' $(PKG) -- $(QUICK)
+
+test-hosts: tools build ## also the tests on booted hosts
+	@GOLEM_HOSTS=1 $(RUNNER) -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 60m
 
 race: tools ## the same under the race detector; needs a C compiler
 	CGO_ENABLED=1 $(GO) test -race -timeout 30m ./...

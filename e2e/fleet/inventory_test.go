@@ -1,13 +1,13 @@
 package fleet
 
 import (
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
 )
 
 const tellsItsHost = `name = "site"
@@ -71,9 +71,7 @@ host "db1" { scroll = "db" }
 
 func TestAnsiblesInventoriesWork(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("ansible-inventory"); err != nil {
-		t.Skip("ansible-inventory is not installed: .ci/tools installs it")
-	}
+	steady.NeedPrograms(t, "ansible-inventory")
 	o := newOffice(t, "10.0.0.1", "web2", "db1")
 	o.files("main.hcl", tellsItsHost, "group_vars/prod.yml", "a: prod\nb: prod\nansible_become_password: secret\n", "hosts.ini",
 		"[web]\nweb1 ansible_host=10.0.0.1 ansible_user=deploy ansible_port=2222 b=own\nweb2\n[db]\ndb1\n[prod:children]\nweb\n")

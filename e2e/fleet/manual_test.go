@@ -10,14 +10,13 @@ import (
 	"testing"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
 )
 
 // TestTheFleetPageFromTheKeyToASavedPlan pastes the page's snippets at a terminal, with the scroll of the page on secrets.
 func TestTheFleetPageFromTheKeyToASavedPlan(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("age-keygen"); err != nil {
-		t.Skip("age is not installed: .ci/tools installs it")
-	}
+	steady.NeedPrograms(t, "age-keygen")
 	o := newOffice(t, "web1.example", "web2")
 	page, scroll := harness.ReadPage(t, "../../docs/fleet.md"), harness.Snippet(t, harness.ReadPage(t, "../../docs/secrets.md"), "scroll")
 	o.files("web/main.hcl", scroll, "golem.hosts.hcl", harness.Snippet(t, page, "inventory")+"host \"web2\" { groups = [\"web\"] }\n")

@@ -35,12 +35,7 @@ func TestShellsComplete(t *testing.T) {
 	for name, sh := range completing {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if _, err := exec.LookPath(sh.argv[0]); err != nil {
-				if os.Getenv("CI") == "true" {
-					t.Fatal(err)
-				}
-				t.Skip(err)
-			}
+			steady.NeedPrograms(t, sh.argv[0])
 			home := t.TempDir() // what a shell writes is no file that another one completes
 			term := harness.NewTerminal(t, 200)
 			cmd := exec.Command(sh.argv[0], sh.argv[1:]...)

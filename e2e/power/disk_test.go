@@ -14,6 +14,7 @@ import (
 
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
+	"golem/e2e/steady"
 )
 
 // A disk is an ext4 file system on a loop device. Its image has only what the file system sent to the device, so a copy of the
@@ -33,10 +34,7 @@ func needDisks(t testing.TB) {
 	t.Helper()
 	machine.Need(t)
 	if err := unix.Access("/dev/loop-control", unix.W_OK); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatalf("no loop devices: %v", err)
-		}
-		t.Skipf("no loop devices: %v", err)
+		steady.Missing(t, "no loop devices: %v", err)
 	}
 }
 

@@ -2,6 +2,7 @@ package steady
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -24,6 +25,10 @@ const (
 	Large        Job = "large"        // gigabytes and thousands of runs, on an idle machine
 )
 
+// hosts is make test-hosts, which every other job implies. It leaves out the tests that passed make test without a skip.
+// So tests cannot ask whether it runs: they can only skip, through Slow.
+const hosts Job = "test-hosts"
+
 var releaseParts = []Job{Qemu, Packages, Programs, Upgrades, Debian12To13, Large}
 
 // running has the jobs that the environment asks for.
@@ -37,6 +42,7 @@ func jobsIn(getenv func(string) string) (map[Job]bool, error) {
 		}
 		jobs[Job(part)] = true
 	}
+	jobs[hosts] = getenv("GOLEM_HOSTS") != "" || slices.Contains(slices.Collect(maps.Values(jobs)), true)
 	return jobs, nil
 }
 

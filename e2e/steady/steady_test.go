@@ -89,10 +89,41 @@ func TestOneShardRunsALongTest(t *testing.T) {
 
 type skipNoter struct {
 	testing.TB
-	skipped bool
+	skipped, failed bool
 }
 
 func (s *skipNoter) Skipf(string, ...any) { s.skipped = true }
+
+func (s *skipNoter) Fatalf(string, ...any) { s.failed = true }
+
+func TestSlowTestsRunOnlyInAJobThatIsAskedFor(t *testing.T) {
+	defer func(jobs map[Job]bool) { running = jobs }(running)
+	for variable, runs := range map[string]bool{
+		"CI": false, "GOLEM_HOSTS": true, "GOLEM_SOAK": true, "GOLEM_SEARCH": true, "GOLEM_RELEASE": true,
+	} {
+		running = must(jobsIn(func(name string) string { return map[string]string{variable: "qemu"}[name] }))
+		slow := &skipNoter{TB: t}
+		Slow(slow, "it boots a host")
+		if slow.skipped == runs {
+			t.Errorf("with %s, a slow test skips: %v", variable, slow.skipped)
+		}
+	}
+}
+
+func TestAMissingProgramFailsOnlyTheSlowTestsOfCI(t *testing.T) {
+	for _, c := range []struct {
+		job   Job
+		ci    string
+		fails bool
+	}{{"", "", false}, {"", "true", false}, {hosts, "", false}, {hosts, "true", true}} {
+		t.Setenv("CI", c.ci)
+		test := &skipNoter{TB: t}
+		during(c.job, shard{1, 1}, func() { NeedPrograms(test, "no-such-program") })
+		if test.failed != c.fails || test.skipped == c.fails {
+			t.Errorf("%+v: failed %v, skipped %v", c, test.failed, test.skipped)
+		}
+	}
+}
 
 func TestAWrongEnvironmentIsRefused(t *testing.T) {
 	for _, text := range []string{"3", "0/8", "9/8", "1/0", "-1/8", "a/b", "3/8/1"} {
@@ -112,7 +143,7 @@ func TestAWrongEnvironmentIsRefused(t *testing.T) {
 	if jobs, err := release("qemu soak"); err == nil {
 		t.Errorf("an unknown part is read as %v", jobs)
 	}
-	want := map[Job]bool{Soak: false, Search: false, Qemu: true, Large: true}
+	want := map[Job]bool{Soak: false, Search: false, Qemu: true, Large: true, hosts: true}
 	if jobs, err := release("qemu large"); err != nil || !maps.Equal(jobs, want) {
 		t.Errorf("two parts are read as %v, %v", jobs, err)
 	}

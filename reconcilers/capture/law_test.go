@@ -169,10 +169,8 @@ func newBenchIn(t testing.TB, dir string) *bench {
 	if os.Getuid() != 0 {
 		t.Skip("only root can lay layers over a host")
 	}
-	if err := layers(); err != nil && os.Getenv("CI") == "" {
-		t.Skip(err)
-	} else if err != nil {
-		t.Fatal(err)
+	if err := layers(); err != nil {
+		steady.Missing(t, "no overlay can be mounted here: %v", err)
 	}
 	if dir == "" {
 		dir = t.TempDir()

@@ -21,12 +21,12 @@ func composeFiles(t *testing.T) []suiteDoc {
 
 // workflowFiles are the workflows of the modules that golem is built with.
 func workflowFiles(t *testing.T) []suiteDoc {
-	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "all").Output()
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Dir}}{{end}}{{end}}", "golem").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
 	var docs []suiteDoc
-	for dir := range strings.FieldsSeq(string(out)) {
+	for _, dir := range slices.Compact(slices.Sorted(strings.SplitSeq(strings.TrimSpace(string(out)), "\n"))) {
 		files, err := filepath.Glob(filepath.Join(dir, ".github", "workflows", "*.y*ml"))
 		if err != nil {
 			t.Fatal(err)

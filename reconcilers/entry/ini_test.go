@@ -199,9 +199,7 @@ func readINIText(text string) [][3]string {
 
 // TestINIGitAgrees asks git itself what it reads.
 func TestINIGitAgrees(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("git is not here")
-	}
+	steady.NeedPrograms(t, "git")
 	dir := t.TempDir()
 	list := func(t *rapid.T, text []byte) (map[string]string, []string, bool) {
 		path := filepath.Join(dir, "config")

@@ -33,6 +33,7 @@ func moduleDir(t *testing.T, module string) string {
 	t.Helper()
 	args := []string{"list", "-m", "-json", module}
 	if strings.Contains(module, "@") {
+		steady.Slow(t, "it fetches a module")
 		args = []string{"mod", "download", "-json", module}
 	}
 	cmd := exec.Command("go", args...)
@@ -44,12 +45,8 @@ func moduleDir(t *testing.T, module string) string {
 	if err == nil && said.Dir == "" {
 		err = errors.New("the go command names no directory: " + said.Error)
 	}
-	switch {
-	case err == nil:
-	case os.Getenv("CI") == "true":
-		t.Fatalf("%s cannot be had: %v\n%s", module, err, out)
-	default:
-		t.Skipf("%s cannot be had: %v", module, err)
+	if err != nil {
+		steady.Missing(t, "%s cannot be had: %v\n%s", module, err, out)
 	}
 	return said.Dir
 }

@@ -37,6 +37,7 @@ func (g gitTree) must(err error) {
 }
 
 func newGitTree(t *testing.T) gitTree {
+	steady.NeedPrograms(t, "git")
 	g := gitTree{t: t}
 	for _, name := range []string{"HOME", "XDG_CONFIG_HOME", "GIT_TEMPLATE_DIR"} {
 		t.Setenv(name, t.TempDir())

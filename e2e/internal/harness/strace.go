@@ -4,17 +4,14 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"golem/e2e/steady"
 )
 
 // NeedStrace skips where no system call can be seen, and fails where that counts.
 func NeedStrace(t *testing.T) {
 	t.Helper()
-	out, err := exec.Command("strace", "-o", os.DevNull, "true").CombinedOutput()
-	if err == nil {
-		return
+	if out, err := exec.Command("strace", "-o", os.DevNull, "true").CombinedOutput(); err != nil {
+		steady.Missing(t, "strace does not run here: %v %s", err, out)
 	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("strace does not run here: %v\n%s", err, out)
-	}
-	t.Skipf("strace does not run here, so no system call can be seen: %v", err)
 }

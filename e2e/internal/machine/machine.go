@@ -43,7 +43,6 @@ var machines atomic.Int64
 // Boot boots a machine and waits until it runs. More arguments go to systemd-nspawn.
 func Boot(t testing.TB, args ...string) *Machine {
 	t.Helper()
-	Need(t)
 	return BootOver(t, "", args...)
 }
 
@@ -70,6 +69,7 @@ func BootSyncing(t testing.TB, tree string) *Machine {
 // New returns a machine that has no file system yet, for a test that mounts one of its own. It waits for the test's turn.
 func New(t testing.TB, tree string) *Machine {
 	t.Helper()
+	Need(t)
 	harness.TakeSlot(t)
 	return &Machine{T: t, name: fmt.Sprintf("golem-e2e-%d-%d", os.Getpid(), machines.Add(1)), Tree: tree}
 }

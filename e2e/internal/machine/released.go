@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,11 +31,7 @@ func NeedReleased(t testing.TB) {
 func NeedCommit(t testing.TB, commit string) {
 	t.Helper()
 	if err := harness.Quiet(OfHistory("cat-file", "-e", commit+"^{commit}")); err != nil {
-		why := fmt.Sprintf("the released commit %s is not in this clone's history: git fetch --unshallow gets it (%v)", commit, err)
-		if os.Getenv("CI") == "true" {
-			t.Fatal(why)
-		}
-		t.Skip(why)
+		steady.Missing(t, "the released commit %s is not in this clone's history: git fetch --unshallow gets it (%v)", commit, err)
 	}
 }
 

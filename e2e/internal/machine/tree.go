@@ -321,16 +321,12 @@ func forgetOldTrees(cache, key string) {
 	}
 }
 
-// Need skips where no machine can boot, and fails where that counts.
+// Need skips a test in make test, and where no machine can boot.
 func Need(t testing.TB) {
 	t.Helper()
-	why := noMachines()
-	switch {
-	case why == "":
-	case os.Getenv("CI") == "true":
-		t.Fatal("no host can be booted here: " + why)
-	default:
-		t.Skip("no host can be booted here: " + why)
+	steady.Slow(t, "it boots a host")
+	if why := noMachines(); why != "" {
+		steady.Missing(t, "no host can be booted here: %s", why)
 	}
 }
 

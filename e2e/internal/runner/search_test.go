@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"golem/e2e/steady"
 )
 
 const root = "../../.."
@@ -43,6 +45,7 @@ func plantedModule(t *testing.T) string {
 }
 
 func TestACaseThatTheSearchFindsIsShrunkSavedAndReplayed(t *testing.T) {
+	steady.Slow(t, "it links four programs")
 	t.Setenv("GOLEM_SEARCH", "")
 	dir := plantedModule(t)
 	runner := func(passes bool, args ...string) string {

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"golem/e2e/steady"
 )
 
 // corpusPackages are Debian packages whose configuration files are of all sorts, by name.
@@ -43,13 +45,10 @@ const (
 // the test skips; in CI it fails.
 func corpus(t *testing.T) []corpusFile {
 	t.Helper()
+	steady.Slow(t, "it fetches Debian's packages")
 	kept, err := keptCorpus()
-	switch {
-	case err == nil:
-	case os.Getenv("CI") == "true":
-		t.Fatalf("no packages to read: %v", err)
-	default:
-		t.Skipf("no packages to read: %v", err)
+	if err != nil {
+		steady.Missing(t, "no packages to read: %v", err)
 	}
 	packed, err := os.ReadFile(kept)
 	if err != nil {
