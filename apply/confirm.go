@@ -270,5 +270,5 @@ func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(e.disarm(ctx, p.Unit, true), e.clearStepLogs(false))
+	return &Confirmed{p.Lineage, p.Revision, recovered, rev.Number}, errors.Join(e.disarm(ctx, p.Unit, true), e.clearStepLogs())
 }

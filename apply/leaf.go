@@ -54,7 +54,10 @@ func (e *engine) enact(ctx context.Context) error {
 	if err := e.commit(); err != nil {
 		return e.journalFailed(err)
 	}
-	if err := e.clearStepLogs(e.armed != nil || (e.Reboots && !e.report.Partial())); err != nil {
+	if e.Reboots && !e.report.Partial() {
+		return ctx.Err() // Rebooter.Note ends this run
+	}
+	if err := e.clearStepLogs(); err != nil {
 		return e.journalFailed(err)
 	}
 	return ctx.Err()

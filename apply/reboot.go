@@ -116,7 +116,7 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 		why = planned
 	}
 	if len(why) == 0 {
-		return nil, newEngine(r.Options).clearStepLogs(report.Pending != nil)
+		return nil, newEngine(r.Options).clearStepLogs()
 	}
 	if owed, err := r.owed(); err != nil || owed != nil {
 		return why, err // this run changed nothing, and the checks may still undo the one before it
@@ -223,7 +223,7 @@ func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) (err error) {
 	}
 	if open.Services = len(open.Before.Services); len(open.Failures) == 0 {
 		open.Outcome = RebootPassed
-		return errors.Join(r.save(), newEngine(r.Options).clearStepLogs(false))
+		return errors.Join(r.save(), newEngine(r.Options).clearStepLogs())
 	}
 	rev, err := r.newestRevision(open.Run)
 	if err == nil {
@@ -297,7 +297,7 @@ func (r *Rebooter) judgeAgain(ctx context.Context, open *loggedReboot) (err erro
 		return err
 	}
 	open.Outcome = RolledBack
-	return errors.Join(r.save(), newEngine(r.Options).clearStepLogs(false))
+	return errors.Join(r.save(), newEngine(r.Options).clearStepLogs())
 }
 
 // A RebootingError says that a run has to wait for a reboot, or for the checks after it.

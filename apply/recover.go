@@ -62,7 +62,7 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 		return nil, err
 	}
 	if !snap.Unsettled() {
-		return nil, e.clearStepLogs(snap.Pending != nil)
+		return nil, e.clearStepLogs()
 	}
 	defer e.progress.begin(Activity{What: "undoing what an interrupted run left"})()
 	lineage := e.Lineage
@@ -85,17 +85,6 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 	return r, nil
 }
 
-// clearStepLogs removes the logs of watched commands, unless an undo may still need one. pending reports that a run waits to be
-// confirmed, or for its reboot.
-func (e *engine) clearStepLogs(pending bool) error {
-	if pending || len(e.blocked)+len(e.notUndone) > 0 {
-		return nil
-	}
-	if awaits, err := AwaitsReboot(e.Journal); err != nil || awaits {
-		return err
-	}
-	return reconcilers.ClearStepLogs(e.Host)
-}
 
 // recoverDead settles a dead run.
 func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recovered, error) {
