@@ -94,6 +94,8 @@ type Step struct {
 	Detail        string // why it failed or was reversed
 	// Stays is set by an undo or a removal that had to leave something, for the report. The journal does not hold it.
 	Stays string `json:"-"`
+	// NotRestored is set beside Stays by an undo that restored nothing, and that no later try would complete.
+	NotRestored bool `json:"-"`
 }
 
 // A Status is how far a step came.
@@ -182,6 +184,10 @@ type LeafOutcome struct {
 	Leaf     string   `json:"leaf"`
 	Outcome  Outcome  `json:"outcome"` // settled, rolled_back, kept, skipped
 	Failures []string `json:"failures,omitempty"`
+	// UndoComplete is false if golem could not undo all that it was to undo. It is nil for a settled leaf, and in older journals.
+	UndoComplete *bool `json:"undo_complete,omitempty"`
+	// Worse names the checks that passed before the run and failed at its end. Only a leaf that changed the host has it.
+	Worse []string `json:"worse,omitempty"`
 }
 
 // A Declared is one leaf in a revision.
