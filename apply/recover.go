@@ -85,7 +85,6 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 	return r, nil
 }
 
-
 // recoverDead settles a dead run.
 func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recovered, error) {
 	dead := snap.Dead

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
@@ -30,7 +31,15 @@ var (
 			}
 			return ""
 		}},
-		"timeout": {cty.String, durationKnob(func(p *Policy) *time.Duration { return &p.Timeout }, true)},
+		"on_worse": {cty.String, func(p *Policy, v cty.Value) string {
+			p.OnWorse = v.AsString()
+			if !slices.Contains([]string{"rollback", "report", "ignore"}, p.OnWorse) {
+				return `it is "rollback", "report" or "ignore"`
+			}
+			return ""
+		}},
+		"ignore_checks": {cty.List(cty.String), setIgnoredChecks},
+		"timeout":       {cty.String, durationKnob(func(p *Policy) *time.Duration { return &p.Timeout }, true)},
 		"stays_up": {cty.String, func(p *Policy, v cty.Value) string {
 			why := durationKnob(func(p *Policy) *time.Duration { return &p.StaysUp }, false)(p, v)
 			if why == "" && p.StaysUp == 0 {
@@ -69,6 +78,46 @@ var (
 		}},
 	}
 )
+
+// setIgnoredChecks reads ignore_checks. It refuses a pattern that no built-in check can match.
+func setIgnoredChecks(p *Policy, v cty.Value) string {
+	var patterns []string
+	if gocty.FromCtyValue(v, &patterns) != nil {
+		return `it is a list of patterns, like ["unit:backup-*"]`
+	}
+	for _, pattern := range patterns {
+		start, _, isWild := strings.Cut(strings.NewReplacer("?", "*", "[", "*").Replace(pattern), "*")
+		canMatch := func(name string) bool {
+			isOfFamily := strings.HasSuffix(name, ":") && strings.HasPrefix(start, name)
+			coversName := isWild && strings.HasPrefix(name, start)
+			return pattern == name || isOfFamily || coversName
+		}
+		names := []string{"unit:", "start:", "config:", "dpkg", "ca-bundle", "logins"}
+		if strings.ContainsFunc(pattern, unicode.IsSpace) || !slices.ContainsFunc(names, canMatch) {
+			return "each pattern names built-in checks: unit:NAME, start:NAME, config:PROGRAM, dpkg, ca-bundle or logins"
+		}
+	}
+	p.IgnoreChecks = strings.Join(patterns, "\n")
+	return ""
+}
+
+// innerPolicyOf is policyOf for a scroll inside another one. It refuses to change the settings that hold for a whole run.
+func (l *loader) innerPolicyOf(body *hclsyntax.Body, inherited Policy) Policy {
+	policy := l.policyOf(body, inherited)
+	differs := map[string]bool{"on_worse": policy.OnWorse != inherited.OnWorse, "ignore_checks": policy.IgnoreChecks != inherited.IgnoreChecks}
+	for _, block := range body.Blocks {
+		if block.Type != "policy" {
+			continue
+		}
+		for _, name := range sortedAttrs(block.Body) {
+			if differs[name] {
+				l.fail("Policy is not valid", name+" holds for the whole run. Move it to the policy of the outermost scroll, or of the host.",
+					block.Body.Attributes[name].NameRange)
+			}
+		}
+	}
+	return policy
+}
 
 // durationKnob reads a duration; positive refuses none at all, and what is next to it.
 func durationKnob(at func(*Policy) *time.Duration, positive bool) func(*Policy, cty.Value) string {

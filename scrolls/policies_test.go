@@ -131,3 +131,24 @@ func TestStaysUpIsADurationThatLeavesInherit(t *testing.T) {
 		}
 	}
 }
+
+func TestOnWorseAndIgnoreChecksHoldForTheWholeRun(t *testing.T) {
+	s, err := loadText(t, "name = \"n\"\npolicy {\n  on_worse = \"rollback\"\n  ignore_checks = [\"unit:backup-*\", \"dpkg\", \"*.timer\"]\n}\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p := s.Policies[""]; p.OnWorse != "rollback" || strings.Join(p.IgnoredChecks(), " ") != "unit:backup-* dpkg *.timer" {
+		t.Errorf("the policy is %+v", p)
+	}
+	for text, want := range map[string]string{
+		`policy { on_worse = "undo" }`:                          `it is "rollback", "report" or "ignore"`,
+		`policy { ignore_checks = "dpkg" }`:                     "it is a list of patterns",
+		`policy { ignore_checks = [null] }`:                     "it is a list of patterns",
+		`policy { ignore_checks = ["backup.service"] }`:         "unit:NAME",
+		"scroll \"a\" {\n  policy { on_worse = \"report\" }\n}": "outermost scroll",
+	} {
+		if _, err := loadText(t, "name = \"n\"\n"+text+"\n"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+}

@@ -15,7 +15,14 @@ type Policy struct {
 	Retry      Retry         `json:"Retry"`
 	// StaysUp is 0 for the built-in time, as in older journals, and negative for none. Read it with UpTime.
 	StaysUp time.Duration `json:"StaysUp,omitempty"`
+	// OnWorse says what happens to a run that leaves the host worse: "rollback", "report", "ignore", or "" if it is not set.
+	OnWorse string `json:"OnWorse,omitempty"`
+	// IgnoreChecks has one pattern a line, so that policies stay comparable. Read it with IgnoredChecks.
+	IgnoreChecks string `json:"IgnoreChecks,omitempty"`
 }
+
+// IgnoredChecks returns the patterns of the built-in checks that never count.
+func (p Policy) IgnoredChecks() []string { return strings.Fields(p.IgnoreChecks) }
 
 // builtinUpTime is how long a started unit must stay up where no policy says it.
 const builtinUpTime = 3 * time.Second

@@ -25,7 +25,11 @@ var rootBlocks = map[string]bool{"variable": true, "locals": true, "output": tru
 // body reads one scroll of the tree: its policy, and either its glyphs or the scrolls
 // in it. path is its name below the root, "" for the root itself.
 func (l *loader) body(body *hclsyntax.Body, path string, policy Policy) {
-	policy = l.policyOf(body, policy)
+	if path == "" {
+		policy = l.policyOf(body, policy)
+	} else {
+		policy = l.innerPolicyOf(body, policy)
+	}
 	l.s.Policies[path] = policy
 	var glyphs, checks, scrolls []*hclsyntax.Block
 	for _, block := range body.Blocks {
@@ -168,7 +172,7 @@ func (l *loader) scroll(block *hclsyntax.Block, path string, policy Policy, ctx 
 	if module == nil {
 		return // the mistake is noted
 	}
-	policy = l.policyOf(block.Body, policy)
+	policy = l.innerPolicyOf(block.Body, policy)
 	defer l.enter(module, module.ctx)()
 	l.body(module.body, path, policy)
 }
