@@ -30,4 +30,5 @@
 //	tree*.go                     the cached Debian trees that hosts are overlays on
 //	ubuntu_*.sh                  Ubuntu's ways, for tree_ubuntu.go
 //	podman.go, databases.go      hosts with containers and database servers
+//	inuse*                       a host in use, with several file systems, real servers, and a probe of its own
 package machine
