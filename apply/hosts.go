@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"golem/plan"
+	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
@@ -122,7 +123,7 @@ func (run *HostRun) take(last told) {
 		for _, f := range leaf.Failures {
 			failure := HostFailure{Leaf: leaf.Leaf, Key: f.Key, Cause: f.Cause, Hint: f.Hint}
 			for _, d := range f.Diagnostics {
-				if said := causeLine(d.Lines); failure.Point == "" && !strings.Contains(f.Cause, said) {
+				if said := host.CauseLine(d.Lines); failure.Point == "" && !strings.Contains(f.Cause, said) {
 					failure.Point = said
 				}
 			}

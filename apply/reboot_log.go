@@ -199,7 +199,7 @@ func (r *Reboot) HostFailures() []HostFailure {
 	all := []HostFailure{{Cause: r.Result()}}
 	for _, failure := range r.Causes() {
 		cause, log, _ := strings.Cut(failure, "\n  ")
-		all = append(all, HostFailure{Cause: strings.TrimSuffix(cause, "; its last lines:"), Point: causeLine(strings.Split(log, "\n  "))})
+		all = append(all, HostFailure{Cause: strings.TrimSuffix(cause, "; its last lines:"), Point: host.CauseLine(strings.Split(log, "\n  "))})
 	}
 	return all
 }

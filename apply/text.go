@@ -258,7 +258,7 @@ func (f Failure) text(out *plan.Printer, b *strings.Builder) {
 	write(textIndent, cause)
 	for i, d := range f.Diagnostics {
 		lines := slices.DeleteFunc(once(d.Lines), func(line string) bool { // it was said already
-			return line == why || strings.Contains(cause, strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(line), "E: "), "."))
+			return strings.Contains(why, strings.TrimSpace(line)) || strings.Contains(cause, strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(line), "E: "), "."))
 		})
 		if log >= 0 && i != log || len(lines) == 0 {
 			continue // a unit's log says more than what systemctl said of it

@@ -1,4 +1,4 @@
-package apply
+package host
 
 import "testing"
 
@@ -24,10 +24,29 @@ func TestTheLineOfALogThatSaysWhy(t *testing.T) {
 			"Starting ssh.service - OpenBSD Secure Shell server...",
 			"ssh.service: Start request repeated too quickly.",
 		},
+		"(2)No such file or directory: AH02291: Cannot access directory '/var/log/apache2/blog/' for main error log": {
+			"Starting apache2.service - The Apache HTTP Server...",
+			"AH00558: apache2: Could not reliably determine the server's fully qualified domain name, using 127.0.1.1.",
+			"(2)No such file or directory: AH02291: Cannot access directory '/var/log/apache2/blog/' for main error log",
+			"AH00014: Configuration check failed",
+		},
+		"AH00526: Syntax error on line 2 of /etc/apache2/ports.conf: Invalid command 'Lisen'": {
+			"AH00526: Syntax error on line 2 of /etc/apache2/ports.conf:", "Invalid command 'Lisen'", "Action 'configtest' failed.",
+		},
+		`LOG:  invalid value for parameter "shared_buffers": "1G"`: {
+			"Error: /usr/lib/postgresql/15/bin/pg_ctl start -D /var/lib/postgresql/15/main exited with status 1: ",
+			`LOG:  invalid value for parameter "shared_buffers": "1G"`,
+			"pg_ctl: could not start server",
+		},
+		"KeyError: 'DATABASE_URL'": {
+			"warning: cannot find a locale",
+			"Traceback (most recent call last):", `  File "/srv/app.py", line 3, in <module>`, "    raise KeyError(key) from None",
+			"KeyError: 'DATABASE_URL'", "shutting down",
+		},
 		"out of paper": {"Started own.service.", "warming up", "out of paper", "own.service: Main process exited, code=exited, status=7/NOTRUNNING"},
 		"":             {"Started own.service.", "own.service: Failed with result 'exit-code'.", "(its log is not shown: what it runs with is sensitive)"},
 	} {
-		if got := causeLine(log); got != want {
+		if got := CauseLine(log); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

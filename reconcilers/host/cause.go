@@ -1,0 +1,64 @@
+package host
+
+import (
+	"strings"
+
+	"golem/scrolls/pattern"
+)
+
+var (
+	// complaint matches the words with which programs report a fault.
+	complaint = pattern.Of(`(?i)\b(emerg|alert|crit|\w*error|fatal|panic|invalid|illegal|bad|unknown|unsupported|unexpected|cannot|can't|` +
+		`could not|unable|denied|refused|missing|not found|no such|does not exist|in use|failed|line \d+)\b`)
+	// harmless matches the lines after which a program goes on. Apache's warning about its name, AH00558, has no level.
+	harmless = pattern.Of(`(?i)\b(\w*warning|warn|notice|info|debug|hint)[:\]]|\bdeprecated\b|\bAH00558:|^W: `)
+	// position matches a line that only says where the fault in the next line is.
+	position = pattern.Of(`\bline \d+\b.*:$`)
+	// bySystemd matches the lines that systemd adds to a unit's log. They say that the unit failed, and not why.
+	bySystemd = pattern.Of(`^(Stopping|Stopped|Finished|Reloaded|Failed to start|Failed to reload|Reload failed for|Dependency failed for) |` +
+		`^[\w@:.\\-]+\.(service|socket|timer|mount|path): `)
+	// unitStart matches systemd's line before a unit's output.
+	unitStart = pattern.Of(`^(Starting|Started|Reloading) `)
+)
+
+// CauseLine returns the line that says why a program failed, from its output or from its unit's log; "" if it said nothing.
+// That is the first complaint since the program's last start, or else its last line. Warnings, headings and indented lines,
+// like those of a traceback, are no complaints.
+func CauseLine(lines []string) string {
+	said := sinceLastStart(lines)
+	for i, line := range said {
+		isHeading := strings.HasSuffix(line, ":") && i+1 < len(said)
+		isIndented := line[0] == ' ' || line[0] == '\t'
+		switch {
+		case isIndented || harmless().MatchString(line):
+		case isHeading && position().MatchString(line):
+			return line + " " + strings.TrimSpace(said[i+1])
+		case !isHeading && complaint().MatchString(line):
+			return line
+		}
+	}
+	if len(said) == 0 {
+		return ""
+	}
+	return strings.TrimSpace(said[len(said)-1])
+}
+
+// sinceLastStart returns a program's own lines, from the last start at which it printed any.
+func sinceLastStart(lines []string) []string {
+	var said []string
+	fresh := false
+	for _, line := range lines {
+		line = strings.TrimRight(line, " \t\r")
+		byGolem := strings.HasPrefix(line, "(") && strings.HasSuffix(line, ")") && !strings.ContainsAny(line[:2], "0123456789")
+		switch {
+		case unitStart().MatchString(line):
+			fresh = true
+		case line == "" || byGolem || bySystemd().MatchString(line):
+		case fresh:
+			said, fresh = []string{line}, false
+		default:
+			said = append(said, line)
+		}
+	}
+	return said
+}
