@@ -161,7 +161,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	}
 	e.blockNotUndone()
 	defer e.w.Close()
-	defer func() { e.report.UnitsDone = e.report.unitsDone() }()
+	defer func() { e.report.UnitsDone = e.checkedUnits(ctx) }()
 	if err := e.approve(ctx); err != nil || e.plan.Empty() {
 		if err == nil && len(e.lacking) > 0 {
 			e.reportLacking()

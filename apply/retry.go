@@ -46,9 +46,14 @@ func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.K
 			tries[key]++ // the last attempt
 		}
 	}()
+	firstErrors := map[scrolls.Key]error{}
 	var online time.Time // when the network of a host that is starting has to be there
 	for {
-		key, err := attempt()
+		key, last := attempt()
+		err := last
+		if last != nil && firstErrors[key] != nil {
+			err = &attemptsError{firstErrors[key], last}
+		}
 		if err == nil || !host.Retryable(err) || ctx.Err() != nil {
 			return tries, err
 		}
@@ -59,7 +64,7 @@ func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.K
 			}
 			if online.IsZero() {
 				online = now.Add(networkTime)
-				defer e.Host.Waiting("for the network: " + oneLine(err))()
+				defer e.Host.Waiting("for the network: " + oneLine(last))()
 			}
 			if waitErr := e.Host.Wait(ctx, networkPause); waitErr != nil {
 				return tries, err
@@ -78,10 +83,13 @@ func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.K
 		if tries[key]+1 >= policy.MaxAttempts || now.Add(delay).Sub(r.firstFailure) > policy.MaxElapsed {
 			return tries, err
 		}
-		cause, _ := diagnose(err)
+		if firstErrors[key] == nil {
+			firstErrors[key] = last
+		}
+		cause, _ := diagnose(last)
 		e.tell(Event{
-			Type: "retrying", Leaf: leaf, Key: string(key), Attempt: tries[key] + 1, Delay: delay.Seconds(), Cause: cause, Why: logged(err),
-			Message: fmt.Sprintf("%s; trying again in %s", err, delay.Round(time.Millisecond)),
+			Type: "retrying", Leaf: leaf, Key: string(key), Attempt: tries[key] + 1, Delay: delay.Seconds(), Cause: cause, Why: logged(last),
+			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)),
 		})
 		if againErr := again(); againErr != nil {
 			return tries, errors.Join(err, againErr)

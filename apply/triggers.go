@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"golem/plan"
@@ -203,6 +204,46 @@ func (e *engine) fireLate(ctx context.Context) {
 			e.failLate(leaf.Path, err)
 		}
 	}
+	e.finishRepairs(ctx)
+}
+
+// finishRepairs tries once more to start the followers that were down before the run. If one stays down, its leaf has failed, but
+// keeps its changes: they did not break the unit.
+func (e *engine) finishRepairs(ctx context.Context) {
+	failed := reconcilers.FailedRepairs(e.w)
+	for _, u := range slices.SortedFunc(maps.Keys(failed), func(a, b port.StartedUnit) int { return cmp.Compare(a.Unit, b.Unit) }) {
+		at := slices.IndexFunc(e.report.Leaves, func(l *LeafReport) bool { return l.byKey[u.Key] != nil })
+		if at < 0 {
+			continue
+		}
+		r := e.report.Leaves[at]
+		if r.Outcome == RolledBack { // the unit's error may be the reason
+			e.report.fail(r.Leaf, &stepError{u.Key, failed[u]})
+			continue
+		}
+		e.beginLeaf(r.Leaf, e.plan.PolicyAt(r.Leaf))
+		done := e.writing()
+		err := reconcilers.RepairAgain(ctx, e.w, u)
+		done()
+		if err == nil {
+			delete(failed, u)
+			continue
+		}
+		e.failLate(r.Leaf, &stepError{u.Key, &repairError{err}})
+		if g := r.byKey[u.Key]; g.Op == state.Repair {
+			g.Outcome, g.Changed = Failed, false
+		}
+	}
+}
+
+// A repairError says that a follower which was down before the run does not start.
+type repairError struct{ error }
+
+func (e *repairError) Unwrap() error { return e.error }
+
+// Hint says how to go on.
+func (*repairError) Hint() string {
+	return "it was down before this run; fix it and apply again, or mask it if it should not run"
 }
 
 // failLate reports what failed after a leaf had settled.
@@ -227,11 +268,11 @@ func (e *engine) refire(ctx context.Context, leaf string, steps []*state.Step) e
 			continue // its step is undone with the others
 		}
 		e.triggers.addDue(dueID{t.Leaf, t.Name()}, 0)
-		if _, failed := e.fire(ctx, t); failed != nil {
-			err = errors.Join(err, failed)
-			continue
-		}
-		e.report.leaf(leaf).again[t.Glyph.Key]++
+		r := e.report.leaf(leaf)
+		before := r.fired[t.Glyph.Key]
+		_, failed := e.fire(ctx, t)
+		err = errors.Join(err, failed)
+		r.again[t.Glyph.Key] += r.fired[t.Glyph.Key] - before
 	}
 	return err
 }

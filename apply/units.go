@@ -2,9 +2,12 @@ package apply
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"strings"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -17,6 +20,34 @@ type UnitReport struct {
 	Do        string `json:"do"`         // one of port.UnitVerbs
 	TakenBack bool   `json:"taken_back"` // its leaf was rolled back, or its step failed
 	Text      string `json:"text"`
+}
+
+const asBefore = "; it is as it was before this run"
+
+// checkedUnits is unitsDone, corrected by the host: a unit may stay down although its files were restored.
+func (e *engine) checkedUnits(ctx context.Context) []UnitReport {
+	list := e.report.unitsDone()
+	unrepaired := map[string]bool{}
+	for u := range reconcilers.FailedRepairs(e.w) {
+		unrepaired[u.Unit] = true
+	}
+	for i := range list {
+		u := &list[i]
+		if unrepaired[u.Unit] {
+			u.TakenBack, u.Text = true, "start failed; it was down before this run"
+			continue
+		}
+		if ranBefore := u.Do == "stop" || u.Do == "restart" || u.Do == "reload"; !u.TakenBack || !ranBefore {
+			continue
+		}
+		switch down, err := reconcilers.UnitIsDown(context.WithoutCancel(ctx), e.w, u.Unit); {
+		case err != nil:
+			u.Text = strings.TrimSuffix(u.Text, asBefore) + "; its state is not known: " + oneLine(err)
+		case down:
+			u.Text = strings.TrimSuffix(u.Text, asBefore) + "; it is not running now"
+		}
+	}
+	return list
 }
 
 // unitsDone lists the units whose change holds, and then those whose change was undone.
@@ -73,7 +104,7 @@ func (r *Report) unitUndone(leaf string, u port.UnitEffect, fired bool) string {
 	case g.notUndone:
 		return u.Do + " could not be undone; the next run tries again"
 	case g.Outcome == Failed:
-		return u.Do + " failed; it is as it was before this run"
+		return u.Do + " failed" + asBefore
 	case g.Outcome == RolledBack:
 		return doneAndUndone[u.Do] + ": " + leaf + " was rolled back"
 	}

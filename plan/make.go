@@ -125,7 +125,7 @@ func Make(in Input) (*Plan, error) {
 		{m.listOrder, m.listLeaves, m.listShares, m.claim, m.compare, m.locate, m.displaced},
 		{m.gather, m.probeShared, m.triggers, m.listChecks, m.recallDue, m.work},
 		{m.assemble, m.wave},
-		{m.markDeferred, m.retell, m.tellNeeded, m.checks, m.stayDue, m.adopts, m.protect},
+		{m.markDeferred, m.tellDependents, m.retell, m.tellNeeded, m.checks, m.stayDue, m.adopts, m.protect},
 	} {
 		for _, step := range phase {
 			step()

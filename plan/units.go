@@ -2,8 +2,10 @@ package plan
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
+	"golem/reconcilers"
 	"golem/reconcilers/port"
 )
 
@@ -40,7 +42,7 @@ func (p *Plan) EffectsWith(instead map[*port.Turn]*port.Turn, came func(leaf str
 	for _, e := range all {
 		for _, unit := range e.Along {
 			along := e.UnitEffect
-			along.Unit, along.Reason = unit, "it follows "+e.Unit+": "+e.Reason
+			along.Unit, along.Done, along.Reason = unit, "", "it follows "+e.Unit+": "+e.Reason
 			all = append(all, effectOf(along, e.covers...))
 		}
 	}
@@ -101,6 +103,28 @@ func strongest(all []unitEffect) []port.UnitEffect {
 	}
 	slices.SortStableFunc(units, func(a, b port.UnitEffect) int { return rank(a.Do) - rank(b.Do) })
 	return units
+}
+
+// tellDependents adds to each unit that the run stops, for whatever kind, the units that systemd stops with it.
+func (m *maker) tellDependents() {
+	effects := m.plan.Effects()
+	told := func(unit string) bool {
+		return slices.ContainsFunc(effects, func(e port.UnitEffect) bool {
+			return e.Unit == unit && slices.Contains([]string{"stop", "restart", "start"}, e.Do)
+		})
+	}
+	for _, leaf := range m.plan.stages() {
+		for _, t := range leaf.Turns {
+			for i, u := range t.Units {
+				if u.Do != "stop" {
+					continue
+				}
+				along, err := reconcilers.StopsWith(m.Context, m.World, u.Unit)
+				m.failed = errors.Join(m.failed, err)
+				t.Units[i].Along = append(u.Along, slices.DeleteFunc(along, told)...)
+			}
+		}
+	}
 }
 
 // retell corrects what is said of units that a glyph lets go of, and that stop all the same with their package.

@@ -6,6 +6,7 @@ import (
 
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
+	"golem/reconcilers/units"
 )
 
 // AwaitStarted watches the units in w.Started for the rest of w.UpTime. An error comes with the unit that went down.
@@ -23,4 +24,26 @@ func StartAgain(ctx context.Context, w *port.World, u port.StartedUnit) error {
 	defer w.Forget()
 	w.Started.Drop(u.Unit)
 	return systemd.StartAgain(ctx, w, u)
+}
+
+// FailedRepairs calls units.FailedRepairs.
+func FailedRepairs(w *port.World) map[port.StartedUnit]error { return units.FailedRepairs(w.Host) }
+
+// RepairAgain calls units.RepairAgain.
+func RepairAgain(ctx context.Context, w *port.World, u port.StartedUnit) error {
+	return units.RepairAgain(ctx, w, u)
+}
+
+// StopsWith calls units.StopsWith.
+func StopsWith(ctx context.Context, w *port.World, unit string) ([]string, error) {
+	return units.StopsWith(ctx, w, unit)
+}
+
+// UnitIsDown reports whether a unit of the system's systemd exists, and does not run now.
+func UnitIsDown(ctx context.Context, w *port.World, unit string) (bool, error) {
+	if !w.Host.Systemd() || systemd.CheckName("", unit) != nil {
+		return false, nil
+	}
+	found, err := systemd.Show(ctx, w.Host, []string{unit})
+	return err == nil && found[0].Startable() && !found[0].Running(), err
 }

@@ -6,12 +6,16 @@ import (
 	"sync"
 
 	"golem/scrolls/internal/mask"
+	"golem/scrolls/pattern"
 )
 
 const (
 	minSecret = 6 // a shorter value may be a common word, so only texts about its own glyph hide it
 	minPIN    = 4 // messages hide a value of this length if it has a digit
 )
+
+// plainWord matches a short word of prose. It is no secret just because a line beside a secret begins or ends with it.
+var plainWord = pattern.Of(`^[A-Za-z][a-z]{2,8}$`)
 
 // Secrets redacts the texts that golem shows. It hides the sensitive values that were added to it, and the password of
 // every URL. Its zero value is ready, and it is safe for concurrent use.
@@ -82,7 +86,8 @@ func (s *Secrets) Redact(text string, about ...Key) string {
 func (s *Secrets) RedactMessage(text string, about ...Key) string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	found := slices.Concat(s.values.Find(text), s.values.FindClipped(text), s.around.Find(text), s.around.FindClipped(text))
+	clippedLines := slices.DeleteFunc(s.around.FindClipped(text), func(at mask.Span) bool { return plainWord().MatchString(text[at.From:at.To]) })
+	found := slices.Concat(s.values.Find(text), s.values.FindClipped(text), s.around.Find(text), clippedLines)
 	return s.replace(text, found, about, (*Glyph).secretValues)
 }
 

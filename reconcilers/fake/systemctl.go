@@ -80,8 +80,7 @@ func (s *Systemd) tell(m *memory, verb, name string) Answer {
 		s.stop(m, p.id)
 		return Answer{}
 	case "restart":
-		s.stop(m, p.id)
-		return s.start(m, p.id)
+		return s.restart(m, p.id)
 	case "reload":
 		switch {
 		case !l.up():
@@ -89,7 +88,7 @@ func (s *Systemd) tell(m *memory, verb, name string) Answer {
 		case parse(l.Text).one("Service", "ExecReload") == "":
 			return Answer{Err: "Failed to reload " + p.id + ": Job type reload is not applicable for unit " + p.id + ".", Code: 1}
 		}
-		return Answer{}
+		return s.reload(m, p.id)
 	case "reset-failed":
 		if l == nil {
 			return Answer{Err: fmt.Sprintf("Failed to reset failed state of unit %s: Unit %s not loaded.", name, name), Code: 1}
@@ -125,6 +124,14 @@ func (s *Systemd) start(m *memory, name string) Answer {
 			delete(m.Lives, name)
 		}
 		return Answer{Err: "Failed to start " + name + ": Unit " + name + " has a bad unit file setting.", Code: 1}
+	}
+	if file := d.one("Unit", "ConditionPathExists"); file != "" {
+		_, missing := os.Stat(s.Root + file)
+		l.Skipped = missing != nil
+	}
+	if l.Skipped {
+		l.Active, l.Sub, l.Result = "inactive", "dead", "success"
+		return Answer{}
 	}
 	failed := func(result string) Answer {
 		m.log(name, "fake: cannot bind to port 80")
@@ -372,10 +379,11 @@ func (s *Systemd) properties(m *memory, name string) map[string]string {
 		props["ExecMainCode"], props["ExecMainStatus"] = fmt.Sprint(l.Code), fmt.Sprint(l.Status)
 		props["NRestarts"], props["MainPID"] = fmt.Sprint(l.Restarts), fmt.Sprint(l.PID)
 	}
+	l.addResults(props)
 	by := map[string][]string{}
-	for other, o := range m.Lives {
+	for other, o := range s.loadedWith(m, d) {
 		od := parse(o.Text)
-		for section, property := range map[string]string{"Requires": "RequiredBy", "BindsTo": "BoundBy", "PartOf": "ConsistsOf", "Conflicts": "ConflictedBy", "Wants": "WantedBy"} {
+		for section, property := range map[string]string{"Requires": "RequiredBy", "BindsTo": "BoundBy", "PartOf": "ConsistsOf", "Conflicts": "ConflictedBy", "Wants": "WantedBy", "ReloadPropagatedFrom": "PropagatesReloadTo"} {
 			if slices.Contains(od.list("Unit", section), p.id) {
 				by[property] = append(by[property], other)
 			}
@@ -384,7 +392,7 @@ func (s *Systemd) properties(m *memory, name string) map[string]string {
 			by["TriggeredBy"] = append(by["TriggeredBy"], other)
 		}
 	}
-	for _, property := range []string{"RequiredBy", "BoundBy", "ConsistsOf", "ConflictedBy", "TriggeredBy", "WantedBy"} {
+	for _, property := range []string{"RequiredBy", "BoundBy", "ConsistsOf", "ConflictedBy", "TriggeredBy", "WantedBy", "PropagatesReloadTo"} {
 		sort.Strings(by[property])
 		props[property] = strings.Join(by[property], " ")
 	}

@@ -36,6 +36,8 @@ type Answer struct {
 //	/fake/slow   says so after three seconds
 //	/fake/waits  is started after eight seconds, since it waits for another unit; systemctl gives up
 //	/fake/stuck  runs, and fails when it is stopped
+//
+// With ExecReload=/fake/fail a reload fails, and with /fake/dies the unit fails soon after it.
 type Systemd struct {
 	Root  string // the file tree
 	State string // the file that holds what runs; "" for none
@@ -73,6 +75,9 @@ type life struct {
 	Limit                  bool  // it failed too often to be started again
 	Gone                   bool  // its file was gone when the files were read
 	Job                    int   // what is to be done with it later; 0: nothing
+	Exited                 int64 // when its program ended by itself; 0: never
+	Skipped                bool  // its condition was not met
+	ReloadFailed           bool
 }
 
 func (l *life) up() bool { return l != nil && (l.Active == "active" || l.Active == "reloading") }
@@ -215,7 +220,7 @@ func (s *Systemd) tick(m *memory) {
 func (s *Systemd) ended(m *memory, name string, l *life) {
 	u := parse(l.Text)
 	at := l.Ends
-	l.Ends, l.PID = 0, 0
+	l.Ends, l.PID, l.Exited = 0, 0, at
 	if l.Job != 0 {
 		l.Active, l.Sub, l.Entered, l.Job = "active", "running", at, 0
 		return

@@ -11,6 +11,8 @@ type StartedUnit struct {
 	Key      scrolls.Key // the glyph that fails if the unit does not
 	Unit     string
 	Restarts int // how often systemd had restarted it by then
+	// Follows is the declared unit with which this one started; "" for none. Such a unit may be skipped, or come to a good end.
+	Follows string
 }
 
 // StartedUnits are the units that wait to be watched together. A nil *StartedUnits holds none.

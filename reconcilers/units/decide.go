@@ -148,7 +148,7 @@ func (t *turn) decideState() error {
 				t.restarts = append(t.restarts, id)
 			}
 		}
-		if !t.unit.Running() || len(t.restarts) > 0 {
+		if !t.unit.Running() || len(t.restarts)+len(t.down) > 0 {
 			t.add("start")
 		}
 	case "stopped":

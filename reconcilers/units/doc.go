@@ -13,6 +13,7 @@
 //     ledger what starts or stops beside the unit.
 //   - enact.go carries the actions out. family.go says which links belong to a unit.
 //     aliases.go keeps a running unit safe while it gets its aliases.
+//   - followers.go starts, repairs and watches the services that are part of the unit.
 //   - flush.go has systemd reload its files, and checks that it can load them.
 //   - undo.go takes a step back. rollback.go starts again what golem had stopped.
 //   - sweep.go stops what was started only because another unit needed it.

@@ -29,8 +29,15 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, _ port.Store, turns 
 		if err := t.enact(ctx); err != nil {
 			return i, err
 		}
-		if t.does("start") && !loopedBefore(w, t.unit.ID) {
-			started, turnOf = append(started, port.StartedUnit{Key: keyOf(p.Step), Unit: t.unit.ID}), append(turnOf, i)
+		if !t.does("start") || loopedBefore(w, t.unit.ID) {
+			continue
+		}
+		followers, err := t.startFollowers(ctx)
+		if err != nil {
+			return i, err
+		}
+		for _, u := range append(followers, port.StartedUnit{Key: keyOf(p.Step), Unit: t.unit.ID}) {
+			started, turnOf = append(started, u), append(turnOf, i)
 		}
 	}
 	if i, err := systemd.Watch(ctx, w, started...); err != nil {

@@ -27,6 +27,9 @@ func (Reconciler) Prepare(w *port.World, p *port.Turn) error {
 		systemd.SetPlanned(w, true, t.Resource)
 		systemd.SetPlanned(w, false, t.rivals()...)
 		systemd.SetPlanned(w, true, slices.Concat(t.restarts, t.pulls())...)
+		for _, f := range t.down {
+			systemd.SetPlanned(w, true, f.ID)
+		}
 	case t.does("stop"):
 		systemd.SetPlanned(w, false, append(t.stopsWith(), t.Resource)...)
 	}

@@ -2,6 +2,7 @@ package units
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"golem/reconcilers/internal/systemd"
@@ -129,4 +130,18 @@ func startOrder(ids []string, id string) []string {
 	}
 	slices.SortStableFunc(ids, func(a, b string) int { return rank(a) - rank(b) })
 	return ids
+}
+
+// StopsWith lists the running units that systemd stops together with a unit.
+func StopsWith(ctx context.Context, w *port.World, id string) ([]string, error) {
+	if !w.Host.Systemd() || systemd.CheckName("", id) != nil { // a user's unit is named "x.service of ada"
+		return nil, nil
+	}
+	u, err := systemd.Find(ctx, w, id)
+	if err != nil {
+		return nil, err
+	}
+	found, err := besideOf(lookupOf(ctx, w, systemd.System), u, u.RequiredBy)
+	maps.DeleteFunc(found, func(_ string, o *systemd.Unit) bool { return !o.Running() })
+	return slices.Sorted(maps.Keys(found)), err
 }

@@ -23,6 +23,8 @@ type expect struct {
 	Runs  bool     `json:"runs,omitempty"`  // it starts or stops the unit
 	Links bool     `json:"links,omitempty"` // it changes links
 	Again []string `json:"again,omitempty"` // other units that it starts again
+	// Followers are the followers that it starts, each with its ActiveState before.
+	Followers map[string]string `json:"followers,omitempty"`
 }
 
 // touchesHost says whether the step changed anything but the journal.
@@ -72,7 +74,7 @@ func (t *turn) sight() sight {
 
 // makeStep works out what each glyph comes to, and makes the journal's step.
 func (t *turn) makeStep() {
-	t.Acts, t.Seen, t.ReadsChanges = len(t.acts) > 0, t.sight(), t.does("start")
+	t.Acts, t.Seen, t.ReadsChanges = len(t.acts) > 0, t.sight(), t.startsAfresh()
 	t.Begin()
 	if t.glyph == nil {
 		t.tellRemoval()
@@ -86,7 +88,10 @@ func (t *turn) makeStep() {
 		}
 	}
 	t.Step.Inverse = host.Encode(inverse{t.now})
-	does := expect{Again: t.restarts}
+	does := expect{Again: t.restarts, Followers: map[string]string{}}
+	for _, f := range t.down {
+		does.Followers[f.ID] = f.Active
+	}
 	for _, a := range t.acts {
 		runs := a.do == "start" || a.do == "stop"
 		does.Runs, does.Links = does.Runs || runs, does.Links || !runs
@@ -136,8 +141,8 @@ func (t *turn) effectsAfter() effects {
 	if t.neededBy() != "" {
 		did.Started = false // the ledger has that now
 	}
-	did.Fresh = t.does("start")
-	if did.Fresh {
+	did.Fresh = t.does("start") && !t.unit.Running()
+	if t.does("start") {
 		did.start(t.unit.Running())
 		did.With = slices.DeleteFunc(slices.Clone(did.With), func(id string) bool {
 			return slices.Contains(t.restarts, id) || t.w.Ledger[host.RecordKey(Sort, id)] == nil

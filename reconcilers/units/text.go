@@ -60,6 +60,9 @@ func (t *turn) actionsText() string {
 			if !t.unit.Running() {
 				parts = append(parts, cmp.Or(t.now.Active, "inactive")+" → running")
 			}
+			for _, f := range t.repairs() {
+				parts = append(parts, f.ID+": "+f.Active+" → running")
+			}
 			if len(t.restarts) > 0 {
 				parts = append(parts, strings.Join(t.restarts, ", ")+" started again, which golem stopped with it")
 			}
@@ -110,7 +113,10 @@ func (t *turn) driftText() string {
 	if t.does("start") && !t.unit.Running() {
 		parts = append(parts, "it is "+t.now.Active+", but should run")
 	}
-	if t.does("start") && t.unit.Running() {
+	for _, f := range t.repairs() {
+		parts = append(parts, f.ID+" is "+f.Active+", but should run")
+	}
+	if len(t.restarts) > 0 && t.unit.Running() {
 		parts = append(parts, "units that golem stopped with it are not running")
 	}
 	if t.does("stop") && t.up() {
@@ -225,6 +231,9 @@ func (t *turn) tellStarts() {
 			reason += ", and is " + t.now.Active
 		}
 		t.tell("start", t.unit.ID, reason)
+	}
+	for _, f := range t.repairs() {
+		t.tell("start", f.ID, "it follows "+t.unit.ID+", and is "+f.Active)
 	}
 	for _, id := range t.restarts {
 		t.tell("start", id, "golem stopped it with "+t.unit.ID)

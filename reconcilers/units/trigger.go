@@ -46,8 +46,8 @@ func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.U
 	case planned && !running:
 		return nil, nil
 	case planned, u != nil && u.Running():
-		if u != nil && action == "restart" {
-			for _, id := range u.RequiredBy {
+		if u != nil {
+			for _, id := range map[string][]string{"restart": u.RequiredBy, "reload": u.Reloads}[action] {
 				if o := systemd.Cached(w, id); o != nil && o.Running() && o.Suffix() == "service" {
 					effect.Along = append(effect.Along, o.ID)
 				}
@@ -86,7 +86,7 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 		return false, nil
 	}
 	broken := !u.Running()
-	toldUnits(w.Host).Store(u.ID, true)
+	toldUnits(w.Host).LoadOrStore(u.ID, "")
 	if err := systemd.RereadFiles(ctx, w, u); err != nil {
 		return false, err
 	}
@@ -98,19 +98,20 @@ func (Reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if broken {
 		action = "restart"
 	}
-	if err := systemd.Act(ctx, w, action, u.ID); err != nil {
+	watch, err := actWithFollowers(ctx, w, g.Key, action, u)
+	if err != nil {
 		return false, err
 	}
-	if action == "reload" && u.Suffix() != "service" {
-		return true, nil
+	if action != "reload" || u.Suffix() == "service" {
+		watch = append(watch, port.StartedUnit{Key: g.Key, Unit: u.ID})
 	}
-	_, err = systemd.Watch(ctx, w, port.StartedUnit{Key: g.Key, Unit: u.ID})
+	_, err = systemd.Watch(ctx, w, watch...)
 	return err == nil, err
 }
 
 // startsAnew says whether a trigger starts a unit that does not run.
 func startsAnew(w *port.World, g *scrolls.Glyph, u *systemd.Unit) bool {
-	if leaves(w, g) {
+	if leaves(w, g) || !u.Startable() { // a rollback may have removed its package
 		return false
 	}
 	if _, ran := toldUnits(w.Host).Load(u.ID); ran {
@@ -121,7 +122,8 @@ func startsAnew(w *port.World, g *scrolls.Glyph, u *systemd.Unit) bool {
 }
 
 // toldUnits has the units that ran when this golem had them read their files. If such a unit fails, the
-// next try and the rollback start it again. The host keeps the set, since a World forgets.
+// next try and the rollback start it again. The host keeps the set, since a World forgets. A follower's value is
+// the unit that it follows.
 func toldUnits(h *host.Host) *sync.Map {
 	return host.Remember(&h.Cache, "units that were told to read their files", func() *sync.Map { return &sync.Map{} })
 }

@@ -84,6 +84,8 @@ type turn struct {
 	serves map[string]*systemd.Unit
 	// restarts are units that golem stopped with this one, and that start again with it.
 	restarts []string
+	// down are the followers that should run with the unit, and do not.
+	down []*systemd.Unit
 }
 
 // Turn implements port.Reconciler.
@@ -197,7 +199,7 @@ func (t *turn) look(ctx context.Context) error {
 		t.unit, t.now = &own, before
 	}
 	t.readEntry()
-	return nil
+	return t.lookAtFollowers(ctx)
 }
 
 // readEntry uses what the ledger has of the unit, if the unit still is as golem left it. A

@@ -67,6 +67,11 @@ func halt(ctx context.Context, w *port.World, id string, before unitState, did e
 			return err
 		}
 	}
+	if did.Runs {
+		if err := undoFollowers(ctx, w, did.Followers); err != nil {
+			return err
+		}
+	}
 	if did.Links {
 		return undoMade(w, id, before)
 	}

@@ -96,12 +96,14 @@ func (postgresEngine) find(ctx context.Context, w *port.World, number, lastPort 
 	return c, nil
 }
 
-// postgresDown returns the error for a server that does not answer. postgresql.service stays active when its clusters stop,
-// and then only a cluster's own unit starts it.
+// postgresDown returns the error for a server that does not answer. A declared postgresql.service starts its clusters, except
+// those that are set to manual.
 func postgresDown(ctx context.Context, w *port.World, text string) *serverError {
 	unit := "postgresql"
 	if w.Host.Systemd() {
-		if u, err := systemd.Find(ctx, w, unit+".service"); err == nil && u.Running() { // it only chooses the hint
+		isCluster := func(id string) bool { return strings.HasPrefix(id, "postgresql@") }
+		u, err := systemd.Find(ctx, w, unit+".service") // it only chooses the hint
+		if err == nil && u.Running() && (len(glob(w, postgresClusters)) > 1 || !slices.ContainsFunc(u.Pulls, isCluster)) {
 			unit = "postgresql@VERSION-CLUSTER"
 			if all := glob(w, postgresClusters); len(all) == 1 {
 				unit = "postgresql@" + strings.ReplaceAll(strings.TrimPrefix(path.Dir(all[0]), "/etc/postgresql/"), "/", "-")

@@ -4,7 +4,8 @@
 //   - systemctl.go runs systemctl, and retries when systemd drops the connection.
 //   - unit.go parses `systemctl show`. cache.go keeps the answers in the World, with the changes that the run plans.
 //   - control.go starts and stops units. deadlock.go refuses a start that would wait for golem's own end.
-//   - watch.go checks that a unit stays up, and explains a failure with its log.
+//   - watch.go checks that a unit stays up, and explains a failure with its log, which log.go reads.
+//   - followers.go finds the services that are part of a unit, and waits for their jobs.
 //   - reload.go runs daemon-reload when unit files changed.
 //   - links.go reads the links that enable and mask units, and relink.go restores them.
 //   - standin.go keeps a new alias from spoiling a running unit. ownfiles.go writes the files of golem's own units.

@@ -49,6 +49,8 @@ type Unit struct {
 	Pulls, PulledBy []string
 	// After are the units that this one starts after, if they are to start, too.
 	After []string
+	// Parts are the units that name this one in PartOf or BindsTo. Reloads are those that reload with it.
+	Parts, Reloads []string
 }
 
 // Known reports whether there is such a unit. It may be masked.
@@ -77,17 +79,23 @@ var properties = []string{
 	"TriggeredBy", "Triggers", "RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "WantedBy", "UpheldBy", "Conflicts", "ConflictedBy",
 	"Requires", "Wants", "BindsTo", "Upholds",
 	"RemainAfterExit", "ConditionResult", "AssertResult", "Result", "ExecMainCode", "ExecMainStatus", "NRestarts",
-	"RefuseManualStart", "RefuseManualStop", "Job", "After",
+	"RefuseManualStart", "RefuseManualStop", "Job", "After", "PropagatesReloadTo", "PropagatesStopTo",
 }
 
-// readUnit reads one block of the output of systemctl show.
-func readUnit(name, block string) *Unit {
+// readProperties reads one block of the output of systemctl show.
+func readProperties(block string) map[string]string {
 	p := map[string]string{}
 	for _, line := range strings.Split(block, "\n") {
 		if key, value, ok := strings.Cut(line, "="); ok {
 			p[key] = value
 		}
 	}
+	return p
+}
+
+// readUnit makes a Unit of such a block.
+func readUnit(name, block string) *Unit {
+	p := readProperties(block)
 	yes := func(key string) bool { return p[key] == "yes" }
 	number := func(key string) int { n, _ := strconv.Atoi(p[key]); return n } // "[not set]" is 0
 	lists := func(keys ...string) []string {
@@ -112,9 +120,9 @@ func readUnit(name, block string) *Unit {
 		RemainAfterExit: yes("RemainAfterExit"),
 		Unmet:           p["ConditionResult"] == "no" || p["AssertResult"] == "no",
 		TriggeredBy:     lists("TriggeredBy"), Triggers: lists("Triggers"),
-		RequiredBy: lists("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf"), Conflicts: lists("Conflicts", "ConflictedBy"),
+		RequiredBy: lists("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "PropagatesStopTo"), Conflicts: lists("Conflicts", "ConflictedBy"),
 		Pulls: lists("Requires", "Wants", "BindsTo", "Upholds"), PulledBy: lists("RequiredBy", "WantedBy", "BoundBy", "UpheldBy"),
-		After: lists("After"),
+		After: lists("After"), Parts: lists("ConsistsOf", "BoundBy"), Reloads: lists("PropagatesReloadTo"),
 	}
 }
 

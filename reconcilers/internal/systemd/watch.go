@@ -13,7 +13,6 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/legacy"
 	"golem/reconcilers/port"
-	"golem/scrolls"
 )
 
 // downTime is how long a stopped service must stay down.
@@ -40,10 +39,10 @@ func (m *Manager) watch(
 	var running []port.StartedUnit // those with a program that may still end
 	for i, started := range units {
 		u := found[started.Unit]
-		if why := WhyDown(u, u.Restarts); why != "" {
-			return i, m.Explain(ctx, w, verb, u.ID, errors.New(why))
-		}
 		started.Restarts = u.Restarts
+		if err := m.checkUp(ctx, w, verb, started, u); err != nil {
+			return i, err
+		}
 		if u.Suffix() == "service" && u.Sub != "exited" && w.UpTime > 0 {
 			running = append(running, started)
 		}
@@ -103,15 +102,28 @@ func (m *Manager) await(
 			return 0, err
 		}
 		for i, started := range units {
-			u := found[started.Unit]
-			if why := WhyDown(u, started.Restarts); why != "" {
-				return i, m.Explain(ctx, w, verb, u.ID, errors.New(why))
+			if err := m.checkUp(ctx, w, verb, started, found[started.Unit]); err != nil {
+				return i, err
 			}
 		}
 		if waited >= w.UpTime {
 			return -1, nil
 		}
 	}
+}
+
+// checkUp returns the error of a watched unit that is down.
+func (m *Manager) checkUp(ctx context.Context, w *port.World, verb string, started port.StartedUnit, u *Unit) error {
+	why := WhyDown(u, started.Restarts)
+	if why == "" {
+		return nil
+	}
+	if started.Follows != "" {
+		if idle, err := Idle(ctx, w, u); idle || err != nil {
+			return err
+		}
+	}
+	return m.Explain(ctx, w, verb, u.ID, errors.New(why))
 }
 
 // StartAgain starts a unit that did not stay up, and watches it anew.
@@ -255,9 +267,6 @@ func (e *Error) Diagnose() (cause string, found []host.Diagnostic) {
 	return brief.Error(), append(found, more...)
 }
 
-// logLines is how many lines of a unit's log a report shows.
-const logLines = 10
-
 // Explain calls System.Explain.
 func Explain(ctx context.Context, w *port.World, verb, id string, cause error) error {
 	return System.Explain(ctx, w, verb, id, cause)
@@ -283,36 +292,23 @@ func (m *Manager) Explain(ctx context.Context, w *port.World, verb, id string, c
 	if u, err := m.Find(ctx, w, id); err == nil {
 		e.Result = resultText(u)
 	}
-	process := w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(id, "."+Suffix(id))))
-	if m == System && process != nil && port.Secret(process) {
-		e.Lines = []string{"(its log is not shown: what it runs with is sensitive)"}
-		return e
-	}
-	options := []string{fmt.Sprintf("--lines=%d", logLines), "--no-pager", "--output=cat", "--quiet"}
-	out, err := w.Host.Run(ctx, host.QueryTimeout, slices.Concat([]string{"journalctl"}, m.logMatches(id), options)...)
-	if err != nil {
-		e.Lines = []string{"(its log cannot be read: " + err.Error() + ")"}
-		return e
-	}
-	for _, line := range strings.Split(strings.TrimRight(string(out.Stdout), "\n"), "\n") {
-		if strings.TrimSpace(line) != "" {
-			e.Lines = append(e.Lines, host.ShortenLine(line))
-		}
-	}
+	e.Lines = m.lastLog(ctx, w, id)
 	return e
 }
 
+// How a process ended: the si_code of a child.
+const codeExited, codeKilled, codeDumped = 1, 2, 3
+
 // resultText is how a unit's main process ended.
 func resultText(u *Unit) string {
-	const exited, killed, dumped = 1, 2, 3 // si_code of a child
 	var parts []string
 	if u.Result != "" && u.Result != "success" {
 		parts = append(parts, "result "+u.Result)
 	}
 	switch u.ExitCode {
-	case exited:
+	case codeExited:
 		parts = append(parts, fmt.Sprintf("exit status %d", u.ExitStatus))
-	case killed, dumped:
+	case codeKilled, codeDumped:
 		parts = append(parts, fmt.Sprintf("killed by signal %d", u.ExitStatus))
 	}
 	return strings.Join(parts, ", ")

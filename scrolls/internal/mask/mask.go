@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"golem/scrolls/pattern"
 )
 
 const (
@@ -59,10 +61,19 @@ func (s *Set) Find(text string) []Span {
 	return found
 }
 
+// unitProgress matches systemd's "Starting x.service - Description...", whose dots clip nothing.
+var unitProgress = pattern.Of(`(?m)^\s*(Starting|Stopping|Reloading) \S+\.service\b.*\.\.\.$`)
+
 // FindClipped returns where parts of secrets are: a long part anywhere, a short one next to an ellipsis.
 func (s *Set) FindClipped(text string) []Span {
 	found := s.fragments.Find(text)
-	for _, gap := range slices.Concat(occurrences(text, "…"), occurrences(text, "...")) {
+	dots := occurrences(text, "...")
+	if len(dots) > 0 {
+		for _, line := range unitProgress().FindAllStringIndex(text, -1) {
+			dots = slices.DeleteFunc(dots, func(at Span) bool { return at.To == line[1] })
+		}
+	}
+	for _, gap := range slices.Concat(occurrences(text, "…"), dots) {
 		before, after := strings.TrimRight(text[:gap.From], " \n"), strings.TrimLeft(text[gap.To:], " \n")
 		resumes := len(text) - len(after)
 		for secret := range s.literal.all {

@@ -1,0 +1,98 @@
+package systemd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golem/reconcilers/port"
+)
+
+// A follower is a service that is part of another unit, as postgresql@15-main is of postgresql. systemd passes a start, restart
+// or reload on to it, but systemctl neither waits for it nor reports its failure.
+
+// Followers returns the followers of a unit that are meant to keep running, sorted by name.
+func Followers(ctx context.Context, w *port.World, u *Unit) ([]*Unit, error) {
+	found, err := FindAll(ctx, w, u.Parts...)
+	if err != nil {
+		return nil, err
+	}
+	var all []*Unit
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(u.Parts))) {
+		f := found[id]
+		runsOnce := f.Type == "oneshot" && !f.RemainAfterExit
+		runsOnDemand := len(f.TriggeredBy) > 0
+		if f.Suffix() == "service" && f.Startable() && !runsOnce && !runsOnDemand {
+			all = append(all, f)
+		}
+	}
+	return all, nil
+}
+
+// Startable reports whether the unit exists and is not masked.
+func (u *Unit) Startable() bool { return u.Known() && u.Load != "masked" }
+
+// Failing reports whether the unit has failed, or ends again and again.
+func (u *Unit) Failing() bool { return u.Active == "failed" || u.Loops() }
+
+// Idle reports whether a service is inactive by design: its condition is not met, or it is a plain program that came to a good end
+// without being stopped. A daemon that forks or notifies is never meant to end.
+func Idle(ctx context.Context, w *port.World, u *Unit) (bool, error) {
+	if u.Active != "inactive" {
+		return false, nil
+	}
+	const tested, exited, left = "ConditionTimestampMonotonic", "ExecMainExitTimestampMonotonic", "ActiveExitTimestampMonotonic"
+	values, err := extraProperties(ctx, w, u.ID, tested, exited, left)
+	if err != nil {
+		return false, err
+	}
+	at := func(name string) int64 { n, _ := strconv.ParseInt(values[name], 10, 64); return n } // 0 for never
+	skipped := (u.Unmet && at(tested) > 0) || u.Result == "exec-condition"
+	isPlain := slices.Contains([]string{"simple", "exec", "idle"}, u.Type)
+	succeeded := u.ExitCode == codeExited && u.ExitStatus == 0
+	endedByItself := at(exited) > 0 && at(exited) <= at(left) // in a stop, the unit's state changes first
+	return skipped || (isPlain && succeeded && endedByItself), nil
+}
+
+// extraProperties asks for properties that a Unit lacks. Those change so often that they would void a remembered plan.
+func extraProperties(ctx context.Context, w *port.World, id string, names ...string) (map[string]string, error) {
+	out, err := Query(ctx, w.Host, "show", "--no-pager", "--property="+strings.Join(names, ","), "--", id)
+	if err != nil {
+		return nil, fmt.Errorf("ask systemd about %s: %w", id, err)
+	}
+	return readProperties(string(out.Stdout)), nil
+}
+
+// AwaitFollower waits for the job that systemd passed on to a follower, and returns its failure. verb names the job.
+func AwaitFollower(ctx context.Context, w *port.World, verb, id string) error {
+	u, err := Find(ctx, w, id)
+	for waited := time.Duration(0); err == nil && u.Job != "" && !u.Loops(); {
+		if waited >= w.Timeout {
+			return errors.Join(Explain(ctx, w, verb, id, fmt.Errorf("it did not finish in %s", w.Timeout)), cancelJob(ctx, w, id))
+		}
+		if err := pause(ctx, w, &waited, w.Timeout); err != nil {
+			return err
+		}
+		Invalidate(w)
+		u, err = Find(ctx, w, id)
+	}
+	if err != nil {
+		return err
+	}
+	failed := u.Active == "failed"
+	if verb == "reload" && !failed { // a unit stays active when its reload fails
+		values, err := extraProperties(ctx, w, id, "ReloadResult")
+		if err != nil {
+			return err
+		}
+		failed = values["ReloadResult"] != "success"
+	}
+	if failed {
+		return Explain(ctx, w, verb, id, errors.New("it failed"))
+	}
+	return nil
+}

@@ -1,0 +1,54 @@
+package systemd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// logLines is how many lines of a unit's log a report shows.
+const logLines = 10
+
+// golemStarted is the time at which this process began.
+var golemStarted = time.Now()
+
+// lastLog returns the last lines of a unit's log. A line in parentheses says why there are none.
+func (m *Manager) lastLog(ctx context.Context, w *port.World, id string) []string {
+	options := []string{fmt.Sprintf("--lines=%d", logLines), "--no-pager", "--output=cat", "--quiet"}
+	withheld := []string{"(its log is not shown, since it may hold a secret; read it with: journalctl -e -u " + id + ")"}
+	process := w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(id, "."+Suffix(id))))
+	sensitive := m == System && process != nil && port.Secret(process)
+	if sensitive && !canMask(process) {
+		return withheld
+	}
+	if sensitive { // older lines may have secrets that golem no longer knows
+		options = append(options, fmt.Sprintf("--since=@%d.%06d", golemStarted.Unix(), golemStarted.Nanosecond()/1000))
+	}
+	out, err := w.Host.Run(ctx, host.QueryTimeout, slices.Concat([]string{"journalctl"}, m.logMatches(id), options)...)
+	if err != nil {
+		return []string{"(its log cannot be read: " + err.Error() + ")"}
+	}
+	text := string(out.Stdout)
+	if sensitive {
+		text = w.Host.Secrets.RedactMessage(text, process.Key)
+	}
+	lines := host.LastLines(text)
+	if sensitive && len(lines) == 0 {
+		return withheld
+	}
+	return lines
+}
+
+// canMask reports whether a search finds a process's secrets in its log: each is one long word, and none is in its command. A
+// program may print a piece of a document or of a script, and a short secret within a longer word.
+func canMask(process *scrolls.Glyph) bool {
+	const shortest = 8
+	hardToFind := func(secret string) bool { return len(secret) < shortest || strings.ContainsAny(secret, " \t\n\"") }
+	return len(process.SecretParts) > 0 && !slices.Contains(process.Secret, "command") && !slices.ContainsFunc(process.SecretParts, hardToFind)
+}

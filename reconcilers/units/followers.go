@@ -1,0 +1,256 @@
+package units
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// This file starts, repairs and watches the followers of a declared unit (systemd.Followers).
+
+// startsWith reports whether a follower should run because u does: u starts it, and no glyph says otherwise.
+func startsWith(w *port.World, u, follower *systemd.Unit) bool {
+	own := wishOf(w.Declares(Sort, follower.ID))
+	isProcess := w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(follower.ID, ".service"))) != nil
+	hasOwnGlyph := own.state != "" || own.masked != nil || isProcess
+	needsStopped := slices.ContainsFunc(follower.Pulls, func(id string) bool { return declaredState(w, id) == "stopped" })
+	return slices.Contains(u.Pulls, follower.ID) && !hasOwnGlyph && !needsStopped
+}
+
+// downFollowers returns the followers that should run with a unit, and have failed or were stopped.
+func downFollowers(ctx context.Context, w *port.World, u *systemd.Unit) ([]*systemd.Unit, error) {
+	all, err := systemd.Followers(ctx, w, u)
+	if err != nil {
+		return nil, err
+	}
+	var down []*systemd.Unit
+	for _, f := range all {
+		isUp := isBusy(f) && !f.Loops()
+		if isUp || f.RefuseStart || !startsWith(w, u, f) {
+			continue
+		}
+		idle, err := systemd.Idle(ctx, w, f)
+		if err != nil {
+			return nil, err
+		}
+		rivals, err := systemd.RunningOf(ctx, w, f.Rivals())
+		if err != nil {
+			return nil, err
+		}
+		if !idle && len(rivals) == 0 {
+			down = append(down, f)
+		}
+	}
+	return down, nil
+}
+
+// stillDown is downFollowers after a daemon-reload. Only then do generators see that a cluster was set to manual.
+func stillDown(ctx context.Context, w *port.World, id string) ([]*systemd.Unit, error) {
+	if err := systemd.System.Reread(ctx, w); err != nil {
+		return nil, err
+	}
+	u, err := systemd.Find(ctx, w, id)
+	if err != nil || !u.Running() {
+		return nil, err
+	}
+	return downFollowers(ctx, w, u)
+}
+
+// lookAtFollowers finds the followers that the turn has to start.
+func (t *turn) lookAtFollowers(ctx context.Context) (err error) {
+	if t.want.state != "running" {
+		return nil
+	}
+	t.down, err = downFollowers(ctx, t.w, t.unit)
+	if len(t.repairs()) > 0 && t.w.Applying {
+		t.down, err = stillDown(ctx, t.w, t.unit.ID)
+	}
+	return err
+}
+
+// repairs returns the followers that are down although the unit runs.
+func (t *turn) repairs() []*systemd.Unit {
+	if !t.unit.Running() {
+		return nil
+	}
+	return t.down
+}
+
+// startsAfresh reports whether the turn starts the unit with all its followers, so that they read the changes so far.
+func (t *turn) startsAfresh() bool {
+	followerRuns := slices.ContainsFunc(t.unit.Parts, func(id string) bool {
+		return systemd.Suffix(id) == "service" && systemd.IsUp(t.now.Beside[id])
+	})
+	return t.does("start") && !t.unit.Running() && !followerRuns
+}
+
+// brokenBefore reports whether the plan found a follower failed, or stopped beside the running unit.
+func (t *turn) brokenBefore(id string) bool {
+	if t.Planned == nil {
+		return false
+	}
+	planned, ok := t.Planned.Work.(*turn)
+	return ok && slices.ContainsFunc(planned.down, func(f *systemd.Unit) bool {
+		return f.ID == id && (f.Failing() || planned.unit.Running())
+	})
+}
+
+// startFollowers sees the followers up once the unit runs, and returns those to watch. A follower that was broken before the run
+// does not stop the leaf, since a later step may mend it: it goes to FailedRepairs.
+func (t *turn) startFollowers(ctx context.Context) ([]port.StartedUnit, error) {
+	var watch []port.StartedUnit
+	for _, f := range t.down {
+		started := port.StartedUnit{Key: t.key(), Unit: f.ID, Follows: t.unit.ID}
+		var err error
+		switch {
+		case t.brokenBefore(f.ID):
+			if failure := repair(ctx, t.w, started); failure != nil {
+				FailedRepairs(t.w.Host)[started] = failure
+			}
+			continue
+		case t.unit.Running():
+			err = systemd.Start(ctx, t.w, f.ID)
+		default:
+			err = systemd.AwaitFollower(ctx, t.w, "start", f.ID)
+		}
+		if err != nil {
+			return nil, err
+		}
+		watch = append(watch, started)
+	}
+	return watch, nil
+}
+
+// repair starts a follower, and waits until it has stayed up.
+func repair(ctx context.Context, w *port.World, follower port.StartedUnit) error {
+	shared := w.Started
+	w.Started = nil
+	defer func() { w.Started = shared }()
+	return systemd.StartAgain(ctx, w, follower)
+}
+
+// FailedRepairs returns the followers that were down before this run and did not start in their turn, each with its error.
+func FailedRepairs(h *host.Host) map[port.StartedUnit]error {
+	return host.Remember(&h.Cache, "followers that did not start", func() map[port.StartedUnit]error { return map[port.StartedUnit]error{} })
+}
+
+// RepairAgain starts one of FailedRepairs, unless it no longer has to run.
+func RepairAgain(ctx context.Context, w *port.World, follower port.StartedUnit) error {
+	defer w.Forget()
+	down, err := stillDown(ctx, w, follower.Follows)
+	if err != nil {
+		return err
+	}
+	u, err := systemd.Find(ctx, w, follower.Unit)
+	if err != nil {
+		return err
+	}
+	if isBusy(u) || slices.ContainsFunc(down, func(f *systemd.Unit) bool { return f.ID == u.ID }) {
+		return repair(ctx, w, follower)
+	}
+	return nil
+}
+
+// undoFollowers stops the followers that a step started. before has their ActiveState before the step.
+func undoFollowers(ctx context.Context, w *port.World, before map[string]string) error {
+	for _, id := range slices.Sorted(maps.Keys(before)) {
+		if before[id] == "activating" { // systemd was restarting it again and again, and may go on
+			toldUnits(w.Host).Delete(id)
+			continue
+		}
+		if err := undoStart(ctx, w, id, unitState{Active: before[id]}, expect{}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// toldFollowers returns the followers that must run after a trigger of u: those that run now, or ran at an earlier trigger.
+func toldFollowers(ctx context.Context, w *port.World, u *systemd.Unit) ([]*systemd.Unit, error) {
+	all, err := systemd.Followers(ctx, w, u)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range all {
+		unrepaired := slices.ContainsFunc(slices.Collect(maps.Keys(FailedRepairs(w.Host))), func(r port.StartedUnit) bool { return r.Unit == f.ID })
+		if f.Running() && !unrepaired {
+			toldUnits(w.Host).Store(f.ID, u.ID)
+		}
+	}
+	told := systemd.Unit{} // systemd forgets a stopped instance, so u may no longer name it
+	for id, leader := range toldUnits(w.Host).Range {
+		if leader == u.ID {
+			told.Parts = append(told.Parts, id.(string))
+		}
+	}
+	return systemd.Followers(ctx, w, &told)
+}
+
+// actWithFollowers restarts or reloads a unit, and returns the followers to watch. It starts those again that an earlier trigger
+// took down. A follower that was down before does not count.
+func actWithFollowers(ctx context.Context, w *port.World, key scrolls.Key, action string, u *systemd.Unit) ([]port.StartedUnit, error) {
+	followers, err := toldFollowers(ctx, w, u)
+	if err != nil {
+		return nil, err
+	}
+	if !w.Applying {
+		if err := reviveFollowers(ctx, w, u); err != nil {
+			return nil, err
+		}
+	}
+	for _, f := range followers {
+		if f.Failing() { // or golem's attempts would use up the start limits of both
+			if err := systemd.System.ResetFailed(ctx, w, u.ID, f.ID); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if err := systemd.Act(ctx, w, action, u.ID); err != nil {
+		return nil, err
+	}
+	var watch []port.StartedUnit
+	for _, f := range followers {
+		switch {
+		case action == "restart" && (f.Running() || slices.Contains(u.Pulls, f.ID)):
+			err = systemd.AwaitFollower(ctx, w, action, f.ID)
+		case !f.Running():
+			err = systemd.Start(ctx, w, f.ID)
+		case slices.Contains(u.Reloads, f.ID):
+			err = systemd.AwaitFollower(ctx, w, action, f.ID)
+		default:
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		watch = append(watch, port.StartedUnit{Key: key, Unit: f.ID})
+	}
+	return watch, nil
+}
+
+// reviveFollowers starts the failed followers of a unit when an earlier golem's run is undone. They may have been broken before that
+// run, so it does not wait for the result: the next plan shows a follower that stays down.
+func reviveFollowers(ctx context.Context, w *port.World, u *systemd.Unit) error {
+	all, err := systemd.Followers(ctx, w, u)
+	if err != nil {
+		return err
+	}
+	for _, f := range all {
+		if f.Active != "failed" || f.RefuseStart || !startsWith(w, u, f) {
+			continue
+		}
+		if err := systemd.System.ResetFailed(ctx, w, f.ID); err != nil {
+			return err
+		}
+		if err := startLoop(ctx, w, f.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
