@@ -70,7 +70,7 @@ func (e *engine) journalPending(tx *state.Tx) error {
 			return tx.SetPending(nil)
 		}
 	}
-	e.armed.Boot, e.armed.Due = host.BootID(), checks.Uptime(e.Host)+e.armed.Within
+	e.armed.Boot, e.armed.Due = e.Host.BootID(), checks.Uptime(e.Host)+e.armed.Within
 	e.armed.Until = e.Now().Add(e.armed.Within)
 	body, err := json.Marshal(e.armed)
 	if err != nil {
@@ -142,7 +142,7 @@ func readPending(j *state.Journal) (*state.Snapshot, *plan.Pending, error) {
 
 // timeLeft is how long a run still waits to be confirmed. After a reboot it does not.
 func timeLeft(p *plan.Pending, h *host.Host) time.Duration {
-	if p == nil || p.Boot != host.BootID() {
+	if p == nil || p.Boot != h.BootID() {
 		return 0
 	}
 	return max(p.Due-checks.Uptime(h), 0)
@@ -174,8 +174,8 @@ type ReturnedError struct{ Revision *state.Revision }
 
 func (e *ReturnedError) Error() string {
 	why := "nobody confirmed it"
-	if failedAfterReboot(e.Revision) {
-		why = errFailedAfterReboot.Error()
+	if causeOfReturn(e.Revision) == failedAfterReboot {
+		why = "a check failed after the reboot"
 	}
 	return fmt.Sprintf("not applied: this same scroll was rolled back at %s, because %s (%s@%d)",
 		clockText(e.Revision.At), why, e.Revision.Lineage, e.Revision.Number)
@@ -183,15 +183,10 @@ func (e *ReturnedError) Error() string {
 
 // Hint says how it is applied all the same.
 func (e *ReturnedError) Hint() string {
-	if failedAfterReboot(e.Revision) {
+	if causeOfReturn(e.Revision) == failedAfterReboot {
 		return "golem history shows what failed; change the scroll, or approve it at a terminal"
 	}
 	return "change the scroll, approve it at a terminal, or apply it with --confirm-within again"
-}
-
-// failedAfterReboot reports whether a return undid its run for the checks after a reboot.
-func failedAfterReboot(rev *state.Revision) bool {
-	return slices.ContainsFunc(rev.Leaves, func(l state.LeafOutcome) bool { return slices.Contains(l.Failures, errFailedAfterReboot.Error()) })
 }
 
 // checkReturned refuses an unattended run of a scroll that was rolled back automatically: cron must
@@ -207,7 +202,7 @@ func (e *engine) checkReturned() error {
 	for _, rev := range slices.Backward(all) {
 		switch {
 		case rev.Run.Command == "destroy":
-		case rev.Run.Command == state.CommandReturn && e.Confirm != nil && !failedAfterReboot(rev):
+		case rev.Run.Command == state.CommandReturn && e.Confirm != nil && causeOfReturn(rev) != failedAfterReboot:
 			return nil // somebody can confirm it this time
 		case rev.Run.Command == state.CommandReturn:
 			return &ReturnedError{rev}
@@ -251,10 +246,9 @@ func ConfirmRun(ctx context.Context, o Options) (*Confirmed, error) {
 		return nil, err
 	}
 	undone := slices.DeleteFunc(steps, func(s *state.Step) bool {
-		return s.Status != state.Reversed || s.Detail != whyReturned(p).Error()
+		return s.Status != state.Reversed || decodeCause(s.Detail) != causeOfPending(p)
 	})
-	rev := &state.Revision{Lineage: p.Lineage, Outcome: partial}
-	rev.Leaves, _ = listReturned(undone, p)
+	rev := &state.Revision{Lineage: p.Lineage, Outcome: partial, Leaves: listReturned(undone, p)}
 	// From this commit on, nothing undoes the run: a return that begins later finds nothing that waits.
 	err = e.Journal.Do(func(tx *state.Tx) error {
 		if err := tx.SetPending(nil); err != nil || len(undone) == 0 {

@@ -16,7 +16,8 @@
 //     enacts a batch, as often as the leaf's policy allows.
 //   - trigger_queue.go has the pending triggers and checks. triggers.go fires a leaf's triggers, and
 //     check.go makes its checks.
-//   - failure.go undoes a leaf that failed, or keeps what it did. brought.go undoes what may not stay alone.
+//   - undo.go undoes steps and journals the result: for a failed leaf (failure.go, brought.go), a run
+//     that died (recover.go), and a whole run (return.go).
 //   - upgrade.go compares the host's health around an upgrade of its packages.
 //   - commit.go makes the run a revision. report.go, text.go and units.go tell how it ended.
 //

@@ -27,6 +27,8 @@ type Event struct {
 	Elapsed   float64       `json:"elapsed,omitempty"`   // of alive: seconds so far
 	Message   string        `json:"message,omitempty"`
 	Cause     string        `json:"cause,omitempty"` // of retrying and failed, in short
+	// UndoComplete is false in the leaf_ended of a leaf whose undo is not whole.
+	UndoComplete *bool `json:"undo_complete,omitempty"`
 	// What follows is for people: of enacted what happened to the thing, and of retrying and failed what a log says about it.
 	Did plan.Verb `json:"-"`
 	Why string    `json:"-"`
@@ -110,5 +112,5 @@ func (e *engine) reportBroken(leaf string, turns []*port.Turn, failed int, err e
 func (e *engine) ended(leaf string, outcome state.Outcome) {
 	e.report.leaf(leaf).ended = true
 	e.staleness.leafEnded(outcome)
-	e.tell(Event{Type: "leaf_ended", Leaf: leaf, Outcome: outcome})
+	e.tell(Event{Type: "leaf_ended", Leaf: leaf, Outcome: outcome, UndoComplete: e.report.leaf(leaf).stored(outcome).UndoComplete})
 }

@@ -7,10 +7,8 @@ import (
 	"slices"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
-	"golem/scrolls"
 	"golem/state"
 )
 
@@ -19,7 +17,10 @@ import (
 // steps of earlier batches, failed those of the batch that failed.
 func (e *engine) endFailed(ctx context.Context, leaf *plan.Leaf, batch []*port.Turn, done, failed []*state.Step, failure error) error {
 	e.endSharedWatch()
-	if (leaf.Policy.OnExhaust == "keep" && ctx.Err() == nil) || mustStay(done, failure) {
+	if why := whyTheyStay(done); why != nil {
+		failure = &staysError{failure, why}
+	}
+	if (leaf.Policy.OnExhaust == "keep" && ctx.Err() == nil) || errors.As(failure, new(*staysError)) {
 		return e.keepLeaf(ctx, leaf, batch, done, failed, failure)
 	}
 	steps := append(done, failed...)
@@ -28,24 +29,20 @@ func (e *engine) endFailed(ctx context.Context, leaf *plan.Leaf, batch []*port.T
 	ctx = context.Background() // an interrupt must not end an undo half way
 	e.report.markUndone(leaf.Path, steps)
 	e.report.blame(leaf.Path, failure)
-	undoErrs := e.undo(ctx, leaf.Path, steps, len(done), failedKey(failure))
-	e.restoreRecords(steps, undoErrs)
+	u := e.undoInLeaf(ctx, leaf.Path, steps, len(done), failure)
 	if err := e.refire(ctx, leaf.Path, steps); err != nil {
 		e.report.fail(leaf.Path, fmt.Errorf("after undoing it: %w", err))
 	}
-	e.triggers.resetChecks(leaf.Path, undoneOf(steps, undoErrs))
-	e.triggers.resetTriggers(leaf.Path, undoneOf(steps, undoErrs))
+	e.triggers.resetChecks(leaf.Path, u.undone())
+	e.triggers.resetTriggers(leaf.Path, u.undone())
 	if e.begun {
 		err := e.do(func(tx *state.Tx) error {
-			if err := journalUndone(tx, steps, undoErrs, failure); err != nil {
-				return err
-			}
 			if leaf.Path == plan.WaveLeaf && !Interrupted(failure) {
 				if err := journalStuck(tx, steps); err != nil {
 					return err
 				}
 			}
-			return e.journalEnd(tx, leaf.Path, RolledBack, nil, r.messages())
+			return e.journalEnd(tx, leaf.Path, RolledBack, nil)
 		})
 		if err != nil {
 			return errors.Join(failure, err)
@@ -57,11 +54,6 @@ func (e *engine) endFailed(ctx context.Context, leaf *plan.Leaf, batch []*port.T
 	return nil
 }
 
-// mustStay reports whether one of some finished steps must not be undone unasked.
-func mustStay(done []*state.Step, failure error) bool {
-	return errors.As(failure, new(*staysError)) || slices.ContainsFunc(done, func(s *state.Step) bool { return reconcilers.WhyItStays(s) != nil })
-}
-
 // fail reports and tells what stopped a leaf, or what went wrong afterwards.
 func (e *engine) fail(leaf string, err error) {
 	e.report.fail(leaf, err)
@@ -69,61 +61,18 @@ func (e *engine) fail(leaf string, err error) {
 	e.tell(Event{Type: "failed", Leaf: leaf, Key: string(failedKey(err)), Message: message(err), Cause: cause, Why: logged(err)})
 }
 
-// undo undoes steps, newest first, and returns the errors of those that it could not undo. It reports these,
-// and what stays of an undone step. The first ones, as many as ended says, had come to their end. broken is the key
-// of the step that failed.
-func (e *engine) undo(ctx context.Context, leaf string, steps []*state.Step, ended int, broken scrolls.Key) map[*state.Step]error {
+// undoInLeaf undoes steps of a leaf that has not ended, and reports the result. finished is that of type undo.
+func (e *engine) undoInLeaf(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) *undo {
 	if len(steps) > 0 {
 		defer e.progress.begin(Activity{Leaf: leaf, What: "undoing it"})()
 	}
-	undoErrs := e.takeBack(ctx, steps, func(s *state.Step, act func() error) error {
-		return e.retryUndo(context.WithoutCancel(ctx), s, act)
-	})
-	onlyEndedAreIrreversible(undoErrs, func(s *state.Step) bool { return slices.Contains(steps[:ended], s) })
-	for _, s := range steps {
-		if err := undoErrs[s]; isIrreversible(err) {
-			e.report.markStanding(leaf, s)
-			e.report.fail(leaf, &stepError{keyOfStep(s), errors.New(staysUndone(s, err))})
-			continue
-		} else if err != nil {
-			e.report.markNotUndone(leaf, s)
-			e.report.fail(leaf, &undoError{s, err})
-			continue
-		}
-		if stays := reconcilers.Stays(s, keyOfStep(s) != broken); stays != "" {
-			e.report.leaf(leaf).stays = true
-			e.report.fail(leaf, &stepError{keyOfStep(s), errors.New(stays)})
-		}
-	}
-	// What stays of their by-products is the last wave's to remove, or to name.
-	if err := e.keepByProducts(undoneOf(steps, undoErrs)); err != nil {
+	u := &undo{steps: steps, cause: leafFailed, failure: failure, finished: finished}
+	err := e.undoSteps(ctx, u)
+	e.report.noteUndo(u)
+	if err != nil {
 		e.report.fail(leaf, err)
 	}
-	return undoErrs
-}
-
-// undoneOf lists the steps that were undone.
-func undoneOf(steps []*state.Step, undoErrs map[*state.Step]error) []*state.Step {
-	return slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return undoErrs[s] != nil })
-}
-
-// journalUndone journals that steps were undone. One that could not be undone keeps its receipt, and the next
-// run tries again.
-func journalUndone(tx *state.Tx, steps []*state.Step, undoErrs map[*state.Step]error, why error) error {
-	for _, s := range slices.Backward(steps) {
-		var err error
-		if isIrreversible(undoErrs[s]) {
-			err = tx.MarkIrreversible(s)
-		} else if undoErrs[s] != nil {
-			err = tx.MarkUndoPending(s)
-		} else {
-			err = tx.Reverse(s, why.Error())
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return u
 }
 
 // journalStuck journals which by-products could not be removed. Directories are no such case: each run tries again.
@@ -170,7 +119,7 @@ func (e *engine) keepLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Tu
 	if e.begun {
 		shares := e.updateShares(leaf.Path, Kept)
 		err := e.do(func(tx *state.Tx) error {
-			return errors.Join(e.journalEnd(tx, leaf.Path, Kept, done, r.messages()), shares(tx))
+			return errors.Join(e.journalEnd(tx, leaf.Path, Kept, done), shares(tx))
 		})
 		if err != nil {
 			return err
@@ -180,49 +129,16 @@ func (e *engine) keepLeaf(ctx context.Context, leaf *plan.Leaf, batch []*port.Tu
 	return nil
 }
 
-// undoInKeptLeaf undoes some steps of a leaf whose others stay, and journals that. It reports whether it undid all of them. The
-// first ones, as many as ended says, had come to their end. Its error is the journal's.
-func (e *engine) undoInKeptLeaf(ctx context.Context, leaf string, steps []*state.Step, ended int, failure error) (bool, error) {
-	undoErrs := e.undo(context.WithoutCancel(ctx), leaf, steps, ended, failedKey(failure))
-	e.triggers.resetTriggers(leaf, undoneOf(steps, undoErrs))
-	if e.begun && len(steps) > 0 {
-		if err := e.do(func(tx *state.Tx) error { return journalUndone(tx, steps, undoErrs, failure) }); err != nil {
+// undoInKeptLeaf undoes some steps of a leaf whose others stay, and journals that. It reports whether the undo is whole.
+// Its error is the journal's.
+func (e *engine) undoInKeptLeaf(ctx context.Context, leaf string, steps []*state.Step, finished int, failure error) (bool, error) {
+	u := e.undoInLeaf(ctx, leaf, steps, finished, failure)
+	e.triggers.resetTriggers(leaf, u.undone())
+	if len(steps) > 0 {
+		if err := e.do(onlyQueued); err != nil {
 			return false, err
 		}
 	}
-	e.restoreRecords(steps, undoErrs)
 	e.staleness.leafEnded(Kept) // the host is not as planned any more
-	return len(undoErrs) == 0, nil
-}
-
-// restoreRecords brings the live records back to what was before steps that were undone. If a step could not
-// be undone, the ledger keeps what it made, and no later leaf may touch its resource.
-func (e *engine) restoreRecords(steps []*state.Step, undoErrs map[*state.Step]error) {
-	for _, s := range slices.Backward(steps) {
-		if undoErrs[s] == nil {
-			e.restoreRecord(s)
-			continue
-		}
-		if isIrreversible(undoErrs[s]) {
-			continue
-		}
-		e.w.SetRecord(s, s.Before)
-		e.blocked[host.RecordKey(s.Sort, s.Resource)] = s.Leaf
-	}
-}
-
-// restoreRecord brings the live record and ledger back to what was before a step.
-func (e *engine) restoreRecord(s *state.Step) {
-	e.w.SetRecord(s, s.Before)
-	for _, change := range slices.Backward(s.Ledger) { // a step may change an entry twice
-		name := host.RecordKey(change.Sort, change.Resource)
-		if change.Overtaken(e.w.Ledger[name]) {
-			continue
-		}
-		if change.Before == nil {
-			delete(e.w.Ledger, name)
-		} else {
-			e.w.Ledger[name] = change.Before
-		}
-	}
+	return u.isWhole(), nil
 }

@@ -34,6 +34,8 @@ type HostRun struct {
 	Changes  int           `json:"changes"` // made, or planned
 	Elapsed  float64       `json:"elapsed"`
 	Failures []HostFailure `json:"failures"`
+	// UndoComplete is that of the report; nil if there is none, or if an older golem wrote it.
+	UndoComplete *bool `json:"undo_complete,omitempty"`
 	// Unchanged says that the host had nothing to do, which a table shows in place of "done".
 	Unchanged bool `json:"-"`
 	// Undone says that every leaf with something to do was rolled back, which a table shows in place of "partly done".
@@ -61,6 +63,7 @@ type told struct {
 	Message       string            `json:"message"`
 	Changes       []json.RawMessage `json:"changes"`
 	Leaves        []*LeafReport     `json:"leaves"`
+	UndoComplete  *bool             `json:"undo_complete"`
 }
 
 // ReadHostRun reads what a run told with --json. Lines that are no JSON are what golem, or whoever brought it there, said
@@ -99,7 +102,10 @@ func ReadHostRun(file string, r io.Reader) HostRun {
 // HostRun sums up the report.
 func (r *Report) HostRun() HostRun {
 	run := HostRun{Failures: []HostFailure{}}
-	run.take(told{Type: r.Type, Name: r.Name, Host: r.Host, Revision: r.Revision, Outcome: r.Outcome, Elapsed: r.Elapsed, Leaves: r.Leaves})
+	run.take(told{
+		Type: r.Type, Name: r.Name, Host: r.Host, Revision: r.Revision, Outcome: r.Outcome, Elapsed: r.Elapsed, Leaves: r.Leaves,
+		UndoComplete: new(r.UndoComplete),
+	})
 	return run
 }
 
@@ -108,7 +114,7 @@ func (run *HostRun) take(last told) {
 	run.Host, run.Name, run.Revision, run.Elapsed = last.Host, last.Name, last.Revision, last.Elapsed
 	switch {
 	case last.Type == "report":
-		run.Outcome = last.Outcome
+		run.Outcome, run.UndoComplete = last.Outcome, last.UndoComplete
 	case last.Type == "error":
 		run.Failures = append(run.Failures, HostFailure{Cause: last.Message})
 	case last.Type != "":
@@ -157,6 +163,21 @@ func AllSettled(runs []HostRun) bool {
 
 func (run HostRun) fine() bool { return run.Outcome == Settled || run.Outcome == planned }
 
+// IsDamaged reports whether the run left the host unfit for service, because its undo is not whole.
+func (run HostRun) IsDamaged() bool { return run.UndoComplete != nil && !*run.UndoComplete }
+
+// ended says how the run ended, in a person's words.
+func (run HostRun) ended() string {
+	outcome := run.Outcome
+	switch {
+	case run.Unchanged && outcome == Settled:
+		return "unchanged"
+	case run.Undone && outcome == partial:
+		outcome = RolledBack
+	}
+	return plan.Printable(plan.Ended(plan.ShownOutcome(outcome, run.UndoComplete)))
+}
+
 // title is the host's name, or that of the file.
 func (run HostRun) title() string {
 	if run.Host == "" {
@@ -185,13 +206,7 @@ func HostTableWith(out *plan.Printer, runs []HostRun, hintFor func(hint string, 
 		if run.fine() {
 			fine++
 		}
-		outcome := plan.Printable(plan.Ended(run.Outcome))
-		if run.Unchanged && run.Outcome == Settled {
-			outcome = "unchanged"
-		} else if run.Undone && run.Outcome == partial {
-			outcome = plan.Ended(RolledBack)
-		}
-		rows = append(rows, []string{run.title(), scroll, outcome, changes, took})
+		rows = append(rows, []string{run.title(), scroll, run.ended(), changes, took})
 	}
 	err := out.Table([]string{"HOST", "SCROLL", "OUTCOME", "CHANGES", "TIME"}, rows, "There is no report.")
 	for _, f := range sharedFailures(runs) {

@@ -186,6 +186,11 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 			return e.endFailed(ctx, leaf, batch, done, steps, failure)
 		}
 		done = append(done, steps...)
+		if whyTheyStay(steps) != nil { // a recovery has to know that the steps are finished
+			if err := e.do(func(tx *state.Tx) error { return journalDone(tx, done) }); err != nil {
+				return err
+			}
+		}
 	}
 	if leaf.GoesOn {
 		return e.endPart(ctx, leaf, done)
@@ -206,7 +211,7 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 	r.Outcome = r.whole()
 	shares := e.updateShares(leaf.Path, r.Outcome)
 	end := func(tx *state.Tx) error {
-		return errors.Join(e.journalEnd(tx, leaf.Path, r.Outcome, done, r.messages()), shares(tx))
+		return errors.Join(e.journalEnd(tx, leaf.Path, r.Outcome, done), shares(tx))
 	}
 	if last {
 		e.enqueue(end) // the revision's commit writes it, and then it is told
@@ -345,14 +350,14 @@ func (e *engine) begin(tx *state.Tx) error {
 }
 
 // journalEnd journals that steps are done, and how their leaf ended.
-func (e *engine) journalEnd(tx *state.Tx, leaf string, outcome state.Outcome, done []*state.Step, failures []string) error {
+func (e *engine) journalEnd(tx *state.Tx, leaf string, outcome state.Outcome, done []*state.Step) error {
 	if err := journalDone(tx, done); err != nil || !e.begun {
 		return err
 	}
 	if err := e.journalOrder(tx, done); err != nil {
 		return err
 	}
-	return tx.LeafEnd(e.Run.ID, state.LeafOutcome{Leaf: leaf, Outcome: outcome, Failures: failures})
+	return tx.LeafEnd(e.Run.ID, e.report.leaf(leaf).stored(outcome))
 }
 
 // journalDone journals that steps are done. Those of an earlier part of their leaf are journaled already.

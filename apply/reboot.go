@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
@@ -68,7 +67,7 @@ func (r *Rebooter) Reasons() (why []string, err error) {
 // owed returns the reboot that an earlier golem was to begin in this boot, if its run is still the newest; nil for none.
 func (r *Rebooter) owed() (*loggedReboot, error) {
 	open := r.log.open()
-	if open == nil || open.Boot != host.BootID() {
+	if open == nil || open.Boot != r.Host.BootID() {
 		return nil, nil
 	}
 	if open.Outcome != RebootDue && open.Outcome != Rebooting {
@@ -124,7 +123,7 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 	if open := r.log.open(); open != nil {
 		open.Outcome = RebootDropped
 	}
-	due := newLoggedReboot(report.Name, why, r.Now())
+	due := &loggedReboot{Reboot: Reboot{At: clockText(r.Now()), Why: why, Lineage: report.Name, Outcome: RebootDue}, Boot: r.Host.BootID()}
 	if report.HostRun().Changes > 0 {
 		rev, err := r.Journal.Revision(report.Name, report.Revision)
 		if err != nil {
@@ -190,7 +189,7 @@ func (r *Rebooter) Finish(ctx context.Context) (*Reboot, error) {
 	}
 	open := r.log.open()
 	var err error
-	switch hasBooted := open.Boot != host.BootID(); {
+	switch hasBooted := open.Boot != r.Host.BootID(); {
 	case open.Outcome == Rebooting && !hasBooted:
 		return nil, nil // somebody started the unit
 	case open.Outcome == Rebooting:
@@ -262,10 +261,8 @@ func (r *Rebooter) whyItStays(open *loggedReboot, rev *state.Revision) (string, 
 		return "another run came after it", nil
 	}
 	steps, err := r.Journal.StepsOf(open.Run)
-	for _, s := range steps {
-		if why := reconcilers.WhyItStays(s); why != nil {
-			return why.Error() + "; " + port.HintOf(why), nil
-		}
+	if why := whyTheyStay(steps); why != nil {
+		return why.Error() + "; " + port.HintOf(why), nil
 	}
 	return "", err
 }
@@ -282,8 +279,10 @@ func (r *Rebooter) undo(ctx context.Context, open *loggedReboot) error {
 		return err
 	case err != nil || next.Run.Command != state.CommandReturn:
 		open.Outcome, open.NotUndone = Failed, "somebody confirmed the run"
+	case slices.ContainsFunc(next.Leaves, func(l state.LeafOutcome) bool { return l.UndoComplete != nil && !*l.UndoComplete }):
+		open.Outcome, open.NotUndone = Failed, fmt.Sprintf("golem show %s@%d says why", next.Lineage, next.Number)
 	default:
-		open.Outcome, open.NotUndone, open.RolledBackAs, open.Boot = RebootingAgain, "", next.Number, host.BootID()
+		open.Outcome, open.NotUndone, open.RolledBackAs, open.Boot = RebootingAgain, "", next.Number, r.Host.BootID()
 	}
 	return r.save()
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-	"time"
 
 	"golem/plan"
 	"golem/reconcilers/host"
@@ -97,16 +96,16 @@ func (log rebootLog) open() *loggedReboot {
 // isArmed reports whether a unit is to go on with the open reboot.
 func (log rebootLog) isArmed() bool { return log.open() != nil && log.open().Outcome != RebootDue }
 
-// mayUndo reports whether the open reboot may still undo its run.
-func (log rebootLog) mayUndo() bool {
+// mayUndo reports whether the open reboot may still undo its run. boot is the id of this boot.
+func (log rebootLog) mayUndo(boot string) bool {
 	r := log.open()
-	return r != nil && r.Run != 0 && (log.isArmed() || r.Boot == host.BootID())
+	return r != nil && r.Run != 0 && (log.isArmed() || r.Boot == boot)
 }
 
 // AwaitsReboot reports whether the checks after a reboot may still undo a run. Until then the journal must keep all of that run.
 func AwaitsReboot(j metaReader) (bool, error) {
 	log, err := readRebootLog(j)
-	return log.mayUndo(), err
+	return log.mayUndo(host.BootID()), err
 }
 
 // Reboots returns the newest reboots, oldest first.
@@ -207,8 +206,4 @@ func (r *Reboot) HostFailures() []HostFailure {
 // Text is Result with the causes below it.
 func (r *Reboot) Text() string {
 	return strings.Join(append([]string{r.Result()}, r.Causes()...), "\n")
-}
-
-func newLoggedReboot(lineage string, why []string, at time.Time) *loggedReboot {
-	return &loggedReboot{Reboot: Reboot{At: clockText(at), Why: why, Lineage: lineage, Outcome: RebootDue}, Boot: host.BootID()}
 }

@@ -27,14 +27,11 @@ type Recovered struct {
 	Keys     []string            `json:"keys"`  // undone
 	Owed     []string            `json:"owed"`  // undone now, which earlier runs could not do
 	Stays    []string            `json:"stays"` // what has no undo, each with what is known of it
+	// UndoComplete is false if a step could not be undone, or must not be undone unasked.
+	UndoComplete bool `json:"undo_complete"`
 
 	backups int // how many the undo made
 }
-
-var (
-	errInterrupted = errors.New("the run was interrupted")
-	errOwed        = errors.New("an earlier run could not undo it")
-)
 
 // Recover settles an interrupted run and nothing else. It returns nil if there is none.
 func Recover(ctx context.Context, o Options) (*Recovered, error) {
@@ -90,20 +87,15 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 	dead := snap.Dead
 	e.prepareUndo(snap, dead.Run.Lineage, dead.Steps)
 	defer e.w.Close()
-	undoErrs, failed, err := e.undoLeftover(ctx, dead.Steps, &dead.Run)
+	u := &undo{steps: dead.Steps, cause: runDied, hasBooted: dead.Run.BootID != "" && dead.Run.BootID != e.Host.BootID()}
+	failed, err := e.undoEarlier(ctx, u)
 	if err != nil {
 		return nil, err
 	}
-	r := describeDead(dead, undoErrs, failed)
+	r := describeDead(dead, u, failed)
 	redactOutcomes(&e.Host.Secrets, r.Leaves)
 	rev := &state.Revision{Lineage: r.Lineage, Run: dead.Run, Outcome: recoveredOutcome, Leaves: r.Leaves}
 	err = e.do(func(tx *state.Tx) error {
-		if err := e.settleDue(tx, dead.Steps, failed); err != nil {
-			return err
-		}
-		if err := journalUndone(tx, dead.Steps, undoErrs, errInterrupted); err != nil {
-			return err
-		}
 		for _, leaf := range r.Leaves[len(dead.Leaves):] {
 			if err := tx.LeafEnd(dead.Run.ID, leaf); err != nil {
 				return err
@@ -113,36 +105,6 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 	})
 	r.Revision = rev.Number
 	return r, err
-}
-
-// undoLeftover undoes steps that an earlier run left, and fires the triggers that they had called for. If it
-// is interrupted, the next run does the rest. dead is the run that died, or nil: each undo of its steps has as
-// many tries as the policy allows.
-func (e *engine) undoLeftover(ctx context.Context, steps []*state.Step, dead *state.Run) (map[*state.Step]error, []failedTrigger, error) {
-	undoErrs := e.takeBack(ctx, steps, func(s *state.Step, act func() error) error {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if dead == nil {
-			return act()
-		}
-		if err := e.retryUndo(ctx, s, act); err != nil || dead.BootID == "" || dead.BootID == host.BootID() {
-			return err
-		}
-		return reconcilers.AfterReboot(ctx, e.w, e.store, s)
-	})
-	if err := ctx.Err(); err != nil {
-		return nil, nil, err
-	}
-	onlyEndedAreIrreversible(undoErrs, func(s *state.Step) bool { return s.Status == state.Done })
-	for s, err := range undoErrs {
-		if !isIrreversible(err) {
-			undoErrs[s] = &undoError{s, err}
-			e.notUndone[s] = undoErrs[s]
-		}
-	}
-	failed := e.refireRun(undoneOf(steps, undoErrs))
-	return undoErrs, failed, e.keepByProducts(steps)
 }
 
 // undoOwed tries again what earlier runs could not undo.
@@ -155,80 +117,55 @@ func (e *engine) undoOwed(ctx context.Context, snap *state.Snapshot, r *Recovere
 			continue
 		}
 		e.prepareUndo(snap, lineage, steps)
-		undoErrs, failed, err := e.undoLeftover(ctx, steps, nil) // each run is another try
+		u := &undo{steps: steps, cause: stillOwed}
+		_, err := e.undoEarlier(ctx, u)
 		e.w.Close()
 		if err == nil {
-			err = e.do(func(tx *state.Tx) error {
-				if err := e.settleDue(tx, steps, failed); err != nil {
-					return err
-				}
-				return journalUndone(tx, steps, undoErrs, errOwed)
-			})
+			err = e.do(onlyQueued)
 		}
 		if err != nil {
 			return nil, err
 		}
 		for _, s := range steps {
-			if undoErrs[s] != nil && !isIrreversible(undoErrs[s]) {
+			if u.pending[s] != nil {
 				continue
 			}
 			if r == nil {
-				r = &Recovered{Lineage: lineage, Leaves: []state.LeafOutcome{}, Keys: []string{}, Owed: []string{}, Stays: []string{}}
+				r = newRecovered(lineage)
 			}
-			if isIrreversible(undoErrs[s]) {
-				r.Stays = append(r.Stays, staysUndone(s, undoErrs[s]))
-			} else {
+			if stays := u.whatStays(s); stays != "" {
+				r.Stays = append(r.Stays, stays)
+			}
+			if u.isWholeFor(s) {
 				r.Owed = append(r.Owed, string(keyOfStep(s)))
 			}
+		}
+		if r != nil && !u.isWhole() {
+			r.UndoComplete = false
 		}
 	}
 	return r, nil
 }
 
-// keepByProducts lets the ledger keep what undone steps made beside their glyphs and what is still there:
-// somebody else needs it by now.
-func (e *engine) keepByProducts(steps []*state.Step) error {
-	for _, s := range steps {
-		for i := range s.Ledger {
-			c := &s.Ledger[i]
-			rec, ok := reconcilers.Reconcilers[c.Sort].(port.Lasting)
-			if !ok || c.Before != nil || c.After == nil {
-				continue
-			}
-			there, err := rec.There(e.w, c.After)
-			if err != nil {
-				return fmt.Errorf("look whether %s is still there: %w", c.Resource, err)
-			}
-			if there {
-				c.Before = c.After
-			}
-		}
-	}
-	return nil
+func newRecovered(lineage string) *Recovered {
+	return &Recovered{Lineage: lineage, Leaves: []state.LeafOutcome{}, Keys: []string{}, Owed: []string{}, Stays: []string{}, UndoComplete: true}
 }
 
 // describeDead tells what became of a dead run.
-func describeDead(dead *state.Dead, undoErrs map[*state.Step]error, failed []failedTrigger) *Recovered {
-	r := &Recovered{
-		Lineage: dead.Run.Lineage, Command: dead.Run.Command, Started: clockText(dead.Run.Started),
-		Leaves: append([]state.LeafOutcome{}, dead.Leaves...), Keys: []string{}, Owed: []string{}, Stays: []string{},
-	}
+func describeDead(dead *state.Dead, u *undo, failed []failedTrigger) *Recovered {
+	r := newRecovered(dead.Run.Lineage)
+	r.Command, r.Started, r.UndoComplete = dead.Run.Command, clockText(dead.Run.Started), u.isWhole()
+	r.Leaves = append(r.Leaves, dead.Leaves...)
 	for _, s := range dead.Steps {
 		at := slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf })
 		if at < 0 { // else the leaf ended, but for a step that could not be undone
 			at = len(r.Leaves)
-			r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: []string{errInterrupted.Error()}})
+			r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: s.Leaf, Outcome: RolledBack, Failures: []string{WasInterrupted}})
 		}
-		leaf := &r.Leaves[at]
-		if err := undoErrs[s]; isIrreversible(err) {
-			text := staysUndone(s, err)
-			leaf.Failures, r.Stays = append(leaf.Failures, text), append(r.Stays, text)
-		} else if err != nil {
-			leaf.Failures = append(leaf.Failures, err.Error())
-		} else if stays := reconcilers.Stays(s, false); stays != "" {
-			text := string(keyOfStep(s)) + ": " + stays
-			leaf.Failures, r.Stays = append(leaf.Failures, text), append(r.Stays, text)
-		} else {
+		u.amend(&r.Leaves[at], s)
+		if stays := u.whatStays(s); stays != "" {
+			r.Stays = append(r.Stays, stays)
+		} else if u.pending[s] == nil {
 			for _, part := range reconcilers.PartsOf(s) {
 				r.Keys = append(r.Keys, string(part.Key))
 			}
@@ -299,6 +236,7 @@ func (e *engine) ownNotUndone() []*state.Step {
 func (e *engine) reportNotUndone() {
 	for _, s := range e.ownNotUndone() {
 		e.report.leaf(s.Leaf).Outcome = RolledBack
+		e.report.markIncomplete(s.Leaf)
 		e.report.fail(s.Leaf, e.notUndone[s])
 	}
 }

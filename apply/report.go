@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"golem/plan"
-	"golem/reconcilers"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -48,6 +47,9 @@ type Report struct {
 	Notes         []string      `json:"notes,omitempty"` // sentences for people
 	Kept          []state.Kept  `json:"-"`
 
+	// UndoComplete is false if golem could not undo all that it was to undo, in any leaf.
+	UndoComplete bool `json:"undo_complete"`
+
 	Plan *plan.Plan `json:"-"`
 
 	at        map[string]*LeafReport
@@ -73,6 +75,8 @@ type LeafReport struct {
 	Failures  []Failure     `json:"failures"`
 	// UnmetNeeds are the leaves that it needs and that failed, so that it was left as it is.
 	UnmetNeeds []string `json:"unmet_needs,omitempty"`
+	// UndoComplete is false if golem could not undo all that it was to undo.
+	UndoComplete bool `json:"undo_complete"`
 
 	byKey  map[scrolls.Key]*GlyphReport
 	fired  map[scrolls.Key]int // how often triggers fired, by their glyph
@@ -111,7 +115,7 @@ type Failure struct {
 
 // begin takes the plan into the report.
 func (r *Report) begin(p *plan.Plan) {
-	r.Type, r.Plan, r.Document = "report", p, p.Outline()
+	r.Type, r.Plan, r.Document, r.UndoComplete = "report", p, p.Outline(), true
 	r.Outcome = partial                                                      // until it is on disk that it is not
 	r.Remains, r.obstacles = []plan.Remaining{}, map[plan.Remaining]string{} // until they are known
 	r.Leaves, r.UnitsDone = []*LeafReport{}, []UnitReport{}
@@ -203,7 +207,7 @@ func (r *Report) leaf(path string) *LeafReport {
 		return l
 	}
 	l := &LeafReport{
-		Leaf: path, Outcome: Skipped, Glyphs: []GlyphReport{}, Failures: []Failure{},
+		Leaf: path, Outcome: Skipped, Glyphs: []GlyphReport{}, Failures: []Failure{}, UndoComplete: true,
 		byKey: map[scrolls.Key]*GlyphReport{}, fired: map[scrolls.Key]int{}, again: map[scrolls.Key]int{},
 	}
 	r.at[path] = l
@@ -268,12 +272,16 @@ func failedKey(err error) scrolls.Key {
 	return ""
 }
 
-func (l *LeafReport) messages() []string {
-	var all []string
+// stored returns the leaf with an outcome, as the journal has it.
+func (l *LeafReport) stored(outcome state.Outcome) state.LeafOutcome {
+	stored := state.LeafOutcome{Leaf: l.Leaf, Outcome: outcome}
 	for _, f := range l.Failures {
-		all = append(all, f.Message)
+		stored.Failures = append(stored.Failures, f.Message)
 	}
-	return all
+	if outcome == RolledBack || !l.UndoComplete {
+		stored.UndoComplete = new(l.UndoComplete)
+	}
+	return stored
 }
 
 // tried reports how often something of the leaf was tried, by the keys that failed.
@@ -306,34 +314,6 @@ func (r *Report) mark(leaf string, part state.StepGlyph, outcome state.Outcome) 
 	}
 }
 
-// markUndone reports steps that are being undone.
-func (r *Report) markUndone(leaf string, steps []*state.Step) {
-	r.leaf(leaf).undone += len(steps)
-	for _, s := range steps {
-		for _, part := range reconcilers.PartsOf(s) {
-			if g := r.glyph(leaf, part.Key); g != nil && g.Outcome == Applied {
-				g.Outcome, g.Changed = RolledBack, false
-			}
-		}
-	}
-}
-
-// markNotUndone reports that a step could not be undone.
-func (r *Report) markNotUndone(leaf string, s *state.Step) {
-	for _, part := range reconcilers.PartsOf(s) {
-		if g := r.glyph(leaf, part.Key); g != nil {
-			g.Outcome, g.Changed, g.notUndone = Failed, true, true
-		}
-	}
-}
-
-// markStanding reports that what a step did stands, though its leaf was undone.
-func (r *Report) markStanding(leaf string, s *state.Step) {
-	for _, part := range reconcilers.PartsOf(s) {
-		r.mark(leaf, part, Applied)
-	}
-}
-
 // blame marks the glyph that failed. If it was applied, something that it called for has failed instead.
 func (r *Report) blame(leaf string, err error) {
 	if g := r.glyph(leaf, failedKey(err)); g != nil && g.Outcome != Applied && !Interrupted(err) {
@@ -361,7 +341,7 @@ func (r *Report) outcome() state.Outcome {
 func (r *Report) outcomes() []state.LeafOutcome {
 	all := make([]state.LeafOutcome, 0, len(r.Leaves))
 	for _, l := range r.Leaves {
-		all = append(all, state.LeafOutcome{Leaf: l.Leaf, Outcome: l.Outcome, Failures: l.messages()})
+		all = append(all, l.stored(l.Outcome))
 	}
 	return all
 }

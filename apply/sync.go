@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 
-	"golem/reconcilers"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -18,6 +17,9 @@ func (e *engine) do(fn func(*state.Tx) error) error {
 	}
 	return e.commitQueued(fn)
 }
+
+// onlyQueued is the argument of do for a commit of the queued writes alone.
+func onlyQueued(*state.Tx) error { return nil }
 
 // syncLeaf syncs the work of a leaf ahead of its commit, so that an error fails the leaf and not the run.
 func (e *engine) syncLeaf(leaf string) error {
@@ -42,12 +44,4 @@ func (e *engine) enactTurns(ctx context.Context, b *batch) (failed int, err erro
 		return own.Verify(ctx, e.w, b.turns)
 	}
 	return failed, err
-}
-
-// takeBack undoes steps. Even an undo that finds nothing to do needs a sync: it may see the unsynced work of a killed run.
-func (e *engine) takeBack(ctx context.Context, steps []*state.Step, try func(*state.Step, func() error) error) map[*state.Step]error {
-	if len(steps) > 0 {
-		defer e.writing()()
-	}
-	return reconcilers.TakeBack(ctx, e.w, e.store, steps, try)
 }

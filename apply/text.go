@@ -78,7 +78,9 @@ func (l *LeafReport) text(out *plan.Printer, b *strings.Builder, width int) {
 		Settled: out.Good("done       "), RolledBack: out.Bad("rolled back"),
 		Kept: out.Bad("half done  "), Skipped: out.Warn("skipped    "),
 	}[l.Outcome]
-	if l.untouched() {
+	if l.Outcome == RolledBack && !l.UndoComplete {
+		label = out.Bad(fmt.Sprintf("%-11s", plan.Ended(plan.NotUndone)))
+	} else if l.untouched() {
 		label = out.Warn("interrupted")
 	}
 	line := fmt.Sprintf("%-*s %s", width, plan.LeafName(l.Leaf)+":", l.sentence())
@@ -124,7 +126,7 @@ func (l *LeafReport) sentence() string {
 	switch l.Outcome {
 	case RolledBack:
 		switch {
-		case slices.ContainsFunc(l.Glyphs, func(g GlyphReport) bool { return g.notUndone }):
+		case !l.UndoComplete:
 			text = end + ", and not all of its changes could be undone"
 		case l.stays:
 			text = end + "; its changes were undone, except what has no undo"
@@ -331,8 +333,7 @@ func (r *Report) verdict(out *plan.Printer) string {
 	case RolledBack:
 		word, head = "Rolled back", out.Bad
 	}
-	isStuck := func(l *LeafReport) bool { return l.count(func(g GlyphReport) bool { return g.notUndone }) > 0 }
-	if r.Name == port.UpgradeLineage && slices.ContainsFunc(r.Leaves, isStuck) { // dpkg may have work left
+	if outcome == RolledBack && !r.UndoComplete {
 		word = "Not rolled back"
 	}
 	text := fmt.Sprintf("%s as revision %d in %s", word, r.Revision, plan.Seconds(r.Elapsed))

@@ -139,9 +139,8 @@ func (e *engine) fireStep(ctx context.Context, stepper port.TriggerStepper, t pl
 	if failure == nil || len(steps) == 0 {
 		return steps, cmp.Or(err, failure)
 	}
-	undoErrs := e.undo(context.WithoutCancel(ctx), t.Leaf, steps, 0, t.Glyph.Key)
-	e.restoreRecords(steps, undoErrs)
-	return nil, errors.Join(failure, e.do(func(tx *state.Tx) error { return journalUndone(tx, steps, undoErrs, failure) }))
+	e.undoInLeaf(ctx, t.Leaf, steps, 0, failure)
+	return nil, errors.Join(failure, e.do(onlyQueued))
 }
 
 // fireLate fires what steps of later leaves made due again, each leaf's triggers under its policy. A leaf

@@ -69,9 +69,6 @@ func (g *healthGuard) compare(ctx context.Context, report *Report, leaf string, 
 	if g.turn.Upgrade.Back {
 		return &staysError{worse, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
 	}
-	if why := reconcilers.WhyItStays(done[0]); why != nil {
-		return &staysError{worse, why}
-	}
 	return port.WithHint(worse.Error(), "to find the package, upgrade some at a time: golem upgrade PACKAGE…, or --exclude PACKAGE")
 }
 
@@ -94,7 +91,7 @@ func (g *healthGuard) expected() health {
 // A staysError is a failure after which golem must not undo the leaf unasked.
 type staysError struct{ failure, why error }
 
-func (e *staysError) Error() string { return e.failure.Error() + "\n" + e.why.Error() }
+func (e *staysError) Error() string { return message(e.failure) + "\n" + e.why.Error() }
 
 // Hint names the choice.
 func (e *staysError) Hint() string { return port.HintOf(e.why) }
@@ -122,10 +119,11 @@ func checkUpgradeUndone(o Options, p *plan.Plan) error {
 			return err
 		}
 		for _, s := range steps {
-			was := reconcilers.UpgradeOf(s)
-			wasInterrupted := s.Detail == errInterrupted.Error() || strings.Contains(s.Detail, context.Canceled.Error())
-			switch {
-			case was == nil, wasInterrupted:
+			was, err := reconcilers.ReadUpgrade(s)
+			switch cause := decodeCause(s.Detail); {
+			case err != nil:
+				return err
+			case was == nil, cause == runDied, cause == signalled:
 			case was.Back:
 				isBack[was.Number] = isBack[was.Number] || s.Status == state.Done
 			case s.Status == state.Done && !isBack[s.ID]:

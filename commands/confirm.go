@@ -104,7 +104,14 @@ func (s *session) takeBack(ctx context.Context, journal *state.Journal, inside b
 	if r == nil {
 		return s.tell(s.Bool("json"), "returned", r, display.Sentence("Nothing to roll back: no run is waiting for confirmation."))
 	}
-	return s.warnUnprinted(s.tell(s.Bool("json"), "returned", r, display.Sentence(r.Sentence())))
+	if err := s.warnUnprinted(s.tell(s.Bool("json"), "returned", r, display.Sentence(r.Sentence()))); err != nil || r.UndoComplete {
+		return err
+	}
+	if inside { // systemd would start a failed unit again
+		s.runFailureHook(ctx, errors.New(r.Sentence()))
+		return nil
+	}
+	return exitCode(exitPartial)
 }
 
 // quietOptions are those of a run that prints nothing while it lasts, but that it is still at work. Call done

@@ -53,7 +53,10 @@ func (s *session) recover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.tellRecovered(r)
+	if err := s.tellRecovered(r); err != nil || r == nil || r.UndoComplete {
+		return err
+	}
+	return exitCode(exitPartial)
 }
 
 func (s *session) tellRecovered(r *apply.Recovered) error {

@@ -12,6 +12,7 @@ import (
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // upgradeFlags say which versions an upgrade takes.
@@ -110,7 +111,11 @@ func (s *session) newestUpgrade() (int64, error) {
 		steps = slices.Concat(steps, snap.Dead.Steps)
 	}
 	for _, step := range steps {
-		if was := reconcilers.UpgradeOf(step); was != nil {
+		switch was, err := reconcilers.ReadUpgrade(step); {
+		case err != nil:
+			return 0, err
+		case was != nil && step.Status == state.Done && was.WhyItStays() != nil: // recovery keeps this upgrade
+		case was != nil:
 			return was.Number, nil
 		}
 	}

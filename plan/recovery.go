@@ -23,6 +23,7 @@ type Recovery struct {
 	Owed bool `json:"owed"`
 
 	isUpgrade bool     // the interrupted run was an upgrade of the host, or its rollback
+	stays     error    // why the interrupted upgrade is not undone; nil if it is
 	others    []string // the scrolls that could not, if none of it is this one's
 }
 
@@ -40,6 +41,9 @@ func (r *Recovery) sentence() string {
 	}
 	if r.Owed {
 		return fmt.Sprintf("An earlier run could not undo %s in %s. This run tries that again first.", what, strings.Join(r.Leaves, ", "))
+	}
+	if r.stays != nil {
+		return fmt.Sprintf("The %s of %s was interrupted, and its checks did not end: %v.", r.Command, r.Started, r.stays)
 	}
 	if r.isUpgrade {
 		return fmt.Sprintf("The %s of %s was interrupted. This run first restores the packages from before it: %s.", r.Command, r.Started, joinKeys(r.Keys))
@@ -82,6 +86,10 @@ func (m *maker) foresee() error {
 	}
 	m.snap.Applied, m.snap.Records = slices.Clone(m.snap.Applied), maps.Clone(m.snap.Records)
 	for _, step := range slices.Backward(steps) {
+		if why := reconcilers.WhyItStays(step); why != nil && step.Status == state.Done {
+			told.stays = why
+			continue
+		}
 		if !slices.Contains(told.Leaves, step.Leaf) {
 			told.Leaves = append(told.Leaves, step.Leaf)
 		}

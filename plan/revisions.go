@@ -77,10 +77,14 @@ func RevisionTable(out *Printer, rows []RevisionRow) error {
 func (r RevisionRow) ended() string {
 	undone := RolledBackWhole(r.Leaves, func(l state.LeafOutcome) bool { return l.Outcome == "rolled_back" },
 		func(l state.LeafOutcome) bool { return l.Outcome == state.Settled })
-	if r.Outcome == "partial" && undone && countsText(r.Counts) == noChanges {
-		return Ended("rolled_back")
+	outcome := r.Outcome
+	if outcome == "partial" && undone && countsText(r.Counts) == noChanges {
+		outcome = "rolled_back"
 	}
-	return Ended(r.Outcome)
+	for _, leaf := range r.Leaves {
+		outcome = ShownOutcome(outcome, leaf.UndoComplete)
+	}
+	return Ended(outcome)
 }
 
 // RolledBackWhole reports whether a leaf was rolled back, and all leaves that were not were idle.
@@ -188,7 +192,7 @@ func (d *RevisionDoc) Text(out *Printer) error {
 	}
 	for _, leaf := range d.Leaves {
 		if leaf.Outcome != state.Settled {
-			fmt.Fprintf(b, "%s: %s\n", Printable(leaf.Leaf), Ended(leaf.Outcome))
+			fmt.Fprintf(b, "%s: %s\n", Printable(leaf.Leaf), Ended(ShownOutcome(leaf.Outcome, leaf.UndoComplete)))
 			for _, f := range leaf.Failures {
 				fmt.Fprintf(b, "    %s\n", strings.Join(Lines(f, out.Columns(4)), "\n    "))
 			}

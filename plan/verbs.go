@@ -144,6 +144,17 @@ func (t Tally) restSentence(unchanged int) string {
 	return strings.Join(parts, ", ")
 }
 
+// NotUndone is what people read in place of "rolled_back" if the undo is not whole. JSON and the journal never have it.
+const NotUndone state.Outcome = "not_undone"
+
+// ShownOutcome returns the outcome that people read. undoComplete is nil if it is not known.
+func ShownOutcome(outcome state.Outcome, undoComplete *bool) state.Outcome {
+	if outcome == "rolled_back" && undoComplete != nil && !*undoComplete {
+		return NotUndone
+	}
+	return outcome
+}
+
 // Ended says how a leaf or a run ended, in a person's words.
 func Ended(outcome state.Outcome) string {
 	switch outcome {

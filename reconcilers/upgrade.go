@@ -2,6 +2,7 @@ package reconcilers
 
 import (
 	"context"
+	"fmt"
 
 	"golem/reconcilers/packages"
 	"golem/reconcilers/port"
@@ -26,16 +27,22 @@ func UpgradeScroll(wish UpgradeWish, policy scrolls.Policy) *scrolls.Scroll {
 // Upgrades returns the upgrades that can be taken back, the oldest first.
 func Upgrades(snap *state.Snapshot) ([]UpgradeRecord, error) { return packages.Upgrades(snap.Ledger) }
 
-// UpgradeOf returns the record of an upgrade's step, or of its way back; nil for any other step, and for one that was pruned.
-func UpgradeOf(s *state.Step) *UpgradeRecord {
-	if s == nil || s.Sort != port.UpgradeSort {
-		return nil
+// ReadUpgrade returns the record of an upgrade's step, or of its way back; nil for any other step, and for one that was pruned.
+func ReadUpgrade(s *state.Step) (*UpgradeRecord, error) {
+	if s == nil || s.Sort != port.UpgradeSort || len(s.Inverse) == 0 {
+		return nil, nil
 	}
 	r, err := packages.UpgradeOf(s)
 	if err != nil {
-		return nil
+		return nil, fmt.Errorf("step %d: %w", s.ID, err)
 	}
-	return &r
+	return &r, nil
+}
+
+// UpgradeOf is ReadUpgrade for callers that only show a step. It also returns nil for an unreadable record.
+func UpgradeOf(s *state.Step) *UpgradeRecord {
+	r, _ := ReadUpgrade(s)
+	return r
 }
 
 // PartsOf returns what people are told that a step changes: its glyphs, or the packages of an upgrade.
@@ -48,10 +55,11 @@ func PartsOf(s *state.Step) []state.StepGlyph {
 
 // WhyItStays says why golem does not take a finished step back unasked; nil if it does.
 func WhyItStays(s *state.Step) error {
-	if r := UpgradeOf(s); r != nil {
-		return r.WhyItStays()
+	r, err := ReadUpgrade(s)
+	if r == nil {
+		return err // an unreadable record may have named converted data
 	}
-	return nil
+	return r.WhyItStays()
 }
 
 // WarnOfUpgrade says what may install the versions of an upgrade again that was taken back; "" for nothing.

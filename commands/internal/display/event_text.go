@@ -46,7 +46,7 @@ func eventText(ev apply.Event) string {
 			text = "failed: " + why(ev)
 		}
 	case "leaf_ended":
-		text = plan.Ended(ev.Outcome)
+		text = plan.Ended(plan.ShownOutcome(ev.Outcome, ev.UndoComplete))
 		if ev.Message != "" {
 			text += ": " + ev.Message
 		}

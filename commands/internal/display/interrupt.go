@@ -48,6 +48,9 @@ func HowInterrupted(r *apply.Report) string {
 	for _, l := range r.Leaves {
 		switch l.Outcome {
 		case apply.RolledBack:
+			if !r.UndoComplete {
+				return "interrupted; not all of the unfinished part could be undone"
+			}
 			return "interrupted; the unfinished part was undone"
 		case apply.Skipped, apply.Kept:
 			text = "interrupted before everything was done"

@@ -17,7 +17,7 @@ func TestARunThatSettledIsNotCalledUndone(t *testing.T) {
 		{[]state.Outcome{apply.Settled, apply.Skipped}, "interrupted before everything was done"},
 		{[]state.Outcome{apply.Settled, apply.RolledBack, apply.Skipped}, "interrupted; the unfinished part was undone"},
 	} {
-		r := &apply.Report{}
+		r := &apply.Report{UndoComplete: true}
 		for _, outcome := range c.leaves {
 			r.Leaves = append(r.Leaves, &apply.LeafReport{Outcome: outcome})
 		}

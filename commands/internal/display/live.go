@@ -90,7 +90,7 @@ func (v *live) event(ev apply.Event) {
 	case "failed":
 		l.failed = true
 	case "leaf_ended":
-		l.outcome, l.took = ev.Outcome, v.now().Sub(l.began)
+		l.outcome, l.took = plan.ShownOutcome(ev.Outcome, ev.UndoComplete), v.now().Sub(l.began)
 	}
 }
 

@@ -103,7 +103,7 @@ func (p *part) isWhole() bool {
 	switch {
 	case !p.begun:
 		return true
-	case p.err != nil || (o.Pending && !p.confirmed):
+	case p.err != nil || (o.Pending && !p.confirmed), p.isDamaged():
 		return false
 	case p.reboot != nil:
 		return p.reboot.isWhole()
@@ -113,6 +113,11 @@ func (p *part) isWhole() bool {
 		return o.Code != codePartial
 	}
 	return o.Undone || (o.Run != nil && o.Run.Outcome == apply.RolledBack)
+}
+
+// isDamaged reports whether the run left the host unfit for service. Such a host stays drained until a person has looked at it.
+func (p *part) isDamaged() bool {
+	return p.second != nil && p.second.Run != nil && p.second.Run.IsDamaged()
 }
 
 // showDrained names the hosts that are left drained, each with the command that brings it back.

@@ -200,7 +200,7 @@ func (f *Fleet) hostRun(p *part, mistakes bool) apply.HostRun {
 	if u := p.undo; u != nil && u.Run != nil {
 		run.Revision, run.Failures = u.Run.Revision, append(run.Failures, u.Run.Failures...)
 		if run.Outcome = "partial"; u.Code == codeDone {
-			run.Outcome, run.Changes = apply.RolledBack, 0
+			run.Outcome, run.Changes, run.UndoComplete = apply.RolledBack, 0, u.Run.UndoComplete
 		}
 	}
 	p.reboot.amend(&run)

@@ -147,7 +147,8 @@ func (f *Fleet) undo(ctx context.Context, p *part) {
 	}
 	err := f.tryUndo(ctx, p)
 	isBack := err == nil && f.rebootIfDue(ctx, p, p.undo) && p.reboot.isWhole()
-	if isBack && (p.undo != nil || !p.isWhole()) {
+	isStillDrained := p.undo != nil || !p.isWhole()
+	if isBack && isStillDrained && !p.isDamaged() {
 		f.bringBack(ctx, p)
 	}
 	if err != nil {

@@ -1,0 +1,148 @@
+package apply
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// The undo of a run that has ended or died has no plan. This file takes its triggers from the journal.
+
+// undoEarlier is undoSteps for a run that has ended or died. It also fires the triggers that the undone steps had called for,
+// and returns the failed ones, which stay due.
+func (e *engine) undoEarlier(ctx context.Context, u *undo) ([]failedTrigger, error) {
+	if err := e.undoSteps(ctx, u); err != nil {
+		return nil, err
+	}
+	maps.Copy(e.notUndone, u.pending)
+	failed, settled := e.refireRun(u.undone()), u.steps
+	if u.cause.keepsWaiting() {
+		settled = u.undone() // the other steps stay in force
+	}
+	e.enqueue(func(tx *state.Tx) error { return e.settleDue(tx, settled, failed) })
+	return failed, nil
+}
+
+// prepareUndo gives the engine what it needs to undo steps of a lineage: the world, and the triggers.
+func (e *engine) prepareUndo(snap *state.Snapshot, lineage string, steps []*state.Step) {
+	plan.LearnSecrets(&e.Host.Secrets, e.Scroll, snap, steps)
+	e.Lineage = lineage
+	e.plan = &plan.Plan{Head: plan.Head{Name: lineage}, Triggers: triggersOf(snap, lineage, steps)}
+	e.report.at = map[string]*LeafReport{}
+	e.triggers = newTriggerQueue(e.plan, e.Lineage, snap.Due, e.enqueue)
+	e.w = port.NewWorld(e.Host, e.store)
+	e.w.Ledger = snap.Ledger
+	e.w.SetRecords(snap.Records)
+	e.beginLeaf("", e.plan.PolicyAt(""))
+}
+
+// triggersOf lists the triggers of what is in force in a lineage, of the glyphs that steps declared, and of
+// those that steps let go of while their things went on running.
+func triggersOf(snap *state.Snapshot, lineage string, steps []*state.Step) []plan.Trigger {
+	var all []plan.Trigger
+	seen := map[string]int{}
+	add := func(g *scrolls.Glyph, leaf, sort, resource string) {
+		for _, t := range reconcilers.Triggers(g) {
+			trigger := plan.Trigger{Trigger: t, Leaf: leaf, Glyph: g, Sort: sort, Resource: resource}
+			if at, known := seen[trigger.Name()]; !known {
+				seen[trigger.Name()] = len(all)
+				all = append(all, trigger)
+			} else if g.Shares != nil { // each version may have the triggers of other leaves
+				all[at].On = slices.Concat(all[at].On, t.On)
+			}
+		}
+	}
+	for _, a := range snap.Applied {
+		if a.Lineage == lineage {
+			add(a.Glyph, a.Leaf, a.Sort, a.Resource)
+		}
+	}
+	for _, s := range steps {
+		for _, part := range s.Glyphs {
+			if part.New != nil {
+				add(part.New, s.Leaf, s.Sort, s.Resource)
+			}
+			wasLetGo := part.Old != nil && (part.New == nil || part.Old.Shares != nil)
+			if wasLetGo && reconcilers.FiresLast(part.Old) {
+				add(part.Old, s.Leaf, s.Sort, s.Resource) // it read what the steps left
+			}
+		}
+	}
+	return withCalled(all, snap, lineage, steps)
+}
+
+// withCalled adds the triggers that steps made due, and that the journal's glyphs lack. A leaf that joins a shared key has its
+// triggers journaled only when it ends.
+func withCalled(all []plan.Trigger, snap *state.Snapshot, lineage string, steps []*state.Step) []plan.Trigger {
+	for _, d := range snap.Due {
+		i := strings.LastIndexByte(d.Name, ' ')
+		by := slices.IndexFunc(steps, func(s *state.Step) bool { return s.ID == d.Step })
+		a, inForce := snap.InForce(scrolls.Key(d.Name[:max(i, 0)]))
+		isCalled := d.Lineage == lineage && by >= 0
+		isJoining := inForce && !slices.Contains(a.Leaves(), d.Leaf)
+		if !isCalled || !isJoining {
+			continue
+		}
+		at := slices.IndexFunc(all, func(t plan.Trigger) bool { return t.Name() == d.Name })
+		if at < 0 {
+			at = len(all)
+			all = append(all, plan.Trigger{Trigger: port.Trigger{Action: d.Name[i+1:]}, Leaf: d.Leaf, Glyph: a.Glyph, Sort: a.Sort, Resource: a.Resource})
+		}
+		for _, part := range steps[by].Glyphs {
+			all[at].On = append(slices.Clip(all[at].On), string(part.Key))
+		}
+	}
+	return all
+}
+
+// A failedTrigger is a trigger that could not be fired. Without a name, it is what runs before all triggers.
+type failedTrigger struct {
+	id  dueID
+	err error
+}
+
+// refireRun lets what runs read the files that an undo restored: it fires the triggers that undone steps had
+// called for. One that fails stays due.
+func (e *engine) refireRun(undone []*state.Step) []failedTrigger {
+	ctx := context.Background()
+	var failed []failedTrigger
+	if err := e.flush(ctx, plan.WaveLeaf); err != nil {
+		failed = append(failed, failedTrigger{err: err})
+	}
+	for _, t := range e.triggers.calledBy(undone, "", true) {
+		if stepperOf(t) != nil {
+			continue // its step is undone with the others
+		}
+		if _, err := e.fire(ctx, t); err != nil {
+			failed = append(failed, failedTrigger{dueID{t.Leaf, t.Name()}, err})
+		}
+	}
+	return failed
+}
+
+// settleDue clears what undone steps had made due, and makes due the triggers that could not be fired.
+func (e *engine) settleDue(tx *state.Tx, steps []*state.Step, failed []failedTrigger) error {
+	for _, d := range e.triggers.due {
+		if slices.ContainsFunc(steps, func(s *state.Step) bool { return s.ID == d.Step }) {
+			if err := tx.ClearDue(d); err != nil {
+				return err
+			}
+		}
+	}
+	for _, f := range failed {
+		if f.id.name == "" {
+			continue
+		}
+		if err := tx.SetDue(state.Due{Lineage: e.Lineage, Leaf: f.id.leaf, Name: f.id.name}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
