@@ -4,7 +4,7 @@
 // command succeeds, a unit stays up. They run when the leaf's changes are made. If one does not
 // hold, the leaf fails.
 //
-// services.go has golem's own check: the services that ran before an upgrade or a reboot run after it.
+// health.go gives the engine the built-in checks, which say whether a host is worse than before a run.
 //
 // rollback.go is for `golem apply --confirm-within`: units of systemd that undo the run unless
 // somebody confirms it. They run even if golem died, and after a reboot. reboot.go has what --reboot needs besides.

@@ -38,6 +38,8 @@ func (s *Systemd) systemctl(m *memory, args []string) Answer {
 	switch verb {
 	case "show":
 		return s.show(m, strings.Split(options["--property"], ","), names)
+	case "list-units":
+		return s.listUnits(m, options, names)
 	case "is-enabled":
 		return s.isEnabled(names)
 	case "cat":

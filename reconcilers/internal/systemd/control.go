@@ -65,6 +65,9 @@ func (m *Manager) Act(ctx context.Context, w *port.World, verb, id string) error
 		if err := checkDeadlock(ctx, w, id); err != nil {
 			return err
 		}
+		if err := CheckConfig(ctx, w, verb, id); err != nil {
+			return err
+		}
 	}
 	err := m.Change(ctx, w, verb, "--", id)
 	if err == nil {

@@ -1,0 +1,101 @@
+// Package configtest runs the tests that programs have for their own configuration.
+//
+// table.go has one row for each program. test.go finds and runs the tests, and files.go knows which files a test reads and
+// creates. A test ends in time, leaves nothing behind, and its cause is one redacted line.
+package configtest
+
+import (
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/rootfs"
+)
+
+// A row describes one program's test. Lists are separated by blanks. $1 and $2 stand for the stars of each.
+type row struct {
+	name    string
+	each    string // a pattern with one match for each instance; "" if the program has one configuration
+	command string
+	user    string // "" for root
+	unit    string // the server that reads the configuration
+	// options are those of the unit's command that choose the configuration. Each has a value, and the test gets them, too.
+	options string
+	// fallback are the test's last arguments if the unit has none of the options.
+	fallback string
+	reads    string // files and directories
+	// creates has patterns of the paths that the test may create or chown. If it is set, so may each path that the configuration names.
+	creates string
+	// harmless are messages of a test that fails although the configuration is good, and unable of one that cannot run on this host.
+	harmless, unable []string
+	// judge, if set, finds the fault in the output, in place of the exit code.
+	judge func(root rootfs.Root, output string) string
+}
+
+var table = []row{
+	{
+		name: "sshd", command: "/usr/sbin/sshd -t", unit: "ssh.service", options: "-f -o -h", reads: "/etc/ssh /etc/default/ssh",
+		harmless: []string{"Missing privilege separation directory"}, // the last thing that sshd tests; its unit creates the directory
+	},
+	// With a file's name, visudo does not insist on mode 0440, which sudo does not need.
+	{name: "sudo", command: "/usr/sbin/visudo -c -f /etc/sudoers", reads: "/etc/sudoers /etc/sudoers.d /etc/sudo.conf"},
+	{
+		name: "nginx", command: "/usr/sbin/nginx -t -q", unit: "nginx.service", options: "-c -p -g", reads: "/etc/nginx",
+		creates: "/run/nginx.pid /var/log/nginx/access.log /var/log/nginx/error.log /var/cache/nginx/* " +
+			"/var/lib/nginx/body /var/lib/nginx/fastcgi /var/lib/nginx/proxy /var/lib/nginx/scgi /var/lib/nginx/uwsgi",
+	},
+	{
+		name: "apache", command: "/usr/sbin/apache2ctl -t", unit: "apache2.service", reads: "/etc/apache2",
+		creates: "/run/apache2 /run/apache2/socks /run/lock/apache2",
+	},
+	{
+		name: "haproxy", command: "/usr/sbin/haproxy -c", unit: "haproxy.service", options: "-f -L -C", fallback: "-f /etc/haproxy/haproxy.cfg",
+		reads: "/etc/haproxy /etc/default/haproxy", harmless: []string{"Configuration file has no error"},
+	},
+	{
+		name: "php-fpm", each: "/etc/php/*/fpm", command: "/usr/sbin/php-fpm$1 --test --nodaemonize --force-stderr", unit: "php$1-fpm.service",
+		options: "--fpm-config -y -c", reads: "/etc/php/$1/fpm", creates: "/var/log/php$1-fpm.log",
+	},
+	{
+		name: "postgresql", each: "/etc/postgresql/*/*/postgresql.conf", user: "postgres", unit: "postgresql@$1-$2.service",
+		command: "/usr/lib/postgresql/$1/bin/postgres -C port -D /etc/postgresql/$1/$2", reads: "/etc/postgresql/$1/$2",
+	},
+	{
+		name: "nftables", command: "/usr/sbin/nft -c", unit: "nftables.service", options: "-f -I", fallback: "-f /etc/nftables.conf",
+		reads: "/etc/nftables.conf /etc/nftables /etc/nftables.d", unable: []string{"Operation not permitted", "Unable to initialize Netlink"},
+	},
+	{name: "fstab", each: host.Fstab, command: "/bin/findmnt --verify", reads: host.Fstab, judge: fstabFault},
+	{name: "postfix", each: "/etc/postfix/main.cf", command: "/usr/sbin/postconf -M", unit: "postfix.service", reads: "/etc/postfix"},
+	{name: "apt", command: "/usr/bin/apt-get indextargets --no-release-info", reads: "/etc/apt"},
+}
+
+// fstabFault returns the first finding of findmnt that would spoil a boot. findmnt also objects to a mount point that systemd
+// would create and to lines with nofail, and it only warns of a missing device.
+func fstabFault(root rootfs.Root, output string) string {
+	isNeeded := map[string]bool{}
+	for line := range strings.Lines(root.Read(host.Fstab)) {
+		if fields := append(strings.Fields(line), "defaults"); len(fields) > 3 && !strings.HasPrefix(fields[0], "#") {
+			isNeeded[fields[1]] = !slices.ContainsFunc(strings.Split(fields[3], ","), func(option string) bool {
+				return option == "nofail" || option == "noauto" || option == "x-systemd.automount"
+			})
+		}
+	}
+	faults := []string{"required source", "unreachable source: /dev/", "unsupported source tag", "does not match with on-disk"}
+	target := ""
+	for line := range strings.Lines(output) {
+		_, finding, isFinding := strings.Cut(strings.TrimSpace(line), "] ")
+		switch {
+		case strings.Contains(line, "parse error at"):
+			return line
+		case !isFinding:
+			target = strings.TrimSpace(line)
+		case isNeeded[target] && saysAny(finding, faults):
+			return target + ": " + finding
+		}
+	}
+	return ""
+}
+
+func saysAny(text string, parts []string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
+}
