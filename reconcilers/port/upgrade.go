@@ -18,6 +18,8 @@ type Upgrade struct {
 	Notes []string `json:"notes"`
 	// Successors has the service that runs in the place of one that went, once the upgrade is done.
 	Successors map[string]string `json:"-"`
+	// Restarted has the services that golem restarted, or tried to, once the upgrade is done.
+	Restarted []string `json:"-"`
 }
 
 // A KeptBack is a package that an upgrade leaves in its version.

@@ -82,8 +82,8 @@ func readView(ctx context.Context, h *host.Host) (*view, error) {
 
 // isLasting is false for the units that come and go with logins, and for golem's own, which remove themselves.
 func isLasting(id string) bool {
-	return !strings.Contains(id, "getty") &&
-		!slices.ContainsFunc([]string{"user@", "user-runtime-dir@", "golem-return-"}, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
+	passing := []string{"user@", "user-runtime-dir@", "golem-return-", "golem-reboot"}
+	return !strings.Contains(id, "getty") && !slices.ContainsFunc(passing, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
 }
 
 func (v *view) isActive(id string) bool { return systemd.IsUp(v.states[id].active) }

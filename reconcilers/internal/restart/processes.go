@@ -32,8 +32,11 @@ func (p process) read(name string) []byte {
 	return text
 }
 
-// listProcesses returns the processes of each service.
-func listProcesses() (map[string][]process, error) {
+// listProcesses returns the processes of each service. /proc tells only of the host whose root is this process's.
+func listProcesses(h *host.Host) (map[string][]process, error) {
+	if h.Root != "/" {
+		return nil, nil
+	}
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
 		return nil, host.Wrap(err, "list", "/proc")

@@ -2,11 +2,12 @@
 //
 // It decides as needrestart does: by the programs and libraries that a process has mapped, and by the script on its command line. It
 // does not see the modules that an interpreter has loaded. A service is spared if its restart would end sessions or containers,
-// or cut the network.
+// or cut the network, or if its configuration test fails.
 package restart
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -65,7 +66,7 @@ func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
 	if !h.Systemd() {
 		return nil, nil
 	}
-	running, err := listProcesses()
+	running, err := listProcesses(h)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +156,7 @@ func Started(h *host.Host) (map[string]int64, error) {
 	if !h.Systemd() {
 		return nil, nil
 	}
-	running, err := listProcesses()
+	running, err := listProcesses(h)
 	delete(running, manager)
 	all := map[string]int64{}
 	for unit, processes := range running {
@@ -165,18 +166,62 @@ func Started(h *host.Host) (map[string]int64, error) {
 }
 
 // All restarts the services that are not spared, systemd first. It returns the error of each one that did not come up again.
+// It updates services: it spares a server whose configuration test fails, and replaces an instance by its successor.
 func All(ctx context.Context, w *port.World, services []Service) (failed map[string]error, err error) {
 	var ids []string
-	for _, s := range services {
+	for i := range services {
+		s := &services[i]
 		if s.IsManager() {
 			if err := systemd.Change(ctx, w, "daemon-reexec"); err != nil {
 				return nil, fmt.Errorf("have systemd execute itself anew: %w", err)
 			}
 		} else if s.Spared == "" {
-			ids = append(ids, s.Unit)
+			if err := s.prepare(ctx, w); err != nil {
+				return nil, err
+			}
+			if s.Spared == "" {
+				ids = append(ids, s.Unit)
+			}
 		}
 	}
 	return Together(ctx, w, "try-restart", ids)
+}
+
+// prepare decides whether a service is restarted, and in which unit. If that is a successor, it stops the old unit.
+func (s *Service) prepare(ctx context.Context, w *port.World) error {
+	next, err := successor(ctx, w.Host, s.Unit)
+	if err == nil {
+		err = systemd.CheckConfig(ctx, w, "restart", next)
+	}
+	if refused, is := errors.AsType[*systemd.RefusedError](err); is {
+		s.Spared = fmt.Sprintf("it would not start again until you correct its configuration (%s: %s)", refused.Check, refused.Cause)
+		return nil
+	}
+	if err != nil || next == s.Unit {
+		return err
+	}
+	old := s.Unit
+	s.Unit = next
+	return errors.Join(systemd.Stop(ctx, w, old), systemd.ForgetFailure(ctx, w, "active", old))
+}
+
+// successor returns the unit that has taken over from an instance, as postfix.service has from postfix@-.service in Debian 13;
+// otherwise id. Such a unit is still active without a process, although its new file has one.
+func successor(ctx context.Context, h *host.Host, id string) (string, error) {
+	prefix, _, isInstance := strings.Cut(id, "@")
+	if !isInstance {
+		return id, nil
+	}
+	units, err := systemd.Show(ctx, h, []string{id, prefix + ".service"})
+	if err != nil {
+		return "", err
+	}
+	old, next := units[0], units[1]
+	lacksItsProcess := next.Sub == "exited" && next.Type != "oneshot" && !next.RemainAfterExit
+	if lacksItsProcess && len(old.PulledBy) == 0 {
+		return next.ID, nil
+	}
+	return id, nil
 }
 
 // Together starts or restarts services with one command, so that systemd orders them. It returns the error of each one that does

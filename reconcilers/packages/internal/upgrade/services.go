@@ -62,6 +62,11 @@ func (k *work) planRestarts(services []restart.Service) {
 // started in the step: by a package's script, or by the way back.
 func (k *work) reportServices(t *port.Turn, services []restart.Service, restarted []string, failed map[string]error) {
 	done, spared := k.sortServices(slices.DeleteFunc(slices.Clone(services), func(s restart.Service) bool { return failed[s.Unit] != nil }))
+	for _, s := range services {
+		if s.Spared == "" && !s.IsManager() {
+			k.turn.Upgrade.Restarted = append(k.turn.Upgrade.Restarted, s.Unit)
+		}
+	}
 	for _, s := range spared {
 		t.Remains = append(t.Remains, port.Remain{Name: s.Name, Why: "not restarted: " + s.Why + "; restart it yourself, or reboot"})
 	}
