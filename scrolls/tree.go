@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode"
@@ -257,6 +258,10 @@ func (l *loader) addCheck(all []*Glyph, g *Glyph, kind *kindInfo) []*Glyph {
 		return append(all, g)
 	}
 	other := all[at]
+	if !reflect.DeepEqual(g.Attrs["headers"], other.Attrs["headers"]) { // another request; headers may be sensitive, so no key has them
+		g.Key += "'"
+		return l.addCheck(all, g, kind)
+	}
 	if CID(kind.Kind, g) != CID(kind.Kind, other) {
 		l.clash(g.At, other.At, "Duplicate check", fmt.Sprintf("The check %s stands twice in the leaf %q, with different contents. Remove one of the two.", g.Key, g.Leaf))
 	}

@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ var httpKind = scrolls.Kind{
 		{Name: "status", Type: cty.Number, Default: "`200`", Doc: "The expected status. golem follows redirects, unless you expect the status of a redirect."},
 		{Name: "contains", Type: cty.String, Doc: "Text that the answer must contain."},
 		{Name: "resolve", Type: cty.String, Doc: "The IP address to connect to for the URL's host name. golem then uses no DNS for that name, and no proxy."},
+		{Name: "headers", Type: cty.Map(cty.String), Doc: "Headers to send, like `Host` or `Authorization`. They do not follow a redirect to another host."},
 		timeoutAttr,
 	},
 	Identity: func(a scrolls.Attrs) []string {
@@ -56,7 +58,7 @@ var httpKind = scrolls.Kind{
 		if address := port.Str(a, "resolve"); address != "" && net.ParseIP(address) == nil {
 			problems = append(problems, scrolls.Problem{Attr: "resolve", Summary: "Not an address", Detail: fmt.Sprintf("%q is not an IP address, like \"127.0.0.1\". The port is the URL's.", address)})
 		}
-		return problems
+		return append(problems, checkHeaders(a)...)
 	},
 }
 
@@ -138,12 +140,16 @@ func shownURL(a scrolls.Attrs) string {
 	return strings.Replace(u.String(), u.User.String()+"@", url.User(u.User.Username()).String()+":***@", 1)
 }
 
-// shownServer is shownURL, with the address that stands for its host name.
+// shownServer is shownURL, with the address that stands for its host name, and the Host header. Other headers may be credentials.
 func shownServer(a scrolls.Attrs) string {
+	text := shownURL(a)
 	if address := port.Str(a, "resolve"); address != "" {
-		return shownURL(a) + " at " + address
+		text += " at " + address
 	}
-	return shownURL(a)
+	if name := headersOf(a).Get("Host"); name != "" {
+		text += " as " + name
+	}
+	return text
 }
 
 // Text says what a check asks for, for people.
@@ -225,7 +231,7 @@ func try(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 // tryHTTP asks a web server, and says how its answer differs from what is expected.
 func tryHTTP(ctx context.Context, a scrolls.Attrs, timeout time.Duration) error {
 	want := port.Int(a, "status", 200)
-	client := &http.Client{Timeout: timeout}
+	client := &http.Client{Timeout: timeout, CheckRedirect: checkRedirect}
 	if want >= 300 && want < 400 {
 		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	}
@@ -233,6 +239,8 @@ func tryHTTP(ctx context.Context, a scrolls.Attrs, timeout time.Duration) error 
 	if err != nil {
 		return err
 	}
+	req.Header = headersOf(a)
+	req.Host = cmp.Or(req.Header.Get("Host"), req.Host)
 	if address := port.Str(a, "resolve"); address != "" {
 		client.Transport = resolving(req.URL.Hostname(), address)
 	}

@@ -1,0 +1,62 @@
+package checks
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode"
+
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+)
+
+var headerName = pattern.Of("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
+
+// checkHeaders finds the mistakes in the headers of an http check. It quotes no value.
+func checkHeaders(a scrolls.Attrs) (problems []scrolls.Problem) {
+	headers := port.Object(a, "headers")
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		value, _ := headers[name].(string)
+		var detail string
+		switch {
+		case !headerName().MatchString(name):
+			detail = fmt.Sprintf("%q is not the name of a header, like \"Host\".", name)
+		case strings.ContainsFunc(value, unicode.IsControl):
+			detail = fmt.Sprintf("The value of %s has a line break or another control character. trimspace() removes one at the end.", name)
+		default:
+			continue
+		}
+		problems = append(problems, scrolls.Problem{Attr: "headers", Summary: "Not a header", Detail: detail})
+	}
+	return problems
+}
+
+// headersOf returns the headers of an http check, except those that are null.
+func headersOf(a scrolls.Attrs) http.Header {
+	all, headers := http.Header{}, port.Object(a, "headers")
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		if value, isSet := headers[name].(string); isSet {
+			all.Add(name, value)
+		}
+	}
+	return all
+}
+
+// checkRedirect drops the headers of a request that goes to another host, or loses its encryption. Go drops only the
+// credentials that it knows by name.
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	if len(via) >= 10 {
+		return errors.New("stopped after 10 redirects")
+	}
+	first := via[0].URL
+	if !strings.EqualFold(next.URL.Hostname(), first.Hostname()) || (first.Scheme == "https" && next.URL.Scheme != "https") {
+		for name := range via[0].Header {
+			next.Header.Del(name)
+		}
+	}
+	return nil
+}
