@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"golem/apply"
 	"golem/plan"
 	"golem/reconcilers/checks"
+	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -22,7 +24,7 @@ func (a *app) checkCommand() *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "run the checks of the applied scrolls now", ArgsUsage: "[PATH]",
 		Description: "Tries each check once, and exits 3 if one fails. With PATH, it takes the checks\nof that scroll as it is written now.",
-		Flags:       []cli.Flag{jsonFlag()},
+		Flags:       []cli.Flag{jsonFlag(), &cli.BoolFlag{Name: "host", Usage: "add the built-in checks of the host"}},
 		Action:      a.act((*session).checkHealth),
 	}
 }
@@ -31,10 +33,10 @@ func (a *app) checkCommand() *cli.Command {
 const (
 	checkPassed  = "passed"
 	checkFailed  = "failed"
-	checkSkipped = "skipped" // it needs a live host
+	checkSkipped = "skipped" // it needs a live host, or golem could not make it
 )
 
-// A checkResult is one check of a scroll, as golem check prints it.
+// A checkResult is one check, as golem check prints it. A built-in check has no Name and no Leaf.
 type checkResult struct {
 	Name    string `json:"name"`
 	Leaf    string `json:"leaf"`
@@ -64,11 +66,46 @@ func (s *session) checkHealth(ctx context.Context) error {
 			}
 		}
 	}
+	if s.Bool("host") {
+		builtIn, err := s.checkHost(ctx, w, applied)
+		if err != nil {
+			return err
+		}
+		results = append(results, builtIn...)
+	}
 	err = s.tell(s.Bool("json"), "checks", results, func(out *plan.Printer) error { return showChecks(out, results) })
 	if err == nil && slices.ContainsFunc(results, func(r checkResult) bool { return r.Outcome == checkFailed }) {
 		return exitCode(exitPartial)
 	}
 	return err
+}
+
+// checkHost makes the built-in checks, except those that the host's policy or a scroll's ignores.
+func (s *session) checkHost(ctx context.Context, w *port.World, applied []*scrolls.Scroll) (results []checkResult, err error) {
+	if !s.host.Booted {
+		return nil, port.WithHint("check --host: a file tree has no built-in checks", "leave out --root or --host")
+	}
+	policies, err := scrolls.HostPolicy(s.hostPolicy(), facts.Of(s.host))
+	if err != nil {
+		return nil, err
+	}
+	ignored := policies[""].IgnoredChecks()
+	for _, scroll := range applied {
+		if len(scroll.Leaves) > 0 { // all leaves have the patterns of the outermost scroll
+			ignored = append(ignored, scroll.Leaves[0].Policy.IgnoredChecks()...)
+		}
+	}
+	passed, failed, unseen := checks.CheckHost(ctx, w, ignored)
+	for _, name := range passed {
+		results = append(results, checkResult{Check: name, Outcome: checkPassed})
+	}
+	for _, f := range failed {
+		results = append(results, checkResult{Check: f.Check, Outcome: checkFailed, Cause: f.Cause})
+	}
+	for _, sentence := range unseen {
+		results = append(results, checkResult{Check: "built-in", Outcome: checkSkipped, Cause: sentence})
+	}
+	return results, ctx.Err()
 }
 
 func (s *session) runCheck(ctx context.Context, w *port.World, g *scrolls.Glyph) checkResult {
@@ -100,7 +137,7 @@ func (s *session) checkedScrolls(ctx context.Context) (all []*scrolls.Scroll, er
 		switch {
 		case name != "" && snap.Revision(name) == 0:
 			return neverApplied("check", name, snap)
-		case len(snap.Lineages) == 0:
+		case len(snap.Lineages) == 0 && !s.Bool("host"):
 			return port.WithHint("check: nothing was applied here yet", "golem validate looks for mistakes in a scroll, and golem state check in the journal")
 		case named != nil:
 			all = append(all, named)
@@ -120,23 +157,37 @@ func showChecks(out *plan.Printer, results []checkResult) error {
 		return out.Say("No applied scroll has a check.")
 	}
 	var rows [][]string
-	count := map[string]int{}
+	count, folded := map[string]int{}, map[string]int{}
 	for _, r := range results {
+		isBuiltIn := r.Name == ""
+		if isBuiltIn && r.Outcome == checkSkipped { // its sentence follows the table
+			continue
+		}
 		count[r.Outcome]++
-		rows = append(rows, []string{r.Outcome, plan.Printable(r.Name), plan.Printable(r.Leaf), plan.Printable(r.Check)})
+		family, _, _ := strings.Cut(r.Check, ":")
+		isOfUnit := isBuiltIn && (family == "unit" || family == "start")
+		if isOfUnit && r.Outcome == checkPassed {
+			folded[family]++
+			continue
+		}
+		rows = append(rows, []string{r.Outcome, cmp.Or(plan.Printable(r.Name), "-"), cmp.Or(plan.Printable(r.Leaf), "-"), plan.Printable(r.Check)})
+	}
+	for _, family := range slices.Sorted(maps.Keys(folded)) {
+		rows = append(rows, []string{checkPassed, "-", "-", family + ":NAME, for " + plan.Count(folded[family], "unit", "units")})
 	}
 	err := out.Table([]string{"OUTCOME", "SCROLL", "LEAF", "CHECK"}, rows, "")
 	for _, r := range results {
-		if r.Outcome == checkFailed {
+		if r.Cause != "" {
 			err = errors.Join(err, out.Printf("\n"))
-			for line := range strings.SplitSeq(r.Leaf+": "+r.Cause, "\n") { // a unit's log follows its failure
+			for line := range strings.SplitSeq(cmp.Or(r.Leaf, r.Check)+": "+r.Cause, "\n") { // a unit's log follows its failure
 				err = errors.Join(err, out.Say("%s", plan.Printable(line)))
 			}
 		}
 	}
 	verdict := out.Good("Passed") + ": " + plan.Count(count[checkPassed], "check", "checks") + "."
 	if count[checkFailed] > 0 {
-		verdict = out.Bad("Failed") + fmt.Sprintf(": %d of %s.", count[checkFailed], plan.Count(len(results), "check", "checks"))
+		all := count[checkPassed] + count[checkFailed] + count[checkSkipped]
+		verdict = out.Bad("Failed") + fmt.Sprintf(": %d of %s.", count[checkFailed], plan.Count(all, "check", "checks"))
 	}
 	if count[checkSkipped] > 0 {
 		verdict += fmt.Sprintf(" Skipped on this file tree: %d.", count[checkSkipped])

@@ -56,7 +56,7 @@ var examples = []struct {
 		"golem recover --unconfirmed",
 	}},
 	{"golem confirm", []string{"golem apply --confirm-within 5m web.hcl && golem confirm"}},
-	{"golem check", []string{"golem check", "golem check --name web"}},
+	{"golem check", []string{"golem check", "golem check --name web", "golem check --host"}},
 	{"golem new", []string{
 		"golem new server            # server/main.hcl",
 		"golem new --name web1 web1",
