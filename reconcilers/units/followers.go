@@ -205,7 +205,7 @@ func actWithFollowers(ctx context.Context, w *port.World, key scrolls.Key, actio
 		}
 	}
 	for _, f := range followers {
-		if f.Failing() { // or golem's attempts would use up the start limits of both
+		if f.Failing() && action == "restart" { // or golem's attempts would use up the start limits of both
 			if err := systemd.System.ResetFailed(ctx, w, u.ID, f.ID); err != nil {
 				return nil, err
 			}
@@ -220,7 +220,10 @@ func actWithFollowers(ctx context.Context, w *port.World, key scrolls.Key, actio
 		case action == "restart" && (f.Running() || slices.Contains(u.Pulls, f.ID)):
 			err = systemd.AwaitFollower(ctx, w, action, f.ID)
 		case !f.Running():
-			err = systemd.Start(ctx, w, f.ID)
+			// Start resets the failure first. After a kill at that moment, a recovery would take the unit for stopped on purpose.
+			if f.Loops() || systemd.Change(ctx, w, "start", "--", f.ID) != nil {
+				err = systemd.Start(ctx, w, f.ID)
+			}
 		case slices.Contains(u.Reloads, f.ID):
 			err = systemd.AwaitFollower(ctx, w, action, f.ID)
 		default:

@@ -175,7 +175,7 @@ func TestAFollowerRunsAgainWhereverGolemIsKilled(t *testing.T) {
 			h := clusterHost(t, "")
 			stateless := func() *scrolls.Glyph { return Service("db", trigger, []any{"file:/etc/**"}) } // so only the recovery starts it
 			h.MustApply(t, Once(stateless()))
-			died = h.DiesAt(t, Once(FileGlyph(clusterConf, startFails+"ExecReload=/fake/dies\n"), stateless()), n)
+			died = diesAfterTrigger(t, h, Once(FileGlyph(clusterConf, startFails+"ExecReload=/fake/dies\n"), stateless()), n)
 			h.Sleep(time.Minute)
 			sawDown = sawDown || h.Active(cluster) == "failed"
 			h.MustApply(t, Once(stateless()))
@@ -187,6 +187,30 @@ func TestAFollowerRunsAgainWhereverGolemIsKilled(t *testing.T) {
 			t.Errorf("%s: no kill left the cluster down", trigger)
 		}
 	}
+}
+
+// diesAfterTrigger is DiesAt for a run that fails. It counts the changes after the first trigger.
+func diesAfterTrigger(t *testing.T, h *UnitHost, s *scrolls.Scroll, n int) (died bool) {
+	defer func() {
+		why := recover()
+		_, died = why.(Death)
+		if why != nil && !died {
+			panic(why)
+		}
+	}()
+	_, err := h.ApplyWith(s, "run", func(op, _ string) error {
+		if h.Called("restart", "db.service")+h.Called("reload", "db.service") > 0 {
+			n--
+		}
+		if n == 0 {
+			panic(Death{At: op})
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return false
 }
 
 func TestFollowersCostARunWithNothingToDoNoQuestion(t *testing.T) {
