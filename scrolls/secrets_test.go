@@ -105,3 +105,22 @@ func TestAPasswordInAURLIsMasked(t *testing.T) {
 		}
 	}
 }
+
+func TestACommonWordBeforeAnEllipsisIsNoClippedSecret(t *testing.T) {
+	const starting = "Starting apache2.service - The Apache HTTP Server..."
+	beside := storedSecrets(t, "hunter22", `"ServerName a.test\nSetEnv PW ${var.pw}\n"`)
+	whole := storedSecrets(t, "ServerName a.test", "var.pw")
+	for _, c := range []struct {
+		secrets    *Secrets
+		text, want string
+	}{
+		{beside, starting, starting},
+		{whole, starting, starting},
+		{beside, "Waiting for the Server...", "Waiting for the Server..."},
+		{beside, "Starting with hunter...", "Starting with " + Hidden + "..."},
+	} {
+		if got := c.secrets.RedactMessage(c.text); got != c.want {
+			t.Errorf("%q, want %q", got, c.want)
+		}
+	}
+}
