@@ -1,4 +1,4 @@
-# Everything needs Go and make; make test also sees to a few small programs (.ci/tools).
+# Everything needs Go and make; make test-hosts and the long jobs also install a few small programs (.ci/tools).
 
 GO      ?= go
 VERSION := $(shell .ci/package/version)
@@ -17,7 +17,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 
 .DEFAULT_GOAL := build
-.PHONY: build build-hosts cross try test race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows
+.PHONY: build build-hosts cross try test test-hosts cover race e2e lint api api-baseline fmt fuzz bench bench-parts soak search release-test check vuln tools clean install uninstall deb release workflows
 
 build: ## bin/golem
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/golem .
@@ -59,17 +59,30 @@ PKG    := ./e2e/host ./apply/... ./commands/... ./plan/... ./reconcilers/... ./s
 	./e2e/runs ./e2e/packages ./e2e/manual ./e2e/power ./e2e/capture ./e2e/fleet ./...
 RUN    :=
 
-test: build ## the tests that need only Go; or those in PKG that match RUN
-	@$(RUNNER) -run '$(value RUN)' $(PKG) -- $(QUICK)
+# PASSED lists the tests that make test ran without a skip. A whole make test-hosts leaves those out, until a source changes.
+PASSED := bin/passed-tests
+WHOLE   = $(if $(findstring command line,$(origin PKG) $(origin RUN)),,yes)
 
-test-hosts: tools build ## also the tests on booted hosts
-	@GOLEM_HOSTS=1 $(RUNNER) -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 60m
+test: build ## the tests that need only Go; or those of them in PKG that match RUN
+	@GOLEM_HOSTS= $(RUNNER) -record $(PASSED) -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 30m
+	@echo "make test-hosts runs the rest: booted hosts, fetched files and long tests. It needs root and a Debian mirror."
 
-race: tools ## the same under the race detector; needs a C compiler
-	CGO_ENABLED=1 $(GO) test -race -timeout 30m ./...
+test-hosts: tools build ## the rest: all that make test has not passed on these sources
+	@GOLEM_HOSTS=1 $(RUNNER) $(if $(WHOLE),-except $(PASSED)) -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 60m
+
+cover: ## the share of golem's statements that make test runs; fails below 70%
+	@GOLEM_HOSTS= GO="$(GO)" .ci/cover 70 -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 30m
+
+# RACY are the engine, the fleet and the watcher. The fleet's goroutines run in the binary, which e2e/fleet starts.
+RACY := ./apply ./commands/internal/fleet ./e2e/fleet ./reconcilers/internal/watch
+
+race: export CGO_ENABLED := 1
+race: ## the tests of make test in RACY, under the race detector; needs a C compiler
+	$(GO) build -race -ldflags "$(LDFLAGS)" -o bin/golem-race .
+	@GOLEM_HOSTS= GOLEM_BINARY="$(CURDIR)/bin/golem-race" $(GO) run ./e2e/internal/runner -run '$(value RUN)' $(RACY) -- $(QUICK) -race -timeout 1h
 
 e2e: tools ## only what runs the built binary
-	$(GO) test -timeout 30m -v ./e2e/...
+	GOLEM_HOSTS=1 $(GO) test -timeout 60m -v ./e2e/...
 
 api: ## fail if an exported Go name of the last release changed incompatibly
 	@APIDIFF="$(GO) run $(APIDIFF)" .ci/api/check
@@ -104,9 +117,10 @@ bench-parts: ## the same of single parts, by Go's benchmarks; as root, of packag
 
 GOLEM_SHARD ?= 1/8
 
-soak: tools build ## the part GOLEM_SHARD of every kill and cut; 1/1 is all of them
+soak: tools build ## the part GOLEM_SHARD of every kill and cut; 1/1 is all of them. Then make race, unless PKG or RUN is given
 	@echo "shard $(GOLEM_SHARD)"
 	@GOLEM_SOAK=1 GOLEM_SHARD=$(GOLEM_SHARD) $(RUNNER) -using steady.Soak -run '$(value RUN)' $(PKG) -- $(QUICK) -timeout 6h
+	@$(if $(WHOLE),$(MAKE) --no-print-directory race)
 
 # A law is a test that reaches one of these.
 LAWS := rapid.Check rapid.MakeCheck steady.Rand
@@ -139,19 +153,23 @@ release-test-debian13: ; @$(call suite,trixie)
 release-test-debian12to13: ; @$(call part,debian12to13,Debian12To13)
 
 # UBUNTU is the hosts' suite: a Debian 13 with Ubuntu's ways, or jammy, noble or resolute from the mirror in GOLEM_MIRROR.
-UBUNTU    := ubuntu-like
-ON_UBUNTU := TestSshd|TestAdminsHave|TestTheFirewallOpens|TestRulesThatWouldCloseSsh|TestASiteHasTLS|TestADatabaseHasAPassword
-ON_UBUNTU := $(ON_UBUNTU)|TestOnManyHosts|TestAFleetOfRealHosts|TestRealServersGo|TestTheManualWorksAsPasted
-ON_UBUNTU := $(ON_UBUNTU)|TestThePageOnPatching|TestTheHealthOfAnUpgradedHost|TestTheWayBackOfAnUpgrade
+UBUNTU       := ubuntu-like
+UBUNTU_ROOMS := ./e2e/modules ./e2e/fleet ./e2e/packages ./e2e/manual
+# make test fails if one of these names is no test in those rooms.
+ON_UBUNTU := TestAdminsHaveSudoAndALeaverIsLockedOut TestTheFirewallOpensOnlyItsPortsAndFlushesNobody TestRulesThatWouldCloseSshAreRefused
+ON_UBUNTU += TestSshdDoesNotLockOutWhoAppliesIt TestSshdIsReloadedAndNeverStopped TestSshdMovesItsPortAndTheFirewallFollows
+ON_UBUNTU += TestADatabaseHasAPasswordSettingsAndDumpsThatStay TestASiteHasTLSInTheFirstRunAndItsKeyStays TestAFleetOfRealHosts
+ON_UBUNTU += TestOnManyHosts TestTheWayBackOfAnUpgrade TestTheHealthOfAnUpgradedHost TestRealServersGoWithoutATrace
+ON_UBUNTU += TestTheManualWorksAsPasted TestThePageOnPatchingWorksAsPasted
 # This rule begins on a host without unattended-upgrades, which these hosts have.
 NOT_ON_UBUNTU := TestTheHealthOfAnUpgradedHost/TheReportWarnsOfUnattendedUpgrades
 
 release-test-ubuntu:
-	@export GOLEM_SUITE=$(UBUNTU); .ci/tools && failed= && \
+	@export GOLEM_HOSTS=1 GOLEM_SUITE=$(UBUNTU); .ci/tools && failed= && \
 	{ $(RUNNER) -run '$(value RUN)' ./e2e/ubuntu -- $(QUICK) -timeout 1h || failed=1; } && \
-	$(RUNNER) -run '$(or $(value RUN),$(ON_UBUNTU))' ./e2e/modules ./e2e/fleet ./e2e/packages ./e2e/manual -- $(QUICK) -timeout 2h -skip '$(NOT_ON_UBUNTU)' && test -z "$$failed"
+	$(RUNNER) -run '$(or $(value RUN),$(subst $() ,|,$(ON_UBUNTU)))' $(UBUNTU_ROOMS) -- $(QUICK) -timeout 2h -skip '$(NOT_ON_UBUNTU)' && test -z "$$failed"
 
-check: test lint ## what has to pass before a commit: CI's run, and lint
+check: test lint ## what has to pass before a commit
 
 vuln: ## known vulnerabilities; needs the vulnerability database on the net
 	$(GO) run $(VULN) ./...

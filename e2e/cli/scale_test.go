@@ -218,6 +218,7 @@ func newOneFile(t testing.TB, n, perLeaf int, edit string) *scaled {
 // times as much. The median of some rounds counts, not the best: beside other tests, a short run may have the
 // processor's caches to itself, and a long one never has.
 func growsEvenly(t *testing.T, n int, steps []scaleStep, make func(n int) *scaled) {
+	steady.Slow(t, "it runs golem on thousands of glyphs")
 	if steady.Large.Runs() { // at its own pace, golem hardly collects garbage in the small run, and often in the large one
 		t.Setenv("GOGC", "100")
 	}

@@ -1,6 +1,6 @@
 // Runner runs go test for the Makefile's jobs, and reports each package as it ends.
 //
-//	runner [-v] [-using NAMES] [-run REGEXP] [-for DURATION] PACKAGE... [-- FLAGS OF GO TEST]
+//	runner [-v] [-using NAMES] [-run REGEXP] [-for DURATION | -record FILE | -except FILE] PACKAGE... [-- FLAGS OF GO TEST]
 //
 // With -for, it searches: it runs the tests in rounds, each with a new seed, until the time is over.
 package main
@@ -34,6 +34,8 @@ type job struct {
 	run      *regexp.Regexp
 	duration time.Duration
 	verbose  bool
+
+	record, except string // lists of tests that passed, relative to dir
 }
 
 func parseJob(dir string, args []string) (job, error) {
@@ -45,6 +47,8 @@ func parseJob(dir string, args []string) (job, error) {
 	using := set.String("using", "", "run only the tests that reach one of these `names`, like steady.Qemu")
 	pattern := set.String("run", "", "run only the test functions that match this `regexp`")
 	set.DurationVar(&j.duration, "for", 0, "search with new seeds for this `time`")
+	set.StringVar(&j.record, "record", "", "list the tests that pass without a skip in this `file`")
+	set.StringVar(&j.except, "except", "", "leave out the tests that -record listed in this `file`, unless a source has changed")
 	set.BoolVar(&j.verbose, "v", false, "print the logs of tests that pass, too")
 	if err := set.Parse(args); err != nil {
 		return j, err
@@ -63,9 +67,12 @@ func run(dir string, args []string, out io.Writer) error {
 		return err
 	}
 	r := newReport(out, j.verbose)
-	if j.duration > 0 {
+	switch {
+	case j.duration > 0:
 		err = j.search(r)
-	} else {
+	case j.record != "":
+		err = j.testAndRecord(r)
+	default:
 		err = j.test(r)
 	}
 	return errors.Join(r.finish(), err)
@@ -74,8 +81,15 @@ func run(dir string, args []string, out io.Writer) error {
 // test runs the job's tests once.
 func (j job) test(r *report) error {
 	pattern, packages := j.run.String(), j.patterns
-	if len(j.using) > 0 {
-		selected, err := j.selectTests()
+	passed, err := j.alreadyPassed()
+	if err != nil {
+		return err
+	}
+	if len(passed) > 0 {
+		r.printf("leaving out %d test functions that have passed on these sources (%s)\n", len(passed), j.except)
+	}
+	if len(j.using) > 0 || len(passed) > 0 {
+		selected, err := j.selectTests(passed)
 		if err != nil {
 			return err
 		}

@@ -37,6 +37,8 @@ type report struct {
 	failed  []string
 	skipped map[string][]string // tests by reason
 	seconds map[string]float64  // by test function
+
+	passedWhole []string // the test functions without a skip or a failure, in packages that passed
 }
 
 func newReport(out io.Writer, verbose bool) *report {
@@ -81,7 +83,7 @@ func (r *report) read(stream io.Reader) error {
 			r.printf("%s", e.Output)
 		default:
 			if packages[e.Package] == nil {
-				packages[e.Package] = &packageRun{report: r, path: e.Package, open: map[string]*testRun{}}
+				packages[e.Package] = &packageRun{report: r, path: e.Package, open: map[string]*testRun{}, partial: map[string]bool{}}
 			}
 			packages[e.Package].take(e)
 		}
@@ -96,10 +98,11 @@ func (r *report) read(stream io.Reader) error {
 // A packageRun is one run of a package's tests.
 type packageRun struct {
 	*report
-	path   string
-	output strings.Builder     // outside of any test
-	open   map[string]*testRun // begun, and not ended
-	tests  int
+	path    string
+	output  strings.Builder     // outside of any test
+	open    map[string]*testRun // begun, and not ended
+	tests   int
+	partial map[string]bool // by test function: whether it, or a subtest, did not pass
 }
 
 type testRun struct {
@@ -148,6 +151,8 @@ func (p *packageRun) endTest(e event, t *testRun) {
 		output += "    a saved case was not replayed: delete its lines that begin with #, or search for it again\n"
 	}
 	p.tests++
+	function, _, _ := strings.Cut(e.Test, "/")
+	p.partial[function] = p.partial[function] || action != "pass"
 	p.counts[action]++
 	switch {
 	case action == "fail":
@@ -181,6 +186,11 @@ func (p *packageRun) parent(name string) *testRun {
 }
 
 func (p *packageRun) endPackage(e event) {
+	for function, partial := range p.partial {
+		if e.Action == "pass" && !partial {
+			p.passedWhole = append(p.passedWhole, p.path+" "+function)
+		}
+	}
 	switch {
 	case e.Action == "fail":
 		for _, name := range slices.Sorted(maps.Keys(p.open)) { // after a panic, an exit or a timeout
@@ -195,13 +205,20 @@ func (p *packageRun) endPackage(e event) {
 	}
 }
 
+// leftToHosts ends the reason of steady.Slow. Hundreds of tests skip for it, so the report only counts them.
+const leftToHosts = "make test-hosts runs it"
+
 // finish prints the sums. It returns an error if something failed, or if no test ran.
 func (r *report) finish() error {
 	if len(r.skipped) > 0 {
 		r.printf("\nSkipped:\n")
 	}
 	for _, reason := range slices.Sorted(maps.Keys(r.skipped)) {
-		r.printf("  %s\n    %s\n", reason, strings.Join(slices.Sorted(slices.Values(r.skipped[reason])), "\n    "))
+		tests := slices.Sorted(slices.Values(r.skipped[reason]))
+		r.printf("  %s (%d)\n", reason, len(tests))
+		if r.verbose || !strings.HasSuffix(reason, leftToHosts) {
+			r.printf("    %s\n", strings.Join(tests, "\n    "))
+		}
 	}
 	bySeconds := func(a, b string) int { return cmp.Or(cmp.Compare(r.seconds[b], r.seconds[a]), cmp.Compare(a, b)) }
 	names := slices.SortedFunc(maps.Keys(r.seconds), bySeconds)

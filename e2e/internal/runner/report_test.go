@@ -45,7 +45,7 @@ func TestTheReportOfARun(t *testing.T) {
 		"a skip is named with its reason": {
 			stream: events("run TestA", "pass TestA", "run TestB", "output TestB     b_test.go:1: chatter",
 				"output TestB     b_test.go:2: it takes root", "output TestB --- SKIP: TestB (0.00s)", "skip TestB", "pass -"),
-			has:   []string{"Skipped:\n  it takes root\n    p TestB\n", "1 skipped"},
+			has:   []string{"Skipped:\n  it takes root (1)\n    p TestB\n", "1 skipped"},
 			lacks: []string{"chatter"},
 		},
 		"a test that never ends has its log": {

@@ -34,7 +34,7 @@ type search struct {
 
 // search runs the job's tests in rounds with new seeds. A round that has begun when the time is over runs to its end.
 func (j job) search(r *report) error {
-	selected, err := j.selectTests()
+	selected, err := j.selectTests(nil)
 	if err != nil {
 		return err
 	}

@@ -14,14 +14,20 @@ import (
 const root = "../../.."
 
 // laws are the names by which make search finds its tests.
-func laws(t *testing.T) string {
+func laws(t *testing.T) string { return makeVariable(t, "LAWS") }
+
+// makeVariable returns all that the Makefile assigns and appends to a variable.
+func makeVariable(t *testing.T, name string) string {
 	t.Helper()
 	makefile, err := os.ReadFile(root + "/Makefile")
-	names := regexp.MustCompile(`(?m)^LAWS *:= (.*)`).FindSubmatch(makefile)
-	if names == nil {
-		t.Fatalf("the Makefile has no LAWS: %v", err)
+	var values []string
+	for _, line := range regexp.MustCompile(`(?m)^`+name+` *[:+]= (.*)`).FindAllSubmatch(makefile, -1) {
+		values = append(values, string(line[1]))
 	}
-	return string(names[1])
+	if values == nil {
+		t.Fatalf("the Makefile has no %s: %v", name, err)
+	}
+	return strings.Join(values, " ")
 }
 
 // plantedModule returns a module with testdata/planted, and a copy of steady.
@@ -71,7 +77,7 @@ func TestAJobsTestsAreFoundThroughTheHelpers(t *testing.T) {
 		"steady.Soak": {"TestCrashInRecovery", "TestLawFailures"},
 	} {
 		j := job{dir: root, patterns: []string{"./apply"}, using: strings.Fields(using), run: regexp.MustCompile("")}
-		selected, err := j.selectTests()
+		selected, err := j.selectTests(nil)
 		if err != nil {
 			t.Fatal(err)
 		}

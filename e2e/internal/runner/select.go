@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -44,9 +45,9 @@ type selection struct {
 	tests     []string
 }
 
-// selectTests returns the tests that match -run, and reach a name of -using through their own package and the tests'
-// helper packages. No list of a job's tests has to be kept, so none can miss one.
-func (j job) selectTests() ([]selection, error) {
+// selectTests returns the tests that match -run and are not among passed. With -using, they also reach one of its names
+// through their own package and the tests' helper packages. No list of a job's tests has to be kept, so none can miss one.
+func (j job) selectTests(passed []string) ([]selection, error) {
 	all, err := j.list("./...")
 	if err != nil {
 		return nil, err
@@ -75,8 +76,11 @@ func (j job) selectTests() ([]selection, error) {
 			return nil, err
 		}
 		ofJob := reaching(j.using, own, helpers)
-		tests = slices.DeleteFunc(tests, func(test string) bool { return !j.run.MatchString(test) || !ofJob[p.Name+"."+test] })
-		if len(tests) > 0 && p.Name != "steady" {
+		tests = slices.DeleteFunc(tests, func(test string) bool {
+			inJob := len(j.using) == 0 || (ofJob[p.Name+"."+test] && p.Name != "steady")
+			return !inJob || !j.run.MatchString(test) || slices.Contains(passed, p.ImportPath+" "+test)
+		})
+		if len(tests) > 0 {
 			selected = append(selected, selection{p.ImportPath, p.Dir, tests})
 		}
 	}
@@ -89,6 +93,9 @@ func (j job) selectTests() ([]selection, error) {
 // uses has the names that each declaration mentions. A function or a variable is called package.name, and a method .name,
 // whatever its type. So it may have too many, but never too few.
 type uses map[string][]string
+
+// testName matches the functions that go test -run selects from.
+var testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
 
 // add reads files of a package, and returns the test functions in them.
 func (u uses) add(p listedPackage, files []string) (tests []string, err error) {
@@ -111,7 +118,7 @@ func (u uses) add(p listedPackage, files []string) (tests []string, err error) {
 					break
 				}
 				note(p.Name+"."+n.Name.Name, n)
-				if strings.HasPrefix(n.Name.Name, "Test") && n.Name.Name != "TestMain" {
+				if testName.MatchString(n.Name.Name) && n.Name.Name != "TestMain" {
 					tests = append(tests, n.Name.Name)
 				}
 			default:
