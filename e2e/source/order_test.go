@@ -60,6 +60,7 @@ func edgeOf(from, to string) [2]string {
 var testPackages = map[string][]string{
 	"golem/e2e/bench":         nil,
 	"golem/e2e/steady":        nil,
+	"golem/e2e/steady/corpus": {"golem/e2e/steady"},
 	"golem/reconcilers/fake":  nil,
 	"golem/reconcilers/suite": {"golem/e2e/steady", "golem/reconcilers/fake", "golem/reconcilers/port", "golem/reconcilers/host", "golem/state", "golem/scrolls"},
 	"golem/reconcilers/suite/applytest": {

@@ -2,11 +2,13 @@ package entry
 
 import (
 	"bytes"
+	"io/fs"
 	"maps"
 	"math/rand"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,22 +23,27 @@ func composeFiles(t *testing.T) []suiteDoc {
 
 // workflowFiles are the workflows of the modules that golem is built with.
 func workflowFiles(t *testing.T) []suiteDoc {
+	return filesOfModules(t, regexp.MustCompile(`^/\.github/workflows/[^/]*\.ya?ml$`).MatchString)
+}
+
+// filesOfModules returns the files that a test takes out of the modules that golem is built with, by their paths in a module.
+func filesOfModules(t *testing.T, take func(path string) bool) []suiteDoc {
 	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Dir}}{{end}}{{end}}", "golem").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
 	var docs []suiteDoc
 	for _, dir := range slices.Compact(slices.Sorted(strings.SplitSeq(strings.TrimSpace(string(out)), "\n"))) {
-		files, err := filepath.Glob(filepath.Join(dir, ".github", "workflows", "*.y*ml"))
+		err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() || !take("/"+path) {
+				return err
+			}
+			text, err := os.ReadFile(filepath.Join(dir, path))
+			docs = append(docs, suiteDoc{filepath.Base(dir) + "/" + path, text, true})
+			return err
+		})
 		if err != nil {
 			t.Fatal(err)
-		}
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			docs = append(docs, suiteDoc{filepath.Base(dir) + "/" + filepath.Base(file), text, true})
 		}
 	}
 	return docs

@@ -184,7 +184,7 @@ func TestEnvRealFiles(t *testing.T) {
 		base := filepath.Base(path)
 		return strings.Contains(path, "/default/") || base == "environment" || base == "os-release" || strings.HasSuffix(base, ".env") || strings.HasSuffix(base, ".sh") ||
 			base == "locale" || strings.Contains(path, "/init.d/") || base == "profile" || base == "adduser.conf" || base == "debconf.conf" || strings.Contains(path, "initramfs-tools")
-	}, "/etc", "/usr/lib", "/usr/share")
+	})
 	lawsOnReal(t, env, files, func(*sheet, *row) []Step { return steps("GOLEM_WAS_HERE") })
 }
 

@@ -267,7 +267,7 @@ func TestINIRealFiles(t *testing.T) {
 	}
 	files := realFiles(t, func(path string) bool {
 		return ext[filepath.Ext(path)] || strings.HasSuffix(path, ".conf") && strings.Contains(path, "systemd") || strings.HasSuffix(path, "/gitconfig")
-	}, "/etc", "/usr/lib/systemd", "/usr/share", "/usr/lib/python3")
+	})
 	lawsOnReal(t, ini, files, func(s *sheet, r *row) []Step {
 		if r != nil {
 			return steps(s.blocks[r.block].name, "GolemWasHere")

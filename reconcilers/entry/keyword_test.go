@@ -371,7 +371,7 @@ func TestKeywordRealFiles(t *testing.T) {
 	files := realFiles(t, func(path string) bool {
 		return names[filepath.Base(path)] || strings.Contains(path, "/ssh") && !strings.Contains(path, "host_") || strings.Contains(path, "sysctl.d/") ||
 			strings.Contains(path, "modprobe.d/") || strings.Contains(path, "tmpfiles.d/") || strings.Contains(path, "/apache2/") && strings.HasSuffix(path, ".load")
-	}, "/etc", "/usr/share", "/usr/lib")
+	})
 	lawsOnReal(t, keyword, files, func(s *sheet, r *row) []Step {
 		if r != nil && s.blocks[r.block].name != "" {
 			return steps(s.blocks[r.block].name, "GolemWasHere")

@@ -2,19 +2,16 @@ package entry
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"golem/e2e/steady"
+	"golem/e2e/steady/corpus"
 
 	"pgregory.net/rapid"
 )
@@ -224,109 +221,34 @@ func pileLaws(t *rapid.T, f Format, text []byte, wishes []Wish) {
 	}
 }
 
-// realFiles are the regular files of this machine and of the booted host's tree under some
-// folders, that a test takes; with sizes that an editor of lines meets. They are some hundred,
-// spread over all, and in a soak those of its shard.
-func realFiles(t *testing.T, take func(path string) bool, folders ...string) []string {
+// realFiles returns small files that a test takes by their paths, out of Debian's packages and the modules that golem is built
+// with. They are eighty, and in a soak also those of its shard.
+func realFiles(t *testing.T, take func(path string) bool) (some []suiteDoc) {
 	t.Helper()
-	roots := []string{""}
-	cache, err := os.UserCacheDir()
-	if err == nil {
-		trees, _ := filepath.Glob(filepath.Join(cache, "golem-e2e", "*", "etc"))
-		slices.SortFunc(trees, func(a, b string) int { return strings.Compare(madeAt(a), madeAt(b)) })
-		for _, tree := range trees[max(0, len(trees)-1):] { // the others are older ones
-			roots = append(roots, filepath.Dir(tree))
+	var all []suiteDoc
+	for _, f := range corpus.Files(t) {
+		if take("/" + f.Path) {
+			all = append(all, suiteDoc{name: f.Package + "/" + f.Path, text: f.Text})
 		}
 	}
-	if len(roots) == 1 {
-		t.Log("no tree of a Debian host in the user's cache: this machine's files alone")
+	all = append(all, filesOfModules(t, func(path string) bool { return filepath.Ext(path) != ".go" && take(path) })...)
+	all = slices.DeleteFunc(all, func(doc suiteDoc) bool { return len(doc.text) >= 64<<10 })
+	if len(all) == 0 {
+		t.Fatal("there is no file to try")
 	}
-	var found []string
-	for _, root := range roots {
-		for _, folder := range folders {
-			dir := root + folder
-			if _, err := os.Stat(dir); err != nil {
-				t.Logf("%s is not here: skipped", dir)
-				continue
-			}
-			for _, path := range filesBelow(dir) {
-				if take(path) {
-					found = append(found, path)
-				}
-			}
-		}
-	}
-	var files []string
-	seen := map[[sha256.Size]byte]bool{}
-	for _, path := range fewOf(t, found) {
-		if info, err := os.Stat(path); err != nil || info.Size() >= 64<<10 {
-			continue
-		}
-		if text, err := os.ReadFile(path); err == nil && !seen[sha256.Sum256(text)] { // the same once more shows nothing new
-			seen[sha256.Sum256(text)] = true
-			files = append(files, path)
-		}
-	}
-	return files
-}
-
-// below are the lists that filesBelow made.
-var below = map[string][]string{}
-
-// filesBelow lists the regular files of a folder: the first ones of a large folder, and in a soak all.
-func filesBelow(dir string) []string {
-	if files, known := below[dir]; known {
-		return files
-	}
-	var files []string
-	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if err == nil && e.Type().IsRegular() {
-			files = append(files, path)
-		}
-		if len(files) >= 15_000 && !steady.Soak.Runs() {
-			return fs.SkipAll
-		}
-		return nil
-	})
-	below[dir] = files
-	return files
-}
-
-// madeAt is when a path was last changed, as a text that sorts.
-func madeAt(path string) string {
-	info, err := os.Stat(path)
-	if err != nil {
-		return ""
-	}
-	return info.ModTime().UTC().Format(time.RFC3339Nano)
-}
-
-// fewOf returns some of many files, spread over them all, and in a soak also those of its shard.
-func fewOf(t *testing.T, files []string) []string {
-	const few = 80
-	if len(files) <= few {
-		return files
-	}
-	some := make([]string, few)
-	for i := range some {
-		some[i] = files[i*len(files)/few]
-	}
-	for _, i := range steady.First(t, len(files), 0) {
-		some = append(some, files[i])
+	for _, i := range steady.Some(t, len(all), 80) {
+		some = append(some, all[i])
 	}
 	return some
 }
 
 // lawsOnReal runs the laws over real files: for each, wishes about keys that are there and
 // about one that is not.
-func lawsOnReal(t *testing.T, d *lineFormat, files []string, absentKey func(s *sheet, r *row) []Step) {
+func lawsOnReal(t *testing.T, d *lineFormat, files []suiteDoc, absentKey func(s *sheet, r *row) []Step) {
 	t.Helper()
 	edits, refused, unread := 0, 0, 0
-	for n, path := range files {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			continue
-		}
+	for n, doc := range files {
+		path, text := doc.name, doc.text
 		s, err := d.read(text, target{})
 		if err != nil {
 			unread++

@@ -5,10 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"go/build"
 	"maps"
 	"math/rand"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -17,12 +15,8 @@ import (
 	"testing"
 )
 
-// modules is where the go command keeps most modules.
-var modules = filepath.Join(build.Default.GOPATH, "pkg/mod/github.com")
-
-// TestTheLawsHoldOnJSONAndYAMLThatNobodyHereWrote edits keys of every such file that this
-// machine and the trees of test hosts have: as they are, with a stranger's edit in between,
-// and in any order.
+// TestTheLawsHoldOnJSONAndYAMLThatNobodyHereWrote edits keys of such files in packages and modules:
+// as they are, with a stranger's edit in between, and in any order.
 func TestTheLawsHoldOnJSONAndYAMLThatNobodyHereWrote(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -41,13 +35,10 @@ func TestTheLawsHoldOnJSONAndYAMLThatNobodyHereWrote(t *testing.T) {
 					}
 				}
 				return false
-			}, "/etc", "/usr/share", "/usr/lib", "/usr/local", "/opt", modules)
+			})
 			tried, edits, skipped, refused := 0, 0, 0, refusals{}
-			for i, file := range files {
-				text, err := os.ReadFile(file)
-				if err != nil {
-					t.Fatal(err)
-				}
+			for i, doc := range files {
+				file, text := doc.name, doc.text
 				v, err := c.read(text)
 				if err != nil {
 					skipped++ // another parser cannot read it either, or it is no document

@@ -3,7 +3,6 @@ package entry
 import (
 	"bytes"
 	"encoding/json"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
@@ -314,13 +313,10 @@ func decodePlain(t *testing.T, line string) any {
 }
 
 func TestTOMLRealFiles(t *testing.T) {
-	files := realFiles(t, func(path string) bool { return filepath.Ext(path) == ".toml" || filepath.Base(path) == "Cargo.lock" }, "/etc", "/usr/share", "/usr/lib", modules)
+	files := realFiles(t, func(path string) bool { return filepath.Ext(path) == ".toml" || filepath.Base(path) == "Cargo.lock" })
 	edits, refused, unread := 0, 0, 0
-	for n, path := range files {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			continue
-		}
+	for n, doc := range files {
+		path, text := doc.name, doc.text
 		s, err := parseTOML(text, target{})
 		if err != nil {
 			unread++

@@ -28,7 +28,7 @@ func (c *corpusCase) drawEdit(text string) *scrolls.Glyph {
 
 // drawPattern draws a regular expression for a line of the file, or for many.
 func (c *corpusCase) drawPattern() string {
-	lines := strings.FieldsFunc(string(c.f.text), func(r rune) bool { return r == '\n' || r == '\r' })
+	lines := strings.FieldsFunc(string(c.f.Text), func(r rune) bool { return r == '\n' || r == '\r' })
 	if len(lines) == 0 || c.r.Intn(4) == 0 {
 		return []string{"^#", "=", "^[ \t]+", "^$", "[a-m]$", "none at all", "^[A-Z]"}[c.r.Intn(7)]
 	}
@@ -43,8 +43,8 @@ func (c *corpusCase) drawPattern() string {
 }
 
 func (c *corpusCase) drawLine() *scrolls.Glyph {
-	a := scrolls.Attrs{"path": "/" + c.f.path, "line": fmt.Sprintf("golem = was here %d", c.r.Intn(3))}
-	if lines := strings.FieldsFunc(string(c.f.text), func(r rune) bool { return r == '\n' || r == '\r' }); len(lines) > 0 && c.r.Intn(5) == 0 {
+	a := scrolls.Attrs{"path": "/" + c.f.Path, "line": fmt.Sprintf("golem = was here %d", c.r.Intn(3))}
+	if lines := strings.FieldsFunc(string(c.f.Text), func(r rune) bool { return r == '\n' || r == '\r' }); len(lines) > 0 && c.r.Intn(5) == 0 {
 		if line := lines[c.r.Intn(len(lines))]; utf8.ValidString(line) && !strings.ContainsRune(line, 0) {
 			a["line"] = line
 		}
@@ -65,9 +65,9 @@ func (c *corpusCase) drawLine() *scrolls.Glyph {
 
 func (c *corpusCase) drawRegion() *scrolls.Glyph {
 	a := scrolls.Attrs{
-		"path": "/" + c.f.path, "name": []string{"web", "a b"}[c.r.Intn(2)], "content": []string{"", "one\n", "a = 1\n\n\tb = 2\n", "x"}[c.r.Intn(4)],
+		"path": "/" + c.f.Path, "name": []string{"web", "a b"}[c.r.Intn(2)], "content": []string{"", "one\n", "a = 1\n\n\tb = 2\n", "x"}[c.r.Intn(4)],
 	}
-	if commentStyle("/"+c.f.path) == "" || c.r.Intn(4) == 0 {
+	if commentStyle("/"+c.f.Path) == "" || c.r.Intn(4) == 0 {
 		a["comment"] = []string{"#", "//", "<!-- -->", ";"}[c.r.Intn(4)]
 	}
 	switch c.r.Intn(4) {
@@ -82,7 +82,7 @@ func (c *corpusCase) drawRegion() *scrolls.Glyph {
 // drawEntry draws an entry about a key that a text has, or about one beside it or below.
 func (c *corpusCase) drawEntry(format string, says []saying) *scrolls.Glyph {
 	way := c.drawWay(format, says)
-	a := scrolls.Attrs{"path": "/" + c.f.path, "format": format}
+	a := scrolls.Attrs{"path": "/" + c.f.Path, "format": format}
 	if document, ok := way[0].(laterDocument); ok {
 		a["document"] = json.Number(fmt.Sprint(int(document)))
 		if way = way[1:]; len(way) == 0 {

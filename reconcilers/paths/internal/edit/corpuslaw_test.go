@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"golem/e2e/steady"
+	"golem/e2e/steady/corpus"
 	"golem/reconcilers/entry"
 	"golem/scrolls"
 )
@@ -24,10 +25,10 @@ import (
 // the same, a stack comes off newest first, what a stranger writes in between stays, and
 // another reader sees the wanted value and every other value as it was.
 func TestEditsOnFilesOfManyPackages(t *testing.T) {
-	files := corpus(t)
+	files := corpus.Files(t)
 	sum := corpusSum{}
 	for i, f := range files {
-		rare := slices.Contains([]string{".json", ".yaml", ".yml", ".toml"}, path.Ext(f.path))
+		rare := slices.Contains([]string{".json", ".yaml", ".yml", ".toml"}, path.Ext(f.Path))
 		isUsual := i%12 == 0 || (rare && i%4 == 0)
 		draws := 1
 		if steady.InShard(t, i) {
@@ -36,10 +37,10 @@ func TestEditsOnFilesOfManyPackages(t *testing.T) {
 			continue
 		}
 		h := fnv.New64a()
-		fmt.Fprint(h, f.pkg, f.path)
+		fmt.Fprint(h, f.Package, f.Path)
 		c := &corpusCase{T: t, f: f, r: rand.New(rand.NewSource(int64(h.Sum64()))), sum: sum}
 		c.formats = c.formatsOf()
-		t.Run(f.pkg+"/"+f.path, func(t *testing.T) {
+		t.Run(f.Package+"/"+f.Path, func(t *testing.T) {
 			c.T = t
 			c.all(draws)
 		})
@@ -70,7 +71,7 @@ func (c *corpusCase) all(draws int) {
 // A corpusCase is one file under test.
 type corpusCase struct {
 	*testing.T
-	f       corpusFile
+	f       corpus.File
 	r       *rand.Rand
 	sum     corpusSum
 	formats []string
@@ -81,13 +82,13 @@ var sectionLine = regexp.MustCompile(`(?m)^\[[A-Za-z0-9_ .:"-]+\][ \t]*\r?$`)
 // formatsOf are the format that golem takes the file for by its name, or all that another
 // reader takes it for by what is in it.
 func (c *corpusCase) formatsOf() []string {
-	if format := FormatOf(scrolls.Attrs{"path": "/" + c.f.path}); format != "" {
+	if format := FormatOf(scrolls.Attrs{"path": "/" + c.f.Path}); format != "" {
 		return []string{format}
 	}
 	var list []string
 	for _, format := range []string{"json", "yaml", "ini", "env", "keyword"} {
-		says, err := c.reader(format)(c.f.text)
-		if err != nil || len(says) < 2 || bytes.IndexByte(c.f.text, 0) >= 0 {
+		says, err := c.reader(format)(c.f.Text)
+		if err != nil || len(says) < 2 || bytes.IndexByte(c.f.Text, 0) >= 0 {
 			continue
 		}
 		fits := true
@@ -95,7 +96,7 @@ func (c *corpusCase) formatsOf() []string {
 		case "json", "yaml":
 			fits = len(way) > 0
 		case "ini":
-			fits = sectionLine.Match(c.f.text)
+			fits = sectionLine.Match(c.f.Text)
 		case "env":
 			n := 0
 			for _, s := range says {
@@ -105,7 +106,7 @@ func (c *corpusCase) formatsOf() []string {
 			}
 			fits = 2*n > len(says)
 		case "keyword":
-			fits = !bytes.ContainsAny(c.f.text, "=[{<:")
+			fits = !bytes.ContainsAny(c.f.Text, "=[{<:")
 		}
 		if fits {
 			list = append(list, format)
@@ -117,8 +118,8 @@ func (c *corpusCase) formatsOf() []string {
 // entries puts one entry on the file as it was shipped, and holds it to all laws.
 func (c *corpusCase) entries(format string) {
 	read := c.reader(format)
-	before, err := read(c.f.text)
-	if err != nil && (len(bytes.TrimSpace(c.f.text)) > 0 || errors.Is(err, errNoPython)) {
+	before, err := read(c.f.Text)
+	if err != nil && (len(bytes.TrimSpace(c.f.Text)) > 0 || errors.Is(err, errNoPython)) {
 		before = nil
 	}
 	g := c.drawEntry(format, before)
@@ -126,7 +127,7 @@ func (c *corpusCase) entries(format string) {
 		return
 	}
 	e := kindOf(g).Edit
-	got, putErr := e.Put(g, c.f.text, -1)
+	got, putErr := e.Put(g, c.f.Text, -1)
 	n := c.sum.of(format)
 	if putErr != nil {
 		n.refuse(putErr, c.f)
@@ -134,11 +135,11 @@ func (c *corpusCase) entries(format string) {
 		return
 	}
 	n.edits++
-	left, inverse := put(c, g, string(c.f.text))
-	if back := peel(g, inverse, left); back != string(c.f.text) {
-		c.Fatalf("%s %v does not come off:\n%s", g.Key, g.Attrs, firstChange(c.f.text, []byte(back)))
+	left, inverse := put(c, g, string(c.f.Text))
+	if back := peel(g, inverse, left); back != string(c.f.Text) {
+		c.Fatalf("%s %v does not come off:\n%s", g.Key, g.Attrs, firstChange(c.f.Text, []byte(back)))
 	}
-	if again, _ := put(c, g, string(c.f.text)); again != left {
+	if again, _ := put(c, g, string(c.f.Text)); again != left {
 		c.Fatalf("%s %v leaves another text when it is put again", g.Key, g.Attrs)
 	}
 	if err != nil || !got.Changed {
@@ -146,7 +147,7 @@ func (c *corpusCase) entries(format string) {
 	}
 	after, err := read([]byte(left))
 	if err != nil {
-		c.Fatalf("%s %v: another reader does not read what it left: %v\n%s", g.Key, g.Attrs, err, firstChange(c.f.text, []byte(left)))
+		c.Fatalf("%s %v: another reader does not read what it left: %v\n%s", g.Key, g.Attrs, err, firstChange(c.f.Text, []byte(left)))
 	}
 	n.read++
 	var receipt struct{ Also []string }
@@ -154,7 +155,7 @@ func (c *corpusCase) entries(format string) {
 		c.Fatalf("%s: %v", g.Key, err)
 	}
 	if why := otherThan(format, beside(receipt.Also, before), beside(receipt.Also, after), g); why != "" {
-		c.Fatalf("%s %v: %s\n%s", g.Key, g.Attrs, why, firstChange(c.f.text, []byte(left)))
+		c.Fatalf("%s %v: %s\n%s", g.Key, g.Attrs, why, firstChange(c.f.Text, []byte(left)))
 	}
 }
 
@@ -178,10 +179,10 @@ func (c *corpusCase) refusalLaws(g *scrolls.Glyph, err error) {
 	if !errors.As(err, &place) || place.Why == "" {
 		c.Fatalf("%s: the refusal has no place: %v", g.Key, err)
 	}
-	if place.Line < 0 || place.Line > bytes.Count(c.f.text, []byte("\n"))+1 {
-		c.Fatalf("%s: the refusal is about line %d of %d: %v", g.Key, place.Line, bytes.Count(c.f.text, []byte("\n"))+1, err)
+	if place.Line < 0 || place.Line > bytes.Count(c.f.Text, []byte("\n"))+1 {
+		c.Fatalf("%s: the refusal is about line %d of %d: %v", g.Key, place.Line, bytes.Count(c.f.Text, []byte("\n"))+1, err)
 	}
-	if kindOf(g).Edit.Holds(g, c.f.text) {
+	if kindOf(g).Edit.Holds(g, c.f.Text) {
 		c.Fatalf("%s: it is refused, and holds: %v", g.Key, err)
 	}
 }
@@ -197,7 +198,7 @@ type layered struct {
 // stranger has written a line.
 func (c *corpusCase) stack() {
 	var pile []layered
-	now := string(c.f.text)
+	now := string(c.f.Text)
 	for range 1 + c.r.Intn(5) {
 		g := c.drawEdit(now)
 		if g == nil {
@@ -264,14 +265,14 @@ func (s corpusSum) of(format string) *corpusCount {
 
 var inQuotesOrNumber = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[0-9]+`)
 
-func (n *corpusCount) refuse(err error, f corpusFile) {
+func (n *corpusCount) refuse(err error, f corpus.File) {
 	why := err.Error()
 	var place *entry.PlaceError
 	if errors.As(err, &place) {
 		why = place.Why
 	}
 	why = inQuotesOrNumber.ReplaceAllString(why, "N")
-	n.refused[why] = append(n.refused[why], f.pkg+"/"+f.path)
+	n.refused[why] = append(n.refused[why], f.Package+"/"+f.Path)
 }
 
 func (s corpusSum) String() string {

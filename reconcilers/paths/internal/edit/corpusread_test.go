@@ -48,7 +48,7 @@ var foreignReaders = map[string]func(text []byte) ([]saying, error){
 // reader is how another program than golem reads the case's file: INI as the program does whose file it is.
 func (c *corpusCase) reader(format string) func(text []byte) ([]saying, error) {
 	read := foreignReaders[format]
-	dialect := dialectOf(scrolls.Attrs{"path": "/" + c.f.path, "format": format})
+	dialect := dialectOf(scrolls.Attrs{"path": "/" + c.f.Path, "format": format})
 	switch dialect {
 	case "python":
 		return readConfigparser("")

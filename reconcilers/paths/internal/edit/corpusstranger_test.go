@@ -13,7 +13,7 @@ import (
 // strangersLine has a stranger write a line of his own into what a stack left.
 func (c *corpusCase) strangersLine(pile []layered, top string) {
 	nested := func(l layered) bool { return slices.Contains([]any{"json", "yaml", "toml"}, l.g.Attrs["format"]) }
-	if isUTF16(c.f.text) || len(pile) == 0 || slices.ContainsFunc(pile, nested) || disputed(pile) {
+	if isUTF16(c.f.Text) || len(pile) == 0 || slices.ContainsFunc(pile, nested) || disputed(pile) {
 		return // a comment may make it unreadable; or edits are about each other's lines
 	}
 	starts := []int{0}
@@ -26,15 +26,15 @@ func (c *corpusCase) strangersLine(pile []layered, top string) {
 	}
 	his := "# a stranger's own" + ending([]byte(top), at)
 	rest := strings.Replace(c.offAlien(pile, top[:at]+his+top[at:], strings.TrimSpace(his)), his, "", 1)
-	if strings.TrimRight(rest, "\r\n") != strings.TrimRight(string(c.f.text), "\r\n") {
-		c.Fatalf("with a stranger's line not all came back: %v\n%s", keysOf(pile), firstChange(c.f.text, []byte(rest)))
+	if strings.TrimRight(rest, "\r\n") != strings.TrimRight(string(c.f.Text), "\r\n") {
+		c.Fatalf("with a stranger's line not all came back: %v\n%s", keysOf(pile), firstChange(c.f.Text, []byte(rest)))
 	}
 	c.strangersChange(pile, top)
 }
 
 // strangersChange has a stranger change a line that was there before any edit.
 func (c *corpusCase) strangersChange(pile []layered, top string) {
-	lines := strings.Split(string(c.f.text), "\n")
+	lines := strings.Split(string(c.f.Text), "\n")
 	line := strings.TrimSuffix(lines[c.r.Intn(len(lines))], "\r")
 	if slices.ContainsFunc(pile, func(l layered) bool { return isAbout(l.g, []byte(line)) }) {
 		return // golem's and his: either may win
@@ -42,12 +42,12 @@ func (c *corpusCase) strangersChange(pile []layered, top string) {
 	once := func(text string) bool {
 		return strings.Count(text, "\n"+line+"\n") == 1 && strings.Count(text, line) == 1
 	}
-	if len(strings.TrimSpace(line)) < 3 || strings.ContainsAny(line, `\"'`+"`[") || !once(top) || !once(string(c.f.text)) {
+	if len(strings.TrimSpace(line)) < 3 || strings.ContainsAny(line, `\"'`+"`[") || !once(top) || !once(string(c.f.Text)) {
 		return
 	}
 	his := line + " and his"
 	now := c.offAlien(pile, strings.Replace(top, line, his, 1), his)
-	if want := strings.Replace(string(c.f.text), line, his, 1); now != want {
+	if want := strings.Replace(string(c.f.Text), line, his, 1); now != want {
 		c.Fatalf("with a stranger's change not all came back: %v\n%s", keysOf(pile), firstChange([]byte(want), []byte(now)))
 	}
 }
@@ -116,12 +116,12 @@ func insideBlock(pile []layered, text string, at int) bool {
 // sees everything else as it was.
 func (c *corpusCase) entryStack(format string) {
 	read := c.reader(format)
-	before, err := read(c.f.text)
+	before, err := read(c.f.Text)
 	if err != nil {
 		return
 	}
 	var pile []layered
-	now := string(c.f.text)
+	now := string(c.f.Text)
 	for range 1 + c.r.Intn(4) {
 		says, err := read([]byte(now))
 		g := c.drawEntry(format, says)
@@ -137,7 +137,7 @@ func (c *corpusCase) entryStack(format string) {
 	if key == nil {
 		key = []any{"stranger"}
 	}
-	his := editGlyph(c, "entry", scrolls.Attrs{"path": "/" + c.f.path, "format": format, "key": key, "value": "here"})
+	his := editGlyph(c, "entry", scrolls.Attrs{"path": "/" + c.f.Path, "format": format, "key": key, "value": "here"})
 	if got, err := kindOf(his).Edit.Put(his, []byte(now), -1); err == nil { // a document may be a list
 		c.offAgain(format, pile, string(got.Content), before, his)
 	}
@@ -171,18 +171,18 @@ func (c *corpusCase) offAgain(format string, pile []layered, alien string, befor
 	}
 	after, err := c.reader(format)([]byte(now))
 	if err != nil {
-		c.Fatalf("%v: another reader does not read what came off a stranger's text: %v\n%s", keysOf(pile), err, firstChange(c.f.text, []byte(now)))
+		c.Fatalf("%v: another reader does not read what came off a stranger's text: %v\n%s", keysOf(pile), err, firstChange(c.f.Text, []byte(now)))
 	}
 	c.sum.of("a stranger").edits++
 	switch {
 	case his != nil:
 		if why := otherThan(format, before, after, his); why != "" {
-			c.Fatalf("%v: after a stranger's edit %s\n%s", keysOf(pile), why, firstChange(c.f.text, []byte(now)))
+			c.Fatalf("%v: after a stranger's edit %s\n%s", keysOf(pile), why, firstChange(c.f.Text, []byte(now)))
 		}
 	case !strings.Contains(now, strangersComment) && !bytes.Contains(lost, []byte(strangersComment)):
 		c.Fatalf("%v: a stranger's comment is gone\n%s", keysOf(pile), firstChange([]byte(alien), []byte(now)))
 	case !sameSayings(format, before, after):
-		c.Fatalf("%v: after a stranger's comment another reader sees other values\n%s", keysOf(pile), firstChange(c.f.text, []byte(now)))
+		c.Fatalf("%v: after a stranger's comment another reader sees other values\n%s", keysOf(pile), firstChange(c.f.Text, []byte(now)))
 	}
 }
 

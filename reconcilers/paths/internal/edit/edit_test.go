@@ -3,9 +3,7 @@ package edit
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/e2e/steady"
+	"golem/e2e/steady/corpus"
 	"golem/scrolls"
 )
 
@@ -243,13 +242,9 @@ func strangerAt(t *rapid.T, g *scrolls.Glyph, content []byte) int {
 	return rapid.SampledFrom(at).Draw(t, "where he writes")
 }
 
-// TestEditsOnFilesOfThisMachine tries edits on every small file below a few directories,
-// which nobody here wrote.
-func TestEditsOnFilesOfThisMachine(t *testing.T) {
-	files := systemFiles(t)
-	if len(files) < 50 {
-		t.Skipf("only %d files to try", len(files))
-	}
+// TestEditsOnFilesOfDebian tries edits on small files that nobody here wrote.
+func TestEditsOnFilesOfDebian(t *testing.T) {
+	files := slices.DeleteFunc(corpus.Files(t), func(f corpus.File) bool { return len(f.Text) >= 32<<10 || isUTF16(f.Text) })
 	glyphs := []*scrolls.Glyph{
 		editGlyph(t, "line", scrolls.Attrs{"line": "golem was here"}),
 		editGlyph(t, "line", scrolls.Attrs{"line": "golem = here", "match": "=", "on_many": "all"}),
@@ -260,13 +255,9 @@ func TestEditsOnFilesOfThisMachine(t *testing.T) {
 		editGlyph(t, "region", scrolls.Attrs{"name": "end", "content": "some\nlines", "indent": "4"}),
 	}
 	tried := 0
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil || isUTF16(data) {
-			continue
-		}
+	for _, n := range steady.Some(t, len(files), 375) {
 		tried++
-		now := string(data)
+		file, now := files[n].Path, string(files[n].Text)
 		var inverses []json.RawMessage
 		var beneath []string
 		for _, g := range glyphs {
@@ -282,43 +273,6 @@ func TestEditsOnFilesOfThisMachine(t *testing.T) {
 	}
 	t.Logf("%d files, %d edits on each", tried, len(glyphs))
 }
-
-// systemFiles are regular files of this machine, small enough for a test.
-func systemFiles(t *testing.T) []string {
-	var files []string
-	for _, dir := range []string{"/etc", "/usr/share/doc", "/usr/lib/systemd", "/usr/share/perl5"} {
-		_ = walkFiles(dir, func(name string, size int64) bool {
-			if size < 32<<10 {
-				files = append(files, name)
-			}
-			return len(files) < 1500/steady.Every(4)
-		})
-	}
-	t.Logf("%d files", len(files))
-	return files
-}
-
-func walkFiles(dir string, each func(name string, size int64) bool) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		name := dir + "/" + e.Name()
-		if e.IsDir() {
-			if errors.Is(walkFiles(name, each), errEnough) {
-				return errEnough
-			}
-			continue
-		}
-		if st, err := e.Info(); err == nil && st.Mode().IsRegular() && !each(name, st.Size()) {
-			return errEnough
-		}
-	}
-	return nil
-}
-
-var errEnough = fmt.Errorf("enough files")
 
 func drawRegion(t *rapid.T) scrolls.Attrs {
 	a := scrolls.Attrs{

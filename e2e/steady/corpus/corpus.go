@@ -1,4 +1,5 @@
-package edit
+// Package corpus gives tests the configuration files of some hundred Debian packages, whatever this machine has installed.
+package corpus
 
 import (
 	"archive/tar"
@@ -25,13 +26,13 @@ import (
 
 // corpusPackages are Debian packages whose configuration files are of all sorts, by name.
 //
-//go:embed testdata/packages.txt
+//go:embed packages.txt
 var corpusPackages string
 
-// A corpusFile is one configuration file that a package ships. Nobody here wrote it.
-type corpusFile struct {
-	pkg, path string // the path has no slash in front
-	text      []byte
+// A File is one configuration file that a package ships. Nobody here wrote it.
+type File struct {
+	Package, Path string // the path has no slash in front
+	Text          []byte
 }
 
 const (
@@ -40,10 +41,10 @@ const (
 	corpusFewest  = 200     // packages: an archive drops some over time
 )
 
-// corpus are the configuration files of the packages. They are fetched once, by this
+// Files returns the configuration files of the packages. They are fetched once, by this
 // machine's apt with lists of its own, and kept in the user's cache. Where that cannot be,
 // the test skips; in CI it fails.
-func corpus(t *testing.T) []corpusFile {
+func Files(t *testing.T) []File {
 	t.Helper()
 	steady.Slow(t, "it fetches Debian's packages")
 	kept, err := keptCorpus()
@@ -54,12 +55,12 @@ func corpus(t *testing.T) []corpusFile {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var files []corpusFile
+	var files []File
 	packages := map[string]bool{}
 	err = eachFile(bytes.NewReader(packed), func(name string, text []byte) error {
 		pkg, rest, _ := strings.Cut(name, "/")
 		packages[pkg] = true
-		files = append(files, corpusFile{pkg, rest, text})
+		files = append(files, File{pkg, rest, text})
 		return nil
 	})
 	if err != nil {
