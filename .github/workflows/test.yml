@@ -1,0 +1,34 @@
+name: test
+on:
+  push:
+    branches: ["**"] # for a tag, release.yml calls this workflow
+  pull_request:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  user:
+    name: make test, as an ordinary user
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+      - run: make test
+  root:
+    name: make test, test-hosts and lint, as root
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          cache: false # root has caches of its own
+      - run: sudo env "PATH=$PATH" CI=true .ci/run
