@@ -44,7 +44,7 @@ func TestTheManualWorksAsPasted(t *testing.T) {
 // running nginx, for the plan on the first screen.
 func followREADME(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
-	// The targets have tests of their own, and make test runs this one.
+	// The targets have tests of their own, and make test-hosts runs this one.
 	for _, target := range regexp.MustCompile(`\bmake (\w+)`).FindAllStringSubmatch(p.snippet("make"), -1) {
 		if out, err := exec.Command("make", "--dry-run", "-C", "../..", target[1]).CombinedOutput(); err != nil {
 			t.Errorf("make %s: %v\n%s", target[1], err, out)
