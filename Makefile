@@ -51,12 +51,13 @@ tools:
 	@.ci/tools
 
 # RUNNER is go test with a short report, on one built golem. What vet finds, lint finds, too.
+# The compiler and the linker are faster with fewer garbage collections.
 RUNNER := GOLEM_BINARY="$(CURDIR)/bin/golem" $(GO) run ./e2e/internal/runner
-QUICK  := -vet=off -ldflags="-s -w"
+QUICK  := -vet=off -ldflags="-s -w" -toolexec="env GOGC=400 GOMEMLIMIT=2GiB"
 # The packages start in this order. The longest room makes the hosts' Debian trees while the quick packages compile and run.
 # The other long rooms come before the short ones.
 PKG    := ./e2e/host ./apply/... ./commands/... ./plan/... ./reconcilers/... ./scrolls/... ./state/... \
-	./e2e/runs ./e2e/packages ./e2e/manual ./e2e/power ./e2e/capture ./e2e/fleet ./...
+	./e2e/inuse ./e2e/runs ./e2e/packages ./e2e/manual ./e2e/power ./e2e/capture ./e2e/fleet ./...
 RUN    :=
 
 # PASSED lists the tests that make test ran without a skip. A whole make test-hosts leaves those out, until a source changes.
@@ -165,7 +166,7 @@ ON_UBUNTU += TestTheManualWorksAsPasted TestThePageOnPatchingWorksAsPasted
 NOT_ON_UBUNTU := TestTheHealthOfAnUpgradedHost/TheReportWarnsOfUnattendedUpgrades
 
 release-test-ubuntu:
-	@export GOLEM_HOSTS=1 GOLEM_SUITE=$(UBUNTU); .ci/tools && failed= && \
+	@export GOLEM_SUITE=$(UBUNTU); .ci/tools && failed= && \
 	{ $(RUNNER) -run '$(value RUN)' ./e2e/ubuntu -- $(QUICK) -timeout 1h || failed=1; } && \
 	$(RUNNER) -run '$(or $(value RUN),$(subst $() ,|,$(ON_UBUNTU)))' $(UBUNTU_ROOMS) -- $(QUICK) -timeout 2h -skip '$(NOT_ON_UBUNTU)' && test -z "$$failed"
 

@@ -68,8 +68,8 @@ func newLife(t *testing.T, settings string, perDay int) *life {
 	return l
 }
 
-// golem runs golem on some day, and kills it after a time, if that is not 0.
-func (l *life) golem(day int, kill time.Duration, args ...string) (code int, out string, took spent) {
+// golem runs golem on some day, and kills it after a number of read and write calls, if that is not 0.
+func (l *life) golem(day, kill int, args ...string) (code int, out string, took spent) {
 	l.Helper()
 	cmd := exec.Command("/proc/self/exe", append(args, "--root", l.dir+"/tree", "--state", l.dir+"/state/planroom.db")...)
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", dayEnv, day), peakEnv+"="+l.dir+"/peak", "TMPDIR="+l.dir+"/tmp")
@@ -79,7 +79,7 @@ func (l *life) golem(day int, kill time.Duration, args ...string) (code int, out
 		l.Fatal(err)
 	}
 	if kill > 0 {
-		time.Sleep(kill)
+		steady.AwaitCalls(l, cmd.Process, kill)
 		_ = cmd.Process.Kill()
 	}
 	if err := cmd.Wait(); err != nil && !errors.As(err, new(*exec.ExitError)) {
@@ -194,9 +194,9 @@ scroll "checked" {
 		l.edits = append(l.edits, fmt.Sprintf("somebody's edit %d\n", n))
 		l.write("tree/etc/motd", l.edits[len(l.edits)-1])
 	}
-	var kill time.Duration
+	kill := 0
 	if killed {
-		kill = time.Duration(1+l.chance.IntN(60)) * time.Millisecond
+		kill = 1 + l.chance.IntN(300)
 	}
 	code, out, took := l.golem(n/l.perDay, kill, "apply", "--auto-approve", l.dir+"/scroll.hcl")
 	if want := map[bool]int{true: exitPartial}[refused]; !killed && code != want {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -132,7 +133,10 @@ func TestJournalIsBound(t *testing.T) {
 	open(t, path, Options{}).Close() // lists ask for no place
 }
 
-func TestSecondOpenerIsToldWho(t *testing.T) {
+func TestSecondOpenerIsToldWho(t *testing.T) { synctest.Test(t, secondOpenerIsToldWho) }
+
+// secondOpenerIsToldWho runs on a fake clock, which moves only while all goroutines sleep.
+func secondOpenerIsToldWho(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "planroom.db")
 	j := open(t, path, Options{PID: 4242})
 	begun := time.Now()
@@ -141,7 +145,7 @@ func TestSecondOpenerIsToldWho(t *testing.T) {
 	if !errors.As(err, &locked) || locked.PID != 4242 || !strings.Contains(err.Error(), "4242") {
 		t.Fatalf("second open: %v", err)
 	}
-	if waited := time.Since(begun); waited < 100*time.Millisecond || waited > 5*time.Second {
+	if waited := time.Since(begun); waited < 100*time.Millisecond || waited > 200*time.Millisecond {
 		t.Errorf("waited %s", waited)
 	}
 	opened := make(chan error)

@@ -175,7 +175,7 @@ func TestKilledInTheMiddleOfADestroyAndOfARecovery(t *testing.T) {
 	for i := range 4 { // a recovery that dies, too
 		cmd := b.Command("recover")
 		b.Must(cmd.Start())
-		time.Sleep(time.Duration(3+4*i) * time.Millisecond)
+		steady.AwaitCalls(t, cmd.Process, 10<<(2*i))
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	}

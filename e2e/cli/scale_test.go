@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -22,6 +23,7 @@ import (
 type scaled struct {
 	t        testing.TB
 	dir, bin string
+	env      []string
 }
 
 // newScaled writes a scroll of n files: modules with a for_each, each with as many files as
@@ -87,7 +89,7 @@ func scaledOf(t testing.TB, files map[string]string) *scaled {
 			t.Fatal(err)
 		}
 	}
-	return &scaled{t, dir, bin}
+	return &scaled{t: t, dir: dir, bin: bin}
 }
 
 // A cost is what one run of golem took: of the processors, which no other process changes
@@ -95,16 +97,19 @@ func scaledOf(t testing.TB, files map[string]string) *scaled {
 type cost struct {
 	cpu, took time.Duration
 	memory    int64
+	pages     int64 // of memory that it touched
 }
 
 func (x *scaled) golem(args ...string) cost {
 	x.t.Helper()
 	cmd := exec.Command(x.bin, append([]string{"--root", x.dir + "/root"}, args...)...)
+	cmd.Env = append(os.Environ(), x.env...)
 	start := time.Now()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		x.t.Fatalf("golem %v: %v\n%.2000s", args, err, out)
 	}
-	return cost{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), time.Since(start), harness.MaxRSS(cmd)}
+	pages := cmd.ProcessState.SysUsage().(*syscall.Rusage).Minflt
+	return cost{cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), time.Since(start), harness.MaxRSS(cmd), pages}
 }
 
 // scaleSteps are what is done one after another, each as its arguments before the scroll.
@@ -214,14 +219,35 @@ func newOneFile(t testing.TB, n, perLeaf int, edit string) *scaled {
 	})
 }
 
-// growsEvenly has steps done with n glyphs and with four times as many, which may take five
-// times as much. The median of some rounds counts, not the best: beside other tests, a short run may have the
-// processor's caches to itself, and a long one never has.
+// growsEvenly has steps done with n glyphs and with four times as many, which may take five times the work. The work is
+// counted in pages of memory: without a garbage collector, golem touches a new page for each 4 KiB that it allocates.
 func growsEvenly(t *testing.T, n int, steps []scaleStep, make func(n int) *scaled) {
-	steady.Slow(t, "it runs golem on thousands of glyphs")
-	if steady.Large.Runs() { // at its own pace, golem hardly collects garbage in the small run, and often in the large one
-		t.Setenv("GOGC", "100")
+	steady.Slow(t, "it takes long")
+	if steady.Large.Runs() {
+		timeGrowsEvenly(t, n, steps, make)
+		return
 	}
+	few, many := make(n), make(4*n)
+	for _, step := range steps {
+		pages := func(x *scaled) int64 {
+			journal := x.dir + "/state/planroom.db"
+			x.env = []string{"GOGC=off", "GODEBUG=disablethp=1", "GOLEM_STATE=" + journal}
+			// Whether golem remembers that there is nothing to do depends on how fast its last run was.
+			harness.NoError(t, os.RemoveAll(journal+".unchanged"))
+			return x.golem(append(step.args, x.dir+"/scroll")...).pages
+		}
+		a, b := pages(few), pages(many)
+		t.Logf("%s: %d pages for %d glyphs, and %d for %d", step.name, a, n, b, 4*n)
+		if b > 5*a {
+			t.Errorf("%s: four times the glyphs take %.1f times the work", step.name, float64(b)/float64(a))
+		}
+	}
+}
+
+// timeGrowsEvenly is growsEvenly by processor time and peak memory, for an idle machine. The median of some rounds counts,
+// not the best: a short run may have the processor's caches to itself, and a long one never has.
+func timeGrowsEvenly(t *testing.T, n int, steps []scaleStep, make func(n int) *scaled) {
+	t.Setenv("GOGC", "100") // at its own pace, golem hardly collects garbage in the small run, and often in the large one
 	var wrong []string
 	costs := map[string][]cost{}
 	for range 8 {

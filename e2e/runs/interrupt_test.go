@@ -3,7 +3,6 @@ package runs
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -27,17 +26,15 @@ service "runs" {
 service "rests" { state = "running" }
 process "own" { command = ["sleep", "infinity"] }
 `)
-	began := time.Now()
-	m.Apply()
-	whole := time.Since(began)
+	whole := callsOfRun(m, "apply")
 	m.Destroy()
 	m.Must("systemctl", "start", "runs")
 	codes := map[int]int{}
 	const moments = 10
-	interrupt := func(after time.Duration) {
+	interrupt := func(after int) {
 		t.Helper()
 		cmd := m.Start("golem", "apply", "--auto-approve", machine.Site)
-		time.Sleep(after)
+		steady.AwaitCalls(t, cmd.Process, after)
 		m.Signal(cmd, unix.SIGINT)
 		_ = cmd.Wait()
 		code, said := cmd.ProcessState.ExitCode(), cmd.Stdout.(*machine.SyncBuffer).String()+cmd.Stderr.(*machine.SyncBuffer).String()
@@ -57,9 +54,9 @@ process "own" { command = ["sleep", "infinity"] }
 		}
 	}
 	for _, n := range steady.Some(t, moments, 1) {
-		interrupt(whole * time.Duration(n+1) / moments)
+		interrupt(whole * (n + 1) / moments)
 	}
-	for after := whole / 2; codes[130] == 0 && after > time.Millisecond; after /= 2 { // golem was faster than before
+	for after := whole / 2; codes[130] == 0 && after > 0; after /= 2 { // the interrupt came after the last change
 		interrupt(after)
 	}
 	if codes[130] == 0 {

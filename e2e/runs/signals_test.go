@@ -2,6 +2,7 @@ package runs
 
 import (
 	"fmt"
+	"math"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -75,15 +76,10 @@ func testSignalsAtRandomInstants(t *testing.T, m *machine.Machine) {
 		m.Unit("law-once.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecReload=/bin/true\n[Install]\nWantedBy=multi-user.target\n")
 		m.Declare(signalScroll)
 		found := m.Print()
-		whole := map[string]time.Duration{}
-		began := time.Now()
-		m.Apply()
-		whole["apply"] = time.Since(began)
+		whole := map[string]int{"apply": callsOfRun(m, "apply")}
 		whole["destroy"] = whole["apply"]
 		if steady.Search.Runs() {
-			began = time.Now()
-			m.Destroy()
-			whole["destroy"] = time.Since(began)
+			whole["destroy"] = callsOfRun(m, "destroy")
 			m.Same("before any signal", found)
 		}
 		codes := map[string]int{}
@@ -93,7 +89,7 @@ func testSignalsAtRandomInstants(t *testing.T, m *machine.Machine) {
 				act = []string{"apply", "apply", "destroy"}[r.IntN(3)]
 			}
 			way := ways[i%len(ways)]
-			code := endedBy(m, act, way, time.Duration(r.Float64()*0.8*float64(whole[act])))
+			code := endedBy(m, act, way, int(r.Float64()*0.8*float64(whole[act])))
 			codes[way+" "+code]++
 			afterSignal(m, fmt.Sprintf("%s, %s after %d", act, way, i), way, code)
 			if i%10 == 9 || i == times-1 {
@@ -110,8 +106,19 @@ func testSignalsAtRandomInstants(t *testing.T, m *machine.Machine) {
 	}
 }
 
-// endedBy runs golem and ends it some time later. It returns how golem ended.
-func endedBy(m *machine.Machine, act, way string, after time.Duration) string {
+// callsOfRun lets golem apply or destroy, and returns how many read and write calls that took.
+func callsOfRun(m *machine.Machine, act string) int {
+	m.T.Helper()
+	cmd := m.Start("golem", act, "--auto-approve", machine.Site)
+	calls := steady.AwaitCalls(m.T, cmd.Process, math.MaxInt)
+	if err := cmd.Wait(); err != nil {
+		m.T.Fatalf("golem %s: %v\n%s%s", act, err, cmd.Stdout, cmd.Stderr)
+	}
+	return calls
+}
+
+// endedBy runs golem and ends it after a number of read and write calls. It returns how golem ended.
+func endedBy(m *machine.Machine, act, way string, after int) string {
 	m.T.Helper()
 	if act == "destroy" && !strings.Contains(m.Golem(0, "state", "list", "--json").Stdout, `"key"`) {
 		act = "apply"
@@ -119,14 +126,14 @@ func endedBy(m *machine.Machine, act, way string, after time.Duration) string {
 	if way == "terminal" {
 		m.Sh("rm -f /run/ended")
 		cmd := m.Start("script", "-qefc", "golem "+act+" --auto-approve "+machine.Site+" || true", "/dev/null")
-		time.Sleep(after)
+		steady.AwaitCalls(m.T, cmd.Process, after)
 		m.Signal(cmd, unix.SIGKILL)
 		_ = cmd.Wait()
 		m.Sh("for i in $(seq 300); do pgrep -x golem >/dev/null || exit 0; sleep 0.1; done; exit 1")
 		return "unknown"
 	}
 	cmd := m.Start("golem", act, "--auto-approve", machine.Site)
-	time.Sleep(after)
+	steady.AwaitCalls(m.T, cmd.Process, after)
 	endings[way](m, cmd)
 	_ = cmd.Wait()
 	code := cmd.ProcessState.ExitCode()

@@ -42,7 +42,8 @@ func jobsIn(getenv func(string) string) (map[Job]bool, error) {
 		}
 		jobs[Job(part)] = true
 	}
-	jobs[hosts] = getenv("GOLEM_HOSTS") != "" || slices.Contains(slices.Collect(maps.Values(jobs)), true)
+	asksForHosts := getenv("GOLEM_HOSTS") != "" || getenv("GOLEM_SUITE") != ""
+	jobs[hosts] = asksForHosts || slices.Contains(slices.Collect(maps.Values(jobs)), true)
 	return jobs, nil
 }
 

@@ -99,7 +99,7 @@ func (s *skipNoter) Fatalf(string, ...any) { s.failed = true }
 func TestSlowTestsRunOnlyInAJobThatIsAskedFor(t *testing.T) {
 	defer func(jobs map[Job]bool) { running = jobs }(running)
 	for variable, runs := range map[string]bool{
-		"CI": false, "GOLEM_HOSTS": true, "GOLEM_SOAK": true, "GOLEM_SEARCH": true, "GOLEM_RELEASE": true,
+		"CI": false, "GOLEM_HOSTS": true, "GOLEM_SUITE": true, "GOLEM_SOAK": true, "GOLEM_SEARCH": true, "GOLEM_RELEASE": true,
 	} {
 		running = must(jobsIn(func(name string) string { return map[string]string{variable: "qemu"}[name] }))
 		slow := &skipNoter{TB: t}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golem/e2e/steady"
 )
 
 // commandHost is a host that runs real commands, and marks those that change it.
@@ -172,9 +174,10 @@ func TestADaemonThatInheritedTheMarkHoldsNothingUp(t *testing.T) {
 func TestAnInterruptLetsAChangingCommandEnd(t *testing.T) {
 	h := commandHost(t)
 	ended := filepath.Join(t.TempDir(), "ended")
-	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
-	defer cancel()
-	slow := []string{"sh", "-c", "sleep 0.3; touch " + ended}
+	began, interrupted := ended+".began", ended+".interrupted"
+	ctx := steady.UntilExists(t, began)
+	context.AfterFunc(ctx, func() { _ = os.WriteFile(interrupted, nil, 0o600) }) // or else the command times out
+	slow := []string{"sh", "-c", `touch "$1"; until test -e "$2"; do sleep 0.01; done; sleep 0.2; touch "$3"`, "sh", began, interrupted, ended}
 	if _, err := h.Do(ctx, Command{Argv: slow, Changes: true, Timeout: time.Minute}); err != nil {
 		t.Error(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/e2e/steady"
 	"golem/plan"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
@@ -228,17 +229,16 @@ func TestUndeclaringIsNeverRefused(t *testing.T) {
 func TestAnInterruptEndsATest(t *testing.T) {
 	v := newValidateTest(t)
 	ended := filepath.Join(t.TempDir(), "ended")
-	v.program(t, "hang", `sleep 300; touch `+ended)
-	ctx, cancel := context.WithCancel(context.Background())
+	began := ended + ".began"
+	v.program(t, "hang", "touch "+began+"; sleep 300; touch "+ended)
+	ctx := steady.UntilExists(t, began)
 	g := v.line("x", v.by("hang"))
 	g.Leaf = "leaf"
 	s := &scrolls.Scroll{Name: "v", Dir: "/v", Policies: map[string]scrolls.Policy{}, Leaves: []*scrolls.Leaf{{Path: "leaf", Policy: scrolls.BuiltinPolicy, Glyphs: []*scrolls.Glyph{g}}}}
-	_, err := v.ApplyAs(ctx, apply.Options{Scroll: s, Lineage: "v"}, func(op, _ string) error {
-		if op == "validate" {
-			time.AfterFunc(100*time.Millisecond, cancel)
-		}
-		return nil
-	})
+	_, err := v.ApplyAs(ctx, apply.Options{Scroll: s, Lineage: "v"}, nil)
+	if ctx.Err() == nil {
+		t.Errorf("the test never began: %v", err)
+	}
 	if _, stat := os.Stat(ended); stat == nil {
 		t.Errorf("it was waited for: %v", err)
 	}
