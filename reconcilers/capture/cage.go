@@ -75,6 +75,9 @@ type cage struct {
 	began time.Time
 	// views and uppers are the merged layers and what is in the upper ones, as reported.
 	views, uppers []*host.Host
+	// namespace keeps the cage's mounts in place after its last process has ended.
+	// Without it, the view of "/" would have an empty directory for every other file system.
+	namespace *os.File
 }
 
 // Enter makes a command start inside.
@@ -143,6 +146,10 @@ func (c *cage) listen() error {
 		c.last = r
 		return err
 	}
+	if len(fds) <= 2*len(r.Layers) {
+		return fmt.Errorf("%d descriptors came for %d overlays", len(fds), len(r.Layers))
+	}
+	c.namespace, fds = os.NewFile(uintptr(fds[0]), "mount namespace"), fds[1:]
 	c.last.Layers, c.last.Closed, c.last.Bound, c.last.InMemory = r.Layers, r.Closed, r.Bound, r.InMemory
 	if n := len(fds) - 1; c.h.Terminal != nil && n == 2*len(r.Layers) {
 		if c.own, err = attach(c.h.Terminal, fds[n], &c.said); err != nil {
@@ -169,9 +176,6 @@ func (c *cage) listen() error {
 
 // open opens the layers that were reported: for each the merged view, and the upper layer.
 func (c *cage) open(fds []int) error {
-	if len(fds) < 2*len(c.last.Layers) || len(fds) == 0 {
-		return fmt.Errorf("%d descriptors came for %d overlays", len(fds), len(c.last.Layers))
-	}
 	for i := range c.last.Layers {
 		view, err := host.OpenHost(fmt.Sprintf("/proc/self/fd/%d", fds[2*i]))
 		if err != nil {
@@ -202,7 +206,10 @@ func (c *cage) close() error {
 	for _, h := range append(c.views, c.uppers...) {
 		errs = append(errs, h.Close())
 	}
-	c.views, c.uppers = nil, nil
+	if c.namespace != nil {
+		errs = append(errs, c.namespace.Close())
+	}
+	c.views, c.uppers, c.namespace = nil, nil, nil
 	return errors.Join(errs...)
 }
 
@@ -217,7 +224,7 @@ var errEnded = errors.New("the process inside has ended")
 
 // receive reads one message, with the descriptors that came with it.
 func receive(sock int) (r report, fds []int, err error) {
-	buf, more := make([]byte, maxMessage), make([]byte, unix.CmsgSpace(4*(2*maxLayers+1)))
+	buf, more := make([]byte, maxMessage), make([]byte, unix.CmsgSpace(4*(2*maxLayers+2)))
 	var n, extra int
 	for {
 		if n, extra, _, _, err = unix.Recvmsg(sock, buf, more, linux.MSG_CMSG_CLOEXEC); !errors.Is(err, unix.EINTR) {

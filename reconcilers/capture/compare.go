@@ -3,6 +3,7 @@ package capture
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"path"
 	"slices"
@@ -122,6 +123,9 @@ func (c *comparison) path(i int, rel string, whole bool, in *tree) error {
 	cage := c.out.cage
 	at := path.Join(cage.last.Layers[i], rel)
 	if in == nil && c.isElsewhere(at) {
+		if whole {
+			return &RefusedError{fmt.Sprintf("it moves %s, on which something is mounted", host.Quoted(at))}
+		}
 		return nil
 	}
 	before, after, in, err := c.sides(i, rel, at, in)

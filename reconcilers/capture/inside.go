@@ -209,7 +209,11 @@ func makeCage(o order) (*mounter, error) {
 	if err := linux.Mount("", "/", "", linux.MS_REC|linux.MS_PRIVATE, ""); err != nil {
 		return nil, fmt.Errorf("part from the host's mounts: %w", err)
 	}
-	m := &mounter{order: o, all: filepath.Join(o.Scratch, "all")}
+	namespace, err := unix.Open("/proc/self/ns/mnt", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil, fmt.Errorf("open the mount namespace: %w", err)
+	}
+	m := &mounter{order: o, all: filepath.Join(o.Scratch, "all"), fds: []int{namespace}}
 	if err := m.layAll(); err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ type mounter struct {
 	order
 	all    string // where they come together
 	report report
-	fds    []int // for each layer its merged view, and its upper directory
+	fds    []int // the mount namespace; then for each layer its merged view and its upper directory
 }
 
 func (m *mounter) closeAll() {
@@ -66,7 +66,7 @@ func (m *mounter) layAll() error {
 	if err := m.lay(mounted{at: "/"}); err != nil {
 		return err
 	}
-	for _, one := range mounts {
+	for _, one := range sourcesFirst(mounts) {
 		switch {
 		case one.at == "/" || one.kind == "autofs" || within(one.at, "/proc") || within(one.at, "/dev") || within(filepath.Join(m.Root, one.at), m.Hidden):
 			continue
@@ -90,6 +90,26 @@ func (m *mounter) layAll() error {
 		}
 	}
 	return errors.Join(m.mountProc(), m.mountDev())
+}
+
+// sourcesFirst moves each bind mount that is listed before its source to the end, with the mounts beneath it.
+// A new namespace lists its mounts by directory, and not in the order in which they were made.
+func sourcesFirst(mounts []mounted) []mounted {
+	var first, last []mounted
+	for i, one := range mounts {
+		isSource := func(other mounted) bool {
+			return other.device == one.device && other.root != one.root && within(one.root, other.root)
+		}
+		isAbove := func(other mounted) bool { return within(one.at, other.at) }
+		// Changes in /var or in a subvolume are known by these paths, and not by those in a mount of the whole disk.
+		keepsItsPaths := host.Protected[one.at] || one.kind == "btrfs"
+		if (!keepsItsPaths && slices.ContainsFunc(mounts[i+1:], isSource)) || slices.ContainsFunc(last, isAbove) {
+			last = append(last, one)
+		} else {
+			first = append(first, one)
+		}
+	}
+	return append(first, last...)
 }
 
 // bindLayer shows a bind mount as the part of the layer that its source has, so that both show the same files. It reports

@@ -225,7 +225,7 @@ func (o *Outcome) Stands(h *host.Host) error {
 	return nil
 }
 
-// View is the host as the command left it.
+// View is the host as the command left it, with all its file systems.
 func (o *Outcome) View() *host.Host { return o.cage.views[0] }
 
 // Files returns the new files by their hashes, and those originals that neither the host nor the journal has. They are
