@@ -89,3 +89,14 @@ func canonicalDirectory(a scrolls.Attrs) scrolls.Attrs {
 	}
 	return c
 }
+
+// warnOfRuntimeDirectory warns of a declared directory in /run, which is empty after a boot.
+func warnOfRuntimeDirectory(t *port.Turn) {
+	if !host.Beneath(t.Resource, "/run") || t.Replacement.To.Type != host.Dir {
+		return
+	}
+	for _, g := range t.Set {
+		t.Warnings = append(t.Warnings, port.Warning{Key: g.Key, Argument: "path", Message: "A boot removes this directory, like everything " +
+			"in /run. If a service needs it, set RuntimeDirectory in its unit, or add a line to a file in /etc/tmpfiles.d."})
+	}
+}

@@ -30,6 +30,7 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	tellBrought(w, t)
 	warnOfBoot(w, t)
 	warnOfRivals(w, t)
+	warnOfRuntimeDirectory(t)
 	if !t.ByProduct() {
 		if err := updateLedger(w, t); err != nil {
 			return err
