@@ -81,7 +81,7 @@ func checkAside(w *port.World, dir string) error {
 	if key := editedIn(w, dir); key != "" {
 		return fmt.Errorf("%s holds a file that %s edits, which golem could not undo there; apply the scroll once without the two, and then with this", p, key)
 	}
-	if user, found := passwd.HomeIn(w.Host, dir); found {
+	if user, found := passwd.HomeIn(w, dir); found {
 		return fmt.Errorf("%s is the home of %s, or holds it; golem removes no home", p, host.Quoted(user))
 	}
 	return nil

@@ -111,7 +111,7 @@ func (r *Repack) listData(p *Package, changed map[string]bool) error {
 		if i := slices.IndexFunc(diversions, func(d Diversion) bool { return d.Path == at && d.By != p.Name }); i >= 0 {
 			source = RealPath(r.h, diversions[i].To)
 		} else if parents[at] { // it may be a link on the host, like /lib
-			source = realDir(r.h, at)
+			source = RealDir(r.h, at)
 		}
 		if changed[at] {
 			continue

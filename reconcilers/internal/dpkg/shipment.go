@@ -54,7 +54,7 @@ func (db *Database) ReadShipment(h *host.Host, resources []string) (Shipment, er
 			}
 			dir, base := host.Split(at)
 			if realDirs[dir] == "" {
-				realDirs[dir] = realDir(h, dir)
+				realDirs[dir] = RealDir(h, dir)
 				s.Dirs[realDirs[dir]] = true
 			}
 			if realDirs[dir] != dir {
@@ -87,11 +87,11 @@ func (s *Shipment) ByOthers(at string, group map[string]bool) bool {
 
 // RealPath follows the links in the directory of a listed path, like /lib on a host that has it in /usr.
 func RealPath(h *host.Host, at string) string {
-	return path.Join(realDir(h, path.Dir(at)), path.Base(at))
+	return path.Join(RealDir(h, path.Dir(at)), path.Base(at))
 }
 
-// realDir follows the links in a directory's path, within the host's root. The root of a copy is itself a link of /proc.
-func realDir(h *host.Host, dir string) string {
+// RealDir follows the links in a directory's path, within the host's root. The root of a copy is itself a link of /proc.
+func RealDir(h *host.Host, dir string) string {
 	const mostLinks = 40
 	at, rest := "/", dir
 	for links := 0; rest != "" && links < mostLinks; {

@@ -190,10 +190,16 @@ func (a Lines) GroupsOf(name string) []string {
 	return slices.Compact(groups)
 }
 
-// HomeIn returns the first user whose home is a directory or lies beneath it. Unlike Read, it does not need root.
-func HomeIn(h *host.Host, dir string) (user string, found bool) {
-	for line := range strings.Lines(port.ReadSmall(h, PasswdFile)) {
-		if home := Field(line, PasswdHome); home != "" && (home == dir || host.Beneath(home, dir)) {
+// HomeIn returns the first user whose home is a directory or lies beneath it, also through links. Unlike Read, it does not need root.
+func HomeIn(w *port.World, dir string) (user string, found bool) {
+	isInside := func(home string) bool { return home == dir || host.Beneath(home, dir) }
+	for line := range strings.Lines(port.ReadSmall(w.Host, PasswdFile)) {
+		home := Field(line, PasswdHome)
+		if home == "" {
+			continue
+		}
+		// A home that golem cannot reach, like one on a dead network mount, counts by its name alone.
+		if at, err := w.Resolve(home, true); isInside(home) || (err == nil && isInside(at.Real)) {
 			return Field(line, 0), true
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/systemd"
@@ -156,7 +157,7 @@ func (r *reversal) isWrong(s *span, p *changeset.Path, shipped *shipment) bool {
 		return true
 	case r.inMade(s.Path):
 		return false
-	case deleted && (host.Beneath(s.Path, "/home") || host.Beneath(s.Path, "/root")): // a person's, however young
+	case deleted && r.isInHome(s.Path): // a person's, however young
 		return true
 	case !deleted:
 		return s.Before.Mtime < r.since
@@ -164,6 +165,11 @@ func (r *reversal) isWrong(s *span, p *changeset.Path, shipped *shipment) bool {
 	// A directory's own times prove little. But dpkg would have created one that was missing.
 	cameInto := slices.ContainsFunc(r.shipped.Shippers[s.Path], func(resource string) bool { return r.asLeft[resource] })
 	return s.Born < r.since || (s.Before.Type == host.Dir && cameInto)
+}
+
+// isInHome reports whether a real path lies in /home or /root. Either may be a link to another disk.
+func (r *reversal) isInHome(at string) bool {
+	return host.Beneath(at, dpkg.RealDir(r.w.Host, "/home")) || host.Beneath(at, dpkg.RealDir(r.w.Host, "/root"))
 }
 
 // isOthers reports whether a path is in the change set of a package that stays.
