@@ -79,7 +79,10 @@ func Forget(ctx context.Context, o Options, key scrolls.Key, foundOnly bool) (*s
 		})
 		return err
 	})
-	return rev, err
+	if err != nil {
+		return nil, err
+	}
+	return rev, e.clearStepLogs()
 }
 
 // CanForget says whether Forget has something to do about a key that is not in force.

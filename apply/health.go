@@ -27,7 +27,7 @@ type checkJournal interface {
 
 // checksMeta begins the name under which the journal has a scroll's checks as its last apply found them. A revision lacks a check
 // that was edited alone.
-const checksMeta = "checks:"
+const checksMeta = state.ChecksMeta
 
 type notedChecks struct {
 	Revision int         `json:"revision"` // a later one outdates them

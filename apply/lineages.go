@@ -54,7 +54,21 @@ func Rename(j *state.Journal, old, name string) error {
 	if err != nil {
 		return err
 	}
-	return j.Do(func(tx *state.Tx) error { return tx.RenameLineage(old, name) })
+	reboots, err := readRebootLog(j)
+	if err != nil {
+		return err
+	}
+	for _, r := range reboots {
+		if r.Lineage == old {
+			r.Lineage = name
+		}
+	}
+	return j.Do(func(tx *state.Tx) error {
+		if err := tx.RenameLineage(old, name); err != nil || len(reboots) == 0 {
+			return err
+		}
+		return reboots.write(tx)
+	})
 }
 
 // CheckMove says why a key cannot go to a lineage; nil: it can. The lineage may be new.

@@ -39,6 +39,9 @@ func pruned(j *state.Journal, what string, drop func() (*state.Pruned, error)) (
 	} else if awaits {
 		return nil, port.WithHint(what+": the checks after a reboot may still roll back the last run", "try again when golem history shows their result")
 	}
+	if err := j.ClearLogs(0); err != nil { // while the journal still has their steps
+		return nil, err
+	}
 	p, err := drop()
 	if err != nil {
 		return nil, err

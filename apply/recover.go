@@ -71,6 +71,9 @@ func (e *engine) recover(ctx context.Context) (*Recovered, error) {
 	if err == nil {
 		r, err = e.undoOwed(ctx, snap, r)
 	}
+	if err == nil {
+		err = e.clearStepLogs()
+	}
 	if err != nil {
 		return nil, &TouchedError{err}
 	}

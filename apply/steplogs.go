@@ -1,15 +1,13 @@
 package apply
 
-import "golem/reconcilers"
-
-// clearStepLogs removes the logs of watched commands, unless the journal has a step or a run that may still be undone.
+// clearStepLogs removes the logs of watched commands that no undo can need any more. Call it after a commit that ends such a need.
 func (e *engine) clearStepLogs() error {
-	snap, err := e.Journal.Outline()
-	if err != nil || snap.Unsettled() || snap.Pending != nil {
+	reboots, err := readRebootLog(e.Journal)
+	if err != nil {
 		return err
 	}
-	if awaits, err := AwaitsReboot(e.Journal); err != nil || awaits {
-		return err
+	if reboots.mayUndo(e.Host.BootID()) {
+		return e.Journal.ClearLogs(reboots.open().Run)
 	}
-	return reconcilers.ClearStepLogs(e.Host)
+	return e.Journal.ClearLogs(0)
 }

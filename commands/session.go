@@ -129,9 +129,9 @@ func openAt(root, journal string) (*session, error) {
 	if s.journal, err = journalPath(journal, root); err != nil {
 		return nil, err
 	}
-	host.Running = s.journal + ".running"
+	host.Running = s.journal + state.RunningSuffix
 	if rel, err := filepath.Rel(host.Root, s.journal); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {
-		for _, suffix := range []string{"", "-wal", "-shm", ".lock", ".new", ".golem", ".golem.new", ".bin", ".blobs", ".running", ".scratch", ".unchanged"} {
+		for _, suffix := range state.Suffixes(s.journal) {
 			host.OwnFiles = append(host.OwnFiles, "/"+rel+suffix) // which no glyph may declare
 		}
 	}
@@ -216,7 +216,7 @@ func (s *session) openJournal(ctx context.Context) (*state.Journal, error) {
 }
 
 func (s *session) openJournalWithin(ctx context.Context, wait time.Duration) (*state.Journal, error) {
-	s.host.Scratch = s.journal + ".scratch"
+	s.host.Scratch = s.journal + state.ScratchSuffix
 	o := s.options()
 	o.LockTimeout, o.Interrupt = wait, ctx.Done()
 	return state.Open(s.journal, o)
@@ -335,7 +335,7 @@ func checkName(scroll *scrolls.Scroll, snap *state.Snapshot) error {
 func (s *session) run(command string, scroll *scrolls.Scroll) state.Run {
 	r := state.Run{
 		Command: command, UID: os.Getuid(), SudoUser: host.LoginUser(), Version: version,
-		BootID: host.BootID(), Machine: facts.MachineID(s.host), PID: os.Getpid(), Started: clock(),
+		BootID: s.host.BootID(), Machine: facts.MachineID(s.host), PID: os.Getpid(), Started: clock(),
 	}
 	if scroll != nil {
 		r.Source, r.Digest = scroll.Source, scroll.Digest

@@ -22,6 +22,7 @@ import (
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
 	"golem/scrolls"
+	"golem/state"
 )
 
 func noCacheFlag() cli.Flag {
@@ -188,7 +189,7 @@ func (s *session) memory() (file string, key [32]byte, err error) {
 		version, host.StatOf(&st), os.Geteuid(), os.Getegid(), groups, s.journal, o.Machine, o.Root, s.host.Root, scroll, s.inputs(scroll), s.String("identity"), os.Getenv("PATH"),
 		facts.Of(s.host), loadedWith,
 	})
-	return filepath.Join(s.journal+".unchanged", hex.EncodeToString(name[:8])), sha256.Sum256(text), err
+	return filepath.Join(s.journal+state.UnchangedSuffix, hex.EncodeToString(name[:8])), sha256.Sum256(text), err
 }
 
 // tellUnchanged is an apply that has nothing to do.

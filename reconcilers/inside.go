@@ -1,9 +1,13 @@
 package reconcilers
 
 import (
+	"slices"
+	"strings"
+
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/watch"
+	"golem/state"
 )
 
 // Inside is the entry of the helper processes that golem starts from its own binary. did reports whether this process is one,
@@ -15,5 +19,17 @@ func Inside(args []string) (code int, did bool) {
 	return capture.Inside(args)
 }
 
-// ClearStepLogs removes the logs of the commands that steps watched. The engine calls it while no step waits for an undo.
-func ClearStepLogs(h *host.Host) error { return watch.ClearStepLogs(h) }
+// ClearStepLogs removes the logs of the commands that steps watched. Call it only while no step waits for an undo.
+//
+// Deprecated: use state.Journal.ClearLogs, which knows the logs that an undo needs.
+func ClearStepLogs(h *host.Host) error {
+	if h.Running == "" {
+		return nil
+	}
+	logs := state.LogsBeside(strings.TrimSuffix(h.Running, state.RunningSuffix))
+	names, err := logs.Names()
+	if err != nil {
+		return err
+	}
+	return logs.Drop(slices.DeleteFunc(names, func(name state.LogName) bool { return !strings.HasPrefix(string(name), "step-") })...)
+}

@@ -45,12 +45,13 @@ func (k *checker) add(level Level, what, format string, args ...any) {
 	k.findings = append(k.findings, Finding{level, what, fmt.Sprintf(format, args...)})
 }
 
-// Check verifies the whole journal: the database's pages and schema, every blob's hash, all references, and
+// Check verifies the whole journal: the database's pages and schema, every blob's hash, the logs, all references, and
 // that the applied set follows from the steps. Damage that ends a check early is a finding, too.
 func (s *store) Check() ([]Finding, error) {
 	return read(s, func(c *conn) ([]Finding, error) {
 		k := &checker{c: c, dir: s.path + ".blobs", blobs: map[string]bool{}}
-		for _, check := range []func() error{k.pages, k.schema, k.inline, k.beside, k.glyphs, k.bodies, k.applied} {
+		logs := func() error { return s.Logs().check(k) }
+		for _, check := range []func() error{k.pages, k.schema, k.inline, k.beside, k.glyphs, k.bodies, k.applied, logs} {
 			err := check()
 			if damaged, ok := errors.AsType[*DamagedError](err); ok {
 				k.add(Damage, "journal", "%s", damaged.What)

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A copy of a journal is one tar file: first the database, then the bytes that lie beside it, each by its hash.
+// A copy of a journal is one tar file: first the database, then the bytes that lie beside it, each by its hash, then the logs.
 const (
 	copiedDatabase = "planroom.db"
 	copiedBlobs    = "blobs/"
@@ -89,6 +89,7 @@ func (r *Reader) pack(database *os.File, out io.Writer, did *Copied) error {
 	if err != nil {
 		return err
 	}
+	defer c.close()
 	sizes := map[string]int64{}
 	err = c.query(func(scan scanner) error {
 		var hash string
@@ -97,7 +98,7 @@ func (r *Reader) pack(database *os.File, out io.Writer, did *Copied) error {
 		sizes[hash] = size
 		return err
 	}, "SELECT hash, size FROM blobs WHERE body IS NULL")
-	if err = errors.Join(err, c.close()); err != nil {
+	if err != nil {
 		return err
 	}
 	st, err := database.Stat()
@@ -124,6 +125,9 @@ func (r *Reader) pack(database *os.File, out io.Writer, did *Copied) error {
 		if err = errors.Join(err, f.Close()); err != nil {
 			return err
 		}
+	}
+	if err := r.Logs().pack(c, add); err != nil {
+		return err
 	}
 	did.Blobs = len(sizes)
 	return w.Close()
@@ -202,13 +206,16 @@ func restore(path, file string, open func() (io.ReadCloser, error), o Options) e
 	_, err = io.Copy(fresh, r)
 	blobs := &blobDir{dir: path + ".blobs", o: o, waiting: map[string]*waiting{}}
 	if err == nil {
-		err = unpackBlobs(r, blobs)
+		err = unpack(r, blobs, stagedLogs(path))
 	}
 	if err == nil {
 		err = blobs.sync()
 	}
 	if err == nil {
 		err = verifyCopy(path, fresh.Name())
+	}
+	if err == nil {
+		err = publishLogs(path, fresh.Name(), file)
 	}
 	if err == nil {
 		err = setLogAside(path)
@@ -240,8 +247,8 @@ func isBlank(path string, o Options) bool {
 	return err == nil && len(used) == 0
 }
 
-// unpackBlobs puts the bytes beside the database, each checked against its name.
-func unpackBlobs(r *tar.Reader, blobs *blobDir) error {
+// unpack puts the blobs beside the database, each checked against its name, and stages the logs.
+func unpack(r *tar.Reader, blobs *blobDir, staged Logs) error {
 	for {
 		head, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -249,6 +256,12 @@ func unpackBlobs(r *tar.Reader, blobs *blobDir) error {
 		}
 		if err != nil {
 			return err
+		}
+		if name := copiedLog(head.Name); name != "" {
+			if err := staged.unpack(name, r); err != nil {
+				return err
+			}
+			continue
 		}
 		hash := strings.TrimPrefix(head.Name, copiedBlobs)
 		if !validHash(hash) {
@@ -276,5 +289,5 @@ func (e *ExistsError) Error() string { return "there is a journal at " + e.Path 
 
 // Hint says what a person can do about it.
 func (e *ExistsError) Hint() string {
-	return fmt.Sprintf("if it is to go, move it and %s.blobs away first", e.Path)
+	return fmt.Sprintf("if it is to go, move it, %[1]s.blobs and %[1]s%[2]s* away first", e.Path, logInfix)
 }

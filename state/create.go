@@ -60,12 +60,13 @@ func syncPath(path string) error {
 	return f.Sync()
 }
 
-// sweep removes what a run left that died while it made, migrated or pruned the journal.
+// sweep removes what a run left that died while it made, migrated, restored or pruned the journal.
 func sweep(path string) error {
 	blobs, err := filepath.Glob(globbed(path+".blobs") + "/tmp-*")
-	if err == nil {
+	logs, again := filepath.Glob(globbed(stagedLogs(path).File("")) + "*")
+	if err = errors.Join(err, again); err == nil {
 		whole := []string{path + ".new", path + ".new-journal", path + ".new-wal", path + ".new-shm", path + ".backup.new"}
-		err = remove(append(whole, blobs...)...)
+		err = remove(slices.Concat(whole, blobs, logs)...)
 	}
 	return wrap(err, "remove leftover")
 }

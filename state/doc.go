@@ -20,6 +20,7 @@
 //   - When Do returns, what it wrote is on disk, and the bytes it names before that (blobs.go).
 //   - History is only added to (schema.go). Only Prune drops some, on a copy that then takes the journal's place.
 //   - What is in force follows from the steps alone (fold.go). Check compares the two.
+//   - files.go lists every file beside the database. A log that has a row is on disk, or else it is lost (logs.go).
 //   - Whatever is wrong with the file or its disk is an error of errors.go, which says what to do.
 //
 // # Tests

@@ -88,6 +88,7 @@ func Open(path string, o Options) (*Journal, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
+	given := path
 	if path, err = resolve(path); err != nil {
 		return nil, err
 	}
@@ -102,7 +103,10 @@ func Open(path string, o Options) (*Journal, error) {
 		lock: l, intents: map[int64]*intent{}, layers: map[string][]encodedLayer{},
 		blobs: blobDir{dir: path + ".blobs", o: o, waiting: map[string]*waiting{}},
 	}
-	j.store = store{path: path, o: o, known: newMemory(), last: l.last, blob: j.blobs.pending, with: func(fn func(*conn) error) error { return fn(j.c) }}
+	j.store = store{
+		path: path, given: given, isLocked: true, o: o, known: newMemory(), last: l.last, blob: j.blobs.pending,
+		with: func(fn func(*conn) error) error { return fn(j.c) },
+	}
 	if err := j.start(); err != nil {
 		if j.c != nil {
 			_ = j.c.close()

@@ -35,11 +35,12 @@ func Read(path string, o Options) (*Reader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
+	given := path
 	if path, err = resolve(path); err != nil {
 		return nil, err
 	}
 	r := &Reader{}
-	r.store = store{path: path, o: o, with: r.stable}
+	r.store = store{path: path, given: given, o: o, with: r.stable}
 	if f, err := os.Open(path + ".lock"); err == nil {
 		r.last = lastRun(f)
 		_ = f.Close()

@@ -72,6 +72,9 @@ func (tx *Tx) intend(steps []*Step) error {
 	for i, s := range steps {
 		s.ID, s.Status = first+int64(i), Intended
 		tx.j.intents[s.ID] = &made[i]
+		if err := tx.dropForeignLog(s); err != nil {
+			return fmt.Errorf("journal step on %q: %w", s.Resource, err)
+		}
 		if rows, err = tx.spellParts(s, made[i].lineage, rows); err != nil {
 			return fmt.Errorf("journal step on %q: %w", s.Resource, err)
 		}

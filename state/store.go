@@ -15,9 +15,11 @@ import (
 
 // A store is what a Journal and a Reader have in common: all that only reads.
 type store struct {
-	path string
-	o    Options
-	last int64 // the newest run that golem made here, as the lock's file has it; 0 if not known
+	path     string
+	given    string // the path before a link was followed; the logs lie beside it
+	isLocked bool   // no other process writes the journal
+	o        Options
+	last     int64 // the newest run that golem made here, as the lock's file has it; 0 if not known
 	// with runs fn on the database; a nil conn means that there is none.
 	with func(fn func(*conn) error) error
 	// blob opens bytes that no row names yet; nil: there are none.

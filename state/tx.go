@@ -159,6 +159,9 @@ func (tx *Tx) BindLineage(name, dir string) error {
 	return wrap(err, "bind the scroll %q", name)
 }
 
+// ChecksMeta, with a lineage's name, names the row that has its checks as its last apply found them.
+const ChecksMeta = "checks:"
+
 // RenameLineage gives a lineage another name, throughout its history.
 func (tx *Tx) RenameLineage(old, name string) error {
 	taken, err := tx.c.number("SELECT id FROM lineages WHERE name = ?", name)
@@ -176,7 +179,10 @@ func (tx *Tx) RenameLineage(old, name string) error {
 		return fmt.Errorf("rename the scroll %q: %w", old, err)
 	}
 	delete(tx.numbers, old)
-	return nil
+	_, err1 := tx.c.change("DELETE FROM meta WHERE name = ?", ChecksMeta+name) // an earlier release's rename may have left it
+	_, err2 := tx.c.change("UPDATE meta SET name = ? WHERE name = ?", ChecksMeta+name, ChecksMeta+old)
+	_, err3 := tx.c.change("UPDATE meta SET value = ? WHERE value = ? AND name GLOB '"+stuckMeta+"*'", name, old)
+	return wrap(errors.Join(err1, err2, err3), "rename the scroll %q", old)
 }
 
 // Keep records something that golem displaced and gives it its ID. Its bytes must have been put before.

@@ -22,7 +22,6 @@ func TestAnUpgradeIsWholeOrNotAtAll(t *testing.T) {
 		machine.Rule{Name: "AptIsAtWork", Test: testUpgradeBesideApt},
 		machine.Rule{Name: "DpkgHasWorkLeft", Test: testUpgradeOfAHalfDoneHost},
 		machine.Rule{Name: "AScriptFailsAsksOrHangs", Test: testUpgradeWithABadScript},
-		machine.Rule{Name: "TheOriginalsAreGoneOrDamaged", Test: testWayBackWithoutOriginals},
 		machine.Rule{Name: "GolemCannotWatch", Test: testUnwatchedUpgrade},
 	)
 }
@@ -135,20 +134,6 @@ func testUpgradeWithABadScript(t *testing.T, m *machine.Machine) {
 		harness.SaysAll(t, patch(m, 3), bad.says, "its changes were undone")
 		m.Same("after the bad script of version "+bad.version, before)
 	}
-}
-
-func testWayBackWithoutOriginals(t *testing.T, m *machine.Machine) {
-	outdated(m, "tool")
-	patch(m, 0)
-	upgraded := m.Print()
-	m.Sh("cd /var/lib/golem; cp *.watched.upgrade-* /dev/shm/whole; sed -i 's/^echo 1$/echo 7/' *.watched.upgrade-*")
-	harness.Says(t, unpatch(m, 3), "/usr/bin/tool")
-	m.Same("after a way back with a damaged original", upgraded)
-	m.Sh("cd /var/lib/golem; name=$(echo *.watched.upgrade-*); echo $name >/dev/shm/name; rm $name")
-	harness.Says(t, unpatch(m, 1), "its originals are gone")
-	m.Sh("cd /var/lib/golem; mv /dev/shm/whole $(cat /dev/shm/name)")
-	unpatch(m, 0)
-	m.Has("tool=1")
 }
 
 func testUnwatchedUpgrade(t *testing.T, m *machine.Machine) {

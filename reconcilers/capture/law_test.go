@@ -385,7 +385,7 @@ func TestLawLiveAndTheCopyFindTheSameChanges(t *testing.T) {
 
 		baseline, err := TakeBaseline(ctx, b.h)
 		must(t, err)
-		log := watch.LogFile(b.h, "law")
+		log := b.h.Running + ".log"
 		_, _, err = RunLive(ctx, b.h, b.command(b.h.Root+"/play", scriptWord, b.h.Root, string(host.Encode(script))), log)
 		must(t, err)
 		live, err := ReadLive(ctx, b.h, log, baseline)

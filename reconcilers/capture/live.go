@@ -155,7 +155,7 @@ func (l *liveStreams) Enter(cmd *exec.Cmd) (leave func(), err error) {
 // ReadLive returns what a live command changed, from its log and the host. The originals can be read until the log is
 // removed. Of the Outcome, only the exported fields are set.
 func ReadLive(ctx context.Context, h *host.Host, log string, before *Baseline) (*Outcome, error) {
-	recorded, err := watch.Read(h, log)
+	recorded, err := watch.Finish(h, log)
 	if err != nil {
 		return nil, err
 	}

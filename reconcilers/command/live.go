@@ -5,12 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
-	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -38,10 +36,6 @@ func canWatch(h *host.Host) error {
 	return nil
 }
 
-func logOf(h *host.Host, step *state.Step) string {
-	return watch.LogFile(h, "command-"+strconv.FormatInt(step.ID, 10))
-}
-
 // runLive runs a command on the real host, and records its changes in its step.
 func runLive(ctx context.Context, w *port.World, store port.Store, m change) error {
 	g := m.Glyph
@@ -52,7 +46,11 @@ func runLive(ctx context.Context, w *port.World, store port.Store, m change) err
 	if err := store.NoteUndo(m.Step.ID, ""); err != nil { // of an earlier attempt
 		return err
 	}
-	left, said, ranErr := capture.RunLive(ctx, w.Host, attended(w.Host, c), logOf(w.Host, m.Step))
+	log, err := w.Logs().Begin(state.CommandLog(m.Step.ID))
+	if err != nil {
+		return err
+	}
+	left, said, ranErr := capture.RunLive(ctx, w.Host, attended(w.Host, c), log)
 	w.Host.ForgetNames()
 	w.Forget()
 	out, step, err := recordLive(context.WithoutCancel(ctx), w, store, m.Step, m.To.baseline)
@@ -86,8 +84,11 @@ func runLive(ctx context.Context, w *port.World, store port.Store, m change) err
 
 // recordLive moves the changes of a live command from its log into the journal.
 func recordLive(ctx context.Context, w *port.World, store port.Store, s *state.Step, before *capture.Baseline) (*capture.Outcome, *Held, error) {
-	log := logOf(w.Host, s)
-	out, err := capture.ReadLive(ctx, w.Host, log, before)
+	log := state.CommandLog(s.ID)
+	if _, err := w.Logs().Verify(log); err != nil {
+		return nil, nil, err
+	}
+	out, err := capture.ReadLive(ctx, w.Host, w.Logs().File(log), before)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -114,7 +115,7 @@ func recordLive(ctx context.Context, w *port.World, store port.Store, s *state.S
 	if err := store.NoteUndo(s.ID, string(host.Encode(step))); err != nil {
 		return nil, nil, err
 	}
-	return out, step, capture.RemoveLog(log)
+	return out, step, w.Logs().Drop(log)
 }
 
 func storeStream(store port.Store, n host.Node) (string, error) {
@@ -156,8 +157,8 @@ func liveChanges(ctx context.Context, w *port.World, store port.Store, s *state.
 		return nil, err
 	}
 	if note == "" {
-		if !capture.HasLog(logOf(w.Host, s)) {
-			return lastRun(s), nil
+		if isBegun, err := w.Logs().Verify(state.CommandLog(s.ID)); err != nil || !isBegun {
+			return lastRun(s), err
 		}
 		_, step, err := recordLive(ctx, w, store, s, before)
 		return step, err
@@ -166,7 +167,7 @@ func liveChanges(ctx context.Context, w *port.World, store port.Store, s *state.
 	if err := json.Unmarshal([]byte(note), &step); err != nil {
 		return nil, fmt.Errorf("read what %s changed: %w", s.Resource, err)
 	}
-	return &step, capture.RemoveLog(logOf(w.Host, s))
+	return &step, w.Logs().Drop(state.CommandLog(s.ID))
 }
 
 // lastRun returns the changes that a finished live step added to its record; nil for none.

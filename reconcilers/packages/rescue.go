@@ -21,8 +21,8 @@ import (
 // the last resorts for a package that no ordinary installation brings back (ADR 0090).
 
 // copyOf returns the place of a step's copy of a package. It goes with the step's logs.
-func copyOf(h *host.Host, s *state.Step, resource string) string {
-	return watch.StepLog(h, s.ID, "."+strings.ReplaceAll(resource, ":", "_")+".deb")
+func copyOf(logs state.Logs, s *state.Step, resource string) string {
+	return logs.File(state.StepFile(s.ID, strings.ReplaceAll(resource, ":", "_")+".deb"))
 }
 
 // copyUnavailable makes a package file of each version that a transaction removes or replaces, and whose own file is nowhere to be
@@ -37,7 +37,7 @@ func (v view) copyUnavailable(s *state.Step, tx *txn.Transaction) error {
 		}
 		r, err := p.NewRepack(v.w.Host)
 		if err == nil && r.Size() < watch.Room(v.w.Host)/mostOfRoom {
-			err = writeCopy(r, copyOf(v.w.Host, s, e.Resource))
+			err = writeCopy(r, copyOf(v.w.Logs(), s, e.Resource))
 		}
 		if err != nil {
 			return fmt.Errorf("copy the package %s: %w", e.Resource, err)
@@ -61,7 +61,7 @@ func writeCopy(r *dpkg.Repack, file string) error {
 // useCopies gives the step's copies to the packages that have no package file, and reports whether there are any.
 func (r *restorer) useCopies(s *state.Step) (some bool, err error) {
 	for resource, t := range r.targets {
-		file, err := filepath.Abs(copyOf(r.w.Host, s, resource))
+		file, err := filepath.Abs(copyOf(r.w.Logs(), s, resource))
 		if err == nil {
 			_, err = os.Stat(file)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/state"
 )
 
 // MaxLinks is how many links one path may lead through, as in the kernel.
@@ -144,7 +145,7 @@ func (w *World) CheckPlace(at Place) error {
 		}
 	}
 	for _, own := range w.Host.OwnFiles {
-		if dir, _ := host.Split(own); at.Real == own || host.Beneath(at.Real, own) || at.Real == dir {
+		if dir, _ := host.Split(own); state.Owns(own, at.Real) || at.Real == dir {
 			return errors.New(host.Quoted(at.Real) + " is golem's own journal")
 		}
 	}

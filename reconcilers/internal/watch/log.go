@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
+	"golem/state"
 )
 
 // A Change is what one author did to one path. If authors take turns on a path, each turn is a Change.
@@ -49,9 +50,42 @@ type Log struct {
 	Began int64
 }
 
-// Read returns a log; an empty one if there is no such file. It waits for a listener that is still writing. The bytes of
-// its nodes can be read until the file is removed.
-func Read(h *host.Host, file string) (*Log, error) {
+// Read verifies and returns a finished log, and changes nothing. The log is empty if it was never begun. The bytes of its nodes
+// can be read until the file is removed.
+func Read(logs state.Logs, name state.LogName) (*Log, error) {
+	if isBegun, err := logs.Verify(name); err != nil || !isBegun {
+		return &Log{}, err
+	}
+	f, err := os.Open(logs.File(name))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	entries, end, err1 := scan(f)
+	size, err2 := f.Seek(0, io.SeekEnd)
+	synced, err3 := state.LogSynced(f)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return nil, host.Wrap(err, "read", f.Name())
+	}
+	lacksResults := len(newRecorder(order{}, nil, entries).authors) > 0
+	if end < cmp.Or(synced, size) || lacksResults {
+		return nil, logs.Explain(name, damagedAt(f, end))
+	}
+	return assemble(f.Name(), entries), nil
+}
+
+// Recover is Read for the step that writes a log, and for the undo of that step. It finishes the log once that is verified.
+func Recover(h *host.Host, logs state.Logs, name state.LogName) (*Log, error) {
+	if _, err := logs.Verify(name); err != nil {
+		return nil, err
+	}
+	log, err := Finish(h, logs.File(name))
+	return log, logs.Explain(name, err)
+}
+
+// Finish returns the log in a file; an empty one if there is no such file. It waits for a listener that is still writing. If the
+// listener has died, Finish cuts off a torn end and records the results.
+func Finish(h *host.Host, file string) (*Log, error) {
 	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
 		return &Log{}, nil
 	}
@@ -72,9 +106,6 @@ func Read(h *host.Host, file string) (*Log, error) {
 
 // Append adds changes of links and directories to a log that was written before they could be seen, unless it has their paths.
 func Append(file string, changes []Change) error {
-	if len(changes) == 0 {
-		return nil
-	}
 	log, entries, err := openLog(file)
 	if err != nil {
 		return err
@@ -86,7 +117,7 @@ func Append(file string, changes []Change) error {
 			err = errors.Join(log.add(entry{Path: at, Author: c.Author, Node: &c.Before}, nil), log.add(entry{Path: at, Node: &c.After, Result: true}, nil))
 		}
 	}
-	return host.Wrap(err, "write", file)
+	return host.Wrap(errors.Join(err, log.sync()), "write", file)
 }
 
 // Record runs a change that golem makes itself, and appends some paths to a log as if a command had changed them.
@@ -191,7 +222,7 @@ type logFile struct {
 	dirty, named bool
 }
 
-// openLog opens or creates a log, and cuts off an entry that is not whole.
+// openLog opens or creates a log, and cuts off an end that a crash has torn.
 func openLog(file string) (*logFile, []entry, error) {
 	f, err := os.OpenFile(file, os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW, 0o600)
 	if err != nil {
@@ -211,7 +242,7 @@ func openLog(file string) (*logFile, []entry, error) {
 		entries, l.size, err = scan(f)
 	}
 	if err == nil && l.size < st.Size() {
-		err = f.Truncate(l.size)
+		err = cutTornEnd(f, l.size, st.Size())
 	}
 	if err != nil {
 		return nil, nil, errors.Join(host.Wrap(err, "open", file), f.Close())
@@ -263,7 +294,7 @@ func (l *logFile) sync() error {
 		}
 	}
 	l.dirty, l.named, l.synced, l.syncedSize = false, true, time.Now(), l.size
-	return nil
+	return state.MarkLogSynced(l.File, l.size)
 }
 
 // seal appends a mark that cannot reach the disk before the other entries. scan does not check the bytes that precede it.

@@ -3,8 +3,11 @@ package watch
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"os"
+
+	"golem/state"
 )
 
 // scan returns the whole entries of a log, and where they end. A crash may have left parts of others.
@@ -22,7 +25,7 @@ func scan(f *os.File) (entries []entry, end int64, err error) {
 		}
 		e, torn := parseEntry(line)
 		e.at = end + int64(len(line))
-		lacksBytes := e.Bytes && (e.Node == nil || e.at+e.Node.Size > st.Size())
+		lacksBytes := e.Bytes && (e.Node == nil || e.Node.Size < 0 || e.at+e.Node.Size > st.Size())
 		if err != nil || torn != nil || lacksBytes {
 			break
 		}
@@ -42,6 +45,26 @@ func scan(f *os.File) (entries []entry, end int64, err error) {
 		end = unsealed[whole]
 	}
 	return entries[:sealed+whole], end, err
+}
+
+// cutTornEnd cuts a log of some size after its whole entries. It refuses if the rest had reached the disk, by the log's header or
+// by the mark of a command's end: then the log is damaged.
+func cutTornEnd(f *os.File, whole, size int64) error {
+	mark := (&entry{End: true}).line()
+	last := make([]byte, min(int64(len(mark)), size-whole))
+	_, err1 := f.ReadAt(last, size-int64(len(last)))
+	synced, err2 := state.LogSynced(f)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	if whole < synced || string(last) == string(mark) {
+		return damagedAt(f, whole)
+	}
+	return f.Truncate(whole)
+}
+
+func damagedAt(f *os.File, offset int64) error {
+	return &state.LogError{File: f.Name(), Why: fmt.Sprintf("is damaged or cut short after byte %d", offset)}
 }
 
 // countWhole returns how many entries precede the first one whose bytes are wrong. A disk may have the length of a file before

@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -112,34 +109,6 @@ func Probe(h *host.Host) error {
 	return host.Remember(&h.Cache, "watch probe", func() struct{ err error } { return struct{ err error }{probe()} }).err
 }
 
-// LogFile returns the place of a log, beside the journal. name must be the same in the run that recovers, like a step's id.
-func LogFile(h *host.Host, name string) string {
-	return strings.TrimSuffix(h.Running, ".running") + ".watched." + name
-}
-
-// StepLog returns the place of a step's log. ClearStepLogs removes it once no undo can need it.
-func StepLog(h *host.Host, step int64, suffix string) string {
-	return LogFile(h, fmt.Sprint("step-", step, suffix))
-}
-
-// ClearStepLogs removes the logs of all steps. Call it only while every step is settled.
-func ClearStepLogs(h *host.Host) error {
-	if h.Running == "" {
-		return nil
-	}
-	dir, prefix := filepath.Split(LogFile(h, "step-"))
-	entries, err := os.ReadDir(filepath.Clean(dir))
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), prefix) {
-			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())))
-		}
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove the logs of finished steps: %w", err)
-	}
-	return nil
-}
-
 // Now returns a time that no file written from now on is older than, in nanoseconds. The kernel's time for files lags behind the
 // clock.
 func Now() int64 { return time.Now().Add(-10 * time.Millisecond).UnixNano() }
@@ -154,7 +123,7 @@ func Born(h *host.Host, at string) int64 {
 	return born(full, st)
 }
 
-// Run runs a command like Host.Do, and appends its changes to a log. The log stays until the caller removes it.
+// Run runs a command like Host.Do, and appends its changes to a log. state.Logs.Begin makes the log.
 func Run(ctx context.Context, h *host.Host, c host.Command, log string, o Options) (Result, error) {
 	s := &session{order: newOrder(h, log, o), inner: c.Cage}
 	c.Cage = s

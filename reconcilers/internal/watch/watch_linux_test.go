@@ -83,7 +83,7 @@ func newBox(t *testing.T, setUp string) *box {
 	if err := Probe(h); err != nil && os.Geteuid() != 0 {
 		t.Skip("watching takes root: ", err)
 	}
-	b := &box{t, h, LogFile(h, "1")}
+	b := &box{t, h, h.Running + ".log"}
 	b.sh(setUp)
 	return b
 }
@@ -136,7 +136,7 @@ func (b *box) spell(n host.Node) string {
 // wants compares the log with lines of "path before after author".
 func (b *box) wants(want ...string) *Log {
 	b.Helper()
-	l, err := Read(b.h, b.log)
+	l, err := Finish(b.h, b.log)
 	b.check(err)
 	var got []string
 	for _, c := range l.Changes {

@@ -8,7 +8,6 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/passwd"
-	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -213,7 +212,7 @@ func (t *transaction) putBack() (err error) {
 		}
 		for _, data := range c.trees {
 			restore := func() error { return t.restoreTree(data) }
-			if err := watch.Record(t.w.Host, t.log, author, []string{string(data.Path)}, restore); err != nil {
+			if err := t.logChange(author, []string{string(data.Path)}, restore); err != nil {
 				return err
 			}
 		}

@@ -240,7 +240,7 @@ func (t *watcher) undo(w *port.World, author string, set []changeset.Path, rules
 	for _, p := range done.Paths { // no step has these names, and a kill may leave them behind
 		logged = append(logged, path.Join(path.Dir(string(p.Path)), p.Temp))
 	}
-	err = watch.Record(w.Host, t.log, author, logged, func() error { return done.Do(t.ctx, w, t.keeper()) })
+	err = t.logChange(author, logged, func() error { return done.Do(t.ctx, w, t.keeper()) })
 	if err == nil && slices.ContainsFunc(names, host.HoldsUnits) {
 		w.Host.UnitFilesChanged = true
 		err = systemd.RereadFiles(t.ctx, w)

@@ -74,7 +74,7 @@ func (t *watcher) needRoom(size int64) error {
 
 func (t *watcher) fullError(advice string) error {
 	return port.WithHint("back up the files that the removal deletes: no space left on the journal's disk",
-		advice+" in "+host.Quoted(filepath.Dir(t.log))+", and run golem again")
+		advice+" in "+host.Quoted(filepath.Dir(t.w.Logs().File(t.log)))+", and run golem again")
 }
 
 // blameFullDisk replaces the error of a command whose deletion the watcher refused for lack of room. The script would only

@@ -14,6 +14,7 @@ import (
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 // straysOf returns the paths that systemd and the services of a package created for it (see changeset.Program).
@@ -76,7 +77,7 @@ func unitLinks(h *host.Host) (map[string]host.Node, error) {
 
 // logNamedLinks adds to a log the links that systemd changed since before, for units that a script of the transaction
 // names. Links of other units are somebody else's work.
-func (v view) logNamedLinks(log string, before map[string]host.Node, effects []txn.Effect) error {
+func (v view) logNamedLinks(log state.LogName, before map[string]host.Node, effects []txn.Effect) error {
 	after, err := unitLinks(v.w.Host)
 	if err != nil {
 		return err
@@ -95,7 +96,14 @@ func (v view) logNamedLinks(log string, before map[string]host.Node, effects []t
 			changes = append(changes, watch.Change{Path: at, Author: authors[at], Before: was, After: is})
 		}
 	}
-	return watch.Append(log, changes)
+	if len(changes) == 0 {
+		return nil
+	}
+	file, err := v.w.Logs().Begin(log)
+	if err != nil {
+		return err
+	}
+	return watch.Append(file, changes)
 }
 
 // changedLinks lists the paths that differ, each directory after its links.

@@ -1,9 +1,7 @@
 package scripts
 
 import (
-	"errors"
 	"maps"
-	"os"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -44,7 +42,7 @@ func (r watched) BeginUndo(store port.Store, s *state.Step, effects []txn.Effect
 		return unwatched{view: r.view}, err
 	}
 	t := &takeBack{
-		tx: &txn.Transaction{Effects: effects}, targets: targets, forward: r.newWatcher(store, s, "", &shipment{}),
+		tx: &txn.Transaction{Effects: effects}, targets: targets, forward: r.newWatcher(store, s, state.StepLog(s.ID), &shipment{}),
 		arrived: map[string]bool{}, pathsBy: map[string][]string{},
 	}
 	log, err := t.forward.read()
@@ -58,7 +56,7 @@ func (r watched) BeginUndo(store port.Store, s *state.Step, effects []txn.Effect
 	if t.before, err = now.readShipment(t.tx.Resources()); err != nil {
 		return nil, err
 	}
-	t.watcher = now.newWatcher(store, s, undoSuffix, t.before)
+	t.watcher = now.newWatcher(store, s, state.UndoLog(s.ID), t.before)
 	t.beStrict()
 	if err := t.prepareReversal(log); err != nil {
 		return nil, err
@@ -298,5 +296,5 @@ func (t *takeBack) Finish() error {
 	if err := t.store.NoteUndo(t.step.ID, ""); err != nil { // with the originals
 		return err
 	}
-	return errors.Join(os.Remove(t.forward.log), os.RemoveAll(t.log))
+	return t.w.Logs().Drop(t.forward.log, t.log)
 }

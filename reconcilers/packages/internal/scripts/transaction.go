@@ -11,6 +11,7 @@ import (
 	"golem/reconcilers/packages/internal/purge"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 // watched is the Recorder of a host where golem can watch.
@@ -58,7 +59,7 @@ func (r watched) Begin(store port.Store, last *port.Turn, tx *txn.Transaction) (
 	if t.before, err = r.readShipment(tx.Resources()); err != nil {
 		return nil, err
 	}
-	t.watcher = r.newWatcher(store, last.Step, "", t.before)
+	t.watcher = r.newWatcher(store, last.Step, state.StepLog(last.Step.ID), t.before)
 	if slices.ContainsFunc(tx.Effects, func(e txn.Effect) bool { return !e.To.Installed() }) {
 		t.beStrict()
 		if err := t.reserveForUndo(); err != nil {

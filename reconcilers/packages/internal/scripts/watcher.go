@@ -27,8 +27,6 @@ const (
 	byGolem = "(golem)"
 	// maxOriginal is the largest file whose original an installation records. A larger one is a database.
 	maxOriginal = 256 << 20
-	// undoSuffix follows the name of a step's log in that of its undo.
-	undoSuffix = ".undo"
 	// DistSuffix ends the name under which dpkg puts its own version beside a configuration file that somebody changed.
 	DistSuffix = ".dpkg-dist"
 )
@@ -38,7 +36,7 @@ type watcher struct {
 	view
 	store   port.Store
 	step    *state.Step
-	log     string
+	log     state.LogName
 	options watch.Options
 	began   int64
 	// left names the processes that scripts left running.
@@ -54,8 +52,8 @@ type watcher struct {
 	usesLog bool
 }
 
-// newWatcher returns a watcher whose log has a suffix. dpkg's own work on the shipped files needs no record.
-func (v view) newWatcher(store port.Store, s *state.Step, suffix string, shipped *shipment) *watcher {
+// newWatcher returns a watcher that writes a log. dpkg's own work on the shipped files needs no record.
+func (v view) newWatcher(store port.Store, s *state.Step, log state.LogName, shipped *shipment) *watcher {
 	o := watch.Options{
 		Skip: pathclass.ToolOwned.Paths(), Except: undoneLists,
 		SkipSuffixes: []string{".dpkg-new", ".dpkg-tmp"}, Author: scriptVariable, MaxSize: maxOriginal,
@@ -66,7 +64,7 @@ func (v view) newWatcher(store port.Store, s *state.Step, suffix string, shipped
 		}
 	}
 	return &watcher{
-		view: v, store: store, step: s, log: watch.StepLog(v.w.Host, s.ID, suffix), options: o, began: watch.Now(),
+		view: v, store: store, step: s, log: log, options: o, began: watch.Now(),
 		backedUp: map[string]bool{}, stored: map[string]bool{},
 	}
 }
@@ -79,9 +77,25 @@ func (t *watcher) Run(c host.Command) (host.Output, error) {
 	if !c.Changes || c.Argv[0] == "apt-mark" {
 		return t.w.Host.Do(t.ctx, c)
 	}
-	r, err := watch.Run(t.ctx, t.w.Host, c, t.log, t.options)
+	file, err := t.w.Logs().Begin(t.log)
+	if err != nil {
+		return host.Output{}, err
+	}
+	r, err := watch.Run(t.ctx, t.w.Host, c, file, t.options)
 	t.left, t.unlogged = append(t.left, r.Left...), t.unlogged || r.Unlogged
 	return r.Output, t.blameFullDisk(err)
+}
+
+// logChange runs a change of some paths that golem makes itself, and adds it to the log.
+func (t *watcher) logChange(author string, paths []string, change func() error) error {
+	if len(paths) == 0 {
+		return change()
+	}
+	file, err := t.w.Logs().Begin(t.log)
+	if err != nil {
+		return err
+	}
+	return watch.Record(t.w.Host, file, author, paths, change)
 }
 
 // Unseen implements Session. A watcher sees all that a script deletes.
@@ -103,7 +117,7 @@ func (t *watcher) keeper() swap.Keeper {
 
 // read returns the changes so far, without the links of alternatives and the logs that only grew.
 func (t *watcher) read() (*watch.Log, error) {
-	l, err := watch.Read(t.w.Host, t.log)
+	l, err := watch.Recover(t.w.Host, t.w.Logs(), t.log)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 // openWayBack reads the upgrade that is to go back, and refuses it if something stands in the way.
@@ -22,13 +23,17 @@ func (k *work) openWayBack(w *port.World) (*restorer, error) {
 	if why := k.undone.Unwatched; why != "" {
 		return nil, port.WithHint("golem could not watch it: "+why, "have apt install the old versions; golem show "+port.UpgradeLineage+"@REV lists them")
 	}
-	file := keptLog(w.Host, k.undone.Number)
-	r, err := openRestorer(w, k.undone, file, true)
+	name := state.UpgradeLog(k.undone.Number)
+	log, err := watch.Read(w.Logs(), name)
+	if err != nil {
+		return nil, err
+	}
+	r, err := openRestorer(w, k.undone, log, true)
 	if err != nil {
 		return nil, err
 	}
 	if r == nil {
-		return nil, port.WithHint("its originals are gone: "+file, "restore that file from a backup, or have apt install the old versions")
+		return nil, lostLog(w.Logs(), name)
 	}
 	for _, check := range []func() error{r.checkVersions, r.checkScrolls, r.checkRelations, r.checkFiles} {
 		if err := check(); err != nil {
@@ -147,7 +152,10 @@ func (k *work) tellServices(ctx context.Context, r *restorer) error {
 
 // goBack takes an upgrade back, and logs what it replaces.
 func (k *work) goBack(ctx context.Context, w *port.World, store port.Store, t *port.Turn) error {
-	log := stepLog(w.Host, t.Step.ID)
+	log, err := w.Logs().Begin(k.record.logName(t.Step.ID))
+	if err != nil {
+		return err
+	}
 	var starts []string
 	r, err := underLock(ctx, w.Host, func() (*restorer, error) {
 		r, err := k.openWayBack(w)
@@ -185,7 +193,7 @@ func (k *work) goBack(ctx context.Context, w *port.World, store port.Store, t *p
 	k.reportServices(t, services, starts, failed)
 	t.Remains = append(t.Remains, r.remains()...)
 	setLedger(t, w, k.undone.Number, nil)
-	return errors.Join(askForReboot(w.Host, k.turn.Upgrade.RebootFor), dropLog(w.Host, t.Step.ID, k.undone.Number))
+	return askForReboot(w.Host, k.turn.Upgrade.RebootFor)
 }
 
 // underLock calls do while no apt or dpkg can run.

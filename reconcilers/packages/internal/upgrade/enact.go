@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -138,10 +136,9 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 			return host.Output{}, err
 		}
 		out, err := k.run(ctx, w, t, c, ahead)
-		if err != nil && apt.WasLockedOut(w.Host, out) { // the log would have the other program's work
-			if gone := os.Remove(stepLog(w.Host, t.Step.ID)); !errors.Is(gone, fs.ErrNotExist) {
-				err = errors.Join(err, gone)
-			}
+		if err != nil && apt.WasLockedOut(w.Host, out) {
+			// Another apt held the lock. Drop the log, or an undo would revert that apt's changes.
+			err = errors.Join(err, w.Logs().Drop(k.record.logName(t.Step.ID)))
 		}
 		return out, err
 	}).RunUpgrade(k.call)
@@ -163,7 +160,11 @@ func (k *work) run(ctx context.Context, w *port.World, t *port.Turn, c host.Comm
 	if k.record.Unwatched != "" {
 		return w.Host.Do(ctx, c)
 	}
-	r, err := watch.Run(ctx, w.Host, c, stepLog(w.Host, t.Step.ID), watchOptions(ahead))
+	log, err := w.Logs().Begin(k.record.logName(t.Step.ID))
+	if err != nil {
+		return host.Output{}, err
+	}
+	r, err := watch.Run(ctx, w.Host, c, log, watchOptions(ahead))
 	for _, process := range r.Left {
 		t.Remains = append(t.Remains, port.Remain{Name: process, Why: "a package's script started it. " + watch.RestartAdvice})
 	}
@@ -205,7 +206,7 @@ func (k *work) verify(ctx context.Context, w *port.World) error {
 // script has moved, and packages that dpkg dropped.
 func (k *work) reportSideEffects(ctx context.Context, w *port.World, t *port.Turn, before *dpkg.Database) error {
 	name := func(what, why string) { t.Remains = append(t.Remains, port.Remain{Name: what, Why: why}) }
-	log, err := watch.Read(w.Host, stepLog(w.Host, t.Step.ID))
+	log, err := watch.Recover(w.Host, w.Logs(), k.record.logName(t.Step.ID))
 	if err != nil {
 		return err
 	}
@@ -234,18 +235,15 @@ func (k *work) reportSideEffects(ctx context.Context, w *port.World, t *port.Tur
 	return nil
 }
 
-// keep records an upgrade for its way back, and drops the originals of the oldest ones.
+// keep records an upgrade for its way back, and takes the oldest ones out of the ledger, so that their logs go.
 func (k *work) keep(w *port.World, t *port.Turn, r Record) error {
 	earlier, err := InLedger(w.Ledger)
 	if err != nil {
 		return err
 	}
 	for _, old := range earlier[:max(0, len(earlier)+1-k.wish.Kept)] {
-		if err := dropLog(w.Host, t.Step.ID, old.Number); err != nil {
-			return err
-		}
 		setLedger(t, w, old.Number, nil)
 	}
 	setLedger(t, w, r.Number, &r)
-	return keepLog(w.Host, t.Step.ID)
+	return nil
 }

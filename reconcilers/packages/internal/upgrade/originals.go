@@ -3,57 +3,45 @@ package upgrade
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
+	"strconv"
 	"strings"
 
-	"golem/reconcilers/host"
-	"golem/reconcilers/internal/watch"
+	"golem/state"
 )
 
 // An upgrade's originals stay in the log that watched it, beside the journal. They are not copied into it: they may be gigabytes,
-// and go after a few upgrades. A log that goes becomes one of the step's own, which the engine deletes once no undo can need it.
+// and go after a few upgrades. The journal keeps that log while the ledger has the upgrade.
 
-// keptLog returns the place of the log of an upgrade that can be taken back.
-func keptLog(h *host.Host, number int64) string {
-	return watch.LogFile(h, fmt.Sprint("upgrade-", number))
+// logName returns the name of the log that a step with this record writes.
+func (r *Record) logName(step int64) state.LogName {
+	if r.Back {
+		return state.StepLog(step)
+	}
+	return state.UpgradeLog(step)
 }
 
-// stepLog returns the place where a step writes its log.
-func stepLog(h *host.Host, step int64) string { return watch.StepLog(h, step, "") }
-
-const droppedSuffix = ".dropped-"
-
-// keepLog keeps the log of a step for its way back.
-func keepLog(h *host.Host, step int64) error { return moveLog(stepLog(h, step), keptLog(h, step)) }
-
-// dropLog lets a step drop the log of an upgrade.
-func dropLog(h *host.Host, step, number int64) error {
-	return moveLog(keptLog(h, number), watch.StepLog(h, step, fmt.Sprint(droppedSuffix, number)))
-}
-
-// returnLogs undoes keepLog and dropLog.
-func returnLogs(h *host.Host, step int64) error {
-	dir, prefix := filepath.Split(watch.StepLog(h, step, droppedSuffix))
-	entries, err := os.ReadDir(dir)
-	for _, e := range entries {
-		if number, isDropped := strings.CutPrefix(e.Name(), prefix); isDropped {
-			err = errors.Join(err, moveLog(filepath.Join(dir, e.Name()), watch.LogFile(h, "upgrade-"+number)))
+// logToUndo returns the log of a step that is to be undone. An earlier release wrote an unfinished upgrade to the step's log, and
+// renamed the logs of the upgrades that the step dropped. These get their names back.
+func (r *Record) logToUndo(logs state.Logs, step int64) (state.LogName, error) {
+	names, err := logs.Names()
+	for _, name := range names {
+		rest := strings.TrimPrefix(string(name), string(state.StepFile(step, "dropped-")))
+		if number, other := strconv.ParseInt(rest, 10, 64); other == nil {
+			err = errors.Join(err, os.Rename(logs.File(name), logs.File(state.UpgradeLog(number))))
 		}
 	}
-	return errors.Join(err, moveLog(keptLog(h, step), stepLog(h, step)))
-}
-
-// moveLog renames a log, if it is there.
-func moveLog(from, to string) error {
-	if err := os.Rename(from, to); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("move the originals of an upgrade: %w", err)
+	if err != nil {
+		return "", fmt.Errorf("move the originals of an upgrade: %w", err)
 	}
-	return nil
+	if isBegun, err := logs.Verify(state.StepLog(step)); err != nil || isBegun {
+		return state.StepLog(step), err
+	}
+	return r.logName(step), nil
 }
 
-func hasLog(file string) bool {
-	_, err := os.Lstat(file)
-	return !errors.Is(err, fs.ErrNotExist)
+// lostLog returns the error of a finished step whose log lacks dpkg's status. The log of an earlier release has no row that
+// would have told of the loss.
+func lostLog(logs state.Logs, name state.LogName) error {
+	return logs.Explain(name, &state.LogError{File: logs.File(name), Why: "is missing or cut short"})
 }

@@ -46,12 +46,8 @@ type restorer struct {
 	stopped []string // the units whose files go
 }
 
-// openRestorer reads a log. It returns nil if the step had changed nothing yet.
-func openRestorer(w *port.World, record Record, file string, isWhole bool) (*restorer, error) {
-	log, err := watch.Read(w.Host, file)
-	if err != nil {
-		return nil, err
-	}
+// openRestorer returns the restorer of a log; nil if the step had changed nothing yet.
+func openRestorer(w *port.World, record Record, log *watch.Log, isWhole bool) (_ *restorer, err error) {
 	r := &restorer{Record: record, w: w, log: log, isWhole: isWhole, back: map[string]bool{}, stay: map[string]bool{}}
 	r.hasBooted = record.Boot != w.Host.BootID()
 	if r.status, err = readStatus(w.Host, record.Native, log); err != nil || r.status == nil {

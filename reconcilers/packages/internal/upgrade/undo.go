@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 	"golem/state"
 )
@@ -25,21 +26,25 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 
 func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	record, err := RecordOf(s)
-	if err == nil {
-		err = returnLogs(w.Host, s.ID)
+	if err != nil {
+		return err
 	}
+	name, err := record.logToUndo(w.Logs(), s.ID)
 	switch {
 	case err != nil:
 		return err
 	case record.Unwatched != "":
+		s.NotRestored = true
 		s.Stays = "golem could not watch apt, so the packages that it upgraded stay"
 		return plainApt(ctx, w).Dpkg("--force-confdef", "--force-confold", "--configure", "-a")
-	case s.Status == state.Done && !hasLog(stepLog(w.Host, s.ID)):
-		return errors.New("its originals are gone")
 	}
 	var overtaken error
 	r, err := underLock(ctx, w.Host, func() (*restorer, error) {
-		r, err := openRestorer(w, record, stepLog(w.Host, s.ID), false)
+		log, err := watch.Recover(w.Host, w.Logs(), name)
+		if err != nil {
+			return nil, err
+		}
+		r, err := openRestorer(w, record, log, false)
 		if err != nil || r == nil {
 			return nil, err
 		}
@@ -58,9 +63,12 @@ func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) e
 	switch {
 	case err != nil:
 		return err
+	case r == nil && s.Status == state.Done:
+		return lostLog(w.Logs(), name)
 	case r == nil:
 		return record.startStopped(ctx, w)
 	case overtaken != nil:
+		s.NotRestored = true
 		s.Stays = "the packages stay as dpkg has them, since somebody has gone on from there: " + overtaken.Error()
 		return nil
 	}

@@ -1,0 +1,23 @@
+package port
+
+import (
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/state"
+)
+
+// Logs returns the logs of the journal that the world was made with. Without one, they lie beside Host.Running.
+func (w *World) Logs() state.Logs {
+	blobs := w.Blobs
+	for {
+		switch b := blobs.(type) {
+		case *host.LockedBlobs:
+			blobs = b.Blobs
+		case interface{ Logs() state.Logs }:
+			return b.Logs()
+		default:
+			return state.LogsBeside(strings.TrimSuffix(w.Host.Running, state.RunningSuffix))
+		}
+	}
+}

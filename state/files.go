@@ -1,0 +1,50 @@
+package state
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// The files beside a journal that other packages write. Each has the journal's name with one of these suffixes.
+const (
+	RunningSuffix   = ".running"   // names the command that the next run must wait for
+	ScratchSuffix   = ".scratch"   // a directory for the temporary files of one run
+	UnchangedSuffix = ".unchanged" // a directory of remembered plans that had nothing to do
+)
+
+// logInfix stands between the name of a journal and that of a log.
+const logInfix = ".watched."
+
+// ownSuffixes and ownInfixes list all files of a journal; docs/journal.md explains them. An infix is followed by a name or a number.
+var (
+	ownSuffixes = []string{
+		"", "-wal", "-shm", ".lock", ".new", ".backup.new", ".golem", ".golem.new", ".bin", ".blobs", RunningSuffix, ScratchSuffix, UnchangedSuffix,
+	}
+	ownInfixes = []string{logInfix, ".backup-v", ".old-", ".new-"}
+)
+
+// Owns reports whether a path is one of a journal's files, or lies in one of its directories. The path need not exist.
+func Owns(journal, path string) bool {
+	rest, isBeside := strings.CutPrefix(path, journal)
+	if !isBeside {
+		return false
+	}
+	rest, _, _ = strings.Cut(rest, "/")
+	return slices.Contains(ownSuffixes, rest) || slices.ContainsFunc(ownInfixes, func(infix string) bool { return strings.HasPrefix(rest, infix) })
+}
+
+// Suffixes lists what follows a journal's name in the names of its files: all fixed ones, and the numbered ones that exist.
+func Suffixes(journal string) []string {
+	all := slices.Clone(ownSuffixes)
+	base := filepath.Base(journal)
+	entries, _ := os.ReadDir(filepath.Dir(journal)) // opening the journal reports a directory that cannot be read
+	for _, e := range entries {
+		suffix := strings.TrimPrefix(e.Name(), base)
+		if Owns(base, e.Name()) && !slices.Contains(all, suffix) {
+			all = append(all, suffix)
+		}
+	}
+	return all
+}

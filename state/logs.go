@@ -1,0 +1,276 @@
+package state
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// A log is a file beside the journal with the originals of what a watched command changed (ADR 0096). It has a row in meta from
+// before the command starts until no undo can need it. The file is made before its row and removed after it, so a row without
+// a file is always a loss, and never the trace of a crash.
+
+// logMeta, with a log's name, names the row that has its logSum.
+const logMeta = "log:"
+
+// UpgradeSort is the sort of the ledger's entries that keep a log after its run. Their resource is the number of the log's step.
+const UpgradeSort = "upgrade"
+
+// A LogName tells a journal's logs apart: a word, the number of a step, and perhaps a suffix.
+type LogName string
+
+// StepLog names the log of a step.
+func StepLog(step int64) LogName { return LogName(fmt.Sprint("step-", step)) }
+
+// UndoLog names the log of a step's undo.
+func UndoLog(step int64) LogName { return StepLog(step) + ".undo" }
+
+// CommandLog names the log of a step that runs a live command.
+func CommandLog(step int64) LogName { return LogName(fmt.Sprint("command-", step)) }
+
+// UpgradeLog names the log of an upgrade, which stays while the ledger has the upgrade.
+func UpgradeLog(step int64) LogName { return LogName(fmt.Sprint("upgrade-", step)) }
+
+// StepFile names another file that a step's undo can use, like a package. It goes with the step's log, and has no row.
+func StepFile(step int64, name string) LogName { return StepLog(step) + "." + LogName(name) }
+
+// step returns the number in a name; 0 if golem gives no such name.
+func (n LogName) step() int64 {
+	_, rest, _ := strings.Cut(string(n), "-")
+	number, suffix, _ := strings.Cut(rest, ".")
+	step, err := strconv.ParseInt(number, 10, 64)
+	isKnown := n.isLogOf(step) || n == StepFile(step, suffix)
+	if err != nil || !isKnown || strings.Contains(suffix, "/") {
+		return 0
+	}
+	return step
+}
+
+func (n LogName) isLogOf(step int64) bool {
+	switch n {
+	case StepLog(step), UndoLog(step), CommandLog(step), UpgradeLog(step):
+		return true
+	}
+	return false
+}
+
+// A LogError says that a log is missing, cut short or damaged.
+type LogError struct {
+	File, Why string
+	giveUp    string // the command that goes on without the log
+}
+
+func (e *LogError) Error() string { return "read the originals: the log " + e.File + " " + e.Why }
+
+// Hint names both ways on.
+func (e *LogError) Hint() string {
+	hint := "restore that file from a backup and try again"
+	if e.giveUp != "" {
+		hint += "; or give up this undo and leave the host as it is: " + e.giveUp
+	}
+	return hint
+}
+
+// Logs are the logs of one journal.
+type Logs struct {
+	beside string   // the journal's path as it was given, which may be a link
+	rows   *store   // nil: there is no database
+	writer *Journal // nil: no row can be written
+}
+
+// Logs returns the journal's logs, for reading.
+func (s *store) Logs() Logs { return Logs{beside: s.given, rows: s} }
+
+// Logs returns the journal's logs.
+func (j *Journal) Logs() Logs { return Logs{beside: j.given, rows: &j.store, writer: j} }
+
+// LogsBeside returns the logs beside a journal that is not open. Without their rows, a lost one goes unnoticed.
+func LogsBeside(journal string) Logs { return Logs{beside: journal} }
+
+// File returns the path of a log.
+func (l Logs) File(name LogName) string { return l.beside + logInfix + string(name) }
+
+// Names lists the logs and step files that are on the disk.
+func (l Logs) Names() ([]LogName, error) {
+	entries, err := os.ReadDir(filepath.Dir(l.beside))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	var names []LogName
+	for _, e := range entries {
+		if name, ok := strings.CutPrefix(e.Name(), filepath.Base(l.beside)+logInfix); ok && LogName(name).step() != 0 {
+			names = append(names, LogName(name))
+		}
+	}
+	return names, wrap(err, "list the logs")
+}
+
+// logRows has the sum of each log that has a row.
+type logRows map[LogName]logSum
+
+func readLogRows(c *conn) (logRows, error) {
+	rows := logRows{}
+	return rows, c.query(func(scan scanner) error {
+		var name, value string
+		if err := scan(&name, &value); err != nil {
+			return err
+		}
+		var sum logSum
+		if err := json.Unmarshal([]byte(value), &sum); err != nil {
+			return c.damaged("the row "+name+" cannot be decoded", err)
+		}
+		rows[LogName(strings.TrimPrefix(name, logMeta))] = sum
+		return nil
+	}, "SELECT name, value FROM meta WHERE name GLOB '"+logMeta+"*'")
+}
+
+func (l Logs) noted() (logRows, error) {
+	if l.rows == nil {
+		return nil, nil
+	}
+	return read(l.rows, readLogRows)
+}
+
+func (tx *Tx) noteLog(name LogName, sum logSum) error {
+	text, err := json.Marshal(sum)
+	if err != nil {
+		return err
+	}
+	return tx.SetMeta(logMeta+string(name), string(text))
+}
+
+func (tx *Tx) forgetLog(name LogName) error {
+	_, err := tx.c.change("DELETE FROM meta WHERE name = ?", logMeta+string(name))
+	return wrap(err, "forget the log %s", name)
+}
+
+// open opens a log for reading and verifies it. It returns the sum in its header, and no file for a log that was never begun.
+func (l Logs) open(name LogName, rows logRows) (*os.File, logSum, error) {
+	noted, hasRow := rows[name]
+	f, err := os.OpenFile(l.File(name), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && !hasRow:
+		return nil, logSum{}, nil
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, logSum{}, &LogError{File: l.File(name), Why: "is missing"}
+	case err != nil:
+		return nil, logSum{}, unreadableLog(l.File(name), err)
+	}
+	header, err := verifyLog(f, noted)
+	if err != nil {
+		f.Close()
+		return nil, header, unreadableLog(l.File(name), err)
+	}
+	return f, header, nil
+}
+
+// unreadableLog makes a LogError of the error of a disk, or of a link or a directory in a log's place.
+func unreadableLog(file string, err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok && !errors.Is(err, fs.ErrPermission) {
+		return &LogError{File: file, Why: "cannot be read: " + failed.Err.Error()}
+	}
+	return err
+}
+
+// Verify reports whether a log was begun. If it was, and is missing, cut short or damaged now, the error is a LogError.
+func (l Logs) Verify(name LogName) (isBegun bool, err error) {
+	rows, err := l.noted()
+	if err != nil {
+		return false, err
+	}
+	f, _, err := l.open(name, rows)
+	if f == nil {
+		return false, l.Explain(name, err)
+	}
+	return true, f.Close()
+}
+
+// Explain gives a LogError the command that goes on without the log. Any other error comes back as it is.
+func (l Logs) Explain(name LogName, err error) error {
+	lost, ok := errors.AsType[*LogError](err)
+	if !ok || l.rows == nil {
+		return err
+	}
+	var unread error
+	if lost.giveUp, unread = read(l.rows, name.giveUp); unread != nil {
+		return errors.Join(err, unread)
+	}
+	return err
+}
+
+// giveUp returns the command after which nothing needs a log; "" if there is none.
+func (n LogName) giveUp(c *conn) (command string, err error) {
+	_, err = c.one([]any{&command}, `SELECT coalesce(
+		(SELECT 'golem confirm' FROM pending p JOIN steps s ON s.run = p.run WHERE s.id = ?1),
+		(SELECT 'golem state forget ' || resource FROM ledger
+			WHERE sort = ?2 AND resource = CAST(?1 AS TEXT) AND ?1 NOT IN (SELECT step FROM owed)),
+		(SELECT 'golem state forget ' || key FROM step_glyphs WHERE step = ?1 AND position = 0),
+		(SELECT 'golem state forget ' || resource FROM steps WHERE id = ?1), '')`, n.step(), UpgradeSort)
+	return command, err
+}
+
+// Begin returns the path of a log that a command is about to append to. It verifies a log that was begun, and makes any other.
+func (l Logs) Begin(name LogName) (file string, err error) {
+	file = l.File(name)
+	if isBegun, err := l.Verify(name); err != nil || isBegun {
+		return file, err
+	}
+	empty := logSum{Size: headerSize}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return "", fmt.Errorf("begin a log: %w", err)
+	}
+	_, err = f.Write(empty.header())
+	if err = errors.Join(err, f.Sync(), f.Close(), syncPath(filepath.Dir(file))); err != nil {
+		return "", fmt.Errorf("begin a log: %w", errors.Join(err, remove(file)))
+	}
+	if l.writer != nil {
+		err = l.writer.Do(func(tx *Tx) error { return tx.noteLog(name, empty) })
+	}
+	if errors.Is(err, ErrFull) { // an undo must run on a full disk, too; ClearLogs writes the row later
+		return file, nil
+	}
+	return file, wrap(err, "begin the log %s", file)
+}
+
+// Drop removes logs that must not be used again. They count as never begun from then on.
+func (l Logs) Drop(names ...LogName) error {
+	if l.writer != nil {
+		if err := l.writer.updateLogRows(nil, names); err != nil {
+			return err
+		}
+	}
+	return l.removeFiles(names)
+}
+
+func (l Logs) removeFiles(names []LogName) error {
+	for _, name := range names {
+		if err := remove(l.File(name)); err != nil {
+			return fmt.Errorf("remove a log: %w", err)
+		}
+	}
+	return nil
+}
+
+// updateLogRows writes and deletes rows in one commit.
+func (j *Journal) updateLogRows(set logRows, gone []LogName) error {
+	if len(set)+len(gone) == 0 {
+		return nil
+	}
+	return j.Do(func(tx *Tx) (err error) {
+		for name, sum := range set {
+			err = errors.Join(err, tx.noteLog(name, sum))
+		}
+		for _, name := range gone {
+			err = errors.Join(err, tx.forgetLog(name))
+		}
+		return err
+	})
+}

@@ -1,0 +1,122 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+)
+
+// ClearLogs deletes the logs that no committed row needs, and notes the length and checksum of the others. A log is needed
+// while its step is owed, while its run has no end or is pending, and while the ledger has its upgrade. rebooting is a run
+// that the checks after a reboot may still undo; 0 for none.
+func (j *Journal) ClearLogs(rebooting int64) error {
+	logs := j.Logs()
+	names, rows, err := logs.list(j.c, readLogRows)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	needs, err := readLogNeeds(j.c, rebooting)
+	if err != nil {
+		return err
+	}
+	var gone []LogName
+	grown := logRows{}
+	for _, name := range names {
+		switch {
+		case needs.has(name):
+			err = errors.Join(err, logs.measure(name, rows, grown))
+		case !needs.isForeign(name, rows):
+			gone = append(gone, name)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	err = j.updateLogRows(grown, gone)
+	if err != nil && !errors.Is(err, ErrFull) { // a full disk needs the room first; the next call updates the rows
+		return err
+	}
+	return logs.removeFiles(gone)
+}
+
+// logNeeds says which logs the journal needs, by the numbers of their steps.
+type logNeeds struct {
+	undoable map[int64]bool // the steps that golem may still undo unasked
+	upgrades map[int64]bool // the upgrades that the ledger has, or gets back by such an undo
+	known    map[int64]bool // all upgrades that the journal has a step of
+}
+
+func readLogNeeds(c *conn, rebooting int64) (n logNeeds, err error) {
+	const undoable = `SELECT step FROM owed UNION SELECT id FROM steps WHERE run IN (
+		SELECT ?1 UNION SELECT run FROM pending UNION SELECT id FROM runs WHERE id NOT IN (SELECT run FROM run_ends))`
+	var err1, err2, err3 error
+	n.undoable, err1 = column[int64](c, undoable, rebooting)
+	n.upgrades, err2 = column[int64](c, "SELECT CAST(resource AS INTEGER) FROM ledger WHERE sort = ?", UpgradeSort)
+	n.known, err3 = column[int64](c, `SELECT id FROM steps WHERE run IN (
+		SELECT r.id FROM runs r WHERE (SELECT sort FROM steps WHERE run = r.id LIMIT 1) = ?)`, UpgradeSort) // without reading all steps
+	d, err4 := newDecoder(c)
+	if err := errors.Join(err1, err2, err3, err4); err != nil {
+		return n, err
+	}
+	steps, err := d.steps("s.id IN ("+undoable+") AND s.sort = ?2", rebooting, UpgradeSort)
+	for _, s := range steps {
+		for _, change := range s.Ledger {
+			if number, malformed := strconv.ParseInt(change.Resource, 10, 64); malformed == nil {
+				n.upgrades[number] = true
+			}
+		}
+	}
+	return n, err
+}
+
+func (n logNeeds) has(name LogName) bool {
+	step := name.step()
+	return n.undoable[step] || (name == UpgradeLog(step) && n.upgrades[step])
+}
+
+// isForeign reports whether a log is of an upgrade that this journal knows nothing of. Such a log stays: its journal is lost,
+// and may be restored.
+func (n logNeeds) isForeign(name LogName, rows logRows) bool {
+	_, hasRow := rows[name]
+	isKnown := hasRow || n.has(name) || n.known[name.step()]
+	return name == UpgradeLog(name.step()) && !isKnown
+}
+
+// dropForeignLog removes a foreign log that has the number of a new upgrade. A recovery would take it for that upgrade's.
+func (tx *Tx) dropForeignLog(s *Step) error {
+	if s.Sort != UpgradeSort {
+		return nil
+	}
+	file := tx.j.Logs().File(UpgradeLog(s.ID))
+	return errors.Join(tx.forgetLog(UpgradeLog(s.ID)), remove(file), syncPath(filepath.Dir(file)))
+}
+
+// measure adds the sum of a log to grown, if the log has no row yet or is longer than its row says. A damaged log keeps its row,
+// so that Check and its undo report it.
+func (l Logs) measure(name LogName, rows, grown logRows) error {
+	noted, hasRow := rows[name]
+	st, missing := os.Lstat(l.File(name))
+	if missing != nil || st.Size() == noted.Size || !name.isLogOf(name.step()) {
+		return nil
+	}
+	f, sum, err := l.open(name, rows)
+	if _, isDamaged := errors.AsType[*LogError](err); isDamaged {
+		return nil
+	}
+	if f == nil {
+		return err
+	}
+	defer f.Close()
+	// An earlier release wrote no header, and gave this name only to a finished log. Its other logs may have a torn end.
+	if sum.Size == 0 && !hasRow && name == UpgradeLog(name.step()) {
+		if sum, err = sum.extend(f, st.Size()); err != nil {
+			return fmt.Errorf("read a log: %w", err)
+		}
+	}
+	if !hasRow || sum.Size > noted.Size {
+		grown[name] = sum
+	}
+	return nil
+}

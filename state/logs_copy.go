@@ -1,0 +1,179 @@
+package state
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// This file has the part of the logs in Check, Copy and Restore.
+
+// openBesideRun is open for a reader, beside which a run may write or drop the log. It takes a second look at a log that
+// seems damaged, by the journal's newest rows.
+func (l Logs) openBesideRun(c *conn, name LogName, expected func(*conn) (logRows, error)) (*os.File, logSum, error) {
+	rows, err := expected(c)
+	if err != nil {
+		return nil, logSum{}, err
+	}
+	f, header, err := l.open(name, rows)
+	if err == nil {
+		return f, header, nil
+	}
+	now := l.rows
+	if !now.isLocked {
+		r, err := Read(l.beside, Options{})
+		if err != nil {
+			return nil, header, err
+		}
+		defer r.Close()
+		now = &r.store
+	}
+	if rows, err = read(now, expected); err != nil {
+		return nil, header, err
+	}
+	f, header, err = l.open(name, rows)
+	return f, header, now.Logs().Explain(name, err)
+}
+
+// list returns the names of all logs that are on the disk or have a row, and these rows.
+func (l Logs) list(c *conn, expected func(*conn) (logRows, error)) ([]LogName, logRows, error) {
+	names, err1 := l.Names()
+	rows, err2 := expected(c)
+	names = slices.AppendSeq(names, maps.Keys(rows))
+	slices.Sort(names)
+	return slices.Compact(names), rows, errors.Join(err1, err2)
+}
+
+// expectedLogs is readLogRows, with an empty row for each watched upgrade of an earlier release that has none.
+func expectedLogs(c *conn) (logRows, error) {
+	rows, err1 := readLogRows(c)
+	upgrades, err2 := column[int64](c, `SELECT CAST(resource AS INTEGER) FROM ledger
+		WHERE sort = ? AND json_valid(body) AND body ->> 'unwatched' IS NULL`, UpgradeSort)
+	for number := range upgrades {
+		if _, hasRow := rows[UpgradeLog(number)]; !hasRow {
+			rows[UpgradeLog(number)] = logSum{}
+		}
+	}
+	return rows, errors.Join(err1, err2)
+}
+
+// check adds a finding for each log that is lost, damaged or foreign.
+func (l Logs) check(k *checker) error {
+	names, rows, err := l.list(k.c, expectedLogs)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	needs, err := readLogNeeds(k.c, 0)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if needs.isForeign(name, rows) {
+			k.add(Litter, "file "+l.File(name), "the journal has no such upgrade")
+			continue
+		}
+		f, _, err := l.openBesideRun(k.c, name, expectedLogs)
+		if f != nil {
+			err = f.Close()
+		}
+		if lost, ok := errors.AsType[*LogError](err); ok {
+			k.add(Damage, "log "+lost.File, "it %s; %s", lost.Why, lost.Hint())
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copiedLogs begins the name of a log in a copy. It is the name beside the usual journal, so that tar can restore one log.
+const copiedLogs = copiedDatabase + logInfix
+
+// pack adds the logs to an archive. A lost or damaged one is an error: the archive may be about to replace one that has it whole.
+func (l Logs) pack(c *conn, add func(name string, size int64, from io.Reader) error) error {
+	names, rows, err := l.list(c, readLogRows)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	needs, err := readLogNeeds(c, 0)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.DeleteFunc(names, func(name LogName) bool { return needs.isForeign(name, rows) }) {
+		f, header, err := l.openBesideRun(c, name, readLogRows)
+		if err != nil {
+			return err
+		}
+		if f == nil {
+			continue // a run has dropped it meanwhile
+		}
+		var head []byte // as it was before the length is taken, since the log may be growing
+		if header.Size > 0 {
+			head = header.header()
+		}
+		st, err := f.Stat()
+		if err == nil {
+			rest := io.NewSectionReader(f, int64(len(head)), st.Size()-int64(len(head)))
+			err = add(copiedLogs+string(name), st.Size(), io.MultiReader(bytes.NewReader(head), rest))
+		}
+		if err = errors.Join(err, f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stagedLogs are the logs of a copy, until the whole copy is verified.
+func stagedLogs(journal string) Logs { return LogsBeside(journal + ".new-logs") }
+
+// copiedLog returns the log that a member of an archive is; "" for another member.
+func copiedLog(member string) LogName {
+	if name, ok := strings.CutPrefix(member, copiedLogs); ok && LogName(name).step() != 0 {
+		return LogName(name)
+	}
+	return ""
+}
+
+func (l Logs) unpack(name LogName, from io.Reader) error {
+	f, err := os.OpenFile(l.File(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, from)
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// publishLogs verifies the staged logs by the database of their copy, and then puts them beside the journal.
+func publishLogs(journal, database, archive string) error {
+	c, err := connect(journal, database, "mode=ro&immutable=1"+reading)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	staged := stagedLogs(journal)
+	names, err1 := staged.Names()
+	rows, err2 := readLogRows(c)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	for _, name := range names {
+		f, _, err := staged.open(name, rows)
+		if lost, ok := errors.AsType[*LogError](err); ok {
+			return &CopyError{archive, "its log " + string(name) + " " + lost.Why}
+		}
+		if err != nil {
+			return err
+		}
+		f.Close()
+	}
+	for _, name := range names {
+		if err := os.Rename(staged.File(name), LogsBeside(journal).File(name)); err != nil {
+			return err
+		}
+	}
+	return syncPath(filepath.Dir(journal))
+}
