@@ -168,6 +168,12 @@ func recordEntries(t *testing.T, commit string) {
 	b.Declare(scroll.String())
 	cmd := b.Command("apply", "--auto-approve", b.Scroll)
 	cmd.Path = machine.ReleasedGolem(t, commit)
+	defer mountAtMadeIn(b)()
+	for _, words := range [][]string{cmd.Args, cmd.Env} {
+		for i := range words {
+			words[i] = strings.ReplaceAll(words[i], b.Dir, madeIn)
+		}
+	}
 	if a := b.Finish(cmd); a.Code != 0 {
 		t.Fatalf("the released golem: exit %d\n%s%s", a.Code, a.Stdout, a.Stderr)
 	}

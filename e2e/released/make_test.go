@@ -19,15 +19,22 @@ import (
 // it. What is there is covered in the tests' own mount namespace alone.
 const madeIn = "/srv"
 
+// mountAtMadeIn shows a box's directory at madeIn, until the returned function is called.
+func mountAtMadeIn(b *harness.Box) (unmount func()) {
+	b.T.Helper()
+	if !harness.Mountable() {
+		b.T.Fatal("making a release takes a mount namespace")
+	}
+	b.Must(unix.Mount(b.Dir, madeIn, "", unix.MS_BIND, ""))
+	return func() { b.Must(unix.Unmount(madeIn, unix.MNT_DETACH)) }
+}
+
 // makeRelease makes the folder of a release. In testdata/released/make, found.sh makes a tree
 // as it is before golem; the script beside each list works on one with the released golem, and
 // the list has the commands whose answers are kept. What a host is to have, the folder has as
 // it is there.
 func makeRelease(t *testing.T, commit string) {
 	t.Helper()
-	if !harness.Mountable() {
-		t.Fatal("making a release takes a mount namespace")
-	}
 	golem := machine.ReleasedGolem(t, commit)
 	folder := filepath.Join(releases, commit)
 	if err := os.MkdirAll(folder, 0o755); err != nil {
@@ -70,8 +77,7 @@ func makeTree(b *harness.Box, golem, script string) {
 	b.T.Helper()
 	recipe, err := filepath.Abs(releases + "/make")
 	b.Must(err)
-	b.Must(unix.Mount(b.Dir, madeIn, "", unix.MS_BIND, ""))
-	defer func() { b.Must(unix.Unmount(madeIn, unix.MNT_DETACH)) }()
+	defer mountAtMadeIn(b)()
 	sh := func(script string) {
 		b.T.Helper()
 		cmd := exec.Command("sh", "-eu", script)
