@@ -54,7 +54,7 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 		return verdict{to: was}
 	case (now.Type == host.Dir) != (left.Type == host.Dir) && now.Type != was.Type:
 		return taken
-	case now.SameContent(was) && was.Type == host.Dir:
+	case now.SameContent(was) && was.Type == host.Dir && !r.isHalfMade(p, now):
 		return stays
 	case now.SameContent(was), mine && !r.mayKeepEntries(string(p.Path)):
 		return verdict{to: was}
@@ -73,6 +73,16 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 		return verdict{to: now, rewritten: true}
 	}
 	return verdict{to: was, foreign: true}
+}
+
+// isHalfMade reports whether a directory is as a killed undo leaves it: made, still empty, and without its mode.
+func (r *reverter) isHalfMade(p *Path, now host.Node) bool {
+	const private = 0o700 // the mode with which package swap makes a directory
+	if now.Mode&0o777 != private || (now.UID != r.h.UID && now.UID != p.Before.UID) {
+		return false
+	}
+	names, err := r.h.ReadDir(string(p.Path))
+	return err == nil && len(names) == 0
 }
 
 // isNeverMerged reports whether only its tool can take a program's change off a file that others changed since.
