@@ -12,7 +12,7 @@ import (
 
 // Run answers one command. An error is Step's: the command was killed.
 func (m *Machine) Run(argv []string, dir string) (Answer, error) {
-	if err := m.readRestoredMarks(); err != nil {
+	if err := m.readRestored(); err != nil {
 		return Answer{}, err
 	}
 	a, err := m.run(argv, dir)
@@ -91,10 +91,6 @@ func (m *Machine) query(format string, names []string) Answer {
 			continue
 		}
 		want := i.Want
-		var conffiles strings.Builder
-		for _, p := range slices.Sorted(maps.Keys(i.Shipped)) {
-			fmt.Fprintf(&conffiles, "\n %s %s", p, md5Text(i.Shipped[p]))
-		}
 		version := i.Version
 		if i.Status == "not-installed" {
 			version = ""
@@ -102,7 +98,7 @@ func (m *Machine) query(format string, names []string) Answer {
 		fields := []string{
 			"${Package}", i.Name, "${Architecture}", i.Arch, "${Version}", version, "${Status}", want + " ok " + i.Status,
 			"${Essential}", map[bool]string{true: "yes", false: "no"}[i.Essential], "${Provides}", i.Provides,
-			"${Depends}", i.Depends, "${Recommends}", i.Recommends, "${Conflicts}", i.Conflicts, "${Conffiles}", strings.TrimPrefix(conffiles.String(), "\n"),
+			"${Depends}", i.Depends, "${Recommends}", i.Recommends, "${Conflicts}", i.Conflicts, "${Conffiles}", strings.TrimPrefix(i.conffileLines(), "\n"),
 			"${Priority}", "optional", "${Protected}", "no", "${Pre-Depends}", "", "${Suggests}", "", "${Breaks}", "", "${Replaces}", i.Replaces, `\n`, "\n", `\t`, "\t",
 		}
 		out.WriteString(strings.NewReplacer(fields...).Replace(format))

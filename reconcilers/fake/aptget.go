@@ -53,7 +53,29 @@ func (m *Machine) aptGet(flags map[string]string, words []string, dir string) (A
 			return a, nil
 		}
 	}
+	if words[0] == "upgrade" || words[0] == "dist-upgrade" {
+		if r.has("Dir::Etc::Preferences") {
+			return Answer{Err: "fake apt-get: it knows no pins", Code: 100}, nil
+		}
+		r.wantUpgrades(words[0] == "dist-upgrade")
+	}
 	return r.act(words[0])
+}
+
+// wantUpgrades asks for the newest version of each package that is not on hold. New packages may come, as with --with-new-pkgs.
+func (r *request) wantUpgrades(mayRemove bool) {
+	now := r.m.installed()
+	for _, id := range slices.Sorted(maps.Keys(now)) {
+		newest := r.m.candidate(id)
+		if newest == nil || Compare(newest.Version, now[id].Version) <= 0 || r.m.Packages[id].Want == "hold" {
+			continue
+		}
+		r.want[id] = newest
+		next, unmet := r.m.solve(r.want, nil, false)
+		if unmet != "" || (!mayRemove && len(now.without(next)) > 0) {
+			delete(r.want, id) // apt keeps the package back
+		}
+	}
 }
 
 // word takes one argument.

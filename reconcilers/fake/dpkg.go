@@ -71,6 +71,9 @@ type Machine struct {
 
 	author  string // the package whose script runs
 	noMarks bool   // the file of marks was last saved empty
+	status  string // the status file, as it was last saved or read
+	// entries has the package of each entry that was ever saved in the status file.
+	entries map[string]*Installed
 }
 
 // New makes a machine with dpkg on it and nothing else.
@@ -105,13 +108,8 @@ func (m *Machine) Save() error {
 			fmt.Fprintf(&marks, "Package: %s\nArchitecture: %s\nAuto-Installed: 1\n\n", i.Name, m.realArch(i.Package))
 		}
 	}
-	var status strings.Builder
-	for _, id := range slices.Sorted(maps.Keys(m.Packages)) {
-		i := m.Packages[id]
-		status.WriteString(i.stanza("Status: "+i.Want+" ok "+i.Status+"\n") + "\n")
-	}
 	m.noMarks = marks.Len() == 0
-	err := errors.Join(m.write("/var/lib/apt/extended_states", marks.String()), m.write("/var/lib/dpkg/status", status.String()))
+	err := errors.Join(m.write("/var/lib/apt/extended_states", marks.String()), m.saveStatus())
 	now := time.Now() // a file system's clock may tick once for several changes, and the real dpkg takes longer than that
 	return errors.Join(err, os.Chtimes(m.path("/var/lib/apt/extended_states"), now, now), os.Chtimes(m.path("/var/lib/dpkg/status"), now, now))
 }
@@ -215,7 +213,7 @@ func (i *Installed) unfinished() bool {
 // Print is the machine's fingerprint: every package's state, and every file that is not
 // dpkg's own.
 func (m *Machine) Print() (map[string]string, error) {
-	if err := m.readRestoredMarks(); err != nil {
+	if err := m.readRestored(); err != nil {
 		return nil, err
 	}
 	prints := map[string]string{}

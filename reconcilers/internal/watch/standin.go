@@ -33,6 +33,9 @@ func RunStandIn(c host.Command, run func(announce func(Announcement) error) erro
 	if err := s.endEarlier(); err != nil {
 		return err
 	}
+	if err := s.recordAhead(); err != nil {
+		return err
+	}
 	r, err := openRecorder(s.order)
 	if err != nil {
 		return err

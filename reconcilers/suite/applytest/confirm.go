@@ -47,6 +47,7 @@ func (h *UnitHost) On(fault func(op, path string) error, does func(o apply.Optio
 	if err != nil {
 		return err
 	}
+	defer journal.Close() //nolint:errcheck // after a Death, as the kernel does; else it is closed already
 	return errors.Join(does(apply.Options{Journal: journal, Host: host}), journal.Close())
 }
 

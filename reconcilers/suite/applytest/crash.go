@@ -140,27 +140,34 @@ func (h *TempHost) CallsOf(t Tester, s *scrolls.Scroll, may func(op string) bool
 // A Death is the value of a panic that stands in for a kill.
 type Death struct{ At string }
 
-// DiesAt applies a scroll, and ends the run with a Death at its n-th change after the plan. It returns false if the run has fewer.
-func (h *TempHost) DiesAt(t Tester, s *scrolls.Scroll, n int) (died bool) {
+// Dies calls run, and reports whether a Death ended it.
+func Dies(run func()) (died bool) {
 	defer func() {
 		why := recover()
 		if _, died = why.(Death); why != nil && !died {
 			panic(why)
 		}
 	}()
+	run()
+	return false
+}
+
+// DiesAt applies a scroll, and ends the run with a Death at its n-th change after the plan. It returns false if the run has fewer.
+func (h *TempHost) DiesAt(t Tester, s *scrolls.Scroll, n int) (died bool) {
 	left := -1
 	approve := func(*plan.Plan) (bool, error) {
 		left = n
 		return true, nil
 	}
-	report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: "run", Approve: approve}, func(op, _ string) error {
-		if left--; left == 0 {
-			panic(Death{At: op})
+	return Dies(func() {
+		report, err := h.ApplyAs(context.Background(), apply.Options{Scroll: s, Lineage: "run", Approve: approve}, func(op, _ string) error {
+			if left--; left == 0 {
+				panic(Death{At: op})
+			}
+			return nil
+		})
+		if err != nil || report.Partial() {
+			t.Fatalf("apply %s: %v %+v", Describe(s), err, Failures(report))
 		}
-		return nil
 	})
-	if err != nil || report.Partial() {
-		t.Fatalf("apply %s: %v %+v", Describe(s), err, Failures(report))
-	}
-	return false
 }

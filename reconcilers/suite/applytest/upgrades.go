@@ -1,0 +1,225 @@
+package applytest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golem/apply"
+	"golem/reconcilers"
+	"golem/reconcilers/fake"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// An UpgradeHost has a fake apt that golem watches, a fake systemd, and a clock and boots of its own.
+type UpgradeHost struct {
+	*UnitHost
+	Machine *fake.Machine
+	// IsWell answers the check CommandCheck("probe").
+	IsWell func() bool
+	// Fault is asked before each change to the host or the journal, and before each part of dpkg's work.
+	Fault func(op, path string) error
+
+	mu     sync.Mutex // checks may run beside each other
+	boots  int
+	uptime time.Duration
+}
+
+// NewUpgradeHost makes a host with the old packages, whose archive has only the new ones.
+func NewUpgradeHost(t *testing.T, old, archive []*fake.Package) *UpgradeHost {
+	t.Helper()
+	packages := AptHost(t, archive)
+	packages.Watched = true
+	arrangeApt := packages.Arrange
+	h := &UpgradeHost{
+		UnitHost: UnitHostAt(packages.TempHost), Machine: packages.Machine,
+		IsWell: func() bool { return true }, Fault: func(string, string) error { return nil },
+	}
+	h.T, h.State = t, ""
+	h.Machine.Near, h.Machine.Step = true, func(what string) error { return h.fault("dpkg "+what, "") }
+	for _, p := range old {
+		h.Machine.Install(p, false)
+	}
+	err := errors.Join(h.Boot(), h.Machine.Save(), os.WriteFile(h.program(), []byte("golem"), 0o755))
+	for _, dir := range []string{"/etc/systemd/system", "/var/lib/dpkg/updates"} {
+		err = errors.Join(err, os.MkdirAll(h.RootDir+dir, 0o755))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.Arrange = func(opened *host.Host) {
+		arrangeApt(opened)
+		h.arrange(opened)
+	}
+	return h
+}
+
+func (h *UpgradeHost) program() string { return filepath.Join(h.Dir, "golem") }
+
+// fault calls the Fault of this moment: a test may set another during a run.
+func (h *UpgradeHost) fault(op, path string) error { return h.Fault(op, path) }
+
+// arrange adds systemd, the probe and the clock to a host that has apt.
+func (h *UpgradeHost) arrange(opened *host.Host) {
+	apt := opened.Exec
+	RunBySystemd(opened, h.Systemd)
+	systemd := opened.Exec
+	opened.Exec = func(ctx context.Context, c host.Command) (host.Output, error) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		switch program := c.Argv[0]; {
+		case strings.HasPrefix(program, "apt") || strings.HasPrefix(program, "dpkg"):
+			return apt(ctx, c)
+		case program != "probe":
+			return systemd(ctx, c)
+		case h.IsWell():
+			return host.Output{}, nil
+		}
+		return host.Output{}, &host.CommandError{Argv: c.Argv, Code: 1, Err: errors.New("exit status 1")}
+	}
+	opened.Boot = func() string { return fmt.Sprint("boot-", h.boots) }
+	opened.Clock = func() time.Duration { return h.pass(0) }
+	opened.Sleep = func(_ context.Context, d time.Duration) error { h.pass(d); return nil }
+}
+
+// pass lets time pass, and returns the uptime.
+func (h *UpgradeHost) pass(d time.Duration) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.Sleep(d)
+	h.uptime += d
+	return h.uptime
+}
+
+// Upgrade returns the options of golem upgrade --full.
+func Upgrade() apply.Options { return upgradeOptions("upgrade", reconcilers.UpgradeWish{Full: true}) }
+
+// Upgrades returns the upgrades that the journal can roll back, the oldest first.
+func (h *UpgradeHost) Upgrades() []reconcilers.UpgradeRecord {
+	all, err := reconcilers.Upgrades(h.Snapshot(h.T))
+	if err != nil {
+		h.T.Fatal(err)
+	}
+	return all
+}
+
+// RollbackUpgrade returns the options of golem rollback --upgrade.
+func (h *UpgradeHost) RollbackUpgrade() apply.Options {
+	all := h.Upgrades()
+	if len(all) == 0 {
+		h.T.Fatal("the journal has no upgrade to roll back")
+	}
+	return upgradeOptions("rollback --upgrade", reconcilers.UpgradeWish{Back: true, Number: all[len(all)-1].Number})
+}
+
+func upgradeOptions(command string, wish reconcilers.UpgradeWish) apply.Options {
+	wish.Kept = scrolls.DefaultUpgrades
+	return apply.Options{Scroll: reconcilers.UpgradeScroll(wish, scrolls.BuiltinPolicy), Lineage: port.UpgradeLineage, Run: state.Run{Command: command}}
+}
+
+// Enact makes a run, which may fail.
+func (h *UpgradeHost) Enact(o apply.Options) (*apply.Report, error) {
+	return h.ApplyAs(context.Background(), o, h.fault)
+}
+
+// MustEnact makes a run that nothing is in the way of.
+func (h *UpgradeHost) MustEnact(o apply.Options) *apply.Report {
+	report, err := h.Enact(o)
+	if err != nil || report.Partial() {
+		h.T.Fatalf("%s: %v %+v", o.Run.Command, err, Failures(report))
+	}
+	return report
+}
+
+// Recover does what golem recover does.
+func (h *UpgradeHost) Recover() (r *apply.Recovered, err error) {
+	err = h.On(h.fault, func(o apply.Options) error {
+		r, err = apply.Recover(context.Background(), o)
+		return err
+	})
+	return r, err
+}
+
+func (h *UpgradeHost) withRebooter(do func(*apply.Rebooter) error) error {
+	return h.On(h.fault, func(o apply.Options) error {
+		rebooter, err := apply.NewRebooter(o)
+		if err != nil {
+			return err
+		}
+		return do(rebooter)
+	})
+}
+
+// EnactAndReboot makes a run with --reboot, and reboots for the planned reasons or the host's own. FinishReboot comes next.
+func (h *UpgradeHost) EnactAndReboot(o apply.Options, planned ...string) {
+	o.Reboots = true
+	report := h.MustEnact(o)
+	err := h.withRebooter(func(r *apply.Rebooter) error {
+		if why, err := r.Note(report, planned); err != nil || len(why) == 0 {
+			return err
+		}
+		return errors.Join(r.Arm(context.Background(), h.program(), "finish-reboot"), h.reboot())
+	})
+	if err != nil {
+		h.T.Fatal(err)
+	}
+}
+
+// reboot begins another boot, with an empty /run. The fake's units stay as they are.
+func (h *UpgradeHost) reboot() error {
+	h.boots, h.uptime = h.boots+1, 0
+	return errors.Join(os.RemoveAll(h.RootDir+"/run"), h.Boot())
+}
+
+// FinishReboot does the work of golem's unit after a boot, and after the second boot if golem asks for one.
+func (h *UpgradeHost) FinishReboot() (result *apply.Reboot, err error) {
+	finish := func(r *apply.Rebooter) (err error) {
+		result, err = r.Finish(context.Background())
+		return err
+	}
+	err = h.withRebooter(finish)
+	if err == nil && result != nil && result.Outcome == apply.RebootingAgain {
+		err = errors.Join(h.reboot(), h.withRebooter(finish))
+	}
+	return result, err
+}
+
+// Print is the fingerprint of all paths, with their times, and of the packages as dpkg tells them.
+func (h *UpgradeHost) Print() map[string]string {
+	prints, err := h.Machine.Print()
+	if err != nil {
+		h.T.Fatal(err)
+	}
+	maps.Copy(prints, h.Fingerprint(h.T, true))
+	for _, file := range []string{"/var/lib/dpkg/status", "/var/lib/apt/extended_states"} {
+		prints[file], _, _ = strings.Cut(prints[file], " mtime ") // the fake saves both after each command
+	}
+	maps.DeleteFunc(prints, func(at, _ string) bool { return strings.HasPrefix(at, "/var/lib/dpkg/lock") })
+	return prints
+}
+
+// Same fails unless the host prints as it did before.
+func (h *UpgradeHost) Same(when string, want map[string]string) {
+	if diff := Compare(want, h.Print()); diff != "" {
+		h.T.Fatalf("%s, the host is not as it was:\n%s", when, diff)
+	}
+}
+
+// Logs lists the logs of watched commands beside the journal.
+func (h *UpgradeHost) Logs() []string {
+	logs, err := filepath.Glob(filepath.Join(h.Dir, "journal", "planroom.db.watched.*"))
+	if err != nil {
+		h.T.Fatal(err)
+	}
+	return logs
+}
