@@ -26,8 +26,8 @@ type DownService struct {
 	Err  error // says why
 }
 
-// HealthOf returns a Health in which only some services count.
-func HealthOf(services []Service) *Health {
+// healthOf returns a Health in which only some services count.
+func healthOf(services []Service) *Health {
 	if len(services) == 0 {
 		return &Health{}
 	}
@@ -56,7 +56,7 @@ func RunningServices(ctx context.Context, w *port.World) (all []Service, err err
 
 // DownServices returns those of some services that do not run, and have no successor that runs. Health.Worse sees more.
 func DownServices(ctx context.Context, w *port.World, before []Service) (down []DownService, err error) {
-	worse, unseen := HealthOf(before).Worse(ctx, w, Expected{CleanStopCounts: true, Rebooted: true})
+	worse, unseen := healthOf(before).Worse(ctx, w, Expected{CleanStopCounts: true, Rebooted: true})
 	if len(unseen) > 0 {
 		return nil, errors.New(strings.Join(unseen, " "))
 	}

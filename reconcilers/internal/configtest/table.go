@@ -1,10 +1,12 @@
 // Package configtest runs the tests that programs have for their own configuration.
 //
-// table.go has one row for each program. test.go finds and runs the tests, and files.go knows which files a test reads and
+// table.go has one row for each test. test.go finds and runs the tests, and files.go knows which files a test reads and
 // creates. A test ends in time, leaves nothing behind, and its cause is one redacted line.
 package configtest
 
 import (
+	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -17,6 +19,7 @@ type row struct {
 	name    string
 	each    string // a pattern with one match for each instance; "" if the program has one configuration
 	command string
+	stdin   string
 	user    string // "" for root
 	unit    string // the server that reads the configuration
 	// options are those of the unit's command that choose the configuration. Each has a value, and the test gets them, too.
@@ -28,8 +31,9 @@ type row struct {
 	creates string
 	// harmless are messages of a test that fails although the configuration is good, and unable of one that cannot run on this host.
 	harmless, unable []string
-	// judge, if set, finds the fault in the output, in place of the exit code.
-	judge func(root rootfs.Root, output string) string
+	// judge, if set, finds a fault in the output of a test that exits with 0, or with any code if anyExit is set.
+	judge   func(rootfs.Root, host.Output) string
+	anyExit bool
 }
 
 var table = []row{
@@ -58,20 +62,44 @@ var table = []row{
 	},
 	{
 		name: "postgresql", each: "/etc/postgresql/*/*/postgresql.conf", user: "postgres", unit: "postgresql@$1-$2.service",
-		command: "/usr/lib/postgresql/$1/bin/postgres -C port -D /etc/postgresql/$1/$2", reads: "/etc/postgresql/$1/$2",
+		command: "/usr/lib/postgresql/$1/bin/postgres -C data_directory -D /etc/postgresql/$1/$2", reads: "/etc/postgresql/$1/$2", judge: dataDirFault,
+	},
+	{
+		name: "postgresql", each: "/etc/postgresql/*/*/pg_hba.conf", user: "postgres", unit: "postgresql@$1-$2.service",
+		command: "/usr/bin/psql --cluster $1/$2 -XwAt -d postgres", stdin: hbaQuery, reads: "/etc/postgresql/$1/$2",
+		anyExit: true, judge: func(_ rootfs.Root, out host.Output) string { return string(out.Stdout) },
 	},
 	{
 		name: "nftables", command: "/usr/sbin/nft -c", unit: "nftables.service", options: "-f -I", fallback: "-f /etc/nftables.conf",
 		reads: "/etc/nftables.conf /etc/nftables /etc/nftables.d", unable: []string{"Operation not permitted", "Unable to initialize Netlink"},
 	},
-	{name: "fstab", each: host.Fstab, command: "/bin/findmnt --verify", reads: host.Fstab, judge: fstabFault},
+	{name: "fstab", each: host.Fstab, command: "/bin/findmnt --verify", reads: host.Fstab, judge: fstabFault, anyExit: true},
 	{name: "postfix", each: "/etc/postfix/main.cf", command: "/usr/sbin/postconf -M", unit: "postfix.service", reads: "/etc/postfix"},
-	{name: "apt", command: "/usr/bin/apt-get indextargets --no-release-info", reads: "/etc/apt"},
+	// postconf reads only the syntax, and `postfix check` creates directories. postmap reads the values, as each daemon does.
+	{name: "postfix", each: "/etc/postfix/main.cf", command: "/usr/sbin/postmap -q x static:x", unit: "postfix.service", reads: "/etc/postfix"},
+	{
+		name: "apt", reads: "/etc/apt", // without lists and status, apt reads only its settings and sources
+		command: "/usr/bin/apt-get indextargets --no-release-info -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= " +
+			"-o Dir::State::lists=/nonexistent -o Dir::State::status=/dev/null",
+	},
+}
+
+// hbaQuery has a running PostgreSQL read pg_hba.conf from the disk. A rule that cannot match does not stop a start.
+const hbaQuery = `SELECT 'pg_hba.conf, line ' || line_number || ': ' || coalesce(error, 'invalid rule') FROM pg_hba_file_rules
+WHERE type IS NULL LIMIT 1`
+
+// dataDirFault makes the test of PostgreSQL's data directory that only a start would make.
+func dataDirFault(root rootfs.Root, out host.Output) string {
+	dir := strings.TrimSpace(string(out.Stdout))
+	if info, err := os.Stat(root.Path(dir)); err == nil && info.Mode()&0o027 != 0 {
+		return fmt.Sprintf("data directory %q has invalid permissions: %04o, and not 0700 or 0750", dir, info.Mode().Perm())
+	}
+	return ""
 }
 
 // fstabFault returns the first finding of findmnt that would spoil a boot. findmnt also objects to a mount point that systemd
 // would create and to lines with nofail, and it only warns of a missing device.
-func fstabFault(root rootfs.Root, output string) string {
+func fstabFault(root rootfs.Root, out host.Output) string {
 	isNeeded := map[string]bool{}
 	for line := range strings.Lines(root.Read(host.Fstab)) {
 		if fields := append(strings.Fields(line), "defaults"); len(fields) > 3 && !strings.HasPrefix(fields[0], "#") {
@@ -82,7 +110,7 @@ func fstabFault(root rootfs.Root, output string) string {
 	}
 	faults := []string{"required source", "unreachable source: /dev/", "unsupported source tag", "does not match with on-disk"}
 	target := ""
-	for line := range strings.Lines(output) {
+	for line := range strings.Lines(string(out.Stdout) + "\n" + string(out.Stderr)) {
 		_, finding, isFinding := strings.Cut(strings.TrimSpace(line), "] ")
 		switch {
 		case strings.Contains(line, "parse error at"):

@@ -30,6 +30,9 @@ type Test struct {
 	command, reads, creates []string
 }
 
+// ID tells a test from the others of its Check.
+func (t Test) ID() string { return t.command[0] + " " + t.Unit }
+
 // A memory is what this package knows of a host for as long as golem runs.
 type memory struct {
 	ignored []string
@@ -43,11 +46,12 @@ func memoryOf(h *host.Host) *memory {
 // Ignore has Installed leave out the tests that match one of some patterns.
 func Ignore(h *host.Host, patterns []string) { memoryOf(h).ignored = patterns }
 
-// Matches reports whether a check's name matches one of some patterns.
+// Matches reports whether a check's name matches one of some patterns. A unit's name without a suffix means a service.
 func Matches(patterns []string, check string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
 		is, _ := path.Match(pattern, check) // a bad pattern matches only itself
-		return is || pattern == check
+		isService, _ := path.Match(pattern+".service", check)
+		return is || isService || pattern == check
 	})
 }
 
@@ -107,8 +111,8 @@ func (t Test) Run(ctx context.Context, h *host.Host) (fault string, err error) {
 	}
 	said := cmp.Or(strings.TrimSpace(string(out.Stderr)), string(out.Stdout))
 	switch {
-	case t.row.judge != nil:
-		return causeIn(h, t.row.judge(root, string(out.Stdout)+"\n"+string(out.Stderr))), nil
+	case t.row.judge != nil && (err == nil || t.row.anyExit):
+		return causeIn(h, t.row.judge(root, out)), nil
 	case err == nil || saysAny(said, t.row.harmless):
 		return "", nil
 	case saysAny(said, t.row.unable):
@@ -128,7 +132,8 @@ func causeIn(h *host.Host, output string) string {
 
 // asItsUnit returns the test's command, with the configuration and the variables that the server's unit gives the server.
 func (t Test) asItsUnit(root rootfs.Root) (c host.Command, err error) {
-	c = host.Command{Dir: "/", Timeout: timeout, ClipOutput: true, DefaultUmask: true}
+	c = host.Command{Dir: "/", Stdin: []byte(t.row.stdin), Timeout: timeout, ClipOutput: true, DefaultUmask: true}
+	c.Unset = []string{"PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE", "PGUSER"} // they would lead psql to another server
 	var server, chosen []string
 	if t.Unit != "" {
 		files := unitfiles.Read(root)

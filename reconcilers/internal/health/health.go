@@ -1,7 +1,7 @@
 // Package health says what works on a live host, and whether the host is worse than at an earlier look.
 //
 // units.go takes the first look at units, and units_worse.go the later ones. All other checks are probes (probes.go): start.go
-// has those of services, system.go those of dpkg, the CA bundle and logins, and package configtest the programs' own tests.
+// has those of services, system.go those of dpkg and the CA bundle, logins.go its own, and package configtest the programs' own tests.
 //
 // A look never fails: it says what it could not see. It waits only for a unit that has just been started, or that is not well.
 // The deep tests are in e2e/health.
@@ -42,7 +42,7 @@ func (s Scope) touches(paths ...string) bool {
 // A Health is what worked on a host at one time. The journal stores it, so it has no output of programs.
 type Health struct {
 	Scope Scope `json:"scope"`
-	// Units are the active units, except those that restart again and again.
+	// Units are the active units, except scheduled jobs and services that restart again and again.
 	Units map[string]Unit `json:"units,omitempty"`
 	// Passed says of each probe whether it passed. It is false for one that was skipped. nil means that no probe counts.
 	Passed map[string]bool `json:"passed"`

@@ -124,7 +124,7 @@ func TestAWellHostCostsTwoCallsAndNoWaiting(t *testing.T) {
 func TestACleanStopIsNamedAndCountsOnlyIfNobodyMeantIt(t *testing.T) {
 	h := newHost(t)
 	h.serve("web", "/fake/run")
-	before, ignoring := h.look(anything), h.look(Scope{Ignore: []string{"unit:w*"}})
+	before, ignoring := h.look(anything), h.look(Scope{Ignore: []string{"unit:w*b"}})
 	h.ctl("stop web.service")
 	h.wants(before, Expected{}, "web.service stopped cleanly")
 	h.wants(before, Expected{Stopped: web})
@@ -218,6 +218,14 @@ func TestAnIdleServiceOfASocketDoesNotCount(t *testing.T) {
 	h.wants(before, upgrade)
 	h.ctl("stop web.socket")
 	h.wants(before, upgrade, "unit:web.service", "unit:web.socket")
+}
+
+func TestAScheduledJobDoesNotCount(t *testing.T) {
+	h := newHost(t)
+	h.write(unitDir+"job.timer", "[Timer]\nOnCalendar=daily\n")
+	h.ctl("start job.timer")
+	h.serve("job", "/fake/dies")
+	h.wants(h.look(anything), upgrade)
 }
 
 func TestServicesAndLoginsNeedTheirFilesAndAccounts(t *testing.T) {

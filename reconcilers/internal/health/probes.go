@@ -53,7 +53,7 @@ func hostProbes(h *host.Host, s Scope) []probe {
 	all := systemProbes(h, s)
 	for _, t := range configtest.Installed(h) {
 		all = append(all, probe{
-			check: t.Check, item: t.Unit, unit: t.Unit, countsIfNew: true,
+			check: t.Check, item: t.ID(), unit: t.Unit, countsIfNew: true,
 			isAffected: func() bool { return t.AffectedBy(h, s.Paths) },
 			run:        func(ctx context.Context) (string, error) { return t.Run(ctx, h) },
 		})

@@ -23,7 +23,7 @@ func (v *view) startProbes(h *host.Host, s Scope) (all []probe) {
 	for _, id := range slices.Concat(slices.Collect(maps.Keys(v.boot)), v.activeIDs()) {
 		u := v.files.Unit(id)
 		if ext := path.Ext(id); ext == ".timer" || ext == ".socket" || ext == ".path" {
-			u = v.files.Unit(append(u.Values("Unit", "Service"), strings.TrimSuffix(id, ext)+".service")[0])
+			u = v.files.Triggered(u)
 		}
 		if path.Ext(u.ID) == ".service" && u.File != "" && isLasting(u.ID) {
 			services[u.ID] = u
@@ -90,7 +90,7 @@ type lookup struct {
 	host     *host.Host
 	root     rootfs.Root
 	programs sync.Map
-	accounts host.Cache
+	files    host.Cache
 }
 
 func newLookup(h *host.Host) *lookup { return &lookup{host: h, root: rootfs.Root(h.Root)} }
@@ -129,7 +129,7 @@ func (l *lookup) missingAccount(ctx context.Context, users, groups []string) (st
 		if strings.Trim(name, "#0123456789") == "" || !isLiteral(name) {
 			continue
 		}
-		local := host.Remember(&l.accounts, database, func() string { return "\n" + l.root.Read("/etc/"+database) })
+		local := host.Remember(&l.files, database, func() string { return "\n" + l.root.Read("/etc/"+database) })
 		if strings.Contains(local, "\n"+name+":") {
 			continue
 		}

@@ -7,61 +7,32 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
-	"golem/scrolls/pattern"
 )
 
 const (
 	dpkgProgram = "/usr/bin/dpkg"
 	caBundle    = "/etc/ssl/certs/ca-certificates.crt"
-	pamDir      = "/etc/pam.d"
 )
 
 // systemProbes returns the probes of dpkg, ca-bundle and logins.
 func systemProbes(h *host.Host, s Scope) (all []probe) {
 	l := newLookup(h)
-	add := func(check, item string, run func(context.Context) (string, error), reads ...string) {
-		all = append(all, probe{check: check, item: item, countsIfNew: true, run: run, isAffected: func() bool { return s.touches(reads...) }})
+	add := func(check string, run func(context.Context) (string, error), reads ...string) {
+		all = append(all, probe{check: check, countsIfNew: true, run: run, isAffected: func() bool { return s.touches(reads...) }})
 	}
 	if !l.root.Lacks(dpkgProgram) {
-		add("dpkg", "", l.dpkgFault, dpkg.Dir, "/etc/dpkg", "/etc/passwd", "/etc/group", "/usr/bin", "/usr/sbin", "/bin", "/sbin")
+		add("dpkg", l.dpkgFault, dpkg.Dir, "/etc/dpkg", "/etc/passwd", "/etc/group", "/usr/bin", "/usr/sbin", "/bin", "/sbin")
 	}
 	if !l.root.Lacks("/usr/sbin/update-ca-certificates") {
-		add("ca-bundle", "", func(context.Context) (string, error) { return bundleFault(l.root.Read(caBundle)), nil }, caBundle)
+		add("ca-bundle", func(context.Context) (string, error) { return bundleFault(l.root.Read(caBundle)), nil }, caBundle)
 	}
-	if l.root.Lacks(pamDir) { // nobody logs in
-		return all
-	}
-	seen := map[string]bool{}
-	for line := range strings.Lines(l.root.Read("/etc/passwd")) {
-		fields := strings.Split(strings.TrimSpace(line), ":")
-		user, shell := fields[0], fields[len(fields)-1]
-		barsLogin := slices.Contains([]string{"nologin", "false", "null", "nonexistent"}, path.Base(shell))
-		hasShell := len(fields) == 7 && shell != "" && !barsLogin
-		if !hasShell || seen[shell] {
-			continue
-		}
-		seen[shell] = true
-		add("logins", shell, func(context.Context) (string, error) {
-			if fault := l.programFault(shell); fault != "" {
-				return user + "'s shell " + fault, nil
-			}
-			return "", nil
-		}, "/etc/passwd", shell, l.root.Real(shell))
-	}
-	for _, entry := range l.root.List(pamDir) {
-		if file := path.Join(pamDir, entry.Name()); loginService().MatchString(entry.Name()) {
-			add("logins", file, func(context.Context) (string, error) { return l.pamFault(file, 0), nil }, pamDir, "/usr/lib", "/lib")
-		}
-	}
-	return all
+	return append(all, l.loginProbes(s)...)
 }
 
 // dpkgFault says why dpkg, or apt above it, would refuse to install a package.
@@ -145,51 +116,6 @@ func bundleFault(text string) string {
 		return caBundle + " has no certificate"
 	case good < all:
 		return fmt.Sprintf("only %d of the %d certificates in %s can be read", good, all, caBundle)
-	}
-	return ""
-}
-
-var (
-	// loginService matches the PAM services by which people get in. The file of another service may be left from a removed package.
-	loginService = pattern.Of(`^(login|sshd|su|su-l|sudo|sudo-i|runuser|passwd|cron|other)$`)
-	pamRule      = pattern.Of(`^\s*(?:@(include)|[a-zA-Z]+\s+(\[[^\]]*\]|\S+))\s+([^\s\\#]+)`)
-)
-
-// pamFault names a module or an included file that a PAM service needs, and the host lacks.
-func (l *lookup) pamFault(file string, depth int) string {
-	const deepest = 4
-	dirs := host.Remember(&l.accounts, "PAM's modules", func() []string {
-		return slices.Concat(l.root.Glob("/lib/*-linux-*/security"), l.root.Glob("/usr/lib/*-linux-*/security"), l.root.Glob("/lib*/security"))
-	})
-	find := func(name string, dirs ...string) string {
-		if path.IsAbs(name) {
-			dirs = []string{"/"}
-		}
-		for _, dir := range dirs {
-			if at := path.Join(dir, name); !l.root.Lacks(at) {
-				return at
-			}
-		}
-		return ""
-	}
-	for line := range strings.Lines(l.root.Read(file)) {
-		rule := pamRule().FindStringSubmatch(line)
-		if rule == nil || depth > deepest {
-			continue
-		}
-		switch control, name := rule[1]+rule[2], rule[3]; {
-		case control == "include" || control == "substack":
-			included := find(name, pamDir, "/usr/lib/pam.d")
-			if included == "" {
-				return fmt.Sprintf("%s includes %s, which does not exist", file, name)
-			}
-			if fault := l.pamFault(included, depth+1); fault != "" {
-				return fault
-			}
-		case control == "optional" || strings.Contains(control, "module_unknown=ignore"):
-		case find(name, dirs...) == "":
-			return fmt.Sprintf("%s needs the module %s, which does not exist", file, name)
-		}
 	}
 	return ""
 }

@@ -131,6 +131,11 @@ func (v *view) activeUnits(ctx context.Context, h *host.Host, s Scope) (map[stri
 			}
 		}
 	}
+	for id := range all {
+		if path.Ext(id) == ".timer" { // a scheduled job may end or fail at any time
+			delete(all, v.files.Triggered(v.files.Unit(id)).ID)
+		}
+	}
 	return all, nil
 }
 

@@ -211,11 +211,10 @@ func (c *comparison) judge(old string, u *systemd.Unit, waited time.Duration) ve
 	id := u.Name
 	lost := c.lostNeed(old, map[string]bool{})
 	if u.Active == "inactive" && u.Job == "" {
-		isUnmeant := c.CleanStopCounts || lost != "" || slices.Contains(c.Restarted, old)
 		if c.mayRest(old, u) {
 			return verdict{}
 		}
-		if !isUnmeant {
+		if !c.CleanStopCounts && lost == "" {
 			return verdict{unit: id, isCleanStop: true}
 		}
 	}

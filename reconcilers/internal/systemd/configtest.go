@@ -43,6 +43,9 @@ func CheckConfig(ctx context.Context, w *port.World, verb, id string) error {
 		return err
 	}
 	for _, t := range tests {
+		if main := strings.Replace(t.Unit, ".service", "@-.service", 1); main == u.ID || slices.Contains(u.Pulls, main) {
+			t.Unit = main // before Debian 13, postfix@- has the process of postfix
+		}
 		isFollower := strings.Replace(TemplateOf(t.Unit), "@", "", 1) == u.ID
 		goesAlong := verb == "restart" && slices.Contains(u.RequiredBy, t.Unit)
 		if t.Unit != u.ID && !isFollower && !goesAlong {

@@ -100,6 +100,11 @@ func (x *Index) Unit(name string) *Unit {
 	return u
 }
 
+// Triggered returns the unit that a timer, socket or path starts.
+func (x *Index) Triggered(u *Unit) *Unit {
+	return x.Unit(cmp.Or(u.Value("Unit"), u.Value("Service"), strings.TrimSuffix(u.ID, path.Ext(u.ID))+".service"))
+}
+
 // beside returns the strongest path of each name in a unit's directories with a suffix, like ".d" or ".wants".
 func (x *Index) beside(u *Unit, suffix string) map[string]string {
 	var found map[string]string
