@@ -228,6 +228,13 @@ func TestAScheduledJobDoesNotCount(t *testing.T) {
 	h.wants(h.look(anything), upgrade)
 }
 
+func TestTheLogOfAProcessWithAnUnknownGlyphIsNotQuoted(t *testing.T) {
+	h := newHost(t)
+	h.write(systemd.Dir+"/web.service", "# Made by golem\n[Service]\nExecStart=/fake/dies\n[Install]\nWantedBy=multi-user.target\n")
+	h.ctl("enable web.service", "start web.service")
+	h.wants(h.look(anything), upgrade, "unit:web.service it failed (result exit-code, exit status 1); see journalctl")
+}
+
 func TestServicesAndLoginsNeedTheirFilesAndAccounts(t *testing.T) {
 	certificate := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("0\x060\x000\x000\x00")}))
 	files := map[string][2]string{

@@ -18,6 +18,7 @@ import (
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/unitfiles"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 )
 
 // A Unit is a unit that was active.
@@ -203,7 +204,12 @@ func unitFailure(ctx context.Context, w *port.World, id, why string) Failure {
 		if e.Result != "" {
 			why += " (" + e.Result + ")"
 		}
-		if line := host.CauseLine(e.Lines); line != "" {
+		// Only its glyph tells whether the log of a process may have secrets.
+		isProcess := strings.Contains(rootfs.Root(w.Host.Root).Read(path.Join(systemd.Dir, id)), "# Made by golem")
+		mayLeak := isProcess && w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(id, path.Ext(id)))) == nil
+		if line := host.CauseLine(e.Lines); line == "" || mayLeak {
+			why += "; see journalctl -e -u " + id
+		} else {
 			why += ": " + line
 		}
 	}
