@@ -84,6 +84,7 @@ type engine struct {
 	// begunLeaves has the leaves of which a part is done and another one follows.
 	begunLeaves map[string]*begunLeaf
 
+	guard     healthGuard
 	staleness staleness
 	sharing   sharing
 	triggers  *triggerQueue // nil until there is a plan
@@ -314,7 +315,7 @@ func (e *engine) approve(ctx context.Context) error {
 	case e.plan.Pending != nil:
 		return &PendingError{e.plan.Pending}
 	case e.plan.Empty():
-		checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision)
+		checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision, nil)
 		hasNews := hasNewChecks || len(e.plan.Updates) > 0 || order != nil
 		if err != nil || !hasNews {
 			return err
@@ -344,6 +345,9 @@ func (e *engine) approve(ctx context.Context) error {
 		return ErrDeclined
 	}
 	e.report.began = e.Now()
+	if err := e.lookBefore(ctx); err != nil {
+		return err
+	}
 	if err := dropReboot(ctx, e.Options); err != nil {
 		return err
 	}

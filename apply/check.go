@@ -54,6 +54,7 @@ func (e *engine) runCheck(ctx context.Context, leaf string, c plan.Check) error 
 	err := e.retry(ctx, leaf, "", func() error {
 		err := checks.Run(ctx, e.w, c.Glyph)
 		if err == nil {
+			e.guard.answers.passed = append(e.guard.answers.passed, c.Glyph)
 			return nil
 		}
 		if unitErr = e.awaitStarted(ctx, leaf); unitErr != nil {

@@ -29,11 +29,17 @@ func (e *engine) commit() error {
 	if err != nil {
 		return err
 	}
-	checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision+1)
+	unsettled := map[string]bool{}
+	for _, leaf := range rev.Leaves {
+		if leaf.Outcome != Settled {
+			unsettled[leaf.Leaf] = true
+		}
+	}
+	checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision+1, unsettled)
 	if err != nil {
 		return err
 	}
-	if hasNewChecks && rev.Outcome == Settled {
+	if hasNewChecks && !e.returnsAsWorse() {
 		e.enqueue(func(tx *state.Tx) error { return tx.SetMeta(checksMeta+e.Lineage, checks) })
 	}
 	e.queue = slices.Insert(e.queue, 0, func(tx *state.Tx) error { return tx.WillCommit(&e.Run) })
@@ -41,7 +47,10 @@ func (e *engine) commit() error {
 		if err := errors.Join(e.writeUpdates(tx), e.journalPending(tx)); err != nil {
 			return err
 		}
-		return commitInForce(tx, rev, rules, e.plan.Order(e.staysAsItWas))
+		if err := commitInForce(tx, rev, rules, e.plan.Order(e.staysAsItWas)); err != nil || !e.returnsAsWorse() {
+			return err
+		}
+		return journalWorseRun(tx, rev, e.report.Worse)
 	})
 	if err != nil {
 		return err

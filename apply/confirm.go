@@ -142,7 +142,7 @@ func readPending(j *state.Journal) (*state.Snapshot, *plan.Pending, error) {
 
 // timeLeft is how long a run still waits to be confirmed. After a reboot it does not.
 func timeLeft(p *plan.Pending, h *host.Host) time.Duration {
-	if p == nil || p.Boot != h.BootID() {
+	if p == nil || p.Worse || p.Boot != h.BootID() {
 		return 0
 	}
 	return max(p.Due-checks.Uptime(h), 0)
@@ -202,6 +202,7 @@ func (e *engine) checkReturned() error {
 	for _, rev := range slices.Backward(all) {
 		switch {
 		case rev.Run.Command == "destroy":
+		case rev.Run.Command == state.CommandReturn && causeOfReturn(rev) == hostWorse: // tried again, like a failed leaf
 		case rev.Run.Command == state.CommandReturn && e.Confirm != nil && causeOfReturn(rev) != failedAfterReboot:
 			return nil // somebody can confirm it this time
 		case rev.Run.Command == state.CommandReturn:

@@ -18,7 +18,8 @@
 //     check.go makes its checks.
 //   - undo.go undoes steps and journals the result: for a failed leaf (failure.go, brought.go), a run
 //     that died (recover.go), and a whole run (return.go).
-//   - upgrade.go compares the host's health around an upgrade of its packages.
+//   - guard.go looks at the host's health (health.go) before the first change and at the end. baseline.go
+//     keeps the first look for a recovery, an automatic rollback or a reboot.
 //   - commit.go makes the run a revision. report.go, text.go and units.go tell how it ended.
 //
 // # What always holds

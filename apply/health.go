@@ -1,12 +1,14 @@
 package apply
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"golem/plan"
@@ -17,225 +19,182 @@ import (
 	"golem/state"
 )
 
-// This file runs the checks of all scrolls on a host, outside a run.
-
-// A checkJournal is what AppliedChecks reads of the journal.
-type checkJournal interface {
-	history
-	Meta(name string) (string, error)
-}
-
-// checksMeta begins the name under which the journal has a scroll's checks as its last apply found them. A revision lacks a check
-// that was edited alone.
-const checksMeta = state.ChecksMeta
-
-type notedChecks struct {
-	Revision int         `json:"revision"` // a later one outdates them
-	Leaves   []notedLeaf `json:"leaves"`
-}
-
-type notedLeaf struct {
-	Path   string            `json:"path"`
-	Policy scrolls.Policy    `json:"policy"`
-	Checks []json.RawMessage `json:"checks"`
-}
-
-// checksToNote returns the journal's new text for the checks of a plan whose run is done, as the revision of that number. isNew is
-// false if the journal has that text.
-func checksToNote(j checkJournal, p *plan.Plan, revision int) (text string, isNew bool, err error) {
-	was, err := j.Meta(checksMeta + p.Name)
-	hasNone := was == "" && len(p.AllChecks) == 0
-	if err != nil || hasNone || revision == 0 || p.LeftOut != nil || len(p.Unplanned) > 0 {
-		return "", false, err
-	}
-	noted := notedChecks{Revision: revision}
-	for _, c := range p.AllChecks {
-		stored, err := c.Glyph.MarshalStored()
-		if err != nil {
-			return "", false, err
-		}
-		if n := len(noted.Leaves); n == 0 || noted.Leaves[n-1].Path != c.Leaf {
-			noted.Leaves = append(noted.Leaves, notedLeaf{Path: c.Leaf, Policy: p.PolicyAt(c.Leaf)})
-		}
-		leaf := &noted.Leaves[len(noted.Leaves)-1]
-		leaf.Checks = append(leaf.Checks, stored)
-	}
-	body, err := json.Marshal(noted)
-	return string(body), err == nil && string(body) != was, err
-}
-
-// AppliedChecks returns each applied scroll with only its checks, by name. name selects one; "" is all.
-func AppliedChecks(j checkJournal, snap *state.Snapshot, name string) (all []*scrolls.Scroll, err error) {
-	for _, lineage := range slices.Sorted(maps.Keys(snap.Lineages)) {
-		isWanted := name == "" || name == lineage
-		if !isWanted || snap.Revision(lineage) == 0 {
-			continue
-		}
-		leaves, err := checkedLeaves(j, lineage, snap.Revision(lineage))
-		if err != nil {
-			return nil, fmt.Errorf("read the checks of %s: %w", lineage, err)
-		}
-		all = append(all, &scrolls.Scroll{Name: lineage, Leaves: leaves})
-	}
-	return all, nil
-}
-
-func checkedLeaves(j checkJournal, lineage string, revision int) (leaves []*scrolls.Leaf, err error) {
-	var noted notedChecks
-	text, err := j.Meta(checksMeta + lineage)
-	if err == nil && text != "" {
-		err = json.Unmarshal([]byte(text), &noted)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if noted.Revision != revision {
-		rev, err := j.Revision(lineage, revision)
-		if err != nil {
-			return nil, err
-		}
-		for _, d := range rev.Declared {
-			leaves = append(leaves, &scrolls.Leaf{Path: d.Leaf, Checks: d.Checks, Policy: *cmp.Or(d.Policy, &scrolls.BuiltinPolicy)})
-		}
-		return leaves, nil
-	}
-	for _, l := range noted.Leaves {
-		leaf := &scrolls.Leaf{Path: l.Path, Policy: l.Policy}
-		for _, stored := range l.Checks {
-			g, err := scrolls.UnmarshalStored(stored)
-			if err != nil {
-				return nil, err
-			}
-			leaf.Checks = append(leaf.Checks, g)
-		}
-		leaves = append(leaves, leaf)
-	}
-	return leaves, nil
-}
-
-// A health is how well a host is before a change, to compare with afterwards.
+// A health is what worked on a host before a change: checks of the applied scrolls, and built-in checks. The journal stores it.
 type health struct {
-	Failing  []string         `json:"failing,omitempty"` // the names of the checks that fail
-	Services []checks.Service `json:"services,omitempty"`
+	Checks  []appliedCheck `json:"checks,omitempty"`
+	BuiltIn *checks.Health `json:"built_in,omitempty"`
 }
 
 // An appliedCheck is a check of any scroll on the host.
 type appliedCheck struct {
-	lineage string
-	leaf    *scrolls.Leaf
-	glyph   *scrolls.Glyph
+	Lineage string         `json:"lineage"`
+	Leaf    string         `json:"leaf"`
+	Policy  scrolls.Policy `json:"policy"`
+	Glyph   storedGlyph    `json:"glyph"`
 }
 
+// A storedGlyph is a glyph whose JSON is that of the journal.
+type storedGlyph struct{ *scrolls.Glyph }
+
+// MarshalJSON implements json.Marshaler.
+func (g storedGlyph) MarshalJSON() ([]byte, error) { return g.MarshalStored() }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (g *storedGlyph) UnmarshalJSON(text []byte) (err error) {
+	g.Glyph, err = scrolls.UnmarshalStored(slices.Clone(text))
+	return err
+}
+
+// name is how reports call the check.
 func (c appliedCheck) name() string {
-	return fmt.Sprintf("%s %s %s %s", c.lineage, c.leaf.Path, c.glyph.Key, checks.Text(c.glyph))
-}
-
-// place names the check's scroll and leaf, for people.
-func (c appliedCheck) place() string {
-	if c.leaf.Path == c.lineage {
-		return "scroll " + c.lineage
+	if c.Leaf == c.Lineage {
+		return fmt.Sprintf("scroll %s: check %s", c.Lineage, c.Glyph.Kind)
 	}
-	return fmt.Sprintf("scroll %s, leaf %s", c.lineage, c.leaf.Path)
+	return fmt.Sprintf("scroll %s, leaf %s: check %s", c.Lineage, c.Leaf, c.Glyph.Kind)
 }
 
-// A checkup runs the checks of all scrolls, and golem's own.
-type checkup struct {
-	w      *port.World
-	checks []appliedCheck
+// is reports whether a declared check asks the same. Its key alone lacks the expected answer.
+func (c appliedCheck) is(g *scrolls.Glyph) bool {
+	return c.Glyph.Key == g.Key && bytes.Equal(host.Encode(c.Glyph.Attrs), host.Encode(g.Attrs))
 }
 
-func newCheckup(j *state.Journal, h *host.Host) (*checkup, error) {
-	snap, err := j.Snapshot()
+// listChecks returns the checks of the applied scrolls, except for one scroll; "" excepts none.
+func listChecks(j *state.Journal, h *host.Host, except string) (all []appliedCheck, err error) {
+	snap, err := j.Outline()
 	if err != nil {
 		return nil, err
 	}
+	delete(snap.Lineages, except)
 	applied, err := AppliedChecks(j, snap, "")
-	if err != nil {
-		return nil, err
-	}
-	plan.LearnSecrets(&h.Secrets, nil, snap, nil)
-	c := &checkup{w: port.NewWorld(h, nil)}
 	for _, scroll := range applied {
 		plan.LearnSecrets(&h.Secrets, scroll, nil, nil)
 		for _, leaf := range scroll.Leaves {
 			for _, g := range leaf.Checks {
-				c.checks = append(c.checks, appliedCheck{scroll.Name, leaf, g})
+				all = append(all, appliedCheck{scroll.Name, leaf.Path, leaf.Policy, storedGlyph{g}})
 			}
 		}
 	}
-	return c, nil
+	return all, err
 }
 
-func (c *checkup) try(ctx context.Context, check appliedCheck) error {
-	c.w.Timeout = cmp.Or(check.leaf.Policy.Timeout, scrolls.BuiltinPolicy.Timeout)
-	return checks.Run(ctx, c.w, check.glyph)
+// A checkup looks at the health of a host.
+type checkup struct {
+	host   *host.Host
+	upTime time.Duration // how long a restarted unit must stay up
+	// warmUp is the least time in which a scroll's check may still fail. Without one, check "unit" takes a single look.
+	warmUp time.Duration
 }
 
-// readHealth tries each check once, and lists the services that run.
-func readHealth(ctx context.Context, j *state.Journal, h *host.Host) (now health, err error) {
-	c, err := newCheckup(j, h)
-	if err != nil {
-		return now, err
-	}
-	defer c.w.Close()
-	for _, check := range c.checks {
-		if c.try(ctx, check) != nil {
-			now.Failing = append(now.Failing, check.name())
-		}
-	}
-	now.Services, err = checks.RunningServices(ctx, c.w)
-	return now, cmp.Or(ctx.Err(), err)
-}
-
-// warmUpTime is the least time in which a check may still fail after a boot: caches are cold, and all services start at once.
+// warmUpTime is the warm-up after a boot or an upgrade: caches are cold, and many services start at once.
 const warmUpTime = 15 * time.Second
 
-// worse says what fails now and did not before, and counts the scrolls' checks that pass. A check is tried for at least warmUp.
-func (before health) worse(ctx context.Context, j *state.Journal, h *host.Host, warmUp time.Duration) (failures []string, passed int, err error) {
-	c, err := newCheckup(j, h)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer c.w.Close()
-	began := checks.Uptime(h)
-	down, err := checks.DownServices(ctx, c.w, before.Services)
-	if err != nil {
-		return nil, 0, err
-	}
-	for _, service := range down {
-		failures = append(failures, service.Err.Error())
-	}
-	for _, check := range c.checks {
-		if slices.Contains(before.Failing, check.name()) {
-			continue
-		}
-		if err := c.retry(ctx, check, began+warmUp); err != nil {
-			failures = append(failures, fmt.Sprintf("%s: %v", check.place(), err))
-		} else {
-			passed++
+// checksAtOnce limits how many checks of scrolls run side by side.
+const checksAtOnce = 8
+
+// world returns a new view of the host. The caller closes it.
+func (c checkup) world() *port.World {
+	w := port.NewWorld(c.host, nil)
+	w.UpTime = c.upTime
+	return w
+}
+
+// look tries each check once, and returns those that pass.
+func (c checkup) look(ctx context.Context, all []appliedCheck, scope checks.Scope) (now health) {
+	w := c.world()
+	defer w.Close()
+	now.BuiltIn = checks.Look(ctx, w, scope)
+	for i, err := range sideBySide(all, func(check appliedCheck) error { return c.try(ctx, check) }) {
+		if err == nil {
+			now.Checks = append(now.Checks, all[i])
 		}
 	}
-	for i, failure := range failures {
-		failures[i] = h.Secrets.RedactMessage(failure)
+	return now
+}
+
+// worse returns the checks of an earlier look that fail now and on a second look, and notes for people.
+func (c checkup) worse(ctx context.Context, before health, expected checks.Expected) (worse []checks.Failure, notes []string) {
+	w, until := c.world(), checks.Uptime(c.host)+c.warmUp
+	defer w.Close()
+	worse, notes = before.BuiltIn.Worse(ctx, w, expected)
+	for i, err := range sideBySide(before.Checks, func(check appliedCheck) error { return c.retry(ctx, check, until) }) {
+		if err != nil { // the second look is taken alone: two commands may have got in each other's way
+			err = c.try(ctx, before.Checks[i])
+		}
+		if failed, ok := errors.AsType[*checks.Error](err); ok {
+			worse = append(worse, checks.Failure{Check: before.Checks[i].name(), Cause: c.host.Secrets.RedactMessage(failed.Err.Error())})
+		}
 	}
-	return failures, passed, ctx.Err()
+	return worse, notes
+}
+
+// startFailed starts once each unit that ran before and has failed since, and returns a note on them.
+func (c checkup) startFailed(ctx context.Context, before health, expected checks.Expected) (notes []string) {
+	w := c.world()
+	defer w.Close()
+	if started := before.BuiltIn.StartFailed(ctx, w, expected); len(started) > 0 {
+		return []string{"Started again after the rollback: " + port.AndList(started) + "."}
+	}
+	return nil
+}
+
+// sideBySide calls run for each check, and returns the errors by index.
+func sideBySide(all []appliedCheck, run func(appliedCheck) error) []error {
+	errs, slots := make([]error, len(all)), make(chan struct{}, checksAtOnce)
+	var group sync.WaitGroup
+	for i, check := range all {
+		slots <- struct{}{}
+		group.Go(func() {
+			errs[i] = run(check)
+			<-slots
+		})
+	}
+	group.Wait()
+	return errs
+}
+
+func (c checkup) try(ctx context.Context, check appliedCheck) error {
+	w, g := c.world(), check.Glyph.Glyph
+	defer w.Close()
+	w.Timeout = cmp.Or(check.Policy.Timeout, w.Timeout)
+	if g.Kind == "unit" && c.warmUp == 0 {
+		g = &scrolls.Glyph{Kind: g.Kind, Key: g.Key, Secret: g.Secret, Attrs: maps.Clone(g.Attrs)}
+		g.Attrs["for"] = "0s"
+	}
+	return checks.Run(ctx, w, g)
 }
 
 // retry tries a check as often as its leaf's policy allows, and at least until an uptime.
-func (c *checkup) retry(ctx context.Context, check appliedCheck, until time.Duration) error {
-	h, policy := c.w.Host, cmp.Or(check.leaf.Policy.Retry, scrolls.BuiltinPolicy.Retry)
+func (c checkup) retry(ctx context.Context, check appliedCheck, until time.Duration) error {
+	h, policy := c.host, cmp.Or(check.Policy.Retry, scrolls.BuiltinPolicy.Retry)
 	began, delay := checks.Uptime(h), min(policy.BaseDelay, policy.MaxDelay)
 	for attempt := 1; ; attempt++ {
 		err := c.try(ctx, check)
 		now, pause := checks.Uptime(h), delay
 		if attempt >= policy.MaxAttempts || now+delay-began > policy.MaxElapsed {
-			if pause = time.Second; now >= until {
+			if now >= until {
 				return err
 			}
+			pause = time.Second
 		}
 		if err == nil || h.Wait(ctx, pause) != nil {
 			return err
 		}
 		delay = time.Duration(min(float64(delay)*policy.BackoffMultiplier, float64(policy.MaxDelay)))
 	}
+}
+
+// failureLines returns a line for each failure: its check, then its cause.
+func failureLines(failures []checks.Failure) (lines []string) {
+	for _, f := range failures {
+		lines = append(lines, f.Check+": "+f.Cause)
+	}
+	return lines
+}
+
+// checkNames returns the check of each failure.
+func checkNames(failures []checks.Failure) (names []string) {
+	for _, f := range failures {
+		names = append(names, f.Check)
+	}
+	return names
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"golem/plan"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -26,14 +27,15 @@ const (
 
 // A HostRun is what --json told of one run of golem, on whatever host.
 type HostRun struct {
-	File     string        `json:"file"`
-	Host     string        `json:"host"`
-	Name     string        `json:"name"`
-	Revision int           `json:"revision"`
-	Outcome  state.Outcome `json:"outcome"` // of the run, or planned, not_reached, cut_short
-	Changes  int           `json:"changes"` // made, or planned
-	Elapsed  float64       `json:"elapsed"`
-	Failures []HostFailure `json:"failures"`
+	File     string           `json:"file"`
+	Host     string           `json:"host"`
+	Name     string           `json:"name"`
+	Revision int              `json:"revision"`
+	Outcome  state.Outcome    `json:"outcome"` // of the run, or planned, not_reached, cut_short
+	Changes  int              `json:"changes"` // made, or planned
+	Elapsed  float64          `json:"elapsed"`
+	Failures []HostFailure    `json:"failures"`
+	Worse    []checks.Failure `json:"worse,omitempty"`
 	// UndoComplete is that of the report; nil if there is none, or if an older golem wrote it.
 	UndoComplete *bool `json:"undo_complete,omitempty"`
 	// Unchanged says that the host had nothing to do, which a table shows in place of "done".
@@ -64,6 +66,8 @@ type told struct {
 	Changes       []json.RawMessage `json:"changes"`
 	Leaves        []*LeafReport     `json:"leaves"`
 	UndoComplete  *bool             `json:"undo_complete"`
+	Worse         []checks.Failure  `json:"worse"`
+	RolledBackFor []checks.Failure  `json:"rolled_back_for"`
 }
 
 // ReadHostRun reads what a run told with --json. Lines that are no JSON are what golem, or whoever brought it there, said
@@ -104,7 +108,7 @@ func (r *Report) HostRun() HostRun {
 	run := HostRun{Failures: []HostFailure{}}
 	run.take(told{
 		Type: r.Type, Name: r.Name, Host: r.Host, Revision: r.Revision, Outcome: r.Outcome, Elapsed: r.Elapsed, Leaves: r.Leaves,
-		UndoComplete: new(r.UndoComplete),
+		UndoComplete: new(r.UndoComplete), Worse: r.Worse, RolledBackFor: r.RolledBackFor,
 	})
 	return run
 }
@@ -136,6 +140,22 @@ func (run *HostRun) take(last told) {
 			run.Failures = append(run.Failures, failure)
 		}
 	}
+	run.takeWorse(last)
+}
+
+// takeWorse puts the checks that the run broke before its other failures.
+func (run *HostRun) takeWorse(last told) {
+	var first []HostFailure
+	for _, line := range failureLines(last.Worse) {
+		first = append(first, HostFailure{Cause: "worse than before: " + line})
+	}
+	if len(first) > 0 && slices.ContainsFunc(last.Leaves, (*LeafReport).hasChanges) && last.Name != port.UpgradeLineage {
+		first[len(first)-1].Hint = "the changes stay; to roll the run back: " + rollbackCommand(last.Name, last.Revision)
+	}
+	for _, line := range failureLines(last.RolledBackFor) {
+		first = append(first, HostFailure{Cause: "the run broke " + line})
+	}
+	run.Worse, run.Failures = last.Worse, slices.Insert(run.Failures, 0, first...)
 }
 
 // whatElse is why a host did not settle that has no failure to tell of.
@@ -163,13 +183,17 @@ func AllSettled(runs []HostRun) bool {
 
 func (run HostRun) fine() bool { return run.Outcome == Settled || run.Outcome == planned }
 
-// IsDamaged reports whether the run left the host unfit for service, because its undo is not whole.
-func (run HostRun) IsDamaged() bool { return run.UndoComplete != nil && !*run.UndoComplete }
+// IsDamaged reports whether the run left the host unfit for service: worse than before, or with an undo that is not whole.
+func (run HostRun) IsDamaged() bool {
+	return len(run.Worse) > 0 || (run.UndoComplete != nil && !*run.UndoComplete)
+}
 
 // ended says how the run ended, in a person's words.
 func (run HostRun) ended() string {
 	outcome := run.Outcome
 	switch {
+	case len(run.Worse) > 0:
+		return "worse"
 	case run.Unchanged && outcome == Settled:
 		return "unchanged"
 	case run.Undone && outcome == partial:

@@ -51,8 +51,14 @@ func (e *engine) enact(ctx context.Context) error {
 		return e.journalFailed(err)
 	}
 	e.fireLate(ctx)
+	e.lookAfter(ctx)
 	if err := e.commit(); err != nil {
 		return e.journalFailed(err)
+	}
+	if e.returnsAsWorse() {
+		if err := e.returnOwnRun(); err != nil {
+			return e.journalFailed(err)
+		}
 	}
 	if e.Reboots && !e.report.Partial() {
 		return ctx.Err() // Rebooter.Note ends this run
@@ -160,10 +166,6 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 	if begun := e.begunLeaves[leaf.Path]; begun != nil && !begun.retries.firstFailure.IsZero() {
 		e.retries.firstFailure = begun.retries.firstFailure.Add(e.Now().Sub(begun.at)) // it does not answer for other leaves' time
 	}
-	guard, err := guardHealth(ctx, e.Options, leaf)
-	if err != nil {
-		return e.endFailed(ctx, leaf, nil, done, nil, err)
-	}
 	for len(rest) > 0 {
 		if rest[0].Step == nil {
 			rest = rest[1:]
@@ -198,7 +200,7 @@ func (e *engine) runLeaf(ctx context.Context, leaf *plan.Leaf, last bool) error 
 	if err := e.fireDue(ctx, leaf.Path, &done); err != nil {
 		return e.endFailed(ctx, leaf, nil, done, nil, err)
 	}
-	if err := guard.compare(ctx, e.report, leaf.Path, done); err != nil {
+	if err := e.judgeLeaf(ctx, leaf.Path); err != nil {
 		return e.endFailed(ctx, leaf, nil, done, nil, err)
 	}
 	if err := e.syncLeaf(leaf.Path); err != nil {
@@ -340,7 +342,7 @@ func (e *engine) begin(tx *state.Tx) error {
 	if err := tx.Begin(&e.Run); err != nil {
 		return err
 	}
-	if err := e.journalPending(tx); err != nil {
+	if err := errors.Join(e.journalPending(tx), e.guard.journalBaseline(tx, e.Run.ID)); err != nil {
 		return err
 	}
 	if e.Scroll != nil && e.Scroll.Defaulted && e.plan.Revision == 0 {

@@ -114,6 +114,7 @@ func readPastUpgrades(journal *state.Reader) (*PastRuns, error) {
 
 func pastRun(rev *state.Revision, before int) PastRun {
 	changed := rev.Outcome == Settled || slices.ContainsFunc(slices.Collect(maps.Values(rev.Counts)), func(n int) bool { return n > 0 })
+	changed = changed && rev.Run.Command != state.CommandReturn // which only took its own run back
 	return PastRun{Lineage: rev.Lineage, Revision: rev.Number, Before: before, Changed: changed, Started: rev.Run.Started, Origin: rev.Run.Origin}
 }
 

@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -124,6 +125,11 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 		open.Outcome = RebootDropped
 	}
 	due := &loggedReboot{Reboot: Reboot{At: clockText(r.Now()), Why: why, Lineage: report.Name, Outcome: RebootDue}, Boot: r.Host.BootID()}
+	policy, err := runPolicy(r.Options, report.Plan)
+	if err != nil {
+		return nil, err
+	}
+	due.Ignore = policy.IgnoredChecks()
 	if report.HostRun().Changes > 0 {
 		rev, err := r.Journal.Revision(report.Name, report.Revision)
 		if err != nil {
@@ -151,7 +157,7 @@ func (r *Rebooter) Arm(ctx context.Context, program string, args ...string) erro
 	if due == nil {
 		return port.WithHint("reboot: another run came between this one and its reboot", "run the command again")
 	}
-	if due.Before, err = readHealth(ctx, r.Journal, r.Host); err != nil {
+	if due.Before, err = r.look(ctx, due); err != nil {
 		return fmt.Errorf("run the checks before the reboot: %w", err)
 	}
 	pinned, err := r.Journal.Pin(program)
@@ -206,13 +212,36 @@ func (r *Rebooter) Finish(ctx context.Context) (*Reboot, error) {
 	return &open.Reboot, err
 }
 
-// worse runs the checks. A host that shuts down meanwhile has no result.
-func (r *Rebooter) worse(ctx context.Context, before health) (failures []string, passed int, err error) {
-	failures, passed, err = before.worse(ctx, r.Journal, r.Host, warmUpTime)
-	if err == nil && len(failures) > 0 && checks.IsShuttingDown(ctx, r.Host) {
-		err = context.Canceled
+// look notes what works just before a reboot. A unit that a boot would have started before the run counts, too.
+func (r *Rebooter) look(ctx context.Context, due *loggedReboot) (health, error) {
+	all, err := listChecks(r.Journal, r.Host, "")
+	if err != nil {
+		return health{}, err
 	}
-	return failures, passed, err
+	now := checkup{host: r.Host}.look(ctx, all, checks.Scope{All: true, Ignore: due.Ignore})
+	earlier, err := readBaseline(r.Journal, due.Run)
+	if earlier != nil {
+		now.BuiltIn.Merge(earlier.Before.BuiltIn, earlier.Expected)
+	}
+	return now, errors.Join(err, ctx.Err())
+}
+
+// worse runs the checks after a boot, and counts the scrolls' checks that pass. A host that shuts down meanwhile has no result.
+func (r *Rebooter) worse(ctx context.Context, before health) (failures []string, passed int, err error) {
+	snap, err := r.Journal.Snapshot()
+	if err != nil {
+		return nil, 0, err
+	}
+	plan.LearnSecrets(&r.Host.Secrets, nil, snap, nil)
+	c := checkup{host: r.Host, upTime: scrolls.BuiltinPolicy.UpTime(), warmUp: warmUpTime}
+	expected := checks.Expected{CleanStopCounts: true, Rebooted: true}
+	builtIn, _ := c.worse(ctx, health{BuiltIn: before.BuiltIn}, expected) // nobody is there to read notes
+	own, _ := c.worse(ctx, health{Checks: before.Checks}, expected)
+	failures = failureLines(append(builtIn, own...))
+	if len(failures) > 0 && checks.IsShuttingDown(ctx, r.Host) {
+		return nil, 0, context.Canceled
+	}
+	return failures, len(before.Checks) - len(own), ctx.Err()
 }
 
 // judge runs the checks after the first reboot. If the run is to be undone, the same commit makes it one whose time is over.
@@ -220,7 +249,8 @@ func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) (err error) {
 	if open.Failures, open.Checks, err = r.worse(ctx, open.Before); err != nil {
 		return err
 	}
-	if open.Services = len(open.Before.Services); len(open.Failures) == 0 {
+	open.Services = open.Before.BuiltIn.Services()
+	if len(open.Failures) == 0 {
 		open.Outcome = RebootPassed
 		return errors.Join(r.save(), newEngine(r.Options).clearStepLogs())
 	}
@@ -289,8 +319,12 @@ func (r *Rebooter) undo(ctx context.Context, open *loggedReboot) error {
 
 // judgeAgain runs the checks after the second reboot. Their result changes nothing.
 func (r *Rebooter) judgeAgain(ctx context.Context, open *loggedReboot) (err error) {
-	for i := range open.Before.Services {
-		open.Before.Services[i].MayGo = true // the undone run may have brought it
+	earlier, err := readBaseline(r.Journal, open.Run)
+	if err != nil {
+		return err
+	}
+	if earlier != nil { // the undone run may have brought units and checks
+		open.Before = earlier.Before
 	}
 	if open.StillFailing, open.Checks, err = r.worse(ctx, open.Before); err != nil {
 		return err

@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -43,10 +42,11 @@ type Reboot struct {
 // A loggedReboot is a Reboot with what the next step needs.
 type loggedReboot struct {
 	Reboot
-	Run    int64  `json:"run,omitempty"` // of Revision
-	Boot   string `json:"boot"`          // the id of the boot that golem is to end
-	Before health `json:"before,omitzero"`
-	Told   bool   `json:"told,omitempty"` // a later run has printed the result
+	Run    int64    `json:"run,omitempty"` // of Revision
+	Boot   string   `json:"boot"`          // the id of the boot that golem is to end
+	Before health   `json:"before,omitzero"`
+	Ignore []string `json:"ignore,omitempty"` // the run's ignore_checks
+	Told   bool     `json:"told,omitempty"`   // a later run has printed the result
 }
 
 const (
@@ -54,22 +54,12 @@ const (
 	keptReboots = 20
 )
 
-type metaReader interface {
-	Meta(name string) (string, error)
-}
-
 // A rebootLog has the newest reboots, oldest first. Only the last one may lack its result.
 type rebootLog []*loggedReboot
 
 func readRebootLog(j metaReader) (log rebootLog, err error) {
-	text, err := j.Meta(rebootsMeta)
-	if err == nil && text != "" {
-		err = json.Unmarshal([]byte(text), &log)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the journal's reboots: %w", err)
-	}
-	return log, nil
+	err = readMeta(j, rebootsMeta, &log)
+	return log, err
 }
 
 func (log rebootLog) write(tx *state.Tx) error {
@@ -78,11 +68,7 @@ func (log rebootLog) write(tx *state.Tx) error {
 			r.Before = health{}
 		}
 	}
-	text, err := json.Marshal(log[max(len(log)-keptReboots, 0):])
-	if err != nil {
-		return fmt.Errorf("journal the reboot: %w", err)
-	}
-	return tx.SetMeta(rebootsMeta, string(text))
+	return writeMeta(tx, rebootsMeta, log[max(len(log)-keptReboots, 0):])
 }
 
 // open returns the reboot that has no result yet; nil for none.

@@ -11,6 +11,7 @@ import (
 
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -29,8 +30,12 @@ type Recovered struct {
 	Stays    []string            `json:"stays"` // what has no undo, each with what is known of it
 	// UndoComplete is false if a step could not be undone, or must not be undone unasked.
 	UndoComplete bool `json:"undo_complete"`
+	// Worse has the checks that passed before the interrupted run, and fail after the recovery.
+	Worse []checks.Failure `json:"worse,omitempty"`
 
-	backups int // how many the undo made
+	after    afterUndo
+	returned *Returned // the rollback of the whole run; nil for none
+	backups  int       // how many the undo made
 }
 
 // Recover settles an interrupted run and nothing else. It returns nil if there is none.
@@ -38,10 +43,30 @@ func Recover(ctx context.Context, o Options) (*Recovered, error) {
 	e := newEngine(o)
 	defer e.listen()()
 	r, err := e.recover(ctx)
+	if err == nil {
+		r, err = e.recoverWorse(r)
+	}
 	if err == nil && len(e.notUndone) > 0 {
 		err = &TouchedError{e.notUndoneError()}
 	}
 	return r, errors.Join(err, e.disarmLeftover(ctx))
+}
+
+// recoverWorse rolls back an interrupted run that left the host worse, if its policy asks for that, and adds this to r.
+func (e *engine) recoverWorse(r *Recovered) (*Recovered, error) {
+	back, err := e.returnWorse()
+	if err != nil {
+		return r, &TouchedError{err}
+	}
+	if back == nil {
+		return r, nil
+	}
+	if r == nil {
+		r = newRecovered(back.Lineage)
+	}
+	r.returned, r.Worse, r.UndoComplete = back, back.Worse, r.UndoComplete && back.UndoComplete
+	maps.Copy(e.notUndone, back.undo.pending)
+	return r, nil
 }
 
 // recover undoes the leaf that was in flight when a run died. Leaves that had settled stay settled, and the
@@ -96,6 +121,11 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 		return nil, err
 	}
 	r := describeDead(dead, u, failed)
+	if r.after, err = e.lookAfterUndo(ctx, dead.Run.ID, len(dead.Settled) > 0 || !u.isWhole()); err != nil {
+		return nil, err
+	}
+	r.Worse = r.after.worse
+	r.after.markWorse(r.Leaves)
 	redactOutcomes(&e.Host.Secrets, r.Leaves)
 	rev := &state.Revision{Lineage: r.Lineage, Run: dead.Run, Outcome: recoveredOutcome, Leaves: r.Leaves}
 	err = e.do(func(tx *state.Tx) error {
@@ -104,7 +134,11 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 				return err
 			}
 		}
-		return commitUnder(tx, e.Journal, rev, snap.Revision(r.Lineage))
+		returns := r.after.rollsBack && len(dead.Settled) > 0
+		if err := commitUndone(tx, e.Journal, rev, snap.Revision(r.Lineage)); err != nil || !returns {
+			return err
+		}
+		return journalWorseRun(tx, rev, r.Worse)
 	})
 	r.Revision = rev.Number
 	return r, err
@@ -205,6 +239,10 @@ func (r *Recovered) Sentence() string {
 	}
 	if r.backups > 0 {
 		text += " The undo made " + plan.Count(r.backups, "backup", "backups") + ": golem backups list."
+	}
+	text += r.after.sentences()
+	if r.returned != nil {
+		text += " " + r.returned.Sentence()
 	}
 	return strings.TrimSpace(text)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golem/plan"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -47,6 +48,10 @@ type Report struct {
 	Notes         []string      `json:"notes,omitempty"` // sentences for people
 	Kept          []state.Kept  `json:"-"`
 
+	// Worse has the checks that passed before the run, and fail at its very end.
+	Worse []checks.Failure `json:"worse"`
+	// RolledBackFor has the checks for which golem rolled the whole run back.
+	RolledBackFor []checks.Failure `json:"rolled_back_for,omitempty"`
 	// UndoComplete is false if golem could not undo all that it was to undo, in any leaf.
 	UndoComplete bool `json:"undo_complete"`
 
@@ -86,6 +91,8 @@ type LeafReport struct {
 	held   int                 // checks that were made and hold
 	waits  int                 // glyphs that stay for now, since something that is still to be undone may need them
 	ended  bool                // and that was told
+	// returned reports that the leaf had settled, and was rolled back with the whole run.
+	returned bool
 }
 
 // A GlyphReport is what was done about one glyph.
@@ -118,7 +125,7 @@ func (r *Report) begin(p *plan.Plan) {
 	r.Type, r.Plan, r.Document, r.UndoComplete = "report", p, p.Outline(), true
 	r.Outcome = partial                                                      // until it is on disk that it is not
 	r.Remains, r.obstacles = []plan.Remaining{}, map[plan.Remaining]string{} // until they are known
-	r.Leaves, r.UnitsDone = []*LeafReport{}, []UnitReport{}
+	r.Leaves, r.UnitsDone, r.Worse = []*LeafReport{}, []UnitReport{}, []checks.Failure{}
 	r.at, r.removes = map[string]*LeafReport{}, map[scrolls.Key]*GlyphReport{}
 	for _, leaf := range p.Leaves {
 		l := r.leaf(leaf.Path)
@@ -341,7 +348,11 @@ func (r *Report) outcome() state.Outcome {
 func (r *Report) outcomes() []state.LeafOutcome {
 	all := make([]state.LeafOutcome, 0, len(r.Leaves))
 	for _, l := range r.Leaves {
-		all = append(all, l.stored(l.Outcome))
+		stored := l.stored(l.Outcome)
+		if l.told() || l.Leaf == plan.WaveLeaf {
+			stored.Worse = checkNames(r.Worse)
+		}
+		all = append(all, stored)
 	}
 	return all
 }
@@ -350,9 +361,12 @@ func (r *Report) outcomes() []state.LeafOutcome {
 func (r *Report) finish(revision int, at time.Time) {
 	r.Elapsed = at.Sub(r.began).Seconds()
 	r.Revision, r.Outcome, r.recorded = revision, r.outcome(), true
+	if r.Outcome == Settled && len(r.Worse) > 0 { // the revision stays settled, so that a later rollback does not pass over it
+		r.Outcome = partial
+	}
 }
 
-// Partial says that a leaf did not settle.
+// Partial says that a leaf did not settle, or that the host is worse.
 func (r *Report) Partial() bool { return r.Outcome != Settled }
 
 // Interrupted says that a run was stopped by a signal.

@@ -4,16 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"golem/plan"
 	"golem/reconcilers"
+	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
 
-// A Returned is a run that was undone because nobody confirmed it.
+// A Returned is a run that was undone as a whole: nobody confirmed it, or it left the host worse.
 type Returned struct {
 	Lineage  string              `json:"lineage"`
 	Revision int                 `json:"revision"` // the one that was undone
@@ -23,8 +26,13 @@ type Returned struct {
 	// UndoComplete is false if a step could not be undone, or must not be undone unasked. Stays tells what stays for good.
 	UndoComplete bool     `json:"undo_complete"`
 	Stays        []string `json:"stays,omitempty"`
+	// Worse has the checks that passed before the run, and fail after its rollback.
+	Worse []checks.Failure `json:"worse,omitempty"`
 
-	undo undo
+	undo    undo
+	after   afterUndo
+	failed  []failedTrigger
+	backups []state.Kept
 }
 
 // Sentence tells it to a person.
@@ -37,7 +45,10 @@ func (r *Returned) Sentence() string {
 	if !r.undo.isWhole() {
 		head = "Not rolled back"
 	}
-	if r.undo.cause == failedAfterReboot {
+	switch r.undo.cause {
+	case hostWorse:
+		why = "the host got worse with"
+	case failedAfterReboot:
 		why = "a check failed after the reboot of"
 	}
 	text := fmt.Sprintf("%s: %s revision %d of %s. %d of its glyphs %s before it; this is revision %d.",
@@ -45,7 +56,24 @@ func (r *Returned) Sentence() string {
 	for _, stays := range r.Stays {
 		text += fmt.Sprintf(" Not undone: %s.", stays)
 	}
-	return text
+	for _, note := range r.loginNotes() {
+		text += " " + note
+	}
+	return text + r.after.sentences()
+}
+
+// loginNotes has a sentence on the logins that the run had closed or changed, if there are any.
+func (r *Returned) loginNotes() []string {
+	var keys []string
+	for _, s := range r.undo.undone() {
+		for _, key := range reconcilers.ClosedLogins(s) {
+			keys = append(keys, string(key))
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	return []string{"Logins that are open again as before the run: " + port.AndList(slices.Compact(slices.Sorted(slices.Values(keys)))) + "."}
 }
 
 // Wait returns the journal once the time to confirm a run is over, or if no run waits. open opens the
@@ -92,6 +120,9 @@ func Return(ctx context.Context, o Options, inside bool) (*Returned, error) {
 			return nil, &TouchedError{err}
 		}
 	}
+	if p != nil && p.Worse && !e.Journal.Pinned() {
+		return r, nil // nothing was armed, and the host may have no systemd
+	}
 	return r, e.disarm(context.WithoutCancel(ctx), pendingUnit(e.Journal.Path()), !inside)
 }
 
@@ -106,8 +137,39 @@ func (e *engine) returnOverdue(ctx context.Context) (*Returned, error) {
 	if err != nil {
 		return nil, &TouchedError{err}
 	}
+	maps.Copy(e.notUndone, r.undo.pending)
 	e.tell(Event{Type: "returned", Message: r.Sentence()})
+	if p.Worse {
+		return r, nil
+	}
 	return r, e.disarm(ctx, p.Unit, true)
+}
+
+// returnWorse rolls back the run that waits for that because it left the host worse. It returns nil if there is none.
+func (e *engine) returnWorse() (*Returned, error) {
+	snap, p, err := readPending(e.Journal)
+	if err != nil || p == nil || !p.Worse {
+		return nil, err
+	}
+	defer e.progress.begin(Activity{What: "rolling back the run, because the host got worse"})()
+	return newEngine(Options{Journal: e.Journal, Host: e.Host, Scroll: e.Scroll, Run: e.Run, Now: e.Now}).undoPending(snap, p)
+}
+
+// returnsAsWorse reports whether this run is rolled back after its commit.
+func (e *engine) returnsAsWorse() bool {
+	return e.guard.onWorse() == rollBackOnWorse && len(e.report.Worse) > 0 && len(e.report.changedLeaves()) > 0
+}
+
+// returnOwnRun rolls back the run that has just been committed, and reports that.
+func (e *engine) returnOwnRun() error {
+	e.report.recorded = false // until the rollback is on disk
+	back, err := e.returnWorse()
+	if err != nil {
+		return err
+	}
+	e.report.noteReturned(back)
+	e.report.finish(back.As, e.Now())
+	return nil
 }
 
 // undoPending undoes the run that waits to be confirmed, and journals that as a revision. If a step cannot be
@@ -121,7 +183,10 @@ func (e *engine) undoPending(snap *state.Snapshot, p *plan.Pending) (*Returned, 
 	if err != nil {
 		return nil, err
 	}
-	steps := slices.DeleteFunc(slices.Clone(all), func(s *state.Step) bool { return s.Status != state.Done })
+	// The undo of an intended step is pending, and has to come first. Under a waiting run, recovery keeps trying it.
+	isToUndo := func(s *state.Step) bool { return s.Status == state.Done || (p.Worse && s.Status == state.Intended) }
+	all = slices.DeleteFunc(all, func(s *state.Step) bool { return !isToUndo(s) && !wentBack(s) })
+	steps := slices.DeleteFunc(slices.Clone(all), wentBack)
 	e.prepareUndo(snap, p.Lineage, steps)
 	defer e.w.Close()
 	u := &undo{steps: steps, cause: causeOfPending(p)}
@@ -132,19 +197,30 @@ func (e *engine) undoPending(snap *state.Snapshot, p *plan.Pending) (*Returned, 
 	if err := u.pendingError(); err != nil && u.cause.keepsWaiting() {
 		return nil, errors.Join(err, e.do(onlyQueued))
 	}
-	return e.commitReturn(p, was, u, slices.DeleteFunc(all, func(s *state.Step) bool { return !wentBack(s) }), failed)
+	r := &Returned{Lineage: p.Lineage, Revision: p.Revision, UndoComplete: u.isWhole(), undo: *u, failed: failed, backups: e.report.Kept}
+	if u.cause != failedAfterReboot { // which reboots once more, and looks then
+		if r.after, err = e.lookAfterUndo(context.Background(), snap.Pending.Run, !u.isWhole()); err != nil {
+			return nil, err
+		}
+	}
+	if err := e.commitReturn(p, was, r, all); err != nil {
+		return nil, err
+	}
+	return r, e.clearStepLogs()
 }
 
-// wentBack reports whether a step of a waiting run is undone after the run: by Return, by an earlier one that
-// did not come to its end, or by a recovery.
+// wentBack reports whether a step of a waiting run was undone after the run: by a Return that did not come to its end, or by
+// a recovery.
 func wentBack(s *state.Step) bool {
-	return s.Status == state.Done || (s.Status == state.Reversed && !decodeCause(s.Detail).isWithinLeaf())
+	return s.Status == state.Reversed && !decodeCause(s.Detail).isWithinLeaf()
 }
 
 // commitReturn journals in one commit that the run is undone. If golem dies before it, the next Return begins
 // anew: every undo may be done twice. all has the steps that were undone earlier, too.
-func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, u *undo, all []*state.Step, failed []failedTrigger) (*Returned, error) {
-	r := &Returned{Lineage: p.Lineage, Revision: p.Revision, UndoComplete: u.isWhole(), Leaves: listReturned(all, p), undo: *u}
+func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, r *Returned, all []*state.Step) error {
+	u := &r.undo
+	r.Leaves, r.Worse = listReturned(all, p), r.after.worse
+	r.after.markWorse(r.Leaves)
 	for _, s := range all {
 		u.amend(&r.Leaves[slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf })], s)
 		if stays := u.whatStays(s); stays != "" {
@@ -153,7 +229,7 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, u *undo, all
 	}
 	all = slices.DeleteFunc(all, func(s *state.Step) bool { return !u.isWholeFor(s) })
 	r.Keys = keysOfSteps(all)
-	for _, f := range failed {
+	for _, f := range r.failed {
 		r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: plan.WaveLeaf, Outcome: Kept, Failures: []string{f.err.Error()}})
 	}
 	redactOutcomes(&e.Host.Secrets, r.Leaves)
@@ -169,10 +245,10 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, u *undo, all
 			return err
 		}
 		rev.Run = e.Run
-		return commitUnder(tx, e.Journal, rev, e.Run.Target)
+		return commitUndone(tx, e.Journal, rev, e.Run.Target)
 	})
 	r.As = rev.Number
-	return r, err
+	return err
 }
 
 // countUndone counts what the undo of steps did to their glyphs, by op.
@@ -224,4 +300,6 @@ func keysOfSteps(steps []*state.Step) []string {
 }
 
 // mayReturn reports whether golem may roll the whole run back after its commit.
-func (e *engine) mayReturn() bool { return e.armed != nil || e.Reboots }
+func (e *engine) mayReturn() bool {
+	return e.armed != nil || e.Reboots || e.guard.onWorse() == rollBackOnWorse
+}

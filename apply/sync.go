@@ -29,6 +29,7 @@ func (e *engine) syncLeaf(leaf string) error {
 
 // writing marks the host as unsynced, now and again at end: a sync in between covers only a part of the work.
 func (e *engine) writing() (end func()) {
+	e.guard.answers = answers{}
 	e.Host.MarkUnsynced()
 	return e.Host.MarkUnsynced
 }
@@ -36,6 +37,7 @@ func (e *engine) writing() (end func()) {
 // enactTurns enacts a batch, and reads the result back. Only paths are trusted to sync their own changes, so that one file does
 // not wait for every disk.
 func (e *engine) enactTurns(ctx context.Context, b *batch) (failed int, err error) {
+	e.guard.answers = answers{}
 	if b.turns[0].Sort != port.PathSort {
 		defer e.writing()()
 	}

@@ -23,6 +23,7 @@ const (
 // reached. What settled is only counted, since the plan has just shown it.
 func (r *Report) Text(out *plan.Printer) error {
 	b := &strings.Builder{}
+	r.worseText(out, b)
 	leaves, glyphs, width := 0, 0, 0
 	for _, leaf := range r.Leaves {
 		if n := len(plan.LeafName(leaf.Leaf)) + 1; leaf.told() && n <= maxLeafColumn {
@@ -114,6 +115,9 @@ func (l *LeafReport) sentence() string {
 	did := l.tally()
 	text := did.Done()
 	end := "it failed"
+	if l.returned {
+		end = "the host got worse"
+	}
 	if slices.ContainsFunc(l.Failures, func(f Failure) bool { return Interrupted(f.err) }) {
 		end = "it was interrupted"
 	}
@@ -324,7 +328,7 @@ func (r *Report) verdict(out *plan.Printer) string {
 		}
 	}
 	word, head, outcome := "Applied", out.Good, r.Outcome
-	if r.onlyRolledBack() {
+	if r.onlyRolledBack() || len(r.RolledBackFor) > 0 {
 		outcome = RolledBack
 	}
 	switch outcome {
@@ -336,9 +340,14 @@ func (r *Report) verdict(out *plan.Printer) string {
 	if outcome == RolledBack && !r.UndoComplete {
 		word = "Not rolled back"
 	}
+	if r.outcome() == Settled {
+		word = "Applied" // even if the host is worse
+	}
 	text := fmt.Sprintf("%s as revision %d in %s", word, r.Revision, plan.Seconds(r.Elapsed))
 	done, rest := did.Done(), did.Rest()
 	switch {
+	case len(r.RolledBackFor) > 0:
+		text = fmt.Sprintf("%s in %s. This attempt is revision %d, and its rollback %d", word, plan.Seconds(r.Elapsed), r.Revision-1, r.Revision)
 	case outcome == RolledBack: // "as revision 7" would read like "to revision 7"
 		text = fmt.Sprintf("%s in %s. This attempt is revision %d", word, plan.Seconds(r.Elapsed), r.Revision)
 	case done+rest == "":
@@ -348,6 +357,9 @@ func (r *Report) verdict(out *plan.Printer) string {
 		text += ": nothing changed on the host; " + rest
 	default:
 		text += ": " + strings.TrimSuffix(done+"; "+rest, "; ")
+	}
+	if len(r.Worse) > 0 {
+		text += ". The host is worse than before"
 	}
 	return head(word) + strings.TrimPrefix(strings.Join(plan.Wrap(text+".", out.Columns(0)), "\n"), word)
 }

@@ -18,6 +18,7 @@ const (
 	stillOwed
 	notConfirmed
 	failedAfterReboot
+	hostWorse
 )
 
 // storedCauses is how the journal encodes causes. Released journals hold these texts, so they never change.
@@ -27,6 +28,7 @@ var storedCauses = map[undoCause]string{
 	stillOwed:         "an earlier run could not undo it",
 	notConfirmed:      "nobody confirmed the run",
 	failedAfterReboot: "a check failed after the reboot",
+	hostWorse:         "the host got worse",
 }
 
 // decodeCause reads the detail of a reversed step.
@@ -44,7 +46,10 @@ func decodeCause(stored string) undoCause {
 
 // causeOfPending returns why a waiting run is rolled back.
 func causeOfPending(p *plan.Pending) undoCause {
-	if p.Failed != "" {
+	switch {
+	case p.Worse:
+		return hostWorse
+	case p.Failed != "":
 		return failedAfterReboot
 	}
 	return notConfirmed

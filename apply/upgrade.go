@@ -2,21 +2,17 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"golem/plan"
 	"golem/reconcilers"
-	"golem/reconcilers/checks"
 	"golem/reconcilers/port"
 	"golem/state"
 )
 
-// An upgrade is a run of the lineage port.UpgradeLineage, with one step. This file has what it needs beyond another run: the host
-// must be as well afterwards as before, and an upgrade that was taken back is not repeated unasked.
+// An upgrade is a run of the lineage port.UpgradeLineage, with one step. This file has what it needs beyond another run:
+// an upgrade that was taken back is not repeated unasked.
 
 // upgradeIn returns the step and the record of the upgrade, or the way back, that some turns have; nil for none.
 func upgradeIn(turns []*port.Turn) (*state.Step, *reconcilers.UpgradeRecord) {
@@ -24,68 +20,6 @@ func upgradeIn(turns []*port.Turn) (*state.Step, *reconcilers.UpgradeRecord) {
 		return nil, nil
 	}
 	return turns[0].Step, reconcilers.UpgradeOf(turns[0].Step)
-}
-
-// A healthGuard compares the host's health before and after a leaf. A nil one guards nothing.
-type healthGuard struct {
-	Options
-	before health
-	turn   *port.Turn
-}
-
-// guardHealth notes the host's health before a leaf that upgrades it, or rolls that back. It returns nil for any other leaf.
-func guardHealth(ctx context.Context, o Options, leaf *plan.Leaf) (*healthGuard, error) {
-	if _, upgrade := upgradeIn(leaf.Turns); upgrade == nil {
-		return nil, nil
-	}
-	before, err := readHealth(ctx, o.Journal, o.Host)
-	if err != nil {
-		return nil, fmt.Errorf("run the checks before the upgrade: %w", err)
-	}
-	return &healthGuard{o, before, leaf.Turns[0]}, nil
-}
-
-// compare returns an error if the host is worse than before. done are the leaf's steps.
-func (g *healthGuard) compare(ctx context.Context, report *Report, leaf string, done []*state.Step) error {
-	if g == nil || len(done) == 0 {
-		return nil
-	}
-	warmUp := time.Duration(0)
-	if len(g.turn.Units) > 0 {
-		warmUp = warmUpTime
-	}
-	failures, passed, err := g.expected().worse(ctx, g.Journal, g.Host, warmUp)
-	if err != nil {
-		return err
-	}
-	report.leaf(leaf).held += passed
-	if n := len(g.before.Failing); n > 0 {
-		report.Notes = append(report.Notes, plan.Count(n, "check", "checks")+" failed before this run, and did not count: golem check shows why.")
-	}
-	if len(failures) == 0 {
-		return nil
-	}
-	worse := errors.New(strings.Join(failures, "\n"))
-	if g.turn.Upgrade.Back {
-		return &staysError{worse, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
-	}
-	return port.WithHint(worse.Error(), "to find the package, upgrade some at a time: golem upgrade PACKAGE…, or --exclude PACKAGE")
-}
-
-// expected returns the health from before, with the successors of services. A way back may stop the services that the upgrade
-// brought.
-func (g *healthGuard) expected() health {
-	want := health{Failing: g.before.Failing}
-	for _, s := range g.before.Services {
-		isStopped := slices.ContainsFunc(g.turn.Units, func(e port.UnitEffect) bool { return e.Do == "stop" && e.Unit == s.Unit })
-		if next := g.turn.Upgrade.Successors[s.Unit]; next != "" {
-			s = checks.Service{Unit: next}
-		}
-		if !isStopped || !g.turn.Upgrade.Back {
-			want.Services = append(want.Services, s)
-		}
-	}
-	return want
 }
 
 // A staysError is a failure after which golem must not undo the leaf unasked.

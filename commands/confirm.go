@@ -104,7 +104,8 @@ func (s *session) takeBack(ctx context.Context, journal *state.Journal, inside b
 	if r == nil {
 		return s.tell(s.Bool("json"), "returned", r, display.Sentence("Nothing to roll back: no run is waiting for confirmation."))
 	}
-	if err := s.warnUnprinted(s.tell(s.Bool("json"), "returned", r, display.Sentence(r.Sentence()))); err != nil || r.UndoComplete {
+	isWell := r.UndoComplete && len(r.Worse) == 0
+	if err := s.warnUnprinted(s.tell(s.Bool("json"), "returned", r, display.Sentence(r.Sentence()))); err != nil || isWell {
 		return err
 	}
 	if inside { // systemd would start a failed unit again

@@ -39,7 +39,7 @@ func (s *session) recover(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	if !snap.Unsettled() && !pinned {
+	if !snap.Unsettled() && !pinned && snap.Pending == nil {
 		return s.tellRecovered(nil)
 	}
 	journal, err := s.openJournal(ctx)
@@ -53,7 +53,8 @@ func (s *session) recover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.tellRecovered(r); err != nil || r == nil || r.UndoComplete {
+	isWell := r == nil || (r.UndoComplete && len(r.Worse) == 0)
+	if err := s.tellRecovered(r); err != nil || isWell {
 		return err
 	}
 	return exitCode(exitPartial)

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/reconcilers/facts"
 	"golem/scrolls"
 )
 
@@ -30,6 +31,9 @@ func (a *app) rollbackCommand() *cli.Command {
 			g, err := s.rollbackGoal(ctx)
 			if err != nil {
 				return err
+			}
+			if g.policies, err = scrolls.HostPolicy(s.hostPolicy(), facts.Of(s.host)); err != nil {
+				s.print(err) // a mistake there must not stop the rollback that mends it
 			}
 			return s.enact(ctx, g)
 		}),

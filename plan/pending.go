@@ -21,6 +21,8 @@ type Pending struct {
 	Until    time.Time     `json:"until"`    // the same moment, as clocks showed it
 	// Failed has a line for each check that failed after a reboot. Such a run waits only for its rollback.
 	Failed string `json:"failed,omitempty"`
+	// Worse reports that those checks failed at the end of the run itself. No systemd unit waits for such a run.
+	Worse bool `json:"worse,omitempty"`
 }
 
 // Lasting is a duration as a person writes it: 5m, and not 5m0s.
@@ -49,6 +51,9 @@ func ReadPending(p *state.Pending) (*Pending, error) {
 
 // Sentence tells what waits, and until when.
 func (p *Pending) Sentence() string {
+	if p.Worse {
+		return fmt.Sprintf("the %s of %s (revision %d) left the host worse, and is rolled back before any other run", p.Command, p.Lineage, p.Revision)
+	}
 	if p.Failed != "" {
 		return fmt.Sprintf("the %s of %s (revision %d) failed a check after its reboot, and is being rolled back", p.Command, p.Lineage, p.Revision)
 	}

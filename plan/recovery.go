@@ -24,6 +24,7 @@ type Recovery struct {
 
 	isUpgrade bool     // the interrupted run was an upgrade of the host, or its rollback
 	stays     error    // why the interrupted upgrade is not undone; nil if it is
+	mayReturn bool     // the policy may roll back the settled leaves, too
 	others    []string // the scrolls that could not, if none of it is this one's
 }
 
@@ -48,8 +49,12 @@ func (r *Recovery) sentence() string {
 	if r.isUpgrade {
 		return fmt.Sprintf("The %s of %s was interrupted. This run first restores the packages from before it: %s.", r.Command, r.Started, joinKeys(r.Keys))
 	}
-	return fmt.Sprintf("The %s of %s was interrupted. This run first undoes what that left unfinished: %s in %s.",
+	text := fmt.Sprintf("The %s of %s was interrupted. This run first undoes what that left unfinished: %s in %s.",
 		r.Command, r.Started, what, strings.Join(r.Leaves, ", "))
+	if r.mayReturn {
+		text += " If the host is worse than before that run, golem rolls back all of it, and plans again."
+	}
+	return text
 }
 
 // joinKeys names a few keys.
@@ -74,6 +79,7 @@ func (m *maker) foresee() error {
 		told.Command, told.Started, told.isUpgrade = dead.Run.Command, stamp(dead.Run.Started), dead.Run.Lineage == port.UpgradeLineage
 		steps = slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return s.Run == dead.Run.ID })
 		steps = append(steps, dead.Steps...)
+		told.mayReturn = len(dead.Settled) > 0 && m.plan.PolicyAt("").OnWorse == "rollback"
 	} else if len(steps) == 0 {
 		return nil
 	}

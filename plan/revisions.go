@@ -84,7 +84,23 @@ func (r RevisionRow) ended() string {
 	for _, leaf := range r.Leaves {
 		outcome = ShownOutcome(outcome, leaf.UndoComplete)
 	}
-	return Ended(outcome)
+	switch {
+	case r.worse() == nil:
+		return Ended(outcome)
+	case outcome == state.Settled:
+		return "host worse"
+	}
+	return Ended(outcome) + ", host worse"
+}
+
+// worse names the checks that the revision's run broke; nil for none.
+func (r RevisionRow) worse() []string {
+	for _, leaf := range r.Leaves {
+		if len(leaf.Worse) > 0 {
+			return leaf.Worse
+		}
+	}
+	return nil
 }
 
 // RolledBackWhole reports whether a leaf was rolled back, and all leaves that were not were idle.
@@ -189,6 +205,9 @@ func (d *RevisionDoc) Text(out *Printer) error {
 	}
 	if d.Origin != nil {
 		fmt.Fprintf(b, "run %s\n", Printable(d.Origin.Run))
+	}
+	for _, check := range d.worse() {
+		fmt.Fprintf(b, "worse: %s\n", Printable(check))
 	}
 	for _, leaf := range d.Leaves {
 		if leaf.Outcome != state.Settled {

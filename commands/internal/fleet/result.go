@@ -201,6 +201,7 @@ func (f *Fleet) hostRun(p *part, mistakes bool) apply.HostRun {
 		run.Revision, run.Failures = u.Run.Revision, append(run.Failures, u.Run.Failures...)
 		if run.Outcome = "partial"; u.Code == codeDone {
 			run.Outcome, run.Changes, run.UndoComplete = apply.RolledBack, 0, u.Run.UndoComplete
+			run.Worse = u.Run.Worse
 		}
 	}
 	p.reboot.amend(&run)

@@ -1,0 +1,100 @@
+package apply
+
+import (
+	"slices"
+	"strings"
+
+	"golem/plan"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// This file reads from a plan which checks its run can affect, and which losses it announces.
+
+// mostScopePaths limits the paths of a scope, which the journal stores. A larger run gets all checks.
+const mostScopePaths = 200
+
+// eachActingTurn calls visit for the turns that may change the host, each with its leaf. The last wave's come last.
+func eachActingTurn(p *plan.Plan, visit func(leaf string, t *port.Turn)) {
+	for _, leaf := range append(slices.Clip(p.Leaves), &plan.Leaf{Path: plan.WaveLeaf, Turns: p.Wave}) {
+		for _, t := range leaf.Turns {
+			if t.Acts || t.Deferred != nil {
+				visit(leaf.Path, t)
+			}
+		}
+	}
+}
+
+// scopeOf returns what a plan may change, and the leaves that change it.
+func scopeOf(p *plan.Plan) (scope checks.Scope, changing map[string]bool) {
+	changing = map[string]bool{}
+	eachActingTurn(p, func(leaf string, t *port.Turn) {
+		changing[leaf] = true
+		switch {
+		case t.Sort == port.UnitSort:
+			scope.Units = append(scope.Units, t.Resource)
+		case t.Sort == port.PathSort && len(scope.Paths) < mostScopePaths:
+			scope.Paths = append(append(scope.Paths, t.Resource), t.Touches...)
+		default:
+			scope.All = true
+		}
+	})
+	for _, d := range p.Due {
+		changing[d.Leaf] = true
+		if d.Sort == port.UnitSort {
+			scope.Units = append(scope.Units, d.Resource)
+		} else {
+			scope.All = true
+		}
+	}
+	if scope.All {
+		scope.Paths = nil
+	}
+	return scope, changing
+}
+
+// announcedBy returns the stops, removals and restarts of a run's plan. A leaf that was rolled back has announced no loss.
+func announcedBy(r *Report) (expected checks.Expected) {
+	stands := func(leaf string) bool { return r.at[leaf] == nil || r.at[leaf].Outcome != RolledBack }
+	for _, u := range r.Plan.EffectsWith(r.instead, func(leaf string, u port.UnitEffect, _ bool) bool { return stands(leaf) || !isLoss(u.Do) }) {
+		switch {
+		case isLoss(u.Do):
+			expected.Stopped = append(expected.Stopped, u.Unit)
+		case u.Do != "forget":
+			expected.Restarted = append(expected.Restarted, u.Unit)
+		}
+	}
+	eachActingTurn(r.Plan, func(leaf string, t *port.Turn) {
+		if !stands(leaf) {
+			return
+		}
+		switch {
+		case t.Sort == port.UnitSort && slices.ContainsFunc(t.Changes, func(c port.Change) bool { return isLoss(string(c.Effect)) }):
+			expected.Stopped = append(expected.Stopped, t.Resource)
+		case len(t.Set) > 0 && t.Set[0].Attrs["enabled"] == false: // a unit, or a process with its two units
+			expected.Stopped = append(expected.Stopped, t.Resource, t.Resource+".service", t.Resource+".timer")
+		case t.Sort == port.PackageSort && removesPackages(t):
+			expected.Removed = append(expected.Removed, t.Resource)
+		case t.Upgrade != nil:
+			expected.Successors, expected.Restarted = t.Upgrade.Successors, append(expected.Restarted, t.Upgrade.Restarted...)
+			for _, c := range t.Changes {
+				if c.Op == state.Remove {
+					expected.Removed = append(expected.Removed, strings.TrimPrefix(string(c.Key), c.Kind+":"))
+				}
+			}
+		}
+	})
+	expected.CleanStopCounts = r.Plan.Upgrade != nil
+	return expected
+}
+
+// isLoss reports whether an effect on a unit ends it now, or at the next boot.
+func isLoss(effect string) bool {
+	return slices.Contains([]string{"stop", "restore", "disable", "mask"}, effect)
+}
+
+// removesPackages reports whether the turn of a package removes that package, or may remove others.
+func removesPackages(t *port.Turn) bool {
+	return len(t.Set) == 0 || port.Absent(t.Set[0].Attrs) || t.Set[0].Attrs["allow_removal"] == true
+}

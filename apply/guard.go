@@ -1,0 +1,218 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/plan"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// The values of the policy on_worse.
+const (
+	failLeafOnWorse = "" // if one leaf makes all changes; otherwise as reportOnWorse
+	rollBackOnWorse = "rollback"
+	reportOnWorse   = "report"
+	ignoreWorse     = "ignore"
+)
+
+// A healthGuard compares the host before a run's first change with the host at its end (ADR 0098).
+// The guard of a run that does not look has no baseline.
+type healthGuard struct {
+	checkup
+	baseline *baseline
+	changing map[string]bool // the leaves that change the host
+	// answers are the results of checks since the run last wrote to the host.
+	answers answers
+}
+
+// answers spare the last look the checks that have just been made.
+type answers struct {
+	builtIn, scrolls bool             // all checks of that sort were made
+	passed           []*scrolls.Glyph // the checks that leaves have made themselves
+	worse            []checks.Failure
+	notes            []string
+}
+
+// runPolicy returns the policy that holds for a whole run. A rollback, and a destroy by name, read no scroll: they have the
+// host's policy, with the settings that the scroll was last applied with.
+func runPolicy(o Options, p *plan.Plan) (scrolls.Policy, error) {
+	if o.Back == nil && !o.Destroy {
+		return p.PolicyAt(""), nil
+	}
+	policy := scrolls.PolicyAt(o.Policies, "")
+	applied, err := rulesAt(o.Journal, o.Lineage, p.Revision)
+	for _, leaf := range slices.Sorted(maps.Keys(applied)) {
+		if was := applied[leaf].Policy; was != nil {
+			policy.OnWorse = cmp.Or(policy.OnWorse, was.OnWorse)
+			policy.IgnoreChecks += "\n" + was.IgnoreChecks
+			break
+		}
+	}
+	if policy.OnWorse != ignoreWorse {
+		policy.OnWorse = reportOnWorse
+	}
+	return policy, err
+}
+
+// lookBefore notes what works on the host, if the run changes a live host.
+func (e *engine) lookBefore(ctx context.Context) error {
+	if !e.Host.Booted {
+		return nil
+	}
+	scope, changing := scopeOf(e.plan)
+	policy, err := runPolicy(e.Options, e.plan)
+	if err != nil || len(changing) == 0 {
+		return err
+	}
+	if e.plan.Upgrade != nil {
+		policy.OnWorse = failLeafOnWorse
+	}
+	scope.All, scope.Ignore = scope.All || e.Reboots, policy.IgnoredChecks()
+	if policy.OnWorse == ignoreWorse && !e.Reboots {
+		checks.IgnoreConfigTests(e.Host, scope.Ignore)
+		return nil
+	}
+	defer e.progress.begin(Activity{What: "looking at what works on the host"})()
+	staying, err := stayingChecks(e.Options, e.plan)
+	if err != nil {
+		return err
+	}
+	g := &e.guard
+	g.checkup, g.changing = checkup{host: e.Host, upTime: policy.UpTime()}, changing
+	for leaf := range changing {
+		g.upTime = min(g.upTime, e.plan.PolicyAt(leaf).UpTime())
+	}
+	before := g.look(ctx, staying, scope)
+	g.baseline = &baseline{Boot: e.Host.BootID(), OnWorse: policy.OnWorse, Before: before, Expected: announcedBy(e.report)}
+	e.report.Notes = append(e.report.Notes, before.BuiltIn.Unseen...)
+	if n := len(staying) - len(before.Checks); n > 0 && e.plan.Upgrade != nil {
+		e.report.Notes = append(e.report.Notes, plan.Count(n, "check", "checks")+" failed before this run, and did not count: golem check shows why.")
+	}
+	return ctx.Err()
+}
+
+// stayingChecks lists the checks of all applied scrolls, without those that the plan changes or removes.
+func stayingChecks(o Options, p *plan.Plan) ([]appliedCheck, error) {
+	except := ""
+	if len(p.AllChecks) == 0 && p.LeftOut == nil {
+		except = o.Lineage // which spares reading its revision
+	}
+	all, err := listChecks(o.Journal, o.Host, except)
+	return slices.DeleteFunc(all, func(was appliedCheck) bool {
+		isDeclared := slices.ContainsFunc(p.AllChecks, func(c plan.Check) bool { return was.is(c.Glyph) })
+		isLeftOut := p.LeftOut != nil && !slices.ContainsFunc(p.Leaves, func(l *plan.Leaf) bool { return l.Path == was.Leaf })
+		return was.Lineage == o.Lineage && !isDeclared && !isLeftOut
+	}), err
+}
+
+// onWorse returns the policy's value for this run.
+func (g *healthGuard) onWorse() string {
+	if g.baseline == nil {
+		return ignoreWorse
+	}
+	return g.baseline.OnWorse
+}
+
+// isSoleLeaf reports whether a leaf makes all changes of the run. The last wave only finishes the work of leaves.
+func (g *healthGuard) isSoleLeaf(leaf string) bool {
+	for other := range g.changing {
+		if other != leaf && other != plan.WaveLeaf {
+			return false
+		}
+	}
+	return g.changing[leaf] && leaf != plan.WaveLeaf
+}
+
+// compare makes the built-in checks, and with all also the scrolls' checks, unless they have their answers.
+func (g *healthGuard) compare(ctx context.Context, r *Report, all bool) []checks.Failure {
+	var open health
+	if !g.answers.builtIn {
+		open.BuiltIn = g.baseline.Before.BuiltIn
+	}
+	if all && !g.answers.scrolls {
+		open.Checks = slices.DeleteFunc(slices.Clone(g.baseline.Before.Checks), func(c appliedCheck) bool {
+			return slices.ContainsFunc(g.answers.passed, c.is)
+		})
+	}
+	worse, notes := g.worse(ctx, open, announcedBy(r))
+	if ctx.Err() != nil {
+		return nil
+	}
+	g.answers.builtIn, g.answers.scrolls = true, all
+	g.answers.worse, g.answers.notes = append(g.answers.worse, worse...), append(g.answers.notes, notes...)
+	return g.answers.worse
+}
+
+// judgeLeaf fails a leaf that has made all changes of the run, and left the host worse. The checks of other leaves and scrolls
+// count only against an upgrade.
+func (e *engine) judgeLeaf(ctx context.Context, leaf string) error {
+	g, upgrade := &e.guard, e.plan.Upgrade
+	if g.onWorse() != failLeafOnWorse || !g.isSoleLeaf(leaf) || !e.begun {
+		return nil
+	}
+	defer e.progress.begin(Activity{Leaf: leaf, What: "checking that the host still works"})()
+	if upgrade != nil && len(e.plan.Effects()) > 0 {
+		g.warmUp = warmUpTime
+	}
+	worse := g.compare(ctx, e.report, upgrade != nil)
+	switch {
+	case len(worse) == 0 && upgrade != nil:
+		e.report.leaf(leaf).held += len(g.baseline.Before.Checks)
+		return nil
+	case len(worse) == 0:
+		return nil
+	case upgrade == nil:
+		return &worseError{worse, fmt.Sprintf("this worked before the run; if the change is meant, write policy { ignore_checks = [%q] }", worse[0].Check)}
+	case upgrade.Back:
+		return &staysError{&worseError{worse: worse}, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
+	}
+	return &worseError{worse, "to find the package, upgrade some at a time: golem upgrade PACKAGE…, or --exclude PACKAGE"}
+}
+
+// lookAfter puts into the report what no longer works. An interrupt does not end it: the run may have stopped between two leaves
+// that belong together.
+func (e *engine) lookAfter(ctx context.Context) {
+	g, r := &e.guard, e.report
+	if g.onWorse() == ignoreWorse || !e.begun {
+		return
+	}
+	isInterrupted := ctx.Err() != nil
+	ctx = context.WithoutCancel(ctx)
+	if isInterrupted && e.Host.Systemd() && checks.IsShuttingDown(ctx, e.Host) {
+		return
+	}
+	defer e.progress.begin(Activity{What: "checking that the host still works"})()
+	if slices.ContainsFunc(r.Leaves, func(l *LeafReport) bool { return l.Outcome == RolledBack }) {
+		g.answers = answers{notes: g.startFailed(ctx, g.baseline.Before, announcedBy(r))}
+	}
+	r.Worse = append(r.Worse, g.compare(ctx, r, true)...)
+	r.Notes = append(r.Notes, g.answers.notes...)
+}
+
+// journalBaseline journals the first look with the beginning of its run.
+func (g *healthGuard) journalBaseline(tx *state.Tx, run int64) error {
+	if g.baseline == nil {
+		return nil
+	}
+	g.baseline.Run = run
+	return writeMeta(tx, baselineMeta, g.baseline)
+}
+
+// A worseError fails a leaf for the checks that it broke.
+type worseError struct {
+	worse []checks.Failure
+	hint  string
+}
+
+func (e *worseError) Error() string { return strings.Join(failureLines(e.worse), "\n") }
+
+// Hint returns the next step.
+func (e *worseError) Hint() string { return e.hint }

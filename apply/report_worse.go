@@ -1,0 +1,77 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/plan"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// hasChanges reports whether changes of the leaf are on the host.
+func (l *LeafReport) hasChanges() bool {
+	return l.Outcome != RolledBack && slices.ContainsFunc(l.Glyphs, func(g GlyphReport) bool { return g.Changed })
+}
+
+// changedLeaves names the leaves whose changes are on the host.
+func (r *Report) changedLeaves() (names []string) {
+	for _, l := range r.Leaves {
+		if l.hasChanges() {
+			names = append(names, l.Leaf)
+		}
+	}
+	return names
+}
+
+// noteReturned reports that the whole run was rolled back, because it left the host worse.
+func (r *Report) noteReturned(back *Returned) {
+	r.RolledBackFor, r.Worse = r.Worse, append([]checks.Failure{}, back.Worse...)
+	for i, s := range back.undo.steps {
+		l := r.leaf(s.Leaf)
+		l.returned = l.returned || l.Outcome == Settled
+		l.Outcome = RolledBack
+		r.markUndone(s.Leaf, back.undo.steps[i:i+1])
+	}
+	r.noteUndo(&back.undo)
+	for _, f := range back.failed {
+		r.Notes = append(r.Notes, r.secrets.RedactMessage("After the rollback: "+oneLine(f.err)+"."))
+	}
+	r.Remains, r.Kept = []plan.Remaining{}, append(r.Kept, back.backups...)
+	r.Notes = slices.Concat(r.Notes, back.after.notes, back.loginNotes())
+}
+
+// worseText writes the checks that the run broke, and how to roll the run back.
+func (r *Report) worseText(out *plan.Printer, b *strings.Builder) {
+	write := func(column int, text string) {
+		fmt.Fprintf(b, "%s%s\n", indent(column), strings.Join(plan.Lines(text, out.Columns(column+2)), "\n"+indent(column+2)))
+	}
+	list := func(heading string, failures []checks.Failure) {
+		fmt.Fprintf(b, "%s\n", out.Bad(heading))
+		for _, line := range failureLines(failures) {
+			write(2, line)
+		}
+	}
+	if len(r.Worse) > 0 {
+		list("The host is worse than before this run:", r.Worse)
+		if changed := r.changedLeaves(); len(changed) > 0 && r.Plan.Upgrade == nil {
+			write(0, "The changes of "+port.AndList(changed)+" stay. To roll the run back:")
+			fmt.Fprintf(b, "  %s\n", plan.Printable(rollbackCommand(r.Name, r.Revision)))
+		}
+		b.WriteString("\n")
+	}
+	if len(r.RolledBackFor) > 0 && !slices.Equal(checkNames(r.RolledBackFor), checkNames(r.Worse)) {
+		list("The run made the host worse, so golem undid it:", r.RolledBackFor)
+		b.WriteString("\n")
+	}
+}
+
+// rollbackCommand returns the command that takes the newest revision of a scroll back.
+func rollbackCommand(name string, revision int) string {
+	if revision == 1 {
+		return host.CommandText([]string{"golem", "destroy", "--name", name})
+	}
+	return host.CommandText([]string{"golem", "rollback", "--name", name, "--to", fmt.Sprint(revision - 1)})
+}
