@@ -35,6 +35,7 @@ func topics() map[string]topic {
 		"handler":         templates,
 		"inventory":       {page: "fleet", title: "Naming hosts", isSection: true},
 		"notify":          templates,
+		"on_worse":        {page: "checks", title: "Does the host still work?"},
 		"patching":        patching,
 		"reboot":          rebooting,
 		"rebooting":       rebooting,
