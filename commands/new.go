@@ -159,6 +159,9 @@ func (s *session) firstScroll(name string) (string, error) {
 #   golem destroy    undo all of it
 name = %q
 
+# If a run breaks something that worked before, golem rolls all of the run back.
+policy { on_worse = "rollback" }
+
 # A file with this text. If you remove the block, the original comes back.
 %s
 # More to start from: remove the "# " in front. golem explain lists all kinds.

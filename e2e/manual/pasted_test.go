@@ -124,7 +124,7 @@ func followPatchDayAndScan(t *testing.T, p *manualPage) {
 func followTroubleshooting(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	scroll := m.Read("/root/web.hcl")
-	m.Write("/root/web.hcl", strings.Replace(scroll, "listen", "lisen", 1)+"policy {\n  retry {\n    max_attempts = 1\n  }\n}\n")
+	m.Write("/root/web.hcl", strings.Replace(scroll, "listen", "lisen", 1))
 	m.Golem(3, "apply", "--auto-approve", "/root/web.hcl")
 	harness.SaysAll(t, paste(m, p.snippet("look")), "rolled back", `unknown directive "lisen"`, "0 on the host")
 

@@ -1,6 +1,8 @@
 # Who may log in to a host, and a user that a service runs as, with its files.
 name = "accounts"
 
+policy { on_worse = "rollback" }
+
 variable "people" {
   description = "Login names, with their full names and the keys that open them."
   type        = map(object({ name = string, keys = list(string) }))

@@ -1,6 +1,8 @@
 # A single program as a service, with a user of its own.
 name = "binary-service"
 
+policy { on_worse = "rollback" }
+
 variable "service" {
   description = "The name of the service, of its user, and of the program in /usr/local/bin."
   type        = string

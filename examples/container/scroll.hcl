@@ -1,6 +1,8 @@
 # A service in a container, on a network of its own, that comes up again with the host.
 name = "container"
 
+policy { on_worse = "rollback" }
+
 variable "image" {
   type    = string
   default = "docker.io/library/nginx:1.27-alpine"

@@ -1,6 +1,8 @@
 # A key that this host shows to others: made here, once, and never part of a scroll.
 name = "deploy-key"
 
+policy { on_worse = "rollback" }
+
 variable "comment" {
   type    = string
   default = "deploy@host"

@@ -2,6 +2,8 @@
 #   golem apply examples/dotfiles --var home=$HOME --var email=me@example.com
 name = "dotfiles"
 
+policy { on_worse = "rollback" }
+
 variable "home" {
   type = string
 

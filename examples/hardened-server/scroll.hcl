@@ -2,6 +2,8 @@
 # kernel refuses, what is logged for how long.
 name = "hardened-server"
 
+policy { on_worse = "rollback" }
+
 scroll "login" {
   file "/etc/motd" {
     content = templatefile("templates/motd.tftpl", {

@@ -1,6 +1,8 @@
 # What a server that is open to the net asks of its kernel and of sshd. sshd reads it without being stopped.
 name = "hardening"
 
+policy { on_worse = "rollback" }
+
 variable "ssh_users" {
   description = "Who may log in over SSH; empty for everybody."
   type        = list(string)

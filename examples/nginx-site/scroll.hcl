@@ -2,6 +2,8 @@
 # change of this one is read without a moment in which nginx does not answer.
 name = "nginx-site"
 
+policy { on_worse = "rollback" }
+
 variable "port" {
   type    = number
   default = 8080

@@ -1,6 +1,8 @@
 # PostgreSQL with one database, and a role that owns it.
 name = "postgresql"
 
+policy { on_worse = "rollback" }
+
 variable "database" {
   description = "The name of the database, and of the role that owns it."
   type        = string

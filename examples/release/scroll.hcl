@@ -3,6 +3,8 @@
 # the same is not touched.
 name = "handbook"
 
+policy { on_worse = "rollback" }
+
 variable "version" {
   type    = string
   default = "1.0"

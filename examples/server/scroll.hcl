@@ -1,6 +1,8 @@
 # A whole server: an application with its database behind HTTPS, a container, and what keeps them safe.
 name = "server"
 
+policy { on_worse = "rollback" }
+
 variable "repository" { type = string }
 variable "domain" { default = "localhost" }
 variable "acme" {

@@ -2,6 +2,8 @@
 # owner, mode or data.
 name = "shared-folder"
 
+policy { on_worse = "rollback" }
+
 variable "reader" {
   type    = string
   default = "backup"

@@ -1,6 +1,8 @@
 # An application from a git repository, with its database and a generated password, behind nginx.
 name = "web-app"
 
+policy { on_worse = "rollback" }
+
 variable "repository" {
   description = "The application's repository. It has an app.py that reads PORT and DATABASE_URL."
   type        = string

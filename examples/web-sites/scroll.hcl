@@ -1,6 +1,8 @@
 # nginx with any number of sites. A change of one is read without a moment in which nginx does not answer.
 name = "web-sites"
 
+policy { on_worse = "rollback" }
+
 variable "sites" {
   description = "Sites by name, each with its port and its first page."
   type        = map(object({ port = number, page = string }))

@@ -133,6 +133,7 @@ func (d *Draft) text(variables []*variable) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# What differs on %s from its packages, found by golem adopt --scan. It changes nothing there: read it,\n", comment(d.options.Hostname))
 	fmt.Fprintf(&b, "# keep what is meant, and delete the rest. The end names what is not declared.\nname = %q\n", d.options.Name)
+	b.WriteString("\npolicy { on_worse = \"rollback\" }\n")
 	for i, v := range variables {
 		if b.WriteString("\n"); i == 0 {
 			fmt.Fprintf(&b, "# The values are in %s.\n", SecretsFile)

@@ -1,5 +1,7 @@
 name = "db"
 
+policy { on_worse = "rollback" }
+
 variable "db_password" {
   type      = string
   sensitive = true

@@ -1,5 +1,7 @@
 name = "lb"
 
+policy { on_worse = "rollback" }
+
 locals {
   servers = [for name, h in hosts : "server ${name} ${h.vars.ip}:8080 check" if contains(h.groups, "web")]
 }

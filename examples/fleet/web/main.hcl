@@ -1,5 +1,7 @@
 name = "web"
 
+policy { on_worse = "rollback" }
+
 variable "release" {
   type    = string
   default = "1.0"
