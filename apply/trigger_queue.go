@@ -167,7 +167,7 @@ func (q *triggerQueue) resetTriggers(leaf string, undone []*state.Step) {
 	}
 }
 
-// resetStep brings a trigger that fires as a step up to the rollback of its leaf. It is due if any step called for it that
+// resetStep brings a trigger that does not fire again up to the rollback of its leaf. It is due if any step called for it that
 // still stands.
 func (q *triggerQueue) resetStep(t plan.Trigger, undone []*state.Step) {
 	id := dueID{t.Leaf, t.Name()}

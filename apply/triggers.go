@@ -266,10 +266,22 @@ func (e *engine) refire(ctx context.Context, leaf string, steps []*state.Step) e
 		if stepperOf(t) != nil {
 			continue // its step is undone with the others
 		}
-		e.triggers.addDue(dueID{t.Leaf, t.Name()}, 0)
 		r := e.report.leaf(leaf)
 		before := r.fired[t.Glyph.Key]
+		untouched := func(why error) bool { // the server has read none of the leaf's changes
+			firstAttempt := before == 0 && !errors.As(why, new(*attemptsError))
+			return firstAttempt && failedKey(why) == t.Glyph.Key && reconcilers.ConfigRefused(why)
+		}
+		if slices.ContainsFunc(r.Failures, func(f Failure) bool { return untouched(f.err) }) {
+			e.triggers.resetStep(t, steps)
+			continue
+		}
+		e.triggers.addDue(dueID{t.Leaf, t.Name()}, 0)
 		_, failed := e.fire(ctx, t)
+		if untouched(failed) { // its configuration was broken before the run
+			e.triggers.resetStep(t, steps)
+			continue
+		}
 		err = errors.Join(err, failed)
 		r.again[t.Glyph.Key] += r.fired[t.Glyph.Key] - before
 	}

@@ -40,7 +40,15 @@ func about(s *state.Step) string {
 // An attemptError says that a failed attempt at a step could not be undone, so that no other attempt follows.
 type attemptError undoError
 
-func (e *attemptError) Error() string { return e.head() + e.err.Error() }
+// Error has only one line of a unit's log, since the report shows the log of the attempt.
+func (e *attemptError) Error() string {
+	cause, found := diagnose(e.err)
+	if log, why := whyOf(found); log >= 0 {
+		return e.head() + withLine(cause, why)
+	}
+	return e.head() + e.err.Error()
+}
+
 func (e *attemptError) head() string  { return "undo " + about(e.step) + " before trying again: " }
 func (e *attemptError) Unwrap() error { return e.err }
 

@@ -2,6 +2,7 @@ package reconcilers
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"golem/reconcilers/internal/systemd"
@@ -47,3 +48,6 @@ func UnitIsDown(ctx context.Context, w *port.World, unit string) (bool, error) {
 	found, err := systemd.Show(ctx, w.Host, []string{unit})
 	return err == nil && found[0].Startable() && !found[0].Running(), err
 }
+
+// ConfigRefused reports whether a server was neither restarted nor reloaded, because its configuration test failed.
+func ConfigRefused(err error) bool { return errors.As(err, new(*systemd.RefusedError)) }

@@ -200,7 +200,7 @@ func actWithFollowers(ctx context.Context, w *port.World, key scrolls.Key, actio
 		return nil, err
 	}
 	if !w.Applying {
-		if err := reviveFollowers(ctx, w, u); err != nil {
+		if err := reviveFollowers(ctx, w, action, u); err != nil {
 			return nil, err
 		}
 	}
@@ -239,7 +239,7 @@ func actWithFollowers(ctx context.Context, w *port.World, key scrolls.Key, actio
 
 // reviveFollowers starts the failed followers of a unit when an earlier golem's run is undone. They may have been broken before that
 // run, so it does not wait for the result: the next plan shows a follower that stays down.
-func reviveFollowers(ctx context.Context, w *port.World, u *systemd.Unit) error {
+func reviveFollowers(ctx context.Context, w *port.World, action string, u *systemd.Unit) error {
 	all, err := systemd.Followers(ctx, w, u)
 	if err != nil {
 		return err
@@ -250,6 +250,9 @@ func reviveFollowers(ctx context.Context, w *port.World, u *systemd.Unit) error 
 		}
 		if err := systemd.System.ResetFailed(ctx, w, f.ID); err != nil {
 			return err
+		}
+		if action == "restart" {
+			continue // the restart starts it
 		}
 		if err := startLoop(ctx, w, f.ID); err != nil {
 			return err
