@@ -211,6 +211,10 @@ func actWithFollowers(ctx context.Context, w *port.World, key scrolls.Key, actio
 			}
 		}
 	}
+	reloaded, err := systemd.ReloadsWith(ctx, w, u)
+	if err != nil {
+		return nil, err
+	}
 	if err := systemd.Act(ctx, w, action, u.ID); err != nil {
 		return nil, err
 	}
@@ -224,7 +228,7 @@ func actWithFollowers(ctx context.Context, w *port.World, key scrolls.Key, actio
 			if f.Loops() || systemd.Change(ctx, w, "start", "--", f.ID) != nil {
 				err = systemd.Start(ctx, w, f.ID)
 			}
-		case slices.Contains(u.Reloads, f.ID):
+		case slices.Contains(reloaded, f.ID):
 			err = systemd.AwaitFollower(ctx, w, action, f.ID)
 		default:
 			continue

@@ -141,7 +141,11 @@ func StopsWith(ctx context.Context, w *port.World, id string) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	found, err := besideOf(lookupOf(ctx, w, systemd.System), u, u.RequiredBy)
+	direct, err := systemd.StopsWith(ctx, w, u)
+	if err != nil {
+		return nil, err
+	}
+	found, err := besideOf(lookupOf(ctx, w, systemd.System), u, direct)
 	maps.DeleteFunc(found, func(_ string, o *systemd.Unit) bool { return !o.Running() })
 	return slices.Sorted(maps.Keys(found)), err
 }

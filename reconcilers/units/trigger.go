@@ -46,14 +46,11 @@ func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.U
 	case planned && !running:
 		return nil, nil
 	case planned, u != nil && u.Running():
+		var err error
 		if u != nil {
-			for _, id := range map[string][]string{"restart": u.RequiredBy, "reload": u.Reloads}[action] {
-				if o := systemd.Cached(w, id); o != nil && o.Running() && o.Suffix() == "service" {
-					effect.Along = append(effect.Along, o.ID)
-				}
-			}
+			effect.Along, err = triggeredWith(w, u, action)
 		}
-		return effect, nil
+		return effect, err
 	case leaves(w, g):
 		return nil, nil
 	case u == nil || !u.Known():
@@ -64,6 +61,20 @@ func foretell(w *port.World, g *scrolls.Glyph, resource, action string) (*port.U
 		return effect, nil
 	}
 	return nil, nil
+}
+
+// triggeredWith lists the running services that systemd restarts or reloads together with a unit.
+func triggeredWith(w *port.World, u *systemd.Unit, action string) (along []string, err error) {
+	ids := u.RequiredBy
+	if action == "reload" {
+		ids, err = systemd.ReloadsWith(context.Background(), w, u) // Foretell has no context; the query has a timeout
+	}
+	for _, id := range ids {
+		if o := systemd.Cached(w, id); o != nil && o.Running() && o.Suffix() == "service" {
+			along = append(along, o.ID)
+		}
+	}
+	return along, err
 }
 
 // Fire implements port.Firer. A unit that does not run is left alone. One that failed is restarted if

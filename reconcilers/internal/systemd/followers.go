@@ -58,13 +58,28 @@ func Idle(ctx context.Context, w *port.World, u *Unit) (bool, error) {
 	return skipped || (isPlain && succeeded && endedByItself), nil
 }
 
-// extraProperties asks for properties that a Unit lacks. Those change so often that they would void a remembered plan.
+// extraProperties asks for properties that a Unit lacks. Few runs need them, and timestamps would void a remembered plan.
 func extraProperties(ctx context.Context, w *port.World, id string, names ...string) (map[string]string, error) {
 	out, err := Query(ctx, w.Host, "show", "--no-pager", "--property="+strings.Join(names, ","), "--", id)
 	if err != nil {
 		return nil, fmt.Errorf("ask systemd about %s: %w", id, err)
 	}
 	return readProperties(string(out.Stdout)), nil
+}
+
+// ReloadsWith lists the parts of a unit that systemd reloads with it.
+func ReloadsWith(ctx context.Context, w *port.World, u *Unit) ([]string, error) {
+	if len(u.Parts) == 0 {
+		return nil, nil
+	}
+	values, err := extraProperties(ctx, w, u.ID, "PropagatesReloadTo")
+	return slices.Sorted(slices.Values(words(values["PropagatesReloadTo"]))), err
+}
+
+// StopsWith lists the units that systemd stops directly with a unit.
+func StopsWith(ctx context.Context, w *port.World, u *Unit) ([]string, error) {
+	values, err := extraProperties(ctx, w, u.ID, "PropagatesStopTo")
+	return slices.Concat(u.RequiredBy, words(values["PropagatesStopTo"])), err
 }
 
 // AwaitFollower waits for the job that systemd passed on to a follower, and returns its failure. verb names the job.

@@ -49,8 +49,8 @@ type Unit struct {
 	Pulls, PulledBy []string
 	// After are the units that this one starts after, if they are to start, too.
 	After []string
-	// Parts are the units that name this one in PartOf or BindsTo. Reloads are those that reload with it.
-	Parts, Reloads []string
+	// Parts are the units that name this one in PartOf or BindsTo.
+	Parts []string
 }
 
 // Known reports whether there is such a unit. It may be masked.
@@ -79,7 +79,7 @@ var properties = []string{
 	"TriggeredBy", "Triggers", "RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "WantedBy", "UpheldBy", "Conflicts", "ConflictedBy",
 	"Requires", "Wants", "BindsTo", "Upholds",
 	"RemainAfterExit", "ConditionResult", "AssertResult", "Result", "ExecMainCode", "ExecMainStatus", "NRestarts",
-	"RefuseManualStart", "RefuseManualStop", "Job", "After", "PropagatesReloadTo", "PropagatesStopTo",
+	"RefuseManualStart", "RefuseManualStop", "Job", "After",
 }
 
 // readProperties reads one block of the output of systemctl show.
@@ -120,9 +120,9 @@ func readUnit(name, block string) *Unit {
 		RemainAfterExit: yes("RemainAfterExit"),
 		Unmet:           p["ConditionResult"] == "no" || p["AssertResult"] == "no",
 		TriggeredBy:     lists("TriggeredBy"), Triggers: lists("Triggers"),
-		RequiredBy: lists("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf", "PropagatesStopTo"), Conflicts: lists("Conflicts", "ConflictedBy"),
+		RequiredBy: lists("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf"), Conflicts: lists("Conflicts", "ConflictedBy"),
 		Pulls: lists("Requires", "Wants", "BindsTo", "Upholds"), PulledBy: lists("RequiredBy", "WantedBy", "BoundBy", "UpheldBy"),
-		After: lists("After"), Parts: lists("ConsistsOf", "BoundBy"), Reloads: lists("PropagatesReloadTo"),
+		After: lists("After"), Parts: lists("ConsistsOf", "BoundBy"),
 	}
 }
 
