@@ -1,8 +1,11 @@
 package apply_test
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 	"sync"
@@ -30,6 +33,10 @@ func TestEveryUnplannedWayBackKeepsEveryRule(t *testing.T) {
 		"an undo owed elsewhere": owedUndoKeepsItsOriginals,
 		"converted data":         convertedServerStays,
 		"a shared key":           undoneLeafLosesItsShare,
+		"a lost log":             spoiledLogStopsTheUndo(func([]byte) []byte { return nil }),
+		"a cut log":              spoiledLogStopsTheUndo(func(log []byte) []byte { return log[:len(log)/2] }),
+		"a damaged entry":        spoiledLogStopsTheUndo(wrongByteIn("/usr/bin/server\"")),
+		"a damaged original":     spoiledLogStopsTheUndo(wrongByteIn("program 6")),
 	}
 	for wayName, way := range ways {
 		for ruleName, rule := range rules {
@@ -263,4 +270,46 @@ func convertedServerStays(t *testing.T, way wayBack) {
 	d.MustEnact(d.RollbackUpgrade())
 	d.Same("after the rollback that a person asked for", d.found)
 	mustBeClean(t, d.UpgradeHost)
+}
+
+func wrongByteIn(text string) func(log []byte) []byte {
+	return func(log []byte) []byte { return bytes.Replace(log, []byte(text), []byte("X"+text[1:]), 1) }
+}
+
+// spoiledLogStopsTheUndo returns a rule: golem names the log, keeps what is left of it, and goes on once a person has restored it.
+// spoil returns the log's new bytes; nil removes it.
+func spoiledLogStopsTheUndo(spoil func(log []byte) []byte) func(*testing.T, wayBack) {
+	return func(t *testing.T, way wayBack) {
+		d := doomedUpgrade(t, "server")
+		var file string
+		var whole []byte
+		var err error
+		d.beforeUndo = func() {
+			file = strings.Join(d.Logs(), " and ") // there has to be exactly one
+			whole, err = os.ReadFile(file)
+			if spoiled := spoil(whole); spoiled == nil {
+				err = errors.Join(err, os.Remove(file))
+			} else {
+				err = errors.Join(err, os.WriteFile(file, spoiled, 0o600))
+			}
+		}
+		v := way(d)
+		if err != nil || bytes.Equal(whole, spoil(whole)) {
+			t.Fatalf("the log %q was not spoiled: %v", file, err)
+		}
+		for _, attempt := range []undoVerdict{v, v.again()} {
+			Says(t, attempt.said, file)
+			if attempt.isDone || !d.stands() {
+				t.Fatalf("golem went on without the log: %s", attempt.said)
+			}
+		}
+		left, err := os.ReadFile(file)
+		if !bytes.Equal(left, spoil(whole)) || errors.Is(err, fs.ErrNotExist) != (spoil(whole) == nil) {
+			t.Fatalf("the log had %d bytes, and golem changed it to %d: %v", len(spoil(whole)), len(left), err)
+		}
+		if err := os.WriteFile(file, whole, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		d.mustBeUndone(v.again())
+	}
 }
