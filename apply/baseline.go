@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"golem/plan"
@@ -42,14 +43,14 @@ type afterUndo struct {
 }
 
 // lookAfterUndo starts the units that have failed since a run began, and compares the host with the run's baseline.
-// partStands reports that leaves of the run stay, and with them the stops that its plan announced.
-func (e *engine) lookAfterUndo(ctx context.Context, run int64, partStands bool) (after afterUndo, err error) {
+// leaves are the outcomes of the run after the undo. If a leaf stays, so do the stops that the plan announced.
+func (e *engine) lookAfterUndo(ctx context.Context, run int64, leaves []state.LeafOutcome) (after afterUndo, err error) {
 	b, err := readBaseline(e.Journal, run)
 	if b == nil || b.OnWorse == ignoreWorse || !e.Host.Booted {
 		return after, err
 	}
 	expected := checks.Expected{Rebooted: b.Boot != e.Host.BootID()}
-	if partStands {
+	if slices.ContainsFunc(leaves, func(l state.LeafOutcome) bool { return l.Outcome != RolledBack }) {
 		expected.Stopped, expected.Removed = b.Expected.Stopped, b.Expected.Removed
 	}
 	if expected.Rebooted && e.Host.Starting(ctx) { // golem may be one of the boot's jobs, so it cannot wait for them
@@ -59,7 +60,7 @@ func (e *engine) lookAfterUndo(ctx context.Context, run int64, partStands bool) 
 	defer e.progress.begin(Activity{What: "checking that the host still works"})()
 	c := checkup{host: e.Host, upTime: scrolls.BuiltinPolicy.UpTime()}
 	started := c.startFailed(ctx, b.Before, expected)
-	worse, notes := c.worse(ctx, b.Before, expected)
+	worse, notes := c.worse(ctx, b.Before.after(leaves), expected)
 	return afterUndo{worse, append(started, notes...), b.OnWorse == rollBackOnWorse && len(worse) > 0}, ctx.Err()
 }
 

@@ -81,36 +81,49 @@ func (e *engine) lookBefore(ctx context.Context) error {
 		return nil
 	}
 	defer e.progress.begin(Activity{What: "looking at what works on the host"})()
-	staying, err := stayingChecks(e.Options, e.plan)
+	applied, err := checksAround(e.Options, e.plan, changing)
 	if err != nil {
 		return err
 	}
 	g := &e.guard
-	g.checkup, g.changing = checkup{host: e.Host, upTime: policy.UpTime()}, changing
+	g.checkup, g.changing = checkup{host: e.Host, plan: e.plan, upTime: policy.UpTime()}, changing
 	for leaf := range changing {
 		g.upTime = min(g.upTime, e.plan.PolicyAt(leaf).UpTime())
 	}
-	before := g.look(ctx, staying, scope)
+	before := g.look(ctx, applied, scope)
 	g.baseline = &baseline{Boot: e.Host.BootID(), OnWorse: policy.OnWorse, Before: before, Expected: announcedBy(e.report)}
 	e.report.Notes = append(e.report.Notes, before.BuiltIn.Unseen...)
-	if n := len(staying) - len(before.Checks); n > 0 && e.plan.Upgrade != nil {
+	if n := len(applied) - len(before.Checks); n > 0 && e.plan.Upgrade != nil {
 		e.report.Notes = append(e.report.Notes, plan.Count(n, "check", "checks")+" failed before this run, and did not count: golem check shows why.")
 	}
 	return ctx.Err()
 }
 
-// stayingChecks lists the checks of all applied scrolls, without those that the plan changes or removes.
-func stayingChecks(o Options, p *plan.Plan) ([]appliedCheck, error) {
+// checksAround lists the checks of all applied scrolls that may count after a plan's run. changing are the leaves that change the host.
+func checksAround(o Options, p *plan.Plan, changing map[string]bool) (counted []appliedCheck, err error) {
 	except := ""
 	if len(p.AllChecks) == 0 && p.LeftOut == nil {
 		except = o.Lineage // which spares reading its revision
 	}
 	all, err := listChecks(o.Journal, o.Host, except)
-	return slices.DeleteFunc(all, func(was appliedCheck) bool {
-		isDeclared := slices.ContainsFunc(p.AllChecks, func(c plan.Check) bool { return was.is(c.Glyph) })
-		isLeftOut := p.LeftOut != nil && !slices.ContainsFunc(p.Leaves, func(l *plan.Leaf) bool { return l.Path == was.Leaf })
-		return was.Lineage == o.Lineage && !isDeclared && !isLeftOut
-	}), err
+	for _, was := range all {
+		isLeftOut := p.LeftOut != nil && !changing[was.Leaf]
+		if was.Lineage != o.Lineage || slices.ContainsFunc(p.AllChecks, func(c plan.Check) bool { return was.is(c.Glyph) }) {
+			counted = append(counted, was)
+			continue
+		}
+		leaves := []string{was.Leaf}
+		for _, c := range p.AllChecks {
+			if c.Glyph.Key == was.Glyph.Key {
+				leaves = append(leaves, c.Leaf)
+			}
+		}
+		was.ReplacedBy = slices.DeleteFunc(leaves, func(leaf string) bool { return !changing[leaf] })
+		if len(was.ReplacedBy) > 0 || isLeftOut {
+			counted = append(counted, was)
+		}
+	}
+	return counted, err
 }
 
 // onWorse returns the policy's value for this run.
@@ -138,7 +151,7 @@ func (g *healthGuard) compare(ctx context.Context, r *Report, all bool) []checks
 		open.BuiltIn = g.baseline.Before.BuiltIn
 	}
 	if all && !g.answers.scrolls {
-		open.Checks = slices.DeleteFunc(slices.Clone(g.baseline.Before.Checks), func(c appliedCheck) bool {
+		open.Checks = slices.DeleteFunc(g.baseline.Before.after(r.outcomes()).Checks, func(c appliedCheck) bool {
 			return slices.ContainsFunc(g.answers.passed, c.is)
 		})
 	}

@@ -153,6 +153,14 @@ func TestACheckThatChangesOrLeavesTheScrollDoesNotCount(t *testing.T) {
 	}
 }
 
+func TestTheOldCheckOfARolledBackLeafCounts(t *testing.T) {
+	h := newShopHost(t)
+	h.run(shop("", "old"), "db settled, app settled")
+	s := shop("", "new", brokenRelease())
+	s.Leaves[1].Checks[0].Attrs["timeout"] = "9s"
+	h.run(s, "db settled, app rolled_back", siteCheck)
+}
+
 func TestWhatFailedBeforeNeverFailsARun(t *testing.T) {
 	h, s := newShopHost(t), shop("rollback", "old")
 	h.run(s, "db settled, app settled")

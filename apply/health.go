@@ -25,12 +25,25 @@ type health struct {
 	BuiltIn *checks.Health `json:"built_in,omitempty"`
 }
 
+// after returns the health without the checks that a run has replaced. leaves are the outcomes of the run.
+func (h health) after(leaves []state.LeafOutcome) health {
+	isAsBefore := func(leaf string) bool {
+		return !slices.ContainsFunc(leaves, func(l state.LeafOutcome) bool { return l.Leaf == leaf && (l.Outcome == Settled || l.Outcome == Kept) })
+	}
+	h.Checks = slices.DeleteFunc(slices.Clone(h.Checks), func(c appliedCheck) bool {
+		return len(c.ReplacedBy) > 0 && !slices.ContainsFunc(c.ReplacedBy, isAsBefore)
+	})
+	return h
+}
+
 // An appliedCheck is a check of any scroll on the host.
 type appliedCheck struct {
 	Lineage string         `json:"lineage"`
 	Leaf    string         `json:"leaf"`
 	Policy  scrolls.Policy `json:"policy"`
 	Glyph   storedGlyph    `json:"glyph"`
+	// ReplacedBy has the leaves that change or remove the check in this run. It counts only if one of them does not get through.
+	ReplacedBy []string `json:"replaced_by,omitempty"`
 }
 
 // A storedGlyph is a glyph whose JSON is that of the journal.
@@ -70,7 +83,7 @@ func listChecks(j *state.Journal, h *host.Host, except string) (all []appliedChe
 		plan.LearnSecrets(&h.Secrets, scroll, nil, nil)
 		for _, leaf := range scroll.Leaves {
 			for _, g := range leaf.Checks {
-				all = append(all, appliedCheck{scroll.Name, leaf.Path, leaf.Policy, storedGlyph{g}})
+				all = append(all, appliedCheck{Lineage: scroll.Name, Leaf: leaf.Path, Policy: leaf.Policy, Glyph: storedGlyph{g}})
 			}
 		}
 	}
@@ -80,6 +93,7 @@ func listChecks(j *state.Journal, h *host.Host, except string) (all []appliedChe
 // A checkup looks at the health of a host.
 type checkup struct {
 	host   *host.Host
+	plan   *plan.Plan    // says whose logs may be quoted; nil outside a run
 	upTime time.Duration // how long a restarted unit must stay up
 	// warmUp is the least time in which a scroll's check may still fail. Without one, check "unit" takes a single look.
 	warmUp time.Duration
@@ -95,6 +109,9 @@ const checksAtOnce = 8
 func (c checkup) world() *port.World {
 	w := port.NewWorld(c.host, nil)
 	w.UpTime = c.upTime
+	if c.plan != nil {
+		w.InForce = c.plan.InForce
+	}
 	return w
 }
 

@@ -121,7 +121,7 @@ func (e *engine) recoverDead(ctx context.Context, snap *state.Snapshot) (*Recove
 		return nil, err
 	}
 	r := describeDead(dead, u, failed)
-	if r.after, err = e.lookAfterUndo(ctx, dead.Run.ID, len(dead.Settled) > 0 || !u.isWhole()); err != nil {
+	if r.after, err = e.lookAfterUndo(ctx, dead.Run.ID, r.Leaves); err != nil {
 		return nil, err
 	}
 	r.Worse = r.after.worse

@@ -198,8 +198,15 @@ func (e *engine) undoPending(snap *state.Snapshot, p *plan.Pending) (*Returned, 
 		return nil, errors.Join(err, e.do(onlyQueued))
 	}
 	r := &Returned{Lineage: p.Lineage, Revision: p.Revision, UndoComplete: u.isWhole(), undo: *u, failed: failed, backups: e.report.Kept}
+	r.Leaves = listReturned(all, p)
+	for _, s := range all {
+		u.amend(&r.Leaves[slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf })], s)
+		if stays := u.whatStays(s); stays != "" {
+			r.Stays = append(r.Stays, e.Host.Secrets.RedactMessage(stays))
+		}
+	}
 	if u.cause != failedAfterReboot { // which reboots once more, and looks then
-		if r.after, err = e.lookAfterUndo(context.Background(), snap.Pending.Run, !u.isWhole()); err != nil {
+		if r.after, err = e.lookAfterUndo(context.Background(), snap.Pending.Run, r.Leaves); err != nil {
 			return nil, err
 		}
 	}
@@ -219,14 +226,8 @@ func wentBack(s *state.Step) bool {
 // anew: every undo may be done twice. all has the steps that were undone earlier, too.
 func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, r *Returned, all []*state.Step) error {
 	u := &r.undo
-	r.Leaves, r.Worse = listReturned(all, p), r.after.worse
+	r.Worse = r.after.worse
 	r.after.markWorse(r.Leaves)
-	for _, s := range all {
-		u.amend(&r.Leaves[slices.IndexFunc(r.Leaves, func(l state.LeafOutcome) bool { return l.Leaf == s.Leaf })], s)
-		if stays := u.whatStays(s); stays != "" {
-			r.Stays = append(r.Stays, e.Host.Secrets.RedactMessage(stays))
-		}
-	}
 	all = slices.DeleteFunc(all, func(s *state.Step) bool { return !u.isWholeFor(s) })
 	r.Keys = keysOfSteps(all)
 	for _, f := range r.failed {
