@@ -13,6 +13,9 @@ import (
 	"golem/state"
 )
 
+// CommandRollbackUpgrade is the Run.Command with which a person asks for the undo of an upgrade.
+const CommandRollbackUpgrade = "rollback --upgrade"
+
 // The undo of a run that has ended or died has no plan. This file takes its triggers from the journal.
 
 // undoEarlier is undoSteps for a run that has ended or died. It also fires the triggers that the undone steps had called for,
@@ -39,6 +42,7 @@ func (e *engine) prepareUndo(snap *state.Snapshot, lineage string, steps []*stat
 	e.triggers = newTriggerQueue(e.plan, e.Lineage, snap.Due, e.enqueue)
 	e.w = port.NewWorld(e.Host, e.store)
 	e.w.Ledger = snap.Ledger
+	e.w.RollsBack = lineage == port.UpgradeLineage && e.Run.Command == CommandRollbackUpgrade
 	e.w.SetRecords(snap.Records)
 	e.beginLeaf("", e.plan.PolicyAt(""))
 }

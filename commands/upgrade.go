@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"golem/apply"
 	"golem/reconcilers"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/port"
@@ -82,7 +83,7 @@ func (s *session) upgradeGoal() (g goal, err error) {
 		Packages: slices.Concat(s.Args().Slice(), s.StringSlice("target")), Excluded: s.StringSlice("exclude"),
 	}
 	if s.Name == "rollback" {
-		g.command, wish.Back = "rollback --upgrade", true
+		g.command, wish.Back = apply.CommandRollbackUpgrade, true
 		if wish.Number, err = s.newestUpgrade(); err != nil {
 			return g, err
 		}

@@ -22,10 +22,11 @@ type Recovery struct {
 	// Owed says that no run was interrupted: one that ended could not take these back.
 	Owed bool `json:"owed"`
 
-	isUpgrade bool     // the interrupted run was an upgrade of the host, or its rollback
-	stays     error    // why the interrupted upgrade is not undone; nil if it is
-	mayReturn bool     // the policy may roll back the settled leaves, too
-	others    []string // the scrolls that could not, if none of it is this one's
+	isUpgrade  bool     // the interrupted run was an upgrade of the host, or its rollback
+	stays      error    // why the interrupted upgrade is not undone; nil if it is
+	mayConvert bool     // the unfinished upgrade has a server that may convert its data
+	mayReturn  bool     // the policy may roll back the settled leaves, too
+	others     []string // the scrolls that could not, if none of it is this one's
 }
 
 // elsewhere says that only other scrolls are concerned.
@@ -45,6 +46,10 @@ func (r *Recovery) sentence() string {
 	}
 	if r.stays != nil {
 		return fmt.Sprintf("The %s of %s was interrupted, and its checks did not end: %v.", r.Command, r.Started, r.stays)
+	}
+	if r.mayConvert {
+		return fmt.Sprintf("The %s of %s was interrupted. This run first restores the packages from before it, unless a server may have converted its data: %s.",
+			r.Command, r.Started, joinKeys(r.Keys))
 	}
 	if r.isUpgrade {
 		return fmt.Sprintf("The %s of %s was interrupted. This run first restores the packages from before it: %s.", r.Command, r.Started, joinKeys(r.Keys))
@@ -95,6 +100,9 @@ func (m *maker) foresee() error {
 		if why := reconcilers.WhyItStays(step); why != nil && step.Status == state.Done {
 			told.stays = why
 			continue
+		}
+		if upgrade := reconcilers.UpgradeOf(step); upgrade != nil {
+			told.mayConvert = len(upgrade.Converts) > 0
 		}
 		if !slices.Contains(told.Leaves, step.Leaf) {
 			told.Leaves = append(told.Leaves, step.Leaf)

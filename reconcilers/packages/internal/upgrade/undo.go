@@ -48,6 +48,9 @@ func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) e
 		if err != nil || r == nil {
 			return nil, err
 		}
+		if err := r.checkUnconverted(s); err != nil {
+			return nil, err
+		}
 		keep := port.KeeperFor(store, s)
 		if err := errors.Join(r.prepareUndo(s), r.clearTemps(keep)); err != nil {
 			return nil, err
@@ -74,6 +77,23 @@ func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) e
 	}
 	s.Stays, err = r.finishUndo(ctx)
 	return err
+}
+
+// checkUnconverted refuses to undo an unfinished upgrade unasked, once dpkg has set up a server that may convert its data.
+// The undo stays pending, so that a person still has both choices.
+func (r *restorer) checkUnconverted(s *state.Step) error {
+	if r.w.RollsBack || len(r.Converts) == 0 {
+		return nil
+	}
+	for _, p := range r.Packages {
+		is := r.db.State(p.Name)
+		isSetUp := is.Version == p.To && (is.Installed() || strings.HasPrefix(is.Status, "triggers-"))
+		if isSetUp && convertsData(r.w, p) != "" {
+			return port.WithHint(r.WhyItStays().Error(), "to keep the new versions, run dpkg --configure -a, then golem state forget "+s.Resource+
+				"; or run golem rollback --upgrade, and restore that data from your own backup")
+		}
+	}
+	return nil
 }
 
 // finishUndo does all that follows the files of an undo. It tells what stays; "" for nothing.
