@@ -1,11 +1,15 @@
 package paths_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
+	"golem/reconcilers/host"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -25,6 +29,23 @@ func TestThePlanWarnsThatABootRemovesADirectoryInRun(t *testing.T) {
 		}
 		if warns(directory) || warns(absent("directory", path)) {
 			t.Errorf("%s: a plan that creates nothing warns", path)
+		}
+	}
+}
+
+func TestThePlanWarnsOfAModeThatMasksAnACL(t *testing.T) {
+	for mode, want := range map[string]bool{"0700": true, "0710": true, "0750": false, "0775": false} {
+		h := HostWith(t, map[string]string{"/srv/shop/page": ""})
+		err := unix.Setxattr(h.RootDir+"/srv/shop", host.ACLAccess, host.ModeACL(0o770).Put(host.ACLUser, 4242, 5).Bytes(), 0)
+		if errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.EINVAL) {
+			t.Skipf("no ACL can be set here: %v", err)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := h.MustApply(t, ScrollOf(LeafOf("a", Glyph("directory", scrolls.Attrs{"path": "/srv/shop", "mode": mode}))))
+		if got := strings.Contains(fmt.Sprint(r.Plan.Warnings), "user:4242:r-x"); got != want {
+			t.Errorf("mode %s: the plan warns: %v, want %v", mode, got, want)
 		}
 	}
 }

@@ -1,8 +1,11 @@
 package paths
 
 import (
+	"fmt"
+
 	"golem/reconcilers/access"
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 )
 
 // stripGrants takes the ACL entries of golem's access glyphs off what stands there: the layers of a
@@ -64,4 +67,23 @@ func (t *turn) regrant(want host.Node) host.Node {
 		}
 	}
 	return want.WithACLs(access, standard)
+}
+
+// warnOfMaskedACL warns if a declared mode takes permissions from the users and groups that a path's ACL names.
+func warnOfMaskedACL(w *port.World, t *port.Turn) {
+	from, to := t.Replacement.From, t.Replacement.To
+	if len(t.Set) == 0 || from.Type != to.Type || to.Mode == host.Any {
+		return
+	}
+	lost := (from.Mode &^ to.Mode) >> 3 & 7 // with an ACL, the group's digit is the mask
+	var masked host.ACL
+	for _, entry := range host.NodeACL(from) {
+		if (entry.Tag == host.ACLUser || entry.Tag == host.ACLGroup) && int(entry.Perm)&lost != 0 {
+			masked = append(masked, entry)
+		}
+	}
+	if len(masked) > 0 {
+		t.Warnings = append(t.Warnings, port.Warning{Argument: "mode", Message: fmt.Sprintf(
+			"This mode also takes permissions from %s in the path's ACL. To keep them, leave the group's digit as it is.", masked.Text(w.Host))})
+	}
 }

@@ -31,6 +31,7 @@ func (s Reconciler) Prepare(w *port.World, t *port.Turn) error {
 	warnOfBoot(w, t)
 	warnOfRivals(w, t)
 	warnOfRuntimeDirectory(t)
+	warnOfMaskedACL(w, t)
 	if !t.ByProduct() {
 		if err := updateLedger(w, t); err != nil {
 			return err
