@@ -29,6 +29,7 @@ var pastTheDoor = []struct{ where, names, why string }{
 	{"port/kept_tree.go", "Unlinkat Renameat", "a restore renames its own temporary file to a free name"},
 	{"internal/dpkg internal/passwd/lock.go", "O_RDWR", "locks"},
 	{"accounts/write.go", "host.Remove", "the locks and half-written files of a killed tool"},
+	{"internal/configtest/files.go", "os.Remove", "empty files and directories that a configuration test has just created"},
 	{"containers/networkenact.go", "os.Remove", "an empty file"},
 	{"kernel/procsys.go command/boot.go", "os.WriteFile O_WRONLY O_TRUNC", "parameters of the kernel"},
 	{"repository/lists.go", "os.Remove", "apt's lists are a cache"},
