@@ -192,14 +192,16 @@ func (run HostRun) IsDamaged() bool {
 func (run HostRun) ended() string {
 	outcome := run.Outcome
 	switch {
-	case len(run.Worse) > 0:
-		return "worse"
 	case run.Unchanged && outcome == Settled:
 		return "unchanged"
 	case run.Undone && outcome == partial:
 		outcome = RolledBack
 	}
-	return plan.Printable(plan.Ended(plan.ShownOutcome(outcome, run.UndoComplete)))
+	outcome = plan.ShownOutcome(outcome, run.UndoComplete)
+	if len(run.Worse) > 0 && outcome != plan.NotUndone {
+		return "worse"
+	}
+	return plan.Printable(plan.Ended(outcome))
 }
 
 // title is the host's name, or that of the file.
