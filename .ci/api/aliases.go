@@ -1,6 +1,7 @@
 // This program proves that released types still work as they did, now that they are aliases of internal types. apidiff
 // reports such a type as changed, and every signature that has it. check accepts that for each name in an "accept" line,
 // if this program compiles. So use every released field and method of the name here, with its exact type.
+// A new baseline has the alias itself: its "accept" line then becomes an "alias" line, which excuses no further change.
 package main
 
 import (
@@ -20,7 +21,7 @@ func field[T any](*T) {}
 // keyed compiles only if a type can still be compared and be a map's key.
 func keyed[T comparable]() {}
 
-// accept: reconcilers/packages.State
+// alias: reconcilers/packages.State
 func _(s packages.State) {
 	keyed[packages.State]()
 	_ = packages.State(struct {
@@ -34,8 +35,8 @@ func _(s packages.State) {
 	} = s
 }
 
-// accept: reconcilers/packages.Relation
-// accept: reconcilers/packages.Conffile
+// alias: reconcilers/packages.Relation
+// alias: reconcilers/packages.Conffile
 func _(r packages.Relation) {
 	keyed[packages.Relation]()
 	field[string](&r.Name)
@@ -43,7 +44,7 @@ func _(r packages.Relation) {
 	_ = packages.Conffile(struct{ Path, MD5 string }{})
 }
 
-// accept: reconcilers/packages.Package
+// alias: reconcilers/packages.Package
 func _(p packages.Package) {
 	field[packages.State](&p.State)
 	field[string](&p.Name)
@@ -62,15 +63,15 @@ func _(p packages.Package) {
 	} = p
 }
 
-// accept: reconcilers/packages.Database
-// accept: reconcilers/packages.Read
+// alias: reconcilers/packages.Database
+// alias: reconcilers/packages.Read
 func _(db packages.Database) {
 	field[map[string]*packages.Package](&db.Packages)
 	var _ func(*packages.Database, string, string) string = (*packages.Database).Resource
 	var _ func(context.Context, *port.World) (*packages.Database, error) = packages.Read
 }
 
-// accept: reconcilers/packages.AptError
+// alias: reconcilers/packages.AptError
 func _(e *packages.AptError) {
 	keyed[packages.AptError]()
 	*e = packages.AptError(struct {
@@ -84,8 +85,8 @@ func _(e *packages.AptError) {
 	} = e
 }
 
-// accept: reconcilers/packages.LockedError
-// accept: reconcilers/packages.NotRootError
+// alias: reconcilers/packages.LockedError
+// alias: reconcilers/packages.NotRootError
 func _(locked *packages.LockedError, notRoot *packages.NotRootError) {
 	keyed[packages.LockedError]()
 	*locked = packages.LockedError(struct {
@@ -100,23 +101,23 @@ func _(locked *packages.LockedError, notRoot *packages.NotRootError) {
 	}{locked, notRoot}
 }
 
-// accept: reconcilers.AptError
-// accept: reconcilers.DpkgLockedError
+// alias: reconcilers.AptError
+// alias: reconcilers.DpkgLockedError
 func _(failed *reconcilers.AptError, locked *reconcilers.DpkgLockedError) {
 	field[packages.AptError](failed)
 	field[packages.LockedError](locked)
 }
 
-// accept: reconcilers/packages.NewSource
-// accept: reconcilers/packages.Preview
+// alias: reconcilers/packages.NewSource
+// alias: reconcilers/packages.Preview
 func _() {
 	_ = packages.NewSource(struct{ Name, Text, KeyFile, Key string }{})
 	var _ func(context.Context, *port.World, []packages.NewSource) error = packages.Preview
 }
 
-// accept: reconcilers/capture.PackageChange
-// accept: reconcilers/capture.Outcome.Versions
-// accept: reconcilers/command.Held.Packages
+// alias: reconcilers/capture.PackageChange
+// alias: reconcilers/capture.Outcome.Versions
+// alias: reconcilers/command.Held.Packages
 func _(out capture.Outcome, held command.Held) {
 	_ = capture.PackageChange(struct{ Name, From, To string }{})
 	field[[]capture.PackageChange](&out.Versions)
