@@ -72,7 +72,7 @@ func listModules(out *plan.Printer, all []modules.Module) error {
 func (a *app) copyModule(m modules.Module, dir string) error {
 	files, err := m.Missing(dir)
 	if errors.As(err, new(*modules.DiffersError)) {
-		return port.WithHint(plan.Printable(fmt.Sprintf("add %s: %v; nothing was written", m.Name, err)),
+		return port.WrapWithHint(fmt.Errorf("add %s: %w; nothing was written", m.Name, err),
 			"keep your copy, or add the module to another directory and compare the two with diff -r")
 	} else if err != nil {
 		return fmt.Errorf("add %s: %w", m.Name, err)

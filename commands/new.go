@@ -112,7 +112,7 @@ func (s *session) newName(name string) (string, error) {
 	name = cmp.Or(name, facts.Hostname(s.host))
 	const choose = "--name NAME gives the new scroll another name"
 	if err := scrolls.CheckName(name); err != nil {
-		return "", port.WithHint("new: "+err.Error(), choose)
+		return "", port.WrapWithHint(fmt.Errorf("new: %w", err), choose)
 	}
 	snap, err := s.snapshot()
 	if err != nil {
@@ -204,13 +204,13 @@ file "/etc/motd" {
 func (s *session) begin(err error) error {
 	if errors.Is(err, scrolls.ErrNoScroll) {
 		if _, missing := os.Stat(scrolls.InventoryFile); missing == nil && !s.IsSet("on") && !s.Args().Present() {
-			return port.WithHint(err.Error(), scrolls.InventoryFile+" is the inventory, and no scroll; did you mean --on @all?")
+			return port.WrapWithHint(err, scrolls.InventoryFile+" is the inventory, and no scroll; did you mean --on @all?")
 		}
 		return beginning{err}
 	}
 	if path := s.Args().First(); path != "" && errors.Is(err, fs.ErrNotExist) {
 		if _, gone := os.Stat(path); errors.Is(gone, fs.ErrNotExist) {
-			return port.WithHint(err.Error(), "give the path of a .hcl file, of its directory, or of a saved plan; golem new writes a first scroll")
+			return port.WrapWithHint(err, "give the path of a .hcl file, of its directory, or of a saved plan; golem new writes a first scroll")
 		}
 	}
 	return err

@@ -154,7 +154,7 @@ func journalPath(given, root string) (string, error) {
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
-		return "", port.WithHint("find the journal: "+err.Error(), "name it with --state FILE or GOLEM_STATE")
+		return "", port.WrapWithHint(fmt.Errorf("find the journal: %w", err), "name it with --state FILE or GOLEM_STATE")
 	}
 	return filepath.Join(home, ".local/state", name), nil
 }

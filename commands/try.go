@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/user"
 	"strings"
@@ -101,7 +102,7 @@ func (s *session) mayTry(argv []string) error {
 		return nil
 	}
 	if err := capture.CanWatch(s.host); err != nil {
-		return port.WithHint("try: golem cannot watch a command here: "+err.Error()+"; nothing was run", "without --live, it runs on a copy of this host")
+		return port.WrapWithHint(fmt.Errorf("try: golem cannot watch a command here: %w; nothing was run", err), "without --live, it runs on a copy of this host")
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (h *Host) checkDrain() error {
 				program = r.Dir + "/" + program
 			}
 			if _, err := exec.LookPath(program); err != nil {
-				return port.WithHint(fmt.Sprintf("%s: run %s: %v", argument, words[0], errors.Unwrap(err)),
+				return port.WrapWithHint(fmt.Errorf("%s: run %s: %w", argument, words[0], errors.Unwrap(err)),
 					"it runs on this machine, in the inventory's directory: install it, or make it executable")
 			}
 		}
@@ -59,7 +59,7 @@ func (f *Fleet) drain(ctx context.Context, p *part) error {
 		return err
 	}
 	p.drained.Store(false)
-	return port.WithHint(err.Error(), "golem did not touch the host, and did not run after; look whether it is drained")
+	return port.WrapWithHint(err, "golem did not touch the host, and did not run after; look whether it is drained")
 }
 
 // bringBack runs the host's commands of after, also after Ctrl-C. If one fails, the rollout stops.

@@ -337,7 +337,8 @@ func newTicket() string { return rand.Text() }
 // fetchWithin is how long golem tries to reach a host again that it lost in the middle of a run.
 const fetchWithin = time.Minute
 
-// fetch returns the outcome of an order whose connection was lost.
+// fetch returns the outcome of an order whose connection was lost. Its errors do not wrap their causes: after Ctrl-C, a host whose
+// run goes on would count as skipped.
 func (f *Fleet) fetch(ctx context.Context, p *part, ticket string, lost error) (*Outcome, error) {
 	goesOn := "the run ends by itself; golem --on " + p.Name + " history shows how"
 	if err := f.reconnect(ctx, p, fetchWithin); err != nil {

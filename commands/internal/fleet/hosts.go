@@ -153,7 +153,7 @@ func membersLike(pattern string, inventory *scrolls.Inventory) ([]*scrolls.Membe
 		return nil, noInventory(pattern)
 	}
 	if _, err := path.Match(pattern, ""); err != nil {
-		return nil, port.WithHint(fmt.Sprintf("--on %s: %v", pattern, err), "* stands for any letters, ? for one, and [1-3] for one of these")
+		return nil, port.WrapWithHint(fmt.Errorf("--on %s: %w", pattern, err), "* stands for any letters, ? for one, and [1-3] for one of these")
 	}
 	members := slices.DeleteFunc(slices.Clone(inventory.Hosts), func(m *scrolls.Member) bool {
 		matches, _ := path.Match(pattern, m.Name) // it was checked

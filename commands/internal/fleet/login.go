@@ -111,7 +111,7 @@ func startSSH(args []string) (*conn, error) {
 	sshOut.Close()
 	if err != nil {
 		out.Close()
-		return nil, port.WithHint("start ssh: "+err.Error(), "--on needs OpenSSH's client")
+		return nil, port.WrapWithHint(fmt.Errorf("start ssh: %w", err), "--on needs OpenSSH's client")
 	}
 	c.attach(in, out)
 	return c, nil

@@ -43,7 +43,7 @@ func (f *Fleet) rebootIfDue(ctx context.Context, p *part, run *Outcome) bool {
 		err = &refusedError{o}
 	}
 	if err != nil && !errors.As(err, new(*lostError)) { // the shutdown may be faster than the answer
-		p.after = append(p.after, port.WithHint("not rebooted: "+err.Error(), "run the command again"))
+		p.after = append(p.after, port.WrapWithHint(fmt.Errorf("not rebooted: %w", err), "run the command again"))
 		return false
 	}
 	p.reboot = &rebooted{}

@@ -210,7 +210,7 @@ func (f *Fleet) confirm(ctx context.Context, p *part) {
 		return
 	}
 	if err := f.reconnect(ctx, p, min(within, time.Minute)); err != nil {
-		p.after = append(p.after, port.WithHint("not confirmed, because golem cannot log in any more: "+err.Error(), rollsBack))
+		p.after = append(p.after, port.WrapWithHint(fmt.Errorf("not confirmed, because golem cannot log in any more: %w", err), rollsBack))
 		return
 	}
 	o, err := f.order(ctx, p, p.command.other("confirm"), Order{Ticket: newTicket()}, "confirming")
@@ -218,7 +218,7 @@ func (f *Fleet) confirm(ctx context.Context, p *part) {
 		err = &refusedError{o}
 	}
 	if p.confirmed = err == nil; err != nil {
-		p.after = append(p.after, port.WithHint("not confirmed: "+err.Error(), rollsBack))
+		p.after = append(p.after, port.WrapWithHint(fmt.Errorf("not confirmed: %w", err), rollsBack))
 	}
 }
 

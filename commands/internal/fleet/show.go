@@ -168,7 +168,7 @@ func (f *Fleet) sayErrors(parts []*part, subject func([]*part) string) {
 				f.Screen.Say(subject(g.parts) + ":")
 				f.Screen.Print(err)
 			} else {
-				f.Screen.Print(port.WithHint(subject(g.parts)+": "+err.Error(), f.withOn(port.HintOf(err), g.parts...)))
+				f.Screen.Print(port.WrapWithHint(fmt.Errorf("%s: %w", subject(g.parts), err), f.withOn(port.HintOf(err), g.parts...)))
 			}
 		}
 	}

@@ -153,7 +153,7 @@ func (f *Fleet) undo(ctx context.Context, p *part) {
 	}
 	if err != nil {
 		hint := "golem --on " + p.Name + " history shows where it stands"
-		p.after = append(p.after, port.WithHint("not rolled back: "+err.Error(), cmp.Or(port.HintOf(err), hint)))
+		p.after = append(p.after, port.WrapWithHint(fmt.Errorf("not rolled back: %w", err), cmp.Or(port.HintOf(err), hint)))
 	}
 }
 

@@ -26,7 +26,7 @@ func (s *survey) evict(store port.Store, step *state.Step, data []changeset.Data
 		}
 		k, err := port.KeepTree(s.w, store, step, d.Path, dataReason)
 		if err != nil {
-			return nil, port.WithHint(fmt.Sprintf("back up the data in %s: %v; nothing was purged", host.Quoted(d.Path), err),
+			return nil, port.WrapWithHint(fmt.Errorf("back up the data in %s: %w; nothing was purged", host.Quoted(d.Path), err),
 				"make room on the journal's disk, or remove the package without purge = true")
 		}
 		moved := tree{Path: host.Bytes(d.Path), Backup: k.Blob, Size: d.Size}

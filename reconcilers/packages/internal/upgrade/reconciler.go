@@ -90,7 +90,7 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, _ []*scr
 	}
 	err = client.Update()
 	if err != nil && port.HintOf(err) == "" && ctx.Err() == nil {
-		return port.WithHint(err.Error(), "nothing was changed; run it again once the mirror answers, or mend apt's sources")
+		return port.WrapWithHint(err, "nothing was changed; run it again once the mirror answers, or mend apt's sources")
 	}
 	return err
 }

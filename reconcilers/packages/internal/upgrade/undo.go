@@ -21,7 +21,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 	if err == nil || port.HintOf(err) != "" {
 		return err
 	}
-	return port.WithHint(err.Error(), "dpkg may have work left; mend the cause, then run golem recover")
+	return port.WrapWithHint(err, "dpkg may have work left; mend the cause, then run golem recover")
 }
 
 func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
