@@ -17,6 +17,7 @@ func TestTheJournalOwnsItsLogs(t *testing.T) {
 		machine.Rule{Name: "ALostOrDamagedLogIsNamedAndReadingNeverChangesIt", Test: testDamagedLog},
 		machine.Rule{Name: "ARunWithRebootKeepsTheOriginalsOfAnOwedUndo", Test: testOwedUndoKeepsItsLog},
 		machine.Rule{Name: "ARecoveryWithoutItsLogIsNotDoneAndCanBeGivenUp", Test: testRecoveryWithoutItsLog},
+		machine.Rule{Name: "ARunThatWaitsAndHasLostItsLogCanBeConfirmed", Test: testPendingRunWithoutItsLog},
 	)
 }
 
@@ -100,6 +101,17 @@ func testOwedUndoKeepsItsLog(t *testing.T, m *machine.Machine) {
 	if left := m.Sh(listLogs); left != "" {
 		t.Errorf("logs are left: %s", left)
 	}
+}
+
+func testPendingRunWithoutItsLog(t *testing.T, m *machine.Machine) {
+	m.Repo(release("tool", "1"))
+	m.Declare(`apt "tool" {}`)
+	m.Apply("--confirm-within", "1h")
+	m.Sh(listLogs + " -delete")
+	harness.SaysAll(t, m.Golem(1, "state", "check").Stdout, "is missing", "golem confirm")
+	m.Has("tool=1")
+	m.Golem(0, "confirm")
+	m.Golem(0, "state", "check")
 }
 
 func testRecoveryWithoutItsLog(t *testing.T, m *machine.Machine) {

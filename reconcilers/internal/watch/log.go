@@ -67,6 +67,15 @@ func Read(logs state.Logs, name state.LogName) (*Log, error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, host.Wrap(err, "read", f.Name())
 	}
+	if synced == 0 { // an earlier release wrote the log, so no checksum is as old as its originals
+		whole, err := countWhole(f, entries)
+		if err != nil {
+			return nil, host.Wrap(err, "read", f.Name())
+		}
+		if whole < len(entries) {
+			end = entries[whole].at
+		}
+	}
 	lacksResults := len(newRecorder(order{}, nil, entries).authors) > 0
 	if end < cmp.Or(synced, size) || lacksResults {
 		return nil, logs.Explain(name, damagedAt(f, end))

@@ -31,6 +31,7 @@ func TestReadingNeverChangesALogAndRecoveryCutsOnlyATornEnd(t *testing.T) {
 	}
 	whole := content()
 	_, released, _ := strings.Cut(whole, "\n") // an earlier release wrote no header
+	rotten := strings.Replace(released, "original", "Original", 1)
 	for _, c := range []struct {
 		name, text string
 		isRead     bool
@@ -42,6 +43,7 @@ func TestReadingNeverChangesALogAndRecoveryCutsOnlyATornEnd(t *testing.T) {
 		{"a wrong original", strings.Replace(whole, "original", "Original", 1), false, ""},
 		{"cut after an entry", whole[:strings.Index(whole, `{"path"`)], false, ""},
 		{"released", released, true, released},
+		{"released with a wrong original", rotten, false, rotten}, // an undo checks each hash as it restores
 		{"released and torn", released + `{"pa`, false, released},
 		{"released with a wrong entry", strings.Replace(released, `{"path"`, `X"path"`, 1), false, ""},
 	} {
