@@ -102,7 +102,9 @@ func judge(id string, set map[string]string, users map[int]string, running map[s
 	s := Service{Unit: id, File: slices.Max(slices.Collect(maps.Values(users))), Spared: whySpared(id)}
 	leavesChildren := set["KillMode"] == "process" // like the sessions of sshd, which no restart ends
 	main, _ := strconv.Atoi(set["MainPID"])        // 0 for none
-	if _, isOld := users[main]; (leavesChildren && !isOld) || set["Type"] == "oneshot" {
+	// A service that runs was started by its former file, whatever type the present one has.
+	isJob := set["Type"] == "oneshot" && set["SubState"] != "running"
+	if _, isOld := users[main]; (leavesChildren && !isOld) || isJob {
 		return s, false
 	}
 	if s.Spared != "" || s.IsManager() {
@@ -131,7 +133,7 @@ func show(ctx context.Context, h *host.Host, ids []string) ([]map[string]string,
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	const properties = "--property=Id,Type,KillMode,MainPID,Transient,RefuseManualStop,RefuseManualStart,RequiredBy,BoundBy,ConsistsOf"
+	const properties = "--property=Id,Type,SubState,KillMode,MainPID,Transient,RefuseManualStop,RefuseManualStart,RequiredBy,BoundBy,ConsistsOf"
 	out, err := systemd.Query(ctx, h, append([]string{"show", "--no-pager", properties, "--"}, ids...)...)
 	if err != nil {
 		return nil, fmt.Errorf("ask systemd about the services that use replaced files: %w", err)
