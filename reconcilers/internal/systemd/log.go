@@ -22,7 +22,7 @@ var golemStarted = time.Now()
 func (m *Manager) lastLog(ctx context.Context, w *port.World, id string) []string {
 	options := []string{fmt.Sprintf("--lines=%d", logLines), "--no-pager", "--output=cat", "--quiet"}
 	withheld := []string{"(its log is not shown, since it may hold a secret; read it with: journalctl -e -u " + id + ")"}
-	process := w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(id, "."+Suffix(id))))
+	process := processOf(w, id)
 	sensitive := m == System && process != nil && port.Secret(process)
 	if sensitive && !canMask(process) {
 		return withheld
@@ -43,6 +43,18 @@ func (m *Manager) lastLog(ctx context.Context, w *port.World, id string) []strin
 		return withheld
 	}
 	return lines
+}
+
+// processOf returns the process glyph of a unit; nil for none. An undo has no scroll, and finds the glyph in the journal.
+func processOf(w *port.World, id string) *scrolls.Glyph {
+	name := strings.TrimSuffix(id, "."+Suffix(id))
+	if g := w.InForce(scrolls.MakeKey("process", name)); g != nil {
+		return g
+	}
+	if rec := w.Record("process", name); rec != nil && len(rec.Layers) > 0 {
+		return rec.Layers[0].Glyph
+	}
+	return nil
 }
 
 // canMask reports whether a search finds a process's secrets in its log: each is one long word, and none is in its command. A
