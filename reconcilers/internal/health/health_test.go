@@ -220,6 +220,16 @@ func TestAnIdleServiceOfASocketDoesNotCount(t *testing.T) {
 	h.wants(before, upgrade, "unit:web.service", "unit:web.socket")
 }
 
+func TestAServiceThatWasCrashingAllAlongDoesNotCount(t *testing.T) {
+	h := newHost(t)
+	h.serve("web", "/fake/dies", "Restart=always")
+	h.Sleep(1500 * time.Millisecond)
+	if h.Active("web.service") != "active" {
+		t.Fatal("the service is not between two crashes")
+	}
+	h.wants(h.look(anything), upgrade)
+}
+
 func TestAScheduledJobDoesNotCount(t *testing.T) {
 	h := newHost(t)
 	h.write(unitDir+"job.timer", "[Timer]\nOnCalendar=daily\n")

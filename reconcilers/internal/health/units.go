@@ -152,17 +152,24 @@ func (v *view) ids(names []string) []string {
 // Restart=, so systemd is asked only about those.
 func (v *view) crashing(ctx context.Context, h *host.Host, s Scope) (ids []string, err error) {
 	const recently = 5 * time.Minute
-	young := slices.DeleteFunc(v.activeIDs(), func(id string) bool {
-		return v.age(id) > recently || cmp.Or(v.files.Unit(id).Value("Restart"), "no") == "no"
-	})
-	slices.SortFunc(young, func(a, b string) int { return cmp.Compare(v.started[b], v.started[a]) })
+	ages := map[string]time.Duration{}
+	for id := range v.states {
+		switch {
+		case !v.hasProcess(id) || cmp.Or(v.files.Unit(id).Value("Restart"), "no") == "no":
+		case v.started[id] == 0: // it has ended since systemd listed it
+			ages[id] = 0
+		case v.age(id) < recently:
+			ages[id] = v.age(id)
+		}
+	}
+	young := slices.SortedFunc(maps.Keys(ages), func(a, b string) int { return cmp.Compare(ages[a], ages[b]) })
 	most := 4 // each costs two milliseconds
 	if s.All {
 		most = 32
 	}
 	units, err := systemd.Show(ctx, h, young[:min(len(young), most)])
 	for _, u := range units {
-		hasJustCrashed := u.Restarts > 0 && v.age(u.Name) < provenAfter
+		hasJustCrashed := u.Restarts > 0 && ages[u.Name] < provenAfter
 		if hasJustCrashed || u.Restarts > mostRestarts || !u.Running() {
 			ids = append(ids, u.Name)
 		}
