@@ -128,7 +128,7 @@ func secretsOfALiveHost(t *testing.T, m *machine.Machine) {
 	for _, leaf := range []string{"words", "env", "test", "process"} {
 		harness.Says(t, said.String(), leaf)
 	}
-	harness.Says(t, said.String(), "said (sensitive value)")
+	harness.Says(t, said.String(), "its log is not shown")
 	for _, code := range []string{"4", "5", "6"} {
 		harness.Says(t, said.String(), "exit status "+code)
 	}

@@ -38,6 +38,9 @@ func TestTheLineOfALogThatSaysWhy(t *testing.T) {
 			`LOG:  invalid value for parameter "shared_buffers": "1G"`,
 			"pg_ctl: could not start server",
 		},
+		"E: Malformed entry 1 in list file /etc/apt/sources.list (URI)": {
+			"E: Malformed entry 1 in list file /etc/apt/sources.list (URI)", "E: The list of sources could not be read.",
+		},
 		"KeyError: 'DATABASE_URL'": {
 			"warning: cannot find a locale",
 			"Traceback (most recent call last):", `  File "/srv/app.py", line 3, in <module>`, "    raise KeyError(key) from None",

@@ -60,7 +60,11 @@ func processOf(w *port.World, id string) *scrolls.Glyph {
 // canMask reports whether a search finds a process's secrets in its log: each is one long word, and none is in its command. A
 // program may print a piece of a document or of a script, and a short secret within a longer word.
 func canMask(process *scrolls.Glyph) bool {
-	const shortest = 8
+	const shortest, longest = 8, 4096
+	isDocument := func(text string) bool { return len(text) > longest || strings.Contains(text, "\n") } // SecretParts has none
+	if slices.ContainsFunc(process.SecretTexts(), isDocument) {
+		return false
+	}
 	hardToFind := func(secret string) bool { return len(secret) < shortest || strings.ContainsAny(secret, " \t\n\"") }
 	return len(process.SecretParts) > 0 && !slices.Contains(process.Secret, "command") && !slices.ContainsFunc(process.SecretParts, hardToFind)
 }

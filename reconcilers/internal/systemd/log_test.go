@@ -15,6 +15,7 @@ func TestALogThatCannotBeMaskedIsWithheldAlsoInAnUndo(t *testing.T) {
 		"in the command": {Secret: []string{"command"}, SecretParts: []string{"Zq81xw0Pl4nT"}},
 		"short":          {Secret: []string{"env"}, SecretParts: []string{"Zq81"}},
 		"a document":     {Secret: []string{"env"}, SecretParts: []string{`{"db":"Zq81xw0Pl4nT"}`}},
+		"several lines":  {Secret: []string{"env"}, SecretParts: []string{"Zq81xw0Pl4nT"}, Attrs: scrolls.Attrs{"env": map[string]any{"A": "a: 1\nb: 2"}}},
 		"unknown":        {Secret: []string{"env"}},
 	} {
 		w := &port.World{
