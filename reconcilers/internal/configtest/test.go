@@ -112,22 +112,13 @@ func (t Test) Run(ctx context.Context, h *host.Host) (fault string, err error) {
 	said := cmp.Or(strings.TrimSpace(string(out.Stderr)), string(out.Stdout))
 	switch {
 	case t.row.judge != nil && (err == nil || t.row.anyExit):
-		return causeIn(h, t.row.judge(root, out)), nil
+		return t.causeIn(h, t.row.judge(root, out)), nil
 	case err == nil || saysAny(said, t.row.harmless):
 		return "", nil
 	case saysAny(said, t.row.unable):
-		return "", errors.New(causeIn(h, said))
+		return "", errors.New(t.causeIn(h, said))
 	}
-	return cmp.Or(causeIn(h, said), causeIn(h, err.Error())), nil
-}
-
-// causeIn returns the line of some output that matters. It redacts first, since a shortened line may have half a secret.
-func causeIn(h *host.Host, output string) string {
-	if output = strings.TrimSpace(output); output == "" {
-		return ""
-	}
-	lines := strings.FieldsFunc(h.Secrets.RedactMessage(output), func(r rune) bool { return r == '\n' || r == '\r' })
-	return host.ShortenLine(strings.TrimSpace(cmp.Or(host.CauseLine(lines), lines[0])))
+	return cmp.Or(t.causeIn(h, said), t.causeIn(h, err.Error())), nil
 }
 
 // asItsUnit returns the test's command, with the configuration and the variables that the server's unit gives the server.

@@ -42,8 +42,8 @@ func (s Scope) touches(paths ...string) bool {
 // A Health is what worked on a host at one time. The journal stores it, so it has no output of programs.
 type Health struct {
 	Scope Scope `json:"scope"`
-	// Units are the active units, except scheduled jobs and services that restart again and again.
-	Units map[string]Unit `json:"units,omitempty"`
+	// Units are the active units, except scheduled jobs and services that restart again and again. nil means that golem saw none.
+	Units map[string]Unit `json:"units"`
 	// Passed says of each probe whether it passed. It is false for one that was skipped. nil means that no probe counts.
 	Passed map[string]bool `json:"passed"`
 	// Unseen has a sentence for each reason why some checks could not be made.
@@ -96,7 +96,7 @@ func Look(ctx context.Context, w *port.World, s Scope) *Health {
 }
 
 // Worse returns the checks that passed before, and fail now and on a second look. notes name the units that were stopped
-// cleanly, and the checks that could be made before, and not now.
+// cleanly or disabled, and the checks that could be made before, and not now.
 func (h *Health) Worse(ctx context.Context, w *port.World, e Expected) (worse []Failure, notes []string) {
 	if h == nil || !w.Host.Booted {
 		return nil, nil
@@ -118,6 +118,7 @@ func (h *Health) Worse(ctx context.Context, w *port.World, e Expected) (worse []
 		}
 	}
 	beside.Wait()
+	results = slices.DeleteFunc(results, func(r result) bool { return c.view != nil && c.isSwitchedOff(r.unit) })
 	results = append(results, starts...)
 	if slices.ContainsFunc(results, result.failed) && w.Host.Wait(ctx, secondLook) == nil {
 		probes := hostProbes(w.Host, h.Scope)
@@ -179,7 +180,7 @@ func (h *Health) Running() (ids []string) {
 // Services counts the services of Running.
 func (h *Health) Services() int { return len(h.Running()) }
 
-// Merge adds to a look just before a reboot what worked at an earlier look, and was not announced to go. So a unit that the run
+// Merge adds to a look just before a reboot what worked at an earlier look, and was not announced to go. So a unit that an upgrade
 // disabled is still missed after the boot. A unit that is down already does not count: the run has judged that.
 func (h *Health) Merge(earlier *Health, e Expected) {
 	if h == nil || earlier == nil {

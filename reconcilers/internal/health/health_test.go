@@ -123,6 +123,7 @@ func TestAWellHostCostsTwoCallsAndNoWaiting(t *testing.T) {
 
 func TestACleanStopIsNamedAndCountsOnlyIfNobodyMeantIt(t *testing.T) {
 	h := newHost(t)
+	h.write("/fake/run", "")
 	h.serve("web", "/fake/run")
 	before, ignoring := h.look(anything), h.look(Scope{Ignore: []string{"unit:w*b"}})
 	h.ctl("stop web.service")
@@ -172,7 +173,8 @@ func TestAUnitThatABootWouldNoLongerStartCountsAlsoAfterTheBoot(t *testing.T) {
 	h.serve("web", "/fake/run")
 	before := h.look(anything)
 	h.ctl("disable web.service")
-	h.wants(before, Expected{}, "unit:web.service it runs, but a boot would no longer start it")
+	h.wants(before, Expected{}, "A boot would no longer start web.service.")
+	h.wants(before, upgrade, "unit:web.service it runs, but a boot would no longer start it")
 	h.wants(before, Expected{Stopped: web})
 	armed, announced := h.look(anything), h.look(anything)
 	armed.Merge(before, Expected{})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/configtest"
 	"golem/reconcilers/internal/rootfs"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/internal/unitfiles"
@@ -191,9 +192,9 @@ func (v *view) checkUnits(ctx context.Context, w *port.World, s Scope) (passed [
 	units, err := systemd.Show(ctx, w.Host, slices.DeleteFunc(slices.Clone(suspects), func(id string) bool { return s.ignores("unit:" + id) }))
 	for _, u := range units {
 		if u.Running() && u.Restarts > mostRestarts {
-			failed = append(failed, unitFailure(ctx, w, u.ID, systemd.WhyDown(u, mostRestarts)))
+			failed = append(failed, v.unitFailure(ctx, w, u.ID, systemd.WhyDown(u, mostRestarts)))
 		} else if u.Active == "failed" || (u.Loops() && u.Result != "success") {
-			failed = append(failed, unitFailure(ctx, w, u.ID, systemd.WhyDown(u, u.Restarts)))
+			failed = append(failed, v.unitFailure(ctx, w, u.ID, systemd.WhyDown(u, u.Restarts)))
 		}
 	}
 	for _, id := range v.activeIDs() {
@@ -206,21 +207,36 @@ func (v *view) checkUnits(ctx context.Context, w *port.World, s Scope) (passed [
 }
 
 // unitFailure adds to golem's reason how the unit ended, and the line of its log that matters.
-func unitFailure(ctx context.Context, w *port.World, id, why string) Failure {
+func (v *view) unitFailure(ctx context.Context, w *port.World, id, why string) Failure {
 	if e, is := errors.AsType[*systemd.Error](systemd.Explain(ctx, w, "check", id, errors.New(why))); is {
 		if e.Result != "" {
 			why += " (" + e.Result + ")"
 		}
-		// Only its glyph tells whether the log of a process may have secrets.
-		isProcess := strings.Contains(rootfs.Root(w.Host.Root).Read(path.Join(systemd.Dir, id)), "# Made by golem")
-		mayLeak := isProcess && w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(id, path.Ext(id)))) == nil
-		if line := host.CauseLine(e.Lines); line == "" || mayLeak {
+		if line := host.CauseLine(e.Lines); line == "" || v.mayLogSecrets(w, id) {
 			why += "; see journalctl -e -u " + id
 		} else {
 			why += ": " + line
 		}
 	}
 	return Failure{"unit:" + id, firstLine(w.Host, why)}
+}
+
+// mayLogSecrets reports whether a unit runs with secrets that no search would find in its log.
+func (v *view) mayLogSecrets(w *port.World, id string) bool {
+	f := v.files.Unit(id)
+	if strings.Contains(v.root.Read(f.File), "# Made by golem") { // with the glyph of a process, Explain decides
+		return w.InForce(scrolls.MakeKey("process", strings.TrimSuffix(id, path.Ext(id)))) == nil
+	}
+	return slices.ContainsFunc(slices.Concat(f.Values("EnvironmentFile"), f.DropIns, []string{f.File}), func(file string) bool {
+		return configtest.MayHoldSecrets(w.Host, strings.TrimPrefix(file, "-"))
+	})
+}
+
+// isSwitchedOff reports whether a server has a unit that neither runs nor would start, by a boot or by its socket.
+func (v *view) isSwitchedOff(id string) bool {
+	f, socket := v.files.Unit(id), strings.TrimSuffix(id, ".service")+".socket"
+	isUsed := v.isActive(id) || v.boot[id] != nil || v.isActive(socket)
+	return (f.File != "" || f.Masked) && !isUsed
 }
 
 // firstLine returns the first line of a message, redacted.

@@ -30,6 +30,7 @@ type verdict struct {
 	why         string        // why it is worse
 	hasLog      bool          // its log may tell more
 	isCleanStop bool
+	isDisabled  bool // it runs, and somebody meant to disable it
 }
 
 // worseUnits looks at the units until each is well, or down for good.
@@ -55,19 +56,24 @@ func (c *comparison) worseUnits(ctx context.Context) (worse []Failure, notes []s
 		}
 		waited += pause
 	}
-	var stopped []string
+	var stopped, disabled []string
 	for _, v := range verdicts {
 		switch {
 		case v.isCleanStop:
 			stopped = append(stopped, v.unit)
+		case v.isDisabled:
+			disabled = append(disabled, v.unit)
 		case v.why != "" && v.hasLog:
-			worse = append(worse, unitFailure(ctx, c.w, v.unit, v.why))
+			worse = append(worse, c.unitFailure(ctx, c.w, v.unit, v.why))
 		case v.why != "":
 			worse = append(worse, Failure{"unit:" + v.unit, v.why})
 		}
 	}
 	if len(stopped) > 0 {
 		notes = []string{port.AndList(stopped) + " stopped cleanly during this run, which does not count as a failure."}
+	}
+	if len(disabled) > 0 {
+		notes = append(notes, "A boot would no longer start "+port.AndList(disabled)+".")
 	}
 	return worse, notes, nil
 }
@@ -122,6 +128,9 @@ func (c *comparison) isAnnounced(id string) bool {
 	if c.before.isStopped(id, c.Expected) {
 		return true
 	}
+	if len(c.Removed) > 0 && c.lacksPackagedProgram(id) {
+		return true
+	}
 	if len(c.Removed) == 0 || !wasActive {
 		return false
 	}
@@ -133,6 +142,20 @@ func (c *comparison) isAnnounced(id string) bool {
 	return isPurged || slices.ContainsFunc(c.Removed, func(name string) bool {
 		return strings.Contains(c.root.Read(path.Join(dpkg.InfoDir, name+".list")), was.File+"\n")
 	})
+}
+
+// lacksPackagedProgram reports whether a package's unit has lost its program, as that of nginx-common does with nginx.
+func (c *comparison) lacksPackagedProgram(id string) bool {
+	f := c.files.Unit(id)
+	argv, _ := c.files.Command(f)
+	isPackaged := host.Beneath(f.File, "/lib") || host.Beneath(f.File, "/usr/lib")
+	hasPath := len(argv) > 0 && path.IsAbs(argv[0]) && isLiteral(argv[0])
+	return isPackaged && hasPath && c.root.Lacks(argv[0])
+}
+
+// isRetired reports whether somebody has stopped and disabled a unit. Many programs exit with an error when they are stopped.
+func (c *comparison) isRetired(id string) bool {
+	return !c.CleanStopCounts && c.states[id].active == "failed" && c.isDisabled(id)
 }
 
 // isRestarted reports whether a service has started since the first look.
@@ -200,7 +223,10 @@ func (c *comparison) judgeActive(old, id string) verdict {
 		v.why, v.hasLog = "systemd cannot load its files", true
 	case hasLostProcess && isServer:
 		v.why, v.hasLog = "it counts as active, but its process is gone", true
-	case id == old && !c.Rebooted && c.isDisabled(id):
+	case id != old || c.Rebooted || !c.isDisabled(id):
+	case !c.CleanStopCounts && !c.root.Lacks(was.File):
+		v.isDisabled = true
+	default:
 		v.why = "it runs, but a boot would no longer start it"
 	}
 	return v
@@ -210,6 +236,9 @@ func (c *comparison) judgeActive(old, id string) verdict {
 func (c *comparison) judge(old string, u *systemd.Unit, waited time.Duration) verdict {
 	id := u.Name
 	lost := c.lostNeed(old, map[string]bool{})
+	if c.isRetired(id) {
+		return verdict{unit: id, isCleanStop: true}
+	}
 	if u.Active == "inactive" && u.Job == "" {
 		if c.mayRest(old, u) {
 			return verdict{}
@@ -283,7 +312,7 @@ func (h *Health) StartFailed(ctx context.Context, w *port.World, e Expected) (st
 		if e.CleanStopCounts && c.isDisabled(id) && c.successor(id) == id {
 			_ = systemd.Change(ctx, w, "enable", "--", id) // Worse reports a unit that stays disabled
 		}
-		hasFailed := v.states[id].active == "failed" || v.states[id].sub == systemd.AutoRestart
+		hasFailed := (v.states[id].active == "failed" && !c.isRetired(id)) || v.states[id].sub == systemd.AutoRestart
 		wentAlong := !v.isActive(id) && c.lostNeed(id, map[string]bool{}) != ""
 		if (!hasFailed && !wentAlong) || c.needsStopped(id, map[string]bool{}) || c.successor(id) != id {
 			continue

@@ -67,6 +67,7 @@ type Unit struct {
 	Aliases []string
 	File    string // "" if the unit has none, or is masked
 	Masked  bool
+	DropIns []string
 
 	settings map[string][]string // of all sections
 }
@@ -94,6 +95,7 @@ func (x *Index) Unit(name string) *Unit {
 	dropIns := x.beside(u, ".d")
 	for _, name := range slices.Sorted(maps.Keys(dropIns)) {
 		if path.Ext(name) == ".conf" {
+			u.DropIns = append(u.DropIns, dropIns[name])
 			u.parse(x.root.Read(dropIns[name]))
 		}
 	}
