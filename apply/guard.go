@@ -183,7 +183,8 @@ func (e *engine) judgeLeaf(ctx context.Context, leaf string) error {
 	case len(worse) == 0:
 		return nil
 	case upgrade == nil:
-		return &worseError{worse, fmt.Sprintf("this worked before the run; if the change is meant, write policy { ignore_checks = [%q] }", worse[0].Check)}
+		return &worseError{worse, fmt.Sprintf(
+			"this worked before the run; if that is meant, add %q to ignore_checks in the scroll's or the host's policy", worse[0].Check)}
 	case upgrade.Back:
 		return &staysError{&worseError{worse: worse}, port.WithHint("the old versions stay", "mend the host as it is, or run golem upgrade at a terminal")}
 	}
@@ -207,7 +208,9 @@ func (e *engine) lookAfter(ctx context.Context) {
 		g.answers = answers{notes: g.startFailed(ctx, g.baseline.Before, announcedBy(r))}
 	}
 	r.Worse = append(r.Worse, g.compare(ctx, r, true)...)
-	r.Notes = append(r.Notes, g.answers.notes...)
+	if !e.returnsAsWorse() { // which looks again
+		r.Notes = append(r.Notes, g.answers.notes...)
+	}
 }
 
 // journalBaseline journals the first look with the beginning of its run.

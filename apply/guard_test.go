@@ -161,6 +161,18 @@ func TestTheOldCheckOfARolledBackLeafCounts(t *testing.T) {
 	h.run(s, "db settled, app rolled_back", siteCheck)
 }
 
+func TestNoRollbackIsAdvisedForARepair(t *testing.T) {
+	h, s := newShopHost(t), shop("", "old")
+	h.run(s, "db settled, app settled")
+	s.Leaves[0] = LeafOf("db", FileGlyph("/etc/db", "new"))
+	h.run(s, "db settled, app settled", siteCheck)
+	h.WriteFile(t, "/etc/db", "old")
+	text := ReportText(t, h.run(s, "db settled, app settled", siteCheck))
+	if strings.Contains(text, "golem rollback") || !strings.Contains(text, "undoes no repair") {
+		t.Error(text)
+	}
+}
+
 func TestWhatFailedBeforeNeverFailsARun(t *testing.T) {
 	h, s := newShopHost(t), shop("rollback", "old")
 	h.run(s, "db settled, app settled")

@@ -150,7 +150,7 @@ func (run *HostRun) takeWorse(last told) {
 		first = append(first, HostFailure{Cause: "worse than before: " + line})
 	}
 	if len(first) > 0 && slices.ContainsFunc(last.Leaves, (*LeafReport).hasChanges) && last.Name != port.UpgradeLineage {
-		first[len(first)-1].Hint = "the changes stay; to roll the run back: " + rollbackCommand(last.Name, last.Revision)
+		first[len(first)-1].Hint = "the changes stay; " + strings.Join(waysBack(last.Name, last.Revision, last.Leaves), "; ")
 	}
 	for _, line := range failureLines(last.RolledBackFor) {
 		first = append(first, HostFailure{Cause: "the run broke " + line})

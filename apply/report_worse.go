@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 // hasChanges reports whether changes of the leaf are on the host.
@@ -57,21 +58,36 @@ func (r *Report) worseText(out *plan.Printer, b *strings.Builder) {
 	if len(r.Worse) > 0 {
 		list("The host is worse than before this run:", r.Worse)
 		if changed := r.changedLeaves(); len(changed) > 0 && r.Plan.Upgrade == nil {
-			write(0, "The changes of "+port.AndList(changed)+" stay. To roll the run back:")
-			fmt.Fprintf(b, "  %s\n", plan.Printable(rollbackCommand(r.Name, r.Revision)))
+			write(0, "The changes of "+port.AndList(changed)+" stay.")
+			for _, way := range waysBack(r.Name, r.Revision, r.Leaves) {
+				write(0, "hint: "+way)
+			}
 		}
 		b.WriteString("\n")
 	}
-	if len(r.RolledBackFor) > 0 && !slices.Equal(checkNames(r.RolledBackFor), checkNames(r.Worse)) {
+	if len(r.RolledBackFor) > 0 && !slices.Equal(r.RolledBackFor, r.Worse) {
 		list("The run made the host worse, so golem undid it:", r.RolledBackFor)
+		write(0, `hint: correct the scroll; if this is meant, apply it with on_worse = "report"`)
 		b.WriteString("\n")
 	}
 }
 
-// rollbackCommand returns the command that takes the newest revision of a scroll back.
-func rollbackCommand(name string, revision int) string {
-	if revision == 1 {
-		return host.CommandText([]string{"golem", "destroy", "--name", name})
+// waysBack tells how to take back the newest revision of a scroll. A rollback undoes no repair: the revision before declares the same.
+func waysBack(name string, revision int, leaves []*LeafReport) (ways []string) {
+	changes, repairs := 0, 0
+	for _, l := range leaves {
+		changes += l.count(func(g GlyphReport) bool { return g.Changed })
+		repairs += l.count(func(g GlyphReport) bool { return g.Changed && g.Op == state.Repair })
 	}
-	return host.CommandText([]string{"golem", "rollback", "--name", name, "--to", fmt.Sprint(revision - 1)})
+	command := []string{"golem", "rollback", "--name", name, "--to", fmt.Sprint(revision - 1)}
+	if revision == 1 {
+		command = []string{"golem", "destroy", "--name", name}
+	}
+	if changes > repairs {
+		ways = append(ways, "to roll the run back: "+host.CommandText(command))
+	}
+	if repairs > 0 {
+		ways = append(ways, "a rollback undoes no repair: correct the scroll; golem backups list has the files that were overwritten")
+	}
+	return ways
 }

@@ -88,9 +88,9 @@ func (r RevisionRow) ended() string {
 	case r.worse() == nil:
 		return Ended(outcome)
 	case outcome == state.Settled:
-		return "host worse"
+		return "applied" + hostWorse
 	}
-	return Ended(outcome) + ", host worse"
+	return Ended(outcome) + hostWorse
 }
 
 // worse names the checks that the revision's run broke; nil for none.
@@ -128,7 +128,10 @@ func (r RevisionRow) who() string {
 	return fmt.Sprintf("uid %d", r.UID)
 }
 
-const noChanges = "none"
+const (
+	noChanges = "none"
+	hostWorse = ", host worse"
+)
 
 func countsText(counts map[state.Op]int) string {
 	var parts []string
@@ -199,7 +202,7 @@ func ShowRevision(r *state.Revision, steps []*state.Step, was *state.Revision) *
 // Text shows a revision to a person.
 func (d *RevisionDoc) Text(out *Printer) error {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "%s  %s  %s by %s, golem %s\n", out.Bold(Printable(d.ID)), d.At, d.ended(), d.who(), Printable(d.Version))
+	fmt.Fprintf(b, "%s  %s  %s by %s, golem %s\n", out.Bold(Printable(d.ID)), d.At, strings.TrimSuffix(d.ended(), hostWorse), d.who(), Printable(d.Version))
 	if d.Source != "" {
 		fmt.Fprintf(b, "from %s\n", d.from())
 	}
@@ -207,7 +210,7 @@ func (d *RevisionDoc) Text(out *Printer) error {
 		fmt.Fprintf(b, "run %s\n", Printable(d.Origin.Run))
 	}
 	for _, check := range d.worse() {
-		fmt.Fprintf(b, "worse: %s\n", Printable(check))
+		fmt.Fprintf(b, "the host got worse: %s\n", Printable(check))
 	}
 	for _, leaf := range d.Leaves {
 		if leaf.Outcome != state.Settled {
