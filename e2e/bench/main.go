@@ -5,7 +5,7 @@
 // measures nothing else. Files are measured in the
 // processor's time of whole processes. Each figure is the median of a few runs.
 //
-// BENCH=growth measures only many leaves on one file, and many hosts (growth.go).
+// BENCH=growth measures only many leaves on one file, and many hosts (growth.go), and BENCH=health only the built-in checks.
 //
 // workloads.go has what is measured, limits.go the bare system calls, and tools.go golem and the others. start.go measures
 // the start, booted.go packages, units and --on. goals.go has the table of single figures.
@@ -112,8 +112,15 @@ func report(golem string) error {
 	for _, part := range []struct {
 		name  string
 		table func() (string, error)
-	}{{"server", serverTable}, {"lists", listsTable}, {"purge", purgeTable}, {"upgrade", upgradeTable}, {"growth", func() (string, error) { return growthTable(golem) }}} {
-		if slices.Contains([]string{"lists", "purge", "upgrade", "growth"}, only) && part.name != only {
+	}{
+		{"server", serverTable},
+		{"lists", listsTable},
+		{"purge", purgeTable},
+		{"upgrade", upgradeTable},
+		{"health", healthTable},
+		{"growth", func() (string, error) { return growthTable(golem) }},
+	} {
+		if slices.Contains([]string{"lists", "purge", "upgrade", "health", "growth"}, only) && part.name != only {
 			continue
 		}
 		text, err := part.table()
