@@ -155,7 +155,8 @@ func mayChange(w *port.World, fd int, name string, r *swap.Replacement) error {
 	if errors.Is(err, unix.EROFS) || r.Way() == swap.WayOver && errors.Is(err, unix.EACCES) {
 		return fmt.Errorf("write %s: %w", host.Quoted(r.Path), err)
 	}
-	if r.Way() == swap.WayMeta && w.Host.UID != 0 && r.From.UID != w.Host.UID {
+	isOwn := r.From.UID == w.Host.UID || r.From.UID == host.Any // Any: an earlier step of this run makes the object
+	if r.Way() == swap.WayMeta && w.Host.UID != 0 && !isOwn {
 		return fmt.Errorf("change %s: it belongs to %s", host.Quoted(r.Path), w.Host.UserName(r.From.UID))
 	}
 	return nil
