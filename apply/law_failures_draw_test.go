@@ -98,6 +98,9 @@ func drawWish(t *rapid.T, paths []string) *wish {
 func drawLeafWish(t *rapid.T) *leafWish {
 	l := &leafWish{variant: map[string]string{}}
 	things := rapid.Permutation(strings.Split(lawThings, "")).Draw(t, "things")
+	if os.Geteuid() != 0 { // a process's files belong to root
+		things = slices.DeleteFunc(things, func(thing string) bool { return thing == "p" })
+	}
 	l.order = things[:rapid.IntRange(1, 5).Draw(t, "glyphs")]
 	for _, thing := range l.order {
 		l.variant[thing] = rapid.SampledFrom([]string{"1", "2"}).Draw(t, "variant of "+thing)

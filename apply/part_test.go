@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"golem/apply"
+	"golem/e2e/steady"
 	"golem/reconcilers/fake"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
@@ -109,6 +110,7 @@ func TestTheModeOfAFileThatAPackageBrings(t *testing.T) {
 
 // A file may belong to a user that a package of the same run makes. Without such a package the name is a mistake.
 func TestAPackageOfTheRunMayBringTheOwnerOfAFile(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
 	h := AptHost(t, []*fake.Package{Pkg("madeup-server", "1.0"), Pkg("other", "1.0")})
 	owned := Glyph("file", scrolls.Attrs{"path": "/etc/madeup.conf", "content": "", "owner": "madeup"})
 	apt := func(name string) *scrolls.Glyph { return Glyph("apt", scrolls.Attrs{"name": name}) }
@@ -144,6 +146,7 @@ func TestLatestKeepsAPackageCurrent(t *testing.T) {
 
 // A process restarts when what it reads changes, once, and not when it starts with it.
 func TestAProcessRestartsWithItsFiles(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
 	h := NewUnitHost(t)
 	was := h.Print()
 	own := func(attrs ...any) *scrolls.Glyph {

@@ -15,6 +15,7 @@ import (
 	"filippo.io/age"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
 )
 
 func TestAScrollMeansTheSameWithOnAsOnTheHost(t *testing.T) {
@@ -232,6 +233,7 @@ func TestEachFlagWorksWithOnOrIsRefused(t *testing.T) {
 }
 
 func TestEveryCommandOfTheJournalTakesOn(t *testing.T) {
+	steady.NeedPrograms(t, "git")
 	t.Parallel()
 	o := newOffice(t, "web1", "web2")
 	o.files("main.hcl", oneScroll)

@@ -111,6 +111,7 @@ func useInstalled(t *testing.T, m *machine.Machine, prefix string) {
 }
 
 func TestUninstallRemovesOnlyWhatInstallWrote(t *testing.T) {
+	steady.Slow(t, "it takes long")
 	t.Parallel()
 	bin, err := harness.Binary()
 	harness.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"golem/e2e/internal/harness"
+	"golem/e2e/steady"
 )
 
 // A runner runs the snippets of docs/running.md: golem acts on a tree, and /etc/golem/host is
@@ -105,6 +106,7 @@ func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
 		}
 	})
 	t.Run("editors", func(t *testing.T) {
+		steady.NeedPrograms(t, "git")
 		r := newRunner(t)
 		editors := harness.ReadPage(t, "../../docs/editors.md")
 		r.sh(t, harness.Snippet(t, editors, "editors"))

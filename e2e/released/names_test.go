@@ -10,10 +10,12 @@ import (
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/internal/samples"
+	"golem/e2e/steady"
 )
 
 // TestAProgramWithTheFirstReleasesNamesStillWorks builds testdata/embedder against today's sources, and runs it on a tree.
 func TestAProgramWithTheFirstReleasesNamesStillWorks(t *testing.T) {
+	steady.Slow(t, "it takes long")
 	t.Parallel()
 	b := harness.NewBox(t)
 	program := filepath.Join(b.Dir, "program")

@@ -26,6 +26,14 @@ func Missing(t testing.TB, format string, args ...any) {
 	}
 }
 
+// NeedRoot skips a test for an ordinary user. The text completes "only root can".
+func NeedRoot(t testing.TB, to string) {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("only root can " + to)
+	}
+}
+
 // NeedPrograms calls Missing unless all the programs are installed.
 func NeedPrograms(t testing.TB, programs ...string) {
 	t.Helper()

@@ -40,7 +40,11 @@ func sampleAccess(t *rapid.T) scrolls.Attrs {
 
 // drawACL draws a list: none but the mode's, or some entries and a mask of any width.
 func drawACL(t *rapid.T, name string) host.ACL {
-	a := host.ModeACL(rapid.SampledFrom([]int{0o700, 0o640, 0o755, 0o770, 0o604}).Draw(t, name+" mode"))
+	mode := rapid.SampledFrom([]int{0o700, 0o640, 0o755, 0o770, 0o604}).Draw(t, name+" mode")
+	if os.Geteuid() != 0 {
+		mode |= 0o700 // only root enters a directory without the right to
+	}
+	a := host.ModeACL(mode)
 	for _, id := range []uint32{1001, 1003} {
 		for _, tag := range []uint16{host.ACLUser, host.ACLGroup} {
 			if rapid.IntRange(0, 3).Draw(t, fmt.Sprint(name, tag, id)) == 0 {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
+	"golem/e2e/steady"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -153,6 +154,7 @@ func grantsOn(h *TempHost, t *rapid.T, s *scrolls.Scroll) {
 }
 
 func TestLawGrantsAreTakenBack(t *testing.T) {
+	steady.NeedRoot(t, "enter a directory of any mode")
 	TryLaw(t, 4, func(t *rapid.T) {
 		h := grantHost(t, drawGrantHost(t))
 		defer h.Remove()
@@ -169,6 +171,7 @@ func TestLawGrantsAreTakenBack(t *testing.T) {
 }
 
 func TestLawGrantsDependOnTheLastScrollAlone(t *testing.T) {
+	steady.NeedRoot(t, "enter a directory of any mode")
 	TryLaw(t, 4, func(t *rapid.T) {
 		lists := drawGrantHost(t)
 		a, b := grantHost(t, lists), grantHost(t, lists)
@@ -189,6 +192,7 @@ func TestLawGrantsDependOnTheLastScrollAlone(t *testing.T) {
 // Somebody changes modes and lists between the runs: what is declared is repaired, and the
 // rest comes to its end.
 func TestLawGrantsWithSomebodyInBetween(t *testing.T) {
+	steady.NeedRoot(t, "enter a directory of any mode")
 	TryLaw(t, 4, func(t *rapid.T) {
 		h := grantHost(t, drawGrantHost(t))
 		defer h.Remove()

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"golem/e2e/steady"
 	"golem/reconcilers/accounts"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
@@ -21,6 +22,7 @@ import (
 )
 
 func TestUsersConform(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
 	suite.Run(t, suite.Subject{
 		Reconciler: accounts.UserReconciler,
 		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"user": sampleUserWithKeys},

@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"golem/apply"
+	"golem/e2e/steady"
 	"golem/plan"
 	theHost "golem/reconcilers/host"
 	. "golem/reconcilers/suite/applytest"
@@ -421,6 +422,7 @@ func TestAUserThatIsRolledBackLeavesTheKeysOfItsHome(t *testing.T) {
 }
 
 func TestTheUIDOfAUserThatComesBackIsTaken(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
 	h := NewUserHost(t)
 	defer h.Remove()
 	h.WriteFile(t, "/etc/passwd", h.ReadFile(t, "/etc/passwd")+"bob:x:600:100::/home/bob:/bin/sh\n")

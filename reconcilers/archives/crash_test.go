@@ -35,7 +35,7 @@ func archiveAct(act string) *scrolls.Scroll {
 	case "archive one":
 		leaf("app", Archive("/srv/app", "app-1.tar", nil), beside)
 	case "archive two":
-		leaf("app", Archive("/srv/app", "app-2.tar.gz", scrolls.Attrs{"owner": "0"}), Archive("/new/plug", "plug.tar.xz", nil))
+		leaf("app", Archive("/srv/app", "app-2.tar.gz", scrolls.Attrs{"owner": fmt.Sprint(os.Geteuid())}), Archive("/new/plug", "plug.tar.xz", nil))
 	case "archive three":
 		leaf("app", Archive("/srv/app", "app-3.zip", nil), beside)
 	default:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"golem/apply"
+	"golem/e2e/steady"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 	"golem/state"
@@ -222,6 +223,7 @@ func TestFollowersCostARunWithNothingToDoNoQuestion(t *testing.T) {
 }
 
 func TestThePlanNamesEachUnitThatStopsWithAnother(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
 	h := NewUnitHost(t)
 	h.Declare(Glyph("process", scrolls.Attrs{"name": "app", "command": []any{"/fake/run"}}))
 	h.WriteFile(t, LibUnits+"worker.service", "[Unit]\nPartOf=app.service\n"+startWorks)

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"golem/e2e/steady"
 )
 
 // A Box is a file tree, a journal and a scroll of a test's own.
@@ -140,9 +142,7 @@ func (b *Box) Destroy() Answer {
 // AsRoot skips a test that only root can run.
 func AsRoot(t *testing.T, why string) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("only root can " + why)
-	}
+	steady.NeedRoot(t, why)
 }
 
 // StrayFiles lists golem's temporary files below a directory.

@@ -51,7 +51,7 @@ func plantedModule(t *testing.T) string {
 }
 
 func TestACaseThatTheSearchFindsIsShrunkSavedAndReplayed(t *testing.T) {
-	steady.Slow(t, "it links four programs")
+	steady.Slow(t, "it takes long")
 	t.Setenv("GOLEM_SEARCH", "")
 	dir := plantedModule(t)
 	runner := func(passes bool, args ...string) string {

@@ -155,7 +155,7 @@ func buildFile(at, content string, hard bool, mode uint32, xattr, acl bool, uid 
 			return err
 		}
 	} else {
-		mode |= 0o400 // an ordinary user must be able to read what he gives back
+		mode |= 0o600 // an ordinary user must be able to read the original, and to edit the file by hand
 	}
 	if xattr {
 		if err := unix.Setxattr(at, "user.law", []byte{1, 0, 2}, 0); err != nil {
