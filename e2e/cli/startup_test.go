@@ -52,7 +52,7 @@ func TestLittleIsSetUpAtEachStart(t *testing.T) {
 			t.Errorf("%s takes %d bytes at each start; make its tables and patterns at their first use", m[1], took)
 		}
 	}
-	if all > allSetUp {
+	if all > allSetUp && testing.CoverMode() == "" { // the binary of make cover also sets up its counters
 		t.Errorf("all packages take %d bytes at each start, %d are allowed", all, allSetUp)
 	}
 	if seen != len(setUp) {

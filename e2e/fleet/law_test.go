@@ -30,6 +30,7 @@ var notWithOn = []struct{ script, line, why string }{
 // that is the script's own directory, and the script sees that host's answer: so trees, texts, JSON and exit codes must be
 // those of a local run. The stories always run, and all others in a soak.
 func TestOnIsLocal(t *testing.T) {
+	steady.Slow(t, "it takes long")
 	dir := t.TempDir()
 	cache, err := storeGolem(dir)
 	harness.NoError(t, err)

@@ -54,7 +54,7 @@ setsid -f true; setsid sh -c 'sleep 60 & echo $! >>` + pids + `; wait'`}, Change
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := exec.Command("kill", strings.TrimSpace(string(text))).Run(); err != nil {
+		if err := exec.Command("sh", "-c", "kill "+strings.TrimSpace(string(text))).Run(); err != nil {
 			t.Errorf("a daemon that had cut itself loose: %v", err)
 		}
 	}
@@ -162,7 +162,7 @@ func TestADaemonThatInheritedTheMarkHoldsNothingUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = exec.Command("kill", strings.TrimSpace(string(daemon))).Run() }()
+	defer func() { _ = exec.Command("sh", "-c", "kill "+strings.TrimSpace(string(daemon))).Run() }()
 	if err := h.AwaitCommands(context.Background(), time.Second); err != nil {
 		t.Error(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"golem/e2e/steady"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
 	"golem/reconcilers/paths"
@@ -17,6 +18,7 @@ import (
 )
 
 func TestConformance(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
 	suite.Run(t, suite.Subject{
 		Reconciler: processes.Reconciler,
 		Samples:    map[string]func(t *rapid.T) scrolls.Attrs{"process": sampleProcess},

@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"golem/e2e/steady"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -17,6 +18,7 @@ import (
 
 // A timer runs its service at any moment, also between a plan and its apply.
 func TestARunOfATimerDoesNotMakeAnApprovedPlanStale(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
 	root := t.TempDir()
 	sd := &fake.Systemd{Root: root}
 	must := func(err error) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"golem/e2e/steady"
 	"golem/reconcilers/fake"
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -18,6 +19,7 @@ import (
 
 // A unit stays as an earlier golem spelled it, and its process is not restarted, until something in it changes.
 func TestAUnitStaysAsAnEarlierGolemSpelledIt(t *testing.T) {
+	steady.NeedRoot(t, "give files to others")
 	root := t.TempDir()
 	sd := &fake.Systemd{Root: root}
 	must := func(err error) {

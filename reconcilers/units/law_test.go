@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"golem/e2e/steady"
 	. "golem/reconcilers/suite/applytest"
 	"golem/scrolls"
 )
@@ -104,6 +105,7 @@ func processGlyph(name, word, schedule string) *scrolls.Glyph {
 
 // stageUnits makes a host that stands right before an act.
 func stageUnits(t *testing.T, before []string) (h *UnitHost, found string) {
+	steady.NeedRoot(t, "give files to others")
 	h = NewUnitHost(t)
 	for _, does := range []string{"start web.socket", "start web.service", "start docker.service", "enable docker.service", "start needs.service"} {
 		h.Ctl(strings.Fields(does)...)
