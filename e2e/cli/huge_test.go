@@ -16,6 +16,7 @@ import (
 const mostMemory = 64 << 20
 
 func TestAHugeFileStreams(t *testing.T) {
+	steady.Slow(t, "it takes long")
 	t.Parallel()
 	size := steady.Pick(steady.Large, int64(72<<20), 3<<30)
 	b := harness.NewBox(t)

@@ -140,6 +140,9 @@ func (p *packageRun) take(e event) {
 // unreadCase is what rapid logs of a saved case that it cannot read. It lets the test pass then.
 const unreadCase = "[rapid] ignoring fail file"
 
+// scriptSkip matches a script's skip command. A script that skips ends with its whole log, not with the reason.
+var scriptSkip = regexp.MustCompile(`> .*\bskip '(.*)'`)
+
 // logPlace matches the file and line with which a test's message begins.
 var logPlace = regexp.MustCompile(`(?m)^ +\S+\.go:\d+: `)
 
@@ -161,6 +164,9 @@ func (p *packageRun) endTest(e event, t *testRun) {
 	case action == "skip":
 		messages := logPlace.Split(output, -1)
 		reason := cmp.Or(strings.TrimSpace(messages[len(messages)-1]), "no reason given")
+		if found := scriptSkip.FindAllStringSubmatch(reason, -1); found != nil {
+			reason = found[len(found)-1][1]
+		}
 		if !slices.Contains(p.skipped[reason], name) {
 			p.skipped[reason] = append(p.skipped[reason], name)
 		}
