@@ -86,6 +86,9 @@ func announcedBy(r *Report) (expected checks.Expected) {
 		}
 	})
 	expected.CleanStopCounts = r.Plan.Upgrade != nil
+	if r.Plan.Upgrade != nil && !r.Plan.Upgrade.Back {
+		expected.MustRun = expected.Stopped
+	}
 	return expected
 }
 

@@ -56,6 +56,8 @@ type Expected struct {
 	Removed    []string          `json:"removed,omitempty"`   // packages that the plan removes
 	Restarted  []string          `json:"restarted,omitempty"` // units that the run started, restarted or reloaded
 	Successors map[string]string `json:"successors,omitempty"`
+	// MustRun are services that go with their packages, and count all the same: an upgrade may only replace a service.
+	MustRun []string `json:"must_run,omitempty"`
 	// CleanStopCounts reports that nobody meant to stop a unit, as in an upgrade or a reboot.
 	CleanStopCounts bool `json:"clean_stop_counts,omitempty"`
 	Rebooted        bool `json:"rebooted,omitempty"`

@@ -125,6 +125,9 @@ func (h *Health) isStopped(id string, e Expected) bool {
 // isAnnounced reports whether the plan announced the end of a unit, or of its package.
 func (c *comparison) isAnnounced(id string) bool {
 	was, wasActive := c.before.Units[id]
+	if was.HasProcess && slices.Contains(c.MustRun, id) {
+		return false
+	}
 	if c.before.isStopped(id, c.Expected) {
 		return true
 	}
