@@ -219,6 +219,12 @@ func describeDead(dead *state.Dead, u *undo, failed []failedTrigger) *Recovered 
 // clockText is a moment as messages and JSON have it.
 func clockText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
+// NeedsAttention reports whether the host is worse after the recovery, or has an upgrade whose checks never ended. r may be nil.
+func (r *Recovered) NeedsAttention() bool {
+	isUnchecked := func(l state.LeafOutcome) bool { return l.Outcome == Kept && l.UndoComplete != nil }
+	return r != nil && (len(r.Worse) > 0 || slices.ContainsFunc(r.Leaves, isUnchecked))
+}
+
 // Sentence tells a recovery to a person.
 func (r *Recovered) Sentence() string {
 	where, text := "", ""

@@ -53,8 +53,7 @@ func (s *session) recover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	isWell := r == nil || (r.UndoComplete && len(r.Worse) == 0)
-	if err := s.tellRecovered(r); err != nil || isWell {
+	if err := s.tellRecovered(r); err != nil || !r.NeedsAttention() {
 		return err
 	}
 	return exitCode(exitPartial)
