@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"golem/apply"
+	"golem/e2e/steady"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/host"
 	. "golem/reconcilers/suite/applytest"
@@ -192,6 +193,7 @@ func TestAnIgnoredCheckAndAnAnnouncedStopDoNotCount(t *testing.T) {
 }
 
 func TestAProcessThatIsDeclaredDisabledIsNoLoss(t *testing.T) {
+	steady.NeedRoot(t, "own a unit file")
 	h := newShopHost(t)
 	for _, enabled := range []bool{true, false} {
 		h.MustApply(t, onWorse("", LeafOf("job", Glyph("process", scrolls.Attrs{"name": "job", "command": []any{"/bin/sh"}, "enabled": enabled}))))

@@ -172,7 +172,7 @@ func TestARolloutWithRebootsStopsAtTheFirstBadHost(t *testing.T) {
 		f.wantReboot("web1", "web2", "web3")
 		f.addToWeb(breaksAtBoot)
 		a := f.on(3, "@web", append(rollingReboot, "--rollback-all")...)
-		harness.SaysAll(t, a.Stdout, "Skipped, because web1 failed: web2, web3.", "web1 web@3 rolled back 0", "check nginx.service: it failed", `unknown directive "nonsense"`)
+		harness.SaysAll(t, a.Stdout, "Skipped, because web1 failed: web2, web3.", "web1 web@3 rolled back 0", "unit:nginx.service: it failed", `unknown directive "nonsense"`)
 		saysNot(t, a.Stdout, "drained")
 		f.rebooted("web1 web1")
 		harness.Says(t, f.on(3, "@web", rollingReboot...).Stderr, "this same scroll was rolled back")

@@ -106,14 +106,14 @@ func TestARunThatFailsAfterItsRebootIsUndoneAndNotRepeated(t *testing.T) {
 	m.ComeBack()
 	m.ComeBack()
 	last := rebootEnds(m, "rolled_back")
-	harness.Says(t, strings.Join(last.Failures, "\n"), "check app.service: it failed")
+	harness.Says(t, strings.Join(last.Failures, "\n"), "unit:app.service: it failed")
 	if len(last.Failures) != 1 || len(last.StillFailing) > 0 {
 		t.Errorf("more has failed: %+v", last)
 	}
 	m.Holds("/etc/app.conf", "old\n")
 	m.Is("app.service active", "extra.service inactive")
 	harness.Says(t, m.Read("/root/heard"), "golem rolled back web@1 and rebooted once more")
-	harness.Says(t, m.Golem(0, "show", "web@2").Stdout, "a check failed after the reboot check app.service")
+	harness.Says(t, m.Golem(0, "show", "web@2").Stdout, "a check failed after the reboot unit:app.service")
 
 	a := m.Golem(1, applyAndReboot...)
 	harness.SaysAll(t, a.Stderr, "note: golem rebooted this host at ", "this same scroll was rolled back", "because a check failed after the reboot",
