@@ -259,6 +259,9 @@ func drawGlyph(t *rapid.T, mine func(i int) bool) *scrolls.Glyph {
 			attrs["path"] = rapid.SampledFrom([]string{"/srv/deep", "/new", "/new/made", "/etc/app.d"}).Draw(t, "dir")
 		}
 		drawMeta(t, attrs)
+		if mode, isSet := attrs["mode"].(string); isSet && os.Geteuid() != 0 {
+			attrs["mode"] = mode[:1] + "7" + mode[2:] // only root enters a directory that its owner may not
+		}
 		drawRecursive(t, attrs)
 	}
 	return Glyph(kind, attrs)
