@@ -42,7 +42,7 @@ func (l *lookup) dpkgFault(ctx context.Context) (string, error) {
 			return "dpkg's helper " + fault, nil
 		}
 	}
-	for line := range strings.Lines(l.root.Read(dpkg.StatOverrideFile)) {
+	for line := range strings.Lines(dpkg.StatOverrides(l.host)) {
 		fields := strings.Fields(line)
 		if len(fields) < 4 {
 			return "syntax error in " + dpkg.StatOverrideFile, nil
@@ -51,10 +51,10 @@ func (l *lookup) dpkgFault(ctx context.Context) (string, error) {
 			return fmt.Sprintf("unknown system %s in %s", missing, dpkg.StatOverrideFile), err
 		}
 	}
-	if strings.Count(l.root.Read(dpkg.DiversionsFile), "\n")%3 != 0 {
-		return "unexpected end of " + dpkg.DiversionsFile, nil
-	}
 	fault, err := l.databaseFault(ctx)
+	if fault == "" && err == nil {
+		_, err = l.host.Run(ctx, host.QueryTimeout, "dpkg-divert", "--list")
+	}
 	if failed, is := errors.AsType[*host.CommandError](err); is && failed.Code > 0 {
 		fault, err = firstLine(l.host, strings.ReplaceAll(failed.Error(), ":\n", ":")), nil
 	}
