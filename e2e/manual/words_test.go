@@ -90,7 +90,7 @@ func TestGolemSaysNoInternalWord(t *testing.T) {
 }
 
 // sql is how the journal's statements are told from texts.
-var sql = regexp.MustCompile(`\b(SELECT|INSERT|UPDATE|DELETE|CREATE|FROM|JOIN|WHERE|ORDER BY|DROP)\b`)
+var sql = regexp.MustCompile(`\b(SELECT|INSERT|UPDATE|DELETE|CREATE|FROM|JOIN|WHERE|AND|ORDER BY|DROP)\b`)
 
 // eachText hands out the strings of a Go file that have several words. Parts that are added are one.
 func eachText(path string, do func(line int, text string)) error {
