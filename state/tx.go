@@ -159,7 +159,7 @@ func (tx *Tx) BindLineage(name, dir string) error {
 	return wrap(err, "bind the scroll %q", name)
 }
 
-// ChecksMeta, with a lineage's name, names the row that has its checks as its last apply found them.
+// ChecksMeta begins the name of the row with the checks of a lineage, as its last apply found them.
 const ChecksMeta = "checks:"
 
 // RenameLineage gives a lineage another name, throughout its history.

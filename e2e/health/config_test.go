@@ -175,7 +175,7 @@ func testEachFault(t *testing.T, m *machine.Machine) {
 		{"config:sudo", "/etc/sudoers.d/admins", "bob ALL=(ALL ALL", "syntax error"},
 		{"config:nginx", nginxConf, "gzipp on;", "gzipp"},
 		{"config:apache", "/etc/apache2/apache2.conf", "Listenn 81", "Listenn"},
-		{"config:haproxy", "/etc/haproxy/more.cfg", " balanse roundrobin", "balanse"},
+		{"config:haproxy", "/etc/haproxy/more.cfg", " nosuchword roundrobin", "nosuchword"},
 		{"config:php-fpm", "/etc/php/*/fpm/pool.d/www.conf", "pm.max_kids = 1", "pm.max_kids"},
 		{"config:postgresql", "/etc/postgresql/*/main/postgresql.conf", "shared_bufers = 1GB", "shared_bufers"},
 		{"config:nftables", "/etc/nftables.conf", "tabel inet t {}", "syntax error"},
