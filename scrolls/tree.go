@@ -26,9 +26,13 @@ var rootBlocks = map[string]bool{"variable": true, "locals": true, "output": tru
 // body reads one scroll of the tree: its policy, and either its glyphs or the scrolls
 // in it. path is its name below the root, "" for the root itself.
 func (l *loader) body(body *hclsyntax.Body, path string, policy Policy) {
-	if path == "" {
+	switch outer := policy; {
+	case path == "":
 		policy = l.policyOf(body, policy)
-	} else {
+	case body == l.in.body: // a module may also be applied alone, and only then decides for the whole run
+		policy = l.policyOf(body, policy)
+		policy.OnWorse, policy.IgnoreChecks = outer.OnWorse, outer.IgnoreChecks
+	default:
 		policy = l.innerPolicyOf(body, policy)
 	}
 	l.s.Policies[path] = policy
