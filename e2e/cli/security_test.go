@@ -41,6 +41,7 @@ func TestLoadingAScrollRunsNothing(t *testing.T) {
 			switch {
 			case strings.Contains(line, "execve("):
 				programs++
+			case testing.CoverMode() != "" && strings.Contains(line, "/tmp.cov"): // the counters of make cover
 			case strings.Contains(line, "O_CREAT"), strings.Contains(line, "unlinkat("), strings.Contains(line, "renameat2("), strings.Contains(line, "mkdirat("):
 				t.Errorf("golem %v: %s", args, line)
 			}
