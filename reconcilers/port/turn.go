@@ -78,6 +78,8 @@ type Turn struct {
 	BatchPlan any
 	// Units lists the systemd units that the turn stops, starts or leaves.
 	Units []UnitEffect
+	// Breaks lists the built-in checks that may fail because the turn removes something whose users the plan names.
+	Breaks []string
 	// RunsPrograms says that the turn runs programs, which may change anything on the host.
 	RunsPrograms bool
 	// ReadsChanges says that what the turn starts has read everything that was changed before
