@@ -21,6 +21,7 @@ type HostSettings struct {
 	Retention *Retention // nil: the journal keeps all of its history
 	Upgrades  int        // how many upgrades keep their originals; 0: DefaultUpgrades
 	OnFailure []string   // a command with its arguments, for a run that nobody watches; nil for none
+	Upgrade   UpgradeSettings
 }
 
 // Retention says which history of the journal may go by itself.
@@ -84,7 +85,7 @@ func (l *loader) hostPolicy() (Policy, error) {
 
 // hostBlocks and hostArguments are what golem.hcl may hold.
 var (
-	hostBlocks    = []string{"policy", "retention"}
+	hostBlocks    = []string{"policy", "retention", "upgrade"}
 	hostArguments = []string{"on_failure"}
 )
 
@@ -114,7 +115,7 @@ func (l *loader) hostFile() (Policy, HostSettings, error) {
 	if !ok || diags.HasErrors() {
 		return BuiltinPolicy, settings, nil
 	}
-	const holds = "A host's golem.hcl holds a policy block, a retention block, and on_failure."
+	const holds = "A host's golem.hcl holds policy, retention, upgrade and on_failure."
 	// The host's file is nobody's scroll: no scroll's variables are seen in it.
 	defer l.enter(l.in, &hcl.EvalContext{Variables: map[string]cty.Value{"host": l.facts}})()
 	for _, name := range sortedAttrs(body) {
@@ -124,6 +125,7 @@ func (l *loader) hostFile() (Policy, HostSettings, error) {
 		}
 		l.fail("Unsupported argument", holds+didYouMean(name, hostArguments), body.Attributes[name].NameRange)
 	}
+	hasUpgrade := false
 	for _, block := range body.Blocks {
 		switch {
 		case block.Type == "policy":
@@ -131,6 +133,10 @@ func (l *loader) hostFile() (Policy, HostSettings, error) {
 			l.fail("Duplicate retention", "A host has one retention block.", block.DefRange())
 		case block.Type == "retention":
 			settings.Retention, settings.Upgrades = l.retention(block)
+		case block.Type == "upgrade" && hasUpgrade:
+			l.fail("Duplicate upgrade", "A host has one upgrade block.", block.DefRange())
+		case block.Type == "upgrade":
+			settings.Upgrade, hasUpgrade = l.upgradeSettings(block), true
 		case reserved[block.Type]:
 			l.fail("Not available in this version", fmt.Sprintf("%q is reserved for a later golem.", block.Type), block.DefRange())
 		default:

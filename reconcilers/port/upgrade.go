@@ -16,11 +16,24 @@ type Upgrade struct {
 	RebootFor    []string `json:"reboot_for"`
 	// Notes are sentences for the person who approves it.
 	Notes []string `json:"notes"`
+	// FailedSources are the sources of apt that did not answer. The upgrade takes no version that only they have.
+	FailedSources []FailedSource `json:"failed_sources,omitempty"`
+	// Purged has the packages of unused kernels, once they are gone. No rollback brings them back.
+	Purged []string `json:"-"`
 	// Successors has the service that runs in the place of one that went, once the upgrade is done.
 	Successors map[string]string `json:"-"`
 	// Restarted has the services that golem restarted, or tried to, once the upgrade is done.
 	Restarted []string `json:"-"`
 }
+
+// A FailedSource is a source whose list apt could not update.
+type FailedSource struct {
+	Source string `json:"source"` // its address and suite
+	Cause  string `json:"cause"`
+}
+
+// String tells the failure to a person.
+func (s FailedSource) String() string { return "the source " + s.Source + " failed: " + s.Cause }
 
 // A KeptBack is a package that an upgrade leaves in its version.
 type KeptBack struct {

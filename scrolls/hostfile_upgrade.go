@@ -1,0 +1,57 @@
+package scrolls
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
+	"github.com/zclconf/go-cty/cty/gocty"
+)
+
+// UpgradeSettings are the upgrade block of a host's golem.hcl. Each list has names, or patterns of path.Match.
+type UpgradeSettings struct {
+	NeverRestart  []string `json:"never_restart,omitempty"`  // units that golem leaves running on replaced files
+	AlwaysRestart []string `json:"always_restart,omitempty"` // units that golem restarts although it would spare them
+	ConvertsData  []string `json:"converts_data,omitempty"`  // packages whose new versions may convert their data
+}
+
+// upgradeSettings reads the upgrade block.
+func (l *loader) upgradeSettings(block *hclsyntax.Block) (s UpgradeSettings) {
+	l.noLabel(block, "An upgrade block has no label.")
+	l.noBlocks(block.Body, "An upgrade block has no blocks in it.")
+	lists := map[string]*[]string{"never_restart": &s.NeverRestart, "always_restart": &s.AlwaysRestart, "converts_data": &s.ConvertsData}
+	for _, name := range sortedAttrs(block.Body) {
+		attr := block.Body.Attributes[name]
+		if lists[name] == nil {
+			meant := insteadOf(name, slices.Sorted(maps.Keys(lists)))
+			l.fail("Unsupported argument", fmt.Sprintf("An upgrade block has no argument %q.%s", name, meant), attr.NameRange)
+			continue
+		}
+		*lists[name] = l.namePatterns(attr)
+	}
+	return s
+}
+
+// namePatterns reads a list of names and patterns.
+func (l *loader) namePatterns(attr *hclsyntax.Attribute) (patterns []string) {
+	value, ok := l.value(attr.Expr, l.ctx)
+	if !ok || value.IsNull() {
+		return nil
+	}
+	value, _ = value.UnmarkDeep()
+	list, err := convert.Convert(value, cty.List(cty.String))
+	if err != nil || gocty.FromCtyValue(list, &patterns) != nil {
+		l.fail("Unsuitable value type", attr.Name+` is a list of names or patterns, like ["shop", "runner*"].`, attr.Expr.Range())
+		return nil
+	}
+	for _, pattern := range patterns {
+		if _, err := path.Match(pattern, ""); err != nil || pattern == "" {
+			l.fail("Pattern is not valid", fmt.Sprintf("%s: %q is neither a name nor a pattern.", attr.Name, pattern), attr.Expr.Range())
+		}
+	}
+	return patterns
+}
