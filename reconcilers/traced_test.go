@@ -58,8 +58,10 @@ func TestATracedKindReadsOnlyThroughTheHost(t *testing.T) {
 }
 
 // notTraced are packages that traced kinds import and that may read as they like: the Host itself, those that only a change
-// needs, and archives, trees and upgrades, which are no traced kinds.
-var notTraced = []string{"host", "swap", "fetch", "internal/watch", "internal/configtest", "archives", "internal/trees", "packages/internal/upgrade"}
+// needs, uses, which gives the trace up, and archives, trees and upgrades, which are no traced kinds.
+var notTraced = []string{
+	"host", "swap", "fetch", "internal/watch", "internal/configtest", "internal/uses", "archives", "internal/trees", "packages/internal/upgrade",
+}
 
 var tracedKind = regexp.MustCompile(`Traced:\s+true`)
 

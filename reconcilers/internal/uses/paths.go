@@ -1,0 +1,285 @@
+package uses
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/pathclass"
+	"golem/reconcilers/internal/unitfiles"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// catalogs list paths, and work as well when one of them is missing.
+var catalogs = []string{
+	"/etc/shells", "/etc/mailcap", "/etc/passwd", "/etc/sudoers", "/etc/sudoers.d", "/etc/apparmor.d", "/etc/selinux", "/etc/audit", "/etc/ssl/certs",
+	"/etc/.etckeeper", "/etc/golem", host.Fstab,
+}
+
+// OfPackages returns the uses of the packages that are to go. files has the real paths that each one ships or has generated.
+// The dependencies among packages are the caller's matter.
+func OfPackages(w *port.World, files map[string][]string, going Going) map[string][]Use {
+	owners := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		for _, at := range files[name] {
+			owners[at] = name
+		}
+	}
+	f := newFinder(w, going, func(at string) bool { return owners[at] != "" })
+	all := map[string][]Use{}
+	for name := range files {
+		if used := declared(w, port.PackageSort, name); used != nil {
+			all[name] = used
+		}
+	}
+	f.find(func(at string, u Use) {
+		if host.Beneath(at, "/var") || pathclass.IsPassing(at) || f.lstat(at).Type == host.Dir {
+			return
+		}
+		all[owners[at]] = addUse(all[owners[at]], u)
+		if name := strings.TrimPrefix(at, "/usr/bin/"); files[name] != nil { // python3 leaves its program to python3-minimal
+			all[name] = addUse(all[name], u)
+		}
+	})
+	return all
+}
+
+// OfPaths returns the uses of some real paths, and of all that lies beneath them.
+func OfPaths(w *port.World, paths []string, going Going) (all []Use) {
+	newFinder(w, going, func(at string) bool { return within(at, paths) }).find(func(_ string, u Use) { all = addUse(all, u) })
+	return all
+}
+
+func within(at string, tops []string) bool {
+	return slices.ContainsFunc(tops, func(top string) bool { return at == top || host.Beneath(at, top) })
+}
+
+// addUse keeps the first use of each user.
+func addUse(all []Use, u Use) []Use {
+	if slices.ContainsFunc(all, func(other Use) bool { return other.Who == u.Who }) {
+		return all
+	}
+	return append(all, u)
+}
+
+// A finder looks for the users of some paths.
+type finder struct {
+	*view
+	isWanted func(at string) bool
+	found    func(at string, u Use)
+	// hits has the wanted paths that each name leads through, and seen the configuration files that were read.
+	hits map[string][]string
+	seen map[string]bool
+}
+
+func newFinder(w *port.World, going Going, isWanted func(string) bool) *finder {
+	has := going.Has
+	going.Has = func(at string) bool { return isWanted(at) || goesLater(w, at) || (has != nil && has(at)) }
+	return &finder{view: newView(w, going), isWanted: isWanted, hits: map[string][]string{}, seen: map[string]bool{}}
+}
+
+// goesLater reports whether a path is that of a file or process glyph which a later turn of the run removes.
+func goesLater(w *port.World, at string) bool {
+	record := w.Record(port.PathSort, at)
+	if record == nil && path.Dir(at) == ownUnitDir {
+		record = w.Record("process", strings.TrimSuffix(path.Base(at), ".service"))
+	}
+	return record != nil && slices.ContainsFunc(record.Layers, func(l state.Layer) bool {
+		isWhole := l.Glyph.Kind == "file" || l.Glyph.Kind == "process"
+		return isWhole && l.Changed && !w.Needed(port.ResourceName(record.Sort, record.Resource))
+	})
+}
+
+// find calls found for each use, with the wanted path.
+func (f *finder) find(found func(at string, u Use)) {
+	f.found = found
+	for _, at := range f.files("/etc", crontabsDir, "/usr/local/etc", "/usr/local/lib/systemd/system") {
+		switch {
+		case within(at, catalogs) || within(at, f.w.Host.OwnFiles):
+		case within(at, host.UnitDirs):
+			f.inUnit(at)
+		case isCrontab(at):
+			for line := range settings(f.read(at)) {
+				_, command := cronJob(at, line)
+				f.inCommand(Use{Way: Named, Who: host.Quoted(at), File: at}, command)
+			}
+		default:
+			f.inConfiguration(at)
+		}
+	}
+	f.inFstab()
+	f.inShells()
+	f.inProcesses()
+}
+
+// note reports the use if a name leads to a wanted path, or through one.
+func (f *finder) note(u Use, verb, name string) {
+	if !path.IsAbs(name) {
+		return
+	}
+	if _, known := f.hits[name]; !known {
+		links, end := f.resolve(name)
+		links = slices.DeleteFunc(links, func(link string) bool { return path.Dir(link) == "/" }) // many packages list /bin
+		f.hits[name] = slices.DeleteFunc(append(links, end), func(at string) bool { return !f.isWanted(at) })
+	}
+	u.Why = u.Who + " " + verb + " " + host.Quoted(name)
+	for _, at := range f.hits[name] {
+		f.found(at, u)
+	}
+}
+
+func (f *finder) inUnit(at string) {
+	unit := f.unitOf(at)
+	if unit == "" {
+		return
+	}
+	u := Use{Way: Named, Who: host.Quoted(unit), Unit: unit}
+	for line := range settings(f.read(at)) {
+		switch key, value, _ := strings.Cut(line, "="); {
+		case strings.HasPrefix(key, "Exec"):
+			f.inCommand(u, strings.TrimLeft(value, " "+unitfiles.ExecPrefixes))
+		case key != "Description" && key != "Documentation":
+			for _, word := range words(value) {
+				f.note(u, "names", word)
+			}
+		}
+	}
+}
+
+// inCommand notes the programs of a command line, their interpreters, and the paths among their arguments.
+func (f *finder) inCommand(u Use, line string) {
+	const longestShebang = 256
+	for command := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(";|&", r) }) {
+		isProgram := true
+		for _, word := range words(command) {
+			if isProgram {
+				program := f.program(word)
+				f.note(u, "runs", program)
+				first, _, _ := strings.Cut(f.head(program, longestShebang), "\n")
+				if interpreter, isScript := strings.CutPrefix(first, "#!"); isScript {
+					for _, name := range words(interpreter) {
+						f.note(u, "runs", f.program(name))
+					}
+				}
+			} else {
+				f.note(u, "names", word)
+			}
+			isProgram = slices.Contains([]string{"env", "exec", "nice", "nohup", "-c"}, path.Base(word))
+		}
+	}
+}
+
+// program looks a command's name up in the system's directories.
+func (f *finder) program(name string) string {
+	for _, dir := range []string{"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/", "/sbin/", "/bin/"} {
+		if !strings.Contains(name, "/") && f.lstat(dir+name).Type != host.Absent {
+			return dir + name
+		}
+	}
+	return name
+}
+
+// inConfiguration notes the paths in a file, and in the files that it includes by name.
+func (f *finder) inConfiguration(at string) {
+	if f.seen[at] {
+		return
+	}
+	f.seen[at] = true
+	u := Use{Way: Named, Who: host.Quoted(at), File: at}
+	for line := range settings(strings.TrimPrefix(f.read(at), "#!")) {
+		line, _, _ = strings.Cut(line, " #")
+		all := words(line)
+		for i, word := range all {
+			f.note(u, "names", word)
+			if i == 0 || !strings.EqualFold(strings.TrimLeft(all[i-1], "@."), "include") {
+				continue
+			}
+			for _, dir := range append(host.Ancestors(at), "/") { // programs differ in where a relative name starts
+				if included := path.Join(dir, word); host.Beneath(included, "/etc") {
+					f.note(u, "includes", included)
+					f.inConfiguration(included)
+				}
+			}
+		}
+	}
+}
+
+func (f *finder) inFstab() {
+	for _, fields := range f.fstab() {
+		source, target := fields[0], fields[1]
+		if f.w.Record(port.MountSort, target) != nil && f.w.Declares(port.MountSort, target) == nil {
+			continue // the line goes with its glyph
+		}
+		u := Use{Way: Named, Who: "the line for " + host.Quoted(target) + " in " + host.Fstab, File: host.Fstab}
+		for _, name := range []string{source, path.Dir(target), "/sbin/mount." + fields[2]} {
+			f.note(u, "needs", name)
+		}
+	}
+}
+
+func (f *finder) inShells() {
+	for line := range settings(f.read(passwd.PasswdFile)) {
+		user := passwd.Field(line, 0)
+		shell := f.shellOf(user, passwd.Field(line, passwd.PasswdShell))
+		f.note(Use{Way: Named, Who: "user " + host.Quoted(user), File: shell}, "has the shell", shell)
+	}
+}
+
+// shellOf returns a user's login shell after the run; "" if the user goes, or loses the shell that a glyph gave.
+func (f *finder) shellOf(user, shell string) string {
+	if g := f.w.Declares(port.UserSort, user); g != nil {
+		shell = cmp.Or(port.Str(g.Attrs, "shell"), shell)
+	} else if record := f.w.Record(port.UserSort, user); record != nil {
+		if slices.ContainsFunc(record.Layers, func(l state.Layer) bool { return l.Changed && l.Glyph.Attrs["shell"] == shell }) {
+			return ""
+		}
+	}
+	for _, t := range f.w.Earlier {
+		if t.Sort == port.UserSort && t.Resource == user && len(t.Changes) > 0 {
+			shell, _ = port.Fields(t.Changes[0].After)["shell"].(string)
+		}
+	}
+	return shell
+}
+
+// inProcesses notes the programs that people and their units run. A package's own service has dependencies for what it needs.
+// Without systemd, golem cannot tell the two apart.
+func (f *finder) inProcesses() {
+	if !f.w.Host.Systemd() {
+		return
+	}
+	for _, p := range f.processes() {
+		u, file := Use{Way: Running, Who: processName(p)}, ""
+		if !slices.Contains([]string{"", "cron.service", "ssh.service"}, p.Unit) {
+			u.Who, u.Unit, file = host.Quoted(p.Unit), p.Unit, f.unitFile(p.Unit)
+		}
+		program, err := os.Readlink(f.procFile(p, "exe"))
+		if err != nil || p.PID == os.Getpid() || isPackaged(file) {
+			continue
+		}
+		program = strings.TrimSuffix(program, " (deleted)")
+		f.note(u, "runs", program)
+		if file == "" && isPackaged(program) {
+			continue
+		}
+		mapped, _ := os.ReadFile(f.procFile(p, "maps")) // a process that has ended uses nothing
+		for line := range strings.Lines(string(mapped)) {
+			_, library, _ := strings.Cut(strings.TrimSuffix(strings.TrimSpace(line), " (deleted)"), "/")
+			isPlugin := strings.Contains(library, "/libnss_") || strings.Contains(library, "/security/")
+			if strings.Contains(library, ".so") && !isPlugin {
+				f.note(u, "has loaded", "/"+library)
+			}
+		}
+	}
+}
+
+// isPackaged reports whether a path lies where only packages put programs and units.
+func isPackaged(at string) bool {
+	return within(at, []string{"/usr", "/lib", "/bin", "/sbin", "/etc/init.d"}) && !host.Beneath(at, "/usr/local")
+}
