@@ -82,7 +82,8 @@ func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 		return nil, unreachedError{err}
 	}
 	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()
-	c.patience.Store(new(func() time.Duration { return connectTimeout(ctx, h) }))
+	limit := loginTime // the timer's goroutine may outlive the login
+	c.patience.Store(new(func() time.Duration { return connectTimeout(ctx, h, limit) }))
 	if h.Sudo {
 		f.trial.logins.Store(h, c)
 		go f.answerSudo(ctx, h, c)
@@ -194,8 +195,8 @@ func (m *markedLines) next(word string) (string, error) {
 }
 
 // connectTimeout returns the ConnectTimeout of the user's ssh configuration for a host; 0 if there is none.
-func connectTimeout(ctx context.Context, h *Host) time.Duration {
-	out, err := runHere(ctx, host.Command{Argv: append([]string{"ssh", "-G"}, h.sshArgs()...), Timeout: loginTime})
+func connectTimeout(ctx context.Context, h *Host, limit time.Duration) time.Duration {
+	out, err := runHere(ctx, host.Command{Argv: append([]string{"ssh", "-G"}, h.sshArgs()...), Timeout: limit})
 	_, value, _ := strings.Cut(string(out.Stdout), "\nconnecttimeout ")
 	value, _, _ = strings.Cut(value, "\n")
 	seconds, none := strconv.Atoi(value)
