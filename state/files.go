@@ -12,6 +12,8 @@ const (
 	RunningSuffix   = ".running"   // names the command that the next run must wait for
 	ScratchSuffix   = ".scratch"   // a directory for the temporary files of one run
 	UnchangedSuffix = ".unchanged" // a directory of remembered plans that had nothing to do
+	StatusSuffix    = ".status"    // a directory with each scroll's last run, for golem status
+	PauseSuffix     = ".pause"     // exists while unattended runs are paused
 )
 
 // logInfix stands between the name of a journal and that of a log.
@@ -21,6 +23,7 @@ const logInfix = ".watched."
 var (
 	ownSuffixes = []string{
 		"", "-wal", "-shm", ".lock", ".new", ".backup.new", ".golem", ".golem.new", ".bin", ".blobs", RunningSuffix, ScratchSuffix, UnchangedSuffix,
+		StatusSuffix, PauseSuffix,
 	}
 	ownInfixes = []string{logInfix, ".backup-v", ".old-", ".new-"}
 )

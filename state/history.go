@@ -27,7 +27,7 @@ func runFields(r *Run, started *int64) []any {
 	return []any{
 		&r.ID, &r.Lineage, &r.Command, started, &r.UID, &r.SudoUser, &r.Version, &r.BootID, &r.Machine, &r.PID,
 		&r.Source, &r.Digest, &r.Target,
-		originField{&r.Origin},
+		originField{r},
 	}
 }
 

@@ -1,8 +1,10 @@
 package state
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 )
 
 // originMeta begins the name under which the meta table has a run's Origin. It is no column of runs: a new schema
@@ -12,12 +14,35 @@ const originMeta = "origin:"
 // originColumn selects the Origin of the run r.
 const originColumn = `coalesce((SELECT value FROM meta WHERE name = '` + originMeta + `' || r.id), '')`
 
-// noteOrigin journals the Origin of a run that has its id.
+// A Checkout is a scroll's place in git. It is empty for a scroll that is in no repository.
+type Checkout struct {
+	Commit string `json:"commit,omitempty"` // with "-dirty" if files differ from it
+	Path   string `json:"path,omitempty"`   // of the scroll's directory in the repository
+	// Root is the repository's first commit, which a shallow clone lacks. Remote is a hash of the address of its origin.
+	Root   string `json:"root,omitempty"`
+	Remote string `json:"remote,omitempty"`
+}
+
+// A storedOrigin is the value of a run's row in the meta table.
+type storedOrigin struct {
+	Origin
+	Checkout Checkout `json:"checkout,omitzero"`
+}
+
+// noteOrigin journals the Origin and Checkout of a run that has its id. A rollback gets the Checkout that it restores.
 func (tx *Tx) noteOrigin(run *Run) error {
-	if run.Origin == (Origin{}) {
+	if run.GoesBack() {
+		target, err := lastApplied(tx.c, run.Lineage, run.Target)
+		if err != nil {
+			return err
+		}
+		run.Checkout = cmp.Or(target, &Revision{}).Run.Checkout
+	}
+	stored := storedOrigin{run.Origin, run.Checkout}
+	if stored == (storedOrigin{}) {
 		return nil
 	}
-	text, err := json.Marshal(run.Origin)
+	text, err := json.Marshal(stored)
 	if err != nil {
 		return err
 	}
@@ -25,12 +50,33 @@ func (tx *Tx) noteOrigin(run *Run) error {
 }
 
 // An originField scans originColumn.
-type originField struct{ *Origin }
+type originField struct{ *Run }
 
 // Scan implements sql.Scanner.
 func (f originField) Scan(value any) error {
-	if text, _ := value.(string); text != "" {
-		return json.Unmarshal([]byte(text), f.Origin)
+	text, _ := value.(string)
+	if text == "" {
+		return nil
 	}
-	return nil
+	var stored storedOrigin
+	err := json.Unmarshal([]byte(text), &stored)
+	f.Origin, f.Checkout = stored.Origin, stored.Checkout
+	f.Checkout.Commit = cmp.Or(f.Checkout.Commit, f.Origin.Commit) // an older golem wrote only the Origin
+	return err
+}
+
+// LastApplied returns the newest revision that brought the host to a version of a scroll, without its glyphs; nil for none.
+// It passes over failed runs that left no change, and over commands that only edit the journal.
+func (s *store) LastApplied(lineage string) (*Revision, error) {
+	return read(s, func(c *conn) (*Revision, error) { return lastApplied(c, lineage, math.MaxInt32) })
+}
+
+func lastApplied(c *conn, lineage string, upTo int) (rev *Revision, err error) {
+	err = c.query(func(scan scanner) (err error) {
+		rev, err = scanRevision(c, scan)
+		return err
+	}, revisionQuery+` WHERE rl.name = ? AND v.number <= ? AND r.command IN ('apply', 'try', 'destroy', 'rollback', 'return')
+		AND (v.outcome = 'settled' OR EXISTS (SELECT 1 FROM json_each(CAST(v.counts AS TEXT)) n WHERE n.key <> 'noop' AND n.value > 0))
+		ORDER BY v.number DESC LIMIT 1`, lineage, upTo)
+	return rev, err
 }

@@ -154,6 +154,7 @@ type Run struct {
 	Digest   string // the scroll's
 	Target   int    // the revision that a rollback or a return goes back to; 0 for none
 	Origin   Origin
+	Checkout Checkout
 }
 
 // An Origin says who started a run from another machine. It is empty for a run that was started on the host.

@@ -92,7 +92,7 @@ func (m diskMachine) syncDisks() {
 }
 
 // needsNoSync matches the files beside the journal that golem can do without. A log may come back, whose commits the database has.
-var needsNoSync = regexp.MustCompile(`^/var/lib/golem "(tree/)?planroom\.db(-wal|-shm|\.lock|\.running|\.scratch|\.unchanged|\.blobs/tmp-)`)
+var needsNoSync = regexp.MustCompile(`^/var/lib/golem "(tree/)?planroom\.db(-wal|-shm|\.lock|\.running|\.scratch|\.unchanged|\.status|\.blobs/tmp-)`)
 
 // filesOn returns the fingerprint of a machine's disks.
 func filesOn(t testing.TB, disks []*disk) []string {
