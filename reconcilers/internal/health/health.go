@@ -84,8 +84,9 @@ func Look(ctx context.Context, w *port.World, s Scope) *Health {
 	var starts []result
 	v, err := readView(ctx, w.Host)
 	if err == nil {
+		probes := v.startProbes(w.Host, s)
+		beside.Go(func() { starts = runAll(ctx, probes, nil) })
 		now.Units, err = v.activeUnits(ctx, w.Host, s)
-		starts = runAll(ctx, v.startProbes(w.Host, s), nil)
 	}
 	beside.Wait()
 	results = append(results, starts...)

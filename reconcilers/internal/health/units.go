@@ -168,7 +168,7 @@ func (v *view) crashing(ctx context.Context, h *host.Host, s Scope) (ids []strin
 	if s.All {
 		most = 32
 	}
-	units, err := systemd.Show(ctx, h, young[:min(len(young), most)])
+	units, err := systemd.ShowActivity(ctx, h, young[:min(len(young), most)])
 	for _, u := range units {
 		hasJustCrashed := u.Restarts > 0 && ages[u.Name] < provenAfter
 		if hasJustCrashed || u.Restarts > mostRestarts || !u.Running() {
@@ -189,7 +189,7 @@ func (v *view) checkUnits(ctx context.Context, w *port.World, s Scope) (passed [
 			suspects = append(suspects, id)
 		}
 	}
-	units, err := systemd.Show(ctx, w.Host, slices.DeleteFunc(slices.Clone(suspects), func(id string) bool { return s.ignores("unit:" + id) }))
+	units, err := systemd.ShowActivity(ctx, w.Host, slices.DeleteFunc(slices.Clone(suspects), func(id string) bool { return s.ignores("unit:" + id) }))
 	for _, u := range units {
 		if u.Running() && u.Restarts > mostRestarts {
 			failed = append(failed, v.unitFailure(ctx, w, u.ID, systemd.WhyDown(u, mostRestarts)))

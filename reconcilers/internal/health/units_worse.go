@@ -92,7 +92,7 @@ func (c *comparison) judgeAll(ctx context.Context, waited time.Duration) (verdic
 			verdicts = append(verdicts, c.judgeActive(old, id))
 		}
 	}
-	units, err := systemd.Show(ctx, c.w.Host, suspects)
+	units, err := systemd.ShowActivity(ctx, c.w.Host, suspects)
 	for i, u := range units {
 		verdicts = append(verdicts, c.judge(olds[i], u, waited))
 	}

@@ -154,7 +154,25 @@ func Show(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
 	return System.show(ctx, h, names)
 }
 
+// ShowActivity is Show for callers that do not read File, which may be stale. It saves reading the links of all units.
+func ShowActivity(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
+	return System.showActivity(ctx, h, names)
+}
+
 func (m *Manager) show(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
+	all, err := m.showActivity(ctx, h, names)
+	if err != nil || m != System { // for a user's unit, Inspect reads the links
+		return all, err
+	}
+	for some := range slices.Chunk(all, maxAsked) {
+		if err := fileStates(ctx, h, some); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func (m *Manager) showActivity(ctx context.Context, h *host.Host, names []string) ([]*Unit, error) {
 	var all []*Unit
 	for some := range slices.Chunk(names, maxAsked) {
 		args := append([]string{"show", "--no-pager", "--property=" + strings.Join(properties, ","), "--"}, some...)
@@ -170,11 +188,6 @@ func (m *Manager) show(ctx context.Context, h *host.Host, names []string) ([]*Un
 		for i, name := range some {
 			if asked[i] = readUnit(name, blocks[i]); asked[i].ID == "" || asked[i].Active == "" {
 				return nil, fmt.Errorf("ask %s about %s: it did not say its name and state", m, host.Quoted(name))
-			}
-		}
-		if m == System { // for a user's unit, Inspect does that
-			if err := fileStates(ctx, h, asked); err != nil {
-				return nil, err
 			}
 		}
 		all = append(all, asked...)
