@@ -173,7 +173,7 @@ func testEachFault(t *testing.T, m *machine.Machine) {
 	faults := []struct{ check, file, line, says string }{
 		{"config:sshd", "/etc/ssh/sshd_config", "PermitRootLogn no", "PermitRootLogn"},
 		{"config:sudo", "/etc/sudoers.d/admins", "bob ALL=(ALL ALL", "syntax error"},
-		{"config:nginx", nginxConf, "gzipp on;", "gzipp"},
+		{"config:nginx", nginxConf, "gzipp on;", `[emerg] unknown directive "gzipp"`},
 		{"config:apache", "/etc/apache2/apache2.conf", "Listenn 81", "Listenn"},
 		{"config:haproxy", "/etc/haproxy/more.cfg", " nosuchword roundrobin", "nosuchword"},
 		{"config:php-fpm", "/etc/php/*/fpm/pool.d/www.conf", "pm.max_kids = 1", "pm.max_kids"},

@@ -13,6 +13,8 @@ import (
 
 var (
 	namedFile = pattern.Of(`(/[^\s:"',\]]+)(?::(\d+))?`)
+	// logStamp is the time and process in nginx's log. With it, one fault would read as two.
+	logStamp  = pattern.Of(`^\d{4}/\d\d/\d\d [\d:]+ (\[\w+\]) \d+#\d+:`)
 	namedLine = pattern.Of(`\b(?:line|entry) (\d+)`)
 )
 
@@ -43,7 +45,7 @@ func (t Test) causeIn(h *host.Host, output string) string {
 
 func causeLine(output string) string {
 	lines := strings.FieldsFunc(output, func(r rune) bool { return r == '\n' || r == '\r' })
-	return strings.TrimSpace(cmp.Or(host.CauseLine(lines), lines[0]))
+	return logStamp().ReplaceAllString(strings.TrimSpace(cmp.Or(host.CauseLine(lines), lines[0])), "$1")
 }
 
 // MayHoldSecrets reports whether not everybody may read a file, or it has a sensitive text.
