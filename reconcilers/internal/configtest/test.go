@@ -55,6 +55,22 @@ func Matches(patterns []string, check string) bool {
 	})
 }
 
+// Mistyped returns a sentence for each pattern for configuration tests that matches none.
+func Mistyped(patterns []string) (sentences []string) {
+	var names []string
+	for _, r := range table {
+		names = append(names, r.name)
+	}
+	for _, pattern := range patterns {
+		program, isForTests := strings.CutPrefix(pattern, "config:")
+		if isForTests && !slices.ContainsFunc(names, func(name string) bool { return Matches([]string{program}, name) }) {
+			known := strings.Join(slices.Compact(slices.Clone(names)), ", ")
+			sentences = append(sentences, fmt.Sprintf("%q in ignore_checks matches no test; there are tests for %s.", pattern, known))
+		}
+	}
+	return sentences
+}
+
 // Installed returns the tests of the programs that a host has.
 func Installed(h *host.Host) (all []Test) {
 	root := rootfs.Root(h.Root)

@@ -2,6 +2,7 @@ package health
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -61,5 +62,12 @@ func TestNoWordOfAFileWithSecretsIsQuoted(t *testing.T) {
 		h.write("/etc/ssh/fault", file+": line 1: Bad configuration option: SEKRET\n")
 		h.wants(before, upgrade, "config:sshd "+file+":1: error; the file may hold secrets, so see: /usr/sbin/sshd -t",
 			"unit:web.service it failed (result exit-code, exit status 1); see journalctl")
+	}
+}
+
+func TestAnIgnoredTestThatDoesNotExistIsNamed(t *testing.T) {
+	said := Look(t.Context(), newHost(t).w, Scope{Ignore: []string{"config:ssh", "config:ng*", "unit:x"}}).Unseen
+	if len(said) != 1 || !strings.HasPrefix(said[0], `"config:ssh" in ignore_checks matches no test; there are tests for sshd,`) {
+		t.Errorf("golem says %q", said)
 	}
 }

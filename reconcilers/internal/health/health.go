@@ -94,7 +94,7 @@ func Look(ctx context.Context, w *port.World, s Scope) *Health {
 	for _, r := range results {
 		now.Passed[r.key()] = r.passed()
 	}
-	now.Unseen = unseen(w.Host, results, err)
+	now.Unseen = append(unseen(w.Host, results, err), configtest.Mistyped(s.Ignore)...)
 	return now
 }
 
