@@ -140,6 +140,7 @@ func testLateFaults(t *testing.T, m *machine.Machine) {
 	for _, c := range [][2]string{
 		{line("/etc"+cluster+"/pg_hba.conf", "host shop shop 192.0.2.7 md5"), "invalid IP mask"},
 		{line("/etc/postfix/main.cf", "message_size_limit = 25M"), "bad numerical configuration"},
+		{line("/etc/fstab", "tmpfs /mnt tmpfs rw,nosuid,size=1M,uid=alice,x-systemd.after=a,noaouto 0 0"), `tmpfs has no option "noaouto"`},
 		{`directory "/var/lib` + cluster + `" { mode = "0755" }`, "has invalid permissions"},
 		{`directory "/home/alice" { mode = "0777" }`, "bad ownership or modes for /home/alice"},
 		{`file "/usr/bin/sudo" { mode = "0755" }`, "setuid bit"},

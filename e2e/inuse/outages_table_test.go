@@ -63,7 +63,6 @@ service "postgresql" { restart_on = ["file:` + cluster + `/conf.d/*"] }`),
 	},
 	{
 		name: "FstabGetsAMistypedOption", breaks: "disks",
-		missed: "only mounting tries the options; the kinds fstab and mount would warn or try them",
 		report: "https://github.com/systemd/systemd/issues/7565",
 		by: applying(`line "new" {
   path = "/etc/fstab"

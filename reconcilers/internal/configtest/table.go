@@ -97,33 +97,6 @@ func dataDirFault(root rootfs.Root, out host.Output) string {
 	return ""
 }
 
-// fstabFault returns the first finding of findmnt that would spoil a boot. findmnt also objects to a mount point that systemd
-// would create and to lines with nofail, and it only warns of a missing device.
-func fstabFault(root rootfs.Root, out host.Output) string {
-	isNeeded := map[string]bool{}
-	for line := range strings.Lines(root.Read(host.Fstab)) {
-		if fields := append(strings.Fields(line), "defaults"); len(fields) > 3 && !strings.HasPrefix(fields[0], "#") {
-			isNeeded[fields[1]] = !slices.ContainsFunc(strings.Split(fields[3], ","), func(option string) bool {
-				return option == "nofail" || option == "noauto" || option == "x-systemd.automount"
-			})
-		}
-	}
-	faults := []string{"required source", "unreachable source: /dev/", "unsupported source tag", "does not match with on-disk"}
-	target := ""
-	for line := range strings.Lines(string(out.Stdout) + "\n" + string(out.Stderr)) {
-		_, finding, isFinding := strings.Cut(strings.TrimSpace(line), "] ")
-		switch {
-		case strings.Contains(line, "parse error at"):
-			return line
-		case !isFinding:
-			target = strings.TrimSpace(line)
-		case isNeeded[target] && saysAny(finding, faults):
-			return target + ": " + finding
-		}
-	}
-	return ""
-}
-
 func saysAny(text string, parts []string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 }

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package configtest
+
+func kernelLacksOption(_, _ string) bool { return false }
