@@ -192,7 +192,8 @@ func (h *Health) Merge(earlier *Health, e Expected) {
 	for id, was := range earlier.Units {
 		id = cmp.Or(e.Successors[id], id)
 		now, isActive := h.Units[id]
-		if isActive && !now.Boots && was.EnabledIn != "" && !earlier.isStopped(id, e) {
+		isDisabled := isActive && !now.Boots && was.EnabledIn != ""
+		if isDisabled && !earlier.isStopped(id, e) {
 			h.Units[id] = was
 		}
 	}

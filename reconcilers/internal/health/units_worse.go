@@ -86,7 +86,8 @@ func (c *comparison) judgeAll(ctx context.Context, waited time.Duration) (verdic
 	var olds, suspects []string
 	for _, old := range c.counted() {
 		id := c.successor(old)
-		if !c.isActive(id) || c.watches[id] != nil || (c.hasProcess(id) && c.isRestarted(id)) {
+		isFresh := c.hasProcess(id) && c.isRestarted(id)
+		if !c.isActive(id) || c.watches[id] != nil || isFresh {
 			olds, suspects = append(olds, old), append(suspects, id)
 		} else {
 			verdicts = append(verdicts, c.judgeActive(old, id))
@@ -107,7 +108,8 @@ func (c *comparison) counted() []string {
 		if path.Ext(id) == ".target" {
 			counts = was.EnabledIn != "" || id == mainTarget
 		}
-		return !counts || c.before.Scope.ignores("unit:"+id) || (c.isAnnounced(id) && c.successor(id) == id)
+		endsAsPlanned := c.isAnnounced(id) && c.successor(id) == id
+		return !counts || c.before.Scope.ignores("unit:"+id) || endsAsPlanned
 	})
 }
 
@@ -118,7 +120,8 @@ const mainTarget = "multi-user.target"
 func (h *Health) isStopped(id string, e Expected) bool {
 	was := h.Units[id]
 	return slices.ContainsFunc(e.Stopped, func(name string) bool {
-		return name == id || name == systemd.TemplateOf(id) || slices.Contains(was.Aliases, name) || slices.Contains(was.Follows, name)
+		isOwnName := name == id || name == systemd.TemplateOf(id) || slices.Contains(was.Aliases, name)
+		return isOwnName || slices.Contains(was.Follows, name)
 	})
 }
 
@@ -317,7 +320,8 @@ func (h *Health) StartFailed(ctx context.Context, w *port.World, e Expected) (st
 		}
 		hasFailed := (v.states[id].active == "failed" && !c.isRetired(id)) || v.states[id].sub == systemd.AutoRestart
 		wentAlong := !v.isActive(id) && c.lostNeed(id, map[string]bool{}) != ""
-		if (!hasFailed && !wentAlong) || c.needsStopped(id, map[string]bool{}) || c.successor(id) != id {
+		isDown := hasFailed || wentAlong
+		if !isDown || c.needsStopped(id, map[string]bool{}) || c.successor(id) != id {
 			continue
 		}
 		systemd.Invalidate(w)
@@ -332,6 +336,7 @@ func (h *Health) StartFailed(ctx context.Context, w *port.World, e Expected) (st
 func (c *comparison) needsStopped(id string, seen map[string]bool) bool {
 	seen[id] = true
 	return slices.ContainsFunc(c.before.Units[id].Needs, func(need string) bool {
-		return !seen[need] && !c.isActive(need) && (c.isAnnounced(need) || c.needsStopped(need, seen))
+		isDown := !seen[need] && !c.isActive(need)
+		return isDown && (c.isAnnounced(need) || c.needsStopped(need, seen))
 	})
 }

@@ -26,7 +26,8 @@ func Followers(ctx context.Context, w *port.World, u *Unit) ([]*Unit, error) {
 		f := found[id]
 		runsOnce := f.Type == "oneshot" && !f.RemainAfterExit
 		runsOnDemand := len(f.TriggeredBy) > 0
-		if f.Suffix() == "service" && f.Startable() && !runsOnce && !runsOnDemand {
+		isServer := f.Suffix() == "service" && !runsOnce && !runsOnDemand
+		if isServer && f.Startable() {
 			all = append(all, f)
 		}
 	}
@@ -55,7 +56,8 @@ func Idle(ctx context.Context, w *port.World, u *Unit) (bool, error) {
 	isPlain := slices.Contains([]string{"simple", "exec", "idle"}, u.Type)
 	succeeded := u.ExitCode == codeExited && u.ExitStatus == 0
 	endedByItself := at(exited) > 0 && at(exited) <= at(left) // in a stop, the unit's state changes first
-	return skipped || (isPlain && succeeded && endedByItself), nil
+	hasFinished := isPlain && succeeded && endedByItself
+	return skipped || hasFinished, nil
 }
 
 // extraProperties asks for properties that a Unit lacks. Few runs need them, and timestamps would void a remembered plan.
