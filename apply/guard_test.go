@@ -307,3 +307,15 @@ func TestANewPasswordBesideABrokenReleaseLeavesTheSiteWorkingAfterAKillAtAnyStep
 		h.CheckJournal(t)
 	}
 }
+
+func TestAReturnDoesNotCountACommandWithoutAnUndo(t *testing.T) {
+	h := newShopHost(t)
+	if _, err := h.Unconfirmed(ScrollOf(motdLeaf(), LeafOf("job", Command("job", "run", "site"))), nil); err != nil {
+		t.Fatal(err)
+	}
+	back, err := h.TakenBack(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	Says(t, back.Sentence(), "1 of its glyphs is as it was", "Not undone: command:job")
+}

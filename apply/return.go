@@ -229,7 +229,7 @@ func (e *engine) commitReturn(p *plan.Pending, was *state.Revision, r *Returned,
 	r.Worse = r.after.worse
 	r.after.markWorse(r.Leaves)
 	all = slices.DeleteFunc(all, func(s *state.Step) bool { return !u.isWholeFor(s) })
-	r.Keys = keysOfSteps(all)
+	r.Keys = keysOfSteps(slices.DeleteFunc(slices.Clone(all), func(s *state.Step) bool { return u.remains[s] != nil }))
 	for _, f := range r.failed {
 		r.Leaves = append(r.Leaves, state.LeafOutcome{Leaf: plan.WaveLeaf, Outcome: Kept, Failures: []string{f.err.Error()}})
 	}
