@@ -303,8 +303,6 @@ func (c *comparison) lostNeed(id string, seen map[string]bool) string {
 
 // StartFailed starts once each unit that ran before, and has failed since or went down with a unit that runs again. It returns
 // the units that came up. Worse tells of the others.
-//
-// After an upgrade it also enables the units that a script has disabled. systemd removes those links itself, so no log has them.
 func (h *Health) StartFailed(ctx context.Context, w *port.World, e Expected) (started []string) {
 	if h == nil || len(h.Units) == 0 {
 		return nil
@@ -315,9 +313,6 @@ func (h *Health) StartFailed(ctx context.Context, w *port.World, e Expected) (st
 	}
 	c := &comparison{Expected: e, view: v, before: h, w: w}
 	for _, id := range c.counted() {
-		if e.CleanStopCounts && c.isDisabled(id) && c.successor(id) == id {
-			_ = systemd.Change(ctx, w, "enable", "--", id) // Worse reports a unit that stays disabled
-		}
 		hasFailed := (v.states[id].active == "failed" && !c.isRetired(id)) || v.states[id].sub == systemd.AutoRestart
 		wentAlong := !v.isActive(id) && c.lostNeed(id, map[string]bool{}) != ""
 		isDown := hasFailed || wentAlong

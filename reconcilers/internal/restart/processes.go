@@ -118,10 +118,12 @@ type finder struct {
 	Query
 	// names has each file by its own path, and by the temporary one under which golem deletes it.
 	names map[string]string
+	// modules has the answers of the method module.
+	modules map[interpreter]string
 }
 
 func newFinder(q Query) finder {
-	f := finder{q, make(map[string]string, 2*len(q.Files))}
+	f := finder{q, make(map[string]string, 2*len(q.Files)), map[interpreter]string{}}
 	for _, file := range q.Files {
 		f.names[file], f.names[path.Join(path.Dir(file), swap.TempNameOf(file))] = file, file
 	}
@@ -138,16 +140,33 @@ func (f finder) usedBy(p process) string {
 		file := f.names[u.file]
 		return file != "" && (!f.AreReplaced || u.deleted || isYounger(file, p.started))
 	})
-	if at < 0 {
-		return ""
+	if at >= 0 {
+		return f.names[uses[at].file]
 	}
-	return f.names[uses[at].file]
+	for _, i := range interpreters {
+		if !i.runsIn(uses) {
+			continue
+		}
+		if file := f.module(i); file != "" && (!f.AreReplaced || isYounger(file, p.started)) {
+			return file
+		}
+	}
+	return ""
 }
 
 // isYounger reports whether a file is gone, or came after a time. A script is not mapped, and an overlay does not always mark a
 // replaced file as deleted.
 func isYounger(file string, than int64) bool {
 	const precision = int64(20 * time.Millisecond) // of the start of a process
+	at := changedAt(file)
+	return at == 0 || at > than+precision
+}
+
+// changedAt returns when a file came to its place, in nanoseconds; 0 if it is gone.
+func changedAt(file string) int64 {
 	var st unix.Stat_t
-	return unix.Lstat(file, &st) != nil || st.Ctim.Nano() > than+precision
+	if unix.Lstat(file, &st) != nil {
+		return 0
+	}
+	return st.Ctim.Nano()
 }

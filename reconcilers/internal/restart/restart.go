@@ -1,8 +1,8 @@
 // Package restart finds the services that still run replaced files, and restarts them.
 //
-// It decides as needrestart does: by the programs and libraries that a process has mapped, and by the script on its command line. It
-// does not see the modules that an interpreter has loaded. A service is spared if its restart would end sessions or containers,
-// or cut the network, or if its configuration test fails.
+// It decides by the programs and libraries that a process has mapped, by the script on its command line (processes.go), and by the
+// modules of its interpreter (interpreters.go). A service is spared if the host says so, if its restart would end sessions or
+// containers or cut the network (rules.go), or if its configuration test fails.
 package restart
 
 import (
@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 )
 
 // A Query says which services to look for.
@@ -28,6 +28,8 @@ type Query struct {
 	AreReplaced bool
 	// Units are names and patterns of services that count whatever files they use.
 	Units []string
+	// Settings are the host's own choices of services to spare and to restart.
+	Settings scrolls.UpgradeSettings
 }
 
 // A Service is one that needs a restart.
@@ -35,31 +37,16 @@ type Service struct {
 	Unit string
 	// File is one of the files that it uses; "" if the Query named the service.
 	File string
+	// IsModule reports that File is a module of its interpreter, which it may not have loaded.
+	IsModule bool
 	// Spared says why golem does not restart it; "" if it does.
 	Spared string
+	// IsMisconfigured reports that it is spared because its configuration test fails.
+	IsMisconfigured bool
 }
 
 // IsManager reports whether it is systemd itself, which executes itself anew.
 func (s Service) IsManager() bool { return s.Unit == manager }
-
-// spared has the beginnings of the names of services that golem leaves running, with the reason.
-var spared = []struct{ why, names string }{
-	{"a restart would end sessions", "dbus systemd-logind elogind user@ getty@ serial-getty@ console-getty container-getty@ ssh@ sshd@ " +
-		"gdm sddm lightdm xdm xrdp emergency rescue"},
-	{"a restart would end containers or virtual machines", "docker containerd podman crio lxc lxd incus snap.lxd libvirt virtlo xendomains " +
-		"systemd-nspawn@ k3s kubelet"},
-	{"a restart would cut the network", "networking ifup@ NetworkManager ModemManager wpa_supplicant openvpn bird frr tinc strongswan ipsec"},
-	{"it may be upgrading packages", "apt-daily unattended-upgrades"},
-}
-
-func whySpared(unit string) string {
-	for _, group := range spared {
-		if slices.ContainsFunc(strings.Fields(group.names), func(name string) bool { return strings.HasPrefix(unit, name) }) {
-			return group.why
-		}
-	}
-	return ""
-}
 
 // Find returns the services that need a restart, sorted. A host without systemd has none.
 func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
@@ -73,9 +60,9 @@ func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
 	f := newFinder(q)
 	users := map[string]map[int]string{} // the used file, by unit and process
 	for unit, processes := range running {
-		isNamed := slices.ContainsFunc(q.Units, func(pattern string) bool { ok, _ := path.Match(pattern, unit); return ok })
+		isAsked := isNamed(unit, q.Units)
 		for _, p := range processes {
-			if file := f.usedBy(p); file != "" || isNamed {
+			if file := f.usedBy(p); file != "" || isAsked {
 				if users[unit] == nil {
 					users[unit] = map[int]string{}
 				}
@@ -85,12 +72,17 @@ func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
 	}
 	ids := slices.Sorted(maps.Keys(users))
 	settings, err := show(ctx, h, ids)
-	if err != nil {
+	if err != nil || len(ids) == 0 {
+		return nil, err
+	}
+	r := rules{UpgradeSettings: q.Settings, host: h}
+	if r.overrides, err = readOverrides(h); err != nil {
 		return nil, err
 	}
 	var all []Service
 	for i, id := range ids {
-		if s, needs := judge(id, settings[i], users[id], running); needs {
+		if s, needs := r.judge(ctx, id, settings[i], users[id], running); needs {
+			s.IsModule = s.File != "" && slices.Contains(slices.Collect(maps.Values(f.modules)), s.File)
 			all = append(all, s)
 		}
 	}
@@ -98,20 +90,22 @@ func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
 }
 
 // judge reports whether a service needs a restart, and whether it gets one. users has its processes that use old files.
-func judge(id string, set map[string]string, users map[int]string, running map[string][]process) (_ Service, needs bool) {
-	s := Service{Unit: id, File: slices.Max(slices.Collect(maps.Values(users))), Spared: whySpared(id)}
+func (r rules) judge(ctx context.Context, id string, set map[string]string, users map[int]string, running map[string][]process) (_ Service, needs bool) {
+	s := Service{Unit: id, File: slices.Max(slices.Collect(maps.Values(users)))}
 	leavesChildren := set["KillMode"] == "process" // like the sessions of sshd, which no restart ends
 	main, _ := strconv.Atoi(set["MainPID"])        // 0 for none
 	// A service that runs was started by its former file, whatever type the present one has.
 	isJob := set["Type"] == "oneshot" && set["SubState"] != "running"
-	if _, isOld := users[main]; (leavesChildren && !isOld) || isJob {
+	_, isMainOld := users[main]
+	mayBeMainOld := isMainOld || (main == 0 && set["SubState"] == "running") // systemd does not know the daemon of an init script
+	if (leavesChildren && !mayBeMainOld) || isJob {
 		return s, false
 	}
-	if s.Spared != "" || s.IsManager() {
+	if s.Spared = r.whySpared(ctx, id); s.Spared != "" || s.IsManager() {
 		return s, true
 	}
 	dependents := strings.Fields(set["RequiredBy"] + " " + set["BoundBy"] + " " + set["ConsistsOf"])
-	takesAlong := slices.IndexFunc(dependents, func(other string) bool { return running[other] != nil && whySpared(other) != "" })
+	takesAlong := slices.IndexFunc(dependents, func(other string) bool { return running[other] != nil && r.whySpared(ctx, other) != "" })
 	switch {
 	case set["RefuseManualStop"] == "yes" || set["RefuseManualStart"] == "yes":
 		s.Spared = "it refuses a restart"
@@ -119,9 +113,10 @@ func judge(id string, set map[string]string, users map[int]string, running map[s
 		s.Spared = "it is transient, so a restart would repeat its job"
 	case takesAlong >= 0:
 		s.Spared = "a restart would take " + dependents[takesAlong] + " along"
-	case leavesChildren:
+	case leavesChildren && main != 0:
 	case slices.ContainsFunc(running[id], func(p process) bool { return p.pid == os.Getpid() }):
 		s.Spared = "golem runs in it"
+	case isNamed(id, r.AlwaysRestart):
 	case slices.ContainsFunc(running[id], func(p process) bool { return p.isGuest }):
 		s.Spared = "a restart would end its container"
 	}
@@ -173,7 +168,7 @@ func All(ctx context.Context, w *port.World, services []Service) (failed map[str
 	var ids []string
 	for i := range services {
 		s := &services[i]
-		if s.IsManager() {
+		if s.IsManager() && s.Spared == "" {
 			if err := systemd.Change(ctx, w, "daemon-reexec"); err != nil {
 				return nil, fmt.Errorf("have systemd execute itself anew: %w", err)
 			}
@@ -197,6 +192,7 @@ func (s *Service) prepare(ctx context.Context, w *port.World) error {
 	}
 	if refused, is := errors.AsType[*systemd.RefusedError](err); is {
 		s.Spared = fmt.Sprintf("it would not start again until you correct its configuration (%s: %s)", refused.Check, refused.Cause)
+		s.IsMisconfigured = true
 		return nil
 	}
 	if err != nil || next == s.Unit {

@@ -226,6 +226,8 @@ func (c Client) Update() error {
 		l.Forget() // apt has updated the other sources
 		if releaseChange().Match(out.Stderr) {
 			err = fmt.Errorf("%w. If the archive's owner has announced that, accept it: apt-get update --allow-releaseinfo-change", err)
+		} else if failed := readFailedSources(string(out.Stdout), string(out.Stderr)); len(failed) > 0 {
+			err = &SourcesError{failed, err}
 		}
 		return err
 	}

@@ -157,3 +157,17 @@ func (c Client) UpgradesUnattended() (bool, error) {
 	interval := strings.TrimSpace(string(out.Stdout))
 	return interval != "" && interval != "0", nil
 }
+
+// Unused lists the packages that apt-get autoremove would remove.
+func (c Client) Unused(db *dpkg.Database) (names []string, err error) {
+	out, err := c.query("apt-get", "-s", "-q", "autoremove")
+	if err != nil {
+		return nil, fmt.Errorf("ask apt about unused packages: %w", refusal(out, err))
+	}
+	for _, a := range readActions(db, string(out.Stdout)) {
+		if a.Version == "" {
+			names = append(names, a.Resource)
+		}
+	}
+	return names, nil
+}

@@ -35,6 +35,7 @@ func (k *work) openWayBack(w *port.World) (*restorer, error) {
 	if r == nil {
 		return nil, lostLog(w.Logs(), name)
 	}
+	r.Settings = k.wish.Settings
 	for _, check := range []func() error{r.checkVersions, r.checkScrolls, r.checkRelations, r.checkFiles} {
 		if err := check(); err != nil {
 			return nil, err
@@ -66,8 +67,9 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 	if err != nil {
 		return err
 	}
-	k.record = Record{Number: k.undone.Number, Native: k.undone.Native, Back: true}
+	k.record = Record{Number: k.undone.Number, Native: k.undone.Native, Back: true, Settings: k.wish.Settings}
 	k.note("This rolls back the upgrade of %s. Data stays as it is.", time.Unix(k.undone.At, 0).UTC().Format("2006-01-02 15:04 UTC"))
+	k.tellMovedOn(r)
 	for _, p := range r.Packages {
 		k.tellBack(r, p)
 	}
@@ -93,6 +95,7 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 		k.note("%s stays: %s.", left.Name, left.Why)
 	}
 	k.turn.BacksUp = r.undo.Backups()
+	k.planDataBackups(w, &k.undone)
 	for _, b := range r.backups {
 		k.turn.BacksUp = append(k.turn.BacksUp, port.KeptNote(string(b.Path.Path), b.Before, b.why))
 	}

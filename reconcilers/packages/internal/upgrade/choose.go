@@ -53,7 +53,7 @@ func choose(ctx context.Context, w *port.World, wish Wish) (*chooser, error) {
 	if c.offers, err = c.apt.Offers(c.db.Installed()...); err != nil {
 		return nil, err
 	}
-	for _, phase := range []func() error{c.limitToScrolls, c.limitToSecurity, c.limitToNames, c.simulate, c.keepDeclared} {
+	for _, phase := range []func() error{c.limitToScrolls, c.limitToSecurity, c.limitToLiveSources, c.limitToNames, c.simulate, c.keepDeclared} {
 		if err := phase(); err != nil {
 			return nil, err
 		}

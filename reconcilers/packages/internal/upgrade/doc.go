@@ -6,7 +6,9 @@
 //   - reconciler.go is the contract with the engine. record.go has what the journal keeps, and originals.go the logs beside it.
 //   - choose.go asks apt what to upgrade, within the scrolls' limits (declared.go). turn.go tells that, with the risks of risks.go. room.go
 //     checks the disks, and enact.go runs apt under package watch, while progress.go tells how far it is.
-//   - back.go plans and carries out the way back, unless obstacles.go refuses it. undo.go undoes either step.
+//   - sources.go does without failed sources, kernels.go purges unused kernels, converted.go saves the small data of servers, and
+//     spared.go asks for a reboot for the services that go on running replaced files.
+//   - back.go plans and carries out the way back, unless obstacles.go refuses it; moved_on.go leaves newer packages. undo.go undoes either step.
 //   - restore.go puts the files back. paths.go and data.go work out which, and status.go which of dpkg's entries. regenerate.go has tools make anew what
 //     others have changed since, and services.go restarts what runs.
 //

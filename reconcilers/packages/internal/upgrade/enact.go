@@ -28,7 +28,7 @@ func (k *work) checkUnmoved(ctx context.Context, w *port.World) error {
 	if slices.ContainsFunc(k.record.Packages, func(p Package) bool { return db.State(p.Name).InstalledVersion() != p.From }) {
 		return swap.ErrMoved
 	}
-	if k.wish.Back {
+	if k.wish.Back || len(k.record.Packages) == 0 {
 		return nil
 	}
 	actions, err := plainApt(ctx, w).SimulateUpgrade(db, k.call)
@@ -92,7 +92,7 @@ func (k *work) upgrade(ctx context.Context, w *port.World, t *port.Turn) error {
 	if err := k.reportSideEffects(ctx, w, t, db); err != nil {
 		return err
 	}
-	services, err := restart.Find(ctx, w.Host, restart.Query{Files: files, AreReplaced: true})
+	services, err := restart.Find(ctx, w.Host, restart.Query{Files: files, AreReplaced: true, Settings: k.wish.Settings})
 	if err != nil {
 		return err
 	}
@@ -105,11 +105,18 @@ func (k *work) upgrade(ctx context.Context, w *port.World, t *port.Turn) error {
 	if kept.Restarted, err = restartedSince(w.Host, began); err != nil {
 		return err
 	}
+	byScripts, err := k.restartedByScripts(w, services, kept.Restarted)
+	if err := errors.Join(err, k.askRebootForSpared(w, t, services)); err != nil {
+		return err
+	}
 	diversions, err := dpkg.ReadDiversions(w.Host)
 	for _, d := range diversions {
 		kept.Diverted = append(kept.Diverted, d.Path)
 	}
 	k.reportServices(t, services, kept.Restarted, failed)
+	for _, unit := range byScripts {
+		t.Planned.Units = append(t.Planned.Units, port.UnitEffect{Do: "restart", Unit: unit, Key: t.Changes[0].Key, Done: restartedByPackage})
+	}
 	if err := errors.Join(err, k.findSuccessors(w.Host, kept.Restarted)); err != nil {
 		return err
 	}
@@ -125,9 +132,13 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 	if err != nil {
 		return err
 	}
+	links, err := enablingLinks(w.Host, files)
+	if err != nil {
+		return err
+	}
 	// A configuration file is recorded only if dpkg or a script changes it: a person may edit it meanwhile.
 	conffiles := k.conffiles(w.Host, db)
-	ahead := slices.DeleteFunc(slices.Concat(infos, files), func(at string) bool { return conffiles[at] })
+	ahead := slices.DeleteFunc(slices.Concat(infos, files, links), func(at string) bool { return conffiles[at] })
 	ahead = append(ahead, dpkg.StatusFile+"-old") // else each call of dpkg would add two copies of it to the log
 	// The status comes last. An undo takes a shipped file that the log lacks for a new one, but does nothing without the status.
 	ahead = append(ahead, dpkg.StatusFile)
@@ -142,6 +153,9 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 		}
 		return out, err
 	}).RunUpgrade(k.call)
+	if err != nil && strings.Contains(err.Error(), "No space left on device") {
+		return port.WrapWithHint(err, roomHint+"; then run golem upgrade --again")
+	}
 	// apt marks a package as manually installed if the command line names it.
 	automatic := slices.DeleteFunc(slices.Clone(k.call.Only), func(name string) bool { return !db.State(name).Auto })
 	if err != nil || len(automatic) == 0 {

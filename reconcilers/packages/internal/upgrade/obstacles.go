@@ -12,8 +12,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// checkVersions refuses a way back if a package has got another version since. It leaves the packages that were removed since, and
-// a boot loader.
+// checkVersions leaves the packages that were removed or got another version since, and a boot loader.
 func (r *restorer) checkVersions() error {
 	for _, p := range r.Packages {
 		is := r.db.State(p.Name)
@@ -26,10 +25,10 @@ func (r *restorer) checkVersions() error {
 		case p.To == "":
 			return port.WithHint(fmt.Sprintf("%s was installed again since, as %s", p.Name, version), "remove it first")
 		default:
-			return otherVersion(p, version)
+			r.leaveMovedOn(p)
 		}
 	}
-	return nil
+	return r.checkMovedOn()
 }
 
 // otherVersion says that a package has got another version since the step.
@@ -154,5 +153,5 @@ func (r *restorer) cameSince() bool {
 			}
 		}
 	}
-	return false
+	return len(r.movedOn) > 0
 }

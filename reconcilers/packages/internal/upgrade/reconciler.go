@@ -19,6 +19,10 @@ type Wish struct {
 	Packages, Excluded []string
 	Security           bool
 	Full               bool
+	AutoremoveKernels  bool
+	Settings           scrolls.UpgradeSettings
+	// FailedSources did not answer the run that showed the plan. This run does not update the lists again.
+	FailedSources []port.FailedSource
 	// Kept is how many upgrades keep their originals.
 	Kept int
 
@@ -88,11 +92,7 @@ func (Reconciler) Refresh(ctx context.Context, w *port.World, declared, _ []*scr
 	if wish.Back {
 		return nil
 	}
-	err = client.Update()
-	if err != nil && port.HintOf(err) == "" && ctx.Err() == nil {
-		return port.WrapWithHint(err, "nothing was changed; run it again once the mirror answers, or mend apt's sources")
-	}
-	return err
+	return updateLists(ctx, w, wish)
 }
 
 // verb begins the errors of a wish.
@@ -116,6 +116,12 @@ type work struct {
 	sizes  sizes
 	edited []string            // the configuration files that are not as shipped
 	units  map[string][]string // of each package, before the upgrade
+	// shippers has the packages of each file that the upgrade replaces.
+	shippers map[string][]string
+	// data are the files of servers that go to the backups first.
+	data []string
+	// freedInBoot are the bytes of the unused kernels that go.
+	freedInBoot int64
 	// undone is the upgrade that a way back takes back.
 	undone Record
 	// turn is the turn as Locate worked it out. An error there is no mistake in a scroll.
@@ -185,12 +191,15 @@ func (Reconciler) Capture(ctx context.Context, w *port.World, _ port.Store, turn
 	t := turns[0]
 	k := t.Work.(*work)
 	err := k.checkUnmoved(ctx, w)
-	if err == nil && !k.wish.Back {
+	if err == nil && !k.wish.Back && len(k.record.Packages) > 0 {
 		err = k.fetch(ctx, w)
 	}
 	if err == nil {
 		k.record.Boot = w.Host.BootID()
 		k.record.Ran, err = runningUnits(ctx, w)
+	}
+	if err == nil {
+		k.record.Daemons, err = restartedSince(w.Host, 0)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", k.wish.verb(), err)
@@ -206,8 +215,15 @@ func (Reconciler) Enact(ctx context.Context, w *port.World, store port.Store, tu
 	k := t.Work.(*work)
 	ctx = context.WithoutCancel(ctx) // an interrupt is heeded once the packages are whole
 	t.Planned.Units = nil            // the report tells what happens to them
+	err := k.saveData(w, store, t)
+	if err != nil {
+		return 0, err
+	}
 	if k.wish.Back {
 		return 0, k.goBack(ctx, w, store, t)
+	}
+	if k.turn.Upgrade.Purged, err = k.record.purgeKernels(ctx, w); err != nil || len(k.record.Packages) == 0 {
+		return 0, err
 	}
 	return 0, k.upgrade(ctx, w, t)
 }

@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -19,6 +20,10 @@ type Record struct {
 	Number   int64     `json:"number,omitempty"`
 	Native   string    `json:"native"` // the host's architecture
 	Packages []Package `json:"packages"`
+	// UnusedKernels are the packages that the step purges first. They are in no log, and never come back.
+	UnusedKernels []Package `json:"unused_kernels,omitempty"`
+	// Settings are the host's at the time of the step.
+	Settings scrolls.UpgradeSettings `json:"settings,omitzero"`
 	// Back reports that the step is a way back.
 	Back bool `json:"back,omitempty"`
 	// Converts names the servers that may convert their data, each with the place of that.
@@ -29,6 +34,8 @@ type Record struct {
 	// Boot is the boot in which the step began, and Ran are the units that ran then.
 	Boot string   `json:"boot,omitempty"`
 	Ran  []string `json:"ran,omitempty"`
+	// Daemons are the services that had a process then.
+	Daemons []string `json:"daemons,omitempty"`
 	// Only the ledger has what follows: the services that the step restarted, the paths that were diverted after it, and its time
 	// in seconds.
 	Diverted  []string `json:"diverted,omitempty"`
@@ -78,9 +85,11 @@ func (p Package) change() port.Change {
 }
 
 // Names lists the packages.
-func (r *Record) Names() []string {
-	all := make([]string, len(r.Packages))
-	for i, p := range r.Packages {
+func (r *Record) Names() []string { return namesOf(r.Packages) }
+
+func namesOf(packages []Package) []string {
+	all := make([]string, len(packages))
+	for i, p := range packages {
 		all[i] = p.Name
 	}
 	return all
@@ -97,8 +106,8 @@ func RecordOf(s *state.Step) (r Record, err error) {
 // Parts returns the packages of a step as a report counts them. The journal does not have them as glyphs: their keys may belong
 // to scrolls.
 func (r *Record) Parts() []state.StepGlyph {
-	all := make([]state.StepGlyph, len(r.Packages))
-	for i, p := range r.Packages {
+	all := make([]state.StepGlyph, len(r.Packages)+len(r.UnusedKernels))
+	for i, p := range slices.Concat(r.Packages, r.UnusedKernels) {
 		c := p.change()
 		all[i] = state.StepGlyph{Op: c.Op, Key: c.Key, Leaf: leaf, Changed: true, Reason: c.Reason}
 	}

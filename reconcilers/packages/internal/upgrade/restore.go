@@ -31,6 +31,8 @@ type restorer struct {
 	hasBooted bool
 	// back and stay part the step's packages.
 	back, stay map[string]bool
+	// movedOn are the packages that stay because they got another version since.
+	movedOn []Package
 
 	db       *dpkg.Database // as it is now
 	shipment dpkg.Shipment  // of all packages, now

@@ -30,6 +30,8 @@ type sizes struct {
 // spare is the room that scripts, dpkg's database and the journal get beside the files.
 const spare = 4 << 20
 
+const roomHint = "make room, as with apt-get clean or, in /boot, with golem upgrade --autoremove-kernels"
+
 func lstat(h *host.Host, at string) (fs.FileInfo, error) { return os.Lstat(path.Join(h.Root, at)) }
 
 // sizesOf returns the sizes of the installed files, and of the packages that some control fields describe.
@@ -56,8 +58,8 @@ func (k *work) checkRoom(h *host.Host) error {
 	if k.record.Unwatched == "" {
 		needs[filepath.Dir(h.Running)] += s.old + s.paths*watch.EntrySize + spare
 	}
-	if s.boot > 0 {
-		needs[path.Join(h.Root, "/boot")] += s.boot
+	if s.boot > k.freedInBoot {
+		needs[path.Join(h.Root, "/boot")] += s.boot - k.freedInBoot
 	}
 	type disk struct {
 		dirs       []string
@@ -76,7 +78,7 @@ func (k *work) checkRoom(h *host.Host) error {
 		if d.dirs, d.need = append(d.dirs, dir), d.need+needs[dir]; d.need > d.free {
 			return port.WithHint(
 				fmt.Sprintf("no room for %s: it needs %s, and %s are free", port.AndList(d.dirs), port.BytesText(d.need), port.BytesText(d.free)),
-				"make room, as with apt-get clean or by removing old kernels, or upgrade fewer packages at a time")
+				roomHint+", or upgrade fewer packages at a time")
 		}
 	}
 	return nil

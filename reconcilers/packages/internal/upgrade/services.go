@@ -18,6 +18,8 @@ import (
 	"golem/reconcilers/port"
 )
 
+const restartedByPackage = "restarted by its package"
+
 // runningUnits lists the units that a package's script may stop.
 func runningUnits(ctx context.Context, w *port.World) ([]string, error) {
 	return changeset.RunningUnits(ctx, w, []string{"*.service", "*.socket", "*.timer", "*.path"})
@@ -34,10 +36,13 @@ func restartedSince(h *host.Host, since int64) ([]string, error) {
 func (k *work) sortServices(services []restart.Service) (restarts []port.UnitEffect, spared []port.Remain) {
 	for _, s := range services {
 		e := port.UnitEffect{Do: "restart", Unit: s.Unit, Key: k.turn.Changes[0].Key, Reason: "it uses " + host.Quoted(s.File)}
+		if s.IsModule {
+			e.Reason = "it may have loaded " + host.Quoted(s.File)
+		}
 		if s.File == "" {
 			e.Reason = "it started with the version that goes"
 		}
-		if s.IsManager() {
+		if s.IsManager() && s.Spared == "" {
 			e.Unit, e.Reason = "systemd", e.Reason+", and executes itself anew"
 		}
 		if s.Spared != "" {
@@ -54,6 +59,9 @@ func (k *work) planRestarts(services []restart.Service) {
 	restarts, spared := k.sortServices(services)
 	k.turn.Units = restarts
 	for _, s := range spared {
+		if name := k.packageOf(s.Name); name != "" {
+			s.Why += "; the script of its package " + name + " may restart it all the same"
+		}
 		k.turn.Upgrade.NotRestarted = append(k.turn.Upgrade.NotRestarted, port.NotRestarted{Unit: s.Name, Reason: s.Why})
 	}
 }
@@ -76,7 +84,7 @@ func (k *work) reportServices(t *port.Turn, services []restart.Service, restarte
 		if planned.Do == "stop" || isStarted {
 			done = append(done, planned)
 		} else if !isTold && !k.wish.Back && slices.Contains(restarted, planned.Unit) {
-			planned.Do, planned.Done = "restart", "restarted by its package"
+			planned.Do, planned.Done = "restart", restartedByPackage
 			done = append(done, planned)
 		}
 	}
@@ -90,7 +98,7 @@ func (k *work) reportServices(t *port.Turn, services []restart.Service, restarte
 // affected returns the query for the services that have to read the restored files: those that use one, those whose unit
 // comes from a package that goes back, and those that the step restarted.
 func (r *restorer) affected(areReplaced bool) restart.Query {
-	q := restart.Query{AreReplaced: areReplaced, Units: slices.Clone(r.Restarted)}
+	q := restart.Query{AreReplaced: areReplaced, Units: slices.Clone(r.Restarted), Settings: r.Settings}
 	for _, p := range r.undo.Paths {
 		if p.Before.Type == host.File && !p.Before.SameContent(p.After) {
 			q.Files = append(q.Files, string(p.Path))
@@ -123,10 +131,15 @@ func (r *Record) downSince(ctx context.Context, w *port.World) ([]*systemd.Unit,
 	units, err := systemd.Show(ctx, w.Host, r.Ran)
 	return slices.DeleteFunc(units, func(u *systemd.Unit) bool {
 		isJob := u.Type == "oneshot" && !u.RemainAfterExit
-		wouldRun := r.Boot == w.Host.BootID() || u.File == "enabled" || !u.Known()
+		wouldRun := r.Boot == w.Host.BootID() || u.File == "enabled" || r.hasLostDaemon(u) || !u.Known()
 		isStarting := u.Changing() && !u.Loops()
-		return u.Running() || isStarting || isJob || !wouldRun || u.RefuseStart || u.Load == "masked"
+		return (u.Running() && !r.hasLostDaemon(u)) || isStarting || isJob || !wouldRun || u.RefuseStart || u.Load == "masked"
 	}), err
+}
+
+// hasLostDaemon reports whether the daemon of an init script has died since the step began. systemd still calls such a unit active.
+func (r *Record) hasLostDaemon(u *systemd.Unit) bool {
+	return u.Type == "forking" && u.Sub == "exited" && slices.Contains(r.Daemons, u.Name)
 }
 
 // toStart lists the units that ran before the step and have to be started again. After a step that stood for a while, a person may
@@ -139,7 +152,7 @@ func (r *restorer) toStart(ctx context.Context) ([]string, error) {
 		isReturning := slices.ContainsFunc(r.undo.Paths, func(p changeset.Path) bool {
 			return p.Before.Type == host.Absent && path.Base(string(p.Path)) == u.Name
 		})
-		isBroken := u.Active == "failed" || u.Loops()
+		isBroken := u.Active == "failed" || u.Loops() || r.hasLostDaemon(u)
 		if (isReturning || isBroken || (!r.isWhole && u.Known())) && !slices.Contains(ids, u.Name) {
 			ids = append(ids, u.Name)
 		}
@@ -260,4 +273,34 @@ func (k *work) findSuccessors(h *host.Host, started []string) error {
 		}
 	}
 	return err
+}
+
+// enablingLinks lists the links that enable the units among some files, and each directory that has only such links. For a script's
+// systemctl disable, systemd itself removes them, where the watcher does not see it.
+func enablingLinks(h *host.Host, files []string) (all []string, err error) {
+	const top = "/etc/systemd/system"
+	isShipped := map[string]bool{}
+	for _, file := range changeset.UnitFiles(files) {
+		isShipped[path.Base(file)] = true
+	}
+	for dirs := []string{top}; len(dirs) > 0 && len(isShipped) > 0; dirs = dirs[1:] {
+		names, err := h.ReadDir(dirs[0])
+		if err != nil {
+			return nil, err
+		}
+		var links []string
+		for _, name := range names {
+			at := path.Join(dirs[0], name)
+			if target, err := os.Readlink(path.Join(h.Root, at)); err == nil && isShipped[path.Base(target)] {
+				links = append(links, at)
+			} else if err != nil && (path.Ext(name) == ".wants" || path.Ext(name) == ".requires") {
+				dirs = append(dirs, at)
+			}
+		}
+		if len(links) > 0 && len(links) == len(names) {
+			all = append(all, dirs[0])
+		}
+		all = append(all, links...)
+	}
+	return all, nil
 }

@@ -1,9 +1,9 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -24,19 +24,24 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 	if err != nil {
 		return err
 	}
-	k.call, k.record = c.call, Record{Native: c.db.Native, Packages: c.packages}
+	k.call, k.record = c.call, Record{Native: c.db.Native, Packages: c.packages, Settings: k.wish.Settings}
 	var others int
 	if k.turn.Upgrade.KeptBack, others = c.keptBack(); others > 0 {
 		k.note("Without --security, golem upgrade has newer versions for %s.", port.Counted(others, "more package"))
 	}
 	switch {
+	case len(c.FailedSources) > 0:
+		k.turn.Upgrade.FailedSources = c.FailedSources
+		for _, failed := range c.FailedSources {
+			k.note("This upgrade is not complete, because %s.", failed)
+		}
 	case !c.apt.HasLists():
 		k.note("apt has no package lists yet. golem upgrade fetches them first.")
 	case !apt.ListsOf(w.Host).Updated && w.Host.Scratch == "":
 		k.note("This plan rests on apt's lists as they are. golem upgrade updates them first.")
 	}
 	if len(c.packages) == 0 {
-		return nil
+		return cmp.Or(failedUpdate(w.Host).Err, k.planKernels(w, c))
 	}
 	if why := watch.Probe(w.Host); why != nil && w.Host.UID == 0 { // another user's plan is for root to carry out
 		k.record.Unwatched = why.Error()
@@ -48,6 +53,10 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 		}
 		k.turn.Changes = append(k.turn.Changes, change)
 	}
+	if err := k.planKernels(w, c); err != nil {
+		return err
+	}
+	k.planDataBackups(w, &k.record)
 	k.tellAfterwards()
 	files, err := k.shippedFiles(w.Host, c.db)
 	if err != nil {
@@ -99,8 +108,12 @@ func (k *work) planUnits(ctx context.Context, w *port.World, db *dpkg.Database, 
 	if err != nil {
 		return err
 	}
-	services, err := restart.Find(ctx, w.Host, restart.Query{Files: files})
-	k.planRestarts(slices.DeleteFunc(services, func(s restart.Service) bool { return slices.Contains(stops, s.Unit) }))
+	services, err := restart.Find(ctx, w.Host, restart.Query{Files: files, Settings: k.wish.Settings})
+	services = slices.DeleteFunc(services, func(s restart.Service) bool { return slices.Contains(stops, s.Unit) })
+	k.planRestarts(services)
+	for _, name := range k.packagesOfSpared(services) {
+		k.expectReboot(name)
+	}
 	for _, unit := range stops {
 		k.turn.Units = append(k.turn.Units, port.UnitEffect{
 			Do: "stop", Unit: unit, Key: k.turn.Changes[0].Key, Done: "stopped: its package is removed",
@@ -129,10 +142,7 @@ func (k *work) tell(w *port.World, c *chooser, p Package) (port.Change, error) {
 	if isBootLoader(p.Name) {
 		change.Irreversible = append(change.Irreversible, "a boot loader is never rolled back")
 	}
-	if dir := convertsData(w, p); dir != "" {
-		k.record.Converts = append(k.record.Converts, fmt.Sprintf("the data of %s in %s", p.Name, dir))
-		change.Irreversible = append(change.Irreversible, fmt.Sprintf("the new version may convert its data in %s; back that up first", dir))
-	}
+	k.tellConversion(w, p, &change)
 	if takesEffectAtBoot(p.Name) && p.To != "" {
 		k.expectReboot(p.Name)
 	}
@@ -140,7 +150,9 @@ func (k *work) tell(w *port.World, c *chooser, p Package) (port.Change, error) {
 }
 
 func (k *work) expectReboot(name string) {
-	k.turn.Upgrade.RebootLikely, k.turn.Upgrade.RebootFor = true, append(k.turn.Upgrade.RebootFor, name)
+	if u := k.turn.Upgrade; !slices.Contains(u.RebootFor, name) {
+		u.RebootLikely, u.RebootFor = true, append(u.RebootFor, name)
+	}
 }
 
 // tellAfterwards says what golem does if the upgrade breaks something.
@@ -181,12 +193,13 @@ func editedConffiles(h *host.Host, p *dpkg.Package) (all []string, err error) {
 	return all, nil
 }
 
-// shippedFiles lists the real paths that the packages have now, without directories.
+// shippedFiles lists the real paths that the packages have now, without directories, and notes their shippers.
 func (k *work) shippedFiles(h *host.Host, db *dpkg.Database) ([]string, error) {
 	shipment, err := db.ReadShipment(h, k.record.Names())
 	if err != nil {
 		return nil, err
 	}
+	k.shippers = shipment.Shippers
 	var files []string
 	for at := range shipment.Shippers {
 		if isFile(h, at) {

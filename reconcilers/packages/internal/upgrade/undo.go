@@ -18,6 +18,9 @@ import (
 func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	defer w.Forget()
 	err := undo(context.WithoutCancel(ctx), w, store, s)
+	if err == nil {
+		err = settleKernels(context.WithoutCancel(ctx), w, s)
+	}
 	if err == nil || port.HintOf(err) != "" {
 		return err
 	}
@@ -26,7 +29,7 @@ func (Reconciler) Undo(ctx context.Context, w *port.World, store port.Store, s *
 
 func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) error {
 	record, err := RecordOf(s)
-	if err != nil {
+	if err != nil || (len(record.Packages) == 0 && !record.Back) {
 		return err
 	}
 	name, err := record.logToUndo(w.Logs(), s.ID)
@@ -88,7 +91,7 @@ func (r *restorer) checkUnconverted(s *state.Step) error {
 	for _, p := range r.Packages {
 		is := r.db.State(p.Name)
 		isSetUp := is.Version == p.To && (is.Installed() || strings.HasPrefix(is.Status, "triggers-"))
-		if isSetUp && convertsData(r.w, p) != "" {
+		if _, mayConvert := r.mayConvert(r.w, p); isSetUp && mayConvert {
 			return port.WithHint(r.WhyItStays().Error(), "to keep the new versions, run dpkg --configure -a, then golem state forget "+s.Resource+
 				"; or run golem rollback --upgrade, and restore that data from your own backup")
 		}
@@ -117,6 +120,8 @@ func (r *restorer) finishUndo(ctx context.Context) (stays string, err error) {
 	for _, s := range services {
 		if s.Spared == "" && !s.IsManager() {
 			starts = append(starts, s.Unit)
+		} else if s.Spared != "" && s.File != "" && slices.Contains(r.Restarted, s.Unit) {
+			failed[s.Unit] = errors.New(s.Unit + " still runs the version that was rolled back: " + s.Spared)
 		}
 	}
 	if err := watchStarted(ctx, w, starts, failed); err != nil {

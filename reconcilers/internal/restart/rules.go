@@ -1,0 +1,139 @@
+package restart
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+)
+
+// spared has the patterns of the services that golem leaves running by default, with the reason.
+var spared = []struct{ why, patterns string }{
+	{"a restart would end sessions", "dbus dbus-broker systemd-logind elogind user@* *getty@* console-getty ssh@* sshd@* " +
+		"gdm gdm3 sddm lightdm xdm xrdp* emergency rescue"},
+	{"a restart would end containers or virtual machines", "docker snap.docker.* containerd podman* crio lxc* lxd* incus* snap.lxd.* " +
+		"libvirt* virtlo* xendomains systemd-nspawn@* k3s* kubelet"},
+	{"a restart would cut the network", "networking ifup@* NetworkManager* ModemManager wpa_supplicant* openvpn* bird bird6 frr frr@* " +
+		"tinc tinc@* strongswan* ipsec"},
+	{"it may be upgrading packages", "apt-daily* unattended-upgrades"},
+}
+
+// isNamed reports whether a pattern matches a service, with or without its suffix.
+func isNamed(unit string, patterns []string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		whole, _ := path.Match(pattern, unit) // a bad pattern matches nothing
+		short, _ := path.Match(pattern, strings.TrimSuffix(unit, ".service"))
+		return whole || short
+	})
+}
+
+// rules decide by its name whether a service is spared. The first of these that has an opinion wins: never_restart,
+// always_restart, policy-rc.d, needrestart's override_rc, and golem's own list.
+type rules struct {
+	scrolls.UpgradeSettings
+	host      *host.Host
+	overrides []override
+}
+
+// whySpared says why a service is not restarted; "" if its name allows a restart.
+func (r rules) whySpared(ctx context.Context, unit string) string {
+	switch {
+	case isNamed(unit, r.NeverRestart):
+		return "never_restart names it"
+	case isNamed(unit, r.AlwaysRestart), unit == manager:
+		return ""
+	}
+	why := ""
+	for _, group := range spared {
+		if isNamed(unit, strings.Fields(group.patterns)) {
+			why = group.why
+		}
+	}
+	switch at := slices.IndexFunc(r.overrides, func(o override) bool { return o.units.MatchString(unit) }); {
+	case at >= 0 && !r.overrides[at].restarts:
+		return cmp.Or(why, "needrestart's override_rc exempts it")
+	case at < 0 && why != "":
+		return why
+	}
+	return r.askPolicy(ctx, unit)
+}
+
+// policyProgram decides on Debian whether a package's script may start, stop or restart a service.
+const policyProgram = "/usr/sbin/policy-rc.d"
+
+// askPolicy says why policy-rc.d keeps a service from a restart; "" if it does not. It asks by both names that Debian uses:
+// deb-systemd-invoke passes the unit's, and invoke-rc.d the one without a suffix.
+func (r rules) askPolicy(ctx context.Context, unit string) string {
+	const forbidden, otherActionOnly, timeout = 101, 106, 30 * time.Second
+	if st, err := os.Stat(path.Join(r.host.Root, policyProgram)); err != nil || st.Mode()&0o111 == 0 {
+		return ""
+	}
+	for _, name := range []string{unit, strings.TrimSuffix(unit, ".service")} {
+		_, err := r.host.Run(ctx, timeout, "env", policyProgram, name, "restart") // env also runs a script that has no #! line
+		answer, hasAnswered := errors.AsType[*host.CommandError](err)
+		switch {
+		case err == nil:
+		case !hasAnswered || answer.Code < 0:
+			return "policy-rc.d gave no answer: " + err.Error()
+		case answer.Code == forbidden || answer.Code == otherActionOnly:
+			return "policy-rc.d forbids its restart"
+		}
+	}
+	return ""
+}
+
+// An override is one entry of needrestart's override_rc.
+type override struct {
+	units    *regexp.Regexp
+	restarts bool
+}
+
+var (
+	// overrideStatement matches a Perl statement that sets the whole of override_rc, or one entry.
+	overrideStatement = pattern.Of(`\$nrconf\{['"]?override_rc['"]?\}\s*(=?)[^;]*`)
+	overrideEntry     = pattern.Of(`qr?(?:\((.+?)\)|/(.+?)/)\s*(?:=>|\}\s*=)\s*([01])\b`)
+	perlComment       = pattern.Of(`(?m)(^|\s)#.*`)
+)
+
+// readOverrides reads needrestart's configuration.
+func readOverrides(h *host.Host) ([]override, error) {
+	const dir = "/etc/needrestart"
+	text := port.ReadSmall(h, dir+"/needrestart.conf")
+	names, err := h.ReadDir(dir + "/conf.d")
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		if path.Ext(name) == ".conf" {
+			text += "\n;" + port.ReadSmall(h, dir+"/conf.d/"+name)
+		}
+	}
+	return parseOverrides(text), err
+}
+
+// parseOverrides returns the plain entries of override_rc in a Perl text, sorted by their patterns.
+func parseOverrides(text string) (all []override) {
+	restarts := map[string]bool{}
+	for _, statement := range overrideStatement().FindAllStringSubmatch(perlComment().ReplaceAllString(text, ""), -1) {
+		if statement[1] == "=" && !strings.Contains(statement[0], "%{") { // %{…} takes the earlier entries over
+			clear(restarts)
+		}
+		for _, entry := range overrideEntry().FindAllStringSubmatch(statement[0], -1) {
+			restarts[entry[1]+entry[2]] = entry[3] == "1"
+		}
+	}
+	for _, source := range slices.Sorted(maps.Keys(restarts)) {
+		if units, err := regexp.Compile(source); err == nil { // any other pattern needs Perl
+			all = append(all, override{units, restarts[source]})
+		}
+	}
+	return all
+}

@@ -1,0 +1,43 @@
+package apt
+
+import (
+	"slices"
+	"strings"
+
+	"golem/reconcilers/port"
+)
+
+// A SourcesError is an update that failed only for some sources. apt has updated the lists of the others.
+type SourcesError struct {
+	Sources []port.FailedSource
+	Err     error
+}
+
+func (e *SourcesError) Error() string { return e.Err.Error() }
+
+func (e *SourcesError) Unwrap() error { return e.Err }
+
+// readFailedSources reads the output of apt-get update. A failure there is a line like "Err:2 ADDRESS SUITE InRelease", with the
+// cause below it. apt also prints such lines for files that it can do without, but does not name them among its errors.
+func readFailedSources(stdout, stderr string) (all []port.FailedSource) {
+	lines := append(strings.Split(stdout, "\n"), "")
+	for i, line := range lines {
+		words := strings.Split(line, " ") // the suite of a flat archive may be empty
+		if !strings.HasPrefix(line, "Err:") || len(words) < 4 {
+			continue
+		}
+		address, source := words[1], words[1]+" "+words[2]
+		isError := strings.Contains(stderr, address+"/") || strings.Contains(stderr, address+" ")
+		if isError && !IsFailed(all, source) {
+			all = append(all, port.FailedSource{Source: source, Cause: strings.TrimSuffix(strings.TrimSpace(lines[i+1]), ".")})
+		}
+	}
+	return all
+}
+
+// IsFailed reports whether a package file, as Offer.Sources has it, belongs to a failed source.
+func IsFailed(failed []port.FailedSource, file string) bool {
+	return slices.ContainsFunc(failed, func(s port.FailedSource) bool {
+		return strings.HasPrefix(file+" ", s.Source+" ") || strings.HasPrefix(file, s.Source+"/")
+	})
+}

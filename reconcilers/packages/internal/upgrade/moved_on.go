@@ -1,0 +1,75 @@
+package upgrade
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/port"
+)
+
+// This file lets a way back pass over the packages that got another version since the upgrade.
+
+// leaveMovedOn lets such a package stay, with the files that its scripts wrote: its present version may build on them.
+func (r *restorer) leaveMovedOn(p Package) {
+	r.leave(p.Name)
+	r.movedOn = append(r.movedOn, p)
+	for _, c := range r.log.Changes {
+		if c.Ahead && slices.Contains(r.shipment.Shippers[c.Path], p.Name) { // the old version of another package may have had the file
+			r.taken[c.Path] = p.Name
+		}
+	}
+	r.log.Changes = slices.DeleteFunc(r.log.Changes, func(c watch.Change) bool { return !c.Ahead && r.isGeneratedFor(p.Name, c.Path) })
+}
+
+// isGeneratedFor reports whether no package ships a path, and the path or its directory is named after a package.
+// The log does not say which script wrote a file.
+func (r *restorer) isGeneratedFor(resource, at string) bool {
+	if r.shipment.Has(at) || isRemade(at) || isProgram(at) {
+		return false
+	}
+	name, _ := r.db.Split(resource)
+	for ; at != "/" && !r.shipment.Has(at); at = path.Dir(at) {
+		if strings.HasPrefix(path.Base(at)+".", name+".") {
+			return true
+		}
+	}
+	return path.Base(at) == name && slices.Equal(r.shipment.Shippers[at], []string{resource})
+}
+
+// checkMovedOn refuses a way back that has no other packages, or that a package which moved on cannot live with.
+func (r *restorer) checkMovedOn() error {
+	if len(r.movedOn) == 0 {
+		return nil
+	}
+	if len(r.back) == 0 {
+		return r.whyMovedOn(r.movedOn[0])
+	}
+	today := r.db.Faults()
+	for _, f := range r.status.merged(r.back, r.stay).Database(r.Native).Faults() {
+		at := slices.IndexFunc(r.movedOn, func(p Package) bool { return p.Name == f.Package || p.Name == f.Other.Name })
+		if at < 0 || slices.Contains(today, f) {
+			continue
+		}
+		why, relation := r.whyMovedOn(r.movedOn[at]), "needs"
+		if f.Clashes {
+			relation = "conflicts with"
+		}
+		return port.WithHint(fmt.Sprintf("%v, and the others cannot be rolled back without it: %s %s %s", why, f.Package, relation, f.Other), port.HintOf(why))
+	}
+	return nil
+}
+
+func (r *restorer) whyMovedOn(p Package) error { return otherVersion(p, r.db.State(p.Name).Version) }
+
+// tellMovedOn has the plan name the packages that stay.
+func (k *work) tellMovedOn(r *restorer) {
+	for _, p := range r.movedOn {
+		k.turn.Upgrade.KeptBack = append(k.turn.Upgrade.KeptBack, port.KeptBack{
+			Name: p.Name, Version: r.db.State(p.Name).Version, Available: cmp.Or(p.From, "removed"), Reason: r.whyMovedOn(p).Error(),
+		})
+	}
+}

@@ -1,0 +1,51 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/port"
+)
+
+// This file lets an upgrade go on without the sources that do not answer.
+
+// failedUpdate returns the failure of this run's update; its fields are empty if there was none.
+func failedUpdate(h *host.Host) *apt.SourcesError {
+	return host.Remember(&h.Cache, "the failed sources of an upgrade", func() *apt.SourcesError { return &apt.SourcesError{} })
+}
+
+// updateLists has apt update its lists. --full needs all of them: apt may remove packages for want of a version.
+func updateLists(ctx context.Context, w *port.World, wish Wish) error {
+	*failedUpdate(w.Host) = apt.SourcesError{}
+	err := plainApt(ctx, w).Update()
+	if err == nil || port.HintOf(err) != "" || ctx.Err() != nil {
+		return err
+	}
+	some, isOfSources := errors.AsType[*apt.SourcesError](err)
+	err = port.WrapWithHint(err, "nothing was changed; run it again once the mirror answers, or mend apt's sources")
+	if !isOfSources || wish.Full {
+		return err
+	}
+	*failedUpdate(w.Host) = apt.SourcesError{Sources: some.Sources, Err: err}
+	return nil
+}
+
+// limitToLiveSources bars the versions that only failed sources have. apt still has their old lists, and the download would fail.
+func (c *chooser) limitToLiveSources() error {
+	c.FailedSources = slices.Concat(c.FailedSources, failedUpdate(c.host).Sources)
+	if len(c.FailedSources) == 0 {
+		return nil
+	}
+	isLive := func(file string) bool { return !apt.IsFailed(c.FailedSources, file) }
+	for _, name := range c.db.Installed() {
+		for _, version := range c.newer(name) {
+			if !slices.ContainsFunc(c.offers[name].Sources[version], isLive) {
+				c.bar(name, version, "its source does not answer")
+			}
+		}
+	}
+	return nil
+}
