@@ -42,6 +42,8 @@ type Options struct {
 	Refreshed bool
 	// Unattended says that nobody was there to see the plan (--auto-approve).
 	Unattended bool
+	// NoRepeat leaves out the leaves that would repeat a change that was rolled back. Again lifts that, and every other Bar.
+	NoRepeat, Again bool
 	// Approve shows the plan and asks. It is not called when there is nothing to do.
 	Approve func(*plan.Plan) (bool, error)
 	Tell    func(Event)    // is called for each event as it happens; may be nil
@@ -160,8 +162,12 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err != nil {
 		return e.report, touched(err)
 	}
-	e.blockNotUndone()
+	goesOn, err := e.heedBars(ctx)
 	defer e.w.Close()
+	if !goesOn {
+		return e.report, touched(err)
+	}
+	e.blockNotUndone()
 	defer func() { e.report.UnitsDone = e.checkedUnits(ctx) }()
 	if err := e.approve(ctx); err != nil || e.plan.Empty() {
 		if err == nil && len(e.lacking) > 0 {
@@ -171,7 +177,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		return e.report, touched(err)
 	}
 	err = e.enact(ctx)
-	warnOfUpgrade(ctx, e.w, e.report)
+	reportUpgrade(ctx, e.w, e.report)
 	return e.report, errors.Join(err, e.disarmIdle(ctx))
 }
 
@@ -334,7 +340,7 @@ func (e *engine) approve(ctx context.Context) error {
 			return e.writeUpdates(tx)
 		})
 	}
-	if err := errors.Join(e.checkRemoves(), e.checkReturned(), checkUpgradeUndone(e.Options, e.plan), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
+	if err := errors.Join(e.checkRemoves(), CheckNoReboot(ctx, e.Journal, e.Host)); err != nil {
 		return err
 	}
 	yes, err := e.Approve(e.plan)

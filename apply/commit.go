@@ -42,6 +42,9 @@ func (e *engine) commit() error {
 	if hasNewChecks && !e.returnsAsWorse() {
 		e.enqueue(func(tx *state.Tx) error { return tx.SetMeta(checksMeta+e.Lineage, checks) })
 	}
+	if err := e.noteBars(); err != nil {
+		return err
+	}
 	e.queue = slices.Insert(e.queue, 0, func(tx *state.Tx) error { return tx.WillCommit(&e.Run) })
 	err = e.do(func(tx *state.Tx) error {
 		if err := errors.Join(e.writeUpdates(tx), e.journalPending(tx)); err != nil {

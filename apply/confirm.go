@@ -184,34 +184,9 @@ func (e *ReturnedError) Error() string {
 // Hint says how it is applied all the same.
 func (e *ReturnedError) Hint() string {
 	if causeOfReturn(e.Revision) == failedAfterReboot {
-		return "golem history shows what failed; change the scroll, or approve it at a terminal"
+		return "golem history shows what failed; change the scroll, approve it at a terminal, or add --again"
 	}
-	return "change the scroll, approve it at a terminal, or apply it with --confirm-within again"
-}
-
-// checkReturned refuses an unattended run of a scroll that was rolled back automatically: cron must
-// not bring it back. A "yes" of somebody since then allows it.
-func (e *engine) checkReturned() error {
-	if !e.Unattended || e.Run.Digest == "" || e.Destroy {
-		return nil
-	}
-	all, err := e.Journal.RevisionsOf(e.Lineage, e.Run.Digest)
-	if err != nil {
-		return err
-	}
-	for _, rev := range slices.Backward(all) {
-		switch {
-		case rev.Run.Command == "destroy":
-		case rev.Run.Command == state.CommandReturn && causeOfReturn(rev) == hostWorse: // tried again, like a failed leaf
-		case rev.Run.Command == state.CommandReturn && e.Confirm != nil && causeOfReturn(rev) != failedAfterReboot:
-			return nil // somebody can confirm it this time
-		case rev.Run.Command == state.CommandReturn:
-			return &ReturnedError{rev}
-		case rev.Outcome == Settled || rev.Outcome == partial:
-			return nil // somebody said yes, or confirmed it
-		}
-	}
-	return nil
+	return "change the scroll, approve it at a terminal, or apply it with --again or --confirm-within"
 }
 
 // ErrNothingPending says that no run waits to be confirmed.

@@ -68,6 +68,7 @@ type told struct {
 	UndoComplete  *bool             `json:"undo_complete"`
 	Worse         []checks.Failure  `json:"worse"`
 	RolledBackFor []checks.Failure  `json:"rolled_back_for"`
+	Upgrade       *port.Upgrade     `json:"upgrade"`
 }
 
 // ReadHostRun reads what a run told with --json. Lines that are no JSON are what golem, or whoever brought it there, said
@@ -108,7 +109,7 @@ func (r *Report) HostRun() HostRun {
 	run := HostRun{Failures: []HostFailure{}}
 	run.take(told{
 		Type: r.Type, Name: r.Name, Host: r.Host, Revision: r.Revision, Outcome: r.Outcome, Elapsed: r.Elapsed, Leaves: r.Leaves,
-		UndoComplete: new(r.UndoComplete), Worse: r.Worse, RolledBackFor: r.RolledBackFor,
+		UndoComplete: new(r.UndoComplete), Worse: r.Worse, RolledBackFor: r.RolledBackFor, Upgrade: r.Upgrade,
 	})
 	return run
 }
@@ -139,6 +140,9 @@ func (run *HostRun) take(last told) {
 			}
 			run.Failures = append(run.Failures, failure)
 		}
+	}
+	for _, failed := range failedSources(last.Upgrade) {
+		run.Failures = append(run.Failures, HostFailure{Cause: failed.String(), Hint: "mend it, or remove it from apt's sources"})
 	}
 	run.takeWorse(last)
 }

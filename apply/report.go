@@ -64,6 +64,8 @@ type Report struct {
 	recorded  bool             // the run is a revision
 	untouched bool             // nothing was written, on the host or in the journal
 	rebootFor []string         // why the enacted turns need a reboot
+	// lacksOnlySources reports that the Outcome of an upgrade is partial only because of its failed sources.
+	lacksOnlySources bool
 	// instead has the turns that leaves took in place of planned ones, by those.
 	instead map[*port.Turn]*port.Turn
 	// obstacles has, for each of Remains, the part of its reason that names the thing which keeps it there.
@@ -367,7 +369,7 @@ func (r *Report) finish(revision int, at time.Time) {
 }
 
 // Partial says that a leaf did not settle, or that the host is worse.
-func (r *Report) Partial() bool { return r.Outcome != Settled }
+func (r *Report) Partial() bool { return r.Outcome != Settled && !r.lacksOnlySources }
 
 // Interrupted says that a run was stopped by a signal.
 func Interrupted(err error) bool { return errors.Is(err, context.Canceled) }

@@ -153,6 +153,9 @@ func (l *LeafReport) sentence() string {
 		if len(l.Glyphs) == 0 && len(l.Failures) > 0 {
 			text = "not planned; the next run tries again"
 		}
+		if l.isBarred() {
+			text = "left out by --no-repeat"
+		}
 		if len(l.UnmetNeeds) > 0 {
 			text = "left as it is, because " + end + "; the next run applies it"
 		}
@@ -317,6 +320,9 @@ func (r *Report) onlyRolledBack() bool {
 func (r *Report) verdict(out *plan.Printer) string {
 	if !r.recorded {
 		return out.Bad("Not finished") + ": the journal could not record all of this run. The next run cleans up first."
+	}
+	if r.Plan.Empty() && slices.ContainsFunc(r.Leaves, (*LeafReport).isBarred) {
+		return out.Bad("Not applied") + ": nothing was changed."
 	}
 	if r.Plan.Empty() {
 		return out.Bad("Partly applied") + ": everything else is correct."

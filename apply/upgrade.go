@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golem/plan"
 	"golem/reconcilers"
@@ -11,15 +12,14 @@ import (
 	"golem/state"
 )
 
-// An upgrade is a run of the lineage port.UpgradeLineage, with one step. This file has what it needs beyond another run:
-// an upgrade that was taken back is not repeated unasked.
+// An upgrade is a run of the lineage port.UpgradeLineage, with one step. This file has what it needs beyond another run.
 
-// upgradeIn returns the step and the record of the upgrade, or the way back, that some turns have; nil for none.
-func upgradeIn(turns []*port.Turn) (*state.Step, *reconcilers.UpgradeRecord) {
-	if len(turns) != 1 {
-		return nil, nil
+// upgradeOf returns the record of the upgrade, or the way back, that a plan has; nil for none.
+func upgradeOf(p *plan.Plan) *reconcilers.UpgradeRecord {
+	if len(p.Leaves) != 1 || len(p.Leaves[0].Turns) != 1 {
+		return nil
 	}
-	return turns[0].Step, reconcilers.UpgradeOf(turns[0].Step)
+	return reconcilers.UpgradeOf(p.Leaves[0].Turns[0].Step)
 }
 
 // A staysError is a failure after which golem must not undo the leaf unasked.
@@ -30,58 +30,38 @@ func (e *staysError) Error() string { return message(e.failure) + "\n" + e.why.E
 // Hint names the choice.
 func (e *staysError) Hint() string { return port.HintOf(e.why) }
 
-// undoneScope is how many revisions of upgrades are searched for one that was taken back.
-const undoneScope = 20
-
-// checkUpgradeUndone stops an unattended upgrade to the versions of one that was taken back.
-func checkUpgradeUndone(o Options, p *plan.Plan) error {
-	if !o.Unattended || len(p.Leaves) != 1 {
+// failedSources returns the sources without which an upgrade has run.
+func failedSources(u *port.Upgrade) []port.FailedSource {
+	if u == nil {
 		return nil
 	}
-	_, now := upgradeIn(p.Leaves[0].Turns)
-	if now == nil || now.Back {
-		return nil
-	}
-	all, err := o.Journal.Revisions(port.UpgradeLineage)
-	if err != nil {
-		return err
-	}
-	upgradedSince, isBack := map[string]bool{}, map[int64]bool{}
-	for _, rev := range slices.Backward(all[max(0, len(all)-undoneScope):]) {
-		steps, err := o.Journal.StepsOf(rev.Run.ID)
-		if err != nil {
-			return err
-		}
-		for _, s := range steps {
-			was, err := reconcilers.ReadUpgrade(s)
-			switch cause := decodeCause(s.Detail); {
-			case err != nil:
-				return err
-			case was == nil, cause == runDied, cause == signalled:
-			case was.Back:
-				isBack[was.Number] = isBack[was.Number] || s.Status == state.Done
-			case s.Status == state.Done && !isBack[s.ID]:
-				for _, one := range was.Packages {
-					upgradedSince[one.Name] = true
-				}
-			case now.Repeats(*was, upgradedSince):
-				return port.WithHint(
-					fmt.Sprintf("upgrade: %s@%d had these versions of %s and was rolled back, so an unattended run does not repeat it",
-						rev.Lineage, rev.Number, port.SomeNames(was.Names())),
-					"wait for newer versions, leave the bad package out with --exclude or apt-mark hold, or run golem upgrade at a terminal and answer yes")
-			}
-		}
-	}
-	return nil
+	return u.FailedSources
 }
 
-// warnOfUpgrade adds to the report of a run that took an upgrade back what may install its versions again.
-func warnOfUpgrade(ctx context.Context, w *port.World, r *Report) {
-	if len(r.Plan.Leaves) != 1 || !r.recorded {
+// LacksOnlySources reports whether an upgrade is done, except for the packages of sources that failed.
+func (r *Report) LacksOnlySources() bool { return r.lacksOnlySources }
+
+// reportUpgrade adds to the report of an upgrade its failed sources, and what a rollback has left or may lose again.
+func reportUpgrade(ctx context.Context, w *port.World, r *Report) {
+	upgrade := upgradeOf(r.Plan)
+	if upgrade == nil || !r.recorded {
 		return
 	}
-	_, upgrade := upgradeIn(r.Plan.Leaves[0].Turns)
-	if upgrade == nil || upgrade.Back == (r.Outcome == RolledBack) {
+	for _, failed := range r.Plan.Upgrade.FailedSources {
+		r.Notes = append(r.Notes, fmt.Sprintf("Updates may be missing, because %s.", failed))
+		if r.Outcome == Settled {
+			r.Outcome, r.lacksOnlySources = partial, true
+		}
+	}
+	for _, part := range upgrade.Parts() {
+		if slices.Contains(r.Plan.Upgrade.Purged, strings.Join(part.Key.Parts(), ":")) {
+			r.mark(part.Leaf, part, Applied)
+		}
+	}
+	if r.failsAlike() && !upgrade.Back {
+		r.Notes = append(r.Notes, "The host fails alike with the old versions, so the next upgrade tries the new ones again.")
+	}
+	if upgrade.Back == (r.Outcome == RolledBack) {
 		return
 	}
 	text, err := reconcilers.WarnOfUpgrade(context.WithoutCancel(ctx), w, *upgrade)

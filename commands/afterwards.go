@@ -90,7 +90,9 @@ func (s *session) tellFailure(ctx context.Context, failed error) error {
 	if s.job != nil && (s.job.Watched || errors.Is(failed, fleet.ErrHeld)) {
 		return failed
 	}
-	s.runFailureHook(ctx, failed)
+	if !errors.As(failed, new(toldError)) {
+		s.runFailureHook(ctx, failed)
+	}
 	return failed
 }
 

@@ -26,7 +26,7 @@ func (a *app) applyCommand() *cli.Command {
 		Description: "Shows the plan, asks for approval, and applies it. Without a terminal it needs\n--auto-approve.\nExit codes: 0 " +
 			"done, 1 error and nothing changed, 3 partly done: a leaf was\nrolled back or could not be undone, 4 another run " +
 			"is using the journal,\n5 the saved plan is out of date, 130 interrupted.",
-		Flags: slices.Concat(runFlags(), rebootFlags(), []cli.Flag{noCacheFlag()}), Action: a.withFailureHook((*session).apply),
+		Flags: slices.Concat(runFlags(), rebootFlags(), []cli.Flag{noRepeatFlag(), againFlag(), noCacheFlag()}), Action: a.withFailureHook((*session).apply),
 	}
 }
 
@@ -92,6 +92,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 		Journal: journal, Host: s.host, HostName: facts.Hostname(s.host), Run: s.run(g.command, g.scroll),
 		Scroll: g.wanted(), Policies: g.policies, Lineage: g.lineage, Back: g.back, Confirm: confirm,
 		NoObserve: s.Bool("no-observe"), Destroy: g.destroy, Choice: s.choice(), Unattended: s.Bool("auto-approve"),
+		NoRepeat: s.Bool("no-repeat"), Again: s.Bool("again"),
 		Try: g.tries, Refreshed: s.job != nil && s.job.Shown != nil,
 		Approve: func(p *plan.Plan) (bool, error) {
 			s.stopWatching()
@@ -144,6 +145,9 @@ func (s *session) enact(ctx context.Context, g goal) error {
 	isTold := !events.Quiet && !events.JSON
 	if s.IsSet("confirm-within") && isIdle && isTold {
 		return s.printer().Printf("There is nothing to confirm.\n")
+	}
+	if report.LacksOnlySources() {
+		return s.endWithoutSources(ctx, reboot)
 	}
 	return reboot.begin(ctx)
 }

@@ -19,6 +19,14 @@ func approveFlag() cli.Flag {
 	return &cli.BoolFlag{Name: "auto-approve", Usage: "apply without asking for approval"}
 }
 
+func noRepeatFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "no-repeat", Usage: "leave out changes that were rolled back"}
+}
+
+func againFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "again", Usage: "repeat a change that was rolled back"}
+}
+
 func targetFlag() cli.Flag {
 	return &cli.StringSliceFlag{Name: "target", Usage: "include only `WHAT`: a key, a pattern of keys, or a leaf"}
 }

@@ -21,6 +21,7 @@ func upgradeFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "security", Usage: "take only versions of the security archives"},
 		&cli.BoolFlag{Name: "full", Usage: "also remove packages, as apt full-upgrade does"},
+		&cli.BoolFlag{Name: "autoremove-kernels", Usage: "first remove the kernels that apt calls unused"},
 	}
 }
 
@@ -30,7 +31,7 @@ func (a *app) upgradeCommand() *cli.Command {
 		Description: "Updates apt's lists, shows the plan, asks, and upgrades. Then it restarts the\nservices that use replaced files, and " +
 			"runs all checks. A host that is worse than\nbefore is rolled back. golem rollback --upgrade does that later.\n" +
 			"--target and --exclude take names of packages, with * for any text.\nExit codes are those of apply.",
-		Flags: slices.Concat(upgradeFlags(), runFlags(), rebootFlags(), []cli.Flag{noCacheFlag()}),
+		Flags: slices.Concat(upgradeFlags(), runFlags(), rebootFlags(), []cli.Flag{againFlag(), noCacheFlag()}),
 		Action: a.withFailureHook(func(s *session, ctx context.Context) error {
 			g, err := s.upgradeGoal()
 			if err != nil {
@@ -48,7 +49,7 @@ func upgrades(c *cli.Command) bool { return c.Name == "upgrade" || c.Bool("upgra
 func checkUpgradeFlags(c *cli.Command) error {
 	isBack := c.Name == "rollback"
 	if !upgrades(c) {
-		for _, flag := range []string{"security", "full"} {
+		for _, flag := range []string{"security", "full", "autoremove-kernels"} {
 			if c.IsSet(flag) {
 				return misuse(c, "--%s goes with --upgrade", flag)
 			}
@@ -91,6 +92,10 @@ func (s *session) upgradeGoal() (g goal, err error) {
 	settings, err := scrolls.ReadHostSettings(s.hostPolicy(), facts.Of(s.host))
 	if err != nil {
 		return g, err
+	}
+	wish.Settings, wish.AutoremoveKernels = settings.Upgrade, s.Bool("autoremove-kernels")
+	if s.job != nil {
+		wish.FailedSources = s.job.FailedSources()
 	}
 	if settings.Upgrades > 0 {
 		wish.Kept = settings.Upgrades
@@ -135,3 +140,18 @@ func (s *session) newestUpgrade() (int64, error) {
 
 // errUpgradesAreNoScroll refuses a command for scrolls that names the lineage of upgrades.
 var errUpgradesAreNoScroll = port.WithHint(port.UpgradeLineage+" is no scroll, but the host's upgrades", "golem rollback --upgrade rolls the newest one back")
+
+// endWithoutSources ends an upgrade that is done, though some sources failed: on_failure hears of them, and then the host reboots as
+// usual. In a rollout the host counts as done, and the other machine exits 3.
+func (s *session) endWithoutSources(ctx context.Context, reboot *reboot) error {
+	failed := s.tellFailure(ctx, exitCode(exitPartial))
+	if err := reboot.begin(ctx); err != nil || s.job != nil {
+		return err
+	}
+	return toldError{failed}
+}
+
+// A toldError is a failure that on_failure has heard of.
+type toldError struct{ error }
+
+func (e toldError) Unwrap() error { return e.error }

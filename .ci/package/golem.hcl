@@ -16,6 +16,12 @@ retention {
   revisions = 50
 }
 
+# The services that golem upgrade leaves running, and the packages whose upgrade it never rolls back by itself.
+# upgrade {
+#   never_restart = ["runner-*"]
+#   converts_data = ["forgejo"]
+# }
+
 # Who hears of a run that failed while nobody watched. The command reads the report as JSON.
 # on_failure = ["sh", "-c", "golem report - | mail -s 'golem failed' root"]
 # on_failure = ["curl", "-fsS", "-H", "Content-Type: application/json", "--data-binary", "@-", "https://hooks.example.com/golem"]

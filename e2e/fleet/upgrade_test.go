@@ -1,6 +1,8 @@
 package fleet
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -132,4 +134,37 @@ func TestAnUpgradeWithRebootsLosesNoRequestAndStopsAtABadHost(t *testing.T) {
 		f.rebooted("web3 web2")
 		webs[1].Holds("/usr/share/app", "1")
 	})
+}
+
+func TestARolloutGoesOnPastADeadSourceAndHeedsBars(t *testing.T) {
+	t.Parallel()
+	web1, web2 := machine.Boot(t), machine.Boot(t)
+	c := harness.Call{Env: []string{reachable(t, map[string]*machine.Machine{"web1": web1, "web2": web2})}, Dir: t.TempDir()}
+	on := func(code int, hosts string, args ...string) string {
+		t.Helper()
+		a := c.Must(t, code, append(append([]string{"--on", hosts}, args...), "--auto-approve")...)
+		return a.Stdout + a.Stderr
+	}
+	write := func(name, text string) { web1.Check(os.WriteFile(filepath.Join(c.Dir, name), []byte(text), 0o644)) }
+	write("golem.hosts.hcl", "host \"web1\" {\nbefore = [\"true\"]\nafter = [\"true\"]\n}\nhost \"web2\" {}\n")
+	for _, m := range []*machine.Machine{web1, web2} {
+		withToy(m, "app")
+		m.Repo(toy("app", "2", ""))
+	}
+	web1.Write("/etc/apt/sources.list.d/gone.list", "deb [trusted=yes] file:/srv/gone ./\n")
+	said := on(3, "web1,web2", "upgrade", "--batch", "1")
+	harness.SaysAll(t, said, "the source file:/srv/gone ./ failed", "remove it from apt's sources")
+	saysNot(t, said, "Left drained")
+	web1.Has("app=2")
+	web2.Has("app=2")
+
+	for _, version := range []string{"one", "two"} {
+		write("main.hcl", "name = \"web\"\nfile \"/etc/app.conf\" { content = \""+version+"\" }\n")
+		on(0, "web2", "apply", "main.hcl")
+	}
+	web2.Golem(0, "rollback", "--auto-approve")
+	harness.Says(t, on(3, "web2", "apply", "--no-repeat", "main.hcl"), "somebody rolled this version back")
+	web2.Holds("/etc/app.conf", "one")
+	on(0, "web2", "apply", "--no-repeat", "--again", "main.hcl")
+	web2.Holds("/etc/app.conf", "two")
 }

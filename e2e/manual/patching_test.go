@@ -22,6 +22,7 @@ func TestThePageOnPatchingWorksAsPasted(t *testing.T) {
 	m.Has("tool=1")
 
 	m.Repo(machine.Package{Name: "tool", Version: "3"})
+	m.Write("/etc/golem/golem.hcl", p.snippet("golem.hcl"))
 	paste(m, p.snippet("timer"))
 	m.Is("patch.timer active")
 	m.Must("systemctl", "start", "patch.service")

@@ -24,6 +24,7 @@ func TestTheUpgradesOfAReleasedGolemAreRolledBack(t *testing.T) {
 	found := m.Print()
 	for _, rule := range []machine.Rule{
 		{Name: "finished", Test: finishedUpgradeIsRolledBack},
+		{Name: "and stays barred", Test: rolledBackUpgradeStaysBarred},
 		{Name: "from a backup", Test: upgradeIsRolledBackFromABackup},
 		{Name: "killed", Test: killedUpgradeIsRecovered},
 		{Name: "with its undo owed", Test: owedUpgradeIsRecovered},
@@ -71,6 +72,12 @@ func finishedUpgradeIsRolledBack(t *testing.T, m *machine.Machine) {
 	m.Apply()
 	m.Destroy()
 	m.Golem(0, "rollback", "--upgrade", "--auto-approve")
+}
+
+func rolledBackUpgradeStaysBarred(t *testing.T, m *machine.Machine) {
+	m.Must(oldGolem, "upgrade", "--auto-approve")
+	m.Must(oldGolem, "rollback", "--upgrade", "--auto-approve")
+	harness.Says(t, m.Golem(1, "upgrade", "--auto-approve").Stderr, "does not repeat it")
 }
 
 func upgradeIsRolledBackFromABackup(_ *testing.T, m *machine.Machine) {

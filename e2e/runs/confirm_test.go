@@ -121,7 +121,7 @@ scroll "more" {
 	// The same scroll does not come back by itself: cron is refused, and told.
 	harness.SaysAll(t, m.Golem(1, "apply", "--auto-approve", "--quiet", machine.Site).Stderr,
 		"golem: not applied: this same scroll was rolled back at ", "because nobody confirmed it (web@3)",
-		"hint: change the scroll, approve it at a terminal, or apply it with --confirm-within again")
+		"hint: change the scroll, approve it at a terminal, or apply it with --again or --confirm-within")
 	m.Same("after cron", was)
 	m.Golem(0, "apply", "--auto-approve", "--confirm-within", "1h", machine.Site)
 	m.Golem(0, "confirm")

@@ -15,6 +15,7 @@ import (
 
 	"golem/apply"
 	"golem/plan"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 )
 
@@ -36,9 +37,13 @@ type Job struct {
 
 // shown is what a held run leaves for the one that applies its plan.
 type shown struct {
-	Prints    []plan.Fingerprint
-	Recovered *apply.Recovered
+	Prints        []plan.Fingerprint
+	Recovered     *apply.Recovered
+	FailedSources []port.FailedSource `json:",omitempty"`
 }
+
+// FailedSources returns the sources of apt that did not answer the held run of an upgrade.
+func (j *Job) FailedSources() []port.FailedSource { return j.shown.FailedSources }
 
 // ErrHeld ends a run that has a plan, and waits for the approval of all hosts' plans.
 var ErrHeld = errors.New("the plan waits for approval")
@@ -254,6 +259,7 @@ func (j *Job) Conclude(r *apply.Report, held bool) (err error) {
 	o := &j.Outcome
 	o.Run, o.Ran, o.Pending = new(r.HostRun()), r.Ran(), r.Ran() && r.Pending != nil
 	o.Undone, o.Reboots = o.Run.Undone, r.Reboots
+	o.LacksSources = r.LacksOnlySources()
 	if held {
 		j.Sum(r.Plan)
 		j.shown.Recovered = r.Recovered
@@ -268,7 +274,7 @@ func (j *Job) Sum(p *plan.Plan) {
 	if o.Reboots = p.Reboots; p.Upgrade == nil {
 		return
 	}
-	o.RebootLikely = p.Upgrade.RebootLikely
+	o.RebootLikely, j.shown.FailedSources = p.Upgrade.RebootLikely, p.Upgrade.FailedSources
 	for c := range p.EachChange {
 		o.Packages = append(o.Packages, strings.Join(c.Key.Parts(), ":"))
 	}

@@ -82,7 +82,7 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 	}
 	f.board.stop()
 	f.showResults()
-	notDone := f.those(func(p *part) bool { return p.failed() || p.skipped() })
+	notDone := f.those(func(p *part) bool { return p.failed() || p.skipped() || (p.second != nil && p.second.LacksSources) })
 	switch {
 	case ctx.Err() == nil && len(notDone) == 0:
 		return codeDone, nil

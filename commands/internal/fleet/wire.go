@@ -171,6 +171,8 @@ type Outcome struct {
 	// Packages are those that the held plan of an upgrade changes, and RebootLikely says that one of them may need a reboot.
 	Packages     []string `json:",omitempty"`
 	RebootLikely bool     `json:",omitempty"`
+	// LacksSources says that an upgrade is done without some sources. The rollout goes on, and exits 3.
+	LacksSources bool `json:",omitempty"`
 
 	Hostname string `json:",omitempty"` // as its output has it
 	User     bool   `json:",omitempty"` // golem did not run as root

@@ -1,0 +1,217 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golem/plan"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// A Bar keeps a run that nobody watches from repeating a change that was rolled back (ADR 0104). Options.Again lifts all bars.
+// bars_upgrade.go, bars_scroll.go and bars_leaf.go find them in the journal.
+type Bar struct {
+	Lineage  string    `json:"lineage"`
+	Revision int       `json:"revision"`         // that had the change, or rolled it back
+	Leaves   []string  `json:"leaves,omitempty"` // none for a whole scroll or upgrade
+	Reason   string    `json:"reason"`
+	Until    time.Time `json:"until,omitzero"` // zero if time does not end the bar
+
+	hint string
+	// refusal ends an unattended run before it begins. Without one, only Options.NoRepeat heeds the bar, and leaves leaves out.
+	refusal error
+	// isOutdated reports that the host has gone on to another version. The bar still holds, but is no news.
+	isOutdated bool
+	// repeatedBy returns the leaves of a run that would repeat the change.
+	repeatedBy func(*engine) ([]string, error)
+}
+
+func (b Bar) Error() string { return b.Reason }
+
+// Hint says how to go on.
+func (b Bar) Hint() string { return b.hint }
+
+// A barHistory is the journal, as far as bars are read from it.
+type barHistory interface {
+	history
+	metaReader
+}
+
+// Bars returns the bars of a scroll, or of the upgrades, that the next unattended run is likely to meet.
+func Bars(j barHistory, lineage string, now time.Time) ([]Bar, error) {
+	all, err := j.Revisions(lineage)
+	if err != nil {
+		return nil, err
+	}
+	bars, err := findBars(j, lineage, all, now)
+	return slices.DeleteFunc(bars, func(b Bar) bool { return b.isOutdated }), err
+}
+
+// findBars returns the bars that come of some revisions of a lineage.
+func findBars(j barHistory, lineage string, all []*state.Revision, now time.Time) ([]Bar, error) {
+	notes, err := readBarNotes(j, lineage)
+	if err != nil {
+		return nil, err
+	}
+	if lineage == port.UpgradeLineage {
+		return upgradeBars(j, all, notes.Blameless)
+	}
+	return slices.Concat(returnBars(all), rollbackBars(j, all), leafBars(lineage, notes.Attempts, now)), nil
+}
+
+// bars returns the bars that this run has to heed.
+func (e *engine) bars() (bars []Bar, err error) {
+	var all []*state.Revision
+	switch {
+	case e.Again, e.Destroy, e.Scroll == nil, e.Back != nil, e.plan.Empty(), e.plan.Pending != nil:
+		return nil, nil
+	case e.NoRepeat, e.Unattended && e.plan.Upgrade != nil:
+		all, err = e.Journal.Revisions(e.Lineage)
+	case e.Unattended && e.Run.Digest != "":
+		all, err = e.Journal.RevisionsOf(e.Lineage, e.Run.Digest)
+	default:
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	bars, err = findBars(e.Journal, e.Lineage, all, e.Now())
+	return slices.DeleteFunc(bars, func(b Bar) bool { return b.refusal == nil && !e.NoRepeat }), err
+}
+
+// heedBars refuses the run, or takes the barred leaves out of its plan. It reports whether the run goes on.
+func (e *engine) heedBars(ctx context.Context) (goesOn bool, err error) {
+	bars, err := e.bars()
+	if err != nil {
+		return false, err
+	}
+	barred := map[string]error{}
+	for _, bar := range bars {
+		leaves, err := bar.repeatedBy(e)
+		if err != nil {
+			return false, err
+		}
+		if len(leaves) > 0 && bar.refusal != nil {
+			return false, bar.refusal
+		}
+		for _, leaf := range leaves {
+			if barred[leaf] == nil {
+				barred[leaf] = bar
+			}
+		}
+	}
+	if len(barred) == 0 {
+		return true, nil
+	}
+	return e.leaveOut(ctx, barred)
+}
+
+// leaveOut plans the run again without some leaves, and without the leaves that need them. It reports whether any work is left.
+func (e *engine) leaveOut(ctx context.Context, barred map[string]error) (goesOn bool, err error) {
+	for _, leaf := range e.Scroll.Leaves { // a leaf stands below the leaves that it needs
+		at := slices.IndexFunc(leaf.Needs, func(need string) bool { return barred[need] != nil })
+		if at >= 0 && barred[leaf.Path] == nil {
+			barred[leaf.Path] = Bar{Reason: "it needs " + leaf.Needs[at] + ", which is left out"}
+		}
+	}
+	var out, rest []string
+	for _, leaf := range e.actingLeaves() {
+		if barred[leaf] == nil {
+			rest = append(rest, leaf)
+			continue
+		}
+		out, e.lacking[leaf] = append(out, leaf), barred[leaf]
+	}
+	if len(rest) > 0 {
+		err := e.planWithout(ctx, out)
+		if err == nil || ctx.Err() != nil {
+			return err == nil, ctx.Err()
+		}
+		for _, leaf := range rest {
+			e.lacking[leaf] = Bar{Reason: fmt.Sprintf("it cannot be applied without %s: %s", port.AndList(out), oneLine(err))}
+		}
+	}
+	e.plan = &plan.Plan{Head: e.plan.Head}
+	e.plan.Recovers = nil
+	e.report.begin(e.plan)
+	e.reportLacking()
+	e.report.Outcome = partial
+	return false, nil
+}
+
+// planWithout replaces the plan by one that excludes some leaves.
+func (e *engine) planWithout(ctx context.Context, leaves []string) error {
+	if e.Saved != nil {
+		return errors.New("a saved plan is applied whole")
+	}
+	choice := plan.Choice{Excludes: leaves}
+	if e.Choice != nil {
+		choice = plan.Choice{Targets: e.Choice.Targets, Excludes: slices.Concat(e.Choice.Excludes, leaves)}
+	}
+	first, world, queued := e.plan, e.w, e.queue
+	e.Choice, e.Refreshed, e.queue = &choice, true, nil // the first plan has queued the triggers of its leaves
+	if err := e.observe(ctx); err != nil {
+		e.queue = queued
+		return err
+	}
+	world.Close()
+	e.plan.Unplanned, e.report.Unplanned = first.Unplanned, first.Unplanned
+	e.plan.Notes = append(e.plan.Notes, "--no-repeat leaves out "+port.AndList(leaves)+", because of an earlier rollback.")
+	return nil
+}
+
+// actingLeaves lists the leaves of the plan that have something to do.
+func (e *engine) actingLeaves() (paths []string) {
+	for _, leaf := range e.plan.Leaves {
+		if e.acts(leaf) || leaf.CountChanges() > 0 {
+			paths = append(paths, leaf.Path)
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// isBarred reports whether a bar has kept the leaf out of the run.
+func (l *LeafReport) isBarred() bool {
+	return len(l.Failures) > 0 && errors.As(l.Failures[0].err, new(Bar))
+}
+
+// barsMeta, with the name of a lineage, names its barNotes in the journal.
+const barsMeta = "bars:"
+
+// barNotes are the facts about failed runs that their revisions lack.
+type barNotes struct {
+	Attempts []failedAttempt `json:"attempts,omitempty"`
+	// Blameless are the revisions of upgrades after whose rollback the host failed alike.
+	Blameless []int `json:"blameless,omitempty"`
+}
+
+func readBarNotes(j metaReader, lineage string) (notes barNotes, err error) {
+	err = readMeta(j, barsMeta+lineage, &notes)
+	return notes, err
+}
+
+// noteBars has the commit of this run update the barNotes.
+func (e *engine) noteBars() error {
+	notes, err := readBarNotes(e.Journal, e.Lineage)
+	if err != nil {
+		return err
+	}
+	hasNews := len(notes.Attempts) > 0
+	if e.plan.Upgrade == nil {
+		notes.Attempts, err = e.failedAttempts(notes.Attempts)
+	} else if e.report.failsAlike() {
+		notes.Blameless, hasNews = append(lastOf(notes.Blameless, undoneScope), e.plan.Revision+1), true
+	}
+	if hasNews || len(notes.Attempts) > 0 {
+		e.enqueue(func(tx *state.Tx) error { return writeMeta(tx, barsMeta+e.Lineage, notes) })
+	}
+	return err
+}
+
+// lastOf returns the last n elements of a list, or all if it has fewer.
+func lastOf[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }

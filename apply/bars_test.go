@@ -1,0 +1,150 @@
+package apply_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"golem/apply"
+	. "golem/reconcilers/suite/applytest"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// pull applies a scroll as the timer does, and compares the outcomes of its leaves.
+func (h *shopHost) pull(s *scrolls.Scroll, outcomes string, changes ...func(*apply.Options)) *apply.Report {
+	h.t.Helper()
+	o := apply.Options{Scroll: s, Lineage: "run", Unattended: true, NoRepeat: true, Run: state.Run{Command: "apply", Digest: Describe(s)}}
+	for _, change := range changes {
+		change(&o)
+	}
+	r, err := h.ApplyAs(context.Background(), o, nil)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	if OutcomesOf(r) != outcomes {
+		h.t.Fatalf("got %s, want %s:\n%s", OutcomesOf(r), outcomes, ReportText(h.t, r))
+	}
+	return r
+}
+
+func withAgain(o *apply.Options) { o.Again = true }
+
+func withClockOffBy(d time.Duration) func(*apply.Options) {
+	return func(o *apply.Options) { o.Now = func() time.Time { return time.Now().Add(d) } }
+}
+
+// hasBars compares the number of bars that golem status would show.
+func (h *shopHost) hasBars(want int) {
+	h.t.Helper()
+	var bars []apply.Bar
+	err := h.On(nil, func(o apply.Options) (err error) {
+		bars, err = apply.Bars(o.Journal, "run", time.Now())
+		return err
+	})
+	if err != nil || len(bars) != want {
+		h.t.Fatalf("want %d bars, have %v (%v)", want, bars, err)
+	}
+}
+
+// shopWithApp is the shop with a password in the application alone, and more leaves. Any password but "old" fails the check.
+func shopWithApp(password string, more ...*scrolls.Leaf) *scrolls.Scroll {
+	return onWorse("", append([]*scrolls.Leaf{shop("", "old").Leaves[0], shop("", password).Leaves[1]}, more...)...)
+}
+
+func TestNoRepeatLeavesOutARolledBackLeafForSixHours(t *testing.T) {
+	const tried, leftOut = "db settled, app rolled_back", "app skipped"
+	h := newShopHost(t)
+	h.pull(shopWithApp("old"), "db settled, app settled")
+	h.pull(shopWithApp("bad"), tried)
+	h.hasBars(1)
+	r := h.pull(shopWithApp("bad"), leftOut, withClockOffBy(5*time.Hour))
+	Says(t, ReportText(t, r), "left out by --no-repeat", "run@2", "authentication", "--again")
+	if !r.Partial() || r.Revision != 2 {
+		t.Errorf("the barred run ended as %s, with revision %d", r.Outcome, r.Revision)
+	}
+	h.pull(shopWithApp("bad"), tried, func(o *apply.Options) { o.NoRepeat = false })
+	h.pull(shopWithApp("bad"), tried, withAgain)
+	h.pull(shopWithApp("bad"), leftOut)
+	h.pull(shopWithApp("other"), tried)
+	h.pull(shopWithApp("other"), tried, withClockOffBy(7*time.Hour))
+	h.pull(shopWithApp("other"), tried) // the clock has jumped back
+
+	unchecked := shopWithApp("other")
+	unchecked.Leaves[1].Checks = nil
+	h.pull(unchecked, "db settled, app settled")
+	h.hasBars(0)
+}
+
+func TestNoRepeatAppliesTheLeavesThatDoNotNeedTheBarredOne(t *testing.T) {
+	h := newShopHost(t)
+	h.pull(shopWithApp("old"), "db settled, app settled")
+	h.pull(shopWithApp("bad"), "db settled, app rolled_back")
+	proxy := LeafOf("proxy", FileGlyph("/etc/proxy", "new"))
+	proxy.Needs = []string{"app"}
+	s := shopWithApp("bad", motdLeaf(), proxy)
+	h.pull(s, "db settled, motd settled, app skipped, proxy skipped")
+	h.Content(t, "/etc/motd", "hi\n")
+	h.Content(t, "/etc/app", "old")
+	h.pull(s, "app skipped, proxy skipped")
+	h.CheckJournal(t)
+}
+
+func TestNoRepeatTriesALeafThatFailedBeforeItChangedAnything(t *testing.T) {
+	h := newShopHost(t)
+	h.WriteFile(t, "/etc/db", "one")
+	h.WriteFile(t, "/etc/app", "other")
+	refused := LeafOf("conf", Glyph("file", scrolls.Attrs{"path": "/etc/conf", "content": "x", "validate": []any{"site", "%s"}}))
+	refused.Policy.Retry.MaxAttempts = 1
+	for range 2 {
+		h.pull(onWorse("", motdLeaf(), refused), "motd settled, conf rolled_back")
+	}
+}
+
+func TestNoRepeatLeavesOutARunThatMadeTheHostWorse(t *testing.T) {
+	h := newShopHost(t)
+	s := onWorse("rollback", noShell(), motdLeaf())
+	h.pull(s, "shell rolled_back, motd rolled_back")
+	Says(t, ReportText(t, h.pull(s, "motd skipped, shell skipped")), "logins")
+	h.pull(onWorse("rollback", motdLeaf()), "motd settled")
+}
+
+func TestNoRepeatDoesNotBringBackWhatAPersonRolledBack(t *testing.T) {
+	const done = "motd settled, app settled"
+	h := newShopHost(t)
+	version := func(v string) *scrolls.Scroll { return ScrollOf(motdLeaf(), LeafOf("app", FileGlyph("/etc/app", v))) }
+	h.pull(version("one"), done)
+	h.pull(version("two"), done)
+	if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil); err != nil {
+		t.Fatal(err)
+	}
+	h.hasBars(1)
+	h.pull(version("two"), "app skipped")
+	h.pull(version("two"), "app skipped", withClockOffBy(1000*time.Hour), func(o *apply.Options) { o.Run.Digest = "with a new comment" })
+
+	h.WriteFile(t, "/etc/motd", "drift")
+	h.pull(version("two"), "motd settled, app skipped")
+	h.Content(t, "/etc/motd", "hi\n")
+	h.pull(version("two"), "app skipped")
+	h.Content(t, "/etc/app", "one")
+
+	h.pull(version("three"), done)
+	h.hasBars(0)
+	h.pull(version("two"), "app skipped")
+	h.pull(version("two"), done, withAgain)
+	h.pull(version("one"), done)
+	h.pull(version("two"), done)
+}
+
+func TestAgainRepeatsARunThatNobodyConfirmed(t *testing.T) {
+	h, s := newShopHost(t), ScrollOf(motdLeaf())
+	if _, err := h.Unconfirmed(s, nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := h.TakenBack(nil); err != nil {
+		t.Fatal(err)
+	}
+	h.hasBars(1)
+	h.pull(s, "motd settled", withAgain)
+	h.hasBars(0)
+}
