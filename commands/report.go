@@ -1,22 +1,26 @@
 package commands
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
 	"golem/plan"
+	"golem/scrolls"
 )
 
 func (a *app) reportCommand() *cli.Command {
 	return &cli.Command{
 		Name: "report", Usage: "merge the reports of several hosts into one table", ArgsUsage: "FILE...",
-		Description: "Each FILE holds what golem apply --json, or plan --json, printed on a host; - is\nstandard input. " +
-			"Exits with 3 if a host is not done, or has no whole report.",
+		Description: "Each FILE holds what golem apply --json, or plan --json, printed on a host or\nwith --on; - is standard input. " +
+			"Exits with 3 if a host is not done, or has no\nwhole report.",
 		Flags: []cli.Flag{jsonFlag()},
 		Action: func(_ context.Context, c *cli.Command) error {
 			if !c.Args().Present() {
@@ -24,7 +28,7 @@ func (a *app) reportCommand() *cli.Command {
 			}
 			runs := make([]apply.HostRun, 0, c.Args().Len())
 			for _, file := range c.Args().Slice() {
-				runs = append(runs, a.readHostRun(file))
+				runs = append(runs, a.readHostRuns(file)...)
 			}
 			if err := a.tell(c.Bool("json"), "hosts", runs, func(out *plan.Printer) error { return apply.HostTable(out, runs) }); err != nil {
 				return err
@@ -37,15 +41,35 @@ func (a *app) reportCommand() *cli.Command {
 	}
 }
 
-// readHostRun reads a host's file. One that cannot be read is told like a host that was not reached, and the others go on.
-func (a *app) readHostRun(file string) apply.HostRun {
+// readHostRuns reads the file of a host, or of a run with --on. One that cannot be read is told like a host that was not
+// reached, and the others go on.
+func (a *app) readHostRuns(file string) []apply.HostRun {
+	var data []byte
+	var err error
 	if file == "-" {
-		return apply.ReadHostRun("standard input", a.stdin)
+		file = "standard input"
+		data, err = io.ReadAll(a.stdin)
+	} else {
+		data, err = os.ReadFile(file)
 	}
-	f, err := os.Open(file)
 	if err != nil {
-		return apply.MissingHostRun(file, fmt.Errorf("read report: %w", err))
+		return []apply.HostRun{apply.MissingHostRun(file, fmt.Errorf("read report: %w", err))}
 	}
-	defer f.Close()
-	return apply.ReadHostRun(file, io.Reader(f))
+	if runs := fleetRuns(data); len(runs) > 0 {
+		return runs
+	}
+	return []apply.HostRun{apply.ReadHostRun(file, bytes.NewReader(data))}
+}
+
+// fleetRuns returns the hosts in the JSON of a plan or run with --on; none for any other text. Messages may stand around it.
+func fleetRuns(data []byte) []apply.HostRun {
+	data, err := scrolls.Decoded(data)
+	if !bytes.HasPrefix(data, []byte("{")) {
+		data = data[bytes.Index(data, []byte("\n{"))+1:]
+	}
+	var doc struct{ Hosts []apply.HostRun }
+	if err != nil || json.NewDecoder(bytes.NewReader(data)).Decode(&doc) != nil {
+		return nil
+	}
+	return slices.DeleteFunc(doc.Hosts, func(run apply.HostRun) bool { return run.Outcome == "" })
 }
