@@ -344,6 +344,7 @@ func (e *engine) approve(ctx context.Context) error {
 		return err
 	}
 	yes, err := e.Approve(e.plan)
+	e.Run.Checkout, e.report.Warnings = cmp.Or(e.Run.Checkout, e.plan.Checkout), e.plan.Warnings // Approve may have added them
 	if err != nil {
 		return err
 	}

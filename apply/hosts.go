@@ -22,6 +22,7 @@ import (
 const (
 	planned    state.Outcome = "planned"     // it is a plan's document
 	notReached state.Outcome = "not_reached" // there is no run to tell of
+	locked     state.Outcome = "locked"      // the host is paused
 	cutShort   state.Outcome = "cut_short"   // the run began, and its end is not there
 )
 
@@ -36,6 +37,7 @@ type HostRun struct {
 	Elapsed  float64          `json:"elapsed"`
 	Failures []HostFailure    `json:"failures"`
 	Worse    []checks.Failure `json:"worse,omitempty"`
+	Paused   *plan.Pause      `json:"paused,omitempty"` // that refused the run
 	// UndoComplete is that of the report; nil if there is none, or if an older golem wrote it.
 	UndoComplete *bool `json:"undo_complete,omitempty"`
 	// Unchanged says that the host had nothing to do, which a table shows in place of "done".
@@ -62,6 +64,7 @@ type told struct {
 	Revision      int               `json:"revision"`
 	Outcome       state.Outcome     `json:"outcome"`
 	Elapsed       float64           `json:"elapsed"`
+	Paused        *plan.Pause       `json:"paused"`
 	Message       string            `json:"message"`
 	Changes       []json.RawMessage `json:"changes"`
 	Leaves        []*LeafReport     `json:"leaves"`
@@ -122,6 +125,9 @@ func (run *HostRun) take(last told) {
 		run.Outcome, run.UndoComplete = last.Outcome, last.UndoComplete
 	case last.Type == "error":
 		run.Failures = append(run.Failures, HostFailure{Cause: last.Message})
+		if last.Paused != nil {
+			run.Outcome, run.Paused = locked, last.Paused
+		}
 	case last.Type != "":
 		run.Outcome = cutShort
 	case last.FormatVersion != "" && last.Changes != nil:
@@ -196,6 +202,8 @@ func (run HostRun) IsDamaged() bool {
 func (run HostRun) ended() string {
 	outcome := run.Outcome
 	switch {
+	case run.Paused != nil:
+		return "paused"
 	case run.Unchanged && outcome == Settled:
 		return "unchanged"
 	case run.Undone && outcome == partial:

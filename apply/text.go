@@ -64,7 +64,8 @@ func (r *Report) Text(out *plan.Printer) error {
 		fmt.Fprintf(b, "%s\n", strings.Replace(strings.Join(lines, "\n"), label, out.Warn(label), 1))
 	}
 	if r.Plan.Back != 0 && r.recorded {
-		const text = "The scroll's files did not change: the next apply of them brings the newer version back."
+		const text = "The scroll's files did not change: the next apply of them brings the newer version back. " +
+			"To stop unattended runs meanwhile: golem pause REASON"
 		fmt.Fprintf(b, "%s\n", strings.Join(plan.Wrap(text, out.Columns(0)), "\n"))
 	}
 	return out.Printf("%s", b.String())

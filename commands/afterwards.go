@@ -75,15 +75,23 @@ func markRetained(journal *state.Journal, at time.Time) error {
 	return journal.Do(func(tx *state.Tx) error { return tx.SetMeta(retainedMeta, at.UTC().Format(time.RFC3339)) })
 }
 
-// withFailureHook makes an action of a method that changes the host. If it fails unwatched, the failure hook runs.
+// withFailureHook makes an action of a method that changes the host. It heeds a pause, and notes the run for golem status.
+// If the run fails unwatched, the failure hook runs.
 func (a *app) withFailureHook(do func(*session, context.Context) error) cli.ActionFunc {
-	return a.act(func(s *session, ctx context.Context) error { return s.tellFailure(ctx, do(s, ctx)) })
+	return a.act(func(s *session, ctx context.Context) error {
+		err := s.unlessPaused(ctx, do)
+		if errors.As(err, new(pausedError)) {
+			return err
+		}
+		s.stampRun(err)
+		return s.tellFailure(ctx, err)
+	})
 }
 
 // tellFailure runs the host's on_failure, if nobody watches this run and it did not settle. The command reads the report,
 // or, if the run ended before there was one, why.
 func (s *session) tellFailure(ctx context.Context, failed error) error {
-	if failed == nil || !s.host.Booted || !s.Bool("auto-approve") && !plan.IsSaved(s.Args().First()) ||
+	if failed == nil || !s.host.Booted || !s.isUnattended() ||
 		isatty.IsTerminal(s.out.Fd()) || isatty.IsTerminal(s.stdin.Fd()) {
 		return failed
 	}
@@ -118,16 +126,24 @@ func (s *session) failureReport(failed error) []byte {
 		_ = enc.Encode(display.ReportLine{Seq: 1, Time: at, Report: s.report.ForJSON()}) // into memory; golem's own types encode
 		return b.Bytes()
 	}
-	_ = enc.Encode(errorLine{FormatVersion: plan.FormatVersion, Type: "error", Time: at, Host: facts.Hostname(s.host), Name: s.String("name"), Message: s.redactor().RedactMessage(failed.Error())})
+	_ = enc.Encode(s.errorLine(failed))
 	return b.Bytes()
+}
+
+func (s *session) errorLine(failed error) errorLine {
+	return errorLine{
+		FormatVersion: plan.FormatVersion, Type: "error", Time: time.Now().UTC().Format(time.RFC3339Nano), Host: facts.Hostname(s.host),
+		Name: s.String("name"), Message: s.redactor().RedactMessage(failed.Error()),
+	}
 }
 
 // An errorLine tells of a run that ended before it had a plan.
 type errorLine struct {
-	FormatVersion string `json:"format_version"`
-	Type          string `json:"type"`
-	Time          string `json:"time"`
-	Host          string `json:"host"`
-	Name          string `json:"name"`
-	Message       string `json:"message"`
+	FormatVersion string      `json:"format_version"`
+	Type          string      `json:"type"`
+	Time          string      `json:"time"`
+	Host          string      `json:"host"`
+	Name          string      `json:"name"`
+	Message       string      `json:"message"`
+	Paused        *plan.Pause `json:"paused,omitempty"`
 }

@@ -25,8 +25,9 @@ func (a *app) applyCommand() *cli.Command {
 		Name: "apply", Usage: "change the host to match the scroll, after you approve the plan", ArgsUsage: "[PATH | PLANFILE]",
 		Description: "Shows the plan, asks for approval, and applies it. Without a terminal it needs\n--auto-approve.\nExit codes: 0 " +
 			"done, 1 error and nothing changed, 3 partly done: a leaf was\nrolled back or could not be undone, 4 another run " +
-			"is using the journal,\n5 the saved plan is out of date, 130 interrupted.",
-		Flags: slices.Concat(runFlags(), rebootFlags(), []cli.Flag{noRepeatFlag(), againFlag(), noCacheFlag()}), Action: a.withFailureHook((*session).apply),
+			"is using the journal, or the\nhost is paused, 5 the saved plan is out of date, 130 interrupted.",
+		Flags:  slices.Concat(runFlags(), rebootFlags(), []cli.Flag{noRepeatFlag(), againFlag(), noCacheFlag(), ffOnlyFlag()}),
+		Action: a.withFailureHook((*session).apply),
 	}
 }
 
@@ -71,9 +72,10 @@ func (s *session) enact(ctx context.Context, g goal) error {
 	events := s.newDisplay(s.Bool("quiet"), s.Bool("json"))
 	defer events.Close()
 	events.Yields = g.tries
-	if err := s.checkLineage(g); err != nil {
+	if err := s.checkLineage(ctx, g); err != nil {
 		return err
 	}
+	s.lineage = g.lineage
 	if g.saved == nil {
 		if err := s.checkApproval(ctx, events, g); err != nil {
 			return err
@@ -120,7 +122,7 @@ func (s *session) enact(ctx context.Context, g goal) error {
 	if g.saved != nil {
 		g.applySaved(&o, func(p *plan.Plan) error { return s.present(p, events) })
 	}
-	o.Approve = notingSecrets(journal, g.wanted(), o.Approve)
+	o.Approve = notingSecrets(journal, g.wanted(), s.annotating(ctx, journal, g, o.Approve))
 	heeded := events.WatchInterrupt(ctx)
 	report, err := reboot.run(ctx, o)
 	heeded()

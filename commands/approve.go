@@ -16,6 +16,7 @@ import (
 	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
 // errNoTerminal ends a run that has nobody to ask.
@@ -32,6 +33,9 @@ func (s *session) checkApproval(ctx context.Context, events *display.Run, g goal
 	}
 	p, err := s.plan(ctx, g)
 	if err != nil || p.Empty() {
+		return err
+	}
+	if err := s.reading(func(r *state.Reader) error { return s.annotate(ctx, r, g, p) }); err != nil {
 		return err
 	}
 	if s.Bool("reboot") {

@@ -54,17 +54,10 @@ func (s *session) checkHealth(ctx context.Context) error {
 	defer w.Close()
 	results := []checkResult{}
 	for _, scroll := range applied {
-		for _, leaf := range scroll.Leaves {
-			w.Timeout = cmp.Or(leaf.Policy.Timeout, scrolls.BuiltinPolicy.Timeout)
-			for _, g := range leaf.Checks {
-				r := s.runCheck(ctx, w, g)
-				if ctx.Err() != nil {
-					return ctx.Err()
-				}
-				r.Name, r.Leaf = scroll.Name, leaf.Path
-				results = append(results, r)
-			}
-		}
+		results = append(results, s.runChecks(ctx, w, scroll)...)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
 	if s.Bool("host") {
 		builtIn, err := s.checkHost(ctx, w, applied)
@@ -85,15 +78,9 @@ func (s *session) checkHost(ctx context.Context, w *port.World, applied []*scrol
 	if !s.host.Booted {
 		return nil, port.WithHint("check --host: a file tree has no built-in checks", "leave out --root or --host")
 	}
-	policies, err := scrolls.HostPolicy(s.hostPolicy(), facts.Of(s.host))
+	ignored, err := s.ignoredChecks(applied)
 	if err != nil {
 		return nil, err
-	}
-	ignored := policies[""].IgnoredChecks()
-	for _, scroll := range applied {
-		if len(scroll.Leaves) > 0 { // all leaves have the patterns of the outermost scroll
-			ignored = append(ignored, scroll.Leaves[0].Policy.IgnoredChecks()...)
-		}
 	}
 	passed, failed, unseen := checks.CheckHost(ctx, w, ignored)
 	for _, name := range passed {
@@ -106,6 +93,37 @@ func (s *session) checkHost(ctx context.Context, w *port.World, applied []*scrol
 		results = append(results, checkResult{Check: "built-in", Outcome: checkSkipped, Cause: sentence})
 	}
 	return results, ctx.Err()
+}
+
+// ignoredChecks returns the ignore_checks of the host and of some scrolls.
+func (s *session) ignoredChecks(applied []*scrolls.Scroll) ([]string, error) {
+	policies, err := scrolls.HostPolicy(s.hostPolicy(), facts.Of(s.host))
+	if err != nil {
+		return nil, err
+	}
+	ignored := policies[""].IgnoredChecks()
+	for _, scroll := range applied {
+		if len(scroll.Leaves) > 0 { // all leaves have the patterns of the outermost scroll
+			ignored = append(ignored, scroll.Leaves[0].Policy.IgnoredChecks()...)
+		}
+	}
+	return ignored, nil
+}
+
+// runChecks tries each check of a scroll once, until ctx ends.
+func (s *session) runChecks(ctx context.Context, w *port.World, scroll *scrolls.Scroll) (results []checkResult) {
+	for _, leaf := range scroll.Leaves {
+		w.Timeout = cmp.Or(leaf.Policy.Timeout, scrolls.BuiltinPolicy.Timeout)
+		for _, g := range leaf.Checks {
+			if ctx.Err() != nil {
+				return results
+			}
+			r := s.runCheck(ctx, w, g)
+			r.Name, r.Leaf = scroll.Name, leaf.Path
+			results = append(results, r)
+		}
+	}
+	return results
 }
 
 func (s *session) runCheck(ctx context.Context, w *port.World, g *scrolls.Glyph) checkResult {

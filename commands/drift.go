@@ -59,7 +59,7 @@ func (s *session) drift(ctx context.Context, g goal) (*plan.Drift, error) {
 		return nil, err
 	}
 	defer journal.Close()
-	snap, err := g.snapshot(journal)
+	snap, err := s.snapshotFor(ctx, g, journal)
 	if err != nil {
 		return nil, err
 	}

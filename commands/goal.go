@@ -34,8 +34,8 @@ func (g goal) wanted() *scrolls.Scroll {
 	return g.scroll
 }
 
-// snapshot reads the journal for a plan to the goal.
-func (g goal) snapshot(journal *state.Reader) (*state.Snapshot, error) {
+// snapshotFor reads the journal for a plan to a goal.
+func (s *session) snapshotFor(ctx context.Context, g goal, journal *state.Reader) (*state.Snapshot, error) {
 	if g.scroll != nil {
 		journal.Expect(g.scroll.Glyphs())
 	}
@@ -43,7 +43,7 @@ func (g goal) snapshot(journal *state.Reader) (*state.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return snap, checkName(g.scroll, snap)
+	return snap, s.checkScrollName(ctx, journal, g, snap)
 }
 
 // goal reads the scroll that a command acts on. To destroy a lineage by its name needs no readable scroll.
@@ -76,19 +76,18 @@ func (s *session) goal(ctx context.Context, command string, destroy bool) (goal,
 
 // checkLineage refuses a name that another directory's scroll has. It also refuses to destroy or roll back what
 // was never applied, which would only make a journal.
-func (s *session) checkLineage(g goal) error {
+func (s *session) checkLineage(ctx context.Context, g goal) error {
 	if g.lineage == port.UpgradeLineage && !upgrades(s.Command) {
 		return errUpgradesAreNoScroll
 	}
 	var snap *state.Snapshot
 	err := s.reading(func(r *state.Reader) (err error) {
-		snap, err = r.Names()
-		return err
+		if snap, err = r.Names(); err != nil {
+			return err
+		}
+		return s.checkScrollName(ctx, r, g, snap)
 	})
 	if err != nil {
-		return err
-	}
-	if err := checkName(g.scroll, snap); err != nil {
 		return err
 	}
 	if (g.destroy || g.back != nil) && snap.Lineages[g.lineage] == nil {

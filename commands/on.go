@@ -45,7 +45,7 @@ var (
 	// stayHere are the flags that no host is told: it gets the loaded scroll, and no variable.
 	stayHere = slices.Concat(needOn, []string{"on", "inventory", "parallel", "var", "var-file", "identity", "no-color", "name", "help", "version"})
 	// onlyRead are the commands, beside plan, that change nothing on a host.
-	onlyRead = []string{"history", "show", "graph", "secret", "state list", "state show", "state check", "state export", "backups list", "backups show", "kept list", "kept show"}
+	onlyRead = []string{"status", "history", "show", "graph", "secret", "state list", "state show", "state check", "state export", "backups list", "backups show", "kept list", "kept show"}
 )
 
 // checkWithoutOn refuses a flag that would be ignored on this host.
@@ -82,6 +82,8 @@ func (s *session) onHosts(ctx context.Context) error {
 	}
 	run := f.Pass
 	switch strings.Join(f.Command.Words, " ") {
+	case "status":
+		run = f.Status
 	case "plan":
 		run = f.Plan
 	case "apply", "destroy", "rollback", "upgrade":
@@ -229,13 +231,14 @@ func (s *session) remoteCommand() fleet.Command {
 	}
 	c.Undoes, c.Upgrades, c.Reboots = s.undoes(), upgrades(s.Command), s.Bool("reboot")
 	c.ReadOnly = slices.Contains(onlyRead, strings.Join(c.Words, " ")) || s.Bool("print-only") || s.Bool("scan")
+	c.NamesScroll = s.takesScroll() && s.Args().Present()
 	if s.streamsJournal() {
 		c.ReadOnly, c.ReadsInput = s.Name == "backup", s.Name == "restore"
 	}
 	if !s.takesScroll() {
 		c.Args = s.Args().Slice()
 	}
-	for name, format := range map[string]fleet.Format{"json": fleet.JSON, "markdown": fleet.Markdown, "html": fleet.HTML} {
+	for name, format := range map[string]fleet.Format{"json": fleet.JSON, "markdown": fleet.Markdown, "html": fleet.HTML, "prometheus": fleet.Prometheus} {
 		if s.Bool(name) {
 			c.Format = max(c.Format, format) // two of them are a mistake, which the hosts tell
 		}

@@ -22,7 +22,7 @@ func (a *app) planCommand() *cli.Command {
 			"--detailed-exitcode), 130 interrupted.\nIf a leaf cannot be planned now, the plan names it, shows the rest, and " +
 			"exits 1.",
 		Flags: append([]cli.Flag{
-			jsonFlag(), briefFlag(), verboseFlag(), showSensitiveFlag(), noObserveFlag(), noCacheFlag(), targetFlag(), excludeFlag(),
+			jsonFlag(), briefFlag(), verboseFlag(), showSensitiveFlag(), noObserveFlag(), noCacheFlag(), targetFlag(), excludeFlag(), ffOnlyFlag(),
 			&cli.BoolFlag{Name: "destroy", Usage: "show what golem destroy would do"},
 			&cli.StringFlag{Name: "out", Usage: "save the plan to `FILE`, for golem apply FILE"},
 			&cli.BoolFlag{Name: "drift", Usage: "show what changed since the last apply, and where"},
@@ -53,7 +53,7 @@ func (s *session) showPlan(ctx context.Context) error {
 	}
 	g, err := s.goal(ctx, "plan", s.Bool("destroy"))
 	if err == nil && g.destroy {
-		err = s.checkLineage(g)
+		err = s.checkLineage(ctx, g)
 	}
 	if err != nil {
 		return err
@@ -68,6 +68,9 @@ func (s *session) showPlan(ctx context.Context) error {
 	p, err := s.plan(ctx, g)
 	if err == nil && s.Bool("try") {
 		p, err = s.planTried(ctx, g, p)
+	}
+	if err == nil && !p.Empty() {
+		err = s.reading(func(r *state.Reader) error { return s.annotate(ctx, r, g, p) })
 	}
 	if err == nil {
 		err = ctx.Err()
@@ -86,6 +89,7 @@ func (s *session) showPlan(ctx context.Context) error {
 
 // tellPlan prints a plan as the flags say.
 func (s *session) tellPlan(p *plan.Plan) (err error) {
+	p.Paused = s.heededPause() // also of a plan with nothing to do
 	switch {
 	case s.Bool("json"):
 		err = p.JSON(s.out)
@@ -115,7 +119,7 @@ func (s *session) planTried(ctx context.Context, g goal, p *plan.Plan) (*plan.Pl
 		return nil, err
 	}
 	defer journal.Close()
-	snap, err := g.snapshot(journal)
+	snap, err := s.snapshotFor(ctx, g, journal)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +153,7 @@ func (s *session) plan(ctx context.Context, g goal) (*plan.Plan, error) {
 		return nil, err
 	}
 	defer journal.Close()
-	snap, err := g.snapshot(journal)
+	snap, err := s.snapshotFor(ctx, g, journal)
 	if err != nil {
 		return nil, err
 	}

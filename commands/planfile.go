@@ -102,6 +102,9 @@ func (s *session) savePlan(file string, g goal, p *plan.Plan, key plan.SealKey) 
 		own.Files = nil // sources are for snippets
 		body.Scroll = &own
 	}
+	if body.Clone, err = json.Marshal(s.clone); err != nil {
+		return err
+	}
 	if body.Prints, err = p.Prints(); err == nil {
 		err = body.Collect()
 	}

@@ -9,6 +9,7 @@
 //     name, and reads the scroll.
 //   - goal.go says what a run is to reach: the scroll, nothing (destroy), or an earlier revision (rollback).
 //     plan.go plans it and apply.go enacts it, after approve.go has asked.
+//   - commit.go compares a scroll's commit with the host's, and stamp.go notes each run for golem status.
 //   - Package internal/display shows a run as it happens.
 //   - help.go has the commands that describe golem itself. Package internal/help makes their texts.
 //   - mistakes.go tells what is wrong with a command line, and what the user may have meant. output.go prints.
@@ -154,7 +155,7 @@ func exitOf(err error) int {
 	switch {
 	case errors.As(err, new(*apply.TouchedError)):
 		return exitPartial
-	case errors.As(err, new(*state.LockedError)):
+	case errors.As(err, new(*state.LockedError)), errors.As(err, new(pausedError)):
 		return exitLocked
 	case errors.As(err, new(*plan.StaleError)):
 		return exitStale
@@ -210,6 +211,9 @@ func (a *app) commands(only string) []*cli.Command {
 		{"rollback", (*app).rollbackCommand},
 		{"recover", (*app).recoverCommand},
 		{"confirm", (*app).confirmCommand},
+		{"status", (*app).statusCommand},
+		{"pause", (*app).pauseCommand},
+		{"resume", (*app).resumeCommand},
 		{"check", (*app).checkCommand},
 		{"return", (*app).returnCommand},
 		{"begin-reboot", (*app).beginRebootCommand},

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"golem/apply"
+	"golem/commands/internal/fleet"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/checks"
@@ -36,6 +37,8 @@ type session struct {
 	host    *host.Host
 	journal string        // path
 	report  *apply.Report // of the run that this command made; nil for none
+	lineage string        // the name of that run's scroll, once it is known
+	clone   fleet.Clone   // git's last answer about that scroll, for a saved plan
 	watch   *watch        // nil: nobody remembers what is read
 	key     secretKey
 	piped   map[string][]byte // the variables that pipes brought, by their --var-file
@@ -65,6 +68,9 @@ func (a *app) open(c *cli.Command) (*session, error) {
 		if a.job != nil {
 			how = "add --sudo"
 		}
+		if slices.Contains([]string{"status", "pause", "resume"}, c.Name) { // they would succeed, and mean nothing
+			return nil, errors.Join(port.WithHint(c.Name+": you have no journal, but root has one in "+rootJournalDir, how), s.host.Close())
+		}
 		a.say("note: ", "you have no journal, but root has one in "+rootJournalDir+". To work with that, "+how)
 	}
 	if a.job != nil {
@@ -78,7 +84,7 @@ func (a *app) open(c *cli.Command) (*session, error) {
 const rootJournalDir = "/var/lib/golem"
 
 // needJournal are the commands whose answer misleads if it is of another journal than the user thinks.
-var needJournal = []string{"plan", "destroy", "rollback", "recover", "confirm", "history", "show", "state", "backups", "kept", "secret"}
+var needJournal = []string{"status", "pause", "resume", "plan", "destroy", "rollback", "recover", "confirm", "history", "show", "state", "backups", "kept", "secret"}
 
 // hasOnlyRootsJournal reports whether a user may have forgotten sudo.
 func hasOnlyRootsJournal(c *cli.Command, own string) bool {

@@ -31,7 +31,7 @@ func (a *app) tryCommand() *cli.Command {
 			&cli.StringFlag{Name: "user", Usage: "run it as `USER`, with that user's groups and home"},
 			&cli.StringFlag{Name: "hcl", Usage: "write a scroll with it into `DIR`, and run nothing"},
 		},
-		Action: a.act((*session).try),
+		Action: a.act(func(s *session, ctx context.Context) error { return s.unlessPaused(ctx, (*session).try) }),
 	}
 }
 
@@ -143,7 +143,11 @@ func (s *session) approveTried(ctx context.Context, p *plan.Plan, events *displa
 	if !s.Bool("live") {
 		return s.approve(ctx, p, events)
 	}
-	if err := events.Plan(p); err != nil {
+	if p.Paused != nil { // the question after the command would come too late
+		if yes, err := s.approve(ctx, p, events); err != nil || !yes {
+			return false, err
+		}
+	} else if err := events.Plan(p); err != nil {
 		return false, err
 	}
 	events.Yield()

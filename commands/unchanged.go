@@ -197,5 +197,6 @@ func (s *session) tellUnchanged(p *plan.Plan) error {
 	events := s.newDisplay(s.Bool("quiet"), s.Bool("json"))
 	defer events.Close()
 	report := apply.Nothing(p)
+	s.report = report
 	return errors.Join(s.concludeJob(events, report, nil), events.Report(report))
 }

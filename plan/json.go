@@ -40,6 +40,7 @@ type Document struct {
 	Needs         []LeafNeeds   `json:"needs,omitempty"`
 	Data          []DataView    `json:"data,omitempty"`
 	Reboot        *facts.Reboot `json:"reboot,omitempty"`
+	Paused        *Pause        `json:"paused,omitempty"`
 	Reboots       *Reboots      `json:"reboots,omitempty"`
 	Upgrade       *port.Upgrade `json:"upgrade,omitempty"`
 	Warnings      []Warning     `json:"warnings,omitempty"`
@@ -120,7 +121,7 @@ func (p *Plan) Outline() Document {
 		FormatVersion: FormatVersion, Name: p.Name, Host: p.Host, Revision: p.Revision,
 		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
 		LeftOut: p.LeftOut, Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
-		Remains: []Remaining{}, Reboots: p.Reboots, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.backups(),
+		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.backups(),
 	}
 	if p.Back != 0 {
 		d.RollbackTo = &p.Back

@@ -32,6 +32,8 @@ type Head struct {
 	LeftOut *LeftOut      `json:"LeftOut"` // what the run is not about; nil if it is about everything
 	Data    []DataView    `json:"Data"`    // what the scroll read from the host
 	Reboot  *facts.Reboot `json:"Reboot"`  // that the host wants one; nil for none
+	// Paused is set if only a typed "yes" applies the plan.
+	Paused *Pause `json:"Paused,omitempty"`
 	// Reboots is set for a run with --reboot that will or may reboot the host.
 	Reboots *Reboots `json:"Reboots,omitempty"`
 	// Upgrade is set for an upgrade of the host, and for its way back.
@@ -60,6 +62,8 @@ type Plan struct {
 	LeftDue []state.Due
 	// Due are the triggers that the run has to fire, in that order.
 	Due []Due
+	// Checkout is the scroll's place in git, for the revision. The caller sets it before it approves the plan.
+	Checkout state.Checkout
 
 	declared  []scrolls.Key       // in source order; a shared key by its slots, as in was
 	was       []*state.Applied    // what was in force of the lineage, in the order of its scroll as that was last applied

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,6 +27,7 @@ type RevisionRow struct {
 	UID         int                 `json:"uid"`
 	SudoUser    string              `json:"sudo_user"`
 	Origin      *state.Origin       `json:"origin,omitempty"` // of a run that was started on another machine
+	Commit      string              `json:"commit,omitempty"` // of the scroll, with "-dirty" if files differed from it
 	Source      string              `json:"source"`
 	Version     string              `json:"version"`
 	Counts      map[state.Op]int    `json:"counts"`
@@ -50,8 +52,8 @@ func revisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
 		origin = &r.Run.Origin
 	}
 	return RevisionRow{
-		Origin: origin,
-		ID:     fmt.Sprintf("%s@%d", r.Lineage, r.Number), Lineage: r.Lineage, Revision: r.Number, Kind: r.Kind,
+		Origin: origin, Commit: r.Run.Checkout.Commit,
+		ID: fmt.Sprintf("%s@%d", r.Lineage, r.Number), Lineage: r.Lineage, Revision: r.Number, Kind: r.Kind,
 		Command: r.Run.Command, Target: r.Run.Target, Outcome: r.Outcome, At: stamp(r.At), UID: r.Run.UID, SudoUser: r.Run.SudoUser,
 		Source: valid(r.Run.Source), Version: r.Run.Version, Counts: r.Counts, Leaves: redactOutcomes(secrets, r.Leaves),
 	}
@@ -111,11 +113,17 @@ func RolledBackWhole[Leaf any](leaves []Leaf, rolledBack, idle func(Leaf) bool) 
 
 // from names the scroll, and its commit if that is known.
 func (r RevisionRow) from() string {
-	if r.Origin == nil || r.Origin.Commit == "" {
+	commit := cmp.Or(r.Commit, cmp.Or(r.Origin, &state.Origin{}).Commit)
+	if commit == "" {
 		return Printable(r.Source)
 	}
-	commit, dirty, _ := strings.Cut(r.Origin.Commit, "-")
-	return Printable(r.Source + " at " + strings.TrimSuffix(commit[:min(len(commit), 9)]+"-"+dirty, "-"))
+	return Printable(r.Source + " at " + ShortCommit(commit))
+}
+
+// ShortCommit abbreviates a commit, and keeps its "-dirty".
+func ShortCommit(commit string) string {
+	commit, dirty, _ := strings.Cut(commit, "-")
+	return strings.TrimSuffix(commit[:min(len(commit), 9)]+"-"+dirty, "-")
 }
 
 func (r RevisionRow) who() string {

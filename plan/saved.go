@@ -50,6 +50,7 @@ type SavedBody struct {
 	Token     string                    `json:"token"`
 	Scroll    *scrolls.Scroll           `json:"scroll"` // nil: it is destroyed
 	Policies  map[string]scrolls.Policy `json:"policies"`
+	Clone     json.RawMessage           `json:"clone,omitempty"` // git's answer about the scroll
 	Digest    string                    `json:"digest"`
 	NoObserve bool                      `json:"blind"`
 	Destroy   bool                      `json:"destroy"`

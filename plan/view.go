@@ -176,6 +176,9 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 		}
 		b.WriteString(".\n")
 	}
+	if v.Paused != nil { // last, so that it stands above the question
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(v.Paused.Sentence()))))
+	}
 }
 
 // heading is the plan's first line.

@@ -33,6 +33,8 @@ func bootedGoals() (all []goal, err error) {
 		{"ansible/on", goal{what: "the same: Ansible / golem", needs: "Ansible, and " + needsHost}},
 		{"200/20-a-host", goal{what: "`--on`, time a host at 200 / at 20", most: 1.2, needs: needsHost}},
 		{"MiB-here", goal{what: "`--on`, MiB of memory at 200 hosts", most: 300, needs: needsHost}},
+		{"status-MiB", goal{what: "`--on`, `status`, MiB of memory at 200 hosts", most: 100, needs: needsHost}},
+		{"status-columns", goal{what: "the same: columns of its longest line", most: 80, needs: needsHost}},
 		{"connections", goal{what: "`--on`, connections at once at 200 hosts", most: 8, needs: needsHost}},
 	} {
 		if at := slices.Index(words, g.unit); at > 0 {

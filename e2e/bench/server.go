@@ -41,6 +41,10 @@ func serverText(said string) string {
 		golem := medianOf(said, "Server/golem", r.unit) / bare
 		text += fmt.Sprintf("| %s | %.0f | %.1f | %s | ≤ %g | %s |\n", r.name, bare, golem, ansible, r.goal, yesNo(golem <= r.goal))
 	}
+	if took := medianOf(said, "Server/golem", "ms/status"); took > 0 {
+		const most = 300
+		text += fmt.Sprintf("| `status`, once apt's answer is known | – | %.0f ms | – | ≤ %d ms | %s |\n", took, most, yesNo(took <= most))
+	}
 	return text
 }
 

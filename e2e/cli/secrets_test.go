@@ -135,6 +135,9 @@ func TestSecretsAreInNothingThatGolemPrintsOrWrites(t *testing.T) {
 	if err := os.Symlink("h4nd-Value", filepath.Join(s.Root, "etc/linked")); err != nil {
 		t.Fatal(err)
 	}
+	golem(3, "status")
+	golem(3, "status", "--json")
+	golem(0, "status", "--prometheus")
 	golem(0, "plan", "--drift", scroll)
 	golem(0, "plan", "--drift", "--json", scroll)
 	golem(0, "apply", "--auto-approve", "--json", scroll)

@@ -73,7 +73,7 @@ systemctl restart ssh
 for i in $(seq 200); do mkdir -p /srv/trees/t$i/tree/etc; printf 'Host t%d\n  SetEnv TREE=t%d\n' $i $i; done >config
 printf 'Host *\n  HostName 127.0.0.1\n  StrictHostKeyChecking accept-new\n  KexAlgorithms curve25519-sha256\n' >>config`
 
-// BenchmarkOnManyTrees applies a scroll to 20 trees behind one sshd, and another one to 200.
+// BenchmarkOnManyTrees applies a scroll to 20 trees behind one sshd, and another one to 200, whose status it then asks for.
 func BenchmarkOnManyTrees(b *testing.B) {
 	m := machine.Boot(b)
 	m.Sh(manyTrees)
@@ -98,4 +98,11 @@ func BenchmarkOnManyTrees(b *testing.B) {
 	b.ReportMetric(many/few, "200/20-a-host")
 	b.ReportMetric(float64(memory)/(1<<20), "MiB-here")
 	b.ReportMetric(float64(mostAtOnce(m.Read("/srv/trees/open"))), "connections")
+
+	m.Sh(`for i in $(seq 200); do echo "host \"t$i\" {}"; done >/root/hosts.hcl`)
+	cmd := m.Command("golem", "--root", "tree", "--inventory", "/root/hosts.hcl", "--on", "@all", "status")
+	table, err := cmd.Output()
+	m.Check(err)
+	b.ReportMetric(float64(harness.MaxRSS(cmd))/(1<<20), "status-MiB")
+	b.ReportMetric(float64(widest(string(table))), "status-columns")
 }

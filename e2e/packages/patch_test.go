@@ -218,6 +218,8 @@ printf 'SHA256:\n %s %s Packages\n' "$(sha256sum <Packages | cut -c-64)" "$(stat
 		sources += "deb [trusted=yes] file:" + dir + " ./\n"
 	}
 	withFile(t, m, "/etc/apt/sources.list.d/security.list", sources)
+	m.Must("apt-get", "update")
+	harness.Says(t, m.Golem(3, "status").Stdout, "3 upgrades wait, 2 for security") // 3: the last upgrade was refused
 	harness.Says(t, patch(m, 0, "--security"), "Without --security, golem upgrade has newer versions for 1 more package")
 	m.Has("debian=1.1", "ubuntu=1.1", "feature=1")
 }

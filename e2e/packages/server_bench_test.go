@@ -186,6 +186,9 @@ func (tool serverTool) measure(b *testing.B, m *machine.Machine) {
 	if want := serverFiles(repeats)[19][1] + "\n"; m.Read(serverConfig) != want || m.Active(serverUnits[0]) != "active" {
 		b.Fatalf("%s did not set up the server", tool.name)
 	}
+	if tool.name == "golem" { // only the first call asks apt
+		b.ReportMetric(median(func(int) float64 { return milliseconds(m, "golem status") }), "ms/status")
+	}
 	if tool.undeclared != "" {
 		b.ReportMetric(milliseconds(m, tool.undeclared), "ms/destroy")
 	}

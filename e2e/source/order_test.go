@@ -22,7 +22,7 @@ import (
 // not here is a kind: it stands where "a kind" does, and imports other kinds only along kindEdges.
 var order = []string{
 	"golem", "golem/commands",
-	"golem/commands/internal/fleet", "golem/commands/internal/display", "golem/commands/internal/help", "golem/commands/internal/modules",
+	"golem/commands/internal/fleet", "golem/commands/internal/status", "golem/commands/internal/display", "golem/commands/internal/help", "golem/commands/internal/modules",
 	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged", "golem/reconcilers/adopt",
 	"golem/reconcilers/adopt/internal/edits", "golem/reconcilers/adopt/internal/secrets", "golem/reconcilers",
 	"golem/reconcilers/checks", "golem/reconcilers/internal/health", "golem/reconcilers/facts",

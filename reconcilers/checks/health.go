@@ -31,3 +31,8 @@ func IgnoreConfigTests(h *host.Host, patterns []string) { configtest.Ignore(h, p
 func CheckHost(ctx context.Context, w *port.World, ignore []string) (passed []string, failed []Failure, unseen []string) {
 	return health.Check(ctx, w, ignore)
 }
+
+// FailedUnits lists the units that have failed or restart again and again, as CheckHost does.
+func FailedUnits(ctx context.Context, w *port.World, ignore []string) ([]Failure, error) {
+	return health.FailedUnits(ctx, w, ignore)
+}

@@ -30,6 +30,14 @@ func UpgradeScroll(wish UpgradeWish, policy scrolls.Policy) *scrolls.Scroll {
 	return upgrade.Scroll(wish, policy)
 }
 
+// UpgradesKey calls upgrade.WaitingKey.
+func UpgradesKey(w *port.World) (key string, hasApt bool) { return upgrade.WaitingKey(w) }
+
+// CountUpgrades calls upgrade.CountWaiting.
+func CountUpgrades(ctx context.Context, w *port.World) (all, security int, err error) {
+	return upgrade.CountWaiting(ctx, w)
+}
+
 // UpgradeOf returns the record of a step of the sort port.UpgradeSort.
 func UpgradeOf(s *state.Step) (UpgradeRecord, error) { return upgrade.RecordOf(s) }
 

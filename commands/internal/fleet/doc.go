@@ -10,7 +10,8 @@
 //     frames of wire.go.
 //   - fleet.go works on many hosts at once, and load.go loads and sends each one's scroll.
 //   - rollout.go plans, asks once and applies. reboot.go waits for a reboot, and undo.go rolls a run back.
-//     pass.go has all other commands.
+//     status.go collects golem status, and pass.go has all other commands.
+//   - git.go asks git about a scroll's commit, also for a run on this machine.
 //   - stages.go orders the hosts, drain.go runs the commands around each, and overview.go shows both above the question.
 //   - saved.go collects the hosts' saved plans, in the format of planfile.go. input.go passes on standard input.
 //   - show.go prints the results, and board.go the live lines. hints.go adds --on to the commands that a host suggests.

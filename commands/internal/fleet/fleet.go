@@ -49,7 +49,7 @@ type Fleet struct {
 
 	mu      sync.Mutex
 	sources scrolls.Scroll           // has only the Files of all hosts' scrolls, for snippets
-	commits map[string]func() string // by directory
+	clones  map[string]func() Clone  // by directory, and by directory and applied commit
 	hashes  map[string]func() string // of the files that saved plans are made of, by path
 }
 
@@ -60,17 +60,18 @@ type Command struct {
 	Flags []string // the others, as --NAME=VALUE
 	Args  []string
 
-	Name       string // --name
-	Format     Format
-	Quiet      bool
-	Unattended bool          // --auto-approve
-	Confirm    time.Duration // --confirm-within
-	NewestRun  bool          // it is a rollback without --to
-	Undoes     bool          // it is a destroy or a rollback, or the plan of one
-	Upgrades   bool          // it is about upgrades, and no scroll
-	Reboots    bool          // --reboot
-	ReadOnly   bool
-	ReadsInput bool // it reads standard input
+	Name        string // --name
+	Format      Format
+	Quiet       bool
+	Unattended  bool          // --auto-approve
+	Confirm     time.Duration // --confirm-within
+	NewestRun   bool          // it is a rollback without --to
+	Undoes      bool          // it is a destroy or a rollback, or the plan of one
+	Upgrades    bool          // it is about upgrades, and no scroll
+	Reboots     bool          // --reboot
+	NamesScroll bool          // the command line names the scroll, and not the inventory
+	ReadOnly    bool
+	ReadsInput  bool // it reads standard input
 }
 
 // A Format is the form of a command's output.
@@ -82,6 +83,7 @@ const (
 	JSON
 	Markdown
 	HTML
+	Prometheus
 )
 
 func (c Command) line() []scrolls.ExactText {
@@ -122,6 +124,7 @@ type part struct {
 	command Command
 	scroll  *parcel // nil: the command needs none
 	origin  state.Origin
+	clone   Clone
 	saving  *saving // nil without --out
 	class   *class
 
@@ -264,6 +267,7 @@ func (f *Fleet) order(ctx context.Context, p *part, c Command, o Order, activity
 		return nil, err
 	}
 	o.Origin, o.Live = p.origin, f.board.shown()
+	o.Clone, o.Assigned = p.clone, p.Member != nil && len(p.Member.Scrolls) > 0 && !c.NamesScroll
 	o.CanAsk, o.Watched = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
 	o.Color, o.Columns = f.Screen.Color, f.Screen.Columns
 	o.Log = !o.Live && !c.Quiet && c.Format == Text

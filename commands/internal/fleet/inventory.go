@@ -63,7 +63,7 @@ func runHere(ctx context.Context, c host.Command) (host.Output, error) {
 	if err != nil {
 		return host.Output{}, err
 	}
-	c.Unset = []string{passwordVariable}
+	c.Unset = append(c.Unset, passwordVariable)
 	out, err := here.Do(ctx, c)
 	return out, cmp.Or(err, here.Close())
 }

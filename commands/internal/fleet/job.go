@@ -40,6 +40,7 @@ type shown struct {
 	Prints        []plan.Fingerprint
 	Recovered     *apply.Recovered
 	FailedSources []port.FailedSource `json:",omitempty"`
+	Paused        *plan.Pause
 }
 
 // FailedSources returns the sources of apt that did not answer the held run of an upgrade.
@@ -231,7 +232,7 @@ func (j *Job) Approve(p *plan.Plan) (err error) {
 		p.Seen, p.Record, p.Does = short(p.Seen), short(p.Record), short(p.Does)
 	}
 	if j.Hold {
-		j.shown.Prints = prints
+		j.shown.Prints, j.shown.Paused, j.Outcome.Paused = prints, p.Paused, p.Paused
 		return ErrHeld
 	}
 	if moved := plan.Moved(j.shown.Prints, prints); len(moved) > 0 {
@@ -239,6 +240,9 @@ func (j *Job) Approve(p *plan.Plan) (err error) {
 	}
 	return nil
 }
+
+// ShownPause returns the pause that the approved plan showed; nil for none.
+func (j *Job) ShownPause() *plan.Pause { return j.shown.Paused }
 
 // A movedError says that the host has changed since its plan was shown.
 type movedError struct{ error }

@@ -34,7 +34,6 @@ type parcel struct {
 	packed []byte
 	shrunk bool
 	files  []scrolls.PackedFile
-	dir    string
 }
 
 // A loadError is one of this machine's files or flags. No host is to blame for it.
@@ -132,11 +131,13 @@ func (f *Fleet) pack(ctx context.Context, p *part) error {
 	}
 	maps.Copy(f.sources.Files, scroll.Files)
 	f.mu.Unlock()
-	dir := scroll.Dir
+	if p.clone, err = f.cloneFor(ctx, p, scroll.Name, scroll.Dir); err != nil {
+		return err
+	}
 	scroll.Source = machineName() + ":" + scroll.Source
 	scroll.Dir, p.command.Args = scroll.Source, []string{scroll.Source}
 	packed, files, err := scroll.Pack()
-	p.scroll = &parcel{packed: packed, files: files, dir: dir}
+	p.scroll = &parcel{packed: packed, files: files}
 	return err
 }
 

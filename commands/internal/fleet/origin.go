@@ -2,17 +2,14 @@ package fleet
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"os"
 	"os/user"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/google/uuid"
 
-	"golem/reconcilers/host"
 	"golem/state"
 )
 
@@ -33,8 +30,8 @@ var machineName = sync.OnceValue(func() string {
 	return cmp.Or(name, "localhost")
 })
 
-// runTime returns when a run with an id began, by the clock of the machine that it was started on.
-func runTime(id string) (time.Time, bool) {
+// RunTime returns when a run with an id began, by the clock of the machine that it was started on.
+func RunTime(id string) (time.Time, bool) {
 	parsed, err := uuid.Parse(id)
 	if err != nil {
 		return time.Time{}, false
@@ -42,16 +39,11 @@ func runTime(id string) (time.Time, bool) {
 	return time.Unix(parsed.Time().UnixTime()), true
 }
 
-// commitOf returns the commit that a directory has checked out, once for all hosts.
-func (f *Fleet) commitOf(ctx context.Context, dir string) string {
-	return f.once(&f.commits, dir, func() string { return readCommit(ctx, dir) })
-}
-
 // once returns the value of a key in one of the fleet's tables. Only the first host that needs it reads it.
-func (f *Fleet) once(table *map[string]func() string, key string, read func() string) string {
+func once[T any](f *Fleet, table *map[string]func() T, key string, read func() T) T {
 	f.mu.Lock()
 	if *table == nil {
-		*table = map[string]func() string{}
+		*table = map[string]func() T{}
 	}
 	if (*table)[key] == nil {
 		(*table)[key] = sync.OnceValue(read)
@@ -59,26 +51,4 @@ func (f *Fleet) once(table *map[string]func() string, key string, read func() st
 	value := (*table)[key]
 	f.mu.Unlock()
 	return value()
-}
-
-// gitTime limits git, whose answer a run can do without.
-const gitTime = 10 * time.Second
-
-// readCommit returns "" if git is not installed, or knows of no commit there.
-func readCommit(ctx context.Context, dir string) string {
-	status, err := runHere(ctx, host.Command{
-		Argv: []string{"git", "--no-optional-locks", "-C", dir, "status", "--porcelain=v2", "--branch"}, Timeout: gitTime,
-	})
-	commit, dirty := "", ""
-	for line := range strings.Lines(string(status.Stdout)) {
-		if id, ok := strings.CutPrefix(line, "# branch.oid "); ok {
-			commit = strings.TrimSpace(id)
-		} else if !strings.HasPrefix(line, "#") {
-			dirty = "-dirty"
-		}
-	}
-	if err != nil || commit == "" || commit == "(initial)" {
-		return ""
-	}
-	return commit + dirty
 }

@@ -71,6 +71,9 @@ func (p *part) rebootSum() string {
 
 // planSum says in a few words what a host's plan has.
 func (p *part) planSum() string {
+	if p.paused() {
+		return "paused"
+	}
 	if !p.held() {
 		return "left out"
 	}
@@ -123,6 +126,18 @@ func (f *Fleet) showOrder() error {
 		err = errors.Join(out.Say("Order: %s.", strings.Join(order, "; then ")), out.Printf("\n"))
 	}
 	return errors.Join(err, showAround(out, f.those(func(p *part) bool { return !p.failed() })))
+}
+
+// showPauses repeats above the question the pauses that a "yes" would pass. The plans that have them may be far above.
+func (f *Fleet) showPauses() (err error) {
+	if len(f.parts) == 1 {
+		return nil
+	}
+	paused := f.those(func(p *part) bool { return p.held() && p.first.Paused != nil })
+	for _, g := range groupBy(paused, func(p *part) string { return p.first.Paused.Sentence() }) {
+		err = errors.Join(err, f.Screen.Printer().Say("On %s, %s", names(g.parts), plan.Printable(g.key)))
+	}
+	return err
 }
 
 // showAround prints the inventory's commands of some hosts.

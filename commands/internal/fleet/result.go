@@ -20,7 +20,7 @@ const (
 	outcomePlanned    state.Outcome = "planned"
 	outcomeNotReached state.Outcome = "not_reached" // ssh did not get there
 	outcomeFailed     state.Outcome = "failed"      // nothing was applied: a mistake, a refusal, or golem could not start
-	outcomeLocked     state.Outcome = "locked"      // another run has the journal
+	outcomeLocked     state.Outcome = "locked"      // another run has the journal, or the host is paused
 	outcomeStale      state.Outcome = "stale"       // it changed after its plan was shown
 	outcomeCutShort   state.Outcome = "cut_short"   // the run began, and its end is not known
 	outcomeUnsure     state.Outcome = "unconfirmed" // it rolls itself back
@@ -43,6 +43,14 @@ func (p *part) skipped() bool {
 }
 
 func (p *part) failed() bool { return !p.skipped() && p.code() != codeDone && p.code() != codeChanges }
+
+// paused reports whether a pause refused the run.
+func (p *part) paused() bool {
+	return p.code() == codeLocked && p.last() != nil && p.last().Paused != nil
+}
+
+// stopsRollout reports whether the host counts for --max-failures and --rollback-all.
+func (p *part) stopsRollout() bool { return p.failed() && !p.paused() }
 
 // code is the exit code that the command has on this host.
 func (p *part) code() int {
@@ -203,6 +211,9 @@ func (f *Fleet) hostRun(p *part, mistakes bool) apply.HostRun {
 			run.Outcome, run.Changes, run.UndoComplete = apply.RolledBack, 0, u.Run.UndoComplete
 			run.Worse = u.Run.Worse
 		}
+	}
+	if p.paused() {
+		run.Paused = o.Paused
 	}
 	p.reboot.amend(&run)
 	return run

@@ -26,7 +26,7 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 	}
 	f.each(ctx, f.parts, nil, func(p *part) {
 		if p.err = f.pack(ctx, p); p.err == nil {
-			p.first, p.err = f.order(ctx, p, p.command, f.orderToSave(ctx, p), "planning")
+			p.first, p.err = f.order(ctx, p, p.command, f.orderToSave(p), "planning")
 		}
 		p.scroll = nil
 	})
@@ -108,7 +108,7 @@ func (f *Fleet) hold(ctx context.Context, p *part) {
 	if !p.held() {
 		p.scroll = nil
 	} else if p.scroll != nil {
-		p.origin.Commit, p.err = f.commitOf(ctx, p.scroll.dir), p.scroll.shrink()
+		p.origin.Commit, p.err = p.clone.Commit, p.scroll.shrink()
 	}
 }
 
@@ -125,6 +125,9 @@ func (f *Fleet) approve(ctx context.Context, batches [][]*part, hosts int) error
 	if f.Command.Unattended {
 		return nil
 	}
+	if err := f.showPauses(); err != nil {
+		return err
+	}
 	yes, err := f.Screen.Ask(ctx, fmt.Sprintf("Apply these changes to %s?", plan.Count(hosts, "host", "hosts")))
 	if err == nil && !yes {
 		err = apply.ErrDeclined
@@ -134,7 +137,7 @@ func (f *Fleet) approve(ctx context.Context, batches [][]*part, hosts int) error
 
 // rollOut applies the held plans. A host that has no plan counts as failed at its place in the order.
 func (f *Fleet) rollOut(ctx context.Context, batches [][]*part) {
-	if f.RollbackAll && slices.ContainsFunc(f.parts, (*part).failed) {
+	if f.RollbackAll && slices.ContainsFunc(f.parts, (*part).stopsRollout) {
 		return // it would all be undone again
 	}
 	f.board.start(f.those((*part).held))
@@ -148,7 +151,7 @@ func (f *Fleet) rollOut(ctx context.Context, batches [][]*part) {
 			break
 		}
 		f.each(ctx, batch, func(p *part) bool {
-			if p.failed() {
+			if p.stopsRollout() {
 				failures.Add(1)
 			}
 			lacks := slices.ContainsFunc(p.class.waitsFor, func(c *class) bool { return notDone[c] })
@@ -157,7 +160,7 @@ func (f *Fleet) rollOut(ctx context.Context, batches [][]*part) {
 		}, func(p *part) {
 			applying.Store(p, true)
 			defer applying.Delete(p)
-			if f.apply(ctx, p); p.failed() {
+			if f.apply(ctx, p); p.stopsRollout() {
 				failures.Add(1)
 			}
 		})

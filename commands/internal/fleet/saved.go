@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -72,13 +71,13 @@ func (s *saving) write(chunk []byte) error {
 }
 
 // orderToSave returns the order of a plan, whose scroll is loaded. With --out, it asks for the plan file.
-func (f *Fleet) orderToSave(ctx context.Context, p *part) Order {
+func (f *Fleet) orderToSave(p *part) Order {
 	s := p.saving
 	if s == nil {
 		return Order{}
 	}
 	if p.scroll != nil {
-		s.Commit, s.Sources = f.commitOf(ctx, p.scroll.dir), exact(slices.Sorted(maps.Keys(s.noted)))
+		s.Commit, s.Sources = p.clone.Commit, exact(slices.Sorted(maps.Keys(s.noted)))
 	}
 	return Order{Save: true, Sources: f.digestOf(s.Sources)}
 }
@@ -119,7 +118,7 @@ func (f *Fleet) digestOf(paths []scrolls.ExactText) string {
 	}
 	digest := sha256.New()
 	for _, path := range paths {
-		hash := f.once(&f.hashes, string(path), func() string { return hashFile(string(path)) })
+		hash := once(f, &f.hashes, string(path), func() string { return hashFile(string(path)) })
 		if hash == "" {
 			return ""
 		}

@@ -176,6 +176,14 @@ func look(here Local, r request, a *answer) (unread, failed error) {
 			a.Runs, err = apply.ReadPastRuns(journal, *r.Runs)
 			return err
 		})
+	case r.Commit != nil:
+		failed = here.Journal(func(journal *state.Reader) error {
+			last, err := journal.LastApplied(*r.Commit)
+			if last != nil {
+				a.Commit = last.Run.Checkout.Commit
+			}
+			return err
+		})
 	case r.Reboot:
 		failed = here.Journal(func(journal *state.Reader) (err error) {
 			a.Reboot, err = apply.ReadRebootProgress(journal)

@@ -246,11 +246,15 @@ func (f *Fleet) showStops(out *plan.Printer) (err error) {
 	if len(failed) == 0 || len(undone)+len(skipped) == 0 {
 		return nil
 	}
+	why := "of the pause on " + names(failed)
+	if broken := slices.DeleteFunc(failed, (*part).paused); len(broken) > 0 {
+		why = names(broken) + " failed"
+	}
 	if len(undone) > 0 {
-		err = out.Say("Rolled back, because %s failed: %s.", names(failed), names(undone))
+		err = out.Say("Rolled back, because %s: %s.", why, names(undone))
 	}
 	if len(skipped) > 0 {
-		err = errors.Join(err, out.Say("Skipped, because %s failed: %s.", names(failed), names(skipped)))
+		err = errors.Join(err, out.Say("Skipped, because %s: %s.", why, names(skipped)))
 	}
 	return errors.Join(err, out.Printf("\n"))
 }

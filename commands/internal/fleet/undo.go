@@ -132,7 +132,7 @@ func newestRun(pasts []*apply.PastRuns) []*apply.PastRun {
 }
 
 func started(r *apply.PastRun) time.Time {
-	if at, ok := runTime(r.Origin.Run); ok {
+	if at, ok := RunTime(r.Origin.Run); ok {
 		return at
 	}
 	return r.Started

@@ -95,6 +95,7 @@ type request struct {
 	Data   *dataQuery         `json:",omitempty"`
 	Lacks  []string           `json:",omitempty"` // which of these files, by hash, must be sent
 	Runs   *string            `json:",omitempty"` // of the scroll of this name; "" for all
+	Commit *string            `json:",omitempty"` // that was last applied, of the scroll of this name
 	Reboot bool               `json:",omitempty"` // how far the last reboot is
 	Fetch  string             `json:",omitempty"` // the outcome of an earlier order, by its ticket
 	Order  *Order             `json:",omitempty"`
@@ -118,6 +119,7 @@ type answer struct {
 	Disk    scrolls.DiskAnswer    `json:",omitzero"`
 	Values  map[string]string     `json:",omitempty"`
 	Lacks   []string              `json:",omitempty"`
+	Commit  string                `json:",omitempty"`
 	Runs    *apply.PastRuns       `json:",omitempty"`
 	Reboot  *apply.RebootProgress `json:",omitempty"`
 	Outcome *Outcome              `json:",omitempty"`
@@ -125,7 +127,9 @@ type answer struct {
 
 // An Order says how the far end runs a command line.
 type Order struct {
-	Origin state.Origin
+	Origin   state.Origin
+	Clone    Clone `json:",omitzero"`
+	Assigned bool  `json:",omitempty"` // the inventory names the scroll for this host
 	// Hold ends a run when it has a plan, and Shown is what such a run returned: this one applies only that plan.
 	Hold  bool            `json:",omitempty"`
 	Shown json.RawMessage `json:",omitempty"`
@@ -174,8 +178,9 @@ type Outcome struct {
 	// LacksSources says that an upgrade is done without some sources. The rollout goes on, and exits 3.
 	LacksSources bool `json:",omitempty"`
 
-	Hostname string `json:",omitempty"` // as its output has it
-	User     bool   `json:",omitempty"` // golem did not run as root
+	Paused   *plan.Pause `json:",omitempty"` // that refused the run, or that its held plan shows
+	Hostname string      `json:",omitempty"` // as its output has it
+	User     bool        `json:",omitempty"` // golem did not run as root
 }
 
 // A Fault is one error of a command, redacted by the host.

@@ -44,6 +44,15 @@ var examples = []struct {
 		"golem rollback              # to the previous revision",
 		"golem rollback --to web@1",
 	}},
+	{"golem status", []string{
+		"golem status",
+		"golem status --prometheus > golem.prom",
+	}},
+	{"golem pause", []string{
+		"golem pause 'hotfix in nginx.conf, ask Ann'",
+		"golem pause --for 2h 'moving the database'",
+	}},
+	{"golem resume", []string{"golem resume"}},
 	{"golem try", []string{
 		"golem try -- make install",
 		"curl -fsSL https://example.com/install.sh | sudo golem try -- sh",

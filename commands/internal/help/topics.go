@@ -44,6 +44,8 @@ func topics() map[string]topic {
 		"scan":            {page: "adopt", title: "The server that you already have"},
 		"secret":          secrets,
 		"secrets":         secrets,
+		"status":          {page: "status", title: "How are my hosts?"},
+		"pause":           {page: "status", title: "Pause", isSection: true},
 		"sudo":            sudo,
 		"tags":            {page: "ansible", title: "Ansible's words", isSection: true},
 		"template":        templates,

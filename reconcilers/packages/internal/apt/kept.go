@@ -20,6 +20,9 @@ import (
 // simulationInputs are the files and directories on which apt's answers depend.
 var simulationInputs = append([]string{ConfigDir, ListsDir, dpkg.MarksFile}, dpkg.QueryInputs...)
 
+// InputsFingerprint returns the fingerprint of the files on which apt's answers depend.
+func InputsFingerprint(h *host.Host) string { return fingerprint(h, simulationInputs...) }
+
 // fingerprint returns a text that changes with any file at or below some paths; "" if a change could go unnoticed.
 func fingerprint(h *host.Host, paths ...string) string {
 	sum := sha256.New()

@@ -1,0 +1,88 @@
+package status
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golem/plan"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/host"
+	"golem/state"
+)
+
+// A storedPause is the content of the pause's file. It is not in the journal, so that a person can pause while a run has the lock.
+type storedPause struct {
+	plan.Pause
+	// Boot and Uptime tell the pause's age until the next boot, also if the clock jumps.
+	Boot   string        `json:"boot"`
+	Uptime time.Duration `json:"uptime"`
+}
+
+// ReadPause returns the pause of a journal's host; nil if there is none, or if it is over. A damaged file is a pause without end.
+func ReadPause(journal string, h *host.Host, now time.Time) *plan.Pause {
+	file := journal + state.PauseSuffix
+	info, err := os.Lstat(file)
+	if err != nil { // whoever cannot look into the directory cannot open the journal either
+		return nil
+	}
+	var p storedPause
+	if err := readJSON(file, &p); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return &plan.Pause{By: "somebody", At: Moment(info.ModTime()), Reason: "the reason in " + file + " cannot be read"}
+	}
+	if p.Until.IsZero() {
+		return &p.Pause
+	}
+	age := checks.Uptime(h) - p.Uptime
+	isSameBoot := p.Boot != "" && p.Boot == h.BootID() && age >= 0
+	if jump := now.Sub(p.At) - age; isSameBoot && jump.Abs() > time.Minute {
+		p.Until = Moment(p.Until.Add(jump))
+	}
+	if !now.Before(p.Until) {
+		return nil
+	}
+	return &p.Pause
+}
+
+// WritePause pauses a journal's host, durably. The journal need not exist.
+func WritePause(journal string, h *host.Host, p plan.Pause) error {
+	dir := filepath.Dir(journal)
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return err
+	}
+	if err := makePrivateDir(dir); err != nil {
+		return err
+	}
+	err := host.ReplaceFile(journal+state.PauseSuffix, filepath.Base(journal)+".new-", func(tmp *os.File) error {
+		return errors.Join(json.NewEncoder(tmp).Encode(storedPause{p, h.BootID(), checks.Uptime(h)}), tmp.Sync())
+	})
+	if err != nil {
+		return err
+	}
+	return syncDir(dir)
+}
+
+// RemovePause ends the pause of a journal's host, if there is one.
+func RemovePause(journal string) error {
+	err := os.Remove(journal + state.PauseSuffix)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(journal))
+}
+
+func syncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
+}

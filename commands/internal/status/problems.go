@@ -1,0 +1,132 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golem/plan"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// A Problem is one thing that a person should know, with the next step.
+type Problem struct {
+	Kind   Kind   `json:"kind"`
+	Scroll string `json:"scroll,omitempty"`
+	Text   string `json:"text"`
+	Next   string `json:"next,omitempty"`
+}
+
+// A Kind is a class of problems. People read the same word.
+type Kind string
+
+// The kinds of problems. Those up to Drift make the exit code 3.
+const (
+	NoAnswer Kind = "no_answer"
+	Undo     Kind = "undo"
+	Check    Kind = "check"
+	Unit     Kind = "unit"
+	Failed   Kind = "failed"
+	Drift    Kind = "drift"
+
+	Confirm   Kind = "confirm"
+	Paused    Kind = "paused"
+	Clock     Kind = "clock"
+	OtherUnit Kind = "host_unit"
+	Reboot    Kind = "reboot"
+	Upgrade   Kind = "upgrades"
+	Note      Kind = "note"
+)
+
+var worstFirst = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, Confirm, Paused, Clock, OtherUnit, Reboot, Upgrade, Note}
+
+func (k Kind) rank() int { return slices.Index(worstFirst[:], k) }
+
+func (k Kind) fails() bool { return k.rank() <= Drift.rank() }
+
+func (k Kind) word() string { return plan.Printable(strings.ReplaceAll(string(k), "_", " ")) }
+
+// Add notes a problem. scroll is "" for one of the whole host.
+func (h *Host) Add(kind Kind, scroll, text, next string) {
+	h.Problems = append(h.Problems, Problem{kind, scroll, text, next})
+}
+
+// Judge adds the problems that follow from the other fields, orders them, and sets OK.
+func (h *Host) Judge() {
+	for _, s := range h.Scrolls {
+		h.judgeScroll(s)
+	}
+	if h.LastUpgrade != nil {
+		h.judgeRun("", *h.LastUpgrade, "golem show --name "+port.UpgradeLineage)
+	}
+	h.judgeUnits(OtherUnit, "", h.FailedUnits)
+	if h.Paused != nil {
+		h.Add(Paused, "", h.Paused.Sentence(), "golem resume")
+	}
+	if len(h.Reboot) > 0 {
+		h.Add(Reboot, "", strings.Join(h.Reboot, "; "), "golem upgrade --reboot")
+	}
+	if u := h.Upgrades; u != nil && u.Waiting > 0 {
+		h.Add(Upgrade, "", u.sentence(), "golem upgrade")
+	}
+	if h.Busy != nil {
+		h.Add(Note, "", "another golem is running, so drift is not known", "")
+	}
+	isAhead := func(s Scroll) bool { return s.LastRun.At.After(h.Time.Add(time.Minute)) }
+	if slices.ContainsFunc(h.Scrolls, isAhead) {
+		h.Add(Clock, "", "the last run lies in the future: the host's clock is wrong, or was wrong then", "timedatectl")
+	}
+	slices.SortStableFunc(h.Problems, func(a, b Problem) int { return a.Kind.rank() - b.Kind.rank() })
+	h.OK = len(h.Problems) == 0 || !h.Problems[0].Kind.fails()
+}
+
+func (h *Host) judgeScroll(s Scroll) {
+	name := " --name " + host.CommandText([]string{s.Name})
+	for _, c := range s.FailingChecks {
+		text := c.Cause
+		if !strings.Contains(text, c.Name) {
+			text = c.Name + ": " + text
+		}
+		h.Add(Check, s.Name, text, "golem check"+name)
+	}
+	h.judgeUnits(Unit, s.Name, s.FailedUnits)
+	h.judgeRun(s.Name, s.LastRun, "golem show"+name)
+	var keys []string
+	for _, d := range s.Drift {
+		keys = append(keys, d.Name)
+	}
+	if len(keys) > 0 {
+		h.Add(Drift, s.Name, port.SomeNames(keys)+" changed on the host", "golem plan --drift"+name)
+	}
+}
+
+// judgeRun adds a failed run. show is the command that shows its revision.
+func (h *Host) judgeRun(scroll string, r Run, show string) {
+	if r.Failed {
+		h.Add(Failed, scroll, fmt.Sprintf("the last %s failed: %s", r.Command, r.Cause), cmp.Or(r.Hint, show))
+	}
+}
+
+func (h *Host) judgeUnits(kind Kind, scroll string, units []Finding) {
+	for _, u := range units {
+		cause, _, _ := strings.Cut(u.Cause, "; see journalctl")
+		h.Add(kind, scroll, u.Name+": "+cause, host.CommandText([]string{"journalctl", "-e", "-u", u.Name}))
+	}
+}
+
+func (u Upgrades) sentence() string {
+	return fmt.Sprintf("%s, %d for security", plan.Count(u.Waiting, "upgrade waits", "upgrades wait"), u.Security)
+}
+
+// kindsOf lists the kinds of a scroll's problems and of the whole host's, the worst first.
+func (h *Host) kindsOf(scroll string) (kinds []Kind) {
+	for _, p := range h.Problems {
+		if p.Scroll == scroll || p.Scroll == "" {
+			kinds = append(kinds, p.Kind)
+		}
+	}
+	return slices.Compact(kinds)
+}

@@ -1,0 +1,26 @@
+package plan
+
+import (
+	"fmt"
+	"time"
+)
+
+// A Pause stops the unattended runs of a host.
+type Pause struct {
+	Reason string    `json:"reason"`
+	By     string    `json:"by"`
+	At     time.Time `json:"at"`
+	Until  time.Time `json:"until,omitzero"` // zero: until golem resume
+}
+
+// Sentence says who paused, when and why. It is not yet printable.
+func (p *Pause) Sentence() string {
+	until := ""
+	if !p.Until.IsZero() {
+		until = ", until " + Minute(p.Until)
+	}
+	return fmt.Sprintf("%s paused unattended runs at %s%s: %s", p.By, Minute(p.At), until, p.Reason)
+}
+
+// Minute writes a moment for people in any time zone.
+func Minute(at time.Time) string { return at.UTC().Format("2006-01-02 15:04 MST") }

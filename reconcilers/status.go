@@ -1,0 +1,53 @@
+package reconcilers
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/packages"
+	"golem/reconcilers/port"
+	"golem/reconcilers/processes"
+	"golem/state"
+)
+
+// This file has what golem status asks of the kinds.
+
+// UnitOwners returns the name of the scroll that each unit belongs to: a service, the units of a process, a unit whose file is
+// declared, and those that a declared service starts or that follow it.
+func UnitOwners(ctx context.Context, h *host.Host, applied []state.Applied) (map[string]string, error) {
+	owners, services := map[string]string{}, map[string]string{}
+	for _, a := range applied {
+		switch {
+		case a.Sort == port.UnitSort:
+			services[a.Resource] = a.Lineage
+		case a.Sort == processes.Sort:
+			owners[a.Resource+".service"], owners[a.Resource+".timer"] = a.Lineage, a.Lineage
+		case a.Sort == port.PathSort && path.Dir(a.Resource) == systemd.Dir:
+			owners[path.Base(a.Resource)] = a.Lineage
+		}
+	}
+	maps.Copy(owners, services)
+	isTemplate := func(id string) bool { return strings.Contains(id, "@.") }
+	units, err := systemd.Show(ctx, h, slices.DeleteFunc(slices.Sorted(maps.Keys(services)), isTemplate))
+	for _, u := range units {
+		for _, id := range slices.Concat(u.Triggers, u.Parts) {
+			if owners[id] == "" {
+				owners[id] = services[u.Name]
+			}
+		}
+	}
+	return owners, err
+}
+
+// UpgradesKey returns a text that changes whenever the result of CountUpgrades may; "" if a change could go unnoticed.
+func UpgradesKey(w *port.World) (key string, hasApt bool) { return packages.UpgradesKey(w) }
+
+// CountUpgrades counts the packages that golem upgrade would upgrade with the present lists, and those with a security update.
+func CountUpgrades(ctx context.Context, w *port.World) (all, security int, err error) {
+	return packages.CountUpgrades(ctx, w)
+}
