@@ -71,10 +71,11 @@ func checkNew(g *scrolls.Glyph, snap *state.Snapshot) error {
 	return nil
 }
 
-// checkOnlyRecords refuses a plan that would do more than record what is there.
+// checkOnlyRecords refuses a plan that would do more than record what is there. It may mark a dependency as wanted for
+// itself, which keeps apt from removing the package.
 func checkOnlyRecords(p *plan.Plan) error {
 	for _, c := range p.Changes() {
-		if c.Effect != port.EffectRecord {
+		if c.Effect != port.EffectRecord && c.Effect != "mark" {
 			return fmt.Errorf("adopt %s: it changed a moment ago: %s", c.Key, c.Reason)
 		}
 	}

@@ -54,7 +54,7 @@ func scopeOf(p *plan.Plan) (scope checks.Scope, changing map[string]bool) {
 	return scope, changing
 }
 
-// announcedBy returns the stops, removals and restarts of a run's plan. A leaf that was rolled back has announced no loss.
+// announcedBy returns the stops, removals, restarts and named uses of a run's plan. A leaf that was rolled back has announced no loss.
 func announcedBy(r *Report) (expected checks.Expected) {
 	stands := func(leaf string) bool { return r.at[leaf] == nil || r.at[leaf].Outcome != RolledBack }
 	for _, u := range r.Plan.EffectsWith(r.instead, func(leaf string, u port.UnitEffect, _ bool) bool { return stands(leaf) || !isLoss(u.Do) }) {
@@ -68,6 +68,13 @@ func announcedBy(r *Report) (expected checks.Expected) {
 	eachActingTurn(r.Plan, func(leaf string, t *port.Turn) {
 		if !stands(leaf) {
 			return
+		}
+		for _, user := range t.Breaks {
+			if strings.HasPrefix(user, "/") {
+				expected.Named = append(expected.Named, user)
+			} else {
+				expected.Stopped = append(expected.Stopped, user)
+			}
 		}
 		switch {
 		case t.Sort == port.UnitSort && slices.ContainsFunc(t.Changes, func(c port.Change) bool { return isLoss(string(c.Effect)) }):

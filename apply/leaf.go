@@ -88,7 +88,7 @@ func (e *engine) runLastWave(ctx context.Context) error {
 		return err
 	}
 	for _, t := range swept {
-		if t.Step == nil { // another scroll's run has to try again
+		if t.Step == nil { // it stays for a later run
 			e.report.Remains = append(e.report.Remains, *plan.RemainingOf(t))
 			continue
 		}

@@ -153,6 +153,9 @@ func (e *engine) lookAgain(ctx context.Context, b *batch) ([]*port.Turn, error) 
 		if err := checkApproved(t); err != nil {
 			return turns, err
 		}
+		if err := reconcilers.NoteDependents(ctx, e.w, t); err != nil {
+			return turns, &stepError{keyOf(t), err}
+		}
 	}
 	return turns, nil
 }

@@ -102,14 +102,15 @@ func FindTarget(h history, lineage string, back Back, interrupted bool) (*Target
 }
 
 // guidesRollback reports whether a step tells what no revision declares: that a unit ran, that a glyph got another label,
-// which files a command changed or a package took along, or which commit or version a glyph meant.
+// which files a command changed or a package took along, how an account was, or which commit or version a glyph meant.
 func guidesRollback(s *state.Step) bool {
 	guides := func(l state.Layer) bool {
 		kind := reconcilers.KindOf(l.Glyph.Kind)
 		return kind != nil && (kind.Renames || kind.Floats)
 	}
-	alwaysGuides := slices.Contains([]string{port.UnitSort, port.UserUnitSort, port.LingerSort, port.PackageSort}, s.Sort)
-	return alwaysGuides || slices.ContainsFunc([]*state.Record{s.Before, s.After}, func(r *state.Record) bool {
+	alwaysGuides := slices.Contains([]string{port.UnitSort, port.UserUnitSort, port.LingerSort, port.PackageSort, port.UserSort, port.GroupSort}, s.Sort)
+	stoppedUnits := slices.ContainsFunc(s.Ledger, func(c state.LedgerChange) bool { return c.Sort == port.UnitSort })
+	return alwaysGuides || stoppedUnits || slices.ContainsFunc([]*state.Record{s.Before, s.After}, func(r *state.Record) bool {
 		return r != nil && slices.ContainsFunc(r.Layers, guides)
 	})
 }

@@ -146,7 +146,7 @@ func (m *maker) wave() {
 	var acting []*port.Turn
 	for _, t := range turns {
 		t.Lineage = m.Lineage
-		if t.Step == nil && t.ByProduct() { // another scroll's run has to try again
+		if t.Step == nil && t.ByProduct() { // it stays for a later run
 			m.plan.Wave = append(m.plan.Wave, t)
 			continue
 		}

@@ -40,6 +40,11 @@ func StopsWith(ctx context.Context, w *port.World, unit string) ([]string, error
 	return units.StopsWith(ctx, w, unit)
 }
 
+// NoteDependents calls units.NoteDependents.
+func NoteDependents(ctx context.Context, w *port.World, t *port.Turn) error {
+	return units.NoteDependents(ctx, w, t)
+}
+
 // UnitIsDown reports whether a unit of the system's systemd exists, and does not run now.
 func UnitIsDown(ctx context.Context, w *port.World, unit string) (bool, error) {
 	if !w.Host.Systemd() || systemd.CheckName("", unit) != nil {

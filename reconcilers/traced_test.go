@@ -19,7 +19,6 @@ var pastTheHost = map[string]string{
 	"paths/from_url.go":                "what was downloaded is known by its checksum",
 	"packages/sweep.go":                "the kernel's release is a fact of the host",
 	"packages/deb.go":                  "package files are only needed for a change",
-	"internal/passwd/walk.go":          "it looks for the files of an account, when the account goes",
 	"internal/passwd/processes.go":     "it looks for the processes of an account, when the account goes",
 	"internal/dpkg/deb.go":             "package files are only needed for a change",
 	"internal/dpkg/repack.go":          "a copy of a package is only needed for a change",

@@ -44,13 +44,14 @@ var order = []string{
 // kindEdges has every import of a kind by a kind, with its reason. A kind that only needs to ask the system uses a client in
 // reconcilers/internal instead.
 var kindEdges = map[[2]string]string{
-	{"paths", "access"}:          "a path's mode and ACL are compared without golem's grants, which are added again afterwards",
-	{"paths", "archives"}:        "a path may lie in a tree that an archive unpacks, or behind one of its links",
-	{"paths", "internal/trees"}:  "a recursive directory declares its contents, and a path there has its original in their record",
-	{"internal/trees", "access"}: "a mode is compared without golem's grants, as in paths",
-	{"mounts", "paths"}:          "a mount or swap declares its line in /etc/fstab as an edit of that file",
-	{"repository", "packages"}:   "an apt repository is tested with apt, and changes the versions that apt can plan",
-	{"processes", "units"}:       "a process is a unit, so its triggers are those of a service",
+	{"paths", "access"}:               "a path's mode and ACL are compared without golem's grants, which are added again afterwards",
+	{"paths", "archives"}:             "a path may lie in a tree that an archive unpacks, or behind one of its links",
+	{"paths", "internal/trees"}:       "a recursive directory declares its contents, and a path there has its original in their record",
+	{"internal/trees", "access"}:      "a mode is compared without golem's grants, as in paths",
+	{"mounts", "paths"}:               "a mount or swap declares its line in /etc/fstab as an edit of that file",
+	{"locales", "internal/databases"}: "PostgreSQL cannot open a database without its locale",
+	{"repository", "packages"}:        "an apt repository is tested with apt, and changes the versions that apt can plan",
+	{"processes", "units"}:            "a process is a unit, so its triggers are those of a service",
 }
 
 func edgeOf(from, to string) [2]string {

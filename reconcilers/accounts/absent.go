@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/uses"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
@@ -50,7 +51,7 @@ func (u users) wantNoUser(w *port.World, v userView) (userTarget, error) {
 // settleNoUser refuses to remove a user that something runs as, unless what runs before may end that, and one whose home
 // golem created, but can remove only later in the run.
 func settleNoUser(w *port.World, v userView) error {
-	use := runningAs(w, passwd.Processes(w.Host), passwd.ID{Number: v.Now.uid()})
+	use := usersIn(uses.RunningAs(w, passwd.ID{Number: v.Now.uid()}))
 	if len(use) > 0 && (w.Applying || !w.AfterPrograms) {
 		return &InUseError{"user " + v.Resource, use}
 	}

@@ -79,6 +79,9 @@ func (u users) LookFor(ctx context.Context, w *port.World, v userView) (userStat
 	if v.Now, err = u.Look(ctx, w, v.Resource); err != nil {
 		return v.Now, err
 	}
+	if len(v.Set) == 0 && v.Left.There && !v.Now.There {
+		return u.lookForRenamed(ctx, w, v)
+	}
 	closed, err := closedBefore(w, v)
 	if closed != nil {
 		v.Now.notes = closed.Open.notes

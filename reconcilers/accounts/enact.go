@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -43,6 +44,7 @@ func removesHome(m userChange) bool {
 // Enact brings a user from one state to another. The host's tools do what they do exactly;
 // golem corrects the rest in the lines themselves.
 func (u users) Enact(ctx context.Context, w *port.World, store port.Store, m userChange) error {
+	m.Resource = cmp.Or(m.To.Renamed, m.Resource)
 	name := m.Resource
 	if err := moveRights(ctx, w, store, m); err != nil {
 		return err

@@ -1,12 +1,14 @@
 package accounts
 
 import (
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -154,10 +156,51 @@ func (t *turn) revert(attr string) {
 		return
 	}
 	if t.v.Found.There {
-		t.setField(attr, t.v.Found.field(attr))
+		if why := t.whyUnfit(attr); why != "" {
+			t.say("keeps its %s: %s", attr, why)
+		} else {
+			t.setField(attr, t.v.Found.field(attr))
+		}
 		return
 	}
 	t.setField(attr, t.defaultOf(attr))
+}
+
+// whyUnfit says why a user's original shell would lock it out, or its original gid would open another group's files; "" if not.
+func (t *turn) whyUnfit(attr string) string {
+	found := t.v.Found
+	switch attr {
+	case "shell":
+		shell := found.field(attr)
+		isLoginShell := strings.HasSuffix(shell, "sh") // a missing nologin bars the user as well
+		if isLoginShell && t.lacks(shell) && !t.lacks(t.get(attr)) && !t.mayComeBack(shell) {
+			return "the original, " + host.Quoted(shell) + ", is gone"
+		}
+	case "group":
+		groups := t.w.Host.Names().Groups
+		if gid, exists := groups[found.Group]; found.Group != "" && (!exists || gid != found.gid()) {
+			return "the gid " + found.field(attr) + " is no longer that of " + host.Quoted(found.Group)
+		}
+	}
+	return ""
+}
+
+// lacks reports whether a path certainly leads nowhere.
+func (t *turn) lacks(name string) bool {
+	at, err := t.w.Resolve(name, true)
+	if err != nil {
+		return false
+	}
+	n, err := t.w.Look(at.Real)
+	return err == nil && n.Type == host.Absent
+}
+
+// mayComeBack reports whether the run installs packages, or may still bring back the package of a shell's name.
+func (t *turn) mayComeBack(shell string) bool {
+	name := path.Base(shell)
+	g := t.w.Declares(port.PackageSort, name)
+	staysAbsent := g != nil && port.Absent(g.Attrs)
+	return !staysAbsent && (t.w.Record(port.PackageSort, name) != nil || len(installed.Pending(t.w)) > 0)
 }
 
 // defaultOf returns what a new user gets where the scroll says nothing.

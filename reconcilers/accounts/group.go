@@ -10,6 +10,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/uses"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
@@ -22,7 +23,7 @@ var GroupKind = port.Kind{
 		Name: "group", Version: 1, LabelAttr: "name", Combines: true,
 		Doc: "A local group. You set its members at each `user` (`groups`). An existing group is used as it is. When you " +
 			"remove the glyph from the scroll, golem removes a group that it created. The group stays if it is a user's " +
-			"primary group, has members, owns files, or something runs with it; the plan names these.",
+			"primary group, has members, or is [in use](../undo.md#who-uses-it); the plan names these.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The group's name. Defaults to the label."},
 			{Name: "gid", Type: cty.Number, Sum: scrolls.FromTheStart, Default: "the next free one", Doc: "The group's number. golem never changes it, because files would keep the old number."},
@@ -63,10 +64,8 @@ func (s groupState) gid() int { return passwd.Number(s.Line, passwd.GroupGID) }
 
 func (groups) Name(g *scrolls.Glyph) string { return port.Str(g.Attrs, "name") }
 
-// Preload notes which groups the run is about, and finds the glyphs that cannot be applied on
-// this host.
-func (groups) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {
-	noteNames(w, GroupSort, resources)
+// Preload finds the glyphs that cannot be applied on this host.
+func (groups) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, _ []string) ([]port.Mistake, error) {
 	mistakes, err := checkTools(ctx, w, glyphs, "groupadd", "A group")
 	return append(mistakes, duplicateNumbers(glyphs, "gid")...), err
 }
@@ -101,7 +100,13 @@ func (groups) Want(_ context.Context, w *port.World, v groupView) (groupTarget, 
 	if err != nil {
 		return groupTarget{}, err
 	}
-	gid, err := gids.forNew(w, all, v.Glyph, name, v.Left.gid())
+	last := v.Left
+	if was, err := removalOf[groupState](w, GroupSort, name); err != nil {
+		return groupTarget{}, err
+	} else if was != nil {
+		last = was.before
+	}
+	gid, err := gids.forNew(w, all, v.Glyph, name, last.gid())
 	if err != nil {
 		return groupTarget{}, err
 	}
@@ -174,8 +179,7 @@ func groupInUse(w *port.World, name string, s groupState) ([]string, error) {
 			use = append(use, "its member "+user)
 		}
 	}
-	more, err := inUse(w, -1, s.gid(), "")
-	return append(use, more...), err
+	return append(use, usersIn(uses.OfAccount(w, name, passwd.ID{Group: true, Number: s.gid()}, uses.Going{}))...), nil
 }
 
 // leavesPrimary says whether an earlier turn removes a user, or gives it another primary group.

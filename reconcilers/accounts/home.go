@@ -355,3 +355,11 @@ func (userReconciler) HasMadeHome(w *port.World, user string) (bool, error) {
 
 // MadeHomeBefore implements port.HomeMaker.
 func (userReconciler) MadeHomeBefore(t *port.Turn) string { return MadeHomeBefore(t) }
+
+// goesWithParent reports whether the run removes a directory above a path by this point.
+func goesWithParent(w *port.World, p string) bool {
+	return slices.ContainsFunc(host.Ancestors(p), func(dir string) bool {
+		n, foreseen := w.Planned(dir)
+		return foreseen && n.Type == host.Absent
+	})
+}

@@ -61,7 +61,7 @@ func mergeLine(a passwd.Lines, file, name, from, to string, at int) {
 		a.SetLine(file, name, to, at)
 	case from == "":
 		// A tool made it just now, with what golem leaves to it.
-		for _, i := range []int{passwd.ShadowHash, passwd.ShadowExpires} {
+		for i := passwd.ShadowHash; i <= passwd.ShadowExpires; i++ {
 			if value := passwd.Field(to, i); file == passwd.ShadowFile && value != "" {
 				now = passwd.WithField(now, i, value)
 			}

@@ -67,6 +67,8 @@ type userState struct {
 	// other users that golem removed, and whose lines stood before this one's.
 	Returns bool                `json:"returns,omitempty"`
 	Behind  map[string][]string `json:"behind,omitempty"`
+	// Renamed is the name that somebody has given the user. Only the step that undeclares the user has it.
+	Renamed string `json:"renamed,omitempty"`
 	notes
 	// Files are what golem put into a home that the step removes, as they were before it.
 	Files []swap.PathNode `json:"files,omitempty"`
@@ -160,10 +162,8 @@ func (s userState) in(group string) bool {
 
 func (users) Name(g *scrolls.Glyph) string { return port.Str(g.Attrs, "name") }
 
-// Preload notes which users the run is about, and finds the glyphs that cannot be applied on
-// this host.
+// Preload finds the glyphs that cannot be applied on this host.
 func (users) Preload(ctx context.Context, w *port.World, glyphs []*scrolls.Glyph, resources []string) ([]port.Mistake, error) {
-	noteNames(w, UserSort, resources)
 	mistakes, err := checkTools(ctx, w, glyphs, "useradd", "A user")
 	return slices.Concat(mistakes, duplicateNumbers(glyphs, "uid"), uidsOfReturning(w, glyphs, resources)), err
 }

@@ -10,6 +10,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/installed"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/uses"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
@@ -19,6 +20,8 @@ func (u users) Undeclare(_ context.Context, w *port.World, v userView) (userTarg
 	switch {
 	case wasRemoved(v):
 		return bringUserBack(w, v)
+	case v.Now.Renamed != "":
+		return undeclareRenamed(w, v), nil
 	case !v.Now.There:
 		g := userTarget{Forget: true, Reason: "already gone"}
 		if home := v.Left.MadeHome; home != "" && isDir(w, home) {
@@ -148,13 +151,16 @@ func settleRemoval(w *port.World, v userView, g userTarget, planned *userTarget)
 	return g, err
 }
 
-// usesOf lists the processes and files that keep a user, and sorts the contents of its home. gone is the state without
+// usesOf lists the uses of a user and of its own group, and sorts the contents of its home. gone is the state without
 // the user, and the files in jobs go with it.
 func usesOf(w *port.World, v userView, gone userState, jobs []swap.PathNode) (use []string, home homeContents, err error) {
-	if use, err = inUse(w, v.Now.uid(), -1, v.Now.MadeHome); err != nil {
-		return nil, home, err
+	made := v.Now.MadeHome
+	going := uses.Going{Has: func(at string) bool { return made != "" && (at == made || host.Beneath(at, made)) }}
+	all := uses.OfAccount(w, v.Resource, passwd.ID{Number: v.Now.uid()}, going)
+	if v.Now.OwnGroup != "" && gone.OwnGroup == "" {
+		all = append(all, uses.OfAccount(w, v.Resource, passwd.ID{Group: true, Number: passwd.Number(v.Now.OwnGroup, passwd.GroupGID)}, going)...)
 	}
-	use = slices.DeleteFunc(exceptOwnKeys(w, use, v.Now, gone), func(what string) bool { return slices.Contains(quotedPaths(jobs), what) })
+	use = slices.DeleteFunc(exceptOwnKeys(w, usersIn(all), v.Now, gone), func(what string) bool { return slices.Contains(quotedPaths(jobs), what) })
 	if v.Now.MadeHome != "" {
 		home, err = contentsOf(w, v.Now, w.Needed)
 	}

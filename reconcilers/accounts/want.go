@@ -94,16 +94,24 @@ func (t *turn) create() error {
 	if err != nil {
 		return err
 	}
-	uid, err := uids.forNew(t.w, all, t.v.Glyph, name, t.v.Left.uid())
+	was, err := removalOf[userState](t.w, UserSort, name)
 	if err != nil {
 		return err
 	}
-	gid, group, err := t.primaryGroup(all, uid)
+	last := t.v.Left
+	if was != nil {
+		last = was.before
+	}
+	uid, err := uids.forNew(t.w, all, t.v.Glyph, name, last.uid())
 	if err != nil {
 		return err
 	}
-	home, shell := t.defaultOf("home"), t.defaultOf("shell")
-	for attr, to := range map[string]*string{"home": &home, "shell": &shell} {
+	gid, group, err := t.primaryGroup(all, uid, passwd.Number(last.OwnGroup, passwd.GroupGID))
+	if err != nil {
+		return err
+	}
+	home, shell, comment := t.defaultOf("home"), byHand(was, "shell", t.defaultOf("shell")), byHand(was, "comment", "")
+	for attr, to := range map[string]*string{"home": &home, "shell": &shell, "comment": &comment} {
 		if text, ok := a[attr].(string); ok {
 			*to = text
 		}
@@ -114,25 +122,45 @@ func (t *turn) create() error {
 		}
 	}
 	t.to.There, t.to.Group = true, group
-	t.to.Passwd = strings.Join([]string{name, "x", strconv.Itoa(uid), strconv.Itoa(gid), port.Str(a, "comment"), home, shell}, ":")
+	t.to.Passwd = strings.Join([]string{name, "x", strconv.Itoa(uid), strconv.Itoa(gid), comment, home, shell}, ":")
 	if t.to.Shadow == "" && all[passwd.ShadowFile] != nil {
 		t.to.Shadow = name + ":!:" + today() + "::::::"
 	}
-	t.say("a new %s", map[bool]string{true: "system user", false: "user"}[system])
-	if uid >= 0 {
-		t.say("uid %d", uid)
-	}
+	t.sayNew(was)
 	t.say("group %s", t.w.Host.MarkPlanned(group, gid))
 	t.say("shell %s", shell)
 	if err := t.newHome(home, system); err != nil {
 		return err
 	}
+	if was != nil {
+		if err := t.giveBack(was); err != nil {
+			return err
+		}
+	}
 	return t.shadow()
 }
 
+// sayNew begins the description of a new user. was is the removal that a rollback undoes, or nil.
+func (t *turn) sayNew(was *removal[userState]) {
+	switch {
+	case was != nil && was.before.uid() == t.to.uid():
+		t.say("comes back")
+	case was != nil:
+		t.say("comes back without its uid %d", was.before.uid())
+	case port.IsTrue(t.v.Glyph, "system"):
+		t.say("a new system user")
+	default:
+		t.say("a new user")
+	}
+	if uid := t.to.uid(); uid >= 0 {
+		t.say("uid %d", uid)
+	}
+}
+
 // primaryGroup returns the primary group of a new user. That is the declared one, or else the
-// group of the user's name, which is made with the user where there is none.
-func (t *turn) primaryGroup(all passwd.Lines, uid int) (gid int, group string, err error) {
+// group of the user's name, which is made with the user where there is none. lastGID is the number that
+// this group had; -1 for none.
+func (t *turn) primaryGroup(all passwd.Lines, uid, lastGID int) (gid int, group string, err error) {
 	name := t.v.Resource
 	if text, ok := t.v.Glyph.Attrs["group"].(string); ok {
 		gid, err := passwd.GroupID(t.w, t.v.Glyph, "group", text)
@@ -151,7 +179,9 @@ func (t *turn) primaryGroup(all passwd.Lines, uid int) (gid int, group string, e
 		return gid, name, err
 	}
 	gid = t.w.Host.PlaceholderFrom(GroupSort, name, "") // an earlier look may have expected it from a package
-	if uid >= 0 {
+	if lastGID >= 0 && all.NameOf(passwd.GroupFile, lastGID) == "" {
+		gid = lastGID
+	} else if uid >= 0 {
 		if gid = uid; all.NameOf(passwd.GroupFile, uid) != "" {
 			if gid, err = freeID(t.w, all, passwd.GroupFile, t.v.Glyph); err != nil {
 				return 0, "", err

@@ -43,6 +43,9 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 	if err != nil {
 		return to, err
 	}
+	if declared && rules.Accounts != nil {
+		rules.Accounts.RunsAgain = true
+	}
 	if planned != nil && planned.To.found != nil { // a run removes nothing that its plan leaves
 		rules.Data = append(rules.Data, planned.To.found.DataPaths()...)
 	}

@@ -29,22 +29,19 @@ func spareOthers(w *port.World, held *Held, rules *changeset.Rules) error {
 		return err
 	}
 	rules.Leave(later.ships)
-	rules.UserOf, rules.Needs = later.userOf, accountNeeds(w, held, *rules, later)
+	rules.UserOf, rules.Accounts = later.userOf, later.accountRules(w)
 	return nil
 }
 
-// accountNeeds returns the rule that keeps the accounts of a set which a successor uses, or which people rely on.
-func accountNeeds(w *port.World, held *Held, rules changeset.Rules, later *successors) func(bool, string, int) (why, heir string) {
-	reliance := changeset.Reliance{World: w, Recorded: slices.Clone(held.paths()), Since: held.Since, IsShipped: rules.Explains}
-	for _, other := range rules.Others {
-		reliance.Recorded = append(reliance.Recorded, other.Paths...)
-	}
-	return func(group bool, name string, _ int) (why, heir string) {
-		if successor := later.userOfAccount(name); successor != "" {
-			return "the package " + successor + " uses it", ""
+// accountRules names the successors that use the accounts of the set.
+func (s *successors) accountRules(w *port.World) *changeset.AccountRules {
+	rules := &changeset.AccountRules{Successors: map[string]changeset.Successor{}}
+	for _, p := range s.own {
+		for _, a := range changeset.NewAccounts(w, p) {
+			rules.Successors[a.Name] = changeset.Successor{Package: s.userOfAccount(a.Name)}
 		}
-		return reliance.On(changeset.Account{Group: group, Name: name}), ""
 	}
+	return rules
 }
 
 // findSuccessors reads the packages' lists, unless dpkg has not worked since the command first ran.

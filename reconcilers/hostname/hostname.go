@@ -120,6 +120,11 @@ func refuse(w *port.World, own scrolls.Key, now ownfile.File) error {
 }
 
 func (names) Undeclare(_ context.Context, _ *port.World, v single.View[State]) (single.Target[State], error) {
+	name := v.Now.boots()
+	isThirdName := name != "" && name != v.Left.boots() && name != v.Found.boots()
+	if isThirdName && name == v.Now.Running { // a clone must not get the name of the host that it was made of
+		return single.Target[State]{Forget: true, Reason: "somebody has renamed the host to " + quoted(name) + "; left as it is"}, nil
+	}
 	return target(port.EffectRestore, v.Now, v.Found), nil
 }
 

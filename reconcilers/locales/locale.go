@@ -10,7 +10,9 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/databases"
 	"golem/reconcilers/internal/installed"
+	"golem/reconcilers/internal/uses"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/reconcilers/swap"
@@ -83,11 +85,15 @@ func (locales) Want(_ context.Context, w *port.World, v single.View[Locale]) (si
 	return t, nil
 }
 
-func (locales) Undeclare(_ context.Context, _ *port.World, v single.View[Locale]) (single.Target[Locale], error) {
+func (locales) Undeclare(ctx context.Context, w *port.World, v single.View[Locale]) (single.Target[Locale], error) {
 	if layer := v.OnlyLayer(); layer != nil && !layer.Changed {
 		return single.Target[Locale]{Forget: true, Reason: "it was there before golem; left as it is"}, nil
 	}
-	return single.Target[Locale]{To: v.Found, Effect: port.EffectDelete, Reason: "golem made it", Touches: []string{pathOf(v.Resource)}}, nil
+	t := single.Target[Locale]{To: v.Found, Effect: port.EffectDelete, Reason: "golem made it", Touches: []string{pathOf(v.Resource)}}
+	if v.Now.There && w.Host.Booted && !w.Applying {
+		t.Warnings = uses.Warnings("The locale", databases.UsesOfLocale(ctx, w, v.Resource))
+	}
+	return t, nil
 }
 
 // Prepare refuses a locale that localedef has no description of, unless a package of this run may bring it. For one that

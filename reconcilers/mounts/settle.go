@@ -7,6 +7,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/devices"
+	"golem/reconcilers/internal/uses"
 	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
@@ -154,10 +155,11 @@ func hidden(w *port.World, target string) (string, error) {
 	return path.Join(target, names[0]), err
 }
 
-// Prepare notes the directories that golem makes to mount something on. It tells later turns that the files of an unmounted
-// file system are gone.
+// Prepare notes the directories that golem makes to mount something on. For an unmounted file system, it names the users, and
+// tells later turns that the files are gone.
 func (mounts) Prepare(w *port.World, t *port.Turn, c single.Change[Mount]) error {
 	if c.From.is() && !c.To.is() && !w.Applying {
+		uses.Warn(t, "The mount", uses.OfPaths(w, []string{c.Resource}, uses.Going{}))
 		return planBare(w, c.Resource)
 	}
 	if !c.To.is() || c.From.is() {

@@ -89,6 +89,9 @@ func (Reconciler) PlanBatch(ctx context.Context, w *port.World, turns []*port.Tu
 	if err := b.finish(); err != nil {
 		return err
 	}
+	if err := b.warnOfUsers(); err != nil {
+		return err
+	}
 	return b.listUnits()
 }
 

@@ -143,6 +143,9 @@ func (b *batch) laterModes() (map[string]purge.Mode, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := b.spareUsed(unneeded, gone); err != nil {
+		return nil, err
+	}
 	stays := func(other string) bool { return !gone[other] && b.state(other).Installed() }
 	for resource, j := range byProducts(b.w) {
 		isReplaced := j.wasPulledIn() && !b.db.State(resource).Installed() && !slices.ContainsFunc(j.With, stays)

@@ -31,6 +31,8 @@ type sweeper struct {
 	tried map[string]bool
 	// unfit are the removed packages whose original version apt cannot install any more.
 	unfit map[string]bool
+	// used has why each idle package stays that no package needs, but a unit, a job or a person does.
+	used map[string]string
 }
 
 // Sweep implements port.Reconciler. It removes dependencies that golem installed and that nothing
@@ -51,7 +53,19 @@ func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error
 	if len(s.idle)+len(s.away) > 0 {
 		err = s.workOut()
 	}
+	for _, resource := range slices.Sorted(maps.Keys(s.used)) {
+		s.leave(resource, "stays, with the packages that it needs: "+s.used[resource])
+	}
+	if !w.Applying {
+		clear(plannedInUse(w))
+		maps.Copy(plannedInUse(w), s.used)
+	}
 	return s.turns, err
+}
+
+// leave tells why a package stays for now. The ledger keeps it for a later run.
+func (s *sweeper) leave(resource, why string) {
+	s.turns = append(s.turns, &port.Turn{Request: port.Request{Sort: port.PackageSort, Resource: resource, LastWave: true}, Work: whyLeft(why)})
 }
 
 // classify finds out what an entry of the ledger calls for.
@@ -61,7 +75,7 @@ func (s *sweeper) classify(resource string, entry journaled) {
 	switch other := s.w.LeftTo[host.RecordKey(port.PackageSort, resource)]; {
 	case isDeclared(s.w, resource):
 	case other != "" && idle:
-		s.turns = append(s.turns, &port.Turn{Request: port.Request{Sort: port.PackageSort, Resource: resource, LastWave: true}, Work: leftTo(other)})
+		s.leave(resource, fmt.Sprintf("stays for now: a run of %s could not remove it, and the next one of %[1]s tries again", other))
 	case entry.Found.Installed():
 		s.away = append(s.away, resource)
 	case idle:
@@ -185,6 +199,9 @@ func (s *sweeper) removable(arriving map[string]string) (map[string]bool, error)
 		if err := s.protect(gone); err != nil {
 			return nil, err
 		}
+	}
+	if s.used, err = s.spareUsed(gone, nil); err != nil {
+		return nil, err
 	}
 	for len(gone) > 0 {
 		broken, err := s.broken(gone, arriving)
@@ -320,17 +337,14 @@ func (s *sweeper) protect(gone map[string]bool) error {
 // byProductsTitle stands above by-products in a plan.
 const byProductsTitle = "Dependencies installed or removed"
 
-// leftTo is the Work of a turn on a package that another scroll's run has to deal with: its name.
-type leftTo string
+// whyLeft is the Work of a turn that leaves a package to a later run.
+type whyLeft string
 
 // TellByProduct implements port.ByProductTeller: the by-products are packages that apt installed or
 // removed along with the declared ones.
 func (Reconciler) TellByProduct(told *port.Turn) *port.ByProduct {
-	if other, ok := told.Work.(leftTo); ok {
-		return &port.ByProduct{
-			Title: byProductsTitle, Name: string(KeyOf(told.Resource)), Op: state.Noop,
-			Why: fmt.Sprintf("stays for now: a run of %s could not remove it, and the next one of %[1]s tries again", string(other)),
-		}
+	if why, ok := told.Work.(whyLeft); ok {
+		return &port.ByProduct{Title: byProductsTitle, Name: string(KeyOf(told.Resource)), Op: state.Noop, Why: string(why)}
 	}
 	t, ok := told.Work.(*turn)
 	if !ok || (!told.Acts && !t.succeeded && !t.removedByOthers) {

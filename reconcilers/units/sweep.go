@@ -10,10 +10,20 @@ import (
 	"golem/state"
 )
 
-// Sweep implements port.Reconciler. It stops units that run only because golem started
+// Sweep implements port.Reconciler.
+func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error) {
+	starts, err := startDependents(ctx, w)
+	if err != nil {
+		return nil, err
+	}
+	turns, err := sweepLedger(ctx, w)
+	return append(turns, starts...), err
+}
+
+// sweepLedger stops units that run only because golem started
 // another, once nothing needs them. The ledger forgets a unit that is no longer as golem left
 // it, since somebody else has started or stopped it.
-func (Reconciler) Sweep(ctx context.Context, w *port.World) ([]*port.Turn, error) {
+func sweepLedger(ctx context.Context, w *port.World) ([]*port.Turn, error) {
 	var ids []string
 	for _, line := range w.Ledger {
 		if line != nil && line.Sort == Sort && declaredState(w, line.Resource) == "" {

@@ -1,7 +1,6 @@
 package changeset
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -9,7 +8,6 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
-	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 )
 
@@ -48,14 +46,14 @@ func (pl *planner) newAccounts(file string) map[string]int {
 	return is
 }
 
-// undoAccounts decides the account files. An account stays while it owns a file.
+// undoAccounts decides the account files. An account stays while it is in use.
 func (pl *planner) undoAccounts() error {
 	users, groups := pl.newAccounts(passwd.PasswdFile), pl.newAccounts(passwd.GroupFile)
 	pl.staying, pl.heirs = map[Account]bool{}, map[Account]string{}
 	if len(users)+len(groups) > 0 && pl.rules.Mode != Plain {
-		if err := pl.findOwners(users, groups); err != nil {
-			return err
-		}
+		pl.keepUsed(false, users)
+		pl.keepUsed(true, groups)
+		pl.keepPrimaryGroups(users, groups)
 	}
 	for name := range users {
 		if !pl.staying[Account{false, name}] && (pl.keeps == nil || !pl.keeps(passwd.PasswdFile, name)) {
@@ -74,52 +72,6 @@ func (pl *planner) undoAccounts() error {
 		}
 	}
 	return nil
-}
-
-// findOwners finds the accounts of the program that still own a file after the undo, or are a user's primary group.
-func (pl *planner) findOwners(users, groups map[string]int) error {
-	accounts, owns := map[passwd.ID]Account{}, map[Account]string{}
-	for name, uid := range users {
-		accounts[passwd.ID{Number: uid}] = Account{false, name}
-	}
-	for name, gid := range groups {
-		accounts[passwd.ID{Group: true, Number: gid}] = Account{true, name}
-	}
-	err := passwd.WalkOwned(pl.h, accounts, func(id passwd.ID, at string) {
-		a := accounts[id]
-		staysForGood := owns[a] != "" && pl.heirs[a] == ""
-		if !staysForGood && pl.staysOwned(at, id.Group, id.Number) {
-			pl.heirs[a], owns[a] = pl.heirOf(at), at
-		}
-	})
-	if err != nil {
-		return err
-	}
-	for _, a := range slices.SortedFunc(maps.Keys(owns), compareAccounts) {
-		pl.staying[a] = true
-		if user := (Account{false, a.Name}); !a.Group || owns[user] == "" { // a user's own group goes without saying
-			pl.Stays = append(pl.Stays, Stay{What: a.String(), Why: "it owns " + host.Quoted(owns[a]), Passes: pl.heirs[a] != ""})
-		}
-	}
-	pl.keepNeeded(false, users)
-	pl.keepNeeded(true, groups)
-	pl.keepPrimaryGroups(users, groups)
-	return nil
-}
-
-// keepNeeded keeps the users or groups that the rules need.
-func (pl *planner) keepNeeded(group bool, ids map[string]int) {
-	for _, name := range slices.Sorted(maps.Keys(ids)) {
-		a := Account{group, name}
-		if pl.rules.Needs == nil || pl.staying[a] {
-			continue
-		}
-		if why, heir := pl.rules.Needs(group, name, ids[name]); why != "" {
-			if pl.staying[a], pl.heirs[a] = true, heir; !group || !pl.staying[Account{false, name}] {
-				pl.Stays = append(pl.Stays, Stay{What: a.String(), Why: why, Passes: heir != ""})
-			}
-		}
-	}
 }
 
 // NewAccounts lists the users or groups that the change of a path created.
@@ -165,33 +117,9 @@ func (pl *planner) keepPrimaryGroups(users, groups map[string]int) {
 	}
 }
 
-// staysOwned reports whether a path keeps an account alive: it stays with this owner, and is no log, cache or backup.
-func (pl *planner) staysOwned(at string, group bool, number int) bool {
-	own := slices.Concat(pl.h.OwnFiles, []string{"/dev"})
-	if pl.h.Scratch != "" {
-		own = append(own, "/"+strings.TrimPrefix(strings.TrimPrefix(pl.h.Scratch, pl.h.Root), "/"))
-	}
-	if pathclass.IsCache(at) || pathclass.Log.Has(at) || Within(at, own...) || slices.Contains(pl.sockets, at) {
-		return false
-	}
-	to, changes := pl.to[at]
-	if !changes {
-		to, changes = pl.w.Planned(at)
-	}
-	return !changes || to.Type != host.Absent && (group && to.GID == number || !group && to.UID == number)
-}
-
 func (a Account) String() string {
 	if a.Group {
 		return "group " + host.Quoted(a.Name)
 	}
 	return "user " + host.Quoted(a.Name)
-}
-
-// compareAccounts sorts users before groups.
-func compareAccounts(a, b Account) int {
-	if a.Group != b.Group {
-		return -cmp.Compare(a.String(), b.String())
-	}
-	return cmp.Compare(a.Name, b.Name)
 }

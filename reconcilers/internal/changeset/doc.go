@@ -11,7 +11,7 @@
 //     it, and classes.go says which paths are logs, caches and rights.
 //   - revert.go takes the program's change off one path. merge_lines.go and merge_blocks.go do that for a text, and merge_table.go for
 //     files of named entries, like /etc/passwd.
-//   - reliance.go finds the people who rely on an account, and runtime.go the runtime files that others use.
+//   - accounts_used.go finds the accounts that are in use, and runtime.go the runtime files that others use.
 //     follow.go finds the originals that packages have replaced. accounts_back.go brings removed accounts back.
 //   - overlap.go hands the originals of a set to a newer one on the same paths. kinds.go finds those of another kind.
 //   - units.go stops the services whose files go. undo.go carries a Return out, through put.go. text.go tells it.

@@ -207,16 +207,6 @@ func Overwrites(w *port.World, p, newer *Path) bool {
 	return !ok || !readable || isBinary(theirs, next) || !holdsLines(next, theirs)
 }
 
-// TextWithout returns a later text of a path without the lines that the program added.
-func TextWithout(w *port.World, p *Path, text string) string {
-	v := (&reverter{h: w.Host, blobs: w.Blobs}).revert(p, host.FileNode([]byte(text)))
-	rest, ok := readSmall(w.Host, w.Blobs, string(p.Path), v.to)
-	if !ok && v.to.Type != host.Absent {
-		return text
-	}
-	return string(rest)
-}
-
 // OnlyAdds reports whether a later version of a file has every line of an earlier one. It reports false if it cannot tell.
 func OnlyAdds(w *port.World, at string, earlier, later host.Node) bool {
 	before, known := readSmall(w.Host, w.Blobs, at, earlier)

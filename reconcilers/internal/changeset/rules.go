@@ -32,9 +32,8 @@ type Rules struct {
 	Leaves func(p *Path) bool
 	// UserOf returns the package that has come to use a path of the set, which then stays; "" for none. It may be nil.
 	UserOf func(p *Path) string
-	// Needs returns why an account that the program created has to stay although it owns no file; "" if it may go. heir is the
-	// other set that takes the account over, if any. Needs may be nil.
-	Needs func(group bool, name string, id int) (why, heir string)
+	// Accounts lets every use keep an account. Without it, as after a failed run, only files and dpkg's overrides do.
+	Accounts *AccountRules
 	// KeepsEntry reports whether an entry of a table stays as it is: an account, a package or a question. It may be nil.
 	KeepsEntry func(file, name string) bool
 	// Regenerated has the files that the removal of the program wrote anew, with the entries of others. They stay as they are.

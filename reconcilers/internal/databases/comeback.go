@@ -195,3 +195,21 @@ func dropHalfLoaded(ctx context.Context, s *server, name string) error {
 	}
 	return failed(err, "drop the incomplete database %s", name)
 }
+
+// ownCredentials returns the credentials that a new or reopened user has without a password of golem's. In a rollback, those are
+// the ones from before its removal.
+func ownCredentials(w *port.World, resource string, at address) (*credentials, error) {
+	for _, s := range slices.Backward(w.StepsSince(userKind, resource)) {
+		if s.Status != state.Done || s.After != nil || len(s.Inverse) == 0 {
+			continue
+		}
+		var was User
+		if err := json.Unmarshal(s.Inverse, &was); err != nil {
+			return nil, fmt.Errorf("read the step on the database user %s: %w", resource, err)
+		}
+		if was.Exists && was.Old == nil {
+			return &credentials{Methods: was.Methods}, nil
+		}
+	}
+	return &credentials{Methods: engines[at.Engine].withoutPassword()}, nil
+}

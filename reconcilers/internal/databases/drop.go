@@ -87,6 +87,8 @@ func (databases) Undeclare(ctx context.Context, w *port.World, v databaseView) (
 		return forget[Database]("already gone"), nil
 	case !v.Now.marked && v.Left.DataDir != "" && v.Left.DataDir != s.DataDir:
 		return forget[Database]("it stays, because golem managed the one on another server"), nil
+	case !v.Now.marked && !v.Found.Exists:
+		return forget[Database](fmt.Sprintf("it stays, because it may be somebody else's: it lacks the comment %q", createdMark)), nil
 	case v.Found.Exists:
 		t.Effect = port.EffectRestore
 		t.To, t.Reason, err = reshaped(ctx, s, v.Now, "", nil)

@@ -62,7 +62,7 @@ var DatabaseKind = port.Kind{
 
 // UserKind is the kind "database_user".
 var UserKind = port.Kind{
-	Sort: userKind, Serves: true, UsesServices: true, Shape: "database_user:NAME[:ENGINE[:PORT][:@HOST]]",
+	Sort: userKind, Floats: true, Serves: true, UsesServices: true, Shape: "database_user:NAME[:ENGINE[:PORT][:@HOST]]",
 	UndoneAfter: waitsForPurge,
 	Kind: scrolls.Kind{
 		Name: userKind, Version: 1, LabelAttr: "name", Divided: true,

@@ -49,7 +49,12 @@ SELECT json_build_object(
     SELECT json_agg(extname) FROM pg_extension
     WHERE oid IN (SELECT oid FROM with_data) OR oid IN (
       SELECT extension FROM pg_depend d JOIN parts p ON (d.refclassid, d.refobjid) = (p.classid, p.objid)
-      WHERE deptype = 'n' AND (d.classid, d.objid) NOT IN (SELECT classid, objid FROM parts))),
+      WHERE deptype = 'n' AND (d.classid, d.objid) NOT IN (SELECT classid, objid FROM parts)) OR oid IN (
+      -- The server records no dependency for a call in the text of a function.
+      SELECT extension FROM of_extensions e JOIN pg_proc called ON (e.classid, e.objid) = (called.tableoid, called.oid)
+      WHERE called.proname::text IN (
+        SELECT (regexp_matches(lower(prosrc), '([[:alnum:]_]+)"?[[:space:]]*[(]', 'g'))[1]
+        FROM content c JOIN pg_proc f ON (c.classid, c.objid) = (f.tableoid, f.oid)))),
   'requires', (
     SELECT json_object_agg(extname, (
       SELECT json_agg(r.extname) FROM pg_depend JOIN pg_extension r ON r.oid = refobjid

@@ -151,11 +151,13 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 				return userTarget{}, err
 			}
 		}
-		return unknownTarget(to, p.At, v.First(), describeNewUser(a)), nil
+		return unknownTarget(to, p.At, v.First(), describeNewUser(a, to)), nil
 	}
 	t := userTarget{Effect: port.EffectWrite, SawBeyond: true}
 	if !v.Now.Exists || v.Now.Closed {
-		to.Old = &credentials{Methods: engines[p.At.Engine].withoutPassword()}
+		if to.Old, err = ownCredentials(w, v.Resource, p.At); err != nil {
+			return t, err
+		}
 	} else if !v.Now.Login {
 		to.Opened = true
 	}
@@ -183,7 +185,7 @@ func (users) Want(ctx context.Context, w *port.World, v userView) (userTarget, e
 		t.Unknown = &port.Unknown{Subject: "gap", From: func(earlier *port.Turn) bool { return earlier.Sort == userKind || earlier.Sort == databaseKind }}
 	}
 	if !v.Now.Exists {
-		if t.Reason = describeNewUser(a); UserKind.Same(v.OnlyLayer(), v.Glyph) {
+		if t.Reason = describeNewUser(a, to); UserKind.Same(v.OnlyLayer(), v.Glyph) {
 			t.Reason = "it is gone"
 		}
 	}
@@ -243,9 +245,9 @@ func (u *User) revokeGiven() {
 }
 
 // describeNewUser tells what a glyph gives a new user.
-func describeNewUser(a scrolls.Attrs) string {
+func describeNewUser(a scrolls.Attrs, to User) string {
 	login := "with a password"
-	if a["password"] == nil {
+	if a["password"] == nil && !slices.ContainsFunc(to.Methods, method.hasHash) {
 		login = "without a password"
 	}
 	var grants []string

@@ -56,6 +56,8 @@ type Expected struct {
 	Removed    []string          `json:"removed,omitempty"`   // packages that the plan removes
 	Restarted  []string          `json:"restarted,omitempty"` // units that the run started, restarted or reloaded
 	Successors map[string]string `json:"successors,omitempty"`
+	// Named are the files that use something which the plan removes, and that the plan names. The checks that read them do not count.
+	Named []string `json:"named,omitempty"`
 	// MustRun are services that go with their packages, and count all the same: an upgrade may only replace a service.
 	MustRun []string `json:"must_run,omitempty"`
 	// CleanStopCounts reports that nobody meant to stop a unit, as in an upgrade or a reboot.
@@ -106,10 +108,11 @@ func (h *Health) Worse(ctx context.Context, w *port.World, e Expected) (worse []
 	}
 	var results []result
 	var beside sync.WaitGroup
+	named := probesOf(w.Host, e.Named)
 	counts := func(p probe) bool {
 		passed, isKnown := h.Passed[p.key()]
 		isNew := !isKnown && h.Passed != nil && p.countsIfNew
-		return (passed || isNew) && !slices.Contains(e.Stopped, p.unit)
+		return (passed || isNew) && !named[p.key()] && !slices.Contains(e.Stopped, p.unit)
 	}
 	beside.Go(func() { results = runAll(ctx, hostProbes(w.Host, h.Scope), counts) })
 	c := &comparison{before: h, w: w, Expected: e}
@@ -139,6 +142,18 @@ func (h *Health) Worse(ctx context.Context, w *port.World, e Expected) (worse []
 		}
 	}
 	return sorted(worse), notes
+}
+
+// probesOf returns the keys of the probes that read one of some files.
+func probesOf(h *host.Host, files []string) map[string]bool {
+	if len(files) == 0 {
+		return nil
+	}
+	keys := map[string]bool{}
+	for _, p := range hostProbes(h, Scope{Paths: files}) {
+		keys[p.key()] = p.isAffected()
+	}
+	return keys
 }
 
 // Check makes every check once, with nothing to compare with. A unit fails if it has failed, or restarts again and again.

@@ -3,5 +3,5 @@
 //   - files.go reads the account files, and lock.go takes their lock.
 //   - planned.go finds the number of a user or group that a glyph names, also of one that the run has yet to create.
 //   - runas.go returns the credentials that a command needs to run as a user.
-//   - walk.go visits the files that accounts own, and processes.go lists the processes that run as them.
+//   - processes.go lists the running processes with their accounts.
 package passwd

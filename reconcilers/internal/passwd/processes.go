@@ -10,6 +10,12 @@ import (
 	"golem/reconcilers/host"
 )
 
+// An ID is the number of a user, or of a group.
+type ID struct {
+	Group  bool
+	Number int
+}
+
 // A Process is a running process with the accounts that it runs as.
 type Process struct {
 	PID  int

@@ -50,9 +50,9 @@ func OfPackages(w *port.World, files map[string][]string, going Going) map[strin
 	return all
 }
 
-// OfPaths returns the uses of some real paths, and of all that lies beneath them.
+// OfPaths returns the uses of some real paths, and of all that lies beneath them. Temporary files have none.
 func OfPaths(w *port.World, paths []string, going Going) (all []Use) {
-	newFinder(w, going, func(at string) bool { return within(at, paths) }).find(func(_ string, u Use) { all = addUse(all, u) })
+	newFinder(w, going, func(at string) bool { return within(at, paths) && !pathclass.Temp.Has(at) }).find(func(_ string, u Use) { all = addUse(all, u) })
 	return all
 }
 

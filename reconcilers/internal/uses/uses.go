@@ -64,16 +64,22 @@ func Text(all []Use) string {
 
 // Warn names in the plan the users of a declared thing that a turn removes all the same. Their checks then do not count.
 func Warn(t *port.Turn, thing string, all []Use) {
-	if len(all) == 0 {
-		return
+	t.Warnings = append(t.Warnings, Warnings(thing, all)...)
+	for _, u := range all {
+		t.Breaks = append(t.Breaks, slices.DeleteFunc([]string{u.File, u.Unit}, func(name string) bool { return name == "" })...)
 	}
+}
+
+// Warnings returns the warning of Warn, for users that no check looks at; nil for a thing without users.
+func Warnings(thing string, all []Use) []port.Warning {
 	var reasons []string
 	for _, u := range all {
 		reasons = append(reasons, u.Why)
-		t.Breaks = append(t.Breaks, slices.DeleteFunc([]string{u.File, u.Unit}, func(name string) bool { return name == "" })...)
 	}
-	message := fmt.Sprintf("%s goes although it is in use: %s. Change that first, or keep it declared.", thing, strings.Join(reasons, "; "))
-	t.Warnings = append(t.Warnings, port.Warning{Message: message})
+	if len(reasons) == 0 {
+		return nil
+	}
+	return []port.Warning{{Message: fmt.Sprintf("%s goes although it is in use: %s. Change that first, or keep it.", thing, strings.Join(reasons, "; "))}}
 }
 
 // A view is the host as it will be without the things that go.

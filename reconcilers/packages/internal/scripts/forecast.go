@@ -194,7 +194,7 @@ func (f *forecaster) planUndo(group map[string]bool) (*changeset.Return, error) 
 	if err != nil {
 		return nil, err
 	}
-	rules.Leaves, rules.Needs = leavesShipped(f.shipped, gone), f.accountNeeds(gone, set, true)
+	rules.Leaves, rules.Accounts = leavesShipped(f.shipped, gone), f.accountRules(gone, set)
 	rules.GoesWhole = func(p *changeset.Path) bool { return f.isOwnConfiguration(p, group) }
 	rules.Others = slices.DeleteFunc(rules.Others, func(o changeset.Other) bool { return gone[o.Owner] })
 	set = slices.DeleteFunc(set, func(p changeset.Path) bool { return isGoneSince(w, &p) })

@@ -83,7 +83,7 @@ func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Retur
 	}
 	r.set = slices.DeleteFunc(rewrites.applyTo(r.set), func(p changeset.Path) bool { return isGoneSince(r.w, &p) })
 	r.rules.Regenerated, r.rules.Whole, r.rules.GoesWhole = rewrites.regenerated, rewrites.whole, r.goesWhole
-	r.rules.Leaves, r.rules.Needs = leavesShipped(after.shipped, nil), after.accountNeeds(r.group, r.set, false)
+	r.rules.Leaves, r.rules.Accounts = leavesShipped(after.shipped, nil), after.accountRules(r.group, r.set)
 	explained := r.rules.Explains
 	r.rules.Explains = func(at string) bool { return after.shipped.Has(at) || (!r.shipped.Has(at) && explained(at)) }
 	done, err := r.watcher.undo(r.w, byGolem, r.set, r.rules)

@@ -81,7 +81,7 @@ func (r *restorer) plan(ctx context.Context, stops bool) error {
 		return err
 	}
 	rules := changeset.Rules{
-		Mode: changeset.Downgrade, Dirs: r.dataDirs(set), Since: r.log.Began, KeepsNewer: true,
+		Mode: changeset.Downgrade, Dirs: r.dataDirs(set), Since: r.log.Began, KeepsNewer: true, Accounts: &changeset.AccountRules{},
 		Leaves:   func(p *changeset.Path) bool { return r.leaves(p) || r.isData(p) },
 		Explains: func(at string) bool { return r.shipment.Has(at) || pathclass.ToolNotes.Has(at) },
 	}

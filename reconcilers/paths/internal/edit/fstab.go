@@ -198,7 +198,11 @@ func putFstab(g *scrolls.Glyph, content []byte, hint int) (port.PutResult, error
 		return port.PutResult{Content: content, Inverse: host.Encode(lineInverse{})}, nil
 	}
 	inv := fstabInverse{Tail: keptTail(row, g.Attrs)}
-	put, err := putLine(asLine(g.Attrs, row, inv.Tail), content, hint)
+	line := asLine(g.Attrs, row, inv.Tail)
+	if row == "" && !IsSwap(g.Attrs) { // mount -a goes from top to bottom, so a line comes before those that need its files
+		line.Attrs["before"] = `^\s*([^#\s]\S*\s+)?` + regexp.QuoteMeta(fstabField(port.Str(g.Attrs, "target"))) + `/\S`
+	}
+	put, err := putLine(line, content, hint)
 	if err != nil || inv.Tail == "" {
 		return put, err
 	}

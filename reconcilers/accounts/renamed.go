@@ -1,0 +1,37 @@
+package accounts
+
+import (
+	"context"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/port"
+)
+
+// lookForRenamed observes a user under the name that somebody gave it with usermod -l. The uid alone proves nothing, because a new
+// user gets that of a deleted one: the user must still have its own group, or its home.
+func (u users) lookForRenamed(ctx context.Context, w *port.World, v userView) (userState, error) {
+	all, err := passwd.Read(w)
+	name := all.NameOf(passwd.PasswdFile, v.Left.uid())
+	if err != nil || name == "" || w.Declares(UserSort, name) != nil || w.Record(UserSort, name) != nil {
+		return v.Now, err
+	}
+	other, err := u.Look(ctx, w, name)
+	hasOldHome := other.HomeExists && other.home() == v.Left.home()
+	if err != nil || (other.Group != v.Resource && !hasOldHome) {
+		return v.Now, err
+	}
+	other.Renamed = name
+	return other, nil
+}
+
+// undeclareRenamed leaves a renamed user, without the groups and keys that golem gave it.
+func undeclareRenamed(w *port.World, v userView) userTarget {
+	t := newTurn(w, v)
+	t.say("it is now called %s, and stays", host.Quoted(v.Now.Renamed))
+	t.leaveGroups(v.Left.Joined)
+	t.rejoin(v.Left.Left)
+	t.removeKeys(t.to.AddedKeys)
+	return userTarget{To: t.to, Effect: port.EffectRestore, Reason: strings.Join(t.said, "; ")}
+}

@@ -1,0 +1,81 @@
+package packages
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/uses"
+	"golem/reconcilers/packages/internal/scripts"
+	"golem/reconcilers/port"
+)
+
+// A dependency that is in use stays, as with apt remove. A declared package goes, and the plan names its users.
+
+// usesOf returns the uses of some packages. Neither they, nor the packages in along, nor those that are gone by now count as users.
+func (v view) usesOf(asked, along map[string]bool) (map[string][]uses.Use, error) {
+	if len(asked) == 0 {
+		return nil, nil
+	}
+	going := map[string]bool{}
+	for resource := range v.db.Packages {
+		if asked[resource] || along[resource] || !v.state(resource).Installed() {
+			going[resource] = true
+		}
+	}
+	return scripts.UsesOf(v.ctx, v.w, v.db, slices.Collect(maps.Keys(asked)), going)
+}
+
+// spareUsed takes the packages that are in use out of some unneeded ones, with all that they need. It returns why each used one
+// stays. An apply also keeps those that its plan kept.
+func (v view) spareUsed(unneeded, along map[string]bool) (map[string]string, error) {
+	found, err := v.usesOf(unneeded, along)
+	if err != nil {
+		return nil, err
+	}
+	why := map[string]string{}
+	for resource := range unneeded {
+		reason := uses.Text(found[resource])
+		if v.w.Applying {
+			reason = cmp.Or(reason, plannedInUse(v.w)[resource])
+		}
+		if reason != "" {
+			why[resource] = reason
+		}
+	}
+	isUnneeded := func(_, other string, _ dpkg.Relation) bool { return unneeded[other] }
+	for resource := range v.graph().Reach(slices.Collect(maps.Keys(why)), scripts.Wants, isUnneeded) {
+		delete(unneeded, resource)
+	}
+	return why, nil
+}
+
+// plannedInUse has the dependencies that the last plan kept for their users, with the reasons.
+func plannedInUse(w *port.World) map[string]string {
+	return host.Remember(&w.Host.Cache, "packages in use", func() map[string]string { return map[string]string{} })
+}
+
+// warnOfUsers names the users of the packages that a batch removes for its glyphs.
+func (b *batch) warnOfUsers() error {
+	gone := map[string]bool{}
+	for _, e := range b.tx.Effects {
+		if e.From.Installed() && !e.To.Installed() {
+			gone[e.Resource] = true
+		}
+	}
+	if b.w.Applying || b.turns[0].cleanup || len(gone) == 0 {
+		return nil
+	}
+	along, err := b.unneededWithout(gone)
+	if err != nil {
+		return err
+	}
+	found, err := b.usesOf(gone, along)
+	for _, resource := range slices.Sorted(maps.Keys(found)) {
+		t := cmp.Or(turnOn(b.turns, resource), b.leader())
+		uses.Warn(b.out[slices.Index(b.turns, t)], "The package "+resource, found[resource])
+	}
+	return err
+}

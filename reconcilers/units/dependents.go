@@ -1,0 +1,104 @@
+package units
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// systemd stops the units that require a unit with it, and never starts them again. A rollback does, whatever kind stopped the unit.
+
+// dependentsSuffix follows a unit's name in a step's note of its dependents. No unit has a slash in its name.
+const dependentsSuffix = "/dependents"
+
+// NoteDependents notes in a turn's step which running units systemd stops with those that the turn stops.
+func NoteDependents(ctx context.Context, w *port.World, t *port.Turn) error {
+	if t.Sort == Sort && len(t.Set) > 0 {
+		return nil // the ledger has the dependents of a service that is declared stopped
+	}
+	for _, u := range t.Units {
+		if u.Do != "stop" {
+			continue
+		}
+		dependents, err := StopsWith(ctx, w, u.Unit)
+		if err != nil {
+			return err
+		}
+		if len(dependents) > 0 { // only the step keeps the note
+			port.SetLedgerEntry(t, w, Sort, u.Unit+dependentsSuffix, &dependents)
+			setEntry(t, w, u.Unit+dependentsSuffix, nil)
+		}
+	}
+	return nil
+}
+
+// stoppedDependents returns the units that stopped with something which this rollback brings back, each with the units that it needs.
+func stoppedDependents(w *port.World) (map[string][]string, error) {
+	needs := map[string][]string{}
+	for _, s := range w.TakenBack {
+		for _, c := range s.Ledger {
+			needed, isNote := strings.CutSuffix(c.Resource, dependentsSuffix)
+			if !isNote || c.Sort != Sort || c.After == nil || !isBack(w, s) {
+				continue
+			}
+			var dependents []string
+			if err := json.Unmarshal(c.After.Body, &dependents); err != nil {
+				return nil, fmt.Errorf("read the units that stopped with %s: %w", needed, err)
+			}
+			for _, id := range dependents {
+				needs[id] = append(needs[id], needed)
+			}
+		}
+	}
+	return needs, nil
+}
+
+// isBack reports whether the resource of a finished step is there again, and is not declared stopped.
+func isBack(w *port.World, s *state.Step) bool {
+	if s.Status != state.Done {
+		return false
+	}
+	if g := w.Declares(s.Sort, s.Resource); g != nil {
+		return !port.Absent(g.Attrs) && port.Str(g.Attrs, "state") != "stopped"
+	}
+	wasDeclaredAbsent := slices.ContainsFunc(s.Glyphs, func(g state.StepGlyph) bool { return g.New != nil && port.Absent(g.New.Attrs) })
+	return wasDeclaredAbsent || w.Ledger[host.RecordKey(s.Sort, s.Resource)] != nil
+}
+
+// startDependents returns the turns of a rollback that start the stopped dependents. A unit with a glyph or an entry in the ledger
+// follows that.
+func startDependents(ctx context.Context, w *port.World) (turns []*port.Turn, err error) {
+	needs, err := stoppedDependents(w)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range slices.Sorted(maps.Keys(needs)) {
+		isDeclared := declaredState(w, id) != "" || w.Declares("process", strings.TrimSuffix(id, ".service")) != nil
+		ran, isKnown := historyOf(w).ran[id]
+		if isDeclared || (isKnown && !ran) || w.Ledger[host.RecordKey(Sort, id)] != nil {
+			continue
+		}
+		found, err := systemd.FindAll(ctx, w, append([]string{id}, needs[id]...)...)
+		if err != nil {
+			return nil, err
+		}
+		lacksNeed := w.Applying && !slices.ContainsFunc(needs[id], func(needed string) bool { return found[needed].Running() })
+		if !found[id].Startable() || willRun(w, found[id]) || lacksNeed {
+			continue
+		}
+		t, err := ledgerTurn(ctx, w, found[id], &ledgerEntry{Done: effects{Stopped: true}}, "start", "it stopped with "+needs[id][0])
+		if err != nil {
+			return nil, err
+		}
+		turns = append(turns, t)
+	}
+	return turns, nil
+}
