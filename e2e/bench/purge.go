@@ -7,7 +7,7 @@ const purgeGoal = 2.0
 
 // purgeTable measures a destroy that saves a package's data, beside a copy and apt-get purge.
 func purgeTable() (string, error) {
-	said, err := goTool("test", "golem/e2e/packages", "-vet=off", "-run", "^$", "-bench", "^Benchmark(PurgeWithData|DestroyBesideEarlier)$", "-benchtime", "3x")
+	said, err := goTool("test", "golem/e2e/packages", "-vet=off", "-run", "^$", "-bench", "^Benchmark(PurgeWithData|DestroyBeside.*)$", "-benchtime", "3x")
 	if err != nil {
 		return "", err
 	}
@@ -17,7 +17,7 @@ func purgeTable() (string, error) {
 	}
 	return "| `purge = true` | `cp -a` and `apt-get purge`, ms | golem / bare | goal | reached |\n|---|---:|---:|---:|---|\n" +
 		fmt.Sprintf("| destroy of nginx with 200 MB of data | %.0f | %.1f | ≤ %g | %s |\n",
-			medianOf(said, "PurgeWithData", "bare-ms"), ratio, purgeGoal, yesNo(ratio <= purgeGoal)) + "\n" + earlierTable(said), nil
+			medianOf(said, "PurgeWithData", "bare-ms"), ratio, purgeGoal, yesNo(ratio <= purgeGoal)) + "\n" + earlierTable(said) + "\n" + releasedTable(said), nil
 }
 
 // earlierTable compares a destroy with that of a golem whose removals could not be rolled back. Today's may cost more only by
@@ -36,4 +36,19 @@ func earlierTable(said string) string {
 	return "| processor time, ms | today | earlier golem | `cp -a` | today / the other two | goal | reached |\n" +
 		"|---|---:|---:|---:|---:|---:|---|\n" +
 		row("destroy of nginx", "unused", 0) + row("the same with 200 MB of data", "data", ms("copy"))
+}
+
+// releasedTable compares a destroy with that of the last golem that did not ask who uses a package.
+func releasedTable(said string) string {
+	const goal = 1.2
+	ms := func(name string) float64 { return medianOf(said, "DestroyBesideReleased", name+"-ms") }
+	if ms("released-package") == 0 {
+		return "The destroy of 245d7e80 is not measured: it needs git's history.\n"
+	}
+	row := func(what, name string) string {
+		today, released := ms("today-"+name), ms("released-"+name)
+		return fmt.Sprintf("| %s | %.0f | %.0f | %.2f | ≤ %g | %s |\n", what, today, released, today/released, goal, yesNo(today <= goal*released))
+	}
+	return "| processor time, ms | today | 245d7e80 | ratio | goal | reached |\n|---|---:|---:|---:|---:|---|\n" +
+		row("destroy of nginx", "package") + row("the same with a user", "account")
 }

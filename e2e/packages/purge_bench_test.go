@@ -71,6 +71,31 @@ func BenchmarkDestroyBesideEarlier(b *testing.B) {
 	}
 }
 
+// withoutUses is the last release that did not ask who uses a package, and that searched the disks for each account.
+const withoutUses = "245d7e80"
+
+// BenchmarkDestroyBesideReleased destroys a package, and one with a user, in turn with that golem and with today's.
+func BenchmarkDestroyBesideReleased(b *testing.B) {
+	released := machine.ReleasedGolem(b, withoutUses)
+	m := machine.Boot(b)
+	m.CopyIn(released, "/root/released")
+	m.Must("chmod", "+x", "/root/released")
+	took := map[string][]float64{}
+	for b.Loop() {
+		for what, more := range map[string]string{"package": "", "account": "user \"app\" {}\n"} {
+			m.Declare(more + aptBlock("nginx", false))
+			for name, golem := range map[string]string{"released-" + what: "/root/released", "today-" + what: "golem"} {
+				m.Must(golem, "apply", "--auto-approve", machine.Site)
+				took[name] = append(took[name], processorTime(m, golem+" destroy --auto-approve "+machine.Site))
+				m.Sh("[ ! -e /etc/nginx ]; [ ! -e /home/app ]; rm -rf /var/lib/golem")
+			}
+		}
+	}
+	for name, all := range took {
+		b.ReportMetric(middleOf(all), name+"-ms")
+	}
+}
+
 // processorTime runs a script, and returns the milliseconds of all its processes and of systemd, which reaps those that it left.
 func processorTime(m *machine.Machine, script string) (ms float64) {
 	const ticks, msPerTick = "cut -d' ' -f14-17 /proc/$$/stat /proc/1/stat\n", 10

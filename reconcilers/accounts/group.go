@@ -23,7 +23,7 @@ var GroupKind = port.Kind{
 		Name: "group", Version: 1, LabelAttr: "name", Combines: true,
 		Doc: "A local group. You set its members at each `user` (`groups`). An existing group is used as it is. When you " +
 			"remove the glyph from the scroll, golem removes a group that it created. The group stays if it is a user's " +
-			"primary group, has members, or is [in use](../undo.md#who-uses-it); the plan names these.",
+			"primary group, has members, or if a file, process, unit, rule of sudo or override of dpkg uses it; the plan names these.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The group's name. Defaults to the label."},
 			{Name: "gid", Type: cty.Number, Sum: scrolls.FromTheStart, Default: "the next free one", Doc: "The group's number. golem never changes it, because files would keep the old number."},

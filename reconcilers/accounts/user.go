@@ -31,8 +31,8 @@ var UserKind = port.Kind{
 		Doc: "A local user. If the user exists, golem compares and sets only what you write. A new user is created with the " +
 			"host's own tools, with a home from `/etc/skel` unless `system` is set. When you remove the glyph from the " +
 			"scroll, a user that existed before golem gets back what golem changed, group by group, unless somebody else has " +
-			"changed it since. A user that golem created is removed, with the home that golem created. If something runs as " +
-			"that user, the user owns files, or something was added to the home, the user and the home stay, and golem closes " +
+			"changed it since. A user that golem created is removed, with the home that golem created. If the user is in " +
+			"use, or something was added to the home, the user and the home stay, and golem closes " +
 			"the account.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The login name. Defaults to the label."},

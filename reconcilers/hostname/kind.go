@@ -25,7 +25,8 @@ var Kind = port.Kind{
 		Doc: "The host's name: the name in `/etc/hostname`, which it boots with, and the name that it has now. A host has one, so " +
 			"declare it once in a scroll. In a file tree, golem writes only the file. Programs that read the name when they start " +
 			"keep the old one until they restart. Declare an entry in `/etc/hosts` as a `line`: " +
-			"`host.hostname` is the new name already in the run that sets it. When you remove the glyph from the scroll, both names are again what they were.",
+			"`host.hostname` is the new name already in the run that sets it. When you remove the glyph from the scroll, both names are again what they were, " +
+			"unless somebody has renamed the host since.",
 		Attrs:    []scrolls.Attr{{Name: "name", Type: cty.String, Exposed: "/etc/hostname", Doc: "The name, like `web1` or `web1.example.org`. Defaults to the label."}},
 		Identity: func(scrolls.Attrs) []string { return []string{theHost} },
 		Facts: func(a scrolls.Attrs) map[string]string {

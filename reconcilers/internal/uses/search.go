@@ -70,7 +70,6 @@ func (s *search) update(now *disks, timeout time.Duration) {
 	isFirst := s.disks == nil
 	s.disks, s.deadline = now, time.Now().Add(timeout)
 	if isFirst {
-		defer s.h.Doing("searching the disks for the files of accounts")()
 		s.gaps = now.unanswered(s.h)
 		s.walk("/")
 		return

@@ -4,7 +4,7 @@
 // of accounts, and disks.go knows the file systems that must not be touched.
 //
 // No function fails or waits for long. A place that cannot be searched counts as a use, so the thing stays and the plan says why.
-// A plan takes the turns before this one for done. The deep tests are in e2e/uses.
+// A plan takes the turns before this one for done. The deep tests are in e2e/inuse.
 package uses
 
 import (

@@ -1,0 +1,108 @@
+package uses
+
+import (
+	"context"
+	"os"
+	"path"
+	"strings"
+	"testing"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/port"
+)
+
+// A tree is a host in a directory. Its files belong to id.
+type tree struct {
+	*testing.T
+	w  *port.World
+	id passwd.ID
+}
+
+func newTree(t *testing.T) tree {
+	h, err := host.OpenHost(t.TempDir())
+	tr := tree{T: t, id: passwd.ID{Number: os.Getuid()}}
+	tr.check(err)
+	if tr.w = port.NewWorld(h, nil); tr.id.Number == 0 {
+		tr.id.Number = 4321
+	}
+	t.Cleanup(func() { tr.w.Close(); tr.check(h.Close()) })
+	return tr
+}
+
+func (t tree) check(err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (t tree) write(at, text string) {
+	at = path.Join(t.w.Host.Root, at)
+	t.check(os.MkdirAll(path.Dir(at), 0o755))
+	t.check(os.WriteFile(at, []byte(text), 0o644))
+	t.check(os.Chown(at, t.id.Number, -1))
+}
+
+func (t tree) reasons() (text string) {
+	for _, u := range OfAccount(t.w, "app", t.id, Going{}) {
+		text += u.Why + "\n"
+	}
+	return text
+}
+
+func TestAFileSystemThatHangsIsNamedAndNotEntered(t *testing.T) {
+	t.Parallel()
+	tr := newTree(t)
+	tr.write("/hangs/file", "")
+	h := tr.w.Host
+	port.Remember(tr.w, "mounted disks", func() *disks {
+		return parseDisks(h.Root, "1 0 0:50 / "+h.Root+"/hangs rw - nfs4 a:/ rw\n2 0 0:51 / "+h.Root+"/answers rw - fuse.sshfs b: rw\n")
+	})
+	h.Booted, h.Exec = true, func(_ context.Context, c host.Command) (host.Output, error) {
+		if c.Argv[len(c.Argv)-1] == "/hangs" {
+			<-t.Context().Done() // not even a kill ends it
+		}
+		return host.Output{}, nil
+	}
+	if got, want := tr.reasons(), "it may own files in /hangs (the file system does not answer)\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestASearchThatCannotFinishIsAUse(t *testing.T) {
+	tr := newTree(t)
+	tr.w.Timeout = -1
+	if got := tr.reasons(); !strings.Contains(got, "the search took longer") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestAnApplySeesTheFilesThatCameAndWentSinceItsPlan(t *testing.T) {
+	tr := newTree(t)
+	tr.write("/srv/old", "")
+	if got := tr.reasons(); !strings.Contains(got, "/srv/old") {
+		t.Errorf("the plan has %q", got)
+	}
+	tr.check(os.Remove(tr.w.Host.Root + "/srv/old"))
+	tr.write("/srv/deep/new", "")
+	tr.w.Applying = true
+	tr.w.Forget()
+	if got := tr.reasons(); strings.Contains(got, "/srv/old") || !strings.Contains(got, "/srv/deep/new") {
+		t.Errorf("the apply has %q", got)
+	}
+}
+
+func TestALinkOfAnotherUserIsNotFollowed(t *testing.T) {
+	tr := newTree(t)
+	tr.write("/etc/app.conf", "key = /link/key\n")
+	link := tr.w.Host.Root + "/link"
+	tr.check(os.Symlink("/srv/keys", link))
+	tr.check(os.Lchown(link, tr.id.Number, -1))
+	for golemsUID, want := range map[int]string{0: "", tr.id.Number: "/etc/app.conf names /link/key"} {
+		tr.w.Host.UID = golemsUID
+		if got := Text(OfPaths(tr.w, []string{"/srv/keys"}, Going{})); got != want {
+			t.Errorf("as uid %d: got %q, want %q", golemsUID, got, want)
+		}
+	}
+}
