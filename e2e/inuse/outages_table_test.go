@@ -249,7 +249,7 @@ file "/etc/systemd/system/apache2.service.d/order.conf" { content = "[Unit]\nBef
 
 	// Destroys
 	{
-		name: "ADestroyRemovesALoginShell", breaks: "login",
+		name: "ADestroyRemovesALoginShell", breaks: "login", named: "user alice has the shell /usr/bin/zsh",
 		report: "https://github.com/ohmyzsh/ohmyzsh/issues/9660",
 		by: destroying(`apt "zsh" {}`,
 			`usermod --shell /usr/bin/zsh alice`,

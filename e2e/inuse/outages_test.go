@@ -88,7 +88,7 @@ func (o outage) test(t *testing.T, m *machine.Machine) {
 	failed := probeAndReboot(m)
 	t.Logf("%s\nexit %d; the probe: %q\n%s\n%s", o.report, run.Code, failed, report, run.Stderr)
 
-	isBroken, isNamed := len(failed) > 0, o.named != "" && strings.Contains(report, o.named)
+	isBroken, isNamed := len(failed) > 0, o.named != "" && strings.Contains(run.Stdout, o.named)
 	isMissed := isBroken && run.Code == 0 && !isNamed
 	switch {
 	case isMissed && o.missed == "":
