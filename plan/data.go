@@ -17,6 +17,8 @@ type DataView struct {
 	Name      string            `json:"name"`
 	Values    map[string]string `json:"values,omitempty"` // none where they are sensitive, or could not be read
 	Sensitive bool              `json:"sensitive"`
+	// Protected says that the values are from a file that not everybody may read.
+	Protected bool `json:"protected,omitempty"`
 	// Pending says that the run will make the values.
 	Pending bool `json:"pending,omitempty"`
 	// Why says why the values could not be read. They are the default then, if there is one.
@@ -31,8 +33,10 @@ func dataViews(s *scrolls.Scroll) []DataView {
 	for _, d := range s.Data {
 		v := DataView{Name: d.Name, Sensitive: d.Secret, Why: valid(d.Why), unread: d.Values == nil}
 		_, v.Pending = d.Values[scrolls.StandIn]
+		_, v.Protected = d.Values[scrolls.Protected]
 		if !d.Secret {
 			v.Values = maps.Clone(d.Values)
+			delete(v.Values, scrolls.Protected)
 		}
 		all = append(all, v)
 	}
@@ -57,6 +61,8 @@ func (out *Printer) data(b *strings.Builder, all []DataView) {
 			say(d.Name, "(known during the run)")
 		case d.unread:
 			say(d.Name, "could not be read: "+d.Why)
+		case d.Sensitive && d.Protected:
+			say(d.Name, scrolls.Hidden+"  not everybody may read the file")
 		case d.Sensitive:
 			say(d.Name, scrolls.Hidden+because)
 		case len(names) == 0:

@@ -37,6 +37,15 @@ func (m *maker) warnOfIdleMoves() {
 	}
 }
 
+// warnOfLostEntry warns that the scroll lacks the groups and variables that the inventory gave its last apply.
+func (m *maker) warnOfLostEntry() {
+	if name := m.Scroll.LostEntry; name != "" {
+		m.plan.Warnings = append(m.plan.Warnings, Warning{Key: "inventory", Message: valid(fmt.Sprintf(
+			"The last apply had the inventory's entry %q, and this run has none: its groups and variables are missing. "+
+				"If that is meant, pass --inventory none.", name))})
+	}
+}
+
 // warnOfNewSecrets warns of a scroll's generated secrets if its journal seems lost: the scroll has no history here, and yet
 // it meets a resource with golem's mark.
 func (m *maker) warnOfNewSecrets() {
@@ -124,6 +133,7 @@ func placedBy(t *port.Turn) []*scrolls.Glyph {
 }
 
 func (m *maker) warnOfGlyph(leaf string, g *scrolls.Glyph, t *port.Turn) {
+	m.warnOfWithheld(leaf, g)
 	kind, secret := reconcilers.KindOf(g.Kind), reconcilers.HiddenAttrs(g)
 	if kind == nil || len(secret) == 0 {
 		return
@@ -132,6 +142,24 @@ func (m *maker) warnOfGlyph(leaf string, g *scrolls.Glyph, t *port.Turn) {
 		return g.Attrs[name] == nil || kind.Shields != nil && kind.Shields(g, name)
 	})
 	m.warnOf(Warning{Leaf: leaf, Key: string(g.Key)}, kind.Attrs, secret, t)
+}
+
+// warnOfWithheld warns of a protected file's text in a place that a sensitive value never reaches: a key, or a public environment.
+func (m *maker) warnOfWithheld(leaf string, g *scrolls.Glyph) {
+	for _, attr := range g.Withheld {
+		var where string
+		switch {
+		case !slices.Contains(g.Secret, attr):
+			where = "it is part of the key, which golem prints"
+		case attr == "env" && (g.Kind == "process" || g.Kind == "container"):
+			where = "every user of the host can read this environment"
+		}
+		if id := string(g.Key) + "\x00" + attr; where != "" && !m.warned[id] {
+			m.warned[id] = true
+			m.plan.Warnings = append(m.plan.Warnings, Warning{leaf, string(g.Key), attr, fmt.Sprintf(
+				"%q comes from a file that not everybody may read, but %s. Write sensitive = true in the data block, or false if it is no secret.", attr, where)})
+		}
+	}
 }
 
 // warnOf adds a warning for each secret argument that is exposed, once. t is the turn that writes the glyph, or nil.

@@ -139,6 +139,7 @@ func Make(in Input) (*Plan, error) {
 	m.plan.Notes = in.World.Notes
 	m.plan.traced = m.isTraced()
 	m.redact()
+	m.warnOfLostEntry()
 	m.warnExposed()
 	m.warnOfIdleMoves()
 	m.warnOfNewSecrets()

@@ -22,8 +22,8 @@ func LearnSecrets(secrets *scrolls.Secrets, scroll *scrolls.Scroll, snap *state.
 		}
 		for _, d := range scroll.Data {
 			secrets.Add(d.Glyph)
-			if d.Secret {
-				for _, value := range d.Values {
+			for name, value := range d.Values {
+				if d.Secret && name != scrolls.PublicKey {
 					secrets.AddText(value)
 				}
 			}
@@ -114,6 +114,7 @@ func (m *maker) redact() {
 	}
 	for _, leaf := range p.stages() {
 		for _, t := range leaf.Turns {
+			m.maskDiffs(t)
 			p.RedactTurn(t)
 		}
 	}
@@ -127,6 +128,27 @@ func (m *maker) redact() {
 		d.Why = p.Redact(d.Why)
 		for name, value := range d.Values {
 			d.Values[name] = p.secrets.Redact(value)
+		}
+	}
+}
+
+// maskDiffs gives the changes of secret texts their masked diffs. It goes by the applied glyph, and not by the record's layer, which
+// does not learn that a value has become sensitive while the text stayed the same.
+func (m *maker) maskDiffs(t *port.Turn) {
+	changedLines := func(old, next []byte) string { return port.UnifiedWith(0, old, next) }
+	for i := range t.Changes {
+		c := &t.Changes[i]
+		old, next := m.own[c.Key], m.plan.InForce(c.Key)
+		if t.Sort != port.PathSort || old == nil {
+			continue
+		}
+		if c.Diff != "" && port.Secret(old.Glyph) {
+			c.Secret, c.Diff = true, ""
+		}
+		if c.HasOldText && next != nil {
+			for _, attr := range []string{"content", "line", "value"} {
+				c.Diff += scrolls.MaskedDiff(old.Glyph, next, attr, changedLines)
+			}
 		}
 	}
 }

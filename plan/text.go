@@ -128,7 +128,8 @@ func (out *Printer) detail(c port.Change) string {
 
 // diff writes a unified diff, cut to the terminal's width.
 func (out *Printer) diff(b *strings.Builder, c port.Change) {
-	if c.Secret && c.Effect == port.EffectWrite {
+	isMasked := c.Diff != "" && !c.IsListing
+	if c.Secret && c.Effect == port.EffectWrite && !isMasked {
 		b.WriteString("      (secret)\n")
 	}
 	if c.Diff == "" {

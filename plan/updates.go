@@ -45,11 +45,14 @@ func sameWritten(a, b *scrolls.Glyph) bool {
 	return areTreatedAlike && (port.WrittenAlike(a.Attrs, b.Attrs) || reflect.DeepEqual(withoutSources(a.Attrs), withoutSources(b.Attrs)))
 }
 
-// hideAlike says whether the journal's glyph hides what the scroll's does. One that hides a whole map may stay: an older golem
-// knew no sensitive entries, and an upgrade alone rewrites no record.
+// hideAlike says whether the journal's glyph hides what the scroll's does. One that hides a whole map or text may stay: an older
+// golem knew no sensitive parts, and an upgrade alone rewrites no record.
 func hideAlike(stored, declared *scrolls.Glyph) bool {
 	sameEntries := stored.SecretEntries == nil || maps.EqualFunc(stored.SecretEntries, declared.SecretEntries, slices.Equal)
-	return slices.Equal(stored.Secret, declared.Secret) && sameEntries
+	sameMasks := len(stored.Masked) == 0 || maps.Equal(stored.Masked, declared.Masked)
+	sameArguments := slices.Equal(stored.Secret, declared.Secret) &&
+		!slices.ContainsFunc(stored.Secret, func(attr string) bool { return stored.IsSensitive(attr) != declared.IsSensitive(attr) })
+	return sameArguments && sameEntries && sameMasks
 }
 
 // withoutSources leaves out where a local file's bytes were read from.

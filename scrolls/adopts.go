@@ -53,7 +53,7 @@ func (l *loader) adopts(block *hclsyntax.Block) {
 
 // adoptedKey evaluates the key of an adopt block.
 func (l *loader) adoptedKey(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) (Key, bool) {
-	value, ok := l.value(attr.Expr, ctx)
+	value, ok := l.publicValue(attr.Expr, ctx)
 	if !ok {
 		return "", false
 	}

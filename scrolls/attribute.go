@@ -57,6 +57,12 @@ func (l *loader) attribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, 
 	}
 	if len(marks) > 0 && !spec.Secret {
 		g.noteSecretEntries(attr.Name, marked)
+		if isOnlyWithheld(marks) {
+			g.Withheld = append(g.Withheld, attr.Name)
+		}
+		if spec.Exposed == InContent && !spec.File {
+			l.noteMasked(g, attr, ctx)
+		}
 	}
 	if l.o.Offline && (spec.File || spec.Folder) && typed.Type() == cty.String && l.onHost(typed.AsString()) {
 		g.open, l.missed = append(g.open, attr.Name), append(l.missed, offlineReason)

@@ -99,7 +99,7 @@ func spelledValue(v cty.Value) string {
 		return v, nil
 	})
 	if err != nil { // a list or map whose elements differ in type, now that some are hidden
-		shown = hide(v)
+		shown = replaceMarked(v, func(cty.Value) string { return hidden })
 	}
 	text := string(hclwrite.Format(hclwrite.TokensForValue(shown).Bytes()))
 	switch t := v.Type(); {
@@ -113,11 +113,11 @@ func spelledValue(v cty.Value) string {
 	return text
 }
 
-// hide is a value as plain objects and tuples, with what is sensitive in it hidden.
-func hide(v cty.Value) cty.Value {
+// replaceMarked returns a value as plain objects and tuples, with a text in the place of each marked value.
+func replaceMarked(v cty.Value, text func(marked cty.Value) string) cty.Value {
 	switch t := v.Type(); {
 	case v.IsMarked():
-		return cty.StringVal(hidden)
+		return cty.StringVal(text(v))
 	case !v.IsKnown():
 		return cty.StringVal(readLater)
 	case v.IsNull():
@@ -125,13 +125,13 @@ func hide(v cty.Value) cty.Value {
 	case t.IsMapType() || t.IsObjectType():
 		object := map[string]cty.Value{}
 		for name, element := range v.AsValueMap() {
-			object[name] = hide(element)
+			object[name] = replaceMarked(element, text)
 		}
 		return cty.ObjectVal(object)
 	case t.IsListType() || t.IsTupleType() || t.IsSetType():
 		var list []cty.Value
 		for _, element := range v.AsValueSlice() {
-			list = append(list, hide(element))
+			list = append(list, replaceMarked(element, text))
 		}
 		return cty.TupleVal(list)
 	}

@@ -30,6 +30,12 @@ type DataKind struct {
 // StandIn is among the names of a datum's values if these only stand in for values that the run will make.
 const StandIn = "(stand-in)"
 
+// Protected is among the names of a datum's values if these are from a file that not everybody may read.
+const Protected = "(protected)"
+
+// PublicKey names a further value that a sensitive datum may have, and that is not sensitive.
+const PublicKey = "public_key"
+
 // A Datum is what one data block read.
 type Datum struct {
 	Name   string            `json:"name"` // as expressions call it, with the module's path before it
@@ -38,6 +44,14 @@ type Datum struct {
 	Secret bool              `json:"secret,omitempty"`
 	// Why says why they could not be read. With Values, those are the block's default.
 	Why string `json:"why,omitempty"`
+}
+
+// lacksArguments is the Why of a datum that the host was not asked for.
+const lacksArguments = "it depends on data that could not be read"
+
+// FellToDefault reports whether the host was asked and had no answer, so that the default stands in.
+func (d *Datum) FellToDefault() bool {
+	return d.Values != nil && d.Why != "" && d.Why != lacksArguments
 }
 
 // commonData are the arguments of every data block.
@@ -82,7 +96,7 @@ func (l *loader) datum(block *hclsyntax.Block) cty.Value {
 		return open // the mistake is noted
 	}
 	name := strings.TrimPrefix(l.in.path+"/data."+strings.Join(block.Labels, "."), "/")
-	d := &Datum{Name: name, Glyph: g, Secret: kind.sensitive || g.Attrs["sensitive"] == true || len(g.Secret) > 0}
+	d := &Datum{Name: name, Glyph: g, Secret: kind.sensitive || g.Attrs["sensitive"] == true || g.hasSensitive()}
 	if at := slices.IndexFunc(l.s.Data, func(other *Datum) bool { return other.Glyph.Key == g.Key }); kind.unique && g.Key != "" && at >= 0 {
 		l.clash(g.At, l.s.Data[at].Glyph.At, "Duplicate "+kind.Name, fmt.Sprintf(
 			"%s and %s have the same %s, and so the same value. Declare it once and pass it on, or give each its own %[3]s.", l.s.Data[at].Name, name, kind.LabelAttr))
@@ -91,7 +105,7 @@ func (l *loader) datum(block *hclsyntax.Block) cty.Value {
 	l.s.Data = append(l.s.Data, d)
 	switch {
 	case len(g.open) > 0:
-		d.Why = "it depends on data that could not be read"
+		d.Why = lacksArguments
 	case l.o.Read == nil:
 		d.Why = "nobody looks at the host now"
 	default:
@@ -110,16 +124,32 @@ func (l *loader) datum(block *hclsyntax.Block) cty.Value {
 		l.unread[name] = d.Why
 		return open
 	}
+	return l.datumValue(d, kind)
+}
+
+// datumValue returns the values of a datum as an object, with their marks.
+func (l *loader) datumValue(d *Datum, kind *dataInfo) cty.Value {
 	object := map[string]cty.Value{}
 	for _, name := range kind.gives {
 		object[name] = cty.StringVal(d.Values[name])
 	}
 	value := cty.ObjectVal(object)
-	if d.Secret {
+	_, isProtected := d.Values[Protected]
+	switch {
+	case d.Secret:
 		value = l.declareSecret(value.Mark(sensitive))
+	case (isProtected || len(d.Glyph.Withheld) > 0) && d.Glyph.Attrs["sensitive"] != false:
+		d.Secret, value = true, l.declareSecret(value.Mark(withheld{}))
 	}
 	if kind.sensitive {
 		value = value.Mark(origin{d})
+	}
+	if public, ok := d.Values[PublicKey]; ok {
+		for name := range object {
+			object[name] = value.GetAttr(name)
+		}
+		object[PublicKey] = cty.StringVal(public)
+		return cty.ObjectVal(object)
 	}
 	return value
 }

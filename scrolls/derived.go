@@ -27,6 +27,9 @@ func (l *loader) localValue(name string, expr hclsyntax.Expression) (cty.Value, 
 	if d.id != 0 {
 		l.in.derived[name] = d.id
 	}
+	if ok && d.id == 0 && d.value.ContainsMarked() {
+		l.in.definitions["local."+name] = &definition{expr: expr, in: l.in, ctx: l.ctx}
+	}
 	return d.value, ok
 }
 

@@ -22,11 +22,7 @@ func (l *loader) value(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Val
 	}
 	l.at(expr.Range())
 	l.lookedOffline = false
-	value, diags := expr.Value(ctx)
-	if diags.HasErrors() && (l.lookedOffline || l.touchesOpen(expr, ctx)) {
-		l.noteOffline(expr, cty.DynamicVal)
-		return cty.DynamicVal, true
-	}
+	value, diags := l.valueSoFar(expr, ctx)
 	for _, d := range diags {
 		l.diags = append(l.diags, discreet(calm(l.helpful(d, expr, ctx)), expr, ctx))
 	}
@@ -39,6 +35,18 @@ func (l *loader) value(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Val
 	l.noteOffline(expr, value)
 	l.learnSecrets(expr, ctx, value)
 	return value, true
+}
+
+// valueSoFar evaluates an expression in which some values may be unknown. A mistake that may be due to them is none.
+func (l *loader) valueSoFar(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
+	value, diags := expr.Value(ctx)
+	switch {
+	case diags.HasErrors() && (l.lookedOffline || l.touchesOpen(expr, ctx)):
+		return cty.DynamicVal, l.certainMistakes(expr, ctx, diags)
+	case l.o.Validating && !diags.HasErrors() && !value.IsWhollyKnown():
+		return value, l.certainMistakes(expr, ctx, nil)
+	}
+	return value, diags
 }
 
 // refers says whether every variable and local that an expression names is declared,
@@ -123,10 +131,33 @@ func discreet(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalContext) *hcl
 	}
 	quiet := *d
 	quiet.Expression, quiet.EvalContext = nil, nil
-	if !quotesNothing[d.Summary] {
-		quiet.Detail = "A sensitive value took part, so what is wrong with it is not shown."
+	if !quotesNothing[d.Summary] && !isAboutPublicFile(d, expr) {
+		quiet.Detail = notShown
 	}
 	return &quiet
+}
+
+const notShown = "A sensitive value took part, so what is wrong with it is not shown."
+
+// isAboutPublicFile reports whether a mistake in an expression is about a file whose name is no secret.
+func isAboutPublicFile(d *hcl.Diagnostic, expr hcl.Expression) bool {
+	call, isCall := hcl.DiagnosticExtra[hclsyntax.FunctionCallDiagExtra](d)
+	isOfFile := isCall && readsFile(call.CalledFunctionName()) && d.Expression != nil
+	node, isSyntax := expr.(hclsyntax.Node)
+	if !isOfFile || !isSyntax || touchesSecret(d.Expression, d.EvalContext) {
+		return false
+	}
+	isPublic := true
+	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
+		loop, isLoop := n.(*hclsyntax.ForExpr)
+		// The variables of a loop over a sensitive collection have no mark.
+		for ctx := d.EvalContext; isLoop && ctx != nil; ctx = ctx.Parent() {
+			collection, _ := loop.CollExpr.Value(ctx) // only one of the contexts is the loop's own
+			isPublic = isPublic && !collection.IsMarked()
+		}
+		return nil
+	})
+	return isPublic
 }
 
 // touchesSecret says whether a sensitive value takes part in an expression.

@@ -77,9 +77,12 @@ func (l *loader) glyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx
 	if kind.Secret != nil {
 		for _, attr := range kind.Secret(g.Attrs) {
 			g.Secret = append(g.Secret, attr)
+			g.Withheld = deleteName(g.Withheld, attr)
 			delete(g.SecretEntries, attr)
+			delete(g.Masked, attr)
 		}
 	}
+	slices.Sort(g.Withheld)
 	slices.Sort(g.Secret)
 	g.Secret = slices.Compact(g.Secret)
 	g.SecretParts = l.secretParts(g)

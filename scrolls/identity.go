@@ -25,10 +25,14 @@ func (l *loader) identity(g *Glyph, kind *kindInfo, parts []string) {
 		if !secret && !changed || !identifies(kind, g.Attrs, name, parts) {
 			continue
 		}
-		if secret {
+		switch {
+		case g.IsSensitive(name):
 			l.fail("Identity is sensitive", fmt.Sprintf("%q is part of the glyph's key, which is shown everywhere. It cannot come from a sensitive value.%s", name, spaced(kind.attrs[name].Sensitive)), at)
-		} else {
+		case changed:
 			l.fail("Text is not in normal form C", "HCL would change the bytes of it. No glyph can name what is not in Unicode's normal form C.", at)
+		default: // it is withheld, but the key shows it
+			g.Secret = deleteName(g.Secret, name)
+			delete(g.Masked, name)
 		}
 	}
 }

@@ -52,7 +52,8 @@ type Member struct {
 	Unsupported                string
 	IsLocal, HasBecomePassword bool
 
-	vars []varSource // later ones win
+	vars    []varSource // later ones win
+	outputs map[string]cty.Value
 }
 
 // A varSource has the variables of one group or host. Its files win over its values.
@@ -104,6 +105,7 @@ func (inv *Inventory) hosts() cty.Value {
 		for _, m := range inv.Hosts {
 			all[m.Name] = cty.ObjectVal(map[string]cty.Value{
 				"address": cty.StringVal(m.Address), "groups": textTuple(m.Groups), "vars": cty.ObjectVal(m.values()),
+				"outputs": cty.ObjectVal(m.outputs),
 			})
 		}
 		inv.value = cty.ObjectVal(all)

@@ -57,6 +57,8 @@ type Options struct {
 	Unsaved map[string]string
 	// AllowUnset lets variables go without a value, for an editor. Glyphs that use them are checked as far as they are known.
 	AllowUnset bool
+	// Validating also looks for mistakes in expressions whose values are not known.
+	Validating bool
 	// Interrupt, when closed, ends the loading with context.Canceled.
 	Interrupt <-chan struct{}
 
@@ -185,6 +187,9 @@ func newLoader(o Options) *loader {
 		facts: hostValue(o), bodies: map[string]*hclsyntax.Body{}, places: map[string][]place{}, around: map[string]string{},
 		data: indexData(o.Data), unread: map[string]string{}, openAt: map[string]bool{},
 		may: cmp.Or(o.may, usual), learned: map[reading]bool{}, public: map[string]bool{}, skipped: map[Skipped]bool{},
+	}
+	if o.Member != nil {
+		l.s.Entry = o.Member.Name
 	}
 	if o.Offline {
 		l.unread["host"], l.offline = offlineReason, map[hcl.Range]bool{}

@@ -27,7 +27,7 @@ func (l *loader) metaArgument(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribut
 	default:
 		return false
 	}
-	value, ok := l.value(attr.Expr, ctx)
+	value, ok := l.publicValue(attr.Expr, ctx)
 	if !ok {
 		return true
 	}

@@ -44,6 +44,11 @@ func (l *loader) include(block *hclsyntax.Block, path string) *scope {
 	}
 	s := l.newScope(l.in, dir, shown, path, body)
 	inputs := l.inputs(block, body)
+	for name, input := range inputs {
+		if input.value.IsMarked() && input.value.Type() == cty.String {
+			s.definitions["var."+name] = &definition{expr: block.Body.Attributes[name].Expr, in: l.in, ctx: l.ctx}
+		}
+	}
 	leave := l.enter(s, s.ctx)
 	defer leave()
 	l.moduleName(body)

@@ -59,7 +59,7 @@ func (l *loader) name(root *hclsyntax.Body) (written bool) {
 const nameRule = "A name has letters, digits, \".\", \"_\" and \"-\", begins with a letter or digit, and is at most 64 long."
 
 func (l *loader) writtenName(attr *hclsyntax.Attribute) {
-	value, ok := l.value(attr.Expr, l.ctx)
+	value, ok := l.publicValue(attr.Expr, l.ctx)
 	if !ok {
 		return
 	}

@@ -31,7 +31,7 @@ func (l *loader) readNeeds(block *hclsyntax.Block, path string) {
 	if attr == nil || l.in.modules[path] != nil && l.in.modules[path].declared["var"]["needs"] {
 		return
 	}
-	value, ok := l.value(attr.Expr, l.ctx)
+	value, ok := l.publicValue(attr.Expr, l.ctx)
 	if !ok || value.IsNull() {
 		return
 	}

@@ -60,7 +60,7 @@ func (l *Leaf) declaredFacts(o Options) map[string]string {
 			continue
 		}
 		for _, g := range l.Glyphs {
-			isFact := g.Kind == o.Kinds[i].Name && len(g.Secret) == 0 // a fact is never sensitive
+			isFact := g.Kind == o.Kinds[i].Name && !g.hasSensitive() // a fact is never sensitive
 			if !isFact || (o.LeftOut != nil && o.LeftOut(g)) {
 				continue
 			}

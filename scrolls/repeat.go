@@ -53,7 +53,8 @@ func (l *loader) forEach(attr *hclsyntax.Attribute) []instance {
 		l.unsure++
 		return nil
 	}
-	if value.IsMarked() {
+	value, marks := value.Unmark()
+	if len(marks) > 0 && !isOnlyWithheld(marks) {
 		return wrong("%sIts keys are part of names that are shown everywhere, and cannot be sensitive. Where only the values are to be hidden, mark those: { for k, v in … : k => sensitive(v) }.", secretsIn(attr.Expr, l.ctx))
 	}
 	t := value.Type()
@@ -84,7 +85,7 @@ func (l *loader) forEach(attr *hclsyntax.Attribute) []instance {
 			return wrong("One of its keys is empty.")
 		}
 		ctx := l.ctx.NewChild()
-		ctx.Variables = map[string]cty.Value{"each": cty.ObjectVal(map[string]cty.Value{"key": k, "value": v})}
+		ctx.Variables = map[string]cty.Value{"each": cty.ObjectVal(map[string]cty.Value{"key": k.WithMarks(marks), "value": v.WithMarks(marks)})}
 		all = append(all, instance{key: k.AsString(), each: true, ctx: ctx})
 	}
 	slices.SortFunc(all, func(a, b instance) int { return strings.Compare(a.key, b.key) })
@@ -93,7 +94,7 @@ func (l *loader) forEach(attr *hclsyntax.Attribute) []instance {
 
 // when evaluates a when: true, or it is not declared.
 func (l *loader) when(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) bool {
-	value, ok := l.value(attr.Expr, ctx)
+	value, ok := l.publicValue(attr.Expr, ctx)
 	if !ok || l.leftOpen(value, attr.Expr) {
 		return true // the mistake is noted
 	}

@@ -26,6 +26,8 @@ type scope struct {
 	declared map[string]map[string]bool
 	// derived has the ids of the locals that derive from `hosts` alone.
 	derived map[string]int64
+	// definitions has the expressions of the sensitive locals and inputs, by names like "local.x" and "var.x".
+	definitions map[string]*definition
 	// modules are those that it includes, by the paths of their scroll blocks.
 	modules map[string]*scope
 	// repeats are the instances of scroll blocks that were worked out for their outputs, by path.
@@ -36,7 +38,7 @@ type scope struct {
 
 func (l *loader) newScope(above *scope, dir, shown, path string, body *hclsyntax.Body) *scope {
 	s := &scope{
-		above: above, dir: dir, shown: shown, path: path, body: body, derived: map[string]int64{},
+		above: above, dir: dir, shown: shown, path: path, body: body, derived: map[string]int64{}, definitions: map[string]*definition{},
 		declared: map[string]map[string]bool{}, modules: map[string]*scope{}, repeats: map[string][]instance{}, outputs: cty.EmptyObjectVal,
 	}
 	var functions map[string]function.Function

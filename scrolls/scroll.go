@@ -58,6 +58,12 @@ type Glyph struct {
 	// SecretEntries has, for a map in Secret, the names of its sensitive entries, sorted. Its other entries are public. A map that
 	// is not listed is sensitive as a whole.
 	SecretEntries map[string][]string `json:"SecretEntries,omitempty"`
+	// Masked has, for a text in Secret, the same text with a token for each sensitive part (see MaskedDiff). A text that is not
+	// listed is sensitive as a whole.
+	Masked map[string]string `json:"Masked,omitempty"`
+	// Withheld names the attributes that have a value from a protected file, and no sensitive one. They are in Secret, too,
+	// unless they are part of the key.
+	Withheld []string `json:"Withheld,omitempty"`
 	// Version is the version of the kind's attribute encoding (Kind.Version).
 	Version int `json:"Version"`
 
@@ -128,6 +134,10 @@ type Scroll struct {
 	// Digest is a hash over every source file, every file read by a function and every variable's value.
 	Digest string  `json:"Digest"`
 	Leaves []*Leaf `json:"Leaves"`
+	// Entry is the name of the inventory's host that the scroll was loaded for; "" for none. In that case, the caller may set
+	// LostEntry to the Entry of the last apply, and the plan warns.
+	Entry     string `json:"Entry,omitempty"`
+	LostEntry string `json:"LostEntry,omitempty"`
 	// Data are the values that it reads from the host, in the order in which they were read.
 	Data []*Datum `json:"Data"`
 	// Open counts glyphs that cannot be known without a look at the host. They are in no leaf.

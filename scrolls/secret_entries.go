@@ -45,6 +45,9 @@ func (g *Glyph) hideAlso(twin *Glyph) {
 			entries[attr] = union(g.SecretEntries[attr], twin.SecretEntries[attr])
 		}
 	}
+	g.Withheld = slices.DeleteFunc(union(g.Withheld, twin.Withheld), func(attr string) bool { return g.IsSensitive(attr) || twin.IsSensitive(attr) })
+	g.Masked = maps.Clone(g.Masked)
+	maps.DeleteFunc(g.Masked, func(attr, text string) bool { return twin.Attrs[attr] != nil && twin.Masked[attr] != text })
 	g.Secret, g.SecretParts, g.SecretEntries = union(g.Secret, twin.Secret), union(g.SecretParts, twin.SecretParts), nil
 	if len(entries) > 0 {
 		g.SecretEntries = entries

@@ -139,7 +139,7 @@ func (g *Glyph) noteOrigins(marks cty.ValueMarks) {
 	for mark := range marks {
 		if from, ok := mark.(origin); ok {
 			for name, value := range from.datum.Values {
-				if name != StandIn {
+				if name != StandIn && name != PublicKey {
 					g.SecretParts = append(g.SecretParts, value)
 				}
 			}

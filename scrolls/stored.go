@@ -26,6 +26,10 @@ type stored struct {
 	SecretParts []string `json:"secret_parts,omitempty"`
 	// SecretEntries is Glyph.SecretEntries.
 	SecretEntries map[string][]string `json:"secret_entries,omitempty"`
+	// Masked is Glyph.Masked.
+	Masked map[string]string `json:"masked,omitempty"`
+	// Withheld is Glyph.Withheld.
+	Withheld []string `json:"withheld,omitempty"`
 	// Shares is Glyph.Shares. An older golem passes them over, and sees their sum.
 	Shares []storedShare `json:"shares,omitempty"`
 }
@@ -74,6 +78,16 @@ func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
 		}
 		b = append(append(b, `,"secret_entries":`...), entries...)
 	}
+	if len(g.Masked) > 0 {
+		masked, err := json.Marshal(g.Masked)
+		if err != nil {
+			return nil, fmt.Errorf("encode glyph %s: %w", g.Key, err)
+		}
+		b = append(append(b, `,"masked":`...), masked...)
+	}
+	if len(g.Withheld) > 0 {
+		b = quickjson.AppendTexts(append(b, `,"withheld":`...), g.Withheld)
+	}
 	if len(g.Shares) > 0 {
 		if b, err = appendShares(append(b, `,"shares":`...), g.Shares); err != nil {
 			return nil, err
@@ -102,7 +116,7 @@ func appendShares(b []byte, shares []Share) ([]byte, error) {
 func (g *Glyph) AsStored() *Glyph {
 	return &Glyph{
 		Kind: g.Kind, Key: g.Key, Version: g.Version, Attrs: g.Attrs, Secret: g.Secret, Protect: g.Protect, OnUndeclare: g.OnUndeclare, Adopt: g.Adopt,
-		SecretParts: g.SecretParts, SecretEntries: g.SecretEntries, Shares: g.Shares,
+		SecretParts: g.SecretParts, SecretEntries: g.SecretEntries, Masked: g.Masked, Withheld: g.Withheld, Shares: g.Shares,
 	}
 }
 
@@ -128,6 +142,6 @@ func UnmarshalStored(data []byte) (*Glyph, error) {
 	}
 	return &Glyph{
 		Kind: s.Kind, Key: s.Key, Version: s.Version, Attrs: s.Attrs, Secret: s.Secret, Protect: s.Protect, OnUndeclare: s.OnUndeclare, Adopt: s.Adopt,
-		SecretParts: s.SecretParts, SecretEntries: s.SecretEntries, Shares: shares,
+		SecretParts: s.SecretParts, SecretEntries: s.SecretEntries, Masked: s.Masked, Withheld: s.Withheld, Shares: shares,
 	}, nil
 }

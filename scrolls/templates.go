@@ -18,7 +18,7 @@ import (
 // variables and every function but themselves.
 func (l *loader) templates(all map[string]function.Function) (file, text function.Function) {
 	inner := maps.Clone(all)
-	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true}
+	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true, AllowUnknown: l.o.Validating, AllowDynamicType: l.o.Validating}
 	file = funcs.Returning(cty.String, append(funcs.StringParams("path"), vars), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
 		data, err := l.readFile(name)
@@ -40,29 +40,43 @@ func (l *loader) templates(all map[string]function.Function) (file, text functio
 // render evaluates a template; shown is how messages call it.
 func (l *loader) render(source, shown string, args cty.Value, functions map[string]function.Function) (cty.Value, error) {
 	vars, marks := args.Unmark()
-	if !vars.CanIterateElements() || !(vars.Type().IsObjectType() || vars.Type().IsMapType()) {
+	if vars.IsKnown() && !vars.Type().IsObjectType() && !vars.Type().IsMapType() {
 		return cty.NilVal, function.NewArgErrorf(1, "the variables are a map or an object")
 	}
 	expr, err := l.parseTemplate(source, shown)
 	if err != nil {
 		return cty.NilVal, err
 	}
-	given := vars.AsValueMap()
-	if given == nil {
-		given = map[string]cty.Value{} // none, but allowed
-	}
-	value, diags := expr.Value(&hcl.EvalContext{Variables: given, Functions: functions})
+	ctx := &hcl.EvalContext{Variables: templateVariables(expr, vars), Functions: functions}
+	value, diags := l.valueSoFar(expr, ctx)
 	if diags.HasErrors() {
-		return cty.NilVal, templateError(shown, diags)
+		first := *discreet(diags[0], expr, ctx)
+		if len(marks) > 0 && !quotesNothing[first.Summary] {
+			first.Detail = notShown
+		}
+		return cty.NilVal, templateError(shown, hcl.Diagnostics{&first})
 	}
 	text, err := convert.Convert(value, cty.String)
-	if err == nil && !text.IsKnown() && !vars.IsWhollyKnown() {
+	if err == nil && !text.IsKnown() && (l.lookedOffline || !vars.IsWhollyKnown()) {
 		return text.WithMarks(marks), nil
 	}
 	if err != nil || text.IsNull() || !text.IsKnown() {
 		return cty.NilVal, function.NewArgErrorf(0, "%q makes %s, not text", shown, value.Type().FriendlyName())
 	}
 	return text.WithMarks(marks), nil
+}
+
+// templateVariables returns the variables that a template sees. If not even their names are known, it has all that it uses.
+func templateVariables(template hcl.Expression, vars cty.Value) map[string]cty.Value {
+	all := map[string]cty.Value{}
+	if vars.IsKnown() {
+		maps.Copy(all, vars.AsValueMap())
+		return all
+	}
+	for _, traversal := range template.Variables() {
+		all[traversal.RootName()] = cty.DynamicVal
+	}
+	return all
 }
 
 // mostTemplates is how many parsed templates a loader keeps.

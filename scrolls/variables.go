@@ -80,6 +80,7 @@ func (l *loader) giveValues(order []*variable, values map[string]*given) {
 		value := l.valueOf(v, values[v.name])
 		if v.secret {
 			value = l.declareSecret(value.Mark(sensitive))
+			delete(l.in.definitions, "var."+v.name) // no part of it is public
 		}
 		object[v.name] = value
 	}

@@ -92,7 +92,7 @@ func (m mount) option() string {
 // checkEnv refuses a sensitive variable of more than one line. The engine reads those from a file, a
 // line each.
 func checkEnv(g *scrolls.Glyph) error {
-	if !slices.Contains(g.Secret, "env") {
+	if !g.IsSensitive("env") {
 		return nil
 	}
 	env := port.Object(g.Attrs, "env")
@@ -109,7 +109,7 @@ func checkEnv(g *scrolls.Glyph) error {
 // Sensitive variables are in a file that only golem's user can read, and only for that time.
 func (o *operation) env(g *scrolls.Glyph) (args []string, clean func() error, err error) {
 	env := port.Object(g.Attrs, "env")
-	if !slices.Contains(g.Secret, "env") {
+	if !g.IsSensitive("env") {
 		return pairs("--env=", env), func() error { return nil }, nil
 	}
 	dir, err := o.w.Host.ScratchDir("env")

@@ -116,8 +116,7 @@ func ReadData(ctx context.Context, h *host.Host) func(g *scrolls.Glyph) (map[str
 		case SecretKind:
 			return nil, errors.New("a secret needs the journal's key")
 		case "file":
-			text, err := readHostFile(h, port.Str(g.Attrs, "path"))
-			return map[string]string{"content": text}, err
+			return readHostFile(h, port.Str(g.Attrs, "path"))
 		}
 		ctx, cancel := context.WithTimeout(ctx, port.Duration(g.Attrs, "timeout", dataTime))
 		defer cancel()
@@ -166,29 +165,34 @@ func asText(data []byte) (string, error) {
 	return string(data), nil
 }
 
-func readHostFile(h *host.Host, p string) (string, error) {
+func readHostFile(h *host.Host, p string) (map[string]string, error) {
 	w := port.NewWorld(h, nil)
 	defer w.Close()
 	at, err := w.Resolve(p, true)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	if n, err := w.Look(at.Real); err != nil || n.Type != host.File {
-		return "", errors.Join(err, fmt.Errorf("read %s: %s is there", host.Quoted(p), map[bool]string{true: "nothing", false: n.Type.Noun()}[n.Type == host.Absent]))
+	n, err := w.Look(at.Real)
+	if err != nil || n.Type != host.File {
+		return nil, errors.Join(err, fmt.Errorf("read %s: %s is there", host.Quoted(p), map[bool]string{true: "nothing", false: n.Type.Noun()}[n.Type == host.Absent]))
 	}
 	f, err := h.OpenAt(at.Real)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, maxData+1))
 	if err == nil {
 		var text string
 		if text, err = asText(data); err == nil {
-			return text, nil
+			values := map[string]string{"content": text}
+			if !n.WorldReadable() {
+				values[scrolls.Protected] = ""
+			}
+			return values, nil
 		}
 	}
-	return "", fmt.Errorf("read %s: %w", host.Quoted(p), err)
+	return nil, fmt.Errorf("read %s: %w", host.Quoted(p), err)
 }
 
 // readHTTP asks a web server, and holds it to its certificate, or the answer to its checksum.

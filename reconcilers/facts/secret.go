@@ -31,7 +31,7 @@ var secretData = scrolls.DataKind{Gives: []string{"value"}, Sensitive: true, Uni
 	Attrs: []scrolls.Attr{
 		{Name: "id", Type: cty.String, Doc: "Which of the host's secrets it is. Defaults to the label."},
 		{Name: "length", Type: cty.Number, Default: "`32`", Doc: "How many characters it has; for `hex` and `base64`, how many bytes."},
-		{Name: "format", Type: cty.String, Default: "`alphanumeric`", Doc: "`alphanumeric`, `hex` or `base64`."},
+		{Name: "format", Type: cty.String, Default: "`alphanumeric`", Doc: "`alphanumeric`, `hex` or `base64`; or `wireguard` or `ssh`, for a key with a `public_key`."},
 		{Name: "version", Type: cty.String, Doc: "Another version is another secret."},
 	},
 	Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "id")} },
@@ -50,8 +50,12 @@ func checkSecret(a scrolls.Attrs) []scrolls.Problem {
 	if s.Length < 1 || s.Length > maxSecretLength {
 		wrong("length", "Not a length", "Write a whole number from 1 to %d.", maxSecretLength)
 	}
-	if !slices.Contains([]string{alphanumeric, "hex", "base64"}, s.Format) {
-		wrong("format", "Unknown format", `%q is none of "alphanumeric", "hex" and "base64".`, s.Format)
+	isKey := s.Format == wireguardFormat || s.Format == sshFormat
+	if !isKey && !slices.Contains([]string{alphanumeric, "hex", "base64"}, s.Format) {
+		wrong("format", "Unknown format", `%q is none of "alphanumeric", "hex", "base64", "wireguard" and "ssh".`, s.Format)
+	}
+	if isKey && a["length"] != nil {
+		wrong("length", "Argument without effect", "A key for %s has a fixed length. Remove length.", s.Format)
 	}
 	if a["default"] != nil {
 		wrong("default", "Argument without effect", "A secret always has a value. Remove default.")
@@ -79,8 +83,30 @@ func SecretOf(a scrolls.Attrs) Secret {
 	return s
 }
 
-// Value derives the secret from a key. Hosts depend on this never changing.
+// Value derives the secret from a key.
 func (s Secret) Value(key []byte) (string, error) {
+	value, _, err := s.derive(key)
+	return value, err
+}
+
+// Values returns the values of the secret's data block. isStandIn says that the key only stands in for the journal's.
+func (s Secret) Values(key []byte, isStandIn bool) (map[string]string, error) {
+	value, public, err := s.derive(key)
+	values := map[string]string{"value": value}
+	if isStandIn {
+		values[scrolls.StandIn] = ""
+	}
+	if public != "" && isStandIn {
+		public = labelStandIn(public)
+	}
+	if public != "" {
+		values[scrolls.PublicKey] = public
+	}
+	return values, err
+}
+
+// derive returns the secret, and its public key if it has one. Hosts depend on this never changing.
+func (s Secret) derive(key []byte) (value, public string, err error) {
 	size := s.Length
 	if s.Format == alphanumeric {
 		size = 2*s.Length + 64 // one byte in 32 is skipped below
@@ -88,13 +114,18 @@ func (s Secret) Value(key []byte) (string, error) {
 	info := fmt.Sprintf("golem secret %d:%s %d:%s %s %d", len(s.ID), s.ID, len(s.Version), s.Version, s.Format, s.Length)
 	random, err := hkdf.Key(sha256.New, key, nil, info, size)
 	if err != nil {
-		return "", fmt.Errorf("derive the secret %s: %w", host.Quoted(s.ID), err)
+		return "", "", fmt.Errorf("derive the secret %s: %w", host.Quoted(s.ID), err)
 	}
 	switch s.Format {
+	case wireguardFormat:
+		return wireguardPair(random)
+	case sshFormat:
+		value, public = sshPair(random)
+		return value, public, nil
 	case "hex":
-		return hex.EncodeToString(random), nil
+		return hex.EncodeToString(random), "", nil
 	case "base64":
-		return base64.StdEncoding.EncodeToString(random), nil
+		return base64.StdEncoding.EncodeToString(random), "", nil
 	}
 	var text strings.Builder
 	for _, b := range random {
@@ -102,5 +133,5 @@ func (s Secret) Value(key []byte) (string, error) {
 			text.WriteByte(alphabet[int(b)%len(alphabet)])
 		}
 	}
-	return text.String(), nil
+	return text.String(), "", nil
 }

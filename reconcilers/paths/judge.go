@@ -102,6 +102,7 @@ func (t *turn) judgeBase(g *scrolls.Glyph, kind *port.Kind) {
 		drift = t.driftText(g, why)
 	default:
 		c.Reason, c.Detail = t.changeReason(g), t.detail(g)
+		c.HasOldText = c.Secret && t.hasTextOf(old.Glyph)
 	}
 	if acts := why != ""; t.Judge(kind, old, g, acts, &c, drift) {
 		t.Declare(kind, old, g, c, acts)
@@ -279,6 +280,7 @@ func (t *turn) judgeEdit(g *scrolls.Glyph, kind *port.Kind) {
 	if onlyValue := t.revalued != nil && len(t.Set) == 1; wasOther && !onlyValue {
 		t.diffEdit(&c, kind, g)
 	}
+	c.HasOldText = c.Secret && old != nil && t.hasTextOf(old.Glyph)
 	if note := t.reach(g); note != "" {
 		c.AddNote(note)
 	}

@@ -38,6 +38,17 @@ func (t *turn) hide(c *port.Change, g *scrolls.Glyph) {
 	}
 }
 
+// hasTextOf reports whether the file still has the text that an applied glyph wrote.
+func (t *turn) hasTextOf(old *scrolls.Glyph) bool {
+	if t.NoDiff || t.now.Type != host.File {
+		return false
+	}
+	if kind := kindOf(old); isEdit(kind) {
+		return t.now.Data != nil && t.editHolds(kind, old)
+	}
+	return t.bare.Hash == host.FileNode([]byte(port.Str(old.Attrs, "content"))).Hash
+}
+
 // secretNear says whether the glyph or anything else in the same file is secret, before or after the
 // turn. A diff also shows the lines around a change.
 func (t *turn) secretNear(g *scrolls.Glyph) bool {

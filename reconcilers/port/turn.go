@@ -218,6 +218,8 @@ type Change struct {
 	Destroys bool `json:"Destroys"`
 	// Secret says that the content must not be shown.
 	Secret bool `json:"Secret"`
+	// HasOldText says that the host has the secret text as it was last declared. The plan then makes a masked Diff.
+	HasOldText bool `json:"-"`
 	// There says that the thing was there, made by somebody else, before golem's first step on
 	// it.
 	There bool `json:"There"`

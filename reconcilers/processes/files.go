@@ -173,7 +173,7 @@ func argv(g *scrolls.Glyph) []string {
 // envLines writes the environment. Anybody may ask systemd for that of a unit, so sensitive
 // variables stand in a file that only root can read.
 func envLines(b *strings.Builder, g *scrolls.Glyph) {
-	if slices.Contains(g.Secret, "env") {
+	if g.IsSensitive("env") {
 		fmt.Fprintf(b, "EnvironmentFile=%s\n", systemd.Literal(envFile(port.Str(g.Attrs, "name"))))
 		return
 	}
@@ -188,7 +188,7 @@ func envLines(b *strings.Builder, g *scrolls.Glyph) {
 // variable is sensitive.
 func hiddenEnv(g *scrolls.Glyph) string {
 	env := port.Object(g.Attrs, "env")
-	if !slices.Contains(g.Secret, "env") {
+	if !g.IsSensitive("env") {
 		return ""
 	}
 	var b strings.Builder

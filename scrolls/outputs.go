@@ -1,0 +1,103 @@
+package scrolls
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+	ctyjson "github.com/zclconf/go-cty/cty/json"
+)
+
+// An Output is the value of an output block of the outermost scroll.
+type Output struct {
+	Name  string
+	Value any    // a plain value, as in Attrs
+	HCL   string // the same value, spelled as HCL
+	// IsSensitive is set if any part of the value is sensitive, and IsWithheld if any part is from a protected file.
+	IsSensitive, IsWithheld bool
+	// Unknown says why there is no value; "" if there is one.
+	Unknown string
+}
+
+// Outputs returns the scroll's outputs in the order of their names. Sensitive values are in clear.
+func (c *Console) Outputs() []Output {
+	var all []Output
+	for _, block := range c.l.in.body.Blocks {
+		if block.Type != "output" {
+			continue
+		}
+		value, marks := c.l.in.outputs.GetAttr(block.Labels[0]).UnmarkDeep()
+		o := Output{Name: block.Labels[0]}
+		_, o.IsSensitive = marks[sensitive]
+		_, o.IsWithheld = marks[withheld{}]
+		switch {
+		case !value.IsWhollyKnown():
+			o.Unknown = strings.Join(slices.Compact(c.l.whyOpen(block.Body.Attributes["value"].Expr)), "; ")
+		case !spellable(value):
+			o.Unknown = "a number in it is too large"
+		default:
+			o.Value, o.HCL = plain(value), spelledValue(value)
+		}
+		all = append(all, o)
+	}
+	slices.SortFunc(all, func(a, b Output) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// OutputsFile is the name of the file beside an inventory that has its hosts' saved outputs.
+const OutputsFile = "golem.outputs.json"
+
+// SavedOutputs are the contents of an OutputsFile: values by the name of the host, and of the output.
+type SavedOutputs map[string]map[string]json.RawMessage
+
+// OutputsPath returns the path of the inventory's OutputsFile, which need not exist.
+func (inv *Inventory) OutputsPath() string {
+	return filepath.Join(filepath.Dir(filepath.Clean(inv.Path)), OutputsFile)
+}
+
+// ReadOutputs reads the inventory's OutputsFile, and gives each host its outputs. Call it before the first load.
+func (inv *Inventory) ReadOutputs() (SavedOutputs, error) {
+	path, saved := inv.OutputsPath(), SavedOutputs{}
+	text, err := readBytes("outputs", path)
+	if errors.Is(err, fs.ErrNotExist) && !leadsNowhere(path) {
+		return saved, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(text, &saved); err != nil || saved == nil {
+		return nil, fmt.Errorf("read outputs %s: %s", path, whyNoOutputs(text, err))
+	}
+	for _, m := range inv.Hosts {
+		m.outputs = map[string]cty.Value{}
+		for _, name := range slices.Sorted(maps.Keys(saved[m.Name])) {
+			var value ctyjson.SimpleJSONValue
+			if err := value.UnmarshalJSON(saved[m.Name][name]); err != nil {
+				return nil, fmt.Errorf("read outputs %s: %q of %s: %w", path, name, m.Name, err)
+			}
+			m.outputs[name] = value.Value
+		}
+	}
+	inv.Digest = fmt.Sprintf("%x", sha256.Sum256(append(text, inv.Digest...)))
+	return saved, nil
+}
+
+// whyNoOutputs describes a text that is no SavedOutputs.
+func whyNoOutputs(text []byte, err error) string {
+	wrong, isSyntax := errors.AsType[*json.SyntaxError](err)
+	if !isSyntax {
+		return `it is not like {"HOST": {"OUTPUT": "value"}}`
+	}
+	if at := bytes.Index(text, []byte("<<<<<<<")); at >= 0 {
+		return fmt.Sprintf("line %d has a merge conflict", placeIn(text, at).Line)
+	}
+	return fmt.Sprintf("line %d: %v", placeIn(text, int(wrong.Offset)).Line, err)
+}
