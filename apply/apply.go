@@ -205,7 +205,7 @@ func (e *engine) observe(ctx context.Context) error {
 	if e.Scroll, err = plan.Expand(ctx, w, e.Scroll, e.Lineage, snap); err != nil {
 		return err
 	}
-	if e.Saved == nil && !e.Refreshed { // what was approved rests on what was known then
+	if e.Saved == nil { // what was approved rests on what was known then
 		if err := e.refreshAll(ctx, w, snap); err != nil {
 			return err
 		}
@@ -233,6 +233,9 @@ func (e *engine) refreshAll(ctx context.Context, w *port.World, snap *state.Snap
 		timeout = max(timeout, scrolls.PolicyAt(e.Scroll.Policies, g.Leaf).Timeout)
 	}
 	w.Timeout = cmp.Or(timeout, w.Timeout)
+	if e.Refreshed {
+		return reconcilers.Download(ctx, w, declared)
+	}
 	return reconcilers.Refresh(ctx, w, declared, applied)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
 	"golem/state"
 )
 
@@ -49,7 +50,7 @@ func (p *Plan) Prints() ([]Fingerprint, error) {
 // fingerprintOf returns the fingerprint of one turn.
 func fingerprintOf(leaf string, t *port.Turn) (Fingerprint, error) {
 	record, err1 := recordFingerprint(t.Record)
-	does, err2 := hashOf(t.Changes, t.Noops, t.Acts, t.Postpone, t.Makes(), t.Via, t.Units, port.Fingerprint(t.BatchPlan))
+	does, err2 := hashOf(withoutSizes(t.Changes), t.Noops, t.Acts, t.Postpone, t.Makes(), t.Via, t.Units, port.Fingerprint(t.BatchPlan))
 	seen, err3 := hashOf(port.Fingerprint(t.Seen))
 	var keys []string
 	for _, c := range t.Changes {
@@ -65,6 +66,28 @@ func fingerprintOf(leaf string, t *port.Turn) (Fingerprint, error) {
 		Leaf: leaf, What: valid(strings.Join(slices.Compact(keys), ", ")), Name: valid(host.RecordKey(t.Sort, t.Resource)),
 		Seen: seen, Record: record, Does: does,
 	}, errors.Join(err1, err2, err3)
+}
+
+// dataSize matches the size that a plan gives behind a path with data, like "(32.6 kB)".
+var dataSize = pattern.Of(`\([^()]*\d (bytes?|[kMGTPE]B)\)`)
+
+// withoutSizes returns changes without the sizes of data. A running program keeps writing, and nobody approves a size.
+func withoutSizes(changes []port.Change) []port.Change {
+	strip := func(text string) string {
+		if !strings.Contains(text, "data") {
+			return text
+		}
+		return dataSize().ReplaceAllLiteralString(text, "")
+	}
+	all := slices.Clone(changes)
+	for i := range all {
+		c := &all[i]
+		c.Reason, c.Irreversible = strip(c.Reason), slices.Clone(c.Irreversible)
+		for j, text := range c.Irreversible {
+			c.Irreversible[j] = strip(text)
+		}
+	}
+	return all
 }
 
 // restFingerprint returns the fingerprint of the triggers, checks and updates.

@@ -125,6 +125,11 @@ func Refresh(ctx context.Context, w *port.World, declared, applied []*scrolls.Gl
 	return nil
 }
 
+// Download is the part of Refresh that does not outlast a run: it fetches the files that glyphs have at a URL.
+func Download(ctx context.Context, w *port.World, declared []*scrolls.Glyph) error {
+	return archives.Reconciler{}.Refresh(ctx, w, declared, nil)
+}
+
 // ExpanderOf returns the reconciler of a kind if that has glyphs which stand for several; nil otherwise.
 func ExpanderOf(kind string) port.Expander {
 	if k := KindOf(kind); k != nil {
