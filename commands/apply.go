@@ -123,11 +123,16 @@ func (s *session) enact(ctx context.Context, g goal) error {
 		g.applySaved(&o, func(p *plan.Plan) error { return s.present(p, events) })
 	}
 	o.Approve = notingSecrets(journal, g.wanted(), s.annotating(ctx, journal, g, o.Approve))
+	o.Approve = s.notingEntry(journal, g, o.Approve)
 	heeded := events.WatchInterrupt(ctx)
 	report, err := reboot.run(ctx, o)
 	heeded()
 	if err == nil && report.Plan != nil && report.Plan.Empty() { // nothing was there to approve
 		err = noteSecrets(journal, g.wanted())
+	}
+	if err == nil {
+		s.noteNewAnswers(ctx, g.wanted(), report)
+		err = s.noteEntryAfter(journal, g, report)
 	}
 	if failed := s.concludeJob(events, report, err); failed != nil {
 		err = failed

@@ -10,7 +10,6 @@ import (
 	"github.com/mattn/go-isatty"
 	"github.com/urfave/cli/v3"
 
-	"golem/plan"
 	"golem/scrolls"
 )
 
@@ -24,12 +23,8 @@ func (a *app) consoleCommand() *cli.Command {
 }
 
 func (s *session) console(ctx context.Context) error {
-	path, err := s.scrollPath()
+	path, o, err := s.localScroll(ctx)
 	if err != nil {
-		return err
-	}
-	o := s.loadOptions(ctx)
-	if err := s.addInventory(ctx, &o); err != nil {
 		return err
 	}
 	return s.consoleOn(ctx, path, o)
@@ -72,7 +67,7 @@ func (a *app) answer(ctx context.Context, names *scrolls.Console) error {
 			if err != nil {
 				a.print(err)
 				failed = true
-			} else if err := out.Printf("%s\n", strings.Join(plan.Lines(value, 0), "\n")); err != nil {
+			} else if err := out.Printf("%s\n", printableLines(value)); err != nil {
 				return err
 			}
 		}

@@ -71,7 +71,7 @@ func (s *session) goal(ctx context.Context, command string, destroy bool) (goal,
 	}
 	collectFor(g.scroll)
 	g.lineage, g.policies = g.scroll.Name, g.scroll.Policies
-	return g, nil
+	return g, s.checkEntry(g.wanted())
 }
 
 // checkLineage refuses a name that another directory's scroll has. It also refuses to destroy or roll back what

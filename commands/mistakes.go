@@ -36,7 +36,6 @@ func elsewhere() map[string]string {
 		"golem taint":        "golem repairs drift by itself; golem state forget drops a record",
 		"golem untaint":      "nothing is tainted: the next apply retries what failed",
 		"golem refresh":      "every plan looks at the host; golem plan --drift shows what changed",
-		"golem output":       "golem console prints values for scripts",
 		"golem workspace":    `use scrolls with different names: name = "…" in the scroll, or --name`,
 		"golem force-unlock": "the lock ends with its process; --lock-timeout waits for it",
 		"golem get":          "a module is a directory beside the scroll; golem add copies one of golem's own",

@@ -41,11 +41,11 @@ func rolloutFlags() []cli.Flag {
 
 var (
 	// needOn are the flags that mean nothing without --on.
-	needOn = []string{"sudo", "batch", "max-failures", "rollback-all", "reboot-timeout"}
+	needOn = []string{"sudo", "batch", "max-failures", "rollback-all", "reboot-timeout", "save"}
 	// stayHere are the flags that no host is told: it gets the loaded scroll, and no variable.
-	stayHere = slices.Concat(needOn, []string{"on", "inventory", "parallel", "var", "var-file", "identity", "no-color", "name", "help", "version"})
+	stayHere = slices.Concat(needOn, []string{"on", "inventory", "parallel", "var", "var-file", "identity", "no-color", "name", "scroll", "help", "version"})
 	// onlyRead are the commands, beside plan, that change nothing on a host.
-	onlyRead = []string{"status", "history", "show", "graph", "secret", "state list", "state show", "state check", "state export", "backups list", "backups show", "kept list", "kept show"}
+	onlyRead = []string{"status", "history", "show", "graph", "output", "secret", "state list", "state show", "state check", "state export", "backups list", "backups show", "kept list", "kept show"}
 )
 
 // checkWithoutOn refuses a flag that would be ignored on this host.
@@ -108,6 +108,8 @@ func (s *session) onHosts(ctx context.Context) error {
 		run = func(ctx context.Context) (int, error) {
 			return f.Fetch(ctx, func(text string) error { return s.writeFirst(dir, text) })
 		}
+	case "output":
+		run = func(ctx context.Context) (int, error) { return s.outputOn(ctx, f) }
 	case "console":
 		return f.Visit(ctx, func(h *fleet.Host, r fleet.Remote) error {
 			path, err := s.scrollOf(h.Member)
@@ -238,6 +240,9 @@ func (s *session) remoteCommand() fleet.Command {
 	if !s.takesScroll() {
 		c.Args = s.Args().Slice()
 	}
+	if s.String("inventory") == noInventory {
+		c.Flags = append(c.Flags, "--inventory="+noInventory)
+	}
 	for name, format := range map[string]fleet.Format{"json": fleet.JSON, "markdown": fleet.Markdown, "html": fleet.HTML, "prometheus": fleet.Prometheus} {
 		if s.Bool(name) {
 			c.Format = max(c.Format, format) // two of them are a mistake, which the hosts tell
@@ -268,18 +273,23 @@ func (s *session) undoes() bool {
 	return s.Name == "destroy" || s.Bool("destroy") || s.Name == "rollback"
 }
 
-// takesScroll reports whether the command's argument is the path of a scroll.
+// takesScroll reports whether the command line may have the path of a scroll.
 func (s *session) takesScroll() bool {
-	return !upgrades(s.Command) && slices.Contains([]string{"plan", "apply", "destroy", "rollback", "check", "graph", "console"}, s.Name)
+	return !upgrades(s.Command) && slices.Contains([]string{"plan", "apply", "destroy", "rollback", "check", "graph", "console", "output"}, s.Name)
+}
+
+// loadsScrollForHosts reports whether a command with --on needs each host's scroll.
+func (s *session) loadsScrollForHosts() bool {
+	journalKnows := (s.Name == "rollback" || s.Name == "check") && !s.Args().Present()
+	undoesByName := s.undoes() && s.IsSet("name")
+	return s.takesScroll() && !journalKnows && !undoesByName
 }
 
 // fleetLoader returns what loads each host's scroll; nil if the command needs none. It refuses now what would fail for
 // every host.
 func (s *session) fleetLoader(ctx context.Context, hosts []*fleet.Host) (func(context.Context, *fleet.Host, fleet.Remote) (*scrolls.Scroll, error), error) {
 	undoes := s.undoes()
-	journalKnows := (s.Name == "rollback" || s.Name == "check") && !s.Args().Present()
-	needsNone := !s.takesScroll() || (undoes && s.IsSet("name"))
-	if needsNone || journalKnows {
+	if !s.loadsScrollForHosts() {
 		return nil, nil
 	}
 	optional := (s.Bool("drift") && s.IsSet("name")) || s.Name == "console"
@@ -296,7 +306,7 @@ func (s *session) fleetLoader(ctx context.Context, hosts []*fleet.Host) (func(co
 			checked[path], err = true, scrolls.CheckPath(path)
 		}
 		isUnlisted := h.Member == nil && s.inventory != nil
-		if errors.Is(err, scrolls.ErrNoScroll) && isUnlisted && !s.Args().Present() {
+		if errors.Is(err, scrolls.ErrNoScroll) && isUnlisted && len(s.scrollArgs()) == 0 {
 			return nil, unlisted(h, s.inventory)
 		}
 		if err != nil {

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"golem/apply"
-	"golem/commands/internal/fleet"
 	"golem/plan"
 	"golem/reconcilers"
 	"golem/reconcilers/port"
@@ -244,7 +243,7 @@ func (s *session) scrollMoved(ctx context.Context, saved *plan.Saved) []string {
 	var now *scrolls.Scroll
 	var err error
 	if in.Inventory != "" {
-		if s.inventory, err = fleet.ReadInventory(ctx, in.Inventory); err == nil {
+		if s.inventory, err = s.openInventory(ctx, in.Inventory); err == nil {
 			err = s.addInventory(ctx, &o)
 		}
 	}

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"fmt"
+	"path/filepath"
 
 	"golem/commands/internal/fleet"
 	"golem/plan"
@@ -58,6 +59,7 @@ func (s *session) notingSources(note func(path string)) func(string) {
 	if s.inventory != nil {
 		if path, err := scrolls.Abs(s.inventory.Path); err == nil {
 			note(path)
+			note(filepath.Join(filepath.Dir(path), scrolls.OutputsFile))
 		}
 	}
 	key, _ := scrolls.Abs(s.String("identity")) // the load tells what is wrong with it

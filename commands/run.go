@@ -229,6 +229,7 @@ func (a *app) commands(only string) []*cli.Command {
 		{"state", (*app).stateCommand},
 		{"backups", func(a *app) *cli.Command { return a.backupsCommand("backups") }},
 		{"kept", func(a *app) *cli.Command { return a.backupsCommand("kept") }},
+		{"output", (*app).outputCommand},
 		{"secret", (*app).secretCommand},
 		{"validate", (*app).validateCommand},
 		{"fmt", (*app).fmtCommand},

@@ -47,12 +47,7 @@ func (s *session) dataReader(ctx context.Context) func(*scrolls.Glyph) (map[stri
 		if s.key.err != nil {
 			return nil, s.key.err
 		}
-		value, err := facts.SecretOf(g.Attrs).Value(s.key.bytes)
-		values := map[string]string{"value": value}
-		if s.key.standIn {
-			values[scrolls.StandIn] = ""
-		}
-		return values, err
+		return facts.SecretOf(g.Attrs).Values(s.key.bytes, s.key.standIn)
 	}
 }
 
@@ -187,7 +182,7 @@ func (s *session) secret(r *state.Reader) error {
 	}
 	value, err := valueInUse(r, versions)
 	if err == nil {
-		_, err = fmt.Fprintln(s.out, value)
+		_, err = fmt.Fprintln(s.out, strings.TrimSuffix(value, "\n"))
 	}
 	return err
 }

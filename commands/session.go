@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -254,41 +253,33 @@ func (s *session) loadWith(ctx context.Context, read func(*scrolls.Glyph) (map[s
 	if s.job != nil {
 		return s.job.Scroll()
 	}
-	path, err := s.scrollPath()
+	path, o, err := s.localScroll(ctx)
 	if err != nil {
-		return nil, err
-	}
-	o := s.loadOptions(ctx)
-	if err := s.addInventory(ctx, &o); err != nil {
 		return nil, err
 	}
 	o.Read = read
 	return scrolls.Load(path, o)
 }
 
-// dataMoved tells which data of a scroll are no longer what it was made of.
-func (s *session) dataMoved(ctx context.Context, scroll *scrolls.Scroll) []string {
-	if scroll == nil {
-		return nil
+// scrollArgs returns the words of the command line that name a scroll.
+func (s *session) scrollArgs() []string {
+	switch {
+	case s.Name != "output":
+		return s.Args().Slice()
+	case s.IsSet("scroll"):
+		return []string{s.String("scroll")}
 	}
-	var moved []string
-	read := s.dataReader(ctx)
-	for _, d := range scroll.Data {
-		values, err := read(d.Glyph)
-		if (err != nil) != (d.Why != "") || err == nil && !maps.Equal(values, d.Values) {
-			moved = append(moved, d.Name+" is no longer what the plan was made of")
-		}
-	}
-	return moved
+	return nil
 }
 
 // scrollPath returns the path of the scroll that the command names.
 func (s *session) scrollPath() (string, error) {
-	path := s.Args().First()
-	if s.Args().Len() > 1 {
-		return "", misuse(s.Command, "it takes one scroll, not %d", s.Args().Len())
+	args := s.scrollArgs()
+	path := cmp.Or(args...)
+	if len(args) > 1 {
+		return "", misuse(s.Command, "it takes one scroll, not %d", len(args))
 	}
-	if path == "" && s.Args().Present() {
+	if path == "" && len(args) > 0 {
 		return "", misuse(s.Command, "the path of the scroll is empty; perhaps a variable in it is not set")
 	}
 	path = cmp.Or(path, ".")
@@ -307,6 +298,7 @@ func (s *session) hostlessOptions(ctx context.Context) scrolls.Options {
 		Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Data: facts.DataKinds, Environ: os.Environ(), Name: s.String("name"),
 		Vars: s.StringSlice("var"), VarFiles: s.StringSlice("var-file"), Piped: s.readPiped,
 		Identity: s.String("identity"), ReadIdentity: s.identity, LeftOut: s.choice().LeavesOut, Interrupt: ctx.Done(),
+		Validating: s.Name == "validate" || s.Name == "lsp",
 	}
 }
 

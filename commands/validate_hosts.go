@@ -3,7 +3,6 @@ package commands
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"strings"
 
@@ -35,15 +34,14 @@ func (s *session) hostsToValidate(ctx context.Context) ([]*fleet.Host, error) {
 
 // membersFor lists the inventory's hosts that name the scroll at a path, or none. With an empty path it lists all.
 func (s *session) membersFor(ctx context.Context, path string) ([]*scrolls.Member, error) {
-	inventory, err := s.readInventory(ctx)
+	inventory, err := s.inventoryFor(ctx, path)
 	if inventory == nil {
 		return nil, err
 	}
-	named, _ := os.Stat(path) // the load tells what is wrong with it
-	isNamed := func(scroll string) bool {
-		other, err := os.Stat(scroll)
-		return err == nil && os.SameFile(named, other)
+	if path == "" && s.isInScrollBelowInventory() {
+		path = "."
 	}
+	isNamed := func(scroll string) bool { return isSameFile(path, scroll) }
 	return slices.DeleteFunc(slices.Clone(inventory.Hosts), func(m *scrolls.Member) bool {
 		return path != "" && len(m.Scrolls) > 0 && !slices.ContainsFunc(m.Scrolls, isNamed)
 	}), nil

@@ -162,6 +162,9 @@ func (tx *Tx) BindLineage(name, dir string) error {
 // ChecksMeta begins the name of the row with the checks of a lineage, as its last apply found them.
 const ChecksMeta = "checks:"
 
+// EntryMeta begins the name of the row with the inventory entry that a lineage was last applied with.
+const EntryMeta = "entry:"
+
 // RenameLineage gives a lineage another name, throughout its history.
 func (tx *Tx) RenameLineage(old, name string) error {
 	taken, err := tx.c.number("SELECT id FROM lineages WHERE name = ?", name)
@@ -182,7 +185,8 @@ func (tx *Tx) RenameLineage(old, name string) error {
 	_, err1 := tx.c.change("DELETE FROM meta WHERE name = ?", ChecksMeta+name) // an earlier release's rename may have left it
 	_, err2 := tx.c.change("UPDATE meta SET name = ? WHERE name = ?", ChecksMeta+name, ChecksMeta+old)
 	_, err3 := tx.c.change("UPDATE meta SET value = ? WHERE value = ? AND name GLOB '"+stuckMeta+"*'", name, old)
-	return wrap(errors.Join(err1, err2, err3), "rename the scroll %q", old)
+	_, err4 := tx.c.change("UPDATE OR REPLACE meta SET name = ? WHERE name = ?", EntryMeta+name, EntryMeta+old)
+	return wrap(errors.Join(err1, err2, err3, err4), "rename the scroll %q", old)
 }
 
 // Keep records something that golem displaced and gives it its ID. Its bytes must have been put before.

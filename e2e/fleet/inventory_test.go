@@ -44,9 +44,9 @@ host "db1" { scroll = "db" }
 	o.has("web1.example", "etc/vars", "auto web eu host-file host-file")
 	o.has("web2", "etc/vars", "auto web web eu default")
 	o.has("web1.example", "etc/host", `["web1","web1.example",["web","eu"],[]]`)
-	hosts := `{"db1":{"address":"db1","groups":[],"vars":{}},` +
-		`"web1":{"address":"ssh://deploy@web1.example","groups":["web","eu"],"vars":{"b":"web","c":"eu","d":"eu","undeclared":1}},` +
-		`"web2":{"address":"web2","groups":["eu","web"],"vars":{"b":"web","c":"web","d":"eu","undeclared":1}}}`
+	hosts := `{"db1":{"address":"db1","groups":[],"outputs":{},"vars":{}},` +
+		`"web1":{"address":"ssh://deploy@web1.example","groups":["web","eu"],"outputs":{},"vars":{"b":"web","c":"eu","d":"eu","undeclared":1}},` +
+		`"web2":{"address":"web2","groups":["eu","web"],"outputs":{},"vars":{"b":"web","c":"web","d":"eu","undeclared":1}}}`
 	o.has("web2", "etc/hosts.json", hosts)
 	o.has("db1", "etc/one", "1\n")
 

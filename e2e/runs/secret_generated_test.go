@@ -22,6 +22,8 @@ func TestGeneratedSecrets(t *testing.T) {
 		machine.Rule{Name: "AnApplyThatIsNotApprovedHindersNoRestore", Test: testAnUnapprovedApplyHindersNoRestore},
 		machine.Rule{Name: "ASavedPlanHasTheRealSecret", Test: testASavedPlanHasTheRealSecret},
 		machine.Rule{Name: "AWireGuardKeyIsGeneratedInOneRun", Test: testAWireGuardKeyIsGeneratedInOneRun},
+		machine.Rule{Name: "APublicKeyIsThatOfTheRealTool", Test: testAPublicKeyIsThatOfTheRealTool},
+		machine.Rule{Name: "AProtectedFileInAnEnvironmentChangesNoUnit", Test: testAProtectedFileInAnEnvironmentChangesNoUnit},
 		machine.Rule{Name: "MistakesInASecretAreRefused", Test: testMistakesInASecretAreRefused},
 	)
 }
@@ -209,6 +211,39 @@ file "/etc/wireguard/wg0.conf" {
 		t.Errorf("the public key is %q", public)
 	}
 	harness.Says(t, m.Plan(), "No changes.")
+}
+
+func testAPublicKeyIsThatOfTheRealTool(t *testing.T, m *machine.Machine) {
+	m.Declare(secretFile("ssh", `format = "ssh"`) + `
+data "secret" "wg" { format = "wireguard" }
+output "wg" { value = data.secret.wg.public_key }
+output "ssh" { value = data.secret.ssh.public_key }
+output "private" { value = data.secret.wg }
+apt "wireguard-tools" {}
+apt "openssh-client" {}
+`)
+	harness.Says(t, m.Golem(1, "output", "--scroll", machine.Site).Stderr, "no key for secrets yet")
+	m.Apply()
+	harness.SaysAll(t, m.Golem(0, "output", "--scroll", machine.Site).Stdout, "private = (sensitive value)",
+		`wg = "`+strings.TrimSpace(m.Sh("golem secret wg | wg pubkey"))+`"`, `ssh = "`+strings.TrimSpace(m.Sh("ssh-keygen -y -f /etc/pw"))+`"`)
+	m.Sh("echo text | ssh-keygen -Y sign -n test -f /etc/pw >/dev/shm/sig && echo text | ssh-keygen -Y check-novalidate -n test -s /dev/shm/sig")
+	harness.Says(t, m.Plan(), "No changes.")
+}
+
+func testAProtectedFileInAnEnvironmentChangesNoUnit(t *testing.T, m *machine.Machine) {
+	m.Write("/etc/token", "zq-token-1")
+	m.Declare(`data "file" "token" { path = "/etc/token" }
+process "nap" {
+  command = ["/bin/sleep", "infinity"]
+  env     = { TOKEN = data.file.token.content }
+}`)
+	m.Apply()
+	m.Must("chmod", "0600", "/etc/token")
+	m.Plan("--detailed-exitcode")
+	m.Sh("printf zq-token-2 >/etc/token")
+	said := m.Apply().Stdout
+	harness.Says(t, said, "every user of the host can read this environment")
+	harness.Hides(t, "zq-token-", said)
 }
 
 func testMistakesInASecretAreRefused(t *testing.T, m *machine.Machine) {

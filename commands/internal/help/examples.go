@@ -118,6 +118,7 @@ var examples = []struct {
 	}},
 	{"golem backups restore", []string{"golem backups restore --to /root/motd.by-hand 1"}},
 	{"golem backups delete", []string{"golem backups delete 1"}},
+	{"golem output", []string{"golem output --scroll web.hcl"}},
 	{"golem secret", []string{"golem secret    # lists the names; golem secret NAME prints one"}},
 	{"golem validate", []string{
 		"golem validate web.hcl",
