@@ -37,10 +37,14 @@ func (s *session) inventoryFor(ctx context.Context, scroll string) (_ *scrolls.I
 	if path == "" {
 		return nil, nil
 	}
-	if s.inventory, err = s.openInventory(ctx, path); err != nil {
-		return nil, inventoryError{err}
+	if s.inventory, err = s.openInventory(ctx, path); err == nil {
+		return s.inventory, nil
 	}
-	return s.inventory, nil
+	isNearScroll := !s.IsSet("inventory") && path != scrolls.InventoryFile
+	if wrong := scrolls.CheckPath(cmp.Or(scroll, ".")); isNearScroll && wrong != nil && !errors.Is(wrong, scrolls.ErrNoScroll) {
+		return nil, wrong // the file has glyphs, and only an inventory's name
+	}
+	return nil, inventoryError{err}
 }
 
 // openInventory reads an inventory. Only a command that loads a scroll reads the saved outputs: a merge conflict in them stops no rollback.

@@ -49,7 +49,8 @@ func (l *loader) forEach(attr *hclsyntax.Attribute) []instance {
 	if !ok {
 		return nil
 	}
-	if !value.IsKnown() && l.leftOpen(value, attr.Expr) {
+	mayLackKeys := !value.IsKnown() || value.Type().IsSetType()
+	if mayLackKeys && l.leftOpen(value, attr.Expr) {
 		l.unsure++
 		return nil
 	}
