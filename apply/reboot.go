@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/plan"
+	"golem/reconcilers"
 	"golem/reconcilers/checks"
 	"golem/reconcilers/facts"
 	"golem/reconcilers/host"
@@ -20,7 +21,7 @@ import (
 // A Rebooter reboots a host after a run of any lineage (--reboot). Each of its steps ends in one commit, and may be repeated:
 //
 //	Note    the run is done, and the host wants a reboot: due
-//	Arm     the checks' results are noted, and a unit will start at the next boot: rebooting
+//	Arm     the checks' results are noted, a unit will start at the next boot, and GRUB will try a new kernel once: rebooting
 //	Finish  that unit runs the checks: passed, or failed; or rolling_back, rebooting_again, and after the next boot rolled_back
 //
 // The run is undone as an unconfirmed one is, by return.go. The caller reboots the host, once it has closed the journal.
@@ -89,6 +90,25 @@ func (r *Rebooter) newestRevision(run int64) (*state.Revision, error) {
 	return nil, err
 }
 
+// UnbootedUpgrade returns the host's newest revision if that is an upgrade of this boot; nil otherwise.
+// If a run changes nothing, its reboot is judged as that upgrade's.
+func (r *Rebooter) UnbootedUpgrade() (*state.Revision, error) {
+	all, err := r.Journal.Revisions("")
+	if err != nil || len(all) == 0 || all[len(all)-1].Lineage != port.UpgradeLineage {
+		return nil, err
+	}
+	newest := all[len(all)-1]
+	steps, err := r.Journal.StepsOf(newest.Run.ID)
+	if err != nil || len(steps) != 1 || steps[0].Status != state.Done {
+		return nil, err
+	}
+	upgrade, err := reconcilers.ReadUpgrade(steps[0])
+	if upgrade == nil || upgrade.Back || upgrade.Boot != r.Host.BootID() {
+		return nil, err
+	}
+	return newest, nil
+}
+
 // RebootsFor lists why the turns of a plan will need a reboot.
 func RebootsFor(p *plan.Plan) (why []string) {
 	for _, leaf := range p.Leaves {
@@ -122,7 +142,9 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 		return why, err // this run changed nothing, and the checks may still undo the one before it
 	}
 	if open := r.log.open(); open != nil {
-		open.Outcome = RebootDropped
+		if err := r.conclude(open, RebootDropped); err != nil {
+			return nil, err
+		}
 	}
 	due := &loggedReboot{Reboot: Reboot{At: clockText(r.Now()), Why: why, Lineage: report.Name, Outcome: RebootDue}, Boot: r.Host.BootID()}
 	policy, err := runPolicy(r.Options, report.Plan)
@@ -130,12 +152,17 @@ func (r *Rebooter) Note(report *Report, planned []string) (why []string, err err
 		return nil, err
 	}
 	due.Ignore = policy.IgnoredChecks()
+	var rev *state.Revision
 	if report.HostRun().Changes > 0 {
-		rev, err := r.Journal.Revision(report.Name, report.Revision)
-		if err != nil {
-			return nil, err
-		}
-		due.Revision, due.Run = rev.Number, rev.Run.ID
+		rev, err = r.Journal.Revision(report.Name, report.Revision)
+	} else {
+		rev, err = r.UnbootedUpgrade()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if rev != nil {
+		due.Lineage, due.Revision, due.Run = rev.Lineage, rev.Number, rev.Run.ID
 	}
 	r.log = append(r.log, due)
 	return why, r.save()
@@ -167,15 +194,22 @@ func (r *Rebooter) Arm(ctx context.Context, program string, args ...string) erro
 	if err != nil {
 		return errors.Join(err, r.Disarm(ctx))
 	}
+	loader := checks.ReadBootLoader(r.Host)
+	due.Kernel, due.IsTrial = loader.Next()
 	due.Outcome, due.At = Rebooting, clockText(r.Now())
-	return r.save()
+	if err := r.save(); err != nil {
+		return err
+	}
+	if err := loader.Prepare(); err != nil { // after the commit, so that no trial goes unjudged
+		return errors.Join(err, r.Disarm(ctx))
+	}
+	return nil
 }
 
 // Disarm takes Arm back, if the host did not reboot. The reboot stays due.
 func (r *Rebooter) Disarm(ctx context.Context) error {
 	if open := r.log.open(); open != nil && open.Outcome == Rebooting {
-		open.Outcome = RebootDue
-		if err := r.save(); err != nil {
+		if err := r.conclude(open, RebootDue); err != nil {
 			return err
 		}
 	}
@@ -250,9 +284,14 @@ func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) (err error) {
 		return err
 	}
 	open.Services = open.Before.BuiltIn.Services()
-	if len(open.Failures) == 0 {
-		open.Outcome = RebootPassed
-		return errors.Join(r.save(), newEngine(r.Options).clearStepLogs())
+	switch wasSkipped, err := r.judgeKernel(open); {
+	case err != nil:
+		return err
+	case len(open.Failures) == 0:
+		return errors.Join(r.conclude(open, RebootPassed), newEngine(r.Options).clearStepLogs())
+	case len(open.Failures) == 1 && wasSkipped:
+		open.NotUndone = "GRUB did not begin the trial, so the next reboot boots the new kernel without one"
+		return r.conclude(open, Failed)
 	}
 	rev, err := r.newestRevision(open.Run)
 	if err == nil {
@@ -262,8 +301,7 @@ func (r *Rebooter) judge(ctx context.Context, open *loggedReboot) (err error) {
 		return err
 	}
 	if open.NotUndone != "" {
-		open.Outcome = Failed
-		return r.save()
+		return r.conclude(open, Failed)
 	}
 	open.Outcome, open.Lineage = RebootUndoing, rev.Lineage
 	body, err := json.Marshal(plan.Pending{
@@ -314,7 +352,7 @@ func (r *Rebooter) undo(ctx context.Context, open *loggedReboot) error {
 	default:
 		open.Outcome, open.NotUndone, open.RolledBackAs, open.Boot = RebootingAgain, "", next.Number, r.Host.BootID()
 	}
-	return r.save()
+	return r.conclude(open, open.Outcome)
 }
 
 // judgeAgain runs the checks after the second reboot. Their result changes nothing.
@@ -366,8 +404,7 @@ func dropReboot(ctx context.Context, o Options) error {
 		return err
 	}
 	wasArmed := r.log.isArmed()
-	r.log.open().Outcome = RebootDropped
-	if err := r.save(); err != nil || !wasArmed || checks.CanReboot(o.Host) != nil {
+	if err := r.conclude(r.log.open(), RebootDropped); err != nil || !wasArmed || checks.CanReboot(o.Host) != nil {
 		return err
 	}
 	return r.removeUnit(ctx, true)

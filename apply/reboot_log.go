@@ -37,6 +37,11 @@ type Reboot struct {
 	// RolledBackAs is the revision that undid the run, and StillFailing what failed after the second reboot.
 	RolledBackAs int      `json:"rolled_back_as,omitempty"`
 	StillFailing []string `json:"still_failing,omitempty"`
+	// Kernel is the kernel that GRUB was to boot, if golem can tell. IsTrial reports that GRUB was to try it only once.
+	Kernel  string `json:"kernel,omitempty"`
+	IsTrial bool   `json:"trial,omitempty"`
+	// DefaultKernel is the old kernel, if that stays GRUB's default because the new one has failed and is still installed.
+	DefaultKernel string `json:"default_kernel,omitempty"`
 }
 
 // A loggedReboot is a Reboot with what the next step needs.
@@ -142,6 +147,13 @@ func (r *Reboot) IsOver() bool {
 
 // Result says in whole sentences how the reboot has ended, or how far it is. The failures stand apart.
 func (r *Reboot) Result() string {
+	if r.DefaultKernel != "" {
+		return fmt.Sprintf("%s GRUB boots kernel %s %s.", r.outcomeText(), r.DefaultKernel, howToEndDefault)
+	}
+	return r.outcomeText()
+}
+
+func (r *Reboot) outcomeText() string {
 	const failed = "A check failed after the reboot"
 	run := fmt.Sprintf("%s@%d", r.Lineage, r.Revision)
 	switch r.Outcome {

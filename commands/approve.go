@@ -43,7 +43,9 @@ func (s *session) checkApproval(ctx context.Context, events *display.Run, g goal
 		if err != nil {
 			return err
 		}
-		announceReboot(p, why)
+		if _, err := announceReboot(s.host, p, why); err != nil {
+			return err
+		}
 	}
 	if s.job != nil {
 		s.job.Sum(p)

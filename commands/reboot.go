@@ -15,6 +15,7 @@ import (
 	"golem/commands/internal/display"
 	"golem/plan"
 	"golem/reconcilers/checks"
+	"golem/reconcilers/host"
 	"golem/state"
 )
 
@@ -103,17 +104,29 @@ func (r *reboot) announce(o apply.Options, p *plan.Plan) error {
 		return err
 	}
 	why, err := rebooter.Reasons()
-	r.planned = announceReboot(p, why)
+	if err != nil {
+		return err
+	}
+	if r.planned, err = announceReboot(o.Host, p, why); err != nil || p.Reboots == nil || !p.Empty() {
+		return err
+	}
+	upgrade, err := rebooter.UnbootedUpgrade()
+	if upgrade != nil {
+		p.Reboots.Notes = append(p.Reboots.Notes,
+			fmt.Sprintf("This is the first reboot since the upgrade %s@%d, so a failed check may roll that back.", upgrade.Lineage, upgrade.Number))
+	}
 	return err
 }
 
 // announceReboot has a plan say that the host will or may reboot, and returns why it will. wanted are the host's own reasons.
-func announceReboot(p *plan.Plan, wanted []string) []string {
+func announceReboot(h *host.Host, p *plan.Plan, wanted []string) ([]string, error) {
 	why := slices.Concat(wanted, apply.RebootsFor(p))
-	if len(why) > 0 || !p.Empty() {
-		p.Reboots = &plan.Reboots{Certain: len(why) > 0, Why: append([]string{}, why...)}
+	if len(why) == 0 && p.Empty() {
+		return nil, nil
 	}
-	return why
+	notes, err := apply.KernelNotes(h, p)
+	p.Reboots = &plan.Reboots{Certain: len(why) > 0, Why: append([]string{}, why...), Notes: notes}
+	return why, err
 }
 
 // approveAlone has the reboot of a host approved on which nothing else is to do.

@@ -84,7 +84,7 @@ func (s *session) upgradeGoal() (g goal, err error) {
 		Packages: slices.Concat(s.Args().Slice(), s.StringSlice("target")), Excluded: s.StringSlice("exclude"),
 	}
 	if s.Name == "rollback" {
-		g.command, wish.Back = apply.CommandRollbackUpgrade, true
+		g.command, wish.Back, wish.OnlyNewest = apply.CommandRollbackUpgrade, true, s.job != nil
 		if wish.Number, err = s.newestUpgrade(); err != nil {
 			return g, err
 		}

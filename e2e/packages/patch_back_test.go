@@ -19,7 +19,8 @@ func TestTheWayBackOfAnUpgrade(t *testing.T) {
 		machine.Rule{Name: "DataThatWasWrittenSinceStaysWhole", Test: testWayBackKeepsData},
 		machine.Rule{Name: "EditsStayOrGoToTheBackups", Test: testWayBackKeepsEdits},
 		machine.Rule{Name: "UnitsThatWentRunAgainAndThoseThatCameStop", Test: testWayBackOfUnits},
-		machine.Rule{Name: "ABootLoaderNeverGoesBack", Test: testWayBackKeepsTheBootLoader},
+		machine.Rule{Name: "OfTheBootLoadersOnlyGRUBIsRolledBack", Test: testWayBackKeepsTheBootLoader},
+		machine.Rule{Name: "ThePlanOfAnUpgradeSaysThatAScrollWillRefuseIt", Test: testPlanForeseesARefusal},
 		machine.Rule{Name: "AKernelLeavesTheMenuAndTheRunningOneNeedsAReboot", Test: testWayBackOfKernels},
 		machine.Rule{Name: "OnlyTheNewestUpgradesKeepTheirOriginals", Test: testUpgradeRetention},
 	)
@@ -114,16 +115,28 @@ func testWayBackKeepsEdits(t *testing.T, m *machine.Machine) {
 }
 
 func testWayBackKeepsTheBootLoader(t *testing.T, m *machine.Machine) {
-	t.Cleanup(func() { m.Must("rm", "-r", "/boot/grub") })
-	outdated(m, "tool", "grub-pc")
-	m.Write("/boot/grub/core.img", "1\n")
-	m.Repo(with(release("grub-pc", "2"), func(p *machine.Package) { p.Postinst = "echo 2 >/boot/grub/core.img\n" }))
-	harness.Says(t, machine.PlanSection(patch(m, 0), "Cannot be undone"), "apt:grub-pc a boot loader is never rolled back")
-	harness.Says(t, unpatch(m, 0), "grub-pc stays 2, not 1: a boot loader is never rolled back")
-	m.Has("tool=1", "grub-pc=2")
-	m.Holds("/boot/grub/core.img", "2\n")
-	m.Holds("/usr/bin/grub-pc", "#!/bin/sh\necho 2\n")
-	m.Must("dpkg", "--verify", "grub-pc", "tool")
+	t.Cleanup(func() { m.Must("rm", "-r", "/boot/extlinux") })
+	outdated(m, "tool", "grub-common", "extlinux")
+	m.Write("/boot/extlinux/ldlinux.sys", "1\n")
+	m.Repo(with(release("extlinux", "2"), func(p *machine.Package) { p.Postinst = "echo 2 >/boot/extlinux/ldlinux.sys\n" }))
+	harness.Says(t, machine.PlanSection(patch(m, 0), "Cannot be undone"), "apt:extlinux golem rolls back no other boot loader than GRUB")
+	harness.Says(t, unpatch(m, 0), "extlinux stays 2, not 1: golem rolls back no other boot loader than GRUB")
+	m.Has("tool=1", "grub-common=1", "extlinux=2")
+	m.Holds("/boot/extlinux/ldlinux.sys", "2\n")
+	m.Holds("/usr/bin/extlinux", "#!/bin/sh\necho 2\n")
+	m.Must("dpkg", "--verify", "extlinux", "tool")
+}
+
+func testPlanForeseesARefusal(t *testing.T, m *machine.Machine) {
+	m.Repo(release("library", "1"))
+	m.Declare(`apt "library" {}`)
+	m.Apply()
+	byHand(m, "purge library")
+	outdated(m, "tool")
+	m.Repo(with(release("tool", "2"), func(p *machine.Package) { p.Depends = "library" }))
+	const why = "library would go, and the scroll"
+	harness.Says(t, machine.PlanSection(patch(m, 0), "Cannot be undone"), "golem rollback --upgrade will refuse: "+why)
+	harness.Says(t, unpatch(m, 1), why)
 }
 
 func testWayBackOfKernels(t *testing.T, m *machine.Machine) {

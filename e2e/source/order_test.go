@@ -31,6 +31,7 @@ var order = []string{
 	"golem/reconcilers/packages/internal/txn", "golem/reconcilers/packages/internal/purge",
 	"golem/reconcilers/capture", "golem/reconcilers/ownfile", "golem/reconcilers/paths/internal/edit", "golem/reconcilers/place",
 	"golem/reconcilers/single", "golem/reconcilers/fetch",
+	"golem/reconcilers/internal/grub",
 	"golem/reconcilers/internal/restart", "golem/reconcilers/internal/changeset", "golem/reconcilers/internal/uses",
 	"golem/reconcilers/internal/original", "golem/reconcilers/internal/dpkg",
 	"golem/reconcilers/internal/passwd", "golem/reconcilers/internal/systemd", "golem/reconcilers/internal/installed",

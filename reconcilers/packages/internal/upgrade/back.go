@@ -47,35 +47,53 @@ func (k *work) openWayBack(w *port.World) (*restorer, error) {
 	return r, nil
 }
 
-// planWayBack works out the turn that takes an upgrade back.
-func (k *work) planWayBack(ctx context.Context, w *port.World) error {
+// findWayBack opens the newest upgrade, and passes over each that has no package to roll back.
+func (k *work) findWayBack(ctx context.Context, w *port.World) (*restorer, error) {
 	all, err := InLedger(w.Ledger)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if len(all) == 0 || all[len(all)-1].Number != k.wish.Number {
-		return port.WithHint("another run has upgraded the host, or rolled that back", "run golem again, and read the new plan")
+	overtaken := port.WithHint("another run has upgraded the host, or rolled that back", "run golem again, and read the new plan")
+	if !slices.ContainsFunc(all, func(r Record) bool { return r.Number == k.wish.Number }) {
+		return nil, overtaken
 	}
-	k.undone = all[len(all)-1]
 	if _, err := readWhole(ctx, w.Host); err != nil {
-		return err
+		return nil, err
 	}
-	r, err := k.openWayBack(w)
+	const nothing = "none of its packages can be rolled back"
+	for i, upgrade := range slices.Backward(all) {
+		k.undone = upgrade
+		switch r, err := k.openWayBack(w); {
+		case err != nil:
+			return nil, err
+		case len(r.back) > 0 && upgrade.Number > k.wish.Number:
+			return nil, overtaken
+		case len(r.back) > 0:
+			return r, nil
+		case k.wish.OnlyNewest && i > 0:
+			return nil, port.WithHint(nothing, "on the host itself, golem rollback --upgrade passes over it, and rolls back the one before")
+		}
+		k.note("The newer upgrade of %s stays: %s.", port.SomeNames(upgrade.Names()), nothing)
+	}
+	return nil, port.WithHint(nothing, "each is a boot loader that has to stay, or was changed since")
+}
+
+// planWayBack works out the turn that takes an upgrade back.
+func (k *work) planWayBack(ctx context.Context, w *port.World) error {
+	r, err := k.findWayBack(ctx, w)
 	if err == nil {
 		err = r.plan(ctx, false)
 	}
 	if err != nil {
 		return err
 	}
-	k.record = Record{Number: k.undone.Number, Native: k.undone.Native, Back: true, Settings: k.wish.Settings}
+	k.record = Record{Number: k.undone.Number, Native: k.undone.Native, Back: true, Settings: k.wish.Settings, GRUB: k.undone.GRUB}
 	k.note("This rolls back the upgrade of %s. Data stays as it is.", time.Unix(k.undone.At, 0).UTC().Format("2006-01-02 15:04 UTC"))
 	k.tellMovedOn(r)
 	for _, p := range r.Packages {
 		k.tellBack(r, p)
 	}
-	if len(k.turn.Changes) == 0 {
-		return port.WithHint("none of its packages can be rolled back", "each is a boot loader, or was removed since")
-	}
+	k.tellGRUB(r)
 	if name := r.runningKernelPackage(); name != "" && !slices.Contains(k.turn.Upgrade.RebootFor, name) {
 		k.expectReboot(name)
 	}
@@ -107,8 +125,8 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 
 // tellBack adds a package of the upgrade to the turn.
 func (k *work) tellBack(r *restorer, p Package) {
-	if isBootLoader(p.Name) {
-		kept := port.KeptBack{Name: p.Name, Version: p.To, Available: p.From, Reason: "a boot loader is never rolled back"}
+	if why := r.whyLoaderStays(r.w.Host, p.Name); why != "" && r.db.State(p.Name).InstalledVersion() == p.To {
+		kept := port.KeptBack{Name: p.Name, Version: p.To, Available: p.From, Reason: why}
 		k.turn.Upgrade.KeptBack = append(k.turn.Upgrade.KeptBack, kept)
 	}
 	if !r.back[p.Name] {
@@ -184,6 +202,9 @@ func (k *work) goBack(ctx context.Context, w *port.World, store port.Store, t *p
 		return err
 	}
 	if err = r.regenerate(k.watchedApt(ctx, w, t)); err == nil {
+		err = r.installGRUB(k.watchedApt(ctx, w, t))
+	}
+	if err == nil {
 		err = k.verify(ctx, w)
 	}
 	if err != nil {

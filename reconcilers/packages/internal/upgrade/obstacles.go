@@ -10,14 +10,17 @@ import (
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
+	"golem/state"
 )
 
-// checkVersions leaves the packages that were removed or got another version since, and a boot loader.
+// checkVersions leaves the packages that were removed or got another version since, and a boot loader that has to stay.
 func (r *restorer) checkVersions() error {
 	for _, p := range r.Packages {
 		is := r.db.State(p.Name)
 		switch version := is.InstalledVersion(); {
-		case isBootLoader(p.Name), version == "" && p.To != "", version == p.From && p.To == "":
+		case r.whyLoaderStays(r.w.Host, p.Name) != "", isBootLoader(p.Name) && version == p.From:
+			r.leave(p.Name)
+		case version == "" && p.To != "", version == p.From && p.To == "":
 			r.leave(p.Name)
 		case p.To == "" && is.Status == dpkg.NotInstalled && r.status.after.Package(p.Name).Status == dpkg.ConfigFiles:
 			r.leave(p.Name) // somebody has purged it since, so its configuration is gone
@@ -78,8 +81,8 @@ func (r *restorer) checkRelations() error {
 			return port.WithHint(fmt.Sprintf("%s would conflict with %s", f.Package, f.Other), "remove the one that came after the upgrade first")
 		case r.back[f.Package]:
 			return port.WithHint(fmt.Sprintf("the old %s needs %s, which was removed or replaced since", f.Package, f.Other), "install that first")
-		case isBootLoader(f.Package):
-			return port.WithHint(fmt.Sprintf("the boot loader is never rolled back, and its package %s needs %s", f.Package, f.Other),
+		case r.stay[f.Package] && r.whyLoaderStays(r.w.Host, f.Package) != "":
+			return port.WithHint(fmt.Sprintf("%s needs %s, and stays: %s", f.Package, f.Other, r.whyLoaderStays(r.w.Host, f.Package)),
 				"install its old version with apt first, if an archive has it")
 		default:
 			return port.WithHint(fmt.Sprintf("%s needs %s, which the upgrade brought", f.Package, f.Other), "remove "+f.Package+" first")
@@ -90,10 +93,23 @@ func (r *restorer) checkRelations() error {
 
 // checkScrolls refuses a way back that a scroll contradicts.
 func (r *restorer) checkScrolls() error {
-	declared := declaredPackages(r.w)
+	return r.checkDeclared(declaredPackages(r.w), func(name string) bool { return r.back[name] })
+}
+
+// tellRefusal has the plan of an upgrade say that its way back will be refused, even if nothing else changes.
+func (k *work) tellRefusal(c *chooser) {
+	rollsBack := func(name string) bool { return k.record.whyLoaderStays(c.host, name) == "" }
+	if why := cmp.Or(k.record.foreseeLoaderFault(c), k.record.checkDeclared(c.declared, rollsBack)); why != nil {
+		first := &k.turn.Changes[0]
+		first.Irreversible = append(first.Irreversible, "the whole upgrade, which golem rollback --upgrade will refuse: "+why.Error())
+	}
+}
+
+// checkDeclared says how the old state of a package that is rolled back contradicts its scroll; nil if none does.
+func (r *Record) checkDeclared(declared map[string]state.Layer, rollsBack func(name string) bool) error {
 	for _, p := range r.Packages {
 		layer, isDeclared := declared[p.Name]
-		if !isDeclared || !r.back[p.Name] {
+		if !isDeclared || !rollsBack(p.Name) {
 			continue
 		}
 		isAbsent, wish := port.Absent(layer.Glyph.Attrs), port.Str(layer.Glyph.Attrs, "version")

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
+	"golem/reconcilers/port"
 	"golem/state"
 )
 
@@ -38,6 +40,23 @@ func (r *Record) logToUndo(logs state.Logs, step int64) (state.LogName, error) {
 		return state.StepLog(step), err
 	}
 	return r.logName(step), nil
+}
+
+// keepExpired keeps the undo of a finished step from reviving the older upgrades that the step dropped, if their logs are gone by
+// now. They are when a reboot fails long after the step.
+func keepExpired(logs state.Logs, s *state.Step) error {
+	names, err := logs.Names()
+	if err != nil || s.Status != state.Done {
+		return err
+	}
+	for i, c := range s.Ledger {
+		number, err := strconv.ParseInt(c.Resource, 10, 64)
+		isDropped := err == nil && c.Sort == port.UpgradeSort && c.After == nil
+		if isDropped && !slices.Contains(names, state.UpgradeLog(number)) {
+			s.Ledger[i].Before = nil
+		}
+	}
+	return nil
 }
 
 // lostLog returns the error of a finished step whose log lacks dpkg's status. The log of an earlier release has no row that

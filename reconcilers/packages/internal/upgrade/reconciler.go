@@ -29,6 +29,8 @@ type Wish struct {
 	// Back asks for the way back of the upgrade with that Number. With 0, recovery has taken it back already.
 	Back   bool
 	Number int64
+	// OnlyNewest keeps a way back from passing over an upgrade that has nothing to roll back: a fleet means one rollout.
+	OnlyNewest bool
 	// Reboots reports that the host reboots afterwards if it wants to.
 	Reboots bool
 }

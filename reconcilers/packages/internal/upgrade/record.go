@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/grub"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/scrolls"
@@ -30,6 +31,9 @@ type Record struct {
 	Converts []string `json:"converts,omitempty"`
 	// Unwatched says why golem could not watch apt; "" if it could.
 	Unwatched string `json:"unwatched,omitempty"`
+	// GRUB says where the step's packages install GRUB. It is nil if they are not rolled back, and GRUBStays says why.
+	GRUB      *grub.Setup `json:"grub,omitempty"`
+	GRUBStays string      `json:"grub_stays,omitempty"`
 
 	// Boot is the boot in which the step began, and Ran are the units that ran then.
 	Boot string   `json:"boot,omitempty"`

@@ -10,21 +10,12 @@ import (
 	"golem/reconcilers/port"
 )
 
-// This file knows packages by name: boot loaders, kernels, and servers that convert their data.
+// This file knows packages by name: kernels, and servers that convert their data.
 
 // matches reports whether a package has one of some patterns, which spaces separate.
 func matches(resource, patterns string) bool {
 	name, _, _ := strings.Cut(resource, ":")
 	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok })
-}
-
-func isBootLoader(name string) bool {
-	return matches(name, "grub grub-* grub2 grub2-* shim shim-* systemd-boot systemd-boot-* u-boot u-boot-* extlinux syslinux syslinux-* refind lilo")
-}
-
-// bootLoaderDirs hold what a boot loader's scripts install, beside the sectors that golem cannot see.
-func bootLoaderDirs() []string {
-	return []string{"/boot/grub", "/boot/grub2", "/boot/efi", "/boot/EFI", "/efi", "/boot/loader", "/boot/extlinux", "/boot/syslinux"}
 }
 
 func isKernel(name string) bool { return matches(name, "linux-image-* proxmox-kernel-* pve-kernel-*") }

@@ -46,6 +46,9 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 	if why := watch.Probe(w.Host); why != nil && w.Host.UID == 0 { // another user's plan is for root to carry out
 		k.record.Unwatched = why.Error()
 	}
+	if err := k.record.planGRUB(w.Host, c.db); err != nil {
+		return err
+	}
 	for _, p := range c.packages {
 		change, err := k.tell(w, c, p)
 		if err != nil {
@@ -57,6 +60,7 @@ func (k *work) planUpgrade(ctx context.Context, w *port.World) error {
 		return err
 	}
 	k.planDataBackups(w, &k.record)
+	k.tellRefusal(c)
 	k.tellAfterwards()
 	files, err := k.shippedFiles(w.Host, c.db)
 	if err != nil {
@@ -139,8 +143,8 @@ func (k *work) tell(w *port.World, c *chooser, p Package) (port.Change, error) {
 		}
 		k.edited = append(k.edited, edited...)
 	}
-	if isBootLoader(p.Name) {
-		change.Irreversible = append(change.Irreversible, "a boot loader is never rolled back")
+	if why := k.record.whyLoaderStays(w.Host, p.Name); why != "" {
+		change.Irreversible = append(change.Irreversible, why)
 	}
 	k.tellConversion(w, p, &change)
 	if takesEffectAtBoot(p.Name) && p.To != "" {

@@ -41,6 +41,9 @@ func undo(ctx context.Context, w *port.World, store port.Store, s *state.Step) e
 		s.Stays = "golem could not watch apt, so the packages that it upgraded stay"
 		return plainApt(ctx, w).Dpkg("--force-confdef", "--force-confold", "--configure", "-a")
 	}
+	if err := keepExpired(w.Logs(), s); err != nil {
+		return err
+	}
 	var overtaken error
 	r, err := underLock(ctx, w.Host, func() (*restorer, error) {
 		log, err := watch.Recover(w.Host, w.Logs(), name)
@@ -105,6 +108,9 @@ func (r *restorer) finishUndo(ctx context.Context) (stays string, err error) {
 	if err := r.regenerate(plainApt(ctx, w)); err != nil {
 		return "", err
 	}
+	if err := r.installGRUB(plainApt(ctx, w)); err != nil {
+		return "", err
+	}
 	w.Host.UnitFilesChanged = true // an undo that was killed may have restored them
 	if err := systemd.RereadFiles(ctx, w); err != nil {
 		return "", err
@@ -152,7 +158,9 @@ func watchStarted(ctx context.Context, w *port.World, ids []string, failed map[s
 
 // prepareUndo leaves the packages that an undo must not take, and finds the services that the step restarted.
 func (r *restorer) prepareUndo(s *state.Step) (err error) {
-	r.leaveIfSound(slices.DeleteFunc(r.Names(), func(name string) bool { return !isBootLoader(name) || r.Back })...)
+	if !r.Back {
+		r.leaveIfSound(r.stayingLoaders(r.w.Host)...)
+	}
 	if s.Status != state.Done { // a finished step is undone because the host failed after its reboot
 		r.leaveIfSound(r.runningKernelPackage())
 	}
@@ -168,7 +176,7 @@ func (r *restorer) whatStays(down map[string]error) string {
 	for _, name := range slices.Sorted(maps.Keys(r.stay)) {
 		all = append(all, name+" stays in its new version, since the host boots with it")
 	}
-	for _, left := range r.remains() {
+	for _, left := range slices.Concat(r.loaderRemains(), r.remains()) {
 		all = append(all, left.Name+" stays: "+left.Why)
 	}
 	for _, unit := range slices.Sorted(maps.Keys(down)) {

@@ -1,0 +1,152 @@
+package upgrade
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/grub"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/port"
+)
+
+// A boot loader's scripts write sectors that golem cannot watch, and files that only work with those sectors. So no undo restores
+// bootLoaderDirs. GRUB's packages are rolled back, and the old grub-install writes both anew. Other boot loaders stay.
+
+// isGRUB also covers shim, which grub-install copies to the EFI partition.
+func isGRUB(name string) bool { return matches(name, "grub grub-* grub2 grub2-* shim shim-*") }
+
+func isBootLoader(name string) bool {
+	return isGRUB(name) || matches(name, "systemd-boot systemd-boot-* u-boot u-boot-* extlinux syslinux syslinux-* refind lilo")
+}
+
+func bootLoaderDirs() []string {
+	return []string{grub.Dir, "/boot/grub2", "/boot/efi", "/boot/EFI", "/efi", "/boot/loader", "/boot/extlinux", "/boot/syslinux"}
+}
+
+// planGRUB records how the old GRUB could be installed again, or why it could not.
+func (r *Record) planGRUB(h *host.Host, db *dpkg.Database) error {
+	if !slices.ContainsFunc(r.Names(), isGRUB) {
+		return nil
+	}
+	r.GRUB, r.GRUBStays = grub.FindSetup(h, db.Installed())
+	var coming []string
+	for _, p := range r.Packages {
+		if grub.IsInstaller(p.Name) && (p.From == "" || p.To == "") {
+			r.GRUB, r.GRUBStays = nil, "the upgrade installs or removes "+p.Name
+		}
+		if p.To != "" {
+			coming = append(coming, p.Name)
+		}
+	}
+	return grub.CheckDisks(h, coming)
+}
+
+// whyLoaderStays says why a boot loader's package is not rolled back; "" if it is, and for any other package.
+func (r *Record) whyLoaderStays(h *host.Host, name string) string {
+	switch {
+	case !isBootLoader(name):
+		return ""
+	case !isGRUB(name):
+		return "golem rolls back no other boot loader than GRUB"
+	case r.GRUB != nil:
+		return r.GRUB.Obstacle(h)
+	case r.GRUBStays != "":
+		return r.GRUBStays
+	}
+	return "an older golem upgraded it, and did not record GRUB's disks"
+}
+
+// stayingLoaders lists the packages for which whyLoaderStays has a reason.
+func (r *Record) stayingLoaders(h *host.Host) []string {
+	return slices.DeleteFunc(r.Names(), func(name string) bool { return r.whyLoaderStays(h, name) == "" })
+}
+
+// foreseeLoaderFault says why the old packages will not fit the boot loader that stays; nil if they will.
+func (r *Record) foreseeLoaderFault(c *chooser) error {
+	staying := r.stayingLoaders(c.host)
+	if len(staying) == 0 {
+		return nil
+	}
+	mixed := &dpkg.Database{Native: c.db.Native, Packages: maps.Clone(c.db.Packages)}
+	for _, name := range staying {
+		delete(mixed.Packages, name)
+		if stanza := c.stanzas[name]; stanza != "" {
+			mixed.Packages[name] = dpkg.ParsePackage(stanza)
+		}
+	}
+	today := c.db.Faults()
+	for _, f := range mixed.Faults() {
+		switch {
+		case slices.Contains(today, f):
+		case f.Clashes:
+			return fmt.Errorf("the boot loader stays, and %s conflicts with %s", f.Package, f.Other)
+		default:
+			return fmt.Errorf("the boot loader stays, and %s needs %s", f.Package, f.Other)
+		}
+	}
+	return nil
+}
+
+// wrote reports whether the step wrote a path, or one beneath it.
+func (r *restorer) wrote(at string) bool {
+	at = dpkg.RealDir(r.w.Host, at)
+	isThere := func(c watch.Change) bool { return changeset.Within(c.Path, at) }
+	return slices.ContainsFunc(r.log.Changes, isThere) || slices.ContainsFunc(r.log.Others, isThere)
+}
+
+func (r *restorer) rollsBack(is func(name string) bool) bool {
+	return slices.ContainsFunc(r.Packages, func(p Package) bool { return r.back[p.Name] && is(p.Name) })
+}
+
+// grubCommands returns the calls of grub-install and update-grub that the step has made, for the restored GRUB to repeat.
+func (r *restorer) grubCommands() [][]string {
+	if r.GRUB == nil || !r.rollsBack(isGRUB) || r.GRUB.Obstacle(r.w.Host) != "" {
+		return nil
+	}
+	all := r.GRUB.Installs(r.wrote)
+	if (len(all) > 0 || r.wrote(grub.MenuFile)) && grub.CanUpdateMenu(r.w.Host) {
+		all = append(all, []string{"update-grub"})
+	}
+	return all
+}
+
+// tellGRUB adds grubCommands to the plan of a way back.
+func (k *work) tellGRUB(r *restorer) {
+	var lines []string
+	for _, argv := range r.grubCommands() {
+		lines = append(lines, host.CommandText(argv))
+	}
+	if len(lines) > 0 {
+		k.note("To restore the old GRUB, golem runs %s.", port.AndList(lines))
+	}
+}
+
+// installGRUB runs grubCommands, once the files are back.
+func (r *restorer) installGRUB(client apt.Client) error {
+	for _, argv := range r.grubCommands() {
+		if _, err := client.Change(argv...); err != nil {
+			return port.WrapWithHint(fmt.Errorf("install the restored GRUB: %w", err),
+				"the host may not boot until that command succeeds; mend the cause, then run golem recover")
+		}
+		if err := grub.Sync(r.w.Host); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loaderRemains names a boot loader that the step has put on the disk, if only its packages are rolled back. An undo has to do that
+// if the packages are half installed, or need new libraries.
+func (r *restorer) loaderRemains() []port.Remain {
+	for _, name := range r.stayingLoaders(r.w.Host) {
+		if r.back[name] && slices.ContainsFunc(bootLoaderDirs(), r.wrote) {
+			return []port.Remain{{Name: "the new boot loader on the disk", Why: r.whyLoaderStays(r.w.Host, name)}}
+		}
+	}
+	return nil
+}
