@@ -44,7 +44,7 @@ var vmRecipe = struct {
 		"usr/local/sbin/answer": `#!/bin/sh
 exec <>/dev/ttyS1 >&0
 stty raw -echo
-echo @@0
+echo; echo @@0
 while read -r line; do
 	echo "$line" | base64 -d >/run/asked
 	sh -e /run/asked </dev/null >/run/said 2>&1
@@ -86,11 +86,8 @@ func makeVMImages(dir, mirror string) error {
 	if err := machine.Debootstrap(tree, mirror); err != nil {
 		return err
 	}
-	for name, text := range vmRecipe.files {
-		name = filepath.Join(tree, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644)); err != nil {
-			return err
-		}
+	if err := writeFiles(tree, vmRecipe.files); err != nil {
+		return err
 	}
 	in := machine.InTree(tree)
 	err := machine.WithSources(tree, machine.Source(mirror), func() error {
@@ -106,6 +103,16 @@ func makeVMImages(dir, mirror string) error {
 	return shellIn(dir, "cp tree/boot/vmlinuz-* vmlinuz; cp tree/boot/initrd.img-* initrd; mkfs.ext4 -q -L root -d tree root.img 3G; rm -r tree")
 }
 
+func writeFiles(tree string, files map[string]string) error {
+	for name, text := range files {
+		name = filepath.Join(tree, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func shellIn(dir, script string, args ...string) error {
 	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")
@@ -115,13 +122,14 @@ func shellIn(dir, script string, args ...string) error {
 // A vm is Debian with a kernel of its own, under qemu without acceleration and without a network device. Beside its root it has
 // a vfat disk on /boot/efi, and two spare ones: LABEL=data is ext4, and LABEL=pool is btrfs.
 type vm struct {
-	t           *testing.T
-	images, dir string
-	kernel      string // the directory with the kernel and the initrd to boot
-	qemu        *exec.Cmd
-	serial      io.Writer
-	said        *os.File
-	lines       *bufio.Reader
+	t        *testing.T
+	dir      string
+	kernel   string // the directory with the kernel and the initrd to boot; "": the firmware boots from the disk
+	hardware string // qemu's arguments for the disks and the firmware
+	qemu     *exec.Cmd
+	serial   io.Writer
+	said     *os.File
+	lines    *bufio.Reader
 }
 
 const vmDisks = `qemu-img create -q -f qcow2 -F raw -b "$1/root.img" root.qcow2
@@ -130,34 +138,45 @@ mkfs.vfat -n EFI -C efi.img 40000
 mkfs.ext4 -q -L data data.img 64M
 truncate -s 320M pool.img; mkfs.btrfs -q -L pool pool.img`
 
-// bootVM boots a new virtual machine.
-func bootVM(t *testing.T) *vm {
+func needVM(t *testing.T) {
 	t.Helper()
 	steady.Qemu.Only(t, "an emulated machine takes minutes")
 	if runtime.GOARCH != "amd64" {
 		t.Skip("the virtual machine is an amd64")
 	}
 	machine.Need(t)
+}
+
+// bootVM boots a new virtual machine.
+func bootVM(t *testing.T) *vm {
+	t.Helper()
+	needVM(t)
 	images, err := vmImages()
 	harness.NoError(t, err)
 	golem, err := harness.Binary()
 	harness.NoError(t, err)
-	v := &vm{t: t, images: images, kernel: images, dir: t.TempDir()}
+	v := &vm{t: t, kernel: images, dir: t.TempDir(), hardware: "-drive file=root.qcow2,if=virtio"}
+	for _, disk := range []string{"golem", "efi", "data", "pool"} {
+		v.hardware += " -drive file=" + disk + ".img,format=raw,if=virtio"
+	}
 	harness.NoError(t, shellIn(v.dir, vmDisks, images, golem))
 	t.Cleanup(v.cut)
 	v.powerOn()
 	return v
 }
 
-func (v *vm) powerOn() {
+// vmKernelArgs spare the emulator work.
+const vmKernelArgs = "console=ttyS0 loglevel=3 mitigations=off cryptomgr.notests no_timer_check init_on_alloc=0 norandmaps"
+
+// start starts qemu, which ends when the machine reboots.
+func (v *vm) start() {
 	v.t.Helper()
 	args := strings.Fields("-accel tcg -m 1024 -nodefaults -nic none -display none -no-reboot -device virtio-rng-pci -serial file:console -serial stdio " +
-		"-drive file=root.qcow2,if=virtio")
-	for _, disk := range []string{"golem", "efi", "data", "pool"} {
-		args = append(args, "-drive", "file="+disk+".img,format=raw,if=virtio")
+		v.hardware)
+	if v.kernel != "" {
+		args = append(args, "-kernel", v.kernel+"/vmlinuz", "-initrd", v.kernel+"/initrd", "-append", "root=LABEL=root ro "+vmKernelArgs)
 	}
-	v.qemu = exec.Command("qemu-system-x86_64", append(args, "-kernel", v.kernel+"/vmlinuz", "-initrd", v.kernel+"/initrd", "-append",
-		"root=LABEL=root ro console=ttyS0 loglevel=3 mitigations=off cryptomgr.notests no_timer_check init_on_alloc=0")...)
+	v.qemu = exec.Command("qemu-system-x86_64", args...)
 	said, says, err := os.Pipe()
 	harness.NoError(v.t, err)
 	defer says.Close()
@@ -167,6 +186,11 @@ func (v *vm) powerOn() {
 	harness.NoError(v.t, err)
 	harness.NoError(v.t, v.qemu.Start())
 	v.said, v.lines = said, bufio.NewReader(said)
+}
+
+func (v *vm) powerOn() {
+	v.t.Helper()
+	v.start()
 	v.answer()
 	state := v.sh(`while state=$(systemctl is-system-running); case $state in running|degraded|maintenance) false;; esac; do sleep 2; done; echo $state`)
 	if strings.TrimSpace(state) != "running" {
@@ -180,13 +204,29 @@ release=$(debugfs -R 'ls -p /boot' now.img | sed -n 's,.*/vmlinuz-\([^/]*\)/.*,\
 debugfs -R "dump /boot/vmlinuz-$release vmlinuz" now.img; debugfs -R "dump /boot/initrd.img-$release initrd" now.img
 rm now.img`
 
+// awaitReboot waits until the machine reboots by itself, and leaves it off.
+func (v *vm) awaitReboot() {
+	v.t.Helper()
+	harness.NoError(v.t, v.said.SetReadDeadline(time.Now().Add(30*time.Minute)))
+	_, err := io.Copy(io.Discard, v.lines)
+	if err != nil {
+		v.t.Fatalf("the machine does not reboot: %v\n%s", err, v.console())
+	}
+	v.cut()
+}
+
+// console returns the output of the last boot.
+func (v *vm) console() string {
+	v.t.Helper()
+	text, err := os.ReadFile(filepath.Join(v.dir, "console"))
+	harness.NoError(v.t, err)
+	return string(text)
+}
+
 // comeBack waits for the machine's own reboot, and boots the newest kernel in its /boot.
 func (v *vm) comeBack() {
 	v.t.Helper()
-	harness.NoError(v.t, v.said.SetReadDeadline(time.Now().Add(15*time.Minute)))
-	_, err := io.Copy(io.Discard, v.lines)
-	harness.NoError(v.t, err)
-	v.cut()
+	v.awaitReboot()
 	harness.NoError(v.t, shellIn(v.dir, takesNewestKernel))
 	v.kernel = v.dir
 	v.powerOn()
@@ -205,13 +245,12 @@ func (v *vm) cut() {
 // answer reads what a script printed, and its exit code.
 func (v *vm) answer() (string, int) {
 	v.t.Helper()
-	harness.NoError(v.t, v.said.SetReadDeadline(time.Now().Add(15*time.Minute)))
+	harness.NoError(v.t, v.said.SetReadDeadline(time.Now().Add(30*time.Minute)))
 	var text strings.Builder
 	for {
 		line, err := v.lines.ReadString('\n')
 		if err != nil {
-			console, _ := os.ReadFile(filepath.Join(v.dir, "console")) // it only adds to the message
-			v.t.Fatalf("the machine does not answer: %v\n%s%s", err, text.String(), console)
+			v.t.Fatalf("the machine does not answer: %v\n%s%s", err, text.String(), v.console())
 		}
 		if rest, ends := strings.CutPrefix(line, "@@"); ends {
 			code, err := strconv.Atoi(strings.TrimSpace(rest))
@@ -222,11 +261,17 @@ func (v *vm) answer() (string, int) {
 	}
 }
 
-// exits runs a shell script, wants an exit code, and returns all output.
-func (v *vm) exits(want int, script string) string {
+// send starts a shell script.
+func (v *vm) send(script string) {
 	v.t.Helper()
 	_, err := fmt.Fprintln(v.serial, base64.StdEncoding.EncodeToString([]byte(script)))
 	harness.NoError(v.t, err)
+}
+
+// exits runs a shell script, wants an exit code, and returns all output.
+func (v *vm) exits(want int, script string) string {
+	v.t.Helper()
+	v.send(script)
 	text, code := v.answer()
 	if code != want {
 		v.t.Fatalf("%s: exit %d, want %d\n%s", script, code, want, text)

@@ -26,8 +26,20 @@ mkdir -p /etc/golem; echo 'policy { timeout = "1h" }' >/etc/golem/golem.hcl # em
 // rebootsWith runs golem to its reboot, and waits for the checks after the boot.
 func (v *vm) rebootsWith(args string) string {
 	v.t.Helper()
-	v.sh("systemd-run --quiet --collect sh -c 'golem " + args + " --auto-approve --reboot >/root/said 2>&1; grep -q Rebooting /root/said || systemctl reboot'")
+	v.runToReboot(args)
 	v.comeBack()
+	return v.awaitChecks()
+}
+
+// runToReboot starts golem with --reboot. If golem does not reboot the machine, the script does, so that no test waits in vain.
+func (v *vm) runToReboot(args string) {
+	v.t.Helper()
+	v.sh("systemd-run --quiet --collect sh -c 'golem " + args + " --auto-approve --reboot >/root/said 2>&1; grep -q Rebooting /root/said || systemctl reboot'")
+}
+
+// awaitChecks waits for golem's checks after a boot, and returns the output of runToReboot and the history.
+func (v *vm) awaitChecks() string {
+	v.t.Helper()
 	return v.sh("while ls /etc/systemd/system | grep -q golem-reboot; do sleep 2; done; cat /root/said; golem history")
 }
 

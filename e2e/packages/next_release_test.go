@@ -243,6 +243,35 @@ func TestDebian13ComesAndGoesByGolemUpgrade(t *testing.T) {
 	}
 }
 
+func TestDebian13ComesAndGoesOnAHostInUseWithGRUB(t *testing.T) {
+	steady.Debian12To13.Only(t, "it upgrades a host")
+	t.Parallel()
+	m := machine.BootUpgradableInUse(t)
+	m.Sh(`sed -i 's,postgresql/\*,postgresql/15,' /opt/shop/serve; systemctl restart shop`) // a second psql comes
+	m.UseNextRelease()
+	worksOn := func(release, grub string) {
+		t.Helper()
+		harness.Says(t, m.Read("/etc/os-release"), `VERSION_ID="`+release+`"`)
+		harness.Says(t, m.Must("grub-probe", "--version"), grub)
+		m.Works("on Debian " + release)
+		m.Reboot()
+		m.Works("after a reboot of Debian " + release)
+	}
+	packages := m.Packages()
+	said := patch(m, 0, "--full")
+	t.Log(said)
+	saysNot(t, said, "the whole upgrade")
+	worksOn("13", "2.12")
+
+	said = unpatch(m, 0)
+	t.Log(said)
+	saysNot(t, said, "grub-install")
+	worksOn("12", "2.06")
+	if diff := harness.Difference(packages, m.Packages()); diff != "" {
+		t.Errorf("the packages are not as before the upgrade:\n%s", diff)
+	}
+}
+
 // usedMeanwhile matches the lines of a fingerprint that no upgrade wrote, but the test or the running host.
 var usedMeanwhile = regexp.MustCompile(`^"(` + strings.Join([]string{
 	regexp.QuoteMeta(machine.NextArchive) + `[^"]*`,

@@ -9,7 +9,7 @@ site() { is "$(web http://shop.test/)" 'the shop'; }
 tls() { is "$(web https://shop.test/)" 'the shop'; }
 uploads() { is "$(web http://shop.test/uploads/picture.txt)" 'a picture'; }
 orders() { is "$(web --retry 2 --retry-delay 1 http://shop.test/orders)" 'orders: 1000'; } # the shop is active before it listens
-row() { timeout 60 setpriv --reuid=shop --regid=shop --clear-groups /usr/lib/postgresql/*/bin/psql -Xwqc 'INSERT INTO visits DEFAULT VALUES'; }
+row() { timeout 60 setpriv --reuid=shop --regid=shop --clear-groups "$(ls /usr/lib/postgresql/*/bin/psql | head -1)" -Xwqc 'INSERT INTO visits DEFAULT VALUES'; }
 mail() { printf 'Subject: probe\r\n\r\n' | get smtp://127.0.0.1/host1.test --mail-from alice@host1.test --mail-rcpt orders@host1.test --upload-file -; }
 package() {
 	timeout 120 apt-get install -qq --yes /root/probe/probe_1.0_all.deb >/dev/null && test -e /usr/share/probe/file

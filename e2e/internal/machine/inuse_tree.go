@@ -22,15 +22,19 @@ var (
 // inUseTree returns a directory with the three file systems of a host in use: root, srv and var.img.
 // The packages have a cached tree of their own, so that a change to the setup does not install them again.
 var inUseTree = sync.OnceValues(func() (string, error) {
-	packages, err := CachedOver("inuse-packages", func(base, tree string) error {
-		return TreeOver(base, tree, installInUsePackages)
-	}, inUsePackagesScript, bootPackages())
+	packages, err := inUsePackagesTree()
 	if err != nil {
 		return "", err
 	}
 	return CachedOver("inuse", func(_, tree string) error {
 		return Unsynced(tree, func(dir string) error { return setUpInUse(packages, dir) })
 	}, filepath.Base(packages), inUseSetupScript, splitDisksScript)
+})
+
+var inUsePackagesTree = sync.OnceValues(func() (string, error) {
+	return CachedOver("inuse-packages", func(base, tree string) error {
+		return TreeOver(base, tree, installInUsePackages)
+	}, inUsePackagesScript, bootPackages())
 })
 
 // bootPackages returns a kernel and GRUB's modules. None of them depends on the package with grub-install.

@@ -15,10 +15,7 @@ const NextArchive = "/srv/repo/next"
 // Debian 13's version of the tree itself and of the packages next; UseNextRelease changes to it.
 func UpgradableTree(t testing.TB, old, next []string) string {
 	t.Helper()
-	Need(t)
-	if Suite != "bookworm" {
-		t.Skipf("the upgrade begins on Debian 12, and these hosts run %s", Suite)
-	}
+	needDebian12(t)
 	fill := func(base, tree string) error {
 		return TreeOver(base, tree, func(tree, mirror string) error {
 			if err := addToArchive(tree, mirror, old); err != nil {
@@ -32,6 +29,31 @@ func UpgradableTree(t testing.TB, old, next []string) string {
 		t.Fatal(err)
 	}
 	return tree
+}
+
+// BootUpgradableInUse is BootInUse with Debian 13's version of all packages in NextArchive.
+func BootUpgradableInUse(t testing.TB) *Machine {
+	t.Helper()
+	needDebian12(t)
+	packages, err := inUsePackagesTree()
+	if err != nil {
+		t.Fatal(err)
+	}
+	next, err := CachedOver("inuse-next", func(_, tree string) error {
+		return TreeOver(packages, tree, func(tree, mirror string) error { return addNextRelease(tree, mirror, nil) })
+	}, filepath.Base(packages))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return BootInUse(t, "--bind-ro="+next+NextArchive+":"+NextArchive)
+}
+
+func needDebian12(t testing.TB) {
+	t.Helper()
+	Need(t)
+	if Suite != "bookworm" {
+		t.Skipf("the upgrade begins on Debian 12, and these hosts run %s", Suite)
+	}
 }
 
 func addNextRelease(tree, mirror string, names []string) error {
