@@ -59,7 +59,7 @@ func captureFiles(ctx context.Context, w *port.World, store port.Store, t *port.
 
 // captureUndo records a step that undoes a change set, or restores an earlier version. It returns the step's changes.
 func captureUndo(w *port.World, store port.Store, t *port.Turn, s State, was *Held) (*Held, error) {
-	step := &Held{Stopped: s.stops, Data: dataOf(s.back), Units: s.actions, DpkgWorked: s.packages != nil}
+	step := &Held{Stopped: s.stops, Data: dataOf(s.back), Units: s.actions, DpkgWorked: s.packages != nil, Regenerated: s.back.StaleFiles()}
 	undone := s.undoes
 	if s.way != restoring {
 		undone = []*Held{was}
@@ -94,6 +94,7 @@ func recordSet(w *port.World, store port.Store, t *port.Turn, was *Held, all []c
 		Libraries: step.Libraries || was.Libraries, Data: step.Data, Since: was.Since, Last: last, DpkgWorked: was.DpkgWorked,
 		Units: composeActions(was.Units, step.Units), Parameters: slices.Concat(was.Parameters, step.Parameters),
 		Packages: composePackages(was.Packages, step.Packages), Kernel: was.Kernel.Then(step.Kernel),
+		Regenerated: slices.Compact(slices.Sorted(slices.Values(slices.Concat(was.Regenerated, step.Regenerated)))),
 	}
 	others, err := otherSets(w, t.Resource)
 	if err != nil {

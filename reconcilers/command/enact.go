@@ -13,6 +13,7 @@ import (
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 	"golem/scrolls"
 )
 
@@ -109,6 +110,9 @@ func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, r
 	if unlock(); err != nil {
 		return err
 	}
+	if err := regenerate(ctx, w, keep, s.step); err != nil {
+		return err
+	}
 	return afterFiles(ctx, w, s.step, s.step.Parameters, s.actions, true)
 }
 
@@ -157,14 +161,22 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 	if unlock(); err != nil {
 		return err
 	}
+	if err := regenerate(ctx, w, port.KeeperFor(store, m.Step), held); err != nil {
+		m.Step.Stays = err.Error() // the same tool may be why the step failed
+	}
 	if err := afterFiles(ctx, w, held, reverseParameters(held.Parameters), actions, true); err != nil {
 		return err
 	}
 	stays, err := staysInKernel(ctx, w.Host, held.Kernel)
 	if len(stays) > 0 {
-		m.Step.Stays = stays[0]
+		m.Step.Stays = port.JoinReasons(m.Step.Stays, stays[0])
 	}
 	return err
+}
+
+// regenerate runs the tools whose files follow from the paths of a step.
+func regenerate(ctx context.Context, w *port.World, keep swap.Keeper, step *Held) error {
+	return changeset.Regenerate(w, keep, step.Regenerated, func(c host.Command) (host.Output, error) { return w.Host.Do(ctx, c) })
 }
 
 // lockDpkg takes dpkg's locks, if some changes include its status.

@@ -21,6 +21,8 @@ type Held struct {
 	Paths capture.List `json:"paths"`
 	// Libraries says that the cache of libraries follows from the paths.
 	Libraries bool `json:"libraries,omitempty"`
+	// Regenerated are the files that a tool has to write anew whenever the paths change.
+	Regenerated []string `json:"regenerated,omitempty"`
 	// Stopped are the units that the step stops, because their files go. To undo it starts them again.
 	Stopped []string `json:"stopped,omitempty"`
 	// Data are the directories that held data when a version ran. That version may have rewritten it, so that no

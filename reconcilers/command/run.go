@@ -19,6 +19,7 @@ import (
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 	"golem/scrolls"
+	"golem/scrolls/pattern"
 )
 
 // guardTime is how long a guard may take if the scroll does not say: it only looks.
@@ -171,12 +172,19 @@ func run(ctx context.Context, w *port.World, g *scrolls.Glyph, attr string) erro
 	return ranBadly(g, attr, c, out, failed)
 }
 
+// dpkgError matches an error of dpkg with the indented lines that give its reason.
+var dpkgError = pattern.Of(`(?m)^dpkg: (error|unrecoverable).*\n( .*\n)*`)
+
 // ranBadly is the error of a command that failed, with what it said, as far as that may be told.
 func ranBadly(g *scrolls.Glyph, attr string, c host.Command, out host.Output, failed *host.CommandError) error {
 	told := *failed
 	told.Argv, told.Secret = port.Strings(g.Attrs, attr), c.Secret
 	if told.Message == "" && told.Code > 0 {
 		told.Message = strings.TrimSpace(string(out.Stdout)) // some have their say there
+	}
+	// apt passes dpkg's errors to its standard output, and then only says that dpkg failed.
+	if said := dpkgError().FindString(string(out.Stdout)); said != "" && strings.Contains(failed.Message, "dpkg returned an error code") {
+		told.Message = strings.ReplaceAll(said, "\r", "") + told.Message
 	}
 	if attr == "undo" {
 		return fmt.Errorf("undo: %w", redacted(g, &told))

@@ -65,6 +65,9 @@ func settleRemoval(w *port.World, v view, to target, held *Held, rules changeset
 		return to, err
 	}
 	s.found = s.back
+	if err := s.back.AddStale(w, held.Regenerated); err != nil {
+		return to, err
+	}
 	wanted := reverseActions(held.Units)
 	if len(w.TakenBack) == 0 { // only a rollback starts what the command stopped
 		wanted = slices.DeleteFunc(wanted, func(a capture.UnitAction) bool { return a.Do == "start" })
@@ -166,10 +169,14 @@ func settleVersion(w *port.World, v view, to target, held *Held, rules changeset
 	var since []capture.UnitAction
 	var originals capture.Kernel
 	for _, step := range s.undoes {
+		if err := s.back.AddStale(w, step.Regenerated); err != nil {
+			return to, err
+		}
 		originals = originals.Then(step.Kernel)
 		since = composeActions(composeActions(since, stops(step.Stopped)), step.Units)
 		s.reboot = cmp.Or(s.reboot, rebootAdvice(w, step.Packages))
 	}
+	to.Reason = port.JoinReasons(to.Reason, s.back.PackageNotes())
 	err = s.planUnits(w, reverseActions(since))
 	if len(s.allStops()) > 0 {
 		to.Reason = port.JoinReasons(to.Reason, s.back.MayRemain())
@@ -201,7 +208,7 @@ func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
 	}
 	switch {
 	case s.back != nil:
-		t.Displaces, t.BacksUp = s.back.Backups(), s.back.LostOriginals()
+		t.Displaces, t.BacksUp = s.back.Backups(), slices.Concat(s.back.LostOriginals(), s.back.StaleBackups())
 	case s.found != nil && (s.way != repairing || isLive(work.Change.Glyph)):
 		t.BacksUp = atRisk(s.found)
 	}

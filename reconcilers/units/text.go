@@ -3,9 +3,14 @@ package units
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/installed"
+	"golem/reconcilers/internal/original"
 	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/port"
 )
@@ -187,6 +192,8 @@ func (t *turn) staysText() string {
 		return "" // golem changed only its links
 	case was.state == "" && !changed:
 		return "it was like this before golem; left as it is"
+	case t.found.running() && t.unit.Running() && t.cameWithPackage():
+		return "its package started it; left as it is"
 	case t.found.running() && t.unit.Running():
 		return "it was running before golem; left as it is"
 	case t.found.running():
@@ -197,6 +204,20 @@ func (t *turn) staysText() string {
 		return "golem did not start it; left as it is"
 	}
 	return "it was stopped before golem; left as it is"
+}
+
+// cameWithPackage reports whether golem installed the package that ships the unit. An error costs only the better wording.
+func (t *turn) cameWithPackage() bool {
+	own := maps.Collect(installed.FilesBefore(t.w))
+	if len(own) == 0 {
+		return false
+	}
+	note, err := original.Find(t.w, dpkg.RealPath(t.w.Host, t.unit.Fragment), host.Node{Type: host.File})
+	if err != nil || note == nil {
+		return false
+	}
+	_, isOwn := own[note.Package]
+	return isOwn
 }
 
 // tell lists what becomes of one unit.

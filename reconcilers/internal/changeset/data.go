@@ -169,7 +169,7 @@ func (pl *planner) scanDir(dir string, s *scan) error {
 // isContent reports whether a file may hold data.
 func isContent(at string, size int64) bool {
 	isPassing := pathclass.IsLog(at) || pathclass.IsCache(at) || isLock(at, size)
-	return size > 0 && !isPassing && !givesRights(at) && !pathclass.ToolWritten.Has(at)
+	return size > 0 && !isPassing && !givesRights(at) && !isToolWritten(at)
 }
 
 // isRewritten reports whether somebody changed a file of the set in a way that makes it data.

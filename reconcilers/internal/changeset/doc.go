@@ -9,10 +9,11 @@
 //   - path.go and list.go are the set, as the journal has it. strays.go adds what the program's services created.
 //   - plan.go works out the undo, a Return. data.go finds the data that stays, accounts.go the accounts that stay with
 //     it, and classes.go says which paths are logs, caches and rights.
-//   - revert.go takes the program's change off one path. merge_lines.go and merge_blocks.go do that for a text, and merge_table.go for
-//     files of named entries, like /etc/passwd.
+//   - revert.go takes the program's change off one path. merge_structure.go, merge_lines.go and merge_blocks.go do that for a text,
+//     and merge_table.go for files of named entries, like /etc/passwd. generated.go has a tool write its file anew instead.
 //   - accounts_used.go finds the accounts that are in use, and runtime.go the runtime files that others use.
 //     follow.go finds the originals that packages have replaced. accounts_back.go brings removed accounts back.
+//   - packages.go has the rules for the packages of a set, however they came, and keys.go those for the files that their scripts created.
 //   - overlap.go hands the originals of a set to a newer one on the same paths. kinds.go finds those of another kind.
 //   - units.go stops the services whose files go. undo.go carries a Return out, through put.go. text.go tells it.
 //

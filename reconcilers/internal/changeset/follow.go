@@ -2,7 +2,6 @@ package changeset
 
 import (
 	"slices"
-	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
@@ -87,12 +86,12 @@ func (pl *planner) follow(p *Path, a original.Answer) {
 	pl.Updated = append(pl.Updated, at)
 }
 
-// PackageNotes says which files get the version of their package in the place of the recorded original, and what stays beside
-// others; "" for nothing.
+// PackageNotes says which files get the version of their package in the place of the recorded original, what stays beside
+// others, and which are generated anew; "" for nothing.
 func (r *Return) PackageNotes() string {
 	notes := slices.Clone(r.remarks)
 	if len(r.Updated) > 0 {
 		notes = append(notes, "the installed version of "+port.SomeNames(slices.Clone(r.Updated))+" comes back, not the older original")
 	}
-	return strings.Join(notes, "; ")
+	return port.JoinReasons(append(notes, r.staleNotes()...)...)
 }

@@ -10,11 +10,11 @@ import (
 // Texts repeat lines: braces, the borders of certificates, a setting in every section. An equal line may be somebody else's, so a
 // block of the program comes off whole, where its neighbours show that it is the program's, or not at all.
 
-// standsAlone reports whether a line means the same wherever it stands: a comment, or an unindented setting that neither opens nor
-// closes a block.
+// standsAlone reports whether a line means the same wherever it stands: a whole block, a comment, or an unindented setting that
+// neither opens nor closes a block.
 func standsAlone(line string) bool {
 	line = strings.TrimRight(line, " \t\r")
-	if line == "" || strings.ContainsAny(line[:1], "#;") {
+	if line == "" || isMultiline(line) || strings.ContainsAny(line[:1], "#;") {
 		return true
 	}
 	isInBlock := strings.ContainsAny(line[:1], " \t{}[]<()") || strings.HasPrefix(line, "-")

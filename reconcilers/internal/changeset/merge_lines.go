@@ -34,7 +34,8 @@ func isBinary(texts ...[]byte) bool {
 	return slices.ContainsFunc(texts, func(text []byte) bool { return bytes.IndexByte(text, 0) >= 0 })
 }
 
-// A lineMerge takes the change from before to after off now, a text that went on from after.
+// A lineMerge takes the change from before to after off now, a text that went on from after. A block of a known form counts
+// as one line here; see splitPieces.
 type lineMerge struct {
 	before, after, now []string
 	// at has, for each line of after, its place in now; -1 if somebody removed or changed it.
@@ -49,22 +50,18 @@ type lineMerge struct {
 	clashes []int            // lines of now
 }
 
-// mergeLines takes a program's change off a text that others changed since. A line that both changed stays as it is:
-// clashes has the numbers of such lines in now, from 1.
-func mergeLines(before, after, now []byte) (text []byte, clashes []int) {
-	m := &lineMerge{before: splitLines(before), after: splitLines(after), now: splitLines(now), drop: map[int]bool{}, insert: map[int][]string{}}
+// merge returns now without the program's change.
+func (m *lineMerge) merge() (lines []string) {
 	m.align()
 	for _, d := range lcs.DiffLines(m.after, m.before) {
 		m.undo(d)
 	}
-	var lines []string
 	for i, line := range m.now {
 		if lines = append(lines, m.insert[i]...); !m.drop[i] {
 			lines = append(lines, line)
 		}
 	}
-	slices.Sort(m.clashes)
-	return joinLines(append(lines, m.insert[len(m.now)]...), before, after, now), slices.Compact(m.clashes)
+	return append(lines, m.insert[len(m.now)]...)
 }
 
 // align finds the lines of after in now. A line that somebody only moved is still the same line.
@@ -106,14 +103,21 @@ func (m *lineMerge) undo(d lcs.Diff) {
 	old := m.before[d.ReplStart:d.ReplEnd]
 	successor := pairLines(old, m.after[d.Start:d.End])
 	place := m.near[d.Start]
+	// Removed lines may belong together, so one equal line of others holds none of them back.
+	allRestored := !slices.ContainsFunc(old, func(line string) bool { return strings.TrimSpace(line) != "" && !m.restoredByOthers(line) })
 	for k, line := range old {
-		if successor[k] >= 0 {
+		if isMultiline(line) && slices.Contains(m.after, line) { // the diff takes the block for moved
+			if !slices.Contains(m.now, line) {
+				continue
+			}
+		} else if successor[k] >= 0 {
 			if place = m.near[d.Start+successor[k]]; m.at[d.Start+successor[k]] < 0 {
 				continue // somebody changed or removed the program's version of this line
 			}
 			place = m.at[d.Start+successor[k]]
 		}
-		if !m.restoredByOthers(line) {
+		countsAlone := allRestored || isMultiline(line) || (successor[k] >= 0 && standsAlone(line))
+		if !countsAlone || !m.restoredByOthers(line) {
 			m.insert[place] = append(m.insert[place], line)
 		}
 	}
@@ -185,7 +189,7 @@ func pairLines(old, next []string) []int {
 // settingOf returns the first word of a line, also of one that is commented out.
 func settingOf(line string) string {
 	line = strings.TrimLeft(line, " \t#;")
-	if end := strings.IndexAny(line, " \t=:"); end >= 0 {
+	if end := strings.IndexAny(line, " \t\n=:"); end >= 0 {
 		return line[:end]
 	}
 	return line

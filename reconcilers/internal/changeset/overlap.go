@@ -221,6 +221,9 @@ func Compose(h *host.Host, blobs host.Blobs, earlier, later []Path) []Path {
 	for _, q := range later {
 		p := was[string(q.Path)]
 		delete(was, string(q.Path))
+		if generatorOf(string(q.Path)) != nil {
+			q = following(p, q)
+		}
 		if p == nil || r.joins(p, &q) {
 			all = append(all, q)
 		}

@@ -50,6 +50,11 @@ func (p *Path) IsText() bool {
 // Made reports whether the program created the path.
 func (p *Path) Made() bool { return p.Before.Type == host.Absent && p.After.Type != host.Absent }
 
+// isChangedSince reports whether a file is neither the original nor as the program left it.
+func (p *Path) isChangedSince(now host.Node) bool {
+	return now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before)
+}
+
 // madeDir reports whether the program created a directory at the path.
 func (p *Path) madeDir() bool { return p.Before.Type != host.Dir && p.After.Type == host.Dir }
 

@@ -29,6 +29,8 @@ type Return struct {
 	Edited []string
 	// Updated lists the files that get the version which their package held back, in the place of their original.
 	Updated []string
+	// Stale are the generated files that stay for their tools to write anew, as they are now; see Regenerate.
+	Stale []swap.PathNode
 	// Dirs are the directories of the program, topmost only.
 	Dirs []string
 
@@ -85,7 +87,9 @@ func newPlanner(w *port.World, set []Path, rules Rules) *planner {
 func Plan(w *port.World, set []Path, rules Rules) (*Return, error) {
 	pl := newPlanner(w, set, rules)
 	defer pl.dirs.Close()
-	for _, phase := range []func() error{pl.look, pl.followPackages, pl.findData, pl.undoFiles, pl.undoExtras, pl.undoUnitLinks, pl.keepFullDirs, pl.undoAccounts} {
+	for _, phase := range []func() error{
+		pl.look, pl.followPackages, pl.findData, pl.undoFiles, pl.keepRegenerable, pl.undoExtras, pl.undoUnitLinks, pl.keepFullDirs, pl.undoAccounts,
+	} {
 		if err := phase(); err != nil {
 			return nil, err
 		}
@@ -177,6 +181,8 @@ func (pl *planner) undoFiles() error {
 		switch {
 		case pl.followed[at], pl.rules.Regenerated[at]:
 		case IsAccounts(at) || pl.leaves(p):
+		case isStale(p, now):
+			pl.Stale = append(pl.Stale, swap.PathNode{Path: at, Node: now})
 		case pl.staysAsData(p):
 			pl.change(at, withoutPrivileges(p, now))
 		case len(pl.newer(p)) > 0:
@@ -196,7 +202,7 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 		pl.sockets = append(pl.sockets, at)
 		return
 	}
-	edited := now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before)
+	edited := p.isChangedSince(now)
 	evicts := pl.rules.Mode == Evict && pl.inData(at) && p.Made() && !givesRights(at) && (edited || !Within(at, "/opt", "/usr"))
 	switch passing := (pathclass.IsLog(at) || pathclass.IsCache(at)) && !IsTable(at); {
 	case evicts && now.Type != host.Special:
@@ -214,7 +220,7 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 	v := pl.revert(p, now)
 	isNewer := v.foreign && edited && !p.Made()
 	if v.rewritten || (isNewer && pl.rules.KeepsNewer) {
-		pl.stay(at, "", "it was written anew since")
+		pl.stay(at, "", writtenAnew)
 		return
 	}
 	if v.clash != "" {
@@ -344,7 +350,7 @@ func (pl *planner) finish() {
 	for i := range pl.set {
 		p, at := &pl.set[i], string(pl.set[i].Path)
 		now := pl.now[at]
-		isChanged := now.Type == host.File && !now.SameContent(p.After) && !now.SameContent(p.Before)
+		isChanged := p.isChangedSince(now)
 		isTools := IsTable(at) || pathclass.IsPassing(at) || (pathclass.ToolNotes.Has(at) && !pathclass.ToolWritten.Has(at))
 		stays := !pl.goes(at) && !pl.inData(at) && !pl.followed[at]
 		if isChanged && stays && !isTools {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"golem/reconcilers/host"
-	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 )
 
@@ -69,7 +68,7 @@ func (r *reverter) revert(p *Path, now host.Node) verdict {
 			return v
 		}
 	}
-	if pathclass.ToolWritten.Has(string(p.Path)) && now.Type == host.File {
+	if isToolWritten(string(p.Path)) && now.Type == host.File {
 		return verdict{to: now, rewritten: true}
 	}
 	return verdict{to: was, foreign: true}
@@ -86,7 +85,7 @@ func (r *reverter) isHalfMade(p *Path, now host.Node) bool {
 }
 
 // isNeverMerged reports whether only its tool can take a program's change off a file that others changed since.
-func isNeverMerged(at string) bool { return pathclass.ToolWritten.Has(at) && !IsTable(at) }
+func isNeverMerged(at string) bool { return isToolWritten(at) && !IsTable(at) }
 
 // mayKeepEntries reports whether a path is a table of which some of the program's entries may stay.
 func (r *reverter) mayKeepEntries(at string) bool {
@@ -137,6 +136,9 @@ func (r *reverter) merge(p *Path, now host.Node) (v verdict, ok bool) {
 	before, after, is, ok := r.texts(p, now)
 	if !ok || p.Made() && goesWhole(p) {
 		return v, false
+	}
+	if saysGenerated(before) && saysGenerated(is) && !givesRights(string(p.Path)) {
+		return verdict{to: now, rewritten: true}, true
 	}
 	var text []byte
 	if t, known := tables[string(p.Path)]; known {

@@ -143,7 +143,10 @@ func Undo(ctx context.Context, w *port.World, keep swap.Keeper, set []Path, rule
 	if err != nil {
 		return err
 	}
-	return r.Do(ctx, w, keep)
+	if err := r.Do(ctx, w, keep); err != nil {
+		return err
+	}
+	return Regenerate(w, keep, r.StaleFiles(), func(c host.Command) (host.Output, error) { return w.Host.Do(ctx, c) })
 }
 
 // Prepare is Plan for an undo that follows at once. It stops the services whose files go before it looks at the files.

@@ -269,10 +269,11 @@ func (in *inquiry) heldBack() error {
 	return nil
 }
 
-// findNewer looks for the installed version's conffile where dpkg and ucf put one that they hold back.
+// findNewer looks for the installed version's file where dpkg, ucf and golem put one that they hold back.
 func (in *inquiry) findNewer() (swap.PathNode, error) {
 	if !in.origin.Conffile {
-		return swap.PathNode{}, nil
+		n, err := Stored(in.w, in.Path)
+		return swap.PathNode{Node: n}, err
 	}
 	places := []string{in.Path + ".dpkg-dist", in.Path + ".ucf-dist"}
 	if in.Now.Type == host.Link { // both follow it
@@ -295,7 +296,7 @@ func (in *inquiry) findNewer() (swap.PathNode, error) {
 	return swap.PathNode{}, nil
 }
 
-func isBeside(path string) bool { return !strings.HasPrefix(path, ucfCache) }
+func isBeside(path string) bool { return path != "" && !strings.HasPrefix(path, ucfCache) }
 
 // inherit returns a new version of a conffile with the original's mode and owner. dpkg and ucf copy them from the file
 // that they find, which was golem's.

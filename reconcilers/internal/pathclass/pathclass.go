@@ -20,7 +20,7 @@ const (
 	KeepsNoUser                     // its files do not keep the account of a user or group glyph
 	ToolOwned                       // kept right by dpkg, apt or a tool that scripts call; the undo of a package never restores it
 	ToolNotes                       // notes of tools that scripts call, and no data
-	ToolWritten                     // written as a whole by dpkg, debconf, ucf or PAM; never merged by line
+	ToolWritten                     // written as a whole by a tool like dpkg, debconf or PAM; never merged by line
 	PackageState                    // the state that dpkg and its helpers keep of all packages
 	Scrap                           // a lock, backup or cache that a tool makes anew at each run; no change of a captured command
 	NotLive                         // like Scrap, for a command that runs on the host itself
@@ -50,6 +50,7 @@ var table = sync.OnceValue(func() []row {
 		{ToolWritten, append(join("/var/lib/dpkg/", "alternatives triggers available arch", ""), "/var/cache/debconf", "/var/lib/pam")},
 		{ToolWritten, join("/var/lib/ucf/", "hashfile registry", "")},
 		{ToolWritten, join("/etc/pam.d/common-", "account auth password session session-noninteractive", "")},
+		{ToolWritten, []string{"/usr/lib/locale/locale-archive"}},
 		{PackageState, []string{"/var/lib/systemd/deb-systemd-helper-enabled"}},
 		{ToolOwned | LibraryCache, []string{"/etc/ld.so.cache", "/var/cache/ldconfig"}},
 		{ToolOwned | NotLive | AptOutput, []string{"/var/cache/apt"}},

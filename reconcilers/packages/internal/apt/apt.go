@@ -42,7 +42,8 @@ const queryTimeout = time.Minute
 // quiet keeps packages from asking questions, and from restarting services on their own.
 var quiet = []string{
 	"DEBIAN_FRONTEND=noninteractive", "DEBIAN_PRIORITY=critical", "DEBCONF_NONINTERACTIVE_SEEN=true",
-	"NEEDRESTART_MODE=l", "NEEDRESTART_SUSPEND=1", "APT_LISTCHANGES_FRONTEND=none", "UCF_FORCE_CONFFOLD=1",
+	"NEEDRESTART_MODE=l", "NEEDRESTART_SUSPEND=1", "APT_LISTCHANGES_FRONTEND=none",
+	"UCF_FORCE_CONFFOLD=", // with a value, ucf keeps even a file that nobody has edited
 }
 
 // A Client runs apt on the host of a World. It has no state of its own: the Host keeps the answers.
@@ -73,12 +74,12 @@ func (c Client) Get(args ...string) error { return c.whyFailed(c.patiently(c.tra
 func (c Client) transaction(args []string) host.Command {
 	argv := getCommand("-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold",
 		"-o", "DPkg::Lock::Timeout=0")
-	return host.Command{Argv: append(argv, args...), Env: quiet, Changes: true, Timeout: c.w.Timeout}
+	return host.Command{Argv: c.pastStaleCache(append(argv, args...)), Env: quiet, Changes: true, Timeout: c.w.Timeout}
 }
 
 // Mark runs apt-mark.
 func (c Client) Mark(verb string, names []string) error {
-	argv := []string{"apt-mark", "-q"}
+	argv := c.pastStaleCache([]string{"apt-mark", "-q"})
 	if verb == "auto" || verb == "manual" { // only installed packages have these marks
 		argv = append(argv, withoutLists...)
 	}
@@ -98,7 +99,7 @@ func (c Client) Download(dir string, pinned ...string) error {
 
 // query asks apt a question. In a plan, apt also sees the archives that the run adds.
 func (c Client) query(argv ...string) (host.Output, error) {
-	command := host.Command{Argv: argv, Timeout: queryTimeout}
+	command := host.Command{Argv: c.pastStaleCache(argv), Timeout: queryTimeout}
 	if config := c.previewConfig(); config != "" {
 		command.Env = []string{"APT_CONFIG=" + config}
 	}

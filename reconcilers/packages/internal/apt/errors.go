@@ -120,7 +120,7 @@ func scriptSaid(text string) []string {
 	for _, line := range strings.Split(text, "\n") {
 		line = strings.TrimRight(line, "\r ")
 		switch {
-		case strings.HasPrefix(line, "dpkg: error"):
+		case strings.HasPrefix(line, "dpkg: error"), strings.HasPrefix(line, "dpkg: unrecoverable"):
 			said = append(said, before[max(0, len(before)-maxScriptSaid):]...)
 			said = append(said, line)
 			before, inError = nil, true

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -46,6 +47,19 @@ func fingerprint(h *host.Host, paths ...string) string {
 		}
 	}
 	return string(sum.Sum(nil))
+}
+
+// pastStaleCache keeps a program of apt from reading a cache that may describe an earlier status of dpkg. apt compares only the
+// size of that file and its time in seconds, so it misses a change that leaves both.
+func (c Client) pastStaleCache(argv []string) []string {
+	var cache, status unix.Stat_t
+	root := c.w.Host.Root
+	err := errors.Join(unix.Stat(filepath.Join(root, "/var/cache/apt/pkgcache.bin"), &cache), unix.Stat(filepath.Join(root, dpkg.StatusFile), &status))
+	mayBeStale := err == nil && cache.Mtim.Nano() <= status.Ctim.Nano() && cache.Mtim.Sec >= status.Mtim.Sec
+	if !mayBeStale || !strings.HasPrefix(argv[0], "apt-") {
+		return argv
+	}
+	return slices.Concat(argv[:1], []string{"-o", "Dir::Cache::pkgcache="}, argv[1:])
 }
 
 // A keeper has the newest answer to one question, and the fingerprint from before it was asked.

@@ -90,8 +90,6 @@ func (c Client) RunUpgrade(u Upgrade) error {
 	return c.withUpgrade(u, func(args []string) error {
 		command := c.transaction(args)
 		command.ClipOutput, command.DefaultUmask = true, true
-		// With that variable, ucf keeps even a file that nobody has edited. Its default answer keeps only edited ones.
-		command.Env = slices.Concat(command.Env, []string{"UCF_FORCE_CONFFOLD="})
 		return c.whyFailed(c.patiently(command))
 	})
 }

@@ -90,6 +90,9 @@ func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Retur
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := changeset.Regenerate(r.w, r.watcher.keeper(), done.StaleFiles(), r.watcher.Run); err != nil {
+		return nil, nil, err
+	}
 	return done, after, r.watcher.restoreTimes(r.w, r.times)
 }
 

@@ -112,7 +112,10 @@ func (k *work) planWayBack(ctx context.Context, w *port.World) error {
 	for _, left := range r.remains() {
 		k.note("%s stays: %s.", left.Name, left.Why)
 	}
-	k.turn.BacksUp = r.undo.Backups()
+	for _, note := range r.notes() {
+		k.note("%s.", note)
+	}
+	k.turn.BacksUp = slices.Concat(r.undo.Backups(), r.undo.StaleBackups())
 	k.planDataBackups(w, &k.undone)
 	for _, b := range r.backups {
 		k.turn.BacksUp = append(k.turn.BacksUp, port.KeptNote(string(b.Path.Path), b.Before, b.why))
@@ -216,6 +219,9 @@ func (k *work) goBack(ctx context.Context, w *port.World, store port.Store, t *p
 	}
 	k.reportServices(t, services, starts, failed)
 	t.Remains = append(t.Remains, r.remains()...)
+	if err := storeHeldBack(w, store, t, r.heldBack); err != nil {
+		return err
+	}
 	setLedger(t, w, k.undone.Number, nil)
 	return askForReboot(w.Host, k.turn.Upgrade.RebootFor)
 }

@@ -82,6 +82,9 @@ func (k *work) upgrade(ctx context.Context, w *port.World, t *port.Turn) error {
 	if err != nil {
 		return err
 	}
+	if k.record.Beneath, err = beneathGlyphs(w, db, k.record.Names()); err != nil {
+		return err
+	}
 	began := watch.Now()
 	if err := k.runApt(ctx, w, t, db, files); err != nil {
 		return err

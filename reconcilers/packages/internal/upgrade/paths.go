@@ -14,7 +14,6 @@ import (
 	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/packages/internal/txn"
-	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
 
@@ -99,7 +98,7 @@ func (r *restorer) changeSet() ([]changeset.Path, error) {
 	defer dirs.Close()
 	set := changeset.ComposeAll(h, r.w.Blobs, changes)
 	firstName := map[string]host.Bytes{}
-	r.backups = nil
+	r.backups, r.heldBack, r.lostEdits = nil, nil, nil
 	for i := range set {
 		p, at := &set[i], string(set[i].Path)
 		if was := p.Before; was.Type == host.File && was.Links > 1 && r.shipped[at] {
@@ -107,6 +106,9 @@ func (r *restorer) changeSet() ([]changeset.Path, error) {
 			if p.LinkBefore = firstName[file]; p.LinkBefore == "" {
 				firstName[file] = p.Path
 			}
+		}
+		if err := r.followGlyphs(p); err != nil {
+			return nil, err
 		}
 		r.keepLaterChanges(p)
 		if !r.shipped[at] || r.leaves(p) || r.isAsLeft(dirs, p) {
@@ -241,18 +243,9 @@ func (r *restorer) leaves(p *changeset.Path) bool {
 	if p.Made() && isDir {
 		return r.shipment.ByOthers(at, r.back)
 	}
-	if !r.isWhole || p.After.Type == host.Absent || (r.shipped[at] && !r.w.HasPathRecord(at)) {
+	if !r.isWhole || p.After.Type == host.Absent || r.shipped[at] {
 		return false
 	}
-	st, err := lstat(r.w.Host, at)
-	if host.NoDir(err) {
-		return true
-	}
-	return err == nil && r.isDeclared(at) && st.ModTime().UnixNano() != p.After.Mtime
-}
-
-// isDeclared reports whether a scroll declares the whole of a file.
-func (r *restorer) isDeclared(at string) bool {
-	record := r.w.Record(port.PathSort, at)
-	return record != nil && len(record.Layers) > 0 && record.Layers[0].Glyph.Attrs["content"] != nil
+	_, err := lstat(r.w.Host, at)
+	return host.NoDir(err)
 }

@@ -11,6 +11,7 @@ import (
 	"golem/reconcilers/internal/grub"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -45,6 +46,8 @@ type Record struct {
 	Diverted  []string `json:"diverted,omitempty"`
 	Restarted []string `json:"restarted,omitempty"`
 	At        int64    `json:"at,omitempty"`
+	// Beneath has the old versions' own files where glyphs had changed them.
+	Beneath []swap.PathNode `json:"beneath,omitempty"`
 }
 
 // A Package is one that a step changes. A version is "" if it is not installed.

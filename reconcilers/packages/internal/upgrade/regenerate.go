@@ -10,25 +10,30 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/packages/internal/apt"
 	"golem/reconcilers/port"
 )
 
-// A generated file comes back as bytes if nobody has written it since. Otherwise it has the work of other packages in it, and only
-// its tool can make it right.
+// A generated file comes back as bytes if nobody has written it since. Otherwise it has the work of others in it, and only
+// its tool can make it right. Package changeset knows some tools; dpkg's triggers run the others.
 
 // regenerate runs those tools, once the files are back.
 func (r *restorer) regenerate(client apt.Client) error {
-	commands := r.kernelHooks()
-	if r.cameSince() || !r.isWhole {
+	change := func(c host.Command) (host.Output, error) { return client.Change(c.Argv...) }
+	if err := changeset.Regenerate(r.w, r.keep, r.undo.StaleFiles(), change); err != nil {
+		return err
+	}
+	commands, othersWrote := r.kernelHooks(), r.cameSince() || r.isRegeneratedSince()
+	if othersWrote || !r.isWhole {
 		alternatives, err := r.alternativeCommands()
 		if err != nil {
 			return err
 		}
 		commands = append(commands, alternatives...)
 	}
-	if r.cameSince() {
+	if othersWrote {
 		triggers, err := r.triggers()
 		if err != nil {
 			return err
@@ -44,6 +49,16 @@ func (r *restorer) regenerate(client apt.Client) error {
 		}
 	}
 	return nil
+}
+
+// isRegeneratedSince reports whether a file that a script of the step wrote was written again, by a tool that golem does not know.
+func (r *restorer) isRegeneratedSince() bool {
+	stale := r.undo.StaleFiles()
+	isGenerated := func(at string) bool { return !r.shipment.Has(at) && !slices.Contains(stale, at) }
+	isToolsNote := func(at string) bool { return pathclass.ToolNotes.Has(at) && path.Dir(at) != dpkg.AlternativesDir }
+	return slices.ContainsFunc(slices.Concat(r.undo.ChangedSince(), r.undo.Edited), func(at string) bool {
+		return isGenerated(at) && !isToolsNote(at) && !pathclass.AccountBackup.Has(at)
+	})
 }
 
 // kernelHooks returns the commands by which the boot loader's menu loses the kernels that went, and gets those that came back.

@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 
-	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/passwd"
@@ -42,10 +41,14 @@ type restorer struct {
 	lists map[string][]string
 	taken map[string]string
 	data  []string // the directories and files that stay as data
+	// heldBack are the old versions of the files that glyphs cover. lostEdits says which files come back without a glyph's edit.
+	heldBack  []swap.PathNode
+	lostEdits []string
 	// backups are the files that go to the backups, beside those that undo names.
 	backups []backup
 	undo    *changeset.Return
-	stopped []string // the units whose files go
+	keep    swap.Keeper // of put, for regenerate
+	stopped []string    // the units whose files go
 }
 
 // openRestorer returns the restorer of a log; nil if the step had changed nothing yet.
@@ -132,6 +135,7 @@ func (r *restorer) clearTemps(keep swap.Keeper) error {
 // put carries the planned undo out. The caller holds dpkg's lock.
 func (r *restorer) put(ctx context.Context, keep swap.Keeper) error {
 	h := r.w.Host
+	r.keep = keep
 	if slices.ContainsFunc(r.undo.Paths, func(p changeset.Path) bool { return changeset.IsAccounts(string(p.Path)) }) {
 		unlock, err := passwd.Lock(ctx, h)
 		if err != nil {
@@ -152,7 +156,7 @@ func (r *restorer) put(ctx context.Context, keep swap.Keeper) error {
 // remains lists what stays of the step. The state of tools is left out: regenerate has them make it anew.
 func (r *restorer) remains() (all []port.Remain) {
 	for _, d := range r.undo.Data {
-		if !pathclass.IsPassing(d.Path) && !host.Beneath(d.Path, "/boot") {
+		if !pathclass.IsPassing(d.Path) {
 			all = append(all, port.Remain{Name: d.Path, Why: "it holds data (" + port.BytesText(d.Size) + ") that was written since"})
 		}
 	}
@@ -167,4 +171,13 @@ func (r *restorer) remains() (all []port.Remain) {
 		all = append(all, port.Remain{Name: "a change that golem could not record", Why: r.log.Gaps[0]})
 	}
 	return all
+}
+
+// notes says what the way back does beside the files of its packages.
+func (r *restorer) notes() []string {
+	all := slices.Concat([]string{r.undo.PackageNotes()}, r.lostEdits)
+	if r.isRegeneratedSince() {
+		all = append(all, "Files that the upgrade generated were written again since, so the packages' triggers run")
+	}
+	return slices.DeleteFunc(all, func(note string) bool { return note == "" })
 }

@@ -1,0 +1,143 @@
+package upgrade
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
+	"golem/reconcilers/internal/original"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+)
+
+// Glyphs may lie on a file that a package ships, and may come and go between an upgrade and its way back. The way back gives the
+// old version's own file, under the glyphs that are declared by then.
+
+// A surface is the journal's record of a path that glyphs manage.
+type surface struct {
+	key           string    // of its first glyph
+	beneath, left host.Node // the path without the glyphs, and with them
+	// isWhole reports that a glyph declares all of the path: its content, its target or its absence.
+	isWhole bool
+}
+
+// surfaceAt returns nil for a path without glyphs.
+func surfaceAt(w *port.World, at string) (*surface, error) {
+	record := w.Record(port.PathSort, at)
+	if record == nil || len(record.Layers) == 0 || len(record.After) == 0 || port.IsUnknown(record.Found) {
+		return nil, nil
+	}
+	found, err := port.FoundAt(at, record)
+	if err != nil {
+		return nil, err
+	}
+	var after port.PathAfter
+	if err := json.Unmarshal(record.After, &after); err != nil {
+		return nil, fmt.Errorf("read what was left at %s: %w", host.Quoted(at), err)
+	}
+	s := &surface{key: string(record.Layers[0].Key), beneath: found, left: after.Node}
+	for _, layer := range record.Layers {
+		var base struct {
+			Beneath *host.Node `json:"beneath"`
+		}
+		if json.Unmarshal(layer.Inverse, &base) == nil && base.Beneath != nil { // an edit's inverse has another form
+			s.beneath, s.isWhole = base.Beneath.Whole(), true
+		}
+	}
+	return s, nil
+}
+
+// beneathGlyphs returns the packages' own versions of the files that glyphs have changed or deleted. The upgrade's log lacks them.
+func beneathGlyphs(w *port.World, db *dpkg.Database, packages []string) (all []swap.PathNode, err error) {
+	shipment, err := db.ReadShipment(w.Host, packages)
+	if err != nil {
+		return nil, err
+	}
+	for _, at := range slices.Sorted(maps.Keys(shipment.Shippers)) {
+		s, err := surfaceAt(w, at)
+		if err != nil {
+			return nil, err
+		}
+		if s == nil || s.beneath.Type == host.Dir {
+			continue
+		}
+		now, err := changeset.Look(w.Host, w.Dirs, at)
+		if err != nil {
+			return nil, err
+		}
+		stored, err := original.Stored(w, at)
+		if err != nil {
+			return nil, err
+		}
+		if stored.Type == host.File {
+			s.beneath = stored
+		}
+		isKnown := s.beneath.Type != host.File || s.beneath.Blob != ""
+		if isKnown && now.SameContent(s.left) && !now.SameContent(s.beneath) {
+			s.beneath.Provenance = nil
+			all = append(all, swap.PathNode{Path: at, Node: s.beneath})
+		}
+	}
+	return all, nil
+}
+
+// followGlyphs decides what comes back at a path of the change set, by the glyphs that lie on it now.
+func (r *restorer) followGlyphs(p *changeset.Path) error {
+	at := string(p.Path)
+	s, err := surfaceAt(r.w, at)
+	if err != nil || !r.isWhole || p.After.Type == host.Dir {
+		return err
+	}
+	hadSameGlyphs, bare := s != nil && p.Before.SameContent(s.left), *p
+	if i := slices.IndexFunc(r.Beneath, func(f swap.PathNode) bool { return f.Path == at }); i >= 0 && r.shipped[at] {
+		bare.Before, bare.Packed = r.Beneath[i].Node.Whole(), false
+	}
+	if s == nil {
+		*p = bare
+		return nil
+	}
+	now, err := changeset.Look(r.w.Host, r.w.Dirs, at)
+	isApplied := now.SameContent(s.left) && !s.left.SameContent(s.beneath)
+	switch {
+	case err != nil:
+		return err
+	case s.isWhole && now.SameContent(s.left):
+		r.left[at] = true
+		if r.shipped[at] && bare.Before.Type == host.File {
+			r.heldBack = append(r.heldBack, swap.PathNode{Path: at, Node: bare.Before})
+		}
+	case isApplied && r.shipped[at]:
+		*p = bare
+		r.lostEdits = append(r.lostEdits, fmt.Sprintf("%s comes back as its package ships it; golem apply restores %s", host.Quoted(at), s.key))
+	case !hadSameGlyphs:
+		*p = bare
+	}
+	return nil
+}
+
+// storeHeldBack gives the ledger the old versions of the files that glyphs cover, for the undo of those glyphs. It drops the
+// entries whose glyphs are gone.
+func storeHeldBack(w *port.World, store port.Store, t *port.Turn, files []swap.PathNode) error {
+	for _, key := range slices.Sorted(maps.Keys(w.Ledger)) {
+		if e := w.Ledger[key]; e != nil && e.Sort == original.StoredSort && !w.HasPathRecord(e.Resource) {
+			port.SetLedgerEntry[host.Node](t, w, e.Sort, e.Resource, nil)
+		}
+	}
+	for _, f := range files {
+		if f.Node.Blob == "" {
+			text, err := textOf(f.Node)
+			if err == nil {
+				f.Node.Blob, err = store.Put([]byte(text))
+			}
+			if err != nil {
+				return host.Wrap(err, "keep", f.Path)
+			}
+		}
+		port.SetLedgerEntry(t, w, original.StoredSort, f.Path, &f.Node)
+	}
+	return nil
+}
