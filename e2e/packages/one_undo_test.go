@@ -16,6 +16,10 @@ func TestOneUndoForPackages(t *testing.T) {
 		machine.Rule{Name: "TheCABundleIsGeneratedAnewAndNeverMerged", Test: testTheBundleIsGeneratedAnew},
 		machine.Rule{Name: "ATriggerRunsIfItsFileWasWrittenAgain", Test: testATriggerRunsAgain},
 		machine.Rule{Name: "AnOldFileComesBackUnderTheGlyphsOfToday", Test: testAnOldFileComesBackUnderTodaysGlyphs},
+		machine.Rule{Name: "AnAccountAndAPackageOfAnUpgradeStayWhileInUse", Test: testWhatAnUpgradeBroughtStaysWhileInUse},
+		machine.Rule{Name: "ATrysOverrideGoesWithItsGroupAndItsKeyComesBack", Test: testATrysOverrideAndKey},
+		machine.Rule{Name: "ATrysPackageThatAScrollDeclaresStaysAndWorks", Test: testATrysDeclaredPackageStays},
+		machine.Rule{Name: "ATrysDependencyStaysWhileInUse", Test: testATrysDependencyStaysWhileInUse},
 		machine.Rule{Name: "ANewVersionRenewsTheUneditedFilesOfUcf", Test: testANewVersionRenewsUcfFiles},
 		machine.Rule{Name: "AServiceOfGolemsPackageDidNotRunBeforeGolem", Test: testAPackagesServiceDidNotRunBefore},
 		machine.Rule{Name: "AStaleCacheOfAptIsNotRead", Test: testAStaleCacheIsNotRead},
@@ -144,4 +148,66 @@ func testAPackagesServiceDidNotRunBefore(t *testing.T, m *machine.Machine) {
 	said := m.Golem(0, "show", "web@2").Stdout
 	harness.Says(t, said, "its package started it")
 	saysNot(t, said, "before golem")
+}
+
+func testWhatAnUpgradeBroughtStaysWhileInUse(t *testing.T, m *machine.Machine) {
+	m.Repo(release("shop", "1"))
+	byHand(m, "install shop")
+	m.Repo(toy{name: "helper", traits: []string{"key"}}.version(1), release("spare", "1"), with(release("shop", "2"), func(p *machine.Package) {
+		p.Depends, p.Postinst = "helper, spare", "useradd --system clerk; useradd --system idle\n"
+	}))
+	patch(m, 0, "shop")
+	key := m.Read("/etc/helper/key")
+	withFile(t, m, "/etc/systemd/system/report.service", "[Service]\nType=oneshot\nUser=clerk\nExecStart=/usr/bin/helper\n")
+	harness.SaysAll(t, unpatch(m, 0), "user clerk stays", "The package helper stays", "The user idle came with the upgrade, and goes")
+	m.Has("shop=1", "helper=1", "spare-")
+	m.Holds("/etc/helper/key", key)
+	m.Sh("systemctl daemon-reload; systemctl start report.service")
+}
+
+func testATrysOverrideAndKey(t *testing.T, m *machine.Machine) {
+	const file = "/etc/vault/key"
+	vault := toy{name: "vault", traits: []string{"key", "account"}}.version(1)
+	vault.Postinst += "dpkg-statoverride --list /srv || dpkg-statoverride --add root vault 755 /srv\n"
+	m.Repo(vault, release("later", "1"))
+	m.Try("vault", aptGet+"install vault")
+	key := m.Read(file)
+	byHand(m, "install later")
+	harness.Says(t, machine.PlanSection(m.Untry("vault"), "Saved to golem backups first"), file)
+	m.BackedUp(file, key)
+	saysNot(t, m.Sh("getent group; dpkg-statoverride --list || true"), "vault")
+	byHand(m, "reinstall later")
+
+	m.Sh("cp -p /var/lib/dpkg/statoverride /root; echo root lost 755 /mnt >>/var/lib/dpkg/statoverride")
+	failed := m.Golem(1, "rollback", "--auto-approve", "--name", "vault")
+	harness.Says(t, failed.Stdout+failed.Stderr, "unknown system group")
+	m.Sh("mv /root/statoverride /var/lib/dpkg")
+
+	harness.Says(t, m.Golem(0, "rollback", "--auto-approve", "--name", "vault").Stdout, "restores "+file)
+	m.Holds(file, key)
+	m.Untry("vault")
+}
+
+func testATrysDeclaredPackageStays(t *testing.T, m *machine.Machine) {
+	m.Repo(toy{name: "cache", traits: []string{"service", "ucf", "key", "account"}}.version(1), release("extra", "1"))
+	m.Try("cache", aptGet+"install cache extra; echo own >/etc/own")
+	m.Declare(`apt "cache" {}`)
+	m.Apply()
+	const look = "systemctl show -p MainPID -p UnitFileState cache; cat /etc/cache.ini /etc/cache/key; id cache; grep cache /var/lib/ucf/hashfile"
+	was := m.Sh(look)
+	harness.Says(t, m.Untry("cache"), "apt:cache manages it")
+	harness.Says(t, m.Sh(look), was)
+	m.Has("cache=1", "extra-")
+	m.Sh("test ! -e /etc/own")
+	harness.Says(t, m.Plan(), "No changes")
+}
+
+func testATrysDependencyStaysWhileInUse(t *testing.T, m *machine.Machine) {
+	m.Repo(release("runtime", "1"), with(release("report", "1"), func(p *machine.Package) { p.Depends = "runtime" }))
+	m.Try("report", aptGet+"install report; useradd -m guest")
+	withFile(t, m, "/etc/cron.d/mine", "17 * * * * root runtime; report\n")
+	said := m.Golem(0, "destroy", "--auto-approve", "--name", "report")
+	harness.SaysAll(t, said.Stdout+said.Stderr, "the package runtime stays", "report goes although it is in use", "/etc/cron.d/mine")
+	m.Has("runtime=1", "report-")
+	saysNot(t, m.Sh("getent passwd; ls /home"), "guest")
 }

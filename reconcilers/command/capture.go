@@ -60,6 +60,7 @@ func captureFiles(ctx context.Context, w *port.World, store port.Store, t *port.
 // captureUndo records a step that undoes a change set, or restores an earlier version. It returns the step's changes.
 func captureUndo(w *port.World, store port.Store, t *port.Turn, s State, was *Held) (*Held, error) {
 	step := &Held{Stopped: s.stops, Data: dataOf(s.back), Units: s.actions, DpkgWorked: s.packages != nil, Regenerated: s.back.StaleFiles()}
+	step.Generated = s.generated
 	undone := s.undoes
 	if s.way != restoring {
 		undone = []*Held{was}
@@ -137,6 +138,7 @@ func captureRun(ctx context.Context, w *port.World, store port.Store, t *port.Tu
 	if err := checkOutcome(ctx, w, out, c.To.out != nil); err != nil {
 		return nil, err
 	}
+	bringBack(out, c.To.comeback)
 	set := capture.Set(out.Paths)
 	if c.To.way == repairing && was != nil {
 		keepOwners(set, was)
@@ -183,7 +185,7 @@ func stepOf(ctx context.Context, w *port.World, g *scrolls.Glyph, out *capture.O
 		}
 	}
 	if found != nil {
-		step.Data = dataOf(found)
+		step.Data, step.Regenerated = dataOf(found), found.StaleFiles()
 		step.Stopped, err = changeset.RunningUnits(ctx, w, changeset.UnitsThatGo(w, set))
 	}
 	return step, err

@@ -8,6 +8,7 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/uses"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -46,6 +47,11 @@ type State struct {
 	undoes []*Held           // the steps that a rollback undoes
 	// packages says which packages apt removes; nil if dpkg's files are undone as files.
 	packages *packageUndo
+	// users has the uses of the packages that go all the same.
+	users map[string][]uses.Use
+	// generated is Held.Generated of an undo. comeback has those files for the rollback of one, by path.
+	generated []host.Bytes
+	comeback  map[string]host.Node
 	// reboot asks for a reboot after an undo; "" if none is needed.
 	reboot string
 	// actions are what systemd does in an undo, beside stops.

@@ -65,6 +65,9 @@ func putCaptured(ctx context.Context, w *port.World, store port.Store, m change)
 	}
 	_ = out.Close() // what is left of the layers, the next run clears
 	w.Host.ForgetNames()
+	if err == nil {
+		err = regenerate(ctx, w, port.KeeperFor(store, m.Step), step)
+	}
 	if err == nil && actsOnUnits(m.Glyph) {
 		err = createRuntimeFiles(ctx, w, step.paths())
 	}

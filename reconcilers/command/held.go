@@ -23,6 +23,8 @@ type Held struct {
 	Libraries bool `json:"libraries,omitempty"`
 	// Regenerated are the files that a tool has to write anew whenever the paths change.
 	Regenerated []string `json:"regenerated,omitempty"`
+	// Generated are the keys and configuration files that an undo removed with its packages; see comeback.go.
+	Generated []host.Bytes `json:"generated,omitempty"`
 	// Stopped are the units that the step stops, because their files go. To undo it starts them again.
 	Stopped []string `json:"stopped,omitempty"`
 	// Data are the directories that held data when a version ran. That version may have rewritten it, so that no
@@ -153,7 +155,7 @@ func undoRules(w *port.World, resource string, held *Held, mode changeset.Mode) 
 		return rules, err
 	}
 	worked, err := dpkgWorkedSince(w.Host, held)
-	if worked {
+	if worked || hasDeclaredPackage(w, held) {
 		allStay(held).restrict(&rules, held.paths())
 	}
 	return rules, err

@@ -13,14 +13,13 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
-	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
 )
 
 // This file is about captured commands that change packages. While dpkg's status is as the command left it, dpkg's files
-// are undone like any others. If dpkg has worked since, apt removes the packages that nothing else needs, and the undo
-// of the set does the work of a purge.
+// are undone like any others. If dpkg has worked since, or a package has to stay, apt removes the packages that nothing else
+// needs, and the undo of the set does the work of a purge. packages_undo.go decides which.
 
 // shippedFiles returns a function that reports whether an installed package ships a path. It reads dpkg's lists when it
 // is first asked. If they cannot be read, no path is a package's, so that golem errs towards data.
@@ -63,125 +62,6 @@ func reversePackages(changes []dpkg.Change) []dpkg.Change {
 		all[i] = dpkg.Change{Name: c.Name, From: c.To, To: c.From}
 	}
 	return all
-}
-
-// A packageUndo says what becomes of the packages of a set after dpkg has worked.
-type packageUndo struct {
-	going []string
-	// stays says why each other package stays as it is.
-	stays map[string]string
-	// replaced has the successor of each package among those that is gone.
-	replaced map[string]string
-	// newStays says that a package stays which the command installed.
-	newStays bool
-	// units has the package of each unit that goes.
-	units map[string]string
-}
-
-// decidePackages finds the packages of a set that can go.
-func decidePackages(w *port.World, resource string, held *Held) (*packageUndo, error) {
-	now, err := dpkg.ReadInventory(w.Host)
-	if err != nil {
-		return nil, err
-	}
-	u, users := &packageUndo{stays: map[string]string{}, replaced: map[string]string{}}, map[string]string{}
-	for _, rec := range w.RecordsOf(Sort) {
-		other, set, err := inForce(w, rec)
-		if err != nil {
-			return nil, err
-		}
-		for i := 0; set != nil && rec.Resource != resource && i < len(other.Packages); i++ {
-			users[other.Packages[i].Name] = string(rec.Layers[0].Key) + " changed it, too"
-		}
-	}
-	for _, c := range held.Packages {
-		_, installed := now[c.Name]
-		switch g := w.Declares(port.PackageSort, c.Name); {
-		case c.From != "":
-			u.stays[c.Name] = ""
-		case !installed:
-			if successor := replacerOf(now, c); successor != "" {
-				u.stays[c.Name], u.replaced[c.Name] = "", successor
-			}
-		case g != nil:
-			u.stays[c.Name] = string(g.Key) + " manages it"
-		case users[c.Name] != "":
-			u.stays[c.Name] = users[c.Name]
-		default:
-			u.going = append(u.going, c.Name)
-		}
-	}
-	for name, by := range now.Needed(u.going) {
-		u.stays[name] = by + " needs it"
-	}
-	u.going = slices.DeleteFunc(u.going, func(name string) bool { return u.stays[name] != "" })
-	hasReason := func(why string) bool { return why != "" }
-	u.newStays = len(u.replaced) > 0 || slices.ContainsFunc(slices.Collect(maps.Values(u.stays)), hasReason)
-	u.units = map[string]string{}
-	for _, p := range held.paths() {
-		dir, name := path.Split(string(p.Path))
-		if _, stays := u.stays[p.Package]; p.Package != "" && !stays && p.Made() && strings.HasSuffix(dir, "/lib/systemd/system/") {
-			u.units[name] = p.Package
-		}
-	}
-	return u, nil
-}
-
-// allStay is the packageUndo of a copy of the host, where no apt runs.
-func allStay(held *Held) *packageUndo {
-	u := &packageUndo{stays: map[string]string{}, newStays: true}
-	for _, c := range held.Packages {
-		u.stays[c.Name] = ""
-	}
-	return u
-}
-
-// restrict keeps an undo away from the packages that stay. Their scripts made files that no list has, so the undo also
-// leaves all that lies in their directories or leads to their files, and the accounts.
-func (u *packageUndo) restrict(rules *changeset.Rules, set []changeset.Path) {
-	own := changeset.Index(set)
-	stays := func(name string) bool {
-		_, ok := u.stays[name]
-		return ok
-	}
-	var leaves func(p *changeset.Path, depth int) bool
-	leaves = func(p *changeset.Path, depth int) bool {
-		at := string(p.Path)
-		switch target := own[changeset.LinkTarget(at, p.After)]; {
-		case at == dpkg.StatusFile:
-			return false
-		case p.Package != "":
-			return stays(p.Package)
-		case p.After.Type == host.Link && target != nil && depth < 4 && leaves(target, depth+1):
-			return true
-		case pathclass.PackageState.Has(at):
-			return u.newStays || !p.Made()
-		case u.newStays && host.Beneath(at, "/etc") && strings.HasPrefix(at, "/etc/rc"):
-			return true
-		}
-		return slices.ContainsFunc(host.Ancestors(at), func(dir string) bool {
-			return own[dir] != nil && own[dir].Made() && (stays(own[dir].Package) || u.newStays && own[dir].After.UID != 0)
-		}) || u.newStays && p.After.Type == host.Dir && p.After.UID != 0
-	}
-	rules.Leave(func(p *changeset.Path) bool { return leaves(p, 0) })
-	rules.KeepsEntry = func(file, name string) bool {
-		if changeset.IsAccounts(file) {
-			return u.newStays
-		}
-		owner, _, _ := strings.Cut(name, "/") // debconf names a question by its package
-		return stays(owner) || u.newStays && host.Beneath(file, "/var/cache/debconf") && !slices.Contains(u.going, owner)
-	}
-}
-
-// goesWithPackage returns a function that reports whether a new file of a set is a package's configuration: the package ships it, or
-// the new directory that it is in. A few lines of it would pass for the whole at the next installation.
-func goesWithPackage(set []changeset.Path) func(*changeset.Path) bool {
-	own := changeset.Index(set)
-	return func(p *changeset.Path) bool {
-		at := string(p.Path)
-		isPackagesDir := func(dir string) bool { return own[dir] != nil && own[dir].Made() && own[dir].Package != "" }
-		return host.Beneath(at, "/etc") && (p.Package != "" || slices.ContainsFunc(host.Ancestors(at), isPackagesDir))
-	}
 }
 
 // withPresentFiles returns a set with the files that the packages which go have now. An upgrade changed them, and that
@@ -228,7 +108,7 @@ func (u *packageUndo) remains() []string {
 	}
 	for _, why := range slices.Sorted(maps.Keys(byReason)) {
 		if names := byReason[why]; why == "" {
-			all = append(all, "dpkg has worked since, so its upgrades and removals stay: "+port.SomeNames(names))
+			all = append(all, "other packages may need them by now, so its upgrades and removals stay: "+port.SomeNames(names))
 		} else {
 			all = append(all, fmt.Sprintf("the package %s stays with its files and accounts, because %s", port.SomeNames(names), why))
 		}
@@ -241,7 +121,7 @@ func (u *packageUndo) remove(ctx context.Context, w *port.World) error {
 	if len(u.going) == 0 {
 		return nil
 	}
-	argv := []string{"apt-get", "--quiet", "--yes", "-o", "APT::Get::AutomaticRemove=false", "-o", "DPkg::Lock::Timeout=60", "remove"}
+	argv := []string{"apt-get", "--quiet", "--yes", "-o", "APT::Get::AutomaticRemove=false", "-o", "DPkg::Lock::Timeout=60", "-o", "Dir::Cache::pkgcache=", "remove"}
 	said, err := w.Host.Run(ctx, w.Timeout, slices.Concat(argv, []string{"--simulate", "--"}, u.going)...)
 	if err != nil {
 		return fmt.Errorf("remove its packages: %w", err)

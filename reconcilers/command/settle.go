@@ -3,12 +3,14 @@ package command
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"golem/reconcilers/capture"
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/systemd"
+	"golem/reconcilers/internal/uses"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/state"
@@ -28,6 +30,9 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 		return to, nil
 	}
 	held, err := heldBy(w, v.Record)
+	if err == nil && held == nil && declared {
+		err = planComeback(w, v, &to)
+	}
 	if err != nil || held == nil && to.To.way != restoring {
 		return to, err
 	}
@@ -38,20 +43,18 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 	}
 	rules, err := rulesOf(w, v.Resource, held, changeset.Remove)
 	if err == nil && held != nil {
-		err = spareOthers(w, held, &rules)
+		rules.Accounts = &changeset.AccountRules{RunsAgain: declared}
+		rules.Packages.Successors, err = findSuccessors(w, held)
 	}
 	if err != nil {
 		return to, err
-	}
-	if declared && rules.Accounts != nil {
-		rules.Accounts.RunsAgain = true
 	}
 	if planned != nil && planned.To.found != nil { // a run removes nothing that its plan leaves
 		rules.Data = append(rules.Data, planned.To.found.DataPaths()...)
 	}
 	switch {
 	case removes:
-		return settleRemoval(w, v, to, held, rules)
+		return settleRemoval(w, v, to, planned, held, rules)
 	case !captures(v.Glyph):
 		return to, nil
 	}
@@ -59,16 +62,16 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 }
 
 // settleRemoval completes the target of a step that undoes a change set.
-func settleRemoval(w *port.World, v view, to target, held *Held, rules changeset.Rules) (_ target, err error) {
+func settleRemoval(w *port.World, v view, to target, planned *target, held *Held, rules changeset.Rules) (_ target, err error) {
 	s := &to.To
-	if s.back, s.packages, err = planRemoval(w, v.Resource, held, rules); err != nil {
+	if err := s.planRemoval(w, v.Resource, planned, held, rules); err != nil {
 		return to, err
 	}
 	s.found = s.back
 	if err := s.back.AddStale(w, held.Regenerated); err != nil {
 		return to, err
 	}
-	wanted := reverseActions(held.Units)
+	wanted := slices.DeleteFunc(reverseActions(held.Units), func(a capture.UnitAction) bool { return a.Do == "stop" && s.packages.keepsUnit(a.Unit) })
 	if len(w.TakenBack) == 0 { // only a rollback starts what the command stopped
 		wanted = slices.DeleteFunc(wanted, func(a capture.UnitAction) bool { return a.Do == "start" })
 		for _, unit := range unitsWith(held.Units, "stop") {
@@ -112,25 +115,37 @@ func settleRemoval(w *port.World, v view, to target, held *Held, rules changeset
 	return to, nil
 }
 
-// planRemoval works out the undo of a set. If dpkg has worked since, it also decides which packages apt removes.
-func planRemoval(w *port.World, resource string, held *Held, rules changeset.Rules) (back *changeset.Return, packages *packageUndo, err error) {
+// planRemoval works out the undo of a set. If dpkg has worked since, or a package has to stay, apt removes the others.
+// planned is nil in a plan.
+func (s *State) planRemoval(w *port.World, resource string, planned *target, held *Held, rules changeset.Rules) error {
 	set, err := withStrays(w, held)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	worked, err := dpkgWorkedSince(w.Host, held)
-	if err == nil && worked {
-		if packages, err = decidePackages(w, resource, held); err == nil {
-			set, err = packages.withPresentFiles(w.Host, set)
-			packages.restrict(&rules, set)
-		}
-	}
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	rules.GoesWhole = goesWithPackage(set)
-	back, err = changeset.Plan(w, set, rules)
-	return back, packages, err
+	u := &packageUndo{stays: map[string]string{}, replaced: map[string]string{}}
+	if planned != nil && planned.To.packages != nil { // a run removes nothing that its plan leaves
+		maps.Copy(u.stays, planned.To.packages.stays)
+	}
+	if err := u.decide(w, resource, held); err != nil {
+		return err
+	}
+	s.packages, s.users = nil, u.users
+	u.describe(&rules.Packages, held)
+	if worked || u.newStays {
+		if set, err = u.withPresentFiles(w.Host, set); err != nil {
+			return err
+		}
+		s.packages = u
+		u.restrict(&rules, set)
+	}
+	if s.back, err = changeset.Plan(w, set, rules); err == nil && len(held.Packages) > 0 {
+		s.generated = s.back.BackUpGenerated()
+	}
+	return err
 }
 
 // planUnits finds the units that stop with an undo, and those of some actions that it has to do.
@@ -201,6 +216,9 @@ func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
 	if s.out != nil {
 		t.Units = append(t.Units, askedEffects(t.Set[0], s.out.Actions)...)
 	}
+	for _, name := range slices.Sorted(maps.Keys(s.users)) {
+		uses.Warn(t, "The package "+name, s.users[name])
+	}
 	if key := work.Change.Glyph.Key; s.reboot != "" {
 		t.Warnings = append(t.Warnings, port.Warning{Key: key, Message: s.reboot})
 		t.Remains = []port.Remain{{Name: string(key), Why: s.reboot}}
@@ -210,7 +228,7 @@ func (r reconciler) Prepare(w *port.World, t *port.Turn) error {
 	case s.back != nil:
 		t.Displaces, t.BacksUp = s.back.Backups(), slices.Concat(s.back.LostOriginals(), s.back.StaleBackups())
 	case s.found != nil && (s.way != repairing || isLive(work.Change.Glyph)):
-		t.BacksUp = atRisk(s.found)
+		t.BacksUp = slices.Concat(atRisk(s.found), s.found.StaleBackups())
 	}
 	return nil
 }

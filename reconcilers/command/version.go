@@ -126,7 +126,8 @@ func stepsToUndo(w *port.World, resource, last string, g *scrolls.Glyph) []*Held
 		}
 		all, ran = append(all, before.Held), after.Ran
 	}
-	if ran != last || !ownDpkgStatus(w, all) {
+	keepsPackage := slices.ContainsFunc(all, func(step *Held) bool { return hasDeclaredPackage(w, step) })
+	if ran != last || keepsPackage || !ownDpkgStatus(w, all) {
 		return nil
 	}
 	return all

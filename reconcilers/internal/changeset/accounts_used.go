@@ -69,6 +69,8 @@ func (pl *planner) whyStays(a Account, number int) (why, heir string) {
 			heir = next.Package
 		}
 		return "the package " + next.Package + " uses it", heir
+	case pl.rules.Packages.userOfAccount(a.Name) != "":
+		return "the package " + pl.rules.Packages.userOfAccount(a.Name) + " uses it", ""
 	case a.Group && len(all) == 0:
 		if joined := pl.joined(a.Name); len(joined) > 0 {
 			return port.AndList(joined) + " joined it", ""

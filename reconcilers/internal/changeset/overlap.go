@@ -116,7 +116,7 @@ func (pl *planner) handOver() {
 	for i := range pl.set {
 		at := string(pl.set[i].Path)
 		p := cmp.Or(pl.rules.Whole[at], &pl.set[i])
-		if (pl.rules.Leaves != nil && pl.rules.Leaves(p)) || pl.staysAsData(p) {
+		if pl.rules.Leaves(p) || pl.staysAsData(p) {
 			continue
 		}
 		newer := pl.newer(p)

@@ -29,6 +29,8 @@ type Return struct {
 	Edited []string
 	// Updated lists the files that get the version which their package held back, in the place of their original.
 	Updated []string
+	// GoneUsers are the users of the program that go.
+	GoneUsers []string
 	// Stale are the generated files that stay for their tools to write anew, as they are now; see Regenerate.
 	Stale []swap.PathNode
 	// Dirs are the directories of the program, topmost only.
@@ -75,12 +77,17 @@ type planner struct {
 }
 
 func newPlanner(w *port.World, set []Path, rules Rules) *planner {
-	return &planner{
-		reverter: reverter{h: w.Host, blobs: w.Blobs, keeps: rules.KeepsEntry}, w: w, dirs: w.Host.NewDirs(),
+	rules.Leave(rules.Packages.isSuccessors)
+	pl := &planner{
+		reverter: reverter{h: w.Host, blobs: w.Blobs}, w: w, dirs: w.Host.NewDirs(),
 		Return: &Return{set: set, rules: rules, reasons: map[host.Bytes]string{}, Handed: map[string][]Path{}, losesOwnLines: map[string]bool{}},
 		own:    Index(set), now: make(map[string]host.Node, len(set)), to: map[string]host.Node{}, shared: holders(rules.Others),
 		followed: map[string]bool{},
 	}
+	if len(rules.Packages.Staying) > 0 || rules.Packages.KeepsNew {
+		pl.keeps = pl.keepsEntry
+	}
+	return pl
 }
 
 // Plan works out the undo of a set. It only reads. In a plan, it takes the turns before it for done.
@@ -126,7 +133,7 @@ func (pl *planner) look() (err error) {
 // leaves reports whether a path of the set stays as it is, because it is somebody else's by now.
 func (pl *planner) leaves(p *Path) bool {
 	at := string(p.Path)
-	isLeft, isMountedOver := pl.rules.Leaves != nil && pl.rules.Leaves(p), pl.now[at].Mount && pl.now[at].Type != p.Before.Type
+	isLeft, isMountedOver := pl.rules.Leaves(p), pl.now[at].Mount && pl.now[at].Type != p.Before.Type
 	if isLeft || isMountedOver || pl.isInUse(at) {
 		return true
 	}
@@ -140,10 +147,10 @@ func (pl *planner) leaves(p *Path) bool {
 		pl.stay(at, "", key+" manages it")
 		return true
 	}
-	if pl.rules.UserOf == nil || pl.now[at].Type == host.Absent {
+	if pl.now[at].Type == host.Absent {
 		return false
 	}
-	if name := pl.rules.UserOf(p); name != "" {
+	if name := pl.rules.Packages.userOf(p); name != "" {
 		pl.stay(at, "", "the package "+name+" uses it")
 		return true
 	}
@@ -213,7 +220,7 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 	case edited && passing:
 		pl.discard(at)
 		return
-	case edited && p.Made() && pl.rules.GoesWhole != nil && pl.rules.GoesWhole(p):
+	case edited && pl.rules.Packages.GoesWhole(p) && !pl.w.HasPathRecord(at):
 		pl.displace(at, host.Nothing(), "changed since, and purged")
 		return
 	}
@@ -341,6 +348,7 @@ func (pl *planner) finish() {
 		}
 	}
 	Sort(pl.Paths)
+	pl.GoneUsers = slices.Sorted(slices.Values(pl.gone))
 	for _, p := range pl.Paths {
 		if pl.reasons[p.Path] != "" {
 			pl.Foreign = append(pl.Foreign, p)

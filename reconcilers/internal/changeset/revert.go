@@ -15,7 +15,7 @@ type reverter struct {
 	// staying has the accounts of the program that stay, and gone its users that go.
 	staying map[Account]bool
 	gone    []string
-	keeps   func(file, name string) bool // Rules.KeepsEntry
+	keeps   func(file, name string) bool // see keepsEntry; nil if no package stays
 }
 
 // A verdict says what a path is without the program's change.

@@ -30,20 +30,15 @@ type Rules struct {
 	Explains func(at string) bool
 	// Leaves reports whether a path of the set is not this undo's to touch. It may be nil.
 	Leaves func(p *Path) bool
-	// UserOf returns the package that has come to use a path of the set, which then stays; "" for none. It may be nil.
-	UserOf func(p *Path) string
 	// Accounts lets every use keep an account. Without it, as after a failed run, only files and dpkg's overrides do.
 	Accounts *AccountRules
-	// KeepsEntry reports whether an entry of a table stays as it is: an account, a package or a question. It may be nil.
-	KeepsEntry func(file, name string) bool
+	// Packages says which packages go and stay.
+	Packages Packages
 	// Regenerated has the files that the removal of the program wrote anew, with the entries of others. They stay as they are.
 	Regenerated map[string]bool
 	// Whole has the program's whole change of each file for which the set has only the part that its removal left. Newer sets
 	// inherit their originals without all of it.
 	Whole map[string]*Path
-	// GoesWhole reports whether a file that the program created goes to the backups once somebody has edited it, and not line by
-	// line. It may be nil.
-	GoesWhole func(p *Path) bool
 	// KeepsNewer leaves a file that the program changed, that others changed again, and that cannot be merged. Otherwise the
 	// original comes back, and their version goes to the backups.
 	KeepsNewer bool

@@ -195,7 +195,7 @@ func (f *forecaster) planUndo(group map[string]bool) (*changeset.Return, error) 
 		return nil, err
 	}
 	rules.Leaves, rules.Accounts = leavesShipped(f.shipped, gone), f.accountRules(gone, set)
-	rules.GoesWhole = func(p *changeset.Path) bool { return f.isOwnConfiguration(p, group) }
+	rules.Packages.Purged, rules.Packages.Dirs = group, f.made
 	rules.Others = slices.DeleteFunc(rules.Others, func(o changeset.Other) bool { return gone[o.Owner] })
 	set = slices.DeleteFunc(set, func(p changeset.Path) bool { return isGoneSince(w, &p) })
 	return changeset.Plan(w, set, rules)

@@ -1,9 +1,7 @@
 package scripts
 
 import (
-	"path"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
@@ -115,24 +113,7 @@ func (r *reversal) additionsOfOthers(s *span) (paths []changeset.Path) {
 
 // goesWhole reports whether a file is configuration that the scripts of purged packages generated for themselves.
 func (r *reversal) goesWhole(p *changeset.Path) bool {
-	return r.purges && r.isOwnConfiguration(p, r.group) && !changeset.Within(string(p.Path), r.protected...)
-}
-
-// isOwnConfiguration reports whether scripts generated a file in a directory that packages created, or one that is called like a
-// package of the group. Without them, the lines that somebody added to it are a stump.
-func (s *survey) isOwnConfiguration(p *changeset.Path, group map[string]bool) bool {
-	at := string(p.Path)
-	isFile := p.Made() && p.After.Type == host.File
-	if !isFile || !changeset.IsSystem(at) || s.w.HasPathRecord(at) {
-		return false
-	}
-	stem, _, _ := strings.Cut(path.Base(at), ".")
-	for resource := range group {
-		if name, _ := s.db.Split(resource); name == stem || strings.HasPrefix(name, stem+"-") {
-			return true
-		}
-	}
-	return s.inMade(at)
+	return r.rules.Packages.GoesWhole(p) && !r.w.HasPathRecord(string(p.Path))
 }
 
 func withoutSource(n host.Node) host.Node {

@@ -45,7 +45,7 @@ func (t *transaction) deletedData(e txn.Effect, changes []watch.Change) (dirs []
 	}
 	name, _ := t.db.Split(e.Resource)
 	isDeleted := func(c watch.Change) bool {
-		return c.After.Type == host.Absent && comesBack(c.Path) && !changeset.IsSystem(c.Path)
+		return c.After.Type == host.Absent && changeset.ComesBack(c.Path) && !changeset.IsSystem(c.Path)
 	}
 	held := map[string]bool{}
 	for _, c := range changes {

@@ -70,6 +70,9 @@ func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Retur
 	if err := r.removeDeadAlternatives(); err != nil {
 		return nil, nil, err
 	}
+	if r.purges {
+		r.rules.Packages = changeset.Packages{Purged: r.group, Dirs: r.made, Protected: r.protected}
+	}
 	rewrites, err := r.findRewrites(log)
 	if err != nil {
 		return nil, nil, err
@@ -82,7 +85,7 @@ func (r *reversal) run(log *watch.Log, changes []watch.Change) (*changeset.Retur
 		return nil, nil, err
 	}
 	r.set = slices.DeleteFunc(rewrites.applyTo(r.set), func(p changeset.Path) bool { return isGoneSince(r.w, &p) })
-	r.rules.Regenerated, r.rules.Whole, r.rules.GoesWhole = rewrites.regenerated, rewrites.whole, r.goesWhole
+	r.rules.Regenerated, r.rules.Whole = rewrites.regenerated, rewrites.whole
 	r.rules.Leaves, r.rules.Accounts = leavesShipped(after.shipped, nil), after.accountRules(r.group, r.set)
 	explained := r.rules.Explains
 	r.rules.Explains = func(at string) bool { return after.shipped.Has(at) || (!r.shipped.Has(at) && explained(at)) }

@@ -143,14 +143,14 @@ func (s *sharer) shareGenerated(r *changeset.Return) error {
 		for _, p := range compose(s.w, s.sets[resource]) {
 			at := string(p.Path)
 			goes := changes[at] != nil && changes[at].After.Type == host.Absent
-			if isGenerated(&p) && goes && edited[at] == nil {
+			if changeset.IsGenerated(&p) && goes && edited[at] == nil {
 				n := changes[at].Before
 				n.Src = func() (io.ReadCloser, error) { return s.w.Host.OpenAt(at) }
 				files = append(files, swap.PathNode{Path: at, Node: n})
 				delete(changes, at)
 			}
 		}
-		listed, unlisted := worthListing(files, sums)
+		listed, unlisted := changeset.WorthListing(files, sums)
 		own := s.of(resource)
 		own.unlisted += unlisted
 		for _, f := range listed {

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
 )
@@ -143,7 +144,7 @@ func (h *history) generatedFiles(w *port.World) (files []string, err error) {
 		made[string(p.Path)] = made[string(p.Path)] || (p.Made() && p.After.Type == host.Dir)
 	}
 	for _, p := range paths {
-		if at := string(p.Path); isGenerated(&p) && made[path.Dir(at)] {
+		if at := string(p.Path); changeset.IsGenerated(&p) && made[path.Dir(at)] {
 			files = append(files, at)
 		}
 	}

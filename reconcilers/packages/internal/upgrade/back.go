@@ -36,7 +36,7 @@ func (k *work) openWayBack(w *port.World) (*restorer, error) {
 		return nil, lostLog(w.Logs(), name)
 	}
 	r.Settings = k.wish.Settings
-	for _, check := range []func() error{r.checkVersions, r.checkScrolls, r.checkRelations, r.checkFiles} {
+	for _, check := range []func() error{r.checkVersions, r.checkScrolls, r.checkRelations, r.checkFiles, r.keepUsed} {
 		if err := check(); err != nil {
 			return nil, err
 		}

@@ -32,6 +32,8 @@ type restorer struct {
 	back, stay map[string]bool
 	// movedOn are the packages that stay because they got another version since.
 	movedOn []Package
+	// used says who uses each of the new ones that is in use.
+	used map[string]string
 
 	db       *dpkg.Database // as it is now
 	shipment dpkg.Shipment  // of all packages, now
@@ -87,6 +89,9 @@ func (r *restorer) plan(ctx context.Context, stops bool) error {
 		Mode: changeset.Downgrade, Dirs: r.dataDirs(set), Since: r.log.Began, KeepsNewer: true, Accounts: &changeset.AccountRules{},
 		Leaves:   func(p *changeset.Path) bool { return r.leaves(p) || r.isData(p) },
 		Explains: func(at string) bool { return r.shipment.Has(at) || pathclass.ToolNotes.Has(at) },
+	}
+	if err := r.addPackages(&rules, set); err != nil {
+		return err
 	}
 	if err = r.planFiles(set, rules); err == nil && stops {
 		stops, err = r.stopUnits(ctx)
@@ -175,7 +180,10 @@ func (r *restorer) remains() (all []port.Remain) {
 
 // notes says what the way back does beside the files of its packages.
 func (r *restorer) notes() []string {
-	all := slices.Concat([]string{r.undo.PackageNotes()}, r.lostEdits)
+	all := slices.Concat([]string{r.undo.PackageNotes()}, r.lostEdits, r.usedNotes())
+	for _, user := range r.undo.GoneUsers {
+		all = append(all, "The user "+user+" came with the upgrade, and goes")
+	}
 	if r.isRegeneratedSince() {
 		all = append(all, "Files that the upgrade generated were written again since, so the packages' triggers run")
 	}

@@ -1,0 +1,90 @@
+package command
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/capture"
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/state"
+)
+
+// Once dpkg has worked, the rollback of an undo cannot restore packages as files, so the command runs again. The keys that it
+// generates anew get their old bytes before they reach the host, and so before any service starts.
+
+// planComeback finds the generated files of a command whose undo a rollback takes back.
+func planComeback(w *port.World, v view, to *target) error {
+	i := slices.IndexFunc(w.TakenBack, func(s *state.Step) bool {
+		return s.Sort == Sort && s.Resource == v.Resource && s.Status == state.Done && s.After == nil
+	})
+	if i < 0 || to.To.way == restoring || !captures(v.Glyph) {
+		return nil
+	}
+	var before State
+	if err := json.Unmarshal(w.TakenBack[i].Inverse, &before); err != nil {
+		return fmt.Errorf("read what went with %s: %w", v.Glyph.Key, err)
+	}
+	if before.Held == nil {
+		return nil
+	}
+	if err := before.Held.Paths.Open(w.Blobs); err != nil {
+		return err
+	}
+	removed, files := changeset.Index(before.Held.paths()), map[string]host.Node{}
+	var lost []string
+	for _, name := range before.Held.Generated {
+		at := string(name)
+		now, err := w.Look(at)
+		if err != nil {
+			return err
+		}
+		if content, ok := contentOf(w, removed[at].Before); ok && now.Type == host.Absent && !isLive(v.Glyph) {
+			files[at] = content
+		} else {
+			lost = append(lost, at)
+		}
+	}
+	to.To.comeback = files
+	if len(files) > 0 {
+		to.Reason += "; where it generates them again, restores " + port.SomeNames(slices.Collect(maps.Keys(files)))
+	}
+	if len(lost) > 0 {
+		to.Irreversible = append(slices.Clip(to.Irreversible), "golem does not restore "+port.SomeNames(lost)+"; see golem backups list")
+	}
+	return nil
+}
+
+// contentOf reads a file from the journal. It reports false if the file is large, or its backup was deleted.
+func contentOf(w *port.World, n host.Node) (host.Node, bool) {
+	src, err := swap.Open(n, w.Blobs)
+	if err != nil {
+		return n, false
+	}
+	defer src.Close()
+	data, err := io.ReadAll(io.LimitReader(src, host.MaxEditSize))
+	content := host.FileNode(data)
+	return content, err == nil && content.Hash == n.Hash
+}
+
+// bringBack gives the new files of an outcome their old bytes. They keep their new owners, whose numbers may have changed.
+func bringBack(out *capture.Outcome, files map[string]host.Node) {
+	if len(files) == 0 {
+		return
+	}
+	set := capture.Set(out.Paths)
+	for i := range set {
+		p := &set[i]
+		p.Staged = nil // so that no directory is moved in as it is
+		if old, ok := files[string(p.Path)]; ok && p.Made() && p.After.Type == host.File {
+			p.After, p.Take = p.After.With(old), ""
+			p.After.Src = nil
+		}
+	}
+	out.Held = out.Paths
+}
