@@ -138,6 +138,9 @@ func (l *loader) varFile(name string, known map[string]*variable, values map[str
 				`write \" for ", \\ for \, $${ for ${ and %%{ for %{.`
 		}
 	}
+	if other := otherLanguage(src, name); diags.HasErrors() && other != "" {
+		diags[0].Detail = "A variable file is written in HCL, not in " + other + `. Write name = "value" on each line.`
+	}
 	l.diags = append(l.diags, diags...)
 	body, ok := file.Body.(*hclsyntax.Body)
 	if !ok || diags.HasErrors() {

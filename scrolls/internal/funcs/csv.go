@@ -9,13 +9,14 @@ import (
 	"strings"
 )
 
-// commaSeparated returns a table with commas between its fields, without blanks around its names, and without blank lines.
+// commaSeparated returns a table with commas between its fields, without blanks around its names, and without empty rows.
 func commaSeparated(text string) (string, error) {
 	if !strings.Contains(text, "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n") // Excel's "CSV (Macintosh)"
 	}
 	in := csv.NewReader(strings.NewReader(text))
 	in.Comma, in.FieldsPerRecord = separatorOf(text), -1
+	in.TrimLeadingSpace = isSpacedOut(text, in.Comma)
 	var names []string
 	var out strings.Builder
 	for {
@@ -27,7 +28,7 @@ func commaSeparated(text string) (string, error) {
 			return "", err
 		}
 		switch blank := strings.TrimSpace(strings.Join(row, "")) == ""; {
-		case blank && len(row) != len(names) && (names != nil || len(row) == 1):
+		case blank && (len(row) > 1 || len(names) != 1): // in a table of one column, "" is a value
 			continue
 		case names == nil:
 			names = trimmedNames(row)
@@ -58,6 +59,14 @@ func separatorOf(text string) rune {
 		break
 	}
 	return ','
+}
+
+// isSpacedOut reports whether a table's header has a blank after each separator. Then such blanks are no part of the values.
+func isSpacedOut(text string, separator rune) bool {
+	header, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	names := strings.Split(header, string(separator))
+	hasBlanks := len(names) > 1 && strings.Count(header, string(separator)+" ") == len(names)-1
+	return hasBlanks && separator != '\t' && !slices.Equal(trimmedNames(names), names)
 }
 
 // trimmedNames removes the blanks around the names of a header, unless only blanks tell two names apart.
