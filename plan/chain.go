@@ -20,6 +20,9 @@ func (t Trigger) follows(leader Trigger) bool {
 
 // Followers lists the triggers that become due when one has fired.
 func (p *Plan) Followers(leader Trigger) (all []Trigger) {
+	if !leads(leader.Trigger) {
+		return nil
+	}
 	at := slices.IndexFunc(p.Triggers, func(t Trigger) bool { return t.ID() == leader.ID() })
 	for _, t := range p.Triggers[at+1:] {
 		if t.follows(leader) {

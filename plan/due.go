@@ -22,6 +22,9 @@ type Trigger struct {
 	Left bool
 	// Shared says that other leaves may have a trigger of the same name.
 	Shared bool
+
+	// checkedIn has the leaves of the run that check the same recursive directory. Each of them sees to its own changes.
+	checkedIn map[string]bool
 }
 
 // ID tells a trigger from all others of its plan.
@@ -38,7 +41,8 @@ func (t Trigger) Name() string { return string(t.Glyph.Key) + " " + t.Action }
 // Calls says whether a step's part makes the trigger due.
 func (t Trigger) Calls(part state.StepGlyph) bool {
 	noticed := part.Changed && !part.Unnoticed
-	return noticed && part.Key != t.Glyph.Key && t.Matches(part.Key)
+	isCheckedElsewhere := part.Leaf != t.Leaf && t.checkedIn[part.Leaf]
+	return noticed && !isCheckedElsewhere && part.Key != t.Glyph.Key && t.Matches(part.Key)
 }
 
 // A Due is a trigger that the run has to fire.
@@ -90,7 +94,7 @@ func (m *maker) triggers() {
 
 func (m *maker) trigger(g *scrolls.Glyph, leaf, resource string) {
 	for _, t := range reconcilers.Triggers(g) {
-		m.plan.Triggers = append(m.plan.Triggers, Trigger{t, leaf, g, reconcilers.FormOf(g).Sort, resource, !m.picks.Has(g.Key), false})
+		m.plan.Triggers = append(m.plan.Triggers, Trigger{t, leaf, g, reconcilers.FormOf(g).Sort, resource, !m.picks.Has(g.Key), false, nil})
 	}
 }
 
@@ -138,7 +142,7 @@ func orphan(name string) *Trigger {
 	if !reconcilers.FiresLast(g) {
 		return nil
 	}
-	return &Trigger{port.Trigger{Action: name[i+1:]}, WaveLeaf, g, kind.Sort, key.Parts()[0], false, false}
+	return &Trigger{port.Trigger{Action: name[i+1:]}, WaveLeaf, g, kind.Sort, key.Parts()[0], false, false, nil}
 }
 
 func (m *maker) leaveDue(d state.Due, leaf, name string) {
@@ -155,7 +159,7 @@ func (p *Plan) isLeft(leaf, name string) bool {
 
 // Trigger finds a declared trigger by its ID; nil if there is none.
 func (p *Plan) Trigger(id string) *Trigger {
-	if i := slices.IndexFunc(p.Triggers, func(t Trigger) bool { return t.ID() == id }); i >= 0 {
+	if i := slices.IndexFunc(p.Triggers, func(t Trigger) bool { return (!t.Shared || strings.Contains(id, t.Leaf)) && t.ID() == id }); i >= 0 {
 		return &p.Triggers[i]
 	}
 	return nil

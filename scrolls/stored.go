@@ -38,7 +38,12 @@ type storedShare struct {
 	Leaf  string          `json:"leaf"`
 	Gone  bool            `json:"gone,omitempty"`
 	Glyph json.RawMessage `json:"glyph"`
+	// Also are the leaves after Leaf that have the same share.
+	Also []string `json:"also,omitempty"`
 }
+
+// fewShares is how many shares are each stored whole. The journal gets a version of the glyph for each leaf that joins.
+const fewShares = 16
 
 // MarshalStored returns the glyph as the journal holds it: equal glyphs give equal
 // bytes, whatever leaf or file they are declared in.
@@ -97,13 +102,17 @@ func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
 }
 
 func appendShares(b []byte, shares []Share) ([]byte, error) {
-	all := make([]storedShare, len(shares))
+	var all []storedShare
 	for i, s := range shares {
+		if i > 0 && len(shares) > fewShares && s.repeats(shares[i-1]) {
+			all[len(all)-1].Also = append(all[len(all)-1].Also, s.Leaf)
+			continue
+		}
 		body, err := s.Glyph.MarshalStored()
 		if err != nil {
 			return nil, err
 		}
-		all[i] = storedShare{s.Leaf, s.Gone, body}
+		all = append(all, storedShare{Leaf: s.Leaf, Gone: s.Gone, Glyph: body})
 	}
 	text, err := json.Marshal(all)
 	if err != nil {
@@ -139,6 +148,9 @@ func UnmarshalStored(data []byte) (*Glyph, error) {
 			return nil, err
 		}
 		shares = append(shares, Share{share.Leaf, g, share.Gone})
+		for _, leaf := range share.Also {
+			shares = append(shares, Share{leaf, g.AsStored(), share.Gone})
+		}
 	}
 	return &Glyph{
 		Kind: s.Kind, Key: s.Key, Version: s.Version, Attrs: s.Attrs, Secret: s.Secret, Protect: s.Protect, OnUndeclare: s.OnUndeclare, Adopt: s.Adopt,

@@ -1,6 +1,7 @@
 package trees_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -117,4 +118,25 @@ func drawSharing(t *rapid.T) (text, sum string, leaves []string) {
 		text += sharing(leaf, lines...)
 	}
 	return text, sharing("sum", written...), leaves
+}
+
+func TestInstancesThatShareTheDirectoryEachCheckItOnce(t *testing.T) {
+	const instances = 40
+	var text string
+	for i := range instances {
+		text += fmt.Sprintf("scroll \"i%d\" {\n%sfile \"/srv/app/f%[1]d\" { content = \"x\" }\n}\n", i, app)
+	}
+	s := newSite(t, "")
+	was := s.print()
+	if due := s.MustApply(t, s.scroll(text)).Plan.Due; len(due) != instances {
+		t.Errorf("%d instances check the directory %d times", instances, len(due))
+	}
+	s.has("f0 640 1001:1002", "f39 640 1001:1002")
+	shared, _ := s.Snapshot(t).InForce("directory:/srv/app")
+	stored, err := shared.Glyph.MarshalStored()
+	if err != nil || len(shared.Leaves()) != instances || strings.Count(string(stored), "file_mode") > 2 {
+		t.Errorf("the journal does not have the equal shares of all leaves once: %v\n%s", err, stored)
+	}
+	s.destroy()
+	s.same("after the destroy", was)
 }
