@@ -251,11 +251,12 @@ func (e *engine) makePlan(ctx context.Context, w *port.World, snap *state.Snapsh
 	}
 	e.plan = p
 	e.w = port.NewWorld(e.Host, e.store)
-	e.w.SetRecords(snap.Records)
 	if snap, err = e.Journal.Snapshot(); err != nil { // the plan changed the ledger of the first
 		return err
 	}
-	e.w.Ledger, e.w.LeftTo = snap.Ledger, plan.LeftTo(snap, e.Lineage)
+	e.followMovedDirs(snap)
+	e.w.SetRecords(snap.Records)
+	e.w.Ledger, e.w.LeftTo, e.w.MovedDirs = snap.Ledger, plan.LeftTo(snap, e.Lineage), snap.MovedDirs
 	e.w.Needed, e.w.Declares, e.w.InForce, e.w.Claims, e.w.Leads = e.needed, p.Declares, p.InForce, p.Claims, p.Leads
 	e.w.Applying = true
 	if e.target != nil {
@@ -324,6 +325,9 @@ func (e *engine) approve(ctx context.Context) error {
 	case e.plan.Pending != nil:
 		return &PendingError{e.plan.Pending}
 	case e.plan.Empty():
+		if err := e.journalMovedDirs(); err != nil {
+			return err
+		}
 		checks, hasNewChecks, err := checksToNote(e.Journal, e.plan, e.plan.Revision, nil)
 		hasNews := hasNewChecks || len(e.plan.Updates) > 0 || order != nil
 		if err != nil || !hasNews {
@@ -355,6 +359,9 @@ func (e *engine) approve(ctx context.Context) error {
 		return ErrDeclined
 	}
 	e.report.began = e.Now()
+	if err := e.journalMovedDirs(); err != nil {
+		return err
+	}
 	if err := e.lookBefore(ctx); err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func (e *engine) prepareUndo(snap *state.Snapshot, lineage string, steps []*stat
 	e.report.at = map[string]*LeafReport{}
 	e.triggers = newTriggerQueue(e.plan, e.Lineage, snap.Due, e.enqueue)
 	e.w = port.NewWorld(e.Host, e.store)
-	e.w.Ledger = snap.Ledger
+	e.w.Ledger, e.w.MovedDirs = snap.Ledger, snap.MovedDirs
 	e.w.RollsBack = lineage == port.UpgradeLineage && e.Run.Command == CommandRollbackUpgrade
 	e.w.SetRecords(snap.Records)
 	e.beginLeaf("", e.plan.PolicyAt(""))

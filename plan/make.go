@@ -166,8 +166,11 @@ func (m *maker) recall() error {
 	for name, entry := range m.Snapshot.Ledger { // the snapshot may serve another plan
 		snap.Ledger[name] = new(*entry)
 	}
-	m.snap = &snap
+	m.snap, m.World.MovedDirs = &snap, snap.MovedDirs
 	if err := m.foresee(); err != nil {
+		return err
+	}
+	if err := m.followMovedDirs(); err != nil {
 		return err
 	}
 	for i := range snap.Applied {

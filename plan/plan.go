@@ -56,6 +56,8 @@ type Plan struct {
 	AllChecks, Checks []Check
 	// Updates are keys whose record changes, though the host does not.
 	Updates []Update
+	// MovedDirs are the directories that have moved behind a link since the last run. The plan has their new paths.
+	MovedDirs []state.MovedDir
 	// Triggers are all that the scroll declares, and those in force of what is left out.
 	Triggers []Trigger
 	// LeftDue are the triggers and checks that earlier runs left due, each in the leaf where it now is.

@@ -270,7 +270,11 @@ func Keeps(w *port.World, resource string, g *scrolls.Glyph) []string {
 	if kind.Keeps == nil {
 		return nil
 	}
-	return kind.Keeps(g)
+	var kept []string
+	for _, p := range kind.Keeps(g) {
+		kept = append(kept, w.MovedPath(p))
+	}
+	return kept
 }
 
 // Writes lists the paths that a glyph of another sort than paths writes itself.

@@ -86,6 +86,9 @@ func fold(c *conn, key scrolls.Key) (map[scrolls.Key]appliedRow, error) {
 		}
 		return nil
 	}, steps, args...)
+	if err == nil {
+		err = c.followInRows(rows)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -201,7 +201,7 @@ func (d *decoder) steps(where string, args ...any) ([]*Step, error) {
 			return nil, err
 		}
 	}
-	return steps, nil
+	return steps, d.c.followInSteps(steps)
 }
 
 func (d *decoder) step(scan scanner) (*Step, []byte, error) {

@@ -31,7 +31,7 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 		}
 		parts := []func(*Snapshot) error{d.readLineages}
 		if whole {
-			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger)
+			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs)
 		}
 		for _, read := range append(parts, d.readStuck, d.readDue, d.readPending, d.readDead, d.readOwed) {
 			if err == nil {

@@ -266,6 +266,8 @@ type Snapshot struct {
 	Owed    []*Step       // that ended runs could not undo, oldest first
 	Unknown []scrolls.Key // of kinds that this golem does not know; left alone
 	Lost    int           // how many runs golem has made here that the journal lacks: it was restored from a backup
+	// MovedDirs are the moves of directories that the records have followed, oldest first.
+	MovedDirs []MovedDir
 }
 
 // InForce finds a key that is in force, in whatever lineage.

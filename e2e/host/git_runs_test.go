@@ -12,6 +12,7 @@ func TestCheckoutsFollowTheRun(t *testing.T) {
 	t.Parallel()
 	machine.GitRules(t,
 		machine.Rule{Name: "RollbackReturnsToTheCommit", Test: testRollbackReturnsToTheCommit},
+		machine.Rule{Name: "ACheckoutAndAHomeFollowAMovedDirectory", Test: testACheckoutAndAHomeFollowAMovedDirectory},
 		machine.Rule{Name: "ADeployKeyMayComeInTheSameRun", Test: testADeployKeyMayComeInTheSameRun},
 		machine.Rule{Name: "SubmodulesFollowTheirCheckout", Test: testSubmodulesFollowTheirCheckout},
 		machine.Rule{Name: "AFoundClonesSubmodulesComeBack", Test: testAFoundClonesSubmodulesComeBack},
@@ -203,4 +204,27 @@ func testASubmoduleFollowsItsNewURL(t *testing.T, m *machine.Machine) {
 	harness.Says(t, inApp(m, "cat sub/f; git -C sub remote get-url origin"), "1 /srv/app-sub")
 	m.Destroy()
 	m.Sh("test ! -e /srv/app")
+}
+
+func testACheckoutAndAHomeFollowAMovedDirectory(t *testing.T, m *machine.Machine) {
+	m.Declare(machine.AppCheckout + `user "ops" {}
+git "/home/dep/src/app" { source = "/srv/up" }
+line "path" {
+  path = "/home/ops/.profile"
+  line = "PATH=/opt/bin"
+}
+`)
+	m.Apply()
+	m.Sh("mkdir /data; mount -t tmpfs -o mode=755 disk /data; mv /home /srv/app /data; ln -s /data/home /home; ln -s /data/app /srv/app")
+	defer m.Sh("rm /home; mv /data/home /home; umount /data; rmdir /data")
+	m.Push("echo 2 >f")
+	harness.Says(t, m.Apply().Stdout, "/home has moved to /data/home")
+	m.Settled()
+	m.Sh("grep -x 2 /data/app/f; grep -x 2 /data/home/dep/src/app/f")
+	harness.Says(t, m.Destroy().Stdout, "the link /srv/app leads to it")
+	m.Sh(`test -L /srv/app; test -d /srv/app; test -z "$(ls -A /srv/app/)"; test ! -e /home/dep/src; test ! -e /home/ops; ! id ops`)
+	m.Golem(0, "rollback", "--auto-approve", machine.Site)
+	m.Sh("grep -x 2 /data/app/f; grep -x 2 /data/home/dep/src/app/f")
+	m.Destroy()
+	m.Golem(0, "state", "check")
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/place"
 	"golem/reconcilers/port"
 	"golem/reconcilers/single"
 	"golem/scrolls"
@@ -263,9 +264,12 @@ const unknown = "unknown"
 
 func short(commit string) string { return commit[:min(len(commit), 8)] }
 
-func (checkouts) Undeclare(_ context.Context, _ *port.World, v single.View[Checkout]) (single.Target[Checkout], error) {
+func (checkouts) Undeclare(_ context.Context, w *port.World, v single.View[Checkout]) (single.Target[Checkout], error) {
 	leave := func(reason string) (single.Target[Checkout], error) {
 		return single.Target[Checkout]{Forget: true, Reason: reason}, nil
+	}
+	if off := place.MovedOff(w, v.Resource+"/.git"); off != "" {
+		return leave("left as it is: " + off)
 	}
 	if !v.Now.is() {
 		return leave("already gone")
@@ -280,6 +284,12 @@ func (checkouts) Undeclare(_ context.Context, _ *port.World, v single.View[Check
 		t.Reason = "as before golem, " + tellAstray(v.Found)
 	} else if v.Now.Commit == v.Found.Commit {
 		t.Reason = "its original branch and source, at commit " + short(v.Now.Commit)
+	}
+	if link := w.LinkTo(v.Resource); link != "" && !t.To.is() && t.To.Dir == nil {
+		dir, err := w.Host.Observe(w.Dirs, v.Resource, 0)
+		t.To.Dir = &dir
+		t.AddNote("the empty directory stays: the link " + host.Quoted(link) + " leads to it")
+		return t, err
 	}
 	return t, nil
 }

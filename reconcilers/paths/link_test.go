@@ -1,9 +1,7 @@
 package paths_test
 
 import (
-	"errors"
 	"os"
-	"slices"
 	"testing"
 
 	. "golem/reconcilers/suite/applytest"
@@ -164,34 +162,5 @@ func TestADirectoryThatGolemMadeOnTheWayGivesPlaceToALink(t *testing.T) {
 	h.MustApply(t, nil)
 	if diff := Compare(found, h.Fingerprint(t, true)); diff != "" {
 		t.Errorf("destroy does not give the host back:\n%s", diff)
-	}
-}
-
-// TestADirectoryThatSomebodyMovedOffHoldsUpNoRun: it went to another disk, and a link leads there. The originals are
-// kept as backups, since golem cannot know that the files there are its own.
-func TestADirectoryThatSomebodyMovedOffHoldsUpNoRun(t *testing.T) {
-	declared := func() *scrolls.Scroll {
-		return ScrollOf(LeafOf("a", FileGlyph("/srv/app/f", "v1\n"), Glyph("line", scrolls.Attrs{"path": "/srv/app/g", "line": "L", "match": "^old"}),
-			Archive("/srv/app/new", "plug.tar.xz", nil)))
-	}
-	for _, next := range []*scrolls.Scroll{nil, declared()} {
-		h := HostWith(t, map[string]string{"/srv/app/f": "found\n", "/srv/app/g": "old\n", "/srv/app/new/lib/plug": "older\n", "/big/x": ""})
-		h.MustApply(t, declared())
-		if err := errors.Join(os.Rename(h.RootDir+"/srv/app", h.RootDir+"/big/app"), os.Symlink("../big/app", h.RootDir+"/srv/app")); err != nil {
-			t.Fatal(err)
-		}
-		moved := h.Fingerprint(t, true)
-		r := h.MustApply(t, next)
-		if next == nil {
-			Says(t, PlanText(t, r.Plan), "file:/srv/app/f", "left as it is: /srv/app is a link now; the original is kept as a backup")
-		}
-		if kept := h.Backups(t); !slices.Contains(kept, "found\n") || !slices.Contains(kept, "old\n") || !slices.Contains(kept, "older\n") {
-			t.Errorf("kept are %q; want all originals", kept)
-		}
-		h.MustApply(t, next)
-		h.MustApply(t, nil)
-		if diff := Compare(moved, h.Fingerprint(t, true)); diff != "" {
-			t.Errorf("golem changes what was moved:\n%s", diff)
-		}
 	}
 }

@@ -93,6 +93,9 @@ func locate(w *port.World, ways port.Ways, g *scrolls.Glyph) (port.Place, error)
 	if g.Kind == FstabKind.Name {
 		path = host.Fstab
 	}
+	if len(w.MovedDirs) > 0 && g.Kind == DirectoryKind.Name && !isNothing(g) {
+		return w.ResolveDir(path)
+	}
 	at, err := ways.Resolve(w, path, follow || edits(g))
 	if err == nil && g.Kind == FileKind.Name && followsItsFile(w, g, at.Real) {
 		return w.Resolve(path, true)

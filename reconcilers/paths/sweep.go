@@ -160,18 +160,22 @@ func goneAlready(w *port.World, t *port.Turn) (bool, error) {
 // leftIn leaves a directory that still holds something, instead of removing it. It says whether it did.
 func (Reconciler) leftIn(w *port.World, t *port.Turn) (bool, error) {
 	names, err := w.Names(t.Replacement.Path)
-	if err != nil || len(names) == 0 && !t.Replacement.From.Mount {
+	link := w.LinkTo(t.Replacement.Path)
+	isFree := len(names) == 0 && !t.Replacement.From.Mount && link == ""
+	if err != nil || isFree {
 		return false, err
 	}
 	holds := "it holds " + port.SomeNames(names)
 	if t.Replacement.From.Mount {
 		holds = "a file system is mounted on it"
+	} else if len(names) == 0 {
+		holds = "the link " + host.Quoted(link) + " leads to it"
 	}
 	why := "left as it is: " + holds
 	if t.ByProduct() {
 		t.Work = stays{why: why, obstacle: holds}
 	}
-	if !t.ByProduct() && w.AfterPrograms {
+	if !t.ByProduct() && w.AfterPrograms && link == "" {
 		t.Deferred = &port.Deferral{Subject: "outcome"}
 		why += "; it goes if a program of this run empties it"
 	}

@@ -75,8 +75,8 @@ func MadeBeneath(w *port.World, top string) []string {
 // NotRestored begins why an original is kept as a backup instead.
 const NotRestored = "the original could not be restored: "
 
-// MovedOff returns what stands in place of a directory above a path. So it is where somebody moved a directory to
-// another disk and left a link. It returns "" if all are directories, or gone.
+// MovedOff returns what stands in place of a directory above a path. That may be a link of another user than
+// root, which the records do not follow. It returns "" if all are directories, or gone.
 func MovedOff(w *port.World, path string) string {
 	for _, dir := range slices.Backward(host.Ancestors(path)) {
 		if n, err := w.Look(dir); err == nil && n.Type != host.Dir && n.Type != host.Absent {

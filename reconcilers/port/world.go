@@ -25,6 +25,8 @@ type World struct {
 	// LeftTo has the by-products that another scroll's run could not remove, with that scroll's name. Only its runs
 	// try again.
 	LeftTo map[string]string
+	// MovedDirs are the moves of directories that the records have followed, oldest first.
+	MovedDirs []state.MovedDir
 
 	// Needed says whether anything will be declared at or beneath a path when the run is over, by
 	// any lineage. For another sort than paths it is asked with a RecordKey.

@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/state"
 )
 
 // Locate implements port.Reconciler.
@@ -39,6 +40,9 @@ func (r Reconciler[S]) Locate(ctx context.Context, w *port.World, glyphs []*scro
 // for. If that thing's old name is given to another glyph, the other one is about a new thing.
 func (r Reconciler[S]) resource(w *port.World, g *scrolls.Glyph) string {
 	own := r.own.Name(g)
+	if state.NamedByPath(r.kind.Sort) {
+		return w.MovedPath(own)
+	}
 	if !r.kind.Renames {
 		return own
 	}

@@ -43,7 +43,7 @@ func (t *turn) decide(v visit) error {
 		}
 	}
 	if kept.attrs != 0 {
-		t.record.add(&kept)
+		t.keep(&kept)
 	}
 	t.tally.count(t.relative(v.path), v.typ, want, yields)
 	if change.from == change.to && change.lost == nil && change.gained == nil {

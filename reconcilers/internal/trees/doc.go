@@ -6,7 +6,8 @@
 //   - form.go has that glyph.
 //   - turn.go works a turn out: walk.go visits the paths, claims.go says what other glyphs set there, and decide.go what
 //     becomes of each. text.go describes the result.
-//   - listing.go encodes the paths of a record and of a step. The journal has them as blobs.
+//   - listing.go encodes the paths of a record and of a step. The journal has them as blobs. updates.go stores only
+//     what changed in a record.
 //   - enact.go changes the paths, each through one descriptor (object.go), and undoes that.
 //   - trigger.go takes another turn after glyphs that may have put something into the directory.
 //   - original.go tells other glyphs what a path was before golem.

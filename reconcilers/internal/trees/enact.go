@@ -65,7 +65,7 @@ func (Reconciler) Foresee(w *port.World, s *state.Step) error {
 	if err != nil {
 		return err
 	}
-	changes, err := readIndex(w.Blobs, expect.Blob, nil, expect.Paths)
+	changes, err := readIndex(w, expect, nil)
 	for i := range changes {
 		changes[i] = changes[i].reversed()
 	}
@@ -79,7 +79,7 @@ func changeAll(ctx context.Context, w *port.World, step stored, data []byte, und
 	w.Forget()
 	defer w.Forget()
 	mounted := map[string]bool{string(step.Root): false}
-	return eachEntry(w.Blobs, step.Blob, data, func(e entry) error {
+	return eachEntry(w, step, data, func(e entry) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/port"
 )
 
 // An attr is one of the three things that golem sets on a path.
@@ -130,13 +131,13 @@ func (l *listing) finish() host.Node {
 }
 
 // eachEntry decodes a listing: from its bytes if they are at hand, or else from the journal.
-func eachEntry(blobs host.Blobs, hash string, data []byte, visit func(entry) error) error {
-	if hash == "" {
+func eachEntry(w *port.World, s stored, data []byte, visit func(entry) error) error {
+	if s.Blob == "" {
 		return nil
 	}
 	var src io.Reader = bytes.NewReader(data)
 	if data == nil {
-		blob, _, err := blobs.OpenBlob(hash)
+		blob, _, err := w.Blobs.OpenBlob(s.Blob)
 		if err != nil {
 			return fmt.Errorf("read the list of paths: %w", err)
 		}
@@ -155,10 +156,20 @@ func eachEntry(blobs host.Blobs, hash string, data []byte, visit func(entry) err
 		if e, err = readEntry(r, e.path); err != nil {
 			return fmt.Errorf("read the list of paths: %w", err)
 		}
-		if err := visit(e); err != nil {
+		if err := visit(e.movedTo(w, string(s.Root))); err != nil {
 			return err
 		}
 	}
+}
+
+// movedTo returns an entry with its path of today, if its directory has moved to root since the listing was written.
+func (e entry) movedTo(w *port.World, root string) entry {
+	for _, m := range w.MovedDirs {
+		if !host.Beneath(e.path, root) {
+			e.path = m.Path(e.path)
+		}
+	}
+	return e
 }
 
 func readEntry(r *bufio.Reader, last string) (e entry, err error) {
@@ -193,13 +204,13 @@ func readEntry(r *bufio.Reader, last string) (e entry, err error) {
 // An index has the entries of a listing, sorted by path.
 type index []entry
 
-func readIndex(blobs host.Blobs, hash string, data []byte, count int) (index, error) {
-	all := make(index, 0, count)
-	err := eachEntry(blobs, hash, data, func(e entry) error {
+func readIndex(w *port.World, s stored, data []byte) (index, error) {
+	all := make(index, 0, s.Paths)
+	err := eachEntry(w, s, data, func(e entry) error {
 		all = append(all, e)
 		return nil
 	})
-	slices.SortFunc(all, func(a, b entry) int { return strings.Compare(a.path, b.path) })
+	all.sort()
 	return all, err
 }
 

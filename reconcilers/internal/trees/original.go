@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 
 	"golem/reconcilers/host"
@@ -18,6 +19,8 @@ type stored struct {
 	// Blob is the hash of the listing, and Paths the number of its entries.
 	Blob  string `json:"blob,omitempty"`
 	Paths int    `json:"paths,omitempty"`
+	// Updates are the later changes of a record's listing, oldest first.
+	Updates []update `json:"updates,omitempty"`
 	// AllExecutable says that file_mode has made every file executable, so that only the originals tell the programs.
 	AllExecutable bool `json:"all_executable,omitempty"`
 }
@@ -64,7 +67,7 @@ func glyphOf(rec *state.Record) *scrolls.Glyph {
 // A lastIndex has the listing of a directory that was last asked for by other glyphs. The run keeps it.
 type lastIndex struct {
 	sync.Mutex
-	blob    string
+	of      stored
 	entries index
 }
 
@@ -76,12 +79,12 @@ func (t tree) entryAt(w *port.World, path string, typ fileType) (*entry, error) 
 	last := host.Remember(&w.Host.Cache, "paths beneath "+string(t.Root), func() *lastIndex { return &lastIndex{} })
 	last.Lock()
 	defer last.Unlock()
-	if last.blob != t.Blob {
-		entries, err := readIndex(w.Blobs, t.Blob, plannedListing(w, t.Blob), t.Paths)
+	if last.of.Blob != t.Blob || !slices.Equal(last.of.Updates, t.Updates) {
+		entries, err := t.index(w)
 		if err != nil {
 			return nil, err
 		}
-		last.blob, last.entries = t.Blob, entries
+		last.of, last.entries = t.stored, entries
 	}
 	if e := last.entries.at(path); e != nil && e.typ == typ {
 		return e, nil

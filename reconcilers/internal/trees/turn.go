@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -61,6 +62,8 @@ type turn struct {
 
 	linked          map[inode][]visit // the files with several names that the walk has seen
 	record, changes listing
+	isKept          []bool // for each of recorded, whether record has its path
+	updated         index  // the entries of record that differ from recorded, as long as they are few
 	tally           tally
 	movesOthers     bool // a path changes that other glyphs have looked at
 }
@@ -126,7 +129,11 @@ func workOut(ctx context.Context, w *port.World, r port.Request, g *scrolls.Glyp
 			return nil, err
 		}
 	}
-	record, changes := t.record.finish(), t.changes.finish()
+	after, record, err := t.finishRecord()
+	if err != nil {
+		return nil, err
+	}
+	changes := t.changes.finish()
 	if !w.Applying {
 		plannedListings(w).Store(record.Hash, record.Data)
 	}
@@ -134,9 +141,9 @@ func workOut(ctx context.Context, w *port.World, r port.Request, g *scrolls.Glyp
 	if !isRecursive(g) {
 		root = t.before.Root
 	}
+	after.Root, after.AllExecutable = root, want.makesExecutable()
 	return &work{
-		after:  stored{Root: root, Blob: record.Hash, Paths: t.record.count, AllExecutable: want.makesExecutable()},
-		expect: stored{Root: root, Blob: changes.Hash, Paths: t.changes.count},
+		after: after, expect: stored{Root: root, Blob: changes.Hash, Paths: t.changes.count},
 		record: record.Data, changes: changes.Data, tally: t.tally, movesOthers: t.movesOthers,
 	}, nil
 }
@@ -148,13 +155,14 @@ func (t *turn) recall(r port.Request) (err error) {
 			return err
 		}
 	}
-	if t.recorded, err = readIndex(t.w.Blobs, t.before.Blob, plannedListing(t.w, t.before.Blob), t.before.Paths); err != nil {
+	if t.recorded, err = t.before.index(t.w); err != nil {
 		return err
 	}
+	t.isKept = make([]bool, len(t.recorded))
 	t.foreseen = slices.Clone(*undoneSteps(t.w))
 	earlier, _ := r.Foreseen.([]*work)
 	for _, k := range earlier {
-		changes, err := readIndex(t.w.Blobs, k.expect.Blob, k.changes, k.expect.Paths)
+		changes, err := readIndex(t.w, k.expect, k.changes)
 		if err != nil {
 			return err
 		}
@@ -167,7 +175,7 @@ func (t *turn) recall(r port.Request) (err error) {
 // declare finds the directory of a glyph, and what is to be set beneath it.
 func (t *turn) declare(g *scrolls.Glyph, r port.Request) (spec, error) {
 	written := cmp.Or(t.w.InForce(directoryKey(r.Resource)), g) // it knows where each argument stands
-	at, err := t.w.Resolve(r.Resource, false)
+	at, err := t.w.ResolveDir(r.Resource)
 	if err == nil {
 		err = checkRoot(t.w, at.Real)
 	}
@@ -192,12 +200,35 @@ func checkRoot(w *port.World, root string) error {
 	if host.Protected[root] {
 		return errors.New("it leads to " + host.Quoted(root) + ", a directory that the system needs")
 	}
+	for _, link := range protectedLinks(w) {
+		if link.target == root || host.Beneath(link.target, root) {
+			return fmt.Errorf("%s, a directory that the system needs, is a link to %s. Declare a directory in it", link.path, host.Quoted(link.target))
+		}
+	}
 	for _, own := range w.Host.OwnFiles {
 		if host.Beneath(own, root) {
 			return fmt.Errorf("%s holds golem's own journal, %s. Declare the directories beside it, or move the journal with --state", host.Quoted(root), host.Quoted(own))
 		}
 	}
 	return nil
+}
+
+// A protectedLink is a directory that the system needs, and that lies behind a link.
+type protectedLink struct{ path, target string }
+
+// protectedLinks lists those of the host. /srv, /opt, /mnt and /media do not count: their link often leads to one application's data.
+func protectedLinks(w *port.World) []protectedLink {
+	return host.Remember(&w.Host.Cache, "protected links", func() (all []protectedLink) {
+		for _, dir := range slices.Sorted(maps.Keys(host.Protected)) {
+			if slices.Contains([]string{"/srv", "/opt", "/mnt", "/media"}, dir) {
+				continue
+			}
+			if at, err := w.Resolve(dir, true); err == nil && at.Real != dir {
+				all = append(all, protectedLink{dir, at.Real})
+			}
+		}
+		return all
+	})
 }
 
 // relative spells a path for people.
@@ -275,7 +306,7 @@ func (Reconciler) Prepare(w *port.World, t *port.Turn) error {
 // the paths that earlier turns remove.
 func (k *work) foretell(w *port.World, t *port.Turn) error {
 	staying := 0
-	err := eachEntry(w.Blobs, k.expect.Blob, k.changes, func(e entry) error {
+	err := eachEntry(w, k.expect, k.changes, func(e entry) error {
 		if n, planned := w.Planned(e.path); planned && n.Type == host.Absent {
 			return nil
 		}

@@ -167,9 +167,9 @@ func hasAllNames(names []visit) bool {
 func (t *turn) leave(path string, why *sample) {
 	why.add(t.relative(path))
 	if e := t.recorded.at(path); e != nil {
-		t.record.add(e)
+		t.keep(e)
 	}
 	for _, e := range t.recorded.beneath(path) {
-		t.record.add(&e)
+		t.keep(&e)
 	}
 }

@@ -1,0 +1,161 @@
+package moves
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+const accessSort, gitSort = "access", "git"
+
+// A mark is something that a record expects at a real path.
+type mark struct {
+	path string
+	node host.Node
+	// proves says that an unrelated directory would hardly have the same: golem's bytes, or a checkout.
+	proves bool
+	// edits are golem's layers on a file that others may have changed since.
+	edits []state.Layer
+}
+
+func typeMark(p string, typ host.Type, proves bool) mark {
+	return mark{path: p, node: host.Node{Type: typ, UID: host.Any}, proves: proves}
+}
+
+// recordAfter has the fields of a record's After that say where a grant or a home is.
+type recordAfter struct {
+	Granted []struct {
+		Path host.Bytes `json:"path"`
+		Dir  bool       `json:"dir"`
+	} `json:"paths"`
+	Home string `json:"made_home"`
+}
+
+// pathOf returns the real path of a record; "" for none. For a grant on a file, that is the file's directory.
+func pathOf(rec *state.Record) string {
+	var after recordAfter
+	switch {
+	case rec == nil:
+		return ""
+	case state.NamedByPath(rec.Sort):
+		return rec.Resource
+	case rec.Sort != accessSort && rec.Sort != port.UserSort, json.Unmarshal(rec.After, &after) != nil:
+		return "" // the kind reports a damaged record
+	case len(after.Granted) == 0:
+		return after.Home
+	case after.Granted[0].Dir:
+		return string(after.Granted[0].Path)
+	}
+	return path.Dir(string(after.Granted[0].Path))
+}
+
+func leftAt(rec *state.Record) host.Node {
+	var after port.PathAfter
+	if json.Unmarshal(rec.After, &after) != nil {
+		return host.Nothing()
+	}
+	return after.Node
+}
+
+// marksIn lists what the records of all scrolls expect at and beneath a directory, sorted by path.
+func (s *Search) marksIn(dir string) (all []mark) {
+	for _, rec := range s.Snapshot.Records {
+		switch p := pathOf(rec); {
+		case !within(p, dir):
+		case rec.Sort == port.PathSort:
+			all = append(all, s.pathMarks(rec)...)
+		case rec.Sort == port.ArchiveSort:
+			all = append(all, archiveMarks(rec)...)
+		case rec.Sort == gitSort:
+			all = append(all, typeMark(p+"/.git", host.Dir, true))
+		default:
+			all = append(all, typeMark(p, host.Dir, false))
+		}
+	}
+	slices.SortFunc(all, func(a, b mark) int { return strings.Compare(a.path, b.path) })
+	return all
+}
+
+func (s *Search) pathMarks(rec *state.Record) []mark {
+	k := mark{path: rec.Resource, node: leftAt(rec)}
+	if k.node.Type == host.Absent {
+		found, err := port.FoundAt(rec.Resource, rec)
+		if err != nil || found.Type == host.Absent {
+			return nil // golem may never have seen the directory
+		}
+		return []mark{typeMark(path.Join(path.Dir(rec.Resource), found.Aside), host.Dir, found.Aside != "")}
+	}
+	for _, layer := range rec.Layers {
+		switch kind := s.FormOf(layer.Glyph); {
+		case kind == nil || k.node.Type == host.Dir:
+		case kind.Edit != nil:
+			k.proves, k.edits = true, append(k.edits, layer)
+		case kind.IsBase():
+			k.proves = true
+		}
+	}
+	return []mark{k}
+}
+
+func archiveMarks(rec *state.Record) (all []mark) {
+	for _, layer := range rec.Layers {
+		held, err := port.ReadHeld(layer)
+		if err != nil {
+			continue // the kind reports a damaged record
+		}
+		for _, e := range held.Entries {
+			k := typeMark(path.Join(rec.Resource, string(e.Path)), e.Type, e.Type != host.Dir)
+			k.node.Hash, k.node.Target = e.Hash, e.Target
+			all = append(all, k)
+		}
+	}
+	return all
+}
+
+// checkRecords returns why the records cannot follow a move. One mark that proves it is enough, and the rest is drift. If the
+// records have no such mark, all others have to be there.
+func (s *Search) checkRecords(m state.MovedDir, marks []mark) error {
+	for _, rec := range s.Snapshot.Records {
+		if to := m.Path(rec.Resource); to != rec.Resource && state.NamedByPath(rec.Sort) && s.Snapshot.Records[host.RecordKey(rec.Sort, to)] != nil {
+			return fmt.Errorf("golem has records of the same paths in %s", host.Quoted(m.To))
+		}
+	}
+	if slices.ContainsFunc(marks, func(k mark) bool { return k.proves && s.isAt(k, m.Path(k.path)) }) {
+		return nil
+	}
+	for _, k := range marks {
+		if k.proves || !s.isAt(k, m.Path(k.path)) {
+			cause := fmt.Sprintf("%s is not what golem left at %s", host.Quoted(m.Path(k.path)), host.Quoted(k.path))
+			return port.WithHint(cause, "finish the move, with the owners of the files")
+		}
+	}
+	return nil
+}
+
+// isAt reports whether a path has what a mark expects. Root's links on the way count: a directory inside may have moved, too.
+func (s *Search) isAt(k mark, p string) bool {
+	at, err := s.World.Resolve(p, k.node.Type == host.Dir)
+	if err != nil {
+		return false
+	}
+	var keep int64
+	if len(k.edits) > 0 {
+		keep = host.MaxEditSize
+	}
+	n, err := s.World.Host.Observe(s.World.Dirs, at.Real, keep)
+	switch {
+	case err != nil || n.Type != k.node.Type:
+		return false
+	case !k.proves:
+		return k.node.UID == host.Any || k.node.UID == n.UID
+	case n.Hash == k.node.Hash && n.Target == k.node.Target:
+		return true
+	}
+	return slices.ContainsFunc(k.edits, func(l state.Layer) bool { return s.FormOf(l.Glyph).Edit.Holds(l.Glyph, n.Data) })
+}

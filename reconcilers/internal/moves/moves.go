@@ -1,0 +1,168 @@
+// Package moves finds the recorded directories that root has moved behind a link (ADR 0102). It runs before any kind looks at the
+// host, and gives the journal's snapshot the new paths. So no kind has to know of a move.
+//
+// moves.go finds the links, target.go checks where one leads, and evidence.go compares that directory with the records.
+package moves
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A Search is about the glyphs of one run. It looks at no directory that only other glyphs use: that one may hang.
+type Search struct {
+	World    *port.World
+	Snapshot *state.Snapshot
+	Declared []*scrolls.Glyph
+	// InRun reports whether the run is about a glyph that is in force.
+	InRun  func(*state.Applied) bool
+	FormOf func(*scrolls.Glyph) *port.Kind
+}
+
+// Follow applies each move to the snapshot and the world, and returns the moves. If a link is in doubt, the error is a
+// port.UnavailableError with the glyphs behind that link.
+func (s *Search) Follow() ([]state.MovedDir, error) {
+	var found []state.MovedDir
+	seen := map[string]bool{}
+	for again := len(s.Snapshot.Records)+len(s.Snapshot.MovedDirs) > 0; again; {
+		again = false // a directory inside a moved one may have moved, too
+		for _, dir := range s.directories() {
+			if seen[dir] {
+				continue
+			}
+			m, err := s.examine(dir)
+			if err := s.stop(m, err); err != nil {
+				return nil, err
+			}
+			if err == nil && m.To != m.From {
+				s.Snapshot.Follow(m)
+				s.World.MovedDirs, found, seen[dir], again = s.Snapshot.MovedDirs, append(found, m), true, true
+			}
+		}
+	}
+	return found, nil
+}
+
+// directories lists the directories on the way to the run's glyphs, each before those inside it.
+func (s *Search) directories() []string {
+	dirs := map[string]bool{}
+	add := func(g *scrolls.Glyph, p string) {
+		if s.FormOf(g).Sort == port.PathSort && g.Kind != "directory" {
+			p, _ = host.Split(p)
+		}
+		for ; len(p) > 1 && !dirs[p]; p, _ = host.Split(p) {
+			dirs[p] = true
+		}
+	}
+	for _, g := range s.Declared {
+		add(g, s.writtenPath(g))
+	}
+	for i := range s.Snapshot.Applied {
+		switch a := &s.Snapshot.Applied[i]; {
+		case !s.InRun(a):
+		case a.Sort == port.UserSort:
+			if home := s.realPath(a); home != "" {
+				add(a.Glyph, home)
+				add(a.Glyph, cmp.Or(port.Str(a.Glyph.Attrs, "home"), "/home/"+a.Resource))
+			}
+		default:
+			add(a.Glyph, s.writtenPath(a.Glyph))
+			add(a.Glyph, s.realPath(a))
+		}
+	}
+	return slices.Sorted(maps.Keys(dirs))
+}
+
+// writtenPath returns a glyph's path as the scroll has it; "" for a kind whose records do not move.
+func (s *Search) writtenPath(g *scrolls.Glyph) string {
+	if sort := s.FormOf(g).Sort; state.NamedByPath(sort) || sort == accessSort || g.Kind == "directory" {
+		return port.Str(g.Attrs, "path")
+	}
+	return ""
+}
+
+func (s *Search) realPath(a *state.Applied) string {
+	if state.NamedByPath(a.Sort) {
+		return a.Resource
+	}
+	return pathOf(s.Snapshot.Records[host.RecordKey(a.Sort, a.Resource)])
+}
+
+func within(p, dir string) bool { return p == dir || host.Beneath(p, dir) }
+
+// examine returns the move of a directory, with To equal to From if there is no new one. An error says why the move is in doubt.
+func (s *Search) examine(dir string) (state.MovedDir, error) {
+	m := state.MovedDir{Link: dir, From: dir, To: dir}
+	for _, earlier := range s.World.MovedLinks() {
+		if earlier.Link == dir {
+			m.From, m.To, m.Mount = earlier.To, earlier.To, earlier.Mount
+		}
+	}
+	n, err := s.World.Look(dir)
+	hasMovedBefore := m.From != dir
+	switch {
+	case err != nil: // the glyph's own look reports it
+	case n.Type == host.Dir && hasMovedBefore:
+		back := state.MovedDir{Link: dir, From: m.From, To: dir}
+		if marks := s.marksIn(m.From); len(marks) > 0 && s.checkRecords(back, marks) == nil {
+			return back, nil
+		}
+	case n.Type == host.Link && !s.isManagedLink(dir):
+		if marks := s.marksIn(dir); len(marks) > 0 {
+			return s.followLink(state.MovedDir{Link: dir, From: dir}, n, marks)
+		}
+		if hasMovedBefore {
+			return s.followLink(m, n, s.marksIn(m.From))
+		}
+	}
+	return m, nil
+}
+
+// isManagedLink reports whether golem has put something other than a directory at a path.
+func (s *Search) isManagedLink(p string) bool {
+	if rec := s.Snapshot.Records[host.RecordKey(port.PathSort, p)]; rec != nil && leftAt(rec).Type != host.Dir {
+		return true
+	}
+	s.World.SetRecords(s.Snapshot.Records)
+	return slices.ContainsFunc(s.World.RecordsOf(port.ArchiveSort), func(rec *state.Record) bool {
+		return host.Beneath(p, rec.Resource) && slices.ContainsFunc(archiveMarks(rec), func(k mark) bool { return k.path == p && k.node.Type != host.Dir })
+	})
+}
+
+// stop returns the error that stops the leaves behind a link in doubt; nil if there is no doubt, or no such leaf.
+func (s *Search) stop(m state.MovedDir, why error) error {
+	if why == nil {
+		return nil
+	}
+	var keys []scrolls.Key
+	declared := map[scrolls.Key]bool{}
+	for _, g := range s.Declared {
+		declared[g.Key] = true
+		if within(s.writtenPath(g), m.Link) {
+			keys = append(keys, g.Key)
+		}
+	}
+	for i := range s.Snapshot.Applied {
+		a := &s.Snapshot.Applied[i]
+		// A foreign link holds up no removal, which may take the rights of the user who made the link. Each kind names what it leaves.
+		mayWait := a.Sort != port.UserSort && (declared[a.Key] || !errors.As(why, new(foreignError)))
+		isBehind := within(s.realPath(a), m.From) || within(s.writtenPath(a.Glyph), m.Link)
+		if mayWait && isBehind && s.InRun(a) {
+			keys = append(keys, a.Key)
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	err := fmt.Errorf("follow %s, which was a directory and is a link now: %w", host.Quoted(m.Link), why)
+	hint := cmp.Or(port.HintOf(why), "put the directory back") + "; or give up the undo of the glyphs there with golem state forget"
+	return &port.UnavailableError{Keys: keys, Err: port.WrapWithHint(err, hint)}
+}

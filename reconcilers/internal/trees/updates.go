@@ -1,0 +1,91 @@
+package trees
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// A record is one whole listing, and a few updates of it. So a run stores about as much as it changed.
+
+// An update is a listing of the entries that differ from the listings before it. An entry without attrs removes its path.
+type update struct {
+	Blob  string `json:"blob"`
+	Paths int    `json:"paths"`
+}
+
+// index returns the entries of a record.
+func (s stored) index(w *port.World) (index, error) {
+	all, err := s.merge(w, append([]update{{s.Blob, s.Paths}}, s.Updates...), nil)
+	return slices.DeleteFunc(all, func(e entry) bool { return e.attrs == 0 }), err
+}
+
+// merge returns the entries of some listings, oldest first, with newest on top of them.
+func (s stored) merge(w *port.World, listings []update, newest index) (index, error) {
+	for _, u := range slices.Backward(listings) {
+		older, err := readIndex(w, stored{Root: s.Root, Blob: u.Blob, Paths: u.Paths}, plannedListing(w, u.Blob))
+		if err != nil {
+			return nil, err
+		}
+		if len(newest) > 0 {
+			older = append(slices.DeleteFunc(older, func(e entry) bool { return newest.at(e.path) != nil }), newest...)
+			older.sort()
+		}
+		newest = older
+	}
+	return newest, nil
+}
+
+func (x index) sort() {
+	slices.SortFunc(x, func(a, b entry) int { return strings.Compare(a.path, b.path) })
+}
+
+// keep adds an entry to the turn's record.
+func (t *turn) keep(e *entry) {
+	t.record.add(e)
+	i, isRecorded := t.recorded.search(e.path)
+	if isRecorded {
+		t.isKept[i] = true
+	}
+	isSame := isRecorded && (t.recorded[i] == *e || reflect.DeepEqual(t.recorded[i], *e))
+	if !isSame && t.fitsUpdate(len(t.updated)) {
+		t.updated = append(t.updated, *e)
+	}
+}
+
+// fitsUpdate reports whether an update with so many entries is worth more than a new whole listing.
+func (t *turn) fitsUpdate(entries int) bool { return 2*entries < t.before.Paths }
+
+// finishRecord returns the turn's record, and the one listing of it that is new; an empty node for none. An update takes in those
+// before it that are not twice as long. So a record has at most log2(paths) updates.
+func (t *turn) finishRecord() (stored, host.Node, error) {
+	for i, e := range t.recorded {
+		if !t.isKept[i] && t.fitsUpdate(len(t.updated)) {
+			t.updated = append(t.updated, entry{path: e.path})
+		}
+	}
+	after := t.before
+	staying, entries := len(after.Updates), len(t.updated)
+	for ; staying > 0 && after.Updates[staying-1].Paths < 2*entries; staying-- {
+		entries += after.Updates[staying-1].Paths
+	}
+	if !t.fitsUpdate(entries) || t.root != string(after.Root) {
+		whole := t.record.finish()
+		return stored{Blob: whole.Hash, Paths: t.record.count}, whole, nil
+	}
+	if entries == 0 {
+		return after, host.Node{}, nil
+	}
+	t.updated.sort()
+	merged, err := after.merge(t.w, after.Updates[staying:], t.updated)
+	var l listing
+	for i := range merged {
+		l.add(&merged[i])
+	}
+	newest := l.finish()
+	after.Updates = append(slices.Clip(after.Updates[:staying]), update{newest.Hash, l.count})
+	return after, newest, err
+}

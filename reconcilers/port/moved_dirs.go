@@ -1,0 +1,59 @@
+package port
+
+import (
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/state"
+)
+
+// MovedLinks returns the newest move of each directory that is not at its first path, with the paths of today.
+func (w *World) MovedLinks() (links []state.MovedDir) {
+	for _, m := range w.MovedDirs {
+		links = slices.DeleteFunc(links, func(older state.MovedDir) bool { return older.Link == m.Link })
+		for i, older := range links {
+			links[i].Link, links[i].To = m.Path(older.Link), m.Path(older.To)
+		}
+		if m.Link != m.To {
+			links = append(links, m)
+		}
+	}
+	return links
+}
+
+// LinkTo returns the link that root left when it moved a directory to a real path; "" if there is none.
+func (w *World) LinkTo(dir string) string {
+	for _, m := range w.MovedLinks() {
+		if m.To != dir {
+			continue
+		}
+		if at, err := w.Resolve(m.Link, true); err == nil && at.Real == dir {
+			return m.Link
+		}
+	}
+	return ""
+}
+
+// ResolveDir is Resolve for a directory. It follows a link in the last name only if the directory has moved behind that link.
+func (w *World) ResolveDir(p string) (Place, error) {
+	at, err := w.Resolve(p, false)
+	for _, m := range w.MovedLinks() {
+		if err != nil || m.Link != at.Real {
+			continue
+		}
+		if moved, err := w.Resolve(p, true); err == nil && moved.Real == m.To {
+			return moved, nil
+		}
+	}
+	return at, err
+}
+
+// MovedPath returns the real path of a path at or beneath a directory that has moved. It returns any other path as it is.
+func (w *World) MovedPath(p string) string {
+	if slices.ContainsFunc(w.MovedDirs, func(m state.MovedDir) bool { return p == m.Link || host.Beneath(p, m.Link) }) {
+		if at, err := w.ResolveDir(p); err == nil {
+			return at.Real
+		}
+	}
+	return p
+}
