@@ -92,6 +92,8 @@ func TestAFailedRunShowsUntilAWholeRunSucceeds(t *testing.T) {
 		t.Errorf("after a bad release: %+v", s)
 	}
 	harness.Says(t, o.there(3, "web1", "status").Stdout, "→ golem show --name one")
+	o.timer(3, "--var", "v=bad", "--no-repeat")
+	harness.Says(t, o.there(3, "web1", "status").Stdout, "--again")
 	o.timer(0)
 
 	o.files("main.hcl", "file {")

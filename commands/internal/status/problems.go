@@ -86,11 +86,7 @@ func (h *Host) Judge() {
 func (h *Host) judgeScroll(s Scroll) {
 	name := " --name " + host.CommandText([]string{s.Name})
 	for _, c := range s.FailingChecks {
-		text := c.Cause
-		if !strings.Contains(text, c.Name) {
-			text = c.Name + ": " + text
-		}
-		h.Add(Check, s.Name, text, "golem check"+name)
+		h.Add(Check, s.Name, `"`+c.Name+`" does not hold: `+c.Cause, "golem check"+name)
 	}
 	h.judgeUnits(Unit, s.Name, s.FailedUnits)
 	h.judgeRun(s.Name, s.LastRun, "golem show"+name)
