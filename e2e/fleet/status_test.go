@@ -105,6 +105,15 @@ func TestAFailedRunShowsUntilAWholeRunSucceeds(t *testing.T) {
 	harness.Says(t, said, "main.hcl")
 }
 
+func TestTheTimersBrokenScrollShowsAfterARunFromElsewhere(t *testing.T) {
+	t.Parallel()
+	o := appliedTree(t)
+	o.apply(0, "web1", "--var", "v=2")
+	o.files("main.hcl", "file {")
+	o.timer(1)
+	harness.Says(t, o.status(3, "web1").LastRun.Outcome, "failed")
+}
+
 func TestAClockThatJumpedIsNamedAndHidesNoRun(t *testing.T) {
 	t.Parallel()
 	o := appliedTree(t)

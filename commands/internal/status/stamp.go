@@ -24,7 +24,7 @@ type Stamp struct {
 	Run // without At, which is the file's time, and without Outcome if the run made a revision
 	// Revision is the scroll's newest after the run. It orders the stamp and the journal's runs, whatever the clock did.
 	Revision int    `json:"revision"`
-	Source   string `json:"source"` // the scroll's path
+	Source   string `json:"source"` // the path that the last apply on the host itself was given
 }
 
 func stampFile(journal, scroll string) string {
@@ -34,6 +34,9 @@ func stampFile(journal, scroll string) string {
 
 // Write leaves the stamp beside a journal.
 func (s Stamp) Write(journal, scroll string, now time.Time) error {
+	if s.Source == "" {
+		s.Source = cmp.Or(ReadStamp(journal, scroll), &s).Source
+	}
 	return put(journal, stampFile(journal, scroll), s, now)
 }
 
