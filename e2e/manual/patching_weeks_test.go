@@ -101,7 +101,8 @@ func (h patchedHost) publish(p machine.Package) {
 func (h patchedHost) publishKernel(version string) {
 	release := "1.0-" + version + "-toy"
 	h.Repo(machine.Package{
-		Name: "linux-image-" + release, Files: map[string]string{"/boot/vmlinuz-" + release: strings.Repeat("k", toyKernelSize)},
+		Name: "linux-image-" + release, Version: version, // apt orders kernels by the versions of their packages
+		Files:    map[string]string{"/boot/vmlinuz-" + release: strings.Repeat("k", toyKernelSize)},
 		Postinst: "touch /run/reboot-required\n",
 	})
 	h.publish(machine.Package{Name: "linux-image-toy", Version: version, Depends: "linux-image-" + release})

@@ -15,6 +15,7 @@ func TestAHostIsPatchedYearAfterYear(t *testing.T) {
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "UnusedKernelsGoExceptTheRunningOneAndThatOfTheWayBack", Test: testAutoremoveKernels},
+		machine.Rule{Name: "ARemovalOfKernelsThatWasKilledIsFinished", Test: testKilledKernelRemoval},
 		machine.Rule{Name: "ADeadSourceStopsOnlyItsOwnPackages", Test: testDeadSource},
 		machine.Rule{Name: "VersionsAreNotBarredIfTheOldOnesFailAlike", Test: testHostsOwnFault},
 		machine.Rule{Name: "APackageThatMovedOnStaysAndTheOthersGoBack", Test: testMovedOn},
@@ -59,6 +60,22 @@ func testAutoremoveKernels(t *testing.T, m *machine.Machine) {
 	harness.Says(t, patch(m, 0, "--autoremove-kernels", "--exclude", "linux-image-toy"), "2 removed")
 	unpatch(m, 0)
 	m.Has("linux-image-1.0-1-toy=1.0", "linux-image-1.0-3-toy-", "linux-image-1.0-4-toy=1.0", "linux-image-toy=4")
+}
+
+func testKilledKernelRemoval(t *testing.T, m *machine.Machine) {
+	for _, v := range []string{"1.1", "1.2", "1.3"} {
+		m.Repo(machine.Package{
+			Name: "linux-image-" + v, Version: v, Files: map[string]string{"/boot/vmlinuz-" + v: "kernel"},
+			Postrm: "[ -e /run/removing ] || { touch /run/removing; sleep infinity; }\n",
+		})
+	}
+	byHand(m, "install --mark-auto linux-image-1.1 linux-image-1.2 linux-image-1.3")
+	m.Must("systemd-run", "--quiet", "--collect", "--unit=patch", "golem", "upgrade", "--auto-approve", "--autoremove-kernels")
+	m.Until("dpkg removes a kernel", func() bool { return m.Exists("/run/removing") })
+	m.Must("systemctl", "kill", "--signal=KILL", "patch")
+	m.Until("all are dead", func() bool { return m.Active("patch.service") == "inactive" })
+	harness.Says(t, patch(m, 0, "--autoremove-kernels"), "Recovered")
+	m.Has("linux-image-1.1-", "linux-image-1.3=1.3")
 }
 
 func testDeadSource(t *testing.T, m *machine.Machine) {

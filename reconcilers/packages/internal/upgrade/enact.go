@@ -157,7 +157,7 @@ func (k *work) runApt(ctx context.Context, w *port.World, t *port.Turn, db *dpkg
 		return out, err
 	}).RunUpgrade(k.call)
 	if err != nil && strings.Contains(err.Error(), "No space left on device") {
-		return port.WrapWithHint(err, roomHint+"; then run golem upgrade --again")
+		return port.WrapWithHint(err, k.roomHint()+"; then run golem upgrade --again")
 	}
 	// apt marks a package as manually installed if the command line names it.
 	automatic := slices.DeleteFunc(slices.Clone(k.call.Only), func(name string) bool { return !db.State(name).Auto })

@@ -30,7 +30,13 @@ type sizes struct {
 // spare is the room that scripts, dpkg's database and the journal get beside the files.
 const spare = 4 << 20
 
-const roomHint = "make room, as with apt-get clean or, in /boot, with golem upgrade --autoremove-kernels"
+// roomHint says how to make room for the step.
+func (k *work) roomHint() string {
+	if k.wish.AutoremoveKernels {
+		return "make room, as with apt-get clean or by removing a kernel that --autoremove-kernels keeps"
+	}
+	return "make room, as with apt-get clean or, in /boot, with golem upgrade --autoremove-kernels"
+}
 
 func lstat(h *host.Host, at string) (fs.FileInfo, error) { return os.Lstat(path.Join(h.Root, at)) }
 
@@ -78,7 +84,7 @@ func (k *work) checkRoom(h *host.Host) error {
 		if d.dirs, d.need = append(d.dirs, dir), d.need+needs[dir]; d.need > d.free {
 			return port.WithHint(
 				fmt.Sprintf("no room for %s: it needs %s, and %s are free", port.AndList(d.dirs), port.BytesText(d.need), port.BytesText(d.free)),
-				roomHint+", or upgrade fewer packages at a time")
+				k.roomHint()+", or upgrade fewer packages at a time")
 		}
 	}
 	return nil
