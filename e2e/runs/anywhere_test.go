@@ -13,16 +13,25 @@ import (
 	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 	"golem/e2e/internal/samples"
+	"golem/e2e/steady"
 )
 
 // TestARunIsTheSameFromAnywhere applies the samples of every kind, downloads and a leaf that needs the inventory: in the scroll's
-// directory, by --on, from a saved plan, and by the timer's command. Each way gives the same host.
+// directory, by --on, from a saved plan, and by the timer's command. Each way gives the same host. Outside the soak, one sample stands for all.
 func TestARunIsTheSameFromAnywhere(t *testing.T) {
 	t.Parallel()
 	m := machine.BootPodman(t)
-	samples.SetUp(m, samples.All(t)...)
+	all, onHost, inTree := samples.All(t), downloadLeaves(m), ""
+	for _, i := range steady.First(t, len(all), 1) {
+		samples.SetUp(m, all[i])
+		if all[i].Needs == samples.NeedsTree {
+			inTree += samples.Scroll(1, all[i])
+		} else {
+			onHost += samples.Scroll(1, all[i])
+		}
+	}
 	m.Write("/usr/local/bin/ssh", "#!/bin/sh\nfor line; do :; done\ncd /root; exec sh -c \"$line\"\n")
-	m.Sh("chmod +x /usr/local/bin/ssh; mkdir -p /etc/golem; ln -s " + machine.Site + " /etc/golem/host; hostname >/srv/tree/etc/hostname")
+	m.Sh("chmod +x /usr/local/bin/ssh; mkdir -p /etc/golem /srv/tree/etc; ln -s " + machine.Site + " /etc/golem/host; hostname >/srv/tree/etc/hostname")
 	m.Write(machine.Site+"/golem.hosts.hcl", fmt.Sprintf("host %q { groups = [\"web\"] }\n", strings.TrimSpace(m.Must("hostname"))))
 	timer := regexp.MustCompile(`(?m)^ExecStart=\S+ (.*)`).FindStringSubmatch(harness.ReadPage(t, "../../.ci/package/golem.service"))[1]
 	ways := []string{
@@ -35,10 +44,10 @@ func TestARunIsTheSameFromAnywhere(t *testing.T) {
 	for _, place := range []struct {
 		scroll string
 		args   []string
-	}{
-		{samples.Scroll(1, samples.All(t, samples.NeedsHost, samples.NeedsPodman)...) + downloadLeaves(m), nil},
-		{samples.Scroll(1, samples.All(t, samples.NeedsTree)...), samples.TreeArgs},
-	} {
+	}{{onHost, nil}, {inTree, samples.TreeArgs}} {
+		if place.scroll == "" {
+			continue
+		}
 		m.Declare(place.scroll + inGroup)
 		var first []string
 		for _, way := range ways {
@@ -58,6 +67,7 @@ func TestARunIsTheSameFromAnywhere(t *testing.T) {
 func downloadLeaves(m *machine.Machine) string {
 	const dir = "/srv/repo/downloads"
 	deb := machine.Package{Name: "downloaded"}
+	m.Must("mkdir", "-p", dir)
 	m.Check(deb.Build(m.Inside(dir)))
 	m.Sh("cd " + dir + "; echo text >note; tar cf notes.tar note")
 	server := m.LoopbackServer(http.FileServer(http.Dir(m.Inside(dir))).ServeHTTP)
