@@ -195,7 +195,7 @@ func testATrysDeclaredPackageStays(t *testing.T, m *machine.Machine) {
 	m.Apply()
 	const look = "systemctl show -p MainPID -p UnitFileState cache; cat /etc/cache.ini /etc/cache/key; id cache; grep cache /var/lib/ucf/hashfile"
 	was := m.Sh(look)
-	harness.Says(t, m.Untry("cache"), "apt:cache manages it")
+	harness.SaysAll(t, m.Untry("cache"), "apt:cache manages it", "user cache stays")
 	harness.Says(t, m.Sh(look), was)
 	m.Has("cache=1", "extra-")
 	m.Sh("test ! -e /etc/own")

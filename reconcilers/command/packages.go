@@ -109,6 +109,8 @@ func (u *packageUndo) remains() []string {
 	for _, why := range slices.Sorted(maps.Keys(byReason)) {
 		if names := byReason[why]; why == "" {
 			all = append(all, "other packages may need them by now, so its upgrades and removals stay: "+port.SomeNames(names))
+		} else if len(names) > 1 {
+			all = append(all, fmt.Sprintf("each of the packages %s stays with its files and accounts, because %s", port.SomeNames(names), why))
 		} else {
 			all = append(all, fmt.Sprintf("the package %s stays with its files and accounts, because %s", port.SomeNames(names), why))
 		}

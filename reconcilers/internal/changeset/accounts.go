@@ -55,8 +55,12 @@ func (pl *planner) undoAccounts() error {
 		pl.keepUsed(true, groups)
 		pl.keepPrimaryGroups(users, groups)
 	}
-	for name := range users {
-		if !pl.staying[Account{false, name}] && (pl.keeps == nil || !pl.keeps(passwd.PasswdFile, name)) {
+	for _, name := range slices.Sorted(maps.Keys(users)) {
+		switch user := (Account{false, name}); {
+		case pl.staying[user]:
+		case pl.rules.Packages.KeepsAccounts:
+			pl.Stays = append(pl.Stays, Stay{What: user.String(), Why: "a package that stays may have created it"})
+		default:
 			pl.gone = append(pl.gone, name)
 		}
 	}
