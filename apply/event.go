@@ -81,7 +81,10 @@ func (e *engine) reportEnacted(leaf string, turns []*port.Turn) {
 			e.report.mark(leaf, part, Applied)
 			ev := Event{Type: "enacted", Leaf: leaf, Key: string(part.Key), Op: string(part.Op), Unchanged: !part.Changed}
 			if g := e.report.glyph(leaf, part.Key); g != nil {
-				g.asPlanned = t.Sort == port.UnitSort && g.Op != state.Remove && !g.verb.Silent()
+				left, isPath := host.NodeIn(t.Leaves)
+				wentWithPackage := t.LastWave && isPath && left.Type == host.Absent
+				isDeclaredUnit := t.Sort == port.UnitSort && g.Op != state.Remove
+				g.asPlanned = (isDeclaredUnit || wentWithPackage) && !g.verb.Silent()
 				ev.Did = g.Did()
 			}
 			more--

@@ -3,6 +3,7 @@ package packages
 import (
 	"testing"
 
+	"golem/e2e/internal/harness"
 	"golem/e2e/internal/machine"
 )
 
@@ -10,6 +11,10 @@ import (
 func TestARemovalCanBeRolledBack(t *testing.T) {
 	t.Parallel()
 	machine.Boot(t).Rules(
+		machine.Rule{Name: "PurgedDataWhosePlaceIsTakenIsNamed", Test: testPurgedDataWhosePlaceIsTakenIsNamed}, // needs revision 1
+		machine.Rule{Name: "ASecondRollbackBringsTheNewestData", Test: testASecondRollbackBringsTheNewestData},
+		machine.Rule{Name: "AServiceFindsItsLinksAndEmptyDirectories", Test: testAServiceFindsItsLinksAndEmptyDirectories},
+		machine.Rule{Name: "AProcessComesBackIntoItsDirectory", Test: testAProcessComesBackIntoItsDirectory},
 		machine.Rule{Name: "TheSameKeyComesBack", Test: testTheSameKeyComesBack},
 		machine.Rule{Name: "PurgedDataComesBackWithItsOwner", Test: testPurgedDataComesBackWithItsOwner},
 	)
@@ -43,4 +48,59 @@ func testPurgedDataComesBackWithItsOwner(_ *testing.T, m *machine.Machine) {
 	rows := toy{name: "rowd", traits: []string{"conffile", "key", "account", "state", "service"}}
 	comesBackByRollback(m, rows, true, `mkdir -m 750 /var/lib/rowd/table; echo row >/var/lib/rowd/table/rows
 chown -R rowd: /var/lib/rowd; echo 'port = 2' >>/etc/rowd/rowd.conf`)
+}
+
+func testPurgedDataWhosePlaceIsTakenIsNamed(t *testing.T, m *machine.Machine) {
+	applyDropper(m, "againd", true)
+	m.Write("/var/lib/againd/rows", "row\n")
+	m.Destroy()
+	m.Apply()
+	harness.Says(t, rollBackWeb(m, "--to", "1"), "The purged data of againd stays in the backups, because the package was installed again: /var/lib/againd")
+}
+
+func testASecondRollbackBringsTheNewestData(_ *testing.T, m *machine.Machine) {
+	applyDropper(m, "twiced", true)
+	for _, rows := range []string{"old\n", "new\n"} {
+		m.Write("/var/lib/twiced/rows", rows)
+		m.Destroy()
+		rollBackWeb(m)
+		m.Holds("/dev/shm/twiced.saw", rows)
+	}
+}
+
+// testAServiceFindsItsLinksAndEmptyDirectories: the script sets /etc/sited up only once, but would fail if its last link were there.
+// The service notes what it finds at each start.
+func testAServiceFindsItsLinksAndEmptyDirectories(_ *testing.T, m *machine.Machine) {
+	p := toy{name: "sited", traits: []string{"key", "service"}}.version(1)
+	p.Postinst = "[ -e /etc/sited/key ] || { mkdir -p /etc/sited/conf.d; ln -s key /etc/sited/once; }\nln -s key /etc/sited/always\n" + p.Postinst
+	p.Files["/lib/systemd/system/sited.service"] += "[Service]\nExecStartPre=/bin/sh -c 'cd /etc/sited; echo * >>/dev/shm/starts'\n"
+	m.Repo(p)
+	m.Declare(aptBlock("sited", false))
+	m.Apply()
+	m.Sh("ln -s key /etc/sited/by-hand; rm /dev/shm/starts")
+	m.Destroy()
+	rollBackWeb(m)
+	m.Holds("/dev/shm/starts", "always by-hand conf.d key\nalways by-hand conf.d key once\n")
+
+	m.Declare(aptBlock("sited", true))
+	m.Apply()
+	m.Sh("echo mine >/etc/sited/conf.d/site; rm /etc/sited/always")
+	key := m.Read("/etc/sited/key")
+	m.Destroy()
+	rollBackWeb(m)
+	m.Holds("/etc/sited/key", key) // it went to the backups with the directory
+}
+
+func testAProcessComesBackIntoItsDirectory(t *testing.T, m *machine.Machine) {
+	m.Declare(`process "shop" {
+  command = ["run"]
+  bundle  = { run = "#!/bin/sh\necho order >>orders.db\nexec sleep infinity\n" }
+}`)
+	m.Apply()
+	const orders = "/usr/local/lib/golem/shop/orders.db"
+	m.Until("the first order", func() bool { return m.Exists(orders) && m.Read(orders) != "" })
+	m.Destroy()
+	harness.Says(t, rollBackWeb(m), "its directory is still there, and keeps orders.db")
+	m.Until("the second order", func() bool { return m.Read(orders) == "order\norder\n" })
+	m.Settled()
 }

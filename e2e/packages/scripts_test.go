@@ -85,9 +85,10 @@ func testAPurgeDeletesNothingForGood(t *testing.T, m *machine.Machine) {
 	m.Declare(aptBlock("app", false))
 	m.Apply()
 	m.Sh("echo edited >/etc/app/key; echo edited >>/etc/app/conf; echo logged >/var/log/app/app.log; echo new >/srv/shared/new")
-	m.Destroy()
+	harness.Says(t, m.Destroy().Stdout, "/srv/shared: the removal script of app deleted data there, and golem restored it")
+	m.Sh("grep new /srv/shared/new; rm /srv/shared/new")
 	m.Same("after destroy", found)
-	for file, text := range map[string]string{"/etc/app/key": "edited", "/etc/app/conf": "edited", "/var/log/app/app.log": "logged", "/srv/shared/new": "new"} {
+	for file, text := range map[string]string{"/etc/app/key": "edited", "/etc/app/conf": "edited", "/var/log/app/app.log": "logged"} {
 		m.BackedUp(file, text)
 	}
 	m.Sh("rm -r /srv/empty /srv/shared; userdel older")

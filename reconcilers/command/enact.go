@@ -87,8 +87,10 @@ func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, r
 	if err := stopAsked(ctx, w, stops); err != nil {
 		return err
 	}
+	var restored string
 	if s.packages != nil {
-		if err := s.packages.remove(ctx, w); err != nil {
+		var err error
+		if restored, err = removePackages(ctx, w, store, m); err != nil {
 			return err
 		}
 		if err := s.packages.unmask(ctx, w); err != nil {
@@ -107,7 +109,7 @@ func undoFiles(ctx context.Context, w *port.World, store port.Store, m change, r
 	if err == nil {
 		var done *changeset.Return
 		if done, err = s.back.Finish(ctx, w, keep, nil, ran || len(stops) > 0 || s.packages != nil); err == nil {
-			m.Step.Stays = unplannedRemains(s.back, done)
+			m.Step.Stays = port.JoinReasons(unplannedRemains(s.back, done), restored)
 		}
 	}
 	if unlock(); err != nil {
@@ -140,6 +142,11 @@ func undoStep(ctx context.Context, w *port.World, store port.Store, m change) (e
 	}
 	if err := held.Paths.Open(w.Blobs); err != nil {
 		return err
+	}
+	if held.DpkgWorked {
+		if _, err := restoreDeleted(ctx, w, store, m.Step, func(string) bool { return true }); err != nil {
+			return err
+		}
 	}
 	rules := changeset.Rules{Mode: changeset.Plain}
 	if held.Ran {

@@ -119,7 +119,7 @@ func (u *packageUndo) remains() []string {
 }
 
 // remove has apt remove the packages that go. It never purges: a purge script may delete data.
-func (u *packageUndo) remove(ctx context.Context, w *port.World) error {
+func (u *packageUndo) remove(ctx context.Context, w *port.World, run func(host.Command) error) error {
 	if len(u.going) == 0 {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (u *packageUndo) remove(ctx context.Context, w *port.World) error {
 	c := host.Command{
 		Argv: slices.Concat(argv, []string{"--"}, u.going), Env: []string{"DEBIAN_FRONTEND=noninteractive"}, Changes: true, ClipOutput: true, Timeout: w.Timeout,
 	}
-	if _, err := w.Host.Do(ctx, c); err != nil {
+	if err := run(c); err != nil {
 		return fmt.Errorf("remove its packages: %w", err)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/apt"
+	"golem/reconcilers/packages/internal/scripts"
 	"golem/reconcilers/port"
 	"golem/scrolls"
 )
@@ -43,6 +44,11 @@ func (Reconciler) Locate(ctx context.Context, w *port.World, glyphs []*scrolls.G
 	if slices.ContainsFunc(glyphs, isLatest) && !apt.ListsOf(w.Host).Updated && apt.ListsOf(w.Host).Failed == nil && !w.RollsBack {
 		w.Notes = append(w.Notes, `This plan uses apt's lists as they are. golem apply updates them first, and may find a newer "latest" version.`)
 	}
+	taken, err := scripts.TakenPlaces(w, l.db)
+	if err != nil {
+		return nil, nil, err
+	}
+	w.Notes = append(w.Notes, taken...)
 	l.findTwins(glyphs)
 	if err := l.checkPinned(glyphs); err != nil {
 		return nil, nil, err

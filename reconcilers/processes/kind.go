@@ -27,7 +27,8 @@ var Kind = port.Kind{
 		Doc: "A program that systemd runs: a unit that golem creates, with a timer if there is a `schedule`, and a bundle of " +
 			"files in `/usr/local/lib/golem`. golem creates, changes and removes them together. Nothing with these names may " +
 			"exist before, unless golem made it: after a lost journal, golem knows its units by their first line. When you " +
-			"remove the glyph from the scroll, golem stops and disables the program and removes its unit, timer and bundle.",
+			"remove the glyph from the scroll, golem stops and disables the program and removes its unit, timer and bundle. " +
+			"Files that the program wrote beside its bundle stay, and are there again when the glyph comes back.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The unit's name without `.service`. Defaults to the label."},
 			{

@@ -250,6 +250,14 @@ func (process) Want(ctx context.Context, w *port.World, v single.View[State]) (s
 	}
 	if len(t.marked) > 0 {
 		g.Marked, g.SaysAdopted, g.Reason = true, true, "it has golem's mark, and is managed again"+t.does()
+	} else if v.First() {
+		names, err := t.leftovers(w)
+		if err != nil {
+			return g, err
+		}
+		if len(names) > 0 {
+			g.AddNote("its directory is still there, and keeps " + port.SomeNames(names))
+		}
 	}
 	if (v.Old != nil || g.Marked) && !v.NoDiff {
 		g.Diff = t.diff()

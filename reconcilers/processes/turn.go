@@ -160,24 +160,14 @@ func (t *turn) refuseTaken(ctx context.Context, w *port.World) error {
 			return taken(host.Quoted(p))
 		}
 	}
-	if len(t.marked) > 0 {
-		return nil
-	}
+	return nil
+}
+
+// leftovers lists what an earlier process of this name wrote into its directory. A new one finds it there again.
+func (t *turn) leftovers(w *port.World) ([]string, error) {
 	dir := path.Join(bundleDir, t.name)
 	names, err := w.Names(dir)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		if going(w, path.Join(dir, name)) {
-			continue
-		}
-		// A parent directory that an earlier run made, and could not remove yet, is golem's.
-		if !w.Owners(path.Join(dir, name)).Any(port.AsMadeParent) {
-			return taken(dir)
-		}
-	}
-	return nil
+	return slices.DeleteFunc(names, func(name string) bool { return w.Owners(path.Join(dir, name)).Any(port.AsMadeParent) }), err
 }
 
 // going says whether a recovery removes a path before this run.

@@ -45,6 +45,15 @@ var serverTree = sync.OnceValues(func() (string, error) {
 	return CachedOver("servers", fill, names)
 })
 
+// largeServerTree has the servers in its archive that only the soak installs.
+var largeServerTree = sync.OnceValues(func() (string, error) {
+	names := []string{"postgresql", "mariadb-server", "postfix"}
+	fill := func(base, tree string) error {
+		return TreeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, names) })
+	}
+	return CachedOver("large-servers", fill, names)
+})
+
 // addToArchive puts packages into a tree's own archive. apt fetches each alone, because some conflict with others.
 func addToArchive(tree, mirror string, names []string) error {
 	repo := filepath.Join(tree, "srv/repo")
@@ -64,8 +73,19 @@ func addToArchive(tree, mirror string, names []string) error {
 // Arguments go to systemd-nspawn.
 func ServerHost(t testing.TB, args ...string) *Machine {
 	t.Helper()
+	return bootForServers(t, serverTree, args)
+}
+
+// LargeServerHost is ServerHost with PostgreSQL, MariaDB and postfix in the archive.
+func LargeServerHost(t testing.TB, args ...string) *Machine {
+	t.Helper()
+	return bootForServers(t, largeServerTree, args)
+}
+
+func bootForServers(t testing.TB, cached func() (string, error), args []string) *Machine {
+	t.Helper()
 	Need(t)
-	tree, err := serverTree()
+	tree, err := cached()
 	if err != nil {
 		t.Fatal(err)
 	}

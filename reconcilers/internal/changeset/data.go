@@ -21,7 +21,16 @@ type Data struct {
 	Size int64 // of all its files
 	// Few names the files that make a directory data, if they are a small part of it.
 	Few string
+	// LeadsTo is the target of Path, if that is a link in the place of a directory.
+	LeadsTo string
+	// Unseen says why golem could not look at the data. Its size is unknown then.
+	Unseen string
+	// Via is the program's path whose link or setting leads to data elsewhere. User is the program's user that owns such data.
+	Via, User string
 }
+
+// IsElsewhere reports whether data lies outside the program's directories.
+func (d Data) IsElsewhere() bool { return d.Via != "" || d.User != "" }
 
 // An extra is something in a directory of the program that is not of the set.
 type extra struct {
@@ -43,6 +52,8 @@ type scan struct {
 	extras  []extra
 	files   int
 	causes  []string // the files that make it data
+	links   []string // the links that others put into it
+	unseen  []Data   // the mount points in it that golem does not enter
 }
 
 // note notes whether a file makes its directory data.
@@ -65,8 +76,18 @@ func (pl *planner) findData() error {
 	if pl.rules.Mode == Plain {
 		return nil
 	}
-	pl.Dirs = pl.programDirs()
+	var links []string
+	pl.Dirs, links = pl.programDirs()
+	for _, at := range links {
+		if err := pl.noteMovedDir(at); err != nil {
+			return err
+		}
+	}
 	for _, dir := range pl.Dirs {
+		if why := pl.whyUnmounted(dir); why != "" {
+			pl.Data = append(pl.Data, Data{Path: dir, Unseen: why})
+			continue
+		}
 		var s scan
 		if p := pl.own[dir]; p == nil || !p.madeDir() {
 			s.since = pl.rules.Since
@@ -74,13 +95,19 @@ func (pl *planner) findData() error {
 		if err := pl.scanDir(dir, &s); err != nil {
 			return err
 		}
+		if err := pl.followLinks(dir, &s); err != nil {
+			return err
+		}
 		known := slices.ContainsFunc(pl.rules.Data, func(at string) bool { return Within(at, dir) })
 		if s.written || s.filled && known {
-			pl.Data = append(pl.Data, Data{dir, s.size, s.fewCauses()})
+			pl.Data = append(pl.Data, Data{Path: dir, Size: s.size, Few: s.fewCauses()})
 		}
 		if !pl.inData(dir) || pl.rules.Mode == Evict {
 			pl.extras = append(pl.extras, s.extras...)
 		}
+	}
+	if err := pl.findElsewhere(); err != nil {
+		return err
 	}
 	for i := range pl.set {
 		p := &pl.set[i]
@@ -91,8 +118,8 @@ func (pl *planner) findData() error {
 		if now.Type != host.File || pl.inData(at) || pl.rules.Mode == Evict {
 			continue
 		}
-		if slices.Contains(pl.rules.Data, at) || pl.isRewritten(p) && !pl.isText(p) {
-			pl.Data = append(pl.Data, Data{at, now.Size, ""})
+		if slices.Contains(pl.rules.Data, at) || (p.Made() && pl.isLeft(at)) || (pl.isRewritten(p) && !pl.isText(p)) {
+			pl.Data = append(pl.Data, Data{Path: at, Size: now.Size})
 		}
 	}
 	return nil
@@ -103,8 +130,8 @@ func (pl *planner) isText(p *Path) bool {
 	return ok || goesWhole(p)
 }
 
-// programDirs lists the topmost directories that the program made or gave to one of its accounts.
-func (pl *planner) programDirs() []string {
+// programDirs lists the topmost directories that the program made or gave to one of its accounts, and those that are links by now.
+func (pl *planner) programDirs() (top, links []string) {
 	dirs := slices.Concat(pl.rules.Dirs, pl.rules.Data)
 	uids := map[int]bool{}
 	for _, id := range pl.newAccounts(passwd.PasswdFile) {
@@ -116,16 +143,17 @@ func (pl *planner) programDirs() []string {
 		}
 	}
 	slices.SortFunc(dirs, Compare)
-	var top []string
-	for _, dir := range dirs {
+	for _, dir := range slices.Compact(dirs) {
 		if len(top) > 0 && Within(dir, top[len(top)-1]) || IsUnit(dir) || pl.own[dir] != nil && pl.rules.Leaves != nil && pl.rules.Leaves(pl.own[dir]) {
 			continue
 		}
 		if n, err := pl.observe(dir); err != nil || n.Type == host.Dir { // the scan reports the error
 			top = append(top, dir)
+		} else if n.Type == host.Link {
+			links = append(links, dir)
 		}
 	}
-	return top
+	return top, links
 }
 
 // scanDir looks at everything in a directory.
@@ -137,6 +165,11 @@ func (pl *planner) scanDir(dir string, s *scan) error {
 	slices.Sort(names)
 	for _, name := range names {
 		at := path.Join(dir, name)
+		if why := pl.closedMounts()[at]; why != "" && !pathclass.IsPassing(at) {
+			s.note(at, true)
+			s.unseen = append(s.unseen, Data{Path: at, Unseen: why})
+			continue
+		}
 		st, err := lstat(pl.dirs, at)
 		if err != nil {
 			return err
@@ -148,14 +181,22 @@ func (pl *planner) scanDir(dir string, s *scan) error {
 		if e.is(unix.S_IFREG) {
 			s.size, s.filled, s.files = s.size+e.size, s.filled || e.size > 0, s.files+1
 		}
-		if p := pl.own[at]; p != nil && p.After.Type != host.Absent {
+		p := pl.own[at]
+		switch {
+		case pl.isLeft(at):
+			s.note(at, true)
+		case p != nil && p.After.Type != host.Absent:
 			s.note(at, pl.isRewritten(p))
-		} else {
+			e.explained = pl.now[at].SameContent(p.After)
+		default:
 			e.explained = pl.explains(at) || st.Ctim.Nano() < s.since
 			s.note(at, e.is(unix.S_IFREG) && !e.explained && isContent(at, e.size))
 			if p == nil && (!s.written || pl.rules.Mode == Evict) {
 				s.extras = append(s.extras, e)
 			}
+		}
+		if e.is(unix.S_IFLNK) && !e.explained {
+			s.links = append(s.links, at)
 		}
 		if e.is(unix.S_IFDIR) && !pl.w.Owners(at).Any(port.ByCheckout) {
 			if err := pl.scanDir(at, s); err != nil {
@@ -181,7 +222,7 @@ func (pl *planner) isRewritten(p *Path) bool {
 
 // explains reports whether golem or a package manager put a path there as it is.
 func (pl *planner) explains(at string) bool {
-	if _, foreseen := pl.w.Planned(at); foreseen || pl.w.Owners(at)&^port.AsFoundParent != 0 {
+	if pl.isGolemsWork(at) {
 		return true
 	}
 	if pl.rules.Regenerated[at] {
@@ -198,7 +239,11 @@ func (pl *planner) explains(at string) bool {
 
 // inData reports whether a path is data, or lies in a directory that is.
 func (r *Return) inData(at string) bool {
-	return slices.ContainsFunc(r.Data, func(d Data) bool { return Within(at, d.Path) })
+	return liesIn(at, r.Data) || liesIn(at, r.Elsewhere)
+}
+
+func liesIn(at string, data []Data) bool {
+	return slices.ContainsFunc(data, func(d Data) bool { return Within(at, d.Path) })
 }
 
 // DataPaths lists the directories and files that are data.
@@ -230,7 +275,7 @@ func (pl *planner) undoExtras() error {
 		evicts := pl.rules.Mode == Evict && pl.inData(e.at)
 		passing := pathclass.IsLog(e.at) || pathclass.IsCache(e.at) || isLock(e.at, e.size) || IsState(e.at) && e.is(unix.S_IFREG) && e.size == 0
 		switch {
-		case e.explained:
+		case e.explained && !(e.is(unix.S_IFDIR) && pl.isLeavingDir(e.at)):
 			continue
 		case e.is(unix.S_IFSOCK), e.is(unix.S_IFIFO):
 			pl.sockets = append(pl.sockets, e.at)
@@ -294,9 +339,20 @@ func Missing(w *port.World, set []Path, rules Rules) ([]string, error) {
 	return slices.DeleteFunc(gone, func(at string) bool { return IsState(at) && r.inData(at) }), nil
 }
 
-// FindData returns a Return that has only the data of a set, and its directories.
+// FindData returns a Return that has only the data of a set, and its directories. It does not search the disks.
 func FindData(w *port.World, set []Path, rules Rules) (*Return, error) {
+	return newPlanner(w, set, rules).onlyData()
+}
+
+// FindAllData is FindData with the data that the program's users own elsewhere. earlierUsers are those that stayed after an earlier
+// installation, so that the set does not show them.
+func FindAllData(w *port.World, set []Path, rules Rules, earlierUsers []string) (*Return, error) {
 	pl := newPlanner(w, set, rules)
+	pl.searches, pl.earlierUsers = true, earlierUsers
+	return pl.onlyData()
+}
+
+func (pl *planner) onlyData() (*Return, error) {
 	defer pl.dirs.Close()
 	if err := pl.look(); err != nil {
 		return nil, err

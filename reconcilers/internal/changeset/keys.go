@@ -67,7 +67,7 @@ func (r *Return) BackUpGenerated() (files []host.Bytes) {
 		if p == nil || !goes || isToolWritten(at) {
 			continue
 		}
-		mayBeKey := IsGenerated(p) && isConfiguration(p)
+		mayBeKey := IsGenerated(p) && IsConfiguration(p)
 		if mayBeKey && !isBackup {
 			generated = append(generated, swap.PathNode{Path: at, Node: change.Before})
 		}

@@ -21,6 +21,10 @@ type Return struct {
 
 	// Data is the data that stays, or that goes to the backups in the mode Evict.
 	Data []Data
+	// Elsewhere is the data outside the program's directories. It always stays.
+	Elsewhere []Data
+	// Links are the links that stand for moved directories, each as the Before of its deletion. dpkg deletes such a link.
+	Links []Path
 	// Stays lists the accounts, lines and paths that stay, beside the data.
 	Stays []Stay
 	// Handed has the paths of other sets that get other originals, by the owner of the set.
@@ -61,6 +65,7 @@ type Stay struct {
 // A planner works out one Return.
 type planner struct {
 	reverter
+	dataSearch
 	*Return
 	w    *port.World
 	dirs *host.Dirs
@@ -93,6 +98,7 @@ func newPlanner(w *port.World, set []Path, rules Rules) *planner {
 // Plan works out the undo of a set. It only reads. In a plan, it takes the turns before it for done.
 func Plan(w *port.World, set []Path, rules Rules) (*Return, error) {
 	pl := newPlanner(w, set, rules)
+	pl.searches = rules.Mode == Remove
 	defer pl.dirs.Close()
 	for _, phase := range []func() error{
 		pl.look, pl.followPackages, pl.findData, pl.undoFiles, pl.keepRegenerable, pl.undoExtras, pl.undoUnitLinks, pl.keepFullDirs, pl.undoAccounts,
@@ -239,7 +245,7 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 	switch {
 	case v.foreign && now.Type != host.Dir:
 		pl.displace(at, v.to, "changed since the program wrote it")
-	case len(pl.Data) > 0 && (p.Made() || pl.rules.Mode == Downgrade) && isConfiguration(p) && now.Type == host.File && !now.SameContent(v.to):
+	case len(pl.Data)+len(pl.Elsewhere) > 0 && (p.Made() || pl.rules.Mode == Downgrade) && IsConfiguration(p) && now.Type == host.File && !now.SameContent(v.to):
 		pl.displace(at, v.to, "configuration of the data; it may hold the key")
 	default:
 		pl.change(at, v.to)
@@ -247,8 +253,8 @@ func (pl *planner) undoPath(p *Path, now host.Node) {
 	}
 }
 
-// isConfiguration reports whether a program wrote a file that its data may be of no use without.
-func isConfiguration(p *Path) bool {
+// IsConfiguration reports whether a program wrote a file that its data may be of no use without.
+func IsConfiguration(p *Path) bool {
 	at := string(p.Path)
 	if p.After.Type != host.File || p.After.Size == 0 || IsAccounts(at) || p.Package != "" || givesRights(at) || pathclass.IsPassing(at) {
 		return false

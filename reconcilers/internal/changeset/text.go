@@ -50,14 +50,30 @@ func (r *Return) Summary() string {
 
 // DataText names the data with its sizes: "/var/lib/app (1.2 MB)".
 func (r *Return) DataText() string {
-	all := make([]string, len(r.Data))
-	for i, d := range r.Data {
-		all[i] = fmt.Sprintf("%s (%s)", host.Quoted(d.Path), port.BytesText(d.Size))
+	var all []string
+	data := slices.Concat(r.Data, r.Elsewhere)
+	for _, d := range data[:min(len(data), maxStays)] {
+		text := fmt.Sprintf("%s (%s)", host.Quoted(d.Path), d.Detail())
 		if d.Few != "" {
-			all[i] += " because of " + d.Few
+			text += " because of " + d.Few
 		}
+		all = append(all, text)
+	}
+	if len(data) > maxStays {
+		all = append(all, fmt.Sprintf("%d more", len(data)-maxStays))
 	}
 	return port.AndList(all)
+}
+
+// Detail returns the size of data, or why it has none.
+func (d Data) Detail() string {
+	switch {
+	case d.LeadsTo != "":
+		return "a link to " + host.Quoted(d.LeadsTo)
+	case d.Unseen != "":
+		return "not read: " + d.Unseen
+	}
+	return port.BytesText(d.Size)
 }
 
 // maxStays is how many things that stay a plan names one by one.
@@ -66,7 +82,7 @@ const maxStays = 10
 // Remains says what stays after the undo, one sentence each.
 func (r *Return) Remains() []string {
 	var all []string
-	if len(r.Data) > 0 && r.rules.Mode != Evict {
+	if len(r.Data)+len(r.Elsewhere) > 0 && r.rules.Mode != Evict {
 		all = append(all, "its data stays: "+r.DataText())
 	}
 	for i, s := range r.Stays {

@@ -76,6 +76,9 @@ func (r *Return) Finish(ctx context.Context, w *port.World, keep swap.Keeper, st
 	if !ran && len(stops) == 0 {
 		return r, r.Put(ctx, w.Host, w.Blobs, keep, w.Around)
 	}
+	if err := Undo(ctx, w, keep, r.Links, Rules{Mode: Plain}); err != nil {
+		return nil, err
+	}
 	rules := r.rules
 	rules.Data = slices.Concat(rules.Data, r.DataPaths())
 	again, err := Plan(w, r.set, rules)

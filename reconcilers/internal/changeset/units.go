@@ -105,6 +105,11 @@ func RunningUnits(ctx context.Context, w *port.World, patterns []string) ([]stri
 	}), err
 }
 
+// StartedUnits lists the units that run or have failed, of some names and patterns.
+func StartedUnits(ctx context.Context, w *port.World, patterns []string) ([]string, error) {
+	return listUnits(ctx, w, "active,activating,reloading,failed", patterns)
+}
+
 func listUnits(ctx context.Context, w *port.World, states string, patterns []string) ([]string, error) {
 	if len(patterns) == 0 || !w.Host.Systemd() {
 		return nil, nil

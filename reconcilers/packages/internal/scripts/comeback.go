@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/passwd"
+	"golem/reconcilers/internal/systemd"
 	"golem/reconcilers/packages/internal/txn"
 	"golem/reconcilers/port"
 	"golem/reconcilers/swap"
@@ -45,7 +48,7 @@ func (v view) comebacks(effects []txn.Effect) (all []*comeback, err error) {
 		}
 		for _, resource := range slices.Sorted(maps.Keys(removals)) {
 			r := removals[resource]
-			isPredecessor := r.WasGone && r.Began != 0 && r.Began == own.Began
+			isPredecessor := r.WasGone && r.Began != 0 && r.firstBegan() == own.firstBegan()
 			if r != own && !isPredecessor {
 				continue
 			}
@@ -81,9 +84,9 @@ func (c *comeback) findPlaces(v view, seen map[host.Bytes]bool) error {
 		switch taken, err := v.isTaken(string(t.Path), len(c.renumbered) > 0); {
 		case err != nil:
 			return err
-		case taken:
+		case taken, t.Node.Type == host.Link && v.isDir(string(t.Path)):
 			c.lose(t.Path, placeTaken+"; it stays in the backups")
-		case !v.hasBlob(t.Backup):
+		case t.Node.Type != host.Link && !v.hasBlob(t.Backup):
 			c.lose(t.Path, backupDeleted)
 		default:
 			c.trees = append(c.trees, t)
@@ -182,7 +185,7 @@ func (c *comeback) tell(n *Note) {
 		n.Reason += "; restores " + quotedList(files)
 	}
 	for _, t := range c.trees {
-		n.Reason += "; its data comes back: " + dataText(changeset.Data{Path: string(t.Path), Size: t.Size})
+		n.Reason += "; its data comes back: " + t.text()
 	}
 	if len(c.lost) > maxListed {
 		c.lost = append(c.lost[:maxListed], fmt.Sprintf("%d more files do not come back", len(c.lost)-maxListed))
@@ -190,24 +193,48 @@ func (c *comeback) tell(n *Note) {
 	n.Irreversible = append(n.Irreversible, c.lost...)
 }
 
+func (t tree) text() string {
+	return dataText(changeset.Data{Path: string(t.Path), Size: t.Size, LeadsTo: string(t.Node.Target)})
+}
+
+// TakenPlaces returns a sentence for each directory of purged data that a rollback leaves in the backups, because its package was
+// installed again meanwhile. Such a package needs no change, and so has no line in the plan.
+func TakenPlaces(w *port.World, db *dpkg.Database) (notes []string, err error) {
+	removals, err := removalsOf(w)
+	seen := map[host.Bytes]bool{}
+	for _, resource := range slices.Sorted(maps.Keys(removals)) {
+		if h := historyOf(w, resource); h != nil && h.Continues == removals[resource].firstBegan() {
+			continue // an earlier rollback brought the data back
+		}
+		for _, t := range removals[resource].Trees {
+			if db.State(resource).Installed() && !seen[t.Path] && (view{w: w}).hasBlob(t.Backup) {
+				seen[t.Path] = true
+				notes = append(notes, fmt.Sprintf("The purged data of %s stays in the backups, because the package was installed again: %s. "+
+					"golem backups lists it.", resource, t.text()))
+			}
+		}
+	}
+	return notes, err
+}
+
 // putBack restores the accounts, the files and the data of packages before their scripts run.
 func (t *transaction) putBack() (err error) {
 	if t.returning, err = t.comebacks(t.tx.Effects); err != nil {
 		return err
 	}
-	for _, c := range t.returning {
+	for _, c := range t.returning { // one package's data belongs to another's account
 		author, _ := t.db.Split(c.effect.Resource)
 		accounts, _ := changeset.AccountsBack(t.w, c.AccountFiles, c.Accounts)
-		// A script fails if it cannot create its link, and dpkg creates the directories that hold nothing.
-		paths := slices.DeleteFunc(slices.Clone(c.paths), func(p changeset.Path) bool {
-			return p.Before.Type == host.Link || (p.Before.Type == host.Dir && !c.holdsSomething(string(p.Path)))
-		})
-		for _, set := range [][]changeset.Path{accounts, paths} {
-			if err := t.revertAs(author, set); err != nil {
-				return err
-			}
+		if err := t.revertAs(author, accounts); err != nil {
+			return err
 		}
 		if err := t.restoreTimes(t.w, c.Times); err != nil {
+			return err
+		}
+	}
+	for _, c := range t.returning {
+		author, _ := t.db.Split(c.effect.Resource)
+		if err := t.revertAs(author, c.earlyPaths()); err != nil {
 			return err
 		}
 		for _, data := range c.trees {
@@ -217,14 +244,69 @@ func (t *transaction) putBack() (err error) {
 			}
 		}
 	}
+	t.w.Forget()
+	for _, c := range t.returning { // a file that went to the backups with its directory was missing, too
+		c.absent = slices.DeleteFunc(c.absent, func(p changeset.Path) bool {
+			now, err := t.w.Lstat(string(p.Path))
+			return err != nil || now.Type != host.Absent
+		})
+	}
 	return nil
 }
 
-// holdsSomething reports whether a file or data comes back in a directory.
-func (c *comeback) holdsSomething(dir string) bool {
-	isFileInIt := func(p changeset.Path) bool { return p.Before.Type == host.File && host.Beneath(string(p.Path), dir) }
-	return slices.ContainsFunc(c.paths, isFileInIt) ||
-		slices.ContainsFunc(c.trees, func(t tree) bool { return host.Beneath(string(t.Path), dir) })
+// earlyPaths returns the paths that come back before the scripts run. It leaves out the scripts' own links, and their trees of
+// directories that hold nothing: a script fails if it cannot create those.
+func (c *comeback) earlyPaths() []changeset.Path {
+	early, own := map[string]bool{}, changeset.Index(c.paths)
+	add := func(at host.Bytes) {
+		for _, p := range append(host.Ancestors(string(at)), string(at)) {
+			early[p] = own[p] != nil
+		}
+	}
+	for _, at := range c.Added {
+		add(at)
+	}
+	for _, t := range c.trees {
+		add(t.Path)
+	}
+	for _, p := range c.paths {
+		if p.Before.Type == host.File {
+			add(p.Path)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(c.paths), func(p changeset.Path) bool {
+		at := string(p.Path)
+		isInRestoredDir := p.Before.Type == host.Dir && !isProgramDir(at) && liesIn(at, early)
+		return !early[at] && !isInRestoredDir
+	})
+}
+
+// isProgramDir reports whether a directory lies where another version of its package may ship a link.
+func isProgramDir(dir string) bool { return host.Beneath(dir, "/usr") }
+
+// recallData tells the new history of a package that came back which installation it continues, and which users and links lead
+// to its data elsewhere.
+func (t *transaction) recallData(h *history, resource string) {
+	for _, c := range t.returning {
+		if c.effect.Resource != resource {
+			continue
+		}
+		if !c.WasGone {
+			h.Continues = c.firstBegan()
+		}
+		h.Users = append(h.Users, c.Users...)
+		for _, a := range c.Accounts {
+			if !a.Group {
+				h.Users = append(h.Users, a.Name)
+			}
+		}
+		for _, data := range c.Trees {
+			if data.Node.Type == host.Link {
+				h.Data = append(h.Data, string(data.Path))
+			}
+		}
+	}
+	h.Users = slices.Compact(slices.Sorted(slices.Values(h.Users)))
 }
 
 // restoreTree restores data. It finds the owners by name, unless the directory holds the files of glyphs.
@@ -239,6 +321,7 @@ func (v view) restoreTree(t tree) error {
 
 // finishComebacks makes the files of packages that have their old version what they were, where the scripts left them otherwise.
 func (t *transaction) finishComebacks() error {
+	changed := map[string]bool{}
 	for _, c := range t.returning {
 		if c.effect.To.Version != c.Version {
 			continue
@@ -251,8 +334,51 @@ func (t *transaction) finishComebacks() error {
 		if err := t.revertAs(author, set); err != nil {
 			return err
 		}
+		if slices.ContainsFunc(changeset.Names(set), func(at string) bool { return !strings.HasSuffix(at, "-dist") }) {
+			changed[c.effect.Resource] = true
+		}
 	}
-	return nil
+	if len(changed) == 0 {
+		return nil
+	}
+	return t.restartServices(changed)
+}
+
+// restartServices restarts the services that the scripts started before the files of some packages were back: those of the
+// packages, and of the returning ones that they depend on or that depend on them.
+func (t *transaction) restartServices(changed map[string]bool) error {
+	now, err := t.again()
+	if err != nil {
+		return err
+	}
+	graph, group := dpkg.NewGraph(now.db.Packages), map[string]bool{}
+	returns := func(_, other string, _ dpkg.Relation) bool {
+		return slices.ContainsFunc(t.returning, func(c *comeback) bool { return c.effect.Resource == other })
+	}
+	for _, c := range t.returning {
+		needs := graph.Reach([]string{c.effect.Resource}, depends, returns)
+		for resource := range changed {
+			if needs[resource] {
+				maps.Copy(group, needs)
+			}
+		}
+	}
+	shipped, err := now.readShipment(slices.Collect(maps.Keys(group)))
+	if err != nil {
+		return err
+	}
+	services := slices.DeleteFunc(shipped.unitPatterns(group), func(unit string) bool { return systemd.Suffix(unit) != "service" })
+	started, err := changeset.StartedUnits(t.ctx, t.w, services)
+	if err == nil {
+		err = changeset.ForgetFailures(t.ctx, t.w, services) // a unit may have hit its start limit
+	}
+	for _, id := range started {
+		if failure := systemd.Restart(t.ctx, t.w, id); failure != nil { // a later glyph may bring a file that it needs
+			cause, _, _ := strings.Cut(failure.Error(), "\n")
+			t.remains(id, "it did not restart with its restored files: "+cause)
+		}
+	}
+	return err
 }
 
 // changedSince returns the change set from the Before of some paths to what the transaction made of them. It leaves out state,

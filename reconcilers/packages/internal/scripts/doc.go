@@ -13,7 +13,7 @@
 //   - transaction.go runs a transaction. reversal.go then undoes the layers of packages that were purged or downgraded, through
 //     package changeset; regenerated.go, accounts.go, alternatives.go, downgrade.go and units.go help it.
 //   - removal.go saves what went with a package, and comeback.go restores it in a rollback.
-//   - restore_data.go and runtime.go deal with what the script of a mere removal deletes.
+//   - restore_data.go restores the data that a script deletes against the plan. runtime.go deals with runtime files.
 //   - found_dirs.go restores the directories from before golem that dpkg removes. room.go keeps room for the undo of a removal.
 //   - inherit.go passes originals between packages, and to captured commands.
 //   - takeback.go undoes a step from its log alone.

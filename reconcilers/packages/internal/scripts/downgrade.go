@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"path"
 	"slices"
 
 	"golem/reconcilers/host"
@@ -45,8 +46,9 @@ func (s *survey) forDowngrade(r changeset.Rules, earlier []layer) changeset.Rule
 // the earlier layers generated.
 func (s *survey) withState(r changeset.Rules, set []changeset.Path, earlier []layer) changeset.Rules {
 	generated := changeset.Index(compose(s.w, pathsOf(earlier)))
+	home := dpkg.RealDir(s.w.Host, "/home")
 	for _, p := range set {
-		dir, was := stateDirOf(string(p.Path)), generated[string(p.Path)]
+		dir, was := stateDirOf(string(p.Path), home), generated[string(p.Path)]
 		if dir == "" {
 			continue
 		}
@@ -59,11 +61,22 @@ func (s *survey) withState(r changeset.Rules, set []changeset.Path, earlier []la
 	return r
 }
 
-// stateDirOf returns the directory of one program's state that a path lies in, like /var/lib/app; "" for none.
-func stateDirOf(at string) string {
-	if !changeset.Within(at, "/var", "/srv", "/home") || pathclass.IsPassing(at) || pathclass.ToolNotes.Has(at) {
+// stateDirOf returns the directory of one program's state that a path lies in, like /var/lib/app; "" for none. home is the real
+// path of /home.
+func stateDirOf(at, home string) string {
+	if !changeset.Within(at, "/var", "/srv", home) || pathclass.IsPassing(at) || pathclass.ToolNotes.Has(at) {
 		return ""
 	}
+	for _, dir := range host.Ancestors(at) {
+		if path.Dir(dir) == home {
+			return dir
+		}
+	}
+	return topDirOf(at)
+}
+
+// topDirOf returns the topmost directory above a path that is not one of the system's own; "" for none.
+func topDirOf(at string) string {
 	for _, dir := range slices.Backward(host.Ancestors(at)) {
 		if !host.Protected[dir] {
 			return dir

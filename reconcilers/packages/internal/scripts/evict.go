@@ -24,7 +24,7 @@ func (s *survey) evict(store port.Store, step *state.Step, data []changeset.Data
 		if promiseOf(s.w.Host).unsaved[d.Path] {
 			continue
 		}
-		k, err := port.KeepTree(s.w, store, step, d.Path, dataReason)
+		k, err := s.backUpData(store, step, d)
 		if err != nil {
 			return nil, port.WrapWithHint(fmt.Errorf("back up the data in %s: %w; nothing was purged", host.Quoted(d.Path), err),
 				"make room on the journal's disk, or remove the package without purge = true")
@@ -49,6 +49,20 @@ func (s *survey) evict(store port.Store, step *state.Step, data []changeset.Data
 	return trees, nil
 }
 
+// backUpData backs up a directory or a file as one entry. Of a moved directory, it backs up only the link.
+func (s *survey) backUpData(store port.Store, step *state.Step, d changeset.Data) (state.Kept, error) {
+	if d.LeadsTo == "" {
+		return port.KeepTree(s.w, store, step, d.Path, dataReason)
+	}
+	link, err := changeset.Look(s.w.Host, s.w.Dirs, d.Path)
+	if err != nil {
+		return state.Kept{}, err
+	}
+	k := port.KeptNote(d.Path, link, dataReason)
+	k.Run = step.Run
+	return k, store.Keep(k, nil)
+}
+
 // removeData empties a directory, except for the paths of dpkg and of glyphs. The undo of the change set removes the rest.
 func (s *survey) removeData(top string) error {
 	dirs := s.w.Host.NewDirs()
@@ -60,7 +74,9 @@ func (s *survey) removeData(top string) error {
 		}
 		isLostAndFound := path.Base(at) == "lost+found" && !s.inMade(at)
 		dirStays := n.Type == host.Dir && (at == top || isLostAndFound)
-		if !s.shipped.Has(at) && !s.w.WillManage(at) && !dirStays {
+		isMovedDir := n.Type == host.Link && (at == top || s.made[at])
+		isDpkgs := s.shipped.Has(at) && !isMovedDir
+		if !isDpkgs && !s.w.WillManage(at) && !dirStays {
 			all = append(all, at)
 		}
 		return nil

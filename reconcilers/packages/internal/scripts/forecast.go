@@ -117,13 +117,24 @@ func (f *forecaster) teller(owners []string) string {
 
 // tellData says what becomes of the data.
 func (f *forecaster) tellData() {
+	elsewhere := map[string][]changeset.Data{}
 	for _, d := range f.verdict.stays {
-		resource, advice := f.teller(f.verdict.owners[d.Path]), "purge = true moves it to the backups and removes the rest"
-		if f.going[resource].TakesData() {
-			advice = "another package uses the directory, or it holds files from before golem"
+		resource, advice := f.teller(f.verdict.owners[d.Path]), "; purge = true moves it to the backups and removes the rest"
+		switch {
+		case d.IsElsewhere():
+			elsewhere[resource] = append(elsewhere[resource], d)
+			continue
+		case d.Unseen != "", d.LeadsTo != "":
+			advice = ""
+		case f.going[resource].TakesData():
+			advice = "; another package uses the directory, or it holds files from before golem"
 		}
 		n := f.noteOf(resource)
-		n.Irreversible = append(n.Irreversible, "its data stays: "+dataText(d)+"; "+advice)
+		n.Irreversible = append(n.Irreversible, "its data stays: "+dataText(d)+advice)
+	}
+	for resource, data := range elsewhere {
+		n := f.noteOf(resource)
+		n.Irreversible = append(n.Irreversible, "its data stays: "+dataText(data...)+"; no purge takes data outside the package's directories")
 	}
 	room := backupRoom(f.w.Host)
 	for _, d := range f.verdict.evicts {
@@ -134,7 +145,11 @@ func (f *forecaster) tellData() {
 			continue
 		}
 		room -= d.Size
-		n.Reason += "; its data goes to the backups: " + dataText(d)
+		if d.LeadsTo != "" {
+			n.Reason += "; the link " + host.Quoted(d.Path) + " goes to the backups"
+		} else {
+			n.Reason += "; its data goes to the backups: " + dataText(d)
+		}
 		n.BacksUp = append(n.BacksUp, state.Kept{Path: d.Path, Reason: dataReason})
 	}
 }
@@ -159,7 +174,7 @@ func (f *forecaster) tellUndo() error {
 	for _, p := range r.Paths {
 		f.told.vanishing[string(p.Path)] = p.Before.Type == host.Dir && p.After.Type == host.Absent
 	}
-	r.Data = slices.DeleteFunc(r.Data, func(d changeset.Data) bool { return slices.Contains(f.verdict.stays, d) })
+	r.Data = slices.DeleteFunc(r.Data, func(d changeset.Data) bool { return changeset.Within(d.Path, dataPaths(f.verdict.stays)...) })
 	if notes := r.PackageNotes(); notes != "" {
 		f.noteOf(f.Leader).Reason += "; " + notes
 	}

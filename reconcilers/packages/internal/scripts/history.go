@@ -25,6 +25,9 @@ type history struct {
 	Removed bool       `json:"removed,omitempty"`
 	Purge   purge.Mode `json:"purge,omitempty"`
 	Data    []string   `json:"data,omitempty"`
+	// Continues is when the earlier installation began that a rollback brought back. Its Users may have stayed with data elsewhere.
+	Continues int64    `json:"continues,omitempty"`
+	Users     []string `json:"users,omitempty"`
 	// Before are its configuration files before golem installed it.
 	Before []swap.PathNode `json:"before,omitempty"`
 	// With names the declared packages that brought it. Without them, any of its first transaction may have.

@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -30,12 +31,20 @@ type removal struct {
 	Trees   []tree         `json:"trees,omitempty"`
 	// Missing are the files of the package that somebody had deleted.
 	Missing []host.Bytes `json:"missing,omitempty"`
+	// Added are the links and directories among Deleted that people made, and no script.
+	Added []host.Bytes `json:"added,omitempty"`
+	// Continues and Users are those of the package's history.
+	Continues int64    `json:"continues,omitempty"`
+	Users     []string `json:"users,omitempty"`
 	// Accounts are those that its scripts had created, and AccountFiles the files that had them.
 	Accounts     []changeset.Account `json:"accounts,omitempty"`
 	AccountFiles []swap.PathNode     `json:"account_files,omitempty"`
 	// Times has the times of those files.
 	Times []stamp `json:"times,omitempty"`
 }
+
+// firstBegan identifies an installation through all the rollbacks that brought it back; 0 if it has no history.
+func (r *removal) firstBegan() int64 { return cmp.Or(r.Continues, r.Began) }
 
 // A tree is data that went to the backups.
 type tree struct {
@@ -69,7 +78,7 @@ func (t *transaction) noteDepartures() error {
 		d := &departure{Effect: e, paths: map[string]bool{}, made: map[string]bool{}}
 		d.Version, d.WasGone = e.From.Version, !e.From.Installed()
 		if h := t.histories[e.Resource]; h != nil && len(h.Layers) > 0 {
-			d.Began = beganOf(h.Layers)
+			d.Began, d.Continues, d.Users = beganOf(h.Layers), h.Continues, h.Users
 			d.noteHistory(t.view, compose(t.w, pathsOf(h.Layers)))
 		}
 		if e.Purge && t.db.Packages[e.Resource] != nil {
@@ -205,7 +214,13 @@ func (t *transaction) backUpDeleted(d *departure, spans []*span) ([]changeset.Pa
 		}
 	}
 	listed, _ := changeset.WorthListing(generated, t.shippedSums)
-	for _, f := range listed {
+	for _, f := range generated {
+		isListed := slices.ContainsFunc(listed, func(l swap.PathNode) bool { return l.Path == f.Path })
+		mayHoldKey := slices.ContainsFunc(t.verdict.stays, changeset.Data.IsElsewhere) &&
+			changeset.IsConfiguration(&changeset.Path{Path: host.Bytes(f.Path), After: f.Node})
+		if !isListed && !mayHoldKey {
+			continue
+		}
 		if err := t.keeper()(f.Path, withoutSource(f.Node), generatedReason(d.Resource), nil); err != nil {
 			return nil, err
 		}
@@ -216,20 +231,24 @@ func (t *transaction) backUpDeleted(d *departure, spans []*span) ([]changeset.Pa
 		if !t.backedUp[s.Path] && s.Before.Src != nil {
 			p.Before = host.Stored(p.Before)
 		}
+		if t.judged != nil && !t.judged.changed[s.Path] && s.Before.Type != host.File {
+			d.Added = append(d.Added, p.Path)
+		}
 		deleted = append(deleted, p)
 	}
 	changeset.Sort(deleted)
 	return deleted, nil
 }
 
-// removalsOf returns the first removal of each package among the steps that a rollback undoes.
+// removalsOf returns the first removal of each package among the steps that a rollback undoes. If the same installation came
+// back and went again, it returns the last of those removals, which has the newest data.
 func removalsOf(w *port.World) (map[string]*removal, error) {
 	all := map[string]*removal{}
 	for _, s := range w.TakenBack {
 		for _, c := range s.Ledger {
 			resource, isRemoval := strings.CutSuffix(c.Resource, removalSuffix)
-			isFirst := isRemoval && c.After != nil && all[resource] == nil
-			if s.Sort != port.PackageSort || s.Status != state.Done || !isFirst {
+			isRecorded := isRemoval && c.After != nil
+			if s.Sort != port.PackageSort || s.Status != state.Done || !isRecorded {
 				continue
 			}
 			r := &removal{}
@@ -240,7 +259,11 @@ func removalsOf(w *port.World) (map[string]*removal, error) {
 			if err != nil {
 				return nil, fmt.Errorf("read what went with %s: %w", resource, err)
 			}
-			all[resource] = r
+			first := all[resource]
+			wentAgain := first != nil && !r.WasGone && r.Began != 0 && r.firstBegan() == first.firstBegan()
+			if first == nil || wentAgain {
+				all[resource] = r
+			}
 		}
 	}
 	return all, nil

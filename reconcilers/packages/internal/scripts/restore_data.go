@@ -1,8 +1,11 @@
 package scripts
 
 import (
+	"cmp"
 	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
@@ -10,31 +13,129 @@ import (
 	"golem/reconcilers/packages/internal/txn"
 )
 
-// Some scripts delete at a mere removal what only a purge should delete. This file restores the data and accounts that were to stay.
+// A removal takes no data that the plan did not name. This file restores the data and accounts that a script deleted all the same.
 
-// restoreData restores the data that was to stay, and that the script of a mere removal deleted.
-func (t *transaction) restoreData(_ *watch.Log, by byPackage) error {
-	dirs, removed := dataPaths(t.verdict.stays), leavingOf(t.tx.Effects)
-	maps.DeleteFunc(removed, func(resource string, _ bool) bool { return t.undoes(resource) })
+// watchMovedDirs has the watcher record the links that stand for shipped directories. dpkg deletes them like files.
+func (t *transaction) watchMovedDirs() error {
+	t.movedDirs = slices.Clone(t.verdict.links)
 	for _, e := range t.tx.Effects {
-		dirs = append(dirs, t.deletedData(e, by[e.Resource])...)
+		for _, at := range t.before.Paths[e.Resource] {
+			if !e.To.Installed() && !t.w.HasPathRecord(at) && changeset.IsMovedDir(t.w, at, t.before.Has) {
+				t.movedDirs = append(t.movedDirs, at)
+			}
+		}
 	}
+	t.options.SkipFiles = slices.DeleteFunc(t.options.SkipFiles, func(at string) bool { return slices.Contains(t.movedDirs, at) })
+	return nil
+}
+
+func isDeletion(c watch.Change) bool {
+	return c.After.Type == host.Absent && c.Before.Type != host.Absent && c.Before.Type != host.Special
+}
+
+// deletesContent reports whether a change deletes a file that may hold data.
+func deletesContent(c watch.Change) bool {
+	return isDeletion(c) && c.Before.Type == host.File && c.Before.Size > 0 && changeset.ComesBack(c.Path)
+}
+
+// isSystems reports whether a path lies among the configuration and the programs of packages.
+func isSystems(at string) bool {
+	return changeset.Within(at, "/etc", "/usr", "/boot", "/lib", "/bin", "/sbin") && !host.Beneath(at, "/usr/local")
+}
+
+// restoreData restores the data that was to stay or that the plan did not name, with the directories and links that lead there.
+func (t *transaction) restoreData(log *watch.Log, by byPackage) error {
+	dirs, going := dataPaths(t.verdict.stays), map[string]bool{}
+	for _, e := range t.tx.Effects {
+		if !e.To.Installed() {
+			going[e.Resource], dirs = true, append(dirs, t.deletedData(e, by[e.Resource])...)
+		}
+	}
+	dirs = append(dirs, t.unplannedData(by, dirs)...)
+	deleted, above := by.of(going), map[string]bool{}
 	isData := func(c watch.Change) bool {
-		deleted := c.After.Type == host.Absent && c.Before.Type != host.Special
-		return deleted && changeset.Within(c.Path, dirs...) && !changeset.IsSystem(c.Path)
+		return isDeletion(c) && (above[c.Path] || (changeset.Within(c.Path, dirs...) && !isSystems(c.Path)))
 	}
-	deleted := slices.DeleteFunc(by.of(removed), func(c watch.Change) bool { return !isData(c) })
-	if len(deleted) == 0 {
+	links := slices.DeleteFunc(slices.Clone(log.Changes), func(c watch.Change) bool { return !slices.Contains(t.movedDirs, c.Path) })
+	for _, c := range links {
+		above[c.Path] = true
+	}
+	deleted = inOrderOnce(append(deleted, links...))
+	for _, c := range deleted {
+		if isData(c) {
+			for _, dir := range host.Ancestors(c.Path) {
+				above[dir] = true
+			}
+		}
+	}
+	if deleted = slices.DeleteFunc(deleted, func(c watch.Change) bool { return !isData(c) }); len(deleted) == 0 {
 		return nil
 	}
-	for resource := range removed {
+	for resource := range going {
 		by[resource] = slices.DeleteFunc(by[resource], isData)
 	}
 	set, err := t.load("", deleted)
 	if err != nil {
 		return err
 	}
+	t.tellRestored(dirs, deleted)
 	return t.revert(t.w, set)
+}
+
+// tellRestored has the report name the directories in which a script deleted data, except those that a later purge takes.
+func (t *transaction) tellRestored(dirs []string, deleted []watch.Change) {
+	told := dataPaths(slices.Concat(slices.Collect(maps.Values(t.verdict.waits))...))
+	for _, dir := range slices.Sorted(slices.Values(dirs)) {
+		i := slices.IndexFunc(deleted, func(c watch.Change) bool { return deletesContent(c) && changeset.Within(c.Path, dir) })
+		if i >= 0 && !changeset.Within(dir, told...) {
+			told = append(told, dir)
+			t.remains(dir, "the removal script of "+deleted[i].Author+" deleted data there, and golem restored it")
+		}
+	}
+}
+
+// unplannedData returns the directories in which scripts deleted data that golem had not found, outside the known ones. With
+// purge = true, a directory in /var/lib that is called like the package is its own.
+func (t *transaction) unplannedData(by byPackage, known []string) (dirs []string) {
+	known = slices.Concat(known, dataPaths(t.verdict.evicts))
+	for resource, mode := range t.tx.Modes {
+		found := t.judged.foreignData(by[resource], func(c watch.Change) bool {
+			dir := topDirOf(c.Path)
+			isItsOwn := mode.TakesData() && path.Dir(dir) == "/var/lib" && strings.HasPrefix(resource, path.Base(dir))
+			return !isItsOwn && !changeset.Within(c.Path, known...)
+		})
+		dirs, t.hasData[resource] = append(dirs, found...), len(found) > 0
+	}
+	return dirs
+}
+
+// foreignData returns the directories in which some changes deleted files that are no package's, and that counts accepts.
+func (s *survey) foreignData(changes []watch.Change, counts func(watch.Change) bool) []string {
+	gone, dirs := map[string]bool{}, map[string]string{} // dirs has the common directory of the files, by their top one
+	for _, c := range changes {
+		gone[c.Path] = isDeletion(c)
+	}
+	for _, c := range changes {
+		if !deletesContent(c) || isSystems(c.Path) || !counts(c) {
+			continue
+		}
+		top := topDirOf(c.Path)
+		isToolState := path.Dir(top) == "/var/lib" && s.shipped.Has(top)
+		isPackages := s.changed[c.Path] || s.inMade(c.Path) || s.shipped.Has(c.Path)
+		if isToolState || isPackages || s.w.HasPathRecord(c.Path) {
+			continue
+		}
+		if top == "" {
+			dirs[c.Path] = c.Path
+			continue
+		}
+		dir := cmp.Or(dirs[top], path.Dir(c.Path))
+		for dir != top && (!host.Beneath(c.Path, dir) || gone[path.Dir(dir)]) {
+			dir = path.Dir(dir)
+		}
+		dirs[top] = dir
+	}
+	return slices.Sorted(maps.Values(dirs))
 }
 
 // deletedData returns the directories of data that the script of a mere removal deleted, if no history tells what the

@@ -106,7 +106,7 @@ func (s *survey) rules(group map[string]bool, began int64) changeset.Rules {
 	for resource := range group {
 		for _, at := range s.shipped.Paths[resource] {
 			isTheirs := !host.Protected[at] && !s.shipped.ByOthers(at, group)
-			if isTheirs && !s.made[at] && s.isDir(at) {
+			if isTheirs && !s.made[at] && (s.isDir(at) || s.wasMovedSince(at, began)) {
 				r.Dirs = append(r.Dirs, at)
 			}
 		}
@@ -121,6 +121,11 @@ func (s *survey) rules(group map[string]bool, began int64) changeset.Rules {
 	}
 	r.Explains = func(at string) bool { return s.shipped.Has(at) || s.isToolFile(at) }
 	return r
+}
+
+// wasMovedSince reports whether somebody put a link in the place of a shipped directory after a time.
+func (s *survey) wasMovedSince(at string, since int64) bool {
+	return changeset.IsMovedDir(s.w, at, s.shipped.Has) && watch.Born(s.w.Host, at) >= since
 }
 
 // began returns when golem first changed one of some packages.

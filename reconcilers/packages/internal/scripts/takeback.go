@@ -134,6 +134,12 @@ func (t *takeBack) prepareReversal(log *watch.Log) error {
 			changes = append(changes, c)
 		}
 	}
+	for _, c := range log.Changes {
+		wasMovedDir := c.Before.Type == host.Link && isDeletion(c) && (c.Author == "" || s.made[c.Path])
+		if wasMovedDir && !slices.ContainsFunc(changes, func(known watch.Change) bool { return known.Number == c.Number }) {
+			changes = inOrderOnce(append(changes, c))
+		}
+	}
 	t.forward.usesLog = !t.hasRoomFor(changes)
 	if u.set, err = t.forward.load("dpkg", changes); err != nil {
 		return err
@@ -202,7 +208,12 @@ func (t *takeBack) bornData() (born []changeset.Data, err error) {
 	if err != nil {
 		return nil, err
 	}
+	r.protected = append(r.protected, dataPaths(found.Elsewhere)...)
 	for _, d := range found.Data {
+		if !isReadable(d, found.Elsewhere) {
+			r.protected = append(r.protected, d.Path)
+			continue
+		}
 		onlyNew, err := r.holdsOnlyNew(d.Path, r.since)
 		if err != nil {
 			return nil, err
@@ -280,6 +291,8 @@ func (t *takeBack) Finish() error {
 	}
 	changes := attribution{t.tx.Effects, t.before, after, nil}.sort(log.Changes).of(r.group)
 	t.spareGivenUp()
+	// Older data stays whole, with the files that a service added to it during the step.
+	r.protected = append(r.protected, r.foreignData(changes, func(c watch.Change) bool { return c.Born < r.since })...)
 	if _, _, err := r.run(log, changes); err != nil {
 		return err
 	}

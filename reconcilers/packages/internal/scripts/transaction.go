@@ -31,9 +31,13 @@ type transaction struct {
 	// histories has those that the transaction may change, and dirty the ones that it did.
 	histories map[string]*history
 	dirty     map[string]bool
-	verdict   *verdict
+	// verdict is the judgement of the data, and judged the look that it rests on; nil if no package was judged.
+	verdict *verdict
+	judged  *survey
 	// hasData has the packages without a history whose deleted data golem restored.
 	hasData map[string]bool
+	// movedDirs are the links in the place of directories that the packages which go ship.
+	movedDirs []string
 	// reversal undoes layers; nil if there are none to undo.
 	reversal *reversal
 	// undone has the first layer that is undone, by package.
@@ -72,7 +76,7 @@ func (r watched) Begin(store port.Store, last *port.Turn, tx *txn.Transaction) (
 	if err := r.stopUnits(t.before, tx.Effects); err != nil {
 		return nil, err
 	}
-	for _, phase := range []func() error{t.prepare, t.noteDepartures, t.putBack} {
+	for _, phase := range []func() error{t.prepare, t.watchMovedDirs, t.noteDepartures, t.putBack} {
 		if err := phase(); err != nil {
 			return nil, err
 		}
@@ -110,6 +114,7 @@ func (t *transaction) judgeAgain(s *survey) (err error) {
 	if len(t.tx.Modes) == 0 {
 		return nil
 	}
+	t.judged = s
 	if t.verdict, err = s.judge(t.tx.Modes); err != nil {
 		return err
 	}
@@ -122,8 +127,11 @@ func (t *transaction) judgeAgain(s *survey) (err error) {
 	t.tx.DropIdle()
 	for _, d := range t.verdict.stays {
 		if slices.Contains(late, d) {
-			t.remains(d.Path, "it holds data ("+port.BytesText(d.Size)+
-				"), so its packages keep their configuration and users; purge = true moves it to the backups")
+			why := "it holds data (" + d.Detail() + "), so its packages keep their configuration and users"
+			if !d.IsElsewhere() {
+				why += "; purge = true moves it to the backups"
+			}
+			t.remains(d.Path, why)
 		}
 	}
 	return nil
@@ -205,7 +213,7 @@ func (t *transaction) Finish() error {
 	t.bringers = t.tx.Bringers(now.db)
 	by := attribution{t.tx.Effects, t.before, after, t.histories}.sort(log.Changes)
 	for _, phase := range []func(*watch.Log, byPackage) error{
-		t.addEmptiedDirs, t.reverse, t.restoreFoundDirs, t.restoreData, t.restoreAccounts, t.addLayers, t.recordRemovals,
+		t.addEmptiedDirs, t.restoreData, t.reverse, t.restoreFoundDirs, t.restoreAccounts, t.addLayers, t.recordRemovals,
 	} {
 		if err := phase(log, by); err != nil {
 			return err
@@ -291,6 +299,7 @@ func (t *transaction) addLayer(e txn.Effect, log *watch.Log, changes []watch.Cha
 	h := t.histories[e.Resource]
 	if h == nil {
 		h = &history{Origin: e.Arrives(), Before: e.Files, With: t.bringers[e.Resource]}
+		t.recallData(h, e.Resource)
 	}
 	t.histories[e.Resource], t.dirty[e.Resource] = h, true
 	removed := !e.To.Installed()
@@ -310,7 +319,7 @@ func (t *transaction) addLayer(e txn.Effect, log *watch.Log, changes []watch.Cha
 	h.Layers, h.Removed, h.Purge = append(h.Layers, l), removed, t.tx.Modes[e.Resource]
 	if removed {
 		data := slices.Concat(t.verdict.held[e.Resource], t.verdict.waits[e.Resource])
-		h.Data = dataPaths(slices.DeleteFunc(data, func(d changeset.Data) bool { return !t.verdict.owns(e.Resource, d) }))
+		h.Data = dataPaths(slices.DeleteFunc(data, func(d changeset.Data) bool { return d.IsElsewhere() || !t.verdict.owns(e.Resource, d) }))
 	}
 	return nil
 }

@@ -8,12 +8,15 @@ import (
 	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/packages/internal/purge"
+	"golem/reconcilers/port"
 )
 
 // A verdict says which of the packages that go have data, and what becomes of it.
 type verdict struct {
 	// found is all data. stays is the part that stays for the packages that go, and evicts the part that goes to the backups.
 	found, stays, evicts []changeset.Data
+	// links are those that stand for moved directories.
+	links []string
 	// held has the packages that are only removed, each with the data that it stays for.
 	held map[string][]changeset.Data
 	// waits has the purged packages whose changes stay for now, because a package that stays shares their data.
@@ -32,6 +35,7 @@ func (s *survey) judge(going map[string]purge.Mode) (*verdict, error) {
 		needs[resource] = s.pulledIn(resource, depends)
 		maps.Copy(group, needs[resource])
 	}
+	find := s.finderFor(group)
 	for resource, h := range s.histories {
 		if h.Origin && h.Removed {
 			group[resource] = true
@@ -41,15 +45,15 @@ func (s *survey) judge(going map[string]purge.Mode) (*verdict, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := changeset.FindData(s.w, set, s.rules(group, s.began(group)))
+	found, err := find(s.w, set, s.rules(group, s.began(group)))
 	if err != nil {
 		return nil, err
 	}
-	v.found = found.Data
+	v.found = append(found.Data, s.leftConffiles(going, found.DataPaths())...)
 	for _, d := range v.found {
 		owners := s.ownersOf(d.Path, group)
 		v.owners[d.Path] = slices.Clone(owners)
-		evicts, err := s.mayEvict(d, owners, going)
+		evicts, err := s.mayEvict(d, owners, going, found.Elsewhere)
 		if err != nil {
 			return nil, err
 		}
@@ -61,8 +65,55 @@ func (s *survey) judge(going map[string]purge.Mode) (*verdict, error) {
 		shared := slices.ContainsFunc(owners, func(o string) bool { return !going[o].TakesData() && s.isInstalled(o) })
 		v.keep(d, going, needs, shared)
 	}
+	for _, d := range found.Elsewhere {
+		v.found, v.owners[d.Path] = append(v.found, d), s.ownersElsewhere(d, group)
+		v.keep(d, going, needs, false)
+	}
+	v.links = changeset.Names(found.Links)
 	s.holdAccounts(v, going)
 	return v, nil
+}
+
+// finderFor returns the function that finds the data of some packages. It searches the disks only if they have an account.
+func (s *survey) finderFor(group map[string]bool) func(*port.World, []changeset.Path, changeset.Rules) (*changeset.Return, error) {
+	var earlierUsers []string
+	var created []changeset.Account
+	for resource := range group {
+		h := s.histories[resource]
+		earlierUsers, created = append(earlierUsers, h.Users...), append(created, accountsOf(s.w, pathsOf(h.Layers))...)
+	}
+	if len(earlierUsers)+len(created) == 0 {
+		return changeset.FindData
+	}
+	return func(w *port.World, set []changeset.Path, rules changeset.Rules) (*changeset.Return, error) {
+		return changeset.FindAllData(w, set, rules, earlierUsers)
+	}
+}
+
+// leftConffiles returns the configuration files of the packages that go which a glyph leaves, outside other data.
+func (s *survey) leftConffiles(going map[string]purge.Mode, data []string) (left []changeset.Data) {
+	for _, resource := range slices.Sorted(maps.Keys(going)) {
+		for _, at := range s.shipped.Paths[resource] {
+			if !host.Beneath(at, "/etc") || !changeset.IsLeft(s.w, at) || changeset.Within(at, data...) {
+				continue
+			}
+			if n, err := s.w.Lstat(at); err == nil && n.Type == host.File {
+				left = append(left, changeset.Data{Path: at, Size: n.Size})
+			}
+		}
+	}
+	return left
+}
+
+// ownersElsewhere returns the packages of a group that created the user of data elsewhere, or whose directory leads there.
+func (s *survey) ownersElsewhere(d changeset.Data, group map[string]bool) []string {
+	if d.User == "" {
+		return s.ownersOf(d.Via, group)
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(group)), func(resource string) bool {
+		created := slices.Contains(accountsOf(s.w, compose(s.w, s.sets[resource])), changeset.Account{Name: d.User})
+		return !created && !slices.Contains(s.histories[resource].Users, d.User)
+	})
 }
 
 func (s *survey) isKnownToDpkg(resource string) bool {
@@ -127,8 +178,11 @@ func (s *survey) ownersOf(at string, group map[string]bool) []string {
 }
 
 // mayEvict reports whether data goes to the backups now: all its owners are purged by request or gone, and it holds nothing that
-// was there before them.
-func (s *survey) mayEvict(d changeset.Data, owners []string, going map[string]purge.Mode) (bool, error) {
+// was there before them, or that golem cannot read.
+func (s *survey) mayEvict(d changeset.Data, owners []string, going map[string]purge.Mode, elsewhere []changeset.Data) (bool, error) {
+	if !isReadable(d, elsewhere) {
+		return false, nil
+	}
 	purged, asked := map[string]bool{}, false
 	for _, o := range owners {
 		h := s.histories[o]
@@ -147,6 +201,11 @@ func (s *survey) mayEvict(d changeset.Data, owners []string, going map[string]pu
 		}
 	}
 	return s.holdsOnlyNew(d.Path, s.began(purged))
+}
+
+// isReadable reports whether golem can read all of a directory of data: it holds no mount that golem does not enter.
+func isReadable(d changeset.Data, elsewhere []changeset.Data) bool {
+	return d.Unseen == "" && !slices.ContainsFunc(elsewhere, func(mount changeset.Data) bool { return host.Beneath(mount.Path, d.Path) })
 }
 
 // holdsMount reports whether a file system is mounted on a directory, or beneath it.

@@ -26,14 +26,17 @@ func isProgram(at string) bool {
 }
 
 // dataDirOf returns the directory of the program that a path belongs to, like /var/lib/app or /srv/app; "" if it is no place for data.
-func dataDirOf(at string) string {
+// home is the real path of /home.
+func dataDirOf(at, home string) string {
 	names, depth := strings.Split(at, "/"), 2
 	switch {
 	case isRemade(at) || isProgram(at) || host.Beneath(at, "/etc"):
 		return ""
+	case host.Beneath(at, home):
+		depth = strings.Count(home, "/") + 2
 	case host.Beneath(at, "/usr/local"):
 		depth = 4
-	case changeset.Within(at, "/var/lib", "/var/spool", "/var/opt", "/var/local", "/home"):
+	case changeset.Within(at, "/var/lib", "/var/spool", "/var/opt", "/var/local"):
 		depth = 3
 	}
 	if len(names) <= depth+1 {
@@ -42,10 +45,15 @@ func dataDirOf(at string) string {
 	return strings.Join(names[:depth+1], "/")
 }
 
+// home returns the real path of /home, which may be a link to another disk.
+func (r *restorer) home() string {
+	return port.Remember(r.w, "real path of /home", func() string { return dpkg.RealDir(r.w.Host, "/home") })
+}
+
 // dataDirs lists the directories in which scripts changed files. If a program has written there since, that is data, which stays whole.
 func (r *restorer) dataDirs(set []changeset.Path) (dirs []string) {
 	for _, at := range changeset.Names(set) {
-		if dir := dataDirOf(at); dir != "" && !r.shipped[at] {
+		if dir := dataDirOf(at, r.home()); dir != "" && !r.shipped[at] {
 			dirs = append(dirs, dir)
 		}
 	}
@@ -56,7 +64,7 @@ func (r *restorer) dataDirs(set []changeset.Path) (dirs []string) {
 func (r *restorer) isData(p *changeset.Path) bool {
 	at := string(p.Path)
 	isFile := p.Before.Type == host.File || p.After.Type == host.File
-	return isFile && !r.shipped[at] && !changeset.IsUnit(at) && !changeset.IsKeys(at) && slices.Contains(r.data, dataDirOf(at))
+	return isFile && !r.shipped[at] && !changeset.IsUnit(at) && !changeset.IsKeys(at) && slices.Contains(r.data, dataDirOf(at, r.home()))
 }
 
 // A backup is a file that an undo replaces, and that golem could not make again.

@@ -162,7 +162,7 @@ func (r *restorer) put(ctx context.Context, keep swap.Keeper) error {
 func (r *restorer) remains() (all []port.Remain) {
 	for _, d := range r.undo.Data {
 		if !pathclass.IsPassing(d.Path) {
-			all = append(all, port.Remain{Name: d.Path, Why: "it holds data (" + port.BytesText(d.Size) + ") that was written since"})
+			all = append(all, port.Remain{Name: d.Path, Why: "it holds data (" + d.Detail() + ") that was written since"})
 		}
 	}
 	for _, s := range r.undo.Stays {

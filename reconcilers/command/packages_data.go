@@ -1,0 +1,70 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/internal/changeset"
+	"golem/reconcilers/internal/pathclass"
+	"golem/reconcilers/internal/watch"
+	"golem/reconcilers/port"
+	"golem/reconcilers/swap"
+	"golem/state"
+)
+
+// Some scripts delete data at a mere removal. So golem watches the apt that removes a command's packages, and restores that data.
+
+// removePackages has apt remove the packages of an undo. It returns a sentence on the data that it had to restore; "" for none.
+func removePackages(ctx context.Context, w *port.World, store port.Store, m change) (string, error) {
+	failure := m.To.packages.remove(ctx, w, func(c host.Command) error { return runRemoval(ctx, w, m.Step, c) })
+	undone := changeset.Index(m.To.back.Paths)
+	files, err := restoreDeleted(ctx, w, store, m.Step, func(at string) bool { return undone[at] == nil })
+	if err = errors.Join(failure, err); err != nil || len(files) == 0 {
+		return "", err
+	}
+	return "a removal script deleted " + port.SomeNames(files) + ", which golem restored", nil
+}
+
+// runRemoval runs apt, and logs its changes in the places where data may lie, if the host lets golem watch.
+func runRemoval(ctx context.Context, w *port.World, step *state.Step, c host.Command) error {
+	if watch.Probe(w.Host) != nil {
+		_, err := w.Host.Do(ctx, c)
+		return err
+	}
+	file, err := w.Logs().Begin(state.StepLog(step.ID))
+	if err != nil {
+		return err
+	}
+	const noData = pathclass.ToolOwned | pathclass.ToolNotes | pathclass.Cache | pathclass.Log | pathclass.Temp
+	skip := append(noData.Paths(), "/etc", "/boot", "/bin", "/sbin", "/lib", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/share", "/usr/include")
+	_, err = watch.Run(ctx, w.Host, c, file, watch.Options{Skip: skip, Author: "DPKG_MAINTSCRIPT_PACKAGE", Strict: true})
+	return err
+}
+
+// restoreDeleted restores the paths that were to stay and that a step's removal deleted, except dpkg's own files. It returns the
+// files among them.
+func restoreDeleted(ctx context.Context, w *port.World, store port.Store, step *state.Step, stays func(string) bool) (files []string, err error) {
+	log, err := watch.Recover(w.Host, w.Logs(), state.StepLog(step.ID))
+	if err != nil || len(log.Changes) == 0 {
+		return nil, err
+	}
+	var set []changeset.Path
+	for _, c := range log.Changes {
+		isDeleted := c.After.Type == host.Absent && !slices.Contains([]host.Type{host.Absent, host.Special}, c.Before.Type)
+		isDpkgs := c.Author == "" && (c.Before.Type == host.File || changeset.IsSystem(c.Path))
+		if !isDeleted || isDpkgs || !stays(c.Path) {
+			continue
+		}
+		set = append(set, changeset.Path{
+			Path: host.Bytes(c.Path), Before: c.Before, After: c.After, Packed: c.Before.Src != nil, Temp: swap.TempNameOf(c.Path),
+		})
+		if c.Before.Type == host.File {
+			files = append(files, c.Path)
+		}
+	}
+	changeset.Sort(set)
+	w.Forget()
+	return files, changeset.Undo(ctx, w, port.KeeperFor(store, step), set, changeset.Rules{Mode: changeset.Plain})
+}

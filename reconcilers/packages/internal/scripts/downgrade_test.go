@@ -1,0 +1,11 @@
+package scripts
+
+import "testing"
+
+func TestEachHomeIsADirectoryOfStateWhereverHomeLies(t *testing.T) {
+	for _, home := range []string{"/home", "/srv/home", "/data/home"} {
+		if got := stateDirOf(home+"/app/db/rows", home); got != home+"/app" {
+			t.Errorf("with the homes in %s, the directory is %q", home, got)
+		}
+	}
+}
