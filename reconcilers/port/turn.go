@@ -78,7 +78,7 @@ type Turn struct {
 	BatchPlan any
 	// Units lists the systemd units that the turn stops, starts or leaves.
 	Units []UnitEffect
-	// Breaks lists the built-in checks that may fail because the turn removes something whose users the plan names.
+	// Breaks lists the units and the files that use something which the turn removes. The plan names them, so their checks do not count.
 	Breaks []string
 	// RunsPrograms says that the turn runs programs, which may change anything on the host.
 	RunsPrograms bool

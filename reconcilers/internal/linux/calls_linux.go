@@ -8,12 +8,8 @@ import (
 
 // The constants of package unix that only Linux has.
 const (
-	AFS_SUPER_MAGIC            = unix.AFS_SUPER_MAGIC
 	AT_EMPTY_PATH              = unix.AT_EMPTY_PATH
 	AT_NO_AUTOMOUNT            = unix.AT_NO_AUTOMOUNT
-	AUTOFS_SUPER_MAGIC         = unix.AUTOFS_SUPER_MAGIC
-	BINFMTFS_MAGIC             = unix.BINFMTFS_MAGIC
-	BPF_FS_MAGIC               = unix.BPF_FS_MAGIC
 	BTRFS_SUPER_MAGIC          = unix.BTRFS_SUPER_MAGIC
 	CAP_AUDIT_CONTROL          = unix.CAP_AUDIT_CONTROL
 	CAP_BPF                    = unix.CAP_BPF
@@ -29,24 +25,16 @@ const (
 	CAP_SYS_RAWIO              = unix.CAP_SYS_RAWIO
 	CAP_SYS_TIME               = unix.CAP_SYS_TIME
 	CAP_WAKE_ALARM             = unix.CAP_WAKE_ALARM
-	CEPH_SUPER_MAGIC           = unix.CEPH_SUPER_MAGIC
-	CGROUP2_SUPER_MAGIC        = unix.CGROUP2_SUPER_MAGIC
-	CGROUP_SUPER_MAGIC         = unix.CGROUP_SUPER_MAGIC
-	CIFS_SUPER_MAGIC           = unix.CIFS_SUPER_MAGIC
 	CLOCK_BOOTTIME             = unix.CLOCK_BOOTTIME
 	CLONE_FS                   = unix.CLONE_FS
 	CLONE_NEWIPC               = unix.CLONE_NEWIPC
 	CLONE_NEWNS                = unix.CLONE_NEWNS
 	CLONE_NEWPID               = unix.CLONE_NEWPID
 	CLONE_NEWUTS               = unix.CLONE_NEWUTS
-	DEBUGFS_MAGIC              = unix.DEBUGFS_MAGIC
-	DEVPTS_SUPER_MAGIC         = unix.DEVPTS_SUPER_MAGIC
-	EFIVARFS_MAGIC             = unix.EFIVARFS_MAGIC
 	EXT4_SUPER_MAGIC           = unix.EXT4_SUPER_MAGIC
 	FALLOC_FL_KEEP_SIZE        = unix.FALLOC_FL_KEEP_SIZE
 	FS_IOC_GETFLAGS            = unix.FS_IOC_GETFLAGS
 	FS_IOC_SETFLAGS            = unix.FS_IOC_SETFLAGS
-	FUSE_SUPER_MAGIC           = unix.FUSE_SUPER_MAGIC
 	F_OFD_SETLK                = unix.F_OFD_SETLK
 	F_SETLEASE                 = unix.F_SETLEASE
 	LINUX_CAPABILITY_VERSION_3 = unix.LINUX_CAPABILITY_VERSION_3
@@ -62,35 +50,24 @@ const (
 	MS_RDONLY                  = unix.MS_RDONLY
 	MS_REC                     = unix.MS_REC
 	MS_REMOUNT                 = unix.MS_REMOUNT
-	NFS_SUPER_MAGIC            = unix.NFS_SUPER_MAGIC
 	O_NOATIME                  = unix.O_NOATIME
 	O_PATH                     = unix.O_PATH
-	PROC_SUPER_MAGIC           = unix.PROC_SUPER_MAGIC
 	PR_CAPBSET_DROP            = unix.PR_CAPBSET_DROP
 	PR_CAPBSET_READ            = unix.PR_CAPBSET_READ
 	PR_CAP_AMBIENT             = unix.PR_CAP_AMBIENT
 	PR_CAP_AMBIENT_CLEAR_ALL   = unix.PR_CAP_AMBIENT_CLEAR_ALL
-	PSTOREFS_MAGIC             = unix.PSTOREFS_MAGIC
-	RDTGROUP_SUPER_MAGIC       = unix.RDTGROUP_SUPER_MAGIC
 	RENAME_EXCHANGE            = unix.RENAME_EXCHANGE
 	RENAME_NOREPLACE           = unix.RENAME_NOREPLACE
 	RESOLVE_BENEATH            = unix.RESOLVE_BENEATH
 	RESOLVE_NO_SYMLINKS        = unix.RESOLVE_NO_SYMLINKS
-	SECURITYFS_MAGIC           = unix.SECURITYFS_MAGIC
-	SELINUX_MAGIC              = unix.SELINUX_MAGIC
-	SMB2_SUPER_MAGIC           = unix.SMB2_SUPER_MAGIC
-	SMB_SUPER_MAGIC            = unix.SMB_SUPER_MAGIC
 	SOCK_CLOEXEC               = unix.SOCK_CLOEXEC
 	STATX_ATTR_MOUNT_ROOT      = unix.STATX_ATTR_MOUNT_ROOT
 	STATX_BASIC_STATS          = unix.STATX_BASIC_STATS
 	STATX_BTIME                = unix.STATX_BTIME
-	SYSFS_MAGIC                = unix.SYSFS_MAGIC
 	TIOCGPTN                   = unix.TIOCGPTN
 	TIOCSPTLCK                 = unix.TIOCSPTLCK
 	TMPFS_MAGIC                = unix.TMPFS_MAGIC
-	TRACEFS_MAGIC              = unix.TRACEFS_MAGIC
 	UTIME_OMIT                 = unix.UTIME_OMIT
-	V9FS_MAGIC                 = unix.V9FS_MAGIC
 	XFS_SUPER_MAGIC            = unix.XFS_SUPER_MAGIC
 )
 

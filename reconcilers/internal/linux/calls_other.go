@@ -10,12 +10,8 @@ import (
 
 // The constants have the values of Linux on amd64, so that they differ as they do there.
 const (
-	AFS_SUPER_MAGIC            = 0x5346414f
 	AT_EMPTY_PATH              = 0x1000
 	AT_NO_AUTOMOUNT            = 0x800
-	AUTOFS_SUPER_MAGIC         = 0x187
-	BINFMTFS_MAGIC             = 0x42494e4d
-	BPF_FS_MAGIC               = 0xcafe4a11
 	BTRFS_SUPER_MAGIC          = 0x9123683e
 	CAP_AUDIT_CONTROL          = 0x1e
 	CAP_BPF                    = 0x27
@@ -31,24 +27,16 @@ const (
 	CAP_SYS_RAWIO              = 0x11
 	CAP_SYS_TIME               = 0x19
 	CAP_WAKE_ALARM             = 0x23
-	CEPH_SUPER_MAGIC           = 0xc36400
-	CGROUP2_SUPER_MAGIC        = 0x63677270
-	CGROUP_SUPER_MAGIC         = 0x27e0eb
-	CIFS_SUPER_MAGIC           = 0xff534d42
 	CLOCK_BOOTTIME             = 0x7
 	CLONE_FS                   = 0x200
 	CLONE_NEWIPC               = 0x8000000
 	CLONE_NEWNS                = 0x20000
 	CLONE_NEWPID               = 0x20000000
 	CLONE_NEWUTS               = 0x4000000
-	DEBUGFS_MAGIC              = 0x64626720
-	DEVPTS_SUPER_MAGIC         = 0x1cd1
-	EFIVARFS_MAGIC             = 0xde5e81e4
 	EXT4_SUPER_MAGIC           = 0xef53
 	FALLOC_FL_KEEP_SIZE        = 0x1
 	FS_IOC_GETFLAGS            = 0x80086601
 	FS_IOC_SETFLAGS            = 0x40086602
-	FUSE_SUPER_MAGIC           = 0x65735546
 	F_OFD_SETLK                = 0x25
 	F_SETLEASE                 = 0x400
 	LINUX_CAPABILITY_VERSION_3 = 0x20080522
@@ -64,35 +52,24 @@ const (
 	MS_RDONLY                  = 0x1
 	MS_REC                     = 0x4000
 	MS_REMOUNT                 = 0x20
-	NFS_SUPER_MAGIC            = 0x6969
 	O_NOATIME                  = 0x40000
 	O_PATH                     = 0x200000
-	PROC_SUPER_MAGIC           = 0x9fa0
 	PR_CAPBSET_DROP            = 0x18
 	PR_CAPBSET_READ            = 0x17
 	PR_CAP_AMBIENT             = 0x2f
 	PR_CAP_AMBIENT_CLEAR_ALL   = 0x4
-	PSTOREFS_MAGIC             = 0x6165676c
-	RDTGROUP_SUPER_MAGIC       = 0x7655821
 	RENAME_EXCHANGE            = 0x2
 	RENAME_NOREPLACE           = 0x1
 	RESOLVE_BENEATH            = 0x8
 	RESOLVE_NO_SYMLINKS        = 0x4
-	SECURITYFS_MAGIC           = 0x73636673
-	SELINUX_MAGIC              = 0xf97cff8c
-	SMB2_SUPER_MAGIC           = 0xfe534d42
-	SMB_SUPER_MAGIC            = 0x517b
 	SOCK_CLOEXEC               = 0x80000
 	STATX_ATTR_MOUNT_ROOT      = 0x2000
 	STATX_BASIC_STATS          = 0x7ff
 	STATX_BTIME                = 0x800
-	SYSFS_MAGIC                = 0x62656572
 	TIOCGPTN                   = 0x80045430
 	TIOCSPTLCK                 = 0x40045431
 	TMPFS_MAGIC                = 0x1021994
-	TRACEFS_MAGIC              = 0x74726163
 	UTIME_OMIT                 = 0x3ffffffe
-	V9FS_MAGIC                 = 0x1021997
 	XFS_SUPER_MAGIC            = 0x58465342
 )
 
