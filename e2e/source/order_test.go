@@ -64,6 +64,7 @@ var testPackages = map[string][]string{
 	"golem/e2e/bench":         nil,
 	"golem/e2e/steady":        nil,
 	"golem/e2e/steady/corpus": {"golem/e2e/steady"},
+	"golem/e2e/steady/lives":  {"golem/e2e/steady"},
 	"golem/reconcilers/fake":  nil,
 	"golem/reconcilers/suite": {"golem/e2e/steady", "golem/reconcilers/fake", "golem/reconcilers/port", "golem/reconcilers/host", "golem/state", "golem/scrolls"},
 	"golem/reconcilers/suite/applytest": {
@@ -79,7 +80,7 @@ func mayImport(pkg string) ([]string, bool) {
 	if listed || !strings.HasPrefix(pkg, "golem/e2e/") {
 		return may, listed
 	}
-	return []string{"golem/e2e/steady", "golem/e2e/internal/harness", "golem/e2e/internal/machine", "golem/e2e/internal/samples"}, true
+	return []string{"golem/e2e/steady", "golem/e2e/steady/lives", "golem/e2e/internal/harness", "golem/e2e/internal/machine", "golem/e2e/internal/samples"}, true
 }
 
 func placeOf(pkg string) int {

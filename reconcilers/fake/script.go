@@ -222,6 +222,9 @@ func (m *Machine) drop(at string) error {
 }
 
 func (m *Machine) removeAll(at string) error {
+	if _, err := os.Readlink(m.path(at)); err == nil { // rm follows no link
+		return errors.Join(m.announce(at, false), os.Remove(m.path(at)))
+	}
 	entries, _ := os.ReadDir(m.path(at)) // a file has none
 	for _, e := range entries {
 		if err := m.removeAll(path.Join(at, e.Name())); err != nil {
