@@ -77,7 +77,7 @@ func TestANewKernelIsTriedOnceUnderBIOS(t *testing.T) {
 }
 
 func TestANewKernelIsTriedOnceUnderUEFI(t *testing.T) {
-	t.Run("TheHostComesBackFromHalfAnInitramfs", beginTrial(t, uefi).testHalfAnInitramfs)
+	t.Run("TheHostComesBackFromAPanic", beginTrial(t, uefi).testPanic)
 }
 
 func (tr trial) testGoodKernel(t *testing.T) {
@@ -95,6 +95,12 @@ func (tr trial) testEmergencyMode(t *testing.T) {
 func (tr trial) testHalfAnInitramfs(t *testing.T) {
 	v := tr.branch(t)
 	v.editDisk(bootPartition, "set_inode_field /initrd.img-"+tr.next+" size 3000000")
+	tr.isRolledBack(v, "Rebooting automatically due to panic= boot argument") // that half finds no disk
+}
+
+func (tr trial) testPanic(t *testing.T) {
+	v := tr.branch(t)
+	v.editDisk(bootPartition, "set_inode_field /initrd.img-"+tr.next+" size 100")
 	tr.isRolledBack(v, "Kernel panic")
 }
 

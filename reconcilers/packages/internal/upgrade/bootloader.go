@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/changeset"
@@ -122,7 +123,7 @@ func (k *work) tellGRUB(r *restorer) {
 		lines = append(lines, host.CommandText(argv))
 	}
 	if len(lines) > 0 {
-		k.note("To restore the old GRUB, golem runs %s.", port.AndList(lines))
+		k.note("To restore the old GRUB, golem runs %s.", strings.Join(lines, ", then "))
 	}
 }
 
