@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -367,5 +368,27 @@ func TestThePlanSaysWhichUndoLosesItsTool(t *testing.T) {
 	Says(t, PlanText(t, p), "Cannot be undone\n  file:/reg  command:reg stays, and its undo needs this")
 	if text := PlanText(t, p); strings.Contains(text, "  file:/other  command:reg") {
 		t.Errorf("it says that of others, too:\n%s", text)
+	}
+}
+
+func TestARenamedFileCanWaitForItsOwnLeaf(t *testing.T) {
+	for early, want := range map[bool]string{true: "key rolled_back, site settled", false: "key settled, site settled"} {
+		h := HostWith(t, map[string]string{"/etc/motd": "hi"})
+		run := func(name string, checks ...*scrolls.Glyph) string {
+			key := LeafOf("key", FileGlyph("/etc/"+name+".key", "key"))
+			key.Checks, key.Policy.Retry.MaxAttempts = checks, 1
+			site := Glyph("file", scrolls.Attrs{"path": "/etc/" + name + ".conf", "content": "site", "remove_early": early})
+			report, err := h.Apply(ScrollOf(key, LeafOf("site", site)), "run")
+			if err != nil {
+				t.Fatal(err)
+			}
+			leaves := strings.Split(OutcomesOf(report), ", ")
+			slices.Sort(leaves)
+			return strings.Join(leaves, ", ")
+		}
+		run("old")
+		if got := run("new", CommandCheck("test", "-e", h.RootDir+"/etc/old.conf")); got != want {
+			t.Errorf("with remove_early = %t: %s, want %s", early, got, want)
+		}
 	}
 }

@@ -136,7 +136,7 @@ func removesAt(leaves []leafTurns, at int) []remove {
 	if len(acts) > 0 {
 		first := slices.MinFunc(acts, func(a, b remove) int { return cmp.Compare(a.place, b.place) }).place
 		for i := at + 1; i < len(leaves) && leaves[i].lastPlace > first; i++ {
-			early := func(r remove) bool { return !r.shares && r.place > first }
+			early := func(r remove) bool { return !r.shares && r.place > first && !leaves[i].holdsBack(r) }
 			now = append(now, slices.DeleteFunc(slices.Clone(leaves[i].removes), func(r remove) bool { return !early(r) })...)
 			leaves[i].removes = slices.DeleteFunc(leaves[i].removes, early)
 		}
@@ -144,6 +144,16 @@ func removesAt(leaves []leafTurns, at int) []remove {
 	slices.SortStableFunc(now, func(a, b remove) int { return cmp.Compare(b.place, a.place) })
 	now = slices.DeleteFunc(now, func(r remove) bool { return postponed(leaves, at, r) })
 	return reconcilers.SortUndos(now, func(r remove) reconcilers.Undo { return undoOf(r.Turn) })
+}
+
+// holdsBack reports whether a remove waits for its own leaf: a file has remove_early = false, and the leaf stays declared.
+func (l *leafTurns) holdsBack(r remove) bool {
+	for _, g := range r.Drop {
+		if g != nil && g.Attrs["remove_early"] == false {
+			return len(l.sets) > 0
+		}
+	}
+	return false
 }
 
 // postponed leaves a remove to a later leaf if it derives from files that go back only there.

@@ -45,6 +45,10 @@ var fileWords = scrolls.Kind{
 		place.WithDefault(place.OwnerAttr, "unchanged; golem's own user for a new file"),
 		place.WithDefault(place.GroupAttr, "unchanged; for a new file golem's own group, or that of a setgid directory"),
 		{
+			Name: "remove_early", Type: cty.Bool, Default: "`true`",
+			Doc: "With `false`, a file that gets a new `path` stays at the old one until its own leaf runs. Otherwise it goes before a leaf above removes anything.",
+		},
+		{
 			Name: "overwrite", Type: cty.Bool, Default: "`true`",
 			Doc: "With `false`, golem writes the content only if there is no file, and later edits are no drift. The undo leaves a file that was edited.",
 		},
