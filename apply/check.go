@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"golem/plan"
 	"golem/reconcilers/checks"
@@ -18,7 +19,7 @@ func (e *engine) runChecks(ctx context.Context, leaf string) error {
 		if c.Left || !e.triggers.isDue(id) {
 			continue
 		}
-		if !c.Skipped {
+		if !c.Skipped && e.guard.countsInLeaf(c) {
 			if err := e.runCheck(ctx, leaf, c); err != nil {
 				return err
 			}
@@ -39,10 +40,20 @@ func (e *engine) runChecks(ctx context.Context, leaf string) error {
 	return nil
 }
 
-// runCheck makes a check, as often as the leaf's policy allows. Only its first attempt runs while units are watched: a service
-// may need that time to answer, and its own failure says more than the check's.
+// countsInLeaf reports whether a check can fail its leaf. A monitor can only if it passed before the run, and no other leaf
+// changes the host: a later leaf may still bring what the monitor asks for.
+func (g *healthGuard) countsInLeaf(c plan.Check) bool {
+	if !checks.IsMonitor(c.Glyph) {
+		return true
+	}
+	return g.onWorse() != ignoreWorse && g.isSoleLeaf(c.Leaf) &&
+		slices.ContainsFunc(g.baseline.Before.Checks, func(passed appliedCheck) bool { return passed.is(c.Glyph) })
+}
+
+// runCheck makes a check, as often as the leaf's policy allows. A failure while units are watched is not counted as an attempt:
+// a service may need that time to answer, and its own failure says more than the check's.
 func (e *engine) runCheck(ctx context.Context, leaf string, c plan.Check) error {
-	if e.retries.policy.MaxAttempts == 1 {
+	if e.retries.policy.MaxAttempts == 1 || checks.IsMonitor(c.Glyph) { // just after a reload, old workers would pass a monitor
 		if err := e.awaitStarted(ctx, leaf); err != nil {
 			return err
 		}
@@ -53,12 +64,17 @@ func (e *engine) runCheck(ctx context.Context, leaf string, c plan.Check) error 
 	var unitErr error
 	err := e.retry(ctx, leaf, "", func() error {
 		err := checks.Run(ctx, e.w, c.Glyph)
+		if err != nil {
+			wasEarly := !e.w.Started.Empty()
+			if unitErr = e.awaitStarted(ctx, leaf); unitErr != nil {
+				return nil // no further attempt
+			}
+			if wasEarly {
+				err = checks.Run(ctx, e.w, c.Glyph)
+			}
+		}
 		if err == nil {
 			e.guard.answers.passed = append(e.guard.answers.passed, c.Glyph)
-			return nil
-		}
-		if unitErr = e.awaitStarted(ctx, leaf); unitErr != nil {
-			return nil // no further attempt
 		}
 		return err
 	})

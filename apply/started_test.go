@@ -114,3 +114,12 @@ func TestAServiceHasItsSecondsBeforeACheckFailsOrACommandUsesIt(t *testing.T) {
 		t.Errorf("the command ran at %v", at)
 	}
 }
+
+func TestACheckThatFailsWhileItsServiceStartsIsNoFailedAttempt(t *testing.T) {
+	h := newWatchedHost(t)
+	h.probeFrom = time.Second
+	r := h.run(t, steadyPolicy(nil), "/fake/run", CommandCheck("probe"))
+	if r.Outcome != apply.Settled || r.Leaves[0].Attempts > 1 {
+		t.Errorf("the leaf is %s after %d attempts: %q", r.Outcome, r.Leaves[0].Attempts, h.said)
+	}
+}

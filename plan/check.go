@@ -47,7 +47,11 @@ func (m *maker) checks() {
 }
 
 // checkIsDue says whether an earlier run left the check due, or this one changes its leaf or fires a trigger of it.
+// A monitor belongs to the look at the host before and after a run, which a plan does not list.
 func (m *maker) checkIsDue(c Check) bool {
+	if checks.IsMonitor(c.Glyph) {
+		return m.plan.isLeft(c.Leaf, c.Name())
+	}
 	if m.plan.isLeft(c.Leaf, c.Name()) || slices.ContainsFunc(m.plan.Due, func(d Due) bool { return d.Leaf == c.Leaf }) {
 		return true
 	}

@@ -3,6 +3,7 @@ package checks
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -27,15 +28,26 @@ var Kinds = []scrolls.Kind{httpKind, tcpKind, commandKind, unitKind}
 
 var timeoutAttr = scrolls.Attr{Name: "timeout", Type: cty.String, Default: "`10s`", Doc: "How long one attempt may take."}
 
+var monitorAttr = scrolls.Attr{
+	Name: "monitor", Type: cty.Bool, Default: "`false`",
+	Doc: "With `true`, the check fails a run only if it passed before that run. `golem check` always makes it.",
+}
+
+// IsMonitor reports whether a check fails a run only if it passed before that run.
+func IsMonitor(g *scrolls.Glyph) bool { return g.Attrs["monitor"] == true }
+
 var httpKind = scrolls.Kind{
 	Name: "http", Version: 1, Doc: "A web server answers a request.",
 	Attrs: []scrolls.Attr{
 		{Name: "url", Type: cty.String, Required: true, Doc: "The http or https URL to request."},
 		{Name: "status", Type: cty.Number, Default: "`200`", Doc: "The expected status. golem follows redirects, unless you expect the status of a redirect."},
+		{Name: "status_below", Type: cty.Number, Doc: "In place of `status`: any lower status passes, and golem follows no redirect."},
+		{Name: "verify", Type: cty.Bool, Default: "`true`", Doc: "With `false`, golem accepts any certificate, like a self-signed one."},
 		{Name: "contains", Type: cty.String, Doc: "Text that the answer must contain."},
 		{Name: "resolve", Type: cty.String, Doc: "The IP address to connect to for the URL's host name. golem then uses no DNS for that name, and no proxy."},
 		{Name: "headers", Type: cty.Map(cty.String), Doc: "Headers to send, like `Host` or `Authorization`. They do not follow a redirect to another host."},
 		timeoutAttr,
+		monitorAttr,
 	},
 	Identity: func(a scrolls.Attrs) []string {
 		if address := port.Str(a, "resolve"); address != "" {
@@ -52,9 +64,7 @@ var httpKind = scrolls.Kind{
 		case u.Port() != "" && !isPort(u.Port()):
 			problems = append(problems, scrolls.Problem{Attr: "url", Summary: "Not a port", Detail: notAPort(u.Port())})
 		}
-		if n := port.Int(a, "status", 200); n < 100 || n > 599 {
-			problems = append(problems, scrolls.Problem{Attr: "status", Summary: "Not a status", Detail: "A status of HTTP is a whole number from 100 to 599."})
-		}
+		problems = append(problems, checkStatus(a)...)
 		if address := port.Str(a, "resolve"); address != "" && net.ParseIP(address) == nil {
 			problems = append(problems, scrolls.Problem{Attr: "resolve", Summary: "Not an address", Detail: fmt.Sprintf("%q is not an IP address, like \"127.0.0.1\". The port is the URL's.", address)})
 		}
@@ -67,6 +77,7 @@ var tcpKind = scrolls.Kind{
 	Attrs: []scrolls.Attr{
 		{Name: "address", Type: cty.String, Required: true, Doc: "The host and port, like `127.0.0.1:22`."},
 		timeoutAttr,
+		monitorAttr,
 	},
 	Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "address")} },
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
@@ -86,6 +97,7 @@ var commandKind = scrolls.Kind{
 	Attrs: []scrolls.Attr{
 		{Name: "run", Type: cty.List(cty.String), Required: true, Hint: `Write each word on its own: ["nginx", "-t"].`, Doc: "The command and its arguments, without a shell."},
 		timeoutAttr,
+		monitorAttr,
 	},
 	Identity: func(a scrolls.Attrs) []string { return port.Strings(a, "run") },
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
@@ -102,6 +114,7 @@ var unitKind = scrolls.Kind{
 	Attrs: []scrolls.Attr{
 		{Name: "unit", Type: cty.String, Required: true, Doc: "The unit's name. Without a suffix it means a service."},
 		{Name: "for", Type: cty.String, Default: "`5s`", Doc: "How long it must keep running."},
+		monitorAttr,
 	},
 	Identity: func(a scrolls.Attrs) []string { return []string{systemd.FullName(port.Str(a, "unit"))} },
 	Check: func(a scrolls.Attrs) []scrolls.Problem {
@@ -160,7 +173,7 @@ func Text(g *scrolls.Glyph) string {
 	a := g.Attrs
 	switch g.Kind {
 	case "http":
-		text := fmt.Sprintf("%s answers with status %d", shownServer(a), port.Int(a, "status", 200))
+		text := fmt.Sprintf("%s answers with status %s", shownServer(a), statusOf(a))
 		if part := port.Str(a, "contains"); part != "" {
 			text += fmt.Sprintf(" and %q", part)
 		}
@@ -230,9 +243,9 @@ func try(ctx context.Context, w *port.World, g *scrolls.Glyph) error {
 
 // tryHTTP asks a web server, and says how its answer differs from what is expected.
 func tryHTTP(ctx context.Context, a scrolls.Attrs, timeout time.Duration) error {
-	want := port.Int(a, "status", 200)
+	want := statusOf(a)
 	client := &http.Client{Timeout: timeout, CheckRedirect: checkRedirect}
-	if want >= 300 && want < 400 {
+	if !want.followsRedirects() {
 		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, port.Str(a, "url"), nil)
@@ -241,9 +254,7 @@ func tryHTTP(ctx context.Context, a scrolls.Attrs, timeout time.Duration) error 
 	}
 	req.Header = headersOf(a)
 	req.Host = cmp.Or(req.Header.Get("Host"), req.Host)
-	if address := port.Str(a, "resolve"); address != "" {
-		client.Transport = resolving(req.URL.Hostname(), address)
-	}
+	client.Transport = transportOf(a, req.URL.Hostname())
 	answer, err := client.Do(req)
 	if err != nil && strings.Contains(err.Error(), "readLoopPeekFail") { // Go's name for bytes that nobody asked for
 		return fmt.Errorf("%s does not speak HTTP: it answers before it is asked", shownServer(a))
@@ -252,8 +263,8 @@ func tryHTTP(ctx context.Context, a scrolls.Attrs, timeout time.Duration) error 
 		return err
 	}
 	defer answer.Body.Close()
-	if answer.StatusCode != want {
-		return fmt.Errorf("%s answers %s, not %d", shownServer(a), answer.Status, want)
+	if !want.accepts(answer.StatusCode) {
+		return fmt.Errorf("%s answers %s, not %s", shownServer(a), answer.Status, want)
 	}
 	part := port.Str(a, "contains")
 	if part == "" {
@@ -269,6 +280,20 @@ func tryHTTP(ctx context.Context, a scrolls.Attrs, timeout time.Duration) error 
 		return fmt.Errorf("%s answers without %q; its answer begins with %q", shownServer(a), part, body[:min(len(body), shown)])
 	}
 	return nil
+}
+
+// transportOf returns the transport of an http check whose URL has the host name.
+func transportOf(a scrolls.Attrs, name string) http.RoundTripper {
+	address, verifies := port.Str(a, "resolve"), a["verify"] != false
+	if address == "" && verifies {
+		return http.DefaultTransport
+	}
+	transport := &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}
+	if address != "" {
+		transport = resolving(name, address)
+	}
+	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: !verifies}
+	return transport
 }
 
 // resolving returns a transport that connects to an address for one host name, also after a redirect. The Host header and the
