@@ -92,7 +92,7 @@ api-baseline: ## record the exported Go names of the release COMMIT, for make ap
 	@APIDIFF="$(GO) run $(APIDIFF)" .ci/api/record $(COMMIT)
 
 workflows: ## check GitHub's workflows, with the same result whether shellcheck is installed or not
-	$(GO) run $(ACTIONS) -shellcheck= -pyflakes= .github/workflows/*.yml
+	$(GO) run $(ACTIONS) -shellcheck= -pyflakes= .github/workflows/*.yml examples/fleet/.github/workflows/*.yml
 
 lint: api cross workflows ## the released Go names, other systems, the workflows, golangci-lint with .golangci.yml, and gofumpt's layout
 	$(GO) run $(GOLANGCI) run ./...

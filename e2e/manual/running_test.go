@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
-
 	"golem/e2e/internal/harness"
 	"golem/e2e/steady"
 )
@@ -26,7 +24,6 @@ func newRunner(t *testing.T) *runner {
 	}
 	r := &runner{t.TempDir()}
 	r.write(t, "bin/golem", "#!/bin/sh\nexec "+bin+" --root "+r.dir+"/tree \"$@\"\n", 0o755)
-	r.write(t, "bin/gh", "#!/bin/sh\necho \"$@\"; cat \"$5\"\n", 0o755)
 	r.write(t, "web/web.hcl", "name = \"web\"\n\nfile \"/etc/motd\" {\n  content = \"hello\\n\"\n}\n", 0o644)
 	if err := os.MkdirAll(filepath.Join(r.dir, "tree/etc"), 0o755); err != nil {
 		t.Fatal(err)
@@ -46,11 +43,11 @@ func (r *runner) write(t *testing.T, name, text string, mode os.FileMode) {
 }
 
 // sh runs a snippet, and returns what it prints.
-func (r *runner) sh(t *testing.T, text string, env ...string) string {
+func (r *runner) sh(t *testing.T, text string) string {
 	t.Helper()
 	cmd := exec.Command("bash", "-euc", strings.ReplaceAll(text, "/etc/golem/host", "web"))
 	cmd.Dir = r.dir
-	cmd.Env = append(os.Environ(), append(env, "PATH="+r.dir+"/bin:"+os.Getenv("PATH"))...)
+	cmd.Env = append(os.Environ(), "PATH="+r.dir+"/bin:"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s\n%s\n%v", text, out, err)
@@ -82,29 +79,6 @@ func (r *runner) kept(t *testing.T) (back func(*testing.T)) {
 // live host. pagesOnALiveHost runs those that write to /etc.
 func TestRunningPagesSnippetsDoWhatThePageSays(t *testing.T) {
 	page := harness.ReadPage(t, "../../docs/running.md")
-	t.Run("pull request", func(t *testing.T) {
-		r := newRunner(t)
-		var job struct {
-			Jobs map[string]struct {
-				Steps []struct {
-					Run string
-					Env map[string]string
-				}
-			}
-		}
-		if err := yaml.Unmarshal([]byte(harness.Snippet(t, page, "pull request")), &job); err != nil {
-			t.Fatal(err)
-		}
-		said := ""
-		for _, step := range job.Jobs["plan"].Steps {
-			if step.Run != "" {
-				said = r.sh(t, step.Run, "PR=7")
-			}
-		}
-		if !strings.HasPrefix(said, "pr comment 7 --body-file plan.md\n### golem plan · web on ") || !strings.Contains(said, "+   file:/etc/motd") {
-			t.Errorf("the comment is\n%s", said)
-		}
-	})
 	t.Run("editors", func(t *testing.T) {
 		steady.NeedPrograms(t, "git")
 		r := newRunner(t)

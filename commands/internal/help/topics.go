@@ -48,6 +48,7 @@ func topics() map[string]topic {
 		"pause":           {page: "status", title: "Pause", isSection: true},
 		"sudo":            sudo,
 		"tags":            {page: "ansible", title: "Ansible's words", isSection: true},
+		"teams":           {page: "teams", title: "From git to the fleet"},
 		"template":        templates,
 		"timer":           {page: "running", title: "The timer", isSection: true},
 		"troubleshooting": {page: "troubleshooting", title: "When a run went wrong"},
