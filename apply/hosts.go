@@ -74,17 +74,11 @@ type told struct {
 	Upgrade       *port.Upgrade     `json:"upgrade"`
 }
 
-// maxReport bounds the output of one run that is read into memory.
-const maxReport = 256 << 20
-
 // ReadHostRun reads what a run told with --json. Lines that are no JSON are what golem, or whoever brought it there, said
 // beside it.
 func ReadHostRun(file string, r io.Reader) HostRun {
 	run := HostRun{File: file, Outcome: notReached, Failures: []HostFailure{}}
-	data, err := io.ReadAll(io.LimitReader(r, maxReport+1))
-	if len(data) > maxReport {
-		err = fmt.Errorf("read report: it is larger than %d MiB; give golem report what one run wrote with --json", maxReport>>20)
-	}
+	data, err := io.ReadAll(r)
 	if err == nil {
 		data, err = scrolls.Decoded(data) // as PowerShell saves it, too
 	}

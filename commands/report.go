@@ -44,13 +44,9 @@ func (a *app) reportCommand() *cli.Command {
 // readHostRuns reads the file of a host, or of a run with --on. One that cannot be read is told like a host that was not
 // reached, and the others go on.
 func (a *app) readHostRuns(file string) []apply.HostRun {
-	var data []byte
-	var err error
+	data, err := a.readReport(file)
 	if file == "-" {
 		file = "standard input"
-		data, err = io.ReadAll(a.stdin)
-	} else {
-		data, err = os.ReadFile(file)
 	}
 	if err != nil {
 		return []apply.HostRun{apply.MissingHostRun(file, fmt.Errorf("read report: %w", err))}
@@ -59,6 +55,26 @@ func (a *app) readHostRuns(file string) []apply.HostRun {
 		return runs
 	}
 	return []apply.HostRun{apply.ReadHostRun(file, bytes.NewReader(data))}
+}
+
+// maxReport bounds the output of one run that is read into memory.
+const maxReport = 256 << 20
+
+func (a *app) readReport(file string) ([]byte, error) {
+	in := a.stdin
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in = f
+	}
+	data, err := io.ReadAll(io.LimitReader(in, maxReport+1))
+	if len(data) > maxReport {
+		return nil, fmt.Errorf("it is larger than %d MiB; give golem report what one run wrote with --json", maxReport>>20)
+	}
+	return data, err
 }
 
 // fleetRuns returns the hosts in the JSON of a plan or run with --on; none for any other text. Messages may stand around it.
