@@ -310,6 +310,8 @@ func TestANewPasswordBesideABrokenReleaseLeavesTheSiteWorkingAfterAKillAtAnyStep
 
 func TestAReturnDoesNotCountACommandWithoutAnUndo(t *testing.T) {
 	h := newShopHost(t)
+	h.WriteFile(t, "/etc/db", "password")
+	h.WriteFile(t, "/etc/app", "password")
 	if _, err := h.Unconfirmed(ScrollOf(motdLeaf(), LeafOf("job", Command("job", "run", "site"))), nil); err != nil {
 		t.Fatal(err)
 	}

@@ -80,6 +80,8 @@ func (h *UpgradeHost) arrange(opened *host.Host) {
 		switch program := c.Argv[0]; {
 		case strings.HasPrefix(program, "apt") || strings.HasPrefix(program, "dpkg"):
 			return apt(ctx, c)
+		case program == "ldconfig": // silent, and there are no libraries
+			return host.Output{}, nil
 		case program != "probe":
 			return systemd(ctx, c)
 		case h.IsWell():
