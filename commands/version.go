@@ -3,7 +3,7 @@ package commands
 import "runtime/debug"
 
 // versionNumber is golem's version. A release has the tag "v" and this number. .ci/package/version reads this line.
-const versionNumber = "1.0.0"
+const versionNumber = "1.1.0"
 
 // version is the full version of this golem. Main sets it.
 var version = versionNumber
