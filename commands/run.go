@@ -195,10 +195,11 @@ func (a *app) command(only string) *cli.Command {
 	}
 	a.quietUsage(root)
 	help.AddExamples(root, root.Name)
+	root.Description = help.About
 	return root
 }
 
-// commands makes the commands, in the order in which help lists them, or only the one of that name.
+// commands makes the commands, or only the one of that name. internal/help/groups.go has their order in golem --help.
 func (a *app) commands(only string) []*cli.Command {
 	all := []struct {
 		name string

@@ -15,7 +15,7 @@ import (
 	"golem/e2e/internal/harness"
 )
 
-var updateDocs = flag.Bool("update-docs", false, "write the plans in docs/output.md and README.md anew from what golem prints")
+var updateDocs = flag.Bool("update-docs", false, "write the plan in docs/output.md anew from what golem prints")
 
 // TestTheOutputPagesPlanIsWhatGolemPrints makes the host that docs/output.md tells of, and plans the page's scroll on it.
 func TestTheOutputPagesPlanIsWhatGolemPrints(t *testing.T) {
@@ -141,6 +141,9 @@ func helpOf(t *testing.T, name string) string {
 
 var helps sync.Map // by command: each is asked once
 
+// commandList matches one list of commands in a help text, with its heading.
+var commandList = regexp.MustCompile(`(?m)^[A-Z ]*COMMANDS[A-Z ]*:\n(.+\n)+`)
+
 // commands are all of golem's commands, by what --help lists.
 func commands(t *testing.T) []string {
 	t.Helper()
@@ -148,12 +151,8 @@ func commands(t *testing.T) []string {
 	var all []string
 	var walk func(prefix string)
 	walk = func(prefix string) {
-		_, rest, found := strings.Cut(helpOf(t, prefix), "COMMANDS:\n")
-		if !found {
-			return
-		}
-		rest, _, _ = strings.Cut(rest, "\n\n")
-		for _, m := range listed.FindAllStringSubmatch(rest, -1) {
+		lists := strings.Join(commandList.FindAllString(helpOf(t, prefix), -1), "")
+		for _, m := range listed.FindAllStringSubmatch(lists, -1) {
 			name := strings.TrimSpace(prefix + " " + m[1])
 			all = append(all, name)
 			walk(name)

@@ -24,6 +24,16 @@ func TestHelpFitsATerminal(t *testing.T) {
 	}
 }
 
+func TestHelpSaysWhatAScrollIsAndListsTheDailyCommandsFirst(t *testing.T) {
+	harness.SaysAll(t, helpOf(t, ""), "A scroll is an HCL file", "golem --on ", "golem adopt --scan")
+	lists := commandList.FindAllString(helpOf(t, ""), -1)
+	if len(lists) < 2 {
+		t.Fatalf("the commands are not grouped:\n%s", helpOf(t, ""))
+	}
+	harness.SaysAll(t, lists[0], "DAILY COMMANDS: plan show", "apply change", "status show", "rollback roll")
+	harness.SaysAll(t, lists[len(lists)-1], "OTHER COMMANDS: schema", "version say")
+}
+
 // helpExamples are the lines that a command's help shows.
 func helpExamples(t *testing.T, name string) []string {
 	t.Helper()
@@ -43,7 +53,7 @@ func helpExamples(t *testing.T, name string) []string {
 
 // needsSystemd are examples of what only a live host can do.
 func needsSystemd(line string) bool {
-	live := []string{"--confirm-within", "--unconfirmed", "--scan", "check --host", "golem try -- ", "golem try --user", "golem try --live", "golem upgrade"}
+	live := []string{"--confirm-within", "--unconfirmed", "--scan", "--on ", "check --host", "golem try -- ", "golem try --user", "golem try --live", "golem upgrade"}
 	return slices.ContainsFunc(live, func(flag string) bool { return strings.Contains(line, flag) })
 }
 

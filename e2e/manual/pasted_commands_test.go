@@ -27,7 +27,7 @@ scroll "login" {
 	harness.Says(t, m.Read("/etc/motd"), "one")
 }
 
-// followCommands continues with the scroll "web". "web1" is the host itself, by its own sshd.
+// followCommands continues with the scroll "web". "web1" is the host itself, by its own sshd, also for the examples of golem --help.
 func followCommands(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	m.Sh("sed -i s/one/two/ /root/web.hcl")
@@ -41,6 +41,13 @@ printf 'Host web1\n  HostName 127.0.0.1\n  StrictHostKeyChecking accept-new\n' >
 	m.Write("/etc/golem/host/main.hcl", `file "/etc/confirmed" { content = "" }`)
 	harness.SaysAll(t, paste(m, p.snippet("confirm")), "Applied as revision 1", "Confirmed")
 	harness.Says(t, paste(m, p.snippet("report")), "All done")
+	for _, line := range helpExamples(t, "") {
+		if needsSystemd(line) {
+			paste(m, line)
+		}
+	}
+	m.Holds("/etc/motd", "two")
+	m.Must("rm", "-r", "/root/host")
 }
 
 // followAdopt destroys the scroll "web", and makes it anew from what is on the host.

@@ -13,9 +13,11 @@ var examples = []struct {
 	lines   []string
 }{
 	{"golem", []string{
-		"golem plan web.hcl     # show what would change",
-		"golem apply web.hcl    # show the plan, ask, apply it",
-		"golem destroy web.hcl  # undo everything it did",
+		"golem plan web.hcl                    # show what would change",
+		"golem apply web.hcl                   # show the plan, ask, apply it",
+		"golem destroy web.hcl                 # undo everything it did",
+		"golem --on web1 --sudo apply web.hcl  # apply it to another host, by ssh",
+		"golem adopt --scan --out host         # write a scroll of this server",
 	}},
 	{"golem plan", []string{
 		"golem plan web.hcl",
@@ -165,6 +167,7 @@ func init() {
 		return strings.Replace(template, "{{if "+section, shownExamples+"{{if "+section, 1)
 	}
 	cli.RootCommandHelpTemplate = before(cli.RootCommandHelpTemplate, ".VisibleCommands}}\n\nCOMMANDS")
+	cli.RootCommandHelpTemplate = strings.Replace(cli.RootCommandHelpTemplate, "\n\nCOMMANDS:{{template \"visibleCommandCategoryTemplate\" .}}", shownGroups, 1)
 	cli.SubcommandHelpTemplate = before(cli.SubcommandHelpTemplate, ".VisibleCommands}}\n\nCOMMANDS")
 	cli.CommandHelpTemplate = before(cli.CommandHelpTemplate, ".VisibleFlagCategories}}")
 }

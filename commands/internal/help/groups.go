@@ -1,0 +1,43 @@
+package help
+
+import (
+	"slices"
+
+	"github.com/urfave/cli/v3"
+)
+
+// About is the description in golem's own help, wrapped for a terminal.
+const About = `A scroll is an HCL file, or a directory of them, that says what a host
+should have: files, packages, services, users. golem shows a plan, applies
+it, and keeps each original for the undo. To begin: golem explain tutorial`
+
+// shownGroups takes the place of the library's list of commands, which can order groups only by the alphabet.
+const shownGroups = "{{range .CommandGroups}}\n\n{{.Heading}}:{{range .Commands}}\n   {{printf \"%-10s\" .Name}}  {{.Usage}}{{end}}{{end}}"
+
+// A commandGroup is one list of commands in golem's own help.
+type commandGroup struct {
+	Heading  string
+	Commands []*cli.Command
+}
+
+// CommandGroups returns the visible commands by task, the daily ones first. The last group has all that no other names.
+func (d described) CommandGroups() []commandGroup {
+	rest := d.VisibleCommands()
+	take := func(heading string, names ...string) commandGroup {
+		group := commandGroup{Heading: heading}
+		for _, name := range names {
+			if i := slices.IndexFunc(rest, func(c *cli.Command) bool { return c.Name == name }); i >= 0 {
+				group.Commands = append(group.Commands, rest[i])
+				rest = slices.Delete(rest, i, i+1)
+			}
+		}
+		return group
+	}
+	groups := []commandGroup{
+		take("DAILY COMMANDS", "plan", "apply", "status", "rollback", "upgrade"),
+		take("COMMANDS TO WRITE A SCROLL", "new", "add", "adopt", "explain", "validate", "fmt", "console"),
+		take("COMMANDS TO UNDO AND TO STAY SAFE", "destroy", "try", "pause", "resume", "confirm", "recover", "backups"),
+		take("COMMANDS TO INSPECT", "history", "show", "check", "output", "secret", "graph", "report", "state"),
+	}
+	return append(groups, commandGroup{"OTHER COMMANDS", rest})
+}
