@@ -161,7 +161,7 @@ ON_UBUNTU := TestAdminsHaveSudoAndALeaverIsLockedOut TestTheFirewallOpensOnlyIts
 ON_UBUNTU += TestSshdDoesNotLockOutWhoAppliesIt TestSshdIsReloadedAndNeverStopped TestSshdMovesItsPortAndTheFirewallFollows
 ON_UBUNTU += TestADatabaseHasAPasswordSettingsAndDumpsThatStay TestASiteHasTLSInTheFirstRunAndItsKeyStays TestAFleetOfRealHosts
 ON_UBUNTU += TestOnManyHosts TestTheWayBackOfAnUpgrade TestTheHealthOfAnUpgradedHost TestRealServersGoWithoutATrace
-ON_UBUNTU += TestTheManualWorksAsPasted TestThePageOnPatchingWorksAsPasted
+ON_UBUNTU += TestTheManualWorksAsPasted TestTheTutorialWorksAsPasted TestThePageOnPatchingWorksAsPasted
 # This rule begins on a host without unattended-upgrades, which these hosts have.
 NOT_ON_UBUNTU := TestTheHealthOfAnUpgradedHost/TheReportWarnsOfUnattendedUpgrades
 

@@ -39,7 +39,7 @@ func TestEverydayWorkLeavesAHostInUseWorking(t *testing.T) {
 }
 
 func firstScroll(t *testing.T, m *machine.Machine) {
-	scroll := harness.Snippet(t, harness.ReadPage(t, "../../README.md"), "scroll")
+	scroll := harness.Snippet(t, harness.ReadPage(t, "../../docs/tutorial.md"), "scroll")
 	page := func() string { return m.Must("curl", "-sS", "http://127.0.0.1:8080/") }
 	m.Write(machine.Site+"/main.hcl", scroll)
 	m.Apply()

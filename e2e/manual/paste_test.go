@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"fmt"
 	"io"
 	"path/filepath"
 	"regexp"
@@ -53,6 +54,26 @@ func paste(m *machine.Machine, lines string, env ...string) string {
 	}
 	m.T.Logf("$ %s\n%s", lines, shown)
 	return shown
+}
+
+// replay pastes the lines of a transcript that begin with the prompt "# ". The last of them must exit with this code. The terminal must
+// show the transcript's other lines, in which "…" stands for any text.
+func replay(m *machine.Machine, transcript string, code int) {
+	m.T.Helper()
+	var typed, printed string
+	for line := range strings.Lines(transcript) {
+		if command, ok := strings.CutPrefix(line, "# "); ok {
+			typed += command
+		} else {
+			printed += line
+		}
+	}
+	shown := paste(m, fmt.Sprintf("code=0\n%s || code=$?\ntest $code = %d", strings.TrimSpace(typed), code))
+	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+	want := regexp.MustCompile(` ?… ?`).ReplaceAllString(regexp.QuoteMeta(words(printed)), ".*")
+	if !regexp.MustCompile("^" + want + "$").MatchString(words(shown)) {
+		m.T.Errorf("the page has:\n%s\ngolem prints:\n%s", printed, shown)
+	}
 }
 
 // An approver reads a terminal, and types "yes" at each of golem's questions.

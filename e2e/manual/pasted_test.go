@@ -1,10 +1,8 @@
 package manual
 
 import (
-	"os"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -40,8 +38,7 @@ func TestTheManualWorksAsPasted(t *testing.T) {
 	}
 }
 
-// followREADME sets up, changes, rolls back and destroys the web server on a fresh host. Then it applies the scroll again over a
-// running nginx, for the plan on the first screen.
+// followREADME sets up the web server on a fresh host, and makes the typing mistake.
 func followREADME(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
 	// The targets have tests of their own, and make test-hosts runs this one.
@@ -50,52 +47,17 @@ func followREADME(t *testing.T, m *machine.Machine, p *manualPage) {
 			t.Errorf("make %s: %v\n%s", target[1], err, out)
 		}
 	}
-	scroll, lines := p.snippet("scroll"), strings.Split(strings.TrimSpace(p.snippet("commands")), "\n")
-	if len(lines) != 6 {
-		t.Fatalf("README.md has other commands than this test knows: %q", lines)
-	}
-	m.Write("/root/web.hcl", scroll)
-	found := m.Print()
-	harness.SaysAll(t, paste(m, lines[0]), "+ apt:nginx-light", "+ process:backup", "Checks")
-	paste(m, lines[1])
+	m.Write("/root/web.hcl", p.snippet("scroll"))
+	replay(m, p.snippet("plan"), 0)
+	paste(m, "golem apply web.hcl")
+	replay(m, p.snippet("mistake"), 3)
 	harness.Says(t, m.Page(8080), "<h1>Hello from ")
-	harness.Says(t, m.Sh("systemctl start backup.service; tar -tzf /var/backups/www.tgz; rm /var/backups/www.tgz"), "srv/www/index.html")
-	paste(m, lines[2]+"\n"+lines[3])
-	harness.Says(t, m.Page(8080), "<h1>Welcome to ")
-	paste(m, lines[4])
-	harness.Says(t, m.Page(8080), "<h1>Hello from ")
-	paste(m, lines[5])
-	harness.SaysAll(t, paste(m, p.snippet("try")), "cron.service", "Applied as revision 1")
-	m.Sh("rm -f /run/crond.pid /run/crond.reboot") // the daemon wrote them, not the command
-	isScroll := func(line string) bool { return strings.HasPrefix(line, `"/root/web.hcl"`) }
-	if diff := harness.Difference(slices.DeleteFunc(found, isScroll), slices.DeleteFunc(m.Print(), isScroll)); diff != "" {
-		t.Errorf("after the README's commands, the host is not as it was:\n%s", diff)
-	}
-
-	followModules(t, p.snippet("modules"))
-	followPatchDayAndScan(t, p)
-
-	m.Sh("rm -r /var/lib/golem; apt-get install -y nginx-light sudo 2>&1")
-	m.Must("mkdir", "-p", "/var/lib/systemd/timers", "/etc/systemd/system/timers.target.wants") // as on a host with Debian's own timers
-	m.Write("/root/web.hcl", scroll)
-	paste(m, lines[1])
-	const command = "golem plan --destroy --brief web.hcl"
-	plan := "# " + command + "\n" + paste(m, command)
-	harness.SaysAll(t, plan, "stop backup.timer", "service:nginx.service forget")
-	from, to, err := harness.MarkedBlock(p.text, "<!-- plan")
-	m.Check(err)
-	p.taken[p.text[from:to]] = true
-	if *updateDocs {
-		m.Check(os.WriteFile("../../README.md", []byte(p.text[:from]+plan+p.text[to:]), 0o644))
-	} else if p.text[from:to] != plan {
-		t.Errorf("README.md shows another plan than golem prints; -update-docs writes it anew. golem prints:\n%s", plan)
-	}
+	harness.Says(t, m.Read("/etc/nginx/conf.d/site.conf"), "listen")
 }
 
-// followModules puts a server together on a host of its own, since the certificate's key outlives a destroy.
-func followModules(t *testing.T, lines string) {
+// followModules puts a server together from the modules of golem add.
+func followModules(t *testing.T, m *machine.Machine, lines string) {
 	t.Helper()
-	m := machine.ServerHost(t)
 	paste(m, lines)
 	const ask = `printf 'GET / HTTP/1.0\r\nHost: example.org\r\n\r\n' | openssl s_client -quiet -connect 127.0.0.1:443 -servername example.org ` +
 		`-verify_return_error -verify_hostname example.org -CAfile /etc/certificates/example.org/current/fullchain.pem 2>&1 || true`
@@ -120,12 +82,10 @@ func followPatchDayAndScan(t *testing.T, p *manualPage) {
 	m.Holds("/etc/app.conf", "colour = blue\n")
 }
 
-// followTroubleshooting breaks the README's web server in each way that the page has a cure for.
+// followTroubleshooting begins after the README's typing mistake, and breaks that server in each other way that the page has a cure for.
 func followTroubleshooting(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
-	scroll := m.Read("/root/web.hcl")
-	m.Write("/root/web.hcl", strings.Replace(scroll, "listen", "lisen", 1))
-	m.Golem(3, "apply", "--auto-approve", "/root/web.hcl")
+	scroll := strings.Replace(m.Read("/root/web.hcl"), "lisen", "listen", 1)
 	harness.SaysAll(t, paste(m, p.snippet("look")), "rolled back", `unknown directive "lisen"`, "0 on the host")
 
 	m.Write("/root/web.hcl", strings.Replace(scroll, "Hello from", "Broken on", 1))
@@ -134,7 +94,7 @@ func followTroubleshooting(t *testing.T, m *machine.Machine, p *manualPage) {
 	harness.Says(t, m.Page(8080), "<h1>Hello from ")
 
 	const killer = "  command \"kill\" {\n    run  = [\"sh\", \"-c\", \"kill -KILL $(cat /run/golem.pid)\"]\n    undo = [\"true\"]\n  }\n  service "
-	m.Write("/root/web.hcl", strings.NewReplacer("Hello from", "Half of", "  service ", killer).Replace(scroll))
+	m.Write("/root/web.hcl", strings.NewReplacer("Hello from", "Half of", "service ", killer).Replace(scroll))
 	m.Run("sh", "-c", "echo $$ >/run/golem.pid; exec golem apply --auto-approve /root/web.hcl")
 	harness.Says(t, m.Page(8080), "<h1>Half of ")
 	paste(m, p.snippet("recover"))
@@ -158,6 +118,7 @@ func followTroubleshooting(t *testing.T, m *machine.Machine, p *manualPage) {
 // followAnsible applies the page's recipes as one scroll, and tries a playbook.
 func followAnsible(t *testing.T, m *machine.Machine, p *manualPage) {
 	t.Helper()
+	m.Must("apt-get", "install", "-y", "nginx-light", "sudo")
 	var scroll strings.Builder
 	for _, found := range fencedBlock.FindAllStringSubmatch(p.text, -1) {
 		if found[1] == "hcl" {
@@ -217,4 +178,12 @@ func followSecrets(t *testing.T, m *machine.Machine, p *manualPage) {
 	m.Golem(0, "rollback", "--auto-approve", "--name", "host") // without a key, as the page says
 	harness.Says(t, m.Read("/etc/app/token"), "change me")
 	m.Golem(0, "destroy", "--auto-approve", "--name", "host")
+
+	const env = `name = "env"
+file "/etc/app.env" { content = "WORKERS=4\nDEBUG=0\nDB=app:${sensitive("hunter2000")}@db1\n" }`
+	m.Write("/tmp/env.hcl", env)
+	m.Golem(0, "apply", "--auto-approve", "/tmp/env.hcl")
+	m.Write("/tmp/env.hcl", strings.NewReplacer("=4", "=40", "db1", "db2").Replace(env))
+	harness.Says(t, m.Golem(0, "plan", "/tmp/env.hcl").Stdout, p.snippet("diff"))
+	m.Golem(0, "destroy", "--auto-approve", "/tmp/env.hcl")
 }

@@ -2,6 +2,7 @@ package manual
 
 import (
 	"os/exec"
+	"strings"
 	"testing"
 
 	"golem/e2e/internal/harness"
@@ -20,4 +21,19 @@ func TestMakeTryShowsThatTheTreeComesBack(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	harness.Says(t, string(out), "Applied as revision 1")
+}
+
+func TestTheREADMEHasAtMost900Words(t *testing.T) {
+	if words := len(strings.Fields(harness.ReadPage(t, "../../README.md"))); words > 900 {
+		t.Errorf("README.md has %d words: move something to a page in docs", words)
+	}
+}
+
+func TestTheREADMEHasTheFiguresOfThePageOnPerformance(t *testing.T) {
+	_, table, _ := strings.Cut(sectionAt(harness.ReadPage(t, "../../docs/performance.md"), "#a-real-server"), "---:|\n")
+	rows, _, _ := strings.Cut(table, "\n\n")
+	if rows == "" {
+		t.Fatal("docs/performance.md has no table of a real server")
+	}
+	harness.Says(t, sectionAt(harness.ReadPage(t, "../../README.md"), "#speed"), rows)
 }

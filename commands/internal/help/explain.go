@@ -55,8 +55,8 @@ func Page(name string) (string, error) {
 	return strings.TrimLeft(madeMark().ReplaceAllString(string(text), ""), "\n"), nil
 }
 
-// madeMark is a comment that says how a part of a page was made.
-var madeMark = pattern.Of(`(?m)^<!-- (Made from .*|/?functions|(run|file): .*) -->\n`)
+// madeMark is a comment that says how a part of a page was made or is tested.
+var madeMark = pattern.Of(`(?m)^<!-- (Made from .*|/?functions|(run|file): .*) -->\n|<!-- (Test|script )\S+ --> ?`)
 
 // section is the part of a page under a heading, with the headings below it.
 func section(page, heading string) string {

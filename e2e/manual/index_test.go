@@ -1,0 +1,62 @@
+package manual
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"golem/e2e/internal/harness"
+)
+
+func TestTheIndexListsEveryPage(t *testing.T) {
+	index := harness.ReadPage(t, "../../docs/README.md")
+	for _, page := range pages(t) {
+		dir, name := filepath.Split(page)
+		if dir == "../../docs/" && name != "README.md" && !strings.Contains(index, "]("+name+")") {
+			t.Errorf("docs/README.md has no link to %s", name)
+		}
+	}
+}
+
+// The first link leads to the index. The second has the task's words, and leads to the very section that has the answer.
+func TestEverydayTasksAreWithinTwoLinksOfTheREADME(t *testing.T) {
+	harness.Says(t, harness.ReadPage(t, "../../README.md"), "](docs/README.md)")
+	index := harness.ReadPage(t, "../../docs/README.md")
+	for task, answer := range map[string]string{
+		"Stop the timer for tonight":                       "golem pause --for",
+		"Undo a bad release":                               "golem rollback",
+		"Find out why a run failed":                        "golem show",
+		"Restore last night's dump":                        "pg_restore",
+		"Restore an edit that golem overwrote":             "golem backups restore",
+		"Install security updates":                         "--security",
+		"Change the firewall without locking yourself out": "--confirm-within",
+		"Lock out a colleague who has left":                "from `admins` to `leavers`",
+		"Change an API token":                              "age -d",
+		"Add a host to the fleet":                          `host "web1" {`,
+		"Hear of a failed run":                             "on_failure =",
+		"Run a job every night":                            "schedule =",
+	} {
+		t.Run(task, func(t *testing.T) {
+			link := regexp.MustCompile(`\[` + regexp.QuoteMeta(task) + `\]\(([^)#]+)(#[^)]+)?\)`).FindStringSubmatch(index)
+			if link == nil {
+				t.Fatal("docs/README.md has no such link")
+			}
+			harness.Says(t, sectionAt(harness.ReadPage(t, "../../docs/"+link[1]), link[2]), answer)
+		})
+	}
+}
+
+// sectionAt returns the section of a page that has this anchor, or the whole page for an empty anchor.
+func sectionAt(page, anchor string) string {
+	if anchor == "" {
+		return page
+	}
+	for section := range strings.SplitSeq(page, "\n## ") {
+		if slices.Contains(anchors("## "+section), anchor) {
+			return section
+		}
+	}
+	return ""
+}
