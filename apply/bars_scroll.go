@@ -102,10 +102,10 @@ func findRevision(j history, all []*state.Revision, matches func(*state.Revision
 	return nil, nil
 }
 
-// redeclaringLeaves lists the leaves of the plan that do more than repair drift.
+// redeclaringLeaves lists the leaves of the plan that do more than repair drift, or follow a branch.
 func (e *engine) redeclaringLeaves() (paths []string) {
 	for c := range e.plan.EachChange {
-		if c.Op != state.Repair {
+		if c.Op != state.Repair && !c.FollowsSource {
 			paths = append(paths, c.Leaf)
 		}
 	}

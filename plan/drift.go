@@ -60,6 +60,10 @@ func CompareDrift(inForce, wanted *Plan) *Drift {
 		return &d.Moved[i]
 	}
 	for _, c := range inForce.Changes() {
+		if c.FollowsSource {
+			d.Still++
+			continue
+		}
 		m := entry(c)
 		m.Found = cmp.Or(c.Cause, c.Reason) // the notes are about the repair, and belong to the plan
 		m.By, m.Diff = ByHost, c.Diff

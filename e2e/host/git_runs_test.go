@@ -12,6 +12,7 @@ func TestCheckoutsFollowTheRun(t *testing.T) {
 	t.Parallel()
 	machine.GitRules(t,
 		machine.Rule{Name: "RollbackReturnsToTheCommit", Test: testRollbackReturnsToTheCommit},
+		machine.Rule{Name: "ANewCommitIsAChangeAndNoRepair", Test: testANewCommitIsAChangeAndNoRepair},
 		machine.Rule{Name: "ACheckoutAndAHomeFollowAMovedDirectory", Test: testACheckoutAndAHomeFollowAMovedDirectory},
 		machine.Rule{Name: "ADeployKeyMayComeInTheSameRun", Test: testADeployKeyMayComeInTheSameRun},
 		machine.Rule{Name: "SubmodulesFollowTheirCheckout", Test: testSubmodulesFollowTheirCheckout},
@@ -37,6 +38,15 @@ func testRollbackReturnsToTheCommit(t *testing.T, m *machine.Machine) {
 	m.Destroy()
 	m.Golem(0, "rollback", "--auto-approve", "--to", "2", machine.Site)
 	inApp(m, "grep -x 2 f")
+}
+
+func testANewCommitIsAChangeAndNoRepair(t *testing.T, m *machine.Machine) {
+	m.Apply()
+	m.Push("echo 2 >f")
+	harness.Says(t, m.Plan("--drift"), "1 in the scroll, 0 on the host, 0 in both")
+	harness.SaysAll(t, m.Apply().Stdout, "~ git:/srv/app change commit", "1 changed")
+	inApp(m, "git checkout -q HEAD~")
+	harness.Says(t, m.Plan(), "! git:/srv/app repair commit")
 }
 
 func testADeployKeyMayComeInTheSameRun(t *testing.T, m *machine.Machine) {

@@ -182,6 +182,8 @@ func (checkouts) Want(ctx context.Context, w *port.World, v single.View[Checkout
 		}
 	}
 	t := single.Target[Checkout]{To: to, Effect: port.EffectWrite, RunsPrograms: true, SawBeyond: true, Touches: []string{v.Resource}, Unknown: lacks}
+	isAsLeft := v.Now.is() && sameCommit(v.Now.Commit, v.Left.Commit) && v.Now.Source == source
+	t.FollowsSource = isAsLeft && v.Now.Commit != commit
 	if t.Reason = difference(v.Now, to, sourceText(v.Glyph, to)); isShort(commit) {
 		t.AddNote("no branch or tag has that name, so the run looks for the commit")
 	} else if version != "" && v.Now.Commit != commit {

@@ -229,6 +229,10 @@ type Change struct {
 	DuringRun bool `json:"DuringRun,omitempty"`
 	// IsListing says that Diff has a line for each of many paths, with their own diffs beneath (see ListingIndent).
 	IsListing bool `json:"IsListing,omitempty"`
+	// FollowsSource says that neither the scroll nor the host has changed, but the source: a branch has another commit.
+	FollowsSource bool `json:"-"`
+	// Brief says that a plan shows the creation of the thing in one line, without Diff.
+	Brief bool `json:"Brief,omitempty"`
 	// SaysAdopted says that Reason already tells of the adoption.
 	SaysAdopted bool `json:"-"`
 	// CreatesFile says that an edit creates its file. Cause ends with that.

@@ -66,6 +66,9 @@ func (r Reconciler[S]) judgeDeclared(t *port.Turn, v View[S], target Target[S], 
 		t.Step = nil
 		return
 	}
+	if c.Op == state.Repair && target.FollowsSource {
+		c.Op, c.Drift, c.FollowsSource = state.Replace, false, true
+	}
 	if c.Op != state.Repair && target.Reason != "" {
 		c.Reason = target.Reason // it says so itself where nothing is changed
 	}

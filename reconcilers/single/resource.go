@@ -65,6 +65,8 @@ type Target[S any] struct {
 	SaysAdopted bool
 	Diff        string
 	IsListing   bool // as in port.Change
+	// FollowsSource says that the thing is as golem left it, and gets another version from its source. That is no repair.
+	FollowsSource bool
 	// Irreversible lists the parts of the change that cannot be taken back.
 	Irreversible []string
 	// Warnings are shown in the plan.
