@@ -43,7 +43,7 @@ func dataViews(s *scrolls.Scroll) []DataView {
 	return all
 }
 
-// data writes the values that the scroll read from the host.
+// data writes the values that the scroll read from the host. Only --verbose lists those that were read and are empty.
 func (out *Printer) data(b *strings.Builder, all []DataView) {
 	var lines []string
 	for _, d := range all {
@@ -65,7 +65,7 @@ func (out *Printer) data(b *strings.Builder, all []DataView) {
 			say(d.Name, scrolls.Hidden+"  not everybody may read the file")
 		case d.Sensitive:
 			say(d.Name, scrolls.Hidden+because)
-		case len(names) == 0:
+		case len(names) == 0 && (d.Why != "" || out.style.Verbose):
 			say(d.Name, "(empty)"+because)
 		}
 		for _, name := range names {

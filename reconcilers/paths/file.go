@@ -54,6 +54,10 @@ var fileWords = scrolls.Kind{
 		},
 		{Name: "follow", Type: cty.Bool, Default: "`false`", Doc: "If the path is a link, write to the file that it leads to."},
 		{Name: "sensitive", Type: cty.Bool, Default: "`false`", Doc: "Never show the content, its size or its hash."},
+		{
+			Name: "diff", Type: cty.String, Default: "`\"full\"`",
+			Doc: "With `\"brief\"`, a plan that creates the file shows one line, and the content only with `--verbose`. Later changes are shown in full.",
+		},
 		edit.ValidateAttr,
 		ensureAttr,
 	},
@@ -64,6 +68,8 @@ var fileWords = scrolls.Kind{
 
 // contentAttrs are the attributes that may say what a file holds.
 var contentAttrs = []string{"content", "content_base64", "source"}
+
+func hasBriefDiff(g *scrolls.Glyph) bool { return g.Attrs["diff"] == "brief" }
 
 // checkFile says what is wrong with a file before any host is looked at.
 func checkFile(a scrolls.Attrs) []scrolls.Problem {
@@ -99,6 +105,9 @@ func checkFile(a scrolls.Attrs) []scrolls.Problem {
 			Detail: fmt.Sprintf("Both %s and %s say what is in the file. Keep one.", given[0], given[1]),
 		})
 	}
+	if how, ok := a["diff"].(string); ok && how != "full" && how != "brief" {
+		problems = append(problems, scrolls.Problem{Attr: "diff", Summary: "Unknown word", Detail: fmt.Sprintf(`%q is not valid. Write "full" or "brief".`, how)})
+	}
 	if text, ok := a["content_base64"].(string); ok {
 		if _, err := base64.StdEncoding.DecodeString(text); err != nil {
 			problems = append(problems, scrolls.Problem{Attr: "content_base64", Summary: "Content is not base64", Detail: err.Error() + "."})
@@ -114,7 +123,7 @@ func canonicalFile(a scrolls.Attrs) scrolls.Attrs {
 	for name, value := range port.WithoutPresent(a) {
 		switch name {
 		case "content", "content_base64", "source", "sha256":
-		case "sensitive", "validate":
+		case "sensitive", "diff", "validate":
 			// How it is shown and what tests it are no part of what it is.
 		case "overwrite":
 			if isInitial(a) {

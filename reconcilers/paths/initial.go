@@ -83,7 +83,7 @@ func (t *turn) wantContent(content host.Node, was *scrolls.Glyph) (err error) {
 // judgeInitial says what the turn does for a part whose initial content it writes.
 func (t *turn) judgeInitial(g *scrolls.Glyph, kind *port.Kind) {
 	file := t.want.With(t.unedited)
-	c := port.Change{Effect: port.EffectWrite, Diff: t.diff(host.Nothing(), t.unedited), After: t.view(file), CreatesFile: true}
+	c := port.Change{Effect: port.EffectWrite, Diff: t.diff(host.Nothing(), t.unedited), Brief: hasBriefDiff(g), After: t.view(file), CreatesFile: true}
 	c.Reason = port.JoinReasons(t.brief(file, g), "written once")
 	t.hide(&c, g)
 	if old := t.wasBase(g); t.Judge(kind, old, g, true, &c, "removed by hand") {

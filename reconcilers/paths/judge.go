@@ -89,7 +89,7 @@ func (t *turn) judgeDisorder() {
 // judgeBase says what the turn does for its base.
 func (t *turn) judgeBase(g *scrolls.Glyph, kind *port.Kind) {
 	why := host.Differs(t.bare, t.unedited)
-	c := port.Change{Effect: port.EffectWrite, Diff: t.diff(t.bare, t.unedited), After: t.view(t.unedited)}
+	c := port.Change{Effect: port.EffectWrite, Diff: t.diff(t.bare, t.unedited), Brief: hasBriefDiff(g), After: t.view(t.unedited)}
 	if t.bare.Type != host.Absent {
 		c.Before, c.There = t.view(t.bare), true
 	}
