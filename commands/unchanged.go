@@ -149,7 +149,7 @@ func (s *session) saveMemory(scroll *scrolls.Scroll, p *plan.Plan) {
 
 // plainBlocks says whether a scroll has only blocks that are made of what was noted. A kind says that of itself; a plan asks it.
 func plainBlocks(scroll *scrolls.Scroll) bool {
-	known := []string{"scroll", "variable", "locals", "output", "policy", "retention", "adopt", "check"}
+	known := []string{"scroll", "variable", "locals", "output", "policy", "retention", "adopt", "check", "precondition"}
 	for name := range scroll.BlockTypes() {
 		if !slices.Contains(known, name) && reconcilers.KindOf(name) == nil {
 			return false

@@ -107,7 +107,7 @@ func (m *maker) recallDue() {
 		}
 		if !strings.HasPrefix(d.Name, checkPrefix) {
 			if t := m.plan.heirOf(d); t != nil {
-				m.leaveDue(d, t.Leaf, d.Name)
+				m.leaveDue(d, t.Leaf, t.Name())
 				m.due[t.ID()] = &Due{Trigger: *t}
 			} else if m.picks != nil {
 				m.leaveDue(d, d.Leaf, d.Name) // a run that is about everything clears it
@@ -168,7 +168,8 @@ func (p *Plan) Trigger(id string) *Trigger {
 // heirOf finds the declared trigger for one that an earlier run left due: that of the same leaf, or else of any; nil for none.
 func (p *Plan) heirOf(d state.Due) (heir *Trigger) {
 	for i, t := range p.Triggers {
-		if t.Name() == d.Name && (heir == nil || t.Leaf == d.Leaf) {
+		hasName := t.Name() == d.Name || string(t.Glyph.MovedFrom)+" "+t.Action == d.Name
+		if hasName && (heir == nil || t.Leaf == d.Leaf) {
 			heir = &p.Triggers[i]
 		}
 	}

@@ -11,11 +11,13 @@ import (
 )
 
 // Expand returns a scroll in which each glyph that stands for several is replaced by those (ADR 0064). A key that the scroll
-// declares itself keeps that glyph. Make expands its scroll; whoever picks glyphs by key before that needs to, too.
+// declares itself keeps that glyph. Glyphs of renamed blocks get their MovedFrom.
+// Make expands its scroll; whoever picks glyphs by key before that needs to, too.
 func Expand(ctx context.Context, w *port.World, s *scrolls.Scroll, lineage string, snap *state.Snapshot) (*scrolls.Scroll, error) {
 	if s == nil {
 		return nil, nil
 	}
+	s = followRenames(s, lineage, snap)
 	x := expansion{w: w, scroll: s, lineage: lineage, snap: snap}
 	expanded := *s
 	expanded.Leaves = nil

@@ -154,9 +154,10 @@ func (m *maker) followMove(was state.Applied) state.Applied {
 func (m *maker) drop(was state.Applied, now, next *scrolls.Glyph) {
 	r := m.resource(was.Sort, was.Resource)
 	leaf := r.dropLeaf(was, m.leafAt[was.Leaf])
+	isRenamed := next != nil && m.spots[next].Resource == was.Resource
 	if now != nil {
 		leaf = min(leaf, m.leafAt[now.Leaf]) // taken off here before it is put on there
-	} else if next != nil && m.spots[next].Resource == was.Resource {
+	} else if isRenamed {
 		leaf = m.leafAt[next.Leaf] // the new key stands where the old one did
 	}
 	if isBase(was.Glyph) && was.Glyph.OnUndeclare != "leave" {
@@ -166,7 +167,7 @@ func (m *maker) drop(was state.Applied, now, next *scrolls.Glyph) {
 	if len(w.Set) == 0 {
 		w.place = min(w.place, m.placeWas(was.Key))
 	}
-	if now == nil && was.Glyph.OnUndeclare == "leave" {
+	if now == nil && !isRenamed && was.Glyph.OnUndeclare == "leave" {
 		put(&w.leave, was.Key, was.Glyph)
 		return
 	}

@@ -226,7 +226,10 @@ func (l *loader) lacks(leaf *Leaf, since int, unsure bool) {
 	for _, g := range leaf.Glyphs {
 		switch {
 		case g.Key != "":
-			leaf.Held = append(leaf.Held, g.Key)
+			leaf.Held = append(append(leaf.Held, g.Key), g.FormerKeys...)
+			if g.MovedFrom != "" {
+				leaf.Held = append(leaf.Held, g.MovedFrom)
+			}
 		default:
 			unsure = true
 		}

@@ -149,7 +149,10 @@ func (l *loader) labelAttribute(g *Glyph, kind *kindInfo, block *hclsyntax.Block
 // inModule puts a module's path before a name that says nothing to the host.
 func (l *loader) inModule(g *Glyph, kind *kindInfo) {
 	if name, ok := g.Attrs[kind.LabelAttr].(string); ok && kind.Local && l.in.path != "" {
-		g.Attrs[kind.LabelAttr] = l.in.path + "/" + name
+		l.noteFormerKeys(g, name)
+		if !isGlobal(g) {
+			g.Attrs[kind.LabelAttr] = l.in.path + "/" + name
+		}
 	}
 	l.ownKeys(g, kind)
 }

@@ -15,7 +15,7 @@ type Kind struct {
 	// Divided says that more than LabelAttr makes the key, so that glyphs of one label can be about several things.
 	Divided bool
 	// Local says that what LabelAttr names is nothing on the host: inside a module the
-	// module's path stands before it.
+	// module's path stands before it, unless the glyph has global = true.
 	Local bool
 	// Renames says that the label alone makes the key, or a part of it, so that another
 	// label means another thing unless moved_from says which it was.

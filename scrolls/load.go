@@ -109,6 +109,11 @@ type loader struct {
 	needs  []need
 	places map[string][]place
 	around map[string]string
+	// claims has the scrolls that claim each word.
+	claims map[string][]claim
+	// renames are the moved_from of all scroll blocks, and formerPaths the paths that each scroll may have had.
+	renames     []rename
+	formerPaths map[string][]string
 
 	may      allowance
 	now      atomic.Pointer[mark] // for who watches
@@ -186,6 +191,7 @@ func newLoader(o Options) *loader {
 		o: o, s: &Scroll{Files: map[string]*hcl.File{}, Policies: map[string]Policy{}},
 		facts: hostValue(o), bodies: map[string]*hclsyntax.Body{}, places: map[string][]place{}, around: map[string]string{},
 		data: indexData(o.Data), unread: map[string]string{}, openAt: map[string]bool{},
+		claims: map[string][]claim{}, formerPaths: map[string][]string{},
 		may: cmp.Or(o.may, usual), learned: map[reading]bool{}, public: map[string]bool{}, skipped: map[Skipped]bool{},
 	}
 	if o.Member != nil {
@@ -223,8 +229,9 @@ func (l *loader) evaluate(bodies []*hclsyntax.Body, varFiles []string) error {
 	if err != nil {
 		return err
 	}
-	l.body(root, "", policy)
+	l.moduleTop(policy)
 	l.connect()
+	l.checkRenames()
 	if l.diags.HasErrors() {
 		return nil
 	}
@@ -295,7 +302,7 @@ func (l *loader) checkEmpty(root *hclsyntax.Body, named bool) {
 func writes(body *hclsyntax.Body) bool {
 	return slices.ContainsFunc(body.Blocks, func(block *hclsyntax.Block) bool {
 		switch block.Type {
-		case "variable", "locals", "output", "data", "policy", "adopt", "check":
+		case "variable", "locals", "output", "data", "policy", "adopt", "check", "precondition":
 			return false
 		case "scroll":
 			return block.Body.Attributes["source"] != nil || writes(block.Body)

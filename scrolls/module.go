@@ -17,13 +17,40 @@ import (
 const maxModules = 32
 
 // callArguments are those of a scroll block that are no inputs of its module.
-var callArguments = []string{"source", "for_each", "when", "needs"}
+var callArguments = []string{"source", "for_each", "when", "needs", "moved_from", "claims"}
 
-// isInput says whether an argument of a scroll block goes to its module. needs does where the module has such a variable.
+// isInput says whether an argument of a scroll block goes to its module. needs, moved_from and claims do where the module
+// has such a variable.
 func isInput(name string, module *hclsyntax.Body) bool {
-	return !slices.Contains(callArguments, name) || name == "needs" && slices.ContainsFunc(module.Blocks, func(b *hclsyntax.Block) bool {
-		return b.Type == "variable" && slices.Equal(b.Labels, []string{name})
-	})
+	switch name {
+	case "needs", "moved_from", "claims":
+		return slices.ContainsFunc(module.Blocks, func(b *hclsyntax.Block) bool {
+			return b.Type == "variable" && slices.Equal(b.Labels, []string{name})
+		})
+	}
+	return !slices.Contains(callArguments, name)
+}
+
+// callArgument returns an argument of the scroll block at path; nil if it is not written, or is an input of the block's module.
+func (l *loader) callArgument(block *hclsyntax.Block, path, name string) *hclsyntax.Attribute {
+	attr := block.Body.Attributes[name]
+	if module := l.in.modules[path]; attr != nil && module != nil && isInput(name, module.body) {
+		return nil
+	}
+	return attr
+}
+
+// shownValue evaluates an argument of a scroll that messages show. ok is false for null, and with a mistake noted.
+func (l *loader) shownValue(attr *hclsyntax.Attribute) (value cty.Value, ok bool) {
+	value, ok = l.publicValue(attr.Expr, l.ctx)
+	if !ok || value.IsNull() {
+		return value, false
+	}
+	if value.ContainsMarked() {
+		l.fail("Argument is sensitive", fmt.Sprintf("%q says what golem does, which is shown; it cannot come from a sensitive value.", attr.Name), attr.Expr.Range())
+		return value, false
+	}
+	return value, true
 }
 
 // include loads the module that a scroll block names, with the inputs that the block gives, as its variables,
@@ -43,6 +70,7 @@ func (l *loader) include(block *hclsyntax.Block, path string) *scope {
 		return nil
 	}
 	s := l.newScope(l.in, dir, shown, path, body)
+	s.includedAt = block.DefRange()
 	inputs := l.inputs(block, body)
 	for name, input := range inputs {
 		if input.value.IsMarked() && input.value.Type() == cty.String {
@@ -159,11 +187,15 @@ func (l *loader) moduleBody(dir, shown string) (*hclsyntax.Body, error) {
 	return l.bodies[dir], nil
 }
 
-// moduleName takes a module's own name for what it is when it is a scroll by itself, and refuses other arguments.
+// moduleName takes a module's own name for what it is when it is a scroll by itself, and refuses unknown arguments.
 func (l *loader) moduleName(body *hclsyntax.Body) {
 	for _, key := range sortedAttrs(body) {
-		if bare, _, _ := strings.Cut(key, "\x00"); bare != "name" {
-			l.fail("Unsupported argument", "At the top of a module only name is an argument, and says nothing there."+didYouMean(bare, []string{"name"}), body.Attributes[key].NameRange)
+		at := body.Attributes[key].NameRange
+		switch bare, _, twice := strings.Cut(key, "\x00"); {
+		case !slices.Contains(topArguments, bare):
+			l.fail("Unsupported argument", "At the top of a module only name and claims are arguments."+didYouMean(bare, topArguments), at)
+		case twice && bare == "claims":
+			l.clash(at, body.Attributes[bare].NameRange, "Argument written twice", `"claims" is written in another file of this module too. Keep one.`)
 		}
 	}
 }

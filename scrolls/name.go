@@ -3,6 +3,7 @@ package scrolls
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -22,6 +23,9 @@ func CheckName(name string) error {
 // validName is what a lineage may be called.
 var validName = pattern.Of(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
+// topArguments may stand at the top of a scroll or a module.
+var topArguments = []string{"name", "claims"}
+
 // name finds the lineage's name: the flag's, the scroll's, or the directory's. It says
 // whether one is written in the scroll.
 func (l *loader) name(root *hclsyntax.Body) (written bool) {
@@ -34,8 +38,8 @@ func (l *loader) name(root *hclsyntax.Body) (written bool) {
 		case bare == "name":
 			written = true
 			l.writtenName(attr)
-		default:
-			l.fail("Unsupported argument", "At the top of a scroll only name is an argument."+didYouMean(bare, []string{"name"}), attr.NameRange)
+		case !slices.Contains(topArguments, bare):
+			l.fail("Unsupported argument", "At the top of a scroll only name and claims are arguments."+didYouMean(bare, topArguments), attr.NameRange)
 		}
 	}
 	if l.o.Name != "" {

@@ -27,16 +27,12 @@ type place struct {
 
 // readNeeds reads what a scroll block needs. Where its module has an input of that name, it is that.
 func (l *loader) readNeeds(block *hclsyntax.Block, path string) {
-	attr := block.Body.Attributes["needs"]
-	if attr == nil || l.in.modules[path] != nil && l.in.modules[path].declared["var"]["needs"] {
+	attr := l.callArgument(block, path, "needs")
+	if attr == nil {
 		return
 	}
-	value, ok := l.publicValue(attr.Expr, l.ctx)
-	if !ok || value.IsNull() {
-		return
-	}
-	if value.IsMarked() || value.ContainsMarked() {
-		l.fail("Argument is sensitive", `"needs" says what golem does, which is shown; it cannot come from a sensitive value.`, attr.Expr.Range())
+	value, ok := l.shownValue(attr)
+	if !ok {
 		return
 	}
 	list, err := convert.Convert(value, cty.List(cty.String))

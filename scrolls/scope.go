@@ -19,7 +19,8 @@ type scope struct {
 	// dir is absolute: names of files are relative to it. shown is how messages and the
 	// digest call it, relative to the outermost; "" for that.
 	dir, shown string
-	path       string // of the scroll block that it stands for, below the root
+	path       string    // of the scroll block that it stands for, below the root
+	includedAt hcl.Range // the header of that block
 	body       *hclsyntax.Body
 	variables  []*variable
 	// declared holds, for "var", "local" and "scroll", the names that there are.

@@ -7,7 +7,8 @@
 //   - source.go reads the files, and package internal/syntax parses them.
 //   - variables.go and variable_values.go give variables their values, validation.go checks them.
 //   - names.go evaluates locals and modules, each after those it refers to. module.go includes a module.
-//   - tree.go walks the scrolls and their leaves. policies.go reads the policies on the way.
+//   - tree.go walks the scrolls and their leaves. policies.go, needs.go, claims.go, preconditions.go and renamed.go read
+//     what a scroll says about itself.
 //   - glyph.go and attribute.go evaluate a glyph, repeat.go its for_each and when, meta.go its other common
 //     arguments. adopts.go marks what adopt blocks name.
 //
@@ -84,10 +85,13 @@ type Glyph struct {
 	// What follows is not stored. Nothing from Protect on is part of the content id.
 
 	// MovedFrom is the key whose record this glyph takes over; "" for none.
-	MovedFrom Key    `json:"MovedFrom"`
-	Label     string `json:"Label"`
-	Each      string `json:"Each"` // the key of for_each that it is made for
-	Leaf      string `json:"Leaf"`
+	MovedFrom Key `json:"MovedFrom"`
+	// FormerKeys are the keys that it may have had under another path of its module, the likeliest first. The plan makes one of
+	// them MovedFrom.
+	FormerKeys []Key  `json:"FormerKeys,omitempty"`
+	Label      string `json:"Label"`
+	Each       string `json:"Each"` // the key of for_each that it is made for
+	Leaf       string `json:"Leaf"`
 	// Files holds, for each attribute that names a local file (Attr.File), the absolute path its bytes are read
 	// from. A glyph from the journal has none: its bytes are a blob there, by the hash in Attrs.
 	Files map[string]string `json:"Files"`

@@ -1,15 +1,12 @@
 package scrolls
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/agext/levenshtein"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
@@ -43,7 +40,7 @@ func (l *loader) body(body *hclsyntax.Body, path string, policy Policy) {
 			scrolls = append(scrolls, block)
 		case block.Type == "check":
 			checks = append(checks, block)
-		case block.Type == "policy":
+		case block.Type == "policy", block.Type == "precondition":
 		case block.Type == "adopt":
 			l.adopts(block)
 		case rootBlocks[block.Type] && body == l.in.body:
@@ -86,7 +83,7 @@ func (l *loader) meantKind(given string) string {
 	if given == "import" {
 		return ` To take over an existing thing, write adopt { key = "file:/etc/motd" }.`
 	}
-	if meant := didYouMean(given, append(kinds, "scroll", "policy", "variable", "locals", "adopt")); meant != "" {
+	if meant := didYouMean(given, append(kinds, "scroll", "policy", "variable", "locals", "adopt", "precondition")); meant != "" {
 		return meant
 	}
 	return fmt.Sprintf(" The kinds are %s.", strings.Join(kinds, ", "))
@@ -150,9 +147,9 @@ func (l *loader) scrolls(blocks []*hclsyntax.Block, path string, policy Policy) 
 func (l *loader) checkCall(block *hclsyntax.Block) {
 	if source := block.Body.Attributes["source"]; source != nil {
 		for _, inner := range block.Body.Blocks {
-			if inner.Type != "policy" {
+			if inner.Type != "policy" && inner.Type != "precondition" {
 				l.clash(inner.DefRange(), source.NameRange, "Block in the wrong place",
-					"What a scroll block with a source declares stands in the files of its module; beside the module's inputs it holds a policy block at most.")
+					"What a scroll block with a source declares stands in the files of its module; beside the module's inputs it holds only a policy and preconditions.")
 			}
 		}
 		return
@@ -165,10 +162,17 @@ func (l *loader) checkCall(block *hclsyntax.Block) {
 	}
 }
 
-// scroll reads one instance of a scroll block: what stands in it, or its module.
+// scroll reads one instance of a scroll block.
 func (l *loader) scroll(block *hclsyntax.Block, path string, policy Policy, ctx *hcl.EvalContext) {
 	defer l.enter(l.in, ctx)()
 	l.readNeeds(block, path)
+	l.readFormerPaths(block, path)
+	l.readClaims(l.callArgument(block, path, "claims"), path)
+	l.withPreconditions(block.Body, func() { l.contents(block, path, policy) })
+}
+
+// contents reads what stands in a scroll block, or its module.
+func (l *loader) contents(block *hclsyntax.Block, path string, policy Policy) {
 	if block.Body.Attributes["source"] == nil {
 		l.body(block.Body, path, policy)
 		return
@@ -179,7 +183,14 @@ func (l *loader) scroll(block *hclsyntax.Block, path string, policy Policy, ctx 
 	}
 	policy = l.innerPolicyOf(block.Body, policy)
 	defer l.enter(module, module.ctx)()
-	l.body(module.body, path, policy)
+	l.moduleTop(policy)
+}
+
+// moduleTop reads the top of the current module, or of the outermost scroll.
+func (l *loader) moduleTop(policy Policy) {
+	body, path := l.in.body, l.in.path
+	l.readClaims(body.Attributes["claims"], path)
+	l.withPreconditions(body, func() { l.body(body, path, policy) })
 }
 
 // label is a block's only label.
@@ -344,48 +355,4 @@ func (l *loader) checkBase(g *Glyph, bases map[string]*Glyph) {
 func (l *loader) clash(at, also Place, summary, detail string) {
 	p := PlacedProblem{At: at, Also: &also, Problem: Problem{Summary: summary, Detail: detail}}
 	l.diags = append(l.diags, p.diagnostics()...)
-}
-
-// didYouMean is a sentence that offers the likeliest of the known words, or "".
-func didYouMean(given string, known []string) string {
-	if best := Likeliest(given, known); best != "" {
-		return fmt.Sprintf(" Did you mean %q?", best)
-	}
-	return ""
-}
-
-// insteadOf is what to write instead of an argument that is not there: what golem has for another tool's, the likeliest
-// one, or else all that there are.
-func insteadOf(given string, known []string) string {
-	return cmp.Or(other(otherArguments, given), didYouMean(given, known),
-		fmt.Sprintf(" The arguments are %s.", strings.Join(slices.Sorted(slices.Values(known)), ", ")))
-}
-
-// Likeliest is the one of the known words that a mistyped one most likely stands for, or "".
-// Of a key the kind may be missing.
-func Likeliest(given string, known []string) string {
-	best, least := "", min(2, len(given)/2)+1
-	for _, word := range slices.Sorted(slices.Values(known)) {
-		if _, identity, ok := strings.Cut(word, ":"); ok && identity == given && given != "" {
-			return word
-		}
-		d := levenshtein.Distance(given, word, nil)
-		if d == 2 && swapped(given, word) || strings.EqualFold(given, word) {
-			d = 1
-		}
-		if d < least {
-			best, least = word, d
-		}
-	}
-	return best
-}
-
-// swapped says whether two words differ by two neighbouring letters that changed places.
-func swapped(a, b string) bool {
-	for i := 1; i < len(a) && len(a) == len(b); i++ {
-		if a[:i-1] == b[:i-1] && a[i-1] == b[i] && a[i] == b[i-1] && a[i+1:] == b[i+1:] {
-			return true
-		}
-	}
-	return false
 }

@@ -21,17 +21,17 @@ func (l *loader) validateLate() {
 // validationArguments are what a validation block holds.
 var validationArguments = []string{"condition", "error_message"}
 
-// checkValidation refuses what a validation block cannot hold.
+// checkValidation refuses what a validation or a precondition cannot hold.
 func (l *loader) checkValidation(block *hclsyntax.Block) {
-	l.noLabel(block, "A validation block has no label.")
-	l.noBlocks(block.Body, "A validation has no blocks in it.")
+	l.noLabel(block, "A "+block.Type+" block has no label.")
+	l.noBlocks(block.Body, "A "+block.Type+" has no blocks in it.")
 	for _, arg := range sortedAttrs(block.Body) {
 		if !slices.Contains(validationArguments, arg) {
-			l.fail("Unsupported argument", fmt.Sprintf("A validation has no argument %q.%s", arg, insteadOf(arg, validationArguments)), block.Body.Attributes[arg].NameRange)
+			l.fail("Unsupported argument", fmt.Sprintf("A %s has no argument %q.%s", block.Type, arg, insteadOf(arg, validationArguments)), block.Body.Attributes[arg].NameRange)
 		}
 	}
 	if block.Body.Attributes["condition"] == nil || block.Body.Attributes["error_message"] == nil {
-		l.fail("Missing argument", "A validation block needs condition and error_message.", block.DefRange())
+		l.fail("Missing argument", "A "+block.Type+" block needs condition and error_message.", block.DefRange())
 	}
 }
 
@@ -44,19 +44,7 @@ func (l *loader) validate(v *variable, late bool) {
 		if condition == nil || message == nil || late != (needsNames(condition.Expr) || needsNames(message.Expr)) {
 			continue
 		}
-		value, ok := l.value(condition.Expr, l.ctx)
-		if !ok {
-			continue
-		}
-		if value, _ = value.Unmark(); !value.IsKnown() {
-			continue // of a variable with a mistake
-		}
-		is, err := convert.Convert(value, cty.Bool)
-		if err != nil || is.IsNull() {
-			l.fail("Wrong type of value", fmt.Sprintf("A condition is true or false; %s is given.", whatIs(value)), condition.Expr.Range())
-			continue
-		}
-		if is.True() {
+		if !l.condition(condition.Expr).RawEquals(cty.False) {
 			continue
 		}
 		if detail, ok := l.validationMessage(v, block, message.Expr); ok {
@@ -84,16 +72,45 @@ func (l *loader) validationMessage(v *variable, block *hclsyntax.Block, expr hcl
 	if !ok {
 		return "", false
 	}
-	place := fmt.Sprintf("%s:%d", block.DefRange().Filename, block.DefRange().Start.Line)
-	detail := fmt.Sprintf("The variable %q does not meet its condition at %s.", v.name, place)
+	detail := errorMessage(text)
 	switch {
-	case text.IsMarked():
-		detail += " The message for it is sensitive, and not shown."
-	case !text.IsNull() && text.IsKnown() && text.Type() == cty.String && strings.TrimSpace(text.AsString()) != "":
-		detail = strings.TrimSpace(text.AsString()) // a heredoc ends in a newline
-		if v.call != nil {
-			detail += fmt.Sprintf(" The condition stands at %s.", place)
-		}
+	case detail == "":
+		detail = fmt.Sprintf("The variable %q does not meet its condition at %s.", v.name, fileAndLine(block))
+	case v.call != nil:
+		detail += fmt.Sprintf(" The condition stands at %s.", fileAndLine(block))
+	}
+	if text.IsMarked() {
+		detail += sensitiveMessage
 	}
 	return detail, true
+}
+
+const sensitiveMessage = " The message for it is sensitive, and not shown."
+
+// condition evaluates the condition of a validation or a precondition: true, false, or unknown, as it is after a mistake.
+func (l *loader) condition(expr hclsyntax.Expression) cty.Value {
+	value, ok := l.value(expr, l.ctx)
+	if !ok || !value.IsKnown() {
+		return cty.UnknownVal(cty.Bool)
+	}
+	value, _ = value.Unmark()
+	is, err := convert.Convert(value, cty.Bool)
+	if err != nil || is.IsNull() {
+		l.fail("Wrong type of value", fmt.Sprintf("A condition is true or false; %s is given.", whatIs(value)), expr.Range())
+		return cty.UnknownVal(cty.Bool)
+	}
+	return is
+}
+
+// errorMessage returns the value of an error_message; "" if it is no text that can be shown.
+func errorMessage(text cty.Value) string {
+	isText := !text.IsNull() && text.IsKnown() && text.Type() == cty.String
+	if !isText || text.IsMarked() {
+		return ""
+	}
+	return strings.TrimSpace(text.AsString()) // a heredoc ends in a newline
+}
+
+func fileAndLine(block *hclsyntax.Block) string {
+	return fmt.Sprintf("%s:%d", block.DefRange().Filename, block.DefRange().Start.Line)
 }

@@ -32,13 +32,14 @@ func wordsOf(p Golem) *hclschema.BodySchema {
 	}
 	inner["check"] = p.oneOf("check", checks.Kinds)
 	inner["adopt"] = block("", p.body("key", "for_each", "when"), "Says that a glyph's thing exists, and that golem may take it over.")
-	scroll := block("name", &hclschema.BodySchema{Blocks: inner, Attributes: p.body("source", "for_each", "when", "needs").Attributes}, p.about("scroll"))
+	inner["precondition"] = block("", p.body("condition", "error_message"), p.about("precondition"))
+	scroll := block("name", &hclschema.BodySchema{Blocks: inner, Attributes: p.body("source", "for_each", "when", "needs", "moved_from", "claims").Attributes}, p.about("scroll"))
 	for range deepest {
 		outer := *scroll.Body
 		outer.Blocks = withScroll(inner, scroll)
 		scroll = block("name", &outer, p.about("scroll"))
 	}
-	top := &hclschema.BodySchema{Blocks: withScroll(inner, scroll), Attributes: p.body("name").Attributes}
+	top := &hclschema.BodySchema{Blocks: withScroll(inner, scroll), Attributes: p.body("name", "claims").Attributes}
 	top.Blocks["variable"] = block("name", p.body("type", "default", "description", "sensitive", "nullable"), p.about("variable"))
 	top.Blocks["output"] = block("name", p.body("value", "description", "sensitive"), p.about("output"))
 	top.Blocks["locals"] = block("", &hclschema.BodySchema{AnyAttribute: argument(cty.DynamicPseudoType, p.about("locals"))}, p.about("locals"))

@@ -27,6 +27,11 @@ var Kind = port.Kind{
 			"With neither, the plan warns that the command cannot be undone.",
 		Attrs: []scrolls.Attr{
 			{Name: "name", Type: cty.String, Doc: "The name by which golem remembers the command. Defaults to the label."},
+			{
+				Name: "global", Type: cty.Bool, Default: "`false`",
+				Doc: "In a module: whether `name` alone is the key, without the module's path. The module's block can then be renamed freely. " +
+					"Let `name` say what on the host the command is about.",
+			},
 			argvAttr("run", "The program and its arguments, each taken literally. The program is an absolute path, or a name that golem "+
 				"looks up in root's usual directories.", true),
 			argvAttr("undo", "The command that undoes it, written like `run`. Without `capture`, golem keeps no backup of what it deletes.", false),
@@ -74,7 +79,7 @@ var Kind = port.Kind{
 		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "name")} },
 		Check:    check,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs {
-			return port.Without(a, "name", "timeout", "triggered_by", "sensitive", "on_change")
+			return port.Without(a, "name", "global", "timeout", "triggered_by", "sensitive", "on_change")
 		},
 	},
 	UndoWords: func(g *scrolls.Glyph) []string { return port.Strings(g.Attrs, "undo") },

@@ -39,7 +39,7 @@ func Explain(name string) (string, error) {
 func LanguageWords() map[string]string {
 	return map[string]string{
 		"scroll": "Scrolls and leaves", "leaf": "Scrolls and leaves", "needs": "Scrolls and leaves", "module": "Modules", "source": "Modules",
-		"name": "The top", "locals": "The top", "output": "Modules",
+		"name": "The top", "locals": "The top", "output": "Modules", "claims": "Claims and preconditions", "precondition": "Claims and preconditions",
 		"glyph": "Glyphs", "ensure": "Glyphs", "for_each": "Glyphs", "when": "Glyphs", "protect": "Glyphs", "on_undeclare": "Glyphs", "moved_from": "Glyphs",
 		"adopt": "Adopt blocks", "validate": "Validate", "variable": "Variables", "host": "Host facts", "data": "Data",
 		"functions": "Functions", "policy": "Policy", "retry": "Policy", "check": "Checks",

@@ -1,0 +1,56 @@
+package plan
+
+import (
+	"slices"
+
+	"golem/scrolls"
+	"golem/state"
+)
+
+// followRenames returns a scroll in which each glyph with FormerKeys is MovedFrom the one of those that the journal has.
+func followRenames(s *scrolls.Scroll, lineage string, snap *state.Snapshot) *scrolls.Scroll {
+	hasFormerKeys := func(leaf *scrolls.Leaf) bool {
+		return slices.ContainsFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return len(g.FormerKeys) > 0 })
+	}
+	if !slices.ContainsFunc(s.Leaves, hasFormerKeys) {
+		return s
+	}
+	free := undeclaredKeys(s, lineage, snap)
+	renamed := *s
+	renamed.Leaves = slices.Clone(s.Leaves)
+	for i, leaf := range s.Leaves {
+		own := *leaf
+		own.Glyphs, renamed.Leaves[i] = slices.Clone(leaf.Glyphs), &own
+		for j, g := range leaf.Glyphs {
+			if at := slices.IndexFunc(g.FormerKeys, func(key scrolls.Key) bool { return free[key] }); at >= 0 {
+				moved := *g
+				moved.MovedFrom, moved.FormerKeys = g.FormerKeys[at], nil
+				own.Glyphs[j] = &moved
+				delete(free, moved.MovedFrom)
+			}
+		}
+	}
+	return &renamed
+}
+
+// undeclaredKeys returns the keys of a lineage that no glyph of the scroll has, or takes over.
+func undeclaredKeys(s *scrolls.Scroll, lineage string, snap *state.Snapshot) map[scrolls.Key]bool {
+	keys := map[scrolls.Key]bool{}
+	for _, a := range snap.Applied {
+		if a.Lineage == lineage {
+			keys[a.Key] = true
+		}
+	}
+	if snap.Dead != nil && snap.Dead.Run.Lineage == lineage { // recovery brings back the keys that the interrupted run renamed
+		for _, step := range snap.Dead.Steps {
+			for _, part := range step.Glyphs {
+				keys[part.Key] = keys[part.Key] || part.Op == state.Remove
+			}
+		}
+	}
+	for _, g := range s.Glyphs() {
+		delete(keys, g.Key)
+		delete(keys, g.MovedFrom)
+	}
+	return keys
+}
