@@ -24,8 +24,6 @@ type Bar struct {
 	hint string
 	// refusal ends an unattended run before it begins. Without one, only Options.NoRepeat heeds the bar, and leaves leaves out.
 	refusal error
-	// isOutdated reports that the host has gone on to another version. The bar still holds, but is no news.
-	isOutdated bool
 	// repeatedBy returns the leaves of a run that would repeat the change.
 	repeatedBy func(*engine) ([]string, error)
 }
@@ -39,16 +37,6 @@ func (b Bar) Hint() string { return b.hint }
 type barHistory interface {
 	history
 	metaReader
-}
-
-// Bars returns the bars of a scroll, or of the upgrades, that the next unattended run is likely to meet.
-func Bars(j barHistory, lineage string, now time.Time) ([]Bar, error) {
-	all, err := j.Revisions(lineage)
-	if err != nil {
-		return nil, err
-	}
-	bars, err := findBars(j, lineage, all, now)
-	return slices.DeleteFunc(bars, func(b Bar) bool { return b.isOutdated }), err
 }
 
 // findBars returns the bars that come of some revisions of a lineage.

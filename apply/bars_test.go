@@ -34,19 +34,6 @@ func withClockOffBy(d time.Duration) func(*apply.Options) {
 	return func(o *apply.Options) { o.Now = func() time.Time { return time.Now().Add(d) } }
 }
 
-// hasBars compares the number of bars that golem status would show.
-func (h *shopHost) hasBars(want int) {
-	h.t.Helper()
-	var bars []apply.Bar
-	err := h.On(nil, func(o apply.Options) (err error) {
-		bars, err = apply.Bars(o.Journal, "run", time.Now())
-		return err
-	})
-	if err != nil || len(bars) != want {
-		h.t.Fatalf("want %d bars, have %v (%v)", want, bars, err)
-	}
-}
-
 // shopWithApp is the shop with a password in the application alone, and more leaves. Any password but "old" fails the check.
 func shopWithApp(password string, more ...*scrolls.Leaf) *scrolls.Scroll {
 	return onWorse("", append([]*scrolls.Leaf{shop("", "old").Leaves[0], shop("", password).Leaves[1]}, more...)...)
@@ -57,7 +44,6 @@ func TestNoRepeatLeavesOutARolledBackLeafForSixHours(t *testing.T) {
 	h := newShopHost(t)
 	h.pull(shopWithApp("old"), "db settled, app settled")
 	h.pull(shopWithApp("bad"), tried)
-	h.hasBars(1)
 	r := h.pull(shopWithApp("bad"), leftOut, withClockOffBy(5*time.Hour))
 	Says(t, ReportText(t, r), "left out by --no-repeat", "run@2", "authentication", "--again")
 	if !r.Partial() || r.Revision != 2 {
@@ -73,7 +59,6 @@ func TestNoRepeatLeavesOutARolledBackLeafForSixHours(t *testing.T) {
 	unchecked := shopWithApp("other")
 	unchecked.Leaves[1].Checks = nil
 	h.pull(unchecked, "db settled, app settled")
-	h.hasBars(0)
 }
 
 func TestNoRepeatAppliesTheLeavesThatDoNotNeedTheBarredOne(t *testing.T) {
@@ -118,7 +103,6 @@ func TestNoRepeatDoesNotBringBackWhatAPersonRolledBack(t *testing.T) {
 	if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil); err != nil {
 		t.Fatal(err)
 	}
-	h.hasBars(1)
 	h.pull(version("two"), "app skipped")
 	h.pull(version("two"), "app skipped", withClockOffBy(1000*time.Hour), func(o *apply.Options) { o.Run.Digest = "with a new comment" })
 
@@ -129,11 +113,38 @@ func TestNoRepeatDoesNotBringBackWhatAPersonRolledBack(t *testing.T) {
 	h.Content(t, "/etc/app", "one")
 
 	h.pull(version("three"), done)
-	h.hasBars(0)
 	h.pull(version("two"), "app skipped")
 	h.pull(version("two"), done, withAgain)
 	h.pull(version("one"), done)
 	h.pull(version("two"), done)
+}
+
+func TestACommitAboutAnotherLeafDoesNotBringARollbackBack(t *testing.T) {
+	const done, leftOut = "motd settled, db settled, app settled", "motd settled, app skipped, db skipped"
+	h := newShopHost(t)
+	version := func(motd, db, app string) *scrolls.Scroll {
+		return ScrollOf(LeafOf("motd", FileGlyph("/etc/motd", motd)), LeafOf("db", FileGlyph("/etc/db", db)), LeafOf("app", FileGlyph("/etc/app", app)))
+	}
+	rollBack := func() {
+		if _, err := h.ApplyAs(context.Background(), apply.Options{Lineage: "run", Back: &apply.Back{}}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	h.pull(version("a", "1", "1"), done)
+	h.pull(version("a", "2", "2"), done)
+	rollBack()
+	h.pull(version("b", "2", "2"), leftOut)
+	h.pull(version("c", "2", "2"), leftOut)
+	h.Content(t, "/etc/motd", "c")
+	h.Content(t, "/etc/app", "1")
+	h.pull(version("c", "2", "corrected"), done) // the release comes whole
+	h.pull(version("d", "2", "2"), done)         // the host has gone on
+
+	h.pull(version("d", "2", "3"), done)
+	rollBack()
+	corrected := version("d", "corrected", "3")
+	corrected.Leaves[2].Needs = []string{"db"}
+	h.pull(corrected, done)
 }
 
 func TestAgainRepeatsARunThatNobodyConfirmed(t *testing.T) {
@@ -144,7 +155,5 @@ func TestAgainRepeatsARunThatNobodyConfirmed(t *testing.T) {
 	if _, err := h.TakenBack(nil); err != nil {
 		t.Fatal(err)
 	}
-	h.hasBars(1)
 	h.pull(s, "motd settled", withAgain)
-	h.hasBars(0)
 }

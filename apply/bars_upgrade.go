@@ -47,7 +47,7 @@ func upgradeBars(j barHistory, all []*state.Revision, blameless []int) (bars []B
 					upgradedSince[name] = upgradedSince[name] || stands
 				}
 				if was.Repeats(*was, upgradedSince) {
-					bars = append(bars, upgradeBar(rev, was, maps.Clone(upgradedSince), len(bars) > 0))
+					bars = append(bars, upgradeBar(rev, was, maps.Clone(upgradedSince)))
 				}
 			}
 		}
@@ -55,10 +55,10 @@ func upgradeBars(j barHistory, all []*state.Revision, blameless []int) (bars []B
 	return bars, nil
 }
 
-func upgradeBar(rev *state.Revision, was *reconcilers.UpgradeRecord, upgradedSince map[string]bool, isOutdated bool) Bar {
+func upgradeBar(rev *state.Revision, was *reconcilers.UpgradeRecord, upgradedSince map[string]bool) Bar {
 	names := slices.DeleteFunc(was.Names(), func(name string) bool { return upgradedSince[name] })
 	bar := Bar{
-		Lineage: rev.Lineage, Revision: rev.Number, isOutdated: isOutdated,
+		Lineage: rev.Lineage, Revision: rev.Number,
 		Reason: fmt.Sprintf("%s@%d had these versions of %s and was rolled back, so an unattended run does not repeat it",
 			rev.Lineage, rev.Number, port.SomeNames(names)),
 		hint: "wait for newer versions, leave the bad package out with --exclude or apt-mark hold, or run golem upgrade --again",
