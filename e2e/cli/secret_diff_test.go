@@ -67,6 +67,7 @@ func TestADiffHidesTheSideThatMayHaveASecretInClear(t *testing.T) {
 		"it loses another at the same time": {[]string{"A=" + firstSecret + "\nB=${md5(var.pw)}", "A=${var.pw}"}, "old lines are hidden"},
 		"only the marks had changed":        {[]string{"A=" + secondSecret + "\nB=${var.pw}", "A=${var.pw}\nB=${var.pw}", "B=${var.pw}"}, "-A=(sensitive)"},
 		"a text that was marked later goes": {[]string{"A=" + secondSecret, "A=${var.pw}", "plain"}, "(secret)"},
+		"an earlier secret comes back":      {[]string{"A=${var.pw}", "A=" + firstSecret}, "new lines are hidden"},
 		"a secret goes back to clear text":  {[]string{"A=${var.pw}", "N=1\nA=" + secondSecret}, "new lines are hidden"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -186,13 +187,21 @@ func readHostFile(h *host.Host, p string) (map[string]string, error) {
 		var text string
 		if text, err = asText(data); err == nil {
 			values := map[string]string{"content": text}
-			if !n.WorldReadable() {
+			if !n.WorldReadable() || isHiddenByDirectory(w, at.Real) {
 				values[scrolls.Protected] = ""
 			}
 			return values, nil
 		}
 	}
 	return nil, fmt.Errorf("read %s: %w", host.Quoted(p), err)
+}
+
+// isHiddenByDirectory reports whether a directory keeps other users from a file. A public key is no secret, even in ~/.ssh.
+func isHiddenByDirectory(w *port.World, file string) bool {
+	return !strings.HasSuffix(file, ".pub") && slices.ContainsFunc(host.Ancestors(file), func(dir string) bool {
+		n, err := w.Lstat(dir)
+		return err != nil || n.Mode&0o001 == 0
+	})
 }
 
 // readHTTP asks a web server, and holds it to its certificate, or the answer to its checksum.

@@ -31,7 +31,7 @@ func Diff(unified string, old, next Text) string {
 	if gainsSecret(old.Masked, next.Masked) {
 		hidden['-'] = "-(old lines are hidden: they may hold a secret)\n"
 	}
-	if revealsLine(old, next.Masked) {
+	if revealsLine(old, next.Masked) || unmasksSetting(old.Masked, next.Masked) {
 		hidden['+'] = "+(new lines are hidden: they may hold a secret)\n"
 	}
 	var out strings.Builder
@@ -79,6 +79,24 @@ func revealsLine(old Text, next string) bool {
 	for line := range lineSet(next) {
 		if line != "" && all[line] && !public[line] {
 			return true
+		}
+	}
+	return false
+}
+
+// unmasksSetting reports whether a new line has clear text where a removed line had a token. A rollback does that with an earlier
+// secret, from before somebody marked it.
+func unmasksSetting(old, next string) bool {
+	oldLines, nextLines := lineSet(ReplaceTokens(old, "\x00")), lineSet(ReplaceTokens(next, "\x00"))
+	for was := range oldLines {
+		setting, _, hasToken := strings.Cut(was, "\x00")
+		if !hasToken || nextLines[was] {
+			continue
+		}
+		for line := range nextLines {
+			if !oldLines[line] && strings.HasPrefix(line, setting) && strings.Count(line, "\x00") < strings.Count(was, "\x00") {
+				return true
+			}
 		}
 	}
 	return false
