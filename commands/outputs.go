@@ -135,11 +135,12 @@ func (s *session) writeValue(w io.Writer, o scrolls.Output) error {
 	}
 	text := o.HCL
 	if s.Bool("raw") {
-		switch o.Value.(type) {
+		switch value := o.Value.(type) {
 		case nil, []any, map[string]any:
 			return port.WithHint(fmt.Sprintf("print output %q: --raw takes only a text, a number or a bool", o.Name), "use --json")
+		case string:
+			text = value
 		}
-		text = fmt.Sprint(o.Value)
 	}
 	if !s.Bool("raw") || isatty.IsTerminal(s.out.Fd()) {
 		text = printableLines(text) + "\n"

@@ -107,3 +107,21 @@ func TestAConflictInTheSavedOutputsRemovesNothingAndStopsNoRollback(t *testing.T
 	o.has("a", "etc/trusted", "key-a,key-b")
 	o.want(0, "a", "rollback", "--auto-approve")
 }
+
+func TestAFileInAClosedDirectoryIsNeitherShownNorSaved(t *testing.T) {
+	t.Parallel()
+	o := newMesh(t)
+	o.Must(os.Chmod(o.Dir+"/hosts/a/tree/etc/token", 0o644))
+	o.Must(os.Chmod(o.Dir+"/hosts/a/tree/etc", 0o700))
+	harness.Hides(t, outputToken, o.want(0, "a", "plan", "--markdown").Stdout)
+	harness.Says(t, o.want(0, "a", "output", "--save").Stderr, "token is not saved")
+	harness.Says(t, o.Read("repo/golem.outputs.json"), `{ "key": "key-a" }`)
+}
+
+func TestOutputsForScriptsFitTheSchemaAndHaveNoExponent(t *testing.T) {
+	t.Parallel()
+	o := newMesh(t)
+	o.files("size.hcl", `output "size" { value = 21000000.5 }`)
+	harness.NewValidator().Fits(t, "output.schema.json", string(hostResults(t, o.want(0, "a", "output", "--json"))[0].Result))
+	harness.Says(t, o.want(0, "a", "output", "--raw", "size").Stdout, "21000000.5")
+}
