@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -33,8 +34,17 @@ func (s *session) stampRun(failed error) {
 	if r := s.report; r != nil && r.Plan != nil && stamp.Revision > r.Plan.Revision {
 		stamp.Outcome = "" // the revision has it
 	}
-	if err == nil && name != "" {
-		err = stamp.Write(s.journal, name, clock())
+	isOfNoScroll := s.Name == "apply" && failed != nil && stamp.Revision == 0
+	switch {
+	case err != nil:
+	case isOfNoScroll:
+		if isWrongPath := errors.Is(failed, scrolls.ErrNoScroll) || errors.Is(failed, fs.ErrNotExist); !isWrongPath {
+			err = stamp.Write(s.journal, status.NoScroll, clock())
+		}
+	case name != "":
+		if err = stamp.Write(s.journal, name, clock()); err == nil && s.Name == "apply" {
+			err = status.RemoveStamp(s.journal, status.NoScroll)
+		}
 	}
 	if err != nil && failed == nil { // a failed run has told of its full disk already
 		s.print(fmt.Errorf("note this run for golem status: %w", err))

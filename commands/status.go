@@ -96,6 +96,9 @@ func (v *survey) look(ctx context.Context) (err error) {
 	if v.LastUpgrade, err = v.lastRun(port.UpgradeLineage); err != nil {
 		return err
 	}
+	if stamp := status.ReadStamp(v.s.journal, status.NoScroll); stamp != nil && !v.s.IsSet("name") {
+		v.FailedFirstRun = &stamp.Run
+	}
 	for _, scroll := range applied {
 		if scroll.Name == port.UpgradeLineage {
 			continue

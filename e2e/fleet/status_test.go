@@ -114,6 +114,22 @@ func TestTheTimersBrokenScrollShowsAfterARunFromElsewhere(t *testing.T) {
 	harness.Says(t, o.status(3, "web1").LastRun.Outcome, "failed")
 }
 
+func TestAFailedRunOfAScrollWithoutARevisionShowsUntilTheNextApply(t *testing.T) {
+	t.Parallel()
+	o := appliedTree(t)
+	for _, wrongPath := range []string{"typo", "."} {
+		o.there(1, "web1", "apply", "--auto-approve", wrongPath)
+		o.status(0, "web1")
+	}
+	for text, cause := range map[string]string{"file {": "main.hcl", `file "/etc/one" { content = "" }`: "another scroll"} {
+		o.Write("new/main.hcl", text)
+		o.there(1, "web1", "apply", "--auto-approve", o.Dir+"/new")
+		harness.SaysAll(t, o.want(3, "web1", "status").Stdout, "the last apply failed:", cause)
+		o.timer(0)
+		o.status(0, "web1")
+	}
+}
+
 func TestAClockThatJumpedIsNamedAndHidesNoRun(t *testing.T) {
 	t.Parallel()
 	o := appliedTree(t)

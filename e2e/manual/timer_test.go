@@ -23,6 +23,9 @@ check "command" { run = ["sh", "-c", "! grep bad /etc/app.conf >>/run/outages"] 
 		}
 		m.Holds("/etc/app.conf", live)
 	}
+	m.Write("/etc/golem/host/main.hcl", "file {")
+	m.Sh("! systemctl start golem.service")
+	harness.Says(t, m.Golem(3, "status").Stdout, "golem.service: it failed") // there is no journal yet
 	pull("one", "0", "one")
 	pull("two", "0", "two")
 	m.Golem(0, "rollback", "--auto-approve")
@@ -33,4 +36,5 @@ check "command" { run = ["sh", "-c", "! grep bad /etc/app.conf >>/run/outages"] 
 	m.Holds("/run/outages", "bad\n")
 	harness.ReportOf(t, harness.NewValidator(), m.Golem(3, "apply", "--auto-approve", "--no-repeat", "--json", "/etc/golem/host").Stdout)
 	pull("three", "0", "three")
+	m.Sh("golem pause 'this fails no unit' && systemctl start golem.service")
 }

@@ -54,6 +54,9 @@ func (h *Host) Add(kind Kind, scroll, text, next string) {
 	h.Problems = append(h.Problems, Problem{kind, scroll, text, next})
 }
 
+// timerUnit is the packaged timer's service. Its state is the only trace of a run that failed before there was a journal.
+const timerUnit = "golem.service"
+
 // Judge adds the problems that follow from the other fields, orders them, and sets OK.
 func (h *Host) Judge() {
 	for _, s := range h.Scrolls {
@@ -62,7 +65,16 @@ func (h *Host) Judge() {
 	if h.LastUpgrade != nil {
 		h.judgeRun("", *h.LastUpgrade, "golem show --name "+port.UpgradeLineage)
 	}
-	h.judgeUnits(OtherUnit, "", h.FailedUnits)
+	if h.FailedFirstRun != nil {
+		h.judgeRun("", *h.FailedFirstRun, "")
+	}
+	for _, u := range h.FailedUnits {
+		kind := OtherUnit
+		if isOnlyTrace := len(h.Scrolls) == 0 && h.FailedFirstRun == nil; isOnlyTrace && u.Name == timerUnit {
+			kind = Failed
+		}
+		h.judgeUnits(kind, "", u)
+	}
 	if h.Paused != nil {
 		h.Add(Paused, "", h.Paused.Sentence(), "golem resume")
 	}
@@ -88,7 +100,7 @@ func (h *Host) judgeScroll(s Scroll) {
 	for _, c := range s.FailingChecks {
 		h.Add(Check, s.Name, `"`+c.Name+`" does not hold: `+c.Cause, "golem check"+name)
 	}
-	h.judgeUnits(Unit, s.Name, s.FailedUnits)
+	h.judgeUnits(Unit, s.Name, s.FailedUnits...)
 	h.judgeRun(s.Name, s.LastRun, "golem show"+name)
 	var keys []string
 	for _, d := range s.Drift {
@@ -106,7 +118,7 @@ func (h *Host) judgeRun(scroll string, r Run, show string) {
 	}
 }
 
-func (h *Host) judgeUnits(kind Kind, scroll string, units []Finding) {
+func (h *Host) judgeUnits(kind Kind, scroll string, units ...Finding) {
 	for _, u := range units {
 		cause, _, _ := strings.Cut(u.Cause, "; see journalctl")
 		h.Add(kind, scroll, u.Name+": "+cause, host.CommandText([]string{"journalctl", "-e", "-u", u.Name}))

@@ -27,6 +27,18 @@ type Stamp struct {
 	Source   string `json:"source"` // the path that the last apply on the host itself was given
 }
 
+// NoScroll names the stamp of a failed apply that belongs to no scroll with a revision: the scroll is new, or it lies at a new
+// path and does not load.
+const NoScroll = ""
+
+// RemoveStamp removes a scroll's stamp, if there is one.
+func RemoveStamp(journal, scroll string) error {
+	if ReadStamp(journal, scroll) == nil {
+		return nil
+	}
+	return os.Remove(stampFile(journal, scroll))
+}
+
 func stampFile(journal, scroll string) string {
 	name := sha256.Sum256([]byte(scroll))
 	return fmt.Sprintf("%s%s/run-%x", journal, state.StatusSuffix, name[:8])

@@ -27,6 +27,8 @@ type Host struct {
 	PendingUndo   bool              `json:"pending_undo"`
 	Pending       *plan.PendingJSON `json:"pending"` // the run that waits to be confirmed
 	Busy          *state.Holder     `json:"busy"`
+	// FailedFirstRun is the run of the stamp NoScroll. JSON has it among the problems.
+	FailedFirstRun *Run `json:"-"`
 }
 
 // A Scroll is how one applied scroll is.

@@ -20,7 +20,7 @@ func (h *Host) Text(out *plan.Printer) error {
 	for _, s := range h.Scrolls {
 		rows = append(rows, h.row(s))
 	}
-	verdict := out.Good("OK") + ": nothing has failed or drifted."
+	verdict := out.Good("OK") + ": no scroll has failed or drifted."
 	if !h.OK {
 		failing := slices.DeleteFunc(slices.Clone(h.Problems), func(p Problem) bool { return !p.Kind.fails() })
 		verdict = out.Bad("Not OK") + ": " + plan.Count(len(failing), "problem", "problems") + "."
