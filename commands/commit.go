@@ -48,6 +48,15 @@ func (s *session) cloneOf(ctx context.Context, journal pastReader, g goal) (last
 	return last, c, cmp.Or(err, ctx.Err())
 }
 
+// appliedClones returns nothing if the journal cannot be read. A command that needs the journal reports that itself.
+func (s *session) appliedClones() (all fleet.AppliedClones) {
+	_ = s.reading(func(r *state.Reader) (err error) {
+		all, err = fleet.ReadAppliedClones(r)
+		return err
+	})
+	return all
+}
+
 // checkScrollName is checkName, but it accepts the same scroll in another clone.
 func (s *session) checkScrollName(ctx context.Context, journal pastReader, g goal, snap *state.Snapshot) error {
 	taken := checkName(g.scroll, snap)

@@ -376,6 +376,7 @@ func (s *session) readOnce() error {
 func (s *session) remoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remote) scrolls.Options {
 	o := s.hostlessOptions(ctx)
 	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.Policy, r.Disk, s.inventory, h.Member
+	o.DefaultName = r.DefaultName
 	if r.Note != nil {
 		o.Note = s.notingSources(r.Note)
 	}

@@ -306,6 +306,9 @@ func (s *session) hostlessOptions(ctx context.Context) scrolls.Options {
 func (s *session) loadOptions(ctx context.Context) scrolls.Options {
 	o := s.hostlessOptions(ctx)
 	o.Facts, o.HostPolicy = facts.Of(s.host), s.hostPolicy()
+	if !o.Validating {
+		o.DefaultName = func(source string) string { return fleet.NameInOtherClone(ctx, source, s.appliedClones) }
+	}
 	if s.watch != nil {
 		o.Note = s.watch.note
 	}

@@ -49,6 +49,8 @@ type Options struct {
 	Vars         []string // name=value
 	// Name overrides the scroll's own name.
 	Name string
+	// DefaultName is asked for a scroll without a written name, with its Source. If it returns "", the path gives the name.
+	DefaultName func(source string) string
 	// HostPolicy is a file with the host's own policy; it need not exist.
 	HostPolicy string
 	// Note, where set, is called with the absolute path of everything that is read, or looked for. Calls may come side by side.

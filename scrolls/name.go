@@ -1,6 +1,7 @@
 package scrolls
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -54,6 +55,9 @@ func (l *loader) name(root *hclsyntax.Body) (written bool) {
 	}
 	l.s.Defaulted = true
 	l.s.Name = strings.TrimSuffix(filepath.Base(l.s.Source), ".hcl")
+	if l.o.DefaultName != nil {
+		l.s.Name = cmp.Or(l.o.DefaultName(l.s.Source), l.s.Name)
+	}
 	if !validName().MatchString(l.s.Name) {
 		l.fail("Name is missing", fmt.Sprintf("%q, after which the scroll would be named, is not a name. Write name = \"…\" at the top. %s", l.s.Name, nameRule), top(root))
 	}

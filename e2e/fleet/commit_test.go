@@ -110,3 +110,26 @@ func TestFFOnlyRefusesWhereGitCannotTell(t *testing.T) {
 	o.has("web1", "etc/new", "x")
 	harness.Says(t, apply(0, "ci", "--json"), "This checkout lacks commit")
 }
+
+func TestAScrollAtTheTopOfARepositoryKeepsItsNameInAnotherClone(t *testing.T) {
+	t.Parallel()
+	for _, golem := range []func(*office, int, string, ...string) harness.Answer{(*office).there, (*office).want} {
+		o := twoClones(t)
+		o.git(".", "clone", "-q", "repo", "project")
+		declare := func(clone, path string) string {
+			o.Write(clone+"/main.hcl", `file "`+path+`" { content = "`+clone+`" }`)
+			o.commitFile(clone, clone)
+			return o.Dir + "/" + clone
+		}
+		golem(o, 0, "web1", "apply", "--auto-approve", declare("repo", "/etc/top"))
+		// This clone took the repository as a template.
+		harness.Says(t, golem(o, 0, "web1", "plan", declare("project", "/etc/other")).Stdout, "project on web1")
+		o.git("bob", "pull", "-q")
+		saved := o.Dir + "/saved"
+		harness.Says(t, golem(o, 0, "web1", "plan", "--out", saved, declare("bob", "/etc/top")).Stdout, "repo on web1")
+		golem(o, 0, "web1", "apply", "--ff-only", saved)
+		o.has("web1", "etc/top", "bob")
+		golem(o, 0, "web1", "destroy", "--auto-approve", o.Dir+"/bob")
+		o.has("web1", "etc/top", absent)
+	}
+}

@@ -25,6 +25,8 @@ type Remote struct {
 	Policy   string // the path of its golem.hcl
 	Disk     func(scrolls.DiskQuery) (scrolls.DiskAnswer, error)
 	ReadData func(*scrolls.Glyph) (map[string]string, error)
+	// DefaultName is for scrolls.Options.
+	DefaultName func(source string) string
 	// Note wants the absolute path of each file on this machine that the scroll is made of. It is nil unless the plan is saved.
 	Note func(path string)
 }
@@ -74,6 +76,12 @@ func (f *Fleet) visit(ctx context.Context, p *part, do func(Remote) error) error
 			}
 			a, err := ask(request{Disk: &q})
 			return a.Disk, err
+		},
+		DefaultName: func(source string) string {
+			return NameInOtherClone(ctx, source, func() AppliedClones {
+				a, _ := ask(request{Clones: true}) // visit reports a broken connection, and the run a damaged journal
+				return a.Clones
+			})
 		},
 		ReadData: func(g *scrolls.Glyph) (map[string]string, error) {
 			stored, err := g.MarshalStored()

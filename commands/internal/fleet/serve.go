@@ -184,6 +184,11 @@ func look(here Local, r request, a *answer) (unread, failed error) {
 			}
 			return err
 		})
+	case r.Clones:
+		unread = here.Journal(func(journal *state.Reader) (err error) {
+			a.Clones, err = ReadAppliedClones(journal)
+			return err
+		})
 	case r.Reboot:
 		failed = here.Journal(func(journal *state.Reader) (err error) {
 			a.Reboot, err = apply.ReadRebootProgress(journal)

@@ -96,6 +96,7 @@ type request struct {
 	Lacks  []string           `json:",omitempty"` // which of these files, by hash, must be sent
 	Runs   *string            `json:",omitempty"` // of the scroll of this name; "" for all
 	Commit *string            `json:",omitempty"` // that was last applied, of the scroll of this name
+	Clones bool               `json:",omitempty"` // the AppliedClones
 	Reboot bool               `json:",omitempty"` // how far the last reboot is
 	Fetch  string             `json:",omitempty"` // the outcome of an earlier order, by its ticket
 	Order  *Order             `json:",omitempty"`
@@ -120,6 +121,7 @@ type answer struct {
 	Values  map[string]string     `json:",omitempty"`
 	Lacks   []string              `json:",omitempty"`
 	Commit  string                `json:",omitempty"`
+	Clones  AppliedClones         `json:",omitempty"`
 	Runs    *apply.PastRuns       `json:",omitempty"`
 	Reboot  *apply.RebootProgress `json:",omitempty"`
 	Outcome *Outcome              `json:",omitempty"`
