@@ -61,7 +61,7 @@ func followModules(t *testing.T, m *machine.Machine, lines string) {
 	paste(m, lines)
 	const ask = `printf 'GET / HTTP/1.0\r\nHost: example.org\r\n\r\n' | openssl s_client -quiet -connect 127.0.0.1:443 -servername example.org ` +
 		`-verify_return_error -verify_hostname example.org -CAfile /etc/certificates/example.org/current/fullchain.pem 2>&1 || true`
-	harness.Says(t, m.Sh(ask), "Server: nginx")
+	harness.Says(t, m.Sh(ask), "Welcome to nginx")
 	harness.Says(t, m.Must("nft", "list", "table", "inet", "golem"), "proto-dst 443 accept")
 }
 

@@ -63,16 +63,6 @@ func TestAnACMEServerThatIsAwayOrRefusesStopsOnlyTheOrder(t *testing.T) {
 	m.Apply()
 	serves(m, "shop.test", "DNS:www.shop.test")
 	wantOrders(m, 6)
-
-	// A new first domain is a new name. The site keeps its certificate until that has one, and only the new one is renewed.
-	issued = served(m, "shop.test")
-	declare("renamed", `["unknown.test", "shop.test"]`)
-	m.ApplyFails(3)
-	m.Must("cmp", "/etc/certificates/unknown.test/current/fullchain.pem", "/etc/certificates/shop.test/current/fullchain.pem")
-	declare("renamed", `["www.shop.test", "shop.test"]`)
-	m.Apply()
-	m.Until("nginx serves the new certificate", func() bool { return served(m, "shop.test") != issued })
-	harness.Says(t, m.Sh("cd /etc/letsencrypt/renewal; echo [ *.conf ]"), "[ golem-www.shop.test.conf ]")
 }
 
 func TestAStandaloneCertificateReloadsItsUnitsAndIsRenewedOnlyWhileDeclared(t *testing.T) {

@@ -107,11 +107,11 @@ func TestTwoOfEachLiveSideBySideAndEachGoesAlone(t *testing.T) {
 			`name = "`+name+`"`, `repository = "/srv/repo/shop"`, `command = ["python", "app.py"]`, fmt.Sprint("port = ", port),
 			`env = { DATABASE_URL = "postgresql:///`+name+`" }`)
 		add("certificate", func() bool {
-			return m.Exists("/etc/letsencrypt/renewal/golem-"+domain+".conf") && m.Active("certbot.timer") == "active"
+			return m.Exists("/etc/letsencrypt/renewal-hooks/deploy/golem-"+domain) && m.Active("certbot.timer") == "active"
 		},
 			`domains = ["`+domain+`"]`, byPebble)
 		add("site", func() bool { return strings.Contains(ask(m, 80, domain, "/"), "https://"+domain) },
-			`domains = ["`+domain+`"]`, fmt.Sprintf(`proxy = "http://127.0.0.1:%d"`, port),
+			`domains = ["`+domain+`"]`, fmt.Sprintf(`proxy = "http://127.0.0.1:%d"`, port), "health = null",
 			`certificate = { chain = "/etc/certificates/`+domain+`/current/fullchain.pem", key = "/etc/certificates/`+domain+`/current/privkey.pem" }`)
 	}
 	has := func(labels []string) {
@@ -136,6 +136,7 @@ func TestTwoOfEachLiveSideBySideAndEachGoesAlone(t *testing.T) {
 	for i := range 4 { // the first's leaves installed the packages. Each round also brings the one before back
 		has(slices.Delete(slices.Clone(all), i, i+1))
 		harness.Says(t, ask(m, 443, "two.test", "/"), fmt.Sprint("visits: ", i+1))
+		wantRenewed(m, "one.test", "two.test") // each is declared or served
 	}
 	has(all)
 	harness.Says(t, ask(m, 443, "one.test", "/"), "visits: 3")

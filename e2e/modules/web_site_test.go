@@ -27,6 +27,7 @@ func TestASiteHasTLSInTheFirstRunAndItsKeyStays(t *testing.T) {
 	harness.Says(t, ask(m, 443, "shop.test", "/"), "the page")
 	harness.Says(t, ask(m, 443, "shop.test", "/.env"), "404 Not Found")
 	harness.Says(t, ask(m, 80, "shop.test", "/a?b"), "Location: https://shop.test/a?b")
+	harness.Says(t, ask(m, 443, "unknown.test", "/"), "421 Misdirected Request")
 	const keyFile = "/etc/certificates/shop.test/current/privkey.pem"
 	harness.Says(t, m.Must("stat", "-c", "%a %U", keyFile), "600 root")
 	key, pid := m.Read(keyFile), m.PID("nginx.service")
@@ -70,6 +71,8 @@ func TestTheWebModulesRefuseBadInputs(t *testing.T) {
 		{"site", `domains = ["a.test"]`, "either root"},
 		{"site", "domains = [\"a.test\"]\nproxy = \"127.0.0.1:8000\"", "Write a URL"},
 		{"site", "domains = [\"a.test\"]\nroot = \"www\"", "absolute path"},
+		{"site", "domains = [\"a.test\"]\nroot = \"/a\"\nstatic = { \"/\" = \"/b\" }", "a path below /"},
+		{"site", "domains = [\"a.test\"]\nproxy = \"http://a\"\nhealth = \"up\"", "like /health"},
 		{"postgresql", `name = "postgres"`, "belongs to PostgreSQL"},
 		{"postgresql", "name = \"a\"\ndumps_kept = 0", "at least one dump"},
 		{"python-app", app, "either repository or archive"},

@@ -53,4 +53,5 @@ scroll "site" {
   domains = ["localhost"]
   port    = var.port
   proxy   = scroll.app.url
+  health  = "/health"
 }

@@ -6,6 +6,8 @@ locals {
   dir    = "/etc/certificates/${local.name}"
   manage = "${local.dir}/manage"
 
+  renewals = "/etc/certificates/_renewals" # one script for all certificates; no name begins with _
+
   ordered  = var.acme != null
   by_nginx = local.ordered && var.challenge == "nginx"
   webroot  = "/var/lib/acme-challenge" # the module site serves it, too
@@ -30,19 +32,28 @@ scroll "key" {
   # It has the domains, so that two certificates of one name contradict each other, and do not replace each other in every run.
   file "manage" {
     path    = local.manage
-    content = templatefile("manage.sh.tftpl", { name = local.name, domains = var.domains, dir = local.dir, webroot = local.webroot, reload = var.reload })
+    content = templatefile("manage.sh.tftpl", { name = local.name, domains = var.domains, dir = local.dir, webroot = local.webroot, reload = var.reload, renewals = local.renewals })
     mode    = "0755"
+    diff    = "brief"
   }
 
   # The key is data, so nothing undoes this.
   command "self-sign" {
-    run       = concat([local.manage, "self-sign", local.role], var.domains)
-    unless    = concat([local.manage, "is-self-signed", local.role], var.domains)
-    on_change = "rerun"
+    name       = "self-sign-${local.name}"
+    global     = true
+    moved_from = "command:self-sign"
+    run        = concat([local.manage, "self-sign", local.role], var.domains)
+    unless     = concat([local.manage, "is-self-signed", local.role], var.domains)
+    on_change  = "rerun"
   }
 
   check "command" {
     run = [local.manage, "key-fits"]
+  }
+
+  check "command" {
+    run     = concat([local.manage, "is-valid"], var.domains)
+    monitor = true
   }
 }
 
@@ -64,6 +75,20 @@ scroll "certbot" {
     path    = "/etc/letsencrypt/renewal-hooks/deploy/golem-${local.name}"
     content = "#!/bin/sh\nexec ${local.manage} renewed\n"
     mode    = "0755"
+    diff    = "brief"
+  }
+
+  file "renewals" {
+    path   = local.renewals
+    source = "renewals.sh"
+    mode   = "0755"
+    diff   = "brief"
+  }
+
+  file "before-renewal" {
+    path    = "/etc/systemd/system/certbot.service.d/golem.conf"
+    content = "[Service]\nExecStartPre=-${local.renewals}\n"
+    diff    = "brief"
   }
 
   apt "nginx" {
@@ -74,12 +99,14 @@ scroll "certbot" {
     when    = local.by_nginx
     path    = "${local.webroot}/${local.probe}"
     content = "ready for ${local.name}\n"
+    diff    = "brief"
   }
 
   file "challenge" {
     when    = local.by_nginx
     path    = local.conf
     content = templatefile("challenge.conf.tftpl", { domains = var.domains, webroot = local.webroot, ipv6 = var.ipv6 })
+    diff    = "brief"
   }
 
   service "nginx" {
@@ -97,6 +124,11 @@ scroll "certbot" {
     resolve  = "127.0.0.1"
     contains = "ready for ${local.name}"
   }
+
+  check "command" {
+    run     = [local.manage, "is-renewed"]
+    monitor = true
+  }
 }
 
 # A leaf of its own, so that a refusal rolls back neither certbot nor its account.
@@ -105,22 +137,21 @@ scroll "order" {
   needs = ["certbot"]
 
   policy {
+    on_exhaust = "keep" # a failed order changes nothing, and the order under an earlier name cannot run again
+
     retry {
       max_attempts = 1
     }
   }
 
-  # With the certificate's name in its key, a certificate that gets another name is no longer renewed under the old one.
   command "order" {
-    name      = "order-${local.name}"
-    run       = concat([local.manage, "order", var.email == null ? "" : var.email], local.request)
-    unless    = concat([local.manage, "is-ordered"], local.request)
-    undo      = [local.manage, "stop-renewing"]
-    on_change = "rerun"
-  }
-
-  check "command" {
-    run = [local.manage, "key-fits"]
+    name       = "order-${local.name}"
+    global     = true
+    moved_from = "command:order-${local.name}"
+    run        = concat([local.manage, "order", var.email == null ? "" : var.email], local.request)
+    unless     = concat([local.manage, "is-ordered"], local.request)
+    undo       = [local.renewals, "--without", local.name]
+    on_change  = "rerun"
   }
 }
 

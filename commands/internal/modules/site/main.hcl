@@ -2,6 +2,19 @@ locals {
   name = coalesce(var.name, replace(var.domains[0], "*", "wildcard"))
   conf = "/etc/nginx/conf.d/${local.name}.conf"
 
+  scheme        = var.certificate == null ? "http" : "https"
+  public_port   = var.certificate == null ? var.port : var.tls_port
+  is_usual_port = local.public_port == (var.certificate == null ? 80 : 443)
+
+  headers = {
+    Host              = local.is_usual_port ? "$host" : "$host:$server_port"
+    X-Real-IP         = "$remote_addr"
+    X-Forwarded-For   = "$remote_addr"
+    X-Forwarded-Proto = "$scheme"
+    Upgrade           = "$websocket"
+    Connection        = "$websocket_connection"
+  }
+
   settings = {
     domains       = var.domains
     root          = var.root
@@ -12,10 +25,24 @@ locals {
     addresses     = var.ipv6 ? ["", "[::]:"] : [""]
     max_body_size = var.max_body_size
     extra         = trimspace(var.extra)
+    static        = var.static
+
+    # nginx ignores a server's proxy_set_header in a location that has its own. So the location repeats those of extra.
+    headers = concat(
+      [for name, value in local.headers : "proxy_set_header ${name} ${value};" if !contains(local.extra_header_names, lower(name))],
+      local.extra_headers,
+    )
+    serves_files       = var.root != null || contains(local.extra_names, "root") || contains(local.extra_names, "alias")
+    shows_debians_page = var.root == "/var/www/html" && !contains(local.extra_names, "index")
   }
-  # What the site tells the check. nginx reports no reload that failed, and lets the first of two sites with one domain win.
-  stamp = "${local.name} ${substr(sha256(templatefile("site.conf.tftpl", merge(local.settings, { stamp = "" }))), 0, 8)}"
+  # A name that only this version of the site answers to: nginx reports no reload that failed.
+  stamp = "${substr(sha256(templatefile("site.conf.tftpl", merge(local.settings, { stamp = "" }))), 0, 8)}.invalid"
 }
+
+claims = distinct([
+  for pair in setproduct(var.domains, [var.port, local.public_port]) :
+  contains([80, 443], pair[1]) ? "domain:${pair[0]}" : "domain:${pair[0]}:${pair[1]}"
+])
 
 apt "nginx" {}
 
@@ -30,6 +57,10 @@ line "long-names" {
 file "site" {
   path    = local.conf
   content = templatefile("site.conf.tftpl", merge(local.settings, { stamp = local.stamp }))
+  diff    = "brief"
+
+  # A new first domain renames the file. The old one serves while a leaf above orders the certificate.
+  remove_early = false
 }
 
 service "nginx" {
@@ -39,8 +70,26 @@ service "nginx" {
 }
 
 check "http" {
+  url      = "http://${local.stamp}:${var.port}/.well-known/golem-site"
+  resolve  = "127.0.0.1"
+  contains = local.stamp
+}
+
+# Of two sites with one domain, nginx takes the first. Any site of this module may answer: the domain may be moving here from a
+# site that changes later in the run.
+check "http" {
   for_each = toset(var.domains)
   url      = "http://${replace(each.key, "*", "any")}:${var.port}/.well-known/golem-site"
   resolve  = "127.0.0.1"
-  contains = local.stamp
+  contains = "golem site"
+}
+
+check "http" {
+  for_each     = toset(var.domains)
+  when         = var.proxy != null && var.health != null
+  url          = "${local.scheme}://${replace(each.key, "*", "any")}:${local.public_port}${var.health}"
+  resolve      = "127.0.0.1"
+  verify       = false
+  status_below = 500
+  monitor      = true
 }

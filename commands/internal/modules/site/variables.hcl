@@ -45,6 +45,29 @@ variable "proxy" {
   }
 }
 
+variable "static" {
+  description = "Directories that nginx serves itself, by their path in the URL, like an application's static files and uploads."
+  type        = map(string)
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for path, directory in var.static : can(regex("^(/[\\w.~-]+)+/?\\n/[^\"$\\\\\\n]+$", "${path}\n${directory}"))])
+    error_message = "Write a path below / and an absolute directory without quotes, $ and backslashes: { \"/media/\" = \"/srv/media\" }."
+  }
+}
+
+variable "health" {
+  description = "The path at which golem asks the application through the site. Any status below 500 passes. With null, golem does not ask."
+  type        = string
+  default     = "/"
+
+  validation {
+    condition     = var.health == null || can(regex("^/\\S*$", var.health))
+    error_message = "Write a path, like /health."
+  }
+}
+
 variable "certificate" {
   description = "The paths of a certificate's chain and key, like the output files of the module certificate. With it, HTTP redirects to HTTPS."
   type        = object({ chain = string, key = string })
