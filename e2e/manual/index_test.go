@@ -28,7 +28,7 @@ func TestEverydayTasksAreWithinTwoLinksOfTheREADME(t *testing.T) {
 		"Stop the timer for tonight":                       "golem pause --for",
 		"Undo a bad release":                               "golem rollback",
 		"Find out why a run failed":                        "golem show",
-		"Restore last night's dump":                        "pg_restore",
+		"Restore last night's dump":                        "golem-postgresql-restore",
 		"Restore an edit that golem overwrote":             "golem backups restore",
 		"Install security updates":                         "--security",
 		"Change the firewall without locking yourself out": "--confirm-within",

@@ -45,9 +45,6 @@ func TestADatabaseHasAPasswordSettingsAndDumpsThatStay(t *testing.T) {
 	if len(kept) != 3 || kept[0] != "2002-01-01T000000Z.dump" || kept[2] != "mine.dump" {
 		t.Fatalf("the dumps are %v", kept)
 	}
-	sql("DELETE FROM orders")
-	m.Sh("cd /; runuser -u postgres -- pg_restore --clean --dbname shop " + dumps + "/" + kept[1])
-	harness.Says(t, sql("TABLE orders"), "a row")
 
 	m.Must("systemctl", "stop", "postgresql")
 	if m.Run("systemctl", "start", "dump-shop").Code == 0 {

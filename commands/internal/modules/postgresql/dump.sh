@@ -3,6 +3,8 @@
 set -eu
 umask 077
 cd "$2"
+exec 9<.
+flock 9 # a restore may be running
 trap 'rm -f unfinished' EXIT
 pg_dump --format=custom --file=unfinished --dbname="$1"
 sync unfinished

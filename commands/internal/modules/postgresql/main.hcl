@@ -9,6 +9,10 @@ locals {
   conf     = "/etc/postgresql/${local.version}/main/conf.d/50-${var.name}"
   files    = { "${local.conf}.conf" = var.settings, "${local.conf}.start.conf" = var.start_settings }
   dumps    = "/var/backups/postgresql/${var.name}"
+  check    = "/usr/local/sbin/golem-postgresql-check"
+
+  # Somebody may have dropped the database.
+  reopen = "SELECT format('GRANT CONNECT ON DATABASE %I TO PUBLIC', datname) FROM pg_database WHERE datname = '${var.name}' \\gexec"
 
   # A reload does not say that it skipped a setting.
   settings_hold = <<-EOT
@@ -17,6 +21,11 @@ locals {
       IF bad IS NOT NULL THEN RAISE 'the server reads % only when it starts: write it in start_settings', bad; END IF;
     END $$
   EOT
+}
+
+precondition {
+  condition     = length(var.settings) + length(var.start_settings) == 0 || local.version != 0
+  error_message = "The module does not know this release's PostgreSQL. Write server_version, like 17."
 }
 
 apt "postgresql" {}
@@ -48,6 +57,30 @@ database "database" {
   extensions = var.extensions
 }
 
+command "private" {
+  when   = var.private
+  name   = "private-database-${var.name}"
+  global = true
+  user   = "postgres"
+  run    = ["psql", "-Xc", "REVOKE CONNECT ON DATABASE \"${var.name}\" FROM PUBLIC"]
+  undo   = ["sh", "-c", "echo \"$0\" | psql -X -v ON_ERROR_STOP=1", local.reopen]
+  unless = ["sh", "-c", "psql -XAtc \"$0\" | grep -qx f", "SELECT has_database_privilege('public', '${var.name}', 'CONNECT')"]
+}
+
+file "/usr/local/sbin/golem-postgresql-restore" {
+  source = "restore.sh"
+  mode   = "0755"
+  diff   = "brief"
+}
+
+file "check" {
+  when   = var.dump_schedule != null
+  path   = local.check
+  source = "check.sh"
+  mode   = "0755"
+  diff   = "brief"
+}
+
 directory "dumps" {
   when  = var.dump_schedule != null
   path  = local.dumps
@@ -73,6 +106,12 @@ check "tcp" {
 check "command" {
   when = length(var.settings) > 0
   run  = ["runuser", "-u", "postgres", "--", "env", "-C", "/", "psql", "-Xc", join(" ", [for line in split("\n", local.settings_hold) : trimspace(line)])]
+}
+
+check "command" {
+  when    = var.dump_schedule != null
+  run     = [local.check, var.name, coalesce(var.dump_schedule, "never")]
+  monitor = true
 }
 
 output "url" {

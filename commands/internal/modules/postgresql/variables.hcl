@@ -38,6 +38,13 @@ variable "password_version" {
   nullable    = false
 }
 
+variable "private" {
+  description = "Whether only the owner, superusers and users with a grant may connect. Otherwise any user of the server can list the tables."
+  type        = bool
+  default     = false
+  nullable    = false
+}
+
 variable "settings" {
   description = "Settings of the whole server that it reads while it runs, like work_mem."
   type        = map(string)
@@ -70,11 +77,6 @@ variable "server_version" {
   description = "The major version of the server that gets the settings. By default the one that this release of Debian or Ubuntu installs."
   type        = number
   default     = null
-
-  validation {
-    condition     = length(var.settings) + length(var.start_settings) == 0 || var.server_version != null || contains(keys(local.versions), host.os.codename)
-    error_message = "The module does not know this release's PostgreSQL. Write server_version, like 17."
-  }
 }
 
 variable "dump_schedule" {
