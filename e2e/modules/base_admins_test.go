@@ -74,3 +74,23 @@ func TestAnAdminWhomSshdWouldRefuseIsNamed(t *testing.T) {
 	m.Apply()
 	harness.Says(t, m.Must(d.ssh(login{user: name, key: name}, "sudo -n id -un")...), "root")
 }
+
+func TestALeaversProgramsUnderSudoEnd(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.AddModules("admins")
+	d := newDesk(m)
+	m.Declare(useModule("admins", d.admins("ada", "bob")))
+	m.Apply()
+	runs := func(command string) bool { return m.Run("pgrep", "-u", "root", "-xf", command).Code == 0 }
+	for name, command := range map[string]string{"ada": "sleep 7770", "bob": "sleep 7771"} {
+		m.Start(d.ssh(login{user: name, key: name}, "sudo "+command)...)
+		m.Until(name+" runs a program as root", func() bool { return runs(command) })
+	}
+	m.Declare(useModule("admins", d.admins("ada"), `leavers = ["bob"]`))
+	m.Apply()
+	m.Until("bob's program has ended", func() bool { return !runs("sleep 7771") })
+	if !runs("sleep 7770") {
+		t.Error("ada's program has ended, too")
+	}
+}

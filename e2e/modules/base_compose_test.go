@@ -2,6 +2,8 @@ package modules
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -22,6 +24,14 @@ EOT
 `, machine.PodImage, command, port)
 }
 
+// bootCompose boots a host where docker runs, and whose archive has what the base modules install.
+func bootCompose(t *testing.T) *machine.Machine {
+	t.Helper()
+	m := machine.BootWhole(t)
+	m.StartDocker()
+	return m
+}
+
 // database returns the id of a project's database container, and when it started.
 func database(m *machine.Machine, project string) (id, started string) {
 	m.T.Helper()
@@ -32,7 +42,7 @@ func database(m *machine.Machine, project string) (id, started string) {
 func TestComposeProjectsComeChangeAndGo(t *testing.T) {
 	steady.OneShard(t, "it needs docker")
 	t.Parallel()
-	m := machine.BootDocker(t)
+	m := bootCompose(t)
 	m.AddModules("compose")
 	answers := func(port int, want string) {
 		t.Helper()
@@ -99,4 +109,81 @@ func TestComposeProjectsComeChangeAndGo(t *testing.T) {
 	m.Holds("/var/lib/docker/volumes/shop_rows/_data/row", "a row\n")
 	m.Sh("systemctl start docker") // as before the reboot
 	m.SameButTimes("after destroy", found)
+}
+
+func TestAPublishedPortIsClaimed(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	harness.NoError(t, os.CopyFS(filepath.Join(dir, "modules"), os.DirFS(machine.ModulesDir)))
+	for ports, code := range map[string]int{
+		`80, "2222:22"`:                   1,
+		`"127.0.0.1:2222:22/tcp"`:         1,
+		`{ published: 2222, target: 22 }`: 1,
+		`2222, "2222:22/udp", "10.0.0.1:2222:22", "$PORT:2222", { host_ip: 10.0.0.2, published: 2222, target: 22 }`: 0,
+	} {
+		file := fmt.Sprintf("compose = %q", "services: { git: { ports: ["+ports+"] } }")
+		scroll := useModule("sshd", "port = 2222") + useModule("compose", `project = "git"`, file)
+		harness.NoError(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(scroll), 0o644))
+		said := harness.Call{}.Must(t, code, "validate", dir).Stderr
+		if code != 0 {
+			harness.Says(t, said, "tcp:2222")
+		}
+	}
+}
+
+func TestAComposeProjectThatIsDownFailsTheCheckAndComesBack(t *testing.T) {
+	steady.OneShard(t, "it needs docker")
+	t.Parallel()
+	m := bootCompose(t)
+	m.AddModules("compose")
+	const key, quoted = "-----BEGIN-----\n$a\n-----END-----\n", "it's \"a\\n\"\nb"
+	declare := func(more string) {
+		m.Declare(hurried + useModule("compose", `project = "shop"`, `log_size = "1m"`, machine.OneAttempt, fmt.Sprintf(`env = { KEY = %q, QUOTED = %q }
+compose = <<-EOT
+version: "2.4"
+x-pod: &pod { image: %q, command: [serve, "80"] }
+services:
+  db: { <<: *pod, container_name: db, environment: { KEY: $KEY, QUOTED: $QUOTED } }
+  job: { image: %[3]q, command: [end, "0"] }
+  %s
+EOT`, key, quoted, machine.PodImage, more)))
+	}
+	inspect := func(name, format string) string { return m.Must("docker", "inspect", "--format", format, name) }
+	declare("")
+	m.Apply()
+	m.Settled() // the job has ended
+	if env := inspect("db", "{{range .Config.Env}}<{{.}}>{{end}}"); !strings.Contains(env, "<KEY="+key+">") || !strings.Contains(env, "<QUOTED="+quoted+">") {
+		t.Errorf("the container's environment is %q", env)
+	}
+	harness.Says(t, inspect("db", "{{.HostConfig.LogConfig}}"), "max-size:1m")
+
+	m.Must("systemctl", "stop", "docker")
+	harness.Says(t, m.Golem(3, "check").Stdout, "docker.service does not run")
+	m.Plan()
+	m.Is("docker inactive")
+	m.Must("systemctl", "start", "docker")
+	m.Until("the project has started with docker", func() bool { return m.Active("compose-shop") == "active" })
+	m.Golem(0, "check")
+
+	for harm, message := range map[string]string{"docker stop db": "db: stopped", "docker rm --force db": "db: no container"} {
+		m.Sh(harm)
+		harness.Says(t, m.Golem(3, "check").Stdout, message)
+		m.Apply()
+		harness.Says(t, inspect("db", "{{.State.Status}}"), "running")
+	}
+
+	id := inspect("db", "{{.Id}} {{.State.StartedAt}}")
+	const slow = `web: { <<: *pod, container_name: web, healthcheck: { test: [CMD, /pod, end, "%d"], interval: 15s, retries: 1 } }`
+	declare(fmt.Sprintf(slow, 1))
+	harness.Says(t, m.ApplyFails(3), "(unhealthy)")
+	if m.Run("docker", "inspect", "web").Code == 0 {
+		t.Error("the container of the failed run stays")
+	}
+	declare(fmt.Sprintf(slow, 0))
+	m.Apply()
+	harness.Says(t, inspect("web", "<{{.State.Health.Status}}>"), "<healthy>")
+	declare("")
+	m.Apply()
+	m.Settled()
+	harness.Says(t, inspect("db", "{{.Id}} {{.State.StartedAt}}"), id)
 }

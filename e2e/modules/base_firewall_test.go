@@ -185,3 +185,23 @@ for n in 0 1 2; do %[1]s run --detach --name web$n --network own --ip 10.77.0.1$
 		})
 	}
 }
+
+func TestThePlanBeginsWithTheOpenPortsAndARuleByHandIsDrift(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.AddModules("firewall")
+	listenOn(m, 9001)
+	c := m.Client()
+	m.Declare(hurried + useModule("firewall", "tcp = [22, 80]", `rules = [{ udp = [53], from = ["10.0.0.0/8"] }]`))
+	said := m.Apply().Stdout
+	harness.SaysAll(t, strings.Join(strings.Split(said, "\n")[:15], "\n"), "open to everybody: tcp 22, 80", "open to 10.0.0.0/8: udp 53")
+	harness.Hides(t, "#!/bin/sh", said)
+
+	for _, change := range []string{"insert rule inet golem input tcp dport 9001 accept", "add element inet golem ssh { 9001 }"} {
+		m.Must("nft", change)
+		c.Reaches(machine.HostAddress, 9001)
+		harness.SaysAll(t, m.Golem(3, "check").Stdout, "added:", "9001")
+		m.Apply()
+		c.IsRefused(machine.HostAddress, 9001)
+	}
+}

@@ -161,3 +161,26 @@ func TestSshdMovesItsPortAndTheFirewallFollows(t *testing.T) {
 		})
 	}
 }
+
+func TestSshdListensOnlyOnItsPort(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.AddModules("sshd")
+	m.Sh(withoutSocket + "; echo Port 22 >>/etc/ssh/sshd_config")
+	found := m.Print()
+	m.Declare(hurried + useModule("sshd", "port = 2222"))
+
+	m.Write("/etc/ssh/sshd_config.d/60-port.conf", "Port 22220\n")
+	harness.Says(t, m.ApplyFails(3), "60-port.conf gives sshd a second port")
+	m.Sh("rm /etc/ssh/sshd_config.d/60-port.conf")
+
+	m.Apply()
+	m.Settled()
+	awaitSshd(m, 2222)
+	if old := m.Must("ss", "-Htln", "sport = :22"); old != "" {
+		t.Errorf("sshd still listens on its old port:\n%s", old)
+	}
+	m.Destroy()
+	awaitSshd(m, 22)
+	m.Same("after destroy", found)
+}

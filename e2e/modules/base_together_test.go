@@ -30,10 +30,16 @@ func TestWrongInputsOfTheBaseModulesGetOneMessage(t *testing.T) {
 		{"firewall", `rules = [{ tcp = [80], from = ["office"] }]`, "not office"},
 		{"firewall", `rules = [{ tcp = [80], from = [""] }]`, "A source is an address"},
 		{"firewall", `rules = [{ tcp = [80], from = [] }]`, "A rule needs a source"},
+		{"firewall", `rules = [{ tcp = [80] }]`, "A rule needs a source"},
+		{"firewall", `rules = [{ tcp = [80], udpp = [53], from = ["::1"] }]`, "not udpp"},
+		{"firewall", `rules = [{ udpp = [53], from = ["::1"] }]`, "not udpp"},
 		{"firewall", `trusted_interfaces = ["*"]`, "the name of an interface"},
 		{"compose", `project = "../etc"`, "A project's name has"},
 		{"compose", "project = \"a\"\ncompose = \"compose.yaml\"", "not its name"},
-		{"compose", "project = \"a\"\nenv = { A = \"it's\" }", "cannot have a single quote"},
+		{"compose", "project = \"a\"\nenv = { A = \"it's $5\" }", "a $ together with a single quote"},
+		{"compose", "project = \"a\"\nlog_size = \"10 MB\"", "a size with k, m or g"},
+		{"compose", "project = \"a\"\nlog_size = \"1m\"\ncompose = \"a: [\"", "cannot limit their logs"},
+		{"auto-updates", `restart = ["*"]`, "names of services"},
 		{"auto-updates", `reboot = "4 am"`, "a time of day"},
 		{"auto-updates", `exclude = ["^linux"]`, "names of packages"},
 		{"auto-updates", `origins = ["Docker"]`, "a pattern like"},
@@ -66,7 +72,7 @@ type baseHost struct {
 var baseModules = []string{"admins", "sshd", "firewall", "compose", "auto-updates"}
 
 func bootBaseHost(t *testing.T) *baseHost {
-	m := machine.BootDocker(t)
+	m := bootCompose(t)
 	m.AddModules(baseModules...)
 	listenOn(m, 81)
 	h := &baseHost{desk: newDesk(m)}

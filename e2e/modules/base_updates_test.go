@@ -11,7 +11,7 @@ import (
 func TestUpdatesInstallThemselves(t *testing.T) {
 	steady.OneShard(t, "it installs unattended-upgrades")
 	t.Parallel()
-	m := machine.Boot(t)
+	m := machine.BootWhole(t)
 	m.AddModules("auto-updates")
 	m.Repo(machine.Package{Name: "tool"}, machine.Package{Name: "tool.d"}, machine.Package{Name: "tool-d"}, machine.Package{Name: "kept-15"})
 	m.Sh("apt-get install -y -qq tool tool.d tool-d kept-15 >/dev/null 2>&1")
@@ -37,4 +37,39 @@ func TestUpdatesInstallThemselves(t *testing.T) {
 	}
 	m.Sh("systemctl start apt-daily.service; systemctl start apt-daily-upgrade.service") // as their timers do
 	m.Has("tool=2.0", "tool-d=2.0", "tool.d=1.0", "kept-15=1.0")
+}
+
+func TestAnUpdateReachesTheServicesThatRunItsCode(t *testing.T) {
+	steady.OneShard(t, "it installs unattended-upgrades")
+	t.Parallel()
+	m := machine.BootWhole(t)
+	m.AddModules("auto-updates")
+	program := machine.Package{Name: "tool", Files: map[string]string{"/usr/lib/tool/sleep": m.Read("/bin/sleep")}, Postinst: "chmod 755 /usr/lib/tool/sleep"}
+	m.Repo(program)
+	m.Unit("tool@.service", "[Service]\nExecStart=/usr/lib/tool/sleep infinity\n")
+	m.Write("/usr/local/sbin/shutdown", "#!/bin/sh\necho \"$*\" >/run/shutdown-asked\n") // these hosts have no logind to schedule one
+	m.Sh("chmod 755 /usr/local/sbin/shutdown; apt-get install -y -qq tool >/dev/null 2>&1; systemctl start tool@shop")
+	m.Declare(hurried + useModule("auto-updates", `reboot = "04:00"`, `restart = ["tool@sh*", "ssh"]`, `origins = ["site=*"]`))
+	m.Apply()
+	update := func(version string) {
+		program.Version = version
+		m.Repo(program)
+		m.Sh("rm -f /var/lib/apt/periodic/*; systemctl start apt-daily.service; systemctl start apt-daily-upgrade.service")
+		m.Has("tool=" + version)
+	}
+
+	shop, ssh := m.PID("tool@shop"), m.PID("ssh")
+	update("2.0")
+	if m.PID("tool@shop") == shop || m.PID("ssh") != ssh || m.Exists("/run/reboot-required") {
+		t.Errorf("want only the shop restarted, and no reboot:\n%s", m.Must("journalctl", "-u", "apt-daily-upgrade"))
+	}
+
+	m.Must("systemctl", "start", "tool@other")
+	other := m.PID("tool@other")
+	update("3.0")
+	if m.PID("tool@other") != other {
+		t.Error("a service was restarted that restart does not name")
+	}
+	harness.Says(t, m.Golem(0, "status").Stdout, "/run/reboot-required exists")
+	m.Holds("/run/shutdown-asked", "-r 04:00\n")
 }

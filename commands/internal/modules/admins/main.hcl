@@ -25,10 +25,7 @@ locals {
   # A leaver who never had an account on this host gets none.
   leavers = toset(compact(split("\n", data.command.leavers.stdout)))
 
-  end_sessions = <<-EOT
-    [ "$0" != "$SUDO_USER" ] || { echo "$0 runs golem; another admin must lock $0 out" >&2; exit 1; }
-    pkill -KILL -u "$0" || [ $? = 1 ]
-  EOT
+  end_sessions = "/usr/local/sbin/golem-end-sessions"
 }
 
 # An expired account also refuses the keys that its owner added.
@@ -42,12 +39,23 @@ user "leaver" {
 
 apt "procps" { when = length(local.leavers) > 0 }
 
+file "end-sessions" {
+  when   = length(local.leavers) > 0
+  path   = local.end_sessions
+  source = "end-sessions.sh"
+  mode   = "0755"
+  diff   = "brief"
+}
+
 command "end-sessions" {
   for_each     = local.leavers
   name         = "end-sessions-of-${each.key}"
-  run          = ["sh", "-c", local.end_sessions, each.key]
+  run          = [local.end_sessions, each.key]
   triggered_by = ["user:${each.key}"]
   on_undeclare = "leave"
+  on_change    = "rerun"
+  global       = true
+  moved_from   = "command:end-sessions-of-${each.key}"
 }
 
 check "command" {

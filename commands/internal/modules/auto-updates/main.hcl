@@ -1,4 +1,5 @@
 locals {
+  after    = "/usr/local/sbin/golem-after-updates"
   switches = ["APT::Periodic::Enable", "APT::Periodic::Update-Package-Lists", "APT::Periodic::Unattended-Upgrade"]
 
   # unattended-upgrades takes regular expressions, and matches them at the start of a name.
@@ -16,6 +17,18 @@ apt "unattended-upgrades" { purge = true }
 file "/etc/apt/apt.conf.d/52-auto-updates" {
   content  = templatefile("apt.conf.tftpl", { switches = local.switches, reboot = var.reboot, excluded = local.excluded, origins = var.origins })
   validate = ["apt-config", "--config-file", "%s", "dump", "Unattended-Upgrade"]
+}
+
+file "after" {
+  path   = local.after
+  source = "after.sh"
+  mode   = "0755"
+  diff   = "brief"
+}
+
+# Few packages restart the services that use their libraries, or ask for a reboot.
+file "/etc/systemd/system/apt-daily-upgrade.service.d/golem.conf" {
+  content = "[Service]\nExecStartPost=${join(" ", concat([local.after], var.restart))}\n"
 }
 
 # The first timer updates apt's lists, and the second installs.

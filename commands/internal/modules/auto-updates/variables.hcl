@@ -32,3 +32,15 @@ variable "origins" {
     error_message = "Write a pattern like \"origin=Docker\". apt-cache policy shows the values."
   }
 }
+
+variable "restart" {
+  description = "Services to restart when an update has replaced their program or a library. A * stands for any text. Others wait for a reboot."
+  type        = list(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for name in var.restart : can(regex("^[A-Za-z0-9][A-Za-z0-9_.@*-]*$", name))])
+    error_message = "Write names of services, like \"nginx\" or \"shop-*\"."
+  }
+}

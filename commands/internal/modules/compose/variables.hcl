@@ -32,8 +32,8 @@ variable "env" {
   }
 
   validation {
-    condition     = alltrue([for value in values(var.env) : !can(regex("['\\\\\\n]|[$][{]", value))])
-    error_message = "A value in env cannot have a single quote, a backslash, a line break or $${, because versions of compose read them differently."
+    condition     = alltrue([for value in values(var.env) : !can(regex("(?s)[$][{]|\\\\$|[$].*['\\\\]|['\\\\].*[$]", value))])
+    error_message = "A value in env cannot have $${, a backslash at its end, or a $ together with a single quote or a backslash: versions of compose read those differently."
   }
 }
 
@@ -42,4 +42,15 @@ variable "restart_on" {
   type        = list(string)
   default     = []
   nullable    = false
+}
+
+variable "log_size" {
+  description = "The size of each of a container's three log files, like \"10m\". With null, docker's own setting holds, by default no limit."
+  type        = string
+  default     = null
+
+  validation {
+    condition     = var.log_size == null || can(regex("^[1-9][0-9]*[kmg]$", var.log_size))
+    error_message = "Write a size with k, m or g, like \"10m\"."
+  }
 }

@@ -4,13 +4,14 @@
 #   golem-firewall load            load the table, with sshd's ports
 #   golem-firewall refresh         the same, if golem-firewall.service is active
 #   golem-firewall unload          remove the table
-#   golem-firewall check           succeed if the table is loaded
+#   golem-firewall check           succeed if the table has exactly the rules that were loaded
 #   golem-firewall validate FILE   succeed if nft accepts FILE, and its rules keep ssh open
 #   golem-firewall foresee RULES [PORT]
 #                                  for a plan: print why new RULES would close ssh, if sshd listens as now, or on PORT
 set -eu
 export LC_ALL=C
 rules=/etc/golem-firewall.nft
+loaded=/run/golem-firewall.nft
 
 fail() {
 	echo "$*" >&2
@@ -35,9 +36,35 @@ ssh_addresses() {
 ssh_ports() { ssh_addresses | grep -vE '^(127\.|\[::1\])' | sed -n 's/.*:\([0-9][0-9]*\).*/\1/p' | sort -u; }
 
 load() {
+	umask 077
+	exec 9>>"$loaded"
+	flock 9 # sshd's units load the table, too
 	mkdir -p -m 755 /run/sshd # sshd -T needs it
 	elements=$(ssh_ports | sed 's/.*/add element inet golem ssh { & }/')
 	printf 'include "%s"\n%s\n' "$rules" "$elements" | nft --file -
+	printf '%s\n' "$(cat "$rules")" "$elements" >"$loaded"
+}
+
+# Each version of nft prints rules in its own way. So check loads them into an empty network namespace, and compares two listings.
+check() {
+	list='nft --stateless list table inet golem'
+	if [ -s "$loaded" ]; then
+		exec 9<"$loaded"
+		flock --shared 9
+	else
+		loaded=$rules list="$list | sed '/set ssh/,/^.}/d'" # the module of golem 1.0.0 kept no copy
+	fi
+	nft list tables | grep -qx 'table inet golem' || fail "The table inet golem is gone, so all ports are open. golem apply loads it."
+	expected=$(unshare --net sh -ec "nft --file $loaded; $list")
+	actual=$(sh -c "$list")
+	[ "$actual" = "$expected" ] || fail "Somebody changed the table inet golem; golem apply loads it again.
+$(printf '%s\n' "$actual" | grep -vxF "$expected" | sed 's/^[[:space:]]*/added: /'
+		printf '%s\n' "$expected" | grep -vxF "$actual" | sed 's/^[[:space:]]*/missing: /')"
+}
+
+unload() {
+	printf 'table inet golem\ndelete table inet golem\n' | nft --file -
+	rm -f "$loaded"
 }
 
 # sources PORT prints the sources to which the $new rules open a TCP port, or "everybody".
@@ -120,8 +147,8 @@ foresee() {
 case ${1:-} in
 load) load ;;
 refresh) if systemctl is-active --quiet golem-firewall.service; then load; fi ;;
-unload) printf 'table inet golem\ndelete table inet golem\n' | nft --file - ;;
-check) nft list chain inet golem input | grep -q 'jump listed' ;;
+unload) unload ;;
+check) check ;;
 validate) validate "$2" ;;
 foresee) foresee "$2" "${3:-}" ;;
 *) fail "usage: golem-firewall load | refresh | unload | check | validate FILE | foresee RULES [PORT]" ;;

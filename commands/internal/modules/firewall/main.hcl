@@ -7,13 +7,19 @@ locals {
 
   # One for each protocol, port and source. The source "" is everybody.
   openings = distinct(flatten([
-    for rule in concat([{ from = tolist([""]), tcp = var.tcp, udp = var.udp }], var.rules) : [
+    for rule in concat([{ from = tolist([""]), tcp = var.tcp, udp = var.udp }], local.limited) : [
       for protocol in ["tcp", "udp"] : [
         for pair in setproduct(rule[protocol], rule.from) : { protocol = protocol, port = pair[0], from = pair[1] }
       ]
     ]
   ]))
   tcp_openings = [for o in local.openings : o if o.protocol == "tcp"]
+
+  ports_by_source = { for o in local.openings : "${coalesce(o.from, "everybody")}: ${o.protocol}" => o.port... }
+  summary = concat(
+    [for source, ports in local.ports_by_source : "open to ${source} ${join(", ", ports)}\n"],
+    [for name in var.trusted_interfaces : "open on ${name}: all ports\n"],
+  )
 
   rules = templatefile("rules.nft.tftpl", {
     openings       = local.openings
@@ -32,10 +38,20 @@ locals {
   }
 }
 
-# The variable tcp is refused with this message. The file's validate asks again, when the leaves above have run.
+# The file's validate asks again, when the leaves above have run.
 data "command" "lockout" {
   run     = concat(["sh", "-c", file("firewall.sh"), "golem-firewall", "foresee", local.rules], compact([var.ssh_port]))
   default = ""
+}
+
+precondition {
+  condition     = length(concat(local.wrong_ports, local.wrong_sources)) > 0 || data.command.lockout.stdout == ""
+  error_message = data.command.lockout.stdout
+}
+
+# For people, on the host and at the top of a plan.
+file "/etc/golem-firewall.txt" {
+  content = join("", local.summary)
 }
 
 apt "nftables" {}
@@ -46,16 +62,19 @@ file "program" {
   path   = local.program
   source = "firewall.sh"
   mode   = "0755"
+  diff   = "brief"
 }
 
 file "rules" {
   path     = local.file
   content  = local.rules
   validate = [local.program, "validate", "%s"]
+  diff     = "brief"
 }
 
 # Debian's nftables.service would flush the rules of docker, podman and fail2ban, so the table has a unit of its own.
 file "/etc/systemd/system/golem-firewall.service" {
+  diff    = "brief"
   content = <<-EOT
     [Unit]
     Description=Packet filter, managed by golem
@@ -80,6 +99,7 @@ file "drop-in" {
   for_each = local.drop_ins
   path     = "/etc/systemd/system/${each.key}.d/golem-firewall.conf"
   content  = each.value
+  diff     = "brief"
 }
 
 service "golem-firewall.service" {
@@ -88,11 +108,15 @@ service "golem-firewall.service" {
   reload_on = ["file:${local.file}"]
 }
 
-# The unit stays active when somebody flushes the table by hand.
+# The unit stays active when somebody changes or flushes the table by hand.
 command "restore-table" {
   run    = [local.program, "load"]
   unless = [local.program, "check"]
   undo   = ["true"]
+
+  name       = "firewall-table"
+  global     = true
+  moved_from = "command:restore-table"
 }
 
 check "command" {

@@ -1,10 +1,14 @@
 locals {
-  all_ports   = concat(var.tcp, var.udp, flatten([for rule in var.rules : concat(rule.tcp, rule.udp)]))
+  rule_keys  = ["from", "tcp", "udp"]
+  wrong_keys = setsubtract(flatten([for rule in var.rules : keys(rule)]), local.rule_keys)
+  limited    = [for rule in var.rules : { for key in local.rule_keys : key => try([for word in rule[key] : word], []) }]
+
+  all_ports   = concat(var.tcp, var.udp, flatten([for rule in local.limited : concat(rule.tcp, rule.udp)]))
   port_bounds = { for port in distinct(local.all_ports) : port => try([for n in compact(regex("^([1-9][0-9]*)(?:-([1-9][0-9]*))?$", port)) : tonumber(n)], [0]) }
   wrong_ports = [for port, bounds in local.port_bounds : port if bounds[0] == 0 || max(bounds...) > 65535 || bounds[0] != min(bounds...)]
 
   wrong_sources = [
-    for source in flatten([for rule in var.rules : rule.from]) : source
+    for source in flatten([for rule in local.limited : rule.from]) : source
     if !can(cidrhost(strcontains(source, "/") ? source : "${source}/32", 0))
   ]
 }
@@ -18,11 +22,6 @@ variable "tcp" {
   validation {
     condition     = length(setintersection(var.tcp, local.wrong_ports)) == 0
     error_message = "A port is a number from 1 to 65535, or a range like \"8000-8100\"; not ${join(", ", local.wrong_ports)}."
-  }
-
-  validation {
-    condition     = length(concat(local.wrong_ports, local.wrong_sources)) > 0 || data.command.lockout.stdout == ""
-    error_message = data.command.lockout.stdout
   }
 }
 
@@ -39,22 +38,23 @@ variable "udp" {
 }
 
 variable "rules" {
-  description = "Ports that are open only to some IPv4 or IPv6 addresses and networks."
-  type = list(object({
-    from = list(string)
-    tcp  = optional(list(string), [])
-    udp  = optional(list(string), [])
-  }))
-  default  = []
-  nullable = false
+  description = "Ports (tcp, udp) that are open only to some IPv4 or IPv6 addresses and networks (from)."
+  type        = list(map(list(string))) # an object would drop a misspelt key
+  default     = []
+  nullable    = false
 
   validation {
-    condition     = alltrue([for rule in var.rules : length(rule.from) > 0 && length(concat(rule.tcp, rule.udp)) > 0])
+    condition     = length(local.wrong_keys) == 0
+    error_message = "A rule has from, tcp and udp; not ${join(", ", local.wrong_keys)}."
+  }
+
+  validation {
+    condition     = length(local.wrong_keys) > 0 || alltrue([for rule in local.limited : length(rule.from) > 0 && length(concat(rule.tcp, rule.udp)) > 0])
     error_message = "A rule needs a source in from, and a port in tcp or udp."
   }
 
   validation {
-    condition     = alltrue([for rule in var.rules : length(setintersection(concat(rule.tcp, rule.udp), local.wrong_ports)) == 0])
+    condition     = alltrue([for rule in local.limited : length(setintersection(concat(rule.tcp, rule.udp), local.wrong_ports)) == 0])
     error_message = "A port is a number from 1 to 65535, or a range like \"8000-8100\"; not ${join(", ", local.wrong_ports)}."
   }
 

@@ -177,6 +177,14 @@ $new
 EOF
 port=$(printf '%s\n' "$new" | sed -n 's/^Port //p')
 
+# Port lines add up. The module removes those of the main file, after the drop-in is in place.
+if [ -n "$port" ] && ! systemctl is-enabled --quiet ssh.socket 2>/dev/null; then
+	files=$drop_ins/*.conf
+	[ $# != 0 ] || files="$main $files"
+	other=$(grep -HisE '^\s*Port\b' $files | grep -v "^$drop_in:" | grep -viE ":\s*Port\W+$port\b" | head -n 1)
+	[ -z "$other" ] || fail "${other%%:*} gives sshd a second port. Remove its line \"${other#*:}\"."
+fi
+
 if [ $# = 0 ]; then
 	if [ -n "$port" ] && systemctl is-active --quiet ssh.service ssh.socket; then
 		is_port_of_sshd "$port" || fail "sshd does not listen on port $port. Look for ListenAddress in $main."

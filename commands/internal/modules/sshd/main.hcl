@@ -3,7 +3,7 @@ data "command" "socket" {
   default = ""
 }
 
-# The plan shows this message, or refuses the variable users with it. The drop-in's validate asks again, when the leaves above have run.
+# The plan shows this message, or is refused with it. The drop-in's validate asks again, when the leaves above have run.
 data "command" "lockout" {
   run     = ["sh", "-c", file("check.sh"), "golem-sshd-check", "--foresee", local.settings]
   default = ""
@@ -27,12 +27,20 @@ locals {
   EOT
 }
 
+claims = var.port == null ? [] : ["tcp:${var.port}"]
+
+precondition {
+  condition     = !startswith(data.command.lockout.stdout, "This would lock")
+  error_message = data.command.lockout.stdout
+}
+
 apt "iproute2" { when = var.port != null }
 
 file "check" {
   path   = local.check
   source = "check.sh"
   mode   = "0755"
+  diff   = "brief"
 }
 
 file "drop-in" {
@@ -42,10 +50,18 @@ file "drop-in" {
   validate = [local.check, "%s"]
 }
 
+# Port lines add up, unlike other settings.
+line "other-ports" {
+  when   = !local.socketed && var.port != null
+  path   = "/etc/ssh/sshd_config"
+  match  = "(?i)^\\s*Port\\b"
+  ensure = "absent"
+}
+
 # Without a state, golem neither starts nor stops sshd.
 service "ssh.service" {
   when      = !local.socketed
-  reload_on = ["file:/etc/ssh/sshd_config.d/*"]
+  reload_on = ["file:/etc/ssh/sshd_config.d/*", "line:/etc/ssh/sshd_config"]
 }
 
 # Under ssh.socket, systemd has the port, and a reload can end sshd.
@@ -60,6 +76,10 @@ command "restart-socket" {
   run          = ["sh", "-ec", local.restart_socket]
   undo         = ["sh", "-ec", local.restart_socket]
   triggered_by = ["file:/etc/ssh/sshd_config.d/*", "file:/etc/systemd/system/ssh.socket.d/*"]
+
+  name       = "restart-ssh-socket"
+  global     = true
+  moved_from = "command:restart-socket"
 }
 
 check "command" {

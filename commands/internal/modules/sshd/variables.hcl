@@ -33,9 +33,4 @@ variable "users" {
     condition     = alltrue([for name in var.users : can(regex("^[A-Za-z_][A-Za-z0-9_.-]*$", name))])
     error_message = "Write each login name on its own, like [\"ada\", \"deploy\"]."
   }
-
-  validation {
-    condition     = !startswith(data.command.lockout.stdout, "This would lock")
-    error_message = data.command.lockout.stdout
-  }
 }
