@@ -24,6 +24,7 @@ const (
 	notReached state.Outcome = "not_reached" // there is no run to tell of
 	locked     state.Outcome = "locked"      // the host is paused
 	cutShort   state.Outcome = "cut_short"   // the run began, and its end is not there
+	unitFailed state.Outcome = "unit_failed" // the run was good, but a unit of its scroll has failed
 )
 
 // A HostRun is what --json told of one run of golem, on whatever host.
@@ -66,6 +67,7 @@ type told struct {
 	Elapsed       float64           `json:"elapsed"`
 	Paused        *plan.Pause       `json:"paused"`
 	Message       string            `json:"message"`
+	FailedUnits   []string          `json:"failed_units"`
 	Changes       []json.RawMessage `json:"changes"`
 	Leaves        []*LeafReport     `json:"leaves"`
 	UndoComplete  *bool             `json:"undo_complete"`
@@ -127,6 +129,8 @@ func (run *HostRun) take(last told) {
 		run.Failures = append(run.Failures, HostFailure{Cause: last.Message})
 		if last.Paused != nil {
 			run.Outcome, run.Paused = locked, last.Paused
+		} else if len(last.FailedUnits) > 0 {
+			run.Outcome = unitFailed
 		}
 	case last.Type != "":
 		run.Outcome = cutShort

@@ -89,16 +89,20 @@ func (a *app) withFailureHook(do func(*session, context.Context) error) cli.Acti
 }
 
 // tellFailure runs the host's on_failure, if nobody watches this run and it did not settle. The command reads the report,
-// or, if the run ended before there was one, why.
+// or, if the run ended before there was one, why. After a good run, the command hears of failed units.
 func (s *session) tellFailure(ctx context.Context, failed error) error {
-	if failed == nil || !s.host.Booted || !s.isUnattended() ||
+	if !s.host.Booted || !s.isUnattended() ||
 		isatty.IsTerminal(s.out.Fd()) || isatty.IsTerminal(s.stdin.Fd()) {
 		return failed
 	}
 	if s.job != nil && (s.job.Watched || errors.Is(failed, fleet.ErrHeld)) {
 		return failed
 	}
-	if !errors.As(failed, new(toldError)) {
+	if failed == nil {
+		if err := s.tellFailedUnits(ctx); err != nil {
+			s.print(fmt.Errorf("tell on_failure of failed units: %w", err))
+		}
+	} else if !errors.As(failed, new(toldError)) {
 		s.runFailureHook(ctx, failed)
 	}
 	return failed
@@ -107,13 +111,18 @@ func (s *session) tellFailure(ctx context.Context, failed error) error {
 func (s *session) runFailureHook(ctx context.Context, failed error) {
 	settings, err := scrolls.ReadHostSettings(s.hostPolicy(), facts.Of(s.host))
 	if err == nil && settings.OnFailure != nil {
-		_, err = s.host.Do(context.WithoutCancel(ctx), host.Command{
-			Argv: settings.OnFailure, Stdin: s.failureReport(failed), Timeout: scrolls.BuiltinPolicy.Timeout, ClipOutput: true, OwnLocale: true,
-		})
+		err = s.callFailureHook(ctx, settings.OnFailure, s.failureReport(failed))
 	}
 	if err != nil {
 		s.print(fmt.Errorf("run on_failure of %s: %w", s.hostPolicy(), err))
 	}
+}
+
+func (s *session) callFailureHook(ctx context.Context, argv []string, input []byte) error {
+	_, err := s.host.Do(context.WithoutCancel(ctx), host.Command{
+		Argv: argv, Stdin: input, Timeout: scrolls.BuiltinPolicy.Timeout, ClipOutput: true, OwnLocale: true,
+	})
+	return err
 }
 
 // failureReport is the last line that --json prints of a run, or one of type error.
@@ -137,7 +146,7 @@ func (s *session) errorLine(failed error) errorLine {
 	}
 }
 
-// An errorLine tells of a run that ended before it had a plan.
+// An errorLine tells of a run that ended before it had a plan, or of failed units.
 type errorLine struct {
 	FormatVersion string      `json:"format_version"`
 	Type          string      `json:"type"`
@@ -146,4 +155,6 @@ type errorLine struct {
 	Name          string      `json:"name"`
 	Message       string      `json:"message"`
 	Paused        *plan.Pause `json:"paused,omitempty"`
+	Revision      int         `json:"revision,omitempty"`
+	FailedUnits   []string    `json:"failed_units,omitempty"`
 }

@@ -12,6 +12,7 @@ func TestStatusOfALiveHost(t *testing.T) {
 	t.Parallel()
 	machine.Boot(t).Rules(
 		machine.Rule{Name: "AFailedScheduledProcessIsAFailedUnitOfItsScroll", Test: testFailedJob},
+		machine.Rule{Name: "AFailedScheduledProcessReachesOnFailureOnce", Test: testFailedJobIsTold},
 		machine.Rule{Name: "AptIsAskedOnlyIfItsAnswerMayHaveChanged", Test: testWaitingUpgrades},
 		machine.Rule{Name: "APauseStopsUpgradesAndTriesButNoAutomaticRollback", Test: testPausedHost},
 		machine.Rule{Name: "TheManualsCollectorWritesTheMetricsOfItsAlerts", Test: testCollector},
@@ -31,6 +32,25 @@ func testFailedJob(t *testing.T, m *machine.Machine) {
 	harness.Says(t, said, "→ journalctl -e -u backup.service")
 	m.Sh("touch /run/disk; systemctl start backup; systemctl reset-failed other")
 	lacks(t, m.Golem(0, "status").Stdout, ".service")
+}
+
+func testFailedJobIsTold(t *testing.T, m *machine.Machine) {
+	m.Write("/etc/golem/golem.hcl", `on_failure = ["sh", "-c", "tee /run/told.json | golem report - >>/run/told; true"]`)
+	defer m.Sh("rm -f /etc/golem/golem.hcl /run/told*; systemctl reset-failed")
+	declare(m, "process \"job\" {\n  command = [\"/bin/false\"]\n  schedule = \"yearly\"\n}")
+	m.Run("systemd-run", "--wait", "--unit=foreign", "false")
+	m.Apply()
+	m.Apply()
+	if m.Exists("/run/told") {
+		t.Fatalf("on_failure ran for a sound scroll: %s", m.Read("/run/told"))
+	}
+	m.Run("systemctl", "start", "job")
+	m.Apply()
+	harness.NewValidator().Fits(t, "report.schema.json", m.Read("/run/told.json"))
+	told := m.Read("/run/told")
+	harness.SaysAll(t, told, "unit failed", "job.service: it failed", "journalctl -e -u job.service")
+	m.Apply()
+	m.Holds("/run/told", told)
 }
 
 func testWaitingUpgrades(t *testing.T, m *machine.Machine) {
