@@ -117,7 +117,7 @@ func TestARunThatFailsAfterItsRebootIsUndoneAndNotRepeated(t *testing.T) {
 
 	a := m.Golem(1, applyAndReboot...)
 	harness.SaysAll(t, a.Stderr, "note: golem rebooted this host at ", "this same scroll was rolled back", "because a check failed after the reboot",
-		"change the scroll, or approve it at a terminal")
+		"change the scroll, approve it at a terminal, or add --again")
 	if a = m.Golem(1, "apply", "--auto-approve", "--confirm-within", "1h", machine.Site); strings.Contains(a.Stderr, "note:") {
 		t.Errorf("the result is told twice:\n%s", a.Stderr)
 	}
