@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/urfave/cli/v3"
 
 	"golem/commands/internal/display"
@@ -152,6 +153,11 @@ func (s *session) firstScroll(name string) (string, error) {
 		path = filepath.Join(home, "hello.txt")
 	}
 	file := scrolls.WriteGlyph(reconcilers.KindOf("file").Kind, path, scrolls.Attrs{"content": "This host is configured by golem.\n"})
+	glyphs := "# A file with this text. If you remove the block, the original comes back.\n" + string(file) +
+		"\n# More to start from: remove the \"# \" in front. golem explain lists all kinds.\n"
+	for _, more := range s.startingPoints() {
+		glyphs += "#\n# " + strings.ReplaceAll(more, "\n", "\n# ") + "\n"
+	}
 	text := fmt.Sprintf(`# A scroll says what this host should have. Edit it, then run in its directory:
 #
 #   golem plan       show what would change
@@ -162,14 +168,12 @@ name = %q
 # If a run breaks something that worked before, golem rolls all of the run back.
 policy { on_worse = "rollback" }
 
-# A file with this text. If you remove the block, the original comes back.
-%s
-# More to start from: remove the "# " in front. golem explain lists all kinds.
-`, name, file)
-	for _, more := range s.startingPoints() {
-		text += "#\n# " + strings.ReplaceAll(more, "\n", "\n# ") + "\n"
-	}
-	return text, nil
+# This block is applied whole, or not at all. Add more such blocks below it:
+# golem add prints them for golem's modules.
+scroll "base" {
+%s}
+`, name, glyphs)
+	return string(hclwrite.Format([]byte(text))), nil
 }
 
 // startingPoints are glyphs that this host can have.
