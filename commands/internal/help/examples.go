@@ -75,6 +75,7 @@ var examples = []struct {
 	{"golem add", []string{
 		"golem add                   # list them",
 		"golem add sshd >> main.hcl",
+		"golem add --update          # after an upgrade of golem",
 	}},
 	{"golem adopt", []string{
 		"golem adopt --name web file /etc/issue >> web.hcl",

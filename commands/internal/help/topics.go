@@ -34,6 +34,7 @@ func topics() map[string]topic {
 		"fleet":           {page: "fleet", title: "Many hosts"},
 		"handler":         templates,
 		"inventory":       {page: "fleet", title: "Naming hosts", isSection: true},
+		"modules":         {page: "modules", title: "The modules that come with golem"},
 		"notify":          templates,
 		"on_worse":        {page: "checks", title: "Does the host still work?"},
 		"patching":        patching,

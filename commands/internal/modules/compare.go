@@ -1,12 +1,10 @@
 package modules
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 )
 
@@ -29,9 +27,18 @@ type File struct {
 // Missing returns the module's files that a directory lacks. If the directory has a file that differs, the error is a
 // DiffersError.
 func (m Module) Missing(dir string) ([]File, error) {
-	missing, differs, err := m.compare(dir)
+	disk, err := readCheckout(dir, namesIn(m.files))
 	if err != nil {
 		return nil, err
+	}
+	var missing []File
+	var differs []string
+	for _, name := range namesIn(m.files) {
+		if text, exists := disk.files[name]; !exists {
+			missing = append(missing, File{name, m.files[name]})
+		} else if text != m.files[name] {
+			differs = append(differs, name)
+		}
 	}
 	if len(missing) > 0 { // they would join whatever is declared there
 		foreign, err := m.foreignScrolls(dir)
@@ -43,50 +50,7 @@ func (m Module) Missing(dir string) ([]File, error) {
 	if len(differs) > 0 {
 		return nil, &DiffersError{dir, differs}
 	}
-	files := make([]File, len(missing))
-	for i, name := range missing {
-		text, err := fs.ReadFile(m.files, name)
-		if err != nil {
-			return nil, err
-		}
-		files[i] = File{name, string(text)}
-	}
-	return files, nil
-}
-
-// compare returns the module's files that a directory lacks, and those that it has with other contents.
-func (m Module) compare(dir string) (missing, differs []string, err error) {
-	err = fs.WalkDir(m.files, ".", func(name string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return err
-		}
-		file := filepath.Join(dir, name)
-		if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
-			missing = append(missing, name)
-			return nil
-		} else if err != nil {
-			return err
-		}
-		same, err := m.isCopy(name, file)
-		if !same {
-			differs = append(differs, name)
-		}
-		return err
-	})
-	return missing, differs, err
-}
-
-// isCopy reports whether a file has the text of the module's. git on Windows changes line endings, which is no edit.
-func (m Module) isCopy(name, file string) (bool, error) {
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-		return false, nil //nolint:nilerr // a link to nowhere differs, too
-	}
-	theirs, err := os.ReadFile(file)
-	if err != nil {
-		return false, err
-	}
-	ours, err := fs.ReadFile(m.files, name)
-	return bytes.Equal(bytes.ReplaceAll(theirs, []byte("\r\n"), []byte("\n")), ours), err
+	return missing, nil
 }
 
 // foreignScrolls lists the .hcl files of a directory that the module does not have.
@@ -97,7 +61,7 @@ func (m Module) foreignScrolls(dir string) ([]string, error) {
 	}
 	var foreign []string
 	for _, e := range entries {
-		if _, lacks := fs.Stat(m.files, e.Name()); lacks != nil && strings.HasSuffix(e.Name(), ".hcl") {
+		if _, shipped := m.files[e.Name()]; !shipped && strings.HasSuffix(e.Name(), ".hcl") {
 			foreign = append(foreign, e.Name())
 		}
 	}

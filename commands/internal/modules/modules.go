@@ -2,12 +2,13 @@
 //
 // Each folder here is one module, in plain HCL. Its README.md begins with one sentence on what the module does. The first
 // hcl block in it is a scroll block that uses the module: it is valid as it stands, grants no login and contacts no server.
+//
+// A copy records its origin (origin.go), so that an update (update.go) can tell the user's edits from golem's changes.
 package modules
 
 import (
 	"embed"
 	"fmt"
-	"io/fs"
 	"strings"
 )
 
@@ -28,7 +29,7 @@ type Module struct {
 	// Readme is the text of its file of that name.
 	Readme string `json:"-"`
 
-	files fs.FS
+	files texts
 }
 
 // All returns the modules, in the order of their names.
@@ -47,18 +48,15 @@ func All() ([]Module, error) {
 }
 
 func read(name string) (Module, error) {
-	files, err := fs.Sub(folders, name)
+	files, err := readTexts(folders, name)
 	if err != nil {
 		return Module{}, err
 	}
-	readme, err := fs.ReadFile(files, Readme)
-	if err != nil {
-		return Module{}, err
-	}
+	readme := files[Readme]
 	return Module{
-		Name: name, Readme: string(readme), files: files,
-		Summary: strings.Join(strings.Fields(between(string(readme), "\n\n", "\n\n")), " "),
-		Block:   between(string(readme), "```hcl\n", "```\n"),
+		Name: name, Readme: readme, files: files,
+		Summary: strings.Join(strings.Fields(between(readme, "\n\n", "\n\n")), " "),
+		Block:   between(readme, "```hcl\n", "```\n"),
 	}, nil
 }
 

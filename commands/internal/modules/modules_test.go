@@ -1,7 +1,6 @@
 package modules
 
 import (
-	"io/fs"
 	"regexp"
 	"strings"
 	"testing"
@@ -21,10 +20,10 @@ func TestEachModuleDescribesItselfAndHasACheck(t *testing.T) {
 			t.Errorf("%s: the first hcl block of its README does not use it:\n%s", m.Name, m.Block)
 		}
 		var source string
-		names, _ := fs.Glob(m.files, "*.hcl")
-		for _, name := range names {
-			text, _ := fs.ReadFile(m.files, name)
-			source += string(text)
+		for name, text := range m.files {
+			if strings.HasSuffix(name, ".hcl") {
+				source += text
+			}
 		}
 		if !strings.Contains(source, `check "`) || !strings.Contains(source, "validation {") {
 			t.Errorf("%s has no check, or validates no variable", m.Name)

@@ -1,0 +1,186 @@
+package modules
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"golem/reconcilers/port"
+)
+
+// An Action is what an update does to one file.
+type Action string
+
+const (
+	Added    Action = "added"
+	Replaced Action = "replaced"
+	Merged   Action = "merged"
+	Removed  Action = "removed"
+)
+
+// A Change is one file that an update changes.
+type Change struct {
+	File   string `json:"file"` // relative to the copy
+	Action Action `json:"action"`
+
+	text string
+}
+
+// A ConflictError reports that the user's edits of a copy cannot be merged with golem's changes.
+type ConflictError struct{ Conflicts []Conflict }
+
+func (e *ConflictError) Error() string {
+	return "your edits conflict with golem's; nothing was written"
+}
+
+// Hint says how to get past the conflicts.
+func (e *ConflictError) Hint() string {
+	return "take those edits back, run the update, and make them again in the new text"
+}
+
+// Update brings the copy to this golem's module, and keeps the user's edits. On a ConflictError it writes nothing.
+func (c *Copy) Update(version string) ([]Change, error) {
+	switch {
+	case c.Age == Current && c.Golem != "": // a copy without an origin gets one
+		return nil, nil
+	case c.Age == Newer:
+		return nil, port.WithHint(fmt.Sprintf("it is from a newer golem (%s; this is %s); nothing was written", c.Golem, version), "upgrade golem")
+	}
+	var changes []Change
+	var conflicts []Conflict
+	for _, name := range namesIn(c.base, c.Module.files) {
+		change, found, err := c.updateFile(name)
+		if err != nil {
+			return nil, err
+		}
+		conflicts = append(conflicts, found...)
+		if change.Action != "" {
+			changes = append(changes, change)
+		}
+	}
+	if len(conflicts) > 0 {
+		return nil, &ConflictError{conflicts}
+	}
+	from, err := c.Module.Origin(version)
+	if err != nil {
+		return nil, err
+	}
+	// The origin comes last, so that an interrupted update can be run again.
+	if err := c.write(append(changes, Change{from.Name, Replaced, from.Text})); err != nil {
+		return nil, err
+	}
+	return changes, nil
+}
+
+// updateFile decides what becomes of one file. The change has no Action if the file stays as it is.
+func (c *Copy) updateFile(name string) (Change, []Conflict, error) {
+	base, wasShipped := c.base[name]
+	yours, exists := c.disk.files[name]
+	golems, isShipped := c.Module.files[name]
+	conflict := func(reason string) (Change, []Conflict, error) {
+		return Change{}, []Conflict{{File: name, Reason: reason, Yours: showEdits(base, lineEdits(base, yours)...)}}, nil
+	}
+	switch {
+	case wasShipped == isShipped && base == golems, exists == isShipped && yours == golems:
+		return Change{}, nil, nil
+	case !exists && !wasShipped:
+		return Change{name, Added, golems}, nil, nil
+	case !exists && name == Readme:
+		return Change{}, nil, nil
+	case !exists:
+		return conflict("you deleted it, and golem changed it")
+	case !isRegular(filepath.Join(c.Dir, name)):
+		return conflict("golem changed it, and yours is not a regular file")
+	case !wasShipped:
+		return conflict("you added it, and golem now has a file of this name")
+	case yours == base && isShipped:
+		return Change{name, Replaced, golems}, nil, nil
+	case yours == base:
+		return Change{name, Removed, ""}, nil, nil
+	case !isShipped:
+		return conflict("you edited it, and golem no longer has it")
+	}
+	text, conflicts, err := merge(name, base, yours, golems)
+	if err != nil || len(conflicts) > 0 {
+		return Change{}, conflicts, err
+	}
+	if problem := syntaxProblem(name, text); problem != "" {
+		return conflict("the merged file would not be valid: " + problem)
+	}
+	return Change{name, Merged, text}, nil, nil
+}
+
+func isRegular(file string) bool {
+	info, err := os.Lstat(file)
+	return err == nil && info.Mode().IsRegular()
+}
+
+// syntaxProblem returns the first mistake in a scroll or a template, like an argument that both sides added; "" for none.
+func syntaxProblem(name, text string) string {
+	var diags hcl.Diagnostics
+	switch filepath.Ext(name) {
+	case ".hcl":
+		_, diags = hclsyntax.ParseConfig([]byte(text), name, hcl.InitialPos)
+	case ".tftpl":
+		_, diags = hclsyntax.ParseTemplate([]byte(text), name, hcl.InitialPos)
+	}
+	if !diags.HasErrors() {
+		return ""
+	}
+	return diags[0].Summary
+}
+
+// write makes the changes. All texts are on the disk before the first file changes, so a full disk leaves the copy whole.
+func (c *Copy) write(changes []Change) (err error) {
+	staging, err := os.MkdirTemp(c.Dir, ".golem-update-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(staging)) }()
+	staged := func(i int) string { return filepath.Join(staging, fmt.Sprint(i)) }
+	for i, change := range changes {
+		if err := c.stage(change, staged(i)); err != nil {
+			return fmt.Errorf("write %s: %w", change.File, err)
+		}
+	}
+	for i, change := range changes {
+		if file := filepath.Join(c.Dir, change.File); change.Action == Removed {
+			err = os.Remove(file)
+		} else {
+			err = os.Rename(staged(i), file)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stage writes a file's new text to temp, with the mode and the line endings that the file has.
+func (c *Copy) stage(change Change, temp string) error {
+	file, text := filepath.Join(c.Dir, change.File), change.text
+	if c.disk.crlf[change.File] {
+		text = strings.ReplaceAll(text, "\n", "\r\n")
+	}
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(text)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	info, err := os.Stat(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return os.MkdirAll(filepath.Dir(file), 0o755)
+	} else if err != nil {
+		return err
+	}
+	return os.Chmod(temp, info.Mode().Perm())
+}
