@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"golem/plan"
+	"golem/state"
 )
 
 // module writes a module, and returns the source argument for it.
@@ -87,4 +88,14 @@ func TestARenamedLeafKeepsItsShareOfAKey(t *testing.T) {
 		block("service", "web.service", `state = "stopped"`, `reload_on = ["file:/f"]`))
 	h.apply(other + block("scroll", "a", source))
 	h.changesOnlyTheJournal(other+block("scroll", "b", source), true)
+}
+
+func TestAPendingTriggerFollowsItsRenamedCommand(t *testing.T) {
+	h := newBootedTree(t)
+	source := h.module(file("/f", "1") + command("c", "1", `triggered_by = ["file:/f"]`))
+	h.apply(block("scroll", "a", source))
+	p := h.plan(block("scroll", "b", source, `moved_from = "a"`), func(in *plan.Input) {
+		in.Snapshot.Due = []state.Due{{Lineage: "web", Leaf: "a", Name: "command:a/c run"}}
+	})
+	says(t, printed(t, plan.Style{}, p.Text), "run command:b/c pending since an earlier run")
 }
