@@ -116,7 +116,7 @@ func conflictText(out *plan.Printer, dir string, c modules.Conflict) string {
 	if c.Line > 0 {
 		place += fmt.Sprintf(":%d", c.Line)
 	}
-	fmt.Fprintf(&b, "\n%s: %s\n", out.Bold(plan.Printable(place)), c.Reason)
+	fmt.Fprintf(&b, "\n%s: %s\n", out.Bold(plan.Printable(place)), plan.Printable(c.Reason))
 	for _, side := range []struct{ whose, diff string }{{"your", c.Yours}, {"golem's", c.Golems}} {
 		if side.diff != "" {
 			fmt.Fprintf(&b, "  %s change:\n", side.whose)

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/urfave/cli/v3"
 
 	"golem/commands/internal/display"
@@ -173,7 +172,8 @@ policy { on_worse = "rollback" }
 scroll "base" {
 %s}
 `, name, glyphs)
-	return string(hclwrite.Format([]byte(text))), nil
+	indented, err := scrolls.Format([]byte(text), "main.hcl")
+	return string(indented), err
 }
 
 // startingPoints are glyphs that this host can have.

@@ -8,10 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclsyntax"
-
 	"golem/reconcilers/port"
+	"golem/scrolls"
 )
 
 // An Action is what an update does to one file.
@@ -110,8 +108,10 @@ func (c *Copy) updateFile(name string) (Change, []Conflict, error) {
 	if err != nil || len(conflicts) > 0 {
 		return Change{}, conflicts, err
 	}
-	if problem := syntaxProblem(name, text); problem != "" {
-		return conflict("the merged file would not be valid: " + problem)
+	if filepath.Ext(name) == ".hcl" { // both sides may have added one argument
+		if _, err := scrolls.Format([]byte(text), name); err != nil {
+			return conflict("the merged file would not be valid: " + err.Error())
+		}
 	}
 	return Change{name, Merged, text}, nil, nil
 }
@@ -119,21 +119,6 @@ func (c *Copy) updateFile(name string) (Change, []Conflict, error) {
 func isRegular(file string) bool {
 	info, err := os.Lstat(file)
 	return err == nil && info.Mode().IsRegular()
-}
-
-// syntaxProblem returns the first mistake in a scroll or a template, like an argument that both sides added; "" for none.
-func syntaxProblem(name, text string) string {
-	var diags hcl.Diagnostics
-	switch filepath.Ext(name) {
-	case ".hcl":
-		_, diags = hclsyntax.ParseConfig([]byte(text), name, hcl.InitialPos)
-	case ".tftpl":
-		_, diags = hclsyntax.ParseTemplate([]byte(text), name, hcl.InitialPos)
-	}
-	if !diags.HasErrors() {
-		return ""
-	}
-	return diags[0].Summary
 }
 
 // write makes the changes. All texts are on the disk before the first file changes, so a full disk leaves the copy whole.

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "golem/e2e/steady" // the same cases at every run
 )
 
 func must(t *testing.T, err error) {
