@@ -23,7 +23,7 @@ func TestAMendedModuleReachesItsCopies(t *testing.T) {
 	b.Must(os.CopyFS(filepath.Join(b.Dir, "modules"), released))
 	const sshd, firewall, own = "modules/sshd/main.hcl", "modules/firewall/main.hcl", "modules/own/main.hcl"
 	unedited := b.Read(firewall)
-	conflicting := strings.Replace(unedited, `command "table" {`, "command \"table\" {\n  timeout = \"5s\"", 1)
+	conflicting := strings.Replace(unedited, `["true"]`, "[\"true\"]\n  timeout = \"5s\"", 1)
 	b.Write(firewall, conflicting)
 	b.Write(sshd, "# mine\n"+b.Read(sshd))
 	b.Write(own, "# no module of golem's\n")
@@ -32,7 +32,7 @@ func TestAMendedModuleReachesItsCopies(t *testing.T) {
 
 	a := in.Must(t, 1, "add", "--update")
 	harness.SaysAll(t, a.Stdout, "modules/sshd: updated", "merged main.hcl", "modules/firewall: not updated",
-		`modules/firewall/main.hcl:93: you and golem changed the same place your change: + timeout = "5s" golem's change:`)
+		`modules/firewall/main.hcl:96: you and golem changed the same place your change: + timeout = "5s" golem's change:`)
 	harness.Says(t, a.Stderr, "update modules/firewall: your edits conflict with golem's; nothing was written hint:")
 	in.Must(t, 0, "add", "sshd", "fresh")
 	if b.Read(sshd) != "# mine\n"+b.Read("fresh/"+sshd) || b.Read(firewall) != conflicting || strings.Contains(a.Stdout, "modules/own") {
