@@ -1,4 +1,4 @@
-# What README.md's plan starts from: the same host, one revision earlier.
+# What docs/output.md's plan starts from: the same host, one revision earlier.
 name = "web-host"
 
 scroll "base" {
