@@ -58,6 +58,7 @@ func TestWhoUsesAnAccount(t *testing.T) {
 	t.Parallel()
 	usesRules(t, []machine.Package{withAccount("counted", ""), withAccount("tried", ""), {Name: "plain"}, {Name: "grows"}},
 		machine.Rule{Name: "an account that the host names stays, closed", Test: namedAccountStays},
+		machine.Rule{Name: "a failed leaf closes a new user that has got files", Test: failedLeafClosesUser},
 		machine.Rule{Name: "the account of a try stays for a glyph", Test: triedAccountStays},
 		machine.Rule{Name: "a rollback brings the same account back", Test: sameAccountComesBack},
 		machine.Rule{Name: "an undo follows what people renamed or removed", Test: undoFollowsPeople},
@@ -69,7 +70,7 @@ func TestWhoUsesAnAccount(t *testing.T) {
 
 func namedAccountStays(t *testing.T, m *machine.Machine) {
 	glyphs := []string{`group "logread" {}`, `user "ada" { groups = ["sudo"] }`}
-	for _, name := range strings.Fields("byunit bydropin bycron bysudo byscroll bygroup unused") {
+	for _, name := range strings.Fields("byunit bydropin bycron bysudo byscroll bygroup byprimary unused") {
 		glyphs = append(glyphs, `user "`+name+`" { system = true }`)
 	}
 	applyGlyphs(m, append(glyphs, "access \"/srv/shop\" {\n user = \"unused\"\n perms = \"rx\"\n}")...)
@@ -81,14 +82,37 @@ func namedAccountStays(t *testing.T, m *machine.Machine) {
 		echo '@yearly bycron echo unused' >/etc/cron.d/report
 		echo 'bysudo ALL=/bin/echo unused' >/etc/sudoers.d/report
 		install -dm700 /srv/payroll; setfacl -m u:ada:rwx /srv/payroll
+		useradd -g byprimary -G unused guest
 		install -m640 -g bygroup /dev/null /etc/app.env`)
 	tells(m, destroyWeb, "dpkg-statoverride", "report.service", "fstrim.service", "/etc/cron.d/report", "/etc/sudoers.d/report", "job.service",
-		"the ACL of /srv/payroll", "/etc/app.env")
-	m.Sh(`id ada byunit bydropin bycron bysudo byscroll bygroup && ! id unused && getent group logread && systemctl start report job &&
+		"the ACL of /srv/payroll", "/etc/app.env", "the primary group of guest", "its group stays for guest")
+	m.Sh(`id ada byunit bydropin bycron bysudo byscroll bygroup && ! id unused && getent group logread byprimary && systemctl start report job &&
 		useradd eve && ! runuser -u eve ls /srv/payroll && ! runuser -u eve cat /etc/app.env`)
 	if groups := m.Must("id", "-Gn", "ada"); strings.Contains(groups, "sudo") {
 		t.Errorf("a use has kept a right that golem gave: %s", groups)
 	}
+}
+
+func failedLeafClosesUser(t *testing.T, m *machine.Machine) {
+	const accounts = `group "team" {}
+user "heir" { uid = 4567 }
+user "outside" { group = "team" }
+user "athome" {
+  groups          = ["sudo"]
+  authorized_keys = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl"]
+}
+`
+	m.Sh("install -o 4567 /dev/null /srv/older")
+	m.Declare(machine.OneAttempt + accounts +
+		`command "work" { run = ["sh", "-c", "install -do outside /srv/work; install -do athome /home/athome/work; false"] }`)
+	harness.SaysAll(t, m.ApplyFails(3), "closed: /srv/work", "/home/athome/work", "the primary group of outside")
+	m.Sh(`! id heir && test "$(stat -c %U /srv/work) $(id -Gn athome)" = "outside athome" && ! su athome -c true && ! test -e /home/athome/.ssh`)
+
+	applyGlyphs(m, accounts)
+	m.Settled()
+	m.Sh("su athome -c 'test -s ~/.ssh/authorized_keys && id -Gn | grep sudo' && su outside -c cd && rm -r /srv/work /srv/older /home/athome/work")
+	m.Destroy()
+	m.Sh("! id athome && ! id outside && ! test -e /home/athome && ! test -e /home/outside")
 }
 
 func triedAccountStays(_ *testing.T, m *machine.Machine) {

@@ -24,7 +24,7 @@
 //   - golem gives nobody another number, since files would keep the old one.
 //   - It changes single fields of single lines. What others changed beside them stays.
 //   - It removes a user or group only if golem made it and nothing uses it (inuse.go). A user that
-//     has to stay is closed, and the ledger remembers it (closed.go, rights.go).
+//     has to stay is closed, and the ledger remembers it (closed.go, rights.go, undo_used.go).
 //   - It writes no keys where the user may have planted a link (keys.go).
 //   - userState and groupState are in journals: their JSON stays as it is.
 //

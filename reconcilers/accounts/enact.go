@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/passwd"
@@ -15,8 +16,12 @@ import (
 	"golem/scrolls"
 )
 
-// Capture stores the files that the step removes: those with rights, and those in a home that goes.
+// Capture stores the files that the step removes: those with rights, and those in a home that goes. For a new user, it notes the time.
 func (users) Capture(_ context.Context, w *port.World, store port.Store, m userChange) error {
+	if m.Step.Before == nil && !m.From.There && m.To.There {
+		m.From.AbsentUntil = time.Now().UnixNano()
+		m.Step.Inverse = host.Encode(m.From)
+	}
 	if err := storeRevoked(w, store, m.To.Revoked); err != nil || !removesHome(m) {
 		return err
 	}
@@ -46,6 +51,7 @@ func removesHome(m userChange) bool {
 func (u users) Enact(ctx context.Context, w *port.World, store port.Store, m userChange) error {
 	m.Resource = cmp.Or(m.To.Renamed, m.Resource)
 	name := m.Resource
+	m.Step.Stays = "" // of an earlier attempt
 	if err := moveRights(ctx, w, store, m); err != nil {
 		return err
 	}
@@ -70,7 +76,7 @@ func (u users) Enact(ctx context.Context, w *port.World, store port.Store, m use
 		}
 		err = u.remove(ctx, w, store, m, now)
 	}
-	if err != nil {
+	if err != nil || m.Step.Stays != "" {
 		return err
 	}
 	err = editFiles(ctx, w, store, m.Step, func(a passwd.Lines) { mergeUser(a, name, m.From, m.To) })
@@ -173,7 +179,7 @@ func (users) change(ctx context.Context, w *port.World, m userChange, now userSt
 }
 
 // remove removes a user, and its home if that goes with it.
-func (users) remove(ctx context.Context, w *port.World, store port.Store, m userChange, now userState) error {
+func (u users) remove(ctx context.Context, w *port.World, store port.Store, m userChange, now userState) error {
 	if removesHome(m) {
 		now.notes = m.From.notes
 		if err := removeHome(ctx, w, store, m, now); err != nil {
@@ -181,6 +187,9 @@ func (users) remove(ctx context.Context, w *port.World, store port.Store, m user
 		}
 		w.Forget()
 	} else if err := writeKeyFile(ctx, w, store, m.Step, now, keysEditOf(m)); err != nil {
+		return err
+	}
+	if isClosed, err := u.closeIfUsed(ctx, w, store, m); err != nil || isClosed {
 		return err
 	}
 	if now.OwnGroup != "" && m.To.OwnGroup != "" {

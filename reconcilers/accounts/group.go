@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -58,6 +59,8 @@ type groupState struct {
 	Shadow string `json:"shadow,omitempty"`
 	// Places has the index of each line in its file. It is not compared.
 	Places map[string]int `json:"places,omitempty"`
+	// AbsentUntil is as in userState.
+	AbsentUntil int64 `json:"absent_until,omitempty"`
 }
 
 func (s groupState) gid() int { return passwd.Number(s.Line, passwd.GroupGID) }
@@ -168,18 +171,23 @@ func groupInUse(w *port.World, name string, s groupState) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var use []string
-	for _, line := range all[passwd.PasswdFile] {
-		if user := passwd.Field(line, 0); passwd.Number(line, passwd.PasswdGID) == s.gid() && !leavesPrimary(w, user, s.gid()) {
-			use = append(use, "the primary group of "+user)
-		}
-	}
+	use := usesAsPrimary(w, all, s.gid(), "")
 	for _, user := range passwd.Members(s.Line) {
 		if !leavesGroup(w, user, name) {
 			use = append(use, "its member "+user)
 		}
 	}
 	return append(use, usersIn(uses.OfAccount(w, name, passwd.ID{Group: true, Number: s.gid()}, uses.Going{}))...), nil
+}
+
+// usesAsPrimary names the users, other than leaver, whose primary group has a number at this point of the run.
+func usesAsPrimary(w *port.World, all passwd.Lines, gid int, leaver string) (use []string) {
+	for _, line := range all[passwd.PasswdFile] {
+		if user := passwd.Field(line, 0); user != leaver && passwd.Number(line, passwd.PasswdGID) == gid && !leavesPrimary(w, user, gid) {
+			use = append(use, "the primary group of "+user)
+		}
+	}
+	return use
 }
 
 // leavesPrimary says whether an earlier turn removes a user, or gives it another primary group.
@@ -204,6 +212,15 @@ func (groups) Show(s groupState) map[string]any {
 		v["gid"] = gid
 	}
 	return v
+}
+
+// Capture notes the time for a new group.
+func (groups) Capture(_ context.Context, _ *port.World, _ port.Store, m groupChange) error {
+	if m.Step.Before == nil && !m.From.There && m.To.There {
+		m.From.AbsentUntil = time.Now().UnixNano()
+		m.Step.Inverse = host.Encode(m.From)
+	}
+	return nil
 }
 
 // Enact makes or removes a group with the host's tools, and then corrects its lines.
@@ -234,6 +251,9 @@ func (gs groups) Enact(ctx context.Context, w *port.World, store port.Store, m g
 	case !m.To.There && now.There:
 		if now.gid() != m.From.gid() {
 			return fmt.Errorf("remove the group %s: its gid is %d by now, not %d: %w", name, now.gid(), m.From.gid(), swap.ErrMoved)
+		}
+		if stays, err := keepGroupIfUsed(w, m, now); err != nil || stays {
+			return err
 		}
 		if err := runTool(ctx, w, "groupdel", "--", name); err != nil {
 			return fmt.Errorf("remove the group %s: %w", name, err)

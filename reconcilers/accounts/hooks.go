@@ -27,6 +27,7 @@ var (
 	_ single.Preparer[linger]   = lingers{}
 
 	_ single.Comparer[groupState]  = groups{}
+	_ single.Capturer[groupState]  = groups{}
 	_ single.Replanner[groupState] = groups{}
 	_ single.Ranker                = groups{}
 	_ single.Adopter               = groups{}

@@ -69,6 +69,8 @@ type userState struct {
 	Behind  map[string][]string `json:"behind,omitempty"`
 	// Renamed is the name that somebody has given the user. Only the step that undeclares the user has it.
 	Renamed string `json:"renamed,omitempty"`
+	// AbsentUntil is when a step began to create the user, in nanoseconds. Only the state before that step has it.
+	AbsentUntil int64 `json:"absent_until,omitempty"`
 	notes
 	// Files are what golem put into a home that the step removes, as they were before it.
 	Files []swap.PathNode `json:"files,omitempty"`

@@ -144,7 +144,7 @@ func settleRemoval(w *port.World, v userView, g userTarget, planned *userTarget)
 	}
 	g.Reason, g.To.Revoked = "golem created it", jobs
 	g, err = planHomeRemoval(w, g, home)
-	if g.Reason += revokedText(jobs); len(use) > 0 {
+	if g.Reason += ownGroupText(w, v, g.To) + revokedText(jobs); len(use) > 0 {
 		g.Unsure, g.To.mayStay = true, true
 		g.Reason += fmt.Sprintf("; it stays if it is still in use then: %s; in that case golem closes it: %s", firstFew(use), closed.Reason)
 	}
@@ -158,9 +158,16 @@ func usesOf(w *port.World, v userView, gone userState, jobs []swap.PathNode) (us
 	going := uses.Going{Has: func(at string) bool { return made != "" && (at == made || host.Beneath(at, made)) }}
 	all := uses.OfAccount(w, v.Resource, passwd.ID{Number: v.Now.uid()}, going)
 	if v.Now.OwnGroup != "" && gone.OwnGroup == "" {
-		all = append(all, uses.OfAccount(w, v.Resource, passwd.ID{Group: true, Number: passwd.Number(v.Now.OwnGroup, passwd.GroupGID)}, going)...)
+		lines, err := passwd.Read(w)
+		if err != nil {
+			return nil, home, err
+		}
+		gid := passwd.Number(v.Now.OwnGroup, passwd.GroupGID)
+		use = usesAsPrimary(w, lines, gid, v.Resource)
+		all = append(all, uses.OfAccount(w, v.Resource, passwd.ID{Group: true, Number: gid}, going)...)
 	}
-	use = slices.DeleteFunc(exceptOwnKeys(w, usersIn(all), v.Now, gone), func(what string) bool { return slices.Contains(quotedPaths(jobs), what) })
+	use = append(use, exceptOwnKeys(w, usersIn(all), v.Now, gone)...)
+	use = slices.DeleteFunc(use, func(what string) bool { return slices.Contains(quotedPaths(jobs), what) })
 	if v.Now.MadeHome != "" {
 		home, err = contentsOf(w, v.Now, w.Needed)
 	}
@@ -173,4 +180,13 @@ func withHomeText(home homeContents) string {
 		return ""
 	}
 	return ", with its home " + host.Quoted(home.dir.Path)
+}
+
+// ownGroupText names the members for which the group of a removed user stays; "" for none. gone is the state without the user.
+func ownGroupText(w *port.World, v userView, gone userState) string {
+	members := slices.DeleteFunc(passwd.Members(v.Now.OwnGroup), func(user string) bool { return user == v.Resource || leavesGroup(w, user, v.Resource) })
+	if len(members) == 0 || gone.OwnGroup != "" {
+		return ""
+	}
+	return "; its group stays for " + firstFew(members)
 }

@@ -216,11 +216,20 @@ func (t *turn) change() error {
 	if err := t.followHome(); err != nil {
 		return err
 	}
-	if home := t.to.home(); t.to.MadeHome != "" && t.to.MadeHome == home && !t.to.HomeExists {
+	if home := t.to.home(); !t.to.HomeExists && t.isMadeHome(home) {
 		t.to.HomeExists, t.to.homeAt = true, len(t.said)
 		t.say("its home %s is created again", host.Quoted(home))
 	}
 	return t.shadow()
+}
+
+// isMadeHome reports whether a path leads to the home that golem created. /home may be a link.
+func (t *turn) isMadeHome(home string) bool {
+	if t.to.MadeHome == "" || home == "" {
+		return false
+	}
+	at, err := t.w.Resolve(home, true)
+	return home == t.to.MadeHome || (err == nil && at.Real == t.to.MadeHome)
 }
 
 // changeGroup works out the primary group of a user that exists.

@@ -24,7 +24,8 @@ import (
 func TestLawAnUndoTakesNothingThatIsInUse(t *testing.T) {
 	steady.NeedRoot(t, "give files to others")
 	t.Parallel()
-	lives.Run(t, steady.First(t, 600, steady.Tries(16, 100)), nil, false, newUsedHost)
+	chosen := []string{"glyph,failed-arrival,owner", "glyph,failed-arrival,override"}
+	lives.Run(t, steady.First(t, 600, steady.Tries(16, 100)), chosen, false, newUsedHost)
 }
 
 // A usedHost is a lives.Host in memory.

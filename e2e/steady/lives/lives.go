@@ -49,10 +49,8 @@ func draw(r *rand.Rand, booted bool) Life {
 	// A life has few uses, because one that keeps the thing hides a fault about another.
 	picked := r.Perm(len(uses))[:1+r.IntN(3)]
 	for i, u := range uses {
-		// A known limit, which docs/undo.md names: a failed leaf removes the account of its new user glyph, whatever that owns.
-		isExempt := l[0] == "glyph" && l[1] == "failed-arrival" && u.needs == number
 		isPossible := booted || !u.booted
-		if slices.Contains(picked, i) && isPossible && !isExempt {
+		if slices.Contains(picked, i) && isPossible {
 			l = append(l, u.name)
 		}
 	}
@@ -178,10 +176,11 @@ func (l *living) use(u use) {
 }
 
 // failToArrive has the uses happen during the run that brings the thing, before its check fails. That rollback has no plan, and takes
-// the program and the account's name. Data and rights have to be safe all the same.
+// the program, and an account that is used only by its name. Data and rights have to be safe all the same.
 func (l *living) failToArrive() {
 	l.uses = slices.DeleteFunc(l.uses, func(u use) bool { return u.needs < number || u.do == "" })
-	script := l.prelude + hasUser + " && " + hasProgram + " || exit 0\n! test -e srv/used || exit 1\nput srv/used ''\n"
+	const isClosed = "grep -qs '^alder:.*:1:$' etc/shadow"
+	script := l.prelude + hasUser + " && ! " + isClosed + " && " + hasProgram + " || exit 0\n! test -e srv/used || exit 1\nput srv/used ''\n"
 	for _, u := range l.uses {
 		script += u.do + "\n"
 	}

@@ -27,7 +27,14 @@ type account struct {
 // OfAccount returns the uses of a user or group outside the account files. The first call of a run searches the disks.
 func OfAccount(w *port.World, name string, id passwd.ID, going Going) []Use {
 	a := account{newView(w, going), id, name}
-	return slices.Concat(a.inGlyphs(), a.running(), a.inFiles(), a.inOverrides(), a.inUnits(), a.inRules(), Unsearched(w))
+	return slices.Concat(a.inGlyphs(), a.running(), a.inFiles(0), a.inOverrides(), a.inUnits(), a.inRules(), a.inSettings(), Unsearched(w))
+}
+
+// GainedBy returns the files and overrides that have got a new account since a time, in nanoseconds. Logs, caches and temporary
+// files do not count.
+func GainedBy(w *port.World, name string, id passwd.ID, since int64) []Use {
+	a := account{newView(w, Going{Has: pathclass.IsPassing}), id, name}
+	return slices.Concat(a.inFiles(since), a.inOverrides(), searchOf(w).gaps)
 }
 
 // RunningAs returns the processes of an account. It searches no disk.
@@ -77,11 +84,11 @@ func (v *view) procFile(p passwd.Process, name string) string {
 	return path.Join(v.w.Host.Root, "proc", strconv.Itoa(p.PID), name)
 }
 
-// inFiles finds the files that the next account with this number would get.
-func (a account) inFiles() (all []Use) {
+// inFiles finds the files that the next account with this number would get, among those that changed since a time.
+func (a account) inFiles(since int64) (all []Use) {
 	for e := range searchOf(a.w).entriesOf(a.ID) {
 		n, changes := a.planned(e.path)
-		if (changes && n.Type == host.Absent) || a.keepsNoAccount(e.path) {
+		if (changes && n.Type == host.Absent) || e.ctime < since || a.keepsNoAccount(e.path) {
 			continue
 		}
 		if changes {
@@ -168,7 +175,7 @@ func (a account) inUnits() (all []Use) {
 
 // inRules finds the account in the jobs of cron and the rules of sudo.
 func (a account) inRules() (all []Use) {
-	for _, at := range a.files("/etc/crontab", "/etc/cron.d", "/etc/sudoers", "/etc/sudoers.d") {
+	for _, at := range a.files("/etc/crontab", "/etc/cron.d", crontabsDir+"/crontabs/root", "/etc/sudoers", "/etc/sudoers.d") {
 		for line := range settings(a.read(at)) {
 			if a.isInRule(at, line) {
 				all = append(all, Use{Way: Named, Who: host.Quoted(at), Why: host.Quoted(at) + " names it", File: at})
@@ -181,8 +188,8 @@ func (a account) inRules() (all []Use) {
 
 func (a account) isInRule(file, line string) bool {
 	if isCrontab(file) {
-		user, _ := cronJob(file, line)
-		return !a.Group && user == a.name
+		user, command := cronJob(file, line)
+		return !a.Group && (user == a.name || switchesTo(command, a.name))
 	}
 	name := a.name
 	if a.Group {
@@ -190,4 +197,39 @@ func (a account) isInRule(file, line string) bool {
 	}
 	accounts, _, _ := strings.Cut(line, "/") // a command's arguments are no accounts
 	return slices.Contains(words(accounts), name)
+}
+
+// inSettings finds the account in the settings of programs that fail if it is unknown, although no process may run as it now.
+// These uses have no File: they need only the name, so a new version of a program may create the account anew.
+func (a account) inSettings() (all []Use) {
+	for _, at := range a.files(tmpfilesDir, "/etc/logrotate.conf", "/etc/logrotate.d", "/etc/php", "/etc/supervisor") {
+		for line := range settings(a.read(at)) {
+			user, group := accountsIn(at, line)
+			isNamed := (a.Group && group == a.name) || (!a.Group && user == a.name)
+			if isNamed && !goesLater(a.w, at) {
+				all = append(all, Use{Way: Named, Who: host.Quoted(at), Why: host.Quoted(at) + " names it"})
+				break
+			}
+		}
+	}
+	return all
+}
+
+// accountsIn returns the user and the group in a line of systemd-tmpfiles, logrotate, PHP-FPM or supervisor; "" for none.
+func accountsIn(file, line string) (user, group string) {
+	word := append(words(line), "", "", "", "", "")
+	if host.Beneath(file, tmpfilesDir) {
+		return word[3], word[4]
+	}
+	switch word[0] {
+	case "su":
+		return word[1], word[2]
+	case "create", "createolddir":
+		return word[2], word[3]
+	case "user", "listen.owner":
+		return word[1], ""
+	case "group", "listen.group":
+		return "", word[1]
+	}
+	return "", ""
 }

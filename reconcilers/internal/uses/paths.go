@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/internal/pathclass"
 	"golem/reconcilers/internal/unitfiles"
@@ -31,6 +32,7 @@ func OfPackages(w *port.World, files map[string][]string, going Going) map[strin
 			owners[at] = name
 		}
 	}
+	addAlternatives(w.Host, owners)
 	f := newFinder(w, going, func(at string) bool { return owners[at] != "" })
 	all := map[string][]Use{}
 	for name := range files {
@@ -48,6 +50,18 @@ func OfPackages(w *port.World, files map[string][]string, going Going) map[strin
 		}
 	})
 	return all
+}
+
+// addAlternatives gives a link like /usr/bin/php to the package of its last choice, if all choices go. owners has the package of
+// each path that goes.
+func addAlternatives(h *host.Host, owners map[string]string) {
+	all, _ := dpkg.ReadAlternatives(h) // like any other text that cannot be read, they show no use
+	ownerOf := func(choice string) string { return owners[dpkg.RealPath(h, choice)] }
+	for _, a := range all {
+		if len(a.Choices) > 0 && !slices.ContainsFunc(a.Choices, func(choice string) bool { return ownerOf(choice) == "" }) {
+			owners[a.Links[0]] = ownerOf(a.Choices[len(a.Choices)-1])
+		}
+	}
 }
 
 // OfPaths returns the uses of some real paths, and of all that lies beneath them. Temporary files have none.
@@ -109,6 +123,9 @@ func (f *finder) find(found func(at string, u Use)) {
 				_, command := cronJob(at, line)
 				f.inCommand(Use{Way: Named, Who: host.Quoted(at), File: at}, command)
 			}
+		case strings.HasPrefix(at, "/etc/cron.") && !f.goes(at): // a script in cron.daily or its like
+			f.inProgram(Use{Way: Named, Who: host.Quoted(at), File: at}, at)
+			f.inConfiguration(at)
 		default:
 			f.inConfiguration(at)
 		}
@@ -150,39 +167,6 @@ func (f *finder) inUnit(at string) {
 			}
 		}
 	}
-}
-
-// inCommand notes the programs of a command line, their interpreters, and the paths among their arguments.
-func (f *finder) inCommand(u Use, line string) {
-	const longestShebang = 256
-	for command := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(";|&", r) }) {
-		isProgram := true
-		for _, word := range words(command) {
-			if isProgram {
-				program := f.program(word)
-				f.note(u, "runs", program)
-				first, _, _ := strings.Cut(f.head(program, longestShebang), "\n")
-				if interpreter, isScript := strings.CutPrefix(first, "#!"); isScript {
-					for _, name := range words(interpreter) {
-						f.note(u, "runs", f.program(name))
-					}
-				}
-			} else {
-				f.note(u, "names", word)
-			}
-			isProgram = slices.Contains([]string{"env", "exec", "nice", "nohup", "-c"}, path.Base(word))
-		}
-	}
-}
-
-// program looks a command's name up in the system's directories.
-func (f *finder) program(name string) string {
-	for _, dir := range []string{"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/", "/sbin/", "/bin/"} {
-		if !strings.Contains(name, "/") && f.lstat(dir+name).Type != host.Absent {
-			return dir + name
-		}
-	}
-	return name
 }
 
 // inConfiguration notes the paths in a file, and in the files that it includes by name.

@@ -45,6 +45,7 @@ type entry struct {
 	isDir    bool
 	uid, gid int
 	acl      []passwd.ID
+	ctime    int64
 }
 
 // searchOf returns the run's search, up to date. Each plan begins a new one, and its apply continues with that.
@@ -154,7 +155,7 @@ func (s *search) list(dir string) (entries []entry, ctime int64, err error) {
 		if s.disks.skipped[at] || slices.Contains(imageDirs, at) || unix.Fstatat(fd, name, &st, unix.AT_SYMLINK_NOFOLLOW) != nil {
 			continue
 		}
-		entries = append(entries, entry{at, st.Mode&unix.S_IFMT == unix.S_IFDIR, int(st.Uid), int(st.Gid), aclOf(full + "/" + name)})
+		entries = append(entries, entry{at, st.Mode&unix.S_IFMT == unix.S_IFDIR, int(st.Uid), int(st.Gid), aclOf(full + "/" + name), st.Ctim.Nano()})
 	}
 	if host.NoDir(err) {
 		err = nil

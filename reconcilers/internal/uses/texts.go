@@ -19,6 +19,7 @@ const maxText = 1 << 20
 
 const (
 	ownUnitDir  = "/etc/systemd/system"
+	tmpfilesDir = "/etc/tmpfiles.d"
 	crontabsDir = "/var/spool/cron"
 )
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"golem/reconcilers/host"
+	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/internal/passwd"
 	"golem/reconcilers/port"
 )
@@ -103,6 +104,55 @@ func TestALinkOfAnotherUserIsNotFollowed(t *testing.T) {
 		tr.w.Host.UID = golemsUID
 		if got := Text(OfPaths(tr.w, []string{"/srv/keys"}, Going{})); got != want {
 			t.Errorf("as uid %d: got %q, want %q", golemsUID, got, want)
+		}
+	}
+}
+
+func TestAJobUsesTheProgramBehindWrappersAndAlternatives(t *testing.T) {
+	tr := newTree(t)
+	for at, text := range map[string]string{
+		"/usr/bin/tool": "", "/usr/bin/nice": "", "/usr/bin/backup": "", "/opt/script": "#!/usr/bin/env tool\n", "/usr/bin/only": "", "/usr/bin/either": "",
+		dpkg.AlternativesDir + "/only":   "auto\n/usr/bin/only\n\n/usr/bin/tool\n1\n\n",
+		dpkg.AlternativesDir + "/either": "auto\n/usr/bin/either\n\n/usr/bin/backup\n1\n/usr/bin/tool\n2\n\n",
+	} {
+		tr.write(at, text)
+		tr.check(os.Chmod(tr.w.Host.Root+at, 0o755))
+	}
+	isUsed := func() bool {
+		tr.w.Forget()
+		return len(OfPackages(tr.w, map[string][]string{"tool": {"/usr/bin/tool"}}, Going{})) > 0
+	}
+	for command, want := range map[string]bool{
+		"flock -n /run/lock/job tool": true, "MODE=1 tool": true, "timeout 5m nice -n 5 /opt/script": true, "sudo -u backup tool": true,
+		"cd /opt && ./script": true, "only job": true, "either job": false, "nice backup tool": false, "sudo -u tool backup": false,
+	} {
+		tr.write("/etc/cron.d/job", "@daily root "+command+"\n")
+		if got := isUsed(); got != want {
+			t.Errorf("%q uses the tool: %t", command, got)
+		}
+	}
+	tr.write("/etc/cron.d/job", "")
+	tr.write("/etc/cron.daily/job", "#!/usr/bin/env tool\n")
+	if !isUsed() {
+		t.Error("a daily script does not use its interpreter")
+	}
+}
+
+func TestASettingThatFailsWithoutAnAccountUsesIt(t *testing.T) {
+	for _, c := range []struct{ file, uses, other string }{
+		{"/etc/logrotate.d/a", "su app adm", "su root app"},
+		{"/etc/logrotate.d/a", "create 640 app adm", "systemctl reload app"},
+		{"/etc/tmpfiles.d/a.conf", "d /run/a 755 app adm", "f /run/a - - - - app"},
+		{"/etc/php/8.2/fpm/pool.d/a.conf", "user = app", "[app]"},
+		{"/etc/cron.d/a", "@daily root runuser -u app -- job", "@daily root sudo -u postgres pg_dump app"},
+		{"/var/spool/cron/crontabs/root", "@daily su -s /bin/sh app -c job", "@daily echo app"},
+	} {
+		for line, want := range map[string]bool{c.uses: true, c.other: false} {
+			tr := newTree(t)
+			tr.write(c.file, line+"\n")
+			if got := strings.Contains(tr.reasons(), c.file+" names it"); got != want {
+				t.Errorf("%q in %s uses the user: %t", line, c.file, got)
+			}
 		}
 	}
 }

@@ -1,0 +1,101 @@
+package uses
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+)
+
+// wrappers run another program, which follows their own arguments.
+var wrappers = []string{"env", "exec", "nice", "ionice", "nohup", "flock", "timeout", "chronic", "sudo", "runuser", "setsid", "systemd-cat"}
+
+// commands splits a line of the shell into commands, each as its words without the leading variables.
+func commands(line string) (all [][]string) {
+	for command := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(";|&", r) }) {
+		fields := strings.Fields(command)
+		first := slices.IndexFunc(fields, func(field string) bool { return !strings.Contains(field, "=") })
+		if first < 0 {
+			continue
+		}
+		if argv := words(strings.Join(fields[first:], " ")); len(argv) > 0 {
+			all = append(all, argv)
+		}
+	}
+	return all
+}
+
+// inCommand notes the programs of a command line, their interpreters, and the paths among its other words.
+func (f *finder) inCommand(u Use, line string) {
+	dir := "/"
+	for _, argv := range commands(line) {
+		if argv[0] == "cd" && len(argv) > 1 {
+			dir = argv[1]
+		}
+		isWrapped := false
+		for i, word := range argv {
+			isProgram := i == 0 || argv[i-1] == "-c"
+			if !isProgram && (!isWrapped || argv[i-1] == "-u") {
+				continue
+			}
+			if program := f.program(dir, word); isProgram || f.isExecutable(program) {
+				f.inProgram(u, program)
+				isWrapped = slices.Contains(wrappers, path.Base(word))
+			}
+		}
+	}
+	for _, word := range words(line) {
+		f.note(u, "names", word)
+	}
+}
+
+// inProgram notes a program, and the interpreter of a script.
+func (f *finder) inProgram(u Use, program string) {
+	const longestShebang = 256
+	f.note(u, "runs", program)
+	first, _, _ := strings.Cut(f.head(program, longestShebang), "\n")
+	if interpreter, isScript := strings.CutPrefix(first, "#!"); isScript {
+		for _, name := range words(interpreter) {
+			f.note(u, "runs", f.program("/", name))
+		}
+	}
+}
+
+// program returns the path of a command that runs in dir. A bare name is looked up in the system's directories.
+func (f *finder) program(dir, name string) string {
+	switch {
+	case path.IsAbs(name):
+		return name
+	case strings.Contains(name, "/"):
+		return path.Join(dir, name)
+	}
+	for _, bin := range []string{"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/", "/sbin/", "/bin/"} {
+		if f.lstat(bin+name).Type != host.Absent {
+			return bin + name
+		}
+	}
+	return name
+}
+
+// isExecutable reports whether a path leads to a program, or to a link that golem does not follow.
+func (f *finder) isExecutable(name string) bool {
+	_, at := f.resolve(name)
+	n, changes := f.w.Planned(at)
+	if !changes || n.Type == host.Absent {
+		n = f.lstat(at)
+	}
+	return path.IsAbs(name) && (n.Type == host.Link || (n.Type == host.File && n.Mode&0o111 != 0))
+}
+
+// switchesTo reports whether a command line runs something as a user, by sudo, su or runuser.
+func switchesTo(line, user string) bool {
+	return slices.ContainsFunc(commands(line), func(argv []string) bool {
+		at := slices.IndexFunc(argv, func(word string) bool { return slices.Contains([]string{"sudo", "su", "runuser"}, path.Base(word)) })
+		if at < 0 {
+			return false
+		}
+		arguments := slices.DeleteFunc(argv[at+1:], func(word string) bool { return strings.HasPrefix(word, "-") || path.IsAbs(word) })
+		return len(arguments) > 0 && arguments[0] == user
+	})
+}
