@@ -21,6 +21,7 @@ func TestWhatRunsOldCodeIsRestartedOrNamed(t *testing.T) {
 		machine.Rule{Name: "ASparedServiceThatItsPackageRestartsIsToldAsSuch", Test: testSparedButRestarted},
 		machine.Rule{Name: "ASparedServiceIsAReasonToRebootUntilTheRollback", Test: testSparedWantsReboot},
 		machine.Rule{Name: "TheHostDecidesWhatIsSpared", Test: testHostSpares},
+		machine.Rule{Name: "ARestartBreaksOffNoJobAndNoSparedService", Test: testRestartReach},
 	)
 }
 
@@ -92,7 +93,7 @@ func testHostSpares(t *testing.T, m *machine.Machine) {
 	m.Repo(worker("2", worksOn))
 	whySpared := map[string]string{
 		"runner-1": "never_restart names it", "forbidden": "policy-rc.d forbids its restart", "exempt": "needrestart's override_rc exempts it",
-		"docker": "", "docker-registry": "",
+		"listed": "needrestart's blacklist_rc exempts it", "docker": "", "docker-registry": "",
 	}
 	pids := map[string]string{}
 	for name := range whySpared {
@@ -101,7 +102,7 @@ func testHostSpares(t *testing.T, m *machine.Machine) {
 		pids[name] = m.PID(name)
 	}
 	m.Write(hostSettings, briefWatch+"upgrade {\nnever_restart = [\"runner-*\"]\nalways_restart = [\"docker.service\"]\n}\n")
-	withFile(t, m, "/etc/needrestart/conf.d/jobs.conf", "$nrconf{override_rc}{qr(^exempt)} = 0;\n")
+	withFile(t, m, "/etc/needrestart/conf.d/jobs.conf", "$nrconf{override_rc}{qr(^exempt)} = 0;\n$nrconf{blacklist_rc} = [qr(^(a|listed))];\n")
 	withFile(t, m, "/usr/sbin/policy-rc.d", "#!/bin/sh\ncase $1 in forbidden|docker) exit 101; esac\n")
 	m.Must("chmod", "755", "/usr/sbin/policy-rc.d")
 	said := patch(m, 0)
@@ -111,6 +112,38 @@ func testHostSpares(t *testing.T, m *machine.Machine) {
 			t.Errorf("%s is spared: %t\n%s", name, isSpared, said)
 		} else if isSpared {
 			harness.Says(t, said, name+".service it uses /usr/bin/worker, but "+why)
+		}
+	}
+}
+
+func testRestartReach(t *testing.T, m *machine.Machine) {
+	m.Repo(worker("1", worksOn))
+	byHand(m, "install worker")
+	m.Repo(worker("2", worksOn))
+	const works, sleeps = "[Service]\nExecStart=/usr/bin/worker\n", "\n[Service]\nExecStart=/bin/sleep infinity\n"
+	services := map[string]string{
+		"nightly": works, "deleted": works,
+		"db": works, "dump": "[Unit]\nRequires=db.service" + sleeps + "Type=oneshot\n",
+		"disk": works, "volumes": "[Unit]\nRequires=disk.service" + sleeps, "kubelet": "[Unit]\nRequires=volumes.service" + sleeps,
+		"cache": works, "site": "[Unit]\nRequires=cache.service" + sleeps,
+	}
+	m.Unit("nightly.timer", "[Timer]\nOnActiveSec=1d\n")
+	for name, text := range services {
+		m.Unit(name+".service", text)
+	}
+	pids := map[string]string{}
+	for name := range services {
+		m.Must("systemctl", "start", "--no-block", "nightly.timer", name)
+		m.Until(name+" runs", func() bool { return !strings.Contains(m.PID(name), "MainPID=0") })
+		pids[name] = m.PID(name)
+	}
+	m.Sh("rm $(systemctl show --value -p FragmentPath deleted); systemctl daemon-reload")
+	said := patch(m, 0)
+	harness.SaysAll(t, said, "would repeat its job", "its unit file is gone", "take dump.service along", "take kubelet.service along",
+		"systemd also restarts site.service")
+	for name, pid := range pids {
+		if isRestarted := m.PID(name) != pid; isRestarted != (name == "cache" || name == "site") {
+			t.Errorf("%s is restarted: %t\n%s", name, isRestarted, said)
 		}
 	}
 }

@@ -2,7 +2,7 @@
 //
 // It decides by the programs and libraries that a process has mapped, by the script on its command line (processes.go), and by the
 // modules of its interpreter (interpreters.go). A service is spared if the host says so, if its restart would end sessions or
-// containers or cut the network (rules.go), or if its configuration test fails.
+// containers or cut the network (rules.go), if a job would be broken off (judge.go), or if its configuration test fails.
 package restart
 
 import (
@@ -10,9 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"golem/reconcilers/host"
@@ -41,8 +39,10 @@ type Service struct {
 	IsModule bool
 	// Spared says why golem does not restart it; "" if it does.
 	Spared string
-	// IsMisconfigured reports that it is spared because its configuration test fails.
-	IsMisconfigured bool
+	// NeedsNoReboot reports that a spared service ends by itself, or would not start again after a reboot.
+	NeedsNoReboot bool
+	// Along are the services that use none of the files, and that systemd restarts with this one.
+	Along []string
 }
 
 // IsManager reports whether it is systemd itself, which executes itself anew.
@@ -71,79 +71,20 @@ func Find(ctx context.Context, h *host.Host, q Query) ([]Service, error) {
 		}
 	}
 	ids := slices.Sorted(maps.Keys(users))
-	settings, err := show(ctx, h, ids)
-	if err != nil || len(ids) == 0 {
+	j := judge{rules{UpgradeSettings: q.Settings, host: h}, running, map[string]properties{}}
+	if err := j.load(ctx, ids); err != nil || len(ids) == 0 {
 		return nil, err
 	}
-	r := rules{UpgradeSettings: q.Settings, host: h}
-	if r.overrides, err = readOverrides(h); err != nil {
+	if j.overrides, err = readOverrides(h); err != nil {
 		return nil, err
 	}
 	var all []Service
-	for i, id := range ids {
-		if s, needs := r.judge(ctx, id, settings[i], users[id], running); needs {
+	for _, id := range ids {
+		if s, needs := j.decide(ctx, id, users[id]); needs {
+			s.Along = slices.DeleteFunc(s.Along, func(other string) bool { return users[other] != nil })
 			s.IsModule = s.File != "" && slices.Contains(slices.Collect(maps.Values(f.modules)), s.File)
 			all = append(all, s)
 		}
-	}
-	return all, nil
-}
-
-// judge reports whether a service needs a restart, and whether it gets one. users has its processes that use old files.
-func (r rules) judge(ctx context.Context, id string, set map[string]string, users map[int]string, running map[string][]process) (_ Service, needs bool) {
-	s := Service{Unit: id, File: slices.Max(slices.Collect(maps.Values(users)))}
-	leavesChildren := set["KillMode"] == "process" // like the sessions of sshd, which no restart ends
-	main, _ := strconv.Atoi(set["MainPID"])        // 0 for none
-	// A service that runs was started by its former file, whatever type the present one has.
-	isJob := set["Type"] == "oneshot" && set["SubState"] != "running"
-	_, isMainOld := users[main]
-	mayBeMainOld := isMainOld || (main == 0 && set["SubState"] == "running") // systemd does not know the daemon of an init script
-	if (leavesChildren && !mayBeMainOld) || isJob {
-		return s, false
-	}
-	if s.Spared = r.whySpared(ctx, id); s.Spared != "" || s.IsManager() {
-		return s, true
-	}
-	dependents := strings.Fields(set["RequiredBy"] + " " + set["BoundBy"] + " " + set["ConsistsOf"])
-	takesAlong := slices.IndexFunc(dependents, func(other string) bool { return running[other] != nil && r.whySpared(ctx, other) != "" })
-	switch {
-	case set["RefuseManualStop"] == "yes" || set["RefuseManualStart"] == "yes":
-		s.Spared = "it refuses a restart"
-	case set["Transient"] == "yes":
-		s.Spared = "it is transient, so a restart would repeat its job"
-	case takesAlong >= 0:
-		s.Spared = "a restart would take " + dependents[takesAlong] + " along"
-	case leavesChildren && main != 0:
-	case slices.ContainsFunc(running[id], func(p process) bool { return p.pid == os.Getpid() }):
-		s.Spared = "golem runs in it"
-	case isNamed(id, r.AlwaysRestart):
-	case slices.ContainsFunc(running[id], func(p process) bool { return p.isGuest }):
-		s.Spared = "a restart would end its container"
-	}
-	return s, true
-}
-
-// show returns the settings of each unit.
-func show(ctx context.Context, h *host.Host, ids []string) ([]map[string]string, error) {
-	if len(ids) == 0 {
-		return nil, nil
-	}
-	const properties = "--property=Id,Type,SubState,KillMode,MainPID,Transient,RefuseManualStop,RefuseManualStart,RequiredBy,BoundBy,ConsistsOf"
-	out, err := systemd.Query(ctx, h, append([]string{"show", "--no-pager", properties, "--"}, ids...)...)
-	if err != nil {
-		return nil, fmt.Errorf("ask systemd about the services that use replaced files: %w", err)
-	}
-	var all []map[string]string
-	for block := range strings.SplitSeq(strings.TrimSpace(string(out.Stdout)), "\n\n") {
-		set := map[string]string{}
-		for line := range strings.Lines(block) {
-			key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-			set[key] = value
-		}
-		all = append(all, set)
-	}
-	if len(all) != len(ids) {
-		return nil, fmt.Errorf("ask systemd about %d services: it told of %d", len(ids), len(all))
 	}
 	return all, nil
 }
@@ -192,7 +133,7 @@ func (s *Service) prepare(ctx context.Context, w *port.World) error {
 	}
 	if refused, is := errors.AsType[*systemd.RefusedError](err); is {
 		s.Spared = fmt.Sprintf("it would not start again until you correct its configuration (%s: %s)", refused.Check, refused.Cause)
-		s.IsMisconfigured = true
+		s.NeedsNoReboot = true
 		return nil
 	}
 	if err != nil || next == s.Unit {

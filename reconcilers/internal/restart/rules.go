@@ -39,7 +39,7 @@ func isNamed(unit string, patterns []string) bool {
 }
 
 // rules decide by its name whether a service is spared. The first of these that has an opinion wins: never_restart,
-// always_restart, policy-rc.d, needrestart's override_rc, and golem's own list.
+// always_restart, policy-rc.d, needrestart's settings, and golem's own list.
 type rules struct {
 	scrolls.UpgradeSettings
 	host      *host.Host
@@ -62,7 +62,7 @@ func (r rules) whySpared(ctx context.Context, unit string) string {
 	}
 	switch at := slices.IndexFunc(r.overrides, func(o override) bool { return o.units.MatchString(unit) }); {
 	case at >= 0 && !r.overrides[at].restarts:
-		return cmp.Or(why, "needrestart's override_rc exempts it")
+		return cmp.Or(why, "needrestart's "+r.overrides[at].setting+" exempts it")
 	case at < 0 && why != "":
 		return why
 	}
@@ -93,17 +93,20 @@ func (r rules) askPolicy(ctx context.Context, unit string) string {
 	return ""
 }
 
-// An override is one entry of needrestart's override_rc.
+// An override is one entry of needrestart's override_rc or blacklist_rc.
 type override struct {
 	units    *regexp.Regexp
 	restarts bool
+	setting  string
 }
 
 var (
 	// overrideStatement matches a Perl statement that sets the whole of override_rc, or one entry.
-	overrideStatement = pattern.Of(`\$nrconf\{['"]?override_rc['"]?\}\s*(=?)[^;]*`)
-	overrideEntry     = pattern.Of(`qr?(?:\((.+?)\)|/(.+?)/)\s*(?:=>|\}\s*=)\s*([01])\b`)
-	perlComment       = pattern.Of(`(?m)(^|\s)#.*`)
+	overrideStatement  = pattern.Of(`\$nrconf\{['"]?override_rc['"]?\}\s*(=?)[^;]*`)
+	overrideEntry      = pattern.Of(`qr?(?:\((.+?)\)|/(.+?)/)\s*(?:=>|\}\s*=)\s*([01])\b`)
+	blacklistStatement = pattern.Of(`\$nrconf\{['"]?blacklist_rc['"]?\}[^;]*`)
+	blacklistEntry     = pattern.Of(`qr?(?:\(((?:[^()]|\([^()]*\))+)\)|/(.+?)/)`)
+	perlComment        = pattern.Of(`(?m)(^|\s)#.*`)
 )
 
 // readOverrides reads needrestart's configuration.
@@ -116,7 +119,7 @@ func readOverrides(h *host.Host) ([]override, error) {
 			text += "\n;" + port.ReadSmall(h, dir+"/conf.d/"+name)
 		}
 	}
-	return parseOverrides(text), err
+	return append(parseBlacklist(text), parseOverrides(text)...), err
 }
 
 // parseOverrides returns the plain entries of override_rc in a Perl text, sorted by their patterns.
@@ -132,7 +135,18 @@ func parseOverrides(text string) (all []override) {
 	}
 	for _, source := range slices.Sorted(maps.Keys(restarts)) {
 		if units, err := regexp.Compile(source); err == nil { // any other pattern needs Perl
-			all = append(all, override{units, restarts[source]})
+			all = append(all, override{units, restarts[source], "override_rc"})
+		}
+	}
+	return all
+}
+
+// parseBlacklist returns the plain entries of blacklist_rc in a Perl text.
+func parseBlacklist(text string) (all []override) {
+	statements := blacklistStatement().FindAllString(perlComment().ReplaceAllString(text, ""), -1)
+	for _, entry := range blacklistEntry().FindAllStringSubmatch(strings.Join(statements, "\n"), -1) {
+		if units, err := regexp.Compile(entry[1] + entry[2]); err == nil { // any other pattern needs Perl
+			all = append(all, override{units, false, "blacklist_rc"})
 		}
 	}
 	return all

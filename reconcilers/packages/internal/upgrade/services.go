@@ -45,6 +45,9 @@ func (k *work) sortServices(services []restart.Service) (restarts []port.UnitEff
 		if s.IsManager() && s.Spared == "" {
 			e.Unit, e.Reason = "systemd", e.Reason+", and executes itself anew"
 		}
+		if len(s.Along) > 0 && s.Spared == "" {
+			e.Reason += "; systemd also restarts " + port.AndList(s.Along)
+		}
 		if s.Spared != "" {
 			spared = append(spared, port.Remain{Name: s.Unit, Why: e.Reason + ", but " + s.Spared})
 		} else {

@@ -21,11 +21,10 @@ func (k *work) packageOf(unit string) string {
 	return ""
 }
 
-// packagesOfSpared lists the packages whose old files stay in use until a reboot. A server with a broken configuration is no
-// reason for one: it would not start again.
+// packagesOfSpared lists the packages whose old files stay in use until a reboot.
 func (k *work) packagesOfSpared(services []restart.Service) (names []string) {
 	for _, s := range services {
-		if s.Spared != "" && !s.IsMisconfigured {
+		if s.Spared != "" && !s.NeedsNoReboot {
 			names = append(names, k.shippers[s.File]...)
 		}
 	}
