@@ -17,6 +17,7 @@ func TestAHostIsPatchedYearAfterYear(t *testing.T) {
 		machine.Rule{Name: "UnusedKernelsGoExceptTheRunningOneAndThatOfTheWayBack", Test: testAutoremoveKernels},
 		machine.Rule{Name: "ARemovalOfKernelsThatWasKilledIsFinished", Test: testKilledKernelRemoval},
 		machine.Rule{Name: "ADeadSourceStopsOnlyItsOwnPackages", Test: testDeadSource},
+		machine.Rule{Name: "ASourceWithAnotherOriginStopsOnlyItsOwnPackages", Test: testRenamedSource},
 		machine.Rule{Name: "VersionsAreNotBarredIfTheOldOnesFailAlike", Test: testHostsOwnFault},
 		machine.Rule{Name: "APackageThatMovedOnStaysAndTheOthersGoBack", Test: testMovedOn},
 		machine.Rule{Name: "AHostNamesItsOwnServersThatConvertData", Test: testOwnConverter},
@@ -103,6 +104,18 @@ func testDeadSource(t *testing.T, m *machine.Machine) {
 	refusesUpgrade()
 }
 
+func testRenamedSource(t *testing.T, m *machine.Machine) {
+	outdated(m, "tool", "vendor")
+	m.Sh(`mkdir /srv/sold; cd /srv/sold; cp /srv/repo/Packages .
+printf 'Origin: old\nDate: %s\nSHA256:\n %s %s Packages\n' "$(date -Ru)" $(sha256sum <Packages | cut -c-64) $(wc -c <Packages) >Release`)
+	m.RepoDrop("vendor", "2")
+	withFile(t, m, "/etc/apt/sources.list.d/sold.list", "deb [trusted=yes] copy:/srv/sold ./\n")
+	byHand(m, "update")
+	m.Must("sed", "-i", "s/old/new/", "/srv/sold/Release")
+	harness.SaysAll(t, patch(m, 3), "changed its 'Origin' value", "--allow-releaseinfo-change")
+	m.Has("tool=2", "vendor=1")
+}
+
 func testHostsOwnFault(t *testing.T, m *machine.Machine) {
 	withFile(t, m, hostSettings, briefWatch)
 	m.Repo(worker("1", worksOn))
@@ -119,18 +132,19 @@ func testHostsOwnFault(t *testing.T, m *machine.Machine) {
 
 func testMovedOn(t *testing.T, m *machine.Machine) {
 	outdated(m, "shopd", "zones")
-	t.Cleanup(func() { m.Must("rm", "-f", "/etc/zones.conf") })
-	m.Repo(with(release("zones", "2"), func(p *machine.Package) { p.Postinst = "echo made >/etc/zones.conf\n" }))
+	t.Cleanup(func() { m.Must("rm", "-f", "/etc/zones.conf", "/etc/area") })
+	m.Repo(with(release("zones", "2"), func(p *machine.Package) { p.Postinst = "echo made | tee /etc/zones.conf >/etc/area\n" }))
 	patch(m, 0)
 	m.Repo(with(release("zones", "3"), func(p *machine.Package) { p.Depends = "shopd (>= 2)" }))
 	byHand(m, "install zones")
 	harness.SaysAll(t, unpatch(m, 1), "zones was upgraded again since", "zones needs shopd (>= 2)")
-	m.Repo(release("zones", "4"))
+	m.Repo(with(release("zones", "4"), func(p *machine.Package) { p.Postinst = "test -s /etc/area\n" }))
 	byHand(m, "install zones")
 	harness.Says(t, unpatch(m, 0), "zones stays 4, not 1")
 	m.Has("shopd=1", "zones=4")
 	m.Holds("/usr/bin/zones", "#!/bin/sh\necho 4\n")
 	m.Holds("/etc/zones.conf", "made\n")
+	m.Holds("/etc/area", "made\n")
 
 	harness.SaysAll(t, patch(m, 1), "these versions of shopd and was rolled back", "--again")
 	patch(m, 0, "--again")

@@ -130,20 +130,29 @@ func GeneratedFor(set []Path, shippers, staying map[string]string) map[string]bo
 // isNamedBy reports whether a path is called like one of some packages, or the installation script of one names it.
 func isNamedBy(p *Path, scripts map[string]string) bool {
 	at := string(p.Path)
-	isShared := IsTable(at) || host.Protected[at] || Within(at, dpkg.Dir)
-	if isShared || givesRights(at) || !Within(at, "/etc", "/var", "/run") {
-		return false
-	}
 	stem, _, _ := strings.Cut(path.Base(at), ".")
 	for resource, script := range scripts {
-		isAlike := p.Made() && strings.HasPrefix(stem+"-", nameOf(resource)+"-")
-		isPAMs := strings.Contains(script, "pam-auth-update") && Within(at, "/etc/pam.d", "/var/lib/pam") && pathclass.ToolWritten.Has(at)
-		// A table like /etc/aliases.db belongs to its source.
-		if script != "" && (isAlike || isPAMs || strings.Contains(script, strings.TrimSuffix(at, ".db"))) {
+		isAlike := script != "" && p.Made() && strings.HasPrefix(stem+"-", nameOf(resource)+"-")
+		if (isAlike && mayStayForPackage(at)) || ScriptWrites(script, at) {
 			return true
 		}
 	}
 	return false
+}
+
+// ScriptWrites reports whether a path belongs to a package by the text of its installation script.
+func ScriptWrites(script, at string) bool {
+	if script == "" || !mayStayForPackage(at) {
+		return false
+	}
+	isPAMs := strings.Contains(script, "pam-auth-update") && Within(at, "/etc/pam.d", "/var/lib/pam") && pathclass.ToolWritten.Has(at)
+	return isPAMs || strings.Contains(script, strings.TrimSuffix(at, ".db")) // a table like /etc/aliases.db belongs to its source
+}
+
+// mayStayForPackage reports whether a path is configuration or state that gives no rights, and that is not shared by all packages.
+func mayStayForPackage(at string) bool {
+	isShared := IsTable(at) || host.Protected[at] || Within(at, dpkg.Dir)
+	return !isShared && !givesRights(at) && Within(at, "/etc", "/var", "/run")
 }
 
 // UsesOfPackages returns who uses some new packages of a set, or the files that were generated for them. All that the set's undo

@@ -5,7 +5,13 @@ import (
 	"strings"
 
 	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
 )
+
+// releaseChange matches the error for an archive that has got another origin, label or codename. It has no "Err:" line.
+var releaseChange = pattern.Of(`(?m)^E: Repository '(\S+ \S*) .*' (changed its '\w+' value.*)`)
+
+const acceptChange = "If the archive's owner has announced that, accept it: apt-get update --allow-releaseinfo-change"
 
 // A SourcesError is an update that failed only for some sources. apt has updated the lists of the others.
 type SourcesError struct {
@@ -20,6 +26,11 @@ func (e *SourcesError) Unwrap() error { return e.Err }
 // readFailedSources reads the output of apt-get update. A failure there is a line like "Err:2 ADDRESS SUITE InRelease", with the
 // cause below it. apt also prints such lines for files that it can do without, but does not name them among its errors.
 func readFailedSources(stdout, stderr string) (all []port.FailedSource) {
+	for _, change := range releaseChange().FindAllStringSubmatch(stderr, -1) {
+		if !IsFailed(all, change[1]) {
+			all = append(all, port.FailedSource{Source: change[1], Cause: "it " + change[2] + ". " + acceptChange})
+		}
+	}
 	lines := append(strings.Split(stdout, "\n"), "")
 	for i, line := range lines {
 		words := strings.Split(line, " ") // the suite of a flat archive may be empty

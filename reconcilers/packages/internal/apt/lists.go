@@ -11,7 +11,6 @@ import (
 	"golem/reconcilers/host"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
-	"golem/scrolls/pattern"
 )
 
 // Lists has the answers of apt's package lists to golem's questions. The Host keeps it, because only an update changes
@@ -213,8 +212,6 @@ func (c Client) HasLists() bool {
 	return err != nil || slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, "Packages") })
 }
 
-var releaseChange = pattern.Of(`(?m)^E: Repository .* changed its '\w+' value`)
-
 // Update has apt update its lists, once a run.
 func (c Client) Update() error {
 	l := ListsOf(c.w.Host)
@@ -225,8 +222,9 @@ func (c Client) Update() error {
 		err = fmt.Errorf("refresh apt's lists: %w", c.whyFailed(out, err))
 		l.Forget() // apt has updated the other sources
 		if releaseChange().Match(out.Stderr) {
-			err = fmt.Errorf("%w. If the archive's owner has announced that, accept it: apt-get update --allow-releaseinfo-change", err)
-		} else if failed := readFailedSources(string(out.Stdout), string(out.Stderr)); len(failed) > 0 {
+			err = fmt.Errorf("%w. %s", err, acceptChange)
+		}
+		if failed := readFailedSources(string(out.Stdout), string(out.Stderr)); len(failed) > 0 {
 			err = &SourcesError{failed, err}
 		}
 		return err

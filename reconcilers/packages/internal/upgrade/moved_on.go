@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"golem/reconcilers/internal/changeset"
 	"golem/reconcilers/internal/watch"
 	"golem/reconcilers/port"
 )
@@ -14,7 +15,7 @@ import (
 // This file lets a way back pass over the packages that got another version since the upgrade.
 
 // leaveMovedOn lets such a package stay, with the files that its scripts wrote: its present version may build on them.
-func (r *restorer) leaveMovedOn(p Package) {
+func (r *restorer) leaveMovedOn(p Package) error {
 	r.leave(p.Name)
 	r.movedOn = append(r.movedOn, p)
 	for _, c := range r.log.Changes {
@@ -22,15 +23,17 @@ func (r *restorer) leaveMovedOn(p Package) {
 			r.taken[c.Path] = p.Name
 		}
 	}
-	r.log.Changes = slices.DeleteFunc(r.log.Changes, func(c watch.Change) bool { return !c.Ahead && r.isGeneratedFor(p.Name, c.Path) })
+	script, err := r.db.Packages[p.Name].Info().Script(r.w.Host, "postinst")
+	r.log.Changes = slices.DeleteFunc(r.log.Changes, func(c watch.Change) bool {
+		isGenerated := !c.Ahead && !r.shipment.Has(c.Path) && !isRemade(c.Path) && !isProgram(c.Path)
+		return isGenerated && (r.liesInPlaceOf(p.Name, c.Path) || changeset.ScriptWrites(script, c.Path))
+	})
+	return err
 }
 
-// isGeneratedFor reports whether no package ships a path, and the path or its directory is named after a package.
-// The log does not say which script wrote a file.
-func (r *restorer) isGeneratedFor(resource, at string) bool {
-	if r.shipment.Has(at) || isRemade(at) || isProgram(at) {
-		return false
-	}
+// liesInPlaceOf reports whether a path or its directory is named after a package. The log does not say which script wrote a file.
+// Unlike changeset.GeneratedFor, it also knows the places that the package had before the upgrade.
+func (r *restorer) liesInPlaceOf(resource, at string) bool {
 	name, _ := r.db.Split(resource)
 	for ; at != "/" && !r.shipment.Has(at); at = path.Dir(at) {
 		if strings.HasPrefix(path.Base(at)+".", name+".") {

@@ -28,7 +28,9 @@ func (r *restorer) checkVersions() error {
 		case p.To == "":
 			return port.WithHint(fmt.Sprintf("%s was installed again since, as %s", p.Name, version), "remove it first")
 		default:
-			r.leaveMovedOn(p)
+			if err := r.leaveMovedOn(p); err != nil {
+				return err
+			}
 		}
 	}
 	return r.checkMovedOn()
