@@ -251,6 +251,17 @@ func (e *engine) failLate(leaf string, err error) {
 	e.report.leaf(leaf).Outcome = Kept
 }
 
+// followsOnlyIdleCommands reports whether the undone steps reach a trigger only through commands that ran neither before the undo
+// nor after it. Nothing has changed for such a trigger.
+func (e *engine) followsOnlyIdleCommands(t plan.Trigger, steps []*state.Step) bool {
+	fired := e.report.leaf(t.Leaf).fired
+	isCalled := slices.ContainsFunc(steps, func(s *state.Step) bool { return slices.ContainsFunc(s.Glyphs, t.Calls) })
+	leaderRan := slices.ContainsFunc(e.plan.Triggers, func(leader plan.Trigger) bool {
+		return fired[leader.Glyph.Key] > 0 && t.Matches(leader.Glyph.Key)
+	})
+	return !isCalled && !leaderRan
+}
+
 // refire lets what runs read the files that a rollback restored: it fires the leaf's triggers that the steps
 // had called for. What cannot be fired stays due.
 func (e *engine) refire(ctx context.Context, leaf string, steps []*state.Step) error {
@@ -265,6 +276,10 @@ func (e *engine) refire(ctx context.Context, leaf string, steps []*state.Step) e
 	for _, t := range e.triggers.calledBy(steps, leaf, false) {
 		if stepperOf(t) != nil {
 			continue // its step is undone with the others
+		}
+		if e.followsOnlyIdleCommands(t, steps) {
+			e.triggers.resetStep(t, steps)
+			continue
 		}
 		r := e.report.leaf(leaf)
 		before := r.fired[t.Glyph.Key]

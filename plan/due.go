@@ -218,7 +218,8 @@ func (p *Plan) Firing(due func(name string) bool, leaf string, late bool) (fire,
 }
 
 // FiringBefore lists the due commands of a leaf that run before these turns, and not at the leaf's end: a turn starts a unit
-// that stands below the command, and names it in a trigger. So the unit starts with what the command makes.
+// that stands below the command, and names it in a trigger. So the unit starts with what the command makes. The due commands that
+// such a command names run before it.
 func (p *Plan) FiringBefore(due func(name string) bool, leaf string, turns ...*port.Turn) []Trigger {
 	var starting []scrolls.Key
 	for _, t := range turns {
@@ -232,14 +233,21 @@ func (p *Plan) FiringBefore(due func(name string) bool, leaf string, turns ...*p
 		return nil
 	}
 	fire, _ := p.Firing(due, leaf, false)
-	return slices.DeleteFunc(fire, func(command Trigger) bool {
+	var before []Trigger
+	for _, command := range slices.Backward(fire) {
+		if !command.runs() || !due(command.ID()) { // a mere follower waits for the leaf's end
+			continue
+		}
 		at := slices.IndexFunc(p.Triggers, func(t Trigger) bool { return t.Glyph == command.Glyph })
-		dueCommand := command.runs() && due(command.ID()) // a mere follower waits for the leaf's end
-		return !dueCommand || !slices.ContainsFunc(p.Triggers[at+1:], func(t Trigger) bool {
+		unitNeedsIt := slices.ContainsFunc(p.Triggers[at+1:], func(t Trigger) bool {
 			unitStarts := t.Leaf == leaf && !t.runs() && slices.Contains(starting, t.Glyph.Key)
 			return unitStarts && t.Matches(command.Glyph.Key)
 		})
-	})
+		if unitNeedsIt || slices.ContainsFunc(before, func(t Trigger) bool { return t.follows(command) }) {
+			before = slices.Insert(before, 0, command)
+		}
+	}
+	return before
 }
 
 // runs reports whether the trigger runs a command. The others reload or restart a unit.

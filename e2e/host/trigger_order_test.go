@@ -13,10 +13,15 @@ func TestAUnitStartsAfterTheTriggeredCommandThatItNames(t *testing.T) {
 	m.Write(machine.Site+"/app/main.hcl", `variable "code" {}
 variable "env" {}
 file "/srv/code" { content = var.code }
+command "fetch" {
+  run          = ["sh", "-c", "printf f >>/srv/log"]
+  undo         = ["true"]
+  triggered_by = ["file:/srv/code"]
+}
 command "build" {
   run          = ["sh", "-c", "cat /srv/code >/srv/built; printf b >>/srv/log"]
   undo         = ["true"]
-  triggered_by = ["file:/srv/code"]
+  triggered_by = ["file:/srv/code", "command:fetch"]
 }
 command "other" {
   run          = ["sh", "-c", "printf o >>/srv/log"]
@@ -36,14 +41,14 @@ process "app" {
 	}
 	declare("1", "1")
 	m.Apply()
-	m.Holds("/srv/log", "bo1")
+	m.Holds("/srv/log", "fbo1")
 
 	declare("2", "2")
-	harness.Says(t, m.Apply().Stdout, "/build file:/srv/code changes")
-	m.Holds("/srv/log", "b2o")
+	harness.Says(t, m.Apply().Stdout, "/fetch file:/srv/code changes")
+	m.Holds("/srv/log", "fb2o")
 
 	declare("3", "2") // only triggers fire, in the scroll's order
 	m.Apply()
-	m.Holds("/srv/log", "bo3")
+	m.Holds("/srv/log", "fbo3")
 	m.Settled()
 }

@@ -59,6 +59,33 @@ func TestAChainRunsAgainWhenItsLeafIsRolledBack(t *testing.T) {
 	h.Did(t, "rolled back", "fail no", "put /built yes", "put /deployed yes")
 }
 
+func TestARollbackFiresNoFollowerOfACommandThatDidNotRun(t *testing.T) {
+	h := NewProgramHost(t)
+	h.MustApply(t, Once(chain("one", "onlyif", "has /asks yes")))
+	h.Ran = nil
+	conf, build, deploy := chain("two", "onlyif", "has /asks yes")
+	if r, err := h.Apply(Once(conf, build, deploy, Command("y", "run", "fail no")), "run"); err != nil || !r.Partial() {
+		t.Fatal(err, r.Outcome)
+	}
+	h.Did(t, "rolled back", "fail no")
+	if due := h.Snapshot(t).Due; len(due) > 0 {
+		t.Errorf("%v is pending", due)
+	}
+}
+
+func TestACommandWithoutRetryRunsOnce(t *testing.T) {
+	for retry, want := range map[bool][]string{true: {"fail no", "fail no"}, false: {"fail no"}} {
+		h := NewProgramHost(t)
+		s := Once(Command("migrate", "run", "fail no", "retry", retry))
+		s.Leaves[0].Policy.Retry = scrolls.BuiltinPolicy.Retry
+		s.Leaves[0].Policy.Retry.MaxAttempts = 2
+		if r, err := h.Apply(s, "run"); err != nil || !r.Partial() {
+			t.Fatal(err, r.Outcome)
+		}
+		h.Did(t, "it failed", want...)
+	}
+}
+
 func TestAFollowerWhoseLeafFailsStaysPending(t *testing.T) {
 	h := NewProgramHost(t)
 	of := func(content string, more ...*scrolls.Glyph) *scrolls.Scroll {

@@ -72,6 +72,7 @@ var Kind = port.Kind{
 			{Name: "user", Type: cty.String, Default: "the user who runs golem", Doc: "The user to run it as, by name or number, with that user's groups and home."},
 			{Name: "dir", Type: cty.String, Default: "`/`", Doc: "The directory to run it in."},
 			{Name: "timeout", Type: cty.String, Default: "the policy's; a minute for a guard and for `found`", Doc: "How long each of its commands may take. After that, golem kills it and everything that it started."},
+			{Name: "retry", Type: cty.Bool, Default: "`true`", Doc: "Whether golem retries a `run` that fails, as the leaf's policy says. Write `false` for a migration."},
 			{Name: "sensitive", Type: cty.Bool, Default: "`false`", Doc: "Whether its output is secret: never shown, and not written to the journal. The output of `found` is in the " +
 				"journal anyway, because `undo` needs it."},
 		},
@@ -79,7 +80,7 @@ var Kind = port.Kind{
 		Identity: func(a scrolls.Attrs) []string { return []string{port.Str(a, "name")} },
 		Check:    check,
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs {
-			return port.Without(a, "name", "global", "timeout", "triggered_by", "sensitive", "on_change")
+			return port.Without(a, "name", "global", "timeout", "retry", "triggered_by", "sensitive", "on_change")
 		},
 	},
 	UndoWords: func(g *scrolls.Glyph) []string { return port.Strings(g.Attrs, "undo") },

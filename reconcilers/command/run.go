@@ -189,8 +189,19 @@ func ranBadly(g *scrolls.Glyph, attr string, c host.Command, out host.Output, fa
 	if attr == "undo" {
 		return fmt.Errorf("undo: %w", redacted(g, &told))
 	}
+	if g.Attrs["retry"] == false {
+		return &finalError{redacted(g, &told)}
+	}
 	return redacted(g, &told)
 }
+
+// A finalError is the failure of a command with retry = false.
+type finalError struct{ error }
+
+func (e *finalError) Unwrap() error { return e.error }
+
+// Retryable implements the question of host.Retryable.
+func (*finalError) Retryable() bool { return false }
 
 // redacted removes from a command's error what must not be shown.
 func redacted(g *scrolls.Glyph, err error) error {

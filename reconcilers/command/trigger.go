@@ -16,13 +16,16 @@ import (
 )
 
 // Foretell says what the trigger of a command will do.
-func (reconciler) Foretell(_ *port.World, g *scrolls.Glyph, _, _ string) (*port.UnitEffect, error) {
+func (reconciler) Foretell(w *port.World, g *scrolls.Glyph, _, _ string) (*port.UnitEffect, error) {
 	var more []string
 	if len(port.Strings(g.Attrs, "onlyif")) > 0 {
 		more = append(more, "if its `onlyif` succeeds then")
 	}
 	if !hasUndo(g) && !captures(g) {
 		more = append(more, "cannot be undone")
+		if len(w.TakenBack) > 0 {
+			more = append(more, "what it did before this rollback stays")
+		}
 	}
 	return &port.UnitEffect{Do: "run", Reason: strings.Join(more, "; ")}, nil
 }
