@@ -118,9 +118,10 @@ func report(golem string) error {
 		{"purge", purgeTable},
 		{"upgrade", upgradeTable},
 		{"health", healthTable},
+		{"release", releaseTable},
 		{"growth", func() (string, error) { return growthTable(golem) }},
 	} {
-		if slices.Contains([]string{"lists", "purge", "upgrade", "health", "growth"}, only) && part.name != only {
+		if slices.Contains([]string{"lists", "purge", "upgrade", "health", "release", "growth"}, only) && part.name != only {
 			continue
 		}
 		text, err := part.table()

@@ -26,7 +26,7 @@ func TestAnApplicationFollowsItsCodeAndABadCommitIsUndone(t *testing.T) {
 	addWheel(m, "greeting", "1")
 	addWheel(m, "greeting", "2")
 	addWheel(m, "spare", "1")
-	commit(m, repository, map[string]string{"app.py": greeter("first"), "requirements.txt": "greeting==1\nspare\n"})
+	commit(m, repository, map[string]string{"app.py": greeter("first"), "requirements.txt": "greeting==1\n-r more/base.txt\n", "more/base.txt": "spare\n"})
 	found := m.Print()
 	declare := func(more ...string) {
 		m.Declare(use(m, "app", "python-app", append(more, `name = "shop"`, `repository = "`+repository+`"`, `command = ["python", "app.py"]`, "port = 8000", `health = "/"`,

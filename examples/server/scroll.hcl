@@ -47,6 +47,7 @@ scroll "app" {
   after      = ["postgresql"]
   port       = 8000
   health     = "/health"
+  domain     = var.domain
 }
 
 scroll "certificate" {
@@ -59,6 +60,8 @@ scroll "site" {
   source      = "./modules/site"
   domains     = [var.domain]
   proxy       = scroll.app.url
+  static      = scroll.app.static
+  health      = "/health"
   certificate = scroll.certificate.files
 }
 

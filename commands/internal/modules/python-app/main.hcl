@@ -2,22 +2,45 @@ locals {
   code = "/srv/${var.name}"
   data = "/var/lib/${var.name}"
   dir  = "/opt/python-app/${var.name}"
-  venv = "${local.dir}/venv"
 
-  code_key  = "${var.repository != null ? "git" : "archive"}:${local.code}"
-  make_venv = ["${local.dir}/make-venv", local.venv, coalesce(var.requirements, "/dev/null"), var.system_site_packages]
-  url       = var.port == null ? null : "http://127.0.0.1:${var.port}"
+  uploads = "${local.data}-uploads"
+  current = "${local.dir}/current"
+  release = "${local.dir}/release"
+  start   = "${local.dir}/start"
+  url     = var.port == null ? null : "http://127.0.0.1:${var.port}"
 
-  # The command and those before it, each with the path of its program.
-  commands = [
-    for words in concat([var.command], var.before_start) :
-    concat([startswith(words[0], "/") ? words[0] : "${strcontains(words[0], "/") ? local.code : "${local.venv}/bin"}/${words[0]}"], slice(words, 1, length(words)))
-  ]
+  # The steps of a release are commands. They run when the code or the module's own files change.
+  step     = "python-app-${var.name}"
+  code_key = "${var.repository != null ? "git" : "archive"}:${local.code}"
+  sources  = concat([local.code_key, "file:${local.dir}/*"], formatlist("%s:${local.code}/**", ["file", "directory", "link", "line", "region", "entry"]))
+
+  # With a socket, gunicorn ignores its own addresses. So by default it gets one only if both are the same.
+  command_line = "${join(" ", var.command)} "
+  is_gunicorn  = can(regex("^(\\S*/)?(python\\S* -m )?gunicorn ", local.command_line))
+  binds        = join(" ", flatten(regexall(" (?:-b ?|--bind[ =])(\\S+)", local.command_line)))
+  has_socket   = var.socket != null ? var.socket : local.is_gunicorn && "http://${local.binds}" == local.url
+  socket       = local.has_socket ? "${var.name}-${var.port}.socket" : null
+
+  # An application may need its before_start in order to load.
+  import_test = local.is_gunicorn && length(var.before_start) == 0 ? [concat(var.command, ["--check-config"])] : []
+
+  env = merge(
+    { HOME = local.data, PATH = "/usr/local/bin:/usr/bin:/bin", PYTHONUNBUFFERED = "1" },
+    var.port == null ? {} : { PORT = var.port },
+    var.uploads == null ? {} : { UPLOADS = local.uploads },
+    var.env,
+  )
+
+  # The undo of a changed unit restarts that unit before the command "switch" runs again, so each start sets the link itself.
+  link    = "-+${local.release} link"
+  service = { NoNewPrivileges = "yes", RestartSec = "2", StartLimitIntervalSec = "0" }
   before_start = [
-    for words in slice(local.commands, 1, length(local.commands)) :
-    join(" ", [for word in words : jsonencode(replace(replace(word, "%", "%%"), "$", "$$"))])
+    for words in var.before_start :
+    join(" ", [for word in concat([local.start], words) : jsonencode(replace(replace(word, "%", "%%"), "$", "$$"))])
   ]
 }
+
+claims = ["python-app:${var.name}", var.port == null ? null : "tcp:${var.port}"]
 
 apt "packages" {
   for_each = setunion([var.requirements != null ? "python3-venv" : "python3"], var.repository != null ? ["git"] : [], var.packages)
@@ -50,35 +73,151 @@ archive "code" {
   strip  = var.archive.strip
 }
 
-file "make-venv" {
-  path   = local.make_venv[0]
-  source = "make-venv.sh"
-  mode   = "0755"
+directory "uploads" {
+  when  = var.uploads != null
+  path  = local.uploads
+  owner = var.name
+  group = "www-data"
+  mode  = "2750"
 }
 
-# pip works on a copy of the host. If the leaf fails, the application gets its old environment without pip.
-command "venv" {
-  run          = local.make_venv
-  unless       = concat(local.make_venv, ["check"])
-  dir          = local.code
-  capture      = [local.dir]
-  triggered_by = [local.code_key]
+file "scripts" {
+  for_each = toset(["make-venv", "release", "start"])
+  path     = "${local.dir}/${each.key}"
+  source   = "${each.key}.sh"
+  mode     = "0755"
+  diff     = "brief"
+}
+
+file "settings" {
+  path = "${local.dir}/settings"
+  mode = "0600"
+  diff = "brief"
+  content = templatefile("settings.sh.tftpl", {
+    name                 = var.name
+    keep                 = var.keep_releases
+    system_site_packages = var.system_site_packages
+    lists                = { requirements = [coalesce(var.requirements, "/dev/null")], static = values(var.static) }
+    steps                = { build = var.build, migrate = var.migrate, before_switch = var.before_switch != null ? var.before_switch : local.import_test }
+  })
+}
+
+file "env" {
+  path    = "${local.dir}/env"
+  mode    = "0600"
+  diff    = "brief"
+  content = join("", [for name, value in local.env : value == null ? "" : "export ${name}='${replace(value, "'", "'\\''")}'\n"])
+}
+
+file "run" {
+  path    = "/usr/local/sbin/${var.name}-run"
+  mode    = "0755"
+  diff    = "brief"
+  content = "#!/bin/sh\n# Managed by golem. Runs a program as the application.\nexec ${local.release} run \"$@\"\n"
+}
+
+command "build" {
+  name         = "${local.step}-build"
+  global       = true
+  moved_from   = "command:venv"
+  run          = [local.release, "build"]
+  undo         = [local.release, "remove"]
+  on_change    = "rerun"
+  retry        = false
+  triggered_by = local.sources
+}
+
+command "migrate" {
+  when         = length(var.migrate) > 0
+  name         = "${local.step}-migrate"
+  global       = true
+  run          = [local.release, "migrate"]
+  onlyif       = [local.release, "needs", "migrate"]
+  retry        = false
+  triggered_by = local.sources
+}
+
+command "switch" {
+  name         = "${local.step}-switch"
+  global       = true
+  run          = [local.release, "switch"]
+  undo         = [local.release, "remove"]
+  onlyif       = [local.release, "needs", "switch"]
+  on_change    = "rerun"
+  retry        = false
+  triggered_by = concat(local.sources, ["command:${local.step}-build", "command:${local.step}-migrate"])
+}
+
+# Requests wait in the socket while the service restarts. The socket starts and stops with the service.
+file "socket" {
+  when    = local.has_socket
+  path    = "/etc/systemd/system/${local.socket}"
+  diff    = "brief"
+  content = <<-END
+    # Managed by golem.
+    [Unit]
+    StopWhenUnneeded=yes
+
+    [Socket]
+    ListenStream=127.0.0.1:${var.port}
+    Service=${var.name}.service
+  END
+}
+
+# A socket whose file goes would stay active without listening. No "service" can own it: the port is free only during the restart.
+command "socket" {
+  when   = local.has_socket
+  name   = "${local.step}-socket-${var.port}"
+  global = true
+  run    = ["true"]
+  undo   = ["systemctl", "stop", local.socket]
 }
 
 process "app" {
   name       = var.name
-  command    = local.commands[0]
-  dir        = local.code
+  command    = concat([local.start], var.command)
+  dir        = "${local.current}/code"
   user       = var.name
   after      = var.after
   restart    = "always"
-  restart_on = [local.code_key, "command:venv"]
-  env = merge(
-    { HOME = local.data, PATH = "${local.venv}/bin:/usr/local/bin:/usr/bin:/bin", PYTHONUNBUFFERED = "1" },
-    var.port == null ? {} : { PORT = var.port },
-    var.env,
+  restart_on = ["command:${local.step}-switch"]
+  env        = local.env
+  settings = merge(
+    local.service,
+    { SyslogIdentifier = var.name, ExecStartPre = concat([local.link], local.before_start) },
+    local.has_socket ? { Wants = local.socket, KillMode = "mixed" } : {},
   )
-  settings = merge({ NoNewPrivileges = "yes", RestartSec = "2" }, length(local.before_start) == 0 ? {} : { ExecStartPre = local.before_start })
+}
+
+process "workers" {
+  for_each   = var.workers
+  name       = "${var.name}-${each.key}"
+  command    = concat([local.start], each.value)
+  dir        = "${local.current}/code"
+  user       = var.name
+  after      = var.after
+  restart    = "always"
+  restart_on = ["command:${local.step}-switch"]
+  env        = local.env
+  settings   = merge(local.service, { SyslogIdentifier = "${var.name}-${each.key}", ExecStartPre = local.link, KillMode = "mixed" })
+}
+
+process "jobs" {
+  for_each = var.jobs
+  name     = "${var.name}-${each.key}"
+  schedule = each.value.schedule
+  command  = concat([local.start], each.value.command)
+  dir      = "${local.current}/code"
+  user     = var.name
+  after    = var.after
+  env      = local.env
+  settings = { NoNewPrivileges = "yes", SyslogIdentifier = "${var.name}-${each.key}" }
+}
+
+check "unit" {
+  for_each = toset(concat([for name in keys(var.workers) : "${var.name}-${name}"], local.has_socket && var.health == null ? [var.name] : []))
+  unit     = each.key
+  for      = "1ms" # the policy's stays_up watches each start
 }
 
 check "unit" {
@@ -94,9 +233,19 @@ check "tcp" {
 check "http" {
   when = var.health != null
   url  = "${local.url}${var.health}"
+
+  headers = var.domain == null ? null : { Host = var.domain, X-Forwarded-Proto = "https" }
 }
 
 output "url" {
   description = "Where the application listens, for the proxy of a site. null without a port."
   value       = local.url
+}
+
+output "static" {
+  description = "The directories with static files and uploads by URL path, for the static of a site."
+  value = merge(
+    { for url, path in var.static : url => "${local.current}/static/${path}" },
+    var.uploads == null ? {} : { (var.uploads) = local.uploads },
+  )
 }

@@ -62,7 +62,7 @@ variable "system_site_packages" {
 }
 
 variable "command" {
-  description = "The program and its arguments. A program without a path is one of the virtual environment, like python or gunicorn."
+  description = "The program and its arguments. A program without a path is looked up in the virtual environment first, like python or gunicorn."
   type        = list(string)
 
   validation {
@@ -71,15 +71,50 @@ variable "command" {
   }
 }
 
+variable "build" {
+  description = "Commands that run once in each new release, and may write into its code. Each is written like command."
+  type        = list(list(string))
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for words in var.build : length(words) > 0])
+    error_message = "Write each command with its program, like [[\"python\", \"manage.py\", \"compilemessages\"]]."
+  }
+}
+
+variable "migrate" {
+  description = "Commands that run once for each new release or env, while the old release serves. Each is written like command."
+  type        = list(list(string))
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for words in var.migrate : length(words) > 0])
+    error_message = "Write each command with its program, like [[\"python\", \"manage.py\", \"migrate\"]]."
+  }
+}
+
+variable "before_switch" {
+  description = "Commands that test a new release after migrate. For gunicorn without before_start, the default is command with --check-config."
+  type        = list(list(string))
+  default     = null
+
+  validation {
+    condition     = var.before_switch == null ? true : alltrue([for words in var.before_switch : length(words) > 0])
+    error_message = "Write each command with its program, like [[\"python\", \"manage.py\", \"check\"]]."
+  }
+}
+
 variable "before_start" {
-  description = "Commands that run before each start, like migrations. Each is written like command."
+  description = "Commands that run before each start, while the application is down. Each is written like command."
   type        = list(list(string))
   default     = []
   nullable    = false
 
   validation {
     condition     = alltrue([for words in var.before_start : length(words) > 0])
-    error_message = "Write each command with its program, like [[\"python\", \"manage.py\", \"migrate\"]]."
+    error_message = "Write each command with its program, like [[\"python\", \"manage.py\", \"check\"]]."
   }
 }
 
@@ -109,6 +144,87 @@ variable "health" {
   validation {
     condition     = var.health == null ? true : startswith(var.health, "/") && var.port != null
     error_message = "health begins with /, and needs a port."
+  }
+}
+
+variable "domain" {
+  description = "The site's name. The check of health then asks as the site does: with this Host, and X-Forwarded-Proto: https."
+  type        = string
+  default     = null
+
+  validation {
+    condition     = var.domain == null || can(regex("^[A-Za-z0-9_.:-]+$", var.domain))
+    error_message = "Write one name, like shop.example.org."
+  }
+}
+
+variable "socket" {
+  description = "Whether systemd listens on port, and passes the socket as file descriptor 3. By default true for gunicorn with --bind 127.0.0.1:PORT."
+  type        = bool
+  default     = null
+
+  validation {
+    condition     = var.socket != true || var.port != null
+    error_message = "A socket needs a port."
+  }
+}
+
+variable "workers" {
+  description = "More services by name, each written like command. They restart with each release."
+  type        = map(list(string))
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for name, words in var.workers : can(regex("^[a-z0-9_-]+$", name)) && length(words) > 0])
+    error_message = "Give each worker a name of lower-case letters, digits, _ and -, and a command, like { mail = [\"python\", \"mail.py\"] }."
+  }
+}
+
+variable "jobs" {
+  description = "Scheduled commands by name. A schedule is written like systemd's OnCalendar: daily, or Mon 03:00."
+  type        = map(object({ schedule = string, command = list(string) }))
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for name, job in var.jobs : can(regex("^[a-z0-9_-]+$", name)) && length(job.command) > 0 && !contains(keys(var.workers), name)])
+    error_message = "Give each job a command, and a name of lower-case letters, digits, _ and - that no worker has."
+  }
+}
+
+variable "static" {
+  description = "Directories of the built code that the site serves, by URL path."
+  type        = map(string)
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for url, path in var.static : can(regex("^/.+/$", url)) && can(regex("^(\\w[\\w.-]*/)+$", "${path}/"))])
+    error_message = "Write a URL path between slashes, and a directory relative to the code, like { \"/static/\" = \"staticfiles\" }."
+  }
+}
+
+variable "uploads" {
+  description = "The URL path at which the site serves uploaded files to everybody. The application gets their directory as UPLOADS."
+  type        = string
+  default     = null
+
+  validation {
+    condition     = var.uploads == null ? true : can(regex("^/.+/$", var.uploads)) && !contains(keys(var.static), var.uploads)
+    error_message = "Write a URL path between slashes that static does not have, like \"/media/\"."
+  }
+}
+
+variable "keep_releases" {
+  description = "How many earlier releases stay on the disk, for a rollback without pip."
+  type        = number
+  default     = 3
+  nullable    = false
+
+  validation {
+    condition     = var.keep_releases >= 1 && floor(var.keep_releases) == var.keep_releases
+    error_message = "Write a whole number of at least 1."
   }
 }
 

@@ -1,0 +1,194 @@
+#!/bin/bash
+# Managed by golem. Makes a release from the code in /srv/NAME, beside the release that runs.
+#
+#   release build | migrate | switch    does this step and those before it, unless they are done
+#   release needs migrate | switch      exits 0 if the step has work to do
+#   release link                        points "current" at the release, if that is ready
+#   release run PROGRAM [ARGUMENT...]   runs a program as the application
+#   release remove                      deletes all releases
+#
+# The code and the inputs give a release its name. So when golem restores them, the same steps lead back to the old release.
+set -euo pipefail
+shopt -s nullglob inherit_errexit
+umask 022
+fail() { echo "$*" >&2 && exit 1; }
+[ "$EUID" = 0 ] || fail "this needs root: use sudo"
+cd -P "${0%/*}"
+dir=$PWD
+. ./settings
+source=/srv/$name
+
+# These tests for find select the paths that a release links to and does not copy: .git, and all that may hold data.
+linked=(-name .git -o ! -type l '(' ! -uid 0 -o -perm -002 -o ! -gid 0 -perm -020 ')')
+find_linked() { find . -mindepth 1 -name __pycache__ -prune -o '(' "${linked[@]}" ')' -prune "$@"; }
+find_copied() { find_linked -o "$@"; }
+
+digest() { sha256sum | cut -c -12; }
+
+describe_release() {
+  cd "$source"
+  readlink -f /usr/bin/python3
+  grep -v '^keep=' "$dir/settings"
+  find_linked -print0 -o -printf '%p %y %m %G %l\0' | LC_ALL=C sort -z
+  find_copied -type f -exec cksum {} + | LC_ALL=C sort
+}
+
+find_release() {
+  local commit=
+  [ ! -f "$source/.git/HEAD" ] || read -r commit <"$source/.git/HEAD"
+  [[ $commit =~ ^[0-9a-f]+$ ]] || commit=code
+  id=${commit:0:7}-$(describe_release | digest)
+  release=$dir/releases/$id
+}
+
+# as_app runs a program in $release. Only root can open the file "env", and only the application's user evaluates it.
+as_app() {
+  env -i -C "$release/code" USER="$name" LOGNAME="$name" ${TERM:+"TERM=$TERM"} \
+    setpriv --reuid "$name" --regid "$(id -g "$name")" --init-groups --no-new-privs \
+    sh -c 'eval "$(cat <&9)" && exec "$@" 9<&-' sh "$dir/start" "$@" 9<"$dir/env"
+}
+
+step() { as_app "$@" >&2 || fail "$*: exit status $?"; }
+
+# end_list FILE LINE makes a line the last of a list. If the list has the line, this is a rollback, and the later lines go.
+end_list() {
+  (umask 077 && { [ ! -e "$1" ] || sed "/^$2\$/,\$d" "$1"; } >"$1.new" && echo "$2" >>"$1.new")
+  sync "$1.new"
+  mv "$1.new" "$1"
+}
+
+# prune VENV deletes old and failed releases, and then each unused environment but VENV. A release in which a program runs stays.
+prune() {
+  local kept old
+  kept=$(tail -n "$keep" history; readlink current /proc/[0-9]*/cwd || true)
+  for old in releases/*; do
+    [[ $kept != *"${old#*/}"* ]] || continue
+    rm -f "$old/built"
+    rm -rf "$old"
+  done
+  kept=$(find releases -maxdepth 2 -name venv -printf '%l\n')
+  for old in venvs/*; do
+    [[ "$kept $1" != *"$old"* ]] || continue
+    rm -f "$old/made-from"
+    rm -rf "$old"
+  done
+}
+
+copy_code() (
+  cd "$source"
+  mkdir -p "$release/code"
+  [[ $(stat -c %A .) = *[xt] ]] || install -d -m 750 -g "$(id -g "$name")" "$release/code" # private code stays private
+  find_copied -print0 | tar --create --null --no-recursion --files-from - | tar --extract --directory "$release/code" 2>&1 | sed -n 1p >&2
+  find_linked -printf '%P\0' | xargs -0 -I '{}' ln -s "$source/{}" "$release/code/{}"
+)
+
+# The application owns the public files of its release only while it builds them.
+build_code() {
+  find "$release/code" ! -type l '(' -type d -o -perm -004 ')' -exec chown -h "$name" {} +
+  run_build
+  chown -hR --from="$name" root "$release/code"
+}
+
+# A visitor who got a page just before the switch still asks for the old release's static files.
+publish_static() {
+  local path
+  for path in "${static[@]}"; do
+    [ -d "$release/code/$path" ] || fail "static names $path, but neither the code nor its build has that directory"
+    mkdir -p "$release/static/$path"
+    cp -alf "$release/code/$path/." "$release/static/$path"
+    cp -aln "current/code/$path/." "$release/static/$path" 2>/dev/null || true # the old release may have none
+  done
+}
+
+make_venv() { (cd "$1" && "$dir/make-venv" "$2" "${requirements[0]}" "$system_site_packages" "${@:3}"); }
+
+is_built() { [[ -e $release/built && -e $release/venv/made-from && -x $release/venv/bin/python ]]; }
+
+discard() {
+  (($(df -k --output=avail . | tail -n 1) > 1024)) || echo "the disk of $dir is full" >&2
+  rm -rf "$release"
+}
+
+build() {
+  ! is_built || return 0
+  if [ -e "$release/built" ]; then # only its environment is broken
+    rm -f "$release/tested"
+    make_venv "$release/code" "$(readlink -m "$release/venv")"
+    return
+  fi
+  local venv
+  venv=venvs/$(make_venv "$source" "$id" describe | digest)
+  mkdir -p releases venvs
+  touch history
+  prune "$venv"
+  rm -rf "$release"
+  trap discard EXIT
+  copy_code
+  make_venv "$release/code" "$dir/$venv"
+  ln -s "../../$venv" "$release/venv"
+  build_code
+  publish_static
+  sync --file-system "$release"
+  touch "$release/built"
+  trap - EXIT
+}
+
+# A new env may name another database, so it counts as a new migration.
+migration() { echo "$id $(digest <env)"; }
+is_migrated() { grep -qsxF "$(migration)" migrated; }
+
+migrate() {
+  build
+  ! is_migrated || return 0
+  run_migrate
+  end_list migrated "$(migration)"
+}
+
+is_ready() { is_built && [ -e "$release/tested" ] && is_migrated; }
+is_switched() { is_ready && [ current -ef "$release" ] && [ "$(tail -n 1 history)" = "$id" ]; }
+
+link() {
+  [ ! current -ef "$release" ] || return 0
+  ln -sfn "releases/$id" "current.$$"
+  mv -T "current.$$" current
+}
+
+switch() {
+  migrate
+  [ -e "$release/tested" ] || run_before_switch
+  touch "$release/tested"
+  # The module of golem 1.0.0 had its one environment at "venv". The application runs from there until the first switch is over.
+  if [[ ! -L venv && (! -e venv || -L current) ]]; then
+    rm -rf venv
+    ln -s current/venv venv
+  fi
+  link # first, so that the way back works on a full disk
+  end_list migrated "$(migration)"
+  end_list history "$id"
+}
+
+case $* in
+build | migrate | switch)
+  find_release
+  "$1"
+  ;;
+"needs migrate" | "needs switch")
+  trap 'exit 0' EXIT # after an error, too: the step then says what is wrong
+  find_release
+  trap - EXIT
+  if [ "$2" = migrate ]; then ! is_migrated; else ! is_switched; fi
+  ;;
+link)
+  find_release
+  if is_ready; then link; fi
+  ;;
+"run "*)
+  release=$dir/current
+  as_app "${@:2}"
+  ;;
+remove)
+  [ ! -L venv ] || rm venv
+  rm -rf current current.[0-9]* history{,.new} migrated{,.new} releases venvs
+  ;;
+*) fail "usage: $name-run PROGRAM [ARGUMENT...]" ;;
+esac

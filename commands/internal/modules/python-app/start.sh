@@ -1,0 +1,6 @@
+#!/bin/sh
+# Managed by golem. start PROGRAM [ARGUMENT...]
+# Runs a program in the release of the working directory. Links are resolved first, so the program keeps this release after a switch.
+cd -P . || exit
+PATH=$(cd -P ../venv && pwd)/bin:$PATH || exit
+exec "$@"

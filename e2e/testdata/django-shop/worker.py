@@ -1,0 +1,6 @@
+import signal
+
+from shop.steps import reach
+
+reach("worker")
+signal.pause()
