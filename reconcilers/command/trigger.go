@@ -53,6 +53,9 @@ func (reconciler) Fire(ctx context.Context, w *port.World, g *scrolls.Glyph, res
 	if g, err = triggered(ctx, w, g, w.Record(Sort, resource)); err != nil || g == nil {
 		return false, err
 	}
+	if captures(g) { // a rollback brought a captured version back, with its files; that must not run on the real host
+		return false, nil
+	}
 	return true, runAndCheck(ctx, w, g)
 }
 

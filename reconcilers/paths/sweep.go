@@ -172,12 +172,14 @@ func (Reconciler) leftIn(w *port.World, t *port.Turn) (bool, error) {
 		holds = "the link " + host.Quoted(link) + " leads to it"
 	}
 	why := "left as it is: " + holds
+	mayGo := w.AfterPrograms && link == ""
+	if mayGo {
+		why += "; it goes if a program of this run empties it"
+	}
 	if t.ByProduct() {
 		t.Work = stays{why: why, obstacle: holds}
-	}
-	if !t.ByProduct() && w.AfterPrograms && link == "" {
+	} else if mayGo {
 		t.Deferred = &port.Deferral{Subject: "outcome"}
-		why += "; it goes if a program of this run empties it"
 	}
 	stay(t, why)
 	return true, nil
