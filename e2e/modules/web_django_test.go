@@ -22,6 +22,45 @@ func (s *djangoShop) rule(name string, test func(t *testing.T)) {
 	})
 }
 
+func TestTenReleasesALongMigrationAndARollbackLoseNoRequest(t *testing.T) {
+	s := bootShop(t)
+	s.declare("app", shopReleaseInputs, shopEnv, shopWorker)
+	s.Apply()
+	s.Settled()
+	answered := s.visit(func() {
+		s.Sh("mv /srv/repo/wheels /srv/repo/away") // unchanged requirements install nothing
+		for range 10 {
+			s.commit(nil)
+			s.Apply()
+			s.serves(s.newest)
+		}
+		s.Sh("mv /srv/repo/away /srv/repo/wheels")
+		s.Write(shopRepository+"/requirements.txt", "greeting==2\n")
+		s.commit(migration("SELECT pg_sleep(100); CREATE TABLE invoice ()"))
+		s.Apply()
+		s.serves(12)
+
+		s.Sh("mv /srv/repo/wheels /srv/repo/away; mv " + shopRepository + " /srv/repo/gone")
+		said := s.Golem(0, "rollback", "--auto-approve", "--name", "web").Stdout
+		harness.Says(t, said, "what it did before this rollback stays")
+		s.serves(11)
+	})
+	if len(answered) != 12 {
+		t.Errorf("visitors saw %d releases, want 12", len(answered))
+	}
+	if kept := strings.Fields(s.Must("ls", shopDir+"/releases")); len(kept) != 4 {
+		t.Errorf("want a release and three before it, got %v", kept)
+	}
+
+	s.Reboot()
+	answers(s.Machine, 80, "shop.test", "/", pageOf(11))
+	s.Is("shop-8000.socket active", "shop-mail.service active")
+	s.SQL("postgresql", "shop", "TABLE invoice")
+	if n := strings.Count(s.Read(shopSteps), "migrate"); n != 12 {
+		t.Errorf("12 releases ran %d migrations", n)
+	}
+}
+
 func TestABadReleaseLeavesTheOldOneServing(t *testing.T) {
 	s := bootShop(t)
 	s.Sh("mount -t tmpfs -o size=100M,mode=755 tmpfs /opt")
@@ -90,6 +129,25 @@ func TestABadReleaseLeavesTheOldOneServing(t *testing.T) {
 		s.Apply()
 		s.Settled()
 	})
+}
+
+func TestAReleaseSurvivesAKillAndACutAtEachStep(t *testing.T) {
+	s := bootShop(t)
+	s.declare("app", shopReleaseInputs, shopEnv, "requirements = null")
+	s.Apply()
+	for _, step := range []string{"collectstatic", "migrate", "import", "start", "health"} {
+		t.Log("in", step)
+		s.visit(func() {
+			s.Must("rm", s.killAt(step))
+			s.recovers()
+		})
+		s.killAt(step)
+		s.Cut()
+		s.PowerOn()
+		answers(s.Machine, 80, "shop.test", "/", "200 OK")
+		s.recovers()
+	}
+	s.Settled()
 }
 
 // killAt applies a new release, and kills golem in a step. The step waits until the returned file is gone.
