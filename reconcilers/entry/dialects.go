@@ -23,6 +23,7 @@ const (
 	fail2banINI
 	supervisorINI
 	redisConf
+	postgresINI
 )
 
 // A Grammar is how one program reads its files, as its documentation says and as it was seen to do.
@@ -156,6 +157,12 @@ var dialects = [...]Grammar{
 		Name: "supervisor", Format: "ini", Doc: "supervisord's configuration file",
 		Files:    []string{"/etc/supervisor/**", "supervisord.conf"},
 		comments: "#;", behind: "#;", spaced: true, deeper: true, spells: "t", yes: configparserTruths, sign: "=",
+	},
+	postgresINI: {
+		Name: "postgresql", Format: "ini", Doc: "Setting Parameters, in PostgreSQL's manual",
+		Files:    []string{"postgresql.conf", "postgresql.auto.conf", "/etc/postgresql/**/conf.d/*.conf"},
+		comments: "#", behind: "#", quotes: "'", inside: escapes{"n\nt\tr\rb\bf\f\\\\", dropOthers}, noSections: true,
+		yes: "on off true false yes no 1 0", sign: " = ",
 	},
 	shellEnv: {
 		Name: "shell", Format: "env", Doc: "sh(1), and systemd.exec(5) for EnvironmentFile=",

@@ -46,6 +46,9 @@ func (g *Grammar) escapesIn(quote byte) escapes {
 // read returns the text that a program makes of a value as it is spelled; false where the program
 // refuses it, or makes of it what is no text.
 func (g *Grammar) read(raw string) (string, bool) {
+	if g == postgresINI.grammar() {
+		return readPostgres(raw)
+	}
 	if g.joins && strings.Contains(raw, "\n") {
 		if g == systemdINI.grammar() {
 			raw = joinLines(raw)
@@ -153,6 +156,9 @@ func phpConstant(raw string) (string, bool) {
 // spell returns a text as the program reads it back, in the quotes that the value had before if it
 // can stand in them.
 func (g *Grammar) spell(text, old string) (string, error) {
+	if g == postgresINI.grammar() {
+		return spellPostgres(text, old)
+	}
 	if _, err := onOneLine(text); err != nil && !has(g.outside.pairs+g.inside.pairs, '\n') {
 		return "", err
 	}

@@ -48,7 +48,7 @@ func aimINI(w Wish) (target, error) {
 		steps = []Step{steps[0], steps[2]}
 	}
 	if len(steps) != 2 {
-		hint := ""
+		hint := `, like ["", "port"] or "server.port"`
 		if len(steps) > 2 {
 			hint = `, and a subsection is written as between the brackets: ["remote \"origin\"", "url"]`
 		}
@@ -64,6 +64,9 @@ func aimINI(w Wish) (target, error) {
 	if t.key == "" || strings.ContainsAny(t.key, "=\r\n\x00") || strings.TrimFunc(t.key, unicode.IsSpace) != t.key ||
 		strings.HasPrefix(t.key, "[") || strings.HasPrefix(t.key, "#") || strings.HasPrefix(t.key, ";") {
 		return t, refuse("%s cannot stand as a name in front of an equals sign", quote(t.key))
+	}
+	if t.dialect != nil && *t.dialect == postgresINI && !postgresName().MatchString(t.key) {
+		return t, refuse("%s is no name of a setting of PostgreSQL, like work_mem or auto_explain.log_analyze", quote(t.key))
 	}
 	if t.which != nil && t.which.Where != nil {
 		if _, same := t.which.Where[t.key]; same {
@@ -159,7 +162,7 @@ func sameName(s *sheet, a, b string) bool {
 		return true
 	}
 	switch s.dialect {
-	case gitINI, wireguardINI, pythonINI, fail2banINI, supervisorINI:
+	case gitINI, wireguardINI, pythonINI, fail2banINI, supervisorINI, postgresINI:
 		return strings.EqualFold(a, b)
 	case sambaINI: // blanks do not count either
 		return strings.EqualFold(strings.Join(strings.Fields(a), ""), strings.Join(strings.Fields(b), ""))

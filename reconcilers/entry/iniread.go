@@ -91,6 +91,9 @@ func (s *sheet) pairINI(r *row, content int) {
 	s.unsure = false
 	s.stretch(r, content)
 	sign := bytes.IndexByte(text[r.keyStart:content], '=')
+	if s.dialect == postgresINI {
+		sign = postgresSign(string(text[r.keyStart:content]))
+	}
 	colon := -1
 	first := s.dialect.grammar().deeper // of both signs
 	if s.dialect == plainINI || first {

@@ -80,6 +80,7 @@ func TestDialectsAreKnownByNamesAndPlaces(t *testing.T) {
 		"/etc/systemd/system/x.service.d/10.conf": "systemd", "/etc/systemd/network/10-eth.network": "systemd", "/etc/samba/smb.conf": "samba",
 		"/usr/share/applications/x.desktop": "desktop", "/etc/ssl/openssl.cnf": "openssl", "/etc/sysctl.d/60-app.conf": "sysctl", "/etc/wireguard/wg0.conf": "wireguard",
 		"/srv/app/.env": "compose", "/srv/app/prod.env": "compose", "/etc/default/grub": "shell", "/root/.ssh/config": "ssh", "/etc/ssh/sshd_config.d/x.conf": "sshd",
+		"/etc/postgresql/15/main/postgresql.conf": "postgresql", "/etc/postgresql/15/main/conf.d/a.conf": "postgresql", "/etc/postgresql/15/main/pg_hba.conf": "",
 		"/srv/app/config.ini": "", "/etc/app/other.cnf": "",
 	} {
 		if got := dialectOf(scrolls.Attrs{"path": path}); got != want {
