@@ -50,7 +50,7 @@ var LineKind = port.Kind{
 		Canonical: func(a scrolls.Attrs) scrolls.Attrs { return port.Without(a, "validate") },
 		Surface:   func(a scrolls.Attrs) (string, bool) { return port.Str(a, "path"), false },
 	},
-	Edit:  &port.Edit{Put: putLine, Peel: peelLine, Holds: lineHolds, Tell: tell, Note: matchMisses, OnlyRemoves: OnlyRemoves},
+	Edit:  &port.Edit{Put: putLine, Peel: peelLine, Holds: lineHolds, Tell: tell, Note: matchNote, OnlyRemoves: OnlyRemoves},
 	Shape: "line:PATH:LINE",
 }
 

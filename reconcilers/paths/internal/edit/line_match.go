@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
@@ -270,10 +271,19 @@ func summarizeLine(g *scrolls.Glyph, inverse json.RawMessage) Summary {
 	return Summary{Did: "replaces " + lines, Back: lines + " that golem replaced " + comes + " back"}
 }
 
-// matchMisses returns a note if a line's match does not match the line itself.
-func matchMisses(g *scrolls.Glyph) string {
-	match := port.Str(g.Attrs, "match")
-	if re, err := regexp.Compile(match); match == "" || port.Absent(g.Attrs) || err != nil || re.MatchString(port.Str(g.Attrs, "line")) {
+// matchNote returns a note if a line seems to refer to a group of its match, or if the match does not match the line itself.
+func matchNote(g *scrolls.Glyph) string {
+	match, line := port.Str(g.Attrs, "match"), port.Str(g.Attrs, "line")
+	re, err := regexp.Compile(match)
+	if match == "" || port.Absent(g.Attrs) || err != nil {
+		return ""
+	}
+	for group := 1; group <= re.NumSubexp(); group++ {
+		if strings.Contains(line, fmt.Sprintf(`\%d`, group)) || strings.Contains(line, fmt.Sprintf(`\g<%d>`, group)) {
+			return fmt.Sprintf("warning: line is written literally, and does not get group %d of match; write the whole line", group)
+		}
+	}
+	if re.MatchString(line) {
 		return ""
 	}
 	return "note: match does not match the line itself, so from now on only an equal line counts"

@@ -91,11 +91,24 @@ func TestSeveralMatchesAreAnErrorWithTheirLines(t *testing.T) {
 	}
 }
 
+func TestALineThatRefersToAGroupOfItsMatchIsTold(t *testing.T) {
+	for _, c := range []struct {
+		match, line string
+		isTold      bool
+	}{
+		{`^(X)=`, `\1=2`, true}, {`^X=(.*)`, `X=\g<1> b`, true}, {`^X=`, `X=\1`, false}, {`^(X)=`, `X=\2`, false},
+	} {
+		if note := matchNote(editGlyph(t, "line", scrolls.Attrs{"line": c.line, "match": c.match})); strings.Contains(note, "literally") != c.isTold {
+			t.Errorf("of %s with %s it says %q", c.line, c.match, note)
+		}
+	}
+}
+
 func TestAMatchThatMissesItsOwnLineIsTold(t *testing.T) {
-	if note := matchMisses(editGlyph(t, "line", scrolls.Attrs{"line": "X=1", "match": "^Y"})); !strings.Contains(note, "does not match the line itself") {
+	if note := matchNote(editGlyph(t, "line", scrolls.Attrs{"line": "X=1", "match": "^Y"})); !strings.Contains(note, "does not match the line itself") {
 		t.Errorf("it says %q", note)
 	}
-	if note := matchMisses(editGlyph(t, "line", scrolls.Attrs{"line": "X=1", "match": "^X"})); note != "" {
+	if note := matchNote(editGlyph(t, "line", scrolls.Attrs{"line": "X=1", "match": "^X"})); note != "" {
 		t.Errorf("it says %q", note)
 	}
 }
