@@ -20,7 +20,12 @@ type Span struct {
 
 // Find returns the secrets in a text, in order and without overlaps. known are secrets that were found elsewhere.
 func Find(text string, known ...string) []Span {
-	all := slices.Concat(byName(text), byForm(text))
+	formed := byForm(text)
+	named := slices.DeleteFunc(byName(text), func(s Span) bool { // a password like TopSecret is no name of a setting, and names are shown
+		nameEnd := strings.LastIndex(text[:s.From], s.Name) + len(s.Name)
+		return slices.ContainsFunc(formed, func(f Span) bool { return f.From < nameEnd && nameEnd <= f.To })
+	})
+	all := slices.Concat(named, formed)
 	for _, secret := range known {
 		for from := 0; ; {
 			at := strings.Index(text[from:], secret)
@@ -53,11 +58,17 @@ func Distinctive(secret string) bool {
 }
 
 // IsKeyFile reports whether a file's name says that all of it is secret.
-func IsKeyFile(file string) bool { return keyFile().MatchString(strings.ToLower(path.Base(file))) }
+func IsKeyFile(file string) bool {
+	name := strings.ToLower(path.Base(file))
+	return keyFile().MatchString(name) || (passwordTable().MatchString(name) && !programDir().MatchString(file))
+}
 
 var (
 	keyFile = pattern.Of(`\.(key|p12|pfx|jks|keystore|keytab|kdbx|secrets?|token|pass|passwd|password|pw)$|htpasswd|htdigest|` +
 		`^\.?(netrc|pgpass|secring\.gpg|secrets?|token|passwords?|sasl_passwd(\.db)?|credentials|id_(rsa|dsa|ecdsa|ed25519))$`)
+	// passwordTable is the name of a list of logins, unless the file is in a programDir.
+	passwordTable = pattern.Of(`(^|[._-])(passw(or)?ds?|secrets?|psk|credentials|userlist)(\.(txt|client|list|map))?$|\.keys$`)
+	programDir    = pattern.Of(`/(s?bin|pam\.d|cron\.\w+)/`)
 	// form has one group for each form of secret, named by its noun.
 	form = pattern.Of(`(?P<key>-----BEGIN [A-Z0-9 ]*(?:PRIVATE KEY|Static key)(?s:.*?)(?:-----END [^-\n]*-----|\z))` +
 		`|(?P<key>AGE-SECRET-KEY-1\w+)` +
@@ -76,6 +87,13 @@ var (
 		`|\b(?i:password|identified(?: with \w+)? by) +(?P<password>'[^'\n]*')` +
 		`|\w:(?P<password>[^\s"']+)@(?:tcp|unix)\(` +
 		`|\b(?:r[ow]community6?|insecure-password)[ \t]+(?P<password>` + word + `)` +
+		`|\{(?i:plain|clear|cleartext|crypt|[a-z-]*md5)\}(?P<password>[^\s:"']+)` +
+		`|(?m:^\[[\w.-]+\](?::\w+)?[ \t]+[^\s:]+:)(?P<password>[^\s\[]\S*)` +
+		`|\bcreateUser [^\n]*? (?:MD5|SHA[\d-]*) +(?P<password>` + word + `)(?: +(?:DES|AES[\d-]*) +(?P<password>` + word + `))?` +
+		`|\b(?:echo(?: -n)?|printf(?: ["']?%s\S*)?) +(?P<password>` + word + `) *\| *(?:sudo +)?(?:(?:sasl|smb|ht|vnc)?passwd|cryptsetup|kinit|[^\n|;]* --?pass\w*[ -](?:fd|stdin))` +
+		`|\bipmitool` + arguments + `-P *(?P<password>` + word + `)` +
+		`|\b(?:smb|rpc)client` + arguments + `(?:-U|--user)[ =]*[^\s%]+%(?P<password>[^\s"']+)` +
+		`|(?m:^[ \t]*(?:MONITOR +\S+ +\d+|BasicAuth) +\S+ +)(?P<password>` + word + `)` +
 		`|(?m:^user \S+ [^\n]*?>)(?P<password>\S+)`)
 )
 

@@ -1,0 +1,75 @@
+package secrets
+
+import (
+	"strings"
+	"unicode"
+
+	"golem/scrolls/pattern"
+)
+
+// A Suspect is a word that may be a secret, by its look or its place. Only a person can tell.
+type Suspect struct {
+	Line int // from 1
+	Word string
+}
+
+var (
+	// public is random, and no secret: certificates, public keys, checksums, and the names of disks and ciphers.
+	public = pattern.Of(`-----BEGIN (CERTIFICATE|[A-Z ]*PUBLIC KEY|[A-Z]+ PARAMETERS)(?s:.*?)-----END|(ssh|ecdsa)-[\w@.-]+ AAAA\S+|` +
+		`(?i:(public_?key|uuid|sha256(sum)?|fingerprint)["']? *[=:/] *\S+|\bsha(256|384|512)-\S{40,}|\b(secp|prime|curve|sntrup|mlkem|nistp|ffdhe|chacha|poly|x)\d{2,5}([a-z]+\d+)?\b)`)
+	candidate = pattern.Of(`[A-Za-z0-9][A-Za-z0-9!#$%^&*+?~]{7,}`)
+	// thoughtUp is a word with a number, as people make passwords.
+	thoughtUp = pattern.Of(`^([A-Za-z]{5,}[!#$%&*+?]?\d{2,4}[!#$%&*+?]?|[A-Z][A-Za-z]{6,}\d|[A-Za-z]{5,}([!#$%&*+?]\d|\d[!#$%&*+?]))$`)
+	// afterUser has a group for each place where a password follows a user's name: in a row of a table, in a setting, and in a command.
+	afterUser = pattern.Of(`^(?:\S+[ \t]+)?[A-Za-z][\w.@|:-]*:([^\s:/${;][^\s:/;]{5,})$` +
+		`|(?i:\b(?:users?|login|account|\w*auth)\b)[ \t="']+[\w.@-]+[:,%"' ]+([^\s"'/$;{=-][^\s"';]{5,})["');]*$` +
+		`|(?i:\s-u|\s--user\w*)[ =]?\S+ (?:.* )?-[pPwk] ?["']?([^\s"'$/-][^\s"']{5,})` +
+		`|(?i:\blogin|\bauth\w*)[(=]+["'][^"']+["'], *["']([^"']+)["']`)
+)
+
+// Suspects returns the words of a text that look random or like a password, or stand after a user's name.
+func Suspects(text string) []Suspect {
+	text = public().ReplaceAllStringFunc(text, func(part string) string { return " " + strings.Repeat("\n", strings.Count(part, "\n")) })
+	var all []Suspect
+	for i, line := range strings.Split(text, "\n") {
+		for _, w := range candidate().FindAllString(line, -1) {
+			if looksRandom(w) || thoughtUp().MatchString(w) {
+				all = append(all, Suspect{i + 1, w})
+			}
+		}
+		if m := afterUser().FindStringSubmatch(strings.TrimSpace(line)); m != nil && !IsComment(line) {
+			all = append(all, Suspect{i + 1, strings.Join(m[1:], "")})
+		}
+	}
+	return all
+}
+
+// looksRandom reports whether a word changes between letters, capitals and digits more often than names do, or cannot be spoken.
+// Entropy would not tell: a short password has no more different characters than a word.
+func looksRandom(word string) bool {
+	var letters, vowels, digits, changes int
+	previous := rune(word[0])
+	for _, r := range word {
+		switch {
+		case unicode.IsDigit(r):
+			digits++
+		case unicode.IsLetter(r):
+			letters++
+		}
+		if strings.ContainsRune("aeiouy", unicode.ToLower(r)) {
+			vowels++
+		}
+		if unicode.IsDigit(r) != unicode.IsDigit(previous) || (unicode.IsUpper(r) && !unicode.IsUpper(previous)) {
+			changes++
+		}
+		previous = r
+	}
+	isSpoken := 4*vowels > letters
+	switch {
+	case 3*(letters+digits) < 2*len(word): // a format or an expression
+		return false
+	case digits > 0 || !isSpoken:
+		return (changes >= 3 && 6*changes >= len(word)) || (letters >= 10 && 6*vowels <= letters)
+	}
+	return changes >= 3 && 4*changes >= len(word)
+}
