@@ -28,6 +28,8 @@ func (a *app) adoptCommand() *cli.Command {
 			&cli.BoolFlag{Name: "print-only", Usage: "print the scroll, but record nothing"},
 			&cli.BoolFlag{Name: "scan", Usage: "print a scroll for all that differs from the host's packages"},
 			&cli.StringFlag{Name: "out", Usage: "with --scan, write the scroll and its files into `DIR`"},
+			&cli.StringSliceFlag{Name: "exclude", Usage: "with --scan, leave out `PATH`, which may be a pattern"},
+			&cli.StringSliceFlag{Name: "include", Usage: "with --scan, also declare `PATH`; both flags may be repeated"},
 		},
 		Action: a.act((*session).adopt),
 	}
@@ -44,6 +46,8 @@ func (s *session) adopt(ctx context.Context) error {
 		return s.scan(ctx)
 	case s.IsSet("out"):
 		return misuse(s.Command, "--out goes with --scan")
+	case s.IsSet("exclude"), s.IsSet("include"):
+		return misuse(s.Command, "--exclude and --include go with --scan")
 	case s.Args().Len() < 2:
 		return misuse(s.Command, "it needs a kind and an ID: `golem adopt file /etc/hosts`")
 	case reconcilers.KindOf(kind) == nil:

@@ -23,6 +23,10 @@ import (
 // scan proposes a scroll for what differs from the host's packages. It leaves out what golem manages already, and
 // what a plan would change.
 func (s *session) scan(ctx context.Context) error {
+	scope, err := adopt.NewScope(s.StringSlice("exclude"), s.StringSlice("include"))
+	if err != nil {
+		return misuse(s.Command, "%v", err)
+	}
 	if s.IsSet("out") && s.job == nil {
 		if err := s.checkScanDir(); err != nil {
 			return err
@@ -38,7 +42,7 @@ func (s *session) scan(ctx context.Context) error {
 	}
 	world := port.NewWorld(s.host, nil)
 	defer world.Close()
-	draft, err := adopt.Compose(ctx, world, snap.Applied, adopt.Options{Name: name, Hostname: facts.Hostname(s.host), WithFiles: s.IsSet("out")})
+	draft, err := adopt.Compose(ctx, world, snap.Applied, adopt.Options{Name: name, Hostname: facts.Hostname(s.host), WithFiles: s.IsSet("out"), Scope: scope})
 	if err != nil {
 		return err
 	}
@@ -54,7 +58,7 @@ func (s *session) scan(ctx context.Context) error {
 	case err != nil:
 		return err
 	case s.IsSet("out"):
-		return s.deliverScan(scanned{files, draft.Leaves(), draft.Notes()})
+		return s.deliverScan(scanned{files, draft.Leaves(), draft.Notes(), draft.Suspects()})
 	}
 	_, err = s.out.Write(files[0].Data)
 	return err

@@ -19,9 +19,10 @@ import (
 
 // scanned is the result of adopt --scan --out. The far end of --on prints it as JSON, for the other machine to write.
 type scanned struct {
-	Files  []adopt.File `json:"files"`
-	Leaves []string     `json:"leaves"`
-	Notes  []string     `json:"notes"`
+	Files    []adopt.File `json:"files"`
+	Leaves   []string     `json:"leaves"`
+	Notes    []string     `json:"notes"`
+	Suspects []string     `json:"suspects,omitempty"`
 }
 
 // checkScanDir refuses a directory in which the scan would overwrite something, or become a part of another scroll.
@@ -89,8 +90,16 @@ func (s *session) deliverScan(result scanned) error {
 		sentences = append(sentences, "Not proposed: "+note)
 	}
 	sentences = append(sentences, fmt.Sprintf("Read the scroll before you share it: golem may have missed a secret. %s shows that it changes nothing.", s.planCommandFor(dir)))
+	if len(result.Suspects) > 0 {
+		sentences = append(sentences, "", adopt.SuspectsHeading)
+	}
 	for _, sentence := range sentences {
 		if err := display.Sentence(plan.Printable(sentence))(s.printer()); err != nil {
+			return err
+		}
+	}
+	for _, place := range result.Suspects {
+		if err := s.printer().Printf("  %s\n", plan.Printable(place)); err != nil {
 			return err
 		}
 	}

@@ -23,7 +23,7 @@ cat > /etc/docs/a.json <<'END'
 END
 printf 'auth:\n  passwords:\n  - hunter1\n  - hunter2\n' >> /etc/docs/b.yaml
 mkdir -p /opt/app/venv/lib /opt/app/logs; for i in $(seq 150); do echo $i > /opt/app/venv/lib/$i; done; echo log > /opt/app/logs/today
-printf '#!/bin/sh\n# café\nexec sleep infinity\n' > /opt/app/start; chmod 0755 /opt/app/start; echo a > /opt/app/module
+printf '#!/bin/sh\n# café\nexec sleep infinity\n' > /opt/app/start; chmod 0755 /opt/app/start; echo a > /opt/app/module.sh
 printf '[Service]\nExecStart=/opt/app/start\n[Install]\nWantedBy=multi-user.target\n' > /opt/app/app.service; systemctl enable -q --now /opt/app/app.service
 sed -i '/^size/d' /etc/tool/tool.conf
 echo 1 > /etc/tool/list; mkdir -p /etc/cron.d; echo '1 1 * * * root date > /etc/tool/list' > /etc/cron.d/list
@@ -89,7 +89,7 @@ md5sum /etc/docs/made.conf >> /var/lib/ucf/hashfile; echo 'docs /etc/docs/made.c
 		same(t, "cat /etc/docs/b.yaml")
 	})
 	t.Run("an application comes without its libraries and logs", func(t *testing.T) {
-		same(t, "cat /opt/app/start /opt/app/module")
+		same(t, "cat /opt/app/start /opt/app/module.sh")
 		harness.SaysAll(t, said, "/opt/app/venv", "/opt/app/logs")
 		if fresh.Exists("/opt/app/venv/lib/1") || fresh.Exists("/opt/app/logs/today") {
 			t.Error("libraries or logs were copied")

@@ -23,7 +23,7 @@ func TestTheScannedScrollKeepsTheDataThatProgramsWriteLater(t *testing.T) {
 	}
 	writeAll("scanned\n")
 	_, scroll := scanInto(m)
-	harness.Says(t, scroll, "it may be data")
+	harness.SaysAll(t, scroll, "it may be data", "Not proposed: counter and orders.json in /opt/app", "Not proposed: the files in /opt/app/tls")
 	m.Apply()
 	writeAll("later\n")
 	m.Apply()

@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -21,28 +22,37 @@ type Options struct {
 	Name, Hostname string
 	// WithFiles puts long texts and secrets into files beside the scroll. Without it, the scroll is one text and has no secret.
 	WithFiles bool
+	Scope     *Scope // nil leaves the choice of paths to the scan
 }
 
 // Compose scans a Debian host, and returns the scroll that a person would have written for it. It leaves out what golem manages:
 // applied. The caller plans the draft, and drops the glyphs that would change something.
 func Compose(ctx context.Context, w *port.World, applied []state.Applied, o Options) (*Draft, error) {
-	s, parts, err := scan(ctx, w, applied)
+	s, parts, err := scan(ctx, w, applied, *cmp.Or(o.Scope, &Scope{}))
 	if err != nil {
 		return nil, err
 	}
-	c := &composer{scanner: s, Options: o, leaves: map[string]*leaf{}, reached: map[string]bool{}, variables: map[string]*variable{}}
+	c := &composer{
+		scanner: s, Options: o, leaves: map[string]*leaf{}, reached: map[string]bool{}, variables: map[string]*variable{},
+		included: map[string]bool{}, stores: map[string]bool{}, dataDirs: map[string]string{}, doubtful: map[string][]string{},
+	}
+	if c.topNames, err = c.names("/"); err != nil {
+		return nil, fmt.Errorf("scan the host: %w", err)
+	}
 	for _, part := range parts {
 		for _, p := range part.Proposals {
 			c.add(p)
 		}
 	}
 	for _, step := range []func() error{
-		c.addRemoved, c.findOwnUnits, c.assignLeaves, c.tidyAccounts, c.followReferences, c.addServices, c.addPackages, c.noteData,
+		c.addRemoved, c.addIncluded, c.findOwnUnits, c.assignLeaves, c.tidyAccounts, c.followReferences, c.replaceCompiled,
+		c.addDatabases, c.addServices, c.addPackages, c.installAlike, c.noteData,
 	} {
 		if err := step(); err != nil {
 			return nil, fmt.Errorf("scan the host: %w", err)
 		}
 	}
+	c.noteSkipped()
 	c.spell()
 	c.noteManaged(applied)
 	return c.draft(), ctx.Err()
@@ -58,6 +68,12 @@ type composer struct {
 	reached   map[string]bool      // the paths that references have led to
 	known     []string             // secrets, to be looked for in all texts
 	variables map[string]*variable // by their values
+
+	topNames []string            // the entries of the root directory
+	included map[string]bool     // the paths that only --include has brought
+	stores   map[string]bool     // directories of which nothing is declared, like a backup repository
+	dataDirs map[string]string   // directories that are declared without their files, each with the reason
+	doubtful map[string][]string // the files that may be data, by the directory of their site or application
 }
 
 // An item is one glyph of the scroll. Until spell has run, a file is one item, whatever it becomes.
@@ -70,14 +86,17 @@ type item struct {
 	// expressions are arguments in HCL, like var.password. They replace those in attrs.
 	expressions map[string]string
 
-	content *content // of a file
-	watch   *watch   // of a service
-	beside  *File
-	uses    []*variable
+	content  *content // of a file
+	origin   *content // the file that an item was spelled from
+	compiles string   // the source file of a command
+	watch    *watch   // of a service
+	beside   *File
+	uses     []*variable
 }
 
 // A content is the bytes of a file, and the edits that say the same.
 type content struct {
+	path          string
 	data, shipped []byte
 	isPrivate     bool // not everybody may read it
 	hasClosedMode bool // its own mode says so, whatever its directory has
@@ -116,7 +135,7 @@ func (c *composer) find(kind, name string) *item {
 
 // add declares a thing as it is, or notes why it cannot. It returns nil then, and for a thing that golem manages.
 func (c *composer) add(p Proposal) *item {
-	if c.managed.hasWhole(p.Kind, p.ID) {
+	if c.managed.hasWhole(p.Kind, p.ID) || (path.IsAbs(p.ID) && c.skips(p.ID)) {
 		return nil
 	}
 	if !isWritable(p.ID) {
@@ -172,15 +191,19 @@ func (c *composer) noteManaged(applied []state.Applied) {
 
 // noteData names the stores of data, which a scroll does not hold.
 func (c *composer) noteData() error {
-	const databases = "the databases and their users; golem adopt database NAME declares one, and a dump moves its data"
+	const databases = "the data in the databases; a dump moves it"
 	for _, store := range [][2]string{
 		{"/var/lib/postgresql", databases},
 		{"/var/lib/mysql", databases},
+		{"/var/mail", "the mailboxes"},
 		{"/var/lib/redis", "the data of redis"},
 		{"/var/lib/docker/volumes", "the data in docker's volumes"},
 		{"/var/lib/snapd/snaps", "the snaps"},
 	} {
-		names, err := c.names(store[0])
+		if c.skips(store[0]) {
+			continue
+		}
+		names, err := c.firstNames(store[0])
 		if err != nil {
 			return err
 		}

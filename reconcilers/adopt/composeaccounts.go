@@ -58,14 +58,17 @@ func (c *composer) tidyAccounts() error {
 // tidyUser drops a home that goes without saying, and declares one that golem would not create.
 func (c *composer) tidyUser(it *item, isSystem bool) {
 	home := port.Str(it.attrs, "home")
+	if c.skips(home) {
+		return
+	}
 	n, err := c.w.Look(home)
 	hasHome := err == nil && n.Type == host.Dir
 	switch {
 	case !isSystem && home == "/home/"+it.name(), isSystem && home == "/nonexistent":
 		delete(it.attrs, "home")
 	case isSystem && hasHome && c.owner(home) == "" && !host.Protected[home] && c.find("directory", home) == nil:
-		c.reached[home] = !treeRoot().MatchString(home)
-		if c.reached[home] {
+		if !treeRoot().MatchString(home) {
+			c.reached[home] = true
 			c.addFor(it.leaf, Proposal{"directory", home, "the home of " + it.name()})
 		}
 	}

@@ -34,7 +34,7 @@ func (c *composer) addCrontab(p, why, text string) *item {
 		return nil
 	}
 	it := c.declare("file", scrolls.Attrs{"path": p}, why)
-	it.content = &content{data: []byte(text), isCrontab: true}
+	it.content = &content{path: p, data: []byte(text), isCrontab: true}
 	return it
 }
 

@@ -1,7 +1,6 @@
 package adopt
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"maps"
@@ -48,7 +47,7 @@ func (c *composer) addFile(p, why string) *item {
 	if c.needsCrontabCommand(p, n) {
 		return c.addCrontab(p, why, string(n.Data))
 	}
-	body := &content{data: n.Data, isPrivate: c.isPrivate(p, n), hasClosedMode: !n.WorldReadable()}
+	body := &content{path: p, data: n.Data, isPrivate: c.isPrivate(p, n), hasClosedMode: !n.WorldReadable()}
 	isEdited := false
 	if shipped, ok := c.shippedText(p); ok {
 		body.shipped, body.hasOwnMode = shipped, !c.hasShippedMode(p, owner, n)
@@ -88,7 +87,7 @@ func (c *composer) observe(p string) (host.Node, error) {
 		return n, fmt.Errorf("read %s: it is no regular file", host.Quoted(p))
 	case n.Size <= maxText:
 		return c.w.Host.Observe(c.w.Dirs, p, maxText)
-	case n.Size <= maxProgram && c.WithFiles && n.Mode&0o111 != 0 && c.isCompiled(p):
+	case n.Size <= maxProgram && c.WithFiles && n.Mode&0o111 != 0 && strings.HasPrefix(c.head(p), elfMagic):
 		return c.w.Host.Observe(c.w.Dirs, p, maxProgram)
 	}
 	return n, nil
@@ -96,15 +95,19 @@ func (c *composer) observe(p string) (host.Node, error) {
 
 const elfMagic = "\x7fELF"
 
-func (c *composer) isCompiled(p string) bool {
+// head returns the first bytes of a regular file, as far as they can be read.
+func (c *composer) head(p string) string {
+	if n, err := c.w.Look(p); err != nil || n.Type != host.File {
+		return ""
+	}
 	f, err := c.w.Host.OpenAt(p)
 	if err != nil {
-		return false
+		return ""
 	}
 	defer f.Close()
-	head := make([]byte, len(elfMagic))
-	_, err = io.ReadFull(f, head)
-	return err == nil && bytes.Equal(head, []byte(elfMagic))
+	head := make([]byte, 64)
+	n, _ := io.ReadFull(f, head) // a file may be shorter
+	return string(head[:n])
 }
 
 // isPrivate reports whether a file, or a directory above it, is closed to other users. A crontab is closed because cron wants that.
@@ -210,6 +213,9 @@ func (c *composer) addRemoved() error {
 		}
 		link := m[1] + "-enabled/" + m[3]
 		noted := path.Join("/var/lib/apache2", strings.Replace(m[2], "mod", "module", 1), "disabled_by_admin", strings.TrimSuffix(m[3], path.Ext(m[3])))
+		if c.skips(link) {
+			continue
+		}
 		if !c.exists(link) && (c.linkedByScript(link) || (host.Beneath(p, "/etc/apache2") && c.exists(noted))) {
 			absent("link", "path", link, c.conffiles[p].owner+" makes this link, and it was removed by hand")
 		}

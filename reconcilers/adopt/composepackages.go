@@ -55,6 +55,9 @@ func (c *composer) addPackages() error {
 
 // accountsOf returns the users and groups that an item needs.
 func accountsOf(it *item) []string {
+	if it.is("database") { // its owner is no account of the host
+		return nil
+	}
 	all := append(port.Strings(it.attrs, "groups"), port.Str(it.attrs, "owner"), port.Str(it.attrs, "group"))
 	if it.is("user") {
 		all = append(all, it.name())
@@ -104,28 +107,21 @@ func (c *composer) require(l *leaf, pkg, why string) {
 // bringer returns the package to declare so that another is installed; "" for none. Declaring one that apt installed by itself would
 // change its mark.
 func (c *composer) bringer(resource string) string {
-	var declared, manual []string
+	var declared []string
 	for _, it := range c.items {
 		if it.is("apt") && !port.Absent(it.attrs) {
 			declared = append(declared, it.name())
 		}
 	}
-	installed := map[string]*dpkg.Package{}
-	for _, name := range c.dpkg.Installed() {
-		if installed[name] = c.dpkg.Packages[name]; !installed[name].Auto {
-			manual = append(manual, name)
-		}
-	}
-	graph := dpkg.NewGraph(installed)
+	in := c.installation()
 	brings := func(name string) bool {
-		relations := func(p *dpkg.Package) [][]dpkg.Relation { return slices.Concat(p.Depends, p.Recommends) }
-		return graph.Reach([]string{name}, relations, func(_, _ string, _ dpkg.Relation) bool { return true })[resource]
+		return in.graph.Reach([]string{name}, dependsOrRecommends, func(_, _ string, _ dpkg.Relation) bool { return true })[resource]
 	}
 	isKin := func(name string) bool { return c.programOf(name) == c.programOf(resource) && brings(name) }
 	for _, try := range []struct {
 		names []string
 		fits  func(string) bool
-	}{{declared, isKin}, {manual, isKin}, {declared, brings}} {
+	}{{declared, isKin}, {in.manual, isKin}, {declared, brings}} {
 		if at := slices.IndexFunc(try.names, try.fits); at >= 0 {
 			return try.names[at]
 		}

@@ -1,68 +1,24 @@
 package adopt
 
 import (
-	"bytes"
-	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"golem/reconcilers/host"
 	"golem/scrolls/pattern"
 )
 
 var (
-	// reference is a path in a text. The first group says that output goes there.
-	reference = pattern.Of(`(?m)(?:(>>? *["']?|=append:|=file:|=truncate:)|^|[\s"'=:(,@!+|-])(/(?:etc|opt|srv|var|usr/local|home|root|data)/[\pL\d_.@+/-]*[\pL\d_])`)
-	// treeRoot is the directory of one application or site.
-	treeRoot = pattern.Of(`^/(opt|srv|var/www)/[^/]+`)
-	// dataName is a file or directory that programs write as they run. A scroll that declared it would overwrite their work.
-	dataName = pattern.Of(`(^|/)(data|db|logs?|uploads?|caches?|te?mp|backups?|sessions?|storage|spool|state|run|__pycache__|\.git)$|` +
-		`\.(log(\.\d+)?(\.gz)?|out|pid|lock|sock|db|sqlite3?|rdb|aof|dump|state|pyc)(-wal|-shm|-journal)?$`)
-	// authored is a file that people write, by its name: code, a part of a site, or settings.
-	authored = pattern.Of(`(?i)\.(sh|bash|py|[cm]?js|[jt]sx?|rb|ru|php|p[lm]|lua|awk|go|[ch]|[jw]ar|dll|so|wasm|` +
-		`html?|s?css|map|md|tm?pl|j2|erb|ejs|twig|svg|png|jpe?g|gif|webp|ico|woff2?|ttf|` +
-		`conf|cfg|cnf|ini|toml|ya?ml|properties|htaccess|service|socket|timer)$|[./]env(ironment|\.\w+)?$|` +
-		`(config|settings)[^/]*$|/(requirements\.txt|robots\.txt|(package(-lock)?|composer)\.json|(caddy|docker|gem|make|proc)file)$`)
-	// libraries are directories that a package manager fills.
-	libraries = pattern.Of(`/(\.?venv|node_modules|vendor|site-packages)(/|$)`)
-	stateDir  = pattern.Of(`^/var/lib/[^/]+`)
-	volatile  = pattern.Of(`^/var/(run|lock|tmp|spool/cron)(/|$)`)
+	stateDir = pattern.Of(`^/var/lib/[^/]+`)
+	volatile = pattern.Of(`^/var/(run|lock|tmp|spool/cron)(/|$)`)
+	// systemTree has the files of packages and of the kernel. /usr/local is the exception.
+	systemTree = pattern.Of(`^/(s?bin|boot|dev|lib\w*|nix|proc|run|snap|sys|tmp|usr)(/|$)`)
+	// credential is a file without which a server does not start, wherever it lies.
+	credential = pattern.Of(`\.(pem|crt|key)$|passw`)
 )
 
-// references returns the paths that an item names, and which of them get output.
-func (it *item) references() (all []string, written map[string]bool) {
-	var text strings.Builder
-	switch {
-	case it.is("link") && it.attrs["target"] != nil:
-		target := fmt.Sprint(it.attrs["target"])
-		if !path.IsAbs(target) {
-			target = path.Join(path.Dir(it.path()), target)
-		}
-		text.WriteString(target)
-	case it.is("container"):
-		fmt.Fprint(&text, it.attrs["mounts"])
-	case it.content == nil || bytes.IndexByte(it.content.data, 0) >= 0:
-	case len(it.content.edits) > 0:
-		for _, e := range it.content.edits {
-			if e.Attrs["ensure"] == nil {
-				fmt.Fprintln(&text, e.Attrs["value"], e.Attrs["line"])
-			}
-		}
-	default:
-		for line := range strings.Lines(string(it.content.data)) {
-			if !strings.HasPrefix(strings.TrimSpace(line), "#") {
-				text.WriteString(line)
-			}
-		}
-	}
-	written = map[string]bool{}
-	for _, m := range reference().FindAllStringSubmatch(text.String(), -1) {
-		p := path.Clean(m[2])
-		all, written[p] = append(all, p), written[p] || m[1] != ""
-	}
-	return all, written
-}
+// mailName is written by the script of a mail server's package, if somebody answers its question.
+const mailName = "/etc/mailname"
 
 // followReferences gives each file to the first leaf that names it, and adds the sites, programs and directories outside of /etc that
 // the leaves name.
@@ -81,7 +37,7 @@ func (c *composer) followReferences() error {
 		}
 		for it := c.nextToFollow(followed); it != nil; it = c.nextToFollow(followed) {
 			followed[it] = true
-			all, written := it.references()
+			all, written := c.references(it)
 			for _, p := range all {
 				outputs[p] = outputs[p] || written[p]
 				if err := c.follow(p, it.leaf); err != nil {
@@ -94,7 +50,7 @@ func (c *composer) followReferences() error {
 		return err
 	}
 	c.items = slices.DeleteFunc(c.items, func(it *item) bool {
-		if it.content == nil || !outputs[it.path()] {
+		if it.content == nil || !outputs[it.path()] || c.included[it.path()] {
 			return false
 		}
 		if c.reached[it.path()] {
@@ -111,6 +67,7 @@ func (c *composer) followReferences() error {
 			c.noteUnexplored(p)
 		}
 	}
+	c.noteDoubtful()
 	c.addClosedDirectories()
 	c.liftDirectories()
 	return nil
@@ -135,9 +92,16 @@ func (c *composer) follow(p string, by *leaf) error {
 		by = c.leaf(filesLeaf)
 	}
 	var err error
-	switch root := treeRoot().FindString(p); {
-	case localBase().MatchString(p) || volatile().MatchString(p) || (c.owner(p) != "" && root == "") || c.owner(stateDir().FindString(p)) != "":
+	root := treeRoot().FindString(p)
+	isSystems := (systemTree().MatchString(p) && !host.Beneath(p, "/usr/local")) || localBase().MatchString(p) || volatile().MatchString(p)
+	isPackaged := (c.owner(p) != "" && root == "") || c.owner(stateDir().FindString(p)) != ""
+	switch {
+	case isSystems || c.skips(p) || isPackaged:
 		return nil
+	case p == mailName && !c.reached[p] && c.exists(p):
+		c.reached[p] = true
+		c.items = slices.DeleteFunc(c.items, func(it *item) bool { return it.path() == p }) // from the leaf of this machine
+		c.addFor(by, Proposal{"file", p, usedBy(by)})
 	case host.Beneath(p, "/etc") || host.Beneath(p, "/usr/local"): // the scan has been there
 	case root != "":
 		err = c.addTree(root, by)
@@ -149,7 +113,8 @@ func (c *composer) follow(p string, by *leaf) error {
 	}
 	for _, it := range c.items {
 		isNamed := it.path() == p || host.Beneath(it.path(), p) || (it.is("git") && host.Beneath(p, it.path()))
-		if it.leaf == nil && isNamed {
+		isInTree := root != "" && treeRoot().FindString(it.path()) == root
+		if it.leaf == nil && (isNamed || isInTree) {
 			it.leaf = by
 		}
 	}
@@ -159,69 +124,21 @@ func (c *composer) follow(p string, by *leaf) error {
 // addSites declares the pages that a web server's shipped site serves, and names the other directories beside them.
 func (c *composer) addSites() error {
 	const www, shipped = "/var/www", "/var/www/html"
+	if c.skips(www) {
+		return nil
+	}
 	servers := []string{"nginx-common", "nginx", "apache2", "lighttpd"}
 	server := slices.IndexFunc(servers, func(pkg string) bool { return c.dpkg.State(pkg).Installed() })
 	names, err := c.names(www)
 	for _, name := range names {
 		switch p := path.Join(www, name); {
-		case c.reached[p] || c.managed.has("directory", p):
+		case c.reached[p] || c.managed.has("directory", p) || c.skips(p):
 		case p == shipped && server >= 0:
 			if err := c.addTree(p, c.leafOfPackage(servers[server])); err != nil {
 				return err
 			}
 		case c.owner(p) == "":
 			c.noteUnexplored(p)
-		}
-	}
-	return err
-}
-
-// addTree declares the directory of an application or a site with its files, unless they are too many or a checkout.
-func (c *composer) addTree(root string, by *leaf) error {
-	const most = 100
-	isOthers := c.owner(root) != "" && !host.Beneath(root, "/var/www")
-	if c.reached[root] || isOthers {
-		return nil
-	}
-	if c.find("git", root) != nil || dataName().MatchString(root) {
-		c.crowded[root] = c.find("git", root) != nil
-		return nil
-	}
-	c.proposals = nil
-	if c.proposeParts(root, usedBy(by)) {
-		c.reached[root], c.crowded[root] = true, true
-		c.addFor(by, c.proposals[0])
-		return nil
-	}
-	var found []string
-	if err := c.list(root, &found, most); err != nil {
-		return err
-	}
-	if len(found) > most {
-		c.note("%s (%s): it has more than %d files, too many to propose each; an archive or a git checkout may hold them", host.Quoted(root), usedBy(by), most)
-		found = []string{root}
-	}
-	for _, p := range found {
-		if err := c.addReached(p, by); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// list appends a path and all beneath it, except the contents of data directories. It stops when it has more than most.
-func (c *composer) list(p string, found *[]string, most int) error {
-	*found = append(*found, p)
-	if dataName().MatchString(p) || libraries().MatchString(p) {
-		return nil
-	}
-	names, err := c.names(p)
-	for _, name := range names {
-		if len(*found) > most {
-			break
-		}
-		if err := c.list(path.Join(p, name), found, most); err != nil {
-			return err
 		}
 	}
 	return err
@@ -244,14 +161,17 @@ func (c *composer) addPath(p string, by *leaf) error {
 				return err
 			}
 		}
-		if n.Type != host.Dir {
+		if n.Type != host.Dir || c.stores[at] {
 			return nil
 		}
 	}
-	names, err := c.names(p)
+	names, err := c.firstNames(p)
 	isLeftOut := func(name string) bool { return !c.reached[path.Join(p, name)] }
-	if it := c.find("directory", p); it != nil && slices.ContainsFunc(names, isLeftOut) && !dataName().MatchString(p) {
+	if it := c.find("directory", p); it != nil && slices.ContainsFunc(names, isLeftOut) && !c.isInDataDir(p) {
 		it.why = usedBy(by) + "; not all of its contents are declared"
+		if !treeRoot().MatchString(p) && !host.Beneath(p, "/var/log") {
+			c.note("the files in %s, unless a setting names them; --include declares them", host.Quoted(p))
+		}
 	}
 	return err
 }
@@ -269,38 +189,70 @@ func (c *composer) addReached(p string, by *leaf) error {
 	if (n.Type == host.Dir && isPlain(n) && c.namedInScript(p)) || (n.Type != host.Dir && c.writtenByScript(p, n)) {
 		return nil
 	}
-	why := usedBy(by)
-	isState := host.Beneath(p, "/var") && !host.Beneath(p, "/var/www")
-	isData := n.Mode&0o111 == 0 && (isState || slices.ContainsFunc(append(host.Ancestors(p), p), dataName().MatchString))
 	switch {
 	case libraries().MatchString(path.Dir(p)):
 	case libraries().MatchString(p):
 		c.note("%s: by its name it holds libraries; install them with a command", host.Quoted(p))
 	case n.Type == host.Dir:
-		c.addFor(by, Proposal{"directory", p, why})
-		if names, _ := c.names(p); len(names) > 0 && dataName().MatchString(p) { // addPath reports a directory that cannot be read
-			c.note("the files in %s: by its name it holds data", host.Quoted(p))
-		}
-	case n.Type == host.Link:
-		c.addFor(by, Proposal{"link", p, why})
-	case n.Type != host.File || host.Beneath(p, "/var/log"):
-	case isData:
+		return c.addReachedDirectory(p, by)
+	case n.Type == host.Link && c.isInDataDir(path.Dir(p)):
 		c.noteWritten(p)
-	default:
+	case n.Type == host.Link:
+		c.addFor(by, Proposal{"link", p, usedBy(by)})
+	case n.Type == host.File && !host.Beneath(p, "/var/log"):
 		c.addReachedFile(p, n, by)
 	}
 	return nil
 }
 
-// addReachedFile declares a file outside of /etc. One that may be data is only written where it is missing.
+// isInDataDir reports whether a path is a directory whose files are left out, or lies in one.
+func (c *composer) isInDataDir(p string) bool {
+	return slices.ContainsFunc(append(host.Ancestors(p), p), func(dir string) bool { return c.dataDirs[dir] != "" })
+}
+
+// addReachedDirectory declares a directory outside of /etc, unless it is a store. It says why the files in it are left out.
+func (c *composer) addReachedDirectory(p string, by *leaf) error {
+	names, err := c.firstNames(p)
+	if err != nil {
+		return err
+	}
+	if store := storeOf(names); store != "" {
+		c.stores[p] = true
+		c.noteStore(p, store)
+		return nil
+	}
+	c.addFor(by, Proposal{"directory", p, usedBy(by)})
+	if c.dataDirs[p] == "" && len(names) > 0 {
+		c.dataDirs[p] = whyDataByNames(p, names)
+	}
+	c.noteDataDir(p)
+	return nil
+}
+
+func (c *composer) noteDataDir(p string) {
+	if why := c.dataDirs[p]; why != "" && !c.isInDataDir(path.Dir(p)) {
+		c.note("the files in %s: %s", host.Quoted(p), why)
+	}
+}
+
+// addReachedFile declares a file outside of /etc, unless it lies among data. A setting has named a doubtful one, so a fresh host
+// needs it; it is only written where it is missing.
 func (c *composer) addReachedFile(p string, n host.Node, by *leaf) {
+	class := c.classOf(p, n)
+	isProgram := n.Mode&0o111 != 0 && (class == codeFile || path.Ext(p) == "")
+	isState := host.Beneath(p, "/var") && !host.Beneath(p, "/var/www")
+	hasDataName := slices.ContainsFunc(append(host.Ancestors(p), p), dataName().MatchString)
+	isAmongData := c.isInDataDir(p) && class != settingsFile && class != codeFile && !credential().MatchString(p)
+	if isAmongData || (!isProgram && (isState || hasDataName)) {
+		c.noteWritten(p)
+		return
+	}
 	it := c.add(Proposal{"file", p, usedBy(by)})
 	if it == nil {
 		return
 	}
 	it.leaf = by
-	isProgram := n.Mode&0o111 != 0 && (path.Ext(p) == "" || c.isCompiled(p)) // chmod -R makes data executable, too
-	if it.content != nil && !isProgram && !authored().MatchString(p) && !bytes.HasPrefix(it.content.data, []byte("#!")) {
+	if it.content != nil && !isProgram && class == doubtfulFile {
 		it.attrs["overwrite"] = false
 		it.why += "; it may be data: delete overwrite to manage its content"
 	}

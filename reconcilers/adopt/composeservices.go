@@ -139,7 +139,7 @@ func (c *composer) watchOf(unit string, l *leaf) *watch {
 			w.paths[p] = reads(unit, l, p)
 		}
 		if w.paths[p] {
-			all, _ := it.references()
+			all, _ := c.references(it)
 			named = append(named, all...)
 		}
 	}

@@ -27,12 +27,13 @@ type variable struct{ name, about, value string }
 func (c *composer) spell() {
 	found := c.items
 	for _, it := range found {
+		it.origin = it.content
 		c.learnSecrets(it)
 	}
 	c.items = nil
 	for _, it := range found {
 		switch {
-		case it.content == nil && c.hasSecret(it.attrs):
+		case it.content == nil && it.compiles == "" && c.hasSecret(it.attrs):
 			c.note("%s %s (%s): one of its arguments seems to be a secret", it.kind.Name, host.Quoted(c.hidden(it.label)), it.why)
 		case it.content == nil:
 			c.items = append(c.items, it)
@@ -110,7 +111,7 @@ func (c *composer) secretAttrOf(body *content, e edits.Edit) string {
 	}
 	// A value is also secret under a secret name further up.
 	isNamed := attr == "value" && slices.ContainsFunc(paths.StepTexts(e.Attrs), func(step string) bool { return secrets.IsSetting(step, text) })
-	isNew := body.isPrivate && !secrets.Plain(text, string(body.shipped))
+	isNew := (body.isPrivate || secrets.IsKeyFile(body.path)) && !secrets.Plain(text, string(body.shipped))
 	if port.Absent(e.Attrs) || text == "" || (!isNew && !isNamed && len(c.secretsIn(whole)) == 0) {
 		return ""
 	}
@@ -149,7 +150,7 @@ var (
 func (c *composer) spellEdits(file *item) {
 	hasSecret := false
 	for _, e := range file.content.edits {
-		it := &item{leaf: file.leaf, kind: e.Kind, label: e.Label, attrs: e.Attrs, why: file.why, expressions: map[string]string{}}
+		it := &item{leaf: file.leaf, kind: e.Kind, label: e.Label, attrs: e.Attrs, why: file.why, origin: file.content, expressions: map[string]string{}}
 		if attr := c.secretAttrOf(file.content, e); attr != "" {
 			where := e.Label + " in " + host.Quoted(file.path())
 			if !c.WithFiles {
@@ -287,7 +288,7 @@ func (c *composer) spellTemplate(it *item, spans []secrets.Span) bool {
 	var inputs []string
 	done := 0
 	for _, s := range spans {
-		use := c.use(it, text[s.From:s.To], variableName(it, s.Name), s.Name+" in "+host.Quoted(it.path()))
+		use := c.use(it, text[s.From:s.To], variableName(it, c.hidden(s.Name)), s.Name+" in "+host.Quoted(it.path()))
 		name := strings.TrimPrefix(use, "var.")
 		fmt.Fprintf(&template, "%s${%s}", escape(text[done:s.From]), name)
 		if done = s.To; !slices.Contains(inputs, name+" = "+use) {
@@ -344,7 +345,7 @@ func (c *composer) use(it *item, value, name, about string) string {
 		if plain == "" || plain[0] <= '9' {
 			plain = "secret_" + plain
 		}
-		v = &variable{plain, about, value}
+		v = &variable{plain, c.hidden(about), value}
 		for i := 2; c.isVariable(v.name); i++ {
 			v.name = fmt.Sprint(plain, "_", i)
 		}

@@ -24,9 +24,15 @@
 //
 //   - composefiles.go reads each file, and compares it with the shipped one (scanshipped.go, internal/edits).
 //   - composeleaves.go gives each finding the leaf of its program.
-//   - composereferences.go follows the paths that settings name, to sites, programs and their directories.
+//   - composereferences.go follows the paths that settings name (composenamed.go), to sites, programs and their directories.
+//     composetrees.go tells people's files from programs' data there.
+//   - composecompiled.go replaces compiled tables by commands, and composedatabases.go adds databases and their users.
 //   - composeservices.go adds services and their triggers, and composepackages.go the packages that each leaf needs.
+//     composeinstall.go adds debconf's answers, and says where apt is to skip recommended packages.
 //   - composespell.go writes each text into the scroll, beside it, or into a variable (internal/secrets).
+//     composesuspects.go lists the places that may still hold a secret.
+//
+// scanscope.go keeps all steps away from excluded paths and network file systems. composeincluded.go adds the paths of --include.
 //
 // # Tests
 //

@@ -34,20 +34,26 @@ type Draft struct {
 	options   Options
 	items     []*item // in the order of the scroll
 	notes     []string
+	suspects  []string
 	machineID string
 }
 
 // draft puts the items in order: leaves by rank, and in each the packages, accounts, paths and services.
 func (c *composer) draft() *Draft {
-	order := [][]string{{"apt"}, {"group"}, {"user"}, {"directory", "git"}, {"file", "entry", "line"}, {"link"}, {"command"}, {"network"}, {"container"}, {"service"}}
-	place := func(it *item) int { // other kinds, like sysctl, stand after the packages
-		return max(0, slices.IndexFunc(order, func(kinds []string) bool { return it.is(kinds...) }))
+	order := [][]string{
+		{"debconf"}, {"apt"}, {"group"}, {"user"}, {"directory", "git"}, {"file", "entry", "line"}, {"link"}, {"command"}, {"network"}, {"container"}, {"service"}, {"database", "database_user"},
 	}
-	items := slices.Clone(c.items)
+	place := func(it *item) int { // other kinds, like sysctl, stand after the packages
+		if at := slices.IndexFunc(order, func(kinds []string) bool { return it.is(kinds...) }); at >= 0 {
+			return at
+		}
+		return 1
+	}
+	items := withoutIdleCompilers(c.items)
 	slices.SortStableFunc(items, func(a, b *item) int {
 		return cmp.Or(compareLeaves(a.leaf, b.leaf), cmp.Compare(place(a), place(b)), cmp.Compare(a.path(), b.path()))
 	})
-	return &Draft{c.Options, items, c.notes, port.ReadSmall(c.w.Host, machineIDFile)}
+	return &Draft{c.Options, items, c.notes, c.suspects(), port.ReadSmall(c.w.Host, machineIDFile)}
 }
 
 const machineIDFile = "/etc/machine-id"
@@ -96,6 +102,7 @@ func (d *Draft) Drop(key scrolls.Key, why string) {
 		}
 		return it.key() == key
 	})
+	d.items = withoutIdleCompilers(d.items)
 }
 
 // Files returns the files of the draft's directory. The scroll is the last one, and without Options.WithFiles the only one.
@@ -151,6 +158,9 @@ func (d *Draft) text(variables []*variable) string {
 	for _, note := range d.Notes() {
 		fmt.Fprintf(&b, "\n# Not proposed: %s\n", note)
 	}
+	if len(d.suspects) > 0 {
+		fmt.Fprintf(&b, "\n# %s\n#   %s\n", SuspectsHeading, strings.Join(d.suspects, "\n#   "))
+	}
 	return b.String()
 }
 
@@ -190,6 +200,9 @@ func (d *Draft) block(it *item) string {
 				expressions[attr] = listOf(keys)
 			}
 		}
+	}
+	if it.compiles != "" {
+		expressions["triggered_by"] = listOf(it.sourceKeys(d.items))
 	}
 	if keys := port.Strings(attrs, "authorized_keys"); len(keys) > 1 {
 		expressions["authorized_keys"] = listOf(keys)

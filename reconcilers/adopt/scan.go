@@ -37,7 +37,7 @@ type Scanned struct {
 
 // Scan lists what somebody made of a Debian host, by kind. It leaves out what golem manages: applied. Compose makes a scroll of it.
 func Scan(ctx context.Context, w *port.World, applied []state.Applied) (*Scanned, error) {
-	s, parts, err := scan(ctx, w, applied)
+	s, parts, err := scan(ctx, w, applied, Scope{})
 	if err != nil {
 		return nil, err
 	}
@@ -50,6 +50,7 @@ func Scan(ctx context.Context, w *port.World, applied []state.Applied) (*Scanned
 	for _, p := range s.unexplored {
 		s.noteUnexplored(p)
 	}
+	s.noteSkipped()
 	return &Scanned{parts, s.notes}, nil
 }
 
@@ -72,11 +73,11 @@ func (s *scanner) withholds(p Proposal) bool {
 }
 
 // scan returns all that differs from the host's packages, also what golem manages.
-func scan(ctx context.Context, w *port.World, applied []state.Applied) (*scanner, []Part, error) {
+func scan(ctx context.Context, w *port.World, applied []state.Applied, scope Scope) (*scanner, []Part, error) {
 	if !w.Host.Booted || !w.Host.Systemd() {
 		return nil, nil, errors.New("scan the host: that needs a Debian host that systemd runs, and no other root")
 	}
-	s := &scanner{ctx: ctx, w: w, managed: readManaged(w, applied)}
+	s := &scanner{ctx: ctx, w: w, managed: readManaged(w, applied), scope: scope, matched: map[string]bool{}}
 	if err := s.read(); err != nil {
 		return nil, nil, fmt.Errorf("scan the host: %w", err)
 	}
@@ -108,6 +109,10 @@ type scanner struct {
 	removed, unexplored []string
 	shipments           map[string]shipment // the packages that were fetched, by their names (scanshipped.go)
 	isOffline           bool                // a download timed out
+
+	scope   Scope
+	matched map[string]bool // the patterns of --exclude that left something out
+	remote  []string        // the network file systems that were left out
 
 	// What follows is read first (scanread.go).
 

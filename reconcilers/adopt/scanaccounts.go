@@ -58,7 +58,7 @@ func (s *scanner) whyUser(all passwd.Lines, line string, known *knownAccounts) s
 		return "in " + port.NounNames("group", joined) + ", and by no package"
 	case base != "" && (differs(passwd.PasswdShell) || differs(passwd.PasswdHome)):
 		return "not as the base has it"
-	case accounts.HasKeys(s.ctx, s.w, name):
+	case !s.skips(passwd.Field(line, passwd.PasswdHome)) && accounts.HasKeys(s.ctx, s.w, name):
 		return "it has SSH keys"
 	}
 	return ""

@@ -38,12 +38,17 @@ func (s *scanner) addedFiles() error {
 		}
 	}
 	for _, dir := range []string{"/opt", "/srv"} {
+		if s.skips(dir) {
+			continue
+		}
 		names, err := s.names(dir)
 		if err != nil {
 			return err
 		}
 		for _, name := range names {
-			if p := path.Join(dir, name); s.owner(p) == "" && !s.managed.has(paths.DirectoryKind.Name, p) && !s.proposeParts(p, "no package has it") {
+			p := path.Join(dir, name)
+			isKnown := s.owner(p) != "" || s.managed.has(paths.DirectoryKind.Name, p)
+			if !isKnown && !s.skips(p) && !s.proposeParts(p, "no package has it") {
 				s.unexplored = append(s.unexplored, p)
 			}
 		}
@@ -57,7 +62,7 @@ func (s *scanner) addedFiles() error {
 }
 
 func (s *scanner) noteUnexplored(p string) {
-	s.note("%s (no package has it): what lies in %s is not looked into, unless a service or a job names it; an archive may hold it", host.Quoted(p), path.Dir(p))
+	s.note("%s (no package has it): what lies in %s is not looked into, unless a service or a job names it; --include declares it", host.Quoted(p), path.Dir(p))
 }
 
 // addedFile proposes a file that no package has, unless a script of a package may have made it.

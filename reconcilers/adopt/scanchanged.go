@@ -19,7 +19,7 @@ import (
 func (s *scanner) findChanged() {
 	const most = 0.02 // of all files, that somebody is taken to have changed by hand
 	for _, p := range slices.Sorted(maps.Keys(s.owners)) {
-		if strings.HasPrefix(p, "/etc/") || p == "/." {
+		if strings.HasPrefix(p, "/etc/") || p == "/." || s.skips(merged(p)) {
 			continue
 		}
 		if n, err := s.w.Lstat(merged(p)); err == nil && n.Type == host.File && s.changedSince(merged(p), s.owners[p]) {
@@ -119,6 +119,9 @@ func (s *scanner) changedDirectories() error {
 	}
 	for _, p := range slices.Sorted(maps.Keys(s.owners)) {
 		if servicesOwn().MatchString(p) || kept[p] || merged(p) != p || p == "/." {
+			continue
+		}
+		if s.skips(p) {
 			continue
 		}
 		if n, err := s.w.Look(p); err != nil || n.Type != host.Dir || !s.changedSince(p, s.owners[p]) {

@@ -19,11 +19,17 @@ import (
 // among packages' files elsewhere.
 func (s *scanner) files() error {
 	for _, dir := range []string{"/etc", "/usr/local"} {
+		if s.skips(dir) {
+			continue
+		}
 		if _, err := s.walk(dir); err != nil {
 			return err
 		}
 	}
 	for _, p := range slices.Sorted(maps.Keys(s.conffiles)) {
+		if s.skips(p) {
+			continue
+		}
 		if n, err := s.w.Look(p); err != nil {
 			return err
 		} else if n.Type != host.Absent || s.conffiles[p].dropped {
@@ -58,9 +64,13 @@ func (s *scanner) alternatives() error {
 // package or to golem.
 func (s *scanner) walk(dir string) (known bool, err error) {
 	names, err := s.names(dir)
+	if len(names) > maxEntries {
+		s.noteTooMany(dir, "beside the files of packages", maxEntries)
+		names = slices.DeleteFunc(names, func(name string) bool { return s.owner(path.Join(dir, name)) == "" })
+	}
 	for _, name := range names {
 		p := path.Join(dir, name)
-		if golemFiles().MatchString(p) {
+		if golemFiles().MatchString(p) || s.skips(p) {
 			known = true
 			continue
 		}
@@ -113,9 +123,15 @@ func (s *scanner) directory(p string, n host.Node) (bool, error) {
 		s.note("%s: certbot renews what is in it, and golem would undo that; run certbot on a new host", p)
 		return false, nil
 	}
+	isPackaged := s.owners[p] != "" || localBase().MatchString(p)
+	if !isPackaged {
+		if isData, err := s.leavesOutWhole(p); isData || err != nil {
+			return true, err
+		}
+	}
 	at, notes := len(s.proposals), len(s.notes)
 	known, err := s.walk(p)
-	if err != nil || s.owners[p] != "" || localBase().MatchString(p) {
+	if err != nil || isPackaged {
 		return known, err
 	}
 	if more := len(s.proposals) - at; more > most {
@@ -127,6 +143,31 @@ func (s *scanner) directory(p string, n host.Node) (bool, error) {
 		s.proposals = slices.Insert(s.proposals, at, Proposal{"directory", p, "no package has it"})
 	}
 	return known, nil
+}
+
+// leavesOutWhole notes a directory of no package that is huge or that a program writes into, and reports whether it is one.
+func (s *scanner) leavesOutWhole(dir string) (bool, error) {
+	names, err := s.firstNames(dir)
+	if err != nil || len(names) == 0 {
+		return false, err
+	}
+	all, err := s.list(dir, maxEntries)
+	hasDataName := dataName().MatchString(dir) && !slices.ContainsFunc(names, codeName().MatchString) && !slices.ContainsFunc(names, settingsName().MatchString)
+	isWritten := (hasDataName || areSerial(names)) && (!strings.Contains(dir, "/etc/") || s.isOpenToService(dir))
+	switch store := storeOf(names); {
+	case err != nil:
+		return false, err
+	case store != "":
+		s.noteStore(dir, store)
+	case isWritten:
+		s.note("%s: a program seems to write into it, so only the directory is declared", host.Quoted(dir))
+		s.propose("directory", dir, "no package has it")
+	case len(all) > maxEntries:
+		s.noteTooMany(dir, "no package has it", maxEntries)
+	default:
+		return false, nil
+	}
+	return true, nil
 }
 
 // file proposes a file or a link if it is not as a package has it.
@@ -248,7 +289,8 @@ func (s *scanner) writtenByScript(p string, n host.Node) bool {
 	dir := path.Dir(p)
 	if n.Type == host.Link {
 		to, err := s.w.Resolve(p, true)
-		return err != nil || s.owner(to.Real) != "" || s.ucf[to.Real] != "" || s.namedInScript(p)
+		isPackaged := s.owner(to.Real) != "" || s.ucf[to.Real] != "" || host.Beneath(string(n.Target), "/etc/alternatives")
+		return err != nil || isPackaged || s.namedInScript(p)
 	}
 	isScriptsDir := host.Beneath(dir, "/etc") && s.owners[dir] == "" && s.namedInScript(dir)
 	return s.ucf[p] == "" && (isScriptsDir || s.namedInScript(p) || s.namedInScript(dir, path.Base(p)))

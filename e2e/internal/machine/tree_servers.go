@@ -54,6 +54,18 @@ var largeServerTree = sync.OnceValues(func() (string, error) {
 	return CachedOver("large-servers", fill, names)
 })
 
+// MailAndWebPackages make a server with a blog, mail and backups.
+var MailAndWebPackages = strings.Fields(`apache2 libapache2-mod-php mariadb-server wordpress postfix dovecot-imapd
+	fail2ban cron logrotate restic etckeeper curl`)
+
+// mailAndWebTree has those in its archive, and all that they recommend.
+var mailAndWebTree = sync.OnceValues(func() (string, error) {
+	fill := func(base, tree string) error {
+		return TreeOver(base, tree, func(tree, mirror string) error { return addToArchive(tree, mirror, MailAndWebPackages) })
+	}
+	return CachedOver("mail-and-web", fill, MailAndWebPackages)
+})
+
 // addToArchive puts packages into a tree's own archive. apt fetches each alone, because some conflict with others.
 func addToArchive(tree, mirror string, names []string) error {
 	repo := filepath.Join(tree, "srv/repo")
@@ -80,6 +92,12 @@ func ServerHost(t testing.TB, args ...string) *Machine {
 func LargeServerHost(t testing.TB, args ...string) *Machine {
 	t.Helper()
 	return bootForServers(t, largeServerTree, args)
+}
+
+// MailAndWebHost is ServerHost with MailAndWebPackages in the archive.
+func MailAndWebHost(t testing.TB) *Machine {
+	t.Helper()
+	return bootForServers(t, mailAndWebTree, nil)
 }
 
 func bootForServers(t testing.TB, cached func() (string, error), args []string) *Machine {

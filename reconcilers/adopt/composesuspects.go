@@ -1,0 +1,85 @@
+package adopt
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golem/reconcilers/adopt/internal/secrets"
+	"golem/reconcilers/host"
+	"golem/scrolls"
+	"golem/scrolls/pattern"
+)
+
+// fullOfNoise are the files that have random-looking words or bytes, and are public by their purpose.
+var fullOfNoise = pattern.Of(`\.(css|map|min\.js)$|/package-lock\.json$|/(keyrings|trusted\.gpg\.d)/`)
+
+// SuspectsHeading introduces the list of Draft.Suspects.
+const SuspectsHeading = "Check these places for secrets, because the scroll has them in clear text:"
+
+// Suspects returns the places on the host whose text the draft shows, and which may hold a secret. It quotes no value.
+func (d *Draft) Suspects() []string { return d.suspects }
+
+func (c *composer) suspects() []string {
+	var places []string
+	shown, contents := map[string]string{}, map[string]*content{}
+	for _, it := range c.items {
+		if it.origin == nil {
+			if it.hasSuspectArgument() {
+				places = append(places, comment(string(it.key())))
+			}
+			continue
+		}
+		p := it.origin.path
+		contents[p] = it.origin
+		switch {
+		case it.beside != nil:
+			shown[p] += string(it.beside.Data)
+		case len(it.uses) > 0:
+		case it.is("entry", "line"):
+			shown[p] += fmt.Sprint(it.attrs)
+		case it.content != nil:
+			shown[p] += string(it.content.data)
+		}
+	}
+	for _, p := range slices.Sorted(maps.Keys(shown)) {
+		if where := contents[p].suspectLines(shown[p]); where != "" {
+			places = append(places, comment(host.Quoted(p)+": "+where))
+		}
+	}
+	return places
+}
+
+// suspectLines names the lines of a file with a suspect word that the scroll shows and the package does not ship; "" for none.
+func (body *content) suspectLines(shown string) string {
+	if strings.HasPrefix(shown, elfMagic) || mediaName().MatchString(body.path) || fullOfNoise().MatchString(body.path) {
+		return ""
+	}
+	if strings.Contains(shown, "\x00") {
+		return "all of it, because it is no text"
+	}
+	var lines []string
+	for _, s := range secrets.Suspects(string(body.data)) {
+		if strings.Contains(shown, s.Word) && !bytes.Contains(body.shipped, []byte(s.Word)) {
+			lines = append(lines, strconv.Itoa(s.Line))
+		}
+	}
+	lines = slices.Compact(lines)
+	switch len(lines) {
+	case 0:
+		return ""
+	case 1:
+		return "line " + lines[0]
+	}
+	return "lines " + firstOf(lines, 8)
+}
+
+// hasSuspectArgument reports whether an item that is no file has a suspect word in a command, an answer or a URL.
+func (it *item) hasSuspectArgument() bool {
+	isHarmless := func(text string) bool { return len(secrets.Suspects(text)) == 0 }
+	return !isHarmless(fmt.Sprintln(it.attrs["command"], it.attrs["value"])) ||
+		!scrolls.AllTexts(map[string]any(it.attrs), func(text string) bool { return !strings.Contains(text, "://") || isHarmless(text) })
+}

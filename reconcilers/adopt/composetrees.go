@@ -1,0 +1,240 @@
+package adopt
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"golem/reconcilers/host"
+	"golem/scrolls/pattern"
+)
+
+// This file tells the files that people wrote from those that programs write, in the directory of a site or an application.
+// An apply would undo a program's work on a declared file, so a doubtful one is left out (ADR 0112).
+
+var (
+	// treeRoot is the directory of one application or site.
+	treeRoot = pattern.Of(`^/(opt|srv|var/www)/[^/]+`)
+	// dataName is a file or directory that programs write as they run.
+	dataName = pattern.Of(`(^|/)(data|db|logs?|uploads?|caches?|te?mp|backups?|dumps|snapshots|mirrors?|sessions?|storage|spool|state|run|__pycache__|\.git)$|` +
+		`\.(log(\.\d+)?(\.gz)?|out|pid|lock|sock|db|sqlite3?|rdb|aof|dump|state|pyc)(-wal|-shm|-journal)?$`)
+	// serialName is a name that a program counts up: a date, a time, a checksum or a generation.
+	serialName = pattern.Of(`(^|\D)(20\d\d[_-]?[01]\d[_-]?[0-3]\d|1\d{9}(\D|$))|^[0-9a-f-]{32,}|^(hourly|daily|weekly|monthly)\.\d+$`)
+	// assetDir is where a site keeps its own images.
+	assetDir = pattern.Of(`/(img|images|icons|fonts|css|assets|static|themes?|dist)(/|$)|/(public(_html)?|html|htdocs|www|web)$`)
+	// libraries are directories that a package manager fills.
+	libraries = pattern.Of(`/(\.?venv|node_modules|vendor|site-packages)(/|$)`)
+
+	codeName = pattern.Of(`(?i)\.(sh|bash|py|wsgi|f?cgi|[cm]?js|[jt]sx?|vue|rb|ru|php|inc|p[lm]|lua|awk|go|[ch]|[jw]ar|dll|so|wasm|` +
+		`html?|s?css|map|md|tm?pl|j2|erb|ejs|twig)$|/((caddy|docker|gem|make|proc)file|(docker-)?compose\.ya?ml)$`)
+	settingsName = pattern.Of(`(?i)\.(conf|cfg|cnf|ini|toml|ya?ml|properties|htaccess|service|socket|timer|webmanifest)$|[./]env(ironment|\.\w+)?$|` +
+		`(config|settings)[^/]*\.(json|xml)$|/(\.\w+(rc|pass|cfg)|(requirements|robots)\.txt|(package(-lock)?|composer)\.json)$`)
+	mediaName = pattern.Of(`(?i)\.(svg|png|jpe?g|gif|webp|avif|ico|woff2?|[ot]tf|eot)$`)
+)
+
+// A fileClass says what a file is for.
+type fileClass int
+
+const (
+	doubtfulFile fileClass = iota
+	codeFile               // a program, or a page
+	settingsFile
+	mediaFile // an image or a font, which may also be an upload
+	fileClasses
+)
+
+func (c *composer) classOf(p string, n host.Node) fileClass {
+	switch head := c.head(p); { // the mode says little: chmod -R makes data executable, too
+	case codeName().MatchString(p), strings.HasPrefix(head, "#!"), strings.HasPrefix(head, elfMagic) && n.Mode&0o111 != 0:
+		return codeFile
+	case settingsName().MatchString(p):
+		return settingsFile
+	case mediaName().MatchString(p):
+		return mediaFile
+	}
+	return doubtfulFile
+}
+
+// storeOf returns what a directory with some names in it is, if its files are only valid together; "" for any other.
+func storeOf(names []string) string {
+	for _, layout := range [][2]string{
+		{"config keys snapshots", "a repository of restic"},
+		{"config data README", "a repository of borg"},
+		{"HEAD objects refs", "a repository of git"},
+		{"format db hooks", "a repository of Subversion"},
+		{"dists pool", "an archive of packages"},
+		{"cur new tmp", "a mailbox"},
+		{"PG_VERSION", "a database"},
+		{"ibdata1", "a database"},
+		{".minio.sys", "a store of MinIO"},
+		{"CACHEDIR.TAG", "a cache"},
+	} {
+		if !slices.ContainsFunc(strings.Fields(layout[0]), func(name string) bool { return !slices.Contains(names, name) }) {
+			return layout[1]
+		}
+	}
+	return ""
+}
+
+func (s *scanner) noteStore(p, store string) {
+	s.note("%s: it is %s; move it to a new host yourself", host.Quoted(p), store)
+}
+
+// areSerial reports whether a program has counted up most of some names.
+func areSerial(names []string) bool {
+	others := slices.DeleteFunc(slices.Clone(names), serialName().MatchString)
+	return 2*len(others) < len(names)
+}
+
+// A survey has the paths beneath a directory that people seem to have written, and the doubtful files beside them.
+type survey struct {
+	written, doubtful []string
+	count             [fileClasses]int
+	leftOut           int // the files in directories of data, unless the directory has a telling name like logs
+}
+
+// survey looks through a directory, and through at most budget entries. It enters each directory of a program in c.dataDirs.
+func (c *composer) survey(dir string, budget *int) (survey, error) {
+	names, err := c.firstNames(dir)
+	if err != nil || len(names) == 0 || libraries().MatchString(dir) {
+		return survey{}, err
+	}
+	var found survey
+	why := whyDataByNames(dir, names)
+	if why == "" {
+		found, err = c.surveyEntries(dir, names, budget)
+		why = c.whyDataByFiles(dir, found)
+	}
+	if why != "" && *budget >= 0 {
+		c.dataDirs[dir], found = why, survey{leftOut: max(len(names), found.leftOut)}
+		if dataName().MatchString(dir) {
+			found.leftOut = 0
+		}
+	}
+	return found, err
+}
+
+func (c *composer) surveyEntries(dir string, names []string, budget *int) (found survey, _ error) {
+	*budget -= len(names)
+	for _, name := range names {
+		p := path.Join(dir, name)
+		if *budget < 0 || c.skips(p) {
+			continue
+		}
+		n, err := c.w.Look(p)
+		if err != nil {
+			return found, err
+		}
+		if n.Type == host.File {
+			class := c.classOf(p, n)
+			found.count[class]++
+			if class == doubtfulFile {
+				found.doubtful = append(found.doubtful, p)
+				continue
+			}
+		}
+		below, err := c.survey(p, budget)
+		if err != nil {
+			return found, err
+		}
+		found.written = append(append(found.written, p), below.written...)
+		found.doubtful = append(found.doubtful, below.doubtful...)
+		found.leftOut += below.leftOut
+		for class, files := range below.count {
+			found.count[class] += files
+		}
+	}
+	return found, nil
+}
+
+// whyDataByNames says why names show that a program writes the files of a directory; "" if they do not.
+func whyDataByNames(dir string, names []string) string {
+	switch {
+	case dataName().MatchString(dir):
+		return "by its name it holds data"
+	case len(names) > maxEntries:
+		return fmt.Sprintf("they are more than %d", maxEntries)
+	case areSerial(names):
+		return "their names are dates or checksums, so a program seems to write them"
+	}
+	return storeOf(names)
+}
+
+// whyDataByFiles says why the files beneath a directory seem to be a program's; "" if they do not.
+func (c *composer) whyDataByFiles(dir string, found survey) string {
+	code, settings, media, doubtful := found.count[codeFile], found.count[settingsFile], found.count[mediaFile], found.count[doubtfulFile]
+	isSite := code > 0 && treeRoot().FindString(dir) == dir // chown -R gives whole sites to the web server
+	isShipped := isSite || (assetDir().MatchString(dir) && c.isOpenToService(path.Dir(dir)))
+	switch {
+	case !isShipped && media+doubtful > code+settings && c.isOpenToService(dir):
+		return "a service may write there"
+	case code+media == 0 && doubtful+found.leftOut > settings:
+		return "they do not look like programs, pages or settings"
+	}
+	return ""
+}
+
+// isOpenToService reports whether a system account other than root may write into a directory.
+func (s *scanner) isOpenToService(dir string) bool {
+	isService := func(id int) bool { return id > 0 && id < firstHumanID }
+	n, err := s.w.Look(dir)
+	return err == nil && (isService(n.UID) || (isService(n.GID) && n.Mode&0o020 != 0) || n.Mode&0o002 != 0)
+}
+
+// addTree declares the directory of an application or a site with its files, unless they are too many or a checkout.
+func (c *composer) addTree(root string, by *leaf) error {
+	const most = 100
+	isOthers := c.owner(root) != "" && !host.Beneath(root, "/var/www")
+	if c.find("git", root) != nil {
+		c.crowded[root] = true
+	}
+	if c.reached[root] || c.crowded[root] || isOthers || c.skips(root) {
+		return nil
+	}
+	c.proposals = nil
+	if !dataName().MatchString(root) && c.proposeParts(root, usedBy(by)) {
+		c.reached[root], c.crowded[root] = true, true
+		c.addFor(by, c.proposals[0])
+		return nil
+	}
+	budget := maxEntries
+	found, err := c.survey(root, &budget)
+	if err != nil {
+		return err
+	}
+	if len(found.written) > most || budget < 0 {
+		c.noteTooMany(root, usedBy(by), most)
+		found = survey{}
+	}
+	c.doubtful[root] = found.doubtful
+	if c.owner(root) != "" { // addReached passes over it
+		c.noteDataDir(root)
+	}
+	for _, p := range append([]string{root}, found.written...) {
+		if err := c.addReached(p, by); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *scanner) noteTooMany(dir, why string, most int) {
+	s.note("%s (%s): it has more than %d files, too many to propose each; an archive or a git checkout may hold them", host.Quoted(dir), why, most)
+}
+
+// noteDoubtful names the doubtful files of each tree that no setting has led to.
+func (c *composer) noteDoubtful() {
+	for _, root := range slices.Sorted(maps.Keys(c.doubtful)) {
+		var names []string
+		for _, p := range c.doubtful[root] {
+			if !c.reached[p] && c.owner(p) == "" && !c.managed.has("file", p) {
+				names = append(names, host.Quoted(strings.TrimPrefix(p, root+"/")))
+			}
+		}
+		if len(names) > 0 {
+			c.note("%s in %s: a program may write such files; --include declares those that you wrote", firstOf(names, 10), host.Quoted(root))
+		}
+	}
+}
