@@ -90,7 +90,8 @@ func TestTheScanKeepsUsersTextAsText(t *testing.T) {
 	fresh.Sh("rm -r /etc/odd")
 
 	said, scroll := scanInto(m)
-	if strings.Contains(said, "/etc/odd") {
+	const unsearched = "  /etc/odd/binary: all of it, because it is no text\n"
+	if closingList(said) != unsearched || strings.Contains(strings.TrimSuffix(said, unsearched), "/etc/odd") {
 		t.Errorf("not all is declared: %s", said)
 	}
 	harness.SaysAll(t, scroll, `line "colour"`, `entry "A"`, `source = "files/etc/odd/long"`, `source = "files/etc/odd/dot-gitignore"`)

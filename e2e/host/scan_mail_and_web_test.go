@@ -27,8 +27,9 @@ const restic = "restic -r /srv/restic -p /etc/restic-password "
 // servesMailAndWeb uses each service of the server. A scroll has no tables, so WordPress creates them first.
 func servesMailAndWeb(m *machine.Machine) {
 	m.T.Helper()
-	m.Sh(`curl -fsS 'http://127.0.0.1/wp-admin/install.php?step=2' -d weblog_title=Gardening -d user_name=anna \
-	-d admin_password=a -d admin_password2=a -d admin_email=anna@example.test`)
+	installed := m.Sh(`curl -sS 'http://127.0.0.1/wp-admin/install.php?step=2' -d weblog_title=Gardening -d user_name=anna \
+	-d admin_password=a -d admin_password2=a -d admin_email=anna@example.test; cat /var/log/apache2/blog/error.log`)
+	harness.Says(m.T, installed, "Success!")
 	harness.SaysAll(m.T, m.Sh(`curl -fsS http://127.0.0.1/wp-login.php http://127.0.0.1/status; curl -fsS -u anna:St4ffDoor http://127.0.0.1/staff/
 mariadb -Ne 'SELECT CONCAT(@@max_connections, " connections")'; fail2ban-client status`),
 		"Go to Gardening", "all is well", "uploads up to 32M", "60 connections", "apache-auth")
@@ -55,15 +56,6 @@ func TestTheScanOfAMailAndWebServer(t *testing.T) {
 			t.Error("the list has more than twenty lines")
 		}
 	})
-	t.Run("the fresh host does the same work, with the same packages", func(t *testing.T) {
-		fresh.Apply()
-		servesMailAndWeb(fresh)
-		fresh.Settled()
-		const packages = `dpkg-query -Wf '${Package}\n'`
-		if diff := harness.Difference(strings.Fields(m.Sh(packages)), strings.Fields(fresh.Sh(packages))); diff != "" {
-			t.Error(diff)
-		}
-	})
 	t.Run("after a day's work, an apply changes nothing", func(t *testing.T) {
 		m.Apply()
 		deliverMail(m, "info@example.test", "later")
@@ -81,6 +73,15 @@ func TestTheScanOfAMailAndWebServer(t *testing.T) {
 	t.Run("a second scan proposes nothing of it again", func(t *testing.T) {
 		if again := m.Golem(0, "adopt", "--scan").Stdout; strings.Contains(again, "\nscroll ") {
 			t.Error(again)
+		}
+	})
+	t.Run("the fresh host does the same work, with the same packages", func(t *testing.T) {
+		fresh.Apply()
+		servesMailAndWeb(fresh)
+		fresh.Settled()
+		const packages = `dpkg-query -Wf '${Package}\n'`
+		if diff := harness.Difference(strings.Fields(m.Sh(packages)), strings.Fields(fresh.Sh(packages))); diff != "" {
+			t.Error(diff)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"golem/reconcilers/debconf"
 	"golem/reconcilers/internal/dpkg"
 	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
 )
 
 // An installation has the installed packages, and tells which of them apt brought for which.
@@ -86,6 +87,7 @@ func (c *composer) installAlike() error {
 	in := c.installation()
 	c.skipRecommended(in)
 	c.liftMailServer(in)
+	c.restartForExtensions(in)
 	return c.addAnswers(in)
 }
 
@@ -115,13 +117,50 @@ func (c *composer) liftMailServer(in *installation) {
 	if server == nil || port.Absent(server.attrs) {
 		return
 	}
-	declared := c.declaredPackages()
-	first := declared[slices.IndexFunc(declared, func(it *item) bool { return c.broughtBy(in, it)[server.name()] })]
+	first := c.firstBringers(in)[server.name()]
 	if first.leaf != server.leaf {
 		server = c.declare("apt", maps.Clone(server.attrs), first.name()+" would bring another mail server")
 		server.leaf = first.leaf
 	}
 	c.items = slices.Insert(slices.DeleteFunc(c.items, func(it *item) bool { return it == server }), 0, server)
+}
+
+var (
+	phpServer    = pattern.Of(`^(apache2|php[\d.]+-fpm)\.service$`)
+	phpExtension = pattern.Of(`^php\d[\d.]*-`)
+)
+
+// restartForExtensions restarts the servers of PHP in each later leaf whose package brings an extension. PHP loads those only
+// when it starts.
+func (c *composer) restartForExtensions(in *installation) {
+	bringers := map[*leaf][]*item{}
+	for name, it := range c.firstBringers(in) {
+		if phpExtension().MatchString(name) {
+			bringers[it.leaf] = append(bringers[it.leaf], it)
+		}
+	}
+	for _, server := range slices.Clone(c.items) {
+		if !server.is("service") || !phpServer().MatchString(server.name()) {
+			continue
+		}
+		for l, packages := range bringers {
+			if compareLeaves(server.leaf, l) < 0 {
+				it := c.declare("service", maps.Clone(server.attrs), "it has to load the extensions of PHP that this leaf brings")
+				it.leaf, it.watch = l, &watch{packages: packages}
+			}
+		}
+	}
+}
+
+// firstBringers returns the item with which each package comes to a fresh host.
+func (c *composer) firstBringers(in *installation) map[string]*item {
+	first := map[string]*item{}
+	for _, it := range slices.Backward(c.declaredPackages()) {
+		for name := range c.broughtBy(in, it) {
+			first[name] = it
+		}
+	}
+	return first
 }
 
 // addAnswers declares the answers that somebody gave to the questions of programs, each in the first leaf that brings the package.
@@ -130,21 +169,16 @@ func (c *composer) addAnswers(in *installation) error {
 	if err != nil {
 		return err
 	}
-	firstLeaf := map[string]*leaf{}
-	for _, it := range slices.Backward(c.declaredPackages()) {
-		for name := range c.broughtBy(in, it) {
-			firstLeaf[name] = it.leaf
-		}
-	}
+	first := c.firstBringers(in)
 	for _, q := range questions {
-		l := firstLeaf[c.resourceOf(q.Package)]
-		if l == nil || c.leafOfPackage(q.Package).ships == "" || c.managed.has("debconf", q.Name) {
+		bringer := first[c.resourceOf(q.Package)]
+		if bringer == nil || c.leafOfPackage(q.Package).ships == "" || c.managed.has("debconf", q.Name) {
 			continue
 		}
 		if q.IsPassword || secrets.IsSetting(path.Base(q.Name), q.Value) {
 			c.note("the answer to %s: it is a secret; declare a debconf with a sensitive variable", q.Name)
 		} else {
-			c.addFor(l, Proposal{"debconf", q.Name, "answered when " + q.Package + " was installed"})
+			c.addFor(bringer.leaf, Proposal{"debconf", q.Name, "answered when " + q.Package + " was installed"})
 		}
 	}
 	return nil

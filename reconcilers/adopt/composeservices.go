@@ -16,8 +16,9 @@ import (
 
 // A watch has the paths whose changes a service has to read.
 type watch struct {
-	dirs  []string // the program's own directories in /etc
-	paths map[string]bool
+	dirs     []string // the program's own directories in /etc
+	paths    map[string]bool
+	packages []*item // those that extend its program
 	// canReload says that a reload makes it read its settings. Its unit, its environment and its program need a restart anyway.
 	canReload bool
 }
@@ -211,7 +212,7 @@ func (w *watch) triggers(items []*item) (reload, restart []string) {
 	}
 	for _, it := range items {
 		p := it.path()
-		if !w.paths[p] || it.is("directory") {
+		if (!w.paths[p] && !slices.Contains(w.packages, it)) || it.is("directory") {
 			continue
 		}
 		at := slices.IndexFunc(w.dirs, func(dir string) bool { return host.Beneath(p, dir) })

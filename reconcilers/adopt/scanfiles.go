@@ -185,6 +185,8 @@ func (s *scanner) file(p string, n host.Node) error {
 	case isConf && isLink:
 		s.proposeFile(p, n, "a link, where "+conf.owner+" has a file")
 		return nil
+	case isLink && host.Beneath(p, "/etc") && host.Beneath(string(n.Target), "/etc/alternatives"): // update-alternatives made it
+		return nil
 	case !isConf:
 		why, err := s.whyNotScripted(p, n)
 		if isLeftover := leftover().MatchString(p) && !strings.HasSuffix(path.Dir(p), "-enabled"); why != "" && isLeftover {
@@ -289,8 +291,7 @@ func (s *scanner) writtenByScript(p string, n host.Node) bool {
 	dir := path.Dir(p)
 	if n.Type == host.Link {
 		to, err := s.w.Resolve(p, true)
-		isPackaged := s.owner(to.Real) != "" || s.ucf[to.Real] != "" || host.Beneath(string(n.Target), "/etc/alternatives")
-		return err != nil || isPackaged || s.namedInScript(p)
+		return err != nil || s.owner(to.Real) != "" || s.ucf[to.Real] != "" || s.namedInScript(p)
 	}
 	isScriptsDir := host.Beneath(dir, "/etc") && s.owners[dir] == "" && s.namedInScript(dir)
 	return s.ucf[p] == "" && (isScriptsDir || s.namedInScript(p) || s.namedInScript(dir, path.Base(p)))
