@@ -177,8 +177,11 @@ func (c *composer) addAnswers(in *installation) error {
 		}
 		if q.IsPassword || secrets.IsSetting(path.Base(q.Name), q.Value) {
 			c.note("the answer to %s: it is a secret; declare a debconf with a sensitive variable", q.Name)
-		} else {
-			c.addFor(bringer.leaf, Proposal{"debconf", q.Name, "answered when " + q.Package + " was installed"})
+			continue
+		}
+		c.addFor(bringer.leaf, Proposal{"debconf", q.Name, "answered when " + q.Package + " was installed"})
+		if path.Base(q.Name) == path.Base(mailName) && port.ReadSmall(c.w.Host, mailName) == q.Value+"\n" { // the package writes that file
+			c.items = slices.DeleteFunc(c.items, func(it *item) bool { return it.path() == mailName })
 		}
 	}
 	return nil
