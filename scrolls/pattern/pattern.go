@@ -4,10 +4,16 @@ package pattern
 
 import (
 	"regexp"
-	"sync"
+	"sync/atomic"
 )
 
 // Of returns a function for a regular expression. A mistake in the expression panics at the first call.
 func Of(expression string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
+	var compiled atomic.Pointer[regexp.Regexp] // sync.OnceValue allocates twice as much, at each start
+	return func() *regexp.Regexp {
+		if compiled.Load() == nil {
+			compiled.CompareAndSwap(nil, regexp.MustCompile(expression))
+		}
+		return compiled.Load()
+	}
 }
