@@ -2,8 +2,11 @@ package apply
 
 import (
 	"cmp"
+	"errors"
 
 	"golem/reconcilers"
+	"golem/reconcilers/port"
+	"golem/scrolls"
 	"golem/state"
 )
 
@@ -57,5 +60,13 @@ func (r *Report) markNotUndone(leaf string, s *state.Step) {
 func (r *Report) markStanding(leaf string, s *state.Step) {
 	for _, part := range reconcilers.PartsOf(s) {
 		r.mark(leaf, part, Applied)
+	}
+}
+
+// noteLastingRun reports a command without an undo, like a migration, that its trigger ran before a rollback and not after it.
+func (r *Report) noteLastingRun(leaf string, g *scrolls.Glyph) {
+	if g.Kind == "command" && len(port.Strings(g.Attrs, "undo")) == 0 {
+		r.leaf(leaf).stays = true
+		r.fail(leaf, &stepError{g.Key, errors.New("it ran, and has no undo: what it did stays")})
 	}
 }

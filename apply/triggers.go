@@ -299,6 +299,9 @@ func (e *engine) refire(ctx context.Context, leaf string, steps []*state.Step) e
 		}
 		err = errors.Join(err, failed)
 		r.again[t.Glyph.Key] += r.fired[t.Glyph.Key] - before
+		if firedOnlyForward := before > 0 && r.fired[t.Glyph.Key] == before; firedOnlyForward && failed == nil {
+			e.report.noteLastingRun(leaf, t.Glyph)
+		}
 	}
 	return err
 }

@@ -73,6 +73,22 @@ func TestARollbackFiresNoFollowerOfACommandThatDidNotRun(t *testing.T) {
 	}
 }
 
+func TestTheReportOfARollbackNamesAMigrationThatStays(t *testing.T) {
+	h := NewProgramHost(t)
+	release := func(version string) *scrolls.Scroll {
+		return Once(FileGlyph("/etc/conf", version), FileGlyph("/pending", version),
+			Command("migrate", "run", "put /pending one", "onlyif", "has /pending two", "triggered_by", "file:/etc/conf"),
+			Command("switch", "run", "fail no", "onlyif", "has /etc/conf two", "triggered_by", "file:/etc/conf"))
+	}
+	h.MustApply(t, release("one"))
+	r, err := h.Apply(release("two"), "run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.Did(t, "rolled back", "put /pending one", "fail no")
+	Says(t, ReportText(t, r), "except what has no undo", "command:migrate: it ran, and has no undo")
+}
+
 func TestACommandWithoutRetryRunsOnce(t *testing.T) {
 	for retry, want := range map[bool][]string{true: {"fail no", "fail no"}, false: {"fail no"}} {
 		h := NewProgramHost(t)
