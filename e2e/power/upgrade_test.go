@@ -123,7 +123,7 @@ func TestACutInAnUpgradeOrItsWayBackSettles(t *testing.T) {
 	cuts := m.cutsInScripts()
 	upgraded := m.packagesAndFiles()
 	own := m.cutsDuring(wayBack)
-	m.Sh("rm /var/lib/golem/*") // or the upgrade is not repeated
+	m.Sh("rm -r /var/lib/golem/*") // or the upgrade is not repeated
 	m.syncDisks()
 	own = append(own, m.cutsDuring(upgrade)...)
 	m.Cut()
