@@ -50,7 +50,7 @@ func (g *healthGuard) countsInLeaf(c plan.Check) bool {
 		slices.ContainsFunc(g.baseline.Before.Checks, func(passed appliedCheck) bool { return passed.is(c.Glyph) })
 }
 
-// runCheck makes a check, as often as the leaf's policy allows. A failure while units are watched is not counted as an attempt:
+// runCheck makes a check, as often as the leaf's policy allows. Only its first attempt runs while units are watched:
 // a service may need that time to answer, and its own failure says more than the check's.
 func (e *engine) runCheck(ctx context.Context, leaf string, c plan.Check) error {
 	if e.retries.policy.MaxAttempts == 1 || checks.IsMonitor(c.Glyph) { // just after a reload, old workers would pass a monitor
@@ -64,19 +64,22 @@ func (e *engine) runCheck(ctx context.Context, leaf string, c plan.Check) error 
 	var unitErr error
 	err := e.retry(ctx, leaf, "", func() error {
 		err := checks.Run(ctx, e.w, c.Glyph)
-		if err != nil {
-			wasEarly := !e.w.Started.Empty()
-			if unitErr = e.awaitStarted(ctx, leaf); unitErr != nil {
-				return nil // no further attempt
-			}
-			if wasEarly {
-				err = checks.Run(ctx, e.w, c.Glyph)
-			}
-		}
 		if err == nil {
 			e.guard.answers.passed = append(e.guard.answers.passed, c.Glyph)
+			return nil
+		}
+		if !e.w.Started.Empty() {
+			err = &earlyError{err}
+		}
+		if unitErr = e.awaitStarted(ctx, leaf); unitErr != nil {
+			return nil // no further attempt
 		}
 		return err
 	})
 	return cmp.Or(unitErr, err)
 }
+
+// An earlyError is the failure of a check while the leaf's units were still starting.
+type earlyError struct{ error }
+
+func (e *earlyError) Unwrap() error { return e.error }

@@ -32,6 +32,8 @@ type Event struct {
 	// What follows is for people: of enacted what happened to the thing, and of retrying and failed what a log says about it.
 	Did plan.Verb `json:"-"`
 	Why string    `json:"-"`
+	// Early says of retrying that a check came before its service was ready, which is no fault.
+	Early bool `json:"-"`
 	// More says that another event follows at once, so that both can be written together.
 	More bool `json:"-"`
 }

@@ -89,7 +89,7 @@ func (e *engine) try(ctx context.Context, leaf string, attempt func() (scrolls.K
 		cause, _ := diagnose(last)
 		e.tell(Event{
 			Type: "retrying", Leaf: leaf, Key: string(key), Attempt: tries[key] + 1, Delay: delay.Seconds(), Cause: cause, Why: logged(last),
-			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)),
+			Message: fmt.Sprintf("%s; trying again in %s", last, delay.Round(time.Millisecond)), Early: errors.As(last, new(*earlyError)),
 		})
 		if againErr := again(); againErr != nil {
 			return tries, errors.Join(err, againErr)

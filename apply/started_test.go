@@ -19,6 +19,8 @@ type watchedHost struct {
 	clock time.Duration
 	ran   map[string][]time.Duration
 	said  []string
+	// retries has Early of each event "retrying".
+	retries []bool
 	// probeFrom is the time from which a probe passes.
 	probeFrom time.Duration
 }
@@ -64,7 +66,12 @@ func (h *watchedHost) run(t *testing.T, policy scrolls.Policy, program string, c
 	leaf.Checks = []*scrolls.Glyph{check}
 	report, err := h.ApplyAs(t.Context(), apply.Options{
 		Scroll: ScrollOf(leaf), Lineage: "run", Now: func() time.Time { return time.Unix(1_000_000, 0).Add(h.clock) },
-		Tell: func(ev apply.Event) { h.said = append(h.said, ev.Message) },
+		Tell: func(ev apply.Event) {
+			h.said = append(h.said, ev.Message)
+			if ev.Type == "retrying" {
+				h.retries = append(h.retries, ev.Early)
+			}
+		},
 	}, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -115,11 +122,11 @@ func TestAServiceHasItsSecondsBeforeACheckFailsOrACommandUsesIt(t *testing.T) {
 	}
 }
 
-func TestACheckThatFailsWhileItsServiceStartsIsNoFailedAttempt(t *testing.T) {
+func TestOnlyACheckThatFailsWhileItsServiceStartsIsCalledEarly(t *testing.T) {
 	h := newWatchedHost(t)
-	h.probeFrom = time.Second
+	h.probeFrom = 3200 * time.Millisecond
 	r := h.run(t, steadyPolicy(nil), "/fake/run", CommandCheck("probe"))
-	if r.Outcome != apply.Settled || r.Leaves[0].Attempts > 1 {
-		t.Errorf("the leaf is %s after %d attempts: %q", r.Outcome, r.Leaves[0].Attempts, h.said)
+	if r.Outcome != apply.Settled || !slices.Equal(h.retries, []bool{true, false}) {
+		t.Errorf("the leaf is %s, and its retries were early: %v", r.Outcome, h.retries)
 	}
 }

@@ -29,6 +29,9 @@ func eventText(ev apply.Event) string {
 		text = "checking that " + ev.Message
 	case "retrying":
 		text = fmt.Sprintf("attempt %d failed, trying again in %s: %s", ev.Attempt, plan.Seconds(ev.Delay), why(ev))
+		if ev.Early {
+			text = "checking again, now that the units have started"
+		}
 	case "alive":
 		text = apply.About(ev.Key, ev.Message)
 		if ev.Elapsed > 0 {
