@@ -137,6 +137,22 @@ func TestARestoreThatGoesWrongLosesNothing(t *testing.T) {
 		s.fails("cd /; runuser -u postgres -- pg_dump -Fc postgres >/root/other; "+restoreProgram+" shop /root/other", "this is a dump of postgres")
 		s.has(asMigrated)
 	})
+	s.rule("ADumpWithAnotherUsersTablesIsRefusedUntilItIsConverted", func(s dumpedShop) {
+		s.SQL("postgresql", "shop", "REASSIGN OWNED BY shop TO postgres")
+		s.Sh("cd /; runuser -u postgres -- pg_dump -Fc shop >/root/FILE")
+		s.SQL("postgresql", "shop", "ALTER DATABASE shop OWNER TO shop; ALTER TABLE customer OWNER TO shop; ALTER TABLE invoice OWNER TO shop")
+		s.fails(restoreProgram+" shop /root/FILE", "could not use the tables")
+		s.has(asMigrated)
+
+		for line := range strings.Lines(s.Read(machine.Site + "/modules/postgresql/README.md")) {
+			if command, found := strings.CutPrefix(line, "sudo -iu postgres "); found {
+				s.Sh("cd /root; runuser -u postgres -- env -C / " + command)
+			}
+		}
+		s.Must(restoreProgram, "shop", "/root/converted.dump")
+		s.sql("ALTER DATABASE shop SET work_mem = '9MB'")
+		s.has(asMigrated)
+	})
 	s.rule("TwoRestoresDoNotRunAtOnce", func(s dumpedShop) {
 		s.fails("flock "+shopDumps+" "+restore, "another restore of shop is running")
 	})

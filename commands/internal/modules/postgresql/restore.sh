@@ -21,6 +21,7 @@ now=$(date --utc +%Y%m%d_%H%M%S_%3N)
 new=golem_restoring_$(md5sum <<<"$database" | cut -c-16)
 old=${database:0:36}_before_$now
 saved=$dumps/before-restore-$now.dump
+foreign_hint="The README of the module postgresql shows how to convert it."
 
 # The caller's PGHOST and the like must not choose another server.
 as_postgres() { runuser -u postgres -- env -i -C / PATH=/usr/bin:/bin PGOPTIONS=--client-min-messages=warning "$@"; }
@@ -46,6 +47,14 @@ load_new() {
 	as_postgres pg_restore --single-transaction --dbname="$new" <"$file"
 	sql --dbname="$new" -c ANALYZE
 	for_new 'ALTER (ROLE .* IN )?DATABASE [^ ]+ SET ' <<<"$dumped" | sql
+}
+
+# refuse_foreign_tables fails if the new database has tables, and its owner can write to none.
+refuse_foreign_tables() {
+	local can_write
+	can_write=$(sql --dbname="$new" -c "SELECT bool_or(has_table_privilege(datdba, relid, 'INSERT'))
+		FROM pg_stat_user_tables, pg_database WHERE datname = '$new'")
+	[ "$can_write" != f ] || fail "The user $owner could not use the tables of this dump. $foreign_hint"
 }
 
 # A client may connect again just before the rename locks it out, so there are several attempts.
@@ -92,7 +101,7 @@ present=$(as_postgres pg_dump --create --schema-only --exclude-schema='*' --dbna
 read -r dumped_name dumped_owner <<<"$(created <<<"$dumped")"
 read -r name owner <<<"$(created <<<"$present")"
 if [ "$dumped_name" != "$name" ] && [ "$dumped_owner" != "$owner" ]; then
-	fail "Nothing was restored: this is a dump of $dumped_name, whose tables the user $owner could not use."
+	fail "Nothing was restored: this is a dump of $dumped_name, whose tables the user $owner could not use. $foreign_hint"
 fi
 
 [ -d "$dumps" ] || install -d -o postgres -g postgres -m 700 "$dumps"
@@ -103,6 +112,7 @@ trap report_failure EXIT
 drop_new
 create_new
 load_new
+[ "$dumped_owner" = "$owner" ] || refuse_foreign_tables
 switch
 save_old
 sql -c "DROP DATABASE \"$old\" WITH (FORCE)"
