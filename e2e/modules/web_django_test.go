@@ -99,6 +99,20 @@ func TestABadReleaseLeavesTheOldOneServing(t *testing.T) {
 			}
 		})
 	}
+	s.rule("a release that failed migrates again at its next attempt", func(t *testing.T) {
+		failAt("import")
+		s.ApplyFails(3)
+		s.ApplyFails(3)
+		if n := s.reached("migrate"); n != 2 {
+			t.Errorf("two attempts ran %d migrations", n)
+		}
+	})
+	s.rule("no visitor sees an env with which the application cannot start", func(t *testing.T) {
+		s.declare("app", shopReleaseInputs, shopWorker, `revision = "`+strings.TrimSpace(s.Read("/srv/shop/.git/HEAD"))+`"`,
+			`env = { DATABASE_URL = scroll.database.url, WEB_CONCURRENCY = "many" }`)
+		failsUnseen(t, "--check-config")
+		s.declare("app", shopReleaseInputs, shopEnv, shopWorker)
+	})
 	s.rule("a full disk stops the build and gets its room back", func(t *testing.T) {
 		s.Sh("truncate -s 10M " + shopRepository + "/large; fallocate -l $(($(df --output=avail /opt | tail -1) - 2000))K /opt/filler")
 		s.commit(nil)
@@ -204,6 +218,14 @@ func TestADjangoSiteHasWhatItNeedsEachWeek(t *testing.T) {
 		if s.reached("worker") != 1 || s.reached("showmigrations") != 1 {
 			t.Errorf("steps:\n%s", s.Read(shopSteps))
 		}
+	})
+	s.rule("static files may be relative links, and outlast a rollback", func(t *testing.T) {
+		s.Sh("cd " + shopRepository + "; mkdir staticfiles; ln -s ../vendor staticfiles/vendor")
+		s.commit(map[string]string{"vendor/lib.js": "library", "shop/static/late.css": "border"})
+		s.Apply()
+		harness.Says(t, get("/static/vendor/lib.js"), "library")
+		s.Golem(0, "rollback", "--auto-approve", "--name", "web")
+		harness.Says(t, get("/static/late.css"), "border")
 	})
 	s.rule("a stopped application is not started by a visitor", func(t *testing.T) {
 		s.Must("systemctl", "stop", "shop", "shop-mail")

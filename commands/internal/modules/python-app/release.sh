@@ -89,14 +89,22 @@ build_code() {
   chown -hR --from="$name" root "$release/code"
 }
 
-# A visitor who got a page just before the switch still asks for the old release's static files.
 publish_static() {
   local path
   for path in "${static[@]}"; do
     [ -d "$release/code/$path" ] || fail "static names $path, but neither the code nor its build has that directory"
     mkdir -p "$release/static/$path"
     cp -alf "$release/code/$path/." "$release/static/$path"
-    cp -aln "current/code/$path/." "$release/static/$path" 2>/dev/null || true # the old release may have none
+    # A relative link works only from its place in the code.
+    find "$release/code/$path/" -type l -printf '%P\0' | xargs -0 -I '{}' ln -sfT "$release/code/$path/{}" "$release/static/$path/{}"
+  done
+}
+
+# A visitor who got a page just before the switch still asks for the static files of the release that goes.
+keep_current_static() {
+  local path
+  for path in "${static[@]}"; do
+    cp -aln "current/code/$path/." "$release/static/$path" 2>/dev/null || true # that release may have none
   done
 }
 
@@ -144,31 +152,44 @@ migrate() {
   end_list migrated "$(migration)"
 }
 
-is_ready() { is_built && [ -e "$release/tested" ] && is_migrated; }
+# A release that failed after its migration migrates again at its next attempt: somebody may have restored a dump meanwhile.
+forget_later_migrations() { truncate --size "$(sed "/^$(migration)\$/q" migrated | wc -c)" migrated; }
+
+# A new env can break the application as new code can, so a release is tested with each env.
+is_tested() { grep -qsxF "$(digest <env)" "$release/tested"; }
+
+is_ready() { is_built && is_tested && is_migrated; }
 is_switched() { is_ready && [ current -ef "$release" ] && [ "$(tail -n 1 history)" = "$id" ]; }
 
 link() {
   [ ! current -ef "$release" ] || return 0
+  keep_current_static
   ln -sfn "releases/$id" "current.$$"
   mv -T "current.$$" current
 }
 
 switch() {
   migrate
-  [ -e "$release/tested" ] || run_before_switch
-  touch "$release/tested"
+  if ! is_tested; then
+    run_before_switch
+    end_list "$release/tested" "$(digest <env)"
+  fi
   # The module of golem 1.0.0 had its one environment at "venv". The application runs from there until the first switch is over.
   if [[ ! -L venv && (! -e venv || -L current) ]]; then
     rm -rf venv
     ln -s current/venv venv
   fi
   link # first, so that the way back works on a full disk
-  end_list migrated "$(migration)"
+  forget_later_migrations
   end_list history "$id"
 }
 
 case $* in
-build | migrate | switch)
+build)
+  find_release
+  if is_switched; then forget_later_migrations; else build; fi # after a failed release, golem runs only this step for the old one
+  ;;
+migrate | switch)
   find_release
   "$1"
   ;;

@@ -96,7 +96,7 @@ variable "migrate" {
 }
 
 variable "before_switch" {
-  description = "Commands that test a new release after migrate. For gunicorn without before_start, the default is command with --check-config."
+  description = "Commands that test a new release or env after migrate. For gunicorn without before_start, the default is command with --check-config."
   type        = list(list(string))
   default     = null
 
