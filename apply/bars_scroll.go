@@ -2,11 +2,13 @@ package apply
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 
 	"golem/reconcilers"
+	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/state"
 )
@@ -54,7 +56,7 @@ func rollbackBars(j history, all []*state.Revision) (bars []Bar) {
 			continue
 		}
 		undone := slices.DeleteFunc(slices.Clone(all[:i]), func(rev *state.Revision) bool { return rev.Number <= back.Run.Target })
-		bars = append(bars, Bar{
+		ofScroll := Bar{
 			Lineage: back.Lineage, Revision: back.Number,
 			Reason: fmt.Sprintf("somebody rolled this version back at %s (%s@%d), so --no-repeat does not bring it back",
 				clockText(back.At), back.Lineage, back.Number),
@@ -70,9 +72,38 @@ func rollbackBars(j history, all []*state.Revision) (bars []Bar) {
 				uncorrected, err := uncorrectedLeaves(j, e.Scroll, all[max(i-1, 0):])
 				return slices.DeleteFunc(leaves, func(leaf string) bool { return !slices.Contains(uncorrected, leaf) }), err
 			},
-		})
+		}
+		ofCommits := ofScroll
+		ofCommits.repeatedBy = func(e *engine) ([]string, error) { return e.leavesWithUndoneCommit(j, back) }
+		bars = append(bars, ofScroll, ofCommits)
 	}
 	return bars
+}
+
+// leavesWithUndoneCommit lists the leaves in which a checkout would follow its branch to the commit that a rollback left.
+func (e *engine) leavesWithUndoneCommit(j history, back *state.Revision) (leaves []string, err error) {
+	for c := range e.plan.EachChange {
+		if !c.FollowsSource {
+			continue
+		}
+		steps, err := j.StepsOf(back.Run.ID)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range steps {
+			if keyOfStep(s) != c.Key || len(s.Inverse) == 0 {
+				continue
+			}
+			var undone struct{ Commit string }
+			if err := json.Unmarshal(s.Inverse, &undone); err != nil {
+				return nil, fmt.Errorf("read the rollback of %s: %w", c.Key, err)
+			}
+			if port.Fields(c.After)["commit"] == undone.Commit {
+				leaves = append(leaves, c.Leaf)
+			}
+		}
+	}
+	return leaves, nil
 }
 
 // bringsBack reports whether a scroll is the version of an undone revision, and no revision since has had that version.

@@ -12,6 +12,7 @@ func TestCheckoutsFollowTheRun(t *testing.T) {
 	t.Parallel()
 	machine.GitRules(t,
 		machine.Rule{Name: "RollbackReturnsToTheCommit", Test: testRollbackReturnsToTheCommit},
+		machine.Rule{Name: "TheTimerDoesNotBringARolledBackCommitBack", Test: testTheTimerDoesNotBringARolledBackCommitBack},
 		machine.Rule{Name: "ANewCommitIsAChangeAndNoRepair", Test: testANewCommitIsAChangeAndNoRepair},
 		machine.Rule{Name: "ACheckoutAndAHomeFollowAMovedDirectory", Test: testACheckoutAndAHomeFollowAMovedDirectory},
 		machine.Rule{Name: "ADeployKeyMayComeInTheSameRun", Test: testADeployKeyMayComeInTheSameRun},
@@ -38,6 +39,18 @@ func testRollbackReturnsToTheCommit(t *testing.T, m *machine.Machine) {
 	m.Destroy()
 	m.Golem(0, "rollback", "--auto-approve", "--to", "2", machine.Site)
 	inApp(m, "grep -x 2 f")
+}
+
+func testTheTimerDoesNotBringARolledBackCommitBack(t *testing.T, m *machine.Machine) {
+	m.Apply()
+	m.Push("echo 2 >f")
+	m.Apply()
+	m.Golem(0, "rollback", "--auto-approve", machine.Site)
+	harness.Says(t, m.Golem(3, "apply", "--auto-approve", "--no-repeat", machine.Site).Stdout, "somebody rolled this version back")
+	inApp(m, "grep -x 1 f")
+	m.Push("echo 3 >f")
+	m.Golem(0, "apply", "--auto-approve", "--no-repeat", machine.Site)
+	inApp(m, "grep -x 3 f")
 }
 
 func testANewCommitIsAChangeAndNoRepair(t *testing.T, m *machine.Machine) {
