@@ -58,7 +58,9 @@ func TestWhoUsesAnAccount(t *testing.T) {
 	t.Parallel()
 	usesRules(t, []machine.Package{withAccount("counted", ""), withAccount("tried", ""), {Name: "plain"}, {Name: "grows"}},
 		machine.Rule{Name: "an account that the host names stays, closed", Test: namedAccountStays},
-		machine.Rule{Name: "a failed leaf closes a new user that has got files", Test: failedLeafClosesUser},
+		machine.Rule{Name: "a failed leaf closes a new user that has got files or a process", Test: failedLeafClosesUser},
+		machine.Rule{Name: "a home stays for another user that has it", Test: sharedHomeStays},
+		machine.Rule{Name: "an absent user leaves a primary group, and its uses are named", Test: absentUserInUse},
 		machine.Rule{Name: "the account of a try stays for a glyph", Test: triedAccountStays},
 		machine.Rule{Name: "a rollback brings the same account back", Test: sameAccountComesBack},
 		machine.Rule{Name: "an undo follows what people renamed or removed", Test: undoFollowsPeople},
@@ -96,6 +98,7 @@ func namedAccountStays(t *testing.T, m *machine.Machine) {
 func failedLeafClosesUser(t *testing.T, m *machine.Machine) {
 	const accounts = `group "team" {}
 user "heir" { uid = 4567 }
+user "busy" { groups = ["sudo"] }
 user "outside" { group = "team" }
 user "athome" {
   groups          = ["sudo"]
@@ -104,15 +107,35 @@ user "athome" {
 `
 	m.Sh("install -o 4567 /dev/null /srv/older")
 	m.Declare(machine.OneAttempt + accounts +
-		`command "work" { run = ["sh", "-c", "install -do outside /srv/work; install -do athome /home/athome/work; false"] }`)
-	harness.SaysAll(t, m.ApplyFails(3), "closed: /srv/work", "/home/athome/work", "the primary group of outside")
+		`command "work" { run = ["sh", "-c", "install -do outside /srv/work; install -do athome /home/athome/work; ` +
+		`systemd-run --unit busy -p Type=exec --uid busy sleep infinity; false"] }`)
+	harness.SaysAll(t, m.ApplyFails(3), "closed: /srv/work", "/home/athome/work", "the primary group of outside", "closed: process")
+	m.Sh(`test "$(id -Gn busy)" = busy && ! su busy -c true && systemctl stop busy`)
 	m.Sh(`! id heir && test "$(stat -c %U /srv/work) $(id -Gn athome)" = "outside athome" && ! su athome -c true && ! test -e /home/athome/.ssh`)
 
 	applyGlyphs(m, accounts)
 	m.Settled()
 	m.Sh("su athome -c 'test -s ~/.ssh/authorized_keys && id -Gn | grep sudo' && su outside -c cd && rm -r /srv/work /srv/older /home/athome/work")
 	m.Destroy()
-	m.Sh("! id athome && ! id outside && ! test -e /home/athome && ! test -e /home/outside")
+	m.Sh("! id busy && ! id athome && ! id outside && ! test -e /home/athome && ! test -e /home/outside")
+}
+
+func sharedHomeStays(_ *testing.T, m *machine.Machine) {
+	m.Sh("useradd -d /home/pair earlier")
+	applyGlyphs(m, `user "owner" {}`, `user "pair" {}`, `user "second" { home = "/home/pair" }`, `user "former" {}`, `user "keyed" {}`)
+	m.Sh("useradd -d /home/owner/ lodger && useradd -d /home/keyed visitor && install -D /etc/hostname /home/keyed/.ssh/authorized_keys")
+	m.Declare(noWaiting + `user "latter" { home = "/home/former" }`)
+	tells(m, "apply "+machine.Site, "the home of lodger", "home /home/former (created)")
+	m.Sh("ls /home/owner/.profile /home/former/.profile /home/keyed/.ssh/authorized_keys && ! id pair && ! test -e /home/pair")
+}
+
+func absentUserInUse(_ *testing.T, m *machine.Machine) {
+	m.Sh("useradd ex && useradd -g ex mate && echo 'ex ALL=ALL' >/etc/sudoers.d/ex && echo '@yearly true' | crontab -u ex -")
+	m.Declare(noWaiting + `user "ex" { ensure = "absent" }`)
+	tells(m, "apply "+machine.Site, "its group stays as the primary group of mate", "/etc/sudoers.d/ex names it", "crontabs/ex names it")
+	m.Sh(`! id ex && test "$(id -gn mate)" = ex`)
+	m.Destroy()
+	m.Sh(`test "$(id -gn ex)" = ex`)
 }
 
 func triedAccountStays(_ *testing.T, m *machine.Machine) {

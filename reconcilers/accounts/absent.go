@@ -71,6 +71,31 @@ func settleNoUser(w *port.World, v userView) error {
 	return err
 }
 
+// keepPrimaryGroup leaves the own group of an absent user if it is another user's primary group, as userdel does.
+func keepPrimaryGroup(w *port.World, v userView, g *userTarget) error {
+	if v.Now.OwnGroup == "" || g.To.OwnGroup != "" {
+		return nil
+	}
+	all, err := passwd.Read(w)
+	if err != nil {
+		return err
+	}
+	if use := usesAsPrimary(w, all, passwd.Number(v.Now.OwnGroup, passwd.GroupGID), v.Resource); len(use) > 0 {
+		g.To.OwnGroup, g.To.OwnGroupShadow = v.Now.OwnGroup, v.Now.OwnGroupShadow
+		g.Reason += "; its group stays as " + firstFew(use)
+	}
+	return nil
+}
+
+// warnOfUses names the units, jobs and rules that still name a user which is declared absent.
+func warnOfUses(w *port.World, m userChange) []port.Warning {
+	isRemoved := m.From.There && m.Glyph != nil && port.Absent(m.Glyph.Attrs)
+	if w.Applying || !isRemoved {
+		return nil
+	}
+	return uses.Warnings("The user "+m.Resource, uses.NamingUser(w, m.Resource, m.From.uid()))
+}
+
 // wasRemoved says whether a user is gone because golem removed it: it was declared absent.
 func wasRemoved(v userView) bool {
 	return !v.Now.There && v.Found.There && v.Old != nil && port.Absent(v.Old.Attrs)

@@ -13,6 +13,7 @@ import (
 // These say what happens to a new user's home, in a plan.
 const (
 	homeMade      = "(created)"
+	homeNotMade   = "(not made)"
 	homeFound     = "(already there, left as it is)"
 	homeTakenOver = "(golem created it as a parent directory; the user will own it)"
 )
@@ -49,6 +50,9 @@ func planHome(w *port.World, v userView, g *userTarget) error {
 		if g.To.Parents, err = missingParents(w, home); err != nil {
 			return err
 		}
+	}
+	if g.To.EarlierSharers, err = usersWithHomeOf(w, g.To); err != nil {
+		return err
 	}
 	files, err := homeFiles(w, g.To)
 	for _, h := range g.To.Handovers {
@@ -221,7 +225,7 @@ func dirNode(mode, uid, gid int) host.Node {
 // Prepare updates the ledger's lines about parent directories and closed users.
 func (users) Prepare(w *port.World, t *port.Turn, m userChange) error {
 	noteClosed(w, t, m)
-	t.Warnings = append(t.Warnings, warnOfOldGroups(w, m)...)
+	t.Warnings = slices.Concat(t.Warnings, warnOfOldGroups(w, m), warnOfUses(w, m))
 	for _, up := range m.To.Parents {
 		if countsAsMade(w, up.Path) {
 			t.SetLedger(w, up.Path, &port.LedgerBody{Made: true, Node: up.Node})

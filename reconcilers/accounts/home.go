@@ -78,7 +78,7 @@ func (t *turn) newHome(home string, system bool) error {
 	case n.Type != host.Absent:
 		return attrError("home", "Home cannot be there", "%s is a %s", host.Quoted(home), n.Type)
 	case system:
-		t.say("home %s (not made)", host.Quoted(home))
+		t.sayHome(home, homeNotMade)
 		return nil
 	}
 	t.to.HomeExists, t.to.MadeHome = true, at.Real
@@ -139,7 +139,7 @@ type homeContents struct {
 	// declared is what glyphs still declare in it when the run is over, and parents are the
 	// directories above that.
 	declared, parents []string
-	// foreign is what others put there.
+	// foreign is what others put there, and the homes of other users at the same path.
 	foreign []string
 }
 
@@ -191,7 +191,11 @@ func contentsOf(w *port.World, s userState, needed func(path string) bool) (home
 			contents.foreign = append(contents.foreign, host.Quoted(f.Path))
 		}
 	}
-	return contents, nil
+	sharers, err := sharersOf(w, s)
+	for _, user := range sharers {
+		contents.foreign = append(contents.foreign, "the home of "+host.Quoted(user))
+	}
+	return contents, err
 }
 
 // isForStamps reports whether a file is the stamp of a timer, or a directory on the way to those.

@@ -27,11 +27,14 @@ func jobFiles(w *port.World, v userView) ([]swap.PathNode, error) {
 }
 
 // keyFiles returns the files with SSH keys that open this user alone. In a home that golem did not create, keys that were
-// there before the user, and files of other owners, may open somebody else.
+// there before the user, and files of other owners, may open somebody else. So may the keys in a shared home.
 func keyFiles(w *port.World, v userView) ([]swap.PathNode, error) {
 	file, err := keysPath(w, v.Now)
 	if err != nil || !v.Now.HomeExists || v.Now.FoundKeys != nil && v.Now.FoundKeys.Keys != nil {
 		return nil, nil //nolint:nilerr // golem follows no link to keys; the expiry shuts them out
+	}
+	if sharers, err := sharersOf(w, v.Now); err != nil || len(sharers) > 0 {
+		return nil, err
 	}
 	files, err := unmanagedFiles(w, v, file, file+"2")
 	return slices.DeleteFunc(files, func(f swap.PathNode) bool {

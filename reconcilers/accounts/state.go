@@ -115,6 +115,8 @@ type notes struct {
 	// parent directory before; "" where it made none. MadeSSH says that golem made the .ssh in it.
 	MadeHome string `json:"made_home,omitempty"`
 	MadeSSH  bool   `json:"made_ssh,omitempty"`
+	// EarlierSharers are the users that had the path of MadeHome as their home while it did not exist, as www-data has /var/www.
+	EarlierSharers []string `json:"earlier_sharers,omitempty"`
 	// FoundKeys are the keys that were in the home before golem's. It is set only where the
 	// original state of the user does not tell: for a home that golem gave to the user, or that
 	// existed before the user did.

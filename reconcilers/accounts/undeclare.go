@@ -101,10 +101,16 @@ func (users) Settle(w *port.World, v userView, g userTarget, planned *userTarget
 		} else if closed != nil {
 			v = closed.withRecord(v)
 		}
+		if err := keepPrimaryGroup(w, v, &g); err != nil {
+			return g, err
+		}
 		if err := settleNoUser(w, v); err != nil || v.Found.There || v.Now.MadeHome == "" {
 			return g, err
 		}
 		return planAbsentHome(w, v, g, planned)
+	}
+	if len(v.Set) > 0 && !v.Now.There {
+		replaceRemovedHome(w, v, &g)
 	}
 	if len(v.Set) > 0 && g.To.HomeExists && !v.Now.HomeExists && g.To.MadeHome != "" {
 		err := planHome(w, v, &g)

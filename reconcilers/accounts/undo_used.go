@@ -13,7 +13,7 @@ import (
 )
 
 // The undo of a step that created an account has no plan. The account stays if files got its number meanwhile: the next new
-// account would own them.
+// account would own them. A user also stays if a process runs as it: userdel would fail, and leave the user its groups.
 
 // closeIfUsed closes a new user that an undo must not remove, and reports whether it did. golem has already removed the user's
 // home, unless that holds files of others.
@@ -26,7 +26,8 @@ func (u users) closeIfUsed(ctx context.Context, w *port.World, store port.Store,
 	if err != nil {
 		return false, err
 	}
-	use := usersIn(uses.GainedBy(w, m.Resource, passwd.ID{Number: now.uid()}, m.To.AbsentUntil))
+	id := passwd.ID{Number: now.uid()}
+	use := usersIn(slices.Concat(uses.RunningAs(w, id), uses.GainedBy(w, m.Resource, id, m.To.AbsentUntil)))
 	if len(use) == 0 && now.OwnGroup != "" && m.To.OwnGroup == "" {
 		use, err = gainedByGroup(w, now.OwnGroup, m.To.AbsentUntil, m.Resource)
 	}

@@ -42,6 +42,12 @@ func RunningAs(w *port.World, id passwd.ID) []Use {
 	return account{view: newView(w, Going{}), ID: id}.running()
 }
 
+// NamingUser returns the units, cron jobs, rules and settings that name a user. It searches no disk.
+func NamingUser(w *port.World, name string, uid int) []Use {
+	a := account{newView(w, Going{Has: func(at string) bool { return goesLater(w, at) }}), passwd.ID{Number: uid}, name}
+	return slices.Concat(a.inOverrides(), a.inUnits(), a.inRules(crontabsDir+"/crontabs/"+name), a.inSettings())
+}
+
 // sort is "user" or "group". Glyphs name an account in an argument of that name.
 func (a account) sort() string {
 	if a.Group {
@@ -173,9 +179,9 @@ func (a account) inUnits() (all []Use) {
 	return all
 }
 
-// inRules finds the account in the jobs of cron and the rules of sudo.
-func (a account) inRules() (all []Use) {
-	for _, at := range a.files("/etc/crontab", "/etc/cron.d", crontabsDir+"/crontabs/root", "/etc/sudoers", "/etc/sudoers.d") {
+// inRules finds the account in the jobs of cron and the rules of sudo. It reads some crontabs besides root's.
+func (a account) inRules(crontabs ...string) (all []Use) {
+	for _, at := range a.files(append(crontabs, "/etc/crontab", "/etc/cron.d", crontabsDir+"/crontabs/root", "/etc/sudoers", "/etc/sudoers.d")...) {
 		for line := range settings(a.read(at)) {
 			if a.isInRule(at, line) {
 				all = append(all, Use{Way: Named, Who: host.Quoted(at), Why: host.Quoted(at) + " names it", File: at})
