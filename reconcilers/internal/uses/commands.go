@@ -54,10 +54,12 @@ func (f *finder) inCommand(u Use, line string) {
 func (f *finder) inProgram(u Use, program string) {
 	const longestShebang = 256
 	f.note(u, "runs", program)
+	f.inVirtualEnv(u, program)
 	first, _, _ := strings.Cut(f.head(program, longestShebang), "\n")
 	if interpreter, isScript := strings.CutPrefix(first, "#!"); isScript {
 		for _, name := range words(interpreter) {
 			f.note(u, "runs", f.program("/", name))
+			f.inVirtualEnv(u, name)
 		}
 	}
 }

@@ -130,6 +130,7 @@ func (f *finder) find(found func(at string, u Use)) {
 			f.inConfiguration(at)
 		}
 	}
+	f.inUserUnits()
 	f.inFstab()
 	f.inShells()
 	f.inProcesses()
@@ -156,8 +157,11 @@ func (f *finder) inUnit(at string) {
 	if unit == "" {
 		return
 	}
-	u := Use{Way: Named, Who: host.Quoted(unit), Unit: unit}
-	for line := range settings(f.read(at)) {
+	f.inUnitText(Use{Way: Named, Who: host.Quoted(unit), Unit: unit}, f.read(at))
+}
+
+func (f *finder) inUnitText(u Use, text string) {
+	for line := range settings(text) {
 		switch key, value, _ := strings.Cut(line, "="); {
 		case strings.HasPrefix(key, "Exec"):
 			f.inCommand(u, strings.TrimLeft(value, " "+unitfiles.ExecPrefixes))

@@ -156,3 +156,27 @@ func TestASettingThatFailsWithoutAnAccountUsesIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAUnitInAHomeUsesItsProgramAndThePythonOfItsVirtualEnvironment(t *testing.T) {
+	const unit = "/home/app/.config/systemd/user/bot.service"
+	tr := newTree(t)
+	root := tr.w.Host.Root
+	tr.w.Host.UID = 0
+	tr.write("/etc/passwd", "app:x:1:1::/home/app:\nlinked:x:2:2::/home/linked:\n")
+	tr.write("/usr/bin/python3", "")
+	tr.write("/home/app/venv/pyvenv.cfg", "home = /usr/bin\n")
+	tr.write("/home/app/venv/bin/activate", "")
+	tr.write("/home/app/bot", "#!/home/app/venv/bin/python\n")
+	for link, target := range map[string]string{"/home/app/venv/bin/python": "/usr/bin/python3", "/home/linked": "app"} {
+		tr.check(os.Symlink(target, root+link))
+		tr.check(os.Lchown(root+link, tr.id.Number, -1))
+	}
+	const used = unit + " runs /usr/bin/python3"
+	for command, want := range map[string]string{"python3": used, "%h/venv/bin/python -m bot": used, "%h/bot": used, "/bin/true": ""} {
+		tr.write(unit, "[Service]\nExecStart="+command+"\n")
+		tr.w.Forget()
+		if got := Text(OfPaths(tr.w, []string{"/usr/bin/python3"}, Going{})); got != want {
+			t.Errorf("%s: got %q, want %q", command, got, want)
+		}
+	}
+}
