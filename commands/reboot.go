@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -212,7 +213,7 @@ func beginReboot(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	if err = ctx.Err(); err == nil {
+	if err = cmp.Or(checks.RebootInhibited(ctx, s.host), ctx.Err()); err == nil {
 		err = checks.Reboot(ctx, s.host)
 	}
 	if err != nil {

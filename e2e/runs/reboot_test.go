@@ -95,6 +95,22 @@ func TestAHostRebootsOnlyAfterARunThatIsDoneAndIfItWantsTo(t *testing.T) {
 	m.Same("after all", found)
 }
 
+func TestALockThatBlocksAShutdownPostponesTheReboot(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	m.Sh(`touch /run/reboot-required; systemctl start dbus systemd-logind
+		hold() { systemd-run --unit "$1" systemd-inhibit --who "$@" sleep infinity; }
+		hold backup --what shutdown; hold slow --what shutdown --mode delay; hold awake --what sleep`)
+	m.Until("all hold their locks", func() bool { return strings.Contains(m.Must("systemd-inhibit", "--list"), "3 inhibitors") })
+	m.Declare(motd("one"))
+	harness.Says(t, m.Golem(3, applyAndReboot...).Stderr, `"backup" blocks a shutdown`)
+	rebootEnds(m, "pending")
+	m.Must("systemctl", "stop", "backup")
+	m.Write("/usr/local/bin/systemctl", killsAt) // a real reboot would wait for the lock that delays it
+	m.Sh("chmod 755 /usr/local/bin/systemctl; touch /root/refuses")
+	harness.Says(t, m.Golem(3, applyAndReboot...).Stderr, "Operation inhibited")
+}
+
 func TestARunThatFailsAfterItsRebootIsUndoneAndNotRepeated(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)

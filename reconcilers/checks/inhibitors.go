@@ -1,0 +1,38 @@
+package checks
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+)
+
+// RebootInhibited returns an error if a program, like apt or a backup, holds a lock of systemd-inhibit(1) that blocks a shutdown.
+// systemctl reboot lets root pass such a lock, and its --check-inhibitors would also refuse while anybody is logged in.
+func RebootInhibited(ctx context.Context, h *host.Host) error {
+	out, err := h.Do(ctx, host.Command{Timeout: time.Minute, Argv: []string{
+		"busctl", "--auto-start=no", "--json=short", "call",
+		"org.freedesktop.login1", "/org/freedesktop/login1", "org.freedesktop.login1.Manager", "ListInhibitors",
+	}})
+	if err != nil {
+		return ctx.Err() // a host without logind or D-Bus has no such locks
+	}
+	var answer struct {
+		Data [1][][4]string `json:"data"` // the uid and the pid follow these four fields
+	}
+	if err := json.Unmarshal(out.Stdout, &answer); err != nil {
+		return fmt.Errorf("read logind's inhibitor locks: %w", err)
+	}
+	for _, lock := range answer.Data[0] {
+		what, who, why, mode := lock[0], lock[1], lock[2], lock[3]
+		if strings.Contains(what, "shutdown") && strings.HasPrefix(mode, "block") {
+			return port.WithHint(fmt.Sprintf("reboot: %q blocks a shutdown: %q", who, why),
+				"run the command again when that program has ended; see systemd-inhibit --list")
+		}
+	}
+	return nil
+}
