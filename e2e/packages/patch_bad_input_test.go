@@ -57,7 +57,7 @@ func testUpgradeWithoutMirror(t *testing.T, m *machine.Machine) {
 	m.Write("/etc/apt/sources.list", "deb [trusted=yes] "+mirror.URL+" ./\n")
 	refusesUpgrade(t, m, "refresh apt's lists", "403")
 	refused.Store("tool_2")
-	refusesUpgrade(t, m, "download the packages", "tool_2")
+	refusesUpgrade(t, m, "download the packages", "tool_2", "--exclude")
 	refused.Store("nothing")
 	patch(m, 0)
 	m.Has("tool=2", "other=2")

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +51,8 @@ func (k *work) bePatient(w *port.World) (end func()) {
 func (k *work) fetch(ctx context.Context, w *port.World) error {
 	defer k.bePatient(w)()
 	if err := plainApt(ctx, w).FetchUpgrade(k.call); err != nil {
-		return fmt.Errorf("download the packages: %w", err)
+		return port.WrapWithHint(fmt.Errorf("download the packages: %w", err), cmp.Or(port.HintOf(err),
+			"nothing was changed; if the mirror lacks a package, --exclude or apt-mark hold lets the others through"))
 	}
 	if err := k.measureKernels(ctx, w); err != nil {
 		return err
