@@ -82,7 +82,7 @@ directory "uploads" {
 }
 
 file "scripts" {
-  for_each = toset(["make-venv", "release", "start"])
+  for_each = toset(["make-venv", "release", "sandbox", "start"])
   path     = "${local.dir}/${each.key}"
   source   = "${each.key}.sh"
   mode     = "0755"

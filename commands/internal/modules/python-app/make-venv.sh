@@ -32,10 +32,8 @@ fi
 rm -rf "$venv"
 trap 'rm -rf "$venv"' EXIT
 
-# A package's setup.py runs as root, and must leave nothing in /etc and /usr.
-pip() {
-  unshare --mount sh -ec 'mount --rbind -o ro /etc /etc; mount --rbind -o ro /usr /usr; exec "$@"' sh "$venv/bin/pip" "$@"
-}
+# A package's setup.py may write anywhere. The links, which only the sandbox has, let "../lib" mean the same as in /srv/NAME.
+pip() { "${0%/*}/sandbox" "$venv" sh -c 'ln -s /srv/* .. 2>/dev/null; exec "$@"' sh "$venv/bin/pip" "$@"; }
 
 old=${0%/*}/venv # of the module of golem 1.0.0
 can_copy_old() { [[ ! -L $old && -x $old/bin/python ]] && grep -qsxF "$made_from" "$old/made-from" && ! grep -qE "$names_files" "$requirements"; }
@@ -51,6 +49,7 @@ elif can_copy_old; then
 else
   /usr/bin/python3 -m venv --clear "$@" "$venv"
   pip install --quiet --no-input --no-cache-dir --disable-pip-version-check --requirement "$requirements"
+  rm -f "$venv/made-from" # a package's link of that name would lead the write below out of the environment
 fi
 sync --file-system "$venv"
 echo "$made_from" >"$venv/made-from"
