@@ -7,7 +7,7 @@ import (
 	"golem/plan"
 )
 
-func TestABriefFileIsOneLineOnlyInThePlanThatCreatesIt(t *testing.T) {
+func TestABriefFileIsOneLineWhenItIsCreatedButNotWhenItChanges(t *testing.T) {
 	h := newTree(t)
 	const brief = `diff = "brief"`
 	shows := func(style plan.Style, path, content string) bool {
@@ -20,6 +20,21 @@ func TestABriefFileIsOneLineOnlyInThePlanThatCreatesIt(t *testing.T) {
 	h.apply(file("/x", "one"))
 	equal(t, "the argument alone", steps(h.plan(file("/x", "one", brief))), "")
 	equal(t, "a change", shows(plan.Style{}, "/x", "two"), "true")
+}
+
+func TestABriefFileIsOneLineWhenItIsDeletedAsGolemWroteIt(t *testing.T) {
+	h := newTree(t)
+	const brief = `diff = "brief"`
+	h.write("/found", "mine")
+	h.apply(file("/x", "one", brief) + file("/edited", "two", brief) + file("/found", "three", brief) + file("/full", "four"))
+	h.write("/edited", "by hand")
+	p := h.plan(file("/other", "1"))
+	text := printed(t, plan.Style{}, p.Text)
+	equal(t, "the content is shown", strings.Contains(text, "-one"), "false")
+	for _, want := range []string{"file:/x", "-by hand", "-three", "-four"} {
+		says(t, text, want)
+	}
+	says(t, printed(t, plan.Style{Verbose: true}, p.Text), "-one")
 }
 
 func TestOnlyVerboseListsDataThatIsEmpty(t *testing.T) {

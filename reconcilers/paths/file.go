@@ -56,7 +56,7 @@ var fileWords = scrolls.Kind{
 		{Name: "sensitive", Type: cty.Bool, Default: "`false`", Doc: "Never show the content, its size or its hash."},
 		{
 			Name: "diff", Type: cty.String, Default: "`\"full\"`",
-			Doc: "With `\"brief\"`, a plan that creates the file shows one line, and the content only with `--verbose`. Later changes are shown in full.",
+			Doc: "With `\"brief\"`, a plan that creates or deletes the file shows one line, and the content only with `--verbose`. Changes are shown in full.",
 		},
 		edit.ValidateAttr,
 		ensureAttr,

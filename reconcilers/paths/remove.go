@@ -21,6 +21,7 @@ func (t *turn) judgeRemove(layer state.Layer, kind *port.Kind) {
 				c.After = t.view(t.unedited)
 			}
 			c.Diff = t.diff(t.bare, t.unedited)
+			c.Brief = hasBriefDiff(layer.Glyph) && t.now.SameContent(t.left())
 		}
 	} else {
 		s := edit.Summarize(layer.Glyph, layer.Inverse)

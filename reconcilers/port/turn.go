@@ -231,7 +231,7 @@ type Change struct {
 	IsListing bool `json:"IsListing,omitempty"`
 	// FollowsSource says that neither the scroll nor the host has changed, but the source: a branch has another commit.
 	FollowsSource bool `json:"-"`
-	// Brief says that a plan shows the creation of the thing in one line, without Diff.
+	// Brief says that a plan shows the creation or deletion of the thing in one line, without Diff.
 	Brief bool `json:"Brief,omitempty"`
 	// SaysAdopted says that Reason already tells of the adoption.
 	SaysAdopted bool `json:"-"`
