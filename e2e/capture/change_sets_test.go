@@ -17,6 +17,7 @@ func TestChangeSets(t *testing.T) {
 		machine.Rule{Name: "OthersLinesStayInATextThatTheCommandCreated", Test: testOthersLinesStayInATextThatTheCommandCreated},
 		machine.Rule{Name: "AServiceStopsBeforeItsFilesAreLookedAt", Test: testAServiceStopsBeforeItsFilesAreLookedAt},
 		machine.Rule{Name: "DataStaysWholeWithItsOwner", Test: testDataStaysWholeWithItsOwner},
+		machine.Rule{Name: "APlanPromisesNoDataThatAnUndoMayDelete", Test: testAPlanPromisesNoDataThatAnUndoMayDelete},
 		machine.Rule{Name: "TwoTriesOnOnePathComeBackInAnyOrder", Test: testTwoTriesOnOnePathComeBackInAnyOrder},
 		machine.Rule{Name: "AFileThatOnlyGotAModeMayBeGone", Test: testAFileThatOnlyGotAModeMayBeGone},
 		machine.Rule{Name: "InstancesAndLinkedUnitsStopWithTheirFiles", Test: testInstancesAndLinkedUnitsStopWithTheirFiles},
@@ -87,6 +88,22 @@ echo KEY >/etc/app.key; install -m4755 /bin/true /var/lib/app/helper; mkdir -p /
 	m.Sh("useradd -r next; test ! -e /etc/cron.d/app; test ! -u /var/lib/app/helper")
 	harness.Says(t, m.Sh("stat -c %U /var/lib/app/upload; id -nG app; echo end"), "app app end")
 	m.Sh("userdel app; rm -r /var/lib/app")
+}
+
+func testAPlanPromisesNoDataThatAnUndoMayDelete(t *testing.T, m *machine.Machine) {
+	m.Declare(`command "kit" {
+  run     = ["sh", "-c", "mkdir /opt/kit; echo 1 >/opt/kit/version"]
+  undo    = ["rm", "/opt/kit/goes"]
+  capture = true
+}`)
+	m.Apply()
+	m.Sh("echo rows | tee /opt/kit/goes /opt/kit/stays")
+	said := m.Destroy().Stdout
+	harness.Says(t, said, "its undo may delete data in /opt/kit (")
+	if strings.Contains(said, "data stays") {
+		t.Errorf("the plan promises the data:\n%s", said)
+	}
+	harness.Says(t, m.Sh("cd /opt/kit; echo has *; rm -r /opt/kit"), "has stays version")
 }
 
 func testTwoTriesOnOnePathComeBackInAnyOrder(t *testing.T, m *machine.Machine) {

@@ -270,7 +270,9 @@ func TestADjangoSiteHasWhatItNeedsEachWeek(t *testing.T) {
 	})
 }
 
-func TestAnApplicationOfTheReleasedModuleIsUpdatedWithOneRestartAndNoPip(t *testing.T) {
+// bootReleasedShop applies the shop with the module of golem 1.0.0, and returns its inputs, too.
+func bootReleasedShop(t *testing.T) (*djangoShop, []string) {
+	t.Helper()
 	const released = "245d7e80"
 	s := bootShop(t)
 	machine.NeedCommit(t, released)
@@ -282,6 +284,26 @@ func TestAnApplicationOfTheReleasedModuleIsUpdatedWithOneRestartAndNoPip(t *test
 		s.Write(machine.Site+"/modules/python-app/"+name, string(text))
 	}
 	s.Apply()
+	return s, inputs
+}
+
+func TestADestroyAfterTheUpdatePromisesNoReleaseAndLeavesNone(t *testing.T) {
+	s, inputs := bootReleasedShop(t)
+	s.declare("app", inputs...)
+	s.Apply()
+	said := s.Destroy().Stdout
+	t.Log(said)
+	harness.Says(t, said, "its undo may delete data in /opt/python-app")
+	if strings.Contains(said, "stays: /opt/python-app") {
+		t.Error("the plan says that the releases stay")
+	}
+	if s.Exists("/opt/python-app") {
+		t.Errorf("left: %s", s.Must("ls", "-A", shopDir))
+	}
+}
+
+func TestAnApplicationOfTheReleasedModuleIsUpdatedWithOneRestartAndNoPip(t *testing.T) {
+	s, inputs := bootReleasedShop(t)
 	s.Sh("mv /srv/repo/wheels /srv/repo/away; cd /srv/shop; echo mine >.env; install -d -o shop media; echo old >media/a")
 
 	s.declare("app", append(inputs, `build = [["false"]]`)...)

@@ -49,7 +49,8 @@ func (commands) Settle(w *port.World, v view, to target, planned *target) (targe
 	if err != nil {
 		return to, err
 	}
-	if planned != nil && planned.To.found != nil { // a run removes nothing that its plan leaves
+	promisesData := !removes || !runsOwnUndo(v)
+	if planned != nil && planned.To.found != nil && promisesData { // a run removes nothing that its plan leaves
 		rules.Data = append(rules.Data, planned.To.found.DataPaths()...)
 	}
 	switch {
@@ -85,6 +86,10 @@ func settleRemoval(w *port.World, v view, to target, planned *target, held *Held
 	if isLive(v.Old) && len(held.paths()) == 0 {
 		does = sawNoFile
 	}
+	remains := s.back.Remains()
+	if runsOwnUndo(v) && s.back.DataText() != "" {
+		does, remains = besideOwnUndo(held, s)
+	}
 	switch {
 	case len(v.Set) > 0:
 		to.Reason += ": " + does
@@ -101,7 +106,7 @@ func settleRemoval(w *port.World, v view, to target, planned *target, held *Held
 	if err != nil {
 		return to, err
 	}
-	to.Irreversible = slices.Concat(to.Irreversible, s.back.Remains(), inKernel)
+	to.Irreversible = slices.Concat(to.Irreversible, remains, inKernel)
 	if s.packages != nil {
 		to.Irreversible = append(to.Irreversible, s.packages.remains()...)
 	} else {
@@ -113,6 +118,23 @@ func settleRemoval(w *port.World, v view, to target, planned *target, held *Held
 		systemd.SetPlanned(w, false, s.allStops()...)
 	}
 	return to, nil
+}
+
+// runsOwnUndo reports whether a command's `undo` runs before golem undoes the command's change set.
+func runsOwnUndo(v view) bool { return hasUndo(withOriginal(v.Old, v.Found.Original)) }
+
+// besideOwnUndo words the undo of a change set with data, if the command's own `undo` runs first. golem cannot know what that
+// program deletes, so the plan must not promise that the data stays.
+func besideOwnUndo(held *Held, s *State) (does string, remains []string) {
+	back, files := s.back, "may remove its recorded files where no data is left"
+	if len(back.Paths) > 0 {
+		files = port.JoinReasons(filesText(back, held), files)
+	}
+	remains = []string{"its undo may delete data in " + back.DataText() + "; golem keeps no backup of that"}
+	for _, stays := range back.Remains()[1:] { // the first sentence is the promise
+		remains = append(remains, "unless its undo changes that, "+stays)
+	}
+	return port.JoinReasons(packagesText(held, s.packages), files), remains
 }
 
 // planRemoval works out the undo of a set. If dpkg has worked since, or a package has to stay, apt removes the others.
