@@ -97,6 +97,7 @@ func valuesBelow(text string, offset int, name string, indent int) []Span {
 
 // valueAfter returns the place of the value that follows a name in a line; an empty one if the name is only a word there.
 func valueAfter(line string, start, end int, isScript bool) (from, to int) {
+	const cdata = "><![CDATA["
 	before, rest := line[:start], line[end:]
 	isFirst := lineStart().MatchString(before)
 	isProse := !isFirst && strings.Contains(before, "#")
@@ -104,6 +105,9 @@ func valueAfter(line string, start, end int, isScript bool) (from, to int) {
 	switch {
 	case sign == ">" && !strings.HasSuffix(before, "<"):
 		return 0, 0
+	case strings.HasPrefix(rest, cdata):
+		value, _, _ := strings.Cut(rest[len(cdata):], "]]>")
+		return end + len(cdata), end + len(cdata) + len(value)
 	case sign == ">": // XML
 		value, _, _ := strings.Cut(rest[1:], "<")
 		return end + 1, end + 1 + len(value)
@@ -121,6 +125,9 @@ func valueAfter(line string, start, end int, isScript bool) (from, to int) {
 	switch {
 	case value == "":
 		return 0, 0
+	case strings.HasPrefix(value, `"""`), strings.HasPrefix(value, "'''"):
+		inner, _, _ := strings.Cut(value[3:], value[:3])
+		return from + 3, from + 3 + len(inner)
 	case isQuote(value[0]):
 		return unquoted(line, from, from+quotedLength(value))
 	case value[0] == '[' && strings.Contains(value, "]"):
@@ -141,7 +148,10 @@ func quotedLength(value string) int {
 		case '\\':
 			i++
 		case value[0]:
-			return i + 1
+			if !strings.HasPrefix(value[i+1:], value[:1]) {
+				return i + 1
+			}
+			i++ // YAML and SQL double a quote
 		}
 	}
 	return len(value)

@@ -73,6 +73,7 @@ var (
 	form = pattern.Of(`(?P<key>-----BEGIN [A-Z0-9 ]*(?:PRIVATE KEY|Static key)(?s:.*?)(?:-----END [^-\n]*-----|\z))` +
 		`|(?P<key>AGE-SECRET-KEY-1\w+)` +
 		`|://[^/\s:@]*:(?P<password>[^\s/"']+)@` +
+		`|://[\w.-]*:(?P<password>\d*[A-Za-z+][\w+]*/[\w+/=]*)@` + // base64 has slashes; a port has only digits
 		`|https?://(?P<token>[\w-]{20,})@` +
 		`|(?i:bearer|authorization["']?:? +["']?(?:basic|token)) +(?P<token>[\w.~+/=-]{6,})` +
 		`|(?P<hash>\$(?:1|2[abxy]?|5|6|7|g?y|apr1|argon2\w*)\$[\w./$=,+-]{8,}|\{S?SHA\d*\}[\w+/=]{20,})` +

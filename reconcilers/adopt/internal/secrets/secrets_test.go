@@ -74,6 +74,29 @@ func TestAPasswordIsFoundAsScriptsAndApplicationsSpellIt(t *testing.T) {
 	}
 }
 
+func TestAPasswordWithSignsIsFoundWholeOrListed(t *testing.T) {
+	for text, want := range map[string]string{
+		"<password><![CDATA[a<word]]></password>": "a<word",
+		"url=postgres://ada:ab/c+d@db/shop":       "ab/c+d",
+		"password: 'horse''s hoof'":               "horse''s hoof",
+		`password = """a"word"""`:                 `a"word`,
+	} {
+		if got := found(text); !slices.Equal(got, []string{want}) {
+			t.Errorf("in %q, the secrets are %q, not %q", text, got, want)
+		}
+	}
+	for text, want := range map[string]string{"password = '$ecret'": "$ecret", "password = Horse(x9!)": "Horse(x9!)"} {
+		if got := Suspects(text); !slices.Contains(got, Suspect{1, want}) {
+			t.Errorf("in %q, the suspects are %v", text, got)
+		}
+	}
+	for _, text := range []string{"url = http://social:8080/@ada", "password = ''", `password = getenv("A")`} {
+		if found(text) != nil || Suspects(text) != nil {
+			t.Errorf("%q is taken for a secret", text)
+		}
+	}
+}
+
 func TestASettingThatOnlySoundsSecretIsNone(t *testing.T) {
 	for _, text := range []string{
 		"PasswordAuthentication no", "PermitRootLogin prohibit-password", "HostKey /etc/ssh/ssh_host_rsa_key", "\tproxy_pass http://127.0.0.1:3000;",

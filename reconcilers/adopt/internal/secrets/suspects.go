@@ -1,6 +1,7 @@
 package secrets
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -25,6 +26,8 @@ var (
 		`|(?i:\b(?:users?|login|account|\w*auth)\b)[ \t="']+[\w.@-]+[:,%"' ]+([^\s"'/$;{=-][^\s"';]{5,})["');]*$` +
 		`|(?i:\s-u|\s--user\w*)[ =]?\S+ (?:.* )?-[pPwk] ?["']?([^\s"'$/-][^\s"']{5,})` +
 		`|(?i:\blogin|\bauth\w*)[(=]+["'][^"']+["'], *["']([^"']+)["']`)
+	// likeCode is a password that Find takes for a variable or a call.
+	likeCode = pattern.Of(`(?i)^[\w.$"'-]*(?:pass|secret|token)\w*["']? *(?:=>|[=:]) *(?:'(\$\w+)'|["']?([a-z]+[(\[][^\s"'$]+[)\]])["']?)[;,]?$`)
 )
 
 // Suspects returns the words of a text that look random or like a password, or stand after a user's name.
@@ -37,8 +40,10 @@ func Suspects(text string) []Suspect {
 				all = append(all, Suspect{i + 1, w})
 			}
 		}
-		if m := afterUser().FindStringSubmatch(strings.TrimSpace(line)); m != nil && !IsComment(line) {
-			all = append(all, Suspect{i + 1, strings.Join(m[1:], "")})
+		for _, place := range []*regexp.Regexp{afterUser(), likeCode()} {
+			if m := place.FindStringSubmatch(strings.TrimSpace(line)); m != nil && !IsComment(line) {
+				all = append(all, Suspect{i + 1, strings.Join(m[1:], "")})
+			}
 		}
 	}
 	return all
