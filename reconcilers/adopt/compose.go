@@ -35,6 +35,7 @@ func Compose(ctx context.Context, w *port.World, applied []state.Applied, o Opti
 	c := &composer{
 		scanner: s, Options: o, leaves: map[string]*leaf{}, reached: map[string]bool{}, variables: map[string]*variable{},
 		included: map[string]bool{}, stores: map[string]bool{}, dataDirs: map[string]string{}, doubtful: map[string][]string{},
+		behindLinks: map[string]*leaf{},
 	}
 	if c.topNames, err = c.names("/"); err != nil {
 		return nil, fmt.Errorf("scan the host: %w", err)
@@ -53,6 +54,7 @@ func Compose(ctx context.Context, w *port.World, applied []state.Applied, o Opti
 		}
 	}
 	c.noteSkipped()
+	c.learnManagedSecrets(applied)
 	c.spell()
 	c.noteManaged(applied)
 	return c.draft(), ctx.Err()
@@ -74,6 +76,8 @@ type composer struct {
 	stores   map[string]bool     // directories of which nothing is declared, like a backup repository
 	dataDirs map[string]string   // directories that are declared without their files, each with the reason
 	doubtful map[string][]string // the files that may be data, by the directory of their site or application
+
+	behindLinks map[string]*leaf // the paths that a leaf names through a link
 }
 
 // An item is one glyph of the scroll. Until spell has run, a file is one item, whatever it becomes.
@@ -152,6 +156,11 @@ func (c *composer) add(p Proposal) *item {
 	}
 	if p.Kind == "directory" && c.owner(p.ID) == "" {
 		withoutRoot(adopted.Attrs)
+		n, err := c.w.Host.Observe(c.w.Dirs, p.ID, 0)
+		if err != nil {
+			c.note("%v", err)
+		}
+		c.noteAttributes(p.ID, n)
 	}
 	return c.declare(p.Kind, adopted.Attrs, p.Why)
 }

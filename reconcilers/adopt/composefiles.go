@@ -69,12 +69,17 @@ func (c *composer) addFile(p, why string) *item {
 	if sum == "" || !body.hasOwnMode {
 		withoutRoot(attrs)
 	}
-	if names := slices.DeleteFunc(slices.Sorted(maps.Keys(n.Xattrs)), func(name string) bool { return name == "security.selinux" }); len(names) > 0 {
-		c.note("the ACL, capabilities or attributes of %s: %s", host.Quoted(p), port.AndList(names))
-	}
+	c.noteAttributes(p, n)
 	it := c.declare("file", attrs, why)
 	it.content = body
 	return it
+}
+
+// noteAttributes names the extended attributes of a path, which a fresh host will lack.
+func (c *composer) noteAttributes(p string, n host.Node) {
+	if names := slices.DeleteFunc(slices.Sorted(maps.Keys(n.Xattrs)), func(name string) bool { return name == "security.selinux" }); len(names) > 0 {
+		c.note("the ACL, capabilities or attributes of %s: %s", host.Quoted(p), port.AndList(names))
+	}
 }
 
 // observe looks at a file, with its bytes unless they are too many.

@@ -25,7 +25,7 @@ func (c *composer) addIncluded() error {
 		case err != nil:
 			c.note("%s (%s): %v", host.Quoted(root), byInclude, err)
 		case !c.exists(root):
-			c.note("%s (%s): there is no such path", host.Quoted(root), byInclude)
+			c.note("%s (%s): there is no such path, or it lies behind a link of another user", host.Quoted(root), byInclude)
 		case len(found) > most:
 			c.noteTooMany(root, byInclude, most)
 		default:

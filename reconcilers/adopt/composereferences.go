@@ -68,9 +68,10 @@ func (c *composer) followReferences() error {
 		}
 	}
 	c.noteDoubtful()
+	c.noteBehindLinks()
 	c.addClosedDirectories()
 	c.liftDirectories()
-	return nil
+	return c.noteNewInManagedTrees()
 }
 
 // nextToFollow returns an item of the earliest leaf whose references are not followed yet; nil for none.
@@ -161,6 +162,9 @@ func (c *composer) addPath(p string, by *leaf) error {
 				return err
 			}
 		}
+		if n.Type == host.Link && at != p {
+			c.behindLinks[p] = by
+		}
 		if n.Type != host.Dir || c.stores[at] {
 			return nil
 		}
@@ -195,7 +199,7 @@ func (c *composer) addReached(p string, by *leaf) error {
 		c.note("%s: by its name it holds libraries; install them with a command", host.Quoted(p))
 	case n.Type == host.Dir:
 		return c.addReachedDirectory(p, by)
-	case n.Type == host.Link && c.isInDataDir(path.Dir(p)):
+	case n.Type == host.Link && (c.isInDataDir(path.Dir(p)) || path.Base(p) == "current"): // each deployment moves that link
 		c.noteWritten(p)
 	case n.Type == host.Link:
 		c.addFor(by, Proposal{"link", p, usedBy(by)})

@@ -16,6 +16,7 @@ import (
 	"golem/reconcilers/port"
 	"golem/scrolls"
 	"golem/scrolls/pattern"
+	"golem/state"
 )
 
 const keptByOut = "it is a secret, which --out keeps in a file of variables"
@@ -28,7 +29,9 @@ func (c *composer) spell() {
 	found := c.items
 	for _, it := range found {
 		it.origin = it.content
-		c.learnSecrets(it)
+		if it.content != nil {
+			c.learnSecrets(it.content)
+		}
 	}
 	c.items = nil
 	for _, it := range found {
@@ -54,23 +57,32 @@ func (c *composer) spell() {
 }
 
 // learnSecrets remembers the secrets of a file, because a script may repeat one under no telling name.
-func (c *composer) learnSecrets(it *item) {
-	if it.content == nil {
-		return
-	}
-	text := string(it.content.data)
+func (c *composer) learnSecrets(body *content) {
+	text := string(body.data)
 	var values []string
 	for _, s := range c.secretsIn(text) {
 		if start := strings.LastIndexByte(text[:s.From], '\n') + 1; !secrets.IsComment(text[start:s.To]) {
 			values = append(values, text[s.From:s.To])
 		}
 	}
-	if bare := strings.TrimSpace(text); (it.content.isPrivate || secrets.IsKeyFile(it.path())) && len(strings.Fields(bare)) == 1 {
+	if bare := strings.TrimSpace(text); (body.isPrivate || secrets.IsKeyFile(body.path)) && len(strings.Fields(bare)) == 1 {
 		values = append(values, bare)
 	}
 	for _, value := range values {
-		if secrets.Distinctive(value) && !bytes.Contains(it.content.shipped, []byte(value)) && !slices.Contains(c.known, value) {
+		if secrets.Distinctive(value) && !bytes.Contains(body.shipped, []byte(value)) && !slices.Contains(c.known, value) {
 			c.known = append(c.known, value)
+		}
+	}
+}
+
+// learnManagedSecrets remembers the sensitive values of the scrolls on the host, because the scan does not read managed files.
+func (c *composer) learnManagedSecrets(applied []state.Applied) {
+	for _, a := range applied {
+		for _, value := range a.Glyph.SecretParts {
+			c.learnSecrets(&content{data: []byte(value), isPrivate: true})
+		}
+		if len(a.Glyph.Secret) > 0 {
+			c.learnSecrets(&content{data: []byte(port.Str(a.Glyph.Attrs, "content")), isPrivate: true})
 		}
 	}
 }

@@ -18,7 +18,7 @@ var (
 	// treeRoot is the directory of one application or site.
 	treeRoot = pattern.Of(`^/(opt|srv|var/www)/[^/]+`)
 	// dataName is a file or directory that programs write as they run.
-	dataName = pattern.Of(`(^|/)(data|db|logs?|uploads?|caches?|te?mp|backups?|dumps|snapshots|mirrors?|sessions?|storage|spool|state|run|__pycache__|\.git)$|` +
+	dataName = pattern.Of(`(^|/)(data|db|logs?|uploads?|caches?|te?mp|backups?|dumps|snapshots|releases|mirrors?|sessions?|storage|spool|state|run|__pycache__|\.git)$|` +
 		`\.(log(\.\d+)?(\.gz)?|out|pid|lock|sock|db|sqlite3?|rdb|aof|dump|state|pyc)(-wal|-shm|-journal)?$`)
 	// serialName is a name that a program counts up: a date, a time, a checksum or a generation.
 	serialName = pattern.Of(`(^|\D)(20\d\d[_-]?[01]\d[_-]?[0-3]\d|1\d{9}(\D|$))|^[0-9a-f-]{32,}|^(hourly|daily|weekly|monthly)\.\d+$`)
@@ -70,6 +70,9 @@ func storeOf(names []string) string {
 		{"ibdata1", "a database"},
 		{".minio.sys", "a store of MinIO"},
 		{"CACHEDIR.TAG", "a cache"},
+		{ScrollFile + " " + IgnoreFile, "a scroll"}, // an apply would undo each edit of a scroll that declares itself
+		{ScrollFile + " " + SecretsFile, "a scroll"},
+		{ScrollFile + " " + FilesDir, "a scroll"},
 	} {
 		if !slices.ContainsFunc(strings.Fields(layout[0]), func(name string) bool { return !slices.Contains(names, name) }) {
 			return layout[1]
@@ -193,8 +196,12 @@ func (c *composer) addTree(root string, by *leaf) error {
 	if c.reached[root] || c.crowded[root] || isOthers || c.skips(root) {
 		return nil
 	}
+	names, err := c.firstNames(root)
+	if err != nil {
+		return err
+	}
 	c.proposals = nil
-	if !dataName().MatchString(root) && c.proposeParts(root, usedBy(by)) {
+	if !dataName().MatchString(root) && storeOf(names) == "" && c.proposeParts(root, usedBy(by)) {
 		c.reached[root], c.crowded[root] = true, true
 		c.addFor(by, c.proposals[0])
 		return nil
@@ -224,17 +231,49 @@ func (s *scanner) noteTooMany(dir, why string, most int) {
 	s.note("%s (%s): it has more than %d files, too many to propose each; an archive or a git checkout may hold them", host.Quoted(dir), why, most)
 }
 
+// noteNewInManagedTrees names the programs, pages and settings that golem does not manage, in the sites and applications that it does.
+// They are not declared, because a command of that scroll may have written them.
+func (c *composer) noteNewInManagedTrees() error {
+	roots := map[string]bool{}
+	for name := range c.managed.known {
+		if root := treeRoot().FindString(name); root != "" && !slices.Contains(c.managed.trees, root) {
+			roots[root] = true
+		}
+	}
+	for _, root := range slices.Sorted(maps.Keys(roots)) {
+		if c.reached[root] || slices.Contains(c.unexplored, root) || c.skips(root) {
+			continue
+		}
+		budget := maxEntries
+		found, err := c.survey(root, &budget)
+		if err != nil {
+			return err
+		}
+		files := slices.DeleteFunc(found.written, func(p string) bool {
+			n, err := c.w.Look(p)
+			return err == nil && n.Type != host.File
+		})
+		c.noteUndeclared(root, files, "golem manages only other paths there")
+	}
+	return nil
+}
+
 // noteDoubtful names the doubtful files of each tree that no setting has led to.
 func (c *composer) noteDoubtful() {
 	for _, root := range slices.Sorted(maps.Keys(c.doubtful)) {
-		var names []string
-		for _, p := range c.doubtful[root] {
-			if !c.reached[p] && c.owner(p) == "" && !c.managed.has("file", p) {
-				names = append(names, host.Quoted(strings.TrimPrefix(p, root+"/")))
-			}
+		c.noteUndeclared(root, c.doubtful[root], "a program may write such files")
+	}
+}
+
+// noteUndeclared names the files of a tree that no package and no scroll has.
+func (c *composer) noteUndeclared(root string, files []string, why string) {
+	var names []string
+	for _, p := range files {
+		if !c.reached[p] && c.owner(p) == "" && !c.managed.has("file", p) {
+			names = append(names, host.Quoted(strings.TrimPrefix(p, root+"/")))
 		}
-		if len(names) > 0 {
-			c.note("%s in %s: a program may write such files; --include declares those that you wrote", firstOf(names, 10), host.Quoted(root))
-		}
+	}
+	if len(names) > 0 {
+		c.note("%s in %s: %s; --include declares those that you wrote", firstOf(names, 10), host.Quoted(root), why)
 	}
 }

@@ -33,6 +33,7 @@
 //     composesuspects.go lists the places that may still hold a secret.
 //
 // scanscope.go keeps all steps away from excluded paths and network file systems. composeincluded.go adds the paths of --include.
+// scanlinks.go resolves the paths that flags and settings name through a link.
 //
 // # Tests
 //

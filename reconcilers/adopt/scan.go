@@ -78,6 +78,7 @@ func scan(ctx context.Context, w *port.World, applied []state.Applied, scope Sco
 		return nil, nil, errors.New("scan the host: that needs a Debian host that systemd runs, and no other root")
 	}
 	s := &scanner{ctx: ctx, w: w, managed: readManaged(w, applied), scope: scope, matched: map[string]bool{}}
+	s.resolveScope()
 	if err := s.read(); err != nil {
 		return nil, nil, fmt.Errorf("scan the host: %w", err)
 	}

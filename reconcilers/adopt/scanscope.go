@@ -15,7 +15,10 @@ import (
 )
 
 // A Scope overrules the scan's choice of paths. Each path stands for all beneath it, and the deeper of two decides.
-type Scope struct{ exclude, include []string }
+type Scope struct {
+	exclude, include []string
+	realExclude      map[string]string // each pattern with its links resolved
+}
 
 // NewScope checks the values of --exclude, which may be patterns, and of --include.
 func NewScope(exclude, include []string) (*Scope, error) {
@@ -38,8 +41,9 @@ func NewScope(exclude, include []string) (*Scope, error) {
 // decide returns the patterns that exclude a path, or whether the path is included.
 func (s Scope) decide(p string) (excludedBy []string, isIncluded bool) {
 	for at := p; ; at = path.Dir(at) {
+		matches := func(pattern string) bool { return pattern == at || doublestar.MatchUnvalidated(pattern, at) }
 		for _, pattern := range s.exclude {
-			if pattern == at || doublestar.MatchUnvalidated(pattern, at) {
+			if matches(pattern) || matches(s.realExclude[pattern]) {
 				excludedBy = append(excludedBy, pattern)
 			}
 		}
