@@ -37,6 +37,13 @@ func TestEverydayTasksAreWithinTwoLinksOfTheREADME(t *testing.T) {
 		"Add a host to the fleet":                          `host "web1" {`,
 		"Hear of a failed run":                             "on_failure =",
 		"Run a job every night":                            "schedule =",
+		"Keep a fix that was made by hand":                 "--print-only",
+		"Read or change a generated password":              "golem secret",
+		"Hold a package at its version":                    "hold = true",
+		"See who changed what":                             "Lists the revisions",
+		"Stop managing a file, and keep it":                "Delete its block",
+		"Rename a scroll":                                  "another name",
+		"Shrink the journal":                               "--keep",
 	} {
 		t.Run(task, func(t *testing.T) {
 			link := regexp.MustCompile(`\[` + regexp.QuoteMeta(task) + `\]\(([^)#]+)(#[^)]+)?\)`).FindStringSubmatch(index)
