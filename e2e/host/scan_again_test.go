@@ -36,7 +36,7 @@ func TestTheScanOnTheSecondDay(t *testing.T) {
 	first := m.Read("/etc/scroll/main.hcl")
 	m.Golem(0, "apply", "--auto-approve", "/etc/scroll")
 	m.Sh(secondDay)
-	said, second := scanInto(m)
+	second := m.Golem(0, "adopt", "--scan").Stdout
 
 	for _, rule := range []struct{ name, text, has, lacks string }{
 		{"a path is included through a link", first, `file "/srv/home/ada/own.sh"`, `file "/home`},
@@ -57,6 +57,8 @@ func TestTheScanOnTheSecondDay(t *testing.T) {
 		})
 	}
 	t.Run("a managed secret stays hidden in a new file", func(*testing.T) {
+		m.Sh("rm -r /etc/scroll") // as with --on, only the journal knows the secrets
+		said, _ := scanInto(m)
 		onlyInTheSecretsFile(m, said, "tangerine-river", "walnut-meadow")
 	})
 }
