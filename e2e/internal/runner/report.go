@@ -103,6 +103,9 @@ type packageRun struct {
 	open    map[string]*testRun // begun, and not ended
 	tests   int
 	partial map[string]bool // by test function: whether it, or a subtest, did not pass
+
+	// After a timeout, go test gives the list of running tests and their stacks to the last test that it saw, though that one passed.
+	timedOut bool
 }
 
 type testRun struct {
@@ -121,12 +124,13 @@ func (p *packageRun) take(e event) {
 	if e.Action == "run" {
 		p.open[e.Test] = &testRun{}
 	}
+	p.timedOut = p.timedOut || strings.HasPrefix(e.Output, "panic: test timed out")
 	t := p.open[e.Test]
 	switch {
 	case progress.MatchString(e.Output):
 	case e.Test == "" && ends:
 		p.endPackage(e)
-	case t == nil:
+	case t == nil, p.timedOut && e.Action == "output":
 		p.output.WriteString(e.Output)
 	case ends:
 		p.endTest(e, t)

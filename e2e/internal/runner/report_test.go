@@ -53,6 +53,11 @@ func TestTheReportOfARun(t *testing.T) {
 			fails:  true,
 			has:    []string{"--- DID NOT END: p TestB\npanic: timed out\n", "exit 2\n"},
 		},
+		"a timeout is shown though it comes as the log of a test that passed": {
+			stream: events("run TestA", "run TestB", "output TestA panic: test timed out after 1h", "output TestA TestB (1h)", "pass TestA", "fail -"),
+			fails:  true,
+			has:    []string{"panic: test timed out after 1h\nTestB (1h)\n"},
+		},
 		"the compiler and the go command are heard": {
 			stream: "go: downloading x\n" + `{"ImportPath":"p","Action":"build-output","Output":"a.go:1: undefined\n"}` + "\n" +
 				events("fail -"),
