@@ -107,8 +107,7 @@ func TestAOneshotThatFailsAfterTheRebootTakesTheUpgradeBack(t *testing.T) {
 	next.Files["/usr/bin/wall-up"], next.Postinst = "#!/bin/sh\nexit 1\n", "touch /run/reboot-required\n"
 	m.Repo(next)
 	m.Start("golem", "upgrade", "--auto-approve", "--reboot")
-	m.ComeBack()
-	m.ComeBack()
+	m.ComeBackTwice()
 	m.Until("the checks are over", func() bool {
 		return m.Sh("{ ls /etc/systemd/system; systemctl list-units --all; } | grep golem-reboot || true") == ""
 	})

@@ -147,8 +147,11 @@ func (h patchedHost) live(week int, event string) {
 	}
 	h.Write("/root/heard", "")
 	h.Run("systemctl", "start", "patch.service") // it fails in a bad week, and a reboot may cut it off
-	for range reboots {
+	switch reboots {
+	case 1:
 		h.ComeBack()
+	case 2:
+		h.ComeBackTwice()
 	}
 	h.Until("the checks are over", func() bool {
 		return h.Sh("{ ls /etc/systemd/system; systemctl list-units --all; } | grep golem-reboot || true") == ""

@@ -188,8 +188,7 @@ func TestAnUpgradeThatFailsAfterItsRebootGoesBack(t *testing.T) {
 	runsVersion(m, "app", "1")
 	before := m.Print()
 	m.Start("golem", "upgrade", "--auto-approve", "--reboot")
-	m.ComeBack()
-	m.ComeBack()
+	m.ComeBackTwice()
 	m.Until("the checks are over", func() bool {
 		return m.Sh("{ ls /etc/systemd/system; systemctl list-units --all; } | grep golem-reboot || true") == ""
 	})

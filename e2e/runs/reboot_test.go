@@ -119,8 +119,7 @@ func TestARunThatFailsAfterItsRebootIsUndoneAndNotRepeated(t *testing.T) {
 	m.Declare(version("bad") + "process \"extra\" { command = [\"/bin/sleep\", \"infinity\"] }\n")
 	m.Write("/run/reboot-required", "")
 	harness.Says(t, m.Golem(0, applyAndReboot...).Stdout, "Rebooting: /run/reboot-required exists.")
-	m.ComeBack()
-	m.ComeBack()
+	m.ComeBackTwice()
 	last := rebootEnds(m, "rolled_back")
 	harness.Says(t, strings.Join(last.Failures, "\n"), "unit:app.service: it failed")
 	if len(last.Failures) != 1 || len(last.StillFailing) > 0 {
@@ -154,8 +153,7 @@ func TestAHostIsNeverRebootedAThirdTime(t *testing.T) {
 	m.Apply()
 	m.Declare(sickAfterABoot + `file "/etc/a" { content = "2" }`)
 	m.Golem(0, applyAndReboot...)
-	m.ComeBack()
-	m.ComeBack()
+	m.ComeBackTwice()
 	if last := rebootEnds(m, "rolled_back"); len(last.StillFailing) != 1 {
 		t.Errorf("the check does not still fail: %+v", last)
 	}

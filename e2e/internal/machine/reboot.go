@@ -31,6 +31,7 @@ func (m *Machine) AwaitReboot() {
 	select {
 	case <-m.ended:
 	case <-time.After(harness.Patience):
+		m.Leader = leaderOf(m.nspawn.Process.Pid)
 		m.T.Fatalf("the machine does not reboot:\n%s", m.Run("journalctl", "-b", "--no-pager", "-n", "40").Stdout)
 	}
 	if code := m.nspawn.ProcessState.ExitCode(); code != rebootStatus {
@@ -44,6 +45,15 @@ func (m *Machine) ComeBack() {
 	m.AwaitReboot()
 	m.start()
 	m.awaitBoot("running", "degraded")
+}
+
+// ComeBackTwice is ComeBack for a machine that reboots once more by itself. No command can run between the two reboots, since the
+// machine may go down at any time.
+func (m *Machine) ComeBackTwice() {
+	m.T.Helper()
+	m.AwaitReboot()
+	m.start()
+	m.ComeBack()
 }
 
 // ComeBackStarting is ComeBack for a boot that does not end by itself.

@@ -43,12 +43,40 @@ func (m *Machine) Finish(cmd *exec.Cmd) harness.Answer {
 	m.T.Helper()
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	err := cmd.Run()
+	m.Check(cmd.Start())
+	go wakeAtChildsEnd(cmd.Process)
+	err := cmd.Wait()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		m.T.Fatal(err)
 	}
 	return harness.Answer{Stdout: stdout.String(), Stderr: stderr.String(), Code: cmd.ProcessState.ExitCode()}
+}
+
+// wakeAtChildsEnd continues an nsenter whose child has died. nsenter stops itself when its child is stopped, as every process is
+// in a shutdown. A stopped nsenter never reaps its child, and so neither the command nor the machine would end.
+func wakeAtChildsEnd(nsenter *os.Process) {
+	for range time.Tick(time.Second) {
+		if nsenter.Signal(syscall.Signal(0)) != nil {
+			return
+		}
+		for _, pid := range childrenOf(nsenter.Pid) {
+			if stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)); err == nil && bytes.Contains(stat, []byte(") Z ")) {
+				_ = nsenter.Signal(unix.SIGCONT) // nsenter may have ended meanwhile
+			}
+		}
+	}
+}
+
+// childrenOf returns the children of a process with a single thread.
+func childrenOf(parent int) (pids []int) {
+	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", parent, parent)) // a process that has ended has none
+	for field := range strings.FieldsSeq(string(data)) {
+		if pid, err := strconv.Atoi(field); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
 }
 
 // Must runs a command that must succeed, and returns what it printed.
@@ -75,6 +103,7 @@ func (m *Machine) Start(argv ...string) *exec.Cmd {
 	cmd.Stdout, cmd.Stderr = &SyncBuffer{}, &SyncBuffer{}
 	cmd.WaitDelay = time.Second
 	m.Check(cmd.Start())
+	go wakeAtChildsEnd(cmd.Process)
 	m.T.Cleanup(func() {
 		if cmd.ProcessState == nil {
 			m.Signal(cmd, unix.SIGKILL)
@@ -87,12 +116,9 @@ func (m *Machine) Start(argv ...string) *exec.Cmd {
 // Signal sends a signal to a command in the machine that start started: nsenter, which
 // waits for it, is left alone. After SIGKILL it waits for the command's end.
 func (m *Machine) Signal(cmd *exec.Cmd, sig syscall.Signal) {
-	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", cmd.Process.Pid, cmd.Process.Pid))
-	for field := range strings.FieldsSeq(string(data)) {
-		if pid, err := strconv.Atoi(field); err == nil {
-			if unix.Kill(pid, sig) == nil && sig == unix.SIGKILL {
-				m.awaitDeath(pid)
-			}
+	for _, pid := range childrenOf(cmd.Process.Pid) {
+		if unix.Kill(pid, sig) == nil && sig == unix.SIGKILL {
+			m.awaitDeath(pid)
 		}
 	}
 }
