@@ -34,19 +34,22 @@ func (db *Database) ReadShipment(h *host.Host, resources []string) (Shipment, er
 	for _, d := range diversions {
 		diverted[d.Path] = d
 	}
-	s := Shipment{Paths: map[string][]string{}, Shippers: map[string][]string{}, Dirs: map[string]bool{}}
-	realDirs := map[string]string{}
+	lists, count := map[string][]string{}, 0
 	for _, resource := range slices.Compact(slices.Sorted(slices.Values(resources))) {
 		p := db.Packages[resource]
 		if p == nil || p.Status == NotInstalled {
 			continue
 		}
-		paths, err := p.Info().Paths(h)
-		if err != nil {
+		if lists[resource], err = p.Info().Paths(h); err != nil {
 			return Shipment{}, err
 		}
-		for _, at := range paths {
-			if d, ok := diverted[at]; ok && d.By != p.Name {
+		count += len(lists[resource])
+	}
+	s := Shipment{Paths: map[string][]string{}, Shippers: make(map[string][]string, count), Dirs: map[string]bool{}}
+	realDirs := map[string]string{}
+	for _, resource := range slices.Sorted(maps.Keys(lists)) {
+		for _, at := range lists[resource] {
+			if d, ok := diverted[at]; ok && d.By != db.Packages[resource].Name {
 				at = d.To
 			}
 			if !path.IsAbs(at) || at == "/." {
@@ -54,7 +57,7 @@ func (db *Database) ReadShipment(h *host.Host, resources []string) (Shipment, er
 			}
 			dir, base := host.Split(at)
 			if realDirs[dir] == "" {
-				realDirs[dir] = RealDir(h, dir)
+				realDirs[dir] = realSubdir(h, realDirs[path.Dir(dir)], dir)
 				s.Dirs[realDirs[dir]] = true
 			}
 			if realDirs[dir] != dir {
@@ -88,6 +91,17 @@ func (s *Shipment) ByOthers(at string, group map[string]bool) bool {
 // RealPath follows the links in the directory of a listed path, like /lib on a host that has it in /usr.
 func RealPath(h *host.Host, at string) string {
 	return path.Join(RealDir(h, path.Dir(at)), path.Base(at))
+}
+
+// realSubdir is RealDir with one system call for a directory that is no link. realParent is "" if it is not known.
+func realSubdir(h *host.Host, realParent, dir string) string {
+	if realParent != "" {
+		at := path.Join(realParent, path.Base(dir))
+		if _, err := os.Readlink(path.Join(h.Root, at)); errors.Is(err, unix.EINVAL) {
+			return at
+		}
+	}
+	return RealDir(h, dir)
 }
 
 // RealDir follows the links in a directory's path, within the host's root. The root of a copy is itself a link of /proc.

@@ -40,7 +40,7 @@ func UnitFiles(h *host.Host, paths []string) ([]string, error) {
 	const dir = "/run/systemd/generator"
 	all := changeset.UnitFiles(paths)
 	for _, generator := range paths {
-		if !strings.HasSuffix(path.Dir(generator), "/systemd/system-generators") {
+		if parent, _ := path.Split(generator); !strings.HasSuffix(parent, "/systemd/system-generators/") {
 			continue
 		}
 		names, err := h.ReadDir(dir)
