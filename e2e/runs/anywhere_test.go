@@ -53,14 +53,27 @@ func TestARunIsTheSameFromAnywhere(t *testing.T) {
 		for _, way := range ways {
 			m.Sh("set -e; " + strings.ReplaceAll(way, "; golem ", "; golem "+strings.Join(place.args, " ")+" "))
 			harness.Says(t, m.Plan(place.args...), "No changes.")
+			now := printWithoutTimes(m)
 			if first == nil {
-				first = m.Print()
+				first = now
 			}
-			m.SameButTimes(way, first)
+			if diff := harness.Difference(first, now); diff != "" {
+				t.Errorf("%s gives another host:\n%s", way, diff)
+			}
 			m.Destroy(place.args...)
 			m.Sh("rm -r /var/lib/golem") // or the next way would find the downloads in the journal
 		}
 	}
+}
+
+// printWithoutTimes returns the host's fingerprint without the times at which files were written and MariaDB's passwords were set.
+func printWithoutTimes(m *machine.Machine) []string {
+	passwordTime := regexp.MustCompile(`"password_last_changed":\d+`)
+	lines := machine.WithoutTimes(m.Print())
+	for i, line := range lines {
+		lines[i] = passwordTime.ReplaceAllString(line, "")
+	}
+	return lines
 }
 
 // downloadLeaves serves a file, an archive and a package by https, and returns a leaf for each.
