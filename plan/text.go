@@ -96,8 +96,8 @@ func (out *Printer) change(b *strings.Builder, c port.Change, width int) {
 	head := "  " + dress(verb.mark()) + " "
 	verbAt := 4 + max(width, runewidth.StringWidth(key)) + 2
 	does := layout.Pad(string(verb), verbColumn-1) + " "
-	comesOrGoes := verb == "create" || c.Effect == port.EffectDelete
-	if out.style.Brief || (c.Brief && comesOrGoes && !out.style.Verbose) {
+	wantsOneLine := c.Brief && (verb == "create" || c.Effect == port.EffectDelete)
+	if out.style.Brief || (wantsOneLine && !out.style.Verbose) {
 		if room := out.Columns(4 + 2 + verbColumn); room > 0 { // a long key must not hide the verb
 			key = runewidth.Truncate(key, room, "…")
 		}
