@@ -52,7 +52,11 @@ func namespaced() (code int, done bool) {
 	if err != nil && !errors.As(err, &exit) {
 		return 0, false // no namespaces here: the tests that mount say so
 	}
-	return max(cmd.ProcessState.ExitCode(), 0), true
+	if !cmd.ProcessState.Exited() {
+		fmt.Fprintln(os.Stderr, "run the tests:", err)
+		return 1, true
+	}
+	return cmd.ProcessState.ExitCode(), true
 }
 
 func run(m *testing.M) int {
