@@ -154,3 +154,16 @@ func TestTheScanDeclaresDatabasesAndPostgreSQLReadsEntries(t *testing.T) {
 	harness.SaysAll(t, sql("SELECT name, setting, '' FROM pg_file_settings"),
 		"listen_addresses|localhost,127.0.0.12|", "work_mem|1.5MB|", "cluster_name|a.b|", `log_line_prefix|it's #\1 |`)
 }
+
+func TestAScannedPostgreSQLGetsSettingsThatNeedARestart(t *testing.T) {
+	t.Parallel()
+	m := machine.BootServers(t)
+	m.StartServer("postgresql")
+	sql := func(text string) string { return m.SQL("postgresql", "postgres", text) }
+	conf := sql("SHOW config_file")
+	m.Sh("cp " + conf + " /root/fresh.conf; echo 'max_connections = 37' >> " + conf)
+	scanInto(m)
+	m.Must("cp", "/root/fresh.conf", conf)
+	m.Apply()
+	harness.Says(t, sql("SHOW max_connections"), "37")
+}

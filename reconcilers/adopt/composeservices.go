@@ -219,7 +219,7 @@ func (w *watch) triggers(items []*item) (reload, restart []string) {
 		switch {
 		case it.is("entry", "line"):
 			add(isReadAtStart(it), string(scrolls.MakeKey(it.kind.Name, p)))
-		case at >= 0:
+		case at >= 0 && !readAtStart().MatchString(p):
 			add(false, it.kind.Name+":"+w.dirs[at]+"/**")
 		default:
 			add(isReadAtStart(it), string(it.key()))
@@ -228,7 +228,9 @@ func (w *watch) triggers(items []*item) (reload, restart []string) {
 	return reload, restart
 }
 
-var readAtStart = pattern.Of(`^/etc/default/|[./]env(ironment)?$|\.(service|socket|timer)$|^/(opt|srv|home|usr/local/(s?bin|lib))/.*\.(py|js|rb|php|pl|jar)$`)
+// readAtStart has the files that need a restart. A reload of PostgreSQL succeeds, and skips settings like listen_addresses.
+var readAtStart = pattern.Of(`^/etc/default/|[./]env(ironment)?$|\.(service|socket|timer)$|^/(opt|srv|home|usr/local/(s?bin|lib))/.*\.(py|js|rb|php|pl|jar)$|` +
+	`^/etc/postgresql/.*/(postgresql|conf\.d/.*)\.conf$`)
 
 // isReadAtStart reports whether an item is a unit, its environment or its program, which no reload reads.
 func isReadAtStart(it *item) bool {
