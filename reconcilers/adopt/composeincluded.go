@@ -5,9 +5,12 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
+	"golem/scrolls/pattern"
 )
 
 const byInclude = "--include names it"
+
+var accountFiles = pattern.Of(`^/etc/(passwd|shadow|group|gshadow)$`)
 
 // addIncluded declares the paths of --include, whatever they look like.
 func (c *composer) addIncluded() error {
@@ -18,6 +21,10 @@ func (c *composer) addIncluded() error {
 		}
 		if host.Protected[root] || (systemTree().MatchString(root) && !host.Beneath(root, "/usr")) {
 			c.note("%s (%s): it belongs to the system; include the paths that you wrote", host.Quoted(root), byInclude)
+			continue
+		}
+		if accountFiles().MatchString(root) {
+			c.note("%s (%s): an apply would undo later changes of accounts; golem adopt user NAME declares one", root, byInclude)
 			continue
 		}
 		found, err := c.list(root, most)
