@@ -162,6 +162,7 @@ func TestAScannedPostgreSQLGetsSettingsThatNeedARestart(t *testing.T) {
 	sql := func(text string) string { return m.SQL("postgresql", "postgres", text) }
 	conf := sql("SHOW config_file")
 	m.Sh("cp " + conf + " /root/fresh.conf; echo 'max_connections = 37' >> " + conf)
+	m.Must("systemctl", "enable", "--now", "postgresql") // as the package leaves it
 	scanInto(m)
 	m.Must("cp", "/root/fresh.conf", conf)
 	m.Apply()
