@@ -75,6 +75,8 @@ func (l *loader) look(op DiskOp, name, pattern string) (DiskAnswer, error) {
 	q := DiskQuery{Op: op, Path: ExactText(l.abs(name)), Pattern: pattern}
 	switch {
 	case !l.onHost(name):
+		l.hashing.Store(op == diskHash || op == diskFolder)
+		defer l.hashing.Store(false)
 		return q.answer(l.note)
 	case l.o.Offline:
 		l.lookedOffline = true

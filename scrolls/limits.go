@@ -83,7 +83,7 @@ func (l *loader) guarded(load func() error) (*Scroll, error) {
 			limit = inUse() + l.may.memory
 		}
 		now := l.now.Load()
-		if now != last {
+		if now != last || l.hashing.Load() {
 			last, since = now, worked()
 		}
 		switch {

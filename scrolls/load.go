@@ -119,6 +119,7 @@ type loader struct {
 
 	may      allowance
 	now      atomic.Pointer[mark] // for who watches
+	hashing  atomic.Bool          // a file may have any size, so maxWork does not count that time
 	declared int                  // glyphs, instances and modules
 	full     bool                 // more are declared than may be, which is noted
 }

@@ -1,0 +1,26 @@
+package scrolls
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+func TestHashingALargeFileIsNotTooMuchToCompute(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "image")
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Truncate(path, 512<<20); err != nil {
+		t.Fatal(err)
+	}
+	l := newLoader(Options{may: allowance{maxValue, maxDeclared, maxMemory, 200 * time.Millisecond}})
+	_, err := l.guarded(func() error {
+		_, err := l.look(diskHash, path, "")
+		return err
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
