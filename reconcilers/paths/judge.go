@@ -98,6 +98,9 @@ func (t *turn) judgeBase(g *scrolls.Glyph, kind *port.Kind) {
 	switch {
 	case old == nil:
 		c.Reason, c.Detail = t.installReason(g)
+		if t.bare.Type == host.Dir && t.differsByPlaceholder(why) {
+			c.Reason = port.JoinReasons(c.Reason, "apply decides whether that number is another one")
+		}
 	case kind.Same(old, g):
 		drift = t.driftText(g, why)
 	default:
@@ -107,6 +110,11 @@ func (t *turn) judgeBase(g *scrolls.Glyph, kind *port.Kind) {
 	if acts := why != ""; t.Judge(kind, old, g, acts, &c, drift) {
 		t.Declare(kind, old, g, c, acts)
 	}
+}
+
+// differsByPlaceholder reports whether the difference is an owner or a group that has no number yet.
+func (t *turn) differsByPlaceholder(why string) bool {
+	return (why == "owner" && t.unedited.UID < host.Any) || (why == "group" && t.unedited.GID < host.Any)
 }
 
 // driftText says what somebody changed, and to what.
@@ -122,7 +130,7 @@ func (t *turn) driftText(g *scrolls.Glyph, why string) string {
 		why = "mode " + port.ArgText(g, "mode", fmt.Sprintf("%04o", t.now.Mode))
 	case why == "target":
 		why = "it leads to " + t.targetText(t.now, g)
-	case why == "owner" && t.unedited.UID < host.Any, why == "group" && t.unedited.GID < host.Any: // a placeholder
+	case t.differsByPlaceholder(why):
 		return "its " + why + " is created in this run; apply decides whether that number is another one"
 	case why == "owner":
 		why = "owner " + port.ArgText(g, "owner", t.userText(t.now.UID))
