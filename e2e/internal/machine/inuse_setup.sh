@@ -22,8 +22,8 @@ chmod 440 /etc/sudoers.d/admins
 version=$(ls /etc/postgresql)
 pg_conftool set port 5432
 pg_conftool set shared_buffers 16MB
-sql() {
-	setpriv --reuid=postgres --regid=postgres --init-groups "/usr/lib/postgresql/$version/bin/postgres" \
+sql() { # Debian 11's setpriv needs /proc
+	chroot --userspec=postgres:postgres / "/usr/lib/postgresql/$version/bin/postgres" \
 		--single -D "/etc/postgresql/$version/main" -c exit_on_error=on -c dynamic_shared_memory_type=mmap "$1"
 }
 sql postgres <<END
