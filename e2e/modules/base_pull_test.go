@@ -50,6 +50,9 @@ func (r pulledRepo) pulls(release, failure string) {
 
 func TestAHostPullsItsScroll(t *testing.T) {
 	t.Parallel()
+	if machine.Suite == "bullseye" {
+		t.Skip("the git of Debian 11 cannot sign with a key of ssh")
+	}
 	const byAda = "-S/root/ada"
 	r := newPulledRepo(machine.Boot(t))
 	r.commit("1", byAda)
