@@ -127,14 +127,16 @@ func (t *takeBack) prepareReversal(log *watch.Log) error {
 	u.isAlone = !slices.ContainsFunc(t.tx.Effects, func(e txn.Effect) bool { return !u.group[e.Resource] })
 	by := attribution{t.tx.Effects, &shipment{}, t.before, s.histories}.sort(log.Changes)
 	changes := by.of(u.group)
-	for _, c := range log.Changes {
+	// For many packages, apt makes a temporary directory of links and deletes it. That deletion is not to be undone.
+	lasting := slices.DeleteFunc(slices.Clone(log.Changes), func(c watch.Change) bool { return c.Author == "" && pathclass.Temp.Has(c.Path) })
+	for _, c := range lasting {
 		// dpkg removed such a directory for a package that has no list now
 		unlisted := c.Before.Type == host.Dir && c.After.Type == host.Absent && !t.before.Has(c.Path)
 		if c.Author == "" && (unlisted || c.Path == dpkg.AvailableFile) {
 			changes = append(changes, c)
 		}
 	}
-	for _, c := range log.Changes {
+	for _, c := range lasting {
 		wasMovedDir := c.Before.Type == host.Link && isDeletion(c) && (c.Author == "" || s.made[c.Path])
 		if wasMovedDir && !slices.ContainsFunc(changes, func(known watch.Change) bool { return known.Number == c.Number }) {
 			changes = inOrderOnce(append(changes, c))
