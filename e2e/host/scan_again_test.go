@@ -32,7 +32,7 @@ func TestTheScanOnTheSecondDay(t *testing.T) {
 	m.Sh(firstDay)
 	m.Check(unix.Setxattr(m.Inside("/srv/site"), "user.note", []byte("a"), 0))
 	m.Golem(0, "adopt", "--scan", "--out", "/etc/scroll", "--exclude", "/opt/site/made.*",
-		"--include", "/home/ada/own.sh", "--include", "/srv/open/planted/shadow", "--include", "/etc/passwd")
+		"--include", "/home/ada/own.sh", "--include", "/srv/open/planted/shadow", "--include", "/etc/passwd", "--include", "/etc/subuid")
 	first := m.Read("/etc/scroll/main.hcl")
 	m.Golem(0, "apply", "--auto-approve", "/etc/scroll")
 	m.Sh(secondDay)
@@ -43,6 +43,7 @@ func TestTheScanOnTheSecondDay(t *testing.T) {
 		{"a path is excluded through a link", first, "/opt/site/made.*: --exclude leaves it out", `file "/srv/site/made.php"`},
 		{"a link of another user is not followed", first, "behind a link of another user", `file "/etc/shadow"`},
 		{"the account files are never included", first, "undo later changes of accounts", `file "/etc/passwd"`},
+		{"nor are the subordinate ids", first, "/etc/subuid (--include names it): an apply", `file "/etc/subuid"`},
 		{"a job behind a link is named", first, "--include declares it as /srv/home/ada/job.sh", `job.sh" {`},
 		{"the attributes of a directory are named", first, "attributes of /srv/site: user.note", "attributes of /srv/app"},
 		{"settings beside releases are declared", first, `file "/srv/app/shared/app.conf"`, `file "/srv/app/releases`},

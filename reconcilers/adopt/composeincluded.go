@@ -5,12 +5,10 @@ import (
 	"strings"
 
 	"golem/reconcilers/host"
-	"golem/scrolls/pattern"
+	"golem/reconcilers/internal/passwd"
 )
 
 const byInclude = "--include names it"
-
-var accountFiles = pattern.Of(`^/etc/(passwd|shadow|group|gshadow)$`)
 
 // addIncluded declares the paths of --include, whatever they look like.
 func (c *composer) addIncluded() error {
@@ -23,7 +21,7 @@ func (c *composer) addIncluded() error {
 			c.note("%s (%s): it belongs to the system; include the paths that you wrote", host.Quoted(root), byInclude)
 			continue
 		}
-		if accountFiles().MatchString(root) {
+		if slices.Contains(passwd.AllFiles, root) {
 			c.note("%s (%s): an apply would undo later changes of accounts; golem adopt user NAME declares one", root, byInclude)
 			continue
 		}
