@@ -105,9 +105,13 @@ func TestALockThatBlocksAShutdownPostponesTheReboot(t *testing.T) {
 	m.Declare(motd("one"))
 	harness.Says(t, m.Golem(3, applyAndReboot...).Stderr, `"backup" blocks a shutdown`)
 	rebootEnds(m, "pending")
-	m.Must("systemctl", "stop", "backup")
 	m.Write("/usr/local/bin/systemctl", killsAt) // a real reboot would wait for the lock that delays it
-	m.Sh("chmod 755 /usr/local/bin/systemctl; touch /root/refuses")
+	m.Sh("chmod 755 /usr/local/bin/systemctl; touch /root/refuses; mv /run/dbus/system_bus_socket /run/dbus/away")
+	harness.Says(t, m.Golem(3, applyAndReboot...).Stderr, "logind does not say which")
+	m.Must("systemctl", "stop", "backup")
+	m.Until("the lock is gone", func() bool { return m.Run("grep", "-rq", "WHO=backup", "/run/systemd/inhibit").Code == 1 })
+	harness.Says(t, m.Golem(3, applyAndReboot...).Stderr, "Operation inhibited")
+	m.Must("mv", "/run/dbus/away", "/run/dbus/system_bus_socket")
 	harness.Says(t, m.Golem(3, applyAndReboot...).Stderr, "Operation inhibited")
 }
 

@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"golem/reconcilers/host"
 	"golem/reconcilers/port"
+	"golem/scrolls/pattern"
 )
 
 // RebootInhibited returns an error if a program, like apt or a backup, holds a lock of systemd-inhibit(1) that blocks a shutdown.
@@ -18,8 +20,12 @@ func RebootInhibited(ctx context.Context, h *host.Host) error {
 		"busctl", "--auto-start=no", "--json=short", "call",
 		"org.freedesktop.login1", "/org/freedesktop/login1", "org.freedesktop.login1.Manager", "ListInhibitors",
 	}})
+	if err != nil && hasStoredBlock(h) {
+		return port.WrapWithHint(fmt.Errorf("reboot: a program blocks a shutdown, and logind does not say which: %w", err),
+			"run the command again when that program has ended; see "+storedLocks)
+	}
 	if err != nil {
-		return ctx.Err() // a host without logind or D-Bus has no such locks
+		return ctx.Err() // a host without logind or D-Bus can still reboot
 	}
 	var answer struct {
 		Data [1][][4]string `json:"data"` // the uid and the pid follow these four fields
@@ -36,3 +42,16 @@ func RebootInhibited(ctx context.Context, h *host.Host) error {
 	}
 	return nil
 }
+
+// storedLocks has a file and a pipe, named *.ref, for each lock. The format is private to logind, so golem asks logind first.
+const storedLocks = "/run/systemd/inhibit"
+
+// hasStoredBlock reports whether logind's files have a lock that blocks a shutdown.
+func hasStoredBlock(h *host.Host) bool {
+	names, err := h.ReadDir(storedLocks)
+	return err == nil && slices.ContainsFunc(names, func(name string) bool {
+		return !strings.HasSuffix(name, ".ref") && blocksShutdown().MatchString(port.ReadSmall(h, storedLocks+"/"+name))
+	})
+}
+
+var blocksShutdown = pattern.Of(`(?m)^WHAT=.*shutdown.*\nMODE=block`)
