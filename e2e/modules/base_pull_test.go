@@ -25,6 +25,15 @@ git config user.name ada; git config user.email ada@example.org; git config gpg.
 	return r
 }
 
+// newOpenPGPRepo boots a host on which git signs with gpg.
+func newOpenPGPRepo(t *testing.T) pulledRepo {
+	t.Helper()
+	r := newPulledRepo(machine.BootWhole(t))
+	r.in(`git config gpg.format openpgp
+for name in ada eve; do gpg --batch --passphrase "" --quick-generate-key $name ed25519; done; gpg --export --armor ada >key`)
+	return r
+}
+
 func (r pulledRepo) in(script string) { r.T.Helper(); r.Sh("cd " + machine.Site + "\n" + script) }
 
 // commit declares a release, and commits it with a flag for the signature.
@@ -50,11 +59,13 @@ func (r pulledRepo) pulls(release, failure string) {
 
 func TestAHostPullsItsScroll(t *testing.T) {
 	t.Parallel()
-	if machine.Suite == "bullseye" {
-		t.Skip("the git of Debian 11 cannot sign with a key of ssh")
+	var r pulledRepo
+	byAda, byEve := "-S/root/ada", "-S/root/eve"
+	if machine.Suite == "bullseye" { // the git of Debian 11 cannot sign with a key of ssh
+		r, byAda, byEve = newOpenPGPRepo(t), "-Sada", "-Seve"
+	} else {
+		r = newPulledRepo(machine.Boot(t))
 	}
-	const byAda = "-S/root/ada"
-	r := newPulledRepo(machine.Boot(t))
 	r.commit("1", byAda)
 	r.Apply()
 	rule := func(name string, test func(pulledRepo)) { // each rule goes on from the one before
@@ -71,7 +82,7 @@ func TestAHostPullsItsScroll(t *testing.T) {
 		r.pulls("2", "")
 	})
 	rule("OnlyACommitThatAKeySignedIsApplied", func(r pulledRepo) {
-		for _, signature := range []string{"", "-S/root/eve"} {
+		for _, signature := range []string{"", byEve} {
 			r.commit("3", signature)
 			r.pulls("2", "is not signed by one of the keys")
 		}
@@ -107,9 +118,7 @@ func TestAHostPullsItsScroll(t *testing.T) {
 func TestAPullTrustsTheGivenOpenPGPKeyAndNotRootsKeyring(t *testing.T) {
 	steady.OneShard(t, "it needs the tree with gpg")
 	t.Parallel()
-	r := newPulledRepo(machine.BootWhole(t))
-	r.in(`git config gpg.format openpgp
-for name in ada eve; do gpg --batch --passphrase "" --quick-generate-key $name ed25519; done; gpg --export --armor ada >key`)
+	r := newOpenPGPRepo(t)
 	r.commit("1", "-Sada")
 	r.Apply()
 	r.commit("2", "-Seve")
