@@ -47,6 +47,11 @@ func namespaced() (code int, done bool) {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(), fmt.Sprint(inNamespace, "=", os.Getppid()))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
+	return exitCodeOf(cmd)
+}
+
+// exitCodeOf runs the process of a room, and reports whether that process could start. Death by a signal is a failure.
+func exitCodeOf(cmd *exec.Cmd) (code int, started bool) {
 	err := cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
