@@ -42,6 +42,11 @@ func firstScroll(t *testing.T, m *machine.Machine) {
 	scroll := harness.Snippet(t, harness.ReadPage(t, "../../docs/tutorial.md"), "scroll")
 	page := func() string { return m.Must("curl", "-sS", "http://127.0.0.1:8080/") }
 	m.Write(machine.Site+"/main.hcl", scroll)
+	if machine.Suite == "bullseye" { // the flavours of nginx conflict there, and the host runs nginx-core
+		harness.Says(t, m.Golem(1, "apply", "--auto-approve", machine.Site).Stderr, "would remove nginx-core")
+		scroll = strings.Replace(scroll, "nginx-light", "nginx-core", 1)
+		m.Write(machine.Site+"/main.hcl", scroll)
+	}
 	m.Apply()
 	m.Works("after the apply")
 	m.Settled()

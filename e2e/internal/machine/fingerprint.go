@@ -68,6 +68,7 @@ var moving = []struct {
 
 	// What is compared as the dump of a server.
 	{"/var/lib/postgresql/*/main/**", nowhere, "a running server writes its files at any time"},
+	{"/run/postgresql/*.pg_stat_tmp/**", nowhere, "before version 15, the server writes its statistics here at any time"},
 	{"/var/lib/mysql/**", nowhere, "a running server writes its files at any time"},
 
 	// What programs write while they run.
