@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -214,6 +216,8 @@ func beginReboot(ctx context.Context, s *session) error {
 		return err
 	}
 	if err = cmp.Or(checks.RebootInhibited(ctx, s.host), ctx.Err()); err == nil {
+		// The shutdown signals golem, perhaps twice or while it exits. Its caller must still get the run's exit code.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM, syscall.SIGHUP)
 		err = checks.Reboot(ctx, s.host)
 	}
 	if err != nil {

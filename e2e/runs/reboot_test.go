@@ -115,6 +115,20 @@ func TestALockThatBlocksAShutdownPostponesTheReboot(t *testing.T) {
 	harness.Says(t, m.Golem(3, applyAndReboot...).Stderr, "Operation inhibited")
 }
 
+func TestTheSignalsOfItsOwnRebootDoNotKillGolem(t *testing.T) {
+	t.Parallel()
+	m := machine.Boot(t)
+	// A real shutdown is only now and then faster than golem's exit.
+	m.Write("/usr/local/bin/systemctl", `#!/bin/sh
+case "$*" in *' reboot') for signal in TERM HUP TERM; do kill -$signal $PPID; sleep 0.2; done; exit 0 ;; esac
+exec /bin/systemctl "$@"
+`)
+	m.Sh("chmod 755 /usr/local/bin/systemctl; touch /run/reboot-required")
+	m.Declare(motd("one"))
+	m.Golem(0, applyAndReboot...)
+	harness.Says(t, rebootUnits(m), "golem-reboot-")
+}
+
 func TestARunThatFailsAfterItsRebootIsUndoneAndNotRepeated(t *testing.T) {
 	t.Parallel()
 	m := machine.Boot(t)
