@@ -2,6 +2,7 @@ package machine
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"golem/e2e/internal/harness"
@@ -43,7 +44,12 @@ func (m *Machine) Declare(text string) {
 // Golem runs golem in the machine and wants an exit code. A run must report the keys and effects of its plan.
 func (m *Machine) Golem(code int, args ...string) harness.Answer {
 	m.T.Helper()
-	a := m.Run(append([]string{"golem"}, args...)...)
+	argv := append([]string{"golem"}, args...)
+	if code == 0 && slices.Contains(args, "--reboot") {
+		// A shutdown waits for a scope, like that of a login. systemd 257 kills a process outside all units at once.
+		argv = append([]string{"systemd-run", "--scope", "--quiet"}, argv...)
+	}
+	a := m.Run(argv...)
 	if a.Code != code {
 		m.T.Fatalf("golem %s: exit %d, want %d\n%s%s", strings.Join(args, " "), a.Code, code, a.Stdout, a.Stderr)
 	}
