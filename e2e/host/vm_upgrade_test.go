@@ -40,7 +40,9 @@ func (v *vm) runToReboot(args string) {
 // awaitChecks waits for golem's checks after a boot, and returns the output of runToReboot and the history.
 func (v *vm) awaitChecks() string {
 	v.t.Helper()
-	return v.sh("while ls /etc/systemd/system | grep -q golem-reboot; do sleep 2; done; cat /root/said; golem history")
+	// The unit removes its file first, and holds the journal's lock until it ends.
+	return v.sh(`while { ls /etc/systemd/system; systemctl list-units --state=active; } | grep -q golem-reboot; do sleep 2; done
+cat /root/said; golem history`)
 }
 
 func TestANewKernelBootsAndGoesBack(t *testing.T) {
