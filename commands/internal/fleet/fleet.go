@@ -175,8 +175,10 @@ func (f *Fleet) each(ctx context.Context, parts []*part, may func(*part) bool, d
 			<-room
 			continue
 		}
+		endLogin := f.trial.expect(p.Host) // goroutines start in any order
 		working.Go(func() {
 			defer func() { <-room }()
+			defer endLogin()
 			do(p)
 			if len(f.parts) > f.Parallel {
 				p.hangUp()

@@ -85,7 +85,6 @@ func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 	limit := loginTime // the timer's goroutine may outlive the login
 	c.patience.Store(new(func() time.Duration { return connectTimeout(ctx, h, limit) }))
 	if h.Sudo {
-		f.trial.logins.Store(h, c)
 		go f.answerSudo(ctx, h, c)
 	}
 	if err := f.start(h, c); err != nil {

@@ -10,17 +10,33 @@ import (
 // A sudoTrial lets one host try the password before the others get it. Each wrong attempt counts against an account that
 // is kept centrally, so a password that the first host refuses is not sent again.
 type sudoTrial struct {
-	logins sync.Map // the *conn of each *Host that logs in
+	logins sync.Map // the *firstLogin of each *Host
 
 	mu        sync.Mutex // held during the trial
 	accepted  bool
 	refusedBy *Host
 }
 
+// A firstLogin is over when its host has passed sudo, or has failed.
+type firstLogin struct {
+	over chan struct{}
+	end  func()
+}
+
+// expect has later hosts wait for the first login of a host, until any caller calls end.
+func (t *sudoTrial) expect(h *Host) (end func()) {
+	over := make(chan struct{})
+	login, _ := t.logins.LoadOrStore(h, &firstLogin{over: over, end: sync.OnceFunc(func() { close(over) })})
+	return login.(*firstLogin).end
+}
+
 // answerSudo gives sudo the password if it asks.
 func (f *Fleet) answerSudo(ctx context.Context, h *Host, c *conn) {
+	defer f.trial.expect(h)()
 	select {
 	case <-c.ended:
+		return
+	case <-c.greeted:
 		return
 	case <-c.said.prompts:
 	}
@@ -75,10 +91,9 @@ func (f *Fleet) awaitEarlierLogins(h *Host, own *conn) {
 		if earlier == h || f.trial.isOver() {
 			return
 		}
-		if c, logsIn := f.trial.logins.Load(earlier); logsIn {
+		if login, logsIn := f.trial.logins.Load(earlier); logsIn && earlier.Sudo {
 			select {
-			case <-c.(*conn).greeted:
-			case <-c.(*conn).ended:
+			case <-login.(*firstLogin).over:
 			case <-own.ended:
 			}
 		}

@@ -1,0 +1,25 @@
+package fleet
+
+import (
+	"testing"
+	"testing/synctest"
+)
+
+func TestAHostThatHasNotStartedSSHKeepsItsPlaceForSudosPassword(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, second := &Host{Sudo: true}, &Host{Sudo: true}
+		f := &Fleet{Hosts: []*Host{first, second}, Parallel: 2, board: &board{}}
+		overtook := make(chan struct{}, 1)
+		f.each(t.Context(), []*part{{Host: first}, {Host: second}}, nil, func(p *part) {
+			if p.Host == second {
+				f.awaitEarlierLogins(second, &conn{})
+				overtook <- struct{}{}
+				return
+			}
+			synctest.Wait()
+			if len(overtook) > 0 {
+				t.Error("the second host tries the password before the first one has logged in")
+			}
+		})
+	})
+}
