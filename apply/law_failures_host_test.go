@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -119,8 +120,15 @@ func (h *failHost) reads(unit string) {
 
 func (h *failHost) arranged(host *theHost.Host) {
 	host.Booted = true
-	host.Exec = func(_ context.Context, c theHost.Command) (theHost.Output, error) { return h.exec(c) }
+	var mu sync.Mutex // checks run side by side
+	host.Exec = func(_ context.Context, c theHost.Command) (theHost.Output, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		return h.exec(c)
+	}
 	host.Sleep = func(_ context.Context, d time.Duration) error {
+		mu.Lock()
+		defer mu.Unlock()
 		h.pass(d)
 		if h.back == "again" {
 			h.back = ""
