@@ -216,7 +216,7 @@ func beginReboot(ctx context.Context, s *session) error {
 		return err
 	}
 	if err = cmp.Or(checks.RebootInhibited(ctx, s.host), ctx.Err()); err == nil {
-		// The shutdown signals golem, perhaps twice or while it exits. Its caller must still get the run's exit code.
+		// The shutdown sends golem SIGTERM and SIGHUP. Catch both until the exit, so that cron or CI gets the run's exit code.
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM, syscall.SIGHUP)
 		err = checks.Reboot(ctx, s.host)
 	}

@@ -23,7 +23,8 @@ type firstLogin struct {
 	end  func()
 }
 
-// expect has later hosts wait for the first login of a host, until any caller calls end.
+// expect registers the first login of h. Later hosts do not send sudo's password until end is called.
+// All calls for one host return the same end, which may be called more than once.
 func (t *sudoTrial) expect(h *Host) (end func()) {
 	over := make(chan struct{})
 	login, _ := t.logins.LoadOrStore(h, &firstLogin{over: over, end: sync.OnceFunc(func() { close(over) })})

@@ -46,7 +46,7 @@ func (m *Machine) Golem(code int, args ...string) harness.Answer {
 	m.T.Helper()
 	argv := append([]string{"golem"}, args...)
 	if code == 0 && slices.Contains(args, "--reboot") {
-		// A shutdown waits for a scope, like that of a login. systemd 257 kills a process outside all units at once.
+		// Run golem in a scope unit, as a login does. At a shutdown, systemd 257 sends SIGKILL at once to a process in no unit.
 		argv = append([]string{"systemd-run", "--scope", "--quiet"}, argv...)
 	}
 	a := m.Run(argv...)
