@@ -242,7 +242,7 @@ func isBlank(path string, o Options) bool {
 	defer r.Close()
 	used, err := read(&r.store, func(c *conn) (map[int]bool, error) {
 		return column[int](c, `SELECT 1 FROM runs UNION SELECT 1 FROM applied UNION SELECT 1 FROM kept
-			UNION SELECT 1 FROM meta WHERE name = 'secrets'`)
+			UNION SELECT 1 FROM meta WHERE name = ?`, SecretsRow.name)
 	})
 	return err == nil && len(used) == 0
 }

@@ -158,8 +158,8 @@ func (j *Journal) bind() error {
 	if err != nil && !(elsewhere && j.o.Rebind) {
 		return err
 	}
-	id, err1 := j.c.meta("id")
-	machine, err2 := j.c.meta("machine")
+	id, err1 := j.c.meta(IDRow.name)
+	machine, err2 := j.c.meta(MachineRow.name)
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
@@ -173,23 +173,23 @@ func (j *Journal) bind() error {
 func (tx *Tx) name() error {
 	id := make([]byte, 16)
 	_, _ = rand.Read(id)
-	return errors.Join(tx.SetMeta("id", hex.EncodeToString(id)), tx.own())
+	return errors.Join(IDRow.SetText(tx, hex.EncodeToString(id)), tx.own())
 }
 
 // own makes the journal belong here.
 func (tx *Tx) own() error {
-	return errors.Join(tx.SetMeta("machine", tx.j.o.Machine), tx.SetMeta("root", tx.j.o.Root))
+	return errors.Join(MachineRow.SetText(tx, tx.j.o.Machine), RootRow.SetText(tx, tx.j.o.Root))
 }
 
 func checkBound(c *conn, o Options) error {
 	if o.Machine == "" && o.Root == "" {
 		return nil
 	}
-	machine, err := c.meta("machine")
+	machine, err := c.meta(MachineRow.name)
 	if err != nil {
 		return err
 	}
-	root, err := c.meta("root")
+	root, err := c.meta(RootRow.name)
 	if err != nil || machine == "" && (root == "" || o.Machine != "") { // an image boots
 		return err
 	}

@@ -17,9 +17,6 @@ import (
 // before the command starts until no undo can need it. The file is made before its row and removed after it, so a row without
 // a file is always a loss, and never the trace of a crash.
 
-// logMeta, with a log's name, names the row that has its logSum.
-const logMeta = "log:"
-
 // UpgradeSort is the sort of the ledger's entries that keep a log after its run. Their resource is the number of the log's step.
 const UpgradeSort = "upgrade"
 

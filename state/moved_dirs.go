@@ -27,8 +27,6 @@ type MovedDir struct {
 	Step int64 `json:"step"`
 }
 
-const movedDirsMeta = "moved directories"
-
 // NamedByPath reports whether the resources of a sort are real paths.
 func NamedByPath(sort string) bool { return sort == "path" || sort == "archive" || sort == "git" }
 

@@ -10,10 +10,6 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// orderMeta, with a lineage's number, names the order of its keys in the scroll that was applied last. A
-// journal of an older golem has none: there the revisions tell the order.
-const orderMeta = "order:"
-
 // SetOrder records a lineage's keys in the order of the scroll that is applied.
 func (tx *Tx) SetOrder(lineage string, keys []scrolls.Key) error {
 	id, err := tx.lineage(lineage)

@@ -7,10 +7,6 @@ import (
 	"math"
 )
 
-// originMeta begins the name under which the meta table has a run's Origin. It is no column of runs: a new schema
-// would lock out the older golem that a host's timer may run.
-const originMeta = "origin:"
-
 // originColumn selects the Origin of the run r.
 const originColumn = `coalesce((SELECT value FROM meta WHERE name = '` + originMeta + `' || r.id), '')`
 

@@ -8,9 +8,6 @@ import (
 	"time"
 )
 
-// prunedMeta, with a run's number, names the revision of that run after it was pruned.
-const prunedMeta = "pruned:"
-
 // A Pruned says what pruning dropped.
 type Pruned struct {
 	Revisions int   `json:"revisions"`

@@ -27,7 +27,7 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 		if err == nil {
 			d.likely = s.likely
 			d.remember(s.known)
-			snap.Journal, err = c.meta("id")
+			snap.Journal, err = c.meta(IDRow.name)
 		}
 		parts := []func(*Snapshot) error{d.readLineages}
 		if whole {

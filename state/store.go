@@ -51,11 +51,6 @@ func read[T any](s *store, fn func(*conn) (T, error)) (value T, err error) {
 	return value, err
 }
 
-// Meta returns a named value about the journal itself, "" if it is not there.
-func (s *store) Meta(name string) (string, error) {
-	return read(s, func(c *conn) (string, error) { return c.meta(name) })
-}
-
 // OpenBlob opens a blob and returns its size. It checks the hash of small blobs, and only the size of large ones.
 func (s *store) OpenBlob(hash string) (io.ReadCloser, int64, error) {
 	if !validHash(hash) {

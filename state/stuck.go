@@ -2,9 +2,6 @@ package state
 
 import "strings"
 
-// stuckMeta, with a by-product's sort and resource, names the lineage whose run could not remove it.
-const stuckMeta = "stuck:"
-
 // SetStuck records that a run could not remove what a step is about: a by-product, which stays on the ledger. Only
 // runs of the same lineage try again.
 func (tx *Tx) SetStuck(s *Step) error {

@@ -159,12 +159,6 @@ func (tx *Tx) BindLineage(name, dir string) error {
 	return wrap(err, "bind the scroll %q", name)
 }
 
-// ChecksMeta begins the name of the row with the checks of a lineage, as its last apply found them.
-const ChecksMeta = "checks:"
-
-// EntryMeta begins the name of the row with the inventory entry that a lineage was last applied with.
-const EntryMeta = "entry:"
-
 // RenameLineage gives a lineage another name, throughout its history.
 func (tx *Tx) RenameLineage(old, name string) error {
 	taken, err := tx.c.number("SELECT id FROM lineages WHERE name = ?", name)
@@ -182,11 +176,7 @@ func (tx *Tx) RenameLineage(old, name string) error {
 		return fmt.Errorf("rename the scroll %q: %w", old, err)
 	}
 	delete(tx.numbers, old)
-	_, err1 := tx.c.change("DELETE FROM meta WHERE name = ?", ChecksMeta+name) // an earlier release's rename may have left it
-	_, err2 := tx.c.change("UPDATE meta SET name = ? WHERE name = ?", ChecksMeta+name, ChecksMeta+old)
-	_, err3 := tx.c.change("UPDATE meta SET value = ? WHERE value = ? AND name GLOB '"+stuckMeta+"*'", name, old)
-	_, err4 := tx.c.change("UPDATE OR REPLACE meta SET name = ? WHERE name = ?", EntryMeta+name, EntryMeta+old)
-	return wrap(errors.Join(err1, err2, err3, err4), "rename the scroll %q", old)
+	return wrap(tx.renameLineageRows(old, name), "rename the scroll %q", old)
 }
 
 // Keep records something that golem displaced and gives it its ID. Its bytes must have been put before.
@@ -247,6 +237,3 @@ func (tx *Tx) SetPending(p *Pending) error {
 	}
 	return wrap(err, "journal pending confirmation")
 }
-
-// SetMeta records a named value about the journal itself.
-func (tx *Tx) SetMeta(name, value string) error { return tx.c.setMeta(name, value) }

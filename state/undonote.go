@@ -2,9 +2,6 @@ package state
 
 import "fmt"
 
-// undoMeta, with a step's number, names what is known of an undo that has begun.
-const undoMeta = "undo:"
-
 // NoteUndo records what is to be known of a step's undo until the undo is journaled, if golem dies before that.
 // An empty note removes it.
 func (tx *Tx) NoteUndo(step int64, note string) error {

@@ -1,0 +1,112 @@
+package state
+
+import (
+	"encoding/json"
+	"fmt"
+)
+
+// The meta table holds the named values that have no table of their own. A new table or column would need a new
+// schema, which would lock out the older golem that a host's timer may run.
+// This file declares every row. The names are stored, and must never change.
+
+// A Row identifies one value in the meta table.
+type Row struct{ name string }
+
+// These rows exist once in a journal.
+var (
+	IDRow        = Row{"id"}         // the journal's random id
+	MachineRow   = Row{"machine"}    // the machine id that the journal is bound to
+	RootRow      = Row{"root"}       // the root directory that the journal is bound to
+	PlanKeyRow   = Row{"plan_key"}   // the key that encrypts sensitive values in saved plans
+	SecretKeyRow = Row{"secret_key"} // the key that generated secrets are derived from
+	SecretsRow   = Row{"secrets"}    // the generated secrets that runs have applied, without their values
+	PrunedAtRow  = Row{"retained"}   // when old history was last pruned automatically
+	BaselineRow  = Row{"baseline"}   // the host's health before the newest run that checked it
+	RebootsRow   = Row{"reboots"}    // the newest reboots and their results
+)
+
+// AliasRow holds the inventory's name for the host with the given hostname.
+func AliasRow(hostname string) Row { return Row{"alias:" + hostname} }
+
+// A LineageRow is a row that exists once for each lineage. RenameLineage renames all of them.
+type LineageRow int
+
+const (
+	ChecksRow   LineageRow = iota // the checks of the last apply
+	EntryRow                      // the inventory entry of the last apply
+	FailuresRow                   // the failed attempts that unattended runs must not repeat
+)
+
+// ChecksMeta and EntryMeta are the name prefixes of ChecksRow and EntryRow.
+const (
+	ChecksMeta = "checks:"
+	EntryMeta  = "entry:"
+)
+
+var lineageRowPrefixes = [...]string{ChecksRow: ChecksMeta, EntryRow: EntryMeta, FailuresRow: "bars:"}
+
+// Of returns the row of one lineage.
+func (r LineageRow) Of(lineage string) Row { return Row{lineageRowPrefixes[r] + lineage} }
+
+// Only this package reads the following rows. Each comment gives the suffix of the row's name, then the value.
+const (
+	prunedMeta    = "pruned:"           // run id: the number of the run's pruned revision
+	originMeta    = "origin:"           // run id: the run's storedOrigin
+	undoMeta      = "undo:"             // step id: the progress of an unfinished undo
+	orderMeta     = "order:"            // lineage id: the order of the keys in the scroll that was applied last
+	logMeta       = "log:"              // log name: the log's logSum
+	stuckMeta     = "stuck:"            // sort and resource of a by-product: the lineage that failed to remove it
+	movedDirsMeta = "moved directories" // no suffix: the directories that were moved and replaced by a link
+)
+
+// metaReader is a Journal or a Reader.
+type metaReader interface {
+	Meta(name string) (string, error)
+}
+
+// Text returns the row's value, or "" if the row does not exist.
+func (r Row) Text(journal metaReader) (string, error) { return journal.Meta(r.name) }
+
+// SetText stores the row's value.
+func (r Row) SetText(tx *Tx, text string) error { return tx.c.setMeta(r.name, text) }
+
+// Load decodes the row's JSON into value. A missing row leaves value unchanged.
+func (r Row) Load(journal metaReader, value any) error {
+	text, err := r.Text(journal)
+	if err == nil && text != "" {
+		err = json.Unmarshal([]byte(text), value)
+	}
+	return wrap(err, "read the journal's %s", r.name)
+}
+
+// Store saves value in the row as JSON.
+func (r Row) Store(tx *Tx, value any) error {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return fmt.Errorf("journal %s: %w", r.name, err)
+	}
+	return r.SetText(tx, string(text))
+}
+
+// Meta returns a value of the meta table by its stored name, or "" if there is none. Prefer Row.Text.
+func (s *store) Meta(name string) (string, error) {
+	return read(s, func(c *conn) (string, error) { return c.meta(name) })
+}
+
+// SetMeta stores a value in the meta table by its stored name. Prefer Row.SetText.
+func (tx *Tx) SetMeta(name, value string) error { return tx.c.setMeta(name, value) }
+
+// renameLineageRows moves a lineage's rows to its new name. It first deletes stale rows under the new name, which a
+// rename by an older golem may have left.
+func (tx *Tx) renameLineageRows(old, name string) error {
+	for _, prefix := range lineageRowPrefixes {
+		if _, err := tx.c.change("DELETE FROM meta WHERE name = ?", prefix+name); err != nil {
+			return err
+		}
+		if _, err := tx.c.change("UPDATE meta SET name = ? WHERE name = ?", prefix+name, prefix+old); err != nil {
+			return err
+		}
+	}
+	_, err := tx.c.change("UPDATE meta SET value = ? WHERE value = ? AND name GLOB '"+stuckMeta+"*'", name, old)
+	return err
+}
