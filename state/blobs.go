@@ -18,26 +18,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inlineMax is the size up to which a blob is in the database itself.
+// inlineMax is the size of the largest blob that is stored in the database. Larger blobs are files.
 const inlineMax = 64 << 10
 
-// A waiting blob was put, but no committed row names it yet.
+// A pendingBlob is a blob that was put, but whose row is not committed yet.
 type waiting struct {
 	size     int64
-	data     []byte // nil: it lies beside the database
-	synced   bool   // what lies beside is on disk
-	recorded bool   // the transaction that is open has its row
-	number   int    // its place among the puts of this process
-	created  bool   // its file was not there before
+	data     []byte // nil if the blob is a file
+	synced   bool   // the blob's file is synced
+	recorded bool   // the open transaction has inserted the blob's row
+	number   int    // counts the puts of this process
+	created  bool   // this put created the blob's file
 }
 
-// A blobDir is the directory of large blobs, PATH.blobs/HH/HASH. It also knows the blobs that wait for a row.
+// A blobDir stores large blobs as files, PATH.blobs/HH/HASH, and tracks all pending blobs.
 type blobDir struct {
 	dir     string
 	o       Options
 	waiting map[string]*waiting
 	puts    int
-	// inline and logged count the bytes of small blobs: those that wait, and those that this process has committed to the log.
+	// Total sizes of the small blobs that are pending, and of the ones that this process committed to the
+	// write-ahead log.
 	inline, logged int64
 }
 
@@ -52,19 +53,19 @@ func (b *blobDir) add(hash string, w *waiting) {
 
 func blobFile(dir, hash string) string { return filepath.Join(dir, hash[:2], hash) }
 
-// hashOf names bytes.
+// hashOf returns the SHA-256 of data in hex.
 func hashOf(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
 }
 
-// validHash keeps a hash from naming any other file.
+// validHash reports whether hash is a SHA-256 in lower-case hex, and therefore safe to use as a file name.
 func validHash(hash string) bool {
 	raw, err := hex.DecodeString(hash)
 	return err == nil && len(raw) == sha256.Size && strings.ToLower(hash) == hash
 }
 
-// pending opens a blob that waits for its row.
+// pending opens a pending blob and returns its size. The bool is false if no such blob is pending.
 func (b *blobDir) pending(hash string) (io.ReadCloser, int64, bool, error) {
 	w := b.waiting[hash]
 	if w == nil {
@@ -77,13 +78,13 @@ func (b *blobDir) pending(hash string) (io.ReadCloser, int64, bool, error) {
 	return f, w.size, true, err
 }
 
-// PutBytes puts bytes into the journal and returns their hash. They are on disk when the next transaction is.
+// PutBytes stores data as a blob and returns its hash. The blob is durable after the next commit.
 func (j *Journal) PutBytes(data []byte) (string, error) {
 	hash := hashOf(data)
-	if len(data) <= inlineMax { // whether the journal has them, the commit sees
+	if len(data) <= inlineMax { // no lookup is needed: the insert ignores a blob that is already stored
 		if j.blobs.waiting[hash] == nil {
 			if err := j.blobs.reserve(int64(len(data))); err != nil {
-				if have, _ := j.has(hash, int64(len(data))); have { // if that is unknown, the full disk is the error
+				if have, _ := j.has(hash, int64(len(data))); have { // if the lookup fails, too, report the full disk
 					return hash, nil
 				}
 				return "", j.putFailed("", err)
@@ -104,9 +105,9 @@ func (j *Journal) PutBytes(data []byte) (string, error) {
 	return hash, j.putFailed("", j.blobs.take(tmp, hash, int64(len(data)), err))
 }
 
-// PutFile puts a regular file's bytes into the journal and returns their hash and size. It never holds a
-// large file in memory, and shares its blocks if the file system can. With a want, bytes of any other hash
-// are a *ChangedError, and nothing is kept. The bytes are on disk when the next transaction is.
+// PutFile stores a regular file's content as a blob, and returns its hash and size. A large file is streamed, or
+// reflinked if the file system allows. If want is set and the hash differs, PutFile stores nothing and returns a
+// *ChangedError. The blob is durable after the next commit.
 func (j *Journal) PutFile(src *os.File, want string) (hash string, size int64, err error) {
 	st, err := src.Stat()
 	if err != nil {
@@ -133,7 +134,7 @@ func (j *Journal) PutFile(src *os.File, want string) (hash string, size int64, e
 	return j.putLarge(src, want)
 }
 
-// verify is PutFile for bytes that the journal has: it only looks whether the file still holds them.
+// verify checks that a file still has the hash want, and returns the hash and the file's size.
 func (j *Journal) verify(src *os.File, want string) (string, int64, error) {
 	h := sha256.New()
 	size, err := io.Copy(h, io.NewSectionReader(src, 0, 1<<62))
@@ -154,7 +155,7 @@ func (j *Journal) putSmall(src *os.File, data []byte, want string) (string, int6
 	return hash, int64(len(data)), err
 }
 
-// putLarge copies a file's bytes beside the database. The next commit syncs them.
+// putLarge copies a file into the blob directory. The next commit syncs the copy.
 func (j *Journal) putLarge(src *os.File, want string) (string, int64, error) {
 	tmp, err := j.blobs.temp()
 	if err != nil {
@@ -174,22 +175,23 @@ func (j *Journal) putLarge(src *os.File, want string) (string, int64, error) {
 	return hash, size, j.putFailed(src.Name(), j.takeCopy(tmp, hash, size, err))
 }
 
-// PutStream puts all that a reader has into the journal and returns its hash and size. The bytes are on disk when the
-// next transaction is.
+// PutStream stores the content of src as a blob, and returns its hash and size. The blob is durable after the next
+// commit.
 func (j *Journal) PutStream(src io.Reader) (hash string, size int64, err error) {
 	tmp, err := j.blobs.temp()
 	if err != nil {
 		return "", 0, j.putFailed("", err)
 	}
 	h := sha256.New()
-	w := bufio.NewWriterSize(io.MultiWriter(h, tmp), 1<<20) // a reader may give little at a time
+	w := bufio.NewWriterSize(io.MultiWriter(h, tmp), 1<<20) // src may return only a few bytes for each read
 	size, err = w.ReadFrom(src)
 	err = errors.Join(err, w.Flush())
 	hash = hex.EncodeToString(h.Sum(nil))
 	return hash, size, j.putFailed("", j.takeCopy(tmp, hash, size, err))
 }
 
-// takeCopy keeps a temporary file, unless err says that it is not whole. Small blobs belong in the database.
+// takeCopy turns a temporary file into a blob; a small one moves into the database. If writing the file failed
+// with err, the file is removed.
 func (j *Journal) takeCopy(tmp *os.File, hash string, size int64, err error) error {
 	if err != nil || size > inlineMax {
 		return j.blobs.take(tmp, hash, size, err)
@@ -208,7 +210,7 @@ func (j *Journal) putFailed(name string, err error) error {
 	return explain(j.path, fmt.Errorf("keep %s in the journal: %w", cmp.Or(name, "bytes"), err))
 }
 
-// has reports whether the bytes are put already, and whole as far as sizes tell.
+// has reports whether a blob is pending or stored. For a large blob, it also checks the size of the file.
 func (j *Journal) has(hash string, size int64) (bool, error) {
 	if j.blobs.waiting[hash] != nil {
 		return true, nil
@@ -238,8 +240,8 @@ func (b *blobDir) temp() (*os.File, error) {
 	return f, private(f)
 }
 
-// take gives a temporary file its name, or removes it if err says that it is not whole. An intact file of that name stays:
-// a committed row may need it, and the new copy is not synced yet.
+// take renames a temporary file to its hash, or removes the file if writing it failed with err. An intact file
+// with that hash is not replaced: a committed row may need it, and the new copy is not synced yet.
 func (b *blobDir) take(tmp *os.File, hash string, size int64, err error) error {
 	err = errors.Join(err, tmp.Close())
 	_, missing := os.Lstat(blobFile(b.dir, hash))
@@ -284,7 +286,7 @@ func (b *blobDir) intact(hash string) bool {
 	return err == nil && hex.EncodeToString(sum.Sum(nil)) == hash
 }
 
-// syncBlobs makes everything that was put beside the database durable.
+// syncBlobs makes the files of all pending blobs durable.
 func (j *Journal) syncBlobs() error {
 	return explain(j.path, wrap(j.blobs.sync(), "keep bytes in the journal"))
 }
@@ -311,8 +313,8 @@ func (b *blobDir) sync() error {
 	return nil
 }
 
-// flush syncs one blob by itself, so as not to wait for all else that the file system has to write. For many
-// it syncs the file system once.
+// flush syncs the files of the given blobs. Several blobs share one syncfs. A single blob gets an fsync, which
+// does not wait for other programs' writes.
 func (b *blobDir) flush(names []string) error {
 	if len(names) > 1 {
 		f, err := os.Open(b.dir)
@@ -331,7 +333,7 @@ func (b *blobDir) flush(names []string) error {
 	return nil
 }
 
-// recorded forgets what the committed transaction has rows for.
+// recorded removes the blobs that the transaction has inserted from the pending set.
 func (b *blobDir) recorded() {
 	b.inline, b.logged = 0, b.logged+b.inline
 	for hash, w := range b.waiting {
@@ -341,21 +343,21 @@ func (b *blobDir) recorded() {
 	}
 }
 
-// forgotten notes that the transaction's rows are gone.
+// forgotten marks all pending blobs as not inserted, so that the next transaction inserts them again.
 func (b *blobDir) forgotten() {
 	for _, w := range b.waiting {
 		w.recorded = false
 	}
 }
 
-// rows writes the rows of waiting blobs that have none.
+// rows inserts a row for each of the pending blobs that has none yet.
 func (tx *Tx) rows(blobs map[string]*waiting) error {
 	rows := make([]any, 0, 3*len(blobs))
 	for hash, w := range blobs {
 		if w.recorded {
 			continue
 		}
-		var body any // NULL: beside
+		var body any // NULL for a blob that is a file
 		if w.data != nil {
 			body = w.data
 		}
@@ -365,7 +367,7 @@ func (tx *Tx) rows(blobs map[string]*waiting) error {
 	return wrap(err, "journal bytes")
 }
 
-// settleBlobs writes the rows of what was put. What lies beside the database is synced before the commit.
+// settleBlobs prepares the commit: it inserts the rows of all pending blobs and syncs their files.
 func (tx *Tx) settleBlobs() error {
 	if err := tx.rows(tx.j.blobs.waiting); err != nil {
 		return err
@@ -373,7 +375,7 @@ func (tx *Tx) settleBlobs() error {
 	return tx.j.syncBlobs()
 }
 
-// needBlobs refuses bodies that name bytes which the journal does not have.
+// needBlobs returns an error if one of the JSON bodies refers to a blob that the journal does not have.
 func (tx *Tx) needBlobs(what string, bodies ...json.RawMessage) error {
 	for _, body := range bodies {
 		for _, hash := range blobsIn(body) {

@@ -17,28 +17,28 @@ import (
 	"golem/scrolls"
 )
 
-// A Level says how bad a finding is.
+// A Level is the severity of a Finding.
 type Level string
 
-// Damage loses something that an undo may need. Litter only takes up room.
+// Damage is the loss of something that an undo may need. Litter only wastes space.
 const (
 	Damage Level = "damage"
 	Litter Level = "litter"
 )
 
-// A Finding is one thing that Check found wrong.
+// A Finding is one problem that Check found.
 type Finding struct {
 	Level  Level
-	What   string // what it is about: a table and row, a blob
+	What   string // the affected row, blob or file
 	Detail string
 }
 
-// A checker collects findings. An error means that the check itself could not go on.
+// A checker collects findings. Its methods return an error only if they cannot continue checking.
 type checker struct {
 	c        *conn
-	dir      string // of the blobs beside
+	dir      string // the blob directory
 	findings []Finding
-	blobs    map[string]bool // that have a row
+	blobs    map[string]bool // hashes of the blobs that have a row
 }
 
 func (k *checker) add(level Level, what, format string, args ...any) {
@@ -130,7 +130,7 @@ func schemaOf(c *conn) (map[string]string, error) {
 	return all, err
 }
 
-// inline checks the blobs in the database, and those beside that it names.
+// inline verifies the size and hash of every blob that has a row.
 func (k *checker) inline() error {
 	return k.c.query(func(scan scanner) error {
 		var hash string
@@ -172,7 +172,7 @@ func (k *checker) blob(hash string, size int64, inline bool, body []byte) error 
 	return nil
 }
 
-// beside looks for files that no row names.
+// beside reports files in the blob directory that have no row.
 func (k *checker) beside() error {
 	err := filepath.WalkDir(k.dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
@@ -193,7 +193,8 @@ func (k *checker) beside() error {
 	return wrap(err, "check blobs")
 }
 
-// glyphs checks each glyph against its digest. The local files of those in force or in a revision must be blobs.
+// glyphs verifies each glyph's digest. For glyphs in use, it also checks that their source files are stored as
+// blobs.
 func (k *checker) glyphs() error {
 	inForce, err := k.inForce()
 	if err != nil {
@@ -222,7 +223,7 @@ func (k *checker) glyphs() error {
 	}, "SELECT id, digest, body FROM glyphs ORDER BY id")
 }
 
-// inForce returns the glyphs that are applied or that a revision declares.
+// inForce returns the ids of the glyphs that are applied, or declared by a revision.
 func (k *checker) inForce() (map[int64]bool, error) {
 	ids, err := column[int64](k.c, "SELECT glyph FROM applied")
 	if err != nil {
@@ -260,7 +261,8 @@ func (k *checker) need(what string, hashes []string) {
 	}
 }
 
-// jsonColumns read the columns that hold JSON: what names the row, the JSON, and whether it is a record.
+// jsonColumns has a query for each column that holds JSON. Each selects a name for the row, the JSON, and whether
+// the JSON is a record.
 var jsonColumns = []struct{ what, query string }{
 	{"record", "SELECT sort || ':' || resource, body, 1 FROM records"},
 	{"ledger", "SELECT sort || ':' || resource, body, 0 FROM ledger"},
@@ -304,7 +306,7 @@ func (k *checker) bodies() error {
 	})
 }
 
-// eachBody reads every body in the journal, with what it belongs to and whether it is a record's.
+// eachBody calls use for every JSON value in the journal, with the name of its row and whether it is a record.
 func eachBody(c *conn, use func(what string, body []byte, record bool)) error {
 	for _, column := range jsonColumns {
 		err := c.query(func(scan scanner) error {
@@ -324,7 +326,7 @@ func eachBody(c *conn, use func(what string, body []byte, record bool)) error {
 	return nil
 }
 
-// applied compares the applied set with what follows from the steps.
+// applied recomputes the applied table from the steps, and reports the rows that differ.
 func (k *checker) applied() error {
 	want, err := fold(k.c, "")
 	if err != nil {
@@ -347,7 +349,7 @@ func (k *checker) applied() error {
 		}
 		return same
 	})
-	maps.Copy(have, want) // what is left of either differs
+	maps.Copy(have, want) // only the differing rows are left in both maps
 	for _, key := range slices.Sorted(maps.Keys(have)) {
 		k.add(Damage, "applied "+string(key), "it is not what the steps add up to")
 	}

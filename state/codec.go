@@ -12,7 +12,8 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// A recordBody is a Record as it is stored. Lineages and glyphs are numbers; sort and resource are columns.
+// A recordBody is the stored form of a Record. It refers to lineages and glyphs by id; sort and resource have
+// their own columns.
 type recordBody struct {
 	Found  json.RawMessage `json:"found,omitempty"`
 	Layers []layerBody     `json:"layers,omitempty"`
@@ -39,11 +40,11 @@ type entryBody struct {
 	Body json.RawMessage `json:"body,omitempty"`
 }
 
-// An amendment is how a step ended otherwise than intended.
+// An amendment holds the fields of a step that changed after its intent was journaled.
 type amendment struct {
 	Record  json.RawMessage `json:"record,omitempty"` // a recordBody, or null for none
 	Ledger  json.RawMessage `json:"ledger,omitempty"`
-	Changed []bool          `json:"changed,omitempty"` // of each glyph
+	Changed []bool          `json:"changed,omitempty"` // one for each glyph of the step
 }
 
 // A declaredBody is one leaf of a revision as it is stored.
@@ -55,7 +56,8 @@ type declaredBody struct {
 	Needs  []string        `json:"needs,omitempty"`
 }
 
-// A text is a string of any bytes that survives JSON: UTF-8 as it is, anything else as {"b64": …}.
+// A binaryString is a string that may hold any bytes. In JSON it is a plain string if it is UTF-8, and {"b64": …}
+// otherwise.
 type text string
 
 func (t text) MarshalJSON() ([]byte, error) {
@@ -71,7 +73,7 @@ func (t *text) UnmarshalJSON(src []byte) error {
 // encode is json.Marshal, but leaves <, > and & as they are.
 func encode(v any) ([]byte, error) { return quickjson.Append(nil, v) }
 
-// null is JSON as a column's value; nil is NULL.
+// null converts JSON to a statement argument; nil becomes NULL.
 func null(raw json.RawMessage) any {
 	if raw == nil {
 		return nil
@@ -79,7 +81,7 @@ func null(raw json.RawMessage) any {
 	return string(raw)
 }
 
-// cell is a text as a column's value.
+// cell converts a nullable string to a statement argument.
 func cell(s sql.NullString) any {
 	if !s.Valid {
 		return nil
@@ -87,7 +89,7 @@ func cell(s sql.NullString) any {
 	return s.String
 }
 
-// orNull is a number as a column's value; 0 is NULL.
+// orNull converts an id to a statement argument; 0 becomes NULL.
 func orNull(n int64) any {
 	if n == 0 {
 		return nil
@@ -95,7 +97,7 @@ func orNull(n int64) any {
 	return n
 }
 
-// raw is a column's value as JSON; NULL is nil.
+// raw converts a column's value to JSON; NULL becomes nil.
 func raw(s sql.NullString) json.RawMessage {
 	if !s.Valid {
 		return nil
@@ -103,7 +105,7 @@ func raw(s sql.NullString) json.RawMessage {
 	return json.RawMessage(s.String)
 }
 
-// checkJSON refuses to journal what is not JSON.
+// checkJSON returns an error if one of the bodies is not valid JSON.
 func checkJSON(what string, bodies ...json.RawMessage) error {
 	for _, b := range bodies {
 		if b != nil && !quickjson.Usual(b) && !json.Valid(b) {
@@ -134,18 +136,20 @@ func encodeLedger(changes []LedgerChange) (sql.NullString, error) {
 	return sql.NullString{String: string(data), Valid: true}, nil
 }
 
-// A decoder decodes what is stored. It reads each glyph once, so that equal glyphs are the same pointer.
+// A decoder turns rows into values. It decodes each glyph once, so equal glyphs share a pointer.
 type decoder struct {
 	c        *conn
 	glyphs   map[int64]*scrolls.Glyph
 	lineages map[int64]string
-	// likely has glyphs as they are declared now, by key. Most are stored alike, and need not be decoded.
+	// likely holds the current scroll's glyphs by key. Most equal their stored version, which then needs no
+	// decoding.
 	likely map[scrolls.Key]*scrolls.Glyph
-	// spelled is room to spell one of them in.
+	// spelled is a reusable buffer for encoding an expected glyph.
 	spelled []byte
-	// often has short texts that were read. Many records begin with the same words.
+	// often holds one copy of each short JSON value, since many records have the same ones.
 	often map[string]json.RawMessage
-	// written has glyphs that this process wrote, and that will do. numbers has those of all glyphs. Both are nil if nobody asks.
+	// written holds, by id, glyphs that this process stored and need not read back. glyphIDs maps glyphs to their
+	// ids. Both are optional.
 	written map[int64]*scrolls.Glyph
 	numbers map[*scrolls.Glyph]int64
 	words   map[string]string
@@ -163,7 +167,7 @@ func newDecoder(c *conn) (*decoder, error) {
 	return d, err
 }
 
-// glyph reads a glyph by number; 0 is none.
+// glyph reads a glyph by id. It returns nil for id 0.
 func (d *decoder) glyph(id int64) (*scrolls.Glyph, error) {
 	if g := cmp.Or(d.glyphs[id], d.written[id]); g != nil || id == 0 {
 		return g, nil
@@ -179,7 +183,7 @@ func (d *decoder) glyph(id int64) (*scrolls.Glyph, error) {
 	return d.keep(id, "", body)
 }
 
-// keep decodes a glyph that a query read along with something else, like its key.
+// keep decodes a glyph's stored body and caches the result. key may be empty.
 func (d *decoder) keep(id int64, key scrolls.Key, body []byte) (*scrolls.Glyph, error) {
 	if g := d.glyphs[id]; g != nil {
 		return g, nil
@@ -198,7 +202,7 @@ func (d *decoder) keep(id int64, key scrolls.Key, body []byte) (*scrolls.Glyph, 
 	return g, nil
 }
 
-// recognize returns the glyph that stored bytes stand for, if it is the likely one; else nil.
+// recognize returns the expected glyph for key if it encodes to exactly body, and nil otherwise.
 func (d *decoder) recognize(key scrolls.Key, body []byte) *scrolls.Glyph {
 	likely := d.likely[key]
 	if likely == nil {
@@ -211,10 +215,11 @@ func (d *decoder) recognize(key scrolls.Key, body []byte) *scrolls.Glyph {
 	return likely.AsStored()
 }
 
-// A memory has the glyphs that a process read, and those that it wrote: of these the journal has only a part.
+// A glyphCache holds the glyphs that this process has read or written. The written ones are kept apart, because
+// they have fields that the journal does not store.
 type memory struct {
 	glyphs, written map[int64]*scrolls.Glyph
-	numbers         map[*scrolls.Glyph]int64 // of both
+	numbers         map[*scrolls.Glyph]int64 // covers both maps
 }
 
 func newMemory() *memory {
@@ -223,7 +228,7 @@ func newMemory() *memory {
 
 func (m *memory) wrote(id int64, g *scrolls.Glyph) { m.written[id], m.numbers[g] = g, id }
 
-// remember takes up what was read before, and adds to it; nil for nothing.
+// remember makes the decoder read from and add to a cache, which may be nil.
 func (d *decoder) remember(known *memory) {
 	if known != nil {
 		d.glyphs, d.numbers = known.glyphs, known.numbers
@@ -244,7 +249,7 @@ func (d *decoder) record(sort, resource string, body []byte) (*Record, error) {
 		return nil, nil
 	}
 	b, quick := quickRecord(body)
-	if quick { // its parts are parts of the body, which is somebody else's
+	if quick { // the fields point into body, which the database driver reuses
 		b.Found, b.After = d.own(b.Found), d.own(b.After)
 	} else {
 		b = recordBody{}
@@ -269,14 +274,14 @@ func (d *decoder) record(sort, resource string, body []byte) (*Record, error) {
 			l.Inverse = d.own(l.Inverse)
 		}
 		if glyph != nil && glyph.Key == l.Key {
-			l.Key = glyph.Key // one text less in memory
+			l.Key = glyph.Key // share one string to save memory
 		}
 		r.Layers[i] = Layer{l.Key, lineage, glyph, l.Changed, l.Inverse}
 	}
 	return r, nil
 }
 
-// word returns a word that many rows have: the same one each time.
+// word returns a shared copy of a string that occurs in many rows.
 func (d *decoder) word(s string) string {
 	if own, known := d.words[s]; known {
 		return own
@@ -285,7 +290,7 @@ func (d *decoder) word(s string) string {
 	return s
 }
 
-// own returns a copy of a text; the same one for each short text.
+// own returns a copy of a JSON value. Equal short values share one copy.
 func (d *decoder) own(text []byte) json.RawMessage {
 	const short = 64
 	if text == nil || len(text) > short {

@@ -7,8 +7,8 @@ import (
 	"golem/scrolls"
 )
 
-// WillCommit says that this transaction ends with the Commit of a run. What is done until then gets the number of that
-// revision at once, and is not written a second time.
+// WillCommit announces that this transaction will end with the Commit of run. Done then stores the revision number
+// right away, which saves updating the rows in Commit.
 func (tx *Tx) WillCommit(run *Run) error {
 	lineage, err := tx.lineage(run.Lineage)
 	if err != nil {
@@ -21,7 +21,7 @@ func (tx *Tx) WillCommit(run *Run) error {
 
 const lastRevision = "SELECT max(number) FROM revisions WHERE lineage = ?"
 
-// Commit makes a run a revision and ends the run.
+// Commit stores a run's revision, gives it the lineage's next number, and ends the run.
 func (tx *Tx) Commit(rev *Revision) error {
 	lineage, err := tx.lineage(rev.Lineage)
 	if err != nil {
@@ -78,7 +78,7 @@ func (tx *Tx) writeRevision(lineage int64, rev *Revision) error {
 	return err
 }
 
-// glyphIDs returns the numbers of glyphs, in their order.
+// glyphIDs returns the id of each glyph, storing the new ones.
 func (tx *Tx) glyphIDs(glyphs []*scrolls.Glyph) ([]int64, error) {
 	ids := make([]int64, len(glyphs))
 	for i, g := range glyphs {

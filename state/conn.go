@@ -10,7 +10,8 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// A conn is one connection with its prepared statements. Every error it returns is golem's own.
+// A conn is one SQLite connection with its prepared statements. It translates SQLite's errors into the types of
+// errors.go.
 type conn struct {
 	path  string // the journal, for messages
 	db    *sql.DB
@@ -61,19 +62,19 @@ func (c *conn) prepare(text string) (*sql.Stmt, error) {
 	return s, nil
 }
 
-// exec returns the number of the row that was inserted.
+// exec runs a statement and returns the id of the inserted row.
 func (c *conn) exec(text string, args ...any) (int64, error) {
 	did, err := c.run(text, args...)
 	return did.id, err
 }
 
-// change returns how many rows were touched.
+// change runs a statement and returns the number of affected rows.
 func (c *conn) change(text string, args ...any) (int64, error) {
 	did, err := c.run(text, args...)
 	return did.rows, err
 }
 
-// did is what a statement did: the rows it touched, and the number of the last one that was inserted.
+// did is the number of rows that a statement affected, and the id of the last inserted row.
 type did struct{ rows, id int64 }
 
 func (c *conn) run(text string, args ...any) (did, error) {
@@ -90,12 +91,13 @@ func (c *conn) run(text string, args ...any) (did, error) {
 	return did{rows, id}, errors.Join(err1, err2)
 }
 
-// rowsAtOnce are the numbers of rows that one statement inserts. Each is a statement of its own to prepare.
+// rowsAtOnce are the row counts of multi-row inserts. There are only a few, because each needs its own prepared
+// statement.
 var rowsAtOnce = []int{atOnce, 10, 1}
 
-// insert writes the rows that values has one behind the other, each of some columns. into is the statement
-// before them. It returns the number of the first new row, and how many there are: if all rows are new, they have numbers
-// in a row.
+// insert inserts many rows. into is the statement up to VALUES, and values holds the columns of all rows in one
+// flat list. It returns the id of the first new row and the number of new rows. If all rows are new, their ids are
+// consecutive.
 func (c *conn) insert(into string, columns int, values []any) (first, added int64, err error) {
 	for _, n := range rowsAtOnce {
 		for len(values) >= n*columns {
@@ -133,8 +135,8 @@ func (c *conn) query(each func(scan scanner) error, text string, args ...any) er
 	return c.unreadable(rows.Err())
 }
 
-// unreadable explains an error of a query. The queries are right, so what does not fit them is damage: a
-// table or a value.
+// unreadable translates the error of a query. The queries are fixed, so an unknown table or an unexpected value
+// means that the journal is damaged.
 func (c *conn) unreadable(err error) error {
 	var se *sqlite.Error
 	switch {

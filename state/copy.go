@@ -15,27 +15,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A copy of a journal is one tar file: first the database, then the bytes that lie beside it, each by its hash, then the logs.
+// A backup of the journal is one tar file: first the database, then the large blobs by hash, then the logs.
 const (
 	copiedDatabase = "planroom.db"
 	copiedBlobs    = "blobs/"
 )
 
-// A Copied says what a copy holds.
+// A Copied describes a backup of the journal.
 type Copied struct {
 	File  string `json:"file"`
 	Bytes int64  `json:"bytes"`
-	Blobs int    `json:"blobs"` // that lie beside the database
+	Blobs int    `json:"blobs"` // the number of large blobs
 }
 
-// Copy writes the whole journal to a file, as it stood at one instant. Another process may write the journal meanwhile. An
-// earlier copy at that place is replaced once the new one is whole.
+// Copy writes a consistent backup of the whole journal to a file, even while another process writes to the
+// journal. An earlier backup in that file is replaced only when the new one is complete.
 func (r *Reader) Copy(file string) (*Copied, error) {
 	did, err := r.copy(file)
 	return did, wrap(explain(r.path, err), "copy the journal to %s", file)
 }
 
-// CopyTo is Copy to a stream. It needs room for the database in the directory of temporary files.
+// CopyTo is like Copy, but writes to a stream. It needs space for the database in the temporary directory.
 func (r *Reader) CopyTo(out io.Writer) error {
 	_, err := r.writeArchive(out, "")
 	return wrap(explain(r.path, err), "copy the journal")
@@ -61,7 +61,8 @@ func (r *Reader) copy(file string) (*Copied, error) {
 	return did, publish(out, file, r.o, "copy")
 }
 
-// writeArchive writes the archive, by way of a copy of the database in dir. It returns the number of blobs.
+// writeArchive writes the backup to out, using a temporary copy of the database in dir. It returns the number of
+// large blobs.
 func (r *Reader) writeArchive(out io.Writer, dir string) (int, error) {
 	database, err := os.CreateTemp(dir, ".golem-*.db")
 	if err != nil {
@@ -73,7 +74,7 @@ func (r *Reader) writeArchive(out io.Writer, dir string) (int, error) {
 		if err := database.Truncate(0); err != nil {
 			return err
 		}
-		// query_only refuses this, too, though it writes nothing to the journal.
+		// query_only forbids VACUUM INTO, although that does not write to the journal.
 		return c.script("PRAGMA query_only = 0; VACUUM INTO '" + strings.ReplaceAll(database.Name(), "'", "''") + "'; PRAGMA query_only = 1")
 	}); err != nil {
 		return 0, err
@@ -83,7 +84,7 @@ func (r *Reader) writeArchive(out io.Writer, dir string) (int, error) {
 	return did.Blobs, err
 }
 
-// pack writes the database and all that it names into an archive.
+// pack writes a tar archive with the database, its large blobs and its logs.
 func (r *Reader) pack(database *os.File, out io.Writer, did *Copied) error {
 	c, err := connect(r.path, database.Name(), "mode=ro&immutable=1"+reading)
 	if err != nil {
@@ -133,7 +134,7 @@ func (r *Reader) pack(database *os.File, out io.Writer, did *Copied) error {
 	return w.Close()
 }
 
-// checkCopied refuses to write over anything but an earlier copy.
+// checkCopied returns an error if file exists and is not an earlier backup of a journal.
 func checkCopied(file string) error {
 	f, err := os.OpenFile(file, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -149,18 +150,18 @@ func checkCopied(file string) error {
 	return nil
 }
 
-// A CopyError says why a file is no copy of a journal, or cannot become one.
+// A CopyError reports that a file is not a valid backup, or must not be overwritten with one.
 type CopyError struct{ File, Why string }
 
 func (e *CopyError) Error() string { return fmt.Sprintf("%s: %s", e.File, e.Why) }
 
-// Restore makes a journal at path of a copy. There must be none, or a blank one. What was under way when the copy was made
-// is still so in the journal: whoever restores it settles that.
+// Restore creates the journal at path from a backup. An existing journal must be blank. A run that was in progress
+// during the backup appears as interrupted, and the caller has to deal with it.
 func Restore(path, file string, o Options) error {
 	return restoreLocked(path, file, func() (io.ReadCloser, error) { return os.Open(file) }, o)
 }
 
-// RestoreFrom is Restore from a stream, which messages call by a name.
+// RestoreFrom is like Restore, but reads from a stream. name identifies the stream in errors.
 func RestoreFrom(path, name string, in io.Reader, o Options) error {
 	return restoreLocked(path, name, func() (io.ReadCloser, error) { return io.NopCloser(in), nil }, o)
 }
@@ -224,13 +225,13 @@ func restore(path, file string, open func() (io.ReadCloser, error), o Options) e
 		err = &CopyError{file, "it is cut short"}
 	}
 	if err != nil {
-		return errors.Join(err, sweep(path)) // bytes beside it do no harm, and may be somebody's
+		return errors.Join(err, sweep(path)) // the blobs stay: they are harmless, and a lost journal may need them
 	}
 	return publish(fresh, path, o, "restore")
 }
 
-// isBlank reports whether a journal is readable and has nothing to lose, as after an apply that was not approved. Its key
-// for secrets counts once the meta row "secrets" lists one that was derived from it.
+// isBlank reports whether a journal is readable and has nothing to lose, as after an apply that was not approved.
+// The key for secrets matters only once a secret derived from it was applied.
 func isBlank(path string, o Options) bool {
 	if st, err := os.Lstat(path); err != nil || !st.Mode().IsRegular() {
 		return false
@@ -247,7 +248,7 @@ func isBlank(path string, o Options) bool {
 	return err == nil && len(used) == 0
 }
 
-// unpack puts the blobs beside the database, each checked against its name, and stages the logs.
+// unpack extracts the blobs of a backup, verifying their hashes, and writes its logs under temporary names.
 func unpack(r *tar.Reader, blobs *blobDir, staged Logs) error {
 	for {
 		head, err := r.Next()
@@ -282,12 +283,12 @@ func unpack(r *tar.Reader, blobs *blobDir, staged Logs) error {
 	}
 }
 
-// An ExistsError says that there is a journal already.
+// An ExistsError reports that Restore would overwrite a journal.
 type ExistsError struct{ Path string }
 
 func (e *ExistsError) Error() string { return "there is a journal at " + e.Path }
 
-// Hint says what a person can do about it.
+// Hint returns the next step for the user.
 func (e *ExistsError) Hint() string {
 	return fmt.Sprintf("if it is to go, move it, %[1]s.blobs and %[1]s%[2]s* away first", e.Path, logInfix)
 }

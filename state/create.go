@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// makeHome makes the journal's directory, for its owner alone, and the directories above it, for all to pass.
-// It leaves existing ones as they are.
+// makeHome creates the journal's directory with mode 0700, and missing parents with mode 0755. It does not change
+// existing directories.
 func makeHome(dir string) error {
 	var missing []string
 	for d := dir; ; d = filepath.Dir(d) {
@@ -40,7 +40,7 @@ func makeHome(dir string) error {
 	return nil
 }
 
-// makeDir makes one directory with that very mode, durably.
+// makeDir creates a directory with exactly that mode, whatever the umask, and syncs its parent.
 func makeDir(dir string, mode fs.FileMode) error {
 	if err := os.Mkdir(dir, mode); err != nil {
 		return err
@@ -60,7 +60,8 @@ func syncPath(path string) error {
 	return f.Sync()
 }
 
-// sweep removes what a run left that died while it made, migrated, restored or pruned the journal.
+// sweep removes the temporary files of a process that died while creating, migrating, restoring or pruning the
+// journal.
 func sweep(path string) error {
 	blobs, err := filepath.Glob(globbed(path+".blobs") + "/tmp-*")
 	logs, again := filepath.Glob(globbed(stagedLogs(path).File("")) + "*")
@@ -71,7 +72,7 @@ func sweep(path string) error {
 	return wrap(err, "remove leftover")
 }
 
-// remove removes files, if they are there.
+// remove removes files, ignoring missing ones.
 func remove(names ...string) error {
 	for _, name := range names {
 		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -81,18 +82,19 @@ func remove(names ...string) error {
 	return nil
 }
 
-// globbed is a path as a pattern that matches just it.
+// globbed escapes the glob characters in a path.
 func globbed(path string) string {
 	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(path)
 }
 
 const magic = "SQLite format 3\x00"
 
-// resolve follows a symbolic link at path, unless it belongs to somebody else.
+// resolve follows a symbolic link at path. It refuses a link that belongs to a user other than root or the current
+// one.
 func resolve(path string) (string, error) {
 	st, err := os.Lstat(path)
 	if err != nil || st.Mode()&fs.ModeSymlink == 0 {
-		return path, nil // what is wrong with it, opening it will say
+		return path, nil // opening the journal will report any error
 	}
 	if uid := owner(st); uid != 0 && uid != os.Geteuid() {
 		return "", &UnsafeError{path, fmt.Sprintf("it is a symbolic link of user %d", uid)}
@@ -104,7 +106,7 @@ func resolve(path string) (string, error) {
 	return real, nil
 }
 
-// checkFile says whether there is a file at path. It refuses one that cannot be a journal.
+// checkFile reports whether a file exists at path. It returns an error if the file cannot be a journal.
 func checkFile(path string) (found bool, err error) {
 	st, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -119,7 +121,7 @@ func checkFile(path string) (found bool, err error) {
 	return true, checkHeader(path)
 }
 
-// checkNoLog refuses a log without its database: SQLite would apply it to a new one.
+// checkNoLog refuses a write-ahead log whose database is missing: SQLite would replay it onto a new database.
 func checkNoLog(path string) error {
 	st, err := os.Lstat(path + "-wal")
 	switch {
@@ -133,7 +135,7 @@ func checkNoLog(path string) error {
 	return nil
 }
 
-// checkHeader looks at the file before SQLite opens it, which may write to it.
+// checkHeader validates the database header before SQLite opens the file, since opening may already write to it.
 func checkHeader(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -179,15 +181,15 @@ func tighten(path string) error {
 	return nil
 }
 
-// empty is a journal without any run and without an owner, as the migrations make it. It is copied because to run them took
-// a sixth of a small first apply.
+// empty is a blank database with the current schema. New journals are copied from it, because running the
+// migrations costs a sixth of a small first apply.
 //
 //go:embed empty.db
 var empty []byte
 
-// create makes a journal under another name and renames it once it is whole.
+// create writes a blank journal to a temporary file and renames it to path.
 func create(path string, o Options) error {
-	_ = os.Remove(path + "-wal") // empty: checkFile saw to that
+	_ = os.Remove(path + "-wal") // checkFile has verified that it is empty
 	fresh := path + ".new"
 	if err := o.fault("create"); err != nil {
 		return err
@@ -206,8 +208,8 @@ func create(path string, o Options) error {
 	return wrap(err, "make journal")
 }
 
-// keepsPrivate makes a new journal private. It refuses a file system that forgets modes, as FAT and ntfs-3g do: there, every user
-// could read the old contents of files.
+// keepsPrivate gives a new journal mode 0600. It refuses a file system that ignores modes, like FAT and ntfs-3g,
+// where every user could read the saved originals.
 func keepsPrivate(f *os.File, path string) error {
 	if err := private(f); err != nil {
 		return err
@@ -219,7 +221,7 @@ func keepsPrivate(f *os.File, path string) error {
 	return err
 }
 
-// publish syncs the open file, gives it the name path, and syncs that.
+// publish syncs an open file, renames it to path, and syncs the directory.
 func publish(f *os.File, path string, o Options, op string) error {
 	if err := o.fault(op + " sync"); err != nil {
 		return err

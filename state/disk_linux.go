@@ -13,7 +13,7 @@ func cloneFile(dst, src *os.File) error { return unix.IoctlFileClone(int(dst.Fd(
 // syncFileSystem syncs the whole file system that a file is on.
 func syncFileSystem(f *os.File) error { return unix.Syncfs(int(f.Fd())) }
 
-// tryAllocate takes room in a directory for a file without a name, and frees it again.
+// tryAllocate tests whether size bytes fit into a directory, by allocating and freeing an unnamed file.
 func tryAllocate(dir string, size int64) error {
 	fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_WRONLY|unix.O_CLOEXEC, 0o600)
 	if err != nil {

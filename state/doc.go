@@ -1,30 +1,32 @@
-// Package state keeps the journal: what golem did to a host, and all that it needs to undo that. The journal is an
-// SQLite database, planroom.db. Large files lie beside it, named by their hash. The package knows no host and no
-// kind: to it, what a reconciler captured is bytes.
+// Package state stores the journal: every change that golem made to a host, with the data needed to undo it. The
+// journal is an SQLite database, planroom.db. File contents are stored as blobs, by hash; large blobs are files beside
+// the database. The package knows nothing about hosts or kinds, and treats a reconciler's data as opaque JSON.
 //
-// A run that changes something calls Open, which locks the journal (lock.go), makes it (create.go) or brings it to
-// this golem's schema (migrate.go). It reads a Snapshot, and writes in transactions:
+// A run that changes the host calls Open, which locks the journal (lock.go), and creates it (create.go) or migrates
+// it after a backup (migrate.go). The run reads a Snapshot, and makes these calls, spread over several transactions:
 //
 //	j.Do(func(tx *state.Tx) error {
-//		err := tx.Begin(run)     // once a run
+//		err := tx.Begin(run)     // once for each run
 //		err = tx.Intend(steps)   // before the host is touched
-//		err = tx.Done(step)      // after that, or tx.Reverse(step, why)
+//		err = tx.Done(step)      // afterwards; or tx.Reverse(step, why)
 //		err = tx.LeafEnd(run.ID, outcome)
 //		return tx.Commit(revision)
 //	})
 //
-// Everything that only looks calls Read, which needs no lock and leaves no trace (read.go).
+// Read-only commands call Read, which takes no lock and writes nothing (read.go, ADR 0006). types.go has the values
+// that other packages see, and meta.go the named values that have no table.
 //
-// # What always holds
+// # Invariants
 //
-//   - When Do returns, what it wrote is on disk, and the bytes it names before that (blobs.go).
-//   - History is only added to (schema.go). Only Prune drops some, on a copy that then takes the journal's place.
-//   - What is in force follows from the steps alone (fold.go). Check compares the two.
-//   - files.go lists every file beside the database. A log that has a row is on disk, or else it is lost (logs.go).
-//   - Whatever is wrong with the file or its disk is an error of errors.go, which says what to do.
+//   - When Do returns, the transaction is durable. Its blobs were synced before the commit (blobs.go).
+//   - The history is append-only, which triggers enforce (schema.go). Only Prune deletes from it, in a copy.
+//   - The applied set, the keys that golem manages, can be recomputed from the steps (applied.go). Check does that.
+//   - A journal is bound to one machine id and one root directory (journal.go).
+//   - files.go lists every file beside the database. A log with a row but no file was lost (logs.go).
+//   - Problems with the database or its disk are typed errors with a hint (errors.go).
 //
 // # Tests
 //
 // model_test.go compares random journals with a model. crash_test.go kills and fails a writer at every write, and
-// damage_test.go breaks files.
+// damage_test.go corrupts files.
 package state

@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// Done journals that steps succeeded, the oldest first. The record of each is After from now on, its ledger
-// changes hold, and its glyphs are in force or gone. After, Ledger and Changed may differ from what was intended.
+// Done records that steps succeeded, oldest first. It stores each step's After as the resource's record, applies
+// its ledger changes, and updates the applied set. After, Ledger and Changed may have changed since Intend.
 func (tx *Tx) Done(steps ...*Step) error {
 	same := asIntended{touched: map[[2]string]bool{}}
 	for _, s := range steps {
@@ -39,18 +39,19 @@ func (tx *Tx) Done(steps ...*Step) error {
 	return wrap(tx.endAsIntended(&same), "journal end of steps")
 }
 
-// asIntended are steps with numbers in a row that all ended just as they were intended. The journal has everything about
-// them, so a few statements are enough for all. They touch no resource and no key twice: then their order would count.
+// A doneBatch collects consecutive steps that ended exactly as intended, so that a few statements can complete
+// them all from their stored intents. No resource or key occurs twice in a batch, because the order would then
+// matter.
 type asIntended struct {
 	steps        []*Step
 	run, lineage int64
 	touched      map[[2]string]bool
 }
 
-// endedAtOnce bounds them: SQLite keeps in memory what one statement overwrites.
+// endedAtOnce limits a doneBatch, because SQLite holds the pages that one statement overwrites in memory.
 const endedAtOnce = 1000
 
-// takes says whether a step can be the next one.
+// takes reports whether a step can join the batch.
 func (a *asIntended) takes(s *Step, in intent) bool {
 	if len(a.steps) == 0 {
 		return true
@@ -68,7 +69,7 @@ func (a *asIntended) add(s *Step, in intent) {
 	}
 }
 
-// These bring records and the applied set to what a row of steps has made of them.
+// These statements complete a range of steps, and update the records and the applied set from their intents.
 const (
 	endSteps = `INSERT INTO step_ends (step, status, at, detail) SELECT id, 'done', ?, '' FROM steps WHERE id BETWEEN ? AND ?`
 
@@ -88,7 +89,7 @@ func (tx *Tx) endAsIntended(a *asIntended) error {
 		return nil
 	}
 	first, last := a.steps[0].ID, a.steps[len(a.steps)-1].ID
-	ifAny := func(needs func(*Step) bool, statement string, args ...any) (int64, error) { // each statement reads all steps
+	ifAny := func(needs func(*Step) bool, statement string, args ...any) (int64, error) { // skip needless statements: each reads all steps
 		if !slices.ContainsFunc(a.steps, needs) {
 			return 0, nil
 		}
@@ -116,7 +117,7 @@ func (tx *Tx) endAsIntended(a *asIntended) error {
 	if set == 0 {
 		return nil
 	}
-	for _, s := range a.steps { // a key belongs to another lineage
+	for _, s := range a.steps { // some rows were not written, so a key belongs to another lineage
 		for i := range s.Glyphs {
 			if err := tx.checkOwner(s.Glyphs[i].Key, a.lineage); err != nil {
 				return err
@@ -126,7 +127,7 @@ func (tx *Tx) endAsIntended(a *asIntended) error {
 	return nil
 }
 
-// removes says whether a step takes any glyph out of force, and declares whether it puts any in force.
+// removes reports whether the step removes a glyph from the applied set.
 func (s *Step) removes() bool {
 	return slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return g.New == nil })
 }
@@ -135,7 +136,7 @@ func (s *Step) declares() bool {
 	return slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return g.New != nil })
 }
 
-// endOtherwise journals the end of a step that turned out otherwise than intended.
+// endOtherwise completes a step whose result differs from its intent.
 func (tx *Tx) endOtherwise(s *Step, lineage int64, amend sql.NullString) error {
 	after, err := tx.encodeRecord(s.After)
 	if err := errors.Join(err, checkStep(s), tx.needBlobs("the step", stepBodies(s, true)...)); err != nil {
@@ -159,7 +160,7 @@ func (tx *Tx) endOtherwise(s *Step, lineage int64, amend sql.NullString) error {
 	return nil
 }
 
-// setLedger brings the ledger to what a done step made of it.
+// setLedger applies a step's changes to the ledger.
 func (tx *Tx) setLedger(s *Step) error {
 	for _, c := range s.Ledger {
 		if err := tx.setEntry(c.Sort, c.Resource, c.After); err != nil {
@@ -169,7 +170,7 @@ func (tx *Tx) setLedger(s *Step) error {
 	return nil
 }
 
-// intentOf returns what was journaled of a step that has no end yet.
+// intentOf returns the journaled intent of an unfinished step, and drops it from the cache.
 func (tx *Tx) intentOf(s *Step) (intent, error) {
 	if in, ok := tx.j.intents[s.ID]; ok {
 		delete(tx.j.intents, s.ID)
@@ -194,7 +195,7 @@ func (tx *Tx) intentOf(s *Step) (intent, error) {
 	return in, err
 }
 
-// amended returns what of a step differs from its intent; NULL if nothing does.
+// amended encodes the step's fields that changed after its intent was journaled; NULL if none did.
 func (tx *Tx) amended(s *Step, in intent) (sql.NullString, error) {
 	record, err1 := tx.amendedRecord(s.After, in)
 	ledger, err2 := encodeLedger(s.Ledger)
@@ -218,7 +219,7 @@ func (tx *Tx) amended(s *Step, in intent) (sql.NullString, error) {
 	return sql.NullString{String: string(body), Valid: true}, err
 }
 
-// amendedRecord spells the record after a step; nil if it is the intended one.
+// amendedRecord encodes the record after a step. It returns nil if that is the intended record.
 func (tx *Tx) amendedRecord(r *Record, in intent) (json.RawMessage, error) {
 	if in.leaves(r) {
 		return nil, nil
@@ -274,7 +275,7 @@ func (tx *Tx) setBody(table, sort, resource string, there bool, body any) error 
 	return err
 }
 
-// apply brings the applied set to what a done step made of its i-th glyph.
+// apply updates the applied set for the i-th glyph of a finished step.
 func (tx *Tx) apply(s *Step, lineage int64, i int) error {
 	g := &s.Glyphs[i]
 	if g.New == nil {
@@ -291,13 +292,14 @@ func (tx *Tx) apply(s *Step, lineage int64, i int) error {
 	})
 }
 
-// MarkUndoPending journals that a step could not be undone, though its run ends. The next run tries again.
+// MarkUndoPending records that a step's undo failed. The next run tries again.
 func (tx *Tx) MarkUndoPending(s *Step) error {
 	_, err := tx.c.change("INSERT INTO owed (step) VALUES (?) ON CONFLICT (step) DO NOTHING", s.ID)
 	return wrap(err, "journal that step %d is still to undo", s.ID)
 }
 
-// MarkIrreversible journals that a step stays done, though it was to be undone.
+// MarkIrreversible records that a step cannot be undone. The step counts as done, and no later run retries its
+// undo.
 func (tx *Tx) MarkIrreversible(s *Step) error {
 	if s.Status != Done {
 		if err := tx.Done(s); err != nil {
@@ -308,8 +310,8 @@ func (tx *Tx) MarkIrreversible(s *Step) error {
 	return wrap(err, "journal that step %d stands", s.ID)
 }
 
-// Reverse journals that a step, intended or done, was undone. Record and ledger are as before it, and the
-// steps that are left say what is in force. Reverse the newest step first.
+// Reverse records that an intended or done step was undone. It restores the record and the ledger, and recomputes
+// the step's keys in the applied set. Reverse the newest step first.
 func (tx *Tx) Reverse(s *Step, detail string) error {
 	return wrap(tx.reverse(s, detail), "journal the undo of step %d", s.ID)
 }

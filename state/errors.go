@@ -22,7 +22,7 @@ var (
 	ErrOpen     = errors.New("it or a file beside it cannot be opened")
 )
 
-// ErrMissing says that the journal has no such revision or kept thing.
+// ErrMissing reports that the journal has no such revision, lineage, key or backup.
 var ErrMissing = errors.New("not in the journal")
 
 // A DiskError is a read or write that the system refused.
@@ -34,7 +34,7 @@ type DiskError struct {
 func (e *DiskError) Error() string   { return fmt.Sprintf("use journal %s: %v", e.Path, e.Kind) }
 func (e *DiskError) Unwrap() []error { return []error{e.Kind, e.Err} }
 
-// Hint says what a person can do about it.
+// Hint returns the next step for the user.
 func (e *DiskError) Hint() string {
 	switch {
 	case errors.Is(e.Kind, ErrFull):
@@ -49,7 +49,7 @@ func (e *DiskError) Hint() string {
 	return "look at the disk (dmesg), then run golem state check"
 }
 
-// A DamagedError says that the file is no journal, or is damaged. Err may hold the database's error.
+// A DamagedError reports that the file is damaged, or is not a journal. Err may hold SQLite's error.
 type DamagedError struct {
 	Path, What string
 	Err        error
@@ -60,13 +60,13 @@ func (e *DamagedError) Error() string {
 }
 func (e *DamagedError) Unwrap() error { return e.Err }
 
-// Hint says what a person can do about it.
+// Hint returns the next step for the user.
 func (e *DamagedError) Hint() string {
 	return fmt.Sprintf("run golem state check to see what is wrong. If %s is golem's journal, restore a backup of it and of %s.blobs, "+
 		"or move both away to begin a new one", e.Path, e.Path)
 }
 
-// A NewerError says that a later golem wrote the journal.
+// A NewerError reports that the journal's schema is newer than this golem supports.
 type NewerError struct {
 	Path       string
 	Have, Know int
@@ -76,14 +76,14 @@ func (e *NewerError) Error() string {
 	return fmt.Sprintf("read journal %s: its schema %d is newer than %d, the newest this golem knows", e.Path, e.Have, e.Know)
 }
 
-// Hint says what a person can do about it.
+// Hint returns the next step for the user.
 func (e *NewerError) Hint() string { return "use the golem that wrote it, or a later one" }
 
-// A BoundError says that the journal belongs to another machine or another root.
+// A BoundError reports that the journal belongs to another machine or root directory.
 type BoundError struct {
 	Path                  string
-	Machine, Root         string // what the journal is bound to
-	WantMachine, WantRoot string // where it was opened
+	Machine, Root         string // stored in the journal
+	WantMachine, WantRoot string // of the current run
 }
 
 func (e *BoundError) Error() string {
@@ -93,16 +93,16 @@ func (e *BoundError) Error() string {
 	return fmt.Sprintf("open journal %s: it belongs to root %q, this is %q", e.Path, e.Root, e.WantRoot)
 }
 
-// Hint says what a person can do about it.
+// Hint returns the next step for the user.
 func (e *BoundError) Hint() string {
 	return "if this is a copy or a clone that golem is to use here, run golem state rebind"
 }
 
-// A LockedError says that another run holds the journal.
+// A LockedError reports that another run holds the journal's lock.
 type LockedError struct {
 	Path  string
-	PID   int    // 0 if the holder did not say
-	Since string // when the holder took it; "" if it did not say
+	PID   int    // of the lock's holder; 0 if unknown
+	Since string // when the lock was taken; "" if unknown
 }
 
 func (e *LockedError) Error() string {
@@ -116,20 +116,20 @@ func (e *LockedError) Error() string {
 	return fmt.Sprintf("lock journal %s: held by %s", e.Path, who)
 }
 
-// Hint says what a person can do about it.
+// Hint returns the next step for the user.
 func (e *LockedError) Hint() string { return "wait for it to end, or give --lock-timeout" }
 
-// An UnsafeError says why the journal's path is not to be trusted.
+// An UnsafeError reports that the journal's path cannot be trusted.
 type UnsafeError struct{ Path, Why string }
 
 func (e *UnsafeError) Error() string { return fmt.Sprintf("open journal %s: %s", e.Path, e.Why) }
 
-// A BlobError says that a blob is missing or not whole.
+// A BlobError reports a missing or corrupt blob.
 type BlobError struct{ Hash, Why string }
 
 func (e *BlobError) Error() string { return fmt.Sprintf("read blob %s: %s", e.Hash, e.Why) }
 
-// A ChangedError says that a file changed since it was looked at.
+// A ChangedError reports that a file no longer has the expected hash.
 type ChangedError struct {
 	Path       string
 	Want, Have string // hashes
@@ -139,7 +139,7 @@ func (e *ChangedError) Error() string {
 	return fmt.Sprintf("keep %s: it changed while it was read", e.Path)
 }
 
-// An OwnedError says that a key belongs to another lineage.
+// An OwnedError reports that a key belongs to another lineage.
 type OwnedError struct {
 	Key     scrolls.Key
 	Lineage string
@@ -149,17 +149,17 @@ func (e *OwnedError) Error() string {
 	return fmt.Sprintf("declare %s: it belongs to the scroll %q", e.Key, e.Lineage)
 }
 
-// An UnsettledError says that an earlier run must be recovered before a new begins.
+// An UnsettledError reports that an interrupted run must be recovered before a new run begins.
 type UnsettledError struct{ Run int64 }
 
 func (e *UnsettledError) Error() string {
 	return fmt.Sprintf("begin run: run %d was interrupted", e.Run)
 }
 
-// Hint says what a person can do about it.
+// Hint returns the next step for the user.
 func (e *UnsettledError) Hint() string { return "run golem recover" }
 
-// wrap says what failed; nil stays nil.
+// wrap prefixes err with a formatted message. It returns nil if err is nil.
 func wrap(err error, format string, args ...any) error {
 	if err == nil {
 		return nil
@@ -167,7 +167,7 @@ func wrap(err error, format string, args ...any) error {
 	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), err)
 }
 
-// explain turns errors of the database or the system into the ones above. It passes on all others.
+// explain converts SQLite and system errors to a DiskError or DamagedError. Other errors are returned unchanged.
 func explain(path string, err error) error {
 	var se *sqlite.Error
 	switch {
@@ -203,7 +203,7 @@ func explainSQL(path string, se *sqlite.Error) error {
 	return fmt.Errorf("use journal %s: %w", path, se)
 }
 
-// full says whether the file system is full. SQLite calls some failures to grow a file an I/O error.
+// full reports whether the file system is nearly full. SQLite reports some failures to grow a file as I/O errors.
 func full(path string) bool {
 	var st unix.Statfs_t
 	return unix.Statfs(path, &st) == nil && st.Bavail*uint64(st.Bsize) < 64<<10

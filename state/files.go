@@ -16,7 +16,7 @@ const (
 	PauseSuffix     = ".pause"     // exists while unattended runs are paused
 )
 
-// logInfix stands between the name of a journal and that of a log.
+// logInfix separates the journal's file name from a log's name.
 const logInfix = ".watched."
 
 // ownSuffixes and ownInfixes list all files of a journal; docs/journal.md explains them. An infix is followed by a name or a number.
@@ -38,7 +38,8 @@ func Owns(journal, path string) bool {
 	return slices.Contains(ownSuffixes, rest) || slices.ContainsFunc(ownInfixes, func(infix string) bool { return strings.HasPrefix(rest, infix) })
 }
 
-// Suffixes lists what follows a journal's name in the names of its files: all fixed ones, and the numbered ones that exist.
+// Suffixes returns the suffixes of a journal's file names: all fixed ones, and the numbered ones that exist on
+// disk.
 func Suffixes(journal string) []string {
 	all := slices.Clone(ownSuffixes)
 	base := filepath.Base(journal)

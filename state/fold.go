@@ -29,7 +29,7 @@ const (
 		revision = excluded.revision, changed = excluded.changed WHERE lineage = excluded.lineage`
 )
 
-// put writes a row, unless its key belongs to another lineage.
+// put inserts or updates a row of the applied set. It fails if the key belongs to another lineage.
 func (tx *Tx) put(r appliedRow) error {
 	n, err := tx.c.change(insertApplied+"VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) "+replaceApplied,
 		r.key, r.lineage, r.leaf, r.glyph, r.sort, r.resource, r.step, r.position, r.revision, r.changed)
@@ -39,7 +39,7 @@ func (tx *Tx) put(r appliedRow) error {
 	return err
 }
 
-// refold brings one key's row to what the steps say.
+// refold recomputes one key's row of the applied set from the steps.
 func (tx *Tx) refold(key scrolls.Key) error {
 	rows, err := fold(tx.c, key)
 	if err != nil {
@@ -54,12 +54,12 @@ func (tx *Tx) refold(key scrolls.Key) error {
 	return nil
 }
 
-// fold works out the applied set from the steps: for each key the last done step that was not reversed, with
-// later moves. With a key, it looks only at that.
+// fold computes the applied set from the history: for each key, the last done step that was not reversed, updated
+// by later moves. A non-empty key limits the result to that key.
 func fold(c *conn, key scrolls.Key) (map[scrolls.Key]appliedRow, error) {
 	rows := map[scrolls.Key]appliedRow{}
 	steps, moves, args := foldSteps+" ORDER BY g.step, g.position", foldMoved, []any(nil)
-	if key != "" { // whose last step says all, however often it was changed
+	if key != "" { // only the key's last step matters
 		steps, moves, args = foldSteps+" AND g.key = ? ORDER BY g.step DESC, g.position DESC LIMIT 1", foldMoved+" WHERE key = ?", []any{key}
 	}
 	err := c.query(func(scan scanner) error {
@@ -103,7 +103,7 @@ const foldSteps = `SELECT g.key, s.lineage, g.leaf, g.new, s.sort, s.resource, g
 
 const foldMoved = "SELECT key, step, lineage, leaf, glyph FROM moves"
 
-// foldMoves applies to rows what was moved since each was applied.
+// foldMoves updates rows for keys that moved to another leaf or lineage after they were applied.
 func foldMoves(c *conn, rows map[scrolls.Key]appliedRow, moves string, args []any) error {
 	return c.query(func(scan scanner) error {
 		var m appliedRow
@@ -124,8 +124,8 @@ func foldMoves(c *conn, rows map[scrolls.Key]appliedRow, moves string, args []an
 	}, moves, args...)
 }
 
-// UpdateGlyph records that a key stands in another leaf, or that its glyph is written differently; nil: it is
-// not. The content id is the same, and nothing was done to the host.
+// UpdateGlyph records a change that does not touch the host: a key moved to another leaf, or its glyph changed
+// outside the content id. A nil g keeps the stored glyph.
 func (tx *Tx) UpdateGlyph(lineage string, key scrolls.Key, leaf string, g *scrolls.Glyph) error {
 	return tx.move(lineage, key, lineage, leaf, g)
 }

@@ -12,8 +12,8 @@ import (
 
 type scanner = func(...any) error
 
-// deadRun finds the newest run that died. A recovery without steps leaves nothing to recover. After a run that died, only
-// recoveries begin, so nothing that is older than the newest other run can be dead.
+// deadRun selects the newest interrupted run, ignoring recoveries without steps. Only recoveries can follow an
+// interrupted run, so the search starts at the newest run that is not a recovery.
 const deadRun = `SELECT r.id FROM runs r WHERE r.id >= coalesce((SELECT max(id) FROM runs WHERE command <> 'recover'), 0)
 	AND NOT EXISTS (SELECT 1 FROM run_ends e WHERE e.run = r.id)
 	AND (r.command <> 'recover' OR EXISTS (SELECT 1 FROM steps s WHERE s.run = r.id))
@@ -22,7 +22,7 @@ const deadRun = `SELECT r.id FROM runs r WHERE r.id >= coalesce((SELECT max(id) 
 const runColumns = `r.id, l.name, r.command, r.started, r.uid, r.sudo_user, r.version, r.boot_id, r.machine, r.pid,
 	r.source, r.digest, r.target, ` + originColumn
 
-// runFields are where runColumns go; the time goes through started.
+// runFields returns the scan destinations for runColumns. The start time is scanned into started.
 func runFields(r *Run, started *int64) []any {
 	return []any{
 		&r.ID, &r.Lineage, &r.Command, started, &r.UID, &r.SudoUser, &r.Version, &r.BootID, &r.Machine, &r.PID,
@@ -33,13 +33,13 @@ func runFields(r *Run, started *int64) []any {
 
 func moment(nanos int64) time.Time { return time.Unix(0, nanos) }
 
-// Revisions lists a lineage's revisions, or with an empty name all, newest last, without what they declare.
+// Revisions returns a lineage's revisions, oldest first, without their Declared field. An empty name means all
+// lineages.
 func (s *store) Revisions(lineage string) ([]*Revision, error) {
 	return s.revisions(revisionQuery+" WHERE (? = '' OR rl.name = ?) ORDER BY v.id", lineage, lineage)
 }
 
-// RevisionsOf lists those of a lineage's revisions that came of a scroll with this digest, newest last. It reads no others,
-// however many there are.
+// RevisionsOf is like Revisions, but reads only the revisions whose scroll had the given digest.
 func (s *store) RevisionsOf(lineage, digest string) ([]*Revision, error) {
 	// The plus keeps SQLite from going through all revisions of the lineage.
 	return s.revisions(revisionQuery+" WHERE v.run IN (SELECT id FROM runs WHERE digest = ?) AND +rl.name = ? ORDER BY v.id", digest, lineage)
@@ -74,7 +74,7 @@ func scanRevision(c *conn, scan scanner) (*Revision, error) {
 	return rev, nil
 }
 
-// Revision returns one revision with all that it declares; ErrMissing if there is none of that number.
+// Revision returns one revision with its Declared field, or ErrMissing.
 func (s *store) Revision(lineage string, number int) (*Revision, error) {
 	rev, err := read(s, func(c *conn) (rev *Revision, err error) {
 		err = c.query(func(scan scanner) (err error) {
@@ -95,7 +95,7 @@ func (s *store) Revision(lineage string, number int) (*Revision, error) {
 	return rev, nil
 }
 
-// readDeclared reads what a revision declares, leaf by leaf.
+// readDeclared reads a revision's leaves with their glyphs and checks.
 func (s *store) readDeclared(c *conn, revision int64) ([]Declared, error) {
 	var text []byte
 	if _, err := c.one([]any{&text}, "SELECT declared FROM revisions WHERE id = ?", revision); err != nil {
@@ -135,7 +135,7 @@ func (d *decoder) list(ids []int64) ([]*scrolls.Glyph, error) {
 	return all, nil
 }
 
-// Schema is the version of the journal's own layout; 0 if there is no journal.
+// Schema returns the journal's schema version; 0 if there is no journal.
 func (s *store) Schema() (int, error) {
 	return read(s, func(c *conn) (int, error) { return version(c, len(migrations)) })
 }
@@ -152,7 +152,7 @@ func (s *store) StepsOf(run int64) ([]*Step, error) {
 	})
 }
 
-// steps reads the steps that a condition chooses, oldest first.
+// steps reads the steps that match an SQL condition, oldest first.
 func (d *decoder) steps(where string, args ...any) ([]*Step, error) {
 	var steps []*Step
 	byID := map[int64]*Step{}
@@ -186,7 +186,7 @@ func (d *decoder) steps(where string, args ...any) ([]*Step, error) {
 		if err != nil {
 			return err
 		}
-		if byID[id] == nil { // its pages say two things
+		if byID[id] == nil { // the two queries disagree, so the database is corrupt
 			return d.c.damaged(fmt.Sprintf("step %d cannot be read", id), nil)
 		}
 		byID[id].Glyphs = append(byID[id].Glyphs, g)
@@ -227,7 +227,7 @@ func (d *decoder) step(scan scanner) (*Step, []byte, error) {
 	return s, amend, err
 }
 
-// amend brings a step from what it intended to what became of it.
+// amend updates a step that was read from its intent with the stored amendment, if there is one.
 func (d *decoder) amend(s *Step, body []byte) error {
 	if body == nil {
 		return nil
@@ -260,10 +260,10 @@ func orNil(body json.RawMessage) []byte {
 	return body
 }
 
-// KeptList lists what golem displaced and kept, oldest first.
+// KeptList returns the backups of files that golem overwrote or deleted, oldest first.
 func (s *store) KeptList() ([]*Kept, error) { return s.kept("") }
 
-// KeptByID returns one of them; ErrMissing if there is none of that number.
+// KeptByID returns one backup, or ErrMissing.
 func (s *store) KeptByID(id int64) (*Kept, error) {
 	list, err := s.kept(" WHERE id = ?", id)
 	if err == nil && len(list) == 0 {

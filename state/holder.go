@@ -11,13 +11,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Holder is another golem that holds the journal: its process, and since when.
+// A Holder is another golem process that holds the journal's lock.
 type Holder struct {
 	PID   int    `json:"pid"`
 	Since string `json:"since"` // RFC 3339
 }
 
-// Snapshot is that of store. If another golem may be writing the journal, Busy says so.
+// Snapshot reads the journal's current state, and sets Busy if another golem holds the lock. It reads again if the
+// holder changed meanwhile.
 func (r *Reader) Snapshot() (snap *Snapshot, err error) {
 	for range readTries {
 		before := holder(r.path)
@@ -32,8 +33,8 @@ func (r *Reader) Snapshot() (snap *Snapshot, err error) {
 	return snap, nil
 }
 
-// holder is who holds the journal's lock; nil for nobody or if that cannot be seen. It does not try the lock,
-// which could keep a run from taking it.
+// holder returns the process that holds the journal's lock; nil if there is none, or if that is unknown. It does
+// not try to take the lock, which could make a starting run fail.
 func holder(path string) *Holder {
 	f, err := os.Open(path + ".lock")
 	if err != nil {
@@ -41,7 +42,7 @@ func holder(path string) *Holder {
 	}
 	defer f.Close()
 	locked := heldBy(f, path)
-	if locked.PID == 0 { // whoever lets go of it empties the file
+	if locked.PID == 0 { // releasing the lock removes the pid from the file
 		return nil
 	}
 	if !slices.Contains(Lockers(f), locked.PID) {
@@ -50,8 +51,8 @@ func holder(path string) *Holder {
 	return &Holder{locked.PID, locked.Since}
 }
 
-// Lockers lists the processes that lock an open file, as far as the kernel tells. It compares only inode
-// numbers: the kernel's devices are not always those of stat.
+// Lockers returns the processes that lock an open file, according to /proc/locks. It compares only inode numbers,
+// because the device numbers there can differ from stat's.
 func Lockers(f *os.File) []int {
 	var st unix.Stat_t
 	if unix.Fstat(int(f.Fd()), &st) != nil {

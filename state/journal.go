@@ -12,22 +12,23 @@ import (
 	"time"
 )
 
-// Options say how a journal is opened. The zero value reads any journal as it is.
+// Options configure Open and Read. The zero value accepts a journal of any machine.
 type Options struct {
-	// Machine and Root are where golem acts. A journal belongs to the first pair it was written with. Without
-	// a Machine (an image that is being built) it belongs to Root until a machine boots the image.
+	// Machine and Root are the machine id and root directory of this run. A journal is bound to the first pair
+	// that writes to it. The journal of an image has no Machine, and is bound to the first machine that boots the
+	// image.
 	Machine, Root string
-	// Rebind takes a journal that belongs elsewhere and makes it belong here.
+	// Rebind binds a journal of another machine or root to this one, instead of failing.
 	Rebind bool
 	// LockTimeout is how long to wait for another run to end.
 	LockTimeout time.Duration
 	// Interrupt, when closed, ends the wait for another run.
 	Interrupt <-chan struct{}
-	PID       int              // what the lock says who holds it; default os.Getpid
+	PID       int              // written to the lock file; default os.Getpid
 	Now       func() time.Time // default time.Now
 	// KnownKinds are the kinds whose records can be read; empty: all.
 	KnownKinds []string
-	// Fault is called before every write that reaches the disk, with a word for it. Its error is that write's. For tests.
+	// Fault lets tests inject errors. It is called before each write to the disk, with the operation's name.
 	Fault func(op string) error
 }
 
@@ -44,7 +45,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// knows says whether a key is of a known kind.
+// knows reports whether a key's kind is among KnownKinds.
 func (o Options) knows(key string) bool {
 	kind, _, _ := strings.Cut(key, ":")
 	return len(o.KnownKinds) == 0 || slices.Contains(o.KnownKinds, kind)
@@ -65,23 +66,23 @@ type Journal struct {
 	lock   *lock
 	open   bool  // a transaction is open
 	broken error // set when it is not known whether a commit reached the disk
-	// unnamed says that the journal is new. Its first transaction names it, at the latest that of Close: one of its own would
-	// cost a sync of the disk.
+	// unnamed is set for a new journal. The first transaction stores the id, at the latest in Close; a separate
+	// transaction would cost a sync.
 	unnamed bool
 
 	blobs   blobDir
-	intents map[int64]*intent // steps that this process intended, until they end
+	intents map[int64]*intent // of this process's unfinished steps, by id
 	tally   tally             // of the run that this process began
-	// layers are those of each record that has many, as they were encoded last.
+	// layers holds the last encoding of each record that has many layers.
 	layers map[string][]encodedLayer
-	// room and spare are to encode the next record and its layers in. A file that many leaves edit has a long one at each step.
+	// Reusable buffers for encodeRecord. A file that many leaves edit has a long record in every step.
 	room  []byte
 	spare []encodedLayer
-	snap  *Snapshot // what the journal holds; nil: it was written since
+	snap  *Snapshot // cached until the next write
 }
 
-// Open opens the journal at path for writing, makes it if there is none, and brings it to this golem's
-// schema. It holds the journal's lock until Close.
+// Open opens the journal at path for writing, creating or migrating it if needed. It holds the journal's lock
+// until Close.
 func Open(path string, o Options) (*Journal, error) {
 	o = o.withDefaults()
 	path, err := filepath.Abs(path)
@@ -142,16 +143,16 @@ func (j *Journal) start() error {
 	return j.bind()
 }
 
-// writing has the parameters of a writer's connection. With FULL, a commit is one sync of the log.
-// Checkpoints wait for Close, so that the database does not change under readers while a run goes on.
+// writing configure a writer's connection. With synchronous=FULL, each commit syncs the write-ahead log once.
+// Checkpoints wait for Close, so that the database file does not change under readers during a run.
 const writing = "mode=rw&_pragma=busy_timeout(5000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)" +
 	"&_pragma=foreign_keys(1)&_pragma=recursive_triggers(1)&_pragma=wal_autocheckpoint(0)" +
 	"&_pragma=cache_size(" + cacheSize + ")&_txlock=immediate" + careful
 
-// cacheSize is how many KiB of the database a writer keeps in memory, as SQLite spells it.
+// cacheSize is a writer's page cache. SQLite reads a negative number as KiB.
 const cacheSize = "-16384"
 
-// bind checks that the journal belongs here, and makes it belong here if it belongs to no machine yet.
+// bind checks that the journal is bound to this machine and root. It binds a journal that has no machine yet.
 func (j *Journal) bind() error {
 	err := checkBound(j.c, j.o)
 	_, elsewhere := errors.AsType[*BoundError](err)
@@ -169,14 +170,14 @@ func (j *Journal) bind() error {
 	return j.Do((*Tx).own)
 }
 
-// name gives a new journal its id, and makes it belong here.
+// name gives a new journal a random id, and binds it to this machine and root.
 func (tx *Tx) name() error {
 	id := make([]byte, 16)
 	_, _ = rand.Read(id)
 	return errors.Join(IDRow.SetText(tx, hex.EncodeToString(id)), tx.own())
 }
 
-// own makes the journal belong here.
+// own binds the journal to this machine and root.
 func (tx *Tx) own() error {
 	return errors.Join(MachineRow.SetText(tx, tx.j.o.Machine), RootRow.SetText(tx, tx.j.o.Root))
 }
@@ -199,7 +200,7 @@ func checkBound(c *conn, o Options) error {
 	return nil
 }
 
-// sameDir says whether two paths lead to one directory, as where one goes through a link.
+// sameDir reports whether two paths name the same directory, following links.
 func sameDir(a, b string) bool {
 	one, err := os.Stat(a)
 	if err != nil {
@@ -209,8 +210,8 @@ func sameDir(a, b string) bool {
 	return err == nil && os.SameFile(one, other)
 }
 
-// Close brings the log into the database, so that one file is left, and releases the lock. Even if that
-// fails, all commits are on disk.
+// Close checkpoints the write-ahead log into the database and releases the lock. All commits are durable even if
+// Close fails.
 func (j *Journal) Close() error {
 	if j.c == nil {
 		return nil
@@ -231,7 +232,7 @@ func (j *Journal) Close() error {
 	return wrap(err, "close journal")
 }
 
-// checkpoint empties the log. If another program reads the journal, the log stays, which is no error.
+// checkpoint empties the write-ahead log. It is not an error if a reader prevents that.
 func (j *Journal) checkpoint() error {
 	st, err := os.Stat(j.path + "-wal")
 	if err != nil || st.Size() == 0 {
@@ -250,8 +251,8 @@ func (j *Journal) checkpoint() error {
 	return err
 }
 
-// Do runs fn and commits what it wrote as one transaction, which is on disk when Do returns. If fn or the
-// commit fails, nothing is written. Bytes beside the database are synced first.
+// Do runs fn in one transaction, which is durable when Do returns. Pending blobs are synced before the commit. If
+// fn or the commit fails, nothing is written.
 func (j *Journal) Do(fn func(*Tx) error) (err error) {
 	if j.broken != nil {
 		return j.broken

@@ -17,12 +17,12 @@ const lockPoll = 20 * time.Millisecond
 // A lock is the journal's flock. One golem writes at a time, and the kernel unlocks when that golem dies.
 type lock struct {
 	f *os.File
-	// last is the number of the newest run that a golem had made when it let go of the lock; 0 if not known. It is
-	// known beside the database, so that one which somebody restored from a backup can be told.
+	// last is the id of the newest run when the lock was last released; 0 if unknown. It is stored outside the
+	// database to detect a database that was restored from an older backup.
 	last int64
 }
 
-// takeLock waits for PATH.lock, up to the timeout, and writes into it who holds it.
+// takeLock locks PATH.lock, waiting up to the timeout, and writes the pid and the time into the file.
 func takeLock(path string, o Options) (*lock, error) {
 	if err := o.fault("lock"); err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func takeLock(path string, o Options) (*lock, error) {
 	return &lock{f, last}, nil
 }
 
-// lastRun reads which run was the newest when the lock was let go; 0 if the file does not say.
+// lastRun reads the newest run's id from the lock file; 0 if the file has none.
 func lastRun(f *os.File) (run int64) {
 	buf := make([]byte, 100)
 	n, _ := f.ReadAt(buf, 0)
@@ -98,11 +98,10 @@ func heldBy(f *os.File, path string) *LockedError {
 	return locked
 }
 
-// release writes the newest run in the place of the holder, so that the file never names one that is gone. The file stays: removing it
-// would let two runs each hold a lock of that name.
+// release replaces the pid in the lock file with the newest run's id, and unlocks. The file is not removed,
+// because two runs could then lock different files of the same name.
 //
-// It unlocks and does not only close: a child that was forked and has not yet become its program holds the
-// file open too, and with it the lock (flock(2)).
+// Closing alone might not unlock: a child between fork and exec shares the open file (flock(2)).
 func (l *lock) release() {
 	_ = l.f.Truncate(0)
 	if l.last > 0 {

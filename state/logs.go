@@ -13,14 +13,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A log is a file beside the journal with the originals of what a watched command changed (ADR 0096). It has a row in meta from
-// before the command starts until no undo can need it. The file is made before its row and removed after it, so a row without
-// a file is always a loss, and never the trace of a crash.
+// A log is a file beside the journal that holds the originals of the files that a watched command changed (ADR
+// 0096). Its row in the meta table exists from before the command starts until no undo can need the log. The file
+// is created before its row and removed after it, so a crash never leaves a row without a file: that always means
+// a lost log.
 
-// UpgradeSort is the sort of the ledger's entries that keep a log after its run. Their resource is the number of the log's step.
+// UpgradeSort is the sort of the ledger entries for upgrades. Such an entry's resource is a step id, and keeps
+// that step's log after the run.
 const UpgradeSort = "upgrade"
 
-// A LogName tells a journal's logs apart: a word, the number of a step, and perhaps a suffix.
+// A LogName identifies a log. It has the form PREFIX-STEP or PREFIX-STEP.SUFFIX.
 type LogName string
 
 // StepLog names the log of a step.
@@ -35,10 +37,11 @@ func CommandLog(step int64) LogName { return LogName(fmt.Sprint("command-", step
 // UpgradeLog names the log of an upgrade, which stays while the ledger has the upgrade.
 func UpgradeLog(step int64) LogName { return LogName(fmt.Sprint("upgrade-", step)) }
 
-// StepFile names another file that a step's undo can use, like a package. It goes with the step's log, and has no row.
+// StepFile names an extra file for a step's undo, like a package. The file has no row, and is deleted with the
+// step's log.
 func StepFile(step int64, name string) LogName { return StepLog(step) + "." + LogName(name) }
 
-// step returns the number in a name; 0 if golem gives no such name.
+// step returns the step id in the name; 0 if the name is not valid.
 func (n LogName) step() int64 {
 	_, rest, _ := strings.Cut(string(n), "-")
 	number, suffix, _ := strings.Cut(rest, ".")
@@ -58,15 +61,15 @@ func (n LogName) isLogOf(step int64) bool {
 	return false
 }
 
-// A LogError says that a log is missing, cut short or damaged.
+// A LogError reports a missing, truncated or corrupt log.
 type LogError struct {
 	File, Why string
-	giveUp    string // the command that goes on without the log
+	giveUp    string // the golem command that abandons the undo which needs the log
 }
 
 func (e *LogError) Error() string { return "read the originals: the log " + e.File + " " + e.Why }
 
-// Hint names both ways on.
+// Hint suggests restoring the log or abandoning the undo.
 func (e *LogError) Hint() string {
 	hint := "restore that file from a backup and try again"
 	if e.giveUp != "" {
@@ -79,7 +82,7 @@ func (e *LogError) Hint() string {
 type Logs struct {
 	beside string   // the journal's path as it was given, which may be a link
 	rows   *store   // nil: there is no database
-	writer *Journal // nil: no row can be written
+	writer *Journal // nil if the journal is read-only
 }
 
 // Logs returns the journal's logs, for reading.
@@ -109,7 +112,7 @@ func (l Logs) Names() ([]LogName, error) {
 	return names, wrap(err, "list the logs")
 }
 
-// logRows has the sum of each log that has a row.
+// logRows maps logs to the length and checksum that the meta table has for them.
 type logRows map[LogName]logSum
 
 func readLogRows(c *conn) (logRows, error) {
@@ -168,7 +171,7 @@ func (l Logs) open(name LogName, rows logRows) (*os.File, logSum, error) {
 	return f, header, nil
 }
 
-// unreadableLog makes a LogError of the error of a disk, or of a link or a directory in a log's place.
+// unreadableLog converts a path error to a LogError, unless it is about permissions.
 func unreadableLog(file string, err error) error {
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && !errors.Is(err, fs.ErrPermission) {
 		return &LogError{File: file, Why: "cannot be read: " + failed.Err.Error()}
@@ -176,7 +179,7 @@ func unreadableLog(file string, err error) error {
 	return err
 }
 
-// Verify reports whether a log was begun. If it was, and is missing, cut short or damaged now, the error is a LogError.
+// Verify reports whether a log was created. It returns a LogError if the log is now missing, truncated or corrupt.
 func (l Logs) Verify(name LogName) (isBegun bool, err error) {
 	rows, err := l.noted()
 	if err != nil {
@@ -189,7 +192,7 @@ func (l Logs) Verify(name LogName) (isBegun bool, err error) {
 	return true, f.Close()
 }
 
-// Explain gives a LogError the command that goes on without the log. Any other error comes back as it is.
+// Explain adds to a LogError the command that abandons the undo. Other errors are returned unchanged.
 func (l Logs) Explain(name LogName, err error) error {
 	lost, ok := errors.AsType[*LogError](err)
 	if !ok || l.rows == nil {
@@ -202,7 +205,7 @@ func (l Logs) Explain(name LogName, err error) error {
 	return err
 }
 
-// giveUp returns the command after which nothing needs a log; "" if there is none.
+// giveUp returns the golem command that abandons the undo which needs the log; "" if there is none.
 func (n LogName) giveUp(c *conn) (command string, err error) {
 	_, err = c.one([]any{&command}, `SELECT coalesce(
 		(SELECT 'golem confirm' FROM pending p JOIN steps s ON s.run = p.run WHERE s.id = ?1),
@@ -213,7 +216,8 @@ func (n LogName) giveUp(c *conn) (command string, err error) {
 	return command, err
 }
 
-// Begin returns the path of a log that a command is about to append to. It verifies a log that was begun, and makes any other.
+// Begin returns the path of a log that a command is about to append to. It verifies an existing log, or creates a
+// new one.
 func (l Logs) Begin(name LogName) (file string, err error) {
 	file = l.File(name)
 	if isBegun, err := l.Verify(name); err != nil || isBegun {
@@ -237,7 +241,7 @@ func (l Logs) Begin(name LogName) (file string, err error) {
 	return file, wrap(err, "begin the log %s", file)
 }
 
-// Drop removes logs that must not be used again. They count as never begun from then on.
+// Drop removes logs and their rows, as if they had never been created.
 func (l Logs) Drop(names ...LogName) error {
 	if l.writer != nil {
 		if err := l.writer.updateLogRows(nil, names); err != nil {

@@ -8,9 +8,9 @@ import (
 	"strconv"
 )
 
-// ClearLogs deletes the logs that no committed row needs, and notes the length and checksum of the others. A log is needed
-// while its step is owed, while its run has no end or is pending, and while the ledger has its upgrade. rebooting is a run
-// that the checks after a reboot may still undo; 0 for none.
+// ClearLogs deletes the logs that are no longer needed, and records the length and checksum of the others. A log
+// is needed while its step's undo is pending, while its run is unfinished or unconfirmed, and while the ledger has
+// its upgrade. rebooting is a run that the checks after a reboot may still undo; 0 for none.
 func (j *Journal) ClearLogs(rebooting int64) error {
 	logs := j.Logs()
 	names, rows, err := logs.list(j.c, readLogRows)
@@ -41,11 +41,11 @@ func (j *Journal) ClearLogs(rebooting int64) error {
 	return logs.removeFiles(gone)
 }
 
-// logNeeds says which logs the journal needs, by the numbers of their steps.
+// logNeeds holds the step ids that decide which logs to keep.
 type logNeeds struct {
-	undoable map[int64]bool // the steps that golem may still undo unasked
-	upgrades map[int64]bool // the upgrades that the ledger has, or gets back by such an undo
-	known    map[int64]bool // all upgrades that the journal has a step of
+	undoable map[int64]bool // steps that golem may still undo automatically
+	upgrades map[int64]bool // upgrades that are in the ledger, or that such an undo would put back there
+	known    map[int64]bool // all upgrade steps in the journal
 }
 
 func readLogNeeds(c *conn, rebooting int64) (n logNeeds, err error) {
@@ -76,15 +76,16 @@ func (n logNeeds) has(name LogName) bool {
 	return n.undoable[step] || (name == UpgradeLog(step) && n.upgrades[step])
 }
 
-// isForeign reports whether a log is of an upgrade that this journal knows nothing of. Such a log stays: its journal is lost,
-// and may be restored.
+// isForeign reports whether a log belongs to an upgrade that is not in this journal. Such a log is kept, because
+// its lost journal may still be restored.
 func (n logNeeds) isForeign(name LogName, rows logRows) bool {
 	_, hasRow := rows[name]
 	isKnown := hasRow || n.has(name) || n.known[name.step()]
 	return name == UpgradeLog(name.step()) && !isKnown
 }
 
-// dropForeignLog removes a foreign log that has the number of a new upgrade. A recovery would take it for that upgrade's.
+// dropForeignLog removes a lost journal's log that has the step id of a new upgrade. A recovery would otherwise
+// use the wrong log.
 func (tx *Tx) dropForeignLog(s *Step) error {
 	if s.Sort != UpgradeSort {
 		return nil

@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// This file has the part of the logs in Check, Copy and Restore.
+// This file handles logs for Check, Copy and Restore.
 
-// openBesideRun is open for a reader, beside which a run may write or drop the log. It takes a second look at a log that
-// seems damaged, by the journal's newest rows.
+// openBesideRun opens a log that a concurrent run may be writing or deleting. If the log seems damaged, it reads
+// the journal's rows again and retries once.
 func (l Logs) openBesideRun(c *conn, name LogName, expected func(*conn) (logRows, error)) (*os.File, logSum, error) {
 	rows, err := expected(c)
 	if err != nil {
@@ -49,7 +49,8 @@ func (l Logs) list(c *conn, expected func(*conn) (logRows, error)) ([]LogName, l
 	return slices.Compact(names), rows, errors.Join(err1, err2)
 }
 
-// expectedLogs is readLogRows, with an empty row for each watched upgrade of an earlier release that has none.
+// expectedLogs is like readLogRows, but adds an empty row for each watched upgrade from a release that wrote no
+// such rows.
 func expectedLogs(c *conn) (logRows, error) {
 	rows, err1 := readLogRows(c)
 	upgrades, err2 := column[int64](c, `SELECT CAST(resource AS INTEGER) FROM ledger
@@ -90,10 +91,12 @@ func (l Logs) check(k *checker) error {
 	return nil
 }
 
-// copiedLogs begins the name of a log in a copy. It is the name beside the usual journal, so that tar can restore one log.
+// copiedLogs starts a log's name in a backup. The name equals the default one on disk, so that plain tar can
+// restore a single log.
 const copiedLogs = copiedDatabase + logInfix
 
-// pack adds the logs to an archive. A lost or damaged one is an error: the archive may be about to replace one that has it whole.
+// pack adds the logs to a backup. A lost or damaged log is an error, because this backup may replace one that has
+// the log intact.
 func (l Logs) pack(c *conn, add func(name string, size int64, from io.Reader) error) error {
 	names, rows, err := l.list(c, readLogRows)
 	if err != nil || len(names) == 0 {
@@ -111,7 +114,7 @@ func (l Logs) pack(c *conn, add func(name string, size int64, from io.Reader) er
 		if f == nil {
 			continue // a run has dropped it meanwhile
 		}
-		var head []byte // as it was before the length is taken, since the log may be growing
+		var head []byte // use the header that was read before Stat, since the log may be growing
 		if header.Size > 0 {
 			head = header.header()
 		}
@@ -127,10 +130,10 @@ func (l Logs) pack(c *conn, add func(name string, size int64, from io.Reader) er
 	return nil
 }
 
-// stagedLogs are the logs of a copy, until the whole copy is verified.
+// stagedLogs returns the temporary location for a backup's logs, until the whole backup is verified.
 func stagedLogs(journal string) Logs { return LogsBeside(journal + ".new-logs") }
 
-// copiedLog returns the log that a member of an archive is; "" for another member.
+// copiedLog returns the name of the log in a tar entry; "" if the entry is not a log.
 func copiedLog(member string) LogName {
 	if name, ok := strings.CutPrefix(member, copiedLogs); ok && LogName(name).step() != 0 {
 		return LogName(name)
@@ -147,7 +150,7 @@ func (l Logs) unpack(name LogName, from io.Reader) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// publishLogs verifies the staged logs by the database of their copy, and then puts them beside the journal.
+// publishLogs verifies the staged logs against the backup's database, and then moves them beside the journal.
 func publishLogs(journal, database, archive string) error {
 	c, err := connect(journal, database, "mode=ro&immutable=1"+reading)
 	if err != nil {

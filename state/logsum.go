@@ -8,15 +8,16 @@ import (
 	"os"
 )
 
-// A log begins with a header of a fixed length, which says how much of the log is on the disk. The writer updates the header after
-// each sync: it may outlive golem, and cannot write to the database. The logs of earlier releases have no header.
+// A log starts with a fixed-length header that holds the log's synced length and checksum. The writer updates the
+// header after each sync, because it may outlive golem and cannot write to the database. Logs of earlier releases
+// have no header.
 const (
 	headerFormat = `{"synced":"%016x %08x"}` + "\n"
 	headerSize   = int64(len(`{"synced":"0123456789abcdef 01234567"}` + "\n"))
 )
 
-// A logSum is the length of the beginning of a log, and the CRC-32C of these bytes without the header. Unlike a SHA-256, a CRC
-// can be continued from its value, and gigabytes take a moment.
+// A logSum is the length of a log's prefix, and the CRC-32C of that prefix without the header. Unlike SHA-256, a
+// CRC can be resumed from its value, and is fast enough for gigabytes.
 type logSum struct {
 	Size int64  `json:"size"`
 	CRC  uint32 `json:"crc32c"`
@@ -38,7 +39,7 @@ func readHeader(f *os.File) (logSum, error) {
 	return s, nil
 }
 
-// extend continues a sum up to a length, or to the end of a file that is shorter.
+// extend continues the checksum up to size, or to the end of the file if that comes first.
 func (s logSum) extend(f *os.File, size int64) (logSum, error) {
 	const chunk = 256 << 10
 	table, buf := crc32.MakeTable(crc32.Castagnoli), make([]byte, min(chunk, max(size-s.Size, 0)))
@@ -55,13 +56,13 @@ func (s logSum) extend(f *os.File, size int64) (logSum, error) {
 	return s, nil
 }
 
-// LogSynced returns how many bytes of an open log are known to be on the disk. No crash can tear these.
+// LogSynced returns how many bytes of an open log are known to be synced.
 func LogSynced(f *os.File) (int64, error) {
 	s, err := readHeader(f)
 	return s.Size, err
 }
 
-// MarkLogSynced notes in the header of an open log that its first size bytes are on the disk. Call it after the sync.
+// MarkLogSynced records in a log's header that its first size bytes are synced. Call it after the sync.
 func MarkLogSynced(f *os.File, size int64) error {
 	s, err := readHeader(f)
 	if err != nil || s.Size == 0 || s.Size >= size {

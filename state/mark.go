@@ -11,10 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrRestless says that a journal may be other than it seems: a golem works with it, or one died.
+// ErrRestless reports that the journal has no reliable fingerprint, because a run is in progress or was
+// interrupted.
 var ErrRestless = errors.New("the journal is in use, or has to be recovered")
 
-// Mark tells one content of the journal at path from another, without reading it. since is when the journal was written last.
+// Mark returns a fingerprint that changes with every write to the journal at path, and the time of the last write.
+// It does not open the database.
 func Mark(path string) (mark string, since time.Time, err error) {
 	if path, err = resolve(path); err != nil {
 		return "", since, err
@@ -28,7 +30,7 @@ func Mark(path string) (mark string, since time.Time, err error) {
 	if err != nil {
 		return "", since, err
 	}
-	if len(last) > 0 && !strings.HasPrefix(string(last), "last run ") { // it names who holds it
+	if len(last) > 0 && !strings.HasPrefix(string(last), "last run ") { // the file has a holder's pid
 		return "", since, ErrRestless
 	}
 	var st unix.Stat_t

@@ -35,7 +35,7 @@ func migrate(c *conn, o Options, steps []migration) error {
 	return nil
 }
 
-// run applies the migrations from schema have on, inside a transaction.
+// run applies the migrations after schema version have. The caller provides the transaction.
 func run(c *conn, steps []migration, have int) error {
 	for _, m := range steps[have:] {
 		if err := m(c); err != nil {
@@ -45,7 +45,8 @@ func run(c *conn, steps []migration, have int) error {
 	return c.script(fmt.Sprintf("PRAGMA user_version = %d", len(steps)))
 }
 
-// version returns the journal's schema, and refuses what is no journal or a newer one.
+// version returns the journal's schema version. It fails for another program's database, and for a version above
+// newest.
 func version(c *conn, newest int) (int, error) {
 	app, err := c.number("PRAGMA application_id")
 	if err != nil {
@@ -85,8 +86,8 @@ func backup(c *conn, o Options, have int) error {
 	return publish(dst, fmt.Sprintf("%s.backup-v%d", c.path, have), o, "backup")
 }
 
-// checkLogEmpty refuses while another program keeps the log from being brought into the database. What is
-// copied must be one file.
+// checkLogEmpty fails if another program has prevented the checkpoint. A copy of the database file would then be
+// incomplete.
 func checkLogEmpty(path string) error {
 	if st, err := os.Stat(path + "-wal"); err == nil && st.Size() > 0 {
 		return &DiskError{path, ErrBusy, nil}
@@ -94,8 +95,8 @@ func checkLogEmpty(path string) error {
 	return nil
 }
 
-// copyFile makes a private copy of a file under a free name, and shares its blocks if the file system can.
-// The copy is open and not synced.
+// copyFile copies a file to a new one with mode 0600, by reflink if possible. The returned copy is open and not
+// synced.
 func copyFile(from, to string) (*os.File, error) {
 	src, err := os.Open(from)
 	if err != nil {

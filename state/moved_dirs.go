@@ -21,7 +21,7 @@ type MovedDir struct {
 	Link string `json:"link"`
 	From string `json:"from"`
 	To   string `json:"to"`
-	// Mount says that To was a mount point.
+	// Mount is set if To was a mount point.
 	Mount bool `json:"mount,omitempty"`
 	// Step is the journal's last step before the move. Tx.Follow sets it.
 	Step int64 `json:"step"`
@@ -58,10 +58,11 @@ func (m MovedDir) resource(sort, resource string) string {
 	return resource
 }
 
-// body changes only the paths in a reconciler's JSON, because some readers rely on the order of its fields.
+// body rewrites the paths in a reconciler's JSON. It edits the text in place, because some readers rely on the
+// order of fields.
 func (m MovedDir) body(sort string, body json.RawMessage) json.RawMessage {
 	for _, field := range pathFields(sort) {
-		name := []byte(`"` + field + `":`) // inside a text, the quotes would be escaped
+		name := []byte(`"` + field + `":`) // cannot match inside a JSON string, where quotes are escaped
 		parts := bytes.Split(body, name)
 		if len(parts) == 1 {
 			continue
@@ -77,7 +78,7 @@ func (m MovedDir) body(sort string, body json.RawMessage) json.RawMessage {
 	return body
 }
 
-// value moves a path, or a list of paths. Any other value stays as it is.
+// value rewrites a JSON value that is a path or a list of paths. Other values are returned unchanged.
 func (m MovedDir) value(value json.RawMessage) json.RawMessage {
 	var moved any
 	var list []json.RawMessage
@@ -95,7 +96,7 @@ func (m MovedDir) value(value json.RawMessage) json.RawMessage {
 	return text
 }
 
-// record returns r itself if the move changes nothing in it.
+// record returns a copy of r with the new paths, or r itself if none changes.
 func (m MovedDir) record(r *Record) *Record {
 	if r == nil {
 		return nil
@@ -108,7 +109,7 @@ func (m MovedDir) record(r *Record) *Record {
 	return &moved
 }
 
-// entry returns e itself if the move changes nothing in it.
+// entry returns a copy of e with the new paths, or e itself if none changes.
 func (m MovedDir) entry(e *Entry) *Entry {
 	if e == nil {
 		return nil
@@ -120,7 +121,7 @@ func (m MovedDir) entry(e *Entry) *Entry {
 	return moved
 }
 
-// Follow gives a step the paths after a move.
+// Follow rewrites the step's paths for a moved directory.
 func (s *Step) Follow(m MovedDir) {
 	s.Resource, s.Before, s.After = m.resource(s.Sort, s.Resource), m.record(s.Before), m.record(s.After)
 	s.Inverse, s.Expect = m.body(s.Sort, s.Inverse), m.body(s.Sort, s.Expect)
@@ -129,8 +130,9 @@ func (s *Step) Follow(m MovedDir) {
 	}
 }
 
-// Follow gives a snapshot the paths after a move, in new maps and lists. No two records may meet on one path. If two entries of
-// the ledger do, the one of the new path stays.
+// Follow rewrites the snapshot's paths for a moved directory, without changing the old maps and slices. The move
+// must not put two records on one path. If two ledger entries collide, the one that was already at the new path
+// wins.
 func (s *Snapshot) Follow(m MovedDir) {
 	records, ledger := make(map[string]*Record, len(s.Records)), maps.Clone(s.Ledger)
 	for _, r := range s.Records {
@@ -151,7 +153,7 @@ func (s *Snapshot) Follow(m MovedDir) {
 	s.MovedDirs = append(slices.Clip(s.MovedDirs), m)
 }
 
-// Follow journals a move, for all lineages.
+// Follow records a moved directory, and rewrites the paths of all lineages.
 func (tx *Tx) Follow(m MovedDir) error {
 	return wrap(tx.follow(m), "journal the move of %q", m.From)
 }
@@ -222,7 +224,7 @@ func (d *decoder) readMovedDirs(snap *Snapshot) (err error) {
 	return err
 }
 
-// followInSteps applies to each step the moves that came after it.
+// followInSteps rewrites each step's paths for the directories that moved after the step.
 func (c *conn) followInSteps(steps []*Step) error {
 	all, err := c.movedDirs()
 	for _, m := range all {
@@ -235,7 +237,8 @@ func (c *conn) followInSteps(steps []*Step) error {
 	return err
 }
 
-// followInRows does the same for rows of the applied set that were worked out from steps.
+// followInRows rewrites the paths in recomputed rows of the applied set, for the directories that moved after each
+// row's step.
 func (c *conn) followInRows(rows map[scrolls.Key]appliedRow) error {
 	all, err := c.movedDirs()
 	for _, m := range all {

@@ -10,7 +10,7 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// SetOrder records a lineage's keys in the order of the scroll that is applied.
+// SetOrder records the order of a lineage's keys in the applied scroll. Removals later run in the reverse order.
 func (tx *Tx) SetOrder(lineage string, keys []scrolls.Key) error {
 	id, err := tx.lineage(lineage)
 	if err != nil {
@@ -19,7 +19,7 @@ func (tx *Tx) SetOrder(lineage string, keys []scrolls.Key) error {
 	return tx.c.setMeta(fmt.Sprint(orderMeta, id), string(quickjson.AppendTexts(make([]byte, 0, 32*len(keys)), keys)))
 }
 
-// MergeOrder adds to some keys those that only an earlier order has, each behind what it was behind.
+// MergeOrder returns keys plus the keys that only earlier has. Each added key follows its predecessor in earlier.
 func MergeOrder(keys, earlier []scrolls.Key) []scrolls.Key {
 	if len(keys) == 0 {
 		return slices.Clone(earlier)
@@ -44,7 +44,7 @@ func MergeOrder(keys, earlier []scrolls.Key) []scrolls.Key {
 	return all
 }
 
-// Order returns a lineage's keys in the order of its scroll, as that is applied.
+// Order returns a lineage's keys in the order of the scroll that was applied last.
 func (tx *Tx) Order(lineage string) ([]scrolls.Key, error) {
 	id, err1 := tx.lineage(lineage)
 	d, err2 := newDecoder(tx.c)
@@ -79,9 +79,8 @@ func (d *decoder) order(lineage int64) (keys []scrolls.Key, err error) {
 	return keys, nil
 }
 
-// declaredOrder works the order out from what revisions declare. Older golems listed what a run had left over
-// in the order of its latest changes. So the newest revision counts in which a scroll settled, and a later one
-// only for keys that are new in it.
+// declaredOrder derives the order from the revisions, for journals of older golems that stored none. Their partial
+// revisions list keys by last change, so the newest successful revision decides, and later ones only add new keys.
 func (d *decoder) declaredOrder(lineage int64) (keys []scrolls.Key, err error) {
 	var revisions []int64 // oldest first
 	err = d.c.query(func(scan scanner) error {

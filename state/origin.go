@@ -25,7 +25,8 @@ type storedOrigin struct {
 	Checkout Checkout `json:"checkout,omitzero"`
 }
 
-// noteOrigin journals the Origin and Checkout of a run that has its id. A rollback gets the Checkout that it restores.
+// noteOrigin stores the Origin and Checkout of a run, which must have its id. A rollback gets the Checkout of its
+// target revision.
 func (tx *Tx) noteOrigin(run *Run) error {
 	if run.GoesBack() {
 		target, err := lastApplied(tx.c, run.Lineage, run.Target)

@@ -6,13 +6,14 @@ import (
 	"path/filepath"
 )
 
-// pinned is the copy of golem beside a journal.
+// pinned returns the path of golem's copy beside the journal at path.
 func pinned(path string) string { return path + ".golem" }
 
 // Path is the journal's file.
 func (j *Journal) Path() string { return j.path }
 
-// Pin keeps a copy of a program beside the journal, whatever becomes of the original. It returns the copy's path.
+// Pin copies a program beside the journal, so that it can run later even if the original is removed. It returns
+// the copy's path.
 func (j *Journal) Pin(program string) (string, error) {
 	to := pinned(j.path)
 	return to, wrap(explain(j.path, j.pin(program, to)), "pin %s", program)
@@ -37,7 +38,7 @@ func (j *Journal) pin(program, to string) error {
 	return publish(dst, to, j.o, "pin")
 }
 
-// Pinned says whether there is such a copy, whole or not.
+// Pinned reports whether Pin has left a copy, even an incomplete one.
 func (s *store) Pinned() bool {
 	for _, name := range []string{pinned(s.path), pinned(s.path) + ".new"} {
 		if _, err := os.Lstat(name); err == nil {
@@ -47,7 +48,7 @@ func (s *store) Pinned() bool {
 	return false
 }
 
-// Unpin removes the copy. It is no error if there is none.
+// Unpin removes the copy that Pin made, if there is one.
 func (j *Journal) Unpin() error {
 	if err := j.o.fault("unpin"); err != nil {
 		return err
@@ -58,7 +59,7 @@ func (j *Journal) Unpin() error {
 	return syncPath(filepath.Dir(j.path))
 }
 
-// Standing says whether anything that a run did is in force, or is still to be settled.
+// Standing reports whether a run has a step that neither failed nor was undone.
 func (tx *Tx) Standing(run int64) (bool, error) {
 	n, err := tx.c.number(`SELECT count(*) FROM steps s WHERE s.run = ?
 		AND NOT EXISTS (SELECT 1 FROM step_ends e WHERE e.step = s.id AND e.status IN ('failed', 'reversed'))`, run)

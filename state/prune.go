@@ -8,42 +8,43 @@ import (
 	"time"
 )
 
-// A Pruned says what pruning dropped.
+// A Pruned counts the items that Prune deleted.
 type Pruned struct {
 	Revisions int   `json:"revisions"`
 	Steps     int   `json:"steps"`
 	Blobs     int   `json:"blobs"`
-	Before    int64 `json:"bytes_before"` // of the database and the bytes beside it
+	Before    int64 `json:"bytes_before"` // of the database and the large blobs
 	After     int64 `json:"bytes_after"`
-	Owed      int   `json:"owed,omitempty"` // steps that are still to be undone, and are kept whole
+	Owed      int   `json:"owed,omitempty"` // steps that were kept because their undo is pending
 	Backups   int   `json:"backups,omitempty"`
 }
 
-// A pruner works on a copy of the journal.
+// A pruner selects old history, and deletes it from a copy of the journal.
 type pruner struct {
 	c       *conn
 	before  time.Time
-	newest  int // so many revisions of each lineage stay, however old
+	newest  int // for each lineage, however old
 	now     time.Time
-	runs    map[int64]bool  // whose history goes
-	unkept  map[int64]bool  // backups that go
-	keep    map[int64]bool  // steps that stay: all of other runs, and what is in force
-	numbers map[int64]int64 // of the revisions that go, by run
+	runs    map[int64]bool  // by run id
+	unkept  map[int64]bool  // by backup id
+	keep    map[int64]bool  // all steps of the other runs, and the steps that the applied set needs
+	numbers map[int64]int64 // of the deleted revisions, by run id
 	did     Pruned
 }
 
-// Prune drops the history from before a moment: revisions, their runs and steps, and what only they refer to.
-// Of each lineage the revision that was the newest at that moment stays, with all later ones, and at least so many of the
-// newest. So does what undoing the present state needs, and what golem displaced, and the steps that ended runs could not undo. No run may be unsettled or pending.
+// Prune deletes the revisions older than before, with their runs, steps and unreferenced blobs. For each lineage,
+// it keeps the revision that was current at that time, all later ones, and at least newest revisions. It also
+// keeps the backups, steps whose undo is pending, and all that is needed to undo the current state. No run may be
+// interrupted or unconfirmed.
 //
-// It writes a new database, which takes the old one's place in one rename.
+// Prune writes a new database, and renames it over the old one.
 func (j *Journal) Prune(before time.Time, newest int) (*Pruned, error) {
 	p, err := j.prune(&pruner{before: before, newest: newest})
 	return p, wrap(explain(j.path, err), "prune journal")
 }
 
-// DropKept deletes things that golem displaced and kept, and their bytes if nothing else names them. It works as Prune does, so
-// that they are nowhere in the new database.
+// DropKept deletes backups, and their blobs unless something else refers to them. Like Prune, it rewrites the
+// database, so that no deleted bytes remain in free pages.
 func (j *Journal) DropKept(ids []int64) (*Pruned, error) {
 	p := &pruner{before: time.Unix(0, 0), unkept: map[int64]bool{}}
 	for _, id := range ids {
@@ -53,7 +54,7 @@ func (j *Journal) DropKept(ids []int64) (*Pruned, error) {
 	return did, wrap(explain(j.path, err), "delete backups")
 }
 
-// prune does what a pruner was told, which is when history is old, and which backups go.
+// prune deletes the history and the backups that p selects.
 func (j *Journal) prune(p *pruner) (*Pruned, error) {
 	if j.broken != nil {
 		return nil, j.broken
@@ -74,7 +75,7 @@ func (j *Journal) prune(p *pruner) (*Pruned, error) {
 		return nil, err
 	}
 	if len(p.runs) == 0 && len(p.unkept) == 0 {
-		return &p.did, j.dropLoose(&p.did) // a prune that died may have left some
+		return &p.did, j.dropLoose(&p.did) // an interrupted prune may have left blob files
 	}
 	f, err := j.pruneCopy(p)
 	if err != nil {
@@ -114,7 +115,7 @@ func (j *Journal) pruneCopy(p *pruner) (*os.File, error) {
 	return f, nil
 }
 
-// swap lets the copy take the journal's place.
+// swap renames the pruned copy over the database, and reconnects.
 func (j *Journal) swap(f *os.File) error {
 	if err := j.c.close(); err != nil {
 		return err
@@ -132,7 +133,7 @@ func (j *Journal) swap(f *os.File) error {
 	return err
 }
 
-// bytes is how much the journal takes on disk.
+// bytes returns the size of the database and the large blobs.
 func (j *Journal) bytes() (int64, error) {
 	st, err := os.Stat(j.path)
 	if err != nil {
@@ -142,7 +143,7 @@ func (j *Journal) bytes() (int64, error) {
 	return st.Size() + beside, err
 }
 
-// dropLoose removes the bytes beside the database that no row names.
+// dropLoose removes the blob files that have no row.
 func (j *Journal) dropLoose(did *Pruned) error {
 	files, err := filepath.Glob(globbed(j.path+".blobs") + "/??/*")
 	if err != nil {

@@ -2,13 +2,13 @@ package state
 
 import "database/sql"
 
-// choose finds the runs whose history goes, and which of their steps stay.
+// choose selects the runs to delete, and the steps to keep.
 func (p *pruner) choose() error {
 	stay, err := p.staying()
 	if err != nil {
 		return err
 	}
-	whole := map[int64]bool{} // runs that were pruned before, and of which every step may stay
+	whole := map[int64]bool{} // runs that were pruned before, and whose remaining steps are all kept
 	err = p.c.query(func(scan scanner) error {
 		var run, started int64
 		var revision, number sql.NullInt64
@@ -48,7 +48,7 @@ func (p *pruner) choose() error {
 	return err
 }
 
-// needed says whether a run has a step that stays.
+// needed reports whether one of the run's steps is kept.
 func (p *pruner) needed(run int64) (bool, error) {
 	steps, err := column[int64](p.c, "SELECT id FROM steps WHERE run = ?", run)
 	for step := range steps {
@@ -59,16 +59,16 @@ func (p *pruner) needed(run int64) (bool, error) {
 	return false, err
 }
 
-// staying are the runs of the revisions that stay: of each lineage the one that was the newest at the moment,
-// and all after it.
+// staying returns the runs of the revisions to keep: for each lineage, the revision that was current at the
+// cutoff, and all later ones.
 //
-// Clocks go wrong, so a revision's number says when it was made rather than its time. A revision stays if one
-// before it is younger than the moment. A time that is still to come says nothing.
+// Clocks can be wrong, so the revision number decides the order. All revisions after one that is newer than the
+// cutoff are kept. Times in the future are ignored.
 func (p *pruner) staying() (map[int64]bool, error) {
 	type line struct {
 		all    []int64
-		runs   []int64 // of the newest at the moment so far, and all after it
-		closed bool    // a younger revision was met
+		runs   []int64 // from the newest revision before the cutoff on
+		closed bool    // a revision newer than the cutoff was seen
 	}
 	lines := map[int64]*line{}
 	err := p.c.query(func(scan scanner) error {
@@ -99,7 +99,8 @@ func (p *pruner) staying() (map[int64]bool, error) {
 	return stay, err
 }
 
-// steps finds the steps that stay. With a step, the last step of each of its keys stays, too: that is what is in force.
+// steps selects the steps to keep. Keeping a step also keeps the last step of each of its keys, so that the
+// applied set can still be recomputed.
 func (p *pruner) steps() error {
 	keys, last, err := p.doneSteps()
 	if err != nil {
@@ -145,7 +146,7 @@ func (p *pruner) steps() error {
 	return err
 }
 
-// doneSteps are the keys that each step that is done was about, and the last step of each key.
+// doneSteps returns the keys of each done step, and the last done step of each key.
 func (p *pruner) doneSteps() (keys map[int64][]string, last map[string]int64, err error) {
 	keys, last = map[int64][]string{}, map[string]int64{}
 	err = p.c.query(func(scan scanner) error {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// drop removes from the copy what goes. For that it lifts the triggers that keep history.
+// drop deletes the selected rows from the copy, with the append-only triggers removed meanwhile.
 func (p *pruner) drop() error {
 	if err := p.c.script("PRAGMA foreign_keys = 0; BEGIN; " + eachTrigger("DROP TRIGGER %[1]s_no_%[2]s; ")); err != nil {
 		return err
@@ -20,7 +20,8 @@ func (p *pruner) drop() error {
 	return p.c.script(appendOnly() + "COMMIT")
 }
 
-// dropHistory removes the rows of the runs that go. Steps that are still in force stay, without what undid them.
+// dropHistory deletes the rows of the selected runs. Steps that the applied set needs are kept, but lose their
+// undo data.
 func (p *pruner) dropHistory() error {
 	err := fillTemp(p.c, "gone", p.runs)
 	if err == nil {
@@ -98,7 +99,7 @@ var dropStatements = []struct{ counts, sql string }{
 	{"", "DELETE FROM meta WHERE name LIKE '" + undoMeta + "%' AND CAST(substr(name, " + fmt.Sprint(len(undoMeta)+1) + ") AS INTEGER) " + looseSteps},
 }
 
-// dropUnreferenced removes the glyphs and the blobs that nothing names any more.
+// dropUnreferenced deletes the glyphs and blobs that no row refers to.
 func (p *pruner) dropUnreferenced() error {
 	glyphs, err := p.glyphRefs()
 	if err != nil {
@@ -115,7 +116,7 @@ func (p *pruner) dropUnreferenced() error {
 	return err
 }
 
-// dropBut removes all rows from a table but those of some ids.
+// dropBut deletes all rows of a table except the given ids, and returns how many it deleted.
 func dropBut[K comparable](c *conn, table, id string, ids map[K]bool) (int, error) {
 	if err := fillTemp(c, "named_"+table, ids); err != nil {
 		return 0, err
@@ -124,7 +125,7 @@ func dropBut[K comparable](c *conn, table, id string, ids map[K]bool) (int, erro
 	return int(n), err
 }
 
-// glyphRefs are the glyphs that something names.
+// glyphRefs returns the ids of all glyphs that some row refers to.
 func (p *pruner) glyphRefs() (map[int64]bool, error) {
 	refs, err := column[int64](p.c, `SELECT glyph FROM applied UNION SELECT old FROM step_glyphs WHERE old IS NOT NULL
 		UNION SELECT new FROM step_glyphs WHERE new IS NOT NULL UNION SELECT glyph FROM moves WHERE glyph IS NOT NULL`)
@@ -152,7 +153,7 @@ func (p *pruner) glyphRefs() (map[int64]bool, error) {
 		UNION ALL SELECT amend ->> 'record' FROM step_ends WHERE amend ->> 'record' IS NOT NULL`)
 }
 
-// eachJSON decodes the one column of a query's rows. what names it in an error.
+// eachJSON runs a query with one JSON column, and calls use with each decoded value.
 func eachJSON[T any](c *conn, what string, use func(T), query string) error {
 	return c.query(func(scan scanner) error {
 		var text []byte
@@ -168,7 +169,7 @@ func eachJSON[T any](c *conn, what string, use func(T), query string) error {
 	}, query)
 }
 
-// blobRefs are the blobs that something names, or one of these glyphs.
+// blobRefs returns the hashes of all blobs that some row, or one of the given glyphs, refers to.
 func (p *pruner) blobRefs(glyphs map[int64]bool) (map[string]bool, error) {
 	refs, err := column[string](p.c, "SELECT blob FROM kept WHERE blob IS NOT NULL")
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// quickRecord returns what a record says; false if it is not written as most are. The parts are parts of the text.
+// quickRecord decodes a record without reflection. ok is false unless text has the layout that encodeRecord
+// writes. The result points into text.
 func quickRecord(text []byte) (b recordBody, ok bool) {
 	r := quickjson.Read(text)
 	r.Must("{")
@@ -42,7 +43,7 @@ func quickLayer(r *quickjson.Reader) (l layerBody) {
 	return l
 }
 
-// quickKeys returns a list of keys; false if it is not written as most are.
+// quickKeys decodes a compact JSON list of keys without reflection. It returns false for any other layout.
 func quickKeys(text []byte) ([]scrolls.Key, bool) {
 	keys := make([]scrolls.Key, 0, bytes.Count(text, []byte(","))+1)
 	r := quickjson.Read(text)

@@ -22,13 +22,13 @@ type Reader struct {
 	seen mark
 }
 
-// readTries is how often a reader begins again because the journal changed.
+// readTries limits how often a reader starts over because the journal changed.
 const readTries = 8
 
-// errMoved says that the journal changed while it was read.
+// errMoved reports that the journal changed while it was read.
 var errMoved = errors.New("it keeps changing")
 
-// Read opens the journal at path for reading; one that is not there is an empty one.
+// Read opens the journal at path for reading. A missing journal reads as an empty one.
 func Read(path string, o Options) (*Reader, error) {
 	o = o.withDefaults()
 	path, err := filepath.Abs(path)
@@ -60,7 +60,7 @@ func Read(path string, o Options) (*Reader, error) {
 // Exists reports whether there is a journal.
 func (r *Reader) Exists() bool { return r.c != nil }
 
-// Close removes what the reader needed.
+// Close closes the database, and removes its temporary copy if there is one.
 func (r *Reader) Close() error {
 	var err error
 	if r.c != nil {
@@ -74,8 +74,8 @@ func (r *Reader) Close() error {
 	return err
 }
 
-// stable runs fn until the journal did not change meanwhile. The database changes only at a run's end, in its
-// checkpoint. The log, to which a run adds, is not read or is copied.
+// stable runs fn, and runs it again if the database file changed meanwhile. That file changes only in the
+// checkpoint at the end of a run. The write-ahead log is only ever read from a copy.
 func (r *Reader) stable(fn func(*conn) error) error {
 	for range readTries {
 		if r.c == nil {
@@ -98,15 +98,16 @@ func (r *Reader) stable(fn func(*conn) error) error {
 	return fmt.Errorf("read journal %s: %w", r.path, errMoved)
 }
 
-// moved reports whether the database is another than when it was opened.
+// moved reports whether the database file changed since it was opened.
 func (r *Reader) moved() bool {
 	now, err := look(r.path)
 	return err == nil && now != r.seen
 }
 
-// open opens the journal in place if it has no log, or else a copy of both. If there is no journal, r.c stays nil.
+// open opens the database in place, or a copy if there is a write-ahead log. If there is no journal, r.c stays
+// nil.
 func (r *Reader) open() error {
-	r.known = &memory{glyphs: map[int64]*scrolls.Glyph{}} // a prune may have freed the numbers of those read before
+	r.known = &memory{glyphs: map[int64]*scrolls.Glyph{}} // a prune may have freed the cached ids
 	var err error
 	if r.seen, err = look(r.path); err != nil {
 		return err
@@ -148,7 +149,7 @@ func (r *Reader) openHere() error {
 	return r.openCopy(false)
 }
 
-// openCopy opens a private copy, brought to this golem's schema.
+// openCopy opens a private copy of the journal, and migrates the copy to the current schema.
 func (r *Reader) openCopy(log bool) error {
 	var err error
 	if r.temp, err = os.MkdirTemp("", "golem-"); err != nil {
@@ -168,7 +169,7 @@ func (r *Reader) openCopy(log bool) error {
 	return wrap(run(r.c, migrations, have), "migrate copy of journal")
 }
 
-// copyTo copies the database to a file, and its log beside that.
+// copyTo copies the database to file and, if asked, its write-ahead log, too.
 func (r *Reader) copyTo(file string, log bool) error {
 	names := []string{""}
 	if log {
@@ -193,7 +194,7 @@ func (r *Reader) copyTo(file string, log bool) error {
 	return err
 }
 
-// A mark tells one content of the database from another.
+// A fileVersion is the part of stat that changes when the database file is written or replaced.
 type mark struct {
 	dev, ino     uint64
 	size         int64
@@ -212,7 +213,8 @@ func tickOf(st *unix.Stat_t) time.Duration {
 	return clockTick
 }
 
-// look takes the database's mark. After a recent change it waits: a second one within a tick would leave the same mark.
+// look returns the database file's version. After a recent change it waits for a clock tick, because a second
+// change within the tick would not alter the timestamps.
 func look(path string) (mark, error) {
 	for {
 		var st unix.Stat_t

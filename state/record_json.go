@@ -12,8 +12,8 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// manyLayers is from how many layers on their JSON is remembered. A step on a file that many leaves edit
-// writes all of its layers before and after, and only a few are new.
+// manyLayers is the number of layers from which a record's encoded layers are cached. Each step on a file stores
+// all its layers twice, and only a few of them are new.
 const manyLayers = 8
 
 // An encodedLayer is a layer with its JSON, as this process wrote it last.
@@ -22,14 +22,13 @@ type encodedLayer struct {
 	text  []byte
 }
 
-// is says whether a layer is the encoded one. Glyphs never change once they are loaded, so that their
-// pointers tell them apart.
+// is reports whether l equals the cached layer. Glyphs are immutable, so comparing their pointers is enough.
 func (s *encodedLayer) is(l *Layer) bool {
 	return s.layer.Key == l.Key && s.layer.Glyph == l.Glyph && s.layer.Lineage == l.Lineage && s.layer.Changed == l.Changed &&
 		bytes.Equal(s.layer.Inverse, l.Inverse)
 }
 
-// encodeRecord returns a record's column, a recordBody: NULL for none.
+// encodeRecord encodes a record as a recordBody; nil becomes NULL.
 func (tx *Tx) encodeRecord(r *Record) (sql.NullString, error) {
 	if r == nil {
 		return sql.NullString{}, nil
@@ -64,17 +63,17 @@ func (tx *Tx) encodeRecord(r *Record) (sql.NullString, error) {
 	return sql.NullString{String: string(tx.j.room), Valid: true}, nil
 }
 
-// encodeLayers encodes a record's layers. It takes those that did not change from the last time. The result holds until
-// the next call.
+// encodeLayers encodes a record's layers, reusing the cached JSON of unchanged ones. The result is valid until the
+// next call.
 func (tx *Tx) encodeLayers(r *Record) ([]encodedLayer, error) {
 	was := tx.j.layers[r.Sort+":"+r.Resource]
 	tx.j.spare = slices.Grow(tx.j.spare[:0], len(r.Layers))
 	all := tx.j.spare[:len(r.Layers)]
-	at := 0 // in what was encoded last, which has the same order
+	at := 0 // index into the cached layers, which have the same order
 	for i := range r.Layers {
 		l := &r.Layers[i]
 		if at+1 < len(was) && was[at].layer.Key != l.Key && was[at+1].layer.Key == l.Key {
-			at++ // the one between is gone
+			at++ // skip a layer that was removed
 		}
 		if at < len(was) && was[at].is(l) {
 			all[i], at = was[at], at+1
@@ -108,7 +107,7 @@ func (tx *Tx) encodeLayer(l *Layer) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// This is a layerBody, as encode would spell it.
+	// This writes the same JSON as encode does for a layerBody, but faster.
 	text := append(make([]byte, 0, len(l.Key)+len(inverse)+64), `{"key":`...)
 	text = strconv.AppendInt(append(quickjson.AppendText(text, string(l.Key)), `,"lineage":`...), lineage, 10)
 	text = quickjson.AppendField(text, `,"glyph":`, glyph)
@@ -121,7 +120,7 @@ func (tx *Tx) encodeLayer(l *Layer) ([]byte, error) {
 	return append(text, '}'), nil
 }
 
-// compact returns JSON without spaces; nothing for nothing.
+// compact removes the white space from JSON. Empty input is allowed.
 func compact(raw json.RawMessage) ([]byte, error) {
 	if len(raw) == 0 || quickjson.Usual(raw) {
 		return raw, nil

@@ -7,7 +7,7 @@ import (
 	"golem/scrolls"
 )
 
-// Blobs returns the hashes of the bytes that prune keeps for a step.
+// Blobs returns the hashes of the blobs that the step refers to.
 func (s *Step) Blobs() []string {
 	var hashes []string
 	for _, body := range stepBodies(s, true) {
@@ -30,8 +30,8 @@ func (s *Step) Blobs() []string {
 	return hashes
 }
 
-// blobsIn returns every hash that a JSON body names in a field "blob", at any depth. Inside a text, such a name has a backslash
-// before one of its quotes.
+// blobsIn returns the value of every field "blob" in a JSON body, at any depth. It skips matches inside strings,
+// where quotes are escaped.
 func blobsIn(body json.RawMessage) []string {
 	const name, space = `"blob"`, " \t\r\n"
 	var hashes []string
@@ -50,7 +50,7 @@ func blobsIn(body json.RawMessage) []string {
 	}
 }
 
-// fileRefs returns the hashes of the local files that a glyph's attributes stand for.
+// fileRefs returns the hashes of the local source files in a glyph's attributes.
 func fileRefs(g *scrolls.Glyph) []string {
 	var hashes []string
 	walk(map[string]any(g.Attrs), func(m map[string]any) {

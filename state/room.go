@@ -11,8 +11,8 @@ import (
 // spareRoom is the space that blobs leave free, so that the journal can record a failed leaf and go on with the next.
 const spareRoom = 512 << 10
 
-// reserve accounts for a blob that goes into the database. It fails now if the commit would find the disk full: an error of a
-// put stops one leaf, an error of a commit the whole run.
+// reserve accounts for a small blob, and fails now if the commit would find the disk full. A failed put stops only
+// one leaf, while a failed commit stops the whole run.
 func (b *blobDir) reserve(size int64) error {
 	if (b.inline+size)/inlineMax != b.inline/inlineMax {
 		if err := b.checkRoom(size); err != nil {
@@ -23,8 +23,8 @@ func (b *blobDir) reserve(size int64) error {
 	return nil
 }
 
-// checkRoom returns an error unless the disk has spareRoom left after the waiting blobs, and more bytes of them. These take their
-// space twice: in the log, and in the database.
+// checkRoom returns an error unless the pending blobs, more further bytes, and the reserve fit on the disk. Small
+// blobs count twice: in the write-ahead log, and in the database.
 func (b *blobDir) checkRoom(more int64) error {
 	need := 2*(b.inline+more) + b.logged + spareRoom
 	home := filepath.Dir(b.dir)
@@ -37,10 +37,11 @@ func (b *blobDir) checkRoom(more int64) error {
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
 		return err
 	}
-	return nil // if the file system cannot tell, the write will
+	return nil // without fallocate, the write itself reports a full disk
 }
 
-// release frees the space of the blobs that were put after the first n. Their transaction has failed, so no row names them.
+// release discards the pending blobs except the first n that were put. Their transaction has failed, so no row
+// refers to them.
 func (b *blobDir) release(n int) error {
 	var errs []error
 	for hash, w := range b.waiting {

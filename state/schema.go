@@ -12,16 +12,17 @@ const applicationID = 0x676f6c6d
 // never changed once released.
 type migration func(c *conn) error
 
-// migrations has at index i what leads from schema i to schema i+1.
+// migrations[i] upgrades schema i to schema i+1.
 var migrations = []migration{func(c *conn) error { return c.script(schema1 + appendOnly()) }, script(schema2)}
 
 func script(sql string) migration {
 	return func(c *conn) error { return c.script(sql) }
 }
 
-// schema1 holds, in its first half, what is only ever added to, and in its second what the first half adds up
-// to now. Lineages and glyphs are referred to by number, in columns and inside the JSON bodies alike, so that
-// a lineage can be renamed and a glyph is stored once.
+// schema1 creates the append-only history tables, and then the tables for the current state. Columns and JSON
+// bodies refer to lineages and glyphs by id, so that a lineage can be renamed and a glyph is stored once.
+//
+// Check compares this text with the stored schema, so even its SQL comments must not change.
 const schema1 = `
 CREATE TABLE runs (
   id        INTEGER PRIMARY KEY,
@@ -181,7 +182,7 @@ CREATE TABLE pending (
 ) STRICT;
 `
 
-// schema2 notes which revision a run goes back to, and which steps of ended runs are still to be taken back.
+// schema2 adds the target revision of a rollback, and the table of steps whose undo is pending.
 const schema2 = `ALTER TABLE runs ADD COLUMN target INTEGER NOT NULL DEFAULT 0;
 CREATE TABLE owed (step INTEGER PRIMARY KEY REFERENCES steps(id)) STRICT;`
 
@@ -190,13 +191,14 @@ var appendOnlyTables = []string{
 	"runs", "run_ends", "leaf_ends", "glyphs", "steps", "step_glyphs", "step_ends", "moves", "revisions", "blobs", "kept",
 }
 
-// appendOnly makes the triggers of schema 1 that refuse to change or remove a row. (That INSERT OR REPLACE
-// fires them is up to recursive_triggers.)
+// appendOnly returns the SQL for the triggers that forbid updates and deletes. INSERT OR REPLACE fires them only
+// with recursive_triggers on.
 func appendOnly() string {
 	return eachTrigger("CREATE TRIGGER %[1]s_no_%[2]s BEFORE %[3]s ON %[1]s BEGIN SELECT RAISE(ABORT, '%[1]s is append-only'); END;\n")
 }
 
-// eachTrigger writes a statement for each of those triggers, with its table and its verb.
+// eachTrigger formats a statement once for each append-only trigger, with the table and the verb in lower and
+// upper case.
 func eachTrigger(statement string) string {
 	var sql string
 	for _, table := range appendOnlyTables {

@@ -11,10 +11,11 @@ import (
 	"golem/scrolls"
 )
 
-// Snapshot reads everything that a plan needs, as it stood at one instant.
+// Snapshot reads a consistent view of everything that a plan needs.
 func (s *store) Snapshot() (*Snapshot, error) { return s.snapshot(true) }
 
-// Outline is a snapshot of lineages and runs, without what grows with a scroll: Applied, Unknown, Order, Records and Ledger.
+// Outline is a cheaper Snapshot, without the fields that grow with the scroll: Applied, Unknown, Order, Records
+// and Ledger.
 func (s *store) Outline() (*Snapshot, error) { return s.snapshot(false) }
 
 func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
@@ -51,7 +52,8 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 	return snap, nil
 }
 
-// Snapshot is that of store. It is read anew only once something was written. Nobody may change what is in Applied.
+// Snapshot returns the journal's current state, which is cached until the next write. The caller must not modify
+// the elements of Applied.
 func (j *Journal) Snapshot() (*Snapshot, error) {
 	if j.snap == nil {
 		if err := j.c.script("PRAGMA cache_size = -2048"); err != nil { // nobody needs these pages again
@@ -61,9 +63,9 @@ func (j *Journal) Snapshot() (*Snapshot, error) {
 		if err = cmp.Or(err, j.c.script("PRAGMA cache_size = "+cacheSize)); err != nil {
 			return nil, err
 		}
-		j.snap, j.likely = snap, nil // they are known now
+		j.snap, j.likely = snap, nil // the glyphs are in the cache now
 	}
-	own := *j.snap // whoever has it may change it
+	own := *j.snap // a copy, which the caller may modify
 	own.Lineages, own.Records, own.Stuck = maps.Clone(own.Lineages), maps.Clone(own.Records), maps.Clone(own.Stuck)
 	own.Applied, own.Ledger = slices.Clip(own.Applied), map[string]*Entry{}
 	for name, e := range j.snap.Ledger {
@@ -73,7 +75,7 @@ func (j *Journal) Snapshot() (*Snapshot, error) {
 	return &own, nil
 }
 
-// Names is a snapshot of the lineages alone.
+// Names returns a snapshot with only the Lineages field.
 func (s *store) Names() (*Snapshot, error) {
 	snap := &Snapshot{Lineages: map[string]*Lineage{}}
 	return snap, s.with(func(c *conn) error {
@@ -96,7 +98,7 @@ func (d *decoder) readLineages(snap *Snapshot) error {
 			WHERE v.lineage = l.id AND r.command = 'apply' AND r.source <> '' ORDER BY v.number DESC LIMIT 1), '') FROM lineages l`)
 }
 
-// readApplied reads the applied set. Of a kind that is not known, it only lists the keys.
+// readApplied returns a function that reads the applied set. Keys of unknown kinds are only listed in Unknown.
 func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 	return func(snap *Snapshot) error {
 		all, unknown := slices.Grow([]Applied(nil), len(s.likely)), []Applied(nil)
@@ -122,7 +124,7 @@ func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 				return err
 			}
 			if a.Leaf, a.Sort = d.word(a.Leaf), d.word(a.Sort); a.Key == a.Glyph.Key {
-				a.Key = a.Glyph.Key // one text less in memory
+				a.Key = a.Glyph.Key // share one string to save memory
 			}
 			all = append(all, a)
 			return nil
@@ -141,7 +143,8 @@ func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 	}
 }
 
-// InForce returns what is in force in a lineage as this transaction leaves it, in the order of application.
+// InForce returns the glyphs that a lineage manages at this point of the transaction, in the order they were
+// applied.
 func (tx *Tx) InForce(lineage string) ([]InForce, error) {
 	id, err1 := tx.lineage(lineage)
 	d, err2 := newDecoder(tx.c)

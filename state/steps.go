@@ -10,16 +10,16 @@ import (
 	"golem/scrolls"
 )
 
-// An intent is what this process journaled of a step, to compare with how it ended.
+// An intent is the part of a step that Done compares with the step's result.
 type intent struct {
 	run, lineage  int64
 	after, ledger sql.NullString
 	changed       []bool
-	// record is the one after the step, if it has few layers. It takes less memory than after, which is not set then.
+	// record replaces after if the record has few layers, because it takes less memory than the encoded form.
 	record *Record
 }
 
-// leaves says whether a record is the intended one, without spelling it.
+// leaves reports whether r is still the intended record. It compares pointers, to avoid encoding r.
 func (in *intent) leaves(r *Record) bool {
 	same := func(a, b json.RawMessage) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 	return in.record != nil && r != nil && same(in.record.Found, r.Found) && same(in.record.After, r.After) &&
@@ -28,7 +28,7 @@ func (in *intent) leaves(r *Record) bool {
 		})
 }
 
-// recordOf returns a copy of a record to compare with; nil for none, or if it has many layers.
+// recordOf returns a shallow copy of r; nil if r is nil or has many layers.
 func recordOf(r *Record) *Record {
 	if r == nil || len(r.Layers) >= manyLayers {
 		return nil
@@ -38,11 +38,11 @@ func recordOf(r *Record) *Record {
 	return &own
 }
 
-// atOnce is how many steps are written together.
+// atOnce is how many steps one statement inserts.
 const atOnce = 100
 
-// Intend journals steps before the host is touched and gives them their IDs. All bytes that they name must
-// have been put before.
+// Intend records steps before the host is touched, and sets their IDs. The blobs that they refer to must have been
+// put before.
 func (tx *Tx) Intend(steps []*Step) error {
 	for some := range slices.Chunk(steps, atOnce) {
 		if err := tx.storeGlyphs(some); err != nil {
@@ -83,7 +83,7 @@ func (tx *Tx) intend(steps []*Step) error {
 	return wrap(err, "journal steps")
 }
 
-// spell adds the row of a step.
+// spell validates a step and appends its columns to rows.
 func (tx *Tx) spell(s *Step, rows []any) (intent, []any, error) {
 	if err := checkStep(s); err != nil {
 		return intent{}, nil, err
@@ -109,7 +109,7 @@ func (tx *Tx) spell(s *Step, rows []any) (intent, []any, error) {
 	return in, rows, nil
 }
 
-// spellParts adds the rows of a step's glyphs.
+// spellParts appends to rows the columns of each glyph of a step.
 func (tx *Tx) spellParts(s *Step, lineage int64, rows []any) ([]any, error) {
 	for i := range s.Glyphs {
 		g := &s.Glyphs[i]
@@ -168,7 +168,8 @@ func checkStep(s *Step) error {
 	return checkJSON("step", stepBodies(s, false)...) // layers are checked when they are encoded
 }
 
-// stepBodies returns every body of a step that a reconciler wrote, those of layers if asked.
+// stepBodies returns all JSON values that a reconciler put into a step. The layers' inverses are included only if
+// layers is set.
 func stepBodies(s *Step, layers bool) []json.RawMessage {
 	return appendBodies(make([]json.RawMessage, 0, 8), s, layers)
 }

@@ -13,24 +13,24 @@ import (
 	"golem/scrolls"
 )
 
-// A store is what a Journal and a Reader have in common: all that only reads.
+// A store implements the read-only methods that Journal and Reader share.
 type store struct {
 	path     string
 	given    string // the path before a link was followed; the logs lie beside it
 	isLocked bool   // no other process writes the journal
 	o        Options
-	last     int64 // the newest run that golem made here, as the lock's file has it; 0 if not known
+	last     int64 // the newest run according to the lock file; 0 if unknown
 	// with runs fn on the database; a nil conn means that there is none.
 	with func(fn func(*conn) error) error
-	// blob opens bytes that no row names yet; nil: there are none.
+	// blob opens a blob that is not committed yet. It is nil in a Reader.
 	blob func(hash string) (io.ReadCloser, int64, bool, error)
-	// likely are the glyphs of Expect.
+	// likely holds the glyphs that were passed to Expect.
 	likely map[scrolls.Key]*scrolls.Glyph
 	known  *memory
 }
 
-// Expect names glyphs that the journal is likely to hold as they are: those of the scroll that it is read for. They are read in
-// less time and memory then.
+// Expect passes in the current scroll's glyphs. Stored glyphs that equal them need no decoding, which saves time
+// and memory.
 func (s *store) Expect(glyphs []*scrolls.Glyph) {
 	s.likely = make(map[scrolls.Key]*scrolls.Glyph, len(glyphs))
 	for _, g := range glyphs {
@@ -38,8 +38,8 @@ func (s *store) Expect(glyphs []*scrolls.Glyph) {
 	}
 }
 
-// read returns what fn reads from the database, or the zero value if there is none. It calls fn again if the
-// journal changes meanwhile.
+// read returns the result of fn, or the zero value if there is no database. It calls fn again if the journal
+// changes meanwhile.
 func read[T any](s *store, fn func(*conn) (T, error)) (value T, err error) {
 	err = s.with(func(c *conn) (err error) {
 		value = *new(T)
@@ -115,7 +115,7 @@ func openBeside(dir, hash string, size int64) (*os.File, error) {
 	return f, nil
 }
 
-// ReadBlob returns the bytes of that hash, checked against it.
+// ReadBlob returns a blob's content, after verifying its hash.
 func (s *store) ReadBlob(hash string) ([]byte, error) {
 	r, size, err := s.OpenBlob(hash)
 	if err != nil {

@@ -2,8 +2,8 @@ package state
 
 import "strings"
 
-// SetStuck records that a run could not remove what a step is about: a by-product, which stays on the ledger. Only
-// runs of the same lineage try again.
+// SetStuck records that a step failed to remove a by-product, like a parent directory. The by-product stays in the
+// ledger, and only runs of the same lineage try again.
 func (tx *Tx) SetStuck(s *Step) error {
 	return tx.c.setMeta(stuckMeta+s.Sort+":"+s.Resource, s.Lineage)
 }

@@ -2,14 +2,14 @@ package state
 
 import "maps"
 
-// A tally counts by op the glyphs of a run's done steps, while this process does them. The database would have to read
-// them all again.
+// An opCounter counts the current run's glyphs by operation as their steps finish, which saves a query at the
+// commit.
 type tally struct {
-	run    int64 // 0: only the database knows
+	run    int64 // 0 if the counts are not valid
 	counts map[Op]int
 }
 
-// done counts a step that is done.
+// done counts the glyphs of a finished step.
 func (t *tally) done(run int64, s *Step) {
 	for i := 0; run == t.run && i < len(s.Glyphs); i++ {
 		t.counts[s.Glyphs[i].Op]++

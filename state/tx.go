@@ -14,14 +14,14 @@ type Tx struct {
 	j        *Journal
 	c        *conn
 	now      time.Time
-	numbers  map[string]int64         // of lineages
-	glyphs   map[*scrolls.Glyph]int64 // the journal's: a glyph never changes once it is loaded
-	lineages int64                    // how many there are; 0: not counted
-	// becomes has the revision of a run that this transaction will commit, by the run's ID and its lineage's number.
+	numbers  map[string]int64         // by name
+	glyphs   map[*scrolls.Glyph]int64 // shared with the journal's glyph cache
+	lineages int64                    // 0 until counted
+	// becomes holds the revision number that WillCommit announced, by run id and lineage id.
 	becomes map[[2]int64]int64
 }
 
-// lineage returns the number of a lineage, and makes its row if there is none.
+// lineage returns the id of a lineage, creating its row if needed.
 func (tx *Tx) lineage(name string) (int64, error) {
 	if id := tx.numbers[name]; id != 0 {
 		return id, nil
@@ -41,7 +41,7 @@ func (tx *Tx) lineage(name string) (int64, error) {
 	return id, nil
 }
 
-// glyph returns the number of a glyph, which is stored once however often it is written; 0 for none.
+// glyph returns the id of a glyph, storing the glyph if it is new; 0 for nil.
 func (tx *Tx) glyph(g *scrolls.Glyph) (int64, error) {
 	if g == nil || tx.glyphs[g] != 0 {
 		return tx.glyphs[g], nil
@@ -72,7 +72,7 @@ const (
 	glyphNumber = "SELECT id FROM glyphs WHERE digest = ?"
 )
 
-// storeGlyphs stores together the glyphs that steps declare, and remembers their numbers.
+// storeGlyphs inserts the new glyphs of several steps in bulk, and caches their ids.
 func (tx *Tx) storeGlyphs(steps []*Step) error {
 	glyphs, rows := make([]*scrolls.Glyph, 0, len(steps)), make([]any, 0, 2*len(steps))
 	var body []byte
@@ -103,8 +103,8 @@ func (tx *Tx) storeGlyphs(steps []*Step) error {
 	return nil
 }
 
-// Begin writes that a run began and gives it its ID. It belongs in the transaction of the first intents, so
-// that a run that does nothing leaves nothing. While an earlier run is unsettled, only a recovery may begin.
+// Begin records the start of a run and sets its ID. Call it in the transaction of the first Intend, so that a run
+// without changes writes nothing. After an interrupted run, only a recovery may begin.
 func (tx *Tx) Begin(run *Run) error {
 	if run.Command != "recover" {
 		dead, err := tx.c.number(deadRun)
@@ -135,13 +135,13 @@ func (tx *Tx) Begin(run *Run) error {
 	return wrap(err, "journal run")
 }
 
-// endRun says that a run ended without a revision.
+// endRun records the end of a run and its outcome.
 func (tx *Tx) endRun(run int64, outcome Outcome) error {
 	_, err := tx.c.exec("INSERT INTO run_ends (run, at, outcome) VALUES (?, ?, ?)", run, tx.now.UnixNano(), outcome)
 	return wrap(err, "end run %d", run)
 }
 
-// LeafEnd says how a leaf of a run ended. From then on, recovery leaves the leaf alone.
+// LeafEnd records the outcome of a leaf. From then on, a recovery does not undo the leaf.
 func (tx *Tx) LeafEnd(run int64, o LeafOutcome) error {
 	body, err := encode(o)
 	if err == nil {
@@ -150,7 +150,8 @@ func (tx *Tx) LeafEnd(run int64, o LeafOutcome) error {
 	return wrap(err, "end leaf %s of run %d", o.Leaf, run)
 }
 
-// BindLineage binds a defaulted name to the directory it was first applied from; an empty dir frees it.
+// BindLineage ties a scroll without an explicit name to the directory it was first applied from. An empty dir
+// removes the tie.
 func (tx *Tx) BindLineage(name, dir string) error {
 	id, err := tx.lineage(name)
 	if err == nil {
@@ -179,14 +180,14 @@ func (tx *Tx) RenameLineage(old, name string) error {
 	return wrap(tx.renameLineageRows(old, name), "rename the scroll %q", old)
 }
 
-// Keep records something that golem displaced and gives it its ID. Its bytes must have been put before.
+// Keep records a backup and sets its ID. The backup's blob must have been put before.
 func (tx *Tx) Keep(k *Kept) error {
 	if err := tx.needBlobs("what is kept of "+k.Path, k.Node); err != nil {
 		return err
 	}
 	if k.Blob != "" {
 		err := tx.needBlob(k.Blob)
-		if w := tx.j.blobs.waiting[k.Blob]; w != nil { // the row of what is kept refers to that of its bytes
+		if w := tx.j.blobs.waiting[k.Blob]; w != nil { // the backup's row has a foreign key to the blob's row
 			err = tx.rows(map[string]*waiting{k.Blob: w})
 		}
 		if err != nil {
@@ -203,8 +204,7 @@ func (tx *Tx) Keep(k *Kept) error {
 	return wrap(err, "keep %s", k.Path)
 }
 
-// SetDue records that a trigger or check must still run. It belongs in the transaction of the step that calls
-// for it.
+// SetDue records that a trigger or check must still run. Call it in the transaction of the step that causes it.
 func (tx *Tx) SetDue(d Due) error {
 	lineage, err := tx.lineage(d.Lineage)
 	if err == nil {
@@ -218,7 +218,7 @@ func (tx *Tx) SetDue(d Due) error {
 	return wrap(err, "journal that %s is pending", d.Name)
 }
 
-// ClearDue records that it ran.
+// ClearDue records that a pending trigger or check has run.
 func (tx *Tx) ClearDue(d Due) error {
 	lineage, err := tx.lineage(d.Lineage)
 	if err == nil {
@@ -227,7 +227,7 @@ func (tx *Tx) ClearDue(d Due) error {
 	return wrap(err, "clear %s", d.Name)
 }
 
-// SetPending records that a run waits to be confirmed; nil, that none does.
+// SetPending records the run that waits for confirmation. nil clears the record.
 func (tx *Tx) SetPending(p *Pending) error {
 	_, err := tx.c.change("DELETE FROM pending")
 	if err == nil && p != nil {

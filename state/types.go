@@ -9,7 +9,7 @@ import (
 	"golem/scrolls"
 )
 
-// An Op is what one run does about one key.
+// An Op is the operation that a run performs on one key.
 type Op string
 
 // The ops, in the order a summary counts them.
@@ -21,40 +21,44 @@ const (
 	Noop    Op = "noop"
 )
 
-// A Layer is one glyph on a resource, with what takes just this glyph off again.
+// A Layer is one glyph's share of a resource, like one line of a file, with the data needed to undo only that
+// glyph.
 type Layer struct {
 	Key     scrolls.Key
 	Lineage string
 	Glyph   *scrolls.Glyph // as stored: kind, key, attributes, secrets, version
-	// Changed says that a step changed the host for this glyph. If none did, undeclaring only forgets it.
+	// Changed is set if a step changed the host for this glyph. Otherwise, removing the glyph does not touch the
+	// host.
 	Changed bool
-	Inverse json.RawMessage // the reconciler's own; may be nil
+	Inverse json.RawMessage // undo data in the reconciler's format; may be nil
 }
 
-// A Record is what the journal holds of one resource: all that golem put there, of every lineage.
+// A Record is the journal's state of one resource: its original, and the layers of all lineages.
 type Record struct {
-	Sort     string          // the reconciler that keeps it, as "path"
-	Resource string          // as the host spells it; any bytes
-	Found    json.RawMessage // what was there before golem's first step; never overwritten
+	Sort     string          // selects the reconciler, like "path"
+	Resource string          // the name on the host; may hold any bytes
+	Found    json.RawMessage // the original, from before golem's first step; never overwritten
 	Layers   []Layer         // oldest first
-	After    json.RawMessage // what golem left
+	After    json.RawMessage // the state after golem's last step
 }
 
-// An Entry is a by-product in the ledger: something that a step made, or had to remember, beside its glyphs.
+// An Entry is a row of the ledger, which tracks by-products: things that no glyph declares, like a created parent
+// directory or an installed dependency.
 type Entry struct {
 	Sort     string
 	Resource string
 	Body     json.RawMessage
 }
 
-// A LedgerChange is what a step does to one entry of the ledger; nil is no entry.
+// A LedgerChange is a step's change to one ledger entry. A nil Before or After means that the entry does not
+// exist.
 type LedgerChange struct {
 	Sort, Resource string
 	Before, After  *Entry
 }
 
-// Overtaken says that a later step changed the entry once more. That step stands if this one is undone: its leaf
-// may have settled between two parts of this one's.
+// Overtaken reports whether a later step changed the entry again. Undoing this change must then leave the entry
+// alone, because the later step may belong to another leaf that has succeeded.
 func (c LedgerChange) Overtaken(now *Entry) bool {
 	return !c.Before.same(c.After) && !now.same(c.Before) && !now.same(c.After)
 }
@@ -73,7 +77,7 @@ type StepGlyph struct {
 	Leaf    string            // the glyph's leaf after the step
 	Changed bool
 	Reason  string
-	// Unnoticed says that no program can notice the change, so it makes no trigger due. It is not stored.
+	// Unnoticed is set if no program can observe the change, which then fires no trigger. It is not stored.
 	Unnoticed bool
 }
 
@@ -82,26 +86,27 @@ type Step struct {
 	ID            int64 // given by Intend
 	Run           int64
 	Lineage       string
-	Leaf          string // fails as a whole
+	Leaf          string // the unit of rollback
 	Sort          string
 	Resource      string
 	Before, After *Record         // nil: none
-	Inverse       json.RawMessage // what the host had just before the step, for its undo
-	Expect        json.RawMessage // what the host will have after it
+	Inverse       json.RawMessage // the resource's state just before the step, for its undo
+	Expect        json.RawMessage // the resource's expected state after the step
 	Ledger        []LedgerChange
 	Glyphs        []StepGlyph
 	Status        Status
 	Detail        string // why it failed or was reversed
-	// Stays is set by an undo or a removal that had to leave something, for the report. The journal does not hold it.
+	// Stays describes, for the report, anything that an undo or a removal had to leave on the host. It is not
+	// stored.
 	Stays string `json:"-"`
-	// NotRestored is set beside Stays by an undo that restored nothing, and that no later try would complete.
+	// NotRestored is set together with Stays if an undo restored nothing, and retrying would not help.
 	NotRestored bool `json:"-"`
 }
 
-// A Status is how far a step came.
+// A Status is the state of a step.
 type Status string
 
-// A step is intended until it has an end. A done step may later be reversed.
+// A step is Intended until its result is recorded. A Done step may later become Reversed.
 const (
 	Intended Status = "intended"
 	Done     Status = "done"
@@ -109,7 +114,7 @@ const (
 	Reversed Status = "reversed"
 )
 
-// An Applied is one key in force.
+// An Applied is one key that golem currently manages. All of them form the applied set.
 type Applied struct {
 	Lineage  string
 	Key      scrolls.Key
@@ -119,11 +124,11 @@ type Applied struct {
 	Sort     string
 	Step     int64 // the last done step for the key that was not reversed
 	Position int   // of the glyph in that step
-	Revision int   // of the lineage, that the step belongs to; 0 while its run goes on
+	Revision int   // the number of the step's revision; 0 until the run commits
 	Changed  bool
 }
 
-// An InForce is a glyph that is in force, under its key.
+// An InForce is a managed glyph with its key and leaf.
 type InForce struct {
 	Key   scrolls.Key
 	Leaf  string
@@ -133,12 +138,12 @@ type InForce struct {
 // A Lineage is the history of one scroll.
 type Lineage struct {
 	Name     string
-	Dir      string // the directory that a defaulted name is bound to; "" for a written name
+	Dir      string // for a scroll that is named after its directory, that directory; otherwise ""
 	Revision int    // the newest; 0 for none
 	Source   string // the path of the scroll that was last applied; "" if none is known
 }
 
-// A Run says who ran golem, from where, and on what.
+// A Run describes one invocation of golem: the user, the machine and the scroll.
 type Run struct {
 	ID       int64
 	Lineage  string
@@ -152,12 +157,12 @@ type Run struct {
 	PID      int
 	Source   string // the scroll's path; "" for a destroy by name
 	Digest   string // the scroll's
-	Target   int    // the revision that a rollback or a return goes back to; 0 for none
+	Target   int    // the revision that a rollback restores; 0 for none
 	Origin   Origin
 	Checkout Checkout
 }
 
-// An Origin says who started a run from another machine. It is empty for a run that was started on the host.
+// An Origin identifies who started a run from another machine. It is empty for a local run.
 type Origin struct {
 	Run    string `json:"run"`              // the id of the run, which is the same on all its hosts
 	By     string `json:"by"`               // USER@MACHINE
@@ -165,16 +170,17 @@ type Origin struct {
 	Undoes string `json:"undoes,omitempty"` // the id of the run that it rolls back
 }
 
-// GoesBack says that the run restores what an earlier one left. Its own revision is no place to go back to.
+// GoesBack reports whether the run is a manual or automatic rollback. A plain rollback never targets such a run's
+// revision.
 func (r *Run) GoesBack() bool { return r.Command == CommandRollback || r.Command == CommandReturn }
 
-// The commands of runs that go back.
+// The values of Run.Command for rollbacks.
 const (
 	CommandRollback = "rollback"
-	CommandReturn   = "return" // of a run that nobody confirmed
+	CommandReturn   = "return" // an automatic rollback, as of an unconfirmed run
 )
 
-// An Outcome says how a glyph, a leaf, a run or a revision ended. Package apply has the others.
+// An Outcome is the result of a glyph, a leaf, a run or a revision. Package apply defines more values.
 type Outcome string
 
 // Settled is the outcome of a leaf or run if every step is done and on disk.
@@ -185,7 +191,8 @@ type LeafOutcome struct {
 	Leaf     string   `json:"leaf"`
 	Outcome  Outcome  `json:"outcome"` // settled, rolled_back, kept, skipped
 	Failures []string `json:"failures,omitempty"`
-	// UndoComplete is false if golem could not undo all that it was to undo. It is nil for a settled leaf, and in older journals.
+	// UndoComplete is false if the leaf was only partly undone. It is nil for a successful leaf, and in older
+	// journals.
 	UndoComplete *bool `json:"undo_complete,omitempty"`
 	// Worse names the checks that passed before the run and failed at its end. Only a leaf that changed the host has it.
 	Worse []string `json:"worse,omitempty"`
@@ -210,11 +217,11 @@ type Revision struct {
 	At       time.Time
 	Outcome  Outcome // settled, partial, rolled_back, recovered
 	Leaves   []LeafOutcome
-	Declared []Declared // all that is in force after the revision
+	Declared []Declared // all glyphs that the lineage manages after the revision
 	Counts   map[Op]int // how many glyphs had each op
 }
 
-// A Kept is something that golem displaced and that nobody declared: somebody's edit, or an original that
+// A Kept is a backup of something that golem overwrote or deleted, like a manual edit, or of an original that
 // could not be restored.
 type Kept struct {
 	ID     int64
@@ -223,28 +230,28 @@ type Kept struct {
 	Step   int64 // 0 for none
 	Path   string
 	Node   json.RawMessage // the reconciler's description: type, mode, owner, …
-	Blob   string          // hash of its bytes; "" for what has none, as a link
+	Blob   string          // hash of the content; "" without content, as for a link
 	Size   int64
 	Reason string
 }
 
 // A Due is a trigger or check that must still run.
 type Due struct {
-	Lineage, Leaf, Name string          // together they tell one from another
-	Step                int64           // the step that called for it; 0 for none
-	Body                json.RawMessage // the engine's own
+	Lineage, Leaf, Name string          // the primary key
+	Step                int64           // the step that caused it; 0 for none
+	Body                json.RawMessage // in package apply's format
 }
 
 // A Pending is a run that waits to be confirmed.
 type Pending struct {
 	Run  int64
-	Body json.RawMessage // the engine's own
+	Body json.RawMessage // in package apply's format
 }
 
-// A Dead is a run that died.
+// A Dead is a run that was killed or crashed before its commit.
 type Dead struct {
 	Run     Run
-	Leaves  []LeafOutcome // that had ended
+	Leaves  []LeafOutcome // the leaves that had finished
 	Steps   []*Step       // of all other leaves, oldest first: recovery undoes them
 	Settled []*Step       // the done steps of the leaves that had ended, oldest first
 }
@@ -263,14 +270,14 @@ type Snapshot struct {
 	Pending *Pending      // nil: no run waits to be confirmed
 	Dead    *Dead         // nil: no run died
 	Busy    *Holder       // another golem that holds the journal; nil: none is known
-	Owed    []*Step       // that ended runs could not undo, oldest first
+	Owed    []*Step       // steps whose undo failed and must be retried, oldest first
 	Unknown []scrolls.Key // of kinds that this golem does not know; left alone
-	Lost    int           // how many runs golem has made here that the journal lacks: it was restored from a backup
+	Lost    int           // the number of runs that are missing because the journal was restored from a backup
 	// MovedDirs are the moves of directories that the records have followed, oldest first.
 	MovedDirs []MovedDir
 }
 
-// InForce finds a key that is in force, in whatever lineage.
+// InForce looks up a managed key in all lineages.
 func (s *Snapshot) InForce(key scrolls.Key) (Applied, bool) {
 	i := slices.IndexFunc(s.Applied, func(a Applied) bool { return a.Key == key })
 	if i < 0 {
@@ -287,5 +294,5 @@ func (s *Snapshot) Revision(lineage string) int {
 	return 0
 }
 
-// Unsettled says that a run died, or that an ended one could not undo something.
+// Unsettled reports whether a recovery is needed: a run was interrupted, or an undo is pending.
 func (s *Snapshot) Unsettled() bool { return s.Dead != nil || len(s.Owed) > 0 }

@@ -2,8 +2,8 @@ package state
 
 import "fmt"
 
-// NoteUndo records what is to be known of a step's undo until the undo is journaled, if golem dies before that.
-// An empty note removes it.
+// NoteUndo saves the progress of a step's undo, for a recovery after a crash. An empty text deletes the saved
+// progress.
 func (tx *Tx) NoteUndo(step int64, note string) error {
 	if note != "" {
 		return tx.SetMeta(fmt.Sprint(undoMeta, step), note)
@@ -12,5 +12,5 @@ func (tx *Tx) NoteUndo(step int64, note string) error {
 	return wrap(err, "forget the undo of step %d", step)
 }
 
-// UndoNote returns what NoteUndo recorded of a step; "" for nothing.
+// UndoNote returns the text that NoteUndo saved for a step, or "".
 func (s *store) UndoNote(step int64) (string, error) { return s.Meta(fmt.Sprint(undoMeta, step)) }

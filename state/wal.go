@@ -14,9 +14,10 @@ import (
 	"syscall"
 )
 
-// SQLite replays a write-ahead log onto any database that has the matching name, and so destroys a backup that was copied
-// there. The change counter on page 1 tells them apart: a connection that writes the page counts it up by one, and each of
-// golem's transactions writes it. The formats are in https://sqlite.org/fileformat2.html.
+// SQLite replays a write-ahead log (WAL) onto any database with the matching name, which would destroy a backup
+// that was copied there. The change counter on page 1 shows whether the two belong together: a connection that
+// writes the page increments it, and each of golem's transactions writes the page. The formats are in
+// https://sqlite.org/fileformat2.html.
 const (
 	counterOffset   = 24
 	logHeaderSize   = 32
@@ -24,12 +25,12 @@ const (
 	logMagic        = 0x377f0682 // plus 1 if checksums are big-endian
 )
 
-// stampLog puts page 1 into the log, without changing its meaning.
+// stampLog rewrites page 1 unchanged, so that the WAL contains the change counter.
 func (tx *Tx) stampLog() error {
 	return tx.c.script(fmt.Sprintf("PRAGMA application_id = %d", applicationID))
 }
 
-// checkLogMatches refuses a log that was not written for the database with this header.
+// checkLogMatches refuses a WAL that was not written for the database with this header.
 func checkLogMatches(path string, header []byte) error {
 	f, err := os.OpenFile(path+"-wal", os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -43,7 +44,7 @@ func checkLogMatches(path string, header []byte) error {
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("read journal: %w", err)
 	}
-	// The log continues the database, or a checkpoint has copied page 1 from it.
+	// Either the WAL continues the database, or a checkpoint has already copied page 1 from the WAL.
 	have := binary.BigEndian.Uint32(header[counterOffset:])
 	if len(counters) == 0 || counters[0] == have+1 || slices.Contains(counters, have) {
 		return nil
@@ -51,7 +52,8 @@ func checkLogMatches(path string, header []byte) error {
 	return &staleLogError{path}
 }
 
-// loggedCounters returns the change counters in a log's committed frames. Like SQLite, it stops at the first invalid frame.
+// loggedCounters returns the change counters in a WAL's committed frames. Like SQLite, it stops at the first
+// invalid frame.
 func loggedCounters(log io.Reader) (committed []uint32, err error) {
 	number := binary.BigEndian.Uint32
 	header := make([]byte, logHeaderSize)
@@ -95,19 +97,19 @@ func loggedCounters(log io.Reader) (committed []uint32, err error) {
 	}
 }
 
-// A staleLogError reports that the database was replaced while its log stayed.
+// A staleWALError reports that the database was replaced while the old WAL remained.
 type staleLogError struct{ path string }
 
 func (e *staleLogError) Error() string {
 	return fmt.Sprintf("open journal %[1]s: its log %[1]s-wal belongs to another version of the journal, and would damage this one", e.path)
 }
 
-// Hint names both ways out.
+// Hint returns the next step for the user.
 func (e *staleLogError) Hint() string {
 	return fmt.Sprintf("if you restored the journal from a backup, move %s-wal away and run golem plan; otherwise restore the journal that was there", e.path)
 }
 
-// OldLog returns the name that Restore will give to the log that an earlier journal left at path; "" if there is no log.
+// OldLog returns the name to which Restore will move a leftover WAL of the journal at path; "" if there is none.
 func OldLog(path string) string {
 	if _, err := os.Lstat(path + "-wal"); err != nil {
 		return ""
@@ -120,7 +122,8 @@ func OldLog(path string) string {
 	}
 }
 
-// setLogAside renames the log of an earlier journal, and its index, durably. The log may hold that journal's last run.
+// setLogAside durably renames an earlier journal's WAL and its index. They are not deleted, because the WAL may
+// hold that journal's last run.
 func setLogAside(path string) error {
 	aside := OldLog(path)
 	if aside == "" {
