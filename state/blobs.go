@@ -18,37 +18,37 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inlineMax is the size of the largest blob that is stored in the database. Larger blobs are files.
-const inlineMax = 64 << 10
+// maxInlineSize is the size of the largest blob that is stored in the database. Larger blobs are files.
+const maxInlineSize = 64 << 10
 
 // A pendingBlob is a blob that was put, but whose row is not committed yet.
-type waiting struct {
+type pendingBlob struct {
 	size     int64
 	data     []byte // nil if the blob is a file
 	synced   bool   // the blob's file is synced
-	recorded bool   // the open transaction has inserted the blob's row
-	number   int    // counts the puts of this process
+	inserted bool   // the open transaction has inserted the blob's row
+	sequence int    // counts the puts of this process
 	created  bool   // this put created the blob's file
 }
 
 // A blobDir stores large blobs as files, PATH.blobs/HH/HASH, and tracks all pending blobs.
 type blobDir struct {
-	dir     string
-	o       Options
-	waiting map[string]*waiting
-	puts    int
+	dir      string
+	opts     Options
+	pending  map[string]*pendingBlob
+	putCount int
 	// Total sizes of the small blobs that are pending, and of the ones that this process committed to the
 	// write-ahead log.
-	inline, logged int64
+	pendingBytes, walBytes int64
 }
 
-func (b *blobDir) add(hash string, w *waiting) {
-	if earlier := b.waiting[hash]; earlier != nil {
+func (b *blobDir) addPending(hash string, w *pendingBlob) {
+	if earlier := b.pending[hash]; earlier != nil {
 		earlier.synced = false
 		return
 	}
-	b.puts++
-	w.number, b.waiting[hash] = b.puts, w
+	b.putCount++
+	w.sequence, b.pending[hash] = b.putCount, w
 }
 
 func blobFile(dir, hash string) string { return filepath.Join(dir, hash[:2], hash) }
@@ -65,44 +65,44 @@ func validHash(hash string) bool {
 	return err == nil && len(raw) == sha256.Size && strings.ToLower(hash) == hash
 }
 
-// pending opens a pending blob and returns its size. The bool is false if no such blob is pending.
-func (b *blobDir) pending(hash string) (io.ReadCloser, int64, bool, error) {
-	w := b.waiting[hash]
+// openPending opens a pending blob and returns its size. The bool is false if no such blob is pending.
+func (b *blobDir) openPending(hash string) (io.ReadCloser, int64, bool, error) {
+	w := b.pending[hash]
 	if w == nil {
 		return nil, 0, false, nil
 	}
 	if w.data != nil {
 		return io.NopCloser(bytes.NewReader(w.data)), w.size, true, nil
 	}
-	f, err := openBeside(b.dir, hash, w.size)
+	f, err := openBlobFile(b.dir, hash, w.size)
 	return f, w.size, true, err
 }
 
 // PutBytes stores data as a blob and returns its hash. The blob is durable after the next commit.
 func (j *Journal) PutBytes(data []byte) (string, error) {
 	hash := hashOf(data)
-	if len(data) <= inlineMax { // no lookup is needed: the insert ignores a blob that is already stored
-		if j.blobs.waiting[hash] == nil {
+	if len(data) <= maxInlineSize { // no lookup is needed: the insert ignores a blob that is already stored
+		if j.blobs.pending[hash] == nil {
 			if err := j.blobs.reserve(int64(len(data))); err != nil {
-				if have, _ := j.has(hash, int64(len(data))); have { // if the lookup fails, too, report the full disk
+				if have, _ := j.hasBlob(hash, int64(len(data))); have { // if the lookup fails, too, report the full disk
 					return hash, nil
 				}
-				return "", j.putFailed("", err)
+				return "", j.wrapPutError("", err)
 			}
-			j.blobs.add(hash, &waiting{size: int64(len(data)), data: append([]byte{}, data...)})
+			j.blobs.addPending(hash, &pendingBlob{size: int64(len(data)), data: append([]byte{}, data...)})
 		}
 		return hash, nil
 	}
-	have, err := j.has(hash, int64(len(data)))
+	have, err := j.hasBlob(hash, int64(len(data)))
 	if err != nil || have {
 		return hash, err
 	}
-	tmp, err := j.blobs.temp()
+	tmp, err := j.blobs.createTemp()
 	if err != nil {
-		return "", j.putFailed("", err)
+		return "", j.wrapPutError("", err)
 	}
 	_, err = tmp.Write(data)
-	return hash, j.putFailed("", j.blobs.take(tmp, hash, int64(len(data)), err))
+	return hash, j.wrapPutError("", j.blobs.moveIntoPlace(tmp, hash, int64(len(data)), err))
 }
 
 // PutFile stores a regular file's content as a blob, and returns its hash and size. A large file is streamed, or
@@ -111,35 +111,35 @@ func (j *Journal) PutBytes(data []byte) (string, error) {
 func (j *Journal) PutFile(src *os.File, want string) (hash string, size int64, err error) {
 	st, err := src.Stat()
 	if err != nil {
-		return "", 0, j.putFailed(src.Name(), err)
+		return "", 0, j.wrapPutError(src.Name(), err)
 	}
 	if want != "" {
-		have, err := j.has(want, st.Size())
+		have, err := j.hasBlob(want, st.Size())
 		if err != nil {
-			return "", 0, j.putFailed(src.Name(), err)
+			return "", 0, j.wrapPutError(src.Name(), err)
 		}
 		if have {
-			return j.verify(src, want)
+			return j.verifyFileHash(src, want)
 		}
 	}
-	if st.Size() <= inlineMax {
-		data, err := io.ReadAll(io.NewSectionReader(src, 0, inlineMax+1))
+	if st.Size() <= maxInlineSize {
+		data, err := io.ReadAll(io.NewSectionReader(src, 0, maxInlineSize+1))
 		if err != nil {
-			return "", 0, j.putFailed(src.Name(), err)
+			return "", 0, j.wrapPutError(src.Name(), err)
 		}
-		if len(data) <= inlineMax {
+		if len(data) <= maxInlineSize {
 			return j.putSmall(src, data, want)
 		}
 	}
 	return j.putLarge(src, want)
 }
 
-// verify checks that a file still has the hash want, and returns the hash and the file's size.
-func (j *Journal) verify(src *os.File, want string) (string, int64, error) {
+// verifyFileHash checks that a file still has the hash want, and returns the hash and the file's size.
+func (j *Journal) verifyFileHash(src *os.File, want string) (string, int64, error) {
 	h := sha256.New()
 	size, err := io.Copy(h, io.NewSectionReader(src, 0, 1<<62))
 	if err != nil {
-		return "", 0, j.putFailed(src.Name(), err)
+		return "", 0, j.wrapPutError(src.Name(), err)
 	}
 	if have := hex.EncodeToString(h.Sum(nil)); have != want {
 		return "", 0, &ChangedError{src.Name(), want, have}
@@ -157,9 +157,9 @@ func (j *Journal) putSmall(src *os.File, data []byte, want string) (string, int6
 
 // putLarge copies a file into the blob directory. The next commit syncs the copy.
 func (j *Journal) putLarge(src *os.File, want string) (string, int64, error) {
-	tmp, err := j.blobs.temp()
+	tmp, err := j.blobs.createTemp()
 	if err != nil {
-		return "", 0, j.putFailed(src.Name(), err)
+		return "", 0, j.wrapPutError(src.Name(), err)
 	}
 	h := sha256.New()
 	var size int64
@@ -172,29 +172,29 @@ func (j *Journal) putLarge(src *os.File, want string) (string, int64, error) {
 	if err == nil && want != "" && hash != want {
 		err = &ChangedError{src.Name(), want, hash}
 	}
-	return hash, size, j.putFailed(src.Name(), j.takeCopy(tmp, hash, size, err))
+	return hash, size, j.wrapPutError(src.Name(), j.putTempFile(tmp, hash, size, err))
 }
 
 // PutStream stores the content of src as a blob, and returns its hash and size. The blob is durable after the next
 // commit.
 func (j *Journal) PutStream(src io.Reader) (hash string, size int64, err error) {
-	tmp, err := j.blobs.temp()
+	tmp, err := j.blobs.createTemp()
 	if err != nil {
-		return "", 0, j.putFailed("", err)
+		return "", 0, j.wrapPutError("", err)
 	}
 	h := sha256.New()
 	w := bufio.NewWriterSize(io.MultiWriter(h, tmp), 1<<20) // src may return only a few bytes for each read
 	size, err = w.ReadFrom(src)
 	err = errors.Join(err, w.Flush())
 	hash = hex.EncodeToString(h.Sum(nil))
-	return hash, size, j.putFailed("", j.takeCopy(tmp, hash, size, err))
+	return hash, size, j.wrapPutError("", j.putTempFile(tmp, hash, size, err))
 }
 
-// takeCopy turns a temporary file into a blob; a small one moves into the database. If writing the file failed
+// putTempFile turns a temporary file into a blob; a small one moves into the database. If writing the file failed
 // with err, the file is removed.
-func (j *Journal) takeCopy(tmp *os.File, hash string, size int64, err error) error {
-	if err != nil || size > inlineMax {
-		return j.blobs.take(tmp, hash, size, err)
+func (j *Journal) putTempFile(tmp *os.File, hash string, size int64, err error) error {
+	if err != nil || size > maxInlineSize {
+		return j.blobs.moveIntoPlace(tmp, hash, size, err)
 	}
 	data := make([]byte, size)
 	if _, err = tmp.ReadAt(data, 0); err == nil {
@@ -203,31 +203,31 @@ func (j *Journal) takeCopy(tmp *os.File, hash string, size int64, err error) err
 	return errors.Join(err, tmp.Close(), os.Remove(tmp.Name()))
 }
 
-func (j *Journal) putFailed(name string, err error) error {
+func (j *Journal) wrapPutError(name string, err error) error {
 	if _, changed := errors.AsType[*ChangedError](err); err == nil || changed {
 		return err
 	}
-	return explain(j.path, fmt.Errorf("keep %s in the journal: %w", cmp.Or(name, "bytes"), err))
+	return translateError(j.path, fmt.Errorf("keep %s in the journal: %w", cmp.Or(name, "bytes"), err))
 }
 
-// has reports whether a blob is pending or stored. For a large blob, it also checks the size of the file.
-func (j *Journal) has(hash string, size int64) (bool, error) {
-	if j.blobs.waiting[hash] != nil {
+// hasBlob reports whether a blob is pending or stored. For a large blob, it also checks the size of the file.
+func (j *Journal) hasBlob(hash string, size int64) (bool, error) {
+	if j.blobs.pending[hash] != nil {
 		return true, nil
 	}
-	there, err := j.c.number("SELECT 1 FROM blobs WHERE hash = ?", hash)
+	there, err := j.c.queryInt("SELECT 1 FROM blobs WHERE hash = ?", hash)
 	if err != nil || there == 0 {
 		return false, err
 	}
-	if size <= inlineMax {
+	if size <= maxInlineSize {
 		return true, nil
 	}
 	st, err := os.Lstat(blobFile(j.blobs.dir, hash))
 	return err == nil && st.Size() == size, nil
 }
 
-func (b *blobDir) temp() (*os.File, error) {
-	if err := b.o.fault("blob write"); err != nil {
+func (b *blobDir) createTemp() (*os.File, error) {
+	if err := b.opts.injectFault("blob write"); err != nil {
 		return nil, err
 	}
 	if err := makeDir(b.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -237,23 +237,23 @@ func (b *blobDir) temp() (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f, private(f)
+	return f, makePrivate(f)
 }
 
-// take renames a temporary file to its hash, or removes the file if writing it failed with err. An intact file
+// moveIntoPlace renames a temporary file to its hash, or removes the file if writing it failed with err. An intact file
 // with that hash is not replaced: a committed row may need it, and the new copy is not synced yet.
-func (b *blobDir) take(tmp *os.File, hash string, size int64, err error) error {
+func (b *blobDir) moveIntoPlace(tmp *os.File, hash string, size int64, err error) error {
 	err = errors.Join(err, tmp.Close())
 	_, missing := os.Lstat(blobFile(b.dir, hash))
-	if err == nil && missing == nil && b.intact(hash) {
-		b.add(hash, &waiting{size: size}) // a killed run may have left it unsynced
+	if err == nil && missing == nil && b.isIntact(hash) {
+		b.addPending(hash, &pendingBlob{size: size}) // a killed run may have left it unsynced
 		return os.Remove(tmp.Name())
 	}
 	if err == nil {
-		err = b.checkRoom(0)
+		err = b.checkFreeSpace(0)
 	}
 	if err == nil {
-		err = b.o.fault("blob rename")
+		err = b.opts.injectFault("blob rename")
 	}
 	if err == nil {
 		dir := filepath.Join(b.dir, hash[:2])
@@ -270,12 +270,12 @@ func (b *blobDir) take(tmp *os.File, hash string, size int64, err error) error {
 		_ = os.Remove(tmp.Name())
 		return err
 	}
-	b.add(hash, &waiting{size: size, created: errors.Is(missing, fs.ErrNotExist)})
+	b.addPending(hash, &pendingBlob{size: size, created: errors.Is(missing, fs.ErrNotExist)})
 	return nil
 }
 
-// intact reports whether a blob's file can be read and has its hash.
-func (b *blobDir) intact(hash string) bool {
+// isIntact reports whether a blob's file can be read and has its hash.
+func (b *blobDir) isIntact(hash string) bool {
 	f, err := os.OpenFile(blobFile(b.dir, hash), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return false
@@ -288,12 +288,12 @@ func (b *blobDir) intact(hash string) bool {
 
 // syncBlobs makes the files of all pending blobs durable.
 func (j *Journal) syncBlobs() error {
-	return explain(j.path, wrap(j.blobs.sync(), "keep bytes in the journal"))
+	return translateError(j.path, wrap(j.blobs.sync(), "keep bytes in the journal"))
 }
 
 func (b *blobDir) sync() error {
 	var names []string
-	for hash, w := range b.waiting {
+	for hash, w := range b.pending {
 		if w.data == nil && !w.synced {
 			names = append(names, hash)
 		}
@@ -301,21 +301,21 @@ func (b *blobDir) sync() error {
 	if len(names) == 0 {
 		return nil
 	}
-	if err := b.o.fault("blob sync"); err != nil {
+	if err := b.opts.injectFault("blob sync"); err != nil {
 		return err
 	}
-	if err := b.flush(names); err != nil {
+	if err := b.syncFiles(names); err != nil {
 		return err
 	}
 	for _, hash := range names {
-		b.waiting[hash].synced = true
+		b.pending[hash].synced = true
 	}
 	return nil
 }
 
-// flush syncs the files of the given blobs. Several blobs share one syncfs. A single blob gets an fsync, which
+// syncFiles syncs the files of the given blobs. Several blobs share one syncfs. A single blob gets an fsync, which
 // does not wait for other programs' writes.
-func (b *blobDir) flush(names []string) error {
+func (b *blobDir) syncFiles(names []string) error {
 	if len(names) > 1 {
 		f, err := os.Open(b.dir)
 		if err != nil {
@@ -333,53 +333,53 @@ func (b *blobDir) flush(names []string) error {
 	return nil
 }
 
-// recorded removes the blobs that the transaction has inserted from the pending set.
-func (b *blobDir) recorded() {
-	b.inline, b.logged = 0, b.logged+b.inline
-	for hash, w := range b.waiting {
-		if w.recorded {
-			delete(b.waiting, hash)
+// afterCommit removes the blobs that the transaction has inserted from the pending set.
+func (b *blobDir) afterCommit() {
+	b.pendingBytes, b.walBytes = 0, b.walBytes+b.pendingBytes
+	for hash, w := range b.pending {
+		if w.inserted {
+			delete(b.pending, hash)
 		}
 	}
 }
 
-// forgotten marks all pending blobs as not inserted, so that the next transaction inserts them again.
-func (b *blobDir) forgotten() {
-	for _, w := range b.waiting {
-		w.recorded = false
+// afterRollback marks all pending blobs as not inserted, so that the next transaction inserts them again.
+func (b *blobDir) afterRollback() {
+	for _, w := range b.pending {
+		w.inserted = false
 	}
 }
 
-// rows inserts a row for each of the pending blobs that has none yet.
-func (tx *Tx) rows(blobs map[string]*waiting) error {
+// insertBlobRows inserts a row for each of the pending blobs that has none yet.
+func (tx *Tx) insertBlobRows(blobs map[string]*pendingBlob) error {
 	rows := make([]any, 0, 3*len(blobs))
 	for hash, w := range blobs {
-		if w.recorded {
+		if w.inserted {
 			continue
 		}
 		var body any // NULL for a blob that is a file
 		if w.data != nil {
 			body = w.data
 		}
-		rows, w.recorded = append(rows, hash, w.size, body), true
+		rows, w.inserted = append(rows, hash, w.size, body), true
 	}
-	_, _, err := tx.c.insert("INSERT OR IGNORE INTO blobs (hash, size, body)", 3, rows)
+	_, _, err := tx.c.insertRows("INSERT OR IGNORE INTO blobs (hash, size, body)", 3, rows)
 	return wrap(err, "journal bytes")
 }
 
-// settleBlobs prepares the commit: it inserts the rows of all pending blobs and syncs their files.
-func (tx *Tx) settleBlobs() error {
-	if err := tx.rows(tx.j.blobs.waiting); err != nil {
+// flushBlobs prepares the commit: it inserts the rows of all pending blobs and syncs their files.
+func (tx *Tx) flushBlobs() error {
+	if err := tx.insertBlobRows(tx.j.blobs.pending); err != nil {
 		return err
 	}
 	return tx.j.syncBlobs()
 }
 
-// needBlobs returns an error if one of the JSON bodies refers to a blob that the journal does not have.
-func (tx *Tx) needBlobs(what string, bodies ...json.RawMessage) error {
+// requireBlobs returns an error if one of the JSON bodies refers to a blob that the journal does not have.
+func (tx *Tx) requireBlobs(what string, bodies ...json.RawMessage) error {
 	for _, body := range bodies {
 		for _, hash := range blobsIn(body) {
-			if err := tx.needBlob(hash); err != nil {
+			if err := tx.requireBlob(hash); err != nil {
 				return fmt.Errorf("%s needs bytes: %w", what, err)
 			}
 		}
@@ -387,11 +387,11 @@ func (tx *Tx) needBlobs(what string, bodies ...json.RawMessage) error {
 	return nil
 }
 
-func (tx *Tx) needBlob(hash string) error {
-	if tx.j.blobs.waiting[hash] != nil {
+func (tx *Tx) requireBlob(hash string) error {
+	if tx.j.blobs.pending[hash] != nil {
 		return nil // the commit writes its row
 	}
-	there, err := tx.c.number("SELECT 1 FROM blobs WHERE hash = ?", hash)
+	there, err := tx.c.queryInt("SELECT 1 FROM blobs WHERE hash = ?", hash)
 	if err == nil && there == 0 {
 		err = &BlobError{hash, "it was never put"}
 	}

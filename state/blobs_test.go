@@ -31,7 +31,7 @@ func TestBlobsComeBack(t *testing.T) {
 	j := open(t, path, Options{})
 	var hashes []string
 	var want [][]byte
-	for i, size := range []int{0, 1, 300, inlineMax, inlineMax + 1, 3 << 20} {
+	for i, size := range []int{0, 1, 300, maxInlineSize, maxInlineSize + 1, 3 << 20} {
 		data := bytes.Repeat([]byte{byte(i), 7}, size/2+1)[:size]
 		src := write(t, filepath.Join(dir, fmt.Sprint("src", i)), data)
 		if _, err := src.Seek(1, io.SeekStart); err != nil { // where the reader stands is nothing to it
@@ -73,7 +73,7 @@ func TestBlobsComeBack(t *testing.T) {
 func TestBlobsAreDurableBeforeTheyAreNamed(t *testing.T) {
 	var ops []string
 	j := open(t, filepath.Join(t.TempDir(), "planroom.db"), Options{Fault: func(op string) error { ops = append(ops, op); return nil }})
-	big := make([]byte, inlineMax+1)
+	big := make([]byte, maxInlineSize+1)
 	hash, err := j.PutBytes(big)
 	if err != nil {
 		t.Fatal(err)
@@ -123,7 +123,7 @@ func TestStepNeedsItsBytes(t *testing.T) {
 func TestPutFileSeesAChange(t *testing.T) {
 	dir := t.TempDir()
 	j := open(t, filepath.Join(dir, "planroom.db"), Options{})
-	for _, size := range []int{10, inlineMax + 10} {
+	for _, size := range []int{10, maxInlineSize + 10} {
 		data := bytes.Repeat([]byte("x"), size)
 		src := write(t, filepath.Join(dir, "src"), data)
 		other := hashOf([]byte("what was observed"))
@@ -154,7 +154,7 @@ func TestBlobTroubleIsTyped(t *testing.T) {
 	var hashes []string
 	do(t, j, func(tx *Tx) error {
 		for i := range 4 {
-			hash, err := tx.j.PutBytes(bytes.Repeat([]byte{byte(i)}, inlineMax+1))
+			hash, err := tx.j.PutBytes(bytes.Repeat([]byte{byte(i)}, maxInlineSize+1))
 			if err != nil {
 				return err
 			}
@@ -163,7 +163,7 @@ func TestBlobTroubleIsTyped(t *testing.T) {
 		return nil
 	})
 	gone, short, flipped, link := blobFile(j.blobs.dir, hashes[0]), blobFile(j.blobs.dir, hashes[1]), blobFile(j.blobs.dir, hashes[2]), blobFile(j.blobs.dir, hashes[3])
-	spoilt := errors.Join(os.Remove(gone), os.Truncate(short, 5), os.WriteFile(flipped, make([]byte, inlineMax+1), 0o600),
+	spoilt := errors.Join(os.Remove(gone), os.Truncate(short, 5), os.WriteFile(flipped, make([]byte, maxInlineSize+1), 0o600),
 		os.Remove(link), os.Symlink("/etc/passwd", link), os.WriteFile(filepath.Join(dir, "planroom.db.blobs", "stray"), nil, 0o600))
 	if spoilt != nil {
 		t.Fatal(spoilt)
@@ -189,7 +189,7 @@ func TestBlobTroubleIsTyped(t *testing.T) {
 	// Putting them again mends what is missing or short.
 	do(t, j, func(tx *Tx) error {
 		for i := range 2 {
-			if _, err := tx.j.PutBytes(bytes.Repeat([]byte{byte(i)}, inlineMax+1)); err != nil {
+			if _, err := tx.j.PutBytes(bytes.Repeat([]byte{byte(i)}, maxInlineSize+1)); err != nil {
 				return err
 			}
 		}
@@ -220,7 +220,7 @@ func TestHalfWrittenBlobsAreSwept(t *testing.T) {
 
 func TestCommittedBytesAreNeverReplacedByAnUnsyncedCopy(t *testing.T) {
 	j := open(t, filepath.Join(t.TempDir(), "planroom.db"), Options{})
-	data := bytes.Repeat([]byte("x"), 2*inlineMax)
+	data := bytes.Repeat([]byte("x"), 2*maxInlineSize)
 	file := blobFile(j.blobs.dir, hashOf(data))
 	put := func() os.FileInfo {
 		do(t, j, func(*Tx) error { _, _, err := j.PutStream(bytes.NewReader(data)); return err })

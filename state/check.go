@@ -41,7 +41,7 @@ type checker struct {
 	blobs    map[string]bool // hashes of the blobs that have a row
 }
 
-func (k *checker) add(level Level, what, format string, args ...any) {
+func (k *checker) addFinding(level Level, what, format string, args ...any) {
 	k.findings = append(k.findings, Finding{level, what, fmt.Sprintf(format, args...)})
 }
 
@@ -51,10 +51,10 @@ func (s *store) Check() ([]Finding, error) {
 	return read(s, func(c *conn) ([]Finding, error) {
 		k := &checker{c: c, dir: s.path + ".blobs", blobs: map[string]bool{}}
 		logs := func() error { return s.Logs().check(k) }
-		for _, check := range []func() error{k.pages, k.schema, k.inline, k.beside, k.glyphs, k.bodies, k.applied, logs} {
+		for _, check := range []func() error{k.checkIntegrity, k.checkSchema, k.checkBlobs, k.checkOrphanFiles, k.checkGlyphs, k.checkJSONColumns, k.checkAppliedSet, logs} {
 			err := check()
 			if damaged, ok := errors.AsType[*DamagedError](err); ok {
-				k.add(Damage, "journal", "%s", damaged.What)
+				k.addFinding(Damage, "journal", "%s", damaged.What)
 			} else if err != nil {
 				return nil, err
 			}
@@ -63,12 +63,12 @@ func (s *store) Check() ([]Finding, error) {
 	})
 }
 
-func (k *checker) pages() error {
+func (k *checker) checkIntegrity() error {
 	err := k.c.query(func(scan scanner) error {
 		var line string
 		err := scan(&line)
 		if err == nil && line != "ok" {
-			k.add(Damage, "pages", "%s", line)
+			k.addFinding(Damage, "pages", "%s", line)
 		}
 		return err
 	}, "PRAGMA integrity_check")
@@ -80,19 +80,19 @@ func (k *checker) pages() error {
 		var row sql.NullInt64
 		var fk int
 		err := scan(&table, &row, &parent, &fk)
-		k.add(Damage, fmt.Sprintf("%s %d", table, row.Int64), "it refers to a row of %s that is missing", parent)
+		k.addFinding(Damage, fmt.Sprintf("%s %d", table, row.Int64), "it refers to a row of %s that is missing", parent)
 		return err
 	}, "PRAGMA foreign_key_check")
 }
 
-// schema compares the journal's tables and triggers with those of a new journal.
-func (k *checker) schema() error {
+// checkSchema compares the journal's tables and triggers with those of a new journal.
+func (k *checker) checkSchema() error {
 	fresh, err := connect(k.c.path, ":memory:", "")
 	if err != nil {
 		return err
 	}
 	defer fresh.close()
-	if err := run(fresh, migrations, 0); err != nil {
+	if err := runMigrations(fresh, migrations, 0); err != nil {
 		return err
 	}
 	want, err := schemaOf(fresh)
@@ -106,14 +106,14 @@ func (k *checker) schema() error {
 	for name, sql := range want {
 		switch {
 		case have[name] == "":
-			k.add(Damage, "schema", "%s is missing", name)
+			k.addFinding(Damage, "schema", "%s is missing", name)
 		case have[name] != sql:
-			k.add(Damage, "schema", "%s is not as golem created it", name)
+			k.addFinding(Damage, "schema", "%s is not as golem created it", name)
 		}
 	}
 	for name := range have {
 		if want[name] == "" {
-			k.add(Litter, "schema", "%s is not golem's", name)
+			k.addFinding(Litter, "schema", "%s is not golem's", name)
 		}
 	}
 	return nil
@@ -130,8 +130,8 @@ func schemaOf(c *conn) (map[string]string, error) {
 	return all, err
 }
 
-// inline verifies the size and hash of every blob that has a row.
-func (k *checker) inline() error {
+// checkBlobs verifies the size and hash of every blob that has a row.
+func (k *checker) checkBlobs() error {
 	return k.c.query(func(scan scanner) error {
 		var hash string
 		var size int64
@@ -141,23 +141,23 @@ func (k *checker) inline() error {
 			return err
 		}
 		k.blobs[hash] = true
-		err := k.blob(hash, size, inline, body)
+		err := k.verifyBlob(hash, size, inline, body)
 		if blob, ok := errors.AsType[*BlobError](err); ok {
-			k.add(Damage, "blob "+hash, "%s", blob.Why)
+			k.addFinding(Damage, "blob "+hash, "%s", blob.Why)
 			return nil
 		}
 		return err
 	}, "SELECT hash, size, body IS NOT NULL, body FROM blobs ORDER BY hash")
 }
 
-func (k *checker) blob(hash string, size int64, inline bool, body []byte) error {
+func (k *checker) verifyBlob(hash string, size int64, inline bool, body []byte) error {
 	if !validHash(hash) {
 		return &BlobError{hash, "it is not a hash"}
 	}
 	if inline {
 		return checkBlob(hash, size, body)
 	}
-	f, err := openBeside(k.dir, hash, size)
+	f, err := openBlobFile(k.dir, hash, size)
 	if err != nil {
 		return err
 	}
@@ -172,15 +172,15 @@ func (k *checker) blob(hash string, size int64, inline bool, body []byte) error 
 	return nil
 }
 
-// beside reports files in the blob directory that have no row.
-func (k *checker) beside() error {
+// checkOrphanFiles reports files in the blob directory that have no row.
+func (k *checker) checkOrphanFiles() error {
 	err := filepath.WalkDir(k.dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
 		}
 		hash := e.Name()
 		if !k.blobs[hash] || path != blobFile(k.dir, hash) {
-			k.add(Litter, "file "+path, "no blob of the journal lies there")
+			k.addFinding(Litter, "file "+path, "no blob of the journal lies there")
 		}
 		return nil
 	})
@@ -193,10 +193,10 @@ func (k *checker) beside() error {
 	return wrap(err, "check blobs")
 }
 
-// glyphs verifies each glyph's digest. For glyphs in use, it also checks that their source files are stored as
+// checkGlyphs verifies each glyph's digest. For glyphs in use, it also checks that their source files are stored as
 // blobs.
-func (k *checker) glyphs() error {
-	inForce, err := k.inForce()
+func (k *checker) checkGlyphs() error {
+	inForce, err := k.glyphsInUse()
 	if err != nil {
 		return err
 	}
@@ -209,23 +209,23 @@ func (k *checker) glyphs() error {
 		}
 		what := fmt.Sprintf("glyph %d", id)
 		if hashOf(body) != digest {
-			k.add(Damage, what, "it is not what was stored")
+			k.addFinding(Damage, what, "it is not what was stored")
 		}
 		g, err := scrolls.UnmarshalStored(body)
 		if err != nil {
-			k.add(Damage, what, "it cannot be decoded")
+			k.addFinding(Damage, what, "it cannot be decoded")
 			return nil
 		}
 		if inForce[id] {
-			k.need(fmt.Sprintf("%s, %s,", what, g.Key), fileRefs(g))
+			k.requireBlobs(fmt.Sprintf("%s, %s,", what, g.Key), fileRefs(g))
 		}
 		return nil
 	}, "SELECT id, digest, body FROM glyphs ORDER BY id")
 }
 
-// inForce returns the ids of the glyphs that are applied, or declared by a revision.
-func (k *checker) inForce() (map[int64]bool, error) {
-	ids, err := column[int64](k.c, "SELECT glyph FROM applied")
+// glyphsInUse returns the ids of the glyphs that are applied, or declared by a revision.
+func (k *checker) glyphsInUse() (map[int64]bool, error) {
+	ids, err := querySet[int64](k.c, "SELECT glyph FROM applied")
 	if err != nil {
 		return nil, err
 	}
@@ -237,15 +237,15 @@ func (k *checker) inForce() (map[int64]bool, error) {
 		}
 		var declared []declaredBody
 		if err := json.Unmarshal(body, &declared); err != nil {
-			k.add(Damage, fmt.Sprintf("revision %d", id), "what it declares cannot be decoded")
+			k.addFinding(Damage, fmt.Sprintf("revision %d", id), "what it declares cannot be decoded")
 		}
 		for _, d := range declared {
 			for _, g := range slices.Concat(d.Glyphs, d.Checks) {
 				ids[g] = true
-				if there, err := k.c.number("SELECT 1 FROM glyphs WHERE id = ?", g); err != nil {
+				if there, err := k.c.queryInt("SELECT 1 FROM glyphs WHERE id = ?", g); err != nil {
 					return err
 				} else if there == 0 {
-					k.add(Damage, fmt.Sprintf("revision %d", id), "it refers to glyph %d, which is missing", g)
+					k.addFinding(Damage, fmt.Sprintf("revision %d", id), "it refers to glyph %d, which is missing", g)
 				}
 			}
 		}
@@ -253,10 +253,10 @@ func (k *checker) inForce() (map[int64]bool, error) {
 	}, "SELECT id, declared FROM revisions")
 }
 
-func (k *checker) need(what string, hashes []string) {
+func (k *checker) requireBlobs(what string, hashes []string) {
 	for _, hash := range hashes {
 		if !k.blobs[hash] {
-			k.add(Damage, what, "it refers to blob %s, which is missing", hash)
+			k.addFinding(Damage, what, "it refers to blob %s, which is missing", hash)
 		}
 	}
 }
@@ -281,33 +281,33 @@ var jsonColumns = []struct{ what, query string }{
 	{"pending", "SELECT id, body, 0 FROM pending"},
 }
 
-// bodies checks that all JSON can be decoded, and that the blobs, glyphs and lineages that it names exist.
-func (k *checker) bodies() error {
+// checkJSONColumns checks that all JSON can be decoded, and that the blobs, glyphs and lineages that it names exist.
+func (k *checker) checkJSONColumns() error {
 	d, err := newDecoder(k.c)
 	if err != nil {
 		return err
 	}
-	return eachBody(k.c, func(what string, body []byte, record bool) {
+	return eachJSONValue(k.c, func(what string, body []byte, record bool) {
 		if !json.Valid(body) {
-			k.add(Damage, what, "it cannot be decoded")
+			k.addFinding(Damage, what, "it cannot be decoded")
 			return
 		}
-		k.need(what, blobsIn(body))
+		k.requireBlobs(what, blobsIn(body))
 		if !record || string(body) == "null" {
 			return
 		}
-		if _, err := d.record("", what, body); err != nil {
+		if _, err := d.decodeRecord("", what, body); err != nil {
 			why := err.Error()
 			if damaged, ok := errors.AsType[*DamagedError](err); ok {
 				why = damaged.What
 			}
-			k.add(Damage, what, "%s", strings.TrimPrefix(why, "the record of "))
+			k.addFinding(Damage, what, "%s", strings.TrimPrefix(why, "the record of "))
 		}
 	})
 }
 
-// eachBody calls use for every JSON value in the journal, with the name of its row and whether it is a record.
-func eachBody(c *conn, use func(what string, body []byte, record bool)) error {
+// eachJSONValue calls use for every JSON value in the journal, with the name of its row and whether it is a record.
+func eachJSONValue(c *conn, use func(what string, body []byte, record bool)) error {
 	for _, column := range jsonColumns {
 		err := c.query(func(scan scanner) error {
 			var row string
@@ -326,9 +326,9 @@ func eachBody(c *conn, use func(what string, body []byte, record bool)) error {
 	return nil
 }
 
-// applied recomputes the applied table from the steps, and reports the rows that differ.
-func (k *checker) applied() error {
-	want, err := fold(k.c, "")
+// checkAppliedSet recomputes the applied table from the steps, and reports the rows that differ.
+func (k *checker) checkAppliedSet() error {
+	want, err := computeApplied(k.c, "")
 	if err != nil {
 		return err
 	}
@@ -351,7 +351,7 @@ func (k *checker) applied() error {
 	})
 	maps.Copy(have, want) // only the differing rows are left in both maps
 	for _, key := range slices.Sorted(maps.Keys(have)) {
-		k.add(Damage, "applied "+string(key), "it is not what the steps add up to")
+		k.addFinding(Damage, "applied "+string(key), "it is not what the steps add up to")
 	}
 	return nil
 }

@@ -30,10 +30,10 @@ type layerBody struct {
 
 // A ledgerBody is a LedgerChange as it is stored with its step.
 type ledgerBody struct {
-	Sort     string     `json:"sort"`
-	Resource text       `json:"resource"`
-	Before   *entryBody `json:"before,omitempty"`
-	After    *entryBody `json:"after,omitempty"`
+	Sort     string       `json:"sort"`
+	Resource binaryString `json:"resource"`
+	Before   *entryBody   `json:"before,omitempty"`
+	After    *entryBody   `json:"after,omitempty"`
 }
 
 type entryBody struct {
@@ -58,47 +58,47 @@ type declaredBody struct {
 
 // A binaryString is a string that may hold any bytes. In JSON it is a plain string if it is UTF-8, and {"b64": …}
 // otherwise.
-type text string
+type binaryString string
 
-func (t text) MarshalJSON() ([]byte, error) {
+func (t binaryString) MarshalJSON() ([]byte, error) {
 	return encode(quickjson.WrapBytes(string(t)))
 }
 
-func (t *text) UnmarshalJSON(src []byte) error {
+func (t *binaryString) UnmarshalJSON(src []byte) error {
 	s, err := quickjson.UnwrapBytes(src)
-	*t = text(s)
+	*t = binaryString(s)
 	return err
 }
 
 // encode is json.Marshal, but leaves <, > and & as they are.
 func encode(v any) ([]byte, error) { return quickjson.Append(nil, v) }
 
-// null converts JSON to a statement argument; nil becomes NULL.
-func null(raw json.RawMessage) any {
+// jsonOrNull converts JSON to a statement argument; nil becomes NULL.
+func jsonOrNull(raw json.RawMessage) any {
 	if raw == nil {
 		return nil
 	}
 	return string(raw)
 }
 
-// cell converts a nullable string to a statement argument.
-func cell(s sql.NullString) any {
+// stringOrNull converts a nullable string to a statement argument.
+func stringOrNull(s sql.NullString) any {
 	if !s.Valid {
 		return nil
 	}
 	return s.String
 }
 
-// orNull converts an id to a statement argument; 0 becomes NULL.
-func orNull(n int64) any {
+// idOrNull converts an id to a statement argument; 0 becomes NULL.
+func idOrNull(n int64) any {
 	if n == 0 {
 		return nil
 	}
 	return n
 }
 
-// raw converts a column's value to JSON; NULL becomes nil.
-func raw(s sql.NullString) json.RawMessage {
+// columnJSON converts a column's value to JSON; NULL becomes nil.
+func columnJSON(s sql.NullString) json.RawMessage {
 	if !s.Valid {
 		return nil
 	}
@@ -121,7 +121,7 @@ func encodeLedger(changes []LedgerChange) (sql.NullString, error) {
 	}
 	bodies := make([]ledgerBody, len(changes))
 	for i, c := range changes {
-		bodies[i] = ledgerBody{Sort: c.Sort, Resource: text(c.Resource)}
+		bodies[i] = ledgerBody{Sort: c.Sort, Resource: binaryString(c.Resource)}
 		if c.Before != nil {
 			bodies[i].Before = &entryBody{c.Before.Body}
 		}
@@ -141,22 +141,22 @@ type decoder struct {
 	c        *conn
 	glyphs   map[int64]*scrolls.Glyph
 	lineages map[int64]string
-	// likely holds the current scroll's glyphs by key. Most equal their stored version, which then needs no
+	// expected holds the current scroll's glyphs by key. Most equal their stored version, which then needs no
 	// decoding.
-	likely map[scrolls.Key]*scrolls.Glyph
-	// spelled is a reusable buffer for encoding an expected glyph.
-	spelled []byte
-	// often holds one copy of each short JSON value, since many records have the same ones.
-	often map[string]json.RawMessage
+	expected map[scrolls.Key]*scrolls.Glyph
+	// encodeBuf is a reusable buffer for encoding an expected glyph.
+	encodeBuf []byte
+	// internedJSON holds one copy of each short JSON value, since many records have the same ones.
+	internedJSON map[string]json.RawMessage
 	// written holds, by id, glyphs that this process stored and need not read back. glyphIDs maps glyphs to their
 	// ids. Both are optional.
-	written map[int64]*scrolls.Glyph
-	numbers map[*scrolls.Glyph]int64
-	words   map[string]string
+	written         map[int64]*scrolls.Glyph
+	glyphIDs        map[*scrolls.Glyph]int64
+	internedStrings map[string]string
 }
 
 func newDecoder(c *conn) (*decoder, error) {
-	d := &decoder{c: c, glyphs: map[int64]*scrolls.Glyph{}, lineages: map[int64]string{}, often: map[string]json.RawMessage{}, words: map[string]string{}}
+	d := &decoder{c: c, glyphs: map[int64]*scrolls.Glyph{}, lineages: map[int64]string{}, internedJSON: map[string]json.RawMessage{}, internedStrings: map[string]string{}}
 	err := c.query(func(scan scanner) error {
 		var id int64
 		var name string
@@ -167,49 +167,49 @@ func newDecoder(c *conn) (*decoder, error) {
 	return d, err
 }
 
-// glyph reads a glyph by id. It returns nil for id 0.
-func (d *decoder) glyph(id int64) (*scrolls.Glyph, error) {
+// readGlyph reads a glyph by id. It returns nil for id 0.
+func (d *decoder) readGlyph(id int64) (*scrolls.Glyph, error) {
 	if g := cmp.Or(d.glyphs[id], d.written[id]); g != nil || id == 0 {
 		return g, nil
 	}
 	var body []byte
-	ok, err := d.c.one([]any{&body}, "SELECT body FROM glyphs WHERE id = ?", id)
+	ok, err := d.c.queryRow([]any{&body}, "SELECT body FROM glyphs WHERE id = ?", id)
 	if err != nil {
 		return nil, err
 	}
 	if !ok {
-		return nil, d.c.damaged(fmt.Sprintf("glyph %d is missing", id), nil)
+		return nil, d.c.damagedError(fmt.Sprintf("glyph %d is missing", id), nil)
 	}
-	return d.keep(id, "", body)
+	return d.decodeGlyph(id, "", body)
 }
 
-// keep decodes a glyph's stored body and caches the result. key may be empty.
-func (d *decoder) keep(id int64, key scrolls.Key, body []byte) (*scrolls.Glyph, error) {
+// decodeGlyph decodes a glyph's stored body and caches the result. key may be empty.
+func (d *decoder) decodeGlyph(id int64, key scrolls.Key, body []byte) (*scrolls.Glyph, error) {
 	if g := d.glyphs[id]; g != nil {
 		return g, nil
 	}
-	g := d.recognize(key, body)
+	g := d.matchExpected(key, body)
 	if g == nil {
 		var err error
 		if g, err = scrolls.UnmarshalStored(body); err != nil {
-			return nil, d.c.damaged(fmt.Sprintf("glyph %d cannot be decoded", id), err)
+			return nil, d.c.damagedError(fmt.Sprintf("glyph %d cannot be decoded", id), err)
 		}
 	}
 	d.glyphs[id] = g
-	if d.numbers != nil {
-		d.numbers[g] = id
+	if d.glyphIDs != nil {
+		d.glyphIDs[g] = id
 	}
 	return g, nil
 }
 
-// recognize returns the expected glyph for key if it encodes to exactly body, and nil otherwise.
-func (d *decoder) recognize(key scrolls.Key, body []byte) *scrolls.Glyph {
-	likely := d.likely[key]
+// matchExpected returns the expected glyph for key if it encodes to exactly body, and nil otherwise.
+func (d *decoder) matchExpected(key scrolls.Key, body []byte) *scrolls.Glyph {
+	likely := d.expected[key]
 	if likely == nil {
 		return nil
 	}
 	var err error
-	if d.spelled, err = likely.AppendStored(d.spelled[:0]); err != nil || !bytes.Equal(d.spelled, body) {
+	if d.encodeBuf, err = likely.AppendStored(d.encodeBuf[:0]); err != nil || !bytes.Equal(d.encodeBuf, body) {
 		return nil
 	}
 	return likely.AsStored()
@@ -217,44 +217,44 @@ func (d *decoder) recognize(key scrolls.Key, body []byte) *scrolls.Glyph {
 
 // A glyphCache holds the glyphs that this process has read or written. The written ones are kept apart, because
 // they have fields that the journal does not store.
-type memory struct {
+type glyphCache struct {
 	glyphs, written map[int64]*scrolls.Glyph
-	numbers         map[*scrolls.Glyph]int64 // covers both maps
+	ids             map[*scrolls.Glyph]int64 // covers both maps
 }
 
-func newMemory() *memory {
-	return &memory{map[int64]*scrolls.Glyph{}, map[int64]*scrolls.Glyph{}, map[*scrolls.Glyph]int64{}}
+func newGlyphCache() *glyphCache {
+	return &glyphCache{map[int64]*scrolls.Glyph{}, map[int64]*scrolls.Glyph{}, map[*scrolls.Glyph]int64{}}
 }
 
-func (m *memory) wrote(id int64, g *scrolls.Glyph) { m.written[id], m.numbers[g] = g, id }
+func (m *glyphCache) addWritten(id int64, g *scrolls.Glyph) { m.written[id], m.ids[g] = g, id }
 
-// remember makes the decoder read from and add to a cache, which may be nil.
-func (d *decoder) remember(known *memory) {
+// useCache makes the decoder read from and add to a cache, which may be nil.
+func (d *decoder) useCache(known *glyphCache) {
 	if known != nil {
-		d.glyphs, d.numbers = known.glyphs, known.numbers
+		d.glyphs, d.glyphIDs = known.glyphs, known.ids
 	}
 }
 
-func (d *decoder) lineage(id int64) (string, error) {
+func (d *decoder) lineageName(id int64) (string, error) {
 	name, ok := d.lineages[id]
 	if !ok {
-		return "", d.c.damaged(fmt.Sprintf("scroll %d is missing", id), nil)
+		return "", d.c.damagedError(fmt.Sprintf("scroll %d is missing", id), nil)
 	}
 	return name, nil
 }
 
-// record decodes a record's column; nil for NULL.
-func (d *decoder) record(sort, resource string, body []byte) (*Record, error) {
+// decodeRecord decodes a record's column; nil for NULL.
+func (d *decoder) decodeRecord(sort, resource string, body []byte) (*Record, error) {
 	if body == nil {
 		return nil, nil
 	}
-	b, quick := quickRecord(body)
+	b, quick := decodeRecordFast(body)
 	if quick { // the fields point into body, which the database driver reuses
-		b.Found, b.After = d.own(b.Found), d.own(b.After)
+		b.Found, b.After = d.cloneJSON(b.Found), d.cloneJSON(b.After)
 	} else {
 		b = recordBody{}
 		if err := json.Unmarshal(body, &b); err != nil {
-			return nil, d.c.damaged(fmt.Sprintf("the record of %q cannot be decoded", resource), err)
+			return nil, d.c.damagedError(fmt.Sprintf("the record of %q cannot be decoded", resource), err)
 		}
 	}
 	r := &Record{Sort: sort, Resource: resource, Found: b.Found, After: b.After}
@@ -262,16 +262,16 @@ func (d *decoder) record(sort, resource string, body []byte) (*Record, error) {
 		r.Layers = make([]Layer, len(b.Layers))
 	}
 	for i, l := range b.Layers {
-		lineage, err := d.lineage(l.Lineage)
+		lineage, err := d.lineageName(l.Lineage)
 		if err != nil {
 			return nil, err
 		}
-		glyph, err := d.glyph(l.Glyph)
+		glyph, err := d.readGlyph(l.Glyph)
 		if err != nil {
 			return nil, err
 		}
 		if quick {
-			l.Inverse = d.own(l.Inverse)
+			l.Inverse = d.cloneJSON(l.Inverse)
 		}
 		if glyph != nil && glyph.Key == l.Key {
 			l.Key = glyph.Key // share one string to save memory
@@ -281,36 +281,36 @@ func (d *decoder) record(sort, resource string, body []byte) (*Record, error) {
 	return r, nil
 }
 
-// word returns a shared copy of a string that occurs in many rows.
-func (d *decoder) word(s string) string {
-	if own, known := d.words[s]; known {
+// intern returns a shared copy of a string that occurs in many rows.
+func (d *decoder) intern(s string) string {
+	if own, known := d.internedStrings[s]; known {
 		return own
 	}
-	d.words[s] = s
+	d.internedStrings[s] = s
 	return s
 }
 
-// own returns a copy of a JSON value. Equal short values share one copy.
-func (d *decoder) own(text []byte) json.RawMessage {
+// cloneJSON returns a copy of a JSON value. Equal short values share one copy.
+func (d *decoder) cloneJSON(text []byte) json.RawMessage {
 	const short = 64
 	if text == nil || len(text) > short {
 		return bytes.Clone(text)
 	}
-	own, known := d.often[string(text)]
+	own, known := d.internedJSON[string(text)]
 	if !known {
 		own = slices.Clip(bytes.Clone(text))
-		d.often[string(own)] = own
+		d.internedJSON[string(own)] = own
 	}
 	return own
 }
 
-func (d *decoder) ledger(body []byte) ([]LedgerChange, error) {
+func (d *decoder) decodeLedger(body []byte) ([]LedgerChange, error) {
 	if body == nil {
 		return nil, nil
 	}
 	var bodies []ledgerBody
 	if err := json.Unmarshal(body, &bodies); err != nil {
-		return nil, d.c.damaged("a step's dependencies cannot be decoded", err)
+		return nil, d.c.damagedError("a step's dependencies cannot be decoded", err)
 	}
 	changes := make([]LedgerChange, len(bodies))
 	for i, b := range bodies {

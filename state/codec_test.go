@@ -28,8 +28,8 @@ func TestAGlyphIsKnownByItsStoredBytes(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, is := range all {
-			d := &decoder{likely: map[scrolls.Key]*scrolls.Glyph{"k": is}}
-			got := d.recognize("k", body)
+			d := &decoder{expected: map[scrolls.Key]*scrolls.Glyph{"k": is}}
+			got := d.matchExpected("k", body)
 			if (got != nil) != reflect.DeepEqual(is, read) || got != nil && !reflect.DeepEqual(got, read) {
 				t.Errorf("beside %+v, %s is taken for %+v", is, body, got)
 			}

@@ -10,24 +10,24 @@ import (
 // WillCommit announces that this transaction will end with the Commit of run. Done then stores the revision number
 // right away, which saves updating the rows in Commit.
 func (tx *Tx) WillCommit(run *Run) error {
-	lineage, err := tx.lineage(run.Lineage)
+	lineage, err := tx.lineageID(run.Lineage)
 	if err != nil {
 		return err
 	}
-	last, err := tx.c.number(lastRevision, lineage)
-	tx.becomes = map[[2]int64]int64{{run.ID, lineage}: last + 1}
+	last, err := tx.c.queryInt(lastRevisionQuery, lineage)
+	tx.nextRevision = map[[2]int64]int64{{run.ID, lineage}: last + 1}
 	return err
 }
 
-const lastRevision = "SELECT max(number) FROM revisions WHERE lineage = ?"
+const lastRevisionQuery = "SELECT max(number) FROM revisions WHERE lineage = ?"
 
 // Commit stores a run's revision, gives it the lineage's next number, and ends the run.
 func (tx *Tx) Commit(rev *Revision) error {
-	lineage, err := tx.lineage(rev.Lineage)
+	lineage, err := tx.lineageID(rev.Lineage)
 	if err != nil {
 		return err
 	}
-	last, err := tx.c.number(lastRevision, lineage)
+	last, err := tx.c.queryInt(lastRevisionQuery, lineage)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (tx *Tx) Commit(rev *Revision) error {
 	if err := tx.writeRevision(lineage, rev); err != nil {
 		return fmt.Errorf("commit %s@%d: %w", rev.Lineage, rev.Number, err)
 	}
-	_, err = tx.c.change(`UPDATE applied SET revision = ?
+	_, err = tx.c.exec(`UPDATE applied SET revision = ?
 		WHERE revision = 0 AND lineage = ? AND step IN (SELECT id FROM steps WHERE run = ?)`, rev.Number, lineage, rev.Run.ID)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (tx *Tx) writeRevision(lineage int64, rev *Revision) error {
 		return err
 	}
 	var err error
-	rev.ID, err = tx.c.exec(`INSERT INTO revisions (lineage, number, kind, run, at, outcome, leaves, counts, declared)
+	rev.ID, err = tx.c.insertRow(`INSERT INTO revisions (lineage, number, kind, run, at, outcome, leaves, counts, declared)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`, lineage, rev.Number, rev.Kind, rev.Run.ID, rev.At.UnixNano(), rev.Outcome,
 		string(leaves), string(counts), string(body))
 	return err
@@ -83,7 +83,7 @@ func (tx *Tx) glyphIDs(glyphs []*scrolls.Glyph) ([]int64, error) {
 	ids := make([]int64, len(glyphs))
 	for i, g := range glyphs {
 		var err error
-		if ids[i], err = tx.glyph(g); err != nil {
+		if ids[i], err = tx.glyphID(g); err != nil {
 			return nil, err
 		}
 	}

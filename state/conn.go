@@ -24,13 +24,13 @@ func connect(path, file, params string) (*conn, error) {
 	name := strings.NewReplacer("%", "%25", "?", "%3f", "#", "%23").Replace(file)
 	db, err := sql.Open("sqlite", "file:"+name+"?"+params)
 	if err != nil {
-		return nil, explain(path, err)
+		return nil, translateError(path, err)
 	}
 	db.SetMaxOpenConns(1)
 	c, err := db.Conn(context.Background())
 	if err != nil {
 		db.Close()
-		return nil, explain(path, err)
+		return nil, translateError(path, err)
 	}
 	return &conn{path: path, db: db, c: c, stmts: map[string]*sql.Stmt{}}, nil
 }
@@ -41,13 +41,13 @@ func (c *conn) close() error {
 		errs = append(errs, s.Close())
 	}
 	errs = append(errs, c.c.Close(), c.db.Close())
-	return explain(c.path, errors.Join(errs...))
+	return translateError(c.path, errors.Join(errs...))
 }
 
-// script runs several statements that take no arguments.
-func (c *conn) script(text string) error {
+// execScript runs several statements that take no arguments.
+func (c *conn) execScript(text string) error {
 	_, err := c.c.ExecContext(context.Background(), text)
-	return explain(c.path, err)
+	return translateError(c.path, err)
 }
 
 func (c *conn) prepare(text string) (*sql.Stmt, error) {
@@ -56,50 +56,50 @@ func (c *conn) prepare(text string) (*sql.Stmt, error) {
 	}
 	s, err := c.c.PrepareContext(context.Background(), text)
 	if err != nil {
-		return nil, c.unreadable(err)
+		return nil, c.queryError(err)
 	}
 	c.stmts[text] = s
 	return s, nil
 }
 
-// exec runs a statement and returns the id of the inserted row.
+// insertRow runs a statement and returns the id of the inserted row.
+func (c *conn) insertRow(text string, args ...any) (int64, error) {
+	result, err := c.run(text, args...)
+	return result.id, err
+}
+
+// exec runs a statement and returns the number of affected rows.
 func (c *conn) exec(text string, args ...any) (int64, error) {
-	did, err := c.run(text, args...)
-	return did.id, err
+	result, err := c.run(text, args...)
+	return result.rows, err
 }
 
-// change runs a statement and returns the number of affected rows.
-func (c *conn) change(text string, args ...any) (int64, error) {
-	did, err := c.run(text, args...)
-	return did.rows, err
-}
+// execResult is the number of rows that a statement affected, and the id of the last inserted row.
+type execResult struct{ rows, id int64 }
 
-// did is the number of rows that a statement affected, and the id of the last inserted row.
-type did struct{ rows, id int64 }
-
-func (c *conn) run(text string, args ...any) (did, error) {
+func (c *conn) run(text string, args ...any) (execResult, error) {
 	s, err := c.prepare(text)
 	if err != nil {
-		return did{}, err
+		return execResult{}, err
 	}
 	res, err := s.ExecContext(context.Background(), args...)
 	if err != nil {
-		return did{}, explain(c.path, err)
+		return execResult{}, translateError(c.path, err)
 	}
 	rows, err1 := res.RowsAffected()
 	id, err2 := res.LastInsertId()
-	return did{rows, id}, errors.Join(err1, err2)
+	return execResult{rows, id}, errors.Join(err1, err2)
 }
 
-// rowsAtOnce are the row counts of multi-row inserts. There are only a few, because each needs its own prepared
+// insertBatchSizes are the row counts of multi-row inserts. There are only a few, because each needs its own prepared
 // statement.
-var rowsAtOnce = []int{atOnce, 10, 1}
+var insertBatchSizes = []int{stepsPerInsert, 10, 1}
 
-// insert inserts many rows. into is the statement up to VALUES, and values holds the columns of all rows in one
+// insertRows inserts many rows. into is the statement up to VALUES, and values holds the columns of all rows in one
 // flat list. It returns the id of the first new row and the number of new rows. If all rows are new, their ids are
 // consecutive.
-func (c *conn) insert(into string, columns int, values []any) (first, added int64, err error) {
-	for _, n := range rowsAtOnce {
+func (c *conn) insertRows(into string, columns int, values []any) (first, added int64, err error) {
+	for _, n := range insertBatchSizes {
 		for len(values) >= n*columns {
 			row := ", (?" + strings.Repeat(", ?", columns-1) + ")"
 			made, err := c.run(into+" VALUES"+strings.Repeat(row, n)[1:], values[:n*columns]...)
@@ -123,35 +123,35 @@ func (c *conn) query(each func(scan scanner) error, text string, args ...any) er
 	}
 	rows, err := s.QueryContext(context.Background(), args...)
 	if err != nil {
-		return c.unreadable(err)
+		return c.queryError(err)
 	}
 	defer rows.Close()
-	scan := func(dest ...any) error { return c.unreadable(rows.Scan(dest...)) }
+	scan := func(dest ...any) error { return c.queryError(rows.Scan(dest...)) }
 	for rows.Next() {
 		if err := each(scan); err != nil {
 			return err
 		}
 	}
-	return c.unreadable(rows.Err())
+	return c.queryError(rows.Err())
 }
 
-// unreadable translates the error of a query. The queries are fixed, so an unknown table or an unexpected value
+// queryError translates the error of a query. The queries are fixed, so an unknown table or an unexpected value
 // means that the journal is damaged.
-func (c *conn) unreadable(err error) error {
+func (c *conn) queryError(err error) error {
 	var se *sqlite.Error
 	switch {
 	case err == nil:
 		return nil
 	case !errors.As(err, &se):
-		return c.damaged("a row of it cannot be read", err)
+		return c.damagedError("a row of it cannot be read", err)
 	case se.Code()&0xff == lib.SQLITE_ERROR:
-		return c.damaged("its tables are not those that golem makes", err)
+		return c.damagedError("its tables are not those that golem makes", err)
 	}
-	return explain(c.path, err)
+	return translateError(c.path, err)
 }
 
-// one reads the single row of a query and reports whether there was one.
-func (c *conn) one(dest []any, text string, args ...any) (bool, error) {
+// queryRow reads the single row of a query and reports whether there was one.
+func (c *conn) queryRow(dest []any, text string, args ...any) (bool, error) {
 	s, err := c.prepare(text)
 	if err != nil {
 		return false, err
@@ -160,18 +160,18 @@ func (c *conn) one(dest []any, text string, args ...any) (bool, error) {
 	if errors.Is(err, sql.ErrNoRows) {
 		return false, nil
 	}
-	return err == nil, c.unreadable(err)
+	return err == nil, c.queryError(err)
 }
 
-// number reads a single integer, 0 if there is no row.
-func (c *conn) number(text string, args ...any) (int64, error) {
+// queryInt reads a single integer, 0 if there is no row.
+func (c *conn) queryInt(text string, args ...any) (int64, error) {
 	var n sql.NullInt64
-	_, err := c.one([]any{&n}, text, args...)
+	_, err := c.queryRow([]any{&n}, text, args...)
 	return n.Int64, err
 }
 
-// column reads the one column of a query's rows, as a set.
-func column[T comparable](c *conn, text string, args ...any) (map[T]bool, error) {
+// querySet reads the one column of a query's rows, as a set.
+func querySet[T comparable](c *conn, text string, args ...any) (map[T]bool, error) {
 	all := map[T]bool{}
 	err := c.query(func(scan scanner) error {
 		var value T
@@ -182,18 +182,18 @@ func column[T comparable](c *conn, text string, args ...any) (map[T]bool, error)
 	return all, err
 }
 
-func (c *conn) damaged(what string, err error) error {
+func (c *conn) damagedError(what string, err error) error {
 	return &DamagedError{c.path, what, err}
 }
 
 // meta reads one named value, "" if it is not there.
 func (c *conn) meta(name string) (string, error) {
 	var v string
-	_, err := c.one([]any{&v}, "SELECT value FROM meta WHERE name = ?", name)
+	_, err := c.queryRow([]any{&v}, "SELECT value FROM meta WHERE name = ?", name)
 	return v, err
 }
 
 func (c *conn) setMeta(name, value string) error {
-	_, err := c.exec("INSERT INTO meta (name, value) VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value", name, value)
+	_, err := c.insertRow("INSERT INTO meta (name, value) VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value", name, value)
 	return wrap(err, "record %s", name)
 }

@@ -57,7 +57,7 @@ func child(path, at string) {
 }
 
 // large are bytes that lie beside the database, another for each n.
-func large(n int) []byte { return bytes.Repeat([]byte{byte(n), 'x'}, inlineMax) }
+func large(n int) []byte { return bytes.Repeat([]byte{byte(n), 'x'}, maxInlineSize) }
 
 // story is three runs on one journal, told line by line: a line is said once what it
 // says is promised to be on disk.

@@ -1,7 +1,7 @@
 package state
 
 import (
-	_ "embed" // for empty
+	_ "embed" // for emptyDatabase
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// makeHome creates the journal's directory with mode 0700, and missing parents with mode 0755. It does not change
+// makeJournalDir creates the journal's directory with mode 0700, and missing parents with mode 0755. It does not change
 // existing directories.
-func makeHome(dir string) error {
+func makeJournalDir(dir string) error {
 	var missing []string
 	for d := dir; ; d = filepath.Dir(d) {
 		if _, err := os.Stat(d); err == nil {
@@ -60,20 +60,20 @@ func syncPath(path string) error {
 	return f.Sync()
 }
 
-// sweep removes the temporary files of a process that died while creating, migrating, restoring or pruning the
+// removeTempFiles removes the temporary files of a process that died while creating, migrating, restoring or pruning the
 // journal.
-func sweep(path string) error {
-	blobs, err := filepath.Glob(globbed(path+".blobs") + "/tmp-*")
-	logs, again := filepath.Glob(globbed(stagedLogs(path).File("")) + "*")
+func removeTempFiles(path string) error {
+	blobs, err := filepath.Glob(escapeGlob(path+".blobs") + "/tmp-*")
+	logs, again := filepath.Glob(escapeGlob(stagedLogs(path).File("")) + "*")
 	if err = errors.Join(err, again); err == nil {
 		whole := []string{path + ".new", path + ".new-journal", path + ".new-wal", path + ".new-shm", path + ".backup.new"}
-		err = remove(slices.Concat(whole, blobs, logs)...)
+		err = removeIfExists(slices.Concat(whole, blobs, logs)...)
 	}
 	return wrap(err, "remove leftover")
 }
 
-// remove removes files, ignoring missing ones.
-func remove(names ...string) error {
+// removeIfExists removes files, ignoring missing ones.
+func removeIfExists(names ...string) error {
 	for _, name := range names {
 		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -82,21 +82,21 @@ func remove(names ...string) error {
 	return nil
 }
 
-// globbed escapes the glob characters in a path.
-func globbed(path string) string {
+// escapeGlob escapes the glob characters in a path.
+func escapeGlob(path string) string {
 	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(path)
 }
 
-const magic = "SQLite format 3\x00"
+const sqliteMagic = "SQLite format 3\x00"
 
-// resolve follows a symbolic link at path. It refuses a link that belongs to a user other than root or the current
+// resolveJournalLink follows a symbolic link at path. It refuses a link that belongs to a user other than root or the current
 // one.
-func resolve(path string) (string, error) {
+func resolveJournalLink(path string) (string, error) {
 	st, err := os.Lstat(path)
 	if err != nil || st.Mode()&fs.ModeSymlink == 0 {
 		return path, nil // opening the journal will report any error
 	}
-	if uid := owner(st); uid != 0 && uid != os.Geteuid() {
+	if uid := ownerUID(st); uid != 0 && uid != os.Geteuid() {
 		return "", &UnsafeError{path, fmt.Sprintf("it is a symbolic link of user %d", uid)}
 	}
 	real, err := filepath.EvalSymlinks(path)
@@ -110,7 +110,7 @@ func resolve(path string) (string, error) {
 func checkFile(path string) (found bool, err error) {
 	st, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, checkNoLog(path)
+		return false, checkNoOrphanWAL(path)
 	}
 	if err != nil {
 		return false, fmt.Errorf("open journal: %w", err)
@@ -121,8 +121,8 @@ func checkFile(path string) (found bool, err error) {
 	return true, checkHeader(path)
 }
 
-// checkNoLog refuses a write-ahead log whose database is missing: SQLite would replay it onto a new database.
-func checkNoLog(path string) error {
+// checkNoOrphanWAL refuses a write-ahead log whose database is missing: SQLite would replay it onto a new database.
+func checkNoOrphanWAL(path string) error {
 	st, err := os.Lstat(path + "-wal")
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -151,27 +151,27 @@ func checkHeader(path string) error {
 		return &DamagedError{path, "it is cut short", nil}
 	case err != nil:
 		return fmt.Errorf("read journal: %w", err)
-	case !strings.HasPrefix(string(head), magic):
+	case !strings.HasPrefix(string(head), sqliteMagic):
 		return &DamagedError{path, "it is not a database", nil}
 	case binary.BigEndian.Uint32(head[68:]) != applicationID:
 		return &DamagedError{path, "it is another program's database", nil}
 	}
-	return checkLogMatches(path, head)
+	return checkWALMatches(path, head)
 }
 
-func owner(st fs.FileInfo) int {
+func ownerUID(st fs.FileInfo) int {
 	return int(st.Sys().(*syscall.Stat_t).Uid)
 }
 
-// tighten makes the journal's files private again if somebody changed their mode.
-func tighten(path string) error {
+// restorePrivateModes makes the journal's files private again if somebody changed their mode.
+func restorePrivateModes(path string) error {
 	for _, name := range []string{path, path + "-wal", path + "-shm"} {
 		f, err := os.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK, 0)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err == nil {
-			err = private(f)
+			err = makePrivate(f)
 			f.Close()
 		}
 		if err != nil {
@@ -181,37 +181,37 @@ func tighten(path string) error {
 	return nil
 }
 
-// empty is a blank database with the current schema. New journals are copied from it, because running the
+// emptyDatabase is a blank database with the current schema. New journals are copied from it, because running the
 // migrations costs a sixth of a small first apply.
 //
 //go:embed empty.db
-var empty []byte
+var emptyDatabase []byte
 
-// create writes a blank journal to a temporary file and renames it to path.
-func create(path string, o Options) error {
+// createJournal writes a blank journal to a temporary file and renames it to path.
+func createJournal(path string, o Options) error {
 	_ = os.Remove(path + "-wal") // checkFile has verified that it is empty
 	fresh := path + ".new"
-	if err := o.fault("create"); err != nil {
+	if err := o.injectFault("create"); err != nil {
 		return err
 	}
 	f, err := os.OpenFile(fresh, os.O_RDWR|os.O_CREATE|os.O_EXCL|unix.O_NOFOLLOW, 0o600)
 	if err == nil {
 		defer f.Close()
-		err = keepsPrivate(f, path)
+		err = requirePrivateMode(f, path)
 	}
 	if err == nil {
-		_, err = f.Write(empty)
+		_, err = f.Write(emptyDatabase)
 	}
 	if err == nil {
-		err = publish(f, path, o, "create")
+		err = renameDurably(f, path, o, "create")
 	}
 	return wrap(err, "make journal")
 }
 
-// keepsPrivate gives a new journal mode 0600. It refuses a file system that ignores modes, like FAT and ntfs-3g,
+// requirePrivateMode gives a new journal mode 0600. It refuses a file system that ignores modes, like FAT and ntfs-3g,
 // where every user could read the saved originals.
-func keepsPrivate(f *os.File, path string) error {
-	if err := private(f); err != nil {
+func requirePrivateMode(f *os.File, path string) error {
+	if err := makePrivate(f); err != nil {
 		return err
 	}
 	st, err := f.Stat()
@@ -221,21 +221,21 @@ func keepsPrivate(f *os.File, path string) error {
 	return err
 }
 
-// publish syncs an open file, renames it to path, and syncs the directory.
-func publish(f *os.File, path string, o Options, op string) error {
-	if err := o.fault(op + " sync"); err != nil {
+// renameDurably syncs an open file, renames it to path, and syncs the directory.
+func renameDurably(f *os.File, path string, o Options, op string) error {
+	if err := o.injectFault(op + " sync"); err != nil {
 		return err
 	}
 	if err := f.Sync(); err != nil {
 		return err
 	}
-	if err := o.fault(op + " rename"); err != nil {
+	if err := o.injectFault(op + " rename"); err != nil {
 		return err
 	}
 	if err := os.Rename(f.Name(), path); err != nil {
 		return err
 	}
-	if err := o.fault(op + " sync"); err != nil {
+	if err := o.injectFault(op + " sync"); err != nil {
 		return err
 	}
 	return syncPath(filepath.Dir(path))

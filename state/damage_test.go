@@ -92,7 +92,7 @@ func TestDamagedFilesAreTyped(t *testing.T) {
 	copy(zeroed[4096:], make([]byte, 8192))
 	for name, data := range map[string][]byte{
 		"empty": nil, "text": []byte("hello, this is no journal at all\n"), "header only": whole[:100], "short header": whole[:50],
-		"cut": whole[:len(whole)/2], "cut in a page": whole[:4096*3+100], "magic and rubbish": append([]byte(magic), make([]byte, 5000)...),
+		"cut": whole[:len(whole)/2], "cut in a page": whole[:4096*3+100], "magic and rubbish": append([]byte(sqliteMagic), make([]byte, 5000)...),
 		"zeroed pages": zeroed,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -293,7 +293,7 @@ func TestCheckFindsWhatDoesNotFit(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "planroom.db")
 			settledJournal(t, path)
 			j := open(t, path, Options{})
-			if err := j.c.script(sql); err != nil {
+			if err := j.c.execScript(sql); err != nil {
 				t.Fatal(err)
 			}
 			findings, err := j.Check()

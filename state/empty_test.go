@@ -19,8 +19,8 @@ func migrated(t *testing.T, path string, steps []migration) *conn {
 	if err := errors.Join(err, err2); err != nil {
 		t.Fatal(err)
 	}
-	err = c.script(fmt.Sprintf("PRAGMA page_size = 4096; BEGIN; PRAGMA application_id = %d", applicationID))
-	if err := errors.Join(err, run(c, steps, 0), c.script("COMMIT; PRAGMA journal_mode = wal")); err != nil {
+	err = c.execScript(fmt.Sprintf("PRAGMA page_size = 4096; BEGIN; PRAGMA application_id = %d", applicationID))
+	if err := errors.Join(err, runMigrations(c, steps, 0), c.execScript("COMMIT; PRAGMA journal_mode = wal")); err != nil {
 		t.Fatal(err)
 	}
 	return c
@@ -32,7 +32,7 @@ func shape(t *testing.T, c *conn) string {
 	shape := ""
 	for _, setting := range []string{"application_id", "user_version", "page_size", "page_count", "freelist_count", "encoding", "auto_vacuum", "journal_mode"} {
 		value := ""
-		if _, err := c.one([]any{&value}, "PRAGMA "+setting); err != nil {
+		if _, err := c.queryRow([]any{&value}, "PRAGMA "+setting); err != nil {
 			t.Fatal(err)
 		}
 		shape += setting + " " + value + "\n"
@@ -65,7 +65,7 @@ func TestEmptyJournalIsWhatTheMigrationsMake(t *testing.T) {
 		return
 	}
 	copied := filepath.Join(t.TempDir(), "copy.db")
-	if err := os.WriteFile(copied, []byte(empty), 0o600); err != nil {
+	if err := os.WriteFile(copied, []byte(emptyDatabase), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c, err := connect(copied, copied, "mode=rw")

@@ -167,14 +167,14 @@ func wrap(err error, format string, args ...any) error {
 	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), err)
 }
 
-// explain converts SQLite and system errors to a DiskError or DamagedError. Other errors are returned unchanged.
-func explain(path string, err error) error {
+// translateError converts SQLite and system errors to a DiskError or DamagedError. Other errors are returned unchanged.
+func translateError(path string, err error) error {
 	var se *sqlite.Error
 	switch {
 	case err == nil || errors.Is(err, sql.ErrNoRows):
 		return err
 	case errors.As(err, &se):
-		return explainSQL(path, se)
+		return translateSQLiteError(path, se)
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return &DiskError{path, ErrFull, err}
 	case errors.Is(err, syscall.EROFS):
@@ -185,7 +185,7 @@ func explain(path string, err error) error {
 	return err
 }
 
-func explainSQL(path string, se *sqlite.Error) error {
+func translateSQLiteError(path string, se *sqlite.Error) error {
 	kind := map[int]error{
 		lib.SQLITE_FULL: ErrFull, lib.SQLITE_IOERR: ErrIO, lib.SQLITE_READONLY: ErrReadOnly,
 		lib.SQLITE_BUSY: ErrBusy, lib.SQLITE_LOCKED: ErrBusy, lib.SQLITE_CANTOPEN: ErrOpen,
@@ -195,7 +195,7 @@ func explainSQL(path string, se *sqlite.Error) error {
 		return &DamagedError{path, "its pages contradict each other", se}
 	case code == lib.SQLITE_NOTADB:
 		return &DamagedError{path, "it is not a database", se}
-	case code == lib.SQLITE_IOERR && full(path):
+	case code == lib.SQLITE_IOERR && isDiskFull(path):
 		return &DiskError{path, ErrFull, se}
 	case kind != nil:
 		return &DiskError{path, kind, se}
@@ -203,8 +203,8 @@ func explainSQL(path string, se *sqlite.Error) error {
 	return fmt.Errorf("use journal %s: %w", path, se)
 }
 
-// full reports whether the file system is nearly full. SQLite reports some failures to grow a file as I/O errors.
-func full(path string) bool {
+// isDiskFull reports whether the file system is nearly full. SQLite reports some failures to grow a file as I/O errors.
+func isDiskFull(path string) bool {
 	var st unix.Statfs_t
 	return unix.Statfs(path, &st) == nil && st.Bavail*uint64(st.Bsize) < 64<<10
 }

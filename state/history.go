@@ -12,9 +12,9 @@ import (
 
 type scanner = func(...any) error
 
-// deadRun selects the newest interrupted run, ignoring recoveries without steps. Only recoveries can follow an
+// interruptedRunQuery selects the newest interrupted run, ignoring recoveries without steps. Only recoveries can follow an
 // interrupted run, so the search starts at the newest run that is not a recovery.
-const deadRun = `SELECT r.id FROM runs r WHERE r.id >= coalesce((SELECT max(id) FROM runs WHERE command <> 'recover'), 0)
+const interruptedRunQuery = `SELECT r.id FROM runs r WHERE r.id >= coalesce((SELECT max(id) FROM runs WHERE command <> 'recover'), 0)
 	AND NOT EXISTS (SELECT 1 FROM run_ends e WHERE e.run = r.id)
 	AND (r.command <> 'recover' OR EXISTS (SELECT 1 FROM steps s WHERE s.run = r.id))
 	ORDER BY r.id DESC LIMIT 1`
@@ -31,7 +31,7 @@ func runFields(r *Run, started *int64) []any {
 	}
 }
 
-func moment(nanos int64) time.Time { return time.Unix(0, nanos) }
+func timeFromNanos(nanos int64) time.Time { return time.Unix(0, nanos) }
 
 // Revisions returns a lineage's revisions, oldest first, without their Declared field. An empty name means all
 // lineages.
@@ -67,9 +67,9 @@ func scanRevision(c *conn, scan scanner) (*Revision, error) {
 	if err := scan(append(fields, runFields(&rev.Run, &started)...)...); err != nil {
 		return nil, err
 	}
-	rev.At, rev.Run.Started = moment(at), moment(started)
+	rev.At, rev.Run.Started = timeFromNanos(at), timeFromNanos(started)
 	if err := errors.Join(json.Unmarshal(leaves, &rev.Leaves), json.Unmarshal(counts, &rev.Counts)); err != nil {
-		return nil, c.damaged(fmt.Sprintf("revision %s@%d cannot be decoded", rev.Lineage, rev.Number), err)
+		return nil, c.damagedError(fmt.Sprintf("revision %s@%d cannot be decoded", rev.Lineage, rev.Number), err)
 	}
 	return rev, nil
 }
@@ -98,24 +98,24 @@ func (s *store) Revision(lineage string, number int) (*Revision, error) {
 // readDeclared reads a revision's leaves with their glyphs and checks.
 func (s *store) readDeclared(c *conn, revision int64) ([]Declared, error) {
 	var text []byte
-	if _, err := c.one([]any{&text}, "SELECT declared FROM revisions WHERE id = ?", revision); err != nil {
+	if _, err := c.queryRow([]any{&text}, "SELECT declared FROM revisions WHERE id = ?", revision); err != nil {
 		return nil, err
 	}
 	var bodies []declaredBody
 	if err := json.Unmarshal(text, &bodies); err != nil {
-		return nil, c.damaged("what it declares cannot be decoded", err)
+		return nil, c.damagedError("what it declares cannot be decoded", err)
 	}
 	d, err := newDecoder(c)
 	if err != nil {
 		return nil, err
 	}
-	d.remember(s.known)
+	d.useCache(s.glyphCache)
 	declared := make([]Declared, len(bodies))
 	for i, b := range bodies {
 		declared[i].Leaf, declared[i].Policy, declared[i].Needs = b.Leaf, b.Policy, b.Needs
 		var err1, err2 error
-		declared[i].Glyphs, err1 = d.list(b.Glyphs)
-		declared[i].Checks, err2 = d.list(b.Checks)
+		declared[i].Glyphs, err1 = d.readGlyphs(b.Glyphs)
+		declared[i].Checks, err2 = d.readGlyphs(b.Checks)
 		if err := errors.Join(err1, err2); err != nil {
 			return nil, err
 		}
@@ -123,10 +123,10 @@ func (s *store) readDeclared(c *conn, revision int64) ([]Declared, error) {
 	return declared, nil
 }
 
-func (d *decoder) list(ids []int64) ([]*scrolls.Glyph, error) {
+func (d *decoder) readGlyphs(ids []int64) ([]*scrolls.Glyph, error) {
 	var all []*scrolls.Glyph
 	for _, id := range ids {
-		g, err := d.glyph(id)
+		g, err := d.readGlyph(id)
 		if err != nil {
 			return nil, err
 		}
@@ -137,7 +137,7 @@ func (d *decoder) list(ids []int64) ([]*scrolls.Glyph, error) {
 
 // Schema returns the journal's schema version; 0 if there is no journal.
 func (s *store) Schema() (int, error) {
-	return read(s, func(c *conn) (int, error) { return version(c, len(migrations)) })
+	return read(s, func(c *conn) (int, error) { return schemaVersion(c, len(migrations)) })
 }
 
 // StepsOf returns every step of a run, oldest first.
@@ -147,18 +147,18 @@ func (s *store) StepsOf(run int64) ([]*Step, error) {
 		if err != nil {
 			return nil, err
 		}
-		d.remember(s.known)
-		return d.steps("s.run = ?", run)
+		d.useCache(s.glyphCache)
+		return d.readSteps("s.run = ?", run)
 	})
 }
 
-// steps reads the steps that match an SQL condition, oldest first.
-func (d *decoder) steps(where string, args ...any) ([]*Step, error) {
+// readSteps reads the steps that match an SQL condition, oldest first.
+func (d *decoder) readSteps(where string, args ...any) ([]*Step, error) {
 	var steps []*Step
 	byID := map[int64]*Step{}
 	ends := map[int64][]byte{}
 	err := d.c.query(func(scan scanner) error {
-		s, amend, err := d.step(scan)
+		s, amend, err := d.scanStep(scan)
 		if err != nil {
 			return err
 		}
@@ -178,16 +178,16 @@ func (d *decoder) steps(where string, args ...any) ([]*Step, error) {
 		var g StepGlyph
 		err := scan(&id, &position, &g.Op, &g.Key, &g.CID, &old, &new, &g.Leaf, &g.Changed, &g.Reason)
 		if err == nil {
-			g.Old, err = d.glyph(old.Int64)
+			g.Old, err = d.readGlyph(old.Int64)
 		}
 		if err == nil {
-			g.New, err = d.glyph(new.Int64)
+			g.New, err = d.readGlyph(new.Int64)
 		}
 		if err != nil {
 			return err
 		}
 		if byID[id] == nil { // the two queries disagree, so the database is corrupt
-			return d.c.damaged(fmt.Sprintf("step %d cannot be read", id), nil)
+			return d.c.damagedError(fmt.Sprintf("step %d cannot be read", id), nil)
 		}
 		byID[id].Glyphs = append(byID[id].Glyphs, g)
 		return nil
@@ -197,14 +197,14 @@ func (d *decoder) steps(where string, args ...any) ([]*Step, error) {
 		return nil, err
 	}
 	for _, s := range steps {
-		if err := d.amend(s, ends[s.ID]); err != nil {
+		if err := d.applyAmendment(s, ends[s.ID]); err != nil {
 			return nil, err
 		}
 	}
-	return steps, d.c.followInSteps(steps)
+	return steps, d.c.rewriteStepPaths(steps)
 }
 
-func (d *decoder) step(scan scanner) (*Step, []byte, error) {
+func (d *decoder) scanStep(scan scanner) (*Step, []byte, error) {
 	s := &Step{}
 	var lineage int64
 	var before, after, ledger, amend []byte
@@ -214,36 +214,36 @@ func (d *decoder) step(scan scanner) (*Step, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	s.Inverse, s.Expect = raw(inverse), raw(expect)
-	if s.Lineage, err = d.lineage(lineage); err == nil {
-		s.Before, err = d.record(s.Sort, s.Resource, before)
+	s.Inverse, s.Expect = columnJSON(inverse), columnJSON(expect)
+	if s.Lineage, err = d.lineageName(lineage); err == nil {
+		s.Before, err = d.decodeRecord(s.Sort, s.Resource, before)
 	}
 	if err == nil {
-		s.After, err = d.record(s.Sort, s.Resource, after)
+		s.After, err = d.decodeRecord(s.Sort, s.Resource, after)
 	}
 	if err == nil {
-		s.Ledger, err = d.ledger(ledger)
+		s.Ledger, err = d.decodeLedger(ledger)
 	}
 	return s, amend, err
 }
 
-// amend updates a step that was read from its intent with the stored amendment, if there is one.
-func (d *decoder) amend(s *Step, body []byte) error {
+// applyAmendment updates a step that was read from its intent with the stored amendment, if there is one.
+func (d *decoder) applyAmendment(s *Step, body []byte) error {
 	if body == nil {
 		return nil
 	}
 	var a amendment
 	err := json.Unmarshal(body, &a)
 	if err != nil || (a.Changed != nil && len(a.Changed) != len(s.Glyphs)) {
-		return d.c.damaged(fmt.Sprintf("the end of step %d cannot be decoded", s.ID), err)
+		return d.c.damagedError(fmt.Sprintf("the end of step %d cannot be decoded", s.ID), err)
 	}
 	if a.Record != nil {
-		if s.After, err = d.record(s.Sort, s.Resource, orNil(a.Record)); err != nil {
+		if s.After, err = d.decodeRecord(s.Sort, s.Resource, nilIfJSONNull(a.Record)); err != nil {
 			return err
 		}
 	}
 	if a.Ledger != nil {
-		if s.Ledger, err = d.ledger(orNil(a.Ledger)); err != nil {
+		if s.Ledger, err = d.decodeLedger(nilIfJSONNull(a.Ledger)); err != nil {
 			return err
 		}
 	}
@@ -253,7 +253,7 @@ func (d *decoder) amend(s *Step, body []byte) error {
 	return nil
 }
 
-func orNil(body json.RawMessage) []byte {
+func nilIfJSONNull(body json.RawMessage) []byte {
 	if string(body) == "null" {
 		return nil
 	}
@@ -261,11 +261,11 @@ func orNil(body json.RawMessage) []byte {
 }
 
 // KeptList returns the backups of files that golem overwrote or deleted, oldest first.
-func (s *store) KeptList() ([]*Kept, error) { return s.kept("") }
+func (s *store) KeptList() ([]*Kept, error) { return s.queryBackups("") }
 
 // KeptByID returns one backup, or ErrMissing.
 func (s *store) KeptByID(id int64) (*Kept, error) {
-	list, err := s.kept(" WHERE id = ?", id)
+	list, err := s.queryBackups(" WHERE id = ?", id)
 	if err == nil && len(list) == 0 {
 		err = ErrMissing
 	}
@@ -275,7 +275,7 @@ func (s *store) KeptByID(id int64) (*Kept, error) {
 	return list[0], nil
 }
 
-func (s *store) kept(where string, args ...any) ([]*Kept, error) {
+func (s *store) queryBackups(where string, args ...any) ([]*Kept, error) {
 	return read(s, func(c *conn) (list []*Kept, err error) {
 		err = c.query(func(scan scanner) error {
 			k := &Kept{}
@@ -283,7 +283,7 @@ func (s *store) kept(where string, args ...any) ([]*Kept, error) {
 			var run, step sql.NullInt64
 			var node, blob sql.NullString
 			err := scan(&k.ID, &at, &run, &step, &k.Path, &node, &blob, &k.Size, &k.Reason)
-			k.At, k.Run, k.Step, k.Node, k.Blob = moment(at), run.Int64, step.Int64, raw(node), blob.String
+			k.At, k.Run, k.Step, k.Node, k.Blob = timeFromNanos(at), run.Int64, step.Int64, columnJSON(node), blob.String
 			list = append(list, k)
 			return err
 		}, "SELECT id, at, run, step, path, node, blob, size, reason FROM kept"+where+" ORDER BY id", args...)

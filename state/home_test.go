@@ -45,7 +45,7 @@ func TestFilesAreForTheirOwnerAlone(t *testing.T) {
 		run := &Run{Lineage: "web", Command: "apply"}
 		s := install(run, "base", "file:/a", "a", nil)
 		begin(t, j, run, s)
-		if _, err := j.PutBytes(make([]byte, inlineMax+1)); err != nil {
+		if _, err := j.PutBytes(make([]byte, maxInlineSize+1)); err != nil {
 			t.Fatal(err)
 		}
 		if err := j.syncBlobs(); err != nil {

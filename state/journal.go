@@ -45,13 +45,13 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// knows reports whether a key's kind is among KnownKinds.
-func (o Options) knows(key string) bool {
+// isKnownKind reports whether a key's kind is among KnownKinds.
+func (o Options) isKnownKind(key string) bool {
 	kind, _, _ := strings.Cut(key, ":")
 	return len(o.KnownKinds) == 0 || slices.Contains(o.KnownKinds, kind)
 }
 
-func (o Options) fault(op string) error {
+func (o Options) injectFault(op string) error {
 	if o.Fault == nil {
 		return nil
 	}
@@ -62,23 +62,23 @@ func (o Options) fault(op string) error {
 // goroutines at once.
 type Journal struct {
 	store
-	c      *conn
-	lock   *lock
-	open   bool  // a transaction is open
-	broken error // set when it is not known whether a commit reached the disk
-	// unnamed is set for a new journal. The first transaction stores the id, at the latest in Close; a separate
+	c        *conn
+	lock     *lock
+	inTx     bool  // a transaction is open
+	fatalErr error // set when it is not known whether a commit reached the disk
+	// needsID is set for a new journal. The first transaction stores the id, at the latest in Close; a separate
 	// transaction would cost a sync.
-	unnamed bool
+	needsID bool
 
-	blobs   blobDir
-	intents map[int64]*intent // of this process's unfinished steps, by id
-	tally   tally             // of the run that this process began
-	// layers holds the last encoding of each record that has many layers.
-	layers map[string][]encodedLayer
+	blobs    blobDir
+	intents  map[int64]*intent // of this process's unfinished steps, by id
+	opCounts opCounter         // of the run that this process began
+	// layerCache holds the last encoding of each record that has many layers.
+	layerCache map[string][]encodedLayer
 	// Reusable buffers for encodeRecord. A file that many leaves edit has a long record in every step.
-	room  []byte
-	spare []encodedLayer
-	snap  *Snapshot // cached until the next write
+	recordBuf []byte
+	layerBuf  []encodedLayer
+	snap      *Snapshot // cached until the next write
 }
 
 // Open opens the journal at path for writing, creating or migrating it if needed. It holds the journal's lock
@@ -90,36 +90,36 @@ func Open(path string, o Options) (*Journal, error) {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
 	given := path
-	if path, err = resolve(path); err != nil {
+	if path, err = resolveJournalLink(path); err != nil {
 		return nil, err
 	}
-	if err := makeHome(filepath.Dir(path)); err != nil {
-		return nil, explain(path, fmt.Errorf("make the journal's directory: %w", err))
+	if err := makeJournalDir(filepath.Dir(path)); err != nil {
+		return nil, translateError(path, fmt.Errorf("make the journal's directory: %w", err))
 	}
 	l, err := takeLock(path, o)
 	if err != nil {
-		return nil, explain(path, err)
+		return nil, translateError(path, err)
 	}
 	j := &Journal{
-		lock: l, intents: map[int64]*intent{}, layers: map[string][]encodedLayer{},
-		blobs: blobDir{dir: path + ".blobs", o: o, waiting: map[string]*waiting{}},
+		lock: l, intents: map[int64]*intent{}, layerCache: map[string][]encodedLayer{},
+		blobs: blobDir{dir: path + ".blobs", opts: o, pending: map[string]*pendingBlob{}},
 	}
 	j.store = store{
-		path: path, given: given, isLocked: true, o: o, known: newMemory(), last: l.last, blob: j.blobs.pending,
-		with: func(fn func(*conn) error) error { return fn(j.c) },
+		path: path, unresolvedPath: given, isLocked: true, opts: o, glyphCache: newGlyphCache(), lastRunID: l.lastRunID, openPendingBlob: j.blobs.openPending,
+		withConn: func(fn func(*conn) error) error { return fn(j.c) },
 	}
-	if err := j.start(); err != nil {
+	if err := j.openDatabase(); err != nil {
 		if j.c != nil {
 			_ = j.c.close()
 		}
 		l.release()
-		return nil, explain(path, err)
+		return nil, translateError(path, err)
 	}
 	return j, nil
 }
 
-func (j *Journal) start() error {
-	if err := sweep(j.path); err != nil {
+func (j *Journal) openDatabase() error {
+	if err := removeTempFiles(j.path); err != nil {
 		return err
 	}
 	found, err := checkFile(j.path)
@@ -127,36 +127,36 @@ func (j *Journal) start() error {
 		return err
 	}
 	if !found {
-		if err := create(j.path, j.o); err != nil {
+		if err := createJournal(j.path, j.opts); err != nil {
 			return err
 		}
 	}
-	if err := tighten(j.path); err != nil {
+	if err := restorePrivateModes(j.path); err != nil {
 		return err
 	}
-	if j.c, err = connect(j.path, j.path, writing); err != nil {
+	if j.c, err = connect(j.path, j.path, writerParams); err != nil {
 		return err
 	}
-	if err := migrate(j.c, j.o, migrations); err != nil {
+	if err := migrate(j.c, j.opts, migrations); err != nil {
 		return err
 	}
-	return j.bind()
+	return j.bindToMachine()
 }
 
-// writing configure a writer's connection. With synchronous=FULL, each commit syncs the write-ahead log once.
+// writerParams configure a writer's connection. With synchronous=FULL, each commit syncs the write-ahead log once.
 // Checkpoints wait for Close, so that the database file does not change under readers during a run.
-const writing = "mode=rw&_pragma=busy_timeout(5000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)" +
+const writerParams = "mode=rw&_pragma=busy_timeout(5000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)" +
 	"&_pragma=foreign_keys(1)&_pragma=recursive_triggers(1)&_pragma=wal_autocheckpoint(0)" +
-	"&_pragma=cache_size(" + cacheSize + ")&_txlock=immediate" + careful
+	"&_pragma=cache_size(" + cacheSize + ")&_txlock=immediate" + safetyParams
 
 // cacheSize is a writer's page cache. SQLite reads a negative number as KiB.
 const cacheSize = "-16384"
 
-// bind checks that the journal is bound to this machine and root. It binds a journal that has no machine yet.
-func (j *Journal) bind() error {
-	err := checkBound(j.c, j.o)
+// bindToMachine checks that the journal is bound to this machine and root. It binds a journal that has no machine yet.
+func (j *Journal) bindToMachine() error {
+	err := checkBinding(j.c, j.opts)
 	_, elsewhere := errors.AsType[*BoundError](err)
-	if err != nil && !(elsewhere && j.o.Rebind) {
+	if err != nil && !(elsewhere && j.opts.Rebind) {
 		return err
 	}
 	id, err1 := j.c.meta(IDRow.name)
@@ -164,25 +164,25 @@ func (j *Journal) bind() error {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	if j.unnamed = id == ""; j.unnamed || !elsewhere && (j.o.Machine == "" || machine == j.o.Machine) {
+	if j.needsID = id == ""; j.needsID || !elsewhere && (j.opts.Machine == "" || machine == j.opts.Machine) {
 		return nil
 	}
-	return j.Do((*Tx).own)
+	return j.Do((*Tx).storeBinding)
 }
 
-// name gives a new journal a random id, and binds it to this machine and root.
-func (tx *Tx) name() error {
+// assignJournalID gives a new journal a random id, and binds it to this machine and root.
+func (tx *Tx) assignJournalID() error {
 	id := make([]byte, 16)
 	_, _ = rand.Read(id)
-	return errors.Join(IDRow.SetText(tx, hex.EncodeToString(id)), tx.own())
+	return errors.Join(IDRow.SetText(tx, hex.EncodeToString(id)), tx.storeBinding())
 }
 
-// own binds the journal to this machine and root.
-func (tx *Tx) own() error {
-	return errors.Join(MachineRow.SetText(tx, tx.j.o.Machine), RootRow.SetText(tx, tx.j.o.Root))
+// storeBinding binds the journal to this machine and root.
+func (tx *Tx) storeBinding() error {
+	return errors.Join(MachineRow.SetText(tx, tx.j.opts.Machine), RootRow.SetText(tx, tx.j.opts.Root))
 }
 
-func checkBound(c *conn, o Options) error {
+func checkBinding(c *conn, o Options) error {
 	if o.Machine == "" && o.Root == "" {
 		return nil
 	}
@@ -217,14 +217,14 @@ func (j *Journal) Close() error {
 		return nil
 	}
 	var err error
-	if j.broken == nil && j.unnamed {
+	if j.fatalErr == nil && j.needsID {
 		err = j.Do(func(*Tx) error { return nil })
 	}
-	if j.broken == nil {
+	if j.fatalErr == nil {
 		err = errors.Join(err, j.checkpoint())
 	}
-	if last, again := j.c.number("SELECT max(id) FROM runs"); again == nil {
-		j.lock.last = last
+	if last, again := j.c.queryInt("SELECT max(id) FROM runs"); again == nil {
+		j.lock.lastRunID = last
 	}
 	err = errors.Join(err, j.c.close())
 	j.c = nil
@@ -238,13 +238,13 @@ func (j *Journal) checkpoint() error {
 	if err != nil || st.Size() == 0 {
 		return nil
 	}
-	if err := j.o.fault("checkpoint"); err != nil {
+	if err := j.opts.injectFault("checkpoint"); err != nil {
 		return err
 	}
-	if err := j.c.script("PRAGMA busy_timeout = 200"); err != nil {
+	if err := j.c.execScript("PRAGMA busy_timeout = 200"); err != nil {
 		return err
 	}
-	err = j.c.script("PRAGMA wal_checkpoint(TRUNCATE)")
+	err = j.c.execScript("PRAGMA wal_checkpoint(TRUNCATE)")
 	if errors.Is(err, ErrBusy) {
 		return nil
 	}
@@ -254,56 +254,56 @@ func (j *Journal) checkpoint() error {
 // Do runs fn in one transaction, which is durable when Do returns. Pending blobs are synced before the commit. If
 // fn or the commit fails, nothing is written.
 func (j *Journal) Do(fn func(*Tx) error) (err error) {
-	if j.broken != nil {
-		return j.broken
+	if j.fatalErr != nil {
+		return j.fatalErr
 	}
-	if j.open {
+	if j.inTx {
 		return errors.New("begin transaction: one is open already")
 	}
 	j.snap = nil
-	if err := j.c.script("BEGIN IMMEDIATE"); err != nil {
+	if err := j.c.execScript("BEGIN IMMEDIATE"); err != nil {
 		return err
 	}
-	tx := &Tx{j: j, c: j.c, now: j.o.Now(), numbers: map[string]int64{}, glyphs: j.known.numbers}
-	j.open = true
-	committing, committed, puts := false, false, j.blobs.puts
+	tx := &Tx{j: j, c: j.c, now: j.opts.Now(), lineageIDs: map[string]int64{}, knownGlyphIDs: j.glyphCache.ids}
+	j.inTx = true
+	committing, committed, puts := false, false, j.blobs.putCount
 	defer func() {
-		j.open = false
+		j.inTx = false
 		if !committed {
-			_ = j.c.script("ROLLBACK")
-			j.intents, j.tally = map[int64]*intent{}, tally{}
-			j.known, j.layers = newMemory(), map[string][]encodedLayer{}
-			j.blobs.forgotten()
+			_ = j.c.execScript("ROLLBACK")
+			j.intents, j.opCounts = map[int64]*intent{}, opCounter{}
+			j.glyphCache, j.layerCache = newGlyphCache(), map[string][]encodedLayer{}
+			j.blobs.afterRollback()
 		}
 		if errors.Is(err, ErrFull) && !committing {
-			err = errors.Join(err, j.blobs.release(puts))
+			err = errors.Join(err, j.blobs.discardAfter(puts))
 		}
 	}()
-	if err := tx.stampLog(); err != nil {
+	if err := tx.touchFirstPage(); err != nil {
 		return err
 	}
-	if j.unnamed {
-		if err := tx.name(); err != nil {
+	if j.needsID {
+		if err := tx.assignJournalID(); err != nil {
 			return err
 		}
 	}
 	if err := fn(tx); err != nil {
 		return err
 	}
-	if err := tx.settleBlobs(); err != nil {
+	if err := tx.flushBlobs(); err != nil {
 		return err
 	}
-	if err := j.o.fault("commit"); err != nil {
+	if err := j.opts.injectFault("commit"); err != nil {
 		return err
 	}
 	committing = true // a commit that fails may still reach the disk, and then needs its blobs
-	if err := j.c.script("COMMIT"); err != nil {
+	if err := j.c.execScript("COMMIT"); err != nil {
 		if errors.Is(err, ErrIO) {
-			j.broken = err
+			j.fatalErr = err
 		}
 		return fmt.Errorf("commit: %w", err)
 	}
-	committed, j.unnamed = true, false
-	j.blobs.recorded()
+	committed, j.needsID = true, false
+	j.blobs.afterCommit()
 	return nil
 }

@@ -12,19 +12,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const lockPoll = 20 * time.Millisecond
+const lockPollInterval = 20 * time.Millisecond
 
 // A lock is the journal's flock. One golem writes at a time, and the kernel unlocks when that golem dies.
 type lock struct {
 	f *os.File
-	// last is the id of the newest run when the lock was last released; 0 if unknown. It is stored outside the
+	// lastRunID is the id of the newest run when the lock was last released; 0 if unknown. It is stored outside the
 	// database to detect a database that was restored from an older backup.
-	last int64
+	lastRunID int64
 }
 
 // takeLock locks PATH.lock, waiting up to the timeout, and writes the pid and the time into the file.
 func takeLock(path string, o Options) (*lock, error) {
-	if err := o.fault("lock"); err != nil {
+	if err := o.injectFault("lock"); err != nil {
 		return nil, err
 	}
 	name := path + ".lock"
@@ -35,10 +35,10 @@ func takeLock(path string, o Options) (*lock, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock journal: %w", err)
 	}
-	if err = wrap(private(f), "lock journal"); err == nil {
+	if err = wrap(makePrivate(f), "lock journal"); err == nil {
 		err = flock(f, path, o)
 	}
-	last := lastRun(f)
+	last := readLastRunID(f)
 	if err == nil {
 		err = wrap(f.Truncate(0), "lock journal")
 	}
@@ -53,15 +53,15 @@ func takeLock(path string, o Options) (*lock, error) {
 	return &lock{f, last}, nil
 }
 
-// lastRun reads the newest run's id from the lock file; 0 if the file has none.
-func lastRun(f *os.File) (run int64) {
+// readLastRunID reads the newest run's id from the lock file; 0 if the file has none.
+func readLastRunID(f *os.File) (run int64) {
 	buf := make([]byte, 100)
 	n, _ := f.ReadAt(buf, 0)
-	_, _ = fmt.Sscanf(string(buf[:n]), lastRunText, &run)
+	_, _ = fmt.Sscanf(string(buf[:n]), lastRunFormat, &run)
 	return run
 }
 
-const lastRunText = "last run %d\n"
+const lastRunFormat = "last run %d\n"
 
 func flock(f *os.File, path string, o Options) error {
 	deadline := time.Now().Add(o.LockTimeout)
@@ -77,17 +77,17 @@ func flock(f *os.File, path string, o Options) error {
 		}
 		left := time.Until(deadline)
 		if left <= 0 {
-			return heldBy(f, path)
+			return newLockedError(f, path)
 		}
 		select {
-		case <-time.After(min(left, lockPoll)):
+		case <-time.After(min(left, lockPollInterval)):
 		case <-o.Interrupt:
 			return fmt.Errorf("lock journal %s: %w", path, context.Canceled)
 		}
 	}
 }
 
-func heldBy(f *os.File, path string) *LockedError {
+func newLockedError(f *os.File, path string) *LockedError {
 	locked := &LockedError{Path: path}
 	buf := make([]byte, 100)
 	n, _ := f.ReadAt(buf, 0)
@@ -104,15 +104,15 @@ func heldBy(f *os.File, path string) *LockedError {
 // Closing alone might not unlock: a child between fork and exec shares the open file (flock(2)).
 func (l *lock) release() {
 	_ = l.f.Truncate(0)
-	if l.last > 0 {
-		_, _ = l.f.WriteAt(fmt.Appendf(nil, lastRunText, l.last), 0)
+	if l.lastRunID > 0 {
+		_, _ = l.f.WriteAt(fmt.Appendf(nil, lastRunFormat, l.lastRunID), 0)
 	}
 	_ = unix.Flock(int(l.f.Fd()), unix.LOCK_UN)
 	_ = l.f.Close()
 }
 
-// private gives an open file the mode 0600, whatever the umask was.
-func private(f *os.File) error {
+// makePrivate gives an open file the mode 0600, whatever the umask was.
+func makePrivate(f *os.File) error {
 	st, err := f.Stat()
 	if err != nil {
 		return err

@@ -41,8 +41,8 @@ func UpgradeLog(step int64) LogName { return LogName(fmt.Sprint("upgrade-", step
 // step's log.
 func StepFile(step int64, name string) LogName { return StepLog(step) + "." + LogName(name) }
 
-// step returns the step id in the name; 0 if the name is not valid.
-func (n LogName) step() int64 {
+// stepID returns the step id in the name; 0 if the name is not valid.
+func (n LogName) stepID() int64 {
 	_, rest, _ := strings.Cut(string(n), "-")
 	number, suffix, _ := strings.Cut(rest, ".")
 	step, err := strconv.ParseInt(number, 10, 64)
@@ -63,8 +63,8 @@ func (n LogName) isLogOf(step int64) bool {
 
 // A LogError reports a missing, truncated or corrupt log.
 type LogError struct {
-	File, Why string
-	giveUp    string // the golem command that abandons the undo which needs the log
+	File, Why      string
+	abandonCommand string // the golem command that abandons the undo which needs the log
 }
 
 func (e *LogError) Error() string { return "read the originals: the log " + e.File + " " + e.Why }
@@ -72,40 +72,40 @@ func (e *LogError) Error() string { return "read the originals: the log " + e.Fi
 // Hint suggests restoring the log or abandoning the undo.
 func (e *LogError) Hint() string {
 	hint := "restore that file from a backup and try again"
-	if e.giveUp != "" {
-		hint += "; or give up this undo and leave the host as it is: " + e.giveUp
+	if e.abandonCommand != "" {
+		hint += "; or give up this undo and leave the host as it is: " + e.abandonCommand
 	}
 	return hint
 }
 
 // Logs are the logs of one journal.
 type Logs struct {
-	beside string   // the journal's path as it was given, which may be a link
-	rows   *store   // nil: there is no database
-	writer *Journal // nil if the journal is read-only
+	journalPath string   // the journal's path as it was given, which may be a link
+	store       *store   // nil: there is no database
+	writer      *Journal // nil if the journal is read-only
 }
 
 // Logs returns the journal's logs, for reading.
-func (s *store) Logs() Logs { return Logs{beside: s.given, rows: s} }
+func (s *store) Logs() Logs { return Logs{journalPath: s.unresolvedPath, store: s} }
 
 // Logs returns the journal's logs.
-func (j *Journal) Logs() Logs { return Logs{beside: j.given, rows: &j.store, writer: j} }
+func (j *Journal) Logs() Logs { return Logs{journalPath: j.unresolvedPath, store: &j.store, writer: j} }
 
 // LogsBeside returns the logs beside a journal that is not open. Without their rows, a lost one goes unnoticed.
-func LogsBeside(journal string) Logs { return Logs{beside: journal} }
+func LogsBeside(journal string) Logs { return Logs{journalPath: journal} }
 
 // File returns the path of a log.
-func (l Logs) File(name LogName) string { return l.beside + logInfix + string(name) }
+func (l Logs) File(name LogName) string { return l.journalPath + logInfix + string(name) }
 
 // Names lists the logs and step files that are on the disk.
 func (l Logs) Names() ([]LogName, error) {
-	entries, err := os.ReadDir(filepath.Dir(l.beside))
+	entries, err := os.ReadDir(filepath.Dir(l.journalPath))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	var names []LogName
 	for _, e := range entries {
-		if name, ok := strings.CutPrefix(e.Name(), filepath.Base(l.beside)+logInfix); ok && LogName(name).step() != 0 {
+		if name, ok := strings.CutPrefix(e.Name(), filepath.Base(l.journalPath)+logInfix); ok && LogName(name).stepID() != 0 {
 			names = append(names, LogName(name))
 		}
 	}
@@ -124,36 +124,36 @@ func readLogRows(c *conn) (logRows, error) {
 		}
 		var sum logSum
 		if err := json.Unmarshal([]byte(value), &sum); err != nil {
-			return c.damaged("the row "+name+" cannot be decoded", err)
+			return c.damagedError("the row "+name+" cannot be decoded", err)
 		}
-		rows[LogName(strings.TrimPrefix(name, logMeta))] = sum
+		rows[LogName(strings.TrimPrefix(name, logRowPrefix))] = sum
 		return nil
-	}, "SELECT name, value FROM meta WHERE name GLOB '"+logMeta+"*'")
+	}, "SELECT name, value FROM meta WHERE name GLOB '"+logRowPrefix+"*'")
 }
 
-func (l Logs) noted() (logRows, error) {
-	if l.rows == nil {
+func (l Logs) storedSums() (logRows, error) {
+	if l.store == nil {
 		return nil, nil
 	}
-	return read(l.rows, readLogRows)
+	return read(l.store, readLogRows)
 }
 
-func (tx *Tx) noteLog(name LogName, sum logSum) error {
+func (tx *Tx) setLogRow(name LogName, sum logSum) error {
 	text, err := json.Marshal(sum)
 	if err != nil {
 		return err
 	}
-	return tx.SetMeta(logMeta+string(name), string(text))
+	return tx.SetMeta(logRowPrefix+string(name), string(text))
 }
 
-func (tx *Tx) forgetLog(name LogName) error {
-	_, err := tx.c.change("DELETE FROM meta WHERE name = ?", logMeta+string(name))
+func (tx *Tx) deleteLogRow(name LogName) error {
+	_, err := tx.c.exec("DELETE FROM meta WHERE name = ?", logRowPrefix+string(name))
 	return wrap(err, "forget the log %s", name)
 }
 
 // open opens a log for reading and verifies it. It returns the sum in its header, and no file for a log that was never begun.
 func (l Logs) open(name LogName, rows logRows) (*os.File, logSum, error) {
-	noted, hasRow := rows[name]
+	stored, hasRow := rows[name]
 	f, err := os.OpenFile(l.File(name), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && !hasRow:
@@ -161,18 +161,18 @@ func (l Logs) open(name LogName, rows logRows) (*os.File, logSum, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, logSum{}, &LogError{File: l.File(name), Why: "is missing"}
 	case err != nil:
-		return nil, logSum{}, unreadableLog(l.File(name), err)
+		return nil, logSum{}, toLogError(l.File(name), err)
 	}
-	header, err := verifyLog(f, noted)
+	header, err := verifyLog(f, stored)
 	if err != nil {
 		f.Close()
-		return nil, header, unreadableLog(l.File(name), err)
+		return nil, header, toLogError(l.File(name), err)
 	}
 	return f, header, nil
 }
 
-// unreadableLog converts a path error to a LogError, unless it is about permissions.
-func unreadableLog(file string, err error) error {
+// toLogError converts a path error to a LogError, unless it is about permissions.
+func toLogError(file string, err error) error {
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && !errors.Is(err, fs.ErrPermission) {
 		return &LogError{File: file, Why: "cannot be read: " + failed.Err.Error()}
 	}
@@ -181,7 +181,7 @@ func unreadableLog(file string, err error) error {
 
 // Verify reports whether a log was created. It returns a LogError if the log is now missing, truncated or corrupt.
 func (l Logs) Verify(name LogName) (isBegun bool, err error) {
-	rows, err := l.noted()
+	rows, err := l.storedSums()
 	if err != nil {
 		return false, err
 	}
@@ -195,24 +195,24 @@ func (l Logs) Verify(name LogName) (isBegun bool, err error) {
 // Explain adds to a LogError the command that abandons the undo. Other errors are returned unchanged.
 func (l Logs) Explain(name LogName, err error) error {
 	lost, ok := errors.AsType[*LogError](err)
-	if !ok || l.rows == nil {
+	if !ok || l.store == nil {
 		return err
 	}
 	var unread error
-	if lost.giveUp, unread = read(l.rows, name.giveUp); unread != nil {
+	if lost.abandonCommand, unread = read(l.store, name.abandonCommand); unread != nil {
 		return errors.Join(err, unread)
 	}
 	return err
 }
 
-// giveUp returns the golem command that abandons the undo which needs the log; "" if there is none.
-func (n LogName) giveUp(c *conn) (command string, err error) {
-	_, err = c.one([]any{&command}, `SELECT coalesce(
+// abandonCommand returns the golem command that abandons the undo which needs the log; "" if there is none.
+func (n LogName) abandonCommand(c *conn) (command string, err error) {
+	_, err = c.queryRow([]any{&command}, `SELECT coalesce(
 		(SELECT 'golem confirm' FROM pending p JOIN steps s ON s.run = p.run WHERE s.id = ?1),
 		(SELECT 'golem state forget ' || resource FROM ledger
 			WHERE sort = ?2 AND resource = CAST(?1 AS TEXT) AND ?1 NOT IN (SELECT step FROM owed)),
 		(SELECT 'golem state forget ' || key FROM step_glyphs WHERE step = ?1 AND position = 0),
-		(SELECT 'golem state forget ' || resource FROM steps WHERE id = ?1), '')`, n.step(), UpgradeSort)
+		(SELECT 'golem state forget ' || resource FROM steps WHERE id = ?1), '')`, n.stepID(), UpgradeSort)
 	return command, err
 }
 
@@ -230,10 +230,10 @@ func (l Logs) Begin(name LogName) (file string, err error) {
 	}
 	_, err = f.Write(empty.header())
 	if err = errors.Join(err, f.Sync(), f.Close(), syncPath(filepath.Dir(file))); err != nil {
-		return "", fmt.Errorf("begin a log: %w", errors.Join(err, remove(file)))
+		return "", fmt.Errorf("begin a log: %w", errors.Join(err, removeIfExists(file)))
 	}
 	if l.writer != nil {
-		err = l.writer.Do(func(tx *Tx) error { return tx.noteLog(name, empty) })
+		err = l.writer.Do(func(tx *Tx) error { return tx.setLogRow(name, empty) })
 	}
 	if errors.Is(err, ErrFull) { // an undo must run on a full disk, too; ClearLogs writes the row later
 		return file, nil
@@ -253,7 +253,7 @@ func (l Logs) Drop(names ...LogName) error {
 
 func (l Logs) removeFiles(names []LogName) error {
 	for _, name := range names {
-		if err := remove(l.File(name)); err != nil {
+		if err := removeIfExists(l.File(name)); err != nil {
 			return fmt.Errorf("remove a log: %w", err)
 		}
 	}
@@ -267,10 +267,10 @@ func (j *Journal) updateLogRows(set logRows, gone []LogName) error {
 	}
 	return j.Do(func(tx *Tx) (err error) {
 		for name, sum := range set {
-			err = errors.Join(err, tx.noteLog(name, sum))
+			err = errors.Join(err, tx.setLogRow(name, sum))
 		}
 		for _, name := range gone {
-			err = errors.Join(err, tx.forgetLog(name))
+			err = errors.Join(err, tx.deleteLogRow(name))
 		}
 		return err
 	})

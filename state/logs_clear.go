@@ -17,7 +17,7 @@ func (j *Journal) ClearLogs(rebooting int64) error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	needs, err := readLogNeeds(j.c, rebooting)
+	needs, err := readLogRetention(j.c, rebooting)
 	if err != nil {
 		return err
 	}
@@ -25,8 +25,8 @@ func (j *Journal) ClearLogs(rebooting int64) error {
 	grown := logRows{}
 	for _, name := range names {
 		switch {
-		case needs.has(name):
-			err = errors.Join(err, logs.measure(name, rows, grown))
+		case needs.isNeeded(name):
+			err = errors.Join(err, logs.collectNewSum(name, rows, grown))
 		case !needs.isForeign(name, rows):
 			gone = append(gone, name)
 		}
@@ -41,26 +41,26 @@ func (j *Journal) ClearLogs(rebooting int64) error {
 	return logs.removeFiles(gone)
 }
 
-// logNeeds holds the step ids that decide which logs to keep.
-type logNeeds struct {
-	undoable map[int64]bool // steps that golem may still undo automatically
-	upgrades map[int64]bool // upgrades that are in the ledger, or that such an undo would put back there
-	known    map[int64]bool // all upgrade steps in the journal
+// logRetention holds the step ids that decide which logs to keep.
+type logRetention struct {
+	undoable    map[int64]bool // steps that golem may still undo automatically
+	upgrades    map[int64]bool // upgrades that are in the ledger, or that such an undo would put back there
+	allUpgrades map[int64]bool // all upgrade steps in the journal
 }
 
-func readLogNeeds(c *conn, rebooting int64) (n logNeeds, err error) {
+func readLogRetention(c *conn, rebooting int64) (n logRetention, err error) {
 	const undoable = `SELECT step FROM owed UNION SELECT id FROM steps WHERE run IN (
 		SELECT ?1 UNION SELECT run FROM pending UNION SELECT id FROM runs WHERE id NOT IN (SELECT run FROM run_ends))`
 	var err1, err2, err3 error
-	n.undoable, err1 = column[int64](c, undoable, rebooting)
-	n.upgrades, err2 = column[int64](c, "SELECT CAST(resource AS INTEGER) FROM ledger WHERE sort = ?", UpgradeSort)
-	n.known, err3 = column[int64](c, `SELECT id FROM steps WHERE run IN (
+	n.undoable, err1 = querySet[int64](c, undoable, rebooting)
+	n.upgrades, err2 = querySet[int64](c, "SELECT CAST(resource AS INTEGER) FROM ledger WHERE sort = ?", UpgradeSort)
+	n.allUpgrades, err3 = querySet[int64](c, `SELECT id FROM steps WHERE run IN (
 		SELECT r.id FROM runs r WHERE (SELECT sort FROM steps WHERE run = r.id LIMIT 1) = ?)`, UpgradeSort) // without reading all steps
 	d, err4 := newDecoder(c)
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return n, err
 	}
-	steps, err := d.steps("s.id IN ("+undoable+") AND s.sort = ?2", rebooting, UpgradeSort)
+	steps, err := d.readSteps("s.id IN ("+undoable+") AND s.sort = ?2", rebooting, UpgradeSort)
 	for _, s := range steps {
 		for _, change := range s.Ledger {
 			if number, malformed := strconv.ParseInt(change.Resource, 10, 64); malformed == nil {
@@ -71,17 +71,17 @@ func readLogNeeds(c *conn, rebooting int64) (n logNeeds, err error) {
 	return n, err
 }
 
-func (n logNeeds) has(name LogName) bool {
-	step := name.step()
+func (n logRetention) isNeeded(name LogName) bool {
+	step := name.stepID()
 	return n.undoable[step] || (name == UpgradeLog(step) && n.upgrades[step])
 }
 
 // isForeign reports whether a log belongs to an upgrade that is not in this journal. Such a log is kept, because
 // its lost journal may still be restored.
-func (n logNeeds) isForeign(name LogName, rows logRows) bool {
+func (n logRetention) isForeign(name LogName, rows logRows) bool {
 	_, hasRow := rows[name]
-	isKnown := hasRow || n.has(name) || n.known[name.step()]
-	return name == UpgradeLog(name.step()) && !isKnown
+	isKnown := hasRow || n.isNeeded(name) || n.allUpgrades[name.stepID()]
+	return name == UpgradeLog(name.stepID()) && !isKnown
 }
 
 // dropForeignLog removes a lost journal's log that has the step id of a new upgrade. A recovery would otherwise
@@ -91,15 +91,15 @@ func (tx *Tx) dropForeignLog(s *Step) error {
 		return nil
 	}
 	file := tx.j.Logs().File(UpgradeLog(s.ID))
-	return errors.Join(tx.forgetLog(UpgradeLog(s.ID)), remove(file), syncPath(filepath.Dir(file)))
+	return errors.Join(tx.deleteLogRow(UpgradeLog(s.ID)), removeIfExists(file), syncPath(filepath.Dir(file)))
 }
 
-// measure adds the sum of a log to grown, if the log has no row yet or is longer than its row says. A damaged log keeps its row,
+// collectNewSum adds the sum of a log to grown, if the log has no row yet or is longer than its row says. A damaged log keeps its row,
 // so that Check and its undo report it.
-func (l Logs) measure(name LogName, rows, grown logRows) error {
-	noted, hasRow := rows[name]
+func (l Logs) collectNewSum(name LogName, rows, grown logRows) error {
+	stored, hasRow := rows[name]
 	st, missing := os.Lstat(l.File(name))
-	if missing != nil || st.Size() == noted.Size || !name.isLogOf(name.step()) {
+	if missing != nil || st.Size() == stored.Size || !name.isLogOf(name.stepID()) {
 		return nil
 	}
 	f, sum, err := l.open(name, rows)
@@ -111,12 +111,12 @@ func (l Logs) measure(name LogName, rows, grown logRows) error {
 	}
 	defer f.Close()
 	// An earlier release wrote no header, and gave this name only to a finished log. Its other logs may have a torn end.
-	if sum.Size == 0 && !hasRow && name == UpgradeLog(name.step()) {
+	if sum.Size == 0 && !hasRow && name == UpgradeLog(name.stepID()) {
 		if sum, err = sum.extend(f, st.Size()); err != nil {
 			return fmt.Errorf("read a log: %w", err)
 		}
 	}
-	if !hasRow || sum.Size > noted.Size {
+	if !hasRow || sum.Size > stored.Size {
 		grown[name] = sum
 	}
 	return nil

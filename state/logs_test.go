@@ -156,13 +156,13 @@ func TestACrashBetweenALogAndItsRowIsNoLoss(t *testing.T) {
 	b, run := newLogBox(t), &Run{Lineage: "web"}
 	begin(t, b.j, run, install(run, "a", "file:/a", "1", nil))
 	crash := errors.New("crash")
-	b.j.o.Fault = func(string) error { return crash }
+	b.j.opts.Fault = func(string) error { return crash }
 	if _, err := b.j.Logs().Begin(StepLog(1)); !errors.Is(err, crash) {
 		t.Fatal(err)
 	}
-	b.j.o.Fault = nil
+	b.j.opts.Fault = nil
 	b.keeps(0, "step-1")
-	b.j.o.Fault = func(string) error { return crash }
+	b.j.opts.Fault = func(string) error { return crash }
 	if err := b.j.Logs().Drop(StepLog(1)); !errors.Is(err, crash) {
 		t.Fatal(err)
 	}

@@ -76,14 +76,14 @@ func MarkLogSynced(f *os.File, size int64) error {
 }
 
 // verifyLog compares an open log with its header and with the sum in its row. It returns the header's sum, or a LogError.
-func verifyLog(f *os.File, noted logSum) (logSum, error) {
+func verifyLog(f *os.File, stored logSum) (logSum, error) {
 	header, err := readHeader(f)
 	if err != nil {
 		return header, err
 	}
-	wanted := []logSum{noted, header}
-	if header.Size < noted.Size { // a power cut has lost the last update of the header
-		wanted = []logSum{header, noted}
+	wanted := []logSum{stored, header}
+	if header.Size < stored.Size { // a power cut has lost the last update of the header
+		wanted = []logSum{header, stored}
 	}
 	have := logSum{Size: min(header.Size, headerSize)}
 	for _, want := range wanted {

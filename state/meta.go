@@ -50,13 +50,13 @@ func (r LineageRow) Of(lineage string) Row { return Row{lineageRowPrefixes[r] + 
 
 // Only this package reads the following rows. Each comment gives the suffix of the row's name, then the value.
 const (
-	prunedMeta    = "pruned:"           // run id: the number of the run's pruned revision
-	originMeta    = "origin:"           // run id: the run's storedOrigin
-	undoMeta      = "undo:"             // step id: the progress of an unfinished undo
-	orderMeta     = "order:"            // lineage id: the order of the keys in the scroll that was applied last
-	logMeta       = "log:"              // log name: the log's logSum
-	stuckMeta     = "stuck:"            // sort and resource of a by-product: the lineage that failed to remove it
-	movedDirsMeta = "moved directories" // no suffix: the directories that were moved and replaced by a link
+	prunedRowPrefix  = "pruned:"           // run id: the number of the run's pruned revision
+	originRowPrefix  = "origin:"           // run id: the run's storedOrigin
+	undoRowPrefix    = "undo:"             // step id: the progress of an unfinished undo
+	orderRowPrefix   = "order:"            // lineage id: the order of the keys in the scroll that was applied last
+	logRowPrefix     = "log:"              // log name: the log's logSum
+	stuckRowPrefix   = "stuck:"            // sort and resource of a by-product: the lineage that failed to remove it
+	movedDirsRowName = "moved directories" // no suffix: the directories that were moved and replaced by a link
 )
 
 // metaReader is a Journal or a Reader.
@@ -100,13 +100,13 @@ func (tx *Tx) SetMeta(name, value string) error { return tx.c.setMeta(name, valu
 // rename by an older golem may have left.
 func (tx *Tx) renameLineageRows(old, name string) error {
 	for _, prefix := range lineageRowPrefixes {
-		if _, err := tx.c.change("DELETE FROM meta WHERE name = ?", prefix+name); err != nil {
+		if _, err := tx.c.exec("DELETE FROM meta WHERE name = ?", prefix+name); err != nil {
 			return err
 		}
-		if _, err := tx.c.change("UPDATE meta SET name = ? WHERE name = ?", prefix+name, prefix+old); err != nil {
+		if _, err := tx.c.exec("UPDATE meta SET name = ? WHERE name = ?", prefix+name, prefix+old); err != nil {
 			return err
 		}
 	}
-	_, err := tx.c.change("UPDATE meta SET value = ? WHERE value = ? AND name GLOB '"+stuckMeta+"*'", name, old)
+	_, err := tx.c.exec("UPDATE meta SET value = ? WHERE value = ? AND name GLOB '"+stuckRowPrefix+"*'", name, old)
 	return err
 }

@@ -11,48 +11,48 @@ import (
 
 // migrate brings the journal to the last schema in one transaction, after a backup.
 func migrate(c *conn, o Options, steps []migration) error {
-	have, err := version(c, len(steps))
+	have, err := schemaVersion(c, len(steps))
 	if err != nil || have == len(steps) {
 		return err
 	}
-	if err := backup(c, o, have); err != nil {
+	if err := backupBeforeMigration(c, o, have); err != nil {
 		return fmt.Errorf("migrate journal: back it up: %w", err)
 	}
-	if err := c.script("BEGIN IMMEDIATE"); err != nil {
+	if err := c.execScript("BEGIN IMMEDIATE"); err != nil {
 		return err
 	}
-	err = run(c, steps, have)
+	err = runMigrations(c, steps, have)
 	if err == nil {
-		err = o.fault("migrate")
+		err = o.injectFault("migrate")
 	}
 	if err == nil {
-		err = c.script("COMMIT")
+		err = c.execScript("COMMIT")
 	}
 	if err != nil {
-		_ = c.script("ROLLBACK")
+		_ = c.execScript("ROLLBACK")
 		return fmt.Errorf("migrate journal from schema %d to %d: %w", have, len(steps), err)
 	}
 	return nil
 }
 
-// run applies the migrations after schema version have. The caller provides the transaction.
-func run(c *conn, steps []migration, have int) error {
+// runMigrations applies the migrations after schema version have. The caller provides the transaction.
+func runMigrations(c *conn, steps []migration, have int) error {
 	for _, m := range steps[have:] {
 		if err := m(c); err != nil {
 			return err
 		}
 	}
-	return c.script(fmt.Sprintf("PRAGMA user_version = %d", len(steps)))
+	return c.execScript(fmt.Sprintf("PRAGMA user_version = %d", len(steps)))
 }
 
-// version returns the journal's schema version. It fails for another program's database, and for a version above
+// schemaVersion returns the journal's schema version. It fails for another program's database, and for a version above
 // newest.
-func version(c *conn, newest int) (int, error) {
-	app, err := c.number("PRAGMA application_id")
+func schemaVersion(c *conn, newest int) (int, error) {
+	app, err := c.queryInt("PRAGMA application_id")
 	if err != nil {
 		return 0, err
 	}
-	have, err := c.number("PRAGMA user_version")
+	have, err := c.queryInt("PRAGMA user_version")
 	if err != nil {
 		return 0, err
 	}
@@ -67,15 +67,15 @@ func version(c *conn, newest int) (int, error) {
 	return int(have), nil
 }
 
-// backup copies the whole journal to PATH.backup-vN.
-func backup(c *conn, o Options, have int) error {
-	if err := c.script("PRAGMA wal_checkpoint(TRUNCATE)"); err != nil {
+// backupBeforeMigration copies the whole journal to PATH.backup-vN.
+func backupBeforeMigration(c *conn, o Options, have int) error {
+	if err := c.execScript("PRAGMA wal_checkpoint(TRUNCATE)"); err != nil {
 		return err
 	}
-	if err := checkLogEmpty(c.path); err != nil {
+	if err := checkWALEmpty(c.path); err != nil {
 		return err
 	}
-	if err := o.fault("backup"); err != nil {
+	if err := o.injectFault("backup"); err != nil {
 		return err
 	}
 	dst, err := copyFile(c.path, c.path+".backup.new")
@@ -83,12 +83,12 @@ func backup(c *conn, o Options, have int) error {
 		return err
 	}
 	defer dst.Close()
-	return publish(dst, fmt.Sprintf("%s.backup-v%d", c.path, have), o, "backup")
+	return renameDurably(dst, fmt.Sprintf("%s.backup-v%d", c.path, have), o, "backup")
 }
 
-// checkLogEmpty fails if another program has prevented the checkpoint. A copy of the database file would then be
+// checkWALEmpty fails if another program has prevented the checkpoint. A copy of the database file would then be
 // incomplete.
-func checkLogEmpty(path string) error {
+func checkWALEmpty(path string) error {
 	if st, err := os.Stat(path + "-wal"); err == nil && st.Size() > 0 {
 		return &DiskError{path, ErrBusy, nil}
 	}
@@ -107,7 +107,7 @@ func copyFile(from, to string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = private(dst)
+	err = makePrivate(dst)
 	if err == nil && cloneFile(dst, src) != nil {
 		_, err = io.Copy(dst, src)
 	}

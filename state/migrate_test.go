@@ -31,7 +31,7 @@ func TestMigrationRunsForwardAfterABackup(t *testing.T) {
 	commit(t, j, run, "settled")
 	path = copyJournal(t, path) // with a log that must be in the backup
 	j.Close()
-	withMigration(t, script("CREATE TABLE second (x TEXT) STRICT; INSERT INTO second VALUES ('new')"))
+	withMigration(t, sqlMigration("CREATE TABLE second (x TEXT) STRICT; INSERT INTO second VALUES ('new')"))
 
 	before := contents(t, filepath.Dir(path))
 	r, err := Read(path, Options{})
@@ -59,7 +59,7 @@ func TestMigrationRunsForwardAfterABackup(t *testing.T) {
 		}
 	}
 	j = open(t, path, Options{})
-	if v, err := version(j.c, first+1); v != first+1 || err != nil {
+	if v, err := schemaVersion(j.c, first+1); v != first+1 || err != nil {
 		t.Errorf("version %d, %v", v, err)
 	}
 	sound(t, j)
@@ -95,7 +95,7 @@ func refusedAsNewer(t *testing.T, path string) {
 func TestMigrationOfTheFirstSchema(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "planroom.db")
 	c := migrated(t, path, migrations[:1])
-	err := c.script(`INSERT INTO lineages (id, name) VALUES (1, 'web');
+	err := c.execScript(`INSERT INTO lineages (id, name) VALUES (1, 'web');
 		INSERT INTO runs (id, lineage, command, started, uid, sudo_user, version, boot_id, machine, pid, source, digest)
 		VALUES (1, 1, 'apply', 1, 0, '', '', '', '', 1, '', '');
 		INSERT INTO revisions (lineage, number, kind, run, at, outcome, leaves, counts, declared)
@@ -115,7 +115,7 @@ func TestMigrationOfTheFirstSchema(t *testing.T) {
 func TestMigrationFailsWhole(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "planroom.db")
 	settledJournal(t, path)
-	withMigration(t, script("CREATE TABLE second (x TEXT) STRICT; INSERT INTO missing VALUES (1)"))
+	withMigration(t, sqlMigration("CREATE TABLE second (x TEXT) STRICT; INSERT INTO missing VALUES (1)"))
 	if _, err := Open(path, Options{}); err == nil {
 		t.Fatal("a broken migration succeeds")
 	}
@@ -133,7 +133,7 @@ func TestForeignDatabaseIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(c.script("CREATE TABLE theirs (x)"), c.close()); err != nil {
+	if err := errors.Join(c.execScript("CREATE TABLE theirs (x)"), c.close()); err != nil {
 		t.Fatal(err)
 	}
 	before, _ := os.ReadFile(path)

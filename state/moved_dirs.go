@@ -51,16 +51,16 @@ func (m MovedDir) Path(p string) string {
 	return p
 }
 
-func (m MovedDir) resource(sort, resource string) string {
+func (m MovedDir) rewriteResource(sort, resource string) string {
 	if NamedByPath(sort) {
 		return m.Path(resource)
 	}
 	return resource
 }
 
-// body rewrites the paths in a reconciler's JSON. It edits the text in place, because some readers rely on the
+// rewriteJSON rewrites the paths in a reconciler's JSON. It edits the text in place, because some readers rely on the
 // order of fields.
-func (m MovedDir) body(sort string, body json.RawMessage) json.RawMessage {
+func (m MovedDir) rewriteJSON(sort string, body json.RawMessage) json.RawMessage {
 	for _, field := range pathFields(sort) {
 		name := []byte(`"` + field + `":`) // cannot match inside a JSON string, where quotes are escaped
 		parts := bytes.Split(body, name)
@@ -70,7 +70,7 @@ func (m MovedDir) body(sort string, body json.RawMessage) json.RawMessage {
 		for i, part := range parts[1:] {
 			var value json.RawMessage
 			if dec := json.NewDecoder(bytes.NewReader(part)); dec.Decode(&value) == nil {
-				parts[i+1] = slices.Concat([]byte(m.value(value)), part[dec.InputOffset():])
+				parts[i+1] = slices.Concat([]byte(m.rewriteValue(value)), part[dec.InputOffset():])
 			}
 		}
 		body = bytes.Join(parts, name)
@@ -78,13 +78,13 @@ func (m MovedDir) body(sort string, body json.RawMessage) json.RawMessage {
 	return body
 }
 
-// value rewrites a JSON value that is a path or a list of paths. Other values are returned unchanged.
-func (m MovedDir) value(value json.RawMessage) json.RawMessage {
+// rewriteValue rewrites a JSON value that is a path or a list of paths. Other values are returned unchanged.
+func (m MovedDir) rewriteValue(value json.RawMessage) json.RawMessage {
 	var moved any
 	var list []json.RawMessage
 	if json.Unmarshal(value, &list) == nil {
 		for i := range list {
-			list[i] = m.value(list[i])
+			list[i] = m.rewriteValue(list[i])
 		}
 		moved = list
 	} else if p, err := quickjson.UnwrapBytes(value); err == nil && m.Path(p) != p {
@@ -96,26 +96,26 @@ func (m MovedDir) value(value json.RawMessage) json.RawMessage {
 	return text
 }
 
-// record returns a copy of r with the new paths, or r itself if none changes.
-func (m MovedDir) record(r *Record) *Record {
+// rewriteRecord returns a copy of r with the new paths, or r itself if none changes.
+func (m MovedDir) rewriteRecord(r *Record) *Record {
 	if r == nil {
 		return nil
 	}
 	moved := *r
-	moved.Resource, moved.Found, moved.After = m.resource(r.Sort, r.Resource), m.body(r.Sort, r.Found), m.body(r.Sort, r.After)
+	moved.Resource, moved.Found, moved.After = m.rewriteResource(r.Sort, r.Resource), m.rewriteJSON(r.Sort, r.Found), m.rewriteJSON(r.Sort, r.After)
 	if moved.Resource == r.Resource && bytes.Equal(moved.Found, r.Found) && bytes.Equal(moved.After, r.After) {
 		return r
 	}
 	return &moved
 }
 
-// entry returns a copy of e with the new paths, or e itself if none changes.
-func (m MovedDir) entry(e *Entry) *Entry {
+// rewriteEntry returns a copy of e with the new paths, or e itself if none changes.
+func (m MovedDir) rewriteEntry(e *Entry) *Entry {
 	if e == nil {
 		return nil
 	}
-	moved := &Entry{e.Sort, m.resource(e.Sort, e.Resource), m.body(e.Sort, e.Body)}
-	if moved.Resource == e.Resource && moved.same(e) {
+	moved := &Entry{e.Sort, m.rewriteResource(e.Sort, e.Resource), m.rewriteJSON(e.Sort, e.Body)}
+	if moved.Resource == e.Resource && moved.equal(e) {
 		return e
 	}
 	return moved
@@ -123,10 +123,10 @@ func (m MovedDir) entry(e *Entry) *Entry {
 
 // Follow rewrites the step's paths for a moved directory.
 func (s *Step) Follow(m MovedDir) {
-	s.Resource, s.Before, s.After = m.resource(s.Sort, s.Resource), m.record(s.Before), m.record(s.After)
-	s.Inverse, s.Expect = m.body(s.Sort, s.Inverse), m.body(s.Sort, s.Expect)
+	s.Resource, s.Before, s.After = m.rewriteResource(s.Sort, s.Resource), m.rewriteRecord(s.Before), m.rewriteRecord(s.After)
+	s.Inverse, s.Expect = m.rewriteJSON(s.Sort, s.Inverse), m.rewriteJSON(s.Sort, s.Expect)
 	for i, c := range s.Ledger {
-		s.Ledger[i] = LedgerChange{c.Sort, m.resource(c.Sort, c.Resource), m.entry(c.Before), m.entry(c.After)}
+		s.Ledger[i] = LedgerChange{c.Sort, m.rewriteResource(c.Sort, c.Resource), m.rewriteEntry(c.Before), m.rewriteEntry(c.After)}
 	}
 }
 
@@ -136,11 +136,11 @@ func (s *Step) Follow(m MovedDir) {
 func (s *Snapshot) Follow(m MovedDir) {
 	records, ledger := make(map[string]*Record, len(s.Records)), maps.Clone(s.Ledger)
 	for _, r := range s.Records {
-		r = m.record(r)
+		r = m.rewriteRecord(r)
 		records[r.Sort+":"+r.Resource] = r
 	}
 	for name, e := range s.Ledger {
-		e = m.entry(e)
+		e = m.rewriteEntry(e)
 		delete(ledger, name)
 		if to := e.Sort + ":" + e.Resource; to == name || s.Ledger[to] == nil {
 			ledger[to] = e
@@ -148,39 +148,39 @@ func (s *Snapshot) Follow(m MovedDir) {
 	}
 	s.Records, s.Ledger, s.Applied = records, ledger, slices.Clone(s.Applied)
 	for i, a := range s.Applied {
-		s.Applied[i].Resource = m.resource(a.Sort, a.Resource)
+		s.Applied[i].Resource = m.rewriteResource(a.Sort, a.Resource)
 	}
 	s.MovedDirs = append(slices.Clip(s.MovedDirs), m)
 }
 
 // Follow records a moved directory, and rewrites the paths of all lineages.
 func (tx *Tx) Follow(m MovedDir) error {
-	return wrap(tx.follow(m), "journal the move of %q", m.From)
+	return wrap(tx.recordMovedDir(m), "journal the move of %q", m.From)
 }
 
-func (tx *Tx) follow(m MovedDir) error {
+func (tx *Tx) recordMovedDir(m MovedDir) error {
 	d, err := newDecoder(tx.c)
 	if err != nil {
 		return err
 	}
 	before := &Snapshot{Ledger: map[string]*Entry{}}
-	m.Step, err = tx.c.number("SELECT coalesce(max(id), 0) FROM steps")
+	m.Step, err = tx.c.queryInt("SELECT coalesce(max(id), 0) FROM steps")
 	if err := cmp.Or(err, d.readRecords(before), d.readLedger(before), d.readMovedDirs(before)); err != nil {
 		return err
 	}
 	after := *before
 	after.Follow(m)
 	for _, r := range before.Records {
-		if moved := m.record(r); moved != r {
+		if moved := m.rewriteRecord(r); moved != r {
 			if err := tx.moveRecord(r, moved); err != nil {
 				return err
 			}
 		}
 	}
 	for name, e := range before.Ledger {
-		if moved := m.entry(e); moved != e {
+		if moved := m.rewriteEntry(e); moved != e {
 			moved = after.Ledger[moved.Sort+":"+moved.Resource]
-			if err := cmp.Or(tx.setEntry(e.Sort, e.Resource, after.Ledger[name]), tx.setEntry(moved.Sort, moved.Resource, moved)); err != nil {
+			if err := cmp.Or(tx.setLedgerEntry(e.Sort, e.Resource, after.Ledger[name]), tx.setLedgerEntry(moved.Sort, moved.Resource, moved)); err != nil {
 				return err
 			}
 		}
@@ -193,9 +193,9 @@ func (tx *Tx) moveRecord(r, moved *Record) error {
 	if err != nil {
 		return err
 	}
-	_, err = tx.c.change("UPDATE records SET resource = ?, body = ? WHERE sort = ? AND resource = ?", moved.Resource, body, r.Sort, r.Resource)
+	_, err = tx.c.exec("UPDATE records SET resource = ?, body = ? WHERE sort = ? AND resource = ?", moved.Resource, body, r.Sort, r.Resource)
 	for i := 0; err == nil && i < len(r.Layers); i++ {
-		_, err = tx.c.change("UPDATE applied SET resource = ? WHERE key = ? AND resource = ?", moved.Resource, r.Layers[i].Key, r.Resource)
+		_, err = tx.c.exec("UPDATE applied SET resource = ? WHERE key = ? AND resource = ?", moved.Resource, r.Layers[i].Key, r.Resource)
 	}
 	return err
 }
@@ -205,16 +205,16 @@ func (c *conn) setMovedDirs(all []MovedDir) error {
 	if err != nil {
 		return err
 	}
-	return c.setMeta(movedDirsMeta, string(text))
+	return c.setMeta(movedDirsRowName, string(text))
 }
 
 func (c *conn) movedDirs() (all []MovedDir, err error) {
-	text, err := c.meta(movedDirsMeta)
+	text, err := c.meta(movedDirsRowName)
 	if err != nil || text == "" {
 		return nil, err
 	}
 	if err := json.Unmarshal([]byte(text), &all); err != nil {
-		return nil, c.damaged("the list of moved directories cannot be decoded", err)
+		return nil, c.damagedError("the list of moved directories cannot be decoded", err)
 	}
 	return all, nil
 }
@@ -224,8 +224,8 @@ func (d *decoder) readMovedDirs(snap *Snapshot) (err error) {
 	return err
 }
 
-// followInSteps rewrites each step's paths for the directories that moved after the step.
-func (c *conn) followInSteps(steps []*Step) error {
+// rewriteStepPaths rewrites each step's paths for the directories that moved after the step.
+func (c *conn) rewriteStepPaths(steps []*Step) error {
 	all, err := c.movedDirs()
 	for _, m := range all {
 		for _, s := range steps {
@@ -237,14 +237,14 @@ func (c *conn) followInSteps(steps []*Step) error {
 	return err
 }
 
-// followInRows rewrites the paths in recomputed rows of the applied set, for the directories that moved after each
+// rewriteAppliedPaths rewrites the paths in recomputed rows of the applied set, for the directories that moved after each
 // row's step.
-func (c *conn) followInRows(rows map[scrolls.Key]appliedRow) error {
+func (c *conn) rewriteAppliedPaths(rows map[scrolls.Key]appliedRow) error {
 	all, err := c.movedDirs()
 	for _, m := range all {
 		for key, r := range rows {
 			if r.step <= m.Step {
-				r.resource = m.resource(r.sort, r.resource)
+				r.resource = m.rewriteResource(r.sort, r.resource)
 				rows[key] = r
 			}
 		}

@@ -12,11 +12,11 @@ import (
 
 // SetOrder records the order of a lineage's keys in the applied scroll. Removals later run in the reverse order.
 func (tx *Tx) SetOrder(lineage string, keys []scrolls.Key) error {
-	id, err := tx.lineage(lineage)
+	id, err := tx.lineageID(lineage)
 	if err != nil {
 		return err
 	}
-	return tx.c.setMeta(fmt.Sprint(orderMeta, id), string(quickjson.AppendTexts(make([]byte, 0, 32*len(keys)), keys)))
+	return tx.c.setMeta(fmt.Sprint(orderRowPrefix, id), string(quickjson.AppendTexts(make([]byte, 0, 32*len(keys)), keys)))
 }
 
 // MergeOrder returns keys plus the keys that only earlier has. Each added key follows its predecessor in earlier.
@@ -46,42 +46,42 @@ func MergeOrder(keys, earlier []scrolls.Key) []scrolls.Key {
 
 // Order returns a lineage's keys in the order of the scroll that was applied last.
 func (tx *Tx) Order(lineage string) ([]scrolls.Key, error) {
-	id, err1 := tx.lineage(lineage)
+	id, err1 := tx.lineageID(lineage)
 	d, err2 := newDecoder(tx.c)
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, err
 	}
-	return d.order(id)
+	return d.readOrder(id)
 }
 
 func (d *decoder) readOrders(snap *Snapshot) (err error) {
 	snap.Order = map[string][]scrolls.Key{}
 	for id, name := range d.lineages {
-		if snap.Order[name], err = d.order(id); err != nil {
+		if snap.Order[name], err = d.readOrder(id); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// order reads the order of a lineage's keys.
-func (d *decoder) order(lineage int64) (keys []scrolls.Key, err error) {
-	text, err := d.c.meta(fmt.Sprint(orderMeta, lineage))
+// readOrder reads the order of a lineage's keys.
+func (d *decoder) readOrder(lineage int64) (keys []scrolls.Key, err error) {
+	text, err := d.c.meta(fmt.Sprint(orderRowPrefix, lineage))
 	if err != nil || text == "" {
-		return d.declaredOrder(lineage)
+		return d.orderFromRevisions(lineage)
 	}
-	if keys, ok := quickKeys([]byte(text)); ok {
+	if keys, ok := decodeKeysFast([]byte(text)); ok {
 		return keys, nil
 	}
 	if err := json.Unmarshal([]byte(text), &keys); err != nil {
-		return nil, d.c.damaged("the order of keys cannot be decoded", err)
+		return nil, d.c.damagedError("the order of keys cannot be decoded", err)
 	}
 	return keys, nil
 }
 
-// declaredOrder derives the order from the revisions, for journals of older golems that stored none. Their partial
+// orderFromRevisions derives the order from the revisions, for journals of older golems that stored none. Their partial
 // revisions list keys by last change, so the newest successful revision decides, and later ones only add new keys.
-func (d *decoder) declaredOrder(lineage int64) (keys []scrolls.Key, err error) {
+func (d *decoder) orderFromRevisions(lineage int64) (keys []scrolls.Key, err error) {
 	var revisions []int64 // oldest first
 	err = d.c.query(func(scan scanner) error {
 		var id int64
@@ -96,17 +96,17 @@ func (d *decoder) declaredOrder(lineage int64) (keys []scrolls.Key, err error) {
 	}
 	for _, id := range revisions {
 		var text []byte
-		if _, err := d.c.one([]any{&text}, "SELECT declared FROM revisions WHERE id = ?", id); err != nil {
+		if _, err := d.c.queryRow([]any{&text}, "SELECT declared FROM revisions WHERE id = ?", id); err != nil {
 			return nil, err
 		}
 		var declared []declaredBody
 		if err := json.Unmarshal(text, &declared); err != nil {
-			return nil, d.c.damaged("what a revision declares cannot be decoded", err)
+			return nil, d.c.damagedError("what a revision declares cannot be decoded", err)
 		}
 		var own []scrolls.Key
 		for _, leaf := range declared {
 			for _, number := range leaf.Glyphs {
-				g, err := d.glyph(number)
+				g, err := d.readGlyph(number)
 				if err != nil {
 					return nil, err
 				}

@@ -8,7 +8,7 @@ import (
 )
 
 // originColumn selects the Origin of the run r.
-const originColumn = `coalesce((SELECT value FROM meta WHERE name = '` + originMeta + `' || r.id), '')`
+const originColumn = `coalesce((SELECT value FROM meta WHERE name = '` + originRowPrefix + `' || r.id), '')`
 
 // A Checkout is a scroll's place in git. It is empty for a scroll that is in no repository.
 type Checkout struct {
@@ -25,9 +25,9 @@ type storedOrigin struct {
 	Checkout Checkout `json:"checkout,omitzero"`
 }
 
-// noteOrigin stores the Origin and Checkout of a run, which must have its id. A rollback gets the Checkout of its
+// storeOrigin stores the Origin and Checkout of a run, which must have its id. A rollback gets the Checkout of its
 // target revision.
-func (tx *Tx) noteOrigin(run *Run) error {
+func (tx *Tx) storeOrigin(run *Run) error {
 	if run.GoesBack() {
 		target, err := lastApplied(tx.c, run.Lineage, run.Target)
 		if err != nil {
@@ -43,7 +43,7 @@ func (tx *Tx) noteOrigin(run *Run) error {
 	if err != nil {
 		return err
 	}
-	return tx.SetMeta(fmt.Sprint(originMeta, run.ID), string(text))
+	return tx.SetMeta(fmt.Sprint(originRowPrefix, run.ID), string(text))
 }
 
 // An originField scans originColumn.

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 )
 
-// pinned returns the path of golem's copy beside the journal at path.
-func pinned(path string) string { return path + ".golem" }
+// pinnedBinaryPath returns the path of golem's copy beside the journal at path.
+func pinnedBinaryPath(path string) string { return path + ".golem" }
 
 // Path is the journal's file.
 func (j *Journal) Path() string { return j.path }
@@ -15,16 +15,16 @@ func (j *Journal) Path() string { return j.path }
 // Pin copies a program beside the journal, so that it can run later even if the original is removed. It returns
 // the copy's path.
 func (j *Journal) Pin(program string) (string, error) {
-	to := pinned(j.path)
-	return to, wrap(explain(j.path, j.pin(program, to)), "pin %s", program)
+	to := pinnedBinaryPath(j.path)
+	return to, wrap(translateError(j.path, j.pin(program, to)), "pin %s", program)
 }
 
 func (j *Journal) pin(program, to string) error {
-	if err := j.o.fault("pin"); err != nil {
+	if err := j.opts.injectFault("pin"); err != nil {
 		return err
 	}
 	fresh := to + ".new"
-	if err := remove(fresh); err != nil {
+	if err := removeIfExists(fresh); err != nil {
 		return err
 	}
 	dst, err := copyFile(program, fresh)
@@ -35,12 +35,12 @@ func (j *Journal) pin(program, to string) error {
 	if err := dst.Chmod(0o700); err != nil {
 		return err
 	}
-	return publish(dst, to, j.o, "pin")
+	return renameDurably(dst, to, j.opts, "pin")
 }
 
 // Pinned reports whether Pin has left a copy, even an incomplete one.
 func (s *store) Pinned() bool {
-	for _, name := range []string{pinned(s.path), pinned(s.path) + ".new"} {
+	for _, name := range []string{pinnedBinaryPath(s.path), pinnedBinaryPath(s.path) + ".new"} {
 		if _, err := os.Lstat(name); err == nil {
 			return true
 		}
@@ -50,10 +50,10 @@ func (s *store) Pinned() bool {
 
 // Unpin removes the copy that Pin made, if there is one.
 func (j *Journal) Unpin() error {
-	if err := j.o.fault("unpin"); err != nil {
+	if err := j.opts.injectFault("unpin"); err != nil {
 		return err
 	}
-	if err := remove(pinned(j.path), pinned(j.path)+".new"); err != nil {
+	if err := removeIfExists(pinnedBinaryPath(j.path), pinnedBinaryPath(j.path)+".new"); err != nil {
 		return fmt.Errorf("unpin golem: %w", err)
 	}
 	return syncPath(filepath.Dir(j.path))
@@ -61,7 +61,7 @@ func (j *Journal) Unpin() error {
 
 // Standing reports whether a run has a step that neither failed nor was undone.
 func (tx *Tx) Standing(run int64) (bool, error) {
-	n, err := tx.c.number(`SELECT count(*) FROM steps s WHERE s.run = ?
+	n, err := tx.c.queryInt(`SELECT count(*) FROM steps s WHERE s.run = ?
 		AND NOT EXISTS (SELECT 1 FROM step_ends e WHERE e.step = s.id AND e.status IN ('failed', 'reversed'))`, run)
 	return n > 0, err
 }

@@ -40,7 +40,7 @@ func inForceOf(s *Snapshot) []any {
 
 func blobFiles(t *testing.T, path string) []string {
 	t.Helper()
-	files, err := filepath.Glob(globbed(path+".blobs") + "/??/*")
+	files, err := filepath.Glob(escapeGlob(path+".blobs") + "/??/*")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,7 +183,7 @@ func TestPruneWorksAnyNumberOfTimes(t *testing.T) {
 	apply()
 	apply("v")
 	prune()
-	if n, err := j.c.number("SELECT count(*) FROM steps"); err != nil || n != 1 {
+	if n, err := j.c.queryInt("SELECT count(*) FROM steps"); err != nil || n != 1 {
 		t.Errorf("%d steps are left of what is gone, %v", n, err)
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// manyLayers is the number of layers from which a record's encoded layers are cached. Each step on a file stores
+// layerCacheThreshold is the number of layers from which a record's encoded layers are cached. Each step on a file stores
 // all its layers twice, and only a few of them are new.
-const manyLayers = 8
+const layerCacheThreshold = 8
 
 // An encodedLayer is a layer with its JSON, as this process wrote it last.
 type encodedLayer struct {
@@ -22,8 +22,8 @@ type encodedLayer struct {
 	text  []byte
 }
 
-// is reports whether l equals the cached layer. Glyphs are immutable, so comparing their pointers is enough.
-func (s *encodedLayer) is(l *Layer) bool {
+// matches reports whether l equals the cached layer. Glyphs are immutable, so comparing their pointers is enough.
+func (s *encodedLayer) matches(l *Layer) bool {
 	return s.layer.Key == l.Key && s.layer.Glyph == l.Glyph && s.layer.Lineage == l.Lineage && s.layer.Changed == l.Changed &&
 		bytes.Equal(s.layer.Inverse, l.Inverse)
 }
@@ -34,12 +34,12 @@ func (tx *Tx) encodeRecord(r *Record) (sql.NullString, error) {
 		return sql.NullString{}, nil
 	}
 	layers, err := tx.encodeLayers(r)
-	found, err1 := compact(r.Found)
-	after, err2 := compact(r.After)
+	found, err1 := compactJSON(r.Found)
+	after, err2 := compactJSON(r.After)
 	if err := errors.Join(err, err1, err2); err != nil {
 		return sql.NullString{}, fmt.Errorf("journal record of %q: %w", r.Resource, err)
 	}
-	text := append(tx.j.room[:0], '{')
+	text := append(tx.j.recordBuf[:0], '{')
 	field := func(name string, body []byte) {
 		if len(text) > 1 {
 			text = append(text, ',')
@@ -59,23 +59,23 @@ func (tx *Tx) encodeRecord(r *Record) (sql.NullString, error) {
 	if len(r.After) > 0 {
 		field(`"after":`, after)
 	}
-	tx.j.room = append(text, '}')
-	return sql.NullString{String: string(tx.j.room), Valid: true}, nil
+	tx.j.recordBuf = append(text, '}')
+	return sql.NullString{String: string(tx.j.recordBuf), Valid: true}, nil
 }
 
 // encodeLayers encodes a record's layers, reusing the cached JSON of unchanged ones. The result is valid until the
 // next call.
 func (tx *Tx) encodeLayers(r *Record) ([]encodedLayer, error) {
-	was := tx.j.layers[r.Sort+":"+r.Resource]
-	tx.j.spare = slices.Grow(tx.j.spare[:0], len(r.Layers))
-	all := tx.j.spare[:len(r.Layers)]
+	was := tx.j.layerCache[r.Sort+":"+r.Resource]
+	tx.j.layerBuf = slices.Grow(tx.j.layerBuf[:0], len(r.Layers))
+	all := tx.j.layerBuf[:len(r.Layers)]
 	at := 0 // index into the cached layers, which have the same order
 	for i := range r.Layers {
 		l := &r.Layers[i]
 		if at+1 < len(was) && was[at].layer.Key != l.Key && was[at+1].layer.Key == l.Key {
 			at++ // skip a layer that was removed
 		}
-		if at < len(was) && was[at].is(l) {
+		if at < len(was) && was[at].matches(l) {
 			all[i], at = was[at], at+1
 			continue
 		}
@@ -88,22 +88,22 @@ func (tx *Tx) encodeLayers(r *Record) ([]encodedLayer, error) {
 		}
 		all[i] = encodedLayer{*l, text}
 	}
-	if len(all) >= manyLayers {
-		tx.j.layers[r.Sort+":"+r.Resource], tx.j.spare = all, was
+	if len(all) >= layerCacheThreshold {
+		tx.j.layerCache[r.Sort+":"+r.Resource], tx.j.layerBuf = all, was
 	}
 	return all, nil
 }
 
 func (tx *Tx) encodeLayer(l *Layer) ([]byte, error) {
-	inverse, err := compact(l.Inverse)
+	inverse, err := compactJSON(l.Inverse)
 	if err != nil {
 		return nil, fmt.Errorf("journal %s: it is not JSON: %w", l.Key, err)
 	}
-	lineage, err := tx.lineage(l.Lineage)
+	lineage, err := tx.lineageID(l.Lineage)
 	if err != nil {
 		return nil, err
 	}
-	glyph, err := tx.glyph(l.Glyph)
+	glyph, err := tx.glyphID(l.Glyph)
 	if err != nil {
 		return nil, err
 	}
@@ -120,8 +120,8 @@ func (tx *Tx) encodeLayer(l *Layer) ([]byte, error) {
 	return append(text, '}'), nil
 }
 
-// compact removes the white space from JSON. Empty input is allowed.
-func compact(raw json.RawMessage) ([]byte, error) {
+// compactJSON removes the white space from JSON. Empty input is allowed.
+func compactJSON(raw json.RawMessage) ([]byte, error) {
 	if len(raw) == 0 || quickjson.Usual(raw) {
 		return raw, nil
 	}

@@ -52,8 +52,8 @@ func TestRecordsAreSpelledAsTheirBody(t *testing.T) {
 			}
 			body := recordBody{Found: r.Found, After: r.After}
 			for _, l := range r.Layers {
-				lineage, err1 := tx.lineage(l.Lineage)
-				glyph, err2 := tx.glyph(l.Glyph)
+				lineage, err1 := tx.lineageID(l.Lineage)
+				glyph, err2 := tx.glyphID(l.Glyph)
 				if err1 != nil || err2 != nil {
 					t.Fatal(err1, err2)
 				}
@@ -67,7 +67,7 @@ func TestRecordsAreSpelledAsTheirBody(t *testing.T) {
 			if err := json.Unmarshal(want, &slow); err != nil {
 				return err
 			}
-			if quick, ok := quickRecord(want); !ok || !reflect.DeepEqual(quick, slow) {
+			if quick, ok := decodeRecordFast(want); !ok || !reflect.DeepEqual(quick, slow) {
 				t.Fatalf("of %s, golem reads\n%+v (%v)\nand encoding/json\n%+v", want, quick, ok, slow)
 			}
 			return err

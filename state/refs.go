@@ -53,7 +53,7 @@ func blobsIn(body json.RawMessage) []string {
 // fileRefs returns the hashes of the local source files in a glyph's attributes.
 func fileRefs(g *scrolls.Glyph) []string {
 	var hashes []string
-	walk(map[string]any(g.Attrs), func(m map[string]any) {
+	walkJSONObjects(map[string]any(g.Attrs), func(m map[string]any) {
 		hash, ok := m["sha256"].(string)
 		_, path := m["path"].(string)
 		_, size := m["size"].(json.Number)
@@ -64,17 +64,17 @@ func fileRefs(g *scrolls.Glyph) []string {
 	return hashes
 }
 
-// walk calls each for every object in a JSON value.
-func walk(v any, each func(map[string]any)) {
+// walkJSONObjects calls each for every object in a JSON value.
+func walkJSONObjects(v any, each func(map[string]any)) {
 	switch v := v.(type) {
 	case map[string]any:
 		each(v)
 		for _, e := range v {
-			walk(e, each)
+			walkJSONObjects(e, each)
 		}
 	case []any:
 		for _, e := range v {
-			walk(e, each)
+			walkJSONObjects(e, each)
 		}
 	}
 }

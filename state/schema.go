@@ -13,10 +13,10 @@ const applicationID = 0x676f6c6d
 type migration func(c *conn) error
 
 // migrations[i] upgrades schema i to schema i+1.
-var migrations = []migration{func(c *conn) error { return c.script(schema1 + appendOnly()) }, script(schema2)}
+var migrations = []migration{func(c *conn) error { return c.execScript(schema1 + appendOnlyTriggersSQL()) }, sqlMigration(schema2)}
 
-func script(sql string) migration {
-	return func(c *conn) error { return c.script(sql) }
+func sqlMigration(sql string) migration {
+	return func(c *conn) error { return c.execScript(sql) }
 }
 
 // schema1 creates the append-only history tables, and then the tables for the current state. Columns and JSON
@@ -191,9 +191,9 @@ var appendOnlyTables = []string{
 	"runs", "run_ends", "leaf_ends", "glyphs", "steps", "step_glyphs", "step_ends", "moves", "revisions", "blobs", "kept",
 }
 
-// appendOnly returns the SQL for the triggers that forbid updates and deletes. INSERT OR REPLACE fires them only
+// appendOnlyTriggersSQL returns the SQL for the triggers that forbid updates and deletes. INSERT OR REPLACE fires them only
 // with recursive_triggers on.
-func appendOnly() string {
+func appendOnlyTriggersSQL() string {
 	return eachTrigger("CREATE TRIGGER %[1]s_no_%[2]s BEFORE %[3]s ON %[1]s BEGIN SELECT RAISE(ABORT, '%[1]s is append-only'); END;\n")
 }
 

@@ -19,30 +19,30 @@ func (s *store) Snapshot() (*Snapshot, error) { return s.snapshot(true) }
 func (s *store) Outline() (*Snapshot, error) { return s.snapshot(false) }
 
 func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
-	err = s.with(func(c *conn) error {
+	err = s.withConn(func(c *conn) error {
 		snap = &Snapshot{Lineages: map[string]*Lineage{}, Records: map[string]*Record{}, Ledger: map[string]*Entry{}}
 		if c == nil {
 			return nil
 		}
 		d, err := newDecoder(c)
 		if err == nil {
-			d.likely = s.likely
-			d.remember(s.known)
+			d.expected = s.expected
+			d.useCache(s.glyphCache)
 			snap.Journal, err = c.meta(IDRow.name)
 		}
 		parts := []func(*Snapshot) error{d.readLineages}
 		if whole {
 			parts = append(parts, s.readApplied(d), d.readOrders, d.readRecords, d.readLedger, d.readMovedDirs)
 		}
-		for _, read := range append(parts, d.readStuck, d.readDue, d.readPending, d.readDead, d.readOwed) {
+		for _, read := range append(parts, d.readStuck, d.readDue, d.readPending, d.readInterruptedRun, d.readPendingUndos) {
 			if err == nil {
 				err = read(snap)
 			}
 		}
-		if err == nil && s.last > 0 {
+		if err == nil && s.lastRunID > 0 {
 			var newest int64
-			newest, err = c.number("SELECT max(id) FROM runs")
-			snap.Lost = int(max(0, s.last-newest))
+			newest, err = c.queryInt("SELECT max(id) FROM runs")
+			snap.Lost = int(max(0, s.lastRunID-newest))
 		}
 		return err
 	})
@@ -56,14 +56,14 @@ func (s *store) snapshot(whole bool) (snap *Snapshot, err error) {
 // the elements of Applied.
 func (j *Journal) Snapshot() (*Snapshot, error) {
 	if j.snap == nil {
-		if err := j.c.script("PRAGMA cache_size = -2048"); err != nil { // nobody needs these pages again
+		if err := j.c.execScript("PRAGMA cache_size = -2048"); err != nil { // nobody needs these pages again
 			return nil, err
 		}
 		snap, err := j.store.Snapshot()
-		if err = cmp.Or(err, j.c.script("PRAGMA cache_size = "+cacheSize)); err != nil {
+		if err = cmp.Or(err, j.c.execScript("PRAGMA cache_size = "+cacheSize)); err != nil {
 			return nil, err
 		}
-		j.snap, j.likely = snap, nil // the glyphs are in the cache now
+		j.snap, j.expected = snap, nil // the glyphs are in the cache now
 	}
 	own := *j.snap // a copy, which the caller may modify
 	own.Lineages, own.Records, own.Stuck = maps.Clone(own.Lineages), maps.Clone(own.Records), maps.Clone(own.Stuck)
@@ -78,7 +78,7 @@ func (j *Journal) Snapshot() (*Snapshot, error) {
 // Names returns a snapshot with only the Lineages field.
 func (s *store) Names() (*Snapshot, error) {
 	snap := &Snapshot{Lineages: map[string]*Lineage{}}
-	return snap, s.with(func(c *conn) error {
+	return snap, s.withConn(func(c *conn) error {
 		clear(snap.Lineages)
 		if c == nil {
 			return nil
@@ -101,7 +101,7 @@ func (d *decoder) readLineages(snap *Snapshot) error {
 // readApplied returns a function that reads the applied set. Keys of unknown kinds are only listed in Unknown.
 func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 	return func(snap *Snapshot) error {
-		all, unknown := slices.Grow([]Applied(nil), len(s.likely)), []Applied(nil)
+		all, unknown := slices.Grow([]Applied(nil), len(s.expected)), []Applied(nil)
 		var row Applied
 		var lineage, glyph, position, revision int64
 		var body sql.RawBytes
@@ -113,17 +113,17 @@ func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 			if err != nil {
 				return err
 			}
-			if a.Lineage, err = d.lineage(lineage); err != nil {
+			if a.Lineage, err = d.lineageName(lineage); err != nil {
 				return err
 			}
-			if !s.o.knows(string(a.Key)) {
+			if !s.opts.isKnownKind(string(a.Key)) {
 				unknown = append(unknown, a)
 				return nil
 			}
-			if a.Glyph, err = d.keep(glyph, a.Key, body); err != nil {
+			if a.Glyph, err = d.decodeGlyph(glyph, a.Key, body); err != nil {
 				return err
 			}
-			if a.Leaf, a.Sort = d.word(a.Leaf), d.word(a.Sort); a.Key == a.Glyph.Key {
+			if a.Leaf, a.Sort = d.intern(a.Leaf), d.intern(a.Sort); a.Key == a.Glyph.Key {
 				a.Key = a.Glyph.Key // share one string to save memory
 			}
 			all = append(all, a)
@@ -146,23 +146,23 @@ func (s *store) readApplied(d *decoder) func(*Snapshot) error {
 // InForce returns the glyphs that a lineage manages at this point of the transaction, in the order they were
 // applied.
 func (tx *Tx) InForce(lineage string) ([]InForce, error) {
-	id, err1 := tx.lineage(lineage)
+	id, err1 := tx.lineageID(lineage)
 	d, err2 := newDecoder(tx.c)
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, err
 	}
-	d.remember(tx.j.known)
-	d.written = tx.j.known.written
-	all := make([]InForce, 0, len(tx.glyphs))
+	d.useCache(tx.j.glyphCache)
+	d.written = tx.j.glyphCache.written
+	all := make([]InForce, 0, len(tx.knownGlyphIDs))
 	var key, leaf string
 	var glyph int64
 	into := []any{&key, &leaf, &glyph}
 	err := tx.c.query(func(scan scanner) error {
-		if err := scan(into...); err != nil || !tx.j.o.knows(key) {
+		if err := scan(into...); err != nil || !tx.j.opts.isKnownKind(key) {
 			return err
 		}
-		g, err := d.glyph(glyph)
-		all = append(all, InForce{scrolls.Key(key), d.word(leaf), g})
+		g, err := d.readGlyph(glyph)
+		all = append(all, InForce{scrolls.Key(key), d.intern(leaf), g})
 		return err
 	}, "SELECT key, leaf, glyph FROM applied WHERE lineage = ? ORDER BY step, position", id)
 	return all, err
@@ -178,7 +178,7 @@ func (d *decoder) readRecords(snap *Snapshot) error {
 			return err
 		}
 		name := sort + ":" + resource
-		r, err := d.record(name[:len(sort)], name[len(sort)+1:], body)
+		r, err := d.decodeRecord(name[:len(sort)], name[len(sort)+1:], body)
 		snap.Records[name] = r
 		return err
 	}, "SELECT sort, resource, body FROM records")
@@ -189,7 +189,7 @@ func (d *decoder) readLedger(snap *Snapshot) error {
 		e := &Entry{}
 		var body sql.NullString
 		err := scan(&e.Sort, &e.Resource, &body)
-		e.Body = raw(body)
+		e.Body = columnJSON(body)
 		snap.Ledger[e.Sort+":"+e.Resource] = e
 		return err
 	}, "SELECT sort, resource, body FROM ledger")
@@ -205,8 +205,8 @@ func (d *decoder) readDue(snap *Snapshot) error {
 		if err != nil {
 			return err
 		}
-		due.Step, due.Body = step.Int64, raw(body)
-		due.Lineage, err = d.lineage(lineage)
+		due.Step, due.Body = step.Int64, columnJSON(body)
+		due.Lineage, err = d.lineageName(lineage)
 		snap.Due = append(snap.Due, due)
 		return err
 	}, "SELECT lineage, leaf, name, step, body FROM due ORDER BY step, lineage, leaf, name")
@@ -215,36 +215,36 @@ func (d *decoder) readDue(snap *Snapshot) error {
 func (d *decoder) readPending(snap *Snapshot) error {
 	var p Pending
 	var body sql.NullString
-	ok, err := d.c.one([]any{&p.Run, &body}, "SELECT run, body FROM pending")
+	ok, err := d.c.queryRow([]any{&p.Run, &body}, "SELECT run, body FROM pending")
 	if ok {
-		p.Body = raw(body)
+		p.Body = columnJSON(body)
 		snap.Pending = &p
 	}
 	return err
 }
 
-func (d *decoder) readOwed(snap *Snapshot) (err error) {
-	n, err := d.c.number("SELECT count(*) FROM owed")
+func (d *decoder) readPendingUndos(snap *Snapshot) (err error) {
+	n, err := d.c.queryInt("SELECT count(*) FROM owed")
 	if err == nil && n > 0 {
-		snap.Owed, err = d.steps("s.id IN (SELECT step FROM owed)")
+		snap.Owed, err = d.readSteps("s.id IN (SELECT step FROM owed)")
 	}
 	return err
 }
 
-// readDead reads the newest run that did not end.
-func (d *decoder) readDead(snap *Snapshot) error {
-	id, err := d.c.number(deadRun)
+// readInterruptedRun reads the newest run that did not end.
+func (d *decoder) readInterruptedRun(snap *Snapshot) error {
+	id, err := d.c.queryInt(interruptedRunQuery)
 	if err != nil || id == 0 {
 		return err
 	}
 	dead := &Dead{}
 	var started int64
-	_, err = d.c.one(runFields(&dead.Run, &started),
+	_, err = d.c.queryRow(runFields(&dead.Run, &started),
 		"SELECT "+runColumns+" FROM runs r JOIN lineages l ON l.id = r.lineage WHERE r.id = ?", id)
 	if err != nil {
 		return err
 	}
-	dead.Run.Started = moment(started)
+	dead.Run.Started = timeFromNanos(started)
 	ended := map[string]bool{}
 	err = d.c.query(func(scan scanner) error {
 		var body []byte
@@ -253,7 +253,7 @@ func (d *decoder) readDead(snap *Snapshot) error {
 		}
 		var o LeafOutcome
 		if err := json.Unmarshal(body, &o); err != nil {
-			return d.c.damaged(fmt.Sprintf("a leaf's end in run %d cannot be decoded", id), err)
+			return d.c.damagedError(fmt.Sprintf("a leaf's end in run %d cannot be decoded", id), err)
 		}
 		ended[o.Leaf] = true
 		dead.Leaves = append(dead.Leaves, o)
@@ -262,7 +262,7 @@ func (d *decoder) readDead(snap *Snapshot) error {
 	if err != nil {
 		return err
 	}
-	steps, err := d.steps("s.run = ?", id)
+	steps, err := d.readSteps("s.run = ?", id)
 	for _, s := range steps {
 		switch {
 		case s.Status == Intended, s.Status == Done && !ended[s.Leaf]:

@@ -15,33 +15,33 @@ import (
 
 // A store implements the read-only methods that Journal and Reader share.
 type store struct {
-	path     string
-	given    string // the path before a link was followed; the logs lie beside it
-	isLocked bool   // no other process writes the journal
-	o        Options
-	last     int64 // the newest run according to the lock file; 0 if unknown
-	// with runs fn on the database; a nil conn means that there is none.
-	with func(fn func(*conn) error) error
-	// blob opens a blob that is not committed yet. It is nil in a Reader.
-	blob func(hash string) (io.ReadCloser, int64, bool, error)
-	// likely holds the glyphs that were passed to Expect.
-	likely map[scrolls.Key]*scrolls.Glyph
-	known  *memory
+	path           string
+	unresolvedPath string // the path before a link was followed; the logs lie beside it
+	isLocked       bool   // no other process writes the journal
+	opts           Options
+	lastRunID      int64 // the newest run according to the lock file; 0 if unknown
+	// withConn runs fn on the database; a nil conn means that there is none.
+	withConn func(fn func(*conn) error) error
+	// openPendingBlob opens a blob that is not committed yet. It is nil in a Reader.
+	openPendingBlob func(hash string) (io.ReadCloser, int64, bool, error)
+	// expected holds the glyphs that were passed to Expect.
+	expected   map[scrolls.Key]*scrolls.Glyph
+	glyphCache *glyphCache
 }
 
 // Expect passes in the current scroll's glyphs. Stored glyphs that equal them need no decoding, which saves time
 // and memory.
 func (s *store) Expect(glyphs []*scrolls.Glyph) {
-	s.likely = make(map[scrolls.Key]*scrolls.Glyph, len(glyphs))
+	s.expected = make(map[scrolls.Key]*scrolls.Glyph, len(glyphs))
 	for _, g := range glyphs {
-		s.likely[g.Key] = g
+		s.expected[g.Key] = g
 	}
 }
 
 // read returns the result of fn, or the zero value if there is no database. It calls fn again if the journal
 // changes meanwhile.
 func read[T any](s *store, fn func(*conn) (T, error)) (value T, err error) {
-	err = s.with(func(c *conn) (err error) {
+	err = s.withConn(func(c *conn) (err error) {
 		value = *new(T)
 		if c != nil {
 			value, err = fn(c)
@@ -56,18 +56,18 @@ func (s *store) OpenBlob(hash string) (io.ReadCloser, int64, error) {
 	if !validHash(hash) {
 		return nil, 0, &BlobError{hash, "it is not a hash"}
 	}
-	if s.blob != nil {
-		if r, size, ok, err := s.blob(hash); ok {
+	if s.openPendingBlob != nil {
+		if r, size, ok, err := s.openPendingBlob(hash); ok {
 			return r, size, err
 		}
 	}
 	var size int64
 	var body []byte
 	var found, inline bool
-	err := s.with(func(c *conn) (err error) {
+	err := s.withConn(func(c *conn) (err error) {
 		found = false
 		if c != nil {
-			found, err = c.one([]any{&size, &inline, &body}, "SELECT size, body IS NOT NULL, body FROM blobs WHERE hash = ?", hash)
+			found, err = c.queryRow([]any{&size, &inline, &body}, "SELECT size, body IS NOT NULL, body FROM blobs WHERE hash = ?", hash)
 		}
 		return err
 	})
@@ -77,9 +77,9 @@ func (s *store) OpenBlob(hash string) (io.ReadCloser, int64, error) {
 	case !found:
 		return nil, 0, &BlobError{hash, "it is not in the journal"}
 	case !inline:
-		f, err := openBeside(s.path+".blobs", hash, size)
+		f, err := openBlobFile(s.path+".blobs", hash, size)
 		if err != nil {
-			return nil, 0, explain(s.path, err)
+			return nil, 0, translateError(s.path, err)
 		}
 		return f, size, nil
 	}
@@ -96,7 +96,7 @@ func checkBlob(hash string, size int64, body []byte) error {
 	return nil
 }
 
-func openBeside(dir, hash string, size int64) (*os.File, error) {
+func openBlobFile(dir, hash string, size int64) (*os.File, error) {
 	f, err := os.OpenFile(blobFile(dir, hash), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ELOOP) {
 		return nil, &BlobError{hash, fmt.Sprintf("its file in %s is missing", dir)}
@@ -124,7 +124,7 @@ func (s *store) ReadBlob(hash string) ([]byte, error) {
 	defer r.Close()
 	data, err := io.ReadAll(r)
 	if err != nil {
-		return nil, explain(s.path, fmt.Errorf("read blob: %w", err))
+		return nil, translateError(s.path, fmt.Errorf("read blob: %w", err))
 	}
 	return data, checkBlob(hash, size, data)
 }

@@ -5,11 +5,11 @@ import "strings"
 // SetStuck records that a step failed to remove a by-product, like a parent directory. The by-product stays in the
 // ledger, and only runs of the same lineage try again.
 func (tx *Tx) SetStuck(s *Step) error {
-	return tx.c.setMeta(stuckMeta+s.Sort+":"+s.Resource, s.Lineage)
+	return tx.c.setMeta(stuckRowPrefix+s.Sort+":"+s.Resource, s.Lineage)
 }
 
 func (tx *Tx) clearStuck(sort, resource string) error {
-	_, err := tx.c.change("DELETE FROM meta WHERE name = ?", stuckMeta+sort+":"+resource)
+	_, err := tx.c.exec("DELETE FROM meta WHERE name = ?", stuckRowPrefix+sort+":"+resource)
 	return err
 }
 
@@ -18,7 +18,7 @@ func (d *decoder) readStuck(snap *Snapshot) error {
 	return d.c.query(func(scan scanner) error {
 		var name, lineage string
 		err := scan(&name, &lineage)
-		snap.Stuck[strings.TrimPrefix(name, stuckMeta)] = lineage
+		snap.Stuck[strings.TrimPrefix(name, stuckRowPrefix)] = lineage
 		return err
-	}, "SELECT name, value FROM meta WHERE name LIKE '"+stuckMeta+"%'")
+	}, "SELECT name, value FROM meta WHERE name LIKE '"+stuckRowPrefix+"%'")
 }

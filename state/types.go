@@ -60,10 +60,10 @@ type LedgerChange struct {
 // Overtaken reports whether a later step changed the entry again. Undoing this change must then leave the entry
 // alone, because the later step may belong to another leaf that has succeeded.
 func (c LedgerChange) Overtaken(now *Entry) bool {
-	return !c.Before.same(c.After) && !now.same(c.Before) && !now.same(c.After)
+	return !c.Before.equal(c.After) && !now.equal(c.Before) && !now.equal(c.After)
 }
 
-func (e *Entry) same(other *Entry) bool {
+func (e *Entry) equal(other *Entry) bool {
 	return e == other || e != nil && other != nil && bytes.Equal(e.Body, other.Body)
 }
 

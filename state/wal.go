@@ -20,18 +20,18 @@ import (
 // https://sqlite.org/fileformat2.html.
 const (
 	counterOffset   = 24
-	logHeaderSize   = 32
+	walHeaderSize   = 32
 	frameHeaderSize = 24
-	logMagic        = 0x377f0682 // plus 1 if checksums are big-endian
+	walMagic        = 0x377f0682 // plus 1 if checksums are big-endian
 )
 
-// stampLog rewrites page 1 unchanged, so that the WAL contains the change counter.
-func (tx *Tx) stampLog() error {
-	return tx.c.script(fmt.Sprintf("PRAGMA application_id = %d", applicationID))
+// touchFirstPage rewrites page 1 unchanged, so that the WAL contains the change counter.
+func (tx *Tx) touchFirstPage() error {
+	return tx.c.execScript(fmt.Sprintf("PRAGMA application_id = %d", applicationID))
 }
 
-// checkLogMatches refuses a WAL that was not written for the database with this header.
-func checkLogMatches(path string, header []byte) error {
+// checkWALMatches refuses a WAL that was not written for the database with this header.
+func checkWALMatches(path string, header []byte) error {
 	f, err := os.OpenFile(path+"-wal", os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -40,7 +40,7 @@ func checkLogMatches(path string, header []byte) error {
 		return fmt.Errorf("open journal: %w", err)
 	}
 	defer f.Close()
-	counters, err := loggedCounters(bufio.NewReaderSize(f, 1<<16))
+	counters, err := walChangeCounters(bufio.NewReaderSize(f, 1<<16))
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("read journal: %w", err)
 	}
@@ -49,19 +49,19 @@ func checkLogMatches(path string, header []byte) error {
 	if len(counters) == 0 || counters[0] == have+1 || slices.Contains(counters, have) {
 		return nil
 	}
-	return &staleLogError{path}
+	return &staleWALError{path}
 }
 
-// loggedCounters returns the change counters in a WAL's committed frames. Like SQLite, it stops at the first
+// walChangeCounters returns the change counters in a WAL's committed frames. Like SQLite, it stops at the first
 // invalid frame.
-func loggedCounters(log io.Reader) (committed []uint32, err error) {
+func walChangeCounters(log io.Reader) (committed []uint32, err error) {
 	number := binary.BigEndian.Uint32
-	header := make([]byte, logHeaderSize)
+	header := make([]byte, walHeaderSize)
 	if _, err := io.ReadFull(log, header); err != nil {
 		return nil, err
 	}
 	pageSize := number(header[8:])
-	if number(header)&^1 != logMagic || pageSize < 512 || pageSize > 1<<16 {
+	if number(header)&^1 != walMagic || pageSize < 512 || pageSize > 1<<16 {
 		return nil, nil
 	}
 	word := binary.LittleEndian.Uint32
@@ -98,14 +98,14 @@ func loggedCounters(log io.Reader) (committed []uint32, err error) {
 }
 
 // A staleWALError reports that the database was replaced while the old WAL remained.
-type staleLogError struct{ path string }
+type staleWALError struct{ path string }
 
-func (e *staleLogError) Error() string {
+func (e *staleWALError) Error() string {
 	return fmt.Sprintf("open journal %[1]s: its log %[1]s-wal belongs to another version of the journal, and would damage this one", e.path)
 }
 
 // Hint returns the next step for the user.
-func (e *staleLogError) Hint() string {
+func (e *staleWALError) Hint() string {
 	return fmt.Sprintf("if you restored the journal from a backup, move %s-wal away and run golem plan; otherwise restore the journal that was there", e.path)
 }
 
@@ -122,9 +122,9 @@ func OldLog(path string) string {
 	}
 }
 
-// setLogAside durably renames an earlier journal's WAL and its index. They are not deleted, because the WAL may
+// moveWALAside durably renames an earlier journal's WAL and its index. They are not deleted, because the WAL may
 // hold that journal's last run.
-func setLogAside(path string) error {
+func moveWALAside(path string) error {
 	aside := OldLog(path)
 	if aside == "" {
 		return nil

@@ -49,7 +49,7 @@ func TestALogOpensOnlyWithTheDatabaseThatItWasWrittenFor(t *testing.T) {
 				}
 				_, readErr := Read(path, Options{})
 				_, openErr := Open(path, Options{})
-				if !errors.As(readErr, new(*staleLogError)) || !errors.As(openErr, new(*staleLogError)) {
+				if !errors.As(readErr, new(*staleWALError)) || !errors.As(openErr, new(*staleWALError)) {
 					t.Errorf("read: %v; open: %v", readErr, openErr)
 				}
 				if !bytes.Equal(fileBytes(t, path), database) || !bytes.Equal(fileBytes(t, path+"-wal"), log) {

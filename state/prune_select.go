@@ -2,9 +2,9 @@ package state
 
 import "database/sql"
 
-// choose selects the runs to delete, and the steps to keep.
-func (p *pruner) choose() error {
-	stay, err := p.staying()
+// selectRuns selects the runs to delete, and the steps to keep.
+func (p *pruner) selectRuns() error {
+	stay, err := p.runsToKeep()
 	if err != nil {
 		return err
 	}
@@ -16,20 +16,20 @@ func (p *pruner) choose() error {
 		if err := scan(&run, &started, &revision, &number, &pruned); err != nil {
 			return err
 		}
-		if stay[run] || !revision.Valid && !pruned && !moment(started).Before(p.before) {
+		if stay[run] || !revision.Valid && !pruned && !timeFromNanos(started).Before(p.cutoff) {
 			return nil
 		}
-		p.runs[run] = true
+		p.runsToDrop[run] = true
 		if revision.Valid {
-			p.numbers[run] = number.Int64
+			p.revisionNumbers[run] = number.Int64
 		} else if pruned {
 			whole[run] = true
 		}
 		return nil
 	}, `SELECT r.id, r.started, v.id, v.number, m.name IS NOT NULL FROM runs r LEFT JOIN revisions v ON v.run = r.id
-		LEFT JOIN meta m ON m.name = '`+prunedMeta+`' || r.id`)
+		LEFT JOIN meta m ON m.name = '`+prunedRowPrefix+`' || r.id`)
 	if err == nil {
-		err = p.steps()
+		err = p.selectSteps()
 	}
 	if err != nil {
 		return err
@@ -37,34 +37,34 @@ func (p *pruner) choose() error {
 	err = p.c.query(func(scan scanner) error {
 		var step, run int64
 		err := scan(&step, &run)
-		if !p.keep[step] {
+		if !p.stepsToKeep[step] {
 			delete(whole, run)
 		}
 		return err
 	}, "SELECT id, run FROM steps")
 	for run := range whole {
-		delete(p.runs, run) // there is nothing left to drop of it
+		delete(p.runsToDrop, run) // there is nothing left to drop of it
 	}
 	return err
 }
 
-// needed reports whether one of the run's steps is kept.
-func (p *pruner) needed(run int64) (bool, error) {
-	steps, err := column[int64](p.c, "SELECT id FROM steps WHERE run = ?", run)
+// hasKeptStep reports whether one of the run's steps is kept.
+func (p *pruner) hasKeptStep(run int64) (bool, error) {
+	steps, err := querySet[int64](p.c, "SELECT id FROM steps WHERE run = ?", run)
 	for step := range steps {
-		if p.keep[step] {
+		if p.stepsToKeep[step] {
 			return true, err
 		}
 	}
 	return false, err
 }
 
-// staying returns the runs of the revisions to keep: for each lineage, the revision that was current at the
+// runsToKeep returns the runs of the revisions to keep: for each lineage, the revision that was current at the
 // cutoff, and all later ones.
 //
 // Clocks can be wrong, so the revision number decides the order. All revisions after one that is newer than the
 // cutoff are kept. Times in the future are ignored.
-func (p *pruner) staying() (map[int64]bool, error) {
+func (p *pruner) runsToKeep() (map[int64]bool, error) {
 	type line struct {
 		all    []int64
 		runs   []int64 // from the newest revision before the cutoff on
@@ -81,10 +81,10 @@ func (p *pruner) staying() (map[int64]bool, error) {
 			l = &line{}
 			lines[lineage] = l
 		}
-		switch old := moment(at).Before(p.before); {
+		switch old := timeFromNanos(at).Before(p.cutoff); {
 		case old && !l.closed:
 			l.runs = nil
-		case !old && !moment(at).After(p.now):
+		case !old && !timeFromNanos(at).After(p.now):
 			l.closed = true
 		}
 		l.runs, l.all = append(l.runs, run), append(l.all, run)
@@ -92,31 +92,31 @@ func (p *pruner) staying() (map[int64]bool, error) {
 	}, "SELECT lineage, run, at FROM revisions ORDER BY lineage, number")
 	stay := map[int64]bool{}
 	for _, l := range lines {
-		for _, run := range l.all[len(l.all)-min(max(len(l.runs), p.newest), len(l.all)):] {
+		for _, run := range l.all[len(l.all)-min(max(len(l.runs), p.minRevisions), len(l.all)):] {
 			stay[run] = true
 		}
 	}
 	return stay, err
 }
 
-// steps selects the steps to keep. Keeping a step also keeps the last step of each of its keys, so that the
+// selectSteps selects the steps to keep. Keeping a step also keeps the last step of each of its keys, so that the
 // applied set can still be recomputed.
-func (p *pruner) steps() error {
+func (p *pruner) selectSteps() error {
 	keys, last, err := p.doneSteps()
 	if err != nil {
 		return err
 	}
 	var queue []int64
 	add := func(step int64) {
-		if !p.keep[step] {
-			p.keep[step] = true
+		if !p.stepsToKeep[step] {
+			p.stepsToKeep[step] = true
 			queue = append(queue, step)
 		}
 	}
 	err = p.c.query(func(scan scanner) error {
 		var step, run int64
 		err := scan(&step, &run)
-		if err == nil && !p.runs[run] {
+		if err == nil && !p.runsToDrop[run] {
 			add(step)
 		}
 		return err
@@ -124,15 +124,15 @@ func (p *pruner) steps() error {
 	if err != nil {
 		return err
 	}
-	owed, err := column[int64](p.c, "SELECT step FROM owed")
+	owed, err := querySet[int64](p.c, "SELECT step FROM owed")
 	if err != nil {
 		return err
 	}
 	for step := range owed {
 		add(step)
 	}
-	p.did.Owed = len(owed)
-	applied, err := column[int64](p.c, "SELECT step FROM applied")
+	p.result.Owed = len(owed)
+	applied, err := querySet[int64](p.c, "SELECT step FROM applied")
 	for step := range applied {
 		add(step)
 	}

@@ -23,15 +23,15 @@ type appliedRow struct {
 }
 
 const (
-	insertApplied  = "INSERT INTO applied (key, lineage, leaf, glyph, sort, resource, step, position, revision, changed) "
-	replaceApplied = `ON CONFLICT (key) DO UPDATE SET leaf = excluded.leaf, glyph = excluded.glyph, sort = excluded.sort,
+	insertAppliedSQL  = "INSERT INTO applied (key, lineage, leaf, glyph, sort, resource, step, position, revision, changed) "
+	replaceAppliedSQL = `ON CONFLICT (key) DO UPDATE SET leaf = excluded.leaf, glyph = excluded.glyph, sort = excluded.sort,
 		resource = excluded.resource, step = excluded.step, position = excluded.position,
 		revision = excluded.revision, changed = excluded.changed WHERE lineage = excluded.lineage`
 )
 
-// put inserts or updates a row of the applied set. It fails if the key belongs to another lineage.
-func (tx *Tx) put(r appliedRow) error {
-	n, err := tx.c.change(insertApplied+"VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) "+replaceApplied,
+// putApplied inserts or updates a row of the applied set. It fails if the key belongs to another lineage.
+func (tx *Tx) putApplied(r appliedRow) error {
+	n, err := tx.c.exec(insertAppliedSQL+"VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) "+replaceAppliedSQL,
 		r.key, r.lineage, r.leaf, r.glyph, r.sort, r.resource, r.step, r.position, r.revision, r.changed)
 	if err == nil && n == 0 {
 		err = tx.checkOwner(r.key, r.lineage)
@@ -39,28 +39,28 @@ func (tx *Tx) put(r appliedRow) error {
 	return err
 }
 
-// refold recomputes one key's row of the applied set from the steps.
-func (tx *Tx) refold(key scrolls.Key) error {
-	rows, err := fold(tx.c, key)
+// recomputeApplied recomputes one key's row of the applied set from the steps.
+func (tx *Tx) recomputeApplied(key scrolls.Key) error {
+	rows, err := computeApplied(tx.c, key)
 	if err != nil {
 		return err
 	}
-	if _, err := tx.c.change("DELETE FROM applied WHERE key = ?", key); err != nil {
+	if _, err := tx.c.exec("DELETE FROM applied WHERE key = ?", key); err != nil {
 		return err
 	}
 	if r, ok := rows[key]; ok {
-		return tx.put(r)
+		return tx.putApplied(r)
 	}
 	return nil
 }
 
-// fold computes the applied set from the history: for each key, the last done step that was not reversed, updated
+// computeApplied computes the applied set from the history: for each key, the last done step that was not reversed, updated
 // by later moves. A non-empty key limits the result to that key.
-func fold(c *conn, key scrolls.Key) (map[scrolls.Key]appliedRow, error) {
+func computeApplied(c *conn, key scrolls.Key) (map[scrolls.Key]appliedRow, error) {
 	rows := map[scrolls.Key]appliedRow{}
-	steps, moves, args := foldSteps+" ORDER BY g.step, g.position", foldMoved, []any(nil)
+	steps, moves, args := doneStepsQuery+" ORDER BY g.step, g.position", keyMovesQuery, []any(nil)
 	if key != "" { // only the key's last step matters
-		steps, moves, args = foldSteps+" AND g.key = ? ORDER BY g.step DESC, g.position DESC LIMIT 1", foldMoved+" WHERE key = ?", []any{key}
+		steps, moves, args = doneStepsQuery+" AND g.key = ? ORDER BY g.step DESC, g.position DESC LIMIT 1", keyMovesQuery+" WHERE key = ?", []any{key}
 	}
 	err := c.query(func(scan scanner) error {
 		var r appliedRow
@@ -74,7 +74,7 @@ func fold(c *conn, key scrolls.Key) (map[scrolls.Key]appliedRow, error) {
 		var a amendment
 		if amend != nil {
 			if err := json.Unmarshal(amend, &a); err != nil {
-				return c.damaged(fmt.Sprintf("the end of step %d cannot be decoded", r.step), err)
+				return c.damagedError(fmt.Sprintf("the end of step %d cannot be decoded", r.step), err)
 			}
 		}
 		if r.position < len(a.Changed) {
@@ -87,24 +87,24 @@ func fold(c *conn, key scrolls.Key) (map[scrolls.Key]appliedRow, error) {
 		return nil
 	}, steps, args...)
 	if err == nil {
-		err = c.followInRows(rows)
+		err = c.rewriteAppliedPaths(rows)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return rows, foldMoves(c, rows, moves+" ORDER BY id", args)
+	return rows, applyKeyMoves(c, rows, moves+" ORDER BY id", args)
 }
 
-const foldSteps = `SELECT g.key, s.lineage, g.leaf, g.new, s.sort, s.resource, g.step, g.position,
+const doneStepsQuery = `SELECT g.key, s.lineage, g.leaf, g.new, s.sort, s.resource, g.step, g.position,
 		coalesce(r.number, CAST(p.value AS INTEGER)), g.changed, e.amend
 	FROM step_glyphs g JOIN steps s ON s.id = g.step JOIN step_ends e ON e.step = g.step AND e.status = 'done'
-	LEFT JOIN revisions r ON r.run = s.run LEFT JOIN meta p ON p.name = '` + prunedMeta + `' || s.run
+	LEFT JOIN revisions r ON r.run = s.run LEFT JOIN meta p ON p.name = '` + prunedRowPrefix + `' || s.run
 	WHERE NOT EXISTS (SELECT 1 FROM step_ends x WHERE x.step = g.step AND x.status = 'reversed')`
 
-const foldMoved = "SELECT key, step, lineage, leaf, glyph FROM moves"
+const keyMovesQuery = "SELECT key, step, lineage, leaf, glyph FROM moves"
 
-// foldMoves updates rows for keys that moved to another leaf or lineage after they were applied.
-func foldMoves(c *conn, rows map[scrolls.Key]appliedRow, moves string, args []any) error {
+// applyKeyMoves updates rows for keys that moved to another leaf or lineage after they were applied.
+func applyKeyMoves(c *conn, rows map[scrolls.Key]appliedRow, moves string, args []any) error {
 	return c.query(func(scan scanner) error {
 		var m appliedRow
 		var glyph sql.NullInt64
@@ -135,21 +135,21 @@ func (tx *Tx) MoveKey(key scrolls.Key, from, to, leaf string) error {
 	if err := tx.move(from, key, to, leaf, nil); err != nil {
 		return err
 	}
-	was, err1 := tx.lineage(from)
-	is, err2 := tx.lineage(to)
+	was, err1 := tx.lineageID(from)
+	is, err2 := tx.lineageID(to)
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}
 	var sort, resource string
 	var body sql.NullString
-	ok, err := tx.c.one([]any{&sort, &resource, &body}, `SELECT r.sort, r.resource, r.body FROM applied a
+	ok, err := tx.c.queryRow([]any{&sort, &resource, &body}, `SELECT r.sort, r.resource, r.body FROM applied a
 		JOIN records r ON r.sort = a.sort AND r.resource = a.resource WHERE a.key = ?`, key)
 	if err != nil || !ok {
 		return err
 	}
 	var rec recordBody
 	if err := json.Unmarshal([]byte(body.String), &rec); err != nil {
-		return tx.c.damaged(fmt.Sprintf("the record of %q cannot be decoded", resource), err)
+		return tx.c.damagedError(fmt.Sprintf("the record of %q cannot be decoded", resource), err)
 	}
 	for i, l := range rec.Layers {
 		if l.Key == key && l.Lineage == was {
@@ -164,19 +164,19 @@ func (tx *Tx) MoveKey(key scrolls.Key, from, to, leaf string) error {
 }
 
 func (tx *Tx) move(lineage string, key scrolls.Key, to, leaf string, g *scrolls.Glyph) error {
-	was, err1 := tx.lineage(lineage)
-	is, err2 := tx.lineage(to)
-	glyph, err3 := tx.glyph(g)
+	was, err1 := tx.lineageID(lineage)
+	is, err2 := tx.lineageID(to)
+	glyph, err3 := tx.glyphID(g)
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
 	}
-	n, err := tx.c.change("UPDATE applied SET lineage = ?, leaf = ?, glyph = coalesce(nullif(?, 0), glyph) WHERE key = ? AND lineage = ?",
+	n, err := tx.c.exec("UPDATE applied SET lineage = ?, leaf = ?, glyph = coalesce(nullif(?, 0), glyph) WHERE key = ? AND lineage = ?",
 		is, leaf, glyph, key, was)
 	if err == nil && n == 0 {
 		err = ErrMissing
 	}
 	if err == nil {
-		_, err = tx.c.exec(`INSERT INTO moves (key, step, lineage, leaf, glyph, at)
+		_, err = tx.c.insertRow(`INSERT INTO moves (key, step, lineage, leaf, glyph, at)
 			SELECT key, step, ?, ?, nullif(?, 0), ? FROM applied WHERE key = ?`, is, leaf, glyph, tx.now.UnixNano(), key)
 	}
 	return wrap(err, "move %s", key)

@@ -17,8 +17,8 @@ import (
 
 // A backup of the journal is one tar file: first the database, then the large blobs by hash, then the logs.
 const (
-	copiedDatabase = "planroom.db"
-	copiedBlobs    = "blobs/"
+	backupDatabaseName = "planroom.db"
+	backupBlobPrefix   = "blobs/"
 )
 
 // A Copied describes a backup of the journal.
@@ -31,18 +31,18 @@ type Copied struct {
 // Copy writes a consistent backup of the whole journal to a file, even while another process writes to the
 // journal. An earlier backup in that file is replaced only when the new one is complete.
 func (r *Reader) Copy(file string) (*Copied, error) {
-	did, err := r.copy(file)
-	return did, wrap(explain(r.path, err), "copy the journal to %s", file)
+	result, err := r.writeBackupFile(file)
+	return result, wrap(translateError(r.path, err), "copy the journal to %s", file)
 }
 
 // CopyTo is like Copy, but writes to a stream. It needs space for the database in the temporary directory.
 func (r *Reader) CopyTo(out io.Writer) error {
 	_, err := r.writeArchive(out, "")
-	return wrap(explain(r.path, err), "copy the journal")
+	return wrap(translateError(r.path, err), "copy the journal")
 }
 
-func (r *Reader) copy(file string) (*Copied, error) {
-	if err := checkCopied(file); err != nil {
+func (r *Reader) writeBackupFile(file string) (*Copied, error) {
+	if err := checkBackupTarget(file); err != nil {
 		return nil, err
 	}
 	out, err := os.CreateTemp(filepath.Dir(file), ".golem-*.tar")
@@ -51,14 +51,14 @@ func (r *Reader) copy(file string) (*Copied, error) {
 	}
 	defer os.Remove(out.Name())
 	defer out.Close()
-	did := &Copied{File: file}
-	if did.Blobs, err = r.writeArchive(out, filepath.Dir(file)); err != nil {
+	result := &Copied{File: file}
+	if result.Blobs, err = r.writeArchive(out, filepath.Dir(file)); err != nil {
 		return nil, err
 	}
-	if did.Bytes, err = out.Seek(0, io.SeekCurrent); err != nil {
+	if result.Bytes, err = out.Seek(0, io.SeekCurrent); err != nil {
 		return nil, err
 	}
-	return did, publish(out, file, r.o, "copy")
+	return result, renameDurably(out, file, r.opts, "copy")
 }
 
 // writeArchive writes the backup to out, using a temporary copy of the database in dir. It returns the number of
@@ -70,23 +70,23 @@ func (r *Reader) writeArchive(out io.Writer, dir string) (int, error) {
 	}
 	defer os.Remove(database.Name())
 	defer database.Close()
-	if err := r.stable(func(c *conn) error {
+	if err := r.readConsistently(func(c *conn) error {
 		if err := database.Truncate(0); err != nil {
 			return err
 		}
 		// query_only forbids VACUUM INTO, although that does not write to the journal.
-		return c.script("PRAGMA query_only = 0; VACUUM INTO '" + strings.ReplaceAll(database.Name(), "'", "''") + "'; PRAGMA query_only = 1")
+		return c.execScript("PRAGMA query_only = 0; VACUUM INTO '" + strings.ReplaceAll(database.Name(), "'", "''") + "'; PRAGMA query_only = 1")
 	}); err != nil {
 		return 0, err
 	}
-	var did Copied
-	err = r.pack(database, out, &did)
-	return did.Blobs, err
+	var result Copied
+	err = r.writeTar(database, out, &result)
+	return result.Blobs, err
 }
 
-// pack writes a tar archive with the database, its large blobs and its logs.
-func (r *Reader) pack(database *os.File, out io.Writer, did *Copied) error {
-	c, err := connect(r.path, database.Name(), "mode=ro&immutable=1"+reading)
+// writeTar writes a tar archive with the database, its large blobs and its logs.
+func (r *Reader) writeTar(database *os.File, out io.Writer, result *Copied) error {
+	c, err := connect(r.path, database.Name(), "mode=ro&immutable=1"+readerParams)
 	if err != nil {
 		return err
 	}
@@ -108,34 +108,34 @@ func (r *Reader) pack(database *os.File, out io.Writer, did *Copied) error {
 	}
 	w := tar.NewWriter(out)
 	add := func(name string, size int64, from io.Reader) error {
-		err := w.WriteHeader(&tar.Header{Name: name, Size: size, Mode: 0o600, ModTime: r.o.Now(), Format: tar.FormatPAX})
+		err := w.WriteHeader(&tar.Header{Name: name, Size: size, Mode: 0o600, ModTime: r.opts.Now(), Format: tar.FormatPAX})
 		if err == nil {
 			_, err = io.Copy(w, from)
 		}
 		return err
 	}
-	if err := add(copiedDatabase, st.Size(), io.NewSectionReader(database, 0, st.Size())); err != nil {
+	if err := add(backupDatabaseName, st.Size(), io.NewSectionReader(database, 0, st.Size())); err != nil {
 		return err
 	}
 	for hash, size := range sizes {
-		f, err := openBeside(r.path+".blobs", hash, size)
+		f, err := openBlobFile(r.path+".blobs", hash, size)
 		if err != nil {
 			return err
 		}
-		err = add(copiedBlobs+hash, size, f)
+		err = add(backupBlobPrefix+hash, size, f)
 		if err = errors.Join(err, f.Close()); err != nil {
 			return err
 		}
 	}
-	if err := r.Logs().pack(c, add); err != nil {
+	if err := r.Logs().addToBackup(c, add); err != nil {
 		return err
 	}
-	did.Blobs = len(sizes)
+	result.Blobs = len(sizes)
 	return w.Close()
 }
 
-// checkCopied returns an error if file exists and is not an earlier backup of a journal.
-func checkCopied(file string) error {
+// checkBackupTarget returns an error if file exists and is not an earlier backup of a journal.
+func checkBackupTarget(file string) error {
 	f, err := os.OpenFile(file, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -144,7 +144,7 @@ func checkCopied(file string) error {
 		return err
 	}
 	defer f.Close()
-	if head, err := tar.NewReader(f).Next(); err != nil || head.Name != copiedDatabase {
+	if head, err := tar.NewReader(f).Next(); err != nil || head.Name != backupDatabaseName {
 		return &CopyError{file, "something else is there"}
 	}
 	return nil
@@ -170,7 +170,7 @@ func restoreLocked(path, file string, open func() (io.ReadCloser, error), o Opti
 	o = o.withDefaults()
 	path, err := filepath.Abs(path)
 	if err == nil {
-		err = makeHome(filepath.Dir(path))
+		err = makeJournalDir(filepath.Dir(path))
 	}
 	if err != nil {
 		return fmt.Errorf("restore the journal: %w", err)
@@ -184,7 +184,7 @@ func restoreLocked(path, file string, open func() (io.ReadCloser, error), o Opti
 }
 
 func restore(path, file string, open func() (io.ReadCloser, error), o Options) error {
-	if err := sweep(path); err != nil {
+	if err := removeTempFiles(path); err != nil {
 		return err
 	}
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) && !isBlank(path, o) {
@@ -196,7 +196,7 @@ func restore(path, file string, open func() (io.ReadCloser, error), o Options) e
 	}
 	defer in.Close()
 	r := tar.NewReader(in)
-	if head, err := r.Next(); err != nil || head.Name != copiedDatabase {
+	if head, err := r.Next(); err != nil || head.Name != backupDatabaseName {
 		return &CopyError{file, "it is no copy of a journal, as golem state backup makes them"}
 	}
 	fresh, err := os.OpenFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_EXCL|unix.O_NOFOLLOW, 0o600)
@@ -205,9 +205,9 @@ func restore(path, file string, open func() (io.ReadCloser, error), o Options) e
 	}
 	defer fresh.Close()
 	_, err = io.Copy(fresh, r)
-	blobs := &blobDir{dir: path + ".blobs", o: o, waiting: map[string]*waiting{}}
+	blobs := &blobDir{dir: path + ".blobs", opts: o, pending: map[string]*pendingBlob{}}
 	if err == nil {
-		err = unpack(r, blobs, stagedLogs(path))
+		err = extractBlobsAndLogs(r, blobs, stagedLogs(path))
 	}
 	if err == nil {
 		err = blobs.sync()
@@ -216,18 +216,18 @@ func restore(path, file string, open func() (io.ReadCloser, error), o Options) e
 		err = verifyCopy(path, fresh.Name())
 	}
 	if err == nil {
-		err = publishLogs(path, fresh.Name(), file)
+		err = installStagedLogs(path, fresh.Name(), file)
 	}
 	if err == nil {
-		err = setLogAside(path)
+		err = moveWALAside(path)
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = &CopyError{file, "it is cut short"}
 	}
 	if err != nil {
-		return errors.Join(err, sweep(path)) // the blobs stay: they are harmless, and a lost journal may need them
+		return errors.Join(err, removeTempFiles(path)) // the blobs stay: they are harmless, and a lost journal may need them
 	}
-	return publish(fresh, path, o, "restore")
+	return renameDurably(fresh, path, o, "restore")
 }
 
 // isBlank reports whether a journal is readable and has nothing to lose, as after an apply that was not approved.
@@ -242,14 +242,14 @@ func isBlank(path string, o Options) bool {
 	}
 	defer r.Close()
 	used, err := read(&r.store, func(c *conn) (map[int]bool, error) {
-		return column[int](c, `SELECT 1 FROM runs UNION SELECT 1 FROM applied UNION SELECT 1 FROM kept
+		return querySet[int](c, `SELECT 1 FROM runs UNION SELECT 1 FROM applied UNION SELECT 1 FROM kept
 			UNION SELECT 1 FROM meta WHERE name = ?`, SecretsRow.name)
 	})
 	return err == nil && len(used) == 0
 }
 
-// unpack extracts the blobs of a backup, verifying their hashes, and writes its logs under temporary names.
-func unpack(r *tar.Reader, blobs *blobDir, staged Logs) error {
+// extractBlobsAndLogs extracts the blobs of a backup, verifying their hashes, and writes its logs under temporary names.
+func extractBlobsAndLogs(r *tar.Reader, blobs *blobDir, staged Logs) error {
 	for {
 		head, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -258,17 +258,17 @@ func unpack(r *tar.Reader, blobs *blobDir, staged Logs) error {
 		if err != nil {
 			return err
 		}
-		if name := copiedLog(head.Name); name != "" {
+		if name := logNameInBackup(head.Name); name != "" {
 			if err := staged.unpack(name, r); err != nil {
 				return err
 			}
 			continue
 		}
-		hash := strings.TrimPrefix(head.Name, copiedBlobs)
+		hash := strings.TrimPrefix(head.Name, backupBlobPrefix)
 		if !validHash(hash) {
 			return fmt.Errorf("it holds %q, which is no part of a journal", head.Name)
 		}
-		tmp, err := blobs.temp()
+		tmp, err := blobs.createTemp()
 		if err != nil {
 			return err
 		}
@@ -277,7 +277,7 @@ func unpack(r *tar.Reader, blobs *blobDir, staged Logs) error {
 		if err == nil && hex.EncodeToString(sum.Sum(nil)) != hash {
 			err = &BlobError{hash, "the copy has other bytes"}
 		}
-		if err := blobs.take(tmp, hash, size, err); err != nil {
+		if err := blobs.moveIntoPlace(tmp, hash, size, err); err != nil {
 			return err
 		}
 	}

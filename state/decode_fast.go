@@ -7,9 +7,9 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// quickRecord decodes a record without reflection. ok is false unless text has the layout that encodeRecord
+// decodeRecordFast decodes a record without reflection. ok is false unless text has the layout that encodeRecord
 // writes. The result points into text.
-func quickRecord(text []byte) (b recordBody, ok bool) {
+func decodeRecordFast(text []byte) (b recordBody, ok bool) {
 	r := quickjson.Read(text)
 	r.Must("{")
 	comma := ""
@@ -18,7 +18,7 @@ func quickRecord(text []byte) (b recordBody, ok bool) {
 	}
 	if r.Passes(comma + `"layers":[`) {
 		for more := true; more; more = r.Passes(",") {
-			b.Layers = append(b.Layers, quickLayer(&r))
+			b.Layers = append(b.Layers, decodeLayerFast(&r))
 		}
 		r.Must("]")
 		comma = ","
@@ -30,7 +30,7 @@ func quickRecord(text []byte) (b recordBody, ok bool) {
 	return b, r.Whole()
 }
 
-func quickLayer(r *quickjson.Reader) (l layerBody) {
+func decodeLayerFast(r *quickjson.Reader) (l layerBody) {
 	r.Must(`{"key":`)
 	l.Key = scrolls.Key(r.Text())
 	l.Lineage = r.Field(`,"lineage":`)
@@ -43,8 +43,8 @@ func quickLayer(r *quickjson.Reader) (l layerBody) {
 	return l
 }
 
-// quickKeys decodes a compact JSON list of keys without reflection. It returns false for any other layout.
-func quickKeys(text []byte) ([]scrolls.Key, bool) {
+// decodeKeysFast decodes a compact JSON list of keys without reflection. It returns false for any other layout.
+func decodeKeysFast(text []byte) ([]scrolls.Key, bool) {
 	keys := make([]scrolls.Key, 0, bytes.Count(text, []byte(","))+1)
 	r := quickjson.Read(text)
 	r.Must("[")

@@ -4,13 +4,13 @@ import "maps"
 
 // An opCounter counts the current run's glyphs by operation as their steps finish, which saves a query at the
 // commit.
-type tally struct {
+type opCounter struct {
 	run    int64 // 0 if the counts are not valid
 	counts map[Op]int
 }
 
-// done counts the glyphs of a finished step.
-func (t *tally) done(run int64, s *Step) {
+// add counts the glyphs of a finished step.
+func (t *opCounter) add(run int64, s *Step) {
 	for i := 0; run == t.run && i < len(s.Glyphs); i++ {
 		t.counts[s.Glyphs[i].Op]++
 	}
@@ -18,8 +18,8 @@ func (t *tally) done(run int64, s *Step) {
 
 // countOps counts the glyphs of a run's done steps by op.
 func (tx *Tx) countOps(run int64) (map[Op]int, error) {
-	if run == tx.j.tally.run {
-		return maps.Clone(tx.j.tally.counts), nil
+	if run == tx.j.opCounts.run {
+		return maps.Clone(tx.j.opCounts.counts), nil
 	}
 	counts := map[Op]int{}
 	err := tx.c.query(func(scan scanner) error {

@@ -20,12 +20,12 @@ type Holder struct {
 // Snapshot reads the journal's current state, and sets Busy if another golem holds the lock. It reads again if the
 // holder changed meanwhile.
 func (r *Reader) Snapshot() (snap *Snapshot, err error) {
-	for range readTries {
-		before := holder(r.path)
+	for range maxReadAttempts {
+		before := lockHolder(r.path)
 		if snap, err = r.store.Snapshot(); err != nil {
 			return nil, err
 		}
-		snap.Busy = holder(r.path)
+		snap.Busy = lockHolder(r.path)
 		if before == nil && snap.Busy == nil || before != nil && snap.Busy != nil && *before == *snap.Busy {
 			break
 		}
@@ -33,15 +33,15 @@ func (r *Reader) Snapshot() (snap *Snapshot, err error) {
 	return snap, nil
 }
 
-// holder returns the process that holds the journal's lock; nil if there is none, or if that is unknown. It does
+// lockHolder returns the process that holds the journal's lock; nil if there is none, or if that is unknown. It does
 // not try to take the lock, which could make a starting run fail.
-func holder(path string) *Holder {
+func lockHolder(path string) *Holder {
 	f, err := os.Open(path + ".lock")
 	if err != nil {
 		return nil
 	}
 	defer f.Close()
-	locked := heldBy(f, path)
+	locked := newLockedError(f, path)
 	if locked.PID == 0 { // releasing the lock removes the pid from the file
 		return nil
 	}

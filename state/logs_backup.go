@@ -13,9 +13,9 @@ import (
 
 // This file handles logs for Check, Copy and Restore.
 
-// openBesideRun opens a log that a concurrent run may be writing or deleting. If the log seems damaged, it reads
+// openWithRetry opens a log that a concurrent run may be writing or deleting. If the log seems damaged, it reads
 // the journal's rows again and retries once.
-func (l Logs) openBesideRun(c *conn, name LogName, expected func(*conn) (logRows, error)) (*os.File, logSum, error) {
+func (l Logs) openWithRetry(c *conn, name LogName, expected func(*conn) (logRows, error)) (*os.File, logSum, error) {
 	rows, err := expected(c)
 	if err != nil {
 		return nil, logSum{}, err
@@ -24,9 +24,9 @@ func (l Logs) openBesideRun(c *conn, name LogName, expected func(*conn) (logRows
 	if err == nil {
 		return f, header, nil
 	}
-	now := l.rows
+	now := l.store
 	if !now.isLocked {
-		r, err := Read(l.beside, Options{})
+		r, err := Read(l.journalPath, Options{})
 		if err != nil {
 			return nil, header, err
 		}
@@ -53,7 +53,7 @@ func (l Logs) list(c *conn, expected func(*conn) (logRows, error)) ([]LogName, l
 // such rows.
 func expectedLogs(c *conn) (logRows, error) {
 	rows, err1 := readLogRows(c)
-	upgrades, err2 := column[int64](c, `SELECT CAST(resource AS INTEGER) FROM ledger
+	upgrades, err2 := querySet[int64](c, `SELECT CAST(resource AS INTEGER) FROM ledger
 		WHERE sort = ? AND json_valid(body) AND body ->> 'unwatched' IS NULL`, UpgradeSort)
 	for number := range upgrades {
 		if _, hasRow := rows[UpgradeLog(number)]; !hasRow {
@@ -69,21 +69,21 @@ func (l Logs) check(k *checker) error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	needs, err := readLogNeeds(k.c, 0)
+	needs, err := readLogRetention(k.c, 0)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
 		if needs.isForeign(name, rows) {
-			k.add(Litter, "file "+l.File(name), "the journal has no such upgrade")
+			k.addFinding(Litter, "file "+l.File(name), "the journal has no such upgrade")
 			continue
 		}
-		f, _, err := l.openBesideRun(k.c, name, expectedLogs)
+		f, _, err := l.openWithRetry(k.c, name, expectedLogs)
 		if f != nil {
 			err = f.Close()
 		}
 		if lost, ok := errors.AsType[*LogError](err); ok {
-			k.add(Damage, "log "+lost.File, "it %s; %s", lost.Why, lost.Hint())
+			k.addFinding(Damage, "log "+lost.File, "it %s; %s", lost.Why, lost.Hint())
 		} else if err != nil {
 			return err
 		}
@@ -91,23 +91,23 @@ func (l Logs) check(k *checker) error {
 	return nil
 }
 
-// copiedLogs starts a log's name in a backup. The name equals the default one on disk, so that plain tar can
+// backupLogPrefix starts a log's name in a backup. The name equals the default one on disk, so that plain tar can
 // restore a single log.
-const copiedLogs = copiedDatabase + logInfix
+const backupLogPrefix = backupDatabaseName + logInfix
 
-// pack adds the logs to a backup. A lost or damaged log is an error, because this backup may replace one that has
+// addToBackup adds the logs to a backup. A lost or damaged log is an error, because this backup may replace one that has
 // the log intact.
-func (l Logs) pack(c *conn, add func(name string, size int64, from io.Reader) error) error {
+func (l Logs) addToBackup(c *conn, add func(name string, size int64, from io.Reader) error) error {
 	names, rows, err := l.list(c, readLogRows)
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	needs, err := readLogNeeds(c, 0)
+	needs, err := readLogRetention(c, 0)
 	if err != nil {
 		return err
 	}
 	for _, name := range slices.DeleteFunc(names, func(name LogName) bool { return needs.isForeign(name, rows) }) {
-		f, header, err := l.openBesideRun(c, name, readLogRows)
+		f, header, err := l.openWithRetry(c, name, readLogRows)
 		if err != nil {
 			return err
 		}
@@ -121,7 +121,7 @@ func (l Logs) pack(c *conn, add func(name string, size int64, from io.Reader) er
 		st, err := f.Stat()
 		if err == nil {
 			rest := io.NewSectionReader(f, int64(len(head)), st.Size()-int64(len(head)))
-			err = add(copiedLogs+string(name), st.Size(), io.MultiReader(bytes.NewReader(head), rest))
+			err = add(backupLogPrefix+string(name), st.Size(), io.MultiReader(bytes.NewReader(head), rest))
 		}
 		if err = errors.Join(err, f.Close()); err != nil {
 			return err
@@ -133,9 +133,9 @@ func (l Logs) pack(c *conn, add func(name string, size int64, from io.Reader) er
 // stagedLogs returns the temporary location for a backup's logs, until the whole backup is verified.
 func stagedLogs(journal string) Logs { return LogsBeside(journal + ".new-logs") }
 
-// copiedLog returns the name of the log in a tar entry; "" if the entry is not a log.
-func copiedLog(member string) LogName {
-	if name, ok := strings.CutPrefix(member, copiedLogs); ok && LogName(name).step() != 0 {
+// logNameInBackup returns the name of the log in a tar entry; "" if the entry is not a log.
+func logNameInBackup(member string) LogName {
+	if name, ok := strings.CutPrefix(member, backupLogPrefix); ok && LogName(name).stepID() != 0 {
 		return LogName(name)
 	}
 	return ""
@@ -150,9 +150,9 @@ func (l Logs) unpack(name LogName, from io.Reader) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// publishLogs verifies the staged logs against the backup's database, and then moves them beside the journal.
-func publishLogs(journal, database, archive string) error {
-	c, err := connect(journal, database, "mode=ro&immutable=1"+reading)
+// installStagedLogs verifies the staged logs against the backup's database, and then moves them beside the journal.
+func installStagedLogs(journal, database, archive string) error {
+	c, err := connect(journal, database, "mode=ro&immutable=1"+readerParams)
 	if err != nil {
 		return err
 	}

@@ -12,56 +12,56 @@ import (
 // Done records that steps succeeded, oldest first. It stores each step's After as the resource's record, applies
 // its ledger changes, and updates the applied set. After, Ledger and Changed may have changed since Intend.
 func (tx *Tx) Done(steps ...*Step) error {
-	same := asIntended{touched: map[[2]string]bool{}}
+	same := doneBatch{touched: map[[2]string]bool{}}
 	for _, s := range steps {
-		in, err := tx.intentOf(s)
+		in, err := tx.takeIntent(s)
 		var amend sql.NullString
 		if err == nil {
-			amend, err = tx.amended(s, in)
+			amend, err = tx.encodeAmendment(s, in)
 		}
-		if err == nil && (amend.Valid || !same.takes(s, in)) {
-			err = tx.endAsIntended(&same)
+		if err == nil && (amend.Valid || !same.accepts(s, in)) {
+			err = tx.finishBatch(&same)
 			same.steps = same.steps[:0]
 			clear(same.touched)
 		}
 		switch {
 		case err != nil:
 		case amend.Valid:
-			err = tx.endOtherwise(s, in.lineage, amend)
+			err = tx.finishAmendedStep(s, in.lineage, amend)
 		default:
 			same.add(s, in)
 		}
 		if err != nil {
 			return fmt.Errorf("journal end of step %d: %w", s.ID, err)
 		}
-		tx.j.tally.done(in.run, s)
+		tx.j.opCounts.add(in.run, s)
 	}
-	return wrap(tx.endAsIntended(&same), "journal end of steps")
+	return wrap(tx.finishBatch(&same), "journal end of steps")
 }
 
 // A doneBatch collects consecutive steps that ended exactly as intended, so that a few statements can complete
 // them all from their stored intents. No resource or key occurs twice in a batch, because the order would then
 // matter.
-type asIntended struct {
+type doneBatch struct {
 	steps        []*Step
 	run, lineage int64
 	touched      map[[2]string]bool
 }
 
-// endedAtOnce limits a doneBatch, because SQLite holds the pages that one statement overwrites in memory.
-const endedAtOnce = 1000
+// maxDoneBatch limits a doneBatch, because SQLite holds the pages that one statement overwrites in memory.
+const maxDoneBatch = 1000
 
-// takes reports whether a step can join the batch.
-func (a *asIntended) takes(s *Step, in intent) bool {
+// accepts reports whether a step can join the batch.
+func (a *doneBatch) accepts(s *Step, in intent) bool {
 	if len(a.steps) == 0 {
 		return true
 	}
-	return len(a.steps) < endedAtOnce && a.run == in.run && a.lineage == in.lineage && s.ID == a.steps[len(a.steps)-1].ID+1 &&
+	return len(a.steps) < maxDoneBatch && a.run == in.run && a.lineage == in.lineage && s.ID == a.steps[len(a.steps)-1].ID+1 &&
 		!a.touched[[2]string{s.Sort, s.Resource}] &&
 		!slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return a.touched[[2]string{"", string(g.Key)}] })
 }
 
-func (a *asIntended) add(s *Step, in intent) {
+func (a *doneBatch) add(s *Step, in intent) {
 	a.run, a.lineage, a.steps = in.run, in.lineage, append(a.steps, s)
 	a.touched[[2]string{s.Sort, s.Resource}] = true
 	for i := range s.Glyphs {
@@ -71,20 +71,20 @@ func (a *asIntended) add(s *Step, in intent) {
 
 // These statements complete a range of steps, and update the records and the applied set from their intents.
 const (
-	endSteps = `INSERT INTO step_ends (step, status, at, detail) SELECT id, 'done', ?, '' FROM steps WHERE id BETWEEN ? AND ?`
+	endStepsSQL = `INSERT INTO step_ends (step, status, at, detail) SELECT id, 'done', ?, '' FROM steps WHERE id BETWEEN ? AND ?`
 
-	dropRecords = `DELETE FROM records WHERE id IN (SELECT r.id FROM steps s CROSS JOIN records r ON r.sort = s.sort AND r.resource = s.resource
+	dropRecordsSQL = `DELETE FROM records WHERE id IN (SELECT r.id FROM steps s CROSS JOIN records r ON r.sort = s.sort AND r.resource = s.resource
 		WHERE s.id BETWEEN ? AND ? AND s.after IS NULL)`
-	setRecords = `INSERT INTO records (sort, resource, body) SELECT sort, resource, after FROM steps WHERE id BETWEEN ? AND ? AND after IS NOT NULL
+	setRecordsSQL = `INSERT INTO records (sort, resource, body) SELECT sort, resource, after FROM steps WHERE id BETWEEN ? AND ? AND after IS NOT NULL
 		ON CONFLICT (sort, resource) DO UPDATE SET body = excluded.body`
 
-	dropApplied = `DELETE FROM applied WHERE lineage = ? AND key IN (SELECT key FROM step_glyphs WHERE step BETWEEN ? AND ? AND new IS NULL)`
-	setApplied  = insertApplied + `
+	dropAppliedSQL = `DELETE FROM applied WHERE lineage = ? AND key IN (SELECT key FROM step_glyphs WHERE step BETWEEN ? AND ? AND new IS NULL)`
+	setAppliedSQL  = insertAppliedSQL + `
 		SELECT g.key, s.lineage, g.leaf, g.new, s.sort, s.resource, s.id, g.position, ?, g.changed
-		FROM step_glyphs g CROSS JOIN steps s ON s.id = g.step WHERE g.step BETWEEN ? AND ? AND g.new IS NOT NULL ` + replaceApplied
+		FROM step_glyphs g CROSS JOIN steps s ON s.id = g.step WHERE g.step BETWEEN ? AND ? AND g.new IS NOT NULL ` + replaceAppliedSQL
 )
 
-func (tx *Tx) endAsIntended(a *asIntended) error {
+func (tx *Tx) finishBatch(a *doneBatch) error {
 	if len(a.steps) == 0 {
 		return nil
 	}
@@ -93,13 +93,13 @@ func (tx *Tx) endAsIntended(a *asIntended) error {
 		if !slices.ContainsFunc(a.steps, needs) {
 			return 0, nil
 		}
-		return tx.c.change(statement, append(args, first, last)...)
+		return tx.c.exec(statement, append(args, first, last)...)
 	}
-	_, err1 := tx.c.change(endSteps, tx.now.UnixNano(), first, last)
-	_, err2 := ifAny(func(s *Step) bool { return s.After == nil }, dropRecords)
-	_, err3 := ifAny(func(s *Step) bool { return s.After != nil }, setRecords)
-	_, err4 := ifAny((*Step).removes, dropApplied, a.lineage)
-	set, err5 := ifAny((*Step).declares, setApplied, tx.becomes[[2]int64{a.run, a.lineage}])
+	_, err1 := tx.c.exec(endStepsSQL, tx.now.UnixNano(), first, last)
+	_, err2 := ifAny(func(s *Step) bool { return s.After == nil }, dropRecordsSQL)
+	_, err3 := ifAny(func(s *Step) bool { return s.After != nil }, setRecordsSQL)
+	_, err4 := ifAny((*Step).removesGlyph, dropAppliedSQL, a.lineage)
+	set, err5 := ifAny((*Step).declaresGlyph, setAppliedSQL, tx.nextRevision[[2]int64{a.run, a.lineage}])
 	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (tx *Tx) endAsIntended(a *asIntended) error {
 				set--
 			}
 		}
-		if err := tx.setLedger(s); err != nil {
+		if err := tx.applyLedgerChanges(s); err != nil {
 			return err
 		}
 		s.Status = Done
@@ -127,32 +127,32 @@ func (tx *Tx) endAsIntended(a *asIntended) error {
 	return nil
 }
 
-// removes reports whether the step removes a glyph from the applied set.
-func (s *Step) removes() bool {
+// removesGlyph reports whether the step removes a glyph from the applied set.
+func (s *Step) removesGlyph() bool {
 	return slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return g.New == nil })
 }
 
-func (s *Step) declares() bool {
+func (s *Step) declaresGlyph() bool {
 	return slices.ContainsFunc(s.Glyphs, func(g StepGlyph) bool { return g.New != nil })
 }
 
-// endOtherwise completes a step whose result differs from its intent.
-func (tx *Tx) endOtherwise(s *Step, lineage int64, amend sql.NullString) error {
+// finishAmendedStep completes a step whose result differs from its intent.
+func (tx *Tx) finishAmendedStep(s *Step, lineage int64, amend sql.NullString) error {
 	after, err := tx.encodeRecord(s.After)
-	if err := errors.Join(err, checkStep(s), tx.needBlobs("the step", stepBodies(s, true)...)); err != nil {
+	if err := errors.Join(err, checkStep(s), tx.requireBlobs("the step", stepBodies(s, true)...)); err != nil {
 		return err
 	}
-	if err := tx.end(s.ID, Done, "", amend); err != nil {
+	if err := tx.insertStepEnd(s.ID, Done, "", amend); err != nil {
 		return err
 	}
 	if err := tx.setRecord(s.Sort, s.Resource, after); err != nil {
 		return err
 	}
-	if err := tx.setLedger(s); err != nil {
+	if err := tx.applyLedgerChanges(s); err != nil {
 		return err
 	}
 	for i := range s.Glyphs {
-		if err := tx.apply(s, lineage, i); err != nil {
+		if err := tx.updateApplied(s, lineage, i); err != nil {
 			return err
 		}
 	}
@@ -160,25 +160,25 @@ func (tx *Tx) endOtherwise(s *Step, lineage int64, amend sql.NullString) error {
 	return nil
 }
 
-// setLedger applies a step's changes to the ledger.
-func (tx *Tx) setLedger(s *Step) error {
+// applyLedgerChanges applies a step's changes to the ledger.
+func (tx *Tx) applyLedgerChanges(s *Step) error {
 	for _, c := range s.Ledger {
-		if err := tx.setEntry(c.Sort, c.Resource, c.After); err != nil {
+		if err := tx.setLedgerEntry(c.Sort, c.Resource, c.After); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// intentOf returns the journaled intent of an unfinished step, and drops it from the cache.
-func (tx *Tx) intentOf(s *Step) (intent, error) {
+// takeIntent returns the journaled intent of an unfinished step, and drops it from the cache.
+func (tx *Tx) takeIntent(s *Step) (intent, error) {
 	if in, ok := tx.j.intents[s.ID]; ok {
 		delete(tx.j.intents, s.ID)
 		return *in, nil
 	}
 	var in intent
 	var end sql.NullString
-	ok, err := tx.c.one([]any{&in.run, &in.lineage, &in.after, &in.ledger, &end},
+	ok, err := tx.c.queryRow([]any{&in.run, &in.lineage, &in.after, &in.ledger, &end},
 		"SELECT run, lineage, after, ledger, (SELECT max(status) FROM step_ends WHERE step = id) FROM steps WHERE id = ?", s.ID)
 	if err != nil {
 		return in, err
@@ -195,9 +195,9 @@ func (tx *Tx) intentOf(s *Step) (intent, error) {
 	return in, err
 }
 
-// amended encodes the step's fields that changed after its intent was journaled; NULL if none did.
-func (tx *Tx) amended(s *Step, in intent) (sql.NullString, error) {
-	record, err1 := tx.amendedRecord(s.After, in)
+// encodeAmendment encodes the step's fields that changed after its intent was journaled; NULL if none did.
+func (tx *Tx) encodeAmendment(s *Step, in intent) (sql.NullString, error) {
+	record, err1 := tx.encodeRecordIfChanged(s.After, in)
 	ledger, err2 := encodeLedger(s.Ledger)
 	if err := errors.Join(err1, err2); err != nil {
 		return sql.NullString{}, err
@@ -206,7 +206,7 @@ func (tx *Tx) amended(s *Step, in intent) (sql.NullString, error) {
 	if ledger != in.ledger {
 		a.Ledger = json.RawMessage(cmp.Or(ledger.String, "null"))
 	}
-	if changed := changes(s); !slices.Equal(changed, in.changed) {
+	if changed := changedFlags(s); !slices.Equal(changed, in.changed) {
 		if len(changed) != len(in.changed) {
 			return sql.NullString{}, errors.New("it has other glyphs than intended")
 		}
@@ -219,9 +219,9 @@ func (tx *Tx) amended(s *Step, in intent) (sql.NullString, error) {
 	return sql.NullString{String: string(body), Valid: true}, err
 }
 
-// amendedRecord encodes the record after a step. It returns nil if that is the intended record.
-func (tx *Tx) amendedRecord(r *Record, in intent) (json.RawMessage, error) {
-	if in.leaves(r) {
+// encodeRecordIfChanged encodes the record after a step. It returns nil if that is the intended record.
+func (tx *Tx) encodeRecordIfChanged(r *Record, in intent) (json.RawMessage, error) {
+	if in.hasRecord(r) {
 		return nil, nil
 	}
 	after, err := tx.encodeRecord(r)
@@ -234,8 +234,8 @@ func (tx *Tx) amendedRecord(r *Record, in intent) (json.RawMessage, error) {
 	return json.RawMessage(cmp.Or(after.String, "null")), nil
 }
 
-func (tx *Tx) end(step int64, status Status, detail string, amend sql.NullString) error {
-	_, err := tx.c.exec("INSERT INTO step_ends (step, status, at, detail, amend) VALUES (?, ?, ?, ?, ?)",
+func (tx *Tx) insertStepEnd(step int64, status Status, detail string, amend sql.NullString) error {
+	_, err := tx.c.insertRow("INSERT INTO step_ends (step, status, at, detail, amend) VALUES (?, ?, ?, ?, ?)",
 		step, status, tx.now.UnixNano(), detail, amend)
 	return err
 }
@@ -244,49 +244,49 @@ func (tx *Tx) setRecord(sort, resource string, body sql.NullString) error {
 	return tx.setBody("records", sort, resource, body.Valid, body)
 }
 
-func (tx *Tx) setEntry(sort, resource string, e *Entry) error {
+func (tx *Tx) setLedgerEntry(sort, resource string, e *Entry) error {
 	if e == nil {
 		if err := tx.clearStuck(sort, resource); err != nil {
 			return err
 		}
 		return tx.setBody("ledger", sort, resource, false, nil)
 	}
-	return tx.setBody("ledger", sort, resource, true, null(e.Body))
+	return tx.setBody("ledger", sort, resource, true, jsonOrNull(e.Body))
 }
 
-// entry reads an entry of the ledger; nil for none.
-func (tx *Tx) entry(sort, resource string) (*Entry, error) {
+// ledgerEntry reads an entry of the ledger; nil for none.
+func (tx *Tx) ledgerEntry(sort, resource string) (*Entry, error) {
 	var body sql.NullString
-	ok, err := tx.c.one([]any{&body}, "SELECT body FROM ledger WHERE sort = ? AND resource = ?", sort, resource)
+	ok, err := tx.c.queryRow([]any{&body}, "SELECT body FROM ledger WHERE sort = ? AND resource = ?", sort, resource)
 	if err != nil || !ok {
 		return nil, err
 	}
-	return &Entry{sort, resource, raw(body)}, nil
+	return &Entry{sort, resource, columnJSON(body)}, nil
 }
 
 // setBody writes or removes the row of a resource.
 func (tx *Tx) setBody(table, sort, resource string, there bool, body any) error {
 	if !there {
-		_, err := tx.c.change("DELETE FROM "+table+" WHERE sort = ? AND resource = ?", sort, resource)
+		_, err := tx.c.exec("DELETE FROM "+table+" WHERE sort = ? AND resource = ?", sort, resource)
 		return err
 	}
-	_, err := tx.c.exec("INSERT INTO "+table+` (sort, resource, body) VALUES (?, ?, ?)
+	_, err := tx.c.insertRow("INSERT INTO "+table+` (sort, resource, body) VALUES (?, ?, ?)
 		ON CONFLICT (sort, resource) DO UPDATE SET body = excluded.body`, sort, resource, body)
 	return err
 }
 
-// apply updates the applied set for the i-th glyph of a finished step.
-func (tx *Tx) apply(s *Step, lineage int64, i int) error {
+// updateApplied updates the applied set for the i-th glyph of a finished step.
+func (tx *Tx) updateApplied(s *Step, lineage int64, i int) error {
 	g := &s.Glyphs[i]
 	if g.New == nil {
-		_, err := tx.c.change("DELETE FROM applied WHERE key = ? AND lineage = ?", g.Key, lineage)
+		_, err := tx.c.exec("DELETE FROM applied WHERE key = ? AND lineage = ?", g.Key, lineage)
 		return err
 	}
-	glyph, err := tx.glyph(g.New)
+	glyph, err := tx.glyphID(g.New)
 	if err != nil {
 		return err
 	}
-	return tx.put(appliedRow{
+	return tx.putApplied(appliedRow{
 		key: g.Key, lineage: lineage, leaf: g.Leaf, glyph: glyph, sort: s.Sort, resource: s.Resource,
 		step: s.ID, position: i, changed: g.Changed,
 	})
@@ -294,7 +294,7 @@ func (tx *Tx) apply(s *Step, lineage int64, i int) error {
 
 // MarkUndoPending records that a step's undo failed. The next run tries again.
 func (tx *Tx) MarkUndoPending(s *Step) error {
-	_, err := tx.c.change("INSERT INTO owed (step) VALUES (?) ON CONFLICT (step) DO NOTHING", s.ID)
+	_, err := tx.c.exec("INSERT INTO owed (step) VALUES (?) ON CONFLICT (step) DO NOTHING", s.ID)
 	return wrap(err, "journal that step %d is still to undo", s.ID)
 }
 
@@ -306,7 +306,7 @@ func (tx *Tx) MarkIrreversible(s *Step) error {
 			return err
 		}
 	}
-	_, err := tx.c.change("DELETE FROM owed WHERE step = ?", s.ID)
+	_, err := tx.c.exec("DELETE FROM owed WHERE step = ?", s.ID)
 	return wrap(err, "journal that step %d stands", s.ID)
 }
 
@@ -318,7 +318,7 @@ func (tx *Tx) Reverse(s *Step, detail string) error {
 
 func (tx *Tx) reverse(s *Step, detail string) error {
 	var end sql.NullString
-	ok, err := tx.c.one([]any{&end}, "SELECT (SELECT max(status) FROM step_ends WHERE step = id) FROM steps WHERE id = ?", s.ID)
+	ok, err := tx.c.queryRow([]any{&end}, "SELECT (SELECT max(status) FROM step_ends WHERE step = id) FROM steps WHERE id = ?", s.ID)
 	if err != nil {
 		return err
 	}
@@ -330,11 +330,11 @@ func (tx *Tx) reverse(s *Step, detail string) error {
 		return err
 	}
 	delete(tx.j.intents, s.ID)
-	tx.j.tally = tally{}
-	if err := tx.end(s.ID, Reversed, detail, sql.NullString{}); err != nil {
+	tx.j.opCounts = opCounter{}
+	if err := tx.insertStepEnd(s.ID, Reversed, detail, sql.NullString{}); err != nil {
 		return err
 	}
-	if _, err := tx.c.change("DELETE FROM owed WHERE step = ?", s.ID); err != nil {
+	if _, err := tx.c.exec("DELETE FROM owed WHERE step = ?", s.ID); err != nil {
 		return err
 	}
 	if err := tx.NoteUndo(s.ID, ""); err != nil {
@@ -344,16 +344,16 @@ func (tx *Tx) reverse(s *Step, detail string) error {
 		return err
 	}
 	for _, c := range slices.Backward(s.Ledger) {
-		now, err := tx.entry(c.Sort, c.Resource)
+		now, err := tx.ledgerEntry(c.Sort, c.Resource)
 		if err == nil && !c.Overtaken(now) {
-			err = tx.setEntry(c.Sort, c.Resource, c.Before)
+			err = tx.setLedgerEntry(c.Sort, c.Resource, c.Before)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	for _, g := range s.Glyphs {
-		if err := tx.refold(g.Key); err != nil {
+		if err := tx.recomputeApplied(g.Key); err != nil {
 			return err
 		}
 	}

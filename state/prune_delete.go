@@ -8,7 +8,7 @@ import (
 
 // drop deletes the selected rows from the copy, with the append-only triggers removed meanwhile.
 func (p *pruner) drop() error {
-	if err := p.c.script("PRAGMA foreign_keys = 0; BEGIN; " + eachTrigger("DROP TRIGGER %[1]s_no_%[2]s; ")); err != nil {
+	if err := p.c.execScript("PRAGMA foreign_keys = 0; BEGIN; " + eachTrigger("DROP TRIGGER %[1]s_no_%[2]s; ")); err != nil {
 		return err
 	}
 	if err := p.dropHistory(); err != nil {
@@ -17,55 +17,55 @@ func (p *pruner) drop() error {
 	if err := p.dropUnreferenced(); err != nil {
 		return err
 	}
-	return p.c.script(appendOnly() + "COMMIT")
+	return p.c.execScript(appendOnlyTriggersSQL() + "COMMIT")
 }
 
 // dropHistory deletes the rows of the selected runs. Steps that the applied set needs are kept, but lose their
 // undo data.
 func (p *pruner) dropHistory() error {
-	err := fillTemp(p.c, "gone", p.runs)
+	err := createIDTable(p.c, "gone", p.runsToDrop)
 	if err == nil {
-		err = fillTemp(p.c, "stays", p.keep)
+		err = createIDTable(p.c, "stays", p.stepsToKeep)
 	}
 	if err == nil {
-		err = fillTemp(p.c, "unkept", p.unkept)
+		err = createIDTable(p.c, "unkept", p.backupsToDrop)
 	}
 	if err != nil {
 		return err
 	}
-	for run, number := range p.numbers {
-		needed, err := p.needed(run)
+	for run, number := range p.revisionNumbers {
+		needed, err := p.hasKeptStep(run)
 		if err == nil && needed {
-			err = p.c.setMeta(fmt.Sprint(prunedMeta, run), fmt.Sprint(number))
+			err = p.c.setMeta(fmt.Sprint(prunedRowPrefix, run), fmt.Sprint(number))
 		}
 		if err != nil {
 			return err
 		}
 	}
 	for _, statement := range dropStatements {
-		n, err := p.c.change(statement.sql)
+		n, err := p.c.exec(statement.sql)
 		if err != nil {
 			return err
 		}
 		switch statement.counts {
 		case "revisions":
-			p.did.Revisions = int(n)
+			p.result.Revisions = int(n)
 		case "steps":
-			p.did.Steps = int(n)
+			p.result.Steps = int(n)
 		case "backups":
-			p.did.Backups = int(n)
+			p.result.Backups = int(n)
 		}
 	}
 	return nil
 }
 
-// fillTemp makes a temporary table of ids.
-func fillTemp[K comparable](c *conn, table string, ids map[K]bool) error {
-	if err := c.script("CREATE TEMP TABLE " + table + " (id PRIMARY KEY)"); err != nil {
+// createIDTable makes a temporary table of ids.
+func createIDTable[K comparable](c *conn, table string, ids map[K]bool) error {
+	if err := c.execScript("CREATE TEMP TABLE " + table + " (id PRIMARY KEY)"); err != nil {
 		return err
 	}
 	for id := range ids {
-		if _, err := c.exec("INSERT INTO "+table+" (id) VALUES (?)", id); err != nil {
+		if _, err := c.insertRow("INSERT INTO "+table+" (id) VALUES (?)", id); err != nil {
 			return err
 		}
 	}
@@ -73,30 +73,30 @@ func fillTemp[K comparable](c *conn, table string, ids map[K]bool) error {
 }
 
 const (
-	slimSteps  = "(SELECT id FROM steps WHERE run IN (SELECT id FROM gone) AND id NOT IN (SELECT step FROM owed))"
-	goneSteps  = "(SELECT id FROM steps WHERE run IN (SELECT id FROM gone) AND id NOT IN (SELECT id FROM stays))"
-	looseSteps = "NOT IN (SELECT id FROM steps)"
+	stepsToStripSQL  = "(SELECT id FROM steps WHERE run IN (SELECT id FROM gone) AND id NOT IN (SELECT step FROM owed))"
+	stepsToDeleteSQL = "(SELECT id FROM steps WHERE run IN (SELECT id FROM gone) AND id NOT IN (SELECT id FROM stays))"
+	notInStepsSQL    = "NOT IN (SELECT id FROM steps)"
 )
 
 var dropStatements = []struct{ counts, sql string }{
 	{"revisions", "DELETE FROM revisions WHERE run IN (SELECT id FROM gone)"},
 	{"", "DELETE FROM leaf_ends WHERE run IN (SELECT id FROM gone)"},
-	{"", "DELETE FROM step_glyphs WHERE step IN " + goneSteps},
-	{"", "DELETE FROM step_ends WHERE step IN " + goneSteps},
-	{"steps", "DELETE FROM steps WHERE id IN " + goneSteps},
-	{"", "DELETE FROM moves WHERE step " + looseSteps},
-	{"", "UPDATE steps SET before = NULL, after = NULL, inverse = NULL, expect = NULL, ledger = NULL WHERE id IN " + slimSteps},
-	{"", "UPDATE step_glyphs SET old = NULL WHERE step IN " + slimSteps},
+	{"", "DELETE FROM step_glyphs WHERE step IN " + stepsToDeleteSQL},
+	{"", "DELETE FROM step_ends WHERE step IN " + stepsToDeleteSQL},
+	{"steps", "DELETE FROM steps WHERE id IN " + stepsToDeleteSQL},
+	{"", "DELETE FROM moves WHERE step " + notInStepsSQL},
+	{"", "UPDATE steps SET before = NULL, after = NULL, inverse = NULL, expect = NULL, ledger = NULL WHERE id IN " + stepsToStripSQL},
+	{"", "UPDATE step_glyphs SET old = NULL WHERE step IN " + stepsToStripSQL},
 	{"", `UPDATE step_ends SET amend = CASE WHEN json_extract(amend, '$.changed') IS NULL THEN NULL
-		ELSE json_object('changed', json_extract(amend, '$.changed')) END WHERE amend IS NOT NULL AND step IN ` + slimSteps},
+		ELSE json_object('changed', json_extract(amend, '$.changed')) END WHERE amend IS NOT NULL AND step IN ` + stepsToStripSQL},
 	{"", "DELETE FROM run_ends WHERE run IN (SELECT id FROM gone) AND run NOT IN (SELECT run FROM steps)"},
 	{"", "DELETE FROM runs WHERE id IN (SELECT id FROM gone) AND id NOT IN (SELECT run FROM steps)"},
 	{"backups", "DELETE FROM kept WHERE id IN (SELECT id FROM unkept)"},
-	{"", "UPDATE kept SET step = NULL WHERE step " + looseSteps},
+	{"", "UPDATE kept SET step = NULL WHERE step " + notInStepsSQL},
 	{"", "UPDATE kept SET run = NULL WHERE run NOT IN (SELECT id FROM runs)"},
-	{"", "DELETE FROM meta WHERE name LIKE '" + prunedMeta + "%' AND CAST(substr(name, " + fmt.Sprint(len(prunedMeta)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs)"},
-	{"", "DELETE FROM meta WHERE name LIKE '" + originMeta + "%' AND CAST(substr(name, " + fmt.Sprint(len(originMeta)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs)"},
-	{"", "DELETE FROM meta WHERE name LIKE '" + undoMeta + "%' AND CAST(substr(name, " + fmt.Sprint(len(undoMeta)+1) + ") AS INTEGER) " + looseSteps},
+	{"", "DELETE FROM meta WHERE name LIKE '" + prunedRowPrefix + "%' AND CAST(substr(name, " + fmt.Sprint(len(prunedRowPrefix)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs)"},
+	{"", "DELETE FROM meta WHERE name LIKE '" + originRowPrefix + "%' AND CAST(substr(name, " + fmt.Sprint(len(originRowPrefix)+1) + ") AS INTEGER) NOT IN (SELECT id FROM runs)"},
+	{"", "DELETE FROM meta WHERE name LIKE '" + undoRowPrefix + "%' AND CAST(substr(name, " + fmt.Sprint(len(undoRowPrefix)+1) + ") AS INTEGER) " + notInStepsSQL},
 }
 
 // dropUnreferenced deletes the glyphs and blobs that no row refers to.
@@ -109,25 +109,25 @@ func (p *pruner) dropUnreferenced() error {
 	if err != nil {
 		return err
 	}
-	if _, err := dropBut(p.c, "glyphs", "id", glyphs); err != nil {
+	if _, err := deleteAllExcept(p.c, "glyphs", "id", glyphs); err != nil {
 		return err
 	}
-	p.did.Blobs, err = dropBut(p.c, "blobs", "hash", blobs)
+	p.result.Blobs, err = deleteAllExcept(p.c, "blobs", "hash", blobs)
 	return err
 }
 
-// dropBut deletes all rows of a table except the given ids, and returns how many it deleted.
-func dropBut[K comparable](c *conn, table, id string, ids map[K]bool) (int, error) {
-	if err := fillTemp(c, "named_"+table, ids); err != nil {
+// deleteAllExcept deletes all rows of a table except the given ids, and returns how many it deleted.
+func deleteAllExcept[K comparable](c *conn, table, id string, ids map[K]bool) (int, error) {
+	if err := createIDTable(c, "named_"+table, ids); err != nil {
 		return 0, err
 	}
-	n, err := c.change("DELETE FROM " + table + " WHERE " + id + " NOT IN (SELECT id FROM named_" + table + ")")
+	n, err := c.exec("DELETE FROM " + table + " WHERE " + id + " NOT IN (SELECT id FROM named_" + table + ")")
 	return int(n), err
 }
 
 // glyphRefs returns the ids of all glyphs that some row refers to.
 func (p *pruner) glyphRefs() (map[int64]bool, error) {
-	refs, err := column[int64](p.c, `SELECT glyph FROM applied UNION SELECT old FROM step_glyphs WHERE old IS NOT NULL
+	refs, err := querySet[int64](p.c, `SELECT glyph FROM applied UNION SELECT old FROM step_glyphs WHERE old IS NOT NULL
 		UNION SELECT new FROM step_glyphs WHERE new IS NOT NULL UNION SELECT glyph FROM moves WHERE glyph IS NOT NULL`)
 	if err != nil {
 		return nil, err
@@ -162,7 +162,7 @@ func eachJSON[T any](c *conn, what string, use func(T), query string) error {
 		}
 		var body T
 		if err := json.Unmarshal(text, &body); err != nil {
-			return c.damaged(what+" cannot be decoded", err)
+			return c.damagedError(what+" cannot be decoded", err)
 		}
 		use(body)
 		return nil
@@ -171,11 +171,11 @@ func eachJSON[T any](c *conn, what string, use func(T), query string) error {
 
 // blobRefs returns the hashes of all blobs that some row, or one of the given glyphs, refers to.
 func (p *pruner) blobRefs(glyphs map[int64]bool) (map[string]bool, error) {
-	refs, err := column[string](p.c, "SELECT blob FROM kept WHERE blob IS NOT NULL")
+	refs, err := querySet[string](p.c, "SELECT blob FROM kept WHERE blob IS NOT NULL")
 	if err != nil {
 		return nil, err
 	}
-	err = eachBody(p.c, func(_ string, body []byte, _ bool) {
+	err = eachJSONValue(p.c, func(_ string, body []byte, _ bool) {
 		for _, hash := range blobsIn(body) {
 			refs[hash] = true
 		}
@@ -191,7 +191,7 @@ func (p *pruner) blobRefs(glyphs map[int64]bool) (map[string]bool, error) {
 		if id == 0 {
 			continue
 		}
-		g, err := d.glyph(id)
+		g, err := d.readGlyph(id)
 		if err != nil {
 			return nil, err
 		}

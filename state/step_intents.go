@@ -19,8 +19,8 @@ type intent struct {
 	record *Record
 }
 
-// leaves reports whether r is still the intended record. It compares pointers, to avoid encoding r.
-func (in *intent) leaves(r *Record) bool {
+// hasRecord reports whether r is still the intended record. It compares pointers, to avoid encoding r.
+func (in *intent) hasRecord(r *Record) bool {
 	same := func(a, b json.RawMessage) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 	return in.record != nil && r != nil && same(in.record.Found, r.Found) && same(in.record.After, r.After) &&
 		slices.EqualFunc(in.record.Layers, r.Layers, func(a, b Layer) bool {
@@ -28,9 +28,9 @@ func (in *intent) leaves(r *Record) bool {
 		})
 }
 
-// recordOf returns a shallow copy of r; nil if r is nil or has many layers.
-func recordOf(r *Record) *Record {
-	if r == nil || len(r.Layers) >= manyLayers {
+// cloneSmallRecord returns a shallow copy of r; nil if r is nil or has many layers.
+func cloneSmallRecord(r *Record) *Record {
+	if r == nil || len(r.Layers) >= layerCacheThreshold {
 		return nil
 	}
 	own := *r
@@ -38,33 +38,33 @@ func recordOf(r *Record) *Record {
 	return &own
 }
 
-// atOnce is how many steps one statement inserts.
-const atOnce = 100
+// stepsPerInsert is how many steps one statement inserts.
+const stepsPerInsert = 100
 
 // Intend records steps before the host is touched, and sets their IDs. The blobs that they refer to must have been
 // put before.
 func (tx *Tx) Intend(steps []*Step) error {
-	for some := range slices.Chunk(steps, atOnce) {
+	for some := range slices.Chunk(steps, stepsPerInsert) {
 		if err := tx.storeGlyphs(some); err != nil {
 			return err
 		}
-		if err := tx.intend(some); err != nil {
+		if err := tx.insertSteps(some); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (tx *Tx) intend(steps []*Step) error {
+func (tx *Tx) insertSteps(steps []*Step) error {
 	made := make([]intent, len(steps))
 	rows := make([]any, 0, 10*len(steps))
 	for i, s := range steps {
 		var err error
-		if made[i], rows, err = tx.spell(s, rows); err != nil {
+		if made[i], rows, err = tx.appendStepRow(s, rows); err != nil {
 			return fmt.Errorf("journal step on %q: %w", s.Resource, err)
 		}
 	}
-	first, _, err := tx.c.insert("INSERT INTO steps (run, lineage, leaf, sort, resource, before, after, inverse, expect, ledger)", 10, rows)
+	first, _, err := tx.c.insertRows("INSERT INTO steps (run, lineage, leaf, sort, resource, before, after, inverse, expect, ledger)", 10, rows)
 	if err != nil {
 		return fmt.Errorf("journal steps: %w", err)
 	}
@@ -75,23 +75,23 @@ func (tx *Tx) intend(steps []*Step) error {
 		if err := tx.dropForeignLog(s); err != nil {
 			return fmt.Errorf("journal step on %q: %w", s.Resource, err)
 		}
-		if rows, err = tx.spellParts(s, made[i].lineage, rows); err != nil {
+		if rows, err = tx.appendGlyphRows(s, made[i].lineage, rows); err != nil {
 			return fmt.Errorf("journal step on %q: %w", s.Resource, err)
 		}
 	}
-	_, _, err = tx.c.insert("INSERT INTO step_glyphs (step, position, op, key, cid, old, new, leaf, changed, reason)", 10, rows)
+	_, _, err = tx.c.insertRows("INSERT INTO step_glyphs (step, position, op, key, cid, old, new, leaf, changed, reason)", 10, rows)
 	return wrap(err, "journal steps")
 }
 
-// spell validates a step and appends its columns to rows.
-func (tx *Tx) spell(s *Step, rows []any) (intent, []any, error) {
+// appendStepRow validates a step and appends its columns to rows.
+func (tx *Tx) appendStepRow(s *Step, rows []any) (intent, []any, error) {
 	if err := checkStep(s); err != nil {
 		return intent{}, nil, err
 	}
-	if err := tx.needBlobs("the step", stepBodies(s, true)...); err != nil {
+	if err := tx.requireBlobs("the step", stepBodies(s, true)...); err != nil {
 		return intent{}, nil, err
 	}
-	lineage, err := tx.lineage(s.Lineage)
+	lineage, err := tx.lineageID(s.Lineage)
 	if err != nil {
 		return intent{}, nil, err
 	}
@@ -101,44 +101,44 @@ func (tx *Tx) spell(s *Step, rows []any) (intent, []any, error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return intent{}, nil, err
 	}
-	rows = append(rows, s.Run, lineage, s.Leaf, s.Sort, s.Resource, cell(before), cell(after), null(s.Inverse), null(s.Expect), cell(ledger))
-	in := intent{run: s.Run, lineage: lineage, ledger: ledger, changed: changes(s), record: recordOf(s.After)}
+	rows = append(rows, s.Run, lineage, s.Leaf, s.Sort, s.Resource, stringOrNull(before), stringOrNull(after), jsonOrNull(s.Inverse), jsonOrNull(s.Expect), stringOrNull(ledger))
+	in := intent{run: s.Run, lineage: lineage, ledger: ledger, changed: changedFlags(s), record: cloneSmallRecord(s.After)}
 	if in.record == nil {
 		in.after = after
 	}
 	return in, rows, nil
 }
 
-// spellParts appends to rows the columns of each glyph of a step.
-func (tx *Tx) spellParts(s *Step, lineage int64, rows []any) ([]any, error) {
+// appendGlyphRows appends to rows the columns of each glyph of a step.
+func (tx *Tx) appendGlyphRows(s *Step, lineage int64, rows []any) ([]any, error) {
 	for i := range s.Glyphs {
 		g := &s.Glyphs[i]
 		if err := tx.checkOwner(g.Key, lineage); err != nil {
 			return nil, err
 		}
-		was, err1 := tx.glyph(g.Old)
-		is, err2 := tx.glyph(g.New)
+		was, err1 := tx.glyphID(g.Old)
+		is, err2 := tx.glyphID(g.New)
 		if err := errors.Join(err1, err2); err != nil {
 			return nil, err
 		}
-		rows = append(rows, s.ID, i, string(g.Op), string(g.Key), string(g.CID), orNull(was), orNull(is), g.Leaf, g.Changed, g.Reason)
+		rows = append(rows, s.ID, i, string(g.Op), string(g.Key), string(g.CID), idOrNull(was), idOrNull(is), g.Leaf, g.Changed, g.Reason)
 	}
 	return rows, nil
 }
 
 // checkOwner refuses a key that belongs to another lineage.
 func (tx *Tx) checkOwner(key scrolls.Key, lineage int64) error {
-	if tx.lineages == 0 {
+	if tx.lineageCount == 0 {
 		var err error
-		if tx.lineages, err = tx.c.number("SELECT count(*) FROM lineages"); err != nil {
+		if tx.lineageCount, err = tx.c.queryInt("SELECT count(*) FROM lineages"); err != nil {
 			return err
 		}
 	}
-	if tx.lineages == 1 {
+	if tx.lineageCount == 1 {
 		return nil
 	}
 	var name string
-	owned, err := tx.c.one([]any{&name}, `SELECT l.name FROM applied a JOIN lineages l ON l.id = a.lineage
+	owned, err := tx.c.queryRow([]any{&name}, `SELECT l.name FROM applied a JOIN lineages l ON l.id = a.lineage
 		WHERE a.key = ? AND a.lineage <> ?`, key, lineage)
 	if owned {
 		err = &OwnedError{key, name}
@@ -195,7 +195,7 @@ func appendBodies(bodies []json.RawMessage, s *Step, layers bool) []json.RawMess
 	return bodies
 }
 
-func changes(s *Step) []bool {
+func changedFlags(s *Step) []bool {
 	all := make([]bool, len(s.Glyphs))
 	for i, g := range s.Glyphs {
 		all[i] = g.Changed

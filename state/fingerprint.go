@@ -18,7 +18,7 @@ var ErrRestless = errors.New("the journal is in use, or has to be recovered")
 // Mark returns a fingerprint that changes with every write to the journal at path, and the time of the last write.
 // It does not open the database.
 func Mark(path string) (mark string, since time.Time, err error) {
-	if path, err = resolve(path); err != nil {
+	if path, err = resolveJournalLink(path); err != nil {
 		return "", since, err
 	}
 	f, err := os.Open(path + ".lock")

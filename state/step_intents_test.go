@@ -15,9 +15,9 @@ import (
 // Fail journals that a step was tried and undone, or never begun: the host is as it was before. No run writes that
 // now, but the journal's schema knows it.
 func (tx *Tx) Fail(s *Step, detail string) error {
-	_, err := tx.intentOf(s)
+	_, err := tx.takeIntent(s)
 	if err == nil {
-		err = tx.end(s.ID, Failed, detail, sql.NullString{})
+		err = tx.insertStepEnd(s.ID, Failed, detail, sql.NullString{})
 	}
 	if err != nil {
 		return fmt.Errorf("journal end of step %d: %w", s.ID, err)
@@ -103,7 +103,7 @@ func TestManyStepsAreReadBackAsTheyWereWritten(t *testing.T) {
 	run := &Run{Lineage: "web", Command: "apply"}
 	begin(t, j, run, install(run, "base", "file:/7", "old", nil))
 	var steps []*Step
-	for i := range 2*atOnce + 34 {
+	for i := range 2*stepsPerInsert + 34 {
 		steps = append(steps, install(run, "base", fmt.Sprint("file:/", i), "old", nil)) // one of the glyphs is there already
 	}
 	begin(t, j, run, steps...)
@@ -232,12 +232,12 @@ func TestAppendOnly(t *testing.T) {
 	})
 	commit(t, j, run, "settled", Declared{Leaf: "base", Glyphs: []*scrolls.Glyph{s.Glyphs[0].New}})
 	for _, table := range appendOnlyTables {
-		n, err := j.c.number("SELECT count(*) FROM " + table)
+		n, err := j.c.queryInt("SELECT count(*) FROM " + table)
 		if err != nil || n == 0 {
 			t.Fatalf("%s has %d rows to test with: %v", table, n, err)
 		}
 		var column string
-		if _, err := j.c.one([]any{&column}, "SELECT name FROM pragma_table_info('"+table+"') WHERE cid = 1"); err != nil {
+		if _, err := j.c.queryRow([]any{&column}, "SELECT name FROM pragma_table_info('"+table+"') WHERE cid = 1"); err != nil {
 			t.Fatal(err)
 		}
 		for _, sql := range []string{
@@ -245,11 +245,11 @@ func TestAppendOnly(t *testing.T) {
 			fmt.Sprintf("UPDATE %s SET %s = %s", table, column, column),
 			fmt.Sprintf("INSERT OR REPLACE INTO %s SELECT * FROM %s", table, table),
 		} {
-			if err := j.c.script(sql); err == nil || !strings.Contains(err.Error(), table+" is append-only") {
+			if err := j.c.execScript(sql); err == nil || !strings.Contains(err.Error(), table+" is append-only") {
 				t.Errorf("%s: %v", sql, err)
 			}
 		}
-		if after, err := j.c.number("SELECT count(*) FROM " + table); err != nil || after != n {
+		if after, err := j.c.queryInt("SELECT count(*) FROM " + table); err != nil || after != n {
 			t.Errorf("%s has %d rows, had %d: %v", table, after, n, err)
 		}
 	}
