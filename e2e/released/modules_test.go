@@ -34,9 +34,15 @@ var moduleChanges = map[string]struct{ old, new, shows string }{
 func TestAHostOfTheReleasedModulesIsChangedAndDestroyed(t *testing.T) {
 	steady.OneShard(t, "it builds a released golem, and installs a whole server")
 	t.Parallel()
-	examples, needs := examplesOf(t, firstWithUpgrades), needsOfExamples["server"][0]
+	for _, release := range withUpgradesAndModules {
+		t.Run(release, func(t *testing.T) { changeAndDestroyModulesOf(t, release) })
+	}
+}
+
+func changeAndDestroyModulesOf(t *testing.T, release string) {
+	examples, needs := examplesOf(t, release), needsOfExamples["server"][0]
 	m := needs.boot(t)
-	installReleased(m, firstWithUpgrades)
+	installReleased(m, release)
 	dir := m.ExampleFrom(examples, "server")
 	m.Sh("cd " + dir + "\n" + needs.prepare)
 	m.Write(dir+"/test.auto.vars.hcl", `repository = "/srv/repo/shop"
@@ -88,7 +94,7 @@ func withEachModuleChanged(t *testing.T, examples, scroll string) string {
 	modules, err := os.ReadDir(filepath.Join(examples, "../commands/internal/modules"))
 	harness.NoError(t, err)
 	for _, module := range modules {
-		if !module.IsDir() {
+		if !module.IsDir() || module.Name() == "pull" { // pull applies other scrolls, so the example has none
 			continue
 		}
 		change := moduleChanges[module.Name()]

@@ -8,15 +8,21 @@ import (
 	"golem/e2e/internal/machine"
 )
 
-// firstWithUpgrades is the first release that has golem upgrade and the modules. Its journal does not list its logs.
-const firstWithUpgrades = "245d7e80"
+// withUpgradesAndModules are the releases that have golem upgrade and the modules. The first one's journal does not list its logs.
+var withUpgradesAndModules = []string{"245d7e80", "3ab9d3d7"}
 
 // A log has dpkg's whole status, and fits only its own host. So the released golem makes each upgrade in the test.
 func TestTheUpgradesOfAReleasedGolemAreRolledBack(t *testing.T) {
 	machine.NeedReleased(t)
 	t.Parallel()
+	for _, release := range withUpgradesAndModules {
+		t.Run(release, func(t *testing.T) { rollBackUpgradesOf(t, release) })
+	}
+}
+
+func rollBackUpgradesOf(t *testing.T, release string) {
 	m := machine.Boot(t)
-	installReleased(m, firstWithUpgrades)
+	installReleased(m, release)
 	m.Repo(webd("1"), machine.Package{Name: "webd-lib"})
 	m.Sh("apt-get install -y -qq webd")
 	m.Repo(webd("2"))

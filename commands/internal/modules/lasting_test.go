@@ -1,6 +1,11 @@
 package modules
 
 import (
+	"archive/zip"
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,21 +49,70 @@ func TestNoCommandOfAModuleIsNamedAfterTheBlock(t *testing.T) {
 	}
 }
 
+// releasedCopies returns, by release, a zip archive of the copies that golem add wrote.
+func releasedCopies(t *testing.T) map[string][]byte {
+	t.Helper()
+	archives := map[string][]byte{"245d7e80": firstRelease}
+	files, err := filepath.Glob("../../../e2e/testdata/released/*/modules.zip")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no release has its modules in the tests' data: %v", err)
+	}
+	for _, file := range files {
+		archives[filepath.Base(filepath.Dir(file))], err = os.ReadFile(file)
+		must(t, err)
+	}
+	return archives
+}
+
+func TestEachReleasedCopyIsUpdatedToTodaysModule(t *testing.T) {
+	const version = "99.0.0"
+	all, err := All()
+	must(t, err)
+	for release, data := range releasedCopies(t) {
+		archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+		must(t, err)
+		root := t.TempDir()
+		must(t, os.CopyFS(root, archive))
+		copies, err := os.ReadDir(root)
+		must(t, err)
+		for _, e := range copies {
+			t.Run(release+"/"+e.Name(), func(t *testing.T) {
+				at := slices.IndexFunc(all, func(m Module) bool { return m.Name == e.Name() })
+				if at < 0 {
+					t.Fatal("the module is gone")
+				}
+				dir := filepath.Join(root, e.Name())
+				c, err := ReadCopy(all, dir, version)
+				must(t, err)
+				_, err = c.Update(version)
+				must(t, err)
+				wantFiles(t, dir, all[at].files)
+			})
+		}
+	}
+}
+
 func TestReleasedInputsAndOutputsStay(t *testing.T) {
+	for release, archive := range releasedCopies(t) {
+		t.Run(release, func(t *testing.T) { wantInputsAndOutputs(t, archive) })
+	}
+}
+
+func wantInputsAndOutputs(t *testing.T, archive []byte) {
 	all, err := All()
 	must(t, err)
 	for _, m := range all {
-		first, err := unpack(firstRelease, m.Name)
+		released, err := unpack(archive, m.Name)
 		must(t, err)
 		for _, kind := range []string{"variable", "output"} {
 			gone, wasRequired := map[string]bool{}, map[string]bool{}
 			isRequired := func(b *hclsyntax.Block) bool { return kind == "variable" && b.Body.Attributes["default"] == nil }
-			for _, b := range blocksOf(t, first, kind) {
+			for _, b := range blocksOf(t, released, kind) {
 				gone[b.Labels[0]], wasRequired[b.Labels[0]] = true, isRequired(b)
 			}
 			for _, b := range blocksOf(t, m.files, kind) {
 				delete(gone, b.Labels[0])
-				if len(first) > 0 && isRequired(b) && !wasRequired[b.Labels[0]] {
+				if len(released) > 0 && isRequired(b) && !wasRequired[b.Labels[0]] {
 					t.Errorf("%s: the variable %s needs a default", m.Name, b.Labels[0])
 				}
 			}
