@@ -57,7 +57,7 @@ func TestEditsComeOffAJSONTextThatAProgramWroteAnew(t *testing.T) {
 					for _, w := range []Wish{a, b} {
 						out, receipt, err := jsonFormat{}.Put(text, w)
 						if err != nil {
-							t.Skip(err)
+							t.Fatal(err)
 						}
 						text, puts = out, append(puts, put{w, receipt})
 					}

@@ -118,7 +118,7 @@ func TestAUnitThatDoesNotRunIsNotToldAsReloaded(t *testing.T) {
 	)
 	h.Is("own.service", "inactive")
 	Says(t, PlanText(t, r.Plan), "if it is running then")
-	if strings.Contains(ReportText(t, r), "reloaded") || strings.Contains(ReportText(t, r), "trigger fired") {
+	if strings.Contains(ReportText(t, r), "reloaded") || strings.Contains(ReportText(t, r), "trigger run") {
 		t.Errorf("it tells of a reload:\n%s", ReportText(t, r))
 	}
 }
