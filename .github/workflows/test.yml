@@ -8,9 +8,9 @@ permissions:
   contents: read
 jobs:
   user:
-    name: make test, as an ordinary user
+    name: make test and make race, as an ordinary user
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
@@ -19,6 +19,7 @@ jobs:
         with:
           go-version: "1.26"
       - run: make test
+      - run: make race
   root:
     name: make test, test-hosts and lint, as root
     runs-on: ubuntu-24.04
