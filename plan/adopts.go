@@ -8,12 +8,12 @@ import (
 	"golem/state"
 )
 
-// adopts tells which glyphs take over what is there, as adopt blocks have it, and refuses those for which
-// nothing is there. What is in force already was adopted before.
-func (m *maker) adopts() {
+// markAdoptions marks the changes that take over an existing resource because of an adopt block. It skips glyphs that
+// are managed already.
+func (m *planner) markAdoptions() {
 	named := map[scrolls.Key]*scrolls.Glyph{}
-	for _, g := range m.all {
-		if g.AdoptAt != nil && m.own[g.Key] == nil {
+	for _, g := range m.allGlyphs {
+		if g.AdoptAt != nil && m.applied[g.Key] == nil {
 			named[g.Key] = g
 		}
 	}
@@ -21,18 +21,18 @@ func (m *maker) adopts() {
 		for _, t := range leaf.Turns {
 			for i := range t.Changes {
 				if g := named[t.Changes[i].Key]; g != nil {
-					m.adopt(g, &t.Changes[i])
-					delete(named, g.Key) // later leaves that share it only change it
+					m.markAdoption(g, &t.Changes[i])
+					delete(named, g.Key) // only the first leaf of a shared key adopts it
 				}
 			}
 		}
 	}
 }
 
-// adopt tells one glyph's adoption.
-func (m *maker) adopt(g *scrolls.Glyph, c *port.Change) {
+// markAdoption marks c as an adoption, or records an error if the resource does not exist.
+func (m *planner) markAdoption(g *scrolls.Glyph, c *port.Change) {
 	if c.Op != state.Install || !c.There {
-		m.wrong = append(m.wrong, scrolls.PlacedProblem{At: *g.AdoptAt, Problem: scrolls.Problem{
+		m.diagnostics = append(m.diagnostics, scrolls.PlacedProblem{At: *g.AdoptAt, Problem: scrolls.Problem{
 			Summary: "Nothing to adopt",
 			Detail:  fmt.Sprintf("There is no %s to take over. If golem is to create it, remove the adopt block.", c.Key),
 		}})
@@ -44,6 +44,6 @@ func (m *maker) adopt(g *scrolls.Glyph, c *port.Change) {
 	case c.Effect == port.EffectRecord:
 		c.Reason = "adopted: " + c.Reason
 	default:
-		c.Reason = withLead("adopted, and changed", c.Reason)
+		c.Reason = withPrefix("adopted, and changed", c.Reason)
 	}
 }

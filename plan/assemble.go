@@ -7,9 +7,10 @@ import (
 	"golem/state"
 )
 
-// assemble puts the turns into the order of the run, and fits each to what the turns before it leave.
-func (m *maker) assemble() {
-	m.plan.Leaves = m.parts()
+// assembleLeaves puts the turns in execution order, prepares each against the predicted result of the earlier ones, and
+// schedules the triggers that they cause.
+func (m *planner) assembleLeaves() {
+	m.plan.Leaves = m.orderLeafParts()
 	for _, leaf := range m.plan.Leaves {
 		planned := leaf.Turns
 		leaf.Turns = make([]*port.Turn, 0, len(planned))
@@ -18,22 +19,22 @@ func (m *maker) assemble() {
 			if planned[0].Step != nil {
 				batch = reconcilers.Batch(planned)
 			}
-			m.fitBatch(leaf, batch)
+			m.prepareBatch(leaf, batch)
 			planned = planned[len(batch):]
 		}
 		for _, t := range leaf.Turns {
-			m.foretell(m.plan.FiringBefore(m.isDue, leaf.Path, t), false)
-			m.call(t)
+			m.scheduleTriggers(m.plan.FiringBefore(m.isPending, leaf.Path, t), false)
+			m.updatePendingTriggers(t)
 		}
 		if !leaf.GoesOn {
-			m.fire(leaf.Path, false)
+			m.schedulePendingTriggers(leaf.Path, false)
 		}
 	}
-	m.World.Before = m.before(nil)
-	m.fire("", true)
+	m.World.Before = m.sourceOrderFunc(nil)
+	m.schedulePendingTriggers("", true)
 }
 
-func (m *maker) fitBatch(leaf *Leaf, batch []*port.Turn) {
+func (m *planner) prepareBatch(leaf *Leaf, batch []*port.Turn) {
 	rec := reconcilers.Of(batch[0].Request)
 	var acting []*port.Turn
 	failed := false
@@ -42,11 +43,11 @@ func (m *maker) fitBatch(leaf *Leaf, batch []*port.Turn) {
 			leaf.Turns = append(leaf.Turns, t)
 			continue
 		}
-		if m.plan.shared != nil {
-			m.World.Before = m.before(m.sharesIn(t))
+		if m.plan.sharedKeys != nil {
+			m.World.Before = m.sourceOrderFunc(m.sharesIn(t))
 		}
 		if err := rec.Prepare(m.World, t); err != nil {
-			m.fail(t.Request, err)
+			m.addTurnError(t.Request, err)
 			failed = true
 			continue
 		}
@@ -56,7 +57,7 @@ func (m *maker) fitBatch(leaf *Leaf, batch []*port.Turn) {
 		if t.Acts {
 			m.World.Earlier = append(m.World.Earlier, t)
 		}
-		m.tellMoves(t)
+		m.describeMoves(t)
 		leaf.Turns = append(leaf.Turns, t)
 		if t.Step != nil {
 			acting = append(acting, t)
@@ -67,35 +68,36 @@ func (m *maker) fitBatch(leaf *Leaf, batch []*port.Turn) {
 	}
 }
 
-// planBatch completes the turns of a batch with what they do together.
-func (m *maker) planBatch(batch []*port.Turn) {
+// planBatch lets the reconciler plan the combined effects of a batch, like the dependencies of one apt transaction.
+func (m *planner) planBatch(batch []*port.Turn) {
 	if err := reconcilers.Of(batch[0].Request).PlanBatch(m.Context, m.World, batch); err != nil {
-		m.fail(batch[port.TurnAt(err)].Request, err)
+		m.addTurnError(batch[port.TurnAt(err)].Request, err)
 	}
 }
 
-// tellMoves tells an edit that leaves one resource for another as a replace, and where it was.
-func (m *maker) tellMoves(t *port.Turn) {
+// describeMoves changes an install into a replace if the glyph was applied to another resource before, and names that
+// resource in the reason.
+func (m *planner) describeMoves(t *port.Turn) {
 	for i := range t.Changes {
 		c := &t.Changes[i]
-		if c.Op != state.Install || len(m.own) == 0 {
+		if c.Op != state.Install || len(m.applied) == 0 {
 			continue
 		}
-		was, known := m.own[c.Key]
-		if g := m.plan.inForce[c.Key]; !known && g != nil {
-			was, known = m.own[g.MovedFrom]
+		was, known := m.applied[c.Key]
+		if g := m.plan.managedGlyphs[c.Key]; !known && g != nil {
+			was, known = m.applied[g.MovedFrom]
 		}
 		if known && was.Resource != t.Resource {
 			c.Op = state.Replace
 			moves := "moves from " + host.Quoted(was.Resource)
-			c.Cause, c.Reason = withLead(moves, c.Cause), withLead(moves, c.Reason)
+			c.Cause, c.Reason = withPrefix(moves, c.Cause), withPrefix(moves, c.Reason)
 		}
 	}
 }
 
 // markDeferred marks the changes whose result is known only during the run.
-func (m *maker) markDeferred() {
-	for _, leaf := range m.plan.stages() {
+func (m *planner) markDeferred() {
+	for _, leaf := range m.plan.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			for i := range t.Changes {
 				t.Changes[i].DuringRun = t.Changes[i].DuringRun || t.Deferred != nil
@@ -104,18 +106,18 @@ func (m *maker) markDeferred() {
 	}
 }
 
-// withLead puts a lead and a colon before a text. An empty text leaves the lead alone.
-func withLead(lead, text string) string {
+// withPrefix returns "prefix: text", or only the prefix if text is empty.
+func withPrefix(prefix, text string) string {
 	if text == "" {
-		return lead
+		return prefix
 	}
-	return lead + ": " + text
+	return prefix + ": " + text
 }
 
-// wave works out the run's last wave: turns that had to wait for all others, and by-products that nothing
-// needs any more.
-func (m *maker) wave() {
-	if m.Lineage == port.UpgradeLineage { // the by-products are the scrolls' to remove
+// planCleanup plans the cleanup phase at the end of the run: the postponed turns, and the removal of by-products (like
+// package dependencies and parent directories) that are no longer needed.
+func (m *planner) planCleanup() {
+	if m.Lineage == port.UpgradeLineage { // an upgrade does not remove the by-products of scrolls
 		return
 	}
 	postponed := map[string]*port.Turn{}
@@ -129,7 +131,7 @@ func (m *maker) wave() {
 			r.LastWave, r.Foreseen = true, nil
 			late, err := reconcilers.Reconcilers[t.Sort].Turn(m.Context, m.World, r)
 			if err != nil {
-				m.fail(r, err)
+				m.addTurnError(r, err)
 				continue
 			}
 			postponed[host.RecordKey(t.Sort, r.Resource)] = t
@@ -138,7 +140,7 @@ func (m *maker) wave() {
 	}
 	swept, err := reconcilers.Sweep(m.Context, m.World)
 	if err != nil {
-		m.failed = err
+		m.otherErrors = err
 		return
 	}
 	turns = append(turns, swept...)
@@ -146,7 +148,7 @@ func (m *maker) wave() {
 	var acting []*port.Turn
 	for _, t := range turns {
 		t.Lineage = m.Lineage
-		if t.Step == nil && t.ByProduct() { // it stays for a later run
+		if t.Step == nil && t.ByProduct() { // the by-product cannot be removed in this run
 			m.plan.Wave = append(m.plan.Wave, t)
 			continue
 		}
@@ -154,12 +156,12 @@ func (m *maker) wave() {
 			t.Step.Lineage = m.Lineage
 		}
 		if err := reconcilers.Reconcilers[t.Sort].Prepare(m.World, t); err != nil {
-			m.fail(t.Request, err)
+			m.addTurnError(t.Request, err)
 			continue
 		}
 		m.World.Predict(t)
-		if told := postponed[host.RecordKey(t.Sort, t.Resource)]; told != nil {
-			told.Changes = t.Changes
+		if original := postponed[host.RecordKey(t.Sort, t.Resource)]; original != nil {
+			original.Changes = t.Changes
 		}
 		m.plan.Wave = append(m.plan.Wave, t)
 		if t.Step != nil {

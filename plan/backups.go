@@ -10,14 +10,14 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A Backup is a file of somebody else that a run saves before it overwrites or deletes it.
+// A Backup is a file with content that golem did not write. The run saves it before overwriting or deleting it.
 type Backup struct {
 	Path   string `json:"path"`
 	Reason string `json:"reason"`
 }
 
-// backups lists the backups that the run will make, by path.
-func (p *Plan) backups() []Backup {
+// listBackups returns the backups that the run will make, sorted by path.
+func (p *Plan) listBackups() []Backup {
 	var all []Backup
 	add := func(turns []*port.Turn) {
 		for _, t := range turns {
@@ -25,7 +25,7 @@ func (p *Plan) backups() []Backup {
 				continue
 			}
 			for _, k := range slices.Concat(t.Displaces, t.BacksUp) {
-				all = append(all, Backup{valid(p.Redact(k.Path)), valid(p.Redact(k.Reason))})
+				all = append(all, Backup{validUTF8(p.Redact(k.Path)), validUTF8(p.Redact(k.Reason))})
 			}
 		}
 	}
@@ -37,18 +37,18 @@ func (p *Plan) backups() []Backup {
 	return slices.Compact(all)
 }
 
-// maxBackupLines is how many backups the text names without --verbose.
+// maxBackupLines is the number of backups that a plan lists without --verbose.
 const maxBackupLines = 40
 
-// backups writes the section that names the backups.
-func (out *Printer) backups(b *strings.Builder, all []Backup) {
+// writeBackups writes the section that lists the backups.
+func (out *Printer) writeBackups(b *strings.Builder, all []Backup) {
 	var lines []string
 	for i, k := range all {
 		if i == maxBackupLines && !out.style.Verbose {
 			lines = append(lines, fmt.Sprintf("  and %d more; --verbose lists all", len(all)-i))
 			break
 		}
-		lines = append(lines, "  "+out.width.Beside(Printable(k.Path), Printable(k.Reason), 2))
+		lines = append(lines, "  "+out.width.LabeledText(Printable(k.Path), Printable(k.Reason), 2))
 	}
 	layout.Section(b, out.Bold("Saved to golem backups first"), lines)
 }

@@ -10,57 +10,58 @@ import (
 	"golem/scrolls"
 )
 
-// A nothing is a plan with nothing to do, as a run can remember it.
-type nothing struct {
+// A cachedPlan is the stored form of a plan without changes.
+type cachedPlan struct {
 	Head
-	Unchanged int         `json:"Unchanged"`
-	Leaves    []nothingIn `json:"Leaves"`
+	Unchanged int          `json:"Unchanged"`
+	Leaves    []cachedLeaf `json:"Leaves"`
 }
 
-// A nothingIn is a leaf of it.
-type nothingIn struct {
-	Path  string `json:"Path"`
-	Holds int    `json:"Holds"` // glyphs
+// A cachedLeaf is one leaf of a cachedPlan.
+type cachedLeaf struct {
+	Path      string `json:"Path"`
+	Unchanged int    `json:"Holds"` // number of glyphs
 }
 
-// Traced reports whether a host.Trace has everything that the plan read.
-func (p *Plan) Traced() bool { return p.traced }
+// Traced reports whether host.Trace recorded everything that the plan read from the host.
+func (p *Plan) Traced() bool { return p.isFullyTraced }
 
-// Nothing spells a plan with nothing to do, for TellNothing. It says false if the plan cannot be told without making it anew.
+// Nothing encodes a plan without changes for the cache; TellNothing decodes it. It returns false if the plan cannot be
+// cached, for example because the decoded plan would print differently.
 func (p *Plan) Nothing() (json.RawMessage, bool) {
-	if !p.traced || !p.Empty() || len(p.Updates)+len(p.Unplanned) > 0 || p.Recovers != nil || p.Pending != nil || p.Busy != nil || p.LeftOut != nil {
+	if !p.isFullyTraced || !p.Empty() || len(p.Updates)+len(p.Unplanned) > 0 || p.Recovers != nil || p.Pending != nil || p.Busy != nil || p.LeftOut != nil {
 		return nil, false
 	}
-	n := nothing{Head: p.Head, Unchanged: p.unchanged}
+	n := cachedPlan{Head: p.Head, Unchanged: p.unchangedCount}
 	for _, leaf := range p.Leaves {
-		n.Leaves = append(n.Leaves, nothingIn{leaf.Path, leaf.Unchanged()})
+		n.Leaves = append(n.Leaves, cachedLeaf{leaf.Path, leaf.Unchanged()})
 	}
 	text, err := json.Marshal(n)
 	if err != nil {
 		return nil, false
 	}
 	again, err := TellNothing(text)
-	if err != nil || !slices.Equal(p.told(), again.told()) {
+	if err != nil || !slices.Equal(p.renderAllFormats(), again.renderAllFormats()) {
 		return nil, false
 	}
 	return text, true
 }
 
-// TellNothing returns the plan that Nothing spelled. It can only be shown.
+// TellNothing decodes a plan that Nothing encoded. The result can be printed, but not applied.
 func TellNothing(text json.RawMessage) (*Plan, error) {
-	var n nothing
+	var n cachedPlan
 	if err := json.Unmarshal(text, &n); err != nil {
 		return nil, err
 	}
-	p := &Plan{Head: n.Head, unchanged: n.Unchanged}
+	p := &Plan{Head: n.Head, unchangedCount: n.Unchanged}
 	for _, leaf := range n.Leaves {
-		p.Leaves = append(p.Leaves, &Leaf{Path: leaf.Path, holds: leaf.Holds})
+		p.Leaves = append(p.Leaves, &Leaf{Path: leaf.Path, cachedUnchangedCount: leaf.Unchanged})
 	}
 	return p, nil
 }
 
-// told is all that a plan says, in every form.
-func (p *Plan) told() []byte {
+// renderAllFormats returns the plan's JSON, Markdown, HTML and text, concatenated. It returns nil on an error.
+func (p *Plan) renderAllFormats() []byte {
 	var b bytes.Buffer
 	for _, write := range []func() error{
 		func() error { return p.JSON(&b) },
@@ -75,9 +76,9 @@ func (p *Plan) told() []byte {
 	return b.Bytes()
 }
 
-// isTraced says whether the Host's trace has all that this plan was made of: every kind in it says so of itself.
-func (m *maker) isTraced() bool {
-	sorts := map[string]bool{port.UpgradeSort: true} // no plan of a scroll reads the upgrades
+// isFullyTraced reports whether every kind involved in the plan records all its reads in host.Trace.
+func (m *planner) isFullyTraced() bool {
+	sorts := map[string]bool{port.UpgradeSort: true} // planning a scroll never reads the records of upgrades
 	for _, kind := range reconcilers.All {
 		sorts[kind.Sort] = sorts[kind.Sort] || kind.Traced
 	}
@@ -86,14 +87,14 @@ func (m *maker) isTraced() bool {
 			return false
 		}
 	}
-	told := func(g *scrolls.Glyph) bool {
+	isTraced := func(g *scrolls.Glyph) bool {
 		kind := reconcilers.KindOf(g.Kind)
 		return kind != nil && kind.Traced && sorts[kind.Of(g).Sort]
 	}
-	for _, was := range m.plan.was {
-		if !told(was.Glyph) {
+	for _, was := range m.plan.oldApplied {
+		if !isTraced(was.Glyph) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(m.all, func(g *scrolls.Glyph) bool { return !told(g) })
+	return !slices.ContainsFunc(m.allGlyphs, func(g *scrolls.Glyph) bool { return !isTraced(g) })
 }

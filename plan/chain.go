@@ -7,37 +7,37 @@ import (
 	"golem/scrolls"
 )
 
-// A command that runs by its trigger has changed, so it makes the triggers due that name it. That holds only for those below it
-// in the scroll: a chain then has no circle, and one pass fires all of it (ADR 0092).
+// A command that is run by its trigger counts as changed, so it sets off the triggers that watch it. This applies only
+// to triggers declared below the command, so a chain has no cycle and fires in one pass (ADR 0092).
 
-// leads reports whether a trigger's run can make others due.
-func leads(t port.Trigger) bool { return t.Action == "run" }
+// canStartChain reports whether firing t can set off other triggers.
+func canStartChain(t port.Trigger) bool { return t.Action == "run" }
 
-// follows reports whether a trigger names the glyph of a leader above it.
-func (t Trigger) follows(leader Trigger) bool {
-	return leads(leader.Trigger) && t.Glyph.Key != leader.Glyph.Key && t.Matches(leader.Glyph.Key)
+// isTriggeredBy reports whether firing leader sets off t. leader must be declared above t.
+func (t Trigger) isTriggeredBy(leader Trigger) bool {
+	return canStartChain(leader.Trigger) && t.Glyph.Key != leader.Glyph.Key && t.Matches(leader.Glyph.Key)
 }
 
-// Followers lists the triggers that become due when one has fired.
+// Followers returns the triggers that become pending when leader fires.
 func (p *Plan) Followers(leader Trigger) (all []Trigger) {
-	if !leads(leader.Trigger) {
+	if !canStartChain(leader.Trigger) {
 		return nil
 	}
 	at := slices.IndexFunc(p.Triggers, func(t Trigger) bool { return t.ID() == leader.ID() })
 	for _, t := range p.Triggers[at+1:] {
-		if t.follows(leader) {
+		if t.isTriggeredBy(leader) {
 			all = append(all, t)
 		}
 	}
 	return all
 }
 
-// makeDue notes that a key's change makes a trigger due.
-func (m *maker) makeDue(t Trigger, because scrolls.Key) {
-	d := m.due[t.ID()]
+// markPending records that t must fire because the given key changes.
+func (m *planner) markPending(t Trigger, because scrolls.Key) {
+	d := m.pendingTriggers[t.ID()]
 	if d == nil {
 		d = &Due{Trigger: t}
-		m.due[t.ID()] = d
+		m.pendingTriggers[t.ID()] = d
 	}
 	d.Because = append(d.Because, because)
 }

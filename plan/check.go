@@ -9,18 +9,18 @@ import (
 	"golem/state"
 )
 
-// A Check is a check that a leaf declares. It is made at the end of the leaf's turn.
+// A Check is a health check that a leaf declares. It runs after the leaf's changes.
 type Check struct {
 	Leaf    string
 	Glyph   *scrolls.Glyph
-	Skipped bool // it cannot be made here
-	Left    bool // it stays due, because some or all of its leaf is left out of the run
+	Skipped bool // the check cannot run on this host
+	Left    bool // the check does not run now, because its leaf is fully or partly excluded
 }
 
-// checkPrefix is what no trigger's name begins with.
+// checkPrefix distinguishes the names of checks from those of triggers.
 const checkPrefix = "check "
 
-// Name is how the journal and JSON call a check in its leaf.
+// Name identifies the check within its leaf, in the journal and in JSON.
 func (c Check) Name() string { return checkPrefix + string(c.Glyph.Key) }
 
 // ChecksOf lists the declared checks of a leaf.
@@ -28,8 +28,8 @@ func (p *Plan) ChecksOf(leaf string) []Check {
 	return slices.DeleteFunc(slices.Clone(p.AllChecks), func(c Check) bool { return c.Leaf != leaf })
 }
 
-// listChecks notes the scroll's checks.
-func (m *maker) listChecks() {
+// listChecks fills in Plan.AllChecks from the scroll.
+func (m *planner) listChecks() {
 	for _, leaf := range m.Scroll.Leaves {
 		for _, g := range leaf.Checks {
 			m.plan.AllChecks = append(m.plan.AllChecks, Check{leaf.Path, g, !checks.CanRun(m.World.Host, g), !m.plan.Whole(leaf.Path)})
@@ -37,22 +37,23 @@ func (m *maker) listChecks() {
 	}
 }
 
-// checks works out which checks the run makes.
-func (m *maker) checks() {
+// scheduleChecks selects the checks that the run executes.
+func (m *planner) scheduleChecks() {
 	for _, c := range m.plan.AllChecks {
-		if !c.Left && m.checkIsDue(c) {
+		if !c.Left && m.mustRunCheck(c) {
 			m.plan.Checks = append(m.plan.Checks, c)
 		}
 	}
 }
 
-// checkIsDue says whether an earlier run left the check due, or this one changes its leaf or fires a trigger of it.
-// A monitor belongs to the look at the host before and after a run, which a plan does not list.
-func (m *maker) checkIsDue(c Check) bool {
+// mustRunCheck reports whether the check is pending from an earlier run, or this run changes its leaf or fires one of
+// the leaf's triggers. A monitor counts only if it is pending: otherwise it runs with the host's health checks before
+// and after the run, which a plan does not list.
+func (m *planner) mustRunCheck(c Check) bool {
 	if checks.IsMonitor(c.Glyph) {
-		return m.plan.isLeft(c.Leaf, c.Name())
+		return m.plan.isCarriedOver(c.Leaf, c.Name())
 	}
-	if m.plan.isLeft(c.Leaf, c.Name()) || slices.ContainsFunc(m.plan.Due, func(d Due) bool { return d.Leaf == c.Leaf }) {
+	if m.plan.isCarriedOver(c.Leaf, c.Name()) || slices.ContainsFunc(m.plan.Due, func(d Due) bool { return d.Leaf == c.Leaf }) {
 		return true
 	}
 	return slices.ContainsFunc(m.plan.Leaves, func(leaf *Leaf) bool {
@@ -62,14 +63,14 @@ func (m *maker) checkIsDue(c Check) bool {
 	})
 }
 
-// heirs are the checks that stand for one that is due: itself, if its leaf still has it. A failure that
-// was kept does not go away when the leaf gets another name or the check other words. Then it is the same
-// check of the leaves that hold what that leaf held, or else all of theirs.
-func (m *maker) heirs(d state.Due) []Check {
+// resolvePendingCheck maps a pending check in the journal to checks of the current scroll, so that renaming a leaf or
+// editing a check does not hide a failure. It prefers the same check in the same leaf, then the same check in a leaf
+// that took over the old leaf's glyphs, and finally any check with that name or in such a leaf.
+func (m *planner) resolvePendingCheck(d state.Due) []Check {
 	leaves := []string{d.Leaf}
 	for _, leaf := range m.Scroll.Leaves {
 		held := func(g *scrolls.Glyph) bool {
-			was, ok := m.own[g.Key]
+			was, ok := m.applied[g.Key]
 			return ok && slices.Contains(was.Leaves(), d.Leaf)
 		}
 		if slices.ContainsFunc(leaf.Glyphs, held) {

@@ -13,14 +13,14 @@ import (
 	"golem/state"
 )
 
-// A Choice says which part of a scroll a run is about, by keys, patterns of keys, and leaves with what lies
-// beneath them. Nil is all of it.
+// A Choice selects part of a scroll by keys, key patterns and leaf paths. A path includes the leaves beneath it. A nil
+// Choice selects everything.
 type Choice struct {
-	Targets  []string `json:"Targets"`  // --target; none: everything
+	Targets  []string `json:"Targets"`  // --target; empty selects everything
 	Excludes []string `json:"Excludes"` // --exclude
 }
 
-// MakeChoice returns the choice that flags make; nil if there are none.
+// MakeChoice returns the Choice for --target and --exclude, or nil if neither is given.
 func MakeChoice(targets, excludes []string) *Choice {
 	if len(targets)+len(excludes) == 0 {
 		return nil
@@ -28,18 +28,19 @@ func MakeChoice(targets, excludes []string) *Choice {
 	return &Choice{Targets: targets, Excludes: excludes}
 }
 
-// LeavesOut reports whether the choice leaves out a declared glyph that has no moved_from and brings no other.
+// LeavesOut reports whether the choice excludes g. g must have no moved_from and imply no other glyph.
 func (c *Choice) LeavesOut(g *scrolls.Glyph) bool {
-	return c != nil && !picker{Choice: c}.picks(named{g.Key, g.Key, g.Leaf, g})
+	return c != nil && !selector{Choice: c}.isSelected(candidate{g.Key, g.Key, g.Leaf, g})
 }
 
-// Picks are the keys of a lineage that a run is about; nil stands for all of them. Of a shared key they have each slot, too.
+// Picks is the set of keys selected for a run; nil selects all keys. For a shared key it also has one entry per leaf,
+// under state.Slot.
 type Picks map[scrolls.Key]bool
 
-// Has says whether the run is about a key.
+// Has reports whether key is selected.
 func (p Picks) Has(key scrolls.Key) bool { return p == nil || p[key] }
 
-// hasIn says whether the run is about a key in one leaf.
+// hasIn reports whether key is selected in the given leaf.
 func (p Picks) hasIn(key scrolls.Key, leaf string) bool {
 	if p == nil || !p[key] {
 		return p == nil
@@ -48,42 +49,42 @@ func (p Picks) hasIn(key scrolls.Key, leaf string) bool {
 	return picked || !shared
 }
 
-// Of returns those of some glyphs that the run is about.
+// Of returns the glyphs that are selected.
 func (p Picks) Of(glyphs []*scrolls.Glyph) []*scrolls.Glyph {
 	return slices.DeleteFunc(slices.Clone(glyphs), func(g *scrolls.Glyph) bool { return !p.hasIn(g.Key, g.Leaf) })
 }
 
-// Pick finds what a choice names in a scroll, and of what is in force in the lineage. A nil scroll is an empty one.
+// Pick resolves the choice against the scroll's glyphs and the lineage's applied glyphs. A nil scroll is empty.
 func (c *Choice) Pick(scroll *scrolls.Scroll, lineage string, applied []state.Applied) (Picks, error) {
 	if c == nil {
 		return nil, nil
 	}
 	scroll = cmp.Or(scroll, &scrolls.Scroll{})
-	all := namedBy(scroll, lineage, applied)
-	if err := cmp.Or(check("--target", c.Targets, scroll, all), check("--exclude", c.Excludes, scroll, all)); err != nil {
+	all := listCandidates(scroll, lineage, applied)
+	if err := cmp.Or(validatePatterns("--target", c.Targets, scroll, all), validatePatterns("--exclude", c.Excludes, scroll, all)); err != nil {
 		return nil, err
 	}
-	picks, by := Picks{}, picker{c, keysAmong(slices.Concat(c.Targets, c.Excludes), all)}
+	picks, by := Picks{}, selector{c, findExactKeys(slices.Concat(c.Targets, c.Excludes), all)}
 	for _, n := range all {
-		if by.picks(n) {
+		if by.isSelected(n) {
 			picks[n.id] = true
 		}
 	}
-	by.pair(picks, scroll, all)
-	by.accompany(picks, all)
+	by.groupRenamed(picks, scroll, all)
+	by.groupImplied(picks, all)
 	if len(picks) == 0 {
 		return nil, errors.New("--target and --exclude: together they leave out everything")
 	}
 	for _, n := range all {
-		if picked := picks[n.id]; n.id != n.key { // a slot is listed even if it is not picked
+		if picked := picks[n.id]; n.id != n.key { // a shared key has an entry for every leaf, selected or not
 			picks[n.key], picks[n.id] = picks[n.key] || picked, picked
 		}
 	}
 	return picks, nil
 }
 
-// check refuses patterns that match nothing.
-func check(flag string, patterns []string, scroll *scrolls.Scroll, all []named) error {
+// validatePatterns returns an error for the first pattern that is malformed or matches nothing.
+func validatePatterns(flag string, patterns []string, scroll *scrolls.Scroll, all []candidate) error {
 	for _, pattern := range patterns {
 		if pattern != "" && matchesAny(pattern, scroll, all) {
 			continue
@@ -108,19 +109,19 @@ func check(flag string, patterns []string, scroll *scrolls.Scroll, all []named) 
 	return nil
 }
 
-func matchesAny(pattern string, scroll *scrolls.Scroll, all []named) bool {
-	return slices.ContainsFunc(all, func(n named) bool { return n.matches(pattern) }) ||
-		slices.ContainsFunc(scroll.Leaves, func(leaf *scrolls.Leaf) bool { return inLeaf(leaf.Path, pattern) })
+func matchesAny(pattern string, scroll *scrolls.Scroll, all []candidate) bool {
+	return slices.ContainsFunc(all, func(n candidate) bool { return n.matches(pattern) }) ||
+		slices.ContainsFunc(scroll.Leaves, func(leaf *scrolls.Leaf) bool { return matchesLeaf(leaf.Path, pattern) })
 }
 
-// A picker applies a choice to the glyphs of one scroll.
-type picker struct {
+// A selector applies a Choice to the glyphs of one scroll.
+type selector struct {
 	*Choice
-	keys map[string]scrolls.Key // the texts that are keys; those are no patterns
+	exactKeys map[string]scrolls.Key // arguments that equal a key, and so are not treated as patterns
 }
 
-// keysAmong finds the texts that spell the whole key of a glyph, with or without escapes.
-func keysAmong(texts []string, all []named) map[string]scrolls.Key {
+// findExactKeys finds the arguments that equal a glyph's key, escaped or not.
+func findExactKeys(texts []string, all []candidate) map[string]scrolls.Key {
 	keys := map[string]scrolls.Key{}
 	for _, n := range all {
 		typed := n.key.Typed()
@@ -133,41 +134,40 @@ func keysAmong(texts []string, all []named) map[string]scrolls.Key {
 	return keys
 }
 
-// names says whether a key or a pattern of the choice names a glyph.
-func (c picker) names(text string, n named) bool {
-	if key, isKey := c.keys[text]; isKey {
+// matchesArg reports whether an argument of --target or --exclude matches n.
+func (c selector) matchesArg(text string, n candidate) bool {
+	if key, isKey := c.exactKeys[text]; isKey {
 		return key == n.key
 	}
 	return n.matches(text)
 }
 
-// picks says whether any of some glyphs is chosen, and none excluded.
-func (c picker) picks(of ...named) bool {
+// isSelected reports whether at least one of the candidates is targeted and none is excluded.
+func (c selector) isSelected(of ...candidate) bool {
 	names := func(texts []string) bool {
-		return slices.ContainsFunc(of, func(n named) bool {
-			return slices.ContainsFunc(texts, func(text string) bool { return c.names(text, n) })
+		return slices.ContainsFunc(of, func(n candidate) bool {
+			return slices.ContainsFunc(texts, func(text string) bool { return c.matchesArg(text, n) })
 		})
 	}
 	return (len(c.Targets) == 0 || names(c.Targets)) && !names(c.Excludes)
 }
 
-// pair keeps a glyph together with the key that it takes the record over from (moved_from): who names one
-// names both.
-func (c picker) pair(picks Picks, scroll *scrolls.Scroll, all []named) {
-	at := map[scrolls.Key][]named{}
+// groupRenamed selects or excludes each glyph together with the old key in its moved_from.
+func (c selector) groupRenamed(picks Picks, scroll *scrolls.Scroll, all []candidate) {
+	at := map[scrolls.Key][]candidate{}
 	for _, n := range all {
 		at[n.key] = append(at[n.key], n)
 	}
 	for _, g := range scroll.Glyphs() {
 		if old := at[g.MovedFrom]; len(old) > 0 {
-			c.keepTogether(picks, slices.Concat(at[g.Key], old))
+			c.selectAllOrNone(picks, slices.Concat(at[g.Key], old))
 		}
 	}
 }
 
-// keepTogether picks all of some glyphs, or none.
-func (c picker) keepTogether(picks Picks, together []named) {
-	picked := c.picks(together...)
+// selectAllOrNone selects or excludes a group of candidates as a whole.
+func (c selector) selectAllOrNone(picks Picks, together []candidate) {
+	picked := c.isSelected(together...)
 	for _, one := range together {
 		if delete(picks, one.id); picked {
 			picks[one.id] = true
@@ -175,42 +175,42 @@ func (c picker) keepTogether(picks Picks, together []named) {
 	}
 }
 
-// accompany keeps a glyph together with those that it declares beside itself: who names one names all.
-func (c picker) accompany(picks Picks, all []named) {
-	at := map[scrolls.Key]named{}
+// groupImplied selects or excludes each glyph together with the glyphs that it implicitly declares.
+func (c selector) groupImplied(picks Picks, all []candidate) {
+	at := map[scrolls.Key]candidate{}
 	for _, n := range all {
 		at[n.id] = n
 	}
 	for _, n := range all {
-		together := []named{n}
+		together := []candidate{n}
 		for _, key := range reconcilers.Brings(n.glyph) {
 			if with := cmp.Or(at[key], at[state.Slot(key, n.leaf)]); with.glyph != nil {
 				together = append(together, with)
 			}
 		}
 		if len(together) > 1 {
-			c.keepTogether(picks, together)
+			c.selectAllOrNone(picks, together)
 		}
 	}
 }
 
-// A named is one glyph that a choice may name: it is declared, or in force.
-type named struct {
+// A candidate is a declared or applied glyph that a Choice can select.
+type candidate struct {
 	key   scrolls.Key
-	id    scrolls.Key // the key or, if that is shared, its slot
+	id    scrolls.Key // the key, or its state.Slot if several leaves share it
 	leaf  string
 	glyph *scrolls.Glyph
 }
 
-// namedBy lists what a choice may name: the scroll's glyphs in source order, then what is in force and not
-// declared any more, in the order of application. It has a shared key once for each leaf.
-func namedBy(scroll *scrolls.Scroll, lineage string, applied []state.Applied) []named {
-	var all []named
+// listCandidates returns the scroll's glyphs in source order, followed by the applied glyphs that are no longer
+// declared, in the order of application. A shared key appears once per leaf.
+func listCandidates(scroll *scrolls.Scroll, lineage string, applied []state.Applied) []candidate {
+	var all []candidate
 	declared, shared := map[scrolls.Key]bool{}, map[scrolls.Key]bool{}
 	for _, leaf := range scroll.Leaves {
 		for _, g := range leaf.Glyphs {
 			shared[g.Key], declared[g.Key] = declared[g.Key], true
-			all = append(all, named{g.Key, g.Key, leaf.Path, g})
+			all = append(all, candidate{g.Key, g.Key, leaf.Path, g})
 		}
 	}
 	for _, a := range applied {
@@ -228,13 +228,13 @@ func namedBy(scroll *scrolls.Scroll, lineage string, applied []state.Applied) []
 		switch {
 		case a.Lineage != lineage:
 		case shared[a.Key]:
-			for _, one := range bySlot(&a) {
+			for _, one := range splitByLeaf(&a) {
 				if !declared[one.Key] {
-					all = append(all, named{a.Key, one.Key, one.Leaf, one.Glyph})
+					all = append(all, candidate{a.Key, one.Key, one.Leaf, one.Glyph})
 				}
 			}
 		case !declared[a.Key]:
-			all = append(all, named{a.Key, a.Key, a.Leaf, a.Glyph})
+			all = append(all, candidate{a.Key, a.Key, a.Leaf, a.Glyph})
 		}
 	}
 	return all

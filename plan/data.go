@@ -12,26 +12,26 @@ import (
 	"golem/scrolls"
 )
 
-// A DataView is what a plan tells of a data block: what its scroll was made of.
+// A DataView is the result of one data block, as a plan shows it.
 type DataView struct {
 	Name      string            `json:"name"`
-	Values    map[string]string `json:"values,omitempty"` // none where they are sensitive, or could not be read
+	Values    map[string]string `json:"values,omitempty"` // empty if the values are sensitive or could not be read
 	Sensitive bool              `json:"sensitive"`
-	// Protected says that the values are from a file that not everybody may read.
+	// Protected is true if the values come from a file that is not world-readable.
 	Protected bool `json:"protected,omitempty"`
-	// Pending says that the run will make the values.
+	// Pending is true if the values are known only during the run.
 	Pending bool `json:"pending,omitempty"`
-	// Why says why the values could not be read. They are the default then, if there is one.
+	// Why is the reason that the values could not be read. Values then holds the default, if there is one.
 	Why string `json:"why,omitempty"`
 
-	unread bool // there is no value, and no default
+	hasNoValue bool // reading failed, and there is no default
 }
 
-// dataViews tells the data of a scroll.
+// dataViews returns a view of each data block in the scroll.
 func dataViews(s *scrolls.Scroll) []DataView {
 	var all []DataView
 	for _, d := range s.Data {
-		v := DataView{Name: d.Name, Sensitive: d.Secret, Why: valid(d.Why), unread: d.Values == nil}
+		v := DataView{Name: d.Name, Sensitive: d.Secret, Why: validUTF8(d.Why), hasNoValue: d.Values == nil}
 		_, v.Pending = d.Values[scrolls.StandIn]
 		_, v.Protected = d.Values[scrolls.Protected]
 		if !d.Secret {
@@ -43,11 +43,11 @@ func dataViews(s *scrolls.Scroll) []DataView {
 	return all
 }
 
-// data writes the values that the scroll read from the host. Only --verbose lists those that were read and are empty.
-func (out *Printer) data(b *strings.Builder, all []DataView) {
+// writeData writes the values that the scroll read from the host. Empty results appear only with --verbose.
+func (out *Printer) writeData(b *strings.Builder, all []DataView) {
 	var lines []string
 	for _, d := range all {
-		say := func(name, text string) {
+		addLine := func(name, text string) {
 			lines = append(lines, "  "+out.width.Clip(name+"  "+Printable(text), 2))
 		}
 		because := ""
@@ -58,30 +58,30 @@ func (out *Printer) data(b *strings.Builder, all []DataView) {
 		names = slices.DeleteFunc(names, func(name string) bool { return d.Values[name] == "" })
 		switch {
 		case d.Pending:
-			say(d.Name, "(known during the run)")
-		case d.unread:
-			say(d.Name, "could not be read: "+d.Why)
+			addLine(d.Name, "(known during the run)")
+		case d.hasNoValue:
+			addLine(d.Name, "could not be read: "+d.Why)
 		case d.Sensitive && d.Protected:
-			say(d.Name, scrolls.Hidden+"  not everybody may read the file")
+			addLine(d.Name, scrolls.Hidden+"  not everybody may read the file")
 		case d.Sensitive:
-			say(d.Name, scrolls.Hidden+because)
+			addLine(d.Name, scrolls.Hidden+because)
 		case len(names) == 0 && (d.Why != "" || out.style.Verbose):
-			say(d.Name, "(empty)"+because)
+			addLine(d.Name, "(empty)"+because)
 		}
 		for _, name := range names {
 			first, rest, more := strings.Cut(strings.TrimSpace(d.Values[name]), "\n")
 			if more {
 				first += fmt.Sprintf(" … (%s more)", Count(strings.Count(rest, "\n")+1, "line", "lines"))
 			}
-			say(d.Name+"."+name, first+because)
+			addLine(d.Name+"."+name, first+because)
 		}
 	}
 	layout.Section(b, out.Bold("Data"), lines)
 }
 
-// withoutData returns the leaves whose data could not be read, and those that need them, each with why. The choice is
-// without them, and without all that they may declare.
-func (p Part) withoutData() (lacking map[string]error, choice *Choice) {
+// excludeUnreadableData returns an error for each leaf whose data could not be read, and for each leaf that needs such
+// a leaf. The returned choice excludes these leaves and every applied key that they might declare.
+func (p Part) excludeUnreadableData() (lacking map[string]error, choice *Choice) {
 	lacking = map[string]error{}
 	if p.Scroll == nil {
 		return lacking, p.Choice
@@ -104,7 +104,7 @@ func (p Part) withoutData() (lacking map[string]error, choice *Choice) {
 	if len(lacking) == 0 {
 		return lacking, p.Choice
 	}
-	p.withNeeds(lacking, all)
+	p.addDependentLeaves(lacking, all)
 	own := *cmp.Or(p.Choice, &Choice{})
 	own.Excludes = slices.Concat(own.Excludes, slices.Sorted(maps.Keys(lacking)))
 	for _, a := range p.Applied {
@@ -115,14 +115,14 @@ func (p Part) withoutData() (lacking map[string]error, choice *Choice) {
 	return lacking, &own
 }
 
-// whole says whether a choice leaves nothing of the part.
-func (p Part) whole(choice *Choice) bool {
+// selectsNothing reports whether choice excludes every glyph, or is invalid.
+func (p Part) selectsNothing(choice *Choice) bool {
 	_, err := choice.Pick(p.Scroll, p.Lineage, p.Applied)
 	return err != nil
 }
 
-// first returns one of some errors, that of the first leaf.
-func first(leaves map[string]error) error {
+// firstLeafError returns the error of the first leaf in alphabetical order, ignoring any NeedsError.
+func firstLeafError(leaves map[string]error) error {
 	for _, leaf := range slices.Sorted(maps.Keys(leaves)) {
 		if !errors.As(leaves[leaf], new(*NeedsError)) {
 			return fmt.Errorf("plan %s: %w", leaf, leaves[leaf])

@@ -14,7 +14,7 @@ func TestUnreadDataIsCalledADefaultOnlyIfItHasOne(t *testing.T) {
 		{Name: "data.file.some", Secret: true, Why: "gone", Values: map[string]string{"content": "x"}},
 	}}
 	var b strings.Builder
-	NewPrinter(io.Discard, Style{}).data(&b, dataViews(s))
+	NewPrinter(io.Discard, Style{}).writeData(&b, dataViews(s))
 	if text := b.String(); !strings.Contains(text, "data.file.none  could not be read: gone") || strings.Count(text, "(default, since") != 1 {
 		t.Errorf("the plan says\n%s", text)
 	}

@@ -1,32 +1,45 @@
-// Package plan works out what a run would do, and tells it as text or JSON. It reads the scroll, the
+// Package plan computes the changes that a run would make, and renders them as text or JSON. It reads the scroll, the
 // journal and the host, and never writes to any of them.
 //
-// Make (make.go) is the way in. It works through these files:
+// # Terms
+//   - A turn (port.Turn) is the work of one leaf on one resource.
+//   - An applied glyph (state.Applied) is one that the journal lists as managed.
+//   - A shared key is declared by several leaves. Its slot (state.Slot) combines the key with one of those leaves.
+//   - A path has layers: at most one base (a whole file, directory or link) and any number of edits, like lines.
+//   - A by-product is created as a side effect, like a package's dependency or a parent directory. The cleanup phase at
+//     the end of a run (Plan.Wave) removes the by-products that are no longer needed.
 //
-//   - expand.go replaces a glyph that stands for several, like a pattern of packages.
-//   - recovery.go foresees how an interrupted run is taken back, and choice.go what --target and
-//     --exclude leave of the run.
-//   - gather.go sorts the glyphs by resource and leaf. make_way.go moves the removal of what is in the way of
-//     an earlier leaf. turns.go has the reconcilers work out a turn for each of them, several resources at once.
-//   - shared.go sums up a key that several leaves declare, and shared_turns.go gives each of them its turn on it.
-//   - parts.go puts the turns into the order in which they run. assemble.go fits each to those before it,
-//     and makes the last wave: what golem made beside its glyphs and nothing needs any more.
-//   - order.go tells in which order the journal will have the scroll's glyphs. Later removes go by it.
-//   - due.go and check.go find the triggers and the checks that must run.
-//   - adopts.go and protect.go refuse what adopt blocks and protected glyphs do not allow.
+// # Making a plan
 //
-// A plan is told by view.go and text.go to people, and by json.go to programs. Package internal/layout
-// wraps and colours the text, and internal/markup makes HTML, Markdown and graphs of it. fingerprint.go has
-// the hashes that tell whether a saved plan is still valid; saved.go and saved_open.go write and read its file,
-// and stream.go long JSON. The other files list the journal's keys, revisions and backups.
+// The entry point is Make, in make.go. Its steps are in these files:
+//   - expand.go expands glyphs like package patterns.
+//   - recovery.go simulates the undo of an interrupted run.
+//   - choice.go applies --target and --exclude. Excluded glyphs stay managed, like those of another lineage.
+//   - shared.go merges the declarations of a shared key, and shared_turns.go gives each of its leaves a turn.
+//   - resources.go groups the glyphs by resource and leaf, and turns.go asks the reconcilers for each group's turn.
+//   - parts.go puts the turns in execution order. assemble.go prepares them in that order, and plans the cleanup.
+//   - triggers.go and check.go schedule the triggers and checks.
+//   - adoption.go and protect.go check the finished plan against adopt blocks and protected glyphs.
 //
-// What always holds:
+// # Order of removals
 //
+// Glyphs and leaves are removed in reverse order of the last applied scroll, because an undo may need anything declared
+// above it. The journal stores that order; order.go computes it. For the same reason, a changed command may be undone
+// early (retire.go), and a leaf may be split into several parts (parts.go).
+//
+// # Output
+//
+// view.go and text.go render a plan as text, and json.go as JSON. Package internal/layout wraps and colours the text;
+// internal/markup produces HTML, Markdown and graphs. keys.go, revisions.go and backup_list.go print the journal.
+//
+// A saved plan (saved.go, saved_open.go) contains the scroll, its files, and hashes of each turn's observations and
+// actions (fingerprint.go). Applying it makes the plan again, and continues only if every hash matches.
+//
+// # Invariants
 //   - The same scroll, journal and host give the same plan, in the same order.
-//   - Every mistake of a phase is told at once, at its place in the scroll.
+//   - All errors of a phase are reported together, each with its position in the scroll.
 //   - No text and no JSON shows a sensitive value.
 //
-// The package's own tests have its rules as tables, on plain values or on a file tree in memory (tree_test.go). The deep
-// ones are the laws in golem/apply, which plan random scrolls and run them, and the scripts in golem/e2e, which compare
-// the text.
+// The tests here use plain values or a file tree in memory (tree_test.go). The property tests in golem/apply plan and
+// run random scrolls, and the scripts in golem/e2e compare the printed text.
 package plan

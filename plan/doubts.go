@@ -13,14 +13,14 @@ import (
 	"golem/state"
 )
 
-// A Doubt is something in a valid scroll that has no effect. validate and plan warn of it.
+// A Doubt is a warning about a part of a valid scroll that has no effect. The validate and plan commands print it.
 type Doubt struct {
 	scrolls.PlacedProblem
-	Glyph *scrolls.Glyph // nil for a file of variables
+	Glyph *scrolls.Glyph // nil for a variable file
 }
 
-// Doubts lists a scroll's blank files of variables, and the keys in its triggers that no glyph has. applied is what the host's
-// scrolls manage.
+// Doubts returns warnings about empty variable files, and about triggers that watch an unknown key or precede the
+// command that they watch. applied holds the managed glyphs of all scrolls on the host.
 func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 	var all []Doubt
 	for _, name := range s.BlankFiles {
@@ -41,19 +41,19 @@ func Doubts(s *scrolls.Scroll, applied []state.Applied) []Doubt {
 	if len(triggers) == 0 {
 		return all
 	}
-	known := keysOf(s, applied)
+	known := collectKnownKeys(s, applied)
 	for i, t := range triggers {
-		all = append(all, brokenChains(triggers[:i], t, triggers[i+1:])...)
+		all = append(all, misorderedTriggerWarnings(triggers[:i], t, triggers[i+1:])...)
 		for _, text := range t.On {
-			if !port.IsPattern(text) && !known.mayHave(text) {
-				all = append(all, idleTrigger(t.glyph, t.Argument(), text, known.nearest(text, t.glyph.Key)))
+			if !port.IsPattern(text) && !known.mayContain(text) {
+				all = append(all, unmatchedTriggerWarning(t.glyph, t.Argument(), text, known.suggestKey(text, t.glyph.Key)))
 			}
 		}
 	}
 	return all
 }
 
-func idleTrigger(g *scrolls.Glyph, argument, text, nearest string) Doubt {
+func unmatchedTriggerWarning(g *scrolls.Glyph, argument, text, nearest string) Doubt {
 	d := Doubt{Glyph: g}
 	d.At, _ = g.Where(argument)
 	d.Attr, d.Summary = argument, "Trigger matches nothing"
@@ -71,10 +71,11 @@ type declaredTrigger struct {
 	glyph *scrolls.Glyph
 }
 
-// brokenChains lists the triggers that name a command below them, and not the keys by which that runs. A shared key may
-// have the same trigger again below the command.
-func brokenChains(above []declaredTrigger, leader declaredTrigger, below []declaredTrigger) (all []Doubt) {
-	if !leads(leader.Trigger) {
+// misorderedTriggerWarnings warns of triggers that watch leader's command but are declared above it, and so miss its
+// triggered runs. There is no warning if the trigger also watches all of leader's keys, or if a shared key repeats the
+// trigger below the command.
+func misorderedTriggerWarnings(above []declaredTrigger, leader declaredTrigger, below []declaredTrigger) (all []Doubt) {
+	if !canStartChain(leader.Trigger) {
 		return nil
 	}
 	for _, t := range above {
@@ -94,7 +95,7 @@ func brokenChains(above []declaredTrigger, leader declaredTrigger, below []decla
 	return all
 }
 
-// knownKeys are the keys that a trigger may name.
+// knownKeys holds the keys that a trigger can watch.
 type knownKeys struct {
 	declared  []scrolls.Key
 	spellings map[string]bool
@@ -102,7 +103,7 @@ type knownKeys struct {
 	skipped   []scrolls.Skipped
 }
 
-func keysOf(s *scrolls.Scroll, applied []state.Applied) *knownKeys {
+func collectKnownKeys(s *scrolls.Scroll, applied []state.Applied) *knownKeys {
 	k := &knownKeys{spellings: map[string]bool{}, skipped: s.Skipped}
 	add := func(key scrolls.Key) {
 		for _, spelling := range port.Spellings(key) {
@@ -127,15 +128,15 @@ func keysOf(s *scrolls.Scroll, applied []state.Applied) *knownKeys {
 	return k
 }
 
-// mayHave reports whether a glyph has the key, or may have it in another run.
-func (k *knownKeys) mayHave(text string) bool {
+// mayContain reports whether a glyph has the key, or may have it in another run.
+func (k *knownKeys) mayContain(text string) bool {
 	return k.spellings[text] || k.patterns.Matches(scrolls.Key(text)) ||
 		slices.ContainsFunc(k.skipped, func(s scrolls.Skipped) bool { return s.MayDeclare(text) })
 }
 
-// nearest returns the declared key that a text most likely stands for: the same thing of another kind, or else the most similar
-// key of that kind. It returns "" for none, and never own.
-func (k *knownKeys) nearest(text string, own scrolls.Key) string {
+// suggestKey returns the declared key that text probably meant: the same identity with another kind, or else the most
+// similar key. It never suggests own, and returns "" if no key is similar.
+func (k *knownKeys) suggestKey(text string, own scrolls.Key) string {
 	kind, identity, _ := strings.Cut(text, ":")
 	best, least := "", 0
 	for _, key := range k.declared {
@@ -156,17 +157,18 @@ func (k *knownKeys) nearest(text string, own scrolls.Key) string {
 	return best
 }
 
-// warnOfDoubts adds the scroll's doubts to the end of the plan's warnings. The scroll of a rollback is nobody's to mend.
-func (m *maker) warnOfDoubts() {
+// warnOfIneffectiveConfig appends the result of Doubts to the plan's warnings. It does nothing for a rollback, whose
+// scroll comes from the journal and cannot be edited.
+func (m *planner) warnOfIneffectiveConfig() {
 	if m.Back != nil {
 		return
 	}
 	for _, d := range Doubts(m.Scroll, m.Snapshot.Applied) {
-		w := Warning{Key: valid(d.At.Filename), Message: valid(d.Detail)}
+		w := Warning{Key: validUTF8(d.At.Filename), Message: validUTF8(d.Detail)}
 		if g := d.Glyph; g != nil {
-			w = Warning{g.Leaf, string(g.Key), d.Attr, valid(fmt.Sprintf("%s:%d: %s", d.At.Filename, d.At.Start.Line, d.Detail))}
+			w = Warning{g.Leaf, string(g.Key), d.Attr, validUTF8(fmt.Sprintf("%s:%d: %s", d.At.Filename, d.At.Start.Line, d.Detail))}
 		}
 		m.plan.Warnings = append(m.plan.Warnings, w)
-		m.plan.doubts++
+		m.plan.lintWarningCount++
 	}
 }

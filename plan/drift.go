@@ -15,38 +15,38 @@ import (
 	"golem/state"
 )
 
-// A Mover is who changed something since the last revision.
+// A Mover is the source of a change since the last revision: the scroll, the host or both.
 type Mover string
 
 const (
-	ByScroll Mover = "scroll" // it says something else than what is in force
-	ByHost   Mover = "host"   // it is not as golem left it
+	ByScroll Mover = "scroll" // the declaration differs from the applied glyph
+	ByHost   Mover = "host"   // the resource was changed outside golem
 	ByBoth   Mover = "both"
 )
 
-// A Drift tells apart what the scroll and what the host have moved since the revision in force.
+// A Drift lists the keys that changed since the last revision, in the scroll or on the host.
 type Drift struct {
 	Head
 	Moved []DriftedKey
-	Still int // keys that nobody moved
+	Still int // number of unchanged keys
 }
 
-// A DriftedKey is one key that somebody moved.
+// A DriftedKey is a key that changed since the last revision.
 type DriftedKey struct {
 	Key  scrolls.Key
 	Leaf string
 	Kind string
 	By   Mover
-	// Op is what a plan would do of the scroll's own wish: "" where only the host moved.
+	// Op is the operation that the scroll's change requires, or "" if only the host changed.
 	Op state.Op
-	// Found says how the host differs from what golem left; "" where it does not.
+	// Found describes how the host differs from the last applied state, or is "" if it does not.
 	Found  string
-	Diff   string // of what the host did
+	Diff   string // diff of the change on the host
 	Secret bool
 }
 
-// CompareDrift tells drift from two plans of one host: to what is in force, where every change is the host's
-// doing, and to the scroll. Without the second it tells only of the host.
+// CompareDrift computes drift from two plans for one host. inForce reapplies the applied glyphs, so each of its changes
+// was caused by the host. wanted applies the current scroll; if it is nil, only the host's changes are listed.
 func CompareDrift(inForce, wanted *Plan) *Drift {
 	d := &Drift{Head: inForce.Head, Still: inForce.Summary().Unchanged}
 	at := map[scrolls.Key]int{}
@@ -65,7 +65,7 @@ func CompareDrift(inForce, wanted *Plan) *Drift {
 			continue
 		}
 		m := entry(c)
-		m.Found = cmp.Or(c.Cause, c.Reason) // the notes are about the repair, and belong to the plan
+		m.Found = cmp.Or(c.Cause, c.Reason) // prefer Cause: Reason also describes the repair
 		m.By, m.Diff = ByHost, c.Diff
 	}
 	if wanted == nil {
@@ -74,7 +74,7 @@ func CompareDrift(inForce, wanted *Plan) *Drift {
 	d.LeftOut, d.Still = wanted.LeftOut, wanted.Summary().Unchanged
 	for _, c := range wanted.Changes() {
 		if _, moved := at[c.Key]; moved && c.Op == state.Repair {
-			continue // what is declared is in force; only the host moved
+			continue // the declaration is unchanged; only the host changed
 		}
 		m := entry(c)
 		m.Op, m.Leaf = c.Op, c.Leaf
@@ -85,10 +85,10 @@ func CompareDrift(inForce, wanted *Plan) *Drift {
 	return d
 }
 
-// Empty says that nobody moved anything.
+// Empty reports whether there is no drift.
 func (d *Drift) Empty() bool { return len(d.Moved) == 0 }
 
-// Text writes the drift as a person reads it: a column for the scroll, one for the host.
+// Text prints the drift with one column for the scroll and one for the host.
 func (d *Drift) Text(out *Printer) error {
 	b := &strings.Builder{}
 	since := "nothing was applied yet"
@@ -96,58 +96,58 @@ func (d *Drift) Text(out *Printer) error {
 		since = fmt.Sprintf("since revision %d", d.Revision)
 	}
 	fmt.Fprintf(b, "%s · %s on %s · %s\n", out.Bold("golem plan --drift"), Printable(d.Name), Printable(d.Host), since)
-	out.busy(b, d.Busy)
-	out.lost(b, d.Lost)
+	out.writeBusyWarning(b, d.Busy)
+	out.writeLostRunsWarning(b, d.Lost)
 	if d.Recovers != nil {
-		fmt.Fprintf(b, "\n%s\n", d.Recovers.sentence())
+		fmt.Fprintf(b, "\n%s\n", d.Recovers.describe())
 	}
 	if len(d.Moved) > 0 {
 		b.WriteString("\nscroll  host\n")
 	}
-	width := layout.Column(d.Moved, func(m DriftedKey) scrolls.Key { return m.Key })
+	width := layout.ColumnWidth(d.Moved, func(m DriftedKey) scrolls.Key { return m.Key })
 	for _, m := range d.Moved {
-		out.moved(b, m, width)
+		out.writeDriftedKey(b, m, width)
 	}
-	out.leftOut(b, d.LeftOut)
-	fmt.Fprintf(b, "\n%s\n", d.verdict())
+	out.writeExcluded(b, d.LeftOut)
+	fmt.Fprintf(b, "\n%s\n", d.summaryLine())
 	return out.Printf("%s", b.String())
 }
 
-// moved writes one key that moved: what the scroll has become to it, and what the host.
-func (out *Printer) moved(b *strings.Builder, m DriftedKey, width int) {
-	scroll, host, tells := " ", " ", string(m.Op)
+// writeDriftedKey writes the row of one key, and the diff of the host's change.
+func (out *Printer) writeDriftedKey(b *strings.Builder, m DriftedKey, width int) {
+	scroll, host, description := " ", " ", string(m.Op)
 	if m.Op == state.Replace {
-		tells = "change" // as a plan says it
+		description = "change" // the word that plans use
 	}
 	if m.Op != "" {
-		scroll = out.mark(m.Op)
+		scroll = out.coloredSymbol(m.Op)
 	}
 	if m.Found != "" {
-		host, tells = out.mark(state.Repair), port.JoinReasons(tells, m.Found)
+		host, description = out.coloredSymbol(state.Repair), port.JoinReasons(description, m.Found)
 	}
 	key := Printable(string(m.Key))
 	line := layout.Pad(key, width) + "  "
 	const indent = 14
-	if out.width.Fits(indent+runewidth.StringWidth(line), tells) {
-		fmt.Fprintf(b, "   %s      %s   %s%s\n", scroll, host, line, Printable(tells))
+	if out.width.Fits(indent+runewidth.StringWidth(line), description) {
+		fmt.Fprintf(b, "   %s      %s   %s%s\n", scroll, host, line, Printable(description))
 	} else {
-		fmt.Fprintf(b, "   %s      %s   %s\n%s", scroll, host, out.width.Hanging(key, indent, indent), out.width.Beneath(Printable(tells), indent+2))
+		fmt.Fprintf(b, "   %s      %s   %s\n%s", scroll, host, out.width.HangingIndent(key, indent, indent), out.width.IndentBlock(Printable(description), indent+2))
 	}
 	if m.Found != "" && !m.Secret {
-		out.diff(b, port.Change{Diff: m.Diff})
+		out.writeDiff(b, port.Change{Diff: m.Diff})
 	}
 }
 
-// verdict is the last line.
-func (d *Drift) verdict() string {
+// summaryLine returns the last line of the text.
+func (d *Drift) summaryLine() string {
 	if d.Empty() {
 		return fmt.Sprintf("No drift. %s revision %d and the scroll.", Count(d.Still, "glyph matches", "glyphs match"), d.Revision)
 	}
-	n := d.counts()
+	n := d.countBySource()
 	return fmt.Sprintf("Changed: %d in the scroll, %d on the host, %d in both; %d unchanged.", n[ByScroll], n[ByHost], n[ByBoth], d.Still)
 }
 
-func (d *Drift) counts() map[Mover]int {
+func (d *Drift) countBySource() map[Mover]int {
 	n := map[Mover]int{ByScroll: 0, ByHost: 0, ByBoth: 0}
 	for _, m := range d.Moved {
 		n[m.By]++
@@ -155,13 +155,13 @@ func (d *Drift) counts() map[Mover]int {
 	return n
 }
 
-// MovedJSON is one key that somebody moved, as JSON.
+// MovedJSON is the JSON form of a DriftedKey.
 type MovedJSON struct {
 	Leaf string    `json:"leaf"`
 	Key  string    `json:"key"`
 	Kind string    `json:"kind"`
 	By   Mover     `json:"by"`
-	Op   *state.Op `json:"op"` // null where only the host moved
+	Op   *state.Op `json:"op"` // null if only the host changed
 	Host string    `json:"host"`
 	Diff string    `json:"diff"`
 }
@@ -170,7 +170,7 @@ type MovedJSON struct {
 func (d *Drift) JSON(w io.Writer) error {
 	moved := []MovedJSON{}
 	for _, m := range d.Moved {
-		j := MovedJSON{Leaf: m.Leaf, Key: string(m.Key), Kind: m.Kind, By: m.By, Host: valid(m.Found), Diff: valid(m.Diff)}
+		j := MovedJSON{Leaf: m.Leaf, Key: string(m.Key), Kind: m.Kind, By: m.By, Host: validUTF8(m.Found), Diff: validUTF8(m.Diff)}
 		if m.Op != "" {
 			j.Op = &m.Op
 		}
@@ -180,7 +180,7 @@ func (d *Drift) JSON(w io.Writer) error {
 		moved = append(moved, j)
 	}
 	slices.SortStableFunc(moved, func(a, b MovedJSON) int { return strings.Compare(a.Key, b.Key) })
-	n := d.counts()
+	n := d.countBySource()
 	return WriteJSON(w, map[string]any{
 		"format_version": FormatVersion, "name": d.Name, "host": d.Host, "revision": d.Revision, "busy": d.Busy, "moved": moved,
 		"summary": map[string]int{"scroll": n[ByScroll], "host": n[ByHost], "both": n[ByBoth], "unmoved": d.Still},

@@ -12,22 +12,23 @@ import (
 	"golem/state"
 )
 
-// A Trigger is one trigger of a declared glyph, and where it stands.
+// A Trigger is a port.Trigger together with the glyph, leaf and resource that it belongs to.
 type Trigger struct {
 	port.Trigger
 	Leaf           string
 	Glyph          *scrolls.Glyph
 	Sort, Resource string
-	// Left says that its glyph is left out of the run: the trigger becomes due, but does not fire.
+	// Left is true if the glyph is excluded from the run. The trigger can become pending, but does not fire.
 	Left bool
-	// Shared says that other leaves may have a trigger of the same name.
+	// Shared is true if other leaves may have a trigger of the same name.
 	Shared bool
 
-	// checkedIn has the leaves of the run that check the same recursive directory. Each of them sees to its own changes.
-	checkedIn map[string]bool
+	// checkingLeaves holds the selected leaves that check the same recursive directory. Each of them checks it after
+	// its own changes.
+	checkingLeaves map[string]bool
 }
 
-// ID tells a trigger from all others of its plan.
+// ID identifies the trigger within its plan.
 func (t Trigger) ID() string {
 	if t.Shared {
 		return string(state.Slot(scrolls.Key(t.Name()), t.Leaf))
@@ -35,43 +36,43 @@ func (t Trigger) ID() string {
 	return t.Name()
 }
 
-// Name is how the journal and JSON call a trigger in its leaf.
+// Name identifies the trigger within its leaf, in the journal and in JSON.
 func (t Trigger) Name() string { return string(t.Glyph.Key) + " " + t.Action }
 
-// Calls says whether a step's part makes the trigger due.
+// Calls reports whether a step's change to one glyph sets off the trigger.
 func (t Trigger) Calls(part state.StepGlyph) bool {
 	noticed := part.Changed && !part.Unnoticed
-	isCheckedElsewhere := part.Leaf != t.Leaf && t.checkedIn[part.Leaf]
+	isCheckedElsewhere := part.Leaf != t.Leaf && t.checkingLeaves[part.Leaf]
 	return noticed && !isCheckedElsewhere && part.Key != t.Glyph.Key && t.Matches(part.Key)
 }
 
 // A Due is a trigger that the run has to fire.
 type Due struct {
 	Trigger
-	// Because lists the keys that change; none for a trigger that is due since an earlier run.
+	// Because lists the changed keys that set off the trigger. It is empty if only an earlier run did.
 	Because []scrolls.Key
-	// Late says that it fires at the end of the run, not of its leaf's turn.
+	// Late is true if the trigger fires at the end of the run instead of the end of its leaf.
 	Late bool
-	// Effect is what it will do; nil for nothing.
+	// Effect is the predicted effect of firing, or nil if there is none.
 	Effect *port.UnitEffect
 }
 
-// triggers lists the scroll's triggers, and those of what is in force and left out. Those of a glyph that
-// goes belong to the last wave.
-func (m *maker) triggers() {
-	resources := map[string]bool{} // of sorts that fire last
-	for _, g := range m.all {
+// listTriggers collects the triggers of declared glyphs, and of applied glyphs that are excluded from the run. The
+// triggers of a removed glyph whose resource keeps running are assigned to the cleanup phase.
+func (m *planner) listTriggers() {
+	resources := map[string]bool{} // declared resources whose reconciler is a port.LastFirer
+	for _, g := range m.allGlyphs {
 		if reconcilers.KindOf(g.Kind).Triggers == nil {
 			continue
 		}
-		leaf, resource := g.Leaf, m.spots[g].Resource
-		if was, inForce := m.own[g.Key]; inForce && !m.picks.Has(g.Key) {
+		leaf, resource := g.Leaf, m.locations[g].Resource
+		if was, inForce := m.applied[g.Key]; inForce && !m.selection.Has(g.Key) {
 			leaf, resource = was.Leaf, was.Resource
 		}
-		if k := m.plan.shared[g.Key]; k == nil {
-			m.trigger(g, leaf, resource)
+		if k := m.plan.sharedKeys[g.Key]; k == nil {
+			m.addTriggers(g, leaf, resource)
 		} else {
-			m.declaredTriggers(k, g)
+			m.addDeclaredTriggers(k, g)
 		}
 		if reconcilers.FiresLast(g) {
 			resources[host.RecordKey(reconcilers.FormOf(g).Sort, resource)] = true
@@ -79,59 +80,59 @@ func (m *maker) triggers() {
 	}
 	for i := range m.snap.Applied {
 		was := &m.snap.Applied[i]
-		switch k := m.plan.shared[was.Key]; {
+		switch k := m.plan.sharedKeys[was.Key]; {
 		case was.Lineage != m.Lineage:
-		case k != nil && !k.goes():
-			m.undeclaredTriggers(k)
-		case m.successors[i] != nil:
-		case !m.picks.Has(was.Key):
-			m.trigger(was.Glyph, was.Leaf, was.Resource)
+		case k != nil && !k.isRemoved():
+			m.addUndeclaredTriggers(k)
+		case m.newVersions[i] != nil:
+		case !m.selection.Has(was.Key):
+			m.addTriggers(was.Glyph, was.Leaf, was.Resource)
 		case reconcilers.FiresLast(was.Glyph) && !resources[host.RecordKey(was.Sort, was.Resource)]:
-			m.trigger(was.Glyph, WaveLeaf, was.Resource)
+			m.addTriggers(was.Glyph, WaveLeaf, was.Resource)
 		}
 	}
 }
 
-func (m *maker) trigger(g *scrolls.Glyph, leaf, resource string) {
+func (m *planner) addTriggers(g *scrolls.Glyph, leaf, resource string) {
 	for _, t := range reconcilers.Triggers(g) {
-		m.plan.Triggers = append(m.plan.Triggers, Trigger{t, leaf, g, reconcilers.FormOf(g).Sort, resource, !m.picks.Has(g.Key), false, nil})
+		m.plan.Triggers = append(m.plan.Triggers, Trigger{t, leaf, g, reconcilers.FormOf(g).Sort, resource, !m.selection.Has(g.Key), false, nil})
 	}
 }
 
-// recallDue takes up what earlier runs left due, as the scroll now has it: a trigger is its glyph's,
-// wherever that stands, and a check its leaf's.
-func (m *maker) recallDue() {
+// loadPending maps the triggers and checks that earlier runs left pending to the current scroll. A trigger follows its
+// glyph into any leaf, and a check follows its leaf.
+func (m *planner) loadPending() {
 	for _, d := range m.snap.Due {
 		if d.Lineage != m.Lineage {
 			continue
 		}
 		if !strings.HasPrefix(d.Name, checkPrefix) {
-			if t := m.plan.heirOf(d); t != nil {
-				m.leaveDue(d, t.Leaf, t.Name())
-				m.due[t.ID()] = &Due{Trigger: *t}
-			} else if m.picks != nil {
-				m.leaveDue(d, d.Leaf, d.Name) // a run that is about everything clears it
-			} else if t := orphan(d.Name); t != nil {
+			if t := m.plan.resolvePendingTrigger(d); t != nil {
+				m.carryOverPending(d, t.Leaf, t.Name())
+				m.pendingTriggers[t.ID()] = &Due{Trigger: *t}
+			} else if m.selection != nil {
+				m.carryOverPending(d, d.Leaf, d.Name) // only a run of the whole scroll clears it
+			} else if t := triggerOfRemovedGlyph(d.Name); t != nil {
 				m.plan.Triggers = append(m.plan.Triggers, *t)
-				m.leaveDue(d, t.Leaf, d.Name)
-				m.due[d.Name] = &Due{Trigger: *t}
+				m.carryOverPending(d, t.Leaf, d.Name)
+				m.pendingTriggers[d.Name] = &Due{Trigger: *t}
 			}
 			continue
 		}
-		heirs := m.heirs(d)
-		if m.picks != nil && (len(heirs) == 0 || slices.ContainsFunc(heirs, func(c Check) bool { return c.Left })) {
-			m.leaveDue(d, d.Leaf, d.Name)
+		matches := m.resolvePendingCheck(d)
+		if m.selection != nil && (len(matches) == 0 || slices.ContainsFunc(matches, func(c Check) bool { return c.Left })) {
+			m.carryOverPending(d, d.Leaf, d.Name)
 			continue
 		}
-		for _, c := range heirs {
-			m.leaveDue(d, c.Leaf, c.Name())
+		for _, c := range matches {
+			m.carryOverPending(d, c.Leaf, c.Name())
 		}
 	}
 }
 
-// orphan is the last trigger of a glyph that went in an earlier run, which came to its end before the trigger
-// fired; nil where nothing is left to fire.
-func orphan(name string) *Trigger {
+// triggerOfRemovedGlyph rebuilds a pending trigger from its name, for a glyph whose run removed it but ended before
+// firing the trigger. It returns nil if there is nothing left to fire.
+func triggerOfRemovedGlyph(name string) *Trigger {
 	i := strings.LastIndexByte(name, ' ')
 	key := scrolls.Key(name[:max(i, 0)])
 	kind := reconcilers.KindOf(key.Kind())
@@ -145,15 +146,15 @@ func orphan(name string) *Trigger {
 	return &Trigger{port.Trigger{Action: name[i+1:]}, WaveLeaf, g, kind.Sort, key.Parts()[0], false, false, nil}
 }
 
-func (m *maker) leaveDue(d state.Due, leaf, name string) {
-	if !m.plan.isLeft(leaf, name) {
+func (m *planner) carryOverPending(d state.Due, leaf, name string) {
+	if !m.plan.isCarriedOver(leaf, name) {
 		d.Leaf, d.Name = leaf, name
 		m.plan.LeftDue = append(m.plan.LeftDue, d)
 	}
 }
 
-// isLeft says whether an earlier run left a trigger or a check due.
-func (p *Plan) isLeft(leaf, name string) bool {
+// isCarriedOver reports whether an earlier run left the trigger or check pending.
+func (p *Plan) isCarriedOver(leaf, name string) bool {
 	return slices.ContainsFunc(p.LeftDue, func(d state.Due) bool { return d.Leaf == leaf && d.Name == name })
 }
 
@@ -165,44 +166,45 @@ func (p *Plan) Trigger(id string) *Trigger {
 	return nil
 }
 
-// heirOf finds the declared trigger for one that an earlier run left due: that of the same leaf, or else of any; nil for none.
-func (p *Plan) heirOf(d state.Due) (heir *Trigger) {
+// resolvePendingTrigger returns the declared trigger that matches a pending one in the journal, or nil. It prefers a
+// trigger in the same leaf.
+func (p *Plan) resolvePendingTrigger(d state.Due) (match *Trigger) {
 	for i, t := range p.Triggers {
 		hasName := t.Name() == d.Name || string(t.Glyph.MovedFrom)+" "+t.Action == d.Name
-		if hasName && (heir == nil || t.Leaf == d.Leaf) {
-			heir = &p.Triggers[i]
+		if hasName && (match == nil || t.Leaf == d.Leaf) {
+			match = &p.Triggers[i]
 		}
 	}
-	return heir
+	return match
 }
 
-// call notes which triggers a turn makes due, and which it makes needless.
-func (m *maker) call(t *port.Turn) {
+// updatePendingTriggers marks the triggers that t sets off as pending, and clears those that t makes unnecessary.
+func (m *planner) updatePendingTriggers(t *port.Turn) {
 	if t.Step == nil {
 		return
 	}
 	for _, part := range t.Step.Glyphs {
-		for name, d := range m.due {
+		for name, d := range m.pendingTriggers {
 			if t.ReadsChanges && d.Glyph.Key == part.Key {
-				delete(m.due, name)
+				delete(m.pendingTriggers, name)
 			}
 		}
 		for _, trigger := range m.plan.Triggers {
 			if trigger.Calls(part) {
-				m.makeDue(trigger, part.Key)
+				m.markPending(trigger, part.Key)
 			}
 		}
 	}
 }
 
-// Firing lists which of the due triggers fire, in the scroll's order: at the end of a leaf's turn its own,
-// late those of all leaves. due is asked by ID. Those in met do not fire: the same unit restarts anyway.
-// fire also has the followers of those in it, which become due only if these run.
+// Firing returns the pending triggers that fire at the end of leaf, or of the whole run if late is set, in source
+// order. due reports whether a trigger ID is pending. fire includes the Followers of its triggers, which become pending
+// only if these run. met holds the triggers that need not fire, because their unit restarts anyway.
 func (p *Plan) Firing(due func(name string) bool, leaf string, late bool) (fire, met []Trigger) {
 	here := func(t Trigger) bool { return !t.Left && (late || t.Leaf == leaf) }
 	fires := func(t Trigger) bool { return here(t) && due(t.ID()) }
 	for _, t := range p.Triggers {
-		if isFollower := here(t) && slices.ContainsFunc(fire, t.follows); !fires(t) && !isFollower {
+		if isFollower := here(t) && slices.ContainsFunc(fire, t.isTriggeredBy); !fires(t) && !isFollower {
 			continue
 		}
 		restarts := func(o Trigger) bool {
@@ -217,9 +219,9 @@ func (p *Plan) Firing(due func(name string) bool, leaf string, late bool) (fire,
 	return fire, met
 }
 
-// FiringBefore lists the due commands of a leaf that run before these turns, and not at the leaf's end: a turn starts a unit
-// that stands below the command, and names it in a trigger. So the unit starts with what the command makes. The due commands that
-// such a command names run before it.
+// FiringBefore returns the leaf's pending commands that must run before the given turns instead of at the leaf's end.
+// That is the case if a turn starts a unit that is declared below the command and watches it, so that the unit starts
+// with the command's result. Pending commands that such a command watches are included, ahead of it.
 func (p *Plan) FiringBefore(due func(name string) bool, leaf string, turns ...*port.Turn) []Trigger {
 	var starting []scrolls.Key
 	for _, t := range turns {
@@ -235,52 +237,53 @@ func (p *Plan) FiringBefore(due func(name string) bool, leaf string, turns ...*p
 	fire, _ := p.Firing(due, leaf, false)
 	var before []Trigger
 	for _, command := range slices.Backward(fire) {
-		if !command.runs() || !due(command.ID()) { // a mere follower waits for the leaf's end
+		if !command.runsCommand() || !due(command.ID()) { // a chained trigger that is not pending yet waits for the leaf's end
 			continue
 		}
 		at := slices.IndexFunc(p.Triggers, func(t Trigger) bool { return t.Glyph == command.Glyph })
 		unitNeedsIt := slices.ContainsFunc(p.Triggers[at+1:], func(t Trigger) bool {
-			unitStarts := t.Leaf == leaf && !t.runs() && slices.Contains(starting, t.Glyph.Key)
+			unitStarts := t.Leaf == leaf && !t.runsCommand() && slices.Contains(starting, t.Glyph.Key)
 			return unitStarts && t.Matches(command.Glyph.Key)
 		})
-		if unitNeedsIt || slices.ContainsFunc(before, func(t Trigger) bool { return t.follows(command) }) {
+		if unitNeedsIt || slices.ContainsFunc(before, func(t Trigger) bool { return t.isTriggeredBy(command) }) {
 			before = slices.Insert(before, 0, command)
 		}
 	}
 	return before
 }
 
-// runs reports whether the trigger runs a command. The others reload or restart a unit.
-func (t Trigger) runs() bool { return t.Action == "run" }
+// runsCommand reports whether the trigger runs a command, rather than acting on a unit or a directory.
+func (t Trigger) runsCommand() bool { return t.Action == "run" }
 
-// startsProgram reports whether the trigger may change what no plan foresees. golem checks a recursive directory by itself.
+// startsProgram reports whether the trigger runs an external program, whose effects a plan cannot predict. Only the
+// check of a recursive directory does not.
 func (t Trigger) startsProgram() bool { return t.Action != "check" }
 
-func (m *maker) isDue(name string) bool { return m.due[name] != nil }
+func (m *planner) isPending(name string) bool { return m.pendingTriggers[name] != nil }
 
-// fire notes what fires at the end of a leaf's turn, or of the run.
-func (m *maker) fire(leaf string, late bool) {
-	fire, met := m.plan.Firing(m.isDue, leaf, late)
-	m.foretell(fire, late)
+// schedulePendingTriggers schedules the triggers that fire at the end of leaf, or of the run if late is set.
+func (m *planner) schedulePendingTriggers(leaf string, late bool) {
+	fire, met := m.plan.Firing(m.isPending, leaf, late)
+	m.scheduleTriggers(fire, late)
 	for _, t := range met {
-		delete(m.due, t.ID())
+		delete(m.pendingTriggers, t.ID())
 	}
 }
 
-// foretell adds triggers that fire to the plan, with what they will do.
-func (m *maker) foretell(fire []Trigger, late bool) {
+// scheduleTriggers appends the triggers to Plan.Due, with their predicted effects.
+func (m *planner) scheduleTriggers(fire []Trigger, late bool) {
 	m.World.AfterPrograms = m.World.AfterPrograms || slices.ContainsFunc(fire, Trigger.startsProgram)
 	for _, t := range fire {
-		d := m.due[t.ID()]
-		delete(m.due, t.ID())
+		d := m.pendingTriggers[t.ID()]
+		delete(m.pendingTriggers, t.ID())
 		for _, follower := range m.plan.Followers(t) {
-			if due := m.due[follower.ID()]; due == nil || !slices.Contains(due.Because, t.Glyph.Key) { // a shared command runs in each leaf
-				m.makeDue(follower, t.Glyph.Key)
+			if due := m.pendingTriggers[follower.ID()]; due == nil || !slices.Contains(due.Because, t.Glyph.Key) { // a shared command runs in each leaf
+				m.markPending(follower, t.Glyph.Key)
 			}
 		}
 		effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(m.World, t.Glyph, t.Resource, t.Action)
 		if err != nil {
-			m.failed = errors.Join(m.failed, err)
+			m.otherErrors = errors.Join(m.otherErrors, err)
 			return
 		}
 		if effect == nil && t.Leaf == WaveLeaf {
@@ -293,7 +296,7 @@ func (m *maker) foretell(fire []Trigger, late bool) {
 	}
 }
 
-// reason says why the trigger is due.
+// reason describes why the trigger fires.
 func (d *Due) reason() string {
 	switch n := len(d.Because); n {
 	case 0:

@@ -10,15 +10,17 @@ import (
 	"golem/state"
 )
 
-// Expand returns a scroll in which each glyph that stands for several is replaced by those (ADR 0064). A key that the scroll
-// declares itself keeps that glyph. Glyphs of renamed blocks get their MovedFrom.
-// Make expands its scroll; whoever picks glyphs by key before that needs to, too.
+// Expand returns a scroll in which glyphs like package patterns are replaced by the glyphs that they match (ADR 0064).
+// An explicit declaration of a key wins over an expanded one. Expand also sets MovedFrom on the glyphs of renamed
+// blocks.
+//
+// Make calls Expand itself. Callers need it only to select glyphs by key before planning.
 func Expand(ctx context.Context, w *port.World, s *scrolls.Scroll, lineage string, snap *state.Snapshot) (*scrolls.Scroll, error) {
 	if s == nil {
 		return nil, nil
 	}
 	s = followRenames(s, lineage, snap)
-	x := expansion{w: w, scroll: s, lineage: lineage, snap: snap}
+	x := expansion{world: w, scroll: s, lineage: lineage, snap: snap}
 	expanded := *s
 	expanded.Leaves = nil
 	for _, leaf := range s.Leaves {
@@ -32,50 +34,51 @@ func Expand(ctx context.Context, w *port.World, s *scrolls.Scroll, lineage strin
 		}
 		expanded.Leaves = append(expanded.Leaves, &own)
 	}
-	if x.declared == nil {
+	if x.expandedFrom == nil {
 		return s, nil
 	}
 	return &expanded, nil
 }
 
-// An expansion holds what Expand knows of a scroll.
+// An expansion holds the state of one call to Expand.
 type expansion struct {
-	w       *port.World
+	world   *port.World
 	scroll  *scrolls.Scroll
 	lineage string
 	snap    *state.Snapshot
 
-	applied []*scrolls.Glyph // of the lineage; nil until a reconciler needs them
-	// declared has, for each key, the key that stands for it; "" if the scroll has it. It is nil until a glyph is replaced.
-	declared map[scrolls.Key]scrolls.Key
+	applied []*scrolls.Glyph // the lineage's applied glyphs, built lazily
+	// expandedFrom maps each key to the key that it was expanded from, or to "" if it is declared explicitly. It is nil
+	// until a glyph is expanded.
+	expandedFrom map[scrolls.Key]scrolls.Key
 }
 
-// appendExpanded appends a glyph to all, or the glyphs that it stands for.
+// appendExpanded appends the expansion of g to all, or g itself if it has none.
 func (x *expansion) appendExpanded(ctx context.Context, all []*scrolls.Glyph, g *scrolls.Glyph) ([]*scrolls.Glyph, error) {
 	expander := reconcilers.ExpanderOf(g.Kind)
 	if expander == nil {
 		return append(all, g), nil
 	}
-	several, replaced, err := expander.Expand(ctx, x.w, g, x.appliedGlyphs())
+	several, replaced, err := expander.Expand(ctx, x.world, g, x.appliedGlyphs())
 	if err != nil {
 		return nil, fmt.Errorf("expand %s: %w", g.Key, err)
 	}
 	if !replaced {
 		return append(all, g), nil
 	}
-	if x.declared == nil {
-		x.declared = map[scrolls.Key]scrolls.Key{}
+	if x.expandedFrom == nil {
+		x.expandedFrom = map[scrolls.Key]scrolls.Key{}
 		for _, other := range x.scroll.Glyphs() {
-			x.declared[other.Key] = ""
+			x.expandedFrom[other.Key] = ""
 		}
 	}
 	for _, attrs := range several {
 		one := *g
 		one.Attrs, one.Key, one.MovedFrom = attrs, reconcilers.KindOf(g.Kind).KeyOf(attrs), ""
-		if one.Key == g.Key { // it stays among those that it stands for
+		if one.Key == g.Key { // the expansion includes g itself
 			all = append(all, g)
-		} else if by, taken := x.declared[one.Key]; !taken || by == g.Key { // leaves that share g share all that it stands for
-			all, x.declared[one.Key] = append(all, &one), g.Key
+		} else if by, taken := x.expandedFrom[one.Key]; !taken || by == g.Key { // leaves that share g also share its expansion
+			all, x.expandedFrom[one.Key] = append(all, &one), g.Key
 		}
 	}
 	return all, nil

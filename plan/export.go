@@ -11,7 +11,7 @@ import (
 // docs/export.schema.json describes it.
 type Export struct {
 	FormatVersion string         `json:"format_version"`
-	Journal       string         `json:"journal"` // its id
+	Journal       string         `json:"journal"` // the journal's ID
 	Machine       string         `json:"machine"`
 	Root          string         `json:"root"`
 	Schema        int            `json:"schema"`
@@ -26,10 +26,10 @@ type Export struct {
 	Kept          []KeptRow      `json:"kept"`
 }
 
-// A LineageRow is one lineage.
+// A LineageRow describes one lineage in an Export.
 type LineageRow struct {
 	Name     string `json:"name"`
-	Dir      string `json:"dir"` // that a defaulted name is bound to; "" for a written one
+	Dir      string `json:"dir"` // the scroll's directory if the name is a default; "" if it is explicit
 	Revision int    `json:"revision"`
 }
 
@@ -40,7 +40,7 @@ type DueRow struct {
 	Name    string `json:"name"`
 }
 
-// MakeExport reads a journal for other programs.
+// MakeExport builds the Export of a journal.
 func MakeExport(r *state.Reader) (*Export, error) {
 	snap, err := r.Snapshot()
 	if err != nil {
@@ -53,29 +53,29 @@ func MakeExport(r *state.Reader) (*Export, error) {
 	}
 	secrets := secretsIn(snap)
 	for i, name := range e.ByProducts {
-		e.ByProducts[i] = valid(secrets.Redact(name))
+		e.ByProducts[i] = validUTF8(secrets.Redact(name))
 	}
 	for _, key := range snap.Unknown {
 		e.Unknown = append(e.Unknown, string(key))
 	}
 	for _, name := range slices.Sorted(maps.Keys(snap.Lineages)) {
 		l := snap.Lineages[name]
-		e.Lineages = append(e.Lineages, LineageRow{l.Name, valid(l.Dir), l.Revision})
+		e.Lineages = append(e.Lineages, LineageRow{l.Name, validUTF8(l.Dir), l.Revision})
 	}
 	for _, d := range snap.Due {
 		e.Due = append(e.Due, DueRow{d.Lineage, d.Leaf, d.Name})
 	}
-	if err := e.read(r, snap); err != nil {
+	if err := e.readDetails(r, snap); err != nil {
 		return nil, err
 	}
 	for _, a := range snap.Applied {
-		e.Keys = append(e.Keys, keyDoc(snap, a, secrets))
+		e.Keys = append(e.Keys, newKeyDoc(snap, a, secrets))
 	}
 	return e, nil
 }
 
-// read reads what a snapshot does not hold.
-func (e *Export) read(r *state.Reader, snap *state.Snapshot) error {
+// readDetails fills in the unconfirmed run, and the fields that need further queries of the journal.
+func (e *Export) readDetails(r *state.Reader, snap *state.Snapshot) error {
 	pending, err := ReadPending(snap.Pending)
 	if err != nil {
 		return err

@@ -15,16 +15,16 @@ import (
 	"golem/scrolls"
 )
 
-// A Warning says that a glyph may not do what its author expects, like putting a sensitive value where every user can read it.
+// A Warning reports surprising behaviour of a glyph, like putting a sensitive value where every user can read it.
 type Warning struct {
 	Leaf     string `json:"leaf"` // "" for a data block
-	Key      string `json:"key"`  // of the glyph, or the name of the data block
+	Key      string `json:"key"`  // the glyph's key, or the name of the data block
 	Argument string `json:"argument"`
 	Message  string `json:"message"`
 }
 
-// warnOfIdleMoves lists the glyphs whose moved_from is their own key.
-func (m *maker) warnOfIdleMoves() {
+// warnOfSelfMoves warns of glyphs whose moved_from is their own key.
+func (m *planner) warnOfSelfMoves() {
 	for _, leaf := range m.Scroll.Leaves {
 		for _, g := range leaf.Glyphs {
 			if g.MovedFrom == g.Key {
@@ -37,18 +37,18 @@ func (m *maker) warnOfIdleMoves() {
 	}
 }
 
-// warnOfLostEntry warns that the scroll lacks the groups and variables that the inventory gave its last apply.
-func (m *maker) warnOfLostEntry() {
+// warnOfMissingInventory warns if the last apply had an inventory entry and this run has none.
+func (m *planner) warnOfMissingInventory() {
 	if name := m.Scroll.LostEntry; name != "" {
-		m.plan.Warnings = append(m.plan.Warnings, Warning{Key: "inventory", Message: valid(fmt.Sprintf(
+		m.plan.Warnings = append(m.plan.Warnings, Warning{Key: "inventory", Message: validUTF8(fmt.Sprintf(
 			"The last apply had the inventory's entry %q, and this run has none: its groups and variables are missing. "+
 				"If that is meant, pass --inventory none.", name))})
 	}
 }
 
-// warnOfNewSecrets warns of a scroll's generated secrets if its journal seems lost: the scroll has no history here, and yet
-// it meets a resource with golem's mark.
-func (m *maker) warnOfNewSecrets() {
+// warnOfNewSecrets warns that generated secrets will change if the journal seems lost: the scroll has no revision, yet
+// one of its resources is labelled as created by golem.
+func (m *planner) warnOfNewSecrets() {
 	if known := m.Snapshot.Lineages[m.Lineage]; known != nil && known.Revision > 0 {
 		return
 	}
@@ -64,39 +64,39 @@ func (m *maker) warnOfNewSecrets() {
 		if marked != "" && d.Glyph.Kind == facts.SecretKind {
 			m.plan.Warnings = append(m.plan.Warnings, Warning{Key: d.Name, Argument: "id", Message: fmt.Sprintf(
 				"%s has golem's mark, but the journal does not know this scroll. If the journal was lost, this run sets "+
-					"a new secret. To keep the old one, run golem state restore FILE first.", valid(string(marked)))})
+					"a new secret. To keep the old one, run golem state restore FILE first.", validUTF8(string(marked)))})
 		}
 	}
 }
 
-// warnExposed lists the warnings of the turns, and the sensitive arguments that the run exposes. Each kind declares where its arguments go
-// (scrolls.Attr.Exposed).
-func (m *maker) warnExposed() {
-	m.warned = map[string]bool{}
+// warnOfExposedSecrets warns of sensitive arguments that other users could read after the run, and collects the turns'
+// own warnings. Each kind declares where its arguments are visible (scrolls.Attr.Exposed).
+func (m *planner) warnOfExposedSecrets() {
+	m.warnedAttrs = map[string]bool{}
 	for _, d := range m.Scroll.Data {
 		for _, kind := range facts.DataKinds {
 			if kind.Name == d.Glyph.Kind {
-				m.warnOf(Warning{Key: d.Name}, kind.Attrs, d.Glyph.Secret, nil)
+				m.warnOfExposedAttrs(Warning{Key: d.Name}, kind.Attrs, d.Glyph.Secret, nil)
 			}
 		}
 	}
 	for _, leaf := range m.plan.Leaves {
 		for _, t := range leaf.Turns {
-			m.warnOfTurn(leaf.Path, t)
-			for _, g := range placedBy(t) {
-				m.warnOfGlyph(leaf.Path, g, t)
+			m.addTurnWarnings(leaf.Path, t)
+			for _, g := range glyphsExposedBy(t) {
+				m.warnOfGlyphSecrets(leaf.Path, g, t)
 			}
 		}
 	}
 	for _, d := range m.plan.Due {
-		if d.Effect != nil && d.Effect.Unit == "" { // a command runs again
-			m.warnOfGlyph(d.Leaf, d.Glyph, nil)
+		if d.Effect != nil && d.Effect.Unit == "" { // the trigger reruns a command
+			m.warnOfGlyphSecrets(d.Leaf, d.Glyph, nil)
 		}
 	}
 }
 
-// warnOfTurn adds the warnings that a reconciler has given a turn.
-func (m *maker) warnOfTurn(leaf string, t *port.Turn) {
+// addTurnWarnings copies the reconciler's warnings from t to the plan.
+func (m *planner) addTurnWarnings(leaf string, t *port.Turn) {
 	for _, w := range t.Warnings {
 		key := w.Key
 		switch {
@@ -107,12 +107,12 @@ func (m *maker) warnOfTurn(leaf string, t *port.Turn) {
 		default:
 			continue
 		}
-		m.plan.Warnings = append(m.plan.Warnings, Warning{leaf, string(key), w.Argument, valid(m.plan.secrets.Redact(w.Message, key))})
+		m.plan.Warnings = append(m.plan.Warnings, Warning{leaf, string(key), w.Argument, validUTF8(m.plan.secrets.Redact(w.Message, key))})
 	}
 }
 
-// placedBy returns the glyphs whose values a turn puts on the host: those that change, and all in a file that it opens.
-func placedBy(t *port.Turn) []*scrolls.Glyph {
+// glyphsExposedBy returns the glyphs that t writes. If t makes a file world-readable, it adds all glyphs in that file.
+func glyphsExposedBy(t *port.Turn) []*scrolls.Glyph {
 	if t.Step == nil {
 		return nil
 	}
@@ -132,8 +132,8 @@ func placedBy(t *port.Turn) []*scrolls.Glyph {
 	return all
 }
 
-func (m *maker) warnOfGlyph(leaf string, g *scrolls.Glyph, t *port.Turn) {
-	m.warnOfWithheld(leaf, g)
+func (m *planner) warnOfGlyphSecrets(leaf string, g *scrolls.Glyph, t *port.Turn) {
+	m.warnOfPrivateFileData(leaf, g)
 	kind, secret := reconcilers.KindOf(g.Kind), reconcilers.HiddenAttrs(g)
 	if kind == nil || len(secret) == 0 {
 		return
@@ -141,11 +141,12 @@ func (m *maker) warnOfGlyph(leaf string, g *scrolls.Glyph, t *port.Turn) {
 	secret = slices.DeleteFunc(slices.Clone(secret), func(name string) bool {
 		return g.Attrs[name] == nil || kind.Shields != nil && kind.Shields(g, name)
 	})
-	m.warnOf(Warning{Leaf: leaf, Key: string(g.Key)}, kind.Attrs, secret, t)
+	m.warnOfExposedAttrs(Warning{Leaf: leaf, Key: string(g.Key)}, kind.Attrs, secret, t)
 }
 
-// warnOfWithheld warns of a protected file's text in a place that a sensitive value never reaches: a key, or a public environment.
-func (m *maker) warnOfWithheld(leaf string, g *scrolls.Glyph) {
+// warnOfPrivateFileData warns if data from a file that is not world-readable ends up in a key or in a public
+// environment. A value that is marked sensitive never reaches those places.
+func (m *planner) warnOfPrivateFileData(leaf string, g *scrolls.Glyph) {
 	for _, attr := range g.Withheld {
 		var where string
 		switch {
@@ -154,36 +155,36 @@ func (m *maker) warnOfWithheld(leaf string, g *scrolls.Glyph) {
 		case attr == "env" && (g.Kind == "process" || g.Kind == "container"):
 			where = "every user of the host can read this environment"
 		}
-		if id := string(g.Key) + "\x00" + attr; where != "" && !m.warned[id] {
-			m.warned[id] = true
+		if id := string(g.Key) + "\x00" + attr; where != "" && !m.warnedAttrs[id] {
+			m.warnedAttrs[id] = true
 			m.plan.Warnings = append(m.plan.Warnings, Warning{leaf, string(g.Key), attr, fmt.Sprintf(
 				"%q comes from a file that not everybody may read, but %s. Write sensitive = true in the data block, or false if it is no secret.", attr, where)})
 		}
 	}
 }
 
-// warnOf adds a warning for each secret argument that is exposed, once. t is the turn that writes the glyph, or nil.
-func (m *maker) warnOf(w Warning, attrs []scrolls.Attr, secret []string, t *port.Turn) {
+// warnOfExposedAttrs warns once of each secret argument that is exposed. t is the turn that writes the glyph, or nil.
+func (m *planner) warnOfExposedAttrs(w Warning, attrs []scrolls.Attr, secret []string, t *port.Turn) {
 	for _, attr := range attrs {
 		id := w.Key + "\x00" + attr.Name
-		if attr.Exposed == "" || !slices.Contains(secret, attr.Name) || m.warned[id] {
+		if attr.Exposed == "" || !slices.Contains(secret, attr.Name) || m.warnedAttrs[id] {
 			continue
 		}
 		where, cure := attr.Exposed, "Keep the secret in a file with mode 0600 instead."
 		if where == scrolls.InContent {
-			if where, cure = m.openFile(t), `Give the file a mode like "0600", or keep the secret in another file.`; where == "" {
+			if where, cure = m.describeWorldReadableFile(t), `Give the file a mode like "0600", or keep the secret in another file.`; where == "" {
 				continue
 			}
 		}
 		w.Argument = attr.Name
-		w.Message = valid(fmt.Sprintf("%q is sensitive, but every user of the host can read it in %s. %s", attr.Name, where, cure))
-		m.warned[id] = true
+		w.Message = validUTF8(fmt.Sprintf("%q is sensitive, but every user of the host can read it in %s. %s", attr.Name, where, cure))
+		m.warnedAttrs[id] = true
 		m.plan.Warnings = append(m.plan.Warnings, w)
 	}
 }
 
-// openFile describes the file that a turn leaves, if every user can reach and read it; else it returns "".
-func (m *maker) openFile(t *port.Turn) string {
+// describeWorldReadableFile returns the path and mode of t's file if every user can read it after t, or else "".
+func (m *planner) describeWorldReadableFile(t *port.Turn) string {
 	if t == nil {
 		return ""
 	}
@@ -201,11 +202,10 @@ func (m *maker) openFile(t *port.Turn) string {
 	return m.plan.secrets.Redact(text)
 }
 
-// warnings writes the section of warnings.
-func (out *Printer) warnings(b *strings.Builder, all []Warning) {
+func (out *Printer) writeWarnings(b *strings.Builder, all []Warning) {
 	var lines []string
 	for _, w := range all {
-		lines = append(lines, "  "+out.width.Beside(Printable(w.Key), Printable(w.Message), 2))
+		lines = append(lines, "  "+out.width.LabeledText(Printable(w.Key), Printable(w.Message), 2))
 	}
 	layout.Section(b, out.Warn("Warnings"), lines)
 }

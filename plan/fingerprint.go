@@ -15,7 +15,7 @@ import (
 	"golem/state"
 )
 
-// A Fingerprint has the hashes of the facts that a plan rests on, for one turn. If they are the same, the plan is still valid.
+// A Fingerprint holds hashes of one turn's inputs and actions. A saved plan is valid while all of them match.
 type Fingerprint = Print
 
 // Print is the former name of Fingerprint. It keeps the declaration, because apidiff rejects a renamed type in the
@@ -24,17 +24,18 @@ type Fingerprint = Print
 // Deprecated: use Fingerprint.
 type Print struct {
 	Leaf   string `json:"leaf"`
-	What   string `json:"what"`   // for people: the keys, or the resource if there are none
-	Name   string `json:"name"`   // the record's
-	Seen   string `json:"seen"`   // on the host
-	Record string `json:"record"` // in the journal, with the layers of every lineage
-	Does   string `json:"does"`   // what the run would do
+	What   string `json:"what"`   // label for messages: the keys, or the resource if there are none
+	Name   string `json:"name"`   // the key of the journal record
+	Seen   string `json:"seen"`   // hash of the state observed on the host
+	Record string `json:"record"` // hash of the journal record, with the layers of every lineage
+	Does   string `json:"does"`   // hash of the planned actions
 }
 
-// Prints returns the fingerprints of all turns in the order of the run, and one of the rest.
+// Prints returns the fingerprints of all turns in execution order, followed by one for the triggers, checks and
+// updates.
 func (p *Plan) Prints() ([]Fingerprint, error) {
 	var all []Fingerprint
-	for _, leaf := range p.stages() {
+	for _, leaf := range p.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			one, err := fingerprintOf(leaf.Path, t)
 			if err != nil {
@@ -43,11 +44,10 @@ func (p *Plan) Prints() ([]Fingerprint, error) {
 			all = append(all, one)
 		}
 	}
-	rest, err := p.restFingerprint()
+	rest, err := p.globalFingerprint()
 	return append(all, rest), err
 }
 
-// fingerprintOf returns the fingerprint of one turn.
 func fingerprintOf(leaf string, t *port.Turn) (Fingerprint, error) {
 	record, err1 := recordFingerprint(t.Record)
 	does, err2 := hashOf(withoutSizes(t.Changes), t.Noops, t.Acts, t.Postpone, t.Makes(), t.Via, t.Units, port.Fingerprint(t.BatchPlan))
@@ -63,21 +63,22 @@ func fingerprintOf(leaf string, t *port.Turn) (Fingerprint, error) {
 		keys = []string{t.Resource}
 	}
 	return Fingerprint{
-		Leaf: leaf, What: valid(strings.Join(slices.Compact(keys), ", ")), Name: valid(host.RecordKey(t.Sort, t.Resource)),
+		Leaf: leaf, What: validUTF8(strings.Join(slices.Compact(keys), ", ")), Name: validUTF8(host.RecordKey(t.Sort, t.Resource)),
 		Seen: seen, Record: record, Does: does,
 	}, errors.Join(err1, err2, err3)
 }
 
-// dataSize matches the size that a plan gives behind a path with data, like "(32.6 kB)".
-var dataSize = pattern.Of(`\([^()]*\d (bytes?|[kMGTPE]B)\)`)
+// dataSizePattern matches the size that a plan prints after a data path, like "(32.6 kB)".
+var dataSizePattern = pattern.Of(`\([^()]*\d (bytes?|[kMGTPE]B)\)`)
 
-// withoutSizes returns changes without the sizes of data. A running program keeps writing, and nobody approves a size.
+// withoutSizes returns a copy of changes without data sizes, so that a running program's writes do not make a plan
+// stale.
 func withoutSizes(changes []port.Change) []port.Change {
 	strip := func(text string) string {
 		if !strings.Contains(text, "data") {
 			return text
 		}
-		return dataSize().ReplaceAllLiteralString(text, "")
+		return dataSizePattern().ReplaceAllLiteralString(text, "")
 	}
 	all := slices.Clone(changes)
 	for i := range all {
@@ -90,8 +91,8 @@ func withoutSizes(changes []port.Change) []port.Change {
 	return all
 }
 
-// restFingerprint returns the fingerprint of the triggers, checks and updates.
-func (p *Plan) restFingerprint() (Fingerprint, error) {
+// globalFingerprint returns the fingerprint of the triggers, checks and updates.
+func (p *Plan) globalFingerprint() (Fingerprint, error) {
 	var due, checks, updates []string
 	for _, d := range p.Due {
 		due = append(due, fmt.Sprint(d.Leaf, d.Name(), d.Because, d.Late))
@@ -135,7 +136,7 @@ func hashOf(parts ...any) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-// Moved tells how the prints of two plans differ; none if they do not.
+// Moved describes each difference between the fingerprints of two plans. It returns nil if they are equal.
 func Moved(was, is []Fingerprint) []string {
 	if slices.Equal(was, is) {
 		return nil
@@ -174,16 +175,16 @@ func Moved(was, is []Fingerprint) []string {
 		}
 	}
 	if n := len(all); n > 1 && strings.HasPrefix(all[n-1], "pending triggers") {
-		all = all[:n-1] // which follows from the others
+		all = all[:n-1] // this difference is a consequence of the others
 	}
 	return all
 }
 
-// MovedOnHost is Moved for resources that the journal has as it had them: there only the host moved.
+// MovedOnHost is like Moved, but lists only resources that changed on the host while their journal record did not.
 func MovedOnHost(was, is []Fingerprint) []string {
 	now, looked := map[string]Fingerprint{}, map[string]bool{}
 	for _, p := range is {
-		if _, again := now[p.Name]; !again { // a later turn sees what an earlier one will leave
+		if _, again := now[p.Name]; !again { // only the first turn observes the real host; later ones see a prediction
 			now[p.Name] = p
 		}
 	}
@@ -198,21 +199,21 @@ func MovedOnHost(was, is []Fingerprint) []string {
 	return all
 }
 
-// A StaleError says that a saved plan no longer fits the host. Nothing was touched.
+// A StaleError reports that a plan no longer matches the host. Nothing was changed.
 type StaleError struct {
 	Why []string
-	// Shown says that the plan was not saved, but shown and approved just now.
+	// Shown is true if the plan was approved interactively, rather than read from a file.
 	Shown bool
 }
 
 func (e *StaleError) Error() string {
 	if e.Shown {
-		return "the plan that you approved is out of date, and nothing was changed:\n" + strings.Join(few(e.Why), "\n")
+		return "the plan that you approved is out of date, and nothing was changed:\n" + strings.Join(truncateList(e.Why), "\n")
 	}
-	return "the saved plan is stale, and nothing was changed:\n" + strings.Join(few(e.Why), "\n")
+	return "the saved plan is stale, and nothing was changed:\n" + strings.Join(truncateList(e.Why), "\n")
 }
 
-// Hint says what to do.
+// Hint suggests how to resolve the error.
 func (e *StaleError) Hint() string {
 	if e.Shown {
 		return "run golem apply again; data that changes all the time, like a clock, is nothing to make a scroll of"

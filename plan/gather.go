@@ -11,233 +11,235 @@ import (
 	"golem/state"
 )
 
-// A resource is one thing on the host, with what each leaf wants of it.
+// A resource is one object on the host, like a path or a package, with each leaf's task on it.
 type resource struct {
 	sort, name string
 	record     *state.Record
-	wants      []*want // one for each leaf that wants something of it, in their order
+	tasks      []*leafTask // at most one per leaf, in leaf order
 }
 
-// A want is what one leaf wants of one resource.
-type want struct {
-	leaf int
-	// These are those of its port.Request.
+// A leafTask holds the glyphs that one leaf applies to or removes from one resource.
+type leafTask struct {
+	leafIndex int
+	// These fields are copied to port.Request.
 	Set   []*scrolls.Glyph
 	Drop  map[scrolls.Key]*scrolls.Glyph
 	Moves map[scrolls.Key]bool
 	Via   map[scrolls.Key][]string
-	// leave has the glyphs that only the journal drops, after all else.
-	leave map[scrolls.Key]*scrolls.Glyph
-	// retires is the glyph whose undo runs with the removes, before another version takes its place; nil for none.
-	retires *scrolls.Glyph
-	shares  []*Share // the leaf's turns on shared keys, which it declares or lets go
-	place   int      // of the first set glyph in the scroll; if none is set, of the first dropped one as last applied
-	turns   []*port.Turn
+	// abandon holds the removed glyphs with on_undeclare = "leave". They are dropped from the journal without a change
+	// to the host, after the leaf's other turns.
+	abandon map[scrolls.Key]*scrolls.Glyph
+	// undoFirst is the old version of a changed glyph if it must be undone together with the removals, or else nil.
+	undoFirst *scrolls.Glyph
+	shares    []*Share // the shared keys that the leaf declares or releases
+	position  int      // source position of Set[0]; if Set is empty, the old position of the first removed glyph
+	turns     []*port.Turn
 }
 
-// resource returns a resource of the plan, and takes it in if it is new.
-func (m *maker) resource(sort, name string) *resource {
+// resourceFor returns the resource with the given sort and name, creating it if necessary.
+func (m *planner) resourceFor(sort, name string) *resource {
 	key := host.RecordKey(sort, name)
 	r := m.resources[key]
 	if r == nil {
 		r = &resource{sort: sort, name: name, record: m.snap.Records[key]}
 		m.resources[key] = r
-		m.order = append(m.order, r)
+		m.resourceOrder = append(m.resourceOrder, r)
 	}
 	return r
 }
 
-// want returns what a leaf wants of the resource, to be filled in.
-func (r *resource) want(leaf int) *want {
-	i, there := slices.BinarySearchFunc(r.wants, leaf, func(w *want, leaf int) int { return w.leaf - leaf })
+// taskFor returns a leaf's task on the resource, creating it if necessary.
+func (r *resource) taskFor(leaf int) *leafTask {
+	i, there := slices.BinarySearchFunc(r.tasks, leaf, func(w *leafTask, leaf int) int { return w.leafIndex - leaf })
 	if !there {
-		r.wants = slices.Insert(r.wants, i, &want{leaf: leaf, place: math.MaxInt})
+		r.tasks = slices.Insert(r.tasks, i, &leafTask{leafIndex: leaf, position: math.MaxInt})
 	}
-	return r.wants[i]
+	return r.tasks[i]
 }
 
-// put adds to a map, and makes it first if there is none: most of a want's stay empty.
-func put[V any](in *map[scrolls.Key]V, key scrolls.Key, value V) {
+// putLazy sets a map entry, allocating the map if it is nil. Most maps of a leafTask stay empty.
+func putLazy[V any](in *map[scrolls.Key]V, key scrolls.Key, value V) {
 	if *in == nil {
 		*in = map[scrolls.Key]V{}
 	}
 	(*in)[key] = value
 }
 
-// move adds what one map has to another one, and empties the first.
-func move[V any](to *map[scrolls.Key]V, from map[scrolls.Key]V) {
+// moveEntries moves all entries from one map to another.
+func moveEntries[V any](to *map[scrolls.Key]V, from map[scrolls.Key]V) {
 	for key, value := range from {
-		put(to, key, value)
+		putLazy(to, key, value)
 	}
 	clear(from)
 }
 
-// gather sorts declared and dropped glyphs by their resource and the leaf in whose turn they are, and
-// tells the world what will be in force when the run is over.
-func (m *maker) gather() {
-	n := len(m.glyphs)
-	m.plan.inForce, m.plan.claims, m.plan.needed = make(map[scrolls.Key]*scrolls.Glyph, n), make(map[string][]scrolls.Key, n), make([]string, 0, n)
-	m.resources = make(map[string]*resource, max(n, len(m.own)))
+// groupByResource groups the declared and removed glyphs by resource and leaf. It also lets reconcilers look up,
+// through the World, which glyphs are managed after the run.
+func (m *planner) groupByResource() {
+	n := len(m.selectedGlyphs)
+	m.plan.managedGlyphs, m.plan.keysByResource, m.plan.neededPaths = make(map[scrolls.Key]*scrolls.Glyph, n), make(map[string][]scrolls.Key, n), make([]string, 0, n)
+	m.resources = make(map[string]*resource, max(n, len(m.applied)))
 	movedTo := map[scrolls.Key]*scrolls.Glyph{}
-	for i, g := range m.glyphs {
+	for i, g := range m.selectedGlyphs {
 		share := m.shareOf(g.Key, g.Leaf)
 		if g.MovedFrom != "" && (share == nil || movedTo[g.MovedFrom] == nil) {
 			movedTo[g.MovedFrom] = g
 		}
-		sort, spot := reconcilers.FormOf(g).Sort, m.spots[g]
-		w := m.resource(sort, spot.Resource).want(m.leafAt[g.Leaf])
+		sort, spot := reconcilers.FormOf(g).Sort, m.locations[g]
+		w := m.resourceFor(sort, spot.Resource).taskFor(m.leafIndex[g.Leaf])
 		if len(w.Set) == 0 {
-			w.place = i
+			w.position = i
 		}
 		w.Set = append(w.Set, g)
 		if len(spot.Via) > 0 {
-			put(&w.Via, g.Key, spot.Via)
+			putLazy(&w.Via, g.Key, spot.Via)
 		}
 		if share == nil {
-			m.occupy(sort, spot.Resource, g)
-		} else if w.shares = append(w.shares, share); share == share.of.first() {
-			m.occupy(sort, spot.Resource, share.of.whole)
+			m.markManaged(sort, spot.Resource, g)
+		} else if w.shares = append(w.shares, share); share == share.parent.firstDeclaration() {
+			m.markManaged(sort, spot.Resource, share.parent.finalGlyph)
 		}
 	}
 	for i, was := range slices.Backward(m.snap.Applied) { // newest first
-		if was.Lineage != m.Lineage || !m.picks.Has(was.Key) {
-			m.occupy(was.Sort, was.Resource, was.Glyph) // this run leaves it alone
-		} else if k := m.plan.shared[was.Key]; k != nil {
-			m.gatherShared(k, movedTo[was.Key])
-		} else if g := m.successors[i]; g == nil || m.spots[g].Resource != was.Resource {
-			m.drop(m.followMove(was), g, movedTo[was.Key])
+		if was.Lineage != m.Lineage || !m.selection.Has(was.Key) {
+			m.markManaged(was.Sort, was.Resource, was.Glyph) // this run does not touch the glyph
+		} else if k := m.plan.sharedKeys[was.Key]; k != nil {
+			m.scheduleSharedRemovals(k, movedTo[was.Key])
+		} else if g := m.newVersions[i]; g == nil || m.locations[g].Resource != was.Resource {
+			m.scheduleRemoval(m.followMovedResource(was), g, movedTo[was.Key])
 		}
 	}
-	for _, r := range m.order {
-		r.dropWithBase()
+	for _, r := range m.resourceOrder {
+		r.removeEditsWithBase()
 	}
-	m.retire()
-	slices.Sort(m.plan.needed)
+	m.scheduleEarlyUndos()
+	slices.Sort(m.plan.neededPaths)
 	w := m.World
 	w.Needed, w.Declares, w.InForce, w.Claims, w.Located = m.plan.Needed, m.plan.Declares, m.plan.InForce, m.plan.Claims, true
-	m.plan.before, w.Leads = w.Before, m.plan.Leads
+	m.plan.isDeclaredBefore, w.Leads = w.Before, m.plan.Leads
 }
 
-// occupy notes that a glyph will be in force on a resource, and what has to be there for it.
-func (m *maker) occupy(sort, resource string, g *scrolls.Glyph) {
+// markManaged records that g manages the resource after the run, and which paths must exist for g.
+func (m *planner) markManaged(sort, resource string, g *scrolls.Glyph) {
 	name := port.ResourceName(sort, resource)
-	m.plan.inForce[g.Key] = g
+	m.plan.managedGlyphs[g.Key] = g
 	for _, at := range append(reconcilers.Writes(g), name) {
-		m.plan.claims[at] = append(m.plan.claims[at], g.Key)
+		m.plan.keysByResource[at] = append(m.plan.keysByResource[at], g.Key)
 	}
 	if reconcilers.NeedsPlace(g) {
-		m.plan.needed = append(m.plan.needed, name)
+		m.plan.neededPaths = append(m.plan.neededPaths, name)
 	}
-	m.plan.needed = append(m.plan.needed, reconcilers.Keeps(m.World, resource, g)...)
+	m.plan.neededPaths = append(m.plan.neededPaths, reconcilers.Keeps(m.World, resource, g)...)
 }
 
-// followMove returns a glyph that goes, with the resource that Locate found it on. If that is another one than the
-// journal has, the old one only drops it.
-func (m *maker) followMove(was state.Applied) state.Applied {
-	spot, moved := m.spots[was.Glyph]
-	if !moved || m.declared(was.Key) != nil {
+// followMovedResource returns a removed glyph with the resource on which Locate found it. If that differs from the
+// resource in the journal, the glyph is undone on the new one and only dropped from the old record.
+func (m *planner) followMovedResource(was state.Applied) state.Applied {
+	spot, moved := m.locations[was.Glyph]
+	if !moved || m.findDeclared(was.Key) != nil {
 		return was
 	}
-	m.resource(was.Sort, spot.Resource) // first, so that the undo is done before the old record goes
-	old := m.resource(was.Sort, was.Resource).want(m.leafAt[was.Leaf])
+	m.resourceFor(was.Sort, spot.Resource) // added first, so that the undo runs before the old record is deleted
+	old := m.resourceFor(was.Sort, was.Resource).taskFor(m.leafIndex[was.Leaf])
 	if len(old.Set) == 0 {
-		old.place = min(old.place, m.placeWas(was.Key))
+		old.position = min(old.position, m.oldPosition(was.Key))
 	}
-	put(&old.Drop, was.Key, was.Glyph)
-	put(&old.Moves, was.Key, true)
+	putLazy(&old.Drop, was.Key, was.Glyph)
+	putLazy(&old.Moves, was.Key, true)
 	was.Resource = spot.Resource
 	return was
 }
 
-// drop takes in a glyph that goes from a resource. Its key may still be declared, on another resource:
-// that is now. Or moved_from may have given its place to another glyph: that is next. Both may be nil.
-func (m *maker) drop(was state.Applied, now, next *scrolls.Glyph) {
-	r := m.resource(was.Sort, was.Resource)
-	leaf := r.dropLeaf(was, m.leafAt[was.Leaf])
-	isRenamed := next != nil && m.spots[next].Resource == was.Resource
+// scheduleRemoval assigns the removal of an applied glyph to a leaf. now is the declaration of the same key on another
+// resource, and next is the glyph that names it in moved_from. Both may be nil.
+func (m *planner) scheduleRemoval(was state.Applied, now, next *scrolls.Glyph) {
+	r := m.resourceFor(was.Sort, was.Resource)
+	leaf := r.leafForRemoval(was, m.leafIndex[was.Leaf])
+	isRenamed := next != nil && m.locations[next].Resource == was.Resource
 	if now != nil {
-		leaf = min(leaf, m.leafAt[now.Leaf]) // taken off here before it is put on there
+		leaf = min(leaf, m.leafIndex[now.Leaf]) // remove it from the old resource before applying it to the new one
 	} else if isRenamed {
-		leaf = m.leafAt[next.Leaf] // the new key stands where the old one did
+		leaf = m.leafIndex[next.Leaf] // replace the old key with the new one in a single turn
 	}
 	if isBase(was.Glyph) && was.Glyph.OnUndeclare != "leave" {
-		leaf = min(leaf, m.needsGone(r, reconcilers.FormOf(was.Glyph).Base.Type))
+		leaf = min(leaf, m.firstObstructedLeaf(r, reconcilers.FormOf(was.Glyph).Base.Type))
 	}
-	w := r.want(leaf)
+	w := r.taskFor(leaf)
 	if len(w.Set) == 0 {
-		w.place = min(w.place, m.placeWas(was.Key))
+		w.position = min(w.position, m.oldPosition(was.Key))
 	}
 	if now == nil && !isRenamed && was.Glyph.OnUndeclare == "leave" {
-		put(&w.leave, was.Key, was.Glyph)
+		putLazy(&w.abandon, was.Key, was.Glyph)
 		return
 	}
-	put(&w.Drop, was.Key, was.Glyph)
-	if now != nil || next != nil && m.spots[next].Resource != was.Resource {
-		put(&w.Moves, was.Key, true)
+	putLazy(&w.Drop, was.Key, was.Glyph)
+	if now != nil || next != nil && m.locations[next].Resource != was.Resource {
+		putLazy(&w.Moves, was.Key, true)
 	}
 	if now == nil && next == nil {
-		m.firstGone = min(m.firstGone, m.placeWas(was.Key))
+		m.firstRemovedPosition = min(m.firstRemovedPosition, m.oldPosition(was.Key))
 	}
 }
 
-// dropLeaf returns the leaf in whose turn an undeclared glyph goes. That is its own, unless another glyph
-// takes its place: a base that of a base, and on a resource that holds one glyph any that of any.
-func (r *resource) dropLeaf(was state.Applied, own int) int {
+// leafForRemoval returns the leaf that removes an undeclared glyph: the leaf of the glyph that replaces it, or else
+// own. On a resource with several layers, only a base is replaced, and only by another base.
+func (r *resource) leafForRemoval(was state.Applied, own int) int {
 	shared := reconcilers.Shared(was.Sort)
 	if shared && !isBase(was.Glyph) {
 		return own
 	}
-	for _, w := range r.wants {
+	for _, w := range r.tasks {
 		if slices.ContainsFunc(w.Set, func(g *scrolls.Glyph) bool { return !shared || isBase(g) }) {
-			return w.leaf
+			return w.leafIndex
 		}
 	}
 	return own
 }
 
-// dropWithBase lets edits that go in a later turn go with the base that they lie on, if that goes or
-// comes: they may not fit on what is there after it.
-func (r *resource) dropWithBase() {
-	if len(r.wants) == 1 && len(r.wants[0].leave) == 0 {
+// removeEditsWithBase moves the removal of a file's edits forward to the turn that adds or removes the file itself.
+// After that turn, the edits may no longer match the content.
+func (r *resource) removeEditsWithBase() {
+	if len(r.tasks) == 1 && len(r.tasks[0].abandon) == 0 {
 		return
 	}
-	if slices.ContainsFunc(r.wants, func(w *want) bool { return slices.ContainsFunc(w.Set, isBase) }) {
-		for _, w := range r.wants {
-			if !hasBase(w.leave) {
-				move(&w.Drop, w.leave) // an edit that is left in a declared file would be its drift
+	if slices.ContainsFunc(r.tasks, func(w *leafTask) bool { return slices.ContainsFunc(w.Set, isBase) }) {
+		for _, w := range r.tasks {
+			if !hasBase(w.abandon) {
+				moveEntries(&w.Drop, w.abandon) // an edit left in a declared file would count as drift
 			}
 		}
 	}
-	var into *want
-	for _, w := range r.wants {
+	var into *leafTask
+	for _, w := range r.tasks {
 		if into == nil {
 			if w.changesBase(r.record) {
 				into = w
 			}
 			continue
 		}
-		move(&into.Drop, w.Drop)
+		moveEntries(&into.Drop, w.Drop)
 		for key := range w.Moves {
-			put(&into.Moves, key, true)
+			putLazy(&into.Moves, key, true)
 		}
-		move(&into.leave, w.leave)
+		moveEntries(&into.abandon, w.abandon)
 		if len(into.Set) == 0 {
-			into.place = min(into.place, w.place)
+			into.position = min(into.position, w.position)
 		}
 	}
 	if into != nil {
-		r.wants = slices.DeleteFunc(r.wants, func(w *want) bool { return w.leaf > into.leaf && len(w.Set)+len(w.shares) == 0 })
+		r.tasks = slices.DeleteFunc(r.tasks, func(w *leafTask) bool { return w.leafIndex > into.leafIndex && len(w.Set)+len(w.shares) == 0 })
 	}
-	if into != nil && (!hasBase(into.leave) || slices.ContainsFunc(into.Set, isBase)) {
-		// What was to be left in a file that goes, or whose place another takes, goes with it.
-		move(&into.Drop, into.leave)
+	if into != nil && (!hasBase(into.abandon) || slices.ContainsFunc(into.Set, isBase)) {
+		// Edits cannot be left in a file that is removed or replaced.
+		moveEntries(&into.Drop, into.abandon)
 	}
 }
 
 func isBase(g *scrolls.Glyph) bool { return reconcilers.FormOf(g).IsBase() }
 
-// isPart says whether a glyph sets only the mode or owner of a file. A record has it before all edits, whenever it came.
-func isPart(sort string, g *scrolls.Glyph) bool {
+// isMetadataOnly reports whether g sets only a file's mode or owner. A record always lists such a layer before all
+// edits.
+func isMetadataOnly(sort string, g *scrolls.Glyph) bool {
 	return sort == port.PathSort && !isBase(g) && reconcilers.FormOf(g).Edit == nil
 }
 
@@ -250,13 +252,13 @@ func hasBase(glyphs map[scrolls.Key]*scrolls.Glyph) bool {
 	return false
 }
 
-// changesBase says whether a base goes in this turn, or one comes that was not there.
-func (w *want) changesBase(record *state.Record) bool {
-	return hasBase(w.Drop) || hasBase(w.leave) || slices.ContainsFunc(w.Set, func(g *scrolls.Glyph) bool {
+// changesBase reports whether the task adds or removes the base layer: the whole file, directory or link.
+func (w *leafTask) changesBase(record *state.Record) bool {
+	return hasBase(w.Drop) || hasBase(w.abandon) || slices.ContainsFunc(w.Set, func(g *scrolls.Glyph) bool {
 		if record == nil {
 			return isBase(g)
 		}
-		if reconcilers.KindOf(g.Kind).Edit != nil { // which is a base in no form; a file may have thousands
+		if reconcilers.KindOf(g.Kind).Edit != nil { // fast path: an edit is never a base, and a file may have thousands
 			return false
 		}
 		at := slices.IndexFunc(record.Layers, func(l state.Layer) bool { return l.Key == g.Key })
@@ -264,40 +266,39 @@ func (w *want) changesBase(record *state.Record) bool {
 	})
 }
 
-// layerOrder returns the order of a resource's layers when the run is over; nil if the order of the set
-// is all there is. Lineages stand in the order in which they came. The layers of this one stand in the
-// scroll's order, also those that the run leaves out. What a later turn drops, or the scroll does not
-// declare, stays behind what it was behind.
-func (m *maker) layerOrder(r *resource) []scrolls.Key {
-	if len(r.wants) == 1 && (r.record == nil || len(r.record.Layers) == 1 && r.wants[0].setsOnly(r.record.Layers[0].Key)) {
+// layerOrder returns the order of a resource's layers after the run, or nil if the order of the task's Set suffices.
+// Lineages keep the order in which they were first applied. This lineage's layers follow source order, even if they are
+// excluded from the run. A layer that is no longer declared stays after its old predecessor.
+func (m *planner) layerOrder(r *resource) []scrolls.Key {
+	if len(r.tasks) == 1 && (r.record == nil || len(r.record.Layers) == 1 && r.tasks[0].setsOnly(r.record.Layers[0].Key)) {
 		return nil
 	}
 	var own []scrolls.Key
-	for _, w := range r.wants {
+	for _, w := range r.tasks {
 		for _, g := range w.Set {
-			if s := m.shareOf(g.Key, g.Leaf); s == nil || s == s.of.first() {
+			if s := m.shareOf(g.Key, g.Leaf); s == nil || s == s.parent.firstDeclaration() {
 				own = append(own, g.Key)
 			}
 		}
 	}
 	if r.record == nil {
-		slices.SortFunc(own, m.bySource)
+		slices.SortFunc(own, m.compareSourceOrder)
 		return own
 	}
 	for _, layer := range r.record.Layers {
-		if _, declared := m.sources[layer.Key]; declared && layer.Lineage == m.Lineage && !m.setsKey(layer.Key) {
+		if _, declared := m.sourcePositions[layer.Key]; declared && layer.Lineage == m.Lineage && !m.isDeclarationSelected(layer.Key) {
 			own = append(own, layer.Key)
 		}
 	}
-	slices.SortFunc(own, m.bySource)
-	var before, after []scrolls.Key // of other lineages
+	slices.SortFunc(own, m.compareSourceOrder)
+	var before, after []scrolls.Key // layers of other lineages
 	var was []scrolls.Key
-	came := false
+	seenOwn := false
 	for _, layer := range r.record.Layers {
 		switch {
 		case layer.Lineage == m.Lineage:
-			was, came = append(was, layer.Key), came || !isPart(r.sort, layer.Glyph)
-		case !came:
+			was, seenOwn = append(was, layer.Key), seenOwn || !isMetadataOnly(r.sort, layer.Glyph)
+		case !seenOwn:
 			before = append(before, layer.Key)
 		default:
 			after = append(after, layer.Key)
@@ -306,17 +307,19 @@ func (m *maker) layerOrder(r *resource) []scrolls.Key {
 	return slices.Concat(before, state.MergeOrder(own, was), after)
 }
 
-// setsKey says whether the run is about a declaration of a key that the scroll declares.
-func (m *maker) setsKey(key scrolls.Key) bool {
-	if k := m.plan.shared[key]; k != nil {
-		return k.first() != nil
+// isDeclarationSelected reports whether the run includes at least one declaration of a declared key.
+func (m *planner) isDeclarationSelected(key scrolls.Key) bool {
+	if k := m.plan.sharedKeys[key]; k != nil {
+		return k.firstDeclaration() != nil
 	}
-	return m.picks.Has(key)
+	return m.selection.Has(key)
 }
 
-// setsOnly says whether the leaf declares no other key on the resource.
-func (w *want) setsOnly(key scrolls.Key) bool {
+// setsOnly reports whether the leaf declares no other key on the resource.
+func (w *leafTask) setsOnly(key scrolls.Key) bool {
 	return len(w.Set) == 0 || len(w.Set) == 1 && w.Set[0].Key == key
 }
 
-func (m *maker) bySource(a, b scrolls.Key) int { return m.sources[a] - m.sources[b] }
+func (m *planner) compareSourceOrder(a, b scrolls.Key) int {
+	return m.sourcePositions[a] - m.sourcePositions[b]
+}

@@ -9,7 +9,7 @@ import (
 	"golem/state"
 )
 
-// A GraphFormat is what a graph is written as.
+// A GraphFormat is an output format of Plan.Graph.
 type GraphFormat string
 
 const (
@@ -17,8 +17,8 @@ const (
 	Dot     GraphFormat = "dot"
 )
 
-// graph lists the plan's scrolls, leaves and glyphs, each after its parent.
-func (p *Plan) graph() []markup.Node {
+// graphNodes lists the plan's scrolls, leaves and glyphs, each after its parent.
+func (p *Plan) graphNodes() []markup.Node {
 	nodes := []markup.Node{{ID: "n0", Label: p.Name}}
 	ids := map[string]string{"": "n0"}
 	add := func(under, label string, op state.Op) string {
@@ -26,12 +26,12 @@ func (p *Plan) graph() []markup.Node {
 		if op != "" && op != state.Noop {
 			label = Mark(op) + " " + label
 		}
-		nodes = append(nodes, markup.Node{ID: id, Label: label, Under: under, Op: op})
+		nodes = append(nodes, markup.Node{ID: id, Label: label, ParentID: under, Op: op})
 		return id
 	}
 	for _, leaf := range p.Leaves {
 		under := "n0"
-		for end, step := range leafSteps(leaf.Path) {
+		for end, step := range splitLeafPath(leaf.Path) {
 			if leaf.Path == p.Name && !leaf.Gone {
 				break // the only leaf of a flat scroll
 			}
@@ -51,9 +51,9 @@ func (p *Plan) graph() []markup.Node {
 				add(under, string(key), state.Noop)
 			}
 		}
-		for _, s := range p.shares[leaf.Path] {
+		for _, s := range p.sharesByLeaf[leaf.Path] {
 			isDeclaredHere := s.Declares() && slices.Contains(leaf.Turns, s.Turn)
-			if isDeclaredHere && !s.changes() && !slices.Contains(s.Turn.Noops, s.Key) {
+			if isDeclaredHere && !s.hasChange() && !slices.Contains(s.Turn.Noops, s.Key) {
 				add(under, string(s.Key), state.Noop)
 			}
 		}
@@ -61,9 +61,9 @@ func (p *Plan) graph() []markup.Node {
 	return nodes
 }
 
-// leafSteps yields the steps of a leaf's path, each with the path up to its end. A key of for_each may hold
-// slashes.
-func leafSteps(path string) func(yield func(end, step string) bool) {
+// splitLeafPath yields each segment of a leaf's path, with the prefix that ends in it. Slashes within a quoted for_each
+// key do not split.
+func splitLeafPath(path string) func(yield func(end, step string) bool) {
 	return func(yield func(end, step string) bool) {
 		start, quoted := 0, false
 		for i := 0; i <= len(path); i++ {
@@ -82,13 +82,13 @@ func leafSteps(path string) func(yield func(end, step string) bool) {
 	}
 }
 
-// Graph writes the tree with its ops in colour, as a Mermaid flowchart or for Graphviz.
+// Graph writes the scroll's tree for Mermaid or Graphviz, with each glyph coloured by its operation.
 func (p *Plan) Graph(w io.Writer, format GraphFormat) error {
 	var text string
 	if format == Dot {
-		text = markup.Dot(p.Name, p.graph())
+		text = markup.Dot(p.Name, p.graphNodes())
 	} else {
-		text = markup.Mermaid(p.graph())
+		text = markup.Mermaid(p.graphNodes())
 	}
 	_, err := io.WriteString(w, text)
 	return err

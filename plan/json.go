@@ -25,16 +25,16 @@ type Document struct {
 	Updates       int           `json:"updates"`
 	Due           []string      `json:"due"`
 	Recovers      *Recovery     `json:"recovers"`
-	Busy          *state.Holder `json:"busy"`        // null: no other golem is at work
-	RollbackTo    *int          `json:"rollback_to"` // null: it is no rollback
+	Busy          *state.Holder `json:"busy"`        // null unless another golem is running
+	RollbackTo    *int          `json:"rollback_to"` // null unless the run is a rollback
 	Pending       *PendingJSON  `json:"pending"`     // null: no run waits to be confirmed
 	Units         Units         `json:"units"`
 	Summary       Summary       `json:"summary"`
 	Unknown       []string      `json:"unknown"`
 	ByProducts    []string      `json:"by_products"`
 	Backups       []Backup      `json:"backups,omitempty"`
-	Remains       []Remaining   `json:"remains"`  // what golem made beside its glyphs, and leaves
-	LeftOut       *LeftOut      `json:"left_out"` // null: the run is about everything
+	Remains       []Remaining   `json:"remains"`  // by-products that are not removed
+	LeftOut       *LeftOut      `json:"left_out"` // null if the whole scroll is selected
 	Unplanned     []Unplanned   `json:"unplanned,omitempty"`
 	LostRuns      int           `json:"lost_runs,omitempty"`
 	Needs         []LeafNeeds   `json:"needs,omitempty"`
@@ -46,21 +46,21 @@ type Document struct {
 	Warnings      []Warning     `json:"warnings,omitempty"`
 }
 
-// A Remaining is something that golem made beside its glyphs. Nothing of golem's needs it any more, but others do.
+// A Remaining is a by-product, like a package's dependency, that golem no longer needs but keeps because others use it.
 type Remaining struct {
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
 }
 
-// RemainingOf returns what a turn leaves of that; nil for nothing.
+// RemainingOf returns the by-product that t keeps, or nil.
 func RemainingOf(t *port.Turn) *Remaining {
-	if told := reconcilers.TellByProduct(t); told != nil && told.Op == state.Noop {
-		return &Remaining{valid(told.Name), valid(told.Why)}
+	if byProduct := reconcilers.TellByProduct(t); byProduct != nil && byProduct.Op == state.Noop {
+		return &Remaining{validUTF8(byProduct.Name), validUTF8(byProduct.Why)}
 	}
 	return nil
 }
 
-// ChangeJSON is one glyph's part as JSON.
+// ChangeJSON is the JSON form of one glyph's change.
 type ChangeJSON struct {
 	Leaf         string      `json:"leaf"`
 	Key          string      `json:"key"`
@@ -77,14 +77,14 @@ type ChangeJSON struct {
 	Irreversible []string    `json:"irreversible"`
 	Adopts       bool        `json:"adopts"`
 	DuringRun    bool        `json:"known_during_run,omitempty"`
-	Leaves       []string    `json:"leaves,omitempty"` // of a shared key
+	Leaves       []string    `json:"leaves,omitempty"` // the leaves that share the key
 }
 
-// reasonInJSON is a change's reason. Programs read one where people need none, since the verb says it all.
+// reasonInJSON returns a change's reason, with a fallback for changes whose text shows only a verb.
 func reasonInJSON(c LeafChange) string {
 	switch {
 	case c.Reason != "" && c.Op == state.Install && c.Effect == port.EffectWrite && c.There && c.Detail != "":
-		return c.Reason + "; " + strings.TrimPrefix(c.Detail, "; ") // the size and hash of what is replaced
+		return c.Reason + "; " + strings.TrimPrefix(c.Detail, "; ") // the size and hash of the replaced file
 	case c.Reason != "":
 		return c.Reason
 	case c.Op == state.Replace:
@@ -95,21 +95,21 @@ func reasonInJSON(c LeafChange) string {
 	return c.Detail
 }
 
-// Document is the plan as JSON has it.
+// Document returns the JSON form of the plan.
 func (p *Plan) Document() Document {
 	d := p.Outline()
 	d.Changes = p.ChangesJSON()
 	return d
 }
 
-// ChangesJSON lists the changes as JSON has them.
+// ChangesJSON returns the JSON form of the plan's changes.
 func (p *Plan) ChangesJSON() []ChangeJSON {
 	all := make([]ChangeJSON, 0, p.countChanges())
 	for c := range p.EachChange {
 		all = append(all, ChangeJSON{
-			Leaf: c.Leaf, Key: string(c.Key), Kind: c.Kind, Op: c.Op, Effect: c.Effect, Reason: valid(reasonInJSON(c)), Detail: valid(c.Detail),
-			Before: c.Before, After: c.After, Diff: valid(c.Diff), Drift: c.Drift, Sensitive: c.Secret,
-			Irreversible: append([]string{}, c.Irreversible...), Adopts: c.Adopts, DuringRun: c.DuringRun, Leaves: p.leavesOf(c.Key),
+			Leaf: c.Leaf, Key: string(c.Key), Kind: c.Kind, Op: c.Op, Effect: c.Effect, Reason: validUTF8(reasonInJSON(c)), Detail: validUTF8(c.Detail),
+			Before: c.Before, After: c.After, Diff: validUTF8(c.Diff), Drift: c.Drift, Sensitive: c.Secret,
+			Irreversible: append([]string{}, c.Irreversible...), Adopts: c.Adopts, DuringRun: c.DuringRun, Leaves: p.leavesSharing(c.Key),
 		})
 	}
 	return all
@@ -121,7 +121,7 @@ func (p *Plan) Outline() Document {
 		FormatVersion: FormatVersion, Name: p.Name, Host: p.Host, Revision: p.Revision,
 		Updates: len(p.Updates), Due: []string{}, Recovers: p.Recovers, Busy: p.Busy, Pending: p.Pending.JSON(),
 		LeftOut: p.LeftOut, Unplanned: p.Unplanned, LostRuns: p.Lost, Needs: p.leafNeeds(), Data: p.Data, Reboot: p.Reboot, Units: unitsJSON(p.Effects()), Summary: p.Summary(), Unknown: []string{}, ByProducts: []string{},
-		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.backups(),
+		Remains: []Remaining{}, Reboots: p.Reboots, Paused: p.Paused, Upgrade: p.Upgrade, Warnings: p.Warnings, Backups: p.listBackups(),
 	}
 	if p.Back != 0 {
 		d.RollbackTo = &p.Back
@@ -138,20 +138,20 @@ func (p *Plan) Outline() Document {
 		d.Due = append(d.Due, c.Name())
 	}
 	for _, t := range p.Wave {
-		switch told := p.byProduct(t); {
-		case told == nil:
-		case told.Op == state.Remove:
-			d.ByProducts = append(d.ByProducts, valid(told.Name))
-		case told.Op == state.Noop:
-			d.Remains = append(d.Remains, Remaining{valid(told.Name), valid(told.Why)})
+		switch byProduct := p.describeByProduct(t); {
+		case byProduct == nil:
+		case byProduct.Op == state.Remove:
+			d.ByProducts = append(d.ByProducts, validUTF8(byProduct.Name))
+		case byProduct.Op == state.Noop:
+			d.Remains = append(d.Remains, Remaining{validUTF8(byProduct.Name), validUTF8(byProduct.Why)})
 		}
 	}
 	return d
 }
 
-func valid(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+func validUTF8(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
-func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
+func formatTimestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
 // JSON writes the plan as one document.
 func (p *Plan) JSON(w io.Writer) error { return WriteJSON(w, p.Document()) }

@@ -9,7 +9,7 @@ import (
 	"golem/state"
 )
 
-// A KeptRow is one backup in a list: something that golem displaced.
+// A KeptRow describes one backup of a file that golem overwrote or deleted.
 type KeptRow struct {
 	ID        int64           `json:"id"`
 	At        string          `json:"at"`
@@ -19,14 +19,14 @@ type KeptRow struct {
 	SHA256    string          `json:"sha256"`
 	Reason    string          `json:"reason"`
 	Node      json.RawMessage `json:"node"`
-	Sensitive bool            `json:"sensitive"` // size and hash are not told
+	Sensitive bool            `json:"sensitive"` // the size and hash are omitted
 }
 
 // KeptRows returns the rows of a list of backups.
 func KeptRows(all []*state.Kept) []KeptRow {
 	rows := make([]KeptRow, 0, len(all))
 	for _, k := range all {
-		r := KeptRow{ID: k.ID, At: stamp(k.At), Path: valid(k.Path), Size: k.Size, SHA256: k.Blob, Reason: k.Reason}
+		r := KeptRow{ID: k.ID, At: formatTimestamp(k.At), Path: validUTF8(k.Path), Size: k.Size, SHA256: k.Blob, Reason: k.Reason}
 		if r.Node, r.Sensitive = port.KeptShown(k); r.Sensitive {
 			r.Size, r.SHA256 = 0, ""
 		}
@@ -44,7 +44,7 @@ func KeptTable(out *Printer, rows []KeptRow) error {
 	for _, r := range rows {
 		size := fmt.Sprint(r.Size)
 		if r.Sensitive {
-			size = secretShown
+			size = secretPlaceholder
 		}
 		cells = append(cells, []string{fmt.Sprint(r.ID), r.At, size, Printable(r.Path), Printable(r.Reason)})
 	}

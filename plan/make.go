@@ -19,19 +19,19 @@ import (
 
 // An Input is everything a plan is made from.
 type Input struct {
-	Context context.Context // ends the look at the host; nil never does
-	Scroll  *scrolls.Scroll // what is wanted; nil for nothing
-	// Policies are those of a scroll that is destroyed, by the paths of its leaves, or the host's own
-	// under "". They count only if Scroll is nil.
+	Context context.Context // cancels the inspection of the host; may be nil
+	Scroll  *scrolls.Scroll // the desired state; nil plans a destroy
+	// Policies holds the policies for a destroy, by leaf path; the host's own policy is under "". It is used only if
+	// Scroll is nil.
 	Policies  map[string]scrolls.Policy
 	Lineage   string
-	Source    string // the path of the scroll, also of one that is destroyed; "" for none
-	Host      string // its name, for people
+	Source    string // the scroll's path, even for a destroy; "" if there is none
+	Host      string // the host's name, for display
 	Snapshot  *state.Snapshot
 	World     *port.World
-	NoObserve bool    // look for no drift (--no-observe)
-	Choice    *Choice // the part that the run is about; nil for everything
-	Back      *Back   // where a rollback goes; nil for any other run
+	NoObserve bool    // do not look for drift (--no-observe)
+	Choice    *Choice // the selected part of the scroll; nil selects everything
+	Back      *Back   // the target of a rollback; nil for any other run
 
 	// Deprecated: use NoObserve.
 	Blind bool
@@ -39,50 +39,51 @@ type Input struct {
 	Destroy bool
 }
 
-// Back is where a rollback goes.
+// Back is the target of a rollback.
 type Back struct {
 	Revision int
-	// Since has the lineage's steps on units after that revision, oldest first. What they stopped is started.
+	// Since holds the lineage's steps on systemd units after Revision, oldest first. The rollback starts the units that
+	// they stopped.
 	Since []*state.Step
 }
 
-// A maker holds what Make works out on the way to a plan.
-type maker struct {
+// A planner holds the intermediate state of Make.
+type planner struct {
 	Input
 	plan *Plan
-	snap *state.Snapshot // as it will be once an interrupted run is taken back
+	snap *state.Snapshot // the journal as it will be after an interrupted run is recovered
 
-	own    map[scrolls.Key]*state.Applied // what is in force of this lineage
-	ownIn  map[string][]*state.Applied    // the same, by leaf; nil if the run is about everything
-	picks  Picks                          // what the run is about
-	leafAt map[string]int                 // by path; leaves that are gone come first
+	applied       map[scrolls.Key]*state.Applied // the applied glyphs of this lineage
+	appliedByLeaf map[string][]*state.Applied    // nil if the whole scroll is selected
+	selection     Picks
+	leafIndex     map[string]int // by path; removed leaves come first
 
-	all       []*scrolls.Glyph // declared
-	glyphs    []*scrolls.Glyph // declared, of those the run is about
-	spots     map[*scrolls.Glyph]port.Spot
-	sources   map[scrolls.Key]int // first place in the scroll, from 0
-	places    map[scrolls.Key]int // place in the scroll as it was last applied
-	firstGone int                 // the first place there of what goes
-	resources map[string]*resource
-	order     []*resource     // in order of first mention
-	within    map[string]int  // the first leaf that declares a path in a directory; nil until somebody asks
-	due       map[string]*Due // what is due at this point of the run, by name
+	allGlyphs            []*scrolls.Glyph // every declared glyph, in source order
+	selectedGlyphs       []*scrolls.Glyph // the declared glyphs that the run includes
+	locations            map[*scrolls.Glyph]port.Spot
+	sourcePositions      map[scrolls.Key]int // index of each key's first declaration
+	oldPositions         map[scrolls.Key]int // index of each key in the last applied scroll
+	firstRemovedPosition int                 // the lowest old position of a removed glyph
+	resources            map[string]*resource
+	resourceOrder        []*resource     // in order of first mention
+	firstLeafInDir       map[string]int  // the first leaf that declares a path beneath each directory; built lazily
+	pendingTriggers      map[string]*Due // by ID, at the point of the run that is being planned
 
-	// successors has, for each of snap.Applied, what the scroll declares by its key; nil for nothing.
-	successors []*scrolls.Glyph
-	rewritten  map[scrolls.Key]*scrolls.Glyph // those of them that are written differently
+	// newVersions[i] is the scroll's glyph with the key of snap.Applied[i], or nil.
+	newVersions  []*scrolls.Glyph
+	editedGlyphs map[scrolls.Key]*scrolls.Glyph // glyphs whose declaration differs from the journal's
 
-	warned map[string]bool // the keys and arguments that have a Warning
+	warnedAttrs map[string]bool // the keys and arguments that have a Warning
 
-	wrong  []scrolls.PlacedProblem
-	failed error // what has no place in the scroll
-	// found counts all that was found wrong, and lacks what of it is only that something is not to be had now.
-	// lacking has the glyphs that need that.
-	found, lacks int
-	lacking      []scrolls.Key
+	diagnostics []scrolls.PlacedProblem
+	otherErrors error // errors without a position in the scroll
+	// errorCount counts all errors, and unavailableCount those caused by something temporarily unavailable, like the
+	// network. unavailableKeys lists the glyphs that the latter affect.
+	errorCount, unavailableCount int
+	unavailableKeys              []scrolls.Key
 }
 
-// Make works out a plan. What is wrong with glyphs on this host comes back as diagnostics.
+// Make computes a plan. Glyphs that cannot be applied on this host are reported as diagnostics in the error.
 func Make(in Input) (*Plan, error) {
 	in.NoObserve = in.NoObserve || in.Blind
 	if in.Context == nil {
@@ -101,55 +102,55 @@ func Make(in Input) (*Plan, error) {
 		return nil, err
 	}
 	head := Head{Name: in.Lineage, Host: in.Host, Busy: in.Snapshot.Busy, Pending: pending, Unknown: in.Snapshot.Unknown, Lost: in.Snapshot.Lost}
-	if last := in.Snapshot.Lineages[in.Lineage]; last != nil && in.Back == nil && !samePlace(in.Source, last.Source) {
+	if last := in.Snapshot.Lineages[in.Lineage]; last != nil && in.Back == nil && !inSameDir(in.Source, last.Source) {
 		head.Source, head.LastSource = in.Source, last.Source
 	}
 	head.Data, head.Reboot = dataViews(in.Scroll), facts.WantsReboot(in.World.Host)
 	if in.Back != nil {
 		head.Back, in.World.RollsBack, in.World.TakenBack = in.Back.Revision, true, in.Back.Since
 	}
-	m := &maker{
-		Input: in, plan: &Plan{Head: head, secrets: secrets, policies: in.Scroll.Policies, wholes: map[string]bool{}},
-		own: make(map[scrolls.Key]*state.Applied, len(in.Snapshot.Applied)), leafAt: map[string]int{},
-		all: in.Scroll.Glyphs(), firstGone: math.MaxInt, due: map[string]*Due{},
+	m := &planner{
+		Input: in, plan: &Plan{Head: head, secrets: secrets, policies: in.Scroll.Policies, completeLeaves: map[string]bool{}},
+		applied: make(map[scrolls.Key]*state.Applied, len(in.Snapshot.Applied)), leafIndex: map[string]int{},
+		allGlyphs: in.Scroll.Glyphs(), firstRemovedPosition: math.MaxInt, pendingTriggers: map[string]*Due{},
 	}
-	if err := m.recall(); err != nil {
+	if err := m.loadSnapshot(); err != nil {
 		return nil, err
 	}
-	m.findShared()
-	if err := m.choose(); err != nil {
+	m.findSharedKeys()
+	if err := m.applyChoice(); err != nil {
 		return nil, err
 	}
-	// A phase builds on the ones before it, and begins only if they found no mistake.
+	// Each phase depends on the earlier ones, and starts only if they found no error.
 	for _, phase := range [][]func(){
-		{m.listOrder, m.listLeaves, m.listShares, m.claim, m.compare, m.locate, m.displaced},
-		{m.gather, m.probeShared, m.triggers, m.listChecks, m.recallDue, m.work},
-		{m.assemble, m.wave},
-		{m.markDeferred, m.tellDependents, m.retell, m.tellNeeded, m.checks, m.stayDue, m.adopts, m.protect},
+		{m.loadOrder, m.listLeaves, m.listShares, m.selectGlyphs, m.findEditedGlyphs, m.locateResources, m.rejectReplacingExcluded},
+		{m.groupByResource, m.findPreexistingShared, m.listTriggers, m.listChecks, m.loadPending, m.planAllTurns},
+		{m.assembleLeaves, m.planCleanup},
+		{m.markDeferred, m.addDependentUnits, m.correctStopReasons, m.warnOfBrokenUndos, m.scheduleChecks, m.listStillPending, m.markAdoptions, m.checkProtection},
 	} {
 		for _, step := range phase {
 			step()
 		}
-		if err := m.mistakes(); err != nil {
+		if err := m.combinedError(); err != nil {
 			return nil, err
 		}
 	}
-	m.updates()
-	m.tellUpgrade()
+	m.listJournalUpdates()
+	m.copyUpgradeDetails()
 	m.plan.Notes = in.World.Notes
-	m.plan.traced = m.isTraced()
+	m.plan.isFullyTraced = m.isFullyTraced()
 	m.redact()
-	m.warnOfLostEntry()
-	m.warnExposed()
-	m.warnOfIdleMoves()
+	m.warnOfMissingInventory()
+	m.warnOfExposedSecrets()
+	m.warnOfSelfMoves()
 	m.warnOfNewSecrets()
-	m.warnOfVetoes()
-	m.warnOfDoubts()
+	m.warnOfBlockedPurges()
+	m.warnOfIneffectiveConfig()
 	return m.plan, nil
 }
 
-// samePlace says whether two scrolls lie in one directory. Of an unknown one, nothing is said.
-func samePlace(a, b string) bool {
+// inSameDir reports whether two scrolls are in the same directory. It returns true if either path is unknown.
+func inSameDir(a, b string) bool {
 	dir := func(scroll string) string {
 		if filepath.Ext(scroll) == ".hcl" {
 			return filepath.Dir(scroll)
@@ -159,15 +160,15 @@ func samePlace(a, b string) bool {
 	return a == "" || b == "" || dir(a) == dir(b)
 }
 
-// recall reads the snapshot, as it will be once an interrupted run is taken back.
-func (m *maker) recall() error {
+// loadSnapshot copies the journal's snapshot, simulates recovery on the copy, and makes it available to the World.
+func (m *planner) loadSnapshot() error {
 	snap := *m.Snapshot
 	snap.Ledger = map[string]*state.Entry{}
-	for name, entry := range m.Snapshot.Ledger { // the snapshot may serve another plan
+	for name, entry := range m.Snapshot.Ledger { // copy the entries: another plan may use the same snapshot
 		snap.Ledger[name] = new(*entry)
 	}
 	m.snap, m.World.MovedDirs = &snap, snap.MovedDirs
-	if err := m.foresee(); err != nil {
+	if err := m.simulateRecovery(); err != nil {
 		return err
 	}
 	if err := m.followMovedDirs(); err != nil {
@@ -175,7 +176,7 @@ func (m *maker) recall() error {
 	}
 	for i := range snap.Applied {
 		if a := &snap.Applied[i]; a.Lineage == m.Lineage {
-			m.own[a.Key] = a
+			m.applied[a.Key] = a
 		}
 	}
 	m.plan.Revision = snap.Revision(m.Lineage)
@@ -183,7 +184,7 @@ func (m *maker) recall() error {
 	m.World.SetRecords(snap.Records)
 	m.World.LeftTo = LeftTo(&snap, m.Lineage)
 	m.World.ResourceOf = func(key scrolls.Key) string {
-		if a := m.own[key]; a != nil {
+		if a := m.applied[key]; a != nil {
 			return a.Resource
 		}
 		return ""
@@ -191,36 +192,35 @@ func (m *maker) recall() error {
 	m.World.LeafNeeds = func(leaf, other string) bool {
 		return slices.ContainsFunc(m.Scroll.Leaves, func(l *scrolls.Leaf) bool { return l.Path == leaf && slices.Contains(l.Needs, other) })
 	}
-	m.World.Before = m.before(nil)
+	m.World.Before = m.sourceOrderFunc(nil)
 	return nil
 }
 
-// LeftTo lists the by-products that only other scrolls' runs try to remove.
+// LeftTo returns the by-products that another lineage failed to remove. Only runs of that lineage retry the removal.
 func LeftTo(snap *state.Snapshot, lineage string) map[string]string {
 	others := maps.Clone(snap.Stuck)
-	maps.DeleteFunc(others, func(_, owes string) bool { return owes == lineage })
+	maps.DeleteFunc(others, func(_, owner string) bool { return owner == lineage })
 	return others
 }
 
-// placeWas is where the scroll had a key when it was last applied. What no scroll had comes last.
-func (m *maker) placeWas(key scrolls.Key) int {
-	if place, known := m.places[key]; known {
+// oldPosition returns a key's index in the last applied scroll, or math.MaxInt if it was not in that scroll.
+func (m *planner) oldPosition(key scrolls.Key) int {
+	if place, known := m.oldPositions[key]; known {
 		return place
 	}
 	return math.MaxInt
 }
 
-// listLeaves lists the run's leaves: those that are gone, the scroll's last one first, then the scroll's in
-// source order.
-func (m *maker) listLeaves() {
+// listLeaves lists the run's leaves: first the removed ones in reverse order, then the declared ones in source order.
+func (m *planner) listLeaves() {
 	declared := map[string]bool{}
 	for _, leaf := range m.Scroll.Leaves {
 		declared[leaf.Path] = true
 	}
 	first := map[string]int{}
-	for _, a := range m.plan.was {
-		if !declared[a.Leaf] && m.picks.Has(a.Key) {
-			place := m.placeWas(a.Key)
+	for _, a := range m.plan.oldApplied {
+		if !declared[a.Leaf] && m.selection.Has(a.Key) {
+			place := m.oldPosition(a.Key)
 			if was, listed := first[a.Leaf]; !listed || place < was {
 				first[a.Leaf] = place
 			}
@@ -232,69 +232,69 @@ func (m *maker) listLeaves() {
 		m.addLeaf(&Leaf{Path: path, Gone: true, Policy: m.plan.PolicyAt(path)})
 	}
 	for _, leaf := range m.Scroll.Leaves {
-		if m.touches(leaf) {
+		if m.isLeafSelected(leaf) {
 			m.addLeaf(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: leaf.Needs})
 		}
-		m.plan.wholes[leaf.Path] = m.whole(leaf)
+		m.plan.completeLeaves[leaf.Path] = m.isCompleteAfterRun(leaf)
 	}
 }
 
-// listOrder sorts what is in force by the scroll as it was last applied, and lists the declared keys.
-func (m *maker) listOrder() {
-	m.plan.declared = make([]scrolls.Key, len(m.all))
-	for i, g := range m.all {
-		m.plan.declared[i] = m.plan.idOf(g.Key, g.Leaf)
+// loadOrder lists the declared keys in source order, and the applied glyphs in the order of the last applied scroll.
+func (m *planner) loadOrder() {
+	m.plan.declaredKeys = make([]scrolls.Key, len(m.allGlyphs))
+	for i, g := range m.allGlyphs {
+		m.plan.declaredKeys[i] = m.plan.declarationID(g.Key, g.Leaf)
 	}
-	order, held := m.orderWas(), m.heldByID()
-	m.places = make(map[scrolls.Key]int, len(order))
+	order, held := m.storedOrder(), m.appliedByID()
+	m.oldPositions = make(map[scrolls.Key]int, len(order))
 	for i, key := range order {
-		m.places[key] = i
+		m.oldPositions[key] = i
 	}
-	m.plan.was = make([]*state.Applied, 0, len(held))
+	m.plan.oldApplied = make([]*state.Applied, 0, len(held))
 	for i, key := range order {
-		if a := held[key]; a != nil && (len(m.places) == len(order) || m.places[key] == i) {
-			m.plan.was = append(m.plan.was, a)
+		if a := held[key]; a != nil && (len(m.oldPositions) == len(order) || m.oldPositions[key] == i) {
+			m.plan.oldApplied = append(m.plan.oldApplied, a)
 		}
 	}
-	if len(m.plan.was) == len(held) {
+	if len(m.plan.oldApplied) == len(held) {
 		return
 	}
-	var unplaced []*state.Applied // what no scroll had comes last
+	var unplaced []*state.Applied // glyphs that the stored order lacks come last
 	for key, a := range held {
-		if _, known := m.places[key]; !known {
+		if _, known := m.oldPositions[key]; !known {
 			unplaced = append(unplaced, a)
 		}
 	}
 	slices.SortFunc(unplaced, func(a, b *state.Applied) int {
 		return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Position, b.Position), cmp.Compare(a.Key, b.Key))
 	})
-	m.plan.was = append(m.plan.was, unplaced...)
+	m.plan.oldApplied = append(m.plan.oldApplied, unplaced...)
 }
 
-func (m *maker) addLeaf(leaf *Leaf) {
-	m.leafAt[leaf.Path] = len(m.plan.Leaves)
+func (m *planner) addLeaf(leaf *Leaf) {
+	m.leafIndex[leaf.Path] = len(m.plan.Leaves)
 	m.plan.Leaves = append(m.plan.Leaves, leaf)
 }
 
-// claim lists the declared glyphs that the run is about, and refuses keys that another lineage holds.
-func (m *maker) claim() {
+// selectGlyphs lists the declared glyphs that the run includes, and rejects keys that another lineage manages.
+func (m *planner) selectGlyphs() {
 	others := map[scrolls.Key]string{}
 	for _, a := range m.snap.Applied {
 		if a.Lineage != m.Lineage {
 			others[a.Key] = a.Lineage
 		}
 	}
-	m.successors = make([]*scrolls.Glyph, len(m.snap.Applied))
+	m.newVersions = make([]*scrolls.Glyph, len(m.snap.Applied))
 	for i := range m.snap.Applied {
-		if at, declared := m.sources[m.snap.Applied[i].Key]; declared {
-			m.successors[i] = m.all[at]
+		if at, declared := m.sourcePositions[m.snap.Applied[i].Key]; declared {
+			m.newVersions[i] = m.allGlyphs[at]
 		}
 	}
-	m.glyphs = m.picks.Of(m.all)
-	m.World.Glyphs = m.oncePerKey()
+	m.selectedGlyphs = m.selection.Of(m.allGlyphs)
+	m.World.Glyphs = m.mergedGlyphs()
 	for _, g := range m.World.Glyphs {
 		if lineage, taken := others[g.Key]; taken {
-			m.blame(g, scrolls.Problem{
+			m.addDiagnostic(g, scrolls.Problem{
 				Summary: "Key belongs to another scroll",
 				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". A key belongs to at most one. " +
 					"Remove it there first, or leave it out here.",
@@ -303,10 +303,10 @@ func (m *maker) claim() {
 	}
 }
 
-// blame notes a mistake at a glyph's place. The other glyph is one that it clashes with; nil for none.
-func (m *maker) blame(g *scrolls.Glyph, p scrolls.Problem, other *scrolls.Glyph) {
-	m.found++
-	if g.At.Filename == "" && !strings.HasPrefix(p.Detail, string(g.Key)) { // it comes from the journal
+// addDiagnostic records an error at g's position in the scroll. other is the glyph that g conflicts with, or nil.
+func (m *planner) addDiagnostic(g *scrolls.Glyph, p scrolls.Problem, other *scrolls.Glyph) {
+	m.errorCount++
+	if g.At.Filename == "" && !strings.HasPrefix(p.Detail, string(g.Key)) { // a glyph from the journal has no source position
 		p.Detail = string(g.Key) + ": " + p.Detail
 	}
 	about := []scrolls.Key{g.Key, cmp.Or(other, g).Key}
@@ -319,28 +319,29 @@ func (m *maker) blame(g *scrolls.Glyph, p scrolls.Problem, other *scrolls.Glyph)
 		also := other.At
 		placed.Also = &also
 	}
-	m.wrong = append(m.wrong, placed)
+	m.diagnostics = append(m.diagnostics, placed)
 }
 
-// fail notes an error of a turn at the glyph that it is about. It has no place if the scroll does not declare that glyph.
-func (m *maker) fail(r port.Request, err error) {
+// addTurnError records the error of a turn as a diagnostic at the affected glyph, or as a plain error if the scroll
+// does not declare that glyph.
+func (m *planner) addTurnError(r port.Request, err error) {
 	if missing, ok := errors.AsType[*port.UnavailableError](err); ok {
 		keys := missing.Keys
 		for _, g := range r.Set {
 			keys = append(keys, g.Key)
 		}
-		m.lack(slices.AppendSeq(keys, maps.Keys(r.Drop))...)
+		m.markUnavailable(slices.AppendSeq(keys, maps.Keys(r.Drop))...)
 	}
-	if wrong, ok := errors.AsType[*port.AttrError](err); ok && len(r.Set) == 0 && wrong.Glyph != nil && r.Drop[wrong.Glyph.Key] == nil {
-		if declared := m.declared(wrong.Glyph.Key); declared != nil {
-			r.Set, wrong.Glyph = []*scrolls.Glyph{declared}, declared
+	if attrErr, ok := errors.AsType[*port.AttrError](err); ok && len(r.Set) == 0 && attrErr.Glyph != nil && r.Drop[attrErr.Glyph.Key] == nil {
+		if declared := m.findDeclared(attrErr.Glyph.Key); declared != nil {
+			r.Set, attrErr.Glyph = []*scrolls.Glyph{declared}, declared
 		} else {
-			err = fmt.Errorf("keep %s in place: %w", wrong.Glyph.Key, err)
+			err = fmt.Errorf("keep %s in place: %w", attrErr.Glyph.Key, err)
 		}
 	}
 	if len(r.Set) == 0 {
-		m.found++
-		m.failed = errors.Join(m.failed, m.besideLeft(r, err))
+		m.errorCount++
+		m.otherErrors = errors.Join(m.otherErrors, m.mentionExcludedLayer(r, err))
 		return
 	}
 	g, other := r.Set[0], (*scrolls.Glyph)(nil)
@@ -348,20 +349,20 @@ func (m *maker) fail(r port.Request, err error) {
 	if hint := port.HintOf(err); hint != "" {
 		p.Detail += " " + port.Sentence(errors.New(hint))
 	}
-	if wrong, ok := errors.AsType[*port.AttrError](err); ok {
-		p.Attr, p.Summary, other = wrong.Attr, wrong.Summary, wrong.Other
+	if attrErr, ok := errors.AsType[*port.AttrError](err); ok {
+		p.Attr, p.Summary, other = attrErr.Attr, attrErr.Summary, attrErr.Other
 		for _, set := range r.Set {
-			if _, ok := set.Attrs[wrong.Attr]; ok {
+			if _, ok := set.Attrs[attrErr.Attr]; ok {
 				g = set
 			}
 		}
-		g = cmp.Or(wrong.Glyph, g)
+		g = cmp.Or(attrErr.Glyph, g)
 	}
-	m.blame(g, p, other)
+	m.addDiagnostic(g, p, other)
 }
 
-// declared returns the scroll's glyph with a key; nil for none.
-func (m *maker) declared(key scrolls.Key) *scrolls.Glyph {
+// findDeclared returns the scroll's glyph with the given key, or nil.
+func (m *planner) findDeclared(key scrolls.Key) *scrolls.Glyph {
 	for _, leaf := range m.Scroll.Leaves {
 		if i := slices.IndexFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return g.Key == key }); i >= 0 {
 			return leaf.Glyphs[i]
@@ -370,13 +371,13 @@ func (m *maker) declared(key scrolls.Key) *scrolls.Glyph {
 	return nil
 }
 
-// mistakes returns all that was noted up to here as one error; nil for none.
-func (m *maker) mistakes() error {
-	if len(m.wrong) == 0 {
-		return m.unavailable(m.failed)
+// combinedError joins all errors recorded so far. It returns nil if there are none.
+func (m *planner) combinedError() error {
+	if len(m.diagnostics) == 0 {
+		return m.wrapIfUnavailable(m.otherErrors)
 	}
 	if err := m.Context.Err(); err != nil {
-		return err // what could not be looked at for that is no mistake
+		return err // the cancellation may have caused the diagnostics
 	}
-	return m.unavailable(errors.Join(m.Scroll.Diagnose(m.wrong...), m.failed))
+	return m.wrapIfUnavailable(errors.Join(m.Scroll.Diagnose(m.diagnostics...), m.otherErrors))
 }

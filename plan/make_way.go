@@ -8,41 +8,41 @@ import (
 	"golem/reconcilers/port"
 )
 
-// needsGone returns the first leaf that declares something which cannot be while an object of this type stands at
-// a path: a file is not edited through a link that goes, and nothing is put into what is no directory. Without such
-// a leaf it returns math.MaxInt.
-func (m *maker) needsGone(r *resource, is host.Type) int {
+// firstObstructedLeaf returns the first leaf that cannot be applied until the object at r, of the given type, is
+// removed. For example, a file must not be edited through a symlink that will be removed, and nothing can be created
+// beneath a non-directory. It returns math.MaxInt if there is no such leaf.
+func (m *planner) firstObstructedLeaf(r *resource, objectType host.Type) int {
 	first := math.MaxInt
-	if is != host.File {
-		first = r.firstSet()
+	if objectType != host.File {
+		first = r.firstDeclaringLeaf()
 	}
-	if is == host.Dir || r.sort != port.PathSort {
+	if objectType == host.Dir || r.sort != port.PathSort {
 		return first
 	}
-	if m.within == nil {
-		m.within = map[string]int{}
+	if m.firstLeafInDir == nil {
+		m.firstLeafInDir = map[string]int{}
 		for _, other := range m.resources {
-			leaf := other.firstSet()
+			leaf := other.firstDeclaringLeaf()
 			if other.sort != port.PathSort || leaf == math.MaxInt {
 				continue
 			}
 			for _, dir := range host.Ancestors(other.name) {
-				if was, ok := m.within[dir]; !ok || leaf < was {
-					m.within[dir] = leaf
+				if was, ok := m.firstLeafInDir[dir]; !ok || leaf < was {
+					m.firstLeafInDir[dir] = leaf
 				}
 			}
 		}
 	}
-	if leaf, ok := m.within[r.name]; ok {
+	if leaf, ok := m.firstLeafInDir[r.name]; ok {
 		first = min(first, leaf)
 	}
 	return first
 }
 
-// firstSet returns the first leaf that declares something of the resource; math.MaxInt for none.
-func (r *resource) firstSet() int {
-	if i := slices.IndexFunc(r.wants, func(w *want) bool { return len(w.Set) > 0 }); i >= 0 {
-		return r.wants[i].leaf
+// firstDeclaringLeaf returns the first leaf that declares a glyph on the resource, or math.MaxInt.
+func (r *resource) firstDeclaringLeaf() int {
+	if i := slices.IndexFunc(r.tasks, func(w *leafTask) bool { return len(w.Set) > 0 }); i >= 0 {
+		return r.tasks[i].leafIndex
 	}
 	return math.MaxInt
 }

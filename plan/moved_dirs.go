@@ -9,14 +9,15 @@ import (
 	"golem/state"
 )
 
-// followMovedDirs lets the records follow the directories that root has moved (ADR 0102).
-func (m *maker) followMovedDirs() error {
+// followMovedDirs updates the paths in the records for directories that root has moved and replaced by symlinks (ADR
+// 0102).
+func (m *planner) followMovedDirs() error {
 	picks, err := m.Choice.Pick(m.Scroll, m.Lineage, m.snap.Applied)
 	if err != nil {
 		return err
 	}
 	inRun := func(a *state.Applied) bool { return a.Lineage == m.Lineage && picks.Has(a.Key) }
-	m.plan.MovedDirs, err = reconcilers.FollowMovedDirs(m.World, m.snap, picks.Of(m.all), inRun)
+	m.plan.MovedDirs, err = reconcilers.FollowMovedDirs(m.World, m.snap, picks.Of(m.allGlyphs), inRun)
 	for _, dir := range m.plan.MovedDirs {
 		for _, step := range m.World.TakenBack {
 			step.Follow(dir)

@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// A NeedsError says that a leaf is left as it is, since other leaves that it needs failed.
+// A NeedsError reports that a leaf is skipped because leaves that it needs have failed.
 type NeedsError struct {
 	Leaves []string
-	Why    string // what became of them: "which failed"
+	Why    string // completes "it needs X, which ...", like "failed"
 }
 
 func (e *NeedsError) Error() string {
 	return fmt.Sprintf("it needs %s, which %s", Printable(strings.Join(e.Leaves, " and ")), e.Why)
 }
 
-// A LeafNeeds says which leaves another one needs.
+// A LeafNeeds lists the leaves that one leaf depends on.
 type LeafNeeds struct {
 	Leaf  string   `json:"leaf"`
 	Needs []string `json:"needs"`
@@ -33,9 +33,9 @@ func (p *Plan) leafNeeds() []LeafNeeds {
 	return all
 }
 
-// withNeeds adds to leaves that cannot be planned now those of the run that need them.
-func (p Part) withNeeds(lacking map[string]error, run []string) {
-	for _, leaf := range p.Scroll.Leaves { // what it needs stands above it
+// addDependentLeaves adds a NeedsError to lacking for each leaf in run that depends on a leaf in lacking.
+func (p Part) addDependentLeaves(lacking map[string]error, run []string) {
+	for _, leaf := range p.Scroll.Leaves { // one pass suffices: a leaf depends only on earlier leaves
 		needs := slices.DeleteFunc(slices.Clone(leaf.Needs), func(need string) bool { return lacking[need] == nil })
 		if len(needs) > 0 && lacking[leaf.Path] == nil && slices.Contains(run, leaf.Path) {
 			lacking[leaf.Path] = &NeedsError{needs, "cannot be planned now"}

@@ -8,15 +8,17 @@ import (
 	"golem/state"
 )
 
-// Order returns the keys that are declared or were in force, in the order of the scroll. What the scroll does
-// not declare stands behind what it stood behind. stays says that a key is in force as before, since its leaf did not
-// settle: such glyphs of a leaf stand to each other as they did, and behind all that their undo may need.
+// Order returns the declared and the previously applied keys, in the order that the journal should store. Declared keys
+// follow source order, and any other key stays after its old predecessor.
+//
+// stays reports whether a key keeps its old version because its leaf did not complete. Such keys keep their old order
+// within the leaf, and stay after every glyph that their undo may need.
 func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Key {
-	if p.inOrder() {
-		return p.declared
+	if p.isOrderUnchanged() {
+		return p.declaredKeys
 	}
-	was := make([]scrolls.Key, len(p.was))
-	for i, a := range p.was {
+	was := make([]scrolls.Key, len(p.oldApplied))
+	for i, a := range p.oldApplied {
 		was[i] = a.Key
 	}
 	left := map[scrolls.Key]bool{}
@@ -25,37 +27,38 @@ func (p *Plan) Order(stays func(key scrolls.Key, leaf string) bool) []scrolls.Ke
 			left[k.Key] = true
 		}
 	}
-	if p.Back != 0 { // a revision has its order only leaf by leaf
-		for key := range p.noops {
+	if p.Back != 0 { // a revision stores the order only within each leaf
+		for key := range p.unchangedKeys {
 			left[key] = true
 		}
 	}
 	stay, leafOf := map[string][]scrolls.Key{}, map[scrolls.Key]string{}
-	for _, a := range p.was {
+	for _, a := range p.oldApplied {
 		leaf := a.Leaf
-		if g := p.inForce[a.Key]; g != nil {
+		if g := p.managedGlyphs[a.Key]; g != nil {
 			leaf = g.Leaf
 		}
 		if stays(a.Key, leaf) {
 			stay[leaf], leafOf[a.Key] = append(stay[leaf], a.Key), leaf
 		}
 	}
-	order := state.MergeOrder(p.declared, was)
+	order := state.MergeOrder(p.declaredKeys, was)
 	for i, key := range order {
 		if leaf, ok := leafOf[key]; ok {
 			order[i], stay[leaf] = stay[leaf][0], stay[leaf][1:]
 		}
 	}
-	for i, a := range p.was {
+	for i, a := range p.oldApplied {
 		if _, ok := leafOf[a.Key]; reconcilers.UndoNeeds(a.Glyph) && (left[a.Key] || ok) {
-			order = inFront(order, p.was[:i], a.Key)
+			order = movePredecessorsBefore(order, p.oldApplied[:i], a.Key)
 		}
 	}
 	return order
 }
 
-// inFront moves what stood before a key in front of it, but for what may need others itself.
-func inFront(order []scrolls.Key, before []*state.Applied, key scrolls.Key) []scrolls.Key {
+// movePredecessorsBefore moves the glyphs in before ahead of key, except those whose own undo depends on earlier
+// glyphs.
+func movePredecessorsBefore(order []scrolls.Key, before []*state.Applied, key scrolls.Key) []scrolls.Key {
 	free := map[scrolls.Key]bool{}
 	for _, a := range before {
 		free[a.Key] = !reconcilers.UndoNeeds(a.Glyph)
@@ -75,38 +78,39 @@ func inFront(order []scrolls.Key, before []*state.Applied, key scrolls.Key) []sc
 	return slices.Concat(order[:at], moved, rest)
 }
 
-// Reordered returns the keys in force in the order of the scroll, if only that has changed; nil if it has not.
+// Reordered returns the new order of the managed keys, for a run that changes nothing else. It returns nil if the order
+// is unchanged.
 func (p *Plan) Reordered() []scrolls.Key {
-	if p.inOrder() {
+	if p.isOrderUnchanged() {
 		return nil
 	}
-	places := p.placesWas()
+	places := p.oldPositions()
 	order := slices.DeleteFunc(p.Order(func(scrolls.Key, string) bool { return false }), func(key scrolls.Key) bool {
-		if k := p.shared[state.KeyOfSlot(key)]; k != nil && k.whole != nil { // leaves join and leave it without a step
-			return !slices.ContainsFunc(k.whole.LeavesIn(k.whole.Leaf), func(leaf string) bool { return state.Slot(k.key, leaf) == key })
+		if k := p.sharedKeys[state.KeyOfSlot(key)]; k != nil && k.finalGlyph != nil { // the set of leaves that share a key can change without a step
+			return !slices.ContainsFunc(k.finalGlyph.LeavesIn(k.finalGlyph.Leaf), func(leaf string) bool { return state.Slot(k.key, leaf) == key })
 		}
 		_, inForce := places[key]
 		return !inForce
 	})
 	isNew := func(key scrolls.Key) bool { _, had := places[key]; return !had }
-	if len(order) == len(p.was) && !slices.ContainsFunc(order, isNew) && slices.IsSortedFunc(order, func(a, b scrolls.Key) int { return places[a] - places[b] }) {
+	if len(order) == len(p.oldApplied) && !slices.ContainsFunc(order, isNew) && slices.IsSortedFunc(order, func(a, b scrolls.Key) int { return places[a] - places[b] }) {
 		return nil
 	}
 	return order
 }
 
-// inOrder says whether the scroll's order is all there is: nothing was in force, or just these keys in this order.
-func (p *Plan) inOrder() bool {
-	return len(p.was) == 0 || slices.EqualFunc(p.declared, p.was, func(key scrolls.Key, a *state.Applied) bool { return key == a.Key })
+// isOrderUnchanged reports whether exactly the declared keys were applied, in the same order, or no keys at all.
+func (p *Plan) isOrderUnchanged() bool {
+	return len(p.oldApplied) == 0 || slices.EqualFunc(p.declaredKeys, p.oldApplied, func(key scrolls.Key, a *state.Applied) bool { return key == a.Key })
 }
 
-// placesWas has the place of each key that was in force, in the scroll as it was last applied.
-func (p *Plan) placesWas() map[scrolls.Key]int {
-	if p.places == nil {
-		p.places = make(map[scrolls.Key]int, len(p.was))
-		for i, a := range p.was {
-			p.places[a.Key], p.places[a.Glyph.Key] = i, i // a shared key has the place of its last slot
+// oldPositions maps each applied key to its index in the last applied scroll.
+func (p *Plan) oldPositions() map[scrolls.Key]int {
+	if p.oldPositionCache == nil {
+		p.oldPositionCache = make(map[scrolls.Key]int, len(p.oldApplied))
+		for i, a := range p.oldApplied {
+			p.oldPositionCache[a.Key], p.oldPositionCache[a.Glyph.Key] = i, i // a shared key gets the position of its last declaration
 		}
 	}
-	return p.places
+	return p.oldPositionCache
 }

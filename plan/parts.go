@@ -11,32 +11,34 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A leafTurns has the turns of one leaf, sorted by what they do.
+// A leafTurns holds the turns of one leaf, grouped by when they run.
 type leafTurns struct {
-	removes []remove
-	sets    []*port.Turn // what is declared, in source order
-	left    []*port.Turn // what only the journal drops
-	// derived has removes of any leaf that work out anew what was derived from files of this one.
-	derived []remove
-	// lastPlace is at least the highest place of a remove in this leaf and in those after it.
-	lastPlace int
+	removals         []removal
+	applyTurns       []*port.Turn // turns that apply declared glyphs, in source order
+	journalOnlyTurns []*port.Turn // turns that drop glyphs from the journal without changing the host
+	// lateRemovals holds removals, from any leaf, whose undo regenerates data from files that this leaf restores.
+	lateRemovals []removal
+	// maxPosition is an upper bound for the oldPosition of the removals in this and all later leaves.
+	maxPosition int
 }
 
-// A remove is a turn of which nothing stays declared.
-type remove struct {
+// A removal is a turn that only removes glyphs.
+type removal struct {
 	*port.Turn
-	leaf  int
-	place int // of its first glyph in the scroll as that was last applied
-	// shares says that other leaves change the resource, too. Then each does it in its own turn, since one that
-	// fails has to be undone before the next one builds on it.
-	shares bool
+	leaf        int
+	oldPosition int // index of its first glyph in the last applied scroll
+	// isShared is true if other leaves change the resource, too. Such a removal never runs early, because a failed leaf
+	// must be undone before the next leaf builds on its changes.
+	isShared bool
 }
 
-// parts lists the leaves in the order of the run, each with its turns: removes, what is declared, then what only
-// the journal drops. Before a leaf takes something away, all leaves behind it undo what goes of them: that may
-// need what stands in front of it. Such a leaf has several parts.
-func (m *maker) parts() []*Leaf {
-	leaves := m.sortTurns()
+// orderLeafParts returns the leaves in execution order. Each runs its removals, then its declared glyphs, and then its
+// journal-only turns.
+//
+// An undo may need anything declared above it, so the removals of later leaves run before those of an earlier leaf.
+// Such a later leaf appears in several parts. It still fails as a whole: if one part fails, all parts are undone.
+func (m *planner) orderLeafParts() []*Leaf {
+	leaves := m.groupTurnsByLeaf()
 	var parts []*Leaf
 	latest := map[int]*Leaf{}
 	add := func(leaf int, turns ...*port.Turn) {
@@ -52,65 +54,65 @@ func (m *maker) parts() []*Leaf {
 		part.Turns = append(part.Turns, turns...)
 	}
 	for i := range leaves {
-		for _, r := range removesAt(leaves, i) {
+		for _, r := range takeRemovals(leaves, i) {
 			add(r.leaf, r.Turn)
 		}
-		if rest := slices.Concat(leaves[i].sets, leaves[i].left); len(rest) > 0 || latest[i] == nil || !m.plan.Leaves[i].Gone {
-			add(i, rest...) // without turns, too: its triggers and checks are due here
+		if rest := slices.Concat(leaves[i].applyTurns, leaves[i].journalOnlyTurns); len(rest) > 0 || latest[i] == nil || !m.plan.Leaves[i].Gone {
+			add(i, rest...) // add even an empty part: the leaf's triggers and checks run here
 		}
-		for _, r := range leaves[i].derived {
+		for _, r := range leaves[i].lateRemovals {
 			add(r.leaf, r.Turn)
 		}
 	}
 	return parts
 }
 
-// sortTurns sorts the turns of each leaf.
-func (m *maker) sortTurns() []leafTurns {
+// groupTurnsByLeaf returns the turns of each leaf, indexed like Plan.Leaves.
+func (m *planner) groupTurnsByLeaf() []leafTurns {
 	leaves := make([]leafTurns, len(m.plan.Leaves))
-	sets := make([]*port.Turn, len(m.glyphs)) // by the place of their first glyph
-	for _, r := range m.order {               // in order of first mention
-		for _, w := range r.wants {
-			i := w.leaf
+	sets := make([]*port.Turn, len(m.selectedGlyphs)) // indexed by the position of the turn's first glyph
+	for _, r := range m.resourceOrder {
+		for _, w := range r.tasks {
+			i := w.leafIndex
 			leaf := &leaves[i]
 			for _, t := range w.turns {
 				switch {
 				case t.Leave:
-					leaf.left = append(leaf.left, t)
+					leaf.journalOnlyTurns = append(leaf.journalOnlyTurns, t)
 				case t.Retires && t.Step == nil: // there is nothing to undo
 				case t.Retires:
-					leaf.removes = append(leaf.removes, remove{t, i, m.placeWas(w.retires.Key), false})
+					leaf.removals = append(leaf.removals, removal{t, i, m.oldPosition(w.undoFirst.Key), false})
 				case len(w.Set) == 0:
-					leaf.removes = append(leaf.removes, remove{t, i, w.place, len(r.wants) > 1 || len(w.shares) > 0})
+					leaf.removals = append(leaf.removals, removal{t, i, w.position, len(r.tasks) > 1 || len(w.shares) > 0})
 				default:
-					sets[w.place] = t
+					sets[w.position] = t
 				}
 			}
 		}
 	}
 	for i, t := range sets {
 		if t != nil {
-			leaf := &leaves[m.leafAt[m.glyphs[i].Leaf]]
-			leaf.sets = append(leaf.sets, t)
+			leaf := &leaves[m.leafIndex[m.selectedGlyphs[i].Leaf]]
+			leaf.applyTurns = append(leaf.applyTurns, t)
 		}
 	}
-	raiseDirectories(leaves)
+	restoreParentsFirst(leaves)
 	for i, last := len(leaves)-1, math.MinInt; i >= 0; i-- {
-		for _, r := range leaves[i].removes {
-			last = max(last, r.place)
+		for _, r := range leaves[i].removals {
+			last = max(last, r.oldPosition)
 		}
-		leaves[i].lastPlace = last
+		leaves[i].maxPosition = last
 	}
 	return leaves
 }
 
-// raiseDirectories lets a directory come back before what comes back in it, wherever the scroll had the two.
-func raiseDirectories(leaves []leafTurns) {
-	var back []*remove
-	dirs := map[string]*remove{}
+// restoreParentsFirst adjusts positions so that a deleted directory is restored before the paths inside it.
+func restoreParentsFirst(leaves []leafTurns) {
+	var back []*removal
+	dirs := map[string]*removal{}
 	for _, leaf := range leaves {
-		for i := range leaf.removes {
-			r := &leaf.removes[i]
+		for i := range leaf.removals {
+			r := &leaf.removals[i]
 			if r.Replacement == nil || r.Replacement.From.Type != host.Absent || r.Replacement.To.Type == host.Absent {
 				continue
 			}
@@ -122,58 +124,60 @@ func raiseDirectories(leaves []leafTurns) {
 	for _, r := range back {
 		for up, dir := range host.Ancestors(r.Resource) {
 			if d := dirs[dir]; d != nil {
-				d.place = max(d.place, r.place+up+1)
+				d.oldPosition = max(d.oldPosition, r.oldPosition+up+1)
 			}
 		}
 	}
 }
 
-// removesAt takes the removes that run when a leaf's turn has come, in reverse of the scroll's order: its own, and
-// if they take something away, those of the leaves behind it that can go that early.
-func removesAt(leaves []leafTurns, at int) []remove {
-	now := leaves[at].removes
-	acts := slices.DeleteFunc(slices.Clone(now), func(r remove) bool { return !r.Acts })
+// takeRemovals returns the removals that run at the start of leaves[at], in reverse source order. If the leaf's own
+// removals change the host, it also takes from later leaves the removals that may run early.
+func takeRemovals(leaves []leafTurns, at int) []removal {
+	now := leaves[at].removals
+	acts := slices.DeleteFunc(slices.Clone(now), func(r removal) bool { return !r.Acts })
 	if len(acts) > 0 {
-		first := slices.MinFunc(acts, func(a, b remove) int { return cmp.Compare(a.place, b.place) }).place
-		for i := at + 1; i < len(leaves) && leaves[i].lastPlace > first; i++ {
-			early := func(r remove) bool { return !r.shares && r.place > first && !leaves[i].holdsBack(r) }
-			now = append(now, slices.DeleteFunc(slices.Clone(leaves[i].removes), func(r remove) bool { return !early(r) })...)
-			leaves[i].removes = slices.DeleteFunc(leaves[i].removes, early)
+		first := slices.MinFunc(acts, func(a, b removal) int { return cmp.Compare(a.oldPosition, b.oldPosition) }).oldPosition
+		for i := at + 1; i < len(leaves) && leaves[i].maxPosition > first; i++ {
+			early := func(r removal) bool { return !r.isShared && r.oldPosition > first && !leaves[i].forbidsEarlyRemoval(r) }
+			now = append(now, slices.DeleteFunc(slices.Clone(leaves[i].removals), func(r removal) bool { return !early(r) })...)
+			leaves[i].removals = slices.DeleteFunc(leaves[i].removals, early)
 		}
 	}
-	slices.SortStableFunc(now, func(a, b remove) int { return cmp.Compare(b.place, a.place) })
-	now = slices.DeleteFunc(now, func(r remove) bool { return postponed(leaves, at, r) })
-	return reconcilers.SortUndos(now, func(r remove) reconcilers.Undo { return undoOf(r.Turn) })
+	slices.SortStableFunc(now, func(a, b removal) int { return cmp.Compare(b.oldPosition, a.oldPosition) })
+	now = slices.DeleteFunc(now, func(r removal) bool { return postponeRemoval(leaves, at, r) })
+	return reconcilers.SortUndos(now, func(r removal) reconcilers.Undo { return undoOf(r.Turn) })
 }
 
-// holdsBack reports whether a remove waits for its own leaf: a file has remove_early = false, and the leaf stays declared.
-func (l *leafTurns) holdsBack(r remove) bool {
+// forbidsEarlyRemoval reports whether r must wait for its own leaf: it has remove_early = false, and the leaf still
+// declares glyphs.
+func (l *leafTurns) forbidsEarlyRemoval(r removal) bool {
 	for _, g := range r.Drop {
 		if g != nil && g.Attrs["remove_early"] == false {
-			return len(l.sets) > 0
+			return len(l.applyTurns) > 0
 		}
 	}
 	return false
 }
 
-// postponed leaves a remove to a later leaf if it derives from files that go back only there.
-func postponed(leaves []leafTurns, at int, r remove) bool {
+// postponeRemoval delays r if its undo regenerates data from files that a later turn restores. It reports whether it
+// did.
+func postponeRemoval(leaves []leafTurns, at int, r removal) bool {
 	if r.Retires {
-		return false // another version runs in its leaf, and works out anew what was derived
+		return false // the new version runs later, and regenerates the data anyway
 	}
 	if !undoOf(r.Turn).Derives() {
 		return false
 	}
 	for i := len(leaves) - 1; i >= at; i-- {
 		leaf := &leaves[i]
-		if slices.ContainsFunc(leaf.sets, func(t *port.Turn) bool { return len(t.Drop) > 0 && undoOf(r.Turn).Waits(undoOf(t)) }) {
-			leaf.derived = append(leaf.derived, r)
+		if slices.ContainsFunc(leaf.applyTurns, func(t *port.Turn) bool { return len(t.Drop) > 0 && undoOf(r.Turn).Waits(undoOf(t)) }) {
+			leaf.lateRemovals = append(leaf.lateRemovals, r)
 			return true
 		}
-		if i > at && slices.ContainsFunc(leaf.removes, func(f remove) bool { return undoOf(r.Turn).Waits(undoOf(f.Turn)) }) {
-			leaf.removes = append(leaf.removes, r)
+		if i > at && slices.ContainsFunc(leaf.removals, func(f removal) bool { return undoOf(r.Turn).Waits(undoOf(f.Turn)) }) {
+			leaf.removals = append(leaf.removals, r)
 			for j := at; j <= i; j++ {
-				leaves[j].lastPlace = max(leaves[j].lastPlace, r.place)
+				leaves[j].maxPosition = max(leaves[j].maxPosition, r.oldPosition)
 			}
 			return true
 		}
@@ -181,7 +185,7 @@ func postponed(leaves []leafTurns, at int, r remove) bool {
 	return false
 }
 
-// undoOf tells what a turn undoes.
+// undoOf returns the resource and the glyphs that t undoes.
 func undoOf(t *port.Turn) reconcilers.Undo {
 	return reconcilers.Undo{Sort: t.Sort, Resource: t.Resource, Glyphs: slices.Collect(maps.Values(t.Drop))}
 }

@@ -56,7 +56,7 @@ func TestPatternsNameKeysAndLeaves(t *testing.T) {
 		{`all["m1"]/sites/nginx`, `all["m1"]/sites["a"]/nginx`, "file:/x", true},
 		{`all/sites["a"]`, `all["m1"]/sites["b"]/nginx`, "file:/x", false},
 	} {
-		n := named{key: scrolls.Key(c.key), leaf: c.leaf}
+		n := candidate{key: scrolls.Key(c.key), leaf: c.leaf}
 		if got := n.matches(c.pattern); got != c.want {
 			t.Errorf("%s names %s in %s: %v, want %v", c.pattern, c.key, c.leaf, got, c.want)
 		}

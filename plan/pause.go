@@ -13,7 +13,7 @@ type Pause struct {
 	Until  time.Time `json:"until,omitzero"` // zero: until golem resume
 }
 
-// Sentence says who paused, when and why. It is not yet printable.
+// Sentence describes who paused the host, when and why. Pass the result through Printable before printing it.
 func (p *Pause) Sentence() string {
 	until := ""
 	if !p.Until.IsZero() {
@@ -22,5 +22,5 @@ func (p *Pause) Sentence() string {
 	return fmt.Sprintf("%s paused unattended runs at %s%s: %s", p.By, Minute(p.At), until, p.Reason)
 }
 
-// Minute writes a moment for people in any time zone.
+// Minute formats a time in UTC, to the minute.
 func Minute(at time.Time) string { return at.UTC().Format("2006-01-02 15:04 MST") }

@@ -9,23 +9,24 @@ import (
 	"golem/state"
 )
 
-// Pending is a run that waits to be confirmed, as the journal has it.
+// Pending is the journal's record of a run that is waiting for golem confirm.
 type Pending struct {
 	Lineage  string        `json:"lineage"`
 	Command  string        `json:"command"`
-	Revision int           `json:"revision"` // that the run is, or will be once it has ended
-	Within   time.Duration `json:"within"`   // how long there was to confirm it
-	Unit     string        `json:"unit"`     // of the systemd units that take it back
-	Boot     string        `json:"boot"`     // the boot that it was begun in
-	Due      time.Duration `json:"due"`      // that boot's uptime when it is taken back
-	Until    time.Time     `json:"until"`    // the same moment, as clocks showed it
+	Revision int           `json:"revision"` // the revision that the run has created or will create
+	Within   time.Duration `json:"within"`   // the time allowed for confirming
+	Unit     string        `json:"unit"`     // name of the systemd units that roll the run back
+	Boot     string        `json:"boot"`     // ID of the boot in which the run started
+	Due      time.Duration `json:"due"`      // the deadline, as uptime of that boot
+	Until    time.Time     `json:"until"`    // the deadline, as wall-clock time
 	// Failed has a line for each check that failed after a reboot. Such a run waits only for its rollback.
 	Failed string `json:"failed,omitempty"`
-	// Worse reports that those checks failed at the end of the run itself. No systemd unit waits for such a run.
+	// Worse is true if the checks in Failed failed at the end of the run, not after a reboot. No systemd unit is set up
+	// to roll such a run back.
 	Worse bool `json:"worse,omitempty"`
 }
 
-// Lasting is a duration as a person writes it: 5m, and not 5m0s.
+// Lasting formats a duration without trailing zero units: 5m instead of 5m0s.
 func Lasting(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {
@@ -37,7 +38,7 @@ func Lasting(d time.Duration) string {
 	return s
 }
 
-// ReadPending reads what the journal holds of a run that waits; nil stays nil.
+// ReadPending decodes the journal's record of an unconfirmed run. It returns nil if p is nil.
 func ReadPending(p *state.Pending) (*Pending, error) {
 	if p == nil {
 		return nil, nil
@@ -49,7 +50,7 @@ func ReadPending(p *state.Pending) (*Pending, error) {
 	return &body, nil
 }
 
-// Sentence tells what waits, and until when.
+// Sentence describes the run, and its deadline or the reason for its rollback.
 func (p *Pending) Sentence() string {
 	if p.Worse {
 		return fmt.Sprintf("the %s of %s (revision %d) left the host worse, and is rolled back before any other run", p.Command, p.Lineage, p.Revision)
@@ -61,10 +62,10 @@ func (p *Pending) Sentence() string {
 	if time.Now().After(p.Until) {
 		says = "was not confirmed by %s, and is being rolled back"
 	}
-	return fmt.Sprintf("the %s of %s (revision %d) "+says, p.Command, p.Lineage, p.Revision, clock(p.Until))
+	return fmt.Sprintf("the %s of %s (revision %d) "+says, p.Command, p.Lineage, p.Revision, formatClock(p.Until))
 }
 
-// PendingJSON is a run that waits to be confirmed, as JSON has it.
+// PendingJSON is the JSON form of a Pending.
 type PendingJSON struct {
 	Lineage  string `json:"lineage"`
 	Revision int    `json:"revision"`
@@ -72,27 +73,27 @@ type PendingJSON struct {
 	Until    string `json:"until"`
 }
 
-// Clock returns Until in this host's time.
-func (p *PendingJSON) Clock() string { return clockOf(p.Until) }
+// Clock formats Until in the local time zone.
+func (p *PendingJSON) Clock() string { return formatLocalTime(p.Until) }
 
-// clockOf turns a moment in RFC 3339 into this host's time. Any other text stays as it is.
-func clockOf(written string) string {
+// formatLocalTime formats an RFC 3339 timestamp in the local time zone. It returns any other text unchanged.
+func formatLocalTime(written string) string {
 	at, err := time.Parse(time.RFC3339, written)
 	if err != nil {
 		return written
 	}
-	return clock(at.Local())
+	return formatClock(at.Local())
 }
 
-// clock writes a moment for people. The day is left out if it is near.
-func clock(at time.Time) string {
+// formatClock formats a time, omitting the date if it is within 12 hours of now.
+func formatClock(at time.Time) string {
 	if now := time.Now(); at.Sub(now).Abs() < 12*time.Hour {
 		return at.Format("15:04:05")
 	}
 	return at.Format("2006-01-02 15:04:05")
 }
 
-// JSON returns the run as documents have it; nil stays nil.
+// JSON returns the JSON form of p, or nil if p is nil.
 func (p *Pending) JSON() *PendingJSON {
 	if p == nil {
 		return nil

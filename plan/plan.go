@@ -11,109 +11,110 @@ import (
 	"golem/state"
 )
 
-// A Head is what a plan, its View and a Drift have in common.
+// A Head holds the fields that Plan, View and Drift have in common.
 type Head struct {
-	Name     string `json:"Name"`     // of the lineage
-	Host     string `json:"Host"`     // its name, for people
-	Revision int    `json:"Revision"` // the current one; 0 for none
-	Back     int    `json:"Back"`     // the revision that a rollback goes to; 0 for any other run
-	// Source is the path of the scroll, and LastSource that of the one of the same name that was last applied, if
-	// it lies elsewhere.
+	Name     string `json:"Name"`     // the lineage's name
+	Host     string `json:"Host"`     // the host's name, for display
+	Revision int    `json:"Revision"` // the current revision; 0 if there is none
+	Back     int    `json:"Back"`     // the target revision of a rollback; 0 for any other run
+	// Source is the scroll's path, and LastSource is the path from which the lineage was last applied. Both are set
+	// only if their directories differ.
 	Source     string `json:"Source"`
 	LastSource string `json:"LastSource"`
-	// Recovers tells what an interrupted run left, which is taken back first; nil for nothing.
+	// Recovers describes unfinished work of earlier runs, which this run undoes first. It is nil if there is none.
 	Recovers *Recovery `json:"Recovers"`
-	// Busy is another golem that is at work, so that the plan saw a state in between; nil for none.
+	// Busy is set if another golem is running, so the plan may be based on an intermediate state.
 	Busy *state.Holder `json:"Busy"`
-	// Pending is a run that waits to be confirmed and lets no other begin; nil for none.
+	// Pending is set if an unconfirmed run blocks all other runs.
 	Pending *Pending      `json:"Pending"`
-	Unknown []scrolls.Key `json:"Unknown"` // of kinds that this golem does not know
-	Lost    int           `json:"Lost"`    // runs that the journal lacks: it was restored from a backup
-	LeftOut *LeftOut      `json:"LeftOut"` // what the run is not about; nil if it is about everything
-	Data    []DataView    `json:"Data"`    // what the scroll read from the host
-	Reboot  *facts.Reboot `json:"Reboot"`  // that the host wants one; nil for none
-	// Paused is set if only a typed "yes" applies the plan.
+	Unknown []scrolls.Key `json:"Unknown"` // managed keys of kinds that this golem does not know
+	Lost    int           `json:"Lost"`    // number of runs missing from a journal that was restored from a backup
+	LeftOut *LeftOut      `json:"LeftOut"` // the excluded glyphs; nil if the whole scroll is selected
+	Data    []DataView    `json:"Data"`    // the values that the scroll read from the host
+	Reboot  *facts.Reboot `json:"Reboot"`  // set if the host needs a reboot
+	// Paused is set if unattended runs are paused, so the plan needs interactive approval.
 	Paused *Pause `json:"Paused,omitempty"`
 	// Reboots is set for a run with --reboot that will or may reboot the host.
 	Reboots *Reboots `json:"Reboots,omitempty"`
-	// Upgrade is set for an upgrade of the host, and for its way back.
+	// Upgrade is set for an upgrade of the host, and for its rollback.
 	Upgrade *port.Upgrade `json:"Upgrade,omitempty"`
-	// Notes say how far the plan can be trusted.
+	// Notes are remarks for the user, like limits of the plan's accuracy.
 	Notes []string `json:"Notes,omitempty"`
-	// Unplanned are leaves that could not be planned: what they need is not to be had now.
+	// Unplanned lists the leaves that were skipped because something that they need is temporarily unavailable.
 	Unplanned []Unplanned `json:"Unplanned"`
-	// Warnings name what may not work as its author expects.
+	// Warnings lists the parts of the scroll that may not work as intended.
 	Warnings []Warning `json:"Warnings,omitempty"`
 }
 
-// A Plan is what a run will do, leaf by leaf, in the order of the run.
+// A Plan lists the changes that a run will make, leaf by leaf, in execution order.
 type Plan struct {
 	Head
 	Leaves []*Leaf
-	// Wave has the turns of the run's last wave.
+	// Wave holds the turns of the cleanup phase, which runs after all leaves.
 	Wave []*port.Turn
-	// AllChecks are those that the scroll declares, and Checks those that the run makes.
+	// AllChecks lists the checks that the scroll declares, and Checks those that this run executes.
 	AllChecks, Checks []Check
-	// Updates are keys whose record changes, though the host does not.
+	// Updates lists the keys whose journal entry changes although the host does not.
 	Updates []Update
-	// MovedDirs are the directories that have moved behind a link since the last run. The plan has their new paths.
+	// MovedDirs lists the directories that were moved and replaced by a symlink since the last run. The plan uses their
+	// new paths.
 	MovedDirs []state.MovedDir
-	// Triggers are all that the scroll declares, and those in force of what is left out.
+	// Triggers lists the declared triggers, and those of managed glyphs that are excluded from the run.
 	Triggers []Trigger
-	// LeftDue are the triggers and checks that earlier runs left due, each in the leaf where it now is.
+	// LeftDue lists the triggers and checks that earlier runs left pending, each under its current leaf.
 	LeftDue []state.Due
-	// Due are the triggers that the run has to fire, in that order.
+	// Due lists the triggers that the run fires, in firing order.
 	Due []Due
-	// Checkout is the scroll's place in git, for the revision. The caller sets it before it approves the plan.
+	// Checkout is the scroll's git state, which the revision stores. The caller sets it before approving the plan.
 	Checkout state.Checkout
 
-	declared  []scrolls.Key       // in source order; a shared key by its slots, as in was
-	was       []*state.Applied    // what was in force of the lineage, in the order of its scroll as that was last applied
-	places    map[scrolls.Key]int // in was; nil until somebody asks
-	unchanged int
-	doubts    int             // how many of the last Warnings are Doubts
-	traced    bool            // a trace of the host has all that the plan was made of
-	wholes    map[string]bool // leaves that are as the scroll has them after the run
-	policies  map[string]scrolls.Policy
-	secrets   *scrolls.Secrets
+	declaredKeys     []scrolls.Key       // in source order; a shared key appears once per leaf, as a state.Slot
+	oldApplied       []*state.Applied    // the lineage's applied glyphs, in the order of the last applied scroll
+	oldPositionCache map[scrolls.Key]int // index in oldApplied; built lazily
+	unchangedCount   int
+	lintWarningCount int             // number of entries at the end of Warnings that come from Doubts
+	isFullyTraced    bool            // host.Trace recorded everything that the plan read
+	completeLeaves   map[string]bool // leaves that fully match the scroll after the run
+	policies         map[string]scrolls.Policy
+	secrets          *scrolls.Secrets
 
-	// What will be in force when the run is over, of any lineage.
-	needed  []string                       // paths and other port.ResourceNames, sorted
-	inForce map[scrolls.Key]*scrolls.Glyph // by key
-	claims  map[string][]scrolls.Key       // by port.ResourceName
+	// The state after the run, across all lineages.
+	neededPaths    []string // paths and other port.ResourceNames, sorted
+	managedGlyphs  map[scrolls.Key]*scrolls.Glyph
+	keysByResource map[string][]scrolls.Key // by port.ResourceName
 
-	shared map[scrolls.Key]*sharedKey // nil if there is none
-	shares map[string][]*Share        // by leaf
+	sharedKeys   map[scrolls.Key]*sharedKey // nil if there is none
+	sharesByLeaf map[string][]*Share
 
-	before func(key, other scrolls.Key) bool // as port.World.Before
+	isDeclaredBefore func(key, other scrolls.Key) bool // see port.World.Before
 }
 
-// WaveLeaf is the name under which the journal has the steps of the last wave. The wave fails alone, as
-// a leaf does. No declared leaf can have this name.
+// WaveLeaf is the leaf name under which the journal stores the steps of the cleanup phase. Like a leaf, that phase
+// fails independently. No declared leaf can have this name.
 const WaveLeaf = "(last wave)"
 
-// A Leaf is one leaf's part of a plan. A leaf whose removes have to run early has several.
+// A Leaf holds the planned turns of one leaf. A leaf whose removals must run early is split into several Leaf values.
 type Leaf struct {
 	Path   string
 	Gone   bool // no longer declared
 	Policy scrolls.Policy
-	Needs  []string // paths of leaves; if one of them fails, this one is left as it is
+	Needs  []string // paths of leaves; if one of them fails, this leaf is skipped
 	Turns  []*port.Turn
-	// GoesOn says that this is only a part of what the leaf does: another one follows behind other leaves.
+	// GoesOn is true if another part of the same leaf follows later in the plan.
 	GoesOn bool
 
-	holds int // glyphs that hold already, of a leaf that is remembered without its turns
+	cachedUnchangedCount int // number of unchanged glyphs in a cached plan, which has no turns
 }
 
-// An Update is a key that moved to another leaf, or is written differently, but means the same.
+// An Update is a glyph that moved to another leaf or was rewritten, without any effect on the host.
 type Update struct {
 	Key   scrolls.Key
 	Leaf  string
 	Glyph *scrolls.Glyph
 }
 
-// stages lists the leaves, and behind them the last wave as one more.
-func (p *Plan) stages() []*Leaf {
+// leavesAndCleanup returns the leaves, followed by the cleanup phase as one more leaf.
+func (p *Plan) leavesAndCleanup() []*Leaf {
 	return append(slices.Clone(p.Leaves), &Leaf{Path: WaveLeaf, Turns: p.Wave})
 }
 
@@ -128,7 +129,7 @@ func (p *Plan) Changes() []LeafChange {
 	return slices.AppendSeq(make([]LeafChange, 0, p.countChanges()), p.EachChange)
 }
 
-// EachChange has them without a list: there may be very many.
+// EachChange iterates over the changes of all leaves without allocating a slice.
 func (p *Plan) EachChange(yield func(LeafChange) bool) {
 	for _, leaf := range p.Leaves {
 		for c := range leaf.EachChange() {
@@ -159,7 +160,7 @@ func (l *Leaf) Changes() []port.Change {
 	return all
 }
 
-// CountChanges says how many changes the leaf has.
+// CountChanges returns the number of changes in the leaf.
 func (l *Leaf) CountChanges() int {
 	n := 0
 	for _, t := range l.Turns {
@@ -168,7 +169,7 @@ func (l *Leaf) CountChanges() int {
 	return n
 }
 
-// EachChange has the leaf's changes, without a list of them: there may be very many.
+// EachChange iterates over the leaf's changes without allocating a slice.
 func (l *Leaf) EachChange() iter.Seq[*port.Change] {
 	return func(yield func(*port.Change) bool) {
 		for _, t := range l.Turns {
@@ -181,17 +182,17 @@ func (l *Leaf) EachChange() iter.Seq[*port.Change] {
 	}
 }
 
-// Unchanged counts the leaf's glyphs that hold already.
+// Unchanged returns the number of the leaf's glyphs that need no change.
 func (l *Leaf) Unchanged() int {
-	n := l.holds
+	n := l.cachedUnchangedCount
 	for _, t := range l.Turns {
 		n += len(t.Noops)
 	}
 	return n
 }
 
-// noops has the glyphs that hold already.
-func (p *Plan) noops(yield func(scrolls.Key) bool) {
+// unchangedKeys iterates over the keys that need no change.
+func (p *Plan) unchangedKeys(yield func(scrolls.Key) bool) {
 	for _, leaf := range p.Leaves {
 		for _, t := range leaf.Turns {
 			for _, key := range t.Noops {
@@ -214,7 +215,7 @@ type Summary struct {
 
 // Summary counts the plan's glyphs.
 func (p *Plan) Summary() Summary {
-	s := Summary{Unchanged: p.unchanged}
+	s := Summary{Unchanged: p.unchangedCount}
 	for _, leaf := range p.Leaves {
 		for c := range leaf.EachChange() {
 			s.Add(c.Op)
@@ -239,59 +240,60 @@ func (s *Summary) Add(op state.Op) {
 	}
 }
 
-// Terse returns the plan without what is only worth a word to a person: what other scrolls could not undo, and Doubts.
+// Terse returns a copy of the plan without its advisory parts: the reboot notice, the warnings from Doubts, and the
+// failed undos of other scrolls.
 func (p *Plan) Terse() *Plan {
 	own := *p
-	own.Reboot, own.Warnings, own.doubts = nil, p.Warnings[:len(p.Warnings)-p.doubts], 0
-	if own.Recovers.elsewhere() {
+	own.Reboot, own.Warnings, own.lintWarningCount = nil, p.Warnings[:len(p.Warnings)-p.lintWarningCount], 0
+	if own.Recovers.affectsOnlyOtherScrolls() {
 		own.Recovers = nil
 	}
 	return &own
 }
 
-// Empty says that a run would do nothing to the host and write nothing about it.
+// Empty reports whether the run would neither change the host nor journal a step.
 func (p *Plan) Empty() bool {
 	acts := func(t *port.Turn) bool { return t.Step != nil || t.Postpone }
-	return (p.Recovers == nil || p.Recovers.elsewhere()) && len(p.Due)+len(p.Checks) == 0 &&
-		// What the journal only forgets waits for a run that does something.
+	return (p.Recovers == nil || p.Recovers.affectsOnlyOtherScrolls()) && len(p.Due)+len(p.Checks) == 0 &&
+		// Merely dropping a by-product from the journal can wait for a run that has other work.
 		!slices.ContainsFunc(p.Wave, func(t *port.Turn) bool { return t.Acts || !t.ByProduct() }) &&
 		!slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
 }
 
-// Needed says whether something at or beneath a path is declared when the run is over. A resource of
-// another sort goes by its port.ResourceName.
-func (p *Plan) Needed(path string) bool { return Covers(p.needed, path) }
+// Needed reports whether a managed glyph needs path, or something beneath it, after the run. For a resource that is not
+// a path, pass its port.ResourceName.
+func (p *Plan) Needed(path string) bool { return Covers(p.neededPaths, path) }
 
-// Leads says whether the scroll has a key's glyph before everything that will be declared in a directory.
+// Leads reports whether key is declared before every glyph that will be managed beneath dir.
 func (p *Plan) Leads(key scrolls.Key, dir string) bool {
-	inside, _ := slices.BinarySearch(p.needed, dir+"/")
-	for _, path := range p.needed[inside:] {
+	inside, _ := slices.BinarySearch(p.neededPaths, dir+"/")
+	for _, path := range p.neededPaths[inside:] {
 		if !strings.HasPrefix(path, dir+"/") {
 			break
 		}
-		keys := p.claims[path] // none for what a glyph only keeps, like a user's home
-		if len(keys) == 0 || slices.ContainsFunc(keys, func(other scrolls.Key) bool { return !p.before(key, other) }) {
+		keys := p.keysByResource[path] // empty for a path that a glyph only uses, like a user's home
+		if len(keys) == 0 || slices.ContainsFunc(keys, func(other scrolls.Key) bool { return !p.isDeclaredBefore(key, other) }) {
 			return false
 		}
 	}
 	return true
 }
 
-// Declares returns the glyph that will be in force on a resource that has but one; nil for none.
+// Declares returns the glyph that manages a single-glyph resource after the run, or nil.
 func (p *Plan) Declares(sort, resource string) *scrolls.Glyph {
-	if keys := p.claims[port.ResourceName(sort, resource)]; len(keys) > 0 {
-		return p.inForce[keys[len(keys)-1]]
+	if keys := p.keysByResource[port.ResourceName(sort, resource)]; len(keys) > 0 {
+		return p.managedGlyphs[keys[len(keys)-1]]
 	}
 	return nil
 }
 
-// InForce returns the glyph that a key will stand for; nil for none.
-func (p *Plan) InForce(key scrolls.Key) *scrolls.Glyph { return p.inForce[key] }
+// InForce returns the glyph that is managed under key after the run, or nil.
+func (p *Plan) InForce(key scrolls.Key) *scrolls.Glyph { return p.managedGlyphs[key] }
 
-// Claims lists the glyphs that will be layers on a path.
-func (p *Plan) Claims(path string) []scrolls.Key { return p.claims[path] }
+// Claims returns the keys of the glyphs that manage path after the run.
+func (p *Plan) Claims(path string) []scrolls.Key { return p.keysByResource[path] }
 
-// Covers says whether a sorted list holds a path or something inside it.
+// Covers reports whether the sorted list contains path or a path beneath it.
 func Covers(paths []string, path string) bool {
 	i, found := slices.BinarySearch(paths, path)
 	if found {

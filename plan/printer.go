@@ -8,25 +8,24 @@ import (
 	"golem/plan/internal/layout"
 )
 
-// A Style says how text for people is laid out.
+// A Style holds the options for text output.
 type Style struct {
 	Color bool
 	Width int // columns; 0: no limit, as in a pipe
-	// Brief gives each glyph one line. Verbose leaves nothing out.
+	// Brief prints one line per glyph. Verbose prints every detail.
 	Brief, Verbose bool
-	// LongDiffs shows more of each diff, for the changes of a tried command.
+	// LongDiffs raises the line limit of diffs, for the changes made by a trial run of a command.
 	LongDiffs bool
 }
 
-// A Printer writes text for people. Its colours are the sixteen that every terminal has, whatever its background.
+// A Printer writes human-readable text. It uses only the 16 ANSI colours, which suit any terminal and background.
 type Printer struct {
-	w     io.Writer
-	style Style
-	width layout.Width
-	marks map[string]func(...string) string
+	w            io.Writer
+	style        Style
+	width        layout.Width
+	symbolColors map[string]func(...string) string
 
-	// These dress a text: for what ended well, what failed, what to see before going on, what stands out,
-	// and what need not be read.
+	// These functions style text as a success, a failure, a warning, a highlight and a minor detail.
 	Good, Bad, Warn, Bold, Faint func(...string) string
 }
 
@@ -34,26 +33,26 @@ type Printer struct {
 func NewPrinter(w io.Writer, style Style) *Printer {
 	p := layout.NewPalette(w, style.Color)
 	return &Printer{
-		w: w, style: style, width: layout.Width(style.Width), marks: map[string]func(...string) string{"+": p.Green, "~": p.Yellow, "!": p.Cyan, "-": p.Red},
+		w: w, style: style, width: layout.Width(style.Width), symbolColors: map[string]func(...string) string{"+": p.Green, "~": p.Yellow, "!": p.Cyan, "-": p.Red},
 		Good: p.Green, Bad: p.Red, Warn: p.Yellow, Bold: p.Bold, Faint: p.Faint,
 	}
 }
 
-// Printf writes text for people.
+// Printf writes formatted text without wrapping it.
 func (out *Printer) Printf(format string, args ...any) error {
 	_, err := fmt.Fprintf(out.w, format, args...)
 	return err
 }
 
-// Say writes a sentence, broken at spaces where a line ends.
+// Say writes a formatted sentence, wrapped to the terminal's width.
 func (out *Printer) Say(format string, args ...any) error {
-	return out.Printf("%s\n", out.width.Wrapped(fmt.Sprintf(format, args...)))
+	return out.Printf("%s\n", out.width.WrapParagraph(fmt.Sprintf(format, args...)))
 }
 
-// Count says how many of something there are.
+// Count formats n with the singular or plural noun, like "2 files".
 func Count(n int, one, many string) string { return layout.Count(n, one, many) }
 
-// Seconds writes a length of time for people: with tenths only below ten seconds.
+// Seconds formats a duration in seconds. Longer durations are rounded more coarsely.
 func Seconds(s float64) string {
 	d := time.Duration(s * float64(time.Second))
 	switch {
@@ -65,7 +64,7 @@ func Seconds(s float64) string {
 	return d.Round(time.Second).String()
 }
 
-// Columns returns the width to wrap text at, if it begins at a column; 0 for no limit.
+// Columns returns the width available to text that starts at column from; 0 means no limit.
 func (out *Printer) Columns(from int) int { return out.width.Columns(from) }
 
 // Table writes rows under a header, with aligned columns, or a sentence if there are none.
@@ -82,5 +81,5 @@ func Printable(s string) string { return layout.Printable(s) }
 // Wrap breaks text at spaces so that no line is wider than width; 0 is no limit. A word that is wider is cut.
 func Wrap(text string, width int) []string { return layout.Wrap(text, width) }
 
-// Lines makes each line of a text printable, and wraps it. The last line's end is no line.
+// Lines splits text into escaped and wrapped lines, ignoring trailing newlines.
 func Lines(text string, width int) []string { return layout.Lines(text, width) }

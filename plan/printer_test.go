@@ -32,7 +32,7 @@ func TestALongPlanIsPrintedWholeOrFails(t *testing.T) {
 	}
 	v, got := &View{Leaves: []LeafView{leaf}}, &pieces{}
 	out := NewPrinter(got, Style{})
-	if err := v.Text(out); err != nil || len(got.all) < 3 || strings.Join(got.all, "") != v.heading(out)+"\n"+v.body(out)+"\n"+v.verdict(out)+"\n" {
+	if err := v.Text(out); err != nil || len(got.all) < 3 || strings.Join(got.all, "") != v.heading(out)+"\n"+v.bodyText(out)+"\n"+v.summaryLine(out)+"\n" {
 		t.Errorf("%d pieces are too few, or are not the plan: %v", len(got.all), err)
 	}
 	if err := v.Text(NewPrinter(&pieces{fails: 2}, Style{})); !errors.Is(err, io.ErrShortWrite) {

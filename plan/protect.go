@@ -10,24 +10,24 @@ import (
 	"golem/scrolls"
 )
 
-// protect refuses a plan that would take away what is protected: by its block or, if the block is gone, by
-// the journal.
-func (m *maker) protect() {
-	var gone []string
-	for _, leaf := range m.plan.stages() {
+// checkProtection rejects a plan that would remove or destroy a protected glyph. The protect flag comes from the scroll
+// or, for a glyph that is no longer declared, from the journal.
+func (m *planner) checkProtection() {
+	var removed []string
+	for _, leaf := range m.plan.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
-			for _, key := range m.protectedRemoves(t) {
-				if !slices.Contains(gone, key) {
-					gone = append(gone, key)
+			for _, key := range m.removedProtectedKeys(t) {
+				if !slices.Contains(removed, key) {
+					removed = append(removed, key)
 				}
 			}
 			for _, g := range t.Set {
-				if !cmp.Or(m.plan.inForce[g.Key], g).Protect { // as the run leaves it, if other leaves share it
+				if !cmp.Or(m.plan.managedGlyphs[g.Key], g).Protect { // for a shared key, use the merged glyph
 					continue
 				}
 				i := slices.IndexFunc(t.Changes, func(c port.Change) bool { return c.Key == g.Key })
 				if i >= 0 && t.Changes[i].Destroys {
-					m.blame(g, scrolls.Problem{
+					m.addDiagnostic(g, scrolls.Problem{
 						Attr: "protect", Summary: "Glyph is protected",
 						Detail: fmt.Sprintf("This change would destroy it (%s), and it is protected. To allow that, declare it without protect.",
 							cmp.Or(strings.Join(t.Changes[i].Irreversible, "; "), t.Changes[i].Reason)),
@@ -36,28 +36,28 @@ func (m *maker) protect() {
 			}
 		}
 	}
-	if len(gone) == 0 || m.failed != nil {
+	if len(removed) == 0 || m.otherErrors != nil {
 		return
 	}
-	what := "%s are protected, and this would remove them"
-	if len(gone) == 1 {
-		what = "%s is protected, and this would remove it"
+	format := "%s are protected, and this would remove them"
+	if len(removed) == 1 {
+		format = "%s is protected, and this would remove it"
 	}
-	m.failed = port.WithHint(
-		fmt.Sprintf("plan: "+what, strings.Join(gone, ", ")),
+	m.otherErrors = port.WithHint(
+		fmt.Sprintf("plan: "+format, strings.Join(removed, ", ")),
 		"protection outlasts the block: declare it without protect, apply that, and then remove it",
 	)
 }
 
-// protectedRemoves lists the protected keys that a turn removes. The journal's glyph says whether a key is
-// protected, since its step may be older. A key that goes on under another one is not removed.
-func (m *maker) protectedRemoves(t *port.Turn) []string {
+// removedProtectedKeys returns the protected keys that t removes; a rename or move does not count. It reads the flag
+// from the applied glyph, because the step's copy of the glyph may be older.
+func (m *planner) removedProtectedKeys(t *port.Turn) []string {
 	var keys []string
 	if t.Step == nil {
 		return nil
 	}
 	for _, part := range t.Step.Glyphs {
-		if was, ok := m.own[part.Key]; ok && part.New == nil && was.Glyph.Protect && !t.Moves[part.Key] &&
+		if was, ok := m.applied[part.Key]; ok && part.New == nil && was.Glyph.Protect && !t.Moves[part.Key] &&
 			!slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return g.MovedFrom == part.Key }) {
 			keys = append(keys, string(part.Key))
 		}

@@ -2,15 +2,15 @@ package plan
 
 import "strings"
 
-// Reboots says that a run with --reboot will or may reboot the host.
+// Reboots announces that a run with --reboot will or may reboot the host.
 type Reboots struct {
 	Certain bool     `json:"certain"`
-	Why     []string `json:"why"` // none unless it is certain
-	// Notes say in whole sentences what happens if the boot fails.
+	Why     []string `json:"why"` // empty unless Certain is set
+	// Notes explains, in whole sentences, the consequences of a failed boot.
 	Notes []string `json:"notes,omitempty"`
 }
 
-// Sentence tells a person.
+// Sentence describes the reboot for the user.
 func (r *Reboots) Sentence() string {
 	first := "golem may reboot this host: it does if the host wants a reboot after the run."
 	if r.Certain {

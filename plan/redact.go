@@ -17,8 +17,8 @@ import (
 func LearnSecrets(secrets *scrolls.Secrets, scroll *scrolls.Scroll, snap *state.Snapshot, steps []*state.Step) {
 	if scroll != nil {
 		for _, leaf := range scroll.Leaves {
-			learn(secrets, leaf.Glyphs...)
-			learn(secrets, leaf.Checks...)
+			addGlyphSecrets(secrets, leaf.Glyphs...)
+			addGlyphSecrets(secrets, leaf.Checks...)
 		}
 		for _, d := range scroll.Data {
 			secrets.Add(d.Glyph)
@@ -31,23 +31,23 @@ func LearnSecrets(secrets *scrolls.Secrets, scroll *scrolls.Scroll, snap *state.
 	}
 	if snap != nil {
 		for i := range snap.Applied {
-			learn(secrets, snap.Applied[i].Glyph)
+			addGlyphSecrets(secrets, snap.Applied[i].Glyph)
 		}
 	}
 	for _, s := range steps {
 		for _, part := range s.Glyphs {
-			learn(secrets, part.Old, part.New)
+			addGlyphSecrets(secrets, part.Old, part.New)
 		}
 	}
 }
 
-func learn(secrets *scrolls.Secrets, glyphs ...*scrolls.Glyph) {
+func addGlyphSecrets(secrets *scrolls.Secrets, glyphs ...*scrolls.Glyph) {
 	for _, g := range glyphs {
 		if g == nil {
 			continue
 		}
 		secrets.Add(g)
-		for _, name := range reconcilers.HiddenAttrs(g)[len(g.Secret):] { // those that the kind hides
+		for _, name := range reconcilers.HiddenAttrs(g)[len(g.Secret):] { // attributes that the kind always hides
 			secrets.AddText(port.Str(g.Attrs, name))
 		}
 	}
@@ -67,7 +67,7 @@ func secretsOfRevisions(steps []*state.Step, all ...*state.Revision) *scrolls.Se
 	for _, r := range all {
 		if r != nil {
 			for _, leaf := range r.Declared {
-				learn(secrets, leaf.Glyphs...)
+				addGlyphSecrets(secrets, leaf.Glyphs...)
 			}
 		}
 	}
@@ -106,13 +106,13 @@ func redactJSON(secrets *scrolls.Secrets, text json.RawMessage) json.RawMessage 
 	return text
 }
 
-// redact hides secrets in the finished plan, before any format is made of it.
-func (m *maker) redact() {
+// redact hides secrets in the finished plan, before it is rendered in any format.
+func (m *planner) redact() {
 	p := m.plan
 	if m.hostIsSecret() {
 		p.Host = scrolls.Hidden
 	}
-	for _, leaf := range p.stages() {
+	for _, leaf := range p.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			m.maskDiffs(t)
 			p.RedactTurn(t)
@@ -132,13 +132,13 @@ func (m *maker) redact() {
 	}
 }
 
-// maskDiffs gives the changes of secret texts their masked diffs. It goes by the applied glyph, and not by the record's layer, which
-// does not learn that a value has become sensitive while the text stayed the same.
-func (m *maker) maskDiffs(t *port.Turn) {
+// maskDiffs replaces the diffs of sensitive content with masked ones. It reads sensitivity from the applied glyph,
+// because the record's layer is not updated when a value becomes sensitive without changing.
+func (m *planner) maskDiffs(t *port.Turn) {
 	changedLines := func(old, next []byte) string { return port.UnifiedWith(0, old, next) }
 	for i := range t.Changes {
 		c := &t.Changes[i]
-		old, next := m.own[c.Key], m.plan.InForce(c.Key)
+		old, next := m.applied[c.Key], m.plan.InForce(c.Key)
 		if t.Sort != port.PathSort || old == nil {
 			continue
 		}
@@ -153,9 +153,9 @@ func (m *maker) maskDiffs(t *port.Turn) {
 	}
 }
 
-// hostIsSecret reports whether a glyph names the host with a sensitive value. Reports are merged by the host's name, so
-// a secret that only happens to equal it does not hide it.
-func (m *maker) hostIsSecret() bool {
+// hostIsSecret reports whether a glyph sets the host name from a sensitive value. An unrelated secret that happens to
+// equal the name does not count, because reports are merged by host name.
+func (m *planner) hostIsSecret() bool {
 	names := func(g *scrolls.Glyph) bool {
 		if g == nil || len(g.Secret) == 0 {
 			return false
@@ -163,10 +163,10 @@ func (m *maker) hostIsSecret() bool {
 		kind := reconcilers.KindOf(g.Kind)
 		return kind != nil && slices.Contains(g.Secret, kind.LabelAttr) && port.Str(g.Attrs, kind.LabelAttr) == m.Host
 	}
-	return slices.ContainsFunc(m.all, names) || slices.ContainsFunc(m.snap.Applied, func(a state.Applied) bool { return names(a.Glyph) })
+	return slices.ContainsFunc(m.allGlyphs, names) || slices.ContainsFunc(m.snap.Applied, func(a state.Applied) bool { return names(a.Glyph) })
 }
 
-// redactor returns the plan's secrets. A plan that Make did not make knows none.
+// redactor returns the plan's secrets, or an empty set if the plan did not come from Make.
 func (p *Plan) redactor() *scrolls.Secrets {
 	if p.secrets == nil {
 		return &scrolls.Secrets{}
@@ -174,17 +174,17 @@ func (p *Plan) redactor() *scrolls.Secrets {
 	return p.secrets
 }
 
-// byProduct returns the redacted description of a turn's by-product; nil if there is none.
-func (p *Plan) byProduct(t *port.Turn) *port.ByProduct {
-	told := reconcilers.TellByProduct(t)
-	if told != nil {
-		told.Name, told.Why = p.redactor().Redact(told.Name), p.redactor().Redact(told.Why)
-		told.Obstacle = p.redactor().Redact(told.Obstacle)
+// describeByProduct returns the redacted description of a turn's by-product; nil if there is none.
+func (p *Plan) describeByProduct(t *port.Turn) *port.ByProduct {
+	byProduct := reconcilers.TellByProduct(t)
+	if byProduct != nil {
+		byProduct.Name, byProduct.Why = p.redactor().Redact(byProduct.Name), p.redactor().Redact(byProduct.Why)
+		byProduct.Obstacle = p.redactor().Redact(byProduct.Obstacle)
 	}
-	return told
+	return byProduct
 }
 
-// Redact hides the run's sensitive values in a message, like a program's last words.
+// Redact hides the run's sensitive values in a message, like a program's error output.
 func (p *Plan) Redact(text string) string { return p.redactor().RedactMessage(text) }
 
 // RedactTurn hides the run's sensitive values in the description of a turn.

@@ -7,7 +7,8 @@ import (
 	"golem/state"
 )
 
-// followRenames returns a scroll in which each glyph with FormerKeys is MovedFrom the one of those that the journal has.
+// followRenames returns a scroll in which each glyph's MovedFrom is set to the first of its FormerKeys that is managed
+// and no longer declared.
 func followRenames(s *scrolls.Scroll, lineage string, snap *state.Snapshot) *scrolls.Scroll {
 	hasFormerKeys := func(leaf *scrolls.Leaf) bool {
 		return slices.ContainsFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return len(g.FormerKeys) > 0 })
@@ -33,7 +34,7 @@ func followRenames(s *scrolls.Scroll, lineage string, snap *state.Snapshot) *scr
 	return &renamed
 }
 
-// undeclaredKeys returns the keys of a lineage that no glyph of the scroll has, or takes over.
+// undeclaredKeys returns the lineage's managed keys that the scroll neither declares nor names in moved_from.
 func undeclaredKeys(s *scrolls.Scroll, lineage string, snap *state.Snapshot) map[scrolls.Key]bool {
 	keys := map[scrolls.Key]bool{}
 	for _, a := range snap.Applied {
@@ -41,7 +42,7 @@ func undeclaredKeys(s *scrolls.Scroll, lineage string, snap *state.Snapshot) map
 			keys[a.Key] = true
 		}
 	}
-	if snap.Dead != nil && snap.Dead.Run.Lineage == lineage { // recovery brings back the keys that the interrupted run renamed
+	if snap.Dead != nil && snap.Dead.Run.Lineage == lineage { // recovery restores the keys that the interrupted run renamed
 		for _, step := range snap.Dead.Steps {
 			for _, part := range step.Glyphs {
 				keys[part.Key] = keys[part.Key] || part.Op == state.Remove

@@ -10,17 +10,17 @@ import (
 	"golem/state"
 )
 
-// retire finds the glyphs whose old version is undone with the removes of the run, before the new version has its
-// turn. An old undo may need all that stood before it. So they are those that stood after something that goes, all of
-// them if several change together, and those whose kind wants it so.
-func (m *maker) retire() {
+// scheduleEarlyUndos finds the changed glyphs whose old version must be undone together with the run's removals,
+// because an undo may need anything declared above it. That applies if an earlier glyph is removed, if several such
+// glyphs change at once, or if the kind asks for it.
+func (m *planner) scheduleEarlyUndos() {
 	type version struct {
-		want  *want
+		task  *leafTask
 		old   *scrolls.Glyph
 		apart bool
 	}
 	var changed []version
-	for _, r := range m.order {
+	for _, r := range m.resourceOrder {
 		if r.record == nil || len(r.record.Layers) != 1 || r.record.Layers[0].Lineage != m.Lineage {
 			continue
 		}
@@ -32,26 +32,26 @@ func (m *maker) retire() {
 		undoesFirst := func(g *scrolls.Glyph) bool {
 			return kind.UndoesFirst(old, g) && (kind.Restores == nil || !kind.Restores(m.World, r.record.Resource, old, g))
 		}
-		for _, w := range r.wants {
-			set := w.withSums((*Share).looks)
+		for _, w := range r.tasks {
+			set := w.mergedSet((*Share).needsReconcile)
 			if i := slices.IndexFunc(set, undoesFirst); i >= 0 {
 				changed = append(changed, version{w, old, kind.UndoesApart != nil && kind.UndoesApart(old, set[i])})
 			}
 		}
 	}
 	for _, v := range changed {
-		if v.apart || len(changed) > 1 || m.placeWas(v.old.Key) > m.firstGone {
-			v.want.retires = v.old
+		if v.apart || len(changed) > 1 || m.oldPosition(v.old.Key) > m.firstRemovedPosition {
+			v.task.undoFirst = v.old
 		}
 	}
 }
 
-// Behind says whether a key stood behind another one in the scroll as it was last applied. Every key stood behind none.
+// Behind reports whether key came after other in the last applied scroll. It returns true if other is empty.
 func (p *Plan) Behind(key, other scrolls.Key) bool {
-	return other == "" || p.placesWas()[key] > p.placesWas()[other]
+	return other == "" || p.oldPositions()[key] > p.oldPositions()[other]
 }
 
-// StoodBefore says whether anything that a turn drops stood before a key.
+// StoodBefore reports whether t removes a glyph that came before key in the last applied scroll.
 func (p *Plan) StoodBefore(t *port.Turn, key scrolls.Key) bool {
 	for drop := range t.Drop {
 		if p.Behind(key, drop) {
@@ -61,14 +61,14 @@ func (p *Plan) StoodBefore(t *port.Turn, key scrolls.Key) bool {
 	return false
 }
 
-// Undeclared lists what was in force of the scroll and is not declared any more.
+// Undeclared returns the lineage's applied glyphs that the scroll no longer declares.
 func (p *Plan) Undeclared() []*state.Applied {
-	declared := make(map[scrolls.Key]bool, len(p.declared))
-	for _, key := range p.declared {
+	declared := make(map[scrolls.Key]bool, len(p.declaredKeys))
+	for _, key := range p.declaredKeys {
 		declared[state.KeyOfSlot(key)] = true
 	}
 	var all []*state.Applied
-	for _, a := range p.was {
+	for _, a := range p.oldApplied {
 		if one := *a; !declared[a.Glyph.Key] {
 			one.Key = a.Glyph.Key
 			all = append(all, &one)
@@ -77,10 +77,10 @@ func (p *Plan) Undeclared() []*state.Applied {
 	return all
 }
 
-// tellNeeded says of a path that goes which commands stay that cannot be undone without it.
-func (m *maker) tellNeeded() {
+// warnOfBrokenUndos adds a warning to the removal of a path if the undo of a remaining command needs that path.
+func (m *planner) warnOfBrokenUndos() {
 	var commands []*scrolls.Glyph
-	for _, g := range m.plan.inForce {
+	for _, g := range m.plan.managedGlyphs {
 		if reconcilers.UndoNeeds(g) {
 			commands = append(commands, g)
 		}

@@ -16,14 +16,14 @@ import (
 // A DeclaredChange is how the declaration of one key differs from that in another revision.
 type DeclaredChange struct {
 	Key  string `json:"key"`
-	Leaf string `json:"leaf"` // in the revision shown; of what is gone, in the other
-	// Op is "added", "removed", "changed", or "moved" for another leaf alone.
+	Leaf string `json:"leaf"` // the leaf in the shown revision; for a removed key, its old leaf
+	// Op is "added", "removed", "changed", or "moved" if only the leaf differs.
 	Op    string       `json:"op"`
-	Was   string       `json:"was_leaf,omitempty"` // the other revision's leaf, where it is another
+	Was   string       `json:"was_leaf,omitempty"` // the leaf in the other revision, if it differs
 	Attrs []AttrChange `json:"attrs"`
 }
 
-// An AttrChange is one attribute that differs. Of a sensitive one only that is told.
+// An AttrChange is an attribute that differs between two revisions. Sensitive values are hidden.
 type AttrChange struct {
 	Name      string `json:"name"`
 	Before    any    `json:"before"`
@@ -32,18 +32,18 @@ type AttrChange struct {
 	Sensitive bool   `json:"sensitive"`
 }
 
-// declaredDiff tells how the declarations of two revisions differ; nil is one that declares nothing.
-func declaredDiff(was, is *state.Revision, secrets *scrolls.Secrets) []DeclaredChange {
+// diffDeclarations compares the declarations of two revisions. previous may be nil.
+func diffDeclarations(previous, is *state.Revision, secrets *scrolls.Secrets) []DeclaredChange {
 	type place struct {
 		leaf  string
 		glyph *scrolls.Glyph
 	}
 	old := map[scrolls.Key]place{}
-	if was == nil {
-		was = &state.Revision{}
+	if previous == nil {
+		previous = &state.Revision{}
 	}
-	idOf := idsOf(was, is)
-	for _, leaf := range was.Declared {
+	idOf := declarationIDFunc(previous, is)
+	for _, leaf := range previous.Declared {
 		for _, g := range leaf.Glyphs {
 			old[idOf(g.Key, leaf.Leaf)] = place{leaf.Leaf, g}
 		}
@@ -67,7 +67,7 @@ func declaredDiff(was, is *state.Revision, secrets *scrolls.Secrets) []DeclaredC
 			}
 		}
 	}
-	for _, leaf := range was.Declared {
+	for _, leaf := range previous.Declared {
 		for _, g := range leaf.Glyphs {
 			if !stays[idOf(g.Key, leaf.Leaf)] {
 				all = append(all, DeclaredChange{Key: string(g.Key), Leaf: leaf.Leaf, Op: "removed", Attrs: []AttrChange{}})
@@ -77,8 +77,9 @@ func declaredDiff(was, is *state.Revision, secrets *scrolls.Secrets) []DeclaredC
 	return all
 }
 
-// idsOf returns what tells the declarations of some revisions apart: the key or, if leaves share that in any of them, its slot.
-func idsOf(revisions ...*state.Revision) func(key scrolls.Key, leaf string) scrolls.Key {
+// declarationIDFunc returns a function that identifies a declaration across the revisions: by its key, or by key and
+// leaf if the key is shared in any of them.
+func declarationIDFunc(revisions ...*state.Revision) func(key scrolls.Key, leaf string) scrolls.Key {
 	shared := map[scrolls.Key]bool{}
 	for _, rev := range revisions {
 		seen := map[scrolls.Key]bool{}
@@ -101,16 +102,16 @@ func attrChanges(was, is *scrolls.Glyph, secrets *scrolls.Secrets) []AttrChange 
 	names := scrolls.Attrs{}
 	maps.Copy(names, was.Attrs)
 	maps.Copy(names, is.Attrs)
-	oldShown, newShown := shown(was, secrets), shown(is, secrets)
+	oldShown, newShown := redactedAttrs(was, secrets), redactedAttrs(is, secrets)
 	all := []AttrChange{}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if reflect.DeepEqual(was.Attrs[name], is.Attrs[name]) {
 			continue
 		}
 		c := AttrChange{Name: name, Before: oldShown[name], After: newShown[name]}
-		c.Sensitive = c.Before == secretShown || c.After == secretShown
+		c.Sensitive = c.Before == secretPlaceholder || c.After == secretPlaceholder
 		if c.Sensitive {
-			c.Before, c.After = secretShown, secretShown
+			c.Before, c.After = secretPlaceholder, secretPlaceholder
 		}
 		before, isText := c.Before.(string)
 		after, still := c.After.(string)
@@ -122,8 +123,8 @@ func attrChanges(was, is *scrolls.Glyph, secrets *scrolls.Secrets) []AttrChange 
 	return all
 }
 
-// against writes how the declarations differ from those of the revision that it is compared with.
-func (d *RevisionDoc) against(out *Printer, b *strings.Builder) {
+// writeDiff writes the changes to the declarations since the revision d.Against.
+func (d *RevisionDoc) writeDiff(out *Printer, b *strings.Builder) {
 	if len(d.Diff) == 0 {
 		return
 	}
@@ -138,27 +139,27 @@ func (d *RevisionDoc) against(out *Printer, b *strings.Builder) {
 		if c.Was != "" {
 			where = "leaf " + c.Was + " → " + c.Leaf
 		}
-		fmt.Fprintf(b, "  %s %s\n", out.mark(marks[c.Op]), out.width.Beside(Printable(c.Key), Printable(where), 4))
+		fmt.Fprintf(b, "  %s %s\n", out.coloredSymbol(marks[c.Op]), out.width.LabeledText(Printable(c.Key), Printable(where), 4))
 		for _, a := range c.Attrs {
-			a.text(out, b)
+			a.writeText(out, b)
 		}
 	}
 }
 
-func (a AttrChange) text(out *Printer, b *strings.Builder) {
+func (a AttrChange) writeText(out *Printer, b *strings.Builder) {
 	switch {
 	case a.Sensitive:
-		fmt.Fprintf(b, "      %s changed %s\n", a.Name, secretShown)
+		fmt.Fprintf(b, "      %s changed %s\n", a.Name, secretPlaceholder)
 	case a.Diff != "":
 		fmt.Fprintf(b, "      %s\n", a.Name)
-		out.diff(b, port.Change{Diff: a.Diff})
+		out.writeDiff(b, port.Change{Diff: a.Diff})
 	default:
-		fmt.Fprintf(b, "      %s\n", out.width.Clip(fmt.Sprintf("%s %s → %s", a.Name, valueText(a.Before), valueText(a.After)), 6))
+		fmt.Fprintf(b, "      %s\n", out.width.Clip(fmt.Sprintf("%s %s → %s", a.Name, formatValue(a.Before), formatValue(a.After)), 6))
 	}
 }
 
-// valueText writes a value for people; "(none)" for none.
-func valueText(v any) string {
+// formatValue formats v as JSON, or as "(none)" if it is nil.
+func formatValue(v any) string {
 	if v == nil {
 		return "(none)"
 	}

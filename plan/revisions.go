@@ -15,38 +15,38 @@ import (
 
 // A RevisionRow is one revision in a list.
 type RevisionRow struct {
-	ID          string              `json:"id"` // web@4
+	ID          string              `json:"id"` // like "web@4"
 	Lineage     string              `json:"lineage"`
 	Revision    int                 `json:"revision"`
 	Kind        string              `json:"kind"`
 	Command     string              `json:"command"`
-	Target      int                 `json:"target,omitempty"` // what a rollback or a return goes back to
+	Target      int                 `json:"target,omitempty"` // the target revision of a manual or automatic rollback
 	Outcome     state.Outcome       `json:"outcome"`
-	Unconfirmed bool                `json:"unconfirmed,omitempty"` // it is taken back unless somebody confirms it
+	Unconfirmed bool                `json:"unconfirmed,omitempty"` // the run is rolled back unless it is confirmed
 	At          string              `json:"at"`
 	UID         int                 `json:"uid"`
 	SudoUser    string              `json:"sudo_user"`
-	Origin      *state.Origin       `json:"origin,omitempty"` // of a run that was started on another machine
-	Commit      string              `json:"commit,omitempty"` // of the scroll, with "-dirty" if files differed from it
+	Origin      *state.Origin       `json:"origin,omitempty"` // set if the run was started from another machine
+	Commit      string              `json:"commit,omitempty"` // the scroll's git commit, with "-dirty" for uncommitted changes
 	Source      string              `json:"source"`
 	Version     string              `json:"version"`
 	Counts      map[state.Op]int    `json:"counts"`
 	Leaves      []state.LeafOutcome `json:"leaves"`
 }
 
-// Revisions returns the rows of a list of revisions. A run may wait to be confirmed: that is pending.
+// Revisions converts revisions to rows. pending is the run that awaits confirmation, or nil.
 func Revisions(all []*state.Revision, pending *state.Pending) []RevisionRow {
 	rows := make([]RevisionRow, 0, len(all))
 	secrets := secretsOfRevisions(nil, all...)
 	for _, r := range all {
-		row := revisionRow(r, secrets)
+		row := newRevisionRow(r, secrets)
 		row.Unconfirmed = pending != nil && pending.Run == r.Run.ID
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-func revisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
+func newRevisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
 	var origin *state.Origin
 	if r.Run.Origin != (state.Origin{}) {
 		origin = &r.Run.Origin
@@ -54,8 +54,8 @@ func revisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
 	return RevisionRow{
 		Origin: origin, Commit: r.Run.Checkout.Commit,
 		ID: fmt.Sprintf("%s@%d", r.Lineage, r.Number), Lineage: r.Lineage, Revision: r.Number, Kind: r.Kind,
-		Command: r.Run.Command, Target: r.Run.Target, Outcome: r.Outcome, At: stamp(r.At), UID: r.Run.UID, SudoUser: r.Run.SudoUser,
-		Source: valid(r.Run.Source), Version: r.Run.Version, Counts: r.Counts, Leaves: redactOutcomes(secrets, r.Leaves),
+		Command: r.Run.Command, Target: r.Run.Target, Outcome: r.Outcome, At: formatTimestamp(r.At), UID: r.Run.UID, SudoUser: r.Run.SudoUser,
+		Source: validUTF8(r.Run.Source), Version: r.Run.Version, Counts: r.Counts, Leaves: redactOutcomes(secrets, r.Leaves),
 	}
 }
 
@@ -63,20 +63,21 @@ func revisionRow(r *state.Revision, secrets *scrolls.Secrets) RevisionRow {
 func RevisionTable(out *Printer, rows []RevisionRow) error {
 	var cells [][]string
 	for _, r := range rows {
-		does, ended := r.Command, r.ended()
+		does, ended := r.Command, r.outcomeText()
 		if r.Target != 0 {
 			does += fmt.Sprintf(" to %d", r.Target)
 		}
 		if r.Unconfirmed {
 			ended += ", unconfirmed"
 		}
-		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.who(), r.from()})
+		cells = append(cells, []string{r.ID, r.At, does, ended, countsText(r.Counts), r.author(), r.sourceText()})
 	}
 	return out.Table([]string{"ID", "TIME", "COMMAND", "OUTCOME", "CHANGES", "BY", "FROM"}, cells, "There is no revision yet.")
 }
 
-// ended says how a revision ended. A run is "partial" also if only its unchanged leaves settled; a person reads "rolled back".
-func (r RevisionRow) ended() string {
+// outcomeText describes the revision's outcome. A "partial" run in which only unchanged leaves succeeded is shown as
+// "rolled back".
+func (r RevisionRow) outcomeText() string {
 	undone := RolledBackWhole(r.Leaves, func(l state.LeafOutcome) bool { return l.Outcome == "rolled_back" },
 		func(l state.LeafOutcome) bool { return l.Outcome == state.Settled })
 	outcome := r.Outcome
@@ -87,16 +88,16 @@ func (r RevisionRow) ended() string {
 		outcome = ShownOutcome(outcome, leaf.UndoComplete)
 	}
 	switch {
-	case r.worse() == nil:
+	case r.brokenChecks() == nil:
 		return Ended(outcome)
 	case outcome == state.Settled:
-		return "applied" + hostWorse
+		return "applied" + hostWorseSuffix
 	}
-	return Ended(outcome) + hostWorse
+	return Ended(outcome) + hostWorseSuffix
 }
 
-// worse names the checks that the revision's run broke; nil for none.
-func (r RevisionRow) worse() []string {
+// brokenChecks returns the checks that passed before the run and failed after it.
+func (r RevisionRow) brokenChecks() []string {
 	for _, leaf := range r.Leaves {
 		if len(leaf.Worse) > 0 {
 			return leaf.Worse
@@ -105,14 +106,14 @@ func (r RevisionRow) worse() []string {
 	return nil
 }
 
-// RolledBackWhole reports whether a leaf was rolled back, and all leaves that were not were idle.
+// RolledBackWhole reports whether at least one leaf was rolled back and all other leaves were idle.
 func RolledBackWhole[Leaf any](leaves []Leaf, rolledBack, idle func(Leaf) bool) bool {
 	remains := func(l Leaf) bool { return !rolledBack(l) && !idle(l) }
 	return slices.ContainsFunc(leaves, rolledBack) && !slices.ContainsFunc(leaves, remains)
 }
 
-// from names the scroll, and its commit if that is known.
-func (r RevisionRow) from() string {
+// sourceText returns the scroll's path, with its commit if that is known.
+func (r RevisionRow) sourceText() string {
 	commit := cmp.Or(r.Commit, cmp.Or(r.Origin, &state.Origin{}).Commit)
 	if commit == "" {
 		return Printable(r.Source)
@@ -126,7 +127,7 @@ func ShortCommit(commit string) string {
 	return strings.TrimSuffix(commit[:min(len(commit), 9)]+"-"+dirty, "-")
 }
 
-func (r RevisionRow) who() string {
+func (r RevisionRow) author() string {
 	if r.Origin != nil {
 		return Printable(r.Origin.By)
 	}
@@ -137,8 +138,8 @@ func (r RevisionRow) who() string {
 }
 
 const (
-	noChanges = "none"
-	hostWorse = ", host worse"
+	noChanges       = "none"
+	hostWorseSuffix = ", host worse"
 )
 
 func countsText(counts map[state.Op]int) string {
@@ -154,17 +155,17 @@ func countsText(counts map[state.Op]int) string {
 	return strings.Join(parts, " ")
 }
 
-// A RevisionDoc is one revision in full.
+// A RevisionDoc holds all details of one revision.
 type RevisionDoc struct {
 	RevisionRow
 	Changes  []RevisionChange `json:"changes"`
 	Declared []DeclaredLeaf   `json:"declared"`
-	// Against is the revision that Diff compares with; "" for one that declares nothing.
+	// Against is the revision that Diff is relative to, or "" if Diff is relative to an empty scroll.
 	Against string           `json:"against"`
 	Diff    []DeclaredChange `json:"diff"`
 }
 
-// A RevisionChange is one glyph's part in a revision.
+// A RevisionChange is the change to one glyph in a revision.
 type RevisionChange struct {
 	Leaf    string       `json:"leaf"`
 	Key     string       `json:"key"`
@@ -174,26 +175,26 @@ type RevisionChange struct {
 	Status  state.Status `json:"status"`
 }
 
-// A DeclaredLeaf is what a leaf declares in a revision.
+// A DeclaredLeaf lists the keys that a leaf declares in a revision.
 type DeclaredLeaf struct {
 	Leaf string   `json:"leaf"`
 	Keys []string `json:"keys"`
 }
 
-// ShowRevision tells a revision in full, compared with another; nil is one that declares nothing.
-func ShowRevision(r *state.Revision, steps []*state.Step, was *state.Revision) *RevisionDoc {
-	secrets := secretsOfRevisions(steps, r, was)
-	doc := &RevisionDoc{RevisionRow: revisionRow(r, secrets), Changes: []RevisionChange{}, Declared: []DeclaredLeaf{}, Diff: declaredDiff(was, r, secrets)}
-	if was != nil {
-		doc.Against = fmt.Sprintf("%s@%d", was.Lineage, was.Number)
+// ShowRevision returns the details of r, with a diff against previous, which may be nil.
+func ShowRevision(r *state.Revision, steps []*state.Step, previous *state.Revision) *RevisionDoc {
+	secrets := secretsOfRevisions(steps, r, previous)
+	doc := &RevisionDoc{RevisionRow: newRevisionRow(r, secrets), Changes: []RevisionChange{}, Declared: []DeclaredLeaf{}, Diff: diffDeclarations(previous, r, secrets)}
+	if previous != nil {
+		doc.Against = fmt.Sprintf("%s@%d", previous.Lineage, previous.Number)
 	}
 	for _, s := range steps {
 		for _, part := range reconcilers.PartsOf(s) {
 			if part.New != nil {
-				part.Leaf = s.Leaf // a shared key stands in its first leaf, whichever changed it
+				part.Leaf = s.Leaf // part.Leaf is a shared key's first leaf; show the leaf that changed it
 			}
 			doc.Changes = append(doc.Changes, RevisionChange{
-				Leaf: part.Leaf, Key: string(part.Key), Op: part.Op, Changed: part.Changed, Reason: valid(secrets.Redact(part.Reason)), Status: s.Status,
+				Leaf: part.Leaf, Key: string(part.Key), Op: part.Op, Changed: part.Changed, Reason: validUTF8(secrets.Redact(part.Reason)), Status: s.Status,
 			})
 		}
 	}
@@ -207,17 +208,17 @@ func ShowRevision(r *state.Revision, steps []*state.Step, was *state.Revision) *
 	return doc
 }
 
-// Text shows a revision to a person.
+// Text prints the revision's details.
 func (d *RevisionDoc) Text(out *Printer) error {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "%s  %s  %s by %s, golem %s\n", out.Bold(Printable(d.ID)), d.At, strings.TrimSuffix(d.ended(), hostWorse), d.who(), Printable(d.Version))
+	fmt.Fprintf(b, "%s  %s  %s by %s, golem %s\n", out.Bold(Printable(d.ID)), d.At, strings.TrimSuffix(d.outcomeText(), hostWorseSuffix), d.author(), Printable(d.Version))
 	if d.Source != "" {
-		fmt.Fprintf(b, "from %s\n", d.from())
+		fmt.Fprintf(b, "from %s\n", d.sourceText())
 	}
 	if d.Origin != nil {
 		fmt.Fprintf(b, "run %s\n", Printable(d.Origin.Run))
 	}
-	for _, check := range d.worse() {
+	for _, check := range d.brokenChecks() {
 		fmt.Fprintf(b, "the host got worse: %s\n", Printable(check))
 	}
 	for _, leaf := range d.Leaves {
@@ -238,19 +239,19 @@ func (d *RevisionDoc) Text(out *Printer) error {
 		default:
 			became += " (" + string(c.Status) + ")"
 		}
-		line := fmt.Sprintf("  %s %s", out.mark(c.Op), out.width.Beside(Printable(c.Key), strings.TrimSpace(became), 4))
+		line := fmt.Sprintf("  %s %s", out.coloredSymbol(c.Op), out.width.LabeledText(Printable(c.Key), strings.TrimSpace(became), 4))
 		changes = append(changes, strings.TrimRight(line, " "))
 	}
 	layout.Section(b, "Changes", changes)
-	if d.Lineage == port.UpgradeLineage { // it declares nothing
+	if d.Lineage == port.UpgradeLineage { // an upgrade has no declarations
 		return out.Printf("%s", b.String())
 	}
-	d.against(out, b)
+	d.writeDiff(out, b)
 	b.WriteString("\nManaged after it\n")
 	for _, leaf := range d.Declared {
 		fmt.Fprintf(b, "  %s\n", Printable(leaf.Leaf))
 		for _, key := range leaf.Keys {
-			fmt.Fprintf(b, "    %s\n", out.width.Hanging(Printable(key), 4, 6))
+			fmt.Fprintf(b, "    %s\n", out.width.HangingIndent(Printable(key), 4, 6))
 		}
 	}
 	if len(d.Declared) == 0 {

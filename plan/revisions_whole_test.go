@@ -21,7 +21,7 @@ func TestARevisionIsRolledBackIfOnlyUnchangedLeavesSettled(t *testing.T) {
 		for _, outcome := range c.leaves {
 			row.Leaves = append(row.Leaves, state.LeafOutcome{Outcome: outcome})
 		}
-		if got := row.ended(); got != Ended(c.want) {
+		if got := row.outcomeText(); got != Ended(c.want) {
 			t.Errorf("%s: it ended as %q, want %q", name, got, Ended(c.want))
 		}
 	}

@@ -18,19 +18,21 @@ import (
 	"golem/scrolls"
 )
 
-// A plan file has three parts: a line with its type, the version of the format and its length; a line of JSON,
-// without secrets, that anybody may read; and an age file with all that applying needs, sealed to a key in the
-// journal. Inside that, a token from the journal proves that golem made the file, and a hash that nobody
-// changed the line of JSON.
+// A plan file has three parts:
+//   - a line with the magic string, the format version and the file's length;
+//   - the SavedHead as one line of JSON, without secrets;
+//   - the SavedBody and its files, encrypted with age to a key in the journal.
+//
+// The body contains a token from the journal, which proves that golem wrote the file, and a hash of the head.
 const (
-	savedMagic   = "golem-plan"
-	savedVersion = 1
-	savedFirst   = "%s %d %019d\n"
+	planFileMagic   = "golem-plan"
+	planFileVersion = 1
+	firstLineFormat = "%s %d %019d\n"
 )
 
-// A SavedHead is what anybody may read of a plan file.
+// A SavedHead is the unencrypted part of a plan file.
 type SavedHead struct {
-	Golem    string `json:"golem"` // its version
+	Golem    string `json:"golem"` // golem's version
 	Made     string `json:"made"`
 	Command  string `json:"command"`
 	Lineage  string `json:"lineage"`
@@ -38,48 +40,48 @@ type SavedHead struct {
 	Host     string `json:"host"`
 	Machine  string `json:"machine"`
 	Root     string `json:"root"`
-	Journal  string `json:"journal"` // its id
+	Journal  string `json:"journal"` // the journal's ID
 	Revision int    `json:"revision"`
 	View     *View  `json:"view"`
-	Document any    `json:"document"` // the plan's; OpenSaved keeps it as JSON
+	Document any    `json:"document"` // the plan's Document; OpenSaved leaves it as raw JSON
 }
 
-// A SavedBody is what applying a saved plan needs.
+// A SavedBody is the encrypted part of a plan file. It holds everything needed to apply the plan.
 type SavedBody struct {
 	HeadHash  string                    `json:"head"`
 	Token     string                    `json:"token"`
-	Scroll    *scrolls.Scroll           `json:"scroll"` // nil: it is destroyed
+	Scroll    *scrolls.Scroll           `json:"scroll"` // nil for a destroy
 	Policies  map[string]scrolls.Policy `json:"policies"`
-	Clone     json.RawMessage           `json:"clone,omitempty"` // git's answer about the scroll
+	Clone     json.RawMessage           `json:"clone,omitempty"` // the state of the scroll's git clone
 	Digest    string                    `json:"digest"`
 	NoObserve bool                      `json:"blind"`
 	Destroy   bool                      `json:"destroy"`
 	Choice    *Choice                   `json:"choice"`
 	Prints    []Fingerprint             `json:"prints"`
 	Blobs     []SavedBlob               `json:"blobs"`
-	// Exact has the attributes that JSON cannot hold, by their place in glyphsAndChecks.
+	// Exact holds the attributes that JSON cannot represent exactly, by index in glyphsAndChecks.
 	Exact map[int]scrolls.ExactAttrs `json:"exact,omitempty"`
-	// Tried has what commands changed that ran for the plan, by the sort of resource.
+	// Tried holds the results of the commands' trial runs during planning, by resource sort.
 	Tried map[string]json.RawMessage `json:"tried,omitempty"`
-	// Inputs tell whether the scroll has changed since.
+	// Inputs allows reloading the scroll, to detect whether it has changed since the plan.
 	Inputs SavedInputs `json:"inputs"`
 }
 
-// SavedInputs are what a scroll was loaded with.
+// SavedInputs holds the arguments with which a scroll was loaded.
 type SavedInputs struct {
-	Path      string   `json:"path"` // absolute
+	Path      string   `json:"path"` // an absolute path
 	Name      string   `json:"name"`
 	Vars      []string `json:"vars"`
-	VarFiles  []string `json:"var_files"` // absolute
+	VarFiles  []string `json:"var_files"` // absolute paths
 	Environ   []string `json:"environ"`
-	Inventory string   `json:"inventory,omitempty"` // absolute
+	Inventory string   `json:"inventory,omitempty"` // an absolute path
 	// Piped has the bytes of those VarFiles that were pipes, under their names as given.
 	Piped map[string][]byte `json:"piped,omitempty"`
 	// Sources is a digest of the scroll's files, if another machine loaded it. The other fields are empty then.
 	Sources string `json:"sources,omitempty"`
 }
 
-// A SavedBlob is a local file's bytes.
+// A SavedBlob identifies a local file whose content is embedded in the plan file.
 type SavedBlob struct {
 	Hash string `json:"hash"`
 	Size int64  `json:"size"`
@@ -87,13 +89,13 @@ type SavedBlob struct {
 	path string
 }
 
-// A SealKey is what a journal's plan files are sealed with. The journal keeps it.
+// A SealKey encrypts and authenticates plan files. It is stored in the journal.
 type SealKey struct {
 	Identity string `json:"identity"`
 	Token    string `json:"token"`
 }
 
-// NewSealKey makes a key.
+// NewSealKey generates a random key.
 func NewSealKey() (SealKey, error) {
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -106,8 +108,8 @@ func NewSealKey() (SealKey, error) {
 	return SealKey{id.String(), hex.EncodeToString(token)}, nil
 }
 
-// Collect notes in the body the local files that the scroll's glyphs are made of. A file that changed since the
-// scroll was loaded is an error.
+// Collect adds the local files that the scroll's glyphs refer to. It fails if a file has changed since the scroll was
+// loaded.
 func (b *SavedBody) Collect() error {
 	if b.Scroll == nil {
 		return nil
@@ -119,7 +121,7 @@ func (b *SavedBody) Collect() error {
 			if err != nil {
 				return fmt.Errorf("save the plan: %w", err)
 			}
-			if !mentions(map[string]any(g.Attrs), hash) {
+			if !containsString(map[string]any(g.Attrs), hash) {
 				return fmt.Errorf("save the plan: %s of %s has changed since it was planned", path, g.Key)
 			}
 			g.Files[name] = hash
@@ -132,7 +134,7 @@ func (b *SavedBody) Collect() error {
 	return nil
 }
 
-// AddFiles adds files by their hashes.
+// AddFiles adds local files to the body. files maps content hashes to paths.
 func (b *SavedBody) AddFiles(files map[string]string) error {
 	for _, hash := range slices.Sorted(maps.Keys(files)) {
 		if slices.ContainsFunc(b.Blobs, func(blob SavedBlob) bool { return blob.Hash == hash }) {
@@ -147,9 +149,9 @@ func (b *SavedBody) AddFiles(files map[string]string) error {
 	return nil
 }
 
-// mentions says whether a value holds a string somewhere.
-func mentions(v any, text string) bool {
-	within := func(e any) bool { return mentions(e, text) }
+// containsString reports whether v, or any value nested in it, equals text.
+func containsString(v any, text string) bool {
+	within := func(e any) bool { return containsString(e, text) }
 	switch v := v.(type) {
 	case string:
 		return v == text
@@ -172,7 +174,7 @@ func hashFile(path string) (string, int64, error) {
 	return hex.EncodeToString(h.Sum(nil)), size, err
 }
 
-// Save writes a plan file, whole or not at all.
+// Save writes a plan file atomically.
 func Save(file string, head SavedHead, body SavedBody, key SealKey) error {
 	if err := save(file, head, body, key); err != nil {
 		return fmt.Errorf("save the plan to %s: %w", file, err)
@@ -185,12 +187,12 @@ func save(file string, head SavedHead, body SavedBody, key SealKey) error {
 		return errors.New("something else is there already, and stays")
 	}
 	return host.ReplaceFile(file, ".golem-plan-*", func(tmp *os.File) error {
-		return errors.Join(writeSaved(tmp, head, body, key), tmp.Sync())
+		return errors.Join(writePlanFile(tmp, head, body, key), tmp.Sync())
 	})
 }
 
-func writeSaved(f *os.File, head SavedHead, body SavedBody, key SealKey) error {
-	if _, err := fmt.Fprintf(f, savedFirst, savedMagic, savedVersion, 0); err != nil {
+func writePlanFile(f *os.File, head SavedHead, body SavedBody, key SealKey) error {
+	if _, err := fmt.Fprintf(f, firstLineFormat, planFileMagic, planFileVersion, 0); err != nil {
 		return err
 	}
 	hash := sha256.New()
@@ -201,20 +203,20 @@ func writeSaved(f *os.File, head SavedHead, body SavedBody, key SealKey) error {
 		return err
 	}
 	body.HeadHash, body.Token = hex.EncodeToString(hash.Sum(nil)), key.Token
-	body.noteExact()
-	if err := seal(f, body, key); err != nil {
+	body.storeExactAttrs()
+	if err := writeEncryptedBody(f, body, key); err != nil {
 		return err
 	}
 	size, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteAt(fmt.Appendf(nil, savedFirst, savedMagic, savedVersion, size), 0)
+	_, err = f.WriteAt(fmt.Appendf(nil, firstLineFormat, planFileMagic, planFileVersion, size), 0)
 	return err
 }
 
-// seal encrypts the body, and behind it its files, for the key.
-func seal(f io.Writer, body SavedBody, key SealKey) error {
+// writeEncryptedBody writes the body followed by its files, encrypted to key.
+func writeEncryptedBody(f io.Writer, body SavedBody, key SealKey) error {
 	id, err := age.ParseX25519Identity(key.Identity)
 	if err != nil {
 		return err

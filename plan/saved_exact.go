@@ -11,8 +11,8 @@ func (b *SavedBody) glyphsAndChecks() (all []*scrolls.Glyph) {
 	return all
 }
 
-// noteExact fills in Exact.
-func (b *SavedBody) noteExact() {
+// storeExactAttrs fills in b.Exact with the attributes that JSON encoding would alter.
+func (b *SavedBody) storeExactAttrs() {
 	b.Exact = map[int]scrolls.ExactAttrs{}
 	for i, g := range b.glyphsAndChecks() {
 		if exact := g.Attrs.Exact(); exact != nil {
@@ -21,8 +21,8 @@ func (b *SavedBody) noteExact() {
 	}
 }
 
-// restoreExact gives the glyphs of a body that was read the attributes that they were planned with.
-func (b *SavedBody) restoreExact() (err error) {
+// restoreExactAttrs copies the attributes in b.Exact back to the decoded glyphs.
+func (b *SavedBody) restoreExactAttrs() (err error) {
 	for i, g := range b.glyphsAndChecks() {
 		if exact := b.Exact[i]; exact != nil && err == nil {
 			g.Attrs, err = exact.Attrs()

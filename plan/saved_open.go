@@ -20,22 +20,22 @@ import (
 // A Saved is a plan file that was opened.
 type Saved struct {
 	Head SavedHead
-	Body *SavedBody // nil until it is unsealed
+	Body *SavedBody // nil until Unseal succeeds
 
-	file   string
-	head   string // the hash of the line of JSON
-	sealed int64  // where in the file the sealed part begins
+	file       string
+	headHash   string
+	bodyOffset int64 // file offset of the encrypted part
 }
 
-// A FileError says what is wrong with a plan file.
+// A FileError reports an invalid plan file.
 type FileError struct{ File, Why string }
 
 func (e *FileError) Error() string { return fmt.Sprintf("read the plan file %s: %s", e.File, e.Why) }
 
-// Hint says what to do.
+// Hint suggests how to resolve the error.
 func (*FileError) Hint() string { return "golem plan --out makes a new one" }
 
-// IsSaved says whether a file is a plan file, be it cut short or of another version.
+// IsSaved reports whether path is a plan file, even a truncated one or one of another version.
 func IsSaved(path string) bool {
 	st, err := os.Stat(path)
 	if err != nil || !st.Mode().IsRegular() {
@@ -46,39 +46,39 @@ func IsSaved(path string) bool {
 		return false
 	}
 	defer f.Close()
-	head := make([]byte, len(savedMagic)+1)
+	head := make([]byte, len(planFileMagic)+1)
 	n, err := io.ReadFull(f, head)
-	return err == nil && string(head) == savedMagic+" " || n > 4 && strings.HasPrefix(savedMagic, string(head[:n]))
+	return err == nil && string(head) == planFileMagic+" " || n > 4 && strings.HasPrefix(planFileMagic, string(head[:n]))
 }
 
-// savedChanged says why golem refuses a plan file that somebody changed.
-const savedChanged = "it was changed since golem wrote it"
+// modifiedFileReason is the FileError.Why of a plan file that was modified.
+const modifiedFileReason = "it was changed since golem wrote it"
 
-// OpenSaved reads what anybody may read of a plan file.
+// OpenSaved reads the unencrypted head of a plan file.
 func OpenSaved(file string) (*Saved, error) {
 	s := &Saved{file: file, Head: SavedHead{Document: &json.RawMessage{}}}
 	if err := s.readHead(&s.Head); err != nil {
 		return nil, err
 	}
 	if s.Head.View == nil {
-		return nil, &FileError{file, savedChanged}
+		return nil, &FileError{file, modifiedFileReason}
 	}
 	return s, nil
 }
 
-// OpenToApply is OpenSaved without the View and the Document, which are large. A run makes its own.
+// OpenToApply is like OpenSaved, but skips the View and the Document, which are large and which a run recomputes.
 func OpenToApply(file string) (*Saved, error) {
 	s := &Saved{file: file}
 	head := struct {
 		*SavedHead
-		View     skipped `json:"view"`
-		Document skipped `json:"document"`
+		View     skippedValue `json:"view"`
+		Document skippedValue `json:"document"`
 	}{SavedHead: &s.Head}
 	if err := s.readHead(&head); err != nil {
 		return nil, err
 	}
-	if !head.View.there {
-		return nil, &FileError{file, savedChanged}
+	if !head.View.isPresent {
+		return nil, &FileError{file, modifiedFileReason}
 	}
 	return s, nil
 }
@@ -96,103 +96,103 @@ func (s *Saved) readHead(into any) error {
 	}
 	r := bufio.NewReader(f)
 	first, err := r.ReadSlice('\n')
-	if why := wrongFirst(string(first), err == nil, st.Size()); why != "" {
+	if why := checkFirstLine(string(first), err == nil, st.Size()); why != "" {
 		return &FileError{s.file, why}
 	}
-	line, hash := &lineReader{from: r}, sha256.New()
+	line, hash := &lineReader{source: r}, sha256.New()
 	if readStream(io.TeeReader(line, hash), into) != nil {
-		return &FileError{s.file, savedChanged}
+		return &FileError{s.file, modifiedFileReason}
 	}
-	s.head, s.sealed = hex.EncodeToString(hash.Sum(nil)), int64(len(first))+line.length
+	s.headHash, s.bodyOffset = hex.EncodeToString(hash.Sum(nil)), int64(len(first))+line.length
 	return nil
 }
 
-// wrongFirst says what is wrong with a plan file, by its first line and its length; "" for nothing.
-func wrongFirst(line string, whole bool, length int64) string {
+// checkFirstLine validates a plan file's first line and length. It returns the problem, or "" if there is none.
+func checkFirstLine(line string, hasNewline bool, length int64) string {
 	words := strings.Fields(line)
-	if len(words) == 0 || words[0] != savedMagic && !(strings.HasPrefix(savedMagic, words[0]) && !whole) {
+	if len(words) == 0 || words[0] != planFileMagic && !(strings.HasPrefix(planFileMagic, words[0]) && !hasNewline) {
 		return "it is none of golem's"
 	}
-	if len(words) > 1 && whole {
-		if version, err := strconv.Atoi(words[1]); err != nil || version != savedVersion {
-			return fmt.Sprintf("it has format version %s, and this golem reads %d", words[1], savedVersion)
+	if len(words) > 1 && hasNewline {
+		if version, err := strconv.Atoi(words[1]); err != nil || version != planFileVersion {
+			return fmt.Sprintf("it has format version %s, and this golem reads %d", words[1], planFileVersion)
 		}
 	}
-	if !whole || len(words) != 3 {
+	if !hasNewline || len(words) != 3 {
 		return "it is cut short"
 	}
 	size, err := strconv.ParseInt(words[2], 10, 64)
 	switch {
 	case err != nil:
-		return savedChanged
+		return modifiedFileReason
 	case length < size:
 		return fmt.Sprintf("it is cut short: it has %d of %d bytes", length, size)
 	case length > size:
-		return fmt.Sprintf("%s: it has %d bytes, not %d", savedChanged, length, size)
+		return fmt.Sprintf("%s: it has %d bytes, not %d", modifiedFileReason, length, size)
 	}
 	return ""
 }
 
-// Unseal decrypts what applying needs, and checks that nobody changed the file.
+// Unseal decrypts the body, and verifies that the file was not modified.
 func (s *Saved) Unseal(key SealKey) error {
-	r, err := s.open(key)
+	r, err := s.openBody(key)
 	if err != nil {
 		return err
 	}
 	defer r.file.Close()
-	changed := &FileError{s.file, savedChanged}
+	changed := &FileError{s.file, modifiedFileReason}
 	body := &SavedBody{}
-	if err := readStream(&lineReader{from: r.Reader}, body); err != nil {
+	if err := readStream(&lineReader{source: r.Reader}, body); err != nil {
 		return changed
 	}
-	if s.head != body.HeadHash || subtle.ConstantTimeCompare([]byte(body.Token), []byte(key.Token)) != 1 {
+	if s.headHash != body.HeadHash || subtle.ConstantTimeCompare([]byte(body.Token), []byte(key.Token)) != 1 {
 		return changed
 	}
-	if _, err := io.Copy(io.Discard, r); err != nil || body.restoreExact() != nil {
+	if _, err := io.Copy(io.Discard, r); err != nil || body.restoreExactAttrs() != nil {
 		return changed
 	}
 	s.Body = body
 	return nil
 }
 
-// A sealedReader decrypts a plan file piece by piece: there may be large files in it.
-type sealedReader struct {
+// A decryptingReader streams the encrypted part of a plan file, which may contain large files.
+type decryptingReader struct {
 	*bufio.Reader
 	file *os.File
 }
 
-func (s *Saved) open(key SealKey) (*sealedReader, error) {
+func (s *Saved) openBody(key SealKey) (*decryptingReader, error) {
 	id, err := age.ParseX25519Identity(key.Identity)
 	if err != nil {
 		return nil, fmt.Errorf("read the journal's key for plan files: %w", err)
 	}
 	f, err := os.Open(s.file)
 	if err == nil {
-		_, err = f.Seek(s.sealed, io.SeekStart)
+		_, err = f.Seek(s.bodyOffset, io.SeekStart)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the plan file: %w", err)
 	}
 	r, err := age.Decrypt(bufio.NewReader(f), id)
 	if err == nil {
-		return &sealedReader{bufio.NewReader(r), f}, nil
+		return &decryptingReader{bufio.NewReader(r), f}, nil
 	}
 	f.Close()
 	if noMatch := new(age.NoIdentityMatchError); errors.As(err, &noMatch) {
 		return nil, &FileError{s.file, "it is sealed to another journal"}
 	}
-	return nil, &FileError{s.file, savedChanged}
+	return nil, &FileError{s.file, modifiedFileReason}
 }
 
-// Unpack writes the plan's local files into a directory, and has its glyphs take their bytes from there.
+// Unpack extracts the embedded files into dir, and points the glyphs at the extracted copies.
 func (s *Saved) Unpack(dir string, key SealKey) error {
-	r, err := s.open(key)
+	r, err := s.openBody(key)
 	if err != nil {
 		return err
 	}
 	defer r.file.Close()
-	if _, err = io.Copy(io.Discard, &lineReader{from: r.Reader}); err != nil {
-		return &FileError{s.file, savedChanged}
+	if _, err = io.Copy(io.Discard, &lineReader{source: r.Reader}); err != nil {
+		return &FileError{s.file, modifiedFileReason}
 	}
 	for _, blob := range s.Body.Blobs {
 		if err := unpackBlob(r, filepath.Join(dir, filepath.Base(blob.Hash)), blob); err != nil {
@@ -222,7 +222,7 @@ func unpackBlob(r io.Reader, file string, blob SavedBlob) error {
 	return errors.Join(err, f.Close())
 }
 
-// Elsewhere tells how the host and the journal differ from those that the plan was made for; none if they do not.
+// Elsewhere describes each way in which the journal, machine and root differ from those that the plan was made for.
 func (s *Saved) Elsewhere(journal, machine, root string) []string {
 	var why []string
 	if s.Head.Machine != machine {

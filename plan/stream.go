@@ -13,16 +13,15 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
-// A plan's JSON is written and read piece by piece. encoding/json would hold all of its text, several times over.
+// A plan's JSON is streamed, because encoding/json would hold several copies of the whole text in memory.
 
-// pieceSize is how many bytes are written at once.
-const pieceSize = 64 << 10
+const writeBufferSize = 64 << 10
 
-// streamOptions give the JSON of encoding/json, with < and > as they are, and numbers with all their digits.
+// streamOptions match encoding/json, except that < and > are not escaped and numbers keep their full precision.
 var streamOptions = sync.OnceValue(func() jsonv2.Options {
 	return jsonv2.JoinOptions(
 		jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false),
-		jsonv1.ReportErrorsWithLegacySemantics(false), // which reads all of the text first
+		jsonv1.ReportErrorsWithLegacySemantics(false), // the legacy mode would buffer the whole input
 		jsonv2.WithMarshalers(jsonv2.MarshalToFunc(writeNumber)), jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(readNumber)),
 	)
 })
@@ -33,7 +32,7 @@ func writeNumber(enc *jsontext.Encoder, n json.Number) error {
 
 func readNumber(dec *jsontext.Decoder, into *any) error {
 	if dec.PeekKind() != '0' {
-		return errors.ErrUnsupported // the library reads it
+		return errors.ErrUnsupported // fall back to the default decoding
 	}
 	text, err := dec.ReadValue()
 	*into = json.Number(text)
@@ -48,57 +47,57 @@ func WriteJSON(w io.Writer, v any) error {
 // WriteJSONLine writes a value as one line of JSON.
 func WriteJSONLine(w io.Writer, v any) error { return writeStream(w, v, "\n") }
 
-// writeStream writes a value, and a text behind it.
-func writeStream(w io.Writer, v any, behind string, layout ...jsonv2.Options) error {
-	out := bufio.NewWriterSize(w, pieceSize)
-	wrong := jsonv2.MarshalWrite(out, v, streamOptions(), jsonv2.JoinOptions(layout...))
-	_, err := out.WriteString(behind) // it fails as the first write that failed
-	if err = cmp.Or(err, wrong); err != nil {
+// writeStream writes v as JSON, followed by suffix.
+func writeStream(w io.Writer, v any, suffix string, layout ...jsonv2.Options) error {
+	out := bufio.NewWriterSize(w, writeBufferSize)
+	marshalErr := jsonv2.MarshalWrite(out, v, streamOptions(), jsonv2.JoinOptions(layout...))
+	_, err := out.WriteString(suffix) // bufio returns the error of any earlier write
+	if err = cmp.Or(err, marshalErr); err != nil {
 		return err
 	}
 	return out.Flush()
 }
 
-// readStream reads the one value that r has.
+// readStream decodes the single JSON value in r.
 func readStream(r io.Reader, into any) error {
 	return jsonv2.UnmarshalRead(r, into, streamOptions())
 }
 
-// A skipped stands for a value that is not kept.
-type skipped struct{ there bool }
+// A skippedValue discards a JSON value, and records only whether it was present.
+type skippedValue struct{ isPresent bool }
 
-func (s *skipped) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
-	s.there = dec.PeekKind() != 'n'
+func (s *skippedValue) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
+	s.isPresent = dec.PeekKind() != 'n'
 	return dec.SkipValue()
 }
 
-// A lineReader reads one line of any length, without its end. It is an error if the end is missing.
+// A lineReader reads one line of any length, without its newline. A missing newline is an error.
 type lineReader struct {
-	from   *bufio.Reader
-	piece  []byte
-	length int64 // so far, with the end
-	ended  bool
+	source     *bufio.Reader
+	buffered   []byte
+	length     int64 // bytes consumed so far, including the newline
+	sawNewline bool
 }
 
 func (l *lineReader) Read(into []byte) (int, error) {
-	for len(l.piece) == 0 {
-		if l.ended {
+	for len(l.buffered) == 0 {
+		if l.sawNewline {
 			return 0, io.EOF
 		}
-		piece, err := l.from.ReadSlice('\n')
+		piece, err := l.source.ReadSlice('\n')
 		l.length += int64(len(piece))
 		switch {
 		case err == nil:
-			l.piece, l.ended = piece[:len(piece)-1], true
+			l.buffered, l.sawNewline = piece[:len(piece)-1], true
 		case errors.Is(err, bufio.ErrBufferFull):
-			l.piece = piece
+			l.buffered = piece
 		case errors.Is(err, io.EOF):
 			return 0, io.ErrUnexpectedEOF
 		default:
 			return 0, err
 		}
 	}
-	n := copy(into, l.piece)
-	l.piece = l.piece[n:]
+	n := copy(into, l.buffered)
+	l.buffered = l.buffered[n:]
 	return n, nil
 }

@@ -13,7 +13,7 @@ import (
 	"golem/state"
 )
 
-// Mark is the sign of an op, for lists of what was done.
+// Mark returns the symbol of an operation, like "+" for an install.
 func Mark(op state.Op) string {
 	switch op {
 	case state.Install:
@@ -28,46 +28,45 @@ func Mark(op state.Op) string {
 	return " "
 }
 
-// mark is the sign of an op in its colour.
-func (out *Printer) mark(op state.Op) string { return out.dress(Mark(op), Mark(op)) }
+func (out *Printer) coloredSymbol(op state.Op) string { return out.colorize(Mark(op), Mark(op)) }
 
-// dress gives a text the colour of a mark.
-func (out *Printer) dress(mark, text string) string {
-	if style, ok := out.marks[mark]; ok {
+// colorize gives text the colour of a change symbol, like green for "+".
+func (out *Printer) colorize(mark, text string) string {
+	if style, ok := out.symbolColors[mark]; ok {
 		return style(text)
 	}
 	return out.Faint(text)
 }
 
-// busy tells that another golem is at work; nil for none.
-func (out *Printer) busy(b *strings.Builder, h *state.Holder) {
+// writeBusyWarning warns that another golem is running, unless h is nil.
+func (out *Printer) writeBusyWarning(b *strings.Builder, h *state.Holder) {
 	if h != nil {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(fmt.Sprintf(
-			"Another golem is running (process %d, since %s), so this plan may be out of date. Plan again when it has ended.", h.PID, clockOf(h.Since)))))
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(fmt.Sprintf(
+			"Another golem is running (process %d, since %s), so this plan may be out of date. Plan again when it has ended.", h.PID, formatLocalTime(h.Since)))))
 	}
 }
 
-// lost warns of a journal that was restored from a backup.
-func (out *Printer) lost(b *strings.Builder, runs int) {
+// writeLostRunsWarning warns of a journal that was restored from a backup.
+func (out *Printer) writeLostRunsWarning(b *strings.Builder, runs int) {
 	if runs > 0 {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(fmt.Sprintf("The journal lacks golem's last %s on this host: it seems to come from a backup. "+
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(fmt.Sprintf("The journal lacks golem's last %s on this host: it seems to come from a backup. "+
 			"golem does not know what was changed then, and cannot undo it.", Count(runs, "run", "runs")))))
 	}
 }
 
-// leftOut writes what the run is not about.
-func (out *Printer) leftOut(b *strings.Builder, l *LeftOut) {
+// writeExcluded lists the glyphs that are excluded from the run.
+func (out *Printer) writeExcluded(b *strings.Builder, l *LeftOut) {
 	var lines []string
 	for _, sentence := range l.Sentences() {
-		lines = append(lines, out.width.Wrapped(Printable(sentence)))
+		lines = append(lines, out.width.WrapParagraph(Printable(sentence)))
 	}
 	if len(lines) > 0 {
 		fmt.Fprintf(b, "\n%s\n", strings.Join(lines, "\n"))
 	}
 }
 
-// leaf writes one leaf's changes; a leaf without any is not mentioned.
-func (out *Printer) leaf(b *layout.Page, leaf LeafView) {
+// writeLeaf writes one leaf's changes. It writes nothing for a leaf without changes.
+func (out *Printer) writeLeaf(b *layout.Page, leaf LeafView) {
 	if len(leaf.Changes) == 0 {
 		return
 	}
@@ -79,56 +78,56 @@ func (out *Printer) leaf(b *layout.Page, leaf LeafView) {
 		title += fmt.Sprintf(" (needs %s)", Printable(strings.Join(leaf.Needs, ", ")))
 	}
 	fmt.Fprintf(b, "\n%s\n", title)
-	width := layout.Column(leaf.Changes, func(c port.Change) scrolls.Key { return c.Key })
+	width := layout.ColumnWidth(leaf.Changes, func(c port.Change) scrolls.Key { return c.Key })
 	for _, c := range leaf.Changes {
-		out.change(&b.Builder, c, width)
+		out.writeChange(&b.Builder, c, width)
 		b.FlushIfFull()
 	}
 }
 
-// change writes one glyph's part: mark, key, verb, reason, and the diff beneath. What does not fit beside the
-// key stands beneath it, at full width.
-func (out *Printer) change(b *strings.Builder, c port.Change, width int) {
+// writeChange writes the symbol, key, verb and reason of a change, followed by its diff. Text that does not fit beside
+// the key moves to the next line.
+func (out *Printer) writeChange(b *strings.Builder, c port.Change, width int) {
 	verb := VerbOf(c)
-	key, reason := Printable(string(c.Key)), Printable(port.JoinReasons(c.Reason, out.detail(c)))
+	key, reason := Printable(string(c.Key)), Printable(port.JoinReasons(c.Reason, out.verboseDetail(c)))
 	const verbColumn, indent = 9, 6
-	dress := func(text string) string { return out.dress(verb.mark(), text) }
-	head := "  " + dress(verb.mark()) + " "
+	colorize := func(text string) string { return out.colorize(verb.symbol(), text) }
+	head := "  " + colorize(verb.symbol()) + " "
 	verbAt := 4 + max(width, runewidth.StringWidth(key)) + 2
-	does := layout.Pad(string(verb), verbColumn-1) + " "
+	verbText := layout.Pad(string(verb), verbColumn-1) + " "
 	wantsOneLine := c.Brief && (verb == "create" || c.Effect == port.EffectDelete)
 	if out.style.Brief || (wantsOneLine && !out.style.Verbose) {
 		if room := out.Columns(4 + 2 + verbColumn); room > 0 { // a long key must not hide the verb
 			key = runewidth.Truncate(key, room, "…")
 		}
-		line := layout.Pad(key, width) + "  " + does
-		b.WriteString(strings.TrimRight(head+strings.Replace(out.width.Clip(line+reason, 4), does, dress(does), 1), " ") + "\n")
+		line := layout.Pad(key, width) + "  " + verbText
+		b.WriteString(strings.TrimRight(head+strings.Replace(out.width.Clip(line+reason, 4), verbText, colorize(verbText), 1), " ") + "\n")
 		return
 	}
 	switch {
-	case out.width.Fits(verbAt+runewidth.StringWidth(does), reason):
-		b.WriteString(strings.TrimRight(head+layout.Pad(key, width)+"  "+dress(does)+reason, " ") + "\n")
+	case out.width.Fits(verbAt+runewidth.StringWidth(verbText), reason):
+		b.WriteString(strings.TrimRight(head+layout.Pad(key, width)+"  "+colorize(verbText)+reason, " ") + "\n")
 	case out.width.Fits(verbAt, string(verb)):
-		fmt.Fprintf(b, "%s%s  %s\n%s", head, layout.Pad(key, width), dress(string(verb)), out.width.Beneath(reason, indent))
+		fmt.Fprintf(b, "%s%s  %s\n%s", head, layout.Pad(key, width), colorize(string(verb)), out.width.IndentBlock(reason, indent))
 	default:
-		fmt.Fprintf(b, "%s%s\n%*s%s\n%s", head, out.width.Hanging(key, 4, indent), indent, "", dress(string(verb)), out.width.Beneath(reason, indent))
+		fmt.Fprintf(b, "%s%s\n%*s%s\n%s", head, out.width.HangingIndent(key, 4, indent), indent, "", colorize(string(verb)), out.width.IndentBlock(reason, indent))
 	}
-	for _, no := range c.Irreversible {
-		b.WriteString(out.Warn(out.width.Beneath("cannot be undone: "+Printable(no), indent)))
+	for _, effect := range c.Irreversible {
+		b.WriteString(out.Warn(out.width.IndentBlock("cannot be undone: "+Printable(effect), indent)))
 	}
-	out.diff(b, c)
+	out.writeDiff(b, c)
 }
 
-// detail is what only --verbose tells of a change.
-func (out *Printer) detail(c port.Change) string {
+// verboseDetail returns c.Detail with --verbose, and "" otherwise.
+func (out *Printer) verboseDetail(c port.Change) string {
 	if !out.style.Verbose {
 		return ""
 	}
 	return c.Detail
 }
 
-// diff writes a unified diff, cut to the terminal's width.
-func (out *Printer) diff(b *strings.Builder, c port.Change) {
+// writeDiff writes a unified diff, cut to the terminal's width.
+func (out *Printer) writeDiff(b *strings.Builder, c port.Change) {
 	isMasked := c.Diff != "" && !c.IsListing
 	if c.Secret && c.Effect == port.EffectWrite && !isMasked {
 		b.WriteString("      (secret)\n")
@@ -143,16 +142,16 @@ func (out *Printer) diff(b *strings.Builder, c port.Change) {
 			hunks++
 		}
 	}
-	most := layout.MaxDiffLines
+	maxLines := layout.MaxDiffLines
 	if out.style.LongDiffs || c.IsListing {
-		most *= 10
+		maxLines *= 10
 	}
 	if c.IsListing && !out.style.Verbose {
-		lines, most = shortListing(lines, most)
+		lines, maxLines = truncateListing(lines, maxLines)
 	}
 	for i, line := range lines {
-		if i == most && !out.style.Verbose {
-			fmt.Fprintf(b, "      %s\n", out.Faint(moreLines(len(lines)-i)))
+		if i == maxLines && !out.style.Verbose {
+			fmt.Fprintf(b, "      %s\n", out.Faint(omittedLinesText(len(lines)-i)))
 			return
 		}
 		if strings.HasPrefix(line, "@@ ") && hunks == 1 {
@@ -175,13 +174,13 @@ func (out *Printer) diff(b *strings.Builder, c port.Change) {
 	}
 }
 
-func moreLines(n int) string {
+func omittedLinesText(n int) string {
 	return "… " + Count(n, "more line; --verbose shows it", "more lines; --verbose shows them all")
 }
 
-// shortListing cuts the diff of each path in a listing by itself, so that no long diff hides the paths after it. It also returns
-// how many lines the first most paths take.
-func shortListing(lines []string, most int) (short []string, taken int) {
+// truncateListing shortens each path's diff separately, so that a long diff does not hide the paths after it. taken is
+// the number of lines that the first maxPaths paths occupy.
+func truncateListing(lines []string, maxPaths int) (short []string, taken int) {
 	isBeneath := func(line string) bool { return line != "" && strings.HasPrefix(line[1:], port.ListingIndent) }
 	for paths := 0; len(lines) > 0; paths++ {
 		end := 1
@@ -190,9 +189,9 @@ func shortListing(lines []string, most int) (short []string, taken int) {
 		}
 		shown := min(end, 1+layout.MaxDiffLines)
 		if short = append(short, lines[:shown]...); shown < end {
-			short = append(short, port.ListingIndent+" "+moreLines(end-shown))
+			short = append(short, port.ListingIndent+" "+omittedLinesText(end-shown))
 		}
-		if lines = lines[end:]; paths < most {
+		if lines = lines[end:]; paths < maxPaths {
 			taken = len(short)
 		}
 	}
@@ -202,34 +201,34 @@ func shortListing(lines []string, most int) (short []string, taken int) {
 // Listing writes a sentence, and beneath it the changes of a command that has run.
 func (out *Printer) Listing(sentence, listing string) error {
 	var b strings.Builder
-	b.WriteString("\n" + out.width.Wrapped(Printable(sentence)) + "\n")
-	out.diff(&b, port.Change{Diff: listing, IsListing: true})
+	b.WriteString("\n" + out.width.WrapParagraph(Printable(sentence)) + "\n")
+	out.writeDiff(&b, port.Change{Diff: listing, IsListing: true})
 	return out.Printf("%s", b.String())
 }
 
-// byProducts names what golem made or brought beside its glyphs, and what becomes of it now.
-func (out *Printer) byProducts(b *strings.Builder, all []ByProductView) {
+// writeByProducts lists the planned changes to by-products, like package dependencies and parent directories.
+func (out *Printer) writeByProducts(b *strings.Builder, all []ByProductView) {
 	var titles []string
 	lines := map[string][]string{}
 	for _, p := range all {
 		if lines[p.Title] == nil {
 			titles = append(titles, p.Title)
 		}
-		mark := out.mark(p.Op)
+		mark := out.coloredSymbol(p.Op)
 		if p.Op == state.Noop {
-			mark = out.Faint(record.mark())
+			mark = out.Faint(verbRecord.symbol())
 		}
-		lines[p.Title] = append(lines[p.Title], fmt.Sprintf("  %s %s", mark, out.width.Beside(Printable(p.Resource), p.Why, 4)))
+		lines[p.Title] = append(lines[p.Title], fmt.Sprintf("  %s %s", mark, out.width.LabeledText(Printable(p.Resource), p.Why, 4)))
 	}
 	for _, title := range titles {
 		layout.Section(b, title, lines[title])
 	}
 }
 
-// units writes every unit that is stopped, started or left.
-func (out *Printer) units(b *strings.Builder, effects []port.UnitEffect) {
+// writeUnits lists the run's effects on systemd units.
+func (out *Printer) writeUnits(b *strings.Builder, effects []port.UnitEffect) {
 	const verbColumn, indent = 9, 11
-	width := layout.Column(effects, func(e port.UnitEffect) string { return e.Unit })
+	width := layout.ColumnWidth(effects, func(e port.UnitEffect) string { return e.Unit })
 	var lines []string
 	for _, e := range effects {
 		verb, unit, reason := layout.Pad(e.Do, verbColumn), Printable(e.Unit), Printable(e.Reason)
@@ -245,22 +244,22 @@ func (out *Printer) units(b *strings.Builder, effects []port.UnitEffect) {
 		if out.width.Fits(indent+max(width, runewidth.StringWidth(unit))+2, reason) {
 			line = strings.TrimRight(line+"  "+reason, " ")
 		} else {
-			line = strings.TrimRight(line, " ") + "\n" + strings.TrimSuffix(out.width.Beneath(reason, indent), "\n")
+			line = strings.TrimRight(line, " ") + "\n" + strings.TrimSuffix(out.width.IndentBlock(reason, indent), "\n")
 		}
 		lines = append(lines, line)
 	}
 	layout.Section(b, out.Bold("Units"), lines)
 }
 
-// sums writes what becomes of each leaf, in a few words.
-func (out *Printer) sums(b *strings.Builder, leaves []LeafView) {
+// writeLeafTotals writes one line per changed leaf, with its counts of changes.
+func (out *Printer) writeLeafTotals(b *strings.Builder, leaves []LeafView) {
 	leaves = slices.DeleteFunc(slices.Clone(leaves), func(l LeafView) bool { return len(l.Changes) == 0 })
-	width := layout.Column(leaves, func(l LeafView) string { return l.Path })
+	width := layout.ColumnWidth(leaves, func(l LeafView) string { return l.Path })
 	var lines []string
 	for _, leaf := range leaves {
-		t := tallyOf(leaf.Changes)
+		t := countByVerb(leaf.Changes)
 		text := port.JoinReasons(t.Todo(), t.Rest())
-		lines = append(lines, "  "+out.width.Beside(layout.Pad(Printable(leaf.Path), width), text, 2))
+		lines = append(lines, "  "+out.width.LabeledText(layout.Pad(Printable(leaf.Path), width), text, 2))
 	}
 	layout.Section(b, out.Bold("Leaves"), lines)
 }

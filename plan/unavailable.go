@@ -18,14 +18,14 @@ import (
 // network. It returns these leaves, each with its error. It fails if there is no other leaf, or if the others depend
 // on those.
 func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) error) (map[string]error, error) {
-	lacking, choice := in.withoutData()
-	if len(lacking) > 0 && in.whole(choice) {
-		return lacking, first(lacking)
+	lacking, choice := in.excludeUnreadableData()
+	if len(lacking) > 0 && in.selectsNothing(choice) {
+		return lacking, firstLeafError(lacking)
 	}
 	in.Choice = choice
 	err := try(in.Choice)
 	for missing := new(port.UnavailableError); err != nil && errors.As(err, &missing); {
-		without, whole := in.without(missing)
+		without, whole := in.affectedLeaves(missing)
 		if whole || len(without) == 0 {
 			return lacking, err
 		}
@@ -40,24 +40,24 @@ func RetryWithoutUnavailable(ctx context.Context, in Part, try func(*Choice) err
 	return lacking, err
 }
 
-// A Part is the part of a scroll that a run is about.
+// A Part is a scroll together with the selection that a run applies to it.
 type Part struct {
-	Scroll  *scrolls.Scroll // nil for an empty one
+	Scroll  *scrolls.Scroll // nil for an empty scroll
 	Lineage string
 	Applied []state.Applied
 	Choice  *Choice // nil for everything
 }
 
-// without lists the leaves that something missing is declared or in force in, and those that need them, each with what
-// it cannot have. whole says that the run would be about nothing without them.
-func (p Part) without(missing *port.UnavailableError) (leaves map[string]error, whole bool) {
+// affectedLeaves returns an error for each selected leaf that contains an unavailable key or depends on such a leaf.
+// whole is true if no other leaf remains.
+func (p Part) affectedLeaves(missing *port.UnavailableError) (leaves map[string]error, whole bool) {
 	picks, err := p.Choice.Pick(p.Scroll, p.Lineage, p.Applied)
 	if err != nil {
 		return nil, true
 	}
 	var run []string
 	leaves = map[string]error{}
-	for _, n := range namedBy(cmp.Or(p.Scroll, &scrolls.Scroll{}), p.Lineage, p.Applied) {
+	for _, n := range listCandidates(cmp.Or(p.Scroll, &scrolls.Scroll{}), p.Lineage, p.Applied) {
 		if !picks.Has(n.id) {
 			continue
 		}
@@ -66,7 +66,7 @@ func (p Part) without(missing *port.UnavailableError) (leaves map[string]error, 
 		}
 	}
 	if p.Scroll != nil {
-		p.withNeeds(leaves, run)
+		p.addDependentLeaves(leaves, run)
 	}
 	whole = true
 	for _, leaf := range run {
@@ -75,7 +75,7 @@ func (p Part) without(missing *port.UnavailableError) (leaves map[string]error, 
 	return leaves, whole
 }
 
-// An Unplanned is a leaf that a plan is without.
+// An Unplanned is a leaf that could not be planned.
 type Unplanned struct {
 	Leaf   string `json:"leaf"`
 	Reason string `json:"reason"`
@@ -83,14 +83,14 @@ type Unplanned struct {
 	err error
 }
 
-// Lack notes which leaves the plan is without, and why. RetryWithoutUnavailable returns them.
+// Lack records the leaves that could not be planned, as returned by RetryWithoutUnavailable.
 func (p *Plan) Lack(leaves map[string]error) {
 	for _, leaf := range slices.Sorted(maps.Keys(leaves)) {
-		p.Unplanned = append(p.Unplanned, Unplanned{leaf, valid(p.Redact(leaves[leaf].Error())), leaves[leaf]})
+		p.Unplanned = append(p.Unplanned, Unplanned{leaf, validUTF8(p.Redact(leaves[leaf].Error())), leaves[leaf]})
 	}
 }
 
-// Lacks returns why the plan is not complete; nil if it is.
+// Lacks returns the errors that made the plan incomplete, or nil if it is complete.
 func (p *Plan) Lacks() error {
 	var why []error
 	for _, u := range p.Unplanned {
@@ -101,27 +101,27 @@ func (p *Plan) Lacks() error {
 	return errors.Join(why...)
 }
 
-// unplanned writes which leaves the plan is without.
-func (out *Printer) unplanned(b *strings.Builder, all []Unplanned) {
+// writeUnplanned lists the leaves that could not be planned.
+func (out *Printer) writeUnplanned(b *strings.Builder, all []Unplanned) {
 	var names []string
 	for _, u := range all {
 		names = append(names, u.Leaf)
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(fmt.Sprintf(
-			"Not planned, because something that it needs is not available now: %s. The next apply tries again.", strings.Join(few(names), ", "))))))
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(fmt.Sprintf(
+			"Not planned, because something that it needs is not available now: %s. The next apply tries again.", strings.Join(truncateList(names), ", "))))))
 	}
 }
 
-// lack notes that glyphs cannot be planned now, for the last thing that was found wrong.
-func (m *maker) lack(keys ...scrolls.Key) {
-	m.lacking, m.lacks = append(m.lacking, keys...), m.lacks+1
+// markUnavailable counts one error as temporary, and records the keys that it affects.
+func (m *planner) markUnavailable(keys ...scrolls.Key) {
+	m.unavailableKeys, m.unavailableCount = append(m.unavailableKeys, keys...), m.unavailableCount+1
 }
 
-// unavailable returns what was found wrong as an UnavailableError, if that is all that it is.
-func (m *maker) unavailable(err error) error {
-	if m.lacks == 0 || m.lacks < m.found {
+// wrapIfUnavailable wraps err in an UnavailableError if all recorded errors are temporary.
+func (m *planner) wrapIfUnavailable(err error) error {
+	if m.unavailableCount == 0 || m.unavailableCount < m.errorCount {
 		return err
 	}
-	return &port.UnavailableError{Keys: m.lacking, Err: err}
+	return &port.UnavailableError{Keys: m.unavailableKeys, Err: err}
 }

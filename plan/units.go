@@ -9,33 +9,33 @@ import (
 	"golem/reconcilers/port"
 )
 
-// Effects lists what becomes of each unit, the strongest thing that happens to it, in the order of
-// port.UnitVerbs and then of the run. Its reason tells all of it.
+// Effects returns the strongest effect on each systemd unit, with the reasons of all its effects combined. The result
+// is sorted by port.UnitVerbs, and then in execution order.
 func (p *Plan) Effects() []port.UnitEffect {
 	return p.EffectsOf(func(string, port.UnitEffect, bool) bool { return true })
 }
 
-// EffectsOf is Effects of those that came about. It asks for each with its leaf, or WaveLeaf, and whether a
-// trigger has the effect.
-func (p *Plan) EffectsOf(came func(leaf string, u port.UnitEffect, fired bool) bool) []port.UnitEffect {
-	return p.EffectsWith(nil, came)
+// EffectsOf is like Effects, but includes only the effects that happened accepts. happened receives the effect's leaf
+// (or WaveLeaf), and whether a trigger causes the effect.
+func (p *Plan) EffectsOf(happened func(leaf string, u port.UnitEffect, fired bool) bool) []port.UnitEffect {
+	return p.EffectsWith(nil, happened)
 }
 
-// EffectsWith is EffectsOf for a run that took other turns in place of some planned ones.
-func (p *Plan) EffectsWith(instead map[*port.Turn]*port.Turn, came func(leaf string, u port.UnitEffect, fired bool) bool) []port.UnitEffect {
+// EffectsWith is like EffectsOf, for a run that replaced some turns. instead maps planned turns to their replacements.
+func (p *Plan) EffectsWith(instead map[*port.Turn]*port.Turn, happened func(leaf string, u port.UnitEffect, fired bool) bool) []port.UnitEffect {
 	var all []unitEffect
-	for _, leaf := range p.stages() {
+	for _, leaf := range p.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			for _, u := range cmp.Or(instead[t], t).Units {
-				if came(leaf.Path, u, false) {
-					all = append(all, effectOf(u))
+				if happened(leaf.Path, u, false) {
+					all = append(all, newUnitEffect(u))
 				}
 			}
 		}
 		late := leaf.Path == WaveLeaf
 		for _, d := range p.Due {
-			if d.Effect != nil && d.Effect.Unit != "" && d.Late == late && (late || d.Leaf == leaf.Path && !leaf.GoesOn) && came(d.Leaf, *d.Effect, true) {
-				all = append(all, effectOf(*d.Effect, d.reason()))
+			if d.Effect != nil && d.Effect.Unit != "" && d.Late == late && (late || d.Leaf == leaf.Path && !leaf.GoesOn) && happened(d.Leaf, *d.Effect, true) {
+				all = append(all, newUnitEffect(*d.Effect, d.reason()))
 			}
 		}
 	}
@@ -43,36 +43,36 @@ func (p *Plan) EffectsWith(instead map[*port.Turn]*port.Turn, came func(leaf str
 		for _, unit := range e.Along {
 			along := e.UnitEffect
 			along.Unit, along.Done, along.Reason = unit, "", "it follows "+e.Unit+": "+e.Reason
-			all = append(all, effectOf(along, e.covers...))
+			all = append(all, newUnitEffect(along, e.coveredReasons...))
 		}
 	}
-	return strongest(all)
+	return mergeEffectsByUnit(all)
 }
 
 // A unitEffect is an effect with the parts of its reason, so that merged effects name each part once.
 type unitEffect struct {
 	port.UnitEffect
-	reasons []string // of the effects that were merged into it
-	covers  []string // those reasons, and the shorter ones that they include
+	reasons        []string // one for each merged effect
+	coveredReasons []string // the entries of reasons, and the shorter reasons that they contain
 }
 
-// effectOf returns an effect whose reason includes some shorter reasons.
-func effectOf(e port.UnitEffect, includes ...string) unitEffect {
+// newUnitEffect wraps e. includes lists the shorter reasons that e.Reason already contains.
+func newUnitEffect(e port.UnitEffect, includes ...string) unitEffect {
 	return unitEffect{e, []string{e.Reason}, append([]string{e.Reason}, includes...)}
 }
 
 // addReasons adds those reasons of another effect that the effect does not cover yet.
 func (e *unitEffect) addReasons(other unitEffect) {
 	for _, reason := range other.reasons {
-		if !slices.Contains(e.covers, reason) {
+		if !slices.Contains(e.coveredReasons, reason) {
 			e.reasons = append(e.reasons, reason)
 		}
 	}
-	e.covers = append(e.covers, other.covers...)
+	e.coveredReasons = append(e.coveredReasons, other.coveredReasons...)
 }
 
-// strongest leaves one effect for each unit.
-func strongest(all []unitEffect) []port.UnitEffect {
+// mergeEffectsByUnit keeps the strongest effect on each unit, and adds the reasons of the others to it.
+func mergeEffectsByUnit(all []unitEffect) []port.UnitEffect {
 	rank := func(do string) int { return slices.Index(port.UnitVerbs, do) }
 	var merged []unitEffect
 	for _, e := range all {
@@ -85,8 +85,8 @@ func strongest(all []unitEffect) []port.UnitEffect {
 		if rank(e.Do) < rank(was.Do) {
 			was, e = e, was
 		}
-		leftAlone := e.Do == "forget" && was.Do != "forget"                 // by one glyph, and not by the other
-		moot := e.Do == "reload" && (was.Do == "stop" || was.Do == "start") // it reads its files anyway, or never
+		leftAlone := e.Do == "forget" && was.Do != "forget"                 // one glyph forgets the unit, but another acts on it
+		moot := e.Do == "reload" && (was.Do == "stop" || was.Do == "start") // a reload is pointless if the unit starts or stops
 		if !leftAlone && !moot {
 			was.addReasons(e)
 		}
@@ -95,7 +95,7 @@ func strongest(all []unitEffect) []port.UnitEffect {
 	}
 	var units []port.UnitEffect
 	for _, e := range merged {
-		if e.Do != "stop" { // of one that stops, there is nothing left to do
+		if e.Do != "stop" { // a stopped unit needs no follow-up by the user
 			e.reasons = append(e.reasons, e.Todo)
 		}
 		e.Reason = port.JoinReasons(e.reasons...)
@@ -105,30 +105,31 @@ func strongest(all []unitEffect) []port.UnitEffect {
 	return units
 }
 
-// tellDependents adds to each unit that the run stops, for whatever kind, the units that systemd stops with it.
-func (m *maker) tellDependents() {
+// addDependentUnits adds to each stop effect the units that systemd stops along with it.
+func (m *planner) addDependentUnits() {
 	effects := m.plan.Effects()
-	told := func(unit string) bool {
+	isListed := func(unit string) bool {
 		return slices.ContainsFunc(effects, func(e port.UnitEffect) bool {
 			return e.Unit == unit && slices.Contains([]string{"stop", "restart", "start"}, e.Do)
 		})
 	}
-	for _, leaf := range m.plan.stages() {
+	for _, leaf := range m.plan.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			for i, u := range t.Units {
 				if u.Do != "stop" {
 					continue
 				}
 				along, err := reconcilers.StopsWith(m.Context, m.World, u.Unit)
-				m.failed = errors.Join(m.failed, err)
-				t.Units[i].Along = append(u.Along, slices.DeleteFunc(along, told)...)
+				m.otherErrors = errors.Join(m.otherErrors, err)
+				t.Units[i].Along = append(u.Along, slices.DeleteFunc(along, isListed)...)
 			}
 		}
 	}
 }
 
-// retell corrects what is said of units that a glyph lets go of, and that stop all the same with their package.
-func (m *maker) retell() {
+// correctStopReasons rewrites the reason of a unit that golem merely stops managing, if another change stops the unit
+// anyway, like the removal of its package.
+func (m *planner) correctStopReasons() {
 	stops := map[string]port.UnitEffect{}
 	for _, e := range m.plan.Effects() {
 		if e.Do == "stop" {
@@ -152,7 +153,7 @@ func (m *maker) retell() {
 	}
 }
 
-// Units are the systemd units of a run, by what becomes of them.
+// Units lists the systemd units that a run affects, grouped by effect.
 type Units struct {
 	Stop    []UnitJSON `json:"stop"`
 	Restore []UnitJSON `json:"restore"`
@@ -169,14 +170,14 @@ type UnitJSON struct {
 	Reason string `json:"reason"`
 }
 
-// unitsJSON sorts effects into their lists; every list is there.
+// unitsJSON groups effects by verb. No list is nil, so JSON shows [] instead of null.
 func unitsJSON(effects []port.UnitEffect) Units {
 	lists := map[string][]UnitJSON{}
 	for _, verb := range port.UnitVerbs {
 		lists[verb] = []UnitJSON{}
 	}
 	for _, e := range effects {
-		lists[e.Do] = append(lists[e.Do], UnitJSON{valid(e.Unit), string(e.Key), valid(e.Reason)})
+		lists[e.Do] = append(lists[e.Do], UnitJSON{validUTF8(e.Unit), string(e.Key), validUTF8(e.Reason)})
 	}
 	return Units{lists["stop"], lists["restore"], lists["forget"], lists["start"], lists["reload"], lists["restart"]}
 }

@@ -9,8 +9,8 @@ import (
 	"golem/reconcilers/port"
 )
 
-// tellUpgrade takes in what the turn of an upgrade tells beside its changes.
-func (m *maker) tellUpgrade() {
+// copyUpgradeDetails sets Plan.Upgrade from the turn of an upgrade.
+func (m *planner) copyUpgradeDetails() {
 	if m.Lineage != port.UpgradeLineage {
 		return
 	}
@@ -21,40 +21,41 @@ func (m *maker) tellUpgrade() {
 	}
 }
 
-// keptBack writes the packages that an upgrade leaves as they are.
-func (out *Printer) keptBack(b *strings.Builder, u *port.Upgrade) {
+// writeKeptBack writes the packages that an upgrade leaves as they are.
+func (out *Printer) writeKeptBack(b *strings.Builder, u *port.Upgrade) {
 	if u == nil {
 		return
 	}
-	width := layout.Column(u.KeptBack, func(k port.KeptBack) string { return k.Name })
+	width := layout.ColumnWidth(u.KeptBack, func(k port.KeptBack) string { return k.Name })
 	var lines []string
 	for _, k := range u.KeptBack {
 		text := Printable(fmt.Sprintf("stays %s, not %s: %s", k.Version, k.Available, k.Reason))
-		lines = append(lines, "  "+out.width.Beside(layout.Pad(Printable(k.Name), width), text, 2))
+		lines = append(lines, "  "+out.width.LabeledText(layout.Pad(Printable(k.Name), width), text, 2))
 	}
 	layout.Section(b, out.Bold("Kept back"), lines)
 }
 
-// upgradeNotes writes what follows an upgrade. isTold reports that the plan says elsewhere that the host will reboot.
-func (out *Printer) upgradeNotes(b *strings.Builder, u *port.Upgrade, isTold bool) {
+// writeUpgradeNotices lists the units that an upgrade does not restart, and other remarks. It also warns of a likely
+// reboot, unless the plan already announces one.
+func (out *Printer) writeUpgradeNotices(b *strings.Builder, u *port.Upgrade, isRebootAnnounced bool) {
 	if u == nil {
 		return
 	}
-	width := layout.Column(u.NotRestarted, func(s port.NotRestarted) string { return s.Unit })
+	width := layout.ColumnWidth(u.NotRestarted, func(s port.NotRestarted) string { return s.Unit })
 	var lines []string
 	for _, s := range u.NotRestarted {
-		lines = append(lines, "  "+out.width.Beside(layout.Pad(Printable(s.Unit), width), Printable(s.Reason), 2))
+		lines = append(lines, "  "+out.width.LabeledText(layout.Pad(Printable(s.Unit), width), Printable(s.Reason), 2))
 	}
 	layout.Section(b, out.Bold("Not restarted"), lines)
 	for _, note := range u.Notes {
-		fmt.Fprintf(b, "\n%s\n", out.width.Wrapped(Printable(note)))
+		fmt.Fprintf(b, "\n%s\n", out.width.WrapParagraph(Printable(note)))
 	}
-	if u.RebootLikely && !isTold {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable("A reboot is likely, for "+port.SomeNames(slices.Clone(u.RebootFor))+"."))))
+	if u.RebootLikely && !isRebootAnnounced {
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable("A reboot is likely, for "+port.SomeNames(slices.Clone(u.RebootFor))+"."))))
 	}
 }
 
-// title names what a plan is about, for its heading.
+// title returns the plan's subject, for its heading.
 func (h *Head) title() string {
 	switch {
 	case h.Upgrade == nil:
@@ -65,8 +66,8 @@ func (h *Head) title() string {
 	return "upgrade"
 }
 
-// noUpgrade is the verdict of an upgrade with nothing to do.
-func noUpgrade(u *port.Upgrade) string {
+// emptyUpgradeSummary returns the summary line of an upgrade with nothing to do.
+func emptyUpgradeSummary(u *port.Upgrade) string {
 	switch n := len(u.KeptBack); {
 	case u.Back:
 		return "No changes. The upgrade is rolled back."

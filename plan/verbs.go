@@ -10,16 +10,16 @@ import (
 	"golem/state"
 )
 
-// A Verb is what happens to a thing, as a person says it: create, stop, restore. JSON has the op and the effect.
+// A Verb describes a change in text output: create, stop, restore. JSON has the op and the effect instead.
 type Verb string
 
-// Where the host does not notice, only the journal does something.
+// These verbs change only the journal, not the host.
 const (
-	record Verb = "record"
-	forget Verb = "forget"
+	verbRecord Verb = "record"
+	verbForget Verb = "forget"
 )
 
-// verbs has every verb with its past and its mark, in the order of a plan's sum.
+// verbs lists every verb with its past participle and its symbol, in the order of a plan's summary line.
 var verbs = []struct {
 	verb Verb
 	done string
@@ -44,20 +44,20 @@ var verbs = []struct {
 	{"undo", "undone", "-"},
 	{"restore", "restored", "-"},
 	{"remove", "removed", "-"},
-	{record, "recorded", "·"},
-	{forget, "forgotten", "·"},
+	{verbRecord, "recorded", "·"},
+	{verbForget, "forgotten", "·"},
 }
 
-// otherVerbs are the effects that a person knows under another word.
-var otherVerbs = map[port.Effect]Verb{"mark": "change", "hold": "change", "purge": "remove", port.EffectDelete: "remove"}
+// verbsByEffect holds the verbs that differ from the name of their effect.
+var verbsByEffect = map[port.Effect]Verb{"mark": "change", "hold": "change", "purge": "remove", port.EffectDelete: "remove"}
 
-// VerbOf says what happens to the thing that a change is about.
+// VerbOf returns the verb that describes c.
 func VerbOf(c port.Change) Verb {
 	own := Verb(c.Effect)
 	switch {
 	case c.Verb != "":
 		return Verb(c.Verb)
-	case own == record || own == forget:
+	case own == verbRecord || own == verbForget:
 		return own
 	case c.Op == state.Repair:
 		return "repair"
@@ -66,10 +66,10 @@ func VerbOf(c port.Change) Verb {
 	case c.Effect == port.EffectWrite:
 		return "change"
 	}
-	return cmp.Or(otherVerbs[c.Effect], own)
+	return cmp.Or(verbsByEffect[c.Effect], own)
 }
 
-// Done is the verb's past: created, stopped, restored.
+// Done returns the past participle: created, stopped, restored.
 func (v Verb) Done() string {
 	for _, known := range verbs {
 		if known.verb == v {
@@ -79,11 +79,12 @@ func (v Verb) Done() string {
 	return string(v)
 }
 
-// Silent says that the host does not notice.
-func (v Verb) Silent() bool { return v == record || v == forget }
+// Silent reports whether the verb changes only the journal.
+func (v Verb) Silent() bool { return v == verbRecord || v == verbForget }
 
-// mark is the sign of a change: "+" comes, "~" changes, "!" is repaired, "-" goes, "·" leaves the host alone.
-func (v Verb) mark() string {
+// symbol returns "+" for an addition, "~" for a change, "!" for a repair, "-" for a removal, and "·" if the host does
+// not change.
+func (v Verb) symbol() string {
 	for _, known := range verbs {
 		if known.verb == v {
 			return known.mark
@@ -95,8 +96,7 @@ func (v Verb) mark() string {
 // A Tally counts changes by their verbs.
 type Tally map[Verb]int
 
-// tallyOf counts changes.
-func tallyOf(changes []port.Change) Tally {
+func countByVerb(changes []port.Change) Tally {
 	t := Tally{}
 	for _, c := range changes {
 		t[VerbOf(c)]++
@@ -104,36 +104,36 @@ func tallyOf(changes []port.Change) Tally {
 	return t
 }
 
-// counts lists what changes the host, or else what does not.
-func (t Tally) counts(silent bool, say func(n int, v Verb) string) string {
+// formatCounts joins the counts of the journal-only verbs if silent is set, and of the other verbs if not.
+func (t Tally) formatCounts(silent bool, format func(n int, v Verb) string) string {
 	var parts []string
 	for _, known := range verbs {
 		if n := t[known.verb]; n > 0 && known.verb.Silent() == silent {
-			parts = append(parts, say(n, known.verb))
+			parts = append(parts, format(n, known.verb))
 		}
 	}
 	return strings.Join(parts, ", ")
 }
 
-// Todo tells what is to change on the host: "1 to create, 2 to stop"; "" for nothing.
+// Todo summarizes the planned changes to the host, like "1 to create, 2 to stop". It returns "" if there are none.
 func (t Tally) Todo() string {
-	return t.counts(false, func(n int, v Verb) string { return fmt.Sprintf("%d to %s", n, v) })
+	return t.formatCounts(false, func(n int, v Verb) string { return fmt.Sprintf("%d to %s", n, v) })
 }
 
-// Done tells what changed on the host: "1 created, 2 stopped"; "" for nothing.
+// Done summarizes the completed changes to the host, like "1 created, 2 stopped". It returns "" if there are none.
 func (t Tally) Done() string {
-	return t.counts(false, func(n int, v Verb) string { return fmt.Sprintf("%d %s", n, v.Done()) })
+	return t.formatCounts(false, func(n int, v Verb) string { return fmt.Sprintf("%d %s", n, v.Done()) })
 }
 
-// Rest tells of what the host does not notice: "1 only recorded"; "" for nothing.
+// Rest summarizes the journal-only changes, like "1 only recorded". It returns "" if there are none.
 func (t Tally) Rest() string {
-	return t.counts(true, func(n int, v Verb) string { return fmt.Sprintf("%d only %s", n, v.Done()) })
+	return t.formatCounts(true, func(n int, v Verb) string { return fmt.Sprintf("%d only %s", n, v.Done()) })
 }
 
-// restSentence is Rest as a sentence, with how many glyphs are as they should be.
-func (t Tally) restSentence(unchanged int) string {
+// unchangedSentence counts the glyphs that do not change the host, like "1 is only recorded, 2 are unchanged".
+func (t Tally) unchangedSentence(unchanged int) string {
 	isAre := func(n int) string { return map[bool]string{true: "is", false: "are"}[n == 1] }
-	text := t.counts(true, func(n int, v Verb) string { return fmt.Sprintf("%d %s only %s", n, isAre(n), v.Done()) })
+	text := t.formatCounts(true, func(n int, v Verb) string { return fmt.Sprintf("%d %s only %s", n, isAre(n), v.Done()) })
 	var parts []string
 	if text != "" {
 		parts = append(parts, text)
@@ -144,10 +144,10 @@ func (t Tally) restSentence(unchanged int) string {
 	return strings.Join(parts, ", ")
 }
 
-// NotUndone is what people read in place of "rolled_back" if the undo is not whole. JSON and the journal never have it.
+// NotUndone is displayed in place of "rolled_back" if the undo is incomplete. It never appears in JSON or the journal.
 const NotUndone state.Outcome = "not_undone"
 
-// ShownOutcome returns the outcome that people read. undoComplete is nil if it is not known.
+// ShownOutcome returns the outcome to display. undoComplete is nil if it is not known.
 func ShownOutcome(outcome state.Outcome, undoComplete *bool) state.Outcome {
 	if outcome == "rolled_back" && undoComplete != nil && !*undoComplete {
 		return NotUndone
@@ -155,7 +155,7 @@ func ShownOutcome(outcome state.Outcome, undoComplete *bool) state.Outcome {
 	return outcome
 }
 
-// Ended says how a leaf or a run ended, in a person's words.
+// Ended returns the display text for the outcome of a leaf or a run.
 func Ended(outcome state.Outcome) string {
 	switch outcome {
 	case state.Settled:
@@ -168,7 +168,7 @@ func Ended(outcome state.Outcome) string {
 	return strings.ReplaceAll(string(outcome), "_", " ")
 }
 
-// LeafName is what a person reads for a leaf's path.
+// LeafName returns the display name for a leaf's path.
 func LeafName(path string) string {
 	if path == WaveLeaf {
 		return "cleaning up"
@@ -176,7 +176,7 @@ func LeafName(path string) string {
 	return Printable(path)
 }
 
-// Verbs says what the plan does to each key, by leaf.
+// Verbs maps each changed key of the leaf to its verb.
 func (l *Leaf) Verbs() map[string]Verb {
 	all := map[string]Verb{}
 	for _, c := range l.Changes() {
@@ -185,14 +185,15 @@ func (l *Leaf) Verbs() map[string]Verb {
 	return all
 }
 
-// isLong says that the end of a plan is all that a person may read of it.
+// isLong reports whether the changes span several leaves and more than one screen, so that the plan needs totals at its
+// end.
 func (v *View) isLong() bool {
 	n := 0
 	for _, leaf := range v.Leaves {
 		n += len(leaf.Changes)
 	}
-	return n > longPlan && slices.ContainsFunc(v.Leaves, func(l LeafView) bool { return len(l.Changes) > 0 && len(l.Changes) < n })
+	return n > changesPerScreen && slices.ContainsFunc(v.Leaves, func(l LeafView) bool { return len(l.Changes) > 0 && len(l.Changes) < n })
 }
 
-// longPlan is how many changes fit on a screen.
-const longPlan = 20
+// changesPerScreen is how many changes fit on a screen.
+const changesPerScreen = 20

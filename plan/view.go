@@ -12,7 +12,7 @@ import (
 	"golem/state"
 )
 
-// A View is what a person reads of a plan, as plain values that a plan file can keep. Nothing secret is in it.
+// A View holds the printable content of a plan, as plain values that a plan file can store. It contains no secrets.
 type View struct {
 	Head
 	Empty      bool              `json:"Empty"`
@@ -34,34 +34,34 @@ type LeafView struct {
 	Needs   []string      `json:"Needs"`
 }
 
-// A ByProductView is what becomes of something that golem made beside a glyph.
+// A ByProductView is the planned change to a by-product, like a package's dependency.
 type ByProductView struct {
 	Resource string `json:"Resource"`
 	port.ByProduct
 }
 
-// A RunView is what runs because something else changes, and is no unit.
+// A RunView is a triggered action that does not affect a systemd unit, like a command.
 type RunView struct {
 	Action string      `json:"Action"`
 	Key    scrolls.Key `json:"Key"`
 	Reason string      `json:"Reason"`
 }
 
-// A CheckView is what has to hold of a leaf.
+// A CheckView describes a check that a leaf must pass.
 type CheckView struct {
 	Leaf string `json:"Leaf"`
 	Text string `json:"Text"`
 }
 
-// View returns the plan as a person reads it.
+// View returns the printable content of the plan.
 func (p *Plan) View() *View {
-	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Backups: p.backups(), Updates: len(p.Updates), Summary: p.Summary()}
+	v := &View{Head: p.Head, Empty: p.Empty(), Effects: p.Effects(), Backups: p.listBackups(), Updates: len(p.Updates), Summary: p.Summary()}
 	for _, leaf := range p.Leaves {
 		v.Leaves = append(v.Leaves, LeafView{leaf.Path, leaf.Gone, leaf.Changes(), leaf.Needs})
 	}
 	for _, t := range p.Wave {
-		if told := p.byProduct(t); told != nil {
-			v.ByProducts = append(v.ByProducts, ByProductView{p.redactor().Redact(t.Resource), *told})
+		if byProduct := p.describeByProduct(t); byProduct != nil {
+			v.ByProducts = append(v.ByProducts, ByProductView{p.redactor().Redact(t.Resource), *byProduct})
 		}
 	}
 	for _, d := range p.Due {
@@ -79,21 +79,21 @@ func (p *Plan) View() *View {
 	return v
 }
 
-// Text writes a plan as a person reads it.
+// Text prints the plan as human-readable text.
 func (p *Plan) Text(out *Printer) error { return p.View().Text(out) }
 
-// Text writes the plan as a person reads it.
+// Text prints the view as human-readable text.
 func (v *View) Text(out *Printer) error {
-	p := &layout.Page{To: out.w}
+	p := &layout.Page{Output: out.w}
 	p.WriteString(v.heading(out) + "\n")
 	v.writeBody(out, p)
-	p.WriteString("\n" + v.verdict(out) + "\n")
+	p.WriteString("\n" + v.summaryLine(out) + "\n")
 	p.Flush()
 	return p.Err
 }
 
-// body is all between the heading and the verdict.
-func (v *View) body(out *Printer) string {
+// bodyText returns the text between the heading and the summary line.
+func (v *View) bodyText(out *Printer) string {
 	var p layout.Page
 	v.writeBody(out, &p)
 	return p.String()
@@ -106,24 +106,24 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 			v.Name, Printable(v.LastSource), Printable(v.Source))
 		fmt.Fprintf(b, "\n%s\n", out.Warn(strings.Join(Wrap(text, out.Columns(0)), "\n")))
 	}
-	out.busy(b, v.Busy)
-	out.lost(b, v.Lost)
+	out.writeBusyWarning(b, v.Busy)
+	out.writeLostRunsWarning(b, v.Lost)
 	if v.Recovers != nil {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(v.Recovers.sentence()))
+		fmt.Fprintf(b, "\n%s\n", out.Warn(v.Recovers.describe()))
 	}
 	if v.Pending != nil {
 		fmt.Fprintf(b, "\n%s\n", out.Warn(fmt.Sprintf("Not now: %s. Until then golem changes nothing else.", v.Pending.Sentence())))
 	}
 	if !v.Empty {
-		out.data(b, v.Data)
+		out.writeData(b, v.Data)
 	}
 	var runs, checks, warnings []string
 	adopted, changed := 0, 0
 	for _, leaf := range v.Leaves {
-		out.leaf(p, leaf)
+		out.writeLeaf(p, leaf)
 		for _, c := range leaf.Changes {
-			for _, no := range c.Irreversible { // told again, where it cannot be overlooked
-				warnings = append(warnings, "  "+out.width.Beside(Printable(string(c.Key)), Printable(no), 2))
+			for _, effect := range c.Irreversible { // repeated in a section of its own, so that it is not overlooked
+				warnings = append(warnings, "  "+out.width.LabeledText(Printable(string(c.Key)), Printable(effect), 2))
 			}
 			if c.Adopts {
 				adopted++
@@ -133,22 +133,22 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 			}
 		}
 	}
-	out.byProducts(b, v.ByProducts)
-	out.keptBack(b, v.Upgrade)
+	out.writeByProducts(b, v.ByProducts)
+	out.writeKeptBack(b, v.Upgrade)
 	for _, r := range v.Runs {
-		runs = append(runs, fmt.Sprintf("  %s %s", out.Good(r.Action), out.width.Beside(Printable(string(r.Key)), Printable(r.Reason), 3+len(r.Action))))
+		runs = append(runs, fmt.Sprintf("  %s %s", out.Good(r.Action), out.width.LabeledText(Printable(string(r.Key)), Printable(r.Reason), 3+len(r.Action))))
 	}
 	for _, c := range v.Checks {
-		checks = append(checks, "  "+out.width.Beside(Printable(c.Leaf), Printable(c.Text), 2))
+		checks = append(checks, "  "+out.width.LabeledText(Printable(c.Leaf), Printable(c.Text), 2))
 	}
 	layout.Section(b, out.Bold("Triggered"), runs)
 	layout.Section(b, out.Bold("Checks"), checks)
-	out.warnings(b, v.Warnings)
-	out.backups(b, v.Backups)
+	out.writeWarnings(b, v.Warnings)
+	out.writeBackups(b, v.Backups)
 	layout.Section(b, out.Warn("Cannot be undone"), warnings)
-	out.units(b, v.Effects)
+	out.writeUnits(b, v.Effects)
 	if v.isLong() {
-		out.sums(b, v.Leaves)
+		out.writeLeafTotals(b, v.Leaves)
 	}
 	for _, key := range v.Unknown {
 		fmt.Fprintf(b, "\n%s: golem does not know this kind; left as it is\n", Printable(string(key)))
@@ -158,16 +158,16 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 	} else if v.Updates > 0 {
 		fmt.Fprintf(b, "\nThe journal updates %s; the host does not change.\n", Count(v.Updates, "record", "records"))
 	}
-	out.leftOut(b, v.LeftOut)
-	out.unplanned(b, v.Unplanned)
-	out.upgradeNotes(b, v.Upgrade, v.Reboots != nil && v.Reboots.Certain)
+	out.writeExcluded(b, v.LeftOut)
+	out.writeUnplanned(b, v.Unplanned)
+	out.writeUpgradeNotices(b, v.Upgrade, v.Reboots != nil && v.Reboots.Certain)
 	for _, note := range v.Notes {
-		fmt.Fprintf(b, "\n%s\n", out.width.Wrapped(Printable(note)))
+		fmt.Fprintf(b, "\n%s\n", out.width.WrapParagraph(Printable(note)))
 	}
 	if v.Reboots != nil {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(v.Reboots.Sentence()))))
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(v.Reboots.Sentence()))))
 	} else if text := v.Reboot.Sentence(); text != "" {
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(text))))
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(text))))
 	}
 	if adopted > 0 {
 		fmt.Fprintf(b, "\nAdopted: %s", Count(adopted, "existing glyph", "existing glyphs"))
@@ -176,8 +176,8 @@ func (v *View) writeBody(out *Printer, p *layout.Page) {
 		}
 		b.WriteString(".\n")
 	}
-	if v.Paused != nil { // last, so that it stands above the question
-		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.Wrapped(Printable(v.Paused.Sentence()))))
+	if v.Paused != nil { // last, so that it appears next to the approval prompt
+		fmt.Fprintf(b, "\n%s\n", out.Warn(out.width.WrapParagraph(Printable(v.Paused.Sentence()))))
 	}
 }
 
@@ -198,16 +198,16 @@ func (v *View) heading(out *Printer) string {
 	return fmt.Sprintf("%s · %s on %s · %s", out.Bold("golem plan"), Printable(v.title()), Printable(v.Host), next)
 }
 
-// verdict is the plan's last line.
-func (v *View) verdict(out *Printer) string {
+// summaryLine returns the plan's last line.
+func (v *View) summaryLine(out *Printer) string {
 	tally := Tally{}
 	for _, leaf := range v.Leaves {
-		for verb, n := range tallyOf(leaf.Changes) {
+		for verb, n := range countByVerb(leaf.Changes) {
 			tally[verb] += n
 		}
 	}
 	if v.Empty && v.Upgrade != nil {
-		return noUpgrade(v.Upgrade)
+		return emptyUpgradeSummary(v.Upgrade)
 	}
 	if len(tally) == 0 && v.Empty {
 		as := "the scroll"
@@ -216,10 +216,10 @@ func (v *View) verdict(out *Printer) string {
 		}
 		return fmt.Sprintf("No changes. %s %s.", Count(v.Summary.Unchanged, "glyph matches", "glyphs match"), as)
 	}
-	text, rest := "Plan: "+tally.Todo()+".", tally.restSentence(v.Summary.Unchanged)
+	text, rest := "Plan: "+tally.Todo()+".", tally.unchangedSentence(v.Summary.Unchanged)
 	if tally.Todo() == "" {
 		text = "Plan: nothing changes on the host."
-		if v.acts() {
+		if v.hasSideEffects() {
 			text = "Plan: no glyph changes."
 		}
 		rest = strings.Replace(strings.Replace(rest, " is ", " glyph is ", 1), " are ", " glyphs are ", 1)
@@ -227,11 +227,11 @@ func (v *View) verdict(out *Printer) string {
 	if rest != "" {
 		text += " " + rest + "."
 	}
-	return out.Bold("Plan:") + strings.TrimPrefix(out.width.WrappedAtStops(text), "Plan:")
+	return out.Bold("Plan:") + strings.TrimPrefix(out.width.WrapAtPunctuation(text), "Plan:")
 }
 
-// acts says whether something changes on the host beside the glyphs.
-func (v *View) acts() bool {
+// hasSideEffects reports whether the run changes the host through triggers, recovery, by-products or units.
+func (v *View) hasSideEffects() bool {
 	return len(v.Runs) > 0 || v.Recovers != nil ||
 		slices.ContainsFunc(v.ByProducts, func(p ByProductView) bool { return p.Op != state.Noop }) ||
 		slices.ContainsFunc(v.Effects, func(e port.UnitEffect) bool { return e.Do != "forget" })

@@ -1,17 +1,15 @@
-// Package unchanged remembers that an apply found nothing to do, and tells a later run whether that still holds, without
-// a plan: as git's index does, by the times of files.
+// Package unchanged caches the result of an apply that found nothing to do, so that a later run can skip planning. Like
+// git's index, it detects changes by file timestamps. If a plan is needed after all, the cache still saves rereading
+// the files whose timestamps are unchanged (known.go). See ADR 0031 and ADR 0061.
 //
-// It also tells what was read of each file (known.go): a plan that has to be made reads no file again that has its times.
+// A Memory lists all inputs of the plan: the files that the scroll was loaded from, and a host.Trace of the reads from
+// the host. Save writes it to a file beside the journal, and Recall checks each input again.
 //
-// A Memory has everything that the plan was made of. Inputs are what the scroll was loaded from, and a host.Trace is what
-// was read of the host. Save (save.go) writes it to a file beside the journal, and Recall (recall.go) looks at all of that again.
+// Invariants:
+//   - Any doubt is a cache miss: Recall returns no plan, and the caller makes one.
+//   - Nothing is cached if a file changed during or shortly before the run, because a second change within the same
+//     clock tick would leave the same timestamp.
+//   - Recall reruns every command that the plan ran, and compares its output.
 //
-// What always holds:
-//
-//   - Whatever is in doubt is no memory: Recall says no, and the caller makes its plan.
-//   - A file that changed shortly before the run, or during it, is not remembered: another change within the same tick of the
-//     clock would leave the same time.
-//   - Commands that the plan asked are asked again.
-//
-// The law of the package is in golem/commands: a plan with a memory is the plan without it.
+// The command line's tests check that a plan is the same with and without the cache.
 package unchanged

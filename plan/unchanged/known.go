@@ -7,22 +7,23 @@ import (
 	"golem/reconcilers/host"
 )
 
-// knownIn returns what the looks of a memory tell of files. They stay spelled out: a plan asks for each file once.
-func knownIn(looks []byte) host.Known {
-	at := map[string][]int{} // where the names in a directory begin, in their order
-	r := &reader{b: looks}
-	for len(r.b) > 0 {
-		dir, part := string(r.text()), reader{b: r.text()}
-		behind := len(looks) - len(r.b)
-		for len(part.b) > 0 {
-			at[dir] = append(at[dir], behind-len(part.b))
-			part.look()
+// indexObservations returns a function that looks up a path in the encoded observations. It decodes entries on demand,
+// because a plan asks for each file only once.
+func indexObservations(looks []byte) host.Known {
+	at := map[string][]int{} // the offsets of each directory's entries, sorted by name
+	r := &reader{buf: looks}
+	for len(r.buf) > 0 {
+		dir, part := string(r.readBytes()), reader{buf: r.readBytes()}
+		end := len(looks) - len(r.buf)
+		for len(part.buf) > 0 {
+			at[dir] = append(at[dir], end-len(part.buf))
+			part.readObservation()
 		}
-		if r.broken || part.broken {
+		if r.isCorrupt || part.isCorrupt {
 			return nil
 		}
 	}
-	read := func(from int) ([]byte, host.Look) { return (&reader{b: looks[from:]}).look() }
+	read := func(from int) ([]byte, host.Look) { return (&reader{buf: looks[from:]}).readObservation() }
 	return func(p string) (host.Look, bool) {
 		dir, name := host.Split(p)
 		names := at[dir]

@@ -19,27 +19,27 @@ import (
 	"golem/state"
 )
 
-// Recall returns the plan that the file remembers, if everything it was made of is as it was; nil if not. Either way, it returns
-// what was read of files then. What is damaged, belongs to somebody else or is of another golem is no memory.
+// Recall returns the plan cached in file if all its inputs are unchanged. If an input has changed, it returns the
+// cached observations of files instead. It ignores a file that is damaged, belongs to another user or has another key.
 func Recall(ctx context.Context, file string, key [32]byte, journal string, h *host.Host) (plan json.RawMessage, known host.Known) {
-	r := open(file)
-	if r == nil || !bytes.Equal(r.next(len(key)), key[:]) {
+	r := openCacheFile(file)
+	if r == nil || !bytes.Equal(r.readN(len(key)), key[:]) {
 		return nil, nil
 	}
-	if saved := int64(r.number()); time.Now().UnixNano() < saved { // the clock was set back: times tell nothing
+	if saved := int64(r.readUint64()); time.Now().UnixNano() < saved { // the clock was set back, so timestamps are unreliable
 		return nil, nil
 	}
-	was, answer, commands, inputs, looks := r.text(), r.text(), r.text(), r.text(), r.text()
+	was, answer, commands, inputs, looks := r.readBytes(), r.readBytes(), r.readBytes(), r.readBytes(), r.readBytes()
 	var asked []host.Asked
-	if r.broken || json.Unmarshal(commands, &asked) != nil {
+	if r.isCorrupt || json.Unmarshal(commands, &asked) != nil {
 		return nil, nil
 	}
-	if mark, _, err := state.Mark(journal); err != nil || mark != string(was) || !(&reader{b: inputs}).sameInputs() || !(&reader{b: looks}).sameHost(h) {
-		return nil, knownIn(looks)
+	if mark, _, err := state.Mark(journal); err != nil || mark != string(was) || !(&reader{buf: inputs}).areInputsUnchanged() || !(&reader{buf: looks}).isHostUnchanged(h) {
+		return nil, indexObservations(looks)
 	}
 	for _, a := range asked {
 		if !h.SameAnswer(ctx, a) {
-			return nil, knownIn(looks)
+			return nil, indexObservations(looks)
 		}
 	}
 	if ctx.Err() != nil {
@@ -48,14 +48,15 @@ func Recall(ctx context.Context, file string, key [32]byte, journal string, h *h
 	return answer, nil
 }
 
-// A reader reads what a writer spelled. At the first mistake it is broken, and everything it returns is empty.
+// A reader decodes a cache file. After the first error, isCorrupt is set and all reads return zero values.
 type reader struct {
-	b      []byte
-	broken bool
+	buf       []byte
+	isCorrupt bool
 }
 
-// open returns the file behind its head; nil if it is not whole, or somebody else may have written it.
-func open(file string) *reader {
+// openCacheFile returns a reader positioned after the header. It returns nil if the file is damaged, or if another user
+// may have written it.
+func openCacheFile(file string) *reader {
 	fd, err := unix.Open(file, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil
@@ -74,108 +75,108 @@ func open(file string) *reader {
 	if !ok || len(rest) < 4 || binary.LittleEndian.Uint32(rest) != crc32.Checksum(rest[4:], castagnoli) {
 		return nil
 	}
-	return &reader{b: rest[4:]}
+	return &reader{buf: rest[4:]}
 }
 
-func (r *reader) next(n int) []byte {
-	if n < 0 || n > len(r.b) {
-		r.broken, r.b = true, nil
+func (r *reader) readN(n int) []byte {
+	if n < 0 || n > len(r.buf) {
+		r.isCorrupt, r.buf = true, nil
 		return nil
 	}
-	part := r.b[:n]
-	r.b = r.b[n:]
+	part := r.buf[:n]
+	r.buf = r.buf[n:]
 	return part
 }
 
-func (r *reader) number() uint64 {
-	if b := r.next(8); b != nil {
+func (r *reader) readUint64() uint64 {
+	if b := r.readN(8); b != nil {
 		return binary.LittleEndian.Uint64(b)
 	}
 	return 0
 }
 
-func (r *reader) text() []byte { return r.next(int(r.number())) }
+func (r *reader) readBytes() []byte { return r.readN(int(r.readUint64())) }
 
-// look reads one name in a directory, and what was seen there.
-func (r *reader) look() (name []byte, l host.Look) {
-	head := r.next(4)
-	if r.broken {
+// readObservation reads the name and the observed state of one directory entry.
+func (r *reader) readObservation() (name []byte, l host.Look) {
+	head := r.readN(4)
+	if r.isCorrupt {
 		return nil, l
 	}
-	name = r.next(int(head[0]) | int(head[1])<<8)
+	name = r.readN(int(head[0]) | int(head[1])<<8)
 	l.Is, l.Read = host.Sight(head[2]), host.Reading(head[3])
 	if l.Is == host.SawOther || l.Is == host.SawDir {
-		l.Stat = r.stat()
+		l.Stat = r.readStat()
 	}
 	if l.Is == host.SawDir {
-		l.Attrs, l.Names = r.number(), r.number()
+		l.Attrs, l.Names = r.readUint64(), r.readUint64()
 	}
 	if l.Read&host.ReadContent != 0 {
-		copy(l.Content[:], r.next(len(l.Content)))
+		copy(l.Content[:], r.readN(len(l.Content)))
 	}
 	return name, l
 }
 
-func (r *reader) stat() (s host.Stat) {
-	s.Dev, s.Ino, s.Size, s.Mtime, s.Ctime = r.number(), r.number(), r.number(), int64(r.number()), int64(r.number())
-	s.Mode = uint32(r.number())
-	ids := r.number()
+func (r *reader) readStat() (s host.Stat) {
+	s.Dev, s.Ino, s.Size, s.Mtime, s.Ctime = r.readUint64(), r.readUint64(), r.readUint64(), int64(r.readUint64()), int64(r.readUint64())
+	s.Mode = uint32(r.readUint64())
+	ids := r.readUint64()
 	s.UID, s.GID = uint32(ids>>32), uint32(ids)
 	return s
 }
 
-// sameInputs looks again at what the scroll was loaded from.
-func (r *reader) sameInputs() bool {
-	for range r.number() {
-		path, was := r.text(), r.next(2*statLen)
-		if r.broken {
+// areInputsUnchanged reports whether the files that the scroll was loaded from are unchanged.
+func (r *reader) areInputsUnchanged() bool {
+	for range r.readUint64() {
+		path, was := r.readBytes(), r.readN(2*statLen)
+		if r.isCorrupt {
 			return false
 		}
-		is, err := inputAt(string(path))
+		is, err := statInput(string(path))
 		if err != nil || !bytes.Equal(appendStat(appendStat(nil, is[0]), is[1]), was) {
 			return false
 		}
 	}
-	return !r.broken
+	return !r.isCorrupt
 }
 
-// sameHost looks again at all that was read of the host, on all processors.
-func (r *reader) sameHost(h *host.Host) bool {
+// isHostUnchanged reports whether all paths that the plan read are unchanged. It checks them in parallel.
+func (r *reader) isHostUnchanged(h *host.Host) bool {
 	type part struct {
 		dir  string
 		rest []byte
 	}
 	var parts []part
-	for len(r.b) > 0 {
-		parts = append(parts, part{string(r.text()), r.text()})
+	for len(r.buf) > 0 {
+		parts = append(parts, part{string(r.readBytes()), r.readBytes()})
 	}
-	if r.broken {
+	if r.isCorrupt {
 		return false
 	}
 	var at atomic.Int64
-	var other atomic.Bool
-	look := func() {
-		for !other.Load() {
+	var changed atomic.Bool
+	worker := func() {
+		for !changed.Load() {
 			i := int(at.Add(1)) - 1
 			if i >= len(parts) {
 				return
 			}
-			if !sameDir(h, parts[i].dir, &reader{b: parts[i].rest}) {
-				other.Store(true)
+			if !isDirUnchanged(h, parts[i].dir, &reader{buf: parts[i].rest}) {
+				changed.Store(true)
 			}
 		}
 	}
 	var wait sync.WaitGroup
 	for range min(runtime.GOMAXPROCS(0), len(parts)) - 1 {
-		wait.Go(look)
+		wait.Go(worker)
 	}
-	look()
+	worker()
 	wait.Wait()
-	return !other.Load()
+	return !changed.Load()
 }
 
-// sameDir looks again at names in one directory.
-func sameDir(h *host.Host, dir string, r *reader) bool {
+// isDirUnchanged reports whether the entries of dir that r lists are unchanged.
+func isDirUnchanged(h *host.Host, dir string, r *reader) bool {
 	fd, err := h.OpenDir(dir)
 	if err != nil && !host.NoDir(err) {
 		return false
@@ -184,9 +185,9 @@ func sameDir(h *host.Host, dir string, r *reader) bool {
 		defer unix.Close(fd)
 	}
 	none := err != nil
-	for len(r.b) > 0 {
-		name, was := r.look()
-		if r.broken {
+	for len(r.buf) > 0 {
+		name, was := r.readObservation()
+		if r.isCorrupt {
 			return false
 		}
 		if none {
@@ -206,5 +207,5 @@ func sameDir(h *host.Host, dir string, r *reader) bool {
 			return false
 		}
 	}
-	return !r.broken
+	return !r.isCorrupt
 }

@@ -19,16 +19,16 @@ import (
 	"golem/state"
 )
 
-// A Memory is everything that a plan was made of, and what it said.
+// A Memory is a cache entry: a plan and all its inputs.
 type Memory struct {
-	// Key stands for all that is no file: arguments, variables, facts, golem itself.
+	// Key is a hash of the inputs that are not files: arguments, variables, facts and golem itself.
 	Key [32]byte
 	// Began is when the run began, before it read anything.
 	Began   time.Time
-	Journal string   // its path
+	Journal string   // the journal's path
 	Inputs  []string // absolute paths that the scroll was loaded from, or that it looked for
 	Host    *host.Host
-	Plan    json.RawMessage // for the caller
+	Plan    json.RawMessage // opaque to this package
 }
 
 // magic begins the file. It changes with the format.
@@ -36,10 +36,11 @@ const magic = "golem unchanged 2\n"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// ErrRecent says that something changed too shortly before the run to be told from a later change.
+// ErrRecent means that a file changed so recently that its timestamp might not reveal a further change.
 var ErrRecent = errors.New("something changed just now")
 
-// Save writes the memory to a file, or says why there can be none. It is no part of the journal: if it is lost, the next run takes longer.
+// Save writes the cache entry to file, or returns the reason why the plan cannot be cached. The file is not part of the
+// journal: losing it only slows the next run down.
 func (m *Memory) Save(file string) error {
 	looks, asked, err := m.Host.Trace.Looks()
 	if err != nil {
@@ -49,31 +50,31 @@ func (m *Memory) Save(file string) error {
 	if err != nil {
 		return err
 	}
-	if !m.old(since.UnixNano()) {
+	if !m.isOldEnough(since.UnixNano()) {
 		return ErrRecent
 	}
-	w := &writer{m: m, kept: map[uint64]bool{}}
-	w.b = append(w.b, m.Key[:]...)
-	w.number(uint64(time.Now().UnixNano()))
-	w.text(mark)
-	w.text(string(m.Plan))
+	w := &writer{entry: m, reliableDevices: map[uint64]bool{}}
+	w.buf = append(w.buf, m.Key[:]...)
+	w.writeUint64(uint64(time.Now().UnixNano()))
+	w.writeString(mark)
+	w.writeString(string(m.Plan))
 	commands, err := json.Marshal(asked)
 	if err != nil {
 		return err
 	}
-	w.text(string(commands))
-	if err := errors.Join(w.section(w.inputs), w.section(func() error { return w.looks(looks) })); err != nil {
+	w.writeString(string(commands))
+	if err := errors.Join(w.writeSection(w.writeInputs), w.writeSection(func() error { return w.writeObservations(looks) })); err != nil {
 		return err
 	}
-	head := binary.LittleEndian.AppendUint32([]byte(magic), crc32.Checksum(w.b, castagnoli))
-	return put(file, append(head, w.b...))
+	head := binary.LittleEndian.AppendUint32([]byte(magic), crc32.Checksum(w.buf, castagnoli))
+	return writeCacheFile(file, append(head, w.buf...))
 }
 
-// old says whether what changed last at a time would have another time if it changed once more since the run began.
-func (m *Memory) old(changed int64) bool { return host.TimestampReliable(changed, m.Began) }
+// isOldEnough reports whether any change since the run began would get a different timestamp than changed.
+func (m *Memory) isOldEnough(changed int64) bool { return host.TimestampReliable(changed, m.Began) }
 
-// put writes a file for golem's user alone, whole or not at all.
-func put(file string, data []byte) error {
+// writeCacheFile atomically writes a file that only golem's user can read, and evicts old entries.
+func writeCacheFile(file string, data []byte) error {
 	dir := filepath.Dir(file)
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
@@ -85,16 +86,16 @@ func put(file string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	return forget(dir)
+	return evictOldest(dir)
 }
 
-// most is how many scrolls are remembered.
-const most = 32
+// maxCacheFiles limits the number of scrolls that are cached.
+const maxCacheFiles = 32
 
-// forget removes the oldest files of a directory that holds too many.
-func forget(dir string) error {
+// evictOldest removes the oldest files in dir until at most maxCacheFiles remain.
+func evictOldest(dir string) error {
 	all, err := os.ReadDir(dir)
-	if err != nil || len(all) <= most {
+	if err != nil || len(all) <= maxCacheFiles {
 		return err
 	}
 	age := map[string]time.Time{}
@@ -104,37 +105,36 @@ func forget(dir string) error {
 		}
 	}
 	slices.SortFunc(all, func(a, b os.DirEntry) int { return age[a.Name()].Compare(age[b.Name()]) })
-	for _, entry := range all[:len(all)-most] {
+	for _, entry := range all[:len(all)-maxCacheFiles] {
 		err = errors.Join(err, os.Remove(filepath.Join(dir, entry.Name())))
 	}
 	return err
 }
 
-// A writer spells a memory.
+// A writer encodes a Memory.
 type writer struct {
-	m    *Memory
-	b    []byte
-	kept map[uint64]bool // file systems, and whether their times tell of every change
+	entry           *Memory
+	buf             []byte
+	reliableDevices map[uint64]bool // caches hasReliableTimestamps by device number
 }
 
-func (w *writer) number(n uint64) { w.b = binary.LittleEndian.AppendUint64(w.b, n) }
+func (w *writer) writeUint64(n uint64) { w.buf = binary.LittleEndian.AppendUint64(w.buf, n) }
 
-func (w *writer) text(s string) {
-	w.number(uint64(len(s)))
-	w.b = append(w.b, s...)
+func (w *writer) writeString(s string) {
+	w.writeUint64(uint64(len(s)))
+	w.buf = append(w.buf, s...)
 }
 
-// section spells a part as a text.
-func (w *writer) section(spell func() error) error {
-	at := len(w.b)
-	w.number(0)
-	err := spell()
-	binary.LittleEndian.PutUint64(w.b[at:], uint64(len(w.b)-at-8))
+// writeSection calls encode, and prefixes its output with the length.
+func (w *writer) writeSection(encode func() error) error {
+	at := len(w.buf)
+	w.writeUint64(0)
+	err := encode()
+	binary.LittleEndian.PutUint64(w.buf[at:], uint64(len(w.buf)-at-8))
 	return err
 }
 
-// stat spells what tells one state of a file from another.
-func (w *writer) stat(s host.Stat) { w.b = appendStat(w.b, s) }
+func (w *writer) writeStat(s host.Stat) { w.buf = appendStat(w.buf, s) }
 
 func appendStat(b []byte, s host.Stat) []byte {
 	for _, n := range [...]uint64{s.Dev, s.Ino, s.Size, uint64(s.Mtime), uint64(s.Ctime), uint64(s.Mode), uint64(s.UID)<<32 | uint64(s.GID)} {
@@ -145,27 +145,27 @@ func appendStat(b []byte, s host.Stat) []byte {
 
 const statLen = 7 * 8
 
-// inputs spells what the scroll was loaded from.
-func (w *writer) inputs() error {
-	all := slices.Compact(slices.Sorted(slices.Values(w.m.Inputs)))
-	w.number(uint64(len(all)))
+// writeInputs encodes the path and metadata of each file that the scroll was loaded from.
+func (w *writer) writeInputs() error {
+	all := slices.Compact(slices.Sorted(slices.Values(w.entry.Inputs)))
+	w.writeUint64(uint64(len(all)))
 	for _, path := range all {
-		is, err := inputAt(path)
+		is, err := statInput(path)
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(w.tells(path, is[0], unix.O_NOFOLLOW), w.tells(path, is[1], 0)); err != nil {
+		if err := errors.Join(w.checkTimestamp(path, is[0], unix.O_NOFOLLOW), w.checkTimestamp(path, is[1], 0)); err != nil {
 			return err
 		}
-		w.text(path)
-		w.stat(is[0])
-		w.stat(is[1])
+		w.writeString(path)
+		w.writeStat(is[0])
+		w.writeStat(is[1])
 	}
 	return nil
 }
 
-// inputAt looks at a path of the machine that golem runs on: at what stands there, and at what that leads to.
-func inputAt(path string) (is [2]host.Stat, err error) {
+// statInput returns the results of lstat and stat for a local path. A missing file gives zero values.
+func statInput(path string) (is [2]host.Stat, err error) {
 	for i, look := range []func(string, *unix.Stat_t) error{unix.Lstat, unix.Stat} {
 		var st unix.Stat_t
 		switch err := look(path, &st); {
@@ -178,44 +178,45 @@ func inputAt(path string) (is [2]host.Stat, err error) {
 	return is, nil
 }
 
-// tells refuses a file whose times may not tell of its next change. how is unix.O_NOFOLLOW where a link itself is meant.
-func (w *writer) tells(path string, s host.Stat, how int) error {
-	if s == (host.Stat{}) { // nothing is there
+// checkTimestamp returns an error if a file's timestamp might not reveal its next change. Pass unix.O_NOFOLLOW in
+// openFlags to check a symlink itself.
+func (w *writer) checkTimestamp(path string, s host.Stat, openFlags int) error {
+	if s == (host.Stat{}) { // the path does not exist
 		return nil
 	}
-	if !w.m.old(s.Ctime) {
+	if !w.entry.isOldEnough(s.Ctime) {
 		return ErrRecent
 	}
-	return w.local(path, s.Dev, how)
+	return w.checkFileSystem(path, s.Dev, openFlags)
 }
 
-// local refuses a file system that is not known to note the time of every change, like one of another machine, or of the kernel.
-func (w *writer) local(path string, dev uint64, how int) error {
-	known, ok := w.kept[dev]
+// checkFileSystem rejects file systems that may not timestamp every change, like NFS or /proc.
+func (w *writer) checkFileSystem(path string, dev uint64, openFlags int) error {
+	isReliable, ok := w.reliableDevices[dev]
 	if !ok {
 		var err error
-		if known, err = keepsTimes(path, how); err != nil {
+		if isReliable, err = hasReliableTimestamps(path, openFlags); err != nil {
 			return err
 		}
-		w.kept[dev] = known
+		w.reliableDevices[dev] = isReliable
 	}
-	if !known {
+	if !isReliable {
 		return fmt.Errorf("%s: its times may not tell of every change", path)
 	}
 	return nil
 }
 
-// chunk is how many names of one directory are looked at by one goroutine.
-const chunk = 512
+// entriesPerChunk is the number of directory entries that one goroutine of Recall checks at a time.
+const entriesPerChunk = 512
 
-// looks spells what was read of the host, directory by directory.
-func (w *writer) looks(looks host.Looks) error {
-	// Large directories first: so all processors end at about the same time.
+// writeObservations encodes the plan's reads from the host, directory by directory.
+func (w *writer) writeObservations(looks host.Looks) error {
+	// Large directories come first, so that Recall's goroutines finish at about the same time.
 	dirs := slices.SortedFunc(maps.Keys(looks), func(a, b string) int { return cmp.Or(len(looks[b])-len(looks[a]), cmp.Compare(a, b)) })
 	for _, dir := range dirs {
-		for part := range slices.Chunk(slices.Sorted(maps.Keys(looks[dir])), chunk) {
-			w.text(dir)
-			if err := w.section(func() error { return w.names(dir, part, looks[dir]) }); err != nil {
+		for part := range slices.Chunk(slices.Sorted(maps.Keys(looks[dir])), entriesPerChunk) {
+			w.writeString(dir)
+			if err := w.writeSection(func() error { return w.writeDirEntries(dir, part, looks[dir]) }); err != nil {
 				return err
 			}
 		}
@@ -223,25 +224,25 @@ func (w *writer) looks(looks host.Looks) error {
 	return nil
 }
 
-func (w *writer) names(dir string, names []string, looks map[string]*host.Look) error {
-	dir = filepath.Join(w.m.Host.Root, dir)
+func (w *writer) writeDirEntries(dir string, names []string, looks map[string]*host.Look) error {
+	dir = filepath.Join(w.entry.Host.Root, dir)
 	for _, name := range names {
 		l := looks[name]
-		w.b = append(w.b, byte(len(name)), byte(len(name)>>8), byte(l.Is), byte(l.Read))
-		w.b = append(w.b, name...)
+		w.buf = append(w.buf, byte(len(name)), byte(len(name)>>8), byte(l.Is), byte(l.Read))
+		w.buf = append(w.buf, name...)
 		switch l.Is {
 		case host.SawOther:
-			if err := w.tells(dir+"/"+name, l.Stat, unix.O_NOFOLLOW); err != nil {
+			if err := w.checkTimestamp(dir+"/"+name, l.Stat, unix.O_NOFOLLOW); err != nil {
 				return err
 			}
-			w.stat(l.Stat)
+			w.writeStat(l.Stat)
 		case host.SawDir:
-			w.stat(l.Stat)
-			w.number(l.Attrs)
-			w.number(l.Names)
+			w.writeStat(l.Stat)
+			w.writeUint64(l.Attrs)
+			w.writeUint64(l.Names)
 		}
 		if l.Read&host.ReadContent != 0 {
-			w.b = append(w.b, l.Content[:]...)
+			w.buf = append(w.buf, l.Content[:]...)
 		}
 	}
 	return nil

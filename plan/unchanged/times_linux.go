@@ -4,9 +4,9 @@ import "golang.org/x/sys/unix"
 
 const zfsMagic = 0x2fc12fc1
 
-// keepsTimes reports whether the file system of a path is known to note the time of every change. how has flags for open.
-func keepsTimes(path string, how int) (bool, error) {
-	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC|how, 0)
+// hasReliableTimestamps reports whether the file system of path is known to timestamp every change.
+func hasReliableTimestamps(path string, openFlags int) (bool, error) {
+	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC|openFlags, 0)
 	if err != nil {
 		return false, err
 	}

@@ -2,5 +2,5 @@
 
 package unchanged
 
-// keepsTimes knows only the file systems of Linux.
-func keepsTimes(string, int) (bool, error) { return false, nil }
+// hasReliableTimestamps always returns false, because golem knows only the file systems of Linux.
+func hasReliableTimestamps(string, int) (bool, error) { return false, nil }

@@ -8,13 +8,13 @@ import (
 	"github.com/muesli/termenv"
 )
 
-// undressed lays a text out as a style does, without colours.
-func undressed(texts ...string) string {
+// renderPlain joins texts and expands tabs as a lipgloss style does, but without colours.
+func renderPlain(texts ...string) string {
 	return strings.ReplaceAll(strings.Join(texts, " "), "\t", "    ")
 }
 
-// byLine dresses each line on its own: a style would fill them up to one width.
-func byLine(style lipgloss.Style) func(...string) string {
+// renderByLine styles each line separately, because lipgloss would pad all lines to the same width.
+func renderByLine(style lipgloss.Style) func(...string) string {
 	return func(texts ...string) string {
 		lines := strings.Split(strings.Join(texts, " "), "\n")
 		for i, line := range lines {
@@ -24,7 +24,7 @@ func byLine(style lipgloss.Style) func(...string) string {
 	}
 }
 
-// A Palette dresses texts. Its colours are among the sixteen that every terminal has, whatever its background.
+// A Palette holds functions that style text. It uses only the 16 ANSI colours, which suit any terminal and background.
 type Palette struct {
 	Red, Green, Yellow, Cyan, Bold, Faint func(...string) string
 }
@@ -32,17 +32,17 @@ type Palette struct {
 // NewPalette returns the palette for a stream. Without color, it only expands tabs.
 func NewPalette(w io.Writer, color bool) Palette {
 	r := lipgloss.NewRenderer(w)
-	r.SetHasDarkBackground(true) // asked for, it would wait for a terminal that may not answer
+	r.SetHasDarkBackground(true) // otherwise lipgloss queries the terminal, which may never answer
 	r.SetColorProfile(termenv.ANSI)
-	dressed := func(with lipgloss.Style) func(...string) string {
+	renderer := func(with lipgloss.Style) func(...string) string {
 		if !color {
-			return undressed
+			return renderPlain
 		}
-		return byLine(with)
+		return renderByLine(with)
 	}
-	in := func(c string) func(...string) string { return dressed(r.NewStyle().Foreground(lipgloss.Color(c))) }
+	in := func(c string) func(...string) string { return renderer(r.NewStyle().Foreground(lipgloss.Color(c))) }
 	return Palette{
 		Red: in("1"), Green: in("2"), Yellow: in("3"), Cyan: in("6"),
-		Bold: dressed(r.NewStyle().Bold(true)), Faint: dressed(r.NewStyle().Faint(true)),
+		Bold: renderer(r.NewStyle().Bold(true)), Faint: renderer(r.NewStyle().Faint(true)),
 	}
 }

@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// A Page gathers a text that may be very long.
+// A Page buffers text that may be very long.
 type Page struct {
 	strings.Builder
-	To  io.Writer // nil: the page keeps all of it
-	Err error     // of the first write that failed
+	Output io.Writer // if nil, the page keeps all text in memory
+	Err    error     // the first write error
 }
 
-// pageSize is how much a page gathers before it writes.
+// pageSize is the number of bytes that a page buffers before it writes.
 const pageSize = 64 << 10
 
-// FlushIfFull writes the page's text, if there is much of it.
+// FlushIfFull writes the buffered text once it reaches pageSize.
 func (p *Page) FlushIfFull() {
-	if p.To != nil && p.Len() >= pageSize {
+	if p.Output != nil && p.Len() >= pageSize {
 		p.Flush()
 		p.Grow(pageSize + pageSize/8)
 	}
@@ -27,7 +27,7 @@ func (p *Page) FlushIfFull() {
 // Flush writes the page's text.
 func (p *Page) Flush() {
 	if p.Err == nil {
-		_, p.Err = io.WriteString(p.To, p.String())
+		_, p.Err = io.WriteString(p.Output, p.String())
 	}
 	p.Reset()
 }

@@ -11,9 +11,9 @@ func Pad(s string, width int) string {
 	return s + strings.Repeat(" ", max(width-runewidth.StringWidth(s), 0))
 }
 
-// Column returns the width of a column with a text of each row. One long text does not push the other
+// ColumnWidth returns the width of the widest cell. The result is capped, so that one long cell does not push the other
 // columns off the screen.
-func Column[T any, S ~string](rows []T, text func(T) S) int {
+func ColumnWidth[T any, S ~string](rows []T, text func(T) S) int {
 	width := 0
 	for _, row := range rows {
 		width = max(width, runewidth.StringWidth(Printable(string(text(row)))))
@@ -29,7 +29,7 @@ func sum(widths []int) int {
 	return all
 }
 
-// Table returns rows under a header, with aligned columns. faint dresses the header.
+// Table returns rows under a header, with aligned columns. faint styles the header.
 func (w Width) Table(header []string, rows [][]string, faint func(...string) string) string {
 	width := make([]int, len(header))
 	for _, row := range append([][]string{header}, rows...) {
@@ -37,7 +37,7 @@ func (w Width) Table(header []string, rows [][]string, faint func(...string) str
 			width[i] = max(width[i], runewidth.StringWidth(cell))
 		}
 	}
-	// A long first cell, like a key, has a line to itself, so that it hides no other.
+	// A long first cell, like a key, gets its own line so that the other cells stay visible.
 	if all := w.Columns(0); all > 0 {
 		width[0] = min(width[0], max(all-2*len(width)-sum(width[1:]), all/3))
 	}
@@ -47,7 +47,7 @@ func (w Width) Table(header []string, rows [][]string, faint func(...string) str
 			cells[i] = Pad(cell, width[i])
 		}
 		if runewidth.StringWidth(row[0]) > width[0] {
-			alone, cells[0] = w.Hanging(row[0], 0, 2)+"\n", Pad("", width[0])
+			alone, cells[0] = w.HangingIndent(row[0], 0, 2)+"\n", Pad("", width[0])
 		}
 		return alone + w.Clip(strings.TrimRight(strings.Join(cells, "  "), " "), 0) + "\n"
 	}

@@ -9,7 +9,7 @@ import (
 // A Width is the number of columns that a line may have; 0 for no limit, as in a pipe.
 type Width int
 
-// Columns returns the width to wrap text at, if it begins at a column; 0 for no limit.
+// Columns returns the width available to text that starts at column from; 0 means no limit.
 func (w Width) Columns(from int) int {
 	if w == 0 {
 		return 0
@@ -17,7 +17,7 @@ func (w Width) Columns(from int) int {
 	return max(int(w)-from, 24)
 }
 
-// Fits reports whether a text that begins at a column ends before the line does.
+// Fits reports whether text fits on the line if it starts at column from.
 func (w Width) Fits(from int, text string) bool {
 	return w == 0 || from+runewidth.StringWidth(text) <= int(w)
 }
@@ -37,15 +37,14 @@ func Wrap(text string, width int) []string {
 		if line != "" {
 			line += " "
 		}
-		pieces := fold(word, width)
+		pieces := hardWrap(word, width)
 		lines = append(lines, pieces[:len(pieces)-1]...)
 		line += pieces[len(pieces)-1]
 	}
 	return append(lines, line)
 }
 
-// Lines makes text that may have several lines printable, line by line, and wraps each. The last line's end
-// is no line.
+// Lines splits text into escaped and wrapped lines, ignoring trailing newlines.
 func Lines(text string, width int) []string {
 	var lines []string
 	for line := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {
@@ -54,14 +53,14 @@ func Lines(text string, width int) []string {
 	return lines
 }
 
-// fold cuts text into lines of at most width columns: after a blank or a slash, if one stands in the second half of a
-// line. The lines put together are the text. 0 is no limit.
-func fold(text string, width int) []string {
+// hardWrap cuts text into lines of at most width columns without dropping any character. It prefers to cut after a
+// space or slash in the second half of a line. A width of 0 means no limit.
+func hardWrap(text string, width int) []string {
 	var lines []string
 	for width > 0 && runewidth.StringWidth(text) > width {
 		head := runewidth.Truncate(text, width, "")
 		if head == "" {
-			break // a sign that is wider than the line
+			break // a single character is wider than the line
 		}
 		if at := strings.LastIndexAny(head, " /") + 1; at > len(head)/2 {
 			head = head[:at]
@@ -72,13 +71,13 @@ func fold(text string, width int) []string {
 	return append(lines, text)
 }
 
-// Wrapped wraps a text that has the lines to itself.
-func (w Width) Wrapped(text string) string {
+// WrapParagraph wraps text to the full width.
+func (w Width) WrapParagraph(text string) string {
 	return strings.Join(Wrap(text, w.Columns(0)), "\n")
 }
 
-// WrappedAtStops is Wrapped for sums: a line ends after a comma or a full stop, so that a number stays with its words.
-func (w Width) WrappedAtStops(text string) string {
+// WrapAtPunctuation wraps text after commas and full stops, so that a count stays on the same line as its noun.
+func (w Width) WrapAtPunctuation(text string) string {
 	columns := w.Columns(0)
 	var lines []string
 	for part := range strings.SplitSeq(strings.NewReplacer(", ", ",\n", ". ", ".\n").Replace(text), "\n") {
@@ -92,13 +91,13 @@ func (w Width) WrappedAtStops(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// Hanging folds a text that begins at one column and goes on at another.
-func (w Width) Hanging(text string, first, rest int) string {
-	return strings.Join(fold(text, w.Columns(max(first, rest))), "\n"+strings.Repeat(" ", rest))
+// HangingIndent wraps text that starts at column first, and indents the following lines to column rest.
+func (w Width) HangingIndent(text string, first, rest int) string {
+	return strings.Join(hardWrap(text, w.Columns(max(first, rest))), "\n"+strings.Repeat(" ", rest))
 }
 
-// Beneath returns a text as lines of its own, wrapped and indented; "" for no text.
-func (w Width) Beneath(text string, indent int) string {
+// IndentBlock returns text as wrapped and indented lines, or "" if text is empty.
+func (w Width) IndentBlock(text string, indent int) string {
 	if text == "" {
 		return ""
 	}
@@ -106,15 +105,15 @@ func (w Width) Beneath(text string, indent int) string {
 	return lead + strings.Join(Wrap(text, w.Columns(indent)), "\n"+lead) + "\n"
 }
 
-// Beside writes a thing that begins at a column, and a text on it: beside it or, if that is too wide, beneath.
-func (w Width) Beside(thing, text string, at int) string {
-	if w.Fits(at+runewidth.StringWidth(thing)+2, text) {
-		return thing + "  " + text
+// LabeledText formats a label that starts at column at, with text beside it or, if that does not fit, below it.
+func (w Width) LabeledText(label, text string, at int) string {
+	if w.Fits(at+runewidth.StringWidth(label)+2, text) {
+		return label + "  " + text
 	}
-	return w.Hanging(thing, at, at+2) + "\n" + strings.TrimSuffix(w.Beneath(text, at+2), "\n")
+	return w.HangingIndent(label, at, at+2) + "\n" + strings.TrimSuffix(w.IndentBlock(text, at+2), "\n")
 }
 
-// Clip cuts a line that would wrap, and says so.
+// Clip truncates a line that would wrap, and ends it with an ellipsis.
 func (w Width) Clip(line string, indent int) string {
 	if w.Fits(indent, line) {
 		return line

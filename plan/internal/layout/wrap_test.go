@@ -14,7 +14,7 @@ func TestALongPathBreaksBehindASlash(t *testing.T) {
 		"/a/" + strings.Repeat("x", 30):               {"/a/xxxxxxxxxxxxx", strings.Repeat("x", 16), "x"},
 		"short":                                       {"short"},
 	} {
-		if got := fold(text, 16); !slices.Equal(got, want) || strings.Join(got, "") != text {
+		if got := hardWrap(text, 16); !slices.Equal(got, want) || strings.Join(got, "") != text {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"golem/state"
 )
 
-// opColors are the fill colours of glyphs by op. They are pale, so that black text stands out.
+// opColors are the fill colours of glyphs by operation. They are pale, so that black text is legible.
 var opColors = map[state.Op]string{
 	state.Install: "#c8e6c9", state.Replace: "#fff3c4", state.Repair: "#ffe0b2", state.Remove: "#ffcdd2", state.Noop: "#eceff1",
 }
@@ -16,31 +16,31 @@ var opColors = map[state.Op]string{
 // A Node is a scroll or a glyph of the tree.
 type Node struct {
 	ID, Label string
-	Under     string   // the ID of its parent; "" for the root
-	Op        state.Op // of a glyph; "" for a scroll
+	ParentID  string   // "" for the root
+	Op        state.Op // the glyph's operation; "" for a scroll
 }
 
 // Dot returns a tree as a graph for Graphviz.
 func Dot(name string, nodes []Node) string {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "digraph %s {\n  rankdir = LR\n  node [shape = box, style = \"filled,rounded\", fillcolor = white, fontname = \"sans-serif\"]\n", dotText(name))
+	fmt.Fprintf(b, "digraph %s {\n  rankdir = LR\n  node [shape = box, style = \"filled,rounded\", fillcolor = white, fontname = \"sans-serif\"]\n", quoteDot(name))
 	for _, n := range nodes {
 		if n.Op == "" {
-			fmt.Fprintf(b, "  %s [label = %s]\n", n.ID, dotText(n.Label))
+			fmt.Fprintf(b, "  %s [label = %s]\n", n.ID, quoteDot(n.Label))
 		} else {
-			fmt.Fprintf(b, "  %s [label = %s, fillcolor = \"%s\", tooltip = \"%s\"]\n", n.ID, dotText(n.Label), opColors[n.Op], n.Op)
+			fmt.Fprintf(b, "  %s [label = %s, fillcolor = \"%s\", tooltip = \"%s\"]\n", n.ID, quoteDot(n.Label), opColors[n.Op], n.Op)
 		}
 	}
 	for _, n := range nodes {
-		if n.Under != "" {
-			fmt.Fprintf(b, "  %s -> %s\n", n.Under, n.ID)
+		if n.ParentID != "" {
+			fmt.Fprintf(b, "  %s -> %s\n", n.ParentID, n.ID)
 		}
 	}
 	return b.String() + "}\n"
 }
 
-// dotText quotes a text for DOT (graphviz.org/doc/info/lang.html). Graphviz also reads entities in it.
-func dotText(s string) string {
+// quoteDot quotes s for DOT (graphviz.org/doc/info/lang.html). It escapes & because Graphviz decodes HTML entities.
+func quoteDot(s string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "&", "&amp;").Replace(layout.Printable(s)) + `"`
 }
 
@@ -49,11 +49,11 @@ func Mermaid(nodes []Node) string {
 	b := &strings.Builder{}
 	b.WriteString("flowchart LR\n")
 	for _, n := range nodes {
-		fmt.Fprintf(b, "  %s[\"%s\"]\n", n.ID, mermaidText(n.Label))
+		fmt.Fprintf(b, "  %s[\"%s\"]\n", n.ID, escapeMermaid(n.Label))
 	}
 	for _, n := range nodes {
-		if n.Under != "" {
-			fmt.Fprintf(b, "  %s --> %s\n", n.Under, n.ID)
+		if n.ParentID != "" {
+			fmt.Fprintf(b, "  %s --> %s\n", n.ParentID, n.ID)
 		}
 	}
 	for _, op := range []state.Op{state.Install, state.Replace, state.Repair, state.Remove, state.Noop} {
@@ -70,8 +70,8 @@ func Mermaid(nodes []Node) string {
 	return b.String()
 }
 
-// mermaidText writes the characters that Mermaid would read as markup by their numbers.
-func mermaidText(s string) string {
+// escapeMermaid replaces Mermaid's markup characters with numeric entities.
+func escapeMermaid(s string) string {
 	var b strings.Builder
 	for _, r := range layout.Printable(s) {
 		if strings.ContainsRune("\"#;<>&`\\*_", r) {

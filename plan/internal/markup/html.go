@@ -10,7 +10,8 @@ import (
 	"golem/reconcilers/port"
 )
 
-// htmlHead allows no script and nothing from elsewhere, whatever a name on the host may hold.
+// htmlHead starts the page. Its Content-Security-Policy forbids scripts and external resources, in case a name from the
+// host contains markup.
 const htmlHead = `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -33,45 +34,45 @@ pre span { display: inline-block; width: 100%%; box-sizing: border-box; vertical
 </style>
 `
 
-// manyChanges is how many changes a page may have and still show what is in each new thing. On a longer one the list is
-// read first, so only what changes or goes stands open.
-const manyChanges = 30
+// collapseThreshold is the number of changes above which the diffs of new resources start collapsed, to keep the list
+// readable.
+const collapseThreshold = 30
 
 // A Page has the texts of a plan that HTML lays out.
 type Page struct {
-	Heading, Verdict string
-	Notes            string // the rest of the plan's text, without leaves and units
+	Heading, Summary string
+	OtherText        string // the rest of the plan's text, without leaves and units
 	Units            []port.UnitEffect
 	Leaves           []Leaf
 }
 
 // A Leaf is one leaf of a Page.
 type Leaf struct {
-	Path    string
-	Gone    bool   // it is no longer in the scroll
-	Sums    string // how many changes it has of each verb
-	Changes []Change
+	Path      string
+	IsRemoved bool   // the leaf is no longer in the scroll
+	Totals    string // like "1 to create, 2 to stop"
+	Changes   []Change
 }
 
-// A Change is a change with the verb and the mark that a person reads for it.
+// A Change is a port.Change with the verb and the symbol to display.
 type Change struct {
 	*port.Change
-	Verb, Mark string
+	Verb, Symbol string
 }
 
-// HTML writes a plan as one page for a browser: the warnings and units first, and each leaf and diff to fold.
+// HTML writes a plan as a single web page: warnings and units first, and then collapsible leaves and diffs.
 func HTML(w io.Writer, v Page) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, htmlHead, asHTML(v.Heading))
-	fmt.Fprintf(&b, "<h1>%s</h1>\n<p>%s</p>\n", asHTML(v.Heading), asHTML(v.Verdict))
-	if text := strings.TrimSpace(v.Notes); text != "" {
-		fmt.Fprintf(&b, "<pre class=\"warn\">%s</pre>\n", asHTML(text))
+	fmt.Fprintf(&b, htmlHead, escapeHTML(v.Heading))
+	fmt.Fprintf(&b, "<h1>%s</h1>\n<p>%s</p>\n", escapeHTML(v.Heading), escapeHTML(v.Summary))
+	if text := strings.TrimSpace(v.OtherText); text != "" {
+		fmt.Fprintf(&b, "<pre class=\"warn\">%s</pre>\n", escapeHTML(text))
 	}
-	htmlWarnings(&b, v.Leaves)
+	writeIrreversible(&b, v.Leaves)
 	if len(v.Units) > 0 {
 		b.WriteString("<h2>Units</h2>\n<table>\n")
 		for _, e := range v.Units {
-			fmt.Fprintf(&b, "<tr><td class=\"%s\">%s<td class=\"key\">%s<td>%s\n", unitClass(e.Do), asHTML(e.Do), asHTML(e.Unit), asHTML(e.Reason))
+			fmt.Fprintf(&b, "<tr><td class=\"%s\">%s<td class=\"key\">%s<td>%s\n", unitClass(e.Do), escapeHTML(e.Do), escapeHTML(e.Unit), escapeHTML(e.Reason))
 		}
 		b.WriteString("</table>\n")
 	}
@@ -81,19 +82,19 @@ func HTML(w io.Writer, v Page) error {
 		changes += len(leaf.Changes)
 	}
 	for _, leaf := range v.Leaves {
-		htmlLeaf(&b, leaf, changes > manyChanges)
+		writeLeaf(&b, leaf, changes > collapseThreshold)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// htmlWarnings lists the changes that cannot be undone.
-func htmlWarnings(b *strings.Builder, leaves []Leaf) {
+// writeIrreversible lists the changes that cannot be undone.
+func writeIrreversible(b *strings.Builder, leaves []Leaf) {
 	title := "<h2>Cannot be undone</h2>\n<table>\n"
 	for _, leaf := range leaves {
 		for _, c := range leaf.Changes {
 			for _, no := range c.Irreversible {
-				fmt.Fprintf(b, "%s<tr><td class=\"key mod\">%s<td>%s\n", title, asHTML(string(c.Key)), asHTML(no))
+				fmt.Fprintf(b, "%s<tr><td class=\"key mod\">%s<td>%s\n", title, escapeHTML(string(c.Key)), escapeHTML(no))
 				title = ""
 			}
 		}
@@ -103,25 +104,25 @@ func htmlWarnings(b *strings.Builder, leaves []Leaf) {
 	}
 }
 
-func htmlLeaf(b *strings.Builder, leaf Leaf, many bool) {
+func writeLeaf(b *strings.Builder, leaf Leaf, many bool) {
 	if len(leaf.Changes) == 0 {
 		return
 	}
 	gone := ""
-	if leaf.Gone {
+	if leaf.IsRemoved {
 		gone = " (no longer in the scroll)"
 	}
-	fmt.Fprintf(b, "<details open><summary><b>%s</b>%s <span class=\"pale\">%s</span></summary>\n", asHTML(leaf.Path), gone, asHTML(leaf.Sums))
+	fmt.Fprintf(b, "<details open><summary><b>%s</b>%s <span class=\"pale\">%s</span></summary>\n", escapeHTML(leaf.Path), gone, escapeHTML(leaf.Totals))
 	for _, c := range leaf.Changes {
-		class := markClass(c.Mark)
+		class := symbolClass(c.Symbol)
 		head := fmt.Sprintf("<span class=\"%s\">%s</span> <span class=\"key\">%s</span> <span class=\"%s\">%s</span> <span class=\"pale\">%s</span>",
-			class, c.Mark, asHTML(string(c.Key)), class, asHTML(c.Verb), asHTML(c.Reason))
+			class, c.Symbol, escapeHTML(string(c.Key)), class, escapeHTML(c.Verb), escapeHTML(c.Reason))
 		if c.Diff == "" {
 			fmt.Fprintf(b, "<div class=\"glyph\">%s</div>\n", head)
 			continue
 		}
 		diff, opened := htmlDiff(c), " open"
-		if lines := strings.Count(diff, "\n"); lines > layout.MaxDiffLines || many && c.Mark == "+" {
+		if lines := strings.Count(diff, "\n"); lines > layout.MaxDiffLines || many && c.Symbol == "+" {
 			opened, head = "", fmt.Sprintf("%s <span class=\"pale size\">(%s)</span>", head, layout.Count(lines, "line", "lines"))
 		}
 		fmt.Fprintf(b, "<details%s><summary>%s</summary><pre>%s</pre></details>\n", opened, head, diff)
@@ -144,12 +145,12 @@ func htmlDiff(c Change) string {
 		case strings.HasPrefix(line, "-"):
 			class = "del"
 		}
-		fmt.Fprintf(&b, "<span class=\"%s\">%s</span>\n", class, asHTML(line))
+		fmt.Fprintf(&b, "<span class=\"%s\">%s</span>\n", class, escapeHTML(line))
 	}
 	return b.String()
 }
 
-func markClass(mark string) string {
+func symbolClass(mark string) string {
 	switch mark {
 	case "+":
 		return "add"
@@ -173,8 +174,8 @@ func unitClass(does string) string {
 	return "pale"
 }
 
-// asHTML is a text that stays text in a page. Lines and tabs stay what they are.
-func asHTML(text string) string {
+// escapeHTML escapes markup and control characters, but keeps newlines and tabs.
+func escapeHTML(text string) string {
 	var b strings.Builder
 	for part := range strings.SplitAfterSeq(text, "\n") {
 		for i, word := range strings.Split(strings.TrimSuffix(part, "\n"), "\t") {

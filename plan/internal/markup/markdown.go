@@ -9,21 +9,20 @@ import (
 	"golem/plan/internal/layout"
 )
 
-// maxMarkdown bounds the Markdown of a plan, in bytes. Forges take comments of up to 65,536 characters.
-const maxMarkdown = 60_000
+// maxMarkdownBytes limits the size of the Markdown. GitHub accepts comments of up to 65,536 characters.
+const maxMarkdownBytes = 60_000
 
-// Markdown writes a plan for a comment on a pull request: a heading, the verdict, and the body in a block that a forge
-// colours as a diff.
-func Markdown(w io.Writer, heading, verdict, body string) error {
+// Markdown writes a plan as a pull request comment: a heading, the summary line, and the body in a diff code block.
+func Markdown(w io.Writer, heading, summary, body string) error {
 	body = strings.Trim(body, "\n")
 	var b strings.Builder
-	fmt.Fprintf(&b, "### %s\n\n**%s**\n", markdownText(heading), markdownText(verdict))
+	fmt.Fprintf(&b, "### %s\n\n**%s**\n", escapeMarkdown(heading), escapeMarkdown(summary))
 	if body != "" {
 		lines := strings.Split(body, "\n")
 		left := 0
 		var block strings.Builder
 		for i, line := range lines {
-			if block.Len()+len(line) > maxMarkdown {
+			if block.Len()+len(line) > maxMarkdownBytes {
 				left = len(lines) - i
 				break
 			}
@@ -39,7 +38,7 @@ func Markdown(w io.Writer, heading, verdict, body string) error {
 	return err
 }
 
-// diffLine moves the mark of a line to its start, where a forge looks for it.
+// diffLine moves a line's +, - or ! to the first column, where diff highlighting expects it.
 func diffLine(line string) string {
 	text := strings.TrimLeft(line, " ")
 	if text == "" || len(text) == len(line) || !strings.ContainsRune("+-!", rune(text[0])) {
@@ -48,7 +47,7 @@ func diffLine(line string) string {
 	return text[:1] + line[:len(line)-len(text)] + text[1:]
 }
 
-// longestRun returns how many of a byte follow each other at most.
+// longestRun returns the length of the longest run of c in s.
 func longestRun(s string, c byte) int {
 	most, run := 0, 0
 	for i := range len(s) {
@@ -60,8 +59,8 @@ func longestRun(s string, c byte) int {
 	return most
 }
 
-// markdownText escapes the characters that Markdown would take for markup.
-func markdownText(s string) string {
+// escapeMarkdown escapes the characters that Markdown would take for markup.
+func escapeMarkdown(s string) string {
 	var b strings.Builder
 	for _, r := range s {
 		if r < utf8.RuneSelf && strings.ContainsRune("\\`*_{}[]<>#|@", r) {
