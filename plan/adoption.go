@@ -10,18 +10,18 @@ import (
 
 // markAdoptions marks the changes that take over an existing resource because of an adopt block. It skips glyphs that
 // are managed already.
-func (m *planner) markAdoptions() {
+func (pl *planner) markAdoptions() {
 	named := map[scrolls.Key]*scrolls.Glyph{}
-	for _, g := range m.allGlyphs {
-		if g.AdoptAt != nil && m.applied[g.Key] == nil {
+	for _, g := range pl.allGlyphs {
+		if g.AdoptAt != nil && pl.applied[g.Key] == nil {
 			named[g.Key] = g
 		}
 	}
-	for _, leaf := range m.plan.Leaves {
+	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
 			for i := range t.Changes {
 				if g := named[t.Changes[i].Key]; g != nil {
-					m.markAdoption(g, &t.Changes[i])
+					pl.markAdoption(g, &t.Changes[i])
 					delete(named, g.Key) // only the first leaf of a shared key adopts it
 				}
 			}
@@ -30,9 +30,9 @@ func (m *planner) markAdoptions() {
 }
 
 // markAdoption marks c as an adoption, or records an error if the resource does not exist.
-func (m *planner) markAdoption(g *scrolls.Glyph, c *port.Change) {
+func (pl *planner) markAdoption(g *scrolls.Glyph, c *port.Change) {
 	if c.Op != state.Install || !c.There {
-		m.diagnostics = append(m.diagnostics, scrolls.PlacedProblem{At: *g.AdoptAt, Problem: scrolls.Problem{
+		pl.diagnostics = append(pl.diagnostics, scrolls.PlacedProblem{At: *g.AdoptAt, Problem: scrolls.Problem{
 			Summary: "Nothing to adopt",
 			Detail:  fmt.Sprintf("There is no %s to take over. If golem is to create it, remove the adopt block.", c.Key),
 		}})

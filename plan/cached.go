@@ -29,7 +29,9 @@ func (p *Plan) Traced() bool { return p.isFullyTraced }
 // Nothing encodes a plan without changes for the cache; TellNothing decodes it. It returns false if the plan cannot be
 // cached, for example because the decoded plan would print differently.
 func (p *Plan) Nothing() (json.RawMessage, bool) {
-	if !p.isFullyTraced || !p.Empty() || len(p.Updates)+len(p.Unplanned) > 0 || p.Recovers != nil || p.Pending != nil || p.Busy != nil || p.LeftOut != nil {
+	hasWork := !p.Empty() || len(p.Updates)+len(p.Unplanned) > 0
+	hasUnfinishedRun := p.Recovers != nil || p.Pending != nil || p.Busy != nil
+	if !p.isFullyTraced || hasWork || hasUnfinishedRun || p.LeftOut != nil {
 		return nil, false
 	}
 	n := cachedPlan{Head: p.Head, Unchanged: p.unchangedCount}
@@ -77,12 +79,12 @@ func (p *Plan) renderAllFormats() []byte {
 }
 
 // isFullyTraced reports whether every kind involved in the plan records all its reads in host.Trace.
-func (m *planner) isFullyTraced() bool {
+func (pl *planner) isFullyTraced() bool {
 	sorts := map[string]bool{port.UpgradeSort: true} // planning a scroll never reads the records of upgrades
 	for _, kind := range reconcilers.All {
 		sorts[kind.Sort] = sorts[kind.Sort] || kind.Traced
 	}
-	for _, e := range m.snap.Ledger {
+	for _, e := range pl.snap.Ledger {
 		if e != nil && !sorts[e.Sort] {
 			return false
 		}
@@ -91,10 +93,10 @@ func (m *planner) isFullyTraced() bool {
 		kind := reconcilers.KindOf(g.Kind)
 		return kind != nil && kind.Traced && sorts[kind.Of(g).Sort]
 	}
-	for _, was := range m.plan.oldApplied {
+	for _, was := range pl.plan.oldApplied {
 		if !isTraced(was.Glyph) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(m.allGlyphs, func(g *scrolls.Glyph) bool { return !isTraced(g) })
+	return !slices.ContainsFunc(pl.allGlyphs, func(g *scrolls.Glyph) bool { return !isTraced(g) })
 }

@@ -29,19 +29,19 @@ func (p *Plan) ChecksOf(leaf string) []Check {
 }
 
 // listChecks fills in Plan.AllChecks from the scroll.
-func (m *planner) listChecks() {
-	for _, leaf := range m.Scroll.Leaves {
+func (pl *planner) listChecks() {
+	for _, leaf := range pl.Scroll.Leaves {
 		for _, g := range leaf.Checks {
-			m.plan.AllChecks = append(m.plan.AllChecks, Check{leaf.Path, g, !checks.CanRun(m.World.Host, g), !m.plan.Whole(leaf.Path)})
+			pl.plan.AllChecks = append(pl.plan.AllChecks, Check{leaf.Path, g, !checks.CanRun(pl.World.Host, g), !pl.plan.Whole(leaf.Path)})
 		}
 	}
 }
 
 // scheduleChecks selects the checks that the run executes.
-func (m *planner) scheduleChecks() {
-	for _, c := range m.plan.AllChecks {
-		if !c.Left && m.mustRunCheck(c) {
-			m.plan.Checks = append(m.plan.Checks, c)
+func (pl *planner) scheduleChecks() {
+	for _, c := range pl.plan.AllChecks {
+		if !c.Left && pl.mustRunCheck(c) {
+			pl.plan.Checks = append(pl.plan.Checks, c)
 		}
 	}
 }
@@ -49,14 +49,14 @@ func (m *planner) scheduleChecks() {
 // mustRunCheck reports whether the check is pending from an earlier run, or this run changes its leaf or fires one of
 // the leaf's triggers. A monitor counts only if it is pending: otherwise it runs with the host's health checks before
 // and after the run, which a plan does not list.
-func (m *planner) mustRunCheck(c Check) bool {
+func (pl *planner) mustRunCheck(c Check) bool {
 	if checks.IsMonitor(c.Glyph) {
-		return m.plan.isCarriedOver(c.Leaf, c.Name())
+		return pl.plan.isCarriedOver(c.Leaf, c.Name())
 	}
-	if m.plan.isCarriedOver(c.Leaf, c.Name()) || slices.ContainsFunc(m.plan.Due, func(d Due) bool { return d.Leaf == c.Leaf }) {
+	if pl.plan.isCarriedOver(c.Leaf, c.Name()) || slices.ContainsFunc(pl.plan.Due, func(d Due) bool { return d.Leaf == c.Leaf }) {
 		return true
 	}
-	return slices.ContainsFunc(m.plan.Leaves, func(leaf *Leaf) bool {
+	return slices.ContainsFunc(pl.plan.Leaves, func(leaf *Leaf) bool {
 		return leaf.Path == c.Leaf && slices.ContainsFunc(leaf.Turns, func(t *port.Turn) bool {
 			return t.Step != nil && slices.ContainsFunc(t.Step.Glyphs, func(part state.StepGlyph) bool { return part.Changed })
 		})
@@ -66,11 +66,11 @@ func (m *planner) mustRunCheck(c Check) bool {
 // resolvePendingCheck maps a pending check in the journal to checks of the current scroll, so that renaming a leaf or
 // editing a check does not hide a failure. It prefers the same check in the same leaf, then the same check in a leaf
 // that took over the old leaf's glyphs, and finally any check with that name or in such a leaf.
-func (m *planner) resolvePendingCheck(d state.Due) []Check {
+func (pl *planner) resolvePendingCheck(d state.Due) []Check {
 	leaves := []string{d.Leaf}
-	for _, leaf := range m.Scroll.Leaves {
+	for _, leaf := range pl.Scroll.Leaves {
 		held := func(g *scrolls.Glyph) bool {
-			was, ok := m.applied[g.Key]
+			was, ok := pl.applied[g.Key]
 			return ok && slices.Contains(was.Leaves(), d.Leaf)
 		}
 		if slices.ContainsFunc(leaf.Glyphs, held) {
@@ -78,7 +78,7 @@ func (m *planner) resolvePendingCheck(d state.Due) []Check {
 		}
 	}
 	var same, others []Check
-	for _, c := range m.plan.AllChecks {
+	for _, c := range pl.plan.AllChecks {
 		succeeds, named := slices.Contains(leaves, c.Leaf), c.Name() == d.Name
 		switch {
 		case named && c.Leaf == d.Leaf:

@@ -108,7 +108,8 @@ func (p Part) excludeUnreadableData() (lacking map[string]error, choice *Choice)
 	own := *cmp.Or(p.Choice, &Choice{})
 	own.Excludes = slices.Concat(own.Excludes, slices.Sorted(maps.Keys(lacking)))
 	for _, a := range p.Applied {
-		if a.Lineage == p.Lineage && !declared[a.Key] && (unsure || held[a.Key]) {
+		mayBeDeclared := unsure || held[a.Key]
+		if a.Lineage == p.Lineage && !declared[a.Key] && mayBeDeclared {
 			own.Excludes = append(own.Excludes, string(a.Key))
 		}
 	}

@@ -159,16 +159,16 @@ func (k *knownKeys) suggestKey(text string, own scrolls.Key) string {
 
 // warnOfIneffectiveConfig appends the result of Doubts to the plan's warnings. It does nothing for a rollback, whose
 // scroll comes from the journal and cannot be edited.
-func (m *planner) warnOfIneffectiveConfig() {
-	if m.Back != nil {
+func (pl *planner) warnOfIneffectiveConfig() {
+	if pl.Back != nil {
 		return
 	}
-	for _, d := range Doubts(m.Scroll, m.Snapshot.Applied) {
+	for _, d := range Doubts(pl.Scroll, pl.Snapshot.Applied) {
 		w := Warning{Key: validUTF8(d.At.Filename), Message: validUTF8(d.Detail)}
 		if g := d.Glyph; g != nil {
 			w = Warning{g.Leaf, string(g.Key), d.Attr, validUTF8(fmt.Sprintf("%s:%d: %s", d.At.Filename, d.At.Start.Line, d.Detail))}
 		}
-		m.plan.Warnings = append(m.plan.Warnings, w)
-		m.plan.lintWarningCount++
+		pl.plan.Warnings = append(pl.plan.Warnings, w)
+		pl.plan.lintWarningCount++
 	}
 }

@@ -191,7 +191,8 @@ func MovedOnHost(was, is []Fingerprint) []string {
 	var all []string
 	for _, w := range was {
 		i, there := now[w.Name]
-		if there && !looked[w.Name] && i.Record == w.Record && i.Seen != w.Seen {
+		onlyHostChanged := i.Record == w.Record && i.Seen != w.Seen
+		if there && !looked[w.Name] && onlyHostChanged {
 			all = append(all, w.What+": it changed on the host")
 		}
 		looked[w.Name] = true

@@ -82,8 +82,9 @@ type ChangeJSON struct {
 
 // reasonInJSON returns a change's reason, with a fallback for changes whose text shows only a verb.
 func reasonInJSON(c LeafChange) string {
+	overwritesFile := c.Op == state.Install && c.Effect == port.EffectWrite && c.There
 	switch {
-	case c.Reason != "" && c.Op == state.Install && c.Effect == port.EffectWrite && c.There && c.Detail != "":
+	case overwritesFile && c.Reason != "" && c.Detail != "":
 		return c.Reason + "; " + strings.TrimPrefix(c.Detail, "; ") // the size and hash of the replaced file
 	case c.Reason != "":
 		return c.Reason

@@ -29,22 +29,22 @@ type LeftKey struct {
 }
 
 // applyChoice resolves --target and --exclude, and fills in Plan.LeftOut.
-func (m *planner) applyChoice() error {
-	picks, err := m.Choice.Pick(m.Scroll, m.Lineage, m.snap.Applied)
+func (pl *planner) applyChoice() error {
+	picks, err := pl.Choice.Pick(pl.Scroll, pl.Lineage, pl.snap.Applied)
 	if err != nil || picks == nil {
 		return err
 	}
-	m.selection, m.appliedByLeaf = picks, map[string][]*state.Applied{}
-	held := m.appliedByID()
+	pl.selection, pl.appliedByLeaf = picks, map[string][]*state.Applied{}
+	held := pl.appliedByID()
 	for _, a := range held {
-		m.appliedByLeaf[a.Leaf] = append(m.appliedByLeaf[a.Leaf], a)
+		pl.appliedByLeaf[a.Leaf] = append(pl.appliedByLeaf[a.Leaf], a)
 	}
 	left := &LeftOut{
-		Targets: append([]string{}, m.Choice.Targets...), Excludes: append([]string{}, m.Choice.Excludes...),
+		Targets: append([]string{}, pl.Choice.Targets...), Excludes: append([]string{}, pl.Choice.Excludes...),
 		Glyphs: []LeftKey{}, Due: []string{}, Leaves: []string{},
 	}
 	listed := map[string]bool{} // leaves that the run touches, or that are in left.Leaves
-	for _, n := range listCandidates(m.Scroll, m.Lineage, m.snap.Applied) {
+	for _, n := range listCandidates(pl.Scroll, pl.Lineage, pl.snap.Applied) {
 		if picks[n.id] {
 			listed[n.leaf] = true
 			continue
@@ -58,54 +58,54 @@ func (m *planner) applyChoice() error {
 			left.Leaves = append(left.Leaves, k.Leaf)
 		}
 	}
-	m.plan.LeftOut = left
+	pl.plan.LeftOut = left
 	return nil
 }
 
 // isLeafSelected reports whether any declared or applied glyph of the leaf is selected.
-func (m *planner) isLeafSelected(leaf *scrolls.Leaf) bool {
-	return m.selection == nil || slices.ContainsFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return m.selection.hasIn(g.Key, g.Leaf) }) ||
-		slices.ContainsFunc(m.appliedByLeaf[leaf.Path], func(a *state.Applied) bool { return m.selection[a.Key] })
+func (pl *planner) isLeafSelected(leaf *scrolls.Leaf) bool {
+	return pl.selection == nil || slices.ContainsFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return pl.selection.hasIn(g.Key, g.Leaf) }) ||
+		slices.ContainsFunc(pl.appliedByLeaf[leaf.Path], func(a *state.Applied) bool { return pl.selection[a.Key] })
 }
 
 // isCompleteAfterRun reports whether the leaf will fully match the scroll: it is selected, and its excluded glyphs are
 // already applied as declared.
-func (m *planner) isCompleteAfterRun(leaf *scrolls.Leaf) bool {
-	if m.selection == nil || !m.isLeafSelected(leaf) {
-		return m.selection == nil
+func (pl *planner) isCompleteAfterRun(leaf *scrolls.Leaf) bool {
+	if pl.selection == nil || !pl.isLeafSelected(leaf) {
+		return pl.selection == nil
 	}
 	declared := map[scrolls.Key]bool{}
 	for _, g := range leaf.Glyphs {
-		id := m.plan.declarationID(g.Key, g.Leaf)
+		id := pl.plan.declarationID(g.Key, g.Leaf)
 		declared[id] = true
 		isApplied := func(a *state.Applied) bool { return a.Key == id && reconcilers.CID(a.Glyph) == reconcilers.CID(g) }
-		if !m.selection[id] && !slices.ContainsFunc(m.appliedByLeaf[leaf.Path], isApplied) {
+		if !pl.selection[id] && !slices.ContainsFunc(pl.appliedByLeaf[leaf.Path], isApplied) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(m.appliedByLeaf[leaf.Path], func(a *state.Applied) bool { return !declared[a.Key] && !m.selection[a.Key] })
+	return !slices.ContainsFunc(pl.appliedByLeaf[leaf.Path], func(a *state.Applied) bool { return !declared[a.Key] && !pl.selection[a.Key] })
 }
 
 // Whole reports whether a leaf will fully match the scroll if the run succeeds.
 func (p *Plan) Whole(leaf string) bool { return p.LeftOut == nil || p.completeLeaves[leaf] }
 
 // rejectReplacingExcluded records an error for each glyph that would replace a glyph that is excluded from the run.
-func (m *planner) rejectReplacingExcluded() {
-	if m.selection == nil {
+func (pl *planner) rejectReplacingExcluded() {
+	if pl.selection == nil {
 		return
 	}
 	held := map[string]scrolls.Key{} // by resource
-	for _, a := range m.applied {
-		k := m.plan.sharedKeys[a.Key]
-		stays := !m.selection.Has(a.Key) || (k != nil && !k.isRemoved())
+	for _, a := range pl.applied {
+		k := pl.plan.sharedKeys[a.Key]
+		stays := !pl.selection.Has(a.Key) || (k != nil && !k.isRemoved())
 		if stays && reconcilers.Occupies(a.Glyph) {
 			held[host.RecordKey(a.Sort, a.Resource)] = a.Key
 		}
 	}
-	for _, g := range m.selectedGlyphs {
-		was, taken := held[host.RecordKey(reconcilers.FormOf(g).Sort, m.locations[g].Resource)]
+	for _, g := range pl.selectedGlyphs {
+		was, taken := held[host.RecordKey(reconcilers.FormOf(g).Sort, pl.locations[g].Resource)]
 		if taken && was != g.Key && reconcilers.Occupies(g) {
-			m.addDiagnostic(g, scrolls.Problem{
+			pl.addDiagnostic(g, scrolls.Problem{
 				Summary: "Replaces what is left out",
 				Detail:  fmt.Sprintf("%s replaces %s, which golem manages and this run leaves out. Include both, or neither.", g.Key, was),
 			}, nil)
@@ -114,13 +114,13 @@ func (m *planner) rejectReplacingExcluded() {
 }
 
 // mentionExcludedLayer wraps the error of a removal with the key of an excluded glyph on the same resource, if any.
-func (m *planner) mentionExcludedLayer(r port.Request, err error) error {
-	record := m.snap.Records[host.RecordKey(r.Sort, r.Resource)]
+func (pl *planner) mentionExcludedLayer(r port.Request, err error) error {
+	record := pl.snap.Records[host.RecordKey(r.Sort, r.Resource)]
 	if record == nil {
 		return err
 	}
 	for _, layer := range record.Layers {
-		if layer.Lineage == m.Lineage && !m.selection.Has(layer.Key) {
+		if layer.Lineage == pl.Lineage && !pl.selection.Has(layer.Key) {
 			return fmt.Errorf("remove what %s needs, which this run leaves out: %w", layer.Key, err)
 		}
 	}
@@ -128,24 +128,24 @@ func (m *planner) mentionExcludedLayer(r port.Request, err error) error {
 }
 
 // listStillPending lists the triggers and checks that stay pending because they are excluded from the run.
-func (m *planner) listStillPending() {
-	left := m.plan.LeftOut
+func (pl *planner) listStillPending() {
+	left := pl.plan.LeftOut
 	if left == nil {
 		return
 	}
-	for _, t := range m.plan.Triggers {
-		if t.Left && m.pendingTriggers[t.ID()] != nil {
+	for _, t := range pl.plan.Triggers {
+		if t.Left && pl.pendingTriggers[t.ID()] != nil {
 			left.Due = append(left.Due, t.Name())
 		}
 	}
-	for _, c := range m.plan.AllChecks {
-		if c.Left && m.mustRunCheck(c) {
+	for _, c := range pl.plan.AllChecks {
+		if c.Left && pl.mustRunCheck(c) {
 			left.Due = append(left.Due, c.Name())
 		}
 	}
-	for _, d := range m.plan.LeftDue { // add those that the scroll no longer declares
-		declared := m.plan.resolvePendingTrigger(d) != nil ||
-			slices.ContainsFunc(m.plan.AllChecks, func(c Check) bool { return c.Leaf == d.Leaf && c.Name() == d.Name })
+	for _, d := range pl.plan.LeftDue { // add those that the scroll no longer declares
+		declared := pl.plan.resolvePendingTrigger(d) != nil ||
+			slices.ContainsFunc(pl.plan.AllChecks, func(c Check) bool { return c.Leaf == d.Leaf && c.Name() == d.Name })
 		if !declared && !slices.Contains(left.Due, d.Name) {
 			left.Due = append(left.Due, d.Name)
 		}

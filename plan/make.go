@@ -109,44 +109,44 @@ func Make(in Input) (*Plan, error) {
 	if in.Back != nil {
 		head.Back, in.World.RollsBack, in.World.TakenBack = in.Back.Revision, true, in.Back.Since
 	}
-	m := &planner{
+	pl := &planner{
 		Input: in, plan: &Plan{Head: head, secrets: secrets, policies: in.Scroll.Policies, completeLeaves: map[string]bool{}},
 		applied: make(map[scrolls.Key]*state.Applied, len(in.Snapshot.Applied)), leafIndex: map[string]int{},
 		allGlyphs: in.Scroll.Glyphs(), firstRemovedPosition: math.MaxInt, pendingTriggers: map[string]*Due{},
 	}
-	if err := m.loadSnapshot(); err != nil {
+	if err := pl.loadSnapshot(); err != nil {
 		return nil, err
 	}
-	m.findSharedKeys()
-	if err := m.applyChoice(); err != nil {
+	pl.findSharedKeys()
+	if err := pl.applyChoice(); err != nil {
 		return nil, err
 	}
 	// Each phase depends on the earlier ones, and starts only if they found no error.
 	for _, phase := range [][]func(){
-		{m.loadOrder, m.listLeaves, m.listShares, m.selectGlyphs, m.findEditedGlyphs, m.locateResources, m.rejectReplacingExcluded},
-		{m.groupByResource, m.findPreexistingShared, m.listTriggers, m.listChecks, m.loadPending, m.planAllTurns},
-		{m.assembleLeaves, m.planCleanup},
-		{m.markDeferred, m.addDependentUnits, m.correctStopReasons, m.warnOfBrokenUndos, m.scheduleChecks, m.listStillPending, m.markAdoptions, m.checkProtection},
+		{pl.loadOrder, pl.listLeaves, pl.listShares, pl.selectGlyphs, pl.findEditedGlyphs, pl.locateResources, pl.rejectReplacingExcluded},
+		{pl.groupByResource, pl.findPreexistingShared, pl.listTriggers, pl.listChecks, pl.loadPending, pl.planAllTurns},
+		{pl.assembleLeaves, pl.planCleanup},
+		{pl.markDeferred, pl.addDependentUnits, pl.correctStopReasons, pl.warnOfBrokenUndos, pl.scheduleChecks, pl.listStillPending, pl.markAdoptions, pl.checkProtection},
 	} {
 		for _, step := range phase {
 			step()
 		}
-		if err := m.combinedError(); err != nil {
+		if err := pl.combinedError(); err != nil {
 			return nil, err
 		}
 	}
-	m.listJournalUpdates()
-	m.copyUpgradeDetails()
-	m.plan.Notes = in.World.Notes
-	m.plan.isFullyTraced = m.isFullyTraced()
-	m.redact()
-	m.warnOfMissingInventory()
-	m.warnOfExposedSecrets()
-	m.warnOfSelfMoves()
-	m.warnOfNewSecrets()
-	m.warnOfBlockedPurges()
-	m.warnOfIneffectiveConfig()
-	return m.plan, nil
+	pl.listJournalUpdates()
+	pl.copyUpgradeDetails()
+	pl.plan.Notes = in.World.Notes
+	pl.plan.isFullyTraced = pl.isFullyTraced()
+	pl.redact()
+	pl.warnOfMissingInventory()
+	pl.warnOfExposedSecrets()
+	pl.warnOfSelfMoves()
+	pl.warnOfNewSecrets()
+	pl.warnOfBlockedPurges()
+	pl.warnOfIneffectiveConfig()
+	return pl.plan, nil
 }
 
 // inSameDir reports whether two scrolls are in the same directory. It returns true if either path is unknown.
@@ -161,38 +161,38 @@ func inSameDir(a, b string) bool {
 }
 
 // loadSnapshot copies the journal's snapshot, simulates recovery on the copy, and makes it available to the World.
-func (m *planner) loadSnapshot() error {
-	snap := *m.Snapshot
+func (pl *planner) loadSnapshot() error {
+	snap := *pl.Snapshot
 	snap.Ledger = map[string]*state.Entry{}
-	for name, entry := range m.Snapshot.Ledger { // copy the entries: another plan may use the same snapshot
+	for name, entry := range pl.Snapshot.Ledger { // copy the entries: another plan may use the same snapshot
 		snap.Ledger[name] = new(*entry)
 	}
-	m.snap, m.World.MovedDirs = &snap, snap.MovedDirs
-	if err := m.simulateRecovery(); err != nil {
+	pl.snap, pl.World.MovedDirs = &snap, snap.MovedDirs
+	if err := pl.simulateRecovery(); err != nil {
 		return err
 	}
-	if err := m.followMovedDirs(); err != nil {
+	if err := pl.followMovedDirs(); err != nil {
 		return err
 	}
 	for i := range snap.Applied {
-		if a := &snap.Applied[i]; a.Lineage == m.Lineage {
-			m.applied[a.Key] = a
+		if a := &snap.Applied[i]; a.Lineage == pl.Lineage {
+			pl.applied[a.Key] = a
 		}
 	}
-	m.plan.Revision = snap.Revision(m.Lineage)
-	m.World.Ledger = snap.Ledger
-	m.World.SetRecords(snap.Records)
-	m.World.LeftTo = LeftTo(&snap, m.Lineage)
-	m.World.ResourceOf = func(key scrolls.Key) string {
-		if a := m.applied[key]; a != nil {
+	pl.plan.Revision = snap.Revision(pl.Lineage)
+	pl.World.Ledger = snap.Ledger
+	pl.World.SetRecords(snap.Records)
+	pl.World.LeftTo = LeftTo(&snap, pl.Lineage)
+	pl.World.ResourceOf = func(key scrolls.Key) string {
+		if a := pl.applied[key]; a != nil {
 			return a.Resource
 		}
 		return ""
 	}
-	m.World.LeafNeeds = func(leaf, other string) bool {
-		return slices.ContainsFunc(m.Scroll.Leaves, func(l *scrolls.Leaf) bool { return l.Path == leaf && slices.Contains(l.Needs, other) })
+	pl.World.LeafNeeds = func(leaf, other string) bool {
+		return slices.ContainsFunc(pl.Scroll.Leaves, func(l *scrolls.Leaf) bool { return l.Path == leaf && slices.Contains(l.Needs, other) })
 	}
-	m.World.Before = m.sourceOrderFunc(nil)
+	pl.World.Before = pl.sourceOrderFunc(nil)
 	return nil
 }
 
@@ -204,23 +204,23 @@ func LeftTo(snap *state.Snapshot, lineage string) map[string]string {
 }
 
 // oldPosition returns a key's index in the last applied scroll, or math.MaxInt if it was not in that scroll.
-func (m *planner) oldPosition(key scrolls.Key) int {
-	if place, known := m.oldPositions[key]; known {
+func (pl *planner) oldPosition(key scrolls.Key) int {
+	if place, known := pl.oldPositions[key]; known {
 		return place
 	}
 	return math.MaxInt
 }
 
 // listLeaves lists the run's leaves: first the removed ones in reverse order, then the declared ones in source order.
-func (m *planner) listLeaves() {
+func (pl *planner) listLeaves() {
 	declared := map[string]bool{}
-	for _, leaf := range m.Scroll.Leaves {
+	for _, leaf := range pl.Scroll.Leaves {
 		declared[leaf.Path] = true
 	}
 	first := map[string]int{}
-	for _, a := range m.plan.oldApplied {
-		if !declared[a.Leaf] && m.selection.Has(a.Key) {
-			place := m.oldPosition(a.Key)
+	for _, a := range pl.plan.oldApplied {
+		if !declared[a.Leaf] && pl.selection.Has(a.Key) {
+			place := pl.oldPosition(a.Key)
 			if was, listed := first[a.Leaf]; !listed || place < was {
 				first[a.Leaf] = place
 			}
@@ -229,72 +229,72 @@ func (m *planner) listLeaves() {
 	for _, path := range slices.SortedFunc(maps.Keys(first), func(a, b string) int {
 		return cmp.Or(cmp.Compare(first[b], first[a]), strings.Compare(a, b))
 	}) {
-		m.addLeaf(&Leaf{Path: path, Gone: true, Policy: m.plan.PolicyAt(path)})
+		pl.addLeaf(&Leaf{Path: path, Gone: true, Policy: pl.plan.PolicyAt(path)})
 	}
-	for _, leaf := range m.Scroll.Leaves {
-		if m.isLeafSelected(leaf) {
-			m.addLeaf(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: leaf.Needs})
+	for _, leaf := range pl.Scroll.Leaves {
+		if pl.isLeafSelected(leaf) {
+			pl.addLeaf(&Leaf{Path: leaf.Path, Policy: leaf.Policy, Needs: leaf.Needs})
 		}
-		m.plan.completeLeaves[leaf.Path] = m.isCompleteAfterRun(leaf)
+		pl.plan.completeLeaves[leaf.Path] = pl.isCompleteAfterRun(leaf)
 	}
 }
 
 // loadOrder lists the declared keys in source order, and the applied glyphs in the order of the last applied scroll.
-func (m *planner) loadOrder() {
-	m.plan.declaredKeys = make([]scrolls.Key, len(m.allGlyphs))
-	for i, g := range m.allGlyphs {
-		m.plan.declaredKeys[i] = m.plan.declarationID(g.Key, g.Leaf)
+func (pl *planner) loadOrder() {
+	pl.plan.declaredKeys = make([]scrolls.Key, len(pl.allGlyphs))
+	for i, g := range pl.allGlyphs {
+		pl.plan.declaredKeys[i] = pl.plan.declarationID(g.Key, g.Leaf)
 	}
-	order, held := m.storedOrder(), m.appliedByID()
-	m.oldPositions = make(map[scrolls.Key]int, len(order))
+	order, held := pl.storedOrder(), pl.appliedByID()
+	pl.oldPositions = make(map[scrolls.Key]int, len(order))
 	for i, key := range order {
-		m.oldPositions[key] = i
+		pl.oldPositions[key] = i
 	}
-	m.plan.oldApplied = make([]*state.Applied, 0, len(held))
+	pl.plan.oldApplied = make([]*state.Applied, 0, len(held))
 	for i, key := range order {
-		if a := held[key]; a != nil && (len(m.oldPositions) == len(order) || m.oldPositions[key] == i) {
-			m.plan.oldApplied = append(m.plan.oldApplied, a)
+		if a := held[key]; a != nil && (len(pl.oldPositions) == len(order) || pl.oldPositions[key] == i) {
+			pl.plan.oldApplied = append(pl.plan.oldApplied, a)
 		}
 	}
-	if len(m.plan.oldApplied) == len(held) {
+	if len(pl.plan.oldApplied) == len(held) {
 		return
 	}
 	var unplaced []*state.Applied // glyphs that the stored order lacks come last
 	for key, a := range held {
-		if _, known := m.oldPositions[key]; !known {
+		if _, known := pl.oldPositions[key]; !known {
 			unplaced = append(unplaced, a)
 		}
 	}
 	slices.SortFunc(unplaced, func(a, b *state.Applied) int {
 		return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Position, b.Position), cmp.Compare(a.Key, b.Key))
 	})
-	m.plan.oldApplied = append(m.plan.oldApplied, unplaced...)
+	pl.plan.oldApplied = append(pl.plan.oldApplied, unplaced...)
 }
 
-func (m *planner) addLeaf(leaf *Leaf) {
-	m.leafIndex[leaf.Path] = len(m.plan.Leaves)
-	m.plan.Leaves = append(m.plan.Leaves, leaf)
+func (pl *planner) addLeaf(leaf *Leaf) {
+	pl.leafIndex[leaf.Path] = len(pl.plan.Leaves)
+	pl.plan.Leaves = append(pl.plan.Leaves, leaf)
 }
 
 // selectGlyphs lists the declared glyphs that the run includes, and rejects keys that another lineage manages.
-func (m *planner) selectGlyphs() {
+func (pl *planner) selectGlyphs() {
 	others := map[scrolls.Key]string{}
-	for _, a := range m.snap.Applied {
-		if a.Lineage != m.Lineage {
+	for _, a := range pl.snap.Applied {
+		if a.Lineage != pl.Lineage {
 			others[a.Key] = a.Lineage
 		}
 	}
-	m.newVersions = make([]*scrolls.Glyph, len(m.snap.Applied))
-	for i := range m.snap.Applied {
-		if at, declared := m.sourcePositions[m.snap.Applied[i].Key]; declared {
-			m.newVersions[i] = m.allGlyphs[at]
+	pl.newVersions = make([]*scrolls.Glyph, len(pl.snap.Applied))
+	for i := range pl.snap.Applied {
+		if at, declared := pl.sourcePositions[pl.snap.Applied[i].Key]; declared {
+			pl.newVersions[i] = pl.allGlyphs[at]
 		}
 	}
-	m.selectedGlyphs = m.selection.Of(m.allGlyphs)
-	m.World.Glyphs = m.mergedGlyphs()
-	for _, g := range m.World.Glyphs {
+	pl.selectedGlyphs = pl.selection.Of(pl.allGlyphs)
+	pl.World.Glyphs = pl.mergedGlyphs()
+	for _, g := range pl.World.Glyphs {
 		if lineage, taken := others[g.Key]; taken {
-			m.addDiagnostic(g, scrolls.Problem{
+			pl.addDiagnostic(g, scrolls.Problem{
 				Summary: "Key belongs to another scroll",
 				Detail: string(g.Key) + ` is managed by the scroll "` + lineage + "\". A key belongs to at most one. " +
 					"Remove it there first, or leave it out here.",
@@ -304,13 +304,13 @@ func (m *planner) selectGlyphs() {
 }
 
 // addDiagnostic records an error at g's position in the scroll. other is the glyph that g conflicts with, or nil.
-func (m *planner) addDiagnostic(g *scrolls.Glyph, p scrolls.Problem, other *scrolls.Glyph) {
-	m.errorCount++
+func (pl *planner) addDiagnostic(g *scrolls.Glyph, p scrolls.Problem, other *scrolls.Glyph) {
+	pl.errorCount++
 	if g.At.Filename == "" && !strings.HasPrefix(p.Detail, string(g.Key)) { // a glyph from the journal has no source position
 		p.Detail = string(g.Key) + ": " + p.Detail
 	}
 	about := []scrolls.Key{g.Key, cmp.Or(other, g).Key}
-	p.Detail = m.plan.secrets.RedactMessage(m.plan.secrets.Redact(p.Detail, about...), about...)
+	p.Detail = pl.plan.secrets.RedactMessage(pl.plan.secrets.Redact(p.Detail, about...), about...)
 	placed := scrolls.PlacedProblem{Problem: p, At: g.At}
 	if at, ok := g.Where(p.Attr); ok {
 		placed.At = at
@@ -319,29 +319,29 @@ func (m *planner) addDiagnostic(g *scrolls.Glyph, p scrolls.Problem, other *scro
 		also := other.At
 		placed.Also = &also
 	}
-	m.diagnostics = append(m.diagnostics, placed)
+	pl.diagnostics = append(pl.diagnostics, placed)
 }
 
 // addTurnError records the error of a turn as a diagnostic at the affected glyph, or as a plain error if the scroll
 // does not declare that glyph.
-func (m *planner) addTurnError(r port.Request, err error) {
+func (pl *planner) addTurnError(r port.Request, err error) {
 	if missing, ok := errors.AsType[*port.UnavailableError](err); ok {
 		keys := missing.Keys
 		for _, g := range r.Set {
 			keys = append(keys, g.Key)
 		}
-		m.markUnavailable(slices.AppendSeq(keys, maps.Keys(r.Drop))...)
+		pl.markUnavailable(slices.AppendSeq(keys, maps.Keys(r.Drop))...)
 	}
 	if attrErr, ok := errors.AsType[*port.AttrError](err); ok && len(r.Set) == 0 && attrErr.Glyph != nil && r.Drop[attrErr.Glyph.Key] == nil {
-		if declared := m.findDeclared(attrErr.Glyph.Key); declared != nil {
+		if declared := pl.findDeclared(attrErr.Glyph.Key); declared != nil {
 			r.Set, attrErr.Glyph = []*scrolls.Glyph{declared}, declared
 		} else {
 			err = fmt.Errorf("keep %s in place: %w", attrErr.Glyph.Key, err)
 		}
 	}
 	if len(r.Set) == 0 {
-		m.errorCount++
-		m.otherErrors = errors.Join(m.otherErrors, m.mentionExcludedLayer(r, err))
+		pl.errorCount++
+		pl.otherErrors = errors.Join(pl.otherErrors, pl.mentionExcludedLayer(r, err))
 		return
 	}
 	g, other := r.Set[0], (*scrolls.Glyph)(nil)
@@ -358,12 +358,12 @@ func (m *planner) addTurnError(r port.Request, err error) {
 		}
 		g = cmp.Or(attrErr.Glyph, g)
 	}
-	m.addDiagnostic(g, p, other)
+	pl.addDiagnostic(g, p, other)
 }
 
 // findDeclared returns the scroll's glyph with the given key, or nil.
-func (m *planner) findDeclared(key scrolls.Key) *scrolls.Glyph {
-	for _, leaf := range m.Scroll.Leaves {
+func (pl *planner) findDeclared(key scrolls.Key) *scrolls.Glyph {
+	for _, leaf := range pl.Scroll.Leaves {
 		if i := slices.IndexFunc(leaf.Glyphs, func(g *scrolls.Glyph) bool { return g.Key == key }); i >= 0 {
 			return leaf.Glyphs[i]
 		}
@@ -372,12 +372,12 @@ func (m *planner) findDeclared(key scrolls.Key) *scrolls.Glyph {
 }
 
 // combinedError joins all errors recorded so far. It returns nil if there are none.
-func (m *planner) combinedError() error {
-	if len(m.diagnostics) == 0 {
-		return m.wrapIfUnavailable(m.otherErrors)
+func (pl *planner) combinedError() error {
+	if len(pl.diagnostics) == 0 {
+		return pl.wrapIfUnavailable(pl.otherErrors)
 	}
-	if err := m.Context.Err(); err != nil {
+	if err := pl.Context.Err(); err != nil {
 		return err // the cancellation may have caused the diagnostics
 	}
-	return m.wrapIfUnavailable(errors.Join(m.Scroll.Diagnose(m.diagnostics...), m.otherErrors))
+	return pl.wrapIfUnavailable(errors.Join(pl.Scroll.Diagnose(pl.diagnostics...), pl.otherErrors))
 }

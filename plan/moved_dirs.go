@@ -11,19 +11,19 @@ import (
 
 // followMovedDirs updates the paths in the records for directories that root has moved and replaced by symlinks (ADR
 // 0102).
-func (m *planner) followMovedDirs() error {
-	picks, err := m.Choice.Pick(m.Scroll, m.Lineage, m.snap.Applied)
+func (pl *planner) followMovedDirs() error {
+	picks, err := pl.Choice.Pick(pl.Scroll, pl.Lineage, pl.snap.Applied)
 	if err != nil {
 		return err
 	}
-	inRun := func(a *state.Applied) bool { return a.Lineage == m.Lineage && picks.Has(a.Key) }
-	m.plan.MovedDirs, err = reconcilers.FollowMovedDirs(m.World, m.snap, picks.Of(m.allGlyphs), inRun)
-	for _, dir := range m.plan.MovedDirs {
-		for _, step := range m.World.TakenBack {
+	inRun := func(a *state.Applied) bool { return a.Lineage == pl.Lineage && picks.Has(a.Key) }
+	pl.plan.MovedDirs, err = reconcilers.FollowMovedDirs(pl.World, pl.snap, picks.Of(pl.allGlyphs), inRun)
+	for _, dir := range pl.plan.MovedDirs {
+		for _, step := range pl.World.TakenBack {
 			step.Follow(dir)
 		}
-		m.World.Host.Trace.Lose(errors.New("a directory has moved"))
-		m.World.Notes = append(m.World.Notes, fmt.Sprintf("%s has moved to %s. golem's records and originals follow it.", host.Quoted(dir.From), host.Quoted(dir.To)))
+		pl.World.Host.Trace.Lose(errors.New("a directory has moved"))
+		pl.World.Notes = append(pl.World.Notes, fmt.Sprintf("%s has moved to %s. golem's records and originals follow it.", host.Quoted(dir.From), host.Quoted(dir.To)))
 	}
 	return err
 }

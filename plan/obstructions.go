@@ -11,7 +11,7 @@ import (
 // firstObstructedLeaf returns the first leaf that cannot be applied until the object at r, of the given type, is
 // removed. For example, a file must not be edited through a symlink that will be removed, and nothing can be created
 // beneath a non-directory. It returns math.MaxInt if there is no such leaf.
-func (m *planner) firstObstructedLeaf(r *resource, objectType host.Type) int {
+func (pl *planner) firstObstructedLeaf(r *resource, objectType host.Type) int {
 	first := math.MaxInt
 	if objectType != host.File {
 		first = r.firstDeclaringLeaf()
@@ -19,21 +19,21 @@ func (m *planner) firstObstructedLeaf(r *resource, objectType host.Type) int {
 	if objectType == host.Dir || r.sort != port.PathSort {
 		return first
 	}
-	if m.firstLeafInDir == nil {
-		m.firstLeafInDir = map[string]int{}
-		for _, other := range m.resources {
+	if pl.firstLeafInDir == nil {
+		pl.firstLeafInDir = map[string]int{}
+		for _, other := range pl.resources {
 			leaf := other.firstDeclaringLeaf()
 			if other.sort != port.PathSort || leaf == math.MaxInt {
 				continue
 			}
 			for _, dir := range host.Ancestors(other.name) {
-				if was, ok := m.firstLeafInDir[dir]; !ok || leaf < was {
-					m.firstLeafInDir[dir] = leaf
+				if was, ok := pl.firstLeafInDir[dir]; !ok || leaf < was {
+					pl.firstLeafInDir[dir] = leaf
 				}
 			}
 		}
 	}
-	if leaf, ok := m.firstLeafInDir[r.name]; ok {
+	if leaf, ok := pl.firstLeafInDir[r.name]; ok {
 		first = min(first, leaf)
 	}
 	return first
@@ -41,7 +41,7 @@ func (m *planner) firstObstructedLeaf(r *resource, objectType host.Type) int {
 
 // firstDeclaringLeaf returns the first leaf that declares a glyph on the resource, or math.MaxInt.
 func (r *resource) firstDeclaringLeaf() int {
-	if i := slices.IndexFunc(r.tasks, func(w *leafTask) bool { return len(w.Set) > 0 }); i >= 0 {
+	if i := slices.IndexFunc(r.tasks, func(task *leafTask) bool { return len(task.Set) > 0 }); i >= 0 {
 		return r.tasks[i].leafIndex
 	}
 	return math.MaxInt

@@ -37,8 +37,8 @@ type removal struct {
 //
 // An undo may need anything declared above it, so the removals of later leaves run before those of an earlier leaf.
 // Such a later leaf appears in several parts. It still fails as a whole: if one part fails, all parts are undone.
-func (m *planner) orderLeafParts() []*Leaf {
-	leaves := m.groupTurnsByLeaf()
+func (pl *planner) orderLeafParts() []*Leaf {
+	leaves := pl.groupTurnsByLeaf()
 	var parts []*Leaf
 	latest := map[int]*Leaf{}
 	add := func(leaf int, turns ...*port.Turn) {
@@ -47,7 +47,7 @@ func (m *planner) orderLeafParts() []*Leaf {
 			if part != nil {
 				part.GoesOn = true
 			}
-			whole := *m.plan.Leaves[leaf]
+			whole := *pl.plan.Leaves[leaf]
 			part = &whole
 			latest[leaf], parts = part, append(parts, part)
 		}
@@ -57,7 +57,7 @@ func (m *planner) orderLeafParts() []*Leaf {
 		for _, r := range takeRemovals(leaves, i) {
 			add(r.leaf, r.Turn)
 		}
-		if rest := slices.Concat(leaves[i].applyTurns, leaves[i].journalOnlyTurns); len(rest) > 0 || latest[i] == nil || !m.plan.Leaves[i].Gone {
+		if rest := slices.Concat(leaves[i].applyTurns, leaves[i].journalOnlyTurns); len(rest) > 0 || latest[i] == nil || !pl.plan.Leaves[i].Gone {
 			add(i, rest...) // add even an empty part: the leaf's triggers and checks run here
 		}
 		for _, r := range leaves[i].lateRemovals {
@@ -68,31 +68,31 @@ func (m *planner) orderLeafParts() []*Leaf {
 }
 
 // groupTurnsByLeaf returns the turns of each leaf, indexed like Plan.Leaves.
-func (m *planner) groupTurnsByLeaf() []leafTurns {
-	leaves := make([]leafTurns, len(m.plan.Leaves))
-	sets := make([]*port.Turn, len(m.selectedGlyphs)) // indexed by the position of the turn's first glyph
-	for _, r := range m.resourceOrder {
-		for _, w := range r.tasks {
-			i := w.leafIndex
+func (pl *planner) groupTurnsByLeaf() []leafTurns {
+	leaves := make([]leafTurns, len(pl.plan.Leaves))
+	sets := make([]*port.Turn, len(pl.selectedGlyphs)) // indexed by the position of the turn's first glyph
+	for _, r := range pl.resourceOrder {
+		for _, task := range r.tasks {
+			i := task.leafIndex
 			leaf := &leaves[i]
-			for _, t := range w.turns {
+			for _, t := range task.turns {
 				switch {
 				case t.Leave:
 					leaf.journalOnlyTurns = append(leaf.journalOnlyTurns, t)
 				case t.Retires && t.Step == nil: // there is nothing to undo
 				case t.Retires:
-					leaf.removals = append(leaf.removals, removal{t, i, m.oldPosition(w.undoFirst.Key), false})
-				case len(w.Set) == 0:
-					leaf.removals = append(leaf.removals, removal{t, i, w.position, len(r.tasks) > 1 || len(w.shares) > 0})
+					leaf.removals = append(leaf.removals, removal{t, i, pl.oldPosition(task.undoFirst.Key), false})
+				case len(task.Set) == 0:
+					leaf.removals = append(leaf.removals, removal{t, i, task.position, len(r.tasks) > 1 || len(task.shares) > 0})
 				default:
-					sets[w.position] = t
+					sets[task.position] = t
 				}
 			}
 		}
 	}
 	for i, t := range sets {
 		if t != nil {
-			leaf := &leaves[m.leafIndex[m.selectedGlyphs[i].Leaf]]
+			leaf := &leaves[pl.leafIndex[pl.selectedGlyphs[i].Leaf]]
 			leaf.applyTurns = append(leaf.applyTurns, t)
 		}
 	}

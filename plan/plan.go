@@ -254,10 +254,11 @@ func (p *Plan) Terse() *Plan {
 // Empty reports whether the run would neither change the host nor journal a step.
 func (p *Plan) Empty() bool {
 	acts := func(t *port.Turn) bool { return t.Step != nil || t.Postpone }
-	return (p.Recovers == nil || p.Recovers.affectsOnlyOtherScrolls()) && len(p.Due)+len(p.Checks) == 0 &&
-		// Merely dropping a by-product from the journal can wait for a run that has other work.
-		!slices.ContainsFunc(p.Wave, func(t *port.Turn) bool { return t.Acts || !t.ByProduct() }) &&
-		!slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
+	hasSteps := slices.ContainsFunc(p.Leaves, func(l *Leaf) bool { return slices.ContainsFunc(l.Turns, acts) })
+	// Merely dropping a by-product from the journal can wait for a run that has other work.
+	hasCleanup := slices.ContainsFunc(p.Wave, func(t *port.Turn) bool { return t.Acts || !t.ByProduct() })
+	hasRecovery := p.Recovers != nil && !p.Recovers.affectsOnlyOtherScrolls()
+	return !hasSteps && !hasCleanup && !hasRecovery && len(p.Due)+len(p.Checks) == 0
 }
 
 // Needed reports whether a managed glyph needs path, or something beneath it, after the run. For a resource that is not

@@ -12,22 +12,22 @@ import (
 
 // checkProtection rejects a plan that would remove or destroy a protected glyph. The protect flag comes from the scroll
 // or, for a glyph that is no longer declared, from the journal.
-func (m *planner) checkProtection() {
+func (pl *planner) checkProtection() {
 	var removed []string
-	for _, leaf := range m.plan.leavesAndCleanup() {
+	for _, leaf := range pl.plan.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
-			for _, key := range m.removedProtectedKeys(t) {
+			for _, key := range pl.removedProtectedKeys(t) {
 				if !slices.Contains(removed, key) {
 					removed = append(removed, key)
 				}
 			}
 			for _, g := range t.Set {
-				if !cmp.Or(m.plan.managedGlyphs[g.Key], g).Protect { // for a shared key, use the merged glyph
+				if !cmp.Or(pl.plan.managedGlyphs[g.Key], g).Protect { // for a shared key, use the merged glyph
 					continue
 				}
 				i := slices.IndexFunc(t.Changes, func(c port.Change) bool { return c.Key == g.Key })
 				if i >= 0 && t.Changes[i].Destroys {
-					m.addDiagnostic(g, scrolls.Problem{
+					pl.addDiagnostic(g, scrolls.Problem{
 						Attr: "protect", Summary: "Glyph is protected",
 						Detail: fmt.Sprintf("This change would destroy it (%s), and it is protected. To allow that, declare it without protect.",
 							cmp.Or(strings.Join(t.Changes[i].Irreversible, "; "), t.Changes[i].Reason)),
@@ -36,14 +36,14 @@ func (m *planner) checkProtection() {
 			}
 		}
 	}
-	if len(removed) == 0 || m.otherErrors != nil {
+	if len(removed) == 0 || pl.otherErrors != nil {
 		return
 	}
 	format := "%s are protected, and this would remove them"
 	if len(removed) == 1 {
 		format = "%s is protected, and this would remove it"
 	}
-	m.otherErrors = port.WithHint(
+	pl.otherErrors = port.WithHint(
 		fmt.Sprintf("plan: "+format, strings.Join(removed, ", ")),
 		"protection outlasts the block: declare it without protect, apply that, and then remove it",
 	)
@@ -51,14 +51,15 @@ func (m *planner) checkProtection() {
 
 // removedProtectedKeys returns the protected keys that t removes; a rename or move does not count. It reads the flag
 // from the applied glyph, because the step's copy of the glyph may be older.
-func (m *planner) removedProtectedKeys(t *port.Turn) []string {
+func (pl *planner) removedProtectedKeys(t *port.Turn) []string {
 	var keys []string
 	if t.Step == nil {
 		return nil
 	}
 	for _, part := range t.Step.Glyphs {
-		if was, ok := m.applied[part.Key]; ok && part.New == nil && was.Glyph.Protect && !t.Moves[part.Key] &&
-			!slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return g.MovedFrom == part.Key }) {
+		was, ok := pl.applied[part.Key]
+		isRemoved := ok && part.New == nil && !t.Moves[part.Key]
+		if isRemoved && was.Glyph.Protect && !slices.ContainsFunc(t.Set, func(g *scrolls.Glyph) bool { return g.MovedFrom == part.Key }) {
 			keys = append(keys, string(part.Key))
 		}
 	}

@@ -76,25 +76,25 @@ func joinKeys(keys []scrolls.Key) string {
 
 // simulateRecovery updates the snapshot and the World as if an interrupted run had been undone, along with any steps
 // whose undo failed earlier. It describes that work in Plan.Recovers.
-func (m *planner) simulateRecovery() error {
-	dead, steps := m.snap.Dead, m.snap.Owed
+func (pl *planner) simulateRecovery() error {
+	dead, steps := pl.snap.Dead, pl.snap.Owed
 	recovery := &Recovery{Leaves: []string{}, Keys: []scrolls.Key{}, Owed: dead == nil}
 	if dead != nil {
 		recovery.Command, recovery.Started, recovery.isUpgrade = dead.Run.Command, formatTimestamp(dead.Run.Started), dead.Run.Lineage == port.UpgradeLineage
 		steps = slices.DeleteFunc(slices.Clone(steps), func(s *state.Step) bool { return s.Run == dead.Run.ID })
 		steps = append(steps, dead.Steps...)
-		recovery.mayRollBackAll = len(dead.Settled) > 0 && m.plan.PolicyAt("").OnWorse == "rollback"
+		recovery.mayRollBackAll = len(dead.Settled) > 0 && pl.plan.PolicyAt("").OnWorse == "rollback"
 	} else if len(steps) == 0 {
 		return nil
 	}
-	if !slices.ContainsFunc(steps, func(s *state.Step) bool { return s.Lineage == m.Lineage }) && recovery.Owed {
+	if !slices.ContainsFunc(steps, func(s *state.Step) bool { return s.Lineage == pl.Lineage }) && recovery.Owed {
 		for _, step := range steps {
 			recovery.otherLineages = append(recovery.otherLineages, step.Lineage)
 		}
 		slices.Sort(recovery.otherLineages)
 		recovery.otherLineages = slices.Compact(recovery.otherLineages)
 	}
-	m.snap.Applied, m.snap.Records = slices.Clone(m.snap.Applied), maps.Clone(m.snap.Records)
+	pl.snap.Applied, pl.snap.Records = slices.Clone(pl.snap.Applied), maps.Clone(pl.snap.Records)
 	for _, step := range slices.Backward(steps) {
 		if why := reconcilers.WhyItStays(step); why != nil && step.Status == state.Done {
 			recovery.keepReason = why
@@ -107,13 +107,13 @@ func (m *planner) simulateRecovery() error {
 			recovery.Leaves = append(recovery.Leaves, step.Leaf)
 		}
 		if rec := reconcilers.OfStep(step); rec != nil {
-			if err := rec.Foresee(m.World, step); err != nil {
+			if err := rec.Foresee(pl.World, step); err != nil {
 				return err
 			}
 		}
-		setOrDelete(m.snap.Records, host.RecordKey(step.Sort, step.Resource), step.Before)
+		setOrDelete(pl.snap.Records, host.RecordKey(step.Sort, step.Resource), step.Before)
 		for _, change := range step.Ledger {
-			setOrDelete(m.snap.Ledger, host.RecordKey(change.Sort, change.Resource), change.Before)
+			setOrDelete(pl.snap.Ledger, host.RecordKey(change.Sort, change.Resource), change.Before)
 		}
 		parts := reconcilers.PartsOf(step)
 		if recovery.Owed && len(parts) == 0 { // a by-product
@@ -124,12 +124,12 @@ func (m *planner) simulateRecovery() error {
 		}
 		for _, part := range step.Glyphs {
 			if step.Status == state.Done {
-				m.snap.Applied = revertApplied(m.snap.Applied, step, part)
+				pl.snap.Applied = revertApplied(pl.snap.Applied, step, part)
 			}
 		}
 	}
-	if busy := m.snap.Busy; busy == nil || dead == nil || busy.PID != dead.Run.PID { // otherwise the run is still in progress
-		m.plan.Recovers = recovery
+	if busy := pl.snap.Busy; busy == nil || dead == nil || busy.PID != dead.Run.PID { // otherwise the run is still in progress
+		pl.plan.Recovers = recovery
 	}
 	return nil
 }

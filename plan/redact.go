@@ -107,14 +107,14 @@ func redactJSON(secrets *scrolls.Secrets, text json.RawMessage) json.RawMessage 
 }
 
 // redact hides secrets in the finished plan, before it is rendered in any format.
-func (m *planner) redact() {
-	p := m.plan
-	if m.hostIsSecret() {
+func (pl *planner) redact() {
+	p := pl.plan
+	if pl.hostIsSecret() {
 		p.Host = scrolls.Hidden
 	}
 	for _, leaf := range p.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
-			m.maskDiffs(t)
+			pl.maskDiffs(t)
 			p.RedactTurn(t)
 		}
 	}
@@ -134,11 +134,11 @@ func (m *planner) redact() {
 
 // maskDiffs replaces the diffs of sensitive content with masked ones. It reads sensitivity from the applied glyph,
 // because the record's layer is not updated when a value becomes sensitive without changing.
-func (m *planner) maskDiffs(t *port.Turn) {
+func (pl *planner) maskDiffs(t *port.Turn) {
 	changedLines := func(old, next []byte) string { return port.UnifiedWith(0, old, next) }
 	for i := range t.Changes {
 		c := &t.Changes[i]
-		old, next := m.applied[c.Key], m.plan.InForce(c.Key)
+		old, next := pl.applied[c.Key], pl.plan.InForce(c.Key)
 		if t.Sort != port.PathSort || old == nil {
 			continue
 		}
@@ -155,15 +155,15 @@ func (m *planner) maskDiffs(t *port.Turn) {
 
 // hostIsSecret reports whether a glyph sets the host name from a sensitive value. An unrelated secret that happens to
 // equal the name does not count, because reports are merged by host name.
-func (m *planner) hostIsSecret() bool {
+func (pl *planner) hostIsSecret() bool {
 	names := func(g *scrolls.Glyph) bool {
 		if g == nil || len(g.Secret) == 0 {
 			return false
 		}
 		kind := reconcilers.KindOf(g.Kind)
-		return kind != nil && slices.Contains(g.Secret, kind.LabelAttr) && port.Str(g.Attrs, kind.LabelAttr) == m.Host
+		return kind != nil && slices.Contains(g.Secret, kind.LabelAttr) && port.Str(g.Attrs, kind.LabelAttr) == pl.Host
 	}
-	return slices.ContainsFunc(m.allGlyphs, names) || slices.ContainsFunc(m.snap.Applied, func(a state.Applied) bool { return names(a.Glyph) })
+	return slices.ContainsFunc(pl.allGlyphs, names) || slices.ContainsFunc(pl.snap.Applied, func(a state.Applied) bool { return names(a.Glyph) })
 }
 
 // redactor returns the plan's secrets, or an empty set if the plan did not come from Make.

@@ -37,20 +37,20 @@ type leafTask struct {
 }
 
 // resourceFor returns the resource with the given sort and name, creating it if necessary.
-func (m *planner) resourceFor(sort, name string) *resource {
+func (pl *planner) resourceFor(sort, name string) *resource {
 	key := host.RecordKey(sort, name)
-	r := m.resources[key]
+	r := pl.resources[key]
 	if r == nil {
-		r = &resource{sort: sort, name: name, record: m.snap.Records[key]}
-		m.resources[key] = r
-		m.resourceOrder = append(m.resourceOrder, r)
+		r = &resource{sort: sort, name: name, record: pl.snap.Records[key]}
+		pl.resources[key] = r
+		pl.resourceOrder = append(pl.resourceOrder, r)
 	}
 	return r
 }
 
 // taskFor returns a leaf's task on the resource, creating it if necessary.
 func (r *resource) taskFor(leaf int) *leafTask {
-	i, there := slices.BinarySearchFunc(r.tasks, leaf, func(w *leafTask, leaf int) int { return w.leafIndex - leaf })
+	i, there := slices.BinarySearchFunc(r.tasks, leaf, func(task *leafTask, leaf int) int { return task.leafIndex - leaf })
 	if !there {
 		r.tasks = slices.Insert(r.tasks, i, &leafTask{leafIndex: leaf, position: math.MaxInt})
 	}
@@ -75,18 +75,18 @@ func moveEntries[V any](to *map[scrolls.Key]V, from map[scrolls.Key]V) {
 
 // groupByResource groups the declared and removed glyphs by resource and leaf. It also lets reconcilers look up,
 // through the World, which glyphs are managed after the run.
-func (m *planner) groupByResource() {
-	n := len(m.selectedGlyphs)
-	m.plan.managedGlyphs, m.plan.keysByResource, m.plan.neededPaths = make(map[scrolls.Key]*scrolls.Glyph, n), make(map[string][]scrolls.Key, n), make([]string, 0, n)
-	m.resources = make(map[string]*resource, max(n, len(m.applied)))
+func (pl *planner) groupByResource() {
+	n := len(pl.selectedGlyphs)
+	pl.plan.managedGlyphs, pl.plan.keysByResource, pl.plan.neededPaths = make(map[scrolls.Key]*scrolls.Glyph, n), make(map[string][]scrolls.Key, n), make([]string, 0, n)
+	pl.resources = make(map[string]*resource, max(n, len(pl.applied)))
 	movedTo := map[scrolls.Key]*scrolls.Glyph{}
-	for i, g := range m.selectedGlyphs {
-		share := m.shareOf(g.Key, g.Leaf)
+	for i, g := range pl.selectedGlyphs {
+		share := pl.shareOf(g.Key, g.Leaf)
 		if g.MovedFrom != "" && (share == nil || movedTo[g.MovedFrom] == nil) {
 			movedTo[g.MovedFrom] = g
 		}
-		sort, spot := reconcilers.FormOf(g).Sort, m.locations[g]
-		w := m.resourceFor(sort, spot.Resource).taskFor(m.leafIndex[g.Leaf])
+		sort, spot := reconcilers.FormOf(g).Sort, pl.locations[g]
+		w := pl.resourceFor(sort, spot.Resource).taskFor(pl.leafIndex[g.Leaf])
 		if len(w.Set) == 0 {
 			w.position = i
 		}
@@ -95,54 +95,54 @@ func (m *planner) groupByResource() {
 			putLazy(&w.Via, g.Key, spot.Via)
 		}
 		if share == nil {
-			m.markManaged(sort, spot.Resource, g)
+			pl.markManaged(sort, spot.Resource, g)
 		} else if w.shares = append(w.shares, share); share == share.parent.firstDeclaration() {
-			m.markManaged(sort, spot.Resource, share.parent.finalGlyph)
+			pl.markManaged(sort, spot.Resource, share.parent.finalGlyph)
 		}
 	}
-	for i, was := range slices.Backward(m.snap.Applied) { // newest first
-		if was.Lineage != m.Lineage || !m.selection.Has(was.Key) {
-			m.markManaged(was.Sort, was.Resource, was.Glyph) // this run does not touch the glyph
-		} else if k := m.plan.sharedKeys[was.Key]; k != nil {
-			m.scheduleSharedRemovals(k, movedTo[was.Key])
-		} else if g := m.newVersions[i]; g == nil || m.locations[g].Resource != was.Resource {
-			m.scheduleRemoval(m.followMovedResource(was), g, movedTo[was.Key])
+	for i, was := range slices.Backward(pl.snap.Applied) { // newest first
+		if was.Lineage != pl.Lineage || !pl.selection.Has(was.Key) {
+			pl.markManaged(was.Sort, was.Resource, was.Glyph) // this run does not touch the glyph
+		} else if k := pl.plan.sharedKeys[was.Key]; k != nil {
+			pl.scheduleSharedRemovals(k, movedTo[was.Key])
+		} else if g := pl.newVersions[i]; g == nil || pl.locations[g].Resource != was.Resource {
+			pl.scheduleRemoval(pl.followMovedResource(was), g, movedTo[was.Key])
 		}
 	}
-	for _, r := range m.resourceOrder {
+	for _, r := range pl.resourceOrder {
 		r.removeEditsWithBase()
 	}
-	m.scheduleEarlyUndos()
-	slices.Sort(m.plan.neededPaths)
-	w := m.World
-	w.Needed, w.Declares, w.InForce, w.Claims, w.Located = m.plan.Needed, m.plan.Declares, m.plan.InForce, m.plan.Claims, true
-	m.plan.isDeclaredBefore, w.Leads = w.Before, m.plan.Leads
+	pl.scheduleEarlyUndos()
+	slices.Sort(pl.plan.neededPaths)
+	w := pl.World
+	w.Needed, w.Declares, w.InForce, w.Claims, w.Located = pl.plan.Needed, pl.plan.Declares, pl.plan.InForce, pl.plan.Claims, true
+	pl.plan.isDeclaredBefore, w.Leads = w.Before, pl.plan.Leads
 }
 
 // markManaged records that g manages the resource after the run, and which paths must exist for g.
-func (m *planner) markManaged(sort, resource string, g *scrolls.Glyph) {
+func (pl *planner) markManaged(sort, resource string, g *scrolls.Glyph) {
 	name := port.ResourceName(sort, resource)
-	m.plan.managedGlyphs[g.Key] = g
+	pl.plan.managedGlyphs[g.Key] = g
 	for _, at := range append(reconcilers.Writes(g), name) {
-		m.plan.keysByResource[at] = append(m.plan.keysByResource[at], g.Key)
+		pl.plan.keysByResource[at] = append(pl.plan.keysByResource[at], g.Key)
 	}
 	if reconcilers.NeedsPlace(g) {
-		m.plan.neededPaths = append(m.plan.neededPaths, name)
+		pl.plan.neededPaths = append(pl.plan.neededPaths, name)
 	}
-	m.plan.neededPaths = append(m.plan.neededPaths, reconcilers.Keeps(m.World, resource, g)...)
+	pl.plan.neededPaths = append(pl.plan.neededPaths, reconcilers.Keeps(pl.World, resource, g)...)
 }
 
 // followMovedResource returns a removed glyph with the resource on which Locate found it. If that differs from the
 // resource in the journal, the glyph is undone on the new one and only dropped from the old record.
-func (m *planner) followMovedResource(was state.Applied) state.Applied {
-	spot, moved := m.locations[was.Glyph]
-	if !moved || m.findDeclared(was.Key) != nil {
+func (pl *planner) followMovedResource(was state.Applied) state.Applied {
+	spot, moved := pl.locations[was.Glyph]
+	if !moved || pl.findDeclared(was.Key) != nil {
 		return was
 	}
-	m.resourceFor(was.Sort, spot.Resource) // added first, so that the undo runs before the old record is deleted
-	old := m.resourceFor(was.Sort, was.Resource).taskFor(m.leafIndex[was.Leaf])
+	pl.resourceFor(was.Sort, spot.Resource) // added first, so that the undo runs before the old record is deleted
+	old := pl.resourceFor(was.Sort, was.Resource).taskFor(pl.leafIndex[was.Leaf])
 	if len(old.Set) == 0 {
-		old.position = min(old.position, m.oldPosition(was.Key))
+		old.position = min(old.position, pl.oldPosition(was.Key))
 	}
 	putLazy(&old.Drop, was.Key, was.Glyph)
 	putLazy(&old.Moves, was.Key, true)
@@ -152,32 +152,32 @@ func (m *planner) followMovedResource(was state.Applied) state.Applied {
 
 // scheduleRemoval assigns the removal of an applied glyph to a leaf. now is the declaration of the same key on another
 // resource, and next is the glyph that names it in moved_from. Both may be nil.
-func (m *planner) scheduleRemoval(was state.Applied, now, next *scrolls.Glyph) {
-	r := m.resourceFor(was.Sort, was.Resource)
-	leaf := r.leafForRemoval(was, m.leafIndex[was.Leaf])
-	isRenamed := next != nil && m.locations[next].Resource == was.Resource
+func (pl *planner) scheduleRemoval(was state.Applied, now, next *scrolls.Glyph) {
+	r := pl.resourceFor(was.Sort, was.Resource)
+	leaf := r.leafForRemoval(was, pl.leafIndex[was.Leaf])
+	isRenamed := next != nil && pl.locations[next].Resource == was.Resource
 	if now != nil {
-		leaf = min(leaf, m.leafIndex[now.Leaf]) // remove it from the old resource before applying it to the new one
+		leaf = min(leaf, pl.leafIndex[now.Leaf]) // remove it from the old resource before applying it to the new one
 	} else if isRenamed {
-		leaf = m.leafIndex[next.Leaf] // replace the old key with the new one in a single turn
+		leaf = pl.leafIndex[next.Leaf] // replace the old key with the new one in a single turn
 	}
 	if isBase(was.Glyph) && was.Glyph.OnUndeclare != "leave" {
-		leaf = min(leaf, m.firstObstructedLeaf(r, reconcilers.FormOf(was.Glyph).Base.Type))
+		leaf = min(leaf, pl.firstObstructedLeaf(r, reconcilers.FormOf(was.Glyph).Base.Type))
 	}
-	w := r.taskFor(leaf)
-	if len(w.Set) == 0 {
-		w.position = min(w.position, m.oldPosition(was.Key))
+	task := r.taskFor(leaf)
+	if len(task.Set) == 0 {
+		task.position = min(task.position, pl.oldPosition(was.Key))
 	}
 	if now == nil && !isRenamed && was.Glyph.OnUndeclare == "leave" {
-		putLazy(&w.abandon, was.Key, was.Glyph)
+		putLazy(&task.abandon, was.Key, was.Glyph)
 		return
 	}
-	putLazy(&w.Drop, was.Key, was.Glyph)
-	if now != nil || next != nil && m.locations[next].Resource != was.Resource {
-		putLazy(&w.Moves, was.Key, true)
+	putLazy(&task.Drop, was.Key, was.Glyph)
+	if now != nil || (next != nil && !isRenamed) {
+		putLazy(&task.Moves, was.Key, true)
 	}
 	if now == nil && next == nil {
-		m.firstRemovedPosition = min(m.firstRemovedPosition, m.oldPosition(was.Key))
+		pl.firstRemovedPosition = min(pl.firstRemovedPosition, pl.oldPosition(was.Key))
 	}
 }
 
@@ -188,9 +188,9 @@ func (r *resource) leafForRemoval(was state.Applied, own int) int {
 	if shared && !isBase(was.Glyph) {
 		return own
 	}
-	for _, w := range r.tasks {
-		if slices.ContainsFunc(w.Set, func(g *scrolls.Glyph) bool { return !shared || isBase(g) }) {
-			return w.leafIndex
+	for _, task := range r.tasks {
+		if slices.ContainsFunc(task.Set, func(g *scrolls.Glyph) bool { return !shared || isBase(g) }) {
+			return task.leafIndex
 		}
 	}
 	return own
@@ -202,32 +202,34 @@ func (r *resource) removeEditsWithBase() {
 	if len(r.tasks) == 1 && len(r.tasks[0].abandon) == 0 {
 		return
 	}
-	if slices.ContainsFunc(r.tasks, func(w *leafTask) bool { return slices.ContainsFunc(w.Set, isBase) }) {
-		for _, w := range r.tasks {
-			if !hasBase(w.abandon) {
-				moveEntries(&w.Drop, w.abandon) // an edit left in a declared file would count as drift
+	if slices.ContainsFunc(r.tasks, func(task *leafTask) bool { return slices.ContainsFunc(task.Set, isBase) }) {
+		for _, task := range r.tasks {
+			if !hasBase(task.abandon) {
+				moveEntries(&task.Drop, task.abandon) // an edit left in a declared file would count as drift
 			}
 		}
 	}
 	var into *leafTask
-	for _, w := range r.tasks {
+	for _, task := range r.tasks {
 		if into == nil {
-			if w.changesBase(r.record) {
-				into = w
+			if task.changesBase(r.record) {
+				into = task
 			}
 			continue
 		}
-		moveEntries(&into.Drop, w.Drop)
-		for key := range w.Moves {
+		moveEntries(&into.Drop, task.Drop)
+		for key := range task.Moves {
 			putLazy(&into.Moves, key, true)
 		}
-		moveEntries(&into.abandon, w.abandon)
+		moveEntries(&into.abandon, task.abandon)
 		if len(into.Set) == 0 {
-			into.position = min(into.position, w.position)
+			into.position = min(into.position, task.position)
 		}
 	}
 	if into != nil {
-		r.tasks = slices.DeleteFunc(r.tasks, func(w *leafTask) bool { return w.leafIndex > into.leafIndex && len(w.Set)+len(w.shares) == 0 })
+		r.tasks = slices.DeleteFunc(r.tasks, func(task *leafTask) bool {
+			return task.leafIndex > into.leafIndex && len(task.Set)+len(task.shares) == 0
+		})
 	}
 	if into != nil && (!hasBase(into.abandon) || slices.ContainsFunc(into.Set, isBase)) {
 		// Edits cannot be left in a file that is removed or replaced.
@@ -253,8 +255,8 @@ func hasBase(glyphs map[scrolls.Key]*scrolls.Glyph) bool {
 }
 
 // changesBase reports whether the task adds or removes the base layer: the whole file, directory or link.
-func (w *leafTask) changesBase(record *state.Record) bool {
-	return hasBase(w.Drop) || hasBase(w.abandon) || slices.ContainsFunc(w.Set, func(g *scrolls.Glyph) bool {
+func (task *leafTask) changesBase(record *state.Record) bool {
+	return hasBase(task.Drop) || hasBase(task.abandon) || slices.ContainsFunc(task.Set, func(g *scrolls.Glyph) bool {
 		if record == nil {
 			return isBase(g)
 		}
@@ -269,34 +271,34 @@ func (w *leafTask) changesBase(record *state.Record) bool {
 // layerOrder returns the order of a resource's layers after the run, or nil if the order of the task's Set suffices.
 // Lineages keep the order in which they were first applied. This lineage's layers follow source order, even if they are
 // excluded from the run. A layer that is no longer declared stays after its old predecessor.
-func (m *planner) layerOrder(r *resource) []scrolls.Key {
-	if len(r.tasks) == 1 && (r.record == nil || len(r.record.Layers) == 1 && r.tasks[0].setsOnly(r.record.Layers[0].Key)) {
+func (pl *planner) layerOrder(r *resource) []scrolls.Key {
+	if len(r.tasks) == 1 && (r.record == nil || (len(r.record.Layers) == 1 && r.tasks[0].setsOnly(r.record.Layers[0].Key))) {
 		return nil
 	}
 	var own []scrolls.Key
-	for _, w := range r.tasks {
-		for _, g := range w.Set {
-			if s := m.shareOf(g.Key, g.Leaf); s == nil || s == s.parent.firstDeclaration() {
+	for _, task := range r.tasks {
+		for _, g := range task.Set {
+			if s := pl.shareOf(g.Key, g.Leaf); s == nil || s == s.parent.firstDeclaration() {
 				own = append(own, g.Key)
 			}
 		}
 	}
 	if r.record == nil {
-		slices.SortFunc(own, m.compareSourceOrder)
+		slices.SortFunc(own, pl.compareSourceOrder)
 		return own
 	}
 	for _, layer := range r.record.Layers {
-		if _, declared := m.sourcePositions[layer.Key]; declared && layer.Lineage == m.Lineage && !m.isDeclarationSelected(layer.Key) {
+		if _, declared := pl.sourcePositions[layer.Key]; declared && layer.Lineage == pl.Lineage && !pl.isDeclarationSelected(layer.Key) {
 			own = append(own, layer.Key)
 		}
 	}
-	slices.SortFunc(own, m.compareSourceOrder)
+	slices.SortFunc(own, pl.compareSourceOrder)
 	var before, after []scrolls.Key // layers of other lineages
 	var was []scrolls.Key
 	seenOwn := false
 	for _, layer := range r.record.Layers {
 		switch {
-		case layer.Lineage == m.Lineage:
+		case layer.Lineage == pl.Lineage:
 			was, seenOwn = append(was, layer.Key), seenOwn || !isMetadataOnly(r.sort, layer.Glyph)
 		case !seenOwn:
 			before = append(before, layer.Key)
@@ -308,18 +310,18 @@ func (m *planner) layerOrder(r *resource) []scrolls.Key {
 }
 
 // isDeclarationSelected reports whether the run includes at least one declaration of a declared key.
-func (m *planner) isDeclarationSelected(key scrolls.Key) bool {
-	if k := m.plan.sharedKeys[key]; k != nil {
+func (pl *planner) isDeclarationSelected(key scrolls.Key) bool {
+	if k := pl.plan.sharedKeys[key]; k != nil {
 		return k.firstDeclaration() != nil
 	}
-	return m.selection.Has(key)
+	return pl.selection.Has(key)
 }
 
 // setsOnly reports whether the leaf declares no other key on the resource.
-func (w *leafTask) setsOnly(key scrolls.Key) bool {
-	return len(w.Set) == 0 || len(w.Set) == 1 && w.Set[0].Key == key
+func (task *leafTask) setsOnly(key scrolls.Key) bool {
+	return len(task.Set) == 0 || (len(task.Set) == 1 && task.Set[0].Key == key)
 }
 
-func (m *planner) compareSourceOrder(a, b scrolls.Key) int {
-	return m.sourcePositions[a] - m.sourcePositions[b]
+func (pl *planner) compareSourceOrder(a, b scrolls.Key) int {
+	return pl.sourcePositions[a] - pl.sourcePositions[b]
 }

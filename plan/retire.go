@@ -13,15 +13,15 @@ import (
 // scheduleEarlyUndos finds the changed glyphs whose old version must be undone together with the run's removals,
 // because an undo may need anything declared above it. That applies if an earlier glyph is removed, if several such
 // glyphs change at once, or if the kind asks for it.
-func (m *planner) scheduleEarlyUndos() {
+func (pl *planner) scheduleEarlyUndos() {
 	type version struct {
 		task  *leafTask
 		old   *scrolls.Glyph
 		apart bool
 	}
 	var changed []version
-	for _, r := range m.resourceOrder {
-		if r.record == nil || len(r.record.Layers) != 1 || r.record.Layers[0].Lineage != m.Lineage {
+	for _, r := range pl.resourceOrder {
+		if r.record == nil || len(r.record.Layers) != 1 || r.record.Layers[0].Lineage != pl.Lineage {
 			continue
 		}
 		old := r.record.Layers[0].Glyph
@@ -30,7 +30,7 @@ func (m *planner) scheduleEarlyUndos() {
 			continue
 		}
 		undoesFirst := func(g *scrolls.Glyph) bool {
-			return kind.UndoesFirst(old, g) && (kind.Restores == nil || !kind.Restores(m.World, r.record.Resource, old, g))
+			return kind.UndoesFirst(old, g) && (kind.Restores == nil || !kind.Restores(pl.World, r.record.Resource, old, g))
 		}
 		for _, w := range r.tasks {
 			set := w.mergedSet((*Share).needsReconcile)
@@ -40,7 +40,7 @@ func (m *planner) scheduleEarlyUndos() {
 		}
 	}
 	for _, v := range changed {
-		if v.apart || len(changed) > 1 || m.oldPosition(v.old.Key) > m.firstRemovedPosition {
+		if v.apart || len(changed) > 1 || pl.oldPosition(v.old.Key) > pl.firstRemovedPosition {
 			v.task.undoFirst = v.old
 		}
 	}
@@ -78,17 +78,18 @@ func (p *Plan) Undeclared() []*state.Applied {
 }
 
 // warnOfBrokenUndos adds a warning to the removal of a path if the undo of a remaining command needs that path.
-func (m *planner) warnOfBrokenUndos() {
+func (pl *planner) warnOfBrokenUndos() {
 	var commands []*scrolls.Glyph
-	for _, g := range m.plan.managedGlyphs {
+	for _, g := range pl.plan.managedGlyphs {
 		if reconcilers.UndoNeeds(g) {
 			commands = append(commands, g)
 		}
 	}
 	slices.SortFunc(commands, func(a, b *scrolls.Glyph) int { return cmp.Compare(a.Key, b.Key) })
-	for _, leaf := range m.plan.Leaves {
+	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
-			if !t.Removes() || !t.Acts || t.Sort != port.PathSort || len(t.Changes) == 0 {
+			removesPath := t.Removes() && t.Acts && t.Sort == port.PathSort
+			if !removesPath || len(t.Changes) == 0 {
 				continue
 			}
 			for _, g := range commands {

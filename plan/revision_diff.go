@@ -115,7 +115,8 @@ func attrChanges(was, is *scrolls.Glyph, secrets *scrolls.Secrets) []AttrChange 
 		}
 		before, isText := c.Before.(string)
 		after, still := c.After.(string)
-		if isText && still && !c.Sensitive && strings.Contains(before+after, "\n") {
+		isMultiline := isText && still && strings.Contains(before+after, "\n")
+		if isMultiline && !c.Sensitive {
 			c.Diff = port.Unified([]byte(before), []byte(after))
 		}
 		all = append(all, c)

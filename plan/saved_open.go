@@ -48,7 +48,8 @@ func IsSaved(path string) bool {
 	defer f.Close()
 	head := make([]byte, len(planFileMagic)+1)
 	n, err := io.ReadFull(f, head)
-	return err == nil && string(head) == planFileMagic+" " || n > 4 && strings.HasPrefix(planFileMagic, string(head[:n]))
+	isTruncated := n > 4 && strings.HasPrefix(planFileMagic, string(head[:n]))
+	return (err == nil && string(head) == planFileMagic+" ") || isTruncated
 }
 
 // modifiedFileReason is the FileError.Why of a plan file that was modified.
@@ -110,7 +111,8 @@ func (s *Saved) readHead(into any) error {
 // checkFirstLine validates a plan file's first line and length. It returns the problem, or "" if there is none.
 func checkFirstLine(line string, hasNewline bool, length int64) string {
 	words := strings.Fields(line)
-	if len(words) == 0 || words[0] != planFileMagic && !(strings.HasPrefix(planFileMagic, words[0]) && !hasNewline) {
+	endsInMagic := len(words) > 0 && !hasNewline && strings.HasPrefix(planFileMagic, words[0])
+	if len(words) == 0 || (words[0] != planFileMagic && !endsInMagic) {
 		return "it is none of golem's"
 	}
 	if len(words) > 1 && hasNewline {

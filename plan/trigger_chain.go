@@ -33,11 +33,11 @@ func (p *Plan) Followers(leader Trigger) (all []Trigger) {
 }
 
 // markPending records that t must fire because the given key changes.
-func (m *planner) markPending(t Trigger, because scrolls.Key) {
-	d := m.pendingTriggers[t.ID()]
+func (pl *planner) markPending(t Trigger, because scrolls.Key) {
+	d := pl.pendingTriggers[t.ID()]
 	if d == nil {
 		d = &Due{Trigger: t}
-		m.pendingTriggers[t.ID()] = d
+		pl.pendingTriggers[t.ID()] = d
 	}
 	d.Because = append(d.Because, because)
 }

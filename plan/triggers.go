@@ -59,73 +59,73 @@ type Due struct {
 
 // listTriggers collects the triggers of declared glyphs, and of applied glyphs that are excluded from the run. The
 // triggers of a removed glyph whose resource keeps running are assigned to the cleanup phase.
-func (m *planner) listTriggers() {
+func (pl *planner) listTriggers() {
 	resources := map[string]bool{} // declared resources whose reconciler is a port.LastFirer
-	for _, g := range m.allGlyphs {
+	for _, g := range pl.allGlyphs {
 		if reconcilers.KindOf(g.Kind).Triggers == nil {
 			continue
 		}
-		leaf, resource := g.Leaf, m.locations[g].Resource
-		if was, inForce := m.applied[g.Key]; inForce && !m.selection.Has(g.Key) {
+		leaf, resource := g.Leaf, pl.locations[g].Resource
+		if was, inForce := pl.applied[g.Key]; inForce && !pl.selection.Has(g.Key) {
 			leaf, resource = was.Leaf, was.Resource
 		}
-		if k := m.plan.sharedKeys[g.Key]; k == nil {
-			m.addTriggers(g, leaf, resource)
+		if k := pl.plan.sharedKeys[g.Key]; k == nil {
+			pl.addTriggers(g, leaf, resource)
 		} else {
-			m.addDeclaredTriggers(k, g)
+			pl.addDeclaredTriggers(k, g)
 		}
 		if reconcilers.FiresLast(g) {
 			resources[host.RecordKey(reconcilers.FormOf(g).Sort, resource)] = true
 		}
 	}
-	for i := range m.snap.Applied {
-		was := &m.snap.Applied[i]
-		switch k := m.plan.sharedKeys[was.Key]; {
-		case was.Lineage != m.Lineage:
+	for i := range pl.snap.Applied {
+		was := &pl.snap.Applied[i]
+		switch k := pl.plan.sharedKeys[was.Key]; {
+		case was.Lineage != pl.Lineage:
 		case k != nil && !k.isRemoved():
-			m.addUndeclaredTriggers(k)
-		case m.newVersions[i] != nil:
-		case !m.selection.Has(was.Key):
-			m.addTriggers(was.Glyph, was.Leaf, was.Resource)
+			pl.addUndeclaredTriggers(k)
+		case pl.newVersions[i] != nil:
+		case !pl.selection.Has(was.Key):
+			pl.addTriggers(was.Glyph, was.Leaf, was.Resource)
 		case reconcilers.FiresLast(was.Glyph) && !resources[host.RecordKey(was.Sort, was.Resource)]:
-			m.addTriggers(was.Glyph, WaveLeaf, was.Resource)
+			pl.addTriggers(was.Glyph, WaveLeaf, was.Resource)
 		}
 	}
 }
 
-func (m *planner) addTriggers(g *scrolls.Glyph, leaf, resource string) {
+func (pl *planner) addTriggers(g *scrolls.Glyph, leaf, resource string) {
 	for _, t := range reconcilers.Triggers(g) {
-		m.plan.Triggers = append(m.plan.Triggers, Trigger{t, leaf, g, reconcilers.FormOf(g).Sort, resource, !m.selection.Has(g.Key), false, nil})
+		pl.plan.Triggers = append(pl.plan.Triggers, Trigger{t, leaf, g, reconcilers.FormOf(g).Sort, resource, !pl.selection.Has(g.Key), false, nil})
 	}
 }
 
 // loadPending maps the triggers and checks that earlier runs left pending to the current scroll. A trigger follows its
 // glyph into any leaf, and a check follows its leaf.
-func (m *planner) loadPending() {
-	for _, d := range m.snap.Due {
-		if d.Lineage != m.Lineage {
+func (pl *planner) loadPending() {
+	for _, d := range pl.snap.Due {
+		if d.Lineage != pl.Lineage {
 			continue
 		}
 		if !strings.HasPrefix(d.Name, checkPrefix) {
-			if t := m.plan.resolvePendingTrigger(d); t != nil {
-				m.carryOverPending(d, t.Leaf, t.Name())
-				m.pendingTriggers[t.ID()] = &Due{Trigger: *t}
-			} else if m.selection != nil {
-				m.carryOverPending(d, d.Leaf, d.Name) // only a run of the whole scroll clears it
+			if t := pl.plan.resolvePendingTrigger(d); t != nil {
+				pl.carryOverPending(d, t.Leaf, t.Name())
+				pl.pendingTriggers[t.ID()] = &Due{Trigger: *t}
+			} else if pl.selection != nil {
+				pl.carryOverPending(d, d.Leaf, d.Name) // only a run of the whole scroll clears it
 			} else if t := triggerOfRemovedGlyph(d.Name); t != nil {
-				m.plan.Triggers = append(m.plan.Triggers, *t)
-				m.carryOverPending(d, t.Leaf, d.Name)
-				m.pendingTriggers[d.Name] = &Due{Trigger: *t}
+				pl.plan.Triggers = append(pl.plan.Triggers, *t)
+				pl.carryOverPending(d, t.Leaf, d.Name)
+				pl.pendingTriggers[d.Name] = &Due{Trigger: *t}
 			}
 			continue
 		}
-		matches := m.resolvePendingCheck(d)
-		if m.selection != nil && (len(matches) == 0 || slices.ContainsFunc(matches, func(c Check) bool { return c.Left })) {
-			m.carryOverPending(d, d.Leaf, d.Name)
+		matches := pl.resolvePendingCheck(d)
+		if pl.selection != nil && (len(matches) == 0 || slices.ContainsFunc(matches, func(c Check) bool { return c.Left })) {
+			pl.carryOverPending(d, d.Leaf, d.Name)
 			continue
 		}
 		for _, c := range matches {
-			m.carryOverPending(d, c.Leaf, c.Name())
+			pl.carryOverPending(d, c.Leaf, c.Name())
 		}
 	}
 }
@@ -146,10 +146,10 @@ func triggerOfRemovedGlyph(name string) *Trigger {
 	return &Trigger{port.Trigger{Action: name[i+1:]}, WaveLeaf, g, kind.Sort, key.Parts()[0], false, false, nil}
 }
 
-func (m *planner) carryOverPending(d state.Due, leaf, name string) {
-	if !m.plan.isCarriedOver(leaf, name) {
+func (pl *planner) carryOverPending(d state.Due, leaf, name string) {
+	if !pl.plan.isCarriedOver(leaf, name) {
 		d.Leaf, d.Name = leaf, name
-		m.plan.LeftDue = append(m.plan.LeftDue, d)
+		pl.plan.LeftDue = append(pl.plan.LeftDue, d)
 	}
 }
 
@@ -179,19 +179,19 @@ func (p *Plan) resolvePendingTrigger(d state.Due) (match *Trigger) {
 }
 
 // updatePendingTriggers marks the triggers that t sets off as pending, and clears those that t makes unnecessary.
-func (m *planner) updatePendingTriggers(t *port.Turn) {
+func (pl *planner) updatePendingTriggers(t *port.Turn) {
 	if t.Step == nil {
 		return
 	}
 	for _, part := range t.Step.Glyphs {
-		for name, d := range m.pendingTriggers {
+		for name, d := range pl.pendingTriggers {
 			if t.ReadsChanges && d.Glyph.Key == part.Key {
-				delete(m.pendingTriggers, name)
+				delete(pl.pendingTriggers, name)
 			}
 		}
-		for _, trigger := range m.plan.Triggers {
+		for _, trigger := range pl.plan.Triggers {
 			if trigger.Calls(part) {
-				m.markPending(trigger, part.Key)
+				pl.markPending(trigger, part.Key)
 			}
 		}
 	}
@@ -259,31 +259,31 @@ func (t Trigger) runsCommand() bool { return t.Action == "run" }
 // check of a recursive directory does not.
 func (t Trigger) startsProgram() bool { return t.Action != "check" }
 
-func (m *planner) isPending(name string) bool { return m.pendingTriggers[name] != nil }
+func (pl *planner) isPending(name string) bool { return pl.pendingTriggers[name] != nil }
 
 // schedulePendingTriggers schedules the triggers that fire at the end of leaf, or of the run if late is set.
-func (m *planner) schedulePendingTriggers(leaf string, late bool) {
-	fire, met := m.plan.Firing(m.isPending, leaf, late)
-	m.scheduleTriggers(fire, late)
+func (pl *planner) schedulePendingTriggers(leaf string, late bool) {
+	fire, met := pl.plan.Firing(pl.isPending, leaf, late)
+	pl.scheduleTriggers(fire, late)
 	for _, t := range met {
-		delete(m.pendingTriggers, t.ID())
+		delete(pl.pendingTriggers, t.ID())
 	}
 }
 
 // scheduleTriggers appends the triggers to Plan.Due, with their predicted effects.
-func (m *planner) scheduleTriggers(fire []Trigger, late bool) {
-	m.World.AfterPrograms = m.World.AfterPrograms || slices.ContainsFunc(fire, Trigger.startsProgram)
+func (pl *planner) scheduleTriggers(fire []Trigger, late bool) {
+	pl.World.AfterPrograms = pl.World.AfterPrograms || slices.ContainsFunc(fire, Trigger.startsProgram)
 	for _, t := range fire {
-		d := m.pendingTriggers[t.ID()]
-		delete(m.pendingTriggers, t.ID())
-		for _, follower := range m.plan.Followers(t) {
-			if due := m.pendingTriggers[follower.ID()]; due == nil || !slices.Contains(due.Because, t.Glyph.Key) { // a shared command runs in each leaf
-				m.markPending(follower, t.Glyph.Key)
+		d := pl.pendingTriggers[t.ID()]
+		delete(pl.pendingTriggers, t.ID())
+		for _, follower := range pl.plan.Followers(t) {
+			if due := pl.pendingTriggers[follower.ID()]; due == nil || !slices.Contains(due.Because, t.Glyph.Key) { // a shared command runs in each leaf
+				pl.markPending(follower, t.Glyph.Key)
 			}
 		}
-		effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(m.World, t.Glyph, t.Resource, t.Action)
+		effect, err := reconcilers.Reconcilers[t.Sort].(port.Firer).Foretell(pl.World, t.Glyph, t.Resource, t.Action)
 		if err != nil {
-			m.otherErrors = errors.Join(m.otherErrors, err)
+			pl.otherErrors = errors.Join(pl.otherErrors, err)
 			return
 		}
 		if effect == nil && t.Leaf == WaveLeaf {
@@ -292,7 +292,7 @@ func (m *planner) scheduleTriggers(fire []Trigger, late bool) {
 		if d.Late, d.Effect = late, effect; effect != nil {
 			effect.Key, effect.Reason = t.Glyph.Key, port.JoinReasons(d.reason(), effect.Reason)
 		}
-		m.plan.Due = append(m.plan.Due, *d)
+		pl.plan.Due = append(pl.plan.Due, *d)
 	}
 }
 

@@ -15,48 +15,48 @@ import (
 )
 
 // locateResources asks the reconcilers which resource each glyph acts on.
-func (m *planner) locateResources() {
-	m.locations = map[*scrolls.Glyph]port.Spot{}
+func (pl *planner) locateResources() {
+	pl.locations = map[*scrolls.Glyph]port.Spot{}
 	bySort := map[string][]*scrolls.Glyph{}
-	for _, g := range m.World.Glyphs {
+	for _, g := range pl.World.Glyphs {
 		sort := reconcilers.FormOf(g).Sort
 		bySort[sort] = append(bySort[sort], g)
 	}
 	gone := map[string][]port.Gone{}
-	for i := range m.snap.Applied {
-		if a := &m.snap.Applied[i]; a.Lineage == m.Lineage && m.newVersions[i] == nil && m.selection.Has(a.Key) {
-			if k := m.plan.sharedKeys[a.Key]; k != nil && !k.isRemoved() {
+	for i := range pl.snap.Applied {
+		if a := &pl.snap.Applied[i]; a.Lineage == pl.Lineage && pl.newVersions[i] == nil && pl.selection.Has(a.Key) {
+			if k := pl.plan.sharedKeys[a.Key]; k != nil && !k.isRemoved() {
 				continue
 			}
-			gone[a.Sort] = append(gone[a.Sort], port.Gone{Applied: a, Record: m.snap.Records[host.RecordKey(a.Sort, a.Resource)]})
+			gone[a.Sort] = append(gone[a.Sort], port.Gone{Applied: a, Record: pl.snap.Records[host.RecordKey(a.Sort, a.Resource)]})
 		}
 	}
 	for _, sort := range slices.Sorted(maps.Keys(reconcilers.Reconcilers)) {
-		spots, problems, err := reconcilers.Reconcilers[sort].Locate(m.Context, m.World, bySort[sort], gone[sort])
+		spots, problems, err := reconcilers.Reconcilers[sort].Locate(pl.Context, pl.World, bySort[sort], gone[sort])
 		if err != nil {
-			m.otherErrors = errors.Join(m.otherErrors, err)
-			m.errorCount++
+			pl.otherErrors = errors.Join(pl.otherErrors, err)
+			pl.errorCount++
 		}
-		if len(m.locations) == 0 {
-			m.locations = spots
+		if len(pl.locations) == 0 {
+			pl.locations = spots
 		} else {
-			maps.Copy(m.locations, spots)
+			maps.Copy(pl.locations, spots)
 		}
 		for _, problem := range problems {
-			m.addDiagnostic(problem.Glyph, problem.Problem, problem.Other)
+			pl.addDiagnostic(problem.Glyph, problem.Problem, problem.Other)
 			if problem.ForNow {
-				m.markUnavailable(problem.Glyph.Key)
+				pl.markUnavailable(problem.Glyph.Key)
 			}
 		}
 	}
-	m.copySharedLocations()
-	for _, problem := range reconcilers.Review(m.Context, m.World, m.World.Glyphs) {
-		m.addDiagnostic(problem.Glyph, problem.Problem, problem.Other)
+	pl.copySharedLocations()
+	for _, problem := range reconcilers.Review(pl.Context, pl.World, pl.World.Glyphs) {
+		pl.addDiagnostic(problem.Glyph, problem.Problem, problem.Other)
 	}
 }
 
 // planAllTurns plans the turns of all resources. Resources are planned concurrently, and the turns of each in sequence.
-func (m *planner) planAllTurns() {
+func (pl *planner) planAllTurns() {
 	type failure struct {
 		at      int // index in resourceOrder
 		request port.Request
@@ -67,14 +67,14 @@ func (m *planner) planAllTurns() {
 	var next atomic.Int64
 	var wait sync.WaitGroup
 	// Each worker takes a chunk of consecutive resources, which tend to share a directory and be close in memory.
-	chunkSize := 1 + len(m.resourceOrder)/256
+	chunkSize := 1 + len(pl.resourceOrder)/256
 	for range min(runtime.GOMAXPROCS(0), 8) {
 		wait.Go(func() {
-			w := m.World.Fork()
+			w := pl.World.Fork()
 			defer w.Close()
-			for from := chunkSize * int(next.Add(1)-1); from < len(m.resourceOrder); from = chunkSize * int(next.Add(1)-1) {
-				for i := from; i < min(from+chunkSize, len(m.resourceOrder)); i++ {
-					if r, err := m.planResourceTurns(w, m.resourceOrder[i]); err != nil {
+			for from := chunkSize * int(next.Add(1)-1); from < len(pl.resourceOrder); from = chunkSize * int(next.Add(1)-1) {
+				for i := from; i < min(from+chunkSize, len(pl.resourceOrder)); i++ {
+					if r, err := pl.planResourceTurns(w, pl.resourceOrder[i]); err != nil {
 						mu.Lock()
 						failures = append(failures, failure{i, r, err})
 						mu.Unlock()
@@ -86,15 +86,15 @@ func (m *planner) planAllTurns() {
 	wait.Wait()
 	slices.SortFunc(failures, func(a, b failure) int { return a.at - b.at })
 	for _, f := range failures {
-		m.addTurnError(f.request, f.err)
+		pl.addTurnError(f.request, f.err)
 	}
 }
 
 // planResourceTurns plans one resource's turns, each on the predicted result of the previous one. On an error it also
 // returns the request that failed.
-func (m *planner) planResourceTurns(w *port.World, res *resource) (port.Request, error) {
+func (pl *planner) planResourceTurns(w *port.World, res *resource) (port.Request, error) {
 	var order map[scrolls.Key]int
-	for i, key := range m.layerOrder(res) {
+	for i, key := range pl.layerOrder(res) {
 		putLazy(&order, key, i)
 	}
 	record := res.record
@@ -103,16 +103,16 @@ func (m *planner) planResourceTurns(w *port.World, res *resource) (port.Request,
 	isDeferred := false // an earlier leaf has deferred a shared key to this one
 	for _, task := range res.tasks {
 		common := port.Request{
-			Lineage: m.Lineage, Leaf: m.plan.Leaves[task.leafIndex].Path, Sort: res.sort, Resource: res.name, Order: order, NoObserve: m.NoObserve,
+			Lineage: pl.Lineage, Leaf: pl.plan.Leaves[task.leafIndex].Path, Sort: res.sort, Resource: res.name, Order: order, NoObserve: pl.NoObserve,
 			Shares: len(res.tasks) > 1 || task.undoFirst != nil || len(task.shares) > 0,
 		}
 		set := task.mergedSet(func(s *Share) bool { return s.needsReconcile() || (isDeferred && s.Declares()) })
-		if isDeferred = isDeferred && len(set) == 0; m.plan.sharedKeys != nil {
-			w.Before = m.sourceOrderFunc(task.shares)
+		if isDeferred = isDeferred && len(set) == 0; pl.plan.sharedKeys != nil {
+			w.Before = pl.sourceOrderFunc(task.shares)
 		}
 		for _, r := range task.appendRequests(make([]port.Request, 0, 1), common, set) {
 			r.Record, r.Foreseen, r.Previous = record, foreseen, previous
-			t, err := reconcilers.Of(r).Turn(m.Context, w, r)
+			t, err := reconcilers.Of(r).Turn(pl.Context, w, r)
 			if err != nil && task.canDeferToLaterLeaf() {
 				isDeferred = true
 				continue
@@ -139,17 +139,17 @@ func (m *planner) planResourceTurns(w *port.World, res *resource) (port.Request,
 
 // appendRequests appends the task's requests to all, one per turn. common holds the fields that they share, and set the
 // glyphs to apply.
-func (w *leafTask) appendRequests(all []port.Request, common port.Request, set []*scrolls.Glyph) []port.Request {
-	if r := common; w.undoFirst != nil {
-		r.Drop, r.Retires = map[scrolls.Key]*scrolls.Glyph{w.undoFirst.Key: w.undoFirst}, true
+func (task *leafTask) appendRequests(all []port.Request, common port.Request, set []*scrolls.Glyph) []port.Request {
+	if r := common; task.undoFirst != nil {
+		r.Drop, r.Retires = map[scrolls.Key]*scrolls.Glyph{task.undoFirst.Key: task.undoFirst}, true
 		all = append(all, r)
 	}
-	if r := common; len(set)+len(w.Drop) > 0 {
-		r.Set, r.Drop, r.Moves, r.Via = set, w.Drop, w.Moves, w.Via
+	if r := common; len(set)+len(task.Drop) > 0 {
+		r.Set, r.Drop, r.Moves, r.Via = set, task.Drop, task.Moves, task.Via
 		all = append(all, r)
 	}
-	if r := common; len(w.abandon) > 0 {
-		r.Drop, r.Leave = w.abandon, true
+	if r := common; len(task.abandon) > 0 {
+		r.Drop, r.Leave = task.abandon, true
 		all = append(all, r)
 	}
 	return all

@@ -114,14 +114,14 @@ func (out *Printer) writeUnplanned(b *strings.Builder, all []Unplanned) {
 }
 
 // markUnavailable counts one error as temporary, and records the keys that it affects.
-func (m *planner) markUnavailable(keys ...scrolls.Key) {
-	m.unavailableKeys, m.unavailableCount = append(m.unavailableKeys, keys...), m.unavailableCount+1
+func (pl *planner) markUnavailable(keys ...scrolls.Key) {
+	pl.unavailableKeys, pl.unavailableCount = append(pl.unavailableKeys, keys...), pl.unavailableCount+1
 }
 
 // wrapIfUnavailable wraps err in an UnavailableError if all recorded errors are temporary.
-func (m *planner) wrapIfUnavailable(err error) error {
-	if m.unavailableCount == 0 || m.unavailableCount < m.errorCount {
+func (pl *planner) wrapIfUnavailable(err error) error {
+	if pl.unavailableCount == 0 || pl.unavailableCount < pl.errorCount {
 		return err
 	}
-	return &port.UnavailableError{Keys: m.unavailableKeys, Err: err}
+	return &port.UnavailableError{Keys: pl.unavailableKeys, Err: err}
 }

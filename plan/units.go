@@ -34,7 +34,9 @@ func (p *Plan) EffectsWith(instead map[*port.Turn]*port.Turn, happened func(leaf
 		}
 		late := leaf.Path == WaveLeaf
 		for _, d := range p.Due {
-			if d.Effect != nil && d.Effect.Unit != "" && d.Late == late && (late || d.Leaf == leaf.Path && !leaf.GoesOn) && happened(d.Leaf, *d.Effect, true) {
+			affectsUnit := d.Effect != nil && d.Effect.Unit != ""
+			firesHere := d.Late == late && (late || (d.Leaf == leaf.Path && !leaf.GoesOn))
+			if affectsUnit && firesHere && happened(d.Leaf, *d.Effect, true) {
 				all = append(all, newUnitEffect(*d.Effect, d.reason()))
 			}
 		}
@@ -106,21 +108,21 @@ func mergeEffectsByUnit(all []unitEffect) []port.UnitEffect {
 }
 
 // addDependentUnits adds to each stop effect the units that systemd stops along with it.
-func (m *planner) addDependentUnits() {
-	effects := m.plan.Effects()
+func (pl *planner) addDependentUnits() {
+	effects := pl.plan.Effects()
 	isListed := func(unit string) bool {
 		return slices.ContainsFunc(effects, func(e port.UnitEffect) bool {
 			return e.Unit == unit && slices.Contains([]string{"stop", "restart", "start"}, e.Do)
 		})
 	}
-	for _, leaf := range m.plan.leavesAndCleanup() {
+	for _, leaf := range pl.plan.leavesAndCleanup() {
 		for _, t := range leaf.Turns {
 			for i, u := range t.Units {
 				if u.Do != "stop" {
 					continue
 				}
-				along, err := reconcilers.StopsWith(m.Context, m.World, u.Unit)
-				m.otherErrors = errors.Join(m.otherErrors, err)
+				along, err := reconcilers.StopsWith(pl.Context, pl.World, u.Unit)
+				pl.otherErrors = errors.Join(pl.otherErrors, err)
 				t.Units[i].Along = append(u.Along, slices.DeleteFunc(along, isListed)...)
 			}
 		}
@@ -129,14 +131,14 @@ func (m *planner) addDependentUnits() {
 
 // correctStopReasons rewrites the reason of a unit that golem merely stops managing, if another change stops the unit
 // anyway, like the removal of its package.
-func (m *planner) correctStopReasons() {
+func (pl *planner) correctStopReasons() {
 	stops := map[string]port.UnitEffect{}
-	for _, e := range m.plan.Effects() {
+	for _, e := range pl.plan.Effects() {
 		if e.Do == "stop" {
 			stops[e.Unit] = e
 		}
 	}
-	for _, leaf := range m.plan.Leaves {
+	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
 			for _, u := range t.Units {
 				stop, ok := stops[u.Unit]

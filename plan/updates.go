@@ -12,31 +12,31 @@ import (
 
 // findEditedGlyphs finds the glyphs whose declaration differs from the journal's. If any glyph was edited, added or
 // removed, the plan cannot be cached, so tracing of the host's reads is turned off.
-func (m *planner) findEditedGlyphs() {
-	for i, g := range m.newVersions {
-		if g == nil || m.plan.IsShared(g.Key) {
+func (pl *planner) findEditedGlyphs() {
+	for i, g := range pl.newVersions {
+		if g == nil || pl.plan.IsShared(g.Key) {
 			continue
 		}
-		if was := &m.snap.Applied[i]; was.Leaf != g.Leaf || !sameDeclaration(was.Glyph, g) {
-			putLazy(&m.editedGlyphs, g.Key, g)
+		if was := &pl.snap.Applied[i]; was.Leaf != g.Leaf || !sameDeclaration(was.Glyph, g) {
+			putLazy(&pl.editedGlyphs, g.Key, g)
 		}
 	}
-	resummed := slices.ContainsFunc(m.sortedSharedKeys(), func(k *sharedKey) bool { return !SameShares(k.Was, k.finalGlyph) })
-	if len(m.editedGlyphs) > 0 || resummed || len(m.sourcePositions) != len(m.applied) {
-		m.World.Host.Trace.Lose(errors.New("the scroll has changed"))
+	resummed := slices.ContainsFunc(pl.sortedSharedKeys(), func(k *sharedKey) bool { return !SameShares(k.Was, k.finalGlyph) })
+	if len(pl.editedGlyphs) > 0 || resummed || len(pl.sourcePositions) != len(pl.applied) {
+		pl.World.Host.Trace.Lose(errors.New("the scroll has changed"))
 	}
 }
 
 // listJournalUpdates counts the glyphs that need no change on the host, and adds the edited ones to Plan.Updates.
-func (m *planner) listJournalUpdates() {
-	m.classifySharedKeys()
-	for key := range m.plan.unchangedKeys {
-		m.plan.unchangedCount++
-		if g := m.editedGlyphs[key]; g != nil {
-			m.plan.Updates = append(m.plan.Updates, Update{Key: key, Leaf: g.Leaf, Glyph: g})
+func (pl *planner) listJournalUpdates() {
+	pl.classifySharedKeys()
+	for key := range pl.plan.unchangedKeys {
+		pl.plan.unchangedCount++
+		if g := pl.editedGlyphs[key]; g != nil {
+			pl.plan.Updates = append(pl.plan.Updates, Update{Key: key, Leaf: g.Leaf, Glyph: g})
 		}
 	}
-	slices.SortFunc(m.plan.Updates, func(a, b Update) int { return m.compareSourceOrder(a.Key, b.Key) })
+	slices.SortFunc(pl.plan.Updates, func(a, b Update) int { return pl.compareSourceOrder(a.Key, b.Key) })
 }
 
 // sameDeclaration reports whether two glyphs have the same attributes, lifecycle options and sensitivity.

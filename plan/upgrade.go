@@ -10,13 +10,13 @@ import (
 )
 
 // copyUpgradeDetails sets Plan.Upgrade from the turn of an upgrade.
-func (m *planner) copyUpgradeDetails() {
-	if m.Lineage != port.UpgradeLineage {
+func (pl *planner) copyUpgradeDetails() {
+	if pl.Lineage != port.UpgradeLineage {
 		return
 	}
-	for _, leaf := range m.plan.Leaves {
+	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
-			m.plan.Upgrade = t.Upgrade
+			pl.plan.Upgrade = t.Upgrade
 		}
 	}
 }

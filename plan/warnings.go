@@ -24,11 +24,11 @@ type Warning struct {
 }
 
 // warnOfSelfMoves warns of glyphs whose moved_from is their own key.
-func (m *planner) warnOfSelfMoves() {
-	for _, leaf := range m.Scroll.Leaves {
+func (pl *planner) warnOfSelfMoves() {
+	for _, leaf := range pl.Scroll.Leaves {
 		for _, g := range leaf.Glyphs {
 			if g.MovedFrom == g.Key {
-				m.plan.Warnings = append(m.plan.Warnings, Warning{
+				pl.plan.Warnings = append(pl.plan.Warnings, Warning{
 					Leaf: leaf.Path, Key: string(g.Key), Argument: "moved_from",
 					Message: `"moved_from" is the glyph's own key, and has no effect. Write the key that it had before, or remove the argument.`,
 				})
@@ -38,9 +38,9 @@ func (m *planner) warnOfSelfMoves() {
 }
 
 // warnOfMissingInventory warns if the last apply had an inventory entry and this run has none.
-func (m *planner) warnOfMissingInventory() {
-	if name := m.Scroll.LostEntry; name != "" {
-		m.plan.Warnings = append(m.plan.Warnings, Warning{Key: "inventory", Message: validUTF8(fmt.Sprintf(
+func (pl *planner) warnOfMissingInventory() {
+	if name := pl.Scroll.LostEntry; name != "" {
+		pl.plan.Warnings = append(pl.plan.Warnings, Warning{Key: "inventory", Message: validUTF8(fmt.Sprintf(
 			"The last apply had the inventory's entry %q, and this run has none: its groups and variables are missing. "+
 				"If that is meant, pass --inventory none.", name))})
 	}
@@ -48,21 +48,21 @@ func (m *planner) warnOfMissingInventory() {
 
 // warnOfNewSecrets warns that generated secrets will change if the journal seems lost: the scroll has no revision, yet
 // one of its resources is labelled as created by golem.
-func (m *planner) warnOfNewSecrets() {
-	if known := m.Snapshot.Lineages[m.Lineage]; known != nil && known.Revision > 0 {
+func (pl *planner) warnOfNewSecrets() {
+	if known := pl.Snapshot.Lineages[pl.Lineage]; known != nil && known.Revision > 0 {
 		return
 	}
 	var marked scrolls.Key
-	for _, leaf := range m.plan.Leaves {
+	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
 			if t.Marked && len(t.Set) > 0 {
 				marked = cmp.Or(marked, t.Set[0].Key)
 			}
 		}
 	}
-	for _, d := range m.Scroll.Data {
+	for _, d := range pl.Scroll.Data {
 		if marked != "" && d.Glyph.Kind == facts.SecretKind {
-			m.plan.Warnings = append(m.plan.Warnings, Warning{Key: d.Name, Argument: "id", Message: fmt.Sprintf(
+			pl.plan.Warnings = append(pl.plan.Warnings, Warning{Key: d.Name, Argument: "id", Message: fmt.Sprintf(
 				"%s has golem's mark, but the journal does not know this scroll. If the journal was lost, this run sets "+
 					"a new secret. To keep the old one, run golem state restore FILE first.", validUTF8(string(marked)))})
 		}
@@ -71,32 +71,32 @@ func (m *planner) warnOfNewSecrets() {
 
 // warnOfExposedSecrets warns of sensitive arguments that other users could read after the run, and collects the turns'
 // own warnings. Each kind declares where its arguments are visible (scrolls.Attr.Exposed).
-func (m *planner) warnOfExposedSecrets() {
-	m.warnedAttrs = map[string]bool{}
-	for _, d := range m.Scroll.Data {
+func (pl *planner) warnOfExposedSecrets() {
+	pl.warnedAttrs = map[string]bool{}
+	for _, d := range pl.Scroll.Data {
 		for _, kind := range facts.DataKinds {
 			if kind.Name == d.Glyph.Kind {
-				m.warnOfExposedAttrs(Warning{Key: d.Name}, kind.Attrs, d.Glyph.Secret, nil)
+				pl.warnOfExposedAttrs(Warning{Key: d.Name}, kind.Attrs, d.Glyph.Secret, nil)
 			}
 		}
 	}
-	for _, leaf := range m.plan.Leaves {
+	for _, leaf := range pl.plan.Leaves {
 		for _, t := range leaf.Turns {
-			m.addTurnWarnings(leaf.Path, t)
+			pl.addTurnWarnings(leaf.Path, t)
 			for _, g := range glyphsExposedBy(t) {
-				m.warnOfGlyphSecrets(leaf.Path, g, t)
+				pl.warnOfGlyphSecrets(leaf.Path, g, t)
 			}
 		}
 	}
-	for _, d := range m.plan.Due {
+	for _, d := range pl.plan.Due {
 		if d.Effect != nil && d.Effect.Unit == "" { // the trigger reruns a command
-			m.warnOfGlyphSecrets(d.Leaf, d.Glyph, nil)
+			pl.warnOfGlyphSecrets(d.Leaf, d.Glyph, nil)
 		}
 	}
 }
 
 // addTurnWarnings copies the reconciler's warnings from t to the plan.
-func (m *planner) addTurnWarnings(leaf string, t *port.Turn) {
+func (pl *planner) addTurnWarnings(leaf string, t *port.Turn) {
 	for _, w := range t.Warnings {
 		key := w.Key
 		switch {
@@ -107,7 +107,7 @@ func (m *planner) addTurnWarnings(leaf string, t *port.Turn) {
 		default:
 			continue
 		}
-		m.plan.Warnings = append(m.plan.Warnings, Warning{leaf, string(key), w.Argument, validUTF8(m.plan.secrets.Redact(w.Message, key))})
+		pl.plan.Warnings = append(pl.plan.Warnings, Warning{leaf, string(key), w.Argument, validUTF8(pl.plan.secrets.Redact(w.Message, key))})
 	}
 }
 
@@ -122,7 +122,8 @@ func glyphsExposedBy(t *port.Turn) []*scrolls.Glyph {
 			all = append(all, part.New)
 		}
 	}
-	if was, ok := host.NodeIn(t.Seen); ok && was.Type == host.File && !was.WorldReadable() && t.Step.After != nil {
+	was, ok := host.NodeIn(t.Seen)
+	if wasPrivate := ok && was.Type == host.File && !was.WorldReadable(); wasPrivate && t.Step.After != nil {
 		if next, ok := host.NodeIn(t.Leaves); ok && next.WorldReadable() {
 			for _, layer := range t.Step.After.Layers {
 				all = append(all, layer.Glyph)
@@ -132,21 +133,21 @@ func glyphsExposedBy(t *port.Turn) []*scrolls.Glyph {
 	return all
 }
 
-func (m *planner) warnOfGlyphSecrets(leaf string, g *scrolls.Glyph, t *port.Turn) {
-	m.warnOfPrivateFileData(leaf, g)
+func (pl *planner) warnOfGlyphSecrets(leaf string, g *scrolls.Glyph, t *port.Turn) {
+	pl.warnOfPrivateFileData(leaf, g)
 	kind, secret := reconcilers.KindOf(g.Kind), reconcilers.HiddenAttrs(g)
 	if kind == nil || len(secret) == 0 {
 		return
 	}
 	secret = slices.DeleteFunc(slices.Clone(secret), func(name string) bool {
-		return g.Attrs[name] == nil || kind.Shields != nil && kind.Shields(g, name)
+		return g.Attrs[name] == nil || (kind.Shields != nil && kind.Shields(g, name))
 	})
-	m.warnOfExposedAttrs(Warning{Leaf: leaf, Key: string(g.Key)}, kind.Attrs, secret, t)
+	pl.warnOfExposedAttrs(Warning{Leaf: leaf, Key: string(g.Key)}, kind.Attrs, secret, t)
 }
 
 // warnOfPrivateFileData warns if data from a file that is not world-readable ends up in a key or in a public
 // environment. A value that is marked sensitive never reaches those places.
-func (m *planner) warnOfPrivateFileData(leaf string, g *scrolls.Glyph) {
+func (pl *planner) warnOfPrivateFileData(leaf string, g *scrolls.Glyph) {
 	for _, attr := range g.Withheld {
 		var where string
 		switch {
@@ -155,41 +156,41 @@ func (m *planner) warnOfPrivateFileData(leaf string, g *scrolls.Glyph) {
 		case attr == "env" && (g.Kind == "process" || g.Kind == "container"):
 			where = "every user of the host can read this environment"
 		}
-		if id := string(g.Key) + "\x00" + attr; where != "" && !m.warnedAttrs[id] {
-			m.warnedAttrs[id] = true
-			m.plan.Warnings = append(m.plan.Warnings, Warning{leaf, string(g.Key), attr, fmt.Sprintf(
+		if id := string(g.Key) + "\x00" + attr; where != "" && !pl.warnedAttrs[id] {
+			pl.warnedAttrs[id] = true
+			pl.plan.Warnings = append(pl.plan.Warnings, Warning{leaf, string(g.Key), attr, fmt.Sprintf(
 				"%q comes from a file that not everybody may read, but %s. Write sensitive = true in the data block, or false if it is no secret.", attr, where)})
 		}
 	}
 }
 
 // warnOfExposedAttrs warns once of each secret argument that is exposed. t is the turn that writes the glyph, or nil.
-func (m *planner) warnOfExposedAttrs(w Warning, attrs []scrolls.Attr, secret []string, t *port.Turn) {
+func (pl *planner) warnOfExposedAttrs(w Warning, attrs []scrolls.Attr, secret []string, t *port.Turn) {
 	for _, attr := range attrs {
 		id := w.Key + "\x00" + attr.Name
-		if attr.Exposed == "" || !slices.Contains(secret, attr.Name) || m.warnedAttrs[id] {
+		if attr.Exposed == "" || !slices.Contains(secret, attr.Name) || pl.warnedAttrs[id] {
 			continue
 		}
 		where, cure := attr.Exposed, "Keep the secret in a file with mode 0600 instead."
 		if where == scrolls.InContent {
-			if where, cure = m.describeWorldReadableFile(t), `Give the file a mode like "0600", or keep the secret in another file.`; where == "" {
+			if where, cure = pl.describeWorldReadableFile(t), `Give the file a mode like "0600", or keep the secret in another file.`; where == "" {
 				continue
 			}
 		}
 		w.Argument = attr.Name
 		w.Message = validUTF8(fmt.Sprintf("%q is sensitive, but every user of the host can read it in %s. %s", attr.Name, where, cure))
-		m.warnedAttrs[id] = true
-		m.plan.Warnings = append(m.plan.Warnings, w)
+		pl.warnedAttrs[id] = true
+		pl.plan.Warnings = append(pl.plan.Warnings, w)
 	}
 }
 
 // describeWorldReadableFile returns the path and mode of t's file if every user can read it after t, or else "".
-func (m *planner) describeWorldReadableFile(t *port.Turn) string {
+func (pl *planner) describeWorldReadableFile(t *port.Turn) string {
 	if t == nil {
 		return ""
 	}
 	file, ok := host.NodeIn(t.Leaves)
-	if !ok || !file.WorldReadable() || !m.World.OpenToAll(path.Dir(t.Resource)) {
+	if !ok || !file.WorldReadable() || !pl.World.OpenToAll(path.Dir(t.Resource)) {
 		return ""
 	}
 	text := host.Quoted(t.Resource)
@@ -199,7 +200,7 @@ func (m *planner) describeWorldReadableFile(t *port.Turn) string {
 	if t.ModeFrom != "" {
 		text += ", unless " + t.ModeFrom + " brings that file with a stricter mode"
 	}
-	return m.plan.secrets.Redact(text)
+	return pl.plan.secrets.Redact(text)
 }
 
 func (out *Printer) writeWarnings(b *strings.Builder, all []Warning) {

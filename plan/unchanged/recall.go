@@ -34,7 +34,9 @@ func Recall(ctx context.Context, file string, key [32]byte, journal string, h *h
 	if r.isCorrupt || json.Unmarshal(commands, &asked) != nil {
 		return nil, nil
 	}
-	if mark, _, err := state.Mark(journal); err != nil || mark != string(was) || !(&reader{buf: inputs}).areInputsUnchanged() || !(&reader{buf: looks}).isHostUnchanged(h) {
+	mark, _, err := state.Mark(journal)
+	journalChanged := err != nil || mark != string(was)
+	if journalChanged || !(&reader{buf: inputs}).areInputsUnchanged() || !(&reader{buf: looks}).isHostUnchanged(h) {
 		return nil, indexObservations(looks)
 	}
 	for _, a := range asked {
@@ -197,7 +199,8 @@ func isDirUnchanged(h *host.Host, dir string, r *reader) bool {
 			continue
 		}
 		is, err := h.LookAgain(fd, dir, string(name), was)
-		if err != nil || is.Is != was.Is && (was.Is != host.SawNoDir || is.Is == host.SawDir) {
+		typeChanged := is.Is != was.Is && (was.Is != host.SawNoDir || is.Is == host.SawDir)
+		if err != nil || typeChanged {
 			return false
 		}
 		if was.Is == host.SawNothing || was.Is == host.SawNoDir {

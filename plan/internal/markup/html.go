@@ -122,7 +122,7 @@ func writeLeaf(b *strings.Builder, leaf Leaf, many bool) {
 			continue
 		}
 		diff, opened := htmlDiff(c), " open"
-		if lines := strings.Count(diff, "\n"); lines > layout.MaxDiffLines || many && c.Symbol == "+" {
+		if lines := strings.Count(diff, "\n"); lines > layout.MaxDiffLines || (many && c.Symbol == "+") {
 			opened, head = "", fmt.Sprintf("%s <span class=\"pale size\">(%s)</span>", head, layout.Count(lines, "line", "lines"))
 		}
 		fmt.Fprintf(b, "<details%s><summary>%s</summary><pre>%s</pre></details>\n", opened, head, diff)
