@@ -81,8 +81,8 @@ func (e *Export) readDetails(r *state.Reader, snap *state.Snapshot) error {
 		return err
 	}
 	e.Pending = pending.JSON()
-	for name, to := range map[string]*string{"machine": &e.Machine, "root": &e.Root} {
-		if *to, err = r.Meta(name); err != nil {
+	for row, to := range map[state.Row]*string{state.MachineRow: &e.Machine, state.RootRow: &e.Root} {
+		if *to, err = row.Text(r); err != nil {
 			return err
 		}
 	}
