@@ -19,17 +19,22 @@ func (t Trigger) isTriggeredBy(leader Trigger) bool {
 }
 
 // Followers returns the triggers that become pending when leader fires.
-func (p *Plan) Followers(leader Trigger) (all []Trigger) {
+func Followers(triggers []Trigger, leader Trigger) (all []Trigger) {
 	if !canStartChain(leader.Trigger) {
 		return nil
 	}
-	at := slices.IndexFunc(p.Triggers, func(t Trigger) bool { return t.ID() == leader.ID() })
-	for _, t := range p.Triggers[at+1:] {
+	at := slices.IndexFunc(triggers, func(t Trigger) bool { return t.ID() == leader.ID() })
+	for _, t := range triggers[at+1:] {
 		if t.isTriggeredBy(leader) {
 			all = append(all, t)
 		}
 	}
 	return all
+}
+
+// Followers calls [Followers] with the plan's triggers.
+func (p *Plan) Followers(leader Trigger) (all []Trigger) {
+	return Followers(p.Triggers, leader)
 }
 
 // markPending records that t must fire because the given key changes.

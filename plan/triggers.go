@@ -200,23 +200,28 @@ func (pl *planner) updatePendingTriggers(t *port.Turn) {
 // Firing returns the pending triggers that fire at the end of leaf, or of the whole run if late is set, in source
 // order. due reports whether a trigger ID is pending. fire includes the Followers of its triggers, which become pending
 // only if these run. met holds the triggers that need not fire, because their unit restarts anyway.
-func (p *Plan) Firing(due func(name string) bool, leaf string, late bool) (fire, met []Trigger) {
+func Firing(triggers []Trigger, due func(name string) bool, leaf string, late bool) (fire, met []Trigger) {
 	here := func(t Trigger) bool { return !t.Left && (late || t.Leaf == leaf) }
 	fires := func(t Trigger) bool { return here(t) && due(t.ID()) }
-	for _, t := range p.Triggers {
+	for _, t := range triggers {
 		if isFollower := here(t) && slices.ContainsFunc(fire, t.isTriggeredBy); !fires(t) && !isFollower {
 			continue
 		}
 		restarts := func(o Trigger) bool {
 			return o.Resource == t.Resource && o.Action == "restart" && o.Leaf != WaveLeaf && fires(o)
 		}
-		if t.Action != "restart" && slices.ContainsFunc(p.Triggers, restarts) {
+		if t.Action != "restart" && slices.ContainsFunc(triggers, restarts) {
 			met = append(met, t)
 		} else {
 			fire = append(fire, t)
 		}
 	}
 	return fire, met
+}
+
+// Firing calls [Firing] with the plan's triggers.
+func (p *Plan) Firing(due func(name string) bool, leaf string, late bool) (fire, met []Trigger) {
+	return Firing(p.Triggers, due, leaf, late)
 }
 
 // FiringBefore returns the leaf's pending commands that must run before the given turns instead of at the leaf's end.
