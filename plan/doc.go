@@ -2,6 +2,7 @@
 // journal and the host, and never writes to any of them.
 //
 // # Terms
+//
 //   - A turn (port.Turn) is the work of one leaf on one resource.
 //   - An applied glyph (state.Applied) is one that the journal lists as managed.
 //   - A shared key is declared by several leaves. Its slot (state.Slot) combines the key with one of those leaves.
@@ -36,6 +37,7 @@
 // actions (fingerprint.go). Applying it makes the plan again, and continues only if every hash matches.
 //
 // # Invariants
+//
 //   - The same scroll, journal and host give the same plan, in the same order.
 //   - All errors of a phase are reported together, each with its position in the scroll.
 //   - No text and no JSON shows a sensitive value.
