@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"golang.org/x/text/unicode/norm"
 
-	"golem/scrolls/internal/syntax"
 	"golem/scrolls/pattern"
 )
 
@@ -52,7 +51,10 @@ func (l *loader) changedForm(at hcl.Range) bool {
 		return false
 	}
 	text := at.SliceBytes(file.Bytes)
-	return (!syntax.IsASCII(text) || bytes.Contains(text, []byte(`\u`)) || bytes.Contains(text, []byte(`\U`))) && !norm.NFC.IsNormal(unescaped(text))
+	if bytes.Contains(text, []byte(`\u`)) || bytes.Contains(text, []byte(`\U`)) {
+		text = unescaped(text)
+	}
+	return !norm.NFC.IsNormal(text)
 }
 
 // escapedRune is a character in a string of HCL that is written as its number.

@@ -57,17 +57,12 @@ func readBytes(what, name string) ([]byte, error) {
 
 // textOf is what a file's bytes say, if HCL may be in them.
 func textOf(what, name string, src []byte) ([]byte, error) {
-	return textIn(what, name, src, syntax.Check)
-}
-
-// textIn is textOf with another look at the text.
-func textIn(what, name string, src []byte, check func(text []byte, name string) error) ([]byte, error) {
 	text, err := Decoded(src)
 	if _, ok := errors.AsType[*foreignByteError](err); ok {
 		text, err = src, nil
 	}
 	if err == nil {
-		err = check(text, name)
+		err = syntax.Check(text, name)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s %s: %w", what, name, err)
@@ -75,36 +70,21 @@ func textIn(what, name string, src []byte, check func(text []byte, name string) 
 	return text, nil
 }
 
-// readScrollFile reads and parses a file of a scroll. Most files are plain, and then no lexer has to look whether they are parseable.
+// readScrollFile reads and parses a file of a scroll.
 func (l *loader) readScrollFile(name string) (src []byte, file *hcl.File, diags hcl.Diagnostics, err error) {
-	var read []hclsyntax.Node
 	if text, open := l.o.Unsaved[name]; open {
 		src = []byte(text)
 	} else {
 		src, err = readBytes("scroll", name)
 	}
 	if err == nil {
-		src, err = textIn("scroll", name, src, func(text []byte, name string) error {
-			if err := syntax.CheckSize(text); err != nil {
-				return err
-			}
-			if file, read = syntax.ParsePlain(unixLines(text), name); file == nil {
-				return syntax.Check(text, name)
-			}
-			return nil
-		})
+		src, err = textOf("scroll", name, src)
+	}
+	if err != nil {
+		return nil, nil, nil, err
 	}
 	src = unixLines(src)
-	switch {
-	case err != nil:
-		return nil, nil, nil, err
-	case file != nil:
-		for _, node := range read {
-			diags = append(diags, examine(node)...)
-		}
-	default:
-		file, diags = parseFile(src, name)
-	}
+	file, diags = parseFile(src, name)
 	return src, file, diags, nil
 }
 
@@ -133,7 +113,7 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 	if d := loneReturn(src, name); d != nil {
 		return &hcl.File{}, hcl.Diagnostics{d} // no snippet: it would show the whole file
 	}
-	file, diags := syntax.ParseConfig(src, name)
+	file, diags := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
 	diags = firstQuote(diags)
 	for _, d := range diags {
 		d.Extra = badSyntax{}
@@ -159,7 +139,7 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 	return file, append(diags, examine(body)...)
 }
 
-// examine finds numbers that nobody can spell in what was parsed, and marks divisions. A plainParser makes neither.
+// examine finds numbers that nobody can spell in what was parsed, and marks divisions.
 func examine(parsed hclsyntax.Node) hcl.Diagnostics {
 	return hclsyntax.VisitAll(parsed, func(node hclsyntax.Node) hcl.Diagnostics {
 		divided(node)

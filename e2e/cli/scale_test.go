@@ -174,6 +174,20 @@ func TestNoStepIsQuadratic(t *testing.T) {
 	}
 }
 
+// TestTheLargestScrollLoadsInLinearTimeAnd2GiB writes out each block, so that parsing is most of the work.
+func TestTheLargestScrollLoadsInLinearTimeAnd2GiB(t *testing.T) {
+	steady.Large.Only(t, "it loads 100,000 blocks several times")
+	const blocks = 100_000
+	scrollOf := func(n int) *scaled {
+		return newOneFile(t, n, 0, "file \"/srv/f%[1]d\" {\n  content = \"file %[1]d\"\n  mode = \"0644\"\n}\n")
+	}
+	largest := scrollOf(blocks)
+	if used := largest.golem("validate", largest.dir+"/scroll").memory; used > 2<<30 {
+		t.Errorf("loading %d blocks takes %d MiB", blocks, used>>20)
+	}
+	growsEvenly(t, blocks/4, []scaleStep{{"load", []string{"validate"}}}, scrollOf)
+}
+
 // TestManyEditsOfOneFile: the same holds of edits of one file, as far as people have them:
 // though each is put on a file that grows with them, that must not show. Whether one leaf has
 // them or each its own, all of them are not put anew for each.

@@ -24,8 +24,8 @@ func Check(src []byte, name string) error {
 
 // CheckWith is Check with a given lexer. It counts bytes first, and reads tokens only if the bytes are over a limit.
 func CheckWith(src []byte, name string, lex func([]byte, string, hcl.Pos) (hclsyntax.Tokens, hcl.Diagnostics)) error {
-	if err := CheckSize(src); err != nil {
-		return err
+	if len(src) > maxWords && wordsIn(src) > maxWords {
+		return fmt.Errorf("it has more than %d words and signs; text of this size belongs into a file of its own", maxWords)
 	}
 	nesting, operators := byteDepth(src)
 	if nesting <= maxNesting && operators <= maxChain {
@@ -41,14 +41,6 @@ func CheckWith(src []byte, name string, lex func([]byte, string, hcl.Pos) (hclsy
 		case n.longest > maxChain:
 			return fmt.Errorf("an expression in it has more than %d operators, in line %d", maxChain, line)
 		}
-	}
-	return nil
-}
-
-// CheckSize refuses source whose syntax tree would not fit into memory.
-func CheckSize(src []byte) error {
-	if len(src) > maxWords && wordsIn(src) > maxWords {
-		return fmt.Errorf("it has more than %d words and signs; text of this size belongs into a file of its own", maxWords)
 	}
 	return nil
 }
