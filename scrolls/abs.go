@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Abs returns a clean absolute path of the file that the kernel finds at path. filepath.Abs cuts ".." off as text, which names
-// another file after a symbolic link, including one in $PWD. Abs resolves links only in that case.
+// Abs returns a clean absolute path of the file that the kernel finds at path. filepath.Abs cuts ".." off as text,
+// which names another file after a symbolic link, including one in $PWD. Abs resolves links only in that case.
 func Abs(path string) (string, error) {
 	last := strings.LastIndex("/"+path+"/", "/../")
 	if last < 0 {

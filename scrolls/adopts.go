@@ -10,25 +10,24 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// adoptArguments are those of an adopt block.
+// adoptArguments are the arguments of an adopt block.
 var adoptArguments = []string{"key", "for_each", "when"}
 
-// An adoption is what one instance of an adopt block says: that the thing of a key is there,
-// and that golem takes it over.
+// An adoption is one instance of an adopt block: it names an existing resource that golem takes over.
 type adoption struct {
 	key Key
-	at  Place // of the key
+	at  Place // position of the key argument
 }
 
-// adopts reads an adopt block. What it names is looked for once all glyphs are known.
-func (l *loader) adopts(block *hclsyntax.Block) {
-	l.noLabel(block, "An adopt block has no label: its key says what is adopted.")
-	l.noBlocks(block.Body, "An adopt block has no blocks in it.")
+// readAdoptBlock reads an adopt block. markAdopted looks up its keys later, once all glyphs are known.
+func (l *loader) readAdoptBlock(block *hclsyntax.Block) {
+	l.rejectLabels(block, "An adopt block has no label: its key says what is adopted.")
+	l.rejectBlocks(block.Body, "An adopt block has no blocks in it.")
 	for _, name := range sortedAttrs(block.Body) {
 		if slices.Contains(adoptArguments, name) {
 			continue
 		}
-		hint := insteadOf(name, adoptArguments)
+		hint := suggestArgument(name, adoptArguments)
 		if name == "to" || name == "id" {
 			hint = " A key says both which glyph it is and what on the host."
 		}
@@ -40,20 +39,20 @@ func (l *loader) adopts(block *hclsyntax.Block) {
 		return
 	}
 	for _, i := range l.instances(block) {
-		if i.absent {
+		if i.isDisabled {
 			continue
 		}
 		key, ok := l.adoptedKey(attr, i.ctx)
 		if !ok {
-			return // the next ones would say the same
+			return // the other instances would repeat the error
 		}
-		l.adopted = append(l.adopted, adoption{key, attr.Expr.Range()})
+		l.adoptions = append(l.adoptions, adoption{key, attr.Expr.Range()})
 	}
 }
 
 // adoptedKey evaluates the key of an adopt block.
 func (l *loader) adoptedKey(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) (Key, bool) {
-	value, ok := l.publicValue(attr.Expr, ctx)
+	value, ok := l.evalPublic(attr.Expr, ctx)
 	if !ok {
 		return "", false
 	}
@@ -61,7 +60,7 @@ func (l *loader) adoptedKey(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) (Ke
 	case value.IsMarked():
 		l.fail("Key is sensitive", "A key is shown everywhere, so it cannot come from a sensitive value.", attr.Expr.Range())
 	case value.IsNull() || value.Type() != cty.String || !value.IsKnown():
-		l.fail("Wrong type of value", fmt.Sprintf("The key of what is adopted is a text; %s is given.", whatIs(value)), attr.Expr.Range())
+		l.fail("Wrong type of value", fmt.Sprintf("The key of what is adopted is a text; %s is given.", describeValue(value)), attr.Expr.Range())
 	default:
 		return Key(value.AsString()), true
 	}
@@ -70,35 +69,35 @@ func (l *loader) adoptedKey(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) (Ke
 
 // markAdopted marks the glyphs that adopt blocks name.
 func (l *loader) markAdopted() {
-	if len(l.adopted) == 0 {
+	if len(l.adoptions) == 0 {
 		return
 	}
 	byKey := map[Key]*Glyph{}
-	for _, g := range l.s.Glyphs() {
+	for _, g := range l.result.Glyphs() {
 		byKey[g.Key] = g
 	}
-	for _, a := range l.adopted {
+	for _, a := range l.adoptions {
 		g := byKey[a.key]
 		switch {
 		case g == nil:
-			l.notDeclared(a, slices.Collect(maps.Keys(byKey)))
+			l.failUndeclaredAdoption(a, slices.Collect(maps.Keys(byKey)))
 		case l.kinds[g.Kind].NoAdopt != "":
 			l.fail("Cannot be adopted", l.kinds[g.Kind].NoAdopt, a.at)
 		case g.Adopt && a.at == *g.AdoptAt:
 			l.fail("Adopted twice", fmt.Sprintf("for_each says %s for several of its keys. Let the key hold what tells them apart.", a.key), a.at)
 		case g.Adopt:
-			l.clash(a.at, *g.AdoptAt, "Adopted twice", fmt.Sprintf("There is an adopt block for %s already. Remove one of the two.", a.key))
+			l.failConflict(a.at, *g.AdoptAt, "Adopted twice", fmt.Sprintf("There is an adopt block for %s already. Remove one of the two.", a.key))
 		default:
 			g.Adopt, g.AdoptAt = true, &a.at
 		}
 	}
-	for _, g := range l.s.Glyphs() { // in every leaf that shares the key
+	for _, g := range l.result.Glyphs() { // copy the mark to every leaf that shares the key
 		g.Adopt, g.AdoptAt = byKey[g.Key].Adopt, byKey[g.Key].AdoptAt
 	}
 }
 
-// notDeclared says why no glyph has the key of an adopt block.
-func (l *loader) notDeclared(a adoption, declared []Key) {
+// failUndeclaredAdoption reports an adopt block whose key matches no glyph.
+func (l *loader) failUndeclaredAdoption(a adoption, declared []Key) {
 	keys := make([]string, len(declared))
 	for i, key := range declared {
 		keys[i] = string(key)
@@ -108,7 +107,7 @@ func (l *loader) notDeclared(a adoption, declared []Key) {
 	case len(a.key.Parts()) == 0:
 		l.fail("Not a key", fmt.Sprintf("%q is not a key: that is a kind, a colon and what the host calls the thing, like \"file:/etc/motd\".%s", a.key, didYouMean(string(a.key), keys)), a.at)
 	case l.kinds[kind] == nil:
-		l.fail("Not a key", fmt.Sprintf("There is no kind %q.%s", kind, l.meantKind(kind)), a.at)
+		l.fail("Not a key", fmt.Sprintf("There is no kind %q.%s", kind, l.suggestKind(kind)), a.at)
 	default:
 		l.fail("Nothing declares it", fmt.Sprintf("An adopt block is about a glyph, and no glyph here has the key %s.%s Declare what is there; golem adopt prints how.", a.key, didYouMean(string(a.key), keys)), a.at)
 	}

@@ -14,14 +14,15 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// An ansibleGroup is one member of what ansible-inventory --list prints. That of the name "_meta" has the variables.
+// An ansibleGroup is one top-level entry in the output of ansible-inventory --list. The entry "_meta" holds the hosts'
+// variables.
 type ansibleGroup struct {
 	Hosts    []any                     `json:"hosts"`
 	Children []string                  `json:"children"`
 	HostVars map[string]map[string]any `json:"hostvars"`
 }
 
-// AnsibleInventory makes an inventory of what ansible-inventory --list printed for a path.
+// AnsibleInventory builds an inventory from the output of ansible-inventory --list for path.
 func AnsibleInventory(path string, list []byte) (*Inventory, error) {
 	var groups map[string]ansibleGroup
 	dec := json.NewDecoder(bytes.NewReader(list))
@@ -66,7 +67,8 @@ func AnsibleInventory(path string, list []byte) (*Inventory, error) {
 	return inv, nil
 }
 
-// ansibleMember makes a host of its variables. Those of Ansible itself are none of a scroll: they may hold its passwords.
+// ansibleMember builds a host from its Ansible variables. Scrolls do not get the ansible_* variables, which may hold
+// passwords.
 func ansibleMember(path, hostName string, vars map[string]any) *Member {
 	setting := func(names ...string) string {
 		for _, name := range names {
@@ -85,7 +87,7 @@ func ansibleMember(path, hostName string, vars map[string]any) *Member {
 	}
 	host, user, port := cmp.Or(setting("host", "ssh_host"), hostName), setting("user", "ssh_user"), setting("port", "ssh_port")
 	m := &Member{Name: hostName, Address: host, Sudo: slices.Contains([]string{"true", "yes", "on", "y", "t", "1"}, strings.ToLower(setting("become")))}
-	m.Unsupported, m.IsLocal = unsupportedWay(setting, m.Sudo)
+	m.Unsupported, m.IsLocal = unsupportedConnection(setting, m.Sudo)
 	m.HasBecomePassword = setting("become_password", "become_pass", "sudo_pass") != ""
 	m.KeyFile = optional("ssh_private_key_file", "private_key_file")
 	m.SSHOptions = strings.TrimSpace(optional("ssh_common_args") + " " + optional("ssh_extra_args"))
@@ -101,25 +103,25 @@ func ansibleMember(path, hostName string, vars map[string]any) *Member {
 	if host != hostName {
 		m.Address = "ssh://" + host
 	}
-	values := map[string]*given{}
+	values := map[string]*variableInput{}
 	for name, value := range vars {
 		if strings.HasPrefix(name, "ansible_") {
 			continue
 		}
 		value = ansibleValue(value)
-		values[name] = &given{value: ctyOf(value), from: path}
+		values[name] = &variableInput{value: toCty(value), source: path}
 		if !AllTexts(value, func(text string) bool { return text != "__ansible_vault" }) {
-			values[name].unusable = "ansible-vault encrypted it. Give it with --var-file instead, which takes a pipe and files that age encrypted."
+			values[name].whyUnusable = "ansible-vault encrypted it. Give it with --var-file instead, which takes a pipe and files that age encrypted."
 		}
 	}
 	m.vars = []varSource{{values: values}}
 	return m
 }
 
-// unsupportedWay says why golem cannot connect as Ansible would; "" if it can. With ssh and sudo, it would act on another
-// machine, or as another user.
-func unsupportedWay(setting func(...string) string, becomes bool) (reason string, isLocal bool) {
-	plugin := func(name string) string { return name[strings.LastIndex(name, ".")+1:] } // without its collection
+// unsupportedConnection returns the reason why golem cannot connect as Ansible would, or "". Using ssh and sudo anyway
+// would act on the wrong machine, or as the wrong user.
+func unsupportedConnection(setting func(...string) string, becomes bool) (reason string, isLocal bool) {
+	plugin := func(name string) string { return name[strings.LastIndex(name, ".")+1:] } // strips the collection prefix
 	connection, user, method := plugin(setting("connection")), setting("become_user", "sudo_user"), plugin(setting("become_method"))
 	switch {
 	case !slices.Contains([]string{"", "ssh", "smart", "paramiko", "paramiko_ssh"}, connection):
@@ -132,18 +134,19 @@ func unsupportedWay(setting func(...string) string, becomes bool) (reason string
 	return "", false
 }
 
-// plainName is a Jinja template that only names a variable.
-var plainName = pattern.Of(`\{\{\s*\w+\s*\}\}`)
+// variableTemplate matches a Jinja template that only names a variable.
+var variableTemplate = pattern.Of(`\{\{\s*\w+\s*\}\}`)
 
 // maxExpansions bounds a chain of variables that name each other.
 const maxExpansions = 5
 
-// expandNames replaces each {{ name }} of a host's text or number. Any other template stays.
+// expandNames replaces each {{ name }} that refers to a string or number variable of the host. It leaves other
+// templates unchanged.
 func expandNames(text, hostName string, vars map[string]any, depth int) string {
 	if depth == 0 {
 		return text
 	}
-	return plainName().ReplaceAllStringFunc(text, func(template string) string {
+	return variableTemplate().ReplaceAllStringFunc(text, func(template string) string {
 		name := strings.TrimSpace(strings.Trim(template, "{}"))
 		if name == "inventory_hostname" {
 			return hostName
@@ -156,7 +159,7 @@ func expandNames(text, hostName string, vars map[string]any, depth int) string {
 	})
 }
 
-// ansibleValue unwraps the texts that Ansible marks as no templates.
+// ansibleValue unwraps the strings that Ansible marks as unsafe, which means that they are not templates.
 func ansibleValue(value any) any {
 	switch v := value.(type) {
 	case []any:

@@ -16,71 +16,72 @@ import (
 	"golem/scrolls/internal/funcs"
 )
 
-// attribute evaluates one written attribute.
-func (l *loader) attribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
+// evalAttribute evaluates one argument of a block, and stores its value in g.
+func (l *loader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
 	spec := kind.attrs[attr.Name]
 	if spec == nil {
-		l.unknownAttribute(kind, attr)
+		l.failUnknownAttribute(kind, attr)
 		return
 	}
-	g.writtenAt(attr.Name, attr.Expr.Range())
-	if text, ok := l.plainText(attr.Expr, spec); ok {
+	g.setAttrRange(attr.Name, attr.Expr.Range())
+	if text, ok := l.literalString(attr.Expr, spec); ok {
 		if g.Attrs[attr.Name] = text; spec.Secret {
 			g.Secret = append(g.Secret, attr.Name)
 		}
 		return
 	}
-	evaluated, ok := l.derive(attr.Expr, ctx)
+	evaluated, ok := l.evalCached(attr.Expr, ctx)
 	if !ok {
 		return
 	}
 	marked := evaluated.value
 	value, marks := marked.UnmarkDeep()
 	secret := len(marks) > 0 || spec.Secret
-	if l.leftOpen(value, attr.Expr) {
-		g.open = append(g.open, attr.Name)
+	if l.recordIfUnknown(value, attr.Expr) {
+		g.unknownAttrs = append(g.unknownAttrs, attr.Name)
 		return
 	}
 	if value.IsNull() && !spec.Null {
-		g.notWritten(attr.Name)
+		g.deleteAttrRange(attr.Name)
 		return
 	}
 	typed, why := convertTo(value, spec, secret)
 	if why != "" {
-		l.fail("Wrong type of value", fmt.Sprintf("The argument %q of %s is %s; %s.%s", attr.Name, kind.one("a"),
-			article(spec.Type), why, spaced(spec.Hint)), attr.Expr.Range())
+		l.fail("Wrong type of value", fmt.Sprintf("The argument %q of %s is %s; %s.%s", attr.Name, kind.withArticle("a"),
+			describeType(spec.Type), why, withLeadingSpace(spec.Hint)), attr.Expr.Range())
 		return
 	}
 	if secret {
 		g.Secret = append(g.Secret, attr.Name)
-		g.noteOrigins(marks)
+		g.recordGeneratedSecrets(marks)
 	}
 	if len(marks) > 0 && !spec.Secret {
-		g.noteSecretEntries(attr.Name, marked)
+		g.recordSecretEntries(attr.Name, marked)
 		if isOnlyWithheld(marks) {
 			g.Withheld = append(g.Withheld, attr.Name)
 		}
 		if spec.Exposed == InContent && !spec.File {
-			l.noteMasked(g, attr, ctx)
+			l.recordMasked(g, attr, ctx)
 		}
 	}
-	if l.o.Offline && (spec.File || spec.Folder) && typed.Type() == cty.String && l.onHost(typed.AsString()) {
-		g.open, l.missed = append(g.open, attr.Name), append(l.missed, offlineReason)
+	if l.opts.Offline && (spec.File || spec.Folder) && typed.Type() == cty.String && l.isRemotePath(typed.AsString()) {
+		g.unknownAttrs, l.unknownReasons = append(g.unknownAttrs, attr.Name), append(l.unknownReasons, offlineReason)
 		return
 	}
 	if spec.File && !(spec.URL && strings.Contains(typed.AsString(), "://")) {
-		l.file(g, attr, typed.AsString(), secret)
+		l.hashFileAttr(g, attr, typed.AsString(), secret)
 		return
 	}
 	if spec.Folder && typed.Type() == cty.String {
-		l.folder(g, attr, typed.AsString(), secret)
+		l.hashFolderAttr(g, attr, typed.AsString(), secret)
 		return
 	}
-	g.Attrs[attr.Name] = plain(typed)
+	g.Attrs[attr.Name] = fromCty(typed)
 }
 
-// plainText returns the text of an argument that is nothing but that. Most are, and there is nothing to evaluate.
-func (l *loader) plainText(expr hclsyntax.Expression, spec *Attr) (string, bool) {
+// literalString returns the value of an argument that is a string literal. This fast path skips the evaluation of most
+// arguments.
+func (l *loader) literalString(expr hclsyntax.Expression, spec *Attr) (string, bool) {
 	template, ok := expr.(*hclsyntax.TemplateExpr)
 	if !ok || !template.IsStringLiteral() || spec.Type != cty.String || spec.File || spec.Folder {
 		return "", false
@@ -90,50 +91,50 @@ func (l *loader) plainText(expr hclsyntax.Expression, spec *Attr) (string, bool)
 		return "", false
 	}
 	text := literal.Val.AsString()
-	return text, len(text)+valueCost <= l.may.value
+	return text, len(text)+valueCost <= l.limits.valueSize
 }
 
-// unknownAttribute notes an argument that the kind does not have.
-func (l *loader) unknownAttribute(kind *kindInfo, attr *hclsyntax.Attribute) {
+// failUnknownAttribute reports an argument that the kind does not have.
+func (l *loader) failUnknownAttribute(kind *kindInfo, attr *hclsyntax.Attribute) {
 	known := slices.Clone(metaArguments)
 	switch {
-	case kind.check:
+	case kind.isCheck:
 		known = []string{"for_each", "when"}
-	case kind.data:
+	case kind.isData:
 		known = nil
 	}
 	for name := range kind.attrs {
 		known = append(known, name)
 	}
-	l.fail("Unsupported argument", fmt.Sprintf("%s has no argument %q.%s", kind.one("A"), attr.Name, insteadOf(attr.Name, known)), attr.NameRange)
+	l.fail("Unsupported argument", fmt.Sprintf("%s has no argument %q.%s", kind.withArticle("A"), attr.Name, suggestArgument(attr.Name, known)), attr.NameRange)
 }
 
-// convertTo converts a value to what the attribute holds, or says why it cannot.
+// convertTo converts a value to the attribute's type. If that fails, it returns the reason.
 func convertTo(value cty.Value, spec *Attr, secret bool) (cty.Value, string) {
-	given := article(value.Type()) + " is given"
+	given := describeType(value.Type()) + " is given"
 	if spec.Exact && !value.Type().Equals(spec.Type) {
 		return value, given
 	}
 	typed, err := funcs.Convert(value, spec.Type)
 	switch {
-	case err != nil && !secret && !value.Type().IsPrimitiveType() && !spec.Type.IsPrimitiveType(): // what is wrong is inside
-		return value, fmt.Sprintf("%s: %s", given, inside(err))
+	case err != nil && !secret && !value.Type().IsPrimitiveType() && !spec.Type.IsPrimitiveType(): // an element has the wrong type
+		return value, fmt.Sprintf("%s: %s", given, describeConversionError(err))
 	case err != nil:
 		return value, given
 	case !typed.IsWhollyKnown():
 		return value, "its value is not known"
-	case !spellable(typed):
+	case !numbersInRange(typed):
 		return value, "a number beyond measure is given"
 	}
 	return typed, ""
 }
 
-// maxExponent bounds numbers, as powers of two: what is larger or finer is no number
-// of anything on a host, and would take all memory to spell.
+// maxExponent bounds the binary exponent of numbers. No setting needs a larger one, and printing such a number could
+// exhaust memory.
 const maxExponent = 1024
 
-// spellable says whether all numbers in a value can be spelled out.
-func spellable(v cty.Value) bool {
+// numbersInRange reports whether all numbers in v are finite and within maxExponent.
+func numbersInRange(v cty.Value) bool {
 	ok := true
 	_ = cty.Walk(v, func(_ cty.Path, v cty.Value) (bool, error) {
 		if !v.IsNull() && v.Type() == cty.Number {
@@ -146,27 +147,27 @@ func spellable(v cty.Value) bool {
 	return ok
 }
 
-// file puts a local file's hash and size in the place of its name.
-func (l *loader) file(g *Glyph, attr *hclsyntax.Attribute, name string, secret bool) {
-	answer, err := l.look(diskHash, name, "")
+// hashFileAttr hashes the file that an attribute names, and stores its path, hash and size as the attribute's value.
+func (l *loader) hashFileAttr(g *Glyph, attr *hclsyntax.Attribute, name string, secret bool) {
+	answer, err := l.queryDisk(diskHash, name, "")
 	if err == nil && len(answer.Files) != 1 {
 		err = errors.New("the host told nothing of it")
 	}
 	if err != nil {
-		l.fail("Source cannot be read", fmt.Sprintf("%s: %s.", named(name, "The file", secret), err), attr.Expr.Range())
+		l.fail("Source cannot be read", fmt.Sprintf("%s: %s.", quoteUnlessSecret(name, "The file", secret), err), attr.Expr.Range())
 		return
 	}
 	sum, size := answer.Files[0].SHA256, answer.Files[0].Size
-	l.seen.addSum("file", l.noted(name), sum)
+	l.digest.addSum("file", l.digestName(name), sum)
 	g.Attrs[attr.Name] = map[string]any{"path": name, "sha256": sum, "size": json.Number(strconv.FormatInt(size, 10))}
 	if g.Files == nil {
 		g.Files = map[string]string{}
 	}
-	g.Files[attr.Name] = l.located(name)
+	g.Files[attr.Name] = l.glyphFilePath(name)
 }
 
-// plain turns a value into what Attrs hold.
-func plain(v cty.Value) any {
+// fromCty converts a cty value to the Go types that Attrs holds.
+func fromCty(v cty.Value) any {
 	switch t := v.Type(); {
 	case v.IsNull():
 		return nil
@@ -175,26 +176,26 @@ func plain(v cty.Value) any {
 	case t == cty.Bool:
 		return v.True()
 	case t == cty.Number:
-		return number(v.AsBigFloat())
+		return formatNumber(v.AsBigFloat())
 	case t.IsObjectType() || t.IsMapType():
 		object := map[string]any{}
 		for it := v.ElementIterator(); it.Next(); {
 			key, value := it.Element()
-			object[key.AsString()] = plain(value)
+			object[key.AsString()] = fromCty(value)
 		}
 		return object
 	default:
 		list := []any{}
 		for it := v.ElementIterator(); it.Next(); {
 			_, value := it.Element()
-			list = append(list, plain(value))
+			list = append(list, fromCty(value))
 		}
 		return list
 	}
 }
 
-// number spells a number in as few digits as say it exactly.
-func number(f *big.Float) json.Number {
+// formatNumber formats f with the fewest digits that represent it exactly.
+func formatNumber(f *big.Float) json.Number {
 	if f.IsInt() {
 		i, _ := f.Int(nil)
 		return json.Number(i.String())

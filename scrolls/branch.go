@@ -6,14 +6,14 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// see puts values where expressions find them.
-func (w *nameWalk) see(names []string) {
+// exposeValues adds the values of the named locals, modules and data blocks to the module's evaluation context.
+func (w *nameResolver) exposeValues(names []string) {
 	locals := map[string]cty.Value{}
-	tree, data := branch{}, branch{}
+	tree, data := objectTree{}, objectTree{}
 	for _, name := range names {
 		value, ok := w.values[name]
 		if !ok {
-			value = cty.DynamicVal // in a circle, which is told
+			value = cty.DynamicVal // part of a cycle, which visit reports
 		}
 		if local, ok := strings.CutPrefix(name, "local."); ok {
 			locals[local] = value
@@ -23,38 +23,38 @@ func (w *nameWalk) see(names []string) {
 			data.put(block.Labels, value)
 			continue
 		}
-		tree.put(w.sites[name].steps, value)
+		tree.put(w.calls[name].labels, value)
 	}
-	w.l.in.ctx.Variables["local"] = cty.ObjectVal(locals)
-	w.l.in.ctx.Variables["scroll"] = tree.value()
+	w.l.module.ctx.Variables["local"] = cty.ObjectVal(locals)
+	w.l.module.ctx.Variables["scroll"] = tree.value()
 	if len(w.data) > 0 {
-		w.l.in.ctx.Variables["data"] = data.value()
+		w.l.module.ctx.Variables["data"] = data.value()
 	}
 }
 
-// A branch is an object under way: values and further branches by name.
-type branch map[string]any
+// An branch builds a nested cty object. Each entry is a cty.Value or another objectTree.
+type objectTree map[string]any
 
-func (b branch) put(steps []string, value cty.Value) {
+func (b objectTree) put(steps []string, value cty.Value) {
 	if len(steps) == 1 {
 		b[steps[0]] = value
 		return
 	}
-	next, ok := b[steps[0]].(branch)
+	next, ok := b[steps[0]].(objectTree)
 	if !ok {
-		next = branch{}
+		next = objectTree{}
 		b[steps[0]] = next
 	}
 	next.put(steps[1:], value)
 }
 
-func (b branch) value() cty.Value {
+func (b objectTree) value() cty.Value {
 	object := map[string]cty.Value{}
 	for name, is := range b {
 		switch is := is.(type) {
 		case cty.Value:
 			object[name] = is
-		case branch:
+		case objectTree:
 			object[name] = is.value()
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// cidFormat names the encoding that a content id is a hash of. Another encoding has
-// another name; golem compares ids that it made itself, never stored ones.
+// cidFormat identifies the encoding that content ids hash. Change it when the encoding changes. That is safe, because
+// golem only compares ids that it has just computed, never stored ones.
 const cidFormat = "golem glyph 1\n"
 
 // CID is the content id of a glyph: a hash over its kind and canonical attributes
@@ -23,20 +23,20 @@ func CID(k Kind, g *Glyph) ContentID {
 		attrs = k.Canonical(attrs)
 	}
 	var value any = map[string]any(attrs)
-	if !attrs.flat() {
-		value = canonical(map[string]any(withoutNames(k, attrs)))
+	if !attrs.isFlat() {
+		value = canonicalValue(map[string]any(withoutFilePaths(k, attrs)))
 	}
 	text := append(append(append(make([]byte, 0, 192), cidFormat...), k.Name...), '\n')
 	text, err := quickjson.Append(text, value)
 	if err != nil {
-		panic(fmt.Sprintf("encode %s: %v", g.Key, err)) // Attrs hold only what JSON has
+		panic(fmt.Sprintf("encode %s: %v", g.Key, err)) // Attrs holds only JSON types
 	}
 	sum := sha256.Sum256(text)
 	return ContentID(hex.EncodeToString(sum[:]))
 }
 
-// flat says whether there are attributes, and all are texts and switches. Those have but one spelling.
-func (a Attrs) flat() bool {
+// isFlat reports whether a is not empty and holds only strings and booleans, which need no canonicalization.
+func (a Attrs) isFlat() bool {
 	for _, value := range a {
 		switch value.(type) {
 		case string, bool:
@@ -47,8 +47,8 @@ func (a Attrs) flat() bool {
 	return len(a) > 0
 }
 
-// withoutNames leaves out the names that local files were read from: their bytes count.
-func withoutNames(k Kind, attrs Attrs) Attrs {
+// withoutFilePaths returns attrs without the paths of source files, so that only their contents affect the content id.
+func withoutFilePaths(k Kind, attrs Attrs) Attrs {
 	out := maps.Clone(attrs)
 	for _, spec := range k.Attrs {
 		ref, ok := attrs[spec.Name].(map[string]any)
@@ -62,28 +62,28 @@ func withoutNames(k Kind, attrs Attrs) Attrs {
 	return out
 }
 
-// canonical returns a value with every number in one spelling.
-func canonical(v any) any {
+// canonicalValue returns a copy of v with every number in canonical form.
+func canonicalValue(v any) any {
 	switch v := v.(type) {
 	case json.Number:
 		return canonicalNumber(v)
 	case []any:
 		list := make([]any, len(v))
 		for i := range v {
-			list[i] = canonical(v[i])
+			list[i] = canonicalValue(v[i])
 		}
 		return list
 	case map[string]any:
 		object := make(map[string]any, len(v))
 		for name, value := range v {
-			object[name] = canonical(value)
+			object[name] = canonicalValue(value)
 		}
 		return object
 	}
 	return v
 }
 
-// canonicalNumber spells 1, 1.0 and 1e0 alike, exactly.
+// canonicalNumber gives equal numbers, like 1, 1.0 and 1e0, the same form without losing precision.
 func canonicalNumber(n json.Number) json.Number {
 	r, ok := new(big.Rat).SetString(string(n))
 	if !ok || len(n) > 400 {

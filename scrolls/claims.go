@@ -11,9 +11,9 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 )
 
-// A claim says that a scroll has something that no other scroll can have, like a port.
+// A claim reserves something, like a port, for one scroll.
 type claim struct {
-	path string // of the scroll
+	path string // path of the claiming scroll
 	at   hcl.Range
 }
 
@@ -22,23 +22,24 @@ func (l *loader) readClaims(attr *hclsyntax.Attribute, path string) {
 	if attr == nil {
 		return
 	}
-	value, ok := l.shownValue(attr)
+	value, ok := l.evalPublicArgument(attr)
 	if !ok || !value.IsKnown() {
 		return
 	}
 	list, err := convert.Convert(value, cty.List(cty.String))
 	if err != nil {
-		l.fail("Wrong type of value", fmt.Sprintf(`claims is a list of texts, like ["tcp:8000"]; %s is given.`, whatIs(value)), attr.Expr.Range())
+		l.fail("Wrong type of value", fmt.Sprintf(`claims is a list of texts, like ["tcp:8000"]; %s is given.`, describeValue(value)), attr.Expr.Range())
 		return
 	}
 	for _, word := range list.AsValueSlice() {
 		if word.IsKnown() && !word.IsNull() {
-			l.addClaim(word.AsString(), claim{path, l.placeForUser(attr.Expr.Range())})
+			l.addClaim(word.AsString(), claim{path, l.callSiteOr(attr.Expr.Range())})
 		}
 	}
 }
 
-// addClaim refuses a word that another scroll claims. A scroll may repeat the claim of a scroll around it.
+// addClaim records a claim, and reports an error if another scroll made it first. A scroll may repeat the claim of an
+// enclosing scroll.
 func (l *loader) addClaim(word string, c claim) {
 	for _, other := range l.claims[word] {
 		if other.path == "" || strings.HasPrefix(c.path+"/", other.path+"/") {
@@ -48,13 +49,13 @@ func (l *loader) addClaim(word string, c claim) {
 		if c.at == other.at {
 			l.fail("Claimed twice", detail, c.at)
 		} else {
-			l.clash(c.at, other.at, "Claimed twice", detail)
+			l.failConflict(c.at, other.at, "Claimed twice", detail)
 		}
 		return
 	}
 	l.claims[word] = append(l.claims[word], c)
 }
 
-// placeForUser returns the scroll block that includes the current module, since the inputs there are what a user can change.
+// callSiteOr returns the scroll block that includes the current module, since a user can change the inputs there.
 // Outside of modules it returns at.
-func (l *loader) placeForUser(at hcl.Range) hcl.Range { return cmp.Or(l.in.includedAt, at) }
+func (l *loader) callSiteOr(at hcl.Range) hcl.Range { return cmp.Or(l.module.includedAt, at) }

@@ -16,22 +16,22 @@ import (
 // A Console evaluates expressions with the variables, locals and modules of a scroll.
 type Console struct{ l *loader }
 
-// OpenConsole reads a scroll as far as its names go; its glyphs are not looked at. Without
-// a path there are only the host's facts and the functions.
+// OpenConsole evaluates a scroll's variables, locals, modules and outputs, but not its glyphs. With an empty path, the
+// console has only the host's facts and the functions.
 func OpenConsole(path string, o Options) (*Console, error) {
 	l := newLoader(o)
 	if path == "" {
-		l.s.Dir = "."
-		l.in = l.newScope(nil, ".", "", "", &hclsyntax.Body{Attributes: hclsyntax.Attributes{}})
-		l.ctx = l.in.ctx
-		if err := l.variables(l.in.body, nil); err != nil {
+		l.result.Dir = "."
+		l.module = l.newScope(nil, ".", "", "", &hclsyntax.Body{Attributes: hclsyntax.Attributes{}})
+		l.ctx = l.module.ctx
+		if err := l.resolveVariables(l.module.body, nil); err != nil {
 			return nil, err
 		}
-		l.names(l.in.body)
+		l.resolveNames(l.module.body)
 		return &Console{l}, nil
 	}
-	_, err := l.guarded(func() error {
-		return l.read(path, func(bodies []*hclsyntax.Body, vars []string) error { return l.resolve(merge(bodies), vars) })
+	_, err := l.runWithLimits(func() error {
+		return l.parseScroll(path, func(bodies []*hclsyntax.Body, vars []string) error { return l.resolveRoot(mergeBodies(bodies), vars) })
 	})
 	if err != nil {
 		return nil, err
@@ -39,8 +39,8 @@ func OpenConsole(path string, o Options) (*Console, error) {
 	return &Console{l}, nil
 }
 
-// Eval evaluates an expression, and spells its value as HCL. Sensitive values are not
-// shown. What is wrong with it is *Diagnostics.
+// Eval evaluates an expression and formats its value as HCL, with sensitive values hidden. Errors in the expression are
+// returned as *Diagnostics.
 func (c *Console) Eval(text string) (string, error) {
 	const name = "the expression"
 	if err := syntax.Check([]byte(text), name); err != nil {
@@ -52,18 +52,17 @@ func (c *Console) Eval(text string) (string, error) {
 	l.diags = append(l.diags, diags...)
 	var value cty.Value
 	if !diags.HasErrors() {
-		dividedIn(expr)
-		value, _ = l.value(expr, l.ctx)
+		guardDivisions(expr)
+		value, _ = l.eval(expr, l.ctx)
 	}
 	if l.diags.HasErrors() {
 		files := map[string]*hcl.File{name: {Bytes: []byte(text)}}
-		return "", &Diagnostics{All: quieter(l.diags), Files: files}
+		return "", &Diagnostics{All: dropRepeatedErrors(l.diags), Files: files}
 	}
-	return spelledValue(value), nil
+	return formatValue(value), nil
 }
 
-// Whole says whether a text is a whole expression, as far as its brackets tell: where it
-// is not, more lines belong to it.
+// Whole reports whether text closes all its brackets and heredocs. If not, the expression continues on the next line.
 func Whole(text string) bool {
 	tokens, _ := hclsyntax.LexExpression([]byte(text), "", hcl.InitialPos)
 	open := 0
@@ -81,11 +80,11 @@ func Whole(text string) bool {
 
 const hidden = Hidden
 
-// readLater stands for what depends on data of the host.
-const readLater = "(read when the scroll is planned)"
+// unknownPlaceholder is printed in place of a value that depends on unread host data.
+const unknownPlaceholder = "(read when the scroll is planned)"
 
-// spelledValue spells a value as HCL, without what is sensitive in it.
-func spelledValue(v cty.Value) string {
+// formatValue formats a value as HCL, with its sensitive parts hidden.
+func formatValue(v cty.Value) string {
 	if v.IsMarked() {
 		return hidden
 	}
@@ -94,11 +93,11 @@ func spelledValue(v cty.Value) string {
 		case v.IsMarked():
 			return cty.StringVal(hidden), nil
 		case !v.IsKnown():
-			return cty.StringVal(readLater), nil
+			return cty.StringVal(unknownPlaceholder), nil
 		}
 		return v, nil
 	})
-	if err != nil { // a list or map whose elements differ in type, now that some are hidden
+	if err != nil { // hiding elements gave a list or map mixed element types
 		shown = replaceMarked(v, func(cty.Value) string { return hidden })
 	}
 	text := string(hclwrite.Format(hclwrite.TokensForValue(shown).Bytes()))
@@ -119,7 +118,7 @@ func replaceMarked(v cty.Value, text func(marked cty.Value) string) cty.Value {
 	case v.IsMarked():
 		return cty.StringVal(text(v))
 	case !v.IsKnown():
-		return cty.StringVal(readLater)
+		return cty.StringVal(unknownPlaceholder)
 	case v.IsNull():
 		return v
 	case t.IsMapType() || t.IsObjectType():
@@ -138,10 +137,10 @@ func replaceMarked(v cty.Value, text func(marked cty.Value) string) cty.Value {
 	return v
 }
 
-// ErrNoScroll says that there is no scroll where one was looked for.
+// ErrNoScroll is returned for a directory that contains no scroll files.
 var ErrNoScroll = errors.New("there is no .hcl file in it")
 
-// Statement says whether a line of a console says something, and is no comment.
+// Statement reports whether a console line is neither blank nor a comment.
 func Statement(line string) bool {
 	line = strings.TrimSpace(line)
 	return line != "" && !strings.HasPrefix(line, "#") && !strings.HasPrefix(line, "//")

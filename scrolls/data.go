@@ -13,54 +13,54 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// A data block names a value of the host. Who plans a run gives Options.Read, which looks it up. Everybody else loads the
-// scroll without a host: then the values are open, and so is whatever is made of them.
+// A data block reads a value from the host through Options.Read. Callers that do not plan a run leave Read nil. The
+// block's values are then unknown, and so is every value computed from them.
 
 // A DataKind is a kind of data block.
 type DataKind struct {
 	Kind
-	// Gives names its values. default stands in for the first.
+	// Gives names the values that the block returns. The default argument replaces the first one.
 	Gives []string
-	// Sensitive says that its values always are.
+	// Sensitive marks all values of the block as sensitive.
 	Sensitive bool
-	// Unique says that a scroll, with all its modules, has only one block of each identity.
+	// Unique allows only one block for each key in a scroll, including its modules.
 	Unique bool
 }
 
-// StandIn is among the names of a datum's values if these only stand in for values that the run will make.
+// StandIn is a key of Datum.Values when the values are placeholders for those that the run will generate.
 const StandIn = "(stand-in)"
 
-// Protected is among the names of a datum's values if these are from a file that not everybody may read.
+// Protected is a key of Datum.Values when the values come from a file that is not world-readable.
 const Protected = "(protected)"
 
-// PublicKey names a further value that a sensitive datum may have, and that is not sensitive.
+// PublicKey is the key of an optional entry in Datum.Values that is public even if the datum is sensitive.
 const PublicKey = "public_key"
 
-// A Datum is what one data block read.
+// A Datum is the result of reading one data block.
 type Datum struct {
-	Name   string            `json:"name"` // as expressions call it, with the module's path before it
+	Name   string            `json:"name"` // the name used in expressions, prefixed with the module's path
 	Glyph  *Glyph            `json:"glyph"`
-	Values map[string]string `json:"values"` // nil: they could not be read
+	Values map[string]string `json:"values"` // nil if the read failed
 	Secret bool              `json:"secret,omitempty"`
-	// Why says why they could not be read. With Values, those are the block's default.
+	// Why is the reason why the read failed. If Values is set, too, it holds the block's default.
 	Why string `json:"why,omitempty"`
 }
 
-// lacksArguments is the Why of a datum that the host was not asked for.
-const lacksArguments = "it depends on data that could not be read"
+// unknownArgumentsReason is the Datum.Why of a block that was not read because its arguments are unknown.
+const unknownArgumentsReason = "it depends on data that could not be read"
 
-// FellToDefault reports whether the host was asked and had no answer, so that the default stands in.
+// FellToDefault reports whether reading from the host failed, so that the block's default is used.
 func (d *Datum) FellToDefault() bool {
-	return d.Values != nil && d.Why != "" && d.Why != lacksArguments
+	return d.Values != nil && d.Why != "" && d.Why != unknownArgumentsReason
 }
 
-// commonData are the arguments of every data block.
-var commonData = []Attr{
+// commonDataAttrs are the arguments of every data block.
+var commonDataAttrs = []Attr{
 	{Name: "default", Type: cty.String, Doc: "What stands in where the value cannot be read."},
 	{Name: "sensitive", Type: cty.Bool, Doc: "Whether the value is hidden."},
 }
 
-// dataName is how a data block is called while names are worked out.
+// dataName returns the name of a data block in a nameResolver.
 func dataName(steps ...string) string { return "data." + strings.Join(steps, "\x00") }
 
 // dataBlocks lists the data blocks of a module by name.
@@ -70,16 +70,16 @@ func (l *loader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Block {
 		if block.Type != "data" {
 			continue
 		}
-		known := slices.Sorted(maps.Keys(l.data))
+		known := slices.Sorted(maps.Keys(l.dataKinds))
 		switch {
 		case len(block.Labels) != 2:
 			l.fail("Label is missing", `A data block has two labels: data "command" "NAME" { }.`, block.DefRange())
-		case l.data[block.Labels[0]] == nil:
+		case l.dataKinds[block.Labels[0]] == nil:
 			l.fail("Unknown data", fmt.Sprintf("There is no data %q; there are %s.%s", block.Labels[0], strings.Join(known, ", "), didYouMean(block.Labels[0], known)), block.LabelRanges[0])
 		case !hclsyntax.ValidIdentifier(block.Labels[1]):
 			l.fail("Name is not valid", fmt.Sprintf("The name of a data block is an identifier; %q is not.", block.Labels[1]), block.LabelRanges[1])
 		case all[dataName(block.Labels...)] != nil:
-			l.clash(block.DefRange(), all[dataName(block.Labels...)].DefRange(), "Duplicate data", fmt.Sprintf("%q is declared already.", block.Labels[1]))
+			l.failConflict(block.DefRange(), all[dataName(block.Labels...)].DefRange(), "Duplicate data", fmt.Sprintf("%q is declared already.", block.Labels[1]))
 		default:
 			all[dataName(block.Labels...)] = block
 		}
@@ -87,29 +87,30 @@ func (l *loader) dataBlocks(body *hclsyntax.Body) map[string]*hclsyntax.Block {
 	return all
 }
 
-// datum reads what a data block names. Its value is open where nobody can read it now.
-func (l *loader) datum(block *hclsyntax.Block) cty.Value {
-	kind := l.data[block.Labels[0]]
-	open := cty.UnknownVal(cty.Map(cty.String))
-	g := l.glyph(block, kind.kindInfo, block.Labels[1], l.ctx)
+// readDataBlock evaluates a data block and reads its values from the host. The result is unknown if they cannot be read
+// and there is no default.
+func (l *loader) readDataBlock(block *hclsyntax.Block) cty.Value {
+	kind := l.dataKinds[block.Labels[0]]
+	unknown := cty.UnknownVal(cty.Map(cty.String))
+	g := l.evalGlyph(block, kind.kindInfo, block.Labels[1], l.ctx)
 	if g == nil {
-		return open // the mistake is noted
+		return unknown // the error is already reported
 	}
-	name := strings.TrimPrefix(l.in.path+"/data."+strings.Join(block.Labels, "."), "/")
+	name := strings.TrimPrefix(l.module.path+"/data."+strings.Join(block.Labels, "."), "/")
 	d := &Datum{Name: name, Glyph: g, Secret: kind.sensitive || g.Attrs["sensitive"] == true || g.hasSensitive()}
-	if at := slices.IndexFunc(l.s.Data, func(other *Datum) bool { return other.Glyph.Key == g.Key }); kind.unique && g.Key != "" && at >= 0 {
-		l.clash(g.At, l.s.Data[at].Glyph.At, "Duplicate "+kind.Name, fmt.Sprintf(
-			"%s and %s have the same %s, and so the same value. Declare it once and pass it on, or give each its own %[3]s.", l.s.Data[at].Name, name, kind.LabelAttr))
-		return open
+	if at := slices.IndexFunc(l.result.Data, func(other *Datum) bool { return other.Glyph.Key == g.Key }); kind.unique && g.Key != "" && at >= 0 {
+		l.failConflict(g.At, l.result.Data[at].Glyph.At, "Duplicate "+kind.Name, fmt.Sprintf(
+			"%s and %s have the same %s, and so the same value. Declare it once and pass it on, or give each its own %[3]s.", l.result.Data[at].Name, name, kind.LabelAttr))
+		return unknown
 	}
-	l.s.Data = append(l.s.Data, d)
+	l.result.Data = append(l.result.Data, d)
 	switch {
-	case len(g.open) > 0:
-		d.Why = lacksArguments
-	case l.o.Read == nil:
+	case len(g.unknownAttrs) > 0:
+		d.Why = unknownArgumentsReason
+	case l.opts.Read == nil:
 		d.Why = "nobody looks at the host now"
 	default:
-		values, err := l.o.Read(g)
+		values, err := l.opts.Read(g)
 		if d.Values = values; err != nil {
 			var secrets Secrets
 			secrets.Add(g)
@@ -118,11 +119,11 @@ func (l *loader) datum(block *hclsyntax.Block) cty.Value {
 	}
 	if text, ok := g.Attrs["default"].(string); ok && d.Values == nil {
 		d.Values = map[string]string{}
-		d.Values[kind.gives[0]] = text
+		d.Values[kind.valueNames[0]] = text
 	}
 	if d.Values == nil {
-		l.unread[name] = d.Why
-		return open
+		l.readErrors[name] = d.Why
+		return unknown
 	}
 	return l.datumValue(d, kind)
 }
@@ -130,7 +131,7 @@ func (l *loader) datum(block *hclsyntax.Block) cty.Value {
 // datumValue returns the values of a datum as an object, with their marks.
 func (l *loader) datumValue(d *Datum, kind *dataInfo) cty.Value {
 	object := map[string]cty.Value{}
-	for _, name := range kind.gives {
+	for _, name := range kind.valueNames {
 		object[name] = cty.StringVal(d.Values[name])
 	}
 	value := cty.ObjectVal(object)
@@ -139,10 +140,10 @@ func (l *loader) datumValue(d *Datum, kind *dataInfo) cty.Value {
 	case d.Secret:
 		value = l.declareSecret(value.Mark(sensitive))
 	case (isProtected || len(d.Glyph.Withheld) > 0) && d.Glyph.Attrs["sensitive"] != false:
-		d.Secret, value = true, l.declareSecret(value.Mark(withheld{}))
+		d.Secret, value = true, l.declareSecret(value.Mark(withheldMark{}))
 	}
 	if kind.sensitive {
-		value = value.Mark(origin{d})
+		value = value.Mark(secretOrigin{d})
 	}
 	if public, ok := d.Values[PublicKey]; ok {
 		for name := range object {
@@ -157,7 +158,7 @@ func (l *loader) datumValue(d *Datum, kind *dataInfo) cty.Value {
 // dataInfo is a kind of data block with its arguments and values by name.
 type dataInfo struct {
 	*kindInfo
-	gives             []string
+	valueNames        []string
 	sensitive, unique bool
 }
 
@@ -165,8 +166,8 @@ type dataInfo struct {
 func indexData(kinds []DataKind) map[string]*dataInfo {
 	all := map[string]*dataInfo{}
 	for _, k := range kinds {
-		k.Attrs = append(slices.Clip(k.Attrs), commonData...)
-		info := &kindInfo{Kind: k.Kind, attrs: map[string]*Attr{}, data: true}
+		k.Attrs = append(slices.Clip(k.Attrs), commonDataAttrs...)
+		info := &kindInfo{Kind: k.Kind, attrs: map[string]*Attr{}, isData: true}
 		for i := range info.Attrs {
 			info.attrs[info.Attrs[i].Name] = &info.Attrs[i]
 		}
@@ -175,39 +176,41 @@ func indexData(kinds []DataKind) map[string]*dataInfo {
 	return all
 }
 
-// leftOpen says whether a value is not known because data could not be read. The leaf that it is for is left out then.
-func (l *loader) leftOpen(value cty.Value, expr hcl.Expression) bool {
-	if len(l.unread) == 0 || value.IsWhollyKnown() {
+// recordIfUnknown reports whether value is unknown because data could not be read. If so, it records the reasons, which
+// keeps the current leaf out of the plan.
+func (l *loader) recordIfUnknown(value cty.Value, expr hcl.Expression) bool {
+	if len(l.readErrors) == 0 || value.IsWhollyKnown() {
 		return false
 	}
-	l.missed = append(l.missed, l.whyOpen(expr)...)
+	l.unknownReasons = append(l.unknownReasons, l.readErrorsFor(expr)...)
 	return true
 }
 
-// whyOpen says what could not be read of the data that an expression names, or else of all.
-func (l *loader) whyOpen(expr hcl.Expression) []string {
+// readErrorsFor returns the read errors of the data blocks that expr refers to. If it refers to none directly, it
+// returns all read errors.
+func (l *loader) readErrorsFor(expr hcl.Expression) []string {
 	var why []string
-	say := func(name string) {
-		if reason, open := l.unread[name]; open {
+	add := func(name string) {
+		if reason, unknown := l.readErrors[name]; unknown {
 			why = append(why, name+": "+reason)
 		}
 	}
 	for _, traversal := range expr.Variables() {
 		if steps := referenceSteps(traversal); traversal.RootName() == "data" && len(steps) > 1 {
-			say(strings.TrimPrefix(l.in.path+"/data."+strings.Join(steps[:2], "."), "/"))
+			add(strings.TrimPrefix(l.module.path+"/data."+strings.Join(steps[:2], "."), "/"))
 		}
 	}
 	if len(why) == 0 {
-		for _, name := range slices.Sorted(maps.Keys(l.unread)) {
-			say(name)
+		for _, name := range slices.Sorted(maps.Keys(l.readErrors)) {
+			add(name)
 		}
 	}
 	return why
 }
 
-// touchesOpen says whether a value takes part in an expression that is not known since data could not be read.
-func (l *loader) touchesOpen(expr hcl.Expression, ctx *hcl.EvalContext) bool {
-	if len(l.unread) == 0 || ctx == nil {
+// usesUnknown reports whether expr refers to a value that is unknown because data could not be read.
+func (l *loader) usesUnknown(expr hcl.Expression, ctx *hcl.EvalContext) bool {
+	if len(l.readErrors) == 0 || ctx == nil {
 		return false
 	}
 	return slices.ContainsFunc(expr.Variables(), func(traversal hcl.Traversal) bool {
@@ -216,10 +219,10 @@ func (l *loader) touchesOpen(expr hcl.Expression, ctx *hcl.EvalContext) bool {
 	})
 }
 
-// lacks makes a leaf one that cannot be planned, if anything of it was open since: glyphs were missed since then. It
-// keeps the keys that it declares all the same, and says whether there may be more.
-func (l *loader) lacks(leaf *Leaf, since int, unsure bool) {
-	why := slices.Compact(slices.Sorted(slices.Values(l.missed[since:])))
+// markIncomplete marks a leaf as impossible to plan if l.unknownReasons has grown past the index since. The known keys
+// go into Leaf.Held, so that the plan does not remove them. unsure means that the leaf may declare more keys.
+func (l *loader) markIncomplete(leaf *Leaf, since int, unsure bool) {
+	why := slices.Compact(slices.Sorted(slices.Values(l.unknownReasons[since:])))
 	if len(why) == 0 {
 		return
 	}
@@ -234,22 +237,22 @@ func (l *loader) lacks(leaf *Leaf, since int, unsure bool) {
 			unsure = true
 		}
 	}
-	if l.o.Read == nil { // nobody plans it
-		l.s.Open += len(leaf.Glyphs)
-		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *Glyph) bool { return len(g.open) > 0 })
-		leaf.Checks = slices.DeleteFunc(leaf.Checks, func(g *Glyph) bool { return len(g.open) > 0 })
-		l.s.Open -= len(leaf.Glyphs)
+	if l.opts.Read == nil { // no plan follows, so only drop the unknown glyphs
+		l.result.Open += len(leaf.Glyphs)
+		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *Glyph) bool { return len(g.unknownAttrs) > 0 })
+		leaf.Checks = slices.DeleteFunc(leaf.Checks, func(g *Glyph) bool { return len(g.unknownAttrs) > 0 })
+		l.result.Open -= len(leaf.Glyphs)
 		leaf.Held = nil
 		return
 	}
 	leaf.Lacks, leaf.Unsure, leaf.Glyphs, leaf.Checks = strings.Join(why, "; "), unsure, nil, nil
 }
 
-// openKey returns the key of a glyph some of whose arguments are open; "" if they may be part of it.
-func openKey(g *Glyph, kind *kindInfo) Key {
+// keyIfKnown returns the key of a glyph that has unknown arguments, or "" if the key depends on them.
+func keyIfKnown(g *Glyph, kind *kindInfo) Key {
 	key := func(text string) Key {
 		attrs := maps.Clone(g.Attrs)
-		for _, name := range g.open {
+		for _, name := range g.unknownAttrs {
 			if attrs[name] = any(text); kind.attrs[name].Type != cty.String {
 				attrs[name] = []any{text}
 			}
@@ -262,7 +265,7 @@ func openKey(g *Glyph, kind *kindInfo) Key {
 	return ""
 }
 
-// Recall returns what a data block read when the scroll was loaded.
+// Recall returns the values that a data block read when the scroll was loaded.
 func (s *Scroll) Recall(g *Glyph) (map[string]string, error) {
 	for _, d := range s.Data {
 		if d.Glyph.Kind == g.Kind && d.Glyph.Label == g.Label && reflect.DeepEqual(d.Glyph.Attrs, g.Attrs) && d.Why == "" {

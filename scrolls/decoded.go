@@ -13,45 +13,44 @@ import (
 )
 
 const (
-	mark8    = "\xef\xbb\xbf"
-	mark16LE = "\xff\xfe"
-	mark16BE = "\xfe\xff"
+	bomUTF8    = "\xef\xbb\xbf"
+	bomUTF16LE = "\xff\xfe"
+	bomUTF16BE = "\xfe\xff"
 )
 
-// Decoded returns the UTF-8 text of a file that editors, Excel or PowerShell saved: without a
-// byte-order mark, and read from UTF-16 where a mark says that it is that. An error names any
-// other encoding, with its place.
+// Decoded converts a file's contents to UTF-8 without a byte-order mark. It accepts UTF-8, and UTF-16 with a mark, as
+// Excel and PowerShell write it. For other encodings, the error names the encoding and the position.
 func Decoded(data []byte) ([]byte, error) {
-	if bytes.HasPrefix(data, []byte(mark16LE+"\x00\x00")) || bytes.HasPrefix(data, []byte("\x00\x00"+mark16BE)) {
+	if bytes.HasPrefix(data, []byte(bomUTF16LE+"\x00\x00")) || bytes.HasPrefix(data, []byte("\x00\x00"+bomUTF16BE)) {
 		return nil, errors.New("it is UTF-32 text; save it as UTF-8")
 	}
 	if isBinaryKey(data) {
 		return nil, errors.New("it is a binary OpenPGP key; make a text of it: gpg --no-default-keyring --keyring ./FILE --export --armor >key.asc")
 	}
-	if bytes.HasPrefix(data, []byte(mark16LE)) || bytes.HasPrefix(data, []byte(mark16BE)) {
-		return decodedWide(data)
+	if bytes.HasPrefix(data, []byte(bomUTF16LE)) || bytes.HasPrefix(data, []byte(bomUTF16BE)) {
+		return decodeUTF16(data)
 	}
-	data = bytes.TrimPrefix(data, []byte(mark8))
-	if at := wideFrom(data); at == 0 {
+	data = bytes.TrimPrefix(data, []byte(bomUTF8))
+	if at := findUTF16Start(data); at == 0 {
 		return nil, errors.New("it is UTF-16 text without a byte-order mark; save it as UTF-8")
 	} else if at > 0 {
-		return nil, fmt.Errorf("it is in two encodings: %s it is UTF-16 text; save it as UTF-8", fromPlace(data, at))
+		return nil, fmt.Errorf("it is in two encodings: %s it is UTF-16 text; save it as UTF-8", describeStart(data, at))
 	}
-	if at, ok := notUTF8(data, ""); ok {
-		return nil, foreignByte(data, at.Start)
+	if at, ok := findInvalidUTF8(data, ""); ok {
+		return nil, newInvalidUTF8Error(data, at.Start)
 	}
 	return data, nil
 }
 
-// decodedWide reads UTF-16 text that begins with its mark.
-func decodedWide(data []byte) ([]byte, error) {
+// decodeUTF16 decodes UTF-16 text that begins with a byte-order mark.
+func decodeUTF16(data []byte) ([]byte, error) {
 	text, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(data)
 	if err != nil {
 		return nil, fmt.Errorf("it is no whole UTF-16 text: %w", err)
 	}
-	// What a program appended as plain bytes reads as other characters, two bytes each.
+	// Detect ASCII that a program appended to the file: it would silently decode to wrong characters.
 	tail := len(data)
-	for tail > len(mark16LE) && (data[tail-1] >= ' ' && data[tail-1] < 0x7f || bytes.IndexByte([]byte("\t\r\n"), data[tail-1]) >= 0) {
+	for tail > len(bomUTF16LE) && (data[tail-1] >= ' ' && data[tail-1] < 0x7f || bytes.IndexByte([]byte("\t\r\n"), data[tail-1]) >= 0) {
 		tail--
 	}
 	if plain := data[tail:]; len(data)%2 != 0 || len(plain) >= 8 && bytes.IndexByte(plain, '\n') >= 0 {
@@ -59,14 +58,14 @@ func decodedWide(data []byte) ([]byte, error) {
 		if above, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(head); err == nil {
 			text = above
 		}
-		return nil, fmt.Errorf("it is in two encodings: UTF-16 text, and %s it is not; save it as UTF-8", fromPlace(text, len(text)))
+		return nil, fmt.Errorf("it is in two encodings: UTF-16 text, and %s it is not; save it as UTF-8", describeStart(text, len(text)))
 	}
 	return text, nil
 }
 
-// wideFrom returns where UTF-16 text without a mark begins: where a NUL stands at every second
-// byte. It returns -1 for none.
-func wideFrom(data []byte) int {
+// findUTF16Start returns the offset from which every second byte is NUL, as in UTF-16 text without a byte-order mark,
+// or -1.
+func findUTF16Start(data []byte) int {
 	first := bytes.IndexByte(data, 0)
 	if first < 0 {
 		return -1
@@ -84,52 +83,51 @@ func wideFrom(data []byte) int {
 	return first - 1
 }
 
-func placeIn(text []byte, at int) hcl.Pos {
+func positionAt(text []byte, at int) hcl.Pos {
 	before := text[:min(at, len(text))]
 	line := before[bytes.LastIndexByte(before, '\n')+1:]
 	return hcl.Pos{Line: bytes.Count(before, []byte("\n")) + 1, Column: utf8.RuneCount(line) + 1, Byte: at}
 }
 
-// isBinaryKey reports whether data begins with a public key's packet of version 4 (RFC 9580), and is no text.
+// isBinaryKey reports whether data is a binary OpenPGP public key of version 4 (RFC 9580).
 func isBinaryKey(data []byte) bool {
 	if len(data) < 4 || utf8.Valid(data) {
 		return false
 	}
 	version := map[byte]int{0x98: 2, 0x99: 3, 0xc6: 2}[data[0]]
 	if data[0] == 0xc6 && data[1] >= 192 {
-		version++ // after a length of two bytes
+		version++ // the packet length takes two bytes
 	}
 	return version > 0 && data[version] == 4
 }
 
-func fromPlace(text []byte, at int) string {
-	pos := placeIn(text, at)
+func describeStart(text []byte, at int) string {
+	pos := positionAt(text, at)
 	return fmt.Sprintf("from line %d, column %d on", pos.Line, pos.Column)
 }
 
-// A foreignByteError says which byte of a text is not UTF-8, and what it most likely is.
-type foreignByteError struct{ why string }
+// An foreignByteError describes a byte that is not valid UTF-8, and the character that it probably encodes.
+type invalidUTF8Error struct{ why string }
 
-func (e *foreignByteError) Error() string { return e.why }
+func (e *invalidUTF8Error) Error() string { return e.why }
 
-func foreignByte(text []byte, at hcl.Pos) error {
+func newInvalidUTF8Error(text []byte, at hcl.Pos) error {
 	place := fmt.Sprintf("line %d, column %d has the byte 0x%X", at.Line, at.Column, text[at.Byte])
 	for rest := text; len(rest) > 0; {
 		r, size := utf8.DecodeRune(rest)
 		if rest = rest[size:]; r != utf8.RuneError && size > 1 {
-			return &foreignByteError{fmt.Sprintf("it is in two encodings: UTF-8 text, and %s, which is not; save it as UTF-8", place)}
+			return &invalidUTF8Error{fmt.Sprintf("it is in two encodings: UTF-8 text, and %s, which is not; save it as UTF-8", place)}
 		}
 	}
 	likely := ""
 	if r := charmap.Windows1252.DecodeByte(text[at.Byte]); r != utf8.RuneError {
 		likely = fmt.Sprintf(", %s in Latin-1", strconv.Quote(string(r)))
 	}
-	return &foreignByteError{fmt.Sprintf("it is not UTF-8: %s%s; save it as UTF-8, read it with textdecodebase64(filebase64(…), \"windows-1252\"), or use a file's source argument, which takes any bytes", place, likely)}
+	return &invalidUTF8Error{fmt.Sprintf("it is not UTF-8: %s%s; save it as UTF-8, read it with textdecodebase64(filebase64(…), \"windows-1252\"), or use a file's source argument, which takes any bytes", place, likely)}
 }
 
-// unixLines ends every line in a newline alone, so that a heredoc holds the same text however the
-// scroll was saved.
-func unixLines(src []byte) []byte {
+// toUnixNewlines converts CRLF to LF, so that a heredoc has the same value however the file was saved.
+func toUnixNewlines(src []byte) []byte {
 	if bytes.IndexByte(src, '\r') < 0 {
 		return src
 	}

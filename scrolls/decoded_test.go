@@ -21,7 +21,7 @@ func wide(t *testing.T, text string, order unicode.Endianness, mark unicode.BOMP
 func saved(t *testing.T, text string) map[string]string {
 	crlf := strings.ReplaceAll(text, "\n", "\r\n")
 	return map[string]string{
-		"as it is": text, "with a mark": mark8 + text, "with CRLF": crlf, "with a mark and CRLF": mark8 + crlf,
+		"as it is": text, "with a mark": bomUTF8 + text, "with CRLF": crlf, "with a mark and CRLF": bomUTF8 + crlf,
 		"as UTF-16": wide(t, crlf, unicode.LittleEndian, unicode.UseBOM), "as big-endian UTF-16": wide(t, text, unicode.BigEndian, unicode.UseBOM),
 	}
 }

@@ -14,57 +14,57 @@ import (
 
 var pureFunctions = sync.OnceValue(funcs.Pure)
 
-// A derivedValue is that of an expression which derives from `hosts` alone. It is the same for each host, so the inventory
-// remembers it.
+// A derivedValue is the value of an expression that depends only on `hosts`. It is the same for every host, so the
+// inventory caches it.
 type derivedValue struct {
 	value cty.Value
-	id    int64 // tells it from the inventory's others
+	id    int64 // unique within the inventory; 0 if the value is not cached
 }
 
-// localValue evaluates a local, and notes whether it is derived.
-func (l *loader) localValue(name string, expr hclsyntax.Expression) (cty.Value, bool) {
-	d, ok := l.derive(expr, l.ctx)
+// evalLocal evaluates a local. It records the cache id of a derivedValue, and the definition of a sensitive value.
+func (l *loader) evalLocal(name string, expr hclsyntax.Expression) (cty.Value, bool) {
+	d, ok := l.evalCached(expr, l.ctx)
 	if d.id != 0 {
-		l.in.derived[name] = d.id
+		l.module.derivedIDs[name] = d.id
 	}
 	if ok && d.id == 0 && d.value.ContainsMarked() {
-		l.in.definitions["local."+name] = &definition{expr: expr, in: l.in, ctx: l.ctx}
+		l.module.definitions["local."+name] = &definition{expr: expr, scope: l.module, ctx: l.ctx}
 	}
 	return d.value, ok
 }
 
-// derive evaluates an expression; a derived one only once for all hosts. The id of any other is 0.
-func (l *loader) derive(expr hclsyntax.Expression, ctx *hcl.EvalContext) (derivedValue, bool) {
-	inv, key := l.o.Inventory, l.derivation(expr)
+// evalCached evaluates an expression. One that depends only on `hosts` is evaluated once for all hosts.
+func (l *loader) evalCached(expr hclsyntax.Expression, ctx *hcl.EvalContext) (derivedValue, bool) {
+	inv, key := l.opts.Inventory, l.cacheKey(expr)
 	if key != "" {
-		if d, known := inv.derived.Load(key); known {
+		if d, known := inv.derivedCache.Load(key); known {
 			return d.(derivedValue), true
 		}
 	}
-	value, ok := l.value(expr, ctx)
+	value, ok := l.eval(expr, ctx)
 	d := derivedValue{value: value}
-	if key != "" && ok && value.IsWhollyKnown() && !value.ContainsMarked() { // each load has to learn of a secret
-		d.id = inv.lastDerived.Add(1)
-		inv.derived.Store(key, d)
+	if key != "" && ok && value.IsWhollyKnown() && !value.ContainsMarked() { // each load must record secrets itself
+		d.id = inv.lastDerivedID.Add(1)
+		inv.derivedCache.Store(key, d)
 	}
 	return d, ok
 }
 
-// derivation returns the place and text of an expression with the ids of its locals. It is empty unless the expression reads only `hosts`
-// and derived locals: no other name, no file and no secret.
-func (l *loader) derivation(expr hclsyntax.Expression) string {
-	if l.o.Inventory == nil {
+// cacheKey returns the inventory's cache key for expr: its position, its text and the ids of its locals. It returns ""
+// if expr uses anything but `hosts`, cached locals and pure functions.
+func (l *loader) cacheKey(expr hclsyntax.Expression) string {
+	if l.opts.Inventory == nil {
 		return ""
 	}
-	names, file := expr.Variables(), l.s.Files[expr.Range().Filename]
+	names, file := expr.Variables(), l.result.Files[expr.Range().Filename]
 	if len(names) == 0 || file == nil {
 		return ""
 	}
 	var key strings.Builder
 	for _, traversal := range names {
-		switch root, name := reference(traversal); {
-		case root == "local" && l.in.derived[name] != 0:
-			key.WriteString(strconv.FormatInt(l.in.derived[name], 10) + " ")
+		switch root, name := splitReference(traversal); {
+		case root == "local" && l.module.derivedIDs[name] != 0:
+			key.WriteString(strconv.FormatInt(l.module.derivedIDs[name], 10) + " ")
 		case root != "hosts":
 			return ""
 		}

@@ -12,48 +12,48 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// Diagnostics are the mistakes in a scroll, each with its place. They are an error
-// that is best shown with Write, which adds the lines they are about.
+// Diagnostics is an error that holds all problems of a scroll, with their positions. Write prints them with source
+// snippets.
 type Diagnostics struct {
 	All   hcl.Diagnostics
 	Files map[string]*hcl.File
 }
 
-// Error lists the mistakes, one a line.
+// Error returns one line for each diagnostic.
 func (d *Diagnostics) Error() string {
 	lines := make([]string, 0, len(d.All))
 	for _, one := range d.All {
-		told := *one
-		told.Detail = d.detail(one)
-		lines = append(lines, strings.TrimPrefix(told.Error(), "<nil>: ")) // hcl's name for no place
+		redacted := *one
+		redacted.Detail = d.redactedDetail(one)
+		lines = append(lines, strings.TrimPrefix(redacted.Error(), "<nil>: ")) // hcl prints this for a missing position
 	}
 	return strings.Join(lines, "\n")
 }
 
-// maxShown is how many mistakes Write shows: one wrong variable can make thousands.
-const maxShown = 100
+// maxDiagnostics limits the diagnostics that Write prints, since one wrong variable can cause thousands.
+const maxDiagnostics = 100
 
-// Write shows the mistakes with file, line and snippet, wrapped at width columns. What
-// could steer a terminal is shown as "?", whoever wrote it.
+// Write prints the diagnostics with file, line and snippet, wrapped at width columns. Terminal control characters are
+// replaced by "?".
 func (d *Diagnostics) Write(w io.Writer, width uint, color bool) error {
-	for _, one := range d.All[:min(len(d.All), maxShown)] {
+	for _, one := range d.All[:min(len(d.All), maxDiagnostics)] {
 		shown := *one
 		shown.Summary = string(printable([]byte(one.Summary)))
-		shown.Detail = string(printable([]byte(d.detail(one))))
-		if one.Expression != nil && one.EvalContext != nil && longValues(one.Expression, one.EvalContext) {
+		shown.Detail = string(printable([]byte(d.redactedDetail(one))))
+		if one.Expression != nil && one.EvalContext != nil && usesLongString(one.Expression, one.EvalContext) {
 			shown.Expression, shown.EvalContext = nil, nil
 		}
 		files := map[string]*hcl.File{}
 		if one.Subject != nil {
 			file := excerpt(d.Files[one.Subject.Filename], &shown)
-			shown.Subject, shown.Context = shownAt(shown.Subject), shownAt(shown.Context)
+			shown.Subject, shown.Context = printableRange(shown.Subject), printableRange(shown.Context)
 			files[shown.Subject.Filename] = file
 		}
 		if err := hcl.NewDiagnosticTextWriter(w, files, width, color).WriteDiagnostic(&shown); err != nil {
 			return err
 		}
 	}
-	if more := len(d.All) - maxShown; more > 0 {
+	if more := len(d.All) - maxDiagnostics; more > 0 {
 		are := "mistakes are"
 		if more == 1 {
 			are = "mistake is"
@@ -65,8 +65,8 @@ func (d *Diagnostics) Write(w io.Writer, width uint, color bool) error {
 	return nil
 }
 
-// excerpt is the lines of a file that a diagnostic is about, on the lines that they are on, and moves the
-// diagnostic there: the writer walks through the whole file for every diagnostic, letter by letter.
+// excerpt returns a file with only the lines that d refers to, at their original line numbers, and adjusts d's offsets
+// to match. hcl's writer would otherwise scan the whole file for each diagnostic.
 func excerpt(file *hcl.File, d *hcl.Diagnostic) *hcl.File {
 	if file == nil {
 		return nil
@@ -88,17 +88,17 @@ func excerpt(file *hcl.File, d *hcl.Diagnostic) *hcl.File {
 	}
 	lines := bytes.Repeat([]byte("\n"), whole.Start.Line-1)
 	first, last := start, end
-	if start, end = clipped(src, start, end, whole.Start.Byte); start > first {
+	if start, end = clipSnippet(src, start, end, whole.Start.Byte); start > first {
 		lines = append(lines, "… "...)
 	}
 	by := len(lines) - start
-	d.Subject, d.Context = moved(d.Subject, by, start, end), moved(d.Context, by, start, end)
+	d.Subject, d.Context = shiftRange(d.Subject, by, start, end), shiftRange(d.Context, by, start, end)
 	text := append(lines, printable(src[start:end])...)
-	var nav any = movedNav{file.Nav, by}
+	var nav any = excerptNavigator{file.Nav, by}
 	for _, secret := range hiddenRanges(file, d, start, end) {
 		text = secret.hide(text, by, d)
 		if _, ok := d.Extra.(badSyntax); ok {
-			nav = nil // a value may have been read for a label
+			nav = nil // the parser may have taken a secret for a block label
 		}
 	}
 	if end < last {
@@ -108,17 +108,17 @@ func excerpt(file *hcl.File, d *hcl.Diagnostic) *hcl.File {
 }
 
 const (
-	maxSnippet     = 10  // lines
-	maxSnippetText = 800 // bytes
-	maxShownValue  = 200 // bytes of a text
+	maxSnippetLines = 10  // lines
+	maxSnippetBytes = 800 // bytes
+	maxShownValue   = 200 // bytes of a string value
 )
 
-// clipped is as much of the source between two places as a person reads, with what begins at a third.
-func clipped(src []byte, start, end, from int) (int, int) {
-	if from-start > maxSnippetText/2 {
-		start = from - maxSnippetText/8
+// clipSnippet shortens src[start:end] to the snippet limits, around the offset from, and returns the new bounds.
+func clipSnippet(src []byte, start, end, from int) (int, int) {
+	if from-start > maxSnippetBytes/2 {
+		start = from - maxSnippetBytes/8
 	}
-	end = min(end, start+maxSnippetText)
+	end = min(end, start+maxSnippetBytes)
 	for start < from && !utf8.RuneStart(src[start]) {
 		start++
 	}
@@ -126,7 +126,7 @@ func clipped(src []byte, start, end, from int) (int, int) {
 		end--
 	}
 	at := start
-	for range maxSnippet {
+	for range maxSnippetLines {
 		next := bytes.IndexByte(src[at:end], '\n')
 		if next < 0 {
 			return start, end
@@ -136,8 +136,8 @@ func clipped(src []byte, start, end, from int) (int, int) {
 	return start, at
 }
 
-// longValues says whether one of the values that an expression refers to is a long text: it would be shown whole.
-func longValues(expr hcl.Expression, ctx *hcl.EvalContext) bool {
+// usesLongString reports whether expr refers to a long string, which hcl's writer would print in full.
+func usesLongString(expr hcl.Expression, ctx *hcl.EvalContext) bool {
 	return slices.ContainsFunc(expr.Variables(), func(traversal hcl.Traversal) bool {
 		value, diags := traversal.TraverseAbs(ctx)
 		value, _ = value.Unmark()
@@ -145,8 +145,8 @@ func longValues(expr hcl.Expression, ctx *hcl.EvalContext) bool {
 	})
 }
 
-// moved is a place so many bytes further on, as far as it is between two places.
-func moved(at *hcl.Range, by, start, end int) *hcl.Range {
+// shiftRange clamps a range to the offsets start and end, and then adds by to both of its offsets.
+func shiftRange(at *hcl.Range, by, start, end int) *hcl.Range {
 	if at == nil {
 		return nil
 	}
@@ -156,22 +156,22 @@ func moved(at *hcl.Range, by, start, end int) *hcl.Range {
 	return &out
 }
 
-// movedNav tells which block an excerpt's byte is in.
-type movedNav struct {
-	of any
-	by int
+// excerptNavigator maps an offset in an excerpt to the enclosing block in the original file.
+type excerptNavigator struct {
+	original any
+	shift    int
 }
 
-// ContextString is what the writer asks for.
-func (n movedNav) ContextString(offset int) string {
-	if of, ok := n.of.(interface{ ContextString(int) string }); ok {
-		return string(printable([]byte(of.ContextString(offset - n.by))))
+// ContextString describes the block at offset for hcl's diagnostic writer.
+func (n excerptNavigator) ContextString(offset int) string {
+	if of, ok := n.original.(interface{ ContextString(int) string }); ok {
+		return string(printable([]byte(of.ContextString(offset - n.shift))))
 	}
 	return ""
 }
 
-// shownAt is a place whose file name is printable.
-func shownAt(at *hcl.Range) *hcl.Range {
+// printableRange returns a copy of a range without control characters in its file name.
+func printableRange(at *hcl.Range) *hcl.Range {
 	if at == nil {
 		return nil
 	}
@@ -180,7 +180,7 @@ func shownAt(at *hcl.Range) *hcl.Range {
 	return &shown
 }
 
-// printable replaces each byte of a control character or of invalid UTF-8 by "?", so that places stay right.
+// printable replaces each byte of a control character or of invalid UTF-8 by "?". Offsets do not change.
 func printable(src []byte) []byte {
 	unsafe := func(r rune) bool { return IsControl(r) && r != '\n' && r != '\t' }
 	lines := strings.Split(string(src), "\r\n")
@@ -190,11 +190,11 @@ func printable(src []byte) []byte {
 	return []byte(strings.Join(lines, "\r\n"))
 }
 
-// A PlacedProblem is a problem at a place in the scroll.
+// A PlacedProblem is a Problem with its position in the scroll's source.
 type PlacedProblem struct {
 	Problem
 	At   Place
-	Also *Place // the other of two that clash
+	Also *Place // the second position, if two declarations conflict
 }
 
 // Diagnose makes diagnostics of problems that were found after the scroll was loaded.
@@ -206,7 +206,7 @@ func (s *Scroll) Diagnose(problems ...PlacedProblem) *Diagnostics {
 	return d
 }
 
-// Warn is Diagnose for problems that stop nothing.
+// Warn is like Diagnose, but returns warnings.
 func (s *Scroll) Warn(problems ...PlacedProblem) *Diagnostics {
 	d := s.Diagnose(problems...)
 	for _, one := range d.All {
@@ -215,12 +215,11 @@ func (s *Scroll) Warn(problems ...PlacedProblem) *Diagnostics {
 	return d
 }
 
-// diagnostics is the problem, and for a clash a second diagnostic at the other place,
-// so that both snippets are seen.
+// diagnostics converts the problem to a diagnostic. A conflict gets a second one, so that both snippets are printed.
 func (p PlacedProblem) diagnostics() hcl.Diagnostics {
 	at := p.At
 	one := &hcl.Diagnostic{Severity: hcl.DiagError, Summary: p.Summary, Detail: p.Detail, Subject: &at}
-	if at.Filename == "" { // a glyph of the journal stands in no file
+	if at.Filename == "" { // a glyph from the journal has no source file
 		one.Subject = nil
 		return hcl.Diagnostics{one}
 	}
@@ -236,15 +235,15 @@ func (p PlacedProblem) diagnostics() hcl.Diagnostics {
 	return hcl.Diagnostics{one, other}
 }
 
-// A Told is one mistake for a program that reads JSON.
+// A Told is the JSON form of a diagnostic.
 type Told struct {
 	Severity string     `json:"severity"` // error or warning
 	Summary  string     `json:"summary"`
 	Detail   string     `json:"detail"`
-	Range    *ToldRange `json:"range"` // null where it has no place
+	Range    *ToldRange `json:"range"` // nil if there is no source position
 }
 
-// A ToldRange is where a mistake is, lines and columns from 1, bytes from 0.
+// A ToldRange is the source range of a diagnostic. Lines and columns count from 1, bytes from 0.
 type ToldRange struct {
 	File  string  `json:"file"`
 	Start ToldPos `json:"start"`
@@ -258,14 +257,14 @@ type ToldPos struct {
 	Byte   int `json:"byte"`
 }
 
-// Told lists all mistakes for a program; of none an empty list.
+// Told returns the diagnostics in their JSON form. The result is never nil.
 func (d *Diagnostics) Told() []Told {
 	all := []Told{}
 	if d == nil {
 		return all
 	}
 	for _, one := range d.All {
-		t := Told{Severity: "error", Summary: one.Summary, Detail: d.detail(one)}
+		t := Told{Severity: "error", Summary: one.Summary, Detail: d.redactedDetail(one)}
 		if one.Severity == hcl.DiagWarning {
 			t.Severity = "warning"
 		}
@@ -279,12 +278,12 @@ func (d *Diagnostics) Told() []Told {
 	return all
 }
 
-// Sentence makes an error's text one, as a diagnostic's detail is.
+// Sentence formats an error as a sentence, for use as a diagnostic's detail.
 func Sentence(err error) string {
 	return upperFirst(err.Error()) + "."
 }
 
-// upperFirst makes the first letter a capital, unless the first word is a name.
+// upperFirst capitalizes s, unless its first word looks like a path, an address or an identifier.
 func upperFirst(s string) string {
 	word, _, _ := strings.Cut(s, " ")
 	if s == "" || s[0] < 'a' || s[0] > 'z' || strings.ContainsAny(strings.TrimSuffix(word, ":"), ".:@_/\\") {
@@ -293,8 +292,8 @@ func upperFirst(s string) string {
 	return string(s[0]-'a'+'A') + s[1:]
 }
 
-// quieter leaves out what only follows from an earlier mistake at the same place.
-func quieter(diags hcl.Diagnostics) hcl.Diagnostics {
+// dropRepeatedErrors drops each error whose position already has a diagnostic, since it usually follows from the first.
+func dropRepeatedErrors(diags hcl.Diagnostics) hcl.Diagnostics {
 	var kept hcl.Diagnostics
 	blamed := map[string]bool{}
 	for _, d := range diags {

@@ -8,21 +8,21 @@ import (
 	"sync"
 )
 
-// A digester adds up everything that a scroll was made from.
+// A digester hashes all inputs of a scroll: source files, files read by functions, and variables.
 type digester struct {
 	mu    sync.Mutex
 	parts []string
 }
 
-func (d *digester) add(what, name string, data []byte) {
+func (d *digester) add(category, name string, data []byte) {
 	sum := sha256.Sum256(data)
-	d.addSum(what, name, hex.EncodeToString(sum[:]))
+	d.addSum(category, name, hex.EncodeToString(sum[:]))
 }
 
-func (d *digester) addSum(what, name, sum string) {
+func (d *digester) addSum(category, name, sum string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.parts = append(d.parts, what+"\x00"+name+"\x00"+sum)
+	d.parts = append(d.parts, category+"\x00"+name+"\x00"+sum)
 }
 
 func (d *digester) sum() string {

@@ -16,27 +16,27 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 )
 
-// A scroll names files by relative and by absolute paths. If it is loaded for another host, the absolute ones are that
-// host's. So each look at such a file is a value, which Options.HostDisk can pass to the host.
+// When a scroll is loaded for a remote host, its absolute paths refer to that host's files. Each file access is
+// therefore a DiskQuery, which Options.HostDisk can send to the host.
 
-// A DiskQuery is one look at the files that a scroll names.
+// A DiskQuery is a request to read, hash or list files that a scroll refers to.
 type DiskQuery struct {
 	Op      DiskOp    `json:"op"`
 	Path    ExactText `json:"path"`
 	Pattern string    `json:"pattern,omitempty"`
 }
 
-// A DiskOp says what a DiskQuery asks.
+// A DiskOp is the operation of a DiskQuery.
 type DiskOp string
 
 // The ops, with the field of the DiskAnswer that each one fills.
 const (
-	diskRead   DiskOp = "read"   // Data
-	diskExists DiskOp = "exists" // Found
-	diskGlob   DiskOp = "glob"   // Files, with names only; Found if the path is a directory
-	diskHash   DiskOp = "hash"   // Files, one without a name
-	diskFolder DiskOp = "folder" // Files
-	// DiskPolicy reads a host's golem.hcl: Data, and Found if there is one.
+	diskRead   DiskOp = "read"   // fills Data
+	diskExists DiskOp = "exists" // fills Found
+	diskGlob   DiskOp = "glob"   // fills Files with names only, and Found if the path is a directory
+	diskHash   DiskOp = "hash"   // fills Files with one entry that has no name
+	diskFolder DiskOp = "folder" // fills Files
+	// DiskPolicy reads a host's golem.hcl into Data, and sets Found if the file exists.
 	DiskPolicy DiskOp = "policy"
 )
 
@@ -58,54 +58,55 @@ type DiskFile struct {
 const (
 	// maxFunctionFile is the largest file that a function reads into a value.
 	maxFunctionFile = 64 << 20
-	// maxFolderFiles bounds what one attribute may take in: a wrong name ("/") must not read a whole disk.
+	// maxFolderFiles limits the files in a directory attribute, so that a wrong path like "/" does not hash a whole
+	// disk.
 	maxFolderFiles = 2000
 )
 
 // errOffline is the answer to a query for the host when there is no connection.
 var errOffline = errors.New("only the host has it")
 
-// onHost reports whether a file's name, as it is written, is that of another host's file.
-func (l *loader) onHost(name string) bool {
-	return (l.o.HostDisk != nil || l.o.Offline) && filepath.IsAbs(name)
+// isRemotePath reports whether a path in the scroll refers to a file on a remote host.
+func (l *loader) isRemotePath(name string) bool {
+	return (l.opts.HostDisk != nil || l.opts.Offline) && filepath.IsAbs(name)
 }
 
-// look answers a query about a file by its written name, on the machine that has the file.
-func (l *loader) look(op DiskOp, name, pattern string) (DiskAnswer, error) {
-	q := DiskQuery{Op: op, Path: ExactText(l.abs(name)), Pattern: pattern}
+// queryDisk runs a DiskQuery for a path in the scroll, on the machine that has the file.
+func (l *loader) queryDisk(op DiskOp, name, pattern string) (DiskAnswer, error) {
+	q := DiskQuery{Op: op, Path: ExactText(l.absPath(name)), Pattern: pattern}
 	switch {
-	case !l.onHost(name):
-		l.hashing.Store(op == diskHash || op == diskFolder)
-		defer l.hashing.Store(false)
-		return q.answer(l.note)
-	case l.o.Offline:
-		l.lookedOffline = true
+	case !l.isRemotePath(name):
+		l.isHashing.Store(op == diskHash || op == diskFolder)
+		defer l.isHashing.Store(false)
+		return q.answer(l.trackPath)
+	case l.opts.Offline:
+		l.neededHostFile = true
 		return DiskAnswer{}, errOffline
 	}
-	return l.o.HostDisk(q)
+	return l.opts.HostDisk(q)
 }
 
 // hostFilePrefix marks a path in Glyph.Files as another host's. UnpackScroll removes it there.
 const hostFilePrefix = "host:"
 
-// located returns a file's path for Glyph.Files, by its written name.
-func (l *loader) located(name string) string {
-	if l.onHost(name) {
+// glyphFilePath converts a path in the scroll to the form used in Glyph.Files.
+func (l *loader) glyphFilePath(name string) string {
+	if l.isRemotePath(name) {
 		return hostFilePrefix + name
 	}
-	return l.abs(name)
+	return l.absPath(name)
 }
 
-// Answer looks at the files of this machine.
+// Answer runs the query on this machine.
 func (q DiskQuery) Answer() (DiskAnswer, error) { return q.answer(func(string) {}) }
 
-// answer calls note with each path that it reads or looks for.
-func (q DiskQuery) answer(note func(string)) (a DiskAnswer, err error) {
+// answer runs the query, and calls track with each path that it reads or looks for.
+func (q DiskQuery) answer(track func(string)) (a DiskAnswer, err error) {
 	path := string(q.Path)
-	note(path)
+	track(path)
 	switch q.Op {
 	case diskRead:
-		a.Data, err = readWhole(path)
+		a.Data, err = readRegularFile(path)
 	case diskExists:
 		var st fs.FileInfo
 		if st, err = os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -114,16 +115,16 @@ func (q DiskQuery) answer(note func(string)) (a DiskAnswer, err error) {
 		a.Found = err == nil && st.Mode().IsRegular()
 	case diskGlob:
 		if a.Found = isDir(path); a.Found && doublestar.ValidatePattern(q.Pattern) {
-			a.Files, err = glob(notedFS{os.DirFS(path), path, note}, q.Pattern)
+			a.Files, err = glob(trackingFS{os.DirFS(path), path, track}, q.Pattern)
 		}
 	case diskHash:
 		a.Files = make([]DiskFile, 1)
 		a.Files[0].SHA256, a.Files[0].Size, err = hashFile(path)
 	case diskFolder:
-		a.Files, err = hashFolder(path, note)
+		a.Files, err = hashFolder(path, track)
 	case DiskPolicy:
-		note(filepath.Dir(path))
-		if a.Data, err = readBytes("host policy", path); errors.Is(err, fs.ErrNotExist) && !leadsNowhere(path) {
+		track(filepath.Dir(path))
+		if a.Data, err = readBytes("host policy", path); errors.Is(err, fs.ErrNotExist) && !isDanglingLink(path) {
 			return a, nil
 		}
 		a.Found = true
@@ -133,18 +134,18 @@ func (q DiskQuery) answer(note func(string)) (a DiskAnswer, err error) {
 	return a, err
 }
 
-func readWhole(path string) ([]byte, error) {
+func readRegularFile(path string) ([]byte, error) {
 	st, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return nil, bare(err)
+		return nil, unwrapPathError(err)
 	case !st.Mode().IsRegular():
 		return nil, errors.New("it is not a regular file")
 	case st.Size() > maxFunctionFile:
 		return nil, errors.New("it is larger than 64 MiB; a file's source argument takes any size")
 	}
 	data, err := os.ReadFile(path)
-	return data, bare(err)
+	return data, unwrapPathError(err)
 }
 
 // glob lists the files that match a pattern, sorted.
@@ -158,14 +159,14 @@ func glob(dir fs.FS, pattern string) ([]DiskFile, error) {
 	for i, name := range names {
 		files[i].Name = ExactText(name)
 	}
-	return files, bare(err)
+	return files, unwrapPathError(err)
 }
 
 // hashFile hashes a regular file of any size, in little memory.
 func hashFile(path string) (sum string, size int64, err error) {
 	st, err := os.Stat(path)
 	if err != nil {
-		return "", 0, bare(err)
+		return "", 0, unwrapPathError(err)
 	}
 	if st.IsDir() {
 		return "", 0, errors.New("it is a directory, not a file")
@@ -175,11 +176,11 @@ func hashFile(path string) (sum string, size int64, err error) {
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return "", 0, bare(err)
+		return "", 0, unwrapPathError(err)
 	}
 	defer f.Close()
 	hash := sha256.New()
-	buf := make([]byte, min(max(st.Size()+1, 512), 64<<10)) // most files are small; an os.File would bring a large buffer of its own
+	buf := make([]byte, min(max(st.Size()+1, 512), 64<<10)) // most files are small; os.File.WriteTo would allocate a large buffer
 	if size, err = io.CopyBuffer(hash, struct{ io.Reader }{f}, buf); err != nil {
 		return "", 0, err
 	}
@@ -187,11 +188,11 @@ func hashFile(path string) (sum string, size int64, err error) {
 }
 
 // hashFolder hashes all files below a directory.
-func hashFolder(root string, note func(string)) (files []DiskFile, err error) {
+func hashFolder(root string, track func(string)) (files []DiskFile, err error) {
 	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		note(path)
+		track(path)
 		if err != nil {
-			return bare(err)
+			return unwrapPathError(err)
 		}
 		if entry.IsDir() {
 			return nil
@@ -203,7 +204,7 @@ func hashFolder(root string, note func(string)) (files []DiskFile, err error) {
 		if !entry.Type().IsRegular() {
 			return fmt.Errorf("%s is not a regular file", strconv.Quote(rel))
 		}
-		if !utf8.ValidString(rel) { // the record of the files could not name it for its undo
+		if !utf8.ValidString(rel) { // the journal could not store the name for an undo
 			return fmt.Errorf("the name %s is not UTF-8; rename that file", strconv.Quote(rel))
 		}
 		if len(files) == maxFolderFiles {
@@ -211,7 +212,7 @@ func hashFolder(root string, note func(string)) (files []DiskFile, err error) {
 		}
 		st, err := entry.Info()
 		if err != nil {
-			return bare(err)
+			return unwrapPathError(err)
 		}
 		sum, size, err := hashFile(path)
 		files = append(files, DiskFile{Name: ExactText(filepath.ToSlash(rel)), SHA256: sum, Size: size, Exec: st.Mode()&0o100 != 0})

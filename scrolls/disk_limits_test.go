@@ -15,9 +15,9 @@ func TestHashingALargeFileIsNotTooMuchToCompute(t *testing.T) {
 	if err := os.Truncate(path, 512<<20); err != nil {
 		t.Fatal(err)
 	}
-	l := newLoader(Options{may: allowance{maxValue, maxDeclared, maxMemory, 200 * time.Millisecond}})
-	_, err := l.guarded(func() error {
-		_, err := l.look(diskHash, path, "")
+	l := newLoader(Options{limits: loadLimits{maxValue, maxDeclared, maxMemory, 200 * time.Millisecond}})
+	_, err := l.runWithLimits(func() error {
+		_, err := l.queryDisk(diskHash, path, "")
 		return err
 	})
 	if err != nil {

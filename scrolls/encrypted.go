@@ -14,60 +14,60 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// What a file begins with that age encrypted, as it is and as text.
-var ageHeads = [][]byte{[]byte("age-encryption.org/v1\n"), []byte(armor.Header)}
+// ageHeaders are the prefixes of a file encrypted with age, binary and armored.
+var ageHeaders = [][]byte{[]byte("age-encryption.org/v1\n"), []byte(armor.Header)}
 
-// encrypted reports whether age encrypted a file.
-func encrypted(src []byte) bool {
-	return slices.ContainsFunc(ageHeads, func(head []byte) bool { return bytes.HasPrefix(bytes.TrimLeft(src, "\r\n \t"), head) })
+// isEncrypted reports whether age encrypted a file.
+func isEncrypted(src []byte) bool {
+	return slices.ContainsFunc(ageHeaders, func(head []byte) bool { return bytes.HasPrefix(bytes.TrimLeft(src, "\r\n \t"), head) })
 }
 
-// A sealedError says why an encrypted file of variables stays closed, and what opens it.
-type sealedError struct{ text, hint string }
+// A sealedError explains why an encrypted variable file cannot be decrypted, with a hint for the user.
+type decryptError struct{ text, hint string }
 
-func (e *sealedError) Error() string { return e.text }
+func (e *decryptError) Error() string { return e.text }
 
-// Hint says what to do.
-func (e *sealedError) Hint() string { return e.hint }
+// Hint returns advice on how to fix the error.
+func (e *decryptError) Hint() string { return e.hint }
 
-// readVariables reads a file of variables. One that age encrypted is opened with the user's keys, and sealed says that all
-// in it is secret.
+// readVariables reads a variable file, and decrypts it with the user's keys if needed. sealed reports that the file was
+// encrypted, which makes all its values sensitive.
 func (l *loader) readVariables(name string) (src []byte, sealed bool, err error) {
-	const what = "variables"
-	if l.o.Piped != nil && slices.Contains(l.o.VarFiles, name) {
-		src, err = l.o.Piped(name)
+	const role = "variables"
+	if l.opts.Piped != nil && slices.Contains(l.opts.VarFiles, name) {
+		src, err = l.opts.Piped(name)
 	}
 	if src == nil && err == nil {
-		l.note(name)
-		src, err = readBytes(what, name)
+		l.trackPath(name)
+		src, err = readBytes(role, name)
 	}
 	if err != nil {
 		return nil, false, err
 	}
-	if sealed = encrypted(src); sealed {
-		if src, err = l.unseal(name, src); err != nil {
+	if sealed = isEncrypted(src); sealed {
+		if src, err = l.decrypt(name, src); err != nil {
 			return nil, true, err
 		}
 	}
-	src, err = textOf(what, name, src)
-	return unixLines(src), sealed, err
+	src, err = decodeSource(role, name, src)
+	return toUnixNewlines(src), sealed, err
 }
 
 func noKeyError(name string) error {
-	return &sealedError{
+	return &decryptError{
 		fmt.Sprintf("read variables %s: it is encrypted, and no key was given", name),
 		"name the file with your age key: --identity FILE, or GOLEM_IDENTITY",
 	}
 }
 
-// CheckKey returns the error that Load would, if the scroll at a path has an encrypted file of variables and the options have no
-// key. It leaves all other errors to Load.
+// CheckKey returns the error that Load would, if the scroll at a path has an encrypted file of variables and the
+// options have no key. It leaves all other errors to Load.
 func CheckKey(path string, o Options) error {
 	if o.Identity != "" {
 		return nil
 	}
-	l := &loader{s: &Scroll{}, o: o}
-	_, files, _ := l.find(path)
+	l := &loader{result: &Scroll{}, opts: o}
+	_, files, _ := l.findFiles(path)
 	if o.Member != nil {
 		for _, source := range o.Member.vars {
 			files = append(files, source.files...)
@@ -81,18 +81,18 @@ func CheckKey(path string, o Options) error {
 	return nil
 }
 
-// unseal decrypts a file of variables.
-func (l *loader) unseal(name string, src []byte) ([]byte, error) {
-	if l.o.Identity == "" {
+// decrypt decrypts a file of variables.
+func (l *loader) decrypt(name string, src []byte) ([]byte, error) {
+	if l.opts.Identity == "" {
 		return nil, noKeyError(name)
 	}
-	l.note(l.o.Identity)
-	keys, err := l.identities()
+	l.trackPath(l.opts.Identity)
+	keys, err := l.readIdentities()
 	if err != nil {
 		return nil, err
 	}
 	in := io.Reader(bytes.NewReader(src))
-	if !bytes.HasPrefix(src, ageHeads[0]) {
+	if !bytes.HasPrefix(src, ageHeaders[0]) {
 		in = armor.NewReader(in)
 	}
 	out, err := age.Decrypt(in, keys...)
@@ -101,35 +101,35 @@ func (l *loader) unseal(name string, src []byte) ([]byte, error) {
 	}
 	switch {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
-		return nil, &sealedError{fmt.Sprintf("read variables %s: no key in %s opens it", name, l.o.Identity), "encrypt it to this key, too: age -r RECIPIENT, for each who may read it"}
+		return nil, &decryptError{fmt.Sprintf("read variables %s: no key in %s opens it", name, l.opts.Identity), "encrypt it to this key, too: age -r RECIPIENT, for each who may read it"}
 	case err != nil:
 		return nil, fmt.Errorf("read variables %s: decrypt it: it is damaged, or cut short", name)
 	}
 	return src, nil
 }
 
-// identities reads the keys that open encrypted files: age's own, or one ssh key.
-func (l *loader) identities() ([]age.Identity, error) {
-	name, read := l.o.Identity, l.o.ReadIdentity
+// readIdentities reads the keys that open encrypted files: age's own, or one ssh key.
+func (l *loader) readIdentities() ([]age.Identity, error) {
+	name, read := l.opts.Identity, l.opts.ReadIdentity
 	if read == nil {
 		read = func() ([]byte, error) { return os.ReadFile(name) }
 	}
 	text, err := read()
 	if err != nil {
-		return nil, fmt.Errorf("read identity %s: %w", name, bare(err))
+		return nil, fmt.Errorf("read identity %s: %w", name, unwrapPathError(err))
 	}
 	if keys, err := age.ParseIdentities(bytes.NewReader(text)); err == nil {
 		return keys, nil
 	}
 	key, err := agessh.ParseIdentity(text)
 	switch {
-	case encrypted(text) || errors.As(err, new(*ssh.PassphraseMissingError)):
-		return nil, &sealedError{
+	case isEncrypted(text) || errors.As(err, new(*ssh.PassphraseMissingError)):
+		return nil, &decryptError{
 			fmt.Sprintf("read identity %s: it has a passphrase, and golem asks for none", name),
 			"let age ask for it: --var-file <(age -d -i KEY FILE)",
 		}
 	case err != nil:
-		return nil, &sealedError{fmt.Sprintf("read identity %s: it holds no age key", name), "age-keygen makes one; a private ssh key works, too (ed25519 or RSA)"}
+		return nil, &decryptError{fmt.Sprintf("read identity %s: it holds no age key", name), "age-keygen makes one; a private ssh key works, too (ed25519 or RSA)"}
 	}
 	return []age.Identity{key}, nil
 }

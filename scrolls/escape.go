@@ -10,9 +10,9 @@ func IsControl(r rune) bool {
 	return r < ' ' || r >= 0x7f && r < 0xa0 || r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0x200e || r == 0x200f
 }
 
-// Escape replaces each byte of a text that is not UTF-8, and each rune that unsafe reports. spell gets their bytes, and
-// returns the replacement.
-func Escape(text string, unsafe func(rune) bool, spell func(raw string) string) string {
+// Escape replaces invalid UTF-8 bytes, and each rune for which unsafe returns true, with the result of calling replace
+// on their bytes.
+func Escape(text string, unsafe func(rune) bool, replace func(raw string) string) string {
 	if utf8.ValidString(text) && !strings.ContainsFunc(text, unsafe) {
 		return text
 	}
@@ -20,7 +20,7 @@ func Escape(text string, unsafe func(rune) bool, spell func(raw string) string) 
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
 		if r == utf8.RuneError && size == 1 || unsafe(r) {
-			b.WriteString(spell(text[:size]))
+			b.WriteString(replace(text[:size]))
 		} else {
 			b.WriteString(text[:size])
 		}

@@ -7,22 +7,23 @@ import (
 	"unicode/utf8"
 )
 
-// JSON holds only UTF-8, but a name that fileset found can be any bytes. Such attributes are stored a second time.
+// JSON strings hold only UTF-8, but a file name from fileset can contain any bytes. Such attributes are also stored in
+// a quoted form.
 
-// ExactAttrs are attributes whose texts and names are quoted as in Go, so that JSON keeps each byte.
+// ExactAttrs are attributes whose strings and keys are quoted as in Go, so that JSON preserves every byte.
 type ExactAttrs map[string]any
 
-// Exact returns the attributes in that form; nil if JSON holds them as they are.
+// Exact returns the attributes as ExactAttrs, or nil if they are all valid UTF-8.
 func (a Attrs) Exact() ExactAttrs {
 	if AllTexts(map[string]any(a), utf8.ValidString) {
 		return nil
 	}
-	return respellAll(a, strconv.QuoteToASCII)
+	return mapObjectStrings(a, strconv.QuoteToASCII)
 }
 
-// Attrs returns the attributes as they were.
+// Attrs returns the original, unquoted attributes.
 func (e ExactAttrs) Attrs() (attrs Attrs, err error) {
-	attrs = respellAll(e, func(quoted string) string {
+	attrs = mapObjectStrings(e, func(quoted string) string {
 		text, wrong := strconv.Unquote(quoted)
 		err = cmp.Or(err, wrong)
 		return text
@@ -30,7 +31,7 @@ func (e ExactAttrs) Attrs() (attrs Attrs, err error) {
 	return attrs, err
 }
 
-// AllTexts says whether every text and every name in a value fits.
+// AllTexts reports whether fits returns true for every string and map key in value.
 func AllTexts(value any, fits func(string) bool) bool {
 	switch v := value.(type) {
 	case string:
@@ -47,38 +48,38 @@ func AllTexts(value any, fits func(string) bool) bool {
 	return true
 }
 
-// respellAll returns a copy of an object, with every text and name in it spelled another way.
-func respellAll(object map[string]any, spell func(string) string) map[string]any {
+// mapObjectStrings returns a deep copy of object, with fn applied to every string and key.
+func mapObjectStrings(object map[string]any, fn func(string) string) map[string]any {
 	other := make(map[string]any, len(object))
 	for name, value := range object {
-		other[spell(name)] = respell(value, spell)
+		other[fn(name)] = mapStrings(value, fn)
 	}
 	return other
 }
 
-func respell(value any, spell func(string) string) any {
+func mapStrings(value any, fn func(string) string) any {
 	switch v := value.(type) {
 	case string:
-		return spell(v)
+		return fn(v)
 	case []any:
 		other := make([]any, len(v))
 		for i := range v {
-			other[i] = respell(v[i], spell)
+			other[i] = mapStrings(v[i], fn)
 		}
 		return other
 	case map[string]any:
-		return respellAll(v, spell)
+		return mapObjectStrings(v, fn)
 	}
 	return value
 }
 
-// An ExactText is a text of any bytes, which JSON has quoted as in Go.
+// An ExactText is a string of arbitrary bytes. It is quoted as in Go, so that JSON preserves them.
 type ExactText string
 
 // MarshalText quotes the text.
 func (t ExactText) MarshalText() ([]byte, error) { return strconv.AppendQuote(nil, string(t)), nil }
 
-// UnmarshalText reads what MarshalText wrote.
+// UnmarshalText reverses MarshalText.
 func (t *ExactText) UnmarshalText(quoted []byte) error {
 	text, err := strconv.Unquote(string(quoted))
 	*t = ExactText(text)

@@ -14,7 +14,7 @@ func FunctionNames() []string {
 	return slices.Sorted(maps.Keys(newLoader(Options{}).functions()))
 }
 
-// ExplainFunction says how a function is called, and what it does; "" where there is no such function.
+// ExplainFunction returns a function's signature and description, or "" if there is no such function.
 func ExplainFunction(name string) string {
 	f, ok := newLoader(Options{}).functions()[name]
 	if !ok {
@@ -39,5 +39,5 @@ func Functions() map[string]function.Function { return newLoader(Options{}).func
 
 // PolicyArguments are the arguments of a policy block, and those of the retry block in it.
 func PolicyArguments() (policy, retry []string) {
-	return slices.Sorted(maps.Keys(policyKnobs)), slices.Sorted(maps.Keys(retryKnobs))
+	return slices.Sorted(maps.Keys(policySettings)), slices.Sorted(maps.Keys(retrySettings))
 }

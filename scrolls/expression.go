@@ -15,47 +15,48 @@ import (
 	"golem/scrolls/internal/funcs"
 )
 
-// value evaluates an expression and notes the mistakes in it; ok says that there are none.
-func (l *loader) value(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Value, ok bool) {
-	if !l.refers(expr) {
+// eval evaluates an expression and records its diagnostics. ok is false if it has errors.
+func (l *loader) eval(expr hcl.Expression, ctx *hcl.EvalContext) (value cty.Value, ok bool) {
+	if !l.checkReferences(expr) {
 		return cty.DynamicVal, false
 	}
-	l.at(expr.Range())
-	l.lookedOffline = false
-	value, diags := l.valueSoFar(expr, ctx)
+	l.setPosition(expr.Range())
+	l.neededHostFile = false
+	value, diags := l.evalPartial(expr, ctx)
 	for _, d := range diags {
-		l.diags = append(l.diags, discreet(calm(l.helpful(d, expr, ctx)), expr, ctx))
+		l.diags = append(l.diags, redactDiagnostic(tidyCallError(l.addHint(d, expr, ctx)), expr, ctx))
 	}
 	if diags.HasErrors() {
 		return value, false
 	}
-	if !l.bounded(value, expr.Range()) {
+	if !l.checkValueSize(value, expr.Range()) {
 		return value, false
 	}
-	l.noteOffline(expr, value)
-	l.learnSecrets(expr, ctx, value)
+	l.recordOfflineExpr(expr, value)
+	l.collectSecrets(expr, ctx, value)
 	return value, true
 }
 
-// valueSoFar evaluates an expression in which some values may be unknown. A mistake that may be due to them is none.
-func (l *loader) valueSoFar(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
+// evalPartial evaluates an expression that may use unknown values, and drops the errors that those values may have
+// caused.
+func (l *loader) evalPartial(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	value, diags := expr.Value(ctx)
 	switch {
-	case diags.HasErrors() && (l.lookedOffline || l.touchesOpen(expr, ctx)):
-		return cty.DynamicVal, l.certainMistakes(expr, ctx, diags)
-	case l.o.Validating && !diags.HasErrors() && !value.IsWhollyKnown():
-		return value, l.certainMistakes(expr, ctx, nil)
+	case diags.HasErrors() && (l.neededHostFile || l.usesUnknown(expr, ctx)):
+		return cty.DynamicVal, l.definiteErrors(expr, ctx, diags)
+	case l.opts.Validating && !diags.HasErrors() && !value.IsWhollyKnown():
+		return value, l.definiteErrors(expr, ctx, nil)
 	}
 	return value, diags
 }
 
-// refers says whether every variable and local that an expression names is declared,
-// and notes those that are not: here the likely spelling is still known.
-func (l *loader) refers(expr hcl.Expression) bool {
+// checkReferences reports whether all variables, locals and modules in expr are declared. For the others it records an
+// error with a spelling suggestion.
+func (l *loader) checkReferences(expr hcl.Expression) bool {
 	ok := true
 	for _, traversal := range expr.Variables() {
-		root, name := reference(traversal)
-		known := l.in.declared[root]
+		root, name := splitReference(traversal)
+		known := l.module.declared[root]
 		if known == nil || name == "" || known[name] {
 			continue
 		}
@@ -63,18 +64,18 @@ func (l *loader) refers(expr hcl.Expression) bool {
 		meant := didYouMean(name, slices.Collect(maps.Keys(known)))
 		switch root {
 		case "var":
-			l.fail("Undeclared variable", fmt.Sprintf("%s declares no variable %q.%s", l.in.title(), name, meant), traversal.SourceRange())
+			l.fail("Undeclared variable", fmt.Sprintf("%s declares no variable %q.%s", l.module.title(), name, meant), traversal.SourceRange())
 		case "local":
-			l.fail("Undeclared local", fmt.Sprintf("%s has no local %q.%s", l.in.title(), name, meant), traversal.SourceRange())
+			l.fail("Undeclared local", fmt.Sprintf("%s has no local %q.%s", l.module.title(), name, meant), traversal.SourceRange())
 		default:
-			l.fail("Undeclared module", fmt.Sprintf("%s has no scroll block %q with a source: only such a one has outputs.%s", l.in.title(), name, meant), traversal.SourceRange())
+			l.fail("Undeclared module", fmt.Sprintf("%s has no scroll block %q with a source: only such a one has outputs.%s", l.module.title(), name, meant), traversal.SourceRange())
 		}
 	}
 	return ok
 }
 
-// reference takes var.x or var["x"] apart; name is "" where a reference has none.
-func reference(traversal hcl.Traversal) (root, name string) {
+// splitReference splits var.x or var["x"] into root and name. name is "" if the reference has only a root.
+func splitReference(traversal hcl.Traversal) (root, name string) {
 	if len(traversal) < 2 {
 		return traversal.RootName(), ""
 	}
@@ -89,9 +90,9 @@ func reference(traversal hcl.Traversal) (root, name string) {
 	return traversal.RootName(), ""
 }
 
-// calm takes the trace of a function's own panic out of a diagnostic, and the full stop that
-// HCL puts behind what a function asks.
-func calm(d *hcl.Diagnostic) *hcl.Diagnostic {
+// tidyCallError removes the stack trace of a function's panic from a diagnostic, and the period that HCL adds after a
+// question mark.
+func tidyCallError(d *hcl.Diagnostic) *hcl.Diagnostic {
 	if strings.HasSuffix(d.Detail, "?.") {
 		asked := *d
 		asked.Detail = strings.TrimSuffix(d.Detail, ".")
@@ -110,41 +111,40 @@ func calm(d *hcl.Diagnostic) *hcl.Diagnostic {
 	return &better
 }
 
-// quotesNothing are the mistakes whose words hold nothing of a value. Others quote a
-// function's argument, a key, or the names in an object.
-var quotesNothing = map[string]bool{
+// valueFreeSummaries lists the diagnostics whose details never quote a value. Others may quote a function's argument, a
+// key, or an object's attribute names.
+var valueFreeSummaries = map[string]bool{
 	"Unknown variable": true, "Call to unknown function": true, "Not enough function arguments": true,
 	"Too many function arguments": true, "Unsupported attribute": true, "Invalid operand": true,
 	"Incorrect condition type": true, "Iteration over non-iterable value": true,
 	"Invalid template interpolation value": true,
 }
 
-// discreet takes out of a diagnostic what could show a sensitive value: words that
-// quote it, and the values of variables.
-func discreet(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalContext) *hcl.Diagnostic {
-	secret := touchesSecret(expr, ctx)
+// redactDiagnostic removes the detail and the variable values from a diagnostic if they could reveal a sensitive value.
+func redactDiagnostic(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalContext) *hcl.Diagnostic {
+	secret := usesSecret(expr, ctx)
 	if !secret && d.Expression != nil && d.EvalContext != nil {
-		secret = touchesSecret(d.Expression, d.EvalContext)
+		secret = usesSecret(d.Expression, d.EvalContext)
 	}
 	if !secret {
 		return d
 	}
 	quiet := *d
 	quiet.Expression, quiet.EvalContext = nil, nil
-	if !quotesNothing[d.Summary] && !isAboutPublicFile(d, expr) {
-		quiet.Detail = notShown
+	if !valueFreeSummaries[d.Summary] && !isAboutPublicFile(d, expr) {
+		quiet.Detail = redactedMessage
 	}
 	return &quiet
 }
 
-const notShown = "A sensitive value took part, so what is wrong with it is not shown."
+const redactedMessage = "A sensitive value took part, so what is wrong with it is not shown."
 
-// isAboutPublicFile reports whether a mistake in an expression is about a file whose name is no secret.
+// isAboutPublicFile reports whether d is an error about a file whose name is not sensitive.
 func isAboutPublicFile(d *hcl.Diagnostic, expr hcl.Expression) bool {
 	call, isCall := hcl.DiagnosticExtra[hclsyntax.FunctionCallDiagExtra](d)
 	isOfFile := isCall && readsFile(call.CalledFunctionName()) && d.Expression != nil
 	node, isSyntax := expr.(hclsyntax.Node)
-	if !isOfFile || !isSyntax || touchesSecret(d.Expression, d.EvalContext) {
+	if !isOfFile || !isSyntax || usesSecret(d.Expression, d.EvalContext) {
 		return false
 	}
 	isPublic := true
@@ -160,8 +160,8 @@ func isAboutPublicFile(d *hcl.Diagnostic, expr hcl.Expression) bool {
 	return isPublic
 }
 
-// touchesSecret says whether a sensitive value takes part in an expression.
-func touchesSecret(expr hcl.Expression, ctx *hcl.EvalContext) bool {
+// usesSecret reports whether expr refers to a sensitive value, or calls sensitive().
+func usesSecret(expr hcl.Expression, ctx *hcl.EvalContext) bool {
 	if ctx == nil {
 		return false
 	}

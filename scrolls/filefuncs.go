@@ -22,37 +22,37 @@ import (
 // the scroll's directory, and its content is part of the scroll's digest.
 func (l *loader) functions() map[string]function.Function {
 	all := funcs.Pure()
-	whole := func(spell func([]byte) (string, error)) function.Function {
+	fileFunc := func(encode func([]byte) (string, error)) function.Function {
 		return funcs.OfString("path", func(name string) (string, error) {
 			data, err := l.readFile(name)
 			if err != nil {
 				return "", err
 			}
-			out, err := spell(data)
+			out, err := encode(data)
 			if err != nil {
 				return "", fmt.Errorf("cannot use %q: %w", name, err)
 			}
 			return out, nil
 		})
 	}
-	sum := func(fn func([]byte) []byte, spell func([]byte) string) function.Function {
-		return whole(func(data []byte) (string, error) { return spell(fn(data)), nil })
+	sum := func(fn func([]byte) []byte, encode func([]byte) string) function.Function {
+		return fileFunc(func(data []byte) (string, error) { return encode(fn(data)), nil })
 	}
-	all["file"] = whole(utf8Text)
-	all["filebase64"] = whole(func(data []byte) (string, error) { return base64.StdEncoding.EncodeToString(data), nil })
+	all["file"] = fileFunc(utf8Text)
+	all["filebase64"] = fileFunc(func(data []byte) (string, error) { return base64.StdEncoding.EncodeToString(data), nil })
 	all["filemd5"] = sum(func(d []byte) []byte { s := md5.Sum(d); return s[:] }, hex.EncodeToString)
 	all["filesha1"] = sum(func(d []byte) []byte { s := sha1.Sum(d); return s[:] }, hex.EncodeToString)
 	all["filesha256"] = sum(func(d []byte) []byte { s := sha256.Sum256(d); return s[:] }, hex.EncodeToString)
 	all["filesha512"] = sum(func(d []byte) []byte { s := sha512.Sum512(d); return s[:] }, hex.EncodeToString)
 	all["filebase64sha256"] = sum(func(d []byte) []byte { s := sha256.Sum256(d); return s[:] }, base64.StdEncoding.EncodeToString)
 	all["filebase64sha512"] = sum(func(d []byte) []byte { s := sha512.Sum512(d); return s[:] }, base64.StdEncoding.EncodeToString)
-	all["fileexists"] = l.fileExists()
-	all["fileset"] = l.fileSet()
-	all["templatefile"], all["templatestring"] = l.templates(all)
+	all["fileexists"] = l.fileExistsFunc()
+	all["fileset"] = l.fileSetFunc()
+	all["templatefile"], all["templatestring"] = l.templateFuncs(all)
 	return all
 }
 
-// utf8Text returns what a file says as text.
+// utf8Text decodes a file's contents to a string that HCL will not alter.
 func utf8Text(data []byte) (string, error) {
 	data, err := Decoded(data)
 	if err != nil {
@@ -65,31 +65,31 @@ func utf8Text(data []byte) (string, error) {
 }
 
 func (l *loader) readFile(name string) ([]byte, error) {
-	answer, err := l.look(diskRead, name, "")
+	answer, err := l.queryDisk(diskRead, name, "")
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %q: %w", name, err)
 	}
-	l.seen.add("file", l.noted(name), answer.Data)
+	l.digest.add("file", l.digestName(name), answer.Data)
 	return answer.Data, nil
 }
 
-func (l *loader) fileExists() function.Function {
+func (l *loader) fileExistsFunc() function.Function {
 	return funcs.Returning(cty.Bool, funcs.StringParams("path"), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
-		answer, err := l.look(diskExists, name, "")
+		answer, err := l.queryDisk(diskExists, name, "")
 		if err != nil {
 			return cty.NilVal, function.NewArgError(0, err)
 		}
-		l.seen.addSum("exists", l.noted(name), fmt.Sprint(answer.Found))
+		l.digest.addSum("exists", l.digestName(name), fmt.Sprint(answer.Found))
 		return cty.BoolVal(answer.Found), nil
 	})
 }
 
-// fileSet is the set of regular files beneath a directory that match a pattern.
-func (l *loader) fileSet() function.Function {
+// fileSetFunc returns the function fileset, which lists the regular files under a directory that match a pattern.
+func (l *loader) fileSetFunc() function.Function {
 	return funcs.Returning(cty.Set(cty.String), funcs.StringParams("path", "pattern"), func(args []cty.Value) (cty.Value, error) {
 		dir, pattern := args[0].AsString(), args[1].AsString()
-		answer, err := l.look(diskGlob, dir, pattern)
+		answer, err := l.queryDisk(diskGlob, dir, pattern)
 		switch {
 		case err != nil:
 			return cty.NilVal, function.NewArgError(0, err)
@@ -102,7 +102,7 @@ func (l *loader) fileSet() function.Function {
 		for i, f := range answer.Files {
 			names[i], values[i] = string(f.Name), cty.StringVal(string(f.Name))
 		}
-		l.seen.add("files", l.noted(dir)+" "+pattern, fmt.Append(nil, names))
+		l.digest.add("files", l.digestName(dir)+" "+pattern, fmt.Append(nil, names))
 		if len(values) == 0 {
 			return cty.SetValEmpty(cty.String), nil
 		}

@@ -11,7 +11,7 @@ import (
 	"golem/scrolls/internal/syntax"
 )
 
-// Format lays a scroll out in the one usual way. What does not parse is left to the diagnostics.
+// Format returns src in HCL's canonical layout. Syntax errors are returned as *Diagnostics.
 func Format(src []byte, name string) ([]byte, error) {
 	if err := syntax.Check(src, name); err != nil {
 		return nil, fmt.Errorf("format %s: %w", name, err)
@@ -23,21 +23,21 @@ func Format(src []byte, name string) ([]byte, error) {
 	return hclwrite.Format(src), nil
 }
 
-// FormatFile is Format of a file, beside what stands in it now. An encrypted file stays as it is.
+// FormatFile returns a file's current and formatted contents. An encrypted file is returned unchanged.
 func FormatFile(name string) (src, next []byte, err error) {
-	if src, err = readBytes("scroll", name); err != nil || encrypted(src) {
+	if src, err = readBytes("scroll", name); err != nil || isEncrypted(src) {
 		return src, src, err
 	}
-	if src, err = textOf("scroll", name, src); err != nil {
+	if src, err = decodeSource("scroll", name, src); err != nil {
 		return nil, nil, err
 	}
 	next, err = Format(src, name)
 	return src, next, err
 }
 
-// Files lists the files of a scroll's directory, those of variables too, in the order of their names.
+// Files lists the scroll files and variable files in dir, sorted by name.
 func Files(dir string) ([]string, error) {
-	files, vars, err := sources(dir, dir, true)
+	files, vars, err := listSourceFiles(dir, dir, true)
 	if len(vars) > 0 && errors.Is(err, ErrNoScroll) {
 		err = nil
 	}

@@ -194,7 +194,7 @@ func TestEveryFunctionIsTested(t *testing.T) {
 	for _, c := range functionCases {
 		all.WriteString(" " + c.expr)
 	}
-	for name := range (&loader{s: &Scroll{}}).functions() {
+	for name := range (&loader{result: &Scroll{}}).functions() {
 		if !strings.Contains(all.String(), " "+name+"(") && !strings.Contains(all.String(), "("+name+"(") {
 			t.Errorf("%s has no case", name)
 		}
@@ -211,7 +211,7 @@ func TestNothingThatChangesByItselfIsAFunction(t *testing.T) {
 
 // TestEveryFunctionOfTerraformsIsThereOrHasAReason has the list of terraform 1.14's functions.
 func TestEveryFunctionOfTerraformsIsThereOrHasAReason(t *testing.T) {
-	have := (&loader{s: &Scroll{}}).functions()
+	have := (&loader{result: &Scroll{}}).functions()
 	for name := range strings.FieldsSeq(`
 		abs abspath alltrue anytrue base64decode base64encode base64gunzip base64gzip base64sha256 base64sha512
 		basename bcrypt can ceil chomp chunklist cidrhost cidrnetmask cidrsubnet cidrsubnets coalesce coalescelist
@@ -225,7 +225,7 @@ func TestEveryFunctionOfTerraformsIsThereOrHasAReason(t *testing.T) {
 		tostring transpose trim trimprefix trimspace trimsuffix try type upper urlencode uuid uuidv5 values
 		yamldecode yamlencode zipmap`) {
 		_, there := have[name]
-		reason := otherFunctions[name]
+		reason := functionHints[name]
 		if there == (reason != "") {
 			t.Errorf("%s is there (%t), and why not is %q", name, there, reason)
 		}

@@ -127,11 +127,11 @@ func TestLoadingGrowsInProportion(t *testing.T) {
 		dir := write(t, map[string]string{"scroll.hcl": filesScroll(n)})
 		best := time.Hour
 		for range 2 {
-			start := worked()
+			start := cpuTimeUsed()
 			if s, err := loadDir(dir); err != nil || len(s.Glyphs()) != n {
 				t.Fatal(err)
 			}
-			best = min(best, worked()-start)
+			best = min(best, cpuTimeUsed()-start)
 		}
 		return best
 	}

@@ -11,18 +11,18 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// glyphs evaluates one block: one glyph, or for each instance of one that repeats its
-// own; without those that are not declared, and those with a mistake, which is noted.
-func (l *loader) glyphs(block *hclsyntax.Block) []*Glyph {
-	label, ok := l.label(block)
+// evalGlyphBlock returns one glyph for each instance of a block. It omits instances whose when is false, and stops at
+// the first error.
+func (l *loader) evalGlyphBlock(block *hclsyntax.Block) []*Glyph {
+	label, ok := l.requireLabel(block)
 	if !ok {
 		return nil
 	}
-	return l.repeated(block, l.kinds[block.Type], label)
+	return l.evalInstances(block, l.kinds[block.Type], label)
 }
 
-// repeated evaluates the instances of a block of a kind.
-func (l *loader) repeated(block *hclsyntax.Block, kind *kindInfo, label string) []*Glyph {
+// evalInstances evaluates each instance of a glyph or check block.
+func (l *loader) evalInstances(block *hclsyntax.Block, kind *kindInfo, label string) []*Glyph {
 	var all []*Glyph
 	each := block.Body.Attributes["for_each"]
 	if each != nil && kind.LabelAttr != "" && !kind.Divided && block.Body.Attributes[kind.LabelAttr] == nil {
@@ -31,22 +31,22 @@ func (l *loader) repeated(block *hclsyntax.Block, kind *kindInfo, label string) 
 	}
 	instances := l.instances(block)
 	if len(instances) == 0 {
-		l.skip(block, l.ctx)
+		l.recordSkipped(block, l.ctx)
 	}
 	for _, i := range instances {
-		if i.absent {
-			l.skip(block, i.ctx)
+		if i.isDisabled {
+			l.recordSkipped(block, i.ctx)
 			continue
 		}
-		if !i.each && !l.more(1, block.DefRange()) {
+		if !i.hasKey && !l.countDeclared(1, block.DefRange()) {
 			return all
 		}
-		g := l.glyph(block, kind, label, i.ctx)
+		g := l.evalGlyph(block, kind, label, i.ctx)
 		if g == nil {
-			return all // the next ones would say the same
+			return all // the other instances would repeat the error
 		}
-		if len(g.open) > 0 {
-			l.skip(block, i.ctx)
+		if len(g.unknownAttrs) > 0 {
+			l.recordSkipped(block, i.ctx)
 		}
 		g.Each = i.key
 		all = append(all, g)
@@ -54,23 +54,23 @@ func (l *loader) repeated(block *hclsyntax.Block, kind *kindInfo, label string) 
 	return all
 }
 
-// glyph evaluates a block as a glyph of a kind; nil with a mistake noted.
-func (l *loader) glyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx *hcl.EvalContext) *Glyph {
+// evalGlyph evaluates one instance of a block. It returns nil after recording an error.
+func (l *loader) evalGlyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx *hcl.EvalContext) *Glyph {
 	g := &Glyph{
 		Kind: kind.Name, Version: kind.Version, Label: label, Attrs: Attrs{}, At: block.DefRange(),
-		places: make([]written, 0, len(block.Body.Attributes)+1),
+		attrRanges: make([]attrRange, 0, len(block.Body.Attributes)+1),
 	}
 	before := len(l.diags)
 	for _, inner := range block.Body.Blocks {
-		l.fail("Unsupported block type", fmt.Sprintf("%s has no blocks in it.%s", kind.one("A"), other(otherBlocks, inner.Type)), inner.DefRange())
+		l.fail("Unsupported block type", fmt.Sprintf("%s has no blocks in it.%s", kind.withArticle("A"), hintFor(blockHints, inner.Type)), inner.DefRange())
 	}
 	for _, name := range sortedAttrs(block.Body) {
-		if attr := block.Body.Attributes[name]; kind.attrs[name] != nil || !l.metaArgument(g, kind, attr, ctx) {
-			l.attribute(g, kind, attr, ctx)
+		if attr := block.Body.Attributes[name]; kind.attrs[name] != nil || !l.readMetaArgument(g, kind, attr, ctx) {
+			l.evalAttribute(g, kind, attr, ctx)
 		}
 	}
-	l.labelAttribute(g, kind, block)
-	l.required(g, kind)
+	l.setLabelAttribute(g, kind, block)
+	l.checkRequired(g, kind)
 	if l.diags[before:].HasErrors() {
 		return nil
 	}
@@ -86,24 +86,24 @@ func (l *loader) glyph(block *hclsyntax.Block, kind *kindInfo, label string, ctx
 	slices.Sort(g.Secret)
 	g.Secret = slices.Compact(g.Secret)
 	g.SecretParts = l.secretParts(g)
-	if len(g.open) > 0 {
-		l.inModule(g, kind)
-		g.Key = openKey(g, kind)
+	if len(g.unknownAttrs) > 0 {
+		l.qualifyNames(g, kind)
+		g.Key = keyIfKnown(g, kind)
 		return g
 	}
-	l.check(g, kind, block, ctx)
+	l.validateGlyph(g, kind, block, ctx)
 	if l.diags[before:].HasErrors() {
 		return nil
 	}
-	l.inModule(g, kind)
+	l.qualifyNames(g, kind)
 	parts := kind.Identity(g.Attrs)
-	l.identity(g, kind, parts)
+	l.checkIdentity(g, kind, parts)
 	g.Key = kind.KeyOf(g.Attrs)
 	return g
 }
 
-// withBrought appends a glyph to all, between the glyphs that it declares beside itself.
-func (l *loader) withBrought(all []*Glyph, g *Glyph) []*Glyph {
+// appendWithImplied appends g to all, together with the glyphs that it implies (see Kind.Brings).
+func (l *loader) appendWithImplied(all []*Glyph, g *Glyph) []*Glyph {
 	kind := l.kinds[g.Kind]
 	if kind.Brings == nil {
 		return append(all, g)
@@ -113,29 +113,29 @@ func (l *loader) withBrought(all []*Glyph, g *Glyph) []*Glyph {
 		switch {
 		case b.Joins:
 		case b.After:
-			after = append(after, l.brought(g, b))
+			after = append(after, l.impliedGlyph(g, b))
 		default:
-			all = append(all, l.brought(g, b))
+			all = append(all, l.impliedGlyph(g, b))
 		}
 	}
 	return append(append(all, g), after...)
 }
 
-// brought returns a glyph that g declares beside itself.
-func (l *loader) brought(g *Glyph, b Brought) *Glyph {
+// impliedGlyph builds a glyph that g implies. It inherits g's position and meta-arguments.
+func (l *loader) impliedGlyph(g *Glyph, b Brought) *Glyph {
 	own := l.kinds[b.Kind]
 	with := &Glyph{
 		Kind: own.Name, Version: own.Version, Key: own.KeyOf(b.Attrs), Label: g.Label, Attrs: b.Attrs, At: g.At,
 		Protect: g.Protect, OnUndeclare: g.OnUndeclare, Each: g.Each, Leaf: g.Leaf,
 	}
-	if len(g.Secret) > 0 && !b.Public { // whatever of it is made from a sensitive value
+	if len(g.Secret) > 0 && !b.Public { // any attribute may derive from g's sensitive values
 		with.Secret, with.SecretParts = slices.Sorted(maps.Keys(b.Attrs)), g.SecretParts
 	}
 	return with
 }
 
-// labelAttribute gives the label's attribute the label, if it is not written.
-func (l *loader) labelAttribute(g *Glyph, kind *kindInfo, block *hclsyntax.Block) {
+// setLabelAttribute sets the kind's LabelAttr to the block's label, unless the block sets that attribute itself.
+func (l *loader) setLabelAttribute(g *Glyph, kind *kindInfo, block *hclsyntax.Block) {
 	if kind.LabelAttr == "" {
 		return
 	}
@@ -143,22 +143,22 @@ func (l *loader) labelAttribute(g *Glyph, kind *kindInfo, block *hclsyntax.Block
 		return
 	}
 	g.Attrs[kind.LabelAttr] = g.Label
-	g.writtenAt(kind.LabelAttr, block.LabelRanges[0])
+	g.setAttrRange(kind.LabelAttr, block.LabelRanges[0])
 }
 
-// inModule puts a module's path before a name that says nothing to the host.
-func (l *loader) inModule(g *Glyph, kind *kindInfo) {
-	if name, ok := g.Attrs[kind.LabelAttr].(string); ok && kind.Local && l.in.path != "" {
-		l.noteFormerKeys(g, name)
+// qualifyNames prefixes the name of a Local glyph, and references to such glyphs, with the current module's path.
+func (l *loader) qualifyNames(g *Glyph, kind *kindInfo) {
+	if name, ok := g.Attrs[kind.LabelAttr].(string); ok && kind.Local && l.module.path != "" {
+		l.setFormerKeys(g, name)
 		if !isGlobal(g) {
-			g.Attrs[kind.LabelAttr] = l.in.path + "/" + name
+			g.Attrs[kind.LabelAttr] = l.module.path + "/" + name
 		}
 	}
-	l.ownKeys(g, kind)
+	l.qualifyKeyReferences(g, kind)
 }
 
-// required names every argument that is missing, in one mistake.
-func (l *loader) required(g *Glyph, kind *kindInfo) {
+// checkRequired reports all missing required arguments in one error.
+func (l *loader) checkRequired(g *Glyph, kind *kindInfo) {
 	var missing []string
 	for _, spec := range kind.Attrs {
 		if _, ok := g.Where(spec.Name); spec.Required && !ok {
@@ -168,15 +168,14 @@ func (l *loader) required(g *Glyph, kind *kindInfo) {
 	switch len(missing) {
 	case 0:
 	case 1:
-		l.fail("Missing argument", fmt.Sprintf("%s needs the argument %s.", kind.one("A"), missing[0]), g.At)
+		l.fail("Missing argument", fmt.Sprintf("%s needs the argument %s.", kind.withArticle("A"), missing[0]), g.At)
 	default:
-		l.fail("Missing arguments", fmt.Sprintf("%s needs the arguments %s.", kind.one("A"), strings.Join(missing, " and ")), g.At)
+		l.fail("Missing arguments", fmt.Sprintf("%s needs the arguments %s.", kind.withArticle("A"), strings.Join(missing, " and ")), g.At)
 	}
 }
 
-// check lets the kind look at the attributes, and shows what it finds at the places
-// they are written, with the variables they were made from.
-func (l *loader) check(g *Glyph, kind *kindInfo, block *hclsyntax.Block, ctx *hcl.EvalContext) {
+// validateGlyph runs Kind.Check, and reports each problem at its argument, with the values of the variables used there.
+func (l *loader) validateGlyph(g *Glyph, kind *kindInfo, block *hclsyntax.Block, ctx *hcl.EvalContext) {
 	if kind.Check == nil {
 		return
 	}
@@ -186,7 +185,7 @@ func (l *loader) check(g *Glyph, kind *kindInfo, block *hclsyntax.Block, ctx *hc
 		if where, ok := g.Where(problem.Attr); ok {
 			at = where
 		}
-		if shows(g, problem) {
+		if revealsSecret(g, problem) {
 			d.Detail = "The value is sensitive and not shown."
 		} else if attr := block.Body.Attributes[problem.Attr]; attr != nil {
 			d.Expression, d.EvalContext = attr.Expr, ctx
@@ -195,23 +194,23 @@ func (l *loader) check(g *Glyph, kind *kindInfo, block *hclsyntax.Block, ctx *hc
 	}
 }
 
-// shows says whether a problem's words could give a sensitive value away.
-func shows(g *Glyph, problem Problem) bool {
+// revealsSecret reports whether a problem's message could reveal a sensitive value.
+func revealsSecret(g *Glyph, problem Problem) bool {
 	return slices.ContainsFunc(g.Secret, func(name string) bool {
-		return name == problem.Attr || quotes(problem.Detail, g.Attrs[name])
+		return name == problem.Attr || containsValue(problem.Detail, g.Attrs[name])
 	})
 }
 
-// quotes says whether a text has one of a value's texts in it.
-func quotes(text string, value any) bool {
+// containsValue reports whether text contains any string or map key of value.
+func containsValue(text string, value any) bool {
 	switch v := value.(type) {
 	case string:
 		return v != "" && strings.Contains(text, v)
 	case []any:
-		return slices.ContainsFunc(v, func(one any) bool { return quotes(text, one) })
+		return slices.ContainsFunc(v, func(one any) bool { return containsValue(text, one) })
 	case map[string]any:
 		for name := range v {
-			if quotes(text, name) || quotes(text, v[name]) {
+			if containsValue(text, name) || containsValue(text, v[name]) {
 				return true
 			}
 		}

@@ -13,9 +13,9 @@ import (
 	"golem/scrolls/internal/funcs"
 )
 
-// What golem has in the place of terraform's and Ansible's words: for who has those in their fingers.
+// Hints for users who write terraform's or Ansible's names for blocks, arguments, references and functions.
 var (
-	otherBlocks = map[string]string{
+	blockHints = map[string]string{
 		"resource":  `A glyph's block begins with its kind: file "/etc/motd" { … }.`,
 		"module":    `A module is a scroll block with a source: scroll "db" { source = "./modules/db" }.`,
 		"terraform": "There is nothing to set up: all kinds are built into golem, and its journal is a file on the host.",
@@ -38,13 +38,13 @@ var (
 		"shell":       `Use a command, with run = ["sh", "-c", "…"], and an undo.`,
 		"unarchive":   "Use an archive, with the path of a directory and the source.",
 	}
-	otherArguments = map[string]string{
+	argumentHints = map[string]string{
 		"count":      "There is no count. Use for_each for several, or when = … for none or one.",
 		"depends_on": `golem applies glyphs in the order written: put this one after what it needs. A scroll block takes needs = ["code"].`,
-		"provider":   otherBlocks["provider"],
-		"providers":  otherBlocks["provider"],
+		"provider":   blockHints["provider"],
+		"providers":  blockHints["provider"],
 		"version":    "golem fetches no modules, so they have no version: a module is a directory beside the scroll.",
-		"ephemeral":  otherBlocks["ephemeral"],
+		"ephemeral":  blockHints["ephemeral"],
 
 		"ssh_keys": "A user's SSH keys are its authorized_keys.",
 		"gid":      "A user's primary group is its group, by name or number.",
@@ -53,22 +53,22 @@ var (
 		"prevent_destroy": "Write protect = true.",
 		"ignore_changes":  "golem ignores what you do not write.",
 	}
-	otherNames = map[string]string{
+	referenceHints = map[string]string{
 		"count":     "There is no count: for_each has each.key.",
 		"module":    "A module's outputs are scroll.LABEL.NAME.",
 		"data":      `Declare it at the top: data "command" "ssh" { run = ["ssh", "-V"] } gives data.command.ssh.stdout.`,
 		"terraform": "There are no workspaces: use scrolls with different names.",
 		"self":      "A block cannot refer to itself: give the value a name in locals.",
 	}
-	otherFunctions = map[string]string{
-		"timestamp":       repeatable,
-		"plantimestamp":   repeatable,
-		"uuid":            repeatable + " uuidv5 makes the same one of a name each time.",
-		"bcrypt":          repeatable,
+	functionHints = map[string]string{
+		"timestamp":       notRepeatableHint,
+		"plantimestamp":   notRepeatableHint,
+		"uuid":            notRepeatableHint + " uuidv5 makes the same one of a name each time.",
+		"bcrypt":          notRepeatableHint,
 		"base64gzip":      "Compressed bytes could differ between versions of golem. Use the source argument of a file.",
 		"base64gunzip":    "A file's source takes a file as it is, and an archive unpacks one.",
-		"abspath":         machines,
-		"pathexpand":      machines,
+		"abspath":         localPathHint,
+		"pathexpand":      localPathHint,
 		"rsadecrypt":      "It is for passwords that a cloud hands out. Give the password as a sensitive variable.",
 		"ephemeralasnull": "There are no ephemeral values.",
 		"list":            "A list is written [a, b]; tolist(…) makes one of a set.",
@@ -78,21 +78,21 @@ var (
 )
 
 const (
-	repeatable = "It would give another value each time, and a plan must be repeatable."
-	machines   = "It would put the paths of this machine into the scroll. Use path.module or path.root."
+	notRepeatableHint = "It would give another value each time, and a plan must be repeatable."
+	localPathHint     = "It would put the paths of this machine into the scroll. Use path.module or path.root."
 )
 
-// other is a sentence on what golem has instead of a word, or "".
-func other(words map[string]string, word string) string { return spaced(words[word]) }
+// hintFor returns the hint for word with a leading space, or "".
+func hintFor(words map[string]string, word string) string { return withLeadingSpace(words[word]) }
 
-// helpful adds to a mistake in an expression what to write instead.
-func (l *loader) helpful(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalContext) *hcl.Diagnostic {
+// addHint returns the diagnostic with advice on how to fix the expression.
+func (l *loader) addHint(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalContext) *hcl.Diagnostic {
 	better := *d
-	traversal, at := failing(d, expr)
+	traversal, at := failingReference(d, expr)
 	switch {
 	case d.Summary == "Call to unknown function":
-		if words := strings.Split(d.Detail, `"`); len(words) > 1 && otherFunctions[words[1]] != "" {
-			better.Detail = fmt.Sprintf("There is no function %q.%s", words[1], other(otherFunctions, words[1]))
+		if words := strings.Split(d.Detail, `"`); len(words) > 1 && functionHints[words[1]] != "" {
+			better.Detail = fmt.Sprintf("There is no function %q.%s", words[1], hintFor(functionHints, words[1]))
 		}
 	case d.Summary == "Invalid index" && paddedKey(d) != "":
 		key := paddedKey(d)
@@ -100,19 +100,19 @@ func (l *loader) helpful(d *hcl.Diagnostic, expr hcl.Expression, ctx *hcl.EvalCo
 	case traversal == nil:
 		return d
 	case d.Summary == "Unknown variable":
-		better.Detail = l.unknownName(d, expr, traversal)
+		better.Detail = l.unknownNameDetail(d, expr, traversal)
 	case d.Summary == "Unsupported attribute" || d.Summary == "Invalid index":
-		if detail := missingIn(traversal, at, ctx); detail != "" {
+		if detail := missingKeyDetail(traversal, at, ctx); detail != "" {
 			better.Detail = detail
 		}
 	case d.Summary == "Attempt to get attribute from null value" && traversal.RootName() == "scroll":
-		better.Detail = fmt.Sprintf("%s is not declared, since a when is false, and has no outputs then. Where it may be so, write try(%s, …).", spell(traversal[:at]), spell(traversal))
+		better.Detail = fmt.Sprintf("%s is not declared, since a when is false, and has no outputs then. Where it may be so, write try(%s, …).", formatReference(traversal[:at]), formatReference(traversal))
 	}
 	return &better
 }
 
-// failing is the reference in an expression that a mistake is about, and the step in it.
-func failing(d *hcl.Diagnostic, expr hcl.Expression) (hcl.Traversal, int) {
+// failingReference returns the reference in expr that d points at, and the index of the failing step.
+func failingReference(d *hcl.Diagnostic, expr hcl.Expression) (hcl.Traversal, int) {
 	if d.Subject == nil {
 		return nil, 0
 	}
@@ -122,7 +122,7 @@ func failing(d *hcl.Diagnostic, expr hcl.Expression) (hcl.Traversal, int) {
 				return traversal, i
 			}
 		}
-		if traversal.SourceRange() == *d.Subject && len(traversal) > 1 { // the last step, as an index has it
+		if traversal.SourceRange() == *d.Subject && len(traversal) > 1 { // an index error covers the whole reference
 			return traversal, len(traversal) - 1
 		}
 	}
@@ -156,27 +156,27 @@ func paddedKey(d *hcl.Diagnostic) string {
 	return name
 }
 
-// unknownName says what is known instead of a reference's first word.
-func (l *loader) unknownName(d *hcl.Diagnostic, expr hcl.Expression, traversal hcl.Traversal) string {
+// unknownNameDetail returns the error detail for a reference whose root name is unknown.
+func (l *loader) unknownNameDetail(d *hcl.Diagnostic, expr hcl.Expression, traversal hcl.Traversal) string {
 	root := traversal.RootName()
 	switch whole, diags := hcl.AbsTraversalForExpr(expr); {
 	case root == "each":
 		return "There is no for_each in this block, nor in a scroll block around it: each stands for one of its keys and values."
-	case otherNames[root] != "":
-		return fmt.Sprintf("There is no variable named %q.%s", root, other(otherNames, root))
+	case referenceHints[root] != "":
+		return fmt.Sprintf("There is no variable named %q.%s", root, hintFor(referenceHints, root))
 	case l.kinds[root] != nil:
 		return d.Detail + " A glyph's arguments cannot be referred to: give the value a name in locals, and write that in both places."
 	case !diags.HasErrors() && len(whole) == 1:
 		return fmt.Sprintf("%s If it is meant as text, write it in quotes: %q.", d.Detail, root)
 	}
-	if root == strings.ToUpper(root) { // a shell's
+	if root == strings.ToUpper(root) { // probably a shell variable
 		return fmt.Sprintf("%s Where the text is to hold ${%s} as it is, write $${%s}.", d.Detail, root, root)
 	}
 	return d.Detail
 }
 
-// missingIn says what there is where a step of a reference leads nowhere, or "".
-func missingIn(traversal hcl.Traversal, at int, ctx *hcl.EvalContext) string {
+// missingKeyDetail returns an error detail that lists the keys available at a reference's failing step, or "".
+func missingKeyDetail(traversal hcl.Traversal, at int, ctx *hcl.EvalContext) string {
 	name := stepName(traversal[at])
 	if at == 0 || name == "" || ctx == nil {
 		return ""
@@ -187,7 +187,7 @@ func missingIn(traversal hcl.Traversal, at int, ctx *hcl.EvalContext) string {
 	}
 	const most = 12
 	there := slices.Sorted(maps.Keys(of.AsValueMap()))
-	text := fmt.Sprintf("There is no %q in %s", name, spell(traversal[:at]))
+	text := fmt.Sprintf("There is no %q in %s", name, formatReference(traversal[:at]))
 	switch meant := didYouMean(name, there); {
 	case len(there) == 0:
 		return text + ", which is empty."
@@ -212,8 +212,8 @@ func stepName(step hcl.Traverser) string {
 	return ""
 }
 
-// spell writes a reference as it stands in a scroll.
-func spell(traversal hcl.Traversal) string {
+// formatReference formats a reference as HCL source.
+func formatReference(traversal hcl.Traversal) string {
 	text := traversal.RootName()
 	for _, step := range traversal[1:] {
 		switch step := step.(type) {
@@ -230,8 +230,8 @@ func spell(traversal hcl.Traversal) string {
 	return text
 }
 
-// constantOnly explains a mistake in what has to be a constant.
-func constantOnly(d *hcl.Diagnostic, expr hcl.Expression) *hcl.Diagnostic {
+// explainNotConstant rewrites the error for a reference or function call in a value that must be constant.
+func explainNotConstant(d *hcl.Diagnostic, expr hcl.Expression) *hcl.Diagnostic {
 	better := *d
 	switch d.Summary {
 	case "Variables not allowed", "Function calls not allowed":
@@ -243,8 +243,8 @@ func constantOnly(d *hcl.Diagnostic, expr hcl.Expression) *hcl.Diagnostic {
 	return &better
 }
 
-// divided gives the divisions in what was parsed another way to be worked out: by nothing is no number.
-func divided(node hclsyntax.Node) {
+// guardDivision replaces the operator of a division or modulo node with one that rejects a zero divisor.
+func guardDivision(node hclsyntax.Node) {
 	binary, ok := node.(*hclsyntax.BinaryOpExpr)
 	if !ok {
 		return
@@ -257,10 +257,10 @@ func divided(node hclsyntax.Node) {
 	}
 }
 
-// dividedIn is divided for all of an expression.
-func dividedIn(expr hclsyntax.Expression) {
+// guardDivisions calls guardDivision on every node of expr.
+func guardDivisions(expr hclsyntax.Expression) {
 	_ = hclsyntax.VisitAll(expr, func(node hclsyntax.Node) hcl.Diagnostics {
-		divided(node)
+		guardDivision(node)
 		return nil
 	})
 }

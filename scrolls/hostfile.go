@@ -16,58 +16,58 @@ import (
 	"github.com/zclconf/go-cty/cty/gocty"
 )
 
-// HostSettings are what a host's golem.hcl says beside its policy.
+// HostSettings are the settings in a host's golem.hcl, other than its policy.
 type HostSettings struct {
 	Retention *Retention // nil: the journal keeps all of its history
-	Upgrades  int        // how many upgrades keep their originals; 0: DefaultUpgrades
-	OnFailure []string   // a command with its arguments, for a run that nobody watches; nil for none
+	Upgrades  int        // how many upgrades keep their backups; 0 means DefaultUpgrades
+	OnFailure []string   // command and arguments to run when an unattended run fails; may be nil
 	Upgrade   UpgradeSettings
 }
 
-// Retention says which history of the journal may go by itself.
+// Retention controls which revisions golem deletes from the journal automatically.
 type Retention struct {
-	Keep      time.Duration // younger revisions stay
-	Revisions int           // so many of each scroll stay, however old
+	Keep      time.Duration // revisions younger than this are kept
+	Revisions int           // number of revisions kept for each scroll, regardless of age
 }
 
-// DefaultUpgrades keep their originals where no retention block says how many.
+// DefaultUpgrades is the number of upgrades that keep their backups, unless a retention block sets it.
 const DefaultUpgrades = 3
 
-// defaultRevisions stay where a retention block does not say how many.
+// defaultRevisions is the default of Retention.Revisions.
 const defaultRevisions = 50
 
-// HostPolicy is the host's own policy as that of a root scroll, for what is done without
-// a scroll. What is wrong with its file is *Diagnostics.
+// HostPolicy reads the host's policy for commands that run without a scroll. The result has the form of
+// Scroll.Policies. Errors in the file are returned as *Diagnostics.
 func HostPolicy(path string, facts map[string]any) (map[string]Policy, error) {
-	policy, _, err := hostFile(path, facts)
+	policy, _, err := loadHostFile(path, facts)
 	if err != nil {
 		return nil, err
 	}
 	return map[string]Policy{"": policy}, nil
 }
 
-// ReadHostSettings reads what the host's golem.hcl says beside its policy. What is wrong with it is *Diagnostics.
+// ReadHostSettings reads the HostSettings from the host's golem.hcl. Errors in the file are returned as *Diagnostics.
 func ReadHostSettings(path string, facts map[string]any) (HostSettings, error) {
-	_, settings, err := hostFile(path, facts)
+	_, settings, err := loadHostFile(path, facts)
 	return settings, err
 }
 
-// hostFile reads golem.hcl alone, without a scroll.
-func hostFile(path string, facts map[string]any) (Policy, HostSettings, error) {
-	l := &loader{o: Options{HostPolicy: path}, s: &Scroll{Files: map[string]*hcl.File{}}, facts: ctyOf(facts), may: usual}
-	l.learned, l.public = map[reading]bool{}, map[string]bool{}
-	l.in = l.newScope(nil, "", "", "", nil)
-	l.ctx = l.in.ctx
-	policy, settings, err := l.hostFile()
+// loadHostFile reads golem.hcl alone, without a scroll.
+func loadHostFile(path string, facts map[string]any) (Policy, HostSettings, error) {
+	l := &loader{opts: Options{HostPolicy: path}, result: &Scroll{Files: map[string]*hcl.File{}}, facts: toCty(facts), limits: defaultLimits}
+	l.scannedRefs, l.isPublicText = map[scopedReference]bool{}, map[string]bool{}
+	l.module = l.newScope(nil, "", "", "", nil)
+	l.ctx = l.module.ctx
+	policy, settings, err := l.readHostFile()
 	if err == nil && l.diags.HasErrors() {
-		err = &Diagnostics{All: quieter(l.diags), Files: l.s.Files}
+		err = &Diagnostics{All: dropRepeatedErrors(l.diags), Files: l.result.Files}
 	}
 	return policy, settings, err
 }
 
-// leadsNowhere says whether a file, or its directory, is a link to what is not there:
-// somebody meant something by it.
-func leadsNowhere(name string) bool {
+// isDanglingLink reports whether a file or its directory is a broken symbolic link. Callers treat that as an error, not
+// as a missing optional file.
+func isDanglingLink(name string) bool {
 	for _, p := range []string{name, filepath.Dir(name)} {
 		_, err := os.Stat(p)
 		if _, lerr := os.Lstat(p); lerr == nil && errors.Is(err, fs.ErrNotExist) {
@@ -77,50 +77,50 @@ func leadsNowhere(name string) bool {
 	return false
 }
 
-// hostPolicy reads the host's own policy, which is validated as a scroll is. No file is no policy.
-func (l *loader) hostPolicy() (Policy, error) {
-	policy, _, err := l.hostFile()
+// readHostPolicy reads and validates the host's policy. It returns BuiltinPolicy if the host has no golem.hcl.
+func (l *loader) readHostPolicy() (Policy, error) {
+	policy, _, err := l.readHostFile()
 	return policy, err
 }
 
-// hostBlocks and hostArguments are what golem.hcl may hold.
+// The blocks and arguments allowed in golem.hcl.
 var (
 	hostBlocks    = []string{"policy", "retention", "upgrade"}
 	hostArguments = []string{"on_failure"}
 )
 
-func (l *loader) hostFile() (Policy, HostSettings, error) {
+func (l *loader) readHostFile() (Policy, HostSettings, error) {
 	var settings HostSettings
-	if l.o.HostPolicy == "" {
+	if l.opts.HostPolicy == "" {
 		return BuiltinPolicy, settings, nil
 	}
-	q := DiskQuery{Op: DiskPolicy, Path: ExactText(l.o.HostPolicy)}
-	look := l.o.HostDisk
+	q := DiskQuery{Op: DiskPolicy, Path: ExactText(l.opts.HostPolicy)}
+	look := l.opts.HostDisk
 	if look == nil {
-		look = func(q DiskQuery) (DiskAnswer, error) { return q.answer(l.note) }
+		look = func(q DiskQuery) (DiskAnswer, error) { return q.answer(l.trackPath) }
 	}
 	answer, err := look(q)
 	if err != nil || !answer.Found {
 		return BuiltinPolicy, settings, err
 	}
-	src, err := textOf("host policy", l.o.HostPolicy, answer.Data)
+	src, err := decodeSource("host policy", l.opts.HostPolicy, answer.Data)
 	if err != nil {
 		return Policy{}, settings, err
 	}
-	src = unixLines(src)
-	file, diags := parseFile(src, l.o.HostPolicy)
-	l.s.Files[l.o.HostPolicy] = file
+	src = toUnixNewlines(src)
+	file, diags := parseFile(src, l.opts.HostPolicy)
+	l.result.Files[l.opts.HostPolicy] = file
 	l.diags = append(l.diags, diags...)
 	body, ok := file.Body.(*hclsyntax.Body)
 	if !ok || diags.HasErrors() {
 		return BuiltinPolicy, settings, nil
 	}
 	const holds = "A host's golem.hcl holds policy, retention, upgrade and on_failure."
-	// The host's file is nobody's scroll: no scroll's variables are seen in it.
-	defer l.enter(l.in, &hcl.EvalContext{Variables: map[string]cty.Value{"host": l.facts}})()
+	// golem.hcl can use the host's facts, but not the scroll's variables.
+	defer l.enterScope(l.module, &hcl.EvalContext{Variables: map[string]cty.Value{"host": l.facts}})()
 	for _, name := range sortedAttrs(body) {
 		if name == "on_failure" {
-			settings.OnFailure = l.onFailure(body.Attributes[name])
+			settings.OnFailure = l.readOnFailure(body.Attributes[name])
 			continue
 		}
 		l.fail("Unsupported argument", holds+didYouMean(name, hostArguments), body.Attributes[name].NameRange)
@@ -132,12 +132,12 @@ func (l *loader) hostFile() (Policy, HostSettings, error) {
 		case block.Type == "retention" && (settings.Retention != nil || settings.Upgrades > 0):
 			l.fail("Duplicate retention", "A host has one retention block.", block.DefRange())
 		case block.Type == "retention":
-			settings.Retention, settings.Upgrades = l.retention(block)
+			settings.Retention, settings.Upgrades = l.readRetention(block)
 		case block.Type == "upgrade" && hasUpgrade:
 			l.fail("Duplicate upgrade", "A host has one upgrade block.", block.DefRange())
 		case block.Type == "upgrade":
-			settings.Upgrade, hasUpgrade = l.upgradeSettings(block), true
-		case reserved[block.Type]:
+			settings.Upgrade, hasUpgrade = l.readUpgradeSettings(block), true
+		case reservedBlocks[block.Type]:
 			l.fail("Not available in this version", fmt.Sprintf("%q is reserved for a later golem.", block.Type), block.DefRange())
 		default:
 			l.fail("Unsupported block type", holds+didYouMean(block.Type, hostBlocks), block.DefRange())
@@ -146,9 +146,9 @@ func (l *loader) hostFile() (Policy, HostSettings, error) {
 	return l.policyOf(body, BuiltinPolicy), settings, nil
 }
 
-// onFailure reads the command that hears of a run that nobody watched.
-func (l *loader) onFailure(attr *hclsyntax.Attribute) []string {
-	value, ok := l.value(attr.Expr, l.ctx)
+// readOnFailure reads the command that golem runs when an unattended run fails.
+func (l *loader) readOnFailure(attr *hclsyntax.Attribute) []string {
+	value, ok := l.eval(attr.Expr, l.ctx)
 	if !ok || value.IsNull() {
 		return nil
 	}
@@ -169,15 +169,15 @@ func (l *loader) onFailure(attr *hclsyntax.Attribute) []string {
 	return command
 }
 
-// retention reads which history may go by itself, and how many upgrades keep their originals. A block with only the latter keeps all
-// history.
-func (l *loader) retention(block *hclsyntax.Block) (_ *Retention, upgrades int) {
-	l.noLabel(block, "A retention block has no label.")
-	l.noBlocks(block.Body, "A retention block has no blocks in it.")
+// readRetention reads a retention block. If the block sets only upgrades, the Retention is nil, and all history is
+// kept.
+func (l *loader) readRetention(block *hclsyntax.Block) (_ *Retention, upgrades int) {
+	l.rejectLabels(block, "A retention block has no label.")
+	l.rejectBlocks(block.Body, "A retention block has no blocks in it.")
 	r := &Retention{Revisions: defaultRevisions}
 	for _, name := range sortedAttrs(block.Body) {
 		attr := block.Body.Attributes[name]
-		value, ok := l.value(attr.Expr, l.ctx)
+		value, ok := l.eval(attr.Expr, l.ctx)
 		if !ok || value.IsNull() {
 			continue
 		}
@@ -201,7 +201,7 @@ func (l *loader) retention(block *hclsyntax.Block) (_ *Retention, upgrades int) 
 				l.fail("Retention is not valid", "upgrades: it is a whole number, 1 or more.", attr.Expr.Range())
 			}
 		default:
-			meant := insteadOf(name, []string{"keep", "revisions", "upgrades"})
+			meant := suggestArgument(name, []string{"keep", "revisions", "upgrades"})
 			l.fail("Unsupported argument", fmt.Sprintf("A retention block has no argument %q.%s", name, meant), attr.NameRange)
 		}
 	}
@@ -214,7 +214,7 @@ func (l *loader) retention(block *hclsyntax.Block) (_ *Retention, upgrades int) 
 	return r, upgrades
 }
 
-// ParseAge reads a duration as a person writes it: also in days (30d) and weeks (4w).
+// ParseAge is like time.ParseDuration, but also accepts days (30d) and weeks (4w), and rejects negative durations.
 func ParseAge(text string) (age time.Duration, ok bool) {
 	for unit, hours := range map[string]int{"d": 24, "w": 7 * 24} {
 		var n int

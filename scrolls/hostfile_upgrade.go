@@ -14,31 +14,31 @@ import (
 
 // UpgradeSettings are the upgrade block of a host's golem.hcl. Each list has names, or patterns of path.Match.
 type UpgradeSettings struct {
-	NeverRestart  []string `json:"never_restart,omitempty"`  // units that golem leaves running on replaced files
-	AlwaysRestart []string `json:"always_restart,omitempty"` // units that golem restarts although it would spare them
+	NeverRestart  []string `json:"never_restart,omitempty"`  // units not to restart after an upgrade replaced their files
+	AlwaysRestart []string `json:"always_restart,omitempty"` // units to restart although golem would skip them by default
 	ConvertsData  []string `json:"converts_data,omitempty"`  // packages whose new versions may convert their data
 }
 
-// upgradeSettings reads the upgrade block.
-func (l *loader) upgradeSettings(block *hclsyntax.Block) (s UpgradeSettings) {
-	l.noLabel(block, "An upgrade block has no label.")
-	l.noBlocks(block.Body, "An upgrade block has no blocks in it.")
+// readUpgradeSettings reads the upgrade block.
+func (l *loader) readUpgradeSettings(block *hclsyntax.Block) (s UpgradeSettings) {
+	l.rejectLabels(block, "An upgrade block has no label.")
+	l.rejectBlocks(block.Body, "An upgrade block has no blocks in it.")
 	lists := map[string]*[]string{"never_restart": &s.NeverRestart, "always_restart": &s.AlwaysRestart, "converts_data": &s.ConvertsData}
 	for _, name := range sortedAttrs(block.Body) {
 		attr := block.Body.Attributes[name]
 		if lists[name] == nil {
-			meant := insteadOf(name, slices.Sorted(maps.Keys(lists)))
+			meant := suggestArgument(name, slices.Sorted(maps.Keys(lists)))
 			l.fail("Unsupported argument", fmt.Sprintf("An upgrade block has no argument %q.%s", name, meant), attr.NameRange)
 			continue
 		}
-		*lists[name] = l.namePatterns(attr)
+		*lists[name] = l.readNamePatterns(attr)
 	}
 	return s
 }
 
-// namePatterns reads a list of names and patterns.
-func (l *loader) namePatterns(attr *hclsyntax.Attribute) (patterns []string) {
-	value, ok := l.value(attr.Expr, l.ctx)
+// readNamePatterns reads a list of names and patterns.
+func (l *loader) readNamePatterns(attr *hclsyntax.Attribute) (patterns []string) {
+	value, ok := l.eval(attr.Expr, l.ctx)
 	if !ok || value.IsNull() {
 		return nil
 	}

@@ -5,11 +5,11 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// hostValue is the language's `host`: the facts, and what the inventory says of the host.
+// hostValue returns the `host` object: the host's facts, plus its name and groups from the inventory.
 func hostValue(o Options) cty.Value {
-	facts := ctyOf(o.Facts)
+	facts := toCty(o.Facts)
 	if o.Offline {
-		facts = opened(facts)
+		facts = unknownFacts(facts)
 	}
 	if o.Member == nil {
 		return facts
@@ -18,12 +18,12 @@ func hostValue(o Options) cty.Value {
 	for name, fact := range facts.Elements() {
 		all[name.AsString()] = fact
 	}
-	all["name"], all["groups"] = cty.StringVal(o.Member.Name), textTuple(o.Member.Groups)
+	all["name"], all["groups"] = cty.StringVal(o.Member.Name), stringTuple(o.Member.Groups)
 	return cty.ObjectVal(all)
 }
 
-// opened returns facts with their names, and without their values.
-func opened(facts cty.Value) cty.Value {
+// unknownFacts returns an object with the structure of facts, in which every value is unknown.
+func unknownFacts(facts cty.Value) cty.Value {
 	switch t := facts.Type(); {
 	case t.IsPrimitiveType():
 		return cty.UnknownVal(t)
@@ -32,17 +32,18 @@ func opened(facts cty.Value) cty.Value {
 	}
 	all := map[string]cty.Value{}
 	for name, fact := range facts.Elements() {
-		all[name.AsString()] = opened(fact)
+		all[name.AsString()] = unknownFacts(fact)
 	}
 	return cty.ObjectVal(all)
 }
 
-// offlineReason is why values are open in a load with Options.Offline.
+// offlineReason explains why values are unknown under Options.Offline.
 const offlineReason = "there is no connection to it"
 
-// noteOffline remembers an expression whose value only the host could tell.
-func (l *loader) noteOffline(expr hcl.Expression, value cty.Value) {
-	if l.o.Offline && !value.IsWhollyKnown() {
-		l.offline[expr.Range()] = true
+// recordOfflineExpr records that an expression is unknown under Options.Offline, so that errors about its value are
+// suppressed.
+func (l *loader) recordOfflineExpr(expr hcl.Expression, value cty.Value) {
+	if l.opts.Offline && !value.IsWhollyKnown() {
+		l.offlineExprs[expr.Range()] = true
 	}
 }

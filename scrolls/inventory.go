@@ -18,22 +18,22 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// InventoryFile is the name of the usual inventory. A file of this name is no part of a scroll.
+// InventoryFile is the default file name of an inventory. A file of this name is never loaded as part of a scroll.
 const InventoryFile = "golem.hosts.hcl"
 
 // An Inventory lists hosts by name, with their groups and variables.
 type Inventory struct {
 	Path   string    // as the user named it
-	Digest string    // over its text, and the files that its expressions read
+	Digest string    // hash of the file, and of the files that its expressions read
 	Hosts  []*Member // in the order written
 	Groups []string  // all that are declared or have a host, sorted
 
 	file  *hcl.File // nil if another program read the inventory
 	once  sync.Once
 	value cty.Value
-	// derived has the derivedValue of each derivation.
-	derived     sync.Map
-	lastDerived atomic.Int64
+	// derivedCache caches derivedValues by their cacheKey.
+	derivedCache  sync.Map
+	lastDerivedID atomic.Int64
 }
 
 // A Member is one host of an inventory.
@@ -42,27 +42,28 @@ type Member struct {
 	Address string
 	Groups  []string
 	Sudo    bool
-	// KeyFile and SSHOptions are from an inventory of Ansible. The options are a line of words, quoted as for a shell.
+	// KeyFile and SSHOptions come from an Ansible inventory. SSHOptions is one string with shell quoting.
 	KeyFile, SSHOptions string
 	// Scrolls has the path of the host's own scroll, or else those of its groups.
 	Scrolls []string
 	Rollout Rollout
-	// Unsupported says why golem cannot connect as an inventory of Ansible wants; "" if it can. IsLocal is set if the reason is
-	// that the host is the controlling machine. HasBecomePassword is set if Ansible has a password, which golem does not take.
+	// Unsupported is the reason why golem cannot connect as an Ansible inventory specifies, or "". IsLocal is set if
+	// that reason is a local connection. HasBecomePassword is set if the inventory has a sudo password, which golem
+	// does not use.
 	Unsupported                string
 	IsLocal, HasBecomePassword bool
 
-	vars    []varSource // later ones win
+	vars    []varSource // later sources override earlier ones
 	outputs map[string]cty.Value
 }
 
 // A varSource has the variables of one group or host. Its files win over its values.
 type varSource struct {
-	values map[string]*given
+	values map[string]*variableInput
 	files  []string
 }
 
-// Member returns the host of a name; nil if there is none, or no inventory.
+// Member returns the host with the given name, or nil. inv may be nil.
 func (inv *Inventory) Member(name string) *Member {
 	if inv == nil {
 		return nil
@@ -87,7 +88,7 @@ func (m *Member) values() map[string]cty.Value {
 	all := map[string]cty.Value{}
 	for _, source := range m.vars {
 		for name, g := range source.values {
-			if g.unusable == "" {
+			if g.whyUnusable == "" {
 				all[name] = g.value
 			}
 		}
@@ -95,8 +96,8 @@ func (m *Member) values() map[string]cty.Value {
 	return all
 }
 
-// hosts is the language's `hosts`. It has no variable of a var_files: those may be one host's secrets.
-func (inv *Inventory) hosts() cty.Value {
+// hostsValue returns the `hosts` object. It omits variables from var_files, which may be the secrets of one host.
+func (inv *Inventory) hostsValue() cty.Value {
 	if inv == nil {
 		return cty.EmptyObjectVal
 	}
@@ -104,7 +105,7 @@ func (inv *Inventory) hosts() cty.Value {
 		all := map[string]cty.Value{}
 		for _, m := range inv.Hosts {
 			all[m.Name] = cty.ObjectVal(map[string]cty.Value{
-				"address": cty.StringVal(m.Address), "groups": textTuple(m.Groups), "vars": cty.ObjectVal(m.values()),
+				"address": cty.StringVal(m.Address), "groups": stringTuple(m.Groups), "vars": cty.ObjectVal(m.values()),
 				"outputs": cty.ObjectVal(m.outputs),
 			})
 		}
@@ -113,7 +114,7 @@ func (inv *Inventory) hosts() cty.Value {
 	return inv.value
 }
 
-func textTuple(texts []string) cty.Value {
+func stringTuple(texts []string) cty.Value {
 	values := make([]cty.Value, len(texts))
 	for i, text := range texts {
 		values[i] = cty.StringVal(text)
@@ -121,10 +122,11 @@ func textTuple(texts []string) cty.Value {
 	return cty.TupleVal(values)
 }
 
-// memberName is what a host or group may be called. --on gives "@" and "," a meaning.
-var memberName = pattern.Of(`^[A-Za-z0-9_][A-Za-z0-9._:-]*$`)
+// validMemberName matches valid host and group names. It excludes "@" and ",", which are part of the syntax of --on.
+var validMemberName = pattern.Of(`^[A-Za-z0-9_][A-Za-z0-9._:-]*$`)
 
-// ReadInventory reads an inventory in HCL. Its mistakes are *Diagnostics. checkAddress says why ssh could not use an address.
+// ReadInventory reads an HCL inventory, and returns errors in it as *Diagnostics. checkAddress validates each ssh
+// address.
 func ReadInventory(path string, checkAddress func(string) error) (*Inventory, error) {
 	src, err := readSource("inventory", path)
 	if err != nil {
@@ -134,12 +136,12 @@ func ReadInventory(path string, checkAddress func(string) error) (*Inventory, er
 	r := &inventoryReader{
 		loader: newLoader(Options{}), inv: &Inventory{Path: path, file: file}, checkAddress: checkAddress,
 	}
-	r.s.Files[path], r.diags = file, diags
-	r.seen.add("source", "", src)
-	_, err = r.guarded(func() error {
+	r.result.Files[path], r.diags = file, diags
+	r.digest.add("source", "", src)
+	_, err = r.runWithLimits(func() error {
 		if body, ok := file.Body.(*hclsyntax.Body); ok && !diags.HasErrors() {
-			r.in = r.newScope(nil, filepath.Dir(path), "", "", body)
-			r.ctx = &hcl.EvalContext{Functions: r.in.ctx.Functions}
+			r.module = r.newScope(nil, filepath.Dir(path), "", "", body)
+			r.ctx = &hcl.EvalContext{Functions: r.module.ctx.Functions}
 			r.read(body)
 		}
 		return nil
@@ -147,18 +149,18 @@ func ReadInventory(path string, checkAddress func(string) error) (*Inventory, er
 	if err != nil {
 		return nil, err
 	}
-	r.inv.Digest = r.s.Digest
+	r.inv.Digest = r.result.Digest
 	return r.inv, nil
 }
 
-// An inventoryReader evaluates an inventory. Its expressions have the functions of a scroll, and no names.
+// An inventoryReader evaluates an inventory. Its expressions may call functions, but have no variables.
 type inventoryReader struct {
 	*loader
 	inv          *Inventory
 	checkAddress func(string) error
 }
 
-// An inventoryBlock is what a group or a host block says.
+// An inventoryBlock holds the arguments of a group or host block.
 type inventoryBlock struct {
 	at      hcl.Range
 	address string
@@ -182,31 +184,31 @@ func (r *inventoryReader) read(body *hclsyntax.Body) {
 			r.fail("Unsupported block type", holds+didYouMean(block.Type, []string{"host", "group"}), block.DefRange())
 			continue
 		}
-		name, ok := r.label(block)
+		name, ok := r.requireLabel(block)
 		switch {
 		case !ok:
-		case !memberName().MatchString(name):
+		case !validMemberName().MatchString(name):
 			r.fail("Name is not valid", `A name has letters from a to z in either case, digits, ".", ":", "_" and "-". A user goes into the address.`, block.LabelRanges[0])
 		case known[name] != nil:
-			r.clash(block.DefRange(), known[name].at, "Duplicate "+block.Type, fmt.Sprintf("%q is declared already.", name))
+			r.failConflict(block.DefRange(), known[name].at, "Duplicate "+block.Type, fmt.Sprintf("%q is declared already.", name))
 		default:
-			if known[name] = r.block(block); block.Type == "host" {
+			if known[name] = r.readBlock(block); block.Type == "host" {
 				order = append(order, name)
 			}
 		}
 	}
 	groups := slices.Collect(maps.Keys(blocks["group"]))
 	for _, name := range order {
-		m := member(name, blocks["host"][name], blocks["group"])
-		m.Rollout = rolloutOf(blocks["host"][name], blocks["group"], r.abs("."))
+		m := newMember(name, blocks["host"][name], blocks["group"])
+		m.Rollout = rolloutOf(blocks["host"][name], blocks["group"], r.absPath("."))
 		r.inv.Hosts, groups = append(r.inv.Hosts, m), append(groups, m.Groups...)
 	}
 	r.inv.Groups = slices.Compact(slices.Sorted(slices.Values(groups)))
 	r.checkNeeds(blocks["group"])
 }
 
-// member adds up a host's block and those of its groups. The group "all", if declared, stands before the others.
-func member(name string, own *inventoryBlock, groups map[string]*inventoryBlock) *Member {
+// newMember merges a host's block with the blocks of its groups. The group "all" has the lowest precedence.
+func newMember(name string, own *inventoryBlock, groups map[string]*inventoryBlock) *Member {
 	m := &Member{Name: name, Address: own.address, Groups: own.groups}
 	if m.Address == "" {
 		m.Address = name
@@ -234,14 +236,14 @@ func member(name string, own *inventoryBlock, groups map[string]*inventoryBlock)
 	return m
 }
 
-// commonArguments are those of both a group block and a host block.
+// commonArguments are allowed in both group and host blocks.
 var commonArguments = []string{"scroll", "sudo", "vars", "var_files", "before", "after"}
 
 func groupArguments() []string { return slices.Concat(commonArguments, []string{"needs"}) }
 
-func (r *inventoryReader) block(block *hclsyntax.Block) *inventoryBlock {
+func (r *inventoryReader) readBlock(block *hclsyntax.Block) *inventoryBlock {
 	b := &inventoryBlock{at: block.DefRange()}
-	r.noBlocks(block.Body, "A "+block.Type+" has no blocks in it. Write vars = { name = value }.")
+	r.rejectBlocks(block.Body, "A "+block.Type+" has no blocks in it. Write vars = { name = value }.")
 	known := groupArguments()
 	if block.Type == "host" {
 		known = slices.Concat(commonArguments, []string{"address", "groups"})
@@ -249,57 +251,58 @@ func (r *inventoryReader) block(block *hclsyntax.Block) *inventoryBlock {
 	for _, name := range sortedAttrs(block.Body) {
 		attr := block.Body.Attributes[name]
 		if !slices.Contains(known, name) {
-			r.fail("Unsupported argument", fmt.Sprintf("A %s has no argument %q.%s", block.Type, name, insteadOf(name, known)), attr.NameRange)
-		} else if value, ok := r.value(attr.Expr, r.ctx); ok && !value.IsNull() {
-			r.argument(b, attr, value)
+			r.fail("Unsupported argument", fmt.Sprintf("A %s has no argument %q.%s", block.Type, name, suggestArgument(name, known)), attr.NameRange)
+		} else if value, ok := r.eval(attr.Expr, r.ctx); ok && !value.IsNull() {
+			r.readArgument(b, attr, value)
 		}
 	}
 	return b
 }
 
-func (r *inventoryReader) argument(b *inventoryBlock, attr *hclsyntax.Attribute, value cty.Value) {
+func (r *inventoryReader) readArgument(b *inventoryBlock, attr *hclsyntax.Attribute, value cty.Value) {
 	switch attr.Name {
 	case "address":
-		for _, b.address = range r.texts(attr, value, cty.String) {
+		for _, b.address = range r.readStrings(attr, value, cty.String) {
 			if err := r.checkAddress(b.address); err != nil {
 				r.fail("Address is not valid", Sentence(err), attr.Expr.Range())
 			}
 		}
 	case "groups":
-		for _, group := range r.texts(attr, value, cty.List(cty.String)) {
-			if !memberName().MatchString(group) {
+		for _, group := range r.readStrings(attr, value, cty.List(cty.String)) {
+			if !validMemberName().MatchString(group) {
 				r.fail("Name is not valid", fmt.Sprintf(`%q is no group's name. That has letters from a to z in either case, digits, ".", ":", "_" and "-".`, group), attr.Expr.Range())
 			} else if !slices.Contains(b.groups, group) {
 				b.groups = append(b.groups, group)
 			}
 		}
 	case "scroll":
-		for _, path := range r.texts(attr, value, cty.String) {
-			b.scroll = r.abs(path)
+		for _, path := range r.readStrings(attr, value, cty.String) {
+			b.scroll = r.absPath(path)
 		}
 	case "var_files":
-		for _, path := range r.texts(attr, value, cty.List(cty.String)) {
-			b.vars.files = append(b.vars.files, r.abs(path))
+		for _, path := range r.readStrings(attr, value, cty.List(cty.String)) {
+			b.vars.files = append(b.vars.files, r.absPath(path))
 		}
 	case "needs":
-		b.needs, b.needsAt = r.texts(attr, value, cty.List(cty.String)), attr.Expr.Range()
+		b.needs, b.needsAt = r.readStrings(attr, value, cty.List(cty.String)), attr.Expr.Range()
 	case "before":
-		b.before = r.words(attr, value)
+		b.before = r.readCommand(attr, value)
 	case "after":
-		b.after = r.words(attr, value)
+		b.after = r.readCommand(attr, value)
 	case "sudo":
 		b.sudo = new(r.literalBool(attr, false))
 	case "vars":
-		b.vars.values = r.vars(attr, value)
+		b.vars.values = r.readVars(attr, value)
 	}
 }
 
-// texts returns the text or the texts of an argument of a type; none after a mistake.
-func (r *inventoryReader) texts(attr *hclsyntax.Attribute, value cty.Value, typ cty.Type) []string {
+// readStrings converts an argument to typ, a string or a list of strings, and returns the strings. It returns nil after
+// an error.
+func (r *inventoryReader) readStrings(attr *hclsyntax.Attribute, value cty.Value, typ cty.Type) []string {
 	value, _ = value.UnmarkDeep()
 	typed, err := convert.Convert(value, typ)
 	if err != nil {
-		r.fail("Wrong type of value", fmt.Sprintf("%q is %s; %s is given.", attr.Name, article(typ), article(value.Type())), attr.Expr.Range())
+		r.fail("Wrong type of value", fmt.Sprintf("%q is %s; %s is given.", attr.Name, describeType(typ), describeType(value.Type())), attr.Expr.Range())
 		return nil
 	}
 	values := []cty.Value{typed}
@@ -317,31 +320,32 @@ func (r *inventoryReader) texts(attr *hclsyntax.Attribute, value cty.Value, typ 
 	return all
 }
 
-func (r *inventoryReader) vars(attr *hclsyntax.Attribute, value cty.Value) map[string]*given {
+func (r *inventoryReader) readVars(attr *hclsyntax.Attribute, value cty.Value) map[string]*variableInput {
 	value, marks := value.Unmark()
 	if t := value.Type(); !t.IsObjectType() && !t.IsMapType() {
-		r.fail("Wrong type of value", fmt.Sprintf(`"vars" is an object, like { workers = 4 }; %s is given.`, article(t)), attr.Expr.Range())
+		r.fail("Wrong type of value", fmt.Sprintf(`"vars" is an object, like { workers = 4 }; %s is given.`, describeType(t)), attr.Expr.Range())
 		return nil
 	}
-	all := map[string]*given{}
+	all := map[string]*variableInput{}
 	for name, v := range value.AsValueMap() {
-		all[name] = &given{expr: attr.Expr, value: v.WithMarks(marks), from: r.inv.Path}
+		all[name] = &variableInput{expr: attr.Expr, value: v.WithMarks(marks), source: r.inv.Path}
 	}
 	return all
 }
 
-// checkInventoryFile refuses a file with the inventory's name that has glyphs. Skipping it would undo them.
+// checkInventoryFile rejects a golem.hosts.hcl that declares glyphs. Silently skipping the file would remove them from
+// the host.
 func (l *loader) checkInventoryFile(dir string) error {
 	name := filepath.Join(dir, InventoryFile)
-	l.note(name)
-	if inv := l.o.Inventory; inv != nil && inv.isFile(name) {
-		return nil // it was read as one
+	l.trackPath(name)
+	if inv := l.opts.Inventory; inv != nil && inv.isFile(name) {
+		return nil // already validated as an inventory
 	}
 	src, err := readSource("inventory", name)
 	if err != nil {
-		return nil //nolint:nilerr // there is none, or it is another user's: a scroll does not need it
+		return nil //nolint:nilerr // a scroll does not need the file, which may be missing or unreadable
 	}
-	file, _ := parseFile(src, name) // a command that uses the inventory tells its mistakes
+	file, _ := parseFile(src, name) // commands that use the inventory report its errors
 	body, ok := file.Body.(*hclsyntax.Body)
 	if !ok {
 		return nil
@@ -361,22 +365,23 @@ func declaresGroup(block *hclsyntax.Block) bool {
 	return slices.ContainsFunc(sortedAttrs(block.Body), func(name string) bool { return !slices.Contains(groupArguments(), name) })
 }
 
-// memberVariables adds what the inventory gives the host. A variable that the scroll does not declare is ignored.
-func (l *loader) memberVariables(known map[string]*variable, values map[string]*given) error {
-	if l.o.Member == nil {
+// addInventoryVariables adds the host's inventory variables to values. It ignores those that the scroll does not
+// declare.
+func (l *loader) addInventoryVariables(known map[string]*variable, values map[string]*variableInput) error {
+	if l.opts.Member == nil {
 		return nil
 	}
-	if inv := l.o.Inventory; inv != nil && inv.file != nil && !anySecret(known) {
-		l.s.Files[inv.Path] = inv.file
+	if inv := l.opts.Inventory; inv != nil && inv.file != nil && !hasSecretVariable(known) {
+		l.result.Files[inv.Path] = inv.file
 	}
-	for _, source := range l.o.Member.vars {
+	for _, source := range l.opts.Member.vars {
 		for name, g := range source.values {
 			if known[name] != nil {
 				values[name] = g
 			}
 		}
 		for _, file := range source.files {
-			if err := l.varFile(file, known, values, true); err != nil {
+			if err := l.readVarFile(file, known, values, true); err != nil {
 				return err
 			}
 		}

@@ -11,11 +11,11 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// This file has what an inventory says about a rollout: needs, before and after.
+// This file reads the rollout arguments of an inventory: needs, before and after.
 
-// A Rollout says how a host takes part in a run of many hosts.
+// A Rollout holds a host's ordering and hooks for a run on many hosts.
 type Rollout struct {
-	// Needs lists the groups whose hosts are done first, with those that they need in turn.
+	// Needs lists the groups whose hosts must finish first, including indirect dependencies.
 	Needs []string
 	// Before and After are the commands that drain the host and bring it back, in the order in which they run.
 	Before, After [][]string
@@ -23,15 +23,15 @@ type Rollout struct {
 	Dir string
 }
 
-// rolloutArguments are a block's part in a Rollout. A command that is not nil and has no words is declared as none.
+// rolloutArguments are the Rollout settings of one block. An empty, non-nil command explicitly means "no command".
 type rolloutArguments struct {
 	needs         []string
 	needsAt       hcl.Range
 	before, after []string
 }
 
-// words returns a command of the inventory.
-func (r *inventoryReader) words(attr *hclsyntax.Attribute, value cty.Value) []string {
+// readCommand reads a before or after command as an argument list.
+func (r *inventoryReader) readCommand(attr *hclsyntax.Attribute, value cty.Value) []string {
 	switch {
 	case value.Type() == cty.String:
 		r.fail("Wrong type of value", fmt.Sprintf(`%q is a list of words, like ["./drain.sh", "web"]. For a line of the shell, write ["sh", "-c", "…"].`,
@@ -39,7 +39,7 @@ func (r *inventoryReader) words(attr *hclsyntax.Attribute, value cty.Value) []st
 	case value.ContainsMarked():
 		r.fail("Value is sensitive", fmt.Sprintf("The plan shows %q. Let the command read its secret from a file.", attr.Name), attr.Expr.Range())
 	default:
-		return append([]string{}, r.texts(attr, value, cty.List(cty.String))...)
+		return append([]string{}, r.readStrings(attr, value, cty.List(cty.String))...)
 	}
 	return nil
 }
@@ -56,19 +56,19 @@ func (r *inventoryReader) checkNeeds(groups map[string]*inventoryBlock) {
 				r.fail("Unknown group", fmt.Sprintf("No host is in a group %q, and no block declares it.%s", needed, didYouMean(needed, r.inv.Groups)), b.needsAt)
 			}
 		}
-		all := neededBy([]string{name}, groups)
+		all := transitiveNeeds([]string{name}, groups)
 		if !slices.Contains(all, name) || slices.Contains(circled, name) {
 			continue
 		}
-		circle := slices.DeleteFunc(all, func(g string) bool { return !slices.Contains(neededBy([]string{g}, groups), name) })
+		circle := slices.DeleteFunc(all, func(g string) bool { return !slices.Contains(transitiveNeeds([]string{g}, groups), name) })
 		circled = append(circled, circle...)
 		r.fail("Groups need each other", fmt.Sprintf("None of these groups can be done first: %s. Remove one of their needs.",
 			strings.Join(circle, ", ")), b.needsAt)
 	}
 }
 
-// neededBy lists the groups that some groups need, directly or not, sorted.
-func neededBy(names []string, groups map[string]*inventoryBlock) []string {
+// transitiveNeeds lists the groups that some groups need, directly or not, sorted.
+func transitiveNeeds(names []string, groups map[string]*inventoryBlock) []string {
 	found := map[string]bool{}
 	for open := slices.Clone(names); len(open) > 0; open = open[1:] {
 		if groups[open[0]] == nil {
@@ -83,7 +83,7 @@ func neededBy(names []string, groups map[string]*inventoryBlock) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// rolloutOf adds up a host's block and those of its groups. The host's own command replaces theirs.
+// rolloutOf merges the rollout settings of a host and its groups. The host's own commands replace those of the groups.
 func rolloutOf(own *inventoryBlock, groups map[string]*inventoryBlock, dir string) Rollout {
 	names := append([]string{"all"}, own.groups...)
 	commands := func(of func(*inventoryBlock) []string) (all [][]string) {
@@ -104,7 +104,7 @@ func rolloutOf(own *inventoryBlock, groups map[string]*inventoryBlock, dir strin
 		return all
 	}
 	r := Rollout{
-		Needs: neededBy(names, groups), Dir: dir,
+		Needs: transitiveNeeds(names, groups), Dir: dir,
 		Before: commands(func(b *inventoryBlock) []string { return b.before }),
 		After:  commands(func(b *inventoryBlock) []string { return b.after }),
 	}

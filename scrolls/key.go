@@ -24,7 +24,7 @@ func MakeKey(kind string, parts ...string) Key {
 	return Key(b.String())
 }
 
-// Steps adds a part that is a path of steps, joined with dots; a dot within a step is written %2E.
+// Steps returns the key extended by one part: the steps joined with dots. A dot within a step is escaped as %2E.
 func (k Key) Steps(steps ...string) Key {
 	var b strings.Builder
 	b.WriteString(string(k))
@@ -38,7 +38,7 @@ func (k Key) Steps(steps ...string) Key {
 	return Key(b.String())
 }
 
-// Member adds a part that is a member, in brackets.
+// Member returns the key extended by one part: a list member in brackets.
 func (k Key) Member(member string) Key {
 	var b strings.Builder
 	b.WriteString(string(k) + ":[")
@@ -47,7 +47,7 @@ func (k Key) Member(member string) Key {
 	return Key(b.String())
 }
 
-// escape writes s with every byte of special, and of what cannot be printed, as %XX.
+// escape writes s to b, and percent-encodes unprintable characters and those in special.
 func escape(b *strings.Builder, s, special string) {
 	for i := 0; i < len(s); {
 		plain := i
@@ -85,7 +85,7 @@ func (k Key) Parts() []string {
 	return parts
 }
 
-// Typed returns the key as people type it: without escapes. Two keys may be typed alike.
+// Typed returns the key without escapes, as a user would type it. Different keys may give the same result.
 func (k Key) Typed() string {
 	if !strings.Contains(string(k), "%") {
 		return string(k)

@@ -2,48 +2,47 @@ package scrolls
 
 import "github.com/zclconf/go-cty/cty"
 
-// A Kind is what the language needs to know of a kind of glyph. It is declared by
-// the kind itself, as data and pure functions: nothing here looks at a host.
+// A Kind is the schema of a kind of glyph, like file or service. It consists of data and pure functions, and never
+// accesses a host.
 type Kind struct {
 	Name    string
-	Version int // of the attribute encoding, stored with every glyph
-	// Doc is one paragraph of Markdown: what a glyph of this kind declares, what is captured, and what undo does.
+	Version int // version of the attribute encoding, stored with every glyph
+	// Doc is one paragraph of Markdown that describes the kind, its backups and its undo.
 	Doc string
-	// LabelAttr names the attribute that a block's label gives when the attribute
-	// is not written ("path" for file "/etc/motd" {}). Empty: the label is a label.
+	// LabelAttr names the attribute that defaults to the block's label ("path" for file "/etc/motd" {}). It may be
+	// empty.
 	LabelAttr string
-	// Divided says that more than LabelAttr makes the key, so that glyphs of one label can be about several things.
+	// Divided means that the key has more parts than LabelAttr, so glyphs with the same label can be different
+	// resources.
 	Divided bool
-	// Local says that what LabelAttr names is nothing on the host: inside a module the
-	// module's path stands before it, unless the glyph has global = true.
+	// Local means that LabelAttr is a name only within golem, not on the host. In a module, it is prefixed with the
+	// module's path, unless the glyph has global = true.
 	Local bool
-	// Renames says that the label alone makes the key, or a part of it, so that another
-	// label means another thing unless moved_from says which it was.
+	// Renames means that the label itself is part of the key. Changing the label then declares a new resource, unless
+	// moved_from names the old key.
 	Renames bool
-	// Combines says that leaves which share a key may write different attributes. Otherwise they must declare the same content.
+	// Combines lets leaves that share a key set different attributes. Otherwise they must declare the same content.
 	Combines bool
-	// NoAdopt, where set, says in sentences why nothing of the kind can be adopted, and what to do instead.
+	// NoAdopt, if set, forbids adopting this kind. It is the error message, and should name an alternative.
 	NoAdopt string
 	Attrs   []Attr
 	// Identity returns the unescaped parts of the key after the kind. It is called on checked attributes only.
 	Identity func(a Attrs) []string
-	// Shape, where set, spells the key of an identity that MakeKey alone cannot: with
-	// steps in a part, or a member in brackets.
+	// Shape, if set, builds the key in place of MakeKey, for keys that need Key.Steps or Key.Member.
 	Shape func(a Attrs) Key
-	// Check says what is wrong with attributes whose types are already right.
+	// Check validates the attributes. Their types have already been checked.
 	Check func(a Attrs) []Problem
-	// Secret, where set, names the attributes that are sensitive because of what the others say.
+	// Secret, if set, returns the attributes that are sensitive because of the values of other attributes.
 	Secret func(a Attrs) []string
-	// Canonical returns the attributes that the content id is made from, where that
-	// is not simply all of them. It must not change its argument.
+	// Canonical, if set, normalizes the attributes before the content id is computed. It must not modify its argument.
 	Canonical func(a Attrs) Attrs
-	// Brings lists what a glyph declares beside itself, as glyphs of other kinds. They stand right beside it, and share its
-	// common arguments. Nil for a kind that is all there is to say.
+	// Brings, if set, returns the glyphs of other kinds that a glyph implies. The loader inserts them next to it, with
+	// the same meta-arguments.
 	Brings func(a Attrs) []Brought
 	// Facts, where set, returns the facts of the host that a glyph changes, by their names in the language's `host`.
 	Facts func(a Attrs) map[string]string
-	// Surface returns the path a glyph is a layer of, and whether it is the base
-	// there (at most one a path). Nil for a kind that is not about a path.
+	// Surface returns the file system path that a glyph changes. base is true if the glyph declares the whole object,
+	// not an edit of it; a path has at most one such glyph. Surface is nil for kinds without a path.
 	Surface func(a Attrs) (path string, base bool)
 }
 
@@ -55,15 +54,15 @@ func (k *Kind) KeyOf(a Attrs) Key {
 	return MakeKey(k.Name, k.Identity(a)...)
 }
 
-// A Brought is a glyph that another one declares beside itself.
+// A Brought is a glyph that another glyph implies (see Kind.Brings).
 type Brought struct {
 	Kind  string
 	Attrs Attrs
-	// After says that it stands right after the glyph that declares it, and not before.
+	// After inserts the glyph after the one that implies it, not before.
 	After bool
-	// Public says that none of its attributes can come from a sensitive value.
+	// Public means that none of the attributes can come from a sensitive value.
 	Public bool
-	// Joins says that it is declared only if another leaf that shares the glyph's key brings it, too.
+	// Joins declares the glyph only if another leaf that shares the implying glyph's key implies it, too.
 	Joins bool
 }
 
@@ -72,32 +71,30 @@ type Attr struct {
 	Name     string
 	Type     cty.Type
 	Required bool
-	// Exact refuses a value that would have to be converted to Type first: a mode
-	// written as a number means something else than its digits.
+	// Exact disables type conversion. For example, a file mode written as a number would not mean its octal digits.
 	Exact bool
-	// Keys marks a list of keys of other glyphs, as a trigger has it.
+	// Keys marks a list of other glyphs' keys, such as a trigger.
 	Keys bool
 	// File marks a string that names a local file, relative to the scroll's
 	// directory: the loader hashes it and puts a FileRef in its place.
 	File bool
-	// URL lets a File be somewhere else: a string with "://" in it stays as it is.
+	// URL lets a File attribute be a URL. The loader leaves a string that contains "://" unchanged.
 	URL bool
-	// Folder marks an attribute that may be a string: then it names a local directory,
-	// and the loader puts its files in its place.
+	// Folder means that a string value names a local directory. The loader replaces it with the directory's files.
 	Folder bool
-	// TypeText is the type for the docs, where it has no good name of its own.
+	// TypeText overrides the name of Type in the docs.
 	TypeText string
-	// Null takes null for a value; elsewhere it means that the attribute is not written.
+	// Null makes null a valid value. Otherwise null means that the attribute is not set.
 	Null bool
-	// Secret says that the value is never shown, wherever it comes from.
+	// Secret makes the value always sensitive.
 	Secret bool
 	// Exposed names the place where every user of the host can read the value: InArguments, InContent, or a file like
 	// "/etc/passwd". The plan warns if the value is sensitive. Empty: there is no such place.
 	Exposed string
-	// Sum says what becomes of its values in leaves that share a key.
+	// Sum is the rule for merging the values of leaves that share a key.
 	Sum SumRule
-	// Hint is added to the message when the type is wrong, and Sensitive when the value is
-	// part of the key, and must not be shown.
+	// Hint is appended to the error for a wrong type. Sensitive is appended to the error for a sensitive value in the
+	// key.
 	Hint      string
 	Sensitive string
 	Default   string // for the docs only, as prose: "0644 for a new file"
@@ -110,9 +107,9 @@ const (
 	InContent   = "the glyph's file" // exposed only if its mode and its directories let every user read it
 )
 
-// A Problem is what a kind finds wrong with one attribute (or, with Attr empty, with the glyph as a whole).
+// A Problem is a validation error in one attribute, or in the whole glyph if Attr is empty.
 type Problem struct {
 	Attr    string
-	Summary string // fixed and nameless: "Path is not absolute"
-	Detail  string // sentences: what is wrong, and what to write instead
+	Summary string // a constant title, like "Path is not absolute"
+	Detail  string // full sentences that describe the error and its fix
 }

@@ -14,45 +14,44 @@ import (
 	"golem/scrolls/internal/funcs"
 )
 
-// What a scroll may ask for. A few lines can ask for all memory there is, by values that
-// double, loops in loops or text that is put into itself.
+// Resource limits for loading. Without them, a few lines with nested loops or doubling values could use all memory.
 const (
 	// maxSourceFile is the largest file of HCL.
 	maxSourceFile = 64 << 20
-	// maxValue bounds one value, all that is in it counted: the bytes of texts, and valueCost for each value.
+	// maxValue limits the total size of one value: the bytes of its strings, plus valueCost for each element.
 	maxValue  = funcs.MaxValue
 	valueCost = 16
 	// maxDeclared bounds the glyphs, and the instances of blocks, of a scroll.
 	maxDeclared = 100_000
-	// maxMemory and maxWork bound what no count sees: what loading adds to the memory in
-	// use, and the processor's time for one expression, or for what is parsed.
-	maxMemory = 2 << 30
-	maxWork   = 30 * time.Second
+	// maxMemory limits the heap's growth during a load. maxCPUTime limits the time to evaluate one expression, or to
+	// parse a module's files. They catch the cases that the limits above miss.
+	maxMemory  = 2 << 30
+	maxCPUTime = 30 * time.Second
 )
 
-// allowance is what loading may take.
-type allowance struct {
-	value    int
-	declared int
-	memory   uint64
-	work     time.Duration
+// loadLimits holds the resource limits of one load.
+type loadLimits struct {
+	valueSize int
+	declared  int
+	memory    uint64
+	cpuTime   time.Duration
 }
 
-var usual = allowance{maxValue, maxDeclared, maxMemory, maxWork}
+var defaultLimits = loadLimits{maxValue, maxDeclared, maxMemory, maxCPUTime}
 
-// A mark is what a loader is at.
-type mark struct {
+// A mark is the source position that a loader is working on.
+type loadPosition struct {
 	at   hcl.Range
 	file *hcl.File
 }
 
-// at notes what is worked out from now on.
-func (l *loader) at(place hcl.Range) {
-	l.now.Store(&mark{at: place, file: l.s.Files[place.Filename]})
+// setPosition records the position being evaluated, for runWithLimits.
+func (l *loader) setPosition(place hcl.Range) {
+	l.position.Store(&loadPosition{at: place, file: l.result.Files[place.Filename]})
 }
 
-// worked is the processor's time that golem has used.
-func worked() time.Duration {
+// cpuTimeUsed returns the processor time that this process has used.
+func cpuTimeUsed() time.Duration {
 	var used syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &used) != nil {
 		return 0
@@ -60,74 +59,74 @@ func worked() time.Duration {
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
-// guarded loads a scroll, and gives up where that takes too much. An expression cannot be
-// stopped: what is given up goes on until the process ends, and a loader is of no use then.
-func (l *loader) guarded(load func() error) (*Scroll, error) {
+// runWithLimits calls load, and fails if it exceeds the memory or time limit. Evaluation cannot be cancelled, so an
+// abandoned load keeps running until the process exits, and the loader must not be reused.
+func (l *loader) runWithLimits(load func() error) (*Scroll, error) {
 	done := make(chan error, 1)
 	go func() { done <- load() }()
 	const every = 20 * time.Millisecond
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	var limit uint64 // of memory; set at the first tick, as most scrolls take less than to ask for it
-	var last *mark
-	since := worked() // of the last mark
+	var limit uint64 // heap limit; set at the first tick, so that short loads skip the costly ReadMemStats
+	var last *loadPosition
+	since := cpuTimeUsed() // processor time at which the position last changed
 	for {
 		select {
 		case err := <-done:
-			return l.loaded(err)
-		case <-l.o.Interrupt:
+			return l.finish(err)
+		case <-l.opts.Interrupt:
 			return nil, context.Canceled
 		case <-tick.C:
 		}
 		if limit == 0 {
-			limit = inUse() + l.may.memory
+			limit = heapSize() + l.limits.memory
 		}
-		now := l.now.Load()
-		if now != last || l.hashing.Load() {
-			last, since = now, worked()
+		now := l.position.Load()
+		if now != last || l.isHashing.Load() {
+			last, since = now, cpuTimeUsed()
 		}
 		switch {
-		case inUse() > limit && stillInUse() > limit:
-			return nil, now.tooMuch(fmt.Sprintf("more than %d MiB of memory", l.may.memory>>20))
-		case worked()-since > l.may.work:
-			return nil, now.tooMuch(fmt.Sprintf("more than %s", l.may.work))
+		case heapSize() > limit && liveHeapSize() > limit:
+			return nil, now.limitError(fmt.Sprintf("more than %d MiB of memory", l.limits.memory>>20))
+		case cpuTimeUsed()-since > l.limits.cpuTime:
+			return nil, now.limitError(fmt.Sprintf("more than %s", l.limits.cpuTime))
 		}
 	}
 }
 
-// loaded is the scroll, once everything has been looked at.
-func (l *loader) loaded(err error) (*Scroll, error) {
+// finish returns the loaded scroll, or the errors of the load.
+func (l *loader) finish(err error) (*Scroll, error) {
 	switch {
 	case err != nil:
 		return nil, err
 	case l.diags.HasErrors():
-		return nil, &Diagnostics{All: quieter(l.diags), Files: l.s.Files}
+		return nil, &Diagnostics{All: dropRepeatedErrors(l.diags), Files: l.result.Files}
 	}
-	l.s.Digest = l.seen.sum()
-	l.s.dropTrees()
-	return l.s, nil
+	l.result.Digest = l.digest.sum()
+	l.result.dropSyntaxTrees()
+	return l.result, nil
 }
 
-func inUse() uint64 {
+func heapSize() uint64 {
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	return memory.HeapAlloc
 }
 
-// stillInUse is inUse without what is left behind already.
-func stillInUse() uint64 {
+// liveHeapSize returns the heap's size after a garbage collection.
+func liveHeapSize() uint64 {
 	runtime.GC()
-	return inUse()
+	return heapSize()
 }
 
-// tooMuch tells what was worked out when too much was taken.
-func (m *mark) tooMuch(what string) error {
+// limitError returns the error for a limit that was exceeded at this position. m may be nil.
+func (m *loadPosition) limitError(amount string) error {
 	if m == nil {
-		return errors.New("load the scroll: it takes " + what)
+		return errors.New("load the scroll: it takes " + amount)
 	}
 	d := &hcl.Diagnostic{
 		Severity: hcl.DiagError, Summary: "Too much to compute", Subject: &m.at,
-		Detail: fmt.Sprintf("Computing this takes %s. Look for nested loops, and for values that double.", what),
+		Detail: fmt.Sprintf("Computing this takes %s. Look for nested loops, and for values that double.", amount),
 	}
 	all := &Diagnostics{All: hcl.Diagnostics{d}, Files: map[string]*hcl.File{}}
 	if m.file != nil {
@@ -136,17 +135,17 @@ func (m *mark) tooMuch(what string) error {
 	return all
 }
 
-// bounded refuses a value that is beyond measure.
-func (l *loader) bounded(value cty.Value, at hcl.Range) bool {
-	if weigh(value, l.may.value) >= 0 {
+// checkValueSize reports whether value is within the size limit, and records an error if not.
+func (l *loader) checkValueSize(value cty.Value, at hcl.Range) bool {
+	if subtractSize(value, l.limits.valueSize) >= 0 {
 		return true
 	}
-	l.fail("Value is too large", fmt.Sprintf("With all that is in it, it takes more than %d MiB. A large file is better named by a file's source.", l.may.value>>20), at)
+	l.fail("Value is too large", fmt.Sprintf("With all that is in it, it takes more than %d MiB. A large file is better named by a file's source.", l.limits.valueSize>>20), at)
 	return false
 }
 
-// weigh is what a value leaves of an allowance; where it is used up, it is not looked at any further.
-func weigh(v cty.Value, left int) int {
+// subtractSize subtracts the size of v from left. It stops as soon as the result is negative.
+func subtractSize(v cty.Value, left int) int {
 	if left -= valueCost; left < 0 {
 		return left
 	}
@@ -159,20 +158,20 @@ func weigh(v cty.Value, left int) int {
 	case t.IsCollectionType() || t.IsTupleType() || t.IsObjectType():
 		for it := v.ElementIterator(); it.Next() && left >= 0; {
 			_, element := it.Element()
-			left = weigh(element, left)
+			left = subtractSize(element, left)
 		}
 	}
 	return left
 }
 
-// more counts what a scroll declares. It says whether there may be so many.
-func (l *loader) more(n int, at hcl.Range) bool {
-	if l.declared += n; l.declared <= l.may.declared {
+// countDeclared counts n more glyphs or instances, and reports whether the total is still within the limit.
+func (l *loader) countDeclared(n int, at hcl.Range) bool {
+	if l.declared += n; l.declared <= l.limits.declared {
 		return true
 	}
-	if !l.full {
-		l.full = true
-		l.fail("Too much is declared", fmt.Sprintf("With these, there are more than %d glyphs and instances in the scroll.", l.may.declared), at)
+	if !l.isOverLimit {
+		l.isOverLimit = true
+		l.fail("Too much is declared", fmt.Sprintf("With these, there are more than %d glyphs and instances in the scroll.", l.limits.declared), at)
 	}
 	return false
 }

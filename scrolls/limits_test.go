@@ -47,7 +47,7 @@ func TestAFewLinesCannotAskForEverything(t *testing.T) {
 }
 
 // small is an allowance that is soon used up.
-func small(o *Options) { o.may = allowance{1 << 20, 1_000, maxMemory, maxWork} }
+func small(o *Options) { o.limits = loadLimits{1 << 20, 1_000, maxMemory, maxCPUTime} }
 
 func last(i int) string {
 	if i == 0 {
@@ -94,15 +94,15 @@ func TestLoadingThatTakesTooMuchIsGivenUp(t *testing.T) {
 	var ends atomic.Bool
 	defer ends.Store(true)
 	for want, c := range map[string]struct {
-		may  allowance
+		may  loadLimits
 		load func() error
 	}{
-		"takes more than 50ms": {allowance{1 << 40, 1 << 40, 1 << 40, 50 * time.Millisecond}, func() error {
+		"takes more than 50ms": {loadLimits{1 << 40, 1 << 40, 1 << 40, 50 * time.Millisecond}, func() error {
 			for n := 0; !ends.Load(); n++ {
 			}
 			return nil
 		}},
-		"takes more than 8 MiB of memory": {allowance{1 << 40, 1 << 40, 8 << 20, time.Hour}, func() error {
+		"takes more than 8 MiB of memory": {loadLimits{1 << 40, 1 << 40, 8 << 20, time.Hour}, func() error {
 			var kept [][]byte
 			for !ends.Load() {
 				if len(kept) < 1024 {
@@ -114,9 +114,9 @@ func TestLoadingThatTakesTooMuchIsGivenUp(t *testing.T) {
 		}},
 	} {
 		runtime.GC() // what other tests left would hide what this one takes
-		l := newLoader(Options{may: c.may})
-		_, err := l.guarded(func() error {
-			l.at(hcl.Range{Filename: "web.hcl", Start: hcl.Pos{Line: 7, Column: 3}})
+		l := newLoader(Options{limits: c.may})
+		_, err := l.runWithLimits(func() error {
+			l.setPosition(hcl.Range{Filename: "web.hcl", Start: hcl.Pos{Line: 7, Column: 3}})
 			return c.load()
 		})
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "web.hcl:7,3") {
@@ -176,7 +176,7 @@ func TestALongListBecomesASetInTimeToBeCounted(t *testing.T) {
 		"file \"a\" {\n  for_each = tomap({ for n in tolist(" + names + ") : n => n })\n  path = each.key\n}\n",
 		"file \"a\" {\n  for_each = setunion([for n in sort(distinct(concat([1], " + names + "))) : join(\"\", [n])])\n  path = each.key\n}\n",
 	} {
-		_, err := loadText(t, text, func(o *Options) { o.may = allowance{maxValue, 1_000, maxMemory, maxWork} })
+		_, err := loadText(t, text, func(o *Options) { o.limits = loadLimits{maxValue, 1_000, maxMemory, maxCPUTime} })
 		if err == nil || !strings.Contains(err.Error(), "Too much is declared") {
 			t.Errorf("%s: %.300v", text, err)
 		}

@@ -16,26 +16,26 @@ import (
 	"golem/scrolls/internal/syntax"
 )
 
-// Options are what a scroll is loaded with: everything that is not written in it.
+// Options are the inputs of a load, other than the scroll's own files.
 type Options struct {
 	Kinds []Kind
-	// Checks are the kinds of checks: they are declared as kinds of glyphs are.
+	// Checks are the kinds of check blocks.
 	Checks []Kind
-	// Data are the kinds of data blocks, and Read looks up what one names. Without Read the scroll is loaded, but cannot be
-	// planned if it has any.
+	// Data are the kinds of data blocks, and Read reads one block's values from the host. If Read is nil, a scroll with
+	// data blocks loads, but cannot be planned.
 	Data []DataKind
 	Read func(g *Glyph) (map[string]string, error)
 	// Facts are the attributes of the host object, as plain values.
 	Facts map[string]any
-	// LeftOut, where set, reports whether the run leaves a glyph out. Such a glyph sets no fact.
+	// LeftOut, if set, reports whether the run excludes a glyph. An excluded glyph does not change Facts.
 	LeftOut func(g *Glyph) bool
 	// Inventory is the language's `hosts`, and Member its entry for this host. Both may be nil.
 	Inventory *Inventory
 	Member    *Member
-	// HostDisk, where set, looks at another host's files: HostPolicy, and those that the scroll names by absolute paths.
+	// HostDisk, if set, reads files on a remote host: HostPolicy, and all absolute paths in the scroll.
 	HostDisk func(DiskQuery) (DiskAnswer, error)
-	// Offline loads the scroll for another host, without a connection. Its Facts and files are open then, as data is
-	// without Read, and so are the secrets that nobody gave.
+	// Offline loads the scroll for a remote host without connecting to it. The host's facts and files are then unknown
+	// values, and so are sensitive variables that have no value.
 	Offline bool
 	// Environ is searched for GOLEM_VAR_x.
 	Environ  []string
@@ -44,125 +44,127 @@ type Options struct {
 	Piped func(name string) ([]byte, error)
 	// Identity is a file with the keys that open encrypted files of variables; "" for none.
 	Identity string
-	// ReadIdentity, where set, returns the bytes of that file.
+	// ReadIdentity, if set, returns the contents of the Identity file.
 	ReadIdentity func() ([]byte, error)
 	Vars         []string // name=value
 	// Name overrides the scroll's own name.
 	Name string
-	// DefaultName is asked for a scroll without a written name, with its Source. If it returns "", the path gives the name.
+	// DefaultName returns the name for a scroll that sets none, given its Source. If it returns "", the name comes from
+	// the path.
 	DefaultName func(source string) string
 	// HostPolicy is a file with the host's own policy; it need not exist.
 	HostPolicy string
-	// Note, where set, is called with the absolute path of everything that is read, or looked for. Calls may come side by side.
+	// Note, if set, is called with the absolute path of every file that the load reads or looks for. Calls may be
+	// concurrent.
 	Note func(path string)
-	// Unsaved has the texts that an editor holds of a scroll's files, by path. They replace the texts on the disk.
+	// Unsaved holds an editor's unsaved buffers by path. They override the files on disk.
 	Unsaved map[string]string
-	// AllowUnset lets variables go without a value, for an editor. Glyphs that use them are checked as far as they are known.
+	// AllowUnset lets variables go without a value, for an editor. Glyphs that use them are checked as far as they are
+	// known.
 	AllowUnset bool
-	// Validating also looks for mistakes in expressions whose values are not known.
+	// Validating also looks for errors in expressions whose values are unknown.
 	Validating bool
 	// Interrupt, when closed, ends the loading with context.Canceled.
 	Interrupt <-chan struct{}
 
-	may allowance // the usual one, where it is none
+	limits loadLimits // zero means defaultLimits
 }
 
-// A loader holds what is known while a scroll is loaded.
+// A loader holds the state of one load.
 type loader struct {
-	o             Options
-	s             *Scroll
-	kinds, checks map[string]*kindInfo
-	data          map[string]*dataInfo
-	diags         hcl.Diagnostics
-	seen          digester
-	facts         cty.Value
-	// in is the module that is loaded, ctx what expressions see: the module's names, or
-	// beside them those of one instance of a block that repeats.
-	in  *scope
-	ctx *hcl.EvalContext
-	// bodies are the modules that were read, by directory; shownDir is the outermost's as the user calls it.
-	bodies   map[string]*hclsyntax.Body
-	shownDir string
-	// parsed has templates by their name and text.
-	parsed map[[2]string]hclsyntax.Expression
-	// unread are the data blocks that could not be read, each with why. missed says for each value that is open for that
-	// which ones it needs, and openAt where a scroll block has such a for_each or when. unsure counts what it leaves open how
-	// many there are of.
-	unread map[string]string
-	missed []string
-	openAt map[string]bool
-	unsure int
-	// offline has the expressions that are open for Options.Offline, and lookedOffline says that the current one asked for
-	// a file of the host. sealed says that an encrypted file of variables stays closed.
-	offline       map[hcl.Range]bool
-	lookedOffline bool
-	sealed        bool
-	// secrets are the sensitive values that expressions have used, and learned the references that were searched for them.
-	secrets mask.Index
-	learned map[reading]bool
-	// public is true for a text that went into a sensitive expression unmarked, and false for one that is declared sensitive.
-	public map[string]bool
-	// skipped has the entries of Scroll.Skipped.
+	opts              Options
+	result            *Scroll
+	kinds, checkKinds map[string]*kindInfo
+	dataKinds         map[string]*dataInfo
+	diags             hcl.Diagnostics
+	digest            digester
+	facts             cty.Value
+	// module is the module being loaded. ctx is its evaluation context, or a child context that adds `each`.
+	module *scope
+	ctx    *hcl.EvalContext
+	// bodies caches parsed modules by directory. displayDir is the root module's directory as the user wrote it.
+	bodies     map[string]*hclsyntax.Body
+	displayDir string
+	// templateCache caches parsed templates by name and text.
+	templateCache map[[2]string]hclsyntax.Expression
+	// readErrors maps each unread data block to the reason. unknownReasons collects those reasons whenever an unknown
+	// value is used. unknownScrolls has the paths of scroll blocks whose for_each or when is unknown. unknownForEach
+	// counts the for_each arguments with unknown keys.
+	readErrors     map[string]string
+	unknownReasons []string
+	unknownScrolls map[string]bool
+	unknownForEach int
+	// offlineExprs has the expressions that are unknown under Options.Offline. neededHostFile is set if the current
+	// expression tried to read a remote file. skippedEncrypted is set if a variable file was not decrypted.
+	offlineExprs     map[hcl.Range]bool
+	neededHostFile   bool
+	skippedEncrypted bool
+	// secrets are the sensitive values that expressions have used. scannedRefs are the references already searched for
+	// them.
+	secrets     mask.Index
+	scannedRefs map[scopedReference]bool
+	// isPublicText is true for a text that went into a sensitive expression unmarked, and false for one that is
+	// declared sensitive.
+	isPublicText map[string]bool
+	// skipped is the set of entries in Scroll.Skipped.
 	skipped map[Skipped]bool
-	// adopted are what the adopt blocks name.
-	adopted []adoption
-	// needs are those of all scroll blocks. places has what scroll blocks stand in a scroll, and around the scroll that
-	// another one stands in, both by path.
-	needs  []need
-	places map[string][]place
-	around map[string]string
-	// claims has the scrolls that claim each word.
+	// adoptions are the instances of all adopt blocks.
+	adoptions []adoption
+	// needs are the dependencies of all scroll blocks. children and parents describe the tree of scrolls, by path.
+	needs    []need
+	children map[string][]childScroll
+	parents  map[string]string
+	// claims maps each claimed name to the scrolls that claim it.
 	claims map[string][]claim
-	// renames are the moved_from of all scroll blocks, and formerPaths the paths that each scroll may have had.
+	// renames are the moved_from arguments of all scroll blocks. formerPaths has each scroll's possible earlier paths.
 	renames     []rename
 	formerPaths map[string][]string
 
-	may      allowance
-	now      atomic.Pointer[mark] // for who watches
-	hashing  atomic.Bool          // a file may have any size, so maxWork does not count that time
-	declared int                  // glyphs, instances and modules
-	full     bool                 // more are declared than may be, which is noted
+	limits      loadLimits
+	position    atomic.Pointer[loadPosition] // read by runWithLimits
+	isHashing   atomic.Bool                  // set while hashing a file, which may have any size; maxCPUTime does not apply
+	declared    int                          // number of glyphs, instances and modules
+	isOverLimit bool                         // declared has exceeded its limit, and the error is recorded
 }
 
 // kindInfo is a kind with its attributes by name.
 type kindInfo struct {
 	Kind
-	attrs map[string]*Attr
-	check bool // a kind of check, not of glyph
-	data  bool // a kind of data block
+	attrs   map[string]*Attr
+	isCheck bool // a kind of check, not of glyph
+	isData  bool // a kind of data block
 }
 
-// one names one of the kind, with its article, whose first letter is given.
-func (k *kindInfo) one(article string) string {
-	if strings.ContainsRune("aeio", rune(k.Name[0])) || k.check && k.Name == "http" {
+// withArticle names the kind for a message, like "an apt" or "A tcp check". article is "a" or "A".
+func (k *kindInfo) withArticle(article string) string {
+	if strings.ContainsRune("aeio", rune(k.Name[0])) || k.isCheck && k.Name == "http" {
 		article += "n"
 	}
-	if k.check {
+	if k.isCheck {
 		return article + " " + k.Name + " check"
 	}
-	if k.data {
+	if k.isData {
 		return article + fmt.Sprintf(" data %q block", k.Name)
 	}
 	return article + " " + k.Name
 }
 
-// Load reads a scroll: a .hcl file, or a directory whose .hcl files are read in name
-// order as one. Mistakes in it are *Diagnostics, all of them at once; anything else
-// is an ordinary error. What cannot be read is never taken for an empty scroll.
+// Load reads a scroll from a .hcl file, or from all .hcl files of a directory in name order. Errors in the source are
+// returned together as *Diagnostics. An unreadable scroll is an error, never an empty scroll.
 func Load(path string, o Options) (*Scroll, error) {
-	return loadWithOwnFacts(o, func(o Options) (*Scroll, error) {
+	return loadWithDeclaredFacts(o, func(o Options) (*Scroll, error) {
 		l := newLoader(o)
-		return l.guarded(func() error { return l.read(path, l.evaluate) })
+		return l.runWithLimits(func() error { return l.parseScroll(path, l.evaluate) })
 	})
 }
 
-// read parses the files of a scroll and hands them on, unless something is wrong with them.
-func (l *loader) read(path string, then func(bodies []*hclsyntax.Body, vars []string) error) error {
-	files, vars, err := l.find(path)
+// parseScroll parses the files of a scroll and, if they have no errors, passes them to then.
+func (l *loader) parseScroll(path string, then func(bodies []*hclsyntax.Body, vars []string) error) error {
+	files, vars, err := l.findFiles(path)
 	if err != nil {
 		return err
 	}
-	bodies, err := l.parse(files, "")
+	bodies, err := l.parseFiles(files, "")
 	if err != nil || l.diags.HasErrors() {
 		return err
 	}
@@ -176,11 +178,11 @@ func LoadText(text string, o Options) (*Scroll, error) {
 	if err := syntax.Check([]byte(text), name); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
-	return l.guarded(func() error {
+	return l.runWithLimits(func() error {
 		file, diags := parseFile([]byte(text), name)
 		l.diags = append(l.diags, diags...)
-		l.s.Files[name] = file
-		l.s.Source, l.s.Dir = name, "/"
+		l.result.Files[name] = file
+		l.result.Source, l.result.Dir = name, "/"
 		body, ok := file.Body.(*hclsyntax.Body)
 		if !ok || diags.HasErrors() {
 			return nil
@@ -191,17 +193,17 @@ func LoadText(text string, o Options) (*Scroll, error) {
 
 func newLoader(o Options) *loader {
 	l := &loader{
-		o: o, s: &Scroll{Files: map[string]*hcl.File{}, Policies: map[string]Policy{}},
-		facts: hostValue(o), bodies: map[string]*hclsyntax.Body{}, places: map[string][]place{}, around: map[string]string{},
-		data: indexData(o.Data), unread: map[string]string{}, openAt: map[string]bool{},
+		opts: o, result: &Scroll{Files: map[string]*hcl.File{}, Policies: map[string]Policy{}},
+		facts: hostValue(o), bodies: map[string]*hclsyntax.Body{}, children: map[string][]childScroll{}, parents: map[string]string{},
+		dataKinds: indexData(o.Data), readErrors: map[string]string{}, unknownScrolls: map[string]bool{},
 		claims: map[string][]claim{}, formerPaths: map[string][]string{},
-		may: cmp.Or(o.may, usual), learned: map[reading]bool{}, public: map[string]bool{}, skipped: map[Skipped]bool{},
+		limits: cmp.Or(o.limits, defaultLimits), scannedRefs: map[scopedReference]bool{}, isPublicText: map[string]bool{}, skipped: map[Skipped]bool{},
 	}
 	if o.Member != nil {
-		l.s.Entry = o.Member.Name
+		l.result.Entry = o.Member.Name
 	}
 	if o.Offline {
-		l.unread["host"], l.offline = offlineReason, map[hcl.Range]bool{}
+		l.readErrors["host"], l.offlineExprs = offlineReason, map[hcl.Range]bool{}
 	}
 	index := func(kinds []Kind) map[string]*kindInfo {
 		all := map[string]*kindInfo{}
@@ -214,56 +216,56 @@ func newLoader(o Options) *loader {
 		}
 		return all
 	}
-	l.kinds, l.checks = index(o.Kinds), index(o.Checks)
-	for _, check := range l.checks {
-		check.check = true
+	l.kinds, l.checkKinds = index(o.Kinds), index(o.Checks)
+	for _, check := range l.checkKinds {
+		check.isCheck = true
 	}
 	return l
 }
 
 // evaluate turns the parsed bodies into the scroll.
 func (l *loader) evaluate(bodies []*hclsyntax.Body, varFiles []string) error {
-	root := merge(bodies)
-	if err := l.resolve(root, varFiles); err != nil || l.diags.HasErrors() {
+	root := mergeBodies(bodies)
+	if err := l.resolveRoot(root, varFiles); err != nil || l.diags.HasErrors() {
 		return err
 	}
-	named := l.name(root)
-	policy, err := l.hostPolicy()
+	named := l.readName(root)
+	policy, err := l.readHostPolicy()
 	if err != nil {
 		return err
 	}
-	l.moduleTop(policy)
-	l.connect()
+	l.readModuleBody(policy)
+	l.resolveNeeds()
 	l.checkRenames()
 	if l.diags.HasErrors() {
 		return nil
 	}
-	l.s.Written = writes(root)
+	l.result.Written = hasGlyphsOrModules(root)
 	l.checkEmpty(root, named)
 	l.checkKeys()
 	l.markAdopted()
 	return nil
 }
 
-// resolve gives the names of the outermost module their values.
-func (l *loader) resolve(root *hclsyntax.Body, varFiles []string) error {
-	dir, err := filepath.EvalSymlinks(l.s.Dir)
+// resolveRoot evaluates the variables, locals, modules and outputs of the root module.
+func (l *loader) resolveRoot(root *hclsyntax.Body, varFiles []string) error {
+	dir, err := filepath.EvalSymlinks(l.result.Dir)
 	if err != nil {
-		dir = l.s.Dir
+		dir = l.result.Dir
 	}
-	l.in = l.newScope(nil, dir, "", "", root)
-	l.ctx = l.in.ctx
-	if err := l.variables(root, varFiles); err != nil {
+	l.module = l.newScope(nil, dir, "", "", root)
+	l.ctx = l.module.ctx
+	if err := l.resolveVariables(root, varFiles); err != nil {
 		return err
 	}
 	if l.diags.HasErrors() {
 		return nil
 	}
-	l.names(root)
+	l.resolveNames(root)
 	if l.diags.HasErrors() {
 		return nil
 	}
-	if l.validateLate(); l.diags.HasErrors() {
+	if l.runLateValidations(); l.diags.HasErrors() {
 		return nil
 	}
 	l.readOutputs(root)
@@ -276,7 +278,7 @@ func sortedAttrs(body *hclsyntax.Body) []string {
 		name string
 		at   *hcl.Range
 	}
-	all := make([]place, 0, 8) // few have more
+	all := make([]place, 0, 8) // enough for most blocks
 	for name, attr := range body.Attributes {
 		all = append(all, place{name, &attr.SrcRange})
 	}
@@ -290,39 +292,39 @@ func sortedAttrs(body *hclsyntax.Body) []string {
 	return names
 }
 
-// checkEmpty refuses a scroll that declares nothing without saying so.
+// checkEmpty rejects a scroll without glyphs, unless it sets a name, which shows that it is empty on purpose.
 func (l *loader) checkEmpty(root *hclsyntax.Body, named bool) {
-	if len(l.s.Glyphs()) > 0 || named || len(l.missed) > 0 {
+	if len(l.result.Glyphs()) > 0 || named || len(l.unknownReasons) > 0 {
 		return
 	}
 	l.fail("Scroll declares nothing",
 		"The scroll has no glyph (resource). Add one, like file \"/etc/motd\" { content = \"hello\" }. To undo everything, "+
 			"run golem destroy, or declare an empty scroll with only name = \"…\".",
-		top(root))
+		startOfFile(root))
 }
 
-// writes says whether a glyph or a module is written in a scroll.
-func writes(body *hclsyntax.Body) bool {
+// hasGlyphsOrModules reports whether body contains a glyph block or includes a module, at any depth.
+func hasGlyphsOrModules(body *hclsyntax.Body) bool {
 	return slices.ContainsFunc(body.Blocks, func(block *hclsyntax.Block) bool {
 		switch block.Type {
 		case "variable", "locals", "output", "data", "policy", "adopt", "check", "precondition":
 			return false
 		case "scroll":
-			return block.Body.Attributes["source"] != nil || writes(block.Body)
+			return block.Body.Attributes["source"] != nil || hasGlyphsOrModules(block.Body)
 		}
 		return true
 	})
 }
 
-// top is the place of what is wrong with a scroll as a whole.
-func top(root *hclsyntax.Body) hcl.Range {
+// startOfFile returns the position for errors about the scroll as a whole.
+func startOfFile(root *hclsyntax.Body) hcl.Range {
 	return hcl.Range{Filename: root.SrcRange.Filename, Start: hcl.InitialPos, End: hcl.InitialPos}
 }
 
-// fail notes a mistake. A value that only the host could tell has none.
+// fail records an error, unless it is about a value that is unknown under Options.Offline.
 func (l *loader) fail(summary, detail string, at hcl.Range) {
-	if l.offline[at] {
-		l.missed = append(l.missed, offlineReason)
+	if l.offlineExprs[at] {
+		l.unknownReasons = append(l.unknownReasons, offlineReason)
 		return
 	}
 	l.diags = append(l.diags, &hcl.Diagnostic{Severity: hcl.DiagError, Summary: summary, Detail: detail, Subject: &at})

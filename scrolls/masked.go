@@ -12,31 +12,31 @@ import (
 	"golem/scrolls/internal/mask"
 )
 
-// A masker evaluates a sensitive expression once more, with a token in the place of each sensitive part (ADR 0106). It builds
-// its result from unmarked values and tokens alone. An expression that it cannot take apart becomes one token.
+// A masker evaluates a sensitive expression once more, with a token in the place of each sensitive part (ADR 0106). It
+// builds its result from unmarked values and tokens alone. An expression that it cannot take apart becomes one token.
 type masker struct {
 	l   *loader
 	ctx *hcl.EvalContext
-	// bound has the masked variables of the template and the loops around the expression.
-	bound map[string]cty.Value
+	// maskedVars has the masked variables of the template and the loops around the expression.
+	maskedVars map[string]cty.Value
 }
 
-// A definition is the expression of a local or of a module's input, with the place where it is evaluated.
+// A definition is the expression of a local or a module input, with the scope and context to evaluate it in.
 type definition struct {
-	expr hclsyntax.Expression
-	in   *scope
-	ctx  *hcl.EvalContext
+	expr  hclsyntax.Expression
+	scope *scope
+	ctx   *hcl.EvalContext
 
 	masked       cty.Value
 	isMasked, ok bool
 }
 
-// keepsTokens are the functions that neither cut nor recode the letters and digits of their arguments.
-var keepsTokens = []string{"chomp", "concat", "flatten", "indent", "join", "jsonencode", "merge", "trimspace", "yamlencode"}
+// tokenSafeFuncs are the functions that pass a token in their arguments through unchanged.
+var tokenSafeFuncs = []string{"chomp", "concat", "flatten", "indent", "join", "jsonencode", "merge", "trimspace", "yamlencode"}
 
-// noteMasked adds a sensitive text to the glyph's Masked, if any part of the text is public.
-func (l *loader) noteMasked(g *Glyph, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
-	value, ok := masker{l: l, ctx: ctx}.value(attr.Expr)
+// recordMasked adds a sensitive text to the glyph's Masked, if any part of the text is public.
+func (l *loader) recordMasked(g *Glyph, attr *hclsyntax.Attribute, ctx *hcl.EvalContext) {
+	value, ok := masker{l: l, ctx: ctx}.mask(attr.Expr)
 	if !ok || value.Type() != cty.String || strings.TrimSpace(mask.ReplaceTokens(value.AsString(), "")) == "" {
 		return
 	}
@@ -46,8 +46,8 @@ func (l *loader) noteMasked(g *Glyph, attr *hclsyntax.Attribute, ctx *hcl.EvalCo
 	g.Masked[attr.Name] = value.AsString()
 }
 
-// value returns the masked value of an expression. It fails if a condition or a loop is sensitive.
-func (m masker) value(expr hclsyntax.Expression) (cty.Value, bool) {
+// mask returns the masked value of an expression. It fails if a condition or a loop is sensitive.
+func (m masker) mask(expr hclsyntax.Expression) (cty.Value, bool) {
 	actual, diags := expr.Value(m.ctx)
 	if diags.HasErrors() || !actual.IsWhollyKnown() {
 		return cty.NilVal, false
@@ -55,49 +55,50 @@ func (m masker) value(expr hclsyntax.Expression) (cty.Value, bool) {
 	if !actual.ContainsMarked() {
 		return actual, true
 	}
-	masked, ok := m.byParts(expr)
+	masked, ok := m.maskParts(expr)
 	if ok && masked.Type() == cty.NilType {
 		masked = withTokens(actual)
 	}
 	return masked, ok
 }
 
-// byParts masks the parts of an expression, and puts them together. It returns cty.NilVal if it does not know the parts.
-func (m masker) byParts(expr hclsyntax.Expression) (cty.Value, bool) {
+// maskParts masks each subexpression and combines the results. It returns cty.NilVal for an unsupported type of
+// expression.
+func (m masker) maskParts(expr hclsyntax.Expression) (cty.Value, bool) {
 	switch e := expr.(type) {
 	case *hclsyntax.ParenthesesExpr:
-		return m.value(e.Expression)
+		return m.mask(e.Expression)
 	case *hclsyntax.TemplateWrapExpr:
-		return m.value(e.Wrapped)
+		return m.mask(e.Wrapped)
 	case *hclsyntax.TemplateExpr:
-		parts, ok := m.literals(e.Parts...)
-		return m.assemble(&hclsyntax.TemplateExpr{Parts: parts}), ok
+		parts, ok := m.maskToLiterals(e.Parts...)
+		return m.evalUnmarked(&hclsyntax.TemplateExpr{Parts: parts}), ok
 	case *hclsyntax.TemplateJoinExpr:
-		if tuple, ok := m.literals(e.Tuple); ok {
-			return m.assemble(&hclsyntax.TemplateJoinExpr{Tuple: tuple[0]}), true
+		if tuple, ok := m.maskToLiterals(e.Tuple); ok {
+			return m.evalUnmarked(&hclsyntax.TemplateJoinExpr{Tuple: tuple[0]}), true
 		}
 		return cty.NilVal, false
 	case *hclsyntax.TupleConsExpr:
-		elements, ok := m.literals(e.Exprs...)
-		return m.assemble(&hclsyntax.TupleConsExpr{Exprs: elements}), ok
+		elements, ok := m.maskToLiterals(e.Exprs...)
+		return m.evalUnmarked(&hclsyntax.TupleConsExpr{Exprs: elements}), ok
 	case *hclsyntax.ObjectConsExpr:
-		return m.object(e)
+		return m.maskObject(e)
 	case *hclsyntax.ConditionalExpr:
-		return m.chosen(e)
+		return m.maskConditional(e)
 	case *hclsyntax.ForExpr:
-		return m.loop(e)
+		return m.maskLoop(e)
 	case *hclsyntax.ScopeTraversalExpr:
-		return m.reference(e.Traversal)
+		return m.maskReference(e.Traversal)
 	case *hclsyntax.FunctionCallExpr:
-		return m.call(e)
+		return m.maskCall(e)
 	}
 	return cty.NilVal, true
 }
 
-// literals returns the masked values of expressions as literals.
-func (m masker) literals(exprs ...hclsyntax.Expression) (all []hclsyntax.Expression, ok bool) {
+// maskToLiterals returns the masked values of expressions as literals.
+func (m masker) maskToLiterals(exprs ...hclsyntax.Expression) (all []hclsyntax.Expression, ok bool) {
 	for _, expr := range exprs {
-		value, ok := m.value(expr)
+		value, ok := m.mask(expr)
 		if !ok {
 			return nil, false
 		}
@@ -106,8 +107,8 @@ func (m masker) literals(exprs ...hclsyntax.Expression) (all []hclsyntax.Express
 	return all, true
 }
 
-// assemble returns the value of an expression; cty.NilVal if that is sensitive, or if a token does not fit its place.
-func (m masker) assemble(expr hclsyntax.Expression) cty.Value {
+// evalUnmarked evaluates expr. It returns cty.NilVal if the result is sensitive, or if a token causes an error.
+func (m masker) evalUnmarked(expr hclsyntax.Expression) cty.Value {
 	value, diags := expr.Value(m.ctx)
 	if diags.HasErrors() || value.ContainsMarked() {
 		return cty.NilVal
@@ -115,29 +116,29 @@ func (m masker) assemble(expr hclsyntax.Expression) cty.Value {
 	return value
 }
 
-func (m masker) object(e *hclsyntax.ObjectConsExpr) (cty.Value, bool) {
+func (m masker) maskObject(e *hclsyntax.ObjectConsExpr) (cty.Value, bool) {
 	items := slices.Clone(e.Items)
 	for i := range items {
-		value, ok := m.literals(items[i].ValueExpr)
+		value, ok := m.maskToLiterals(items[i].ValueExpr)
 		if !ok {
 			return cty.NilVal, false
 		}
 		items[i].ValueExpr = value[0]
 	}
-	return m.assemble(&hclsyntax.ObjectConsExpr{Items: items}), true
+	return m.evalUnmarked(&hclsyntax.ObjectConsExpr{Items: items}), true
 }
 
-func (m masker) chosen(e *hclsyntax.ConditionalExpr) (cty.Value, bool) {
-	switch condition := m.assemble(e.Condition); {
+func (m masker) maskConditional(e *hclsyntax.ConditionalExpr) (cty.Value, bool) {
+	switch condition := m.evalUnmarked(e.Condition); {
 	case condition.Type() != cty.Bool:
 		return cty.NilVal, false
 	case condition.True():
-		return m.value(e.TrueResult)
+		return m.mask(e.TrueResult)
 	}
-	return m.value(e.FalseResult)
+	return m.mask(e.FalseResult)
 }
 
-func (m masker) loop(e *hclsyntax.ForExpr) (cty.Value, bool) {
+func (m masker) maskLoop(e *hclsyntax.ForExpr) (cty.Value, bool) {
 	collection, diags := e.CollExpr.Value(m.ctx)
 	if diags.HasErrors() || collection.IsMarked() {
 		return cty.NilVal, false
@@ -149,10 +150,10 @@ func (m masker) loop(e *hclsyntax.ForExpr) (cty.Value, bool) {
 	for key, element := range collection.Elements() {
 		inner := masker{m.l, m.ctx.NewChild(), map[string]cty.Value{}}
 		inner.ctx.Variables = map[string]cty.Value{e.KeyVar: key, e.ValVar: element}
-		maps.Copy(inner.bound, m.bound)
-		inner.bound[e.KeyVar], inner.bound[e.ValVar] = key, withTokens(element)
+		maps.Copy(inner.maskedVars, m.maskedVars)
+		inner.maskedVars[e.KeyVar], inner.maskedVars[e.ValVar] = key, withTokens(element)
 		if e.CondExpr != nil {
-			isTaken := inner.assemble(e.CondExpr)
+			isTaken := inner.evalUnmarked(e.CondExpr)
 			if isTaken.Type() != cty.Bool {
 				return cty.NilVal, false
 			}
@@ -160,7 +161,7 @@ func (m masker) loop(e *hclsyntax.ForExpr) (cty.Value, bool) {
 				continue
 			}
 		}
-		result, ok := inner.value(e.ValExpr)
+		result, ok := inner.mask(e.ValExpr)
 		if !ok {
 			return cty.NilVal, false
 		}
@@ -169,19 +170,19 @@ func (m masker) loop(e *hclsyntax.ForExpr) (cty.Value, bool) {
 	return cty.TupleVal(results), true
 }
 
-// reference follows a name to the expression that has made its value.
-func (m masker) reference(traversal hcl.Traversal) (cty.Value, bool) {
-	root, name := reference(traversal)
-	whole, isBound := m.bound[root]
+// maskReference masks a variable or local by masking the expression that defines it.
+func (m masker) maskReference(traversal hcl.Traversal) (cty.Value, bool) {
+	root, name := splitReference(traversal)
+	whole, isBound := m.maskedVars[root]
 	rest := traversal[1:]
 	if !isBound {
-		d := m.l.in.definitions[root+"."+name]
+		d := m.l.module.definitions[root+"."+name]
 		if d == nil {
 			return cty.NilVal, true
 		}
 		if !d.isMasked {
-			leave := m.l.enter(d.in, d.ctx)
-			d.masked, d.ok = masker{l: m.l, ctx: d.ctx}.value(d.expr)
+			leave := m.l.enterScope(d.scope, d.ctx)
+			d.masked, d.ok = masker{l: m.l, ctx: d.ctx}.mask(d.expr)
 			d.isMasked = true
 			leave()
 		}
@@ -190,41 +191,41 @@ func (m masker) reference(traversal hcl.Traversal) (cty.Value, bool) {
 		}
 		whole, rest = d.masked, traversal[2:]
 	}
-	return m.assemble(&hclsyntax.RelativeTraversalExpr{Source: &hclsyntax.LiteralValueExpr{Val: whole}, Traversal: rest}), true
+	return m.evalUnmarked(&hclsyntax.RelativeTraversalExpr{Source: &hclsyntax.LiteralValueExpr{Val: whole}, Traversal: rest}), true
 }
 
-func (m masker) call(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
+func (m masker) maskCall(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
 	isTemplate := e.Name == "templatefile" || e.Name == "templatestring"
 	if isTemplate && !e.ExpandFinal {
-		return m.template(e)
+		return m.maskTemplate(e)
 	}
-	if !slices.Contains(keepsTokens, e.Name) {
+	if !slices.Contains(tokenSafeFuncs, e.Name) {
 		return cty.NilVal, true
 	}
-	args, ok := m.literals(e.Args...)
+	args, ok := m.maskToLiterals(e.Args...)
 	if !ok {
 		return cty.NilVal, false
 	}
-	return m.assemble(&hclsyntax.FunctionCallExpr{Name: e.Name, Args: args, ExpandFinal: e.ExpandFinal}), true
+	return m.evalUnmarked(&hclsyntax.FunctionCallExpr{Name: e.Name, Args: args, ExpandFinal: e.ExpandFinal}), true
 }
 
-func (m masker) template(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
+func (m masker) maskTemplate(e *hclsyntax.FunctionCallExpr) (cty.Value, bool) {
 	text := e.Args[0]
 	if e.Name == "templatefile" {
 		text = &hclsyntax.FunctionCallExpr{Name: "file", Args: e.Args[:1]}
 	}
-	source := m.assemble(text)
+	source := m.evalUnmarked(text)
 	vars, diags := e.Args[1].Value(m.ctx)
 	if diags.HasErrors() || vars.IsMarked() || source.Type() != cty.String {
 		return cty.NilVal, true
 	}
-	masked, ok := m.value(e.Args[1])
+	masked, ok := m.mask(e.Args[1])
 	expr, err := m.l.parseTemplate(source.AsString(), "the template")
 	if !ok || err != nil || !masked.CanIterateElements() {
 		return cty.NilVal, false
 	}
-	ctx := &hcl.EvalContext{Variables: vars.AsValueMap(), Functions: m.l.in.ctx.Functions}
-	return masker{m.l, ctx, masked.AsValueMap()}.value(expr)
+	ctx := &hcl.EvalContext{Variables: vars.AsValueMap(), Functions: m.l.module.ctx.Functions}
+	return masker{m.l, ctx, masked.AsValueMap()}.mask(expr)
 }
 
 // withTokens returns a value with a token for each marked value in it.
@@ -235,8 +236,8 @@ func withTokens(value cty.Value) cty.Value {
 	})
 }
 
-// MaskedDiff returns the changed lines of an argument that has sensitive parts in either version of a glyph. It returns "" if
-// the text stays hidden whole. unified makes the diff of two texts, without lines around a change.
+// MaskedDiff returns the changed lines of an argument that has sensitive parts in either version of a glyph. It returns
+// "" if the whole text must be hidden. unified returns a unified diff without context lines.
 func MaskedDiff(old, next *Glyph, attr string, unified func(old, next []byte) string) string {
 	from, isOldKnown := old.maskedText(attr)
 	to, isNextKnown := next.maskedText(attr)

@@ -111,19 +111,19 @@ func TestManyMistakesAreToldInLittleTime(t *testing.T) {
 	for i := range n {
 		fmt.Fprintf(&text, "file \"etc/%d\" {\n  content = \"\"\n}\n", i)
 	}
-	start := worked()
+	start := cpuTimeUsed()
 	_, err := loadText(t, text.String())
-	loading := worked() - start
+	loading := cpuTimeUsed() - start
 	var mistakes *Diagnostics
 	if !errors.As(err, &mistakes) || len(mistakes.All) != n {
 		t.Fatalf("%.200v", err)
 	}
 	var b strings.Builder
-	start = worked()
+	start = cpuTimeUsed()
 	if err := mistakes.Write(&b, 80, false); err != nil {
 		t.Fatal(err)
 	}
-	if telling := worked() - start; telling > 5*loading {
+	if telling := cpuTimeUsed() - start; telling > 5*loading {
 		t.Errorf("finding them takes %s, telling them %s", loading, telling)
 	}
 	for _, want := range []string{

@@ -13,14 +13,14 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// maxModules bounds how deep modules include each other.
-const maxModules = 32
+// maxModuleDepth limits the nesting of modules.
+const maxModuleDepth = 32
 
-// callArguments are those of a scroll block that are no inputs of its module.
+// callArguments are the arguments of a scroll block that are not inputs of its module.
 var callArguments = []string{"source", "for_each", "when", "needs", "moved_from", "claims"}
 
-// isInput says whether an argument of a scroll block goes to its module. needs, moved_from and claims do where the module
-// has such a variable.
+// isInput reports whether an argument of a scroll block is an input of its module. needs, moved_from and claims are
+// inputs only if the module declares a variable of that name.
 func isInput(name string, module *hclsyntax.Body) bool {
 	switch name {
 	case "needs", "moved_from", "claims":
@@ -31,18 +31,20 @@ func isInput(name string, module *hclsyntax.Body) bool {
 	return !slices.Contains(callArguments, name)
 }
 
-// callArgument returns an argument of the scroll block at path; nil if it is not written, or is an input of the block's module.
+// callArgument returns an argument of the scroll block at path; nil if it is not written, or is an input of the block's
+// module.
 func (l *loader) callArgument(block *hclsyntax.Block, path, name string) *hclsyntax.Attribute {
 	attr := block.Body.Attributes[name]
-	if module := l.in.modules[path]; attr != nil && module != nil && isInput(name, module.body) {
+	if module := l.module.modules[path]; attr != nil && module != nil && isInput(name, module.body) {
 		return nil
 	}
 	return attr
 }
 
-// shownValue evaluates an argument of a scroll that messages show. ok is false for null, and with a mistake noted.
-func (l *loader) shownValue(attr *hclsyntax.Attribute) (value cty.Value, ok bool) {
-	value, ok = l.publicValue(attr.Expr, l.ctx)
+// evalPublicArgument evaluates a scroll block's argument that must not be sensitive. ok is false for null, and after an
+// error.
+func (l *loader) evalPublicArgument(attr *hclsyntax.Attribute) (value cty.Value, ok bool) {
+	value, ok = l.evalPublic(attr.Expr, l.ctx)
 	if !ok || value.IsNull() {
 		return value, false
 	}
@@ -53,13 +55,13 @@ func (l *loader) shownValue(attr *hclsyntax.Attribute) (value cty.Value, ok bool
 	return value, true
 }
 
-// include loads the module that a scroll block names, with the inputs that the block gives, as its variables,
-// locals and outputs; nil with a mistake noted. path is the block's below the root.
-func (l *loader) include(block *hclsyntax.Block, path string) *scope {
+// loadModule loads the module of the scroll block at path, and evaluates its variables, locals and outputs. It returns
+// nil after recording an error.
+func (l *loader) loadModule(block *hclsyntax.Block, path string) *scope {
 	before := len(l.diags)
 	attr := block.Body.Attributes["source"]
 	dir, shown, ok := l.moduleDir(attr)
-	if !ok || !l.more(1, attr.Expr.Range()) {
+	if !ok || !l.countDeclared(1, attr.Expr.Range()) {
 		return nil
 	}
 	body, err := l.moduleBody(dir, shown)
@@ -69,23 +71,23 @@ func (l *loader) include(block *hclsyntax.Block, path string) *scope {
 	if l.diags[before:].HasErrors() {
 		return nil
 	}
-	s := l.newScope(l.in, dir, shown, path, body)
+	s := l.newScope(l.module, dir, shown, path, body)
 	s.includedAt = block.DefRange()
-	inputs := l.inputs(block, body)
+	inputs := l.evalInputs(block, body)
 	for name, input := range inputs {
 		if input.value.IsMarked() && input.value.Type() == cty.String {
-			s.definitions["var."+name] = &definition{expr: block.Body.Attributes[name].Expr, in: l.in, ctx: l.ctx}
+			s.definitions["var."+name] = &definition{expr: block.Body.Attributes[name].Expr, scope: l.module, ctx: l.ctx}
 		}
 	}
-	leave := l.enter(s, s.ctx)
+	leave := l.enterScope(s, s.ctx)
 	defer leave()
-	l.moduleName(body)
-	l.moduleVariables(block, inputs)
+	l.checkModuleArguments(body)
+	l.assignInputs(block, inputs)
 	if !l.diags[before:].HasErrors() {
-		l.names(body)
+		l.resolveNames(body)
 	}
 	if !l.diags[before:].HasErrors() {
-		l.validateLate()
+		l.runLateValidations()
 	}
 	if l.diags[before:].HasErrors() {
 		return nil
@@ -94,8 +96,8 @@ func (l *loader) include(block *hclsyntax.Block, path string) *scope {
 	return s
 }
 
-// moduleDir is the directory that a source names. It is written out, so that the tree of
-// a scroll can be read off its files.
+// moduleDir resolves a source argument to a directory. The argument must be a constant, so that the module tree is
+// evident from the files alone.
 func (l *loader) moduleDir(attr *hclsyntax.Attribute) (dir, shown string, ok bool) {
 	wrong := func(summary, format string, args ...any) (string, string, bool) {
 		l.fail(summary, fmt.Sprintf(format, args...), attr.Expr.Range())
@@ -110,20 +112,20 @@ func (l *loader) moduleDir(attr *hclsyntax.Attribute) (dir, shown string, ok boo
 	case strings.HasPrefix(name, "./"), strings.HasPrefix(name, "../"), name == ".", name == "..", filepath.IsAbs(name):
 	case strings.Contains(name, "://"), strings.Contains(name, "::"), strings.Contains(name, "@"):
 		return wrong("Source is not a directory", "%q is not on this host, and golem fetches no modules: put the directory beside the scroll, and name it as \"./modules/NAME\".", name)
-	case strings.Contains(name, "/") && !isDir(l.abs(name)):
+	case strings.Contains(name, "/") && !isDir(l.absPath(name)):
 		return wrong("Source is not a directory", "There is no directory %q here, and golem fetches no modules: put the directory beside the scroll, and name it as \"./modules/NAME\".", name)
 	default:
 		return wrong("Source is not a directory", "A module is a directory, relative to this one's: %q begins with neither \"./\" nor \"../\". Did you mean %q?", name, "./"+name)
 	}
-	dir = l.abs(name)
-	l.note(dir)
+	dir = l.absPath(name)
+	l.trackPath(dir)
 	real, err := filepath.EvalSymlinks(dir)
 	if err != nil {
-		return wrong("Module cannot be read", "%q: %s.", name, bare(err))
+		return wrong("Module cannot be read", "%q: %s.", name, unwrapPathError(err))
 	}
 	depth := 0
 	circle := []string{l.moduleTitle(real)}
-	for s := l.in; s != nil; s = s.above {
+	for s := l.module; s != nil; s = s.parent {
 		depth++
 		circle = append(circle, l.moduleTitle(s.dir))
 		if s.dir == real {
@@ -131,14 +133,14 @@ func (l *loader) moduleDir(attr *hclsyntax.Attribute) (dir, shown string, ok boo
 			return wrong("Modules include each other in a circle", "%s.", strings.Join(circle, " → "))
 		}
 	}
-	if depth > maxModules {
-		return wrong("Modules are nested too deep", "There are more than %d in each other.", maxModules)
+	if depth > maxModuleDepth {
+		return wrong("Modules are nested too deep", "There are more than %d in each other.", maxModuleDepth)
 	}
-	return real, beneath(l.in.shown, name), true
+	return real, resolvePath(l.module.displayDir, name), true
 }
 
-// beneath joins a directory and a name, unless the name is absolute.
-func beneath(dir, name string) string {
+// resolvePath joins a directory and a name, unless the name is absolute.
+func resolvePath(dir, name string) string {
 	if filepath.IsAbs(name) {
 		return filepath.Clean(name)
 	}
@@ -150,76 +152,77 @@ func isDir(path string) bool {
 	return err == nil && st.IsDir()
 }
 
-// moduleTitle is a module's directory as a person calls it.
+// moduleTitle returns a module's directory as messages show it.
 func (l *loader) moduleTitle(dir string) string {
-	rel, err := filepath.Rel(l.in.root().dir, dir)
+	rel, err := filepath.Rel(l.module.root().dir, dir)
 	if err != nil || rel == "." {
 		return filepath.Base(dir)
 	}
 	return rel
 }
 
-// moduleBody reads the files of a module, once for all that include it.
+// moduleBody parses the files of a module, and caches the result.
 func (l *loader) moduleBody(dir, shown string) (*hclsyntax.Body, error) {
 	if body := l.bodies[dir]; body != nil {
 		return body, nil
 	}
-	l.note(dir)
+	l.trackPath(dir)
 	st, err := os.Stat(dir)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%q: %w", shown, bare(err))
+		return nil, fmt.Errorf("%q: %w", shown, unwrapPathError(err))
 	case !st.IsDir():
 		return nil, fmt.Errorf("%q is not a directory", shown)
 	}
-	files, _, err := sources(dir, beneath(l.shownDir, shown), true)
+	files, _, err := listSourceFiles(dir, resolvePath(l.displayDir, shown), true)
 	if err != nil {
 		return nil, err
 	}
-	bodies, err := l.parse(files, shown)
+	bodies, err := l.parseFiles(files, shown)
 	if err != nil {
 		return nil, err
 	}
 	if len(bodies) == 0 {
 		return nil, errors.New("there is nothing in it that can be read")
 	}
-	l.bodies[dir] = merge(bodies)
+	l.bodies[dir] = mergeBodies(bodies)
 	return l.bodies[dir], nil
 }
 
-// moduleName takes a module's own name for what it is when it is a scroll by itself, and refuses unknown arguments.
-func (l *loader) moduleName(body *hclsyntax.Body) {
+// checkModuleArguments rejects unknown top-level arguments in a module. name is allowed, since a module may also be
+// applied on its own.
+func (l *loader) checkModuleArguments(body *hclsyntax.Body) {
 	for _, key := range sortedAttrs(body) {
 		at := body.Attributes[key].NameRange
 		switch bare, _, twice := strings.Cut(key, "\x00"); {
 		case !slices.Contains(topArguments, bare):
 			l.fail("Unsupported argument", "At the top of a module only name and claims are arguments."+didYouMean(bare, topArguments), at)
 		case twice && bare == "claims":
-			l.clash(at, body.Attributes[bare].NameRange, "Argument written twice", `"claims" is written in another file of this module too. Keep one.`)
+			l.failConflict(at, body.Attributes[bare].NameRange, "Argument written twice", `"claims" is written in another file of this module too. Keep one.`)
 		}
 	}
 }
 
-// inputs evaluates what a scroll block gives its module, in the context of the block.
-func (l *loader) inputs(block *hclsyntax.Block, module *hclsyntax.Body) map[string]*given {
-	inputs := map[string]*given{}
+// evalInputs evaluates the inputs that a scroll block passes to its module.
+func (l *loader) evalInputs(block *hclsyntax.Block, module *hclsyntax.Body) map[string]*variableInput {
+	inputs := map[string]*variableInput{}
 	for _, name := range sortedAttrs(block.Body) {
 		if !isInput(name, module) {
 			continue
 		}
 		attr := block.Body.Attributes[name]
-		value, ok := l.value(attr.Expr, l.ctx)
+		value, ok := l.eval(attr.Expr, l.ctx)
 		if !ok {
-			value = cty.DynamicVal // the mistake is noted
+			value = cty.DynamicVal // the error is already reported
 		}
-		inputs[name] = &given{value: value, expr: attr.Expr, at: attr.NameRange, from: "the scroll block"}
+		inputs[name] = &variableInput{value: value, expr: attr.Expr, at: attr.NameRange, source: "the scroll block"}
 	}
 	return inputs
 }
 
-// moduleVariables gives a module's variables the inputs, and refuses inputs that it does not declare.
-func (l *loader) moduleVariables(block *hclsyntax.Block, inputs map[string]*given) {
-	order := l.declareAll(l.in.body)
+// assignInputs assigns the inputs to the module's variables, and rejects undeclared inputs.
+func (l *loader) assignInputs(block *hclsyntax.Block, inputs map[string]*variableInput) {
+	order := l.declareVariables(l.module.body)
 	known := map[string]bool{}
 	for _, v := range order {
 		known[v.name] = true
@@ -227,14 +230,14 @@ func (l *loader) moduleVariables(block *hclsyntax.Block, inputs map[string]*give
 	}
 	for _, name := range slices.Sorted(maps.Keys(inputs)) {
 		if !known[name] {
-			l.fail("Undeclared variable", fmt.Sprintf("The module %q declares no variable %q.%s%s", l.in.shown, name,
-				other(otherArguments, name), didYouMean(name, slices.Collect(maps.Keys(known)))), inputs[name].at)
+			l.fail("Undeclared variable", fmt.Sprintf("The module %q declares no variable %q.%s%s", l.module.displayDir, name,
+				hintFor(argumentHints, name), didYouMean(name, slices.Collect(maps.Keys(known)))), inputs[name].at)
 		}
 	}
-	l.giveValues(order, inputs)
+	l.assignVariables(order, inputs)
 }
 
-// outputArguments are what an output block holds.
+// outputArguments are the arguments of an output block.
 var outputArguments = []string{"value", "description", "sensitive"}
 
 // readOutputs evaluates a module's output blocks.
@@ -245,7 +248,7 @@ func (l *loader) readOutputs(body *hclsyntax.Body) {
 		if block.Type != "output" {
 			continue
 		}
-		name, ok := l.label(block)
+		name, ok := l.requireLabel(block)
 		switch {
 		case !ok:
 			continue
@@ -253,18 +256,18 @@ func (l *loader) readOutputs(body *hclsyntax.Body) {
 			l.fail("Name is not valid", fmt.Sprintf("An output's name is an identifier; %q is not.", name), block.LabelRanges[0])
 			continue
 		case first[name] != nil:
-			l.clash(block.DefRange(), first[name].DefRange(), "Duplicate output", fmt.Sprintf("The output %q is declared already.", name))
+			l.failConflict(block.DefRange(), first[name].DefRange(), "Duplicate output", fmt.Sprintf("The output %q is declared already.", name))
 			continue
 		}
 		first[name] = block
-		outputs[name] = l.output(block)
+		outputs[name] = l.evalOutput(block)
 	}
-	l.in.outputs = cty.ObjectVal(outputs)
+	l.module.outputs = cty.ObjectVal(outputs)
 }
 
-// output is the value of one output block; an unknown one after a mistake.
-func (l *loader) output(block *hclsyntax.Block) cty.Value {
-	l.noBlocks(block.Body, "An output has no blocks in it.")
+// evalOutput evaluates one output block. The result is unknown after an error.
+func (l *loader) evalOutput(block *hclsyntax.Block) cty.Value {
+	l.rejectBlocks(block.Body, "An output has no blocks in it.")
 	secret := false
 	for _, arg := range sortedAttrs(block.Body) {
 		attr := block.Body.Attributes[arg]
@@ -273,9 +276,9 @@ func (l *loader) output(block *hclsyntax.Block) cty.Value {
 			secret = l.literalBool(attr, false)
 		case "value":
 		case "description":
-			l.description(attr)
+			l.checkDescription(attr)
 		default:
-			l.fail("Unsupported argument", fmt.Sprintf("An output has no argument %q.%s", arg, insteadOf(arg, outputArguments)), attr.NameRange)
+			l.fail("Unsupported argument", fmt.Sprintf("An output has no argument %q.%s", arg, suggestArgument(arg, outputArguments)), attr.NameRange)
 		}
 	}
 	attr := block.Body.Attributes["value"]
@@ -283,7 +286,7 @@ func (l *loader) output(block *hclsyntax.Block) cty.Value {
 		l.fail("Missing argument", "An output needs the argument \"value\".", block.DefRange())
 		return cty.DynamicVal
 	}
-	value, ok := l.value(attr.Expr, l.ctx)
+	value, ok := l.eval(attr.Expr, l.ctx)
 	if !ok {
 		return cty.DynamicVal
 	}

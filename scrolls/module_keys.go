@@ -8,10 +8,10 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// ownKeys completes the keys by which a glyph in a module names that module's own commands. Their keys begin with the module's
-// path, which the module cannot know.
-func (l *loader) ownKeys(g *Glyph, kind *kindInfo) {
-	if l.in.path == "" {
+// qualifyKeyReferences adds the module's path to keys in g's attributes that refer to the module's own Local glyphs,
+// such as commands. The module's author cannot know that path.
+func (l *loader) qualifyKeyReferences(g *Glyph, kind *kindInfo) {
+	if l.module.path == "" {
 		return
 	}
 	for _, attr := range kind.Attrs {
@@ -22,14 +22,14 @@ func (l *loader) ownKeys(g *Glyph, kind *kindInfo) {
 		for i, key := range keys {
 			text, _ := key.(string)
 			name, label, _ := strings.Cut(text, ":")
-			if named := l.kinds[name]; named != nil && named.Local && l.hasBlock(l.in.body, named, label) {
-				keys[i] = string(MakeKey(name, l.in.path+"/"+label))
+			if named := l.kinds[name]; named != nil && named.Local && l.hasBlock(l.module.body, named, label) {
+				keys[i] = string(MakeKey(name, l.module.path+"/"+label))
 			}
 		}
 	}
 }
 
-// hasBlock reports whether a body, or a scroll block in it, has a glyph of a kind that is named by this label, and not global.
+// hasBlock reports whether body declares, at any depth, a non-global glyph of the kind that is named by label.
 func (l *loader) hasBlock(body *hclsyntax.Body, kind *kindInfo, label string) bool {
 	return slices.ContainsFunc(body.Blocks, func(b *hclsyntax.Block) bool {
 		if b.Type == "scroll" {
@@ -37,7 +37,7 @@ func (l *loader) hasBlock(body *hclsyntax.Body, kind *kindInfo, label string) bo
 		}
 		isNamed := b.Type == kind.Name && slices.Equal(b.Labels, []string{label}) && b.Body.Attributes[kind.LabelAttr] == nil
 		if global := b.Body.Attributes["global"]; isNamed && global != nil {
-			value, _ := global.Expr.Value(l.ctx) // the block reports its own mistakes
+			value, _ := global.Expr.Value(l.ctx) // errors are reported when the block is evaluated
 			return !value.RawEquals(cty.True)
 		}
 		return isNamed

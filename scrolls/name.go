@@ -13,7 +13,7 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// CheckName says why something cannot be a lineage's name; nil: it can.
+// CheckName returns an error if name is not a valid scroll name.
 func CheckName(name string) error {
 	if !validName().MatchString(name) {
 		return fmt.Errorf("%q is not a name. %s", name, nameRule)
@@ -21,57 +21,57 @@ func CheckName(name string) error {
 	return nil
 }
 
-// validName is what a lineage may be called.
+// validName matches valid scroll names.
 var validName = pattern.Of(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
-// topArguments may stand at the top of a scroll or a module.
+// topArguments are the arguments allowed at the top level of a scroll or module.
 var topArguments = []string{"name", "claims"}
 
-// name finds the lineage's name: the flag's, the scroll's, or the directory's. It says
-// whether one is written in the scroll.
-func (l *loader) name(root *hclsyntax.Body) (written bool) {
+// readName sets the scroll's name from --name, the name argument, or the path, in that order of precedence. It reports
+// whether the scroll has a name argument.
+func (l *loader) readName(root *hclsyntax.Body) (written bool) {
 	for _, key := range sortedAttrs(root) {
 		attr := root.Attributes[key]
 		bare, _, twice := strings.Cut(key, "\x00")
 		switch {
 		case twice:
-			l.clash(attr.NameRange, root.Attributes[bare].NameRange, "Argument written twice", fmt.Sprintf("%q is written in another file of this scroll too. Keep one.", bare))
+			l.failConflict(attr.NameRange, root.Attributes[bare].NameRange, "Argument written twice", fmt.Sprintf("%q is written in another file of this scroll too. Keep one.", bare))
 		case bare == "name":
 			written = true
-			l.writtenName(attr)
+			l.evalNameArgument(attr)
 		case !slices.Contains(topArguments, bare):
 			l.fail("Unsupported argument", "At the top of a scroll only name and claims are arguments."+didYouMean(bare, topArguments), attr.NameRange)
 		}
 	}
-	if l.o.Name != "" {
-		l.s.Name = l.o.Name
-		if !validName().MatchString(l.o.Name) {
-			l.fail("Name is not valid", fmt.Sprintf("%q, from --name, is not a name. %s", l.o.Name, nameRule), top(root))
+	if l.opts.Name != "" {
+		l.result.Name = l.opts.Name
+		if !validName().MatchString(l.opts.Name) {
+			l.fail("Name is not valid", fmt.Sprintf("%q, from --name, is not a name. %s", l.opts.Name, nameRule), startOfFile(root))
 		}
 		return written
 	}
 	if written {
 		return true
 	}
-	l.s.Defaulted = true
-	l.s.Name = strings.TrimSuffix(filepath.Base(l.s.Source), ".hcl")
-	if l.o.DefaultName != nil {
-		l.s.Name = cmp.Or(l.o.DefaultName(l.s.Source), l.s.Name)
+	l.result.Defaulted = true
+	l.result.Name = strings.TrimSuffix(filepath.Base(l.result.Source), ".hcl")
+	if l.opts.DefaultName != nil {
+		l.result.Name = cmp.Or(l.opts.DefaultName(l.result.Source), l.result.Name)
 	}
-	if !validName().MatchString(l.s.Name) {
-		l.fail("Name is missing", fmt.Sprintf("%q, after which the scroll would be named, is not a name. Write name = \"…\" at the top. %s", l.s.Name, nameRule), top(root))
+	if !validName().MatchString(l.result.Name) {
+		l.fail("Name is missing", fmt.Sprintf("%q, after which the scroll would be named, is not a name. Write name = \"…\" at the top. %s", l.result.Name, nameRule), startOfFile(root))
 	}
 	return false
 }
 
 const nameRule = "A name has letters, digits, \".\", \"_\" and \"-\", begins with a letter or digit, and is at most 64 long."
 
-func (l *loader) writtenName(attr *hclsyntax.Attribute) {
-	value, ok := l.publicValue(attr.Expr, l.ctx)
+func (l *loader) evalNameArgument(attr *hclsyntax.Attribute) {
+	value, ok := l.evalPublic(attr.Expr, l.ctx)
 	if !ok {
 		return
 	}
-	if l.o.AllowUnset && !value.IsKnown() {
+	if l.opts.AllowUnset && !value.IsKnown() {
 		return
 	}
 	if value.IsMarked() {
@@ -82,5 +82,5 @@ func (l *loader) writtenName(attr *hclsyntax.Attribute) {
 		l.fail("Name is not valid", nameRule, attr.Expr.Range())
 		return
 	}
-	l.s.Name = value.AsString()
+	l.result.Name = value.AsString()
 }

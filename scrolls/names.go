@@ -11,21 +11,21 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// names evaluates the locals and the modules of a module, which may refer to each other in any order.
-func (l *loader) names(body *hclsyntax.Body) {
-	w := &nameWalk{
-		l: l, attrs: l.localAttrs(body), data: l.dataBlocks(body), sites: map[string]*site{}, values: map[string]cty.Value{},
-		done: map[string]bool{}, broken: map[string]bool{}, underway: map[string]bool{},
+// resolveNames evaluates a module's locals, data blocks and child modules, which may refer to each other in any order.
+func (l *loader) resolveNames(body *hclsyntax.Body) {
+	w := &nameResolver{
+		l: l, locals: l.localAttrs(body), data: l.dataBlocks(body), calls: map[string]*moduleCall{}, values: map[string]cty.Value{},
+		done: map[string]bool{}, failed: map[string]bool{}, visiting: map[string]bool{},
 	}
-	w.findSites(body, nil, nil)
-	l.in.declared["local"], l.in.declared["scroll"] = map[string]bool{}, map[string]bool{}
-	for name := range w.attrs {
-		l.in.declared["local"][name] = true
+	w.findCalls(body, nil, nil)
+	l.module.declared["local"], l.module.declared["scroll"] = map[string]bool{}, map[string]bool{}
+	for name := range w.locals {
+		l.module.declared["local"][name] = true
 	}
-	for _, s := range w.sites {
-		l.in.declared["scroll"][s.steps[0]] = true
+	for _, s := range w.calls {
+		l.module.declared["scroll"][s.labels[0]] = true
 	}
-	for _, name := range slices.Sorted(maps.Keys(w.attrs)) {
+	for _, name := range slices.Sorted(maps.Keys(w.locals)) {
 		w.visit("local."+name, nil)
 	}
 	for _, s := range w.order {
@@ -34,7 +34,7 @@ func (l *loader) names(body *hclsyntax.Body) {
 	for _, name := range slices.Sorted(maps.Keys(w.data)) {
 		w.visit(name, nil)
 	}
-	w.see(slices.Collect(maps.Keys(w.values)))
+	w.exposeValues(slices.Collect(maps.Keys(w.values)))
 }
 
 // localAttrs lists the locals by name.
@@ -44,11 +44,11 @@ func (l *loader) localAttrs(body *hclsyntax.Body) map[string]*hclsyntax.Attribut
 		if block.Type != "locals" {
 			continue
 		}
-		l.noLabel(block, "A locals block has no label.")
-		l.noBlocks(block.Body, "A locals block holds name = value, and nothing else.")
+		l.rejectLabels(block, "A locals block has no label.")
+		l.rejectBlocks(block.Body, "A locals block holds name = value, and nothing else.")
 		for _, name := range sortedAttrs(block.Body) {
 			if other := attrs[name]; other != nil {
-				l.clash(block.Body.Attributes[name].NameRange, other.NameRange, "Duplicate local", fmt.Sprintf("%q is written already.", name))
+				l.failConflict(block.Body.Attributes[name].NameRange, other.NameRange, "Duplicate local", fmt.Sprintf("%q is written already.", name))
 				continue
 			}
 			attrs[name] = block.Body.Attributes[name]
@@ -57,32 +57,31 @@ func (l *loader) localAttrs(body *hclsyntax.Body) map[string]*hclsyntax.Attribut
 	return attrs
 }
 
-// A site is a place in a module's tree that has outputs: a scroll block with a source, or
-// one that repeats with such beneath it.
-type site struct {
-	steps []string // the labels that lead to it
-	block *hclsyntax.Block
-	whens []*hclsyntax.Attribute // of the scrolls that it lies in
+// A site is a scroll block that has outputs: it has a source, or it has a for_each and contains a block with a source.
+type moduleCall struct {
+	labels     []string // labels of the enclosing blocks, and of the block itself
+	block      *hclsyntax.Block
+	conditions []*hclsyntax.Attribute // when arguments of the enclosing blocks
 }
 
-func (s *site) name() string { return "scroll." + strings.Join(s.steps, "\x00") }
+func (s *moduleCall) name() string { return "scroll." + strings.Join(s.labels, "\x00") }
 
-// A nameWalk evaluates locals and modules, each after those it refers to.
-type nameWalk struct {
+// A nameWalk evaluates locals, data blocks and modules in dependency order.
+type nameResolver struct {
 	l      *loader
-	attrs  map[string]*hclsyntax.Attribute
+	locals map[string]*hclsyntax.Attribute
 	data   map[string]*hclsyntax.Block // the data blocks, by name
-	sites  map[string]*site            // by name
-	order  []*site                     // as they are written
+	calls  map[string]*moduleCall      // by name
+	order  []*moduleCall               // in source order
 	values map[string]cty.Value
 	done   map[string]bool
-	broken map[string]bool // there is a mistake in it, or in what it refers to
-	// underway are those that wait for what they refer to.
-	underway map[string]bool
+	failed map[string]bool // names with an error in their own value or in a dependency
+	// visiting has the names on the current path of the search, to detect cycles.
+	visiting map[string]bool
 }
 
-// findSites lists the sites in a body.
-func (w *nameWalk) findSites(body *hclsyntax.Body, steps []string, whens []*hclsyntax.Attribute) {
+// findCalls collects the moduleCalls in body.
+func (w *nameResolver) findCalls(body *hclsyntax.Body, steps []string, whens []*hclsyntax.Attribute) {
 	for _, block := range body.Blocks {
 		if block.Type != "scroll" || len(block.Labels) != 1 {
 			continue
@@ -93,19 +92,19 @@ func (w *nameWalk) findSites(body *hclsyntax.Body, steps []string, whens []*hcls
 			if when := block.Body.Attributes["when"]; when != nil {
 				inner = append(slices.Clone(whens), when)
 			}
-			w.findSites(block.Body, below, inner)
+			w.findCalls(block.Body, below, inner)
 			continue
 		}
-		s := &site{steps: below, block: block, whens: whens}
-		if w.sites[s.name()] != nil || !hasSource(block) {
-			continue // a duplicate is told where the tree is read
+		s := &moduleCall{labels: below, block: block, conditions: whens}
+		if w.calls[s.name()] != nil || !hasSource(block) {
+			continue // readChildren reports duplicates
 		}
-		w.sites[s.name()] = s
+		w.calls[s.name()] = s
 		w.order = append(w.order, s)
 	}
 }
 
-// hasSource says whether a scroll block, or one in it, includes a module.
+// hasSource reports whether a scroll block, or one nested in it, includes a module.
 func hasSource(block *hclsyntax.Block) bool {
 	if block.Body.Attributes["source"] != nil {
 		return true
@@ -113,42 +112,42 @@ func hasSource(block *hclsyntax.Block) bool {
 	return slices.ContainsFunc(block.Body.Blocks, func(b *hclsyntax.Block) bool { return b.Type == "scroll" && hasSource(b) })
 }
 
-func (w *nameWalk) visit(name string, path []string) {
+func (w *nameResolver) visit(name string, path []string) {
 	if w.done[name] {
 		return
 	}
-	if w.underway[name] {
+	if w.visiting[name] {
 		circle := append(slices.Clone(path[slices.Index(path, name):]), name)
-		w.circle(circle)
+		w.failCycle(circle)
 		return
 	}
-	w.underway[name] = true
-	defer delete(w.underway, name)
+	w.visiting[name] = true
+	defer delete(w.visiting, name)
 	deps, ok := w.deps(name)
 	for _, dep := range deps {
 		w.visit(dep, append(path, name))
 	}
 	w.values[name] = cty.DynamicVal
 	before := len(w.l.diags)
-	if ok && !slices.ContainsFunc(deps, func(dep string) bool { return w.broken[dep] || !w.done[dep] }) {
+	if ok && !slices.ContainsFunc(deps, func(dep string) bool { return w.failed[dep] || !w.done[dep] }) {
 		w.evaluate(name, deps)
 	} else {
-		w.broken[name] = true // what it refers to has a mistake, which is told there
+		w.failed[name] = true // a dependency has an error, which is already reported
 	}
-	w.broken[name] = w.broken[name] || w.l.diags[before:].HasErrors()
+	w.failed[name] = w.failed[name] || w.l.diags[before:].HasErrors()
 	w.done[name] = true
 }
 
-// circle tells a circle of names, at the first local in it, or the first module.
-func (w *nameWalk) circle(names []string) {
+// failCycle reports a dependency cycle at the declaration of its first name.
+func (w *nameResolver) failCycle(names []string) {
 	summary, shown := "Values refer to each other in a circle", strings.ReplaceAll(strings.Join(names, " → "), "\x00", ".")
 	if !slices.ContainsFunc(names, func(name string) bool { return !strings.HasPrefix(name, "local.") }) {
 		summary, shown = "Locals refer to each other in a circle", strings.ReplaceAll(shown, "local.", "")
 	}
 	at := hcl.Range{}
 	if local, ok := strings.CutPrefix(names[0], "local."); ok {
-		at = w.attrs[local].NameRange
-	} else if s := w.sites[names[0]]; s != nil {
+		at = w.locals[local].NameRange
+	} else if s := w.calls[names[0]]; s != nil {
 		at = s.block.DefRange()
 	} else if block := w.data[names[0]]; block != nil {
 		at = block.DefRange()
@@ -156,12 +155,12 @@ func (w *nameWalk) circle(names []string) {
 	w.l.fail(summary, shown+".", at)
 }
 
-// deps are the names that one refers to, sorted.
-func (w *nameWalk) deps(name string) (deps []string, ok bool) {
+// deps returns the names that name depends on directly, sorted.
+func (w *nameResolver) deps(name string) (deps []string, ok bool) {
 	ok = true
 	for _, expr := range w.exprs(name) {
 		for _, traversal := range expr.Variables() {
-			names, whole := w.referred(traversal, name)
+			names, whole := w.referencedNames(traversal, name)
 			if whole {
 				w.l.fail("Locals as a whole", "A local refers to other locals one by one, as local.NAME: all of them together would include itself.", traversal.SourceRange())
 				ok = false
@@ -173,24 +172,24 @@ func (w *nameWalk) deps(name string) (deps []string, ok bool) {
 	return slices.Compact(deps), ok
 }
 
-// exprs are the expressions that a name's value is made of.
-func (w *nameWalk) exprs(name string) []hcl.Expression {
+// exprs returns the expressions that determine a name's value.
+func (w *nameResolver) exprs(name string) []hcl.Expression {
 	if local, ok := strings.CutPrefix(name, "local."); ok {
-		return []hcl.Expression{w.attrs[local].Expr}
+		return []hcl.Expression{w.locals[local].Expr}
 	}
 	if block := w.data[name]; block != nil {
 		return callExprs(block)
 	}
-	s := w.sites[name]
+	s := w.calls[name]
 	exprs := callExprs(s.block)
-	for _, when := range s.whens {
+	for _, when := range s.conditions {
 		exprs = append(exprs, when.Expr)
 	}
 	return exprs
 }
 
-// callExprs are what the outputs of a scroll block depend on: for_each, when and inputs,
-// its own and those of scrolls in it.
+// callExprs returns the expressions that a scroll block's outputs depend on: for_each, when and inputs, including those
+// of nested scroll blocks.
 func callExprs(block *hclsyntax.Block) []hcl.Expression {
 	var exprs []hcl.Expression
 	for name, attr := range block.Body.Attributes {
@@ -206,18 +205,19 @@ func callExprs(block *hclsyntax.Block) []hcl.Expression {
 	return exprs
 }
 
-// referred are the names that a reference is to. whole says that it is to all locals, from a local.
-func (w *nameWalk) referred(traversal hcl.Traversal, from string) (names []string, whole bool) {
-	root, first := reference(traversal)
+// referencedNames returns the names that a reference matches. whole is true if a local refers to the entire `local`
+// object.
+func (w *nameResolver) referencedNames(traversal hcl.Traversal, from string) (names []string, whole bool) {
+	root, first := splitReference(traversal)
 	switch {
 	case root == "local" && first == "":
 		if strings.HasPrefix(from, "local.") {
 			return nil, true
 		}
-		for name := range w.attrs {
+		for name := range w.locals {
 			names = append(names, "local."+name)
 		}
-	case root == "local" && w.attrs[first] != nil:
+	case root == "local" && w.locals[first] != nil:
 		names = []string{"local." + first}
 	case root == "data":
 		steps := referenceSteps(traversal)
@@ -228,9 +228,9 @@ func (w *nameWalk) referred(traversal hcl.Traversal, from string) (names []strin
 		}
 	case root == "scroll":
 		steps := referenceSteps(traversal)
-		for name, s := range w.sites {
-			n := min(len(steps), len(s.steps))
-			if slices.Equal(steps[:n], s.steps[:n]) {
+		for name, s := range w.calls {
+			n := min(len(steps), len(s.labels))
+			if slices.Equal(steps[:n], s.labels[:n]) {
 				names = append(names, name)
 			}
 		}
@@ -257,31 +257,31 @@ func referenceSteps(traversal hcl.Traversal) []string {
 	return steps
 }
 
-// evaluate gives a name its value. It sees only those it refers to, so that many names do not cost their square.
-func (w *nameWalk) evaluate(name string, deps []string) {
-	w.see(deps)
+// evaluate computes a name's value. Only its dependencies are put into the context, which avoids quadratic time.
+func (w *nameResolver) evaluate(name string, deps []string) {
+	w.exposeValues(deps)
 	if local, ok := strings.CutPrefix(name, "local."); ok {
-		if value, ok := w.l.localValue(local, w.attrs[local].Expr); ok {
+		if value, ok := w.l.evalLocal(local, w.locals[local].Expr); ok {
 			w.values[name] = value
 		}
 		return
 	}
 	if block := w.data[name]; block != nil {
-		w.values[name] = w.l.datum(block)
+		w.values[name] = w.l.readDataBlock(block)
 		return
 	}
-	s := w.sites[name]
-	for _, when := range s.whens {
-		if !w.l.when(when, w.l.ctx) {
+	s := w.calls[name]
+	for _, when := range s.conditions {
+		if !w.l.evalWhen(when, w.l.ctx) {
 			w.values[name] = cty.NullVal(cty.DynamicPseudoType)
 			return
 		}
 	}
-	w.values[name] = w.l.outputsOf(s.block, join(w.l.in.path, s.steps...))
+	w.values[name] = w.l.blockOutputs(s.block, joinPath(w.l.module.path, s.labels...))
 }
 
-// join is a path below the root.
-func join(path string, steps ...string) string {
+// joinPath appends steps to a scroll's path. The root's path is "".
+func joinPath(path string, steps ...string) string {
 	for _, step := range steps {
 		if path != "" {
 			path += "/"
@@ -291,32 +291,33 @@ func join(path string, steps ...string) string {
 	return path
 }
 
-// keyed is a label with the key of one of its instances.
-func (i instance) keyed(label string) string {
-	if !i.each {
+// labelWithKey returns label with the instance's for_each key, like site["a"].
+func (i instance) labelWithKey(label string) string {
+	if !i.hasKey {
 		return label
 	}
 	return fmt.Sprintf("%s[%q]", label, i.key)
 }
 
-// outputsOf loads the modules of a scroll block and of those in it. Its value is the module's outputs, an object of
-// what the scrolls in it have, or, where it repeats, an object of such by key; null where it is not declared.
-func (l *loader) outputsOf(block *hclsyntax.Block, path string) cty.Value {
+// blockOutputs loads the modules in a scroll block, and returns the block's value in expressions: the module's outputs,
+// or an object of the nested blocks' values. With for_each, it returns an object of those by key. An instance whose
+// when is false is null.
+func (l *loader) blockOutputs(block *hclsyntax.Block, path string) cty.Value {
 	before := len(l.diags)
 	byKey := map[string]cty.Value{}
-	since := len(l.missed)
+	since := len(l.unknownReasons)
 	all := l.instances(block)
-	l.in.repeats[path] = all
-	if l.openAt[path] = len(l.missed) > since; l.openAt[path] {
+	l.module.instances[path] = all
+	if l.unknownScrolls[path] = len(l.unknownReasons) > since; l.unknownScrolls[path] {
 		return cty.DynamicVal
 	}
-	dir, label := parentPath(path)
+	dir, label := splitPath(path)
 	for _, i := range all {
 		value := cty.NullVal(cty.DynamicPseudoType)
-		if !i.absent {
-			value = l.outputsIn(block, join(dir, i.keyed(label)), i.ctx)
+		if !i.isDisabled {
+			value = l.instanceOutputs(block, joinPath(dir, i.labelWithKey(label)), i.ctx)
 		}
-		if !i.each {
+		if !i.hasKey {
 			return value
 		}
 		byKey[i.key] = value
@@ -327,28 +328,28 @@ func (l *loader) outputsOf(block *hclsyntax.Block, path string) cty.Value {
 	return cty.ObjectVal(byKey)
 }
 
-// outputsIn is outputsOf for one instance.
-func (l *loader) outputsIn(block *hclsyntax.Block, path string, ctx *hcl.EvalContext) cty.Value {
-	defer l.enter(l.in, ctx)()
+// instanceOutputs is outputsOf for one instance.
+func (l *loader) instanceOutputs(block *hclsyntax.Block, path string, ctx *hcl.EvalContext) cty.Value {
+	defer l.enterScope(l.module, ctx)()
 	if block.Body.Attributes["source"] != nil {
-		s := l.include(block, path)
+		s := l.loadModule(block, path)
 		if s == nil {
 			return cty.DynamicVal
 		}
-		l.in.modules[path] = s
+		l.module.modules[path] = s
 		return s.outputs
 	}
 	below := map[string]cty.Value{}
 	for _, inner := range block.Body.Blocks {
 		if inner.Type == "scroll" && len(inner.Labels) == 1 && hasSource(inner) {
-			below[inner.Labels[0]] = l.outputsOf(inner, join(path, inner.Labels[0]))
+			below[inner.Labels[0]] = l.blockOutputs(inner, joinPath(path, inner.Labels[0]))
 		}
 	}
 	return cty.ObjectVal(below)
 }
 
-// parentPath splits the last step off a path.
-func parentPath(path string) (dir, last string) {
+// splitPath splits the last step off a path.
+func splitPath(path string) (dir, last string) {
 	at := strings.LastIndexByte(path, '/')
 	if at < 0 {
 		return "", path

@@ -9,73 +9,72 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// note tells who wants to know (Options.Note) of a path that is read, or looked for. Whatever in this package reads a
-// file calls it first.
-func (l *loader) note(path string) {
-	if l.o.Note == nil {
+// trackPath passes a path to Options.Note. Call it before reading or looking for any file.
+func (l *loader) trackPath(path string) {
+	if l.opts.Note == nil {
 		return
 	}
 	for i := range path {
 		if i > 0 && filepath.IsAbs(path) && (strings.HasPrefix(path[i:], "/../") || path[i:] == "/..") {
-			l.noteAbs(path[:i]) // it may be a link, which decides where ".." leads
+			l.trackAbsPath(path[:i]) // it may be a link, which decides where ".." leads
 		}
 	}
-	l.noteAbs(path)
+	l.trackAbsPath(path)
 }
 
-func (l *loader) noteAbs(path string) {
+func (l *loader) trackAbsPath(path string) {
 	if abs, err := Abs(path); err == nil {
 		path = abs
 	}
-	l.o.Note(path)
+	l.opts.Note(path)
 }
 
-// notedFS is a directory of which everything that is read is noted.
-type notedFS struct {
+// trackingFS is a file system that reports every path that is accessed.
+type trackingFS struct {
 	fs.FS
-	dir  string
-	note func(string)
+	dir   string
+	track func(string)
 }
 
-func (n notedFS) Open(name string) (fs.File, error) {
-	n.note(n.dir + "/" + name)
+func (n trackingFS) Open(name string) (fs.File, error) {
+	n.track(n.dir + "/" + name)
 	return n.FS.Open(name)
 }
 
-func (n notedFS) Stat(name string) (fs.FileInfo, error) {
-	n.note(n.dir + "/" + name)
+func (n trackingFS) Stat(name string) (fs.FileInfo, error) {
+	n.track(n.dir + "/" + name)
 	return fs.Stat(n.FS, name)
 }
 
-func (n notedFS) ReadDir(name string) ([]fs.DirEntry, error) {
-	n.note(n.dir + "/" + name)
+func (n trackingFS) ReadDir(name string) ([]fs.DirEntry, error) {
+	n.track(n.dir + "/" + name)
 	return fs.ReadDir(n.FS, name)
 }
 
 // BlockTypes returns the types of all blocks that the scroll and its modules are written with.
-func (s *Scroll) BlockTypes() map[string]bool { return s.types }
+func (s *Scroll) BlockTypes() map[string]bool { return s.blockTypes }
 
-// dropTrees lets go of what the files were parsed into: of a large scroll, it takes more memory than its glyphs.
-func (s *Scroll) dropTrees() {
-	s.types = s.typesInFiles()
+// dropSyntaxTrees frees the syntax trees, which take more memory than the glyphs of a large scroll.
+func (s *Scroll) dropSyntaxTrees() {
+	s.blockTypes = s.collectBlockTypes()
 	for name, file := range s.Files {
 		s.Files[name] = &hcl.File{Bytes: file.Bytes}
 	}
 }
 
-// parsedFiles returns the files with their trees, for messages.
+// parsedFiles returns the source files with their syntax trees, parsing them again if needed, for diagnostics.
 func (s *Scroll) parsedFiles() map[string]*hcl.File {
 	all := map[string]*hcl.File{}
 	for name, file := range s.Files {
 		if file.Body == nil {
-			file, _ = parseFile(file.Bytes, name) // it had no mistakes
+			file, _ = parseFile(file.Bytes, name) // the file parsed without errors before
 		}
 		all[name] = file
 	}
 	return all
 }
 
-func (s *Scroll) typesInFiles() map[string]bool {
+func (s *Scroll) collectBlockTypes() map[string]bool {
 	types := map[string]bool{}
 	var walk func(*hclsyntax.Body)
 	walk = func(body *hclsyntax.Body) {

@@ -20,31 +20,31 @@ import (
 type Output struct {
 	Name  string
 	Value any    // a plain value, as in Attrs
-	HCL   string // the same value, spelled as HCL
+	HCL   string // the same value, formatted as HCL
 	// IsSensitive is set if any part of the value is sensitive, and IsWithheld if any part is from a protected file.
 	IsSensitive, IsWithheld bool
-	// Unknown says why there is no value; "" if there is one.
+	// Unknown is the reason why the output has no value, or "".
 	Unknown string
 }
 
 // Outputs returns the scroll's outputs in the order of their names. Sensitive values are in clear.
 func (c *Console) Outputs() []Output {
 	var all []Output
-	for _, block := range c.l.in.body.Blocks {
+	for _, block := range c.l.module.body.Blocks {
 		if block.Type != "output" {
 			continue
 		}
-		value, marks := c.l.in.outputs.GetAttr(block.Labels[0]).UnmarkDeep()
+		value, marks := c.l.module.outputs.GetAttr(block.Labels[0]).UnmarkDeep()
 		o := Output{Name: block.Labels[0]}
 		_, o.IsSensitive = marks[sensitive]
-		_, o.IsWithheld = marks[withheld{}]
+		_, o.IsWithheld = marks[withheldMark{}]
 		switch {
 		case !value.IsWhollyKnown():
-			o.Unknown = strings.Join(slices.Compact(c.l.whyOpen(block.Body.Attributes["value"].Expr)), "; ")
-		case !spellable(value):
+			o.Unknown = strings.Join(slices.Compact(c.l.readErrorsFor(block.Body.Attributes["value"].Expr)), "; ")
+		case !numbersInRange(value):
 			o.Unknown = "a number in it is too large"
 		default:
-			o.Value, o.HCL = plain(value), spelledValue(value)
+			o.Value, o.HCL = fromCty(value), formatValue(value)
 		}
 		all = append(all, o)
 	}
@@ -67,14 +67,14 @@ func (inv *Inventory) OutputsPath() string {
 func (inv *Inventory) ReadOutputs() (SavedOutputs, error) {
 	path, saved := inv.OutputsPath(), SavedOutputs{}
 	text, err := readBytes("outputs", path)
-	if errors.Is(err, fs.ErrNotExist) && !leadsNowhere(path) {
+	if errors.Is(err, fs.ErrNotExist) && !isDanglingLink(path) {
 		return saved, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	if err := json.Unmarshal(text, &saved); err != nil || saved == nil {
-		return nil, fmt.Errorf("read outputs %s: %s", path, whyNoOutputs(text, err))
+		return nil, fmt.Errorf("read outputs %s: %s", path, describeOutputsError(text, err))
 	}
 	for _, m := range inv.Hosts {
 		m.outputs = map[string]cty.Value{}
@@ -90,14 +90,14 @@ func (inv *Inventory) ReadOutputs() (SavedOutputs, error) {
 	return saved, nil
 }
 
-// whyNoOutputs describes a text that is no SavedOutputs.
-func whyNoOutputs(text []byte, err error) string {
+// describeOutputsError explains why text could not be decoded as SavedOutputs.
+func describeOutputsError(text []byte, err error) string {
 	wrong, isSyntax := errors.AsType[*json.SyntaxError](err)
 	if !isSyntax {
 		return `it is not like {"HOST": {"OUTPUT": "value"}}`
 	}
 	if at := bytes.Index(text, []byte("<<<<<<<")); at >= 0 {
-		return fmt.Sprintf("line %d has a merge conflict", placeIn(text, at).Line)
+		return fmt.Sprintf("line %d has a merge conflict", positionAt(text, at).Line)
 	}
-	return fmt.Sprintf("line %d: %v", placeIn(text, int(wrong.Offset)).Line, err)
+	return fmt.Sprintf("line %d: %v", positionAt(text, int(wrong.Offset)).Line, err)
 }

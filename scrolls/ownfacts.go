@@ -7,9 +7,10 @@ import (
 	"slices"
 )
 
-// loadWithOwnFacts loads a scroll with the facts that its run leaves, so that a new hostname and its uses take one run. The
-// present facts hold if the scroll does not load with the new ones, or declares others then.
-func loadWithOwnFacts(o Options, load func(Options) (*Scroll, error)) (*Scroll, error) {
+// loadWithDeclaredFacts loads a scroll with the facts that the host will have after the run, so that one run both sets
+// a hostname and uses it. It falls back to the current facts if the second load has errors, or declares different
+// facts.
+func loadWithDeclaredFacts(o Options, load func(Options) (*Scroll, error)) (*Scroll, error) {
 	first, err := load(o)
 	if err != nil || o.Offline {
 		return first, err
@@ -40,7 +41,7 @@ func loadWithOwnFacts(o Options, load func(Options) (*Scroll, error)) (*Scroll, 
 	case err != nil:
 		return nil, err
 	}
-	second.awaitFacts(first, o)
+	second.addFactDependencies(first, o)
 	return second, nil
 }
 
@@ -73,9 +74,9 @@ func (l *Leaf) declaredFacts(o Options) map[string]string {
 	return facts
 }
 
-// awaitFacts makes each leaf that the new facts have changed need the leaves above it that set facts. before is the scroll with
-// the present facts.
-func (s *Scroll) awaitFacts(before *Scroll, o Options) {
+// addFactDependencies makes each leaf that the new facts change depend on the earlier leaves that set facts. before is
+// the scroll loaded with the current facts.
+func (s *Scroll) addFactDependencies(before *Scroll, o Options) {
 	was := make(map[string]*Leaf, len(before.Leaves))
 	for _, leaf := range before.Leaves {
 		was[leaf.Path] = leaf
@@ -83,7 +84,7 @@ func (s *Scroll) awaitFacts(before *Scroll, o Options) {
 	var setters []string
 	for _, leaf := range s.Leaves {
 		for _, setter := range setters {
-			if !leaf.declaresAs(was[leaf.Path]) && !slices.Contains(leaf.Needs, setter) {
+			if !leaf.hasSameContent(was[leaf.Path]) && !slices.Contains(leaf.Needs, setter) {
 				leaf.Needs = append(leaf.Needs, setter)
 			}
 		}
@@ -93,8 +94,8 @@ func (s *Scroll) awaitFacts(before *Scroll, o Options) {
 	}
 }
 
-// declaresAs reports whether two leaves have equal glyphs and checks. other may be nil.
-func (l *Leaf) declaresAs(other *Leaf) bool {
+// hasSameContent reports whether two leaves have equal glyphs and checks. other may be nil.
+func (l *Leaf) hasSameContent(other *Leaf) bool {
 	equal := func(a, b *Glyph) bool { return a.Key == b.Key && reflect.DeepEqual(a.Attrs, b.Attrs) }
 	return other != nil && slices.EqualFunc(l.Glyphs, other.Glyphs, equal) && slices.EqualFunc(l.Checks, other.Checks, equal)
 }

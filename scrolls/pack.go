@@ -14,9 +14,9 @@ import (
 	"golem/scrolls/internal/syntax"
 )
 
-// A packed is a scroll on its way to the host that it was loaded for. It has the glyphs, and no source text: that
-// holds the values of other hosts.
-type packed struct {
+// A packed is the form in which a scroll is sent to a remote host. It omits the source text, which may contain other
+// hosts' values.
+type packedScroll struct {
 	Scroll *Scroll       `json:"scroll"`
 	Source ExactText     `json:"source"`
 	Dir    ExactText     `json:"dir"`
@@ -24,7 +24,7 @@ type packed struct {
 	Glyphs []packedGlyph `json:"glyphs"` // in the order of everyGlyph
 }
 
-// A packedGlyph has what the JSON of a glyph lacks.
+// A packedGlyph holds the fields that a Glyph's JSON does not preserve.
 type packedGlyph struct {
 	Exact  ExactAttrs           `json:"exact,omitempty"`
 	Places map[string][6]int32  `json:"places,omitempty"`
@@ -53,11 +53,11 @@ func (s *Scroll) everyGlyph() (all []*Glyph) {
 func (s *Scroll) Pack() (data []byte, files []PackedFile, err error) {
 	own := *s
 	own.Files = nil
-	p := packed{Scroll: &own, Source: ExactText(s.Source), Dir: ExactText(s.Dir), Types: slices.Sorted(maps.Keys(s.types))}
+	p := packedScroll{Scroll: &own, Source: ExactText(s.Source), Dir: ExactText(s.Dir), Types: slices.Sorted(maps.Keys(s.blockTypes))}
 	paths := map[string]string{}
 	for _, g := range s.everyGlyph() {
 		more := packedGlyph{Exact: g.Attrs.Exact(), Places: map[string][6]int32{}, Files: map[string]ExactText{}}
-		for _, w := range g.places {
+		for _, w := range g.attrRanges {
 			more.Places[w.attr] = [6]int32{w.start.line, w.start.column, w.start.byte, w.end.line, w.end.column, w.end.byte}
 		}
 		for attr, path := range g.Files {
@@ -88,10 +88,10 @@ func (g *Glyph) fileHash(file string) string {
 	return hash
 }
 
-// UnpackScroll decodes what Pack encoded. locate returns the path of a file's bytes by their hash; "" if the journal
-// has them.
+// UnpackScroll decodes the result of Pack. locate returns the path of the file with a given hash, or "" if the journal
+// has its contents.
 func UnpackScroll(data []byte, locate func(hash string) string) (*Scroll, error) {
-	var p packed
+	var p packedScroll
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber()
 	err := dec.Decode(&p)
@@ -102,9 +102,9 @@ func UnpackScroll(data []byte, locate func(hash string) string) (*Scroll, error)
 		return nil, fmt.Errorf("decode the scroll: %w", err)
 	}
 	s := p.Scroll
-	s.Source, s.Dir, s.types = string(p.Source), string(p.Dir), map[string]bool{}
+	s.Source, s.Dir, s.blockTypes = string(p.Source), string(p.Dir), map[string]bool{}
 	for _, name := range p.Types {
-		s.types[name] = true
+		s.blockTypes[name] = true
 	}
 	for i, g := range s.everyGlyph() {
 		if err := p.Glyphs[i].restore(g, locate); err != nil {
@@ -116,7 +116,7 @@ func UnpackScroll(data []byte, locate func(hash string) string) (*Scroll, error)
 
 func (p packedGlyph) restore(g *Glyph, locate func(hash string) string) (err error) {
 	for attr, at := range p.Places {
-		g.places = append(g.places, written{attr, spot{at[0], at[1], at[2]}, spot{at[3], at[4], at[5]}})
+		g.attrRanges = append(g.attrRanges, attrRange{attr, compactPos{at[0], at[1], at[2]}, compactPos{at[3], at[4], at[5]}})
 	}
 	for attr, file := range p.Files {
 		path, onHost := strings.CutPrefix(string(file), hostFilePrefix)
@@ -137,24 +137,24 @@ func (p packedGlyph) restore(g *Glyph, locate func(hash string) string) (err err
 	return err
 }
 
-// A SourceText is a file of HCL that a host has.
+// A SourceText is an HCL file from a remote host.
 type SourceText struct {
 	Name string
 	Text []byte
 }
 
-// Retell makes diagnostics of mistakes that a host found in a packed scroll, or in files of its own. The snippets come
-// from this scroll's Files and from those.
-func (s *Scroll) Retell(mistakes []Told, own []SourceText) *Diagnostics {
+// Retell converts the errors that a remote host reported back to Diagnostics. Snippets come from the scroll's Files,
+// and from the host's files in own.
+func (s *Scroll) Retell(reported []Told, own []SourceText) *Diagnostics {
 	d := &Diagnostics{Files: s.parsedFiles()}
 	for _, source := range own {
 		if d.Files[source.Name] == nil && syntax.Check(source.Text, source.Name) == nil {
-			d.Files[source.Name], _ = parseFile(source.Text, source.Name) // the host has told its mistakes
+			d.Files[source.Name], _ = parseFile(source.Text, source.Name) // the host has already reported any syntax errors
 		}
 	}
-	for _, t := range mistakes {
+	for _, t := range reported {
 		one := &hcl.Diagnostic{Severity: hcl.DiagError, Summary: t.Summary, Detail: t.Detail}
-		if at := t.Range; at != nil && at.within(d.Files[at.File]) {
+		if at := t.Range; at != nil && at.isWithin(d.Files[at.File]) {
 			one.Subject = &hcl.Range{Filename: at.File, Start: hcl.Pos(at.Start), End: hcl.Pos(at.End)}
 		} else if at != nil {
 			one.Detail = fmt.Sprintf("%s:%d: %s", at.File, at.Start.Line, t.Detail)
@@ -164,8 +164,8 @@ func (s *Scroll) Retell(mistakes []Told, own []SourceText) *Diagnostics {
 	return d
 }
 
-// within reports whether a file has the range.
-func (r *ToldRange) within(file *hcl.File) bool {
+// isWithin reports whether the range lies within file.
+func (r *ToldRange) isWithin(file *hcl.File) bool {
 	return file != nil && 0 <= r.Start.Byte && r.Start.Byte <= r.End.Byte && r.End.Byte <= len(file.Bytes) &&
 		1 <= r.Start.Line && r.Start.Line <= r.Start.Byte+1
 }

@@ -6,37 +6,40 @@ import (
 	"github.com/hashicorp/hcl/v2"
 )
 
-// A written is where an attribute of a glyph is written, in the file that the glyph stands in. A scroll has very many of them.
-type written struct {
+// An written is the source range of one attribute, within its glyph's file. It is smaller than hcl.Range, because a
+// scroll has very many.
+type attrRange struct {
 	attr       string
-	start, end spot
+	start, end compactPos
 }
 
-type spot struct{ line, column, byte int32 } // a source has at most maxSourceFile bytes
+type compactPos struct{ line, column, byte int32 } // int32 suffices for maxSourceFile bytes
 
-func spotOf(p hcl.Pos) spot { return spot{int32(p.Line), int32(p.Column), int32(p.Byte)} }
+func toCompactPos(p hcl.Pos) compactPos {
+	return compactPos{int32(p.Line), int32(p.Column), int32(p.Byte)}
+}
 
-func (s spot) pos() hcl.Pos {
+func (s compactPos) pos() hcl.Pos {
 	return hcl.Pos{Line: int(s.line), Column: int(s.column), Byte: int(s.byte)}
 }
 
-// Where returns the place of an attribute that is written.
+// Where returns the source range of an attribute, and whether the block sets it.
 func (g *Glyph) Where(attr string) (Place, bool) {
-	i := slices.IndexFunc(g.places, func(w written) bool { return w.attr == attr })
+	i := slices.IndexFunc(g.attrRanges, func(w attrRange) bool { return w.attr == attr })
 	if i < 0 {
 		return Place{}, false
 	}
-	return g.place(g.places[i]), true
+	return g.sourceRange(g.attrRanges[i]), true
 }
 
-func (g *Glyph) place(w written) Place {
+func (g *Glyph) sourceRange(w attrRange) Place {
 	return Place{Filename: g.At.Filename, Start: w.start.pos(), End: w.end.pos()}
 }
 
-func (g *Glyph) writtenAt(attr string, at Place) {
-	g.places = append(g.places, written{attr, spotOf(at.Start), spotOf(at.End)})
+func (g *Glyph) setAttrRange(attr string, at Place) {
+	g.attrRanges = append(g.attrRanges, attrRange{attr, toCompactPos(at.Start), toCompactPos(at.End)})
 }
 
-func (g *Glyph) notWritten(attr string) {
-	g.places = slices.DeleteFunc(g.places, func(w written) bool { return w.attr == attr })
+func (g *Glyph) deleteAttrRange(attr string) {
+	g.attrRanges = slices.DeleteFunc(g.attrRanges, func(w attrRange) bool { return w.attr == attr })
 }

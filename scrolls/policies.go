@@ -15,15 +15,15 @@ import (
 	"github.com/zclconf/go-cty/cty/gocty"
 )
 
-// A knob sets one value of a policy, or says what is wrong with what was written.
-type knob struct {
+// A knob is one argument of a policy. Its set function stores the value, and returns an error message or "".
+type policySetting struct {
 	typ cty.Type
 	set func(p *Policy, v cty.Value) string
 }
 
-// policyKnobs and retryKnobs are what a policy block and the retry block in it hold.
+// The arguments of a policy block, and of the retry block in it.
 var (
-	policyKnobs = map[string]knob{
+	policySettings = map[string]policySetting{
 		"on_exhaust": {cty.String, func(p *Policy, v cty.Value) string {
 			p.OnExhaust = v.AsString()
 			if p.OnExhaust != "rollback" && p.OnExhaust != "keep" {
@@ -39,9 +39,9 @@ var (
 			return ""
 		}},
 		"ignore_checks": {cty.List(cty.String), setIgnoredChecks},
-		"timeout":       {cty.String, durationKnob(func(p *Policy) *time.Duration { return &p.Timeout }, true)},
+		"timeout":       {cty.String, durationSetter(func(p *Policy) *time.Duration { return &p.Timeout }, true)},
 		"stays_up": {cty.String, func(p *Policy, v cty.Value) string {
-			why := durationKnob(func(p *Policy) *time.Duration { return &p.StaysUp }, false)(p, v)
+			why := durationSetter(func(p *Policy) *time.Duration { return &p.StaysUp }, false)(p, v)
 			if why == "" && p.StaysUp == 0 {
 				p.StaysUp = -1
 			}
@@ -54,16 +54,16 @@ var (
 			return ""
 		}},
 	}
-	retryKnobs = map[string]knob{
+	retrySettings = map[string]policySetting{
 		"max_attempts": {cty.Number, func(p *Policy, v cty.Value) string {
 			if gocty.FromCtyValue(v, &p.Retry.MaxAttempts) != nil || p.Retry.MaxAttempts < 1 {
 				return "it is a whole number, 1 or more: the first try counts"
 			}
 			return ""
 		}},
-		"base_delay":  {cty.String, durationKnob(func(p *Policy) *time.Duration { return &p.Retry.BaseDelay }, false)},
-		"max_delay":   {cty.String, durationKnob(func(p *Policy) *time.Duration { return &p.Retry.MaxDelay }, false)},
-		"max_elapsed": {cty.String, durationKnob(func(p *Policy) *time.Duration { return &p.Retry.MaxElapsed }, false)},
+		"base_delay":  {cty.String, durationSetter(func(p *Policy) *time.Duration { return &p.Retry.BaseDelay }, false)},
+		"max_delay":   {cty.String, durationSetter(func(p *Policy) *time.Duration { return &p.Retry.MaxDelay }, false)},
+		"max_elapsed": {cty.String, durationSetter(func(p *Policy) *time.Duration { return &p.Retry.MaxElapsed }, false)},
 		"backoff_multiplier": {cty.Number, func(p *Policy, v cty.Value) string {
 			if gocty.FromCtyValue(v, &p.Retry.BackoffMultiplier) != nil || p.Retry.BackoffMultiplier < 1 {
 				return "it is a number, 1 or more"
@@ -101,7 +101,8 @@ func setIgnoredChecks(p *Policy, v cty.Value) string {
 	return ""
 }
 
-// innerPolicyOf is policyOf for a scroll inside another one. It refuses to change the settings that hold for a whole run.
+// innerPolicyOf is policyOf for a scroll inside another one. It refuses to change the settings that hold for a whole
+// run.
 func (l *loader) innerPolicyOf(body *hclsyntax.Body, inherited Policy) Policy {
 	policy := l.policyOf(body, inherited)
 	differs := map[string]bool{"on_worse": policy.OnWorse != inherited.OnWorse, "ignore_checks": policy.IgnoreChecks != inherited.IgnoreChecks}
@@ -119,8 +120,8 @@ func (l *loader) innerPolicyOf(body *hclsyntax.Body, inherited Policy) Policy {
 	return policy
 }
 
-// durationKnob reads a duration; positive refuses none at all, and what is next to it.
-func durationKnob(at func(*Policy) *time.Duration, positive bool) func(*Policy, cty.Value) string {
+// durationSetter returns the setter for a duration. If positive is set, the duration must be at least a millisecond.
+func durationSetter(at func(*Policy) *time.Duration, positive bool) func(*Policy, cty.Value) string {
 	return func(p *Policy, v cty.Value) string {
 		d, err := time.ParseDuration(v.AsString())
 		switch {
@@ -136,7 +137,7 @@ func durationKnob(at func(*Policy) *time.Duration, positive bool) func(*Policy, 
 	}
 }
 
-// policyOf is a scroll's own policy over the one it inherits, knob by knob.
+// policyOf returns the inherited policy, overridden by the settings in body's policy block.
 func (l *loader) policyOf(body *hclsyntax.Body, inherited Policy) Policy {
 	policy := inherited
 	var first *hclsyntax.Block
@@ -145,7 +146,7 @@ func (l *loader) policyOf(body *hclsyntax.Body, inherited Policy) Policy {
 			continue
 		}
 		if first != nil {
-			l.clash(block.DefRange(), first.DefRange(), "Duplicate policy", "A scroll has one policy block. Put the knobs into one.")
+			l.failConflict(block.DefRange(), first.DefRange(), "Duplicate policy", "A scroll has one policy block. Put the knobs into one.")
 			continue
 		}
 		first = block
@@ -154,47 +155,47 @@ func (l *loader) policyOf(body *hclsyntax.Body, inherited Policy) Policy {
 	return policy
 }
 
-// readPolicy sets the knobs that a policy block writes.
+// readPolicy stores the settings of a policy block in policy.
 func (l *loader) readPolicy(block *hclsyntax.Block, policy *Policy) {
-	l.noLabel(block, "A policy block has no label.")
-	l.turn(block.Body, "policy", policyKnobs, policy)
+	l.rejectLabels(block, "A policy block has no label.")
+	l.readSettings(block.Body, "policy", policySettings, policy)
 	var first *hclsyntax.Block
 	for _, inner := range block.Body.Blocks {
 		if inner.Type != "retry" {
 			l.fail("Unsupported block type", fmt.Sprintf("A policy has no block %q.%s", inner.Type, didYouMean(inner.Type, []string{"retry"})), inner.DefRange())
 			continue
 		}
-		l.noLabel(inner, "A retry block has no label.")
+		l.rejectLabels(inner, "A retry block has no label.")
 		if first != nil {
-			l.clash(inner.DefRange(), first.DefRange(), "Duplicate retry", "A policy has one retry block. Put the knobs into one.")
+			l.failConflict(inner.DefRange(), first.DefRange(), "Duplicate retry", "A policy has one retry block. Put the knobs into one.")
 			continue
 		}
 		first = inner
 		before := len(l.diags)
-		l.turn(inner.Body, "retry", retryKnobs, policy)
+		l.readSettings(inner.Body, "retry", retrySettings, policy)
 		base, most := inner.Body.Attributes["base_delay"], inner.Body.Attributes["max_delay"]
 		if r := policy.Retry; base != nil && most != nil && len(l.diags) == before && r.BaseDelay > r.MaxDelay {
 			l.fail("Policy is not valid", fmt.Sprintf("base_delay: it is longer than max_delay: %s, and %s.", r.BaseDelay, r.MaxDelay), base.Expr.Range())
 		}
-		l.noBlocks(inner.Body, "A retry block has no blocks in it.")
+		l.rejectBlocks(inner.Body, "A retry block has no blocks in it.")
 	}
 }
 
-// turn sets the knobs that are written.
-func (l *loader) turn(body *hclsyntax.Body, where string, knobs map[string]knob, policy *Policy) {
+// readSettings evaluates the arguments of a policy or retry block, and stores them in policy.
+func (l *loader) readSettings(body *hclsyntax.Body, where string, knobs map[string]policySetting, policy *Policy) {
 	for _, name := range sortedAttrs(body) {
 		attr := body.Attributes[name]
 		k, ok := knobs[name]
 		if !ok {
-			l.fail("Unsupported argument", fmt.Sprintf("A %s block has no argument %q.%s", where, name, insteadOf(name, slices.Collect(maps.Keys(knobs)))), attr.NameRange)
+			l.fail("Unsupported argument", fmt.Sprintf("A %s block has no argument %q.%s", where, name, suggestArgument(name, slices.Collect(maps.Keys(knobs)))), attr.NameRange)
 			continue
 		}
-		value, ok := l.value(attr.Expr, l.ctx)
+		value, ok := l.eval(attr.Expr, l.ctx)
 		if !ok || value.IsNull() {
 			continue
 		}
 		if !value.IsWhollyKnown() {
-			if why := l.whyOpen(attr.Expr); l.o.Read != nil {
+			if why := l.readErrorsFor(attr.Expr); l.opts.Read != nil {
 				l.fail("Data cannot be read", strings.Join(why, "; "), attr.Expr.Range())
 			}
 			continue
@@ -208,7 +209,7 @@ func (l *loader) turn(body *hclsyntax.Body, where string, knobs map[string]knob,
 		if err == nil {
 			why = k.set(policy, typed)
 		} else {
-			why = k.set(&Policy{}, zero(k.typ))
+			why = k.set(&Policy{}, invalidValue(k.typ))
 		}
 		if err != nil && why == "" {
 			why = "it is a " + k.typ.FriendlyName()
@@ -219,8 +220,8 @@ func (l *loader) turn(body *hclsyntax.Body, where string, knobs map[string]knob,
 	}
 }
 
-// zero is a value that no knob of the type takes, to learn what it would take.
-func zero(t cty.Type) cty.Value {
+// invalidValue returns a value that every setting rejects. It is used to get a setting's error message.
+func invalidValue(t cty.Type) cty.Value {
 	if t == cty.String {
 		return cty.StringVal("")
 	}

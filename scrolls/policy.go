@@ -6,25 +6,26 @@ import (
 	"time"
 )
 
-// A Policy says how a leaf is enacted and what happens when that fails. Each setting is inherited on its own,
-// and the nearest one wins.
+// A Policy controls how a leaf is applied, and how its failures are handled. Each setting is inherited separately from
+// the nearest enclosing scroll that sets it.
 type Policy struct {
 	OnExhaust  string        `json:"OnExhaust"`  // "rollback" or "keep"
 	Timeout    time.Duration `json:"Timeout"`    // for one external command
 	MaxRemoves int           `json:"MaxRemoves"` // the most glyphs that an unattended run may remove; -1: the built-in guard
 	Retry      Retry         `json:"Retry"`
-	// StaysUp is 0 for the built-in time, as in older journals, and negative for none. Read it with UpTime.
+	// StaysUp is 0 for the default time, as in older journals, and negative for no wait. Read it with UpTime.
 	StaysUp time.Duration `json:"StaysUp,omitempty"`
-	// OnWorse says what happens to a run that leaves the host worse: "rollback", "report", "ignore", or "" if it is not set.
+	// OnWorse is the reaction to a run that makes the host's health worse: "rollback", "report", "ignore", or "" if
+	// unset.
 	OnWorse string `json:"OnWorse,omitempty"`
 	// IgnoreChecks has one pattern a line, so that policies stay comparable. Read it with IgnoredChecks.
 	IgnoreChecks string `json:"IgnoreChecks,omitempty"`
 }
 
-// IgnoredChecks returns the patterns of the built-in checks that never count.
+// IgnoredChecks returns the patterns of the built-in checks to ignore.
 func (p Policy) IgnoredChecks() []string { return strings.Fields(p.IgnoreChecks) }
 
-// builtinUpTime is how long a started unit must stay up where no policy says it.
+// builtinUpTime is the default time for which a started unit must stay up.
 const builtinUpTime = 3 * time.Second
 
 // UpTime returns how long a unit must stay up after golem started, restarted or reloaded it.
@@ -40,7 +41,7 @@ type Retry struct {
 	MaxElapsed        time.Duration `json:"MaxElapsed"`     // per leaf, from its first failure
 }
 
-// BuiltinPolicy is what holds where nothing is written.
+// BuiltinPolicy holds the default settings.
 var BuiltinPolicy = Policy{
 	OnExhaust:  "rollback",
 	Timeout:    10 * time.Minute,
@@ -55,8 +56,8 @@ var BuiltinPolicy = Policy{
 	},
 }
 
-// PolicyAt returns the policy of the scroll at a path, or of its nearest ancestor that has one. A leaf at the root is called
-// after the root, which has no path.
+// PolicyAt returns the policy of the scroll at path, or of its nearest ancestor that has one. The single leaf of a flat
+// scroll gets the root's policy.
 func PolicyAt(policies map[string]Policy, path string) Policy {
 	for ; ; path = path[:max(strings.LastIndexByte(path, '/'), 0)] {
 		if policy, ok := policies[path]; ok {

@@ -10,42 +10,42 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// withPreconditions calls read, which reads the leaves of a scroll, unless a precondition in the scroll's body fails. If a
-// condition needs data that could not be read, those leaves cannot be planned.
+// withPreconditions calls read, which reads the leaves of a scroll, unless a precondition in the scroll's body fails.
+// If a condition needs data that could not be read, those leaves cannot be planned.
 func (l *loader) withPreconditions(body *hclsyntax.Body, read func()) {
-	mistakes, missed, leaves := len(l.diags), len(l.missed), len(l.s.Leaves)
+	diags, unknowns, leaves := len(l.diags), len(l.unknownReasons), len(l.result.Leaves)
 	for _, block := range body.Blocks {
 		if block.Type == "precondition" {
-			l.precondition(block)
+			l.checkPrecondition(block)
 		}
 	}
-	if l.diags[mistakes:].HasErrors() {
+	if l.diags[diags:].HasErrors() {
 		return
 	}
-	lacksData := len(l.missed) > missed && l.o.Read != nil
+	lacksData := len(l.unknownReasons) > unknowns && l.opts.Read != nil
 	read()
 	if lacksData {
-		for _, leaf := range l.s.Leaves[leaves:] {
-			l.lacks(leaf, missed, leaf.Unsure)
+		for _, leaf := range l.result.Leaves[leaves:] {
+			l.markIncomplete(leaf, unknowns, leaf.Unsure)
 		}
 	}
 }
 
-// precondition notes a mistake, in the block's own words, if the block's condition is false.
-func (l *loader) precondition(block *hclsyntax.Block) {
+// checkPrecondition reports the block's error_message if its condition is false.
+func (l *loader) checkPrecondition(block *hclsyntax.Block) {
 	l.checkValidation(block)
 	condition, message := block.Body.Attributes["condition"], block.Body.Attributes["error_message"]
 	if condition == nil || message == nil {
 		return
 	}
-	holds := l.condition(condition.Expr)
-	if l.leftOpen(holds, condition.Expr) || !holds.RawEquals(cty.False) {
+	holds := l.evalCondition(condition.Expr)
+	if l.recordIfUnknown(holds, condition.Expr) || !holds.RawEquals(cty.False) {
 		return
 	}
-	if needsNames(condition.Expr) && l.usesDefaultsForHost() {
+	if usesComputedNames(condition.Expr) && l.usesDefaultsForHost() {
 		return
 	}
-	text, ok := l.value(message.Expr, l.ctx)
+	text, ok := l.eval(message.Expr, l.ctx)
 	if !ok {
 		return
 	}
@@ -53,13 +53,13 @@ func (l *loader) precondition(block *hclsyntax.Block) {
 	if text.IsMarked() {
 		detail += sensitiveMessage
 	}
-	l.fail("Precondition failed", cmp.Or(errorMessage(text), detail), l.placeForUser(condition.Expr.Range()))
+	l.fail("Precondition failed", cmp.Or(errorMessage(text), detail), l.callSiteOr(condition.Expr.Range()))
 }
 
-// usesDefaultsForHost reports whether the current module is loaded without a host, and has data whose default stands in.
-// Such a default says nothing about a precondition.
+// usesDefaultsForHost reports whether the current module is loaded without a host, and uses a data block's default. A
+// precondition cannot be judged from such a default.
 func (l *loader) usesDefaultsForHost() bool {
-	return l.o.Read == nil && slices.ContainsFunc(l.s.Data, func(d *Datum) bool {
-		return d.Values != nil && strings.HasPrefix(d.Name, join(l.in.path, "data."))
+	return l.opts.Read == nil && slices.ContainsFunc(l.result.Data, func(d *Datum) bool {
+		return d.Values != nil && strings.HasPrefix(d.Name, joinPath(l.module.path, "data."))
 	})
 }

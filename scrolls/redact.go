@@ -28,13 +28,13 @@ func (g *Glyph) Redact(text string) string {
 func (g *Glyph) SecretTexts() []string {
 	var all []string
 	for _, attr := range g.Secret {
-		all = appendTexts(all, g.secretOf(attr))
+		all = appendTexts(all, g.sensitivePart(attr))
 	}
 	slices.SortFunc(all, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
 	return slices.Compact(all)
 }
 
-// appendTexts adds the texts in a value: each whole, each of its lines, and how both look within quotes.
+// appendTexts appends each string and number in value. For a string it also appends each line, and the escaped forms.
 func appendTexts(all []string, value any) []string {
 	switch v := value.(type) {
 	case string:
@@ -61,8 +61,8 @@ func appendTexts(all []string, value any) []string {
 	return all
 }
 
-// Redact hides secrets in a text for people. It hides a short one only where it is a whole word,
-// so that the text stays readable. Secrets also finds their other spellings.
+// Redact hides secrets in a message. A short secret is hidden only as a whole word, to keep the text readable. Use
+// Secrets to hide quoted and encoded forms, too.
 func Redact(text string, secrets []string) string {
 	var set mask.Set
 	for _, secret := range secrets {
@@ -71,19 +71,19 @@ func Redact(text string, secrets []string) string {
 	return mask.Replace(text, set.Find(text), Hidden)
 }
 
-// Word returns the offset at which what stands in text as a whole word; -1 if it does not.
-func Word(text, what string) int {
-	within := func(c byte) bool {
+// Word returns the offset of the first occurrence of word in text as a whole word, or -1.
+func Word(text, word string) int {
+	isWordByte := func(c byte) bool {
 		return c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
 	}
-	for at := 0; what != ""; at++ {
-		next := strings.Index(text[at:], what)
+	for at := 0; word != ""; at++ {
+		next := strings.Index(text[at:], word)
 		if next < 0 {
 			return -1
 		}
 		at += next
-		end := at + len(what)
-		longer := at > 0 && within(text[at-1]) && within(what[0]) || end < len(text) && within(text[end]) && within(what[len(what)-1])
+		end := at + len(word)
+		longer := at > 0 && isWordByte(text[at-1]) && isWordByte(word[0]) || end < len(text) && isWordByte(text[end]) && isWordByte(word[len(word)-1])
 		if !longer {
 			return at
 		}

@@ -10,8 +10,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// The key of a command in a module begins with the path of the module's scroll block. This file lists the keys that such a
-// command had before a block was renamed, or before the command became global. The plan takes the one that the journal has.
+// The key of a command in a module begins with the path of the module's scroll block. This file lists the keys that
+// such a command had before a block was renamed, or before the command became global. The plan takes the one that the
+// journal has.
 
 // A rename is the moved_from of one scroll block.
 type rename struct {
@@ -19,26 +20,27 @@ type rename struct {
 	at   hcl.Range
 }
 
-// readFormerPaths notes the paths that the scroll at path may have had, by its own moved_from and by that of the blocks around it.
+// readFormerPaths records the paths that the scroll at path may have had, according to its own moved_from and those of
+// the enclosing blocks.
 func (l *loader) readFormerPaths(block *hclsyntax.Block, path string) {
-	parent := l.around[path]
-	instanceKey := strings.TrimPrefix(path, join(parent, block.Labels[0])) // like ["a"]; "" without for_each
+	parent := l.parents[path]
+	instanceKey := strings.TrimPrefix(path, joinPath(parent, block.Labels[0])) // like ["a"]; "" without for_each
 	var former []string
 	for _, dir := range l.formerPaths[parent] {
-		former = append(former, join(dir, block.Labels[0]+instanceKey))
+		former = append(former, joinPath(dir, block.Labels[0]+instanceKey))
 	}
 	attr := l.callArgument(block, path, "moved_from")
 	if label := l.formerLabel(attr); label != "" {
-		if from := join(parent, label); from != path { // a block that moves into another one may keep its label
+		if from := joinPath(parent, label); from != path { // a block that moves into another one may keep its label
 			l.renames = append(l.renames, rename{from, attr.Expr.Range()})
 		}
-		for at := path; at != l.in.path; at = l.around[at] { // beside the block, or beside one around it, as for needs
-			for _, dir := range l.withFormerPaths(l.around[at]) {
-				former = append(former, join(dir, label+instanceKey), join(dir, label))
+		for at := path; at != l.module.path; at = l.parents[at] { // try each enclosing scroll, as for needs
+			for _, dir := range l.withFormerPaths(l.parents[at]) {
+				former = append(former, joinPath(dir, label+instanceKey), joinPath(dir, label))
 			}
 		}
 	}
-	if former = slices.Compact(former); len(former) > 0 && l.more(len(former), block.DefRange()) {
+	if former = slices.Compact(former); len(former) > 0 && l.countDeclared(len(former), block.DefRange()) {
 		l.formerPaths[path] = former
 	}
 }
@@ -52,8 +54,8 @@ func (l *loader) formerLabel(attr *hclsyntax.Attribute) string {
 	if attr == nil {
 		return ""
 	}
-	value, ok := l.shownValue(attr)
-	if !ok || (!value.IsKnown() && l.o.Read == nil) {
+	value, ok := l.evalPublicArgument(attr)
+	if !ok || (!value.IsKnown() && l.opts.Read == nil) {
 		return ""
 	}
 	if value.Type() != cty.String || !value.IsKnown() || value.AsString() == "" {
@@ -66,25 +68,26 @@ func (l *loader) formerLabel(attr *hclsyntax.Attribute) string {
 // checkRenames refuses a moved_from that names a scroll which is still declared.
 func (l *loader) checkRenames() {
 	for _, r := range slices.Compact(l.renames) {
-		if _, declared := l.around[r.from]; declared {
+		if _, declared := l.parents[r.from]; declared {
 			l.fail("Scroll is still declared", fmt.Sprintf("moved_from names the former label of a block, but there is a scroll %q. "+
 				"Apply the new label first, then remove moved_from, and use the old label again.", r.from), r.at)
 		}
 	}
 }
 
-// noteFormerKeys sets the FormerKeys of a glyph of a Local kind in a module. name is the glyph's own, without the module's path.
-func (l *loader) noteFormerKeys(g *Glyph, name string) {
-	paths, names := l.formerPaths[l.in.path], []string{name}
+// setFormerKeys sets the FormerKeys of a glyph of a Local kind in a module. name is the glyph's own, without the
+// module's path.
+func (l *loader) setFormerKeys(g *Glyph, name string) {
+	paths, names := l.formerPaths[l.module.path], []string{name}
 	if isGlobal(g) {
-		paths = l.withFormerPaths(l.in.path)
+		paths = l.withFormerPaths(l.module.path)
 		if g.MovedFrom != "" { // a module cannot know its path
 			names = append(names, g.MovedFrom.Parts()[0])
 		}
 	}
 	for _, path := range paths {
 		for _, name := range names {
-			g.FormerKeys = append(g.FormerKeys, MakeKey(g.Kind, join(path, name)))
+			g.FormerKeys = append(g.FormerKeys, MakeKey(g.Kind, joinPath(path, name)))
 		}
 	}
 	if g.MovedFrom != "" && len(g.FormerKeys) > 0 {

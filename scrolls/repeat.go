@@ -12,51 +12,50 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 )
 
-// An instance is one of what a block stands for: one for each key of its for_each, or the block itself.
+// An instance is one repetition of a block: there is one for each for_each key, or a single one without for_each.
 type instance struct {
-	key  string
-	each bool // it has a key
-	ctx  *hcl.EvalContext
-	// absent says that its when is false: it is not declared.
-	absent bool
+	key    string
+	hasKey bool // the block has a for_each
+	ctx    *hcl.EvalContext
+	// isDisabled is set if the instance's when is false.
+	isDisabled bool
 }
 
-// instances evaluates a block's for_each and when. Without a mistake noted, a block that
-// stands for nothing has none.
+// instances evaluates a block's for_each and when. It returns nil if for_each is empty, unknown or invalid.
 func (l *loader) instances(block *hclsyntax.Block) []instance {
 	all := []instance{{ctx: l.ctx}}
 	if attr := block.Body.Attributes["for_each"]; attr != nil {
-		all = l.forEach(attr)
+		all = l.evalForEach(attr)
 	}
 	when := block.Body.Attributes["when"]
 	if when == nil {
 		return all
 	}
 	for i := range all {
-		all[i].absent = !l.when(when, all[i].ctx)
+		all[i].isDisabled = !l.evalWhen(when, all[i].ctx)
 	}
 	return all
 }
 
-// forEach evaluates for_each: a map or an object, or a set of strings. Its keys are part
-// of names that are shown everywhere; they come in the order of their bytes.
-func (l *loader) forEach(attr *hclsyntax.Attribute) []instance {
+// evalForEach evaluates for_each, which takes a map, an object or a set of strings. It returns the instances sorted by
+// key. Keys appear in output, so they must be printable and not sensitive.
+func (l *loader) evalForEach(attr *hclsyntax.Attribute) []instance {
 	wrong := func(format string, args ...any) []instance {
 		l.fail("for_each cannot be used", fmt.Sprintf(format, args...), attr.Expr.Range())
 		return nil
 	}
-	value, ok := l.value(attr.Expr, l.ctx)
+	value, ok := l.eval(attr.Expr, l.ctx)
 	if !ok {
 		return nil
 	}
 	mayLackKeys := !value.IsKnown() || value.Type().IsSetType()
-	if mayLackKeys && l.leftOpen(value, attr.Expr) {
-		l.unsure++
+	if mayLackKeys && l.recordIfUnknown(value, attr.Expr) {
+		l.unknownForEach++
 		return nil
 	}
 	value, marks := value.Unmark()
 	if len(marks) > 0 && !isOnlyWithheld(marks) {
-		return wrong("%sIts keys are part of names that are shown everywhere, and cannot be sensitive. Where only the values are to be hidden, mark those: { for k, v in … : k => sensitive(v) }.", secretsIn(attr.Expr, l.ctx))
+		return wrong("%sIts keys are part of names that are shown everywhere, and cannot be sensitive. Where only the values are to be hidden, mark those: { for k, v in … : k => sensitive(v) }.", describeSecretRefs(attr.Expr, l.ctx))
 	}
 	t := value.Type()
 	switch {
@@ -67,9 +66,9 @@ func (l *loader) forEach(attr *hclsyntax.Attribute) []instance {
 	case t.IsTupleType() || t.IsListType():
 		return wrong("It is a list, which has no keys that stay when it changes. Make it a set with toset(…), or a map.")
 	case t.IsSetType() && t.ElementType() != cty.String && value.LengthInt() > 0, !t.IsSetType() && !t.IsMapType() && !t.IsObjectType():
-		return wrong("It is a map, an object or a set of strings; %s is given.", article(t))
+		return wrong("It is a map, an object or a set of strings; %s is given.", describeType(t))
 	}
-	if !l.more(value.LengthInt(), attr.Expr.Range()) {
+	if !l.countDeclared(value.LengthInt(), attr.Expr.Range()) {
 		return nil
 	}
 	var all []instance
@@ -87,37 +86,37 @@ func (l *loader) forEach(attr *hclsyntax.Attribute) []instance {
 		}
 		ctx := l.ctx.NewChild()
 		ctx.Variables = map[string]cty.Value{"each": cty.ObjectVal(map[string]cty.Value{"key": k.WithMarks(marks), "value": v.WithMarks(marks)})}
-		all = append(all, instance{key: k.AsString(), each: true, ctx: ctx})
+		all = append(all, instance{key: k.AsString(), hasKey: true, ctx: ctx})
 	}
 	slices.SortFunc(all, func(a, b instance) int { return strings.Compare(a.key, b.key) })
 	return all
 }
 
-// when evaluates a when: true, or it is not declared.
-func (l *loader) when(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) bool {
-	value, ok := l.publicValue(attr.Expr, ctx)
-	if !ok || l.leftOpen(value, attr.Expr) {
-		return true // the mistake is noted
+// evalWhen evaluates a when argument. It returns true if the value is unknown or invalid.
+func (l *loader) evalWhen(attr *hclsyntax.Attribute, ctx *hcl.EvalContext) bool {
+	value, ok := l.evalPublic(attr.Expr, ctx)
+	if !ok || l.recordIfUnknown(value, attr.Expr) {
+		return true // the reason is already recorded
 	}
 	if value.IsMarked() {
-		l.fail("when is sensitive", secretsIn(attr.Expr, ctx)+"Whether something is declared is shown everywhere, so it cannot depend on a sensitive value. Where it gives nothing away, say nonsensitive(…).", attr.Expr.Range())
+		l.fail("when is sensitive", describeSecretRefs(attr.Expr, ctx)+"Whether something is declared is shown everywhere, so it cannot depend on a sensitive value. Where it gives nothing away, say nonsensitive(…).", attr.Expr.Range())
 		return true
 	}
 	is, err := convert.Convert(value, cty.Bool)
 	if err != nil || is.IsNull() || !is.IsKnown() {
-		l.fail("Wrong type of value", fmt.Sprintf("when is true or false; %s is given.", whatIs(value)), attr.Expr.Range())
+		l.fail("Wrong type of value", fmt.Sprintf("when is true or false; %s is given.", describeValue(value)), attr.Expr.Range())
 		return true
 	}
 	return is.True()
 }
 
-// secretsIn names what an expression refers to that is sensitive, as a sentence.
-func secretsIn(expr hcl.Expression, ctx *hcl.EvalContext) string {
+// describeSecretRefs returns a sentence that names the sensitive references in expr, or "".
+func describeSecretRefs(expr hcl.Expression, ctx *hcl.EvalContext) string {
 	var names []string
 	for _, traversal := range expr.Variables() {
 		value, diags := traversal.TraverseAbs(ctx)
 		if !diags.HasErrors() && value.ContainsMarked() {
-			names = append(names, spell(traversal))
+			names = append(names, formatReference(traversal))
 		}
 	}
 	slices.Sort(names)

@@ -12,59 +12,59 @@ import (
 	"golem/scrolls/internal/funcs"
 )
 
-// A scope is one module while it is loaded: the files of a directory, with variables,
-// locals and modules of their own. The scroll that golem was given is the outermost.
+// A scope is one instance of a module during a load, with its own variables, locals and child modules. The root scope
+// is the scroll that the user named.
 type scope struct {
-	above *scope // the module that includes it
-	// dir is absolute: names of files are relative to it. shown is how messages and the
-	// digest call it, relative to the outermost; "" for that.
-	dir, shown string
-	path       string    // of the scroll block that it stands for, below the root
-	includedAt hcl.Range // the header of that block
-	body       *hclsyntax.Body
-	variables  []*variable
-	// declared holds, for "var", "local" and "scroll", the names that there are.
+	parent *scope // the including module; nil for the root
+	// dir is the absolute directory against which file names are resolved. displayDir is its name in messages and the
+	// digest: relative to the root module, and "" for the root.
+	dir, displayDir string
+	path            string    // path of the scroll block that includes the module
+	includedAt      hcl.Range // the header of that block
+	body            *hclsyntax.Body
+	variables       []*variable
+	// declared holds the declared names under "var", "local" and "scroll".
 	declared map[string]map[string]bool
-	// derived has the ids of the locals that derive from `hosts` alone.
-	derived map[string]int64
+	// derivedIDs has the ids of the locals that derive from `hosts` alone.
+	derivedIDs map[string]int64
 	// definitions has the expressions of the sensitive locals and inputs, by names like "local.x" and "var.x".
 	definitions map[string]*definition
-	// modules are those that it includes, by the paths of their scroll blocks.
+	// modules are the child modules, by the paths of their scroll blocks.
 	modules map[string]*scope
-	// repeats are the instances of scroll blocks that were worked out for their outputs, by path.
-	repeats map[string][]instance
-	outputs cty.Value
-	ctx     *hcl.EvalContext
+	// instances caches, by path, the instances of the scroll blocks that were evaluated for their outputs.
+	instances map[string][]instance
+	outputs   cty.Value
+	ctx       *hcl.EvalContext
 }
 
-func (l *loader) newScope(above *scope, dir, shown, path string, body *hclsyntax.Body) *scope {
+func (l *loader) newScope(parent *scope, dir, shown, path string, body *hclsyntax.Body) *scope {
 	s := &scope{
-		above: above, dir: dir, shown: shown, path: path, body: body, derived: map[string]int64{}, definitions: map[string]*definition{},
-		declared: map[string]map[string]bool{}, modules: map[string]*scope{}, repeats: map[string][]instance{}, outputs: cty.EmptyObjectVal,
+		parent: parent, dir: dir, displayDir: shown, path: path, body: body, derivedIDs: map[string]int64{}, definitions: map[string]*definition{},
+		declared: map[string]map[string]bool{}, modules: map[string]*scope{}, instances: map[string][]instance{}, outputs: cty.EmptyObjectVal,
 	}
 	var functions map[string]function.Function
-	if above == nil {
+	if parent == nil {
 		functions = funcs.Linear(l.functions())
 	} else {
-		functions = above.root().ctx.Functions
+		functions = parent.root().ctx.Functions
 	}
 	s.ctx = &hcl.EvalContext{Functions: functions, Variables: map[string]cty.Value{
-		"host": l.facts, "hosts": l.o.Inventory.hosts(), "path": cty.ObjectVal(map[string]cty.Value{
-			"module": cty.StringVal("."), "root": cty.StringVal(s.toRoot()),
+		"host": l.facts, "hosts": l.opts.Inventory.hostsValue(), "path": cty.ObjectVal(map[string]cty.Value{
+			"module": cty.StringVal("."), "root": cty.StringVal(s.pathToRoot()),
 		}),
 	}}
 	return s
 }
 
 func (s *scope) root() *scope {
-	for s.above != nil {
-		s = s.above
+	for s.parent != nil {
+		s = s.parent
 	}
 	return s
 }
 
-// toRoot is the outermost module's directory, as it is named from this one.
-func (s *scope) toRoot() string {
+// pathToRoot returns the root module's directory, relative to this module's.
+func (s *scope) pathToRoot() string {
 	rel, err := filepath.Rel(s.dir, s.root().dir)
 	if err != nil {
 		return s.root().dir
@@ -72,32 +72,33 @@ func (s *scope) toRoot() string {
 	return filepath.ToSlash(rel)
 }
 
-// enter makes a module the one that is loaded, in a context of its own or below; what it returns goes back.
-func (l *loader) enter(s *scope, ctx *hcl.EvalContext) (leave func()) {
-	was, wasCtx := l.in, l.ctx
-	l.in, l.ctx = s, ctx
-	return func() { l.in, l.ctx = was, wasCtx }
+// enterScope sets the current module and evaluation context. The returned function restores the previous ones.
+func (l *loader) enterScope(s *scope, ctx *hcl.EvalContext) (leave func()) {
+	was, wasCtx := l.module, l.ctx
+	l.module, l.ctx = s, ctx
+	return func() { l.module, l.ctx = was, wasCtx }
 }
 
-func (l *loader) abs(name string) string {
+func (l *loader) absPath(name string) string {
 	if filepath.IsAbs(name) {
 		return name
 	}
-	return filepath.Join(l.in.dir, name)
+	return filepath.Join(l.module.dir, name)
 }
 
-// noted is a file's name as the digest has it: two modules may name different files alike.
-func (l *loader) noted(name string) string {
-	if l.in == nil || l.in.shown == "" || filepath.IsAbs(name) {
+// digestName returns a file's name for the digest. It includes the module's directory, since two modules may use the
+// same relative name.
+func (l *loader) digestName(name string) string {
+	if l.module == nil || l.module.displayDir == "" || filepath.IsAbs(name) {
 		return name
 	}
-	return filepath.Join(l.in.shown, name)
+	return filepath.Join(l.module.displayDir, name)
 }
 
-// title is how a mistake calls the module.
+// title returns the module's name for the start of an error message.
 func (s *scope) title() string {
-	if s.shown == "" {
+	if s.displayDir == "" {
 		return "The scroll"
 	}
-	return fmt.Sprintf("The module %q", s.shown)
+	return fmt.Sprintf("The module %q", s.displayDir)
 }

@@ -1,136 +1,128 @@
-// Package scrolls is golem's language: it turns HCL into a scroll, a tree of plain values that says how a host
-// should be. It knows no host and no kind by name. Options bring the kinds and the facts of the host.
+// Package scrolls implements golem's configuration language. It evaluates HCL files to a Scroll: plain values that
+// describe the desired state of a host. The caller supplies the kinds of glyphs and the host's facts in Options.
 //
-// Load is the way in, and guarded (limits.go) stops it if a scroll asks for too much. A load passes through these
-// files:
+// Load is the entry point. It runs these steps within the resource limits of limits.go:
 //
-//   - source.go reads the files, and package internal/syntax parses them.
-//   - variables.go and variable_values.go give variables their values, validation.go checks them.
-//   - names.go evaluates locals and modules, each after those it refers to. module.go includes a module.
-//   - tree.go walks the scrolls and their leaves. policies.go, needs.go, claims.go, preconditions.go and renamed.go read
-//     what a scroll says about itself.
-//   - glyph.go and attribute.go evaluate a glyph, repeat.go its for_each and when, meta.go its other common
-//     arguments. adopts.go marks what adopt blocks name.
+//  1. Read and parse the files (source.go).
+//  2. Assign and validate the variables (variables.go, variable_values.go, validation.go).
+//  3. Evaluate locals, data blocks and modules in dependency order (resolver.go, data.go, module.go).
+//  4. Walk the scroll blocks in source order (tree.go), and evaluate each glyph (glyph.go, attribute.go).
 //
-// Package internal/funcs has the pure functions, and filefuncs.go those that read files. diagnostics.go shows
-// mistakes, and the secret files keep sensitive values out of them. The other files make keys and content ids (key.go,
-// cid.go), store glyphs in the journal (stored.go) and write HCL (write.go, format.go).
+// The result is a flat list of leaves, so other packages need not know about modules. The same files, variables and
+// facts always give the same scroll. Errors are collected and returned together, each with its position.
 //
-// What always holds:
+// A sensitive value carries a cty mark through all expressions. A Glyph records which attributes had the mark (Secret),
+// and the sensitive values within them (SecretParts). Secrets uses both to redact output. Diagnostics omit sensitive
+// values, and their snippets hide sensitive literals (secret_snippet.go).
 //
-//   - The same files, variables and facts give the same scroll.
-//   - All mistakes are told at once, each with its place.
-//   - What cannot be read is never taken for an empty scroll.
-//
-// The tests are in this package; the scripts named language_* and bad_* in golem/e2e compare the messages.
+// The package also defines keys (key.go), content ids (cid.go), the journal's encoding of a glyph (stored.go), and
+// inventories (inventory.go, ansible.go). The scripts language_* and bad_* in golem/e2e test its error messages.
 package scrolls
 
 import (
 	"github.com/hashicorp/hcl/v2"
 )
 
-// A Key says which resource a glyph is about: kind:identity, percent-encoded so
-// that no two things share a key (design: "Keys name what is on the host").
+// A Key identifies the resource that a glyph manages. It has the form kind:identity, percent-encoded so that different
+// resources have different keys.
 type Key string
 
-// A ContentID says which version of a resource is wanted: a hash over the canonical
-// encoding of the glyph alone, in lower-case hex.
+// A ContentID identifies a version of a glyph. It is the hash of the glyph's canonical encoding, in lower-case hex.
 type ContentID string
 
-// A Place is where something is written: file, line and column.
+// A Place is a range in a source file.
 type Place = hcl.Range
 
-// Attrs are a glyph's attributes as plain values: nil, bool, string, json.Number,
-// []any and map[string]any, and nothing else. Only what was written is in it, and the
-// identity, whether it came from the label or from an attribute.
+// Attrs are a glyph's attributes. Values are only nil, bool, string, json.Number, []any and map[string]any. Attrs holds
+// the arguments that the block sets, and the one taken from its label, but no defaults.
 type Attrs map[string]any
 
-// A Glyph is one thing the scroll wants to be true of the host.
+// A Glyph declares the desired state of one resource on the host, such as a file or a package.
 type Glyph struct {
 	Kind  string `json:"Kind"`
 	Key   Key    `json:"Key"`
 	Attrs Attrs  `json:"Attrs"`
 	// Secret names the attributes whose values must not be shown, sorted.
 	Secret []string `json:"Secret"`
-	// SecretParts are the sensitive values within those attributes, sorted: the password in a URL or in a file's content.
-	// They include the generated secrets that the attributes were computed from.
-	// The journal keeps them for runs without a scroll. They are no part of the content id.
+	// SecretParts are the sensitive values within those attributes, sorted: the password in a URL or in a file's
+	// content. They include the generated secrets that the attributes were computed from. The journal keeps them for
+	// runs without a scroll. They are no part of the content id.
 	SecretParts []string `json:"SecretParts,omitempty"`
-	// SecretEntries has, for a map in Secret, the names of its sensitive entries, sorted. Its other entries are public. A map that
-	// is not listed is sensitive as a whole.
+	// SecretEntries has, for a map in Secret, the names of its sensitive entries, sorted. Its other entries are public.
+	// A map that is not listed is sensitive as a whole.
 	SecretEntries map[string][]string `json:"SecretEntries,omitempty"`
-	// Masked has, for a text in Secret, the same text with a token for each sensitive part (see MaskedDiff). A text that is not
-	// listed is sensitive as a whole.
+	// Masked has, for a text in Secret, the same text with a token for each sensitive part (see MaskedDiff). A text
+	// that is not listed is sensitive as a whole.
 	Masked map[string]string `json:"Masked,omitempty"`
-	// Withheld names the attributes that have a value from a protected file, and no sensitive one. They are in Secret, too,
-	// unless they are part of the key.
+	// Withheld names the attributes that are hidden only because their value comes from a file that is not
+	// world-readable. They are also in Secret, unless they are part of the key.
 	Withheld []string `json:"Withheld,omitempty"`
 	// Version is the version of the kind's attribute encoding (Kind.Version).
 	Version int `json:"Version"`
 
-	// Protect makes a plan fail that would remove it, or destroy it on the way to another
-	// version; it stands in the journal until a scroll declares the glyph without it.
+	// Protect fails any plan that would remove the resource, or destroy it to replace it. The journal keeps the flag
+	// until a scroll declares the glyph without it.
 	Protect bool `json:"Protect"`
-	// Adopt says that the thing is there, made by somebody else, and that golem takes it over.
+	// Adopt means that the resource already exists, and golem takes it over.
 	Adopt bool `json:"Adopt"`
-	// OnUndeclare is what becomes of it when it is undeclared: "" to give back what was
-	// there, "leave" to leave it as it is.
+	// OnUndeclare is the action when the glyph is removed from the scroll: "" restores the original, "leave" leaves the
+	// resource unchanged.
 	OnUndeclare string `json:"OnUndeclare"`
 
-	// Shares are the parts of a glyph in force that is the sum of what several leaves declare; nil for any other glyph.
+	// Shares holds each leaf's declaration if this glyph was merged from several leaves. Otherwise it is nil.
 	Shares []Share `json:"Shares,omitempty"`
 
-	open []string // the arguments that need data which could not be read
+	unknownAttrs []string // the arguments that need data which could not be read
 
-	// What follows is not stored. Nothing from Protect on is part of the content id.
+	// The journal does not store the fields below. Protect and all later fields are excluded from the content id.
 
 	// MovedFrom is the key whose record this glyph takes over; "" for none.
 	MovedFrom Key `json:"MovedFrom"`
-	// FormerKeys are the keys that it may have had under another path of its module, the likeliest first. The plan makes one of
-	// them MovedFrom.
+	// FormerKeys are the keys that it may have had under another path of its module, the likeliest first. The plan
+	// makes one of them MovedFrom.
 	FormerKeys []Key  `json:"FormerKeys,omitempty"`
 	Label      string `json:"Label"`
-	Each       string `json:"Each"` // the key of for_each that it is made for
+	Each       string `json:"Each"` // the instance's for_each key
 	Leaf       string `json:"Leaf"`
-	// Files holds, for each attribute that names a local file (Attr.File), the absolute path its bytes are read
-	// from. A glyph from the journal has none: its bytes are a blob there, by the hash in Attrs.
+	// Files maps each attribute that names a local file (Attr.File) to the file's absolute path. It is empty for a
+	// glyph from the journal, which stores the contents under the hash in Attrs.
 	Files map[string]string `json:"Files"`
 	At    Place             `json:"At"` // the block's header
 	// AdoptAt is where an adopt block names the key; nil for none.
-	AdoptAt *Place `json:"AdoptAt"`
-	places  []written
+	AdoptAt    *Place `json:"AdoptAt"`
+	attrRanges []attrRange
 }
 
-// A FileRef is what Attrs holds for an attribute that names a local file, as a
-// map[string]any with the keys "path" (as written), "sha256" (hex) and "size".
+// A FileRef describes a local file that an attribute names. Attrs stores it as a map[string]any with the keys "path"
+// (as written), "sha256" (hex) and "size".
 type FileRef struct {
 	Path   string
 	SHA256 string
 	Size   int64
 }
 
-// A Leaf is a scroll that holds glyphs: the failure boundary.
+// A Leaf is a scroll that contains glyphs instead of other scrolls. Each leaf succeeds or fails on its own.
 type Leaf struct {
 	// Path is the leaf's name: its path below the root, joined with "/"; the only
 	// leaf of a flat scroll has the lineage's name.
 	Path   string `json:"Path"`
 	Policy Policy `json:"Policy"`
-	// Needs are the paths of leaves above it. If one of them fails, this one is left as it is.
+	// Needs are the paths of earlier leaves that this one depends on. If one of them fails, this leaf is skipped.
 	Needs  []string `json:"Needs"`
 	Glyphs []*Glyph `json:"Glyphs"` // in source order
-	// Lacks says which data could not be read, so that the leaf cannot be planned now; "" for none. Held are the keys that it
-	// declares all the same. Unsure says that there may be more.
+	// Lacks describes the data that could not be read; if it is set, the leaf cannot be planned. Held then lists the
+	// keys that the leaf is known to declare, and Unsure means that there may be more.
 	Lacks  string `json:"Lacks"`
 	Held   []Key  `json:"Held"`
 	Unsure bool   `json:"Unsure"`
-	// Checks must hold when the leaf's glyphs and triggers are done; each is a glyph of a kind of check.
+	// Checks are the leaf's check blocks. They must pass after its glyphs are applied and its triggers have run.
 	Checks []*Glyph `json:"Checks"`
 	At     Place    `json:"At"`
 }
 
-// A Scroll is what was loaded: every leaf in source order, each with its policy.
+// A Scroll is the result of a load: a flat list of leaves in source order, each with its policy.
 type Scroll struct {
-	Name string `json:"Name"` // the lineage
+	Name string `json:"Name"` // identifies the scroll in the journal (its lineage)
 	// Defaulted is true when no name was written and none was given.
 	Defaulted bool   `json:"Defaulted"`
 	Dir       string `json:"Dir"`    // absolute; the directory it was read from
@@ -138,28 +130,28 @@ type Scroll struct {
 	// Digest is a hash over every source file, every file read by a function and every variable's value.
 	Digest string  `json:"Digest"`
 	Leaves []*Leaf `json:"Leaves"`
-	// Entry is the name of the inventory's host that the scroll was loaded for; "" for none. In that case, the caller may set
-	// LostEntry to the Entry of the last apply, and the plan warns.
+	// Entry is the name of the inventory's host that the scroll was loaded for; "" for none. In that case, the caller
+	// may set LostEntry to the Entry of the last apply, and the plan warns.
 	Entry     string `json:"Entry,omitempty"`
 	LostEntry string `json:"LostEntry,omitempty"`
 	// Data are the values that it reads from the host, in the order in which they were read.
 	Data []*Datum `json:"Data"`
-	// Open counts glyphs that cannot be known without a look at the host. They are in no leaf.
+	// Open counts the glyphs that were omitted from the leaves because they depend on unread host data.
 	Open int `json:"Open"`
 	// Skipped are the blocks that may declare more keys on another host, or with other variables.
 	Skipped []Skipped `json:"Skipped,omitempty"`
 	// BlankFiles are the files of variables that have nothing in them.
 	BlankFiles []string `json:"BlankFiles,omitempty"`
-	// Written says that a glyph or a module is written in it, so that it is not empty in so
-	// many words even where for_each and when leave nothing.
+	// Written is set if the source has a glyph block or a module. The scroll is then not explicitly empty, even if
+	// for_each and when leave no glyphs.
 	Written bool `json:"Written"`
-	// Policies holds the effective policy of each scroll of the tree by its path
-	// ("" for the root), so that a leaf that is gone finds its nearest ancestor's.
+	// Policies holds the effective policy of each scroll by path ("" for the root). A removed leaf uses that of its
+	// nearest ancestor.
 	Policies map[string]Policy `json:"Policies"`
 	// Files are the sources, by name, for the snippets of later diagnostics.
 	Files map[string]*hcl.File `json:"Files"`
 
-	types map[string]bool // of all blocks in them
+	blockTypes map[string]bool // the types of all blocks in Files
 }
 
 // Glyphs returns every glyph of the scroll in source order.

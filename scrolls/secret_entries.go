@@ -7,8 +7,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// noteSecretEntries notes which entries of an argument are sensitive, if it is a map that is not so as a whole.
-func (g *Glyph) noteSecretEntries(attr string, value cty.Value) {
+// recordSecretEntries records which entries of a map argument are sensitive, unless the whole map is.
+func (g *Glyph) recordSecretEntries(attr string, value cty.Value) {
 	isMap := value.Type().IsMapType() || value.Type().IsObjectType()
 	if !isMap || value.IsMarked() {
 		return
@@ -25,8 +25,8 @@ func (g *Glyph) noteSecretEntries(attr string, value cty.Value) {
 	g.SecretEntries[attr] = slices.Sorted(slices.Values(names))
 }
 
-// secretOf returns the sensitive part of an argument in Secret.
-func (g *Glyph) secretOf(attr string) any {
+// sensitivePart returns the sensitive part of an argument in Secret.
+func (g *Glyph) sensitivePart(attr string) any {
 	names, listed := g.SecretEntries[attr]
 	entries, isMap := g.Attrs[attr].(map[string]any)
 	if !listed || !isMap {
@@ -37,11 +37,11 @@ func (g *Glyph) secretOf(attr string) any {
 	return secret
 }
 
-// hideAlso makes the glyph hide all that its twin hides.
-func (g *Glyph) hideAlso(twin *Glyph) {
+// mergeSecrets marks everything as sensitive in g that is sensitive in twin, another declaration of the same key.
+func (g *Glyph) mergeSecrets(twin *Glyph) {
 	entries := map[string][]string{}
 	for _, attr := range union(g.Secret, twin.Secret) {
-		if !g.hidesWhole(attr) && !twin.hidesWhole(attr) {
+		if !g.isWhollySecret(attr) && !twin.isWhollySecret(attr) {
 			entries[attr] = union(g.SecretEntries[attr], twin.SecretEntries[attr])
 		}
 	}
@@ -54,6 +54,6 @@ func (g *Glyph) hideAlso(twin *Glyph) {
 	}
 }
 
-func (g *Glyph) hidesWhole(attr string) bool {
+func (g *Glyph) isWhollySecret(attr string) bool {
 	return slices.Contains(g.Secret, attr) && g.SecretEntries[attr] == nil
 }

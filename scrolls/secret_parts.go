@@ -11,23 +11,25 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// maxSecretPart bounds a value that is looked for on its own. A longer text is a document, which is hidden by its lines.
+// maxSecretPart is the maximum length of a secret that is searched for as a whole. Longer texts are hidden line by
+// line.
 const maxSecretPart = 4096
 
-// asPart trims a text, and returns "" for a document or for binary data.
-func asPart(text string) string {
+// trimSecretPart trims a text for use in SecretParts. It returns "" if the text is too long, has several lines, or is
+// binary.
+func trimSecretPart(text string) string {
 	if text = strings.TrimSpace(text); len(text) > maxSecretPart || strings.Contains(text, "\n") || !utf8.ValidString(text) {
 		return ""
 	}
 	return text
 }
 
-// learnSecrets notes the sensitive values that an expression's result was made from. A mark covers a whole text, but a
-// program may print only the password in it.
+// collectSecrets records the sensitive values from which an expression's result was computed. A cty mark covers a whole
+// string, but a program may print only the password in it.
 //
-// A mark also spreads to public values: merge marks a whole map for one marked argument, and a condition marks its result.
-// So a value that went into the expression unmarked is no secret, unless the scroll declares it as one.
-func (l *loader) learnSecrets(expr hcl.Expression, ctx *hcl.EvalContext, result cty.Value) {
+// Marks also spread to public values: merge marks a whole map for one marked argument, and a condition marks its
+// result. So a value that entered the expression unmarked is not a secret, unless the scroll declares it as one.
+func (l *loader) collectSecrets(expr hcl.Expression, ctx *hcl.EvalContext, result cty.Value) {
 	node, ok := expr.(hclsyntax.Node)
 	if !ok || !result.ContainsMarked() {
 		return
@@ -35,7 +37,7 @@ func (l *loader) learnSecrets(expr hcl.Expression, ctx *hcl.EvalContext, result 
 	values := []cty.Value{result}
 	evaluate := func(part hcl.Expression) (cty.Value, bool) {
 		value, diags := part.Value(ctx)
-		if diags.HasErrors() { // a part within a loop has no value out here
+		if diags.HasErrors() { // a subexpression inside a loop cannot be evaluated outside it
 			return cty.NilVal, false
 		}
 		values = append(values, value)
@@ -45,8 +47,8 @@ func (l *loader) learnSecrets(expr hcl.Expression, ctx *hcl.EvalContext, result 
 		switch n := n.(type) {
 		case *hclsyntax.ScopeTraversalExpr:
 			// A large map that each instance of a block indexes is walked once.
-			if at := (reading{l.in, n}); !l.learned[at] {
-				l.learned[at] = n.Traversal.RootName() != "each"
+			if at := (scopedReference{l.module, n}); !l.scannedRefs[at] {
+				l.scannedRefs[at] = n.Traversal.RootName() != "each"
 				evaluate(n)
 			}
 		case *hclsyntax.LiteralValueExpr:
@@ -75,69 +77,69 @@ func (l *loader) learnSecrets(expr hcl.Expression, ctx *hcl.EvalContext, result 
 		}
 		return nil
 	})
-	l.sortValues(values)
+	l.classifySecrets(values)
 }
 
 // A reading is one reference in one instance of a module.
-type reading struct {
-	in   *scope
-	expr hcl.Expression
+type scopedReference struct {
+	scope *scope
+	expr  hcl.Expression
 }
 
-// sortValues notes the unmarked texts in some values as public, and the other marked ones as secrets.
-func (l *loader) sortValues(values []cty.Value) {
+// classifySecrets records the unmarked strings in values as public, and the remaining marked ones as secrets.
+func (l *loader) classifySecrets(values []cty.Value) {
 	var marked []string
 	for _, value := range values {
-		eachPart(value, false, func(text string, isMarked bool) {
+		walkScalars(value, false, func(text string, isMarked bool) {
 			if isMarked {
 				marked = append(marked, text)
-			} else if _, known := l.public[text]; !known {
-				l.public[text] = true
+			} else if _, known := l.isPublicText[text]; !known {
+				l.isPublicText[text] = true
 			}
 		})
 	}
 	for _, text := range marked {
-		if !l.public[text] {
+		if !l.isPublicText[text] {
 			l.secrets.Add(text)
 		}
 	}
 }
 
-// declareSecret notes that the scroll itself calls the marked texts in a value sensitive. They stay so, even if a public
-// text is equal to one of them. It returns the value.
+// declareSecret records that the scroll explicitly declares the marked strings in value sensitive. They then remain
+// secret even if a public string is equal. It returns value.
 func (l *loader) declareSecret(value cty.Value) cty.Value {
-	eachPart(value, false, func(text string, marked bool) {
+	walkScalars(value, false, func(text string, marked bool) {
 		if marked {
-			l.public[text] = false
+			l.isPublicText[text] = false
 		}
 	})
 	return value
 }
 
-// eachPart calls do for the texts and numbers in a value. marked says that a collection around it is sensitive.
-func eachPart(value cty.Value, marked bool, do func(text string, marked bool)) {
+// walkScalars calls do for each string and number in value. marked means that an enclosing collection is sensitive.
+func walkScalars(value cty.Value, marked bool, do func(text string, marked bool)) {
 	marked = marked || value.IsMarked()
 	switch value, _ = value.Unmark(); {
 	case !value.IsKnown() || value.IsNull():
 	case value.CanIterateElements():
 		for _, element := range value.AsValueSlice() {
-			eachPart(element, marked, do)
+			walkScalars(element, marked, do)
 		}
 	case value.Type() == cty.String:
-		do(asPart(value.AsString()), marked)
-	case value.Type() == cty.Number && spellable(value):
-		do(number(value.AsBigFloat()).String(), marked)
+		do(trimSecretPart(value.AsString()), marked)
+	case value.Type() == cty.Number && numbersInRange(value):
+		do(formatNumber(value.AsBigFloat()).String(), marked)
 	}
 }
 
-// An origin is the mark on a generated secret. It follows the value through functions like sha256, after which no search
-// finds it.
-type origin struct{ datum *Datum }
+// A origin is the cty mark on a generated secret. It survives functions like sha256, whose results no longer contain
+// the secret's text.
+type secretOrigin struct{ datum *Datum }
 
-// noteOrigins adds the generated secrets that an argument was made from to the glyph's SecretParts.
-func (g *Glyph) noteOrigins(marks cty.ValueMarks) {
+// recordGeneratedSecrets adds the generated secrets that an argument was made from to the glyph's SecretParts.
+func (g *Glyph) recordGeneratedSecrets(marks cty.ValueMarks) {
 	for mark := range marks {
-		if from, ok := mark.(origin); ok {
+		if from, ok := mark.(secretOrigin); ok {
 			for name, value := range from.datum.Values {
 				if name != StandIn && name != PublicKey {
 					g.SecretParts = append(g.SecretParts, value)
@@ -147,12 +149,13 @@ func (g *Glyph) noteOrigins(marks cty.ValueMarks) {
 	}
 }
 
-// secretParts returns the glyph's origins and the sensitive values that occur in its sensitive arguments, sorted.
+// secretParts returns the generated secrets that g was computed from, and the known secrets that occur in its sensitive
+// arguments, sorted.
 func (l *loader) secretParts(g *Glyph) []string {
 	parts := g.SecretParts
 	for _, text := range g.SecretTexts() {
 		for _, at := range l.secrets.Find(text) {
-			if part := text[at.From:at.To]; len(part) >= minPIN || Word(text, part) >= 0 {
+			if part := text[at.From:at.To]; len(part) >= minPINLen || Word(text, part) >= 0 {
 				parts = append(parts, part)
 			}
 		}
@@ -161,7 +164,8 @@ func (l *loader) secretParts(g *Glyph) []string {
 	return slices.Compact(parts)
 }
 
-// secretValues returns SecretParts. A glyph that an older golem stored has none: its simple arguments stand in.
+// secretValues returns SecretParts. Glyphs stored by older versions have none, so it falls back to their sensitive
+// strings and numbers.
 func (g *Glyph) secretValues() []string {
 	if len(g.SecretParts) > 0 {
 		return g.SecretParts
@@ -170,7 +174,7 @@ func (g *Glyph) secretValues() []string {
 	for _, attr := range g.Secret {
 		switch v := g.Attrs[attr].(type) {
 		case string:
-			all = append(all, asPart(v))
+			all = append(all, trimSecretPart(v))
 		case json.Number:
 			all = append(all, v.String())
 		}

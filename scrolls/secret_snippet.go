@@ -11,12 +11,10 @@ import (
 	"golem/scrolls/internal/mask"
 )
 
-// A hiddenRange is a part of a file that no snippet shows: a sensitive value that is written
-// out in the scroll. from and to are offsets.
+// A hiddenRange is the byte range of a sensitive literal in a source file. Snippets must not show it.
 type hiddenRange struct{ from, to int }
 
-// hiddenRanges returns the hidden parts between two offsets of a file, the last one first. A
-// diagnostic is about to show the text between them.
+// hiddenRanges returns the ranges to hide in the snippet file.Bytes[start:end], in reverse order.
 func hiddenRanges(file *hcl.File, d *hcl.Diagnostic, start, end int) []hiddenRange {
 	body, ok := file.Body.(*hclsyntax.Body)
 	if !ok {
@@ -24,7 +22,7 @@ func hiddenRanges(file *hcl.File, d *hcl.Diagnostic, start, end int) []hiddenRan
 	}
 	var all []hiddenRange
 	if _, ok := d.Extra.(badSyntax); ok {
-		all = unreadable(file.Bytes, start, end)
+		all = guessHiddenRanges(file.Bytes, start, end)
 	}
 	add := func(at hcl.Range) {
 		if at.Start.Byte < end && at.End.Byte > start {
@@ -42,12 +40,12 @@ func hiddenRanges(file *hcl.File, d *hcl.Diagnostic, start, end int) []hiddenRan
 			if at := block.Range(); at.Start.Byte >= end || at.End.Byte <= start {
 				continue
 			}
-			names := secretNames
-			if marked(block) {
-				names = slices.Concat(names, spelledOut)
+			names := alwaysSecretArguments
+			if isSensitiveBlock(block) {
+				names = slices.Concat(names, hideableArguments)
 			}
 			for _, name := range names {
-				if attr := block.Body.Attributes[name]; attr != nil && spellsOut(attr.Expr) {
+				if attr := block.Body.Attributes[name]; attr != nil && containsLiteral(attr.Expr) {
 					add(attr.Expr.Range())
 				}
 			}
@@ -55,11 +53,11 @@ func hiddenRanges(file *hcl.File, d *hcl.Diagnostic, start, end int) []hiddenRan
 		}
 	}
 	walk(body)
-	return joined(all)
+	return mergeRanges(all)
 }
 
-// joined merges ranges that overlap, and puts the last one first.
-func joined(all []hiddenRange) []hiddenRange {
+// mergeRanges merges ranges that overlap, and puts the last one first.
+func mergeRanges(all []hiddenRange) []hiddenRange {
 	slices.SortFunc(all, func(a, b hiddenRange) int { return cmp.Compare(a.from, b.from) })
 	var out []hiddenRange
 	for _, v := range all {
@@ -73,14 +71,14 @@ func joined(all []hiddenRange) []hiddenRange {
 	return out
 }
 
-// secretNames are the arguments that are always sensitive, like a user's password.
-var secretNames = []string{"password"}
+// alwaysSecretArguments are the arguments that are always sensitive, like a user's password.
+var alwaysSecretArguments = []string{"password"}
 
-// spelledOut are the arguments that "sensitive = true" hides: those of a file, a variable and an output.
-var spelledOut = []string{"content", "content_base64", "default", "value"}
+// hideableArguments are the arguments that "sensitive = true" hides: those of a file, a variable and an output.
+var hideableArguments = []string{"content", "content_base64", "default", "value"}
 
-// marked says whether a block has "sensitive = true" in it.
-func marked(block *hclsyntax.Block) bool {
+// isSensitiveBlock reports whether a block has "sensitive = true", or a sensitive argument that is not constant.
+func isSensitiveBlock(block *hclsyntax.Block) bool {
 	attr := block.Body.Attributes["sensitive"]
 	if attr == nil {
 		return false
@@ -89,36 +87,36 @@ func marked(block *hclsyntax.Block) bool {
 	return diags.HasErrors() || value.RawEquals(cty.True)
 }
 
-// addSensitiveCalls adds each call of sensitive() that has its value written out.
+// addSensitiveCalls calls add with the range of each sensitive() call that contains a literal.
 func addSensitiveCalls(expr hclsyntax.Expression, add func(hcl.Range)) {
 	_ = hclsyntax.VisitAll(expr, func(n hclsyntax.Node) hcl.Diagnostics {
-		if call, ok := n.(*hclsyntax.FunctionCallExpr); ok && call.Name == "sensitive" && spellsOut(call) {
+		if call, ok := n.(*hclsyntax.FunctionCallExpr); ok && call.Name == "sensitive" && containsLiteral(call) {
 			add(call.Range())
 		}
 		return nil
 	})
 }
 
-// spellsOut says whether an expression holds a text or a number, or a word that refers to
-// nothing: that is a text whose quotes were forgotten.
-func spellsOut(expr hclsyntax.Expression) bool {
+// containsLiteral reports whether expr contains a string or number literal, or an unknown name, which may be a string
+// with forgotten quotes.
+func containsLiteral(expr hclsyntax.Expression) bool {
 	found := false
 	_ = hclsyntax.VisitAll(expr, func(n hclsyntax.Node) hcl.Diagnostics {
 		literal, ok := n.(*hclsyntax.LiteralValueExpr)
 		found = found || ok && !literal.Val.IsNull() && literal.Val.Type() != cty.Bool
 		word, ok := n.(*hclsyntax.ScopeTraversalExpr)
-		found = found || ok && !slices.Contains(references, word.Traversal.RootName())
+		found = found || ok && !slices.Contains(referenceRoots, word.Traversal.RootName())
 		return nil
 	})
 	return found
 }
 
-// references are the words with which a reference begins.
-var references = []string{"var", "local", "each", "scroll", "host", "hosts", "path"}
+// referenceRoots are the names with which a reference begins.
+var referenceRoots = []string{"var", "local", "each", "scroll", "host", "hosts", "path"}
 
-// bareSecret says whether an unknown name is really a sensitive value whose quotes were
-// forgotten. The message must not repeat it then.
-func (d *Diagnostics) bareSecret(one *hcl.Diagnostic) bool {
+// isUnquotedSecret reports whether an "Unknown variable" error is about a sensitive value with forgotten quotes. The
+// message must not repeat that value.
+func (d *Diagnostics) isUnquotedSecret(one *hcl.Diagnostic) bool {
 	if one.Summary != "Unknown variable" || one.Subject == nil || d.Files[one.Subject.Filename] == nil {
 		return false
 	}
@@ -126,9 +124,9 @@ func (d *Diagnostics) bareSecret(one *hcl.Diagnostic) bool {
 	return len(hiddenRanges(d.Files[at.Filename], one, at.Start.Byte, at.End.Byte)) > 0
 }
 
-// detail returns the second part of a diagnostic's message, without secrets.
-func (d *Diagnostics) detail(one *hcl.Diagnostic) string {
-	if d.bareSecret(one) {
+// redactedDetail returns a diagnostic's detail with secrets removed.
+func (d *Diagnostics) redactedDetail(one *hcl.Diagnostic) string {
+	if d.isUnquotedSecret(one) {
 		return "There is no variable of the name that stands here. If it is meant as text, write it in quotes."
 	}
 	return mask.URLs(one.Detail)
@@ -138,20 +136,20 @@ func (d *Diagnostics) detail(one *hcl.Diagnostic) string {
 // accordingly. An offset in the excerpt is that in the file plus by.
 func (v hiddenRange) hide(text []byte, by int, d *hcl.Diagnostic) []byte {
 	from, to := v.from+by, v.to+by
-	if text[to-1] == '\n' { // a heredoc's
+	if text[to-1] == '\n' { // keep the newline that ends a heredoc
 		to--
 	}
 	for _, at := range []*hcl.Range{d.Subject, d.Context} {
 		if at != nil {
-			at.Start.Byte, at.End.Byte = shift(at.Start.Byte, from, to, 0), shift(at.End.Byte, from, to, len(hidden))
+			at.Start.Byte, at.End.Byte = shiftOffset(at.Start.Byte, from, to, 0), shiftOffset(at.End.Byte, from, to, len(hidden))
 		}
 	}
 	return slices.Concat(text[:from], []byte(hidden), text[to:])
 }
 
-// shift returns the new offset of a byte after the range from..to was replaced. A byte within
-// the range moves to inside bytes behind its beginning.
-func shift(at, from, to, inside int) int {
+// shiftOffset returns the new position of offset at, after from..to was replaced by the placeholder. An offset within
+// that range becomes from+inside.
+func shiftOffset(at, from, to, inside int) int {
 	switch {
 	case at <= from:
 		return at

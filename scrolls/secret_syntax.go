@@ -6,36 +6,37 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// badSyntax marks a diagnostic about text that does not parse. What is sensitive in such text can only be guessed.
+// badSyntax marks a diagnostic as a syntax error. Without a syntax tree, the sensitive parts of the snippet must be
+// guessed.
 type badSyntax struct{}
 
 var (
-	// secretWord marks a block, or a value in it, as sensitive.
+	// secretWord matches the words that suggest a sensitive value in a block.
 	secretWord = pattern.Of(`\b(sensitive|password)\b`)
-	// labelled matches the first line of a block that may hold such a word. Blocks within it have no labels.
-	labelled = pattern.Of(`^[ \t]*(locals|[A-Za-z_][\w-]*([ \t]+("[^"]*"|[\w-]+))+)[ \t]*\{[ \t]*`)
-	// opening matches the end of a line after which a heredoc begins.
-	opening = pattern.Of(`<<-?([A-Za-z_][\w-]*)[ \t]*$`)
-	// argument matches a line up to its value.
-	argument = pattern.Of(`^[ \t]*([A-Za-z_][\w-]*[ \t]*=)?[ \t]*`)
-	// harmless matches values that may be shown.
-	harmless = pattern.Of(`^(true|false|[\[\](){},]*)$`)
+	// blockHeader matches the first line of a locals block, or of a block with labels.
+	blockHeader = pattern.Of(`^[ \t]*(locals|[A-Za-z_][\w-]*([ \t]+("[^"]*"|[\w-]+))+)[ \t]*\{[ \t]*`)
+	// heredocStart matches the end of a line after which a heredoc begins.
+	heredocStart = pattern.Of(`<<-?([A-Za-z_][\w-]*)[ \t]*$`)
+	// argumentPrefix matches a line up to its value.
+	argumentPrefix = pattern.Of(`^[ \t]*([A-Za-z_][\w-]*[ \t]*=)?[ \t]*`)
+	// harmlessValue matches values that may be shown.
+	harmlessValue = pattern.Of(`^(true|false|[\[\](){},]*)$`)
 )
 
-// unreadable returns the hidden parts of lines that do not parse. If their block mentions
-// anything sensitive, it hides every value in them.
-func unreadable(src []byte, start, end int) []hiddenRange {
-	lines := linesOf(src)
+// guessHiddenRanges returns the ranges to hide in lines that do not parse: every value, if their block contains a
+// secretWord.
+func guessHiddenRanges(src []byte, start, end int) []hiddenRange {
+	lines := splitSourceLines(src)
 	first, last, near := 0, 0, false
 	for i, l := range lines {
-		if l.begins && l.from <= start {
+		if l.startsBlock && l.offset <= start {
 			first = i
 		}
-		if l.from < end {
+		if l.offset < end {
 			last = i
 		}
 	}
-	for i := first; i < len(lines) && (i <= last || !lines[i].begins); i++ {
+	for i := first; i < len(lines) && (i <= last || !lines[i].startsBlock); i++ {
 		near = near || secretWord().Match(lines[i].text)
 	}
 	if !near {
@@ -43,16 +44,16 @@ func unreadable(src []byte, start, end int) []hiddenRange {
 	}
 	var all []hiddenRange
 	for _, l := range lines[first : last+1] {
-		shown := argument().Find(l.text)
-		if l.begins {
-			shown = labelled().Find(l.text)
+		shown := argumentPrefix().Find(l.text)
+		if l.startsBlock {
+			shown = blockHeader().Find(l.text)
 		}
 		from := len(shown)
 		rest := bytes.TrimSpace(l.text[from:])
-		if harmless().Match(rest) {
+		if harmlessValue().Match(rest) {
 			continue
 		}
-		at := hiddenRange{max(l.from+from, start), min(l.from+from+len(rest), end)}
+		at := hiddenRange{max(l.offset+from, start), min(l.offset+from+len(rest), end)}
 		if at.from < at.to {
 			all = append(all, at)
 		}
@@ -60,27 +61,27 @@ func unreadable(src []byte, start, end int) []hiddenRange {
 	return all
 }
 
-// A sourceLine is one line of a file and its offset. begins says that a block with labels begins on it.
+// A sourceLine is one line of a file with its offset. startsBlock is set if it matches blockHeader.
 type sourceLine struct {
-	from   int
-	text   []byte
-	begins bool
+	offset      int
+	text        []byte
+	startsBlock bool
 }
 
-// linesOf splits a file into lines. No block begins within a heredoc.
-func linesOf(src []byte) []sourceLine {
+// splitSourceLines splits a file into lines. No block begins within a heredoc.
+func splitSourceLines(src []byte) []sourceLine {
 	var all []sourceLine
 	at, until := 0, ""
 	for text := range bytes.Lines(src) {
-		l := sourceLine{from: at, text: bytes.TrimRight(text, "\r\n")}
+		l := sourceLine{offset: at, text: bytes.TrimRight(text, "\r\n")}
 		at += len(text)
 		if until != "" {
 			if string(bytes.TrimSpace(l.text)) == until {
 				until = ""
 			}
 		} else {
-			l.begins = labelled().Match(l.text)
-			if found := opening().FindSubmatch(l.text); found != nil {
+			l.startsBlock = blockHeader().Match(l.text)
+			if found := heredocStart().FindSubmatch(l.text); found != nil {
 				until = string(found[1])
 			}
 		}

@@ -9,13 +9,13 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// A Skipped is a block whose keys the scroll lacks: its when is false, its for_each is empty, or it needs unread data.
+// A Skipped is a block that produced no glyphs: its when is false, its for_each is empty, or it needs unread data.
 type Skipped struct {
 	Kind string `json:"Kind"` // "" for any kind
 	Name string `json:"Name"` // the first part of its key; "" for any name
 }
 
-// MayDeclare reports whether the block may declare a key, as people type it.
+// MayDeclare reports whether the block could declare key, which may be unescaped.
 func (s Skipped) MayDeclare(key string) bool {
 	kind, identity, _ := strings.Cut(Key(key).Typed(), ":")
 	if s.Kind != "" && s.Kind != kind {
@@ -31,12 +31,12 @@ func (s Skipped) MayDeclare(key string) bool {
 	return s.Name == ""
 }
 
-// skip notes the keys that a block, and the blocks in it, would declare.
-func (l *loader) skip(block *hclsyntax.Block, ctx *hcl.EvalContext) {
+// recordSkipped adds a block, or the blocks nested in it, to Scroll.Skipped.
+func (l *loader) recordSkipped(block *hclsyntax.Block, ctx *hcl.EvalContext) {
 	kind := l.kinds[block.Type]
 	switch {
 	case kind != nil && len(block.Labels) == 1:
-		s := Skipped{Kind: kind.Name, Name: firstPart(block, kind, ctx)}
+		s := Skipped{Kind: kind.Name, Name: firstKeyPart(block, kind, ctx)}
 		if kind.Brings != nil && s.Name != "" {
 			s.Kind = ""
 		}
@@ -46,20 +46,20 @@ func (l *loader) skip(block *hclsyntax.Block, ctx *hcl.EvalContext) {
 		l.addSkipped(Skipped{})
 	default:
 		for _, inner := range block.Body.Blocks {
-			l.skip(inner, ctx)
+			l.recordSkipped(inner, ctx)
 		}
 	}
 }
 
 func (l *loader) addSkipped(s Skipped) {
 	if !l.skipped[s] {
-		l.skipped[s], l.s.Skipped = true, append(l.s.Skipped, s)
+		l.skipped[s], l.result.Skipped = true, append(l.result.Skipped, s)
 	}
 }
 
-// firstPart returns how the identity of a block's glyph begins; "" if only a function could tell. It calls none, since they
-// read files.
-func firstPart(block *hclsyntax.Block, kind *kindInfo, ctx *hcl.EvalContext) string {
+// firstKeyPart returns the first part of the key that a block would declare, or "" if that is unknown. It calls no
+// functions, since they may read files.
+func firstKeyPart(block *hclsyntax.Block, kind *kindInfo, ctx *hcl.EvalContext) string {
 	attr := block.Body.Attributes[kind.LabelAttr]
 	if kind.attrs["path"] != nil {
 		attr = block.Body.Attributes["path"]

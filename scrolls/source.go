@@ -20,24 +20,24 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// readSource reads a file of HCL as UTF-8 text with newlines; what names it in messages.
-func readSource(what, name string) ([]byte, error) {
-	src, err := readSaved(what, name)
-	return unixLines(src), err
+// readSource reads an HCL file as UTF-8 with LF line endings. role describes the file in error messages.
+func readSource(role, name string) ([]byte, error) {
+	src, err := readDecoded(role, name)
+	return toUnixNewlines(src), err
 }
 
-// readSaved reads a file of HCL with the line endings that it was saved with. Text that is not UTF-8
-// comes back as it is, for parseFile to show its place.
-func readSaved(what, name string) ([]byte, error) {
-	src, err := readBytes(what, name)
+// readDecoded reads an HCL file and keeps its line endings. Invalid UTF-8 is returned unchanged, so that parseFile can
+// report its position.
+func readDecoded(role, name string) ([]byte, error) {
+	src, err := readBytes(role, name)
 	if err != nil {
 		return nil, err
 	}
-	return textOf(what, name, src)
+	return decodeSource(role, name, src)
 }
 
-// readBytes reads a file of a size that HCL may have.
-func readBytes(what, name string) ([]byte, error) {
+// readBytes reads a regular file of at most maxSourceFile bytes.
+func readBytes(role, name string) ([]byte, error) {
 	st, err := os.Stat(name)
 	if err == nil && !st.Mode().IsRegular() {
 		err = errors.New("it is not a regular file")
@@ -46,55 +46,55 @@ func readBytes(what, name string) ([]byte, error) {
 		err = fmt.Errorf("it is larger than %d MiB", maxSourceFile>>20)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s %s: %w", what, name, bare(err))
+		return nil, fmt.Errorf("read %s %s: %w", role, name, unwrapPathError(err))
 	}
 	src, err := os.ReadFile(name)
 	if err != nil {
-		return nil, fmt.Errorf("read %s %s: %w", what, name, bare(err))
+		return nil, fmt.Errorf("read %s %s: %w", role, name, unwrapPathError(err))
 	}
 	return src, nil
 }
 
-// textOf is what a file's bytes say, if HCL may be in them.
-func textOf(what, name string, src []byte) ([]byte, error) {
+// decodeSource converts HCL source to UTF-8, and checks that it is within the parser's limits.
+func decodeSource(role, name string, src []byte) ([]byte, error) {
 	text, err := Decoded(src)
-	if _, ok := errors.AsType[*foreignByteError](err); ok {
+	if _, ok := errors.AsType[*invalidUTF8Error](err); ok {
 		text, err = src, nil
 	}
 	if err == nil {
 		err = syntax.Check(text, name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s %s: %w", what, name, err)
+		return nil, fmt.Errorf("read %s %s: %w", role, name, err)
 	}
 	return text, nil
 }
 
 // readScrollFile reads and parses a file of a scroll.
 func (l *loader) readScrollFile(name string) (src []byte, file *hcl.File, diags hcl.Diagnostics, err error) {
-	if text, open := l.o.Unsaved[name]; open {
+	if text, open := l.opts.Unsaved[name]; open {
 		src = []byte(text)
 	} else {
 		src, err = readBytes("scroll", name)
 	}
 	if err == nil {
-		src, err = textOf("scroll", name, src)
+		src, err = decodeSource("scroll", name, src)
 	}
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	src = unixLines(src)
+	src = toUnixNewlines(src)
 	file, diags = parseFile(src, name)
 	return src, file, diags, nil
 }
 
-// yamls is how a file of YAML begins, after its comments, and no file of HCL.
-var yamls = pattern.Of(`^(?:\s*(?:#.*)?\n)*(?:---|- |[\w-]+:(?:\s|$))`)
+// yamlStart matches text that begins like YAML and cannot be HCL, after any comments.
+var yamlStart = pattern.Of(`^(?:\s*(?:#.*)?\n)*(?:---|- |[\w-]+:(?:\s|$))`)
 
-// otherLanguage names the language of a file that is no HCL; "" if it may be.
-func otherLanguage(src []byte, name string) string {
+// detectOtherLanguage returns "YAML" or "JSON" if the file looks like one of those, or "".
+func detectOtherLanguage(src []byte, name string) string {
 	switch ending := filepath.Ext(name); {
-	case ending == ".yml", ending == ".yaml", yamls().Match(src):
+	case ending == ".yml", ending == ".yaml", yamlStart().Match(src):
 		return "YAML"
 	case bytes.HasPrefix(bytes.TrimSpace(src), []byte("{")):
 		return "JSON"
@@ -102,19 +102,20 @@ func otherLanguage(src []byte, name string) string {
 	return ""
 }
 
-// parseFile parses a file of HCL, and refuses numbers that would take all memory to spell out.
+// parseFile parses an HCL file, and adds hints to common syntax errors. It also rejects numbers that are too large to
+// print.
 func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
-	if at, ok := notUTF8(src, name); ok {
+	if at, ok := findInvalidUTF8(src, name); ok {
 		return &hcl.File{Bytes: src}, hcl.Diagnostics{{
 			Severity: hcl.DiagError, Summary: "Text is not UTF-8",
 			Detail: "A scroll is UTF-8 text. Save it so; bytes of any other kind are written as content_base64, or stand in a file of their own.", Subject: &at,
 		}}
 	}
-	if d := loneReturn(src, name); d != nil {
+	if d := checkBareCR(src, name); d != nil {
 		return &hcl.File{}, hcl.Diagnostics{d} // no snippet: it would show the whole file
 	}
 	file, diags := hclsyntax.ParseConfig(src, name, hcl.InitialPos)
-	diags = firstQuote(diags)
+	diags = dropRepeatedQuoteErrors(diags)
 	for _, d := range diags {
 		d.Extra = badSyntax{}
 		switch d.Summary {
@@ -125,7 +126,7 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 		}
 	}
 	diags = explainHeredoc(diags, src)
-	if other := otherLanguage(src, name); diags.HasErrors() && other != "" {
+	if other := detectOtherLanguage(src, name); diags.HasErrors() && other != "" {
 		diags = diags[:1]
 		diags[0].Detail = "A scroll is written in HCL, not in " + other + ". golem new writes a first one."
 	}
@@ -136,15 +137,15 @@ func parseFile(src []byte, name string) (*hcl.File, hcl.Diagnostics) {
 	if !ok {
 		return file, diags
 	}
-	return file, append(diags, examine(body)...)
+	return file, append(diags, checkArithmetic(body)...)
 }
 
-// examine finds numbers that nobody can spell in what was parsed, and marks divisions.
-func examine(parsed hclsyntax.Node) hcl.Diagnostics {
+// checkArithmetic rejects number literals that are out of range, and guards divisions against a zero divisor.
+func checkArithmetic(parsed hclsyntax.Node) hcl.Diagnostics {
 	return hclsyntax.VisitAll(parsed, func(node hclsyntax.Node) hcl.Diagnostics {
-		divided(node)
+		guardDivision(node)
 		literal, ok := node.(*hclsyntax.LiteralValueExpr)
-		if !ok || spellable(literal.Val) {
+		if !ok || numbersInRange(literal.Val) {
 			return nil
 		}
 		return hcl.Diagnostics{{
@@ -154,9 +155,9 @@ func examine(parsed hclsyntax.Node) hcl.Diagnostics {
 	})
 }
 
-// firstQuote leaves of the strings without an end only the first: the parser goes on about
-// every line behind it, and what stands there is inside out.
-func firstQuote(diags hcl.Diagnostics) hcl.Diagnostics {
+// dropRepeatedQuoteErrors keeps only the first error about an unterminated string. The parser repeats it for each later
+// line, where quoted and unquoted text are swapped.
+func dropRepeatedQuoteErrors(diags hcl.Diagnostics) hcl.Diagnostics {
 	found := false
 	return slices.DeleteFunc(diags, func(d *hcl.Diagnostic) bool {
 		again := found && d.Summary == "Invalid multi-line string"
@@ -168,8 +169,8 @@ func firstQuote(diags hcl.Diagnostics) hcl.Diagnostics {
 // heredocWithRest matches the rest of a line that begins a heredoc, if a blank or a comment follows the marker.
 var heredocWithRest = pattern.Of(`^(<<-?[\pL_][\pL\d_-]*)((?:[ \t]+(?:#.*|//.*)?|#.*))(?:\n|$)`)
 
-// explainHeredoc names the cause where something follows the marker of a heredoc. It drops the later diagnostics, because the
-// parser took the heredoc's text for HCL.
+// explainHeredoc names the cause where something follows the marker of a heredoc. It drops the later diagnostics,
+// because the parser took the heredoc's text for HCL.
 func explainHeredoc(diags hcl.Diagnostics, src []byte) hcl.Diagnostics {
 	for _, d := range diags {
 		if d.Subject == nil || d.Subject.Start.Byte >= len(src) {
@@ -192,7 +193,7 @@ func explainHeredoc(diags hcl.Diagnostics, src []byte) hcl.Diagnostics {
 	return diags
 }
 
-// explainLabels says what to write where a label was to be worked out.
+// explainLabels rewrites the error for an interpolation in a block label.
 func explainLabels(diags hcl.Diagnostics) hcl.Diagnostics {
 	for _, d := range diags {
 		if strings.HasPrefix(d.Detail, "Template sequences are not allowed in this string.") {
@@ -204,8 +205,8 @@ func explainLabels(diags hcl.Diagnostics) hcl.Diagnostics {
 	return diags
 }
 
-// notUTF8 finds the first byte that is no part of UTF-8 text.
-func notUTF8(src []byte, name string) (at hcl.Range, found bool) {
+// findInvalidUTF8 returns the position of the first byte that is not valid UTF-8.
+func findInvalidUTF8(src []byte, name string) (at hcl.Range, found bool) {
 	if utf8.Valid(src) {
 		return hcl.Range{}, false
 	}
@@ -225,39 +226,39 @@ func notUTF8(src []byte, name string) (at hcl.Range, found bool) {
 
 // CheckPath returns the error that Load would, if there is no scroll at a path.
 func CheckPath(path string) error {
-	_, _, err := (&loader{s: &Scroll{}}).find(path)
+	_, _, err := (&loader{result: &Scroll{}}).findFiles(path)
 	return err
 }
 
-// find lists the files of a scroll and its variable files.
-func (l *loader) find(path string) (files, vars []string, err error) {
+// findFiles lists the files of a scroll and its variable files.
+func (l *loader) findFiles(path string) (files, vars []string, err error) {
 	abs, err := Abs(path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("find scroll %s: %w", path, err)
 	}
-	l.note(path)
+	l.trackPath(path)
 	st, err := os.Stat(path)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read scroll %s: %w", path, bare(err))
+		return nil, nil, fmt.Errorf("read scroll %s: %w", path, unwrapPathError(err))
 	}
 	if cleaned, err := os.Stat(filepath.Clean(path)); err != nil || !os.SameFile(st, cleaned) {
-		path = abs // the names of its files are joined to it, which cleans it
+		path = abs // filepath.Join would clean the path, and so change its meaning
 	}
-	l.s.Source, l.s.Dir = abs, abs
+	l.result.Source, l.result.Dir = abs, abs
 	dir := path
 	if !st.IsDir() {
-		l.s.Dir, dir = filepath.Dir(abs), filepath.Dir(path)
+		l.result.Dir, dir = filepath.Dir(abs), filepath.Dir(path)
 	}
-	l.shownDir = dir
-	l.note(l.s.Dir)
-	files, vars, err = sources(l.s.Dir, dir, st.IsDir())
+	l.displayDir = dir
+	l.trackPath(l.result.Dir)
+	files, vars, err = listSourceFiles(l.result.Dir, dir, st.IsDir())
 	if err == nil && !st.IsDir() {
 		files = []string{path}
 	}
 	if err == nil && st.IsDir() {
 		err = l.checkInventoryFile(dir)
 	}
-	if inv := l.o.Inventory; err == nil && inv != nil && st.IsDir() {
+	if inv := l.opts.Inventory; err == nil && inv != nil && st.IsDir() {
 		if files = slices.DeleteFunc(files, inv.isFile); len(files) == 0 {
 			err = fmt.Errorf("read scroll directory %s: %w", dir, ErrNoScroll)
 		}
@@ -265,12 +266,12 @@ func (l *loader) find(path string) (files, vars []string, err error) {
 	return files, vars, err
 }
 
-// sources lists the files of a scroll's or a module's directory, by the name that the
-// user gave it; the scroll files only where they are what is read.
-func sources(at, dir string, whole bool) (files, vars []string, err error) {
+// listSourceFiles lists the variable files in the directory at and, if whole is set, its scroll files. The results
+// begin with dir, the user's name for that directory.
+func listSourceFiles(at, dir string, whole bool) (files, vars []string, err error) {
 	entries, err := os.ReadDir(at)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read scroll directory %s: %w", dir, bare(err))
+		return nil, nil, fmt.Errorf("read scroll directory %s: %w", dir, unwrapPathError(err))
 	}
 	for _, entry := range entries {
 		name := entry.Name()
@@ -288,17 +289,17 @@ func sources(at, dir string, whole bool) (files, vars []string, err error) {
 	return files, vars, nil
 }
 
-// bare takes the path off an error whose message names it already.
-func bare(err error) error {
+// unwrapPathError unwraps a *fs.PathError, for messages that already name the path.
+func unwrapPathError(err error) error {
 	if named, ok := errors.AsType[*fs.PathError](err); ok {
 		return named.Err
 	}
 	return err
 }
 
-// parse reads and parses files, beside each other; the bodies come back in order. shown
-// is the module's directory, relative to the outermost's.
-func (l *loader) parse(files []string, shown string) ([]*hclsyntax.Body, error) {
+// parseFiles reads and parses files concurrently, and returns their bodies in order. shown is the module's directory,
+// relative to the root module's.
+func (l *loader) parseFiles(files []string, shown string) ([]*hclsyntax.Body, error) {
 	type result struct {
 		file  *hcl.File
 		diags hcl.Diagnostics
@@ -306,13 +307,13 @@ func (l *loader) parse(files []string, shown string) ([]*hclsyntax.Body, error) 
 		err   error
 	}
 	if len(files) > 0 {
-		l.at(hcl.Range{Filename: files[0], Start: hcl.InitialPos, End: hcl.InitialPos})
+		l.setPosition(hcl.Range{Filename: files[0], Start: hcl.InitialPos, End: hcl.InitialPos})
 	}
 	results := make([]result, len(files))
 	var wait sync.WaitGroup
 	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
 	for i, name := range files {
-		l.note(name)
+		l.trackPath(name)
 		wait.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
@@ -326,8 +327,8 @@ func (l *loader) parse(files []string, shown string) ([]*hclsyntax.Body, error) 
 		if r.err != nil {
 			return nil, r.err
 		}
-		l.seen.add("source", filepath.Join(shown, filepath.Base(files[i])), r.src)
-		l.s.Files[files[i]] = r.file
+		l.digest.add("source", filepath.Join(shown, filepath.Base(files[i])), r.src)
+		l.result.Files[files[i]] = r.file
 		l.diags = append(l.diags, r.diags...)
 		if len(files) > 1 && len(bytes.TrimSpace(r.src)) == 0 {
 			l.fail("File is blank", "golem would undo everything that this file declared before. Remove the file, or write a comment in it.", hcl.Range{Filename: files[i], Start: hcl.InitialPos, End: hcl.InitialPos})
@@ -339,8 +340,8 @@ func (l *loader) parse(files []string, shown string) ([]*hclsyntax.Body, error) 
 	return bodies, nil
 }
 
-// merge reads several bodies as one.
-func merge(bodies []*hclsyntax.Body) *hclsyntax.Body {
+// mergeBodies combines the bodies of several files into one.
+func mergeBodies(bodies []*hclsyntax.Body) *hclsyntax.Body {
 	if len(bodies) == 1 {
 		return bodies[0]
 	}
@@ -349,7 +350,7 @@ func merge(bodies []*hclsyntax.Body) *hclsyntax.Body {
 		all.Blocks = append(all.Blocks, b.Blocks...)
 		for name, attr := range b.Attributes {
 			if _, twice := all.Attributes[name]; twice {
-				// Kept apart under a name no attribute can have; name reports it.
+				// Keep the duplicate under an impossible name, so that readName can report it.
 				name += "\x00" + attr.SrcRange.Filename
 			}
 			all.Attributes[name] = attr

@@ -9,28 +9,22 @@ import (
 	"golem/scrolls/quickjson"
 )
 
-// stored is a Glyph as the journal holds it.
-type stored struct {
-	Kind    string         `json:"kind"`
-	Key     Key            `json:"key"`
-	Version int            `json:"version"`
-	Attrs   map[string]any `json:"attrs"`
-	Exact   ExactAttrs     `json:"exact,omitempty"`
-	Secret  []string       `json:"secret,omitempty"`
-	Protect bool           `json:"protect,omitempty"`
-	// OnUndeclare is Glyph.OnUndeclare.
-	OnUndeclare string `json:"on_undeclare,omitempty"`
-	// Adopt is Glyph.Adopt.
-	Adopt bool `json:"adopt,omitempty"`
-	// SecretParts is Glyph.SecretParts.
-	SecretParts []string `json:"secret_parts,omitempty"`
-	// SecretEntries is Glyph.SecretEntries.
+// storedGlyph is the JSON form of a Glyph in the journal. See Glyph for the fields.
+type storedGlyph struct {
+	Kind          string              `json:"kind"`
+	Key           Key                 `json:"key"`
+	Version       int                 `json:"version"`
+	Attrs         map[string]any      `json:"attrs"`
+	Exact         ExactAttrs          `json:"exact,omitempty"`
+	Secret        []string            `json:"secret,omitempty"`
+	Protect       bool                `json:"protect,omitempty"`
+	OnUndeclare   string              `json:"on_undeclare,omitempty"`
+	Adopt         bool                `json:"adopt,omitempty"`
+	SecretParts   []string            `json:"secret_parts,omitempty"`
 	SecretEntries map[string][]string `json:"secret_entries,omitempty"`
-	// Masked is Glyph.Masked.
-	Masked map[string]string `json:"masked,omitempty"`
-	// Withheld is Glyph.Withheld.
-	Withheld []string `json:"withheld,omitempty"`
-	// Shares is Glyph.Shares. An older golem passes them over, and sees their sum.
+	Masked        map[string]string   `json:"masked,omitempty"`
+	Withheld      []string            `json:"withheld,omitempty"`
+	// Older versions of golem ignore Shares, and see only the merged glyph.
 	Shares []storedShare `json:"shares,omitempty"`
 }
 
@@ -38,18 +32,19 @@ type storedShare struct {
 	Leaf  string          `json:"leaf"`
 	Gone  bool            `json:"gone,omitempty"`
 	Glyph json.RawMessage `json:"glyph"`
-	// Also are the leaves after Leaf that have the same share.
+	// Also lists the following leaves that have an identical share.
 	Also []string `json:"also,omitempty"`
 }
 
-// fewShares is how many shares are each stored whole. The journal gets a version of the glyph for each leaf that joins.
-const fewShares = 16
+// maxUngroupedShares is the number of shares above which identical ones are stored once. That saves space, since the
+// journal gets a new version of the glyph for each leaf that is added.
+const maxUngroupedShares = 16
 
 // MarshalStored returns the glyph as the journal holds it: equal glyphs give equal
 // bytes, whatever leaf or file they are declared in.
 func (g *Glyph) MarshalStored() ([]byte, error) { return g.AppendStored(nil) }
 
-// AppendStored adds those bytes to others.
+// AppendStored appends the result of MarshalStored to b.
 func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
 	b = quickjson.AppendText(append(b, `{"kind":`...), g.Kind)
 	b = quickjson.AppendText(append(b, `,"key":`...), string(g.Key))
@@ -104,7 +99,7 @@ func (g *Glyph) AppendStored(b []byte) ([]byte, error) {
 func appendShares(b []byte, shares []Share) ([]byte, error) {
 	var all []storedShare
 	for i, s := range shares {
-		if i > 0 && len(shares) > fewShares && s.repeats(shares[i-1]) {
+		if i > 0 && len(shares) > maxUngroupedShares && s.isDuplicateOf(shares[i-1]) {
 			all[len(all)-1].Also = append(all[len(all)-1].Also, s.Leaf)
 			continue
 		}
@@ -121,7 +116,7 @@ func appendShares(b []byte, shares []Share) ([]byte, error) {
 	return append(b, text...), nil
 }
 
-// AsStored returns the glyph with only what the journal holds of it. The two share their attributes.
+// AsStored returns a shallow copy of g with only the fields that the journal stores.
 func (g *Glyph) AsStored() *Glyph {
 	return &Glyph{
 		Kind: g.Kind, Key: g.Key, Version: g.Version, Attrs: g.Attrs, Secret: g.Secret, Protect: g.Protect, OnUndeclare: g.OnUndeclare, Adopt: g.Adopt,
@@ -131,7 +126,7 @@ func (g *Glyph) AsStored() *Glyph {
 
 // UnmarshalStored turns the journal's bytes back into the glyph.
 func UnmarshalStored(data []byte) (*Glyph, error) {
-	var s stored
+	var s storedGlyph
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber()
 	err := dec.Decode(&s)

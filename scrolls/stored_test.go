@@ -26,7 +26,7 @@ func TestAGlyphIsStoredAsTheLibrarySpellsIt(t *testing.T) {
 		var want bytes.Buffer
 		enc := json.NewEncoder(&want)
 		enc.SetEscapeHTML(false)
-		if err := enc.Encode(stored{g.Kind, g.Key, g.Version, g.Attrs, nil, g.Secret, g.Protect, g.OnUndeclare, g.Adopt, g.SecretParts, g.SecretEntries, g.Masked, g.Withheld, nil}); err != nil {
+		if err := enc.Encode(storedGlyph{g.Kind, g.Key, g.Version, g.Attrs, nil, g.Secret, g.Protect, g.OnUndeclare, g.Adopt, g.SecretParts, g.SecretEntries, g.Masked, g.Withheld, nil}); err != nil {
 			t.Fatal(err)
 		}
 		data, err := g.MarshalStored()

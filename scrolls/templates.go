@@ -14,11 +14,10 @@ import (
 	"golem/scrolls/internal/syntax"
 )
 
-// templates are the functions that evaluate a file or a text as a template, with the given
-// variables and every function but themselves.
-func (l *loader) templates(all map[string]function.Function) (file, text function.Function) {
+// templateFuncs returns templatefile and templatestring. A template may call every function except these two.
+func (l *loader) templateFuncs(all map[string]function.Function) (file, text function.Function) {
 	inner := maps.Clone(all)
-	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true, AllowUnknown: l.o.Validating, AllowDynamicType: l.o.Validating}
+	vars := function.Parameter{Name: "vars", Type: cty.DynamicPseudoType, AllowMarked: true, AllowUnknown: l.opts.Validating, AllowDynamicType: l.opts.Validating}
 	file = funcs.Returning(cty.String, append(funcs.StringParams("path"), vars), func(args []cty.Value) (cty.Value, error) {
 		name := args[0].AsString()
 		data, err := l.readFile(name)
@@ -29,16 +28,16 @@ func (l *loader) templates(all map[string]function.Function) (file, text functio
 		if err != nil {
 			return cty.NilVal, function.NewArgErrorf(0, "cannot use %q: %w", name, err)
 		}
-		return l.render(text, name, args[1], inner)
+		return l.renderTemplate(text, name, args[1], inner)
 	})
 	text = funcs.Returning(cty.String, append(funcs.StringParams("template"), vars), func(args []cty.Value) (cty.Value, error) {
-		return l.render(args[0].AsString(), "the template", args[1], inner)
+		return l.renderTemplate(args[0].AsString(), "the template", args[1], inner)
 	})
 	return file, text
 }
 
-// render evaluates a template; shown is how messages call it.
-func (l *loader) render(source, shown string, args cty.Value, functions map[string]function.Function) (cty.Value, error) {
+// renderTemplate evaluates a template. shown is its name in error messages.
+func (l *loader) renderTemplate(source, shown string, args cty.Value, functions map[string]function.Function) (cty.Value, error) {
 	vars, marks := args.Unmark()
 	if vars.IsKnown() && !vars.Type().IsObjectType() && !vars.Type().IsMapType() {
 		return cty.NilVal, function.NewArgErrorf(1, "the variables are a map or an object")
@@ -48,16 +47,16 @@ func (l *loader) render(source, shown string, args cty.Value, functions map[stri
 		return cty.NilVal, err
 	}
 	ctx := &hcl.EvalContext{Variables: templateVariables(expr, vars), Functions: functions}
-	value, diags := l.valueSoFar(expr, ctx)
+	value, diags := l.evalPartial(expr, ctx)
 	if diags.HasErrors() {
-		first := *discreet(diags[0], expr, ctx)
-		if len(marks) > 0 && !quotesNothing[first.Summary] {
-			first.Detail = notShown
+		first := *redactDiagnostic(diags[0], expr, ctx)
+		if len(marks) > 0 && !valueFreeSummaries[first.Summary] {
+			first.Detail = redactedMessage
 		}
 		return cty.NilVal, templateError(shown, hcl.Diagnostics{&first})
 	}
 	text, err := convert.Convert(value, cty.String)
-	if err == nil && !text.IsKnown() && (l.lookedOffline || !vars.IsWhollyKnown()) {
+	if err == nil && !text.IsKnown() && (l.neededHostFile || !vars.IsWhollyKnown()) {
 		return text.WithMarks(marks), nil
 	}
 	if err != nil || text.IsNull() || !text.IsKnown() {
@@ -66,7 +65,8 @@ func (l *loader) render(source, shown string, args cty.Value, functions map[stri
 	return text.WithMarks(marks), nil
 }
 
-// templateVariables returns the variables that a template sees. If not even their names are known, it has all that it uses.
+// templateVariables returns the variables for a template. If vars is unknown, every variable that the template uses is
+// an unknown value.
 func templateVariables(template hcl.Expression, vars cty.Value) map[string]cty.Value {
 	all := map[string]cty.Value{}
 	if vars.IsKnown() {
@@ -79,12 +79,12 @@ func templateVariables(template hcl.Expression, vars cty.Value) map[string]cty.V
 	return all
 }
 
-// mostTemplates is how many parsed templates a loader keeps.
-const mostTemplates = 64
+// maxCachedTemplates is how many parsed templates a loader keeps.
+const maxCachedTemplates = 64
 
-// parseTemplate parses a text once, however many glyphs are made of it.
+// parseTemplate parses a template, and caches the result.
 func (l *loader) parseTemplate(source, shown string) (hclsyntax.Expression, error) {
-	if expr := l.parsed[[2]string{shown, source}]; expr != nil {
+	if expr := l.templateCache[[2]string{shown, source}]; expr != nil {
 		return expr, nil
 	}
 	data := []byte(source)
@@ -95,15 +95,15 @@ func (l *loader) parseTemplate(source, shown string) (hclsyntax.Expression, erro
 	if diags.HasErrors() {
 		return nil, templateError(shown, diags)
 	}
-	dividedIn(expr)
-	if len(l.parsed)%mostTemplates == 0 {
-		l.parsed = map[[2]string]hclsyntax.Expression{}
+	guardDivisions(expr)
+	if len(l.templateCache)%maxCachedTemplates == 0 {
+		l.templateCache = map[[2]string]hclsyntax.Expression{}
 	}
-	l.parsed[[2]string{shown, source}] = expr
+	l.templateCache[[2]string{shown, source}] = expr
 	return expr, nil
 }
 
-// templateError tells a template's first mistake with its place in the template.
+// templateError returns a template's first diagnostic as an error, with its line number.
 func templateError(name string, diags hcl.Diagnostics) error {
 	d := diags[0]
 	line := 0

@@ -18,12 +18,12 @@ func TestATemplateIsParsedOnceAndFilledEachTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, port := range []string{"80", "443"} {
-		got, err := l.render(source, "a.tftpl", cty.ObjectVal(map[string]cty.Value{"port": cty.StringVal(port)}), functions)
+		got, err := l.renderTemplate(source, "a.tftpl", cty.ObjectVal(map[string]cty.Value{"port": cty.StringVal(port)}), functions)
 		if err != nil || got.AsString() != "port "+port+"\n" {
 			t.Errorf("with %s it makes %#v: %v", port, got, err)
 		}
 	}
-	if _, err := l.render(source, "twin.tftpl", cty.EmptyObjectVal, functions); err == nil || !strings.Contains(err.Error(), "(at twin.tftpl:1,") {
+	if _, err := l.renderTemplate(source, "twin.tftpl", cty.EmptyObjectVal, functions); err == nil || !strings.Contains(err.Error(), "(at twin.tftpl:1,") {
 		t.Errorf("a mistake in a file with the same text is told as: %v", err)
 	}
 	if again, err := l.parseTemplate(source, "a.tftpl"); err != nil || again != first {

@@ -12,27 +12,27 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// reserved are words that the language has, or will have, and that this version does not enact.
-var reserved = map[string]bool{
+// reservedBlocks are block types reserved for later versions.
+var reservedBlocks = map[string]bool{
 	"hook": true, "report": true,
 }
 
-// rootBlocks may stand only at the top of a scroll or a module.
+// rootBlocks are allowed only at the top level of a scroll or module.
 var rootBlocks = map[string]bool{"variable": true, "locals": true, "output": true, "data": true}
 
-// body reads one scroll of the tree: its policy, and either its glyphs or the scrolls
+// readBody reads one scroll of the tree: its policy, and either its glyphs or the scrolls
 // in it. path is its name below the root, "" for the root itself.
-func (l *loader) body(body *hclsyntax.Body, path string, policy Policy) {
+func (l *loader) readBody(body *hclsyntax.Body, path string, policy Policy) {
 	switch outer := policy; {
 	case path == "":
 		policy = l.policyOf(body, policy)
-	case body == l.in.body: // a module may also be applied alone, and only then decides for the whole run
+	case body == l.module.body: // a module's run-wide settings apply only when it is the root
 		policy = l.policyOf(body, policy)
 		policy.OnWorse, policy.IgnoreChecks = outer.OnWorse, outer.IgnoreChecks
 	default:
 		policy = l.innerPolicyOf(body, policy)
 	}
-	l.s.Policies[path] = policy
+	l.result.Policies[path] = policy
 	var glyphs, checks, scrolls []*hclsyntax.Block
 	for _, block := range body.Blocks {
 		switch {
@@ -42,42 +42,42 @@ func (l *loader) body(body *hclsyntax.Body, path string, policy Policy) {
 			checks = append(checks, block)
 		case block.Type == "policy", block.Type == "precondition":
 		case block.Type == "adopt":
-			l.adopts(block)
-		case rootBlocks[block.Type] && body == l.in.body:
+			l.readAdoptBlock(block)
+		case rootBlocks[block.Type] && body == l.module.body:
 		case rootBlocks[block.Type]:
 			l.fail("Block in the wrong place", fmt.Sprintf("A %s block stands at the top of a scroll or a module, not in a scroll block.", block.Type), block.DefRange())
-		case reserved[block.Type]:
+		case reservedBlocks[block.Type]:
 			l.fail("Not available in this version", fmt.Sprintf("%q is reserved for a later golem.", block.Type), block.DefRange())
 		case l.kinds[block.Type] != nil:
 			glyphs = append(glyphs, block)
 		default:
-			l.fail("Unsupported block type", fmt.Sprintf("There is no kind %q.%s", block.Type, l.meantKind(block.Type)), block.DefRange())
+			l.fail("Unsupported block type", fmt.Sprintf("There is no kind %q.%s", block.Type, l.suggestKind(block.Type)), block.DefRange())
 		}
 	}
 	if len(glyphs) > 0 && len(scrolls) > 0 {
-		l.mixed(glyphs[0], scrolls[0])
+		l.failMixedBlocks(glyphs[0], scrolls[0])
 		return
 	}
 	if len(glyphs) > 0 {
-		l.leaf(body, glyphs, checks, path, policy)
+		l.readLeaf(body, glyphs, checks, path, policy)
 		return
 	}
 	for _, block := range checks {
 		l.fail("Check outside a leaf", "A check belongs to a leaf: put it beside the glyphs that it checks.", block.DefRange())
 	}
-	l.scrolls(scrolls, path, policy)
+	l.readChildren(scrolls, path, policy)
 }
 
-// mixed refuses a scroll that holds both glyphs and scrolls, and shows one of each.
-func (l *loader) mixed(glyph, scroll *hclsyntax.Block) {
-	l.clash(scroll.DefRange(), glyph.DefRange(), "Glyphs and scrolls mixed",
+// failMixedBlocks refuses a scroll that holds both glyphs and scrolls, and shows one of each.
+func (l *loader) failMixedBlocks(glyph, scroll *hclsyntax.Block) {
+	l.failConflict(scroll.DefRange(), glyph.DefRange(), "Glyphs and scrolls mixed",
 		"A scroll has either glyphs or scroll blocks, not both. Put the glyphs into a scroll block of their own.")
 }
 
-// meantKind offers the likeliest block, or says what kinds there are.
-func (l *loader) meantKind(given string) string {
-	if instead := otherBlocks[given]; instead != "" {
-		return other(otherBlocks, given)
+// suggestKind returns a hint for an unknown block type: the closest match, or the list of kinds.
+func (l *loader) suggestKind(given string) string {
+	if instead := blockHints[given]; instead != "" {
+		return hintFor(blockHints, given)
 	}
 	kinds := slices.Sorted(maps.Keys(l.kinds))
 	if given == "import" {
@@ -89,11 +89,11 @@ func (l *loader) meantKind(given string) string {
 	return fmt.Sprintf(" The kinds are %s.", strings.Join(kinds, ", "))
 }
 
-// scrolls reads the scrolls in a scroll.
-func (l *loader) scrolls(blocks []*hclsyntax.Block, path string, policy Policy) {
+// readChildren reads the scroll blocks nested in the scroll at path.
+func (l *loader) readChildren(blocks []*hclsyntax.Block, path string, policy Policy) {
 	first := map[string]*hclsyntax.Block{}
 	for _, block := range blocks {
-		label, ok := l.label(block)
+		label, ok := l.requireLabel(block)
 		if !ok {
 			continue
 		}
@@ -106,49 +106,50 @@ func (l *loader) scrolls(blocks []*hclsyntax.Block, path string, policy Policy) 
 			continue
 		}
 		if other := first[label]; other != nil {
-			l.clash(block.DefRange(), other.DefRange(), "Duplicate scroll",
+			l.failConflict(block.DefRange(), other.DefRange(), "Duplicate scroll",
 				fmt.Sprintf("There is a scroll %q here already. Give one of them another label.", label))
 			continue
 		}
 		first[label] = block
-		l.checkCall(block)
-		since := len(l.missed)
-		all, known := l.in.repeats[join(path, label)]
+		l.checkScrollBlock(block)
+		since := len(l.unknownReasons)
+		all, known := l.module.instances[joinPath(path, label)]
 		if !known {
 			all = l.instances(block)
 		}
-		isOpen := l.openAt[join(path, label)] || len(l.missed) > since
+		isOpen := l.unknownScrolls[joinPath(path, label)] || len(l.unknownReasons) > since
 		if isOpen || len(all) == 0 {
-			l.skip(block, l.ctx)
+			l.recordSkipped(block, l.ctx)
 		}
 		if isOpen {
-			if l.o.Read != nil {
-				leaf := &Leaf{Path: join(path, label), Policy: policy, At: block.DefRange()}
-				l.lacks(leaf, min(since, len(l.missed)-1), true)
-				l.s.Leaves = append(l.s.Leaves, leaf)
+			if l.opts.Read != nil {
+				leaf := &Leaf{Path: joinPath(path, label), Policy: policy, At: block.DefRange()}
+				l.markIncomplete(leaf, min(since, len(l.unknownReasons)-1), true)
+				l.result.Leaves = append(l.result.Leaves, leaf)
 			}
 			continue
 		}
-		stands := place{label: label}
+		child := childScroll{label: label}
 		for _, i := range all {
-			if i.absent {
-				l.skip(block, i.ctx)
-			} else if !l.full {
-				at := join(path, i.keyed(label))
-				stands.paths, l.around[at] = append(stands.paths, at), path
-				l.scroll(block, at, policy, i.ctx)
+			if i.isDisabled {
+				l.recordSkipped(block, i.ctx)
+			} else if !l.isOverLimit {
+				at := joinPath(path, i.labelWithKey(label))
+				child.paths, l.parents[at] = append(child.paths, at), path
+				l.readScrollInstance(block, at, policy, i.ctx)
 			}
 		}
-		l.places[path] = append(l.places[path], stands)
+		l.children[path] = append(l.children[path], child)
 	}
 }
 
-// checkCall refuses what a scroll block cannot hold: arguments without a source, and glyphs and scrolls with one.
-func (l *loader) checkCall(block *hclsyntax.Block) {
+// checkScrollBlock rejects inputs in a scroll block without a source, and nested glyphs or scrolls in one with a
+// source.
+func (l *loader) checkScrollBlock(block *hclsyntax.Block) {
 	if source := block.Body.Attributes["source"]; source != nil {
 		for _, inner := range block.Body.Blocks {
 			if inner.Type != "policy" && inner.Type != "precondition" {
-				l.clash(inner.DefRange(), source.NameRange, "Block in the wrong place",
+				l.failConflict(inner.DefRange(), source.NameRange, "Block in the wrong place",
 					"What a scroll block with a source declares stands in the files of its module; beside the module's inputs it holds only a policy and preconditions.")
 			}
 		}
@@ -157,44 +158,44 @@ func (l *loader) checkCall(block *hclsyntax.Block) {
 	for _, name := range sortedAttrs(block.Body) {
 		if !slices.Contains(callArguments, name) {
 			l.fail("Unsupported argument", fmt.Sprintf("A scroll block has no argument %q; it holds glyphs or scrolls, and inputs only beside the source of a module.%s",
-				name, insteadOf(name, callArguments)), block.Body.Attributes[name].NameRange)
+				name, suggestArgument(name, callArguments)), block.Body.Attributes[name].NameRange)
 		}
 	}
 }
 
-// scroll reads one instance of a scroll block.
-func (l *loader) scroll(block *hclsyntax.Block, path string, policy Policy, ctx *hcl.EvalContext) {
-	defer l.enter(l.in, ctx)()
+// readScrollInstance reads one instance of a scroll block.
+func (l *loader) readScrollInstance(block *hclsyntax.Block, path string, policy Policy, ctx *hcl.EvalContext) {
+	defer l.enterScope(l.module, ctx)()
 	l.readNeeds(block, path)
 	l.readFormerPaths(block, path)
 	l.readClaims(l.callArgument(block, path, "claims"), path)
-	l.withPreconditions(block.Body, func() { l.contents(block, path, policy) })
+	l.withPreconditions(block.Body, func() { l.readScrollContents(block, path, policy) })
 }
 
-// contents reads what stands in a scroll block, or its module.
-func (l *loader) contents(block *hclsyntax.Block, path string, policy Policy) {
+// readScrollContents reads the body of a scroll block, or the module that it includes.
+func (l *loader) readScrollContents(block *hclsyntax.Block, path string, policy Policy) {
 	if block.Body.Attributes["source"] == nil {
-		l.body(block.Body, path, policy)
+		l.readBody(block.Body, path, policy)
 		return
 	}
-	module := l.in.modules[path]
+	module := l.module.modules[path]
 	if module == nil {
-		return // the mistake is noted
+		return // the error is already reported
 	}
 	policy = l.innerPolicyOf(block.Body, policy)
-	defer l.enter(module, module.ctx)()
-	l.moduleTop(policy)
+	defer l.enterScope(module, module.ctx)()
+	l.readModuleBody(policy)
 }
 
-// moduleTop reads the top of the current module, or of the outermost scroll.
-func (l *loader) moduleTop(policy Policy) {
-	body, path := l.in.body, l.in.path
+// readModuleBody reads the top-level body of the current module.
+func (l *loader) readModuleBody(policy Policy) {
+	body, path := l.module.body, l.module.path
 	l.readClaims(body.Attributes["claims"], path)
-	l.withPreconditions(body, func() { l.body(body, path, policy) })
+	l.withPreconditions(body, func() { l.readBody(body, path, policy) })
 }
 
-// label is a block's only label.
-func (l *loader) label(block *hclsyntax.Block) (string, bool) {
+// requireLabel returns a block's label. It records an error unless there is exactly one, and it is not empty.
+func (l *loader) requireLabel(block *hclsyntax.Block) (string, bool) {
 	switch {
 	case len(block.Labels) == 0:
 		l.fail("Label is missing", fmt.Sprintf("A %s block has one label: %s \"…\" { }.", block.Type, block.Type), block.DefRange())
@@ -209,56 +210,56 @@ func (l *loader) label(block *hclsyntax.Block) (string, bool) {
 	return block.Labels[0], true
 }
 
-// noLabel refuses a label of a block that has none; detail says so.
-func (l *loader) noLabel(block *hclsyntax.Block, detail string) {
+// rejectLabels records an error with the given detail if the block has a label.
+func (l *loader) rejectLabels(block *hclsyntax.Block, detail string) {
 	if len(block.Labels) > 0 {
 		l.fail("Too many labels", detail, block.LabelRanges[0])
 	}
 }
 
-// noBlocks refuses blocks in what holds none; detail says so.
-func (l *loader) noBlocks(body *hclsyntax.Body, detail string) {
+// rejectBlocks records an error with the given detail for each block in body.
+func (l *loader) rejectBlocks(body *hclsyntax.Body, detail string) {
 	for _, inner := range body.Blocks {
 		l.fail("Unsupported block type", detail, inner.DefRange())
 	}
 }
 
-// leaf reads the glyphs of one leaf.
-func (l *loader) leaf(body *hclsyntax.Body, blocks, checks []*hclsyntax.Block, path string, policy Policy) {
+// readLeaf reads the glyphs of one leaf.
+func (l *loader) readLeaf(body *hclsyntax.Body, blocks, checks []*hclsyntax.Block, path string, policy Policy) {
 	leaf := &Leaf{Path: path, Policy: policy, At: body.SrcRange}
-	since, unsure := len(l.missed), l.unsure
+	since, unsure := len(l.unknownReasons), l.unknownForEach
 	if path == "" {
-		leaf.Path = l.s.Name // the only leaf of a flat scroll
+		leaf.Path = l.result.Name // the only leaf of a flat scroll
 	}
 	for _, block := range blocks {
-		for _, g := range l.glyphs(block) {
+		for _, g := range l.evalGlyphBlock(block) {
 			g.Leaf = leaf.Path
-			leaf.Glyphs = l.withBrought(leaf.Glyphs, g)
+			leaf.Glyphs = l.appendWithImplied(leaf.Glyphs, g)
 		}
 	}
-	leaf.Checks = l.checksOf(checks, leaf.Path)
-	l.lacks(leaf, since, l.unsure > unsure)
-	if len(leaf.Glyphs) > 0 || leaf.Lacks != "" { // else nothing of it is declared
-		l.s.Leaves = append(l.s.Leaves, leaf)
+	leaf.Checks = l.readChecks(checks, leaf.Path)
+	l.markIncomplete(leaf, since, l.unknownForEach > unsure)
+	if len(leaf.Glyphs) > 0 || leaf.Lacks != "" { // omit a leaf without glyphs
+		l.result.Leaves = append(l.result.Leaves, leaf)
 	}
 }
 
-// checksOf reads a leaf's checks. Two that say the same are one; two that ask the same
-// thing for different answers are a mistake.
-func (l *loader) checksOf(blocks []*hclsyntax.Block, leaf string) []*Glyph {
+// readChecks reads a leaf's check blocks. Identical checks are merged; checks with the same key and different contents
+// are an error.
+func (l *loader) readChecks(blocks []*hclsyntax.Block, leaf string) []*Glyph {
 	var all []*Glyph
 	for _, block := range blocks {
-		label, ok := l.label(block)
+		label, ok := l.requireLabel(block)
 		if !ok {
 			continue
 		}
-		kind := l.checks[label]
+		kind := l.checkKinds[label]
 		if kind == nil {
-			known := slices.Sorted(maps.Keys(l.checks))
+			known := slices.Sorted(maps.Keys(l.checkKinds))
 			l.fail("Unknown check", fmt.Sprintf("There is no check %q; there are %s.%s", label, strings.Join(known, ", "), didYouMean(label, known)), block.LabelRanges[0])
 			continue
 		}
-		for _, g := range l.repeated(block, kind, label) {
+		for _, g := range l.evalInstances(block, kind, label) {
 			g.Leaf = leaf
 			all = l.addCheck(all, g, kind)
 		}
@@ -266,40 +267,40 @@ func (l *loader) checksOf(blocks []*hclsyntax.Block, leaf string) []*Glyph {
 	return all
 }
 
-// addCheck adds a check to a leaf's, unless it is there already.
+// addCheck appends a check to all, unless an identical one is there.
 func (l *loader) addCheck(all []*Glyph, g *Glyph, kind *kindInfo) []*Glyph {
 	at := slices.IndexFunc(all, func(o *Glyph) bool { return o.Key == g.Key })
-	if at < 0 || len(g.open) > 0 {
+	if at < 0 || len(g.unknownAttrs) > 0 {
 		return append(all, g)
 	}
 	other := all[at]
-	if !reflect.DeepEqual(g.Attrs["headers"], other.Attrs["headers"]) { // another request; headers may be sensitive, so no key has them
+	if !reflect.DeepEqual(g.Attrs["headers"], other.Attrs["headers"]) { // a different request; keys omit headers, which may be sensitive
 		g.Key += "'"
 		return l.addCheck(all, g, kind)
 	}
 	if CID(kind.Kind, g) != CID(kind.Kind, other) {
-		l.clash(g.At, other.At, "Duplicate check", fmt.Sprintf("The check %s stands twice in the leaf %q, with different contents. Remove one of the two.", g.Key, g.Leaf))
+		l.failConflict(g.At, other.At, "Duplicate check", fmt.Sprintf("The check %s stands twice in the leaf %q, with different contents. Remove one of the two.", g.Key, g.Leaf))
 	}
-	other.hideAlso(g)
+	other.mergeSecrets(g)
 	return all
 }
 
-// checkKeys refuses a key that stands twice in a leaf, leaves that contradict each other, and two glyphs that each want to be the
-// whole object at one path. Identical twins in one leaf are one glyph.
+// checkKeys rejects duplicate keys in a leaf, conflicts between leaves, and two glyphs that both declare the whole
+// object at one path. Identical glyphs in one leaf are merged.
 func (l *loader) checkKeys() {
 	byKey, bases := make(map[Key]*Glyph, l.declared), make(map[string]*Glyph, l.declared) // byKey has each key's latest glyph
 	var sharedKeys []Key
 	shared := map[Key][]*Glyph{}
-	for _, leaf := range l.s.Leaves {
+	for _, leaf := range l.result.Leaves {
 		leaf.Glyphs = slices.DeleteFunc(leaf.Glyphs, func(g *Glyph) bool {
 			other := byKey[g.Key]
 			if other != nil && other.Leaf == g.Leaf {
-				return l.isTwin(g, other)
+				return l.mergeDuplicate(g, other)
 			}
 			byKey[g.Key] = g
 			switch {
 			case other == nil:
-				l.checkBase(g, bases)
+				l.checkPathConflict(g, bases)
 			case shared[g.Key] == nil:
 				sharedKeys, shared[g.Key] = append(sharedKeys, g.Key), []*Glyph{other, g}
 			default:
@@ -308,24 +309,25 @@ func (l *loader) checkKeys() {
 			return false
 		})
 	}
-	told := map[[2]Place]bool{}
+	reported := map[[2]Place]bool{}
 	for _, key := range sharedKeys {
-		l.checkShares(shared[key], told)
-		l.joinBrought(shared[key], byKey)
+		l.checkShares(shared[key], reported)
+		l.shareImpliedGlyphs(shared[key], byKey)
 	}
-	l.checkMoves(byKey)
+	l.checkMoveCycles(byKey)
 }
 
-// isTwin reports whether a glyph is identical to an earlier one of its leaf and key, and refuses it if not.
-func (l *loader) isTwin(g, other *Glyph) bool {
+// mergeDuplicate merges g into other, an earlier glyph with the same leaf and key, and returns true. If they differ, it
+// records an error.
+func (l *loader) mergeDuplicate(g, other *Glyph) bool {
 	switch {
 	case CID(l.kinds[g.Kind].Kind, g) == CID(l.kinds[other.Kind].Kind, other):
-		other.hideAlso(g)
+		other.mergeSecrets(g)
 		return true
 	case g.At == other.At:
 		l.fail("Duplicate glyph", fmt.Sprintf("for_each makes %s for the keys %q and %q. Let what names it hold each.key.", g.Key, other.Each, g.Each), g.At)
 	default:
-		l.clash(g.At, other.At, "Duplicate glyph", fmt.Sprintf("%s is declared twice, with different contents. Remove one of the two.", g.Key))
+		l.failConflict(g.At, other.At, "Duplicate glyph", fmt.Sprintf("%s is declared twice, with different contents. Remove one of the two.", g.Key))
 	}
 	return false
 }
@@ -334,7 +336,7 @@ func union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-func (l *loader) checkBase(g *Glyph, bases map[string]*Glyph) {
+func (l *loader) checkPathConflict(g *Glyph, bases map[string]*Glyph) {
 	kind := l.kinds[g.Kind]
 	if kind.Surface == nil {
 		return
@@ -344,15 +346,15 @@ func (l *loader) checkBase(g *Glyph, bases map[string]*Glyph) {
 		return
 	}
 	if other := bases[path]; other != nil {
-		l.clash(g.At, other.At, "Two glyphs for one path",
+		l.failConflict(g.At, other.At, "Two glyphs for one path",
 			fmt.Sprintf("A %s and a %s both say what %q is. Remove one of the two.", other.Kind, g.Kind, path))
 		return
 	}
 	bases[path] = g
 }
 
-// clash notes two places that cannot stand together.
-func (l *loader) clash(at, also Place, summary, detail string) {
+// failConflict records an error about two conflicting declarations, with both positions.
+func (l *loader) failConflict(at, also Place, summary, detail string) {
 	p := PlacedProblem{At: at, Also: &also, Problem: Problem{Summary: summary, Detail: detail}}
 	l.diags = append(l.diags, p.diagnostics()...)
 }

@@ -11,23 +11,23 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 )
 
-// validateLate holds variables to the conditions that see locals and modules.
-func (l *loader) validateLate() {
-	for _, v := range l.in.variables {
-		l.validate(v, true)
+// runLateValidations runs the variable validations that refer to locals, modules or data.
+func (l *loader) runLateValidations() {
+	for _, v := range l.module.variables {
+		l.validateVariable(v, true)
 	}
 }
 
-// validationArguments are what a validation block holds.
+// validationArguments are the arguments of a validation or precondition block.
 var validationArguments = []string{"condition", "error_message"}
 
-// checkValidation refuses what a validation or a precondition cannot hold.
+// checkValidation checks the structure of a validation or precondition block.
 func (l *loader) checkValidation(block *hclsyntax.Block) {
-	l.noLabel(block, "A "+block.Type+" block has no label.")
-	l.noBlocks(block.Body, "A "+block.Type+" has no blocks in it.")
+	l.rejectLabels(block, "A "+block.Type+" block has no label.")
+	l.rejectBlocks(block.Body, "A "+block.Type+" has no blocks in it.")
 	for _, arg := range sortedAttrs(block.Body) {
 		if !slices.Contains(validationArguments, arg) {
-			l.fail("Unsupported argument", fmt.Sprintf("A %s has no argument %q.%s", block.Type, arg, insteadOf(arg, validationArguments)), block.Body.Attributes[arg].NameRange)
+			l.fail("Unsupported argument", fmt.Sprintf("A %s has no argument %q.%s", block.Type, arg, suggestArgument(arg, validationArguments)), block.Body.Attributes[arg].NameRange)
 		}
 	}
 	if block.Body.Attributes["condition"] == nil || block.Body.Attributes["error_message"] == nil {
@@ -35,16 +35,16 @@ func (l *loader) checkValidation(block *hclsyntax.Block) {
 	}
 }
 
-// validate runs a variable's validation blocks: those that refer to variables alone, or,
-// late, the others, once locals and modules have their values.
-func (l *loader) validate(v *variable, late bool) {
+// validateVariable runs a variable's validation blocks. If late is set, it runs those that refer to locals, modules or
+// data, and otherwise the rest.
+func (l *loader) validateVariable(v *variable, late bool) {
 	var wrong []string
-	for _, block := range v.conditions {
+	for _, block := range v.validations {
 		condition, message := block.Body.Attributes["condition"], block.Body.Attributes["error_message"]
-		if condition == nil || message == nil || late != (needsNames(condition.Expr) || needsNames(message.Expr)) {
+		if condition == nil || message == nil || late != (usesComputedNames(condition.Expr) || usesComputedNames(message.Expr)) {
 			continue
 		}
-		if !l.condition(condition.Expr).RawEquals(cty.False) {
+		if !l.evalCondition(condition.Expr).RawEquals(cty.False) {
 			continue
 		}
 		if detail, ok := l.validationMessage(v, block, message.Expr); ok {
@@ -61,14 +61,14 @@ func (l *loader) validate(v *variable, late bool) {
 	l.fail("Variable is not valid", strings.Join(wrong, "\n\n"), at)
 }
 
-// needsNames says whether an expression refers to locals or modules.
-func needsNames(expr hcl.Expression) bool {
+// usesComputedNames reports whether expr refers to locals, modules or data.
+func usesComputedNames(expr hcl.Expression) bool {
 	return slices.ContainsFunc(expr.Variables(), func(t hcl.Traversal) bool { return slices.Contains([]string{"local", "scroll", "data"}, t.RootName()) })
 }
 
-// validationMessage is what a validation block says of a value that does not hold.
+// validationMessage returns the error detail for a failed validation block.
 func (l *loader) validationMessage(v *variable, block *hclsyntax.Block, expr hcl.Expression) (string, bool) {
-	text, ok := l.value(expr, l.ctx)
+	text, ok := l.eval(expr, l.ctx)
 	if !ok {
 		return "", false
 	}
@@ -87,22 +87,22 @@ func (l *loader) validationMessage(v *variable, block *hclsyntax.Block, expr hcl
 
 const sensitiveMessage = " The message for it is sensitive, and not shown."
 
-// condition evaluates the condition of a validation or a precondition: true, false, or unknown, as it is after a mistake.
-func (l *loader) condition(expr hclsyntax.Expression) cty.Value {
-	value, ok := l.value(expr, l.ctx)
+// evalCondition evaluates the condition of a validation or precondition. The result is unknown after an error.
+func (l *loader) evalCondition(expr hclsyntax.Expression) cty.Value {
+	value, ok := l.eval(expr, l.ctx)
 	if !ok || !value.IsKnown() {
 		return cty.UnknownVal(cty.Bool)
 	}
 	value, _ = value.Unmark()
 	is, err := convert.Convert(value, cty.Bool)
 	if err != nil || is.IsNull() {
-		l.fail("Wrong type of value", fmt.Sprintf("A condition is true or false; %s is given.", whatIs(value)), expr.Range())
+		l.fail("Wrong type of value", fmt.Sprintf("A condition is true or false; %s is given.", describeValue(value)), expr.Range())
 		return cty.UnknownVal(cty.Bool)
 	}
 	return is
 }
 
-// errorMessage returns the value of an error_message; "" if it is no text that can be shown.
+// errorMessage returns the value of an error_message, or "" if it is sensitive or not a known string.
 func errorMessage(text cty.Value) string {
 	isText := !text.IsNull() && text.IsKnown() && text.Type() == cty.String
 	if !isText || text.IsMarked() {

@@ -15,88 +15,87 @@ import (
 
 // A variable is one variable block.
 type variable struct {
-	name       string
-	block      *hclsyntax.Block
-	typ        cty.Type
-	literal    bool // a value from the command line or the environment is plain text
-	broken     bool // its block has a mistake
-	defaults   *typeexpr.Defaults
-	secret     bool
-	nonNull    bool
-	conditions []*hclsyntax.Block
-	call       *hclsyntax.Block // the scroll block that includes its module; nil in the outermost
+	name        string
+	block       *hclsyntax.Block
+	typ         cty.Type
+	isLiteral   bool // a value from the command line or the environment is plain text
+	hasErrors   bool // the block has an error
+	defaults    *typeexpr.Defaults
+	secret      bool
+	nonNull     bool
+	validations []*hclsyntax.Block
+	call        *hclsyntax.Block // the scroll block that includes the module; nil in the root module
 }
 
-// variables finds every variable's value: GOLEM_VAR_x, *.auto.vars.hcl, --var-file,
-// --var, later wins; else its default.
-func (l *loader) variables(root *hclsyntax.Body, autoFiles []string) error {
-	order := l.declareAll(root)
+// resolveVariables declares the root module's variables, and gives each its value from collectInputs, or its default.
+func (l *loader) resolveVariables(root *hclsyntax.Body, autoFiles []string) error {
+	order := l.declareVariables(root)
 	known := map[string]*variable{}
 	for _, v := range order {
 		known[v.name] = v
 	}
 	before := len(l.diags)
-	values, err := l.givens(known, autoFiles)
+	values, err := l.collectInputs(known, autoFiles)
 	if err != nil {
 		return err
 	}
 	for _, d := range l.diags[before:] {
 		if d.Severity == hcl.DiagError && d.Summary != "Undeclared variable" {
-			return nil // what a file with a mistake gives is not known
+			return nil // the values in a file with errors are unknown
 		}
 	}
-	l.giveValues(order, values)
+	l.assignVariables(order, values)
 	return nil
 }
 
-// declareAll reads the variable blocks of a module.
-func (l *loader) declareAll(root *hclsyntax.Body) []*variable {
+// declareVariables reads the variable blocks of a module.
+func (l *loader) declareVariables(root *hclsyntax.Body) []*variable {
 	known := map[string]*variable{}
-	l.in.declared["var"] = map[string]bool{}
+	l.module.declared["var"] = map[string]bool{}
 	var order []*variable
 	for _, block := range root.Blocks {
 		if block.Type != "variable" {
 			continue
 		}
-		v := l.declare(block)
+		v := l.declareVariable(block)
 		if v == nil {
 			continue
 		}
 		if other := known[v.name]; other != nil {
-			l.clash(block.DefRange(), other.block.DefRange(), "Duplicate variable", fmt.Sprintf("The variable %q is declared already.", v.name))
+			l.failConflict(block.DefRange(), other.block.DefRange(), "Duplicate variable", fmt.Sprintf("The variable %q is declared already.", v.name))
 			continue
 		}
 		known[v.name] = v
-		l.in.declared["var"][v.name] = true
+		l.module.declared["var"][v.name] = true
 		order = append(order, v)
 	}
 	return order
 }
 
-// giveValues gives variables their values, and holds them to their conditions.
-func (l *loader) giveValues(order []*variable, values map[string]*given) {
+// assignVariables sets the variables' values, and validates them.
+func (l *loader) assignVariables(order []*variable, values map[string]*variableInput) {
 	object := map[string]cty.Value{}
 	for _, v := range order {
-		value := l.valueOf(v, values[v.name])
+		value := l.variableValue(v, values[v.name])
 		if v.secret {
 			value = l.declareSecret(value.Mark(sensitive))
-			delete(l.in.definitions, "var."+v.name) // no part of it is public
+			delete(l.module.definitions, "var."+v.name) // the whole value is sensitive, so it must not be masked in parts
 		}
 		object[v.name] = value
 	}
 	l.ctx.Variables["var"] = cty.ObjectVal(object)
 	for _, v := range order {
-		l.validate(v, false)
+		l.validateVariable(v, false)
 	}
-	l.in.variables = order
+	l.module.variables = order
 }
 
-// variableArguments are what a variable block holds.
+// variableArguments are the arguments of a variable block.
 var variableArguments = []string{"type", "default", "description", "sensitive", "nullable"}
 
-// declare reads one variable block.
-func (l *loader) declare(block *hclsyntax.Block) *variable {
-	name, ok := l.label(block)
+// declareVariable reads one variable block.
+func (l *loader) declareVariable(block *hclsyntax.Block) *variable {
+	name, ok := l.requireLabel(block)
 	if !ok {
 		return nil
 	}
@@ -104,10 +103,10 @@ func (l *loader) declare(block *hclsyntax.Block) *variable {
 		l.fail("Name is not valid", fmt.Sprintf("A variable's name is an identifier; %q is not.", name), block.LabelRanges[0])
 		return nil
 	}
-	v := &variable{name: name, block: block, typ: cty.DynamicPseudoType, literal: true}
+	v := &variable{name: name, block: block, typ: cty.DynamicPseudoType, isLiteral: true}
 	before := len(l.diags)
 	for _, arg := range sortedAttrs(block.Body) {
-		l.declareArgument(v, block.Body.Attributes[arg])
+		l.readVariableArgument(v, block.Body.Attributes[arg])
 	}
 	for _, inner := range block.Body.Blocks {
 		if inner.Type != "validation" {
@@ -115,31 +114,31 @@ func (l *loader) declare(block *hclsyntax.Block) *variable {
 			continue
 		}
 		l.checkValidation(inner)
-		v.conditions = append(v.conditions, inner)
+		v.validations = append(v.validations, inner)
 	}
-	v.broken = l.diags[before:].HasErrors()
+	v.hasErrors = l.diags[before:].HasErrors()
 	return v
 }
 
-// declareArgument reads one argument of a variable block; the default is read when the variable needs it.
-func (l *loader) declareArgument(v *variable, attr *hclsyntax.Attribute) {
+// readVariableArgument reads one argument of a variable block; the default is read when the variable needs it.
+func (l *loader) readVariableArgument(v *variable, attr *hclsyntax.Attribute) {
 	switch arg := attr.Name; arg {
 	case "type":
-		l.declareType(v, attr)
+		l.readVariableType(v, attr)
 	case "sensitive":
 		v.secret = l.literalBool(attr, false)
 	case "nullable":
 		v.nonNull = !l.literalBool(attr, true)
 	case "default":
 	case "description":
-		l.description(attr)
+		l.checkDescription(attr)
 	default:
-		l.fail("Unsupported argument", fmt.Sprintf("A variable has no argument %q.%s", arg, insteadOf(arg, variableArguments)), attr.NameRange)
+		l.fail("Unsupported argument", fmt.Sprintf("A variable has no argument %q.%s", arg, suggestArgument(arg, variableArguments)), attr.NameRange)
 	}
 }
 
-// declareType reads the type that a variable has to be of.
-func (l *loader) declareType(v *variable, attr *hclsyntax.Attribute) {
+// readVariableType reads a variable's type constraint.
+func (l *loader) readVariableType(v *variable, attr *hclsyntax.Attribute) {
 	typ, defaults, diags := typeexpr.TypeConstraintWithDefaults(attr.Expr)
 	for _, d := range diags {
 		if strings.HasSuffix(d.Detail, "is not a valid type specification.") {
@@ -148,50 +147,50 @@ func (l *loader) declareType(v *variable, attr *hclsyntax.Attribute) {
 	}
 	l.diags = append(l.diags, diags...)
 	if !diags.HasErrors() {
-		v.typ, v.defaults, v.literal = typ, defaults, typ.IsPrimitiveType()
+		v.typ, v.defaults, v.isLiteral = typ, defaults, typ.IsPrimitiveType()
 	}
 }
 
-// literalBool is an argument that is written out as true or false; after a mistake what goes without the argument.
-func (l *loader) literalBool(attr *hclsyntax.Attribute, without bool) bool {
+// literalBool reads an argument that must be a constant bool. After an error it returns fallback.
+func (l *loader) literalBool(attr *hclsyntax.Attribute, fallback bool) bool {
 	value, diags := attr.Expr.Value(nil)
 	if diags.HasErrors() || value.IsNull() || value.Type() != cty.Bool {
 		l.fail("Wrong type of value", fmt.Sprintf("%q is true or false, written out.", attr.Name), attr.Expr.Range())
-		return without
+		return fallback
 	}
 	return value.True()
 }
 
-// description refuses one that is no text, which nobody would notice.
-func (l *loader) description(attr *hclsyntax.Attribute) {
+// checkDescription rejects a description that is not a constant string. Nothing else evaluates it.
+func (l *loader) checkDescription(attr *hclsyntax.Attribute) {
 	value, diags := attr.Expr.Value(nil)
 	if diags.HasErrors() || value.IsNull() || value.Type() != cty.String {
 		l.fail("Wrong type of value", `"description" is a text, written out.`, attr.Expr.Range())
 	}
 }
 
-// valueOf is a variable's value, converted to its type; an unknown one after a
-// mistake, so that nothing else is blamed for it.
-func (l *loader) valueOf(v *variable, g *given) cty.Value {
-	if v.broken {
+// variableValue returns a variable's value, converted to its type. After an error the result is unknown, which prevents
+// follow-up errors.
+func (l *loader) variableValue(v *variable, g *variableInput) cty.Value {
+	if v.hasErrors {
 		return cty.UnknownVal(v.typ)
 	}
-	value, place, ok := l.found(v, g)
+	value, place, ok := l.inputOrDefault(v, g)
 	if !ok {
 		return cty.UnknownVal(v.typ)
 	}
 	if v.secret {
-		place = v.block.DefRange() // the line with the value would be shown
+		place = v.block.DefRange() // a snippet of the value's line would reveal it
 	}
 	if value.IsNull() && v.nonNull && g != nil && v.block.Body.Attributes["default"] != nil {
-		return l.valueOf(v, nil) // as if it was not given
+		return l.variableValue(v, nil) // null selects the default
 	}
 	if v.defaults != nil && !value.IsNull() {
 		value = v.defaults.Apply(value)
 	}
 	typed, err := funcs.Convert(value, v.typ)
 	if err != nil {
-		l.fail("Wrong type of value", fmt.Sprintf("The variable %q is %s%s.", v.name, article(v.typ), v.mismatch(value, g, err)), place)
+		l.fail("Wrong type of value", fmt.Sprintf("The variable %q is %s%s.", v.name, describeType(v.typ), v.describeMismatch(value, g, err)), place)
 		return cty.UnknownVal(v.typ)
 	}
 	if typed.IsNull() && v.nonNull {
@@ -199,70 +198,70 @@ func (l *loader) valueOf(v *variable, g *given) cty.Value {
 		return cty.UnknownVal(v.typ)
 	}
 	if v.call == nil {
-		l.seen.add("variable", v.name, fmt.Appendf(nil, "%#v", typed))
+		l.digest.add("variable", v.name, fmt.Appendf(nil, "%#v", typed))
 	}
 	return typed
 }
 
-// mismatch says why a value is not of the variable's type.
-func (v *variable) mismatch(value cty.Value, g *given, err error) string {
+// describeMismatch explains why a value does not have the variable's type.
+func (v *variable) describeMismatch(value cty.Value, g *variableInput, err error) string {
 	complex := func(t cty.Type) bool { return !t.IsPrimitiveType() }
 	switch {
 	case v.secret || value.ContainsMarked():
 		return ": its sensitive value is not of that type"
-	case g != nil && g.expr == nil && g.value == cty.NilVal && v.literal:
-		return fmt.Sprintf("; %s, from %s, is given", brief(g.text), g.from)
+	case g != nil && g.expr == nil && g.value == cty.NilVal && v.isLiteral:
+		return fmt.Sprintf("; %s, from %s, is given", quoteBriefly(g.text), g.source)
 	case !complex(v.typ) || !complex(value.Type()):
-		return fmt.Sprintf("; %s is given", whatIs(value))
+		return fmt.Sprintf("; %s is given", describeValue(value))
 	case v.typ.IsTupleType() && value.Type().IsTupleType() && v.typ.Length() != value.Type().Length():
 		return fmt.Sprintf(" of %d; one of %d is given", v.typ.Length(), value.Type().Length())
 	}
-	return ": " + inside(err)
+	return ": " + describeConversionError(err)
 }
 
-// found is the value that was given for a variable, or its default, and the place it is written at.
-func (l *loader) found(v *variable, g *given) (value cty.Value, place hcl.Range, ok bool) {
+// inputOrDefault returns the value given for a variable, or else its default, with its source position.
+func (l *loader) inputOrDefault(v *variable, g *variableInput) (value cty.Value, place hcl.Range, ok bool) {
 	place = v.block.DefRange()
 	attr := v.block.Body.Attributes["default"]
 	switch {
-	case g != nil && g.unusable != "":
-		l.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s: %s", v.name, g.from, g.unusable), place)
+	case g != nil && g.whyUnusable != "":
+		l.fail("Variable cannot be read", fmt.Sprintf("The value of %q, from %s: %s", v.name, g.source, g.whyUnusable), place)
 		return value, place, false
 	case g != nil && g.value != cty.NilVal && g.expr == nil:
 		return g.value, place, true
 	case g != nil && g.value != cty.NilVal:
 		return g.value, g.expr.Range(), g.value != cty.DynamicVal
 	case g != nil && g.expr != nil:
-		value, ok = l.constant(v, g.expr)
+		value, ok = l.evalConstant(v, g.expr)
 		return value, g.expr.Range(), ok
 	case g != nil:
-		value, ok = l.spelled(v, g)
+		value, ok = l.parseInputText(v, g)
 		return value, place, ok
 	case attr != nil:
-		value, ok = l.constant(v, attr.Expr)
+		value, ok = l.evalConstant(v, attr.Expr)
 		return value, attr.Expr.Range(), ok
 	}
 	if v.call != nil {
-		l.missingInput(v)
+		l.failMissingInput(v)
 		return value, place, false
 	}
-	if l.o.Offline && (v.secret || l.sealed) {
-		return value, place, false // it stays open
+	if l.opts.Offline && (v.secret || l.skippedEncrypted) {
+		return value, place, false // unknown, but not an error
 	}
-	if l.o.AllowUnset { // the value is open, like that of data which nobody has read
-		l.unread["var."+v.name] = "it has no value yet"
+	if l.opts.AllowUnset { // treat the value like unread data
+		l.readErrors["var."+v.name] = "it has no value yet"
 		return value, place, false
 	}
 	detail := fmt.Sprintf("The variable %q has no default. Give it with --var %s=…, in a --var-file, or as GOLEM_VAR_%s.", v.name, v.name, v.name)
-	if slices.ContainsFunc(l.o.Environ, func(entry string) bool { return strings.HasPrefix(entry, "TF_VAR_"+v.name+"=") }) {
+	if slices.ContainsFunc(l.opts.Environ, func(entry string) bool { return strings.HasPrefix(entry, "TF_VAR_"+v.name+"=") }) {
 		detail += fmt.Sprintf(" TF_VAR_%s, which is set, is terraform's.", v.name)
 	}
 	l.fail("Variable is missing", detail, place)
 	return value, place, false
 }
 
-// missingInput names, at the scroll block, a variable that its module needs.
-func (l *loader) missingInput(v *variable) {
+// failMissingInput reports, at the scroll block, a required module variable that has no value.
+func (l *loader) failMissingInput(v *variable) {
 	at := v.call.DefRange()
-	l.fail("Variable is missing", fmt.Sprintf("The module %q needs its variable %q, which has no default: write %s = … in the scroll block.", l.in.shown, v.name, v.name), at)
+	l.fail("Variable is missing", fmt.Sprintf("The module %q needs its variable %q, which has no default: write %s = … in the scroll block.", l.module.displayDir, v.name, v.name), at)
 }

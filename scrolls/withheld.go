@@ -7,26 +7,26 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// withheld is the mark on a value from a protected file: one that not everybody may read. golem prints it no more than a
-// sensitive value. But the scroll did not ask for that, so the mark refuses nothing and changes nothing on the host.
-type withheld struct{}
+// withheldMark is the cty mark on a value from a file that is not world-readable. golem hides it like a sensitive
+// value. The user did not ask for that, so the mark never causes an error or a change on the host.
+type withheldMark struct{}
 
-// isOnlyWithheld reports whether there is the mark withheld, and no other.
+// isOnlyWithheld reports whether withheldMark is the only mark.
 func isOnlyWithheld(marks cty.ValueMarks) bool {
-	_, has := marks[withheld{}]
+	_, has := marks[withheldMark{}]
 	return has && len(marks) == 1
 }
 
-// publicValue is value for an argument that golem has to show, like when. It lets a withheld value pass.
-func (l *loader) publicValue(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, bool) {
-	value, ok := l.value(expr, ctx)
+// evalPublic is eval for an argument that golem must print, like when. It unmarks a value that is only withheld.
+func (l *loader) evalPublic(expr hcl.Expression, ctx *hcl.EvalContext) (cty.Value, bool) {
+	value, ok := l.eval(expr, ctx)
 	if bare, marks := value.UnmarkDeep(); isOnlyWithheld(marks) {
 		return bare, ok
 	}
 	return value, ok
 }
 
-// IsSensitive reports whether an argument is hidden for more than the mode of a file that it was read from.
+// IsSensitive reports whether an argument is sensitive, and not merely hidden because it is in Withheld.
 func (g *Glyph) IsSensitive(attr string) bool {
 	return slices.Contains(g.Secret, attr) && !slices.Contains(g.Withheld, attr)
 }

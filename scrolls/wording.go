@@ -11,8 +11,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// brief is a text in quotes as a message shows it: as it is written, if it is short.
-func brief(text string) string {
+// quoteBriefly quotes a text for a message, and truncates it if it is long.
+func quoteBriefly(text string) string {
 	const most = 80
 	if len(text) > most {
 		cut := most
@@ -27,8 +27,8 @@ func brief(text string) string {
 	return `"` + text + `"`
 }
 
-// inside tells a conversion's error with the place in the value.
-func inside(err error) string {
+// describeConversionError formats a conversion error with the path of the failing element.
+func describeConversionError(err error) string {
 	var at cty.PathError
 	if !errors.As(err, &at) || len(at.Path) == 0 {
 		return err.Error()
@@ -51,16 +51,16 @@ func inside(err error) string {
 	return "in " + b.String() + ", " + at.Error()
 }
 
-// spaced is a sentence that goes on behind another; "" stays "".
-func spaced(s string) string {
+// withLeadingSpace prefixes s with a space, unless it is empty.
+func withLeadingSpace(s string) string {
 	if s == "" {
 		return ""
 	}
 	return " " + s
 }
 
-// article is a type's name with its article.
-func article(t cty.Type) string {
+// describeType returns a type's name with its article, like "a string".
+func describeType(t cty.Type) string {
 	name := t.FriendlyName()
 	switch {
 	case t == cty.DynamicPseudoType:
@@ -74,18 +74,18 @@ func article(t cty.Type) string {
 	return "a " + name
 }
 
-// named is a name in quotes, or what it is the name of where that is sensitive.
-func named(name, what string, secret bool) string {
+// quoteUnlessSecret returns name in quotes, or fallback if the name is sensitive.
+func quoteUnlessSecret(name, fallback string, secret bool) string {
 	if secret {
-		return what
+		return fallback
 	}
 	return strconv.Quote(name)
 }
 
-// whatIs names what was given in the place of something else.
-func whatIs(v cty.Value) string {
+// describeValue returns "null" or the value's type, for error messages.
+func describeValue(v cty.Value) string {
 	if v.IsNull() {
 		return "null"
 	}
-	return article(v.Type())
+	return describeType(v.Type())
 }

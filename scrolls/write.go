@@ -13,8 +13,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// WriteGlyph spells a glyph as HCL: the block whose loading gives these attributes. What
-// the label says is not written again. The values of secret attributes are marked sensitive.
+// WriteGlyph formats a glyph as an HCL block that loads to the same attributes. It omits the attribute that the label
+// implies, and wraps secret attributes in sensitive().
 func WriteGlyph(kind Kind, label string, attrs Attrs, secret ...string) []byte {
 	f := hclwrite.NewEmptyFile()
 	body := f.Body().AppendNewBlock(kind.Name, []string{label}).Body()
@@ -24,9 +24,9 @@ func WriteGlyph(kind Kind, label string, attrs Attrs, secret ...string) []byte {
 			continue
 		}
 		hidden := slices.Contains(secret, spec.Name)
-		tokens := hclwrite.TokensForValue(ctyOf(value))
-		if text, ok := value.(string); ok && heredocable(text) {
-			if tokens = heredoc(text); hidden { // nothing stands beside the word that ends one
+		tokens := hclwrite.TokensForValue(toCty(value))
+		if text, ok := value.(string); ok && fitsHeredoc(text) {
+			if tokens = heredocTokens(text); hidden { // a heredoc's end marker must be alone on its line
 				tokens = append(tokens, &hclwrite.Token{Type: hclsyntax.TokenNewline, Bytes: []byte("\n")})
 			}
 		}
@@ -42,20 +42,19 @@ func WriteGlyph(kind Kind, label string, attrs Attrs, secret ...string) []byte {
 	return text
 }
 
-// Spellable says whether HCL can hold a text as it is: UTF-8 in Unicode's normal form C, without a NUL byte.
+// Spellable reports whether HCL can represent text unchanged: it is UTF-8 in normal form C, without NUL bytes.
 func Spellable(text string) bool {
 	return strings.ToValidUTF8(text, "") == text && norm.NFC.IsNormalString(text) && !strings.ContainsRune(text, 0)
 }
 
-// heredocable says whether a text of several lines can stand as a heredoc, to the last
-// byte: it ends a line, and holds nothing that the eye would miss.
-func heredocable(text string) bool {
+// fitsHeredoc reports whether text has several lines, ends in a newline, and contains no invisible characters.
+func fitsHeredoc(text string) bool {
 	return strings.Count(text, "\n") > 1 && strings.HasSuffix(text, "\n") &&
 		!strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && r != '\t' && !unicode.IsPrint(r) })
 }
 
-// heredoc spells a text as a heredoc, under a word that is no line of it.
-func heredoc(text string) hclwrite.Tokens {
+// heredocTokens formats text as a heredoc, with a marker that matches none of its lines.
+func heredocTokens(text string) hclwrite.Tokens {
 	word := "EOT"
 	endsIt := func(line string) bool { return strings.TrimSpace(line) == word }
 	for slices.ContainsFunc(strings.Split(text, "\n"), endsIt) {
@@ -65,8 +64,8 @@ func heredoc(text string) hclwrite.Tokens {
 	return hclwrite.Tokens{{Type: 'h', Bytes: []byte("<<" + word + "\n" + body + word)}}
 }
 
-// ctyOf is a plain value as cty has it.
-func ctyOf(value any) cty.Value {
+// toCty converts a value of the types in Attrs to a cty value.
+func toCty(value any) cty.Value {
 	switch v := value.(type) {
 	case string:
 		return cty.StringVal(v)
@@ -85,13 +84,13 @@ func ctyOf(value any) cty.Value {
 	case []any:
 		list := make([]cty.Value, len(v))
 		for i := range v {
-			list[i] = ctyOf(v[i])
+			list[i] = toCty(v[i])
 		}
 		return cty.TupleVal(list)
 	case map[string]any:
 		object := map[string]cty.Value{}
 		for name := range v {
-			object[name] = ctyOf(v[name])
+			object[name] = toCty(v[name])
 		}
 		return cty.ObjectVal(object)
 	}

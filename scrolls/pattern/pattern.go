@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// Of returns a function for a regular expression. A mistake in the expression panics at the first call.
+// Of returns a function that compiles the regular expression on first use. It panics then if the expression is invalid.
 func Of(expression string) func() *regexp.Regexp {
 	var compiled atomic.Pointer[regexp.Regexp] // sync.OnceValue allocates twice as much, at each start
 	return func() *regexp.Regexp {

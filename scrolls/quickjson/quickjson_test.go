@@ -64,7 +64,7 @@ func FuzzWhatIsWrittenIsWhatTheLibraryWrites(f *testing.F) {
 			values = append(values, value)
 		}
 		same := func(got []byte, value any) {
-			if want, err := appendOther([]byte("x"), value); err != nil || !bytes.Equal(got, want) {
+			if want, err := appendWithEncoder([]byte("x"), value); err != nil || !bytes.Equal(got, want) {
 				t.Errorf("%q is written, and the library writes %q: %v", got, want, err)
 			}
 		}

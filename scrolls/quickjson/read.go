@@ -2,51 +2,51 @@ package quickjson
 
 import "strings"
 
-// A Reader takes JSON apart that has no spaces, and whose fields stand in a known order. What it returns are parts of the
-// JSON. They count only if Whole says so at the end.
+// A Reader parses compact JSON whose fields are in a known order. It returns slices of the input. The results are valid
+// only if Whole returns true at the end.
 type Reader struct {
 	text   []byte
-	at     int
+	offset int
 	failed bool
 }
 
-// Read begins to read JSON.
+// Read returns a Reader for text.
 func Read(text []byte) Reader { return Reader{text: text} }
 
-// Whole says whether everything was read, and was as expected.
-func (r *Reader) Whole() bool { return !r.failed && r.at == len(r.text) }
+// Whole reports whether the entire input was read without an error.
+func (r *Reader) Whole() bool { return !r.failed && r.offset == len(r.text) }
 
-func (r *Reader) fail() { r.at, r.failed = len(r.text), true }
+func (r *Reader) fail() { r.offset, r.failed = len(r.text), true }
 
 // peek returns the next byte; 0 at the end.
 func (r *Reader) peek() byte {
-	if r.at < len(r.text) {
-		return r.text[r.at]
+	if r.offset < len(r.text) {
+		return r.text[r.offset]
 	}
 	return 0
 }
 
-// Passes reads these very bytes, or nothing.
+// Passes consumes text if the input continues with it, and reports whether it did.
 func (r *Reader) Passes(text string) bool {
-	if rest := r.text[r.at:]; len(rest) < len(text) || string(rest[:len(text)]) != text {
+	if rest := r.text[r.offset:]; len(rest) < len(text) || string(rest[:len(text)]) != text {
 		return false
 	}
-	r.at += len(text)
+	r.offset += len(text)
 	return true
 }
 
-// Must reads these very bytes, or fails.
+// Must consumes text, or marks the Reader as failed.
 func (r *Reader) Must(text string) {
 	if !r.Passes(text) {
 		r.fail()
 	}
 }
 
-// Number reads a whole number.
+// Number reads an integer.
 func (r *Reader) Number() int64 {
-	const mostDigits = 19 // which a uint64 always holds
-	negative := r.sign('-')
-	n, digits, rest := uint64(0), 0, r.text[r.at:]
+	const mostDigits = 19 // always fits in a uint64
+	negative := r.acceptByte('-')
+	n, digits, rest := uint64(0), 0, r.text[r.offset:]
 	for ; digits < len(rest) && rest[digits]-'0' <= 9; digits++ {
 		n = 10*n + uint64(rest[digits]-'0')
 	}
@@ -54,13 +54,13 @@ func (r *Reader) Number() int64 {
 		r.fail()
 		return 0
 	}
-	if r.at += digits; negative {
+	if r.offset += digits; negative {
 		return -int64(n)
 	}
 	return int64(n)
 }
 
-// Field reads what AppendField writes.
+// Field reads a field written by AppendField. It returns 0 if the field is absent.
 func (r *Reader) Field(name string) int64 {
 	if !r.Passes(name) {
 		return 0
@@ -68,33 +68,33 @@ func (r *Reader) Field(name string) int64 {
 	return r.Number()
 }
 
-// Text reads a text of ASCII without escapes.
+// Text reads an ASCII string without escapes.
 func (r *Reader) Text() []byte {
 	r.Must(`"`)
-	text := r.text[r.at : r.at+plainHead(r.text[r.at:])]
-	r.at += len(text)
+	text := r.text[r.offset : r.offset+safePrefixLen(r.text[r.offset:])]
+	r.offset += len(text)
 	r.Must(`"`)
 	return text
 }
 
-// Value reads any value whose numbers are whole, and returns it as it is written.
+// Value reads any value whose numbers are integers, and returns its raw JSON.
 func (r *Reader) Value() []byte {
 	const deepest = 64
-	from := r.at
-	r.skip(deepest)
-	return r.text[from:r.at]
+	from := r.offset
+	r.skipValue(deepest)
+	return r.text[from:r.offset]
 }
 
-// skip passes a value that may have so many levels.
-func (r *Reader) skip(levels int) {
+// skipValue skips a value that is nested at most levels deep.
+func (r *Reader) skipValue(levels int) {
 	switch {
 	case levels == 0:
 		r.fail()
-	case r.sign('"'):
+	case r.acceptByte('"'):
 		r.skipText()
-	case r.sign('{'):
+	case r.acceptByte('{'):
 		r.skipMembers('}', levels-1)
-	case r.sign('['):
+	case r.acceptByte('['):
 		r.skipMembers(']', levels-1)
 	case r.peek() <= '9':
 		r.Number()
@@ -103,52 +103,52 @@ func (r *Reader) skip(levels int) {
 	}
 }
 
-// skipMembers passes the rest of an object or a list, with its closing bracket.
+// skipMembers skips the rest of an object or array, including the closing bracket.
 func (r *Reader) skipMembers(closing byte, levels int) {
-	for first := true; !r.sign(closing) && !r.failed; first = false {
+	for first := true; !r.acceptByte(closing) && !r.failed; first = false {
 		if !first {
-			r.mustSign(',')
+			r.expectByte(',')
 		}
 		if closing == '}' {
-			r.mustSign('"')
+			r.expectByte('"')
 			r.skipText()
-			r.mustSign(':')
+			r.expectByte(':')
 		}
-		r.skip(levels)
+		r.skipValue(levels)
 	}
 }
 
-// sign is Passes, and mustSign is Must, for one byte.
-func (r *Reader) sign(c byte) bool {
+// acceptByte consumes c if it is the next byte, and reports whether it did.
+func (r *Reader) acceptByte(c byte) bool {
 	if r.peek() != c {
 		return false
 	}
-	r.at++
+	r.offset++
 	return true
 }
 
-func (r *Reader) mustSign(c byte) {
-	if !r.sign(c) {
+func (r *Reader) expectByte(c byte) {
+	if !r.acceptByte(c) {
 		r.fail()
 	}
 }
 
-// skipText passes the rest of a text, with its closing quote.
+// skipText skips the rest of a string, including the closing quote.
 func (r *Reader) skipText() {
 	for {
-		r.at += plainHead(r.text[r.at:])
-		if r.sign('"') {
+		r.offset += safePrefixLen(r.text[r.offset:])
+		if r.acceptByte('"') {
 			return
 		}
-		if r.peek() < 0x80 && !(r.sign('\\') && strings.IndexByte(`ntr"\`, r.peek()) >= 0) {
+		if r.peek() < 0x80 && !(r.acceptByte('\\') && strings.IndexByte(`ntr"\`, r.peek()) >= 0) {
 			r.fail()
 			return
 		}
-		r.at++
+		r.offset++
 	}
 }
 
-// Usual says whether a Reader takes a text for one value. Then it is valid JSON without spaces.
+// Usual reports whether a Reader accepts text as one value. If so, text is valid, compact JSON.
 func Usual(text []byte) bool {
 	r := Read(text)
 	r.Value()

@@ -1,13 +1,9 @@
-// Package quickjson writes and reads the JSON that a run has for each glyph, without reflection. encoding/json takes five to
-// ten times as long for it.
+// Package quickjson writes and reads the JSON for each glyph of a run without reflection, five to ten times faster than
+// encoding/json.
 //
-// encoding/json alone decides what is right:
-//
-//   - What is written here (write.go) has the very bytes that its Encoder writes without escapes for HTML. Journals hold
-//     hashes of them.
-//   - A Reader (read.go) takes only what golem writes. If it fails, its caller asks encoding/json.
-//
-// The fuzz tests of this package compare both with it.
+// The output is byte for byte that of a json.Encoder without HTML escaping, which matters because journals store hashes
+// of it. A Reader accepts only JSON that golem writes; if it fails, the caller falls back to encoding/json. Fuzz tests
+// compare both directions with encoding/json.
 package quickjson
 
 import (
@@ -17,46 +13,46 @@ import (
 	"strconv"
 )
 
-// plain has the bytes that stand for themselves in a text.
-var plain = func() (is [256]bool) {
+// isSafeByte marks the bytes that need no escaping in a JSON string.
+var isSafeByte = func() (is [256]bool) {
 	for c := ' '; c < 0x80; c++ {
 		is[c] = c != '"' && c != '\\'
 	}
 	return is
 }()
 
-// plainHead returns how many bytes at the beginning of a text are plain.
-func plainHead[T string | []byte](text T) int {
+// safePrefixLen returns the number of leading bytes in text that need no escaping.
+func safePrefixLen[T string | []byte](text T) int {
 	for i := range len(text) {
-		if !plain[text[i]] {
+		if !isSafeByte[text[i]] {
 			return i
 		}
 	}
 	return len(text)
 }
 
-// escapes has the letter behind the backslash, for the usual characters that need one.
+// escapes maps common special characters to the letter of their backslash escape.
 var escapes = [256]byte{'\n': 'n', '\t': 't', '\r': 'r', '"': '"', '\\': '\\'}
 
-// AppendText adds a text in quotes.
+// AppendText appends text as a JSON string.
 func AppendText(b []byte, text string) []byte {
 	begin := len(b)
 	b = append(b, '"')
 	for rest := text; ; {
-		n := plainHead(rest)
+		n := safePrefixLen(rest)
 		if b = append(b, rest[:n]...); n == len(rest) {
 			return append(b, '"')
 		}
 		letter := escapes[rest[n]]
 		if letter == 0 {
-			b, _ = appendOther(b[:begin], text) // every text has JSON
+			b, _ = appendWithEncoder(b[:begin], text) // encoding a string cannot fail
 			return b
 		}
 		b, rest = append(b, '\\', letter), rest[n+1:]
 	}
 }
 
-// AppendTexts adds a list of texts.
+// AppendTexts appends a JSON array of strings.
 func AppendTexts[T ~string](b []byte, texts []T) []byte {
 	if texts == nil {
 		return append(b, "null"...)
@@ -71,7 +67,7 @@ func AppendTexts[T ~string](b []byte, texts []T) []byte {
 	return append(b, ']')
 }
 
-// AppendField adds a number behind its name, which has the comma and the colon. It leaves a zero out, as omitempty does.
+// AppendField appends name, which includes the comma and the colon, and then n. It omits a zero, as omitempty does.
 func AppendField(b []byte, name string, n int64) []byte {
 	if n == 0 {
 		return b
@@ -79,7 +75,7 @@ func AppendField(b []byte, name string, n int64) []byte {
 	return strconv.AppendInt(append(b, name...), n, 10)
 }
 
-// Append adds any value.
+// Append appends the JSON encoding of any value.
 func Append(b []byte, value any) ([]byte, error) {
 	switch v := value.(type) {
 	case string:
@@ -91,11 +87,11 @@ func Append(b []byte, value any) ([]byte, error) {
 			return appendObject(b, v)
 		}
 	}
-	return appendOther(b, value)
+	return appendWithEncoder(b, value)
 }
 
 func appendObject(b []byte, object map[string]any) ([]byte, error) {
-	names := make([]string, 0, 8) // few have more
+	names := make([]string, 0, 8) // enough for most objects
 	for name := range object {
 		names = append(names, name)
 	}
@@ -113,8 +109,8 @@ func appendObject(b []byte, object map[string]any) ([]byte, error) {
 	return append(b, '}'), nil
 }
 
-// appendOther leaves a value to encoding/json.
-func appendOther(b []byte, value any) ([]byte, error) {
+// appendWithEncoder appends a value using encoding/json.
+func appendWithEncoder(b []byte, value any) ([]byte, error) {
 	var buf bytes.Buffer
 	enc := json.NewEncoder(&buf)
 	enc.SetEscapeHTML(false)

@@ -11,8 +11,8 @@ import (
 	"github.com/zclconf/go-cty/cty/gocty"
 )
 
-// cidr makes a function of a network and some whole numbers.
-func cidr(numbers []string, fn func(netip.Prefix, []int64) (string, error)) function.Function {
+// cidrFunc builds a function that takes a CIDR network and the named integer parameters.
+func cidrFunc(numbers []string, fn func(netip.Prefix, []int64) (string, error)) function.Function {
 	params := StringParams("network")
 	for _, name := range numbers {
 		params = append(params, function.Parameter{Name: name, Type: cty.Number})
@@ -36,7 +36,7 @@ func cidr(numbers []string, fn func(netip.Prefix, []int64) (string, error)) func
 	})
 }
 
-// cidrHost is an address in a network by its number; a negative one counts from the end.
+// cidrHost returns address number n[0] of a network. A negative number counts from the end.
 func cidrHost(network netip.Prefix, n []int64) (string, error) {
 	bits := network.Addr().BitLen() - network.Bits()
 	size := new(big.Int).Lsh(big.NewInt(1), uint(bits))
@@ -47,10 +47,10 @@ func cidrHost(network netip.Prefix, n []int64) (string, error) {
 	if host.Sign() < 0 || host.Cmp(size) >= 0 {
 		return "", function.NewArgErrorf(1, "the network has no address of this number")
 	}
-	return offset(network.Addr(), host).String(), nil
+	return addToAddress(network.Addr(), host).String(), nil
 }
 
-// cidrSubnet is one of the networks that a network of so many more bits is cut into.
+// cidrSubnet extends the network's prefix by n[0] bits, and returns subnet number n[1].
 func cidrSubnet(network netip.Prefix, n []int64) (string, error) {
 	length := int64(network.Bits()) + n[0]
 	if n[0] < 0 || length > int64(network.Addr().BitLen()) {
@@ -60,10 +60,10 @@ func cidrSubnet(network netip.Prefix, n []int64) (string, error) {
 		return "", function.NewArgErrorf(2, "there is no subnet of this number")
 	}
 	start := new(big.Int).Lsh(big.NewInt(n[1]), uint(network.Addr().BitLen()-int(length)))
-	return netip.PrefixFrom(offset(network.Addr(), start), int(length)).String(), nil
+	return netip.PrefixFrom(addToAddress(network.Addr(), start), int(length)).String(), nil
 }
 
-// cidrNetmask is a network's mask in the dotted form that IPv4 has.
+// cidrNetmask returns the mask of an IPv4 network in dotted notation.
 func cidrNetmask(network netip.Prefix, _ []int64) (string, error) {
 	if !network.Addr().Is4() {
 		return "", function.NewArgError(0, errors.New("only an IPv4 network has a netmask"))
@@ -72,15 +72,15 @@ func cidrNetmask(network netip.Prefix, _ []int64) (string, error) {
 	return fmt.Sprintf("%d.%d.%d.%d", mask>>24, mask>>16&255, mask>>8&255, mask&255), nil
 }
 
-// offset is the address so many after another.
-func offset(addr netip.Addr, by *big.Int) netip.Addr {
+// addToAddress adds a number to an IP address.
+func addToAddress(addr netip.Addr, by *big.Int) netip.Addr {
 	raw := addr.AsSlice()
 	sum := new(big.Int).Add(new(big.Int).SetBytes(raw), by)
 	out, _ := netip.AddrFromSlice(sum.FillBytes(raw))
 	return out
 }
 
-// cidrSubnetsFunc cuts networks of the given sizes out of a network, one after the other.
+// cidrSubnetsFunc allocates consecutive subnets of the given sizes within a network.
 var cidrSubnetsFunc = function.New(&function.Spec{
 	Params:   StringParams("prefix"),
 	VarParam: &function.Parameter{Name: "bits", Type: cty.Number},
@@ -101,7 +101,7 @@ var cidrSubnetsFunc = function.New(&function.Spec{
 			}
 			size := new(big.Int).Lsh(big.NewInt(1), uint(next.BitLen())-uint(length))
 			start := new(big.Int).SetBytes(next.AsSlice())
-			if over := new(big.Int).Mod(start, size); over.Sign() != 0 { // each begins where one of its size can
+			if over := new(big.Int).Mod(start, size); over.Sign() != 0 { // align the subnet to its size
 				start.Add(start, new(big.Int).Sub(size, over))
 			}
 			raw := start.Bytes()

@@ -22,7 +22,7 @@ const (
 	maxIndent = 1_000
 )
 
-// setProductFunc is terraform's setproduct, of no more combinations than fit in memory.
+// setProductFunc is terraform's setproduct, limited to maxProduct combinations.
 var setProductFunc = function.New(&function.Spec{
 	VarParam: &function.Parameter{Name: "sets", Type: cty.DynamicPseudoType, AllowMarked: true, AllowUnknown: true},
 	Type:     stdlib.SetProductFunc.ReturnTypeForValues,
@@ -41,7 +41,7 @@ var setProductFunc = function.New(&function.Spec{
 	},
 })
 
-// indentFunc is terraform's indent, by no more than a line could need.
+// indentFunc is terraform's indent, limited to maxIndent spaces.
 var indentFunc = Returning(cty.String, params{
 	{Name: "spaces", Type: cty.Number}, {Name: "text", Type: cty.String},
 }, func(args []cty.Value) (cty.Value, error) {
@@ -57,9 +57,9 @@ var indentFunc = Returning(cty.String, params{
 
 var errTooLong = fmt.Errorf("what it makes is longer than %d MiB", MaxValue>>20)
 
-// formatting makes of format or formatlist a function that refuses widths which would not fit in memory. perElement says that
-// the format is used once for each element of a list.
-func formatting(fn function.Function, perElement bool) function.Function {
+// limitFormatWidth wraps format or formatlist to reject widths that would exhaust memory. perElement means that the
+// format is applied to each element of a list.
+func limitFormatWidth(fn function.Function, perElement bool) function.Function {
 	return function.New(&function.Spec{
 		Description: fn.Description(), Params: fn.Params(), VarParam: fn.VarParam(), Type: fn.ReturnTypeForValues,
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
@@ -69,7 +69,7 @@ func formatting(fn function.Function, perElement bool) function.Function {
 					uses = max(uses, list.LengthInt())
 				}
 			}
-			if format, _ := args[0].Unmark(); format.IsKnown() && padding(format.AsString())*float64(uses) > MaxValue {
+			if format, _ := args[0].Unmark(); format.IsKnown() && totalPadding(format.AsString())*float64(uses) > MaxValue {
 				return cty.NilVal, errTooLong
 			}
 			return fn.Call(args)
@@ -80,15 +80,15 @@ func formatting(fn function.Function, perElement bool) function.Function {
 // formatVerb matches a verb of a format with its width, its precision and its letter.
 var formatVerb = pattern.Of(`%(?:%|[0#+ -]*(\d*)(?:\.(\d*))?(?:\[\d+\])?([a-zA-Z]))`)
 
-// padding returns how many characters the widths and precisions of a format ask for.
-func padding(format string) (total float64) {
+// totalPadding returns how many characters the widths and precisions of a format ask for.
+func totalPadding(format string) (total float64) {
 	if !strings.ContainsAny(format, "123456789") {
 		return 0
 	}
 	for _, verb := range formatVerb().FindAllStringSubmatch(format, -1) {
 		width, _ := strconv.ParseFloat(verb[1], 64) // 0 if there is none, and infinite if it is out of range
 		precision, _ := strconv.ParseFloat(verb[2], 64)
-		if total += width; verb[3] != "s" && verb[3] != "q" { // the precision of a text only cuts it
+		if total += width; verb[3] != "s" && verb[3] != "q" { // a string's precision only truncates it
 			total += precision
 		}
 	}
@@ -107,7 +107,7 @@ func replacePattern(text cty.Value, expression string, with cty.Value) (cty.Valu
 	return stdlib.RegexReplace(text, cty.StringVal(expression), with)
 }
 
-// joinFunc is terraform's join, of no more than fits in memory.
+// joinFunc is terraform's join, with a limit on the result's size.
 var joinFunc = function.New(&function.Spec{
 	Params:   stdlib.JoinFunc.Params(),
 	VarParam: stdlib.JoinFunc.VarParam(),
@@ -128,11 +128,11 @@ var joinFunc = function.New(&function.Spec{
 
 // Divide and Modulo are the operators. They refuse a divisor of 0.
 var (
-	Divide = dividing(stdlib.DivideFunc)
-	Modulo = dividing(stdlib.ModuloFunc)
+	Divide = rejectZeroDivisor(stdlib.DivideFunc)
+	Modulo = rejectZeroDivisor(stdlib.ModuloFunc)
 )
 
-func dividing(by function.Function) function.Function {
+func rejectZeroDivisor(by function.Function) function.Function {
 	return function.New(&function.Spec{
 		Params: by.Params(),
 		Type:   function.StaticReturnType(cty.Number),

@@ -9,12 +9,13 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
 
-// every makes alltrue (want true) and anytrue (want false): the answer is want, unless one element is not.
-func every(want bool) function.Function {
+// boolListFunc builds alltrue (want is true) or anytrue (want is false). The function returns want if all elements
+// equal want.
+func boolListFunc(want bool) function.Function {
 	return Returning(cty.Bool, params{{Name: "list", Type: cty.List(cty.Bool)}}, func(args []cty.Value) (cty.Value, error) {
 		for it := args[0].ElementIterator(); it.Next(); {
 			_, value := it.Element()
-			if !value.IsKnown() { // a mistake elsewhere, which is told there
+			if !value.IsKnown() { // any error behind the unknown value is reported at its source
 				return cty.UnknownVal(cty.Bool), nil
 			}
 			if (!value.IsNull() && value.True()) != want {
@@ -25,7 +26,7 @@ func every(want bool) function.Function {
 	})
 }
 
-// distinctFunc is terraform's distinct, by a set in place of a search for each element.
+// distinctFunc is terraform's distinct. It uses a set to avoid quadratic time.
 var distinctFunc = function.New(&function.Spec{
 	Description: stdlib.DistinctFunc.Description(), Params: stdlib.DistinctFunc.Params(), Type: stdlib.DistinctFunc.ReturnTypeForValues,
 	Impl: func(args []cty.Value, of cty.Type) (cty.Value, error) {
@@ -44,7 +45,7 @@ var distinctFunc = function.New(&function.Spec{
 	},
 })
 
-// indexFunc is the place of the first element that equals a value.
+// indexFunc returns the index of the first list element that equals a value.
 var indexFunc = Returning(cty.Number, params{
 	{Name: "list", Type: cty.DynamicPseudoType}, {Name: "value", Type: cty.DynamicPseudoType},
 }, func(args []cty.Value) (cty.Value, error) {
@@ -60,7 +61,7 @@ var indexFunc = Returning(cty.Number, params{
 	return cty.NilVal, function.NewArgErrorf(1, "it is not in the list")
 })
 
-// matchKeysFunc picks the values whose key, in a second list, is one of a third.
+// matchKeysFunc returns each values[i] for which keys[i] is in wanted.
 var matchKeysFunc = function.New(&function.Spec{
 	Params: []function.Parameter{
 		{Name: "values", Type: cty.List(cty.DynamicPseudoType)},
@@ -69,7 +70,7 @@ var matchKeysFunc = function.New(&function.Spec{
 	},
 	Type: func(args []cty.Value) (cty.Type, error) { return args[0].Type(), nil },
 	Impl: func(args []cty.Value, of cty.Type) (cty.Value, error) {
-		if same, _ := convert.UnifyUnsafe([]cty.Type{args[1].Type(), args[2].Type()}); same != cty.NilType { // 1 is "1"
+		if same, _ := convert.UnifyUnsafe([]cty.Type{args[1].Type(), args[2].Type()}); same != cty.NilType { // so that 1 matches "1"
 			for i := 1; i < len(args); i++ {
 				converted, err := convert.Convert(args[i], same)
 				if err != nil {

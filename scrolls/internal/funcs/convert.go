@@ -10,25 +10,26 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
 
-// manyElements is the length from which a tuple or an object takes the fast way. Messages about shorter ones keep their types.
-const manyElements = 100
+// minFastConvertLen is the length from which tuples and objects take the fast conversion. Shorter ones keep their
+// original types in error messages.
+const minFastConvertLen = 100
 
-// Convert is convert.Convert in linear time. To turn a tuple or an object into a collection, cty compares the type of each
-// element with that of every other.
+// Convert is convert.Convert in linear time. To turn a tuple or an object into a collection, cty compares the type of
+// each element with that of every other.
 func Convert(value cty.Value, to cty.Type) (cty.Value, error) {
 	return convert.Convert(asCollection(value, to), to)
 }
 
-// asCollection returns a long tuple as a list, and a large object as a map, if the value is to become a collection and its
-// elements convert to one type. It returns any other value unchanged.
+// asCollection returns a long tuple as a list, and a large object as a map, if the value is to become a collection and
+// its elements convert to one type. It returns any other value unchanged.
 func asCollection(value cty.Value, to cty.Type) cty.Value {
 	plain, marks := value.Unmark()
 	fromTuple := plain.Type().IsTupleType() && (to.IsListType() || to.IsSetType())
 	fromObject := plain.Type().IsObjectType() && to.IsMapType()
-	if !fromTuple && !fromObject || plain.IsNull() || !plain.IsKnown() || plain.LengthInt() < manyElements {
+	if !fromTuple && !fromObject || plain.IsNull() || !plain.IsKnown() || plain.LengthInt() < minFastConvertLen {
 		return value
 	}
-	elements, ok := ofOneType(plain.AsValueSlice(), to.ElementType())
+	elements, ok := convertElements(plain.AsValueSlice(), to.ElementType())
 	if !ok {
 		return value
 	}
@@ -42,15 +43,16 @@ func asCollection(value cty.Value, to cty.Type) cty.Value {
 	return cty.MapVal(byKey).WithMarks(marks)
 }
 
-// ofOneType converts elements to a type. If that type is open, it takes the one that all their types unify to.
-func ofOneType(elements []cty.Value, to cty.Type) (converted []cty.Value, ok bool) {
+// convertElements converts all elements to the type to. If that type is dynamic, it uses the unified type of the
+// elements.
+func convertElements(elements []cty.Value, to cty.Type) (converted []cty.Value, ok bool) {
 	if to.HasDynamicTypes() {
 		var types []cty.Type
 		for _, element := range elements {
 			if !slices.ContainsFunc(types, element.Type().Equals) {
 				types = append(types, element.Type())
 			}
-			if len(types) > manyElements {
+			if len(types) > minFastConvertLen {
 				return nil, false
 			}
 		}
@@ -61,28 +63,28 @@ func ofOneType(elements []cty.Value, to cty.Type) (converted []cty.Value, ok boo
 	for _, element := range elements {
 		element, err := convert.Convert(element, to)
 		if err != nil {
-			return nil, false // the slow conversion says which element
+			return nil, false // the slow conversion will report the bad element
 		}
 		converted = append(converted, element)
 	}
 	return converted, true
 }
 
-// Linear replaces each function that takes a collection with one that converts its arguments by Convert. HCL would convert
-// them in quadratic time. The new functions declare no types, so editors get the old ones.
+// Linear wraps each function that takes a collection, so that Convert converts its arguments. HCL would take quadratic
+// time. The wrappers declare no parameter types, so editor support uses the unwrapped functions.
 func Linear(all map[string]function.Function) map[string]function.Function {
 	takesCollection := func(p function.Parameter) bool { return p.Type.IsCollectionType() }
 	for name, fn := range all {
 		params, rest := fn.Params(), fn.VarParam()
 		if slices.ContainsFunc(params, takesCollection) || rest != nil && takesCollection(*rest) {
-			all[name] = converting(fn, params, rest)
+			all[name] = withConvertedArgs(fn, params, rest)
 		}
 	}
 	return all
 }
 
-// converting makes a function that takes anything, converts it to the types of the parameters, and calls fn.
-func converting(fn function.Function, params []function.Parameter, rest *function.Parameter) function.Function {
+// withConvertedArgs wraps fn in a function that accepts any arguments, and converts them to fn's parameter types.
+func withConvertedArgs(fn function.Function, params []function.Parameter, rest *function.Parameter) function.Function {
 	open := func(p function.Parameter) function.Parameter {
 		return function.Parameter{Name: p.Name, Type: cty.DynamicPseudoType, AllowNull: true, AllowUnknown: true, AllowDynamicType: true, AllowMarked: true}
 	}

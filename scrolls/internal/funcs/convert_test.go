@@ -24,7 +24,7 @@ func TestTheFastConversionGivesTheValueOfTheSlowOne(t *testing.T) {
 		"nulls":   func(i int) cty.Value { return []cty.Value{cty.NullVal(cty.DynamicPseudoType), cty.StringVal("a")}[i%2] },
 	} {
 		list, byKey := []cty.Value{}, map[string]cty.Value{}
-		for i := range manyElements {
+		for i := range minFastConvertLen {
 			list, byKey[strconv.Itoa(i)] = append(list, element(i)), element(i)
 		}
 		for _, from := range []cty.Value{cty.TupleVal(list), cty.ObjectVal(byKey), cty.TupleVal(list).Mark(Sensitive)} {

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// commaSeparated returns a table with commas between its fields, without blanks around its names, and without empty rows.
-func commaSeparated(text string) (string, error) {
+// normalizeCSV rewrites CSV text with commas as separators, trimmed header names, and no empty rows.
+func normalizeCSV(text string) (string, error) {
 	if !strings.Contains(text, "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n") // Excel's "CSV (Macintosh)"
 	}
 	in := csv.NewReader(strings.NewReader(text))
 	in.Comma, in.FieldsPerRecord = separatorOf(text), -1
-	in.TrimLeadingSpace = isSpacedOut(text, in.Comma)
+	in.TrimLeadingSpace = hasSpaceAfterSeparators(text, in.Comma)
 	var names []string
 	var out strings.Builder
 	for {
@@ -44,8 +44,8 @@ func commaSeparated(text string) (string, error) {
 	}
 }
 
-// separatorOf returns the character between the fields of a table. Excel separates by tabs in its "Unicode text", and by
-// semicolons where a comma is the decimal point. The header has no comma then.
+// separatorOf returns the character between the fields of a table. Excel separates by tabs in its "Unicode text", and
+// by semicolons where a comma is the decimal point. The header has no comma then.
 func separatorOf(text string) rune {
 	for line := range strings.Lines(text) {
 		if strings.TrimSpace(line) == "" {
@@ -61,15 +61,16 @@ func separatorOf(text string) rune {
 	return ','
 }
 
-// isSpacedOut reports whether a table's header has a blank after each separator. Then such blanks are no part of the values.
-func isSpacedOut(text string, separator rune) bool {
+// hasSpaceAfterSeparators reports whether the header has a space after each separator. Such spaces are then not part of
+// the values.
+func hasSpaceAfterSeparators(text string, separator rune) bool {
 	header, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	names := strings.Split(header, string(separator))
 	hasBlanks := len(names) > 1 && strings.Count(header, string(separator)+" ") == len(names)-1
 	return hasBlanks && separator != '\t' && !slices.Equal(trimmedNames(names), names)
 }
 
-// trimmedNames removes the blanks around the names of a header, unless only blanks tell two names apart.
+// trimmedNames trims the spaces around header names, unless that would make two names equal.
 func trimmedNames(header []string) []string {
 	names := make([]string, len(header))
 	for i, name := range header {

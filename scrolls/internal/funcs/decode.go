@@ -14,20 +14,20 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// The functions that parse a text, in each way that editors and spreadsheets save one.
+// The decoding functions also accept the variants that editors and spreadsheets write.
 var (
-	jsonDecodeFunc = decodes(stdlib.JSONDecodeFunc, shallowJSON)
-	csvDecodeFunc  = decodes(stdlib.CSVDecodeFunc, commaSeparated)
-	yamlDecodeFunc = decodes(ctyyaml.YAMLDecodeFunc, plainNames)
+	jsonDecodeFunc = withNormalizedInput(stdlib.JSONDecodeFunc, checkJSONDepth)
+	csvDecodeFunc  = withNormalizedInput(stdlib.CSVDecodeFunc, normalizeCSV)
+	yamlDecodeFunc = withNormalizedInput(ctyyaml.YAMLDecodeFunc, quoteBooleanKeys)
 )
 
-// decodes makes of a function that parses a text one that checks and respells the text first.
-func decodes(fn function.Function, respell func(text string) (string, error)) function.Function {
-	respelled := func(args []cty.Value) ([]cty.Value, error) {
+// withNormalizedInput wraps a decoding function, so that normalize checks and rewrites its input first.
+func withNormalizedInput(fn function.Function, normalize func(text string) (string, error)) function.Function {
+	normalizeArgs := func(args []cty.Value) ([]cty.Value, error) {
 		if !args[0].IsKnown() {
 			return args, nil
 		}
-		text, err := respell(withoutMark(args[0].AsString()))
+		text, err := normalize(trimBOM(args[0].AsString()))
 		if err != nil {
 			return nil, function.NewArgError(0, err)
 		}
@@ -36,14 +36,14 @@ func decodes(fn function.Function, respell func(text string) (string, error)) fu
 	return function.New(&function.Spec{
 		Params: fn.Params(),
 		Type: func(args []cty.Value) (cty.Type, error) {
-			args, err := respelled(args)
+			args, err := normalizeArgs(args)
 			if err != nil {
 				return cty.NilType, err
 			}
 			return fn.ReturnTypeForValues(args)
 		},
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			args, err := respelled(args)
+			args, err := normalizeArgs(args)
 			if err != nil {
 				return cty.NilVal, err
 			}
@@ -52,13 +52,14 @@ func decodes(fn function.Function, respell func(text string) (string, error)) fu
 	})
 }
 
-// maxDepth is how deep the lists and maps of a text may be nested. The parsers recurse, and Go cannot catch a stack overflow.
+// maxDepth is how deep the lists and maps of a text may be nested. The parsers recurse, and Go cannot catch a stack
+// overflow.
 const maxDepth = 10_000
 
 var errTooDeep = fmt.Errorf("it is nested more than %d deep", maxDepth)
 
-// shallowJSON refuses JSON that is nested too deep.
-func shallowJSON(text string) (string, error) {
+// checkJSONDepth refuses JSON that is nested too deep.
+func checkJSONDepth(text string) (string, error) {
 	depth, quoted := 0, false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
@@ -78,9 +79,9 @@ func shallowJSON(text string) (string, error) {
 	return text, nil
 }
 
-// plainNames quotes the names in a YAML text that were booleans before YAML 1.2: y, n, yes, no, on
-// and off. So each stays the name that it is.
-func plainNames(text string) (string, error) {
+// quoteBooleanKeys quotes the mapping keys that YAML 1.1 reads as booleans (y, n, yes, no, on and off), so that they
+// remain strings.
+func quoteBooleanKeys(text string) (string, error) {
 	var doc, more yaml.Node
 	in := yaml.NewDecoder(strings.NewReader(text))
 	err := in.Decode(&doc)
@@ -90,8 +91,8 @@ func plainNames(text string) (string, error) {
 	if err != nil && strings.Contains(err.Error(), "exceeded max depth") { // this parser has the limit, and cty's has none
 		return "", errTooDeep
 	}
-	if !errors.Is(err, io.EOF) || !quoteNames(&doc) {
-		return text, nil // cty's parser says what is wrong with it
+	if !errors.Is(err, io.EOF) || !quoteKeysInNode(&doc) {
+		return text, nil // cty's parser reports any syntax error
 	}
 	var out bytes.Buffer
 	enc := yaml.NewEncoder(&out)
@@ -101,17 +102,17 @@ func plainNames(text string) (string, error) {
 	return out.String(), nil
 }
 
-func quoteNames(n *yaml.Node) (some bool) {
+func quoteKeysInNode(n *yaml.Node) (some bool) {
 	for i, child := range n.Content {
-		if n.Kind == yaml.MappingNode && i%2 == 0 && child.Kind == yaml.ScalarNode && child.Style == 0 && wasBoolean(child.Value) {
+		if n.Kind == yaml.MappingNode && i%2 == 0 && child.Kind == yaml.ScalarNode && child.Style == 0 && isYAML11Boolean(child.Value) {
 			child.Style, child.Tag, some = yaml.DoubleQuotedStyle, "!!str", true
 		}
-		some = quoteNames(child) || some
+		some = quoteKeysInNode(child) || some
 	}
 	return some
 }
 
-func wasBoolean(name string) bool {
+func isYAML11Boolean(name string) bool {
 	switch strings.ToLower(name) {
 	case "y", "n", "yes", "no", "on", "off":
 		return true
@@ -119,5 +120,5 @@ func wasBoolean(name string) bool {
 	return false
 }
 
-// withoutMark takes the byte-order mark off a text that a function parses.
-func withoutMark(text string) string { return strings.TrimPrefix(text, "\ufeff") }
+// trimBOM removes a leading byte-order mark.
+func trimBOM(text string) string { return strings.TrimPrefix(text, "\ufeff") }

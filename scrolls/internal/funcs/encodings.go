@@ -24,8 +24,8 @@ func decodeURL(s string) (string, error) {
 	return out, nil
 }
 
-// charset is a character encoding by its IANA name.
-func charset(arg cty.Value) (encoding.Encoding, error) {
+// lookupCharset is a character encoding by its IANA name.
+func lookupCharset(arg cty.Value) (encoding.Encoding, error) {
 	found, err := ianaindex.IANA.Encoding(arg.AsString())
 	if err != nil || found == nil {
 		return nil, function.NewArgErrorf(1, "%q is no character encoding that golem knows, like \"UTF-16LE\"", arg.AsString())
@@ -33,10 +33,10 @@ func charset(arg cty.Value) (encoding.Encoding, error) {
 	return found, nil
 }
 
-// recoded makes a function of a text and the name of a character encoding.
-func recoded(name string, fn func(text string, in encoding.Encoding) (string, error)) function.Function {
+// charsetFunc builds a function that takes a string and the name of a character encoding.
+func charsetFunc(name string, fn func(text string, in encoding.Encoding) (string, error)) function.Function {
 	return Returning(cty.String, StringParams(name, "encoding"), func(args []cty.Value) (cty.Value, error) {
-		in, err := charset(args[1])
+		in, err := lookupCharset(args[1])
 		if err != nil {
 			return cty.NilVal, err
 		}
@@ -50,14 +50,14 @@ func recoded(name string, fn func(text string, in encoding.Encoding) (string, er
 
 // textEncodeFunc writes a text in another character encoding, as base64; textDecodeFunc reads it again.
 var (
-	textEncodeFunc = recoded("text", func(text string, in encoding.Encoding) (string, error) {
+	textEncodeFunc = charsetFunc("text", func(text string, in encoding.Encoding) (string, error) {
 		out, err := in.NewEncoder().Bytes([]byte(text))
 		if err != nil {
 			return "", fmt.Errorf("the encoding has not all of its characters")
 		}
 		return base64.StdEncoding.EncodeToString(out), nil
 	})
-	textDecodeFunc = recoded("base64", func(text string, in encoding.Encoding) (string, error) {
+	textDecodeFunc = charsetFunc("base64", func(text string, in encoding.Encoding) (string, error) {
 		raw, err := base64.StdEncoding.DecodeString(text)
 		if err != nil {
 			return "", fmt.Errorf("it is not base64: %w", err)
@@ -70,12 +70,12 @@ var (
 	})
 )
 
-// namespaces of names that uuidv5 knows by theirs (RFC 9562, section 6.6).
+// namespaces are the predefined namespaces of uuidv5 (RFC 9562, section 6.6).
 var namespaces = map[string]uuid.UUID{
 	"dns": uuid.NameSpaceDNS, "url": uuid.NameSpaceURL, "oid": uuid.NameSpaceOID, "x500": uuid.NameSpaceX500,
 }
 
-// uuidFunc is the UUID of a name in a namespace, always the same.
+// uuidFunc is uuidv5, which derives a UUID from a namespace and a name.
 var uuidFunc = Returning(cty.String, StringParams("namespace", "name"), func(args []cty.Value) (cty.Value, error) {
 	space, ok := namespaces[args[0].AsString()]
 	if !ok {

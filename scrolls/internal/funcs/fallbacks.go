@@ -9,7 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function/stdlib"
 )
 
-// coalesceFunc is the first value that is neither null nor, among strings, empty.
+// coalesceFunc returns the first argument that is neither null nor an empty string.
 var coalesceFunc = function.New(&function.Spec{
 	VarParam: &function.Parameter{
 		Name: "values", Type: cty.DynamicPseudoType,
@@ -17,7 +17,7 @@ var coalesceFunc = function.New(&function.Spec{
 	},
 	Type: stdlib.CoalesceFunc.ReturnTypeForValues,
 	Impl: func(args []cty.Value, of cty.Type) (cty.Value, error) {
-		var marks []cty.ValueMarks // of what was passed over: it decided too
+		var marks []cty.ValueMarks // skipped arguments affect the result, so it keeps their marks
 		for _, arg := range args {
 			value, own := arg.Unmark()
 			marks = append(marks, own)
@@ -34,7 +34,7 @@ var coalesceFunc = function.New(&function.Spec{
 	},
 })
 
-// lookupFunc is an element of a map by its key, or else the default, which may be left out where the key is there.
+// lookupFunc returns a map's element by key, or the optional default if the key is missing.
 var lookupFunc = function.New(&function.Spec{
 	Params: []function.Parameter{
 		{Name: "map", Type: cty.DynamicPseudoType, AllowMarked: true},

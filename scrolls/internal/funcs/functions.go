@@ -29,8 +29,8 @@ type sensitiveMark struct{}
 // MaxValue is the size in bytes of the largest value. Functions refuse to make a longer text.
 const MaxValue = 64 << 20
 
-// Pure returns a new map of the functions that read nothing but their arguments: terraform's core set under its names.
-// None tells the time or makes up a value, because a plan must be repeatable.
+// Pure returns a new map of the functions that depend only on their arguments, under terraform's names. None reads the
+// clock or returns random values, because a plan must be repeatable.
 func Pure() map[string]function.Function {
 	return map[string]function.Function{
 		// numbers
@@ -38,13 +38,13 @@ func Pure() map[string]function.Function {
 		"max": stdlib.MaxFunc, "min": stdlib.MinFunc, "parseint": stdlib.ParseIntFunc, "pow": stdlib.PowFunc,
 		"signum": stdlib.SignumFunc,
 		// strings
-		"chomp": stdlib.ChompFunc, "format": formatting(stdlib.FormatFunc, false), "formatlist": formatting(stdlib.FormatListFunc, true),
+		"chomp": stdlib.ChompFunc, "format": limitFormatWidth(stdlib.FormatFunc, false), "formatlist": limitFormatWidth(stdlib.FormatListFunc, true),
 		"indent": indentFunc, "join": joinFunc, "lower": stdlib.LowerFunc, "regex": stdlib.RegexFunc,
 		"regexall": stdlib.RegexAllFunc, "replace": replaceFunc, "split": stdlib.SplitFunc,
 		"strrev": stdlib.ReverseFunc, "substr": stdlib.SubstrFunc, "title": stdlib.TitleFunc, "trim": stdlib.TrimFunc,
 		"trimprefix": stdlib.TrimPrefixFunc, "trimspace": stdlib.TrimSpaceFunc, "trimsuffix": stdlib.TrimSuffixFunc,
-		"upper": stdlib.UpperFunc, "startswith": compare(strings.HasPrefix), "endswith": compare(strings.HasSuffix),
-		"strcontains": compare(strings.Contains),
+		"upper": stdlib.UpperFunc, "startswith": stringPredicate(strings.HasPrefix), "endswith": stringPredicate(strings.HasSuffix),
+		"strcontains": stringPredicate(strings.Contains),
 		// collections
 		"chunklist": stdlib.ChunklistFunc, "coalesce": coalesceFunc, "coalescelist": stdlib.CoalesceListFunc,
 		"compact": stdlib.CompactFunc, "concat": stdlib.ConcatFunc, "contains": stdlib.ContainsFunc,
@@ -53,7 +53,7 @@ func Pure() map[string]function.Function {
 		"one": oneFunc, "range": stdlib.RangeFunc, "reverse": stdlib.ReverseListFunc,
 		"setintersection": stdlib.SetIntersectionFunc, "setproduct": setProductFunc,
 		"setsubtract": stdlib.SetSubtractFunc, "setunion": stdlib.SetUnionFunc, "slice": stdlib.SliceFunc,
-		"alltrue": every(true), "anytrue": every(false), "index": indexFunc, "matchkeys": matchKeysFunc,
+		"alltrue": boolListFunc(true), "anytrue": boolListFunc(false), "index": indexFunc, "matchkeys": matchKeysFunc,
 		"transpose": transposeFunc,
 		"sort":      stdlib.SortFunc, "sum": sumFunc, "values": stdlib.ValuesFunc, "zipmap": stdlib.ZipmapFunc,
 		// types
@@ -66,25 +66,25 @@ func Pure() map[string]function.Function {
 		"tostring": stdlib.MakeToFunc(cty.String),
 		// encoding
 		"csvdecode": csvDecodeFunc, "jsondecode": jsonDecodeFunc, "jsonencode": stdlib.JSONEncodeFunc,
-		"base64encode": text(func(s string) (string, error) { return base64.StdEncoding.EncodeToString([]byte(s)), nil }),
-		"base64decode": text(decodeBase64),
-		"urlencode":    text(func(s string) (string, error) { return url.QueryEscape(s), nil }),
-		"urldecode":    text(decodeURL),
+		"base64encode": stringFunc(func(s string) (string, error) { return base64.StdEncoding.EncodeToString([]byte(s)), nil }),
+		"base64decode": stringFunc(decodeBase64),
+		"urlencode":    stringFunc(func(s string) (string, error) { return url.QueryEscape(s), nil }),
+		"urldecode":    stringFunc(decodeURL),
 		"yamlencode":   ctyyaml.YAMLEncodeFunc, "yamldecode": yamlDecodeFunc,
 		"textencodebase64": textEncodeFunc, "textdecodebase64": textDecodeFunc,
-		"base64sha256": text(hashed(sha256.New, base64.StdEncoding.EncodeToString)),
-		"base64sha512": text(hashed(sha512.New, base64.StdEncoding.EncodeToString)),
-		"md5":          text(hashed(md5.New, hex.EncodeToString)), "sha1": text(hashed(sha1.New, hex.EncodeToString)),
-		"sha256": text(hashed(sha256.New, hex.EncodeToString)), "sha512": text(hashed(sha512.New, hex.EncodeToString)),
+		"base64sha256": stringFunc(hashWith(sha256.New, base64.StdEncoding.EncodeToString)),
+		"base64sha512": stringFunc(hashWith(sha512.New, base64.StdEncoding.EncodeToString)),
+		"md5":          stringFunc(hashWith(md5.New, hex.EncodeToString)), "sha1": stringFunc(hashWith(sha1.New, hex.EncodeToString)),
+		"sha256": stringFunc(hashWith(sha256.New, hex.EncodeToString)), "sha512": stringFunc(hashWith(sha512.New, hex.EncodeToString)),
 		"uuidv5": uuidFunc,
 		// dates
 		"formatdate": stdlib.FormatDateFunc, "timeadd": stdlib.TimeAddFunc, "timecmp": timeCompareFunc,
 		// networks
-		"cidrhost": cidr([]string{"number"}, cidrHost), "cidrnetmask": cidr(nil, cidrNetmask),
-		"cidrsubnet": cidr([]string{"bits", "number"}, cidrSubnet), "cidrsubnets": cidrSubnetsFunc,
+		"cidrhost": cidrFunc([]string{"number"}, cidrHost), "cidrnetmask": cidrFunc(nil, cidrNetmask),
+		"cidrsubnet": cidrFunc([]string{"bits", "number"}, cidrSubnet), "cidrsubnets": cidrSubnetsFunc,
 		// names of files
-		"basename": text(func(s string) (string, error) { return path.Base(s), nil }),
-		"dirname":  text(func(s string) (string, error) { return path.Dir(s), nil }),
+		"basename": stringFunc(func(s string) (string, error) { return path.Base(s), nil }),
+		"dirname":  stringFunc(func(s string) (string, error) { return path.Dir(s), nil }),
 		// marks
 		"sensitive": markFunc(true), "nonsensitive": markFunc(false), "issensitive": isSensitiveFunc,
 	}
@@ -101,7 +101,7 @@ func StringParams(names ...string) params {
 	return all
 }
 
-// Returning makes a function whose value is always of one type.
+// Returning builds a function with the fixed return type t.
 func Returning(t cty.Type, takes params, fn func(args []cty.Value) (cty.Value, error)) function.Function {
 	return function.New(&function.Spec{
 		Params: takes, Type: function.StaticReturnType(t),
@@ -109,10 +109,10 @@ func Returning(t cty.Type, takes params, fn func(args []cty.Value) (cty.Value, e
 	})
 }
 
-// text makes a function of one string.
-func text(fn func(string) (string, error)) function.Function { return OfString("text", fn) }
+// stringFunc builds a function from string to string.
+func stringFunc(fn func(string) (string, error)) function.Function { return OfString("text", fn) }
 
-// OfString makes a function of one string, which messages call by a name.
+// OfString builds a function from string to string. name is the parameter's name in error messages.
 func OfString(name string, fn func(string) (string, error)) function.Function {
 	return Returning(cty.String, StringParams(name), func(args []cty.Value) (cty.Value, error) {
 		out, err := fn(args[0].AsString())
@@ -123,11 +123,11 @@ func OfString(name string, fn func(string) (string, error)) function.Function {
 	})
 }
 
-func hashed(make func() hash.Hash, spell func([]byte) string) func(string) (string, error) {
+func hashWith(make func() hash.Hash, encode func([]byte) string) func(string) (string, error) {
 	return func(s string) (string, error) {
 		h := make()
 		h.Write([]byte(s))
-		return spell(h.Sum(nil)), nil
+		return encode(h.Sum(nil)), nil
 	}
 }
 
@@ -154,8 +154,8 @@ var replaceFunc = Returning(cty.String, StringParams("text", "old", "new"), func
 	return stdlib.Replace(args[0], args[1], args[2])
 })
 
-// compare makes a function that asks something of a text and a part of it.
-func compare(fn func(text, part string) bool) function.Function {
+// stringPredicate builds a function that takes two strings and returns a bool.
+func stringPredicate(fn func(text, part string) bool) function.Function {
 	return Returning(cty.Bool, StringParams("text", "part"), func(args []cty.Value) (cty.Value, error) {
 		return cty.BoolVal(fn(args[0].AsString(), args[1].AsString())), nil
 	})
@@ -208,7 +208,7 @@ var sumFunc = Returning(cty.Number, params{{Name: "list", Type: cty.List(cty.Num
 	return total, nil
 })
 
-// markFunc makes sensitive and nonsensitive.
+// markFunc builds the function sensitive (mark is true) or nonsensitive.
 func markFunc(mark bool) function.Function {
 	return function.New(&function.Spec{
 		Params: []function.Parameter{{Name: "value", Type: cty.DynamicPseudoType, AllowUnknown: true, AllowNull: true, AllowMarked: true, AllowDynamicType: true}},

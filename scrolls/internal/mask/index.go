@@ -5,14 +5,14 @@ import "slices"
 // A Span is a range of bytes in a text.
 type Span struct{ From, To int }
 
-// headSize is how many bytes of a string an Index files it under.
-const headSize = 4
+// prefixLen is the length of the prefix by which an Index groups its strings.
+const prefixLen = 4
 
 // An Index finds many strings in one pass over a text. Its zero value is empty.
 type Index struct {
-	all     map[string]bool
-	lengths map[string][]int // of the strings with one head
-	starts  [256]bool        // their first bytes
+	all        map[string]bool
+	lengths    map[string][]int // lengths of the strings, by prefix
+	firstBytes [256]bool        // first bytes of all strings
 }
 
 // Add adds a string, and reports whether it is new. It ignores the empty string.
@@ -23,8 +23,8 @@ func (x *Index) Add(s string) bool {
 	if x.all == nil {
 		x.all, x.lengths = map[string]bool{}, map[string][]int{}
 	}
-	x.all[s], x.starts[s[0]] = true, true
-	if head := s[:min(len(s), headSize)]; !slices.Contains(x.lengths[head], len(s)) {
+	x.all[s], x.firstBytes[s[0]] = true, true
+	if head := s[:min(len(s), prefixLen)]; !slices.Contains(x.lengths[head], len(s)) {
 		x.lengths[head] = append(x.lengths[head], len(s))
 	}
 	return true
@@ -34,10 +34,10 @@ func (x *Index) Add(s string) bool {
 func (x *Index) Find(text string) []Span {
 	var found []Span
 	for at := 0; x.all != nil && at < len(text); at++ {
-		if !x.starts[text[at]] {
+		if !x.firstBytes[text[at]] {
 			continue
 		}
-		for end := at + 1; end <= min(len(text), at+headSize); end++ {
+		for end := at + 1; end <= min(len(text), at+prefixLen); end++ {
 			for _, n := range x.lengths[text[at:end]] {
 				if at+n <= len(text) && x.all[text[at:at+n]] {
 					found = append(found, Span{at, at + n})

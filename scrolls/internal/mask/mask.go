@@ -1,6 +1,8 @@
-// Package mask finds secrets in texts and replaces them. It knows only strings: scrolls.Secrets decides what is secret.
+// Package mask finds secrets in texts and replaces them. It handles only strings: scrolls.Secrets decides which values
+// are secret.
 //
-// mask.go has the Set, spelling.go the ways in which programs respell a value, and url.go the passwords of URLs.
+// mask.go has the Set, encodings.go the ways in which programs quote and encode a value, and url.go the passwords of
+// URLs.
 package mask
 
 import (
@@ -12,14 +14,14 @@ import (
 )
 
 const (
-	longSecret   = 8  // from this length on, a secret also counts within a longer word
-	fragmentSize = 10 // this many bytes in a row give a token away
-	minClipped   = 3  // this many bytes of a secret count next to an ellipsis
+	longSecretLen = 8  // a secret of this length is also found inside a longer word
+	fragmentSize  = 10 // a substring of this length reveals too much of a secret
+	minClippedLen = 3  // shortest prefix or suffix of a secret that is hidden next to an ellipsis
 )
 
 // A Set is a set of secrets. Its zero value is empty.
 type Set struct {
-	values, literal, skeletons, fragments Index
+	values, literal, normalized, fragments Index
 }
 
 // AddLiteral adds a secret that is only found as it is written.
@@ -30,12 +32,12 @@ func (s *Set) Add(value string) {
 	if !s.values.Add(value) {
 		return
 	}
-	for _, form := range spellings(value) {
+	for _, form := range encodedForms(value) {
 		s.literal.Add(form)
 	}
 	for _, decode := range []bool{false, true} { // the secret may itself look like an escape
-		if letters, _ := skeleton(value, decode); len(letters) >= longSecret {
-			s.skeletons.Add(letters)
+		if letters, _ := normalize(value, decode); len(letters) >= longSecretLen {
+			s.normalized.Add(letters)
 		}
 	}
 	if strings.Contains(value, " ") || strings.Contains(value, "://") || value[0] == '/' {
@@ -46,25 +48,25 @@ func (s *Set) Add(value string) {
 	}
 }
 
-// Find returns where whole secrets are in a text. A short one counts only as a word.
+// Find returns the spans of complete secrets in text. A short secret matches only as a whole word.
 func (s *Set) Find(text string) []Span {
 	found := slices.DeleteFunc(s.literal.Find(text), func(at Span) bool {
-		return at.To-at.From < longSecret && (withinWord(text, at.From) || withinWord(text, at.To))
+		return at.To-at.From < longSecretLen && (isWithinWord(text, at.From) || isWithinWord(text, at.To))
 	})
-	if s.skeletons.all == nil {
+	if s.normalized.all == nil {
 		return found
 	}
-	letters, origins := skeleton(text, true)
-	for _, at := range s.skeletons.Find(letters) {
+	letters, origins := normalize(text, true)
+	for _, at := range s.normalized.Find(letters) {
 		found = append(found, Span{origins[at.From].From, origins[at.To-1].To})
 	}
 	return found
 }
 
-// unitProgress matches systemd's "Starting x.service - Description...", whose dots clip nothing.
+// unitProgress matches systemd's "Starting x.service - Description...", where the dots do not mean truncation.
 var unitProgress = pattern.Of(`(?m)^\s*(Starting|Stopping|Reloading) \S+\.service\b.*\.\.\.$`)
 
-// FindClipped returns where parts of secrets are: a long part anywhere, a short one next to an ellipsis.
+// FindClipped returns the spans of truncated secrets: long substrings anywhere, and short ones next to an ellipsis.
 func (s *Set) FindClipped(text string) []Span {
 	found := s.fragments.Find(text)
 	dots := occurrences(text, "...")
@@ -77,7 +79,7 @@ func (s *Set) FindClipped(text string) []Span {
 		before, after := strings.TrimRight(text[:gap.From], " \n"), strings.TrimLeft(text[gap.To:], " \n")
 		resumes := len(text) - len(after)
 		for secret := range s.literal.all {
-			for n := minClipped; n < min(len(secret), len(text)); n++ {
+			for n := minClippedLen; n < min(len(secret), len(text)); n++ {
 				if strings.HasSuffix(before, secret[:n]) {
 					found = append(found, Span{len(before) - n, len(before)})
 				}
@@ -90,7 +92,8 @@ func (s *Set) FindClipped(text string) []Span {
 	return found
 }
 
-// Replace puts a placeholder in place of the spans. It skips a span that lies within the placeholder or a public string.
+// Replace puts a placeholder in place of the spans. It skips a span that lies within the placeholder or a public
+// string.
 func Replace(text string, spans []Span, placeholder string, public ...string) string {
 	if len(spans) == 0 {
 		return text
@@ -106,7 +109,7 @@ func Replace(text string, spans []Span, placeholder string, public ...string) st
 		if slices.ContainsFunc(kept, func(k Span) bool { return k.From <= at.From && at.To <= k.To }) {
 			continue
 		}
-		at = wholeRunes(text, at)
+		at = expandToRunes(text, at)
 		if at.From > done || done == 0 {
 			b.WriteString(text[done:at.From] + placeholder)
 		}
@@ -115,7 +118,7 @@ func Replace(text string, spans []Span, placeholder string, public ...string) st
 	return b.String() + text[done:]
 }
 
-func wholeRunes(text string, at Span) Span {
+func expandToRunes(text string, at Span) Span {
 	for at.From > 0 && !utf8.RuneStart(text[at.From]) {
 		at.From--
 	}
@@ -138,12 +141,12 @@ func occurrences(text, s string) []Span {
 	return all
 }
 
-// withinWord reports whether an offset lies between two characters of one word.
-func withinWord(text string, at int) bool {
-	word := func(c byte) bool { return c == '_' || alphanumeric(c) }
+// isWithinWord reports whether an offset lies between two characters of one word.
+func isWithinWord(text string, at int) bool {
+	word := func(c byte) bool { return c == '_' || isAlphanumeric(c) }
 	return at > 0 && at < len(text) && word(text[at-1]) && word(text[at])
 }
 
-func alphanumeric(c byte) bool {
+func isAlphanumeric(c byte) bool {
 	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
 }

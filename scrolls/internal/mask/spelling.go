@@ -9,30 +9,30 @@ import (
 	"strings"
 )
 
-// spellings returns a value as it is, and as common quotings and encodings write it.
-func spellings(value string) []string {
+// encodedForms returns a value and its common quoted and encoded forms.
+func encodedForms(value string) []string {
 	inner := func(quoted string) string { return quoted[1 : len(quoted)-1] }
 	all := []string{
 		value, URLs(value), inner(strconv.Quote(value)), inner(strconv.QuoteToASCII(value)), strings.ReplaceAll(value, "'", `'\''`),
 		url.QueryEscape(value), url.PathEscape(value), url.User(value).String(), html.EscapeString(value),
 	}
-	if len(value) >= longSecret {
+	if len(value) >= longSecretLen {
 		encoded := base64.StdEncoding.EncodeToString([]byte(value))
 		all = append(all, encoded, encoded[:len(value)*4/3], hex.EncodeToString([]byte(value)))
 	}
 	return all
 }
 
-// skeleton returns the ASCII letters and digits of a text in lower case, and where each came from. Quoting, escaping and
-// wrapping change everything else. With decode, an escape counts as the character that it stands for.
-func skeleton(text string, decode bool) (letters string, origins []Span) {
+// normalize returns the ASCII letters and digits of text in lower case, with the span of each. Only these survive
+// quoting, escaping and wrapping. If decode is set, escape sequences are decoded first.
+func normalize(text string, decode bool) (letters string, origins []Span) {
 	var b []byte
 	for at := 0; at < len(text); {
 		c, size := text[at], 1
 		if decode {
 			c, size = unescape(text[at:])
 		}
-		if alphanumeric(c) {
+		if isAlphanumeric(c) {
 			b, origins = append(b, c), append(origins, Span{at, at + size})
 		}
 		at += size
@@ -40,7 +40,8 @@ func skeleton(text string, decode bool) (letters string, origins []Span) {
 	return strings.ToLower(string(b)), origins
 }
 
-// unescape returns the first byte of the character that a text begins with, and how long its spelling is.
+// unescape decodes the first character of text, which may be escaped. It returns the character's first byte, and the
+// number of bytes consumed.
 func unescape(text string) (c byte, size int) {
 	switch text[0] {
 	case '%':

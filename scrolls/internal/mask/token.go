@@ -8,24 +8,27 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// tokens matches a Token. It has only letters and digits, so that JSON and YAML leave it as it is. Journals hold tokens.
-var tokens = pattern.Of(`golemmask[0-9a-f]{16}`)
+// tokenPattern matches a Token. It has only letters and digits, so that JSON and YAML leave it as it is. Journals hold
+// tokens.
+var tokenPattern = pattern.Of(`golemmask[0-9a-f]{16}`)
 
-// Token stands for a sensitive value in a text. It has a hash of the value, so a line with a new secret is a changed line.
-// Never print one.
+// Token returns a placeholder for a sensitive value. It contains a hash of the value, so that a diff sees a changed
+// secret. Never print a token.
 func Token(value string) string {
 	sum := sha256.Sum256([]byte(value))
 	return fmt.Sprintf("golemmask%x", sum[:8])
 }
 
 // ReplaceTokens puts a word in the place of each token.
-func ReplaceTokens(text, word string) string { return tokens().ReplaceAllLiteralString(text, word) }
+func ReplaceTokens(text, word string) string {
+	return tokenPattern().ReplaceAllLiteralString(text, word)
+}
 
-// A Text is one text in two forms: as it is, and with tokens.
+// A Text holds a string in clear, and with its secrets replaced by tokens.
 type Text struct{ Clear, Masked string }
 
-// Diff makes the unified diff of two masked texts fit to print. It spells the tokens for people, and hides the lines of a side
-// that may have the other side's secret in clear.
+// Diff makes the unified diff of two masked texts safe to print. It replaces tokens with "(sensitive)", and hides the
+// lines of one side if they may contain the other side's secret in clear.
 func Diff(unified string, old, next Text) string {
 	hidden := map[byte]string{}
 	if gainsSecret(old.Masked, next.Masked) {
@@ -38,7 +41,7 @@ func Diff(unified string, old, next Text) string {
 	var last byte
 	for line := range strings.Lines(ReplaceTokens(unified, "(sensitive)")) {
 		switch instead := hidden[line[0]]; {
-		case line[0] == '\\': // no newline at the end, which the token may have
+		case line[0] == '\\': // "no newline at end of file" may be wrong: a token can hide the newline
 			continue
 		case instead == "":
 			out.WriteString(line)
@@ -50,21 +53,21 @@ func Diff(unified string, old, next Text) string {
 	return out.String()
 }
 
-// gainsSecret reports whether the new text has more tokens than the old one, or a further use of a secret in a new line. A secret
-// that only takes another's place in a line is no gain.
+// gainsSecret reports whether the new text has more tokens than the old one, or uses a secret in an additional new
+// line. Replacing one secret with another does not count.
 func gainsSecret(old, next string) bool {
 	gained, sum := map[string]int{}, 0
-	for _, token := range tokens().FindAllString(next, -1) {
+	for _, token := range tokenPattern().FindAllString(next, -1) {
 		gained[token]++
 		sum++
 	}
-	for _, token := range tokens().FindAllString(old, -1) {
+	for _, token := range tokenPattern().FindAllString(old, -1) {
 		gained[token]--
 		sum--
 	}
 	oldLines := lineSet(ReplaceTokens(old, "\x00"))
 	for line := range strings.Lines(next) {
-		for _, token := range tokens().FindAllString(line, -1) {
+		for _, token := range tokenPattern().FindAllString(line, -1) {
 			if gained[token] > 0 && !oldLines[strings.TrimSpace(ReplaceTokens(line, "\x00"))] {
 				return true
 			}
@@ -84,8 +87,8 @@ func revealsLine(old Text, next string) bool {
 	return false
 }
 
-// unmasksSetting reports whether a new line has clear text where a removed line had a token. A rollback does that with an earlier
-// secret, from before somebody marked it.
+// unmasksSetting reports whether a new line has clear text where a removed line had a token. A rollback does that with
+// an earlier secret, from before somebody marked it.
 func unmasksSetting(old, next string) bool {
 	oldLines, nextLines := lineSet(ReplaceTokens(old, "\x00")), lineSet(ReplaceTokens(next, "\x00"))
 	for was := range oldLines {

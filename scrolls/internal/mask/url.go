@@ -8,10 +8,11 @@ import (
 )
 
 var (
-	// login matches a URL up to the end of its password, or up to where it was clipped.
-	login = pattern.Of(`(://[^\s/:"\[]*:)([^\s/"]+|\d*[A-Za-z+][\w+/=.~-]*)(@(?:sha256:)?| ?…)`)
-	// noPassword matches an image's tag, a mask, a variable and a port, which stand in the same place.
-	noPassword = pattern.Of(`@sha256:$|^(?:\*+@$|\$\{\w+\}@$|\d{1,5}(?:[?,;].*[=:]| ?…))`)
+	// urlLogin matches a URL up to the end of its password, or up to where it was clipped.
+	urlLogin = pattern.Of(`(://[^\s/:"\[]*:)([^\s/"]+|\d*[A-Za-z+][\w+/=.~-]*)(@(?:sha256:)?| ?…)`)
+	// notAPassword matches text in a password's position that is not one: an image tag, asterisks, a variable or a
+	// port.
+	notAPassword = pattern.Of(`@sha256:$|^(?:\*+@$|\$\{\w+\}@$|\d{1,5}(?:[?,;].*[=:]| ?…))`)
 )
 
 // URLs masks the password of every URL in a text, as url.URL.Redacted does.
@@ -19,9 +20,9 @@ func URLs(text string) string {
 	if !strings.Contains(text, "://") {
 		return text
 	}
-	return login().ReplaceAllStringFunc(text, func(found string) string {
-		m := login().FindStringSubmatch(found)
-		if noPassword().MatchString(m[2] + m[3]) {
+	return urlLogin().ReplaceAllStringFunc(text, func(found string) string {
+		m := urlLogin().FindStringSubmatch(found)
+		if notAPassword().MatchString(m[2] + m[3]) {
 			return found
 		}
 		return m[1] + "xxxxx" + m[3]
@@ -38,7 +39,7 @@ func Credentials(text string) []string {
 	if password, ok := u.User.Password(); ok {
 		all = append(all, password)
 	} else if u.User != nil {
-		all = append(all, u.User.Username()) // a token
+		all = append(all, u.User.Username()) // a user name without a password may be a token
 	}
 	for _, values := range u.Query() {
 		all = append(all, values...)
