@@ -64,7 +64,8 @@ func (l *loader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribu
 			l.recordMasked(g, attr, ctx)
 		}
 	}
-	if l.opts.Offline && (spec.File || spec.Folder) && typed.Type() == cty.String && l.isRemotePath(typed.AsString()) {
+	isPath := (spec.File || spec.Folder) && typed.Type() == cty.String
+	if l.opts.Offline && isPath && l.isRemotePath(typed.AsString()) {
 		g.unknownAttrs, l.unknownReasons = append(g.unknownAttrs, attr.Name), append(l.unknownReasons, offlineReason)
 		return
 	}
@@ -83,7 +84,8 @@ func (l *loader) evalAttribute(g *Glyph, kind *kindInfo, attr *hclsyntax.Attribu
 // arguments.
 func (l *loader) literalString(expr hclsyntax.Expression, spec *Attr) (string, bool) {
 	template, ok := expr.(*hclsyntax.TemplateExpr)
-	if !ok || !template.IsStringLiteral() || spec.Type != cty.String || spec.File || spec.Folder {
+	takesString := spec.Type == cty.String && !spec.File && !spec.Folder
+	if !ok || !template.IsStringLiteral() || !takesString {
 		return "", false
 	}
 	literal, ok := template.Parts[0].(*hclsyntax.LiteralValueExpr)

@@ -268,7 +268,8 @@ func keyIfKnown(g *Glyph, kind *kindInfo) Key {
 // Recall returns the values that a data block read when the scroll was loaded.
 func (s *Scroll) Recall(g *Glyph) (map[string]string, error) {
 	for _, d := range s.Data {
-		if d.Glyph.Kind == g.Kind && d.Glyph.Label == g.Label && reflect.DeepEqual(d.Glyph.Attrs, g.Attrs) && d.Why == "" {
+		isSameBlock := d.Glyph.Kind == g.Kind && d.Glyph.Label == g.Label && reflect.DeepEqual(d.Glyph.Attrs, g.Attrs)
+		if isSameBlock && d.Why == "" {
 			return d.Values, nil
 		}
 	}

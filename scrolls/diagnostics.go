@@ -78,7 +78,8 @@ func excerpt(file *hcl.File, d *hcl.Diagnostic) *hcl.File {
 		d.Context = nil
 	}
 	src := file.Bytes
-	if whole.Start.Byte < 0 || whole.Start.Byte > len(src) || whole.End.Byte < whole.Start.Byte || whole.Start.Line < 1 {
+	startsOutside := whole.Start.Byte < 0 || whole.Start.Byte > len(src)
+	if startsOutside || whole.End.Byte < whole.Start.Byte || whole.Start.Line < 1 {
 		return &hcl.File{Bytes: printable(src), Nav: file.Nav}
 	}
 	start := bytes.LastIndexByte(src[:whole.Start.Byte], '\n') + 1
@@ -141,7 +142,8 @@ func usesLongString(expr hcl.Expression, ctx *hcl.EvalContext) bool {
 	return slices.ContainsFunc(expr.Variables(), func(traversal hcl.Traversal) bool {
 		value, diags := traversal.TraverseAbs(ctx)
 		value, _ = value.Unmark()
-		return !diags.HasErrors() && value.Type() == cty.String && value.IsKnown() && !value.IsNull() && len(value.AsString()) > maxShownValue
+		isString := value.Type() == cty.String && value.IsKnown() && !value.IsNull()
+		return !diags.HasErrors() && isString && len(value.AsString()) > maxShownValue
 	})
 }
 
@@ -286,7 +288,8 @@ func Sentence(err error) string {
 // upperFirst capitalizes s, unless its first word looks like a path, an address or an identifier.
 func upperFirst(s string) string {
 	word, _, _ := strings.Cut(s, " ")
-	if s == "" || s[0] < 'a' || s[0] > 'z' || strings.ContainsAny(strings.TrimSuffix(word, ":"), ".:@_/\\") {
+	startsLowerCase := s != "" && s[0] >= 'a' && s[0] <= 'z'
+	if !startsLowerCase || strings.ContainsAny(strings.TrimSuffix(word, ":"), ".:@_/\\") {
 		return s
 	}
 	return string(s[0]-'a'+'A') + s[1:]

@@ -50,10 +50,10 @@ func decodeUTF16(data []byte) ([]byte, error) {
 	}
 	// Detect ASCII that a program appended to the file: it would silently decode to wrong characters.
 	tail := len(data)
-	for tail > len(bomUTF16LE) && (data[tail-1] >= ' ' && data[tail-1] < 0x7f || bytes.IndexByte([]byte("\t\r\n"), data[tail-1]) >= 0) {
+	for tail > len(bomUTF16LE) && ((data[tail-1] >= ' ' && data[tail-1] < 0x7f) || bytes.IndexByte([]byte("\t\r\n"), data[tail-1]) >= 0) {
 		tail--
 	}
-	if plain := data[tail:]; len(data)%2 != 0 || len(plain) >= 8 && bytes.IndexByte(plain, '\n') >= 0 {
+	if plain := data[tail:]; len(data)%2 != 0 || (len(plain) >= 8 && bytes.IndexByte(plain, '\n') >= 0) {
 		head := data[:tail&^1]
 		if above, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(head); err == nil {
 			text = above

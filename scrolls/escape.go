@@ -7,7 +7,8 @@ import (
 
 // IsControl reports whether a rune moves a terminal's cursor, or changes the direction in which other runes are shown.
 func IsControl(r rune) bool {
-	return r < ' ' || r >= 0x7f && r < 0xa0 || r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0x200e || r == 0x200f
+	isBidi := (r >= 0x202a && r <= 0x202e) || (r >= 0x2066 && r <= 0x2069) || r == 0x200e || r == 0x200f
+	return r < ' ' || (r >= 0x7f && r < 0xa0) || isBidi
 }
 
 // Escape replaces invalid UTF-8 bytes, and each rune for which unsafe returns true, with the result of calling replace
@@ -19,7 +20,7 @@ func Escape(text string, unsafe func(rune) bool, replace func(raw string) string
 	var b strings.Builder
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
-		if r == utf8.RuneError && size == 1 || unsafe(r) {
+		if (r == utf8.RuneError && size == 1) || unsafe(r) {
 			b.WriteString(replace(text[:size]))
 		} else {
 			b.WriteString(text[:size])

@@ -178,7 +178,7 @@ func usesSecret(expr hcl.Expression, ctx *hcl.EvalContext) bool {
 	found := false
 	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
 		call, ok := n.(*hclsyntax.FunctionCallExpr)
-		found = found || ok && call.Name == "sensitive"
+		found = found || (ok && call.Name == "sensitive")
 		return nil
 	})
 	return found

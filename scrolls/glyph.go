@@ -25,7 +25,8 @@ func (l *loader) evalGlyphBlock(block *hclsyntax.Block) []*Glyph {
 func (l *loader) evalInstances(block *hclsyntax.Block, kind *kindInfo, label string) []*Glyph {
 	var all []*Glyph
 	each := block.Body.Attributes["for_each"]
-	if each != nil && kind.LabelAttr != "" && !kind.Divided && block.Body.Attributes[kind.LabelAttr] == nil {
+	isNamedByLabel := kind.LabelAttr != "" && !kind.Divided && block.Body.Attributes[kind.LabelAttr] == nil
+	if each != nil && isNamedByLabel {
 		l.fail("Missing argument", fmt.Sprintf("A label is the same for all that for_each makes, and would name them all: write %s = … with each.key in it.", kind.LabelAttr), each.NameRange)
 		return nil
 	}

@@ -182,7 +182,8 @@ func missingKeyDetail(traversal hcl.Traversal, at int, ctx *hcl.EvalContext) str
 		return ""
 	}
 	of, diags := traversal[:at].TraverseAbs(ctx)
-	if diags.HasErrors() || of.IsMarked() || of.IsNull() || !of.IsKnown() || !(of.Type().IsObjectType() || of.Type().IsMapType()) {
+	isReadable := !diags.HasErrors() && !of.IsMarked() && !of.IsNull() && of.IsKnown()
+	if !isReadable || !(of.Type().IsObjectType() || of.Type().IsMapType()) {
 		return ""
 	}
 	const most = 12

@@ -21,7 +21,7 @@ func (l *loader) checkIdentity(g *Glyph, kind *kindInfo, parts []string) {
 	for _, w := range g.attrRanges {
 		name, at := w.attr, g.sourceRange(w)
 		secret, changed := slices.Contains(g.Secret, name), l.isChangedByNFC(at)
-		if !secret && !changed || !isPartOfKey(kind, g.Attrs, name, parts) {
+		if (!secret && !changed) || !isPartOfKey(kind, g.Attrs, name, parts) {
 			continue
 		}
 		switch {

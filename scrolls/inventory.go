@@ -224,7 +224,8 @@ func newMember(name string, own *inventoryBlock, groups map[string]*inventoryBlo
 		if b.sudo != nil {
 			m.Sudo = *b.sudo
 		}
-		overrides := b == own || i > 0 && all[0] == groups["all"] && slices.Equal(m.Scrolls, []string{all[0].scroll})
+		hasOnlyDefault := i > 0 && all[0] == groups["all"] && slices.Equal(m.Scrolls, []string{all[0].scroll})
+		overrides := b == own || hasOnlyDefault
 		switch {
 		case b.scroll == "":
 		case overrides:

@@ -59,7 +59,8 @@ func escape(b *strings.Builder, s, special string) {
 		}
 		i = plain
 		r, size := utf8.DecodeRuneInString(s[i:])
-		if r == utf8.RuneError && size <= 1 || !unicode.IsPrint(r) || strings.ContainsRune(special, r) {
+		isInvalid := r == utf8.RuneError && size <= 1
+		if isInvalid || !unicode.IsPrint(r) || strings.ContainsRune(special, r) {
 			for _, c := range []byte(s[i : i+size]) {
 				fmt.Fprintf(b, "%%%02X", c)
 			}

@@ -137,7 +137,7 @@ type kindInfo struct {
 
 // withArticle names the kind for a message, like "an apt" or "A tcp check". article is "a" or "A".
 func (k *kindInfo) withArticle(article string) string {
-	if strings.ContainsRune("aeio", rune(k.Name[0])) || k.isCheck && k.Name == "http" {
+	if strings.ContainsRune("aeio", rune(k.Name[0])) || (k.isCheck && k.Name == "http") {
 		article += "n"
 	}
 	if k.isCheck {

@@ -78,7 +78,8 @@ func (l *loader) evalNameArgument(attr *hclsyntax.Attribute) {
 		l.fail("Name is sensitive", "A name is shown everywhere, so it cannot come from a sensitive value.", attr.Expr.Range())
 		return
 	}
-	if value.IsNull() || value.Type() != cty.String || !value.IsKnown() || !validName().MatchString(value.AsString()) {
+	isString := !value.IsNull() && value.Type() == cty.String && value.IsKnown()
+	if !isString || !validName().MatchString(value.AsString()) {
 		l.fail("Name is not valid", nameRule, attr.Expr.Range())
 		return
 	}

@@ -174,7 +174,8 @@ func (l *loader) readPolicy(block *hclsyntax.Block, policy *Policy) {
 		before := len(l.diags)
 		l.readSettings(inner.Body, "retry", retrySettings, policy)
 		base, most := inner.Body.Attributes["base_delay"], inner.Body.Attributes["max_delay"]
-		if r := policy.Retry; base != nil && most != nil && len(l.diags) == before && r.BaseDelay > r.MaxDelay {
+		setsBothDelays := base != nil && most != nil && len(l.diags) == before
+		if r := policy.Retry; setsBothDelays && r.BaseDelay > r.MaxDelay {
 			l.fail("Policy is not valid", fmt.Sprintf("base_delay: it is longer than max_delay: %s, and %s.", r.BaseDelay, r.MaxDelay), base.Expr.Range())
 		}
 		l.rejectBlocks(inner.Body, "A retry block has no blocks in it.")

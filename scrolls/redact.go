@@ -74,7 +74,7 @@ func Redact(text string, secrets []string) string {
 // Word returns the offset of the first occurrence of word in text as a whole word, or -1.
 func Word(text, word string) int {
 	isWordByte := func(c byte) bool {
-		return c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+		return c == '_' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
 	}
 	for at := 0; word != ""; at++ {
 		next := strings.Index(text[at:], word)
@@ -83,8 +83,9 @@ func Word(text, word string) int {
 		}
 		at += next
 		end := at + len(word)
-		longer := at > 0 && isWordByte(text[at-1]) && isWordByte(word[0]) || end < len(text) && isWordByte(text[end]) && isWordByte(word[len(word)-1])
-		if !longer {
+		startsMidWord := at > 0 && isWordByte(text[at-1]) && isWordByte(word[0])
+		endsMidWord := end < len(text) && isWordByte(text[end]) && isWordByte(word[len(word)-1])
+		if !startsMidWord && !endsMidWord {
 			return at
 		}
 	}

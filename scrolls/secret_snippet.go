@@ -103,9 +103,9 @@ func containsLiteral(expr hclsyntax.Expression) bool {
 	found := false
 	_ = hclsyntax.VisitAll(expr, func(n hclsyntax.Node) hcl.Diagnostics {
 		literal, ok := n.(*hclsyntax.LiteralValueExpr)
-		found = found || ok && !literal.Val.IsNull() && literal.Val.Type() != cty.Bool
+		found = found || (ok && !literal.Val.IsNull() && literal.Val.Type() != cty.Bool)
 		word, ok := n.(*hclsyntax.ScopeTraversalExpr)
-		found = found || ok && !slices.Contains(referenceRoots, word.Traversal.RootName())
+		found = found || (ok && !slices.Contains(referenceRoots, word.Traversal.RootName()))
 		return nil
 	})
 	return found

@@ -56,7 +56,8 @@ func (l *loader) renderTemplate(source, shown string, args cty.Value, functions 
 		return cty.NilVal, templateError(shown, hcl.Diagnostics{&first})
 	}
 	text, err := convert.Convert(value, cty.String)
-	if err == nil && !text.IsKnown() && (l.neededHostFile || !vars.IsWhollyKnown()) {
+	hasUnknownInput := l.neededHostFile || !vars.IsWhollyKnown()
+	if err == nil && !text.IsKnown() && hasUnknownInput {
 		return text.WithMarks(marks), nil
 	}
 	if err != nil || text.IsNull() || !text.IsKnown() {

@@ -15,7 +15,8 @@ func (l *loader) trackPath(path string) {
 		return
 	}
 	for i := range path {
-		if i > 0 && filepath.IsAbs(path) && (strings.HasPrefix(path[i:], "/../") || path[i:] == "/..") {
+		isBeforeDotDot := strings.HasPrefix(path[i:], "/../") || path[i:] == "/.."
+		if i > 0 && filepath.IsAbs(path) && isBeforeDotDot {
 			l.trackAbsPath(path[:i]) // it may be a link, which decides where ".." leads
 		}
 	}

@@ -32,7 +32,7 @@ func Likeliest(given string, known []string) string {
 			return word
 		}
 		d := levenshtein.Distance(given, word, nil)
-		if d == 2 && isTransposition(given, word) || strings.EqualFold(given, word) {
+		if (d == 2 && isTransposition(given, word)) || strings.EqualFold(given, word) {
 			d = 1
 		}
 		if d < least {

@@ -182,7 +182,8 @@ func (l *loader) variableValue(v *variable, g *variableInput) cty.Value {
 	if v.secret {
 		place = v.block.DefRange() // a snippet of the value's line would reveal it
 	}
-	if value.IsNull() && v.nonNull && g != nil && v.block.Body.Attributes["default"] != nil {
+	overridesDefault := g != nil && v.block.Body.Attributes["default"] != nil
+	if value.IsNull() && v.nonNull && overridesDefault {
 		return l.variableValue(v, nil) // null selects the default
 	}
 	if v.defaults != nil && !value.IsNull() {

@@ -20,7 +20,7 @@ func WriteGlyph(kind Kind, label string, attrs Attrs, secret ...string) []byte {
 	body := f.Body().AppendNewBlock(kind.Name, []string{label}).Body()
 	for _, spec := range kind.Attrs {
 		value, ok := attrs[spec.Name]
-		if !ok || spec.Name == kind.LabelAttr && value == label {
+		if !ok || (spec.Name == kind.LabelAttr && value == label) {
 			continue
 		}
 		hidden := slices.Contains(secret, spec.Name)

@@ -50,7 +50,9 @@ func (r *Reader) Number() int64 {
 	for ; digits < len(rest) && rest[digits]-'0' <= 9; digits++ {
 		n = 10*n + uint64(rest[digits]-'0')
 	}
-	if digits == 0 || digits > mostDigits || int64(n) < 0 || rest[0] == '0' && (digits > 1 || negative) {
+	hasLeadingZero := digits > 0 && rest[0] == '0' && (digits > 1 || negative)
+	overflows := digits > mostDigits || int64(n) < 0
+	if digits == 0 || overflows || hasLeadingZero {
 		r.fail()
 		return 0
 	}

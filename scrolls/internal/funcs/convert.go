@@ -26,7 +26,8 @@ func asCollection(value cty.Value, to cty.Type) cty.Value {
 	plain, marks := value.Unmark()
 	fromTuple := plain.Type().IsTupleType() && (to.IsListType() || to.IsSetType())
 	fromObject := plain.Type().IsObjectType() && to.IsMapType()
-	if !fromTuple && !fromObject || plain.IsNull() || !plain.IsKnown() || plain.LengthInt() < minFastConvertLen {
+	isConvertible := (fromTuple || fromObject) && !plain.IsNull() && plain.IsKnown()
+	if !isConvertible || plain.LengthInt() < minFastConvertLen {
 		return value
 	}
 	elements, ok := convertElements(plain.AsValueSlice(), to.ElementType())
@@ -76,7 +77,7 @@ func Linear(all map[string]function.Function) map[string]function.Function {
 	takesCollection := func(p function.Parameter) bool { return p.Type.IsCollectionType() }
 	for name, fn := range all {
 		params, rest := fn.Params(), fn.VarParam()
-		if slices.ContainsFunc(params, takesCollection) || rest != nil && takesCollection(*rest) {
+		if slices.ContainsFunc(params, takesCollection) || (rest != nil && takesCollection(*rest)) {
 			all[name] = withConvertedArgs(fn, params, rest)
 		}
 	}

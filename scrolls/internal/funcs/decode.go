@@ -104,7 +104,8 @@ func quoteBooleanKeys(text string) (string, error) {
 
 func quoteKeysInNode(n *yaml.Node) (some bool) {
 	for i, child := range n.Content {
-		if n.Kind == yaml.MappingNode && i%2 == 0 && child.Kind == yaml.ScalarNode && child.Style == 0 && isYAML11Boolean(child.Value) {
+		isUnquotedKey := n.Kind == yaml.MappingNode && i%2 == 0 && child.Kind == yaml.ScalarNode && child.Style == 0
+		if isUnquotedKey && isYAML11Boolean(child.Value) {
 			child.Style, child.Tag, some = yaml.DoubleQuotedStyle, "!!str", true
 		}
 		some = quoteKeysInNode(child) || some

@@ -24,7 +24,7 @@ var coalesceFunc = function.New(&function.Spec{
 			if !value.IsKnown() {
 				return cty.UnknownVal(of).WithMarks(marks...), nil
 			}
-			if value.IsNull() || of == cty.String && value.RawEquals(cty.StringVal("")) {
+			if value.IsNull() || (of == cty.String && value.RawEquals(cty.StringVal(""))) {
 				continue
 			}
 			found, err := stdlib.CoalesceFunc.Call([]cty.Value{arg, cty.NullVal(of)})
