@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 )
 
-// An written is the source range of one attribute, within its glyph's file. It is smaller than hcl.Range, because a
+// An attrRange is the source range of one attribute, within its glyph's file. It is smaller than hcl.Range, because a
 // scroll has very many.
 type attrRange struct {
 	attr       string

@@ -106,7 +106,7 @@ func describeStart(text []byte, at int) string {
 	return fmt.Sprintf("from line %d, column %d on", pos.Line, pos.Column)
 }
 
-// An foreignByteError describes a byte that is not valid UTF-8, and the character that it probably encodes.
+// An invalidUTF8Error describes a byte that is not valid UTF-8, and the character that it probably encodes.
 type invalidUTF8Error struct{ why string }
 
 func (e *invalidUTF8Error) Error() string { return e.why }

@@ -22,7 +22,7 @@ func isEncrypted(src []byte) bool {
 	return slices.ContainsFunc(ageHeaders, func(head []byte) bool { return bytes.HasPrefix(bytes.TrimLeft(src, "\r\n \t"), head) })
 }
 
-// A sealedError explains why an encrypted variable file cannot be decrypted, with a hint for the user.
+// A decryptError explains why an encrypted variable file cannot be decrypted, with a hint for the user.
 type decryptError struct{ text, hint string }
 
 func (e *decryptError) Error() string { return e.text }

@@ -39,7 +39,7 @@ type loadLimits struct {
 
 var defaultLimits = loadLimits{maxValue, maxDeclared, maxMemory, maxCPUTime}
 
-// A mark is the source position that a loader is working on.
+// A loadPosition is the source position that a loader is working on.
 type loadPosition struct {
 	at   hcl.Range
 	file *hcl.File

@@ -19,7 +19,7 @@ type need struct {
 	at     hcl.Range
 }
 
-// A place is a nested scroll block, with the paths of its instances.
+// A childScroll is a nested scroll block, with the paths of its instances.
 type childScroll struct {
 	label string
 	paths []string

@@ -14,8 +14,8 @@ import (
 	"golem/scrolls/internal/syntax"
 )
 
-// A packed is the form in which a scroll is sent to a remote host. It omits the source text, which may contain other
-// hosts' values.
+// A packedScroll is the form in which a scroll is sent to a remote host. It omits the source text, which may contain
+// other hosts' values.
 type packedScroll struct {
 	Scroll *Scroll       `json:"scroll"`
 	Source ExactText     `json:"source"`

@@ -15,7 +15,7 @@ import (
 	"github.com/zclconf/go-cty/cty/gocty"
 )
 
-// A knob is one argument of a policy. Its set function stores the value, and returns an error message or "".
+// A policySetting is one argument of a policy. Its set function stores the value, and returns an error message or "".
 type policySetting struct {
 	typ cty.Type
 	set func(p *Policy, v cty.Value) string

@@ -57,7 +57,8 @@ func (l *loader) localAttrs(body *hclsyntax.Body) map[string]*hclsyntax.Attribut
 	return attrs
 }
 
-// A site is a scroll block that has outputs: it has a source, or it has a for_each and contains a block with a source.
+// A moduleCall is a scroll block that has outputs: it has a source, or it has a for_each and contains a block with a
+// source.
 type moduleCall struct {
 	labels     []string // labels of the enclosing blocks, and of the block itself
 	block      *hclsyntax.Block
@@ -66,7 +67,7 @@ type moduleCall struct {
 
 func (s *moduleCall) name() string { return "scroll." + strings.Join(s.labels, "\x00") }
 
-// A nameWalk evaluates locals, data blocks and modules in dependency order.
+// A nameResolver evaluates locals, data blocks and modules in dependency order.
 type nameResolver struct {
 	l      *loader
 	locals map[string]*hclsyntax.Attribute
@@ -328,7 +329,7 @@ func (l *loader) blockOutputs(block *hclsyntax.Block, path string) cty.Value {
 	return cty.ObjectVal(byKey)
 }
 
-// instanceOutputs is outputsOf for one instance.
+// instanceOutputs is blockOutputs for one instance.
 func (l *loader) instanceOutputs(block *hclsyntax.Block, path string, ctx *hcl.EvalContext) cty.Value {
 	defer l.enterScope(l.module, ctx)()
 	if block.Body.Attributes["source"] != nil {

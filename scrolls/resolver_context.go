@@ -32,7 +32,7 @@ func (w *nameResolver) exposeValues(names []string) {
 	}
 }
 
-// An branch builds a nested cty object. Each entry is a cty.Value or another objectTree.
+// An objectTree builds a nested cty object. Each entry is a cty.Value or another objectTree.
 type objectTree map[string]any
 
 func (b objectTree) put(steps []string, value cty.Value) {

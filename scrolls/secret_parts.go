@@ -80,7 +80,7 @@ func (l *loader) collectSecrets(expr hcl.Expression, ctx *hcl.EvalContext, resul
 	l.classifySecrets(values)
 }
 
-// A reading is one reference in one instance of a module.
+// A scopedReference is one reference in one instance of a module.
 type scopedReference struct {
 	scope *scope
 	expr  hcl.Expression
@@ -132,8 +132,8 @@ func walkScalars(value cty.Value, marked bool, do func(text string, marked bool)
 	}
 }
 
-// A origin is the cty mark on a generated secret. It survives functions like sha256, whose results no longer contain
-// the secret's text.
+// A secretOrigin is the cty mark on a generated secret. It survives functions like sha256, whose results no longer
+// contain the secret's text.
 type secretOrigin struct{ datum *Datum }
 
 // recordGeneratedSecrets adds the generated secrets that an argument was made from to the glyph's SecretParts.

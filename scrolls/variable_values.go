@@ -16,7 +16,7 @@ import (
 	"golem/scrolls/internal/syntax"
 )
 
-// A given is a value for a variable from outside its module.
+// A variableInput is a value for a variable from outside its module.
 type variableInput struct {
 	expr   hcl.Expression
 	value  cty.Value // set if already evaluated, as for a module's input

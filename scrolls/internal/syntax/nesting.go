@@ -93,8 +93,8 @@ func estimateDepth(src []byte) (nesting, operators int) {
 	return nesting, operators
 }
 
-// A nest tracks, token by token, the nesting depth and the length of the operator chain. The chain consists of the
-// operators since the last comma or newline on each open level.
+// A depthCounter tracks, token by token, the nesting depth and the length of the operator chain. The chain consists of
+// the operators since the last comma or newline on each open level.
 type depthCounter struct {
 	levels                 []level
 	chain                  int // sum over all levels
