@@ -10,7 +10,8 @@ import (
 	"github.com/creachadair/jrpc2/handler"
 )
 
-// A connection carries the messages of an editor. Close ends a Recv that is waiting, even if the editor keeps its end open.
+// A connection carries the messages of an editor. Close ends a Recv that is waiting, even if the editor keeps its end
+// open.
 type connection struct {
 	channel.Channel
 	in *io.PipeReader
@@ -26,7 +27,7 @@ func connect(in io.Reader, out io.WriteCloser) *connection {
 	return &connection{channel.LSP(r, out), r}
 }
 
-// Recv takes a message of any Content-Type. The protocol has only JSON in UTF-8, and editors spell that in several ways.
+// Recv accepts any Content-Type. LSP allows only JSON in UTF-8, but editors spell that in several ways.
 func (c *connection) Recv() ([]byte, error) {
 	message, err := c.Channel.Recv()
 	if _, ok := errors.AsType[*channel.ContentTypeMismatchError](err); ok {
@@ -38,25 +39,25 @@ func (c *connection) Recv() ([]byte, error) {
 // Close implements channel.Channel.
 func (c *connection) Close() error { return errors.Join(c.in.Close(), c.Channel.Close()) }
 
-// methods returns the handlers of the protocol. After "shutdown", all but "exit" refuse.
-func (e *server) methods() handler.Map {
+// handlers returns the LSP method handlers. After "shutdown", every method except "exit" returns an error.
+func (e *server) handlers() handler.Map {
 	all := handler.Map{
 		"initialize":  handler.New(e.initialize),
 		"initialized": func(context.Context, *jrpc2.Request) (any, error) { return nil, nil },
 		"shutdown": func(context.Context, *jrpc2.Request) (any, error) {
-			e.shutDown = true
+			e.isShutDown = true
 			return nil, nil
 		},
-		"textDocument/didOpen":    handler.New(e.opened),
-		"textDocument/didChange":  handler.New(e.changed),
-		"textDocument/didSave":    handler.New(e.saved),
-		"textDocument/didClose":   handler.New(e.closed),
+		"textDocument/didOpen":    handler.New(e.didOpen),
+		"textDocument/didChange":  handler.New(e.didChange),
+		"textDocument/didSave":    handler.New(e.didSave),
+		"textDocument/didClose":   handler.New(e.didClose),
 		"textDocument/completion": handler.New(e.complete),
 		"textDocument/hover":      handler.New(e.hover),
 	}
 	for name, answer := range all {
 		all[name] = func(ctx context.Context, r *jrpc2.Request) (any, error) {
-			if e.shutDown {
+			if e.isShutDown {
 				return nil, jrpc2.Errorf(jrpc2.InvalidRequest, "the server is shut down")
 			}
 			return answer(ctx, r)

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 )
 
-// A textPosition is a place as editors have it. Lines and characters count from 0, and characters are UTF-16 units.
+// A textPosition is an LSP position. Lines and characters count from 0, and characters are UTF-16 code units.
 type textPosition struct {
 	Line      int `json:"line"`
 	Character int `json:"character"`
@@ -18,13 +18,13 @@ type textRange struct {
 	End   textPosition `json:"end"`
 }
 
-func (e *server) rangeIn(path string, r hcl.Range) textRange {
-	return textRange{placeOf(e.texts[path], r.Start.Byte), placeOf(e.texts[path], r.End.Byte)}
+func (e *server) toLSPRange(path string, r hcl.Range) textRange {
+	return textRange{toLSPPosition(e.openFiles[path], r.Start.Byte), toLSPPosition(e.openFiles[path], r.End.Byte)}
 }
 
-// savedOffset turns an offset in a text as golem loads it, without a byte-order mark and with newlines, into one in the text
-// as the editor has it.
-func savedOffset(text string, loaded int) int {
+// toEditorOffset converts a byte offset in the text that golem loaded to one in the editor's text. Loading strips the
+// byte-order mark and converts CRLF to LF.
+func toEditorOffset(text string, loaded int) int {
 	at := len(text) - len(strings.TrimPrefix(text, "\ufeff"))
 	for ; loaded > 0 && at < len(text); loaded-- {
 		if strings.HasPrefix(text[at:], "\r\n") {
@@ -35,15 +35,15 @@ func savedOffset(text string, loaded int) int {
 	return at
 }
 
-// placeOf is where an editor has a byte of a text.
-func placeOf(text string, offset int) textPosition {
+// toLSPPosition converts a byte offset in text to an LSP position.
+func toLSPPosition(text string, offset int) textPosition {
 	before := text[:min(offset, len(text))]
 	line := before[strings.LastIndexByte(before, '\n')+1:]
 	return textPosition{strings.Count(before, "\n"), len(utf16.Encode([]rune(line)))}
 }
 
-// placeIn is where HCL has an editor's position.
-func placeIn(text string, at textPosition) hcl.Pos {
+// toHCLPos converts an LSP position in text to an HCL position.
+func toHCLPos(text string, at textPosition) hcl.Pos {
 	start := 0
 	for range at.Line {
 		start += strings.IndexByte(text[start:], '\n') + 1

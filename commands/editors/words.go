@@ -17,43 +17,43 @@ import (
 	"golem/scrolls"
 )
 
-// deepest is how many scroll blocks, one in another, an editor is told about.
-const deepest = 5
+// maxScrollDepth limits the nesting of scroll blocks that the schema describes.
+const maxScrollDepth = 5
 
-// wordsOf are the blocks and arguments of a scroll with what the docs say of them, as hcl-lang takes it.
-func wordsOf(p Golem) *hclschema.BodySchema {
-	inner := p.policy()
+// scrollSchema returns the hcl-lang schema of a scroll: its blocks and arguments, with their documentation.
+func scrollSchema(p Golem) *hclschema.BodySchema {
+	inner := p.policySchema()
 	for _, kind := range reconcilers.All {
-		body := bodyWith(kind.Attrs, kind.LabelAttr)
+		body := kindBodySchema(kind.Attrs, kind.LabelAttr)
 		for _, name := range []string{"for_each", "when", "protect", "on_undeclare", "moved_from"} {
-			body.Attributes[name] = argument(cty.DynamicPseudoType, p.about(name))
+			body.Attributes[name] = attributeSchema(cty.DynamicPseudoType, p.keywordDoc(name))
 		}
-		inner[kind.Name] = block(cmp.Or(kind.LabelAttr, "label"), body, kind.Doc)
+		inner[kind.Name] = blockSchema(cmp.Or(kind.LabelAttr, "label"), body, kind.Doc)
 	}
-	inner["check"] = p.oneOf("check", checks.Kinds)
-	inner["adopt"] = block("", p.body("key", "for_each", "when"), "Says that a glyph's thing exists, and that golem may take it over.")
-	inner["precondition"] = block("", p.body("condition", "error_message"), p.about("precondition"))
-	scroll := block("name", &hclschema.BodySchema{Blocks: inner, Attributes: p.body("source", "for_each", "when", "needs", "moved_from", "claims").Attributes}, p.about("scroll"))
-	for range deepest {
+	inner["check"] = p.dependentBlockSchema("check", checks.Kinds)
+	inner["adopt"] = blockSchema("", p.keywordBodySchema("key", "for_each", "when"), "Says that a glyph's thing exists, and that golem may take it over.")
+	inner["precondition"] = blockSchema("", p.keywordBodySchema("condition", "error_message"), p.keywordDoc("precondition"))
+	scroll := blockSchema("name", &hclschema.BodySchema{Blocks: inner, Attributes: p.keywordBodySchema("source", "for_each", "when", "needs", "moved_from", "claims").Attributes}, p.keywordDoc("scroll"))
+	for range maxScrollDepth {
 		outer := *scroll.Body
-		outer.Blocks = withScroll(inner, scroll)
-		scroll = block("name", &outer, p.about("scroll"))
+		outer.Blocks = withScrollBlock(inner, scroll)
+		scroll = blockSchema("name", &outer, p.keywordDoc("scroll"))
 	}
-	top := &hclschema.BodySchema{Blocks: withScroll(inner, scroll), Attributes: p.body("name", "claims").Attributes}
-	top.Blocks["variable"] = block("name", p.body("type", "default", "description", "sensitive", "nullable"), p.about("variable"))
-	top.Blocks["output"] = block("name", p.body("value", "description", "sensitive"), p.about("output"))
-	top.Blocks["locals"] = block("", &hclschema.BodySchema{AnyAttribute: argument(cty.DynamicPseudoType, p.about("locals"))}, p.about("locals"))
+	top := &hclschema.BodySchema{Blocks: withScrollBlock(inner, scroll), Attributes: p.keywordBodySchema("name", "claims").Attributes}
+	top.Blocks["variable"] = blockSchema("name", p.keywordBodySchema("type", "default", "description", "sensitive", "nullable"), p.keywordDoc("variable"))
+	top.Blocks["output"] = blockSchema("name", p.keywordBodySchema("value", "description", "sensitive"), p.keywordDoc("output"))
+	top.Blocks["locals"] = blockSchema("", &hclschema.BodySchema{AnyAttribute: attributeSchema(cty.DynamicPseudoType, p.keywordDoc("locals"))}, p.keywordDoc("locals"))
 	var data []scrolls.Kind
 	for _, kind := range facts.DataKinds {
 		data = append(data, kind.Kind)
 	}
-	top.Blocks["data"] = p.oneOf("data", data)
+	top.Blocks["data"] = p.dependentBlockSchema("data", data)
 	top.Blocks["data"].Labels = append(top.Blocks["data"].Labels, &hclschema.LabelSchema{Name: "name"})
 	return top
 }
 
-// withScroll adds the scroll block to others.
-func withScroll(blocks map[string]*hclschema.BlockSchema, scroll *hclschema.BlockSchema) map[string]*hclschema.BlockSchema {
+// withScrollBlock returns a copy of blocks with the scroll block added.
+func withScrollBlock(blocks map[string]*hclschema.BlockSchema, scroll *hclschema.BlockSchema) map[string]*hclschema.BlockSchema {
 	all := map[string]*hclschema.BlockSchema{"scroll": scroll}
 	for name, b := range blocks {
 		all[name] = b
@@ -61,8 +61,8 @@ func withScroll(blocks map[string]*hclschema.BlockSchema, scroll *hclschema.Bloc
 	return all
 }
 
-// block is a block with at most one label.
-func block(label string, body *hclschema.BodySchema, doc string) *hclschema.BlockSchema {
+// blockSchema describes a block with at most one label.
+func blockSchema(label string, body *hclschema.BodySchema, doc string) *hclschema.BlockSchema {
 	b := &hclschema.BlockSchema{Body: body, Description: lang.Markdown(doc)}
 	if label != "" {
 		b.Labels = []*hclschema.LabelSchema{{Name: label}}
@@ -70,15 +70,15 @@ func block(label string, body *hclschema.BodySchema, doc string) *hclschema.Bloc
 	return b
 }
 
-func argument(t cty.Type, doc string) *hclschema.AttributeSchema {
+func attributeSchema(t cty.Type, doc string) *hclschema.AttributeSchema {
 	return &hclschema.AttributeSchema{IsOptional: true, Constraint: hclschema.AnyExpression{OfType: t}, Description: lang.Markdown(doc)}
 }
 
-// bodyWith has the arguments of a kind. The one that the label gives is not required.
-func bodyWith(attrs []scrolls.Attr, label string) *hclschema.BodySchema {
+// kindBodySchema describes a kind's arguments. The argument that defaults to the block's label is optional.
+func kindBodySchema(attrs []scrolls.Attr, label string) *hclschema.BodySchema {
 	body := &hclschema.BodySchema{Attributes: map[string]*hclschema.AttributeSchema{}}
 	for _, attr := range attrs {
-		arg := argument(attr.Type, attr.Doc)
+		arg := attributeSchema(attr.Type, attr.Doc)
 		if attr.Default != "" {
 			arg.Description.Value += " By default: " + attr.Default + "."
 		}
@@ -90,50 +90,50 @@ func bodyWith(attrs []scrolls.Attr, label string) *hclschema.BodySchema {
 	return body
 }
 
-// about is what a table of the page says of a word, or else where there is more.
-func (p Golem) about(word string) string {
+// keywordDoc returns a keyword's description from the tables in docs/language.md, and a pointer to golem explain.
+func (p Golem) keywordDoc(word string) string {
 	row := regexp.MustCompile("(?m)^\\| `" + regexp.QuoteMeta(word) + "\\b[^|]*` \\| (.*?) \\|")
-	said := ""
+	doc := ""
 	if m := row.FindStringSubmatch(p.Language); m != nil {
-		said = m[1]
+		doc = m[1]
 	}
 	if p.Explains(word) {
-		said = strings.TrimSpace(said + fmt.Sprintf("\n\n`golem explain %s` says more.", word))
+		doc = strings.TrimSpace(doc + fmt.Sprintf("\n\n`golem explain %s` says more.", word))
 	}
-	return said
+	return doc
 }
 
-func (p Golem) body(names ...string) *hclschema.BodySchema {
+func (p Golem) keywordBodySchema(names ...string) *hclschema.BodySchema {
 	body := &hclschema.BodySchema{Attributes: map[string]*hclschema.AttributeSchema{}}
 	for _, name := range names {
-		body.Attributes[name] = argument(cty.DynamicPseudoType, p.about(name))
+		body.Attributes[name] = attributeSchema(cty.DynamicPseudoType, p.keywordDoc(name))
 	}
 	return body
 }
 
-// policy is the policy block, by its name.
-func (p Golem) policy() map[string]*hclschema.BlockSchema {
+// policySchema returns a map that contains only the policy block.
+func (p Golem) policySchema() map[string]*hclschema.BlockSchema {
 	outer, inner := scrolls.PolicyArguments()
-	body := p.body(outer...)
-	body.Blocks = map[string]*hclschema.BlockSchema{"retry": block("", p.body(inner...), p.about("retry"))}
-	return map[string]*hclschema.BlockSchema{"policy": block("", body, p.about("policy"))}
+	body := p.keywordBodySchema(outer...)
+	body.Blocks = map[string]*hclschema.BlockSchema{"retry": blockSchema("", p.keywordBodySchema(inner...), p.keywordDoc("retry"))}
+	return map[string]*hclschema.BlockSchema{"policy": blockSchema("", body, p.keywordDoc("policy"))}
 }
 
-// oneOf is a block whose first label says which of some kinds it is.
-func (p Golem) oneOf(word string, kinds []scrolls.Kind) *hclschema.BlockSchema {
-	b := block("kind", nil, p.about(word))
+// dependentBlockSchema describes a block whose first label selects one of kinds, and with it the body's schema.
+func (p Golem) dependentBlockSchema(word string, kinds []scrolls.Kind) *hclschema.BlockSchema {
+	b := blockSchema("kind", nil, p.keywordDoc(word))
 	b.Labels[0].IsDepKey, b.Labels[0].Completable = true, true
 	b.DependentBody = map[hclschema.SchemaKey]*hclschema.BodySchema{}
 	for _, kind := range kinds {
-		body := bodyWith(kind.Attrs, kind.LabelAttr)
+		body := kindBodySchema(kind.Attrs, kind.LabelAttr)
 		body.Description = lang.Markdown(kind.Doc)
 		b.DependentBody[hclschema.NewSchemaKey(hclschema.DependencyKeys{Labels: []hclschema.LabelDependent{{Index: 0, Value: kind.Name}}})] = body
 	}
 	return b
 }
 
-// functions are the functions of the language as hcl-lang takes them.
-func functions() map[string]hclschema.FunctionSignature {
+// functionSignatures describes the language's functions to hcl-lang.
+func functionSignatures() map[string]hclschema.FunctionSignature {
 	all := map[string]hclschema.FunctionSignature{}
 	for name, f := range scrolls.Functions() {
 		takes := make([]cty.Type, len(f.Params()))
@@ -142,7 +142,7 @@ func functions() map[string]hclschema.FunctionSignature {
 		}
 		returns, err := f.ReturnType(takes)
 		if err != nil {
-			returns = cty.DynamicPseudoType // which depends on what it is given
+			returns = cty.DynamicPseudoType // the return type depends on the arguments
 		}
 		all[name] = hclschema.FunctionSignature{Description: f.Description(), ReturnType: returns, Params: slices.Clone(f.Params()), VarParam: f.VarParam()}
 	}

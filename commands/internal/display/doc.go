@@ -1,10 +1,8 @@
-// Package display shows a run while it lasts.
+// Package display shows the progress of a run. Run (events.go) receives the events of package apply, and writes them as
+// JSON, as a live view on a terminal (live.go), or as log lines (event_text.go). After a signal, interrupt.go prints
+// which step golem is still finishing.
 //
-// events.go has Run, which takes the engine's events and writes them as JSON, as live lines at a terminal (live.go),
-// or as a log (event_text.go). interrupt.go says which step golem finishes after a signal.
-//
-// The engine emits an event whenever it begins or ends something: the leaf, the glyph, and the command that the Host runs just
-// then. A ticker draws the changes ten times a second, and a timer that every event resets gives a sign of life when a step takes
-// long. Output that fails, or a terminal that is halted, never stops a run. The report is a value of its own, made beside the
-// events; an error in it is split into its cause and what the kind found out before anything was undone.
+// An event marks the start or end of a leaf, a glyph or a command. The live view is redrawn ten times a second, and a
+// long step produces periodic "alive" events. Neither a write error nor a suspended terminal stops a run. The final
+// report is built independently of the events.
 package display

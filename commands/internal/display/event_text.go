@@ -9,7 +9,7 @@ import (
 	"golem/plan"
 )
 
-// eventText tells an event in one line, for a log; "" if it tells a person nothing new.
+// eventText formats an event as a log line. It returns "" for events that are not worth logging.
 func eventText(ev apply.Event) string {
 	text := ""
 	switch ev.Type {
@@ -20,15 +20,15 @@ func eventText(ev apply.Event) string {
 		}
 	case "enacted":
 		if ev.Did == "" {
-			return "" // another glyph took its place, and is told
+			return "" // another glyph replaced this one, and has its own event
 		}
 		text = ev.Did.Done() + " " + ev.Key
 	case "triggered":
-		text = cmp.Or(past[ev.Message], ev.Message) + " " + ev.Key
+		text = cmp.Or(triggerPastTense[ev.Message], ev.Message) + " " + ev.Key
 	case "checking":
 		text = "checking that " + ev.Message
 	case "retrying":
-		text = fmt.Sprintf("attempt %d failed, trying again in %s: %s", ev.Attempt, plan.Seconds(ev.Delay), why(ev))
+		text = fmt.Sprintf("attempt %d failed, trying again in %s: %s", ev.Attempt, plan.Seconds(ev.Delay), failureReason(ev))
 		if ev.Early {
 			text = "checking again, now that the units have started"
 		}
@@ -46,7 +46,7 @@ func eventText(ev apply.Event) string {
 		case apply.ErrNotKept.Error():
 			text = ev.Cause
 		default:
-			text = "failed: " + why(ev)
+			text = "failed: " + failureReason(ev)
 		}
 	case "leaf_ended":
 		text = plan.Ended(plan.ShownOutcome(ev.Outcome, ev.UndoComplete))
@@ -61,10 +61,10 @@ func eventText(ev apply.Event) string {
 	return plan.Printable(first)
 }
 
-// why tells why something failed: first what a log says about it, then what golem was doing.
-func why(ev apply.Event) string {
+// failureReason joins the explanation found in a log, if any, with golem's own error.
+func failureReason(ev apply.Event) string {
 	return strings.TrimPrefix(ev.Why+"; "+apply.About(ev.Key, ev.Cause), "; ")
 }
 
-// past has what triggers are called once they are done.
-var past = map[string]string{"reload": "reloaded", "restart": "restarted"}
+// triggerPastTense maps the action of a trigger to its past tense.
+var triggerPastTense = map[string]string{"reload": "reloaded", "restart": "restarted"}

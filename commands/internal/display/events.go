@@ -17,50 +17,51 @@ import (
 // shows only how the run ended.
 type Run struct {
 	Options
-	Asked  bool // a person was asked, and an empty line follows the answer
-	Yields bool // until the plan is shown, a tried command has the terminal
+	Asked  bool // the user was prompted, which already printed a blank line
+	Yields bool // the command of golem try uses the terminal until the plan is shown
 
-	seq     int
-	yielded bool            // a live command has the terminal, also after the plan
-	planned bool            // the plan was shown
-	spaced  bool            // an empty line follows the plan
-	logged  bool            // events were written, a line each
-	live    *live           // nil: not at a terminal
-	started map[string]bool // the leaves whose start was told
-	lines   *plan.Printer   // of log; nil until something is told
-	held    []byte          // lines of log that are written with the next
+	lastSeq          int
+	terminalReleased bool // that command keeps the terminal after the plan, too
+	planShown        bool
+	separatorWritten bool            // the blank line after the plan was written
+	hasLogged        bool            // log lines were written after the plan
+	live             *liveView       // nil unless the output is a terminal
+	startedLeaves    map[string]bool // the leaves whose start was logged
+	logPrinter       *plan.Printer   // created on first use
+	logBuffer        []byte          // log lines that are not written yet
 
-	mu      sync.Mutex
-	at      apply.Activity // the current activity
-	applies bool           // a leaf has begun
+	mu         sync.Mutex
+	activity   apply.Activity
+	isApplying bool // the first leaf has started
 }
 
-// Options say where and how a run is shown.
+// Options configures where and how a run is shown.
 type Options struct {
 	Out     *os.File
 	Printer func() *plan.Printer // returns a printer for Out
 	Warn    func(text string)    // writes a sentence to stderr
-	Log     func(line string)    // where set, it gets the lines of events in place of Out
-	Relay   func(apply.Doing)    // where set, it gets each activity
+	Log     func(line string)    // if set, receives the log lines instead of Out
+	Relay   func(apply.Doing)    // if set, receives each activity
 	Quiet   bool
 	JSON    bool
 }
 
 // New returns the display of one run.
 func New(o Options) *Run {
-	w := &Run{Options: o, started: map[string]bool{}}
+	w := &Run{Options: o, startedLeaves: map[string]bool{}}
 	if !o.Quiet && !o.JSON && os.Getenv("TERM") != "dumb" && isatty.IsTerminal(o.Out.Fd()) {
-		w.live = newLive(o.Out, o.Printer(), func() (int, int) { return TerminalSize(o.Out) })
+		w.live = newLiveView(o.Out, o.Printer(), func() (int, int) { return TerminalSize(o.Out) })
 	}
 	return w
 }
 
-// Yield leaves the terminal to a live command for the rest of the run: no line is redrawn, and no sign of life is given.
+// Yield hands the terminal to the command of golem try --live for the rest of the run. It turns off the live view and
+// the "alive" messages.
 func (w *Run) Yield() {
 	w.Close()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.live, w.yielded = nil, true
+	w.live, w.terminalReleased = nil, true
 }
 
 // Close clears the live lines from the screen.
@@ -70,87 +71,88 @@ func (w *Run) Close() {
 	}
 }
 
-func (w *Run) line(v any) error {
+func (w *Run) writeJSONLine(v any) error {
 	enc := json.NewEncoder(w.Out)
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
 }
 
-// Event shows an event of the engine. Output that fails must not stop a run.
+// Event shows one event. Write errors are ignored, because they must not stop a run.
 func (w *Run) Event(ev apply.Event) {
 	w.mu.Lock()
-	w.applies = w.applies || ev.Type == "leaf_started"
+	w.isApplying = w.isApplying || ev.Type == "leaf_started"
 	w.mu.Unlock()
 	switch {
 	case w.JSON:
-		w.seq = ev.Seq
-		_ = w.line(ev)
+		w.lastSeq = ev.Seq
+		_ = w.writeJSONLine(ev)
 	case ev.Type == "recovered", ev.Type == "returned":
 		w.Close()
 		_ = Sentence(ev.Message)(w.Printer())
 		_ = w.Printer().Printf("\n")
-	case w.Quiet, ev.Type == "alive" && w.Yields && (!w.planned || w.yielded):
+	case w.Quiet, ev.Type == "alive" && w.Yields && (!w.planShown || w.terminalReleased):
 	case w.live != nil:
-		_ = w.space()
-		w.live.event(ev)
+		_ = w.writeSeparator()
+		w.live.handleEvent(ev)
 	default:
-		w.log(ev)
+		w.logEvent(ev)
 	}
 }
 
-// Alive shows only the signs of life, for commands that show no other event.
+// Alive is like Event, but shows only the "alive" events, which report that a long step is still running.
 func (w *Run) Alive(ev apply.Event) {
 	if ev.Type == "alive" {
 		w.Event(ev)
 	}
 }
 
-// log writes an event as a line of text, at once.
-func (w *Run) log(ev apply.Event) {
-	// A leaf that has nothing to do, and the last wave, are told only if they fail.
+// logEvent writes an event as a line of text. It buffers the line if more events follow immediately.
+func (w *Run) logEvent(ev apply.Event) {
+	// A leaf with nothing to do and the cleanup phase are logged only if they fail.
 	quiet := ev.Leaf == plan.WaveLeaf && ev.Glyphs == 0
 	if ev.Type == "leaf_started" {
-		w.started[ev.Leaf] = !quiet
+		w.startedLeaves[ev.Leaf] = !quiet
 	}
-	over := ev.Type == "leaf_ended" && !w.started[ev.Leaf] && ev.Outcome == apply.Settled
-	if text := eventText(ev); text != "" && !over && (!quiet || ev.Type != "leaf_started") {
+	isSilentEnd := ev.Type == "leaf_ended" && !w.startedLeaves[ev.Leaf] && ev.Outcome == apply.Settled
+	isSilentStart := quiet && ev.Type == "leaf_started"
+	if text := eventText(ev); text != "" && !isSilentEnd && !isSilentStart {
 		if w.Log != nil {
 			w.Log(text)
 			return
 		}
-		w.held = append(append(w.held, text...), '\n')
+		w.logBuffer = append(append(w.logBuffer, text...), '\n')
 	}
-	if len(w.held) == 0 || ev.More {
+	if len(w.logBuffer) == 0 || ev.More {
 		return
 	}
-	_ = w.space()
-	w.logged = w.planned
-	if w.lines == nil {
-		w.lines = w.Printer()
+	_ = w.writeSeparator()
+	w.hasLogged = w.planShown
+	if w.logPrinter == nil {
+		w.logPrinter = w.Printer()
 	}
-	_ = w.lines.Printf("%s", w.held)
-	w.held = w.held[:0]
+	_ = w.logPrinter.Printf("%s", w.logBuffer)
+	w.logBuffer = w.logBuffer[:0]
 }
 
-// space puts an empty line after the plan, once.
-func (w *Run) space() error {
-	if !w.planned || w.spaced || w.Asked {
+// writeSeparator writes a blank line after the plan, once.
+func (w *Run) writeSeparator() error {
+	if !w.planShown || w.separatorWritten || w.Asked {
 		return nil
 	}
-	w.spaced = true
+	w.separatorWritten = true
 	return w.Printer().Printf("\n")
 }
 
-// Watch notes the run's current activity.
+// Watch records the run's current activity, and shows it in the live view.
 func (w *Run) Watch(d apply.Activity) {
 	w.mu.Lock()
-	w.at = d
+	w.activity = d
 	w.mu.Unlock()
 	if w.Relay != nil {
 		w.Relay(d)
 	}
-	if w.live != nil && (!w.Yields || w.planned) {
-		_ = w.space() // the live lines are redrawn in place
+	if w.live != nil && (!w.Yields || w.planShown) {
+		_ = w.writeSeparator() // the live lines are redrawn in place
 		w.live.setActivity(d)
 	}
 }
@@ -158,7 +160,7 @@ func (w *Run) Watch(d apply.Activity) {
 // Plan prints the plan, unless the output is JSON.
 func (w *Run) Plan(p *plan.Plan) error {
 	w.Close()
-	w.planned = true
+	w.planShown = true
 	if w.JSON {
 		return nil
 	}
@@ -172,16 +174,17 @@ func (w *Run) Plan(p *plan.Plan) error {
 func (w *Run) Report(r *apply.Report) error {
 	w.Close()
 	if w.JSON {
-		return plan.WriteJSONLine(w.Out, ReportLine{Seq: w.seq + 1, Time: time.Now().UTC().Format(time.RFC3339Nano), Report: r.ForJSON()})
+		return plan.WriteJSONLine(w.Out, ReportLine{Seq: w.lastSeq + 1, Time: time.Now().UTC().Format(time.RFC3339Nano), Report: r.ForJSON()})
 	}
 	if !r.Ran() {
-		if r.Plan.Empty() && !w.Quiet && !w.planned && r.Reboots == nil {
+		hasNothingToDo := r.Plan.Empty() && r.Reboots == nil
+		if hasNothingToDo && !w.Quiet && !w.planShown {
 			return r.Plan.Text(w.Printer())
 		}
 		return nil
 	}
-	err := w.space()
-	if w.logged {
+	err := w.writeSeparator()
+	if w.hasLogged {
 		err = w.Printer().Printf("\n")
 	}
 	if err != nil {
@@ -190,7 +193,7 @@ func (w *Run) Report(r *apply.Report) error {
 	return r.Text(w.Printer())
 }
 
-// ReportLine is the last event, with the fields that every event has.
+// ReportLine is the last line of JSON output: the report, plus the fields that every event has.
 type ReportLine struct {
 	Seq  int    `json:"seq"`
 	Time string `json:"time"`

@@ -9,36 +9,37 @@ import (
 	"golem/plan"
 )
 
-// WatchInterrupt names, at the first signal, the step that golem still waits for. Call end before the report is printed.
+// WatchInterrupt prints a notice when ctx is cancelled, naming the step that golem is still finishing. Call end before
+// printing the report.
 func (w *Run) WatchInterrupt(ctx context.Context) (end func()) {
-	told := make(chan struct{})
+	printed := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
-		defer close(told)
-		w.sayInterrupted()
+		defer close(printed)
+		w.printInterruptNotice()
 	})
 	return sync.OnceFunc(func() {
 		if !stop() {
-			<-told
+			<-printed
 		}
 	})
 }
 
-// sayInterrupted says nothing before something is applied: then golem ends at once.
-func (w *Run) sayInterrupted() {
+// printInterruptNotice prints nothing before the first leaf starts, because golem then exits immediately.
+func (w *Run) printInterruptNotice() {
 	w.mu.Lock()
-	at, applies := w.at, w.applies
+	at, applies := w.activity, w.isApplying
 	w.mu.Unlock()
 	if w.Quiet || !applies {
 		return
 	}
 	text := "interrupted; undoing the unfinished part."
-	if what := apply.About(string(at.Key), cmp.Or(at.Command, at.What)); what != "" {
-		text = "interrupted; finishing " + plan.Printable(what) + ", then undoing the unfinished part."
+	if step := apply.About(string(at.Key), cmp.Or(at.Command, at.What)); step != "" {
+		text = "interrupted; finishing " + plan.Printable(step) + ", then undoing the unfinished part."
 	}
 	w.Close()
 	w.Warn(text + " Press Ctrl-C again to quit at once; the next run then undoes the rest.")
 	if w.live != nil {
-		w.live.setActivity(at) // which draws the lines again
+		w.live.setActivity(at) // restarts the live view
 	}
 }
 

@@ -17,70 +17,70 @@ import (
 )
 
 const (
-	drawEvery    = 100 * time.Millisecond
-	maxLiveLines = 12
-	maxLeafName  = 24 // columns
+	redrawInterval   = 100 * time.Millisecond
+	maxLiveLines     = 12
+	maxLeafNameWidth = 24 // columns
 )
 
-// ClearBelow clears the cursor's line and all below it. It clears those from the second column: from the screen's top left corner,
-// tmux would take that for clearing the screen, and keep each frame in its scrollback.
+// ClearBelow erases the cursor's line and everything below it. It erases downwards from the second column, because tmux
+// treats an erase from the top left corner as clearing the screen, and would save each frame in its scrollback.
 const ClearBelow = "\r\x1b[K\x1b[C\x1b[J\r"
 
-// A live shows a run on a terminal while it lasts: a line for each leaf, or for the last ones if there are many.
+// A liveView shows a run's progress on a terminal, with one line for each of the most recent leaves.
 //
-// The cursor rests at the beginning of the first line. Terminals that fold lines when they become narrower take it
-// along, so clearing everything after it clears all that was drawn. The cursor is never hidden, as golem may be killed.
-type live struct {
-	// writing is held while the screen is written, so that a halted terminal (Ctrl-S) does not hold up the run.
-	// It is taken before mu.
-	writing sync.Mutex
-	frame   string // the text on the screen; "" for nothing
-	width   int    // that it was drawn for
+// Between frames, the cursor stays at the start of the first line. So ClearBelow erases the whole frame even after a
+// resize has rewrapped it. The cursor is never hidden, because golem may be killed before it could restore it.
+type liveView struct {
+	// writeMu is held while writing to the terminal. It is separate from mu, so that a suspended terminal (Ctrl-S) does
+	// not block the run. Lock it before mu.
+	writeMu    sync.Mutex
+	frame      string // the text that is currently on the screen
+	frameWidth int    // the terminal's width when frame was drawn
 
-	mu    sync.Mutex
-	out   io.Writer
-	style *plan.Printer
-	size  func() (columns, rows int)
-	now   func() time.Time
+	mu           sync.Mutex
+	out          io.Writer
+	style        *plan.Printer
+	terminalSize func() (columns, rows int)
+	now          func() time.Time
 
-	leaves []*liveLeaf
-	byName map[string]*liveLeaf
-	at     apply.Activity
-	stop   chan struct{}
+	leaves   []*liveLeaf
+	byName   map[string]*liveLeaf
+	activity apply.Activity
+	stop     chan struct{}
 }
 
-// A liveLeaf is one leaf's line.
+// A liveLeaf holds the progress of one leaf.
 type liveLeaf struct {
 	name        string
 	done, total int
 	outcome     state.Outcome // "" while it runs
 	failed      bool
-	attempt     int // of the current activity
-	together    int // glyphs that are being enacted together
-	began       time.Time
-	took        time.Duration
+	attempt     int // attempt number of the current activity
+	batchSize   int // number of glyphs that are being applied together
+	startedAt   time.Time
+	elapsed     time.Duration
 }
 
-func newLive(out io.Writer, style *plan.Printer, size func() (int, int)) *live {
-	return &live{out: out, style: style, size: size, now: time.Now, byName: map[string]*liveLeaf{}}
+func newLiveView(out io.Writer, style *plan.Printer, size func() (int, int)) *liveView {
+	return &liveView{out: out, style: style, terminalSize: size, now: time.Now, byName: map[string]*liveLeaf{}}
 }
 
-// event notes an event. The next tick draws it, so ten thousand events cost ten thousand additions.
-func (v *live) event(ev apply.Event) {
+// handleEvent updates a leaf's progress. Drawing is left to the ticker, so that events stay cheap.
+func (v *liveView) handleEvent(ev apply.Event) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.tick()
+	v.startRedrawing()
 	l := v.byName[ev.Leaf]
 	if ev.Type == "leaf_started" {
-		l = &liveLeaf{name: ev.Leaf, total: ev.Glyphs, began: v.now()}
+		l = &liveLeaf{name: ev.Leaf, total: ev.Glyphs, startedAt: v.now()}
 		v.byName[ev.Leaf], v.leaves = l, append(v.leaves, l)
 	}
 	if l == nil {
-		return // of a leaf that has nothing to do
+		return // the leaf has nothing to do
 	}
 	switch ev.Type {
 	case "enacting":
-		l.attempt, l.together = 1, ev.Glyphs
+		l.attempt, l.batchSize = 1, ev.Glyphs
 	case "checking", "triggered":
 		l.attempt = 1
 	case "enacted":
@@ -90,27 +90,26 @@ func (v *live) event(ev apply.Event) {
 	case "failed":
 		l.failed = true
 	case "leaf_ended":
-		l.outcome, l.took = plan.ShownOutcome(ev.Outcome, ev.UndoComplete), v.now().Sub(l.began)
+		l.outcome, l.elapsed = plan.ShownOutcome(ev.Outcome, ev.UndoComplete), v.now().Sub(l.startedAt)
 	}
 }
 
-// setActivity notes the run's current activity.
-func (v *live) setActivity(d apply.Activity) {
+func (v *liveView) setActivity(d apply.Activity) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.at = d
-	v.tick()
+	v.activity = d
+	v.startRedrawing()
 }
 
-// tick starts to draw the screen at regular times, if nothing does yet.
-func (v *live) tick() {
+// startRedrawing starts the goroutine that redraws the view, unless it is running. The caller must hold mu.
+func (v *liveView) startRedrawing() {
 	if v.stop != nil {
 		return
 	}
 	stop := make(chan struct{})
 	v.stop = stop
 	go func() {
-		ticker := time.NewTicker(drawEvery)
+		ticker := time.NewTicker(redrawInterval)
 		defer ticker.Stop()
 		for {
 			select {
@@ -124,38 +123,38 @@ func (v *live) tick() {
 }
 
 // clear takes the lines off the screen. The next event draws them again.
-func (v *live) clear() {
+func (v *liveView) clear() {
 	v.mu.Lock()
 	if v.stop != nil {
 		close(v.stop)
 		v.stop = nil
 	}
 	v.mu.Unlock()
-	v.writing.Lock()
-	defer v.writing.Unlock()
+	v.writeMu.Lock()
+	defer v.writeMu.Unlock()
 	if v.frame != "" {
 		_, _ = io.WriteString(v.out, ClearBelow)
 		v.frame = ""
 	}
 }
 
-// draw writes the lines if they differ from those on the screen. A screen that fails must not stop a run.
-func (v *live) draw(stop chan struct{}) {
-	v.writing.Lock()
-	defer v.writing.Unlock()
+// draw writes the frame if it has changed. Write errors are ignored, because they must not stop a run.
+func (v *liveView) draw(stop chan struct{}) {
+	v.writeMu.Lock()
+	defer v.writeMu.Unlock()
 	v.mu.Lock()
 	cleared := v.stop != stop
-	columns, rows := v.size()
-	lines := v.lines(columns, rows)
+	columns, rows := v.terminalSize()
+	lines := v.renderLines(columns, rows)
 	v.mu.Unlock()
 	if cleared {
 		return
 	}
 	frame := strings.Join(lines, "\r\n")
-	if frame == v.frame && columns == v.width {
+	if frame == v.frame && columns == v.frameWidth {
 		return
 	}
-	v.frame, v.width = frame, columns
+	v.frame, v.frameWidth = frame, columns
 	frame = ClearBelow + frame
 	if n := len(lines) - 1; n > 0 {
 		frame += fmt.Sprintf("\x1b[%dA", n)
@@ -163,14 +162,14 @@ func (v *live) draw(stop chan struct{}) {
 	_, _ = io.WriteString(v.out, frame+"\r")
 }
 
-// lines returns the lines to show, each narrower than the screen.
-func (v *live) lines(columns, rows int) []string {
+// renderLines returns the lines to show, each narrower than the screen.
+func (v *liveView) renderLines(columns, rows int) []string {
 	room := min(max(rows-1, 1), maxLiveLines)
 	leaves := v.leaves
-	current := v.byName[v.at.Leaf]
-	loose := current == nil && !v.at.Since.IsZero()
-	if loose {
-		room-- // a line of its own
+	current := v.byName[v.activity.Leaf]
+	isOutsideLeaf := current == nil && !v.activity.Since.IsZero()
+	if isOutsideLeaf {
+		room-- // an activity outside any leaf needs its own line
 	}
 	var hidden []*liveLeaf
 	if len(leaves) > room {
@@ -181,23 +180,23 @@ func (v *live) lines(columns, rows int) []string {
 	for _, l := range leaves {
 		width = max(width, runewidth.StringWidth(plan.LeafName(l.name)))
 	}
-	width = min(width, maxLeafName, columns/3)
+	width = min(width, maxLeafNameWidth, columns/3)
 	var lines []string
 	if len(hidden) > 0 && len(lines) < room {
-		lines = append(lines, v.line(columns, "·", before(hidden)))
+		lines = append(lines, v.renderLine(columns, "·", hiddenLeavesText(hidden)))
 	}
 	for _, l := range leaves {
-		mark, text := v.leaf(l, width, l == current)
-		lines = append(lines, v.line(columns, mark, text))
+		mark, text := v.renderLeaf(l, width, l == current)
+		lines = append(lines, v.renderLine(columns, mark, text))
 	}
-	if loose {
-		lines = append(lines, v.line(columns, "▸", strings.TrimLeft(length(v.now().Sub(v.at.Since))+"  ", " ")+v.activity(&liveLeaf{})))
+	if isOutsideLeaf {
+		lines = append(lines, v.renderLine(columns, "▸", strings.TrimLeft(formatElapsed(v.now().Sub(v.activity.Since))+"  ", " ")+v.activityText(&liveLeaf{})))
 	}
 	return lines
 }
 
-// line puts a mark before a text, and cuts it to the screen.
-func (v *live) line(columns int, mark, text string) string {
+// renderLine prefixes text with a coloured status symbol, and truncates it to the terminal's width.
+func (v *liveView) renderLine(columns int, mark, text string) string {
 	text = runewidth.Truncate(plan.Printable(text), max(columns-3, 1), "…")
 	switch mark {
 	case "✓":
@@ -210,11 +209,11 @@ func (v *live) line(columns int, mark, text string) string {
 	return strings.TrimRight(mark+" "+text, " ")
 }
 
-// before counts the leaves for which there is no room.
-func before(leaves []*liveLeaf) string {
+// hiddenLeavesText summarizes the leaves that do not fit on the screen.
+func hiddenLeavesText(leaves []*liveLeaf) string {
 	bad := 0
 	for _, l := range leaves {
-		if l.failed || l.outcome != "" && l.outcome != apply.Settled {
+		if l.failed || (l.outcome != "" && l.outcome != apply.Settled) {
 			bad++
 		}
 	}
@@ -225,8 +224,8 @@ func before(leaves []*liveLeaf) string {
 	return text
 }
 
-// leaf is a leaf's mark and line.
-func (v *live) leaf(l *liveLeaf, width int, current bool) (mark, text string) {
+// renderLeaf returns a leaf's status symbol and text.
+func (v *liveView) renderLeaf(l *liveLeaf, width int, current bool) (mark, text string) {
 	parts := []string{runewidth.FillRight(runewidth.Truncate(plan.LeafName(l.name), width, "…"), width)}
 	if l.total > 0 {
 		parts = append(parts, fmt.Sprintf("%d of %d", min(l.done, l.total), l.total))
@@ -245,19 +244,19 @@ func (v *live) leaf(l *liveLeaf, width int, current bool) (mark, text string) {
 		parts = append(parts, plan.Ended(l.outcome))
 	}
 	if current {
-		parts = append(parts, length(v.now().Sub(v.at.Since)), v.activity(l))
+		parts = append(parts, formatElapsed(v.now().Sub(v.activity.Since)), v.activityText(l))
 	} else if l.outcome != "" {
-		parts = append(parts, length(l.took))
+		parts = append(parts, formatElapsed(l.elapsed))
 	}
 	parts = slices.DeleteFunc(parts, func(s string) bool { return s == "" })
 	return mark, strings.Join(parts, "  ")
 }
 
-// activity describes the current activity in a few words.
-func (v *live) activity(l *liveLeaf) string {
-	text := apply.About(string(v.at.Key), cmp.Or(v.at.Command, v.at.What))
-	if v.at.Command == "" && v.at.What == "" && l.together > 1 {
-		text += fmt.Sprintf(" and %d more", l.together-1)
+// activityText describes the current activity in a few words.
+func (v *liveView) activityText(l *liveLeaf) string {
+	text := apply.About(string(v.activity.Key), cmp.Or(v.activity.Command, v.activity.What))
+	if v.activity.Command == "" && v.activity.What == "" && l.batchSize > 1 {
+		text += fmt.Sprintf(" and %d more", l.batchSize-1)
 	}
 	if l.attempt > 1 {
 		text = fmt.Sprintf("attempt %d: %s", l.attempt, text)
@@ -265,8 +264,8 @@ func (v *live) activity(l *liveLeaf) string {
 	return text
 }
 
-// length writes a length of time; "" for less than a second.
-func length(d time.Duration) string {
+// formatElapsed formats d in whole seconds, or as "" if it is less than a second.
+func formatElapsed(d time.Duration) string {
 	if d < time.Second {
 		return ""
 	}

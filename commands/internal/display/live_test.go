@@ -20,8 +20,8 @@ import (
 
 // liveAt is a live view of so many columns and rows that draws nothing by itself, at a
 // time that stands still.
-func liveAt(columns, rows int) *live {
-	v := newLive(io.Discard, plan.NewPrinter(io.Discard, plan.Style{}), func() (int, int) { return columns, rows })
+func liveAt(columns, rows int) *liveView {
+	v := newLiveView(io.Discard, plan.NewPrinter(io.Discard, plan.Style{}), func() (int, int) { return columns, rows })
 	at := time.Unix(1_000_000, 0)
 	v.now = func() time.Time { return at }
 	v.stop = make(chan struct{})
@@ -29,27 +29,27 @@ func liveAt(columns, rows int) *live {
 }
 
 // later lets time pass.
-func (v *live) later(d time.Duration) {
+func (v *liveView) later(d time.Duration) {
 	at := v.now().Add(d)
 	v.now = func() time.Time { return at }
 }
 
 // begin is what a run is at from now on.
-func (v *live) begin(leaf, key, what, command string) {
+func (v *liveView) begin(leaf, key, what, command string) {
 	v.setActivity(apply.Activity{Leaf: leaf, Key: scrolls.Key(key), What: what, Command: command, Since: v.now()})
 }
 
-func (v *live) events(all ...apply.Event) {
+func (v *liveView) events(all ...apply.Event) {
 	for _, ev := range all {
-		v.event(ev)
+		v.handleEvent(ev)
 	}
 }
 
 // shows fails unless the screen is these lines.
-func (v *live) shows(t *testing.T, when string, want ...string) {
+func (v *liveView) shows(t *testing.T, when string, want ...string) {
 	t.Helper()
-	columns, rows := v.size()
-	got := v.lines(columns, rows)
+	columns, rows := v.terminalSize()
+	got := v.renderLines(columns, rows)
 	if !slices.Equal(got, want) {
 		t.Errorf("%s it shows\n%s\nwant\n%s", when, strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
@@ -111,7 +111,7 @@ func TestLinesFitAnyTerminal(t *testing.T) {
 			v.events(apply.Event{Type: "leaf_started", Leaf: "now", Glyphs: 2})
 			for _, leaf := range []string{"now", "none"} {
 				v.begin(leaf, "file:/"+long, long, "")
-				lines := v.lines(columns, rows)
+				lines := v.renderLines(columns, rows)
 				if len(lines) >= rows || len(lines) > maxLiveLines {
 					t.Errorf("%d lines on %d rows", len(lines), rows)
 				}
@@ -166,10 +166,10 @@ func (w *writes) last() string {
 func TestTenThousandGlyphsAreDrawnTenTimesASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		screen := &writes{}
-		v := newLive(screen, plan.NewPrinter(io.Discard, plan.Style{}), func() (int, int) { return 80, 24 })
-		v.event(apply.Event{Type: "leaf_started", Leaf: "big", Glyphs: 10_000})
+		v := newLiveView(screen, plan.NewPrinter(io.Discard, plan.Style{}), func() (int, int) { return 80, 24 })
+		v.handleEvent(apply.Event{Type: "leaf_started", Leaf: "big", Glyphs: 10_000})
 		for range 10_000 {
-			v.event(apply.Event{Type: "enacted", Leaf: "big"})
+			v.handleEvent(apply.Event{Type: "enacted", Leaf: "big"})
 			time.Sleep(100 * time.Microsecond)
 		}
 		drawn := len(screen.sofar())
@@ -200,10 +200,10 @@ func TestTenThousandGlyphsAreDrawnTenTimesASecond(t *testing.T) {
 func TestAStepsSecondsAreDrawn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		screen := &writes{}
-		v := newLive(screen, plan.NewPrinter(io.Discard, plan.Style{}), func() (int, int) { return 80, 24 })
-		v.event(apply.Event{Type: "leaf_started", Leaf: "a", Glyphs: 1})
+		v := newLiveView(screen, plan.NewPrinter(io.Discard, plan.Style{}), func() (int, int) { return 80, 24 })
+		v.handleEvent(apply.Event{Type: "leaf_started", Leaf: "a", Glyphs: 1})
 		v.setActivity(apply.Activity{Leaf: "a", Command: "apt-get install a", Since: time.Now()})
-		time.Sleep(10*time.Second + drawEvery)
+		time.Sleep(10*time.Second + redrawInterval)
 		v.clear()
 		if n := len(screen.sofar()); n != 12 { // at once, ten seconds, and the clearing
 			t.Errorf("ten seconds are drawn %d times", n)
@@ -218,11 +218,11 @@ func TestAStepsSecondsAreDrawn(t *testing.T) {
 func TestAHaltedTerminalDoesNotHoldUpTheRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, w := io.Pipe()
-		v := newLive(w, plan.NewPrinter(io.Discard, plan.Style{}), func() (int, int) { return 80, 24 })
-		v.event(apply.Event{Type: "leaf_started", Leaf: "a", Glyphs: 2})
+		v := newLiveView(w, plan.NewPrinter(io.Discard, plan.Style{}), func() (int, int) { return 80, 24 })
+		v.handleEvent(apply.Event{Type: "leaf_started", Leaf: "a", Glyphs: 2})
 		time.Sleep(time.Second)
 		synctest.Wait() // a frame is being written, and nobody reads
-		v.event(apply.Event{Type: "enacted", Leaf: "a"})
+		v.handleEvent(apply.Event{Type: "enacted", Leaf: "a"})
 		v.setActivity(apply.Activity{Leaf: "a", Key: "file:/x", Since: time.Now()})
 		go func() { _, _ = io.Copy(io.Discard, r) }()
 		v.clear()

@@ -9,7 +9,7 @@ import (
 	"golem/plan"
 )
 
-// TerminalSize returns the size of a terminal, or the usual one if it does not say.
+// TerminalSize returns the size of a terminal, or 80 by 24 if that is unknown.
 func TerminalSize(f *os.File) (columns, rows int) {
 	got, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
 	if err != nil || got.Col == 0 || got.Row == 0 {
@@ -18,7 +18,7 @@ func TerminalSize(f *os.File) (columns, rows int) {
 	return int(got.Col), int(got.Row)
 }
 
-// Sentence is a text for tell: one line, which a terminal has wrapped between words.
+// Sentence returns a function that prints text, escaped and wrapped to the terminal's width.
 func Sentence(text string) func(*plan.Printer) error {
 	return func(out *plan.Printer) error {
 		return out.Printf("%s\n", strings.Join(plan.Wrap(plan.Printable(text), out.Columns(0)), "\n"))

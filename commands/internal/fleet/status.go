@@ -38,17 +38,17 @@ func (f *Fleet) Status(ctx context.Context) (int, error) {
 		return code, err
 	}
 	f.sayWarnings(f.parts)
-	return code, status.FleetText(f.Screen.Printer(), hosts, f.nextStep)
+	return code, status.PrintFleet(f.Screen.Printer(), hosts, f.nextStep)
 }
 
 func (f *Fleet) statusOf(p *part) *status.Host {
 	if failures := f.failures(p, true); len(failures) > 0 {
-		return status.Unanswered(failures[0].Cause, cmp.Or(failures[0].Hint, "golem status"))
+		return status.UnreachableHost(failures[0].Cause, cmp.Or(failures[0].Hint, "golem status"))
 	}
 	var h status.Host
 	if err := json.Unmarshal(p.first.output(), &h); err != nil || h.Time.IsZero() {
 		p.err = errNonsense
-		return status.Unanswered(p.err.Error(), "")
+		return status.UnreachableHost(p.err.Error(), "")
 	}
 	return &h
 }
@@ -59,7 +59,7 @@ func (f *Fleet) nextStep(next string, hosts []int) string {
 		return "golem " + f.Naming + " " + rest
 	}
 	var parts []*part
-	for _, i := range hosts[:min(len(hosts), status.MostNamed)] {
+	for _, i := range hosts[:min(len(hosts), status.MaxHostNames)] {
 		parts = append(parts, f.parts[i])
 	}
 	switch program, rest, _ := strings.Cut(next, " "); program {

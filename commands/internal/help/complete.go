@@ -15,62 +15,63 @@ import (
 	"golem/state"
 )
 
-// Shells are those that golem has a script for. The scripts are golem's own.
-// Those of the library cut a word at its first colon, which every key has.
-// They also let bash expand what they are given, so that a file's name in the journal could run a command.
+// Shells lists the shells that golem has a completion script for.
+//
+// golem does not use the scripts of urfave/cli. They cut a word at its first colon, which every key contains. They also
+// let bash expand the candidates, so a file name in the journal could run a command.
 var Shells = []string{"bash", "zsh", "fish"}
 
 // A Completion is a word that the shell may offer, with its description.
 type Completion struct{ Word, Description string }
 
-// A commandLine is a command line so far.
+// A commandLine is the parsed state of a partly typed command line.
 type commandLine struct {
-	at    *cli.Command
-	flags []cli.Flag // that are understood here
-	given map[string]string
-	open  JournalOpener
-	words []string // arguments before the one that is typed
-	last  string   // the typed part of that
-	value string   // the flag whose value is typed; "" for none
-	stop  bool     // "--" was typed: no more flags
+	command     *cli.Command
+	flags       []cli.Flag // the flags that command accepts
+	flagValues  map[string]string
+	openJournal JournalOpener
+	args        []string // the positional arguments before the word being completed
+	prefix      string   // the typed part of the word being completed
+	pendingFlag string   // the flag that still expects its value, or ""
+	flagsEnded  bool     // "--" was seen
 }
 
 // A JournalOpener opens the journal that the values of --root and --state name.
 type JournalOpener func(root, journal string) (*state.Reader, error)
 
-// FirstUnknown returns the first word of args that should be a command and is none, with the command that it follows.
-// It returns nil if there is no such word, or if an unknown flag comes first.
+// FirstUnknown returns the first unknown subcommand in args, with its parent command. It returns nil if there is none,
+// or if an unknown flag comes first.
 func FirstUnknown(root *cli.Command, args []string) (*cli.Command, string) {
-	t := &commandLine{at: root, flags: root.Flags, given: map[string]string{}}
+	t := &commandLine{command: root, flags: root.Flags, flagValues: map[string]string{}}
 	for _, word := range args {
-		if name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "="); t.value == "" && strings.HasPrefix(word, "-") &&
+		if name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "="); t.pendingFlag == "" && strings.HasPrefix(word, "-") &&
 			!slices.ContainsFunc(t.flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) }) {
 			return nil, ""
 		}
-		if t.take(word); len(t.words) > 0 && len(t.at.Commands) > 0 {
-			return t.at, word
+		if t.consume(word); len(t.args) > 0 && len(t.command.Commands) > 0 {
+			return t.command, word
 		}
 	}
 	return nil, ""
 }
 
-// Complete lists the completions of the last word. given has the values of flags that stand before the words.
+// Complete returns the completions of the last word. given holds the values of flags that precede words.
 func Complete(root *cli.Command, given map[string]string, words []string, open JournalOpener) []Completion {
 	if len(words) == 0 {
 		words = []string{""}
 	}
-	t := &commandLine{at: root, flags: root.Flags, given: given, open: open}
+	t := &commandLine{command: root, flags: root.Flags, flagValues: given, openJournal: open}
 	last := words[len(words)-1]
 	for _, word := range words[:len(words)-1] {
-		t.take(word)
+		t.consume(word)
 	}
 	lead := ""
-	if name, typed, ok := strings.Cut(last, "="); ok && t.value == "" && strings.HasPrefix(last, "--") && !t.stop {
-		t.value, lead, last = strings.TrimPrefix(name, "--"), name+"=", typed
+	if name, typed, ok := strings.Cut(last, "="); ok && t.pendingFlag == "" && strings.HasPrefix(last, "--") && !t.flagsEnded {
+		t.pendingFlag, lead, last = strings.TrimPrefix(name, "--"), name+"=", typed
 	}
-	t.last = last
+	t.prefix = last
 	var fit []Completion
-	for _, o := range t.offers(last) {
+	for _, o := range t.candidates(last) {
 		if strings.HasPrefix(o.Word, last) && plan.Printable(o.Word) == o.Word {
 			fit = append(fit, Completion{lead + o.Word, plan.Printable(o.Description)})
 		}
@@ -78,47 +79,47 @@ func Complete(root *cli.Command, given map[string]string, words []string, open J
 	return fit
 }
 
-// take takes in a whole word of the command line.
-func (t *commandLine) take(word string) {
+// consume parses one complete word of the command line.
+func (t *commandLine) consume(word string) {
 	switch {
-	case t.value != "":
-		t.given[t.value], t.value = word, ""
-	case word == "--" && !t.stop:
-		t.stop = true
-	case strings.HasPrefix(word, "-") && word != "-" && !t.stop:
+	case t.pendingFlag != "":
+		t.flagValues[t.pendingFlag], t.pendingFlag = word, ""
+	case word == "--" && !t.flagsEnded:
+		t.flagsEnded = true
+	case strings.HasPrefix(word, "-") && word != "-" && !t.flagsEnded:
 		name, value, has := strings.Cut(strings.TrimLeft(word, "-"), "=")
 		if has {
-			t.given[name] = value
+			t.flagValues[name] = value
 			return
 		}
 		i := slices.IndexFunc(t.flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
 		if i >= 0 && t.flags[i].(cli.DocGenerationFlag).TakesValue() {
-			t.value = name
+			t.pendingFlag = name
 		}
-	case word == "help" && len(t.words) == 0 && t.at.Root() == t.at: // of a command
-	case len(t.words) == 0 && t.at.Command(word) != nil:
-		t.at = t.at.Command(word)
-		t.flags = append(slices.Clone(t.at.Flags), t.flags...)
+	case word == "help" && len(t.args) == 0 && t.command.Root() == t.command: // complete "help X" like "X"
+	case len(t.args) == 0 && t.command.Command(word) != nil:
+		t.command = t.command.Command(word)
+		t.flags = append(slices.Clone(t.command.Flags), t.flags...)
 	default:
-		t.words = append(t.words, word)
+		t.args = append(t.args, word)
 	}
 }
 
-// offers lists all completions at this place, whatever is typed of the word.
-func (t *commandLine) offers(last string) []Completion {
+// candidates returns all completions for the current position, without filtering them by prefix.
+func (t *commandLine) candidates(last string) []Completion {
 	var all []Completion
 	switch {
-	case t.value != "":
-		return t.values(t.value)
-	case strings.HasPrefix(last, "-") && !t.stop:
-		for _, f := range heeded("golem "+t.at.Name, t.flags) {
+	case t.pendingFlag != "":
+		return t.completeFlagValue(t.pendingFlag)
+	case strings.HasPrefix(last, "-") && !t.flagsEnded:
+		for _, f := range relevantFlags("golem "+t.command.Name, t.flags) {
 			all = append(all, Completion{"--" + f.Names()[0], strings.ReplaceAll(f.(cli.DocGenerationFlag).GetUsage(), "`", "")})
 		}
 		return append(all, Completion{"--help", "show help"})
-	case len(t.words) > 0 || len(t.at.Commands) == 0:
-		return t.arguments()
+	case len(t.args) > 0 || len(t.command.Commands) == 0:
+		return t.completeArgument()
 	}
-	for _, c := range t.at.Commands {
+	for _, c := range t.command.Commands {
 		if !c.Hidden {
 			all = append(all, Completion{c.Name, c.Usage})
 		}
@@ -126,29 +127,28 @@ func (t *commandLine) offers(last string) []Completion {
 	return all
 }
 
-// values lists the completions of a flag's value.
-func (t *commandLine) values(flag string) []Completion {
+func (t *commandLine) completeFlagValue(flag string) []Completion {
 	switch {
 	case flag == "target", flag == "exclude":
-		return append(t.read(keys), t.read(leaves)...)
-	case flag == "to" && t.at.Name == "rollback", flag == "against":
-		return t.read(t.revisions)
+		return append(t.completeFromJournal(completeKeys), t.completeFromJournal(completeLeaves)...)
+	case flag == "to" && t.command.Name == "rollback", flag == "against":
+		return t.completeFromJournal(t.completeRevisions)
 	case flag == "name":
-		return t.read(lineages)
+		return t.completeFromJournal(completeLineages)
 	case flag == "format":
 		return []Completion{{string(plan.Mermaid), "for Markdown"}, {string(plan.Dot), "for Graphviz"}}
 	}
 	return nil
 }
 
-// arguments lists the completions of an argument, by the command and its place.
-func (t *commandLine) arguments() []Completion {
+// completeArgument returns the completions of a positional argument, which depend on the command and the position.
+func (t *commandLine) completeArgument() []Completion {
 	var all []Completion
-	switch place := fmt.Sprintf("%s %d", strings.TrimPrefix(t.at.FullName(), "golem "), len(t.words)); place {
+	switch place := fmt.Sprintf("%s %d", strings.TrimPrefix(t.command.FullName(), "golem "), len(t.args)); place {
 	case "explain 0", "adopt 0":
 		for _, kind := range reconcilers.All {
 			if kind.NoAdopt == "" || place == "explain 0" {
-				all = append(all, Completion{kind.Name, gist(kind)})
+				all = append(all, Completion{kind.Name, kindSummary(kind)})
 			}
 		}
 		if place == "explain 0" {
@@ -170,20 +170,21 @@ func (t *commandLine) arguments() []Completion {
 			all = append(all, Completion{shell, ""})
 		}
 	case "show 0":
-		return t.read(t.revisions)
+		return t.completeFromJournal(t.completeRevisions)
 	case "state show 0", "state forget 0", "state move 0":
-		return t.read(keys)
+		return t.completeFromJournal(completeKeys)
 	case "state move 1", "state rename 0":
-		return t.read(lineages)
+		return t.completeFromJournal(completeLineages)
 	case "backups show 0", "backups restore 0", "backups delete 0", "kept show 0", "kept restore 0":
-		return t.read(backups)
+		return t.completeFromJournal(completeBackups)
 	}
 	return all
 }
 
-// read lists things that the journal has. If it cannot be read, there are none: a shell has no place for errors.
-func (t *commandLine) read(list func(*state.Reader, *state.Snapshot) []Completion) []Completion {
-	r, err := t.open(t.given["root"], t.given["state"])
+// completeFromJournal opens the journal and calls list. It returns nil on an error, because completion cannot show
+// errors.
+func (t *commandLine) completeFromJournal(list func(*state.Reader, *state.Snapshot) []Completion) []Completion {
+	r, err := t.openJournal(t.flagValues["root"], t.flagValues["state"])
 	if err != nil {
 		return nil
 	}
@@ -195,14 +196,14 @@ func (t *commandLine) read(list func(*state.Reader, *state.Snapshot) []Completio
 	return list(r, snap)
 }
 
-func keys(_ *state.Reader, snap *state.Snapshot) (all []Completion) {
+func completeKeys(_ *state.Reader, snap *state.Snapshot) (all []Completion) {
 	for _, a := range snap.Applied {
 		all = append(all, Completion{string(a.Key), a.Lineage})
 	}
 	return all
 }
 
-func leaves(_ *state.Reader, snap *state.Snapshot) (all []Completion) {
+func completeLeaves(_ *state.Reader, snap *state.Snapshot) (all []Completion) {
 	for _, a := range snap.Applied {
 		for _, leaf := range a.Leaves() {
 			if o := (Completion{leaf, "a leaf of " + a.Lineage}); !slices.Contains(all, o) {
@@ -213,19 +214,19 @@ func leaves(_ *state.Reader, snap *state.Snapshot) (all []Completion) {
 	return all
 }
 
-func lineages(_ *state.Reader, snap *state.Snapshot) (all []Completion) {
+func completeLineages(_ *state.Reader, snap *state.Snapshot) (all []Completion) {
 	for _, name := range slices.Sorted(maps.Keys(snap.Lineages)) {
 		all = append(all, Completion{name, fmt.Sprintf("revision %d", snap.Lineages[name].Revision)})
 	}
 	return all
 }
 
-func (t *commandLine) revisions(r *state.Reader, _ *state.Snapshot) (all []Completion) {
-	revisions, _ := r.Revisions(t.given["name"])
+func (t *commandLine) completeRevisions(r *state.Reader, _ *state.Snapshot) (all []Completion) {
+	revisions, _ := r.Revisions(t.flagValues["name"])
 	several := slices.ContainsFunc(revisions, func(rev *state.Revision) bool { return rev.Lineage != revisions[0].Lineage })
 	for _, rev := range revisions {
 		word := strconv.Itoa(rev.Number)
-		if several && t.at.Name == "show" || strings.Contains(t.last, "@") {
+		if (several && t.command.Name == "show") || strings.Contains(t.prefix, "@") {
 			word = rev.Lineage + "@" + word
 		}
 		all = append(all, Completion{word, fmt.Sprintf("%s, %s", rev.Lineage, rev.Run.Started.Local().Format("2006-01-02 15:04"))})
@@ -233,7 +234,7 @@ func (t *commandLine) revisions(r *state.Reader, _ *state.Snapshot) (all []Compl
 	return all
 }
 
-func backups(r *state.Reader, _ *state.Snapshot) (all []Completion) {
+func completeBackups(r *state.Reader, _ *state.Snapshot) (all []Completion) {
 	kept, _ := r.KeptList()
 	for _, k := range kept {
 		all = append(all, Completion{strconv.FormatInt(k.ID, 10), k.Path})

@@ -160,24 +160,24 @@ var examples = []struct {
 	{"golem version", []string{"golem version"}},
 }
 
-// shownExamples is how the templates of help show them.
-const shownExamples = "{{with .Metadata.examples}}\n\nEXAMPLES:{{range .}}\n   {{.}}{{end}}{{end}}"
+// examplesTemplate is the EXAMPLES section of the help templates.
+const examplesTemplate = "{{with .Metadata.examples}}\n\nEXAMPLES:{{range .}}\n   {{.}}{{end}}{{end}}"
 
 func init() {
 	before := func(template, section string) string {
-		return strings.Replace(template, "{{if "+section, shownExamples+"{{if "+section, 1)
+		return strings.Replace(template, "{{if "+section, examplesTemplate+"{{if "+section, 1)
 	}
 	cli.RootCommandHelpTemplate = before(cli.RootCommandHelpTemplate, ".VisibleCommands}}\n\nCOMMANDS")
-	cli.RootCommandHelpTemplate = strings.Replace(cli.RootCommandHelpTemplate, "\n\nCOMMANDS:{{template \"visibleCommandCategoryTemplate\" .}}", shownGroups, 1)
+	cli.RootCommandHelpTemplate = strings.Replace(cli.RootCommandHelpTemplate, "\n\nCOMMANDS:{{template \"visibleCommandCategoryTemplate\" .}}", groupsTemplate, 1)
 	cli.SubcommandHelpTemplate = before(cli.SubcommandHelpTemplate, ".VisibleCommands}}\n\nCOMMANDS")
 	cli.CommandHelpTemplate = before(cli.CommandHelpTemplate, ".VisibleFlagCategories}}")
 }
 
-// helpWidth is that of a terminal, without the indentation of a description.
+// helpWidth is the standard terminal width minus the indentation of a description.
 const helpWidth = 80 - 3
 
-// folded lays out a description for a terminal. What begins on a line of its own, after the end of a sentence, still does.
-func folded(text string) string {
+// wrapDescription rewraps text to helpWidth. It keeps blank lines, and line breaks after a full stop or a colon.
+func wrapDescription(text string) string {
 	var lines []string
 	for i, line := range strings.Split(text, "\n") {
 		if last := len(lines) - 1; i > 0 && line != "" && lines[last] != "" && !strings.ContainsAny(lines[last][len(lines[last])-1:], ".:") {
@@ -189,9 +189,9 @@ func folded(text string) string {
 	return ansi.Wordwrap(strings.Join(lines, "\n"), helpWidth, "")
 }
 
-// AddExamples gives a command, and all beneath it, its examples, and lays out their descriptions.
+// AddExamples attaches the examples to c and all its subcommands, and wraps their descriptions.
 func AddExamples(c *cli.Command, name string) {
-	c.Description = folded(c.Description)
+	c.Description = wrapDescription(c.Description)
 	for _, e := range examples {
 		if e.command == name {
 			c.Metadata = map[string]any{"examples": e.lines}

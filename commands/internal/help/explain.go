@@ -15,14 +15,15 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// Explain returns the text on a kind, a word of the language, a topic, a module of golem add, or a function; "" for any other name.
+// Explain returns the documentation of a kind, a keyword, a topic, a module or a function. It returns "" for any other
+// name.
 func Explain(name string) (string, error) {
 	if reconcilers.KindOf(name) != nil {
 		return Page("kinds/" + name + ".md")
 	}
 	if heading := LanguageWords()[name]; heading != "" {
 		language, err := Page("language.md")
-		return section(language, heading), err
+		return extractSection(language, heading), err
 	}
 	if topic, ok := topics()[name]; ok {
 		return topic.text()
@@ -34,8 +35,7 @@ func Explain(name string) (string, error) {
 	return scrolls.ExplainFunction(name), err
 }
 
-// LanguageWords are those of the language that explain knows beside the kinds, each with the heading that it stands under in
-// docs/language.md.
+// LanguageWords maps each keyword that golem explain knows to its heading in docs/language.md.
 func LanguageWords() map[string]string {
 	return map[string]string{
 		"scroll": "Scrolls and leaves", "leaf": "Scrolls and leaves", "needs": "Scrolls and leaves", "module": "Modules", "source": "Modules",
@@ -46,20 +46,20 @@ func LanguageWords() map[string]string {
 	}
 }
 
-// Page is one of the pages in docs, without the comments that are for its tests.
+// Page returns an embedded docs page, without the HTML comments for tests and generators.
 func Page(name string) (string, error) {
 	text, err := docs.Files.ReadFile(name)
 	if err != nil {
 		return "", fmt.Errorf("explain: %w", err)
 	}
-	return strings.TrimLeft(madeMark().ReplaceAllString(string(text), ""), "\n"), nil
+	return strings.TrimLeft(toolCommentPattern().ReplaceAllString(string(text), ""), "\n"), nil
 }
 
-// madeMark is a comment that says how a part of a page was made or is tested.
-var madeMark = pattern.Of(`(?m)^<!-- (Made from .*|/?functions|(run|file): .*) -->\n|<!-- (Test|script )\S+ --> ?`)
+// toolCommentPattern matches the HTML comments that mark generated or tested parts of a page.
+var toolCommentPattern = pattern.Of(`(?m)^<!-- (Made from .*|/?functions|(run|file): .*) -->\n|<!-- (Test|script )\S+ --> ?`)
 
-// section is the part of a page under a heading, with the headings below it.
-func section(page, heading string) string {
+// extractSection returns the section of page under a second-level heading, including its subsections.
+func extractSection(page, heading string) string {
 	_, text, _ := strings.Cut(page, "\n## "+heading+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	return "# " + heading + "\n" + strings.TrimRight(text, "\n") + "\n"
@@ -76,7 +76,7 @@ func ListKinds(out *plan.Printer, columns int) error {
 		beside = max(columns-width-2, 20)
 	}
 	for _, kind := range reconcilers.All {
-		lines := plan.Wrap(gist(kind)+".", beside)
+		lines := plan.Wrap(kindSummary(kind)+".", beside)
 		if err := out.Printf("%-*s  %s\n", width, kind.Name, strings.Join(lines, "\n"+strings.Repeat(" ", width+2))); err != nil {
 			return err
 		}
@@ -95,8 +95,8 @@ func ListKinds(out *plan.Printer, columns int) error {
 	return out.Printf("\n%s\n", strings.Join(plan.Wrap(text, columns), "\n"))
 }
 
-// gist is the first sentence about a kind, without its stop.
-func gist(kind *port.Kind) string {
+// kindSummary returns the first sentence of a kind's documentation, without the full stop.
+func kindSummary(kind *port.Kind) string {
 	first, _, _ := strings.Cut(kind.Doc, ". ")
 	return strings.TrimSuffix(strings.ReplaceAll(first, "`", ""), ".")
 }

@@ -11,8 +11,8 @@ const About = `A scroll is an HCL file, or a directory of them, that says what a
 should have: files, packages, services, users. golem shows a plan, applies
 it, and keeps each original for the undo. To begin: golem explain tutorial`
 
-// shownGroups takes the place of the library's list of commands, which can order groups only by the alphabet.
-const shownGroups = "{{range .CommandGroups}}\n\n{{.Heading}}:{{range .Commands}}\n   {{printf \"%-10s\" .Name}}  {{.Usage}}{{end}}{{end}}"
+// groupsTemplate replaces urfave/cli's list of commands, which can only sort groups alphabetically.
+const groupsTemplate = "{{range .CommandGroups}}\n\n{{.Heading}}:{{range .Commands}}\n   {{printf \"%-10s\" .Name}}  {{.Usage}}{{end}}{{end}}"
 
 // A commandGroup is one list of commands in golem's own help.
 type commandGroup struct {
@@ -20,8 +20,8 @@ type commandGroup struct {
 	Commands []*cli.Command
 }
 
-// CommandGroups returns the visible commands by task, the daily ones first. The last group has all that no other names.
-func (d described) CommandGroups() []commandGroup {
+// CommandGroups groups the visible commands by task, most used first. The last group holds all remaining commands.
+func (d templateCommand) CommandGroups() []commandGroup {
 	rest := d.VisibleCommands()
 	take := func(heading string, names ...string) commandGroup {
 		group := commandGroup{Heading: heading}

@@ -7,11 +7,11 @@ import (
 	"github.com/urfave/cli/v3"
 )
 
-// hostFlags name other hosts. Every command accepts them, so that an alias may have them.
+// hostFlags are the flags for remote hosts. Every command accepts them, so that a shell alias can include them.
 var hostFlags = []string{"on", "inventory", "sudo", "parallel"}
 
-// heededHostFlags lists the commands that heed only some of hostFlags, with those.
-var heededHostFlags = map[string][]string{
+// supportedHostFlags lists the hostFlags that each command uses. A command without an entry uses all of them.
+var supportedHostFlags = map[string][]string{
 	"golem add": nil, "golem fmt": nil, "golem explain": nil, "golem schema": nil, "golem report": nil, "golem completion": nil, "golem version": nil,
 	"golem lsp":      {"inventory"},
 	"golem validate": {"on", "inventory"},
@@ -20,26 +20,26 @@ var heededHostFlags = map[string][]string{
 	"golem console":  {"on", "inventory", "sudo"},
 }
 
-// heeded returns the flags without those of hostFlags that mean nothing to a command of this full name.
-func heeded(command string, flags []cli.Flag) []cli.Flag {
-	own, limited := heededHostFlags[command]
+// relevantFlags returns flags without the hostFlags that the command ignores. command is a full name, like "golem fmt".
+func relevantFlags(command string, flags []cli.Flag) []cli.Flag {
+	own, limited := supportedHostFlags[command]
 	return slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool {
 		return limited && slices.Contains(hostFlags, f.Names()[0]) && !slices.Contains(own, f.Names()[0])
 	})
 }
 
-// Print prints --help as the library does, but without the flags that a command does not heed.
+// Print prints --help like urfave/cli, but omits the flags that the command ignores.
 func Print(w io.Writer, template string, data any) {
 	if c, ok := data.(*cli.Command); ok {
-		data = described{c}
+		data = templateCommand{c}
 	}
 	cli.DefaultPrintHelp(w, template, data)
 }
 
-// A described is a command as the library's templates see it.
-type described struct{ *cli.Command }
+// A templateCommand wraps a command to add and override the methods that the help templates call.
+type templateCommand struct{ *cli.Command }
 
 // VisiblePersistentFlags returns the flags under GLOBAL OPTIONS.
-func (d described) VisiblePersistentFlags() []cli.Flag {
-	return heeded(d.FullName(), d.Command.VisiblePersistentFlags())
+func (d templateCommand) VisiblePersistentFlags() []cli.Flag {
+	return relevantFlags(d.FullName(), d.Command.VisiblePersistentFlags())
 }

@@ -6,13 +6,13 @@ import (
 	"golem/plan"
 )
 
-// LayOutPage lays out a kind's page for a terminal: paragraphs and lists are wrapped between words, and each row of a
-// table is an entry of its own.
+// LayOutPage formats a Markdown page for a terminal. It wraps paragraphs and lists, and turns each table row into an
+// indented entry.
 func LayOutPage(page string, width int) string {
 	var out, block []string
 	flush := func() {
 		if len(block) > 0 {
-			out, block = append(out, laidOut(strings.Join(block, " "), width)), nil
+			out, block = append(out, wrapBlock(strings.Join(block, " "), width)), nil
 		}
 	}
 	fenced, hasDefaults := false, false
@@ -28,7 +28,7 @@ func LayOutPage(page string, width int) string {
 			out = append(out, line)
 		case strings.HasPrefix(line, "| "):
 			flush()
-			out = append(out, row(line, width, hasDefaults)...)
+			out = append(out, formatTableRow(line, width, hasDefaults)...)
 		case strings.HasPrefix(line, "|-"):
 			hasDefaults = i > 0 && strings.Contains(lines[i-1], "| default |")
 		case strings.HasPrefix(line, "- "):
@@ -42,22 +42,22 @@ func LayOutPage(page string, width int) string {
 	return strings.Join(out, "\n") + "\n"
 }
 
-// laidOut wraps a paragraph, or an item of a list.
-func laidOut(text string, width int) string {
+// wrapBlock wraps a paragraph, or an item of a list.
+func wrapBlock(text string, width int) string {
 	if item, ok := strings.CutPrefix(text, "- "); ok {
-		return "- " + hanging(item, width, 2)
+		return "- " + hangingIndent(item, width, 2)
 	}
-	return hanging(text, width, 0)
+	return hangingIndent(text, width, 0)
 }
 
-// hanging wraps a text that begins at a column, and goes on there.
-func hanging(text string, width, column int) string {
+// hangingIndent wraps text, and indents all lines after the first to column.
+func hangingIndent(text string, width, column int) string {
 	return strings.Join(plan.Wrap(text, width-column), "\n"+strings.Repeat(" ", column))
 }
 
-// row lays out a row of a table, like an argument: its name with the short cells, and beneath them the last one, which
-// says what it is. The table's head names nothing in code, and has no last cell: it is left out.
-func row(line string, width int, hasDefaults bool) []string {
+// formatTableRow puts a row's name and short cells on one line, and its last cell, the description, below. It skips a
+// header row, which it recognizes by an empty last cell and a first cell without backticks.
+func formatTableRow(line string, width int, hasDefaults bool) []string {
 	cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "| "), "|"), " | ")
 	last := strings.TrimSpace(cells[len(cells)-1])
 	if last == "" && !strings.HasPrefix(cells[0], "`") {
@@ -77,7 +77,7 @@ func row(line string, width int, hasDefaults bool) []string {
 		}
 	}
 	if last == "" {
-		return []string{hanging(head, width, 4)}
+		return []string{hangingIndent(head, width, 4)}
 	}
-	return []string{hanging(head, width, 4), "    " + hanging(last, width, 4)}
+	return []string{hangingIndent(head, width, 4), "    " + hangingIndent(last, width, 4)}
 }

@@ -13,23 +13,23 @@ import (
 
 type object = map[string]any
 
-// Schema is a scroll as JSON would have it: a property for each kind, in it one for each label.
+// Schema returns the JSON Schema of a scroll: one property per kind, and within it one property per label.
 func Schema() object {
 	kinds, defs := object{}, object{}
 	for _, kind := range reconcilers.All {
-		kinds[kind.Name] = object{"description": gist(kind) + ".", "type": "object", "additionalProperties": object{"$ref": "#/$defs/" + kind.Name}}
+		kinds[kind.Name] = object{"description": kindSummary(kind) + ".", "type": "object", "additionalProperties": object{"$ref": "#/$defs/" + kind.Name}}
 		args, required := object{}, []string{}
 		for _, attr := range kind.Attrs {
 			arg := schemaOf(attr.Type)
-			if arg["description"] = plainText(attr.Doc); attr.Default != "" {
-				arg["description"] = plainText(attr.Doc + " By default: " + attr.Default + ".")
+			if arg["description"] = stripBackticks(attr.Doc); attr.Default != "" {
+				arg["description"] = stripBackticks(attr.Doc + " By default: " + attr.Default + ".")
 			}
 			args[attr.Name] = arg
 			if attr.Required && attr.Name != kind.LabelAttr {
 				required = append(required, attr.Name)
 			}
 		}
-		def := object{"description": plainText(kind.Doc), "type": "object", "properties": args}
+		def := object{"description": stripBackticks(kind.Doc), "type": "object", "properties": args}
 		if len(required) > 0 {
 			def["required"] = required
 		}
@@ -42,7 +42,7 @@ func Schema() object {
 	return object{"$schema": "https://json-schema.org/draft/2020-12/schema", "title": "golem scroll", "type": "object", "properties": kinds, "$defs": defs}
 }
 
-// schemaOf is a type as JSON Schema has it. Any value may be an expression, too, which is a string in JSON.
+// schemaOf converts a cty type to JSON Schema. Every type also accepts a string, which may hold an expression.
 func schemaOf(t cty.Type) object {
 	switch {
 	case t == cty.String:
@@ -65,7 +65,7 @@ func schemaOf(t cty.Type) object {
 	return object{}
 }
 
-// A snippet is what an editor offers for a word.
+// A snippet is one entry of a VS Code snippets file.
 type snippet struct {
 	Prefix      string   `json:"prefix"`
 	Scope       string   `json:"scope"`
@@ -73,30 +73,30 @@ type snippet struct {
 	Description string   `json:"description"`
 }
 
-// Snippets are the example on each kind's page, and all arguments.
+// Snippets returns an editor snippet for each kind, taken from its docs page, and one for each argument.
 func Snippets() (map[string]snippet, error) {
 	all := map[string]snippet{}
-	used := map[string][]string{} // arguments, with what the kinds say of them
+	used := map[string][]string{} // each argument's descriptions, one per kind
 	for _, kind := range reconcilers.All {
 		text, err := Page("kinds/" + kind.Name + ".md")
 		if err != nil {
 			return nil, err
 		}
-		all[kind.Name] = snippet{kind.Name, "hcl", strings.Split(exampleOn(text, kind), "\n"), gist(kind) + "."}
+		all[kind.Name] = snippet{kind.Name, "hcl", strings.Split(findExample(text, kind), "\n"), kindSummary(kind) + "."}
 		for _, attr := range kind.Attrs {
-			used[attr.Name] = append(used[attr.Name], kind.Name+": "+plainText(attr.Doc))
+			used[attr.Name] = append(used[attr.Name], kind.Name+": "+stripBackticks(attr.Doc))
 		}
 	}
-	for name, said := range used {
+	for name, descriptions := range used {
 		if _, isKind := all[name]; !isKind {
-			all[name] = snippet{name, "hcl", []string{name + " = $0"}, strings.Join(slices.Compact(said), "\n")}
+			all[name] = snippet{name, "hcl", []string{name + " = $0"}, strings.Join(slices.Compact(descriptions), "\n")}
 		}
 	}
 	return all, nil
 }
 
-// exampleOn is the first block of the kind on its page, or an empty one.
-func exampleOn(text string, kind *port.Kind) string {
+// findExample returns the first block of the kind in text, or an empty block if there is none.
+func findExample(text string, kind *port.Kind) string {
 	var block []string
 	indent := ""
 	for line := range strings.SplitSeq(text, "\n") {
@@ -115,9 +115,8 @@ func exampleOn(text string, kind *port.Kind) string {
 	if len(block) == 0 {
 		return kind.Name + " \"$1\" {\n  $0\n}"
 	}
-	// An editor would fill in what begins with a dollar.
+	// In a snippet, an unescaped $ starts a placeholder.
 	return strings.NewReplacer(`\`, `\\`, "$", `\$`).Replace(strings.Join(block, "\n"))
 }
 
-// plainText is a text of the docs without its marks for code.
-func plainText(text string) string { return strings.ReplaceAll(text, "`", "") }
+func stripBackticks(text string) string { return strings.ReplaceAll(text, "`", "") }

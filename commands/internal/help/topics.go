@@ -7,7 +7,7 @@ import (
 
 // A topic is a page of the manual, or one section of it.
 type topic struct {
-	page      string // its name in docs without ".md"; of a section, it is also the word that prints the whole page
+	page      string // the file name in docs, without ".md"; for a section, also the topic of the whole page
 	title     string
 	isSection bool // title is a heading within the page
 }
@@ -70,5 +70,5 @@ func (t topic) text() (string, error) {
 	if err != nil || !t.isSection {
 		return page, err
 	}
-	return section(page, t.title) + "\nMore: golem explain " + t.page + "\n", nil
+	return extractSection(page, t.title) + "\nMore: golem explain " + t.page + "\n", nil
 }

@@ -27,21 +27,21 @@ type File struct {
 // Missing returns the module's files that a directory lacks. If the directory has a file that differs, the error is a
 // DiffersError.
 func (m Module) Missing(dir string) ([]File, error) {
-	disk, err := readCheckout(dir, namesIn(m.files))
+	disk, err := readDiskFiles(dir, fileNames(m.files))
 	if err != nil {
 		return nil, err
 	}
 	var missing []File
 	var differs []string
-	for _, name := range namesIn(m.files) {
+	for _, name := range fileNames(m.files) {
 		if text, exists := disk.files[name]; !exists {
 			missing = append(missing, File{name, m.files[name]})
 		} else if text != m.files[name] {
 			differs = append(differs, name)
 		}
 	}
-	if len(missing) > 0 { // they would join whatever is declared there
-		foreign, err := m.foreignScrolls(dir)
+	if len(missing) > 0 { // the new files would be loaded together with any other .hcl files
+		foreign, err := m.extraHCLFiles(dir)
 		if err != nil {
 			return nil, err
 		}
@@ -53,8 +53,8 @@ func (m Module) Missing(dir string) ([]File, error) {
 	return missing, nil
 }
 
-// foreignScrolls lists the .hcl files of a directory that the module does not have.
-func (m Module) foreignScrolls(dir string) ([]string, error) {
+// extraHCLFiles lists the .hcl files of a directory that the module does not have.
+func (m Module) extraHCLFiles(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// An Age says how the module that a copy was made from compares with this golem's.
+// An Age compares the module version that a copy was made from with the version in this golem.
 type Age string
 
 const (
@@ -30,17 +30,18 @@ type Copy struct {
 	// Golem is the version that wrote the copy; "" if the copy does not record it.
 	Golem string
 
-	base texts // as it was copied
-	disk checkout
+	base   fileContents // the files as they were copied, before any edits
+	onDisk diskFiles
 }
 
-// A checkout has the files of a module as a directory has them.
-type checkout struct {
-	files texts
-	crlf  map[string]bool // git on Windows changes line endings, which is no edit
+// diskFiles holds the current files of a copy, with line endings normalized to "\n".
+type diskFiles struct {
+	files    fileContents
+	usesCRLF map[string]bool // git on Windows converts line endings, which does not count as an edit
 }
 
-// ReadCopy reads a directory as a copy of one of the modules; nil if it is none. version is this golem's.
+// ReadCopy reads dir as a copy of one of the modules. It returns nil if dir is not a copy. version is golem's own
+// version.
 func ReadCopy(all []Module, dir, version string) (*Copy, error) {
 	if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir()) {
 		return nil, nil
@@ -61,7 +62,7 @@ func ReadCopy(all []Module, dir, version string) (*Copy, error) {
 	case at < 0 && c.Age == Newer:
 		return c, nil
 	case at < 0 && from != nil:
-		return nil, damagedOrigin(fmt.Errorf("there is no module %q", from.Module))
+		return nil, damagedOriginError(fmt.Errorf("there is no module %q", from.Module))
 	case at < 0:
 		return nil, nil
 	}
@@ -75,36 +76,36 @@ func ReadCopy(all []Module, dir, version string) (*Copy, error) {
 	return c, nil
 }
 
-// readFiles sets the copy's base and its files on the disk. from is nil for a copy without an OriginFile.
+// readFiles fills in c.base and c.onDisk. from is nil for a copy without an OriginFile.
 func (c *Copy) readFiles(from *origin) (err error) {
-	packed, dir := firstRelease, c.Module.Name
+	packed, dir := firstReleaseZip, c.Module.Name
 	if from != nil {
 		packed, dir = from.Zip, "."
 	}
-	if c.base, err = unpack(packed, dir); err != nil {
-		return damagedOrigin(err)
+	if c.base, err = unzip(packed, dir); err != nil {
+		return damagedOriginError(err)
 	}
-	if c.disk, err = readCheckout(c.Dir, namesIn(c.base, c.Module.files)); err != nil {
+	if c.onDisk, err = readDiskFiles(c.Dir, fileNames(c.base, c.Module.files)); err != nil {
 		return err
 	}
 	if from == nil {
-		c.base = guessBase(c.disk.files, c.base, c.Module.files)
+		c.base = guessBase(c.onDisk.files, c.base, c.Module.files)
 	}
 	return nil
 }
 
-// namesIn lists the files of some versions, sorted.
-func namesIn(versions ...texts) []string {
-	all := texts{}
+// fileNames returns the sorted union of the file names in all versions.
+func fileNames(versions ...fileContents) []string {
+	all := fileContents{}
 	for _, version := range versions {
 		maps.Copy(all, version)
 	}
 	return slices.Sorted(maps.Keys(all))
 }
 
-// readCheckout reads those of the named files that a directory has.
-func readCheckout(dir string, names []string) (checkout, error) {
-	c := checkout{texts{}, map[string]bool{}}
+// readDiskFiles reads the named files from dir, skipping those that do not exist.
+func readDiskFiles(dir string, names []string) (diskFiles, error) {
+	c := diskFiles{fileContents{}, map[string]bool{}}
 	for _, name := range names {
 		file := filepath.Join(dir, name)
 		if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
@@ -113,7 +114,7 @@ func readCheckout(dir string, names []string) (checkout, error) {
 			return c, err
 		}
 		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-			c.files[name] = "" // a directory, or a link to nowhere, differs from every file of a module
+			c.files[name] = "" // a directory or a dangling symlink differs from every file of a module
 			continue
 		}
 		data, err := os.ReadFile(file)
@@ -121,7 +122,7 @@ func readCheckout(dir string, names []string) (checkout, error) {
 			return c, err
 		}
 		c.files[name] = strings.ReplaceAll(string(data), "\r\n", "\n")
-		c.crlf[name] = len(c.files[name]) < len(data)
+		c.usesCRLF[name] = len(c.files[name]) < len(data)
 	}
 	return c, nil
 }

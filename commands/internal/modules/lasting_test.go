@@ -14,7 +14,7 @@ import (
 )
 
 // blocksOf returns the blocks of one type in a version of a module, at any depth.
-func blocksOf(t *testing.T, version texts, kind string) (all []*hclsyntax.Block) {
+func blocksOf(t *testing.T, version fileContents, kind string) (all []*hclsyntax.Block) {
 	t.Helper()
 	var walk func(body *hclsyntax.Body)
 	walk = func(body *hclsyntax.Body) {
@@ -52,7 +52,7 @@ func TestNoCommandOfAModuleIsNamedAfterTheBlock(t *testing.T) {
 // releasedCopies returns, by release, a zip archive of the copies that golem add wrote.
 func releasedCopies(t *testing.T) map[string][]byte {
 	t.Helper()
-	archives := map[string][]byte{"245d7e80": firstRelease}
+	archives := map[string][]byte{"245d7e80": firstReleaseZip}
 	files, err := filepath.Glob("../../../e2e/testdata/released/*/modules.zip")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no release has its modules in the tests' data: %v", err)
@@ -102,7 +102,7 @@ func wantInputsAndOutputs(t *testing.T, archive []byte) {
 	all, err := All()
 	must(t, err)
 	for _, m := range all {
-		released, err := unpack(archive, m.Name)
+		released, err := unzip(archive, m.Name)
 		must(t, err)
 		for _, kind := range []string{"variable", "output"} {
 			gone, wasRequired := map[string]bool{}, map[string]bool{}

@@ -12,25 +12,25 @@ import (
 type Conflict struct {
 	File string `json:"file"` // relative to the copy
 	Line int    `json:"line"` // in the user's file; 0 for the whole file
-	// Reason says what is in the way.
+	// Reason describes the conflict.
 	Reason string `json:"reason"`
-	// Yours and Golems are the two changes of the original text, each line after a "-" or a "+".
+	// Yours and Golems are the user's and golem's changes to the original text, as diff lines.
 	Yours  string `json:"yours"`
 	Golems string `json:"golems"`
 }
 
-// merge makes the user's and golem's changes of a text, line by line. As in git, changes of neighbouring lines conflict.
+// merge does a three-way merge of the user's and golem's changes. As in git, changes to adjacent lines conflict.
 func merge(name, base, yours, golems string) (string, []Conflict, error) {
 	yourEdits, golemsEdits := lineEdits(base, yours), lineEdits(base, golems)
 	var conflicts []Conflict
-	var head string // lines that the user put above the text stay above golem's
-	shift := 0      // from an offset in base to the same place in yours
+	var head string // lines that the user added at the top stay first
+	shift := 0      // converts an offset in base to an offset in yours
 	for _, own := range yourEdits {
-		touched := slices.DeleteFunc(slices.Clone(golemsEdits), func(other udiff.Edit) bool { return !collide(own, other, len(base)) })
+		touched := slices.DeleteFunc(slices.Clone(golemsEdits), func(other udiff.Edit) bool { return !editsConflict(own, other, len(base)) })
 		if len(touched) > 0 {
 			conflicts = append(conflicts, Conflict{
 				File: name, Line: 1 + strings.Count(yours[:own.Start+shift], "\n"), Reason: "you and golem changed the same place",
-				Yours: showEdits(base, own), Golems: showEdits(base, touched...),
+				Yours: formatEdits(base, own), Golems: formatEdits(base, touched...),
 			})
 		}
 		shift += len(own.New) - (own.End - own.Start)
@@ -52,9 +52,9 @@ func merge(name, base, yours, golems string) (string, []Conflict, error) {
 	return head + text, nil, nil
 }
 
-// collide reports whether an edit of the user's and one of golem's touch each other, in a text of this size. Lines that the user
-// added above or below the whole text have a clear place, unless they repeat golem's.
-func collide(own, other udiff.Edit, size int) bool {
+// editsConflict reports whether the user's edit overlaps or touches golem's, in a text of the given size. Lines that
+// the user added at the very start or end conflict only if they duplicate lines that golem adds there.
+func editsConflict(own, other udiff.Edit, size int) bool {
 	if own == other || own.End < other.Start || other.End < own.Start {
 		return false
 	}
@@ -62,8 +62,8 @@ func collide(own, other udiff.Edit, size int) bool {
 	return !isOutside || (other.Start == other.End && strings.Contains(own.New, other.New))
 }
 
-// lineEdits returns the edits from one text to another. udiff gives up after a hundred changed lines, and replaces the rest as a
-// whole; so each edit is compared once more.
+// lineEdits returns the edits that turn before into after. udiff gives up after 100 changed lines and replaces the rest
+// as a whole, so each edit is diffed again.
 func lineEdits(before, after string) []udiff.Edit {
 	var all []udiff.Edit
 	for _, e := range udiff.Lines(before, after) {
@@ -77,7 +77,7 @@ func lineEdits(before, after string) []udiff.Edit {
 	return all
 }
 
-func showEdits(base string, edits ...udiff.Edit) string {
+func formatEdits(base string, edits ...udiff.Edit) string {
 	var b strings.Builder
 	write := func(mark, text string) {
 		for line := range strings.Lines(text) {

@@ -18,23 +18,23 @@ import (
 	"golem/reconcilers/port"
 )
 
-// OriginFile is the file in which a copy records what it was copied from (ADR 0107).
+// OriginFile records which module and version a copy was made from (ADR 0107).
 const OriginFile = ".golem-origin"
 
-// firstRelease has the modules of the release 245d7e80, whose copies have no OriginFile. It never changes.
+// firstReleaseZip has the modules of the release 245d7e80, whose copies have no OriginFile. It never changes.
 //
 //go:embed first_release.zip
-var firstRelease []byte
+var firstReleaseZip []byte
 
-// texts are the files of one version of a module, by their names in the module. Their lines end in "\n".
-type texts map[string]string
+// fileContents maps the file names of one module version to their content, with "\n" line endings.
+type fileContents map[string]string
 
 // An origin is the content of an OriginFile.
 type origin struct {
 	Note   string `json:"note"`
 	Module string `json:"module"`
 	Golem  string `json:"golem"` // the version that wrote the copy
-	// Zip has the unedited files. They are packed so that a search and replace in the copy does not reach them.
+	// Zip holds the unedited files. They are compressed so that a search and replace across the copy cannot alter them.
 	Zip []byte `json:"zip"`
 }
 
@@ -68,27 +68,27 @@ func readOrigin(dir string) (*origin, error) {
 	}
 	var o origin
 	if err := json.Unmarshal(data, &o); err != nil {
-		return nil, damagedOrigin(err)
+		return nil, damagedOriginError(err)
 	}
 	return &o, nil
 }
 
-func damagedOrigin(cause error) error {
+func damagedOriginError(cause error) error {
 	return port.WrapWithHint(fmt.Errorf("read %s: %w", OriginFile, cause), "restore that file from git, or move the copy away and add the module again")
 }
 
-// unpack returns the files below a directory of a zip archive.
-func unpack(data []byte, dir string) (texts, error) {
+// unzip returns the files below a directory of a zip archive.
+func unzip(data []byte, dir string) (fileContents, error) {
 	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
 		return nil, err
 	}
-	return readTexts(archive, dir)
+	return readTree(archive, dir)
 }
 
-// readTexts returns the files below a directory; none if the directory is missing.
-func readTexts(files fs.FS, dir string) (texts, error) {
-	all := texts{}
+// readTree returns the files below a directory; none if the directory is missing.
+func readTree(files fs.FS, dir string) (fileContents, error) {
+	all := fileContents{}
 	err := fs.WalkDir(files, dir, func(name string, e fs.DirEntry, err error) error {
 		if name == dir && errors.Is(err, fs.ErrNotExist) {
 			return nil
@@ -102,9 +102,9 @@ func readTexts(files fs.FS, dir string) (texts, error) {
 	return all, err
 }
 
-// guessBase returns the version that a copy without an OriginFile was made from: the first release or, as for a copy from
-// golem's source, the present one. It returns nil if the files resemble neither.
-func guessBase(copied, first, present texts) texts {
+// guessBase guesses which version a copy without an OriginFile was made from: the first release, or the current version
+// if it was copied from golem's source tree. It returns nil if the files resemble neither.
+func guessBase(copied, first, present fileContents) fileContents {
 	const least = 0.5
 	for name, text := range first {
 		if copied[name] == text && present[name] != text {
@@ -120,8 +120,8 @@ func guessBase(copied, first, present texts) texts {
 	return first
 }
 
-// similarity returns the part of their lines that two versions share, from 0 to 1.
-func similarity(a, b texts) float64 {
+// similarity returns the fraction of lines that two versions share, from 0 to 1.
+func similarity(a, b fileContents) float64 {
 	unmatched, shared, total := map[[2]string]int{}, 0, 0
 	for name, text := range a {
 		for line := range strings.Lines(text) {

@@ -12,7 +12,7 @@ import (
 	"golem/scrolls"
 )
 
-// An Action is what an update does to one file.
+// An Action is the kind of change that an update makes to a file.
 type Action string
 
 const (
@@ -37,23 +37,24 @@ func (e *ConflictError) Error() string {
 	return "your edits conflict with golem's; nothing was written"
 }
 
-// Hint says how to get past the conflicts.
+// Hint suggests how to resolve the conflicts.
 func (e *ConflictError) Hint() string {
 	return "take those edits back, run the update, and make them again in the new text"
 }
 
-// Update brings the copy to this golem's module, and keeps the user's edits. On a ConflictError it writes nothing.
+// Update upgrades the copy to this golem's version of the module, keeping the user's edits. On a ConflictError it
+// writes nothing.
 func (c *Copy) Update(version string) ([]Change, error) {
 	switch {
-	case c.Age == Current && c.Golem != "": // a copy without an origin gets one
+	case c.Age == Current && c.Golem != "": // a current copy without an OriginFile continues, to get one
 		return nil, nil
 	case c.Age == Newer:
 		return nil, port.WithHint(fmt.Sprintf("it is from a newer golem (%s; this is %s); nothing was written", c.Golem, version), "upgrade golem")
 	}
 	var changes []Change
 	var conflicts []Conflict
-	for _, name := range namesIn(c.base, c.Module.files) {
-		change, found, err := c.updateFile(name)
+	for _, name := range fileNames(c.base, c.Module.files) {
+		change, found, err := c.planFileUpdate(name)
 		if err != nil {
 			return nil, err
 		}
@@ -70,19 +71,19 @@ func (c *Copy) Update(version string) ([]Change, error) {
 		return nil, err
 	}
 	// The origin comes last, so that an interrupted update can be run again.
-	if err := c.write(append(changes, Change{from.Name, Replaced, from.Text})); err != nil {
+	if err := c.writeChanges(append(changes, Change{from.Name, Replaced, from.Text})); err != nil {
 		return nil, err
 	}
 	return changes, nil
 }
 
-// updateFile decides what becomes of one file. The change has no Action if the file stays as it is.
-func (c *Copy) updateFile(name string) (Change, []Conflict, error) {
+// planFileUpdate computes the change to one file. Its Action is empty if the file stays as it is.
+func (c *Copy) planFileUpdate(name string) (Change, []Conflict, error) {
 	base, wasShipped := c.base[name]
-	yours, exists := c.disk.files[name]
+	yours, exists := c.onDisk.files[name]
 	golems, isShipped := c.Module.files[name]
 	conflict := func(reason string) (Change, []Conflict, error) {
-		return Change{}, []Conflict{{File: name, Reason: reason, Yours: showEdits(base, lineEdits(base, yours)...)}}, nil
+		return Change{}, []Conflict{{File: name, Reason: reason, Yours: formatEdits(base, lineEdits(base, yours)...)}}, nil
 	}
 	switch {
 	case wasShipped == isShipped && base == golems, exists == isShipped && yours == golems:
@@ -108,7 +109,7 @@ func (c *Copy) updateFile(name string) (Change, []Conflict, error) {
 	if err != nil || len(conflicts) > 0 {
 		return Change{}, conflicts, err
 	}
-	if filepath.Ext(name) == ".hcl" { // both sides may have added one argument
+	if filepath.Ext(name) == ".hcl" { // both sides may have added the same argument
 		if _, err := scrolls.Format([]byte(text), name); err != nil {
 			return conflict("the merged file would not be valid: " + err.Error())
 		}
@@ -121,8 +122,8 @@ func isRegular(file string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// write makes the changes. All texts are on the disk before the first file changes, so a full disk leaves the copy whole.
-func (c *Copy) write(changes []Change) (err error) {
+// writeChanges stages all new files before it replaces any, so that a full disk leaves the copy intact.
+func (c *Copy) writeChanges(changes []Change) (err error) {
 	staging, err := os.MkdirTemp(c.Dir, ".golem-update-")
 	if err != nil {
 		return err
@@ -130,7 +131,7 @@ func (c *Copy) write(changes []Change) (err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(staging)) }()
 	staged := func(i int) string { return filepath.Join(staging, fmt.Sprint(i)) }
 	for i, change := range changes {
-		if err := c.stage(change, staged(i)); err != nil {
+		if err := c.stageFile(change, staged(i)); err != nil {
 			return fmt.Errorf("write %s: %w", change.File, err)
 		}
 	}
@@ -147,10 +148,10 @@ func (c *Copy) write(changes []Change) (err error) {
 	return nil
 }
 
-// stage writes a file's new text to temp, with the mode and the line endings that the file has.
-func (c *Copy) stage(change Change, temp string) error {
+// stageFile writes a file's new text to temp, with the existing file's mode and line endings.
+func (c *Copy) stageFile(change Change, temp string) error {
 	file, text := filepath.Join(c.Dir, change.File), change.text
-	if c.disk.crlf[change.File] {
+	if c.onDisk.usesCRLF[change.File] {
 		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
 	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)

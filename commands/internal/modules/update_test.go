@@ -22,7 +22,7 @@ func must(t *testing.T, err error) {
 }
 
 // copyOf writes files into a directory called site. If base is not nil, golem 1.1.0 copied that, and the files are what became of it.
-func copyOf(t *testing.T, base, files texts) string {
+func copyOf(t *testing.T, base, files fileContents) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "site")
 	must(t, os.Mkdir(dir, 0o755))
@@ -36,16 +36,16 @@ func copyOf(t *testing.T, base, files texts) string {
 	return dir
 }
 
-func readSite(t *testing.T, dir string, shipped texts, version string) *Copy {
+func readSite(t *testing.T, dir string, shipped fileContents, version string) *Copy {
 	t.Helper()
 	c, err := ReadCopy([]Module{{Name: "site", files: shipped}}, dir, version)
 	must(t, err)
 	return c
 }
 
-func wantFiles(t *testing.T, dir string, want texts) {
+func wantFiles(t *testing.T, dir string, want fileContents) {
 	t.Helper()
-	got, err := readTexts(os.DirFS(dir), ".")
+	got, err := readTree(os.DirFS(dir), ".")
 	must(t, err)
 	delete(got, OriginFile)
 	if !maps.Equal(got, want) {
@@ -79,11 +79,11 @@ func TestAnUpdateKeepsEveryEditOrWritesNothing(t *testing.T) {
 		{"an argument twice", "f.hcl", "a=1 b=1 ", "x=1 a=1 b=1 ", "a=1 b=1 x=2 ", conflict},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
-			version := func(text, other string) texts {
+			version := func(text, other string) fileContents {
 				if text == none {
-					return texts{"another": other}
+					return fileContents{"another": other}
 				}
-				return texts{"another": other, c.file: strings.ReplaceAll(text, " ", "\n")}
+				return fileContents{"another": other, c.file: strings.ReplaceAll(text, " ", "\n")}
 			}
 			yours, golems := version(c.yours, "old"), version(c.golems, "new")
 			dir := copyOf(t, version(c.base, "old"), yours)
@@ -120,9 +120,9 @@ func TestEditsOfLinesThatLieApartAlwaysMerge(t *testing.T) {
 }
 
 func TestACopyFromANewerGolemStaysAsItIs(t *testing.T) {
-	newer := texts{"f": "newer\n"}
+	newer := fileContents{"f": "newer\n"}
 	dir := copyOf(t, newer, newer)
-	if _, err := readSite(t, dir, texts{"f": "older\n"}, "1.0.9").Update("1.0.9"); err == nil || !strings.Contains(err.Error(), "newer golem (1.1.0") {
+	if _, err := readSite(t, dir, fileContents{"f": "older\n"}, "1.0.9").Update("1.0.9"); err == nil || !strings.Contains(err.Error(), "newer golem (1.1.0") {
 		t.Errorf("the update says %v", err)
 	}
 	wantFiles(t, dir, newer)
@@ -132,10 +132,10 @@ func TestACopyFromANewerGolemStaysAsItIs(t *testing.T) {
 }
 
 func TestACopyWithoutAnOriginIsKnownByItsLines(t *testing.T) {
-	first, err := unpack(firstRelease, "site")
+	first, err := unzip(firstReleaseZip, "site")
 	must(t, err)
-	around := func(version texts, above, below string) texts {
-		edited := texts{}
+	around := func(version fileContents, above, below string) fileContents {
+		edited := fileContents{}
 		for name, text := range version {
 			edited[name] = above + text + below
 		}
@@ -144,7 +144,7 @@ func TestACopyWithoutAnOriginIsKnownByItsLines(t *testing.T) {
 	present := around(first, "# mended\n", "")
 	halfway := maps.Clone(present)
 	halfway["main.hcl"] = first["main.hcl"]
-	for _, c := range []struct{ copied, want texts }{
+	for _, c := range []struct{ copied, want fileContents }{
 		{first, present},
 		{halfway, present},
 		{around(first, "", "# mine\n"), around(present, "", "# mine\n")},
@@ -158,7 +158,7 @@ func TestACopyWithoutAnOriginIsKnownByItsLines(t *testing.T) {
 			t.Error("the copy got no origin")
 		}
 	}
-	if readSite(t, copyOf(t, nil, texts{"main.hcl": "apt \"nginx\" {}\n"}), present, "1.1.0") != nil {
+	if readSite(t, copyOf(t, nil, fileContents{"main.hcl": "apt \"nginx\" {}\n"}), present, "1.1.0") != nil {
 		t.Error("the user's own module of that name is taken for a copy")
 	}
 }

@@ -10,13 +10,14 @@ import (
 	"golem/plan"
 )
 
-// Unanswered returns the status of a host that gave none.
-func Unanswered(why, next string) *Host {
+// UnreachableHost returns a placeholder status for a host that did not report one.
+func UnreachableHost(why, next string) *Host {
 	return &Host{Problems: []Problem{{Kind: NoAnswer, Text: why, Next: next}}}
 }
 
-// FleetText prints a row for each host and scroll, and each problem once. nextFor words a next step for the hosts of some indexes.
-func FleetText(out *plan.Printer, hosts []*Host, nextFor func(next string, hosts []int) string) error {
+// PrintFleet prints a row for each host and scroll, and then each distinct problem. nextFor adapts a suggested command
+// to the hosts with the given indexes.
+func PrintFleet(out *plan.Printer, hosts []*Host, nextFor func(next string, hosts []int) string) error {
 	var rows []row
 	failing := 0
 	for _, h := range hosts {
@@ -28,13 +29,13 @@ func FleetText(out *plan.Printer, hosts []*Host, nextFor func(next string, hosts
 			scrolls = []Scroll{{}}
 		}
 		for _, s := range scrolls {
-			r := h.row(s)
+			r := h.scrollRow(s)
 			rows = append(rows, row{r.rank, slices.Insert(r.cells, 0, plan.Printable(h.Name))})
 		}
 	}
 	var problems []Problem
-	for _, p := range sharedProblems(hosts) {
-		subject := someNames(hosts, p.hosts)
+	for _, p := range mergeProblems(hosts) {
+		subject := abbreviateHostNames(hosts, p.hosts)
 		if p.Scroll != "" {
 			subject += " (" + p.Scroll + ")"
 		}
@@ -54,8 +55,9 @@ type sharedProblem struct {
 	hosts []int
 }
 
-// sharedProblems lists the hosts' problems, each once and the worst first. Upgrades and reboots are summed up.
-func sharedProblems(hosts []*Host) (all []*sharedProblem) {
+// mergeProblems lists the distinct problems of all hosts, worst first. All pending upgrades become one problem, and so
+// do all pending reboots.
+func mergeProblems(hosts []*Host) (all []*sharedProblem) {
 	var sum Upgrades
 	for _, h := range hosts {
 		if h.Upgrades != nil {
@@ -67,7 +69,7 @@ func sharedProblems(hosts []*Host) (all []*sharedProblem) {
 		for _, p := range h.Problems {
 			switch p.Kind {
 			case Upgrade:
-				p.Text = sum.sentence()
+				p.Text = sum.describe()
 			case Reboot:
 				p.Text = "a reboot is wanted"
 			}
@@ -83,15 +85,15 @@ func sharedProblems(hosts []*Host) (all []*sharedProblem) {
 	return all
 }
 
-// MostNamed is how many hosts a problem names.
-const MostNamed = 3
+// MaxHostNames is the number of hosts that are named for one problem.
+const MaxHostNames = 3
 
-func someNames(hosts []*Host, indexes []int) string {
+func abbreviateHostNames(hosts []*Host, indexes []int) string {
 	var names []string
-	for _, i := range indexes[:min(len(indexes), MostNamed)] {
+	for _, i := range indexes[:min(len(indexes), MaxHostNames)] {
 		names = append(names, hosts[i].Name)
 	}
-	if more := len(indexes) - MostNamed; more > 0 {
+	if more := len(indexes) - MaxHostNames; more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
 	}
 	return strings.Join(names, ", ")

@@ -11,11 +11,11 @@ import (
 
 // Metrics prints hosts in Prometheus's text format. With labelHosts, each sample has the label "host".
 func Metrics(w io.Writer, hosts []*Host, labelHosts bool) error {
-	all := &families{lines: map[string][]string{}}
+	all := &metricFamilies{lines: map[string][]string{}}
 	for _, h := range hosts {
-		g := gauges{families: all}
+		g := gaugeWriter{metricFamilies: all}
 		if labelHosts {
-			g = g.with("host", h.Name)
+			g = g.withLabel("host", h.Name)
 		}
 		g.addHost(h)
 	}
@@ -27,21 +27,21 @@ func Metrics(w io.Writer, hosts []*Host, labelHosts bool) error {
 	return err
 }
 
-func (g gauges) addHost(h *Host) {
+func (g gaugeWriter) addHost(h *Host) {
 	hasAnswered := !h.Time.IsZero()
-	g.add("up", "Whether golem could read the host's status.", oneIf(hasAnswered))
-	g.add("ok", "Whether golem status would exit 0.", oneIf(h.OK))
+	g.add("up", "Whether golem could read the host's status.", boolToInt(hasAnswered))
+	g.add("ok", "Whether golem status would exit 0.", boolToInt(h.OK))
 	if !hasAnswered {
 		return
 	}
 	g.add("status_timestamp_seconds", "When these metrics were made.", h.Time.Unix())
-	g.add("paused", "Whether unattended runs are paused.", oneIf(h.Paused != nil))
+	g.add("paused", "Whether unattended runs are paused.", boolToInt(h.Paused != nil))
 	if p := h.Paused; p != nil {
-		g.with("by", p.By).with("reason", p.Reason).add("pause_timestamp_seconds", "When the pause began.", p.At.Unix())
+		g.withLabel("by", p.By).withLabel("reason", p.Reason).add("pause_timestamp_seconds", "When the pause began.", p.At.Unix())
 	}
-	g.add("undo_pending", "Whether a run still has to be undone.", oneIf(h.PendingUndo))
-	g.add("confirmation_pending", "Whether a run waits for golem confirm.", oneIf(h.Pending != nil))
-	g.add("reboot_wanted", "Whether the host wants a reboot.", oneIf(len(h.Reboot) > 0))
+	g.add("undo_pending", "Whether a run still has to be undone.", boolToInt(h.PendingUndo))
+	g.add("confirmation_pending", "Whether a run waits for golem confirm.", boolToInt(h.Pending != nil))
+	g.add("reboot_wanted", "Whether the host wants a reboot.", boolToInt(len(h.Reboot) > 0))
 	g.add("host_failed_units", "Failed units that belong to no scroll.", int64(len(h.FailedUnits)))
 	if u := h.Upgrades; u != nil {
 		g.add("upgrades_waiting", "Packages that golem upgrade would upgrade.", int64(u.Waiting))
@@ -49,20 +49,20 @@ func (g gauges) addHost(h *Host) {
 	}
 	if r := h.LastUpgrade; r != nil {
 		g.add("last_upgrade_timestamp_seconds", "When golem upgrade last ended.", r.At.Unix())
-		g.add("last_upgrade_failed", "Whether the last upgrade failed.", oneIf(r.Failed))
+		g.add("last_upgrade_failed", "Whether the last upgrade failed.", boolToInt(r.Failed))
 	}
 	for _, s := range h.Scrolls {
-		g.with("scroll", s.Name).addScroll(s)
+		g.withLabel("scroll", s.Name).addScroll(s)
 	}
 }
 
-func (g gauges) addScroll(s Scroll) {
+func (g gaugeWriter) addScroll(s Scroll) {
 	g.add("revision", "The number of the newest revision.", int64(s.Revision))
 	if !s.AppliedAt.IsZero() {
-		g.with("commit", s.Commit).with("by", s.AppliedBy).add("applied_timestamp_seconds", "When the scroll last changed the host.", s.AppliedAt.Unix())
+		g.withLabel("commit", s.Commit).withLabel("by", s.AppliedBy).add("applied_timestamp_seconds", "When the scroll last changed the host.", s.AppliedAt.Unix())
 	}
 	g.add("last_run_timestamp_seconds", "When the last run ended, also one with nothing to do.", s.LastRun.At.Unix())
-	g.add("last_run_failed", "Whether the last run failed.", oneIf(s.LastRun.Failed))
+	g.add("last_run_failed", "Whether the last run failed.", boolToInt(s.LastRun.Failed))
 	if s.Drift != nil {
 		g.add("drifted_glyphs", "Glyphs that changed on the host.", int64(len(s.Drift)))
 	}
@@ -70,25 +70,26 @@ func (g gauges) addScroll(s Scroll) {
 	g.add("failed_units", "Failed units of the scroll.", int64(len(s.FailedUnits)))
 }
 
-// families has the lines of each metric. The format wants all samples of a metric together.
-type families struct {
+// metricFamilies groups the output lines by metric, because the format requires a metric's samples to be adjacent.
+type metricFamilies struct {
 	names []string
 	lines map[string][]string
 }
 
-// gauges adds samples that have the same labels.
-type gauges struct {
-	*families
+// A gaugeWriter adds samples that share a set of labels.
+type gaugeWriter struct {
+	*metricFamilies
 	labels []string
 }
 
-// with adds a label. A printable value is valid UTF-8 without a line break, so only two characters need an escape.
-func (g gauges) with(label, value string) gauges {
+// withLabel returns a copy of g with one more label. plan.Printable already escapes newlines and invalid UTF-8, so only
+// backslashes and quotes remain to be escaped.
+func (g gaugeWriter) withLabel(label, value string) gaugeWriter {
 	value = strings.ReplaceAll(strings.ReplaceAll(plan.Printable(value), `\`, `\\`), `"`, `\"`)
-	return gauges{g.families, append(slices.Clip(g.labels), label+`="`+value+`"`)}
+	return gaugeWriter{g.metricFamilies, append(slices.Clip(g.labels), label+`="`+value+`"`)}
 }
 
-func (g gauges) add(name, help string, value int64) {
+func (g gaugeWriter) add(name, help string, value int64) {
 	name = "golem_" + name
 	if g.lines[name] == nil {
 		g.names = append(g.names, name)
@@ -101,7 +102,7 @@ func (g gauges) add(name, help string, value int64) {
 	g.lines[name] = append(g.lines[name], fmt.Sprint(sample, " ", value))
 }
 
-func oneIf(is bool) int64 {
+func boolToInt(is bool) int64 {
 	if is {
 		return 1
 	}

@@ -14,19 +14,21 @@ import (
 	"golem/state"
 )
 
-// A storedPause is the content of the pause's file. It is not in the journal, so that a person can pause while a run has the lock.
+// A storedPause is the content of the pause file. The pause is not stored in the journal, so that a user can pause the
+// host while a run holds the lock.
 type storedPause struct {
 	plan.Pause
-	// Boot and Uptime tell the pause's age until the next boot, also if the clock jumps.
+	// Boot and Uptime measure the pause's age within one boot, even if the clock jumps.
 	Boot   string        `json:"boot"`
 	Uptime time.Duration `json:"uptime"`
 }
 
-// ReadPause returns the pause of a journal's host; nil if there is none, or if it is over. A damaged file is a pause without end.
+// ReadPause returns the host's pause, or nil if there is none or it has expired. A damaged file counts as an indefinite
+// pause.
 func ReadPause(journal string, h *host.Host, now time.Time) *plan.Pause {
 	file := journal + state.PauseSuffix
 	info, err := os.Lstat(file)
-	if err != nil { // whoever cannot look into the directory cannot open the journal either
+	if err != nil { // a user who cannot read the directory cannot open the journal either
 		return nil
 	}
 	var p storedPause
@@ -49,7 +51,7 @@ func ReadPause(journal string, h *host.Host, now time.Time) *plan.Pause {
 	return &p.Pause
 }
 
-// WritePause pauses a journal's host, durably. The journal need not exist.
+// WritePause writes and syncs the pause file beside the journal. The journal need not exist.
 func WritePause(journal string, h *host.Host, p plan.Pause) error {
 	dir := filepath.Dir(journal)
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
@@ -67,7 +69,7 @@ func WritePause(journal string, h *host.Host, p plan.Pause) error {
 	return syncDir(dir)
 }
 
-// RemovePause ends the pause of a journal's host, if there is one.
+// RemovePause deletes the pause file, if it exists.
 func RemovePause(journal string) error {
 	err := os.Remove(journal + state.PauseSuffix)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -12,7 +12,7 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A Problem is one thing that a person should know, with the next step.
+// A Problem is an issue that needs the user's attention, with a suggested next step.
 type Problem struct {
 	Kind   Kind   `json:"kind"`
 	Scroll string `json:"scroll,omitempty"`
@@ -20,10 +20,10 @@ type Problem struct {
 	Next   string `json:"next,omitempty"`
 }
 
-// A Kind is a class of problems. People read the same word.
+// A Kind is a category of problems. Its value is also the label in text output.
 type Kind string
 
-// The kinds of problems. Those up to Drift make the exit code 3.
+// The kinds of problems, worst first. Those up to Drift make golem status exit with code 3.
 const (
 	NoAnswer Kind = "no_answer"
 	Undo     Kind = "undo"
@@ -41,39 +41,40 @@ const (
 	Note      Kind = "note"
 )
 
-var worstFirst = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, Confirm, Paused, Clock, OtherUnit, Reboot, Upgrade, Note}
+var kindsBySeverity = [...]Kind{NoAnswer, Undo, Check, Unit, Failed, Drift, Confirm, Paused, Clock, OtherUnit, Reboot, Upgrade, Note}
 
-func (k Kind) rank() int { return slices.Index(worstFirst[:], k) }
+func (k Kind) rank() int { return slices.Index(kindsBySeverity[:], k) }
 
-func (k Kind) fails() bool { return k.rank() <= Drift.rank() }
+func (k Kind) isFailure() bool { return k.rank() <= Drift.rank() }
 
-func (k Kind) word() string { return plan.Printable(strings.ReplaceAll(string(k), "_", " ")) }
+func (k Kind) label() string { return plan.Printable(strings.ReplaceAll(string(k), "_", " ")) }
 
-// Add notes a problem. scroll is "" for one of the whole host.
+// Add records a problem. scroll is "" if the problem affects the whole host.
 func (h *Host) Add(kind Kind, scroll, text, next string) {
 	h.Problems = append(h.Problems, Problem{kind, scroll, text, next})
 }
 
-// timerUnit is the packaged timer's service. Its state is the only trace of a run that failed before there was a journal.
+// timerUnit is the service that golem's systemd timer starts. Its state is the only evidence of a run that failed
+// before a journal existed.
 const timerUnit = "golem.service"
 
-// Judge adds the problems that follow from the other fields, orders them, and sets OK.
+// Judge derives the problems from the other fields, sorts them by severity, and sets OK.
 func (h *Host) Judge() {
 	for _, s := range h.Scrolls {
-		h.judgeScroll(s)
+		h.addScrollProblems(s)
 	}
 	if h.LastUpgrade != nil {
-		h.judgeRun("", *h.LastUpgrade, "golem show --name "+port.UpgradeLineage)
+		h.addFailedRun("", *h.LastUpgrade, "golem show --name "+port.UpgradeLineage)
 	}
 	if h.FailedFirstRun != nil {
-		h.judgeRun("", *h.FailedFirstRun, "")
+		h.addFailedRun("", *h.FailedFirstRun, "")
 	}
 	for _, u := range h.FailedUnits {
 		kind := OtherUnit
 		if isOnlyTrace := len(h.Scrolls) == 0 && h.FailedFirstRun == nil; isOnlyTrace && u.Name == timerUnit {
 			kind = Failed
 		}
-		h.judgeUnits(kind, "", u)
+		h.addFailedUnits(kind, "", u)
 	}
 	if h.Paused != nil {
 		h.Add(Paused, "", h.Paused.Sentence(), "golem resume")
@@ -82,7 +83,7 @@ func (h *Host) Judge() {
 		h.Add(Reboot, "", strings.Join(h.Reboot, "; "), "golem upgrade --reboot")
 	}
 	if u := h.Upgrades; u != nil && u.Waiting > 0 {
-		h.Add(Upgrade, "", u.sentence(), "golem upgrade")
+		h.Add(Upgrade, "", u.describe(), "golem upgrade")
 	}
 	if h.Busy != nil {
 		h.Add(Note, "", "another golem is running, so drift is not known", "")
@@ -92,16 +93,16 @@ func (h *Host) Judge() {
 		h.Add(Clock, "", "the last run lies in the future: the host's clock is wrong, or was wrong then", "timedatectl")
 	}
 	slices.SortStableFunc(h.Problems, func(a, b Problem) int { return a.Kind.rank() - b.Kind.rank() })
-	h.OK = len(h.Problems) == 0 || !h.Problems[0].Kind.fails()
+	h.OK = len(h.Problems) == 0 || !h.Problems[0].Kind.isFailure()
 }
 
-func (h *Host) judgeScroll(s Scroll) {
+func (h *Host) addScrollProblems(s Scroll) {
 	name := " --name " + host.CommandText([]string{s.Name})
 	for _, c := range s.FailingChecks {
 		h.Add(Check, s.Name, `"`+c.Name+`" does not hold: `+c.Cause, "golem check"+name)
 	}
-	h.judgeUnits(Unit, s.Name, s.FailedUnits...)
-	h.judgeRun(s.Name, s.LastRun, "golem show"+name)
+	h.addFailedUnits(Unit, s.Name, s.FailedUnits...)
+	h.addFailedRun(s.Name, s.LastRun, "golem show"+name)
 	var keys []string
 	for _, d := range s.Drift {
 		keys = append(keys, d.Name)
@@ -111,26 +112,26 @@ func (h *Host) judgeScroll(s Scroll) {
 	}
 }
 
-// judgeRun adds a failed run. show is the command that shows its revision.
-func (h *Host) judgeRun(scroll string, r Run, show string) {
+// addFailedRun adds a problem if r failed. show is the command that shows r's revision.
+func (h *Host) addFailedRun(scroll string, r Run, show string) {
 	if r.Failed {
 		h.Add(Failed, scroll, fmt.Sprintf("the last %s failed: %s", r.Command, r.Cause), cmp.Or(r.Hint, show))
 	}
 }
 
-func (h *Host) judgeUnits(kind Kind, scroll string, units ...Finding) {
+func (h *Host) addFailedUnits(kind Kind, scroll string, units ...Finding) {
 	for _, u := range units {
 		cause, _, _ := strings.Cut(u.Cause, "; see journalctl")
 		h.Add(kind, scroll, u.Name+": "+cause, host.CommandText([]string{"journalctl", "-e", "-u", u.Name}))
 	}
 }
 
-func (u Upgrades) sentence() string {
+func (u Upgrades) describe() string {
 	return fmt.Sprintf("%s, %d for security", plan.Count(u.Waiting, "upgrade waits", "upgrades wait"), u.Security)
 }
 
-// kindsOf lists the kinds of a scroll's problems and of the whole host's, the worst first.
-func (h *Host) kindsOf(scroll string) (kinds []Kind) {
+// problemKinds returns the kinds of the problems that affect the scroll or the whole host, worst first.
+func (h *Host) problemKinds(scroll string) (kinds []Kind) {
 	for _, p := range h.Problems {
 		if p.Scroll == scroll || p.Scroll == "" {
 			kinds = append(kinds, p.Kind)

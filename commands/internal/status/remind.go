@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-const remindEvery = 24 * time.Hour
+const reminderInterval = 24 * time.Hour
 
-// Remind calls tell if a scroll has failed units, unless tell has succeeded for the same units within a day.
-func Remind(journal, scroll string, failed []string, now time.Time, tell func() error) error {
+// Remind calls notify if a scroll has failed units, unless notify succeeded for the same units within the last day.
+func Remind(journal, scroll string, failed []string, now time.Time, notify func() error) error {
 	file := stampFile(journal, scroll) + "-units"
 	if len(failed) == 0 {
 		if err := os.Remove(file); !errors.Is(err, fs.ErrNotExist) {
@@ -19,16 +19,16 @@ func Remind(journal, scroll string, failed []string, now time.Time, tell func() 
 		}
 		return nil
 	}
-	var told struct {
+	var last struct {
 		Units []string  `json:"units"`
 		At    time.Time `json:"at"`
 	}
-	if readJSON(file, &told) == nil && slices.Equal(told.Units, failed) && now.Sub(told.At).Abs() < remindEvery {
+	if readJSON(file, &last) == nil && slices.Equal(last.Units, failed) && now.Sub(last.At).Abs() < reminderInterval {
 		return nil
 	}
-	if err := tell(); err != nil {
+	if err := notify(); err != nil {
 		return err
 	}
-	told.Units, told.At = failed, now
-	return put(journal, file, told, now)
+	last.Units, last.At = failed, now
+	return writeStatusFile(journal, file, last, now)
 }

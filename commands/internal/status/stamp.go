@@ -19,16 +19,18 @@ import (
 	"golem/state"
 )
 
-// A Stamp is a scroll's last run. The journal lacks a run that had nothing to do, or that failed before its first change.
+// A Stamp records a scroll's last run in a file. The journal alone is not enough, because it omits runs that had
+// nothing to do or that failed before their first change.
 type Stamp struct {
-	Run // without At, which is the file's time, and without Outcome if the run made a revision
-	// Revision is the scroll's newest after the run. It orders the stamp and the journal's runs, whatever the clock did.
+	Run // At is stored as the file's mtime; Outcome is empty if the run created a revision
+	// Revision is the scroll's newest revision after the run. It orders the stamp against the journal without relying
+	// on the clock.
 	Revision int    `json:"revision"`
-	Source   string `json:"source"` // the path that the last apply on the host itself was given
+	Source   string `json:"source"` // the scroll's path in the last local apply
 }
 
-// NoScroll names the stamp of a failed apply that belongs to no scroll with a revision: the scroll is new, or it lies at a new
-// path and does not load.
+// NoScroll is the scroll name under which a failed apply is stamped if it matches no applied scroll: either the scroll
+// is new, or it has moved and does not load.
 const NoScroll = ""
 
 // RemoveStamp removes a scroll's stamp, if there is one.
@@ -44,15 +46,15 @@ func stampFile(journal, scroll string) string {
 	return fmt.Sprintf("%s%s/run-%x", journal, state.StatusSuffix, name[:8])
 }
 
-// Write leaves the stamp beside a journal.
+// Write stores the stamp beside the journal.
 func (s Stamp) Write(journal, scroll string, now time.Time) error {
 	if s.Source == "" {
 		s.Source = cmp.Or(ReadStamp(journal, scroll), &s).Source
 	}
-	return put(journal, stampFile(journal, scroll), s, now)
+	return writeStatusFile(journal, stampFile(journal, scroll), s, now)
 }
 
-// ReadStamp returns a scroll's stamp; nil if there is none, or if a crash has cut it short.
+// ReadStamp returns a scroll's stamp, or nil if the file is missing or was truncated by a crash.
 func ReadStamp(journal, scroll string) *Stamp {
 	var s Stamp
 	file := stampFile(journal, scroll)
@@ -64,7 +66,8 @@ func ReadStamp(journal, scroll string) *Stamp {
 	return &s
 }
 
-// LastRun returns the later one of a scroll's stamp and its newest revision. Either may be nil, and so is the result if both are.
+// LastRun returns a scroll's last run, from its stamp or its newest revision, whichever is later. Either may be nil.
+// The result is nil if both are.
 func LastRun(stamp *Stamp, newest *state.Revision, reboots []apply.Reboot) *Run {
 	madeNoRevision := stamp != nil && stamp.Outcome != ""
 	switch {
@@ -92,29 +95,30 @@ func LastRun(stamp *Stamp, newest *state.Revision, reboots []apply.Reboot) *Run 
 	} else if r.Outcome != state.Settled {
 		r.Cause = cmp.Or(r.Cause, "it was "+plan.Ended(r.Outcome))
 	}
-	if stamp != nil && stamp.Revision == newest.Number { // the report knew more, like a failure after the revision
+	if stamp != nil && stamp.Revision == newest.Number { // the stamp may record a failure that came after the revision
 		r.Cause = cmp.Or(stamp.Cause, r.Cause)
 	}
 	r.Failed = r.Cause != ""
 	return r
 }
 
-// CountUpgrades returns the remembered count, or else calls count. key changes whenever the count may; "" is never remembered.
+// CountUpgrades returns the result of count, cached under key. The key must change whenever the count may change. An
+// empty key never matches the cache.
 func CountUpgrades(journal, key string, count func() (Upgrades, error)) (*Upgrades, error) {
-	var kept struct {
+	var cached struct {
 		Upgrades
 		Key string `json:"key"`
 	}
 	file := filepath.Join(journal+state.StatusSuffix, "upgrades")
-	if readJSON(file, &kept) == nil && key != "" && kept.Key == key {
-		return &kept.Upgrades, nil
+	if readJSON(file, &cached) == nil && key != "" && cached.Key == key {
+		return &cached.Upgrades, nil
 	}
 	counted, err := count()
 	if err != nil {
 		return nil, err
 	}
-	kept.Upgrades, kept.Key = counted, key
-	_ = put(journal, file, kept, time.Now()) // on a read-only disk, apt is asked each time
+	cached.Upgrades, cached.Key = counted, key
+	_ = writeStatusFile(journal, file, cached, time.Now()) // best effort: on a read-only disk, apt is queried each time
 	return &counted, nil
 }
 
@@ -126,8 +130,9 @@ func readJSON(file string, value any) error {
 	return json.Unmarshal(text, value)
 }
 
-// put writes a value beside a journal, if that exists. It does not wait for the disk, and an equal file only gets the new time.
-func put(journal, file string, value any, now time.Time) error {
+// writeStatusFile stores value as JSON, without fsync. If the content is unchanged, it updates only the mtime. It
+// creates no file unless the journal exists.
+func writeStatusFile(journal, file string, value any, now time.Time) error {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return err
@@ -147,7 +152,7 @@ func put(journal, file string, value any, now time.Time) error {
 	})
 }
 
-// makePrivateDir makes a directory for golem's user alone, whatever the umask. One that exists stays as it is.
+// makePrivateDir creates dir with mode 0700, regardless of the umask. It leaves an existing directory unchanged.
 func makePrivateDir(dir string) error {
 	err := os.Mkdir(dir, 0o700)
 	if err == nil {

@@ -1,7 +1,9 @@
-// Package status has the result of golem status, and the files beside the journal that it rests on.
+// Package status defines and prints the result of golem status, and manages the status files beside the journal. The
+// status command itself inspects the host.
 //
-// status.go has the document, and problems.go judges it. text.go prints one host, fleet.go many, and metrics.go prints for
-// Prometheus. stamp.go keeps each scroll's last run and apt's answer, and pause.go the pause. Package commands looks at the host.
+// status.go defines the document, and problems.go derives its problems. text.go prints one host, fleet.go several
+// hosts, and metrics.go Prometheus metrics. stamp.go stores each scroll's last run and the number of available
+// upgrades, and pause.go stores the pause (ADR 0105).
 package status
 
 import (
@@ -11,52 +13,53 @@ import (
 	"golem/state"
 )
 
-// A Host is how one host is; docs/status.schema.json describes it. Its texts are redacted, but not yet printable.
+// A Host is the status of one host; docs/status.schema.json describes it. Its strings are redacted, but must pass
+// through plan.Printable before they are printed.
 type Host struct {
 	FormatVersion string            `json:"format_version"`
 	Name          string            `json:"host"`
 	Time          time.Time         `json:"time"` // by the host's clock, like all other times
 	OK            bool              `json:"ok"`
-	Problems      []Problem         `json:"problems"` // the worst first
+	Problems      []Problem         `json:"problems"` // worst first
 	Scrolls       []Scroll          `json:"scrolls"`
-	FailedUnits   []Finding         `json:"failed_units"` // that belong to no scroll
-	Upgrades      *Upgrades         `json:"upgrades"`     // nil: apt cannot tell
+	FailedUnits   []Finding         `json:"failed_units"` // only units that belong to no scroll
+	Upgrades      *Upgrades         `json:"upgrades"`     // nil if apt could not count them
 	LastUpgrade   *Run              `json:"last_upgrade"`
-	Reboot        []string          `json:"reboot"` // why the host wants one
+	Reboot        []string          `json:"reboot"` // the reasons why the host needs a reboot
 	Paused        *plan.Pause       `json:"paused"`
 	PendingUndo   bool              `json:"pending_undo"`
 	Pending       *plan.PendingJSON `json:"pending"` // the run that waits to be confirmed
 	Busy          *state.Holder     `json:"busy"`
-	// FailedFirstRun is the run of the stamp NoScroll. JSON has it among the problems.
+	// FailedFirstRun is the run that is stamped under NoScroll. In JSON it appears only as a problem.
 	FailedFirstRun *Run `json:"-"`
 }
 
-// A Scroll is how one applied scroll is.
+// A Scroll is the status of one applied scroll.
 type Scroll struct {
 	Name     string `json:"name"`
 	Revision int    `json:"revision"`
-	// Commit, AppliedBy and AppliedAt are of the newest run whose changes stand.
+	// Commit, AppliedBy and AppliedAt describe the newest run whose changes are still in effect.
 	Commit        string    `json:"commit"`
 	AppliedBy     string    `json:"applied_by"`
 	AppliedAt     time.Time `json:"applied_at,omitzero"`
 	LastRun       Run       `json:"last_run"`
-	Drift         []Finding `json:"drift"` // nil: golem could not look
+	Drift         []Finding `json:"drift"` // nil if drift could not be checked
 	Checks        int       `json:"checks"`
 	FailingChecks []Finding `json:"failing_checks"`
 	FailedUnits   []Finding `json:"failed_units"`
 }
 
-// A Finding is a key, check or unit that is not as it should be.
+// A Finding is a drifted key, a failing check or a failed unit.
 type Finding struct {
 	Name  string `json:"name"`
 	Cause string `json:"cause"`
 }
 
-// A Run is how a run ended.
+// A Run is the result of one run of golem.
 type Run struct {
 	At      time.Time     `json:"at,omitzero"`
 	Command string        `json:"command"`
-	Outcome state.Outcome `json:"outcome"` // of its revision, or Unchanged, or Refused
+	Outcome state.Outcome `json:"outcome"` // the revision's outcome, or Unchanged or Refused
 	Failed  bool          `json:"failed"`
 	Cause   string        `json:"cause,omitempty"`
 	Hint    string        `json:"hint,omitempty"`
@@ -74,5 +77,5 @@ type Upgrades struct {
 	Security int `json:"security"`
 }
 
-// Moment returns a time as documents have it.
+// Moment converts t to UTC with whole seconds, as in all JSON output.
 func Moment(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }

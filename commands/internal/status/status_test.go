@@ -63,7 +63,7 @@ func TestTwoHundredHostsFitEightyColumnsAndTheirProblemsOneScreen(t *testing.T) 
 		hosts = append(hosts, h)
 	}
 	var b strings.Builder
-	if err := FleetText(plan.NewPrinter(&b, plan.Style{Width: 80}), hosts, func(next string, _ []int) string { return next }); err != nil {
+	if err := PrintFleet(plan.NewPrinter(&b, plan.Style{Width: 80}), hosts, func(next string, _ []int) string { return next }); err != nil {
 		t.Fatal(err)
 	}
 	lines := strings.Split(b.String(), "\n")

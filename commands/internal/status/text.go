@@ -18,11 +18,11 @@ func (h *Host) Text(out *plan.Printer) error {
 	err := out.Printf("%s · %s\n\n", out.Bold("golem status"), plan.Printable(h.Name))
 	var rows []row
 	for _, s := range h.Scrolls {
-		rows = append(rows, h.row(s))
+		rows = append(rows, h.scrollRow(s))
 	}
 	verdict := out.Good("OK") + ": no scroll has failed or drifted."
 	if !h.OK {
-		failing := slices.DeleteFunc(slices.Clone(h.Problems), func(p Problem) bool { return !p.Kind.fails() })
+		failing := slices.DeleteFunc(slices.Clone(h.Problems), func(p Problem) bool { return !p.Kind.isFailure() })
 		verdict = out.Bad("Not OK") + ": " + plan.Count(len(failing), "problem", "problems") + "."
 	}
 	return errors.Join(err, showTable(out, rows), showProblems(out, h.Problems), out.Printf("\n%s\n", verdict))
@@ -34,10 +34,10 @@ type row struct {
 	cells []string
 }
 
-// row returns the row of a scroll. The zero Scroll stands for a host without one.
-func (h *Host) row(s Scroll) row {
-	kinds := h.kindsOf(s.Name)
-	rank, state := len(worstFirst), "ok"
+// scrollRow returns the table row of a scroll. Pass the zero Scroll for a host without scrolls.
+func (h *Host) scrollRow(s Scroll) row {
+	kinds := h.problemKinds(s.Name)
+	rank, state := len(kindsBySeverity), "ok"
 	if len(kinds) > 0 {
 		rank = kinds[0].rank()
 	}
@@ -45,11 +45,11 @@ func (h *Host) row(s Scroll) row {
 	switch len(kinds) {
 	case 0:
 	case 1:
-		state = kinds[0].word()
+		state = kinds[0].label()
 	case 2:
-		state = kinds[0].word() + ", " + kinds[1].word()
+		state = kinds[0].label() + ", " + kinds[1].label()
 	default:
-		state = fmt.Sprintf("%s, %d more", kinds[0].word(), len(kinds)-1)
+		state = fmt.Sprintf("%s, %d more", kinds[0].label(), len(kinds)-1)
 	}
 	if s.Name == "" {
 		return row{rank, []string{"-", state, "-", "-", "-", "-"}}
@@ -61,13 +61,13 @@ func (h *Host) row(s Scroll) row {
 	}
 	person, _, _ := strings.Cut(s.AppliedBy, "@")
 	return row{rank, []string{
-		fmt.Sprintf("%s@%d", plan.Printable(s.Name), s.Revision), state, h.ago(s.LastRun.At),
-		cmp.Or(commit, "-"), h.ago(s.AppliedAt), cmp.Or(plan.Printable(person), "-"),
+		fmt.Sprintf("%s@%d", plan.Printable(s.Name), s.Revision), state, h.formatAge(s.LastRun.At),
+		cmp.Or(commit, "-"), h.formatAge(s.AppliedAt), cmp.Or(plan.Printable(person), "-"),
 	}}
 }
 
-// ago says how long before the status a moment was.
-func (h *Host) ago(at time.Time) string {
+// formatAge formats a time relative to h.Time, like "5m ago".
+func (h *Host) formatAge(at time.Time) string {
 	const day = 24 * time.Hour
 	switch age := h.Time.Sub(at); {
 	case at.IsZero():
@@ -85,20 +85,20 @@ func (h *Host) ago(at time.Time) string {
 	}
 }
 
-// showTable prints rows, the worst first. before has the titles of the columns before a scroll's own.
-func showTable(out *plan.Printer, rows []row, before ...string) error {
+// showTable prints the rows, worst first. extraHeaders names any columns to the left of SCROLL.
+func showTable(out *plan.Printer, rows []row, extraHeaders ...string) error {
 	slices.SortStableFunc(rows, func(a, b row) int { return a.rank - b.rank })
 	cells := make([][]string, len(rows))
 	for i, r := range rows {
 		cells[i] = r.cells
 	}
-	return out.Table(append(before, "SCROLL", "STATE", "LAST RUN", "COMMIT", "APPLIED", "BY"), cells, "No scroll is applied here.")
+	return out.Table(append(extraHeaders, "SCROLL", "STATE", "LAST RUN", "COMMIT", "APPLIED", "BY"), cells, "No scroll is applied here.")
 }
 
-// mostOfAKind is how many problems of one kind are printed, so that the others stay on the screen.
-const mostOfAKind = 5
+// maxProblemsPerKind limits the printed problems of each kind, so that the other kinds stay on the screen.
+const maxProblemsPerKind = 5
 
-// showProblems prints problems that are in order, each with its next step.
+// showProblems prints a sorted list of problems, each with its next step.
 func showProblems(out *plan.Printer, problems []Problem) error {
 	const width = len(NoAnswer) + 2
 	indent := strings.Repeat(" ", width)
@@ -109,19 +109,19 @@ func showProblems(out *plan.Printer, problems []Problem) error {
 	var b strings.Builder
 	for _, p := range problems {
 		shown[p.Kind]++
-		if shown[p.Kind] > mostOfAKind {
+		if shown[p.Kind] > maxProblemsPerKind {
 			continue
 		}
-		dress := out.Warn
-		if p.Kind.fails() {
-			dress = out.Bad
+		colorize := out.Warn
+		if p.Kind.isFailure() {
+			colorize = out.Bad
 		}
 		lines := plan.Wrap(plan.Printable(strings.TrimPrefix(p.Scroll+": "+p.Text, ": ")), out.Columns(width))
-		fmt.Fprintf(&b, "%s%s\n", dress(runewidth.FillRight(p.Kind.word(), width)), strings.Join(lines, "\n"+indent))
+		fmt.Fprintf(&b, "%s%s\n", colorize(runewidth.FillRight(p.Kind.label(), width)), strings.Join(lines, "\n"+indent))
 		if p.Next != "" {
 			fmt.Fprintf(&b, "%s→ %s\n", indent, strings.Join(plan.Wrap(plan.Printable(p.Next), out.Columns(width+2)), "\n  "+indent))
 		}
-		if more := total[p.Kind] - mostOfAKind; more > 0 && shown[p.Kind] == mostOfAKind {
+		if more := total[p.Kind] - maxProblemsPerKind; more > 0 && shown[p.Kind] == maxProblemsPerKind {
 			fmt.Fprintf(&b, "%s… and %d more, which --json lists\n", indent, more)
 		}
 	}
