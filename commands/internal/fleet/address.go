@@ -10,20 +10,20 @@ import (
 	"unicode"
 )
 
-// An address is what ssh is told. The user's ssh configuration has all the rest.
+// An address is an ssh destination. All other settings come from the user's ssh configuration.
 type address struct{ user, host, port string }
 
-// parseAddress reads ssh://[USER@]HOST[:PORT], or [USER@]HOST as ssh takes it.
+// parseAddress parses ssh://[USER@]HOST[:PORT] or [USER@]HOST.
 func parseAddress(text string) (address, error) {
 	rest, isURL := strings.CutPrefix(text, "ssh://")
 	var a address
-	wrong := fmt.Errorf("%q is no address, like web1, ssh://web1 or ssh://root@web1:2222", text)
+	errInvalid := fmt.Errorf("%q is no address, like web1, ssh://web1 or ssh://root@web1:2222", text)
 	if at := strings.LastIndex(rest, "@"); at >= 0 {
 		a.user, rest = rest[:at], rest[at+1:]
-		wrong = errors.New("the address is not like ssh://root@web1:2222") // it may hold a password
+		errInvalid = errors.New("the address is not like ssh://root@web1:2222") // do not echo the text: it may contain a password
 	}
 	if strings.Contains(a.user, "/") {
-		return address{}, wrong
+		return address{}, errInvalid
 	}
 	if strings.Contains(a.user, ":") {
 		return address{}, errors.New("an address takes no password: golem reaches hosts with the keys that ssh has")
@@ -33,24 +33,24 @@ func parseAddress(text string) (address, error) {
 	}
 	if _, err := netip.ParseAddr(rest); err == nil && !isURL {
 		a.host = rest
-	} else if u, err := url.Parse("ssh://" + rest); err == nil && isOnlyHost(u) {
+	} else if u, err := url.Parse("ssh://" + rest); err == nil && hasOnlyHostAndPort(u) {
 		a.host, a.port = u.Hostname(), u.Port()
 	}
 	isHost := a.host != "" && !strings.HasPrefix(a.host, "-")
 	if !isHost || strings.ContainsFunc(a.user+a.host, unicode.IsControl) {
-		return address{}, wrong
+		return address{}, errInvalid
 	}
 	return a, nil
 }
 
-// isOnlyHost reports whether a URL has no more than a host and a port. Without brackets, the last group of an IPv6
-// address could be taken for a port.
-func isOnlyHost(u *url.URL) bool {
+// hasOnlyHostAndPort reports whether u has no path, query or fragment. It also rejects an IPv6 address without
+// brackets, whose last group could be misread as a port.
+func hasOnlyHostAndPort(u *url.URL) bool {
 	isClear := strings.HasPrefix(u.Host, "[") || !strings.Contains(u.Hostname(), ":")
 	return isClear && strings.Trim(u.Path, "/") == "" && u.RawQuery+u.Fragment == ""
 }
 
-// String returns the address as ssh takes it.
+// String formats the address as an argument for ssh.
 func (a address) String() string {
 	user := ""
 	if a.user != "" {

@@ -43,8 +43,8 @@ sleep 4; echo "it got there with $*" >&2; exit 1
 `
 
 func TestTheUsersConnectTimeoutWinsAndNoPortIsForwarded(t *testing.T) {
-	defer func(login time.Duration) { loginTime = login }(loginTime)
-	loginTime = 2 * time.Second
+	defer func(login time.Duration) { loginTimeout = login }(loginTimeout)
+	loginTimeout = 2 * time.Second
 	dir := t.TempDir()
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(slowSSH), 0o755); err != nil {

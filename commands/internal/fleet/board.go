@@ -16,68 +16,67 @@ import (
 )
 
 const (
-	maxBoardLines = 16
-	maxBoardName  = 24 // columns
+	maxProgressLines = 16
+	maxHostNameWidth = 24 // columns
 )
 
-// A board shows a line for each host at a terminal, and redraws them in place. Anywhere else it only writes the log.
-// As with a run's own live lines, the cursor rests at the beginning of the first one.
-type board struct {
-	screen   Screen
-	terminal bool
+// A progressView shows one status line per host on a terminal, redrawn in place. On any other output it only writes log
+// lines. As in package display, the cursor stays at the start of the first line.
+type progressView struct {
+	screen     Screen
+	isTerminal bool
 
-	writing sync.Mutex // held while the screen is written or lent; taken before mu
-	frame   string     // what stands on the screen
-	logged  bool       // log has written a line
+	writeMu   sync.Mutex // held while writing, and during pause; lock it before mu
+	frame     string     // the text that is currently on the screen
+	hasLogged bool       // log has written a line
 
 	mu     sync.Mutex
-	lines  []*boardLine
-	byHost map[*Host]*boardLine
+	lines  []*progressLine
+	byHost map[*Host]*progressLine
 	done   chan struct{} // closed to end the drawing; nil while nothing is drawn
 }
 
-// A boardLine is one host's.
-type boardLine struct {
+// A progressLine is the status line of one host.
+type progressLine struct {
 	name, text string
-	mark       string // "" while it waits
+	mark       string // "" while the host is waiting
 	since      time.Time
 }
 
-// The marks of a line.
+// The status symbols of a progressLine.
 const (
-	markWorks  = "▸"
-	markDone   = "✓"
-	markFailed = "✗"
+	markRunning = "▸"
+	markDone    = "✓"
+	markFailed  = "✗"
 )
 
-func newBoard(f *Fleet) *board {
-	b := &board{screen: f.Screen}
-	b.terminal = !f.Command.Quiet && f.Command.Format == Text && os.Getenv("TERM") != "dumb" && isTerminal(f.Screen.Out)
-	b.start(f.parts)
+func newProgressView(f *Fleet) *progressView {
+	b := &progressView{screen: f.Screen}
+	b.isTerminal = !f.Command.Quiet && f.Command.Format == Text && os.Getenv("TERM") != "dumb" && isTerminal(f.Screen.Out)
+	b.start(f.targets)
 	return b
 }
 
-// shown reports whether lines are drawn now.
-func (b *board) shown() bool {
+func (b *progressView) isDrawing() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.done != nil
 }
 
-// start begins to draw lines for some hosts.
-func (b *board) start(parts []*part) {
-	if !b.terminal {
+// start begins drawing the status lines of the given hosts.
+func (b *progressView) start(targets []*target) {
+	if !b.isTerminal {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.lines, b.byHost, b.done = nil, map[*Host]*boardLine{}, make(chan struct{})
-	for _, p := range parts {
-		b.byHost[p.Host] = &boardLine{name: plan.Printable(p.Name), text: "waiting"}
-		b.lines = append(b.lines, b.byHost[p.Host])
+	b.lines, b.byHost, b.done = nil, map[*Host]*progressLine{}, make(chan struct{})
+	for _, t := range targets {
+		b.byHost[t.Host] = &progressLine{name: plan.Printable(t.Name), text: "waiting"}
+		b.lines = append(b.lines, b.byHost[t.Host])
 	}
 	go func(done chan struct{}) {
-		ticker := time.NewTicker(activityEvery)
+		ticker := time.NewTicker(activityInterval)
 		defer ticker.Stop()
 		for {
 			select {
@@ -91,7 +90,7 @@ func (b *board) start(parts []*part) {
 }
 
 // stop takes the lines off the screen.
-func (b *board) stop() {
+func (b *progressView) stop() {
 	b.mu.Lock()
 	if b.done != nil {
 		close(b.done)
@@ -101,10 +100,10 @@ func (b *board) stop() {
 	b.pause(func() {})
 }
 
-// pause lends the screen to do.
-func (b *board) pause(do func()) {
-	b.writing.Lock()
-	defer b.writing.Unlock()
+// pause clears the status lines, and calls do with exclusive use of the terminal.
+func (b *progressView) pause(do func()) {
+	b.writeMu.Lock()
+	defer b.writeMu.Unlock()
 	if b.frame != "" {
 		_, _ = io.WriteString(b.screen.Out, display.ClearBelow)
 		b.frame = ""
@@ -112,49 +111,49 @@ func (b *board) pause(do func()) {
 	do()
 }
 
-// log writes a line. Output that fails must not stop a run.
-func (b *board) log(line string) {
+// log writes a line. Write errors are ignored, because they must not stop a run.
+func (b *progressView) log(line string) {
 	b.pause(func() {
-		b.logged = true
+		b.hasLogged = true
 		_, _ = io.WriteString(b.screen.Out, line+"\n")
 	})
 }
 
-// set notes what a host is doing.
-func (b *board) set(h *Host, activity string) {
+// setActivity shows a host's current activity.
+func (b *progressView) setActivity(h *Host, activity string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if l := b.byHost[h]; l != nil && activity != "" && activity != l.text {
-		l.mark, l.text, l.since = markWorks, activity, time.Now()
+		l.mark, l.text, l.since = markRunning, activity, time.Now()
 	}
 }
 
-// end notes that a host's turn is over.
-func (b *board) end(p *part) {
+// setFinished shows a host's result of the current phase.
+func (b *progressView) setFinished(t *target) {
 	mark, text := markDone, "done"
 	switch {
-	case p.undo != nil:
+	case t.rollbackOutcome != nil:
 		mark, text = markFailed, "rolled back"
-	case p.failed():
+	case t.hasFailed():
 		mark, text = markFailed, "failed"
-	case p.held():
+	case t.hasPendingPlan():
 		text = "planned"
-	case p.skipped():
+	case t.wasSkipped():
 		mark, text = "", "waiting"
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if l := b.byHost[p.Host]; l != nil {
+	if l := b.byHost[t.Host]; l != nil {
 		l.mark, l.text = mark, text
 	}
 }
 
-func (b *board) draw() {
-	b.writing.Lock()
-	defer b.writing.Unlock()
+func (b *progressView) draw() {
+	b.writeMu.Lock()
+	defer b.writeMu.Unlock()
 	b.mu.Lock()
 	columns, rows := display.TerminalSize(b.screen.Out)
-	lines, stopped := b.layOut(b.screen.Printer(), columns, rows, time.Now()), b.done == nil
+	lines, stopped := b.renderLines(b.screen.Printer(), columns, rows, time.Now()), b.done == nil
 	b.mu.Unlock()
 	frame := strings.Join(lines, "\r\n")
 	if stopped || frame == b.frame {
@@ -167,10 +166,10 @@ func (b *board) draw() {
 	_, _ = io.WriteString(b.screen.Out, display.ClearBelow+frame+"\r")
 }
 
-// layOut returns the lines, none as wide as the screen. If there are too many hosts, those that work have lines, and one
-// line counts all.
-func (b *board) layOut(style *plan.Printer, columns, rows int, now time.Time) []string {
-	room, shown := min(max(rows-1, 1), maxBoardLines), b.lines
+// renderLines returns the status lines, each narrower than the screen. If there are too many hosts, it shows a line of
+// totals and only the running hosts.
+func (b *progressView) renderLines(style *plan.Printer, columns, rows int, now time.Time) []string {
+	room, shown := min(max(rows-1, 1), maxProgressLines), b.lines
 	fit := func(text string) string { return runewidth.Truncate(text, max(columns-3, 1), "…") }
 	var lines []string
 	if len(shown) > room {
@@ -178,18 +177,18 @@ func (b *board) layOut(style *plan.Printer, columns, rows int, now time.Time) []
 		for _, l := range shown {
 			count[l.mark]++
 		}
-		lines = append(lines, "· "+fit(fmt.Sprintf("%d done, %d failed, %d at work, %d waiting", count[markDone], count[markFailed], count[markWorks], count[""])))
-		shown = slices.DeleteFunc(slices.Clone(shown), func(l *boardLine) bool { return l.mark != markWorks })
+		lines = append(lines, "· "+fit(fmt.Sprintf("%d done, %d failed, %d at work, %d waiting", count[markDone], count[markFailed], count[markRunning], count[""])))
+		shown = slices.DeleteFunc(slices.Clone(shown), func(l *progressLine) bool { return l.mark != markRunning })
 		shown = shown[:min(len(shown), room-1)]
 	}
 	width := 0
 	for _, l := range shown {
-		width = max(width, min(runewidth.StringWidth(l.name), maxBoardName, columns/3))
+		width = max(width, min(runewidth.StringWidth(l.name), maxHostNameWidth, columns/3))
 	}
-	marks := map[string]string{"": "·", markWorks: style.Bold(markWorks), markDone: style.Good(markDone), markFailed: style.Bad(markFailed)}
+	marks := map[string]string{"": "·", markRunning: style.Bold(markRunning), markDone: style.Good(markDone), markFailed: style.Bad(markFailed)}
 	for _, l := range shown {
 		text := runewidth.FillRight(runewidth.Truncate(l.name, width, "…"), width) + "  "
-		if took := now.Sub(l.since); l.mark == markWorks && took >= time.Second {
+		if took := now.Sub(l.since); l.mark == markRunning && took >= time.Second {
 			text += took.Truncate(time.Second).String() + "  "
 		}
 		lines = append(lines, marks[l.mark]+" "+fit(text+plan.Printable(l.text)))

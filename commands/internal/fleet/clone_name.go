@@ -11,10 +11,11 @@ import (
 	"golem/state"
 )
 
-// A scroll at the top of a repository is named after its clone's directory, and each clone may have another one. This file finds
-// the name under which a host knows such a scroll.
+// A scroll at the top of a git repository is named after the clone's directory, which may differ between clones. This
+// file finds the name under which a host knows such a scroll.
 
-// AppliedClones has the names of a host's scrolls. Only a scroll that is named after a clone's directory has a Checkout.
+// AppliedClones maps the name of each scroll on a host to its last applied git checkout. The checkout is zero unless
+// the scroll is named after a clone's directory.
 type AppliedClones map[string]state.Checkout
 
 // ReadAppliedClones reads a host's AppliedClones from its journal.
@@ -40,8 +41,8 @@ func ReadAppliedClones(journal *state.Reader) (AppliedClones, error) {
 	return all, nil
 }
 
-// NameInOtherClone returns the name under which another clone of a directory was applied. It returns "" unless exactly one scroll
-// of the host fits, and if the host knows the directory's own name.
+// NameInOtherClone returns the name under which another clone of dir's repository was applied. It returns "" if the
+// host already has a scroll named after dir, or if there is not exactly one match.
 func NameInOtherClone(ctx context.Context, dir string, read func() AppliedClones) string {
 	if _, err := os.Lstat(filepath.Join(dir, ".git")); err != nil {
 		return ""
@@ -53,7 +54,7 @@ func NameInOtherClone(ctx context.Context, dir string, read func() AppliedClones
 		return ""
 	}
 	clone := ReadClone(ctx, dir)
-	clone.Root = "" // two projects that began as clones of one template share their first commit
+	clone.Root = "" // ignore the root commit, which projects from the same template share
 	names := slices.DeleteFunc(slices.Collect(maps.Keys(applied)), func(name string) bool {
 		return !clone.Compare(ctx, dir, applied[name].Commit).IsSameScroll(applied[name])
 	})

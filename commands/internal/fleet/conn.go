@@ -17,98 +17,99 @@ import (
 	"time"
 )
 
-// A conn is one ssh process, and the golem at its far end.
+// A conn is a connection to a remote golem through one ssh process.
 type conn struct {
-	ssh     *exec.Cmd
-	said    *saidBuffer
-	ended   chan struct{} // closed when ssh has ended
-	reached atomic.Bool   // the login succeeded
-	greeted chan struct{} // closed when start.sh runs, so sudo has let it
-	// patience returns how much longer than loginTime ssh may take to connect. It is asked once, when that time is over.
-	patience atomic.Pointer[func() time.Duration]
-	// greeting is the last line of a login that did not come to start.sh.
-	greeting string
+	ssh           *exec.Cmd
+	stderr        *stderrBuffer
+	exited        chan struct{} // closed when ssh has ended
+	isLoggedIn    atomic.Bool
+	scriptStarted chan struct{} // closed when start.sh runs, which means that sudo succeeded
+	// extraConnectTime returns how much longer than loginTimeout ssh may take to connect. It is called at most once,
+	// when loginTimeout expires.
+	extraConnectTime atomic.Pointer[func() time.Duration]
+	// lastLoginLine is the last output of a login that never reached start.sh.
+	lastLoginLine string
 
-	writing sync.Mutex
-	to      io.WriteCloser
+	writeMu sync.Mutex
+	stdin   io.WriteCloser
 
-	out     *os.File
-	from    *bufio.Reader
-	limit   time.Duration // of silence
-	silence *time.Timer
-	frames  chan frame // closed when the connection has ended
+	stdout    *os.File
+	reader    *bufio.Reader
+	idleLimit time.Duration
+	idleTimer *time.Timer
+	frames    chan frame // closed when the connection has ended
 
-	mu      sync.Mutex
-	cause   error // why golem ended the connection
-	closing chan struct{}
-	closed  sync.Once
+	mu        sync.Mutex
+	abortErr  error // why golem ended the connection
+	closing   chan struct{}
+	closeOnce sync.Once
 
-	hasScroll, hasPlan bool // they were sent
+	hasScroll, hasPlan bool // already sent over this connection
 }
 
 func newConn(ssh *exec.Cmd) *conn {
 	c := &conn{
-		ssh: ssh, said: &saidBuffer{prompts: make(chan struct{}, 2)}, limit: loginTime,
-		ended: make(chan struct{}), greeted: make(chan struct{}), frames: make(chan frame), closing: make(chan struct{}),
+		ssh: ssh, stderr: &stderrBuffer{prompts: make(chan struct{}, 2)}, idleLimit: loginTimeout,
+		exited: make(chan struct{}), scriptStarted: make(chan struct{}), frames: make(chan frame), closing: make(chan struct{}),
 	}
-	c.silence = time.AfterFunc(loginTime, c.wentSilent)
-	c.silence.Stop()
+	c.idleTimer = time.AfterFunc(loginTimeout, c.handleIdleTimeout)
+	c.idleTimer.Stop()
 	return c
 }
 
-// wentSilent ends the connection, unless the user's configuration gives ssh more time to connect.
-func (c *conn) wentSilent() {
-	if ask := c.patience.Swap(nil); ask != nil && !c.reached.Load() {
+// handleIdleTimeout aborts the connection, unless the user's ssh configuration allows more time to connect.
+func (c *conn) handleIdleTimeout() {
+	if ask := c.extraConnectTime.Swap(nil); ask != nil && !c.isLoggedIn.Load() {
 		more := (*ask)()
-		if c.reached.Load() {
+		if c.isLoggedIn.Load() {
 			return
 		}
 		if more > 0 {
-			c.silence.Reset(more)
+			c.idleTimer.Reset(more)
 			return
 		}
 	}
-	c.abort(errSilent)
+	c.abort(errIdleTimeout)
 }
 
-// attach takes the pipes of an ssh that was started.
+// attach connects c to the pipes of the started ssh process.
 func (c *conn) attach(to io.WriteCloser, out *os.File) {
-	c.to, c.out, c.from = to, out, bufio.NewReaderSize(c, chunkSize)
+	c.stdin, c.stdout, c.reader = to, out, bufio.NewReaderSize(c, chunkSize)
 	go func() {
-		_ = c.ssh.Wait() // the exit code is looked at where it matters
-		close(c.ended)
+		_ = c.ssh.Wait() // loginError inspects the exit code
+		close(c.exited)
 	}()
 }
 
-// Read reads from the host. Silence counts only while golem waits for it, not while a pager holds golem up.
+// Read reads from the host. The idle timer runs only during a read, so that a blocked pager causes no timeout.
 func (c *conn) Read(p []byte) (int, error) {
-	c.silence.Reset(c.limit)
-	defer c.silence.Stop()
-	return c.out.Read(p)
+	c.idleTimer.Reset(c.idleLimit)
+	defer c.idleTimer.Stop()
+	return c.stdout.Read(p)
 }
 
-// A writeError says that the host takes no more bytes. What it said last tells why.
+// A writeError is a failed write to ssh. The real cause is usually in ssh's standard error.
 type writeError struct{ error }
 
 func (c *conn) write(data []byte) error {
-	c.writing.Lock()
-	defer c.writing.Unlock()
-	if _, err := c.to.Write(data); err != nil {
+	c.writeMu.Lock()
+	defer c.writeMu.Unlock()
+	if _, err := c.stdin.Write(data); err != nil {
 		return &writeError{err}
 	}
 	return nil
 }
 
-func (c *conn) send(kind byte, body []byte) error { return c.write(frame{kind, body}.bytes()) }
+func (c *conn) send(kind byte, body []byte) error { return c.write(frame{kind, body}.encode()) }
 
-// listen begins to read frames, and to send signs of life.
+// listen starts the goroutines that read frames and send keepalive pings.
 func (c *conn) listen() {
-	c.limit = silenceTime
+	c.idleLimit = idleTimeout
 	go func() {
 		defer close(c.frames)
 		for {
-			f, err := readFrame(c.from)
-			if errors.Is(err, errNonsense) || errors.Is(err, errEndless) {
+			f, err := readFrame(c.reader)
+			if errors.Is(err, errProtocol) || errors.Is(err, errResponseTooLong) {
 				c.abort(err)
 			}
 			if err != nil {
@@ -125,11 +126,11 @@ func (c *conn) listen() {
 		}
 	}()
 	go func() {
-		ticker := time.NewTicker(pingEvery)
+		ticker := time.NewTicker(pingInterval)
 		defer ticker.Stop()
 		for {
 			select {
-			case <-c.ended:
+			case <-c.exited:
 				return
 			case <-ticker.C:
 				_ = c.send(framePing, nil) // the reader notices a connection that has ended
@@ -138,109 +139,109 @@ func (c *conn) listen() {
 	}()
 }
 
-// alive reports whether the connection can still be used.
-func (c *conn) alive() bool {
+// isAlive reports whether the connection can still be used.
+func (c *conn) isAlive() bool {
 	select {
-	case <-c.ended:
+	case <-c.exited:
 		return false
 	default:
-		return c.aborted() == nil
+		return c.abortCause() == nil
 	}
 }
 
-// abort ends the connection at once, for a reason. The first reason counts.
+// abort kills the connection, and records cause unless it was aborted before.
 func (c *conn) abort(cause error) {
 	c.mu.Lock()
-	if c.cause == nil {
-		c.cause = cause
+	if c.abortErr == nil {
+		c.abortErr = cause
 	}
 	c.mu.Unlock()
 	c.kill()
 }
 
-func (c *conn) aborted() error {
+func (c *conn) abortCause() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.cause
+	return c.abortErr
 }
 
-// kill ends ssh with its ProxyCommand, and whatever reads from it or writes to it.
+// kill terminates ssh and its ProxyCommand, and closes the pipes to unblock readers and writers.
 func (c *conn) kill() {
 	select {
-	case <-c.ended:
+	case <-c.exited:
 	default:
-		_ = syscall.Kill(-c.ssh.Process.Pid, syscall.SIGTERM) // it may have ended just now
-		time.AfterFunc(lingerTime, func() { _ = c.ssh.Process.Kill() })
+		_ = syscall.Kill(-c.ssh.Process.Pid, syscall.SIGTERM) // ssh may have exited just now
+		time.AfterFunc(exitGracePeriod, func() { _ = c.ssh.Process.Kill() })
 	}
-	_, _ = c.to.Close(), c.out.Close()
+	_, _ = c.stdin.Close(), c.stdout.Close()
 }
 
 // close ends the connection, and waits until ssh has ended.
 func (c *conn) close() {
-	c.closed.Do(func() {
+	c.closeOnce.Do(func() {
 		close(c.closing)
-		impatient := time.AfterFunc(lingerTime, c.kill)
-		_ = c.to.Close()
-		<-c.ended
-		impatient.Stop()
-		c.silence.Stop()
-		c.out.Close()
+		killTimer := time.AfterFunc(exitGracePeriod, c.kill)
+		_ = c.stdin.Close()
+		<-c.exited
+		killTimer.Stop()
+		c.idleTimer.Stop()
+		c.stdout.Close()
 	})
 }
 
-// A lostError says that a connection ended before the answer came.
-type lostError struct{ why string }
+// A connLostError reports that a connection ended before the response arrived.
+type connLostError struct{ reason string }
 
-func (e *lostError) Error() string {
-	return strings.TrimSuffix("the connection was lost: "+e.why, ": ")
+func (e *connLostError) Error() string {
+	return strings.TrimSuffix("the connection was lost: "+e.reason, ": ")
 }
 
-// lost closes a connection that has failed, and returns why it did.
-func (c *conn) lost() error {
+// closeAfterFailure closes a failed connection, and returns the cause of the failure.
+func (c *conn) closeAfterFailure() error {
 	c.close()
-	switch cause := c.aborted(); {
-	case errors.Is(cause, errSilent):
-		return &lostError{fmt.Sprintf("it went silent for %s", silenceTime)}
+	switch cause := c.abortCause(); {
+	case errors.Is(cause, errIdleTimeout):
+		return &connLostError{fmt.Sprintf("it went silent for %s", idleTimeout)}
 	case cause != nil:
 		return cause
 	}
-	return &lostError{c.said.lastWords()}
+	return &connLostError{c.stderr.lastLines()}
 }
 
-// call sends a request and waits for its answer. each gets the frames that come before it, and reports whether it
-// expected them. If ctx ends, the far end is interrupted, and still answers.
-func (c *conn) call(ctx context.Context, r request, each func(frame) bool) (*answer, error) {
+// call sends a request and waits for the response. onFrame receives the frames that arrive first, and reports whether
+// it expected them. Cancelling ctx interrupts the remote golem, which still responds.
+func (c *conn) call(ctx context.Context, r request, onFrame func(frame) bool) (*response, error) {
 	body, err := json.Marshal(r)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("encode a request: %w", err)
-	case len(body) > maxFrame:
-		return nil, fmt.Errorf("send the scroll: its glyphs take more than %d MiB; name large files by a source", maxFrame>>20)
+	case len(body) > maxFrameSize:
+		return nil, fmt.Errorf("send the scroll: its glyphs take more than %d MiB; name large files by a source", maxFrameSize>>20)
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case c.send(frameRequest, body) != nil:
-		return nil, c.lost()
+		return nil, c.closeAfterFailure()
 	}
 	defer context.AfterFunc(ctx, func() { _ = c.send(frameInterrupt, nil) })() // a lost connection ends the loop
-	left := maxFrame
+	left := maxFrameSize
 	for f := range c.frames {
-		if f.kind != frameOutput && f.kind != frameSaved { // which do not stay in memory
+		if f.kind != frameOutput && f.kind != framePlanFile { // streamed frames do not count towards the memory limit
 			left -= len(f.body) + 16
 		}
-		var a answer
+		var a response
 		dec := json.NewDecoder(bytes.NewReader(f.body))
 		dec.UseNumber()
 		switch {
-		case f.kind == frameAnswer && dec.Decode(&a) == nil:
+		case f.kind == frameResponse && dec.Decode(&a) == nil:
 			return &a, nil
 		case left < 0:
-			c.abort(errEndless)
-		case each != nil && each(f):
+			c.abort(errResponseTooLong)
+		case onFrame != nil && onFrame(f):
 			continue
 		default:
-			c.abort(errNonsense)
+			c.abort(errProtocol)
 		}
 		break
 	}
-	return nil, c.lost()
+	return nil, c.closeAfterFailure()
 }

@@ -1,29 +1,31 @@
-// Package fleet runs golem's commands on other hosts: --on.
+// Package fleet implements --on, which runs golem's commands on other hosts (ADR 0051).
 //
-// Each host has one OpenSSH connection, and at its far end runs the ordinary command. The scroll is loaded on this
-// machine, once for each host, with the facts, data and files that the host is asked for.
+// Each host has one OpenSSH connection to a remote golem, which runs the ordinary command. The scroll is loaded on the
+// local machine, once per host, with facts, data and files that are queried from that host.
 //
-// This machine's side:
+// An apply takes two remote runs. The first only plans (Order.Hold). After the user has approved all plans, the second
+// plans again and applies the result if it is still the same.
 //
-//   - hosts.go turns --on and the inventory of inventory.go into hosts. login.go reaches one, through sudo.go if need be, and
-//     starts the program that program.go chose for it; refusal.go says why that failed. conn.go asks the host, in the
-//     frames of wire.go.
-//   - fleet.go works on many hosts at once, and load.go loads and sends each one's scroll.
-//   - rollout.go plans, asks once and applies. reboot.go waits for a reboot, and undo.go rolls a run back.
-//     status.go collects golem status, and pass.go has all other commands.
-//   - git.go asks git about a scroll's commit, also for a run on this machine.
-//   - stages.go orders the hosts, drain.go runs the commands around each, and overview.go shows both above the question.
-//   - saved.go collects the hosts' saved plans, in the format of planfile.go. input.go passes on standard input.
-//   - show.go prints the results, and board.go the live lines. hints.go adds --on to the commands that a host suggests.
+// The local side:
+//   - hosts.go resolves --on against the inventory (inventory.go).
+//   - login.go connects, with sudo.go if necessary, and starts the binary that program.go selected. login_error.go
+//     explains a failed login. conn.go sends requests in the format of wire.go.
+//   - fleet.go works on many hosts concurrently, and load.go loads and sends each host's scroll.
+//   - rollout.go plans, asks for approval once, and applies. reboot.go waits for a reboot, and undo.go rolls a run
+//     back. status.go implements golem status, and forward.go all other commands.
+//   - git.go queries git for a scroll's commit, also for local runs.
+//   - stages.go orders the hosts, drain.go runs the inventory's before and after hooks, and overview.go prints both
+//     ahead of the approval prompt.
+//   - saved.go collects the hosts' saved plans, in the format of planfile.go. input.go forwards standard input.
+//   - show.go prints the results, and progress.go the live status. hints.go adds --on to suggested commands.
 //
-// The far end: serve.go answers, job.go runs a command, and store.go keeps the files beside the program.
+// The remote side: serve.go handles requests, job.go runs a command, and store.go manages temporary files.
 //
-// What always holds:
+// Invariants:
+//   - The remote golem only responds. It receives its own glyphs and their files, but no source text, variable or key.
+//   - No data from a host is trusted to be short, printable or well-formed.
+//   - A host applies only the plan that was shown, and holds no lock during the approval prompt.
+//   - A run that has started finishes even if the connection is lost.
 //
-//   - The far end only answers. It gets its own glyphs and their bytes: no source text, variable or key.
-//   - Nothing that a host says is trusted to be short, printable or well-formed.
-//   - A host applies only the plan that was shown, and holds no lock while the question waits.
-//   - A run that has begun ends by itself, whatever becomes of the connection.
-//
-// The deep tests are in golem/e2e/fleet, with file trees and with booted hosts.
+// The end-to-end tests are in golem/e2e/fleet.
 package fleet

@@ -17,21 +17,22 @@ import (
 	"golem/scrolls"
 )
 
-// This file runs the inventory's commands before and after a host. They run on this machine.
+// This file runs the inventory's "before" and "after" hooks on the local machine. They typically take a host out of
+// service (drain it) before its run, and return it to service afterwards.
 
-// drainTime limits each such command.
-var drainTime = 10 * time.Minute
+// hookTimeout limits each hook command.
+var hookTimeout = 10 * time.Minute
 
-func (h *Host) rollout() scrolls.Rollout {
+func (h *Host) rolloutConfig() scrolls.Rollout {
 	if h.Member == nil {
 		return scrolls.Rollout{}
 	}
 	return h.Member.Rollout
 }
 
-// checkDrain refuses a host whose commands this machine lacks: it could not be brought back.
-func (h *Host) checkDrain() error {
-	r := h.rollout()
+// checkHooksExist returns an error if a hook's program is missing, so that no host is drained that cannot be undrained.
+func (h *Host) checkHooksExist() error {
+	r := h.rolloutConfig()
 	check := func(argument string, commands [][]string) error {
 		for _, words := range commands {
 			program := words[0]
@@ -48,39 +49,39 @@ func (h *Host) checkDrain() error {
 	return cmp.Or(check("before", r.Before), check("after", r.After))
 }
 
-// drain runs the host's commands of before, unless it is drained.
-func (f *Fleet) drain(ctx context.Context, p *part) error {
-	before := p.rollout().Before
-	if len(before) == 0 || p.drained.Swap(true) {
+// drain runs the host's "before" hooks, unless the host is drained already.
+func (f *Fleet) drain(ctx context.Context, t *target) error {
+	before := t.rolloutConfig().Before
+	if len(before) == 0 || t.isDrained.Swap(true) {
 		return nil
 	}
-	err := f.runAround(ctx, p, "before", before)
+	err := f.runHooks(ctx, t, "before", before)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	p.drained.Store(false)
+	t.isDrained.Store(false)
 	return port.WrapWithHint(err, "golem did not touch the host, and did not run after; look whether it is drained")
 }
 
-// bringBack runs the host's commands of after, also after Ctrl-C. If one fails, the rollout stops.
-func (f *Fleet) bringBack(ctx context.Context, p *part) {
-	if err := f.runAround(context.WithoutCancel(ctx), p, "after", p.rollout().After); err != nil {
-		p.after = append(p.after, err)
-		f.halted.Store(true)
+// undrain runs the host's "after" hooks, even after Ctrl-C. If one fails, the rollout stops.
+func (f *Fleet) undrain(ctx context.Context, t *target) {
+	if err := f.runHooks(context.WithoutCancel(ctx), t, "after", t.rolloutConfig().After); err != nil {
+		t.postRunErrors = append(t.postRunErrors, err)
+		f.isHalted.Store(true)
 		return
 	}
-	p.drained.Store(false)
+	t.isDrained.Store(false)
 }
 
-func (f *Fleet) runAround(ctx context.Context, p *part, argument string, commands [][]string) error {
+func (f *Fleet) runHooks(ctx context.Context, t *target, argument string, commands [][]string) error {
 	for _, words := range commands {
-		f.tell(p, argument+": "+host.CommandText(words))
-		out, err := runHere(ctx, host.Command{
-			Argv: words, Env: p.environment(), Dir: p.rollout().Dir, OwnLocale: true, ClipOutput: true, Timeout: drainTime,
+		f.reportActivity(t, argument+": "+host.CommandText(words))
+		out, err := runLocal(ctx, host.Command{
+			Argv: words, Env: t.hookEnv(), Dir: t.rolloutConfig().Dir, OwnLocale: true, ClipOutput: true, Timeout: hookTimeout,
 		})
 		if failed, ok := errors.AsType[*host.CommandError](err); ok {
-			said := cmp.Or(lastWords(string(out.Stderr)), lastWords(string(out.Stdout)))
-			return fmt.Errorf("%s: run %s: %s", argument, words[0], strings.TrimSuffix(failed.Err.Error()+": "+said, ": "))
+			message := cmp.Or(lastLines(string(out.Stderr)), lastLines(string(out.Stdout)))
+			return fmt.Errorf("%s: run %s: %s", argument, words[0], strings.TrimSuffix(failed.Err.Error()+": "+message, ": "))
 		} else if err != nil {
 			return fmt.Errorf("%s: %w", argument, err)
 		}
@@ -88,49 +89,50 @@ func (f *Fleet) runAround(ctx context.Context, p *part, argument string, command
 	return nil
 }
 
-// environment tells a command which host it is about.
-func (h *Host) environment() []string {
+// hookEnv returns the environment variables that identify the host to a hook.
+func (h *Host) hookEnv() []string {
 	address := h.Member.Address
-	if h.otherLogin {
+	if h.overridesUser {
 		address = h.address.String()
 	}
 	return []string{"GOLEM_HOST=" + h.Member.Name, "GOLEM_ADDRESS=" + address}
 }
 
-// isWhole reports whether a host is as a run was to leave it, or as it was before the run.
-func (p *part) isWhole() bool {
-	o := p.second
+// isConsistent reports whether the run is fully applied, fully rolled back, or never started on the host.
+func (t *target) isConsistent() bool {
+	o := t.applyOutcome
 	switch {
-	case !p.begun:
+	case !t.hasStarted:
 		return true
-	case p.err != nil || (o.Pending && !p.confirmed), p.isDamaged():
+	case t.err != nil || (o.Pending && !t.isConfirmed), t.isDamaged():
 		return false
-	case p.reboot != nil:
-		return p.reboot.isWhole()
-	case o.Code == codeDone:
+	case t.reboot != nil:
+		return t.reboot.isHealthy()
+	case o.Code == exitOK:
 		return true
 	case !o.Ran:
-		return o.Code != codePartial
+		return o.Code != exitPartial
 	}
 	return o.Undone || (o.Run != nil && o.Run.Outcome == apply.RolledBack)
 }
 
-// isDamaged reports whether the run left the host unfit for service. Such a host stays drained until a person has looked at it.
-func (p *part) isDamaged() bool {
-	return p.second != nil && p.second.Run != nil && p.second.Run.IsDamaged()
+// isDamaged reports whether the run left the host unfit for service. Such a host stays drained until a person has
+// looked at it.
+func (t *target) isDamaged() bool {
+	return t.applyOutcome != nil && t.applyOutcome.Run != nil && t.applyOutcome.Run.IsDamaged()
 }
 
-// showDrained names the hosts that are left drained, each with the command that brings it back.
+// showDrained lists the hosts that remain drained, with the commands that return each to service.
 func (f *Fleet) showDrained(out *plan.Printer) error {
-	drained := f.those(func(p *part) bool { return p.drained.Load() })
+	drained := f.filterTargets(func(t *target) bool { return t.isDrained.Load() })
 	if len(drained) == 0 {
 		return nil
 	}
-	err := errors.Join(out.Printf("\n"), out.Say("Left drained: %s.", names(drained)))
-	for _, p := range drained {
-		for _, words := range p.rollout().After {
-			line := host.CommandText(append(append([]string{"env"}, p.environment()...), words...))
-			err = errors.Join(err, out.Printf("  to bring %s back: %s\n", plan.Printable(p.Name), plan.Printable(line)))
+	err := errors.Join(out.Printf("\n"), out.Say("Left drained: %s.", joinNames(drained)))
+	for _, t := range drained {
+		for _, words := range t.rolloutConfig().After {
+			line := host.CommandText(append(append([]string{"env"}, t.hookEnv()...), words...))
+			err = errors.Join(err, out.Printf("  to bring %s back: %s\n", plan.Printable(t.Name), plan.Printable(line)))
 		}
 	}
 	return err

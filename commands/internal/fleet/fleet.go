@@ -18,7 +18,8 @@ import (
 	"golem/state"
 )
 
-// A Fleet is one command on several hosts. Its methods return the exit code, or an error that concerns no single host.
+// A Fleet runs one command on several hosts. Its methods return the exit code, or an error that is not specific to a
+// host.
 type Fleet struct {
 	Hosts   []*Host
 	Command Command
@@ -26,38 +27,38 @@ type Fleet struct {
 	// Load returns a host's scroll. It is nil, or returns nil, if the command needs none.
 	Load func(context.Context, *Host, Remote) (*scrolls.Scroll, error)
 
-	Version     string   // golem's
-	Naming      string   // the flags that named the hosts, for a command line that golem suggests
-	Reach       []string // those of them beside --on
-	State, Root string   // as the flags give them; paths on the hosts
-	Parallel    int      // the most connections at once
+	Version     string   // golem's version
+	Naming      string   // the flags that selected the hosts, for use in suggested commands
+	Reach       []string // the same flags without --on
+	State, Root string   // --state and --root, which are paths on the hosts
+	Parallel    int      // maximum number of simultaneous connections
 	Batch       Batch
-	MaxFailures int // after more failed hosts, the rest is skipped; negative: no limit
+	MaxFailures int // if more hosts fail, the rest are skipped; negative means no limit
 	RollbackAll bool
-	// RebootTimeout is how long a host may be away for a reboot.
+	// RebootTimeout is how long a host may be unreachable during a reboot.
 	RebootTimeout time.Duration
 	SaveTo        string    // plan --out
-	Saved         *PlanFile // the command's argument; nil if that is no saved plan
+	Saved         *PlanFile // the saved plan that the command names, or nil
 
-	parts    []*part
-	programs programs
-	board    *board
-	origin   state.Origin
-	sudo     sudoPassword
-	trial    sudoTrial
-	halted   atomic.Bool // a host could not be brought back, so no other is begun
+	targets   []*target
+	programs  programCache
+	progress  *progressView
+	origin    state.Origin
+	sudo      sudoPassword
+	sudoTrial sudoTrial
+	isHalted  atomic.Bool // an "after" hook failed, so no further host is started
 
-	mu      sync.Mutex
-	sources scrolls.Scroll           // has only the Files of all hosts' scrolls, for snippets
-	clones  map[string]func() Clone  // by directory, and by directory and applied commit
-	hashes  map[string]func() string // of the files that saved plans are made of, by path
+	mu         sync.Mutex
+	sources    scrolls.Scroll           // holds only the Files of all hosts' scrolls, for source snippets in errors
+	clones     map[string]func() Clone  // cached git results, by directory or by directory and applied commit
+	fileHashes map[string]func() string // cached hashes of the source files of saved plans, by path
 }
 
-// A Command is a command line for the far end.
+// A Command is a command line for the remote golem.
 type Command struct {
-	Words []string // like state, list
-	Where []string // the flags that say which journal and root, and how long to wait for the lock
-	Flags []string // the others, as --NAME=VALUE
+	Words []string // the command and any subcommand, like "state", "list"
+	Where []string // the flags that select the journal, the root and the lock timeout
+	Flags []string // all other flags, as --NAME=VALUE
 	Args  []string
 
 	Name        string // --name
@@ -65,19 +66,19 @@ type Command struct {
 	Quiet       bool
 	Unattended  bool          // --auto-approve
 	Confirm     time.Duration // --confirm-within
-	NewestRun   bool          // it is a rollback without --to
-	Undoes      bool          // it is a destroy or a rollback, or the plan of one
-	Upgrades    bool          // it is about upgrades, and no scroll
+	NewestRun   bool          // a rollback without --to
+	Undoes      bool          // a destroy or a rollback, or the plan of one
+	Upgrades    bool          // the command acts on upgrades rather than a scroll
 	Reboots     bool          // --reboot
-	NamesScroll bool          // the command line names the scroll, and not the inventory
+	NamesScroll bool          // the scroll comes from the command line, not from the inventory
 	ReadOnly    bool
-	ReadsInput  bool // it reads standard input
+	ReadsInput  bool // the command reads standard input
 }
 
 // A Format is the form of a command's output.
 type Format int
 
-// The formats.
+// The output formats.
 const (
 	Text Format = iota
 	JSON
@@ -86,7 +87,7 @@ const (
 	Prometheus
 )
 
-func (c Command) line() []scrolls.ExactText {
+func (c Command) argv() []scrolls.ExactText {
 	line := slices.Concat(c.Words, c.Where, c.Flags)
 	if c.Name != "" {
 		line = append(line, "--name="+c.Name)
@@ -94,168 +95,171 @@ func (c Command) line() []scrolls.ExactText {
 	if len(c.Args) > 0 {
 		line = slices.Concat(line, []string{"--"}, c.Args)
 	}
-	return exact(line)
+	return toExactTexts(line)
 }
 
-// other returns another command on the same journal, in the same format.
-func (c Command) other(word string, flags ...string) Command {
+// derive returns a different command with the same journal flags and output format as c.
+func (c Command) derive(word string, flags ...string) Command {
 	if c.Format == JSON {
 		flags = append(flags, "--json")
 	}
 	return Command{Words: []string{word}, Where: c.Where, Flags: flags, Format: c.Format}
 }
 
-// A Screen is where the user sits.
+// A Screen holds the user's terminal streams, and the functions that write to them.
 type Screen struct {
 	Stdin, Out, Err *os.File
-	Printer         func() *plan.Printer // for Out
+	Printer         func() *plan.Printer // returns a printer for Out
 	Color           bool
-	Columns         int               // 0: Out is no terminal
-	Say             func(text string) // to Err
-	Print           func(error)       // to Err, with its hint
+	Columns         int               // 0 if Out is not a terminal
+	Say             func(text string) // writes a message to Err
+	Print           func(error)       // writes an error and its hint to Err
 	Ask             func(ctx context.Context, question string) (bool, error)
-	Secrets         *scrolls.Secrets // that Say and Print hide
+	Secrets         *scrolls.Secrets // values to redact in messages and errors
 }
 
-// A part is one host's part in the command.
-type part struct {
+// A target holds the command's state and results for one host.
+type target struct {
 	*Host
-	conn    *conn // nil between logins
-	command Command
-	scroll  *parcel // nil: the command needs none
-	origin  state.Origin
-	clone   Clone
-	saving  *saving // nil without --out
-	class   *class
+	conn         *conn // nil between logins
+	command      Command
+	scroll       *packedScroll // nil if the command needs no scroll
+	origin       state.Origin
+	clone        Clone
+	planDownload *planDownload // nil without --out
+	class        *hostClass
 
-	first  *Outcome // of the command, or of the held run
-	second *Outcome // of the run that applied the held plan
-	undo   *Outcome // of the run that rolled that back
-	err    error    // why there is no outcome
-	after  []error  // what went wrong after the run: its confirmation, its rollback, or its command of after
+	firstOutcome    *Outcome // result of the command or, for an apply, of its planning run
+	applyOutcome    *Outcome // result of applying the approved plan
+	rollbackOutcome *Outcome // result of --rollback-all
+	err             error    // the error that prevented an outcome
+	postRunErrors   []error  // errors from confirming, rebooting, rolling back or undraining
 
-	reboot *rebooted // nil: the host was not told to reboot
+	reboot *rebootStatus // nil unless a reboot was requested
 
-	begun     bool // the host was told to apply
-	spared    bool // a rollback is not about it
-	confirmed bool
-	drained   atomic.Bool // before has run, and after has not
+	hasStarted   bool // a command that may change the host was sent
+	isUnaffected bool // the run that is rolled back did not change this host
+	isConfirmed  bool
+	isDrained    atomic.Bool // the "before" hooks have run, and the "after" hooks have not
 }
 
-// begin prepares the command. end closes all connections.
-func (f *Fleet) begin() (end func()) {
+// setUp creates the targets and starts the progress view. end stops the view and closes all connections.
+func (f *Fleet) setUp() (end func()) {
 	f.programs.version = f.Version
 	if runtime.GOOS == "linux" {
-		go func() { _, _ = f.programs.forArch(runtime.GOARCH)() }() // while ssh logs in; a host that needs it gets the error
+		go func() { _, _ = f.programs.forArch(runtime.GOARCH)() }() // hash the binary while ssh logs in; login reports any error
 	}
 	f.origin = newOrigin()
 	for _, h := range f.Hosts {
-		f.parts = append(f.parts, &part{Host: h, command: f.Command, origin: f.origin})
+		f.targets = append(f.targets, &target{Host: h, command: f.Command, origin: f.origin})
 	}
-	arrange(f.parts, f.Command.Undoes)
-	f.board = newBoard(f)
+	assignStages(f.targets, f.Command.Undoes)
+	f.progress = newProgressView(f)
 	return func() {
-		f.board.stop()
+		f.progress.stop()
 		var closing sync.WaitGroup
-		for _, p := range f.parts {
-			closing.Go(p.hangUp)
+		for _, t := range f.targets {
+			closing.Go(t.disconnect)
 		}
 		closing.Wait()
 	}
 }
 
-// each works on hosts in their order, as many at once as Parallel allows. It begins none after ctx has ended, nor one
-// that may refuses. If there are more hosts than may be connected, each one's connection ends with its turn.
-func (f *Fleet) each(ctx context.Context, parts []*part, may func(*part) bool, do func(*part)) {
+// forEachParallel calls do for each target in order, at most f.Parallel at a time. It skips the targets that mayStart
+// rejects, and starts none after ctx is cancelled. If there are more hosts than f.Parallel, it disconnects each host
+// after its call.
+func (f *Fleet) forEachParallel(ctx context.Context, targets []*target, mayStart func(*target) bool, do func(*target)) {
 	var working sync.WaitGroup
-	room := make(chan struct{}, f.Parallel)
-	for _, p := range parts {
-		room <- struct{}{}
-		if ctx.Err() != nil || may != nil && !may(p) {
-			<-room
+	slots := make(chan struct{}, f.Parallel)
+	for _, t := range targets {
+		slots <- struct{}{}
+		if ctx.Err() != nil || mayStart != nil && !mayStart(t) {
+			<-slots
 			continue
 		}
-		endLogin := f.trial.expect(p.Host) // goroutines start in any order
+		endLogin := f.sudoTrial.registerLogin(t.Host) // register here, because goroutines start in any order
 		working.Go(func() {
-			defer func() { <-room }()
+			defer func() { <-slots }()
 			defer endLogin()
-			do(p)
-			if len(f.parts) > f.Parallel {
-				p.hangUp()
+			do(t)
+			if len(f.targets) > f.Parallel {
+				t.disconnect()
 			}
-			f.board.end(p)
+			f.progress.setFinished(t)
 		})
 	}
 	working.Wait()
 }
 
-// logs reports whether progress is written line by line.
-func (f *Fleet) logs() bool { return !f.board.shown() && !f.Command.Quiet && f.Command.Format == Text }
+// isLogging reports whether progress is printed as log lines.
+func (f *Fleet) isLogging() bool {
+	return !f.progress.isDrawing() && !f.Command.Quiet && f.Command.Format == Text
+}
 
-func (f *Fleet) those(fits func(*part) bool) []*part {
-	return slices.DeleteFunc(slices.Clone(f.parts), func(p *part) bool { return !fits(p) })
+func (f *Fleet) filterTargets(keep func(*target) bool) []*target {
+	return slices.DeleteFunc(slices.Clone(f.targets), func(t *target) bool { return !keep(t) })
 }
 
 // connect logs in, unless the host is connected.
-func (f *Fleet) connect(ctx context.Context, p *part) (err error) {
-	if p.conn != nil && p.conn.alive() {
+func (f *Fleet) connect(ctx context.Context, t *target) (err error) {
+	if t.conn != nil && t.conn.isAlive() {
 		return nil
 	}
-	p.hangUp()
-	p.conn, err = f.login(ctx, p.Host, false)
+	t.disconnect()
+	t.conn, err = f.login(ctx, t.Host, false)
 	return err
 }
 
-// retryAfter are the pauses between the logins to a host that was connected just now: sshd or the network may be restarting.
-var retryAfter = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second}
+// reconnectDelays are the pauses between attempts to reconnect, since sshd or the network may be restarting.
+var reconnectDelays = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second}
 
-// reconnect makes a new login, and tries that for a time at most.
-func (f *Fleet) reconnect(ctx context.Context, p *part, within time.Duration) (err error) {
-	p.hangUp()
+// reconnect opens a new connection. If the host is unreachable, it retries for at most the given duration.
+func (f *Fleet) reconnect(ctx context.Context, t *target, within time.Duration) (err error) {
+	t.disconnect()
 	deadline := time.Now().Add(within)
 	for try := 0; ; try++ {
-		p.conn, err = f.login(ctx, p.Host, true)
+		t.conn, err = f.login(ctx, t.Host, true)
 		// A refused key stays refused, and more tries would get the user banned.
-		if !errors.As(err, new(unreachedError)) || strings.Contains(err.Error(), "Permission denied") ||
-			try == len(retryAfter) || time.Until(deadline) < retryAfter[try] {
+		if !errors.As(err, new(unreachableError)) || strings.Contains(err.Error(), "Permission denied") ||
+			try == len(reconnectDelays) || time.Until(deadline) < reconnectDelays[try] {
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(retryAfter[try]):
+		case <-time.After(reconnectDelays[try]):
 		}
 	}
 }
 
-func (p *part) hangUp() {
-	if p.conn == nil {
+func (t *target) disconnect() {
+	if t.conn == nil {
 		return
 	}
-	if p.conn.alive() {
-		_ = p.conn.send(frameBye, nil) // else the host keeps the outcome for an hour
+	if t.conn.isAlive() {
+		_ = t.conn.send(frameBye, nil) // without this, the host keeps the outcome for an hour
 	}
-	p.conn.close()
-	p.conn = nil
+	t.conn.close()
+	t.conn = nil
 }
 
-// ask sends a request that is no order.
-func (f *Fleet) ask(ctx context.Context, p *part, r request) (*answer, error) {
-	if err := f.connect(ctx, p); err != nil {
+// query sends a request that reads information instead of running a command.
+func (f *Fleet) query(ctx context.Context, t *target, r request) (*response, error) {
+	if err := f.connect(ctx, t); err != nil {
 		return nil, err
 	}
-	r.Args = p.command.line()
-	a, err := p.conn.call(ctx, r, nil)
+	r.Args = t.command.argv()
+	a, err := t.conn.call(ctx, r, nil)
 	if err == nil && a.Failed != nil {
-		err = &refusedError{a.Failed}
+		err = &remoteError{a.Failed}
 	}
 	return a, err
 }
 
-// A refusedError is an outcome in place of an answer.
-type refusedError struct{ *Outcome }
+// A remoteError is a failure that the remote golem reported.
+type remoteError struct{ *Outcome }
 
-func (e *refusedError) Error() string {
+func (e *remoteError) Error() string {
 	texts := make([]string, len(e.Faults))
 	for i, fault := range e.Faults {
 		texts[i] = fault.Text
@@ -263,47 +267,48 @@ func (e *refusedError) Error() string {
 	return strings.Join(texts, "; ")
 }
 
-// order runs a command on a host. If the connection is lost while one with a Ticket runs, it fetches the outcome.
-func (f *Fleet) order(ctx context.Context, p *part, c Command, o Order, activity string) (*Outcome, error) {
-	if err := f.connect(ctx, p); err != nil {
+// runRemote runs a command on a host. If the order has a Ticket and the connection is lost, it reconnects and fetches
+// the outcome.
+func (f *Fleet) runRemote(ctx context.Context, t *target, c Command, o Order, activity string) (*Outcome, error) {
+	if err := f.connect(ctx, t); err != nil {
 		return nil, err
 	}
-	o.Origin, o.Live = p.origin, f.board.shown()
-	o.Clone, o.Assigned = p.clone, p.Member != nil && len(p.Member.Scrolls) > 0 && !c.NamesScroll
+	o.Origin, o.Live = t.origin, f.progress.isDrawing()
+	o.Clone, o.Assigned = t.clone, t.Member != nil && len(t.Member.Scrolls) > 0 && !c.NamesScroll
 	o.CanAsk, o.Watched = isTerminal(f.Screen.Stdin), isTerminal(f.Screen.Stdin) || isTerminal(f.Screen.Out)
 	o.Color, o.Columns = f.Screen.Color, f.Screen.Columns
 	o.Log = !o.Live && !c.Quiet && c.Format == Text
-	if o.Saved != "" && !p.conn.hasPlan {
-		f.board.set(p.Host, "sending the plan")
-		if err := p.conn.sendBytes(ctx, planName, f.Saved.of(p.Name).bytes()); err != nil {
+	if o.Saved != "" && !t.conn.hasPlan {
+		f.progress.setActivity(t.Host, "sending the plan")
+		if err := t.conn.sendBytes(ctx, planFileName, f.Saved.planFor(t.Name).newReader()); err != nil {
 			return nil, err
 		}
-		p.conn.hasPlan = true
+		t.conn.hasPlan = true
 	}
-	r := request{Args: c.line(), Order: &o}
-	if p.scroll != nil && !p.conn.hasScroll {
+	r := request{Args: c.argv(), Order: &o}
+	if t.scroll != nil && !t.conn.hasScroll {
 		var err error
-		if r.Scroll, err = f.sendFiles(ctx, p); err != nil {
+		if r.Scroll, err = f.sendFiles(ctx, t); err != nil {
 			return nil, err
 		}
-		p.conn.hasScroll = true
+		t.conn.hasScroll = true
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	f.board.set(p.Host, activity)
-	p.begun = p.begun || o.Ticket != ""
+	f.progress.setActivity(t.Host, activity)
+	t.hasStarted = t.hasStarted || o.Ticket != ""
 	wanted := make(chan struct{}, inputWindow)
 	defer close(wanted)
 	if o.Piped {
-		go p.conn.sendInput(f.Screen.Stdin, wanted)
+		go t.conn.sendInput(f.Screen.Stdin, wanted)
 	}
-	a, err := p.conn.call(ctx, r, func(got frame) bool { return f.relay(p, o, got, wanted) })
-	if _, lost := errors.AsType[*lostError](err); lost && o.Ticket != "" {
-		return f.fetch(ctx, p, o.Ticket, err)
+	a, err := t.conn.call(ctx, r, func(got frame) bool { return f.handleFrame(t, o, got, wanted) })
+	if _, lost := errors.AsType[*connLostError](err); lost && o.Ticket != "" {
+		return f.fetchOutcome(ctx, t, o.Ticket, err)
 	}
 	if err == nil && a.Outcome == nil {
-		err = errNonsense
+		err = errProtocol
 	}
 	if err != nil {
 		return nil, err
@@ -311,26 +316,26 @@ func (f *Fleet) order(ctx context.Context, p *part, c Command, o Order, activity
 	return a.Outcome, nil
 }
 
-// relay shows a frame that comes while a command runs, and reports whether the order asked for such frames.
-// wanted gets the host's wishes for input.
-func (f *Fleet) relay(p *part, o Order, got frame, wanted chan<- struct{}) bool {
+// handleFrame processes a frame that arrives while a command runs, and reports whether the order allows that kind of
+// frame. It forwards requests for standard input to wanted.
+func (f *Fleet) handleFrame(t *target, o Order, got frame, wanted chan<- struct{}) bool {
 	switch {
-	case got.kind == frameWant && o.Piped:
+	case got.kind == frameInputRequest && o.Piped:
 		select {
 		case wanted <- struct{}{}:
 		default: // the input has ended
 		}
-	case got.kind == frameSaved && o.Save:
-		if err := p.saving.write(got.body); err != nil {
-			p.conn.abort(err)
+	case got.kind == framePlanFile && o.Save:
+		if err := t.planDownload.write(got.body); err != nil {
+			t.conn.abort(err)
 		}
 	case got.kind == frameActivity:
-		f.board.set(p.Host, string(got.body))
+		f.progress.setActivity(t.Host, string(got.body))
 	case got.kind == frameLog:
-		f.board.log(p.Name + ": " + plan.Printable(string(got.body)))
+		f.progress.log(t.Name + ": " + plan.Printable(string(got.body)))
 	case got.kind == frameOutput && (o.Stream || o.Terminal != nil):
 		if _, err := f.Screen.Out.Write(got.body); err != nil && o.Ticket == "" {
-			p.conn.abort(err) // nobody reads it, and nothing else comes of the command
+			t.conn.abort(err) // the output is this command's only effect, and nobody reads it
 		}
 	default:
 		return false
@@ -340,25 +345,25 @@ func (f *Fleet) relay(p *part, o Order, got frame, wanted chan<- struct{}) bool 
 
 func newTicket() string { return rand.Text() }
 
-// fetchWithin is how long golem tries to reach a host again that it lost in the middle of a run.
-const fetchWithin = time.Minute
+// reconnectTimeout limits the attempts to reconnect to a host that was lost during a run.
+const reconnectTimeout = time.Minute
 
-// fetch returns the outcome of an order whose connection was lost. Its errors do not wrap their causes: after Ctrl-C, a host whose
-// run goes on would count as skipped.
-func (f *Fleet) fetch(ctx context.Context, p *part, ticket string, lost error) (*Outcome, error) {
-	goesOn := "the run ends by itself; golem --on " + p.Name + " history shows how"
-	if err := f.reconnect(ctx, p, fetchWithin); err != nil {
-		return nil, port.WithHint(lost.Error()+"; a new login failed, too: "+err.Error(), goesOn)
+// fetchOutcome reconnects and returns the outcome of the order with the given ticket. Its errors do not wrap their
+// causes, because context.Canceled would make a host that is still running count as skipped.
+func (f *Fleet) fetchOutcome(ctx context.Context, t *target, ticket string, lost error) (*Outcome, error) {
+	hint := "the run ends by itself; golem --on " + t.Name + " history shows how"
+	if err := f.reconnect(ctx, t, reconnectTimeout); err != nil {
+		return nil, port.WithHint(lost.Error()+"; a new login failed, too: "+err.Error(), hint)
 	}
-	f.board.set(p.Host, "waiting for the run, over a new connection")
-	a, err := p.conn.call(ctx, request{Fetch: ticket}, nil)
+	f.progress.setActivity(t.Host, "waiting for the run, over a new connection")
+	a, err := t.conn.call(ctx, request{Fetch: ticket}, nil)
 	switch {
 	case err != nil:
-		return nil, port.WithHint(err.Error(), goesOn)
+		return nil, port.WithHint(err.Error(), hint)
 	case a.Outcome != nil:
 		return a.Outcome, nil
 	case ctx.Err() != nil:
-		return nil, port.WithHint(lost.Error(), goesOn)
+		return nil, port.WithHint(lost.Error(), hint)
 	}
-	return nil, port.WithHint("golem died there before the run ended", "the next apply recovers it; so does golem --on "+p.Name+" recover")
+	return nil, port.WithHint("golem died there before the run ended", "the next apply recovers it; so does golem --on "+t.Name+" recover")
 }

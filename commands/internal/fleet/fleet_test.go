@@ -36,7 +36,7 @@ func TestWhatIsNoAddressIsRefusedWithoutItsPassword(t *testing.T) {
 
 func TestTheStartLineSurvivesEveryLoginShell(t *testing.T) {
 	for _, sudo := range []bool{false, true} {
-		if line := startLine(sudo, "", ""); strings.ContainsAny(line, "\\!\n") {
+		if line := startCommand(sudo, "", ""); strings.ContainsAny(line, "\\!\n") {
 			t.Errorf("fish or csh would change this line: %s", line)
 		}
 	}
@@ -46,35 +46,35 @@ func TestALineThatGoesSilentIsGivenUp(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the host would need a Linux binary")
 	}
-	defer func(login, silence time.Duration) { loginTime, silenceTime = login, silence }(loginTime, silenceTime)
-	silenceTime = 50 * time.Millisecond
+	defer func(login, silence time.Duration) { loginTimeout, idleTimeout = login, silence }(loginTimeout, idleTimeout)
+	idleTimeout = 50 * time.Millisecond
 	dir := t.TempDir()
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	for script, lost := range map[string]bool{
 		"exec sleep 60": false,
 		`echo "golem-far-end: system $(uname -s -m)"; echo golem-far-end: ready dev; exec sleep 60`: true,
 	} {
-		if loginTime = silenceTime; lost {
-			loginTime = time.Minute
+		if loginTimeout = idleTimeout; lost {
+			loginTimeout = time.Minute
 		}
 		if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte("#!/bin/sh\n"+script), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		f := &Fleet{Hosts: []*Host{{Name: "a", address: address{host: "a"}}}, Version: "dev", Command: Command{Quiet: true}}
 		err := f.Visit(context.Background(), func(*Host, Remote) error { return nil })
-		if err == nil || !strings.Contains(err.Error(), "went silent") || errors.As(err, new(*lostError)) != lost || errors.As(err, new(unreachedError)) == lost {
+		if err == nil || !strings.Contains(err.Error(), "went silent") || errors.As(err, new(*connLostError)) != lost || errors.As(err, new(unreachableError)) == lost {
 			t.Errorf("%s: %v", script, err)
 		}
 	}
 }
 
 func TestManyHostsFitTheScreen(t *testing.T) {
-	now, b := time.Now(), &board{}
+	now, b := time.Now(), &progressView{}
 	for i := range 200 {
-		mark := map[int]string{0: markDone, 1: markFailed, 2: markWorks, 3: markWorks}[i]
-		b.lines = append(b.lines, &boardLine{name: "web", mark: mark, text: "\x1b[2J" + strings.Repeat("x", 99), since: now.Add(-3 * time.Second)})
+		mark := map[int]string{0: markDone, 1: markFailed, 2: markRunning, 3: markRunning}[i]
+		b.lines = append(b.lines, &progressLine{name: "web", mark: mark, text: "\x1b[2J" + strings.Repeat("x", 99), since: now.Add(-3 * time.Second)})
 	}
-	got := strings.Join(b.layOut(plan.NewPrinter(nil, plan.Style{}), 48, 3, now), "\n")
+	got := strings.Join(b.renderLines(plan.NewPrinter(nil, plan.Style{}), 48, 3, now), "\n")
 	if want := "· 1 done, 1 failed, 2 at work, 196 waiting\n▸ web  3s  \\u001b[2J" + strings.Repeat("x", 26) + "…"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -91,7 +91,7 @@ func TestOnlyTheNewestProgramsStayOnAHost(t *testing.T) {
 	working := openStore(dir)
 	working.beginFile("hash")
 	openStore(dir)
-	if _, err := os.Stat(working.locate("hash")); err != nil || working.endFiles() != nil {
+	if _, err := os.Stat(working.pathOf("hash")); err != nil || working.finishUploads() != nil {
 		t.Errorf("the files of a far end that works are gone: %v", err)
 	}
 	working.close()
@@ -107,12 +107,12 @@ func TestAnInputThatIsCutOffInterruptsItsCommand(t *testing.T) {
 		interrupted bool
 	}{{[]string{"rm -r /srv"}, true}, {[]string{"rm -r /srv", "/old", ""}, false}, {nil, false}} {
 		interrupted := false
-		s := &server{gone: make(chan struct{}), input: make(chan []byte, inputWindow), interrupt: func() { interrupted = true }}
-		s.out = newOutbox(io.Discard, s.gone)
+		s := &server{disconnected: make(chan struct{}), input: make(chan []byte, inputWindow), interrupt: func() { interrupted = true }}
+		s.out = newOutbox(io.Discard, s.disconnected)
 		for _, chunk := range c.chunks {
 			s.input <- []byte(chunk)
 		}
-		close(s.gone)
+		close(s.disconnected)
 		var got strings.Builder
 		if s.copyInput(t.Context(), &got); interrupted != c.interrupted || got.String() != strings.Join(c.chunks, "") {
 			t.Errorf("of %q the command reads %q; interrupted: %v", c.chunks, &got, interrupted)

@@ -6,21 +6,22 @@ import (
 	"io"
 )
 
-// Gather works out an answer for each host on this machine, and shows the answers as Pass does. read may ask the host. write gets
-// only answers whose connection held. Calls for several hosts come side by side.
+// Gather computes a result for each host on the local machine, and prints the results like the output of a forwarded
+// command. read may query the host. write is called only if read and the connection succeeded. Both are called
+// concurrently for different hosts.
 func Gather[T any](ctx context.Context, f *Fleet, read func(*Host, Remote) (T, error), write func(io.Writer, *Host, T) error) (int, error) {
-	defer f.begin()()
-	f.each(ctx, f.parts, nil, func(p *part) {
+	defer f.setUp()()
+	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
 		var answer T
-		p.err = f.visit(ctx, p, func(r Remote) (err error) {
-			answer, err = read(p.Host, r)
+		t.err = f.withRemote(ctx, t, func(r Remote) (err error) {
+			answer, err = read(t.Host, r)
 			return err
 		})
-		if p.err == nil {
+		if t.err == nil {
 			var out bytes.Buffer
-			p.err = write(&out, p.Host, answer)
-			p.first = &Outcome{Stdout: out.Bytes()}
+			t.err = write(&out, t.Host, answer)
+			t.firstOutcome = &Outcome{Stdout: out.Bytes()}
 		}
 	})
-	return f.showPassed(ctx)
+	return f.showOutputs(ctx)
 }

@@ -16,31 +16,32 @@ import (
 	"golem/state"
 )
 
-// A Clone is git's answer about a scroll's directory, on the machine that has the scroll.
+// A Clone describes the git clone that contains a scroll.
 type Clone struct {
 	state.Checkout
 	Shallow bool `json:",omitempty"`
-	// Has and Lacks are the commit that Compare found, or did not find, among the ancestors.
+	// Compare stores the applied commit in Has if the clone's history contains it, and in Lacks if it does not.
 	Has   string `json:",omitempty"`
 	Lacks string `json:",omitempty"`
-	// Unknown says why git gave no commit, or could not compare it.
+	// Unknown is the reason why git could not determine or compare the commit.
 	Unknown string `json:",omitempty"`
 }
 
-// gitTime limits git, whose answer a run can do without.
-const gitTime = 10 * time.Second
+// gitTimeout limits each git command. A run can continue without the result.
+const gitTimeout = 10 * time.Second
 
-// git asks the repository of a directory. It writes nothing, fetches nothing, and ignores the repository of a hook that runs golem.
-func git(ctx context.Context, dir string, args ...string) (string, error) {
-	out, err := runHere(ctx, host.Command{
+// runGit runs a git command in dir that neither writes nor fetches. It unsets GIT_DIR and related variables, which are
+// set if a git hook runs golem.
+func runGit(ctx context.Context, dir string, args ...string) (string, error) {
+	out, err := runLocal(ctx, host.Command{
 		Argv:  append([]string{"git", "--no-optional-locks", "-c", "core.fsmonitor=", "-c", "protocol.allow=never", "-C", dir}, args...),
-		Unset: []string{"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"}, Timeout: gitTime,
+		Unset: []string{"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"}, Timeout: gitTimeout,
 	})
 	return strings.TrimSuffix(string(out.Stdout), "\n"), err
 }
 
-// gitFailure returns the first line of git's complaint.
-func gitFailure(err error) string {
+// gitErrorText returns the first line of git's error message.
+func gitErrorText(err error) string {
 	text := err.Error()
 	if failed, ok := errors.AsType[*host.CommandError](err); ok {
 		text = cmp.Or(failed.Message, text)
@@ -68,9 +69,9 @@ func ReadClone(ctx context.Context, dir string) Clone {
 	if _, err := exec.LookPath("git"); err != nil {
 		return Clone{Unknown: "git is not installed"}
 	}
-	status, err := git(ctx, dir, "status", "--porcelain=v2", "--branch", "--no-ahead-behind")
+	status, err := runGit(ctx, dir, "status", "--porcelain=v2", "--branch", "--no-ahead-behind")
 	if err != nil {
-		return Clone{Unknown: gitFailure(err)}
+		return Clone{Unknown: gitErrorText(err)}
 	}
 	commit, dirty := "", ""
 	for line := range strings.Lines(status) {
@@ -80,27 +81,28 @@ func ReadClone(ctx context.Context, dir string) Clone {
 			dirty = "-dirty"
 		}
 	}
-	if !isCommit(commit) {
+	if !isCommitID(commit) {
 		return Clone{Unknown: "the repository has no commit yet"}
 	}
-	place, err := git(ctx, dir, "rev-parse", "--is-shallow-repository", "--show-prefix")
+	place, err := runGit(ctx, dir, "rev-parse", "--is-shallow-repository", "--show-prefix")
 	if err != nil {
-		return Clone{Unknown: gitFailure(err)}
+		return Clone{Unknown: gitErrorText(err)}
 	}
 	shallow, path, _ := strings.Cut(place, "\n")
 	c := Clone{Checkout: state.Checkout{Commit: commit + dirty, Path: filepath.Clean(path)}, Shallow: shallow == "true"}
-	if root, err := git(ctx, dir, "rev-list", "--max-parents=0", "--first-parent", commit, "--"); err == nil && !c.Shallow {
+	if root, err := runGit(ctx, dir, "rev-list", "--max-parents=0", "--first-parent", commit, "--"); err == nil && !c.Shallow {
 		c.Root = root
 	}
-	if address, err := git(ctx, dir, "config", "remote.origin.url"); err == nil {
+	if address, err := runGit(ctx, dir, "config", "remote.origin.url"); err == nil {
 		c.Remote = hashRemote(address)
 	}
 	return c
 }
 
-func isCommit(id string) bool { return id != "" && strings.Trim(id, "0123456789abcdef") == "" }
+func isCommitID(id string) bool { return id != "" && strings.Trim(id, "0123456789abcdef") == "" }
 
-// hashRemote returns one hash for a repository's addresses by ssh and by https. It leaves out the login, which may be a token.
+// hashRemote hashes a remote URL so that its ssh and https forms give the same hash. It omits the user part, which may
+// be a token.
 func hashRemote(address string) string {
 	if _, rest, hasScheme := strings.Cut(address, "://"); hasScheme {
 		address = rest
@@ -110,21 +112,22 @@ func hashRemote(address string) string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
-// Compare returns the clone with the answer whether an applied commit is its own commit, or an ancestor of that.
+// Compare checks whether the applied commit is the clone's commit or an ancestor of it. It returns a copy of c with the
+// result in Has, Lacks or Unknown.
 func (c Clone) Compare(ctx context.Context, dir, applied string) Clone {
 	own, other := strings.TrimSuffix(c.Commit, "-dirty"), strings.TrimSuffix(applied, "-dirty")
-	if own == "" || !isCommit(other) {
+	if own == "" || !isCommitID(other) {
 		return c
 	}
-	_, err := git(ctx, dir, "rev-parse", "--quiet", "--verify", other+"^{commit}")
+	_, err := runGit(ctx, dir, "rev-parse", "--quiet", "--verify", other+"^{commit}")
 	if err == nil {
-		_, err = git(ctx, dir, "merge-base", "--is-ancestor", other, own)
+		_, err = runGit(ctx, dir, "merge-base", "--is-ancestor", other, own)
 	}
 	switch failed, _ := errors.AsType[*host.CommandError](err); {
 	case err == nil:
 		c.Has = applied
 	case failed == nil || failed.Code != 1:
-		c.Unknown = gitFailure(err)
+		c.Unknown = gitErrorText(err)
 	case c.Shallow:
 		c.Unknown = "this clone is shallow"
 	default:
@@ -140,15 +143,16 @@ func (c Clone) IsSameScroll(applied state.Checkout) bool {
 	return isSameRepository && same(c.Path, applied.Path)
 }
 
-// cloneFor asks git about a host's scroll, and about the commit that the host has. Hosts with the same commit share the answer.
-func (f *Fleet) cloneFor(ctx context.Context, p *part, name, dir string) (Clone, error) {
-	c := once(f, &f.clones, dir, func() Clone { return ReadClone(ctx, dir) })
+// cloneFor reads the scroll's clone, and compares it with the commit that the host last applied. Results are cached
+// across hosts.
+func (f *Fleet) cloneFor(ctx context.Context, t *target, name, dir string) (Clone, error) {
+	c := memoize(f, &f.clones, dir, func() Clone { return ReadClone(ctx, dir) })
 	if c.Commit == "" {
 		return c, nil
 	}
-	a, err := f.ask(ctx, p, request{Commit: &name})
+	a, err := f.query(ctx, t, request{Commit: &name})
 	if err != nil {
 		return c, err
 	}
-	return once(f, &f.clones, dir+"\x00"+a.Commit, func() Clone { return c.Compare(ctx, dir, a.Commit) }), nil
+	return memoize(f, &f.clones, dir+"\x00"+a.Commit, func() Clone { return c.Compare(ctx, dir, a.Commit) }), nil
 }

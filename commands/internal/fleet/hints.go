@@ -8,31 +8,31 @@ import (
 	"golem/scrolls/pattern"
 )
 
-// A host suggests commands as if the user sat there. Pasted on this machine, they need --on.
+// A remote golem suggests commands as if the user were logged in there. To work from the local machine, they need --on.
 
-// suggested matches the beginning of such a command, also across the end of a line.
-var suggested = pattern.Of(`\bgolem(\s+(?:backups|check|confirm|destroy|history|kept|pause|recover|resume|rollback|show|state|status|upgrade)\b)`)
+// suggestedCommandPattern matches the start of a suggested golem command, even across a line break.
+var suggestedCommandPattern = pattern.Of(`\bgolem(\s+(?:backups|check|confirm|destroy|history|kept|pause|recover|resume|rollback|show|state|status|upgrade)\b)`)
 
-// withOn makes the commands that a text suggests work on some hosts.
-func (f *Fleet) withOn(text string, parts ...*part) string {
-	return suggested().ReplaceAllString(text, "golem "+strings.ReplaceAll(f.onFlags(parts), "$", "$$")+"$1")
+// addOnFlag inserts --on for the given hosts into each golem command in text.
+func (f *Fleet) addOnFlag(text string, targets ...*target) string {
+	return suggestedCommandPattern().ReplaceAllString(text, "golem "+strings.ReplaceAll(f.hostFlagsFor(targets), "$", "$$")+"$1")
 }
 
-// onFlags returns the flags that reach some hosts.
-func (f *Fleet) onFlags(parts []*part) string {
-	words := make([]string, len(parts))
-	for i, p := range parts {
-		words[i] = p.word()
+// hostFlagsFor returns --on for the given hosts, and the other flags that are needed to reach them.
+func (f *Fleet) hostFlagsFor(targets []*target) string {
+	words := make([]string, len(targets))
+	for i, t := range targets {
+		words[i] = t.onFlagValue()
 	}
 	return host.CommandText(slices.Concat([]string{"--on", strings.Join(words, ",")}, f.Reach))
 }
 
-// word names the host for --on.
-func (h *Host) word() string {
+// onFlagValue returns the value of --on that selects h.
+func (h *Host) onFlagValue() string {
 	switch {
 	case h.Member == nil:
 		return h.address.String()
-	case h.otherLogin:
+	case h.overridesUser:
 		return h.user + "@" + h.Member.Name
 	}
 	return h.Member.Name

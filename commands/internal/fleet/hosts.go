@@ -11,22 +11,22 @@ import (
 	"golem/scrolls"
 )
 
-// A Host is one that --on names.
+// A Host is a remote host that --on selects.
 type Host struct {
-	Name   string          // for people, and unique among the hosts of a command
-	Member *scrolls.Member // nil: the inventory does not have it
+	Name   string          // display name, unique within one command
+	Member *scrolls.Member // the inventory entry, or nil
 	Sudo   bool
-	// Meant is the inventory's host or @GROUP that Name may be a misspelling of; "" for none.
+	// Meant is the inventory host or @GROUP that Name may be a misspelling of, or "".
 	Meant string
-	// PassedOver says that a group or a pattern named the controlling machine of an inventory of Ansible.
+	// PassedOver is true for the local control machine of an Ansible inventory, if only a group or pattern selected it.
 	PassedOver bool
 
 	address
-	options    []string // for ssh, from an inventory of Ansible
-	otherLogin bool     // the user is not the inventory's
+	sshOptions    []string // from an Ansible inventory
+	overridesUser bool     // --on names a different user than the inventory
 }
 
-// sshArgs are the arguments of ssh that name the host. more are flags that win over its own.
+// sshArgs returns the ssh arguments that select the host. more is placed after the host's own options.
 func (h *Host) sshArgs(more ...string) []string {
 	var args []string
 	if h.port != "" {
@@ -35,11 +35,11 @@ func (h *Host) sshArgs(more ...string) []string {
 	if h.user != "" {
 		args = append(args, "-l", h.user)
 	}
-	return slices.Concat(args, h.options, more, []string{"--", h.host})
+	return slices.Concat(args, h.sshOptions, more, []string{"--", h.host})
 }
 
-// Select returns the hosts that the values of --on name, in their order and each once. inventory may be nil.
-// A word after "!" leaves hosts out, wherever it stands; with only such words, they are left out of @all.
+// Select resolves the values of --on to hosts, in order and without duplicates. inventory may be nil. A word that
+// starts with "!" excludes hosts, regardless of its position. If all words are exclusions, they apply to @all.
 func Select(on []string, inventory *scrolls.Inventory, sudo bool) ([]*Host, error) {
 	var wanted, unwanted []string
 	for word := range strings.SplitSeq(strings.Join(on, ","), ",") {
@@ -54,42 +54,42 @@ func Select(on []string, inventory *scrolls.Inventory, sudo bool) ([]*Host, erro
 	}
 	var hosts []*Host
 	for _, word := range wanted {
-		named, err := hostsNamed(word, inventory)
+		named, err := resolveHosts(word, inventory)
 		if err != nil {
 			return nil, err
 		}
 		for _, h := range named {
-			if !slices.ContainsFunc(hosts, h.same) {
+			if !slices.ContainsFunc(hosts, h.equal) {
 				h.Sudo = h.Sudo || sudo
 				hosts = append(hosts, h)
 			}
 		}
 	}
-	hosts, err := without(hosts, unwanted, inventory)
-	nameApart(hosts)
+	hosts, err := excludeHosts(hosts, unwanted, inventory)
+	disambiguateNames(hosts)
 	return hosts, err
 }
 
-func (h *Host) same(other *Host) bool { return h.Member == other.Member && h.address == other.address }
+func (h *Host) equal(other *Host) bool { return h.Member == other.Member && h.address == other.address }
 
-// without removes the hosts that some words name. A word that names no known host is refused: after a typing mistake, the host
-// that was to be spared would be changed.
-func without(hosts []*Host, words []string, inventory *scrolls.Inventory) ([]*Host, error) {
+// excludeHosts removes the hosts that words select. An unknown name is an error, because a typo would otherwise change
+// the very host that the user meant to exclude.
+func excludeHosts(hosts []*Host, words []string, inventory *scrolls.Inventory) ([]*Host, error) {
 	left := slices.Clone(hosts)
 	for _, word := range words {
-		named, err := hostsNamed(word, inventory)
+		named, err := resolveHosts(word, inventory)
 		if err != nil {
 			return nil, err
 		}
 		for _, h := range named {
-			if h.Member == nil && !slices.ContainsFunc(hosts, h.same) {
+			if h.Member == nil && !slices.ContainsFunc(hosts, h.equal) {
 				hint := "name a host of the inventory, or one as --on has it"
 				if h.Meant != "" {
 					hint = "did you mean !" + h.Meant + "?"
 				}
 				return nil, port.WithHint(fmt.Sprintf("--on !%s: there is no such host to leave out", h.Name), hint)
 			}
-			left = slices.DeleteFunc(left, func(other *Host) bool { return h.same(other) || (h.Member != nil && h.Member == other.Member) })
+			left = slices.DeleteFunc(left, func(other *Host) bool { return h.equal(other) || (h.Member != nil && h.Member == other.Member) })
 		}
 	}
 	if len(left) == 0 {
@@ -98,8 +98,8 @@ func without(hosts []*Host, words []string, inventory *scrolls.Inventory) ([]*Ho
 	return left, nil
 }
 
-// hostsNamed returns the hosts of one word.
-func hostsNamed(word string, inventory *scrolls.Inventory) ([]*Host, error) {
+// resolveHosts returns the hosts that one word of --on selects: a group, a name, a pattern or an address.
+func resolveHosts(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 	var members []*scrolls.Member
 	var login string
 	var err error
@@ -107,23 +107,23 @@ func hostsNamed(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 	isPattern := strings.ContainsAny(word, "*?") && !strings.ContainsAny(word, "@/")
 	switch m := inventory.Member(word); {
 	case isGroup:
-		members, err = membersOf(group, inventory)
+		members, err = groupMembers(group, inventory)
 	case m != nil:
 		members = append(members, m)
 	case isPattern:
-		members, err = membersLike(word, inventory)
+		members, err = membersMatching(word, inventory)
 	default:
 		a, err := parseAddress(word)
 		if err != nil {
 			return nil, fmt.Errorf("--on: %w", err)
 		}
-		// Without its groups and variables, a host of the inventory would lose what they declare.
-		members = membersAt(a, inventory)
-		if m := inventory.Member(a.host); len(members) != 1 && m != nil && isOtherLogin(a) {
+		// Match the address to an inventory entry: without its groups and variables, the host would lose glyphs.
+		members = membersWithAddress(a, inventory)
+		if m := inventory.Member(a.host); len(members) != 1 && m != nil && isUserOverride(a) {
 			members, login = []*scrolls.Member{m}, a.user
 		}
 		if len(members) != 1 {
-			return []*Host{{Name: a.host, Meant: likeliestMember(a.host, inventory), address: a}}, nil
+			return []*Host{{Name: a.host, Meant: suggestMember(a.host, inventory), address: a}}, nil
 		}
 	}
 	if err != nil {
@@ -131,12 +131,12 @@ func hostsNamed(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 	}
 	hosts := make([]*Host, len(members))
 	for i, m := range members {
-		h, err := hostOf(m)
+		h, err := hostFromMember(m)
 		if err != nil {
 			return nil, fmt.Errorf("read inventory %s: host %s: %w", inventory.Path, m.Name, err)
 		}
 		if login != "" && login != h.user {
-			h.user, h.otherLogin = login, true
+			h.user, h.overridesUser = login, true
 		}
 		h.PassedOver = m.IsLocal && (isGroup || isPattern)
 		hosts[i] = h
@@ -144,19 +144,19 @@ func hostsNamed(word string, inventory *scrolls.Inventory) ([]*Host, error) {
 	return hosts, nil
 }
 
-// isOtherLogin reports whether an address is USER@NAME. With a port it may be another machine behind the same name.
-func isOtherLogin(a address) bool { return a.user != "" && a.port == "" }
+// isUserOverride reports whether a has the form USER@NAME. With a port, the same name may lead to another machine.
+func isUserOverride(a address) bool { return a.user != "" && a.port == "" }
 
-// membersLike lists the inventory's hosts whose names match a pattern.
-func membersLike(pattern string, inventory *scrolls.Inventory) ([]*scrolls.Member, error) {
+// membersMatching lists the inventory's hosts whose names match a pattern.
+func membersMatching(pattern string, inventory *scrolls.Inventory) ([]*scrolls.Member, error) {
 	if inventory == nil {
-		return nil, noInventory(pattern)
+		return nil, noInventoryError(pattern)
 	}
 	if _, err := path.Match(pattern, ""); err != nil {
 		return nil, port.WrapWithHint(fmt.Errorf("--on %s: %w", pattern, err), "* stands for any letters, ? for one, and [1-3] for one of these")
 	}
 	members := slices.DeleteFunc(slices.Clone(inventory.Hosts), func(m *scrolls.Member) bool {
-		matches, _ := path.Match(pattern, m.Name) // it was checked
+		matches, _ := path.Match(pattern, m.Name) // the pattern was validated above
 		return !matches
 	})
 	if len(members) == 0 {
@@ -165,14 +165,14 @@ func membersLike(pattern string, inventory *scrolls.Inventory) ([]*scrolls.Membe
 	return members, nil
 }
 
-func noInventory(word string) error {
+func noInventoryError(word string) error {
 	return port.WithHint(fmt.Sprintf("--on %s: there is no inventory", word),
 		"list the hosts in "+scrolls.InventoryFile+", or name another file with --inventory")
 }
 
-func membersOf(group string, inventory *scrolls.Inventory) ([]*scrolls.Member, error) {
+func groupMembers(group string, inventory *scrolls.Inventory) ([]*scrolls.Member, error) {
 	if inventory == nil {
-		return nil, noInventory("@" + group)
+		return nil, noInventoryError("@" + group)
 	}
 	if group != "all" && !slices.Contains(inventory.Groups, group) {
 		hint := "it has " + strings.Join(append([]string{"@all"}, inventory.Groups...), ", @")
@@ -190,8 +190,8 @@ func membersOf(group string, inventory *scrolls.Inventory) ([]*scrolls.Member, e
 	return members, nil
 }
 
-// likeliestMember returns the name in the inventory that is most like a word; "" if none is.
-func likeliestMember(word string, inventory *scrolls.Inventory) string {
+// suggestMember returns the inventory's host or group that is most similar to word, or "".
+func suggestMember(word string, inventory *scrolls.Inventory) string {
 	if inventory == nil {
 		return ""
 	}
@@ -205,8 +205,7 @@ func likeliestMember(word string, inventory *scrolls.Inventory) string {
 	return scrolls.Likeliest(word, names)
 }
 
-// membersAt lists the inventory's hosts that have an address.
-func membersAt(a address, inventory *scrolls.Inventory) []*scrolls.Member {
+func membersWithAddress(a address, inventory *scrolls.Inventory) []*scrolls.Member {
 	if inventory == nil {
 		return nil
 	}
@@ -216,11 +215,11 @@ func membersAt(a address, inventory *scrolls.Inventory) []*scrolls.Member {
 	})
 }
 
-// nameApart adds the port, and then the user, to names that several hosts have.
-func nameApart(hosts []*Host) {
+// disambiguateNames makes duplicate display names unique by adding the port, then the user, and then "ssh://".
+func disambiguateNames(hosts []*Host) {
 	for _, longer := range []func(*Host) string{
 		func(h *Host) string {
-			if h.port == "" || h.otherLogin {
+			if h.port == "" || h.overridesUser {
 				return h.Name
 			}
 			return net.JoinHostPort(h.host, h.port)
@@ -233,7 +232,7 @@ func nameApart(hosts []*Host) {
 			count[h.Name]++
 		}
 		for _, h := range hosts {
-			if count[h.Name] > 1 && (h.Member == nil || h.otherLogin) {
+			if count[h.Name] > 1 && (h.Member == nil || h.overridesUser) {
 				h.Name = longer(h)
 			}
 		}

@@ -8,29 +8,29 @@ import (
 	"os"
 )
 
-// A command that reads standard input gets this machine's. The far end asks for each chunk, so a command that reads
-// slowly, or not at all, holds up no other frame.
+// This file forwards standard input to the remote command. The remote golem requests each chunk, so a command that
+// reads slowly, or not at all, does not block other frames.
 
-// inputWindow is how many chunks may be on their way.
+// inputWindow is the maximum number of chunks in flight.
 const inputWindow = 16
 
-// sendInput sends a chunk of in for each value of wanted, and an empty one at its end. Nothing can end a read from a
-// pipe, so it may be left behind.
+// sendInput sends one chunk of in for each value from wanted, and an empty chunk at EOF. A read from a pipe cannot be
+// cancelled, so the call may outlive the command.
 func (c *conn) sendInput(in io.Reader, wanted <-chan struct{}) {
 	chunk, began := make([]byte, chunkSize), false
 	for range wanted {
 		n, err := in.Read(chunk)
-		if n == 0 && began && !errors.Is(err, io.EOF) { // nohup gives an input that cannot be read at all
+		if n == 0 && began && !errors.Is(err, io.EOF) { // a failed first read counts as EOF: nohup makes stdin unreadable
 			c.abort(fmt.Errorf("read standard input: %w", err))
 			return
 		}
-		if began = true; c.send(frameInput, chunk[:n]) != nil || n == 0 { // the order notices a lost connection
+		if began = true; c.send(frameInput, chunk[:n]) != nil || n == 0 { // runRemote reports a lost connection
 			return
 		}
 	}
 }
 
-// openInput gives the job a pipe with the other machine's standard input.
+// openInput sets j.Input to a pipe that carries the forwarded standard input.
 func (j *Job) openInput(ctx context.Context) (end func(), err error) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -46,16 +46,16 @@ func (j *Job) openInput(ctx context.Context) (end func(), err error) {
 	}()
 	return func() {
 		stop()
-		_, _ = r.Close(), w.Close() // which ends a write that waits
+		_, _ = r.Close(), w.Close() // unblocks a pending write
 		<-done
 	}, nil
 }
 
-// copyInput writes the chunks that arrive. If the connection ends in the middle, it interrupts the command: half a
-// script must not count as a whole one.
+// copyInput writes the arriving chunks to w. If the connection ends early, it interrupts the command, so that a
+// truncated script is not taken for a complete one.
 func (s *server) copyInput(ctx context.Context, w io.Writer) {
 	for range inputWindow {
-		s.out.put(frame{kind: frameWant})
+		s.out.enqueue(frame{kind: frameInputRequest})
 	}
 	for began := false; ; began = true {
 		var chunk []byte
@@ -63,7 +63,7 @@ func (s *server) copyInput(ctx context.Context, w io.Writer) {
 		case <-ctx.Done():
 			return
 		case chunk = <-s.input:
-		case <-s.gone:
+		case <-s.disconnected:
 			if len(s.input) > 0 {
 				chunk = <-s.input
 			} else if began {
@@ -76,6 +76,6 @@ func (s *server) copyInput(ctx context.Context, w io.Writer) {
 		if _, err := w.Write(chunk); err != nil {
 			return // the command has ended
 		}
-		s.out.put(frame{kind: frameWant})
+		s.out.enqueue(frame{kind: frameInputRequest})
 	}
 }

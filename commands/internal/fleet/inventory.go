@@ -17,10 +17,10 @@ import (
 	"golem/scrolls"
 )
 
-// inventoryTime limits ansible-inventory, which may ask a cloud.
-const inventoryTime = 5 * time.Minute
+// inventoryTimeout limits ansible-inventory, which may query a cloud API.
+const inventoryTimeout = 5 * time.Minute
 
-// ReadInventory reads an inventory: one in HCL itself, and any other through ansible-inventory.
+// ReadInventory reads an .hcl inventory directly, and any other inventory through ansible-inventory.
 func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error) {
 	if strings.HasSuffix(strings.ToLower(path), ".hcl") {
 		return scrolls.ReadInventory(path, func(text string) error {
@@ -36,10 +36,10 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 	if locale := strings.ToUpper(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG"))); !strings.Contains(locale, "UTF") {
 		env = append(env, "LC_ALL=C.UTF-8")
 	}
-	out, err := runHere(ctx, host.Command{
-		Argv: []string{"ansible-inventory", "--inventory=" + path, "--list"}, Env: env, OwnLocale: true, Timeout: inventoryTime,
+	out, err := runLocal(ctx, host.Command{
+		Argv: []string{"ansible-inventory", "--inventory=" + path, "--list"}, Env: env, OwnLocale: true, Timeout: inventoryTimeout,
 	})
-	said := lastWords(string(out.Stderr))
+	message := lastLines(string(out.Stderr))
 	switch {
 	case err == nil:
 		return scrolls.AnsibleInventory(path, out.Stdout)
@@ -48,28 +48,28 @@ func ReadInventory(ctx context.Context, path string) (*scrolls.Inventory, error)
 	case errors.Is(err, exec.ErrNotFound):
 		return nil, port.WithHint(fmt.Sprintf("read inventory %s: it does not end in .hcl, and ansible-inventory is not installed", path),
 			"install ansible-core, or list the hosts in "+scrolls.InventoryFile)
-	case strings.Contains(said, "no vault secrets"):
-		return nil, port.WithHint(fmt.Sprintf("read inventory %s: ansible-inventory: %s", path, said),
+	case strings.Contains(message, "no vault secrets"):
+		return nil, port.WithHint(fmt.Sprintf("read inventory %s: ansible-inventory: %s", path, message),
 			"it cannot ask for a password: name a file that has it in ANSIBLE_VAULT_PASSWORD_FILE")
-	case errors.As(err, new(*exec.ExitError)) && said != "":
-		return nil, fmt.Errorf("read inventory %s: ansible-inventory: %s", path, said)
+	case errors.As(err, new(*exec.ExitError)) && message != "":
+		return nil, fmt.Errorf("read inventory %s: ansible-inventory: %s", path, message)
 	}
 	return nil, fmt.Errorf("read inventory %s: %w", path, err)
 }
 
-// runHere runs a program on this machine. It gets neither the scroll's variables nor sudo's password.
-func runHere(ctx context.Context, c host.Command) (host.Output, error) {
+// runLocal runs a program on the local machine, without the scroll's variables or the sudo password in its environment.
+func runLocal(ctx context.Context, c host.Command) (host.Output, error) {
 	here, err := host.OpenHost("")
 	if err != nil {
 		return host.Output{}, err
 	}
-	c.Unset = append(c.Unset, passwordVariable)
+	c.Unset = append(c.Unset, passwordEnvVar)
 	out, err := here.Do(ctx, c)
 	return out, cmp.Or(err, here.Close())
 }
 
-// hostOf returns how a host of the inventory is reached.
-func hostOf(m *scrolls.Member) (*Host, error) {
+// hostFromMember builds a Host from the connection settings of an inventory entry.
+func hostFromMember(m *scrolls.Member) (*Host, error) {
 	if strings.Contains(m.Address, "{{") {
 		return nil, port.WithHint("its address, user or port is a Jinja template that golem cannot expand",
 			"write the value itself, or a plain {{ name }} of one of the host's variables")
@@ -86,5 +86,5 @@ func hostOf(m *scrolls.Member) (*Host, error) {
 	if m.KeyFile != "" {
 		options = append(options, "-i", m.KeyFile)
 	}
-	return &Host{Name: m.Name, Member: m, Sudo: m.Sudo, address: a, options: options}, nil
+	return &Host{Name: m.Name, Member: m, Sudo: m.Sudo, address: a, sshOptions: options}, nil
 }

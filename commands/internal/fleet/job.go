@@ -19,54 +19,54 @@ import (
 	"golem/scrolls"
 )
 
-// A Job is one command at the far end: its order, its streams, and its outcome.
+// A Job is one command that the remote golem runs, with its options, streams and outcome.
 type Job struct {
 	Order
 	Stdin, Stdout, Stderr *os.File
-	// Input is the other machine's standard input, for an Order with Piped. Without a Terminal, Stdin is the same.
+	// Input is the forwarded standard input if Order.Piped is set. Without a Terminal, it is the same file as Stdin.
 	Input *os.File
-	// PlanFile is where the plan file of an Order with Save or Saved lies on this host.
+	// PlanFile is the plan file's path on this host, if Order.Save or Order.Saved is set.
 	PlanFile string
 	Outcome  Outcome
 
-	server *server
-	shown  shown
-	// Document, where set, replaces the standard output.
+	server  *server
+	planned plannedRun
+	// Document, if set, is returned instead of the command's standard output.
 	Document []byte
 }
 
-// shown is what a held run leaves for the one that applies its plan.
-type shown struct {
+// A plannedRun is the state that the planning run passes to the run that applies the plan.
+type plannedRun struct {
 	Prints        []plan.Fingerprint
 	Recovered     *apply.Recovered
 	FailedSources []port.FailedSource `json:",omitempty"`
 	Paused        *plan.Pause
 }
 
-// FailedSources returns the sources of apt that did not answer the held run of an upgrade.
-func (j *Job) FailedSources() []port.FailedSource { return j.shown.FailedSources }
+// FailedSources returns the apt sources that failed during the planning run of an upgrade.
+func (j *Job) FailedSources() []port.FailedSource { return j.planned.FailedSources }
 
 // ErrHeld ends a run that has a plan, and waits for the approval of all hosts' plans.
 var ErrHeld = errors.New("the plan waits for approval")
 
-// run runs a command to its end, whatever becomes of the connection.
-func (s *server) run(ctx context.Context, args []string, o Order) *Outcome {
+// runJob runs a command to completion, even if the connection is lost.
+func (s *server) runJob(ctx context.Context, args []string, o Order) *Outcome {
 	j := &Job{Order: o, server: s}
 	keep := s.store.reserveOutcome(o.Ticket)
-	err := s.store.endFiles()
+	err := s.store.finishUploads()
 	if err == nil && o.Shown != nil {
-		err = json.Unmarshal(o.Shown, &j.shown)
+		err = json.Unmarshal(o.Shown, &j.planned)
 	}
 	if err == nil {
 		err = j.run(ctx, args)
 	}
 	if err != nil {
-		j.Outcome = Outcome{Code: codeError, Faults: []Fault{{Text: err.Error()}}}
+		j.Outcome = Outcome{Code: exitError, Faults: []Fault{{Text: err.Error()}}}
 	}
 	j.Outcome.User = os.Geteuid() != 0
 	if out := bytes.TrimSpace(j.Outcome.Stdout); j.Document != nil {
 		j.Outcome.Stdout = j.Document
-	} else if j.Outcome.Run != nil && bytes.HasPrefix(out, []byte("{")) { // events, and the report last
+	} else if j.Outcome.Run != nil && bytes.HasPrefix(out, []byte("{")) { // JSON lines: keep only the last, which is the report
 		j.Outcome.Stdout = out[bytes.LastIndexByte(out, '\n')+1:]
 	}
 	keep(&j.Outcome)
@@ -101,7 +101,7 @@ func (j *Job) run(ctx context.Context, args []string) (err error) {
 			j.Outcome.Faults[i].Text = strings.ReplaceAll(fault.Text, j.PlanFile, j.Saved)
 		}
 	}
-	if j.Save && (j.Outcome.Code == codeDone || j.Outcome.Code == codeChanges) {
+	if j.Save && (j.Outcome.Code == exitOK || j.Outcome.Code == exitChanges) {
 		return j.sendPlanFile()
 	}
 	return nil
@@ -111,7 +111,7 @@ func (j *Job) sendPlanFile() error {
 	f, err := os.Open(j.PlanFile)
 	if err == nil {
 		defer f.Close()
-		_, err = io.Copy(streamed{j.server.out, frameSaved}, f)
+		_, err = io.Copy(frameWriter{j.server.out, framePlanFile}, f)
 	}
 	if err != nil {
 		return fmt.Errorf("send the saved plan: %w", err)
@@ -119,7 +119,7 @@ func (j *Job) sendPlanFile() error {
 	return nil
 }
 
-// openStreams gives the job pipes, or a terminal. end closes them, when all that was written is passed on.
+// openStreams gives the job pipes or a terminal. end closes them after forwarding all output.
 func (j *Job) openStreams() (end func(), err error) {
 	if j.Terminal != nil {
 		return j.openTerminal()
@@ -134,9 +134,9 @@ func (j *Job) openStreams() (end func(), err error) {
 	var stdout, stderr bytes.Buffer
 	var to io.Writer = &stdout
 	if j.Stream {
-		to = streamed{j.server.out, frameOutput}
+		to = frameWriter{j.server.out, frameOutput}
 	}
-	endOut, endErr := drain(outR, outW, to), drain(errR, errW, &stderr)
+	endOut, endErr := startCopy(outR, outW, to), startCopy(errR, errW, &stderr)
 	return func() {
 		stdin.Close()
 		endOut()
@@ -155,10 +155,10 @@ func (j *Job) openTerminal() (end func(), err error) {
 	}
 	j.Stdin, j.Stdout, j.Stderr = t.slave, t.slave, t.slave
 	j.server.terminal.Store(t)
-	endOut, ended := drain(t.master, t.slave, streamed{j.server.out, frameOutput}), make(chan struct{})
+	endOut, ended := startCopy(t.master, t.slave, frameWriter{j.server.out, frameOutput}), make(chan struct{})
 	go func() {
 		select {
-		case <-j.server.gone: // nobody is left to answer the question
+		case <-j.server.disconnected: // the user is disconnected, and cannot answer a prompt
 			j.server.interrupt()
 		case <-ended:
 		}
@@ -170,16 +170,17 @@ func (j *Job) openTerminal() (end func(), err error) {
 	}, nil
 }
 
-// drain copies what is written to w, and read from r. end closes both, and does not wait for a daemon that holds w.
-func drain(r, w *os.File, to io.Writer) (end func()) {
+// startCopy copies from the pipe with the ends r and w to dst, in the background. end closes the pipe, without waiting
+// for a daemon that has inherited w.
+func startCopy(r, w *os.File, dst io.Writer) (end func()) {
 	var ended atomic.Bool
 	done := make(chan struct{})
-	impatient := func() { _ = r.SetReadDeadline(time.Now().Add(time.Second)) }
+	setDeadline := func() { _ = r.SetReadDeadline(time.Now().Add(time.Second)) }
 	go func() {
 		defer close(done)
-		_, _ = io.Copy(to, readerFunc(func(p []byte) (int, error) { // a terminal ends with an error
+		_, _ = io.Copy(dst, readerFunc(func(p []byte) (int, error) { // a pty returns an error instead of EOF
 			if ended.Load() {
-				impatient()
+				setDeadline()
 			}
 			return r.Read(p)
 		}))
@@ -187,23 +188,24 @@ func drain(r, w *os.File, to io.Writer) (end func()) {
 	return func() {
 		w.Close()
 		ended.Store(true)
-		impatient()
+		setDeadline()
 		<-done
 		r.Close()
 	}
 }
 
-// streamed sends output as it comes. It waits for the line, since a backup may be larger than the memory.
-type streamed struct {
+// A frameWriter sends each write as a frame. It blocks until the frame is sent, because output like a backup may not
+// fit in memory.
+type frameWriter struct {
 	out  *outbox
 	kind byte
 }
 
-func (s streamed) Write(p []byte) (int, error) {
+func (s frameWriter) Write(p []byte) (int, error) {
 	select {
-	case <-s.out.gone:
+	case <-s.out.disconnected:
 	default:
-		s.out.put(frame{s.kind, p})
+		s.out.enqueue(frame{s.kind, p})
 		s.out.flush()
 	}
 	return len(p), nil
@@ -214,49 +216,50 @@ func (j *Job) Scroll() (*scrolls.Scroll, error) {
 	if j.server.scroll == nil {
 		return nil, scrolls.ErrNoScroll
 	}
-	return scrolls.UnpackScroll(j.server.scroll, j.server.store.locate)
+	return scrolls.UnpackScroll(j.server.scroll, j.server.store.pathOf)
 }
 
-// Packed returns that scroll as it arrived. Equal scrolls have equal bytes.
+// Packed returns the encoded scroll as it was received. Equal scrolls have equal encodings.
 func (j *Job) Packed() []byte { return j.server.scroll }
 
-// Approve takes the place of the question. It holds the plan of an Order with Hold, and refuses one that is not
-// the Shown one.
+// Approve replaces the approval prompt on a remote host. With Order.Hold, it records the plan and returns ErrHeld.
+// Otherwise it rejects a plan that differs from the one that the user approved.
 func (j *Job) Approve(p *plan.Plan) (err error) {
 	prints, err := p.Prints()
 	if err != nil {
 		return err
 	}
-	for i := range prints { // this machine keeps those of every host, and a third of a hash tells as much
+	for i := range prints { // shorten the hashes: the local golem keeps them in memory for every host
 		p := &prints[i]
-		p.Seen, p.Record, p.Does = short(p.Seen), short(p.Record), short(p.Does)
+		p.Seen, p.Record, p.Does = truncateHash(p.Seen), truncateHash(p.Record), truncateHash(p.Does)
 	}
 	if j.Hold {
-		j.shown.Prints, j.shown.Paused, j.Outcome.Paused = prints, p.Paused, p.Paused
+		j.planned.Prints, j.planned.Paused, j.Outcome.Paused = prints, p.Paused, p.Paused
 		return ErrHeld
 	}
-	if moved := plan.Moved(j.shown.Prints, prints); len(moved) > 0 {
-		return movedError{&plan.StaleError{Why: moved, Shown: true}}
+	if moved := plan.Moved(j.planned.Prints, prints); len(moved) > 0 {
+		return stalePlanError{&plan.StaleError{Why: moved, Shown: true}}
 	}
 	return nil
 }
 
 // ShownPause returns the pause that the approved plan showed; nil for none.
-func (j *Job) ShownPause() *plan.Pause { return j.shown.Paused }
+func (j *Job) ShownPause() *plan.Pause { return j.planned.Paused }
 
-// A movedError says that the host has changed since its plan was shown.
-type movedError struct{ error }
+// A stalePlanError reports that the host has changed since its plan was shown.
+type stalePlanError struct{ error }
 
-func (e movedError) Unwrap() error { return e.error }
+func (e stalePlanError) Unwrap() error { return e.error }
 
 // Hint returns the next step.
-func (movedError) Hint() string { return "run the command again, to see the new plan" }
+func (stalePlanError) Hint() string { return "run the command again, to see the new plan" }
 
-func short(hash string) string { return hash[:min(len(hash), 20)] }
+func truncateHash(hash string) string { return hash[:min(len(hash), 20)] }
 
-// Conclude takes note of a run's report, before that is printed. held says that the run ended with ErrHeld.
+// Conclude copies a run's report into the outcome, before the report is printed. held is true if the run ended with
+// ErrHeld.
 func (j *Job) Conclude(r *apply.Report, held bool) (err error) {
-	r.Recovered = cmp.Or(r.Recovered, j.shown.Recovered)
+	r.Recovered = cmp.Or(r.Recovered, j.planned.Recovered)
 	if r.Plan == nil {
 		return nil
 	}
@@ -266,32 +269,32 @@ func (j *Job) Conclude(r *apply.Report, held bool) (err error) {
 	o.LacksSources = r.LacksOnlySources()
 	if held {
 		j.Sum(r.Plan)
-		j.shown.Recovered = r.Recovered
-		o.Shown, err = json.Marshal(j.shown)
+		j.planned.Recovered = r.Recovered
+		o.Shown, err = json.Marshal(j.planned)
 	}
 	return err
 }
 
-// Sum takes note of what the table above the question tells of a plan.
+// Sum records the plan's reboot and upgraded packages, for the overview table.
 func (j *Job) Sum(p *plan.Plan) {
 	o := &j.Outcome
 	if o.Reboots = p.Reboots; p.Upgrade == nil {
 		return
 	}
-	o.RebootLikely, j.shown.FailedSources = p.Upgrade.RebootLikely, p.Upgrade.FailedSources
+	o.RebootLikely, j.planned.FailedSources = p.Upgrade.RebootLikely, p.Upgrade.FailedSources
 	for c := range p.EachChange {
 		o.Packages = append(o.Packages, strings.Join(c.Key.Parts(), ":"))
 	}
 }
 
-// LogLine sends a line about an event.
+// LogLine sends a log line to the local golem, if Order.Log is set.
 func (j *Job) LogLine(text string) {
 	if j.Log {
-		j.server.out.put(frame{frameLog, []byte(text)})
+		j.server.out.enqueue(frame{frameLog, []byte(text)})
 	}
 }
 
-// Watch sends what the run is doing.
+// Watch sends the run's current activity to the local golem, if Order.Live is set.
 func (j *Job) Watch(d apply.Doing) {
 	if !j.Live {
 		return

@@ -19,52 +19,53 @@ import (
 	"golem/scrolls"
 )
 
-// A Remote is a host as a scroll sees it.
+// A Remote gives the scroll loader access to a remote host's facts, files and data.
 type Remote struct {
 	Facts    map[string]any
-	Policy   string // the path of its golem.hcl
+	Policy   string // the path of the host's golem.hcl
 	Disk     func(scrolls.DiskQuery) (scrolls.DiskAnswer, error)
 	ReadData func(*scrolls.Glyph) (map[string]string, error)
-	// DefaultName is for scrolls.Options.
+	// DefaultName is passed to scrolls.Options.DefaultName.
 	DefaultName func(source string) string
-	// Note wants the absolute path of each file on this machine that the scroll is made of. It is nil unless the plan is saved.
+	// Note must be called with the absolute path of each local file that the scroll reads. It is nil unless the plan is
+	// saved.
 	Note func(path string)
 }
 
-// A parcel is a scroll that waits to be sent.
-type parcel struct {
-	packed []byte
-	shrunk bool
-	files  []scrolls.PackedFile
+// A packedScroll is an encoded scroll that is ready to be sent, with the list of its files.
+type packedScroll struct {
+	data         []byte
+	isCompressed bool
+	files        []scrolls.PackedFile
 }
 
-// A loadError is one of this machine's files or flags. No host is to blame for it.
-type loadError struct{ error }
+// A localError is caused by local files or flags, not by a host.
+type localError struct{ error }
 
-func (e loadError) Unwrap() error { return e.error }
+func (e localError) Unwrap() error { return e.error }
 
-// visit calls do with a host to ask. If the connection fails meanwhile, that is the error, whatever do made of it: try
-// and default would take a file that did not arrive for one that is absent.
-func (f *Fleet) visit(ctx context.Context, p *part, do func(Remote) error) error {
-	first, err := f.ask(ctx, p, request{Facts: true})
+// withRemote calls do with a Remote for the host. A connection failure overrides do's result, because the scroll's try
+// and default would treat a failed read as a missing file.
+func (f *Fleet) withRemote(ctx context.Context, t *target, do func(Remote) error) error {
+	first, err := f.query(ctx, t, request{Facts: true})
 	if err != nil {
 		return err
 	}
-	// A scroll may name a file after the hostname, and the host must not choose which.
+	// A scroll may use the hostname in a local path, so reject names that allow path traversal.
 	if name, _ := first.Facts["hostname"].(string); name == "" || strings.Contains(name, "/") || name == ".." {
 		return fmt.Errorf("it calls itself %.80q, which is no hostname", name)
 	}
-	var mu sync.Mutex // a load that was interrupted may still ask
+	var mu sync.Mutex // an interrupted load may still send queries
 	var broken error
-	ask := func(r request) (*answer, error) {
+	ask := func(r request) (*response, error) {
 		mu.Lock()
 		defer mu.Unlock()
-		var a *answer
+		var a *response
 		if broken == nil {
-			a, broken = f.ask(ctx, p, r)
+			a, broken = f.query(ctx, t, r)
 		}
 		if broken != nil {
-			return &answer{}, broken
+			return &response{}, broken
 		}
 		return a, a.err()
 	}
@@ -79,7 +80,7 @@ func (f *Fleet) visit(ctx context.Context, p *part, do func(Remote) error) error
 		},
 		DefaultName: func(source string) string {
 			return NameInOtherClone(ctx, source, func() AppliedClones {
-				a, _ := ask(request{Clones: true}) // visit reports a broken connection, and the run a damaged journal
+				a, _ := ask(request{Clones: true}) // withRemote reports a broken connection, and the run reports a damaged journal
 				return a.Clones
 			})
 		},
@@ -95,38 +96,38 @@ func (f *Fleet) visit(ctx context.Context, p *part, do func(Remote) error) error
 	mu.Lock()
 	defer mu.Unlock()
 	if err != nil && first.err() == nil {
-		err = loadError{err}
+		err = localError{err}
 	}
 	err, broken = cmp.Or(broken, err), context.Canceled
 	return err
 }
 
-func (a *answer) err() error {
+func (a *response) err() error {
 	if a.Error == "" {
 		return nil
 	}
 	return errors.New(a.Error)
 }
 
-// load returns the host's scroll; nil if the command needs none.
-func (f *Fleet) load(ctx context.Context, p *part) (scroll *scrolls.Scroll, err error) {
+// loadScroll returns the host's scroll; nil if the command needs none.
+func (f *Fleet) loadScroll(ctx context.Context, t *target) (scroll *scrolls.Scroll, err error) {
 	if f.Load == nil {
 		return nil, nil
 	}
-	err = f.visit(ctx, p, func(r Remote) (err error) {
-		f.board.set(p.Host, "loading the scroll")
-		if p.saving != nil {
-			r.Note = p.saving.note
+	err = f.withRemote(ctx, t, func(r Remote) (err error) {
+		f.progress.setActivity(t.Host, "loading the scroll")
+		if t.planDownload != nil {
+			r.Note = t.planDownload.addSourceFile
 		}
-		scroll, err = f.Load(ctx, p.Host, r)
+		scroll, err = f.Load(ctx, t.Host, r)
 		return err
 	})
 	return scroll, err
 }
 
-// pack loads the host's scroll, and keeps it for the orders to come.
-func (f *Fleet) pack(ctx context.Context, p *part) error {
-	scroll, err := f.load(ctx, p)
+// packScroll loads the host's scroll, and stores it in encoded form for later commands.
+func (f *Fleet) packScroll(ctx context.Context, t *target) error {
+	scroll, err := f.loadScroll(ctx, t)
 	if scroll == nil || err != nil {
 		return err
 	}
@@ -139,28 +140,28 @@ func (f *Fleet) pack(ctx context.Context, p *part) error {
 	}
 	maps.Copy(f.sources.Files, scroll.Files)
 	f.mu.Unlock()
-	if p.clone, err = f.cloneFor(ctx, p, scroll.Name, scroll.Dir); err != nil {
+	if t.clone, err = f.cloneFor(ctx, t, scroll.Name, scroll.Dir); err != nil {
 		return err
 	}
 	scroll.Source = machineName() + ":" + scroll.Source
-	scroll.Dir, p.command.Args = scroll.Source, []string{scroll.Source}
+	scroll.Dir, t.command.Args = scroll.Source, []string{scroll.Source}
 	packed, files, err := scroll.Pack()
-	p.scroll = &parcel{packed: packed, files: files}
+	t.scroll = &packedScroll{data: packed, files: files}
 	return err
 }
 
-// shrink compresses a scroll that has to wait: this machine keeps one for each host.
-func (p *parcel) shrink() (err error) {
-	p.packed, err = compress(bytes.NewReader(p.packed))
-	p.shrunk = true
+// compress gzips the scroll to save memory, since every host's scroll is kept until its plan is approved.
+func (p *packedScroll) compress() (err error) {
+	p.data, err = compress(bytes.NewReader(p.data))
+	p.isCompressed = true
 	return err
 }
 
-func (p *parcel) bytes() ([]byte, error) {
-	if !p.shrunk {
-		return p.packed, nil
+func (p *packedScroll) bytes() ([]byte, error) {
+	if !p.isCompressed {
+		return p.data, nil
 	}
-	r, err := gzip.NewReader(bytes.NewReader(p.packed))
+	r, err := gzip.NewReader(bytes.NewReader(p.data))
 	if err != nil {
 		return nil, err
 	}
@@ -168,36 +169,36 @@ func (p *parcel) bytes() ([]byte, error) {
 }
 
 // sendFiles sends the scroll's files that the host needs, and returns the packed scroll.
-func (f *Fleet) sendFiles(ctx context.Context, p *part) ([]byte, error) {
-	files, err := f.neededFiles(ctx, p)
+func (f *Fleet) sendFiles(ctx context.Context, t *target) ([]byte, error) {
+	files, err := f.neededFiles(ctx, t)
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range files {
-		f.board.set(p.Host, "sending "+file.Path)
-		if err := p.conn.sendFile(ctx, file); err != nil {
+		f.progress.setActivity(t.Host, "sending "+file.Path)
+		if err := t.conn.sendFile(ctx, file); err != nil {
 			return nil, err
 		}
 	}
-	return p.scroll.bytes()
+	return t.scroll.bytes()
 }
 
-// neededFiles returns the scroll's files that the host's journal lacks. A saved plan holds all of them.
-func (f *Fleet) neededFiles(ctx context.Context, p *part) ([]scrolls.PackedFile, error) {
-	files := p.scroll.files
-	if len(files) == 0 || p.saving != nil {
+// neededFiles returns the scroll's files that the host's journal lacks, or all files if the plan is saved.
+func (f *Fleet) neededFiles(ctx context.Context, t *target) ([]scrolls.PackedFile, error) {
+	files := t.scroll.files
+	if len(files) == 0 || t.planDownload != nil {
 		return files, nil
 	}
 	hashes := make([]string, len(files))
 	for i, file := range files {
 		hashes[i] = file.SHA256
 	}
-	a, err := f.ask(ctx, p, request{Lacks: hashes})
+	a, err := f.query(ctx, t, request{Lacks: hashes})
 	if err != nil {
 		return nil, err
 	}
 	slices.Sort(a.Lacks)
-	return slices.DeleteFunc(slices.Clone(files), func(file scrolls.PackedFile) bool { // whatever else the host names, it does not get
+	return slices.DeleteFunc(slices.Clone(files), func(file scrolls.PackedFile) bool { // never send a file that is not part of the scroll
 		_, lacks := slices.BinarySearch(a.Lacks, file.SHA256)
 		return !lacks
 	}), nil
@@ -206,7 +207,7 @@ func (f *Fleet) neededFiles(ctx context.Context, p *part) ([]scrolls.PackedFile,
 func (c *conn) sendFile(ctx context.Context, file scrolls.PackedFile) error {
 	src, err := os.Open(file.Path)
 	if err != nil {
-		return loadError{fmt.Errorf("send the scroll's files: %w", err)}
+		return localError{fmt.Errorf("send the scroll's files: %w", err)}
 	}
 	defer src.Close()
 	hash := sha256.New()
@@ -214,28 +215,28 @@ func (c *conn) sendFile(ctx context.Context, file scrolls.PackedFile) error {
 		return err
 	}
 	if hex.EncodeToString(hash.Sum(nil)) != file.SHA256 {
-		return loadError{fmt.Errorf("send %s: it has changed since the scroll was loaded", file.Path)}
+		return localError{fmt.Errorf("send %s: it has changed since the scroll was loaded", file.Path)}
 	}
 	return nil
 }
 
-// sendBytes has the host store a file under a name, until the connection ends.
+// sendBytes uploads src under name. The host keeps the file until the connection ends.
 func (c *conn) sendBytes(ctx context.Context, name string, src io.Reader) (err error) {
 	chunk := make([]byte, chunkSize)
-	sent := c.send(frameFile, []byte(name))
+	sent := c.send(frameFileStart, []byte(name))
 	for err == nil && sent == nil && ctx.Err() == nil {
 		var n int
 		if n, err = src.Read(chunk); n > 0 {
-			sent = c.send(frameBytes, chunk[:n])
+			sent = c.send(frameFileData, chunk[:n])
 		}
 	}
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case sent != nil:
-		return c.lost()
+		return c.closeAfterFailure()
 	case !errors.Is(err, io.EOF):
-		return loadError{fmt.Errorf("send a file: %w", err)}
+		return localError{fmt.Errorf("send a file: %w", err)}
 	}
 	return nil
 }

@@ -21,50 +21,50 @@ import (
 )
 
 const (
-	// marker begins golem's own lines, among whatever a login prints.
-	marker = "golem-far-end: "
-	// sudoPrompt is how sudo asks for the password.
+	// lineMarker prefixes golem's own lines, to separate them from banners and other login output.
+	lineMarker = "golem-far-end: "
+	// sudoPrompt is passed to sudo -p, so that golem can recognize the password prompt.
 	sudoPrompt = "[golem: sudo wants the password]"
-	// maxGreeting bounds what a login may print, and maxSaid what golem keeps of a host's standard error.
-	maxGreeting = 1 << 20
-	maxSaid     = 8 << 10
+	// maxLoginOutput limits the output of a login, and maxStderrBytes how much of a host's standard error is kept.
+	maxLoginOutput = 1 << 20
+	maxStderrBytes = 8 << 10
 )
 
-// sshOptions let ssh ask nothing, since many hosts are reached at once, and undo what a configuration for people may set.
-var sshOptions = []string{"-o", "BatchMode=yes", "-o", "ClearAllForwardings=yes", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none"}
+// baseSSHOptions disable prompts, because many hosts connect at once, and override settings for interactive use.
+var baseSSHOptions = []string{"-o", "BatchMode=yes", "-o", "ClearAllForwardings=yes", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none"}
 
-// ownLogin keeps ssh from using a connection that is open already.
-var ownLogin = []string{"-o", "ControlMaster=no", "-o", "ControlPath=none"}
+// noMultiplexOptions stop ssh from reusing an open connection.
+var noMultiplexOptions = []string{"-o", "ControlMaster=no", "-o", "ControlPath=none"}
 
 //go:embed start.sh
 var startScript string
 
-// startLine returns the command that ssh runs on a host.
-func startLine(sudo bool, state, root string) string {
+// startCommand returns the command that ssh runs on a host.
+func startCommand(sudo bool, state, root string) string {
 	var lines []string
 	for line := range strings.Lines(startScript) {
 		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") {
 			lines = append(lines, line)
 		}
 	}
-	script, args := quoted(strings.Join(lines, " ")), quoted(state)+" "+quoted(root)
+	script, args := shellQuote(strings.Join(lines, " ")), shellQuote(state)+" "+shellQuote(root)
 	if !sudo {
 		return "exec sh -c " + script + " golem " + args
 	}
-	asRoot := `[ "$(id -u)" = 0 ] && exec sh -c "$0" golem "$@"; command -v sudo >/dev/null || { echo "` + noSudo + `" >&2; exit 1; }; ` +
+	asRoot := `[ "$(id -u)" = 0 ] && exec sh -c "$0" golem "$@"; command -v sudo >/dev/null || { echo "` + noSudoMessage + `" >&2; exit 1; }; ` +
 		`exec sudo -H -S -p "` + sudoPrompt + `" sh -c "$0" golem "$@"`
-	return "exec sh -c " + quoted(asRoot) + " " + script + " " + args
+	return "exec sh -c " + shellQuote(asRoot) + " " + script + " " + args
 }
 
-// quoted returns a word that a shell takes as it is.
-func quoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+// shellQuote quotes word for a POSIX shell.
+func shellQuote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
-// An unreachedError says that ssh did not get to a host.
-type unreachedError struct{ error }
+// An unreachableError reports that ssh could not connect or log in to a host.
+type unreachableError struct{ error }
 
-func (e unreachedError) Unwrap() error { return e.error }
+func (e unreachableError) Unwrap() error { return e.error }
 
-// login connects to a host and starts golem there. fresh asks for a login of its own, whatever ssh is set up to share.
+// login connects to a host and starts golem there. fresh forces a new connection even if ssh is set up to multiplex.
 func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -72,37 +72,37 @@ func (f *Fleet) login(ctx context.Context, h *Host, fresh bool) (*conn, error) {
 	if h.Member != nil && h.Member.Unsupported != "" {
 		return nil, port.WithHint(h.Member.Unsupported, "run golem on that host itself, or name it by an address that is not the inventory's")
 	}
-	f.board.set(h, "logging in")
-	args := sshOptions
+	f.progress.setActivity(h, "logging in")
+	args := baseSSHOptions
 	if fresh {
-		args = slices.Concat(args, ownLogin)
+		args = slices.Concat(args, noMultiplexOptions)
 	}
-	c, err := startSSH(slices.Concat(args, h.sshArgs("-T"), []string{startLine(h.Sudo, f.State, f.Root)}))
+	c, err := startSSH(slices.Concat(args, h.sshArgs("-T"), []string{startCommand(h.Sudo, f.State, f.Root)}))
 	if err != nil {
-		return nil, unreachedError{err}
+		return nil, unreachableError{err}
 	}
 	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()
-	limit := loginTime // the timer's goroutine may outlive the login
-	c.patience.Store(new(func() time.Duration { return connectTimeout(ctx, h, limit) }))
+	limit := loginTimeout // the timer's goroutine may outlive the login
+	c.extraConnectTime.Store(new(func() time.Duration { return connectTimeout(ctx, h, limit) }))
 	if h.Sudo {
 		go f.answerSudo(ctx, h, c)
 	}
-	if err := f.start(h, c); err != nil {
-		return nil, c.whyEnded(h, err)
+	if err := f.handshake(h, c); err != nil {
+		return nil, c.loginError(h, err)
 	}
 	c.listen()
 	return c, nil
 }
 
-// startSSH starts ssh in a session of its own: Ctrl-C does not reach it, and it has no terminal to ask at.
+// startSSH starts ssh in its own session, so that it gets no Ctrl-C and has no terminal to prompt on.
 func startSSH(args []string) (*conn, error) {
 	cmd := exec.Command("ssh", args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "GOLEM_") }) // SendEnv might pass them on
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "GOLEM_") }) // SendEnv might forward these variables
 	c := newConn(cmd)
-	cmd.Stderr, cmd.WaitDelay = c.said, lingerTime
+	cmd.Stderr, cmd.WaitDelay = c.stderr, exitGracePeriod
 	in, err1 := cmd.StdinPipe()
-	out, sshOut, err2 := os.Pipe() // Wait would close that of StdoutPipe, before all is read
+	out, sshOut, err2 := os.Pipe() // not StdoutPipe, which Wait would close before all output is read
 	err := errors.Join(err1, err2)
 	if err == nil {
 		cmd.Stdout = sshOut
@@ -117,16 +117,16 @@ func startSSH(args []string) (*conn, error) {
 	return c, nil
 }
 
-// start follows start.sh until golem runs.
-func (f *Fleet) start(h *Host, c *conn) error {
-	lines := &markedLines{from: c.from, left: maxGreeting}
+// handshake talks to start.sh, uploads the binary if the host lacks it, and waits until the remote golem is ready.
+func (f *Fleet) handshake(h *Host, c *conn) error {
+	lines := &markedLineReader{reader: c.reader, bytesLeft: maxLoginOutput}
 	system, err := lines.next("system")
 	if err != nil {
-		c.greeting = lines.other
+		c.lastLoginLine = lines.lastUnmarked
 		return err
 	}
-	c.reached.Store(true)
-	close(c.greeted)
+	c.isLoggedIn.Store(true)
+	close(c.scriptStarted)
 	p, err := f.programs.forSystem(system)
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func (f *Fleet) start(h *Host, c *conn) error {
 	}
 	line, err := lines.next("")
 	if err == nil && line == "send" {
-		f.board.set(h, "sending golem")
+		f.progress.setActivity(h, "sending golem")
 		if err = c.upload(p); err == nil {
 			line, err = lines.next("")
 		}
@@ -146,47 +146,47 @@ func (f *Fleet) start(h *Host, c *conn) error {
 	case err != nil:
 		return err
 	case !ready:
-		return errNonsense
+		return errProtocol
 	case version != f.Version:
 		return port.WithHint(fmt.Sprintf("the binary for %s is golem %.60s, and this is golem %s", system, version, f.Version), "install both from one build")
 	}
 	return nil
 }
 
-// upload sends the program, after a line with its packed size.
+// upload sends the compressed binary, preceded by a line with its size.
 func (c *conn) upload(p *program) error {
-	packed, err := p.packed()
+	packed, err := p.gzipped()
 	if err == nil {
 		err = c.write(fmt.Appendf(nil, "%d\n", len(packed)))
 	}
 	for chunk := range slices.Chunk(packed, chunkSize) {
 		if err == nil {
-			c.silence.Reset(loginTime)
+			c.idleTimer.Reset(loginTimeout)
 			err = c.write(chunk)
 		}
 	}
-	c.silence.Stop()
+	c.idleTimer.Stop()
 	return err
 }
 
-// markedLines finds golem's lines in what a login prints.
-type markedLines struct {
-	from  *bufio.Reader
-	left  int
-	other string // the last line that is not golem's, and not blank
+// A markedLineReader finds the lines with lineMarker in a login's output.
+type markedLineReader struct {
+	reader       *bufio.Reader
+	bytesLeft    int
+	lastUnmarked string // the last non-blank line without the marker
 }
 
-// next returns the rest of the next line that has the marker, and after it the word, if one is given.
-func (m *markedLines) next(word string) (string, error) {
-	for m.left > 0 {
-		line, err := m.from.ReadSlice('\n')
-		if rest, ok := bytes.CutPrefix(line, []byte(marker+word)); ok && err == nil {
+// next skips to the next line that starts with lineMarker and word, and returns the rest of that line.
+func (m *markedLineReader) next(word string) (string, error) {
+	for m.bytesLeft > 0 {
+		line, err := m.reader.ReadSlice('\n')
+		if rest, ok := bytes.CutPrefix(line, []byte(lineMarker+word)); ok && err == nil {
 			return strings.TrimSpace(string(rest)), nil
 		}
 		if text := bytes.TrimSpace(line); len(text) > 0 {
-			m.other = string(text[:min(len(text), host.MaxDiagnosticWidth)])
+			m.lastUnmarked = string(text[:min(len(text), host.MaxDiagnosticWidth)])
 		}
-		if m.left -= len(line); err != nil && !errors.Is(err, bufio.ErrBufferFull) {
+		if m.bytesLeft -= len(line); err != nil && !errors.Is(err, bufio.ErrBufferFull) {
 			return "", err
 		}
 	}
@@ -195,7 +195,7 @@ func (m *markedLines) next(word string) (string, error) {
 
 // connectTimeout returns the ConnectTimeout of the user's ssh configuration for a host; 0 if there is none.
 func connectTimeout(ctx context.Context, h *Host, limit time.Duration) time.Duration {
-	out, err := runHere(ctx, host.Command{Argv: append([]string{"ssh", "-G"}, h.sshArgs()...), Timeout: limit})
+	out, err := runLocal(ctx, host.Command{Argv: append([]string{"ssh", "-G"}, h.sshArgs()...), Timeout: limit})
 	_, value, _ := strings.Cut(string(out.Stdout), "\nconnecttimeout ")
 	value, _, _ = strings.Cut(value, "\n")
 	seconds, none := strconv.Atoi(value)
@@ -205,14 +205,14 @@ func connectTimeout(ctx context.Context, h *Host, limit time.Duration) time.Dura
 	return time.Duration(seconds) * time.Second
 }
 
-// A saidBuffer keeps the end of what ssh and the host print to standard error, and reports sudo's prompts.
-type saidBuffer struct {
+// A stderrBuffer keeps the tail of ssh's standard error, and signals each password prompt of sudo.
+type stderrBuffer struct {
 	mu      sync.Mutex
 	text    []byte
 	prompts chan struct{}
 }
 
-func (s *saidBuffer) Write(p []byte) (int, error) {
+func (s *stderrBuffer) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.text = append(s.text, p...)
@@ -223,6 +223,6 @@ func (s *saidBuffer) Write(p []byte) (int, error) {
 		default:
 		}
 	}
-	s.text = s.text[max(len(s.text)-maxSaid, 0):]
+	s.text = s.text[max(len(s.text)-maxStderrBytes, 0):]
 	return len(p), nil
 }

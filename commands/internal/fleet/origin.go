@@ -13,7 +13,8 @@ import (
 	"golem/state"
 )
 
-// newOrigin names a new run. Its id holds its time, so that the runs of many hosts have one order, whatever their clocks say.
+// newOrigin identifies a new run and its user. The ID is a UUIDv7, whose timestamp orders runs across hosts regardless
+// of their clocks.
 func newOrigin() state.Origin {
 	name := cmp.Or(os.Getenv("SUDO_USER"), os.Getenv("USER"))
 	if me, err := user.Current(); err == nil && (name == "" || me.Uid != "0") {
@@ -30,7 +31,7 @@ var machineName = sync.OnceValue(func() string {
 	return cmp.Or(name, "localhost")
 })
 
-// RunTime returns when a run with an id began, by the clock of the machine that it was started on.
+// RunTime extracts the start time from a run's ID. The time is from the clock of the machine that started the run.
 func RunTime(id string) (time.Time, bool) {
 	parsed, err := uuid.Parse(id)
 	if err != nil {
@@ -39,8 +40,8 @@ func RunTime(id string) (time.Time, bool) {
 	return time.Unix(parsed.Time().UnixTime()), true
 }
 
-// once returns the value of a key in one of the fleet's tables. Only the first host that needs it reads it.
-func once[T any](f *Fleet, table *map[string]func() T, key string, read func() T) T {
+// memoize returns the cached value of key in table, calling read only the first time. It is safe for concurrent use.
+func memoize[T any](f *Fleet, table *map[string]func() T, key string, read func() T) T {
 	f.mu.Lock()
 	if *table == nil {
 		*table = map[string]func() T{}

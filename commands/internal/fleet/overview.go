@@ -13,31 +13,34 @@ import (
 	"golem/reconcilers/port"
 )
 
-// This file has what stands between the hosts' plans and the question.
+// This file prints the overview between the hosts' plans and the approval prompt.
 
-// showOverview prints a table of the hosts in the order of the rollout, and the commands that run around them.
-func (f *Fleet) showOverview(batches [][]*part) error {
+// showOverview prints a table of the hosts in rollout order, and their hooks.
+func (f *Fleet) showOverview(batches [][]*target) error {
 	if f.Command.Format != Text || f.Command.Quiet {
 		return nil
 	}
 	out := f.Screen.Printer()
 	var err error
-	if len(f.parts) > 1 || f.mayReboot() {
-		header, rows := f.overview(batches)
+	if len(f.targets) > 1 || f.mayReboot() {
+		header, rows := f.overviewTable(batches)
 		err = errors.Join(out.Table(header, rows, ""), out.Printf("\n"))
 	}
-	return errors.Join(err, showAround(out, f.those((*part).held)))
+	return errors.Join(err, showHooks(out, f.filterTargets((*target).hasPendingPlan)))
 }
 
-// overview has a row for the hosts of one batch that have equal plans, and one for those that do not change.
-func (f *Fleet) overview(batches [][]*part) (header []string, rows [][]string) {
+// overviewTable returns one row for each group of hosts with the same batch and plan summary, and one row for the
+// unchanged hosts.
+func (f *Fleet) overviewTable(batches [][]*target) (header []string, rows [][]string) {
 	for i, batch := range batches {
-		for _, g := range groupBy(batch, func(p *part) string { return p.rebootSum() + p.planSum() + strings.Join(p.packages(), " ") }) {
-			rows = append(rows, []string{fmt.Sprint(i + 1), someNames(g.parts), g.parts[0].rebootSum(), g.parts[0].planSum()})
+		for _, g := range groupBy(batch, func(t *target) string {
+			return t.rebootLabel() + t.planSummary() + strings.Join(t.upgradedPackages(), " ")
+		}) {
+			rows = append(rows, []string{fmt.Sprint(i + 1), abbreviateNames(g.targets), g.targets[0].rebootLabel(), g.targets[0].planSummary()})
 		}
 	}
-	if idle := f.those(func(p *part) bool { return !p.held() && !p.failed() }); len(idle) > 0 {
-		rows = append(rows, []string{"-", someNames(idle), "no", "no changes"})
+	if idle := f.filterTargets(func(t *target) bool { return !t.hasPendingPlan() && !t.hasFailed() }); len(idle) > 0 {
+		rows = append(rows, []string{"-", abbreviateNames(idle), "no", "no changes"})
 	}
 	rows = slices.Insert(rows, 0, []string{"BATCH", "HOSTS", "REBOOT", "PLAN"})
 	mayReboot := f.mayReboot()
@@ -53,65 +56,65 @@ func (f *Fleet) overview(batches [][]*part) (header []string, rows [][]string) {
 }
 
 func (f *Fleet) mayReboot() bool {
-	return slices.ContainsFunc(f.parts, func(p *part) bool { return p.rebootSum() != "no" })
+	return slices.ContainsFunc(f.targets, func(t *target) bool { return t.rebootLabel() != "no" })
 }
 
-// rebootSum says in a word whether a host's plan has a reboot.
-func (p *part) rebootSum() string {
+// rebootLabel returns whether the host's plan includes a reboot: "no", "maybe", "likely" or "yes".
+func (t *target) rebootLabel() string {
 	switch {
-	case !p.held() || p.first.Reboots == nil:
+	case !t.hasPendingPlan() || t.firstOutcome.Reboots == nil:
 		return "no"
-	case p.first.Reboots.Certain:
+	case t.firstOutcome.Reboots.Certain:
 		return "yes"
-	case p.first.RebootLikely:
+	case t.firstOutcome.RebootLikely:
 		return "likely"
 	}
 	return "maybe"
 }
 
-// planSum says in a few words what a host's plan has.
-func (p *part) planSum() string {
-	if p.paused() {
+// planSummary summarizes the host's plan in a few words.
+func (t *target) planSummary() string {
+	if t.isPaused() {
 		return "paused"
 	}
-	if !p.held() {
+	if !t.hasPendingPlan() {
 		return "left out"
 	}
 	sum := "changes"
-	text := ansi.Strip(string(p.first.Stdout))
+	text := ansi.Strip(string(t.firstOutcome.Stdout))
 	if at := strings.LastIndex(text, "\nPlan: "); at >= 0 {
 		sentence, _, _ := strings.Cut(text[at+len("\nPlan: "):], ".")
 		sum = plan.Printable(strings.Join(strings.Fields(sentence), " "))
 	} else if strings.Contains(text, "\nNo changes.") {
 		sum = "no changes"
 	}
-	if packages := p.packages(); len(packages) > 0 {
+	if packages := t.upgradedPackages(); len(packages) > 0 {
 		sum += ": " + plan.Printable(port.SomeNames(slices.Clone(packages)))
 	}
-	if slices.ContainsFunc(sections(text), isIrreversible) {
+	if slices.ContainsFunc(splitSections(text), isIrreversible) {
 		sum += "; not all can be undone"
 	}
 	return sum
 }
 
-// packages lists those that the host's upgrade changes.
-func (p *part) packages() []string {
-	if !p.held() {
+// upgradedPackages returns the packages that the host's planned upgrade changes.
+func (t *target) upgradedPackages() []string {
+	if !t.hasPendingPlan() {
 		return nil
 	}
-	return p.first.Packages
+	return t.firstOutcome.Packages
 }
 
-// someNames names the first hosts, and counts the others.
-func someNames(parts []*part) string {
+// abbreviateNames lists the first few host names, followed by "and N more".
+func abbreviateNames(targets []*target) string {
 	const most = 3
-	if len(parts) <= most+1 {
-		return names(parts)
+	if len(targets) <= most+1 {
+		return joinNames(targets)
 	}
-	return fmt.Sprintf("%s and %d more", names(parts[:most]), len(parts)-most)
+	return fmt.Sprintf("%s and %d more", joinNames(targets[:most]), len(targets)-most)
 }
 
-// showOrder says, below the plans of golem plan, how an apply would go over the hosts.
+// showOrder prints, for golem plan, the order and the hooks that an apply would use.
 func (f *Fleet) showOrder() error {
 	if f.Command.Format != Text || f.Command.Quiet {
 		return nil
@@ -121,44 +124,45 @@ func (f *Fleet) showOrder() error {
 	if stages := f.stages(); len(stages) > 1 {
 		order := make([]string, len(stages))
 		for i, stage := range stages {
-			order[i] = someNames(stage)
+			order[i] = abbreviateNames(stage)
 		}
 		err = errors.Join(out.Say("Order: %s.", strings.Join(order, "; then ")), out.Printf("\n"))
 	}
-	return errors.Join(err, showAround(out, f.those(func(p *part) bool { return !p.failed() })))
+	return errors.Join(err, showHooks(out, f.filterTargets(func(t *target) bool { return !t.hasFailed() })))
 }
 
-// showPauses repeats above the question the pauses that a "yes" would pass. The plans that have them may be far above.
+// showPauses lists the paused hosts right before the prompt, because approval overrides a pause and their plans may
+// have scrolled away.
 func (f *Fleet) showPauses() (err error) {
-	if len(f.parts) == 1 {
+	if len(f.targets) == 1 {
 		return nil
 	}
-	paused := f.those(func(p *part) bool { return p.held() && p.first.Paused != nil })
-	for _, g := range groupBy(paused, func(p *part) string { return p.first.Paused.Sentence() }) {
-		err = errors.Join(err, f.Screen.Printer().Say("On %s, %s", names(g.parts), plan.Printable(g.key)))
+	paused := f.filterTargets(func(t *target) bool { return t.hasPendingPlan() && t.firstOutcome.Paused != nil })
+	for _, g := range groupBy(paused, func(t *target) string { return t.firstOutcome.Paused.Sentence() }) {
+		err = errors.Join(err, f.Screen.Printer().Say("On %s, %s", joinNames(g.targets), plan.Printable(g.key)))
 	}
 	return err
 }
 
-// showAround prints the inventory's commands of some hosts.
-func showAround(out *plan.Printer, parts []*part) (err error) {
-	for _, g := range groupBy(parts, func(p *part) string {
+// showHooks prints the hosts' "before" and "after" hooks.
+func showHooks(out *plan.Printer, targets []*target) (err error) {
+	for _, g := range groupBy(targets, func(t *target) string {
 		var lines strings.Builder
-		for _, words := range p.rollout().Before {
+		for _, words := range t.rolloutConfig().Before {
 			fmt.Fprintf(&lines, "  before  %s\n", plan.Printable(host.CommandText(words)))
 		}
-		for _, words := range p.rollout().After {
+		for _, words := range t.rolloutConfig().After {
 			fmt.Fprintf(&lines, "  after   %s\n", plan.Printable(host.CommandText(words)))
 		}
 		return lines.String()
 	}) {
-		err = errors.Join(err, out.Say("This machine runs, around the changes of %s:", someNames(g.parts)), out.Printf("%s\n", g.key))
+		err = errors.Join(err, out.Say("This machine runs, around the changes of %s:", abbreviateNames(g.targets)), out.Printf("%s\n", g.key))
 	}
 	return err
 }
 
-// sections splits a plan's text into its leaves and other parts. Each begins with a line that is not indented.
-func sections(text string) []string {
+// splitSections splits a plan's text into its leaves and other parts. Each begins with a line that is not indented.
+func splitSections(text string) []string {
 	var all []string
 	for paragraph := range strings.SplitAfterSeq(text, "\n\n") {
 		if len(all) > 0 && strings.HasPrefix(paragraph, " ") {
@@ -175,17 +179,17 @@ func isIrreversible(section string) bool {
 	return strings.Contains(title, "Cannot be undone")
 }
 
-// shortSection is the most lines of a section that is repeated for each host.
-const shortSection = 4
+// maxRepeatedLines is the length of the longest section that is printed again for each host.
+const maxRepeatedLines = 4
 
-// foldShown replaces the long sections of a plan that an earlier plan has by their titles. shown has the first host of each.
-// What cannot be undone is never folded.
-func foldShown(text, host string, shown map[string]string) string {
+// collapseRepeatedSections replaces each long section that an earlier host's plan showed with a reference to that host.
+// shown maps sections to their first host. The list of irreversible changes is never collapsed.
+func collapseRepeatedSections(text, host string, shown map[string]string) string {
 	var folded strings.Builder
-	for _, section := range sections(text) {
+	for _, section := range splitSections(text) {
 		body := strings.TrimLeft(section, "\n")
 		first, isShown := shown[body]
-		isLong := strings.Count(strings.TrimRight(body, "\n"), "\n") >= shortSection
+		isLong := strings.Count(strings.TrimRight(body, "\n"), "\n") >= maxRepeatedLines
 		switch {
 		case !isShown:
 			shown[body] = host

@@ -16,164 +16,165 @@ import (
 	"golem/plan"
 )
 
-// Pass runs a command that needs no approval on each host, and shows what it printed. The output of a single host is
-// the command's own, so that it can be piped.
+// Pass runs a command that needs no approval on each host, and prints its output. A single host's output gets no
+// heading, so that it can be piped.
 func (f *Fleet) Pass(ctx context.Context) (int, error) {
-	defer f.begin()()
-	single := len(f.parts) == 1 && f.Command.Format != JSON
-	// Only a terminal needs golem to look at the bytes first.
+	defer f.setUp()()
+	single := len(f.targets) == 1 && f.Command.Format != JSON
+	// Output for a terminal must be sanitized first, so it is not streamed.
 	o := Order{Stream: single && f.Command.ReadOnly && !isTerminal(f.Screen.Out), Piped: f.Command.ReadsInput}
-	f.each(ctx, f.parts, nil, func(p *part) {
-		own := f.withSaved(p, o)
+	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
+		own := f.withSavedPlan(t, o)
 		if !f.Command.ReadOnly {
 			own.Ticket = newTicket()
 		}
-		if p.err = f.pack(ctx, p); p.err == nil {
-			p.first, p.err = f.order(ctx, p, p.command, own, "working")
+		if t.err = f.packScroll(ctx, t); t.err == nil {
+			t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, own, "working")
 		}
-		p.scroll = nil
+		t.scroll = nil
 	})
-	return f.showPassed(ctx)
+	return f.showOutputs(ctx)
 }
 
-// Try runs golem try on one host. At a terminal, the command there has the user's keys and screen.
+// Try runs golem try on one host. If the user has a terminal, the remote command is attached to it.
 func (f *Fleet) Try(ctx context.Context) (int, error) {
-	defer f.begin()()
-	p := f.parts[0]
-	if p.err = f.connect(ctx, p); p.err == nil {
-		f.board.stop()
+	defer f.setUp()()
+	t := f.targets[0]
+	if t.err = f.connect(ctx, t); t.err == nil {
+		f.progress.stop()
 		o := Order{Ticket: newTicket(), Stream: f.Command.Format != JSON, Piped: !isTerminal(f.Screen.Stdin)}
-		keyboard, release := f.Screen.keyboard()
+		keyboard, release := f.Screen.openTTY()
 		defer release()
 		if o.Stream && isTerminal(keyboard) && isTerminal(f.Screen.Out) {
-			p.first, p.err = f.atTerminal(ctx, p, o, keyboard)
+			t.firstOutcome, t.err = f.runInteractive(ctx, t, o, keyboard)
 		} else {
-			p.first, p.err = f.order(ctx, p, p.command, o, "")
+			t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, o, "")
 		}
 	}
-	if p.err == nil && p.first.Pending {
-		f.confirm(ctx, p)
+	if t.err == nil && t.firstOutcome.Pending {
+		f.confirmHost(ctx, t)
 	}
 	if f.Command.Format == JSON {
 		f.showResults()
-		return f.passedCode(ctx), nil
+		return f.combinedExitCode(ctx), nil
 	}
-	f.sayConfirmed()
-	return f.showPassed(ctx)
+	f.showConfirmed()
+	return f.showOutputs(ctx)
 }
 
-// atTerminal runs an order with this terminal in raw mode.
-func (f *Fleet) atTerminal(ctx context.Context, p *part, o Order, keyboard *os.File) (*Outcome, error) {
-	stdin, c := int(keyboard.Fd()), p.conn
+// runInteractive runs a remote command with the local terminal in raw mode, forwarding keystrokes and resizes.
+func (f *Fleet) runInteractive(ctx context.Context, t *target, o Order, keyboard *os.File) (*Outcome, error) {
+	stdin, c := int(keyboard.Fd()), t.conn
 	modes, err := term.MakeRaw(stdin)
 	if err != nil {
 		return nil, fmt.Errorf("take over the terminal: %w", err)
 	}
 	size := func() Size {
-		columns, rows, _ := term.GetSize(int(f.Screen.Out.Fd())) // 0, as for a terminal that has no size
+		columns, rows, _ := term.GetSize(int(f.Screen.Out.Fd())) // on an error, the size is 0, meaning unknown
 		return Size{columns, rows}
 	}
 	resized := make(chan os.Signal, 1)
 	signal.Notify(resized, syscall.SIGWINCH)
 	go func() {
 		for range resized {
-			body, _ := json.Marshal(size()) // two numbers
-			_ = c.send(frameSize, body)     // the order notices a lost connection
+			body, _ := json.Marshal(size()) // cannot fail
+			_ = c.send(frameResize, body)   // runRemote reports a lost connection
 		}
 	}()
-	go func() { // nothing can end a read from a terminal, so this is left behind
+	go func() { // a read from a terminal cannot be cancelled, so this goroutine outlives the call
 		keys := make([]byte, 1024)
 		for {
 			n, err := keyboard.Read(keys)
-			if err != nil || c.send(frameKeys, keys[:n]) != nil {
+			if err != nil || c.send(frameKeystrokes, keys[:n]) != nil {
 				return
 			}
 		}
 	}()
 	o.Terminal, o.Term = new(size()), os.Getenv("TERM")
-	outcome, err := f.order(ctx, p, p.command, o, "")
+	outcome, err := f.runRemote(ctx, t, t.command, o, "")
 	signal.Stop(resized)
 	close(resized)
 	return outcome, errors.Join(err, term.Restore(stdin, modes))
 }
 
-// Fetch runs a command on one host, and gives keep what it printed.
+// Fetch runs a command on one host, and passes its standard output to keep.
 func (f *Fleet) Fetch(ctx context.Context, keep func(text string) error) (int, error) {
-	defer f.begin()()
-	p := f.parts[0]
-	if p.first, p.err = f.order(ctx, p, p.command, Order{}, "working"); p.code() != codeDone {
-		return f.showPassed(ctx)
+	defer f.setUp()()
+	t := f.targets[0]
+	if t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, Order{}, "working"); t.exitCode() != exitOK {
+		return f.showOutputs(ctx)
 	}
-	f.board.stop()
-	f.sayWarnings(f.parts)
-	return codeDone, keep(string(p.first.Stdout))
+	f.progress.stop()
+	f.showWarnings(f.targets)
+	return exitOK, keep(string(t.firstOutcome.Stdout))
 }
 
-// Visit calls do with the first host to ask.
+// Visit connects to the first host, and calls do with a Remote for it.
 func (f *Fleet) Visit(ctx context.Context, do func(*Host, Remote) error) error {
-	defer f.begin()()
-	p := f.parts[0]
-	err := f.visit(ctx, p, func(r Remote) error {
-		f.board.stop()
-		return do(p.Host, r)
+	defer f.setUp()()
+	t := f.targets[0]
+	err := f.withRemote(ctx, t, func(r Remote) error {
+		f.progress.stop()
+		return do(t.Host, r)
 	})
-	if own, ok := errors.AsType[loadError](err); ok {
+	if own, ok := errors.AsType[localError](err); ok {
 		return own.error
 	}
 	if err != nil {
-		err = fmt.Errorf("%s: %w", p.Name, err)
+		err = fmt.Errorf("%s: %w", t.Name, err)
 	}
 	return err
 }
 
-// A passedJSON is one host's result of a command that is no run.
-type passedJSON struct {
+// A forwardedResultJSON is one host's result of a command that needs no approval.
+type forwardedResultJSON struct {
 	Host     string              `json:"host"`
 	ExitCode int                 `json:"exit_code"`
 	Failures []apply.HostFailure `json:"failures"`
-	Result   json.RawMessage     `json:"result,omitempty"` // what the command prints on the host itself
+	Result   json.RawMessage     `json:"result,omitempty"` // the command's own JSON output
 }
 
-func (f *Fleet) showPassed(ctx context.Context) (int, error) {
-	f.board.stop()
-	if err := f.commonMistake(); err != nil {
+func (f *Fleet) showOutputs(ctx context.Context) (int, error) {
+	f.progress.stop()
+	if err := f.commonLocalError(); err != nil {
 		return 0, err
 	}
 	var err error
 	switch out := f.Screen.Printer(); {
 	case f.Command.Format == JSON:
-		hosts := make([]passedJSON, len(f.parts))
-		for i, p := range f.parts {
-			hosts[i] = passedJSON{Host: p.Name, ExitCode: p.code(), Failures: f.failures(p, true), Result: p.first.document()}
+		hosts := make([]forwardedResultJSON, len(f.targets))
+		for i, t := range f.targets {
+			hosts[i] = forwardedResultJSON{Host: t.Name, ExitCode: t.exitCode(), Failures: f.failures(t, true), Result: t.firstOutcome.jsonOutput()}
 		}
 		err = plan.WriteJSON(f.Screen.Out, map[string]any{"format_version": plan.FormatVersion, "hosts": hosts})
-	case len(f.parts) == 1 && !isTerminal(f.Screen.Out):
-		_, err = f.Screen.Out.Write(f.parts[0].first.output())
-	case len(f.parts) == 1:
-		err = out.Printf("%s", harmless(f.parts[0].first.output()))
+	case len(f.targets) == 1 && !isTerminal(f.Screen.Out):
+		_, err = f.Screen.Out.Write(f.targets[0].firstOutcome.output())
+	case len(f.targets) == 1:
+		err = out.Printf("%s", sanitizeOutput(f.targets[0].firstOutcome.output()))
 	default:
-		for _, g := range groupBy(f.parts, func(p *part) string { return string(p.first.output()) }) {
-			err = errors.Join(err, showBlock(out, g.parts, harmless([]byte(g.key))))
+		for _, g := range groupBy(f.targets, func(t *target) string { return string(t.firstOutcome.output()) }) {
+			err = errors.Join(err, showBlock(out, g.targets, sanitizeOutput([]byte(g.key))))
 		}
 	}
-	f.sayErrors(f.parts, func(parts []*part) string { return names(parts) })
+	f.showErrors(f.targets, func(targets []*target) string { return joinNames(targets) })
 	if err != nil && f.Command.ReadOnly {
 		return 0, err
 	}
-	f.warnUnprinted(err)
-	return f.passedCode(ctx), nil
+	f.warnOfOutputError(err)
+	return f.combinedExitCode(ctx), nil
 }
 
-// passedCode is the exit code that all hosts have. If they differ, it says whether any host may have been changed.
-func (f *Fleet) passedCode(ctx context.Context) int {
-	code := f.parts[0].code()
+// combinedExitCode returns the hosts' exit code if they all agree. Otherwise it returns exitPartial if a host may have
+// been changed, and exitError if not.
+func (f *Fleet) combinedExitCode(ctx context.Context) int {
+	code := f.targets[0].exitCode()
 	switch {
 	case ctx.Err() != nil:
-		return codeInterrupted
-	case !slices.ContainsFunc(f.parts, func(p *part) bool { return p.code() != code }):
+		return exitInterrupted
+	case !slices.ContainsFunc(f.targets, func(t *target) bool { return t.exitCode() != code }):
 		return code
-	case !f.Command.ReadOnly && slices.ContainsFunc(f.parts, func(p *part) bool { return p.code() == codeDone || p.code() == codePartial }):
-		return codePartial
+	case !f.Command.ReadOnly && slices.ContainsFunc(f.targets, func(t *target) bool { return t.exitCode() == exitOK || t.exitCode() == exitPartial }):
+		return exitPartial
 	}
-	return codeError
+	return exitError
 }

@@ -14,10 +14,10 @@ import (
 	"golem/reconcilers/port"
 )
 
-// passwordVariable has sudo's password where nobody can be asked.
-const passwordVariable = "GOLEM_SUDO_PASSWORD"
+// passwordEnvVar supplies the sudo password for non-interactive runs.
+const passwordEnvVar = "GOLEM_SUDO_PASSWORD"
 
-// A sudoPassword is asked for once, when the first host's sudo wants it.
+// A sudoPassword caches the password, which is read when sudo first asks for it on any host.
 type sudoPassword struct {
 	once sync.Once
 	text string
@@ -27,8 +27,8 @@ type sudoPassword struct {
 func (f *Fleet) password(ctx context.Context, h *Host) (string, error) {
 	s := &f.sudo
 	s.once.Do(func() {
-		if s.text = strings.TrimRight(os.Getenv(passwordVariable), "\r\n"); s.text == "" {
-			f.board.pause(func() { s.text, s.err = f.askPassword(ctx, h) })
+		if s.text = strings.TrimRight(os.Getenv(passwordEnvVar), "\r\n"); s.text == "" {
+			f.progress.pause(func() { s.text, s.err = f.askPassword(ctx, h) })
 		}
 		if strings.ContainsAny(s.text, "\r\n") { // sudo would take the first line, and the shell the next
 			s.err = errors.New("the password for sudo has several lines")
@@ -37,8 +37,8 @@ func (f *Fleet) password(ctx context.Context, h *Host) (string, error) {
 	return s.text, s.err
 }
 
-// keyboard returns the user's terminal, even if a pipe brings variables or a script; without one, standard input.
-func (s Screen) keyboard() (tty *os.File, release func()) {
+// openTTY returns the user's terminal, even if standard input is a pipe. Without a terminal, it returns standard input.
+func (s Screen) openTTY() (tty *os.File, release func()) {
 	if !isTerminal(s.Stdin) && isTerminal(s.Err) {
 		if own, err := os.Open("/dev/tty"); err == nil {
 			return own, func() { own.Close() }
@@ -48,14 +48,14 @@ func (s Screen) keyboard() (tty *os.File, release func()) {
 }
 
 func (f *Fleet) askPassword(ctx context.Context, h *Host) (string, error) {
-	tty, release := f.Screen.keyboard()
+	tty, release := f.Screen.openTTY()
 	defer release()
 	fd := int(tty.Fd())
 	modes, err := term.GetState(fd)
 	if err != nil {
-		hint := "set " + passwordVariable + ", or allow the user to run sh by sudo without one"
+		hint := "set " + passwordEnvVar + ", or allow the user to run sh by sudo without one"
 		if h.Member != nil && h.Member.HasBecomePassword {
-			hint = "set " + passwordVariable + ": golem does not read ansible_become_password"
+			hint = "set " + passwordEnvVar + ": golem does not read ansible_become_password"
 		}
 		return "", port.WithHint("sudo wants a password, and there is no terminal to ask at", hint)
 	}

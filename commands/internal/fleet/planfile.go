@@ -17,66 +17,67 @@ import (
 	"golem/scrolls"
 )
 
-// The plan file of --on holds an ordinary plan file for each host, which that host has sealed. After planFileLine comes
-// a zip archive: the list of hosts in listName, and each one's plan under its place in that list.
+// A multi-host plan file contains one ordinary plan file per host, encrypted by that host. It consists of
+// planFileHeader and a zip archive. The archive holds the list of hosts in hostListName, and each plan under its host's
+// index.
 const (
-	planFileLine = "golem-plan hosts 1\n"
-	listName     = "hosts.json"
+	planFileHeader = "golem-plan hosts 1\n"
+	hostListName   = "hosts.json"
 )
 
-// A PlanFile is an open plan file: one of --on, or an ordinary one, which is then any host's.
+// A PlanFile is an open plan file. It is either a multi-host file, or an ordinary one that is offered to any host.
 type PlanFile struct {
-	name  string
-	file  *os.File
-	hosts []savedHost // nil for an ordinary file
-	whole savedHost
+	name       string
+	file       *os.File
+	hosts      []savedHost // nil for an ordinary file
+	singlePlan savedHost
 }
 
 // A savedHost is one host's part of a plan file.
 type savedHost struct {
 	Name   string `json:"name"`
 	Commit string `json:"commit,omitempty"`
-	// Sources are the files on the planning machine that the scroll was made of. Their digest is sealed in the host's plan.
+	// Sources lists the scroll's files on the machine that made the plan. Their digest is stored in the encrypted plan.
 	Sources []scrolls.ExactText `json:"sources,omitempty"`
 
 	plan *io.SectionReader
 }
 
-func (h *savedHost) bytes() io.Reader { return io.NewSectionReader(h.plan, 0, h.plan.Size()) }
+func (h *savedHost) newReader() io.Reader { return io.NewSectionReader(h.plan, 0, h.plan.Size()) }
 
-// OpenPlanFile opens a file for which plan.IsSaved holds.
+// OpenPlanFile opens a file that plan.IsSaved accepts.
 func OpenPlanFile(name string) (*PlanFile, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, &plan.FileError{File: name, Why: errors.Unwrap(err).Error()}
 	}
 	f := &PlanFile{name: name, file: file}
-	if err := f.read(); err != nil {
+	if err := f.readIndex(); err != nil {
 		file.Close()
 		return nil, &plan.FileError{File: name, Why: "it is cut short, or was changed since golem wrote it"}
 	}
 	return f, nil
 }
 
-func (f *PlanFile) read() error {
+func (f *PlanFile) readIndex() error {
 	size, err := f.file.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err
 	}
-	first := make([]byte, len(planFileLine))
-	if n, _ := f.file.ReadAt(first, 0); string(first[:n]) != planFileLine { // the host tells what is wrong with it
-		f.whole.plan = io.NewSectionReader(f.file, 0, size)
+	first := make([]byte, len(planFileHeader))
+	if n, _ := f.file.ReadAt(first, 0); string(first[:n]) != planFileHeader { // an ordinary plan file, which the host validates
+		f.singlePlan.plan = io.NewSectionReader(f.file, 0, size)
 		return nil
 	}
 	archive, err := zip.NewReader(f.file, size)
 	if err != nil {
 		return err
 	}
-	list, err := archive.Open(listName)
+	list, err := archive.Open(hostListName)
 	if err != nil {
 		return err
 	}
-	text, err := io.ReadAll(io.LimitReader(list, maxFrame)) // to its end, where the checksum is compared
+	text, err := io.ReadAll(io.LimitReader(list, maxFrameSize)) // read to EOF, so that zip verifies the checksum
 	if err = errors.Join(err, list.Close()); err == nil {
 		err = json.Unmarshal(text, &f.hosts)
 	}
@@ -96,7 +97,7 @@ func (f *PlanFile) read() error {
 // Close closes the file, which was only read.
 func (f *PlanFile) Close() { f.file.Close() }
 
-// Hosts returns the names of the hosts that it has plans for, as a value of --on; "" for an ordinary plan file.
+// Hosts returns the file's host names as a value for --on, or "" for an ordinary plan file.
 func (f *PlanFile) Hosts() string {
 	names := make([]string, len(f.hosts))
 	for i, h := range f.hosts {
@@ -105,12 +106,12 @@ func (f *PlanFile) Hosts() string {
 	return strings.Join(names, ",")
 }
 
-// Has reports whether it has a plan for the host of a name.
-func (f *PlanFile) Has(name string) bool { return f.of(name) != nil }
+// Has reports whether the file has a plan for the named host.
+func (f *PlanFile) Has(name string) bool { return f.planFor(name) != nil }
 
-func (f *PlanFile) of(name string) *savedHost {
+func (f *PlanFile) planFor(name string) *savedHost {
 	if f.hosts == nil {
-		return &f.whole
+		return &f.singlePlan
 	}
 	if i := slices.IndexFunc(f.hosts, func(h savedHost) bool { return h.Name == name }); i >= 0 {
 		return &f.hosts[i]
@@ -118,19 +119,19 @@ func (f *PlanFile) of(name string) *savedHost {
 	return nil
 }
 
-// writePlanFile writes the file whole or not at all. plans has the path of each host's own plan file.
+// writePlanFile atomically writes a multi-host plan file. plans holds the path of each host's own plan file.
 func writePlanFile(name string, hosts []savedHost, plans []string) error {
 	list, err := json.Marshal(hosts)
 	if err != nil {
 		return err
 	}
 	return host.ReplaceFile(name, ".golem-plan-*", func(file *os.File) error {
-		if _, err := file.WriteString(planFileLine); err != nil {
+		if _, err := file.WriteString(planFileHeader); err != nil {
 			return err
 		}
 		archive := zip.NewWriter(file)
-		archive.SetOffset(int64(len(planFileLine)))
-		if err := addEntry(archive, listName, bytes.NewReader(list)); err != nil {
+		archive.SetOffset(int64(len(planFileHeader)))
+		if err := addZipEntry(archive, hostListName, bytes.NewReader(list)); err != nil {
 			return err
 		}
 		for i, path := range plans {
@@ -138,7 +139,7 @@ func writePlanFile(name string, hosts []savedHost, plans []string) error {
 			if err != nil {
 				return err
 			}
-			if err := errors.Join(addEntry(archive, strconv.Itoa(i), src), src.Close()); err != nil {
+			if err := errors.Join(addZipEntry(archive, strconv.Itoa(i), src), src.Close()); err != nil {
 				return err
 			}
 		}
@@ -146,7 +147,7 @@ func writePlanFile(name string, hosts []savedHost, plans []string) error {
 	})
 }
 
-func addEntry(archive *zip.Writer, name string, src io.Reader) error {
+func addZipEntry(archive *zip.Writer, name string, src io.Reader) error {
 	w, err := archive.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Store})
 	if err == nil {
 		_, err = io.Copy(w, src)

@@ -16,30 +16,30 @@ import (
 	"golem/reconcilers/port"
 )
 
-// programPrefix begins the name under which a host stores golem. The SHA-256 of the program follows.
+// programPrefix, followed by the SHA-256 of the binary, is the file name of golem on a remote host.
 const programPrefix = "golem-"
 
-// IsStored reports whether a path is that of a program that --on has stored.
+// IsStored reports whether path names a golem binary that --on has uploaded.
 func IsStored(path string) bool {
 	hash, ok := strings.CutPrefix(filepath.Base(path), programPrefix)
 	return ok && len(hash) == hex.EncodedLen(sha256.Size)
 }
 
-// A program is golem's binary for one processor.
+// A program is golem's binary for one CPU architecture.
 type program struct {
-	name   string
-	size   int64
-	packed func() ([]byte, error) // by gzip, once a host lacks it
+	name    string
+	size    int64
+	gzipped func() ([]byte, error) // computed when the first host needs an upload
 }
 
-// programs finds golem's binaries, each once for all hosts.
-type programs struct {
+// A programCache finds and hashes golem's binary once per architecture.
+type programCache struct {
 	version string
 	mu      sync.Mutex
 	byArch  map[string]func() (*program, error)
 }
 
-// goArch returns Go's name for a processor, by that of uname -m; "" for one that golem is not built for.
+// goArch converts the output of uname -m to a GOARCH. It returns "" for an unsupported architecture.
 func goArch(machine string) string {
 	switch machine {
 	case "x86_64", "amd64":
@@ -58,8 +58,8 @@ func goArch(machine string) string {
 	return ""
 }
 
-// forSystem returns the program for what uname -s -m printed on a host.
-func (p *programs) forSystem(system string) (*program, error) {
+// forSystem returns the binary for a host, given its output of uname -s -m.
+func (p *programCache) forSystem(system string) (*program, error) {
 	kernel, machine, _ := strings.Cut(system, " ")
 	if kernel != "Linux" || goArch(machine) == "" {
 		return nil, fmt.Errorf("it is %.60s, and golem has no build for that", system)
@@ -67,7 +67,7 @@ func (p *programs) forSystem(system string) (*program, error) {
 	return p.forArch(goArch(machine))()
 }
 
-func (p *programs) forArch(arch string) func() (*program, error) {
+func (p *programCache) forArch(arch string) func() (*program, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.byArch == nil {
@@ -85,8 +85,8 @@ func (p *programs) forArch(arch string) func() (*program, error) {
 	return p.byArch[arch]
 }
 
-// find returns the path of the Linux binary for a processor: this program, or one that was installed with it.
-func (p *programs) find(arch string) (string, error) {
+// find returns the path of the Linux binary for arch: the running executable, or one that was installed with it.
+func (p *programCache) find(arch string) (string, error) {
 	if runtime.GOOS == "linux" && runtime.GOARCH == arch {
 		return "/proc/self/exe", nil
 	}
@@ -101,7 +101,7 @@ func (p *programs) find(arch string) (string, error) {
 	for _, path := range []string{
 		filepath.Join(dir, name),
 		filepath.Join(dir, "../lib/golem", name),
-		filepath.Join(dir, "golem_"+p.version+"_linux_"+arch), // as a release names it
+		filepath.Join(dir, "golem_"+p.version+"_linux_"+arch), // the file name of a release download
 	} {
 		if st, err := os.Stat(path); err == nil && st.Mode().IsRegular() {
 			return path, nil
@@ -111,7 +111,8 @@ func (p *programs) find(arch string) (string, error) {
 		fmt.Sprintf("put %s of the same version into %s; make install and the packages do that", name, dir))
 }
 
-// readProgram hashes a binary. The file stays open, so that an upgrade meanwhile does not change what is sent.
+// readProgram hashes a binary. The file stays open, so that the upload matches the hash even if golem is upgraded
+// meanwhile.
 func readProgram(path string) (*program, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -123,7 +124,7 @@ func readProgram(path string) (*program, error) {
 		f.Close()
 		return nil, fmt.Errorf("read golem's binary: %w", err)
 	}
-	return &program{name: programPrefix + hex.EncodeToString(hash.Sum(nil)), size: size, packed: sync.OnceValues(func() ([]byte, error) {
+	return &program{name: programPrefix + hex.EncodeToString(hash.Sum(nil)), size: size, gzipped: sync.OnceValues(func() ([]byte, error) {
 		defer f.Close()
 		packed, err := compress(io.NewSectionReader(f, 0, size))
 		if err != nil {

@@ -14,97 +14,98 @@ import (
 
 // This file reboots a host after its run, and waits for the result of the checks there.
 
-// A rebooted is what is known of a host's reboot. Its methods take nil for a host that had none.
-type rebooted struct {
-	result  *apply.Reboot // as the host last told it; nil if it never did
-	err     error         // why golem does not know the end
-	notBack bool
+// A rebootStatus is the known state of a host's reboot. Its methods accept a nil receiver, meaning no reboot.
+type rebootStatus struct {
+	result   *apply.Reboot // the host's latest report, or nil
+	err      error         // the reason why the final result is unknown
+	timedOut bool
 }
 
 const (
-	// A host is asked often at first, and then less: a firewall may count the logins.
-	firstPause, longestPause = 500 * time.Millisecond, 5 * time.Second
-	// checkingTime limits the wait for a host that answers, and is still at its checks or its rollback.
-	checkingTime = time.Hour
+	// Polling backs off, because a firewall may rate-limit logins.
+	minPollInterval, maxPollInterval = 500 * time.Millisecond, 5 * time.Second
+	// checksTimeout limits the wait for a host that is reachable, but still running its checks or its rollback.
+	checksTimeout = time.Hour
 )
 
-// rebootIfDue reboots a host if the outcome of a run says so, and waits for the result. It returns false if that reboot could not begin.
-func (f *Fleet) rebootIfDue(ctx context.Context, p *part, run *Outcome) bool {
-	if run == nil || run.Code != codeDone || run.Reboots == nil {
+// rebootIfRequested reboots a host if the run's outcome asks for it, and waits for the result. It returns false if the
+// reboot could not be started.
+func (f *Fleet) rebootIfRequested(ctx context.Context, t *target, run *Outcome) bool {
+	if run == nil || run.Code != exitOK || run.Reboots == nil {
 		return true
 	}
 	if ctx.Err() != nil {
-		p.after = append(p.after, port.WithHint("not rebooted, because golem was interrupted", "run the command again"))
+		t.postRunErrors = append(t.postRunErrors, port.WithHint("not rebooted, because golem was interrupted", "run the command again"))
 		return false
 	}
-	f.tell(p, "rebooting")
-	o, err := f.order(ctx, p, p.command.other("begin-reboot"), Order{}, "rebooting")
+	f.reportActivity(t, "rebooting")
+	o, err := f.runRemote(ctx, t, t.command.derive("begin-reboot"), Order{}, "rebooting")
 	if err == nil && len(o.Faults) > 0 {
-		err = &refusedError{o}
+		err = &remoteError{o}
 	}
-	if err != nil && !errors.As(err, new(*lostError)) { // the shutdown may be faster than the answer
-		p.after = append(p.after, port.WrapWithHint(fmt.Errorf("not rebooted: %w", err), "run the command again"))
+	if err != nil && !errors.As(err, new(*connLostError)) { // the host may shut down before it responds
+		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not rebooted: %w", err), "run the command again"))
 		return false
 	}
-	p.reboot = &rebooted{}
-	p.reboot.err = f.awaitReboot(ctx, p)
+	t.reboot = &rebootStatus{}
+	t.reboot.err = f.awaitReboot(ctx, t)
 	return true
 }
 
-// tell shows what a host is at.
-func (f *Fleet) tell(p *part, activity string) {
-	f.board.set(p.Host, activity)
-	if f.logs() {
-		f.board.log(plan.Printable(p.Name + ": " + activity))
+// reportActivity shows a host's activity in the progress view or the log.
+func (f *Fleet) reportActivity(t *target, activity string) {
+	f.progress.setActivity(t.Host, activity)
+	if f.isLogging() {
+		f.progress.log(plan.Printable(t.Name + ": " + activity))
 	}
 }
 
-// awaitReboot asks a host until its reboot has a result. The host has RebootTimeout for each of its boots.
-func (f *Fleet) awaitReboot(ctx context.Context, p *part) error {
-	goesOn := "the host goes on by itself; golem --on " + p.Name + " history shows the result"
-	r, activity := p.reboot, "rebooting"
+// awaitReboot polls a host until its reboot has a result. RebootTimeout applies to each boot separately.
+func (f *Fleet) awaitReboot(ctx context.Context, t *target) error {
+	hint := "the host goes on by itself; golem --on " + t.Name + " history shows the result"
+	r, activity := t.reboot, "rebooting"
 	began := time.Now()
 	deadline := began.Add(f.RebootTimeout)
-	var why error // that the host has not answered from a new boot
-	for pause := firstPause; time.Now().Before(deadline); {
-		f.board.set(p.Host, activity)
+	var why error // the latest reason why the host does not count as rebooted
+	for pause := minPollInterval; time.Now().Before(deadline); {
+		f.progress.setActivity(t.Host, activity)
 		select {
 		case <-ctx.Done():
-			return port.WithHint("golem was interrupted while the host rebooted", goesOn)
+			return port.WithHint("golem was interrupted while the host rebooted", hint)
 		case <-time.After(min(pause, time.Until(deadline)/2)):
 		}
-		progress, err := f.askProgress(ctx, p, deadline)
+		progress, err := f.queryRebootProgress(ctx, t, deadline)
 		if err != nil {
-			why, pause = cmp.Or(notTimeout(err), why), min(2*pause, longestPause)
+			why, pause = cmp.Or(ignoreTimeout(err), why), min(2*pause, maxPollInterval)
 			continue
 		}
-		r.result, pause = progress.Last, firstPause
+		r.result, pause = progress.Last, minPollInterval
 		isAtWork := progress.Booted || r.result.Outcome == apply.RebootUndoing
 		switch {
 		case r.result.IsOver() || r.result.NotUndone != "":
 			return nil
 		case progress.Booted && r.result.Outcome == apply.RebootDue:
-			return port.WithHint("the host rebooted before golem had set up its checks", "golem --on "+p.Name+" check runs them")
-		case isAtWork && time.Since(began) > checkingTime:
-			return port.WithHint("the checks after the reboot have not ended within "+plan.Lasting(checkingTime), goesOn)
+			return port.WithHint("the host rebooted before golem had set up its checks", "golem --on "+t.Name+" check runs them")
+		case isAtWork && time.Since(began) > checksTimeout:
+			return port.WithHint("the checks after the reboot have not ended within "+plan.Lasting(checksTimeout), hint)
 		case isAtWork:
 			deadline = time.Now().Add(f.RebootTimeout)
 		}
 		why = errors.New("it still runs the same boot")
 		if now := rebootActivity(progress); now != activity {
 			activity = now
-			f.tell(p, activity)
+			f.reportActivity(t, activity)
 		}
 	}
-	r.notBack = true
+	r.timedOut = true
 	text := fmt.Sprintf("not back within %s after its reboot", plan.Lasting(f.RebootTimeout))
 	if why != nil {
 		text += ": " + why.Error()
 	}
-	return port.WithHint(text, "look at its console; if it comes back, golem --on "+p.Name+" history shows the result of its checks")
+	return port.WithHint(text, "look at its console; if it comes back, golem --on "+t.Name+" history shows the result of its checks")
 }
 
-func notTimeout(err error) error {
+func ignoreTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil
 	}
@@ -123,44 +124,45 @@ func rebootActivity(progress *apply.RebootProgress) string {
 	return "rebooting"
 }
 
-// askProgress asks a host how far its reboot is, by a new login if need be: a shared connection may be of the boot before.
-func (f *Fleet) askProgress(ctx context.Context, p *part, deadline time.Time) (*apply.RebootProgress, error) {
+// queryRebootProgress asks a host for the state of its reboot. If it must log in, it avoids multiplexing, because a
+// shared connection may date from before the reboot.
+func (f *Fleet) queryRebootProgress(ctx context.Context, t *target, deadline time.Time) (*apply.RebootProgress, error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	if p.conn == nil || !p.conn.alive() {
-		p.hangUp()
-		c, err := f.login(ctx, p.Host, true)
+	if t.conn == nil || !t.conn.isAlive() {
+		t.disconnect()
+		c, err := f.login(ctx, t.Host, true)
 		if err != nil {
 			return nil, cmp.Or(ctx.Err(), err)
 		}
-		p.conn = c
+		t.conn = c
 	}
-	c := p.conn
+	c := t.conn
 	defer context.AfterFunc(ctx, func() { c.abort(ctx.Err()) })()
-	a, err := f.ask(ctx, p, request{Reboot: true})
+	a, err := f.query(ctx, t, request{Reboot: true})
 	if err == nil && (a.Reboot == nil || a.Reboot.Last == nil) {
 		err = errors.New("its journal knows of no reboot")
 	}
 	if err != nil {
-		p.hangUp()
+		t.disconnect()
 		return nil, err
 	}
 	return a.Reboot, nil
 }
 
-func (r *rebooted) failed() bool {
+func (r *rebootStatus) hasFailed() bool {
 	return r != nil && (r.err != nil || r.result.Outcome != apply.RebootPassed)
 }
 
-// isWhole reports whether the host passes its checks, with the run or without it.
-func (r *rebooted) isWhole() bool {
-	return !r.failed() || (r.err == nil && r.result.Outcome == apply.RolledBack && len(r.result.StillFailing) == 0)
+// isHealthy reports whether the host passes its checks, either with the run applied or after its rollback.
+func (r *rebootStatus) isHealthy() bool {
+	return !r.hasFailed() || (r.err == nil && r.result.Outcome == apply.RolledBack && len(r.result.StillFailing) == 0)
 }
 
-// failures tells what went wrong. Of a service's log, it has the line that says why.
-func (r *rebooted) failures() []apply.HostFailure {
+// failures lists the errors of the reboot and its checks.
+func (r *rebootStatus) failures() []apply.HostFailure {
 	switch {
-	case !r.failed():
+	case !r.hasFailed():
 		return nil
 	case r.err != nil:
 		return []apply.HostFailure{{Cause: r.err.Error(), Hint: port.HintOf(r.err)}}
@@ -168,31 +170,31 @@ func (r *rebooted) failures() []apply.HostFailure {
 	return r.result.HostFailures()
 }
 
-// amend puts the reboot's result into the sum of a host's run.
-func (r *rebooted) amend(run *apply.HostRun) {
+// updateSummary adds the reboot's result to the summary of a host's run.
+func (r *rebootStatus) updateSummary(run *apply.HostRun) {
 	if r == nil {
 		return
 	}
 	run.Unchanged, run.Failures = false, append(run.Failures, r.failures()...)
 	switch {
-	case r.notBack:
+	case r.timedOut:
 		run.Outcome = outcomeNotBack
 	case r.err != nil:
 		run.Outcome = outcomeCutShort
 	case r.result.Outcome == apply.RolledBack:
 		run.Outcome, run.Revision, run.Changes = apply.RolledBack, r.result.RolledBackAs, 0
-	case r.failed() && run.Changes == 0:
+	case r.hasFailed() && run.Changes == 0:
 		run.Outcome = outcomeFailed
-	case r.failed():
+	case r.hasFailed():
 		run.Outcome = "partial"
 	}
 }
 
-// showRebooted names the hosts that came back well.
+// showRebooted lists the hosts that rebooted and passed their checks.
 func (f *Fleet) showRebooted(out *plan.Printer) error {
-	passed := f.those(func(p *part) bool { return p.reboot != nil && !p.reboot.failed() })
+	passed := f.filterTargets(func(t *target) bool { return t.reboot != nil && !t.reboot.hasFailed() })
 	if len(passed) == 0 {
 		return nil
 	}
-	return errors.Join(out.Say("Rebooted, and the checks passed: %s.", names(passed)), out.Printf("\n"))
+	return errors.Join(out.Say("Rebooted, and the checks passed: %s.", joinNames(passed)), out.Printf("\n"))
 }

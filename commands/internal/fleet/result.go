@@ -15,57 +15,61 @@ import (
 	"golem/state"
 )
 
-// How a host can end, beside the outcomes of a run.
+// The outcomes that a host can have in addition to those of a local run.
 const (
-	outcomePlanned    state.Outcome = "planned"
-	outcomeNotReached state.Outcome = "not_reached" // ssh did not get there
-	outcomeFailed     state.Outcome = "failed"      // nothing was applied: a mistake, a refusal, or golem could not start
-	outcomeLocked     state.Outcome = "locked"      // another run has the journal, or the host is paused
-	outcomeStale      state.Outcome = "stale"       // it changed after its plan was shown
-	outcomeCutShort   state.Outcome = "cut_short"   // the run began, and its end is not known
-	outcomeUnsure     state.Outcome = "unconfirmed" // it rolls itself back
-	outcomeNotBack    state.Outcome = "not_back"    // it did not answer after its reboot
+	outcomePlanned     state.Outcome = "planned"
+	outcomeNotReached  state.Outcome = "not_reached" // ssh could not connect
+	outcomeFailed      state.Outcome = "failed"      // an error occurred before anything was applied
+	outcomeLocked      state.Outcome = "locked"      // another run holds the lock, or the host is paused
+	outcomeStale       state.Outcome = "stale"       // the host changed after its plan was shown
+	outcomeCutShort    state.Outcome = "cut_short"   // the run started, and its result is unknown
+	outcomeUnconfirmed state.Outcome = "unconfirmed" // the host will roll itself back
+	outcomeNotBack     state.Outcome = "not_back"    // the host did not respond after its reboot
 )
 
-// last returns the outcome that counts; nil if there is none.
-func (p *part) last() *Outcome { return cmp.Or(p.second, p.first) }
+// lastOutcome returns the outcome of the apply if there was one, or else the first outcome. It may be nil.
+func (t *target) lastOutcome() *Outcome { return cmp.Or(t.applyOutcome, t.firstOutcome) }
 
-// held reports whether the host has a plan that waits to be applied.
-func (p *part) held() bool { return p.err == nil && p.second == nil && p.first != nil && p.first.Held }
+// hasPendingPlan reports whether the host has a plan that waits to be applied.
+func (t *target) hasPendingPlan() bool {
+	return t.err == nil && t.applyOutcome == nil && t.firstOutcome != nil && t.firstOutcome.Held
+}
 
-// skipped reports whether the host's turn never came.
-func (p *part) skipped() bool {
-	if p.err != nil {
-		return errors.Is(p.err, context.Canceled)
+// wasSkipped reports whether the command was cancelled or stopped before it ran on the host.
+func (t *target) wasSkipped() bool {
+	if t.err != nil {
+		return errors.Is(t.err, context.Canceled)
 	}
-	o := p.last()
-	return p.held() || o == nil && !p.spared || o != nil && o.Code == codeInterrupted && !o.Ran
+	o := t.lastOutcome()
+	return t.hasPendingPlan() || o == nil && !t.isUnaffected || o != nil && o.Code == exitInterrupted && !o.Ran
 }
 
-func (p *part) failed() bool { return !p.skipped() && p.code() != codeDone && p.code() != codeChanges }
-
-// paused reports whether a pause refused the run.
-func (p *part) paused() bool {
-	return p.code() == codeLocked && p.last() != nil && p.last().Paused != nil
+func (t *target) hasFailed() bool {
+	return !t.wasSkipped() && t.exitCode() != exitOK && t.exitCode() != exitChanges
 }
 
-// stopsRollout reports whether the host counts for --max-failures and --rollback-all.
-func (p *part) stopsRollout() bool { return p.failed() && !p.paused() }
+// isPaused reports whether the run was refused because the host is paused.
+func (t *target) isPaused() bool {
+	return t.exitCode() == exitLocked && t.lastOutcome() != nil && t.lastOutcome().Paused != nil
+}
 
-// code is the exit code that the command has on this host.
-func (p *part) code() int {
-	refused, is := errors.AsType[*refusedError](p.err)
+// stopsRollout reports whether the host counts as failed for --max-failures and --rollback-all.
+func (t *target) stopsRollout() bool { return t.hasFailed() && !t.isPaused() }
+
+// exitCode returns the command's exit code for this host.
+func (t *target) exitCode() int {
+	refused, is := errors.AsType[*remoteError](t.err)
 	switch {
 	case is:
-		return cmp.Or(refused.Code, codeError)
-	case p.err != nil && p.begun, len(p.after) > 0, p.reboot.failed():
-		return codePartial
-	case p.spared:
-		return codeDone
-	case p.err != nil || p.last() == nil:
-		return codeError
+		return cmp.Or(refused.Code, exitError)
+	case t.err != nil && t.hasStarted, len(t.postRunErrors) > 0, t.reboot.hasFailed():
+		return exitPartial
+	case t.isUnaffected:
+		return exitOK
+	case t.err != nil || t.lastOutcome() == nil:
+		return exitError
 	}
-	return p.last().Code
+	return t.lastOutcome().Code
 }
 
 func (o *Outcome) output() []byte {
@@ -75,50 +79,51 @@ func (o *Outcome) output() []byte {
 	return o.Stdout
 }
 
-// document returns the output if it is one JSON value; nil if not.
-func (o *Outcome) document() json.RawMessage {
+// jsonOutput returns the output if it is one JSON value; nil if not.
+func (o *Outcome) jsonOutput() json.RawMessage {
 	if !json.Valid(o.output()) {
 		return nil
 	}
 	return bytes.TrimSpace(o.Stdout)
 }
 
-// errorsOf lists what went wrong on a host, except the failures that its report tells.
-func (f *Fleet) errorsOf(p *part) []error {
+// errorsOf lists a host's errors, except the failures that its report already shows.
+func (f *Fleet) errorsOf(t *target) []error {
 	var all []error
-	outcomes := []*Outcome{p.last()}
-	if refused, ok := errors.AsType[*refusedError](p.err); ok {
+	outcomes := []*Outcome{t.lastOutcome()}
+	if refused, ok := errors.AsType[*remoteError](t.err); ok {
 		outcomes = []*Outcome{refused.Outcome}
-	} else if p.err != nil && !p.skipped() {
-		all = flatten(p.err)
+	} else if t.err != nil && !t.wasSkipped() {
+		all = flattenErrors(t.err)
 	}
-	for _, o := range append(outcomes, p.undo) {
+	for _, o := range append(outcomes, t.rollbackOutcome) {
 		for i := 0; o != nil && i < len(o.Faults); i++ {
-			all = append(all, f.retell(o.Faults[i], o.User))
+			all = append(all, f.faultToError(o.Faults[i], o.User))
 		}
 	}
-	return append(all, p.after...)
+	return append(all, t.postRunErrors...)
 }
 
-// flatten lists the errors that one joins.
-func flatten(err error) []error {
-	if own, ok := errors.AsType[loadError](err); ok {
+// flattenErrors recursively splits an error that errors.Join has built.
+func flattenErrors(err error) []error {
+	if own, ok := errors.AsType[localError](err); ok {
 		err = own.error
 	}
-	joined, ok := err.(interface{ Unwrap() []error }) //nolint:errorlint // what wraps a join has a text of its own
+	joined, ok := err.(interface{ Unwrap() []error }) //nolint:errorlint // a wrapped join has its own message, and must not be split
 	if !ok || errors.Join(joined.Unwrap()...).Error() != err.Error() {
 		return []error{err}
 	}
 	var all []error
 	for _, one := range joined.Unwrap() {
-		all = append(all, flatten(one)...)
+		all = append(all, flattenErrors(one)...)
 	}
 	return all
 }
 
-// retell makes an error of a host's fault. user says that golem ran there without root's rights.
-func (f *Fleet) retell(fault Fault, user bool) error {
-	if user {
+// faultToError converts a Fault to an error. If the remote golem did not run as root, it suggests --sudo where that
+// helps.
+func (f *Fleet) faultToError(fault Fault, isUnprivileged bool) error {
+	if isUnprivileged {
 		for i, m := range fault.Mistakes {
 			if needsRoot(m.Detail) {
 				fault.Mistakes = slices.Clone(fault.Mistakes)
@@ -142,31 +147,32 @@ func needsRoot(text string) bool {
 	return strings.Contains(text, " as root") || strings.Contains(text, "only root")
 }
 
-// failures are the host's errors as JSON has them. Without mistakes, those in the scroll are left out: they were shown.
-func (f *Fleet) failures(p *part, mistakes bool) []apply.HostFailure {
+// failures converts a host's errors for JSON and the summary table. It includes errors in the scroll only if
+// withDiagnostics is set.
+func (f *Fleet) failures(t *target, withDiagnostics bool) []apply.HostFailure {
 	all := []apply.HostFailure{}
-	for _, err := range f.errorsOf(p) {
-		if mistakes || !errors.As(err, new(*scrolls.Diagnostics)) {
+	for _, err := range f.errorsOf(t) {
+		if withDiagnostics || !errors.As(err, new(*scrolls.Diagnostics)) {
 			all = append(all, apply.HostFailure{Cause: f.Screen.Secrets.RedactMessage(err.Error()), Hint: port.HintOf(err)})
 		}
 	}
 	return all
 }
 
-// commonMistake returns the error that every host has, if it is one of the command line or of this machine's files.
-func (f *Fleet) commonMistake() error {
+// commonLocalError returns the error that all hosts share, if the command line or a local file caused it.
+func (f *Fleet) commonLocalError() error {
 	var common error
-	for _, p := range f.parts {
+	for _, t := range f.targets {
 		var own error
-		refused, is := errors.AsType[*refusedError](p.err)
-		o := p.first
+		refused, is := errors.AsType[*remoteError](t.err)
+		o := t.firstOutcome
 		if is {
 			o = refused.Outcome
 		}
-		if local, ok := errors.AsType[loadError](p.err); ok && !errors.As(local, new(*scrolls.Diagnostics)) {
+		if local, ok := errors.AsType[localError](t.err); ok && !errors.As(local, new(*scrolls.Diagnostics)) {
 			own = local.error
 		} else if o != nil && len(o.Faults) == 1 && o.Faults[0].Usage {
-			own = f.retell(o.Faults[0], false)
+			own = f.faultToError(o.Faults[0], false)
 		}
 		if own == nil || common != nil && common.Error() != own.Error() {
 			return nil
@@ -176,71 +182,73 @@ func (f *Fleet) commonMistake() error {
 	return common
 }
 
-// settleFirst ends the live lines after the hosts have planned, and returns what ends the command there.
-func (f *Fleet) settleFirst(ctx context.Context) error {
-	f.board.stop()
-	return cmp.Or(ctx.Err(), f.commonMistake())
+// finishFirstPhase stops the progress view after all hosts have responded. It returns an error if the command must end
+// here.
+func (f *Fleet) finishFirstPhase(ctx context.Context) error {
+	f.progress.stop()
+	return cmp.Or(ctx.Err(), f.commonLocalError())
 }
 
-// hostRun sums up a host's part, as golem report does.
-func (f *Fleet) hostRun(p *part, mistakes bool) apply.HostRun {
+// summarizeHost builds a host's summary, as golem report does.
+func (f *Fleet) summarizeHost(t *target, withDiagnostics bool) apply.HostRun {
 	var run apply.HostRun
-	o := p.last()
+	o := t.lastOutcome()
 	if o != nil && o.Run != nil {
 		run = *o.Run
-		run.Undone = o.Undone && p.undo == nil
+		run.Undone = o.Undone && t.rollbackOutcome == nil
 	}
-	ran := p.second != nil && p.second.Ran || p.second == nil && p.first != nil && p.first.Ran
+	ran := t.applyOutcome != nil && t.applyOutcome.Ran || t.applyOutcome == nil && t.firstOutcome != nil && t.firstOutcome.Ran
 	if !ran && f.Command.Words[0] != "plan" {
 		run.Changes, run.Elapsed, run.Failures = 0, 0, nil
 	}
-	run.File, run.Host, run.Failures = p.Name, p.Name, slices.Clone(run.Failures)
+	run.File, run.Host, run.Failures = t.Name, t.Name, slices.Clone(run.Failures)
 	for i, failure := range run.Failures {
 		if o.User && needsRoot(failure.Cause+failure.Hint) {
 			run.Failures[i].Hint = sudoHint
 		}
 	}
-	run.Failures = slices.Concat([]apply.HostFailure{}, run.Failures, f.failures(p, mistakes))
+	run.Failures = slices.Concat([]apply.HostFailure{}, run.Failures, f.failures(t, withDiagnostics))
 	if run.Failures == nil {
 		run.Failures = []apply.HostFailure{}
 	}
-	run.Outcome, run.Unchanged = p.outcome(run.Outcome, ran), !ran && f.Command.Words[0] != "plan"
-	if u := p.undo; u != nil && u.Run != nil {
+	run.Outcome, run.Unchanged = t.classifyOutcome(run.Outcome, ran), !ran && f.Command.Words[0] != "plan"
+	if u := t.rollbackOutcome; u != nil && u.Run != nil {
 		run.Revision, run.Failures = u.Run.Revision, append(run.Failures, u.Run.Failures...)
-		if run.Outcome = "partial"; u.Code == codeDone {
+		if run.Outcome = "partial"; u.Code == exitOK {
 			run.Outcome, run.Changes, run.UndoComplete = apply.RolledBack, 0, u.Run.UndoComplete
 			run.Worse = u.Run.Worse
 		}
 	}
-	if p.paused() {
+	if t.isPaused() {
 		run.Paused = o.Paused
 	}
-	p.reboot.amend(&run)
+	t.reboot.updateSummary(&run)
 	return run
 }
 
-// outcome returns the word for how the host ended. reported is that of its report, and ran says that it has one.
-func (p *part) outcome(reported state.Outcome, ran bool) state.Outcome {
-	switch code := p.code(); {
-	case p.skipped():
+// classifyOutcome returns the host's overall outcome. ran is true if the run applied its plan, and reported is then the
+// outcome in its report.
+func (t *target) classifyOutcome(reported state.Outcome, ran bool) state.Outcome {
+	switch code := t.exitCode(); {
+	case t.wasSkipped():
 		return apply.Skipped
-	case p.err != nil && p.begun:
+	case t.err != nil && t.hasStarted:
 		return outcomeCutShort
-	case errors.As(p.err, new(unreachedError)), errors.As(p.err, new(*lostError)):
+	case errors.As(t.err, new(unreachableError)), errors.As(t.err, new(*connLostError)):
 		return outcomeNotReached
-	case ran && p.last().Pending && !p.confirmed:
-		return outcomeUnsure
-	case ran && reported == apply.Settled && len(p.after) > 0:
+	case ran && t.lastOutcome().Pending && !t.isConfirmed:
+		return outcomeUnconfirmed
+	case ran && reported == apply.Settled && len(t.postRunErrors) > 0:
 		return "partial"
 	case ran:
 		return reported
-	case code == codeLocked:
+	case code == exitLocked:
 		return outcomeLocked
-	case code == codeStale:
+	case code == exitStale:
 		return outcomeStale
-	case p.failed():
+	case t.hasFailed():
 		return outcomeFailed
-	case p.command.Words[0] == "plan":
+	case t.command.Words[0] == "plan":
 		return outcomePlanned
 	}
 	return apply.Settled

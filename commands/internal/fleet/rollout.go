@@ -16,21 +16,21 @@ import (
 
 // Plan shows each host's plan, and saves them for --out.
 func (f *Fleet) Plan(ctx context.Context) (int, error) {
-	defer f.begin()()
+	defer f.setUp()()
 	if f.SaveTo != "" {
-		end, err := f.beginSaving()
+		end, err := f.preparePlanDownloads()
 		if err != nil {
 			return 0, err
 		}
 		defer end()
 	}
-	f.each(ctx, f.parts, nil, func(p *part) {
-		if p.err = f.pack(ctx, p); p.err == nil {
-			p.first, p.err = f.order(ctx, p, p.command, f.orderToSave(p), "planning")
+	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
+		if t.err = f.packScroll(ctx, t); t.err == nil {
+			t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.planOptions(t), "planning")
 		}
-		p.scroll = nil
+		t.scroll = nil
 	})
-	if err := f.settleFirst(ctx); err != nil {
+	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
 	var err error
@@ -39,29 +39,30 @@ func (f *Fleet) Plan(ctx context.Context) (int, error) {
 	} else {
 		err = errors.Join(f.showPlans(), f.showOrder())
 	}
-	f.sayLeftOut()
+	f.showPlanErrors()
 	if err == nil && f.SaveTo != "" {
-		err = f.save()
+		err = f.savePlans()
 	}
 	switch {
 	case err != nil:
 		return 0, err
-	case slices.ContainsFunc(f.parts, (*part).failed):
-		return codeError, nil
-	case slices.ContainsFunc(f.parts, func(p *part) bool { return p.first.Code == codeChanges }):
-		return codeChanges, nil
+	case slices.ContainsFunc(f.targets, (*target).hasFailed):
+		return exitError, nil
+	case slices.ContainsFunc(f.targets, func(t *target) bool { return t.firstOutcome.Code == exitChanges }):
+		return exitChanges, nil
 	}
-	return codeDone, nil
+	return exitOK, nil
 }
 
-// Apply runs apply, destroy, rollback or upgrade: it shows each host's plan, asks once, and applies the plans that were shown.
+// Apply runs apply, destroy, rollback or upgrade: it shows each host's plan, asks once, and applies the plans that were
+// shown.
 func (f *Fleet) Apply(ctx context.Context) (int, error) {
-	defer f.begin()()
+	defer f.setUp()()
 	if f.Command.Words[0] == "rollback" {
-		f.aimRollback(ctx)
+		f.prepareRollback(ctx)
 	}
-	f.each(ctx, f.those(func(p *part) bool { return p.err == nil && !p.spared }), nil, func(p *part) { f.hold(ctx, p) })
-	if err := f.settleFirst(ctx); err != nil {
+	f.forEachParallel(ctx, f.filterTargets(func(t *target) bool { return t.err == nil && !t.isUnaffected }), nil, func(t *target) { f.planHost(ctx, t) })
+	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
 	if f.Command.Format != JSON {
@@ -69,50 +70,52 @@ func (f *Fleet) Apply(ctx context.Context) (int, error) {
 			return 0, err
 		}
 	}
-	f.sayLeftOut()
-	if changing := f.those((*part).held); len(changing) > 0 {
+	f.showPlanErrors()
+	if changing := f.filterTargets((*target).hasPendingPlan); len(changing) > 0 {
 		batches := f.batches()
-		if err := f.approve(ctx, batches, len(changing)); err != nil {
-			if slices.ContainsFunc(changing, func(p *part) bool { return p.first.Code == codePartial }) { // it was recovered
+		if err := f.askApproval(ctx, batches, len(changing)); err != nil {
+			if slices.ContainsFunc(changing, func(t *target) bool { return t.firstOutcome.Code == exitPartial }) { // recovery has already changed a host
 				err = &apply.TouchedError{Err: err}
 			}
 			return 0, err
 		}
 		f.rollOut(ctx, batches)
 	}
-	f.board.stop()
+	f.progress.stop()
 	f.showResults()
-	notDone := f.those(func(p *part) bool { return p.failed() || p.skipped() || (p.second != nil && p.second.LacksSources) })
+	notDone := f.filterTargets(func(t *target) bool {
+		return t.hasFailed() || t.wasSkipped() || (t.applyOutcome != nil && t.applyOutcome.LacksSources)
+	})
 	switch {
 	case ctx.Err() == nil && len(notDone) == 0:
-		return codeDone, nil
-	case ctx.Err() == nil && f.Saved != nil && len(f.those(func(p *part) bool { return p.code() == codeStale })) == len(f.parts):
-		return codeStale, nil
-	case ctx.Err() == nil && slices.ContainsFunc(notDone, func(p *part) bool { return p.code() != codeInterrupted }):
-		return codePartial, nil
+		return exitOK, nil
+	case ctx.Err() == nil && f.Saved != nil && len(f.filterTargets(func(t *target) bool { return t.exitCode() == exitStale })) == len(f.targets):
+		return exitStale, nil
+	case ctx.Err() == nil && slices.ContainsFunc(notDone, func(t *target) bool { return t.exitCode() != exitInterrupted }):
+		return exitPartial, nil
 	}
-	return codeInterrupted, nil
+	return exitInterrupted, nil
 }
 
-// hold begins the ordinary run, which recovers and plans, and ends it before the question.
-func (f *Fleet) hold(ctx context.Context, p *part) {
+// planHost starts an ordinary run on the host, which recovers, plans, and stops before approval.
+func (f *Fleet) planHost(ctx context.Context, t *target) {
 	if f.Command.Words[0] != "rollback" {
-		p.err = f.pack(ctx, p)
+		t.err = f.packScroll(ctx, t)
 	}
-	if p.err == nil {
-		p.first, p.err = f.order(ctx, p, p.command, f.withSaved(p, Order{Hold: true}), "planning")
+	if t.err == nil {
+		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, Order{Hold: true}), "planning")
 	}
-	if p.held() {
-		p.err = p.checkDrain()
+	if t.hasPendingPlan() {
+		t.err = t.checkHooksExist()
 	}
-	if !p.held() {
-		p.scroll = nil
-	} else if p.scroll != nil {
-		p.origin.Commit, p.err = p.clone.Commit, p.scroll.shrink()
+	if !t.hasPendingPlan() {
+		t.scroll = nil
+	} else if t.scroll != nil {
+		t.origin.Commit, t.err = t.clone.Commit, t.scroll.compress()
 	}
 }
 
-func (f *Fleet) approve(ctx context.Context, batches [][]*part, hosts int) error {
+func (f *Fleet) askApproval(ctx context.Context, batches [][]*target, hosts int) error {
 	if err := f.showOverview(batches); err != nil {
 		return err
 	}
@@ -135,113 +138,118 @@ func (f *Fleet) approve(ctx context.Context, batches [][]*part, hosts int) error
 	return err
 }
 
-// rollOut applies the held plans. A host that has no plan counts as failed at its place in the order.
-func (f *Fleet) rollOut(ctx context.Context, batches [][]*part) {
-	if f.RollbackAll && slices.ContainsFunc(f.parts, (*part).stopsRollout) {
-		return // it would all be undone again
+// rollOut applies the approved plans, batch by batch. A host whose planning failed counts as a failure when the rollout
+// reaches it.
+func (f *Fleet) rollOut(ctx context.Context, batches [][]*target) {
+	if f.RollbackAll && slices.ContainsFunc(f.targets, (*target).stopsRollout) {
+		return // every change would be rolled back anyway
 	}
-	f.board.start(f.those((*part).held))
+	f.progress.start(f.filterTargets((*target).hasPendingPlan))
 	var applying sync.Map
-	defer f.heed(ctx, &applying)()
+	defer f.watchInterrupt(ctx, &applying)()
 	var failures atomic.Int64
-	stops := func() bool { return f.halted.Load() || (f.MaxFailures >= 0 && failures.Load() > int64(f.MaxFailures)) }
-	notDone := map[*class]bool{}
+	stops := func() bool {
+		return f.isHalted.Load() || (f.MaxFailures >= 0 && failures.Load() > int64(f.MaxFailures))
+	}
+	notDone := map[*hostClass]bool{}
 	for _, batch := range batches {
 		if stops() {
 			break
 		}
-		f.each(ctx, batch, func(p *part) bool {
-			if p.stopsRollout() {
+		f.forEachParallel(ctx, batch, func(t *target) bool {
+			if t.stopsRollout() {
 				failures.Add(1)
 			}
-			lacks := slices.ContainsFunc(p.class.waitsFor, func(c *class) bool { return notDone[c] })
-			goesOn := !f.halted.Load() && (f.Batch.IsSet() || !stops()) // a batch that has begun is applied whole
-			return p.held() && !lacks && goesOn
-		}, func(p *part) {
-			applying.Store(p, true)
-			defer applying.Delete(p)
-			if f.apply(ctx, p); p.stopsRollout() {
+			dependencyFailed := slices.ContainsFunc(t.class.waitsFor, func(c *hostClass) bool { return notDone[c] })
+			mayContinue := !f.isHalted.Load() && (f.Batch.IsSet() || !stops()) // a batch that has started is completed
+			return t.hasPendingPlan() && !dependencyFailed && mayContinue
+		}, func(t *target) {
+			applying.Store(t, true)
+			defer applying.Delete(t)
+			if f.applyHost(ctx, t); t.stopsRollout() {
 				failures.Add(1)
 			}
 		})
-		for _, p := range batch {
-			notDone[p.class] = notDone[p.class] || p.failed()
+		for _, t := range batch {
+			notDone[t.class] = notDone[t.class] || t.hasFailed()
 		}
 	}
 	if f.RollbackAll && failures.Load() > 0 {
-		f.rollBack(ctx, batches, &applying)
+		f.rollBackAll(ctx, batches, &applying)
 	}
 }
 
-// rollBack undoes this run in its batches, last host first. If a host cannot be brought back, no other is drained.
-func (f *Fleet) rollBack(ctx context.Context, batches [][]*part, applying *sync.Map) {
+// rollBackAll undoes this run batch by batch, in reverse order. If a host cannot be undrained, no further host is
+// drained.
+func (f *Fleet) rollBackAll(ctx context.Context, batches [][]*target, applying *sync.Map) {
 	for _, batch := range slices.Backward(batches) {
-		begun := slices.DeleteFunc(slices.Clone(batch), func(p *part) bool { return !p.begun })
+		begun := slices.DeleteFunc(slices.Clone(batch), func(t *target) bool { return !t.hasStarted })
 		slices.Reverse(begun)
-		f.each(ctx, begun, nil, func(p *part) {
-			applying.Store(p, true)
-			defer applying.Delete(p)
-			f.undo(ctx, p)
+		f.forEachParallel(ctx, begun, nil, func(t *target) {
+			applying.Store(t, true)
+			defer applying.Delete(t)
+			f.rollBackHost(ctx, t)
 		})
 	}
 }
 
-// apply applies one host's held plan between its before and after. It confirms the run if that waits, and then reboots the host.
-func (f *Fleet) apply(ctx context.Context, p *part) {
-	if p.err = f.drain(ctx, p); p.err != nil {
+// applyHost drains a host, applies its approved plan, confirms and reboots if necessary, and undrains the host.
+func (f *Fleet) applyHost(ctx context.Context, t *target) {
+	if t.err = f.drain(ctx, t); t.err != nil {
 		return
 	}
-	p.second, p.err = f.order(ctx, p, p.command, f.withSaved(p, Order{Shown: p.first.Shown, Ticket: newTicket()}), "applying")
-	p.scroll, p.first.Shown = nil, nil
-	if p.err == nil && p.second.Pending {
-		f.confirm(ctx, p)
+	t.applyOutcome, t.err = f.runRemote(ctx, t, t.command, f.withSavedPlan(t, Order{Shown: t.firstOutcome.Shown, Ticket: newTicket()}), "applying")
+	t.scroll, t.firstOutcome.Shown = nil, nil
+	if t.err == nil && t.applyOutcome.Pending {
+		f.confirmHost(ctx, t)
 	}
-	if stands := p.err == nil && len(p.after) == 0; stands {
-		f.rebootIfDue(ctx, p, p.second)
+	if succeeded := t.err == nil && len(t.postRunErrors) == 0; succeeded {
+		f.rebootIfRequested(ctx, t, t.applyOutcome)
 	}
-	if p.isWhole() {
-		f.bringBack(ctx, p)
+	if t.isConsistent() {
+		f.undrain(ctx, t)
 	}
 }
 
-// confirm keeps a run with --confirm-within, if a new login still gets to the host.
-func (f *Fleet) confirm(ctx context.Context, p *part) {
+// confirmHost confirms a run with --confirm-within over a new login, which proves that the host is still reachable.
+func (f *Fleet) confirmHost(ctx context.Context, t *target) {
 	within := f.Command.Confirm
 	rollsBack := fmt.Sprintf("it rolls the run back by itself, %s after its end", plan.Lasting(within))
 	if ctx.Err() != nil {
-		p.after = append(p.after, port.WithHint("not confirmed, because golem was interrupted", rollsBack+"; golem --on "+p.Name+" confirm keeps it"))
+		t.postRunErrors = append(t.postRunErrors, port.WithHint("not confirmed, because golem was interrupted", rollsBack+"; golem --on "+t.Name+" confirm keeps it"))
 		return
 	}
-	if err := f.reconnect(ctx, p, min(within, time.Minute)); err != nil {
-		p.after = append(p.after, port.WrapWithHint(fmt.Errorf("not confirmed, because golem cannot log in any more: %w", err), rollsBack))
+	if err := f.reconnect(ctx, t, min(within, time.Minute)); err != nil {
+		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not confirmed, because golem cannot log in any more: %w", err), rollsBack))
 		return
 	}
-	o, err := f.order(ctx, p, p.command.other("confirm"), Order{Ticket: newTicket()}, "confirming")
-	if err == nil && o.Code != codeDone {
-		err = &refusedError{o}
+	o, err := f.runRemote(ctx, t, t.command.derive("confirm"), Order{Ticket: newTicket()}, "confirming")
+	if err == nil && o.Code != exitOK {
+		err = &remoteError{o}
 	}
-	if p.confirmed = err == nil; err != nil {
-		p.after = append(p.after, port.WrapWithHint(fmt.Errorf("not confirmed: %w", err), rollsBack))
+	if t.isConfirmed = err == nil; err != nil {
+		t.postRunErrors = append(t.postRunErrors, port.WrapWithHint(fmt.Errorf("not confirmed: %w", err), rollsBack))
 	}
 }
 
-// heed says at the first signal which hosts golem still waits for. end is called before the results are printed.
-func (f *Fleet) heed(ctx context.Context, applying *sync.Map) (end func()) {
-	told := make(chan struct{})
+// watchInterrupt prints which hosts golem is still waiting for when ctx is cancelled. Call end before printing the
+// results.
+func (f *Fleet) watchInterrupt(ctx context.Context, applying *sync.Map) (end func()) {
+	printed := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
-		defer close(told)
+		defer close(printed)
 		text := "interrupted; no other host is begun."
-		if busy := f.those(func(p *part) bool { _, is := applying.Load(p); return is }); len(busy) > 0 {
-			text += " Waiting for " + names(busy) + " to undo the unfinished part. Press Ctrl-C again to quit at once; that goes on without golem."
+		if busy := f.filterTargets(func(t *target) bool { _, is := applying.Load(t); return is }); len(busy) > 0 {
+			text += " Waiting for " + joinNames(busy) + " to undo the unfinished part. Press Ctrl-C again to quit at once; that goes on without golem."
 		}
-		if drained := f.those(func(p *part) bool { return p.drained.Load() }); len(drained) > 0 {
-			text += " Drained now: " + names(drained) + "."
+		if drained := f.filterTargets(func(t *target) bool { return t.isDrained.Load() }); len(drained) > 0 {
+			text += " Drained now: " + joinNames(drained) + "."
 		}
-		f.board.pause(func() { f.Screen.Say(text) })
+		f.progress.pause(func() { f.Screen.Say(text) })
 	})
 	return func() {
 		if !stop() {
-			<-told
+			<-printed
 		}
 	}
 }

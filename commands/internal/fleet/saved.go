@@ -16,21 +16,22 @@ import (
 	"golem/scrolls"
 )
 
-// maxSavedPlan bounds one host's plan file.
-const maxSavedPlan = 4 << 30
+// maxPlanFileSize bounds one host's plan file.
+const maxPlanFileSize = 4 << 30
 
-// A saving is one host's plan file on its way to this machine.
-type saving struct {
+// A planDownload receives one host's plan file.
+type planDownload struct {
 	savedHost
-	path string // where it waits for the others
+	path string // temporary file, until all hosts' plans have arrived
 	size int64
 
-	mu    sync.Mutex
-	noted map[string]bool
+	mu          sync.Mutex
+	sourceFiles map[string]bool
 }
 
-// beginSaving checks that the file of --out may be written, before any host is reached. end removes the hosts' own files.
-func (f *Fleet) beginSaving() (end func(), err error) {
+// preparePlanDownloads checks the path of --out before any host is contacted, and creates a temporary directory. end
+// removes that directory.
+func (f *Fleet) preparePlanDownloads() (end func(), err error) {
 	if st, err := os.Lstat(f.SaveTo); err == nil && !(st.Mode().IsRegular() && plan.IsSaved(f.SaveTo)) {
 		return nil, fmt.Errorf("save the plan to %s: something else is there already, and stays", f.SaveTo)
 	}
@@ -41,23 +42,23 @@ func (f *Fleet) beginSaving() (end func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("save the plan to %s: %w", f.SaveTo, err)
 	}
-	for i, p := range f.parts {
-		p.saving = &saving{savedHost: savedHost{Name: p.Name}, path: filepath.Join(dir, strconv.Itoa(i)), noted: map[string]bool{}}
+	for i, t := range f.targets {
+		t.planDownload = &planDownload{savedHost: savedHost{Name: t.Name}, path: filepath.Join(dir, strconv.Itoa(i)), sourceFiles: map[string]bool{}}
 	}
 	return func() { os.RemoveAll(dir) }, nil
 }
 
-func (s *saving) note(path string) {
+func (s *planDownload) addSourceFile(path string) {
 	if st, err := os.Stat(path); err == nil && st.Mode().IsRegular() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.noted[path] = true
+		s.sourceFiles[path] = true
 	}
 }
 
-func (s *saving) write(chunk []byte) error {
-	if s.size += int64(len(chunk)); s.size > maxSavedPlan {
-		return errEndless
+func (s *planDownload) write(chunk []byte) error {
+	if s.size += int64(len(chunk)); s.size > maxPlanFileSize {
+		return errResponseTooLong
 	}
 	file, err := os.OpenFile(s.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err == nil {
@@ -70,28 +71,29 @@ func (s *saving) write(chunk []byte) error {
 	return nil
 }
 
-// orderToSave returns the order of a plan, whose scroll is loaded. With --out, it asks for the plan file.
-func (f *Fleet) orderToSave(p *part) Order {
-	s := p.saving
+// planOptions returns the Order for golem plan, which requests the plan file if --out is set. The scroll must be
+// loaded.
+func (f *Fleet) planOptions(t *target) Order {
+	s := t.planDownload
 	if s == nil {
 		return Order{}
 	}
-	if p.scroll != nil {
-		s.Commit, s.Sources = p.clone.Commit, exact(slices.Sorted(maps.Keys(s.noted)))
+	if t.scroll != nil {
+		s.Commit, s.Sources = t.clone.Commit, toExactTexts(slices.Sorted(maps.Keys(s.sourceFiles)))
 	}
 	return Order{Save: true, Sources: f.digestOf(s.Sources)}
 }
 
-// save writes the file of --out, if every host has a plan.
-func (f *Fleet) save() error {
-	if slices.ContainsFunc(f.parts, (*part).failed) {
+// savePlans writes the file of --out, if every host has a plan.
+func (f *Fleet) savePlans() error {
+	if slices.ContainsFunc(f.targets, (*target).hasFailed) {
 		f.Screen.Say("nothing was saved, because not every host has a plan")
 		return nil
 	}
 	var hosts []savedHost
 	var plans []string
-	for _, p := range f.parts {
-		hosts, plans = append(hosts, p.saving.savedHost), append(plans, p.saving.path)
+	for _, t := range f.targets {
+		hosts, plans = append(hosts, t.planDownload.savedHost), append(plans, t.planDownload.path)
 	}
 	if err := writePlanFile(f.SaveTo, hosts, plans); err != nil {
 		return fmt.Errorf("save the plan to %s: %w", f.SaveTo, err)
@@ -102,23 +104,23 @@ func (f *Fleet) save() error {
 	return f.Screen.Printer().Printf("Saved. To apply this plan, run: golem %s apply %s\n", plan.Printable(f.Naming), plan.Printable(f.SaveTo))
 }
 
-// withSaved gives an order the host's plan of the file that the command names, if it names one.
-func (f *Fleet) withSaved(p *part, o Order) Order {
+// withSavedPlan adds the host's saved plan to o, if the command names a plan file.
+func (f *Fleet) withSavedPlan(t *target, o Order) Order {
 	if f.Saved != nil {
-		h := f.Saved.of(p.Name)
-		o.Saved, o.Sources, p.origin.Commit = f.Saved.name, f.digestOf(h.Sources), h.Commit
+		h := f.Saved.planFor(t.Name)
+		o.Saved, o.Sources, t.origin.Commit = f.Saved.name, f.digestOf(h.Sources), h.Commit
 	}
 	return o
 }
 
-// digestOf returns a hash over files of this machine; "" if there are none, or one cannot be read.
+// digestOf returns one hash over local files. It returns "" if paths is empty or a file cannot be read.
 func (f *Fleet) digestOf(paths []scrolls.ExactText) string {
 	if len(paths) == 0 {
 		return ""
 	}
 	digest := sha256.New()
 	for _, path := range paths {
-		hash := once(f, &f.hashes, string(path), func() string { return hashFile(string(path)) })
+		hash := memoize(f, &f.fileHashes, string(path), func() string { return hashFile(string(path)) })
 		if hash == "" {
 			return ""
 		}
@@ -127,7 +129,7 @@ func (f *Fleet) digestOf(paths []scrolls.ExactText) string {
 	return fmt.Sprintf("%x", digest.Sum(nil))
 }
 
-// hashFile returns "" unless the path is a regular file that can be read.
+// hashFile returns a file's raw SHA-256, or "" if path is not a readable regular file.
 func hashFile(path string) string {
 	if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
 		return ""

@@ -16,16 +16,16 @@ import (
 	"golem/state"
 )
 
-// A Golem is the ordinary command line, as the far end uses it.
+// A Golem gives the remote side access to golem's ordinary commands.
 type Golem interface {
-	// Look opens the host that the flags of a command line name, and calls do in place of the command. It returns nil, or
-	// how that failed.
+	// Look opens the host that the flags in args select, and calls do instead of running the command. It returns the
+	// outcome of a failure, or nil.
 	Look(ctx context.Context, args []string, do func(Local) error) *Outcome
 	// Run runs a command line, and fills in the job's Outcome.
 	Run(ctx context.Context, args []string, job *Job)
 }
 
-// A Local is the host that the far end runs on.
+// A Local gives the remote golem access to the host that it runs on.
 type Local struct {
 	Facts    func() map[string]any
 	Policy   string // the path of golem.hcl
@@ -33,54 +33,54 @@ type Local struct {
 	Journal  func(do func(*state.Reader) error) error
 }
 
-// A server is the far end of a connection.
+// A server is the remote side of a connection.
 type server struct {
-	golem     Golem
-	store     *store
-	out       *outbox
-	interrupt context.CancelFunc
-	gone      chan struct{} // closed when nothing more will arrive
-	terminal  atomic.Pointer[terminal]
-	input     chan []byte // the chunks of standard input
-	scroll    json.RawMessage
+	golem        Golem
+	store        *store
+	out          *outbox
+	interrupt    context.CancelFunc
+	disconnected chan struct{} // closed when nothing more will arrive
+	terminal     atomic.Pointer[terminal]
+	input        chan []byte // the chunks of standard input
+	scroll       json.RawMessage
 }
 
-// Serve answers requests until the connection ends. dir is the directory that the program lies in.
+// Serve handles requests until the connection ends. dir is the directory of the uploaded binary.
 func Serve(ctx context.Context, in io.Reader, out io.Writer, version, dir string, golem Golem) error {
-	if _, err := fmt.Fprintf(out, "\n%sready %s\n", marker, version); err != nil {
+	if _, err := fmt.Fprintf(out, "\n%sready %s\n", lineMarker, version); err != nil {
 		return err
 	}
-	s := &server{golem: golem, store: openStore(dir), gone: make(chan struct{}), input: make(chan []byte, inputWindow)}
-	s.out = newOutbox(out, s.gone)
+	s := &server{golem: golem, store: openStore(dir), disconnected: make(chan struct{}), input: make(chan []byte, inputWindow)}
+	s.out = newOutbox(out, s.disconnected)
 	defer s.store.close()
 	work, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	s.interrupt = interrupt
 	frames := make(chan frame)
-	go s.read(in, frames)
+	go s.readFrames(in, frames)
 	for {
 		select {
-		case <-s.gone:
+		case <-s.disconnected:
 			return nil
 		case <-ctx.Done():
 			s.out.flush()
 			return ctx.Err()
 		case f := <-frames:
-			if err := s.take(work, f); err != nil {
+			if err := s.handleFrame(work, f); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// read passes on the frames that need an order, and acts on the others at once. It ends when the other end has
-// closed the connection, or has been silent for too long.
-func (s *server) read(in io.Reader, frames chan<- frame) {
-	hangUp := sync.OnceFunc(func() { close(s.gone) })
+// readFrames handles interrupts and input immediately, and sends all other frames to the channel in order. It ends when
+// the connection is closed or has been idle for too long.
+func (s *server) readFrames(in io.Reader, frames chan<- frame) {
+	hangUp := sync.OnceFunc(func() { close(s.disconnected) })
 	defer hangUp()
-	silence := time.AfterFunc(4*silenceTime, hangUp)
+	silence := time.AfterFunc(4*idleTimeout, hangUp)
 	r := bufio.NewReaderSize(readerFunc(func(p []byte) (int, error) {
-		silence.Reset(4 * silenceTime)
+		silence.Reset(4 * idleTimeout)
 		defer silence.Stop()
 		return in.Read(p)
 	}), chunkSize)
@@ -94,9 +94,9 @@ func (s *server) read(in io.Reader, frames chan<- frame) {
 		case frameInterrupt:
 			s.interrupt()
 		case frameInput:
-			s.input <- f.body // it was asked for, so there is room
-		case frameKeys, frameSize:
-			if t := s.terminal.Load(); t != nil && t.take(f) {
+			s.input <- f.body // never blocks: the buffer has room for all requested chunks
+		case frameKeystrokes, frameResize:
+			if t := s.terminal.Load(); t != nil && t.handleFrame(f) {
 				s.interrupt()
 			}
 		default:
@@ -109,29 +109,29 @@ type readerFunc func([]byte) (int, error)
 
 func (r readerFunc) Read(p []byte) (int, error) { return r(p) }
 
-func (s *server) take(ctx context.Context, f frame) error {
+func (s *server) handleFrame(ctx context.Context, f frame) error {
 	switch f.kind {
-	case frameFile:
+	case frameFileStart:
 		s.store.beginFile(string(f.body))
-	case frameBytes:
+	case frameFileData:
 		s.store.writeFile(f.body)
 	case frameBye:
-		s.store.dropOutcomes()
+		s.store.removeOutcomes()
 	case frameRequest:
 		var r request
 		if err := json.Unmarshal(f.body, &r); err != nil {
 			return fmt.Errorf("read a request: %w", err)
 		}
-		body, err := json.Marshal(s.answer(ctx, r))
+		body, err := json.Marshal(s.handleRequest(ctx, r))
 		if err != nil {
 			return fmt.Errorf("encode an answer: %w", err)
 		}
-		s.out.put(frame{frameAnswer, body})
+		s.out.enqueue(frame{frameResponse, body})
 	}
 	return nil
 }
 
-func (s *server) answer(ctx context.Context, r request) (a answer) {
+func (s *server) handleRequest(ctx context.Context, r request) (a response) {
 	args := make([]string, len(r.Args))
 	for i, arg := range r.Args {
 		args[i] = string(arg)
@@ -142,14 +142,14 @@ func (s *server) answer(ctx context.Context, r request) (a answer) {
 		if r.Scroll != nil {
 			s.scroll = r.Scroll
 		}
-		a.Outcome = s.run(ctx, args, *r.Order)
+		a.Outcome = s.runJob(ctx, args, *r.Order)
 	case r.Fetch != "":
-		a.Outcome = s.store.awaitOutcome(ctx, r.Fetch, s.gone)
+		a.Outcome = s.store.awaitOutcome(ctx, r.Fetch, s.disconnected)
 	case r.Disk != nil:
 		a.Disk, err = r.Disk.Answer()
 	default:
 		a.Failed = s.golem.Look(ctx, args, func(here Local) (failed error) {
-			err, failed = look(here, r, &a)
+			err, failed = handleQuery(here, r, &a)
 			return failed
 		})
 	}
@@ -159,17 +159,18 @@ func (s *server) answer(ctx context.Context, r request) (a answer) {
 	return a
 }
 
-// look answers a request that needs the host or its journal. unread is an error that a scroll may allow for.
-func look(here Local, r request, a *answer) (unread, failed error) {
+// handleQuery answers a request that needs the host or its journal. readErr is an error that the scroll may handle, for
+// example with a default.
+func handleQuery(here Local, r request, a *response) (readErr, failed error) {
 	switch {
 	case r.Facts:
 		a.Facts, a.Policy = here.Facts(), scrolls.ExactText(here.Policy)
-		a.Disk, unread = scrolls.DiskQuery{Op: scrolls.DiskPolicy, Path: a.Policy}.Answer()
+		a.Disk, readErr = scrolls.DiskQuery{Op: scrolls.DiskPolicy, Path: a.Policy}.Answer()
 	case r.Data != nil:
 		var g *scrolls.Glyph
 		if g, failed = scrolls.UnmarshalStored(r.Data.Stored); failed == nil {
 			g.Label = r.Data.Label
-			a.Values, unread = here.ReadData(g)
+			a.Values, readErr = here.ReadData(g)
 		}
 	case r.Runs != nil:
 		failed = here.Journal(func(journal *state.Reader) (err error) {
@@ -185,7 +186,7 @@ func look(here Local, r request, a *answer) (unread, failed error) {
 			return err
 		})
 	case r.Clones:
-		unread = here.Journal(func(journal *state.Reader) (err error) {
+		readErr = here.Journal(func(journal *state.Reader) (err error) {
 			a.Clones, err = ReadAppliedClones(journal)
 			return err
 		})
@@ -206,30 +207,30 @@ func look(here Local, r request, a *answer) (unread, failed error) {
 	default:
 		failed = errors.New("answer a request: it asks for nothing")
 	}
-	return unread, failed
+	return readErr, failed
 }
 
-// An outbox sends frames in their order. A run never waits for it: the line may be slow, or dead.
+// An outbox queues frames and sends them in order, so that a slow or dead connection never blocks a run.
 type outbox struct {
-	mu       sync.Mutex
-	queue    []byte
-	activity []byte // the newest, if it was not sent yet
-	wake     chan struct{}
-	empty    chan struct{} // gets a value while nothing waits to be sent
-	gone     <-chan struct{}
+	mu           sync.Mutex
+	queue        []byte
+	activity     []byte // the latest activity, if it is not sent yet
+	wake         chan struct{}
+	empty        chan struct{} // a receive succeeds while the queue is empty
+	disconnected <-chan struct{}
 }
 
-// activityEvery is how often the far end tells what a run is doing.
-const activityEvery = 100 * time.Millisecond
+// activityInterval is how often the remote golem reports its current activity.
+const activityInterval = 100 * time.Millisecond
 
 func newOutbox(w io.Writer, gone <-chan struct{}) *outbox {
-	o := &outbox{wake: make(chan struct{}, 1), empty: make(chan struct{}), gone: gone}
-	go o.send(w)
+	o := &outbox{wake: make(chan struct{}, 1), empty: make(chan struct{}), disconnected: gone}
+	go o.sendLoop(w)
 	return o
 }
 
-func (o *outbox) send(w io.Writer) {
-	pings, activities := time.NewTicker(pingEvery), time.NewTicker(activityEvery)
+func (o *outbox) sendLoop(w io.Writer) {
+	pings, activities := time.NewTicker(pingInterval), time.NewTicker(activityInterval)
 	for {
 		o.mu.Lock()
 		data := o.queue
@@ -240,25 +241,25 @@ func (o *outbox) send(w io.Writer) {
 			continue
 		}
 		select {
-		case <-o.gone:
+		case <-o.disconnected:
 			return
 		case <-o.wake:
 		case o.empty <- struct{}{}:
 		case <-pings.C:
-			o.put(frame{kind: framePing})
+			o.enqueue(frame{kind: framePing})
 		case <-activities.C:
 			o.mu.Lock()
 			if o.activity != nil {
-				o.queue, o.activity = append(o.queue, frame{frameActivity, o.activity}.bytes()...), nil
+				o.queue, o.activity = append(o.queue, frame{frameActivity, o.activity}.encode()...), nil
 			}
 			o.mu.Unlock()
 		}
 	}
 }
 
-func (o *outbox) put(f frame) {
+func (o *outbox) enqueue(f frame) {
 	o.mu.Lock()
-	if o.queue = append(o.queue, f.bytes()...); f.kind == frameAnswer {
+	if o.queue = append(o.queue, f.encode()...); f.kind == frameResponse {
 		o.activity = nil
 	}
 	o.mu.Unlock()
@@ -274,12 +275,12 @@ func (o *outbox) setActivity(text string) {
 	o.activity = append([]byte{}, text...)
 }
 
-// flush waits until all is sent, or nobody listens any more.
+// flush waits until the queue is empty or the connection has ended.
 func (o *outbox) flush() {
 	for {
 		select {
 		case <-o.empty:
-		case <-o.gone:
+		case <-o.disconnected:
 			return
 		}
 		o.mu.Lock()

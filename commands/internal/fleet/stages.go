@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// This file has the order of a rollout: stages by the inventory's needs, and batches within a stage.
+// This file orders a rollout: into stages by the inventory's needs, and each stage into batches.
 
-// A Batch is the number of hosts that are applied together. The zero value is no batches.
+// A Batch is the number or percentage of hosts that are applied together. The zero value means no batching.
 type Batch struct {
 	hosts, percent int
 }
 
-// ParseBatch reads the value of --batch: a number of hosts, or a share like 25%.
+// ParseBatch parses the value of --batch: a number of hosts, or a percentage like 25%.
 func ParseBatch(text string) (Batch, error) {
 	digits, isShare := strings.CutSuffix(text, "%")
 	n, err := strconv.Atoi(digits)
@@ -28,11 +28,11 @@ func ParseBatch(text string) (Batch, error) {
 	return Batch{hosts: n}, nil
 }
 
-// IsSet reports whether there are batches.
+// IsSet reports whether batching is enabled.
 func (b Batch) IsSet() bool { return b != Batch{} }
 
-// of returns the size of a batch among some hosts. A share is rounded down, to one host at least.
-func (b Batch) of(hosts int) int {
+// sizeFor returns the batch size for a number of hosts. A percentage is rounded down, but gives at least one host.
+func (b Batch) sizeFor(hosts int) int {
 	switch {
 	case b.hosts > 0:
 		return b.hosts
@@ -42,33 +42,33 @@ func (b Batch) of(hosts int) int {
 	return max(hosts, 1)
 }
 
-// A class is the hosts that have the same groups, and so the same needs.
-type class struct {
+// A hostClass is the set of hosts that have the same inventory groups, and therefore the same dependencies.
+type hostClass struct {
 	groups, needs []string
-	// waitsFor are the classes that are done first.
-	waitsFor []*class
+	// waitsFor lists the classes that must finish first.
+	waitsFor []*hostClass
 	stage    int
 }
 
-// arrange gives each host its class. Hosts that need each other, because they are in several groups, go together.
-// An undo goes the other way round.
-func arrange(parts []*part, undoes bool) {
-	var classes []*class
-	byGroups := map[string]*class{}
-	for _, p := range parts {
-		own := &class{}
-		if p.Member != nil {
-			own.groups, own.needs = p.Member.Groups, p.Member.Rollout.Needs
+// assignStages gives each host its class, and each class its stage. Classes that depend on each other, because hosts
+// are in several groups, share a stage. undoes reverses the order.
+func assignStages(targets []*target, undoes bool) {
+	var classes []*hostClass
+	byGroups := map[string]*hostClass{}
+	for _, t := range targets {
+		own := &hostClass{}
+		if t.Member != nil {
+			own.groups, own.needs = t.Member.Groups, t.Member.Rollout.Needs
 		}
-		key := strings.Join(append([]string{strconv.FormatBool(p.Member != nil)}, own.groups...), ",")
+		key := strings.Join(append([]string{strconv.FormatBool(t.Member != nil)}, own.groups...), ",")
 		if byGroups[key] == nil {
 			byGroups[key], classes = own, append(classes, own)
 		}
-		p.class = byGroups[key]
+		t.class = byGroups[key]
 	}
-	needs := map[*class]map[*class]bool{}
+	needs := map[*hostClass]map[*hostClass]bool{}
 	for _, c := range classes {
-		needs[c] = c.needed(classes)
+		needs[c] = c.dependencies(classes)
 	}
 	for _, c := range classes {
 		for _, other := range classes {
@@ -81,8 +81,8 @@ func arrange(parts []*part, undoes bool) {
 			}
 		}
 	}
-	// A class waits for more than any that it waits for, so those have their stages by then.
-	slices.SortStableFunc(classes, func(a, b *class) int { return len(a.waitsFor) - len(b.waitsFor) })
+	// waitsFor is transitive, so sorting by its length gives a topological order.
+	slices.SortStableFunc(classes, func(a, b *hostClass) int { return len(a.waitsFor) - len(b.waitsFor) })
 	for _, c := range classes {
 		for _, first := range c.waitsFor {
 			c.stage = max(c.stage, first.stage+1)
@@ -90,10 +90,10 @@ func arrange(parts []*part, undoes bool) {
 	}
 }
 
-// needed returns the classes that this one needs, directly or not.
-func (c *class) needed(classes []*class) map[*class]bool {
-	found := map[*class]bool{}
-	for open := []*class{c}; len(open) > 0; open = open[1:] {
+// dependencies returns the classes that this one needs, directly or not.
+func (c *hostClass) dependencies(classes []*hostClass) map[*hostClass]bool {
+	found := map[*hostClass]bool{}
+	for open := []*hostClass{c}; len(open) > 0; open = open[1:] {
 		for _, group := range open[0].needs {
 			for _, other := range classes {
 				if !found[other] && slices.Contains(other.groups, group) {
@@ -105,14 +105,14 @@ func (c *class) needed(classes []*class) map[*class]bool {
 	return found
 }
 
-// stages returns the hosts by stage, each in the order given. A rollback takes the last host first.
-func (f *Fleet) stages() [][]*part {
-	var all [][]*part
-	for _, p := range f.parts {
-		for len(all) <= p.class.stage {
+// stages groups the hosts by stage. Within a stage they keep their order, which a rollback reverses.
+func (f *Fleet) stages() [][]*target {
+	var all [][]*target
+	for _, t := range f.targets {
+		for len(all) <= t.class.stage {
 			all = append(all, nil)
 		}
-		all[p.class.stage] = append(all[p.class.stage], p)
+		all[t.class.stage] = append(all[t.class.stage], t)
 	}
 	if f.Command.Words[0] == "rollback" {
 		for _, stage := range all {
@@ -123,11 +123,11 @@ func (f *Fleet) stages() [][]*part {
 }
 
 // batches returns the hosts that have changes or have failed, in the order of the rollout.
-func (f *Fleet) batches() [][]*part {
-	var all [][]*part
+func (f *Fleet) batches() [][]*target {
+	var all [][]*target
 	for _, stage := range f.stages() {
-		size := f.Batch.of(len(stage))
-		queue := slices.DeleteFunc(stage, func(p *part) bool { return !p.held() && !p.failed() })
+		size := f.Batch.sizeFor(len(stage))
+		queue := slices.DeleteFunc(stage, func(t *target) bool { return !t.hasPendingPlan() && !t.hasFailed() })
 		all = slices.AppendSeq(all, slices.Chunk(queue, size))
 	}
 	return all

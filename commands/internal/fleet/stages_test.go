@@ -40,9 +40,9 @@ func drawInventory(t *rapid.T, path string) *scrolls.Inventory {
 }
 
 // needs reports whether a host needs another, directly or through other hosts.
-func needs(p, other *part, all []*part, seen map[*part]bool) bool {
+func needs(p, other *target, all []*target, seen map[*target]bool) bool {
 	seen[p] = true
-	return slices.ContainsFunc(all, func(next *part) bool {
+	return slices.ContainsFunc(all, func(next *target) bool {
 		direct := slices.ContainsFunc(p.Member.Rollout.Needs, func(g string) bool { return slices.Contains(next.Member.Groups, g) })
 		return direct && (next == other || (!seen[next] && needs(next, other, all, seen)))
 	})
@@ -56,15 +56,15 @@ func TestLawAHostComesAfterThoseThatItNeedsAndIsUndoneBeforeThem(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var parts []*part
+		var parts []*target
 		for _, h := range hosts {
-			parts = append(parts, &part{Host: h})
+			parts = append(parts, &target{Host: h})
 		}
 		undoes := rapid.Bool().Draw(t, "undoes")
-		arrange(parts, undoes)
+		assignStages(parts, undoes)
 		for _, p := range parts {
 			for _, other := range parts {
-				waits := needs(p, other, parts, map[*part]bool{}) && !needs(other, p, parts, map[*part]bool{})
+				waits := needs(p, other, parts, map[*target]bool{}) && !needs(other, p, parts, map[*target]bool{})
 				first, then := other, p
 				if undoes {
 					first, then = p, other
@@ -103,12 +103,12 @@ host "none" { after = [] }
 }
 
 func TestABeforeThatHangsFailsItsHost(t *testing.T) {
-	defer func(limit time.Duration) { drainTime = limit }(drainTime)
-	drainTime = 50 * time.Millisecond
+	defer func(limit time.Duration) { hookTimeout = limit }(hookTimeout)
+	hookTimeout = 50 * time.Millisecond
 	f := &Fleet{Command: Command{Quiet: true}}
-	f.board = newBoard(f)
-	p := &part{Host: &Host{Member: &scrolls.Member{Rollout: scrolls.Rollout{Before: [][]string{{"sleep", "60"}}}}}}
-	if f.apply(t.Context(), p); p.begun || !strings.Contains(fmt.Sprint(p.err), "before: run sleep: still running after") {
-		t.Errorf("begun: %v; error: %v", p.begun, p.err)
+	f.progress = newProgressView(f)
+	p := &target{Host: &Host{Member: &scrolls.Member{Rollout: scrolls.Rollout{Before: [][]string{{"sleep", "60"}}}}}}
+	if f.applyHost(t.Context(), p); p.hasStarted || !strings.Contains(fmt.Sprint(p.err), "before: run sleep: still running after") {
+		t.Errorf("begun: %v; error: %v", p.hasStarted, p.err)
 	}
 }

@@ -12,61 +12,62 @@ import (
 
 // Status asks each host for its status, and prints them as one table, one document, or metrics.
 func (f *Fleet) Status(ctx context.Context) (int, error) {
-	defer f.begin()()
-	f.each(ctx, f.parts, nil, func(p *part) {
-		p.command.Flags = []string{"--json"}
-		p.first, p.err = f.order(ctx, p, p.command, Order{}, "looking")
+	defer f.setUp()()
+	f.forEachParallel(ctx, f.targets, nil, func(t *target) {
+		t.command.Flags = []string{"--json"}
+		t.firstOutcome, t.err = f.runRemote(ctx, t, t.command, Order{}, "looking")
 	})
-	if err := f.settleFirst(ctx); err != nil {
+	if err := f.finishFirstPhase(ctx); err != nil {
 		return 0, err
 	}
-	hosts := make([]*status.Host, len(f.parts))
-	for i, p := range f.parts {
-		hosts[i] = f.statusOf(p)
-		hosts[i].Name = p.Name
+	hosts := make([]*status.Host, len(f.targets))
+	for i, t := range f.targets {
+		hosts[i] = f.statusOf(t)
+		hosts[i].Name = t.Name
 	}
-	code := codeDone
+	code := exitOK
 	if slices.ContainsFunc(hosts, func(h *status.Host) bool { return !h.OK }) {
-		code = codePartial
+		code = exitPartial
 	}
 	switch f.Command.Format {
 	case Prometheus:
-		f.sayErrors(f.parts, names)
-		return codeDone, status.Metrics(f.Screen.Out, hosts, true)
+		f.showErrors(f.targets, joinNames)
+		return exitOK, status.Metrics(f.Screen.Out, hosts, true)
 	case JSON:
-		_, err := f.showPassed(ctx)
+		_, err := f.showOutputs(ctx)
 		return code, err
 	}
-	f.sayWarnings(f.parts)
-	return code, status.PrintFleet(f.Screen.Printer(), hosts, f.nextStep)
+	f.showWarnings(f.targets)
+	return code, status.PrintFleet(f.Screen.Printer(), hosts, f.adaptNextStep)
 }
 
-func (f *Fleet) statusOf(p *part) *status.Host {
-	if failures := f.failures(p, true); len(failures) > 0 {
+func (f *Fleet) statusOf(t *target) *status.Host {
+	if failures := f.failures(t, true); len(failures) > 0 {
 		return status.UnreachableHost(failures[0].Cause, cmp.Or(failures[0].Hint, "golem status"))
 	}
 	var h status.Host
-	if err := json.Unmarshal(p.first.output(), &h); err != nil || h.Time.IsZero() {
-		p.err = errNonsense
-		return status.UnreachableHost(p.err.Error(), "")
+	if err := json.Unmarshal(t.firstOutcome.output(), &h); err != nil || h.Time.IsZero() {
+		t.err = errProtocol
+		return status.UnreachableHost(t.err.Error(), "")
 	}
 	return &h
 }
 
-// nextStep words the next step of some hosts for this machine. Of many hosts, it takes the first ones.
-func (f *Fleet) nextStep(next string, hosts []int) string {
-	if rest, isGolem := strings.CutPrefix(next, "golem "); isGolem && len(hosts) == len(f.parts) {
+// adaptNextStep rewrites the hosts' suggested command so that it works from the local machine. If only some hosts are
+// affected, it names the first few.
+func (f *Fleet) adaptNextStep(next string, hosts []int) string {
+	if rest, isGolem := strings.CutPrefix(next, "golem "); isGolem && len(hosts) == len(f.targets) {
 		return "golem " + f.Naming + " " + rest
 	}
-	var parts []*part
+	var targets []*target
 	for _, i := range hosts[:min(len(hosts), status.MaxHostNames)] {
-		parts = append(parts, f.parts[i])
+		targets = append(targets, f.targets[i])
 	}
 	switch program, rest, _ := strings.Cut(next, " "); program {
 	case "golem":
-		return "golem " + f.onFlags(parts) + " " + rest
+		return "golem " + f.hostFlagsFor(targets) + " " + rest
 	case "journalctl", "timedatectl":
 		return "there: " + next
 	}
-	return f.withOn(next, parts...)
+	return f.addOnFlag(next, targets...)
 }

@@ -15,31 +15,32 @@ import (
 	"time"
 )
 
-// The directory of the stored program also has, under these prefixes, what a far end needs for a while. The far end
-// that uses an entry holds its lock, so that the next one can remove what a killed one left.
+// These prefixes name the temporary entries in the directory of the uploaded binary. A remote golem locks the entries
+// that it uses, so that a later one can remove those of a killed process.
 const (
-	filesPrefix   = "files-"   // a directory with the files of a scroll, by their hashes
+	filesPrefix   = "files-"   // a directory with a scroll's files, named by hash
 	outcomePrefix = "outcome-" // the outcome of an order, by its ticket
-	newPrefix     = "new-"     // anything that is not whole yet
+	tempPrefix    = "new-"     // an entry that is still being created
 )
 
 const (
-	keptPrograms = 3         // so that people with different versions do not send theirs each time
-	keptFor      = time.Hour // an outcome that nobody fetched
+	maxStoredPrograms = 3         // so that users with different versions do not upload theirs each time
+	outcomeRetention  = time.Hour // for an outcome that nobody has fetched
 )
 
-// A store is that directory.
+// A store manages the remote golem's files in the directory of its binary.
 type store struct {
-	dir      string
-	files    *os.File // the open directory of this far end's files; nil until one arrives
-	filesDir string
-	arrived  map[string]bool
-	writing  *os.File
-	err      error // of the first file that could not be stored
-	outcomes []string
+	dir           string
+	filesLock     *os.File // filesDir, open and locked; nil until a file arrives
+	filesDir      string
+	receivedFiles map[string]bool
+	currentFile   *os.File
+	err           error // the first error in storing a file
+	outcomePaths  []string
 }
 
-// openStore removes what earlier far ends left. What cannot be removed now is tried again by the next one.
+// openStore removes old binaries and the leftovers of earlier connections. It ignores errors, since the next call tries
+// again.
 func openStore(dir string) *store {
 	entries, _ := os.ReadDir(dir)
 	var programs []fs.FileInfo
@@ -48,27 +49,27 @@ func openStore(dir string) *store {
 		if err != nil {
 			continue
 		}
-		name, old := entry.Name(), time.Since(info.ModTime()) > keptFor
+		name, old := entry.Name(), time.Since(info.ModTime()) > outcomeRetention
 		switch {
 		case strings.HasPrefix(name, programPrefix):
 			programs = append(programs, info)
-		case strings.HasPrefix(name, filesPrefix), old && (strings.HasPrefix(name, outcomePrefix) || strings.HasPrefix(name, newPrefix)):
-			removeUnused(filepath.Join(dir, name))
+		case strings.HasPrefix(name, filesPrefix), old && (strings.HasPrefix(name, outcomePrefix) || strings.HasPrefix(name, tempPrefix)):
+			removeIfUnlocked(filepath.Join(dir, name))
 		}
 	}
 	slices.SortFunc(programs, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 	self, _ := os.Executable()
-	for _, old := range programs[min(len(programs), keptPrograms):] {
+	for _, old := range programs[min(len(programs), maxStoredPrograms):] {
 		if old.Name() != filepath.Base(self) {
 			os.Remove(filepath.Join(dir, old.Name()))
 		}
 	}
-	return &store{dir: dir, arrived: map[string]bool{}}
+	return &store{dir: dir, receivedFiles: map[string]bool{}}
 }
 
 func tryLock(f *os.File) error { return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }
 
-func removeUnused(path string) {
+func removeIfUnlocked(path string) {
 	if f, err := os.Open(path); err == nil {
 		if tryLock(f) == nil {
 			os.RemoveAll(path)
@@ -77,18 +78,19 @@ func removeUnused(path string) {
 	}
 }
 
-// makeFilesDir makes the directory under its name only once it is locked.
+// makeFilesDir creates the directory for uploads. It locks the directory before giving it its final name, so that
+// another process cannot remove it as unused.
 func (s *store) makeFilesDir() error {
-	fresh, err := os.MkdirTemp(s.dir, newPrefix)
+	fresh, err := os.MkdirTemp(s.dir, tempPrefix)
 	if err != nil {
 		return err
 	}
 	s.filesDir = fresh
-	if s.files, err = os.Open(fresh); err != nil {
+	if s.filesLock, err = os.Open(fresh); err != nil {
 		return err
 	}
-	name := filepath.Join(s.dir, filesPrefix+strings.TrimPrefix(filepath.Base(fresh), newPrefix))
-	if err = tryLock(s.files); err == nil {
+	name := filepath.Join(s.dir, filesPrefix+strings.TrimPrefix(filepath.Base(fresh), tempPrefix))
+	if err = tryLock(s.filesLock); err == nil {
 		err = os.Rename(fresh, name)
 	}
 	if err == nil {
@@ -98,25 +100,25 @@ func (s *store) makeFilesDir() error {
 }
 
 func (s *store) beginFile(hash string) {
-	if s.endFiles() == nil && s.files == nil {
+	if s.finishUploads() == nil && s.filesLock == nil {
 		s.err = s.makeFilesDir()
 	}
 	if s.err == nil {
-		s.arrived[hash] = true
-		s.writing, s.err = os.OpenFile(s.locate(hash), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+		s.receivedFiles[hash] = true
+		s.currentFile, s.err = os.OpenFile(s.pathOf(hash), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	}
 }
 
 func (s *store) writeFile(data []byte) {
 	if s.err == nil {
-		_, s.err = s.writing.Write(data)
+		_, s.err = s.currentFile.Write(data)
 	}
 }
 
-// endFiles returns an error unless all files that arrived are stored.
-func (s *store) endFiles() error {
-	if s.writing != nil {
-		s.err, s.writing = errors.Join(s.err, s.writing.Close()), nil
+// finishUploads closes the current file, and returns an error if any received file could not be stored.
+func (s *store) finishUploads() error {
+	if s.currentFile != nil {
+		s.err, s.currentFile = errors.Join(s.err, s.currentFile.Close()), nil
 	}
 	if at, ok := errors.AsType[*fs.PathError](s.err); ok {
 		return fmt.Errorf("store the scroll's files in %s: %w", s.dir, at.Err)
@@ -124,32 +126,32 @@ func (s *store) endFiles() error {
 	return s.err
 }
 
-// locate returns the path of a file by its hash; "" if it was not sent, because the journal has it.
-func (s *store) locate(hash string) string {
-	if !s.arrived[hash] {
+// pathOf returns the path of a file by its hash; "" if it was not sent, because the journal has it.
+func (s *store) pathOf(hash string) string {
+	if !s.receivedFiles[hash] {
 		return ""
 	}
 	return filepath.Join(s.filesDir, filepath.Base(hash))
 }
 
-// planName stands for a plan file, where the scroll's files have their hashes.
-const planName = "plan"
+// planFileName is the name of the plan file among the uploads, which are otherwise named by hash.
+const planFileName = "plan"
 
 // planFile returns the path of the plan file that was sent, or is to be written.
 func (s *store) planFile() (string, error) {
-	if s.files == nil {
+	if s.filesLock == nil {
 		if err := s.makeFilesDir(); err != nil {
 			return "", fmt.Errorf("store the plan in %s: %w", s.dir, err)
 		}
 	}
-	return filepath.Abs(filepath.Join(s.filesDir, planName))
+	return filepath.Abs(filepath.Join(s.filesDir, planFileName))
 }
 
 // close removes the scroll's files.
 func (s *store) close() {
 	if s.filesDir != "" {
 		os.RemoveAll(s.filesDir)
-		s.files.Close()
+		s.filesLock.Close()
 	}
 }
 
@@ -157,7 +159,8 @@ func (s *store) outcomePath(ticket string) string {
 	return filepath.Join(s.dir, outcomePrefix+filepath.Base(ticket))
 }
 
-// reserveOutcome marks an order as running, until keep has its outcome. It is a spare copy: on a full disk the run goes on without.
+// reserveOutcome creates and locks the outcome file of a ticket; keep writes and unlocks it. The file matters only if
+// the connection is lost, so errors like a full disk are ignored.
 func (s *store) reserveOutcome(ticket string) (keep func(*Outcome)) {
 	if ticket == "" {
 		return func(*Outcome) {}
@@ -166,7 +169,7 @@ func (s *store) reserveOutcome(ticket string) (keep func(*Outcome)) {
 	if err != nil {
 		return func(*Outcome) {}
 	}
-	s.outcomes = append(s.outcomes, f.Name())
+	s.outcomePaths = append(s.outcomePaths, f.Name())
 	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_EX)
 	return func(o *Outcome) {
 		_ = json.NewEncoder(f).Encode(o)
@@ -174,7 +177,8 @@ func (s *store) reserveOutcome(ticket string) (keep func(*Outcome)) {
 	}
 }
 
-// awaitOutcome waits for the end of another far end's order. It returns nil if that one died, or never got the order.
+// awaitOutcome waits for another process to finish the order with the given ticket. It returns nil if that process died
+// or never received the order.
 func (s *store) awaitOutcome(ctx context.Context, ticket string, gone <-chan struct{}) *Outcome {
 	f, err := os.Open(s.outcomePath(ticket))
 	if err != nil {
@@ -183,25 +187,25 @@ func (s *store) awaitOutcome(ctx context.Context, ticket string, gone <-chan str
 	defer f.Close()
 	for errors.Is(tryLock(f), syscall.EWOULDBLOCK) {
 		select {
-		case <-time.After(activityEvery):
+		case <-time.After(activityInterval):
 		case <-ctx.Done():
 			return nil
 		case <-gone:
 			return nil
 		}
 	}
-	s.outcomes = append(s.outcomes, f.Name())
+	s.outcomePaths = append(s.outcomePaths, f.Name())
 	var o Outcome
-	if json.NewDecoder(io.LimitReader(f, maxFrame)).Decode(&o) != nil {
+	if json.NewDecoder(io.LimitReader(f, maxFrameSize)).Decode(&o) != nil {
 		return nil
 	}
 	return &o
 }
 
-// dropOutcomes removes the outcomes that have arrived.
-func (s *store) dropOutcomes() {
-	for _, path := range s.outcomes {
+// removeOutcomes deletes the outcome files, once the local golem has received their content.
+func (s *store) removeOutcomes() {
+	for _, path := range s.outcomePaths {
 		os.Remove(path)
 	}
-	s.outcomes = nil
+	s.outcomePaths = nil
 }

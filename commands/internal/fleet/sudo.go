@@ -7,8 +7,8 @@ import (
 	"golem/reconcilers/port"
 )
 
-// A sudoTrial lets one host try the password before the others get it. Each wrong attempt counts against an account that
-// is kept centrally, so a password that the first host refuses is not sent again.
+// A sudoTrial tests the password on one host before the others get it. A rejected password is not sent again, because
+// repeated failures could lock a centrally managed account.
 type sudoTrial struct {
 	logins sync.Map // the *firstLogin of each *Host
 
@@ -17,32 +17,32 @@ type sudoTrial struct {
 	refusedBy *Host
 }
 
-// A firstLogin is over when its host has passed sudo, or has failed.
+// A firstLogin signals when a host's first login has passed sudo or has failed.
 type firstLogin struct {
-	over chan struct{}
-	end  func()
+	done     chan struct{}
+	markDone func()
 }
 
-// expect registers the first login of h. Later hosts do not send sudo's password until end is called.
+// registerLogin registers the first login of h. Later hosts do not send sudo's password until end is called.
 // All calls for one host return the same end, which may be called more than once.
-func (t *sudoTrial) expect(h *Host) (end func()) {
+func (t *sudoTrial) registerLogin(h *Host) (end func()) {
 	over := make(chan struct{})
-	login, _ := t.logins.LoadOrStore(h, &firstLogin{over: over, end: sync.OnceFunc(func() { close(over) })})
-	return login.(*firstLogin).end
+	login, _ := t.logins.LoadOrStore(h, &firstLogin{done: over, markDone: sync.OnceFunc(func() { close(over) })})
+	return login.(*firstLogin).markDone
 }
 
 // answerSudo gives sudo the password if it asks.
 func (f *Fleet) answerSudo(ctx context.Context, h *Host, c *conn) {
-	defer f.trial.expect(h)()
+	defer f.sudoTrial.registerLogin(h)()
 	select {
-	case <-c.ended:
+	case <-c.exited:
 		return
-	case <-c.greeted:
+	case <-c.scriptStarted:
 		return
-	case <-c.said.prompts:
+	case <-c.stderr.prompts:
 	}
-	c.reached.Store(true)
-	c.silence.Stop() // a person may take long
+	c.isLoggedIn.Store(true)
+	c.idleTimer.Stop() // the user may take a while to type the password
 	if err := f.sendPassword(ctx, h, c); err != nil {
 		c.abort(err)
 	}
@@ -54,7 +54,7 @@ func (f *Fleet) sendPassword(ctx context.Context, h *Host, c *conn) error {
 	if err != nil {
 		return err
 	}
-	t := &f.trial
+	t := &f.sudoTrial
 	t.mu.Lock()
 	isTrial, refusedBy := !t.accepted, t.refusedBy
 	if isTrial {
@@ -66,17 +66,17 @@ func (f *Fleet) sendPassword(ctx context.Context, h *Host, c *conn) error {
 	if refusedBy != nil {
 		return port.WithHint("sudo on "+refusedBy.Name+" refused the password, so golem did not send it again", hint)
 	}
-	c.silence.Reset(loginTime)
+	c.idleTimer.Reset(loginTimeout)
 	if err := c.write([]byte(password + "\n")); err != nil {
 		return err
 	}
 	select {
-	case <-c.ended:
-	case <-c.greeted:
+	case <-c.exited:
+	case <-c.scriptStarted:
 		if isTrial {
 			t.accepted = true
 		}
-	case <-c.said.prompts: // it asks again
+	case <-c.stderr.prompts: // a second prompt means that the password was wrong
 		if isTrial {
 			t.refusedBy = h
 		}
@@ -85,23 +85,23 @@ func (f *Fleet) sendPassword(ctx context.Context, h *Host, c *conn) error {
 	return nil
 }
 
-// awaitEarlierLogins waits for the hosts that stand before this one, so that the first host in the order has the trial.
-// It ends early when the trial is over.
+// awaitEarlierLogins waits for the hosts listed before h, so that the first host in order tests the password. It
+// returns early once the password is accepted or rejected.
 func (f *Fleet) awaitEarlierLogins(h *Host, own *conn) {
 	for _, earlier := range f.Hosts {
-		if earlier == h || f.trial.isOver() {
+		if earlier == h || f.sudoTrial.isDecided() {
 			return
 		}
-		if login, logsIn := f.trial.logins.Load(earlier); logsIn && earlier.Sudo {
+		if login, logsIn := f.sudoTrial.logins.Load(earlier); logsIn && earlier.Sudo {
 			select {
-			case <-login.(*firstLogin).over:
-			case <-own.ended:
+			case <-login.(*firstLogin).done:
+			case <-own.exited:
 			}
 		}
 	}
 }
 
-func (t *sudoTrial) isOver() bool {
+func (t *sudoTrial) isDecided() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.accepted || t.refusedBy != nil

@@ -8,9 +8,9 @@ import (
 func TestAHostThatHasNotStartedSSHKeepsItsPlaceForSudosPassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := &Host{Sudo: true}, &Host{Sudo: true}
-		f := &Fleet{Hosts: []*Host{first, second}, Parallel: 2, board: &board{}}
+		f := &Fleet{Hosts: []*Host{first, second}, Parallel: 2, progress: &progressView{}}
 		overtook := make(chan struct{}, 1)
-		f.each(t.Context(), []*part{{Host: first}, {Host: second}}, nil, func(p *part) {
+		f.forEachParallel(t.Context(), []*target{{Host: first}, {Host: second}}, nil, func(p *target) {
 			if p.Host == second {
 				f.awaitEarlierLogins(second, &conn{})
 				overtook <- struct{}{}

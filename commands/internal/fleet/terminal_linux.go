@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A terminal is the far end's stand-in for the user's.
+// A terminal is the remote pseudo-terminal that mirrors the user's terminal.
 type terminal struct {
 	master, slave *os.File
-	fd            int // the master's; File.Fd would make its reads block
+	fd            int // master's descriptor; calling File.Fd would switch it to blocking mode
 }
 
 func openTerminal(size Size) (*terminal, error) {
@@ -42,10 +42,10 @@ func (t *terminal) resize(size Size) error {
 	return unix.IoctlSetWinsize(t.fd, unix.TIOCSWINSZ, &unix.Winsize{Col: uint16(size.Columns), Row: uint16(size.Rows)})
 }
 
-// take passes on keys or a new size, and reports whether the keys interrupt golem. The terminal is no session's own, so
-// the kernel sends no signal for either.
-func (t *terminal) take(f frame) (interrupts bool) {
-	if f.kind == frameSize {
+// handleFrame forwards keystrokes or a new size, and reports whether the keys include Ctrl-C. The pty is not a
+// controlling terminal, so the kernel sends no signal for either.
+func (t *terminal) handleFrame(f frame) (interrupts bool) {
+	if f.kind == frameResize {
 		var size Size
 		if json.Unmarshal(f.body, &size) == nil && t.resize(size) == nil {
 			_ = unix.Kill(os.Getpid(), unix.SIGWINCH)

@@ -7,9 +7,9 @@ import (
 	"os"
 )
 
-// A terminal is the far end's, and that runs only on Linux.
+// A terminal is a stub, because the remote golem runs only on Linux.
 type terminal struct{ master, slave *os.File }
 
 func openTerminal(Size) (*terminal, error) { return nil, errors.ErrUnsupported }
 
-func (*terminal) take(frame) bool { return false }
+func (*terminal) handleFrame(frame) bool { return false }

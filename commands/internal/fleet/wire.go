@@ -15,59 +15,59 @@ import (
 	"golem/state"
 )
 
-// Both ends are one build of golem, so the format has no version. A frame is a byte with its kind, four bytes with the
-// length, and that many bytes.
+// A frame is one message on the wire: a kind byte, a four-byte length, and the body. Both sides run the same build of
+// golem, so the format has no version.
 type frame struct {
 	kind byte
 	body []byte
 }
 
-// The kinds of frames.
+// The kinds of frames. The local golem sends the lowercase ones, and the remote golem the uppercase ones.
 const (
-	framePing = 'p' // both ways: the sender lives
+	framePing = 'p' // keepalive, in both directions
 
-	frameRequest   = 'q' // a request, as JSON
-	frameFile      = 'f' // the hash of a file, whose bytes follow in frameBytes
-	frameBytes     = 'b'
-	frameInterrupt = 'i'
-	frameKeys      = 'k' // typed at the terminal
-	frameSize      = 'w' // the terminal's new Size, as JSON
-	frameInput     = 'n' // a chunk of standard input, for a frameWant; empty at its end
-	frameBye       = 'x' // every answer has arrived
+	frameRequest    = 'q' // a request, as JSON
+	frameFileStart  = 'f' // the hash of a file, whose content follows in frameFileData
+	frameFileData   = 'b'
+	frameInterrupt  = 'i'
+	frameKeystrokes = 'k' // input from the user's terminal
+	frameResize     = 'w' // the terminal's new Size, as JSON
+	frameInput      = 'n' // a chunk of standard input, sent on request; empty at EOF
+	frameBye        = 'x' // all responses were received
 
-	frameAnswer   = 'A' // an answer, as JSON
-	frameOutput   = 'O' // standard output, for Order.Stream
-	frameWant     = 'W' // send the next frameInput
-	frameSaved    = 'S' // a chunk of the plan file, for Order.Save
-	frameLog      = 'L' // a line about an event
-	frameActivity = 'D' // what the run is doing now
+	frameResponse     = 'A' // a response, as JSON
+	frameOutput       = 'O' // standard output, for Order.Stream
+	frameInputRequest = 'W' // asks for the next frameInput
+	framePlanFile     = 'S' // a chunk of the plan file, for Order.Save
+	frameLog          = 'L' // a log line
+	frameActivity     = 'D' // the run's current activity
 )
 
 const (
-	maxFrame  = 128 << 20
-	chunkSize = 64 << 10
+	maxFrameSize = 128 << 20
+	chunkSize    = 64 << 10
 )
 
-// These limit how long one end waits for the other. Tests shorten them.
+// The timing of a connection. These are variables so that tests can shorten them.
 var (
-	pingEvery   = 5 * time.Second
-	silenceTime = 30 * time.Second
-	loginTime   = time.Minute
-	lingerTime  = 2 * time.Second // for ssh to end after the last frame
+	pingInterval    = 5 * time.Second
+	idleTimeout     = 30 * time.Second
+	loginTimeout    = time.Minute
+	exitGracePeriod = 2 * time.Second // for ssh to end after the last frame
 )
 
 var (
-	errNonsense = errors.New("it answers what no golem would")
-	errEndless  = errors.New("its answer is too long, or has no end")
-	errSilent   = errors.New("the connection went silent")
+	errProtocol        = errors.New("it answers what no golem would")
+	errResponseTooLong = errors.New("its answer is too long, or has no end")
+	errIdleTimeout     = errors.New("the connection went silent")
 )
 
-func (f frame) bytes() []byte {
+func (f frame) encode() []byte {
 	b := append(make([]byte, 0, 5+len(f.body)), f.kind)
 	return append(binary.BigEndian.AppendUint32(b, uint32(len(f.body))), f.body...)
 }
 
-// readFrame takes memory for the bytes that arrive, not for those that a length announces.
+// readFrame reads one frame. It allocates as bytes arrive, so that a false length cannot exhaust memory.
 func readFrame(r *bufio.Reader) (frame, error) {
 	var head [5]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -75,17 +75,17 @@ func readFrame(r *bufio.Reader) (frame, error) {
 	}
 	size := binary.BigEndian.Uint32(head[1:])
 	if !bytes.ContainsRune([]byte("pqfbikwnxAOWSLD"), rune(head[0])) {
-		return frame{}, errNonsense
+		return frame{}, errProtocol
 	}
-	if size > maxFrame {
-		return frame{}, errEndless
+	if size > maxFrameSize {
+		return frame{}, errResponseTooLong
 	}
 	var body bytes.Buffer
 	_, err := io.CopyN(&body, r, int64(size))
 	return frame{head[0], body.Bytes()}, err
 }
 
-// A request asks the far end for one thing.
+// A request is one query or one command for the remote golem.
 type request struct {
 	// Args is the command line. Its flags name the host's root and journal.
 	Args []scrolls.ExactText `json:",omitempty"`
@@ -93,30 +93,30 @@ type request struct {
 	Facts  bool               `json:",omitempty"`
 	Disk   *scrolls.DiskQuery `json:",omitempty"`
 	Data   *dataQuery         `json:",omitempty"`
-	Lacks  []string           `json:",omitempty"` // which of these files, by hash, must be sent
-	Runs   *string            `json:",omitempty"` // of the scroll of this name; "" for all
-	Commit *string            `json:",omitempty"` // that was last applied, of the scroll of this name
-	Clones bool               `json:",omitempty"` // the AppliedClones
-	Reboot bool               `json:",omitempty"` // how far the last reboot is
-	Fetch  string             `json:",omitempty"` // the outcome of an earlier order, by its ticket
+	Lacks  []string           `json:",omitempty"` // asks which of these files, by hash, must be uploaded
+	Runs   *string            `json:",omitempty"` // asks for the past runs of the named scroll; "" means all
+	Commit *string            `json:",omitempty"` // asks for the last applied commit of the named scroll
+	Clones bool               `json:",omitempty"` // asks for the AppliedClones
+	Reboot bool               `json:",omitempty"` // asks for the progress of the last reboot
+	Fetch  string             `json:",omitempty"` // asks for the outcome of an earlier order, by its ticket
 	Order  *Order             `json:",omitempty"`
-	// Scroll is the packed scroll of this order and all later ones.
+	// Scroll is the encoded scroll for this and all later commands on the connection.
 	Scroll json.RawMessage `json:",omitempty"`
 }
 
-// A dataQuery is a data block to read.
+// A dataQuery asks the host to evaluate a data block.
 type dataQuery struct {
 	Stored json.RawMessage
 	Label  string
 }
 
-// An answer has the fields that its request asked for.
-type answer struct {
-	Failed *Outcome `json:",omitempty"` // the request itself
+// A response answers a request. Only the requested fields are set.
+type response struct {
+	Failed *Outcome `json:",omitempty"` // set if the request itself failed
 	Error  string   `json:",omitempty"` // why a file or data could not be read
 
 	Facts   map[string]any        `json:",omitempty"`
-	Policy  scrolls.ExactText     `json:",omitempty"` // the path of golem.hcl; Disk has the file
+	Policy  scrolls.ExactText     `json:",omitempty"` // the path of golem.hcl, whose content is in Disk
 	Disk    scrolls.DiskAnswer    `json:",omitzero"`
 	Values  map[string]string     `json:",omitempty"`
 	Lacks   []string              `json:",omitempty"`
@@ -127,85 +127,87 @@ type answer struct {
 	Outcome *Outcome              `json:",omitempty"`
 }
 
-// An Order says how the far end runs a command line.
+// An Order holds the options with which the remote golem runs a command.
 type Order struct {
 	Origin   state.Origin
 	Clone    Clone `json:",omitzero"`
 	Assigned bool  `json:",omitempty"` // the inventory names the scroll for this host
-	// Hold ends a run when it has a plan, and Shown is what such a run returned: this one applies only that plan.
+	// Hold stops the run after planning. Shown is the Outcome.Shown of such a run, and restricts this run to that plan.
 	Hold  bool            `json:",omitempty"`
 	Shown json.RawMessage `json:",omitempty"`
-	// Ticket is the name under which the host keeps the outcome until it has arrived; "" if it need not.
+	// Ticket, if set, is an ID under which the host stores the outcome, so that it survives a lost connection.
 	Ticket string `json:",omitempty"`
-	// Save has the host send the plan file that --out writes. Saved is the user's name for a plan file that was sent, which
-	// is the command's argument. Sources is the digest of the files that the plan's scroll is made of; "" if they are gone.
+	// Save asks for the plan file that --out writes. Saved is the local name of an uploaded plan file, which becomes
+	// the command's argument. Sources is the digest of the scroll's files, or "" if they are missing.
 	Save    bool   `json:",omitempty"`
 	Saved   string `json:",omitempty"`
 	Sources string `json:",omitempty"`
-	// Piped gives the command this machine's standard input.
+	// Piped forwards the local standard input to the command.
 	Piped bool `json:",omitempty"`
 
-	CanAsk  bool // a person can approve the plan
-	Watched bool // a person sees a failure, so on_failure need not run
+	CanAsk  bool // a user is present to approve the plan
+	Watched bool // a user sees any failure, so on_failure need not run
 	Color   bool
 	Columns int
 	Log     bool // send a line for each event
 	Live    bool // send the activities
-	Stream  bool // send standard output as it comes
+	Stream  bool // stream standard output instead of collecting it
 	// Terminal gives the command a terminal of this size, of the type Term. It implies Stream.
 	Terminal *Size  `json:",omitempty"`
 	Term     string `json:",omitempty"`
 }
 
-// A Size is that of a terminal.
+// A Size is the size of a terminal.
 type Size struct{ Columns, Rows int }
 
-// An Outcome is how a command ended on a host.
+// An Outcome is the result of a command on a host.
 type Outcome struct {
 	Code           int
 	Faults         []Fault `json:",omitempty"`
 	Stdout, Stderr []byte  `json:",omitempty"`
-	// Held says that the run has changes, and waits for approval. Shown is for the Order that applies them.
+	// Held is true if the run has changes and stopped for approval. Pass Shown in the Order that applies them.
 	Held  bool            `json:",omitempty"`
 	Shown json.RawMessage `json:",omitempty"`
-	// Run sums up the report or the held plan; nil if there is neither.
+	// Run summarizes the report, or the plan that awaits approval. It is nil if there is neither.
 	Run     *apply.HostRun `json:",omitempty"`
-	Ran     bool           `json:",omitempty"` // it began to apply its plan
-	Undone  bool           `json:",omitempty"` // Run.Undone, which its JSON lacks
-	Pending bool           `json:",omitempty"` // it is rolled back unless it is confirmed
-	Reboots *plan.Reboots  `json:",omitempty"` // of the held plan, or of a run whose reboot is due
-	// Packages are those that the held plan of an upgrade changes, and RebootLikely says that one of them may need a reboot.
+	Ran     bool           `json:",omitempty"` // the run started to apply its plan
+	Undone  bool           `json:",omitempty"` // a copy of Run.Undone, which Run's JSON omits
+	Pending bool           `json:",omitempty"` // the run is rolled back unless it is confirmed
+	Reboots *plan.Reboots  `json:",omitempty"` // set if the plan includes a reboot, or the finished run needs one
+	// Packages lists the packages that a planned upgrade changes. RebootLikely is true if one of them may need a
+	// reboot.
 	Packages     []string `json:",omitempty"`
 	RebootLikely bool     `json:",omitempty"`
-	// LacksSources says that an upgrade is done without some sources. The rollout goes on, and exits 3.
+	// LacksSources is true if an upgrade succeeded although some apt sources failed. The rollout continues, and exits
+	// 3.
 	LacksSources bool `json:",omitempty"`
 
-	Paused   *plan.Pause `json:",omitempty"` // that refused the run, or that its held plan shows
-	Hostname string      `json:",omitempty"` // as its output has it
+	Paused   *plan.Pause `json:",omitempty"` // the pause that blocked the run, or that its plan shows
+	Hostname string      `json:",omitempty"` // the name that appears in the output
 	User     bool        `json:",omitempty"` // golem did not run as root
 }
 
 // A Fault is one error of a command, redacted by the host.
 type Fault struct {
 	Text, Hint string
-	Usage      bool `json:",omitempty"` // the command line is wrong, on any host
-	// Mistakes are at places in the scroll, whose text the host does not have.
+	Usage      bool `json:",omitempty"` // the command line is invalid, regardless of the host
+	// Mistakes holds diagnostics without source snippets, because the host does not have the scroll's text.
 	Mistakes []scrolls.Told       `json:",omitempty"`
-	Sources  []scrolls.SourceText `json:",omitempty"` // of mistakes in the host's own files
+	Sources  []scrolls.SourceText `json:",omitempty"` // source text for diagnostics in the host's own files
 }
 
 // The exit codes of a command, as docs/commands.md lists them.
 const (
-	codeDone        = 0
-	codeError       = 1
-	codeChanges     = 2
-	codePartial     = 3
-	codeLocked      = 4
-	codeStale       = 5
-	codeInterrupted = 130
+	exitOK          = 0
+	exitError       = 1
+	exitChanges     = 2
+	exitPartial     = 3
+	exitLocked      = 4
+	exitStale       = 5
+	exitInterrupted = 130
 )
 
-func exact(texts []string) []scrolls.ExactText {
+func toExactTexts(texts []string) []scrolls.ExactText {
 	all := make([]scrolls.ExactText, len(texts))
 	for i, text := range texts {
 		all[i] = scrolls.ExactText(text)
