@@ -173,7 +173,7 @@ func (f *Fleet) forEachParallel(ctx context.Context, targets []*target, mayStart
 	slots := make(chan struct{}, f.Parallel)
 	for _, t := range targets {
 		slots <- struct{}{}
-		if ctx.Err() != nil || mayStart != nil && !mayStart(t) {
+		if ctx.Err() != nil || (mayStart != nil && !mayStart(t)) {
 			<-slots
 			continue
 		}
@@ -220,8 +220,8 @@ func (f *Fleet) reconnect(ctx context.Context, t *target, within time.Duration) 
 	for try := 0; ; try++ {
 		t.conn, err = f.login(ctx, t.Host, true)
 		// A refused key stays refused, and more tries would get the user banned.
-		if !errors.As(err, new(unreachableError)) || strings.Contains(err.Error(), "Permission denied") ||
-			try == len(reconnectDelays) || time.Until(deadline) < reconnectDelays[try] {
+		isTemporary := errors.As(err, new(unreachableError)) && !strings.Contains(err.Error(), "Permission denied")
+		if !isTemporary || try == len(reconnectDelays) || time.Until(deadline) < reconnectDelays[try] {
 			return err
 		}
 		select {

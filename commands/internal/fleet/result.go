@@ -41,7 +41,8 @@ func (t *target) wasSkipped() bool {
 		return errors.Is(t.err, context.Canceled)
 	}
 	o := t.lastOutcome()
-	return t.hasPendingPlan() || o == nil && !t.isUnaffected || o != nil && o.Code == exitInterrupted && !o.Ran
+	wasInterruptedEarly := o != nil && o.Code == exitInterrupted && !o.Ran
+	return t.hasPendingPlan() || (o == nil && !t.isUnaffected) || wasInterruptedEarly
 }
 
 func (t *target) hasFailed() bool {
@@ -174,7 +175,7 @@ func (f *Fleet) commonLocalError() error {
 		} else if o != nil && len(o.Faults) == 1 && o.Faults[0].Usage {
 			own = f.faultToError(o.Faults[0], false)
 		}
-		if own == nil || common != nil && common.Error() != own.Error() {
+		if own == nil || (common != nil && common.Error() != own.Error()) {
 			return nil
 		}
 		common = own
@@ -197,7 +198,7 @@ func (f *Fleet) summarizeHost(t *target, withDiagnostics bool) apply.HostRun {
 		run = *o.Run
 		run.Undone = o.Undone && t.rollbackOutcome == nil
 	}
-	ran := t.applyOutcome != nil && t.applyOutcome.Ran || t.applyOutcome == nil && t.firstOutcome != nil && t.firstOutcome.Ran
+	ran := o != nil && o.Ran
 	if !ran && f.Command.Words[0] != "plan" {
 		run.Changes, run.Elapsed, run.Failures = 0, 0, nil
 	}

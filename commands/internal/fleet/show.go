@@ -200,7 +200,7 @@ func (f *Fleet) showResults() {
 	}
 	leftOut := func(t *target) bool { return t.hasFailed() && !t.hasStarted && len(t.firstOutcome.output()) == 0 }
 	idle := func(t *target) bool { return !t.hasStarted && !t.hasFailed() && !t.wasSkipped() }
-	if len(f.filterTargets(leftOut)) == len(f.targets) || f.Command.Quiet && len(f.filterTargets(idle)) == len(f.targets) {
+	if len(f.filterTargets(leftOut)) == len(f.targets) || (f.Command.Quiet && len(f.filterTargets(idle)) == len(f.targets)) {
 		return
 	}
 	out := f.Screen.Printer()
@@ -295,7 +295,8 @@ func (f *Fleet) showJSON() error {
 		}
 		r := t.rolloutConfig()
 		h.Drained, h.Needs, h.Before, h.After = t.isDrained.Load(), r.Needs, r.Before, r.After
-		if planning || t.firstOutcome != nil && t.firstOutcome.Held && t.applyOutcome.jsonOutput() == nil {
+		hasOnlyPlan := t.firstOutcome != nil && t.firstOutcome.Held && t.applyOutcome.jsonOutput() == nil
+		if planning || hasOnlyPlan {
 			h.Plan = t.firstOutcome.jsonOutput()
 		} else if o := t.lastOutcome(); o != nil && o.Run != nil {
 			h.Report = t.lastOutcome().jsonOutput()

@@ -107,7 +107,8 @@ func newestRun(pasts []*apply.PastRuns) []*apply.PastRun {
 		for i := 0; past != nil && i < len(past.Undoable); i++ {
 			r := &past.Undoable[i]
 			// If a run changed nothing on this host, only the other hosts know whether it was rolled back.
-			if (r.Changed || !slices.Contains(undone, r.Origin.Run)) && (newest == nil || startTime(r).After(startTime(newest))) {
+			isInEffect := r.Changed || !slices.Contains(undone, r.Origin.Run)
+			if isInEffect && (newest == nil || startTime(r).After(startTime(newest))) {
 				newest = r
 			}
 		}
@@ -119,7 +120,7 @@ func newestRun(pasts []*apply.PastRuns) []*apply.PastRun {
 	changed := false
 	for h, past := range pasts {
 		for i := 0; past != nil && i < len(past.Undoable); i++ {
-			if r := &past.Undoable[i]; r == newest || r.Origin.Run != "" && r.Origin.Run == newest.Origin.Run {
+			if r := &past.Undoable[i]; r == newest || (r.Origin.Run != "" && r.Origin.Run == newest.Origin.Run) {
 				runs[h], changed = r, changed || r.Changed
 			}
 		}
