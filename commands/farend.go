@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -93,7 +92,7 @@ func (a *app) faults(err error) (all []fleet.Fault) {
 	}
 	hide := a.redactor()
 	fault := fleet.Fault{Text: hide.RedactMessage(err.Error()), Hint: hide.RedactMessage(port.HintOf(err))}
-	fault.Usage = strings.HasSuffix(fault.Hint, usageHint)
+	fault.Usage = errors.As(err, new(*usageError))
 	if mistakes, ok := errors.AsType[*scrolls.Diagnostics](err); ok {
 		fault.Mistakes = mistakes.Told()
 		for name, file := range mistakes.Files { // the host's own golem.hcl

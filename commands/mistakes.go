@@ -14,17 +14,22 @@ import (
 	"golem/state"
 )
 
-// usageHint ends the hint of a mistake in the command line.
-const usageHint = " --help lists what there is"
+// A usageError reports an invalid command line.
+type usageError struct{ Command, Message string }
+
+func (e *usageError) Error() string { return e.Message }
+
+// Hint points to the command's help.
+func (e *usageError) Hint() string { return e.Command + " --help lists what there is" }
 
 // misuse is the error for a command line that a command does not understand.
-func misuse(c *cli.Command, format string, args ...any) *port.HintedError {
+func misuse(c *cli.Command, format string, args ...any) *usageError {
 	name := c.FullName()
 	what := fmt.Sprintf(format, args...)
 	if name != "golem" {
 		what = strings.TrimPrefix(name, "golem ") + ": " + what
 	}
-	return port.WithHint(what, name+usageHint)
+	return &usageError{Command: name, Message: what}
 }
 
 // elsewhere has commands of other tools, mostly terraform's, and what golem has for them.
@@ -84,8 +89,7 @@ func otherFlags() map[string]string {
 func unknownCommand(c *cli.Command, name string) error {
 	err := misuse(c, "there is no command %q", name)
 	if way := elsewhere()[c.FullName()+" "+name]; way != "" {
-		err.Next = way
-		return err
+		return port.WithHint(err.Message, way)
 	}
 	var known []string
 	for _, sub := range c.Commands {
@@ -119,8 +123,7 @@ func misusedFlag(c *cli.Command, wrong error) error {
 		}
 		err := misuse(c, "there is no flag %s%s", dashes, name)
 		if way := otherFlags()[name]; way != "" {
-			err.Next = way
-			return err
+			return port.WithHint(err.Message, way)
 		}
 		var known []string
 		for _, f := range slices.Concat(c.Flags, c.Root().Flags) {

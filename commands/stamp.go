@@ -61,7 +61,7 @@ func (s *session) countsAsRun(failed error) bool {
 		return s.choice() == nil
 	case s.undoes():
 		return false
-	case errors.Is(failed, fleet.ErrHeld), strings.HasSuffix(port.HintOf(failed), usageHint):
+	case errors.Is(failed, fleet.ErrHeld), errors.As(failed, new(*usageError)):
 		return false
 	case s.job != nil && errors.As(failed, new(*oldCheckoutError)): // the other machine is behind, and not this host
 		return false
