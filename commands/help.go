@@ -12,28 +12,52 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"golem/commands/internal/command"
+	"golem/commands/internal/display"
 	"golem/commands/internal/help"
+	"golem/commands/internal/ui"
 	"golem/docs"
 	"golem/plan"
 	"golem/reconcilers/port"
 	"golem/scrolls"
+	"golem/scrolls/pattern"
 	"golem/state"
 )
 
-func (a *app) completionCommand() *cli.Command {
-	return &cli.Command{
+// Help shows a flag without the library's note that it may be repeated, and only where it has a meaning.
+func init() {
+	cli.HelpPrinter = help.Print
+	describe, repeated := cli.FlagStringer, pattern.Of(` \[ --[^\]]* \]`)
+	cli.FlagStringer = func(f cli.Flag) string { return repeated().ReplaceAllString(describe(f), "") }
+}
+
+func (a *app) versionCommand() *command.Spec {
+	return &command.Spec{
+		Name: "version", Usage: "say which golem this is", Flags: []cli.Flag{command.JSONFlag()},
+		Args: command.NoArgs, NoHost: true,
+		Run: func(context.Context, *command.Env) error { return a.printVersion() },
+	}
+}
+
+func (a *app) printVersion() error {
+	return a.ui.PrintResult("version", version, display.Sentence("golem "+version))
+}
+
+func completionCommand() *command.Spec {
+	return &command.Spec{
 		Name: "completion", Usage: "print a shell completion script", ArgsUsage: "bash|zsh|fish",
 		Description: "It completes commands and flags, and keys and revisions from the journal, if you\nmay read it.",
-		Action: func(_ context.Context, c *cli.Command) error {
-			shell := c.Args().First()
-			if c.Args().Len() != 1 || !slices.Contains(help.Shells, shell) {
-				return misuse(c, "it needs the name of a shell: %s", strings.Join(help.Shells, ", "))
+		NoHost:      true,
+		Run: func(_ context.Context, env *command.Env) error {
+			shell := env.Args.First()
+			if env.Args.Len() != 1 || !slices.Contains(help.Shells, shell) {
+				return env.Usagef("it needs the name of a shell: %s", strings.Join(help.Shells, ", "))
 			}
 			script, err := docs.Files.ReadFile("completion/golem." + shell)
 			if err != nil {
 				return fmt.Errorf("print completion: %w", err)
 			}
-			_, err = a.out.Write(script)
+			_, err = env.UI.Stdout.Write(script)
 			return err
 		},
 	}
@@ -41,18 +65,18 @@ func (a *app) completionCommand() *cli.Command {
 
 // completeCommand is what the shells' scripts call with the words so far. It prints the completions of the last word,
 // each with a tab and a description, and nothing for a file's name.
-func (a *app) completeCommand() *cli.Command {
-	return &cli.Command{
-		Name: "complete", Hidden: true, SkipFlagParsing: true,
-		Action: func(_ context.Context, c *cli.Command) error {
-			words := c.Args().Slice()
+func (a *app) completeCommand() *command.Spec {
+	return &command.Spec{
+		Name: "complete", Hidden: true, SkipFlagParsing: true, NoHost: true,
+		Run: func(_ context.Context, env *command.Env) error {
+			words := env.Args.Slice()
 			if len(words) > 0 && words[0] == "--" {
 				words = words[1:]
 			}
 			// Flags of this very command are those of a wrapper or an alias.
-			given := map[string]string{"root": c.String("root"), "state": c.String("state")}
-			for _, offer := range help.Complete(c.Root(), given, words, readJournal) {
-				if _, err := fmt.Fprintf(a.out, "%s\t%s\n", offer.Word, offer.Description); err != nil {
+			given := map[string]string{"root": env.Global.Root, "state": env.Global.State}
+			for _, offer := range help.Complete(a.root, given, words, readJournal) {
+				if _, err := fmt.Fprintf(a.ui.Stdout, "%s\t%s\n", offer.Word, offer.Description); err != nil {
 					return err
 				}
 			}
@@ -62,79 +86,82 @@ func (a *app) completeCommand() *cli.Command {
 }
 
 // manualCommand writes the manual's pages from the text of --help. Packages are built with it.
-func (a *app) manualCommand() *cli.Command {
-	return &cli.Command{
+func (a *app) manualCommand() *command.Spec {
+	return &command.Spec{
 		Name: "manual", Hidden: true, Usage: "write golem's manual pages", ArgsUsage: "DIR",
-		Action: takes(1, "it needs a directory", func(_ context.Context, c *cli.Command) error {
-			for name, text := range help.Manual(a.command(""), version) {
-				if err := os.WriteFile(filepath.Join(c.Args().First(), name+".1"), []byte(text), 0o644); err != nil {
+		Args: command.ExactArgs(1, "it needs a directory"), NoHost: true,
+		Run: func(_ context.Context, env *command.Env) error {
+			for name, text := range help.Manual(a.newRoot(""), version) {
+				if err := os.WriteFile(filepath.Join(env.Args.First(), name+".1"), []byte(text), 0o644); err != nil {
 					return fmt.Errorf("write manual page: %w", err)
 				}
 			}
 			return nil
-		}),
+		},
 	}
 }
 
-func (a *app) explainCommand() *cli.Command {
-	return &cli.Command{
+func explainCommand() *command.Spec {
+	return &command.Spec{
 		Name: "explain", Usage: "explain a kind, a function, a keyword, a module or a topic", ArgsUsage: "[WORD]",
 		Description: "Without a WORD it lists the kinds, and the other words that it knows.",
-		Action:      a.explain,
+		NoHost:      true, Run: explain,
 	}
 }
 
-func (a *app) explain(_ context.Context, c *cli.Command) error {
-	if !c.Args().Present() {
-		return help.ListKinds(a.printer(), columns(a.out))
+func explain(_ context.Context, env *command.Env) error {
+	if !env.Args.Present() {
+		return help.ListKinds(env.UI.Printer(), ui.TerminalWidth(env.UI.Stdout))
 	}
-	if c.Args().Len() > 1 {
-		return misuse(c, "it takes one name, not %d", c.Args().Len())
+	if env.Args.Len() > 1 {
+		return env.Usagef("it takes one name, not %d", env.Args.Len())
 	}
-	name := c.Args().First()
+	name := env.Args.First()
 	text, err := help.Explain(name)
 	if err != nil {
 		return err
 	}
 	if text == "" {
-		known := slices.Concat(kindNames(), slices.Collect(maps.Keys(help.LanguageWords())), help.Topics(), scrolls.FunctionNames())
-		return port.WithHint(fmt.Sprintf("explain: there is no kind %q", name), meant(name, known, "golem explain lists the kinds there are"))
+		known := slices.Concat(command.KindNames(), slices.Collect(maps.Keys(help.LanguageWords())), help.Topics(), scrolls.FunctionNames())
+		return port.WithHint(fmt.Sprintf("explain: there is no kind %q", name), command.DidYouMean(name, known, "golem explain lists the kinds there are"))
 	}
-	if width := columns(a.out); width > 0 {
+	if width := ui.TerminalWidth(env.UI.Stdout); width > 0 {
 		text = help.LayOutPage(text, max(width, 40))
 	}
-	return a.printer().Printf("%s", text)
+	return env.UI.Printer().Printf("%s", text)
 }
 
-func (a *app) schemaCommand() *cli.Command {
-	return &cli.Command{
+func schemaCommand() *command.Spec {
+	var opts struct{ snippets bool }
+	return &command.Spec{
 		Name: "schema", Usage: "describe the language for editors and other programs",
 		Description: "Prints a JSON Schema of a scroll's blocks and arguments.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "snippets", Usage: "print snippets, as VS Code and Neovim take them"},
+			command.BoolFlag(&opts.snippets, "snippets", "print snippets, as VS Code and Neovim take them"),
 		},
-		Action: withoutArgs(func(_ context.Context, c *cli.Command) error {
-			if !c.Bool("snippets") {
-				return plan.WriteJSON(a.out, help.Schema())
+		Args: command.NoArgs, NoHost: true,
+		Run: func(_ context.Context, env *command.Env) error {
+			if !opts.snippets {
+				return plan.WriteJSON(env.UI.Stdout, help.Schema())
 			}
 			all, err := help.Snippets()
 			if err != nil {
 				return err
 			}
-			return plan.WriteJSON(a.out, all)
-		}),
+			return plan.WriteJSON(env.UI.Stdout, all)
+		},
 	}
 }
 
 // showHelp is golem help COMMAND, which is golem COMMAND --help.
 func (a *app) showHelp(words []string) error {
-	root := a.command("") // anew: the one that runs has taken in its arguments
+	root := a.newRoot("") // anew: the one that runs has taken in its arguments
 	words = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return word == "help" })
 	at := root
 	for _, word := range words {
 		next := at.Command(word)
 		if next == nil {
-			return unknownCommand(at, word)
+			return unknownCommandError(at, word)
 		}
 		at = next
 	}
@@ -143,9 +170,9 @@ func (a *app) showHelp(words []string) error {
 
 // readJournal opens the journal that a command line's --root and --state name.
 func readJournal(root, journal string) (*state.Reader, error) {
-	s, err := openAt(root, cmp.Or(journal, os.Getenv("GOLEM_STATE")))
-	if err != nil {
+	env := &command.Env{Global: command.GlobalOptions{Root: root, State: cmp.Or(journal, os.Getenv("GOLEM_STATE"))}}
+	if err := env.OpenHost(); err != nil {
 		return nil, err
 	}
-	return s.read()
+	return env.OpenReader()
 }

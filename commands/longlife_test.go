@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"golem/commands/internal/command"
 	"golem/e2e/steady"
 )
 
@@ -31,7 +32,7 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		os.Exit(m.Run())
 	}
-	clock = func() time.Time { return time.Now().AddDate(0, 0, day) }
+	command.Now = func() time.Time { return time.Now().AddDate(0, 0, day) }
 	code := Main("test", os.Args, os.Stdin, os.Stdout, os.Stderr)
 	status, err := os.ReadFile("/proc/self/status")
 	if err == nil {
@@ -199,7 +200,7 @@ scroll "checked" {
 		kill = 1 + l.chance.IntN(300)
 	}
 	code, out, took := l.golem(n/l.perDay, kill, "apply", "--auto-approve", l.dir+"/scroll.hcl")
-	if want := map[bool]int{true: exitPartial}[refused]; !killed && code != want {
+	if want := map[bool]int{true: int(command.ExitPartial)}[refused]; !killed && code != want {
 		l.Fatalf("apply %d: exit %d, want %d\n%s", n, code, want, out)
 	}
 	if !killed && !refused {

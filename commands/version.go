@@ -8,7 +8,7 @@ const versionNumber = "1.1.0"
 // version is the full version of this golem. Main sets it.
 var version = versionNumber
 
-// builtVersion returns the version that make gave, or else the one that follows from Go's notes in the binary.
+// builtVersion returns the version that the linker set, or else derives one from the binary's build information.
 func builtVersion(given string) string {
 	if given != "dev" {
 		return given
@@ -19,7 +19,7 @@ func builtVersion(given string) string {
 	return versionNumber
 }
 
-// versionOf adds the commit to the number, except in a release: a saved plan is only for the build that made it.
+// versionOf appends the commit to the number, except in a release, so that no other build applies this build's plans.
 func versionOf(info *debug.BuildInfo) string {
 	commit, dirty := "", ""
 	for _, s := range info.Settings {

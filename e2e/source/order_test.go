@@ -22,6 +22,10 @@ import (
 // not here is a kind: it stands where "a kind" does, and imports other kinds only along kindEdges.
 var order = []string{
 	"golem", "golem/commands",
+	"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd",
+	"golem/commands/internal/runcmd", "golem/commands/internal/checkcmd", "golem/commands/internal/scrollcmd",
+	"golem/commands/internal/remote", "golem/commands/internal/load", "golem/commands/internal/secrets",
+	"golem/commands/internal/command", "golem/commands/internal/ui",
 	"golem/commands/internal/fleet", "golem/commands/internal/status", "golem/commands/internal/display", "golem/commands/internal/help", "golem/commands/internal/modules",
 	"golem/commands/editors", "golem/apply", "golem/plan", "golem/plan/internal/markup", "golem/plan/internal/layout", "golem/plan/unchanged", "golem/reconcilers/adopt",
 	"golem/reconcilers/adopt/internal/edits", "golem/reconcilers/adopt/internal/secrets", "golem/reconcilers",
@@ -273,7 +277,11 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 	}{
 		{"modernc.org/sqlite", []string{"golem/state"}},
 		{"database/sql", []string{"golem/state"}},
-		{"github.com/urfave/cli/v3", []string{"golem/commands", "golem/commands/internal/fleet", "golem/commands/internal/help"}},
+		{"github.com/urfave/cli/v3", []string{
+			"golem/commands", "golem/commands/internal/command", "golem/commands/internal/help",
+			"golem/commands/internal/statuscmd", "golem/commands/internal/journalcmd", "golem/commands/internal/adoptcmd",
+			"golem/commands/internal/runcmd", "golem/commands/internal/checkcmd", "golem/commands/internal/scrollcmd",
+		}},
 		{"github.com/charmbracelet/lipgloss", []string{"golem/plan/internal/layout"}},
 		{"github.com/hashicorp/hcl/v2", []string{"golem/scrolls", "golem/scrolls/internal/syntax", "golem/commands/editors"}},
 		{"github.com/hashicorp/hcl-lang/schema", []string{"golem/commands/editors"}},

@@ -1,0 +1,243 @@
+// Package checkcmd implements golem check. golem status and the on_failure hook use its results too.
+package checkcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/commands/internal/load"
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// options holds the flags of golem check.
+type options struct{ host bool }
+
+func Command() *command.Spec {
+	var opts options
+	return &command.Spec{
+		Name: "check", Usage: "run the checks of the applied scrolls now", ArgsUsage: "[PATH]",
+		Description: "Tries each check once, and exits 3 if one fails. With PATH, it takes the checks\nof that scroll as it is written now.",
+		Flags:       []cli.Flag{command.JSONFlag(), command.BoolFlag(&opts.host, "host", "add the built-in checks of the host")},
+		Prepare: func(env *command.Env) error {
+			env.Spec.TakesScroll = env.Args.Present() // without a path, the checks come from the journal
+			return nil
+		},
+		Run: opts.run,
+	}
+}
+
+// The outcomes of a check.
+const (
+	Passed  = "passed"
+	Failed  = "failed"
+	Skipped = "skipped" // it needs a live host, or golem could not make it
+)
+
+// A Result is one check, as golem check prints it. A built-in check has no Name and no Leaf.
+type Result struct {
+	Name    string `json:"name"`
+	Leaf    string `json:"leaf"`
+	Check   string `json:"check"`
+	Outcome string `json:"outcome"`
+	Cause   string `json:"cause,omitempty"`
+}
+
+func (opts *options) run(ctx context.Context, env *command.Env) error {
+	applied, err := opts.scrollsToCheck(ctx, env)
+	if err != nil {
+		return err
+	}
+	w := port.NewWorld(env.Host, nil)
+	defer w.Close()
+	results := []Result{}
+	for _, scroll := range applied {
+		results = append(results, RunChecks(ctx, env, w, scroll)...)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if opts.host {
+		builtIn, err := runBuiltInChecks(ctx, env, w, applied)
+		if err != nil {
+			return err
+		}
+		results = append(results, builtIn...)
+	}
+	err = env.UI.PrintResult("checks", results, func(out *plan.Printer) error { return printResults(out, results) })
+	if err == nil && slices.ContainsFunc(results, func(r Result) bool { return r.Outcome == Failed }) {
+		return command.ExitPartial
+	}
+	return err
+}
+
+// runBuiltInChecks makes the built-in checks, except those that the host's policy or a scroll's ignores.
+func runBuiltInChecks(ctx context.Context, env *command.Env, w *port.World, applied []*scrolls.Scroll) (results []Result, err error) {
+	if !env.Host.Booted {
+		return nil, port.WithHint("check --host: a file tree has no built-in checks", "leave out --root or --host")
+	}
+	ignored, err := ignoredChecks(env, applied)
+	if err != nil {
+		return nil, err
+	}
+	passed, failed, unseen := checks.CheckHost(ctx, w, ignored)
+	for _, name := range passed {
+		results = append(results, Result{Check: name, Outcome: Passed})
+	}
+	for _, f := range failed {
+		results = append(results, Result{Check: f.Check, Outcome: Failed, Cause: f.Cause})
+	}
+	for _, sentence := range unseen {
+		results = append(results, Result{Check: "built-in", Outcome: Skipped, Cause: sentence})
+	}
+	return results, ctx.Err()
+}
+
+// ignoredChecks returns the ignore_checks of the host and of some scrolls.
+func ignoredChecks(env *command.Env, applied []*scrolls.Scroll) ([]string, error) {
+	policies, err := env.HostPolicies()
+	if err != nil {
+		return nil, err
+	}
+	ignored := policies[""].IgnoredChecks()
+	for _, scroll := range applied {
+		if len(scroll.Leaves) > 0 { // all leaves have the patterns of the outermost scroll
+			ignored = append(ignored, scroll.Leaves[0].Policy.IgnoredChecks()...)
+		}
+	}
+	return ignored, nil
+}
+
+// A FailedUnit is a failed systemd unit. Scroll names the scroll that manages it, if any.
+type FailedUnit struct{ Name, Cause, Scroll string }
+
+// FailedUnits gives each failed unit to its scroll, or else to the host.
+func FailedUnits(ctx context.Context, env *command.Env, w *port.World, snap *state.Snapshot, applied []*scrolls.Scroll) (units []FailedUnit, err error) {
+	ignored, policyErr := ignoredChecks(env, applied)
+	failed, err := checks.FailedUnits(ctx, w, ignored)
+	if len(failed) == 0 {
+		return units, cmp.Or(err, policyErr)
+	}
+	owners, ownersErr := reconcilers.UnitOwners(ctx, env.Host, snap.Applied)
+	for _, f := range failed {
+		name := strings.TrimPrefix(f.Check, "unit:")
+		units = append(units, FailedUnit{Name: name, Cause: f.Cause, Scroll: owners[name]})
+	}
+	return units, cmp.Or(err, policyErr, ownersErr)
+}
+
+// RunChecks tries each check of a scroll once, until ctx ends.
+func RunChecks(ctx context.Context, env *command.Env, w *port.World, scroll *scrolls.Scroll) (results []Result) {
+	for _, leaf := range scroll.Leaves {
+		w.Timeout = cmp.Or(leaf.Policy.Timeout, scrolls.BuiltinPolicy.Timeout)
+		for _, g := range leaf.Checks {
+			if ctx.Err() != nil {
+				return results
+			}
+			r := runCheck(ctx, env, w, g)
+			r.Name, r.Leaf = scroll.Name, leaf.Path
+			results = append(results, r)
+		}
+	}
+	return results
+}
+
+func runCheck(ctx context.Context, env *command.Env, w *port.World, g *scrolls.Glyph) Result {
+	r := Result{Check: env.Host.Secrets.Redact(checks.Text(g)), Outcome: Passed}
+	if !checks.CanRun(env.Host, g) {
+		r.Outcome = Skipped
+	} else if err := checks.Run(ctx, w, g); err != nil {
+		r.Outcome, r.Cause = Failed, env.Host.Secrets.RedactMessage(err.Error())
+	}
+	return r
+}
+
+// scrollsToCheck returns the scroll of the command line, or else the checks that the journal has for each scroll.
+func (opts *options) scrollsToCheck(ctx context.Context, env *command.Env) (all []*scrolls.Scroll, err error) {
+	var named *scrolls.Scroll
+	name := env.Global.Name
+	if env.Args.Present() {
+		if named, err = load.New(env).Load(ctx); err != nil {
+			return nil, err
+		}
+		name = named.Name
+	}
+	err = env.WithReader(func(r *state.Reader) error {
+		snap, err := r.Snapshot()
+		if err != nil {
+			return err
+		}
+		plan.LearnSecrets(&env.Host.Secrets, named, snap, nil)
+		switch {
+		case name != "" && snap.Revision(name) == 0:
+			return command.NeverAppliedError("check", name, snap)
+		case len(snap.Lineages) == 0 && !opts.host:
+			return port.WithHint("check: nothing was applied here yet", "golem validate looks for mistakes in a scroll, and golem state check in the journal")
+		case named != nil:
+			all = append(all, named)
+			return nil
+		}
+		all, err = apply.AppliedChecks(r, snap, name)
+		for _, scroll := range all {
+			plan.LearnSecrets(&env.Host.Secrets, scroll, nil, nil)
+		}
+		return err
+	})
+	return all, err
+}
+
+func printResults(out *plan.Printer, results []Result) error {
+	if len(results) == 0 {
+		return out.Say("No applied scroll has a check.")
+	}
+	var rows [][]string
+	count, folded := map[string]int{}, map[string]int{}
+	for _, r := range results {
+		isBuiltIn := r.Name == ""
+		if isBuiltIn && r.Outcome == Skipped { // its sentence follows the table
+			continue
+		}
+		count[r.Outcome]++
+		family, _, _ := strings.Cut(r.Check, ":")
+		isOfUnit := isBuiltIn && (family == "unit" || family == "start")
+		if isOfUnit && r.Outcome == Passed {
+			folded[family]++
+			continue
+		}
+		rows = append(rows, []string{r.Outcome, cmp.Or(plan.Printable(r.Name), "-"), cmp.Or(plan.Printable(r.Leaf), "-"), plan.Printable(r.Check)})
+	}
+	for _, family := range slices.Sorted(maps.Keys(folded)) {
+		rows = append(rows, []string{Passed, "-", "-", family + ":NAME, for " + plan.Count(folded[family], "unit", "units")})
+	}
+	err := out.Table([]string{"OUTCOME", "SCROLL", "LEAF", "CHECK"}, rows, "")
+	for _, r := range results {
+		if r.Cause != "" {
+			err = errors.Join(err, out.Printf("\n"))
+			for line := range strings.SplitSeq(cmp.Or(r.Leaf, r.Check)+": "+r.Cause, "\n") { // a unit's log follows its failure
+				err = errors.Join(err, out.Say("%s", plan.Printable(line)))
+			}
+		}
+	}
+	verdict := out.Good("Passed") + ": " + plan.Count(count[Passed], "check", "checks") + "."
+	if count[Failed] > 0 {
+		all := count[Passed] + count[Failed] + count[Skipped]
+		verdict = out.Bad("Failed") + fmt.Sprintf(": %d of %s.", count[Failed], plan.Count(all, "check", "checks"))
+	}
+	if count[Skipped] > 0 {
+		verdict += fmt.Sprintf(" Skipped on this file tree: %d.", count[Skipped])
+	}
+	return errors.Join(err, out.Printf("\n%s\n", verdict))
+}

@@ -1,0 +1,252 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/status"
+	"golem/commands/internal/ui"
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/facts"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// Now tells the time that history goes by. A test moves it.
+var Now = time.Now
+
+// An Env is the environment of one running command.
+type Env struct {
+	Spec    *Spec
+	Args    cli.Args
+	Global  GlobalOptions
+	UI      *ui.UI
+	Version string     // golem's full version
+	Job     *fleet.Job // set if a controller started this command with --on
+
+	// OpenHost sets these two. They stay empty on the controller.
+	Host        *host.Host
+	JournalPath string
+
+	parsed *cli.Command
+}
+
+// NewEnv reads the global flags of a parsed command line, and stores its output flags in u.
+func NewEnv(spec *Spec, c *cli.Command, u *ui.UI, version string) *Env {
+	u.JSON, u.Quiet, u.Brief, u.Verbose = c.Bool("json"), c.Bool("quiet"), c.Bool("brief"), c.Bool("verbose")
+	u.Secrets = &scrolls.Secrets{}
+	return &Env{Spec: spec, Args: c.Args(), Global: readGlobalOptions(c), UI: u, Version: version, Job: u.Job, parsed: c}
+}
+
+// Prepare validates the arguments and the global flags, and then calls Spec.Prepare.
+func (env *Env) Prepare() (err error) {
+	if env.Spec.Args != nil {
+		err = env.Spec.Args(env)
+	}
+	if err == nil && !env.Spec.NoHost {
+		err = CheckGlobalFlags(env)
+	}
+	if err == nil && env.Spec.Prepare != nil {
+		err = env.Spec.Prepare(env)
+	}
+	return err
+}
+
+// IsRemote reports whether --on was given, which makes this golem the controller.
+func (env *Env) IsRemote() bool { return env.parsed.IsSet("on") }
+
+// WithHost opens the host, calls do, and closes the host, which deletes the files that a plan downloaded.
+func (env *Env) WithHost(do func() error) (err error) {
+	if err := env.RejectFlags("--%s goes with --on", flagsRequiringOn...); err != nil {
+		return err
+	}
+	if err := env.OpenHost(); err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, env.Host.Close()) }()
+	env.UI.Secrets = &env.Host.Secrets
+	env.Host.Shows.All, env.Host.Shows.Protected = env.UI.Verbose, env.parsed.Bool("show-sensitive")
+	if env.Job != nil {
+		env.Job.Outcome.Hostname = facts.Hostname(env.Host)
+		if env.Job.Terminal != nil {
+			env.Host.Terminal = env.UI.Stdin
+		}
+	}
+	return do()
+}
+
+// OpenHost is open without a command.
+func (env *Env) OpenHost() (err error) {
+	if runtime.GOOS != "linux" {
+		return port.WithHint("this command needs a Linux host, and this machine is none", "name one with --on HOST")
+	}
+	root := env.Global.Root
+	if root != "" {
+		if root, err = filepath.Abs(root); err != nil {
+			return fmt.Errorf("find root: %w", err)
+		}
+	}
+	if env.Host, err = host.OpenHost(root); err != nil {
+		return err
+	}
+	if env.JournalPath, err = resolveJournalPath(env.Global.State, root); err != nil {
+		return err
+	}
+	env.Host.Running = env.JournalPath + state.RunningSuffix
+	if rel, err := filepath.Rel(env.Host.Root, env.JournalPath); err == nil && rel != ".." && !strings.HasPrefix(rel, "../") {
+		for _, suffix := range state.Suffixes(env.JournalPath) {
+			env.Host.OwnFiles = append(env.Host.OwnFiles, "/"+rel+suffix) // which no glyph may declare
+		}
+	}
+	return nil
+}
+
+// resolveJournalPath returns where the journal lies: where --state says, or else in the usual place.
+func resolveJournalPath(given, root string) (string, error) {
+	const name = "golem/planroom.db"
+	switch {
+	case given != "":
+		return filepath.Abs(given)
+	case root != "":
+		return filepath.Join(root, "var/lib", name), nil
+	case os.Geteuid() == 0:
+		return filepath.Join("/var/lib", name), nil
+	}
+	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
+		return filepath.Join(dir, name), nil
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", port.WrapWithHint(fmt.Errorf("find the journal: %w", err), "name it with --state FILE or GOLEM_STATE")
+	}
+	return filepath.Join(home, ".local/state", name), nil
+}
+
+// SettingsPath returns the path of the host's own policy.
+func (env *Env) SettingsPath() string { return filepath.Join(env.Host.Root, "etc/golem/golem.hcl") }
+
+// HostSettings reads the settings in the host's golem.hcl.
+func (env *Env) HostSettings() (scrolls.HostSettings, error) {
+	return scrolls.ReadHostSettings(env.SettingsPath(), facts.Of(env.Host))
+}
+
+// HostPolicies reads the policy blocks in the host's golem.hcl.
+func (env *Env) HostPolicies() (map[string]scrolls.Policy, error) {
+	return scrolls.HostPolicy(env.SettingsPath(), facts.Of(env.Host))
+}
+
+// JournalOptions are those that the journal is opened with.
+func (env *Env) JournalOptions() state.Options {
+	root := "/"
+	if !env.Host.Booted {
+		root = env.Host.Root
+	}
+	return state.Options{Machine: facts.MachineID(env.Host), Root: root, LockTimeout: env.Global.LockTimeout.Value, KnownKinds: KindNames(), Now: Now}
+}
+
+func KindNames() []string {
+	names := make([]string, 0, len(reconcilers.All))
+	for _, k := range reconcilers.All {
+		names = append(names, k.Name)
+	}
+	return names
+}
+
+func (env *Env) OpenReader() (*state.Reader, error) {
+	return state.Read(env.JournalPath, env.JournalOptions())
+}
+
+// OpenForeignReader is read, but the journal may belong to another host or root.
+func (env *Env) OpenForeignReader() (*state.Reader, error) {
+	return state.Read(env.JournalPath, state.Options{KnownKinds: KindNames()})
+}
+
+// WithReader opens the journal for reading while do runs.
+func (env *Env) WithReader(do func(*state.Reader) error) error {
+	r, err := env.OpenReader()
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(r), r.Close())
+}
+
+// Snapshot returns what the journal holds now; an empty one if there is none.
+func (env *Env) Snapshot() (snap *state.Snapshot, err error) {
+	err = env.WithReader(func(r *state.Reader) error {
+		snap, err = r.Snapshot()
+		return err
+	})
+	return snap, err
+}
+
+// Outline is snapshot without the glyphs.
+func (env *Env) Outline() (snap *state.Snapshot, err error) {
+	err = env.WithReader(func(r *state.Reader) error {
+		snap, err = r.Outline()
+		return err
+	})
+	return snap, err
+}
+
+func (env *Env) ReadRow(row state.Row) (value string, err error) {
+	err = env.WithReader(func(r *state.Reader) error {
+		value, err = row.Text(r)
+		return err
+	})
+	return value, err
+}
+
+// OpenJournal opens the journal for a run. It waits for another run to end as long as --lock-timeout says.
+func (env *Env) OpenJournal(ctx context.Context) (*state.Journal, error) {
+	return env.OpenJournalWithin(ctx, env.Global.LockTimeout.Value)
+}
+
+func (env *Env) OpenJournalWithin(ctx context.Context, wait time.Duration) (*state.Journal, error) {
+	env.Host.Scratch = env.JournalPath + state.ScratchSuffix
+	o := env.JournalOptions()
+	o.LockTimeout, o.Interrupt = wait, ctx.Done()
+	return state.Open(env.JournalPath, o)
+}
+
+// NewRun tells the journal who runs golem, and what for.
+func (env *Env) NewRun(command string, scroll *scrolls.Scroll) state.Run {
+	r := state.Run{
+		Command: command, UID: os.Getuid(), SudoUser: host.LoginUser(), Version: env.Version,
+		BootID: env.Host.BootID(), Machine: facts.MachineID(env.Host), PID: os.Getpid(), Started: Now(),
+	}
+	if scroll != nil {
+		r.Source, r.Digest = scroll.Source, scroll.Digest
+	}
+	if env.Job != nil {
+		r.Origin = env.Job.Origin
+	}
+	return r
+}
+
+// UserOf names who started a run.
+func (env *Env) UserOf(r state.Run) string {
+	switch name := cmp.Or(r.Origin.By, r.SudoUser); {
+	case name != "":
+		return name
+	case r.UID == 0:
+		return "root"
+	case env.Host.Booted:
+		return env.Host.UserName(r.UID)
+	}
+	return fmt.Sprint("uid ", r.UID) // a file tree has other users
+}
+
+func (env *Env) CurrentPause() *plan.Pause { return status.ReadPause(env.JournalPath, env.Host, Now()) }

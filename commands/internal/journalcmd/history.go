@@ -1,0 +1,232 @@
+// Package journalcmd implements the commands that inspect and maintain the journal: history, show, state and backups.
+package journalcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/commands/internal/load"
+	"golem/commands/internal/remote"
+	"golem/commands/internal/runcmd"
+	"golem/plan"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+const historyHint = "golem history lists the revisions there are"
+
+func HistoryCommand() *command.Spec {
+	return &command.Spec{
+		Name: "history", Usage: "list what was applied, as revisions", Flags: []cli.Flag{command.JSONFlag()},
+		Args: command.NoArgs, ReadOnly: true, WithoutSudo: command.Warn, Run: command.ReadsJournal(listRevisions),
+	}
+}
+
+func listRevisions(env *command.Env, r *state.Reader) error {
+	revisions, err := r.Revisions(env.Global.Name)
+	if err != nil {
+		return err
+	}
+	snap, err := r.Outline()
+	if err != nil {
+		return err
+	}
+	if err := command.CheckLineageExists("list revisions", env.Global.Name, snap); err != nil {
+		return err
+	}
+	rows := plan.Revisions(revisions, snap.Pending)
+	reboots, err := apply.Reboots(r)
+	if err != nil {
+		return err
+	}
+	if env.Global.Name != "" {
+		reboots = slices.DeleteFunc(reboots, func(b apply.Reboot) bool { return b.Lineage != env.Global.Name })
+	}
+	if env.UI.JSON && len(reboots) > 0 {
+		return plan.WriteJSON(env.UI.Stdout, map[string]any{"format_version": plan.FormatVersion, "revisions": rows, "reboots": reboots})
+	}
+	return env.UI.PrintResult("revisions", rows, func(out *plan.Printer) error {
+		return errors.Join(plan.RevisionTable(out, rows), printReboots(out, reboots))
+	})
+}
+
+// printReboots prints the reboots below the revisions of golem history.
+func printReboots(out *plan.Printer, all []apply.Reboot) error {
+	if len(all) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for _, r := range all {
+		after := "no changes"
+		if r.Revision != 0 {
+			after = fmt.Sprintf("%s@%d", plan.Printable(r.Lineage), r.Revision)
+		}
+		rows = append(rows, []string{r.At, after, plan.Ended(r.Outcome)})
+	}
+	err := errors.Join(out.Printf("\n"), out.Table([]string{"REBOOT", "AFTER", "OUTCOME"}, rows, ""), out.Printf("\n"))
+	for line := range strings.SplitSeq(all[len(all)-1].Text(), "\n") {
+		err = errors.Join(err, out.Say("%s", plan.Printable(line)))
+	}
+	return err
+}
+
+// showOptions holds the flags of golem show.
+type showOptions struct{ against command.Optional[string] }
+
+func ShowCommand() *command.Spec {
+	var opts showOptions
+	return &command.Spec{
+		Name: "show", Usage: "show a revision, or a saved plan", ArgsUsage: "[REV | NAME@REV | PLANFILE | REV REV]",
+		Description: "Shows what a revision did, and how its scroll differs from the one before. Two\nrevisions are compared with each " +
+			"other. A sensitive value is never shown, only\nthat it changed.",
+		Flags: []cli.Flag{
+			command.JSONFlag(), command.BriefFlag(), command.VerboseFlag(),
+			command.OptionalFlag(&opts.against, "against", "compare with revision `REV` of the same scroll; 0: empty"),
+		},
+		ReadOnly: true, WithoutSudo: command.Warn, Run: opts.run, RunRemote: showRemote,
+	}
+}
+
+func namesPlanFile(args cli.Args) bool { return args.Len() < 2 && plan.IsSaved(args.First()) }
+
+func showRemote(ctx context.Context, env *command.Env) error {
+	if !namesPlanFile(env.Args) {
+		return remote.Forward(ctx, env)
+	}
+	f, err := remote.NewFleet(ctx, env, load.New(env), remote.NoScroll)
+	if err != nil {
+		return err
+	}
+	return remote.RunSavedPlan(ctx, f, env.Args.First(), f.Pass)
+}
+
+// run shows a revision, compared with another, or a saved plan.
+func (opts *showOptions) run(_ context.Context, env *command.Env) error {
+	if namesPlanFile(env.Args) {
+		return runcmd.ShowSavedPlan(env)
+	}
+	id, other, err := opts.revisionArgs(env)
+	if err != nil {
+		return err
+	}
+	return env.WithReader(func(r *state.Reader) error {
+		rev, err := findRevision(r, env.Global.Name, id)
+		if err != nil {
+			return err
+		}
+		steps, err := r.StepsOf(rev.Run.ID)
+		if err != nil {
+			return err
+		}
+		was, err := revisionToCompare(r, rev, other)
+		if err != nil {
+			return err
+		}
+		doc := plan.ShowRevision(rev, steps, was)
+		return env.UI.PrintResult("revision", doc, doc.Text)
+	})
+}
+
+// revisionArgs returns which revision to show, and which to compare it with: the first of two, or that of --against;
+// "" for the one before it.
+func (opts *showOptions) revisionArgs(env *command.Env) (id, other string, err error) {
+	args := env.Args.Slice()
+	switch {
+	case len(args) > 2:
+		return "", "", env.Usagef("it takes one revision, or two to compare, not %d", len(args))
+	case len(args) == 2 && opts.against.IsSet:
+		return "", "", env.Usagef("use either two revisions or --against, not both")
+	case opts.against.IsSet && opts.against.Value == "":
+		return "", "", env.Usagef("--against needs a revision to compare with")
+	case len(args) == 2:
+		return args[1], args[0], nil
+	}
+	return env.Args.First(), opts.against.Value, nil
+}
+
+// revisionToCompare returns the revision that one is compared with: the one that is named, or the one before it; nil
+// for
+// none.
+func revisionToCompare(r *state.Reader, rev *state.Revision, other string) (*state.Revision, error) {
+	number := rev.Number - 1
+	if other != "" {
+		name, text, ok := strings.Cut(other, "@")
+		if !ok {
+			name, text = rev.Lineage, other
+		}
+		if name != rev.Lineage {
+			return nil, fmt.Errorf("compare with %s: it is not a revision of %s", other, rev.Lineage)
+		}
+		var err error
+		if number, err = strconv.Atoi(text); err != nil || number < 0 {
+			return nil, fmt.Errorf("compare with %q: it is not a revision; write a number, or NAME@NUMBER", other)
+		}
+	}
+	if number == 0 {
+		return nil, nil
+	}
+	was, err := r.Revision(rev.Lineage, number)
+	if errors.Is(err, state.ErrMissing) {
+		if other == "" {
+			return nil, nil // it was pruned
+		}
+		return nil, port.WithHint(fmt.Sprintf("compare with %s: there is no such revision of %s", other, rev.Lineage), historyHint)
+	}
+	return was, err
+}
+
+// findRevision finds a revision by "4" or "web@4"; "" is the newest one.
+func findRevision(r *state.Reader, lineage, id string) (*state.Revision, error) {
+	if name, number, ok := strings.Cut(id, "@"); ok {
+		lineage, id = name, number
+	}
+	all, err := r.Revisions(lineage)
+	if err != nil {
+		return nil, err
+	}
+	if len(all) == 0 {
+		snap, err := r.Outline()
+		if err == nil {
+			err = command.CheckLineageExists("show", lineage, snap)
+		}
+		return nil, cmp.Or(err, errors.New("show: there is no revision yet"))
+	}
+	newest := all[len(all)-1]
+	if id == "" {
+		return r.Revision(newest.Lineage, newest.Number)
+	}
+	number, err := strconv.Atoi(id)
+	if err != nil {
+		return nil, port.WithHint(fmt.Sprintf("show: %q is neither a revision nor a plan file", id), "write a number, or NAME@NUMBER; "+historyHint)
+	}
+	var names []string
+	for _, rev := range all {
+		names = append(names, rev.Lineage)
+	}
+	slices.Sort(names)
+	if names = slices.Compact(names); lineage == "" && len(names) > 1 {
+		return nil, port.WithHint(
+			"show: there are several scrolls here: "+strings.Join(names, ", "),
+			fmt.Sprintf("name one, like %s@%d", names[0], number),
+		)
+	}
+	if slices.ContainsFunc(all, func(rev *state.Revision) bool { return rev.Number == number }) {
+		return r.Revision(newest.Lineage, number)
+	}
+	if number > 0 && number < newest.Number {
+		return nil, port.WithHint(fmt.Sprintf("show: revision %d was pruned", number), historyHint)
+	}
+	return nil, port.WithHint(
+		fmt.Sprintf("show: there is no revision %d", number),
+		fmt.Sprintf("the newest is %s@%d; %s", newest.Lineage, newest.Number, historyHint),
+	)
+}

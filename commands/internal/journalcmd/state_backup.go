@@ -1,0 +1,152 @@
+package journalcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"golang.org/x/term"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/plan"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// prepareBackup checks that stdout can take the backup if the file is "-".
+func prepareBackup(env *command.Env) error {
+	switch {
+	case env.Args.First() != "-":
+		return nil
+	case env.UI.JSON:
+		return env.Usagef("--json does not go with -: the backup itself goes to standard output")
+	case term.IsTerminal(int(env.UI.Stdout.Fd())):
+		return env.Usagef("- writes the backup to standard output, and that is a terminal; redirect it, or name a file")
+	}
+	env.Spec.ReadOnly, env.Spec.SingleHost = true, true
+	return nil
+}
+
+// prepareRestore checks that stdin can supply the backup if the file is "-".
+func prepareRestore(env *command.Env) error {
+	if env.Args.First() != "-" {
+		return nil
+	}
+	if term.IsTerminal(int(env.UI.Stdin.Fd())) {
+		return env.Usagef("- reads the backup from standard input, and that is a terminal; redirect it, or name a file")
+	}
+	env.Spec.ReadsStdin, env.Spec.SingleHost = true, true
+	return nil
+}
+
+// backUpJournal copies the journal, which another golem may be writing.
+func backUpJournal(_ context.Context, env *command.Env) error {
+	r, err := env.OpenForeignReader()
+	if err != nil {
+		return err
+	}
+	if !r.Exists() {
+		return errors.Join(noJournalError("back up the journal", env.JournalPath), r.Close())
+	}
+	if env.Args.First() == "-" {
+		return errors.Join(r.CopyTo(env.UI.Stdout), r.Close())
+	}
+	result, err := r.Copy(env.Args.First())
+	if err = errors.Join(err, r.Close()); err != nil {
+		return err
+	}
+	return env.UI.PrintResult("backup", result, func(out *plan.Printer) error {
+		return out.Say("Copied: the whole journal is in %s (%s). It holds secrets of this host.", plan.Printable(result.File), port.BytesText(result.Bytes))
+	})
+}
+
+// restoreFromFile restores the journal from a file, or for "-" from standard input.
+func restoreFromFile(env *command.Env, file string, o state.Options) error {
+	if file != "-" {
+		return state.Restore(env.JournalPath, file, o)
+	}
+	return state.RestoreFrom(env.JournalPath, "standard input", env.UI.Stdin, o)
+}
+
+// restoreJournal makes a journal of a copy, where there is none.
+func restoreJournal(ctx context.Context, env *command.Env) error {
+	o := env.JournalOptions()
+	o.Interrupt = ctx.Done()
+	oldLog := state.OldLog(env.JournalPath)
+	if err := restoreFromFile(env, env.Args.First(), o); err != nil {
+		return err
+	}
+	unknown, machine, err := closeUnfinishedRun(env, o)
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("Restored: the journal is at %s. golem plan shows what has changed on the host since.", env.JournalPath)
+	if oldLog != "" {
+		text += fmt.Sprintf(" The earlier journal had left its log, which is now %s.", oldLog)
+	}
+	if len(unknown) > 0 {
+		text += fmt.Sprintf(" The backup was made during a run; whether these were changed is unknown: %s.", strings.Join(unknown, ", "))
+	}
+	if machine != o.Machine {
+		text += " It was made on another machine, or before this one was installed anew: if this host is to go on with it, run golem state rebind."
+	}
+	return env.UI.PrintSentence(text)
+}
+
+// closeUnfinishedRun settles what was under way in a copy, wherever that was made.
+func closeUnfinishedRun(env *command.Env, o state.Options) (unknown []string, machine string, err error) {
+	if o.Machine, o.Root, _, err = readOwner(env); err != nil {
+		return nil, "", err
+	}
+	journal, err := state.Open(env.JournalPath, o)
+	if err != nil {
+		return nil, "", err
+	}
+	unknown, err = apply.Restored(journal)
+	return unknown, o.Machine, errors.Join(err, journal.Close())
+}
+
+// readOwner returns the machine id and the root that the journal belongs to, and whether the journal exists.
+func readOwner(env *command.Env) (machine, root string, exists bool, err error) {
+	r, err := env.OpenForeignReader()
+	if err != nil {
+		return "", "", false, err
+	}
+	machine, machineErr := state.MachineRow.Text(r)
+	root, rootErr := state.RootRow.Text(r)
+	return machine, root, r.Exists(), errors.Join(machineErr, rootErr, r.Close())
+}
+
+// rebindJournal makes a journal that was copied from another host or root belong to this one.
+func rebindJournal(ctx context.Context, env *command.Env) error {
+	o := env.JournalOptions()
+	machine, root, exists, err := readOwner(env)
+	if err != nil {
+		return err
+	}
+	if !exists {
+		return noJournalError("rebind the journal", env.JournalPath)
+	}
+	if machine == o.Machine && root == o.Root {
+		return env.UI.Printer().Printf("Nothing to do: the journal belongs here already.\n")
+	}
+	o.Rebind, o.Interrupt = true, ctx.Done()
+	journal, err := state.Open(env.JournalPath, o)
+	if err == nil {
+		err = journal.Close()
+	}
+	if err != nil {
+		return err
+	}
+	return env.UI.Printer().Say("Rebound: the journal belongs to %s from now on; it was %s.", describeOwner(o.Machine, o.Root), describeOwner(machine, root))
+}
+
+// describeOwner names the host and root that a journal belongs to.
+func describeOwner(machine, root string) string {
+	if machine == "" { // of an image that is built
+		return fmt.Sprintf("no machine, root %s", plan.Printable(root))
+	}
+	return fmt.Sprintf("machine %s, root %s", plan.Printable(machine), plan.Printable(root))
+}

@@ -1,0 +1,207 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// An InventoryError says that the inventory is at fault, and not the scroll.
+type InventoryError struct{ error }
+
+func (e InventoryError) Unwrap() error { return e.error }
+
+// ReadInventory returns the inventory that --inventory names, or that findInventory finds for the command; nil if there
+// is none.
+func (l *Loader) ReadInventory(ctx context.Context) (*scrolls.Inventory, error) {
+	return l.inventoryFor(ctx, cmp.Or(l.Paths...))
+}
+
+// inventoryFor is readInventory for the scroll at a path; "" is the current directory.
+func (l *Loader) inventoryFor(ctx context.Context, scroll string) (_ *scrolls.Inventory, err error) {
+	path := l.env.Global.Inventory
+	if l.Inventory != nil || l.env.Job != nil || path == command.NoInventory { // a far end's scroll is loaded already
+		return l.Inventory, nil
+	}
+	if path == "" {
+		path = findInventory(cmp.Or(scroll, "."))
+	}
+	if path == "" {
+		return nil, nil
+	}
+	if l.Inventory, err = l.openInventory(ctx, path); err == nil {
+		return l.Inventory, nil
+	}
+	isNearScroll := l.env.Global.Inventory == "" && path != scrolls.InventoryFile
+	if pathErr := scrolls.CheckPath(cmp.Or(scroll, ".")); isNearScroll && pathErr != nil && !errors.Is(pathErr, scrolls.ErrNoScroll) {
+		return nil, pathErr // the file has glyphs, and only an inventory's name
+	}
+	return nil, InventoryError{err}
+}
+
+// openInventory reads an inventory. Only a command that loads a scroll reads the saved outputs: a merge conflict in
+// them stops no rollback.
+func (l *Loader) openInventory(ctx context.Context, path string) (*scrolls.Inventory, error) {
+	inventory, err := fleet.ReadInventory(ctx, path)
+	if err != nil || l.SkipOutputs {
+		return inventory, err
+	}
+	if _, err := inventory.ReadOutputs(); err != nil {
+		return nil, port.WrapWithHint(err, "take one whole version of it from git, and run golem --on @all output --save")
+	}
+	return inventory, nil
+}
+
+// findInventory returns the path of the inventory in the current directory, or else of the nearest one to a scroll; ""
+// for none.
+func findInventory(scroll string) string {
+	dirs := []string{"."}
+	full, err := scrolls.Abs(scroll)
+	if err == nil {
+		full, err = filepath.EvalSymlinks(full)
+	}
+	if err == nil { // else the load tells what is wrong with the path
+		dirs = append(append(dirs, scrollDir(scroll)), dirsUpToGitRoot(scrollDir(full))...)
+	}
+	for _, dir := range dirs {
+		path := filepath.Join(dir, scrolls.InventoryFile)
+		if _, err := os.Lstat(path); err == nil {
+			return path
+		}
+	}
+	return ""
+}
+
+func scrollDir(scroll string) string {
+	if st, err := os.Stat(scroll); err == nil && st.IsDir() {
+		return scroll
+	}
+	return filepath.Dir(scroll)
+}
+
+// dirsUpToGitRoot lists a directory and, if it lies in a git repository, those above it up to the top. It does not
+// climb into a
+// directory like /tmp, where anybody could have put a repository and an inventory.
+func dirsUpToGitRoot(dir string) []string {
+	dirs := []string{dir}
+	for {
+		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
+			return dirs
+		}
+		parent := filepath.Dir(dir)
+		if st, err := os.Stat(parent); err != nil || parent == dir || st.Mode()&os.ModeSticky != 0 {
+			return dirs[:1]
+		}
+		dir, dirs = parent, append(dirs, parent)
+	}
+}
+
+// SelectedHosts returns the hosts of --on.
+func (l *Loader) SelectedHosts(ctx context.Context) ([]*fleet.Host, error) {
+	inventory, err := l.ReadInventory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return fleet.Select(l.env.Global.On, inventory, l.env.Global.Sudo)
+}
+
+// HostsForScroll lists the inventory's hosts that name the scroll at a path, or none. With an empty path it lists all.
+func (l *Loader) HostsForScroll(ctx context.Context, path string) ([]*scrolls.Member, error) {
+	inventory, err := l.inventoryFor(ctx, path)
+	if inventory == nil {
+		return nil, err
+	}
+	if path == "" && l.isInScrollBelowInventory() {
+		path = "."
+	}
+	isNamed := func(scroll string) bool { return isSameFile(path, scroll) }
+	return slices.DeleteFunc(slices.Clone(inventory.Hosts), func(m *scrolls.Member) bool {
+		return path != "" && len(m.Scrolls) > 0 && !slices.ContainsFunc(m.Scrolls, isNamed)
+	}), nil
+}
+
+// addInventory gives a scroll for this host the inventory. If that has an entry for the host, the scroll means the same
+// as with --on.
+func (l *Loader) addInventory(ctx context.Context, o *scrolls.Options) (err error) {
+	o.Inventory, err = l.ReadInventory(ctx)
+	name, _ := o.Facts["hostname"].(string)
+	o.Member = l.localEntry(name)
+	return err
+}
+
+// localEntry returns this host's entry in the inventory: that of its hostname, or else the one that --on last applied
+// here.
+func (l *Loader) localEntry(hostname string) *scrolls.Member {
+	if m := l.Inventory.Member(hostname); m != nil || l.Inventory == nil {
+		return m
+	}
+	alias, err := l.env.ReadRow(state.AliasRow(hostname))
+	if err != nil { // a command that needs the journal reports that itself
+		return nil
+	}
+	return l.Inventory.Member(alias)
+}
+
+// LocalScroll returns the path of this host's scroll, and the options to load it with. The inventory's directory stands
+// for the
+// scroll of the host's entry, unless it is a scroll itself.
+func (l *Loader) LocalScroll(ctx context.Context) (path string, o scrolls.Options, err error) {
+	if path, err = l.scrollPath(); err != nil {
+		return "", o, err
+	}
+	o = l.LocalOptions(ctx)
+	if err = l.addInventory(ctx, &o); err != nil || o.Member == nil || len(o.Member.Scrolls) == 0 {
+		return path, o, err
+	}
+	if !isSameFile(path, filepath.Dir(o.Inventory.Path)) || !errors.Is(scrolls.CheckPath(path), scrolls.ErrNoScroll) {
+		return path, o, nil
+	}
+	if full, err := scrolls.Abs(path); err == nil && o.Note != nil {
+		o.Note(full) // it may become a scroll
+	}
+	path, err = assignedScroll(o.Member)
+	return path, o, err
+}
+
+func isSameFile(a, b string) bool {
+	first, err1 := os.Stat(a)
+	second, err2 := os.Stat(b)
+	return err1 == nil && err2 == nil && os.SameFile(first, second)
+}
+
+// isInScrollBelowInventory reports whether golem was started in a scroll's directory, and has found the inventory above
+// it.
+func (l *Loader) isInScrollBelowInventory() bool {
+	isAbove := l.Inventory != nil && l.env.Global.Inventory == "" && l.Inventory.Path != scrolls.InventoryFile
+	return isAbove && scrolls.CheckPath(".") == nil
+}
+
+// ScrollPathFor returns the path of a host's scroll: the one that the user means, or else that of the inventory. m may
+// be nil.
+func (l *Loader) ScrollPathFor(m *scrolls.Member) (string, error) {
+	hasNone := m == nil || len(m.Scrolls) == 0
+	if hasNone || len(l.Paths) > 0 || l.isInScrollBelowInventory() {
+		return l.scrollPath()
+	}
+	return assignedScroll(m)
+}
+
+// assignedScroll returns the scroll of a host that has at least one.
+func assignedScroll(m *scrolls.Member) (string, error) {
+	if len(m.Scrolls) > 1 {
+		return "", port.WithHint(fmt.Sprintf("the groups of %s name different scrolls: %s", m.Name, strings.Join(m.Scrolls, ", ")),
+			fmt.Sprintf("name one on the command line, or write scroll = … in host %q", m.Name))
+	}
+	return m.Scrolls[0], nil
+}

@@ -1,0 +1,269 @@
+// Package load finds and loads the scroll that a command line means, with its variables, its inventory and the data
+// that it reads from the host.
+package load
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/secrets"
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/facts"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A Loader loads scrolls for one command. It reads the inventory and each pipe only once.
+type Loader struct {
+	Paths       []string           // the arguments that name a scroll; more than one is a usage error
+	Choice      *plan.Choice       // --target and --exclude
+	Validating  bool               // the scroll is only checked, and will not be planned
+	SkipOutputs bool               // do not read the inventory's saved outputs
+	OnRead      func(path string)  // if set, is called for each file that a local load depends on
+	Inventory   *scrolls.Inventory // nil until one has been read
+
+	env          *command.Env
+	secretKey    secrets.Key
+	piped        map[string][]byte      // the content of each --var-file that is a pipe
+	readIdentity func() ([]byte, error) // set by BufferPipes; if nil, each load reads --identity itself
+}
+
+// New returns a Loader for the running command.
+func New(env *command.Env) *Loader {
+	l := &Loader{env: env}
+	if env.Spec.TakesScroll {
+		l.Paths = env.Args.Slice()
+	}
+	return l
+}
+
+// A DataReader reads the values of one data block from a host.
+type DataReader = func(*scrolls.Glyph) (map[string]string, error)
+
+// Load is load with the data that the scroll reads from the host.
+func (l *Loader) Load(ctx context.Context) (*scrolls.Scroll, error) {
+	scroll, err := l.load(ctx, l.DataReader(ctx))
+	return scroll, cmp.Or(err, l.SecretKeyErr()) // that stops the whole run, not only the leaves with secrets
+}
+
+// LoadWithoutData reads the scroll that the command names, or the one in the current directory, without a look at the
+// host.
+func (l *Loader) LoadWithoutData(ctx context.Context) (*scrolls.Scroll, error) {
+	return l.load(ctx, nil)
+}
+
+func (l *Loader) load(ctx context.Context, read DataReader) (*scrolls.Scroll, error) {
+	if l.env.Job != nil {
+		return l.env.Job.Scroll()
+	}
+	path, o, err := l.LocalScroll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o.Read = read
+	return scrolls.Load(path, o)
+}
+
+// LoadOffline loads a host's scroll without a connection. m may be nil.
+func (l *Loader) LoadOffline(ctx context.Context, m *scrolls.Member) (*scrolls.Scroll, error) {
+	path, err := l.ScrollPathFor(m)
+	if err != nil {
+		return nil, err
+	}
+	return scrolls.Load(path, l.OfflineOptions(ctx, m))
+}
+
+// scrollPath returns the path of the scroll that the command names.
+func (l *Loader) scrollPath() (string, error) {
+	args := l.Paths
+	path := cmp.Or(args...)
+	if len(args) > 1 {
+		return "", l.env.Usagef("it takes one scroll, not %d", len(args))
+	}
+	if path == "" && len(args) > 0 {
+		return "", l.env.Usagef("the path of the scroll is empty; perhaps a variable in it is not set")
+	}
+	path = cmp.Or(path, ".")
+	if plan.IsSaved(path) {
+		shown := plan.Printable(path)
+		return "", port.WithHint(
+			fmt.Sprintf("read scroll %s: it is a saved plan", shown), fmt.Sprintf("golem show %s shows it, golem apply %s does it", shown, shown),
+		)
+	}
+	return path, nil
+}
+
+// baseOptions are the options of a load that are the same for every host.
+func (l *Loader) baseOptions(ctx context.Context) scrolls.Options {
+	return scrolls.Options{
+		Kinds: reconcilers.Kinds(), Checks: checks.Kinds, Data: facts.DataKinds, Environ: os.Environ(),
+		Name: l.env.Global.Name, Vars: l.env.Global.Vars, VarFiles: l.env.Global.VarFiles, Piped: l.readPipe,
+		Identity: l.env.Global.Identity, ReadIdentity: l.readIdentity, LeftOut: l.Choice.LeavesOut,
+		Interrupt: ctx.Done(), Validating: l.Validating,
+	}
+}
+
+// LocalOptions are those that a scroll is loaded with for this host.
+func (l *Loader) LocalOptions(ctx context.Context) scrolls.Options {
+	o := l.baseOptions(ctx)
+	o.Facts, o.HostPolicy, o.Note = facts.Of(l.env.Host), l.env.SettingsPath(), l.OnRead
+	if !o.Validating {
+		o.DefaultName = func(source string) string { return fleet.NameInOtherClone(ctx, source, l.appliedClones) }
+	}
+	return o
+}
+
+// appliedClones returns nothing if the journal cannot be read. A command that needs the journal reports that itself.
+func (l *Loader) appliedClones() (all fleet.AppliedClones) {
+	_ = l.env.WithReader(func(r *state.Reader) (err error) {
+		all, err = fleet.ReadAppliedClones(r)
+		return err
+	})
+	return all
+}
+
+// OfflineOptions are those of a load for a host without a connection. m may be nil.
+func (l *Loader) OfflineOptions(ctx context.Context, m *scrolls.Member) scrolls.Options {
+	o := l.baseOptions(ctx)
+	o.Facts, o.Offline, o.Inventory, o.Member = facts.Blank(), true, l.Inventory, m
+	return o
+}
+
+// RemoteOptions are those that a scroll is loaded with for another host.
+func (l *Loader) RemoteOptions(ctx context.Context, h *fleet.Host, r fleet.Remote) scrolls.Options {
+	o := l.baseOptions(ctx)
+	o.Facts, o.HostPolicy, o.HostDisk, o.Inventory, o.Member = r.Facts, r.Policy, r.Disk, l.Inventory, h.Member
+	o.DefaultName = r.DefaultName
+	if r.Note != nil {
+		o.Note = l.trackSources(r.Note)
+	}
+	return o
+}
+
+// trackSources returns an Options.Note that passes on the files that a scroll is made of. The inventory is one of them,
+// and the user's key is none: somebody else may apply the plan.
+func (l *Loader) trackSources(record func(path string)) func(string) {
+	if l.Inventory != nil {
+		if path, err := scrolls.Abs(l.Inventory.Path); err == nil {
+			record(path)
+			record(filepath.Join(filepath.Dir(path), scrolls.OutputsFile))
+		}
+	}
+	key, _ := scrolls.Abs(l.env.Global.Identity) // the load tells what is wrong with it
+	return func(path string) {
+		if path != key {
+			record(path)
+		}
+	}
+}
+
+// CheckAgeKey returns an error if no host's scroll can be loaded without an age key, and none was given.
+func (l *Loader) CheckAgeKey(ctx context.Context, hosts []*fleet.Host) (err error) {
+	for _, h := range slices.Backward(hosts) {
+		path, _ := l.ScrollPathFor(h.Member) // it was checked
+		if err = scrolls.CheckKey(path, l.OfflineOptions(ctx, h.Member)); err == nil {
+			break
+		}
+	}
+	return err
+}
+
+// Inputs are what the scroll was loaded with.
+func (l *Loader) Inputs(path string) plan.SavedInputs {
+	in := plan.SavedInputs{Path: path, Name: l.env.Global.Name, Vars: l.env.Global.Vars, Environ: os.Environ(), Piped: l.piped}
+	for _, file := range l.env.Global.VarFiles {
+		if full, err := scrolls.Abs(file); err == nil && l.piped[file] == nil {
+			file = full
+		}
+		in.VarFiles = append(in.VarFiles, file)
+	}
+	if l.Inventory != nil {
+		in.Inventory, _ = scrolls.Abs(l.Inventory.Path) // without it, the plan is only taken for stale
+	}
+	in.Environ = slices.DeleteFunc(in.Environ, func(line string) bool { return !strings.HasPrefix(line, "GOLEM_VAR_") })
+	return in
+}
+
+// ScrollChanges tells whether the scroll has changed since the plan was made of it. A scroll that is gone does not
+// matter: the plan has all that it needs.
+func (l *Loader) ScrollChanges(ctx context.Context, saved *plan.Saved) []string {
+	in := saved.Body.Inputs
+	if l.env.Job != nil && l.env.Job.Sources != "" && l.env.Job.Sources != in.Sources {
+		return []string{fmt.Sprintf("a file of the scroll %s has changed", plan.Printable(saved.Head.Source))}
+	}
+	if in.Path == "" {
+		return nil
+	}
+	for _, file := range append([]string{in.Path}, in.VarFiles...) {
+		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) && in.Piped[file] == nil {
+			return nil
+		}
+	}
+	l.piped = in.Piped
+	o := l.LocalOptions(ctx)
+	o.Environ, o.VarFiles, o.Vars, o.Name = in.Environ, in.VarFiles, in.Vars, in.Name
+	o.LeftOut = saved.Body.Choice.LeavesOut
+	if planned := saved.Body.Scroll; planned != nil { // whether data moved is told apart
+		o.Read = planned.Recall
+	}
+	changed := fmt.Sprintf("the scroll %s has changed", plan.Printable(in.Path))
+	var now *scrolls.Scroll
+	var err error
+	if in.Inventory != "" {
+		if l.Inventory, err = l.openInventory(ctx, in.Inventory); err == nil {
+			err = l.addInventory(ctx, &o)
+		}
+	}
+	if err == nil {
+		now, err = scrolls.Load(in.Path, o)
+	}
+	if err != nil {
+		return []string{changed + ", and cannot be read any more"}
+	}
+	if now.Digest != saved.Body.Digest {
+		return []string{changed}
+	}
+	return nil
+}
+
+const exampleScroll = `name = "web"
+file "/etc/motd" {
+  content = "hello\n"
+  mode    = "0644"
+}`
+
+// AddHint adds to the error that there is no scroll how to get one.
+func (l *Loader) AddHint(err error) error {
+	if errors.Is(err, scrolls.ErrNoScroll) {
+		if _, statErr := os.Stat(scrolls.InventoryFile); statErr == nil && !l.env.IsRemote() && !l.env.Args.Present() {
+			return port.WrapWithHint(err, scrolls.InventoryFile+" is the inventory, and no scroll; did you mean --on @all?")
+		}
+		return port.WrapWithHint(err, "golem new writes a first scroll. These five lines in a file main.hcl are one, too:\n"+exampleScroll)
+	}
+	if path := l.env.Args.First(); path != "" && errors.Is(err, fs.ErrNotExist) {
+		if _, statErr := os.Stat(path); errors.Is(statErr, fs.ErrNotExist) {
+			return port.WrapWithHint(err, "give the path of a .hcl file, of its directory, or of a saved plan; golem new writes a first scroll")
+		}
+	}
+	return err
+}
+
+// UnknownNameError is the error of a command that could not read the scroll to learn its name.
+func UnknownNameError(verb string) error {
+	return port.WithHint(
+		verb+": golem cannot read the scroll, so it does not know its name",
+		"golem "+verb+" --name NAME works without the scroll",
+	)
+}

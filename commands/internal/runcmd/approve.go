@@ -1,0 +1,164 @@
+package runcmd
+
+import (
+	"context"
+	"fmt"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/commands/internal/display"
+	"golem/commands/internal/secrets"
+	"golem/commands/internal/ui"
+	"golem/plan"
+	"golem/state"
+)
+
+// An approval decides whether the plan of one run may be applied.
+type approval struct {
+	env        *command.Env
+	opts       *runOptions
+	planner    *planner
+	goal       goal
+	events     *display.Run
+	reboot     *reboot
+	confirmErr error // why --confirm-within cannot work on this host; it refuses any plan with changes
+}
+
+// approve shows a plan and reports whether to apply it. apply.Run calls it with the journal locked, before the plan's
+// first change.
+func (a *approval) approve(ctx context.Context, journal *state.Journal, p *plan.Plan) (bool, error) {
+	if err := a.reboot.announce(p); err != nil {
+		return false, err
+	}
+	if err := a.planner.annotate(ctx, journal, a.goal, p); err != nil { // also enforces --ff-only
+		return false, err
+	}
+	if yes, err := a.getConsent(ctx, p); err != nil || !yes {
+		return false, err
+	}
+	if err := a.checkDataUnchanged(ctx); err != nil {
+		return false, err
+	}
+	if err := a.checkNoNewPause(p); err != nil {
+		return false, err
+	}
+	// Record the secrets and the inventory entry before the run uses them, so that a crash cannot lose them.
+	err := secrets.Record(journal, a.goal.desiredScroll())
+	if entry := a.goal.inventoryEntry(); err == nil && entry != "" {
+		err = recordEntry(a.env, journal, a.goal.lineage, entry)
+	}
+	return err == nil, err
+}
+
+// getConsent shows the plan and gets the user's consent, in the way that fits the command.
+func (a *approval) getConsent(ctx context.Context, p *plan.Plan) (bool, error) {
+	switch {
+	case a.goal.saved != nil: // applying a plan file is consent
+		return true, a.showPlan(p)
+	case a.confirmErr != nil:
+		return false, a.confirmErr
+	case a.goal.isTry:
+		return a.showAndAskTry(ctx, p)
+	}
+	return a.showAndAsk(ctx, p)
+}
+
+// showAndAsk shows the plan and asks. Only "yes" is a yes.
+func (a *approval) showAndAsk(ctx context.Context, p *plan.Plan) (bool, error) {
+	if err := a.showPlan(p); err != nil || a.env.UI.InRollout() {
+		return err == nil, err
+	}
+	if within := a.opts.confirmWithin.Value; within > 0 && !a.env.UI.JSON && a.env.Job == nil {
+		fmt.Fprintln(a.env.UI.Stdout)
+		warning := "You must run golem confirm within " + plan.Lasting(within) + " after it ends, or golem rolls it back."
+		if err := a.env.UI.PrintSentence(warning); err != nil {
+			return false, err
+		}
+	}
+	if a.opts.autoApprove {
+		return true, nil
+	}
+	if !a.env.UI.CanAsk() {
+		return false, ui.ErrNoTerminal
+	}
+	question := "Apply these changes?"
+	if p.Empty() {
+		question = "Reboot this host?"
+	}
+	yes, err := a.env.UI.Ask(ctx, question)
+	a.events.Asked = true
+	return yes, err
+}
+
+// showPlan shows a plan. In a rollout, the first run shows and holds it, and the second one refuses any other.
+func (a *approval) showPlan(p *plan.Plan) error {
+	if !a.env.UI.InRollout() {
+		return a.events.Plan(p)
+	}
+	if a.env.Job.Hold {
+		if err := a.events.Plan(p); err != nil {
+			return err
+		}
+	}
+	return a.env.Job.Approve(p)
+}
+
+// checkDataUnchanged fails if the result of a data block changed while the question waited for an answer.
+func (a *approval) checkDataUnchanged(ctx context.Context) error {
+	if a.opts.isUnattended() {
+		return nil
+	}
+	if changes := a.planner.loader.DataChanges(ctx, a.goal.desiredScroll()); len(changes) > 0 {
+		return &plan.StaleError{Why: changes, Shown: true}
+	}
+	return nil
+}
+
+// checkNoNewPause annotates a plan before it is approved. It refuses a pause that nobody saw above the question: one
+// that began while
+// the run waited for the lock, or for the answer.
+func (a *approval) checkNoNewPause(p *plan.Plan) error {
+	shown, now := p.Paused, a.opts.effectivePause(a.env)
+	if a.env.UI.InRollout() {
+		shown = a.env.Job.ShownPause()
+	}
+	if now == nil {
+		return nil
+	}
+	wasShown := shown != nil && shown.Reason == now.Reason && shown.At.Equal(now.At)
+	if !wasShown || a.opts.isUnattended() {
+		return command.PausedError{Pause: now}
+	}
+	return nil
+}
+
+// checkTerminal ends a run that would have to ask, but has no terminal to do it at. The plan is shown, but no
+// journal is made, no lock taken and nothing recovered.
+func (a *approval) checkTerminal(ctx context.Context) error {
+	if a.opts.isUnattended() || a.env.UI.CanAsk() {
+		return nil
+	}
+	p, err := a.planner.plan(ctx, a.goal)
+	if err != nil || p.Empty() {
+		return err
+	}
+	if err := a.env.WithReader(func(r *state.Reader) error { return a.planner.annotate(ctx, r, a.goal, p) }); err != nil {
+		return err
+	}
+	if a.reboot.enabled {
+		why, err := apply.RebootReasons(a.env.Host)
+		if err != nil {
+			return err
+		}
+		if _, err := addRebootToPlan(a.env.Host, p, why); err != nil {
+			return err
+		}
+	}
+	if a.env.Job != nil {
+		a.env.Job.Sum(p)
+	}
+	if err := a.events.Plan(p); err != nil {
+		return err
+	}
+	return ui.ErrNoTerminal
+}

@@ -1,0 +1,177 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/plan"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// This file compares the scroll's git checkout with the commit that was last applied to the host.
+
+// A historyReader is a journal that is open for reading or for a run.
+type historyReader interface {
+	LastApplied(lineage string) (*state.Revision, error)
+	Names() (*state.Snapshot, error)
+}
+
+// readCheckout returns the revision that stands, which is empty if there is none, and git's answer about the goal's
+// scroll.
+func (pl *planner) readCheckout(ctx context.Context, journal historyReader, g goal) (last *state.Revision, c fleet.Clone, err error) {
+	last, err = journal.LastApplied(g.lineage)
+	last = cmp.Or(last, &state.Revision{})
+	switch {
+	case err != nil:
+	case g.saved != nil && g.saved.Body.Clone != nil:
+		err = json.Unmarshal(g.saved.Body.Clone, &c)
+	case g.saved != nil || g.scroll == nil || g.isTry:
+		c.Unknown = "the plan was not made of a checkout"
+	case pl.env.Job != nil:
+		c = pl.env.Job.Clone
+	default:
+		c = fleet.ReadClone(ctx, g.scroll.Dir).Compare(ctx, g.scroll.Dir, last.Run.Checkout.Commit)
+	}
+	pl.clone = c
+	return last, c, cmp.Or(err, ctx.Err())
+}
+
+// checkScrollName is checkName, but it accepts the same scroll in another clone.
+func (pl *planner) checkScrollName(ctx context.Context, journal historyReader, g goal, snap *state.Snapshot) error {
+	taken := checkDefaultName(g.scroll, snap)
+	if taken == nil {
+		return nil
+	}
+	last, clone, err := pl.readCheckout(ctx, journal, g)
+	if err != nil || clone.IsSameScroll(last.Run.Checkout) {
+		return err
+	}
+	return taken
+}
+
+// checkDefaultName refuses a scroll without a written name if another directory's scroll has the name already.
+func checkDefaultName(scroll *scrolls.Scroll, snap *state.Snapshot) error {
+	if scroll == nil || !scroll.Defaulted {
+		return nil
+	}
+	if l := snap.Lineages[scroll.Name]; l != nil && l.Dir != "" && l.Dir != scroll.Dir {
+		return port.WithHint(
+			fmt.Sprintf("the name %q was defaulted when it was first applied from %s, and this scroll lies in %s", scroll.Name, l.Dir, scroll.Dir),
+			fmt.Sprintf("write name = %q in the scroll if it is the same one, or another name if it is not", scroll.Name),
+		)
+	}
+	return nil
+}
+
+// annotate adds to a plan the pause, its commit, and warnings about earlier runs. With --ff-only, it refuses an old
+// checkout.
+// git is not asked about a plan with nothing to do, which undoes nobody's work.
+func (pl *planner) annotate(ctx context.Context, journal historyReader, g goal, p *plan.Plan) error {
+	p.Paused = pl.opts.effectivePause(pl.env)
+	if p.Empty() || g.lineage == port.UpgradeLineage || g.isTry {
+		return nil
+	}
+	last, clone, err := pl.readCheckout(ctx, journal, g)
+	if err != nil {
+		return err
+	}
+	p.Checkout = clone.Checkout
+	if clone.IsSameScroll(last.Run.Checkout) {
+		p.Source, p.LastSource = "", ""
+	}
+	isShared := last.Run.Checkout.Commit != "" || pl.env.UserOf(last.Run) != pl.env.UserOf(pl.env.NewRun("", nil))
+	if g.rollbackTo != nil && last.Number > p.Back && isShared {
+		p.Notes = append(p.Notes, "This rolls back "+describeRevision(pl.env, last)+".")
+	}
+	if g.rollbackTo != nil || g.destroy {
+		return nil
+	}
+	if old := checkAncestor(pl.env, last, clone); old != nil && pl.opts.ffOnly {
+		return old
+	} else if old != nil && last.Run.Checkout.Commit != "" {
+		prependWarning(p, "git", port.Sentence(fmt.Errorf("%s. The plan may undo that work; %s", old.why, old.advice)))
+	}
+	isNewHere := last.Number == 0 || last.Run.Command == "destroy"
+	if isNewHere && pl.env.Job != nil && pl.env.Job.Assigned {
+		return warnOfOtherScrolls(journal, p)
+	}
+	return nil
+}
+
+// prependWarning puts a warning about the whole plan before those about its glyphs.
+func prependWarning(p *plan.Plan, about, message string) {
+	p.Warnings = slices.Insert(p.Warnings, 0, plan.Warning{Key: about, Message: message})
+}
+
+// An outdatedCheckoutError says that the commit which was last applied is no ancestor of the scroll's, or that git
+// cannot tell.
+type outdatedCheckoutError struct{ why, advice string }
+
+func (e *outdatedCheckoutError) Error() string { return "refused by --ff-only: " + e.why }
+
+// Hint returns the next step.
+func (e *outdatedCheckoutError) Hint() string {
+	return e.advice + "; if this is meant, as after a rewritten branch, apply once without --ff-only"
+}
+
+func checkAncestor(env *command.Env, last *state.Revision, c fleet.Clone) *outdatedCheckoutError {
+	advice := "pull first"
+	if c.Shallow {
+		advice = "run git fetch --unshallow"
+	} else if c.Commit == "" {
+		advice = "apply from a clone that git can read"
+	}
+	switch applied := last.Run.Checkout.Commit; {
+	case applied == "" && c.Commit == "":
+		return &outdatedCheckoutError{c.Unknown, advice}
+	case applied == "" || applied == c.Has:
+		return nil
+	case applied == c.Lacks:
+		return &outdatedCheckoutError{"this checkout lacks " + describeRevision(env, last), advice}
+	}
+	why := cmp.Or(c.Unknown, "that run has only just ended")
+	return &outdatedCheckoutError{"it is not known whether this scroll has " + describeRevision(env, last) + ": " + why, advice}
+}
+
+// describeRevision names a revision's commit, person and time. All hosts of one run give the same words, so that their
+// plans stay equal.
+func describeRevision(env *command.Env, r *state.Revision) string {
+	subject := "the version that"
+	if commit := r.Run.Checkout.Commit; commit != "" {
+		subject = "commit " + plan.ShortCommit(commit) + ", which"
+	}
+	at, isOfFleet := fleet.RunTime(r.Run.Origin.Run)
+	if !isOfFleet {
+		at = r.At
+	}
+	return fmt.Sprintf("%s %s applied at %s", subject, env.UserOf(r.Run), plan.Minute(at))
+}
+
+// warnOfOtherScrolls names the scrolls that stay on a host to which the inventory gives a new one.
+func warnOfOtherScrolls(journal historyReader, p *plan.Plan) error {
+	snap, err := journal.Names()
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(snap.Lineages))) {
+		last, err := journal.LastApplied(name)
+		if err != nil {
+			return err
+		}
+		isApplied := last != nil && last.Run.Command != "destroy" && snap.Lineages[name].Source != ""
+		if isApplied {
+			prependWarning(p, "inventory", fmt.Sprintf("The host also has the scroll %q, which stays. If it has moved from that one, undo it there: golem destroy --name %s",
+				name, host.CommandText([]string{name})))
+		}
+	}
+	return nil
+}

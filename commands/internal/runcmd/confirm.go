@@ -1,0 +1,197 @@
+package runcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/commands/internal/display"
+	"golem/plan"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/port"
+	"golem/state"
+)
+
+// A run with --confirm-within stays pending until golem confirm keeps it, or until golem recover --unconfirmed or a
+// systemd unit rolls it back.
+
+func (opts *runOptions) checkConfirmWithin(env *command.Env) error {
+	if within := opts.confirmWithin.Value; opts.confirmWithin.IsSet && within < time.Second {
+		return env.Usagef("--confirm-within %s: write a duration of at least a second, like 5m", within)
+	}
+	return nil
+}
+
+// confirmSettings returns what --confirm-within asks for; nil if it was not given.
+func (opts *runOptions) confirmSettings(env *command.Env) (*apply.Confirm, error) {
+	if !opts.confirmWithin.IsSet {
+		return nil, nil
+	}
+	if err := opts.checkConfirmWithin(env); err != nil {
+		return nil, err
+	}
+	if err := checks.CanRollBack(env.Host); err != nil {
+		return nil, err
+	}
+	program, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find golem itself: %w", err)
+	}
+	return &apply.Confirm{Within: opts.confirmWithin.Value, Program: program, Args: []string{"return", "--state", env.JournalPath}}, nil
+}
+
+func ConfirmCommand() *command.Spec {
+	return &command.Spec{
+		Name: "confirm", Usage: "keep the changes of a run with --confirm-within",
+		Description: "Without it, golem rolls the run back when the time is over, or at the next boot.\n" +
+			"Run it from a new login: only that shows that you can still get in.\nExits 1 if no run is waiting for confirmation.",
+		Flags: []cli.Flag{command.JSONFlag()}, Args: command.NoArgs, WithoutSudo: command.Warn, Run: confirmRun,
+	}
+}
+
+func confirmRun(ctx context.Context, env *command.Env) error {
+	journal, err := lockPendingRun(ctx, env)
+	if err != nil {
+		return err
+	}
+	confirmed, err := apply.ConfirmRun(ctx, apply.Options{Journal: journal, Host: env.Host, Run: env.NewRun("confirm", nil)})
+	if err = errors.Join(err, journal.Close()); err != nil {
+		return err
+	}
+	return env.UI.WarnIfPrintFailed(env.UI.PrintResult("confirmed", confirmed, func(out *plan.Printer) error {
+		lineage := plan.Printable(confirmed.Lineage)
+		if r := confirmed.Recovered; r != nil {
+			if err := out.Printf("%s\n", plan.Printable(r.Sentence())); err != nil {
+				return err
+			}
+		}
+		if confirmed.Part != 0 {
+			return out.Printf("Confirmed what is left of revision %d of %s. A part was rolled back already; revision %d has the rest.\n",
+				confirmed.Revision, lineage, confirmed.Part)
+		}
+		return out.Printf("Confirmed: revision %d of %s stays.\n", confirmed.Revision, lineage)
+	}))
+}
+
+// AutoRollbackCommand is what the systemd units of an unconfirmed run call. It waits for the time, and takes the run
+// back if nobody has confirmed it.
+func AutoRollbackCommand() *command.Spec {
+	return &command.Spec{
+		Name: "return", Hidden: true, Usage: "roll back an unconfirmed run; systemd runs this when the time is over",
+		RunRemote: command.LocalOnly,
+		Run: func(ctx context.Context, env *command.Env) error {
+			journal, err := apply.Wait(ctx, env.Host, func() (*state.Journal, error) { return env.OpenJournalWithin(ctx, time.Hour) })
+			if err != nil {
+				return err
+			}
+			return rollBackPending(ctx, env, journal, true)
+		},
+	}
+}
+
+// rollBackPending takes back the run that waits to be confirmed. inside says that the run's own units ask for it.
+func rollBackPending(ctx context.Context, env *command.Env, journal *state.Journal, fromUnit bool) error {
+	o, done := quietOptions(env, journal, state.CommandReturn)
+	r, err := apply.Return(ctx, o, fromUnit)
+	done()
+	if err = errors.Join(err, journal.Close()); err != nil {
+		return err
+	}
+	if r == nil {
+		return env.UI.PrintResult("returned", r, display.Sentence("Nothing to roll back: no run is waiting for confirmation."))
+	}
+	isClean := r.UndoComplete && len(r.Worse) == 0
+	if err := env.UI.WarnIfPrintFailed(env.UI.PrintResult("returned", r, display.Sentence(r.Sentence()))); err != nil || isClean {
+		return err
+	}
+	if fromUnit { // systemd would start a failed unit again
+		runFailureHook(ctx, env, nil, errors.New(r.Sentence()))
+		return nil
+	}
+	return command.ExitPartial
+}
+
+// quietOptions are those of a run that prints nothing while it lasts, but that it is still at work. Call done
+// before anything else is printed.
+func quietOptions(env *command.Env, journal *state.Journal, name string) (o apply.Options, done func()) {
+	events := env.UI.NewDisplay(env.UI.JSON, false)
+	return apply.Options{Journal: journal, Host: env.Host, Run: env.NewRun(name, nil), Tell: events.Alive, Watch: events.Watch}, events.Close
+}
+
+// shortLockWait is how long an answer waits for the lock, unless --lock-timeout says.
+const shortLockWait = 30 * time.Second
+
+// lockPendingRun opens the journal for an answer to the run that waits now. It is an error if that run no longer
+// waits once golem has the lock: the answer is not meant for another.
+func lockPendingRun(ctx context.Context, env *command.Env) (*state.Journal, error) {
+	was, err := readPendingRun(env)
+	if err != nil {
+		return nil, err
+	}
+	journal, err := env.OpenJournal(ctx)
+	locked, isLocked := errors.AsType[*state.LockedError](err)
+	if isLocked && !env.Global.LockTimeout.IsSet && shouldWaitForLock(locked, was.Dead) {
+		journal, err = env.OpenJournalWithin(ctx, shortLockWait)
+	}
+	if err != nil {
+		return nil, err
+	}
+	now, err := journal.Outline()
+	if err == nil && now.Pending != nil && now.Pending.Run == was.Pending.Run {
+		return journal, nil
+	}
+	if err = errors.Join(err, journal.Close()); err != nil {
+		return nil, err
+	}
+	if _, err := readPendingRun(env); err != nil {
+		return nil, err
+	}
+	return nil, port.WithHint(env.Spec.Name+": another run is waiting for confirmation by now", "golem history shows what became of the first one")
+}
+
+// shouldWaitForLock says whether an answer waits for the holder of the lock. That may be cron, or the run's own unit
+// that looks
+// at the time. It does not wait for a run that may still go on, whose rest could cut off whoever confirms it.
+func shouldWaitForLock(locked *state.LockedError, unfinished *state.Dead) bool {
+	return unfinished == nil || locked.PID != 0 && locked.PID != unfinished.Run.PID
+}
+
+// readPendingRun returns the journal's outline if a run waits for an answer, and is of the scroll that --name names. It
+// neither
+// makes a journal nor takes its lock.
+func readPendingRun(env *command.Env) (*state.Snapshot, error) {
+	snap, err := env.Outline()
+	if err != nil {
+		return nil, err
+	}
+	p, err := plan.ReadPending(snap.Pending)
+	switch name := env.Global.Name; {
+	case err != nil:
+		return nil, err
+	case p == nil:
+		return nil, env.WithReader(func(r *state.Reader) error { return nothingPendingError(env, r) })
+	case name != "" && name != p.Lineage:
+		return nil, fmt.Errorf("%s: a run of %s is waiting for confirmation, not one of %s", env.Spec.Name, p.Lineage, name)
+	}
+	return snap, nil
+}
+
+// nothingPendingError is the error that no run waits. It says so if the last one was rolled back.
+func nothingPendingError(env *command.Env, r *state.Reader) error {
+	all, err := r.Revisions(env.Global.Name)
+	if err != nil {
+		return err
+	}
+	if len(all) == 0 || all[len(all)-1].Run.Command != state.CommandReturn {
+		return apply.ErrNothingPending
+	}
+	rev := all[len(all)-1]
+	return fmt.Errorf("%w; the last one was rolled back at %s, as %s@%d", apply.ErrNothingPending,
+		rev.At.UTC().Format("2006-01-02T15:04:05Z"), rev.Lineage, rev.Number)
+}

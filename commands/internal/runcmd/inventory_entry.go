@@ -1,0 +1,90 @@
+package runcmd
+
+import (
+	"fmt"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/reconcilers/facts"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A scroll may depend on its host's inventory entry, so applying it without the entry could remove a lot. The journal
+// therefore records the entry that each scroll was last applied with.
+
+// detectLostEntry makes the plan warn if a scroll has lost the inventory entry of its last apply. It refuses a local
+// run that nobody
+// watches, which would remove all that depends on the entry.
+func detectLostEntry(env *command.Env, scroll *scrolls.Scroll) (err error) {
+	if scroll == nil || scroll.Entry != "" || env.Global.Inventory == command.NoInventory {
+		return nil
+	}
+	scroll.LostEntry, err = env.ReadRow(state.EntryRow.Of(scroll.Name))
+	return err
+}
+
+// checkLostEntry refuses a local run with --auto-approve whose scroll has lost its entry: nobody would read the
+// warning.
+func (r *runner) checkLostEntry(scroll *scrolls.Scroll) error {
+	if scroll == nil || scroll.LostEntry == "" {
+		return nil
+	}
+	r.cache.stopTracing() // a cached plan would skip this check
+	if r.env.Job != nil || !r.opts.autoApprove {
+		return nil
+	}
+	why, advice := "this run finds no inventory", "name it with --inventory FILE"
+	if inventory := r.planner.loader.Inventory; inventory != nil {
+		why = inventory.Path + " has none for this host"
+		advice = fmt.Sprintf("call the entry %q, or apply once with --on", facts.Hostname(r.env.Host))
+	}
+	return port.WithHint(fmt.Sprintf("apply %s: the last apply had the inventory's entry %q, and %s; nothing was changed",
+		scroll.Name, scroll.LostEntry, why), advice+"; if the host is to have no entry, pass --inventory none")
+}
+
+// inventoryEntry returns the inventory entry of the goal's scroll; "" for none.
+func (g goal) inventoryEntry() string {
+	if scroll := g.desiredScroll(); scroll != nil {
+		return scroll.Entry
+	}
+	return ""
+}
+
+// recordEntryAfterRun journals the entry of an apply or destroy that has ended: it may have had nothing to approve, or
+// have changed the
+// hostname. It forgets the last entry only if somebody has approved the whole scroll without one.
+func recordEntryAfterRun(env *command.Env, journal *state.Journal, g goal, report *apply.Report) error {
+	if report.Plan == nil || (g.command != "apply" && g.command != "destroy") {
+		return nil
+	}
+	isDeliberate := report.Ran() || env.Global.Inventory == command.NoInventory
+	isWhole := !report.Partial() && report.Plan.LeftOut == nil
+	if g.inventoryEntry() == "" && !(isDeliberate && isWhole) {
+		return nil
+	}
+	err := recordEntry(env, journal, g.lineage, g.inventoryEntry())
+	if err != nil && report.Ran() {
+		return &apply.TouchedError{Err: err}
+	}
+	return err
+}
+
+// recordEntry writes to the journal only if the entry is another than before.
+func recordEntry(env *command.Env, journal *state.Journal, lineage, entry string) error {
+	rows := map[state.Row]string{state.EntryRow.Of(lineage): entry}
+	if entry != "" {
+		rows[state.AliasRow(facts.Hostname(env.Host))] = entry
+	}
+	for row, value := range rows {
+		was, err := row.Text(journal)
+		if err == nil && was != value {
+			err = journal.Do(func(tx *state.Tx) error { return row.SetText(tx, value) })
+		}
+		if err != nil {
+			return fmt.Errorf("journal the inventory's entry: %w", err)
+		}
+	}
+	return nil
+}

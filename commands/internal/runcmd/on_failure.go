@@ -1,0 +1,152 @@
+package runcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mattn/go-isatty"
+
+	"golem/apply"
+	"golem/commands/internal/checkcmd"
+	"golem/commands/internal/command"
+	"golem/commands/internal/display"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/status"
+	"golem/plan"
+	"golem/reconcilers/facts"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A notifiedError is a failure that on_failure has heard of.
+type notifiedError struct{ error }
+
+func (e notifiedError) Unwrap() error { return e.error }
+
+// notifyFailureHook runs the host's on_failure, if nobody watches this run and it did not settle. The command reads the
+// report,
+// or, if the run ended before there was one, why. After a good run, the command hears of failed units.
+func (r *runner) notifyFailureHook(ctx context.Context, runErr error) {
+	hasTerminal := isatty.IsTerminal(r.env.UI.Stdout.Fd()) || isatty.IsTerminal(r.env.UI.Stdin.Fd())
+	if !r.env.Host.Booted || !r.opts.isUnattended() || hasTerminal {
+		return
+	}
+	if r.env.Job != nil && (r.env.Job.Watched || errors.Is(runErr, fleet.ErrHeld)) {
+		return
+	}
+	if runErr == nil {
+		if err := r.notifyFailedUnits(ctx); err != nil {
+			r.env.UI.PrintError(fmt.Errorf("tell on_failure of failed units: %w", err))
+		}
+	} else if !errors.As(runErr, new(notifiedError)) {
+		runFailureHook(ctx, r.env, r.report, runErr)
+	}
+}
+
+func runFailureHook(ctx context.Context, env *command.Env, report *apply.Report, runErr error) {
+	settings, err := env.HostSettings()
+	if err == nil && settings.OnFailure != nil {
+		err = execHook(ctx, env, settings.OnFailure, failureJSON(env, report, runErr))
+	}
+	if err != nil {
+		env.UI.PrintError(fmt.Errorf("run on_failure of %s: %w", env.SettingsPath(), err))
+	}
+}
+
+func execHook(ctx context.Context, env *command.Env, argv []string, input []byte) error {
+	_, err := env.Host.Do(context.WithoutCancel(ctx), host.Command{
+		Argv: argv, Stdin: input, Timeout: scrolls.BuiltinPolicy.Timeout, ClipOutput: true, OwnLocale: true,
+	})
+	return err
+}
+
+// failureJSON is the last line that --json prints of a run, or one of type error.
+func failureJSON(env *command.Env, report *apply.Report, runErr error) []byte {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	at := time.Now().UTC().Format(time.RFC3339Nano)
+	if report != nil && report.Plan != nil {
+		_ = enc.Encode(display.ReportLine{Seq: 1, Time: at, Report: report.ForJSON()}) // into memory; golem's own types encode
+		return b.Bytes()
+	}
+	_ = enc.Encode(newErrorLine(env, runErr))
+	return b.Bytes()
+}
+
+// An errorLine tells of a run that ended before it had a plan, or of failed units.
+type errorLine struct {
+	FormatVersion string      `json:"format_version"`
+	Type          string      `json:"type"`
+	Time          string      `json:"time"`
+	Host          string      `json:"host"`
+	Name          string      `json:"name"`
+	Message       string      `json:"message"`
+	Paused        *plan.Pause `json:"paused,omitempty"`
+	Revision      int         `json:"revision,omitempty"`
+	FailedUnits   []string    `json:"failed_units,omitempty"`
+}
+
+func newErrorLine(env *command.Env, err error) errorLine {
+	return errorLine{
+		FormatVersion: plan.FormatVersion, Type: "error", Time: time.Now().UTC().Format(time.RFC3339Nano),
+		Host: facts.Hostname(env.Host), Name: env.Global.Name, Message: env.UI.Redactor().RedactMessage(err.Error()),
+	}
+}
+
+// notifyFailedUnits runs the host's on_failure for the failed units of the scroll that was just applied.
+// A scheduled job that fails is no drift, so no run fails for it.
+func (r *runner) notifyFailedUnits(ctx context.Context) error {
+	if !r.opts.appliesScroll() || r.report == nil || !r.env.Host.Systemd() {
+		return nil
+	}
+	settings, err := r.env.HostSettings()
+	if err != nil || settings.OnFailure == nil {
+		return err
+	}
+	failed, err := failedUnitsOf(ctx, r.env, r.report.Name)
+	if err != nil {
+		return err
+	}
+	var units, lines []string
+	for _, f := range failed {
+		units = append(units, f.Name)
+		lines = append(lines, fmt.Sprintf("%s: %s; see %s", f.Name, f.Cause, host.CommandText([]string{"journalctl", "-e", "-u", f.Name})))
+	}
+	return status.Remind(r.env.JournalPath, r.report.Name, units, command.Now(), func() error {
+		line := newErrorLine(r.env, errors.New(strings.Join(lines, "\n")))
+		line.Name, line.Revision, line.FailedUnits = r.report.Name, r.report.Revision, units
+		var input bytes.Buffer
+		if err := plan.WriteJSONLine(&input, line); err != nil {
+			return err
+		}
+		return execHook(ctx, r.env, settings.OnFailure, input.Bytes())
+	})
+}
+
+// failedUnitsOf returns the failed systemd units that belong to the named scroll.
+func failedUnitsOf(ctx context.Context, env *command.Env, name string) ([]checkcmd.FailedUnit, error) {
+	var snap *state.Snapshot
+	var applied []*scrolls.Scroll
+	err := env.WithReader(func(r *state.Reader) (err error) {
+		if snap, err = r.Snapshot(); err == nil {
+			applied, err = apply.AppliedChecks(r, snap, "")
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	w := port.NewWorld(env.Host, nil)
+	defer w.Close()
+	all, err := checkcmd.FailedUnits(ctx, env, w, snap, applied)
+	return slices.DeleteFunc(all, func(u checkcmd.FailedUnit) bool { return u.Scroll != name }), err
+}

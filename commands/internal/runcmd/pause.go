@@ -1,0 +1,112 @@
+package runcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/status"
+	"golem/plan"
+	"golem/scrolls"
+)
+
+// pauseOptions holds the flags of golem pause.
+type pauseOptions struct{ duration command.Optional[string] }
+
+func PauseCommand() *command.Spec {
+	var opts pauseOptions
+	return &command.Spec{
+		Name: "pause", Usage: "stop unattended runs on this host", ArgsUsage: "REASON",
+		Description: "Until golem resume, a run with --auto-approve or a saved plan changes nothing,\nprints the reason and exits 4. " +
+			"A typed \"yes\" still applies, and rollback, recover\nand confirm always work.",
+		Flags:       []cli.Flag{command.JSONFlag(), command.OptionalFlag(&opts.duration, "for", "end the pause after `TIME`, like 2h or 3d")},
+		WithoutSudo: command.Refuse, Run: opts.run,
+	}
+}
+
+func ResumeCommand() *command.Spec {
+	return &command.Spec{
+		Name: "resume", Usage: "allow unattended runs again", Flags: []cli.Flag{command.JSONFlag()},
+		Args: command.NoArgs, WithoutSudo: command.Refuse, Run: resume,
+	}
+}
+
+// maxReasonBytes bounds a reason, which stands in every plan and in a label of the metrics.
+const maxReasonBytes = 500
+
+func (opts *pauseOptions) run(_ context.Context, env *command.Env) error {
+	p := plan.Pause{Reason: strings.TrimSpace(strings.Join(env.Args.Slice(), " ")), By: env.UserOf(env.NewRun("", nil)), At: status.Moment(command.Now())}
+	switch length, ok := scrolls.ParseAge(opts.duration.Value); {
+	case p.Reason == "":
+		return env.Usagef(`it needs a reason for your colleagues: golem pause "hotfix in nginx.conf"`)
+	case len(p.Reason) > maxReasonBytes:
+		return env.Usagef("the reason is longer than %d bytes", maxReasonBytes)
+	case !opts.duration.IsSet:
+	case !ok || length < time.Second:
+		return env.Usagef("--for %q: write a duration of at least a second, like 2h or 3d", opts.duration.Value)
+	default:
+		p.Until = p.At.Add(length)
+	}
+	earlier := env.CurrentPause()
+	if err := status.WritePause(env.JournalPath, env.Host, p); err != nil {
+		return fmt.Errorf("pause: %w", err)
+	}
+	if earlier != nil {
+		env.UI.Warn("note: ", "this replaces another pause: "+plan.Printable(earlier.Sentence()))
+	}
+	if snap, err := env.Snapshot(); err == nil && snap.Busy != nil { // a damaged journal must not prevent a pause
+		env.UI.Warn("note: ", fmt.Sprintf("golem is running as process %d. If it has begun its changes, it goes on.", snap.Busy.PID))
+	}
+	return env.UI.PrintResult("paused", p, func(out *plan.Printer) error {
+		if p.Until.IsZero() {
+			return out.Say("Unattended runs are paused until golem resume.")
+		}
+		return out.Say("Unattended runs are paused until %s. The first one after that repairs changes by hand.", plan.Minute(p.Until))
+	})
+}
+
+func resume(_ context.Context, env *command.Env) error {
+	ended := env.CurrentPause()
+	if err := status.RemovePause(env.JournalPath); err != nil {
+		return fmt.Errorf("resume: %w", err)
+	}
+	return env.UI.PrintResult("resumed", ended, func(out *plan.Printer) error {
+		if ended == nil {
+			return out.Say("This host is not paused.")
+		}
+		return errors.Join(out.Say("%s", plan.Printable(ended.Sentence())), out.Say("Resumed. The next apply repairs changes by hand."))
+	})
+}
+
+// effectivePause returns the pause, unless this run is a rollback. With --on, a destroy may be the rollback of a first
+// run.
+func (opts *plannerOptions) effectivePause(env *command.Env) *plan.Pause {
+	if opts.rollback || (env.Job != nil && env.Job.Origin.Undoes != "") {
+		return nil
+	}
+	return env.CurrentPause()
+}
+
+// runUnlessPaused calls do, unless the run is unattended on a paused host. Such a run does not even recover, or read
+// the scroll's data.
+func (r *runner) runUnlessPaused(ctx context.Context, run func(context.Context) error) (err error) {
+	if p := r.opts.effectivePause(r.env); p != nil && r.opts.isUnattended() {
+		err = command.PausedError{Pause: p}
+	} else {
+		err = run(ctx)
+	}
+	paused, isPaused := errors.AsType[command.PausedError](err)
+	if isPaused && r.env.Job != nil {
+		r.env.Job.Outcome.Paused = paused.Pause
+	} else if isPaused && r.env.UI.JSON {
+		line := newErrorLine(r.env, err)
+		line.Paused = paused.Pause
+		return errors.Join(err, plan.WriteJSONLine(r.env.UI.Stdout, line))
+	}
+	return err
+}

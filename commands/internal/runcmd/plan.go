@@ -1,0 +1,294 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/remote"
+	"golem/plan"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// planOptions holds the flags of golem plan.
+type planOptions struct {
+	plannerOptions
+	out                                          command.Optional[string]
+	drift, try, html, markdown, detailedExitCode bool
+}
+
+func PlanCommand() *command.Spec {
+	var opts planOptions
+	return &command.Spec{
+		Name: "plan", Usage: "show what apply would do; change nothing", ArgsUsage: "[PATH]",
+		Description: "--target and --exclude plan only a part. --out saves the plan, and\ngolem apply FILE applies exactly that, " +
+			"without asking again.\nExit codes: 0 done (with --detailed-exitcode: no changes), 1 error,\n2 changes (only with " +
+			"--detailed-exitcode), 130 interrupted.\nIf a leaf cannot be planned now, the plan names it, shows the rest, and " +
+			"exits 1.",
+		Flags: append([]cli.Flag{
+			command.JSONFlag(), command.BriefFlag(), command.VerboseFlag(), command.ShowSensitiveFlag(),
+			opts.noObserveFlag(), opts.noCacheFlag(), opts.targetFlag(), opts.excludeFlag(), opts.ffOnlyFlag(),
+			command.BoolFlag(&opts.destroy, "destroy", "show what golem destroy would do"),
+			command.OptionalFlag(&opts.out, "out", "save the plan to `FILE`, for golem apply FILE"),
+			command.BoolFlag(&opts.drift, "drift", "show what changed since the last apply, and where"),
+			command.BoolFlag(&opts.html, "html", "print a page for a browser"),
+			command.BoolFlag(&opts.try, "try", "run captured commands on a copy; show their changes"),
+			command.BoolFlag(&opts.markdown, "markdown", "print Markdown, for a comment on a pull request"),
+			command.BoolFlag(&opts.detailedExitCode, "detailed-exitcode", "exit 2 when there are changes"),
+			command.BoolFlag(&opts.upgrade.enabled, "upgrade", "show what golem upgrade would do"),
+		}, opts.upgrade.flags()...),
+		TakesScroll: true, WithoutSudo: command.Warn,
+		Prepare: opts.prepare, Run: opts.run, RunRemote: opts.runRemote,
+	}
+}
+
+func (opts *planOptions) prepare(env *command.Env) error {
+	env.Spec.CreatesSecretKey = opts.out.IsSet // a saved plan is applied with the secrets that it holds
+	return opts.prepareUpgrade(env)
+}
+
+// run shows what apply would do, and saves it for --out.
+func (opts *planOptions) run(ctx context.Context, env *command.Env) error {
+	switch {
+	case opts.drift && opts.out.IsSet:
+		return env.Usagef("--drift does not go with --out: it makes no plan to save")
+	case opts.drift:
+		return opts.showDrift(ctx, env)
+	case opts.html && (env.UI.JSON || opts.markdown):
+		return env.Usagef("--html goes with neither --json nor --markdown")
+	case opts.markdown && env.UI.JSON:
+		return env.Usagef("--markdown does not go with --json")
+	}
+	pl := newPlanner(env, &opts.plannerOptions)
+	if p := opts.cachedPlan(ctx, pl); p != nil {
+		return opts.printPlan(env, p)
+	}
+	g, err := pl.loadGoal(ctx)
+	if err == nil && g.destroy {
+		err = pl.checkLineage(ctx, g)
+	}
+	if err != nil {
+		return err
+	}
+	// The key that seals a plan file comes first: to make one writes to the journal that the plan is of.
+	var key plan.SealKey
+	if opts.out.IsSet {
+		if key, err = ensureSealKey(ctx, env); err != nil {
+			return err
+		}
+	}
+	p, err := pl.plan(ctx, g)
+	if err == nil && opts.try {
+		p, err = pl.planWithTrials(ctx, g, p)
+	}
+	if err == nil && !p.Empty() {
+		err = env.WithReader(func(r *state.Reader) error { return pl.annotate(ctx, r, g, p) })
+	}
+	if err == nil {
+		err = ctx.Err()
+	}
+	if g.destroy && g.scroll != nil { // its glyphs only helped to read the journal
+		g.scroll.Leaves, g.scroll.Files = nil, nil
+	}
+	if err == nil && opts.out.IsSet && len(p.Unplanned) == 0 {
+		err = pl.savePlan(opts.out.Value, g, p, key)
+	}
+	if err != nil {
+		return err
+	}
+	return opts.printPlan(env, p)
+}
+
+// cachedPlan returns the empty plan from the cache, or nil if a plan has to be computed.
+func (opts *planOptions) cachedPlan(ctx context.Context, pl *planner) *plan.Plan {
+	if opts.out.Value != "" || !opts.isCacheable(pl.env) {
+		return nil
+	}
+	return newPlanCache(pl).lookup(ctx)
+}
+
+// printPlan prints a plan as the flags say.
+func (opts *planOptions) printPlan(env *command.Env, p *plan.Plan) (err error) {
+	p.Paused = opts.effectivePause(env) // also of a plan with nothing to do
+	switch {
+	case env.UI.JSON:
+		err = p.JSON(env.UI.Stdout)
+	case opts.html:
+		err = p.HTML(env.UI.Stdout)
+	case opts.markdown:
+		err = p.Markdown(env.UI.Stdout)
+	default:
+		err = p.Text(env.UI.Printer())
+		wasSaved := opts.out.IsSet && len(p.Unplanned) == 0
+		if err == nil && wasSaved && env.Job == nil {
+			err = env.UI.Printer().Printf("Saved. To apply this plan, run: golem apply %s\n", plan.Printable(opts.out.Value))
+		}
+	}
+	if err == nil {
+		err = p.Lacks()
+	}
+	if err == nil && opts.detailedExitCode && !p.Empty() {
+		return command.ExitChanges
+	}
+	return err
+}
+
+func (opts *planOptions) runRemote(ctx context.Context, env *command.Env) error {
+	if opts.out.IsSet && opts.out.Value == "" {
+		return env.Usagef("--out is empty; perhaps a variable in it is not set")
+	}
+	need := opts.scrollNeed(env)
+	if need == remote.WholeScroll && opts.drift && env.Global.Name != "" {
+		need = remote.OptionalScroll
+	}
+	f, err := opts.newFleet(ctx, env, need)
+	if err != nil {
+		return err
+	}
+	f.SaveTo = opts.out.Value
+	if opts.html { // the remote golem rejects two output formats
+		f.Command.Format = fleet.HTML
+	} else if opts.markdown {
+		f.Command.Format = fleet.Markdown
+	}
+	return remote.ExitError(f.Plan(ctx))
+}
+
+// showDrift is plan --drift: what the scroll and what the host have moved since the revision in force. With
+// --name and no scroll there, only the host is looked at.
+func (opts *planOptions) showDrift(ctx context.Context, env *command.Env) error {
+	if err := env.RejectFlags("--drift does not go with --%s", "destroy", "html", "markdown", "no-observe"); err != nil {
+		return err
+	}
+	d, err := opts.findDrift(ctx, env)
+	if err != nil {
+		return err
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if env.UI.JSON {
+		err = d.JSON(env.UI.Stdout)
+	} else {
+		err = d.Text(env.UI.Printer())
+	}
+	if err == nil && opts.detailedExitCode && !d.Empty() {
+		return command.ExitChanges
+	}
+	return err
+}
+
+// findDrift returns the drift of the scroll that the command names. If the scroll has nothing to do, nothing has
+// drifted.
+func (opts *planOptions) findDrift(ctx context.Context, env *command.Env) (*plan.Drift, error) {
+	pl := newPlanner(env, &opts.plannerOptions)
+	if p := opts.cachedPlan(ctx, pl); p != nil { // nothing to do means no drift
+		return plan.CompareDrift(p, p), nil
+	}
+	g, err := pl.loadGoal(ctx)
+	if name := env.Global.Name; errors.Is(err, scrolls.ErrNoScroll) && name != "" {
+		g, err = goal{command: "plan", lineage: name}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return pl.computeDrift(ctx, g)
+}
+
+// computeDrift plans twice: to what is in force, and to the scroll.
+func (pl *planner) computeDrift(ctx context.Context, g goal) (*plan.Drift, error) {
+	journal, err := pl.env.OpenReader()
+	if err != nil {
+		return nil, err
+	}
+	defer journal.Close()
+	snap, err := pl.snapshotFor(ctx, g, journal)
+	if err != nil {
+		return nil, err
+	}
+	hostPlan, err := pl.planCurrentRevision(ctx, g, journal, snap)
+	if err != nil {
+		return nil, err
+	}
+	var scrollPlan *plan.Plan
+	if g.scroll != nil {
+		if scrollPlan, err = pl.planFromSnapshot(ctx, g, journal, snap); err != nil {
+			return nil, err
+		}
+	}
+	if scrollPlan != nil {
+		err = scrollPlan.Lacks()
+	}
+	return plan.CompareDrift(hostPlan, scrollPlan), cmp.Or(hostPlan.Lacks(), err)
+}
+
+// PlanRepair returns the plan that would bring the host back to a scroll's current revision. Its changes are the drift.
+func PlanRepair(ctx context.Context, env *command.Env, name string, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
+	return newPlanner(env, &plannerOptions{}).planCurrentRevision(ctx, goal{lineage: name}, journal, snap)
+}
+
+// planCurrentRevision plans towards the newest revision of g's lineage, or towards the empty scroll if there is none.
+func (pl *planner) planCurrentRevision(ctx context.Context, g goal, journal *state.Reader, snap *state.Snapshot) (*plan.Plan, error) {
+	current := goal{lineage: g.lineage, policies: g.policies}
+	if newest := snap.Revision(g.lineage); newest != 0 {
+		t, err := apply.FindTarget(journal, g.lineage, apply.Back{To: newest}, false)
+		if err != nil {
+			return nil, err
+		}
+		current.scroll = t.Scroll
+		paceGCForScroll(t.Scroll)
+	} else if g.scroll == nil {
+		return nil, command.NeverAppliedError("plan", g.lineage, snap)
+	}
+	return pl.planFromSnapshot(ctx, current, journal, snap)
+}
+
+// graphOptions holds the flags of golem graph.
+type graphOptions struct {
+	plannerOptions
+	format string
+}
+
+func GraphCommand() *command.Spec {
+	var opts graphOptions
+	return &command.Spec{
+		Name: "graph", Usage: "draw the scroll with its planned changes", ArgsUsage: "[PATH]",
+		Description: "mermaid shows in Markdown on GitHub and GitLab; dot is for Graphviz.",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "format", Usage: "`mermaid` or dot", Value: string(plan.Mermaid), HideDefault: true, Destination: &opts.format},
+			opts.noObserveFlag(), command.BoolFlag(&opts.destroy, "destroy", "draw what destroy would do"),
+		},
+		TakesScroll: true, ReadOnly: true, Run: opts.run, RunRemote: opts.runRemote,
+	}
+}
+
+func (opts *graphOptions) run(ctx context.Context, env *command.Env) error {
+	format := plan.GraphFormat(opts.format)
+	if format != plan.Mermaid && format != plan.Dot {
+		return env.Usagef("--format is mermaid or dot, not %q", string(format))
+	}
+	pl := newPlanner(env, &opts.plannerOptions)
+	g, err := pl.loadGoal(ctx)
+	if err != nil {
+		return err
+	}
+	p, err := pl.plan(ctx, g)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(p.Graph(env.UI.Stdout, format), p.Lacks())
+}
+
+func (opts *graphOptions) runRemote(ctx context.Context, env *command.Env) error {
+	f, err := opts.newFleet(ctx, env, opts.scrollNeed(env))
+	if err != nil {
+		return err
+	}
+	return remote.ExitError(f.Pass(ctx))
+}

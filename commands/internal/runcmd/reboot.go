@@ -1,0 +1,270 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/plan"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/host"
+	"golem/state"
+)
+
+// rebootOptions holds --reboot and --reboot-timeout.
+type rebootOptions struct {
+	enabled bool
+	timeout time.Duration
+}
+
+// flags are all that a command needs for --reboot, if it runs through session.enact.
+func (opts *rebootOptions) flags() []cli.Flag {
+	return []cli.Flag{
+		command.BoolFlag(&opts.enabled, "reboot", "reboot if the host wants it, then run the checks"),
+		&cli.DurationFlag{
+			Name: "reboot-timeout", Usage: "with --on, wait `TIME` for a host, not 10m",
+			Value: 10 * time.Minute, HideDefault: true, Destination: &opts.timeout,
+		},
+	}
+}
+
+// checkRebootFlags refuses what does not go with --reboot, on this host or with --on.
+func (opts *runOptions) checkRebootFlags(env *command.Env) error {
+	withOn := env.IsRemote() || env.Job != nil
+	switch {
+	case !opts.reboot.enabled:
+		return env.RejectFlags("--%s goes with --reboot", "reboot-timeout")
+	case opts.reboot.timeout < time.Second:
+		return env.Usagef("--reboot-timeout %s: write a duration of at least a second, like 5m", opts.reboot.timeout)
+	case env.Global.Root != "":
+		return env.Usagef("--reboot does not go with --root: a file tree does not boot")
+	case opts.confirmWithin.IsSet && !withOn:
+		return env.Usagef("--reboot goes with --confirm-within only under --on: a reboot rolls back a run that is not confirmed")
+	}
+	return nil
+}
+
+// A reboot implements --reboot for one run. Without the flag it never announces or starts a reboot.
+type reboot struct {
+	env            *command.Env
+	enabled        bool
+	applyOptions   apply.Options // set by runApply
+	plannedReasons []string      // the reasons for a reboot that the plan showed
+	reasons        []string      // the reasons after the run; empty if no reboot is due
+}
+
+func newReboot(env *command.Env, enabled bool) (*reboot, error) {
+	r := &reboot{env: env, enabled: enabled}
+	if !enabled {
+		return r, nil
+	}
+	return r, checks.CanReboot(env.Host)
+}
+
+// runApply is apply.Run. It has the plan say that the host will or may reboot, and journals a reboot that is due.
+func (r *reboot) runApply(ctx context.Context, o apply.Options) (*apply.Report, error) {
+	if news, err := apply.RebootNews(o.Journal); err != nil {
+		return &apply.Report{}, err
+	} else if news != nil {
+		r.env.UI.Warn("note: ", "golem rebooted this host at "+news.At+". "+news.Text())
+	}
+	if !r.enabled {
+		return apply.Run(ctx, o)
+	}
+	o.Reboots = true
+	r.applyOptions = o
+	report, err := apply.Run(ctx, o)
+	if err == nil && report.Plan.Empty() && !report.Partial() {
+		err = r.approveRebootOnly(ctx, o, report.Plan)
+	}
+	if err != nil || report.Partial() {
+		return report, err
+	}
+	rebooter, err := apply.NewRebooter(o)
+	if err == nil && (report.Ran() || len(r.plannedReasons) > 0) {
+		r.reasons, err = rebooter.Note(report, r.plannedReasons)
+	}
+	if err != nil {
+		return report, &apply.TouchedError{Err: err}
+	}
+	if len(r.reasons) > 0 {
+		report.Reboots = &plan.Reboots{Certain: true, Why: r.reasons}
+	}
+	return report, nil
+}
+
+// announce puts into a plan whether the host will reboot.
+func (r *reboot) announce(p *plan.Plan) error {
+	if !r.enabled || p.Reboots != nil {
+		return nil
+	}
+	rebooter, err := apply.NewRebooter(r.applyOptions)
+	if err != nil {
+		return err
+	}
+	why, err := rebooter.Reasons()
+	if err != nil {
+		return err
+	}
+	if r.plannedReasons, err = addRebootToPlan(r.env.Host, p, why); err != nil || p.Reboots == nil || !p.Empty() {
+		return err
+	}
+	upgrade, err := rebooter.UnbootedUpgrade()
+	if upgrade != nil {
+		p.Reboots.Notes = append(p.Reboots.Notes,
+			fmt.Sprintf("This is the first reboot since the upgrade %s@%d, so a failed check may roll that back.", upgrade.Lineage, upgrade.Number))
+	}
+	return err
+}
+
+// addRebootToPlan has a plan say that the host will or may reboot, and returns why it will. wanted are the host's own
+// reasons.
+func addRebootToPlan(h *host.Host, p *plan.Plan, hostReasons []string) ([]string, error) {
+	why := slices.Concat(hostReasons, apply.RebootsFor(p))
+	if len(why) == 0 && p.Empty() {
+		return nil, nil
+	}
+	notes, err := apply.KernelNotes(h, p)
+	p.Reboots = &plan.Reboots{Certain: len(why) > 0, Why: append([]string{}, why...), Notes: notes}
+	return why, err
+}
+
+// approveRebootOnly has the reboot of a host approved on which nothing else is to do.
+func (r *reboot) approveRebootOnly(ctx context.Context, o apply.Options, p *plan.Plan) error {
+	if err := r.announce(p); err != nil || p.Reboots == nil {
+		return err
+	}
+	if p.Pending != nil {
+		return &apply.PendingError{Pending: p.Pending}
+	}
+	if err := apply.CheckNoReboot(ctx, o.Journal, o.Host); err != nil {
+		return err
+	}
+	yes, err := o.Approve(p)
+	if err == nil && !yes {
+		err = apply.ErrDeclined
+	}
+	return err
+}
+
+// startIfDue reboots the host, after the report is printed and the journal closed. With --on, the other machine says
+// when.
+func (r *reboot) startIfDue(ctx context.Context) error {
+	if !r.enabled || r.env.Job != nil {
+		return nil
+	}
+	say := func(text string) {
+		if !r.env.UI.JSON {
+			_ = r.env.UI.WarnIfPrintFailed(r.env.UI.PrintSentence(text)) // it returns nil
+		}
+	}
+	if len(r.reasons) == 0 {
+		if !r.env.UI.Quiet {
+			say("The host wants no reboot.")
+		}
+		return nil
+	}
+	say("Rebooting: " + strings.Join(r.reasons, "; ") + ". golem history will show the result of the checks.")
+	if err := beginReboot(ctx, r.env); err != nil {
+		return &apply.TouchedError{Err: err}
+	}
+	return nil
+}
+
+// withRebooter opens the journal while do runs.
+func withRebooter(ctx context.Context, env *command.Env, wait time.Duration, do func(*apply.Rebooter) error) error {
+	journal, err := env.OpenJournalWithin(ctx, wait)
+	if err != nil {
+		return err
+	}
+	o, done := quietOptions(env, journal, state.CommandReturn)
+	rebooter, err := apply.NewRebooter(o)
+	if err == nil {
+		err = do(rebooter)
+	}
+	done()
+	return errors.Join(err, journal.Close())
+}
+
+// BeginRebootCommand is what golem --on calls on a host whose run is done and confirmed.
+func BeginRebootCommand() *command.Spec {
+	return &command.Spec{
+		Name: "begin-reboot", Hidden: true, Usage: "reboot after a run with --reboot; golem --on runs this",
+		Flags: []cli.Flag{command.JSONFlag()}, RunRemote: command.LocalOnly,
+		Run: func(ctx context.Context, env *command.Env) error {
+			if env.Job == nil {
+				return env.Usagef("only golem --on starts this")
+			}
+			return beginReboot(ctx, env)
+		},
+	}
+}
+
+// beginReboot begins the reboot that is due.
+func beginReboot(ctx context.Context, env *command.Env) error {
+	if err := checks.CanReboot(env.Host); err != nil {
+		return err
+	}
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find golem itself: %w", err)
+	}
+	wait := max(env.Global.LockTimeout.Value, shortLockWait)
+	err = withRebooter(ctx, env, wait, func(r *apply.Rebooter) error { return r.Arm(ctx, program, "finish-reboot", "--state", env.JournalPath) })
+	if err != nil {
+		return err
+	}
+	if err = cmp.Or(checks.RebootInhibited(ctx, env.Host), ctx.Err()); err == nil {
+		// The shutdown sends golem SIGTERM and SIGHUP. Catch both until the exit, so that cron or CI gets the run's
+		// exit code.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM, syscall.SIGHUP)
+		err = checks.Reboot(ctx, env.Host)
+	}
+	if err != nil {
+		ctx = context.WithoutCancel(ctx)
+		return errors.Join(err, withRebooter(ctx, env, wait, func(r *apply.Rebooter) error { return r.Disarm(ctx) }))
+	}
+	return nil
+}
+
+// FinishRebootCommand is what the unit of a reboot calls.
+func FinishRebootCommand() *command.Spec {
+	return &command.Spec{
+		Name: "finish-reboot", Hidden: true, Usage: "run the checks after a reboot; systemd runs this",
+		RunRemote: command.LocalOnly,
+		Run: func(ctx context.Context, env *command.Env) error {
+			if err := errors.Join(checks.CanReboot(env.Host), checks.AwaitBoot(ctx, env.Host)); err != nil {
+				return err
+			}
+			var result *apply.Reboot
+			err := withRebooter(ctx, env, time.Hour, func(r *apply.Rebooter) (err error) {
+				if result, err = r.Finish(ctx); err == nil {
+					applyRetention(env, r.Journal) // the run could not
+				}
+				return err
+			})
+			if err != nil || result == nil {
+				return err
+			}
+			env.UI.Warn("golem: ", result.Text())
+			if result.Outcome == apply.RebootingAgain {
+				return checks.Reboot(ctx, env.Host)
+			}
+			if len(result.Failures) > 0 {
+				runFailureHook(ctx, env, nil, errors.New(result.Text()))
+			}
+			return nil
+		},
+	}
+}

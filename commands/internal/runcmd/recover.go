@@ -1,0 +1,72 @@
+package runcmd
+
+import (
+	"context"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/commands/internal/display"
+	"golem/state"
+)
+
+// recoverOptions holds the flags of golem recover.
+type recoverOptions struct{ unconfirmed bool }
+
+func RecoverCommand() *command.Spec {
+	var opts recoverOptions
+	return &command.Spec{
+		Name: "recover", Usage: "undo what an interrupted run left; apply does this first, too",
+		Flags: []cli.Flag{
+			command.JSONFlag(),
+			command.BoolFlag(&opts.unconfirmed, "unconfirmed", "roll back a run that is waiting for confirmation"),
+		},
+		Args: command.NoArgs, WithoutSudo: command.Warn, Run: opts.run,
+	}
+}
+
+// run takes back what an interrupted run left. If there is nothing to do, it takes no lock.
+func (opts *recoverOptions) run(ctx context.Context, env *command.Env) error {
+	if opts.unconfirmed {
+		journal, err := lockPendingRun(ctx, env)
+		if err != nil {
+			return err
+		}
+		return rollBackPending(ctx, env, journal, false)
+	}
+	var snap *state.Snapshot
+	pinned := false
+	if err := env.WithReader(func(r *state.Reader) (err error) {
+		snap, err = r.Snapshot()
+		pinned = r.Pinned()
+		return err
+	}); err != nil {
+		return err
+	}
+	if !snap.Unsettled() && !pinned && snap.Pending == nil {
+		return printRecovered(env, nil)
+	}
+	journal, err := env.OpenJournal(ctx)
+	if err != nil {
+		return err
+	}
+	defer journal.Close()
+	o, done := quietOptions(env, journal, "recover")
+	r, err := apply.Recover(ctx, o)
+	done()
+	if err != nil {
+		return err
+	}
+	if err := printRecovered(env, r); err != nil || !r.NeedsAttention() {
+		return err
+	}
+	return command.ExitPartial
+}
+
+func printRecovered(env *command.Env, r *apply.Recovered) error {
+	if r == nil {
+		return env.UI.PrintResult("recovered", r, display.Sentence("Nothing to recover: no run was interrupted."))
+	}
+	return env.UI.WarnIfPrintFailed(env.UI.PrintResult("recovered", r, display.Sentence(r.Sentence())))
+}

@@ -1,0 +1,96 @@
+package runcmd
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/remote"
+)
+
+// rolloutOptions holds the flags that control how a run spreads over the hosts of --on.
+type rolloutOptions struct {
+	batch       command.Optional[string]
+	maxFailures command.Optional[int]
+	rollbackAll bool
+}
+
+// flags say how a run goes over many hosts.
+func (opts *rolloutOptions) flags() []cli.Flag {
+	return []cli.Flag{
+		command.OptionalFlag(&opts.batch, "batch", "with --on, apply to `N` hosts, or 25%, at a time"),
+		&cli.IntFlag{Name: "max-failures", Usage: "with --on, stop after more than `N` failed hosts", HideDefault: true, Action: opts.maxFailures.Set},
+		command.BoolFlag(&opts.rollbackAll, "rollback-all", "with --on, roll all hosts back if one fails"),
+	}
+}
+
+// scrollNeed returns how much of the scroll the controller has to load for each host.
+func (opts *plannerOptions) scrollNeed(env *command.Env) remote.ScrollNeed {
+	hostKnowsName := env.Global.Name != "" || (opts.rollback && !env.Args.Present())
+	switch {
+	case !env.Spec.TakesScroll, opts.isUndo() && hostKnowsName:
+		return remote.NoScroll
+	case opts.isUndo():
+		return remote.ScrollName
+	}
+	return remote.WholeScroll
+}
+
+// newFleet returns the fleet for a command that plans.
+func (opts *plannerOptions) newFleet(ctx context.Context, env *command.Env, need remote.ScrollNeed) (*fleet.Fleet, error) {
+	f, err := remote.NewFleet(ctx, env, newPlanner(env, opts).loader, need)
+	if err == nil {
+		f.Command.Undoes, f.Command.Upgrades = opts.isUndo(), opts.upgrade.enabled
+	}
+	return f, err
+}
+
+// newRollout returns the fleet for a command that changes the hosts. It checks the flags before any host is contacted.
+func (opts *runOptions) newRollout(ctx context.Context, env *command.Env) (*fleet.Fleet, error) {
+	rollout := opts.rollout
+	if rollout.maxFailures.Value < 0 {
+		return nil, env.Usagef("--max-failures is how many hosts may fail, 0 or more")
+	}
+	if err := cmp.Or(opts.checkConfirmWithin(env), opts.checkRebootFlags(env)); err != nil {
+		return nil, err
+	}
+	batch, err := fleet.ParseBatch(rollout.batch.Value)
+	if err != nil && rollout.batch.IsSet {
+		return nil, env.Usagef("%v", err)
+	}
+	need := opts.scrollNeed(env)
+	if opts.planFile != "" {
+		need = remote.ScrollInPlan
+	}
+	f, err := opts.newFleet(ctx, env, need)
+	if err != nil {
+		return nil, err
+	}
+	f.Command.Unattended, f.Command.Confirm, f.Command.Reboots = opts.autoApprove, opts.confirmWithin.Value, opts.reboot.enabled
+	f.Batch, f.RollbackAll, f.RebootTimeout = batch, rollout.rollbackAll, opts.reboot.timeout
+	if rollout.maxFailures.IsSet || batch.IsSet() || rollout.rollbackAll { // the last two imply --max-failures 0
+		f.MaxFailures = rollout.maxFailures.Value
+	}
+	return f, nil
+}
+
+// applyRemote runs apply, destroy or upgrade on the hosts of --on.
+func (opts *runOptions) applyRemote(ctx context.Context, env *command.Env) error {
+	if err := opts.checkJSONApproval(env); err != nil {
+		return err
+	}
+	f, err := opts.newRollout(ctx, env)
+	if err != nil {
+		return err
+	}
+	if opts.planFile == "" {
+		return remote.ExitError(f.Apply(ctx))
+	}
+	if err := checkSavedPlanFlags(env); err != nil {
+		return err
+	}
+	return remote.RunSavedPlan(ctx, f, opts.planFile, f.Apply)
+}

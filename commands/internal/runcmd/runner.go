@@ -1,0 +1,212 @@
+package runcmd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/commands/internal/display"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/secrets"
+	"golem/plan"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/facts"
+	"golem/state"
+)
+
+// A runner carries out one command that changes the host.
+type runner struct {
+	env     *command.Env
+	opts    *runOptions
+	planner *planner
+	cache   *planCache
+
+	lineage string        // the scroll's name, once it is known
+	report  *apply.Report // nil if the run ended before apply.Run
+}
+
+func newRunner(env *command.Env, opts *runOptions) *runner {
+	pl := newPlanner(env, &opts.plannerOptions)
+	return &runner{env: env, opts: opts, planner: pl, cache: newPlanCache(pl)}
+}
+
+// supervise calls run unless the host is paused. It then records the result for golem status, and reports the failure
+// of an unattended run to on_failure.
+func (r *runner) supervise(ctx context.Context, run func(context.Context) error) error {
+	err := r.runUnlessPaused(ctx, run)
+	if !errors.As(err, new(command.PausedError)) {
+		r.writeStamp(err)
+		r.notifyFailureHook(ctx, err)
+	}
+	return err
+}
+
+// execute brings the host to a goal. apply.Run does the work: it plans, calls approval.approve, and makes the changes.
+func (r *runner) execute(ctx context.Context, g goal) error {
+	if err := cmp.Or(r.opts.checkJSONApproval(r.env), r.opts.checkRebootFlags(r.env)); err != nil {
+		return err
+	}
+	reboot, err := newReboot(r.env, r.opts.reboot.enabled)
+	if err != nil {
+		return err
+	}
+	confirm, confirmErr := r.opts.confirmSettings(r.env)
+	if confirmErr != nil && !r.canSkipConfirm(ctx, g, confirmErr) {
+		return confirmErr
+	}
+	events := r.env.UI.NewDisplay(r.env.UI.Quiet, r.env.UI.JSON)
+	defer events.Close()
+	events.Yields = g.isTry
+	if err := r.planner.checkLineage(ctx, g); err != nil {
+		return err
+	}
+	r.lineage = g.lineage
+	a := &approval{env: r.env, opts: r.opts, planner: r.planner, goal: g, events: events, reboot: reboot, confirmErr: confirmErr}
+	if err := a.checkTerminal(ctx); err != nil {
+		return err
+	}
+
+	journal, err := r.env.OpenJournal(ctx)
+	if err != nil {
+		return err
+	}
+	defer journal.Close()
+	if g.destroy && g.scroll != nil { // a destroy needs the glyphs only to read the journal faster
+		journal.Expect(g.scroll.Glyphs())
+		g.scroll.Leaves, g.scroll.Files = nil, nil
+	}
+	o := r.applyOptions(g, journal, events, confirm)
+	o.Approve = func(p *plan.Plan) (bool, error) {
+		r.endPlanning(g)
+		return a.approve(ctx, journal, p)
+	}
+	stopWatching := events.WatchInterrupt(ctx)
+	r.report, err = reboot.runApply(ctx, o) // apply.Run, plus the bookkeeping of --reboot
+	stopWatching()
+
+	if err == nil {
+		err = r.recordInputs(ctx, journal, g)
+	}
+	err = cmp.Or(r.reportToJob(events, err), err)
+	if r.report.Ran() {
+		applyRetention(r.env, journal)
+	}
+	if err := r.printReport(events, errors.Join(err, r.report.Closed(journal.Close()))); err != nil {
+		return err
+	}
+	r.cache.update(ctx, g.desiredScroll(), r.report)
+	return r.finish(ctx, reboot)
+}
+
+// canSkipConfirm reports whether a run may go on although --confirm-within failed with err. A host without systemd
+// cannot roll back on a timer, which does not matter if there is nothing to do.
+func (r *runner) canSkipConfirm(ctx context.Context, g goal, err error) bool {
+	if !errors.As(err, new(*checks.NoSystemdError)) {
+		return false
+	}
+	p, err := r.planner.plan(ctx, g)
+	return err == nil && p.Empty()
+}
+
+// applyOptions returns the options for apply.Run, except for Approve.
+func (r *runner) applyOptions(g goal, journal *state.Journal, events *display.Run, confirm *apply.Confirm) apply.Options {
+	o := apply.Options{
+		Journal: journal, Host: r.env.Host, HostName: facts.Hostname(r.env.Host), Run: r.env.NewRun(g.command, g.scroll),
+		Scroll: g.desiredScroll(), Policies: g.policies, Lineage: g.lineage, Back: g.rollbackTo, Destroy: g.destroy,
+		NoObserve: r.opts.noObserve, Choice: r.opts.choice(), Unattended: r.opts.autoApprove, Confirm: confirm,
+		NoRepeat: r.opts.noRepeat, Again: r.opts.again, Try: g.isTry, Refreshed: r.env.Job != nil && r.env.Job.Shown != nil,
+		Tell: events.Event, Watch: events.Watch, Loaded: paceGCForScroll,
+	}
+	if g.saved != nil { // a person has seen this plan, and its flags were saved with it
+		o.Saved, o.NoObserve, o.Choice, o.Unattended = g.expected, g.saved.Body.NoObserve, g.saved.Body.Choice, false
+		o.Run.Source, o.Run.Digest = g.saved.Head.Source, g.saved.Body.Digest
+	}
+	return o
+}
+
+// endPlanning stops tracing for the plan cache, and frees the memory that only planning needed.
+func (r *runner) endPlanning(g goal) {
+	r.cache.stopTracing()
+	if g.saved != nil {
+		g.saved.Body.Prints, g.expected.Prints = nil, nil
+	} else if g.scroll != nil {
+		g.scroll.Files = nil // the source text, for snippets in diagnostics
+	}
+}
+
+// recordInputs records the scroll's secrets, outdated defaults and inventory entry after apply.Run has succeeded.
+func (r *runner) recordInputs(ctx context.Context, journal *state.Journal, g goal) error {
+	if r.report.Plan != nil && r.report.Plan.Empty() { // otherwise the approval has recorded them
+		if err := secrets.Record(journal, g.desiredScroll()); err != nil {
+			return err
+		}
+	}
+	r.planner.loader.ReportOutdatedDefaults(ctx, g.desiredScroll(), r.report)
+	return recordEntryAfterRun(r.env, journal, g, r.report)
+}
+
+// reportToJob gives the job a run's report, before that is printed. err is how the run ended.
+func (r *runner) reportToJob(events *display.Run, err error) error {
+	if r.env.Job == nil {
+		return nil
+	}
+	held := errors.Is(err, fleet.ErrHeld)
+	jobErr := r.env.Job.Conclude(r.report, held)
+	if held && events.JSON {
+		var doc bytes.Buffer
+		jobErr = errors.Join(jobErr, r.report.Plan.JSON(&doc))
+		r.env.Job.Document = doc.Bytes()
+	}
+	if r.env.Job.Outcome.Pending && !events.JSON {
+		r.report.Pending = nil // the other machine confirms the run, and tells how that went
+	}
+	return jobErr
+}
+
+// printReport prints how a run ended.
+func (r *runner) printReport(events *display.Run, err error) error {
+	if r.report.Plan == nil {
+		return err
+	}
+	printErr := events.Report(r.report)
+	if r.report.Ran() || r.report.Recovered != nil {
+		printErr = r.env.UI.WarnIfPrintFailed(printErr)
+	}
+	if err == nil {
+		err = printErr
+	}
+	if err == nil && r.report.Partial() {
+		return command.ExitPartial
+	}
+	if !r.report.Ran() || !apply.Interrupted(err) || errors.As(err, new(*apply.TouchedError)) {
+		return err
+	}
+	if !events.Quiet {
+		r.env.UI.Warn("golem: ", display.HowInterrupted(r.report))
+	}
+	return command.ExitInterrupted
+}
+
+// reportNoChanges is an apply that has nothing to do.
+func (r *runner) reportNoChanges(p *plan.Plan) error {
+	events := r.env.UI.NewDisplay(r.env.UI.Quiet, r.env.UI.JSON)
+	defer events.Close()
+	r.report = apply.Nothing(p)
+	return errors.Join(r.reportToJob(events, nil), events.Report(r.report))
+}
+
+// finish runs the last steps of a successful run, after the report is printed and the journal closed.
+func (r *runner) finish(ctx context.Context, reboot *reboot) error {
+	isIdle := r.report.Plan.Empty() && r.report.Plan.Pending == nil && r.report.Reboots == nil
+	printsText := !r.env.UI.Quiet && !r.env.UI.JSON
+	if r.opts.confirmWithin.IsSet && isIdle && printsText {
+		return r.env.UI.Printer().Printf("There is nothing to confirm.\n")
+	}
+	if r.report.LacksOnlySources() {
+		return r.finishWithFailedSources(ctx, reboot)
+	}
+	return reboot.startIfDue(ctx)
+}

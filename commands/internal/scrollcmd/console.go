@@ -1,0 +1,103 @@
+package scrollcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/mattn/go-isatty"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/load"
+	"golem/commands/internal/remote"
+	"golem/scrolls"
+)
+
+func ConsoleCommand() *command.Spec {
+	return &command.Spec{
+		Name: "console", Usage: "try expressions with a scroll's variables and locals", ArgsUsage: "[PATH]",
+		Description: "Reads expressions and prints their values as HCL. An expression may continue over\nlines until its brackets are " +
+			"closed. exit, quit or the end of the input ends it.",
+		TakesScroll: true, SingleHost: true, Run: runConsole, RunRemote: runConsoleRemote,
+	}
+}
+
+func runConsole(ctx context.Context, env *command.Env) error {
+	path, o, err := load.New(env).LocalScroll(ctx)
+	if err != nil {
+		return err
+	}
+	return openConsole(ctx, env, path, o)
+}
+
+// runConsoleRemote runs the console on this machine, with the facts of the host of --on.
+func runConsoleRemote(ctx context.Context, env *command.Env) error {
+	loader := load.New(env)
+	f, err := remote.NewFleet(ctx, env, loader, remote.OptionalScroll)
+	if err != nil {
+		return err
+	}
+	return f.Visit(ctx, func(h *fleet.Host, r fleet.Remote) error {
+		path, err := loader.ScrollPathFor(h.Member)
+		if err != nil {
+			return err
+		}
+		return openConsole(ctx, env, path, loader.RemoteOptions(ctx, h, r))
+	})
+}
+
+// openConsole answers with the names of a scroll.
+func openConsole(ctx context.Context, env *command.Env, path string, o scrolls.Options) error {
+	console, err := scrolls.OpenConsole(path, o)
+	if errors.Is(err, scrolls.ErrNoScroll) && !env.Args.Present() {
+		console, err = scrolls.OpenConsole("", o) // facts and functions are there without one
+	}
+	if err != nil {
+		return err
+	}
+	return evalLoop(ctx, env, console)
+}
+
+// evalLoop evaluates what it reads, line by line. An expression goes on until its brackets are closed. After a
+// mistake it goes on, but exits 1 unless a person types.
+func evalLoop(ctx context.Context, env *command.Env, console *scrolls.Console) error {
+	interactive := isatty.IsTerminal(env.UI.Stdin.Fd()) && isatty.IsTerminal(env.UI.Stdout.Fd())
+	next := env.UI.LineReader(interactive)
+	out := env.UI.Printer()
+	failed := false
+	text := ""
+	for {
+		line, err := next(ctx, map[bool]string{true: "> ", false: "… "}[text == ""])
+		if err != nil && !errors.Is(err, io.EOF) {
+			return fmt.Errorf("read expression: %w", err)
+		}
+		ended := err != nil
+		if word := strings.TrimSpace(line); text == "" && (word == "exit" || word == "quit") {
+			line, ended = "", true
+		}
+		text += line
+		if scrolls.Statement(text) {
+			if !ended && !scrolls.Whole(text) {
+				continue
+			}
+			value, err := console.Eval(text)
+			if err != nil {
+				env.UI.PrintError(err)
+				failed = true
+			} else if err := out.Printf("%s\n", printableLines(value)); err != nil {
+				return err
+			}
+		}
+		text = ""
+		if !ended {
+			continue
+		}
+		if !interactive && failed {
+			return command.ExitFailure
+		}
+		return nil
+	}
+}

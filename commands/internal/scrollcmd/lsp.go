@@ -1,0 +1,66 @@
+package scrollcmd
+
+import (
+	"context"
+	"path/filepath"
+	"runtime"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/commands/editors"
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/help"
+	"golem/commands/internal/load"
+	"golem/scrolls"
+)
+
+func LSPCommand() *command.Spec {
+	return &command.Spec{
+		Name: "lsp", Usage: "answer an editor: completion, descriptions, and what is wrong",
+		Description: "An editor starts it, and talks to it by the Language Server Protocol on standard\ninput and output.",
+		Flags:       []cli.Flag{&cli.BoolFlag{Name: "stdio", Hidden: true, Usage: "as editors ask for it; there is no other way"}},
+		Args:        command.NoArgs, NoHost: runtime.GOOS != "linux",
+		Prepare: command.CheckGlobalFlags, Run: serveEditor, RunRemote: command.LocalOnly,
+	}
+}
+
+func serveEditor(ctx context.Context, env *command.Env) error {
+	language, err := help.Page("language.md")
+	if err != nil {
+		return err
+	}
+	settings := "/etc/golem/golem.hcl"
+	if env.Host != nil {
+		settings = env.SettingsPath()
+	}
+	return editors.Serve(ctx, env.UI.Stdin, env.UI.Stdout, editors.Golem{
+		Version: env.Version, Language: language, Settings: settings,
+		Explains: func(word string) bool { return help.LanguageWords()[word] != "" },
+		LoadOpen: func(ctx context.Context, scroll string, texts map[string]string) error {
+			return loadForEditor(ctx, env, scroll, texts)
+		},
+	})
+}
+
+// loadForEditor loads a scroll for the first host of the inventory that has it, or else for this machine.
+func loadForEditor(ctx context.Context, env *command.Env, scroll string, texts map[string]string) error {
+	if filepath.Base(scroll) == scrolls.InventoryFile {
+		_, err := fleet.ReadInventory(ctx, scroll)
+		return err
+	}
+	loader := load.New(env) // a new one each time, because the inventory may have been edited
+	loader.Validating = true
+	members, err := loader.HostsForScroll(ctx, scroll)
+	if err != nil {
+		return err
+	}
+	o := loader.OfflineOptions(ctx, append(members, nil)[0])
+	if len(members) == 0 && env.Host != nil {
+		o = loader.LocalOptions(ctx)
+		o.Inventory = loader.Inventory
+	}
+	o.Unsaved, o.AllowUnset = texts, true
+	_, err = scrolls.Load(scroll, o)
+	return err
+}

@@ -1,0 +1,244 @@
+package scrollcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/load"
+	"golem/plan"
+	"golem/scrolls"
+	"golem/state"
+)
+
+func ValidateCommand() *command.Spec {
+	return &command.Spec{
+		Name: "validate", Usage: "check a scroll for mistakes, without planning it", ArgsUsage: "[PATH]",
+		Description: "With an inventory, it checks the scroll of each host, and connects to none.\nExits 1 if it finds a mistake.",
+		Flags:       []cli.Flag{command.JSONFlag()},
+		TakesScroll: true, NoHost: true, Prepare: command.CheckGlobalFlags, Run: validate,
+	}
+}
+
+// A validator loads scrolls and prints their errors and warnings.
+type validator struct {
+	env    *command.Env
+	loader *load.Loader
+}
+
+// validate checks the scroll for each host of --on or of the inventory. If there are none, it checks it for this host.
+func validate(ctx context.Context, env *command.Env) error {
+	v := &validator{env: env, loader: load.New(env)}
+	v.loader.Validating = true
+	switch hosts, err := v.selectHosts(ctx); {
+	case err != nil:
+		return v.printResult(nil, err)
+	case len(hosts) > 0:
+		return v.validateHosts(ctx, hosts)
+	case runtime.GOOS != "linux": // this machine cannot be the scroll's host
+		return v.printResult(v.loader.LoadOffline(ctx, nil))
+	}
+	return env.WithHost(func() error { return v.printResult(v.loader.LoadWithoutData(ctx)) })
+}
+
+// summarizeScroll counts a scroll's glyphs. open says what is not known of some.
+func summarizeScroll(scroll *scrolls.Scroll, unknown string) string {
+	all := plan.Count(len(scroll.Glyphs())+scroll.Open, "glyph", "glyphs")
+	if scroll.Open > 0 {
+		return fmt.Sprintf("%s, %d with %s", all, scroll.Open, unknown)
+	}
+	return all + " in " + plan.Count(len(scroll.Leaves), "leaf", "leaves")
+}
+
+// A validationJSON is whether a scroll is valid, and each mistake with its place, as JSON.
+type validationJSON struct {
+	FormatVersion string         `json:"format_version,omitempty"`
+	Host          string         `json:"host,omitempty"`
+	Valid         bool           `json:"valid"`
+	Name          string         `json:"name,omitempty"`
+	Glyphs        *int           `json:"glyphs,omitempty"`
+	Leaves        *int           `json:"leaves,omitempty"`
+	Diagnostics   []scrolls.Told `json:"diagnostics"`
+}
+
+// warningsOf returns the doubts about a valid scroll; nil for none.
+func warningsOf(scroll *scrolls.Scroll, applied []state.Applied) *scrolls.Diagnostics {
+	var problems []scrolls.PlacedProblem
+	for _, d := range plan.Doubts(scroll, applied) {
+		problems = append(problems, d.PlacedProblem)
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	return scroll.Warn(problems...)
+}
+
+// localWarnings is warningsOf with the keys that this host's other scrolls manage.
+func (v *validator) localWarnings(scroll *scrolls.Scroll) *scrolls.Diagnostics {
+	warnings := warningsOf(scroll, nil)
+	if warnings == nil || v.env.Host == nil {
+		return warnings
+	}
+	snap, err := v.env.Snapshot()
+	if err != nil { // validate needs no journal, and an ordinary user cannot read root's
+		return warnings
+	}
+	return warningsOf(scroll, snap.Applied)
+}
+
+func newValidationJSON(scroll *scrolls.Scroll, warnings *scrolls.Diagnostics, err error) validationJSON {
+	diags, hasDiags := errors.AsType[*scrolls.Diagnostics](err)
+	v := validationJSON{FormatVersion: plan.FormatVersion, Valid: err == nil, Diagnostics: diags.Told()}
+	switch {
+	case err == nil:
+		v.Diagnostics = warnings.Told()
+		v.Name, v.Glyphs, v.Leaves = scroll.Name, new(len(scroll.Glyphs())+scroll.Open), new(len(scroll.Leaves))
+	case !hasDiags:
+		v.Diagnostics = append(v.Diagnostics, scrolls.Told{Severity: "error", Summary: errorSummary(err), Detail: scrolls.Sentence(err)})
+	}
+	return v
+}
+
+// errorSummary is the summary of an error that has no place in a file.
+func errorSummary(err error) string {
+	if errors.As(err, new(load.InventoryError)) {
+		return "Inventory cannot be read"
+	}
+	return "Scroll cannot be read"
+}
+
+// printResult prints the result of loading a scroll.
+func (v *validator) printResult(scroll *scrolls.Scroll, err error) error {
+	var warnings *scrolls.Diagnostics
+	if err == nil {
+		warnings = v.localWarnings(scroll)
+	}
+	switch {
+	case errors.Is(err, context.Canceled):
+		return err
+	case v.env.UI.JSON:
+		if werr := plan.WriteJSON(v.env.UI.Stdout, newValidationJSON(scroll, warnings, err)); werr != nil || err == nil {
+			return werr
+		}
+		return command.ExitFailure
+	case err != nil:
+		return v.loader.AddHint(err)
+	case warnings != nil:
+		v.env.UI.PrintError(warnings)
+	}
+	return v.env.UI.Printer().Printf("%s is valid: %s.\n", plan.Printable(scroll.Name), summarizeScroll(scroll, "data that only a plan reads"))
+}
+
+// A hostResult is the result of golem validate for one host.
+type hostResult struct {
+	name   string
+	scroll *scrolls.Scroll
+	err    error
+}
+
+// selectHosts returns the hosts of --on, or else those of the inventory that the named scroll may be for.
+func (v *validator) selectHosts(ctx context.Context) ([]*fleet.Host, error) {
+	if v.env.IsRemote() {
+		return v.loader.SelectedHosts(ctx)
+	}
+	members, err := v.loader.HostsForScroll(ctx, v.env.Args.First())
+	hosts := make([]*fleet.Host, len(members))
+	for i, m := range members {
+		hosts[i] = &fleet.Host{Name: m.Name, Member: m}
+	}
+	return hosts, err
+}
+
+// validateHosts checks each host's scroll, and tells each result once with all hosts that have it.
+func (v *validator) validateHosts(ctx context.Context, hosts []*fleet.Host) error {
+	if err := v.loader.BufferPipes(); err != nil {
+		return err
+	}
+	var results []string
+	var warnings []*scrolls.Diagnostics
+	seenWarnings := map[string]bool{}
+	byResult := map[string][]hostResult{}
+	doc := fleetValidationJSON{validationJSON: validationJSON{FormatVersion: plan.FormatVersion, Valid: true, Diagnostics: []scrolls.Told{}}}
+	for _, h := range hosts {
+		c := hostResult{name: h.Name}
+		if c.scroll, c.err = v.loader.LoadOffline(ctx, h.Member); errors.Is(c.err, context.Canceled) {
+			return c.err
+		}
+		var hostWarnings *scrolls.Diagnostics
+		if c.err == nil {
+			hostWarnings = warningsOf(c.scroll, nil)
+		}
+		own := newValidationJSON(c.scroll, hostWarnings, c.err)
+		own.FormatVersion, own.Host = "", h.Name
+		doc.Hosts, doc.Valid = append(doc.Hosts, own), doc.Valid && own.Valid
+		result := ""
+		if c.err != nil {
+			result = c.err.Error()
+		} else {
+			unknown := "data that only the host can tell"
+			if v.loader.CheckAgeKey(ctx, []*fleet.Host{h}) != nil {
+				unknown = "values that need the age key or the host"
+			}
+			result = c.scroll.Name + ": " + summarizeScroll(c.scroll, unknown)
+			c.scroll = &scrolls.Scroll{Name: c.scroll.Name}
+		}
+		isNewWarning := hostWarnings != nil && !seenWarnings[hostWarnings.Error()]
+		if isNewWarning {
+			seenWarnings[hostWarnings.Error()], warnings = true, append(warnings, hostWarnings)
+		}
+		if isNewWarning || (byResult[result] == nil && c.err != nil) {
+			doc.Diagnostics = append(doc.Diagnostics, own.Diagnostics...)
+		}
+		if byResult[result] == nil {
+			results = append(results, result)
+		}
+		byResult[result] = append(byResult[result], c)
+	}
+	var err error
+	if v.env.UI.JSON {
+		err = plan.WriteJSON(v.env.UI.Stdout, doc)
+	} else {
+		for _, w := range warnings {
+			v.env.UI.PrintError(w)
+		}
+		for _, result := range results {
+			err = errors.Join(err, v.printHostGroup(result, byResult[result]))
+		}
+	}
+	if err == nil && !doc.Valid {
+		return command.ExitFailure
+	}
+	return err
+}
+
+// fleetValidationJSON is the JSON of golem validate for several hosts. Its diagnostics are those of all.
+type fleetValidationJSON struct {
+	validationJSON
+	Hosts []validationJSON `json:"hosts"`
+}
+
+// maxHostNames is how many valid hosts are told by name. More are counted.
+const maxHostNames = 10
+
+func (v *validator) printHostGroup(result string, group []hostResult) error {
+	names := make([]string, len(group))
+	for i, c := range group {
+		names[i] = c.name
+	}
+	hosts, first := strings.Join(names, ", "), group[0]
+	if first.err != nil {
+		v.env.UI.Warn("golem: ", "not valid for "+hosts+":")
+		v.env.UI.PrintError(v.loader.AddHint(first.err))
+		return nil
+	}
+	if len(names) > maxHostNames {
+		hosts = plan.Count(len(names), "host", "hosts")
+	}
+	return v.env.UI.Printer().Say("%s", plan.Printable(first.scroll.Name+" is valid for "+hosts+strings.TrimPrefix(result, first.scroll.Name)+"."))
+}

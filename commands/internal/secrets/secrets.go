@@ -1,0 +1,208 @@
+// Package secrets derives the values of data "secret" blocks from a key in the journal, and implements golem secret.
+package secrets
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golem/commands/internal/command"
+	"golem/plan"
+	"golem/reconcilers/facts"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// A Key derives secrets. The zero value is ready to use, and reads the journal's key on first use.
+type Key struct {
+	Err error // why the key could not be read or created
+
+	bytes         []byte
+	isPlaceholder bool // the journal has no key yet, so the values are only good for showing a plan
+}
+
+// Derive returns the values of a data "secret" block.
+func (k *Key) Derive(ctx context.Context, env *command.Env, g *scrolls.Glyph) (map[string]string, error) {
+	if k.bytes == nil && k.Err == nil {
+		k.bytes, k.isPlaceholder, k.Err = readOrCreateKey(ctx, env)
+	}
+	if k.Err != nil {
+		return nil, k.Err
+	}
+	return facts.SecretOf(g.Attrs).Values(k.bytes, k.isPlaceholder)
+}
+
+// readOrCreateKey returns the journal's key. If there is none, it makes one for a command whose values reach the host:
+// an
+// apply, or a plan that is saved for one. Any other command gets a stand-in, and writes nothing.
+func readOrCreateKey(ctx context.Context, env *command.Env) (key []byte, isPlaceholder bool, err error) {
+	if !env.Host.Booted {
+		return nil, false, port.WithHint(`read data "secret": under --root, every copy of the tree would have the same secrets`,
+			"apply the part with the secret on the running host, or pass the value as a sensitive variable")
+	}
+	key, err = decodeKey(env.ReadRow(state.SecretKeyRow))
+	if err != nil || key != nil {
+		return key, false, err
+	}
+	fresh := make([]byte, 32)
+	if _, err := rand.Read(fresh); err != nil {
+		return nil, false, fmt.Errorf("make the key for secrets: %w", err)
+	}
+	if !env.Spec.CreatesSecretKey {
+		return fresh, true, nil
+	}
+	journal, err := env.OpenJournal(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	key, err = decodeKey(state.SecretKeyRow.Text(journal))
+	if err == nil && key == nil { // else another run made one meanwhile
+		key, err = fresh, journal.Do(func(tx *state.Tx) error { return state.SecretKeyRow.SetText(tx, hex.EncodeToString(fresh)) })
+	}
+	return key, false, errors.Join(err, journal.Close())
+}
+
+// decodeKey reads the journal's key; nil if there is none. It takes the Meta method of a state.Reader or state.Journal.
+func decodeKey(text string, err error) ([]byte, error) {
+	if err != nil || text == "" {
+		return nil, err
+	}
+	key, err := hex.DecodeString(text)
+	if err != nil {
+		return nil, errors.New("read the key for secrets: the journal is damaged")
+	}
+	return key, nil
+}
+
+// A appliedSecret is a secret that a run has applied. The journal lists them, newest last, so that golem secret needs
+// no scroll.
+type appliedSecret struct {
+	facts.Secret
+	Label string `json:"label"`
+}
+
+// Record adds the secrets of a scroll, which may be nil, to the journal's list. It writes nothing if each is the newest
+// of
+// its id already.
+func Record(journal *state.Journal, scroll *scrolls.Scroll) error {
+	if scroll == nil || len(scroll.Data) == 0 {
+		return nil
+	}
+	var all []appliedSecret
+	if err := state.SecretsRow.Load(journal, &all); err != nil {
+		return err
+	}
+	changed := false
+	for _, d := range scroll.Data {
+		if d.Glyph.Kind != facts.SecretKind || d.Values == nil {
+			continue
+		}
+		one := appliedSecret{facts.SecretOf(d.Glyph.Attrs), d.Glyph.Label}
+		at := slices.Index(all, one)
+		if at < 0 || slices.ContainsFunc(all[at:], func(k appliedSecret) bool { return k.ID == one.ID && k.Secret != one.Secret }) {
+			all, changed = append(slices.DeleteFunc(all, func(k appliedSecret) bool { return k == one }), one), true
+		}
+	}
+	if !changed {
+		return nil
+	}
+	return journal.Do(func(tx *state.Tx) error { return state.SecretsRow.Store(tx, all) })
+}
+
+func Command() *command.Spec {
+	return &command.Spec{
+		Name: "secret", Usage: "print a secret that a scroll generated", ArgsUsage: "[NAME]",
+		Description: "NAME is the id or the label of a data \"secret\" block that was applied on this host.\nWithout NAME, it lists the ids.",
+		ReadOnly:    true, WithoutSudo: command.Warn, Run: command.ReadsJournal(printSecret),
+	}
+}
+
+// printSecret is golem secret.
+func printSecret(env *command.Env, r *state.Reader) error {
+	if env.Args.Len() > 1 {
+		return env.Usagef("it takes one name, not %d", env.Args.Len())
+	}
+	var all []appliedSecret
+	if err := state.SecretsRow.Load(r, &all); err != nil {
+		return err
+	}
+	if !env.Args.Present() {
+		for _, id := range sortedIDs(all) {
+			if err := env.UI.Printer().Printf("%s\n", plan.Printable(id)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	versions, err := findVersions(all, env.Args.First())
+	if err != nil {
+		return err
+	}
+	value, err := valueInUse(r, versions)
+	if err == nil {
+		_, err = fmt.Fprintln(env.UI.Stdout, strings.TrimSuffix(value, "\n"))
+	}
+	return err
+}
+
+func sortedIDs(all []appliedSecret) []string {
+	var ids []string
+	for _, k := range all {
+		ids = append(ids, k.ID)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// findVersions returns the versions of the secret with an id, or else with a label.
+func findVersions(all []appliedSecret, name string) ([]appliedSecret, error) {
+	ids := []string{name}
+	if !slices.Contains(sortedIDs(all), name) {
+		label := strings.TrimSuffix(strings.TrimPrefix(name, "data.secret."), ".value")
+		ids = sortedIDs(slices.DeleteFunc(slices.Clone(all), func(k appliedSecret) bool { return k.Label != label }))
+	}
+	switch {
+	case len(ids) > 1:
+		return nil, port.WithHint(fmt.Sprintf("find secret %q: several have that label", name), "name one by its id: "+strings.Join(ids, ", "))
+	case len(all) == 0:
+		return nil, port.WithHint(fmt.Sprintf("find secret %q: this host has none yet", name), `apply a scroll with a data "secret" block first`)
+	case len(ids) == 0:
+		return nil, port.WithHint(fmt.Sprintf("find secret %q: no applied scroll has declared it", name), "golem secret lists the ids")
+	}
+	return slices.DeleteFunc(all, func(k appliedSecret) bool { return k.ID != ids[0] }), nil
+}
+
+// valueInUse returns the newest version of a secret that a managed glyph was made from, or else the newest. After a
+// rollback or a failed leaf, that is not the version that was applied last.
+func valueInUse(r *state.Reader, versions []appliedSecret) (string, error) {
+	key, err := decodeKey(state.SecretKeyRow.Text(r))
+	if err != nil {
+		return "", err
+	}
+	if key == nil {
+		return "", errors.New("read the key for secrets: the journal has none")
+	}
+	snap, err := r.Snapshot()
+	if err != nil {
+		return "", err
+	}
+	for _, k := range slices.Backward(versions) {
+		value, err := k.Value(key)
+		if err != nil || slices.ContainsFunc(snap.Applied, func(a state.Applied) bool { return usesSecret(a.Glyph, value) }) {
+			return value, err
+		}
+	}
+	return versions[len(versions)-1].Value(key)
+}
+
+// usesSecret reports whether a glyph was computed from a secret. For a glyph that an older golem stored, or that uses
+// nonsensitive, only the clear text tells.
+func usesSecret(g *scrolls.Glyph, secret string) bool {
+	lacks := func(text string) bool { return !strings.Contains(text, secret) }
+	return slices.Contains(g.SecretParts, secret) || !scrolls.AllTexts(map[string]any(g.Attrs), lacks)
+}

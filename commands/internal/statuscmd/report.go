@@ -1,0 +1,95 @@
+package statuscmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/apply"
+	"golem/commands/internal/command"
+	"golem/plan"
+	"golem/scrolls"
+)
+
+func ReportCommand() *command.Spec {
+	return &command.Spec{
+		Name: "report", Usage: "merge the reports of several hosts into one table", ArgsUsage: "FILE...",
+		Description: "Each FILE holds what golem apply --json, or plan --json, printed on a host or\nwith --on; - is standard input. " +
+			"Exits with 3 if a host is not done, or has no\nwhole report.",
+		Flags:  []cli.Flag{command.JSONFlag()},
+		NoHost: true,
+		Run: func(_ context.Context, env *command.Env) error {
+			if !env.Args.Present() {
+				return env.Usagef("it needs the files that golem apply --json wrote, or - for standard input")
+			}
+			runs := make([]apply.HostRun, 0, env.Args.Len())
+			for _, file := range env.Args.Slice() {
+				runs = append(runs, readHostRuns(env, file)...)
+			}
+			if err := env.UI.PrintResult("hosts", runs, func(out *plan.Printer) error { return apply.HostTable(out, runs) }); err != nil {
+				return err
+			}
+			if !apply.AllSettled(runs) {
+				return command.ExitPartial
+			}
+			return nil
+		},
+	}
+}
+
+// readHostRuns reads the file of a host, or of a run with --on. One that cannot be read is told like a host that was
+// not
+// reached, and the others go on.
+func readHostRuns(env *command.Env, file string) []apply.HostRun {
+	data, err := readReport(env, file)
+	if file == "-" {
+		file = "standard input"
+	}
+	if err != nil {
+		return []apply.HostRun{apply.MissingHostRun(file, fmt.Errorf("read report: %w", err))}
+	}
+	if runs := parseFleetReport(data); len(runs) > 0 {
+		return runs
+	}
+	return []apply.HostRun{apply.ReadHostRun(file, bytes.NewReader(data))}
+}
+
+// maxReportBytes bounds the output of one run that is read into memory.
+const maxReportBytes = 256 << 20
+
+func readReport(env *command.Env, file string) ([]byte, error) {
+	in := env.UI.Stdin
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in = f
+	}
+	data, err := io.ReadAll(io.LimitReader(in, maxReportBytes+1))
+	if len(data) > maxReportBytes {
+		return nil, fmt.Errorf("it is larger than %d MiB; give golem report what one run wrote with --json", maxReportBytes>>20)
+	}
+	return data, err
+}
+
+// parseFleetReport returns the hosts in the JSON of a plan or run with --on; none for any other text. Messages may
+// stand around it.
+func parseFleetReport(data []byte) []apply.HostRun {
+	data, err := scrolls.Decoded(data)
+	if !bytes.HasPrefix(data, []byte("{")) {
+		data = data[bytes.Index(data, []byte("\n{"))+1:]
+	}
+	var doc struct{ Hosts []apply.HostRun }
+	if err != nil || json.NewDecoder(bytes.NewReader(data)).Decode(&doc) != nil {
+		return nil
+	}
+	return slices.DeleteFunc(doc.Hosts, func(run apply.HostRun) bool { return run.Outcome == "" })
+}

@@ -1,0 +1,292 @@
+// Package statuscmd implements golem status and golem report. It collects the facts, and package status judges and
+// prints them.
+package statuscmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/apply"
+	"golem/commands/internal/checkcmd"
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/load"
+	"golem/commands/internal/remote"
+	"golem/commands/internal/runcmd"
+	"golem/commands/internal/status"
+	"golem/plan"
+	"golem/reconcilers"
+	"golem/reconcilers/checks"
+	"golem/reconcilers/facts"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+	"golem/state"
+)
+
+// statusOptions holds the flags of golem status.
+type statusOptions struct{ prometheus bool }
+
+func StatusCommand() *command.Spec {
+	var opts statusOptions
+	return &command.Spec{
+		Name: "status", Usage: "show how each scroll and the host are, the worst first",
+		Description: "Needs no scroll, takes no lock and changes nothing. Exits 3 for a failed last\nrun, drift, a failing check, " +
+			"a failed unit of a scroll, a pending undo, or a host\nthat does not answer.",
+		Flags: []cli.Flag{command.JSONFlag(), command.BoolFlag(&opts.prometheus, "prometheus", "print metrics, and exit 0")},
+		Args:  command.NoArgs, ReadOnly: true, WithoutSudo: command.Refuse,
+		Prepare: opts.checkFlags, Run: opts.run, RunRemote: opts.runRemote,
+	}
+}
+
+func (opts *statusOptions) checkFlags(env *command.Env) error {
+	if env.UI.JSON && opts.prometheus {
+		return env.Usagef("--prometheus does not go with --json")
+	}
+	return nil
+}
+
+func (opts *statusOptions) runRemote(ctx context.Context, env *command.Env) error {
+	f, err := remote.NewFleet(ctx, env, load.New(env), remote.NoScroll)
+	if err != nil {
+		return err
+	}
+	if opts.prometheus {
+		f.Command.Format = fleet.Prometheus
+	}
+	return remote.ExitError(f.Status(ctx))
+}
+
+func (opts *statusOptions) run(ctx context.Context, env *command.Env) error {
+	h := &status.Host{
+		FormatVersion: plan.FormatVersion, Name: facts.Hostname(env.Host), Paused: env.CurrentPause(),
+		Problems: []status.Problem{}, Scrolls: []status.Scroll{}, FailedUnits: []status.Finding{}, Reboot: []string{},
+	}
+	err := env.WithReader(func(r *state.Reader) error { return (&collector{env: env, journal: r, Host: h}).collect(ctx) })
+	h.Time = status.Moment(command.Now())
+	h.Judge()
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case opts.prometheus:
+		if err != nil { // monitoring must hear of a damaged journal, too
+			env.UI.PrintError(err)
+			h = &status.Host{}
+		}
+		return status.Metrics(env.UI.Stdout, []*status.Host{h}, false)
+	case err != nil:
+	case env.UI.JSON:
+		err = plan.WriteJSON(env.UI.Stdout, h)
+	default:
+		err = h.Text(env.UI.Printer())
+	}
+	if err == nil && !h.OK {
+		return command.ExitPartial
+	}
+	return err
+}
+
+// A collector fills in a host's status. Only an error of the journal ends it: any other becomes one of the problems.
+type collector struct {
+	*status.Host
+	env     *command.Env
+	journal *state.Reader
+	snap    *state.Snapshot
+	world   *port.World
+}
+
+func (c *collector) collect(ctx context.Context) (err error) {
+	if c.snap, err = c.journal.Snapshot(); err != nil {
+		return err
+	}
+	if err := command.CheckLineageExists("status", c.env.Global.Name, c.snap); err != nil {
+		return err
+	}
+	applied, err := apply.AppliedChecks(c.journal, c.snap, c.env.Global.Name)
+	if err != nil {
+		return err
+	}
+	plan.LearnSecrets(&c.env.Host.Secrets, nil, c.snap, c.snap.Owed)
+	for _, scroll := range applied {
+		plan.LearnSecrets(&c.env.Host.Secrets, scroll, nil, nil)
+	}
+	c.Busy, c.world = c.snap.Busy, port.NewWorld(c.env.Host, c.journal)
+	defer c.world.Close()
+	c.world.SetRecords(c.snap.Records)
+	if c.LastUpgrade, err = c.lastRun(port.UpgradeLineage); err != nil {
+		return err
+	}
+	if stamp := status.ReadStamp(c.env.JournalPath, status.NoScroll); stamp != nil && c.env.Global.Name == "" {
+		c.FailedFirstRun = &stamp.Run
+	}
+	for _, scroll := range applied {
+		if scroll.Name == port.UpgradeLineage {
+			continue
+		}
+		if err := c.addScroll(ctx, scroll); err != nil {
+			return err
+		}
+	}
+	if c.env.Host.Booted {
+		c.addUnknown("failed units", c.addFailedUnits(ctx, applied))
+		c.addUnknown("waiting upgrades", c.addUpgrades(ctx))
+		why, err := apply.RebootReasons(c.env.Host)
+		c.Reboot = append(c.Reboot, why...)
+		c.addUnknown("new kernels", err)
+	}
+	return c.addPending()
+}
+
+func (c *collector) addUnknown(subject string, err error) {
+	if err != nil {
+		c.Add(status.Note, "", subject+" are not known: "+c.env.UI.OneLine(err.Error()), c.env.UI.OneLine(port.HintOf(err)))
+	}
+}
+
+// lastRun returns nil for a scroll that never ran.
+func (c *collector) lastRun(name string) (run *status.Run, err error) {
+	var newest *state.Revision
+	if number := c.snap.Revision(name); number > 0 {
+		if newest, err = c.journal.Revision(name, number); err != nil {
+			return nil, err
+		}
+	}
+	reboots, err := apply.Reboots(c.journal)
+	if err != nil {
+		return nil, err
+	}
+	run = status.LastRun(status.ReadStamp(c.env.JournalPath, name), newest, reboots)
+	if run != nil {
+		run.Cause = c.env.UI.OneLine(run.Cause)
+	}
+	return run, nil
+}
+
+// addScroll adds a scroll that has a revision, unless it was destroyed, or only tried. The argument has only its
+// checks.
+func (c *collector) addScroll(ctx context.Context, scroll *scrolls.Scroll) error {
+	run, err1 := c.lastRun(scroll.Name)
+	last, err2 := c.journal.LastApplied(scroll.Name)
+	if err := cmp.Or(err1, err2); err != nil {
+		return err
+	}
+	hasGlyphs := slices.ContainsFunc(c.snap.Applied, func(a state.Applied) bool { return a.Lineage == scroll.Name })
+	isOver := run.Command == "try" || (run.Command == "destroy" && !run.Failed)
+	if isOver && !hasGlyphs {
+		return nil
+	}
+	own := status.Scroll{
+		Name: scroll.Name, Revision: c.snap.Revision(scroll.Name), LastRun: *run, Drift: c.driftOf(ctx, scroll.Name),
+		FailingChecks: []status.Finding{}, FailedUnits: []status.Finding{},
+	}
+	if last != nil {
+		own.Commit, own.AppliedBy, own.AppliedAt = last.Run.Checkout.Commit, c.env.UserOf(last.Run), status.Moment(last.At)
+	}
+	for _, r := range checkcmd.RunChecks(ctx, c.env, c.world, scroll) {
+		if r.Outcome != checkcmd.Skipped {
+			own.Checks++
+		}
+		if r.Outcome == checkcmd.Failed {
+			own.FailingChecks = append(own.FailingChecks, status.Finding{Name: r.Check, Cause: c.env.UI.OneLine(r.Cause)})
+		}
+	}
+	c.Scrolls = append(c.Scrolls, own)
+	return nil
+}
+
+// driftOf returns the glyphs of a scroll that changed on the host; nil if that is not known.
+func (c *collector) driftOf(ctx context.Context, name string) []status.Finding {
+	if c.Busy != nil {
+		return nil
+	}
+	next := host.CommandText([]string{"golem", "plan", "--drift", "--name", name})
+	p, err := runcmd.PlanRepair(ctx, c.env, name, c.journal, c.snap)
+	if err == nil {
+		err = p.Lacks()
+	}
+	if err != nil {
+		kind := status.Drift // the host no longer fits a scroll that it once had
+		if p != nil || errors.As(err, new(*port.UnavailableError)) {
+			kind = status.Note
+		}
+		c.Add(kind, name, "golem cannot compare the host with it: "+c.env.UI.OneLine(err.Error()), next)
+	}
+	if p == nil {
+		return nil
+	}
+	all := []status.Finding{}
+	for _, moved := range plan.CompareDrift(p, nil).Moved {
+		all = append(all, status.Finding{Name: string(moved.Key), Cause: c.env.UI.OneLine(moved.Found)})
+	}
+	return all
+}
+
+// addFailedUnits lists each failed unit under its scroll, or else under the host.
+func (c *collector) addFailedUnits(ctx context.Context, applied []*scrolls.Scroll) error {
+	if !c.env.Host.Systemd() {
+		return nil
+	}
+	units, err := checkcmd.FailedUnits(ctx, c.env, c.world, c.snap, applied)
+	for _, unit := range units {
+		list := &c.FailedUnits
+		if i := slices.IndexFunc(c.Scrolls, func(s status.Scroll) bool { return s.Name == unit.Scroll }); i >= 0 {
+			list = &c.Scrolls[i].FailedUnits
+		}
+		*list = append(*list, status.Finding{Name: unit.Name, Cause: unit.Cause})
+	}
+	return err
+}
+
+func (c *collector) addUpgrades(ctx context.Context) (err error) {
+	key, hasApt := reconcilers.UpgradesKey(c.world)
+	if !hasApt {
+		return nil
+	}
+	c.world.Timeout = host.QueryTimeout
+	c.Upgrades, err = status.CountUpgrades(c.env.JournalPath, key, func() (u status.Upgrades, err error) {
+		u.Waiting, u.Security, err = reconcilers.CountUpgrades(ctx, c.world)
+		return u, err
+	})
+	return err
+}
+
+// addPending adds the runs that wait for their undo or for a confirmation.
+func (c *collector) addPending() error {
+	pending, err := plan.ReadPending(c.snap.Pending)
+	if err != nil {
+		return err
+	}
+	addUndo := func(scroll, text, next string) {
+		c.PendingUndo = true
+		if !slices.ContainsFunc(c.Scrolls, func(row status.Scroll) bool { return row.Name == scroll }) {
+			scroll = "" // an upgrade and a first run have no row of their own
+		}
+		c.Add(status.Undo, scroll, text, next)
+	}
+	if dead := c.snap.Dead; dead != nil && c.Busy == nil {
+		addUndo(dead.Run.Lineage, "the last "+dead.Run.Command+" was interrupted, and is not cleaned up", "golem recover")
+	}
+	pendingSteps := map[string]int{}
+	for _, step := range c.snap.Owed {
+		pendingSteps[step.Lineage]++
+	}
+	for _, name := range slices.Sorted(maps.Keys(pendingSteps)) {
+		addUndo(name, plan.Count(pendingSteps[name], "step", "steps")+" of an earlier run could not be undone", "golem recover")
+	}
+	if pending == nil {
+		return nil
+	}
+	isOverdue := c.Busy == nil && (pending.Boot != c.env.Host.BootID() || checks.Uptime(c.env.Host) > pending.Due)
+	if pending.Worse || pending.Failed != "" || isOverdue {
+		addUndo(pending.Lineage, pending.Sentence(), "golem recover --unconfirmed")
+	} else {
+		c.Pending = pending.JSON()
+		c.Add(status.Confirm, "", pending.Sentence(), "golem confirm")
+	}
+	return nil
+}

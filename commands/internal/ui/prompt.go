@@ -1,0 +1,180 @@
+package ui
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/mattn/go-isatty"
+	"golang.org/x/sys/unix"
+	"golang.org/x/term"
+
+	"golem/commands/internal/display"
+	"golem/reconcilers/port"
+)
+
+// ErrNoTerminal ends a run that has nobody to ask.
+var ErrNoTerminal = port.WithHint(
+	"not applied, nothing was changed: there is no terminal to ask for approval",
+	"use --auto-approve to apply without asking",
+)
+
+// InRollout reports whether the run is one of several hosts', whose plans are approved together on another machine.
+func (u *UI) InRollout() bool { return u.Job != nil && (u.Job.Hold || u.Job.Shown != nil) }
+
+// CanAsk reports whether a person is there to approve a plan.
+func (u *UI) CanAsk() bool {
+	if u.InRollout() {
+		return u.Job.CanAsk
+	}
+	return isatty.IsTerminal(u.Stdin.Fd())
+}
+
+// Ask asks at the terminal. Only "yes" is a yes.
+func (u *UI) Ask(ctx context.Context, question string) (bool, error) {
+	// What a person typed before seeing the question does not answer it. A program that plays the terminal may have
+	// written
+	// its answer already: it reads the question from a pipe, or it ends the input before anybody could have read the
+	// question.
+	early, ended := "", false
+	if isatty.IsTerminal(u.Stdout.Fd()) {
+		var err error
+		if early, ended, err = drainInput(int(u.Stdin.Fd())); err != nil {
+			return false, fmt.Errorf("clear the keyboard: %w", err)
+		}
+	}
+	fmt.Fprintf(u.Stdout, "\n%s Type \"yes\" to continue: ", question)
+	answer, asked := early, time.Now()
+	if !ended {
+		var err error
+		answer, err = readLine(ctx, u.Stdin)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return false, fmt.Errorf("read the answer: %w", err)
+		}
+		if err != nil && answer == "" && time.Since(asked) < time.Second {
+			answer = early
+		}
+	}
+	fmt.Fprintln(u.Stdout)
+	return strings.TrimSpace(answer) == "yes", nil
+}
+
+// drainInput takes away what waits at a terminal. It returns the last line of that, and whether the input ends behind
+// it.
+func drainInput(tty int) (last string, ended bool, err error) {
+	buf := make([]byte, 4096)
+	for {
+		if !hasPendingInput(tty) {
+			return last, false, dropInput(tty) // half a line may be left
+		}
+		n, err := unix.Read(tty, buf)
+		if err != nil || n == 0 {
+			return last, true, err
+		}
+		last = string(buf[:n])
+	}
+}
+
+// readLine reads one line, or until the context ends. Nothing can end a read from a terminal, so that is left
+// behind. If r is a *bufio.Reader, the next call goes on behind the line.
+func readLine(ctx context.Context, r io.Reader) (string, error) {
+	type result struct {
+		line string
+		err  error
+	}
+	read := make(chan result, 1)
+	go func() {
+		line, err := bufio.NewReader(r).ReadString('\n')
+		read <- result{line, err}
+	}()
+	select {
+	case got := <-read:
+		return got.line, got.err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+// LineReader returns what reads the next line. Where a person types, the line can be edited, and the arrow keys bring
+// back earlier ones.
+func (u *UI) LineReader(interactive bool) func(ctx context.Context, prompt string) (string, error) {
+	if !interactive || os.Getenv("TERM") == "dumb" {
+		lines := bufio.NewReader(u.Stdin)
+		return func(ctx context.Context, prompt string) (string, error) {
+			if interactive {
+				if _, err := fmt.Fprint(u.Stdout, prompt); err != nil {
+					return "", fmt.Errorf("ask: %w", err)
+				}
+			}
+			return readLine(ctx, lines)
+		}
+	}
+	keys := &ctrlCDetector{File: u.Stdin}
+	editor := term.NewTerminal(struct {
+		io.Reader
+		io.Writer
+	}{keys, u.Stdout}, "")
+	return func(ctx context.Context, prompt string) (string, error) {
+		return u.readEditedLine(ctx, editor, keys, prompt)
+	}
+}
+
+// readEditedLine reads one line. The terminal is changed only while that lasts.
+func (u *UI) readEditedLine(ctx context.Context, editor *term.Terminal, keys *ctrlCDetector, prompt string) (string, error) {
+	was, err := term.MakeRaw(int(u.Stdin.Fd()))
+	if err != nil {
+		return "", fmt.Errorf("prepare the terminal: %w", err)
+	}
+	if err := editor.SetSize(display.TerminalSize(u.Stdout)); err != nil {
+		return "", errors.Join(err, term.Restore(int(u.Stdin.Fd()), was))
+	}
+	editor.SetPrompt(prompt)
+	type result struct {
+		line string
+		err  error
+	}
+	read := make(chan result, 1)
+	go func() {
+		line, err := editor.ReadLine()
+		read <- result{line + "\n", err}
+	}()
+	var got result
+	select {
+	case got = <-read:
+	case <-ctx.Done():
+		got.err = ctx.Err()
+	}
+	if err := term.Restore(int(u.Stdin.Fd()), was); err != nil {
+		return "", fmt.Errorf("restore the terminal: %w", err)
+	}
+	if got.err != nil {
+		fmt.Fprintln(u.Stdout)
+	}
+	if errors.Is(got.err, io.EOF) && keys.interrupted {
+		got.err = context.Canceled
+	}
+	if errors.Is(got.err, term.ErrPasteIndicator) {
+		got.err = nil
+	}
+	return got.line, got.err
+}
+
+// A ctrlCDetector notes whether Ctrl-C was typed. While a line is edited that is no signal, and the editor takes it for
+// the
+// end of the input.
+type ctrlCDetector struct {
+	*os.File
+	interrupted bool
+}
+
+func (k *ctrlCDetector) Read(p []byte) (int, error) {
+	n, err := k.File.Read(p)
+	k.interrupted = k.interrupted || bytes.IndexByte(p[:n], 3) >= 0
+	return n, err
+}

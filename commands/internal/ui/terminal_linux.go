@@ -1,0 +1,28 @@
+package ui
+
+import (
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// hasPendingInput reports whether a read from a terminal would return at once.
+func hasPendingInput(tty int) bool {
+	n, err := unix.Poll([]unix.PollFd{{Fd: int32(tty), Events: unix.POLLIN}}, 0)
+	return err == nil && n > 0
+}
+
+// dropInput discards the unread input of a terminal.
+func dropInput(tty int) error { return unix.IoctlSetInt(tty, unix.TCFLSH, unix.TCIFLUSH) }
+
+// AllowJobControl gives SIGTTIN and SIGTTOU their default action, which os/signal cannot do. In a pipe, sudo keeps its
+// command in the background until one of these signals stops it. sudo-rs 0.2.5 starts the command with both ignored,
+// so a read from the terminal would fail.
+func AllowJobControl() {
+	const maskSize = 8
+	var byDefault [4]uint64 // the kernel's struct sigaction, with SIG_DFL
+	for _, sig := range []unix.Signal{unix.SIGTTIN, unix.SIGTTOU} {
+		// If a sandbox refuses this, the read reports the error.
+		_, _, _ = unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&byDefault)), 0, maskSize, 0, 0)
+	}
+}

@@ -1,0 +1,151 @@
+// Package ui prints results and errors, and reads answers from the terminal. It redacts secrets from every error and
+// warning, so its callers need not.
+package ui
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/mattn/go-isatty"
+	"golang.org/x/sys/unix"
+
+	"golem/apply"
+	"golem/commands/internal/display"
+	"golem/commands/internal/fleet"
+	"golem/plan"
+	"golem/reconcilers/host"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// A UI holds the streams and output settings of one invocation.
+type UI struct {
+	Stdin, Stdout, Stderr *os.File
+
+	JSON, Quiet, Brief, Verbose, NoColor bool // the flags of the same names
+
+	Secrets *scrolls.Secrets // the values to redact; may be nil
+	Job     *fleet.Job       // set if the output goes to another machine, which started this golem with --on
+}
+
+// PrintError writes an error to stderr: diagnostics with their snippets, anything else as one line, and a hint
+// if the user can act.
+func (u *UI) PrintError(err error) {
+	if all := SplitJoined(err); len(all) > 0 {
+		for _, one := range all {
+			u.PrintError(one)
+		}
+		return
+	}
+	if diags, ok := errors.AsType[*scrolls.Diagnostics](err); ok {
+		width := TerminalWidth(u.Stderr)
+		if width == 0 {
+			width = 78
+		}
+		var text strings.Builder
+		if werr := diags.Write(&text, uint(width), u.UsesColor(u.Stderr)); werr == nil {
+			fmt.Fprintf(u.Stderr, "%s", u.Redactor().Redact(text.String()))
+			return
+		}
+	}
+	u.Warn("golem: ", err.Error())
+	if hint := port.HintOf(err); hint != "" {
+		u.Warn("hint: ", hint)
+	}
+}
+
+// Redactor returns the secrets that this invocation has met so far.
+func (u *UI) Redactor() *scrolls.Secrets { return cmp.Or(u.Secrets, &scrolls.Secrets{}) }
+
+// OneLine returns a message as one short line, redacted.
+func (u *UI) OneLine(message string) string {
+	line, _, _ := strings.Cut(strings.Replace(u.Redactor().RedactMessage(message), ":\n", ": ", 1), "\n")
+	return host.ShortenLine(line)
+}
+
+// Warn writes a redacted sentence to stderr behind its prefix. A terminal has it wrapped between words.
+func (u *UI) Warn(prefix, text string) {
+	const indent = "  "
+	var lines []string
+	for line := range strings.SplitSeq(prefix+u.Redactor().RedactMessage(text), "\n") {
+		lines = append(lines, plan.Wrap(plan.Printable(strings.TrimRight(line, " \r")), max(TerminalWidth(u.Stderr)-len(indent), 0))...)
+	}
+	fmt.Fprintln(u.Stderr, strings.Join(lines, "\n"+indent))
+}
+
+// SplitJoined lists the errors that one joins without a text of its own.
+func SplitJoined(err error) []error {
+	if touched, ok := errors.AsType[*apply.TouchedError](err); ok && touched.Error() == err.Error() {
+		err = touched.Err
+	}
+	joined, ok := err.(interface{ Unwrap() []error }) //nolint:errorlint // what wraps a join has a text of its own
+	if !ok || len(joined.Unwrap()) == 0 || errors.Join(joined.Unwrap()...).Error() != err.Error() {
+		return nil
+	}
+	return joined.Unwrap()
+}
+
+// UsesColor says whether a stream gets colours: only a terminal does, and only if nobody
+// asked for none (no-color.org; CLICOLOR_FORCE as in bixense.com/clicolors).
+func (u *UI) UsesColor(f *os.File) bool {
+	if u.Job != nil {
+		return u.Job.Color && f == u.Stdout
+	}
+	if u.NoColor || os.Getenv("NO_COLOR") != "" {
+		return false
+	}
+	if force := os.Getenv("CLICOLOR_FORCE"); force != "" && force != "0" {
+		return true
+	}
+	return os.Getenv("TERM") != "dumb" && isatty.IsTerminal(f.Fd())
+}
+
+// TerminalWidth returns the width of a terminal; 0 for anything else.
+func TerminalWidth(f *os.File) int {
+	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+	if err != nil {
+		return 0
+	}
+	return int(size.Col)
+}
+
+// Printer writes text for people to stdout.
+func (u *UI) Printer() *plan.Printer {
+	width := TerminalWidth(u.Stdout)
+	if u.Job != nil {
+		width = cmp.Or(width, u.Job.Columns)
+	}
+	return plan.NewPrinter(u.Stdout, plan.Style{Color: u.UsesColor(u.Stdout), Width: width, Brief: u.Brief, Verbose: u.Verbose})
+}
+
+// PrintSentence writes a sentence to stdout, wrapped to the terminal's width.
+func (u *UI) PrintSentence(text string) error { return display.Sentence(text)(u.Printer()) }
+
+// PrintResult prints a value as JSON under a name, or as text for people.
+func (u *UI) PrintResult(name string, value any, text func(*plan.Printer) error) error {
+	if u.JSON {
+		return plan.WriteJSON(u.Stdout, map[string]any{"format_version": plan.FormatVersion, name: value})
+	}
+	return text(u.Printer())
+}
+
+// WarnIfPrintFailed takes an error of printing what was done. What was done stands, and so does its exit code.
+// So golem only warns, if somebody may still read it.
+func (u *UI) WarnIfPrintFailed(err error) error {
+	if err != nil && !errors.Is(err, unix.EPIPE) {
+		u.PrintError(fmt.Errorf("print what was done: %w", err))
+	}
+	return nil
+}
+
+// NewDisplay returns the display of a run on stdout.
+func (u *UI) NewDisplay(quiet, asJSON bool) *display.Run {
+	o := display.Options{Out: u.Stdout, Printer: u.Printer, Warn: func(text string) { u.Warn("golem: ", text) }, Quiet: quiet, JSON: asJSON}
+	if j := u.Job; j != nil && !j.Stream { // the other machine shows all hosts' runs together
+		o.Log, o.Relay, o.Warn = j.LogLine, j.Watch, func(string) {}
+	}
+	return display.New(o)
+}

@@ -1,0 +1,169 @@
+// Package commands is golem's command line. Main is its only entry point.
+//
+// table.go lists the commands. Each is a command.Spec: its help, its flags, whether it is read-only or takes a scroll,
+// and the functions that run it here and with --on. dispatch, in the same file, opens the host and calls one of them.
+//
+// Where to look:
+//
+//   - One apply, from top to bottom: internal/runcmd/apply.go, then runner.execute in internal/runcmd/runner.go.
+//   - Where a plan is approved: approval.approve in internal/runcmd/approve.go.
+//   - Where changes are made, and a failed leaf is undone: package golem/apply.
+//   - To add a flag, add a field to the command's options struct and bind it in the Flags of its Spec. The flags of
+//     apply are in internal/runcmd/apply.go, and the global ones in internal/command/flags.go.
+//
+// The commands are in these packages under internal:
+//
+//	runcmd      plan, graph, apply, destroy, rollback, upgrade, try, confirm, recover, pause, resume
+//	scrollcmd   new, add, fmt, validate, console, output, lsp
+//	journalcmd  history, show, state, backups
+//	statuscmd   status, report
+//	checkcmd    check
+//	adoptcmd    adopt
+//	secrets     secret
+//
+// They build on command (global flags, host, journal, exit codes), ui (printing and prompts), load (scrolls and the
+// inventory) and remote (--on). serve.go is the other side of --on.
+//
+// Every command follows these rules:
+//
+//   - A usage error is reported before anything is locked, created or changed.
+//   - Every text from a scroll, the host or the journal passes through plan.Printable.
+//   - A failure to print does not stop a run that has begun.
+//
+// Most tests run the binary: see the scripts in e2e/testdata/script.
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/urfave/cli/v3"
+	"golang.org/x/sys/unix"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/help"
+	"golem/commands/internal/ui"
+	"golem/reconcilers"
+)
+
+// Main runs golem with its arguments and streams. Its result is the exit code.
+func Main(built string, args []string, stdin, stdout, stderr *os.File) int {
+	if code, handled := reconcilers.Inside(args); handled {
+		return code
+	}
+	version = builtVersion(built)
+	log.SetOutput(io.Discard) // net/http notes there what golem tells itself
+	stopSignals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // as nohup has it
+		stopSignals = append(stopSignals, syscall.SIGHUP)
+	}
+	if err := os.Setenv("PATH", withSystemDirs(os.Getenv("PATH"))); err != nil {
+		fmt.Fprintln(stderr, "golem: set PATH:", err)
+		return int(command.ExitFailure)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals...)
+	defer stop()
+	go func() {
+		<-ctx.Done()
+		// A second signal ends golem at once; the journal is always whole. But a terminal that closes hangs up twice.
+		signal.Ignore(syscall.SIGHUP)
+		stop()
+	}()
+	// A reader of our output that goes away must not kill a run half way. Programs would inherit an ignored signal,
+	// and their pipelines would not end.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	a := &app{ui: &ui.UI{Stdin: stdin, Stdout: stdout, Stderr: stderr}}
+	return int(a.reportError(a.run(ctx, args)))
+}
+
+// withSystemDirs adds the usual directories to a search path. That of cron has neither useradd nor what dpkg needs.
+func withSystemDirs(path string) string {
+	dirs := strings.FieldsFunc(path, func(r rune) bool { return r == ':' })
+	for _, dir := range []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"} {
+		if !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return strings.Join(dirs, ":")
+}
+
+// An app is one invocation of golem.
+type app struct {
+	ui      *ui.UI
+	root    *cli.Command // set once it runs
+	args    []string     // without the program's name
+	helpErr error        // set if --help was asked for an unknown command
+
+	// runOverride, if set, runs in place of the command once the host is open. See server.Look.
+	runOverride command.RunFunc
+}
+
+// run runs a command line.
+func (a *app) run(ctx context.Context, args []string) error {
+	first := min(1, len(args))
+	root := a.newRoot(peekCommandName(args[first:]))
+	a.args = moveFlagsAfterCommand(root, args[first:])
+	err := root.Run(ctx, slices.Concat(args[:first], a.args))
+	return cmp.Or(err, a.helpErr)
+}
+
+// reportError prints an error with its hint, and turns it into an exit code.
+func (a *app) reportError(err error) command.ExitCode {
+	if err == nil {
+		return command.ExitOK
+	}
+	if code, ok := errors.AsType[command.ExitCode](err); ok {
+		return code
+	}
+	code := command.ExitCodeOf(err)
+	if code == command.ExitInterrupted {
+		fmt.Fprintln(a.ui.Stderr, "golem: interrupted")
+	} else if !errors.Is(err, unix.EPIPE) {
+		a.ui.PrintError(err)
+	}
+	return code
+}
+
+// newRoot is golem with its commands, or with only the one of that name, if there is one: to make all of them takes as
+// long
+// as a short command does.
+func (a *app) newRoot(only string) *cli.Command {
+	root := &cli.Command{
+		Name: "golem", Usage: "configure this host from a file, and undo it exactly",
+		Version: version, HideVersion: true, HideHelpCommand: true,
+		Writer: a.ui.Stdout, ErrWriter: a.ui.Stderr, Suggest: true,
+		Flags: append(command.GlobalFlags(), &cli.BoolFlag{Name: "version", Aliases: []string{"v"}, Hidden: true, Local: true}),
+		Before: func(ctx context.Context, c *cli.Command) (context.Context, error) {
+			a.root, a.ui.NoColor = c, c.Bool("no-color")
+			return ctx, nil
+		},
+		Action: func(_ context.Context, c *cli.Command) error {
+			if c.Bool("version") {
+				return a.printVersion()
+			}
+			if c.Args().First() == "help" {
+				return a.showHelp(c.Args().Tail())
+			}
+			if c.Args().Present() {
+				return unknownCommandError(c, c.Args().First())
+			}
+			return cli.ShowRootCommandHelp(c)
+		},
+		// main alone decides the exit code.
+		ExitErrHandler: func(context.Context, *cli.Command, error) {},
+		Commands:       a.buildCommands(only),
+	}
+	a.handleUsageErrors(root)
+	help.AddExamples(root, root.Name)
+	root.Description = help.About
+	return root
+}

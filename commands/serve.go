@@ -1,0 +1,108 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"golem/commands/internal/command"
+	"golem/commands/internal/fleet"
+	"golem/commands/internal/load"
+	"golem/commands/internal/ui"
+	"golem/reconcilers/facts"
+	"golem/reconcilers/port"
+	"golem/scrolls"
+)
+
+// serveCommand is what --on starts on a host. It runs the ordinary commands there, each with a fleet.Job.
+func serveCommand() *command.Spec {
+	return &command.Spec{
+		Name: "far-end", Hidden: true, Usage: "answer a golem with --on; that starts it by ssh",
+		NoHost: true,
+		Run: func(ctx context.Context, env *command.Env) error {
+			program, err := os.Executable()
+			if err != nil {
+				return fmt.Errorf("find golem itself: %w", err)
+			}
+			if !fleet.IsStored(program) { // it cleans up its directory
+				return env.Usagef("only golem --on starts this")
+			}
+			return fleet.Serve(ctx, env.UI.Stdin, env.UI.Stdout, version, filepath.Dir(program), server{env.UI.Stderr})
+		},
+	}
+}
+
+// A server is the command line for fleet.Serve.
+type server struct{ stderr *os.File }
+
+// Look implements fleet.Golem. It opens the host and journal that args name, and calls do instead of the command.
+func (s server) Look(ctx context.Context, args []string, do func(fleet.Local) error) *fleet.Outcome {
+	a := &app{ui: &ui.UI{Stdout: s.stderr, Stderr: s.stderr}}
+	a.runOverride = func(ctx context.Context, env *command.Env) error {
+		loader := load.New(env)
+		err := do(fleet.Local{
+			Facts: func() map[string]any { return facts.Of(env.Host) }, Policy: env.SettingsPath(),
+			ReadData: loader.DataReader(ctx), Journal: env.WithReader,
+		})
+		return cmp.Or(err, loader.SecretKeyErr())
+	}
+	if err := a.runNested(ctx, args); err != nil {
+		return &fleet.Outcome{Code: int(command.ExitCodeOf(err)), Faults: a.encodeError(err)}
+	}
+	return nil
+}
+
+// Run implements fleet.Golem.
+func (server) Run(ctx context.Context, args []string, job *fleet.Job) {
+	a := &app{ui: &ui.UI{Stdin: job.Stdin, Stdout: job.Stdout, Stderr: job.Stderr, Job: job}}
+	err := a.runNested(ctx, args)
+	o := &job.Outcome
+	if code, ok := errors.AsType[command.ExitCode](err); ok {
+		o.Code = int(code)
+		return
+	}
+	if err != nil {
+		o.Code, o.Held = int(command.ExitCodeOf(err)), job.Hold && (errors.Is(err, fleet.ErrHeld) || errors.Is(err, ui.ErrNoTerminal))
+	}
+	if err != nil && !o.Held && o.Code != int(command.ExitInterrupted) {
+		o.Faults = a.encodeError(err)
+	}
+}
+
+// runNested runs a command line within the far end. It hides the values of ctx, where the library would find a parent
+// command.
+func (a *app) runNested(ctx context.Context, args []string) error {
+	own, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, cancel)()
+	return a.run(own, append([]string{"golem"}, args...))
+}
+
+// encodeError are what print would show of an error.
+func (a *app) encodeError(err error) (all []fleet.Fault) {
+	if joined := ui.SplitJoined(err); len(joined) > 0 {
+		for _, one := range joined {
+			all = append(all, a.encodeError(one)...)
+		}
+		return all
+	}
+	redactor := a.ui.Redactor()
+	fault := fleet.Fault{Text: redactor.RedactMessage(err.Error()), Hint: redactor.RedactMessage(port.HintOf(err))}
+	fault.Usage = errors.As(err, new(*command.UsageError))
+	if diags, ok := errors.AsType[*scrolls.Diagnostics](err); ok {
+		fault.Mistakes = diags.Told()
+		for name, file := range diags.Files { // the host's own golem.hcl
+			fault.Sources = append(fault.Sources, scrolls.SourceText{Name: name, Text: file.Bytes})
+		}
+		for i, m := range fault.Mistakes {
+			fault.Mistakes[i].Summary, fault.Mistakes[i].Detail = redactor.Redact(m.Summary), redactor.Redact(m.Detail)
+		}
+	}
+	return []fleet.Fault{fault}
+}

@@ -1,0 +1,146 @@
+package commands
+
+import (
+	"context"
+	"os"
+
+	"github.com/urfave/cli/v3"
+
+	"golem/commands/internal/adoptcmd"
+	"golem/commands/internal/checkcmd"
+	"golem/commands/internal/command"
+	"golem/commands/internal/journalcmd"
+	"golem/commands/internal/remote"
+	"golem/commands/internal/runcmd"
+	"golem/commands/internal/scrollcmd"
+	"golem/commands/internal/secrets"
+	"golem/commands/internal/statuscmd"
+	"golem/reconcilers/port"
+)
+
+// buildCommands returns just the command named only or, if there is no such command, all of them. Building all takes as
+// long as running a short command. Package help decides their order in golem --help.
+func (a *app) buildCommands(only string) (all []*cli.Command) {
+	table := []struct {
+		name string
+		spec func() *command.Spec
+	}{
+		{"plan", runcmd.PlanCommand},
+		{"apply", runcmd.ApplyCommand},
+		{"destroy", runcmd.DestroyCommand},
+		{"upgrade", runcmd.UpgradeCommand},
+		{"rollback", runcmd.RollbackCommand},
+		{"recover", runcmd.RecoverCommand},
+		{"confirm", runcmd.ConfirmCommand},
+		{"status", statuscmd.StatusCommand},
+		{"pause", runcmd.PauseCommand},
+		{"resume", runcmd.ResumeCommand},
+		{"check", checkcmd.Command},
+		{"return", runcmd.AutoRollbackCommand},
+		{"begin-reboot", runcmd.BeginRebootCommand},
+		{"finish-reboot", runcmd.FinishRebootCommand},
+		{"far-end", serveCommand},
+		{"try", runcmd.TryCommand},
+		{"new", scrollcmd.NewCommand},
+		{"add", func() *command.Spec { return scrollcmd.AddCommand(versionNumber) }},
+		{"adopt", adoptcmd.Command},
+		{"history", journalcmd.HistoryCommand},
+		{"show", journalcmd.ShowCommand},
+		{"report", statuscmd.ReportCommand},
+		{"state", journalcmd.StateCommand},
+		{"backups", func() *command.Spec { return journalcmd.BackupsCommand("backups") }},
+		{"kept", func() *command.Spec { return journalcmd.BackupsCommand("kept") }},
+		{"output", scrollcmd.OutputCommand},
+		{"secret", secrets.Command},
+		{"validate", scrollcmd.ValidateCommand},
+		{"fmt", scrollcmd.FmtCommand},
+		{"explain", explainCommand},
+		{"console", scrollcmd.ConsoleCommand},
+		{"graph", runcmd.GraphCommand},
+		{"schema", schemaCommand},
+		{"lsp", scrollcmd.LSPCommand},
+		{"completion", completionCommand},
+		{"complete", a.completeCommand},
+		{"manual", a.manualCommand},
+		{"version", a.versionCommand},
+	}
+	for _, row := range table {
+		if row.name == only {
+			return []*cli.Command{a.buildCommand(row.spec())}
+		}
+	}
+	for _, row := range table {
+		all = append(all, a.buildCommand(row.spec()))
+	}
+	return all
+}
+
+// buildCommand converts a Spec and its subcommands for the cli library.
+func (a *app) buildCommand(spec *command.Spec) *cli.Command {
+	c := &cli.Command{
+		Name: spec.Name, Usage: spec.Usage, ArgsUsage: spec.ArgsUsage, Description: spec.Description,
+		Hidden: spec.Hidden, SkipFlagParsing: spec.SkipFlagParsing, Flags: spec.Flags,
+		Action: func(ctx context.Context, c *cli.Command) error {
+			return a.dispatch(ctx, command.NewEnv(spec, c, a.ui, version))
+		},
+	}
+	for _, sub := range spec.Subcommands {
+		sub.WithoutSudo = spec.WithoutSudo
+		c.Commands, c.Action = append(c.Commands, a.buildCommand(sub)), listSubcommands
+	}
+	return c
+}
+
+// dispatch validates a parsed command line, and runs its command on this host or on those of --on.
+func (a *app) dispatch(ctx context.Context, env *command.Env) error {
+	if err := env.Prepare(); err != nil {
+		return err
+	}
+	switch spec := env.Spec; {
+	case spec.NoHost:
+		return spec.Run(ctx, env)
+	case env.IsRemote() && spec.RunRemote != nil:
+		return spec.RunRemote(ctx, env)
+	case env.IsRemote():
+		return remote.Forward(ctx, env)
+	}
+	return env.WithHost(func() error {
+		if a.runOverride != nil {
+			return a.runOverride(ctx, env)
+		}
+		if err := checkForgottenSudo(env); err != nil {
+			return err
+		}
+		return env.Spec.Run(ctx, env)
+	})
+}
+
+// checkForgottenSudo warns or fails, as the Spec says, if the user has no journal but root has one.
+func checkForgottenSudo(env *command.Env) error {
+	const rootJournalDir = "/var/lib/golem"
+	namesJournal := env.Global.Root != "" || env.Global.State != ""
+	if env.Spec.WithoutSudo == command.Proceed || os.Geteuid() == 0 || namesJournal {
+		return nil
+	}
+	_, ownErr := os.Lstat(env.JournalPath)
+	if _, rootErr := os.Lstat(rootJournalDir); ownErr == nil || rootErr != nil {
+		return nil
+	}
+	problem, hint := "you have no journal, but root has one in "+rootJournalDir, "run golem with sudo"
+	if env.Job != nil {
+		hint = "add --sudo"
+	}
+	if env.Spec.WithoutSudo == command.Refuse {
+		return port.WithHint(env.Spec.Name+": "+problem, hint)
+	}
+	env.UI.Warn("note: ", problem+". To work with that, "+hint)
+	return nil
+}
+
+// listSubcommands is the action of a command that has none but its subcommands': it lists them.
+func listSubcommands(_ context.Context, c *cli.Command) error {
+	if c.Args().Present() {
+		return unknownCommandError(c, c.Args().First())
+	}
+	return cli.ShowSubcommandHelp(c)
+}
